@@ -403,6 +403,7 @@ func TestNewQueue(t *testing.T) {
 	p.clicks(".tabs a", "Settings")
 	p.sees(".values", "x-max-length1000")
 	p.sees(".values", "x-max-priority10")
+	p.sees(".settings", "is dropped if it expired")
 }
 
 // TestTopology: what is published by hand goes where the picture of the exchange says.

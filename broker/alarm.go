@@ -76,16 +76,10 @@ func (m *measurement) memoryLevels() []level {
 	return levels
 }
 
-// diskLevel leaves room for a snapshot of the live state beside what the log needs.
+// diskLevel leaves room for a snapshot of the live state beside what the log needs: a node that falls behind is sent one with all its files.
 func (n *Node) diskLevel(m *measurement, liveBytes int64) level {
 	low := n.cfg.DiskFreeLowBytes + liveBytes
 	return level{free: m.freeBytes, low: low, enough: low + low/diskWayBackPart}
-}
-
-// RoomOnDisk tells whether the data folder's disk may take what the broker could do without: an alarm is not near. Any goroutine; it waits for no lock.
-func (n *Node) RoomOnDisk() bool {
-	l := n.diskLevel(&measurement{freeBytes: diskFreeBytes(n.cfg.DataDir)}, n.meter.stateBytes.Load())
-	return l.free > l.enough
 }
 
 // judge applies the levels; an unknown figure leaves its alarm as it is.

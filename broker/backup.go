@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backup"
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 )
@@ -67,6 +68,7 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 	b := &Backup{snapshot: s, SizeBytes: s.SizeBytes, in: bufio.NewReaderSize(s, backupChunk)}
 	head, err := b.in.Peek(headPeek)
 	if err == nil || errors.Is(err, io.EOF) {
+		head, _ = datafile.StateOf(head)
 		var level uint32
 		if level, err = fsm.SnapshotLevel(head); err == nil {
 			b.Header = backup.Header{

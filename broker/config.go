@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -31,10 +32,11 @@ type Config struct {
 	PendingBytesPerConn int                 // commands of one connection that wait for a batch; at least one Submit
 	PendingBytesTotal   int                 // the same over all connections: the share of each shrinks as more of them wait, and a command above 64 KiB waits for room, if need be until it is alone
 
-	Chunks store.Chunks // memory for message bodies
-	Heap   *memory.Heap // the process's, to be kept within the watermark; nil = left alone
-	Clock  Clock
-	Logger hclog.Logger
+	Chunks  store.Chunks   // memory for message bodies
+	Backlog backlog.Policy // when they go to files instead; the zero one: never
+	Heap    *memory.Heap   // the process's, to be kept within the watermark; nil = left alone
+	Clock   Clock
+	Logger  hclog.Logger
 	// Fatal is told why this node must end: its state was outvoted, or its boot counter cannot be written. It may be called on the apply goroutine and
 	// should end the process; the node serves nobody afterwards.
 	Fatal func(error)

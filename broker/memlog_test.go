@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -356,17 +357,17 @@ func (c *memCluster) restore(from, to int) bool {
 		c.t.Fatal(err)
 	}
 	var buf bytes.Buffer
-	if _, err := f.WriteTo(&buf); err != nil {
+	if err := f.Save(&buf, nil); err != nil {
 		c.t.Fatal(err)
 	}
-	f.Release()
+	f.Release(nil)
 	if c.mutant == "RestoreKeep" {
-		swap, err := b.node.replica.restore(&buf)
+		swap, err := b.node.replica.restore(&buf, datafile.Folder{})
 		if err != nil {
 			c.t.Fatal(err)
 		}
 		b.node.applied.reach(swap())
-	} else if err := b.node.Restore(&buf, true); err != nil {
+	} else if err := b.node.Restore(&buf, datafile.Folder{}, true); err != nil {
 		c.t.Fatal(err)
 	}
 	b.applied = a.applied
@@ -654,15 +655,17 @@ func (m *memNode) CommitIndex() uint64 {
 	return uint64(len(m.c.log))
 }
 
+func (m *memNode) AskSnapshot() {}
+
 // FreshSnapshot makes one in memory.
 func (m *memNode) FreshSnapshot(_ context.Context, index uint64) (replicated.Snapshot, error) {
 	if applied := m.node.applied.get(); applied < index {
 		return replicated.Snapshot{}, fmt.Errorf("memlog: a snapshot up to %d, applied is %d", index, applied)
 	}
 	f := m.node.replica.freeze()
-	defer f.Release()
+	defer f.Release(nil)
 	var b bytes.Buffer
-	_, err := f.WriteTo(&b)
+	err := f.Save(&b, nil)
 	return replicated.Snapshot{ReadCloser: io.NopCloser(&b), Cluster: "mem", Index: f.snapshot.Index(), Term: 1, SizeBytes: int64(b.Len())}, err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -94,7 +95,7 @@ func New(cfg Config) (*Node, error) {
 	if n.logins, err = newLogins(cfg.hashIterations); err != nil {
 		return nil, err
 	}
-	n.replica = newReplica(fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Check: cfg.CheckState, SkipEntry: cfg.SkipEntry})
+	n.replica = newReplica(&cfg, (*dispatcher)(n))
 	n.noteState()
 	return n, nil
 }
@@ -119,6 +120,8 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 		parts.Go(func() { n.makeFirstUser(ctx) })
 	}
 	parts.Go(func() { n.sampleRates(ctx) })
+	parts.Go(func() { n.offload(ctx) })
+	parts.Go(func() { n.scrub(ctx) })
 	err := n.keepOrigin(ctx)
 	cancel()
 	parts.Wait()
@@ -176,7 +179,7 @@ func (n *Node) Freeze() (replicated.Frozen, error) { return n.replica.freeze(), 
 //
 // At a start the old state stands on error. A live restore lets it go first: a node at its memory watermark has no room for two states, and nobody needs the
 // old one, since its clients are closed in any case. Views see an empty state meanwhile, and after an error the process must end: the snapshot is on its disk.
-func (n *Node) Restore(r io.Reader, live bool) error {
+func (n *Node) Restore(r io.Reader, folder datafile.Folder, live bool) error {
 	if live {
 		n.applyMu.Lock()
 		if n.pipe.wasSent() {
@@ -185,7 +188,7 @@ func (n *Node) Restore(r io.Reader, live bool) error {
 		n.replica.empty()
 		n.applyMu.Unlock()
 	}
-	swap, err := n.replica.restore(r)
+	swap, err := n.replica.restore(r, folder)
 	if err != nil {
 		return fmt.Errorf("broker: restore: %w", err)
 	}
@@ -202,7 +205,10 @@ func (n *Node) Restore(r io.Reader, live bool) error {
 	return nil
 }
 
-// LiveBytes estimates a snapshot's size. Any goroutine.
+// Close gives up the state's memory and files, once the log has stopped.
+func (n *Node) Close() { n.replica.empty() }
+
+// LiveBytes estimates a snapshot's size, with its files. Any goroutine.
 func (n *Node) LiveBytes() (sizeBytes int64) {
 	n.replica.view(func(s *fsm.State) { sizeBytes = s.LiveBytes() })
 	return sizeBytes

@@ -157,8 +157,7 @@ func (u *ProcessUse) readIO() {
 // bodiesBytes is what the messages of this node take of its memory outside the heap; those in files take none.
 func (n *Node) bodiesBytes() int64 {
 	if a, outside := n.cfg.Chunks.(interface{ Stats() arena.Stats }); outside {
-		s := a.Stats()
-		return s.LentBytes - s.OffloadedBytes
+		return a.Stats().LentBytes
 	}
 	return 0
 }

@@ -1,11 +1,19 @@
 package broker
 
 import (
+	"fmt"
 	"io"
+	"runtime/debug"
 	"sync"
+	"time"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/broker/backlog"
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // compactBytes is what one entry's apply may copy of sparse body memory.
@@ -14,23 +22,38 @@ const compactBytes = 64 << 10
 // replica owns the State and says who may touch it.
 type replica struct {
 	options fsm.Options
+	policy  backlog.Policy
+	logger  hclog.Logger
+	fatal   func(error)
+	flooded chan struct{} // capacity 1: contents should go to files now
 
-	mu    sync.RWMutex // guards what follows: Apply, Freeze, Thaw and Restore write, views and probes read
-	state *fsm.State
-	local command.Origin
+	mu     sync.RWMutex // guards what follows: Apply, Freeze, Thaw and Restore write, views and probes read
+	state  *fsm.State
+	files  *backlog.Files // that it reads
+	saved  backlog.Saved
+	frozen *frozenState // until it is released
+	local  command.Origin
 }
 
-func newReplica(options fsm.Options) *replica {
-	return &replica{options: options, state: fsm.New(options)}
+func newReplica(cfg *Config, sink fsm.Sink) *replica {
+	options := fsm.Options{Chunks: cfg.Chunks, Sink: sink, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry}
+	return &replica{
+		options: options, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, flooded: make(chan struct{}, 1),
+		state: fsm.New(options), files: new(backlog.Files), saved: backlog.Saved{At: time.Now()},
+	}
 }
 
 // apply applies an entry; effects go to the sink meanwhile. It returns the state's earliest deadline.
 func (r *replica) apply(index uint64, entry []byte) (deadlineMillis int64, due bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.state.Apply(index, entry)
-	r.state.Compact(compactBytes)
-	return r.state.NextDeadline()
+	r.change(func(s *fsm.State) {
+		s.Apply(index, entry)
+		s.Compact(compactBytes)
+		if r.frozen == nil && r.policyLocked().Flooded(s.Stats(), r.saved) {
+			notify(r.flooded)
+		}
+		deadlineMillis, due = s.NextDeadline()
+	})
+	return deadlineMillis, due
 }
 
 // memoryBytes is what the messages of the state take.
@@ -42,7 +65,36 @@ func (r *replica) memoryBytes() (sizeBytes int64) {
 func (r *replica) view(f func(*fsm.State)) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
+	defer r.endOnDamage(debug.SetPanicOnFault(true))
 	f(r.state)
+}
+
+func (r *replica) change(f func(*fsm.State)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer r.endOnDamage(debug.SetPanicOnFault(true))
+	f(r.state)
+}
+
+// endOnDamage is deferred by whoever may read contents. A damaged one that is needed now cannot wait for a repair: the others may have acknowledged it by then. The node
+// ends, and its next start reads all contents before it trusts the folder.
+func (r *replica) endOnDamage(panickedOnFault bool) {
+	debug.SetPanicOnFault(panickedOnFault)
+	p := recover()
+	if p == nil {
+		return
+	}
+	if err, folder := store.AsChanged(p), r.files.Folder(); err != nil && len(folder.Files) > 0 {
+		folder.Suspect()
+		r.fatal(fmt.Errorf("the disk has damaged a waiting message in %s; start this node again, and it gets its state from the others: %w", folder.Path, err))
+	}
+	panic(p)
+}
+
+func (r *replica) dataFiles() *backlog.Files {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.files
 }
 
 func (r *replica) setLocal(o command.Origin) {
@@ -53,48 +105,31 @@ func (r *replica) setLocal(o command.Origin) {
 }
 
 // empty gives the state's memory back before a snapshot takes its place.
-func (r *replica) empty() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.state.Discard() // a snapshot that is still being written stays readable
-	r.state = fsm.New(r.options)
-	r.state.SetLocal(r.local)
-}
+func (r *replica) empty() { r.replace(fsm.New(r.options), new(backlog.Files)) }
 
 // restore builds a State from a snapshot aside; swap then puts it in the place of the old one.
-func (r *replica) restore(from io.Reader) (swap func() uint64, err error) {
-	state, err := fsm.Restore(r.options, from)
+func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() uint64, err error) {
+	state, files, err := backlog.Load(r.options, from, folder)
 	if err != nil {
 		return nil, err
 	}
+	index := state.Applied()
 	return func() uint64 {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.state.Discard() // a snapshot that is still being written stays readable
-		r.state = state
-		r.state.SetLocal(r.local)
-		return r.state.Applied()
+		r.replace(state, files)
+		return index
 	}, nil
 }
 
-type frozenState struct {
-	replica  *replica
-	state    *fsm.State // of the snapshot: a restore may have replaced the replica's meanwhile
-	snapshot *fsm.Snapshot
-}
-
-func (r *replica) freeze() *frozenState {
+// replace puts another state in the place of the present one.
+func (r *replica) replace(state *fsm.State, files *backlog.Files) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	return &frozenState{replica: r, state: r.state, snapshot: r.state.Freeze()}
-}
-
-// WriteTo implements io.WriterTo; it runs beside Apply.
-func (f *frozenState) WriteTo(w io.Writer) (int64, error) { return f.snapshot.WriteTo(w) }
-
-// Release implements Frozen.
-func (f *frozenState) Release() {
-	f.replica.mu.Lock()
-	defer f.replica.mu.Unlock()
-	f.state.Thaw(f.snapshot)
+	old := r.files
+	beingSaved := r.frozen != nil && r.frozen.files == old // that snapshot stays readable, and closes them
+	r.state.Discard()
+	r.state, r.files, r.saved = state, files, backlog.Saved{At: time.Now(), MappedBytes: state.Stats().MappedBytes}
+	r.state.SetLocal(r.local)
+	r.mu.Unlock()
+	if !beingSaved {
+		old.Close()
+	}
 }

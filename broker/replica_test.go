@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -20,8 +21,6 @@ func (c *lentChunks) Alloc(sizeBytes int) []byte {
 	return make([]byte, sizeBytes)
 }
 
-func (*lentChunks) Seal([]byte) {}
-
 func (c *lentChunks) Free(chunk []byte) {
 	c.lent--
 	clear(chunk)
@@ -29,7 +28,7 @@ func (c *lentChunks) Free(chunk []byte) {
 
 // filledReplica holds messages in several chunks.
 func filledReplica(chunks store.Chunks, messages int) *replica {
-	r := newReplica(fsm.Options{Chunks: chunks, Check: true})
+	r := newReplica(&Config{Chunks: chunks, CheckState: true}, nil)
 	origin := command.Origin{Node: "n1", Boot: 1}
 	ref := command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
 	commands := [][]byte{
@@ -48,7 +47,7 @@ func filledReplica(chunks store.Chunks, messages int) *replica {
 func written(t *testing.T, f replicated.Frozen) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if _, err := f.WriteTo(&b); err != nil {
+	if err := f.Save(&b, nil); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
@@ -60,13 +59,13 @@ func TestLiveRestoreNeedsRoomForOneState(t *testing.T) {
 	r := filledReplica(chunks, 20)
 	frozen := r.freeze()
 	snapshot := written(t, frozen)
-	frozen.Release()
+	frozen.Release(nil)
 	full := chunks.lent
 	r.empty()
 	if chunks.lent != 0 {
 		t.Errorf("%d chunks are lent by an empty state", chunks.lent)
 	}
-	swap, err := r.restore(bytes.NewReader(snapshot))
+	swap, err := r.restore(bytes.NewReader(snapshot), datafile.Folder{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +80,7 @@ func TestLiveRestoreNeedsRoomForOneState(t *testing.T) {
 func TestRestoreGivesMemoryBack(t *testing.T) {
 	small := filledReplica(store.HeapChunks{}, 1).freeze()
 	snapshot := written(t, small)
-	small.Release()
+	small.Release(nil)
 
 	chunks := &lentChunks{}
 	r := filledReplica(chunks, 20)
@@ -91,7 +90,7 @@ func TestRestoreGivesMemoryBack(t *testing.T) {
 	}
 	open := r.freeze()
 	before := written(t, open)
-	swap, err := r.restore(bytes.NewReader(snapshot))
+	swap, err := r.restore(bytes.NewReader(snapshot), datafile.Folder{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,12 +101,12 @@ func TestRestoreGivesMemoryBack(t *testing.T) {
 	if chunks.lent != full+1 {
 		t.Errorf("%d chunks are lent beside an open snapshot, want its %d and 1", chunks.lent, full)
 	}
-	open.Release()
+	open.Release(nil)
 	if chunks.lent != 1 {
 		t.Errorf("%d chunks are lent once the snapshot is released, want 1", chunks.lent)
 	}
 	for range 3 {
-		if swap, err = r.restore(bytes.NewReader(snapshot)); err != nil {
+		if swap, err = r.restore(bytes.NewReader(snapshot), datafile.Folder{}); err != nil {
 			t.Fatal(err)
 		}
 		swap()
@@ -126,13 +125,13 @@ func TestRestoreGivesMemoryBack(t *testing.T) {
 func TestFailedRestoreGivesMemoryBack(t *testing.T) {
 	f := filledReplica(store.HeapChunks{}, 20).freeze()
 	snapshot := written(t, f)
-	f.Release()
+	f.Release(nil)
 	chunks := &lentChunks{}
 	r := filledReplica(chunks, 10)
 	lent := chunks.lent
 	for _, size := range []int{1, len(snapshot) / 2, len(snapshot) - 1} {
-		if _, err := r.restore(bytes.NewReader(snapshot[:size])); err == nil {
-			t.Fatalf("%d of %d bytes are restored", size, len(snapshot))
+		if _, err := r.restore(bytes.NewReader(snapshot[:size]), datafile.Folder{}); err == nil {
+			t.Fatalf("%d of %d bytes are restored", size, len(snapshot), datafile.Folder{})
 		}
 	}
 	if chunks.lent != lent {

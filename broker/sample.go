@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 const (
@@ -110,6 +112,9 @@ func (n *Node) look(before alarms) (alarms, *measurement) {
 		n.meter.reclaim()
 	}
 	now := n.meter.sample()
+	var held store.Stats
+	n.replica.view(func(s *fsm.State) { held = s.Stats() })
+	n.meter.heap.Discount(held.SlabBytes + held.TimerBytes)
 	a := n.judge(before, now, n.LiveBytes())
 	if a&^before&alarmMemory != 0 {
 		n.meter.reclaim()

@@ -87,6 +87,9 @@ func (n *Node) Answer(_ context.Context, from string, request []byte) ([]byte, e
 		n.Heard(from, b)
 		return nil, nil
 	}
+	if b, ok := bytes.CutPrefix(request, []byte(askContent)); ok {
+		return n.answerContent(b)
+	}
 	switch string(request) {
 	case askStatus:
 		return json.Marshal(n.report())

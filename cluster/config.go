@@ -52,7 +52,7 @@ type Config struct {
 	StableFor       time.Duration // how long a newcomer must keep up before it gets a vote
 	DeadServerAfter time.Duration // a server that the leader has not heard of for so long is removed, see package membership; 0 = never
 
-	// A snapshot is taken when more than max(SnapshotBytes, Machine.LiveBytes) were applied since the last one. Behind it the log keeps TrailingTime
+	// A snapshot is taken when more than max(SnapshotBytes, Machine.SnapshotBytes) were applied since the last one. Behind it the log keeps TrailingTime
 	// of traffic or TrailingBytes, whichever is less, for followers that were away.
 	SnapshotBytes int64
 	TrailingBytes int64

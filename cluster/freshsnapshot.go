@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -79,21 +76,12 @@ func (g *Group) newestSnapshot() (s replicated.Snapshot, commands uint64, err er
 	if err != nil {
 		return s, 0, err
 	}
-	var r headReader
-	if commands, err = r.open(rc); err != nil {
-		return s, 0, errors.Join(err, rc.Close())
+	source := storage.SourceOf(rc)
+	state, commands, err := source.State()
+	if err != nil {
+		return s, 0, errors.Join(err, source.Close())
 	}
-	return diskSnapshot(g.Cluster(), meta, &r), commands, nil
-}
-
-func diskSnapshot(cluster string, meta *raft.SnapshotMeta, rc io.ReadCloser) replicated.Snapshot {
-	return replicated.Snapshot{ReadCloser: rc, Cluster: cluster, Index: meta.Index, Term: meta.Term, SizeBytes: meta.Size - int64(storage.HeadBytes)}
-}
-
-// headReader is a snapshot behind its header: the Machine's bytes.
-type headReader struct{ io.ReadCloser }
-
-func (h *headReader) open(rc io.ReadCloser) (commands uint64, err error) {
-	h.ReadCloser = rc
-	return storage.ReadHead(rc)
+	s = replicated.Snapshot{ReadCloser: source, Cluster: g.Cluster(), Index: meta.Index, Term: meta.Term}
+	source.Reader, s.SizeBytes = source.Files.Pack(state, source.StateBytes())
+	return s, commands, nil
 }

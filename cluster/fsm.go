@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/guard"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -55,7 +55,7 @@ func (f *machineFSM) Apply(l *raft.Log) any {
 	}
 	f.applied.Store(l.Index)
 	f.followLevel()
-	f.usage.Add(l.Index, len(l.Data), time.Now(), f.machine.LiveBytes)
+	f.usage.Add(l.Index, len(l.Data), time.Now(), f.machine.SnapshotBytes)
 	return l.Term
 }
 
@@ -83,15 +83,16 @@ func (f *machineFSM) Snapshot() (raft.FSMSnapshot, error) {
 // Restore replaces the state, unless the Machine is already there or further.
 func (f *machineFSM) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
-	r := bufio.NewReaderSize(rc, 256<<10)
-	index, err := storage.ReadHead(r)
+	source := storage.SourceOf(rc)
+	r, index, err := source.State()
 	if err != nil {
 		return err
 	}
 	if f.live.Load() && index <= f.applied.Load() {
 		return nil
 	}
-	if err := f.restoreMachine(r); err != nil {
+	if err := f.restoreMachine(r, source.Files.Folder); err != nil {
+		source.Refused(err)
 		return err
 	}
 	f.applied.Store(index)
@@ -106,19 +107,21 @@ type frozenFSM struct {
 	frozen replicated.Frozen
 	index  uint64
 	paused *atomic.Int64
+	saved  *datafile.Folder // once it is durable
 	once   sync.Once
 }
 
 // Persist writes the snapshot. Raft cancels the sink on error.
-func (s *frozenFSM) Persist(sink raft.SnapshotSink) error {
-	return storage.WriteState(s.ctx, sink, s.index, s.frozen)
+func (s *frozenFSM) Persist(sink raft.SnapshotSink) (err error) {
+	s.saved, err = storage.WriteState(s.ctx, sink, s.index, s.frozen)
+	return err
 }
 
 // Release lets the captured state go.
 func (s *frozenFSM) Release() {
 	s.once.Do(func() {
 		began := time.Now()
-		s.frozen.Release()
+		s.frozen.Release(s.saved)
 		s.paused.Store(max(s.paused.Load(), int64(time.Since(began))))
 	})
 }

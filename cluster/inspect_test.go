@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/inspect"
 	"github.com/triagemq/triagemq/cluster/storage"
 )
@@ -100,7 +101,7 @@ func TestInspectStoppedFolder(t *testing.T) {
 			t.Fatal(snapshot, err)
 		}
 		m := newTestMachine()
-		if err := m.Restore(state, false); err != nil || !slices.Equal(m.view().Items, sent[:8]) {
+		if err := m.Restore(state, datafile.Folder{}, false); err != nil || !slices.Equal(m.view().Items, sent[:8]) {
 			t.Errorf("%s: the snapshot does not hold what was sent before it: %v", kind, err)
 		}
 		state.Close()

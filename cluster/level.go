@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/gossip"
 )
@@ -74,12 +75,12 @@ func (f *machineFSM) followLevel() {
 
 // restoreMachine restores a snapshot. A live one that fails ends this process, see Machine. One that demands a newer program keeps an older snapshot from being
 // taken in its place at the start: the log between the two may be gone.
-func (f *machineFSM) restoreMachine(r io.Reader) error {
+func (f *machineFSM) restoreMachine(r io.Reader, files datafile.Folder) error {
 	if f.ahead != nil {
 		return f.ahead
 	}
 	live := f.live.Load()
-	err := f.machine.Restore(r, live)
+	err := f.machine.Restore(r, files, live)
 	if err == nil {
 		return nil
 	}

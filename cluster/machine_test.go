@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
 )
@@ -133,11 +134,11 @@ func (m *testMachine) announce() {
 
 type frozenTest struct{ b []byte }
 
-func (f frozenTest) WriteTo(w io.Writer) (int64, error) {
-	n, err := w.Write(f.b)
-	return int64(n), err
+func (f frozenTest) Save(w io.Writer, _ *datafile.Writer) error {
+	_, err := w.Write(f.b)
+	return err
 }
-func (frozenTest) Release() {}
+func (frozenTest) Release(*datafile.Folder) {}
 
 func (m *testMachine) Freeze() (replicated.Frozen, error) {
 	m.mu.Lock()
@@ -146,7 +147,7 @@ func (m *testMachine) Freeze() (replicated.Frozen, error) {
 	return frozenTest{b}, err
 }
 
-func (m *testMachine) Restore(r io.Reader, live bool) error {
+func (m *testMachine) Restore(r io.Reader, _ datafile.Folder, live bool) error {
 	var s testState
 	if err := json.NewDecoder(r).Decode(&s); err != nil {
 		return err
@@ -162,7 +163,8 @@ func (m *testMachine) Restore(r io.Reader, live bool) error {
 	return nil
 }
 
-func (m *testMachine) LiveBytes() int64 { return 1 }
+func (m *testMachine) LiveBytes() int64     { return 1 }
+func (m *testMachine) SnapshotBytes() int64 { return 1 }
 
 func (m *testMachine) Lead(_ context.Context, term uint64) {
 	m.mu.Lock()

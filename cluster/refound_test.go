@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/refound"
@@ -20,7 +21,9 @@ type testReplica struct{ *testMachine }
 
 func newTestReplica() testReplica { return testReplica{newTestMachine()} }
 
-func (r testReplica) Restore(from io.Reader) error { return r.testMachine.Restore(from, false) }
+func (r testReplica) Restore(from io.Reader, files datafile.Folder) error {
+	return r.testMachine.Restore(from, files, false)
+}
 
 func (r testReplica) Apply(index, term uint64, entry []byte) error {
 	r.testMachine.Apply(index, term, entry)
@@ -34,12 +37,12 @@ func (r testReplica) Refound(index uint64) error {
 	return nil
 }
 
-func (r testReplica) WriteTo(w io.Writer) (int64, error) {
+func (r testReplica) Save(w io.Writer, files *datafile.Writer) error {
 	frozen, err := r.Freeze()
 	if err != nil {
-		return 0, err
+		return err
 	}
-	return frozen.WriteTo(w)
+	return frozen.Save(w, files)
 }
 
 var errPulled = errors.New("the plug was pulled")
@@ -218,7 +221,7 @@ func TestRestoreFolder(t *testing.T) {
 		if s.Cluster != x.group.Cluster() || s.Index < x.group.AppliedIndex() {
 			t.Errorf("snapshot of cluster %s at %d", s.Cluster, s.Index)
 		}
-		return s.Index, s.Term, backup.Restore(s)
+		return s.Index, s.Term, backup.Restore(s, datafile.Folder{})
 	}
 	for step, more := 1, true; more; step++ {
 		y := &testNode{t: t, name: "m1", cfg: testConfig(t, "m1")}

@@ -9,6 +9,9 @@ import (
 
 const snapshotRetry = 5 * time.Second
 
+// AskSnapshot is replicated.Log.
+func (g *Group) AskSnapshot() { g.fsm.usage.Ask() }
+
 // takeSnapshots takes a snapshot when one is due, and tries again when it fails: the log keeps everything meanwhile.
 func (g *Group) takeSnapshots() {
 	for {

@@ -118,10 +118,10 @@ func (e *noRoom) over(free, needed, segment int64, waited time.Duration) bool {
 	return free >= needed && (!e.failed || free >= e.free+segment || waited >= roomLook)
 }
 
-// snapshotRoom is what is free, and what a snapshot needs: its own size, and a segment of the log beside it.
+// snapshotRoom is what is free, and what a snapshot needs: what it writes, and a segment of the log beside it.
 func (g *Group) snapshotRoom() (free, needed int64, err error) {
 	free, err = g.free(g.dir.Path)
-	return free, g.machine.LiveBytes() + int64(g.cfg.LogSegmentBytes), err
+	return free, g.machine.SnapshotBytes() + int64(g.cfg.LogSegmentBytes), err
 }
 
 // awaitRoom waits until another attempt is worth it, or the group closes.

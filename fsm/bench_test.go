@@ -29,8 +29,6 @@ func (c *recycledChunks) Alloc(sizeBytes int) []byte {
 	return make([]byte, sizeBytes)
 }
 
-func (*recycledChunks) Seal([]byte) {}
-
 func (c *recycledChunks) Free(chunk []byte) {
 	c.free[len(chunk)] = append(c.free[len(chunk)], chunk)
 }

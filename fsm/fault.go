@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // An entry that cannot be applied ends every node, and again at each start: to pass over it on one replica alone would be divergence. Its panic says which command it was, and the two ways on: a version that can apply
@@ -22,6 +23,9 @@ func (s *State) explain(index uint64) {
 	fault := recover()
 	if fault == nil {
 		return
+	}
+	if store.AsChanged(fault) != nil {
+		panic(fault) // this node's disk is at fault, not the entry
 	}
 	at := ""
 	if d := &s.doing; d.batch != nil {

@@ -65,6 +65,15 @@ func (sn *Snapshot) Index() uint64 { return sn.index }
 
 // WriteTo writes the canonical encoding: the same bytes on every replica at the same index.
 func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
+	n, err := sn.writeObjects(w)
+	if err != nil {
+		return n, err
+	}
+	m, err := sn.store.WriteTo(w)
+	return n + m, err
+}
+
+func (sn *Snapshot) writeObjects(w io.Writer) (int64, error) {
 	n, err := w.Write(append([]byte(snapshotMagic), snapshotVersion))
 	written := int64(n)
 	for rest, last := sn.encoded(), false; err == nil && !last; {
@@ -74,11 +83,7 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		written += int64(n)
 		rest = rest[size:]
 	}
-	if err != nil {
-		return written, err
-	}
-	m, err := sn.store.WriteTo(w)
-	return written + m, err
+	return written, err
 }
 
 func writeSection(w io.Writer, b []byte) (int, error) {
@@ -91,7 +96,10 @@ func writeSection(w io.Writer, b []byte) (int, error) {
 
 // Restore reads a snapshot into a new State; o.Sink sees nothing of it. Damage is an error, never a panic; so is a feature level that this program does not
 // know (*feature.LevelError).
-func Restore(o Options, r io.Reader) (*State, error) {
+func Restore(o Options, r io.Reader) (*State, error) { return Load(o, nil, r) }
+
+// Load is Restore for a snapshot that may have files (Snapshot.Save). The State reads them until Offload gives it others.
+func Load(o Options, files store.Files, r io.Reader) (*State, error) {
 	head := make([]byte, len(snapshotMagic)+1)
 	if _, err := io.ReadFull(r, head); err != nil {
 		return nil, fmt.Errorf("%w: head: %w", ErrSnapshot, err)
@@ -109,7 +117,7 @@ func Restore(o Options, r io.Reader) (*State, error) {
 		return nil, &feature.LevelError{Level: level}
 	}
 	s := newEmpty(o)
-	if s.store, err = store.Restore(s.options.Chunks, r); err != nil {
+	if s.store, err = store.Load(s.options.Chunks, files, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	if err := s.finishRestore(objects); err != nil {

@@ -74,8 +74,6 @@ func (c *chunkCounter) Alloc(sizeBytes int) []byte {
 	return make([]byte, sizeBytes)
 }
 
-func (*chunkCounter) Seal([]byte) {}
-
 func (c *chunkCounter) Free([]byte) { c.lent-- }
 
 // The messages are read before the objects are looked at: where these make no sense, the former must not stay.

@@ -222,8 +222,8 @@ func (s *State) NowMillis() int64 { return s.nowMillis }
 // FeatureLevel is the replicated feature level.
 func (s *State) FeatureLevel() uint32 { return s.level }
 
-// Compact spends at most budgetBytes of copying on sparse body memory. Not observable.
-func (s *State) Compact(budgetBytes int) { s.store.Compact(budgetBytes) }
+// Compact spends at most budgetBytes of copying on sparse body memory. Not observable. It reports whether there is more to do.
+func (s *State) Compact(budgetBytes int) (more bool) { return s.store.Compact(budgetBytes) }
 
 // Stats returns memory figures.
 func (s *State) Stats() store.Stats { return s.store.Stats() }

@@ -113,6 +113,7 @@ func (*log) Post(context.Context, string, []byte) error           { return errAl
 func (l *log) Members() []replicated.Member                       { return []replicated.Member{l.member} }
 func (*log) Gone(context.Context, string) bool                    { return false }
 func (*log) LastHeard(string) time.Time                           { return time.Now() }
+func (*log) AskSnapshot()                                         {}
 func (*log) NextBoot() (uint64, error)                            { return 1, nil }
 func (*log) TransferLeadership(context.Context) error             { return nil }
 func (l *log) FreshSnapshot(context.Context, uint64) (replicated.Snapshot, error) {
@@ -120,9 +121,9 @@ func (l *log) FreshSnapshot(context.Context, uint64) (replicated.Snapshot, error
 	if err != nil {
 		return replicated.Snapshot{}, err
 	}
-	defer frozen.Release()
+	defer frozen.Release(nil)
 	var b bytes.Buffer
-	_, err = frozen.WriteTo(&b)
+	err = frozen.Save(&b, nil)
 	return replicated.Snapshot{ReadCloser: io.NopCloser(&b), Cluster: "c", Index: l.CommitIndex(), Term: 1, SizeBytes: int64(b.Len())}, err
 }
 

@@ -2,10 +2,7 @@
 
 package arena
 
-import (
-	"context"
-	"sync/atomic"
-)
+import "sync/atomic"
 
 // Arena implements store.Chunks on the Go heap.
 type Arena struct{ lentBytes atomic.Int64 }
@@ -18,9 +15,6 @@ func (a *Arena) Alloc(sizeBytes int) []byte {
 	a.lentBytes.Add(int64(sizeBytes))
 	return make([]byte, sizeBytes)
 }
-
-// Seal implements store.Chunks.
-func (a *Arena) Seal([]byte) {}
 
 // Free implements store.Chunks.
 func (a *Arena) Free(chunk []byte) { a.lentBytes.Add(-int64(len(chunk))) }
@@ -36,6 +30,3 @@ func (a *Arena) Stats() Stats {
 
 // Close does nothing: the garbage collector does.
 func (a *Arena) Close() {}
-
-// Offload does nothing: everything stays in memory.
-func (a *Arena) Offload(context.Context, Offload) {}

@@ -5,7 +5,6 @@ package arena
 import (
 	"fmt"
 	"math/bits"
-	"os"
 	"slices"
 	"sync"
 
@@ -19,8 +18,8 @@ const (
 	regionBytes = 64 << 20
 	regionUnits = regionBytes / unitBytes
 
-	// blockBytesMax is the largest block that comes from a region; a larger one is a mapping of its own. Contents of messages are smaller.
-	blockBytesMax = regionBytes / 2
+	// blockBytesMax is the largest block that comes from a region; a larger one is a mapping of its own.
+	blockBytesMax = regionBytes / 4
 
 	chunkUnits    = store.ChunkBytes / unitBytes
 	warmChunksMax = 128
@@ -30,13 +29,9 @@ const (
 type Arena struct {
 	mu      sync.Mutex // guards all below
 	regions []*region
-	lent    map[*byte]*block // by first byte
-	warm    []*block         // freed chunks, still resident
+	lent    map[*byte]block // by first byte
+	warm    []block         // freed chunks, still resident
 	stats   Stats
-
-	seals  uint64
-	sealed []sealedBlock // in the order of their times
-	unused []unusedPart  // of files
 }
 
 // region is one mapping and a bit map of its lent (or warm) units.
@@ -44,7 +39,6 @@ type region struct {
 	memory []byte
 	used   [regionUnits / 64]uint64
 	free   int
-	file   *os.File // offloaded blocks lie in it where they lie in memory; nil before the first
 }
 
 // block is a run of units of a region, or a mapping of its own where region is nil.
@@ -52,12 +46,10 @@ type block struct {
 	region *region
 	memory []byte // whole units
 	unit   int
-	state  blockState
-	seal   uint64 // number of the present seal, or 0
 }
 
 // New returns an empty Arena. It maps nothing yet.
-func New() *Arena { return &Arena{lent: make(map[*byte]*block)} }
+func New() *Arena { return &Arena{lent: make(map[*byte]block)} }
 
 // Alloc implements store.Chunks. The memory is not zeroed. It panics when the operating system has no more: like the Go heap, the process
 // cannot go on.
@@ -83,10 +75,7 @@ func (a *Arena) Free(chunk []byte) {
 	}
 	delete(a.lent, &chunk[0])
 	a.stats.LentBytes -= int64(len(b.memory))
-	b.seal = 0
 	switch {
-	case b.state != inMemory:
-		a.freeOffloaded(b)
 	case b.region == nil:
 		a.unmap(b.memory)
 	case len(b.memory) == store.ChunkBytes && len(a.warm) < warmChunksMax:
@@ -120,20 +109,19 @@ func (a *Arena) Close() {
 	defer a.mu.Unlock()
 	for _, r := range a.regions {
 		a.unmap(r.memory)
-		r.file.Close() // nil is fine
 	}
 	for _, b := range a.lent { // order does not matter to the kernel
 		if b.region == nil {
 			a.unmap(b.memory)
 		}
 	}
-	a.regions, a.warm, a.sealed, a.lent, a.stats = nil, nil, nil, make(map[*byte]*block), Stats{}
+	a.regions, a.warm, a.lent, a.stats = nil, nil, make(map[*byte]block), Stats{}
 }
 
 // take finds a block of at least sizeBytes: a warm chunk, the first gap of a region, a new region.
-func (a *Arena) take(sizeBytes int) *block {
+func (a *Arena) take(sizeBytes int) block {
 	if sizeBytes > blockBytesMax {
-		return &block{memory: a.mmap((sizeBytes + unitBytes - 1) / unitBytes * unitBytes)}
+		return block{memory: a.mmap((sizeBytes + unitBytes - 1) / unitBytes * unitBytes)}
 	}
 	if n := len(a.warm); sizeBytes == store.ChunkBytes && n > 0 {
 		b := a.warm[n-1]
@@ -154,13 +142,12 @@ func (a *Arena) take(sizeBytes int) *block {
 }
 
 // giveBack returns a block's pages to the operating system and its units to the region; a region without blocks goes, unless it is the last.
-func (a *Arena) giveBack(b *block) {
+func (a *Arena) giveBack(b block) {
 	r := b.region
 	r.mark(b.unit, len(b.memory)/unitBytes)
 	if r.free == regionUnits && len(a.regions) > 1 {
 		a.regions = slices.DeleteFunc(a.regions, func(o *region) bool { return o == r })
 		a.unmap(r.memory)
-		a.abandon(r)
 		return
 	}
 	if err := unix.Madvise(b.memory, unix.MADV_DONTNEED); err != nil {
@@ -185,9 +172,9 @@ func (a *Arena) unmap(memory []byte) {
 }
 
 // take finds the first gap of that many units.
-func (r *region) take(units int) (*block, bool) {
+func (r *region) take(units int) (block, bool) {
 	if r.free < units {
-		return nil, false
+		return block{}, false
 	}
 	for from := 0; from+units <= regionUnits; {
 		from = r.nextFree(from)
@@ -195,11 +182,11 @@ func (r *region) take(units int) (*block, bool) {
 		if gap == units {
 			r.mark(from, -units)
 			to := (from + units) * unitBytes
-			return &block{region: r, memory: r.memory[from*unitBytes : to : to], unit: from}, true
+			return block{region: r, memory: r.memory[from*unitBytes : to : to], unit: from}, true
 		}
 		from += gap + 1
 	}
-	return nil, false
+	return block{}, false
 }
 
 // nextFree is the first free unit from a unit on, or regionUnits.

@@ -17,6 +17,7 @@ import (
 type Heap struct {
 	fixed   bool // GOMEMLIMIT is given: whoever set it knows better
 	set     int64
+	percent int // of growth between two collections; 0 where GOGC is given
 	samples []metrics.Sample
 	next    time.Time // no Collect before it
 }
@@ -35,7 +36,11 @@ const (
 // OpenHeap takes the heap over, unless GOMEMLIMIT is given.
 func OpenHeap() *Heap {
 	_, given := os.LookupEnv("GOMEMLIMIT")
-	return &Heap{fixed: given, samples: []metrics.Sample{{Name: totalBytes}, {Name: releasedBytes}, {Name: liveBytes}}}
+	percent := 100
+	if _, own := os.LookupEnv("GOGC"); own {
+		percent = 0
+	}
+	return &Heap{fixed: given, percent: percent, samples: []metrics.Sample{{Name: totalBytes}, {Name: releasedBytes}, {Name: liveBytes}}}
 }
 
 // Steer sets the heap's limit from what was just read.
@@ -50,6 +55,23 @@ func (h *Heap) Steer(u Usage, watermarkBytes int64) {
 		h.set = limit
 		debug.SetMemoryLimit(limit)
 	}
+}
+
+// Discount has the heap grow between two collections by what is alive beside the records of messages, which make no garbage and are not scanned: else each would take
+// twice its size.
+func (h *Heap) Discount(recordBytes int64) {
+	if h == nil || h.fixed || h.percent == 0 {
+		return
+	}
+	metrics.Read(h.samples)
+	if percent := growthPercent(int64(h.samples[2].Value.Uint64()), recordBytes); max(percent-h.percent, h.percent-percent) > h.percent/8 {
+		h.percent = percent
+		debug.SetGCPercent(percent) // stops the world
+	}
+}
+
+func growthPercent(liveBytes, recordBytes int64) int {
+	return int(min(max(100*max(liveBytes-recordBytes, 2*heapSpareBytes)/max(liveBytes, 1), 10), 100))
 }
 
 // heapLimit leaves the heap what the rest of the process does not use of the watermark. It is never so near to what is alive that collections follow on one

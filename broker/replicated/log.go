@@ -31,6 +31,8 @@ type Log interface {
 	CommitIndex() uint64
 	// FreshSnapshot opens a snapshot on this node's disk that holds every entry up to index, which Machine.Apply has had; it takes one where there is none.
 	FreshSnapshot(ctx context.Context, index uint64) (Snapshot, error)
+	// AskSnapshot has a snapshot taken soon, however short the log is. It does not block.
+	AskSnapshot()
 	// NextBoot draws a boot number, fsynced.
 	NextBoot() (uint64, error)
 
@@ -56,9 +58,9 @@ type Leadership struct {
 	Self bool // this node leads and may propose
 }
 
-// Snapshot is a snapshot on this node's disk, verified and open for reading. It may be replaced meanwhile: its file stays readable until Close.
+// Snapshot is a snapshot on this node's disk, verified and open for reading. It may be replaced meanwhile: its files stay readable until Close.
 type Snapshot struct {
-	io.ReadCloser        // what Frozen.WriteTo wrote
+	io.ReadCloser        // what Frozen.Save wrote, with its files (datafile.Opened.Pack)
 	Cluster       string // id
 	Index, Term   uint64 // of the last entry in it
 	SizeBytes     int64

@@ -3,6 +3,8 @@ package replicated
 import (
 	"context"
 	"io"
+
+	"github.com/triagemq/triagemq/broker/datafile"
 )
 
 // Machine is the replicated state machine that a log drives, on every node.
@@ -21,19 +23,22 @@ type State interface {
 	Freeze() (Frozen, error)
 	// Restore replaces the state by a snapshot. At a start (live is false) the old state stands on error, and an older snapshot is tried; a live one may give
 	// the old state up first, and its error ends the process, which finds the snapshot on disk at its next start.
-	Restore(r io.Reader, live bool) error
-	// LiveBytes estimates the size of a snapshot.
+	Restore(r io.Reader, files datafile.Folder, live bool) error
+	// LiveBytes estimates the size of a snapshot, SnapshotBytes what the next one has to write: less, where it shares files with the last.
 	LiveBytes() int64
+	SnapshotBytes() int64
 	// FeatureLevel is the level of what is in the log and in snapshots by now; it never goes down. A server whose program knows less cannot be a member.
 	FeatureLevel() uint32
 	// Known tells whether the state has seen a server: it was a member, if it is none now.
 	Known(server string) bool
 }
 
-// Frozen is a captured state. WriteTo runs beside Apply; Release is called once, after it.
+// Frozen is a captured state.
 type Frozen interface {
-	io.WriterTo
-	Release()
+	// Save writes it, beside Apply. It may put parts of it into files, unless that is nil.
+	Save(state io.Writer, files *datafile.Writer) error
+	// Release is called once, at the end. saved is nil unless the snapshot is durable; the folder stays until two newer ones are.
+	Release(saved *datafile.Folder)
 }
 
 // LevelError is what an error of a State wraps where only a newer program can go on.

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -29,7 +30,7 @@ const durableSyncEvery = time.Second
 // deleteChunk bounds the entries that one write deletes from a store that deletes them one by one, so that a large compaction stays within the write bound.
 const deleteChunk = 1024
 
-// LogStoreConfig says what a LogStore wraps. All fields but KeepFrom are required.
+// LogStoreConfig says what a LogStore wraps. All fields but KeepFrom and Covered are required.
 type LogStoreConfig struct {
 	// Inner is the store that holds the log, raft-wal or raft-boltdb. It stays the caller's to close, after the LogStore. Nobody else may write to it.
 	Inner raft.LogStore
@@ -44,6 +45,8 @@ type LogStoreConfig struct {
 	Fatal func(error)
 	// KeepFrom is the first entry that compaction leaves, whatever raft says; nil: it says. It is asked with writes held up, and must be quick.
 	KeepFrom func() uint64
+	// Covered is the last entry of the newest snapshot. The log before it is there for followers, may be a gigabyte, and only its end is checked at open.
+	Covered uint64
 }
 
 func (cfg LogStoreConfig) validate() error {
@@ -78,6 +81,7 @@ type LogStore struct {
 	dog       *watchdog
 	cache     *entryCache
 	keepFrom  func() uint64
+	checked   uint64 // the first entry that open has verified
 
 	writes      turn // serialises writers, so that the bookkeeping has the order of the disk; guards durable and closed
 	durable     *durableIndex
@@ -88,7 +92,7 @@ type LogStore struct {
 	done chan struct{}
 }
 
-// OpenLogStore checks the whole log against its checksums and the durable index, cuts a torn tail and returns the store, ready for use. Errors that wrap
+// OpenLogStore checks the log against its checksums and the durable index, cuts a torn tail and returns the store, ready for use. Errors that wrap
 // ErrDamaged mean that the data folder must not be used again. On error Inner is left open.
 func OpenLogStore(cfg LogStoreConfig) (*LogStore, error) {
 	if err := cfg.validate(); err != nil {
@@ -108,7 +112,7 @@ func OpenLogStore(cfg LogStoreConfig) (*LogStore, error) {
 	if m, ok := cfg.Inner.(raft.MonotonicLogStore); ok {
 		s.monotonic = m.IsMonotonic()
 	}
-	if err := s.recover(cfg.Dir); err != nil {
+	if err := s.recover(cfg.Dir, cfg.Covered); err != nil {
 		return nil, err
 	}
 	go s.syncDurable()
@@ -187,7 +191,11 @@ func (s *LogStore) readAgain(index uint64, out *raft.Log) error {
 	if !s.holds(index) {
 		return raft.ErrLogNotFound
 	}
-	if err := s.read(index, out); err != raft.ErrLogNotFound {
+	err := s.read(index, out)
+	if err != nil && index < s.checked { // a snapshot has it, and the next start would not find the damage either
+		return cmp.Or(s.dog.do("delete damaged log entries", func() error { return s.deletePrefix(index) }), raft.ErrLogNotFound)
+	}
+	if err != raft.ErrLogNotFound {
 		return err
 	}
 	return fmt.Errorf("%w: entry %d is missing between %d and %d", ErrCorrupt, index, s.first.Load(), s.last.Load())

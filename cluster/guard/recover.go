@@ -11,7 +11,7 @@ import (
 )
 
 // recover brings the log, the durable index and the fields of s into agreement, or reports ErrDamaged.
-func (s *LogStore) recover(dir string) error {
+func (s *LogStore) recover(dir string, covered uint64) error {
 	first, last, err := bounds(s.inner)
 	if err != nil {
 		return damageIfCorrupt(err)
@@ -20,6 +20,7 @@ func (s *LogStore) recover(dir string) error {
 	if err != nil {
 		return damageIfCorrupt(fmt.Errorf("guard: open the durable index: %w", err))
 	}
+	s.checked = s.checkFrom(first, min(covered, last))
 	if last, err = s.recoverTail(first, last, durable.index, existed); err == nil {
 		err = s.settle(dir, durable, last)
 	}
@@ -35,7 +36,20 @@ func (s *LogStore) recover(dir string) error {
 	return nil
 }
 
-// recoverTail verifies every entry and returns where the log ends once a torn tail is cut.
+// coveredBytes is how much open checks of the log that a snapshot covers: raft compares these entries with its leader's.
+const coveredBytes = 4 << 20
+
+// checkFrom finds the first entry that open checks. Those before it are checked when they are read.
+func (s *LogStore) checkFrom(first, covered uint64) uint64 {
+	from := max(first, covered)
+	var l raft.Log
+	for bytes := int64(0); from > first && bytes < coveredBytes && s.read(from, &l) == nil; from-- {
+		bytes += entrySize(&l)
+	}
+	return from
+}
+
+// recoverTail verifies the entries and returns where the log ends once a torn tail is cut.
 func (s *LogStore) recoverTail(first, last, durable uint64, existed bool) (uint64, error) {
 	if !existed && last != 0 {
 		return 0, fmt.Errorf("%w: the durable index is missing beside a log that ends at %d", ErrDamaged, last)
@@ -43,7 +57,7 @@ func (s *LogStore) recoverTail(first, last, durable uint64, existed bool) (uint6
 	if last < durable {
 		return 0, fmt.Errorf("%w: it ends at %d, %d was durable", ErrDamaged, last, durable)
 	}
-	bad, cause := s.firstBad(first, last)
+	bad, cause := s.firstBad(s.checked, last)
 	if cause == nil {
 		return last, nil
 	}

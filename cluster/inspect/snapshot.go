@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/guard"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -27,6 +28,8 @@ type Snapshot struct {
 	Bytes    int64    `json:"bytes"`
 	Servers  []Server `json:"servers"`
 	Verified bool     `json:"verified"` // its checksum was looked at, and fits
+
+	Files datafile.Folder `json:"-"`
 }
 
 // listSnapshots lists raft's snapshots, the newest first. One that is being reaped has lost files before its folder is gone: the list is then read again.
@@ -75,7 +78,8 @@ func inspectSnapshot(dir string, verify bool) (info Snapshot, err error) {
 	if err != nil {
 		return info, err
 	}
-	info = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size, Servers: serverInfos(meta.Configuration)}
+	files := datafile.Folder{Path: dir, Files: meta.Files}
+	info = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size + files.Bytes(), Files: files, Servers: serverInfos(meta.Configuration)}
 	if !verify {
 		return info, nil
 	}
@@ -89,6 +93,11 @@ func inspectSnapshot(dir string, verify bool) (info Snapshot, err error) {
 		return info, err
 	} else if n != meta.Size || !slices.Equal(sum.Sum(nil), meta.CRC) {
 		return info, fmt.Errorf("%w: the state does not match its checksum (%d bytes, %d were written)", guard.ErrCorrupt, n, meta.Size)
+	}
+	for _, file := range files.Files {
+		if err := files.Verify(file); err != nil {
+			return info, err
+		}
 	}
 	info.Verified = true
 	return info, nil

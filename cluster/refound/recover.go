@@ -1,7 +1,6 @@
 package refound
 
 import (
-	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -117,12 +116,12 @@ func (r *replay) restoreOne(meta *raft.SnapshotMeta) error {
 		return err
 	}
 	defer rc.Close()
-	b := bufio.NewReaderSize(rc, 256<<10)
-	index, err := storage.ReadHead(b)
+	source := storage.SourceOf(rc)
+	state, index, err := source.State()
 	if err != nil {
 		return err
 	}
-	if err := r.m.Restore(b); err != nil {
+	if err := r.m.Restore(state, source.Files.Folder); err != nil {
 		return err
 	}
 	r.applied = index

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/storage"
 )
@@ -33,6 +34,9 @@ import (
 // Open refuses a folder with a plan.
 const newFolder = "refounding"
 
+// Scratch is a name within the data folder under which the load of a Restore may keep files. They are removed before and after.
+const Scratch = "unpacked"
+
 // ErrNotEmpty is wrapped by Restore's error.
 var ErrNotEmpty = errors.New("cluster: the folder is not empty")
 
@@ -42,13 +46,13 @@ var ErrNothingToRecover = errors.New("cluster: nothing to recover")
 // Replica is a state machine outside a running node, for Restore and Recover. One goroutine calls it.
 type Replica interface {
 	// Restore replaces the state by a Machine's snapshot.
-	Restore(r io.Reader) error
+	Restore(r io.Reader, files datafile.Folder) error
 	// Apply applies an entry; an error leaves the state unusable.
 	Apply(index, term uint64, entry []byte) error
 	// Refound makes the state the first one of a new cluster, as if an entry at index had done it.
 	Refound(index uint64) error
-	// WriteTo writes a Machine's snapshot.
-	io.WriterTo
+	// Saver writes a Machine's snapshot.
+	storage.Saver
 }
 
 // Config says which folder becomes the first node of a new cluster.
@@ -117,7 +121,7 @@ func checkEmpty(dir string) error {
 		switch e.Name() {
 		case datadir.RefoundingPlan:
 			return nil
-		case "LOCK", "lost+found", datadir.RefoundingPlan + ".tmp":
+		case "LOCK", Scratch, "lost+found", datadir.RefoundingPlan + ".tmp":
 		default:
 			names = append(names, e.Name())
 		}
@@ -139,6 +143,7 @@ func refound(cfg *Config, kind string, m Replica, load func() (end, error)) (Res
 	if err := f.resume(kind); err != nil {
 		return Result{}, err
 	}
+	defer os.RemoveAll(f.file(Scratch))
 	if !f.plan.Built {
 		if err := f.prepare(kind, load); err != nil {
 			return Result{}, err
@@ -200,7 +205,10 @@ func (f *work) resume(kind string) error {
 
 // prepare loads the state, and makes the new parts from it.
 func (f *work) prepare(kind string, load func() (end, error)) error {
-	// Nothing is written before the source has been read whole: a backup may be damaged at its end.
+	if err := os.RemoveAll(f.file(Scratch)); err != nil {
+		return err
+	}
+	// Nothing else is written before the source has been read whole: a backup may be damaged at its end.
 	state, err := load()
 	if err != nil {
 		return err
@@ -253,7 +261,7 @@ func (f *work) writeSnapshot(to raft.SnapshotStore) error {
 	if err != nil {
 		return err
 	}
-	if err := storage.WriteState(context.Background(), sink, f.plan.Index, f.m); err != nil {
+	if _, err := storage.WriteState(context.Background(), sink, f.plan.Index, f.m); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return nil

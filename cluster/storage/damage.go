@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 	bolt "go.etcd.io/bbolt/errors"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/guard"
 )
@@ -26,7 +27,7 @@ func judgeDamage(err error) error {
 
 func isDamage(err error) bool {
 	for _, kind := range []error{
-		guard.ErrDamaged, guard.ErrCorrupt, types.ErrCorrupt, bolt.ErrInvalid, bolt.ErrVersionMismatch, bolt.ErrChecksum, io.EOF, io.ErrUnexpectedEOF,
+		datafile.ErrDamaged, guard.ErrDamaged, guard.ErrCorrupt, types.ErrCorrupt, bolt.ErrInvalid, bolt.ErrVersionMismatch, bolt.ErrChecksum, io.EOF, io.ErrUnexpectedEOF,
 		fs.ErrNotExist, fs.ErrExist, // a file that the others speak of, or speak not of
 	} {
 		if errors.Is(err, kind) {

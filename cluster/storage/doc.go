@@ -2,7 +2,7 @@
 // decides how much of the log is kept.
 //
 //   - Open (stores.go) opens all of them or none, and refuses a folder that has lost what its node confirmed or voted (damage.go).
-//   - Snapshots (snapshots.go, sink.go) are raft's own files with what raft's store of them lacks. What is in one begins with the head that format.go has.
+//   - Snapshots (snapshots.go, sink.go, source.go) are raft's own files with what raft's store of them lacks. What is in one begins with the head that format.go has.
 //   - Usage (usage.go, installs.go) says when a snapshot is due, and what stays of the log behind it.
 //
 // Package cluster opens the stores of a running node; others may open those of a stopped one, under its lock. What the entries and states mean is no matter here.

@@ -6,8 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/datafile"
 )
 
 // A snapshot begins with
@@ -23,20 +26,32 @@ const (
 	HeadBytes       = len(snapshotMagic) + 1 + 8
 )
 
-// WriteState writes a state, which holds the commands up to index, and completes the snapshot. It gives up when ctx ends.
-func WriteState(ctx context.Context, sink raft.SnapshotSink, index uint64, state io.WriterTo) error {
-	w := bufio.NewWriterSize(endingWriter{ctx, sink}, 256<<10)
+// Saver is a state that can be written, see replicated.Frozen.
+type Saver interface {
+	Save(state io.Writer, files *datafile.Writer) error
+}
+
+// WriteState writes a state, which holds the commands up to index, to what Snapshots.Create has returned, and completes the snapshot. It gives up when ctx ends, so that
+// a large snapshot does not hold up the end of the process.
+func WriteState(ctx context.Context, to raft.SnapshotSink, index uint64, state Saver) (*datafile.Folder, error) {
+	k := to.(*sink)
+	k.stopped = ctx.Err
+	w := bufio.NewWriterSize(k, 256<<10)
 	head := append([]byte(snapshotMagic), snapshotVersion)
 	if _, err := w.Write(binary.BigEndian.AppendUint64(head, index)); err != nil {
-		return err
+		return nil, err
 	}
-	if _, err := state.WriteTo(w); err != nil {
-		return err
+	if err := state.Save(w, k.files); err != nil {
+		k.store.note(err)
+		return nil, err
 	}
 	if err := w.Flush(); err != nil {
-		return err
+		return nil, err
 	}
-	return sink.Close()
+	if err := k.Close(); err != nil {
+		return nil, err
+	}
+	return &datafile.Folder{Path: filepath.Join(k.store.Path, k.meta.ID), Files: k.meta.Files}, nil
 }
 
 // ReadHead reads what precedes the Machine's bytes: the index of the last command in them.
@@ -49,17 +64,4 @@ func ReadHead(r io.Reader) (index uint64, err error) {
 		return 0, fmt.Errorf("not a snapshot of this version: header %x", head)
 	}
 	return binary.BigEndian.Uint64(head[len(snapshotMagic)+1:]), nil
-}
-
-// endingWriter fails once its context has ended, so that a large snapshot does not hold up the end of the process.
-type endingWriter struct {
-	ctx context.Context
-	w   io.Writer
-}
-
-func (e endingWriter) Write(b []byte) (int, error) {
-	if err := e.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return e.w.Write(b)
 }

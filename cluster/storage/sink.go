@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/datadir"
 )
 
@@ -32,14 +33,14 @@ func NewFile(path string) (File, error) {
 // sink writes a snapshot that this node takes, or is sent, as raft's FileSnapshotStore lists and opens it. Raft's own sink keeps its file open, and its folder,
 // where the disk is full: what was written takes the space that it lacked, for as long as the process lives.
 type sink struct {
-	store *Snapshots
-	meta  Description
-	dir   string // until it is complete
-	file  File
-	state steadyWriter
-	sum   uint32      // CRC32C of what was written
-	check hash.Hash64 // and what earlier releases look at
-	over  bool
+	store   *Snapshots
+	meta    Description
+	dir     string             // until it is complete
+	in      *datafile.Unpacker // to state and files
+	state   summedFile
+	files   *datafile.Writer
+	stopped func() error // why nothing more is to be written
+	over    bool
 }
 
 // Create is raft.SnapshotStore.
@@ -49,17 +50,18 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	}
 	id := fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixMilli())
 	k := &sink{
-		store: s, dir: filepath.Join(s.Path, id+unfinished), check: crc64.New(crc64.MakeTable(crc64.ECMA)),
+		store: s, dir: filepath.Join(s.Path, id+unfinished), state: summedFile{check: crc64.New(crc64.MakeTable(crc64.ECMA))}, stopped: func() error { return nil },
 		meta: Description{SnapshotMeta: raft.SnapshotMeta{Version: version, ID: id, Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex}},
 	}
+	k.files = datafile.NewWriter(k.dir, k.create)
+	k.in = datafile.NewUnpacker(&k.state, k.files)
 	err := os.Mkdir(k.dir, 0o755)
 	if err == nil {
-		k.file, err = s.NewFile(filepath.Join(k.dir, StateFile))
+		k.state.file, err = k.create(filepath.Join(k.dir, StateFile))
 	}
 	if err != nil {
 		return nil, k.abandon(err)
 	}
-	k.state = steadyWriter{w: io.MultiWriter(k.file, k.check), sync: func() error { return errors.Join(k.file.Sync(), s.room()) }}
 	return k, nil
 }
 
@@ -68,9 +70,7 @@ func (k *sink) ID() string { return k.meta.ID }
 
 // Write is raft.SnapshotSink.
 func (k *sink) Write(b []byte) (int, error) {
-	n, err := k.state.Write(b)
-	k.sum = crc32.Update(k.sum, castagnoli, b[:n])
-	k.meta.Size += int64(n)
+	n, err := k.in.Write(b)
 	k.store.note(err)
 	return n, err
 }
@@ -96,12 +96,12 @@ func (k *sink) Close() error {
 }
 
 func (k *sink) complete() error {
-	err := errors.Join(k.file.Sync(), k.file.Close())
-	k.file = nil
+	err := errors.Join(k.in.End(), k.files.Close(), k.state.file.Close())
+	k.state.file = nil
 	if err != nil {
 		return err
 	}
-	k.meta.CRC = k.check.Sum(nil)
+	k.meta.Size, k.meta.CRC, k.meta.Files = k.state.bytes, k.state.check.Sum(nil), k.files.Folder().Files
 	description, err := json.Marshal(&k.meta)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (k *sink) complete() error {
 	for _, f := range []struct {
 		name    string
 		content []byte
-	}{{descriptionFile, description}, {descriptionSum, []byte(hexSum(crc32.Checksum(description, castagnoli)))}, {stateSum, []byte(hexSum(k.sum))}} {
+	}{{descriptionFile, description}, {descriptionSum, []byte(hexSum(crc32.Checksum(description, castagnoli)))}, {stateSum, []byte(hexSum(k.state.sum))}} {
 		if err := k.write(f.name, f.content); err != nil {
 			return err
 		}
@@ -121,20 +121,59 @@ func (k *sink) complete() error {
 }
 
 func (k *sink) write(name string, content []byte) error {
-	f, err := k.store.NewFile(filepath.Join(k.dir, name))
+	f, err := k.create(filepath.Join(k.dir, name))
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(content)
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, f.Close())
+}
+
+// create makes a file that is durable once it is closed.
+func (k *sink) create(path string) (io.WriteCloser, error) {
+	f, err := k.store.NewFile(path)
+	if err != nil {
+		return nil, err
+	}
+	sync := func() error { return errors.Join(f.Sync(), k.store.room(), k.stopped()) }
+	return &sinkFile{steadyWriter: steadyWriter{w: f, sync: sync}, file: f, sink: k}, nil
+}
+
+type sinkFile struct {
+	steadyWriter
+	file File
+	sink *sink
+}
+
+func (f *sinkFile) Close() error {
+	if f.sink.over {
+		return f.file.Close()
+	}
+	return errors.Join(f.file.Sync(), f.file.Close())
+}
+
+// summedFile is the state's.
+type summedFile struct {
+	file  io.WriteCloser
+	bytes int64
+	sum   uint32      // CRC32C of what was written
+	check hash.Hash64 // and what earlier releases look at
+}
+
+func (f *summedFile) Write(b []byte) (int, error) {
+	n, err := f.file.Write(b)
+	f.bytes, f.sum = f.bytes+int64(n), crc32.Update(f.sum, castagnoli, b[:n])
+	f.check.Write(b[:n])
+	return n, err
 }
 
 // abandon leaves nothing behind.
 func (k *sink) abandon(cause error) error {
 	k.over = true
 	k.store.note(cause)
-	if k.file != nil {
-		k.file.Close() // what it says is of no more interest
+	k.files.Close() // what they say is of no more interest
+	if k.state.file != nil {
+		k.state.file.Close()
 	}
 	return errors.Join(cause, os.RemoveAll(k.dir))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/guard"
 )
 
@@ -93,6 +94,14 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return kept, err
 }
 
+// newestIndex is the last entry of the newest snapshot, 0 where none is known.
+func (s *Snapshots) newestIndex() uint64 {
+	if list, _ := s.List(); len(list) > 0 {
+		return list[0].Index
+	}
+	return 0
+}
+
 // checkDescription returns what is known to be wrong with a snapshot, its description checked anew.
 func (s *Snapshots) checkDescription(id string) error {
 	s.mu.Lock()
@@ -132,9 +141,9 @@ func (s *Snapshots) condemn(id string, cause error) {
 	s.atRead()
 }
 
-// Open is raft.SnapshotStore. It reads the snapshot once for its checksum and returns it from the beginning.
+// Open is raft.SnapshotStore. It reads the state once for its checksum and returns a *Source.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, source, err := s.verified(id)
+	meta, source, err := s.source(id)
 	if _, gone := os.Stat(filepath.Join(s.Path, id)); err != nil && errors.Is(gone, os.ErrNotExist) {
 		return nil, nil, err // reaped since it was listed
 	}
@@ -155,40 +164,57 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, source, nil
 }
 
+// source opens state and data files. The size is that of the stream of both.
+func (s *Snapshots) source(id string) (*raft.SnapshotMeta, *Source, error) {
+	dir := filepath.Join(s.Path, id)
+	meta, err := ReadDescription(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	state, err := s.verified(id, meta.Size)
+	if err != nil {
+		return nil, nil, err
+	}
+	files, err := datafile.Folder{Path: dir, Files: meta.Files}.Open()
+	if err != nil {
+		return nil, nil, errors.Join(err, state.Close())
+	}
+	source := &Source{Files: files, store: s, id: id, state: state, stateBytes: meta.Size}
+	source.Reader, meta.Size = files.Pack(state, meta.Size)
+	return &meta.SnapshotMeta, source, nil
+}
+
 // stateSum is the file with the CRC32C of state.bin, 8 hexadecimal digits.
 const stateSum = "summed"
 
 // verified opens a snapshot whose state matches its checksum: the one that processors compute, where it is there. Raft's own, a CRC-64, takes five times as long and more, and
 // a node that is sent a snapshot would wait for it twice more: at the sender, and again before it restores what it has just summed up.
-func (s *Snapshots) verified(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s *Snapshots) verified(id string, sizeBytes int64) (io.ReadCloser, error) {
 	dir := filepath.Join(s.Path, id)
 	want, err := os.ReadFile(filepath.Join(dir, stateSum))
 	if errors.Is(err, os.ErrNotExist) {
-		return s.FileSnapshotStore.Open(id) // of a release that wrote none
+		_, state, err := s.FileSnapshotStore.Open(id) // of a release that wrote none
+		return state, err
 	}
 	if err != nil {
-		return nil, nil, err
-	}
-	meta, err := ReadDescription(dir)
-	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	state, err := os.Open(filepath.Join(dir, StateFile))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	sum := crc32.New(castagnoli)
 	n, err := io.CopyBuffer(struct{ io.Writer }{sum}, struct{ io.Reader }{state}, make([]byte, 256<<10))
-	if err == nil && (n != meta.Size || hexSum(sum.Sum32()) != string(want)) {
-		err = fmt.Errorf("the state does not match its checksum (%d bytes, %d were written)", n, meta.Size)
+	if err == nil && (n != sizeBytes || hexSum(sum.Sum32()) != string(want)) {
+		err = fmt.Errorf("the state does not match its checksum (%d bytes, %d were written)", n, sizeBytes)
 	}
 	if err == nil {
 		_, err = state.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, state.Close())
+		return nil, errors.Join(err, state.Close())
 	}
-	return &meta.SnapshotMeta, state, nil
+	return state, nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -232,10 +258,11 @@ func (s *Snapshots) remove(id string) {
 	}
 }
 
-// Description is what raft's file store writes beside a state.
+// Description is what raft's file store writes beside a state, and the data files. Size and CRC are those of the state alone.
 type Description struct {
 	raft.SnapshotMeta
-	CRC []byte
+	CRC   []byte
+	Files []datafile.File `json:",omitempty"`
 }
 
 // ReadDescription reads that of the snapshot in a folder.

@@ -70,9 +70,12 @@ func (s *Stores) openEach(cfg *Config) error {
 	if cfg.Measured != nil {
 		inner = cfg.Measured(inner)
 	}
+	if s.Snapshots, err = openSnapshots(cfg.Dir.Path, cfg.Logger.Named("snapshot")); err != nil {
+		return fmt.Errorf("opening snapshots: %w", err)
+	}
 	s.Logs, err = guard.OpenLogStore(guard.LogStoreConfig{
 		Inner: inner, Dir: cfg.Dir.File("log"), WriteBound: cfg.WriteBound, CacheBytes: cfg.CacheBytes, Fatal: cfg.Fatal,
-		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) },
+		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) }, Covered: s.Snapshots.newestIndex(),
 	})
 	if err != nil {
 		return fmt.Errorf("checking the raft log: %w", err)
@@ -83,10 +86,10 @@ func (s *Stores) openEach(cfg *Config) error {
 		return fmt.Errorf("opening raft's vote: %w", err)
 	}
 	s.Stable = guard.NewStableStore(vote, cfg.WriteBound, cfg.Fatal)
-	if s.Snapshots, err = openSnapshots(cfg.Dir.Path, cfg.Logger.Named("snapshot")); err != nil {
-		return fmt.Errorf("opening snapshots: %w", err)
-	}
 	s.Snapshots.reach, s.Snapshots.atRead, s.Snapshots.room = s.Logs.FirstIndex, cfg.Usage.Ask, cfg.roomForLog
+	if s.Snapshots.Damage() != nil {
+		cfg.Usage.Ask()
+	}
 	if err := errors.Join(s.checkVote(), s.checkSnapshots()); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 // Usage knows how many bytes were applied, when, and up to which index, and with that when a snapshot is due and what of the log stays behind it.
 //
 // Raft counts entries, and an entry is anything from 100 bytes to 32 MiB. So its own policy is off, and this one counts bytes: a snapshot is taken when more
-// than the larger of a threshold and the size of the state was applied since the last, each entry counted as entryCost more than it has, which bounds both the time of a
+// than the larger of a threshold and what it would write was applied since the last, each entry counted as entryCost more than it has, which bounds both the time of a
 // restart and the share of writing that snapshots take. Behind it stays the least of a time of traffic and a number of bytes, for a follower that was away for seconds: an
 // install would disconnect its clients. Raft knows nothing of that: the log store spares those entries when raft compacts it.
 //
@@ -26,9 +26,9 @@ type Usage struct {
 	mu      sync.Mutex // guards what follows
 	since   int64      // bytes applied since the last snapshot, with entryCost for each entry
 	forced  bool       // one was asked for, whatever was applied
-	asked   int64      // since, when LiveBytes was asked last
+	asked   int64      // since, when Machine.SnapshotBytes was asked last
 	live    int64      // its answer
-	before  int64      // its answer at the last snapshot
+	before  int64      // size of the state at the last snapshot
 	total   int64      // bytes applied in this process
 	samples []usageSample
 }
@@ -52,6 +52,8 @@ const (
 	entryCost      = 2 << 10
 	sampleBytes    = 1 << 20
 	sampleInterval = time.Second
+
+	backlogPatience = 60 // times the trailing time
 )
 
 // Add counts an applied entry. liveBytes is asked about once per sampleBytes, on the apply goroutine.
@@ -99,8 +101,11 @@ func (u *Usage) forgetLocked(now time.Time) {
 	u.samples = append(u.samples[:0], u.samples[old:]...)
 }
 
+// beyondLocked lets a follower be away for longer where there is a backlog: what it missed is less to send than a snapshot.
 func (u *Usage) beyondLocked(s usageSample, now time.Time) bool {
-	return now.Sub(s.at) > u.trailingTime || u.total-s.total > u.trailingBytes
+	missed := u.total - s.total
+	backlog := u.before > u.threshold && missed < u.before && now.Sub(s.at) <= backlogPatience*u.trailingTime
+	return missed > u.trailingBytes || now.Sub(s.at) > u.trailingTime && !backlog
 }
 
 // Frozen starts counting anew: what was applied so far is in a snapshot of a state of that size, as the Machine estimates it.

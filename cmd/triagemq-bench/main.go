@@ -42,6 +42,7 @@ type options struct {
 	bodyBytes  int
 	rate       int
 	messages   int
+	memoryMiB  int64
 	browsers   int
 	kills      int
 	terms      int
@@ -73,6 +74,7 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.bodyBytes, "body", 1024, "body `bytes`")
 	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, install, failover: messages per second in all")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, install: `number` of messages")
+	fs.Int64Var(&o.memoryMiB, "memory", 0, "`MiB` that each node may use, in a control group of its own (needs root); 0 = no limit")
 	fs.IntVar(&o.browsers, "browsers", 1, "browse: `number` of people who search at a time")
 	fs.IntVar(&o.kills, "kills", 50, "failover: how `often` the leader gets SIGKILL")
 	fs.IntVar(&o.terms, "terms", 50, "failover: how `often` it gets SIGTERM")
@@ -97,7 +99,7 @@ func run(ctx context.Context, args []string) error {
 	if _, ok := clients[o.client]; !ok {
 		return fmt.Errorf("--client %q: want amqp091, sdk or lean", o.client)
 	}
-	if o.publishers < 1 || o.consumers < 1 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
+	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
 		return errors.New("numbers must be positive, --body at least 8 and --window at most 65535")
 	}
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {
@@ -116,7 +118,16 @@ func withCluster(ctx context.Context, o options, f func(context.Context, *harnes
 	if err != nil {
 		return err
 	}
-	c, err := harness.Open(harness.Config{Binary: binary, Dir: dir, Nodes: 3, Args: append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)})
+	var hosts []harness.Host
+	for k := 1; k <= 3 && o.memoryMiB > 0; k++ {
+		group, err := harness.OpenCgroup(fmt.Sprintf("n%d", k), o.memoryMiB<<20)
+		if err != nil {
+			return err
+		}
+		defer group.Close()
+		hosts = append(hosts, group.Host())
+	}
+	c, err := harness.Open(harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: 3, Args: append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)})
 	if err != nil {
 		return err
 	}

@@ -55,8 +55,6 @@ func (r *recycler) Alloc(sizeBytes int) []byte {
 	return make([]byte, sizeBytes)
 }
 
-func (*recycler) Seal([]byte) {}
-
 func (r *recycler) Free(chunk []byte) { r.free = append(r.free, chunk) }
 
 // BenchmarkMessage is the life of a message of 1 KiB: put, push, take, remove, one at a time in an empty queue.

@@ -290,7 +290,7 @@ func (c *checker) messages() {
 func (c *checker) chunks() {
 	s := c.s
 	recount := make([]chunk, len(s.contents.chunks))
-	var contentBytes, heldBytes int64
+	var contentBytes, heldBytes, mappedBytes int64
 	for p := range s.messages.meta {
 		for _, slot := range s.messages.meta[p].appendSlots(nil, uint32(p)) {
 			r := s.messages.at(slot)
@@ -302,11 +302,18 @@ func (c *checker) chunks() {
 	}
 	for number := range s.contents.chunks {
 		k := &s.contents.chunks[number]
-		heldBytes += int64(len(k.data))
+		if k.inFile() {
+			mappedBytes += int64(len(k.data))
+		} else {
+			heldBytes += int64(len(k.data))
+		}
 		c.chunk(uint32(number), k, &recount[number])
 	}
 	for _, data := range s.contents.retired {
 		heldBytes += int64(len(data))
+	}
+	if mappedBytes != s.contents.mappedBytes {
+		c.fault("%d bytes of chunks lie in files, the count is %d", mappedBytes, s.contents.mappedBytes)
 	}
 	if contentBytes != s.contents.contentBytes || heldBytes != s.contents.heldBytes {
 		c.fault("%d bytes of contents in %d of chunks, the counts are %d and %d", contentBytes, heldBytes, s.contents.contentBytes, s.contents.heldBytes)

@@ -8,7 +8,6 @@ const ChunkBytes = 256 << 10
 // Chunks lends memory for message contents.
 type Chunks interface {
 	Alloc(sizeBytes int) []byte // zeroed or not; len == sizeBytes
-	Seal(chunk []byte)          // nobody writes to it any more; it is read until Free
 	Free(chunk []byte)
 }
 
@@ -18,25 +17,11 @@ type HeapChunks struct{}
 // Alloc implements Chunks.
 func (HeapChunks) Alloc(sizeBytes int) []byte { return make([]byte, sizeBytes) }
 
-// Seal implements Chunks.
-func (HeapChunks) Seal([]byte) {}
-
 // Free implements Chunks.
 func (HeapChunks) Free([]byte) {}
 
 // Every content in a chunk follows a header, so that Compact finds the message that owns it: message slot and content length, 32 bits each.
 const contentHeaderBytes = 8
-
-// scanCostBytes is what Compact charges its budget for looking at a header: many small dead contents must not make a call long.
-const scanCostBytes = 16
-
-// Compact leaves that much dead memory in sparse chunks alone, or a quarter of the live bytes where that is more. Every chunk of a queue
-// that drains in order is sparse for a while before it is gone by itself; to move its contents just before they die would be for nothing.
-const sparseDeadMin = 32 * ChunkBytes
-
-// suspectAge is how many chunks are sealed after one until its contents are checked when they are read: Chunks may have it on a disk by then, and a message that
-// was damaged there must not be delivered.
-const suspectAge = 64
 
 const noChunk = ^uint32(0)
 
@@ -58,10 +43,9 @@ type contents struct {
 
 	retired [][]byte // no longer used, but a Frozen view may read them: freed at Thaw
 
-	seals uint32 // chunks sealed so far
-
 	contentBytes int64 // live, without headers
 	heldBytes    int64 // from source, retired included
+	mappedBytes  int64 // of chunks that lie in files
 	epoch        uint32
 	barrier      uint32 // chunks born before this epoch are pinned; 0 for none
 }
@@ -73,7 +57,9 @@ type chunk struct {
 	contents uint32 // live contents
 	scanned  uint32 // Compact has dealt with what is below
 	epoch    uint32 // of birth
-	seal     uint32 // its number among those that were sealed, from 1; 0 while it is open
+
+	block   Block // where data lies, if it is part of a file and not from Chunks
+	damaged bool  // in that file: its headers say nothing, and it waits for Rewrite
 
 	sparse     bool
 	next, prev uint32 // sparse neighbours, or noChunk
@@ -83,8 +69,7 @@ func newContents(source Chunks) contents {
 	return contents{source: source, fresh: noChunk, moved: noChunk, sparseFirst: noChunk, sparseLast: noChunk, deadMin: sparseDeadMin, epoch: 1}
 }
 
-// reserve makes room for a content of sizeBytes, in the chunk open for its kind (&c.fresh or &c.moved), and writes the header. Once the content is written too,
-// the caller says so to written.
+// reserve makes room for a content of sizeBytes, in the chunk open for its kind (&c.fresh or &c.moved), and writes the header.
 func (c *contents) reserve(open *uint32, owner Message, sizeBytes int) (number, offset uint32, content []byte) {
 	need := uint32(sizeBytes + contentHeaderBytes)
 	if need > ChunkBytes/4 {
@@ -107,25 +92,6 @@ func (c *contents) reserve(open *uint32, owner Message, sizeBytes int) (number, 
 	return number, offset, b[contentHeaderBytes:]
 }
 
-// written closes the chunk of a large content, which has it for itself.
-func (c *contents) written(number uint32) {
-	if number != c.fresh && number != c.moved {
-		c.sealChunk(number)
-	}
-}
-
-func (c *contents) sealChunk(number uint32) {
-	c.seals++
-	c.chunks[number].seal = c.seals
-	c.source.Seal(c.chunks[number].data)
-}
-
-// suspect tells whether a chunk may have been on a disk since it was written.
-func (c *contents) suspect(number uint32) bool {
-	seal := c.chunks[number].seal
-	return seal != 0 && c.seals-seal >= suspectAge
-}
-
 func (c *contents) content(number, offset, sizeBytes uint32) []byte {
 	from := offset + contentHeaderBytes
 	return c.chunks[number].data[from : from+sizeBytes : from+sizeBytes]
@@ -134,13 +100,9 @@ func (c *contents) content(number, offset, sizeBytes uint32) []byte {
 func (c *contents) replaceOpen(open *uint32) {
 	old := *open
 	*open = c.add(ChunkBytes)
-	if old == noChunk {
-		return
+	if old != noChunk {
+		c.review(old)
 	}
-	if c.chunks[old].contents > 0 {
-		c.sealChunk(old)
-	}
-	c.review(old)
 }
 
 func (c *contents) add(sizeBytes int) uint32 {
@@ -188,7 +150,9 @@ func (c *contents) review(number uint32) {
 	}
 }
 
-func (k *chunk) isSparse() bool { return int(k.live) < len(k.data)/2 }
+func (k *chunk) isSparse() bool { return int(k.live) < len(k.data)/2 && !k.damaged }
+
+func (k *chunk) inFile() bool { return k.block.File != 0 }
 
 func (k *chunk) deadBytes() int64 { return int64(len(k.data)) - int64(k.live) }
 
@@ -225,28 +189,45 @@ func (c *contents) drop(number uint32) {
 	if k.sparse {
 		c.unlistSparse(number)
 	}
-	if c.pinned(k) {
+	c.giveUp(k)
+	*k = chunk{}
+	c.vacant = append(c.vacant, number)
+}
+
+// giveUp lets a chunk's memory go.
+func (c *contents) giveUp(k *chunk) {
+	switch {
+	case k.inFile():
+		c.mappedBytes -= int64(len(k.data))
+	case c.pinned(k):
 		c.retired = append(c.retired, k.data)
-	} else {
+	default:
 		c.heldBytes -= int64(len(k.data))
 		c.source.Free(k.data)
 	}
-	*k = chunk{}
-	c.vacant = append(c.vacant, number)
 }
 
 // pinned tells whether a Frozen view may read the chunk.
 func (c *contents) pinned(k *chunk) bool { return k.epoch < c.barrier }
 
-// freeze pins the present chunks and returns their memory by number.
-func (c *contents) freeze() [][]byte {
+// frozenChunk is a chunk as a Frozen view has it.
+type frozenChunk struct {
+	data  []byte // the part that is used; nil where it has no contents
+	block Block
+	open  bool // more may be appended
+}
+
+// freeze pins the present chunks and returns them by number.
+func (c *contents) freeze() []frozenChunk {
 	c.epoch++
 	c.barrier = c.epoch
-	data := make([][]byte, len(c.chunks))
+	frozen := make([]frozenChunk, len(c.chunks))
 	for i := range c.chunks {
-		data[i] = c.chunks[i].data
+		if k := &c.chunks[i]; k.contents > 0 {
+			frozen[i] = frozenChunk{data: k.data[:k.used], block: k.block, open: uint32(i) == c.fresh || uint32(i) == c.moved}
+		}
 	}
-	return data
+	return frozen
 }
 
 func (c *contents) thaw() {
@@ -266,58 +247,9 @@ func (c *contents) thaw() {
 func (c *contents) freeAll() {
 	c.thaw()
 	for i := range c.chunks {
-		if c.chunks[i].data != nil {
+		if c.chunks[i].data != nil && !c.chunks[i].inFile() {
 			c.source.Free(c.chunks[i].data)
 		}
 	}
 	*c = newContents(c.source)
-}
-
-// Compact moves contents out of chunks that are less than half live, copying at most budgetBytes, while there is more dead memory in such
-// chunks than there may be. Call it between entries; it changes nothing observable. While a Frozen view exists it does nothing: the view
-// pins what would be freed. A budget below a quarter of ChunkBytes may be too small for the next content.
-func (s *Store) Compact(budgetBytes int) {
-	c := &s.contents
-	if c.barrier != 0 {
-		return
-	}
-	for budgetBytes > 0 && c.tooSparse() {
-		budgetBytes = s.evacuate(c.sparseFirst, budgetBytes)
-	}
-}
-
-func (c *contents) tooSparse() bool {
-	return c.sparseDead > max(c.deadMin, c.contentBytes/4)
-}
-
-// evacuate moves the contents of a sparse chunk until it is gone or the budget is too small, and returns the rest of the budget.
-func (s *Store) evacuate(number uint32, budgetBytes int) int {
-	c := &s.contents
-	for {
-		k := &c.chunks[number]
-		if k.scanned == k.used {
-			panic("store: a chunk counts contents that it does not have")
-		}
-		header := k.data[k.scanned:k.used]
-		m := Message(binary.LittleEndian.Uint32(header))
-		need := binary.LittleEndian.Uint32(header[4:]) + contentHeaderBytes
-		if s.residesAt(m, number, k.scanned) {
-			if budgetBytes < int(need) {
-				return 0
-			}
-			budgetBytes -= int(need)
-			last := k.contents == 1
-			k.scanned += need
-			s.move(m)
-			if last {
-				return budgetBytes
-			}
-		} else {
-			k.scanned += need
-			budgetBytes -= scanCostBytes
-			if budgetBytes <= 0 {
-				return 0
-			}
-		}
-	}
 }

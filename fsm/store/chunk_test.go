@@ -2,21 +2,19 @@ package store
 
 import (
 	"bytes"
-	"hash/crc32"
 	"math/rand/v2"
 	"testing"
 )
 
-// strictChunks poisons what is freed and knows what is lent: whoever reads freed memory, writes to what is sealed, frees twice or forgets is found.
+// strictChunks poisons what is freed and knows what is lent: whoever reads freed memory, frees twice or forgets is found.
 type strictChunks struct {
-	t      fataler
-	lent   map[*byte]int
-	sealed map[*byte]uint32 // with its checksum
-	bytes  int64
+	t     fataler
+	lent  map[*byte]int
+	bytes int64
 }
 
 func newStrictChunks(t fataler) *strictChunks {
-	return &strictChunks{t: t, lent: make(map[*byte]int), sealed: make(map[*byte]uint32)}
+	return &strictChunks{t: t, lent: make(map[*byte]int)}
 }
 
 func (c *strictChunks) Alloc(sizeBytes int) []byte {
@@ -26,18 +24,7 @@ func (c *strictChunks) Alloc(sizeBytes int) []byte {
 	return chunk
 }
 
-func (c *strictChunks) Seal(chunk []byte) {
-	if _, twice := c.sealed[&chunk[0]]; twice || c.lent[&chunk[0]] != len(chunk) {
-		c.t.Fatalf("a chunk of %d bytes is sealed that is not lent, or was sealed before", len(chunk))
-	}
-	c.sealed[&chunk[0]] = crc32.Update(0, castagnoli, chunk)
-}
-
 func (c *strictChunks) Free(chunk []byte) {
-	if was, sealed := c.sealed[&chunk[0]]; sealed && crc32.Update(0, castagnoli, chunk) != was {
-		c.t.Fatalf("a chunk of %d bytes was written to after it was sealed", len(chunk))
-	}
-	delete(c.sealed, &chunk[0])
 	if c.lent[&chunk[0]] != len(chunk) {
 		c.t.Fatalf("a chunk of %d bytes is freed that was lent with %d", len(chunk), c.lent[&chunk[0]])
 	}
@@ -214,20 +201,4 @@ func TestDiscardDuringFreeze(t *testing.T) {
 	s.Thaw(f)
 	chunks.checkEmpty()
 	mustPanic(t, "WriteTo after Thaw", func() { f.WriteTo(&got) })
-}
-
-// TestDamageIsNotDelivered: a bit that flips in a chunk that Chunks may have had on a disk is found when the message is read.
-func TestDamageIsNotDelivered(t *testing.T) {
-	s := New(HeapChunks{})
-	put := func() Message { return s.Put(Content{Body: make([]byte, 1000)}) }
-	first := put()
-	for !s.contents.suspect(s.messages.at(uint32(first)).chunk) {
-		put()
-	}
-	s.Content(first).Body[500] ^= 4
-	mustPanic(t, "Content of a damaged message", func() { s.Content(first) })
-	large := s.Put(Content{Body: make([]byte, ChunkBytes)})
-	if k := s.contents.chunks[s.messages.at(uint32(large)).chunk]; k.seal == 0 {
-		t.Error("the chunk of a large content was not sealed")
-	}
 }

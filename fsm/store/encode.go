@@ -86,16 +86,24 @@ func (e *encoder) queue(entries []Entry) {
 }
 
 func (e *encoder) entry(r *entryRecord, indexBefore uint64) {
-	f := e.f
+	b := binary.AppendUvarint(e.scratch[:0], r.index-indexBefore)
 	number := e.numbers[r.message]
-	flags := r.flags()
+	if number == 0 {
+		e.contents++
+		e.numbers[r.message] = e.contents
+		e.content(e.f.appendEntry(b, r, flagContent), e.f.messages.at(uint32(r.message)))
+		return
+	}
+	e.scratch = binary.AppendUvarint(e.f.appendEntry(b, r, 0), uint64(number-1))
+	e.out.write(e.scratch)
+}
+
+// appendEntry appends an entry from its ordinal up to its hold or delay.
+func (f *Frozen) appendEntry(b []byte, r *entryRecord, flags byte) []byte {
+	flags |= r.flags()
 	if r.place == placeDelayed && f.delays.at(r.hold).AloneMillis != 0 {
 		flags |= flagSuspect
 	}
-	if number == 0 {
-		flags |= flagContent
-	}
-	b := binary.AppendUvarint(e.scratch[:0], r.index-indexBefore)
 	b = binary.AppendUvarint(b, uint64(r.ordinal))
 	b = append(b, flags, r.priority)
 	b = binary.AppendUvarint(b, uint64(r.deliveries))
@@ -116,15 +124,7 @@ func (e *encoder) entry(r *entryRecord, indexBefore uint64) {
 			b = binary.AppendUvarint(b, uint64(d.AloneMillis))
 		}
 	}
-	if number == 0 {
-		e.contents++
-		e.numbers[r.message] = e.contents
-		e.content(b, f.messages.at(uint32(r.message)))
-		return
-	}
-	b = binary.AppendUvarint(b, uint64(number-1))
-	e.scratch = b
-	e.out.write(b)
+	return b
 }
 
 // flags are those that the record alone decides.
@@ -147,13 +147,17 @@ func (r *entryRecord) flags() (flags byte) {
 	return flags
 }
 
+// appendTo appends the lengths and the checksum.
+func (r *messageRecord) appendTo(b []byte) []byte {
+	b = append(b, r.exchangeBytes, r.keyBytes)
+	b = binary.AppendUvarint(b, uint64(r.propertiesBytes))
+	b = binary.AppendUvarint(b, uint64(r.bodyBytes))
+	return binary.BigEndian.AppendUint32(b, r.crc)
+}
+
 func (e *encoder) content(b []byte, m *messageRecord) {
-	b = append(b, m.exchangeBytes, m.keyBytes)
-	b = binary.AppendUvarint(b, uint64(m.propertiesBytes))
-	b = binary.AppendUvarint(b, uint64(m.bodyBytes))
-	b = binary.BigEndian.AppendUint32(b, m.crc)
-	e.scratch = b
-	e.out.write(b)
+	e.scratch = m.appendTo(b)
+	e.out.write(e.scratch)
 	content := e.f.content(m)
 	if crc32.Update(0, castagnoli, content) != m.crc && e.out.err == nil {
 		e.out.err = fmt.Errorf("store: a content of %d bytes in memory does not match its checksum", len(content))
@@ -165,10 +169,12 @@ func (e *encoder) end() {
 	b := append(e.scratch[:0], tagEnd)
 	b = binary.AppendUvarint(b, uint64(e.f.entriesLive))
 	b = binary.AppendUvarint(b, uint64(e.contents))
-	b = binary.BigEndian.AppendUint64(b, e.f.digest.Hi)
-	b = binary.BigEndian.AppendUint64(b, e.f.digest.Lo)
-	e.out.write(b)
+	e.out.write(appendDigest(b, e.f.digest))
 	e.out.flush()
+}
+
+func appendDigest(b []byte, d Digest) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, d.Hi), d.Lo)
 }
 
 func appendHold(b []byte, h *Hold) []byte {
@@ -209,8 +215,8 @@ func (f *Frozen) compareIDs(a, b Entry) int {
 // eachEntry visits the entries in slot order.
 func (f *Frozen) eachEntry(do func(e Entry, r *entryRecord)) {
 	slots := make([]uint32, 0, pageRecords)
-	for p := range f.used {
-		slots = appendSlots(slots[:0], uint32(p), &f.used[p])
+	for p := range f.entries.used {
+		slots = appendSlots(slots[:0], uint32(p), &f.entries.used[p])
 		for _, slot := range slots {
 			do(Entry(slot), f.entries.at(slot))
 		}

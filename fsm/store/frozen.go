@@ -6,13 +6,13 @@ type Frozen struct {
 	entries  frozenSlab[entryRecord]
 	holds    frozenSlab[holdRecord]
 	delays   frozenSlab[Delay]
-	used     [][pageWords]uint64 // which entries exist, by page
-	chunks   [][]byte            // by number
-	queues   []uint64            // serials, by slot
+	chunks   []frozenChunk // by number
+	queues   []uint64      // serials, by slot
 
 	entriesLive  int
 	messageSlots int
 	digest       Digest
+	saved        bool // Save has come to its end
 	thawed       bool
 }
 
@@ -27,15 +27,11 @@ func (s *Store) Freeze() *Frozen {
 		entries:      s.entries.freeze(),
 		holds:        s.holds.freeze(),
 		delays:       s.delays.freeze(),
-		used:         make([][pageWords]uint64, len(s.entries.meta)),
 		chunks:       s.contents.freeze(),
 		queues:       append([]uint64(nil), s.queueSerials...),
 		entriesLive:  s.entries.live,
 		messageSlots: len(s.messages.pages) * pageRecords,
 		digest:       s.digest,
-	}
-	for p := range s.entries.meta {
-		f.used[p] = s.entries.meta[p].used
 	}
 	s.frozen = f
 	return f
@@ -61,5 +57,5 @@ func (s *Store) Thaw(f *Frozen) {
 // content returns a message's parts in one slice.
 func (f *Frozen) content(r *messageRecord) []byte {
 	from := r.offset + contentHeaderBytes
-	return f.chunks[r.chunk][from : from+r.sizeBytes()]
+	return f.chunks[r.chunk].data[from : from+r.sizeBytes()]
 }

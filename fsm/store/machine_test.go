@@ -39,6 +39,7 @@ type replica struct {
 	messages map[int]Message // by number of the content
 	entries  map[key]Entry
 	junk     []Message
+	disk     memoryFiles
 }
 
 type key struct {
@@ -356,8 +357,11 @@ func (m *machine) thaw() {
 	if !bytes.Equal(m.written(f.view), f.bytes) {
 		m.t.Fatalf("a frozen view has changed")
 	}
+	loaded := m.saved(m.plain, f.view, f.model)
+	m.compare(loaded, f.model)
+	loaded.s.Discard()
 	m.plain.s.Thaw(f.view)
-	r := m.restored(f.bytes, f.model)
+	r := m.restored(f.bytes, nil, f.model)
 	if r.s.Digest() != f.digest {
 		m.t.Fatalf("the digest after Restore is %x, not %x", r.s.Digest(), f.digest)
 	}
@@ -370,11 +374,14 @@ func (m *machine) restoreNoisy() {
 	if len(m.model.puts) > 0 {
 		return
 	}
-	view := m.noisy.s.Freeze()
-	b := m.written(view)
-	m.noisy.s.Thaw(view)
-	m.noisy.s.Discard()
-	m.noisy = m.restored(b, m.model)
+	old, view := m.noisy, m.noisy.s.Freeze()
+	if m.choose(2) == 0 {
+		m.noisy = m.restored(m.written(view), nil, m.model)
+	} else {
+		m.noisy = m.saved(old, view, m.model)
+	}
+	old.s.Thaw(view)
+	old.s.Discard()
 }
 
 func (m *machine) written(view *Frozen) []byte {
@@ -387,9 +394,9 @@ func (m *machine) written(view *Frozen) []byte {
 }
 
 // restored reads a snapshot and finds out which slots stand for what.
-func (m *machine) restored(b []byte, want *model) *replica {
+func (m *machine) restored(b []byte, files Files, want *model) *replica {
 	in := bytes.NewReader(append(b[:len(b):len(b)], "more"...))
-	s, err := Restore(m.chunks, in)
+	s, err := Load(m.chunks, files, in)
 	if err != nil {
 		m.t.Fatalf("Restore: %v", err)
 	}

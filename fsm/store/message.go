@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"hash/crc32"
 )
 
@@ -77,7 +76,6 @@ func (s *Store) Put(c Content) Message {
 	n += copy(b[n:], c.Properties)
 	copy(b[n:], c.Body)
 	r.crc = crc32.Update(0, castagnoli, b)
-	s.contents.written(r.chunk)
 	*s.messages.mut(uint32(m)) = r
 	return m
 }
@@ -92,11 +90,11 @@ func (s *Store) Release(m Message) {
 	s.unref(m, r)
 }
 
-// Content returns the content of a live message. It panics where memory or disk have damaged it: a restart gets it back from the snapshot and the log.
+// Content returns the content of a live message. One that has changed in its file is never returned: it panics, see AsChanged.
 func (s *Store) Content(m Message) Content {
 	r, b := s.content(m)
-	if s.contents.suspect(r.chunk) && crc32.Update(0, castagnoli, b) != r.crc {
-		panic(fmt.Sprintf("store: a message of %d bytes has changed while it waited: this node's memory or disk is damaged", len(b)))
+	if s.contents.chunks[r.chunk].inFile() && crc32.Update(0, castagnoli, b) != r.crc {
+		panic(s.changed(r))
 	}
 	return r.split(b)
 }
@@ -134,13 +132,12 @@ func (s *Store) residesAt(m Message, chunk, offset uint32) bool {
 	return r.chunk == chunk && r.offset == offset
 }
 
-// move copies a content to where long-lived ones are kept.
-func (s *Store) move(m Message) {
+// move puts a copy of its content, or of the same from elsewhere, where long-lived ones are kept.
+func (s *Store) move(m Message, content []byte) {
 	r := s.messages.mut(uint32(m))
 	size := r.sizeBytes()
 	chunk, offset, to := s.contents.reserve(&s.contents.moved, m, int(size))
-	copy(to, s.contents.content(r.chunk, r.offset, size))
-	s.contents.written(chunk)
+	copy(to, content)
 	old := r.chunk
 	r.chunk, r.offset = chunk, offset
 	s.contents.release(old, size)

@@ -2,7 +2,6 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
 	"hash/crc32"
 	"io"
 	"slices"
@@ -10,9 +9,18 @@ import (
 
 // Restore reads what WriteTo wrote into a new Store, and not a byte more. Memory is allocated for what has arrived, never for what a
 // length announces; damage is an error that wraps ErrDamaged.
-func Restore(c Chunks, r io.Reader) (*Store, error) {
+func Restore(c Chunks, r io.Reader) (*Store, error) { return Load(c, nil, r) }
+
+// Load is Restore for what Save wrote, too. Of the files it reads the records alone; the Store goes on using them for the contents.
+func Load(c Chunks, files Files, r io.Reader) (*Store, error) {
 	d := decoder{in: newSectionReader(r), s: New(c)}
-	if err := d.run(); err != nil {
+	var err error
+	if d.header() == streamVersionSaved {
+		err = (&loader{decoder: &d, files: files}).run()
+	} else {
+		err = d.run()
+	}
+	if err != nil {
 		d.s.Discard()
 		return nil, err
 	}
@@ -27,13 +35,9 @@ type decoder struct {
 }
 
 func (d *decoder) run() error {
-	d.header()
 	d.queues()
-	d.end()
-	if err := d.in.end(); err != nil {
-		return err
-	}
-	if err := d.relist(); err != nil {
+	d.totals()
+	if err := d.end(); err != nil {
 		return err
 	}
 	for _, m := range d.contents {
@@ -42,14 +46,15 @@ func (d *decoder) run() error {
 	return nil
 }
 
-func (d *decoder) header() {
+func (d *decoder) header() (version byte) {
 	d.buffer = d.in.appendTo(d.buffer[:0], len(streamMagic))
 	if string(d.buffer) != streamMagic {
 		d.in.fail(damaged("it is not a store's snapshot"))
 	}
-	if version := d.in.byte(); version != streamVersion {
-		d.in.fail(damaged("it has version %d, this program knows %d", version, streamVersion))
+	if version = d.in.byte(); version != streamVersion && version != streamVersionSaved {
+		d.in.fail(damaged("it has version %d, this program knows up to %d", version, streamVersionSaved))
 	}
+	return version
 }
 
 func (d *decoder) queues() {
@@ -87,69 +92,84 @@ func (d *decoder) queue(serial uint64) {
 }
 
 func (d *decoder) entry(q *Queue) {
-	in := d.in
-	id := ID{Index: q.last.Index + in.uvarint(), Ordinal: in.uvarint32()} // an index that overflows is out of order
-	flags, priority := in.byte(), in.byte()
-	deliveries, failures := in.uvarint32(), in.uvarint32()
-	lost := byte(0)
+	var x decodedEntry
+	x.read(d.in, q.last.Index+d.in.uvarint()) // an index that overflows is out of order
+	if q.pushed && !q.last.Less(x.id()) {
+		d.in.fail(damaged("an entry of queue %d is out of order", q.serial))
+	}
+	m, ok := d.message(x.flags)
+	if !ok || d.in.err != nil {
+		return
+	}
+	e := Entry(d.s.entries.alloc())
+	q.enlist(e, x.enter(q, e, m))
+}
+
+// decodedEntry is what appendEntry wrote.
+type decodedEntry struct {
+	entryRecord
+	flags byte
+	held  Hold
+	delay Delay
+}
+
+func (x *decodedEntry) read(in *sectionReader, index uint64) {
+	x.index, x.ordinal = index, in.uvarint32()
+	flags := in.byte()
+	x.flags, x.redelivered, x.priority = flags, flags&flagRedelivered != 0, in.byte()
+	x.deliveries, x.failures = in.uvarint32(), in.uvarint32()
 	if flags&flagLost != 0 {
-		if lost = in.byte(); lost == 0 {
+		if x.lost = in.byte(); x.lost == 0 {
 			in.fail(damaged("an entry has no number where one is announced"))
 		}
 	}
-	placement := Placement{Priority: priority}
 	if flags&flagExpires != 0 {
-		placement.ExpiresMillis = d.varint()
+		x.expires = in.varint()
 	}
-	var hold Hold
 	switch {
 	case flags&flagHeld != 0:
-		hold = d.hold()
+		x.held = Hold{Channel: in.uvarint(), Consumer: in.uvarint(), Tag: in.uvarint(), Delivery: in.uvarint(), SinceMillis: in.varint()}
 	case flags&flagDelayed != 0:
-		placement.Delay = Delay{DueMillis: d.varint(), Delivery: in.uvarint()}
+		x.delay = Delay{DueMillis: in.varint(), Delivery: in.uvarint()}
 		if flags&flagSuspect != 0 {
-			placement.Delay.AloneMillis = int64(in.uvarint())
+			x.delay.AloneMillis = int64(in.uvarint())
 		}
 	}
 	switch {
-	case q.pushed && !q.last.Less(id):
-		in.fail(damaged("an entry of queue %d is out of order", q.serial))
 	case flags&^flagsKnown != 0 || flags&flagHeld != 0 && flags&flagDelayed != 0:
 		in.fail(damaged("an entry has the flags %#x", flags))
-	case (flags&flagExpires != 0) != (placement.ExpiresMillis != 0) || (flags&flagDelayed != 0) != (placement.Delay.DueMillis != 0):
+	case (flags&flagExpires != 0) != (x.expires != 0) || (flags&flagDelayed != 0) != (x.delay.DueMillis != 0):
 		in.fail(damaged("an entry has no time where one is announced"))
-	case (flags&flagSuspect != 0) != (placement.Delay.AloneMillis > 0):
+	case (flags&flagSuspect != 0) != (x.delay.AloneMillis > 0):
 		in.fail(damaged("an entry is no suspect and announced as one"))
 	}
-	m, ok := d.message(flags)
-	if !ok || in.err != nil {
-		return
-	}
-	e, r := q.add(m, id, &placement)
-	d.s.digest.Sub(entryPart(q.serial, r, d.s.messages.at(uint32(m))))
-	r.redelivered = flags&flagRedelivered != 0
-	r.deliveries, r.failures, r.lost = deliveries, failures, lost
-	d.s.digest.Add(entryPart(q.serial, r, d.s.messages.at(uint32(m))))
+}
+
+// enter makes it the entry in a slot that was just taken. One that is ready is in no place before enlist.
+func (x *decodedEntry) enter(q *Queue, e Entry, m Message) *entryRecord {
+	s := q.store
+	message := s.messages.mut(uint32(m))
+	message.refs++
+	r := s.entries.mut(uint32(e))
+	*r = x.entryRecord
+	r.message, r.bodyBytes, r.queue = m, message.bodyBytes, q.slot
+	s.digest.Add(entryPart(q.serial, r, message))
 	switch {
-	case flags&flagHeld != 0:
-		q.grasp(e, r, hold)
-	case flags&flagDelayed != 0:
-		q.postpone(e, r, placement.Delay)
-	default:
+	case x.flags&flagHeld != 0:
+		q.grasp(e, r, x.held)
+	case x.flags&flagDelayed != 0:
+		q.postpone(e, r, x.delay)
+	}
+	return r
+}
+
+// enlist completes the restored entries of a queue, in the order of their IDs.
+func (q *Queue) enlist(e Entry, r *entryRecord) {
+	q.last, q.pushed = r.id(), true
+	if r.place == 0 {
 		q.queueUp(e, r)
 	}
-	d.s.timers.note(d.s, e, r)
-}
-
-func (d *decoder) varint() int64 {
-	n := d.in.uvarint()
-	return int64(n>>1) ^ -int64(n&1)
-}
-
-func (d *decoder) hold() Hold {
-	h := Hold{Channel: d.in.uvarint(), Consumer: d.in.uvarint(), Tag: d.in.uvarint(), Delivery: d.in.uvarint()}
-	h.SinceMillis = d.varint()
-	return h
+	q.store.timers.note(q.store, e, r)
 }
 
 // message reads a content, or the number of one that came before.
@@ -167,14 +187,18 @@ func (d *decoder) message(flags byte) (Message, bool) {
 	return d.contents[number], true
 }
 
-func (d *decoder) content() (Message, bool) {
-	in := d.in
-	r := messageRecord{exchangeBytes: in.byte(), keyBytes: in.byte(), propertiesBytes: in.uvarint32(), bodyBytes: in.uvarint32()}
+// readMessage reads what messageRecord.appendTo wrote.
+func readMessage(in *sectionReader) messageRecord {
+	r := messageRecord{exchangeBytes: in.byte(), keyBytes: in.byte(), propertiesBytes: in.uvarint32(), bodyBytes: in.uvarint32(), crc: in.uint32()}
 	if uint64(r.propertiesBytes)+uint64(r.bodyBytes) > contentBytesMax-510 {
 		in.fail(damaged("a content of %d and %d bytes", r.propertiesBytes, r.bodyBytes))
 	}
-	var sum [4]byte
-	crc := binary.BigEndian.Uint32(in.appendTo(sum[:0], len(sum))[:len(sum)])
+	return r
+}
+
+func (d *decoder) content() (Message, bool) {
+	in := d.in
+	r := readMessage(in)
 	if in.err != nil {
 		return 0, false
 	}
@@ -185,7 +209,7 @@ func (d *decoder) content() (Message, bool) {
 	if in.err != nil {
 		return 0, false
 	}
-	if crc32.Update(0, castagnoli, d.buffer) != crc {
+	if crc32.Update(0, castagnoli, d.buffer) != r.crc {
 		in.fail(damaged("a content's checksum does not match"))
 		return 0, false
 	}
@@ -194,21 +218,23 @@ func (d *decoder) content() (Message, bool) {
 	return m, true
 }
 
-// end reads the totals and compares them.
-func (d *decoder) end() {
+// totals reads them and compares.
+func (d *decoder) totals() {
 	entries, contents := d.in.uvarint(), d.in.uvarint()
-	var sum [16]byte
-	b := d.in.appendTo(sum[:0], len(sum))[:len(sum)]
-	digest := Digest{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
-	if d.in.err != nil {
-		return
-	}
-	switch {
-	case entries != uint64(d.s.entries.live) || contents != uint64(d.s.messages.live):
+	if entries != uint64(d.s.entries.live) || contents != uint64(d.s.messages.live) {
 		d.in.fail(damaged("it has %d entries and %d contents, and says %d and %d", d.s.entries.live, d.s.messages.live, entries, contents))
-	case digest != d.s.digest:
+	}
+}
+
+// end reads the digest, with which every version ends, and compares.
+func (d *decoder) end() error {
+	if (Digest{Hi: d.in.uint64(), Lo: d.in.uint64()}) != d.s.digest {
 		d.in.fail(damaged("its digest does not match its content"))
 	}
+	if err := d.in.end(); err != nil {
+		return err
+	}
+	return d.relist()
 }
 
 // relist puts the held and the delayed entries of each queue into the order of their delivery ids, as they are in a Store that was never restored.

@@ -144,6 +144,11 @@ func (s *sectionReader) byte() byte {
 
 // uvarint reads the one shortest encoding of a number; two encodings of one content would break byte equality.
 func (s *sectionReader) uvarint() uint64 {
+	if len(s.payload) > 0 && s.payload[0] < 0x80 {
+		v := s.payload[0]
+		s.payload = s.payload[1:]
+		return uint64(v)
+	}
 	var v uint64
 	for shift := 0; shift < 64; shift += 7 {
 		b := s.byte()
@@ -168,6 +173,18 @@ func (s *sectionReader) uvarint32() uint32 {
 	}
 	return uint32(v)
 }
+
+// varint reads a signed number, zigzag.
+func (s *sectionReader) varint() int64 {
+	n := s.uvarint()
+	return int64(n>>1) ^ -int64(n&1)
+}
+
+func (s *sectionReader) uint32() uint32 {
+	return uint32(s.byte())<<24 | uint32(s.byte())<<16 | uint32(s.byte())<<8 | uint32(s.byte())
+}
+
+func (s *sectionReader) uint64() uint64 { return uint64(s.uint32())<<32 | uint64(s.uint32()) }
 
 // appendTo appends n bytes to dst. Memory grows with what really arrives, not with what was announced.
 func (s *sectionReader) appendTo(dst []byte, n int) []byte {

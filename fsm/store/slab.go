@@ -1,6 +1,9 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 const (
 	pageShift   = 10
@@ -20,8 +23,9 @@ type slab[T any] struct {
 	recordBytes int
 
 	pages  []*[pageRecords]T // nil where the page was given back
-	epochs []uint32          // the epoch in which the page was made or last copied
+	epochs []uint32          // the epoch in which the page was made or last changed
 	meta   []pageMeta
+	saved  []Block // where a file has the page as it is; none once it has changed
 
 	open    int32    // first page with a free slot, -1 for none
 	vacant  []uint32 // numbers of the pages given back
@@ -54,16 +58,19 @@ func (s *slab[T]) at(slot uint32) *T {
 // mut is for writing.
 func (s *slab[T]) mut(slot uint32) *T {
 	p := slot >> pageShift
-	if s.epochs[p] < s.barrier {
-		s.copyPage(p)
+	if s.epochs[p] < s.epoch {
+		s.touch(p)
 	}
 	return &s.pages[p][slot&(pageRecords-1)]
 }
 
-func (s *slab[T]) copyPage(p uint32) {
-	mine := *s.pages[p]
-	s.pages[p] = &mine
-	s.epochs[p] = s.epoch
+// touch comes before the first change of a page in an epoch.
+func (s *slab[T]) touch(p uint32) {
+	if s.epochs[p] < s.barrier {
+		mine := *s.pages[p]
+		s.pages[p] = &mine
+	}
+	s.epochs[p], s.saved[p] = s.epoch, Block{}
 }
 
 // has tells whether a slot is allocated.
@@ -84,8 +91,17 @@ func (s *slab[T]) alloc() uint32 {
 		w++
 	}
 	b := bits.TrailingZeros64(^m.used[w])
-	m.used[w] |= 1 << b
 	m.hint = w
+	slot := p<<pageShift | uint32(w)<<6 | uint32(b)
+	s.claim(slot)
+	return slot
+}
+
+// claim takes a free slot of a page that is at hand.
+func (s *slab[T]) claim(slot uint32) {
+	p := slot >> pageShift
+	m := &s.meta[p]
+	m.used[slot>>6&(pageWords-1)] |= 1 << (slot & 63)
 	if m.live == 0 {
 		s.empty--
 	}
@@ -94,7 +110,6 @@ func (s *slab[T]) alloc() uint32 {
 	if m.live == pageRecords {
 		s.unlink(p)
 	}
-	return p<<pageShift | uint32(w)<<6 | uint32(b)
 }
 
 func (s *slab[T]) free(slot uint32) {
@@ -102,6 +117,9 @@ func (s *slab[T]) free(slot uint32) {
 		panic("store: freeing a slot twice among the " + s.name)
 	}
 	p := slot >> pageShift
+	if s.epochs[p] < s.epoch {
+		s.touch(p)
+	}
 	m := &s.meta[p]
 	w := uint16(slot >> 6 & (pageWords - 1))
 	m.used[w] &^= 1 << (slot & 63)
@@ -128,11 +146,21 @@ func (s *slab[T]) addPage() {
 		if len(s.pages) == pagesMax {
 			panic("store: 2^32 " + s.name + " are in use, the most that slots can number")
 		}
-		p = uint32(len(s.pages))
-		s.pages = append(s.pages, nil)
-		s.epochs = append(s.epochs, 0)
-		s.meta = append(s.meta, pageMeta{})
+		p = s.grow()
 	}
+	s.openPage(p)
+}
+
+// grow returns the number of one more page, which has no memory yet.
+func (s *slab[T]) grow() uint32 {
+	s.pages = append(s.pages, nil)
+	s.epochs = append(s.epochs, 0)
+	s.meta = append(s.meta, pageMeta{})
+	s.saved = append(s.saved, Block{})
+	return uint32(len(s.pages) - 1)
+}
+
+func (s *slab[T]) openPage(p uint32) {
 	s.pages[p] = new([pageRecords]T)
 	s.epochs[p] = s.epoch
 	s.empty++
@@ -189,13 +217,36 @@ func appendSlots(slots []uint32, p uint32, used *[pageWords]uint64) []uint32 {
 func (s *slab[T]) freeze() frozenSlab[T] {
 	s.epoch++
 	s.barrier = s.epoch
-	return frozenSlab[T]{pages: append([]*[pageRecords]T(nil), s.pages...)}
+	f := frozenSlab[T]{pages: slices.Clone(s.pages), used: make([][pageWords]uint64, len(s.meta)), saved: slices.Clone(s.saved)}
+	for p := range s.meta {
+		f.used[p] = s.meta[p].used
+	}
+	return f
+}
+
+// noteSaved takes over where a view has saved the pages that have not changed since.
+func (s *slab[T]) noteSaved(f *frozenSlab[T]) {
+	for p, block := range f.saved {
+		if s.epochs[p] < s.barrier {
+			s.saved[p] = block
+		}
+	}
+}
+
+// unsaved counts the records of pages that no file has.
+func (s *slab[T]) unsaved() (records int64) {
+	for p := range s.saved {
+		if s.saved[p].File == 0 {
+			records += int64(s.meta[p].live)
+		}
+	}
+	return records
 }
 
 func (s *slab[T]) thaw() { s.barrier = 0 }
 
 func (s *slab[T]) memoryBytes() int64 {
-	const metaBytes = pageRecords/8 + 12 + 8 + 4
+	const metaBytes = pageRecords/8 + 12 + 8 + 4 + 16
 	pages := len(s.pages)
 	return int64(pages-len(s.vacant))*pageRecords*int64(s.recordBytes) + int64(pages)*metaBytes
 }
@@ -203,6 +254,8 @@ func (s *slab[T]) memoryBytes() int64 {
 // frozenSlab is the read-only side of a slab at one moment.
 type frozenSlab[T any] struct {
 	pages []*[pageRecords]T
+	used  [][pageWords]uint64 // which records exist, by page
+	saved []Block
 }
 
 func (f *frozenSlab[T]) at(slot uint32) *T {

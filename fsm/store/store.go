@@ -15,7 +15,8 @@
 // Misuse (a slot that is not live, an entry of another queue, an ID out of order) panics: it is a fault of the caller that would make
 // replicas diverge. Only Restore meets data from outside, and it returns errors.
 //
-// Start reading at queue.go, then entry.go and message.go; slab.go and chunk.go are the memory below, encode.go has the snapshot format.
+// Start reading at queue.go, then entry.go and message.go; slab.go and chunk.go are the memory below, encode.go has the snapshot format,
+// save.go that of a backlog, which stays in files.
 package store
 
 // Store holds all messages.
@@ -94,6 +95,7 @@ type Stats struct {
 
 	ContentBytes int64 // live content bytes
 	ChunkBytes   int64 // chunk memory held, sparse parts and what a Frozen view pins included
+	MappedBytes  int64 // chunks that lie in files instead
 	SlabBytes    int64
 	TimerBytes   int64
 }
@@ -107,6 +109,7 @@ func (s *Store) Stats() Stats {
 		Delayed:      s.delays.live,
 		ContentBytes: s.contents.contentBytes,
 		ChunkBytes:   s.contents.heldBytes,
+		MappedBytes:  s.contents.mappedBytes,
 		SlabBytes:    s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes(),
 		TimerBytes:   s.timers.memoryBytes(),
 	}

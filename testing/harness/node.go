@@ -247,17 +247,17 @@ func (n *Node) CPU() (time.Duration, error) {
 	return time.Duration(user+system) * 10 * time.Millisecond, nil // USER_HZ is 100 on Linux
 }
 
-// ResidentBytes is the resident memory of the present process.
+// ResidentBytes is the memory of the present process that the system cannot drop: what is resident, less the pages of files.
 func (n *Node) ResidentBytes() (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", n.PID()))
 	if err != nil {
 		return 0, err
 	}
-	var size, resident int64
-	if _, err := fmt.Sscan(string(b), &size, &resident); err != nil {
+	var size, resident, files int64
+	if _, err := fmt.Sscan(string(b), &size, &resident, &files); err != nil {
 		return 0, err
 	}
-	return resident * int64(os.Getpagesize()), nil
+	return (resident - files) * int64(os.Getpagesize()), nil
 }
 
 // ForgetDisk kills the process and removes the data folder, as a machine that lost its disk.

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster"
@@ -135,6 +136,7 @@ func (p *process) run() {
 	if err := g.Close(context.Background()); err != nil && p.alive.Err() == nil {
 		p.machine.world.fail("close", "%s does not close: %v", p.machine.name, err)
 	}
+	b.Close()
 	if !orderly {
 		os.RemoveAll(p.dir) // the next process has a copy
 	}
@@ -204,6 +206,7 @@ func (p *process) brokerConfig() broker.Config {
 		}
 		return u
 	}
+	c.Backlog = backlog.Policy{After: 5 * time.Second, LeastBytes: 16 << 10, MemoryBytes: 1 << 20} // so that many snapshots have files
 	c.Clock = wrongClock{m}
 	c.Logger, c.Fatal = p.logger.Named("broker"), p.fatal
 	return c
@@ -263,7 +266,7 @@ func (t tap) Apply(index, term uint64, entry []byte) error {
 }
 
 // Restore implements replicated.Machine.
-func (t tap) Restore(r io.Reader, live bool) error {
+func (t tap) Restore(r io.Reader, files datafile.Folder, live bool) error {
 	t.process.last.Store(0)
-	return t.Machine.Restore(r, live)
+	return t.Machine.Restore(r, files, live)
 }

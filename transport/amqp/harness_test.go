@@ -197,3 +197,5 @@ func dial(t testing.TB, s *Server) net.Conn {
 	_ = conn.SetDeadline(time.Now().Add(2 * waitMax))
 	return conn
 }
+
+func (l *memoryLog) AskSnapshot() {}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/arena"
+	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/cluster"
 	"github.com/triagemq/triagemq/cluster/datadir"
@@ -40,8 +41,6 @@ type Node struct {
 	amqp     *amqp.Server
 	trust    *mux.Trust
 	door     doorCertificates
-	bodies   *arena.Arena
-	offloads sync.WaitGroup // bodies; on a disk that hangs it ends late, and holds up no hand-over
 	runs     sync.WaitGroup // the broker's Run, watching the files of trust and door, and loading definitions
 	end      context.CancelFunc
 
@@ -74,15 +73,11 @@ func Open(cfg Config) (n *Node, err error) {
 		n.log.Warn("memory is small: large messages are refused; give every node 512 MiB or more for messages of 16 MiB", "message_bytes_max", n.budget.messageBytesMax)
 	}
 	// 1. The broker's state machine: the log replays into it as soon as the group opens.
-	n.bodies = arena.New()
 	if n.broker, err = broker.New(n.brokerConfig()); err != nil {
 		return n, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	n.end = cancel
-	if cfg.OffloadAfter > 0 {
-		n.offloads.Go(func() { n.bodies.Offload(ctx, n.offload()) })
-	}
 	// 2. HTTP, so that probes see a node that is still replaying its log.
 	n.http = http.New(n.httpConfig(), probedBroker{n.broker, n.definitions})
 	if n.httpAddr, err = n.http.Open(cfg.HTTPAddr); err != nil {
@@ -226,7 +221,9 @@ func (n *Node) Close(ctx context.Context) error {
 	if n.http != nil { // 2
 		errs = append(errs, n.http.Close(ctx))
 	}
-	n.offloads.Wait() // 1
+	if n.broker != nil && ctx.Err() == nil { // 1, unless the log is still stopping
+		n.broker.Close()
+	}
 	n.log.Info("stopped")
 	return errors.Join(errs...)
 }
@@ -257,21 +254,11 @@ func (n *Node) brokerConfig() broker.Config {
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
 	c.PendingBytesTotal = n.budget.pendingBytes
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
-	c.Chunks, c.Heap = n.bodies, memory.OpenHeap()
+	c.Chunks, c.Heap = arena.New(), memory.OpenHeap()
+	c.Backlog = backlog.PolicyFor(n.cfg.OffloadAfter, c.MemoryWatermark.Of(n.budget.limitBytes))
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
 	return c
-}
-
-// offload has messages that have waited for a while take disk instead of memory. A queue that its consumers keep up with never gets there.
-func (n *Node) offload() arena.Offload {
-	log := n.log.Named("broker")
-	return arena.Offload{
-		Dir: n.cfg.DataDir, KeepBytes: n.budget.bodyBytes, After: n.cfg.OffloadAfter, Room: n.broker.RoomOnDisk,
-		Failed: func(err error) {
-			log.Warn("waiting messages stay in memory, as they cannot be written to the data folder", "error", err)
-		},
-	}
 }
 
 func (n *Node) clusterConfig() cluster.Config {

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backup"
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/inspect"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/fsm"
@@ -63,7 +66,7 @@ func inspectSnapshot(in *cli.Invocation) error {
 	}
 	defer state.Close()
 	m := newReplica()
-	if err := m.Restore(state); err != nil {
+	if err := m.Restore(state, info.Files); err != nil {
 		return damaged(words[0], err)
 	}
 	out := describeState(m.state)
@@ -85,11 +88,13 @@ func inspectBackup(in *cli.Invocation) error {
 	if err != nil {
 		return damaged(words[0], err)
 	}
-	m := newReplica()
-	if err := m.Restore(r); err != nil {
-		return damaged(words[0], err)
+	scratch, err := os.MkdirTemp("", "triagemq-inspect-")
+	if err != nil {
+		return err
 	}
-	if _, err := io.Copy(io.Discard, r); err != nil {
+	defer os.RemoveAll(scratch)
+	m := newReplica()
+	if err := m.unpack(r, filepath.Join(scratch, "files")); err != nil {
 		return damaged(words[0], err)
 	}
 	out := describeState(m.state)
@@ -107,7 +112,7 @@ func parseInspect(in *cli.Invocation) (asJSON bool, words []string, err error) {
 // damaged gives damage its exit code.
 func damaged(path string, err error) error {
 	err = fmt.Errorf("%s: %w", path, err)
-	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, fsm.ErrSnapshot) {
+	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, fsm.ErrSnapshot) || errors.Is(err, datafile.ErrDamaged) {
 		return &cli.Error{Code: cli.Unhealthy, Err: err}
 	}
 	return err

@@ -57,7 +57,7 @@ func written(t *testing.T) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.WriteTo(w); err != nil {
+	if err := m.Save(w, nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Close(); err != nil {

@@ -1,33 +1,89 @@
 package offline
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/triagemq/triagemq/broker/arena"
+	"github.com/triagemq/triagemq/broker/backlog"
+	"github.com/triagemq/triagemq/broker/backup"
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/refound"
+	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/fsm"
 )
 
 // replica is the state machine outside a node: refound.Replica.
-type replica struct{ state *fsm.State }
+type replica struct {
+	state *fsm.State
+	files *backlog.Files
+}
 
 var _ refound.Replica = (*replica)(nil)
 
 func options() fsm.Options { return fsm.Options{Chunks: arena.New()} }
 
-func newReplica() *replica { return &replica{fsm.New(options())} }
+func newReplica() *replica { return &replica{fsm.New(options()), new(backlog.Files)} }
 
-// Restore implements refound.Replica.
-func (r *replica) Restore(from io.Reader) error {
-	restored, err := fsm.Restore(options(), from)
+// Restore implements refound.Replica. Unlike a node it reads every message: nobody could repair one later.
+func (r *replica) Restore(from io.Reader, folder datafile.Folder) error {
+	state, files, err := backlog.Load(options(), from, folder)
 	if err != nil {
 		return err
 	}
+	if err := backlog.Verify(state); err != nil {
+		state.Discard()
+		files.Close()
+		return err
+	}
 	r.state.Discard()
-	r.state = restored
+	r.files.Close()
+	r.state, r.files = state, files
 	return nil
 }
+
+// unpack restores the state of a backup, which it reads to its end. Data files go to scratch, a folder that is made where there are any.
+func (r *replica) unpack(from io.Reader, scratch string) error {
+	in := bufio.NewReaderSize(from, 256<<10)
+	head, err := in.Peek(64)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	var state io.Reader = in
+	files := datafile.NewWriter(scratch, func(path string) (io.WriteCloser, error) {
+		f, err := storage.NewFile(path)
+		return syncedFile{f}, err
+	})
+	if _, packed := datafile.StateOf(head); packed {
+		if err := os.Mkdir(scratch, 0o700); err != nil {
+			return err
+		}
+		var b bytes.Buffer
+		to := datafile.NewUnpacker(&b, files)
+		_, err := io.Copy(to, in)
+		if err := cmp.Or(err, to.End(), files.Close()); err != nil {
+			return err
+		}
+		state = &b
+	}
+	if err := r.Restore(state, files.Folder()); err != nil {
+		return err
+	}
+	if n, err := io.Copy(io.Discard, state); err != nil || n > 0 {
+		return fmt.Errorf("%d bytes behind the state: %w", n, errors.Join(err, backup.ErrDamaged))
+	}
+	return nil
+}
+
+// syncedFile is durable once it is closed: the first snapshot of the new cluster links it.
+type syncedFile struct{ storage.File }
+
+func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
 
 // Apply implements refound.Replica. The state machine panics on what it cannot apply: an entry of a newer program, or a damaged one.
 func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
@@ -46,9 +102,14 @@ func (r *replica) Refound(index uint64) error {
 	return nil
 }
 
-// WriteTo implements refound.Replica.
-func (r *replica) WriteTo(w io.Writer) (int64, error) {
+// Save implements refound.Replica. What came with files goes on with them.
+func (r *replica) Save(state io.Writer, files *datafile.Writer) (err error) {
 	snapshot := r.state.Freeze()
 	defer r.state.Thaw(snapshot)
-	return snapshot.WriteTo(w)
+	if len(r.files.Folder().Files) == 0 {
+		_, err = snapshot.WriteTo(state)
+	} else {
+		_, err = r.files.Save(snapshot, state, files)
+	}
+	return err
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net"
+	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -69,7 +69,7 @@ func restore(in *cli.Invocation) error {
 	m := newReplica()
 	done, err := refound.Restore(refound.Config{
 		DataDir: *dir, NodeID: *name, PeerAddr: peer, LogStore: storage.Kind(*logStore), Logger: logger(in),
-	}, m, func() (uint64, uint64, error) { return load(in, *from, m) })
+	}, m, func() (uint64, uint64, error) { return load(in, *from, m, filepath.Join(*dir, refound.Scratch)) })
 	if err != nil {
 		return explain(err)
 	}
@@ -86,7 +86,7 @@ func restore(in *cli.Invocation) error {
 }
 
 // load reads a backup to its end.
-func load(in *cli.Invocation, path string, m *replica) (index, term uint64, err error) {
+func load(in *cli.Invocation, path string, m *replica, scratch string) (index, term uint64, err error) {
 	from, err := cli.OpenSource(in, path)
 	if err != nil {
 		return 0, 0, cli.UsageErrorf("--from: want a file that can be read, or -: %w", err)
@@ -96,11 +96,8 @@ func load(in *cli.Invocation, path string, m *replica) (index, term uint64, err 
 	if err != nil {
 		return 0, 0, fmt.Errorf("%s: %w", path, err)
 	}
-	if err := m.Restore(r); err != nil {
+	if err := m.unpack(r, scratch); err != nil {
 		return 0, 0, fmt.Errorf("%s: %w", path, err)
-	}
-	if n, err := io.Copy(io.Discard, r); err != nil || n > 0 {
-		return 0, 0, fmt.Errorf("%s: %d bytes behind the state: %w", path, n, errors.Join(err, backup.ErrDamaged))
 	}
 	return max(r.Header.Index, m.state.Applied()), r.Header.Term, nil
 }

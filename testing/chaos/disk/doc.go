@@ -27,7 +27,7 @@
 // An fsync that fails does as that of an ext4: what it should have written is not on the disk, but stays in the kernel's memory, where it counts as clean. The next process reads it there, and its
 // fsync succeeds without writing it. It is gone when the power fails, or the kernel needs the memory; a page that is changed again is written as a whole.
 //
-// Modes and times are not forgotten. Links, symbolic links, special files, extended attributes and holes punched into files are refused. Nothing is ever
+// Modes and times are not forgotten. A hard link is an entry like any other. Symbolic links, special files, extended attributes and holes punched into files are refused. Nothing is ever
 // fsynced below: a strict disk is faster than most real ones.
 //
 // # What is left behind

@@ -184,6 +184,16 @@ func (s *strictFS) make(parent uint64, name string, mode uint32, out *fuse.Entry
 	})
 }
 
+func (s *strictFS) Link(_ <-chan struct{}, in *fuse.LinkIn, name string, out *fuse.EntryOut) fuse.Status {
+	return s.change(func() syscall.Errno {
+		n, errno := s.volume.link(in.Oldnodeid, in.NodeId, name)
+		if errno == 0 {
+			enter(n, out)
+		}
+		return errno
+	})
+}
+
 func (s *strictFS) Unlink(_ <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
 	return s.change(func() syscall.Errno { return s.volume.remove(in.NodeId, name) })
 }

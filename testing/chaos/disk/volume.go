@@ -104,6 +104,21 @@ func (v *volume) create(parent uint64, name string, mode uint32) (*node, syscall
 	return n, 0
 }
 
+// link gives a file another name.
+func (v *volume) link(number, parent uint64, name string) (*node, syscall.Errno) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	n, f := v.nodes[number], v.folderLocked(parent)
+	if n == nil || f == nil {
+		return nil, syscall.ESTALE
+	}
+	if f.now()[name] != nil {
+		return nil, syscall.EEXIST
+	}
+	f.change(func(entries map[string]*node) { entries[name] = n })
+	return n, 0
+}
+
 // remove takes an entry out of a folder. What it named stays for as long as a loss of power may bring it back.
 func (v *volume) remove(parent uint64, name string) syscall.Errno {
 	v.mu.Lock()
@@ -212,16 +227,20 @@ func (n *node) discard() {
 func (v *volume) free() int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return max(0, v.sizeBytes-v.takenBytes-v.nodes[rootNumber].bytes())
+	return max(0, v.sizeBytes-v.takenBytes-v.nodes[rootNumber].bytes(map[*node]bool{}))
 }
 
-// bytes counts files as long as they are, without regard to holes.
-func (n *node) bytes() (sum int64) {
+// bytes counts files as long as they are, without regard to holes, and once however many names they have.
+func (n *node) bytes(counted map[*node]bool) (sum int64) {
+	if counted[n] {
+		return 0
+	}
+	counted[n] = true
 	if n.content != nil {
 		return n.content.size.Load()
 	}
 	for _, child := range n.entries.now() {
-		sum += child.bytes()
+		sum += child.bytes(counted)
 	}
 	return sum
 }
@@ -230,7 +249,7 @@ func (n *node) bytes() (sum int64) {
 func (v *volume) take(leaveBytes int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.takenBytes = max(0, v.sizeBytes-v.nodes[rootNumber].bytes()-leaveBytes)
+	v.takenBytes = max(0, v.sizeBytes-v.nodes[rootNumber].bytes(map[*node]bool{})-leaveBytes)
 }
 
 func (v *volume) giveBack() {
@@ -262,7 +281,7 @@ func (v *volume) losePower(l luck) error {
 // settle makes of a node, and of what is below it, what they are after a loss of power.
 func (v *volume) settle(old *node, l luck, after map[*node]*node) (*node, error) {
 	if n := after[old]; n != nil {
-		return n, nil // it was on its way from one folder to another, and is in both
+		return n, nil // it has two names, or was on its way from one folder to another, and is in both
 	}
 	n := &node{number: rootNumber, mode: old.mode, content: old.content}
 	if old.number != rootNumber {

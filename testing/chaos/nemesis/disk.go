@@ -41,6 +41,7 @@ func diskFaults() []Fault {
 		{Name: "disk-full", About: "somebody else takes all the space: publishers are held", Needs: root, Part: disks, Weight: 2, Holds: true, Available: onDisks, Strike: fill},
 		{Name: "flip-log", About: "SIGKILL, and a bit of the log is flipped", Weight: 1, Scope: Alone, Available: oursAndMore(3), Strike: damage(flipLog)},
 		{Name: "flip-snapshot", About: "SIGKILL, and a bit of the newest snapshot is flipped; of the log where there is none", Weight: 1, Scope: Alone, Available: oursAndMore(3), Strike: damage(flipSnapshot)},
+		{Name: "flip-data", About: "a bit of a file of waiting messages is flipped, if there is one: the node repairs it, or ends", Weight: 1, Scope: Alone, Available: oursAndMore(3), Strike: flipData},
 		{Name: "cut-log", About: "SIGKILL, and the newest part of the log is cut short", Weight: 1, Scope: Alone, Available: oursAndMore(3), Strike: damage(cutLog)},
 	}
 }

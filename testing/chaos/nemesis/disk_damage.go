@@ -40,6 +40,28 @@ func flipSnapshot(folder string) error {
 	return flip(path, used)
 }
 
+// flipData is over when no snapshot has the file any more, or the node has ended because it needed the message first.
+func flipData(_ context.Context, _ *Arena, n *harness.Node) (heal, error) {
+	snapshots := filepath.Join(n.DataDir, "snapshots", "*[0-9]")
+	path, used, err := newest(filepath.Join(snapshots, "data-*"))
+	if err == nil {
+		err = flip(path, used)
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return starts(n), nil
+	}
+	return func(ctx context.Context) error {
+		err := harness.Poll(ctx, func() error {
+			left, err := filepath.Glob(filepath.Join(snapshots, filepath.Base(path)))
+			if len(left) > 0 && n.Running() {
+				return fmt.Errorf("%s is damaged, and still there", left[0])
+			}
+			return err
+		})
+		return errors.Join(err, starts(n)(ctx))
+	}, err
+}
+
 // cutLog leaves half of what is in use.
 func cutLog(folder string) error {
 	path, used, err := newest(filepath.Join(folder, "log", "*.wal"))

@@ -7,10 +7,11 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// Kinds of work that the history calls queue: what they promise is the same.
+// Kinds of work that the history calls queue, or delay: what they promise is the same.
 const (
-	KindFanout history.Kind = "fanout"
-	KindChurn  history.Kind = "churn"
+	KindFanout  history.Kind = "fanout"
+	KindChurn   history.Kind = "churn"
+	KindBacklog history.Kind = "backlog"
 )
 
 // Choice is a kind of work that New knows.
@@ -29,6 +30,7 @@ func Kinds() []Choice {
 		{KindChurn, "as queue, over connections that are cut every 0.7 s", newChurn},
 		{history.KindDead, "reject some, have others fail until their limit: they are dead letters", newDead},
 		{history.KindDelay, "delay messages by 50 ms to 5 s", newDelay},
+		{KindBacklog, "as delay, by up to 12 s and with so many bytes that they wait in files", newBacklog},
 		{history.KindExpire, "let messages expire, by their own time to live and by the queue's", newExpire},
 		{history.KindOnce, "number messages, and publish each again until its outcome is known", newOnce},
 		{history.KindMove, "take from one queue and publish to another in one transaction", newMove},

@@ -27,8 +27,8 @@ func (m *message) publishing() amqp.Publishing {
 }
 
 // body follows from the id alone, so that a delivery tells whether it brings another message's. Most are small; some are as large as what applications send at times.
-func body(id uint64) []byte {
-	size := 16 + id*37%400
+func body(id, padBytes uint64) []byte {
+	size := 16 + id*37%400 + padBytes
 	if id%64 == 0 {
 		size += 16 << 10
 	}
@@ -40,9 +40,9 @@ func body(id uint64) []byte {
 }
 
 // identify returns the id of a delivery; 0, which no message has, where the body is not the one that was published.
-func identify(d *amqp.Delivery) uint64 {
+func identify(d *amqp.Delivery, padBytes uint64) uint64 {
 	id, err := strconv.ParseUint(d.MessageId, 10, 64)
-	if err != nil || !bytes.Equal(d.Body, body(id)) {
+	if err != nil || !bytes.Equal(d.Body, body(id, padBytes)) {
 		return 0
 	}
 	return id

@@ -11,7 +11,18 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-func newDelay(env Env) Workload {
+func newDelay(env Env) Workload { return delayOf(env, 50, 5000) }
+
+// backlogBytesASecond, for 7 s on average, are more than a node leaves in memory.
+const backlogBytesASecond = 2 << 20
+
+func newBacklog(env Env) Workload {
+	w := delayOf(env, 4000, 12000)
+	w.padBytes = uint64(backlogBytesASecond / env.Rate)
+	return w
+}
+
+func delayOf(env Env, leastMillis, mostMillis float64) *traffic {
 	return &traffic{
 		Env:      env,
 		kind:     history.KindDelay,
@@ -19,7 +30,7 @@ func newDelay(env Env) Workload {
 		queues:   []queue{{name: env.Name}},
 		takes:    []taking{{queue: env.Name}},
 		vary: func(r *rand.Rand, m *message) {
-			m.value.DelayMillis = between(r, 50, 5000)
+			m.value.DelayMillis = between(r, leastMillis, mostMillis)
 			m.Headers = client.Headers{"x-delay": m.value.DelayMillis}
 		},
 	}

@@ -24,6 +24,7 @@ type traffic struct {
 	takes    []taking
 	life     time.Duration              // of connections, see seat
 	vary     func(*rand.Rand, *message) // makes a plain message one of this kind; nil: it is one
+	padBytes uint64                     // by which all bodies are longer
 	fenced   bool                       // deliveries have fencing tokens
 	numbered bool                       // publishes have their producers' numbers, and are repeated until their outcome is known
 	epoch    int64                      // of those numbers
@@ -133,7 +134,7 @@ func (w *traffic) compose(producer int, r *rand.Rand) message {
 	id := w.ids.Add(1)
 	w.underway.add(id)
 	m := message{
-		Message: client.Message{Exchange: w.exchange.name, ID: strconv.FormatUint(id, 10), Body: body(id)},
+		Message: client.Message{Exchange: w.exchange.name, ID: strconv.FormatUint(id, 10), Body: body(id, w.padBytes)},
 		value:   history.Value{ID: id, Producer: producer},
 	}
 	if w.exchange.name == "" {
@@ -158,7 +159,7 @@ func (w *traffic) Consume(ctx context.Context) {
 
 // saw records a delivery and returns the id of the message.
 func (w *traffic) saw(p *history.Process, queue string, d *amqp.Delivery) uint64 {
-	id := identify(d)
+	id := identify(d, w.padBytes)
 	token, _ := d.Headers[fencingToken].(int64)
 	p.Saw("deliver", history.Value{ID: id, Queue: queue, Redelivered: d.Redelivered, Reason: reasonOf(d), Token: token})
 	w.underway.arrived(id)

@@ -1,0 +1,79 @@
+package backlog
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// TestDiskIsBounded: however sparse the files are, some snapshots bring them to a quarter more than is needed and 128 MiB, and then nothing more is copied.
+func TestDiskIsBounded(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var folder datafile.Folder
+		use, needed := map[uint32]int64{}, int64(0)
+		add := func(size, used int64) {
+			f := datafile.File{Number: uint32(len(use) + 1), Bytes: uint32(size)}
+			folder.Files, use[f.Number] = append(folder.Files, f), used
+		}
+		for range rapid.IntRange(1, 200).Draw(t, "files") {
+			size := rapid.Int64Range(1, 64).Draw(t, "MiB") << 20
+			used := size / 16 * rapid.Int64Range(0, 16).Draw(t, "sixteenths")
+			add(size, used)
+			needed += used
+		}
+		for round, copied := 0, int64(1); copied > 0; round++ {
+			folder.Files, copied = toKeep(folder.Files, use), needed
+			for _, f := range folder.Files {
+				copied -= use[f.Number]
+			}
+			if round > 100 || copied > 192<<20 {
+				t.Fatalf("snapshot %d copies %d bytes", round, copied)
+			}
+			for left := copied; left > 0; left -= datafile.FileBytes {
+				add(min(left, datafile.FileBytes), min(left, datafile.FileBytes))
+			}
+		}
+		if folder.Bytes() > needed+max(needed/4, 128<<20) {
+			t.Fatalf("%d bytes of files for %d", folder.Bytes(), needed)
+		}
+	})
+}
+
+func TestFileThatDrainsIsNotCopied(t *testing.T) {
+	files := []datafile.File{{Number: 1, Bytes: 64 << 20}, {Number: 2, Bytes: 64 << 20}, {Number: 3, Bytes: 64 << 20}}
+	if kept := toKeep(slices.Clone(files), map[uint32]int64{2: 1 << 20, 3: 64 << 20}); !slices.Equal(kept, files[1:]) {
+		t.Errorf("kept: %v", kept)
+	}
+}
+
+func TestWhenASnapshotIsDue(t *testing.T) {
+	mib := func(memory, mapped int64) store.Stats {
+		return store.Stats{ContentBytes: (memory + mapped) << 20, ChunkBytes: memory << 20, MappedBytes: mapped << 20}
+	}
+	recent := time.Now().Add(time.Hour)
+	for name, c := range map[string]struct {
+		now  store.Stats
+		last Saved
+		due  bool
+	}{
+		"a short queue":                    {mib(7, 0), Saved{}, false},
+		"a backlog that is young":          {mib(20, 0), Saved{At: recent}, false},
+		"a backlog that has waited":        {mib(20, 0), Saved{}, true},
+		"the same beside very many queues": {mib(20, 0), Saved{StateBytes: 6 << 20}, false},
+		"a flood":                          {mib(32, 0), Saved{At: recent}, true},
+		"a backlog at rest":                {mib(1, 900), Saved{MappedBytes: 910 << 20}, false},
+		"a backlog that drains":            {mib(1, 800), Saved{MappedBytes: 910 << 20}, true},
+	} {
+		if due := PolicyFor(5*time.Second, 1<<30).Due(c.now, c.last, new(Files)); due != c.due {
+			t.Errorf("%s: due is %t", name, due)
+		}
+		if never := PolicyFor(0, 1<<30); never.Due(c.now, c.last, new(Files)) || never.Files(c.now) {
+			t.Errorf("%s: goes to files though nothing should", name)
+		}
+	}
+}

@@ -1,0 +1,18 @@
+//go:build !unix
+
+package datafile
+
+import "io"
+
+// Map reads a file into the heap.
+func (d Folder) Map(f File) ([]byte, error) {
+	file, err := d.open(f, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(file)
+}
+
+// Unmap does nothing: the garbage collector does.
+func Unmap([]byte) {}

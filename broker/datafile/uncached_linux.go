@@ -1,0 +1,5 @@
+package datafile
+
+import "syscall"
+
+const uncached = syscall.O_DIRECT

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package datafile
+
+const uncached = 0

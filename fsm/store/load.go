@@ -1,0 +1,177 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+)
+
+// loader reads what Save wrote.
+type loader struct {
+	*decoder
+	files   Files
+	byQueue [][]Entry // by the slot of the queue
+}
+
+func (l *loader) run() error {
+	s := l.s
+	l.chunks()
+	loadPages(l, &s.messages, l.messages)
+	loadPages(l, &s.entries, l.entries)
+	for slot, entries := range l.byQueue {
+		l.order(s.queueSlots[slot], entries)
+	}
+	if err := l.end(); err != nil {
+		return err
+	}
+	s.messages.epoch++ // a page that changes from here on is no longer as it was saved
+	s.entries.epoch++
+	l.dropUnused()
+	return nil
+}
+
+// block reads where one is; data is nil for none.
+func (l *loader) block() (b Block, data []byte) {
+	if b.File = l.in.uvarint32(); b.File == 0 {
+		return b, nil
+	}
+	b.Offset, b.Bytes, b.CRC = l.in.uvarint32(), l.in.uvarint32(), l.in.uint32()
+	if data = l.files.at(b); data == nil {
+		l.in.fail(damaged("file %d has no %d bytes at %d", b.File, b.Bytes, b.Offset))
+	}
+	return b, data
+}
+
+func (l *loader) chunks() {
+	c := &l.s.contents
+	for n := l.in.uvarint32(); n > 0 && l.in.err == nil; n-- {
+		b, data := l.block()
+		if data == nil {
+			c.vacant = append(c.vacant, uint32(len(c.chunks)))
+		}
+		c.chunks = append(c.chunks, chunk{data: data, used: uint32(len(data)), block: b, epoch: c.epoch})
+		c.mappedBytes += int64(len(data))
+	}
+}
+
+// loadPages fills a new slab; records reads those of the slots of one page, which are taken by then.
+func loadPages[T any](l *loader, s *slab[T], records func(in *sectionReader, slots []uint32)) {
+	count := l.in.uvarint32()
+	if count > pagesMax {
+		l.in.fail(damaged("%d pages of %s", count, s.name))
+	}
+	var slots []uint32
+	for p := uint32(0); p < count && l.in.err == nil; p++ {
+		b, data := l.block()
+		switch {
+		case p == 0: // a new slab has it
+		case data == nil:
+			s.vacant = append(s.vacant, s.grow())
+		default:
+			s.openPage(s.grow())
+		}
+		if data == nil {
+			continue
+		}
+		if !b.Matches(data) {
+			l.in.fail(fmt.Errorf("%w: %w: %d bytes at %d of file %d", ErrDamaged, ErrChanged, b.Bytes, b.Offset, b.File))
+			return
+		}
+		page := sectionReader{payload: data}
+		var used [pageWords]uint64
+		for w := range used {
+			used[w] = page.uint64()
+		}
+		slots = appendSlots(slots[:0], p, &used)
+		for _, slot := range slots {
+			s.claim(slot)
+			s.saved[p] = b
+		}
+		records(&page, slots)
+		if err := page.end(); err != nil {
+			l.in.fail(err)
+		}
+	}
+}
+
+func (l *loader) messages(in *sectionReader, slots []uint32) {
+	c := &l.s.contents
+	var chunks, offsets delta
+	for _, slot := range slots {
+		number, offset := chunks.read(in), offsets.read(in)
+		r := readMessage(in)
+		need := uint64(r.sizeBytes()) + contentHeaderBytes
+		if number >= uint64(len(c.chunks)) || !c.chunks[number].fits(offset, need) {
+			in.fail(damaged("chunk %d has no %d bytes at %d", number, need, offset))
+		}
+		if in.err != nil {
+			return
+		}
+		r.chunk, r.offset = uint32(number), uint32(offset)
+		*l.s.messages.mut(slot) = r
+		c.chunks[number].live += uint32(need)
+		c.chunks[number].contents++
+		c.contentBytes += int64(r.sizeBytes())
+	}
+}
+
+// fits tells whether one more content may lie there.
+func (k *chunk) fits(offset, sizeBytes uint64) bool {
+	return sizeBytes <= uint64(k.used-k.live) && offset <= uint64(k.used)-sizeBytes
+}
+
+func (l *loader) entries(in *sectionReader, slots []uint32) {
+	var queues, messages, indexes delta
+	var q *Queue
+	for _, slot := range slots {
+		serial, m := queues.read(in), messages.read(in)
+		var x decodedEntry
+		x.read(in, indexes.read(in))
+		if m>>32 != 0 || !l.s.messages.has(uint32(m)) || x.flags&flagContent != 0 {
+			in.fail(damaged("an entry refers to message %d, which is not there", m))
+		}
+		if in.err != nil {
+			return
+		}
+		if q == nil || q.serial != serial {
+			if q = l.s.Queue(serial); int(q.slot) == len(l.byQueue) {
+				l.byQueue = append(l.byQueue, nil)
+			}
+		}
+		x.enter(q, Entry(slot), Message(m))
+		l.byQueue[q.slot] = append(l.byQueue[q.slot], Entry(slot))
+	}
+}
+
+// order lines up the entries of a queue, which came in the order of their slots.
+func (l *loader) order(q *Queue, entries []Entry) {
+	records := &l.s.entries
+	slices.SortFunc(entries, func(a, b Entry) int { return compareIDs(records.at(uint32(a)).id(), records.at(uint32(b)).id()) })
+	for _, e := range entries {
+		r := records.mut(uint32(e))
+		if q.pushed && q.last == r.id() {
+			l.in.fail(damaged("queue %d has an entry twice", q.serial))
+			return
+		}
+		q.enlist(e, r)
+	}
+}
+
+// dropUnused frees messages that were put and in no queue when they were saved, and finds the sparse chunks.
+func (l *loader) dropUnused() {
+	s := l.s
+	var slots []uint32
+	for p := range s.messages.meta {
+		slots = s.messages.meta[p].appendSlots(slots[:0], uint32(p))
+		for _, slot := range slots {
+			if r := s.messages.at(slot); r.refs == 0 {
+				s.contents.release(r.chunk, r.sizeBytes())
+				s.messages.free(slot)
+			}
+		}
+	}
+	for number := range s.contents.chunks {
+		if s.contents.chunks[number].data != nil {
+			s.contents.review(uint32(number))
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package store
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"testing"
+)
+
+// memoryFiles is a FileWriter. Each snapshot has one new file.
+type memoryFiles struct {
+	files  Files
+	number uint32
+}
+
+func (w *memoryFiles) Has(file uint32) bool { return w.files[file] != nil }
+
+func (w *memoryFiles) Append(block []byte) (file, offset uint32, err error) {
+	offset = uint32(len(w.files[w.number]))
+	w.files[w.number] = append(w.files[w.number], block...)
+	return w.number, offset, nil
+}
+
+// save makes the next snapshot, with those files of this one that it needs and keep wants.
+func (w *memoryFiles) save(view *Frozen, keep func() bool) (next memoryFiles, stream []byte, err error) {
+	next = memoryFiles{files: Files{}, number: w.number + 1}
+	for _, file := range slices.Sorted(maps.Keys(view.FileUse())) {
+		if keep() {
+			next.files[file] = w.files[file]
+		}
+	}
+	var b bytes.Buffer
+	_, err = view.Save(&b, &next)
+	return next, b.Bytes(), err
+}
+
+// follow offloads a store, and spoils the files that it must not read any more.
+func (w *memoryFiles) follow(s *Store, view *Frozen, next memoryFiles) {
+	s.Offload(view, next.files)
+	for file, data := range w.files {
+		if !next.Has(file) {
+			clear(data)
+		}
+	}
+	*w = next
+}
+
+// offload does both.
+func (w *memoryFiles) offload(t testing.TB, s *Store) (stream []byte) {
+	t.Helper()
+	view := s.Freeze()
+	defer s.Thaw(view)
+	next, stream, err := w.save(view, func() bool { return true })
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.follow(s, view, next)
+	return stream
+}
+
+// saved saves a view of a replica and loads it. Now and then a file is copied, or the snapshot comes to nothing.
+func (m *machine) saved(r *replica, view *Frozen, want *model) *replica {
+	next, stream, err := r.disk.save(view, func() bool { return m.choose(5) > 0 })
+	if err != nil {
+		m.t.Fatalf("Save: %v", err)
+	}
+	if m.choose(5) > 0 {
+		r.disk.follow(r.s, view, next)
+	}
+	loaded := m.restored(stream, next.files, want)
+	loaded.disk = next
+	if err := loaded.s.Check(); err != nil {
+		m.t.Fatalf("Check after Load: %v", err)
+	}
+	return loaded
+}
+
+func numbered(i int) Content { return Content{Body: bytes.Repeat([]byte{byte(i), byte(i >> 8)}, 500)} }
+
+// pushNumbered puts messages into queue 1.
+func pushNumbered(s *Store, from, to int) (entries []Entry) {
+	for i := from; i < to; i++ {
+		m := s.Put(numbered(i))
+		entries = append(entries, s.Queue(1).Push(m, ID{Index: uint64(i)}, Placement{}))
+		s.Release(m)
+	}
+	return entries
+}
+
+// TestSaveCostsWhatHasChanged, also right after a start; and what is saved takes no memory.
+func TestSaveCostsWhatHasChanged(t *testing.T) {
+	chunks := newStrictChunks(t)
+	s := New(chunks)
+	entries := pushNumbered(s, 0, 50_000)
+	var disk memoryFiles
+	stream := disk.offload(t, s)
+	if chunks.bytes != ChunkBytes {
+		t.Errorf("%d bytes of chunks are in memory, want the open one", chunks.bytes)
+	}
+	for round := range 2 {
+		s.Queue(1).Remove(entries[round])
+		pushNumbered(s, 50_000+round, 50_001+round)
+		if len(stream) > 8<<10 || s.UnsavedBytes() > 320<<10 {
+			t.Errorf("the stream has %d bytes, and %d are said to be unsaved", len(stream), s.UnsavedBytes())
+		}
+		stream = disk.offload(t, s)
+		if n := len(disk.files[disk.number]); n > 320<<10 {
+			t.Errorf("%d bytes were written for two messages, want a chunk and four pages at most", n)
+		}
+		s.Discard()
+		var err error
+		if s, err = Load(chunks, disk.files, bytes.NewReader(stream)); err != nil {
+			t.Fatal(err)
+		}
+		chunks.checkEmpty()
+	}
+}
+
+// TestDamageIsNotDelivered, nor compacted, nor copied to another file; and another replica's copy mends it.
+func TestDamageIsNotDelivered(t *testing.T) {
+	s, other := New(HeapChunks{}), New(HeapChunks{})
+	s.contents.deadMin = 0
+	entries := pushNumbered(s, 0, 600)
+	pushNumbered(other, 0, 600)
+	var disk memoryFiles
+	disk.offload(t, s)
+	first := s.Info(entries[0]).Message
+	disk.files[1][500] ^= 4     // the first body
+	disk.files[1][1008+6] ^= 64 // the length in the second header
+	func() {
+		defer func() {
+			if p := recover(); AsChanged(p) == nil {
+				t.Errorf("Content of a damaged message: %v", p)
+			}
+		}()
+		s.Content(first)
+	}()
+	for _, e := range entries[10:] {
+		s.Queue(1).Remove(e)
+	}
+	for s.Compact(1 << 20) {
+	}
+	view := s.Freeze()
+	_, _, err := disk.save(view, func() bool { return false })
+	s.Thaw(view)
+	if !errors.Is(err, ErrChanged) || !errors.Is(s.Verify(), ErrChanged) {
+		t.Errorf("a copy of the file: %v; Verify: %v", err, s.Verify())
+	}
+	for _, m := range s.Quarantine(s.BlocksIn(1)) {
+		if s.Rewrite(m, numbered(77).Body) {
+			t.Fatal("another content was taken")
+		}
+		if !s.Rewrite(m, append(other.Copy(m.Queue, m.ID, 0, 700), other.Copy(m.Queue, m.ID, 700, 700)...)) || !s.Rewrite(m, nil) {
+			t.Fatal("the right content was not taken")
+		}
+	}
+	if err := s.Check(); err != nil || len(s.BlocksIn(1)) > 0 || !bytes.Equal(s.Content(first).Body, numbered(0).Body) {
+		t.Errorf("after the repair: %v, and %d chunks are in the file", err, len(s.BlocksIn(1)))
+	}
+}
+
+// smallSaved has an entry in each place.
+func smallSaved(t testing.TB) (stream, file []byte) {
+	s := New(HeapChunks{})
+	m := s.Put(Content{Exchange: []byte("x"), RoutingKey: []byte("k"), Properties: []byte{0, 0}, Body: []byte("body")})
+	s.Queue(7).Push(m, ID{5, 0}, Placement{})
+	s.Queue(7).Take(Hold{Channel: 2, Consumer: 3, Tag: 1, Delivery: 1, SinceMillis: 10})
+	s.Queue(7).Push(m, ID{6, 4}, Placement{Priority: 9, ExpiresMillis: 50})
+	s.Queue(4).Push(m, ID{6, 8}, Placement{Delay: Delay{DueMillis: 30, Delivery: 2}})
+	s.Release(m)
+	var disk memoryFiles
+	stream = disk.offload(t, s)
+	return stream, disk.files[1]
+}
+
+// TestSavedBytes are for ever.
+func TestSavedBytes(t *testing.T) {
+	stream, file := smallSaved(t)
+	unused := hex.EncodeToString(make([]byte, 15*8))
+	want := "01000000" + "08000000" + "786b0000626f6479" + // the chunk
+		"0000000000000003" + unused + "0000" + "01010204" + "82f99f14" + // messages
+		"000000000000000f" + unused + "0e020a" + "0002000000" + "0203010114" + "000002" + "0408090000" + "64" + "050000" + "0810000000" + "3c02" // entries
+	if got := hex.EncodeToString(file); got != want {
+		t.Errorf("the file is\n%s, want\n%s", got, want)
+	}
+	if got := hex.EncodeToString(stream); got != "00000030e0e2d590"+"544d514d02"+"0101001030cf6dfb"+"0101108a01c6b9f26a"+"01019a01a0016e6dd978"+"47e6aad720a3327174787fdbda34f53c" {
+		t.Errorf("the stream is %s", got)
+	}
+}
+
+// FuzzLoad has pages whose checksums fit: what is accepted is a sound store.
+func FuzzLoad(f *testing.F) {
+	stream, file := smallSaved(f)
+	const messagesAt, entriesAt = 16, 16 + 128 + 10
+	f.Add(file[messagesAt:entriesAt], file[entriesAt:])
+	f.Fuzz(func(t *testing.T, messages, entries []byte) {
+		files := Files{1: file[:messagesAt], 2: messages, 3: entries}
+		var b bytes.Buffer
+		w := saver{out: newSectionWriter(&b)}
+		w.out.write([]byte("TMQM\x02"))
+		for n := uint32(1); n <= 3; n++ {
+			w.out.write([]byte{1})
+			w.refer(Block{File: n, Bytes: uint32(len(files[n])), CRC: crc32.Checksum(files[n], castagnoli)})
+		}
+		w.out.write(stream[len(stream)-16:])
+		w.out.flush()
+		s, err := Load(HeapChunks{}, files, &b)
+		switch {
+		case err != nil && (!errors.Is(err, ErrDamaged) || bytes.Equal(messages, file[messagesAt:entriesAt]) && bytes.Equal(entries, file[entriesAt:])):
+			t.Fatal(err)
+		case err == nil && s.messages.has(1): // in another slot the header would be wrong, which Load does not read
+			if err := s.Check(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}

@@ -86,7 +86,7 @@ func (r *replica) endOnDamage(panickedOnFault bool) {
 	}
 	if err, folder := store.AsChanged(p), r.files.Folder(); err != nil && len(folder.Files) > 0 {
 		folder.Suspect()
-		r.fatal(fmt.Errorf("the disk has damaged a waiting message in %s; start this node again, and it gets its state from the others: %w", folder.Path, err))
+		r.fatal(fmt.Errorf("the disk has damaged a waiting message in %s; start this node again, and it gets its state from the others (one that is alone: docs/operations/storage.md): %w", folder.Path, err))
 	}
 	panic(p)
 }

@@ -131,7 +131,7 @@ func TestFailedRestoreGivesMemoryBack(t *testing.T) {
 	lent := chunks.lent
 	for _, size := range []int{1, len(snapshot) / 2, len(snapshot) - 1} {
 		if _, err := r.restore(bytes.NewReader(snapshot[:size]), datafile.Folder{}); err == nil {
-			t.Fatalf("%d of %d bytes are restored", size, len(snapshot), datafile.Folder{})
+			t.Fatalf("%d of %d bytes are restored", size, len(snapshot))
 		}
 	}
 	if chunks.lent != lent {

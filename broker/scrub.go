@@ -78,8 +78,10 @@ func (n *Node) check(ctx context.Context, files *backlog.Files, file datafile.Fi
 	case err != nil:
 		n.logger.Warn("a file of waiting messages cannot be checked now", "error", errors.Join(damage, err))
 	case len(left) > 0:
+		var home fsm.ObjectName
+		n.View(func(s *fsm.State) { home = s.HomeOf(left[0]) })
 		n.logger.Error("waiting messages are damaged, and no other node that answers has them: this node ends if it has to deliver one; start the others, or delete the messages for good",
-			"damage", damage, "messages", len(left), "first", fmt.Sprintf("%d-%d", left[0].ID.Index, left[0].ID.Ordinal))
+			"damage", damage, "messages", len(left), "vhost", home.VHost, "queue", home.Name, "first", fmt.Sprintf("%d-%d", left[0].ID.Index, left[0].ID.Ordinal))
 	default:
 		n.logger.Error("a file of waiting messages was damaged, and is replaced; nothing is lost: find out what is wrong with the disk", "damage", damage, "messages_from_others", fetched)
 	}

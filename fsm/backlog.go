@@ -36,3 +36,14 @@ func (sn *Snapshot) Save(w io.Writer, files store.FileWriter) (int64, error) {
 
 // Offload has the state read contents from the files that a snapshot was saved to, and no others. Thaw follows, and frees their memory.
 func (s *State) Offload(sn *Snapshot, files store.Files) { s.store.Offload(sn.store, files) }
+
+// HomeOf names the queue, or the delayed exchange, that has a stranded message; the zero ObjectName where it is deleted.
+func (s *State) HomeOf(m store.Stranded) ObjectName {
+	switch p := s.parts[m.Queue]; {
+	case p != nil && p.queue != nil:
+		return ObjectName{VHost: p.queue.vhost.name, Name: p.queue.name}
+	case p != nil && p.exchange != nil:
+		return ObjectName{VHost: p.exchange.vhost.name, Name: p.exchange.name}
+	}
+	return ObjectName{}
+}

@@ -8,7 +8,7 @@ func (s *State) headTimestamp(q *queue) uint64 {
 	if !ok {
 		return 0
 	}
-	p, err := content.DecodeProperties(s.store.Content(s.store.Info(e).Message).Properties)
+	p, err := content.DecodeProperties(s.store.Unchecked(s.store.Info(e).Message).Properties)
 	if err != nil || p.Has&content.HasTimestamp == 0 {
 		return 0
 	}

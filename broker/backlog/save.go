@@ -72,7 +72,11 @@ func toKeep(files []datafile.File, use map[uint32]int64) []datafile.File {
 		needed, waste = needed+use[f.Number], waste+size(f)-use[f.Number]
 	}
 	slices.SortFunc(files, func(a, b datafile.File) int { return cmp.Compare(use[a.Number]*size(b), use[b.Number]*size(a)) })
-	for copied := int64(0); waste > max(wasteBytesMin, needed/wastePart) && copied < copyBytesMax; files = files[1:] {
+	allowed := max(wasteBytesMin, needed/wastePart)
+	if waste > allowed {
+		waste += fileBytesMin // the file that takes the copies may be small itself
+	}
+	for copied := int64(0); waste > allowed && copied < copyBytesMax; files = files[1:] {
 		sparsest := files[0]
 		copied, waste = copied+use[sparsest.Number], waste-size(sparsest)+use[sparsest.Number]
 	}

@@ -61,3 +61,18 @@ func TestSmallEntriesAreCounted(t *testing.T) {
 		t.Errorf("no snapshot is due after %d entries of 100 bytes", most)
 	}
 }
+
+// TestLogIsKeptLongerBesideABacklog: ten minutes of little traffic are less to send than the state.
+func TestLogIsKeptLongerBesideABacklog(t *testing.T) {
+	for stateBytes, want := range map[int64]uint64{1 << 20: 540, 100 << 20: 500, 10 << 30: 2} {
+		u, now := NewUsage(64<<20, 1<<30, time.Minute), time.Now()
+		u.Frozen(stateBytes)
+		for index := uint64(1); index <= 600; index++ {
+			now = now.Add(time.Second)
+			u.Add(index, 1<<20-1, now, func() int64 { return 1 })
+		}
+		if got := u.keepFrom(now); got != want {
+			t.Errorf("beside %d MiB the log is kept from %d, want %d", stateBytes>>20, got, want)
+		}
+	}
+}

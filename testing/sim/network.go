@@ -55,7 +55,7 @@ const (
 	retransmission = time.Second
 	keepAlive      = 5 * time.Second
 	firstPort      = 32768
-	backlog        = 128
+	acceptsMax     = 128
 	windowBytes    = 4 << 20 // sent and not read
 	networkName    = "simulated"
 )
@@ -252,7 +252,7 @@ func (s *station) Listen(addr string) (net.Listener, error) {
 	case s.host.listeners[port] != nil:
 		return nil, failure("bind", syscall.EADDRINUSE)
 	}
-	l := &listener{station: s, port: port, queue: make(chan *conn, backlog), done: make(chan struct{})}
+	l := &listener{station: s, port: port, queue: make(chan *conn, acceptsMax), done: make(chan struct{})}
 	s.host.listeners[port] = l
 	return l, nil
 }

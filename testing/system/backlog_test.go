@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -153,4 +154,29 @@ func wantBacklog(t *testing.T, n *harness.Node) {
 		}
 	}
 	check(t, ch.Close())
+}
+
+// TestDamagedMessageOfANodeAlone costs that message, by the steps of docs/operations/storage.md.
+func TestDamagedMessageOfANodeAlone(t *testing.T) {
+	c := harness.Start(t, 1, "--offload-after", "200ms")
+	n := c.Nodes[0]
+	publishBacklog(t, c)
+	flipWaiting(t, n, 0)
+	if d, _, err := channel(t, n).Get("backlog", false); err == nil {
+		t.Fatalf("%.20q was delivered", d.Body)
+	}
+	must(n.AwaitExit(within(t, 30*time.Second)))(t)
+	check(t, os.Remove(filepath.Join(n.Dir, "snapshots", "suspect")))
+	check(t, n.Start())
+	check(t, c.AwaitReady(within(t, 30*time.Second)))
+	awaitLogged(t, n, "first=")
+	id := regexp.MustCompile(`queue=backlog first=(\S+)`).FindStringSubmatch(n.LogTail(1000))[1]
+	triagemq(t, 0, "backlog", "queue", "list", "--url", "http://"+n.HTTP)
+	triagemq(t, 0, "1 message", "message", "delete", "backlog", "--id", id, "--forever", "--url", "http://"+n.HTTP)
+	deliveries := must(channel(t, n).Consume("backlog", "", true, false, false, false, nil))(t)
+	for i := 1; i < backlogMessages; i++ {
+		if d := next(t, deliveries); !bytes.Equal(d.Body, waiting(i)) {
+			t.Fatalf("%.40q… is delivered as message %d", d.Body, i)
+		}
+	}
 }

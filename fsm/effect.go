@@ -53,6 +53,7 @@ type Effect struct {
 	Empty     bool   // Get found nothing
 	Consumer  string
 	Confirm   uint64
+	Lag       int // Published: how far quick consumers of its queues are behind, see State.lag
 
 	OldestMillis int64 // DeclareQueue: since when its oldest ready message has waited there, in virtual Unix milliseconds; 0 = there is none
 

@@ -208,7 +208,7 @@ func (s *State) publish(ch *channel, c *scannedPublish, d *publishing) {
 	v := ch.session.vhost
 	taken := true
 	if d.repeated || d.known || d.why != "" && len(d.full) == 0 {
-		s.settlePublish(ch, &c.Publish, d.why)
+		s.settlePublish(ch, &c.Publish, d.why, nil)
 	} else {
 		taken = s.place(ch, &c.Publish, &c.found, d)
 	}
@@ -244,7 +244,7 @@ func (s *State) place(ch *channel, c *command.Publish, found *content.Summary, d
 	}
 	s.delay(d.wait, m, terms)
 	s.deadLetterRefused(d.full, &m)
-	s.settlePublish(ch, c, d.why)
+	s.settlePublish(ch, c, d.why, d.queues)
 	taken = len(d.queues)+len(d.wait.exchanges)+d.having > 0 || d.routed == 0 && !c.Mandatory
 	if taken && d.deduplicated {
 		s.rememberID(d.exchange, d.queues, d.id)
@@ -254,7 +254,7 @@ func (s *State) place(ch *channel, c *command.Publish, found *content.Summary, d
 
 // settlePublish tells a publisher that asked for it what became of its message, why being the reason of a refusal. A nack has the content, for those who want to
 // know which it was.
-func (s *State) settlePublish(ch *channel, c *command.Publish, why string) {
+func (s *State) settlePublish(ch *channel, c *command.Publish, why string, queues []*queue) {
 	if c.Confirm == 0 {
 		return
 	}
@@ -265,6 +265,9 @@ func (s *State) settlePublish(ch *channel, c *command.Publish, why string) {
 		e.Code, e.Text = ResourceError, why
 	} else {
 		s.countClient(ch.session, ConfirmCount)
+		if ch.session.origin == s.mine {
+			e.Lag = s.lag(queues)
+		}
 	}
 	s.emit(ch.session, e)
 }

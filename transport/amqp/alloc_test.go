@@ -49,7 +49,7 @@ func TestAllocationsOfDelivery(t *testing.T) {
 		e.Tag++
 		c.Effect(e)
 		c.Flush()
-		buffer, _ := c.takeOutput(&delivered)
+		buffer, _, _ := c.takeOutput(&delivered)
 		_, _ = io.Discard.Write(buffer.b)
 		c.wrote(buffer, delivered)
 		if err := c.attend(); err != nil {
@@ -70,7 +70,7 @@ func TestAllocationsOfConfirm(t *testing.T) {
 		e.Confirm++
 		c.Effect(e)
 		c.Flush()
-		buffer, _ := c.takeOutput(&delivered)
+		buffer, _, _ := c.takeOutput(&delivered)
 		c.wrote(buffer, delivered)
 	})
 	if perMessage > allocationsMax {

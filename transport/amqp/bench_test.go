@@ -101,7 +101,7 @@ func BenchmarkDeliver(b *testing.B) {
 		c.Effect(e)
 		if i%64 == 63 {
 			c.Flush()
-			buffer, _ := c.takeOutput(&delivered)
+			buffer, _, _ := c.takeOutput(&delivered)
 			_, _ = io.Discard.Write(buffer.b)
 			c.wrote(buffer, delivered)
 			if err := c.attend(); err != nil {
@@ -122,7 +122,7 @@ func BenchmarkConfirm(b *testing.B) {
 		c.Effect(e)
 		if i%64 == 63 {
 			c.Flush()
-			buffer, _ := c.takeOutput(&delivered)
+			buffer, _, _ := c.takeOutput(&delivered)
 			c.wrote(buffer, delivered)
 		}
 	}

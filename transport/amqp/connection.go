@@ -91,6 +91,7 @@ type connection struct {
 	saidAt      time.Time // when all was said: see leave.go; zero before
 	channels    map[uint16]*channel
 	confirming  []*channel  // those with confirms that Flush has to write
+	yield       yield       // of out
 	delivered   []*consumer // those with deliveries in out
 	due         []*consumer // those that want a grant
 	gets        int         // basic.get under way
@@ -99,6 +100,7 @@ type connection struct {
 	awaiting    context.CancelFunc // cancels what the reader waits for at placeAwaiting
 	blocked     string             // why publishers are held; "" = they are not
 	publishes   bool
+	consumes    bool // it has been sent a delivery, and never yields
 	toldBlocked bool
 }
 
@@ -131,7 +133,7 @@ func newConnection(s *Server, tcp net.Conn, secrets *tls.Config) *connection {
 		readerSignal: make(chan struct{}, 1),
 		channels:     make(map[uint16]*channel),
 	}
-	c.socket = &pacedSocket{tcp, c}
+	c.socket = &pacedSocket{Conn: tcp, c: c}
 	if secrets != nil {
 		c.socket = tls.Server(c.socket, secrets)
 	}

@@ -48,8 +48,9 @@ func (c *connection) write() {
 	var delivered []*consumer // used again
 	written := time.Now()
 	for {
-		b, finish := c.takeOutput(&delivered)
+		b, delay, finish := c.takeOutput(&delivered)
 		if b != nil {
+			time.Sleep(delay)
 			_, err := c.socket.Write(b.b)
 			c.wrote(b, delivered)
 			if err != nil {
@@ -79,19 +80,24 @@ func (c *connection) write() {
 }
 
 // takeOutput swaps the output buffer, and the list of consumers with deliveries in it, away.
-func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, finish bool) {
+func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, delay time.Duration, finish bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.consumes = c.consumes || len(c.delivered) > 0
 	b = c.out
 	c.out = nil
 	if b != nil {
 		c.writing = len(b.b)
+		if !c.consumes {
+			delay = c.yield.delay()
+		}
+		c.yield = yield{}
 	}
 	*delivered, c.delivered = c.delivered, (*delivered)[:0]
 	for _, consumer := range *delivered {
 		consumer.take()
 	}
-	return b, c.finishing
+	return b, delay, c.finishing
 }
 
 // wrote settles what takeOutput took.

@@ -12,7 +12,7 @@ import (
 // On a busy machine confirmations are late as well, because a process waits for its turn. So the window is never less than what the link carries in queueMax, as far as that is
 // proven: 64 KiB that were confirmed within 1 ms crossed the link within it. Less would prove nothing: where a link is thin by decree, a bucket of some 32 KiB passes at once.
 const (
-	pieceBytes = 64 << 10 // the largest piece, and the least that gets a deadline of its own
+	pieceBytes = 512 << 10 // the largest piece, and the least that gets a deadline of its own
 	// PieceLeast is the smallest piece, in bytes, unless there is no more.
 	PieceLeast = 8 << 10
 	windowMin  = 2 * PieceLeast // 13 ms at 10 Mbit/s

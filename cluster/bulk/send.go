@@ -17,6 +17,9 @@ const patience = 10 * time.Second
 // AheadLeast is the least that is worth being sent ahead of the log, in bytes: 0.8 s of a link of 10 Mbit/s, to two followers.
 const AheadLeast = 512 << 10
 
+// bufferBytes has a small request go in one write; the rest of a large piece is written without a copy.
+const bufferBytes = 32 << 10
+
 // Sender is the end of a connection that makes requests, one at a time.
 type Sender struct {
 	c        net.Conn
@@ -29,7 +32,7 @@ type Sender struct {
 
 // NewSender is for a connection whose other end is in Serve. contents are this node's.
 func NewSender(c net.Conn, contents *Contents) *Sender {
-	return &Sender{c: c, contents: contents, w: bufio.NewWriterSize(c, pieceBytes+4<<10), r: bufio.NewReaderSize(c, answerMax)}
+	return &Sender{c: c, contents: contents, w: bufio.NewWriterSize(c, bufferBytes), r: bufio.NewReaderSize(c, answerMax)}
 }
 
 // AnsweredError is what the other side says of a request that it could not carry out. The connection is fit for another one.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -294,5 +295,38 @@ func TestDamageAtWork(t *testing.T) {
 				t.Errorf("read: %v, fatal: %v", err, fatal)
 			}
 		})
+	}
+}
+
+// TestDamageBehindASnapshot: what open has not checked is never handed out damaged; the log then begins behind it. Later damage is found at open.
+func TestDamageBehindASnapshot(t *testing.T) {
+	inner := raft.NewInmemStore()
+	cfg := LogStoreConfig{Inner: inner, Dir: t.TempDir(), WriteBound: time.Minute, Fatal: mustNotFail(t), Covered: 8}
+	s, err := OpenLogStore(cfg)
+	noError(t, err)
+	data := map[uint64][]byte{} // shared with inner
+	for index := uint64(1); index <= 10; index++ {
+		data[index] = make([]byte, coveredBytes/2)
+		noError(t, s.StoreLog(&raft.Log{Index: index, Term: 1, Data: data[index]}))
+	}
+	noError(t, s.Close())
+
+	data[3][0]++
+	s, err = OpenLogStore(cfg)
+	noError(t, err)
+	var l raft.Log
+	noError(t, s.GetLog(2, &l))
+	err = s.GetLog(3, &l)
+	if first, _ := s.FirstIndex(); err != raft.ErrLogNotFound || first != 4 {
+		t.Errorf("the damaged entry: %v; the log begins at %d", err, first)
+	}
+	noError(t, s.Close())
+
+	for index := uint64(7); index <= 10; index++ {
+		data[index][0]++
+		if _, err := OpenLogStore(cfg); !errors.Is(err, ErrDamaged) {
+			t.Fatalf("with entry %d damaged: %v", index, err)
+		}
+		data[index][0]--
 	}
 }

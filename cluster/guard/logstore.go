@@ -27,6 +27,10 @@ var (
 // durableSyncEvery is how far the durable index on disk may lag behind the log.
 const durableSyncEvery = time.Second
 
+// justStored is how many of the newest entries come from the cache unverified. Raft reads each up to five times right after it was verified to be stored, and whoever
+// receives or applies it verifies it again.
+const justStored = 4
+
 // deleteChunk bounds the entries that one write deletes from a store that deletes them one by one, so that a large compaction stays within the write bound.
 const deleteChunk = 1024
 
@@ -167,6 +171,9 @@ func (s *LogStore) GetLog(index uint64, out *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	if s.cache.get(index, out) {
+		if index+justStored > s.last.Load() {
+			return nil
+		}
 		return s.verdict(checkEntry(index, out))
 	}
 	err := s.read(index, out)

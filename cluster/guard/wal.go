@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,24 +47,33 @@ type WAL struct {
 	filer *unsealingFiler
 }
 
-// StoreLogs is raft.LogStore.
+// StoreLogs is raft.LogStore, for one goroutine at a time.
 func (w *WAL) StoreLogs(logs []*raft.Log) error {
-	err := w.WAL.StoreLogs(logs)
+	defer w.filer.batch.end()
+	err := w.WAL.StoreLogs(w.filer.batch.begin(logs))
 	if cause := w.filer.failed.Load(); errors.Is(err, types.ErrSealed) && cause != nil {
 		return fmt.Errorf("making the next segment: %w", *cause)
 	}
 	return err
 }
 
+// Close waits for segments that are being freed.
+func (w *WAL) Close() error {
+	defer w.filer.deleting.Wait()
+	return w.WAL.Close()
+}
+
 // StoreLog is raft.LogStore.
 func (w *WAL) StoreLog(l *raft.Log) error { return w.StoreLogs([]*raft.Log{l}) }
 
-// unsealingFiler is raft-wal's own filer but for RecoverTail.
+// unsealingFiler is raft-wal's own filer but for RecoverTail, Delete, and its writers (walencode.go).
 type unsealingFiler struct {
 	dir   string
 	inner types.SegmentFiler
 
-	failed atomic.Pointer[error] // why the last segment could not be made
+	batch    appending
+	deleting sync.WaitGroup
+	failed   atomic.Pointer[error] // why the last segment could not be made
 }
 
 var _ types.SegmentFiler = (*unsealingFiler)(nil)
@@ -72,7 +82,8 @@ func (f *unsealingFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWrite
 	if err := unseal(filepath.Join(f.dir, segment.FileName(info))); err != nil {
 		return nil, err // os.ErrNotExist too: raft-wal handles it
 	}
-	return f.inner.RecoverTail(info)
+	w, err := f.inner.RecoverTail(info)
+	return encodingWriter{w, &f.batch}, err
 }
 
 func (f *unsealingFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
@@ -80,13 +91,20 @@ func (f *unsealingFiler) Create(info types.SegmentInfo) (types.SegmentWriter, er
 	if err != nil {
 		f.failed.Store(&err)
 	}
-	return w, err
+	return encodingWriter{w, &f.batch}, err
 }
 func (f *unsealingFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	return f.inner.Open(info)
 }
-func (f *unsealingFiler) List() (map[uint64]uint64, error)  { return f.inner.List() }
-func (f *unsealingFiler) Delete(baseIndex, id uint64) error { return f.inner.Delete(baseIndex, id) }
+func (f *unsealingFiler) List() (map[uint64]uint64, error) { return f.inner.List() }
+
+// Delete takes the name away, and has the blocks freed beside the log: raft-wal calls it with appends held up, and 64 MiB take a file system 20 to 60 ms.
+func (f *unsealingFiler) Delete(baseIndex, id uint64) error {
+	if held, err := os.Open(filepath.Join(f.dir, segment.FileName(types.SegmentInfo{BaseIndex: baseIndex, ID: id}))); err == nil {
+		defer f.deleting.Go(func() { held.Close() })
+	}
+	return f.inner.Delete(baseIndex, id)
+}
 
 // Format of a segment file: a header of 32 bytes, then frames with a header of 8 bytes, padded to 8 bytes:
 //

@@ -38,6 +38,8 @@ type options struct {
 	duration   time.Duration
 	publishers int
 	consumers  int
+	queues     int
+	idle       int
 	window     int
 	bodyBytes  int
 	rate       int
@@ -70,6 +72,8 @@ func run(ctx context.Context, args []string) error {
 	fs.DurationVar(&o.duration, "duration", 15*time.Second, "how long to measure, after 3 s of warm-up")
 	fs.IntVar(&o.publishers, "publishers", 4, "`number` of publishers, spread over the nodes")
 	fs.IntVar(&o.consumers, "consumers", 4, "`number` of consumers, spread over the nodes")
+	fs.IntVar(&o.queues, "queues", 1, "throughput, rate: `number` of queues; each publisher and consumer takes the next")
+	fs.IntVar(&o.idle, "idle", 0, "throughput, rate: `number` of further connections, which only send heartbeats")
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "body `bytes`")
 	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, install, failover: messages per second in all")
@@ -99,7 +103,7 @@ func run(ctx context.Context, args []string) error {
 	if _, ok := clients[o.client]; !ok {
 		return fmt.Errorf("--client %q: want amqp091, sdk or lean", o.client)
 	}
-	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
+	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.queues < 1 || o.idle < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
 		return errors.New("numbers must be positive, --body at least 8 and --window at most 65535")
 	}
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {

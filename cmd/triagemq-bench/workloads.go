@@ -13,20 +13,27 @@ import (
 
 // throughput publishes and consumes as fast as windows allow.
 func throughput(ctx context.Context, c *harness.Cluster, o options) error {
-	return measure(ctx, c, o, nil)
+	return measure(ctx, c, o, 0)
 }
 
 // fixedRate publishes o.rate messages a second in all.
 func fixedRate(ctx context.Context, c *harness.Cluster, o options) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	return measure(ctx, c, o, bench.Turns(ctx, o.rate))
+	return measure(ctx, c, o, o.rate)
 }
 
-// measure runs publishers and consumers, spread over the nodes, and prints what came of it.
-func measure(ctx context.Context, c *harness.Cluster, o options, pace <-chan time.Time) error {
+// measure runs publishers and consumers, spread over the nodes, and prints what came of it. A rate of 0 is no limit.
+func measure(ctx context.Context, c *harness.Cluster, o options, rate int) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	crowd := o.crowd(c.Nodes, queue, nil)
+	if crowd.Queues, err = furnish(c, o); err != nil {
+		return err
+	}
+	if rate > 0 {
+		crowd.Load.Pace = bench.Turns(ctx, rate)
+	}
 	var m bench.Meter
-	run, stop, err := bench.StartWarm(ctx, &m, o.crowd(c.Nodes, queue, pace))
+	run, stop, err := bench.StartWarm(ctx, &m, crowd)
 	if err != nil {
 		return err
 	}

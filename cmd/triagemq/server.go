@@ -53,6 +53,7 @@ func server(in *cli.Invocation) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	endWithDev(os.Getenv(devLockVariable))
+	relaxTimers()
 	n, err := node.Open(cfg)
 	if errors.Is(err, datadir.ErrDeparted) {
 		return &cli.Error{Code: exitDeparted, Err: err}

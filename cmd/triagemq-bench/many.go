@@ -1,0 +1,35 @@
+package main
+
+import (
+	"fmt"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/testing/harness"
+)
+
+// furnish makes the queues and the idle connections that the flags ask for. Connections end with the nodes.
+func furnish(c *harness.Cluster, o options) (queues []string, err error) {
+	conn, err := amqp.Dial(c.Nodes[0].URL())
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	ch, err := conn.Channel()
+	if err != nil {
+		return nil, err
+	}
+	for k := range o.queues {
+		queues = append(queues, fmt.Sprint(queue, "-", k))
+		noWait := k < o.queues-1
+		if _, err := ch.QueueDeclare(queues[k], true, false, false, noWait, nil); err != nil {
+			return nil, err
+		}
+	}
+	for k := range o.idle {
+		if _, err := amqp.Dial(c.Nodes[k%len(c.Nodes)].URL()); err != nil {
+			return nil, fmt.Errorf("idle connection %d: %w", k, err)
+		}
+	}
+	return queues, nil
+}

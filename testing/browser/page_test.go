@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/testing/browser"
 	"github.com/triagemq/triagemq/testing/harness"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -482,4 +484,76 @@ func TestBounds(t *testing.T) {
 	p.fills(".rows [aria-label=Value]", "10")
 	p.clicks("dialog button", "Make it")
 	p.sees("td", "max-length10")
+}
+
+// TestConsumersWithOneTag: workers that run the same program often have the same tag, and each is shown with what it holds itself.
+func TestConsumersWithOneTag(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/emails", fields{})
+	for range 4 {
+		publish(t, n, "emails", nil, fields{})
+	}
+	p := open(t, n)
+	conn, err := amqp.Dial("amqp://guest:guest@" + n.AMQP)
+	p.must(err)
+	defer conn.Close()
+	for _, prefetch := range []int{3, 1} {
+		channel, err := conn.Channel()
+		p.must(err)
+		p.must(channel.Qos(prefetch, 0, false))
+		_, err = channel.Consume("emails", "worker", false, false, false, false, nil)
+		p.must(err)
+	}
+	p.goes("queues/%2F/emails/consumers")
+	p.finds(`[...document.querySelectorAll('td.number a')].map(a => a.textContent).join() === '3,1'`)
+}
+
+// TestNothingIsReplacedUnasked: what is called new does not take the place of a namesake, and a new password leaves a user's tags alone.
+func TestNothingIsReplacedUnasked(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "users/ann", fields{"password": "old", "tags": "monitoring,policymaker"})
+	api(t, n, "PUT", "policies/%2F/short", fields{"pattern": ".", "definition": fields{"max-length": 1}})
+	p := open(t, n)
+	for _, c := range []struct{ place, button, name string }{{"users", "New user…", "guest"}, {"policies", "New policy…", "short"}, {"vhosts", "New virtual host…", "/"}} {
+		p.goes("admin/" + c.place)
+		p.clicks("button", c.button)
+		p.fills("dialog input[name=name]", c.name)
+		p.clicks("dialog button", "Make")
+		p.sees("dialog .failure", "That name is taken")
+		p.clicks("dialog button", "Cancel")
+	}
+	p.goes("admin/users/ann")
+	p.clicks(".acts button", "Change…")
+	p.fills("dialog input[name=password]", "new")
+	p.clicks("dialog button", "Change")
+	p.sees(".notice", "ann is changed.")
+	var tags string
+	p.must(p.Run(p.ctx, `fetch('api/users/ann').then(a => a.json()).then(u => u.tags.join())`, &tags))
+	if tags != "monitoring,policymaker" {
+		t.Errorf("her tags are %q", tags)
+	}
+}
+
+// TestDeadEnds: a page of a list that has shrunk, and a name that no browser can ask for, tell how to go on.
+func TestDeadEnds(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/emails", fields{})
+	p := open(t, n)
+	p.goes("queues?page=2")
+	p.clicks(".failure button", "To its first page")
+	p.sees("td a", "emails")
+	p.goes("queues/%2F/..")
+	p.sees(".failure", "use the command line")
+}
+
+// TestDelayedExchange: what waits in it is in no queue, so it is counted here, and before it is deleted.
+func TestDelayedExchange(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "exchanges/%2F/later", fields{"type": "x-delayed-message", "arguments": fields{"x-delayed-type": "direct"}})
+	api(t, n, "POST", "exchanges/%2F/later/publish", fields{"routing_key": "emails", "properties": fields{"headers": fields{"x-delay": 3_600_000}}, "payload": "", "payload_encoding": "string"})
+	p := open(t, n)
+	p.goes("exchanges/%2F/later")
+	p.sees(".lead", "1 message waits in it.")
+	p.clicks("button", "Delete…")
+	p.sees("dialog", "1 message waits in it, and will be lost")
 }

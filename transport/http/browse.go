@@ -349,7 +349,7 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 		o = append(o, field{"due", timeJSON(m.Delay.DueMillis)})
 	}
 	if m.Held {
-		o = append(o, field{"held_for", ageOrNil(nowMillis, m.Hold.SinceMillis)}, field{"consumer_tag", m.Consumer})
+		o = append(o, field{"held_for", ageOrNil(nowMillis, m.Hold.SinceMillis)}, field{"consumer_tag", m.Consumer}, field{"consumer_id", consumerID(m.Hold.Consumer)})
 	}
 	if browse.IsDead(m) {
 		o = append(o, field{"way", wayJSON(m.Properties)})

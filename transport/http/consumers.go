@@ -2,6 +2,7 @@ package http
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/triagemq/triagemq/fsm"
 )
@@ -50,6 +51,7 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 	}
 	return object{
 		{"consumer_tag", v.Tag},
+		{"consumer_id", consumerID(v.Serial)},
 		{"queue", object{{"name", v.Queue}, {"vhost", v.VHost}}},
 		{"channel_details", object{
 			{"name", channelName(c, v.Channel)}, {"number", int(v.Channel)}, {"connection_name", c.name}, {"node", c.node},
@@ -63,4 +65,12 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 		{"consumer_timeout", v.TimeoutMillis},
 		{"arguments", arguments},
 	}
+}
+
+// consumerID names one consumer in the whole cluster, where its tag does so only within its channel. It is null for a basic.get.
+func consumerID(serial uint64) any {
+	if serial == 0 {
+		return nil
+	}
+	return strconv.FormatUint(serial, 10)
 }

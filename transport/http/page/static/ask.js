@@ -42,7 +42,21 @@ export function search(query) {
 
 export const get = (where, query, signal) => ask('GET', where, {query, signal});
 
+// wantFree fails where something is there already: a PUT would replace it without a word.
+export async function wantFree(where) {
+  try {
+    await get(where);
+  } catch (error) {
+    if (error.status === 404) return;
+    throw error;
+  }
+  throw new Failure(409, 'That name is taken: choose another, or change the one that is there.');
+}
+
+const dots = /\/\.\.?(\/|$)/; // browsers resolve such a segment, however it is escaped, and would ask for something else
+
 export async function ask(method, where, {query, body, signal} = {}) {
+  if (dots.test(where)) throw new Failure(400, 'A browser cannot ask for the names “.” and “..”: use the command line.');
   const asked = search(query);
   const bound = AbortSignal.timeout(method === 'GET' ? answerBound : changeBound);
   const headers = {'X-Requested-With': 'page'};

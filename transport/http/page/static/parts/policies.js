@@ -1,7 +1,7 @@
 // Policies: settings for all queues or exchanges whose names fit.
 
 import {html, useState} from '../vendor/preact.js';
-import {ask, path} from '../ask.js';
+import {ask, path, wantFree} from '../ask.js';
 import {useLive} from '../live.js';
 import {has} from '../session.js';
 import {confirm, Form, show} from './dialog.js';
@@ -54,6 +54,7 @@ function Edit({kind, policy: p, again, close}) {
   const [settings, setSettings] = useState(() => rowsOf(p?.definition ?? {}));
   const run = async form => {
     const vhost = p?.vhost ?? form.get('vhost'), name = p?.name ?? form.get('name');
+    if (!p) await wantFree(kind.place + path`/${vhost}/${name}`);
     await ask('PUT', kind.place + path`/${vhost}/${name}`, {body: {pattern: form.get('pattern'), 'apply-to': form.get('apply'), priority: Number(form.get('priority')), definition: tableOf(settings)}});
     say(`The ${kind.name} ${name} holds.`);
     again();

@@ -2,7 +2,7 @@
 
 import {html} from '../vendor/preact.js';
 import {go, to} from '../address.js';
-import {ask, path} from '../ask.js';
+import {ask, path, wantFree} from '../ask.js';
 import {useLive} from '../live.js';
 import {useTitle} from '../title.js';
 import {confirm, Form, show} from './dialog.js';
@@ -33,9 +33,12 @@ export function Users() {
 }
 
 function EditUser({user, again, close}) {
+  const tags = user?.tags.join() ?? '';
+  const choices = roles.some(([tag]) => tag === tags) ? roles : [[tags, `as it is: ${user.tags.join(', ')}`], ...roles];
   const run = async form => {
     const name = user?.name ?? form.get('name'), password = form.get('password');
     const secret = password ? {password} : user ? {password_hash: user.password_hash, hashing_algorithm: user.hashing_algorithm} : {password_hash: ''};
+    if (!user) await wantFree(path`users/${name}`);
     await ask('PUT', path`users/${name}`, {body: {...secret, tags: form.get('tag')}});
     say(user ? `${name} is changed.` : `${name} is there. Now add a permission.`);
     if (user) again();
@@ -45,7 +48,7 @@ function EditUser({user, again, close}) {
     ${!user && html`<label>Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} /></label>`}
     <label>${user ? 'New password' : 'Password'} <span class="soft">${user ? 'empty: as it is. A new one ends all sessions of the page' : 'empty: by certificate alone'}</span>
       <input name="password" type="password" autocomplete="new-password" /></label>
-    <label>Role <select name="tag">${roles.map(([tag, text]) => html`<option value=${tag} selected=${(user?.tags[0] ?? '') === tag}>${text}</option>`)}</select></label>
+    <label>Role <select name="tag">${choices.map(([tag, text]) => html`<option value=${tag} selected=${tag === tags}>${text}</option>`)}</select></label>
   <//>`;
 }
 

@@ -1,7 +1,7 @@
 // Virtual hosts: worlds of their own, each with its queues, exchanges and permissions.
 
 import {html} from '../vendor/preact.js';
-import {ask, path} from '../ask.js';
+import {ask, path, wantFree} from '../ask.js';
 import {useLive} from '../live.js';
 import {has} from '../session.js';
 import {count, many, rate} from '../words.js';
@@ -38,6 +38,7 @@ export function VHosts() {
 
 function NewVHost({again, close}) {
   const run = async form => {
+    await wantFree(path`vhosts/${form.get('name')}`);
     await ask('PUT', path`vhosts/${form.get('name')}`, {body: {description: form.get('description')}});
     say(`The virtual host ${form.get('name')} is there, and you may enter it.`);
     again();

@@ -16,7 +16,7 @@ import {Values} from '../parts/values.js';
 import {useRights} from '../rights.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
-import {rate} from '../words.js';
+import {many, rate} from '../words.js';
 
 const nameOf = x => x.name || 'amq.default';
 const comes = x => x.message_stats?.publish_in_details.rate ?? 0, goes = x => x.message_stats?.publish_out_details.rate ?? 0;
@@ -48,8 +48,10 @@ export function Exchange({names: [vhost, name]}) {
   useTitle(name);
   const may = useRights(vhost);
   const isOurs = name.startsWith('amq.');
+  const waiting = x?.messages_delayed ? `${many(x.messages_delayed, 'message waits', 'messages wait')} in it` : '';
   const remove = () => confirm({
-    title: `Delete the exchange ${name}?`, danger: true, act: 'Delete it', text: 'Whoever publishes to it then gets an error. Its bindings go with it; queues and their messages stay.',
+    title: `Delete the exchange ${name}?`, danger: true, act: 'Delete it',
+    text: (waiting && `${waiting}, and will be lost. `) + 'Whoever publishes to it then gets an error. Its bindings go with it; queues and their messages stay.',
     run: async () => {
       await ask('DELETE', path`exchanges/${vhost}/${segment}`);
       say(`${name} is deleted.`);
@@ -62,7 +64,7 @@ export function Exchange({names: [vhost, name]}) {
       ${!isOurs && may('configure', name) && html`<button onClick=${remove}>Delete…</button>`}
     </div></div>
     <${Trouble} error=${error} />
-    ${x && html`<p class="lead">${rules[x.type] ?? `It is of the type ${x.type}.`} ${rate(comes(x))} messages come in a second, and ${rate(goes(x))} copies go out.</p>`}
+    ${x && html`<p class="lead">${rules[x.type] ?? `It is of the type ${x.type}.`} ${rate(comes(x))} messages come in a second, and ${rate(goes(x))} copies go out. ${waiting && waiting + '.'}</p>`}
     ${x && (x.name === '' ? html`<p class="empty">It leads to every queue by its name.</p>` : html`<${Routes} exchange=${x} />`)}
     ${x && Object.keys(x.arguments).length > 0 && html`<h2>Arguments</h2><${Values} of=${x.arguments} />`}`;
 }

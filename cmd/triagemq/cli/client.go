@@ -232,6 +232,8 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, use
 		err = fmt.Errorf("%s does not answer: %w: does the node run? --url or TRIAGEMQ_URL name the HTTP doors to ask", c.chosen, errors.Unwrap(err)) // without the whole address
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("%s does not answer in time: %w", c.chosen, errors.Unwrap(err))
+	case err != nil && strings.Contains(err.Error(), `malformed HTTP response "AMQP`): // net/http has no type for it
+		err = UsageErrorf("%s speaks AMQP: --url and TRIAGEMQ_URL want a node's HTTP door, usually port 15672", c.chosen)
 	}
 	return r, err
 }

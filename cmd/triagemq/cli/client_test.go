@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -135,5 +137,17 @@ func TestAnswerBound(t *testing.T) {
 	c.answerBound = 20 * time.Millisecond
 	if err := c.Get(context.Background(), "/api/queues", nil); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "does not answer in time") {
 		t.Errorf("%v", err)
+	}
+}
+
+// TestWrongDoor: an AMQP door answers a request with its own protocol's header.
+func TestWrongDoor(t *testing.T) {
+	address := listen(t, func(c net.Conn) {
+		_, _ = http.ReadRequest(bufio.NewReader(c))
+		fmt.Fprint(c, "AMQP\x00\x00\x09\x01")
+		c.Close()
+	})
+	if got := run(t, nil, "cluster", "members", "--url", "http://"+address); got.code != Usage || !strings.Contains(got.stderr, "speaks AMQP") {
+		t.Errorf("%+v", got)
 	}
 }

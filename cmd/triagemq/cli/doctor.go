@@ -66,7 +66,7 @@ func doctor(in *Invocation) error {
 	if err := x.cluster(); err != nil { // then nobody answers
 		return err
 	}
-	err = errors.Join(x.certificates(), x.deadLetters(), x.queues())
+	err = joinDistinct(x.certificates(), x.deadLetters(), x.queues())
 	if *asJSON {
 		err = errors.Join(err, PrintJSON(in.Stdout, x.found))
 	} else {
@@ -79,6 +79,17 @@ func doctor(in *Invocation) error {
 		return &Error{Code: Unhealthy}
 	}
 	return nil
+}
+
+// joinDistinct tells each cause once: a login that is refused is refused for every question.
+func joinDistinct(errs ...error) error {
+	var distinct []error
+	for _, err := range errs {
+		if err != nil && !slices.ContainsFunc(distinct, func(told error) bool { return strings.HasSuffix(err.Error(), told.Error()) }) {
+			distinct = append(distinct, err)
+		}
+	}
+	return errors.Join(distinct...)
 }
 
 // cluster asks those that were named, and every other member that answers this machine.

@@ -119,3 +119,20 @@ func TestDoctorFindsNodes(t *testing.T) {
 		t.Errorf("%d %s", code, out.String())
 	}
 }
+
+// TestDoctorWithoutLogin is the first call on a new cluster that has no guest.
+func TestDoctorWithoutLogin(t *testing.T) {
+	url := doorFunc(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/api/cluster" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, oneNode)
+	})
+	var out strings.Builder
+	code := Main(Command{Name: "triagemq", Commands: []Command{Doctor()}}, Invocation{
+		Context: t.Context(), Args: []string{"doctor", "--url", url}, Stdout: &out, Stderr: &out, Getenv: func(string) string { return "" },
+	})
+	if code != Failed || strings.Count(out.String(), "name the login") != 1 {
+		t.Errorf("%d: %s", code, out.String())
+	}
+}

@@ -190,7 +190,13 @@ func (m *moving) plan(ctx context.Context, c *Client) (total movePlan, err error
 		}
 	}
 	if m.limit > 0 && total.Moved > int(m.limit) {
-		total.Moved, total.To = int(m.limit), nil // which of them is not known yet
+		total.Moved = int(m.limit)
+		if len(total.To) > 1 {
+			total.To = nil // how many go to which is not known yet
+		}
+		for only := range total.To {
+			total.To[only] = total.Moved
+		}
 	}
 	return total, nil
 }
@@ -317,7 +323,11 @@ func (m *moving) reportPlan(plan movePlan) error {
 	if m.asJSON {
 		return PrintJSON(m.in.Stdout, plan)
 	}
-	fmt.Fprintf(m.in.Stdout, "It would be %s%s.\n", messages(plan.Moved), destinations(plan.To))
+	outcome := "It would be"
+	if !m.dry { // there was nothing to do
+		outcome = m.done
+	}
+	fmt.Fprintf(m.in.Stdout, "%s %s%s.\n", outcome, messages(plan.Moved), destinations(plan.To))
 	m.reportLeft(plan.Left)
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 // runAt runs a command line against a broker.
 func runAt(t *testing.T, b *clienttest.Broker, stdin io.Reader, stdout io.Writer, args ...string) (code int, stderr string) {
 	t.Helper()
-	root := Command{Name: "triagemq", Commands: []Command{Publish(), Consume(), ImportFrom(), Message()}}
+	root := Command{Name: "triagemq", Commands: append(Objects(), Publish(), Consume(), ImportFrom(), Message())}
 	var errs strings.Builder
 	code = Main(root, Invocation{
 		Context: t.Context(), Args: args, Stdin: stdin, Stdout: stdout, Stderr: &errs, Getenv: func(name string) string {

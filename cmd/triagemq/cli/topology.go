@@ -9,7 +9,7 @@ func exchangeCommand() Command {
 	return Command{
 		Name: "exchange", Args: "COMMAND", Summary: "list, add and delete exchanges",
 		Commands: []Command{
-			list("exchanges", "list exchanges", true, column{"NAME", "name"}, column{"VHOST", "vhost"}, column{"TYPE", "type"}, column{"DURABLE", "durable"}, column{"INTERNAL", "internal"}, column{"ARGUMENTS", "arguments"}),
+			list("exchanges", "list exchanges", true, column{"NAME", "name"}, column{"VHOST", "vhost"}, column{"TYPE", "type"}, column{"DURABLE", "durable"}, column{"INTERNAL", "internal"}, column{"DELAYED", "messages_delayed"}, column{"ARGUMENTS", "arguments"}),
 			{Name: "add", Args: "NAME [--type TYPE] [flags]", Summary: "add an exchange", Example: "triagemq exchange add orders --type topic", Run: func(in *Invocation) error {
 				v := in.newVerb()
 				var vhost string
@@ -26,7 +26,7 @@ func exchangeCommand() Command {
 				}
 				return v.do(http.MethodPut, apiPath("exchanges", vhost, words[0]), map[string]any{"type": *kind, "durable": true, "arguments": arguments}, "%s is there", words[0])
 			}},
-			removal("delete", "delete an exchange, and its bindings", "EXCHANGE", "%s is deleted"),
+			removal("delete", "delete an exchange, its bindings, and the delayed messages in it", "EXCHANGE", "%s is deleted"),
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,7 +22,7 @@ func userCommand() Command {
 		Commands: []Command{
 			list("users", "list users", false, column{"NAME", "name"}, column{"TAGS", "tags"}),
 			{Name: "set", Args: "USER --new-password-file FILE|- [flags]", Summary: "add a user, or give him another password and other tags", Run: setUser,
-				Help:    "Adds a user, or replaces his password and tags. He may use a virtual host once triagemq permission set has given him permissions there.",
+				Help:    "Adds a user, or replaces his password and, with --tags, his tags. He may use a virtual host once triagemq permission set has given him permissions there.",
 				Example: "triagemq user set ann --tags monitoring --new-password-file -\ntriagemq permission set ann --vhost /shop --configure '' --write ''"},
 			removal("delete", "delete a user, and close his connections", "USER", "%s is deleted"),
 		},
@@ -31,21 +32,41 @@ func userCommand() Command {
 func setUser(in *Invocation) error {
 	v := in.newVerb()
 	file := v.fs.String("new-password-file", "", "`FILE` whose first line is his password, or - for standard input")
-	tags := v.fs.String("tags", "", "`tags`, separated by commas: administrator, monitoring, policymaker, management; none for an application")
+	tags, given := "", false
+	v.fs.Func("tags", "`tags`, separated by commas: administrator, monitoring, policymaker, management; '' for an application. Without it a user keeps those he has", func(value string) error {
+		tags, given = value, true
+		return nil
+	})
 	words, err := v.open(1)
 	if err != nil {
 		return err
 	}
-	for tag := range strings.SplitSeq(*tags, ",") {
+	for tag := range strings.SplitSeq(tags, ",") {
 		if tag = strings.TrimSpace(tag); tag != "" && !slices.Contains([]string{"administrator", "monitoring", "policymaker", "management"}, tag) {
-			return UsageErrorf("--tags %s: want administrator, monitoring, policymaker or management, separated by commas", *tags)
+			return UsageErrorf("--tags %s: want administrator, monitoring, policymaker or management, separated by commas", tags)
 		}
 	}
 	password, err := firstLine(in, *file)
 	if err != nil {
 		return UsageErrorf("--new-password-file %s: %w", *file, err)
 	}
-	return v.do(http.MethodPut, apiPath("users", words[0]), map[string]string{"password": password, "tags": *tags}, "%s may log in", words[0])
+	if !given { // a new password must not cost the only administrator his tag
+		if tags, err = v.tagsOf(words[0]); err != nil {
+			return err
+		}
+	}
+	return v.do(http.MethodPut, apiPath("users", words[0]), map[string]string{"password": password, "tags": tags}, "%s may log in", words[0])
+}
+
+// tagsOf returns a user's tags with commas between them; none where there is no such user.
+func (v *verb) tagsOf(name string) (string, error) {
+	var user struct{ Tags []string }
+	err := v.Get(v.in.Context, apiPath("users", name), &user)
+	var answer *AnswerError
+	if errors.As(err, &answer) && answer.Status == http.StatusNotFound {
+		return "", nil
+	}
+	return strings.Join(user.Tags, ","), err
 }
 
 // firstLine reads the first line of a file, or of standard input.

@@ -3,14 +3,12 @@ package examples
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"image"
 	"image/png"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,8 +19,6 @@ import (
 	"github.com/triagemq/triagemq/testing/servers"
 	"github.com/triagemq/triagemq/testing/terminal"
 )
-
-var update = flag.Bool("update", false, "write the programs into their pages")
 
 const patience = 2 * time.Minute // with a page that takes seconds
 
@@ -126,29 +122,16 @@ func programs(t *testing.T, example string) []string {
 	return slices.DeleteFunc(files, func(f string) bool { return filepath.Ext(f) == ".md" })
 }
 
-// TestProgramsInPages: what a page shows is the program itself, whole.
-func TestProgramsInPages(t *testing.T) {
-	shown := regexp.MustCompile("(?s)```(?:go|js|php|python|java)\n(.*?)```")
+// TestPagesLeadToPrograms: each page has a link to its program.
+func TestPagesLeadToPrograms(t *testing.T) {
 	for name := range prepare {
-		page := filepath.Join(name, "README.md")
-		text, err := os.ReadFile(page)
+		text, err := os.ReadFile(filepath.Join(name, "README.md"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		blocks := shown.FindAllSubmatchIndex(text, -1)
-		program, err := os.ReadFile(mainProgram(t, name))
-		if err != nil || len(blocks) != 1 {
-			t.Fatalf("%s shows %d programs: %v", page, len(blocks), err)
+		if program := filepath.Base(mainProgram(t, name)); !strings.Contains(string(text), "]("+program+")") {
+			t.Errorf("the page of %s has no link to %s", name, program)
 		}
-		from, to := blocks[0][2], blocks[0][3]
-		if string(text[from:to]) == string(program) {
-			continue
-		}
-		if !*update {
-			t.Errorf("%s shows another program than is there: go test ./docs/examples -update", page)
-			continue
-		}
-		write(t, page, string(slices.Concat(text[:from], program, text[to:])))
 	}
 }
 

@@ -113,6 +113,9 @@ func (s *State) hand(p *part, e store.Entry, ch *channel, consumer uint64, noAck
 
 // emitMessage completes a Delivered with the message. info is from before the delivery.
 func (s *State) emitMessage(ch *channel, e Effect, info *store.Info) {
+	if ch.session.origin != s.mine {
+		return // only the consumer's node reads the content, which may be on its disk
+	}
 	m := s.store.Content(info.Message)
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, traitsOf(info.ID).visible(m.Properties), m.Body

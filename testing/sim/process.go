@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/broker/replicated"

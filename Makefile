@@ -178,5 +178,6 @@ bench: build ## the figures of docs/performance.md: microbenchmarks, then a clus
 	bin/triagemq-bench throughput --client lean
 	bin/triagemq-bench rate
 	bin/triagemq-bench rate --client lean
+	bin/triagemq-bench browse --duration 5s
 	bin/triagemq-bench backlog --client lean
 	bin/triagemq-bench install --client lean --rate 2000

@@ -43,7 +43,7 @@ func (s *State) HomeOf(m store.Stranded) ObjectName {
 	case p != nil && p.queue != nil:
 		return ObjectName{VHost: p.queue.vhost.name, Name: p.queue.name}
 	case p != nil && p.exchange != nil:
-		return ObjectName{VHost: p.exchange.vhost.name, Name: p.exchange.name}
+		return ObjectName{VHost: p.exchange.vhost.name, Name: DelayedPrefix + p.exchange.name}
 	}
 	return ObjectName{}
 }

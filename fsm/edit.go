@@ -23,6 +23,9 @@ func (s *State) decideReplayEdited(ch *channel, c *command.ReplayEdited) (d edit
 		way.Way = command.WayTo
 	}
 	q, r := ses.decideMove(&way)
+	if r == nil && q.newest().exchange != nil {
+		r = refuse(PreconditionFailed, "a message that waits in an exchange cannot be edited: move it to a queue first")
+	}
 	if r != nil {
 		return d, r
 	}

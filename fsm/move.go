@@ -34,7 +34,7 @@ func (s *State) decideMoveMessages(ch *channel, c *command.MoveMessages) (*queue
 }
 
 func (ses *session) decideMove(c *command.MoveMessages) (*queue, *refusal) {
-	q, r := ses.queueFor(read, c.Queue)
+	q, r := ses.sourceToTake(c.Queue)
 	if r != nil {
 		return nil, r
 	}
@@ -69,19 +69,21 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, q *queue) (moved 
 			continue
 		}
 		for i, e := range p.messages.Find(sought) {
-			if p.messages.IsAt(e, sought[i].ID) && s.move(ses, c, p, e) { // one that is named twice has gone by now, and another may have its slot
+			if p.messages.IsAt(e, sought[i].ID) && s.move(ses, c, q, p, e) { // one that is named twice has gone by now, and another may have its slot
 				moved++
 				s.budget--
 			}
 		}
 		s.trim(p)
 	}
-	s.wake(q) // suspects may have waited for what has gone
+	if q.newest().exchange == nil {
+		s.wake(q) // suspects may have waited for what has gone
+	}
 	return moved
 }
 
 // move moves one message, if that can be.
-func (s *State) move(ses *session, c *command.MoveMessages, p *part, e store.Entry) bool {
+func (s *State) move(ses *session, c *command.MoveMessages, q *queue, p *part, e store.Entry) bool {
 	info := s.store.Info(e)
 	if info.Held || s.overdue(e) {
 		return false
@@ -91,17 +93,22 @@ func (s *State) move(ses *session, c *command.MoveMessages, p *part, e store.Ent
 		s.remove(p, e)
 		return true
 	case command.WayNow:
-		if info.Delayed {
+		if p.exchange != nil {
+			p.messages.Hurry(e, max(s.nowMillis, 1)) // it is routed as all that is due
+		} else if info.Delayed {
 			p.messages.Promote(e)
 			s.wake(p.queue)
 		}
 		return info.Delayed
 	}
 	m := moving{content: s.store.Content(info.Message), traits: traitsOf(info.ID)}
-	if !m.prepare(s, c, p.queue) {
+	if p.exchange != nil {
+		m.dueMillis = info.Delay.DueMillis
+	}
+	if !m.prepare(s, c, q) {
 		return false
 	}
-	if !m.deleted && (m.to == nil || ses.mayUse(m.to) != nil || !m.to.hasRoom(len(m.content.Body))) {
+	if !m.deleted && (m.to == nil || !ses.mayMoveTo(m.to, len(m.content.Body))) {
 		return false // never at the cost of what waits there
 	}
 	edited, copied := s.findCopy(ses, m.edited)
@@ -118,6 +125,13 @@ func (s *State) move(ses *session, c *command.MoveMessages, p *part, e store.Ent
 	return true
 }
 
+func (ses *session) mayMoveTo(q *queue, bodyBytes int) bool {
+	if x := q.newest().exchange; x != nil {
+		return ses.mayExchange(configure, x.name) == nil
+	}
+	return ses.mayUse(q) == nil && q.hasRoom(bodyBytes)
+}
+
 // moving is a message as it arrives where it is moved to.
 type moving struct {
 	to      *queue // nil: there is none of that name
@@ -125,8 +139,9 @@ type moving struct {
 	content store.Content
 	traits  traits
 
-	priority uint8
-	edited   copyPlace // the copy that went in its place; the zero copyPlace: none
+	priority  uint8
+	dueMillis int64     // in the delayed exchange that it leaves, or returns to
+	edited    copyPlace // the copy that went in its place; the zero copyPlace: none
 }
 
 // put has a message arrive.
@@ -134,6 +149,10 @@ func (s *State) put(v *vhost, m *moving) {
 	terms := terms{priority: m.priority, ttlMillis: noTTL, traits: m.traits}
 	if m.deleted {
 		m.to, terms.ttlMillis = s.ownQueue(v, DeletedQueue), undoMillis
+	}
+	if x := m.to.newest().exchange; x != nil {
+		s.delay(wait{exchanges: []*exchange{x}, millis: min(max(m.dueMillis, s.nowMillis)-s.nowMillis, delayMillisMax)}, m.content, terms)
+		return
 	}
 	s.enqueue([]*queue{m.to}, m.content, terms)
 }
@@ -182,6 +201,9 @@ func (m *moving) redirect(s *State, c *command.MoveMessages, from *queue, p *con
 		m.asPublished(p.Headers, home)
 		note = append(note, content.Field{Name: "headers", Value: cutDeath(&p.Headers)})
 		m.traits &^= fromDeadLetter
+	}
+	if m.dueMillis != 0 {
+		note = append(note, content.Field{Name: "due", Value: m.dueMillis})
 	}
 	if m.edited != (copyPlace{}) {
 		note = append(note, content.Field{Name: "copy", Value: m.edited.note()})
@@ -247,7 +269,9 @@ func (m *moving) undo(v *vhost, name string, p *content.Properties) bool {
 	if text("name") != name {
 		return false
 	}
-	m.to = v.queues[text("queue")]
+	m.to = v.source(text("queue"))
+	due, _ := last.Get("due")
+	m.dueMillis, _ = content.Integer(due)
 	m.content.Exchange, m.content.RoutingKey = []byte(text("exchange")), []byte(text("routing-key"))
 	p.Headers = p.Headers.Without(headerMoved)
 	if len(moves) > 1 {

@@ -552,6 +552,9 @@ func (g *entryGenerator) operating(ref command.Ref) command.Command {
 	c := &command.MoveMessages{
 		Ref: ref, Queue: g.queueName(), Way: command.Way(g.n("way", 1, 6)), To: g.queueName(), Name: oneOf(g, []string{"m", "n", "e", "f"}),
 	}
+	if g.chance("from an exchange", 25) {
+		c.Queue = DelayedPrefix + g.exchangeName()
+	}
 	c.Places = g.places(c.Queue)
 	return c
 }

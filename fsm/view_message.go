@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -32,7 +33,7 @@ func (p MessagePosition) AtEnd() bool { return p.Section == store.SectionNone }
 // WalkMessages tells the messages of a queue from a position on until f returns false or most were looked at, and returns where to go on: ready ones in order of delivery, then those that are delayed, then
 // those that consumers have. ok is false where there is no such queue.
 func (s *State) WalkMessages(queue ObjectName, from MessagePosition, most int, f func(m *MessageView) bool) (next MessagePosition, ok bool) {
-	q := s.find(queue)
+	q := s.findSource(queue)
 	if q == nil {
 		return from, false
 	}
@@ -70,7 +71,7 @@ func (s *State) fill(m *MessageView, q *queue, e store.Entry) {
 
 // MessageAt returns a message that this replica had at an entry; ok is false where it is not there any more.
 func (s *State) MessageAt(queue ObjectName, id store.ID, e store.Entry) (m MessageView, ok bool) {
-	q := s.find(queue)
+	q := s.findSource(queue)
 	if q == nil {
 		return m, false
 	}
@@ -96,11 +97,19 @@ func (q *queue) holder(serial uint64) (tag string, key SessionKey) {
 
 // find returns the queue of a name; nil where there is none, or another by now.
 func (s *State) find(name ObjectName) *queue {
+	if strings.HasPrefix(name.Name, DelayedPrefix) {
+		return nil
+	}
+	return s.findSource(name)
+}
+
+// findSource is find for the messages of delayed exchanges too.
+func (s *State) findSource(name ObjectName) *queue {
 	v := s.vhosts[name.VHost]
 	if v == nil {
 		return nil
 	}
-	if q := v.queues[name.Name]; q != nil && (name.Serial == 0 || q.serial == name.Serial) {
+	if q := v.source(name.Name); q != nil && (name.Serial == 0 || q.serial == name.Serial) {
 		return q
 	}
 	return nil
@@ -108,5 +117,5 @@ func (s *State) find(name ObjectName) *queue {
 
 // ReadRefused tells why a user may not read a queue, in the words that refuse a command of his; "" = he may.
 func (s *State) ReadRefused(vhost, user, queue string) string {
-	return s.refused(vhost, user, func(ses *session) *refusal { return ses.mayQueue(read, queue) })
+	return s.refused(vhost, user, func(ses *session) *refusal { return ses.mayLookInto(queue) })
 }

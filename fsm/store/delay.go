@@ -33,6 +33,21 @@ func (q *Queue) Promote(e Entry) {
 	s.timers.note(s, e, r)
 }
 
+// Hurry has a delayed entry be due at that time, which is not 0, unless it is sooner. It keeps its place among those that are delayed.
+func (q *Queue) Hurry(e Entry, dueMillis int64) {
+	s := q.store
+	r := q.own(e)
+	if r.place != placeDelayed {
+		panic("store: Hurry of an entry that is not delayed")
+	}
+	d := s.delays.mut(r.hold)
+	s.digest.Sub(delayPart(q.serial, r, d))
+	d.DueMillis = min(d.DueMillis, dueMillis)
+	s.digest.Add(delayPart(q.serial, r, d))
+	s.timers.drop(s, e)
+	s.timers.note(s, e, r)
+}
+
 // FirstDelayed is the entry that was delayed first of those that are, suspects last.
 func (q *Queue) FirstDelayed() (Entry, bool) {
 	if q.waiting.first == 0 {

@@ -180,6 +180,12 @@ func (m *machine) promote(e *modelEntry) {
 	m.model.promote(e)
 }
 
+func (m *machine) hurry(e *modelEntry) {
+	due := m.time()
+	m.both(func(r *replica) { r.s.Queue(e.Queue).Hurry(r.entries[key{e.Queue, e.ID}], due) })
+	e.Delay.DueMillis = min(e.Delay.DueMillis, due)
+}
+
 // pass lets time go on, and does what is due, or some of it.
 func (m *machine) pass() {
 	m.nowMillis += int64(m.choose(50))
@@ -558,6 +564,7 @@ func (m *machine) actions() map[string]func() {
 			}
 		},
 		"promote":    func() { pick(m.model.delayed(), m.promote) },
+		"hurry":      func() { pick(m.model.delayed(), m.hurry) },
 		"pass":       m.pass,
 		"remove":     func() { pick(m.model.entries, m.remove) },
 		"ack":        func() { pick(m.model.held(), m.remove) },
@@ -593,7 +600,7 @@ func TestStoreIsItsModelAtLength(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			m := newMachine(t, random.IntN)
 			run := m.actions()
-			names := []string{"take", "take", "return", "delay", "promote", "pass", "remove", "ack", "ack", "compact", "noise", "restore", "freeze", "thaw", "dropQueues"}
+			names := []string{"take", "take", "return", "delay", "promote", "hurry", "pass", "remove", "ack", "ack", "compact", "noise", "restore", "freeze", "thaw", "dropQueues"}
 			for wave := range 6 {
 				for range 600 * (wave % 3) {
 					m.publish(m.choose(1500))

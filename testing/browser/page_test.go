@@ -546,7 +546,7 @@ func TestDeadEnds(t *testing.T) {
 	p.sees(".failure", "use the command line")
 }
 
-// TestDelayedExchange: what waits in it is in no queue, so it is counted here, and before it is deleted.
+// TestDelayedExchange: what waits in it is in no queue, so it is shown and cancelled here, and counted before the exchange is deleted.
 func TestDelayedExchange(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "exchanges/%2F/later", fields{"type": "x-delayed-message", "arguments": fields{"x-delayed-type": "direct"}})
@@ -554,6 +554,14 @@ func TestDelayedExchange(t *testing.T) {
 	p := open(t, n)
 	p.goes("exchanges/%2F/later")
 	p.sees(".lead", "1 message waits in it.")
+	p.sees("td", "delayed until")
+	p.clicks("td.message a", "")
+	p.clicks(".crumb a", "later")
+	p.clicks(".bulk button", "Delete…")
+	p.clicks("dialog button", "Delete 1")
+	p.clicks(".notice button", "Undo")
+	p.sees(".notice", "Took back 1 message.")
+	p.sees("td", "delayed until")
 	p.clicks("button", "Delete…")
 	p.sees("dialog", "1 message waits in it, and will be lost")
 }

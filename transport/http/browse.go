@@ -232,9 +232,11 @@ func (r *request) walkUntil(ctx context.Context, queue fsm.ObjectName, from fsm.
 	return r.server.broker.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool { return f(now, m) })
 }
 
-// readableQueue is the queue of the path, where the user may read it.
+// readableQueue is the queue of the path, or the delayed exchange (fsm.DelayedPrefix), where the user may read it.
 func (r *request) readableQueue() (fsm.ObjectName, error) {
-	name, there := r.queueNamed(r.args["queue"])
+	var name fsm.ObjectName
+	var there bool
+	r.view(func(s *fsm.State) { name, there = s.Source(r.vhost(), r.args["queue"]) })
 	if !there {
 		return name, noQueue(name)
 	}

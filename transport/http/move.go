@@ -129,7 +129,7 @@ func (r *request) count(ctx context.Context, m *move) {
 	delete(m.to, "")
 	r.view(func(s *fsm.State) {
 		for name, n := range m.to {
-			if _, there := s.Queue(r.vhost(), name); !there {
+			if _, there := s.Source(r.vhost(), name); !there {
 				m.moved, m.left = m.moved-n, m.left+n
 				delete(m.to, name)
 			}

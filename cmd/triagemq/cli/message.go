@@ -11,7 +11,7 @@ import (
 
 // Message is the command that looks at the messages of queues and moves them.
 func Message() Command {
-	const filtered = "The flags say which messages are meant: all of them must fit."
+	const filtered = "The flags say which messages are meant: all of them must fit. Those that were published with a delay wait in an exchange, which exchange list tells: QUEUE is amq.delayed:EXCHANGE for them."
 	return Command{
 		Name: "message", Args: "COMMAND", Summary: "look at the messages of a queue, move, delete or hurry them",
 		Commands: []Command{
@@ -26,7 +26,7 @@ func Message() Command {
 				Help:    "Deletes messages; those that a consumer has stay. For ten minutes they are in the queue triagemq.deleted. " + filtered + undoHelp,
 				Example: "triagemq message delete emails --older 24h --dry-run"},
 			{Name: "hurry", Args: "QUEUE [flags]", Summary: "have delayed messages delivered now", Run: hurry,
-				Help: "Makes messages ready now that wait for their next attempt. Those that were published with a delay are in no queue yet: exchange list counts them. " + filtered},
+				Help: "Makes messages ready now that wait for their next attempt, or for their time. " + filtered},
 			{Name: "undo", Args: "NAME [flags]", Summary: "take back what move, delete or dead replay did", Run: undo,
 				Help: "Returns messages to the queues that they were taken from, with the headers that they had there; they are the last there. NAME is what the other command printed. What was consumed meanwhile stays away."},
 			editCommand(),

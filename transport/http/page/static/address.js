@@ -27,8 +27,12 @@ function decode(step) {
   }
 }
 
+// delayedIn and the name of an exchange stand for a queue where the messages are meant that wait in it. They are shown with the exchange.
+export const delayedIn = 'amq.delayed:';
+
 // to is the address of a place: to(['queues', '/', 'emails'], {state: 'ready'}).
 export function to(steps, query) {
+  if (steps.length === 3 && steps[0] === 'queues' && steps[2].startsWith(delayedIn)) steps = ['exchanges', steps[1], steps[2].slice(delayedIn.length)];
   const asked = search(query);
   return '#/' + steps.map(encodeURIComponent).join('/') + (asked && '?' + asked);
 }

@@ -1,7 +1,7 @@
 // The messages of a queue that fit the filter. Looking changes nothing.
 
 import {html, useState} from '../vendor/preact.js';
-import {here, refine, to} from '../address.js';
+import {delayedIn, here, refine, to} from '../address.js';
 import {path} from '../ask.js';
 import {filterOf, filters} from '../filters.js';
 import {useLive} from '../live.js';
@@ -59,7 +59,7 @@ export function Messages({vhost, queue}) {
   const narrowed = filters.some(f => filter[f.name]) || filter.state;
   const [compares, compare] = useState(false);
   return html`
-    ${!narrowed && html`<${Priorities} vhost=${vhost} queue=${queue} />`}
+    ${!narrowed && !queue.startsWith(delayedIn) && html`<${Priorities} vhost=${vhost} queue=${queue} />`}
     <${FilterBar} />
     ${data?.messages.length > 0 && html`<div class="bulk">
       <span class="soft">${narrowed ? 'All that fit:' : 'All messages:'}</span>

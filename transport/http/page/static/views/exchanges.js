@@ -1,10 +1,11 @@
 // Exchanges, and where each leads.
 
 import {html} from '../vendor/preact.js';
-import {here, to} from '../address.js';
+import {delayedIn, here, to} from '../address.js';
 import {ask, exchangeSegment, path} from '../ask.js';
 import {useLive} from '../live.js';
 import {confirm} from '../parts/dialog.js';
+import {Messages} from '../parts/messages.js';
 import {NameFilter} from '../parts/name_filter.js';
 import {askForExchange} from '../parts/new_exchange.js';
 import {say} from '../parts/notice.js';
@@ -66,6 +67,7 @@ export function Exchange({names: [vhost, name]}) {
     <${Trouble} error=${error} />
     ${x && html`<p class="lead">${rules[x.type] ?? `It is of the type ${x.type}.`} ${rate(comes(x))} messages come in a second, and ${rate(goes(x))} copies go out. ${waiting && waiting + '.'}</p>`}
     ${x && (x.name === '' ? html`<p class="empty">It leads to every queue by its name.</p>` : html`<${Routes} exchange=${x} />`)}
+    ${waiting && may('read', name) && html`<h2>Messages that wait</h2><${Messages} vhost=${vhost} queue=${delayedIn + name} />`}
     ${x && Object.keys(x.arguments).length > 0 && html`<h2>Arguments</h2><${Values} of=${x.arguments} />`}`;
 }
 

@@ -1,7 +1,7 @@
 // One message, whole.
 
 import {html, useState} from '../vendor/preact.js';
-import {here, to} from '../address.js';
+import {delayedIn, here, to} from '../address.js';
 import {path} from '../ask.js';
 import {filterOf} from '../filters.js';
 import {useLive} from '../live.js';
@@ -29,7 +29,7 @@ export function Message({names: [vhost, queue, , id]}) {
     <p class="crumb"><a href=${to(['queues', vhost, queue], filterOf(query))}>← <bdi>${queue}</bdi></a></p>
     <div class="head"><h1>Message ${id}</h1>${m && html`<div class="acts">
       <${Acts} vhost=${vhost} queue=${queue} filter=${{id}} messages=${[m]} />
-      ${m.state !== 'unacked' && mayMove(may, queue) && html`<button onClick=${() => askToEdit(vhost, queue, m, m.payload_bytes <= shownBytes)}>Edit…</button>`}
+      ${m.state !== 'unacked' && !queue.startsWith(delayedIn) && mayMove(may, queue) && html`<button onClick=${() => askToEdit(vhost, queue, m, m.payload_bytes <= shownBytes)}>Edit…</button>`}
     </div>`}</div>
     <${Trouble} error=${error} />
     ${data && !m && html`<p class="empty">It is no longer in this queue: consumed, or moved, and then it has another id.</p>`}

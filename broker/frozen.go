@@ -16,6 +16,8 @@ type frozenState struct {
 	state    *fsm.State
 	files    *backlog.Files
 	snapshot *fsm.Snapshot
+	at       time.Time
+	pace     backlog.Pace
 
 	toFiles     bool  // it is to have data files
 	mappedBytes int64 // of contents that lay in files before
@@ -26,7 +28,10 @@ func (r *replica) freeze() *frozenState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.state.Stats()
-	r.frozen = &frozenState{replica: r, state: r.state, files: r.files, snapshot: r.state.Freeze(), toFiles: r.policyLocked().Files(now), mappedBytes: now.MappedBytes}
+	r.frozen = &frozenState{
+		replica: r, state: r.state, files: r.files, snapshot: r.state.Freeze(), at: time.Now(),
+		pace: backlog.PaceFor(now.ChunkBytes, time.Since(r.saved.At)), toFiles: r.policyLocked().Files(now), mappedBytes: now.MappedBytes,
+	}
 	return r.frozen
 }
 
@@ -36,7 +41,7 @@ func (f *frozenState) Save(state io.Writer, files *datafile.Writer) (err error) 
 		_, err = f.snapshot.WriteTo(state)
 		return err
 	}
-	f.stateBytes, err = f.files.Save(f.snapshot, state, files)
+	f.stateBytes, err = f.files.Save(f.snapshot, state, files, f.pace)
 	if cause := f.files.NoLinks(); cause != nil {
 		f.replica.logger.Warn("waiting messages stay in memory from now on: the data folder's file system has no hard links", "error", cause)
 	}
@@ -61,7 +66,7 @@ func (f *frozenState) Release(saved *datafile.Folder) {
 	r.mu.Lock()
 	replaced := r.state != f.state
 	if r.frozen = nil; !replaced && saved != nil {
-		r.saved = backlog.Saved{At: time.Now(), StateBytes: f.stateBytes, MappedBytes: max(f.mappedBytes, r.state.Stats().MappedBytes)}
+		r.saved = backlog.Saved{At: f.at, StateBytes: f.stateBytes, MappedBytes: max(f.mappedBytes, r.state.Stats().MappedBytes)}
 	}
 	r.mu.Unlock()
 	if replaced {

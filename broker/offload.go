@@ -18,7 +18,6 @@ const (
 func (n *Node) offload(ctx context.Context) {
 	timer := time.NewTimer(offloadLook)
 	defer timer.Stop()
-	var applied uint64
 	for {
 		select {
 		case <-ctx.Done():
@@ -27,13 +26,9 @@ func (n *Node) offload(ctx context.Context) {
 		case <-timer.C:
 			if n.replica.compact() {
 				timer.Reset(compactPause)
-				break
+			} else {
+				timer.Reset(offloadLook)
 			}
-			timer.Reset(offloadLook)
-			if applied == n.applied.get() {
-				n.meter.trim() // nobody will want the chunks that a snapshot has freed
-			}
-			applied = n.applied.get()
 		}
 		if n.replica.snapshotDue() {
 			n.log.AskSnapshot()

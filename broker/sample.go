@@ -32,6 +32,8 @@ type meter struct {
 	trim func() // gives back what the store keeps for later
 	last atomic.Pointer[measurement]
 
+	applied, collectedAt uint64 // indexes at the last look, and at the last rest with a collection
+
 	stateBytes  atomic.Int64  // of the state, after the last entry
 	sampledWith atomic.Int64  // stateBytes when the sampler last looked
 	grown       chan struct{} // capacity 1: look again
@@ -68,6 +70,21 @@ func (m *meter) reclaim() {
 	m.heap.Collect()
 }
 
+// busyEntries leave garbage that is worth a collection.
+const busyEntries = 1000
+
+// rest gives memory back where nothing was applied since the last look: the chunks that a snapshot has freed, and once after busy times the heap's garbage.
+func (m *meter) rest(applied uint64) {
+	if applied != m.applied {
+		m.applied = applied
+		return
+	}
+	if m.trim(); applied-m.collectedAt >= busyEntries {
+		m.collectedAt = applied
+		m.heap.Collect()
+	}
+}
+
 // stateHas is told how large the state is, after each entry.
 func (m *meter) stateHas(sizeBytes int64) {
 	m.stateBytes.Store(sizeBytes)
@@ -94,6 +111,7 @@ func (n *Node) sample(ctx context.Context) {
 		case <-timer.C:
 		case <-n.meter.grown:
 		}
+		n.meter.rest(n.applied.get())
 		a, now := n.look(n.flow.ownAlarms())
 		n.flow.sampled(a)
 		log.follow(a, time.Now(), func() []any { return n.figures(now) })

@@ -3,6 +3,7 @@ package backlog
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -75,5 +76,22 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		if never := PolicyFor(0, 1<<30); never.Due(c.now, c.last, new(Files)) || never.Files(c.now) {
 			t.Errorf("%s: goes to files though nothing should", name)
 		}
+	}
+}
+
+func TestPace(t *testing.T) {
+	for _, c := range []struct {
+		mib              int
+		cameWithin, want time.Duration
+	}{{31, 0, 0}, {31, 640 * time.Millisecond, 310 * time.Millisecond}, {2, time.Hour, 100 * time.Millisecond}, {999, time.Hour, 1998 * time.Millisecond}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := pacer{pace: PaceFor(int64(c.mib)<<20, c.cameWithin), began: time.Now()}
+			for range 4 * c.mib {
+				p.wrote(store.ChunkBytes)
+			}
+			if took := time.Since(p.began); took != c.want {
+				t.Errorf("%+v: %v", c, took)
+			}
+		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/fsm"
@@ -22,9 +23,9 @@ const (
 )
 
 // Save writes a snapshot of the state that reads these files, and returns the size of what went to state.
-func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer) (stateBytes int64, err error) {
+func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer, pace Pace) (stateBytes int64, err error) {
 	folder := f.Folder()
-	w := linked{Writer: to, has: map[uint32]bool{}}
+	w := &linked{to: to, has: map[uint32]bool{}, pacer: pacer{pace: pace, began: time.Now()}}
 	for _, file := range toKeep(f.sound(), sn.FileUse()) {
 		switch err := to.Link(folder, file); {
 		case err == nil:
@@ -50,11 +51,17 @@ func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer) (st
 
 // linked is a store.FileWriter.
 type linked struct {
-	*datafile.Writer
+	pacer
+	to  *datafile.Writer
 	has map[uint32]bool
 }
 
-func (l linked) Has(file uint32) bool { return l.has[file] }
+func (l *linked) Append(block []byte) (file, offset uint32, err error) {
+	defer l.wrote(len(block))
+	return l.to.Append(block)
+}
+
+func (l *linked) Has(file uint32) bool { return l.has[file] }
 
 // sound lists the files that are not spoilt.
 func (f *Files) sound() []datafile.File {

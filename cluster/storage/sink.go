@@ -199,7 +199,7 @@ type steadyWriter struct {
 }
 
 // steadyBytes is how much may wait for the disk: enough to keep it busy, and written in some milliseconds.
-const steadyBytes = 8 << 20
+const steadyBytes = 1 << 20
 
 func (s *steadyWriter) Write(b []byte) (written int, err error) {
 	for len(b) > 0 && err == nil {

@@ -109,7 +109,7 @@ func (r *replica) Save(state io.Writer, files *datafile.Writer) (err error) {
 	if len(r.files.Folder().Files) == 0 {
 		_, err = snapshot.WriteTo(state)
 	} else {
-		_, err = r.files.Save(snapshot, state, files)
+		_, err = r.files.Save(snapshot, state, files, 0)
 	}
 	return err
 }

@@ -38,8 +38,10 @@ func (r *replica) freeze() *frozenState {
 // Save implements replicated.Frozen; it runs beside Apply.
 func (f *frozenState) Save(state io.Writer, files *datafile.Writer) (err error) {
 	if f.toFiles = f.toFiles && files != nil; !f.toFiles {
-		_, err = f.snapshot.WriteTo(state)
-		return err
+		return backlog.Reading(func() error {
+			_, err := f.snapshot.WriteTo(state)
+			return err
+		})
 	}
 	f.stateBytes, err = f.files.Save(f.snapshot, state, files, f.pace)
 	if cause := f.files.NoLinks(); cause != nil {

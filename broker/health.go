@@ -37,6 +37,7 @@ const (
 	WarnUnreachable WarningCode = "unreachable" // a node does not answer
 	WarnNoReserve   WarningCode = "no_reserve"  // one more voter lost and writes stop
 	WarnAlarm       WarningCode = "alarm"       // a node is short of memory or disk and has publishers held
+	WarnDamaged     WarningCode = "damaged"     // a node's disk has damaged waiting messages, and no other node gives it a copy
 	WarnBehind      WarningCode = "behind"      // a replica has much to catch up with
 	WarnClock       WarningCode = "clock"       // a node's wall clock is off
 	WarnName        WarningCode = "name_twice"  // two servers have one name: the older of them is to be removed
@@ -141,6 +142,9 @@ func (c *ClusterStatus) warnOfNode(s *NodeStatus) {
 			why = alarmText(s.AlarmDetails)
 		}
 		c.warn(WarnAlarm, s.ID, "%s has publishers held everywhere: %s", s.ID, why)
+	}
+	if s.DamagedMessages > 0 {
+		c.warn(WarnDamaged, s.ID, "the disk of %s has damaged %d of the waiting messages, and no node that answers has a copy", s.ID, s.DamagedMessages)
 	}
 	if s.Behind > behindEntries {
 		c.warn(WarnBehind, s.ID, "%s is %d entries behind the leader", s.ID, s.Behind)

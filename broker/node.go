@@ -55,6 +55,7 @@ type Node struct {
 	run       run
 	meter     meter
 	use       processUse
+	damage    damage
 	short     atomic.Bool // see MemoryShort
 
 	phaseNow  atomic.Int32
@@ -95,7 +96,7 @@ func New(cfg Config) (*Node, error) {
 	if n.logins, err = newLogins(cfg.hashIterations); err != nil {
 		return nil, err
 	}
-	n.replica = newReplica(&cfg, (*dispatcher)(n))
+	n.replica = newReplica(&cfg, fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchDamaged})
 	n.noteState()
 	return n, nil
 }

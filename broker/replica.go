@@ -35,8 +35,7 @@ type replica struct {
 	local  command.Origin
 }
 
-func newReplica(cfg *Config, sink fsm.Sink) *replica {
-	options := fsm.Options{Chunks: cfg.Chunks, Sink: sink, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry}
+func newReplica(cfg *Config, options fsm.Options) *replica {
 	return &replica{
 		options: options, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, flooded: make(chan struct{}, 1),
 		state: fsm.New(options), files: new(backlog.Files), saved: backlog.Saved{At: time.Now()},
@@ -76,7 +75,7 @@ func (r *replica) change(f func(*fsm.State)) {
 	f(r.state)
 }
 
-// endOnDamage is deferred by whoever may read contents. A damaged one that is needed now cannot wait for a repair: the others may have acknowledged it by then. The node
+// endOnDamage is deferred by whoever may read contents. Where one cannot be read, or is damaged and no other node has it any more, the node
 // ends, and its next start reads all contents before it trusts the folder.
 func (r *replica) endOnDamage(panickedOnFault bool) {
 	debug.SetPanicOnFault(panickedOnFault)
@@ -86,7 +85,7 @@ func (r *replica) endOnDamage(panickedOnFault bool) {
 	}
 	if err, folder := store.AsChanged(p), r.files.Folder(); err != nil && len(folder.Files) > 0 {
 		folder.Suspect()
-		r.fatal(fmt.Errorf("the disk has damaged a waiting message in %s; start this node again, and it gets its state from the others (one that is alone: docs/operations/storage.md): %w", folder.Path, err))
+		r.fatal(fmt.Errorf("the disk has damaged a waiting message in %s; start this node again, and it gets its state from the others (one that is alone: triagemq recover): %w", folder.Path, err))
 	}
 	panic(p)
 }
@@ -109,7 +108,11 @@ func (r *replica) empty() { r.replace(fsm.New(r.options), new(backlog.Files)) }
 
 // restore builds a State from a snapshot aside; swap then puts it in the place of the old one.
 func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() uint64, err error) {
-	state, files, err := backlog.Load(r.options, from, folder)
+	load := backlog.Load
+	if folder.Suspected() {
+		load = backlog.LoadVerified
+	}
+	state, files, err := load(r.options, from, folder)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (c *lentChunks) Free(chunk []byte) {
 
 // filledReplica holds messages in several chunks.
 func filledReplica(chunks store.Chunks, messages int) *replica {
-	r := newReplica(&Config{Chunks: chunks, CheckState: true}, nil)
+	r := newReplica(&Config{}, fsm.Options{Chunks: chunks, Check: true})
 	origin := command.Origin{Node: "n1", Boot: 1}
 	ref := command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
 	commands := [][]byte{

@@ -32,7 +32,8 @@ type meter struct {
 	trim func() // gives back what the store keeps for later
 	last atomic.Pointer[measurement]
 
-	applied, collectedAt uint64 // indexes at the last look, and at the last rest with a collection
+	applied     uint64 // at the last look
+	restedBytes int64  // the least that the process had at rest since the last collection
 
 	stateBytes  atomic.Int64  // of the state, after the last entry
 	sampledWith atomic.Int64  // stateBytes when the sampler last looked
@@ -70,17 +71,19 @@ func (m *meter) reclaim() {
 	m.heap.Collect()
 }
 
-// busyEntries leave garbage that is worth a collection.
-const busyEntries = 1000
+// garbageBytes are worth a collection.
+const garbageBytes = 16 << 20
 
-// rest gives memory back where nothing was applied since the last look: the chunks that a snapshot has freed, and once after busy times the heap's garbage.
+// rest gives memory back where nothing was applied since the last look: the chunks that a snapshot has freed, and the heap's garbage, once it has grown.
 func (m *meter) rest(applied uint64) {
 	if applied != m.applied {
 		m.applied = applied
 		return
 	}
-	if m.trim(); applied-m.collectedAt >= busyEntries {
-		m.collectedAt = applied
+	m.trim()
+	own := m.last.Load().memory.OwnBytes
+	if m.restedBytes = min(m.restedBytes, own); own-m.restedBytes >= garbageBytes {
+		m.restedBytes = own
 		m.heap.Collect()
 	}
 }

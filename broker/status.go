@@ -56,13 +56,14 @@ type NodeStatus struct {
 	Supported    uint32       `json:"feature_level_supported"` // the newest that its program can apply; 0 where nobody knows
 	Version      string       `json:"version,omitempty"`
 
-	Server            string        `json:"server"`                    // raft server id: the name and what was drawn with the data folder
-	Boot              uint64        `json:"boot"`                      // of its origin; 0 unknown
-	Behind            uint64        `json:"behind"`                    // entries that the leader has applied and it has not; 0 where one of the two does not answer
-	Alarms            []string      `json:"alarms"`                    // memory, disk: why it has publishers held everywhere
-	AlarmDetails      []AlarmDetail `json:"alarm_details,omitempty"`   // of these alarms; a node of an earlier version tells none
-	ClockAheadMillis  int64         `json:"clock_ahead_ms"`            // of the median of the nodes that answer, give or take the time of a question
-	LastContactMillis *int64        `json:"last_contact_ms,omitempty"` // since the leader had a sign of life of it; not for the leader, and not without one
+	Server            string        `json:"server"`                     // raft server id: the name and what was drawn with the data folder
+	Boot              uint64        `json:"boot"`                       // of its origin; 0 unknown
+	Behind            uint64        `json:"behind"`                     // entries that the leader has applied and it has not; 0 where one of the two does not answer
+	Alarms            []string      `json:"alarms"`                     // memory, disk: why it has publishers held everywhere
+	AlarmDetails      []AlarmDetail `json:"alarm_details,omitempty"`    // of these alarms; a node of an earlier version tells none
+	DamagedMessages   int64         `json:"damaged_messages,omitempty"` // on its disk, that it could not get from the others
+	ClockAheadMillis  int64         `json:"clock_ahead_ms"`             // of the median of the nodes that answer, give or take the time of a question
+	LastContactMillis *int64        `json:"last_contact_ms,omitempty"`  // since the leader had a sign of life of it; not for the leader, and not without one
 }
 
 // nodeReport is what a node answers to askStatus: its status, and what the asker works out ClusterStatus from.
@@ -110,6 +111,7 @@ func (n *Node) status() NodeStatus {
 	s := NodeStatus{
 		ID: n.cfg.Name, State: "candidate", AMQP: n.cfg.AMQPAddr, HTTP: n.cfg.HTTPAddr, Peer: n.cfg.PeerAddr,
 		Server: n.self, Alarms: n.flow.ownAlarms().names(), AlarmDetails: n.alarmDetails(), AppliedIndex: n.applied.get(), Version: n.cfg.Version, Supported: feature.LevelMax,
+		DamagedMessages: n.damage.messages.Load(),
 	}
 	switch leadership, _ := n.log.Leadership(); {
 	case leadership.Self:

@@ -1,12 +1,15 @@
 package fsm
 
 import (
+	"bytes"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// A backlog lies in files that the node writes and maps (store/save.go). Nothing in this file changes what replicas share: each has files of its own.
+// A backlog lies in files that the node writes and maps (store/save.go). Each replica has files of its own: where a content lies is nothing that they share.
 
 // Contents is the part of the store that is about where contents lie. Its methods are called where Apply is; those that only read, where views are.
 type Contents interface {
@@ -36,6 +39,41 @@ func (sn *Snapshot) Save(w io.Writer, files store.FileWriter) (int64, error) {
 
 // Offload has the state read contents from the files that a snapshot was saved to, and no others. Thaw follows, and frees their memory.
 func (s *State) Offload(sn *Snapshot, files store.Files) { s.store.Offload(sn.store, files) }
+
+// content is that of an entry, for whatever is kept or sent.
+func (s *State) content(i store.Info) store.Content {
+	if s.store.IsSound(i.Message) {
+		return s.store.Unchecked(i.Message)
+	}
+	if s.options.Damaged != nil {
+		if c, ok := s.options.Damaged(s.store.Stranded(i), s.store.Unchecked(i.Message)); ok {
+			return c
+		}
+	}
+	return s.store.Content(i.Message)
+}
+
+// DropDamaged removes the messages that have changed in their files, and those whose body begins with a mark, and tells where each was. It follows Refound, and is never
+// applied from a log.
+func (s *State) DropDamaged(mark []byte) (dropped []ObjectName) {
+	for _, serial := range slices.Sorted(maps.Keys(s.parts)) {
+		p := s.parts[serial]
+		var damaged []store.Entry
+		look := func(e store.Entry, i store.Info) bool {
+			if !s.store.IsSound(i.Message) || bytes.HasPrefix(s.store.Unchecked(i.Message).Body, mark) {
+				damaged, dropped = append(damaged, e), append(dropped, s.HomeOf(store.Stranded{Queue: serial}))
+			}
+			return true
+		}
+		p.messages.Each(look)
+		p.messages.EachDelayed(look)
+		for _, e := range damaged {
+			s.remove(p, e)
+		}
+		s.trim(p)
+	}
+	return dropped
+}
 
 // HomeOf names the queue, or the delayed exchange, that has a stranded message; the zero ObjectName where it is deleted.
 func (s *State) HomeOf(m store.Stranded) ObjectName {

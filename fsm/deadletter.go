@@ -53,7 +53,7 @@ type deadLetter struct {
 // decideDeadLetter decides what becomes of an entry that is leaving q. A queue without a dead-letter exchange, or whose exchange is not there, drops it (ok is false), as RabbitMQ does, but for what
 // isKept tells.
 func (s *State) decideDeadLetter(q *queue, info *store.Info, how death) (d deadLetter, ok bool) {
-	m := s.store.Content(info.Message)
+	m := s.content(*info)
 	x, deadLetters := q.deadExchange()
 	if !deadLetters && !isKept(q, how) {
 		return d, false
@@ -103,7 +103,7 @@ func (s *State) deadLetter(q *queue, info *store.Info, how death) {
 	}
 	s.deadLettered[how.reason]++
 	s.budget -= copied - 1
-	published, _ := content.Scan(s.store.Content(info.Message).Properties) // validated when it was published; what this queue made of the priority ends with it
+	published, _ := content.Scan(s.content(*info).Properties) // validated when it was published; what this queue made of the priority ends with it
 	terms := terms{priority: published.Priority, ttlMillis: noTTL, traits: d.traits}
 	if len(d.queues) > 0 {
 		s.enqueue(d.queues, d.content, terms)

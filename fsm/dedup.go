@@ -304,7 +304,7 @@ func (p *part) recount(s *State, q *queue) {
 		return
 	}
 	count := func(_ store.Entry, i store.Info) bool {
-		p.count(s.store.Content(i.Message).Properties, 1)
+		p.count(s.content(i).Properties, 1)
 		return true
 	}
 	p.messages.Each(count)
@@ -331,7 +331,7 @@ func (p *part) count(properties []byte, change int) {
 // remove takes an entry out of its queue for good.
 func (s *State) remove(p *part, e store.Entry) {
 	if p.ids != nil {
-		p.count(s.store.Content(s.store.Info(e).Message).Properties, -1)
+		p.count(s.content(s.store.Info(e)).Properties, -1)
 	}
 	p.messages.Remove(e)
 }

@@ -76,7 +76,7 @@ func (s *State) nextDelay(spanMillis int64) store.Delay {
 // routeDelayed routes a message that is due; the caller removes the entry. Its header x-delay is negated, so that no other exchange on its way delays it again
 // and consumers can tell that it was.
 func (s *State) routeDelayed(x *exchange, info *store.Info) {
-	m := s.store.Content(info.Message)
+	m := s.content(*info)
 	m.Properties = withoutDelay(m.Properties)
 	found, _ := content.Scan(m.Properties) // validated when it was published
 	var keys []string

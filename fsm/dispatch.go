@@ -116,7 +116,7 @@ func (s *State) emitMessage(ch *channel, e Effect, info *store.Info) {
 	if ch.session.origin != s.mine {
 		return // only the consumer's node reads the content, which may be on its disk
 	}
-	m := s.store.Content(info.Message)
+	m := s.content(*info)
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, traitsOf(info.ID).visible(m.Properties), m.Body
 	s.emit(ch.session, e)

@@ -34,7 +34,7 @@ func (s *State) decideReplayEdited(ch *channel, c *command.ReplayEdited) (d edit
 		return d, refuse(NotFound, "no message %d-%d in %s: it is gone, or was moved and has another id, or a consumer has it", c.Index, c.Ordinal, queueLabel(q.name, q.vhost))
 	}
 	info := s.store.Info(d.entry)
-	original := s.store.Content(info.Message)
+	original := s.content(info)
 	d.copy = moving{traits: traitsOf(id), content: store.Content{
 		Exchange: slices.Clone(original.Exchange), RoutingKey: slices.Clone(original.RoutingKey), Properties: c.Properties, Body: c.Body,
 	}}

@@ -101,7 +101,7 @@ func (s *State) move(ses *session, c *command.MoveMessages, q *queue, p *part, e
 		}
 		return info.Delayed
 	}
-	m := moving{content: s.store.Content(info.Message), traits: traitsOf(info.ID)}
+	m := moving{content: s.content(info), traits: traitsOf(info.ID)}
 	if p.exchange != nil {
 		m.dueMillis = info.Delay.DueMillis
 	}

@@ -249,7 +249,7 @@ func (o *outlook) end(e store.Entry, end *ending) {
 		o.deadLetter(q, &info, how)
 	}
 	if q != nil && q.newest() == p && p.ids != nil {
-		o.count(q, s.store.Content(info.Message).Properties, -1)
+		o.count(q, s.content(info).Properties, -1)
 	}
 }
 

@@ -17,6 +17,9 @@ type Options struct {
 	Sink   Sink         // nil: effects are dropped
 	Check  bool         // run Check after every Apply and panic on a fault
 
+	// Damaged is asked, during Apply or Load, for the content of a message that has changed in its file. Without an answer they panic, see store.AsChanged. May be nil.
+	Damaged func(m store.Stranded, found store.Content) (content store.Content, ok bool)
+
 	SkipEntry uint64 // index of an entry whose batches are not applied: the same on all nodes (fault.go); 0 is none
 }
 

@@ -84,7 +84,7 @@ func (s *State) tracePublish(ch *channel, c *command.Publish, m *store.Content, 
 
 // traceDelivery tells of a message that a client is given.
 func (s *State) traceDelivery(ch *channel, q *queue, info *store.Info) {
-	m := s.store.Content(info.Message)
+	m := s.content(*info)
 	if string(m.Exchange) == TraceExchange {
 		return
 	}

@@ -19,7 +19,12 @@ type MessageView struct {
 	Consumer    string      // tag of the consumer that has it; "" = none, or it is gone or was a get
 	Session     SessionKey
 	Failure     string // why it failed last, where this replica knows it and it is no dead letter
+
+	store *store.Store
 }
+
+// IsDamaged tells whether this node's disk has changed the content. Who shows or keeps it asks first; who only searches need not.
+func (m *MessageView) IsDamaged() bool { return !m.store.IsSound(m.Message) }
 
 // MessagePosition is a place between the messages of a queue. The zero MessagePosition is before the first. It holds for all replicas.
 type MessagePosition struct {
@@ -60,7 +65,7 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, most int, f
 // fill adds what the state knows beside the store. It overwrites everything.
 func (s *State) fill(m *MessageView, q *queue, e store.Entry) {
 	m.Queue, m.Entry, m.SinceMillis, m.DeadLetter = q.name, e, s.trail.since(m.ID.Index), traitsOf(m.ID)&fromDeadLetter != 0
-	m.Consumer, m.Session, m.Failure = "", SessionKey{}, ""
+	m.Consumer, m.Session, m.Failure, m.store = "", SessionKey{}, "", s.store
 	if m.Failures > 0 {
 		m.Failure = s.failures.said[m.ID]
 	}
@@ -78,7 +83,7 @@ func (s *State) MessageAt(queue ObjectName, id store.ID, e store.Entry) (m Messa
 	for _, p := range q.parts {
 		if !p.draining && p.messages.IsAt(e, id) {
 			m.Info = s.store.Info(e)
-			m.Content = s.store.Content(m.Message)
+			m.Content = s.store.Unchecked(m.Message)
 			s.fill(&m, q, e)
 			return m, true
 		}

@@ -73,7 +73,10 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		if due := PolicyFor(5*time.Second, 1<<30).Due(c.now, c.last, new(Files)); due != c.due {
 			t.Errorf("%s: due is %t", name, due)
 		}
-		if never := PolicyFor(0, 1<<30); never.Due(c.now, c.last, new(Files)) || never.Files(c.now) {
+		if PolicyFor(0, 1<<30).Files(c.now) != (c.now.MappedBytes > 0) {
+			t.Errorf("%s: without a time only what is in files stays there", name)
+		}
+		if never := (Policy{}); never.Due(c.now, c.last, new(Files)) || never.Files(c.now) {
 			t.Errorf("%s: goes to files though nothing should", name)
 		}
 	}

@@ -26,33 +26,39 @@ type Files struct {
 	noLinks error           // see NoLinks
 }
 
-// Load reads a snapshot, with files or without. Contents are read only where the folder is suspected. Damage to files wraps datafile.ErrDamaged.
+// Load reads a snapshot, with files or without. Contents are not read. Damage to files wraps datafile.ErrDamaged.
 func Load(o fsm.Options, r io.Reader, folder datafile.Folder) (state *fsm.State, f *Files, err error) {
 	f = new(Files)
 	if err := f.Follow(folder, func(store.Files) {}); err != nil {
 		return nil, nil, err
 	}
-	err = reading(func() (err error) {
-		if state, err = fsm.Load(o, f.mapped, r); err == nil && folder.Suspected() {
-			return state.Contents().Verify()
-		}
+	err = Reading(func() (err error) {
+		state, err = fsm.Load(o, f.mapped, r)
 		return err
 	})
 	if err != nil {
-		if state != nil {
-			state.Discard()
-		}
 		f.Close()
 		return nil, nil, err
 	}
 	return state, f, nil
 }
 
-// Verify reads every content of a state.
-func Verify(state *fsm.State) error { return reading(state.Contents().Verify) }
+// LoadVerified is Load, and reads every content too.
+func LoadVerified(o fsm.Options, r io.Reader, folder datafile.Folder) (*fsm.State, *Files, error) {
+	state, f, err := Load(o, r, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := Reading(state.Contents().Verify); err != nil {
+		state.Discard()
+		f.Close()
+		return nil, nil, err
+	}
+	return state, f, nil
+}
 
-// reading runs what reads mapped files. A page that the disk cannot give is a fault of the processor; that, and a wrong checksum, become datafile.ErrDamaged.
-func reading(read func() error) (err error) {
+// Reading runs what reads mapped files. A page that the disk cannot give is a fault of the processor; that, and a wrong checksum, become datafile.ErrDamaged.
+func Reading(read func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {

@@ -1,14 +1,15 @@
 package backlog
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// Policy says when messages go to files. They do so with a snapshot, and the log asks for these by its own length only.
+// Policy says when messages go to files. They do so with a snapshot, and the log asks for these by its own length only. The zero Policy never has files.
 type Policy struct {
-	After       time.Duration // how long a backlog waits in memory; 0 = for ever
+	After       time.Duration // how long a backlog waits in memory; 0 = for ever. One that is in files already goes on there
 	LeastBytes  int64         // of contents that are a backlog. A snapshot has less in its state, and needs no files
 	MemoryBytes int64         // of contents that do not wait for After
 }
@@ -28,7 +29,7 @@ type Saved struct {
 
 // Files tells whether a snapshot of a store should have files.
 func (p Policy) Files(now store.Stats) bool {
-	return p.After > 0 && (now.MappedBytes > 0 || now.ContentBytes >= p.LeastBytes)
+	return p != Policy{} && now.MappedBytes > 0 || p.After > 0 && now.ContentBytes >= p.LeastBytes
 }
 
 // statePart times what each snapshot writes anyway is the least for which one is asked: with 50,000 queues that is not little.
@@ -44,7 +45,7 @@ func (p Policy) Due(now store.Stats, last Saved, files *Files) bool {
 	if p.Flooded(now, last) {
 		return true
 	}
-	if p.After == 0 || time.Since(last.At) < min(p.After, tidyEvery) {
+	if p == (Policy{}) || time.Since(last.At) < min(cmp.Or(p.After, tidyEvery), tidyEvery) {
 		return false
 	}
 	const openBytes = 2 * store.ChunkBytes // stay in memory whatever is saved

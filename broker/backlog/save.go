@@ -39,7 +39,7 @@ func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer, pac
 		}
 	}
 	to.NumberAfter(f.last)
-	err = reading(func() (err error) {
+	err = Reading(func() (err error) {
 		stateBytes, err = sn.Save(state, w)
 		return err
 	})

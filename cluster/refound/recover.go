@@ -157,7 +157,7 @@ func (r *replay) address(cfg *Config, server string) error {
 			cfg.PeerAddr = string(s.Address)
 		}
 	}
-	if voters == 1 && r.conf.Servers[0].ID == raft.ServerID(server) {
+	if !cfg.EvenAlone && voters == 1 && r.conf.Servers[0].ID == raft.ServerID(server) {
 		return fmt.Errorf("%w: %s is the only voter of its cluster: start it", ErrNothingToRecover, server)
 	}
 	if cfg.PeerAddr == "" {

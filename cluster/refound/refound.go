@@ -63,6 +63,8 @@ type Config struct {
 	LogStore storage.Kind // of the new folder; "" is the default
 	Logger   hclog.Logger
 
+	EvenAlone bool // Recover takes the only voter of a cluster too: it has another reason not to start
+
 	AfterStep func(step string) error // nil, but in tests: an error ends the work there, as the end of the process would
 }
 

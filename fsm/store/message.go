@@ -93,10 +93,16 @@ func (s *Store) Release(m Message) {
 // Content returns the content of a live message. One that has changed in its file is never returned: it panics, see AsChanged.
 func (s *Store) Content(m Message) Content {
 	r, b := s.content(m)
-	if s.contents.chunks[r.chunk].inFile() && crc32.Update(0, castagnoli, b) != r.crc {
+	if !s.IsSound(m) {
 		panic(s.changed(r))
 	}
 	return r.split(b)
+}
+
+// IsSound tells whether a content is as it was put. Only those in files are looked at.
+func (s *Store) IsSound(m Message) bool {
+	r, b := s.content(m)
+	return !s.contents.chunks[r.chunk].inFile() || crc32.Update(0, castagnoli, b) == r.crc
 }
 
 // Unchecked returns the same without looking for damage, which is a third of what it takes to search many messages. Nothing that is kept or sent to a client may come from it.

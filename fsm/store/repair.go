@@ -71,6 +71,21 @@ type Stranded struct {
 	Block Block // of its content
 
 	message Message
+	record  messageRecord
+}
+
+// Stranded describes the message of an entry, which lies in a file.
+func (s *Store) Stranded(i Info) Stranded {
+	r := s.messages.at(uint32(i.Message))
+	return Stranded{Queue: i.Queue, ID: i.ID, Block: s.blockOf(r), message: i.Message, record: *r}
+}
+
+// Split cuts a copy of its content into the parts; ok is false where that is not the right one.
+func (m Stranded) Split(content []byte) (c Content, ok bool) {
+	if len(content) != int(m.Block.Bytes) || !m.Block.Matches(content) {
+		return c, false
+	}
+	return m.record.split(content), true
 }
 
 // Quarantine keeps Compact away from these chunks and returns their messages, by queue and ID. It visits all entries.
@@ -90,7 +105,7 @@ func (s *Store) Quarantine(blocks []Block) (stranded []Stranded) {
 			e := s.entries.at(slot)
 			if r := s.messages.at(uint32(e.message)); named[r.chunk] && !seen[e.message] {
 				seen[e.message] = true
-				stranded = append(stranded, Stranded{Queue: s.queueSerials[e.queue], ID: e.id(), Block: s.blockOf(r), message: e.message})
+				stranded = append(stranded, s.Stranded(s.Info(Entry(slot))))
 			}
 		}
 	}
@@ -125,7 +140,7 @@ func (s *Store) Rewrite(m Stranded, content []byte) bool {
 	if !s.messages.has(uint32(m.message)) || s.blockOf(s.messages.at(uint32(m.message))) != m.Block {
 		return true
 	}
-	if len(content) != int(m.Block.Bytes) || !m.Block.Matches(content) {
+	if _, ok := m.Split(content); !ok {
 		return false
 	}
 	s.move(m.message, content)

@@ -21,6 +21,9 @@ func TestBacklogInFiles(t *testing.T) {
 	c := harness.Start(t, 3, "--offload-after", "200ms")
 	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	publishBacklog(t, c)
+	for _, n := range c.Nodes {
+		awaitInFiles(t, n)
+	}
 
 	// All are killed, and each disk damages another message meanwhile: no node has them all.
 	for k, n := range c.Nodes {
@@ -38,10 +41,19 @@ func TestBacklogInFiles(t *testing.T) {
 		wantBacklog(t, n)
 	}
 
-	// A message is damaged right before it is delivered. The node ends, and is sent the files.
+	// A message is damaged right before it is delivered, and comes from another node.
+	awaitInFiles(t, n2)
+	flipWaiting(t, n2, 100)
+	wantBacklog(t, n2)
+	awaitInFiles(t, n2)
+
+	// Files cannot be read at all. The node ends, and is sent the others'.
 	awaitInFiles(t, n3)
-	flipWaiting(t, n3, 100)
-	_, _ = channel(t, n3).Consume("backlog", "", false, false, false, false, nil) // its answer may come or not
+	ch := channel(t, n3)
+	for _, path := range dataFiles(t, n3) {
+		check(t, os.Truncate(path, 0))
+	}
+	_, _ = ch.Consume("backlog", "", false, false, false, false, nil) // its answer may come or not
 	if code := must(n3.AwaitExit(within(t, 30*time.Second)))(t); code != 3 {
 		t.Errorf("the node ended with %d", code)
 	}
@@ -90,9 +102,6 @@ func publishBacklog(t *testing.T, c *harness.Cluster) {
 	check(t, ch.Confirm(false))
 	for i := range backlogMessages {
 		confirmed(t, ch, "backlog", amqp.Publishing{Body: waiting(i)})
-	}
-	for _, n := range c.Nodes {
-		awaitInFiles(t, n)
 	}
 }
 
@@ -156,25 +165,43 @@ func wantBacklog(t *testing.T, n *harness.Node) {
 	check(t, ch.Close())
 }
 
-// TestDamagedMessageOfANodeAlone costs that message, by the steps of docs/operations/storage.md.
-func TestDamagedMessageOfANodeAlone(t *testing.T) {
+// TestDamagedMessagesOfANodeAlone cost these messages, by either way of docs/operations/storage.md.
+func TestDamagedMessagesOfANodeAlone(t *testing.T) {
 	c := harness.Start(t, 1, "--offload-after", "200ms")
 	n := c.Nodes[0]
+	url := "--url=http://" + n.HTTP
 	publishBacklog(t, c)
-	flipWaiting(t, n, 0)
-	if d, _, err := channel(t, n).Get("backlog", false); err == nil {
-		t.Fatalf("%.20q was delivered", d.Body)
+	awaitInFiles(t, n)
+	n.Kill()
+	for i := range 3 {
+		flipWaiting(t, n, i)
 	}
-	must(n.AwaitExit(within(t, 30*time.Second)))(t)
-	check(t, os.Remove(filepath.Join(n.Dir, "snapshots", "suspect")))
 	check(t, n.Start())
 	check(t, c.AwaitReady(within(t, 30*time.Second)))
-	awaitLogged(t, n, "first=")
+	check(t, harness.Poll(within(t, 30*time.Second), func() error {
+		if out, _ := command(t, "cluster", "status", url); !strings.Contains(out, "has damaged 3 of the waiting messages") {
+			return errors.New(out)
+		}
+		return nil
+	}))
 	id := regexp.MustCompile(`queue=backlog first=(\S+)`).FindStringSubmatch(n.LogTail(1000))[1]
-	triagemq(t, 0, "backlog", "queue", "list", "--url", "http://"+n.HTTP)
-	triagemq(t, 0, "1 message", "message", "delete", "backlog", "--id", id, "--forever", "--url", "http://"+n.HTTP)
+	triagemq(t, 0, "backlog", "queue", "list", url)
+	triagemq(t, 0, "disk has damaged", "message", "list", "backlog", "--newest", "--id", id, url)
+	if status, text := request(t, n, "GET", "/api/queues/%2F/backlog/messages/"+id+"/body", ""); status != 503 {
+		t.Errorf("its body: %d %.40q", status, text)
+	}
+	triagemq(t, 0, "1 message", "message", "delete", "backlog", "--id", id, "--forever", url)
+
+	// An entry of the log needs the second one, at each start again.
+	_ = n.Post(t.Context(), "/api/queues/%2F/backlog/messages/delete?limit=1", struct{}{}) // it is never answered
+	must(n.AwaitExit(within(t, 30*time.Second)))(t)
+	triagemq(t, 2, "will be LOST", "recover", "--data-dir", n.Dir)
+	triagemq(t, 0, fmt.Sprintf("It holds %d messages", backlogMessages-3), "recover", "--data-dir", n.Dir, "--yes-i-may-lose-data")
+	triagemq(t, 0, "", "inspect", "folder", "--verify", n.Dir)
+	check(t, n.Start())
+	check(t, c.AwaitReady(within(t, 30*time.Second)))
 	deliveries := must(channel(t, n).Consume("backlog", "", true, false, false, false, nil))(t)
-	for i := 1; i < backlogMessages; i++ {
+	for i := 3; i < backlogMessages; i++ {
 		if d := next(t, deliveries); !bytes.Equal(d.Body, waiting(i)) {
 			t.Fatalf("%.40q… is delivered as message %d", d.Body, i)
 		}

@@ -5,7 +5,6 @@ package system
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -97,7 +96,7 @@ func awaitMiddle(t *testing.T, receiver *harness.Node, stateBytes int64) {
 	t.Helper()
 	check(t, harness.Poll(within(t, time.Minute), func() error {
 		for _, dir := range unfinished(t, receiver) {
-			if info, err := os.Stat(filepath.Join(dir, "state.bin")); err == nil && info.Size() > stateBytes/8 {
+			if folderBytes(t, dir) > stateBytes/8 {
 				return nil
 			}
 		}

@@ -188,6 +188,7 @@ func TestHAUpgradeRolling(t *testing.T) { withEarlier(t, upgradeRolling) }
 
 func upgradeRolling(t *testing.T, old earlierVersion) {
 	u := newUpgrade(t, old.binary)
+	publishBacklog(t, u.c)
 	fillLog(t, u.c)
 	prepareCounts(t, u.c.Nodes[0])
 	for _, n := range u.c.Nodes {
@@ -201,6 +202,8 @@ func upgradeRolling(t *testing.T, old earlierVersion) {
 	u.works()
 	u.finish()
 	verifyCounts(t, u.c.Nodes[2])
+	awaitInFiles(t, u.c.Nodes[2])
+	wantBacklog(t, u.c.Nodes[2])
 }
 
 // TestHAUpgradeMixed: half-way, leaders of either version lead the other, nodes are killed, and the way back to the earlier version is open.
@@ -209,6 +212,7 @@ func TestHAUpgradeMixed(t *testing.T) { withEarlier(t, upgradeMixed) }
 func upgradeMixed(t *testing.T, old earlierVersion) {
 	now := harness.Binary(t)
 	u := newUpgrade(t, old.binary)
+	publishBacklog(t, u.c)
 	u.restart(u.c.Nodes[0], now)
 	for _, binary := range []string{now, old.binary, now, old.binary} {
 		u.lead(binary)
@@ -228,11 +232,13 @@ func upgradeMixed(t *testing.T, old earlierVersion) {
 	u.restart(u.c.Nodes[2], now)
 	u.stays(old.level)
 	u.works()
+	fillLog(t, u.c)               // for snapshots, which must do without data files
 	for _, n := range u.c.Nodes { // no level was raised: back again
 		u.restart(n, old.binary)
 		u.works()
 	}
 	u.finish()
+	wantBacklog(t, u.c.Nodes[0])
 }
 
 // TestHAUpgradeNextLevel: the feature level rises after the last node runs a program that knows it, and not before; what it brings is refused until then; an

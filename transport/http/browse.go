@@ -155,16 +155,26 @@ func (r *request) theMessage(f func(nowMillis int64, m *fsm.MessageView)) error 
 	if err != nil {
 		return badRequest(err.Error())
 	}
-	found := false
+	err = noMessage(r.args["id"], queue.Name)
 	r.walk(queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
-		if found = m.ID == id; found {
+		if m.ID != id {
+			return true
+		}
+		if err = intact(m); err == nil {
 			r.reserve(len(m.Body) + len(m.Properties))
 			f(nowMillis, m)
 		}
-		return !found
+		return false
 	})
-	if !found {
-		return noMessage(r.args["id"], queue.Name)
+	return err
+}
+
+const textDamaged = "this node's disk has damaged the message: ask another node"
+
+// intact refuses a message whose content must not be shown.
+func intact(m *fsm.MessageView) error {
+	if m.IsDamaged() {
+		return unavailable(textDamaged)
 	}
 	return nil
 }
@@ -238,7 +248,13 @@ func (r *request) readableQueue() (fsm.ObjectName, error) {
 	var there bool
 	r.view(func(s *fsm.State) { name, there = s.Source(r.vhost(), r.args["queue"]) })
 	if !there {
-		return name, noQueue(name)
+		missing := noQueue(name)
+		r.view(func(s *fsm.State) {
+			if delayed, there := s.Source(name.VHost, fsm.DelayedPrefix+name.Name); there {
+				missing.reason = fmt.Sprintf("%v; what waits in the exchange of that name is in '%s'", missing.reason, delayed.Name)
+			}
+		})
+		return name, missing
 	}
 	if refused := r.readRefused(name); refused != "" {
 		return name, notAuthorised(refused)
@@ -338,11 +354,15 @@ func messageIDOf(text string) (id store.ID, err error) {
 
 // browsedMessage is a message with its state. Times are in seconds.
 func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
+	size := len(m.Body)
+	if m.IsDamaged() {
+		m.Content, m.DeadLetter, m.Failure = store.Content{Properties: []byte{0, 0}}, false, textDamaged
+	}
 	payload, encoding := payloadJSON(m.Body, truncate, false)
 	o := object{
 		{"id", messageID(m.ID)}, {"state", string(browse.StateOf(m))}, {"age", ageOrNil(nowMillis, m.SinceMillis)}, {"priority", int(m.Priority)}, {"redelivered", m.Redelivered},
 		{"deliveries", int(m.Acquired)}, {"failures", int(m.Failures)}, {"failure", browse.FailureOf(m)}, {"exchange", string(m.Exchange)}, {"routing_key", string(m.RoutingKey)}, {"properties", propertiesJSON(m.Properties, 0)},
-		{"payload_bytes", len(m.Body)}, {"payload", payload}, {"payload_encoding", encoding},
+		{"payload_bytes", size}, {"payload", payload}, {"payload_encoding", encoding},
 	}
 	if m.ExpiresMillis > 0 {
 		o = append(o, field{"expires", timeJSON(m.ExpiresMillis)})

@@ -38,12 +38,16 @@ func (r *request) replayEdited() (response, error) {
 	there := false
 	r.walk(queue, fsm.MessagePosition{}, func(_ int64, m *fsm.MessageView) bool {
 		if there = m.ID == id; there {
+			err = intact(m)
 			c.Near, c.Properties, c.Body = uint32(m.Entry), slices.Clone(m.Properties), slices.Clone(m.Body)
 		}
 		return !there
 	})
 	if !there {
 		return response{}, noMessage(r.args["id"], queue.Name)
+	}
+	if err != nil {
+		return response{}, err
 	}
 	if err := r.edit(&c, body); err != nil {
 		return response{}, err

@@ -114,6 +114,9 @@ func listMessages(in *Invocation) error {
 		if err := json.Unmarshal(raw, &m); err != nil {
 			return err
 		}
+		if due, err := time.Parse(time.RFC3339, m.Due); err == nil {
+			m.State += " until " + due.Local().Format(time.DateTime)
+		}
 		t.Row(m.ID, m.State, spanOf(m.Age), m.Failures, oneLine(m.Failure, 40), oneLine(m.RoutingKey, 40), m.Bytes, oneLine(m.body(), 60))
 	}
 	t.Print(in.Stdout)

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/inspect"
 	"github.com/triagemq/triagemq/cluster/refound"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
@@ -26,6 +28,8 @@ folder on each, and recover the one whose last entry has the greatest term and, 
 
 Old nodes that come back belong to the old cluster: the new one refuses them, and they it. Never start the others of the old cluster for clients again: they
 would serve a past that the new cluster has left. Clear their folders and let them join.
+
+Waiting messages that the disk has damaged are left out, and told. So this is also how a node that is alone goes on after it has ended for one.
 
 Connections count as lost, every message is marked as redelivered, as by triagemq restore. The old parts of the folder are set aside within it. Without
 --` + confirmation + ` it tells what the folder holds and changes nothing. Interrupted, the same command is run again.`,
@@ -58,10 +62,13 @@ func recoverQuorum(in *cli.Invocation) error {
 	if !*confirmed {
 		return tellSurvivor(in, *dir)
 	}
-	m := newReplica()
-	done, err := refound.Recover(refound.Config{DataDir: *dir, NodeID: *name, PeerAddr: peer, Logger: logger(in)}, m)
+	m := newSalvagingReplica()
+	done, err := refound.Recover(refound.Config{DataDir: *dir, NodeID: *name, PeerAddr: peer, Logger: logger(in), EvenAlone: hasDamagedFiles(*dir)}, m)
 	if err != nil {
 		return explain(err)
+	}
+	for _, queue := range m.dropped {
+		fmt.Fprintf(in.Stderr, "LOST: a message of %q in %q, which the disk has damaged\n", queue.Name, queue.VHost)
 	}
 	if *asJSON {
 		return cli.PrintJSON(in.Stdout, refounded{*dir, done.Name, done.Server, done.Cluster, done.Index, done.Aside})
@@ -75,6 +82,16 @@ func recoverQuorum(in *cli.Invocation) error {
 	return nil
 }
 
+// hasDamagedFiles reads the data files of a folder's newest snapshot.
+func hasDamagedFiles(dir string) bool {
+	state, info, err := inspect.OpenState(dir)
+	if err != nil {
+		return false // the recovery says what is the matter
+	}
+	defer state.Close()
+	return slices.ContainsFunc(info.Files.Files, func(f datafile.File) bool { return errors.Is(info.Files.Verify(f), datafile.ErrDamaged) })
+}
+
 // tellSurvivor shows what would be kept, and what may be lost.
 func tellSurvivor(in *cli.Invocation, dir string) error {
 	info, err := inspect.ReadFolder(dir, false)
@@ -86,6 +103,8 @@ func tellSurvivor(in *cli.Invocation, dir string) error {
 	switch {
 	case len(info.Faults) > 0:
 		return &cli.Error{Code: cli.Unhealthy, Err: errors.New("nothing was changed: the folder is damaged, see its faults; take another survivor, or a backup")}
+	case hasDamagedFiles(dir):
+		fmt.Fprintln(in.Stdout, "Files of waiting messages are damaged: the messages that are hit will be LOST.")
 	case len(info.Servers) > 0 && len(otherVoters(&info)) == 0:
 		return cli.UsageErrorf("nothing was changed, and need not be: this node is the only voter of its cluster; start it")
 	}

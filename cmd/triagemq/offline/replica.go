@@ -22,23 +22,25 @@ import (
 type replica struct {
 	state *fsm.State
 	files *backlog.Files
+
+	mark    []byte // see salvage.go; nil: a damaged message is an error
+	dropped []fsm.ObjectName
 }
 
 var _ refound.Replica = (*replica)(nil)
 
 func options() fsm.Options { return fsm.Options{Chunks: arena.New()} }
 
-func newReplica() *replica { return &replica{fsm.New(options()), new(backlog.Files)} }
+func newReplica() *replica { return &replica{state: fsm.New(options()), files: new(backlog.Files)} }
 
 // Restore implements refound.Replica. Unlike a node it reads every message: nobody could repair one later.
 func (r *replica) Restore(from io.Reader, folder datafile.Folder) error {
-	state, files, err := backlog.Load(options(), from, folder)
-	if err != nil {
-		return err
+	o, load := options(), backlog.LoadVerified
+	if r.mark != nil {
+		o.Damaged, load = r.standIn, backlog.Load
 	}
-	if err := backlog.Verify(state); err != nil {
-		state.Discard()
-		files.Close()
+	state, files, err := load(o, from, folder)
+	if err != nil {
 		return err
 	}
 	r.state.Discard()
@@ -99,7 +101,10 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 // Refound implements refound.Replica.
 func (r *replica) Refound(index uint64) error {
 	r.state.Refound(index)
-	return nil
+	if r.mark == nil {
+		return nil
+	}
+	return backlog.Reading(r.salvage)
 }
 
 // Save implements refound.Replica. What came with files goes on with them.

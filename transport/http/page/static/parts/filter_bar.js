@@ -5,11 +5,11 @@ import {here, refine} from '../address.js';
 import {filters, states, valuesOf} from '../filters.js';
 import {useStore} from '../store.js';
 
-// FilterBar offers the filter of that name first; dead letters have one state.
-export function FilterBar({first = 'body', dead}) {
+// FilterBar offers the filter of that name first; dead letters have one state, and so has what waits in an exchange.
+export function FilterBar({first = 'body', oneState}) {
   const {query} = useStore(here);
   return html`<div class="filters" role="search" aria-label="Messages">
-    ${!dead && html`<${States} now=${query.get('state') ?? ''} />`}
+    ${!oneState && html`<${States} now=${query.get('state') ?? ''} />`}
     ${filters.flatMap(f => valuesOf(query, f.name).map(value => html`<${Chip} key=${f.name + value} filter=${f} value=${value} all=${query.getAll(f.name)} />`))}
     <${Add} first=${first} />
   </div>`;

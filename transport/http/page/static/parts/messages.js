@@ -20,11 +20,15 @@ const stateWords = {ready: 'ready', delayed: 'delayed', unacked: 'with a consume
 
 export const stateOf = m => m.state === 'delayed' ? `delayed until ${moment(m.due)}` : stateWords[m.state];
 
-// ofDead are the columns of what failed for good, ofOthers of all else.
+// ofDead are the columns of what failed for good, ofWaiting of what is in a delayed exchange, ofOthers of all else.
 const ofDead = [
   {name: 'Failed in', kind: 'wide', cell: m => html`<bdi>${m.way.at(0)?.queue}</bdi>`},
   {name: 'Why', kind: 'why', cell: m => html`<bdi>${whyDead(m)}</bdi>`},
   {name: 'Age', kind: 'number', cell: m => span(m.age)},
+];
+const ofWaiting = [
+  {name: 'Due', cell: m => moment(m.due)},
+  {name: 'Routing key', kind: 'wide', cell: m => html`<bdi>${m.routing_key}</bdi>`},
 ];
 const ofOthers = [
   {name: 'State', kind: 'wide', cell: stateOf},
@@ -39,7 +43,7 @@ export const whyDead = m => m.properties.headers?.['x-failure-reason'] ?? reason
 
 const columnsOf = (vhost, queue, filter, messages) => [
   {name: 'Message', kind: 'message', cell: m => html`<a href=${to(['queues', vhost, queue, 'messages', m.id], filter)}><${Brief} message=${m} /></a>`},
-  ...messages?.length && messages.every(m => m.way) ? ofDead : ofOthers,
+  ...queue.startsWith(delayedIn) ? ofWaiting : messages?.length && messages.every(m => m.way) ? ofDead : ofOthers,
 ];
 
 // Acts are the buttons that fit what is there.
@@ -60,7 +64,7 @@ export function Messages({vhost, queue}) {
   const [compares, compare] = useState(false);
   return html`
     ${!narrowed && !queue.startsWith(delayedIn) && html`<${Priorities} vhost=${vhost} queue=${queue} />`}
-    <${FilterBar} />
+    <${FilterBar} oneState=${queue.startsWith(delayedIn)} />
     ${data?.messages.length > 0 && html`<div class="bulk">
       <span class="soft">${narrowed ? 'All that fit:' : 'All messages:'}</span>
       <${Acts} vhost=${vhost} queue=${queue} filter=${filter} messages=${data.messages} />
@@ -68,7 +72,7 @@ export function Messages({vhost, queue}) {
     </div>
     ${compares && html`<${Compare} vhost=${vhost} queue=${queue} filter=${filter} />`}`}
     <${Trouble} error=${error} />
-    <${Table} caption="Messages, in the order of delivery" columns=${columnsOf(vhost, queue, filter, data?.messages)} rows=${data?.messages} id=${m => m.id}
+    <${Table} caption="Messages: those that are ready in the order of delivery, then the others as they came" columns=${columnsOf(vhost, queue, filter, data?.messages)} rows=${data?.messages} id=${m => m.id}
       empty=${narrowed ? 'No message fits the filter.' : 'The queue is empty.'} />
     <nav class="pages" aria-label="Pages">
       ${after && html`<button onClick=${() => refine({after: undefined})}>To the first</button>`}

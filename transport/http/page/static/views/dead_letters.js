@@ -15,7 +15,7 @@ export function DeadLetters() {
   useTitle('Dead letters');
   return html`<h1>Dead letters</h1>
     <p class="lead">What failed for good, by the queue where it failed and why. Choose a number to look at the messages and to replay them.</p>
-    <${FilterBar} first="since" dead />
+    <${FilterBar} first="since" oneState />
     <${Trouble} error=${error} />
     <${DeadTable} groups=${data?.groups} filter=${filter} />
     <${RecentMoves} />`;

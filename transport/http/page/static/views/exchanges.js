@@ -62,7 +62,7 @@ export function Exchange({names: [vhost, name]}) {
   return html`<p class="crumb"><a href="#/exchanges">← Exchanges</a></p>
     <div class="head"><h1><bdi>${name}</bdi></h1><div class="acts">
       ${may('write', name) && html`<button onClick=${() => askToPublish(vhost, name === 'amq.default' ? '' : name, '')}>Publish…</button>`}
-      ${!isOurs && may('configure', name) && html`<button onClick=${remove}>Delete…</button>`}
+      ${!isOurs && may('configure', name) && html`<button onClick=${remove}>Delete the exchange…</button>`}
     </div></div>
     <${Trouble} error=${error} />
     ${x && html`<p class="lead">${rules[x.type] ?? `It is of the type ${x.type}.`} ${rate(comes(x))} messages come in a second, and ${rate(goes(x))} copies go out. ${waiting && waiting + '.'}</p>`}

@@ -17,6 +17,10 @@ const patience = 10 * time.Second
 // AheadLeast is the least that is worth being sent ahead of the log, in bytes: 0.8 s of a link of 10 Mbit/s, to two followers.
 const AheadLeast = 512 << 10
 
+// probeLeast is the least request that begins with the smallest window, whatever the last one has found. If the link has become thin since, a wide window fills its queue for
+// seconds; beside so many bytes some round trips are little.
+const probeLeast = 2 << 20
+
 // bufferBytes has a small request go in one write; the rest of a large piece is written without a copy.
 const bufferBytes = 32 << 10
 
@@ -98,6 +102,9 @@ func (s *Sender) request(kind byte, head []byte, data [][]byte) ([]byte, error) 
 	// The writer keeps its error for the flush.
 	_, _ = s.w.Write(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(head))))
 	_, _ = s.w.Write(head)
+	if left >= probeLeast {
+		s.pace = Pace{}
+	}
 	s.pace.Begin(time.Now())
 	for left > 0 {
 		size := s.pace.Next(left)

@@ -18,6 +18,7 @@ import (
 
 // TestBacklogInFiles follows one backlog through what may happen to its files. Each node delivers all of it in the end.
 func TestBacklogInFiles(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3, "--offload-after", "200ms")
 	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	publishBacklog(t, c)
@@ -167,6 +168,7 @@ func wantBacklog(t *testing.T, n *harness.Node) {
 
 // TestDamagedMessagesOfANodeAlone cost these messages, by either way of docs/operations/storage.md.
 func TestDamagedMessagesOfANodeAlone(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1, "--offload-after", "200ms")
 	n := c.Nodes[0]
 	url := "--url=http://" + n.HTTP

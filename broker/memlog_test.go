@@ -29,7 +29,7 @@ var (
 type memCluster struct {
 	t       testing.TB
 	cfg     func(i int) Config
-	step    sync.Mutex // one step at a time
+	step    stepLock   // one step at a time
 	mu      sync.Mutex // guards what follows
 	nodes   []*memNode
 	log     []memEntry // committed; entry i has index i+1
@@ -130,7 +130,7 @@ type memStream struct {
 }
 
 func newMemCluster(t testing.TB, n int, cfg func(i int) Config) *memCluster {
-	c := &memCluster{t: t, cfg: cfg, leader: -1, heir: -1, boots: map[string]uint64{}, gone: map[string]bool{}, kick: make(chan struct{}, 1), highest: map[string]uint64{}}
+	c := &memCluster{step: make(stepLock, 1), t: t, cfg: cfg, leader: -1, heir: -1, boots: map[string]uint64{}, gone: map[string]bool{}, kick: make(chan struct{}, 1), highest: map[string]uint64{}}
 	for i := range n {
 		c.nodes = append(c.nodes, nil)
 		c.start(i)
@@ -698,3 +698,9 @@ func (m *memNode) TransferLeadership(ctx context.Context) error {
 		return ctx.Err()
 	}
 }
+
+// stepLock has capacity 1. Who waits for a sync.Mutex stops synctest's clock, and a step may wait for that: a new leader asks again, after a pause, those who do not run yet.
+type stepLock chan struct{}
+
+func (l stepLock) Lock()   { l <- struct{}{} }
+func (l stepLock) Unlock() { <-l }

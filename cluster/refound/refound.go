@@ -34,8 +34,8 @@ import (
 // Open refuses a folder with a plan.
 const newFolder = "refounding"
 
-// Scratch is a name within the data folder under which the load of a Restore may keep files. They are removed before and after.
-const Scratch = "unpacked"
+// Scratch is a name within the data folder under which the load of a Restore may keep files. They are removed before and after, so it is no name that a person would choose.
+const Scratch = ".triagemq-unpacking"
 
 // ErrNotEmpty is wrapped by Restore's error.
 var ErrNotEmpty = errors.New("cluster: the folder is not empty")

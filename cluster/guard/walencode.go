@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// raft-wal encodes each entry into a fresh buffer, which is half of all that a busy node allocates. A codec of our own is no way out: it must have another id, and
+// raft-wal encodes each entry into a fresh buffer, as large as the entry. A codec of our own is no way out: it must have another id, and
 // segments are made with the library's all the same. So the library is given entries without their data, and the segment's writer encodes the real ones with the
 // library's codec, into a buffer that stays. The files are the same.
 

@@ -92,8 +92,11 @@ func (k *sink) Close() error {
 		return k.abandon(err)
 	}
 	k.over = true
-	return errors.Join(datadir.SyncFolder(k.store.Path), k.store.ReapSnapshots())
+	return errors.Join(datadir.SyncFolder(k.store.Path), k.store.reap())
 }
+
+// reap removes older snapshots for good: one that came back empty after a loss of power would look damaged.
+func (s *Snapshots) reap() error { return errors.Join(s.ReapSnapshots(), datadir.SyncFolder(s.Path)) }
 
 func (k *sink) complete() error {
 	err := errors.Join(k.in.End(), k.files.Close(), k.state.file.Close())

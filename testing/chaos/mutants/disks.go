@@ -42,7 +42,7 @@ func (f *shortWriter) ReadAt(`},
 		},
 		{
 			Name: "snapshot-folder-unsynced", About: "a snapshot gets its name, and the log before it is deleted, while its folder is not on the disk",
-			Bug:   []Edit{{"cluster/storage/sink.go", "errors.Join(datadir.SyncFolder(k.store.Path), k.store.ReapSnapshots())", "k.store.ReapSnapshots()"}},
+			Bug:   []Edit{{"cluster/storage/sink.go", "errors.Join(datadir.SyncFolder(k.store.Path), k.store.reap())", "k.store.ReapSnapshots()"}},
 			Stage: []Edit{snapshotsOften, {"cluster/config.go", "TrailingTime: time.Minute,", "TrailingTime: 0,"}},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"power-all"}, Length: time.Minute, Checkers: []string{"total", "availability"}, Needs: Disks},
 		},

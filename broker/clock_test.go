@@ -237,6 +237,18 @@ func TestClockGoesOnWithTheNextLeader(t *testing.T) {
 		if behind := lead(1); behind < 4900*time.Millisecond || behind > 5*time.Second {
 			t.Errorf("a node that has just started begins %v behind the wall clocks, of 5 s", behind)
 		}
+		c.step.Lock()
+		for i := range clocks {
+			c.crash(i)
+		}
+		for i := range clocks {
+			c.start(i)
+		}
+		c.step.Unlock()
+		synctest.Wait()
+		if behind := lead(2); behind < 4900*time.Millisecond || behind > 5*time.Second {
+			t.Errorf("after a restart of all nodes it begins %v behind the wall clocks, of 5 s", behind)
+		}
 		for i := range clocks {
 			clocks[i].jump(time.Hour)
 		}
@@ -245,4 +257,16 @@ func TestClockGoesOnWithTheNextLeader(t *testing.T) {
 			t.Errorf("all machines slept for an hour, and it goes on %v behind", behind)
 		}
 	})
+}
+
+func TestOneWallClockOfTwoIsNotBelieved(t *testing.T) {
+	const hour = 3_600_000
+	for _, c := range []struct {
+		walls []int64
+		want  bool
+	}{{[]int64{0, -hour}, false}, {[]int64{0, hour}, false}, {[]int64{-hour, 0, hour}, false}, {[]int64{hour, 0, hour}, true}, {[]int64{-hour, -hour}, true}, {[]int64{hour}, true}} {
+		if got := isFarOff(0, c.walls); got != c.want {
+			t.Errorf("0 is far off %v: %v, want %v", c.walls, got, c.want)
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -48,6 +47,9 @@ func (n *Node) Lead(leads context.Context, term uint64) {
 	ctx, stop := context.WithCancel(context.Background())
 	d := &duties{node: n, term: term, opening: opening, ctx: ctx, stop: stop, done: make(chan struct{}), wake: make(chan struct{}, 1), moves: make(chan struct{}, 1), lost: make(chan string, lostMax)}
 	d.clock = newLeaderClock(n.startMillis(ctx))
+	if n.isAttached() {
+		d.opening = append(d.opening, d.lagItem(n.medianMillis())...)
+	}
 	d.armedMillis.Store(math.MaxInt64)
 	d.changes.dirty = true // what the predecessor wrote may lack its Mark
 	d.changes.last = time.Now()
@@ -65,77 +67,6 @@ func (n *Node) Follow() {
 			n.reckoning.heard(d.clockWord(), n.medianMillis())
 		}
 	}
-}
-
-// startMillis is the virtual time at which a term begins, no earlier than the state has seen: the predecessor's, as far as it is known, else the median of the voters' wall
-// clocks. What the former is off them is worked off, unless it is far off: then the machines slept, and their monotonic clocks with them.
-//
-// A new leader knows the clocks from its predecessor's beacons; after a start it asks for them.
-func (n *Node) startMillis(ctx context.Context) int64 {
-	state := n.stateMillis()
-	attached := time.NewTimer(clocksBound)
-	defer attached.Stop()
-	select {
-	case <-n.attached:
-	case <-attached.C:
-		return max(state, n.cfg.Clock.Now().UnixMilli())
-	}
-	voters := n.voters()
-	if len(n.wallMillis(voters)) <= len(voters)/2 || n.reckoning.word(0).Term == 0 {
-		n.askClocks(ctx, voters)
-	}
-	wall := n.medianMillis()
-	if w := n.reckoning.word(wall); w.Term > 0 && max(wall-w.Millis, w.Millis-wall) < clockFarOff.Milliseconds() {
-		return max(state, w.Millis)
-	}
-	return max(state, wall)
-}
-
-// stateMillis is the time of the last entry that was applied.
-func (n *Node) stateMillis() (millis int64) {
-	n.replica.view(func(s *fsm.State) { millis = s.NowMillis() })
-	return millis
-}
-
-func (d *duties) clockWord() clockWord { return clockWord{Term: d.term, Millis: d.clock.nowMillis()} }
-
-// medianMillis is the median of the voters' wall clocks, as far as known, or this node's own.
-func (n *Node) medianMillis() int64 {
-	if known := n.wallMillis(n.voters()); len(known) > 0 {
-		return median(known)
-	}
-	return n.cfg.Clock.Now().UnixMilli()
-}
-
-// wallMillis are the present wall clocks of voters, as far as known; this node's own is read.
-func (n *Node) wallMillis(voters []string) []int64 {
-	known := n.clocks.known(voters)
-	if slices.Contains(voters, n.self) {
-		known[n.self] = n.cfg.Clock.Now().UnixMilli()
-	}
-	out := make([]int64, 0, len(known))
-	for _, millis := range known {
-		out = append(out, millis)
-	}
-	return out
-}
-
-// askClocks asks the voters, all at once.
-func (n *Node) askClocks(ctx context.Context, voters []string) {
-	ctx, cancel := context.WithTimeout(ctx, clocksBound)
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, node := range voters {
-		if node == n.self {
-			continue
-		}
-		calls.Go(func() {
-			if answer, err := n.log.Call(ctx, node, []byte(askBeacon)); err == nil {
-				n.Heard(node, answer)
-			}
-		})
-	}
-	calls.Wait()
 }
 
 func (n *Node) voters() []string {
@@ -217,38 +148,6 @@ func (d *duties) propose(item []byte, what string) bool {
 		d.node.logger.Debug("proposal not admitted", "item", what, "error", err)
 		return false
 	}
-	return true
-}
-
-// steerClock bends the virtual clock towards the voters' median, and hands over where this node's wall clock is far off it: its state would be fine, but its
-// logs, certificates and the people who read them would not.
-func (d *duties) steerClock() {
-	n := d.node
-	voters := n.voters()
-	known := n.wallMillis(voters)
-	if len(known) == 0 {
-		return
-	}
-	middle := median(known)
-	d.clock.steer(middle)
-	off := n.cfg.Clock.Now().UnixMilli() - middle
-	if len(known) > len(voters)/2 && max(off, -off) > clockFarOff.Milliseconds() && len(voters) > 1 && n.mayHandOver() {
-		n.logger.Warn("this leader's wall clock is off, handing over", "off_millis", off)
-		// The transfer goes on by itself once it has begun: Follow then ends d.ctx, and waits for this goroutine.
-		if err := n.log.TransferLeadership(d.ctx); err != nil && d.ctx.Err() == nil {
-			n.logger.Warn("leadership not handed over", "error", err)
-		}
-	}
-}
-
-// mayHandOver allows one transfer an hour: with two clocks wrong in turn, leadership would wander for ever.
-func (n *Node) mayHandOver() bool {
-	n.runMu.Lock()
-	defer n.runMu.Unlock()
-	if !n.handedOver.IsZero() && time.Since(n.handedOver) < handOverEvery {
-		return false
-	}
-	n.handedOver = time.Now()
 	return true
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
@@ -158,7 +159,11 @@ func (s *State) encodeHead(dst []byte) []byte {
 	dst = putUint(dst, uint64(s.level))
 	dst = putUint(dst, s.lastSerial)
 	dst = putUint(dst, s.lastDelivery)
-	dst = append(dst, bits(s.usersInitialised))
+	lags := s.clockLag != command.ClockLag{}
+	dst = append(dst, bits(s.usersInitialised, lags))
+	if lags {
+		dst = putUint(putUint(dst, s.clockLag.Term), uint64(s.clockLag.Millis))
+	}
 	var orphans []*part
 	//fsm:unordered sorted by serial below
 	for _, p := range s.parts {

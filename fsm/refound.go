@@ -38,6 +38,7 @@ func (s *State) Refound(index uint64) {
 		delete(s.origins, node)
 	}
 	s.findMine()
+	s.clockLag.Term = 0 // the new cluster counts its own
 	for _, m := range s.moves() {
 		if m.state == MoveRunning {
 			s.endMove(m, MoveFailed, "the cluster was founded anew from a backup, or recovered")

@@ -219,7 +219,11 @@ func (r *restorer) head() []remainderRecord {
 	}
 	s.lastSerial = r.uint(math.MaxUint64)
 	s.lastDelivery = r.uint(math.MaxUint64)
-	s.usersInitialised = r.flags()(0)
+	flag := r.flags()
+	s.usersInitialised = flag(0)
+	if flag(1) {
+		s.clockLag = command.ClockLag{Term: r.uint(math.MaxUint64), Millis: uint32(r.uint(math.MaxUint32))}
+	}
 	r.parts(nil)
 	var records []remainderRecord
 	r.each(func() {

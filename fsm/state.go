@@ -34,6 +34,7 @@ type State struct {
 	// Replicated scalars.
 	applied      uint64
 	nowMillis    int64
+	clockLag     command.ClockLag
 	level        uint32
 	lastSerial   uint64 // of virtual hosts, users, permissions, exchanges, queues, bindings, sessions, channels, consumers: one counter, never reused
 	lastDelivery uint64
@@ -211,6 +212,8 @@ func (s *State) applyItem(it *command.Item) {
 		s.verify(it)
 	case command.ItemFeatureLevel:
 		s.raiseLevel(it.Level)
+	case command.ItemClockLag:
+		s.clockLag = it.Lag
 	}
 	s.dispatchWoken()
 	s.fireDue()
@@ -221,6 +224,9 @@ func (s *State) Applied() uint64 { return s.applied }
 
 // NowMillis is the virtual clock.
 func (s *State) NowMillis() int64 { return s.nowMillis }
+
+// ClockLag is what a leader said last of how far the virtual clock is behind.
+func (s *State) ClockLag() command.ClockLag { return s.clockLag }
 
 // FeatureLevel is the replicated feature level.
 func (s *State) FeatureLevel() uint32 { return s.level }

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/triagemq/triagemq/fsm/feature"
 	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // exampleItems has one item of every kind beside what it decodes to.
@@ -41,6 +42,12 @@ func exampleItems() (encoded [][]byte, decoded []Item) {
 	return encoded, decoded
 }
 
+// itemsOfAllLevels are exampleItems, whose bytes are released, and those that came later.
+func itemsOfAllLevels() [][]byte {
+	encoded, _ := exampleItems()
+	return append(encoded, AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}))
+}
+
 func readItems(r ItemReader) (items []Item, err error) {
 	for {
 		it, ok, err := r.Next()
@@ -66,7 +73,7 @@ func TestEntryRoundTrip(t *testing.T) {
 }
 
 func TestEveryItemKindIsInTheExamples(t *testing.T) {
-	encoded, _ := exampleItems()
+	encoded := itemsOfAllLevels()
 	for i, b := range encoded {
 		kind := ItemKind(i + 1)
 		if ItemKind(b[0]) != kind || strings.Contains(kind.String(), "kind") {
@@ -106,7 +113,7 @@ func TestItemRoundTrip(t *testing.T) {
 }
 
 func drawItem(t *rapid.T) ([]byte, Item) {
-	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemFeatureLevel)).Draw(t, "kind"))}
+	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemClockLag)).Draw(t, "kind"))}
 	switch it.Kind {
 	case ItemBatch:
 		it.Origin = drawOrigin(t)
@@ -125,6 +132,8 @@ func drawItem(t *rapid.T) ([]byte, Item) {
 				it.Reports = append(it.Reports, DigestReport{node, [16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "hash"))})
 			}
 		}
+	case ItemClockLag:
+		it.Lag = ClockLag{Term: rapid.Uint64().Draw(t, "term"), Millis: rapid.Uint32().Draw(t, "lag")}
 	case ItemFeatureLevel:
 		it.Level = rapid.Uint32Max(feature.LevelMax).Draw(t, "level")
 	}
@@ -145,6 +154,8 @@ func appendItem(dst []byte, it Item) []byte {
 		return AppendOriginOpen(dst, it.Origin)
 	case ItemOriginDown:
 		return AppendOriginDown(dst, it.Origin)
+	case ItemClockLag:
+		return AppendClockLag(dst, it.Lag)
 	case ItemTick:
 		return AppendTick(dst)
 	case ItemMark:
@@ -156,8 +167,7 @@ func appendItem(dst []byte, it Item) []byte {
 }
 
 func TestItemFaults(t *testing.T) {
-	encoded, _ := exampleItems()
-	for _, b := range encoded {
+	for _, b := range itemsOfAllLevels() {
 		kind := ItemKind(b[0])
 		for n := range len(b) {
 			if err := CheckItem(b[:n]); !errors.Is(err, errTruncated) {
@@ -287,5 +297,15 @@ func TestCheckEntry(t *testing.T) {
 		if errors.As(err, &level) == test.fits || !test.fits && level.NeedsLevel() != feature.LevelMax+1 {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestClockLagIsOfLevel3(t *testing.T) {
+	item := AppendClockLag(nil, ClockLag{Term: 0x0102, Millis: 0x0304})
+	if want := []byte{8, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 3, 4}; !bytes.Equal(item, want) {
+		t.Errorf("encoded as %x, want %x", item, want)
+	}
+	if at2, at3 := CheckItemAt(item, 2), CheckItemAt(item, 3); !errors.Is(at2, errEarly) || at3 != nil {
+		t.Errorf("at level 2: %v; at level 3: %v", at2, at3)
 	}
 }

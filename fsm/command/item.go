@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // ItemKind tells the items of an entry apart. Numbers are for ever.
@@ -20,6 +22,7 @@ const (
 	ItemMark
 	ItemVerify
 	ItemFeatureLevel
+	ItemClockLag
 )
 
 var itemNames = [...]string{
@@ -30,6 +33,7 @@ var itemNames = [...]string{
 	ItemMark:         "mark",
 	ItemVerify:       "verify",
 	ItemFeatureLevel: "feature level",
+	ItemClockLag:     "clock lag",
 }
 
 func (k ItemKind) String() string {
@@ -41,10 +45,13 @@ func (k ItemKind) String() string {
 
 // level is the feature level that introduced the kind of item; 0 for a number that is no kind.
 func (k ItemKind) level() uint32 {
-	if k < ItemBatch || k > ItemFeatureLevel {
-		return 0
+	switch {
+	case k >= ItemBatch && k <= ItemFeatureLevel:
+		return 1
+	case k == ItemClockLag:
+		return feature.Level3
 	}
-	return 1
+	return 0
 }
 
 // Item is a decoded item. Fields that its kind does not have are zero.
@@ -58,6 +65,13 @@ type Item struct {
 	Voters    int            //
 	Reports   []DigestReport // ascending by node, each node once
 	Level     uint32         // of ItemFeatureLevel
+	Lag       ClockLag       // of ItemClockLag
+}
+
+// ClockLag is how far the virtual clock of a term's leader is behind the voters' wall clocks.
+type ClockLag struct {
+	Term   uint64
+	Millis uint32
 }
 
 // DigestReport is what one replica says of a Mark.
@@ -136,6 +150,12 @@ func AppendFeatureLevel(dst []byte, level uint32) []byte {
 	return endItem(binary.BigEndian.AppendUint32(beginItem(dst, ItemFeatureLevel), level), len(dst))
 }
 
+// AppendClockLag has the state remember a ClockLag, for a leader that has heard nothing else of its predecessor's clock.
+func AppendClockLag(dst []byte, lag ClockLag) []byte {
+	item := binary.BigEndian.AppendUint64(beginItem(dst, ItemClockLag), lag.Term)
+	return endItem(binary.BigEndian.AppendUint32(item, lag.Millis), len(dst))
+}
+
 func beginItem(dst []byte, kind ItemKind) []byte { return append(dst, uint8(kind), 0, 0, 0, 0) }
 
 func endItem(dst []byte, start int) []byte {
@@ -182,6 +202,8 @@ func decodeItem(kind ItemKind, payload []byte) (Item, error) {
 		it.Reports = r.readReports()
 	case ItemFeatureLevel:
 		it.Level = r.readUint32()
+	case ItemClockLag:
+		it.Lag = ClockLag{Term: r.readUint64(), Millis: r.readUint32()}
 	default:
 		r.err = errKind
 	}

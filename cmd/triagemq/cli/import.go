@@ -32,11 +32,10 @@ type migration struct {
 	queues       []originQueue
 	pair         pair // of the virtual host that is at work
 
-	began    time.Time
-	total    int // messages that were there at the beginning
+	later    int // messages of the queues whose turn has not come
 	moved    int
 	known    int // were here already
-	reported time.Time
+	progress *progress
 }
 
 func importFrom(in *Invocation) error {
@@ -106,7 +105,7 @@ func (m *migration) plan(ctx context.Context) error {
 }
 
 func (m *migration) run(ctx context.Context) error {
-	m.began = time.Now()
+	m.progress = newProgress(m.in.Stderr)
 	var errs []error
 	if !m.messagesOnly {
 		if err := m.define(ctx); err != nil {
@@ -119,7 +118,7 @@ func (m *migration) run(ctx context.Context) error {
 	}
 	for _, q := range m.queues {
 		if q.unmovable() == "" {
-			m.total += q.Ready
+			m.later += q.Ready
 		}
 	}
 	defer func() { m.pair.close() }()
@@ -128,15 +127,17 @@ func (m *migration) run(ctx context.Context) error {
 			break
 		}
 		if why := q.unmovable(); why != "" {
+			m.progress.clear()
 			fmt.Fprintf(m.in.Stderr, "%s stays: %s\n", oneLine(q.Name, 100), why)
 			continue
 		}
+		m.later -= q.Ready
 		if err := m.transfer(ctx, &q); err != nil && ctx.Err() == nil {
 			errs = append(errs, fmt.Errorf("queue %s: %w", oneLine(q.Name, 100), err))
 		}
 	}
-	m.clearProgress()
-	fmt.Fprintf(m.in.Stdout, "Moved %s in %s.\n", messages(m.moved), age(time.Since(m.began)))
+	m.progress.clear()
+	fmt.Fprintf(m.in.Stdout, "Moved %s in %s.\n", messages(m.moved), age(time.Since(m.progress.began)))
 	if m.known > 0 {
 		fmt.Fprintf(m.in.Stdout, "%s were here already, from a run that was interrupted.\n", messages(m.known))
 	}
@@ -177,27 +178,8 @@ func (m *migration) transfer(ctx context.Context, q *originQueue) error {
 		if failures++; failures == attempts {
 			return err
 		}
+		m.progress.clear()
 		fmt.Fprintf(m.in.Stderr, "trying again: %v\n", err)
 		pause(ctx, min(time.Duration(failures)*250*time.Millisecond, 5*time.Second))
-	}
-}
-
-// progress is told twice a second on a terminal, and every ten seconds elsewhere.
-func (m *migration) progress(queue string) {
-	every, begin, end := 10*time.Second, "", "\n"
-	if isTerminal(m.in.Stderr) {
-		every, begin, end = 500*time.Millisecond, "\r", "\x1b[K"
-	}
-	if time.Since(m.reported) < every {
-		return
-	}
-	m.reported = time.Now()
-	rate := float64(m.moved) / time.Since(m.began).Seconds()
-	fmt.Fprintf(m.in.Stderr, "%s%d of %d messages, %.0f a second, now %s%s", begin, m.moved+m.known, max(m.total, m.moved+m.known), rate, oneLine(queue, 40), end)
-}
-
-func (m *migration) clearProgress() {
-	if isTerminal(m.in.Stderr) {
-		fmt.Fprint(m.in.Stderr, "\r\x1b[K")
 	}
 }

@@ -194,7 +194,7 @@ func (m *migration) drain(ctx context.Context, q *originQueue) (err error) {
 			return err
 		}
 		m.moved, m.known, empty = m.moved+len(fresh), m.known+len(batch)-len(fresh), 0
-		m.progress(q.Name)
+		m.progress.show(m.moved+m.known, m.moved+m.known+state.Messages-len(batch)+m.later)
 	}
 	if j == nil || ctx.Err() != nil {
 		return ctx.Err()

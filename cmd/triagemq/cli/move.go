@@ -237,18 +237,14 @@ const followEvery = 200 * time.Millisecond
 
 // follow shows how far a move is until it ends. Where ctx ends before, it is cancelled.
 func (m *moving) follow(ctx context.Context, c *Client, a moveAnswer, expected int) (moveAnswer, error) {
-	show := isTerminal(m.in.Stderr)
+	bar := newProgress(m.in.Stderr)
+	defer bar.clear()
 	for a.State == "running" && ctx.Err() == nil {
-		if show {
-			fmt.Fprintf(m.in.Stderr, "\r%d of %d ", a.Moved, expected)
-		}
+		bar.show(int(a.Moved), expected)
 		pause(ctx, followEvery)
 		if err := m.persist(ctx, c, func() error { return c.Get(ctx, m.movePath(a.Name), &a) }); err != nil && ctx.Err() == nil {
 			return a, fmt.Errorf("%w\nThe cluster goes on with it: triagemq message moves", err)
 		}
-	}
-	if show {
-		fmt.Fprint(m.in.Stderr, "\r\x1b[K")
 	}
 	if a.State == "running" {
 		if err := m.cancel(m.in.Context, c, a.Name, &a); err != nil {

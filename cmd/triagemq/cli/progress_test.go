@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestProgress(t *testing.T) {
+	for terminal, want := range map[bool]string{
+		true:  "\r[#####               ] 100 of 400, 100 a second, 3s left\x1b[K\r[####################] 500 of 500, 50 a second, 0s left\x1b[K\r\x1b[K",
+		false: "500 of 500, 50 a second, 0s left\n",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var shown strings.Builder
+			p := newProgress(&shown)
+			p.terminal = terminal
+			p.show(1, 400)
+			time.Sleep(time.Second)
+			p.show(100, 400)
+			p.show(101, 400)
+			time.Sleep(9 * time.Second)
+			p.show(500, 400)
+			p.clear()
+			if shown.String() != want {
+				t.Errorf("on a terminal: %v\n got %q\nwant %q", terminal, shown.String(), want)
+			}
+		})
+	}
+}

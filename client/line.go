@@ -93,18 +93,19 @@ func (l *line) set(conn *connection, failure error) {
 
 // run is the life of the line: connect, restore the topology, wait for the end, again.
 func (l *line) run(ctx context.Context) {
+	opening := l == l.c.working // Open waits for it, and returns a refusal itself
 	for failures := 0; ctx.Err() == nil; {
 		conn, err := l.open(ctx)
 		if err != nil {
 			failures++
 			l.set(nil, err)
-			if ctx.Err() == nil {
+			if ctx.Err() == nil && !(opening && errors.Is(err, ErrRefused)) {
 				l.c.conf.Logger.Warn("client: no connection to the cluster, trying again", "attempts", failures, "error", err)
 			}
 			pause(ctx, l.c.conf.Reconnect.pause(failures))
 			continue
 		}
-		failures = 0
+		failures, opening = 0, false
 		if l == l.c.publishing {
 			l.c.found.forget("") // of another node, and perhaps of another life of the virtual host
 		}

@@ -21,11 +21,10 @@ func main() {
 		log.Fatal(err)
 	}
 	fmt.Println("waiting for e-mails")
-	err = c.Handle(ctx, "emails", func(_ context.Context, d *client.Delivery) error {
+	if err := c.Handle(ctx, "emails", func(_ context.Context, d *client.Delivery) error {
 		fmt.Printf("sending: %s\n", d.Body)
 		return nil // after an error it comes again, later each time
-	})
-	if err != nil {
+	}); err != nil {
 		log.Fatal(err)
 	}
 }

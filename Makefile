@@ -66,7 +66,7 @@ screenshot: build ## take the picture of the page for the README, docs/images/pa
 test: ## vet, and all tests (under ten minutes on two cores)
 	$(GO) vet ./...
 	$(GO) test -timeout 9m -parallel 4 $$($(GO) list ./... | grep -vE '/testing/(system|modules)$$')
-	$(GO) test -timeout 9m ./testing/system
+	$(GO) test -timeout 9m -parallel 3 ./testing/system
 
 .PHONY: test-modules
 test-modules: ## vet and test the other modules, with a Redis, a PostgreSQL and a MariaDB of their own (.ci/servers installs these, what is missing is skipped), and get them from a clone

@@ -14,17 +14,10 @@ import (
 
 // TestBackupAndRestore takes a backup of a node with a delivery in flight, restores it beside the living one, and finds every message, marked as redelivered.
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	old := harness.Start(t, 1)
 	n := old.Nodes[0]
-	ch := channel(t, n)
-	must(ch.QueueDeclare("kept", true, false, false, false, nil))(t)
-	must(ch.QueueDeclare("gone", false, false, true, false, nil))(t) // exclusive
-	check(t, ch.Confirm(false))
-	for i := range 20 {
-		confirmed(t, ch, "kept", amqp.Publishing{Body: fmt.Appendf(nil, "message %d", i), DeliveryMode: 2})
-	}
-	held := must(ch.Consume("kept", "", false, false, false, false, nil))(t)
-	next(t, held)
+	fillForBackup(t, n)
 
 	dir := t.TempDir()
 	file, url := filepath.Join(dir, "b"), "http://"+n.HTTP
@@ -49,6 +42,19 @@ func TestBackupAndRestore(t *testing.T) {
 	if st := must(n.Status(within(t, 5*time.Second)))(t); len(st.Nodes) != 1 {
 		t.Errorf("the old cluster and the new one met: %+v", st)
 	}
+}
+
+func fillForBackup(t *testing.T, n *harness.Node) {
+	t.Helper()
+	ch := channel(t, n)
+	must(ch.QueueDeclare("kept", true, false, false, false, nil))(t)
+	must(ch.QueueDeclare("gone", false, false, true, false, nil))(t) // exclusive
+	check(t, ch.Confirm(false))
+	for i := range 20 {
+		confirmed(t, ch, "kept", amqp.Publishing{Body: fmt.Appendf(nil, "message %d", i), DeliveryMode: 2})
+	}
+	held := must(ch.Consume("kept", "", false, false, false, false, nil))(t)
+	next(t, held)
 }
 
 func expectRestored(t *testing.T, n *harness.Node) {

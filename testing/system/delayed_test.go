@@ -12,6 +12,7 @@ import (
 
 // TestDelayedMessagesOutliveTheirQueue has another program delete a queue and declare it again while messages wait for it, and the leader die in between. Each that the Go client had confirmed comes, once.
 func TestDelayedMessagesOutliveTheirQueue(t *testing.T) {
+	t.Parallel()
 	const each = 200
 	c := harness.Start(t, 3)
 	leader := must(c.AwaitLeader(within(t, 30*time.Second)))(t)

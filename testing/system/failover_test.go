@@ -87,6 +87,7 @@ func spares(t *testing.T, load *harness.Load, struck map[string]bool) {
 
 // TestAllKilled kills all processes at once under load. What was confirmed is there afterwards, with its priority and its delivery count.
 func TestAllKilled(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	prepareCounts(t, c.Nodes[0])
 	load := must(harness.StartLoad(t.Context(), harness.LoadConfig{Queue: "work", Publishers: c.Nodes, Consumers: c.Nodes[:1]}))(t)

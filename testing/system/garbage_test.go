@@ -48,6 +48,7 @@ func TestGarbage(t *testing.T) {
 
 // TestWrongProtocolHeader speaks AMQP 1.0 and expects the header that the broker supports and a close (AMQP 0-9-1 §4.2.2).
 func TestWrongProtocolHeader(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	conn := must(net.Dial("tcp", c.Nodes[0].AMQP))(t)
 	defer conn.Close()

@@ -9,6 +9,7 @@ import (
 
 // TestGrowth grows one node to three under load: nothing is lost, and the clients of the first node notice nothing.
 func TestGrowth(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	load := growingLoad(t, c)
 	for range 2 {

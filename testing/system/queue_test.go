@@ -13,6 +13,7 @@ import (
 // TestPriorities publishes two messages on each of 256 levels and expects them strictly by level, first come first served within, also after all of
 // them were handed back.
 func TestPriorities(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	in := channel(t, c.Nodes[0])
 	check(t, in.Confirm(false))
@@ -57,6 +58,7 @@ func TestPriorities(t *testing.T) {
 
 // TestFailedPublishThenAck sends a publish to a missing exchange and an ack on the same channel in one go: the channel fails, and the ack must not count.
 func TestFailedPublishThenAck(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	ch := channel(t, c.Nodes[1])
 	check(t, ch.Confirm(false))
@@ -78,6 +80,7 @@ func TestFailedPublishThenAck(t *testing.T) {
 // TestStaleAck acknowledges deliveries of a queue that was deleted and made again, and of a consumer that was timed out: neither ack may touch what another
 // consumer holds, or fail the channel.
 func TestStaleAck(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	ch := channel(t, c.Nodes[1])
 	check(t, ch.Confirm(false))

@@ -20,6 +20,7 @@ import (
 //	TRIAGEMQ_RANDOM_SEED     replays a schedule: what strikes, whom (leader, follower, node), when and for how long. The interleaving is the machine's.
 //	TRIAGEMQ_RANDOM_KINDS    strikes of these kinds only, separated by commas; all by default
 func TestRandomFaults(t *testing.T) {
+	t.Parallel()
 	runRandom(t, harness.Start(t, 3), nil, 45*time.Second)
 }
 

@@ -15,6 +15,7 @@ import (
 // TestSeedLosesItsDisk: the first node of a cluster, which has no --join, starts again with its old flags and an empty folder. It comes back as a node of its cluster where
 // that answers, and where it does not it must not go on as a second broker once it does.
 func TestSeedLosesItsDisk(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	check(t, c.AwaitReady(within(t, 30*time.Second)))
 	for range 2 {

@@ -28,6 +28,7 @@ const (
 // confirmed, to the next node.
 // Each message is in both queues of a fan-out, once.
 func TestExactlyOnceUnderKills(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	ch := channel(t, c.Nodes[0])
 	if capabilities, _ := dial(t, c.Nodes[1]).Properties["capabilities"].(amqp.Table); capabilities["triagemq.producer_sequences"] != true {

@@ -12,6 +12,7 @@ import (
 
 // TestTracing publishes through one node, consumes through another, and reads of both through the third; then the leader is lost, and tracing goes on.
 func TestTracing(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	tracer, publisher, consumer := channel(t, c.Nodes[0]), channel(t, c.Nodes[1]), channel(t, c.Nodes[2])
 	must(tracer.QueueDeclare("trace", true, false, false, false, nil))(t)

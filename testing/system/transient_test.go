@@ -11,6 +11,7 @@ import (
 
 // TestTransientQueues declares queues and exchanges that are not durable. They outlive whatever leaves a node running, under load, and no restart of all nodes, ordered or not.
 func TestTransientQueues(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	declareTransient(t, c.Nodes[0])
 	load := must(harness.StartLoad(t.Context(), harness.LoadConfig{Queue: "work", Publishers: c.Nodes, Consumers: c.Nodes, Pause: time.Millisecond}))(t)

@@ -38,6 +38,7 @@ func (f nodeFiles) writeSecrets(t *testing.T, node, lines string) {
 
 // TestPeerCertificates runs a cluster whose nodes demand certificates and the secret of each other through the loss of its leader.
 func TestPeerCertificates(t *testing.T) {
+	t.Parallel()
 	files, authority := nodeFiles{t.TempDir()}, certs.New(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		files.writeSecrets(t, name, "a secret of this test\n")

@@ -314,3 +314,23 @@ func (u *upgrade) tooOld(n *harness.Node, binary, right, why string) {
 	check(u.t, u.c.AwaitReady(within(u.t, 60*time.Second), n))
 	u.works()
 }
+
+// TestHAUpgradeByBackup: what the released version has backed up, the present one restores.
+func TestHAUpgradeByBackup(t *testing.T) {
+	withEarlier(t, func(t *testing.T, old earlierVersion) {
+		if old.level < 2 {
+			t.Skip("its backups were never released")
+		}
+		n := harness.StartBinary(t, old.binary, 1).Nodes[0]
+		fillForBackup(t, n)
+		file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
+		if out, err := exec.CommandContext(t.Context(), old.binary, "backup", "--to", file, "--url", "http://"+n.HTTP).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		triagemq(t, 0, "20 messages", "restore", "--from", file, "--data-dir", filepath.Join(dir, "n1"), "--node-id", "n1")
+		restored := must(harness.Open(harness.Config{Binary: harness.Binary(t), Dir: dir, Nodes: 1}))(t)
+		t.Cleanup(restored.Close)
+		check(t, restored.AwaitReady(within(t, 30*time.Second)))
+		expectRestored(t, restored.Nodes[0])
+	})
+}

@@ -74,6 +74,7 @@ func (s *scrubber) checkUrgent(ctx context.Context) {
 	s.damage.messages.Store(int64(left))
 }
 
+// checkNext reads what is due in a second: one file, or many small ones.
 func (s *scrubber) checkNext(ctx context.Context) {
 	folder := s.files.Folder()
 	if len(folder.Files) == 0 || time.Now().Before(s.next) {
@@ -82,12 +83,26 @@ func (s *scrubber) checkNext(ctx context.Context) {
 	if len(s.round) == 0 {
 		s.round = folder.Files
 	}
-	s.check(ctx, s.round[0])
-	pause := scrubTime(int64(s.round[0].Bytes))
-	if s.round = s.round[1:]; len(s.round) == 0 {
+	var due datafile.Folder
+	due.Files, s.round = nextToScrub(s.round, folder.Files)
+	pause := scrubTime(due.Bytes()) - scrubLook/2 // or the look that is due comes a moment too soon
+	if len(s.round) == 0 {
 		pause = max(scrubRestMin, scrubRestPart*scrubTime(folder.Bytes()))
 	}
 	s.next = time.Now().Add(pause)
+	for _, file := range due.Files {
+		s.check(ctx, file)
+	}
+}
+
+// nextToScrub takes a second's worth of files from a round, and passes over those that have gone since it began.
+func nextToScrub(round, present []datafile.File) (due, rest []datafile.File) {
+	for sizeBytes := 0; len(round) > 0 && sizeBytes < scrubBytesASecond; round = round[1:] {
+		if slices.Contains(present, round[0]) {
+			due, sizeBytes = append(due, round[0]), sizeBytes+int(round[0].Bytes)
+		}
+	}
+	return due, round
 }
 
 func scrubTime(sizeBytes int64) time.Duration {

@@ -25,12 +25,13 @@ import (
 // of the time.
 type availability struct {
 	opinion
-	nodes      int // of the cluster
-	operations operations
-	now        int64
-	pace       pace
-	usual      int // confirms in a second; 0: not known
-	quiet      int // the tenth since which nothing was broken
+	nodes       int // of the cluster
+	operations  operations
+	now         int64
+	pace        pace
+	usual       int // confirms in a second; 0: not known
+	undisturbed int // the same before the first fault
+	quiet       int // the tenth since which nothing was broken
 
 	struck    []*outage       // and the pace is not back
 	silent    []*outage       // nobody waits for the pace any more, but nothing was confirmed since
@@ -133,7 +134,8 @@ func (a *availability) begin(node string, f *history.Fault, at time.Duration) {
 		}
 		a.giveUp(at)
 		if usual := a.pace.usual(a.quiet); usual > 0 {
-			a.usual = usual
+			a.undisturbed = cmp.Or(a.undisturbed, usual)
+			a.usual = min(usual, a.undisturbed) // more is clients making up for the last fault
 		}
 	}
 	o := &outage{name: f.Kind, number: f.Number, struck: at, mended: forever}

@@ -66,6 +66,12 @@ func TestAvailability(t *testing.T) {
 			s.do(t, "strike 1")
 			s.busy(31*time.Second, 50)
 		}, Invalid, "1 slow"},
+		{"clients make up for one fault until the next strikes: that pace is not asked for", func(s *script) {
+			s.do(t, "strike 1")
+			s.busy(6*time.Second, 400)
+			s.do(t, "strike 2")
+			s.busy(35*time.Second, 100)
+		}, Valid, "usual are 100 confirms a second"},
 		{"the next fault comes too soon: nobody can tell", func(s *script) {
 			s.do(t, "strike 1")
 			s.busy(20*time.Second, 50)

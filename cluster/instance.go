@@ -52,6 +52,10 @@ func (g *Group) openInstance() (*instance, error) {
 			in.layer.hangUpOn(string(id))
 		},
 		Heard: func(id raft.ServerID) { g.heard(string(id)) },
+		Campaigns: func(term uint64) bool {
+			r := started.Load()
+			return r != nil && r.State() == raft.Candidate && r.CurrentTerm() < term
+		},
 		Replicates: func(id raft.ServerID, term uint64) bool {
 			r := started.Load()
 			return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && isConfigured(r, id)

@@ -42,6 +42,8 @@ type Hooks struct {
 	// Follows tells whether the local raft follows a leader in a term, and the last entry of its log. Heartbeats of that leader are answered at once; nil: raft answers all of them,
 	// when it gets to it.
 	Follows func(leader raft.ServerID, term uint64) (last uint64, follows bool)
+	// Campaigns tells whether the local raft still asks for pre-votes for a term. While it does, refusals are held back, see RequestPreVote; nil: they are not.
+	Campaigns func(term uint64) bool
 	// Heard tells that a server has answered a request of ours. Any goroutine of raft; it must be quick.
 	Heard func(id raft.ServerID)
 	// Replicates tells whether the local raft still leads a term and has a server in its configuration. While it does, errors of replication to that are held
@@ -77,6 +79,7 @@ type Transport struct {
 	inner  Inner
 	hooks  Hooks
 	pulses pulses
+	rivals rivals
 
 	requests chan raft.RPC // to raft; never closed
 	beats    chan raft.RPC // heartbeats that are answered, for raft to know of; capacity 1
@@ -181,6 +184,8 @@ func (t *Transport) admit(rpc *raft.RPC) bool {
 			return false
 		}
 		rpc.Command = clamped(req)
+	case *raft.RequestPreVoteRequest:
+		t.rivals.asked(req)
 	case *raft.InstallSnapshotRequest:
 		t.watchInstall(rpc, req)
 		if t.hooks.BeforeInstall == nil {

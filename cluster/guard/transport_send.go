@@ -68,11 +68,6 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	return t.heard(id, t.inner.RequestVote(id, target, args, resp))
 }
 
-// RequestPreVote sends the request.
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.heard(id, t.inner.RequestPreVote(id, target, args, resp))
-}
-
 // InstallSnapshot sends the request and the snapshot. An error is held back, see pulse.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	end := func(bool) {}

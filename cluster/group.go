@@ -86,6 +86,7 @@ type Group struct {
 	closing     bool
 	lead        replicated.Leadership
 	leadChanged chan struct{}
+	tenure      tenure
 	reign       *reign
 	halts       int    // no reign begins while positive
 	rival       string // the cluster that this node belongs to in truth, where it founded one of its own: it serves nobody. See lone.go

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -21,9 +22,11 @@ func (g *Group) askIndex(ctx context.Context) (uint64, error) {
 	case g.self:
 		return g.confirms.Await(ctx)
 	}
+	ctx, stop := g.whileLeads(ctx, l.Node)
+	defer stop()
 	answer, err := g.call(ctx, l.Node, callReadIndex, nil)
 	if err != nil {
-		return 0, err
+		return 0, cmp.Or(context.Cause(ctx), err)
 	}
 	if len(answer) != 8 {
 		return 0, errFrame

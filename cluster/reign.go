@@ -233,6 +233,7 @@ func (g *Group) publishLocked(l replicated.Leadership) {
 		return
 	}
 	g.lead = l
+	g.tenure.follow(g.ctx, l)
 	close(g.leadChanged)
 	g.leadChanged = make(chan struct{})
 }

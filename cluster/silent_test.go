@@ -2,15 +2,19 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // silentNet is this machine's TCP for a node that can fall silent: it takes everything, and nothing that it says leaves it. It counts who is dialled.
 type silentNet struct {
 	dials atomic.Int64
+	held  chan struct{} // is told of a write that waits, if somebody listens
 
 	mu   sync.Mutex    // guards gate
 	gate chan struct{} // nil: it speaks
@@ -63,6 +67,10 @@ func (c silentConn) Write(b []byte) (int, error) {
 	gate := c.net.gate
 	c.net.mu.Unlock()
 	if gate != nil {
+		select {
+		case c.net.held <- struct{}{}:
+		case <-gate:
+		}
 		<-gate
 	}
 	return c.Conn.Write(b)
@@ -90,4 +98,33 @@ func TestReadsBesideASilentFollower(t *testing.T) {
 		t.Errorf("%d dials for %d reads", dials, reads)
 	}
 	end()
+}
+
+// TestNobodyWaitsForTheLastLeader: what a leader does not answer ends when the next one is known, not by its time-out.
+func TestNobodyWaitsForTheLastLeader(t *testing.T) {
+	t.Parallel()
+	nets := map[string]*silentNet{}
+	c := newCluster(t, 3, func(cfg *Config) {
+		nets[cfg.NodeID] = &silentNet{held: make(chan struct{})}
+		cfg.Network = nets[cfg.NodeID]
+	}).start()
+	leader, g := c.leader(), c.follower().group
+	awaitLeadership(t, g, func(l replicated.Leadership) bool { return l.Node == leader.group.self })
+	t.Cleanup(nets[leader.name].silence())
+	ended := make(chan error, 2)
+	for _, ask := range []func() error{
+		func() error { _, err := g.OpenStream(t.Context()); return err },
+		func() error { _, err := g.ReadIndex(t.Context()); return err },
+	} {
+		go func() { ended <- ask() }()
+		<-nets[leader.name].held
+	}
+	g.mu.Lock()
+	g.tenure.follow(g.ctx, replicated.Leadership{Node: "the next"})
+	g.mu.Unlock()
+	for range 2 {
+		if err := <-ended; !errors.Is(err, ErrNoLeader) {
+			t.Errorf("it ended with %v", err)
+		}
+	}
 }

@@ -119,17 +119,17 @@ func (s *Stream) openLocal(context.Context) error {
 func (s *Stream) openRemote(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, openBound)
 	defer cancel()
-	stop := context.AfterFunc(s.g.ctx, cancel)
+	ctx, stop := s.g.whileLeads(ctx, s.leader)
 	defer stop()
 	c, err := s.g.dial(ctx, s.leader, mux.ProtocolForward)
 	if err != nil {
-		return err
+		return errors.Join(context.Cause(ctx), err)
 	}
 	frames := newFrameReader(c)
 	interrupt := context.AfterFunc(ctx, func() { c.Close() })
 	err = s.greet(c, frames)
 	if !interrupt() {
-		err = errors.Join(ctx.Err(), err)
+		err = errors.Join(context.Cause(ctx), err)
 	}
 	if err != nil {
 		c.Close()

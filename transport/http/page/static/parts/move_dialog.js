@@ -25,15 +25,17 @@ function MoveDialog({way, vhost, queue, filter, close}) {
   }, [to]);
   const {sum, error} = found;
   const run = form => { begin({...move, rate: form.get('rate')}).catch(complain); };
-  return html`<${Form} title=${titles[way]} act=${sum?.moved ? `${ways[way].name} ${many(sum.moved, 'message')}` : ways[way].name} danger=${way === 'delete'} ready=${sum?.moved > 0} run=${run} close=${close}>
+  return html`<${Form} title=${titles[way]} act=${sum?.moved ? order(way, many(sum.moved, 'message')) : ways[way].name} danger=${way === 'delete'} ready=${sum?.moved > 0} run=${run} close=${close}>
     ${way === 'move' && html`<${Target} vhost=${vhost} not=${queue} choose=${setTo} />`}
-    <p aria-live="polite">${error ? html`<span class="failure">${error.message}</span>` : sum ? forecast(way, sum, queue) : countable ? 'Counting…' : 'Choose a queue.'}</p>
+    <p aria-live="polite">${error ? html`<span class="failure">${error.message}</span>` : sum ? forecast(forever ? 'delete forever' : way, sum, queue) : countable ? 'Counting…' : 'Choose a queue.'}</p>
     ${way === 'delete' && html`<label class="check"><input type="checkbox" checked=${forever} onChange=${event => setForever(event.target.checked)} /> For ever: free the memory at once, with no way back</label>`}
     ${(way === 'replay' || way === 'move') && sum?.moved > 1 && html`<label>At most <input name="rate" type="number" min="1" max="100000" class="short" /> a second <span class="soft">(all at once, if empty)</span></label>`}
   <//>`;
 }
 
 const titles = {replay: 'Replay what failed', move: 'Move to another queue', delete: 'Delete messages', hurry: 'Deliver delayed messages now'};
+
+const order = (way, messages) => way === 'hurry' ? `Deliver ${messages} now` : `${ways[way].name} ${messages}`;
 
 function forecast(way, {moved, left, to}, queue) {
   const stay = left ? ` ${many(left, 'message stays', 'messages stay')}: a consumer has them, or the queue where they failed is gone.` : '';
@@ -43,6 +45,7 @@ function forecast(way, {moved, left, to}, queue) {
     replay: `${targets.length > 1 ? list(targets.map(([name, n]) => `${count(n)} to ${name}`)) : `${many(moved, 'message goes', 'messages go')} back to ${targets[0]?.[0]}`}, as new: with the headers that they were published with.`,
     move: `${many(moved, 'message goes', 'messages go')} from ${queue} to ${targets[0]?.[0]}.`,
     delete: `${many(moved, 'message leaves', 'messages leave')} ${queue}, and can be taken back for ten minutes.`,
+    'delete forever': `${many(moved, 'message leaves', 'messages leave')} ${queue}, and cannot be taken back.`,
     hurry: `${many(moved, 'message is', 'messages are')} delivered now instead of later.`,
   }[way];
   return where + stay;

@@ -52,6 +52,8 @@ function EditUser({user, again, close}) {
   <//>`;
 }
 
+const patterns = ['Configure', 'Write', 'Read'].map(name => ({name, kind: 'wide', cell: p => html`<code>${p[name.toLowerCase()] || '(nothing)'}</code>`}));
+
 export function User({name}) {
   const {data: user, error, again} = useLive(path`users/${name}`);
   const permissions = useLive(path`users/${name}/permissions`);
@@ -72,7 +74,8 @@ export function User({name}) {
     },
   });
   const rights = [
-    {name: 'Virtual host', cell: p => html`<bdi>${p.vhost}</bdi>`}, ...['configure', 'write', 'read'].map(right => ({name: right[0].toUpperCase() + right.slice(1), cell: p => html`<code>${p[right] || '(nothing)'}</code>`})),
+    {name: 'Virtual host', cell: p => html`<bdi>${p.vhost}</bdi>${patterns.map(c => html`<span class="narrow"><span class="soft">${c.name}</span> ${c.cell(p)}</span>`)}`},
+    ...patterns,
     {name: html`<span class="heard">What to do</span>`, kind: 'acts-cell', cell: p => html`<button aria-label="Change… ${p.vhost}" onClick=${() => show(Permit, {name, permission: p, again: permissions.again})}>Change…</button> <button aria-label="Remove… ${p.vhost}" onClick=${() => drop(p)}>Remove…</button>`},
   ];
   return html`<p class="crumb"><a href="#/admin/users">← Users</a></p>

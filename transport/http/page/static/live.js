@@ -25,9 +25,20 @@ function keep(key, answer) {
   if (latest.size > latestMax) latest.delete(latest.keys().next().value);
 }
 
+const keyOf = (path, query) => path + '?' + search(query);
+
+const ahead = new Map(); // answers to come, by key
+
+// askAhead sends questions, each [path, query], so that the node works while draw builds the views that have them. No later view gets these answers: the user may be another by then.
+export function askAhead(questions, draw) {
+  if (document.visibilityState !== 'hidden') for (const question of questions) ahead.set(keyOf(...question), get(...question));
+  draw();
+  ahead.clear();
+}
+
 // useLive returns {data, error, again}: data is undefined until the first answer, and stays when a later one fails. A path that is null is not asked for.
 export function useLive(path, query, {every = everyDefault} = {}) {
-  const key = path === null ? null : path + '?' + search(query);
+  const key = path === null ? null : keyOf(path, query);
   const [state, show] = useState({});
   const [again, askAgain] = useState(0);
   const asked = again + useStore(changes);
@@ -44,7 +55,8 @@ export function useLive(path, query, {every = everyDefault} = {}) {
       running = true;
       const began = performance.now();
       try {
-        const data = await get(path, query, over.signal);
+        const data = await (ahead.get(key) ?? get(path, query, over.signal));
+        if (over.signal.aborted) return; // what was asked ahead comes all the same
         keep(key, data);
         show({key, data});
       } catch (error) {

@@ -13,9 +13,11 @@ const lateAfter = 5; // seconds that a message has waited
 const shown = 12, asked = 50; // queues
 const patience = 400; // ms that what is late waits for what failed
 
+const whatIsLate = ['queues', {late: lateAfter, page: 1, page_size: asked, sort: 'oldest_message_age', sort_reverse: true, columns: queueColumns}], whatFailed = ['dead-letters'];
+export const firstQuestions = [whatIsLate, whatFailed];
+
 export function Now() {
-  const queues = useLive('queues', {late: lateAfter, page: 1, page_size: asked, sort: 'oldest_message_age', sort_reverse: true, columns: queueColumns});
-  const dead = useLive('dead-letters');
+  const queues = useLive(...whatIsLate), dead = useLive(...whatFailed);
   const impatient = useDelay(patience); // a million dead letters take a second to count
   const late = queues.data && (dead.data || impatient) ? queues.data.items.filter(q => !isDeadLetterQueue(q, dead.data?.groups ?? [])) : undefined;
   const lateCount = late && queues.data.filtered_count - (queues.data.items.length - late.length);

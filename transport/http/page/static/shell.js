@@ -78,10 +78,10 @@ function Outage() {
 function Place() {
   const {steps} = useStore(here);
   const {view: View, names = [], key, title} = placeOf(steps);
-  const main = useRef(), first = useRef(true);
+  const main = useRef(), first = useRef(!who.value);
   const [error, retry] = useErrorBoundary();
   useLayoutEffect(() => {
-    if (!first.current) { // a new place is read from its top, by screen readers too
+    if (!first.current) { // a new place is read from its top, by screen readers too; so is the one after signing in
       scrollTo(0, 0);
       if (!document.activeElement?.closest('.notice')) main.current.focus({preventScroll: true}); // from there one takes back what was just done
     }

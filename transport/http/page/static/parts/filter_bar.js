@@ -8,7 +8,7 @@ import {useStore} from '../store.js';
 // FilterBar offers the filter of that name first; dead letters have one state, and so has what waits in an exchange.
 export function FilterBar({first = 'body', oneState}) {
   const {query} = useStore(here);
-  return html`<div class="filters" role="search" aria-label="Messages">
+  return html`<div class="filters" role="search" tabindex="-1" aria-label="Messages">
     ${!oneState && html`<${States} now=${query.get('state') ?? ''} />`}
     ${filters.flatMap(f => valuesOf(query, f.name).map(value => html`<${Chip} key=${f.name + value} filter=${f} value=${value} all=${query.getAll(f.name)} />`))}
     <${Add} first=${first} />
@@ -21,7 +21,10 @@ const States = ({now}) => html`<div class="choice" role="group" aria-label="Stat
 
 function Chip({filter, value, all}) {
   const text = filter.show ? filter.show(value) : value;
-  const drop = () => refine({[filter.name]: all.filter(v => v !== value), after: undefined});
+  const drop = event => {
+    event.target.closest('.filters').focus(); // the button goes
+    refine({[filter.name]: all.filter(v => v !== value), after: undefined});
+  };
   return html`<span class="chip">${filter.label} <b><bdi>${text}</bdi></b> <button class="quiet" aria-label="Without ${filter.label} ${text}" onClick=${drop}>✕</button></span>`;
 }
 

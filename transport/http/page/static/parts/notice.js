@@ -46,7 +46,7 @@ function Notice({notice: {id, text, act, bad}}) {
   }, [isAsked]);
   return html`<div class="notice ${bad ? 'bad' : ''}">
     <span>${text}</span>
-    ${act && html`<button ref=${button} onClick=${() => { leave(); act.run(); }}>${act.name}</button>`}
+    ${act && html`<button ref=${button} data-undo onClick=${() => { leave(); act.run(); }}>${act.name}</button>`}
     <button class="quiet" aria-label="Dismiss" onClick=${leave}>✕</button>
   </div>`;
 }

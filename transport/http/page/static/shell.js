@@ -90,6 +90,6 @@ function Place() {
   }, [key]);
   return html`<main id="main" ref=${main} tabindex="-1" aria-label=${title}>
     ${error ? html`<p class="failure" role="alert">This view has a fault: ${error.message}</p>`
-      : View ? html`<${View} key=${key} names=${names} />` : html`<p class="empty">There is nothing at this address. <a href="#/">What is late, what failed</a></p>`}
+      : View ? html`<${View} key=${key} names=${names} />` : html`<h1>There is nothing at this address</h1><p class="more"><a href="#/">What is late, what failed</a></p>`}
   </main>`;
 }

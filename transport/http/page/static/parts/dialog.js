@@ -27,7 +27,7 @@ export function Dialogs() {
   if (!now) return null;
   const close = () => { asked.value = null; };
   const outside = event => { if (event.target === element.current) close(); };
-  return html`<dialog ref=${element} onClose=${close} onMouseDown=${outside} aria-labelledby="dialog-title"><${now.Content} ...${now.properties} close=${close} /></dialog>`;
+  return html`<dialog ref=${element} onClose=${close} onMouseDown=${outside} aria-labelledby="dialog-title" aria-describedby="dialog-text"><${now.Content} ...${now.properties} close=${close} /></dialog>`;
 }
 
 // Form is a dialog's content: what it asks, and a button that does it. run may refuse with an error, which is shown where it happened.
@@ -59,4 +59,4 @@ export function Form({title, act, danger, run, close, ready = true, children}) {
 }
 
 // confirm asks before something that cannot be taken back, or that others notice.
-export const confirm = ({title, text, act, danger, run}) => show(({close}) => html`<${Form} ...${{title, act, danger, run, close}}><p>${text}</p><//>`);
+export const confirm = ({title, text, act, danger, run}) => show(({close}) => html`<${Form} ...${{title, act, danger, run, close}}><p id="dialog-text">${text}</p><//>`);

@@ -74,8 +74,8 @@ export function Messages({vhost, queue}) {
     <${Trouble} error=${error} />
     <${Table} caption="Messages: those that are ready in the order of delivery, then the others as they came" columns=${columnsOf(vhost, queue, filter, data?.messages)} rows=${data?.messages} id=${m => m.id}
       empty=${narrowed ? 'No message fits the filter.' : 'The queue is empty.'} />
-    <nav class="pages" aria-label="Pages">
+    ${(after || data?.next) && html`<nav class="pages" aria-label="Pages">
       ${after && html`<button onClick=${() => refine({after: undefined})}>To the first</button>`}
       ${data?.next && html`<button onClick=${() => refine({after: data.next})}>Next</button>`}
-    </nav>`;
+    </nav>`}`;
 }

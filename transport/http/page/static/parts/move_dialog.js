@@ -27,7 +27,7 @@ function MoveDialog({way, vhost, queue, filter, close}) {
   const run = form => { begin({...move, rate: form.get('rate')}).catch(complain); };
   return html`<${Form} title=${titles[way]} act=${sum?.moved ? order(way, many(sum.moved, 'message')) : ways[way].name} danger=${way === 'delete'} ready=${sum?.moved > 0} run=${run} close=${close}>
     ${way === 'move' && html`<${Target} vhost=${vhost} not=${queue} choose=${setTo} />`}
-    <p aria-live="polite">${error ? html`<span class="failure">${error.message}</span>` : sum ? forecast(forever ? 'delete forever' : way, sum, queue) : countable ? 'Counting…' : 'Choose a queue.'}</p>
+    <p id="dialog-text" aria-live="polite">${error ? html`<span class="failure">${error.message}</span>` : sum ? forecast(forever ? 'delete forever' : way, sum, queue) : countable ? 'Counting…' : 'Choose a queue.'}</p>
     ${way === 'delete' && html`<label class="check"><input type="checkbox" checked=${forever} onChange=${event => setForever(event.target.checked)} /> For ever: free the memory at once, with no way back</label>`}
     ${(way === 'replay' || way === 'move') && sum?.moved > 1 && html`<label>At most <input name="rate" type="number" min="1" max="100000" class="short" /> a second <span class="soft">(all at once, if empty)</span></label>`}
   <//>`;

@@ -45,8 +45,8 @@ function Notice({notice: {id, text, act, bad}}) {
     if (isIdle()) button.current?.focus();
   }, [isAsked]);
   return html`<div class="notice ${bad ? 'bad' : ''}">
-    <span>${text}</span>
-    ${act && html`<button ref=${button} data-undo onClick=${() => { leave(); act.run(); }}>${act.name}</button>`}
+    <span id="notice-${id}">${text}</span>
+    ${act && html`<button ref=${button} data-undo aria-describedby="notice-${id}" onClick=${() => { leave(); act.run(); }}>${act.name}</button>`}
     <button class="quiet" aria-label="Dismiss" onClick=${leave}>✕</button>
   </div>`;
 }

@@ -19,13 +19,14 @@ export function Text({text}) {
 export function Brief({message}) {
   if (message.payload_bytes === 0) return html`<span class="soft">empty</span>`;
   if (message.payload_encoding !== 'string') return html`<span class="soft">${bytes(message.payload_bytes)}, not text</span>`;
+  if (!message.payload.trim()) return html`<span class="soft">${bytes(message.payload_bytes)}, begins with white space</span>`;
   return html`<bdi><${Text} text=${message.payload.replace(/\s+/g, ' ').slice(0, 160)} /></bdi>`;
 }
 
 // Payload shows a body, or the part of it that came.
 export function Payload({payload, encoding, tidy}) {
-  if (encoding !== 'string') return html`<pre class="body" tabindex="0" aria-label="Body, as bytes">${dump(payload)}</pre>`;
-  return html`<pre class="body" dir="auto" tabindex="0" aria-label="Body"><${Text} text=${tidy ? indent(payload) : payload} /></pre>`;
+  if (encoding !== 'string') return html`<pre class="body" tabindex="0" role="region" aria-label="Body, as bytes">${dump(payload)}</pre>`;
+  return html`<pre class="body" dir="auto" tabindex="0" role="region" aria-label="Body"><${Text} text=${tidy ? indent(payload) : payload} /></pre>`;
 }
 
 const dumped = 4096; // bytes

@@ -18,7 +18,7 @@ export function Priorities({vhost, queue}) {
     <thead class="heard"><tr><th scope="col">Priority</th><th scope="col">Ready</th><th scope="col">The oldest waits for</th></tr></thead>
     <tbody>${levels.slice(0, shown).map(l => html`<tr key=${l.priority}>
       <th scope="row"><button class="quiet" title="Only these" onClick=${() => refine({priority: l.priority, after: undefined})}>Priority ${l.priority}</button></th>
-      <td><meter min="0" max=${most} value=${l.messages_ready}></meter> ${count(l.messages_ready)}</td>
+      <td><meter aria-hidden="true" min="0" max=${most} value=${l.messages_ready}></meter> ${count(l.messages_ready)}</td>
       <td class="soft">the oldest waits for ${span(l.oldest_message_age)}</td></tr>`)}</tbody>
   </table>
   ${levels.length > shown && html`<p class="soft">and ${count(levels.length - shown)} lower priorities</p>`}`;

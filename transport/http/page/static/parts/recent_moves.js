@@ -23,7 +23,7 @@ const columns = moves => [
   {name: html`<span class="heard">What to do</span>`, kind: 'acts-cell', cell: m => {
     if (m.state === 'running') return html`<button onClick=${() => cancel(m).catch(complain)}>Stop</button>`;
     const undone = moves.some(other => other.undoes === m.name);
-    return !wayOf(m.way).final && m.moved > 0 && !undone && html`<button onClick=${() => undo(m).catch(complain)}>Undo</button>`;
+    return !wayOf(m.way).final && m.moved > 0 && !undone && html`<button aria-label="Undo ${moment(m.started)}: ${outcome(m)}" onClick=${() => undo(m).catch(complain)}>Undo</button>`;
   }},
 ];
 

@@ -12,7 +12,7 @@ export function Rows({rows, change, title, example = ['customer', '17'], known =
   const field = (row, i, part, label, hint) => html`<input list=${part === 'name' && known.length ? 'known' : undefined} aria-label=${label} placeholder=${i === rows.length ? hint : ''} value=${row[part]} onInput=${event => set(i, {[part]: event.target.value})} autocomplete="off" autocapitalize="none" spellcheck=${false} />`;
   return html`<fieldset class="rows"><legend>${title}</legend>
     ${known.length > 0 && html`<datalist id="known">${known.map(name => html`<option value=${name} />`)}</datalist>`}
-    ${shown.map((row, i) => html`<div key=${i}>
+    ${shown.map((row, i) => html`<div key=${i} role="group" aria-label=${row.name || 'New'}>
       ${field(row, i, 'name', 'Name', example[0])} ${field(row, i, 'text', 'Value', example[1])}
       <select aria-label="Kind" onChange=${event => set(i, {kind: event.target.value})}>${kinds.map(kind => html`<option value=${kind} selected=${(row.kind || guess(row.text)) === kind}>${kind}</option>`)}</select>
       ${i < rows.length && html`<button type="button" class="quiet" aria-label="Remove ${row.name}" onClick=${() => change(rows.filter((_, j) => j !== i))}>✕</button>`}

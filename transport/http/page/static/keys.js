@@ -18,7 +18,7 @@ export const keys = [
 
 export function listenToKeys() {
   addEventListener('keydown', event => {
-    if (event.key === 'Enter' && event.repeat && event.target.matches('button')) event.preventDefault(); // the focus moves on by itself: a key that is held would ask, confirm and take back
+    if (event.key === 'Enter' && event.repeat && !event.target.matches('textarea')) event.preventDefault(); // the focus moves on by itself: a key that is held would ask, confirm and take back
     if (event.key === 'Escape' && !event.isComposing && event.target.matches('[data-filter]') && !event.target.value) document.querySelector('main').focus({preventScroll: true});
     const types = event.target.closest('input, textarea, select, dialog');
     if (types || event.ctrlKey || event.metaKey || event.altKey) return;

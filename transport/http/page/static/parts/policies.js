@@ -61,7 +61,7 @@ function Edit({kind, policy: p, again, close}) {
   };
   return html`<${Form} title=${p ? `Change ${p.name}` : `New ${kind.name}`} act=${p ? 'Change' : 'Make it'} ...${{run, close}}>
     ${!p && html`<div class="pair"><label>Name <input name="name" required autofocus autocomplete="off" spellcheck=${false} /></label><${VHostChoice} /></div>`}
-    <div class="pair"><label>Names that fit <span class="soft">regular expression</span> <input name="pattern" required defaultValue=${p?.pattern ?? '.*'} spellcheck=${false} autocomplete="off" /></label>
+    <div class="pair"><label>Names that fit <span class="soft">regular expression</span> <input name="pattern" required autofocus defaultValue=${p?.pattern ?? '.*'} spellcheck=${false} autocomplete="off" /></label>
       <label>For <select name="apply">${['queues', 'exchanges', 'all'].map(what => html`<option value=${what} selected=${(p?.['apply-to'] ?? 'queues') === what}>${what}</option>`)}</select></label>
       <label>Priority <input name="priority" type="number" defaultValue=${p?.priority ?? 0} class="short" /></label></div>
     <${Rows} title="Settings" rows=${settings} change=${setSettings} example=${kind.example} known=${kind.known} />

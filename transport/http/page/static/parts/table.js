@@ -34,10 +34,10 @@ const waiting = columns => [1, 2, 3].map(i => html`<tr key=${i} class="waiting">
 export function Pages({list, what}) {
   if (!list || list.page_count < 2) return null;
   const {page, page_size: size, filtered_count: all, page_count: last} = list;
-  const turn = to => () => refine({page: to === 1 ? undefined : to});
+  const turn = to => () => { if (to >= 1 && to <= last) refine({page: to === 1 ? undefined : to}); };
   return html`<nav class="pages" aria-label="Pages">
     <span>${count((page - 1) * size + 1)} to ${count(Math.min(page * size, all))} of ${count(all)} ${what}</span>
-    <button disabled=${page === 1} onClick=${turn(page - 1)}>Previous</button>
-    <button disabled=${page === last} onClick=${turn(page + 1)}>Next</button>
+    <button aria-disabled=${page === 1} onClick=${turn(page - 1)}>Previous</button>
+    <button aria-disabled=${page === last} onClick=${turn(page + 1)}>Next</button>
   </nav>`;
 }

@@ -47,7 +47,7 @@ function EditUser({user, again, close}) {
   return html`<${Form} title=${user ? `Change ${user.name}` : 'New user'} act=${user ? 'Change' : 'Make the user'} ...${{run, close}}>
     ${!user && html`<label>Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} /></label>`}
     <label>${user ? 'New password' : 'Password'} <span class="soft">${user ? 'empty: as it is. A new one ends all sessions of the page' : 'empty: by certificate alone'}</span>
-      <input name="password" type="password" autocomplete="new-password" /></label>
+      <input name="password" type="password" autofocus autocomplete="new-password" /></label>
     <label>Role <select name="tag">${choices.map(([tag, text]) => html`<option value=${tag} selected=${tag === tags}>${text}</option>`)}</select></label>
   <//>`;
 }
@@ -93,7 +93,7 @@ function Permit({name, permission: p, again, close}) {
     say(`${name} may now do that in ${vhost}, open connections included.`);
     again();
   };
-  const expression = (right, text) => html`<label>${text} <input name=${right} defaultValue=${p ? p[right] : '.*'} spellcheck=${false} autocomplete="off" /></label>`;
+  const expression = (right, text) => html`<label>${text} <input name=${right} autofocus=${right === 'configure'} defaultValue=${p ? p[right] : '.*'} spellcheck=${false} autocomplete="off" /></label>`;
   return html`<${Form} title="What ${name} may do" act="Permit" ...${{run, close}}>
     <p class="soft">Regular expressions over names of queues and exchanges: <code>.*</code> is all, <code>^$</code> none.</p>
     ${p ? html`<p>In the virtual host <b>${p.vhost}</b></p>` : html`<${VHostChoice} />`}

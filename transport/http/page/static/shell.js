@@ -40,14 +40,7 @@ function skip(event) {
 
 function Navigation() {
   const {steps: [first = '']} = useStore(here);
-  const links = useRef();
-  useEffect(() => { // on a phone they do not fit. Not by scrollIntoView: Tab would go on from there, past the link to the content
-    const all = links.current, link = all.querySelector('[aria-current]');
-    if (!first || !link) return; // to measure would cost the first screen a layout
-    all.scrollLeft = link.offsetLeft - all.offsetLeft - (all.clientWidth - link.offsetWidth) / 2;
-    return () => { all.scrollLeft = 0; };
-  }, [first]);
-  return html`<nav aria-label="Main" ref=${links}>${places.map(p => html`<a href=${to(p.step ? [p.step] : [])} aria-current=${p.step === first ? 'page' : undefined}>${p.name}</a>`)}</nav>`;
+  return html`<nav aria-label="Main">${places.map(p => html`<a href=${to(p.step ? [p.step] : [])} aria-current=${p.step === first ? 'page' : undefined}>${p.name}</a>`)}</nav>`;
 }
 
 function Freeze() {

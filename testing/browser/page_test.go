@@ -43,6 +43,14 @@ type person struct {
 // open opens the page of a node and signs in.
 func open(t testing.TB, n *harness.Node) *person {
 	t.Helper()
+	p := arrive(t, n)
+	p.must(p.SignIn(p.ctx, "guest", "guest"))
+	return p
+}
+
+// arrive opens the page of a node.
+func arrive(t testing.TB, n *harness.Node) *person {
+	t.Helper()
 	if chromium == nil {
 		b, err := browser.Open(servers.Chromium(t))
 		if err != nil {
@@ -58,7 +66,6 @@ func open(t testing.TB, n *harness.Node) *person {
 		t.Fatal(err)
 	}
 	p.Tab = tab
-	p.must(p.SignIn(ctx, "guest", "guest"))
 	t.Cleanup(func() {
 		if err := tab.Close(context.WithoutCancel(ctx)); err != nil {
 			t.Error(err)
@@ -90,6 +97,21 @@ func (p *person) clicks(selector, text string) {
 func (p *person) fills(selector, text string) { p.t.Helper(); p.must(p.Fill(p.ctx, selector, text)) }
 func (p *person) goes(place string)           { p.t.Helper(); p.must(p.Go(p.ctx, p.address+"/#/"+place)) }
 func (p *person) finds(expression string)     { p.t.Helper(); p.must(p.Await(p.ctx, expression)) }
+
+// wants is for what has to be so already.
+func (p *person) wants(what, expression string) {
+	p.t.Helper()
+	is := false
+	p.must(p.Run(p.ctx, expression, &is))
+	if !is {
+		p.t.Errorf("want the page %s", what)
+	}
+}
+
+// requests is an expression for the timings of what the page has asked at a path of the API.
+func requests(path string) string {
+	return fmt.Sprintf("performance.getEntriesByType('resource').filter(r => new URL(r.name).pathname === '/api/%s')", path)
+}
 
 // api asks a node as guest.
 func api(t testing.TB, n *harness.Node, method, path string, body any) {
@@ -174,9 +196,11 @@ func TestALostNode(t *testing.T) {
 	p.goes("queues/%2F/emails?priority=2")
 	p.sees("td.message", "job 2")
 	p.sees(".cluster", "The cluster is well: "+leader.Name+" leads")
+	p.must(p.Prepare(p.ctx, `window.fetches = []; fetch = (real => (to, how) => { fetches.push(to); return real(to, how).finally(() => fetches.push('answer')); })(fetch)`))
 	leader.Kill()
 	p.finds(`location.host !== "` + leader.HTTP + `" && location.hash === '#/queues/%2F/emails?priority=2'`)
 	p.sees("td.message", "job 2")
+	p.wants("to wait for the session that the ticket begins", "fetches.slice(0, 2).join() === 'api/session,answer'")
 	p.clicks(".cluster a", leader.Name+" does not answer")
 	p.sees(".warnings dd", "The other nodes have all messages, and serve its clients.")
 	var cookies string
@@ -198,6 +222,7 @@ func TestWhatIsLateAndWhatFailed(t *testing.T) {
 	p.sees("h1", "1 queue is late: 1 message waits, the oldest for ") // five seconds after it came
 	p.sees("h1", "1 message has failed.")
 	p.sees("#late ~ .scroll tr", "nobody consumes it")
+	p.wants("to ask for the queues before all else", requests("queues")+"[0].startTime <= "+requests("session")+"[0].startTime")
 	p.clicks("#failed ~ .scroll td a", "1")
 	p.sees("td.why", "waited too long")
 	p.must(p.Run(p.ctx, "(s => { s.value = 'since'; s.dispatchEvent(new Event('change', {bubbles: true})); })(document.querySelector('.add select'))", nil))
@@ -557,6 +582,9 @@ func TestDelayedExchange(t *testing.T) {
 	p.sees("th", "Due")
 	p.clicks("td.message a", "")
 	p.clicks(".crumb a", "later")
+	p.clicks(".bulk button", "Deliver now…")
+	p.sees("dialog button", "Deliver 1 message now")
+	p.clicks("dialog button", "Cancel")
 	p.clicks(".bulk button", "Delete…")
 	p.clicks("dialog button", "Delete 1")
 	p.clicks(".notice button", "Undo")

@@ -121,6 +121,11 @@ func (t *Tab) Run(ctx context.Context, expression string, into any) error {
 	return json.Unmarshal(answer.Result.Value, into)
 }
 
+// Prepare has a script run in every page that the tab loads from now on, before the page's own.
+func (t *Tab) Prepare(ctx context.Context, script string) error {
+	return t.call(ctx, "Page.addScriptToEvaluateOnNewDocument", object{"source": script}, nil)
+}
+
 // Await waits until an expression is true, whatever the page does meanwhile.
 func (t *Tab) Await(ctx context.Context, expression string) error {
 	return harness.Poll(ctx, func() error {
@@ -180,6 +185,11 @@ func (t *Tab) Press(ctx context.Context, key string) error {
 		return err
 	}
 	return t.call(ctx, "Input.dispatchKeyEvent", object{"type": "keyUp", "key": key}, nil)
+}
+
+// HoldEnter sends what a keyboard repeats while Enter stays down.
+func (t *Tab) HoldEnter(ctx context.Context) error {
+	return t.call(ctx, "Input.dispatchKeyEvent", object{"type": "keyDown", "key": "Enter", "text": "\r", "windowsVirtualKeyCode": 13, "autoRepeat": true}, nil)
 }
 
 // Look says how the page is seen.

@@ -85,7 +85,8 @@ func triagemq(t *testing.T, code int, want string, args ...string) {
 // command runs a command line of the binary and returns all that it printed, and its exit code.
 func command(t *testing.T, args ...string) (string, int) {
 	t.Helper()
-	out, err := exec.CommandContext(within(t, 60*time.Second), harness.Binary(t), args...).CombinedOutput()
+	binary := harness.Binary(t) // it may have to be built
+	out, err := exec.CommandContext(within(t, 60*time.Second), binary, args...).CombinedOutput()
 	var exit *exec.ExitError
 	switch {
 	case err == nil:

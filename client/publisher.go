@@ -391,7 +391,9 @@ func (p *Publisher) run(ctx context.Context) {
 		}
 		o, err := p.open(ctx, conn)
 		if err != nil {
-			p.c.conf.Logger.Warn("client: no channel to publish on, trying again", "addr", conn.addr, "error", err)
+			if ctx.Err() == nil {
+				p.c.conf.Logger.Warn("client: no channel to publish on, trying again", "addr", conn.addr, "error", err)
+			}
 			pause(ctx, p.c.conf.Reconnect.pause(1))
 			continue
 		}

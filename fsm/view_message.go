@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -123,4 +124,27 @@ func (s *State) findSource(name ObjectName) *queue {
 // ReadRefused tells why a user may not read a queue, in the words that refuse a command of his; "" = he may.
 func (s *State) ReadRefused(vhost, user, queue string) string {
 	return s.refused(vhost, user, func(ses *session) *refusal { return ses.mayLookInto(queue) })
+}
+
+// Room is what a queue takes within its length limits.
+type Room struct{ Messages, Bytes int64 }
+
+// Rooms tells it of the queues of a virtual host that have a limit, and no consumers who make room.
+func (s *State) Rooms(vhost string) map[string]Room {
+	left := func(limit, used int64) int64 {
+		if limit < 0 {
+			return math.MaxInt64
+		}
+		return limit - used
+	}
+	rooms := map[string]Room{}
+	if v := s.vhosts[vhost]; v != nil {
+		//fsm:unordered into a map
+		for name, q := range v.queues {
+			if q.args.limited() && (len(q.consumers) == 0 || q.paused) {
+				rooms[name] = Room{Messages: left(q.args.maxLength, int64(q.ready())), Bytes: left(q.args.maxLengthBytes, q.bytes())}
+			}
+		}
+	}
+	return rooms
 }

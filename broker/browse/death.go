@@ -11,13 +11,63 @@ import (
 type Death struct {
 	Queue   string // where it failed first
 	Reason  string // of the last time, as x-death spells it
-	Failure string // what its consumer said the last time, or in a Filter a part of it; digits count as alike
+	Failure string // what its consumer said the last time, with # for each number. In a Filter a part of it, where # is any number
 }
 
 // matches compares with the headers of a dead letter.
 func (want *Death) matches(headers []byte) bool {
 	d := deathOf(headers)
-	return (want.Queue == "" || want.Queue == d.Queue) && (want.Reason == "" || want.Reason == d.Reason) && (want.Failure == "" || strings.Contains(d.Failure, masked(want.Failure)))
+	return (want.Queue == "" || want.Queue == d.Queue) && (want.Reason == "" || want.Reason == d.Reason) && (want.Failure == "" || says(textOf(headers, "x-failure-reason"), want.Failure))
+}
+
+// says tells whether a failure has a text in it, in which # stands for itself or for a number.
+func says(failure, text string) bool {
+	if !strings.Contains(text, "#") {
+		return strings.Contains(failure, text)
+	}
+	for at := range len(failure) {
+		if beginsWith(failure[at:], text) {
+			return true
+		}
+	}
+	return false
+}
+
+func beginsWith(failure, text string) bool {
+	for i := range len(text) {
+		switch {
+		case failure == "":
+			return false
+		case failure[0] == text[i]:
+			failure = failure[1:]
+		case text[i] == '#' && strings.Contains(digits, failure[:1]):
+			failure = strings.TrimLeft(failure, digits)
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+const digits = "0123456789"
+
+// sinceMillis is when a message came to its queue, or for a dead letter when it died, if that was before: moving it, and undoing that, makes no new failure of it.
+func sinceMillis(m *fsm.MessageView) int64 {
+	if !IsDead(m) {
+		return m.SinceMillis
+	}
+	headers := headersOf(m.Properties)
+	deaths, _ := content.Find(headers, "x-death")
+	last, _ := deaths.FirstTable()
+	if count, ok := content.Find(last, "count"); ok {
+		if n, _ := content.Integer(count.Decode()); n > 1 { // the time is that of the first
+			return m.SinceMillis
+		}
+	}
+	if died := diedMillis(headers); died > 0 {
+		return min(m.SinceMillis, died+999)
+	}
+	return m.SinceMillis
 }
 
 func deathOf(headers []byte) Death {
@@ -49,7 +99,7 @@ func textOf(headers []byte, name string) string {
 
 // masked writes # for every run of digits: "user 17 is unknown" and "user 4711 is unknown" are one failure, and what is new in each of a thousand messages is rarely why they failed.
 func masked(text string) string {
-	if !strings.ContainsAny(text, "0123456789") {
+	if !strings.ContainsAny(text, digits) {
 		return text
 	}
 	var b strings.Builder

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"strconv"
 
@@ -41,7 +42,7 @@ type Filter struct {
 	CorrelationID string   `json:"correlation_id,omitempty"`
 	RoutingKey    string   `json:"routing_key,omitempty"`
 	Priority      *uint8   `json:"priority,omitempty"`
-	AgeMinMillis  int64    `json:"age_min,omitempty"`  // since it came to the queue
+	AgeMinMillis  int64    `json:"age_min,omitempty"`  // since it came to the queue, or died
 	AgeMaxMillis  int64    `json:"age_max,omitempty"`  // 0: any
 	AsOfMillis    int64    `json:"as_of,omitempty"`    // when ages are reckoned; 0: now
 	Failures      uint32   `json:"failures,omitempty"` // at least that many
@@ -56,21 +57,23 @@ type Header struct{ Name, Value string }
 
 // Matches tells whether a filter fits a message. nowMillis is the present time.
 func (f *Filter) Matches(m *fsm.MessageView, nowMillis int64) bool {
-	if f.AsOfMillis != 0 {
-		nowMillis = f.AsOfMillis
-	}
-	age := nowMillis - m.SinceMillis
 	if f.State != "" && f.State != StateOf(m) ||
 		f.ID != (store.ID{}) && f.ID != m.ID ||
 		f.Priority != nil && *f.Priority != m.Priority ||
 		f.UpToIndex > 0 && m.ID.Index > f.UpToIndex ||
-		f.AgeMinMillis > 0 && age < f.AgeMinMillis ||
-		f.AgeMaxMillis > 0 && age > f.AgeMaxMillis ||
 		m.Failures < f.Failures ||
 		f.RoutingKey != "" && f.RoutingKey != string(m.RoutingKey) {
 		return false
 	}
-	return f.matchesHeaders(m) && f.matchesIDs(m.Properties) && (f.Body == "" || bytes.Contains(m.Body, []byte(f.Body)))
+	return f.matchesAge(m, nowMillis) && f.matchesHeaders(m) && f.matchesIDs(m.Properties) && (f.Body == "" || bytes.Contains(m.Body, []byte(f.Body)))
+}
+
+func (f *Filter) matchesAge(m *fsm.MessageView, nowMillis int64) bool {
+	if f.AgeMinMillis <= 0 && f.AgeMaxMillis <= 0 {
+		return true
+	}
+	age := cmp.Or(f.AsOfMillis, nowMillis) - sinceMillis(m)
+	return (f.AgeMinMillis <= 0 || age >= f.AgeMinMillis) && (f.AgeMaxMillis <= 0 || age <= f.AgeMaxMillis)
 }
 
 // matchesHeaders looks for the headers once, if at all: it is asked of a million messages.

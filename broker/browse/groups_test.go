@@ -30,7 +30,7 @@ func TestGroups(t *testing.T) {
 	if all := g.All(); len(all) != 1 || all[0] != want {
 		t.Errorf("%+v, want %+v", all, want)
 	}
-	filter := Filter{Death: Death{Failure: "user 5 of 6 is unknown"}}
+	filter := Filter{Death: Death{Failure: "user # of # is unknown"}}
 	if !filter.Matches(deadLetter("user 1 of 2 is unknown", 1, 1), 0) || filter.Matches(deadLetter("user 1 is unknown", 1, 1), 0) {
 		t.Errorf("%+v does not find its group", filter)
 	}
@@ -47,5 +47,23 @@ func TestGroups(t *testing.T) {
 	all := g.All()
 	if rest := all[0]; len(all) != groupsMax+1 || rest.Failure != "…" || rest.Count != more-groupsMax+1 {
 		t.Errorf("%d groups, the first is %+v", len(all), rest)
+	}
+}
+
+func TestNumbersInAFilterAreMeant(t *testing.T) {
+	m := deadLetter("order #17: SMTP 550", 1, 1)
+	for text, want := range map[string]bool{"550": true, "421": false, "SMTP #": true, "##: SMTP 550": true, "#: SMTP 421": false, "#17": true, "550#": false} {
+		if f := (&Filter{Death: Death{Failure: text}}); f.Matches(m, 0) != want {
+			t.Errorf("%q: want %v", text, want)
+		}
+	}
+}
+
+func TestDeadLetterThatWasMovedIsNoNewer(t *testing.T) {
+	m := deadLetter("", 1, 100)
+	m.SinceMillis = 500_000
+	newer, older := Filter{AgeMaxMillis: 10_000}, Filter{AgeMinMillis: 10_000}
+	if newer.Matches(m, 501_000) || !older.Matches(m, 501_000) {
+		t.Error("it died 401 s ago, and counts as a second old")
 	}
 }

@@ -27,6 +27,7 @@ type Picker struct {
 	Way         command.Way
 	To          string // the queue of command.WayTo
 	Filter      Filter
+	Rooms       map[string]fsm.Room // for a dry run, which uses them up: what finds none stays
 }
 
 // Position is a place between the messages of a virtual host. The zero Position is before the first. It holds for all replicas.
@@ -88,7 +89,7 @@ func (p *Picker) look(ctx context.Context, queue fsm.ObjectName, from fsm.Messag
 			return true
 		}
 		to, can := p.destination(m)
-		if !can {
+		if !can || !p.takeRoom(to, int64(len(m.Body))) {
 			found.Left++
 			return true
 		}
@@ -101,6 +102,18 @@ func (p *Picker) look(ctx context.Context, queue fsm.ObjectName, from fsm.Messag
 		next.Section = store.SectionNone
 	}
 	return next
+}
+
+func (p *Picker) takeRoom(queue string, bodyBytes int64) bool {
+	room, limited := p.Rooms[queue]
+	if !limited {
+		return true
+	}
+	if room.Messages < 1 || room.Bytes < bodyBytes {
+		return false
+	}
+	p.Rooms[queue] = fsm.Room{Messages: room.Messages - 1, Bytes: room.Bytes - bodyBytes}
+	return true
 }
 
 // destination tells where a message would go; "" is nowhere, or where it is.

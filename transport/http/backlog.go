@@ -59,7 +59,7 @@ func backlog(q *fsm.QueueDetail, rates *broker.Rates) (why, text string) {
 	case q.Consumers == 0:
 		return backlogNobody, "nobody consumes it"
 	case !q.Takes && done == 0 && delivered == 0:
-		return backlogStuck, fmt.Sprintf("consumers have %d unacknowledged messages, as many as they may, and settled none in the last seconds", q.Held)
+		return backlogStuck, fmt.Sprintf("consumers have as many unacknowledged messages as they may (%d), and settled none in the last seconds", q.Held)
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2:
 		return backlogFailing, "most deliveries are repetitions: jobs fail and come back" + because(q)
 	case rates.Ready > 0:

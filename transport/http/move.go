@@ -123,8 +123,9 @@ func (r *request) carryOut(m *move) (response, error) {
 	return ok(m.answer())
 }
 
-// count finds out what would be moved. What would go to queues that are not there stays.
+// count finds out what would be moved. What would go to queues that are not there, or full, stays.
 func (r *request) count(ctx context.Context, m *move) {
+	r.view(func(s *fsm.State) { m.Rooms = s.Rooms(r.vhost()) })
 	_ = m.each(ctx, moveLimitMax, func(p *browse.Picked) (int, error) { return p.Count, nil })
 	delete(m.to, "")
 	r.view(func(s *fsm.State) {

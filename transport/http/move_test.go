@@ -188,3 +188,22 @@ func (s *Server) firstID(t *testing.T, queue string) string {
 	}
 	return page.Messages[0].ID
 }
+
+func TestDryRunKnowsLengthLimits(t *testing.T) {
+	s, _ := startNode(t)
+	steps := []step{
+		{"PUT", "queues/%2F/from", `{}`, 201, ""},
+		{"PUT", "queues/%2F/few", `{"arguments":{"x-max-length":2}}`, 201, ""},
+		{"PUT", "queues/%2F/small", `{"arguments":{"x-max-length-bytes":7}}`, 201, ""},
+	}
+	for _, queue := range []string{"few", "small", "from", "from", "from"} {
+		steps = append(steps, step{"POST", "exchanges/%2F/amq.default/publish", toPublish(queue, `{}`, "job", "string"), 200, `{"routed":true}`})
+	}
+	s.walk(t, steps)
+	for _, to := range []string{"few", "small"} {
+		path := "queues/%2F/from/messages/move?to=" + to
+		if dry, done := s.move(t, path+"&dry_run=true"), s.move(t, path); dry.Moved != 1 || done.Moved != 1 || dry.Left != done.Left {
+			t.Errorf("to %s: it would be %+v, and was %+v", to, dry, done)
+		}
+	}
+}

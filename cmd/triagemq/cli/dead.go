@@ -28,7 +28,7 @@ func replay(in *Invocation) error {
 	m := in.newMoving()
 	m.undoable = true
 	m.stay = "they are no dead letters, or consumers have them, or the queue where they failed is gone or full"
-	m.otherwise = deadQueue
+	m.otherwise, m.look = deadQueue, "triagemq dead list"
 	return m.queue("replay", "Replayed", nil)
 }
 

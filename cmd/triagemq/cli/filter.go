@@ -65,9 +65,9 @@ func addFilter(fs *flag.FlagSet) *filterFlags {
 	text("routing-key", "routing_key", "only those with this routing `key`")
 	text("died-in", "died_in", "only dead letters that failed first in this `queue`")
 	text("reason", "reason", "only dead letters of this `reason`: rejected, delivery_limit, expired or maxlen")
-	text("failure", "failure", "only dead letters whose consumer said something with this `text`; numbers in it do not matter")
-	came("older", "min_age", "until", "only those that came to the queue before this `time`: 15m (ago), 12:00 or 2026-12-24T12:00:00Z")
-	came("newer", "max_age", "since", "only those that came to the queue after this `time`: 2h (ago), 12:00 or 2026-12-24T12:00:00Z")
+	text("failure", "failure", "only dead letters whose consumer said something with this `text`; # stands for any number")
+	came("older", "min_age", "until", "only those that came to the queue, or died, before this `time`: 15m (ago), 12:00 or 2026-12-24T12:00:00Z")
+	came("newer", "max_age", "since", "only those that came to the queue, or died, after this `time`: 2h (ago), 12:00 or 2026-12-24T12:00:00Z")
 	number("priority", math.MaxUint8, "only those of this `priority`")
 	number("failures", math.MaxUint32, "only those that failed at least this `number` of times in the queue")
 	return f

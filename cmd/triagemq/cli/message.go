@@ -123,6 +123,9 @@ func listMessages(in *Invocation) error {
 	if more {
 		fmt.Fprintf(in.Stderr, "There may be more: --limit %d\n", 10**limit)
 	}
+	if len(all) == 0 && !strings.HasPrefix(words[0], "amq.delayed:") {
+		fmt.Fprintln(in.Stderr, "None. What was published with a delay waits in an exchange: triagemq exchange list, then triagemq message list amq.delayed:EXCHANGE")
+	}
 	return nil
 }
 

@@ -29,6 +29,7 @@ type moving struct {
 	path   string // of the API
 	done   string // "Moved"
 	stay   string // why some that fit may stay
+	look   string // the command that shows what there is, where nothing fits
 	undoes bool   // it takes back a move
 
 	undoable bool // and another can take back this one
@@ -150,7 +151,7 @@ func (m *moving) run() error {
 	if err != nil {
 		return err
 	}
-	if m.undoes && plan.Moved == 0 {
+	if m.undoes && plan.Moved+plan.Left == 0 {
 		return &Error{Refused, errors.New("there is nothing to take back: no queue that you may read has messages of that move. Deleted ones are kept for ten minutes")}
 	}
 	if m.dry || plan.Moved == 0 {
@@ -325,6 +326,9 @@ func (m *moving) reportPlan(plan movePlan) error {
 	}
 	fmt.Fprintf(m.in.Stdout, "%s %s%s.\n", outcome, messages(plan.Moved), destinations(plan.To))
 	m.reportLeft(plan.Left)
+	if plan.Moved == 0 && m.look != "" {
+		fmt.Fprintf(m.in.Stderr, "To see what there is, and in which queue: %s%s\n", m.look, vhostFlag(m.filter.vhost))
+	}
 	return nil
 }
 

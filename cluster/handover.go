@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/cluster/guard"
 	"github.com/triagemq/triagemq/cluster/handover"
 )
 
@@ -56,7 +57,7 @@ func (g *Group) leading() handover.Node {
 // tell sends a server a request without entries in the name of the leader of its term, beside raft.
 func (g *Group) tell(server raft.ServerID, req raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
 	req.RPCHeader = g.header()
-	err = g.noticeTransport.AppendEntries(server, raft.ServerAddress(server), &req, &resp)
+	err = guard.PastBroken(func() error { return g.noticeTransport.AppendEntries(server, raft.ServerAddress(server), &req, &resp) })
 	return resp, err
 }
 

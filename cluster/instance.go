@@ -42,7 +42,7 @@ func (g *Group) openInstance() (*instance, error) {
 	in := &instance{layer: newStreamLayer(g, l)}
 	in.layer.large = large
 	in.large = newLargeRequests(in.layer)
-	network := g.networkTransport(in.layer, 3, 10*time.Second)
+	network := g.networkTransport(in.layer, guard.PoolMax, 10*time.Second)
 	var started atomic.Pointer[raft.Raft]
 	transport := guard.NewTransport(network, guard.Hooks{
 		BeforeInstall: g.beforeInstall,

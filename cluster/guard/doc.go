@@ -4,14 +4,14 @@
 //
 //   - Transport goes around the network transport: commit indexes are clamped to what a request verified, requests are bounded in bytes, damaged entries and
 //     needless or impossible snapshot installs never reach raft; heartbeats change raft's state on its main goroutine alone; a follower that was away is replicated to
-//     with the first heartbeat that it answers.
+//     with the first heartbeat that it answers; no election waits for a time-out because of a broken connection or a pre-vote that came too soon.
 //   - LogStore goes around raft-wal or raft-boltdb: a write that fails or hangs ends the process, every entry carries a checksum that every read checks, and a
 //     durable index beside the log tells a torn tail from damage. It also keeps recent entries in memory.
 //   - StableStore goes around the store of term and vote: the vote is one record, and values are checksummed.
 //   - Configure, TransportLimits and the Validate functions keep the settings on which the rest relies.
 //   - ConflictsAt, CheckInstall and TruncateConflict deal with snapshots that contradict the log.
 //
-// The package knows nothing of queues, elections or membership. Package cluster wires it, ends the process when a Fatal function is called, and restarts a raft
+// The package knows nothing of queues or membership. Package cluster wires it, ends the process when a Fatal function is called, and restarts a raft
 // instance when an install needs it. Start reading at LogStore and Transport.
 //
 // Goroutines: a Transport owns two that forward requests to raft, a LogStore one that syncs the durable index; their Close methods join them. Locks are named

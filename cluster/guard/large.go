@@ -20,7 +20,7 @@ func (t *Transport) transfer(id raft.ServerID, target raft.ServerAddress, req *r
 		}
 	}
 	*resp = raft.AppendEntriesResponse{}
-	return t.inner.AppendEntries(id, target, req, resp)
+	return PastBroken(func() error { return t.inner.AppendEntries(id, target, req, resp) })
 }
 
 func dataBytes(entries []*raft.Log) (bytes int) {

@@ -19,7 +19,8 @@ const campaignLook = 50 * time.Millisecond
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	asks := t.rivals.watch(id)
 	defer t.rivals.forget(id, asks)
-	err := t.heard(id, t.inner.RequestPreVote(id, target, args, resp))
+	send := func() error { return t.inner.RequestPreVote(id, target, args, resp) }
+	err := t.heard(id, PastBroken(send))
 	if err != nil || resp.Granted || resp.Term > args.Term || t.hooks.Campaigns == nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 			if theirs == nil || !isBehind(theirs, args) { // it gets this node's vote, and two candidates would split them
 				return nil
 			}
-			return t.heard(id, t.inner.RequestPreVote(id, target, args, resp))
+			return t.heard(id, PastBroken(send))
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(args) {
 		*resp = raft.AppendEntriesResponse{}
-		err := t.heard(id, t.inner.AppendEntries(id, target, args, resp))
+		err := t.heard(id, PastBroken(func() error { return t.inner.AppendEntries(id, target, args, resp) }))
 		if err == nil {
 			t.pulses.of(id).beat()
 		}
@@ -65,7 +65,7 @@ func cutPart(rest *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 
 // RequestVote sends the request.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.heard(id, t.inner.RequestVote(id, target, args, resp))
+	return t.heard(id, PastBroken(func() error { return t.inner.RequestVote(id, target, args, resp) }))
 }
 
 // InstallSnapshot sends the request and the snapshot. An error is held back, see pulse.

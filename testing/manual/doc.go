@@ -9,4 +9,7 @@
 //	go        a whole program is kept as main.go; parts of programs are the matter of client/docs_test.go
 //
 // What a page takes for granted, such as jobs that have failed, is made in scenes_linux_test.go. To run one page: go test ./testing/manual -run 'TestPages/docs/client.md'.
+//
+// The pages on installing need whole machines. With the build tag root, TestInstall… boot some in that network (host_linux_test.go) and pick the commands from the pages
+// (guide_linux_test.go): make test-install.
 package manual

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +23,7 @@ type typist struct {
 	t        *testing.T
 	folder   string // where the next terminal begins
 	env      []string
+	login    []string  // what a shell is started with, where it runs on another host
 	terminal *terminal // nil: a command goes on in the last one
 }
 
@@ -53,7 +55,7 @@ func (y *typist) write(name, text string) {
 func (y *typist) command(text string, shown []string) {
 	y.t.Helper()
 	if y.terminal == nil {
-		y.terminal = open(y.t, y.folder, y.env)
+		y.terminal = y.open()
 	}
 	r := y.terminal.run(text, shown)
 	switch {
@@ -78,14 +80,16 @@ type terminal struct {
 	ended  bool
 }
 
-func open(t *testing.T, folder string, env []string) *terminal {
+func (y *typist) open() *terminal {
+	t := y.t
 	t.Helper()
 	read, write, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	shell := exec.Command("bash", "--norc")
-	shell.Dir, shell.Env, shell.Stdout, shell.Stderr = folder, env, write, write
+	words := slices.Concat(y.login, []string{"bash", "--norc"})
+	shell := exec.Command(words[0], words[1:]...)
+	shell.Dir, shell.Env, shell.Stdout, shell.Stderr = y.folder, y.env, write, write
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	in, err := shell.StdinPipe()
 	if err != nil {

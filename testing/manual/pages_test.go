@@ -78,10 +78,10 @@ func blocks(text string) []block {
 // elsewhere are the pages whose commands are not typed here, and why. Those of docs/examples have a test of their own.
 var elsewhere = map[string]string{
 	"docs/chaos.md":                       "make chaos-short runs",
-	"docs/operations/install.md":          "needs a service manager",
-	"docs/operations/kubernetes.md":       "needs Kubernetes",
-	"docs/operations/container/README.md": "needs a container engine",
-	"docs/operations/package/README.md":   "is of the package",
+	"docs/operations/install.md":          "make test-install follows it",
+	"docs/operations/kubernetes.md":       "make test-install follows it",
+	"docs/operations/container/README.md": "make test-install follows it",
+	"docs/operations/package/README.md":   "make test-install follows it",
 }
 
 // TestSize: the manual, with the README and the pages of the examples, stays short enough to be read.

@@ -1,0 +1,84 @@
+//go:build root
+
+package manual
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// pods is a host with Kubernetes, and the page that is followed there.
+type pods struct {
+	host
+	page guide
+}
+
+// TestInstallKubernetes takes one message through the whole life of a StatefulSet.
+func TestInstallKubernetes(t *testing.T) {
+	p := pods{hosts(t, "kubernetes")[0], readGuide(t, "docs/operations/kubernetes.md")}
+	p.do("triagemq/testing/manual/testdata/kubernetes " + p.address)
+	p.makeImage(p.page.inline("make image"))
+	p.do(`for image in registry.example/triagemq:0.3.{0,1}; do podman tag triagemq $image; podman save $image | ctr --namespace k8s.io images import -; done`)
+	p.until("kubectl wait --for=condition=Ready node/kubernetes && kubectl apply -f /etc/kubernetes/volumes.yaml")
+	p.do(`admin() { kubectl exec -i triagemq-2 -- triagemq "$@" --user admin --password "$PASSWORD"; }`)
+
+	p.deploy()
+	p.do("admin queue add emails; echo ada | admin publish emails --amqp amqp://triagemq:5672")
+	p.do(p.page.block("user set keda"))
+	p.do(`kubectl exec triagemq-0 -- triagemq queue list emails --json --url http://triagemq-http.default:15672 --user keda --password "$PASSWORD" | grep oldest_message_age`)
+	p.do(p.page.block("set image"))
+	p.healthy(3)
+	p.do(p.page.inline("delete pvc/"))
+	p.healthy(3)
+	p.do("kubectl delete pod -l app=triagemq --grace-period=0") // all come back under other addresses
+	p.healthy(3)
+	p.scale()
+	p.recoverMajority()
+	p.do("admin consume emails --count 1 --wait 1m | grep -x ada")
+	p.page.followed()
+}
+
+// deploy makes the overlay for one machine, of the checkout, and starts it.
+func (p pods) deploy() {
+	overlay := p.page.block("kind: Kustomization") + "\n" + p.page.inline("components:")
+	overlay = regexp.MustCompile(`https://github.com/triagemq/triagemq/(.*)\?ref=main`).ReplaceAllString(overlay, "../triagemq$1")
+	p.do(p.page.block("cluster-secret="))
+	p.do("mkdir overlay; cd overlay; echo " + quote(overlay) + " >kustomization.yaml")
+	p.bringUp(p.page.block("apply -k"))
+	p.healthy(3)
+}
+
+func (p pods) scale() {
+	p.do(p.page.inline("--replicas=5"))
+	p.healthy(5)
+	for _, pod := range []string{"triagemq-4", "triagemq-3"} {
+		p.until("admin cluster status --url http://" + pod + ".triagemq-nodes:15672")
+		p.do(strings.Replace(p.page.inline("cluster leave"), "triagemq-4", pod, 1))
+	}
+	p.do("kubectl scale statefulset/triagemq --replicas=3; kubectl delete pvc data-triagemq-{3,4}")
+	p.healthy(3)
+}
+
+func (p pods) recoverMajority() {
+	look := func(exitCode string) {
+		p.do(p.page.inline("apply -f recover.yaml"))
+		p.until("code=$(kubectl get pod triagemq-recover --output jsonpath={..state.terminated.exitCode} | grep .)")
+		p.do(p.page.inline("logs triagemq-recover") + "; test $code = " + exitCode)
+		p.do(p.page.inline("delete pod triagemq-recover"))
+	}
+	p.do(p.page.block("--replicas=0"))
+	p.do("cp ../triagemq/docs/operations/kubernetes/recover.yaml .")
+	look("2")
+	p.do(`sed -i '/--data-dir/{p; s/- .*/` + p.page.inline("--yes-i-may") + `/}' recover.yaml`)
+	look("0")
+	p.do(p.page.inline("delete pvc data-triagemq-0"))
+	p.bringUp(p.page.block("--replicas=3"))
+	p.healthy(3)
+}
+
+func (p pods) healthy(nodes int) {
+	p.t.Helper()
+	p.do("kubectl rollout status statefulset/triagemq")
+	p.until(healthy("admin", nodes))
+}

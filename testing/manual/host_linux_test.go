@@ -16,7 +16,7 @@ import (
 // hostsKey names the folder in which .ci/hosts keeps a Debian, and the programs that Debian doesn't have.
 const hostsKey = "TRIAGEMQ_TEST_HOSTS"
 
-// host is a machine with Debian and systemd, and root's terminal on it. It has the checkout, to read, in /root/triagemq, and its programs in /opt, which is not in the path.
+// host is a machine with Debian and systemd, and root's terminal on it. It has the checkout, to read, in /mnt/triagemq, and its programs in /opt, which is not in the path.
 type host struct {
 	*typist
 	name, address string
@@ -40,7 +40,7 @@ func hosts(t *testing.T, names ...string) []host {
 		nspawn := boot(t, name)
 		init := strings.TrimSpace(here.until(`pgrep --exact --parent "$(cat ` + quote(nspawn) + `)" systemd`))
 		// Ctrl-C must not end nsenter: nobody else would wait for its child, and the host could not end.
-		login := "env --ignore-signal=INT nsenter --all --target " + init + " systemd-run --quiet --pipe --uid=root --working-directory=/root"
+		login := "env --ignore-signal=INT nsenter --all --target " + init + " systemd-run --quiet --pipe --uid=root --working-directory=/mnt"
 		here.until(login + " true")
 		here.command(fmt.Sprintf("ip link add host%s up master hosts type veth peer eth0 netns %[1]s", init), nil)
 		h := host{&typist{t: t, login: strings.Fields(login)}, name, fmt.Sprintf("10.0.0.%d", i+1)}
@@ -59,7 +59,7 @@ func boot(t *testing.T, name string) string {
 	}
 	kept, folder := os.Getenv(hostsKey), t.TempDir()
 	machine := exec.Command("unshare", "--mount", "testdata/boot", kept+"/debian", folder, "--machine="+name,
-		"--bind-ro="+kept+"/tools:/usr/local", "--bind-ro="+os.Getenv(insideKey)+"/bin:/opt", "--bind-ro="+checkout+":/root/triagemq")
+		"--bind-ro="+kept+"/tools:/usr/local", "--bind-ro="+os.Getenv(insideKey)+"/bin:/opt", "--bind-ro="+checkout+":/mnt/triagemq")
 	var console strings.Builder
 	machine.Stdout, machine.Stderr = &console, &console
 	power, err := machine.StdinPipe()
@@ -100,7 +100,7 @@ func (h host) start(text string) {
 // makeImage runs make image here, where Go is, with the host's podman.
 func (h host) makeImage(command string) {
 	h.t.Helper()
-	engine := strings.Join(h.login, " ") + " --working-directory=/root/triagemq podman"
+	engine := strings.Join(h.login, " ") + " --working-directory=/mnt/triagemq podman"
 	(&typist{t: h.t, folder: repository, env: append(os.Environ(), "ENGINE="+engine)}).command(command, nil)
 }
 

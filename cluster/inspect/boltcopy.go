@@ -15,10 +15,14 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/triagemq/triagemq/cluster/guard"
+	"github.com/triagemq/triagemq/cluster/storage"
 )
 
 // boltCopyTries bounds how often a file is copied that somebody commits to meanwhile.
 const boltCopyTries = 20
+
+// errNoCopy says nothing of the folder that is looked at.
+var errNoCopy = errors.New("cannot make a temporary copy; set TMPDIR to a folder with room")
 
 // withBoltCopy copies a bbolt file, which a running node has locked, to a temporary folder and calls use with the copy.
 //
@@ -28,7 +32,7 @@ const boltCopyTries = 20
 func withBoltCopy(path string, use func(copied string) error) error {
 	dir, err := os.MkdirTemp("", "triagemq-inspect-")
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %v", errNoCopy, err)
 	}
 	copied := filepath.Join(dir, "copy.db")
 	if err = copyBolt(path, copied); err == nil {
@@ -48,7 +52,9 @@ func copyBolt(from, to string) error {
 		if err != nil {
 			return err
 		}
-		if err := copyFile(in, to); err != nil {
+		if err := copyFile(in, to); storage.IsFull(err) {
+			return fmt.Errorf("%w: %v", errNoCopy, err)
+		} else if err != nil {
 			return err
 		}
 		if after, err := boltMetas(in); err != nil || bytes.Equal(before, after) {

@@ -62,8 +62,11 @@ func ReadFolder(path string, verify bool) (info Folder, err error) {
 	}
 	d := datadir.StandIn(path, id)
 	info = Folder{Path: path, Name: id.Name, Server: id.Server, Cluster: id.Cluster, Servers: []Server{}, Snapshots: []Snapshot{}, Faults: []string{}}
+	var hindrance error // of this process, and no fault of the folder
 	fault := func(what string, err error) {
-		if err != nil {
+		if errors.Is(err, errNoCopy) || errors.Is(err, fs.ErrPermission) {
+			hindrance = err
+		} else if err != nil {
 			info.Faults = append(info.Faults, fmt.Sprintf("%s: %v", what, err))
 		}
 	}
@@ -83,6 +86,9 @@ func ReadFolder(path string, verify bool) (info Folder, err error) {
 	info.Durable, err = guard.ReadDurableIndex(d.File("log"))
 	fault("log/durable-index", err)
 	fault("log", info.readLog(path))
+	if hindrance != nil {
+		return info, fmt.Errorf("%s cannot be read: %w", path, hindrance)
+	}
 	info.conclude()
 	return info, nil
 }

@@ -3,7 +3,9 @@ package system
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +30,11 @@ func TestBackupAndRestore(t *testing.T) {
 	triagemq(t, 0, "kept", "inspect", "backup", file)
 	triagemq(t, 0, "basic.publish on 1.1 RoutingKey=kept", "inspect", "log", n.Dir)
 	triagemq(t, 0, "last entry", "inspect", "folder", "--verify", n.Dir)
+	homeless := exec.Command(harness.Binary(t), "inspect", "folder", n.Dir)
+	homeless.Env = append(os.Environ(), "TMPDIR="+filepath.Join(dir, "none"))
+	if out, _ := homeless.CombinedOutput(); homeless.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), "set TMPDIR") {
+		t.Errorf("without a temporary folder: code %d: %s", homeless.ProcessState.ExitCode(), out)
+	}
 	damage(t, file, filepath.Join(dir, "damaged"))
 	triagemq(t, 4, "damaged", "backup", "verify", filepath.Join(dir, "damaged"))
 

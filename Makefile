@@ -83,7 +83,7 @@ test-root: ## tests that need root and iproute2: partitions in network namespace
 	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/chaos/...
 
 .PHONY: test-install
-test-install: ## follow the pages on the package, containers and Kubernetes, on hosts in namespaces; needs root, amd64 and at first the network (.ci/hosts)
+test-install: build ## follow the pages on the package, containers and Kubernetes, on hosts in namespaces; needs root, amd64 and at first the network (.ci/hosts)
 	PLATFORMS=linux/amd64 .ci/dist
 	.ci/hosts $(GO) test -count=1 -timeout 45m -tags root -run TestInstall -v ./testing/manual
 

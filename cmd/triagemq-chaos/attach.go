@@ -57,15 +57,11 @@ func (o *runFlags) takeSite(fs *flag.FlagSet) (err error) {
 
 // attach finds the nodes of a cluster that others run: it asks one of them.
 func (s site) attach(ctx context.Context) (*nemesis.Arena, error) {
-	st, err := (&harness.Node{Name: s.host, HTTP: s.host, Login: s.login}).Status(ctx)
+	a, err := nemesis.Discover(ctx, &harness.Node{Name: s.host, HTTP: s.host, Login: s.login, VirtualHost: s.virtualHost})
 	if err != nil {
 		return nil, fmt.Errorf("--url: %w", err)
 	}
-	var nodes []*harness.Node
-	for _, n := range st.Nodes {
-		nodes = append(nodes, &harness.Node{Name: n.ID, AMQP: n.AMQP, HTTP: strings.TrimPrefix(n.HTTP, "http://"), Login: s.login, VirtualHost: s.virtualHost})
-	}
-	return nemesis.Attach(nodes...), nil
+	return a, nil
 }
 
 // visitBound is how long a cluster may take to say what it has.

@@ -201,7 +201,10 @@ func (o *runFlags) arena(ctx context.Context, cfg *chaos.Config) (*nemesis.Arena
 		if err != nil {
 			return nil, err
 		}
-		return a, spare(ctx, a, cfg.Workloads)
+		if err := spare(ctx, a, cfg.Workloads); err != nil {
+			return nil, errors.Join(err, a.Close())
+		}
+		return a, nil
 	}
 	var err error
 	if o.binary, err = o.program(); err != nil {

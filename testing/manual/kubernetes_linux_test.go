@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,6 +34,7 @@ func TestInstallKubernetes(t *testing.T) {
 	p.healthy(3)
 	p.do("kubectl delete pod -l app=triagemq --grace-period=0") // all come back under other addresses
 	p.healthy(3)
+	p.losePods()
 	p.scale()
 	p.recoverMajority()
 	p.do("admin consume emails --count 1 --wait 1m | grep -x ada")
@@ -46,6 +48,14 @@ func (p pods) deploy() {
 	p.do(p.page.block("cluster-secret="))
 	p.do("mkdir overlay; cd overlay; echo " + quote(overlay) + " >kustomization.yaml")
 	p.bringUp(p.page.block("apply -k"))
+	p.healthy(3)
+}
+
+// losePods is the chaos run on a cluster of one's own.
+func (p pods) losePods() {
+	p.do(`admin vhost add chaos; pod=$(kubectl get pod triagemq-0 --output jsonpath={.status.podIP})`)
+	run := readGuide(p.t, "docs/chaos.md").block("lose-pod")
+	p.do("../triagemq/bin/" + strings.Replace(run, "secret@mq-0.example", url.PathEscape(password)+"@$pod", 1) + " --duration 40s --workloads queue,once")
 	p.healthy(3)
 }
 

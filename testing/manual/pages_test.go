@@ -77,7 +77,7 @@ func blocks(text string) []block {
 
 // elsewhere are the pages whose commands are not typed here, and why. Those of docs/examples have a test of their own.
 var elsewhere = map[string]string{
-	"docs/chaos.md":                       "make chaos-short runs",
+	"docs/chaos.md":                       "make chaos-short and make test-install run them",
 	"docs/operations/install.md":          "make test-install follows it",
 	"docs/operations/kubernetes.md":       "make test-install follows it",
 	"docs/operations/container/README.md": "make test-install follows it",

@@ -22,6 +22,7 @@ type Arena struct {
 	Groups  map[string]*harness.Cgroup // by node, to take memory from it; nil: none
 
 	foreign bool           // the nodes are not this program's: hooks alone can break them
+	relays  *relays        // nil: nodes are reached directly
 	upgrade string         // the program that the fault upgrade brings; "": there is none
 	tools   string         // folder of what the means need; "": there is none
 	closers []func() error // of what OpenArena opened, the latest last

@@ -25,12 +25,12 @@ import (
 // Errors wrap ErrCommand where a command fails, and have what it wrote: the run ends, and the cluster is not to blame.
 func HookFault(name, strike, heal string) Fault {
 	f := Fault{Name: name, About: "runs " + strike, Weight: 4, Brief: heal == ""}
-	f.Strike = func(ctx context.Context, _ *Arena, n *harness.Node) (func(context.Context) error, error) {
-		err := shell(ctx, strike, n)
+	f.Strike = func(ctx context.Context, a *Arena, n *harness.Node) (func(context.Context) error, error) {
+		err := shell(ctx, strike, n, a.placeOf(n))
 		if heal == "" {
 			return nil, err
 		}
-		return func(ctx context.Context) error { return shell(ctx, heal, n) }, err
+		return func(ctx context.Context) error { return shell(ctx, heal, n, a.placeOf(n)) }, err
 	}
 	return f
 }
@@ -41,11 +41,11 @@ var ErrCommand = errors.New("your command failed")
 // hookBound is how long a command may take.
 const hookBound = 2 * time.Minute
 
-func shell(ctx context.Context, command string, n *harness.Node) error {
+func shell(ctx context.Context, command string, n *harness.Node, at place) error {
 	ctx, cancel := context.WithTimeout(ctx, hookBound)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Env = append(os.Environ(), "TRIAGEMQ_NODE="+n.Name, "TRIAGEMQ_URL=http://"+n.HTTP, "TRIAGEMQ_AMQP="+n.AMQP, "TRIAGEMQ_PID="+strconv.Itoa(n.PID()))
+	cmd.Env = append(os.Environ(), "TRIAGEMQ_NODE="+n.Name, "TRIAGEMQ_URL=http://"+at.http, "TRIAGEMQ_AMQP="+at.amqp, "TRIAGEMQ_PID="+strconv.Itoa(n.PID()))
 	cmd.WaitDelay = time.Second // what it leaves running may keep its output open
 	if out, err := cmd.CombinedOutput(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%w: %s: %w: %s", ErrCommand, command, err, cmp.Or(string(bytes.TrimSpace(out)), "it wrote nothing"))

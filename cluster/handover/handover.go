@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -128,13 +129,8 @@ func (o order) carryOut(ctx context.Context, candidates []string) error {
 // to stops proposing and has a candidate that was ready a moment ago elected.
 func (o order) to(voter string) error {
 	defer o.node.Resume()
-	bound, hangs := HaltBound, o.disk.hangs(time.Now(), hungWrite)
-	if hangs {
-		bound = 0 // the entry that is on its way stays here, see slowdisk.go
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), bound)
-	defer cancel()
-	if err := o.node.Halt(ctx); err != nil && !hangs {
+	hangs, err := o.halt()
+	if err != nil {
 		return fmt.Errorf("the last entry does not commit: %w", err)
 	}
 	if _, err := o.readiest(context.Background(), []string{voter}, successorBound, nil); err != nil {
@@ -148,6 +144,28 @@ func (o order) to(voter string) error {
 		return <-answered
 	}
 	return o.awaitEnd(voter, answered)
+}
+
+// halt waits for the entry that is on its way, but not once its write hangs: then it stays here, see slowdisk.go.
+func (o order) halt() (hangs bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), HaltBound)
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		defer cancel()
+		for ctx.Err() == nil {
+			if hangs = o.disk.hangs(time.Now(), hungWrite); hangs {
+				return
+			}
+			_ = wait(ctx, hungWrite/10) // the loop looks
+		}
+	})
+	err = o.node.Halt(ctx)
+	cancel()
+	watch.Wait()
+	if hangs || o.disk.hangs(time.Now(), hungWrite) {
+		return true, nil
+	}
+	return false, err
 }
 
 // awaitEnd waits until this node leads the term no more.

@@ -152,3 +152,18 @@ func TestWriteTimeOfASilentDisk(t *testing.T) {
 		}
 	}
 }
+
+// TestWriteThatTurnsOutToHang: the hand-over begins while the write is only slow.
+func TestWriteThatTurnsOutToHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake()
+		f.node.Halt = func(ctx context.Context) error { return wait(ctx, time.Hour) }
+		began := time.Now()
+		f.beside.Go(func() { _ = f.disk.timed(0, func() error { return wait(t.Context(), time.Hour) }) })
+		time.Sleep(slowWrite)
+		if err := f.To(t.Context(), f.node.Others()); err != nil || time.Since(began) > hungWrite+hungWrite/10 {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+		f.beside.Wait()
+	})
+}

@@ -13,9 +13,9 @@ import (
 const (
 	slowWrite       = 200 * time.Millisecond // a healthy disk takes a few, and some ten for a large entry; a leader on a busy machine may come to a hundred, as any would
 	hungWrite       = 500 * time.Millisecond
-	hungLong        = 1500 * time.Millisecond // is a reason whatever was before
-	slowWritesLeast = 5                       // so many tell that it is no hiccup
-	muchFaster      = 4                       // times
+	hungLong        = time.Second // is a reason whatever was before
+	slowWritesLeast = 5           // so many tell that it is no hiccup
+	muchFaster      = 4           // times
 	diskLookEvery   = 500 * time.Millisecond
 	diskLookAgain   = 30 * time.Second // after an attempt for a slow disk
 	diskRest        = 2 * time.Minute  // and after one that succeeded: where who leads is slow, whoever that is, leadership must not wander

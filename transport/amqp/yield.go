@@ -8,7 +8,7 @@ import "time"
 const (
 	yieldConfirmsMin = 64                   // in one write
 	yieldStep        = 4 * time.Millisecond // for each time that what consumers hold is waiting
-	yieldMax         = 50 * time.Millisecond
+	yieldMax         = 250 * time.Millisecond
 )
 
 // yield is what the confirms in the output say.

@@ -15,7 +15,7 @@ func TestWhoYields(t *testing.T) {
 	}{
 		"a flood beside consumers who keep up": {256, 0, false, 0},
 		"… who are behind":                     {256, 3, false, 12 * time.Millisecond},
-		"… who are far behind":                 {256, 1000, false, 50 * time.Millisecond},
+		"… who are far behind":                 {256, 1000, false, 250 * time.Millisecond},
 		"a few publishes":                      {10, 1000, false, 0},
 		"a connection that consumes too":       {256, 1000, true, 0},
 	} {

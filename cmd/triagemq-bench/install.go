@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -57,6 +58,9 @@ func install(ctx context.Context, c *harness.Cluster, o options) error {
 	if err := p.measure("without the follower", func() error { return bench.Pass(run, o.duration) }); err != nil {
 		return err
 	}
+	if err := p.measure("a copy of its files", func() error { return copyBacklog(newcomer.DataDir) }); err != nil {
+		return err
+	}
 	if err := os.RemoveAll(newcomer.DataDir); err != nil {
 		return err
 	}
@@ -77,6 +81,35 @@ func install(ctx context.Context, c *harness.Cluster, o options) error {
 		err = fmt.Errorf("an election disturbed the clients: term %d became %d", before.Term, after.Term)
 	}
 	return err
+}
+
+// copyBacklog copies the data files of a stopped node to the same disk, as dd with conv=fsync would: what an install is compared with.
+func copyBacklog(dataDir string) error {
+	paths, err := filepath.Glob(filepath.Join(dataDir, "snapshots", "*[0-9]", "data-*"))
+	if err != nil {
+		return err
+	}
+	to, err := os.Create(filepath.Join(dataDir, "copy"))
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	copied, buffer := map[string]bool{}, make([]byte, 1<<20)
+	for _, path := range paths {
+		if copied[filepath.Base(path)] { // snapshots share files
+			continue
+		}
+		copied[filepath.Base(path)] = true
+		from, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		_, err = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, buffer) // or a file system may share the blocks
+		if err := errors.Join(err, from.Close()); err != nil {
+			return err
+		}
+	}
+	return to.Sync()
 }
 
 // backup has a node take a snapshot and send it here.

@@ -23,7 +23,8 @@ const (
 	entryBytes    = 256 << 10 // of items joined into an entry; a larger item goes alone
 	joinEnough    = 64 << 10  // a batch of this size is proposed at once
 	joinWait      = time.Millisecond
-	busyFor       = 5 * time.Millisecond // how long the last entry tells anything about the next
+	busyFor       = 12 * time.Millisecond // how long the last entry tells anything about the next: beyond the next read of steady clients
+	busyItems     = 3                     // in an entry; a lone publisher and its consumer make two
 )
 
 // admit puts an item into the queue, and waits while there is no room: nothing is ever dropped from it while the reign lasts. in is nil for this node's own
@@ -175,7 +176,7 @@ func (p *proposer) next() (int, error) {
 		return 0, errOtherTerm
 	}
 	items, _ := p.waiting()
-	if items >= 2 || bytes >= joinEnough {
+	if items >= 2 || bytes >= joinEnough || len(p.batch) >= busyItems {
 		p.busy = time.Now().Add(busyFor)
 	}
 	if items == 0 { // else the next entry carries the commit index within a millisecond

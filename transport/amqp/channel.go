@@ -136,8 +136,10 @@ func (ch *channel) handleMethodFrame(payload []byte) (*exception, error) {
 	}
 	switch id { // what comes with every message, without allocation
 	case wire.IDBasicPublish:
+		ch.conn.gatherer.steady.messages++
 		return ch.handlePublish(arguments), nil
 	case wire.IDBasicAck:
+		ch.conn.gatherer.steady.messages++
 		return ch.handleAck(arguments), nil
 	}
 	m := wire.NewMethod(id)

@@ -69,6 +69,7 @@ type connection struct {
 	reserved   int  // bytes of the intake
 	growth     int  // commands that make something, since they were last awaited
 	published  bool // something that publishes was decoded in this read: publishers were not held then
+	gatherer   gatherer
 	publish    wire.BasicPublish
 	gate       context.Context // what AwaitPublish is called with; see awaitGate
 	leaveGate  context.CancelFunc

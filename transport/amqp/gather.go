@@ -19,6 +19,8 @@ const (
 
 // gatherer reads a socket. One goroutine at a time.
 type gatherer struct {
+	steady    steadiness
+	onBeat    bool
 	gathering bool
 	gathered  int  // bytes, the last time
 	more      bool // the last read has filled its buffer
@@ -27,9 +29,10 @@ type gatherer struct {
 }
 
 func (g *gatherer) read(socket net.Conn, b []byte) (n int, err error) {
+	pause := g.pause(socket)
 	if g.gathering {
 		if !g.more {
-			time.Sleep(gatherPause)
+			time.Sleep(pause)
 		}
 		if n = readNow(socket, b); n > 0 {
 			g.gathered += n
@@ -39,16 +42,31 @@ func (g *gatherer) read(socket net.Conn, b []byte) (n int, err error) {
 		g.gathering = false
 		setWaking(socket, wakeAlways) // an error comes again with the read
 	}
-	if n, err = socket.Read(b); err != nil || n == len(b) {
+	n, err = socket.Read(b)
+	if g.more = n == len(b); err != nil || g.more {
 		return n, err
 	}
 	if now := time.Now(); now.Sub(g.since) > gatherPause {
 		g.reads, g.since = 0, now
 	}
 	if g.reads++; g.reads == gatherReads || g.reads == regatherReads && g.gathered >= gatherReads*n {
-		g.gathering, g.more, g.gathered = setWaking(socket, wakeWhenFull), false, 0
+		g.gathering, g.gathered = setWaking(socket, wakeWhenFull), 0
 	}
 	return n, nil
+}
+
+// pause is the time until the next read, should it gather. It begins and ends the gathering of a steady client.
+func (g *gatherer) pause(socket net.Conn) time.Duration {
+	now, was := time.Now(), g.onBeat
+	if g.onBeat = g.steady.onBeat(now); g.onBeat {
+		g.gathering = g.gathering || setWaking(socket, wakeWhenFull)
+		return untilBeat(now)
+	}
+	if was {
+		g.gathering, g.gathered = false, 0
+		setWaking(socket, wakeAlways)
+	}
+	return gatherPause
 }
 
 // How many bytes wake a reader.

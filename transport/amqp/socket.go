@@ -11,13 +11,12 @@ import (
 // connection would never write again after a time-out of its own.
 type pacedSocket struct {
 	net.Conn
-	c  *connection
-	in gatherer
+	c *connection
 }
 
 // Read counts.
 func (s *pacedSocket) Read(b []byte) (int, error) {
-	n, err := s.in.read(s.Conn, b)
+	n, err := s.c.gatherer.read(s.Conn, b)
 	s.c.traffic.Reads.Add(1)
 	s.c.traffic.ReceivedBytes.Add(int64(n))
 	return n, err

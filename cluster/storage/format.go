@@ -35,7 +35,7 @@ type Saver interface {
 // a large snapshot does not hold up the end of the process.
 func WriteState(ctx context.Context, to raft.SnapshotSink, index uint64, state Saver) (*datafile.Folder, error) {
 	k := to.(*sink)
-	k.stopped = ctx.Err
+	k.stopped, k.stepBytes = ctx.Err, steadyBytes
 	w := bufio.NewWriterSize(k, 256<<10)
 	head := append([]byte(snapshotMagic), snapshotVersion)
 	if _, err := w.Write(binary.BigEndian.AppendUint64(head, index)); err != nil {

@@ -33,14 +33,15 @@ func NewFile(path string) (File, error) {
 // sink writes a snapshot that this node takes, or is sent, as raft's FileSnapshotStore lists and opens it. Raft's own sink keeps its file open, and its folder,
 // where the disk is full: what was written takes the space that it lacked, for as long as the process lives.
 type sink struct {
-	store   *Snapshots
-	meta    Description
-	dir     string             // until it is complete
-	in      *datafile.Unpacker // to state and files
-	state   summedFile
-	files   *datafile.Writer
-	stopped func() error // why nothing more is to be written
-	over    bool
+	store     *Snapshots
+	meta      Description
+	dir       string             // until it is complete
+	in        *datafile.Unpacker // to state and files
+	state     summedFile
+	files     *datafile.Writer
+	stopped   func() error // why nothing more is to be written
+	stepBytes int          // of steadyWriter
+	over      bool
 }
 
 // Create is raft.SnapshotStore.
@@ -50,7 +51,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	}
 	id := fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixMilli())
 	k := &sink{
-		store: s, dir: filepath.Join(s.Path, id+unfinished), state: summedFile{check: crc64.New(crc64.MakeTable(crc64.ECMA))}, stopped: func() error { return nil },
+		store: s, stepBytes: steadyBytes, dir: filepath.Join(s.Path, id+unfinished), state: summedFile{check: crc64.New(crc64.MakeTable(crc64.ECMA))}, stopped: func() error { return nil },
 		meta: Description{SnapshotMeta: raft.SnapshotMeta{Version: version, ID: id, Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex}},
 	}
 	k.files = datafile.NewWriter(k.dir, k.create)
@@ -62,6 +63,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	if err != nil {
 		return nil, k.abandon(err)
 	}
+	k.stepBytes = receivedBytes // for the data files, unless WriteState makes them
 	return k, nil
 }
 
@@ -139,7 +141,7 @@ func (k *sink) create(path string) (io.WriteCloser, error) {
 		return nil, err
 	}
 	sync := func() error { return errors.Join(f.Sync(), k.store.room(), k.stopped()) }
-	return &sinkFile{steadyWriter: steadyWriter{w: f, sync: sync}, file: f, sink: k}, nil
+	return &sinkFile{steadyWriter: steadyWriter{w: f, sync: sync, stepBytes: k.stepBytes}, file: f, sink: k}, nil
 }
 
 type sinkFile struct {
@@ -196,19 +198,23 @@ func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 //	A snapshot of 1 GiB lies in the kernel's memory when its file is fsynced. The log's next fsync, of 10 KiB, shares the disk and the file system's journal
 //	with it, and waits until all of it is written: 300 ms and more without a confirm, and on a slow disk the end of the process (LogWriteBound).
 type steadyWriter struct {
-	w       io.Writer
-	sync    func() error
-	pending int // bytes since the last sync
+	w         io.Writer
+	sync      func() error
+	stepBytes int // between two syncs
+	pending   int // bytes since the last sync
 }
 
 // steadyBytes is how much may wait for the disk: enough to keep it busy, and written in some milliseconds.
 const steadyBytes = 1 << 20
 
+// receivedBytes is the same for a snapshot that this node is sent: it writes no log meanwhile.
+const receivedBytes = 16 << 20
+
 func (s *steadyWriter) Write(b []byte) (written int, err error) {
 	for len(b) > 0 && err == nil {
-		n, failed := s.w.Write(b[:min(len(b), steadyBytes-s.pending)])
+		n, failed := s.w.Write(b[:min(len(b), s.stepBytes-s.pending)])
 		written, s.pending, b, err = written+n, s.pending+n, b[n:], failed
-		if err == nil && s.pending == steadyBytes {
+		if err == nil && s.pending == s.stepBytes {
 			s.pending, err = 0, s.sync()
 		}
 	}

@@ -18,7 +18,7 @@ func TestSnapshotReachesDiskSteadily(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	synced, most := 0, 0
-	w := steadyWriter{w: &out, sync: func() error {
+	w := steadyWriter{stepBytes: steadyBytes, w: &out, sync: func() error {
 		most, synced = max(most, out.Len()-synced), out.Len()
 		return nil
 	}}
@@ -41,7 +41,7 @@ func TestSnapshotReachesDiskSteadily(t *testing.T) {
 func TestFailedSyncFailsSnapshot(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("the disk is gone")
-	w := steadyWriter{w: &bytes.Buffer{}, sync: func() error { return broken }}
+	w := steadyWriter{stepBytes: steadyBytes, w: &bytes.Buffer{}, sync: func() error { return broken }}
 	if _, err := w.Write(make([]byte, 2*steadyBytes)); !errors.Is(err, broken) {
 		t.Errorf("error %v, want %v", err, broken)
 	}

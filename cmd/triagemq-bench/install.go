@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/bench"
@@ -58,12 +59,10 @@ func install(ctx context.Context, c *harness.Cluster, o options) error {
 	if err := p.measure("without the follower", func() error { return bench.Pass(run, o.duration) }); err != nil {
 		return err
 	}
-	if err := p.measure("a copy of its files", func() error { return copyBacklog(newcomer.DataDir) }); err != nil {
-		return err
-	}
 	if err := os.RemoveAll(newcomer.DataDir); err != nil {
 		return err
 	}
+	syscall.Sync() // the disk is done with the removal
 	err = p.measure("install", func() error {
 		if err := newcomer.Start(); err != nil {
 			return err
@@ -80,7 +79,11 @@ func install(ctx context.Context, c *harness.Cluster, o options) error {
 	if err == nil && after.Term != before.Term {
 		err = fmt.Errorf("an election disturbed the clients: term %d became %d", before.Term, after.Term)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	newcomer.Kill()
+	return p.measure("a copy of its files", func() error { return copyBacklog(newcomer.DataDir) }) // last: it holds up the disk
 }
 
 // copyBacklog copies the data files of a stopped node to the same disk, as dd with conv=fsync would: what an install is compared with.

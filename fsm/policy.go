@@ -235,6 +235,7 @@ func (s *State) policyChanged(v *vhost, old, successor *policy) {
 	if old != nil { // those that it governed were compared with all others
 		s.work += workPattern * len(queues) * v.policyCount()
 	}
+	s.work += workObject * len(queues)
 	s.reconfigureAll(sortBySerial(queues))
 	//fsm:unordered each is on its own
 	for _, x := range v.exchanges {

@@ -52,6 +52,7 @@ func (s *State) decideAll(ch *channel, commands []byte, routes bool) (publishes 
 
 func (o *outlook) decide(commands []byte) (publishes []admitted, r *refusal) {
 	s := o.state
+	publishes = make([]admitted, 0, countPublishes(commands)) // growing it would take five times the memory
 	var c scannedPublish
 	for rest := commands; len(rest) > 0; {
 		kind, ref, payload, after, err := command.DecodeHead(rest)
@@ -73,6 +74,15 @@ func (o *outlook) decide(commands []byte) (publishes []admitted, r *refusal) {
 		publishes = append(publishes, d.admitted)
 	}
 	return publishes, nil
+}
+
+func countPublishes(commands []byte) (n int) {
+	for one, rest, ok := command.Next(commands); ok; one, rest, ok = command.Next(rest) {
+		if command.KindOf(one) == command.KindPublish {
+			n++
+		}
+	}
+	return n
 }
 
 // settlingOf decodes an acknowledgement of a transaction.

@@ -76,6 +76,9 @@ func TestAnIncidentByKeyboard(t *testing.T) {
 // hasSince tells whether a message of the queue came after that time.
 func (p *person) hasSince(queue string, since time.Time) (has bool) {
 	p.t.Helper()
+	if time.Since(since) < 10*time.Millisecond { // a time to come is refused
+		return false
+	}
 	p.must(p.Run(p.ctx, fmt.Sprintf("fetch('api/queues/%%2F/%s/messages?since=%s').then(a => a.json()).then(a => a.messages.length > 0)", queue, since.UTC().Format(time.RFC3339)), &has))
 	return has
 }

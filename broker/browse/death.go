@@ -25,9 +25,14 @@ func says(failure, text string) bool {
 	if !strings.Contains(text, "#") {
 		return strings.Contains(failure, text)
 	}
-	for at := range len(failure) {
-		if beginsWith(failure[at:], text) {
+	for failure != "" {
+		if beginsWith(failure, text) {
 			return true
+		}
+		if text[0] == '#' && strings.Contains(digits, failure[:1]) {
+			failure = strings.TrimLeft(failure, digits) // its other digits would fail in the same way
+		} else {
+			failure = failure[1:]
 		}
 	}
 	return false

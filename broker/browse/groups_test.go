@@ -52,7 +52,7 @@ func TestGroups(t *testing.T) {
 
 func TestNumbersInAFilterAreMeant(t *testing.T) {
 	m := deadLetter("order #17: SMTP 550", 1, 1)
-	for text, want := range map[string]bool{"550": true, "421": false, "SMTP #": true, "##: SMTP 550": true, "#: SMTP 421": false, "#17": true, "550#": false} {
+	for text, want := range map[string]bool{"550": true, "421": false, "SMTP #": true, "##: SMTP 550": true, "#: SMTP 421": false, "#17": true, "550#": false, "#: SMTP #": true} {
 		if f := (&Filter{Death: Death{Failure: text}}); f.Matches(m, 0) != want {
 			t.Errorf("%q: want %v", text, want)
 		}

@@ -41,12 +41,18 @@ func (l *loader) block() (b Block, data []byte) {
 	return b, data
 }
 
+// chunks keeps their numbers. Vacant ones behind the last in use, which a drained backlog leaves, get no memory; so it is with pages.
 func (l *loader) chunks() {
 	c := &l.s.contents
-	for n := l.in.uvarint32(); n > 0 && l.in.err == nil; n-- {
+	count := l.in.uvarint32()
+	for number := uint32(0); number < count && l.in.err == nil; number++ {
 		b, data := l.block()
 		if data == nil {
+			continue
+		}
+		for len(c.chunks) < int(number) {
 			c.vacant = append(c.vacant, uint32(len(c.chunks)))
+			c.chunks = append(c.chunks, chunk{epoch: c.epoch})
 		}
 		c.chunks = append(c.chunks, chunk{data: data, used: uint32(len(data)), block: b, epoch: c.epoch})
 		c.mappedBytes += int64(len(data))
@@ -62,15 +68,14 @@ func loadPages[T any](l *loader, s *slab[T], records func(in *sectionReader, slo
 	var slots []uint32
 	for p := uint32(0); p < count && l.in.err == nil; p++ {
 		b, data := l.block()
-		switch {
-		case p == 0: // a new slab has it
-		case data == nil:
-			s.vacant = append(s.vacant, s.grow())
-		default:
-			s.openPage(s.grow())
-		}
 		if data == nil {
 			continue
+		}
+		for len(s.pages) < int(p) {
+			s.vacant = append(s.vacant, s.grow())
+		}
+		if p > 0 { // a new slab has the first
+			s.openPage(s.grow())
 		}
 		if !b.Matches(data) {
 			l.in.fail(fmt.Errorf("%w: %w: %d bytes at %d of file %d", ErrDamaged, ErrChanged, b.Bytes, b.Offset, b.File))

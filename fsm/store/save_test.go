@@ -119,6 +119,33 @@ func TestSaveCostsWhatHasChanged(t *testing.T) {
 	}
 }
 
+// TestLoadWithGaps: vacant pages and chunks between those in use are used again, and those behind the last are forgotten.
+func TestLoadWithGaps(t *testing.T) {
+	const count, kept = 6 * pageRecords, 3 * pageRecords
+	s := New(HeapChunks{})
+	for i, e := range pushNumbered(s, 0, count) {
+		if i != kept {
+			s.Queue(1).Remove(e)
+		}
+	}
+	var disk memoryFiles
+	stream := disk.offload(t, s)
+	loaded, err := Load(HeapChunks{}, disk.files, bytes.NewReader(stream))
+	if err != nil {
+		t.Fatal(err)
+	}
+	chunks := len(loaded.contents.chunks)
+	for _, s := range []*Store{s, loaded} {
+		pushNumbered(s, count, count+kept-pageRecords/2)
+	}
+	if err := loaded.Check(); err != nil || !bytes.Equal(encode(loaded), encode(s)) {
+		t.Errorf("the loaded store is another: %v", err)
+	}
+	if len(loaded.entries.pages) != 4 || len(loaded.contents.chunks) != chunks || chunks >= len(s.contents.chunks) {
+		t.Errorf("%d pages, want 4; %d chunks after the load, %d now, %d in the first", len(loaded.entries.pages), chunks, len(loaded.contents.chunks), len(s.contents.chunks))
+	}
+}
+
 // TestDamageIsNotDelivered, nor compacted, nor copied to another file; and another replica's copy mends it.
 func TestDamageIsNotDelivered(t *testing.T) {
 	s, other := New(HeapChunks{}), New(HeapChunks{})

@@ -285,13 +285,23 @@ func TestTagsAreUnique(t *testing.T) {
 	}
 }
 
-// FuzzRestore feeds streams with right checksums. Whatever is accepted must be sound, and be written again as it was read.
+// FuzzRestore feeds streams with right checksums. Whatever is accepted must be sound, and be written again as it was read. A stream that Save wrote has
+// its records in files, so that without any it can only be the empty store.
 func FuzzRestore(f *testing.F) {
 	f.Add(stream(encode(New(HeapChunks{}))))
 	f.Add(stream(encode(sampleStore(3))))
 	f.Add(stream(encode(sampleStore(12))))
+	savedHead := append([]byte(streamMagic), streamVersionSaved)
+	for _, vacant := range []uint64{0, 2, 20_000} {
+		blocks := append(binary.AppendUvarint(nil, vacant), make([]byte, vacant)...)
+		f.Add(appendDigest(slices.Concat(savedHead, blocks, blocks, blocks), Digest{}))
+	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		b := sections(in)
+		want := b
+		if bytes.HasPrefix(in, savedHead) {
+			want = encode(New(HeapChunks{}))
+		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		s, err := Restore(HeapChunks{}, bytes.NewReader(b))
@@ -308,7 +318,7 @@ func FuzzRestore(f *testing.F) {
 		if err := s.Check(); err != nil {
 			t.Fatal(err)
 		}
-		if got := encode(s); !bytes.Equal(got, b) {
+		if got := encode(s); !bytes.Equal(got, want) {
 			t.Fatalf("read\n%x, wrote\n%x", b, got)
 		}
 	})

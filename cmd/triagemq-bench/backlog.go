@@ -2,16 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/bench"
 	"github.com/triagemq/triagemq/testing/harness"
 )
-
-// rest is enough for the last messages to go to files.
-const rest = 8 * time.Second
 
 // backlog fills the queue, reports memory, stops and starts all nodes, and drains.
 func backlog(ctx context.Context, c *harness.Cluster, o options) error {
@@ -22,10 +18,10 @@ func backlog(ctx context.Context, c *harness.Cluster, o options) error {
 	var m bench.Meter
 	p := phases{meter: &m, nodes: c.Nodes}
 	fmt.Printf("%d messages of %d bytes\n", o.messages, o.bodyBytes)
-	if err := p.measure("fill", func() error { return fillMetered(ctx, c, o, &m) }); err != nil {
+	if err := p.measure("fill", func() error { return bench.Fill(ctx, &m, o.crowd(c.Nodes, queue, nil), o.messages) }); err != nil {
 		return err
 	}
-	if err := bench.Pass(ctx, rest); err != nil {
+	if err := bench.Pass(ctx, bench.Rest); err != nil {
 		return err
 	}
 	full, err := residents(c)
@@ -68,46 +64,16 @@ func residents(c *harness.Cluster) (out []int64, err error) {
 }
 
 func fill(ctx context.Context, c *harness.Cluster, o options) error {
-	return fillMetered(ctx, c, o, new(bench.Meter))
-}
-
-func fillMetered(ctx context.Context, c *harness.Cluster, o options, m *bench.Meter) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	left := make(chan time.Time)
-	o.consumers = 0
-	run, stop := bench.Start(ctx, m, o.crowd(c.Nodes, queue, left))
-	defer stop()
-	for range o.messages {
-		select {
-		case left <- time.Time{}:
-		case <-run.Done():
-			return context.Cause(run)
-		}
-	}
-	return harness.Poll(run, func() error {
-		if n, _ := m.Counts(); n < int64(o.messages) {
-			return fmt.Errorf("%d confirmed", n)
-		}
-		return nil
-	})
+	return bench.Fill(ctx, new(bench.Meter), o.crowd(c.Nodes, queue, nil), o.messages)
 }
 
 // drain takes everything back through one consumer.
 func drain(ctx context.Context, c *harness.Cluster, o options) error {
 	var m bench.Meter
-	o.publishers, o.consumers = 0, 1
+	o.consumers = 1
 	began := bench.Now()
-	run, stop := bench.Start(ctx, &m, o.crowd(c.Nodes, queue, nil))
-	defer stop()
-	err := harness.Poll(run, func() error {
-		if _, n := m.Counts(); n < int64(o.messages) {
-			return fmt.Errorf("%d of %d messages came back", n, o.messages)
-		}
-		return nil
-	})
-	if err != nil {
-		return errors.Join(err, context.Cause(run))
+	if err := bench.Drain(ctx, &m, o.crowd(c.Nodes, queue, nil), o.messages); err != nil {
+		return err
 	}
 	took := bench.Now() - began
 	fmt.Printf("first message %v after consuming began\n", (m.Figures().FirstAt - began).Round(time.Millisecond))

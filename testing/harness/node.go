@@ -248,8 +248,11 @@ func (n *Node) CPU() (time.Duration, error) {
 }
 
 // ResidentBytes is the memory of the present process that the system cannot drop: what is resident, less the pages of files.
-func (n *Node) ResidentBytes() (int64, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", n.PID()))
+func (n *Node) ResidentBytes() (int64, error) { return ResidentBytes(n.PID()) }
+
+// ResidentBytes is [Node.ResidentBytes] for any process.
+func ResidentBytes(pid int) (int64, error) {
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
 		return 0, err
 	}

@@ -28,6 +28,11 @@ type cluster interface {
 	client() bench.Client
 	// used is the processor time that the nodes have taken.
 	used() (time.Duration, error)
+	// resident is the memory that cannot be dropped, in bytes, of the node that has most.
+	resident() (int64, error)
+	// stop ends all nodes in order; start starts them with what they have written, and does not wait for them.
+	stop(context.Context) error
+	start(context.Context) error
 	close()
 }
 

@@ -33,12 +33,16 @@ func run(ctx context.Context, args []string) error {
 	duration := fs.Duration("duration", 10*time.Second, "how long to measure each workload, after 3 s of warm-up")
 	brokers := fs.String("brokers", "", "only those whose name this `expression` finds")
 	loads := fs.String("workloads", "", "only those whose name this `expression` finds")
+	backlog := fs.Int("backlog", 0, "instead of the workloads: fill a queue with so `many` messages, restart all nodes, and drain it")
 	doc := fs.String("update", "", "write table and plot into this `page`, where its markers are")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
 	if *rounds < 1 || *duration < time.Second {
 		return errors.New("want one round of a second at least")
+	}
+	if *backlog < 0 {
+		return errors.New("want a backlog of one message at least")
 	}
 	wanted, err1 := regexp.Compile(*brokers)
 	does, err2 := regexp.Compile(*loads)
@@ -58,6 +62,9 @@ func run(ctx context.Context, args []string) error {
 		if does.MatchString(w.name) {
 			r.workloads = append(r.workloads, w)
 		}
+	}
+	if *backlog > 0 {
+		r.workloads = []workload{backlogOf(*backlog)}
 	}
 	if len(r.brokers) == 0 || len(r.workloads) == 0 {
 		return errors.New("no broker or no workload has such a name")

@@ -61,8 +61,11 @@ func (b *natsJetStream) open(ctx context.Context, dir string) (cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &natsNodes{clients: ports[:3], processes: p}
-	if err := c.start(ctx, b, dir, ports[3:]); err != nil {
+	c := &natsNodes{of: b, dir: dir, clients: ports[:3], routes: ports[3:], processes: p}
+	if err = c.start(ctx); err == nil {
+		err = listens(ctx, loopback(c.clients[0]), loopback(c.clients[1]), loopback(c.clients[2]))
+	}
+	if err != nil {
 		err = fmt.Errorf("%w\n%s", err, p.tail())
 		c.close()
 		return nil, err
@@ -71,31 +74,33 @@ func (b *natsJetStream) open(ctx context.Context, dir string) (cluster, error) {
 }
 
 type natsNodes struct {
-	clients []int // ports
+	of              *natsJetStream
+	dir             string
+	clients, routes []int // ports
 	*processes
 }
 
-func (c *natsNodes) start(ctx context.Context, b *natsJetStream, dir string, routes []int) error {
+func (c *natsNodes) start(context.Context) error {
 	var others []string
-	for _, port := range routes {
+	for _, port := range c.routes {
 		others = append(others, "nats://"+loopback(port))
 	}
 	sync := ""
-	if b.fsync {
+	if c.of.fsync {
 		sync = "sync_interval: always"
 	}
 	for k, port := range c.clients {
-		file := filepath.Join(dir, fmt.Sprintf("n%d.conf", k+1))
+		file := filepath.Join(c.dir, fmt.Sprintf("n%d.conf", k+1))
 		text := fmt.Sprintf("server_name: n%d\nlisten: %q\njetstream { store_dir: %q\n%s }\ncluster { name: peers, listen: %q, routes: [%s] }\n",
-			k+1, loopback(port), filepath.Join(dir, fmt.Sprint("n", k+1)), sync, loopback(routes[k]), strings.Join(others, ", "))
+			k+1, loopback(port), filepath.Join(c.dir, fmt.Sprint("n", k+1)), sync, loopback(c.routes[k]), strings.Join(others, ", "))
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			return err
 		}
-		if err := c.processes.start(nil, b.binary, "--config", file); err != nil {
+		if err := c.spawn(nil, c.of.binary, "--config", file); err != nil {
 			return err
 		}
 	}
-	return listens(ctx, loopback(c.clients[0]), loopback(c.clients[1]), loopback(c.clients[2]))
+	return nil
 }
 
 // workers is the consumer that all clients of a queue share.
@@ -134,8 +139,6 @@ func (c *natsNodes) urls() (all []string) {
 }
 
 func (*natsNodes) client() bench.Client { return natsClient{} }
-
-func (c *natsNodes) used() (time.Duration, error) { return c.processes.used() }
 
 func dialNATS(url string) (*nats.Conn, jetstream.JetStream, error) {
 	conn, err := nats.Connect(url, nats.NoReconnect())
@@ -205,7 +208,15 @@ func (natsClient) Consume(ctx context.Context, url, queue string, prefetch int, 
 		return err
 	}
 	defer conn.Close()
-	consumer, err := js.Consumer(ctx, queue, workers)
+	var consumer jetstream.Consumer
+	for range 60 { // a stream without a leader does not answer: one long wait would count as time of the restart
+		asking, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		consumer, err = js.Consumer(asking, queue, workers)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
 	if err != nil {
 		return err
 	}

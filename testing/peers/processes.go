@@ -2,8 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // processes are servers that were started here, each the head of a session of its own.
@@ -25,7 +27,7 @@ func openProcesses(dir string) (*processes, error) {
 	return &processes{log: log}, err
 }
 
-func (p *processes) start(env []string, name string, args ...string) error {
+func (p *processes) spawn(env []string, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdout, cmd.Stderr = p.log, p.log
@@ -37,31 +39,42 @@ func (p *processes) start(env []string, name string, args ...string) error {
 	return nil
 }
 
-// used is the processor time, user and system, of all that runs in the sessions.
-func (p *processes) used() (time.Duration, error) {
-	stats, err := filepath.Glob("/proc/[0-9]*/stat")
-	if err != nil {
-		return 0, err
-	}
-	ticks := 0
-	for _, path := range stats {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			continue // it ended meanwhile
-		}
-		// After the name, in brackets: the state, the parent, the group and the session; user and system time are the 12th and 13th.
-		fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-		if len(fields) < 13 || !p.has(fields[3]) {
+// each visits all that runs in the sessions, with the fields of its stat that follow the name: the state, the parent, the group, the session and so on.
+func (p *processes) each(visit func(pid int, stat []string) error) error {
+	entries, err := os.ReadDir("/proc")
+	for _, e := range entries {
+		pid, notProcess := strconv.Atoi(e.Name())
+		if notProcess != nil {
 			continue
 		}
-		user, err1 := strconv.Atoi(fields[11])
-		system, err2 := strconv.Atoi(fields[12])
-		if err := errors.Join(err1, err2); err != nil {
-			return 0, fmt.Errorf("%s: %w", path, err)
+		text, _ := os.ReadFile(filepath.Join("/proc", e.Name(), "stat")) // nothing, where it ended meanwhile
+		if stat := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])); len(stat) >= 13 && p.has(stat[3]) {
+			err = errors.Join(err, visit(pid, stat))
 		}
-		ticks += user + system
 	}
-	return time.Duration(ticks) * (time.Second / 100), nil // Linux tells programs of 100 ticks a second, whatever its own clock does
+	return err
+}
+
+// used is the processor time, user and system, of all that runs in the sessions.
+func (p *processes) used() (time.Duration, error) {
+	ticks := 0
+	err := p.each(func(_ int, stat []string) error {
+		user, err1 := strconv.Atoi(stat[11])
+		system, err2 := strconv.Atoi(stat[12])
+		ticks += user + system
+		return errors.Join(err1, err2)
+	})
+	return time.Duration(ticks) * (time.Second / 100), err // Linux tells programs of 100 ticks a second, whatever its own clock does
+}
+
+// resident is the memory that cannot be dropped of the largest process.
+func (p *processes) resident() (most int64, err error) {
+	err = p.each(func(pid int, _ []string) error {
+		b, _ := harness.ResidentBytes(pid) // none, where it ended meanwhile
+		most = max(most, b)
+		return nil
+	})
+	return most, err
 }
 
 func (p *processes) has(session string) bool {
@@ -78,6 +91,20 @@ func (p *processes) tail() string {
 	text, _ := os.ReadFile(p.log.Name())
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	return strings.Join(lines[max(0, len(lines)-20):], "\n")
+}
+
+// stop asks the heads of all sessions to end, and waits for them; those that have not when ctx ends are killed.
+func (p *processes) stop(ctx context.Context) (err error) {
+	for _, cmd := range p.sessions {
+		err = errors.Join(err, cmd.Process.Signal(syscall.SIGTERM))
+	}
+	for _, cmd := range p.sessions {
+		ended := context.AfterFunc(ctx, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+		_ = cmd.Wait() // with which code is the server's own matter
+		ended()
+	}
+	p.sessions = nil
+	return errors.Join(err, ctx.Err())
 }
 
 // close ends the sessions, the last one first.

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -45,7 +44,10 @@ func (b *rabbitMQ) open(ctx context.Context, dir string) (cluster, error) {
 	for k := range 3 {
 		c.nodes = append(c.nodes, rabbitMQNode{fmt.Sprintf("n%d@localhost", k+1), ports[1+2*k], ports[2+2*k]})
 	}
-	if err := c.start(ctx); err != nil {
+	if err = c.start(ctx); err == nil {
+		err = c.awaitAll(ctx)
+	}
+	if err != nil {
 		err = fmt.Errorf("%w\n%s", err, p.tail())
 		c.close()
 		return nil, err
@@ -67,10 +69,10 @@ type rabbitMQNodes struct {
 }
 
 func (c *rabbitMQNodes) start(ctx context.Context) error {
-	if err := os.WriteFile(filepath.Join(c.dir, ".erlang.cookie"), []byte("COOKIE"), 0o400); err != nil {
+	if err := os.WriteFile(filepath.Join(c.dir, ".erlang.cookie"), []byte("COOKIE"), 0o600); err != nil {
 		return err
 	}
-	if err := c.processes.start(c.shared(), c.program("epmd"), "-address", "127.0.0.1"); err != nil {
+	if err := c.spawn(c.shared(), c.program("epmd"), "-address", "127.0.0.1"); err != nil {
 		return err
 	}
 	if err := listens(ctx, loopback(c.mapper)); err != nil { // or the first node starts one that outlives it
@@ -81,10 +83,15 @@ func (c *rabbitMQNodes) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := c.processes.start(env, filepath.Join(c.of.Home, "sbin", "rabbitmq-server")); err != nil {
+		if err := c.spawn(env, filepath.Join(c.of.Home, "sbin", "rabbitmq-server")); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// awaitAll waits until the nodes are one cluster.
+func (c *rabbitMQNodes) awaitAll(ctx context.Context) error {
 	for _, n := range c.nodes {
 		if err := listens(ctx, loopback(n.amqp)); err != nil {
 			return err
@@ -164,5 +171,3 @@ func (c *rabbitMQNodes) urls() (all []string) {
 }
 
 func (*rabbitMQNodes) client() bench.Client { return bench.AMQP091{} }
-
-func (c *rabbitMQNodes) used() (time.Duration, error) { return c.processes.used() }

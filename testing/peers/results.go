@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -52,8 +54,21 @@ var (
 	confirm99    = column{"publish to confirm, p99, ms", func(f figures) float64 { return f.confirm99 }, false}
 )
 
+var backlogColumns = []column{
+	{"filled, a second", func(f figures) float64 { return f.confirmed }, true},
+	confirm99,
+	{"a node's memory that can't be dropped, at most, MB", func(f figures) float64 { return f.memoryPeak }, true},
+	{"… at rest, MB", func(f figures) float64 { return f.memory }, true},
+	{"a node's disk, MB", func(f figures) float64 { return f.disk }, true},
+	{"start of all nodes to the first delivery, s", func(f figures) float64 { return f.restart }, true},
+	{"drained by one consumer, a second", func(f figures) float64 { return f.acked }, true},
+}
+
 // columns are what tells something of a workload. Where clients send as much as goes through, latency is the length of the queues.
 func (w workload) columns() []column {
+	if w.backlog > 0 {
+		return backlogColumns
+	}
 	if w.rate == 0 {
 		return []column{acknowledged, processor}
 	}
@@ -103,19 +118,33 @@ func (r *results) table() string {
 
 // number has two digits or more, thousands apart.
 func number(v float64) string {
-	switch {
-	case v < 100:
+	if v < 100 {
 		return fmt.Sprintf("%.1f", v)
-	case v < 1000:
-		return fmt.Sprintf("%.0f", v)
 	}
-	return fmt.Sprintf("%d,%03d", int(v)/1000, int(v)%1000)
+	return thousands(int(math.Round(v)))
 }
+
+func thousands(n int) string {
+	if n < 1000 {
+		return strconv.Itoa(n)
+	}
+	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
+}
+
+// backlog tells whether this is the series with a backlog, which has a table of its own.
+func (r *results) backlog() bool { return r.workloads[0].backlog > 0 }
 
 // method is the sentence above the table.
 func (r *results) method(commit string) string {
-	return fmt.Sprintf("At commit %s, %s, %d cores, load average %s before it began; the median of %d rounds of %v for each workload. In brackets what others take of ours.",
-		commit, time.Now().Format(time.DateOnly), runtime.NumCPU(), r.load, len(r.rounds), r.duration)
+	rounds := fmt.Sprintf("the median of %d rounds", len(r.rounds))
+	if len(r.rounds) == 1 {
+		rounds = "one round"
+	}
+	if !r.backlog() {
+		rounds += fmt.Sprintf(" of %v for each workload", r.duration)
+	}
+	return fmt.Sprintf("At commit %s, %s, %d cores, load average %s before it began; %s. In brackets what others take of ours.",
+		commit, time.Now().Format(time.DateOnly), runtime.NumCPU(), r.load, rounds)
 }
 
 func loadAverage() string {
@@ -126,8 +155,9 @@ func loadAverage() string {
 
 // What is written lies between these lines of the page.
 const (
-	begin = "<!-- peers: begin (make bench-peers UPDATE=1 writes it) -->\n"
-	end   = "<!-- peers: end -->"
+	begin        = "<!-- peers: begin (make bench-peers UPDATE=1 writes it) -->\n"
+	beginBacklog = "<!-- peers with a backlog: begin -->\n"
+	end          = "<!-- peers: end -->"
 )
 
 // update writes the table into a page, and the plot beside it.
@@ -136,7 +166,11 @@ func (r *results) update(page string) error {
 	if err != nil {
 		return err
 	}
-	before, rest, ok1 := strings.Cut(string(text), begin)
+	marker := begin
+	if r.backlog() {
+		marker = beginBacklog
+	}
+	before, rest, ok1 := strings.Cut(string(text), marker)
 	_, after, ok2 := strings.Cut(rest, end)
 	if !ok1 || !ok2 {
 		return errors.New(page + " lacks the markers of the table")
@@ -145,9 +179,12 @@ func (r *results) update(page string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(filepath.Dir(page), "images", "peers.svg"), []byte(r.plot()), 0o644); err != nil {
-		return err
+	body := r.method(strings.TrimSpace(string(commit))) + "\n\n"
+	if !r.backlog() {
+		if err := os.WriteFile(filepath.Join(filepath.Dir(page), "images", "peers.svg"), []byte(r.plot()), 0o644); err != nil {
+			return err
+		}
+		body += "![The same as bars](images/peers.svg)\n\n"
 	}
-	body := r.method(strings.TrimSpace(string(commit))) + "\n\n![The same as bars](images/peers.svg)\n\n" + r.table()
-	return os.WriteFile(page, []byte(before+begin+body+end+after), 0o644)
+	return os.WriteFile(page, []byte(before+marker+body+r.table()+end+after), 0o644)
 }

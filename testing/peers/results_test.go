@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -86,6 +87,36 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
+// TestUpdateWithABacklog leaves the other table and its plot alone.
+func TestUpdateWithABacklog(t *testing.T) {
+	page, other := filepath.Join(t.TempDir(), "page.md"), begin+"other\n"+end+"\n"
+	if err := os.WriteFile(page, []byte(other+beginBacklog+"old\n"+end), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r := &results{brokers: []broker{named("Ours"), named("Theirs")}, workloads: []workload{backlogOf(1_000_000)}, rounds: [][][]figures{{{{memory: 120}}, {{memory: 60}}}}}
+	if err := r.update(page); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(page)
+	for _, want := range []string{other + beginBacklog + "At commit", "; one round.", "**1,000,000 messages", "| … at rest, MB | 120 | 60.0 (0.5 ×) |"} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("no %q in the page (%v):\n%s", want, err, text)
+		}
+	}
+}
+
+// TestDiskCountsAFileOnce: our snapshots share theirs.
+func TestDiskCountsAFileOnce(t *testing.T) {
+	dir, content := t.TempDir(), make([]byte, 1<<20)
+	rand.Read(content)
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "a"), content, 0o600), os.Link(filepath.Join(dir, "a"), filepath.Join(dir, "b"))); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := diskBytes(dir); got>>20 != 1 || err != nil {
+		t.Errorf("%d bytes, %v; want a MiB", got, err)
+	}
+}
+
 // TestUsed has a shell's child burn time: it counts as the shell's, and what runs in other sessions does not.
 func TestUsed(t *testing.T) {
 	p, err := openProcesses(t.TempDir())
@@ -93,7 +124,7 @@ func TestUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.close()
-	if err := p.start(nil, "sh", "-c", "(while :; do :; done) & wait"); err != nil {
+	if err := p.spawn(nil, "sh", "-c", "(while :; do :; done) & wait"); err != nil {
 		t.Fatal(err)
 	}
 	for deadline := time.Now().Add(time.Minute); ; {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -56,6 +57,26 @@ func (c triageMQNodes) used() (total time.Duration, err error) {
 		total += d
 	}
 	return total, nil
+}
+
+func (c triageMQNodes) resident() (most int64, err error) {
+	for _, n := range c.Nodes {
+		b, err := n.ResidentBytes()
+		if err != nil {
+			return 0, err
+		}
+		most = max(most, b)
+	}
+	return most, nil
+}
+
+func (c triageMQNodes) stop(ctx context.Context) error { return c.Terminate(ctx) }
+
+func (c triageMQNodes) start(context.Context) (err error) {
+	for _, n := range c.Nodes {
+		err = errors.Join(err, n.Start())
+	}
+	return err
 }
 
 func (c triageMQNodes) close() { c.Cluster.Close() }

@@ -17,6 +17,8 @@ type workload struct {
 	window int // of each publisher; consumers prefetch 256
 	body   int // bytes
 	rate   int // messages a second in all; 0: as many as go through
+
+	backlog int // messages that are all published before the first is consumed; 0: both at once
 }
 
 // workloads, most telling first.
@@ -34,10 +36,15 @@ type figures struct {
 	cpu                  float64 // µs of all nodes for each message that was acknowledged
 	confirm50, confirm99 float64 // ms
 	end50, end99         float64 // ms from publish to delivery
+
+	memory, memoryPeak, disk float64 // MB of a node with a backlog
+	restart                  float64 // s from the start of all nodes to its first delivery
 }
 
+func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
+
 // run has new queues carry the workload.
-func (w workload) run(ctx context.Context, c cluster, prefix string, duration time.Duration) (figures, error) {
+func (w workload) run(ctx context.Context, c cluster, dir, prefix string, duration time.Duration) (figures, error) {
 	var queues []string
 	for k := range w.queues {
 		queues = append(queues, fmt.Sprintf("%s-%d", prefix, k))
@@ -45,14 +52,17 @@ func (w workload) run(ctx context.Context, c cluster, prefix string, duration ti
 	if err := c.declare(ctx, queues); err != nil {
 		return figures{}, err
 	}
+	crowd := bench.Crowd{Client: c.client(), URLs: c.urls(), Queues: queues, Publishers: w.each, Consumers: w.each, Prefetch: 256, Load: bench.Load{Window: w.window, BodyBytes: w.body}}
+	if w.backlog > 0 {
+		return runBacklog(ctx, c, dir, crowd, w.backlog)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	load := bench.Load{Window: w.window, BodyBytes: w.body}
 	if w.rate > 0 {
-		load.Pace = bench.Turns(ctx, w.rate)
+		crowd.Load.Pace = bench.Turns(ctx, w.rate)
 	}
 	var m bench.Meter
-	crowd, stop, err := bench.StartWarm(ctx, &m, bench.Crowd{Client: c.client(), URLs: c.urls(), Queues: queues, Publishers: w.each, Consumers: w.each, Prefetch: 256, Load: load})
+	working, stop, err := bench.StartWarm(ctx, &m, crowd)
 	if err != nil {
 		return figures{}, err
 	}
@@ -61,7 +71,7 @@ func (w workload) run(ctx context.Context, c cluster, prefix string, duration ti
 	if err != nil {
 		return figures{}, err
 	}
-	if err := bench.Pass(crowd, duration); err != nil {
+	if err := bench.Pass(working, duration); err != nil {
 		return figures{}, err
 	}
 	after, err := c.used()
@@ -72,7 +82,6 @@ func (w workload) run(ctx context.Context, c cluster, prefix string, duration ti
 	if f.Acked == 0 {
 		return figures{}, fmt.Errorf("%s: nothing was acknowledged", w.name)
 	}
-	milliseconds := func(d time.Duration) float64 { return d.Seconds() * 1000 }
 	return figures{
 		confirmed: float64(f.Confirmed) / duration.Seconds(), acked: float64(f.Acked) / duration.Seconds(),
 		cpu:       float64((after - before).Microseconds()) / float64(f.Acked),
@@ -95,12 +104,15 @@ func measure(ctx context.Context, b broker, chosen []workload, duration time.Dur
 	}
 	defer c.close()
 	for k, w := range chosen {
-		f, err := w.run(ctx, c, fmt.Sprint("bench-", k), duration)
+		f, err := w.run(ctx, c, dir, fmt.Sprint("bench-", k), duration)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b.name(), err)
 		}
-		fmt.Printf("%-22s %-50s %6.0f confirmed/s %6.0f acknowledged/s, %5.0f µs, confirm %.1f / %.1f ms, delivery %.1f / %.1f ms\n",
-			b.name(), w.name, f.confirmed, f.acked, f.cpu, f.confirm50, f.confirm99, f.end50, f.end99)
+		fmt.Printf("%s, %s: %s confirmed a second", b.name(), w.name, number(f.confirmed))
+		for _, c := range w.columns() {
+			fmt.Printf("; %s: %s", c.title, number(c.value(f)))
+		}
+		fmt.Println()
 		found = append(found, f)
 	}
 	return found, nil

@@ -55,6 +55,7 @@ type administered struct {
 const (
 	administerBound = 30 * time.Second
 	administerAgain = 200 * time.Millisecond
+	administerGrace = 2 * time.Second // for the answer of a leader that has a successor: a hand-over is answered only then
 	notNowPatience  = 5 * time.Second
 )
 
@@ -187,6 +188,8 @@ func (g *Group) askLeader(ctx context.Context, l replicated.Leadership, a admini
 	case l.Node == "" || l.Node == g.self:
 		return administered{}, ErrNoLeader
 	}
+	ctx, stop := g.beyondTenure(ctx, l.Node, administerGrace)
+	defer stop()
 	return g.askServer(ctx, l.Node, a)
 }
 

@@ -17,7 +17,21 @@ import (
 	"github.com/triagemq/triagemq/testing/ports"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(andProbes{m}) }
+
+// andProbes lets memberlist's last probes end: Shutdown does not interrupt one that waits for a node that is gone, for 8 s at most.
+type andProbes struct{ *testing.M }
+
+func (m andProbes) Run() int {
+	code := m.M.Run()
+	probes := goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
+	for began := time.Now(); time.Since(began) < patience; {
+		if goleak.Find() == nil || goleak.Find(probes) != nil { // each waits a while
+			break
+		}
+	}
+	return code
+}
 
 // patience is the bound of every wait; a test that needs it has failed.
 const patience = 30 * time.Second

@@ -128,3 +128,32 @@ func TestNobodyWaitsForTheLastLeader(t *testing.T) {
 		}
 	}
 }
+
+// TestOrderGoesToTheNextLeader: the one that was asked does not answer, and nothing else would end that call before the order's own time-out.
+func TestOrderGoesToTheNextLeader(t *testing.T) {
+	t.Parallel()
+	nets := map[string]*silentNet{}
+	c := newCluster(t, 3, func(cfg *Config) {
+		nets[cfg.NodeID] = &silentNet{held: make(chan struct{})}
+		cfg.Network = nets[cfg.NodeID]
+	}).start()
+	leader, g := c.leader(), c.follower().group
+	order := func() error { return g.RemoveServer(t.Context(), "nobody", false) }
+	if err := order(); !errors.Is(err, replicated.ErrNoSuchServer) { // leaves a connection open
+		t.Fatal(err)
+	}
+	t.Cleanup(nets[leader.name].silence())
+	ended := make(chan error, 1)
+	go func() { ended <- order() }()
+	select {
+	case <-nets[leader.name].held:
+	case err := <-ended: // an election came first
+		ended <- err
+	}
+	for tries := 0; tries < 10 && leader.group.readyReign() != nil; tries++ {
+		t.Log("handing over:", leader.group.TransferLeadership(t.Context()))
+	}
+	if err := <-ended; !errors.Is(err, replicated.ErrNoSuchServer) {
+		t.Errorf("no leader's answer: %v", err)
+	}
+}

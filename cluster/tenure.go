@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 )
@@ -40,4 +41,12 @@ func (g *Group) whileLeads(ctx context.Context, leader string) (context.Context,
 	}
 	stop := context.AfterFunc(t.lasts, end)
 	return ctx, func() { stop(); end() }
+}
+
+// beyondTenure is whileLeads, and lasts that much longer.
+func (g *Group) beyondTenure(ctx context.Context, leader string, grace time.Duration) (context.Context, context.CancelFunc) {
+	leads, end := g.whileLeads(ctx, leader)
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(leads, func() { time.AfterFunc(grace, cancel) })
+	return ctx, func() { stop(); end(); cancel() }
 }

@@ -9,3 +9,6 @@ func dropCached(int) error { return nil }
 
 // allocate has no equal elsewhere: there is no reserve.
 func allocate(int, int64) error { return errors.ErrUnsupported }
+
+// StartWriteback has no equal elsewhere: the disk begins at the next fsync.
+func StartWriteback(uintptr) {}

@@ -141,7 +141,11 @@ func (k *sink) create(path string) (io.WriteCloser, error) {
 		return nil, err
 	}
 	sync := func() error { return errors.Join(f.Sync(), k.store.room(), k.stopped()) }
-	return &sinkFile{steadyWriter: steadyWriter{w: f, sync: sync, stepBytes: k.stepBytes}, file: f, sink: k}, nil
+	var w io.Writer = f
+	if file, ok := f.(*os.File); ok && k.stepBytes > steadyBytes { // the disk works while the rest of a step arrives
+		w = &steadyWriter{w: f, sync: func() error { datadir.StartWriteback(file.Fd()); return nil }, stepBytes: steadyBytes}
+	}
+	return &sinkFile{steadyWriter: steadyWriter{w: w, sync: sync, stepBytes: k.stepBytes}, file: f, sink: k}, nil
 }
 
 type sinkFile struct {

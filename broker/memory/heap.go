@@ -71,7 +71,7 @@ func (h *Heap) Discount(recordBytes int64) {
 }
 
 func growthPercent(liveBytes, recordBytes int64) int {
-	return int(min(max(100*max(liveBytes-recordBytes, 2*heapSpareBytes)/max(liveBytes, 1), 10), 100))
+	return int(min(max(100*max(liveBytes-recordBytes, heapSpareBytes)/max(liveBytes, 1), 10), 100))
 }
 
 // heapLimit leaves the heap what the rest of the process does not use of the watermark. It is never so near to what is alive that collections follow on one

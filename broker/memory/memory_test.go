@@ -158,7 +158,7 @@ func TestHeapLimit(t *testing.T) {
 }
 
 func TestRecordsLeaveNoRoomForGarbage(t *testing.T) {
-	for _, c := range []struct{ liveMiB, recordsMiB, percent int64 }{{0, 0, 100}, {50, 0, 100}, {150, 100, 33}, {100, 120, 32}, {1000, 950, 10}} {
+	for _, c := range []struct{ liveMiB, recordsMiB, percent int64 }{{0, 0, 100}, {50, 0, 100}, {150, 100, 33}, {100, 120, 16}, {1000, 950, 10}} {
 		if got := growthPercent(c.liveMiB<<20, c.recordsMiB<<20); got != int(c.percent) {
 			t.Errorf("%+v: %d", c, got)
 		}

@@ -74,7 +74,11 @@ func (o *outlet) hold(reason string) {
 	defer o.p.release()
 	if held := reason != ""; held != o.held {
 		o.held = held
-		o.p.c.conf.Logger.Warn("client: the broker changed its mind about publishers", "addr", o.conn.addr, "held", held, "reason", reason)
+		text := "client: the broker lets publishers go on"
+		if held {
+			text = "client: the broker holds publishers"
+		}
+		o.p.c.conf.Logger.Warn(text, "addr", o.conn.addr, "held", held, "reason", reason)
 	}
 	o.p.pump()
 }

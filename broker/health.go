@@ -30,17 +30,19 @@ type WarningCode string
 
 // Warnings, the worst first.
 const (
-	WarnDiverged    WarningCode = "diverged"    // replicas hold different states
-	WarnStarting    WarningCode = "starting"    // the node that was asked does not know the cluster yet
-	WarnNoQuorum    WarningCode = "no_quorum"   // fewer voters answer than a majority
-	WarnNoLeader    WarningCode = "no_leader"   // writes stand still
-	WarnUnreachable WarningCode = "unreachable" // a node does not answer
-	WarnNoReserve   WarningCode = "no_reserve"  // one more voter lost and writes stop
-	WarnAlarm       WarningCode = "alarm"       // a node is short of memory or disk and has publishers held
-	WarnDamaged     WarningCode = "damaged"     // a node's disk has damaged waiting messages, and no other node gives it a copy
-	WarnBehind      WarningCode = "behind"      // a replica has much to catch up with
-	WarnClock       WarningCode = "clock"       // a node's wall clock is off
-	WarnName        WarningCode = "name_twice"  // two servers have one name: the older of them is to be removed
+	WarnDiverged    WarningCode = "diverged"      // replicas hold different states
+	WarnClaimed     WarningCode = "other_cluster" // the node that was asked has founded a broker of its own, and belongs to another
+	WarnStarting    WarningCode = "starting"      // the node that was asked does not know the cluster yet
+	WarnNoQuorum    WarningCode = "no_quorum"     // fewer voters answer than a majority
+	WarnNoLeader    WarningCode = "no_leader"     // writes stand still
+	WarnUnreachable WarningCode = "unreachable"   // a node does not answer
+	WarnNoReserve   WarningCode = "no_reserve"    // one more voter lost and writes stop
+	WarnAlarm       WarningCode = "alarm"         // a node is short of memory or disk and has publishers held
+	WarnDamaged     WarningCode = "damaged"       // a node's disk has damaged waiting messages, and no other node gives it a copy
+	WarnNoRoom      WarningCode = "no_room"       // a node's disk has no space for the snapshot that it needs to catch up
+	WarnBehind      WarningCode = "behind"        // a replica has much to catch up with
+	WarnClock       WarningCode = "clock"         // a node's wall clock is off
+	WarnName        WarningCode = "name_twice"    // two servers have one name: the older of them is to be removed
 )
 
 // Warning is one thing that an operator should look at.
@@ -116,6 +118,8 @@ func (c *ClusterStatus) warnOfCluster() {
 	switch {
 	case len(c.Nodes) == 0:
 		c.warn(WarnStarting, "", "%s does not know the members of its cluster yet: it starts, or waits for other servers (its log says so)", c.Asked)
+	case c.Nodes[0].ClaimedBy != "": // it is alone then
+		c.warn(WarnClaimed, c.Asked, "%s serves nobody: it founded a broker of its own on an empty data folder, and cluster %s has a member of its name at its address", c.Asked, c.Nodes[0].ClaimedBy)
 	case q.Reachable < q.Needed:
 		c.warn(WarnNoQuorum, "", "%d of %d voters answer %s, and it takes %d: nothing can be written until more are back", q.Reachable, q.Voters, c.Asked, q.Needed)
 	case c.Leader == "":
@@ -146,7 +150,9 @@ func (c *ClusterStatus) warnOfNode(s *NodeStatus) {
 	if s.DamagedMessages > 0 {
 		c.warn(WarnDamaged, s.ID, "the disk of %s has damaged %d of the waiting messages, and no node that answers has a copy", s.ID, s.DamagedMessages)
 	}
-	if s.Behind > behindEntries {
+	if s.NoRoom != "" {
+		c.warn(WarnNoRoom, s.ID, "%s cannot catch up: %s", s.ID, s.NoRoom)
+	} else if s.Behind > behindEntries {
 		c.warn(WarnBehind, s.ID, "%s is %d entries behind the leader", s.ID, s.Behind)
 	}
 	if off := time.Duration(s.ClockAheadMillis) * time.Millisecond; off > clockOff || off < -clockOff {

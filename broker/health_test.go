@@ -31,6 +31,8 @@ func TestWarnings(t *testing.T) {
 		"no leader":      {func(c *ClusterStatus) { c.Leader = "" }, []WarningCode{WarnNoLeader}, DigestsEqual, 1},
 		"memory":         {func(c *ClusterStatus) { c.Nodes[1].Alarms = []string{"memory"} }, []WarningCode{WarnAlarm}, DigestsEqual, 1},
 		"far behind":     {func(c *ClusterStatus) { c.Nodes[1].Behind = behindEntries + 1 }, []WarningCode{WarnBehind}, DigestsEqual, 1},
+		"no room":        {func(c *ClusterStatus) { c.Nodes[1].NoRoom = "3 MiB are free" }, []WarningCode{WarnNoRoom}, DigestsEqual, 1},
+		"claimed":        {func(c *ClusterStatus) { c.Nodes[0].ClaimedBy, c.Nodes, c.Leader = "c", c.Nodes[:1], "" }, []WarningCode{WarnClaimed}, DigestsEqual, 0},
 		"a little":       {func(c *ClusterStatus) { c.Nodes[1].Behind = 200 }, nil, DigestsEqual, 1},
 		"clock ahead":    {func(c *ClusterStatus) { c.Nodes[1].ClockAheadMillis = 3000 }, []WarningCode{WarnClock}, DigestsEqual, 1},
 		"clock behind":   {func(c *ClusterStatus) { c.Nodes[1].ClockAheadMillis = -3000 }, []WarningCode{WarnClock}, DigestsEqual, 1},

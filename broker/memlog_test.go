@@ -657,6 +657,8 @@ func (m *memNode) CommitIndex() uint64 {
 
 func (m *memNode) AskSnapshot() {}
 
+func (m *memNode) Trouble() replicated.Trouble { return replicated.Trouble{} }
+
 // FreshSnapshot makes one in memory.
 func (m *memNode) FreshSnapshot(_ context.Context, index uint64) (replicated.Snapshot, error) {
 	if applied := m.node.applied.get(); applied < index {

@@ -222,6 +222,7 @@ func (n *Node) View(f func(s *fsm.State)) { n.replica.view(f) }
 var (
 	errNotRunning = errors.New("the node is starting")
 	errNotOpen    = errors.New("this node accepts no clients now: it has no majority to talk to, or waits to be taken into its cluster")
+	errClaimed    = errors.New("this node has founded a broker of its own, and belongs to another cluster: triagemq doctor says what to do")
 	errNoUsers    = errors.New("the first user of the cluster is not made yet")
 	errNoLeader   = errors.New("no leader is known")
 )
@@ -234,7 +235,12 @@ func (n *Node) Ready() error {
 	if !n.isAttached() {
 		return errNotRunning
 	}
-	if n.phase() != phaseLive {
+	switch trouble := n.log.Trouble(); {
+	case trouble.ClaimedBy != "":
+		return errClaimed
+	case trouble.NoRoom != "":
+		return fmt.Errorf("this node cannot catch up: %s", trouble.NoRoom)
+	case n.phase() != phaseLive:
 		return errNotOpen
 	}
 	leadership, _ := n.log.Leadership()

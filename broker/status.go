@@ -62,6 +62,8 @@ type NodeStatus struct {
 	Alarms            []string      `json:"alarms"`                     // memory, disk: why it has publishers held everywhere
 	AlarmDetails      []AlarmDetail `json:"alarm_details,omitempty"`    // of these alarms; a node of an earlier version tells none
 	DamagedMessages   int64         `json:"damaged_messages,omitempty"` // on its disk, that it could not get from the others
+	ClaimedBy         string        `json:"claimed_by,omitempty"`       // see replicated.Trouble
+	NoRoom            string        `json:"no_room,omitempty"`          // likewise
 	ClockAheadMillis  int64         `json:"clock_ahead_ms"`             // of the median of the nodes that answer, give or take the time of a question
 	LastContactMillis *int64        `json:"last_contact_ms,omitempty"`  // since the leader had a sign of life of it; not for the leader, and not without one
 }
@@ -108,10 +110,11 @@ func (n *Node) Answer(_ context.Context, from string, request []byte) ([]byte, e
 
 // status is this node's word about itself.
 func (n *Node) status() NodeStatus {
+	trouble := n.log.Trouble()
 	s := NodeStatus{
 		ID: n.cfg.Name, State: "candidate", AMQP: n.cfg.AMQPAddr, HTTP: n.cfg.HTTPAddr, Peer: n.cfg.PeerAddr,
 		Server: n.self, Alarms: n.flow.ownAlarms().names(), AlarmDetails: n.alarmDetails(), AppliedIndex: n.applied.get(), Version: n.cfg.Version, Supported: feature.LevelMax,
-		DamagedMessages: n.damage.messages.Load(),
+		DamagedMessages: n.damage.messages.Load(), ClaimedBy: trouble.ClaimedBy, NoRoom: trouble.NoRoom,
 	}
 	switch leadership, _ := n.log.Leadership(); {
 	case leadership.Self:

@@ -82,6 +82,8 @@ type Group struct {
 	ended      chan struct{} // closed when Close has ended everything
 	endErr     error         // of that
 
+	refused atomic.Pointer[refusedInstall] // the last snapshot that a leader sent, if it was
+
 	mu          sync.Mutex // guards what follows
 	closing     bool
 	lead        replicated.Leadership

@@ -146,9 +146,11 @@ func (g *Group) roomForInstall(size int64) error {
 	free, err := g.free(g.dir.Path)
 	needed := size + int64(g.cfg.LogSegmentBytes)
 	if err != nil || free >= needed {
+		g.refused.Store(nil)
 		return nil
 	}
 	short := &noRoom{free: free, needed: needed}
+	g.refused.Store(&refusedInstall{short, g.fsm.applied.Load()})
 	if g.warned.Over("install") {
 		g.log.Warn("this node is behind, and cannot take the leader's snapshot until the disk has room for it", "cause", short)
 	}

@@ -117,11 +117,16 @@ func TestInstallNeedsRoom(t *testing.T) {
 	g.dir = datadir.StandIn("", datadir.Identity{})
 	free := int64(1000)
 	g.free = func(string) (int64, error) { return free, nil }
-	if err := g.roomForInstall(937); !errors.Is(err, guard.ErrInstallNoRoom) {
-		t.Errorf("a snapshot that leaves no room: %v", err)
-	}
-	if err := g.roomForInstall(936); err != nil {
-		t.Error(err)
+	for name, end := range map[string]func() error{
+		"a snapshot that fits": func() error { return g.roomForInstall(936) },
+		"another leader's log": func() error { g.fsm.applied.Add(1); return nil },
+	} {
+		if err := g.roomForInstall(937); !errors.Is(err, guard.ErrInstallNoRoom) || g.Trouble().NoRoom == "" {
+			t.Errorf("a snapshot that leaves no room: %v, %+v", err, g.Trouble())
+		}
+		if err := end(); err != nil || g.Trouble().NoRoom != "" {
+			t.Errorf("after %s: %v, %+v", name, err, g.Trouble())
+		}
 	}
 }
 

@@ -113,6 +113,7 @@ func (*log) Post(context.Context, string, []byte) error           { return errAl
 func (l *log) Members() []replicated.Member                       { return []replicated.Member{l.member} }
 func (*log) Gone(context.Context, string) bool                    { return false }
 func (*log) LastHeard(string) time.Time                           { return time.Now() }
+func (*log) Trouble() replicated.Trouble                          { return replicated.Trouble{} }
 func (*log) AskSnapshot()                                         {}
 func (*log) NextBoot() (uint64, error)                            { return 1, nil }
 func (*log) TransferLeadership(context.Context) error             { return nil }

@@ -35,6 +35,8 @@ type Log interface {
 	AskSnapshot()
 	// NextBoot draws a boot number, fsynced.
 	NextBoot() (uint64, error)
+	// Trouble is what keeps this node from serving until an operator acts.
+	Trouble() Trouble
 
 	Peers
 	Membership
@@ -56,6 +58,12 @@ type Leadership struct {
 	Node string // "" = none known
 	Term uint64
 	Self bool // this node leads and may propose
+}
+
+// Trouble is zero where there is none.
+type Trouble struct {
+	ClaimedBy string // the cluster that has a member of this node's name and address, where the node has founded one of its own on an empty folder
+	NoRoom    string // free and needed space, where it has refused the leader's snapshot for that
 }
 
 // Snapshot is a snapshot on this node's disk, verified and open for reading. It may be replaced meanwhile: its files stay readable until Close.

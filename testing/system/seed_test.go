@@ -55,12 +55,13 @@ func TestSeedLosesItsDisk(t *testing.T) {
 	}
 	check(t, c.AwaitReady(within(t, time.Minute), c.Nodes[1:]...))
 	check(t, harness.Poll(within(t, 30*time.Second), func() error {
-		if seed.Ready(t.Context()) == nil {
-			return errors.New("two brokers serve clients")
+		if err := seed.Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {
+			return errors.Join(errors.New("the second broker has not yielded"), err)
 		}
 		return nil
 	}))
 	triagemq(t, 4, "WARNING other_cluster: http://"+seed.HTTP, "cluster", "status", "--url", all)
+	triagemq(t, 4, "WARNING other_cluster: "+seed.Name+" serves nobody", "cluster", "status", "--url", "http://"+seed.HTTP)
 
 	check(t, seed.ForgetDisk())
 	check(t, seed.Start())

@@ -199,3 +199,5 @@ func dial(t testing.TB, s *Server) net.Conn {
 }
 
 func (l *memoryLog) AskSnapshot() {}
+
+func (l *memoryLog) Trouble() replicated.Trouble { return replicated.Trouble{} }

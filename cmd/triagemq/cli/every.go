@@ -78,7 +78,7 @@ func (a *clusterAnswer) objections(o opinion) []warning {
 	case len(a.Nodes) > 0 && len(o.answer.Nodes) > 0 && !slices.ContainsFunc(o.answer.Nodes, func(m memberAnswer) bool { return a.has(m.Server) }):
 		return []warning{{
 			Code: "other_cluster", Node: o.url, Text: fmt.Sprintf("%s (%s) is not in the cluster of %s", o.url, o.answer.Asked, a.Asked),
-			Means: "clients that it serves see other queues and messages", Do: "check the address; where the node has lost its disk, stop it, empty its data folder and start it with --join",
+			Means: "clients that it serves see other queues and messages", Do: "check the address; where the node has lost its disk, stop it, move its data folder away and start it with --join",
 		}}
 	}
 	return o.answer.Warnings

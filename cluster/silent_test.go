@@ -76,14 +76,20 @@ func (c silentConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+// startOnSilentNets starts three nodes, and returns the network of each by its name.
+func startOnSilentNets(t *testing.T) (*testCluster, map[string]*silentNet) {
+	t.Helper()
+	nets := map[string]*silentNet{}
+	return newCluster(t, 3, func(cfg *Config) {
+		nets[cfg.NodeID] = &silentNet{held: make(chan struct{})}
+		cfg.Network = nets[cfg.NodeID]
+	}).start(), nets
+}
+
 // TestReadsBesideASilentFollower: reads go on with the other one, and the silent one costs a few connections, however many reads there are.
 func TestReadsBesideASilentFollower(t *testing.T) {
 	t.Parallel()
-	nets := map[string]*silentNet{}
-	c := newCluster(t, 3, func(cfg *Config) {
-		nets[cfg.NodeID] = new(silentNet)
-		cfg.Network = nets[cfg.NodeID]
-	}).start()
+	c, nets := startOnSilentNets(t)
 	leader, silent := c.leader(), c.follower()
 	end := nets[silent.name].silence()
 	t.Cleanup(end)
@@ -103,11 +109,7 @@ func TestReadsBesideASilentFollower(t *testing.T) {
 // TestNobodyWaitsForTheLastLeader: what a leader does not answer ends when the next one is known, not by its time-out.
 func TestNobodyWaitsForTheLastLeader(t *testing.T) {
 	t.Parallel()
-	nets := map[string]*silentNet{}
-	c := newCluster(t, 3, func(cfg *Config) {
-		nets[cfg.NodeID] = &silentNet{held: make(chan struct{})}
-		cfg.Network = nets[cfg.NodeID]
-	}).start()
+	c, nets := startOnSilentNets(t)
 	leader, g := c.leader(), c.follower().group
 	awaitLeadership(t, g, func(l replicated.Leadership) bool { return l.Node == leader.group.self })
 	t.Cleanup(nets[leader.name].silence())
@@ -132,11 +134,7 @@ func TestNobodyWaitsForTheLastLeader(t *testing.T) {
 // TestOrderGoesToTheNextLeader: the one that was asked does not answer, and nothing else would end that call before the order's own time-out.
 func TestOrderGoesToTheNextLeader(t *testing.T) {
 	t.Parallel()
-	nets := map[string]*silentNet{}
-	c := newCluster(t, 3, func(cfg *Config) {
-		nets[cfg.NodeID] = &silentNet{held: make(chan struct{})}
-		cfg.Network = nets[cfg.NodeID]
-	}).start()
+	c, nets := startOnSilentNets(t)
 	leader, g := c.leader(), c.follower().group
 	order := func() error { return g.RemoveServer(t.Context(), "nobody", false) }
 	if err := order(); !errors.Is(err, replicated.ErrNoSuchServer) { // leaves a connection open

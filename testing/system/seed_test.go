@@ -58,6 +58,9 @@ func TestSeedLosesItsDisk(t *testing.T) {
 		if err := seed.Ready(t.Context()); err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {
 			return errors.Join(errors.New("the second broker has not yielded"), err)
 		}
+		if status, err := seed.Status(t.Context()); err != nil || status.Leader != "" {
+			return errors.Join(errors.New("two brokers serve clients"), err)
+		}
 		return nil
 	}))
 	triagemq(t, 4, "WARNING other_cluster: http://"+seed.HTTP, "cluster", "status", "--url", all)

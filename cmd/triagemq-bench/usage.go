@@ -1,14 +1,23 @@
 package main
 
 import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// usage is the CPU time of the nodes and of this process.
-type usage struct{ nodes, client time.Duration }
+// usage is what the nodes and this process have taken so far.
+type usage struct {
+	nodes, client time.Duration // of the processors
+	switches      int64         // of context, in the nodes
+}
 
 func readUsage(c *harness.Cluster) (u usage, err error) {
 	for _, n := range c.Nodes {
@@ -17,6 +26,7 @@ func readUsage(c *harness.Cluster) (u usage, err error) {
 			return u, err
 		}
 		u.nodes += d
+		u.switches += contextSwitches(n.PID())
 	}
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
@@ -24,4 +34,28 @@ func readUsage(c *harness.Cluster) (u usage, err error) {
 	}
 	u.client = time.Duration(r.Utime.Nano() + r.Stime.Nano())
 	return u, nil
+}
+
+// contextSwitches is how often the threads of a process have left a processor. A thread that has ended is not counted.
+func contextSwitches(pid int) (sum int64) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is sound
+	for _, path := range threads {
+		status, _ := os.ReadFile(path)
+		for line := range strings.Lines(string(status)) {
+			if _, count, ok := strings.Cut(line, "_ctxt_switches:"); ok {
+				n, _ := strconv.ParseInt(strings.TrimSpace(count), 10, 64)
+				sum += n
+			}
+		}
+	}
+	return sum
+}
+
+// lastEntry is the index up to which the log is applied.
+func lastEntry(ctx context.Context, c *harness.Cluster) (index uint64, err error) {
+	status, err := c.Nodes[0].Status(ctx)
+	for _, n := range status.Nodes {
+		index = max(index, n.Applied)
+	}
+	return index, err
 }

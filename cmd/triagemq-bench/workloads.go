@@ -38,10 +38,15 @@ func measure(ctx context.Context, c *harness.Cluster, o options, rate int) (err 
 		return err
 	}
 	defer stop()
+	first, err := lastEntry(ctx, c)
+	if err != nil {
+		return err
+	}
 	before, err := readUsage(c)
 	if err != nil {
 		return err
 	}
+	m.Reset()
 	if err := bench.Pass(run, o.duration); err != nil {
 		return err
 	}
@@ -50,11 +55,16 @@ func measure(ctx context.Context, c *harness.Cluster, o options, rate int) (err 
 		return err
 	}
 	f := m.Figures()
+	last, err := lastEntry(ctx, c)
+	if err != nil {
+		return err
+	}
 	fmt.Printf("confirmed %.0f/s, acknowledged %.0f/s, %d-byte bodies\n", float64(f.Confirmed)/o.duration.Seconds(), float64(f.Acked)/o.duration.Seconds(), o.bodyBytes)
 	each := func(d time.Duration) float64 {
 		return float64(d.Microseconds()) / float64(cmp.Or(f.Acked, f.Confirmed, 1))
 	}
 	fmt.Printf("CPU per message: nodes %.1f µs (all three), client %.1f µs\n", each(after.nodes-before.nodes), each(after.client-before.client))
+	fmt.Printf("a second: %.0f log entries, %.0f context switches of the nodes\n", float64(last-first)/o.duration.Seconds(), float64(after.switches-before.switches)/o.duration.Seconds())
 	f.Print(os.Stdout)
 	return nil
 }

@@ -50,10 +50,10 @@ func server(in *cli.Invocation) error {
 	if err != nil {
 		return wrongFlags(in, err)
 	}
+	relaxTimers()
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	endWithDev(os.Getenv(devLockVariable))
-	relaxTimers()
 	n, err := node.Open(cfg)
 	if errors.Is(err, datadir.ErrDeparted) {
 		return &cli.Error{Code: exitDeparted, Err: err}

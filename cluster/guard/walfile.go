@@ -52,14 +52,8 @@ func (f shortReader) ReadAt(p []byte, at int64) (int, error) { return readFrame(
 // shortWriter reads ahead until it is written to: raft-wal walks through a tail when it opens it, on one goroutine, and nobody else has the file yet.
 type shortWriter struct {
 	types.WritableFile
-	uncached int64 // up to where the kernel was told to forget
-
 	ahead atomic.Pointer[headers] // nil: no more
 }
-
-// walUncache is how much of the log is left in the kernel's memory. Recent entries are in entryCache, and older ones are hardly ever read: a gigabyte of them would push out
-// the messages that wait, and each write would need pages that no cache of the processor has.
-const walUncache = 1 << 20
 
 func (f *shortWriter) ReadAt(p []byte, at int64) (int, error) {
 	if h := f.ahead.Load(); h != nil && len(p) == walFrameHeader {
@@ -70,10 +64,6 @@ func (f *shortWriter) ReadAt(p []byte, at int64) (int, error) {
 
 func (f *shortWriter) WriteAt(p []byte, at int64) (int, error) {
 	f.ahead.Store(nil)
-	if behind := at - at%walUncache; behind > f.uncached {
-		f.uncached = behind
-		uncache(f.WritableFile, behind)
-	}
 	return f.WritableFile.WriteAt(p, at)
 }
 

@@ -31,6 +31,7 @@ type Usage struct {
 	before  int64      // size of the state at the last snapshot
 	total   int64      // bytes applied in this process
 	samples []usageSample
+	rest    time.Time // until then the last snapshot is too young for the next, see restingLocked
 }
 
 type usageSample struct {
@@ -54,6 +55,8 @@ const (
 	sampleInterval = time.Second
 
 	backlogPatience = 60 // times the trailing time
+	restPart        = 10 // of the trailing time
+	restThresholds  = 4
 )
 
 // Add counts an applied entry. liveBytes is asked about once per sampleBytes, on the apply goroutine.
@@ -66,7 +69,7 @@ func (u *Usage) Add(index uint64, size int, now time.Time, liveBytes func() int6
 		u.samples = append(u.samples, usageSample{index, u.total, now})
 		u.forgetLocked(now)
 	}
-	if u.since <= u.threshold {
+	if u.since <= u.threshold || u.restingLocked(now) {
 		return
 	}
 	if u.live == 0 || u.since-u.asked >= sampleBytes {
@@ -75,6 +78,11 @@ func (u *Usage) Add(index uint64, size int, now time.Time, liveBytes func() int6
 	if u.since > u.live {
 		u.signal()
 	}
+}
+
+// restingLocked keeps a flood from having a snapshot every second: each costs by the queues and connections that there are, and would free none of that log.
+func (u *Usage) restingLocked(now time.Time) bool {
+	return now.Before(u.rest) && u.since <= min(restThresholds*u.threshold, u.trailingBytes) && !u.Tight.Load()
 }
 
 func (u *Usage) signal() {
@@ -113,6 +121,9 @@ func (u *Usage) Frozen(liveBytes int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.since, u.asked, u.live, u.forced, u.before = 0, 0, 0, false, liveBytes
+	if n := len(u.samples); n > 0 {
+		u.rest = u.samples[n-1].at.Add(u.trailingTime / restPart)
+	}
 }
 
 // NotFrozen takes frozen back when the snapshot came to nothing.

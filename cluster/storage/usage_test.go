@@ -76,3 +76,30 @@ func TestLogIsKeptLongerBesideABacklog(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotsOfAFloodAreApart(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		mibPerSecond time.Duration
+		trailingMiB  int64
+		tight        bool
+		wantMiB      int
+	}{
+		"little traffic":       {2, 1024, false, 65},
+		"a flood":              {20, 1024, false, 120},
+		"a greater one":        {100, 1024, false, 257},
+		"a short trailing log": {100, 1, false, 65},
+		"a disk nearly full":   {100, 1024, true, 65},
+	} {
+		u, now, mib := NewUsage(64<<20, c.trailingMiB<<20, time.Minute), time.Unix(0, 0), 0
+		u.Tight.Store(c.tight)
+		u.Add(1, 1, now, nil)
+		for u.Frozen(0); len(u.due) == 0; mib++ {
+			now = now.Add(time.Second / c.mibPerSecond)
+			u.Add(uint64(2+mib), 1<<20-entryCost, now, func() int64 { return 0 })
+		}
+		if mib != c.wantMiB {
+			t.Errorf("%s: the next is due after %d MiB, want %d", name, mib, c.wantMiB)
+		}
+	}
+}

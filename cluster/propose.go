@@ -17,15 +17,8 @@ func (it item) free(g *Group) {
 	}
 }
 
-// An entry costs about 300 µs of CPU on three nodes whatever it holds, so few and well-filled ones are everything under load, and none may wait when idle.
-const (
-	queueBytesMax = 8 << 20   // of items that are admitted and not yet proposed; one item may exceed it alone
-	entryBytes    = 256 << 10 // of items joined into an entry; a larger item goes alone
-	joinEnough    = 64 << 10  // a batch of this size is proposed at once
-	joinWait      = time.Millisecond
-	busyFor       = 12 * time.Millisecond // how long the last entry tells anything about the next: beyond the next read of steady clients
-	busyItems     = 3                     // in an entry; a lone publisher and its consumer make two
-)
+// queueBytesMax bounds the items that are admitted and not yet proposed; one item may exceed it alone.
+const queueBytesMax = 8 << 20
 
 // admit puts an item into the queue, and waits while there is no room: nothing is ever dropped from it while the reign lasts. in is nil for this node's own
 // duties.
@@ -43,7 +36,7 @@ func (r *reign) admit(done <-chan struct{}, in *intake, it item) error {
 		case len(r.queue) == 0 || r.bytes+size <= queueBytesMax:
 			before := r.bytes
 			r.queue, r.bytes = append(r.queue, it), before+size
-			signal := len(r.queue) == 1 || before < joinEnough && r.bytes >= joinEnough
+			signal := len(r.queue) == 1 || endsWaiting(before, r.bytes)
 			r.mu.Unlock()
 			if signal {
 				r.signal()
@@ -69,7 +62,7 @@ func (r *reign) signal() {
 }
 
 // take removes the items of the next entry from the queue.
-func (r *reign) take(batch []item) []item {
+func (r *reign) take(batch []item, entryBytes int) []item {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n, bytes := 0, 0
@@ -121,24 +114,26 @@ func (r *reign) propose() error {
 // proposer is propose's memory.
 type proposer struct {
 	*reign
-	timer *time.Timer
-	batch []item
-	data  [][]byte
-	busy  time.Time // until then more is likely to come at once
+	timer   *time.Timer
+	batch   []item
+	data    [][]byte
+	joining joining
 }
 
-// join waits under load, at most joinWait, for more items to share the entry. Under load is: several items came while the last entry was in flight, or it
-// was well filled. The timer is precise enough there; in an idle process it would take a whole millisecond too long, and is not used.
+// join waits under load for more items to share the entry.
 func (p *proposer) join() {
-	if items, bytes := p.waiting(); items == 0 || bytes >= joinEnough || time.Now().After(p.busy) {
+	_, bytes := p.waiting()
+	began := time.Now()
+	wait := p.joining.wait(began, bytes)
+	if wait == 0 {
 		return
 	}
-	p.timer.Reset(joinWait)
+	p.timer.Reset(wait)
 	defer p.timer.Stop()
 	for {
 		select {
 		case <-p.wake:
-			if _, bytes := p.waiting(); bytes >= joinEnough {
+			if _, bytes := p.waiting(); p.joining.wait(began, bytes) == 0 {
 				return
 			}
 		case <-p.timer.C:
@@ -151,7 +146,7 @@ func (p *proposer) join() {
 
 // next proposes one entry and waits until it has been applied here. It returns how many items it held.
 func (p *proposer) next() (int, error) {
-	p.batch = p.take(p.batch)
+	p.batch = p.take(p.batch, p.joining.entryBytes())
 	if len(p.batch) == 0 {
 		return 0, nil
 	}
@@ -168,6 +163,7 @@ func (p *proposer) next() (int, error) {
 	}
 	clear(p.batch)
 	clear(p.data)
+	began := time.Now()
 	future := p.raft.Apply(entry, 0)
 	if err := future.Error(); err != nil {
 		return 0, err
@@ -175,11 +171,10 @@ func (p *proposer) next() (int, error) {
 	if term, _ := future.Response().(uint64); term != p.term {
 		return 0, errOtherTerm
 	}
-	items, _ := p.waiting()
-	if items >= 2 || bytes >= joinEnough || len(p.batch) >= busyItems {
-		p.busy = time.Now().Add(busyFor)
-	}
-	if items == 0 { // else the next entry carries the commit index within a millisecond
+	now := time.Now()
+	items, waitingBytes := p.waiting()
+	p.joining.applied(now, proposal{items: len(p.batch), bytes: bytes, took: now.Sub(began), behind: items})
+	if items == 0 || p.joining.wait(now, waitingBytes) > joinWait { // else the next entry carries the commit index within a millisecond
 		p.notify(future.Index())
 	}
 	return len(p.batch), nil

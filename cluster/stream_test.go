@@ -115,7 +115,7 @@ func TestFlowControl(t *testing.T) {
 	before := heard()
 	follower.until("beacons of a leader that does not read", func() bool { return heard() >= before+int(silenceMax/beaconInterval)+2 })
 	// One entry is in flight; what is on its way is bounded by the queue, the window and the item that Send holds.
-	if n := sent.Load(); n > queueBytesMax+windowBytes+entryBytes+2*size {
+	if n := sent.Load(); n > queueBytesMax+windowBytes+entryBytesMin+2*size {
 		t.Errorf("%d bytes were sent to a leader that does not read", n)
 	}
 	select {

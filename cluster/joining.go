@@ -1,0 +1,79 @@
+package cluster
+
+import "time"
+
+// An entry costs three nodes as much as fifty messages in it, so few and well-filled ones are everything under load, and none may wait when idle. What the last entries
+// were like decides how long items wait for more:
+//
+//	idle     not at all
+//	busy     joinWait, unless they are worth an entry
+//	flooded  as long as an entry takes, joinWaitMax at most: clients have so much under way that they are at work meanwhile
+const (
+	joinWait    = time.Millisecond
+	joinWaitMax = 4 * time.Millisecond
+	joinWorth   = 64 << 10
+	joinEnough  = 512 << 10 // never waits
+
+	busyItems = 3                     // in an entry; a lone publisher and its consumer make two
+	busyFor   = 12 * time.Millisecond // beyond the next read of steady clients
+
+	floodItems = 8 // in an entry, with more behind it
+	floodBytes = 16 << 10
+	floodFor   = 50 * time.Millisecond
+)
+
+// Items are joined up to a size that grows while large entries are quick. A thin link, a slow disk or costly commands keep it at its least. A larger item goes alone.
+const (
+	entryBytesMin = 256 << 10
+	entryBytesMax = 1 << 20
+	entryQuick    = 20 * time.Millisecond
+)
+
+// joining decides when the next entry is proposed, and how large it may be. It is the proposer's; the zero value is ready.
+type joining struct {
+	busyEnd, floodEnd time.Time
+	floodWait         time.Duration
+	grownBytes        int
+}
+
+// proposal is an entry that has been applied.
+type proposal struct {
+	items, bytes int
+	took         time.Duration
+	behind       int // items that wait
+}
+
+func (j *joining) applied(now time.Time, p proposal) {
+	if p.behind >= 2 || p.bytes >= joinWorth || p.items >= busyItems {
+		j.busyEnd = now.Add(busyFor)
+	}
+	if p.behind > 0 && p.items >= floodItems && p.bytes >= floodBytes {
+		j.floodEnd, j.floodWait = now.Add(floodFor), min(max(p.took, joinWait), joinWaitMax)
+	}
+	switch {
+	case p.took <= entryQuick:
+		j.grownBytes = max(j.grownBytes, 2*p.bytes)
+	case p.took > 2*entryQuick:
+		j.grownBytes = 0
+	}
+}
+
+// wait is for how long items of so many bytes wait for more.
+func (j *joining) wait(now time.Time, bytes int64) time.Duration {
+	switch {
+	case bytes == 0 || bytes >= int64(min(joinEnough, j.entryBytes())):
+		return 0
+	case now.Before(j.floodEnd):
+		return j.floodWait
+	case now.Before(j.busyEnd) && bytes < joinWorth:
+		return joinWait
+	}
+	return 0
+}
+
+func (j *joining) entryBytes() int { return min(max(j.grownBytes, entryBytesMin), entryBytesMax) }
+
+// endsWaiting tells whether what waits has grown past a size at which the proposer is woken to ask again.
+func endsWaiting(beforeBytes, afterBytes int64) bool {
+	return beforeBytes < joinWorth && afterBytes >= joinWorth || beforeBytes < joinEnough && afterBytes >= joinEnough
+}

@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+func TestWhatWaitsForMore(t *testing.T) {
+	const ms = time.Millisecond
+	flood := proposal{items: 12, bytes: 300 << 10, took: 3 * ms, behind: 2}
+	for name, c := range map[string]struct {
+		last       proposal
+		ago        time.Duration
+		waitingKiB int64
+		want       time.Duration
+	}{
+		"a lone publisher and its consumer": {proposal{items: 2, bytes: 2000, took: 9 * ms, behind: 1}, 0, 1, 0},
+		"large messages, one at a time":     {proposal{items: 1, bytes: 100 << 10, took: 3 * ms}, 0, 100, 0},
+		"some clients":                      {proposal{items: 4, bytes: 8000, took: 3 * ms, behind: 1}, 0, 1, ms},
+		"many with little under way":        {proposal{items: 12, bytes: 8000, took: 3 * ms, behind: 1}, 0, 1, ms},
+		"all that there was":                {proposal{items: 12, bytes: 30_000, took: 3 * ms}, 8 * ms, 1, ms},
+		"a flood":                           {flood, 0, 100, 3 * ms},
+		"a flood and a slow disk":           {proposal{items: 12, bytes: 300 << 10, took: 15 * ms, behind: 2}, 0, 100, 4 * ms},
+		"enough for an entry":               {flood, 0, 512, 0},
+		"nothing":                           {flood, 0, 0, 0},
+		"after a flood":                     {flood, 60 * ms, 1, 0},
+	} {
+		var j joining
+		now := time.Now()
+		j.applied(now, c.last)
+		if got := j.wait(now.Add(c.ago), c.waitingKiB<<10); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestEntriesGrowWhileTheyAreQuick(t *testing.T) {
+	var j joining
+	for i, step := range []struct{ kib, millis, wantKiB int }{
+		{32, 1, 256}, // what a thin link lets pass at once proves nothing
+		{256, 30, 256},
+		{256, 4, 512},
+		{1, 2, 512},
+		{512, 8, 1024},
+		{1024, 16, 1024},
+		{1024, 30, 1024},
+		{1024, 1700, 256},
+	} {
+		j.applied(time.Now(), proposal{items: 1, bytes: step.kib << 10, took: time.Duration(step.millis) * time.Millisecond})
+		if got := j.entryBytes() >> 10; got != step.wantKiB {
+			t.Errorf("step %d, %+v: %d KiB", i, step, got)
+		}
+	}
+}

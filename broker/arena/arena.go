@@ -13,7 +13,7 @@ import "github.com/triagemq/triagemq/fsm/store"
 // Stats are figures for metrics and the memory alarm.
 type Stats struct {
 	LentBytes   int64 // blocks that are lent, in whole units
-	WarmBytes   int64 // freed chunks kept resident for the next Alloc
+	WarmBytes   int64 // freed blocks kept resident for the next Alloc
 	MappedBytes int64 // address space; most of what is neither lent nor warm is not resident
 }
 

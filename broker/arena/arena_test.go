@@ -61,10 +61,32 @@ func TestBlocksAreApart(t *testing.T) {
 		for _, b := range lent {
 			a.Free(b)
 		}
-		if s := a.Stats(); s.LentBytes != 0 || s.WarmBytes > warmChunksMax*store.ChunkBytes {
+		if s := a.Stats(); s.LentBytes != 0 || s.WarmBytes > warmBytesMax {
 			t.Fatalf("all is freed, and the figures are %+v", s)
 		}
 	})
+}
+
+// TestLargeBlocksStayWarm, also where blocks of another size have taken all room for that. Pages that were given back would read as zero.
+func TestLargeBlocksStayWarm(t *testing.T) {
+	a := New()
+	defer a.Close()
+	var chunks [][]byte
+	for range 2 * warmBytesMax / store.ChunkBytes {
+		chunks = append(chunks, a.Alloc(store.ChunkBytes))
+	}
+	for _, c := range chunks {
+		a.Free(c)
+	}
+	first := a.Alloc(1<<20 + 10)
+	first[0] = 7
+	a.Free(first)
+	if s := a.Stats(); s.WarmBytes > warmBytesMax {
+		t.Errorf("%+v", s)
+	}
+	if second := a.Alloc(1<<20 + 500); second[0] != 7 {
+		t.Error("a block of the same size has fresh pages")
+	}
 }
 
 func TestTrim(t *testing.T) {
@@ -99,7 +121,7 @@ func TestRegionsGoBack(t *testing.T) {
 		a.Free(b)
 	}
 	s := a.Stats()
-	if s.LentBytes != 0 || s.MappedBytes > 64<<20+warmChunksMax*store.ChunkBytes {
+	if s.LentBytes != 0 || s.MappedBytes > 64<<20+warmBytesMax {
 		t.Fatalf("all is freed, and the figures are %+v", s)
 	}
 }
@@ -126,7 +148,7 @@ func TestFreedMemoryIsNotResident(t *testing.T) {
 	for _, b := range lent {
 		a.Free(b)
 	}
-	if left := residentBytes(t) - before; left > warmChunksMax*store.ChunkBytes+64<<20 { // the race detector has a shadow of it
+	if left := residentBytes(t) - before; left > warmBytesMax+64<<20 { // the race detector has a shadow of it
 		t.Fatalf("%d bytes are still resident", left)
 	}
 	a.Free(keep)

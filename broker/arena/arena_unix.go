@@ -9,8 +9,6 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 const (
@@ -21,8 +19,9 @@ const (
 	// blockBytesMax is the largest block that comes from a region; a larger one is a mapping of its own.
 	blockBytesMax = regionBytes / 4
 
-	chunkUnits    = store.ChunkBytes / unitBytes
-	warmChunksMax = 128
+	// Freed blocks stay resident for the next of their size: fresh pages cost more than all else that a node does with a large message.
+	warmBytesMax      = 32 << 20
+	warmBlockBytesMax = warmBytesMax / 8
 )
 
 // Arena implements store.Chunks. It is safe for concurrent use.
@@ -30,7 +29,7 @@ type Arena struct {
 	mu      sync.Mutex // guards all below
 	regions []*region
 	lent    map[*byte]block // by first byte
-	warm    []block         // freed chunks, still resident
+	warm    []block         // freed, still resident; the oldest first
 	stats   Stats
 }
 
@@ -78,9 +77,11 @@ func (a *Arena) Free(chunk []byte) {
 	switch {
 	case b.region == nil:
 		a.unmap(b.memory)
-	case len(b.memory) == store.ChunkBytes && len(a.warm) < warmChunksMax:
+	case len(b.memory) <= warmBlockBytesMax:
 		a.warm = append(a.warm, b)
-		a.stats.WarmBytes += store.ChunkBytes
+		for a.stats.WarmBytes += int64(len(b.memory)); a.stats.WarmBytes > warmBytesMax; {
+			a.giveBack(a.takeWarm(0))
+		}
 	default:
 		a.giveBack(b)
 	}
@@ -118,18 +119,17 @@ func (a *Arena) Close() {
 	a.regions, a.warm, a.lent, a.stats = nil, nil, make(map[*byte]block), Stats{}
 }
 
-// take finds a block of at least sizeBytes: a warm chunk, the first gap of a region, a new region.
+// take finds a block of at least sizeBytes: a warm one, the first gap of a region, a new region.
 func (a *Arena) take(sizeBytes int) block {
 	if sizeBytes > blockBytesMax {
 		return block{memory: a.mmap((sizeBytes + unitBytes - 1) / unitBytes * unitBytes)}
 	}
-	if n := len(a.warm); sizeBytes == store.ChunkBytes && n > 0 {
-		b := a.warm[n-1]
-		a.warm = a.warm[:n-1]
-		a.stats.WarmBytes -= store.ChunkBytes
-		return b
-	}
 	units := (sizeBytes + unitBytes - 1) / unitBytes
+	for i, b := range slices.Backward(a.warm) {
+		if len(b.memory) == units*unitBytes {
+			return a.takeWarm(i)
+		}
+	}
 	for _, r := range a.regions {
 		if b, ok := r.take(units); ok {
 			return b
@@ -138,6 +138,13 @@ func (a *Arena) take(sizeBytes int) block {
 	r := &region{memory: a.mmap(regionBytes), free: regionUnits}
 	a.regions = append(a.regions, r)
 	b, _ := r.take(units)
+	return b
+}
+
+func (a *Arena) takeWarm(i int) block {
+	b := a.warm[i]
+	a.warm = slices.Delete(a.warm, i, i+1)
+	a.stats.WarmBytes -= int64(len(b.memory))
 	return b
 }
 

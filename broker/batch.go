@@ -10,8 +10,8 @@ const (
 
 	spareBatchesMax  = 32        // batch buffers kept for reuse
 	spareBatchBytes  = 512 << 10 // the largest that is kept
-	spareBuffersMax  = 64        // lane buffers kept for reuse
-	spareBufferBytes = 256 << 10
+	spareBuffersMax  = 32        // lane buffers kept for reuse
+	spareBufferBytes = 512 << 10
 )
 
 // batch is a numbered origin batch: from its number on, item never changes until it is applied here.

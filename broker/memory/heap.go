@@ -26,9 +26,12 @@ const (
 	totalBytes    = "/memory/classes/total:bytes"
 	releasedBytes = "/memory/classes/heap/released:bytes"
 	liveBytes     = "/gc/heap/live:bytes"
+	scanBytes     = "/gc/scan/total:bytes"
 
 	heapSpareBytes = 16 << 20 // what the heap may always grow by between two collections
 	hardPercent    = 90       // of the limit: what the heap may at most fill it to
+	scanTimes      = 8        // the heap may grow by so many times what a collection has to look through
+	scanPart       = 16       // but for that by no more than this part of its limit
 	collectPause   = time.Second
 	collectShare   = 20 // a collection is followed by a pause of that many times its length
 )
@@ -40,7 +43,7 @@ func OpenHeap() *Heap {
 	if _, own := os.LookupEnv("GOGC"); own {
 		percent = 0
 	}
-	return &Heap{fixed: given, percent: percent, samples: []metrics.Sample{{Name: totalBytes}, {Name: releasedBytes}, {Name: liveBytes}}}
+	return &Heap{fixed: given, percent: percent, samples: []metrics.Sample{{Name: totalBytes}, {Name: releasedBytes}, {Name: liveBytes}, {Name: scanBytes}}}
 }
 
 // Steer sets the heap's limit from what was just read.
@@ -58,20 +61,23 @@ func (h *Heap) Steer(u Usage, watermarkBytes int64) {
 }
 
 // Discount has the heap grow between two collections by what is alive beside the records of messages, which make no garbage and are not scanned: else each would take
-// twice its size.
+// twice its size. Very many connections or queues make each collection long: then, where there is memory to spare, collections are rarer.
 func (h *Heap) Discount(recordBytes int64) {
 	if h == nil || h.fixed || h.percent == 0 {
 		return
 	}
 	metrics.Read(h.samples)
-	if percent := growthPercent(int64(h.samples[2].Value.Uint64()), recordBytes); max(percent-h.percent, h.percent-percent) > h.percent/8 {
+	forScanning := min(scanTimes*int64(h.samples[3].Value.Uint64()), h.set/scanPart)
+	if percent := growthPercent(int64(h.samples[2].Value.Uint64()), recordBytes, forScanning); max(percent-h.percent, h.percent-percent) > h.percent/8 {
 		h.percent = percent
 		debug.SetGCPercent(percent) // stops the world
 	}
 }
 
-func growthPercent(liveBytes, recordBytes int64) int {
-	return int(min(max(100*max(liveBytes-recordBytes, heapSpareBytes)/max(liveBytes, 1), 10), 100))
+func growthPercent(liveBytes, recordBytes, leastBytes int64) int {
+	liveBytes = max(liveBytes, 1)
+	usual := min(max(100*max(liveBytes-recordBytes, heapSpareBytes)/liveBytes, 10), 100)
+	return int(max(usual, min(100*leastBytes/liveBytes, 400)))
 }
 
 // heapLimit leaves the heap what the rest of the process does not use of the watermark. It is never so near to what is alive that collections follow on one

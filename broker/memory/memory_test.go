@@ -159,7 +159,15 @@ func TestHeapLimit(t *testing.T) {
 
 func TestRecordsLeaveNoRoomForGarbage(t *testing.T) {
 	for _, c := range []struct{ liveMiB, recordsMiB, percent int64 }{{0, 0, 100}, {50, 0, 100}, {150, 100, 33}, {100, 120, 16}, {1000, 950, 10}} {
-		if got := growthPercent(c.liveMiB<<20, c.recordsMiB<<20); got != int(c.percent) {
+		if got := growthPercent(c.liveMiB<<20, c.recordsMiB<<20, 0); got != int(c.percent) {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}
+
+func TestLongCollectionsAreRarer(t *testing.T) {
+	for _, c := range []struct{ liveMiB, recordsMiB, leastMiB, percent int64 }{{50, 0, 20, 100}, {50, 0, 150, 300}, {50, 0, 900, 400}, {1000, 950, 200, 20}} {
+		if got := growthPercent(c.liveMiB<<20, c.recordsMiB<<20, c.leastMiB<<20); got != int(c.percent) {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}

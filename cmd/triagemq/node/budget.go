@@ -26,7 +26,7 @@ func budgetOf(limitBytes int64) budget {
 		limitBytes:       limitBytes,
 		messageBytesMax:  int(part(messagePart, 1<<20, 16<<20)),
 		appendEntriesMax: int(part(256<<20, 2, 8)),
-		logCacheBytes:    part(32, 4<<20, 16<<20),
+		logCacheBytes:    part(32, 4<<20, 8<<20),
 		pendingBytes:     int(part(32, 4<<20, 256<<20)),
 		intakeBytes:      int(part(messagePart, 1<<20, 256<<20)),
 		transactionBytes: int(part(16, 1<<20, 256<<20)),

@@ -93,7 +93,7 @@ func (c *connection) openChannel(f wire.Frame) error {
 	b.b = (&command.OpenChannel{Ref: ch.ref}).Append(b.b)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.channels[f.Channel] = ch
+	c.channels[f.Channel], c.recent = ch, ch
 	c.encoder().b = (&wire.ChannelOpenOk{}).AppendFrame(c.out.b, f.Channel)
 	c.signalWriter()
 	return nil
@@ -283,6 +283,7 @@ func (ch *channel) handleClosedFrame(f wire.Frame) error {
 	if ch.state() == channelGone {
 		c.mu.Lock()
 		delete(c.channels, ch.id())
+		c.recent = nil
 		c.mu.Unlock()
 		return c.openChannel(f)
 	}

@@ -70,6 +70,7 @@ type connection struct {
 	growth     int  // commands that make something, since they were last awaited
 	published  bool // something that publishes was decoded in this read: publishers were not held then
 	gatherer   gatherer
+	recent     *channel // of the last frame: they come in runs
 	publish    wire.BasicPublish
 	gate       context.Context // what AwaitPublish is called with; see awaitGate
 	leaveGate  context.CancelFunc

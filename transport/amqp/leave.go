@@ -60,7 +60,7 @@ func (c *connection) answerClose() {
 func (c *connection) seeOff() {
 	defer c.lost()
 	c.mu.Lock()
-	c.channels, c.confirming, c.due = nil, nil, nil
+	c.channels, c.recent, c.confirming, c.due = nil, nil, nil, nil
 	c.saidAt = time.Now()
 	c.limitLeave()
 	closes := c.phase == phaseClosing

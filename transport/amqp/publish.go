@@ -271,8 +271,20 @@ func (ch *channel) finishOwn() (*exception, error) {
 		}
 		ch.sendReply(ch.takeReply())
 		return nil, nil
+	case a.reserved == 0:
+		ch.ownToCommands()
+		return nil, nil
 	}
 	return nil, ch.submitOwn()
+}
+
+// ownToCommands has a small publish that two reads brought go with the rest of the second: alone it would be a batch of its own.
+func (ch *channel) ownToCommands() {
+	own, b := ch.content.own, ch.conn.beginCommand()
+	ch.content.own = nil
+	ch.conn.partial -= len(own.b)
+	b.b = append(b.b, own.b...)
+	own.free()
 }
 
 func tooMuchUnfinished(c *connection, method wire.MethodID) *exception {

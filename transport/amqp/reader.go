@@ -86,8 +86,11 @@ func (c *connection) handleFrame(f wire.Frame) error {
 	if f.Channel == 0 {
 		return c.handleConnectionFrame(f)
 	}
-	if ch := c.channels[f.Channel]; ch != nil { // the reader alone changes the map: it may look without the lock
-		return ch.handleFrame(f)
+	if c.recent == nil || c.recent.id() != f.Channel {
+		c.recent = c.channels[f.Channel] // the reader alone changes the map: it may look without the lock
+	}
+	if c.recent != nil {
+		return c.recent.handleFrame(f)
 	}
 	return c.openChannel(f)
 }

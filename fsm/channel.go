@@ -45,11 +45,15 @@ func (ch *channel) ref() command.Ref {
 
 // channel finds the channel that a command addresses; nil when it must be skipped.
 func (o *origin) channel(ref command.Ref) *channel {
-	ses := o.sessions[ref.Conn]
-	if ses == nil {
-		return nil
+	ch := o.recent
+	if ch == nil || ch.number != ref.Channel || ch.session.conn != ref.Conn {
+		ses := o.sessions[ref.Conn]
+		if ses == nil {
+			return nil
+		}
+		ch = ses.channels[ref.Channel]
+		o.recent = ch
 	}
-	ch := ses.channels[ref.Channel]
 	if ch == nil || ch.incarnation != ref.Incarnation || ch.failed {
 		return nil
 	}
@@ -134,6 +138,7 @@ func (s *State) endChannel(ch *channel, how settlement) {
 	s.settleUpTo(ch, math.MaxUint64, ending{how: how})
 	s.disarm(ch)
 	delete(ch.session.channels, ch.number)
+	ch.session.origin.recent = nil
 	ch.session.countChannels(-1)
 	ch.session.origin.churn.ChannelsClosed++
 	s.forget(ch)

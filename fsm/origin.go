@@ -26,6 +26,7 @@ type origin struct {
 	last     uint64 // number of the last batch applied
 	begun    int    // commands of the next one that are applied
 	sessions map[uint32]*session
+	recent   *channel // of its last command, as they come in runs; nil once any has ended (not observable)
 	churn    Churn    // since this replica has its state
 	counts   Counters // the same of what its clients did
 	sizes    Sizes    // of the messages that they published

@@ -13,6 +13,10 @@ type ring struct {
 }
 
 func (r *ring) push(c *consumer) {
+	if r.first == nil { // while messages wait, each ack comes here, and the next delivery empties it again
+		c.waiting, r.first, r.last, r.ends = true, c, c, append(r.ends, c)
+		return
+	}
 	at, others := r.level(c.priority)
 	var after *consumer
 	switch {
@@ -39,6 +43,11 @@ func (r *ring) push(c *consumer) {
 }
 
 func (r *ring) remove(c *consumer) {
+	if r.first == r.last {
+		r.ends[0] = nil
+		c.waiting, r.first, r.last, r.ends = false, nil, nil, r.ends[:0]
+		return
+	}
 	if c.next == nil || c.next.priority != c.priority {
 		at, _ := r.level(c.priority)
 		if c.prev != nil && c.prev.priority == c.priority {

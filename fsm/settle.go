@@ -188,7 +188,8 @@ func (p *part) fateOf(info *store.Info, end *ending) (f fate, d death) {
 
 // settle ends a delivery whose tag is no longer among its channel's.
 func (s *State) settle(ch *channel, e store.Entry, end ending) {
-	info := s.store.Info(e)
+	var info store.Info
+	s.store.Describe(e, &info)
 	if ch != nil {
 		s.release(ch, info.Hold.Consumer)
 		s.settledBy(ch.session, info.Hold.Delivery)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -181,7 +182,22 @@ func bySerial[K comparable, T serialised](objects map[K]T) []T {
 	return sortBySerial(list)
 }
 
+// sortBySerial looks at each object once: for each comparison, 50,000 of them would be most of a snapshot's pause.
 func sortBySerial[T serialised](list []T) []T {
-	slices.SortFunc(list, func(a, b T) int { return compareSerial(a, b.serialNumber()) })
+	if len(list) < 2 {
+		return list
+	}
+	type keyed struct {
+		serial uint64
+		object T
+	}
+	keys := make([]keyed, len(list))
+	for i, o := range list {
+		keys[i] = keyed{o.serialNumber(), o}
+	}
+	slices.SortFunc(keys, func(a, b keyed) int { return cmp.Compare(a.serial, b.serial) })
+	for i, k := range keys {
+		list[i] = k.object
+	}
 	return list
 }

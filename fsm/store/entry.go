@@ -69,24 +69,20 @@ const entryRecordBytes = 56
 func (r *entryRecord) id() ID { return ID{r.index, r.ordinal} }
 
 // Info describes a live entry.
-func (s *Store) Info(e Entry) Info {
+func (s *Store) Info(e Entry) (i Info) {
+	s.Describe(e, &i)
+	return i
+}
+
+// Describe is Info without its copies, for what is done to each message. i must be empty.
+func (s *Store) Describe(e Entry, i *Info) {
 	if !s.entries.has(uint32(e)) {
 		panic("store: Info of an entry that is gone")
 	}
 	r := s.entries.at(uint32(e))
-	i := Info{
-		ID:          r.id(),
-		Queue:       s.queueSerials[r.queue],
-		Message:     r.message,
-		Priority:    r.priority,
-		Redelivered: r.redelivered,
-		Deliveries:  r.deliveries,
-		Failures:    r.failures,
-		Acquired:    r.deliveries + uint32(r.lost),
-		SizeBytes:   int(r.bodyBytes),
-
-		ExpiresMillis: r.expires,
-	}
+	i.ID, i.Queue, i.Message, i.Priority = r.id(), s.queueSerials[r.queue], r.message, r.priority
+	i.Redelivered, i.Deliveries, i.Failures, i.Acquired = r.redelivered, r.deliveries, r.failures, r.deliveries+uint32(r.lost)
+	i.SizeBytes, i.ExpiresMillis = int(r.bodyBytes), r.expires
 	switch r.place {
 	case placeHeld:
 		i.Held = true
@@ -95,7 +91,6 @@ func (s *Store) Info(e Entry) Info {
 		i.Delayed = true
 		i.Delay = *s.delays.at(r.hold)
 	}
-	return i
 }
 
 // Hold tells who has a held entry, and the serial of its queue. It is Info for those who ask for very many.

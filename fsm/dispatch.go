@@ -58,7 +58,8 @@ func (s *State) dispatch(q *queue) {
 
 // deliver hands the front message of a part to a consumer, or its first suspect.
 func (s *State) deliver(p *part, e store.Entry, c *consumer) {
-	info := s.store.Info(e)
+	var info store.Info
+	s.store.Describe(e, &info)
 	ch := c.channel
 	s.work += workDelivery
 	c.grantMessages--
@@ -81,9 +82,9 @@ func (s *State) deliver(p *part, e store.Entry, c *consumer) {
 			s.arm(ch, later(s.nowMillis, c.timeoutMillis))
 		}
 	}
-	if ch.session.origin == s.mine && s.mine != nil {
-		effect := Effect{Kind: Delivered, Ref: ch.ref(), Consumer: c.tag, Tag: tag, Delivery: s.lastDelivery, Quorum: p.queue.args.quorum}
-		s.emitMessage(ch, effect, &info)
+	if effect := s.effectFor(ch.session); effect != nil {
+		effect.Consumer, effect.Tag = c.tag, tag
+		s.emitMessage(ch, p.queue, &info)
 	}
 	if ch.session.vhost.trace != nil {
 		s.traceDelivery(ch, p.queue, &info)
@@ -111,15 +112,13 @@ func (s *State) hand(p *part, e store.Entry, ch *channel, consumer uint64, noAck
 	return ch.lastTag
 }
 
-// emitMessage completes a Delivered with the message. info is from before the delivery.
-func (s *State) emitMessage(ch *channel, e Effect, info *store.Info) {
-	if ch.session.origin != s.mine {
-		return // only the consumer's node reads the content, which may be on its disk
-	}
-	m := s.content(*info)
+// emitMessage completes an effect to a Delivered of the message. info is from before the delivery. Only the consumer's node reads the content, which may be on its disk.
+func (s *State) emitMessage(ch *channel, q *queue, info *store.Info) {
+	e, m := &s.effect, s.content(*info)
+	e.Kind, e.Ref, e.Delivery, e.Quorum = Delivered, ch.ref(), s.lastDelivery, q.args.quorum
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, traitsOf(info.ID).visible(m.Properties), m.Body
-	s.emit(ch.session, e)
+	s.emitEffect()
 }
 
 func (s *State) decideGet(ch *channel, c *command.Get) (*queue, *refusal) {
@@ -146,8 +145,10 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	if c.NoAck {
 		left-- // it still counts until it is removed, after its content was used
 	}
-	effect := Effect{Kind: Delivered, Ref: ch.ref(), Command: command.KindGet, Get: true, Tag: tag, Delivery: s.lastDelivery, Count: countOf(left), Quorum: q.args.quorum}
-	s.emitMessage(ch, effect, &info)
+	if effect := s.effectFor(ch.session); effect != nil {
+		effect.Command, effect.Get, effect.Tag, effect.Count = command.KindGet, true, tag, countOf(left)
+		s.emitMessage(ch, q, &info)
+	}
 	if ch.session.vhost.trace != nil {
 		s.traceDelivery(ch, q, &info)
 	}

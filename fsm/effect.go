@@ -53,7 +53,8 @@ type Effect struct {
 	Empty     bool   // Get found nothing
 	Consumer  string
 	Confirm   uint64
-	Lag       int // Published: how far quick consumers of its queues are behind, see State.lag
+	Lag       Lag // Published: of the consumers of its queues
+	BodyBytes int // Published
 
 	OldestMillis int64 // DeclareQueue: since when its oldest ready message has waited there, in virtual Unix milliseconds; 0 = there is none
 
@@ -81,19 +82,30 @@ type Sink interface {
 
 // emit hands the effect over if it is for a session of the local origin. The struct is the State's own, so that effects cost no allocation.
 func (s *State) emit(ses *session, e Effect) {
-	if s.mine == nil || ses.origin != s.mine {
-		return
+	if s.effectFor(ses) != nil {
+		s.emitNode(e)
 	}
-	s.emitNode(e)
 }
 
 // emitNode hands an effect to the node itself.
 func (s *State) emitNode(e Effect) {
-	if s.options.Sink != nil {
-		s.effect = e
-		s.options.Sink.Emit(&s.effect)
-		s.effect = Effect{} // what it aliased must not stay reachable
+	s.effect = e
+	s.emitEffect()
+}
+
+// effectFor is emit without its copies, for what each message has: the empty effect to fill in before emitEffect, nil where the session is another node's.
+func (s *State) effectFor(ses *session) *Effect {
+	if s.mine == nil || ses.origin != s.mine {
+		return nil
 	}
+	return &s.effect
+}
+
+func (s *State) emitEffect() {
+	if s.options.Sink != nil {
+		s.options.Sink.Emit(&s.effect)
+	}
+	s.effect = Effect{} // what it aliased must not stay reachable
 }
 
 // reply answers a command that its channel's client waits for.

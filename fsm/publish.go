@@ -115,9 +115,8 @@ type scannedPublish struct {
 }
 
 // Decode implements command.Command.
-func (c *scannedPublish) Decode(ref command.Ref, payload []byte) (err error) {
-	c.found, err = c.Scan(ref, payload)
-	return err
+func (c *scannedPublish) Decode(ref command.Ref, payload []byte) error {
+	return c.Scan(ref, payload, &c.found)
 }
 
 func (s *State) decidePublish(ch *channel, c *scannedPublish) (*publishing, *refusal) {
@@ -259,17 +258,18 @@ func (s *State) settlePublish(ch *channel, c *command.Publish, why string, queue
 		return
 	}
 	ch.confirms = true
-	e := Effect{Kind: Published, Ref: ch.ref(), Command: command.KindPublish, Confirm: c.Confirm}
 	if why != "" {
-		e = ch.withContent(Published, c)
+		e := ch.withContent(Published, c)
 		e.Code, e.Text = ResourceError, why
-	} else {
-		s.countClient(ch.session, ConfirmCount)
-		if ch.session.origin == s.mine {
-			e.Lag = s.lag(queues)
-		}
+		s.emit(ch.session, e)
+		return
 	}
-	s.emit(ch.session, e)
+	s.countClient(ch.session, ConfirmCount)
+	if e := s.effectFor(ch.session); e != nil {
+		e.Kind, e.Ref, e.Command, e.Confirm = Published, ch.ref(), command.KindPublish, c.Confirm
+		e.Lag, e.BodyBytes = s.lag(queues), len(c.Body)
+		s.emitEffect()
+	}
 }
 
 // withContent is an effect that carries a message back to its publisher.

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
-	"pgregory.net/rapid"
 )
 
 // commandKinds lists every kind of a release.
@@ -432,6 +434,25 @@ func TestPublishHead(t *testing.T) {
 }
 
 // TestDecodedSlicesAreCapped: appending to what decode returned must not write into the entry, which is shared with the log's cache.
+// TestSplitReadsAsHeadDoes, with a publish that is cut at each place, and has each byte changed.
+func TestSplitReadsAsHeadDoes(t *testing.T) {
+	whole := exampleCommand(KindPublish).Append(nil)[headSizeBytes:]
+	for at := range whole {
+		payloads := [][]byte{whole[:at]}
+		for _, b := range []byte{0, 1, 2, 255} {
+			payloads = append(payloads, slices.Replace(slices.Clone(whole), at, at+1, b))
+		}
+		for _, payload := range payloads {
+			var got, want Publish
+			f := want.head(read(payload))
+			want.Body = f.readRest()
+			if ok := got.split(payload); ok != (f.err == nil) || ok && !reflect.DeepEqual(got, want) {
+				t.Fatalf("%x: %+v, %v; want %+v, %v", payload, got, ok, want, f.err)
+			}
+		}
+	}
+}
+
 func TestDecodedSlicesAreCapped(t *testing.T) {
 	encoded := append(exampleCommand(KindPublish).Append(nil), AppendTick(nil)...)
 	before := bytes.Clone(encoded)

@@ -1,6 +1,9 @@
 package command
 
 import (
+	"encoding/binary"
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -41,19 +44,45 @@ func (c *Publish) Append(dst []byte) []byte {
 
 // Decode implements Command. It does not allocate. Properties are validated, so that whoever reads them later need not expect damage.
 func (c *Publish) Decode(ref Ref, payload []byte) error {
-	_, err := c.Scan(ref, payload)
-	return err
+	return c.Scan(ref, payload, new(content.Summary))
 }
 
 // Scan is Decode and says what was found when the properties were validated.
-func (c *Publish) Scan(ref Ref, payload []byte) (found content.Summary, err error) {
+func (c *Publish) Scan(ref Ref, payload []byte, found *content.Summary) error {
 	c.Ref = ref
+	if c.split(payload) && found.Scan(c.Properties) == nil {
+		return nil
+	}
 	f := c.head(read(payload))
 	c.Body = f.readRest()
 	if f.err == nil {
-		found, f.err = content.Scan(c.Properties)
+		f.err = found.Scan(c.Properties)
 	}
-	return found, f.end(KindPublish)
+	return f.end(KindPublish)
+}
+
+// split reads a sound payload as head does, in a fraction of its time: every node does it for every message. What is wrong with another one is left to head to say.
+func (c *Publish) split(b []byte) (ok bool) {
+	const exchange = 1 + 1 + 8 + 1 // where each field begins, behind its length
+	if len(b) < exchange || b[0] > 1 {
+		return false
+	}
+	key := exchange + int(b[exchange-1]) + 1
+	if len(b) < key {
+		return false
+	}
+	properties := key + int(b[key-1]) + lengthBytes
+	if len(b) < properties {
+		return false
+	}
+	body := properties + int(binary.BigEndian.Uint32(b[properties-lengthBytes:]))
+	if body < properties || len(b) < body {
+		return false
+	}
+	c.Mandatory, c.Priority, c.Confirm = b[0] == 1, b[1], binary.BigEndian.Uint64(b[2:])
+	c.Exchange, c.RoutingKey = slices.Clip(b[exchange:key-1]), slices.Clip(b[key:properties-lengthBytes])
+	c.Properties, c.Body = slices.Clip(b[properties:body]), slices.Clip(b[body:])
+	return true
 }
 
 // head is all but the body.
@@ -74,8 +103,8 @@ func hasSequence(publish []byte) bool {
 		return false
 	}
 	var c Publish
-	found, err := c.Scan(ref, payload)
-	return err == nil && found.Sequence
+	var found content.Summary
+	return c.Scan(ref, payload, &found) == nil && found.Sequence
 }
 
 // SequencesEarly is why a message with a producer's sequence is refused at a level, "" where it is not. An earlier version would take the headers for the

@@ -1,5 +1,7 @@
 package command
 
+import "encoding/binary"
+
 // Kinds of the commands below.
 const (
 	KindAck         Kind = 18
@@ -21,6 +23,10 @@ func (c *Ack) Append(dst []byte) []byte { return c.fields(write(dst, KindAck, c.
 // Decode implements Command.
 func (c *Ack) Decode(ref Ref, payload []byte) error {
 	c.Ref = ref
+	if len(payload) == 1+8 && payload[0] <= 1 { // as Publish.split
+		c.Multiple, c.Tag = payload[0] == 1, binary.BigEndian.Uint64(payload[1:])
+		return nil
+	}
 	return c.fields(read(payload)).end(KindAck)
 }
 

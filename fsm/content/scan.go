@@ -1,5 +1,7 @@
 package content
 
+import "math/bits"
+
 // Summary is what publishing needs of the properties, found without allocating. Slices alias the input.
 type Summary struct {
 	Priority      uint8
@@ -46,25 +48,26 @@ func marksOf(name []byte) marks {
 
 // Scan validates encoded properties wholly, nested tables included, and summarises them. It does not allocate. It accepts
 // exactly what DecodeProperties accepts. Errors wrap ErrMalformed.
-func Scan(b []byte) (Summary, error) {
-	r := reader{rest: b}
-	var s Summary
-	flags, err := r.flags()
-	if err != nil {
+func Scan(b []byte) (s Summary, err error) {
+	if err := s.Scan(b); err != nil {
 		return Summary{}, err
 	}
-	for bit := uint16(HasContentType); bit >= HasClusterID; bit >>= 1 {
-		if flags&bit == 0 {
-			continue
-		}
-		if err := s.scan(bit, &r); err != nil {
-			return Summary{}, err
-		}
-	}
-	if len(r.rest) > 0 {
-		return Summary{}, errTrailing
-	}
 	return s, nil
+}
+
+// Scan is [Scan] in place. After an error s means nothing.
+func (s *Summary) Scan(b []byte) error {
+	*s = Summary{}
+	r := reader{rest: b}
+	flags, err := r.flags()
+	for flags != 0 && err == nil {
+		first := uint16(1) << (bits.Len16(flags) - 1)
+		flags, err = flags&^first, s.scan(first, &r)
+	}
+	if err == nil && len(r.rest) > 0 {
+		return errTrailing
+	}
+	return err
 }
 
 // scan takes in the property of one flag.

@@ -3,6 +3,7 @@ package amqp
 import (
 	"io"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -49,7 +50,7 @@ func TestAllocationsOfDelivery(t *testing.T) {
 		e.Tag++
 		c.Effect(e)
 		c.Flush()
-		buffer, _, _ := c.takeOutput(&delivered)
+		buffer, _, _ := c.takeOutput(&delivered, time.Now())
 		_, _ = io.Discard.Write(buffer.b)
 		c.wrote(buffer, delivered)
 		if err := c.attend(); err != nil {
@@ -70,7 +71,7 @@ func TestAllocationsOfConfirm(t *testing.T) {
 		e.Confirm++
 		c.Effect(e)
 		c.Flush()
-		buffer, _, _ := c.takeOutput(&delivered)
+		buffer, _, _ := c.takeOutput(&delivered, time.Now())
 		c.wrote(buffer, delivered)
 	})
 	if perMessage > allocationsMax {

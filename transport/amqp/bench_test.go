@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -101,7 +102,7 @@ func BenchmarkDeliver(b *testing.B) {
 		c.Effect(e)
 		if i%64 == 63 {
 			c.Flush()
-			buffer, _, _ := c.takeOutput(&delivered)
+			buffer, _, _ := c.takeOutput(&delivered, time.Now())
 			_, _ = io.Discard.Write(buffer.b)
 			c.wrote(buffer, delivered)
 			if err := c.attend(); err != nil {
@@ -122,7 +123,7 @@ func BenchmarkConfirm(b *testing.B) {
 		c.Effect(e)
 		if i%64 == 63 {
 			c.Flush()
-			buffer, _, _ := c.takeOutput(&delivered)
+			buffer, _, _ := c.takeOutput(&delivered, time.Now())
 			c.wrote(buffer, delivered)
 		}
 	}

@@ -387,7 +387,7 @@ func (k *talk) cancel(x byte) {
 // drain is the writer: it takes what is encoded, checks it, and checks the connection's books.
 func (k *talk) drain() {
 	var delivered []*consumer
-	b, _, _ := k.c.takeOutput(&delivered)
+	b, _, _ := k.c.takeOutput(&delivered, time.Now())
 	if b != nil {
 		source := bytes.NewReader(slices.Clone(b.b))
 		k.c.wrote(b, delivered)

@@ -48,9 +48,9 @@ func (c *connection) write() {
 	var delivered []*consumer // used again
 	written := time.Now()
 	for {
-		b, delay, finish := c.takeOutput(&delivered)
+		b, d, finish := c.takeOutput(&delivered, time.Now())
 		if b != nil {
-			time.Sleep(delay)
+			c.await(d)
 			_, err := c.socket.Write(b.b)
 			c.wrote(b, delivered)
 			if err != nil {
@@ -80,7 +80,7 @@ func (c *connection) write() {
 }
 
 // takeOutput swaps the output buffer, and the list of consumers with deliveries in it, away.
-func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, delay time.Duration, finish bool) {
+func (c *connection) takeOutput(delivered *[]*consumer, now time.Time) (b *buffer, d delay, finish bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.consumes = c.consumes || len(c.delivered) > 0
@@ -89,15 +89,14 @@ func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, delay time.D
 	if b != nil {
 		c.writing = len(b.b)
 		if !c.consumes {
-			delay = c.yield.delay()
+			d = c.yield.take(now)
 		}
-		c.yield = yield{}
 	}
 	*delivered, c.delivered = c.delivered, (*delivered)[:0]
 	for _, consumer := range *delivered {
 		consumer.take()
 	}
-	return b, delay, c.finishing
+	return b, d, c.finishing
 }
 
 // wrote settles what takeOutput took.

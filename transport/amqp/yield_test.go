@@ -2,35 +2,84 @@ package amqp
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 )
 
+// confirmLike has a channel confirm so many publishes in one entry.
+func confirmLike(ch *channel, count int, e fsm.Effect) {
+	ch.conn.mu.Lock()
+	for range count {
+		ch.published++
+		e.Confirm = ch.published
+		ch.settled(&e)
+	}
+	ch.conn.mu.Unlock()
+	ch.conn.Flush()
+}
+
+// TestWhoYields adds up the delays of 17 writes.
 func TestWhoYields(t *testing.T) {
+	const ms = time.Millisecond
+	behind, backlog := fsm.Effect{Lag: fsm.Lag{Millis: 20}}, fsm.Effect{Lag: fsm.Lag{Millis: 20, Backlog: true}}
+	large := fsm.Effect{Lag: behind.Lag, BodyBytes: 1 << 20}
 	for name, x := range map[string]struct {
-		confirms, lag int
-		consumes      bool
-		want          time.Duration
+		confirms int
+		every    time.Duration
+		like     fsm.Effect
+		consumes bool
+		want     time.Duration
 	}{
-		"a flood beside consumers who keep up": {256, 0, false, 0},
-		"… who are behind":                     {256, 3, false, 12 * time.Millisecond},
-		"… who are far behind":                 {256, 1000, false, 250 * time.Millisecond},
-		"a few publishes":                      {10, 1000, false, 0},
-		"a connection that consumes too":       {256, 1000, true, 0},
+		"a flood beside consumers who keep up": {256, 5 * ms, fsm.Effect{}, false, 0},
+		"… who are behind":                     {256, 5 * ms, behind, false, 170 * ms},
+		"… who have a backlog":                 {256, 5 * ms, backlog, false, 170 * ms},
+		"a connection that consumes too":       {256, 5 * ms, behind, true, 0},
+		"a narrow window":                      {16, 5 * ms, behind, false, 40 * ms},
+		"… beside a backlog":                   {16, 5 * ms, backlog, false, 0},
+		"a few publishes":                      {10, 100 * ms, behind, false, 0},
+		"large messages":                       {1, 20 * ms, large, false, 80 * ms},
+		"… now and then":                       {1, 200 * ms, large, false, 0},
 	} {
-		c := &connection{consumes: x.consumes}
-		ch := &channel{conn: c}
-		for _, want := range []time.Duration{x.want, 0} { // the second write has one confirm
-			for range x.confirms {
-				ch.published++
-				ch.settled(&fsm.Effect{Kind: fsm.Published, Confirm: ch.published, Lag: x.lag})
-			}
-			c.flushConfirms()
-			if _, delay, _ := c.takeOutput(new([]*consumer)); delay != want {
-				t.Errorf("%s: %v, want %v", name, delay, want)
-			}
-			x.confirms = 1
+		ch, sum, now := &channel{conn: &connection{consumes: x.consumes}}, time.Duration(0), time.Now()
+		for range 17 {
+			confirmLike(ch, x.confirms, x.like)
+			_, d, _ := ch.conn.takeOutput(new([]*consumer), now)
+			sum, now = sum+d.length, now.Add(d.length+x.every)
 		}
+		if sum != x.want {
+			t.Errorf("%s: %v, want %v", name, sum, x.want)
+		}
+	}
+}
+
+func TestADelayEndsWhereItIsOfNoUse(t *testing.T) {
+	behind := fsm.Effect{Lag: fsm.Lag{Millis: 400}}
+	const soon, whole = 10 * time.Millisecond, 200 * time.Millisecond
+	for name, x := range map[string]struct {
+		meanwhile  func(*channel)
+		want, next time.Duration
+	}{
+		"the rest of a window": {func(ch *channel) { confirmLike(ch, 24, behind) }, whole, whole},
+		"a rate of its own":    {func(ch *channel) { confirmLike(ch, 70, behind) }, soon, 0},
+		"the connection's end": {func(ch *channel) { ch.conn.finishWriter(false) }, soon, whole},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ch := &channel{conn: &connection{writerSignal: make(chan struct{}, 1)}}
+			nextDelay := func() (d delay) {
+				for i := 0; i < 20 && d.length == 0; i++ {
+					confirmLike(ch, 8, behind)
+					_, d, _ = ch.conn.takeOutput(new([]*consumer), time.Now())
+				}
+				return d
+			}
+			began := time.Now()
+			time.AfterFunc(soon, func() { x.meanwhile(ch) })
+			ch.conn.await(nextDelay())
+			if got, next := time.Since(began), nextDelay().length; got != x.want || next != x.next {
+				t.Errorf("%s: %v and then %v, want %v and %v", name, got, next, x.want, x.next)
+			}
+		})
 	}
 }

@@ -47,6 +47,7 @@ type column struct {
 
 var (
 	acknowledged = column{"acknowledged a second", func(f figures) float64 { return f.acked }, true}
+	confirmed    = column{"confirmed a second; more is a growing backlog", func(f figures) float64 { return f.confirmed }, false}
 	processor    = column{"nodes' processor time a message, µs", func(f figures) float64 { return f.cpu }, true}
 	delivery50   = column{"publish to delivery, p50, ms", func(f figures) float64 { return f.end50 }, false}
 	delivery99   = column{"publish to delivery, p99, ms", func(f figures) float64 { return f.end99 }, false}
@@ -70,24 +71,24 @@ func (w workload) columns() []column {
 		return backlogColumns
 	}
 	if w.rate == 0 {
-		return []column{acknowledged, processor}
+		return []column{acknowledged, confirmed, processor}
 	}
 	return []column{processor, confirm50, confirm99, delivery50, delivery99}
 }
 
-// median is that of a figure over the rounds, and that of its ratios to the first broker's of the same round.
-func (r *results) median(broker, workload int, c column) (value, ratio float64) {
-	var values, ratios []float64
+// median is that of a figure over the rounds, and its ratios to the first broker's of the same round.
+func (r *results) median(broker, workload int, c column) (value float64, ratios []float64) {
+	var values []float64
 	for _, round := range r.rounds {
 		own, first := c.value(round[broker][workload]), c.value(round[0][workload])
 		values, ratios = append(values, own), append(ratios, own/first)
 	}
-	return middle(values), middle(ratios)
+	return middle(values), ratios
 }
 
 func middle(values []float64) float64 {
 	slices.Sort(values)
-	return values[len(values)/2]
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
 // table is Markdown.
@@ -103,10 +104,10 @@ func (r *results) table() string {
 		for _, c := range workload.columns() {
 			fmt.Fprintf(&b, "| %s |", c.title)
 			for k := range r.brokers {
-				value, ratio := r.median(k, w, c)
+				value, ratios := r.median(k, w, c)
 				b.WriteString(" " + number(value))
 				if c.ratio && k > 0 {
-					fmt.Fprintf(&b, " (%.1f ×)", ratio)
+					fmt.Fprintf(&b, " (%s)", spread(ratios))
 				}
 				b.WriteString(" |")
 			}
@@ -114,6 +115,21 @@ func (r *results) table() string {
 		}
 	}
 	return b.String()
+}
+
+// spread is the median of ratios, and the least and the greatest where they differ.
+func spread(ratios []float64) string {
+	text := func(ratio float64) string {
+		if ratio < 1 {
+			return fmt.Sprintf("%.2f", ratio)
+		}
+		return fmt.Sprintf("%.1f", ratio)
+	}
+	median := text(middle(ratios)) + " ×"
+	if least, greatest := text(slices.Min(ratios)), text(slices.Max(ratios)); least != greatest {
+		return median + "; " + least + " to " + greatest
+	}
+	return median
 }
 
 // number has two digits or more, thousands apart.
@@ -143,7 +159,7 @@ func (r *results) method(commit string) string {
 	if !r.backlog() {
 		rounds += fmt.Sprintf(" of %v for each workload", r.duration)
 	}
-	return fmt.Sprintf("At commit %s, %s, %d cores, load average %s before it began; %s. In brackets what others take of ours.",
+	return fmt.Sprintf("At commit %s, %s, %d cores, load average %s before it began; %s. In brackets what others have of ours in the same round.",
 		commit, time.Now().Format(time.DateOnly), runtime.NumCPU(), r.load, rounds)
 }
 

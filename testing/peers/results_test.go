@@ -26,7 +26,7 @@ func threeRounds() *results {
 	round := func(scale float64) [][]figures {
 		return [][]figures{
 			{{acked: 20_000 * scale, cpu: 50 / scale}, {cpu: 300 / scale, confirm50: 1.25, end99: 9}},
-			{{acked: 5_000 * scale, cpu: 200 / scale}, {cpu: 600 / scale, confirm50: 2.5, end99: 140}},
+			{{acked: 5_000 * scale, confirmed: 7_000 * scale, cpu: 200 / scale}, {cpu: 600 / scale, confirm50: 2.5, end99: 140}},
 		}
 	}
 	return &results{
@@ -41,7 +41,8 @@ func TestTable(t *testing.T) {
 	want := `| | Ours | Theirs & co |
 |---|---:|---:|
 | **all that goes through** | | |
-| acknowledged a second | 20,000 | 5,000 (0.2 ×) |
+| acknowledged a second | 20,000 | 5,000 (0.25 ×) |
+| confirmed a second; more is a growing backlog | 0.0 | 7,000 |
 | nodes' processor time a message, µs | 50.0 | 200 (4.0 ×) |
 | **paced** | | |
 | nodes' processor time a message, µs | 300 | 600 (2.0 ×) |
@@ -52,6 +53,12 @@ func TestTable(t *testing.T) {
 `
 	if got := threeRounds().table(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestSpread(t *testing.T) {
+	if got, want := spread([]float64{12, 0.5, 9, 10}), "9.5 ×; 0.50 to 12.0"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 
@@ -98,7 +105,7 @@ func TestUpdateWithABacklog(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(page)
-	for _, want := range []string{other + beginBacklog + "At commit", "; one round.", "**1,000,000 messages", "| … at rest, MB | 120 | 60.0 (0.5 ×) |"} {
+	for _, want := range []string{other + beginBacklog + "At commit", "; one round.", "**1,000,000 messages", "| … at rest, MB | 120 | 60.0 (0.50 ×) |"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("no %q in the page (%v):\n%s", want, err, text)
 		}

@@ -6,6 +6,9 @@ SHELL := /usr/bin/env bash
 
 GO ?= go
 TOOL := $(GO) tool -modfile=$(CURDIR)/tools/go.mod
+# The profile is not called default.pgo, or every test of a program would compile all packages once more.
+PROFILE := cmd/triagemq/busy.pgo
+BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
 ENGINE ?= $(shell command -v docker || command -v podman)
@@ -26,11 +29,11 @@ help: ## list the targets
 .PHONY: build
 build: ## build the static binaries into bin/
 	@mkdir -p bin
-	CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/...
+	$(BUILD) -o bin/ ./cmd/...
 
 .PHONY: run
 run: ## run a cluster of three nodes on loopback until Ctrl-C
-	CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/triagemq
+	$(BUILD) -o bin/ ./cmd/triagemq
 	bin/triagemq dev --nodes 3
 
 .PHONY: demo
@@ -53,7 +56,7 @@ release: ## tag VERSION=v1.2.3 of all modules and make what it offers into dist/
 .PHONY: image
 image: ## build the container image triagemq, with docker or podman
 	@mkdir -p -m 700 bin/image/data
-	CGO_ENABLED=0 GOOS=linux $(GO) build -trimpath -o bin/image/ ./cmd/triagemq
+	GOOS=linux $(BUILD) -o bin/image/ ./cmd/triagemq
 	$(ENGINE) build --tag triagemq --file docs/operations/container/Containerfile bin/image
 
 .PHONY: screenshot
@@ -168,6 +171,11 @@ golden: ## write the golden files of tests that have an update flag anew (read t
 .PHONY: generate
 generate: ## write generated Go files anew
 	$(GO) generate ./...
+
+.PHONY: profile
+profile: build ## take the profile of three busy nodes anew that guides the compiler; go tool pprof reads it too
+	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-bench throughput --duration 25s --profiles "$$dir"; \
+	$(GO) tool pprof -proto -output $(PROFILE) bin/triagemq "$$dir"/*
 
 .PHONY: bench-peers
 bench-peers: build ## the same work for RabbitMQ and NATS JetStream beside ours, in turns (a quarter of an hour; needs the network); UPDATE=1 writes docs/performance.md

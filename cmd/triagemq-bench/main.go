@@ -50,6 +50,7 @@ type options struct {
 	terms      int
 	verbose    bool
 	nodeFlags  string
+	profiles   string
 }
 
 func main() {
@@ -84,6 +85,7 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.terms, "terms", 50, "failover: how `often` it gets SIGTERM")
 	fs.BoolVar(&o.verbose, "verbose", false, "failover: a line for each")
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "further `flags` of every node, in one argument")
+	fs.StringVar(&o.profiles, "profiles", "", "throughput, rate: `folder` for a processor profile of each node")
 	fs.Usage = func() {
 		fmt.Fprintln(fs.Output(), "Usage: triagemq-bench throughput|rate|soak|lone|beside|browse|backlog|install|failover [flags]")
 		fs.PrintDefaults()
@@ -108,6 +110,9 @@ func run(ctx context.Context, args []string) error {
 	}
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {
 		o.logLevel = "debug" // it reports the snapshots that the nodes took
+	}
+	if o.profiles != "" {
+		o.nodeFlags += " --pprof"
 	}
 	return withCluster(ctx, o, f)
 }

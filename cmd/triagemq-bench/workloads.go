@@ -46,6 +46,8 @@ func measure(ctx context.Context, c *harness.Cluster, o options, rate int) (err 
 	if err != nil {
 		return err
 	}
+	profiled := startProfiles(run, c, o)
+	defer func() { err = cmp.Or(err, profiled()) }()
 	m.Reset()
 	if err := bench.Pass(run, o.duration); err != nil {
 		return err

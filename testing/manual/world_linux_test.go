@@ -42,7 +42,7 @@ func enter() (code int, err error) {
 	}
 	defer os.RemoveAll(world)
 	build := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(world, "bin")+"/", "./cmd/...")
-	build.Dir, build.Env = repository, append(os.Environ(), "CGO_ENABLED=0") // as make build does, so that what it compiles is compiled once
+	build.Dir, build.Env = repository, append(os.Environ(), "CGO_ENABLED=0") // as make build does
 	if out, err := build.CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("go build: %w\n%s", err, out)
 	}

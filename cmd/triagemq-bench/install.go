@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -117,21 +116,7 @@ func copyBacklog(dataDir string) error {
 
 // backup has a node take a snapshot and send it here.
 func backup(ctx context.Context, n *harness.Node) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+"/api/backup", nil)
-	if err != nil {
-		return err
-	}
-	req.SetBasicAuth("guest", "guest")
-	r, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer r.Body.Close()
-	if r.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", req.URL, r.Status)
-	}
-	_, err = io.Copy(io.Discard, r.Body)
-	return err
+	return download(ctx, n, "/api/backup", io.Discard)
 }
 
 // phases prints what clients see and what nodes take, phase by phase.

@@ -1,11 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -31,25 +30,14 @@ func startProfiles(ctx context.Context, c *harness.Cluster, o options) (wait fun
 }
 
 func writeProfile(ctx context.Context, n *harness.Node, length time.Duration, dir string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.HTTP, max(1, length/time.Second)), nil)
-	if err != nil {
+	ctx, cancel := context.WithTimeout(ctx, length+30*time.Second)
+	defer cancel()
+	var profile bytes.Buffer
+	if err := download(ctx, n, fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, length/time.Second)), &profile); err != nil {
 		return err
-	}
-	req.SetBasicAuth("guest", "guest")
-	r, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer r.Body.Close()
-	profile, err := io.ReadAll(r.Body)
-	if err != nil {
-		return err
-	}
-	if r.StatusCode != http.StatusOK {
-		return fmt.Errorf("the profile of %s: %s: %s", n.Name, r.Status, profile)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, n.Name+".prof"), profile, 0o644)
+	return os.WriteFile(filepath.Join(dir, n.Name+".prof"), profile.Bytes(), 0o644)
 }

@@ -18,7 +18,7 @@ func (s *State) applyCommand(o *origin, kind command.Kind, ref command.Ref, payl
 		s.answer(o, kind, ref, s.applyOfOperator(kind, ref, payload))
 	default:
 		// A command of an unknown, old or failed incarnation was sent before its origin knew; it must do nothing.
-		if ch := o.channel(ref); ch != nil {
+		if ch := o.channelInRun(ref); ch != nil {
 			s.failed(ch, kind, s.applyOnChannel(ch, kind, ref, payload))
 		}
 	}

@@ -45,20 +45,21 @@ func (ch *channel) ref() command.Ref {
 
 // channel finds the channel that a command addresses; nil when it must be skipped.
 func (o *origin) channel(ref command.Ref) *channel {
-	ch := o.recent
-	if ch == nil || ch.number != ref.Channel || ch.session.conn != ref.Conn {
-		ses := o.sessions[ref.Conn]
-		if ses == nil {
-			return nil
-		}
-		ch = ses.channels[ref.Channel]
-		o.recent = ch
+	if ses := o.sessions[ref.Conn]; ses != nil && ses.channels[ref.Channel].takes(ref) {
+		return ses.channels[ref.Channel]
 	}
-	if ch == nil || ch.incarnation != ref.Incarnation || ch.failed {
-		return nil
-	}
-	return ch
+	return nil
 }
+
+// channelInRun is channel for commands that come in runs. It remembers the last one, so views must not call it.
+func (o *origin) channelInRun(ref command.Ref) *channel {
+	if !o.recent.takes(ref) {
+		o.recent = o.channel(ref)
+	}
+	return o.recent
+}
+
+func (ch *channel) takes(ref command.Ref) bool { return ch != nil && !ch.failed && ch.ref() == ref }
 
 func (s *State) openChannel(o *origin, c *command.OpenChannel) {
 	ref := c.Ref

@@ -1,0 +1,68 @@
+//go:build race
+
+package fsm
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
+
+// changers are the methods that a node calls with the State to itself. Any other, also one that is added later, counts as a view.
+var changers = []string{"Apply", "Check", "Compact", "Digest", "Discard", "DropDamaged", "Freeze", "Offload", "Refound", "SetLocal", "TakeMoved", "Thaw"}
+
+// TestViewsWriteNothing: views share a read lock, so not even a cache may change. The race detector is the judge.
+func TestViewsWriteNothing(t *testing.T) {
+	d := newDriver(t)
+	d.items(command.AppendFeatureLevel(nil, feature.Level3))
+	second := command.Ref{Conn: 1, Channel: 2, Incarnation: 1}
+	d.declare("q", nil)
+	d.apply(&command.OpenChannel{Ref: second}, &command.Bind{Ref: second, Source: "amq.topic", Destination: "q", Key: "q.#"},
+		&command.PutPolicy{Ref: command.Ref{Incarnation: 1}, VHost: "/", Name: "q", Pattern: "^q", ApplyTo: "all", Definition: content.Table{{Name: "max-length", Value: int32(99)}}.Append(nil)})
+	d.publishMany("q", 20)
+	d.apply(&command.Consume{Ref: second, Queue: "q", Tag: "c", GrantMessages: 5, GrantBytes: 1 << 20})
+	var probes []any
+	for _, ref := range []command.Ref{driverChannel, second} {
+		probes = append(probes, (&command.DeclareQueue{Ref: ref, Name: "q", Durable: true}).Append(nil), (&command.Get{Ref: ref, Queue: "q"}).Append(nil),
+			(&command.DeclareExchange{Ref: ref, Name: "amq.topic", Passive: true}).Append(nil), (&command.Bind{Ref: ref, Source: "amq.topic", Destination: "q", Key: "q.#"}).Append(nil))
+	}
+	samples := append(probes, "/", "q", "amq.topic", driverOrigin.Node, true, 100, uint16(2), driverOrigin, ObjectName{VHost: "/", Name: "q"}, SessionKey{Origin: driverOrigin, Conn: 1})
+
+	state := reflect.ValueOf(d.state)
+	for method, call := range state.Methods() {
+		if slices.Contains(changers, method.Name) {
+			continue
+		}
+		t.Run(method.Name, func(*testing.T) {
+			var viewers sync.WaitGroup
+			for range 2 {
+				viewers.Go(func() { callWithAll(call, samples, nil) })
+			}
+			viewers.Wait()
+		})
+	}
+}
+
+// callWithAll calls f with every combination of the samples and zero values that fit behind the given arguments. A function is given as one that says true.
+func callWithAll(f reflect.Value, samples []any, given []reflect.Value) {
+	if len(given) == f.Type().NumIn() {
+		f.Call(given)
+		return
+	}
+	next := f.Type().In(len(given))
+	first := reflect.Zero(next)
+	if next.Kind() == reflect.Func {
+		first = reflect.MakeFunc(next, func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(true)} })
+	}
+	callWithAll(f, samples, append(given, first))
+	for _, s := range samples {
+		if reflect.TypeOf(s) == next {
+			callWithAll(f, samples, append(given, reflect.ValueOf(s)))
+		}
+	}
+}

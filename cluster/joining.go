@@ -7,7 +7,7 @@ import "time"
 //
 //	idle     not at all
 //	busy     joinWait, unless they are worth an entry
-//	flooded  as long as an entry takes, joinWaitMax at most: clients have so much under way that they are at work meanwhile
+//	flooded  as long as an entry takes, joinWaitMax at most, while more keeps coming: clients have so much under way that they are at work meanwhile
 const (
 	joinWait    = time.Millisecond
 	joinWaitMax = 4 * time.Millisecond

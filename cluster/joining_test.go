@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -50,5 +51,41 @@ func TestEntriesGrowWhileTheyAreQuick(t *testing.T) {
 		if got := j.entryBytes() >> 10; got != step.wantKiB {
 			t.Errorf("step %d, %+v: %d KiB", i, step, got)
 		}
+	}
+}
+
+// TestAFloodIsAwaitedWhileItComes: many clients that each wait for their confirm make entries like a flood's, and send nothing more until they have it.
+func TestAFloodIsAwaitedWhileItComes(t *testing.T) {
+	for name, c := range map[string]struct {
+		later, kib int // items, one in each millisecond
+		want       time.Duration
+	}{
+		"all wait for answers": {0, 1, joinWait},
+		"one straggler":        {1, 1, 2 * joinWait},
+		"more keeps coming":    {9, 1, joinWaitMax},
+		"an entry is full":     {9, 100, 2 * joinWait},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGroup(testConfig(t, "n1"), newTestMachine())
+				defer g.cancel()
+				p := proposer{reign: newReign(g, nil, 1), timer: time.NewTimer(time.Hour)}
+				p.open()
+				p.joining.applied(time.Now(), proposal{items: 12, bytes: 30_000, took: 9 * time.Millisecond, behind: 2})
+				admit := func() {
+					if err := p.admit(nil, nil, item{data: make([]byte, c.kib<<10)}); err != nil {
+						t.Error(err)
+					}
+				}
+				admit()
+				for k := range time.Duration(c.later) {
+					defer time.AfterFunc(k*joinWait+joinWait/2, admit).Stop()
+				}
+				began := time.Now()
+				if p.join(); time.Since(began) != c.want {
+					t.Errorf("waited for %v, want %v", time.Since(began), c.want)
+				}
+			})
+		})
 	}
 }

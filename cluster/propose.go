@@ -120,26 +120,32 @@ type proposer struct {
 	joining joining
 }
 
-// join waits under load for more items to share the entry.
+// join waits under load for more items to share the entry, joinWait at a time. Where that brings nothing, the clients wait for their answers.
 func (p *proposer) join() {
-	_, bytes := p.waiting()
 	began := time.Now()
-	wait := p.joining.wait(began, bytes)
-	if wait == 0 {
-		return
+	for before := int64(0); ; {
+		_, bytes := p.waiting()
+		if bytes == before || time.Since(began)+joinWait/2 >= p.joining.wait(began, bytes) || !p.pause(began) {
+			return
+		}
+		before = bytes
 	}
-	p.timer.Reset(wait)
+}
+
+// pause lets joinWait pass. It is false where enough has come before that, or the reign is over.
+func (p *proposer) pause(began time.Time) (passed bool) {
+	p.timer.Reset(joinWait)
 	defer p.timer.Stop()
 	for {
 		select {
 		case <-p.wake:
 			if _, bytes := p.waiting(); p.joining.wait(began, bytes) == 0 {
-				return
+				return false
 			}
 		case <-p.timer.C:
-			return
+			return true
 		case <-p.over:
-			return
+			return false
 		}
 	}
 }

@@ -5,12 +5,16 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/cluster/guard"
 )
 
 // Followers of hashicorp/raft learn that an entry is committed with the next append, or after CommitTimeout: a lone entry would be applied there 77 ms after
 // its proposal. So its proposer tells them, with an AppendEntries that has the entry as its previous one, none of its own, and its index as commit index. That
 // is safe by the log matching property: a follower takes it only if its log agrees with the leader's up to the entry. It must come from the leader of the
 // entry's term and carry that term, or it would depose the real leader: the proposer is the one who knows, see proposer.next.
+//
+// Among up to three voters none of them needs it: the entry itself came as committed, see guard.MajorityOfTwo.
 
 // noticeSender tells one follower of the latest commit. It lives as long as its reign.
 type noticeSender struct {
@@ -26,12 +30,9 @@ const (
 
 // notify has the followers told that index, an entry of this reign, is committed. The proposer calls it.
 func (r *reign) notify(index uint64) {
-	f := r.raft.GetConfiguration()
-	if f.Error() != nil {
-		return
-	}
-	for _, s := range f.Configuration().Servers {
-		if string(s.ID) == r.g.self {
+	all, self := servers(r.raft), raft.ServerID(r.g.self)
+	for _, s := range all {
+		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) {
 			continue
 		}
 		n := r.notices[s.ID]

@@ -75,6 +75,10 @@ func (g *Group) openInstance() (*instance, error) {
 			}
 			return r.LastIndex(), true
 		},
+		Completes: func(id raft.ServerID, term uint64) bool {
+			r := started.Load() // the configuration is read first: whoever leads the term after that has read one of this term's log
+			return r != nil && guard.MajorityOfTwo(servers(r), raft.ServerID(g.self), id) && r.State() == raft.Leader && r.CurrentTerm() == term
+		},
 		Log:   g.stores.Logs.GetLog,
 		Large: in.large.send,
 	})
@@ -100,8 +104,16 @@ func (g *Group) openInstance() (*instance, error) {
 
 // isConfigured tells whether a server is in the latest configuration, committed or not.
 func isConfigured(r *raft.Raft, id raft.ServerID) bool {
+	return slices.ContainsFunc(servers(r), func(s raft.Server) bool { return s.ID == id })
+}
+
+// servers are those of raft's latest configuration, committed or not.
+func servers(r *raft.Raft) []raft.Server {
 	f := r.GetConfiguration() // no question to raft's goroutine
-	return f.Error() == nil && slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+	if f.Error() != nil {
+		return nil
+	}
+	return f.Configuration().Servers
 }
 
 func (g *Group) raftConfig() (*raft.Config, error) {
@@ -247,11 +259,7 @@ func (g *Group) configuration() []raft.Server {
 	if in == nil {
 		return nil
 	}
-	f := in.raft.GetConfiguration()
-	if f.Error() != nil {
-		return nil
-	}
-	return f.Configuration().Servers
+	return servers(in.raft)
 }
 
 // hasState reports whether raft has a term or a log: this node has been part of a cluster.

@@ -9,8 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ReadIndex returns a log index that was committed when a leader, confirmed by a majority after the call began, answered. Calls coalesce, see package readindex. State applied
-// up to it reflects everything confirmed before the call. It is the index of a command, so that Machine.Apply gets there. ErrNoLeader.
+// ReadIndex returns the end of the log of a leader that a majority has confirmed after the call began. Calls coalesce, see package readindex. State applied up to it reflects
+// everything confirmed before the call. It is the index of a command, so that Machine.Apply gets there; where that command is lost with its leader, it gets past it with the
+// next leader's first. ErrNoLeader.
 func (g *Group) ReadIndex(ctx context.Context) (uint64, error) { return g.reads.Await(ctx) }
 
 // askIndex asks the leader, here or elsewhere.
@@ -34,18 +35,20 @@ func (g *Group) askIndex(ctx context.Context) (uint64, error) {
 	return binary.BigEndian.Uint64(answer), nil
 }
 
-// leaderIndex is the leader's part. The commit index is read before the majority confirms this leader: it covers what was confirmed until then, by this
-// leader or, because its barrier has been applied, by an earlier one.
+// leaderIndex is the leader's part. The log is read before the majority confirms this leader: it has what was confirmed until then, under this leader or an earlier one. The
+// commit index would not do, since a follower may be ahead of it:
+//
+//	A leads and sends B an entry, which B stores, applies and confirms to its client. B's answer is still on its way when that client asks A.
 func (g *Group) leaderIndex(ctx context.Context) (uint64, error) {
 	r := g.readyReign()
 	if r == nil {
 		return 0, ErrNoLeader
 	}
-	commit := r.raft.CommitIndex()
+	index := g.lastCommand(r.raft.LastIndex())
 	if !r.confirm(ctx) {
 		return 0, ErrNoLeader
 	}
-	return g.lastCommand(commit), nil
+	return index, nil
 }
 
 // confirm reports whether a majority follows this reign. Raft's VerifyLeader also counts answers to what it had
@@ -63,11 +66,11 @@ func (r *reign) follows(server string) bool {
 	return err == nil && resp.Success
 }
 
-// lastCommand is the index of the last command that is not behind commit: raft's own entries never reach the Machine, and who waited for the index of one
+// lastCommand is the index of the last command that is not behind end: raft's own entries never reach the Machine, and who waited for the index of one
 // would wait for ever.
-func (g *Group) lastCommand(commit uint64) uint64 {
+func (g *Group) lastCommand(end uint64) uint64 {
 	applied := g.fsm.applied.Load()
-	for i := commit; i > applied; i-- {
+	for i := end; i > applied; i-- {
 		var l raft.Log
 		err := g.stores.Logs.GetLog(i, &l)
 		switch {

@@ -35,6 +35,38 @@ func TestReadIndexCoversWhatWasConfirmed(t *testing.T) {
 	}
 }
 
+// TestReadIndexCoversAFollowerAhead: one follower stores an entry and its answer stays away, the other stores nothing. The first applies it all the same, and the leader, for
+// which it is not committed, must not let anybody read past it.
+func TestReadIndexCoversAFollowerAhead(t *testing.T) {
+	t.Parallel()
+	nets := map[string]*silentNet{}
+	c, logs := stuckClusterOf(t, 3, func(cfg *Config) {
+		nets[cfg.NodeID] = &silentNet{}
+		cfg.Network = nets[cfg.NodeID]
+	})
+	leader, ahead := c.leader(), c.follower()
+	leader.propose(1)
+	for _, x := range c.nodes {
+		if x.applied("duty-1"); x != leader {
+			logs[x.name].stick()
+		}
+	}
+	if err := leader.group.Propose(t.Context(), testItem("duty", 2, "ahead")); err != nil {
+		t.Fatal(err)
+	}
+	ahead.until("being sent the entry", logs[ahead.name].held.Load)
+	t.Cleanup(nets[ahead.name].silence())
+	logs[ahead.name].free()
+	ahead.applied("ahead")
+	confirmed := ahead.machine.view().Index
+	if commit := leader.group.CommitIndex(); commit >= confirmed {
+		t.Fatalf("the leader knows that %d is committed", commit)
+	}
+	if index, err := leader.group.ReadIndex(t.Context()); err != nil || index < confirmed {
+		t.Errorf("read index %d, %v, but %s has applied %d", index, err, ahead.name, confirmed)
+	}
+}
+
 // TestReadIndexIsThatOfACommand: after a change of leader the last entries are raft's own, which no machine ever sees.
 func TestReadIndexIsThatOfACommand(t *testing.T) {
 	t.Parallel()

@@ -15,6 +15,7 @@ import (
 type stuckLog struct {
 	*raft.InmemStore
 	takes atomic.Int64  // time.Duration of a write
+	held  atomic.Bool   // a write has waited
 	mu    sync.Mutex    // guards gate
 	gate  chan struct{} // nil: writes go through
 }
@@ -39,6 +40,7 @@ func (s *stuckLog) StoreLogs(logs []*raft.Log) error {
 	gate := s.gate
 	s.mu.Unlock()
 	if gate != nil {
+		s.held.Store(true)
 		<-gate
 	}
 	if takes := time.Duration(s.takes.Load()); takes > 0 {
@@ -51,12 +53,17 @@ func (s *stuckLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{
 
 // stuckCluster is a cluster of three whose logs can be stuck, by their nodes' names.
 func stuckCluster(t *testing.T) (*testCluster, map[string]*stuckLog) {
+	return stuckClusterOf(t, 3, func(*Config) {})
+}
+
+func stuckClusterOf(t *testing.T, nodes int, adjust func(*Config)) (*testCluster, map[string]*stuckLog) {
 	logs := map[string]*stuckLog{}
-	c := newCluster(t, 3, func(cfg *Config) {
+	c := newCluster(t, nodes, func(cfg *Config) {
 		s := &stuckLog{InmemStore: raft.NewInmemStore()}
 		logs[cfg.NodeID] = s
 		cfg.Stores = &storage.Elsewhere{Log: s, Vote: raft.NewInmemStore()}
 		cfg.LogWriteBound = time.Hour
+		adjust(cfg)
 	})
 	t.Cleanup(func() {
 		for _, s := range logs {

@@ -25,7 +25,8 @@ type Log interface {
 	Propose(ctx context.Context, item []byte) error
 
 	// ReadIndex returns an index that covers everything committed before the call. It is that of an entry that Machine.Apply takes, or 0: the log's own entries, which
-	// it never sees, are left out, or a reader would wait for them for ever. Concurrent calls coalesce.
+	// it never sees, are left out, or a reader would wait for them for ever. The entry may not be committed yet; should it never be, the next leader's first Mark has a higher index.
+	// Concurrent calls coalesce.
 	ReadIndex(ctx context.Context) (uint64, error)
 	// CommitIndex is the highest index known to be committed of an entry that Machine.Apply takes.
 	CommitIndex() uint64

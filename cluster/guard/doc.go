@@ -5,6 +5,7 @@
 //   - Transport goes around the network transport: commit indexes are clamped to what a request verified, requests are bounded in bytes, damaged entries and
 //     needless or impossible snapshot installs never reach raft; heartbeats change raft's state on its main goroutine alone; a follower that was away is replicated to
 //     with the first heartbeat that it answers; no election waits for a time-out because of a broken connection or a pre-vote that came too soon.
+//     A follower that makes a majority with the leader commits an entry as it stores it.
 //   - LogStore goes around raft-wal or raft-boltdb: a write that fails or hangs ends the process, every entry carries a checksum that every read checks, and a
 //     durable index beside the log tells a torn tail from damage. It also keeps recent entries in memory.
 //   - StableStore goes around the store of term and vote: the vote is one record, and values are checksummed.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -120,6 +121,34 @@ func (s toldLogs) StoreLogs(logs []*raft.Log) error {
 		s.entry(l)
 	}
 	return s.LogStore.StoreLogs(logs)
+}
+
+// TestLibraryStoresFirst: a leader's log ends with what it has stored, and a follower commits what a request brings only once it has stored it (earlycommit.go).
+func TestLibraryStoresFirst(t *testing.T) {
+	f := newFollower(t, plain)
+	f.bootstrap(t)
+	var commands atomic.Int32
+	f.logs = toldLogs{f.logs, func(l *raft.Log) {
+		if last, commit := f.raft.LastIndex(), f.raft.CommitIndex(); last >= l.Index || commit >= l.Index {
+			t.Errorf("entry %d is not stored yet; the log ends at %d, and %d is committed", l.Index, last, commit)
+		}
+		if l.Type == raft.LogCommand {
+			commands.Add(1)
+		}
+	}}
+	f.boot(t)
+	f.mustAppend(t, 2, 1, 1, 2, entries("c", 2, 2, 2)...)
+	f.mustAppend(t, 3, 2, 2, 2, entries("c", 3, 3, 3)...)
+	if f.append(t, 2, 2, 2, 3, entries("late", 2, 3, 3)...) || f.append(t, 3, 3, 2, 4, entries("other", 3, 4, 4)...) || f.raft.CommitIndex() != 2 {
+		t.Errorf("%d is committed after requests that must be refused", f.raft.CommitIndex())
+	}
+	f.grantVotes(t)
+	noError(t, f.puppet.TimeoutNow(f.id, f.addr, &raft.TimeoutNowRequest{RPCHeader: header("y")}, &raft.TimeoutNowResponse{}))
+	await(t, "its election", func() bool { return f.raft.State() == raft.Leader })
+	noError(t, f.raft.Apply([]byte("own"), 0).Error())
+	if commands.Load() != 3 {
+		t.Errorf("%d commands were stored", commands.Load())
+	}
 }
 
 // TestLibraryTakesQuestions: a request that has an entry of the log as its previous one, and none of its own, asks whether a follower has that entry, and changes no log

@@ -31,9 +31,13 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.fill(args); err != nil {
 		return err
 	}
+	commits := t.hooks.Completes != nil && t.hooks.Completes(id, args.Term)
 	rest := *args
 	for {
 		part := cutPart(&rest)
+		if commits {
+			part = committing(part)
+		}
 		err := t.heard(id, t.transfer(id, target, clamped(part), resp))
 		if err != nil {
 			t.hold(id, args.Term)

@@ -8,6 +8,8 @@ import "time"
 //	idle     not at all
 //	busy     joinWait, unless they are worth an entry
 //	flooded  as long as an entry takes, joinWaitMax at most, while more keeps coming: clients have so much under way that they are at work meanwhile
+//
+// Clients that wait for their answers come back with as much as they had under way, and then no more can come: that ends the wait too.
 const (
 	joinWait    = time.Millisecond
 	joinWaitMax = 4 * time.Millisecond
@@ -20,6 +22,9 @@ const (
 	floodItems = 8 // in an entry, with more behind it
 	floodBytes = 16 << 10
 	floodFor   = 50 * time.Millisecond
+
+	backWithin   = 2 * time.Millisecond // who comes later, as steady clients do, has not waited for the last entry
+	backBytesMax = 128 << 10            // who has more under way has enough to do
 )
 
 // Items are joined up to a size that grows while large entries are quick. A thin link, a slow disk or costly commands keep it at its least. A larger item goes alone.
@@ -31,9 +36,10 @@ const (
 
 // joining decides when the next entry is proposed, and how large it may be. It is the proposer's; the zero value is ready.
 type joining struct {
-	busyEnd, floodEnd time.Time
-	floodWait         time.Duration
-	grownBytes        int
+	busyEnd, floodEnd, backEnd time.Time
+	backBytes                  int64
+	floodWait                  time.Duration
+	grownBytes                 int
 }
 
 // proposal is an entry that has been applied.
@@ -41,6 +47,7 @@ type proposal struct {
 	items, bytes int
 	took         time.Duration
 	behind       int // items that wait
+	behindBytes  int64
 }
 
 func (j *joining) applied(now time.Time, p proposal) {
@@ -50,6 +57,7 @@ func (j *joining) applied(now time.Time, p proposal) {
 	if p.behind > 0 && p.items >= floodItems && p.bytes >= floodBytes {
 		j.floodEnd, j.floodWait = now.Add(floodFor), min(max(p.took, joinWait), joinWaitMax)
 	}
+	j.backEnd, j.backBytes = now.Add(backWithin), (int64(p.bytes)+p.behindBytes)/8*7 // sizes vary
 	switch {
 	case p.took <= entryQuick:
 		j.grownBytes = max(j.grownBytes, 2*p.bytes)
@@ -58,22 +66,18 @@ func (j *joining) applied(now time.Time, p proposal) {
 	}
 }
 
-// wait is for how long items of so many bytes wait for more.
-func (j *joining) wait(now time.Time, bytes int64) time.Duration {
+// wait is for how long items wait from now on, unless they come to enoughBytes.
+func (j *joining) wait(now time.Time) (longest time.Duration, enoughBytes int64) {
 	switch {
-	case bytes == 0 || bytes >= int64(min(joinEnough, j.entryBytes())):
-		return 0
 	case now.Before(j.floodEnd):
-		return j.floodWait
-	case now.Before(j.busyEnd) && bytes < joinWorth:
-		return joinWait
+		longest, enoughBytes = j.floodWait, int64(min(joinEnough, j.entryBytes()))
+	case now.Before(j.busyEnd):
+		longest, enoughBytes = joinWait, joinWorth
 	}
-	return 0
+	if now.Before(j.backEnd) && j.backBytes < backBytesMax {
+		enoughBytes = min(enoughBytes, j.backBytes)
+	}
+	return longest, enoughBytes
 }
 
 func (j *joining) entryBytes() int { return min(max(j.grownBytes, entryBytesMin), entryBytesMax) }
-
-// endsWaiting tells whether what waits has grown past a size at which the proposer is woken to ask again.
-func endsWaiting(beforeBytes, afterBytes int64) bool {
-	return beforeBytes < joinWorth && afterBytes >= joinWorth || beforeBytes < joinEnough && afterBytes >= joinEnough
-}

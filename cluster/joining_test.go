@@ -9,6 +9,7 @@ import (
 func TestWhatWaitsForMore(t *testing.T) {
 	const ms = time.Millisecond
 	flood := proposal{items: 12, bytes: 300 << 10, took: 3 * ms, behind: 2}
+	few := proposal{items: 3, bytes: 3 << 10, took: ms, behind: 1, behindBytes: 1 << 10}
 	for name, c := range map[string]struct {
 		last       proposal
 		ago        time.Duration
@@ -23,13 +24,21 @@ func TestWhatWaitsForMore(t *testing.T) {
 		"a flood":                           {flood, 0, 100, 3 * ms},
 		"a flood and a slow disk":           {proposal{items: 12, bytes: 300 << 10, took: 15 * ms, behind: 2}, 0, 100, 4 * ms},
 		"enough for an entry":               {flood, 0, 512, 0},
-		"nothing":                           {flood, 0, 0, 0},
+		"some that wait are back":           {few, ms, 4, 0},
+		"most of them":                      {few, ms, 3, ms},
+		"as much from steady clients":       {few, 5 * ms, 4, ms},
+		"many that wait are back":           {proposal{items: 20, bytes: 40 << 10, took: 3 * ms, behind: 9, behindBytes: 24 << 10}, 0, 60, 0},
+		"as much of a flood":                {flood, 0, 300, 3 * ms},
 		"after a flood":                     {flood, 60 * ms, 1, 0},
 	} {
 		var j joining
 		now := time.Now()
 		j.applied(now, c.last)
-		if got := j.wait(now.Add(c.ago), c.waitingKiB<<10); got != c.want {
+		got, enough := j.wait(now.Add(c.ago))
+		if c.waitingKiB<<10 >= enough {
+			got = 0
+		}
+		if got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
@@ -60,10 +69,11 @@ func TestAFloodIsAwaitedWhileItComes(t *testing.T) {
 		later, kib int // items, one in each millisecond
 		want       time.Duration
 	}{
+		"nothing waits":        {0, 0, 0},
 		"all wait for answers": {0, 1, joinWait},
 		"one straggler":        {1, 1, 2 * joinWait},
 		"more keeps coming":    {9, 1, joinWaitMax},
-		"an entry is full":     {9, 100, 2 * joinWait},
+		"all are back":         {9, 10, 3 * joinWait / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

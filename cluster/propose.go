@@ -36,7 +36,7 @@ func (r *reign) admit(done <-chan struct{}, in *intake, it item) error {
 		case len(r.queue) == 0 || r.bytes+size <= queueBytesMax:
 			before := r.bytes
 			r.queue, r.bytes = append(r.queue, it), before+size
-			signal := len(r.queue) == 1 || endsWaiting(before, r.bytes)
+			signal := len(r.queue) == 1 || before < r.enough && r.bytes >= r.enough
 			r.mu.Unlock()
 			if signal {
 				r.signal()
@@ -81,6 +81,13 @@ func (r *reign) take(batch []item, entryBytes int) []item {
 	return batch
 }
 
+// wakeAt has the proposer woken when the queue comes to so many bytes, as it is for the first item.
+func (r *reign) wakeAt(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.enough = bytes
+}
+
 func (r *reign) waiting() (items int, bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,9 +130,11 @@ type proposer struct {
 // join waits under load for more items to share the entry, joinWait at a time. Where that brings nothing, the clients wait for their answers.
 func (p *proposer) join() {
 	began := time.Now()
-	for before := int64(0); ; {
+	longest, enough := p.joining.wait(began)
+	p.wakeAt(enough)
+	for before := int64(0); time.Since(began)+joinWait/2 < longest; {
 		_, bytes := p.waiting()
-		if bytes == before || time.Since(began)+joinWait/2 >= p.joining.wait(began, bytes) || !p.pause(began) {
+		if bytes == before || bytes >= enough || !p.pause(enough) {
 			return
 		}
 		before = bytes
@@ -133,13 +142,13 @@ func (p *proposer) join() {
 }
 
 // pause lets joinWait pass. It is false where enough has come before that, or the reign is over.
-func (p *proposer) pause(began time.Time) (passed bool) {
+func (p *proposer) pause(enoughBytes int64) (passed bool) {
 	p.timer.Reset(joinWait)
 	defer p.timer.Stop()
 	for {
 		select {
 		case <-p.wake:
-			if _, bytes := p.waiting(); p.joining.wait(began, bytes) == 0 {
+			if _, bytes := p.waiting(); bytes >= enoughBytes {
 				return false
 			}
 		case <-p.timer.C:
@@ -179,8 +188,8 @@ func (p *proposer) next() (int, error) {
 	}
 	now := time.Now()
 	items, waitingBytes := p.waiting()
-	p.joining.applied(now, proposal{items: len(p.batch), bytes: bytes, took: now.Sub(began), behind: items})
-	if items == 0 || p.joining.wait(now, waitingBytes) > joinWait { // else the next entry carries the commit index within a millisecond
+	p.joining.applied(now, proposal{items: len(p.batch), bytes: bytes, took: now.Sub(began), behind: items, behindBytes: waitingBytes})
+	if longest, enough := p.joining.wait(now); items == 0 || longest > joinWait && waitingBytes < enough { // else the next entry carries the commit index within a millisecond
 		p.notify(future.Index())
 	}
 	return len(p.batch), nil

@@ -36,6 +36,7 @@ type reign struct {
 	cause   string
 	queue   []item
 	bytes   int64         // in queue
+	enough  int64         // see wakeAt
 	space   chan struct{} // closed, and replaced, when the queue shrinks
 	intakes map[string]*intake
 	going   map[string]bool // servers that are being removed: their streams are refused

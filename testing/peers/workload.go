@@ -26,6 +26,8 @@ var workloads = []workload{
 	{name: "one queue, 4 publishers and 4 consumers, 1 KiB", queues: 1, each: 4, window: 256, body: 1024},
 	{name: "the same with 100 bytes", queues: 1, each: 4, window: 256, body: 100},
 	{name: "16 queues, 16 publishers and 16 consumers, 1 KiB", queues: 16, each: 16, window: 256, body: 1024},
+	{name: "64 publishers that wait for each confirm, 64 consumers, 1 KiB", queues: 1, each: 64, window: 1, body: 1024},
+	{name: "one publisher with 32 under way, one consumer, 1 KiB", queues: 1, each: 1, window: 32, body: 1024},
 	{name: "one queue, 3,000 a second, 1 KiB", queues: 1, each: 4, window: 256, body: 1024, rate: 3000},
 	{name: "200 a second, one at a time, 1 KiB", queues: 1, each: 1, window: 1, body: 1024, rate: 200},
 }

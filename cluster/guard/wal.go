@@ -28,7 +28,7 @@ import (
 // segment is sealed again with the next batch.
 func OpenWAL(dir string, segmentBytes int, log hclog.Logger) (*WAL, error) {
 	return Open(func() (*WAL, error) {
-		filer := &unsealingFiler{dir: dir, inner: segment.NewFiler(dir, shortReads{withDirectWrites(fs.New())})}
+		filer := &unsealingFiler{dir: dir, inner: segment.NewFiler(dir, shortReads{withDirectWrites(fs.New(), log)})}
 		w, err := wal.Open(dir, wal.WithSegmentFiler(filer), wal.WithSegmentSize(segmentBytes), wal.WithLogger(log))
 		if errors.Is(err, wal.ErrCorrupt) {
 			err = errors.Join(ErrCorrupt, err)

@@ -5,8 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"unsafe"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft-wal/types"
 	"golang.org/x/sys/unix"
 )
@@ -26,16 +28,24 @@ const (
 // directWrites is a file system for raft-wal, which writes to one file at a time, and only at the end of what counts in it.
 type directWrites struct {
 	types.VFS
-	blocks []byte // mapped for as long as this is reachable
+	blocks []byte            // mapped for as long as this is reachable
+	cached func(cause error) // is told when a segment goes through the page cache after all
 }
 
-func withDirectWrites(inner types.VFS) types.VFS {
+func withDirectWrites(inner types.VFS, log hclog.Logger) types.VFS {
+	var once sync.Once
+	cached := func(cause error) {
+		once.Do(func() {
+			log.Info("the log is written through the page cache, which takes more processor time", "cause", cause)
+		})
+	}
 	mapped, err := unix.Mmap(-1, 0, 2*directBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
-		return inner // it only costs more
+		cached(err)
+		return inner
 	}
 	skip := -uintptr(unsafe.Pointer(&mapped[0])) % directBytes
-	v := &directWrites{inner, mapped[skip:][:directBytes]}
+	v := &directWrites{inner, mapped[skip:][:directBytes], cached}
 	_ = unix.Madvise(v.blocks, unix.MADV_HUGEPAGE) // advice
 	runtime.AddCleanup(v, func(mapped []byte) { _ = unix.Munmap(mapped) }, mapped)
 	return v
@@ -60,7 +70,8 @@ func (v *directWrites) OpenWriter(dir, name string) (types.WritableFile, error) 
 func (v *directWrites) wrap(f types.WritableFile, path string) types.WritableFile {
 	direct, err := os.OpenFile(path, os.O_WRONLY|unix.O_DIRECT, 0)
 	if err != nil {
-		return f // it only costs more
+		v.cached(err)
+		return f
 	}
 	return &directFile{WritableFile: f, direct: direct, of: v}
 }
@@ -83,6 +94,7 @@ func (f *directFile) WriteAt(p []byte, at int64) (int, error) {
 		if f.refused = errors.Is(err, unix.EINVAL); !f.refused {
 			return n, err
 		}
+		f.of.cached(err)
 	}
 	return f.WritableFile.WriteAt(p, at)
 }

@@ -9,13 +9,15 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft-wal/fs"
 )
 
 // TestDirectWrites appends pieces of all sizes, past the size that the file was made with and across reopenings, and reads it through the page cache after each.
 func TestDirectWrites(t *testing.T) {
 	for _, refused := range []bool{false, true} {
-		dir, disk := t.TempDir(), withDirectWrites(fs.New()).(*directWrites)
+		var said bytes.Buffer
+		dir, disk := t.TempDir(), withDirectWrites(fs.New(), hclog.New(&hclog.LoggerOptions{Output: &said})).(*directWrites)
 		if refused {
 			disk.blocks = make([]byte, directBytes+1)[1:] // as if the file system wanted another alignment
 		}
@@ -46,12 +48,16 @@ func TestDirectWrites(t *testing.T) {
 			}
 		}
 		noError(t, f.Close())
+		d, direct := f.(*directFile)
+		if lines := bytes.Count(said.Bytes(), []byte("page cache")); lines > 1 || (lines == 0) != (direct && !d.refused) {
+			t.Errorf("refused %v, and the log says %q", refused, &said)
+		}
 	}
 }
 
 // TestTailIsReadWhileItIsWritten: a reader brings into the page cache the very block that is being written past it.
 func TestTailIsReadWhileItIsWritten(t *testing.T) {
-	f, err := withDirectWrites(fs.New()).Create(t.TempDir(), "segment", 1<<20)
+	f, err := withDirectWrites(fs.New(), hclog.NewNullLogger()).Create(t.TempDir(), "segment", 1<<20)
 	noError(t, err)
 	defer f.Close()
 	const pieces, size = 500, 200
@@ -76,7 +82,7 @@ func TestTailIsReadWhileItIsWritten(t *testing.T) {
 }
 
 func TestDirectFileTellsFailures(t *testing.T) {
-	f, err := withDirectWrites(fs.New()).Create(t.TempDir(), "segment", 0)
+	f, err := withDirectWrites(fs.New(), hclog.NewNullLogger()).Create(t.TempDir(), "segment", 0)
 	noError(t, err)
 	defer f.Close()
 	d, ok := f.(*directFile)

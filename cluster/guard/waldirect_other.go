@@ -2,7 +2,10 @@
 
 package guard
 
-import "github.com/hashicorp/raft-wal/types"
+import (
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft-wal/types"
+)
 
 // withDirectWrites changes nothing here.
-func withDirectWrites(inner types.VFS) types.VFS { return inner }
+func withDirectWrites(inner types.VFS, _ hclog.Logger) types.VFS { return inner }

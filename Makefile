@@ -178,7 +178,7 @@ profile: build ## take the profile of three busy nodes anew that guides the comp
 	$(GO) tool pprof -proto -output $(PROFILE) bin/triagemq "$$dir"/*
 
 .PHONY: bench-peers
-bench-peers: build ## the same work for RabbitMQ and NATS JetStream beside ours, in turns (a quarter of an hour; needs the network); UPDATE=1 writes docs/performance.md
+bench-peers: build ## the same work for RabbitMQ and NATS JetStream beside ours, in turns (twenty minutes; needs the network); UPDATE=1 writes docs/performance.md
 	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
 .PHONY: bench

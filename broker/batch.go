@@ -5,7 +5,7 @@ import "github.com/triagemq/triagemq/fsm/command"
 const (
 	// fillBytes is what has to wait before another batch is cut while eagerBatches are under way: writes of 64 KiB cost a twentieth of writes of 1 KiB,
 	// and the leader joins what waits for its one entry in flight anyway. When less waits, the apply of an earlier batch releases it: no timer is needed.
-	// A flood has some eight under way; with fewer, acks miss the entry that they could have had.
+	// With fewer eagerBatches, acks miss the entry that they could have had, and consumers hold a flood up. With more, many slow clients cost more writes.
 	fillBytes    = 64 << 10
 	eagerBatches = 10
 

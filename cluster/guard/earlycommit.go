@@ -27,7 +27,7 @@ func MajorityOfTwo(servers []raft.Server, leader, other raft.ServerID) bool {
 }
 
 // committing is a request to such a follower, with its last command of the leader's term as committed. Other entries would not do. One of an earlier term can be replaced
-// though a majority has it (thesis, figure 3.7). And raft stores a configuration before it goes by it: the voters that it told of may be those before.
+// though a majority has it (thesis, figure 3.7). And raft stores a configuration before it goes by it: when one is sent, the latest that raft tells of may still be the one before.
 func committing(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	for _, l := range slices.Backward(req.Entries) {
 		if l.Term == req.Term && l.Type == raft.LogCommand {

@@ -18,7 +18,6 @@ import (
 const (
 	backupsMax  = 2                // under way at once on a node: each keeps a snapshot's file
 	freshBound  = 15 * time.Second // until a leader is found and its commit index is applied here
-	freshRetry  = 250 * time.Millisecond
 	headPeek    = 4 << 10
 	backupChunk = 256 << 10
 )
@@ -57,7 +56,9 @@ func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 }
 
 func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
-	index, err := n.catchUpFully(ctx)
+	bounded, cancel := context.WithTimeout(ctx, freshBound)
+	index, err := n.catchUpWhile(bounded, func() bool { return true })
+	cancel()
 	if err != nil {
 		return nil, err
 	}
@@ -78,24 +79,6 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 		}
 	}
 	return nil, errors.Join(err, s.Close())
-}
-
-// catchUpFully waits until this node has applied what was committed when it was called, through a change of leader if need be.
-func (n *Node) catchUpFully(ctx context.Context) (index uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, freshBound)
-	defer cancel()
-	for {
-		_, changed := n.log.Leadership()
-		if index, err = n.log.ReadIndex(ctx); err == nil {
-			return index, n.applied.wait(ctx, index, nil)
-		}
-		select {
-		case <-changed:
-		case <-time.After(freshRetry):
-		case <-ctx.Done():
-			return 0, fmt.Errorf("broker: no leader confirms what is committed: %w", err)
-		}
-	}
 }
 
 // WriteTo writes the backup whole, once, in bounded memory.

@@ -108,3 +108,25 @@ func TestClusterRefusals(t *testing.T) {
 		}
 	}
 }
+
+// behindBroker has not yet applied that ann is no user any more.
+type behindBroker struct {
+	clusterBroker
+	caughtUp bool
+}
+
+func (f *behindBroker) CatchUp(context.Context) { f.caughtUp = true }
+
+func (f *behindBroker) Login(ctx context.Context, user, password, from string) (broker.Identity, error) {
+	if f.caughtUp {
+		return broker.Identity{}, broker.ErrAccess
+	}
+	return f.clusterBroker.Login(ctx, user, password, from)
+}
+
+func TestUserDeletedAtAnotherNode(t *testing.T) {
+	f := &behindBroker{}
+	if code, body := post(New(Default(), f), "leave", "ann", "application/json", "{}"); code != 401 || len(f.did) > 0 {
+		t.Errorf("%d %s; done: %v", code, body, f.did)
+	}
+}

@@ -250,6 +250,9 @@ func (s *Server) call(w nethttp.ResponseWriter, req *request) (response, error) 
 		w.Header().Set("Allow", strings.Join(methods, ", "))
 		return response{}, &failure{status: nethttp.StatusMethodNotAllowed, name: "method_not_allowed", reason: "Method Not Allowed"}
 	}
+	ctx, cancel := context.WithTimeout(r.Context(), catchUpBound)
+	s.broker.CatchUp(ctx) // before the login, which must see a change of its user
+	cancel()
 	if found == nil || found.access != nil {
 		who, err := s.login(r)
 		if err != nil {
@@ -260,9 +263,6 @@ func (s *Server) call(w nethttp.ResponseWriter, req *request) (response, error) 
 	if found == nil {
 		return response{}, notFound()
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), catchUpBound)
-	s.broker.CatchUp(ctx)
-	cancel()
 	if found.access != nil {
 		if err := found.access(req); err != nil {
 			return response{}, err

@@ -24,7 +24,8 @@ type fakeBroker struct {
 	opens  bool // while it looks for a user
 }
 
-func (f *fakeBroker) Ready() error { return f.ready }
+func (f *fakeBroker) CatchUp(context.Context) {}
+func (f *fakeBroker) Ready() error            { return f.ready }
 func (f *fakeBroker) Login(_ context.Context, user, password, _ string) (broker.Identity, error) {
 	if user == "ann" && password == "right" {
 		return broker.Identity{User: user}, nil

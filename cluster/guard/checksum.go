@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // ErrCorrupt reports content that does not match its checksum, or that is missing where it must be.
@@ -63,5 +65,5 @@ func checksum(l *raft.Log) uint32 {
 	binary.BigEndian.PutUint64(head[0:], l.Index)
 	binary.BigEndian.PutUint64(head[8:], l.Term)
 	head[16] = byte(l.Type)
-	return crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, l.Data)
+	return crc32c.Update(crc32c.Sum(head[:]), l.Data)
 }

@@ -4,9 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // Check verifies every invariant: each entry in exactly one place, counts, reference counts, lists, timers, chunks, checksums, digest. It reports
@@ -331,7 +332,7 @@ func (c *checker) content(slot uint32, r *messageRecord) {
 	if binary.LittleEndian.Uint32(header) != slot || binary.LittleEndian.Uint32(header[4:]) != size {
 		c.fault("message %d has another's header in chunk %d", slot, r.chunk)
 	}
-	if crc32.Checksum(c.s.contents.content(r.chunk, r.offset, size), castagnoli) != r.crc {
+	if crc32c.Sum(c.s.contents.content(r.chunk, r.offset, size)) != r.crc {
 		c.fault("message %d does not match its checksum", slot)
 	}
 }

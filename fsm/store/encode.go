@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // The stream within the sections (section.go), version 1. Numbers are unsigned varints in their shortest form unless noted; those of fixed size are
@@ -159,7 +160,7 @@ func (e *encoder) content(b []byte, m *messageRecord) {
 	e.scratch = m.appendTo(b)
 	e.out.write(e.scratch)
 	content := e.f.content(m)
-	if crc32.Update(0, castagnoli, content) != m.crc && e.out.err == nil {
+	if crc32c.Sum(content) != m.crc && e.out.err == nil {
 		e.out.err = fmt.Errorf("store: a content of %d bytes in memory does not match its checksum", len(content))
 	}
 	e.out.write(content)

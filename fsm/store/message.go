@@ -1,10 +1,6 @@
 package store
 
-import (
-	"hash/crc32"
-)
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+import "github.com/triagemq/triagemq/fsm/crc32c"
 
 // Content is what a message is made of. Slices that Store returns alias chunk memory: valid until the next call that changes the Store.
 type Content struct {
@@ -75,7 +71,7 @@ func (s *Store) Put(c Content) Message {
 	n += copy(b[n:], c.RoutingKey)
 	n += copy(b[n:], c.Properties)
 	copy(b[n:], c.Body)
-	r.crc = crc32.Update(0, castagnoli, b)
+	r.crc = crc32c.Sum(b)
 	*s.messages.mut(uint32(m)) = r
 	return m
 }
@@ -102,7 +98,7 @@ func (s *Store) Content(m Message) Content {
 // IsSound tells whether a content is as it was put. Only those in files are looked at.
 func (s *Store) IsSound(m Message) bool {
 	r, b := s.content(m)
-	return !s.contents.chunks[r.chunk].inFile() || crc32.Update(0, castagnoli, b) == r.crc
+	return !s.contents.chunks[r.chunk].inFile() || crc32c.Sum(b) == r.crc
 }
 
 // Unchecked returns the same without looking for damage, which is a third of what it takes to search many messages. Nothing that is kept or sent to a client may come from it.

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // A disk may change what lies in files. The records have each content's checksum, so a copy from anywhere can be trusted to take its place:
@@ -46,7 +47,7 @@ func (s *Store) Verify() error {
 	for p := range s.messages.meta {
 		slots = s.messages.meta[p].appendSlots(slots[:0], uint32(p))
 		for _, slot := range slots {
-			if r, b := s.content(Message(slot)); crc32.Checksum(b, castagnoli) != r.crc {
+			if r, b := s.content(Message(slot)); crc32c.Sum(b) != r.crc {
 				return s.changed(r)
 			}
 		}

@@ -2,9 +2,10 @@ package store
 
 import (
 	"cmp"
-	"hash/crc32"
 	"io"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // Restore reads what WriteTo wrote into a new Store, and not a byte more. Memory is allocated for what has arrived, never for what a
@@ -209,7 +210,7 @@ func (d *decoder) content() (Message, bool) {
 	if in.err != nil {
 		return 0, false
 	}
-	if crc32.Update(0, castagnoli, d.buffer) != r.crc {
+	if crc32c.Sum(d.buffer) != r.crc {
 		in.fail(damaged("a content's checksum does not match"))
 		return 0, false
 	}

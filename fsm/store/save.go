@@ -3,8 +3,9 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // Version 2 of the stream is for a backlog. Chunks, and pages of records, lie in the caller's files as blocks, and the stream says where. A block is written
@@ -29,7 +30,7 @@ const recordBytesSaved = 12
 type Block struct{ File, Offset, Bytes, CRC uint32 }
 
 // Matches tells whether data is what was written there.
-func (b Block) Matches(data []byte) bool { return crc32.Checksum(data, castagnoli) == b.CRC }
+func (b Block) Matches(data []byte) bool { return crc32c.Sum(data) == b.CRC }
 
 // Files are those of a snapshot, as memory that is only read, by number.
 type Files map[uint32][]byte
@@ -128,7 +129,7 @@ func (s *saver) pages(used [][pageWords]uint64, saved []Block, appendRecords fun
 
 func (s *saver) append(data []byte) (b Block) {
 	if s.out.err == nil {
-		b.Bytes, b.CRC = uint32(len(data)), crc32.Checksum(data, castagnoli)
+		b.Bytes, b.CRC = uint32(len(data)), crc32c.Sum(data)
 		b.File, b.Offset, s.out.err = s.files.Append(data)
 	}
 	return b

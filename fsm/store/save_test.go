@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // memoryFiles is a FileWriter. Each snapshot has one new file.
@@ -230,7 +231,7 @@ func FuzzLoad(f *testing.F) {
 		w.out.write([]byte("TMQM\x02"))
 		for n := uint32(1); n <= 3; n++ {
 			w.out.write([]byte{1})
-			w.refer(Block{File: n, Bytes: uint32(len(files[n])), CRC: crc32.Checksum(files[n], castagnoli)})
+			w.refer(Block{File: n, Bytes: uint32(len(files[n])), CRC: crc32c.Sum(files[n])})
 		}
 		w.out.write(stream[len(stream)-16:])
 		w.out.flush()

@@ -4,8 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
+
+	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // A snapshot is a stream of bytes cut into sections:
@@ -27,8 +28,8 @@ func damaged(format string, args ...any) error {
 
 // sectionCRC covers length and payload, which lie apart by the checksum between them.
 func sectionCRC(section []byte) uint32 {
-	crc := crc32.Update(0, castagnoli, section[:4])
-	return crc32.Update(crc, castagnoli, section[sectionHeaderBytes:])
+	crc := crc32c.Sum(section[:4])
+	return crc32c.Update(crc, section[sectionHeaderBytes:])
 }
 
 // sectionWriter cuts a stream into sections. The first error stays.

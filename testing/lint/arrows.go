@@ -16,10 +16,11 @@ type arrow struct {
 
 // arrows are the import arrows (docs/design/README.md). The first that fits counts.
 var arrows = []arrow{
+	{From: "fsm/crc32c", External: []string{"golang.org/x/sys/cpu"}},
 	{From: "fsm", External: []string{}},
 	{From: "broker/datafile", External: []string{}},
 	{From: "broker/replicated", Ours: []string{"broker/datafile"}, External: []string{}},
-	{From: "cluster", Ours: []string{"broker/datafile", "broker/replicated", "transport/mux"}},
+	{From: "cluster", Ours: []string{"broker/datafile", "broker/replicated", "fsm/crc32c", "transport/mux"}},
 	{From: "broker", Ours: []string{"fsm"}},
 	{From: "transport/mux"},
 	{From: "transport/wire", Ours: []string{"broker", "fsm"}},

@@ -8,13 +8,13 @@ import (
 // Most clients write each publish and each acknowledgement by itself, and a wake-up for it costs more than all else that a node does with a message. So a socket on which
 // they come in quick succession wakes nobody: it is read once a millisecond, until that finds nothing.
 //
-//	waking ── gatherReads reads within gatherPause ──▶ gathering ── nothing has come ──▶ waking
+//	waking ── gatherReads reads within gatherPause, or one after a burst ──▶ gathering ── nothing has come ──▶ waking
 //
 // A client that waits for an answer before it writes again never gets there.
 const (
-	gatherReads   = 12
-	regatherReads = 3 // where the last gathering has spared as many wake-ups as it takes to begin one
-	gatherPause   = time.Millisecond
+	gatherReads = 12 // and so many messages in a gathering are a burst
+	gatherPause = time.Millisecond
+	burstLong   = 48 // messages: the first of them waits for the others, or it would go to the leader alone
 )
 
 // gatherer reads a socket. One goroutine at a time.
@@ -22,37 +22,59 @@ type gatherer struct {
 	steady    steadiness
 	onBeat    bool
 	gathering bool
-	gathered  int  // bytes, the last time
+	found     bool // something, in this gathering
+	messages  int  // in it
+	burst     int  // the most that recent ones had; it is halved with each
 	more      bool // the last read has filled its buffer
 	reads     int  // that have not, since then
 	since     time.Time
 }
 
+// count is told of each publish and acknowledgement.
+func (g *gatherer) count() {
+	g.steady.messages++
+	g.messages++
+}
+
 func (g *gatherer) read(socket net.Conn, b []byte) (n int, err error) {
-	pause := g.pause(socket)
-	if g.gathering {
-		if !g.more {
-			time.Sleep(pause)
-		}
-		if n = readNow(socket, b); n > 0 {
-			g.gathered += n
-			g.more = n == len(b)
-			return n, nil
-		}
-		g.gathering = false
-		setWaking(socket, wakeAlways) // an error comes again with the read
+	if n = g.gather(socket, b); n > 0 {
+		return n, nil
 	}
-	n, err = socket.Read(b)
+	n, err = socket.Read(b) // an error that gather met comes again
 	if g.more = n == len(b); err != nil || g.more {
 		return n, err
 	}
 	if now := time.Now(); now.Sub(g.since) > gatherPause {
 		g.reads, g.since = 0, now
 	}
-	if g.reads++; g.reads == gatherReads || g.reads == regatherReads && g.gathered >= gatherReads*n {
-		g.gathering, g.gathered = setWaking(socket, wakeWhenFull), 0
+	if g.reads++; g.reads == gatherReads || g.burst >= gatherReads {
+		g.gathering, g.found, g.messages = setWaking(socket, wakeWhenFull), false, 0
+	}
+	if g.burst >= burstLong {
+		n += g.gather(socket, b[n:])
 	}
 	return n, nil
+}
+
+// gather reads what comes in a pause. Where that is nothing, the socket wakes its reader again.
+func (g *gatherer) gather(socket net.Conn, b []byte) (n int) {
+	pause := g.pause(socket)
+	if !g.gathering {
+		return 0
+	}
+	if !g.more {
+		time.Sleep(pause)
+	}
+	if n = readNow(socket, b); n > 0 {
+		g.found, g.more = true, n == len(b)
+		return n
+	}
+	if g.burst /= 2; g.found { // what came in one write is no burst
+		g.burst = max(g.burst, g.messages)
+	}
+	g.gathering = false
+	setWaking(socket, wakeAlways)
+	return 0
 }
 
 // pause is the time until the next read, should it gather. It begins and ends the gathering of a steady client.
@@ -63,7 +85,7 @@ func (g *gatherer) pause(socket net.Conn) time.Duration {
 		return untilBeat(now)
 	}
 	if was {
-		g.gathering, g.gathered = false, 0
+		g.gathering, g.burst = false, 0
 		setWaking(socket, wakeAlways)
 	}
 	return gatherPause

@@ -9,23 +9,29 @@ import (
 	"time"
 )
 
-// TestGatheringHoldsNothingBack: the last byte of a burst is read, one that comes later wakes the reader again, and deadlines and the end are told.
-func TestGatheringHoldsNothingBack(t *testing.T) {
+func socketPair(t *testing.T) (client, socket net.Conn) {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	client, err := net.Dial("tcp", l.Addr().String())
+	client, err = net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.Close()
-	socket, err := l.Accept()
+	t.Cleanup(func() { client.Close() })
+	socket, err = l.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer socket.Close()
+	t.Cleanup(func() { socket.Close() })
+	return client, socket
+}
+
+// TestGatheringHoldsNothingBack: the last byte of a burst is read, one that comes later wakes the reader again, and deadlines and the end are told.
+func TestGatheringHoldsNothingBack(t *testing.T) {
+	client, socket := socketPair(t)
 	var g gatherer
 	write := func() { _, _ = client.Write([]byte{1}) } // the read tells
 	read := func(within time.Duration, want error) {
@@ -55,4 +61,38 @@ func TestGatheringHoldsNothingBack(t *testing.T) {
 	burst()
 	client.Close()
 	read(10*time.Second, io.EOF)
+}
+
+// TestABurstIsExpectedAfterOne, for as long as the client has not shown that it waits for its answers.
+func TestABurstIsExpectedAfterOne(t *testing.T) {
+	client, socket := socketPair(t)
+	g := gatherer{since: time.Now().Add(time.Hour)}
+	g.steady.restEnd = g.since
+	message := func() {
+		t.Helper()
+		_, _ = client.Write([]byte{1}) // the read tells
+		if n, err := g.read(socket, make([]byte, 100)); n != 1 {
+			t.Fatalf("%d bytes and %v", n, err)
+		}
+		g.count()
+	}
+	silence := func() { g.gather(socket, make([]byte, 100)) }
+	for range gatherReads + 2*burstLong {
+		message()
+	}
+	silence()
+	g.reads = gatherReads // no run of reads begins one from here on
+	for i, want := range []string{"waited", "waited", "gathers", "gathers", "wakes", "wakes"} {
+		before := g.burst
+		message()
+		got := "wakes"
+		if g.gathering {
+			got = "gathers"
+		} else if g.burst < before {
+			got = "waited" // and found nothing more
+		}
+		if silence(); got != want {
+			t.Errorf("lone message %d: the reader %s, want %s", i, got, want)
+		}
+	}
 }

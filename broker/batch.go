@@ -1,6 +1,10 @@
 package broker
 
-import "github.com/triagemq/triagemq/fsm/command"
+import (
+	"time"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
 
 const (
 	// fillBytes is what has to wait before another batch is cut while eagerBatches are under way: writes of 64 KiB cost a twentieth of writes of 1 KiB,
@@ -19,10 +23,11 @@ const (
 type batch struct {
 	seq     uint64
 	item    []byte
-	cutAt   int64 // watch.now at its cutting
-	sends   int   // streams and gaps over which it went
-	sending bool  // the sender is inside Send with it
-	applied bool  // here
+	cutAt   int64     // watch.now at its cutting
+	cut     time.Time // the same, finer than ticks
+	sends   int       // streams and gaps over which it went
+	sending bool      // the sender is inside Send with it
+	applied bool      // here
 }
 
 // recycle keeps the memory of a batch that is applied, if no stream can refer to it: it was sent once, that one copy is in the log, and Send has returned.
@@ -98,7 +103,7 @@ func (p *pipeline) number(size int) *batch {
 		b.item = make([]byte, 0, size+size/8+128)
 	}
 	b.item = command.AppendBatch(b.item[:0], p.origin, p.next, p.parts...)
-	b.seq, b.cutAt = p.next, p.age()
+	b.seq, b.cutAt, b.cut = p.next, p.age(), time.Now()
 	clear(p.parts)
 	p.parts = p.parts[:0]
 	p.next++

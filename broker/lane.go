@@ -18,6 +18,7 @@ type lane struct {
 	inRing   bool
 	credit   int  // bytes this lane may still move in its turn
 	credited bool // credit of the present turn was given
+	ahead    bool // it went before the others, and has credit for all that waits
 }
 
 // turnBytes is what a lane may move into batches in one turn, on top of what earlier turns left: fairness is by bytes, not by commands.

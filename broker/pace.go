@@ -14,6 +14,9 @@ const (
 	paceFirst  = command.BatchBytesTarget // and where nothing is known yet
 )
 
+// Batches also wait for their turn at the leader, and acks behind them. While that takes longer than paceTarget, more under way than a full entry only waits longer.
+const paceQueued = 1 << 20
+
 // entryApplied adapts the pace to an entry, if it had a batch of this node.
 func (p *pipeline) entryApplied(sizeBytes int, took time.Duration) {
 	p.mu.Lock()
@@ -30,6 +33,8 @@ func (p *pipeline) entryApplied(sizeBytes int, took time.Duration) {
 	switch {
 	case took > paceTarget:
 		p.pace = max(paceMin, min(p.pace, affordable))
+	case p.late && p.pace >= paceQueued:
+		p.pace = paceQueued
 	case affordable > p.pace && p.windowBytes+p.waiting > p.pace/2: // what nobody needs is not tried
 		p.pace = min(2*p.pace, p.windowMax)
 		if p.mayCut() {

@@ -4,24 +4,29 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // TestPace: where entries take long, less is under way; where they do not, as much as the window may have.
-func TestPace(t *testing.T) {
+func TestPace(t *testing.T) { synctest.Test(t, testPace) }
+
+func testPace(t *testing.T) {
 	p := openPipeline(Default())
 	p.attach(deadStream{})
 	var l lane
 	small := (&command.Ack{Ref: command.Ref{Conn: 1, Channel: 1, Incarnation: 1}}).Append(nil)
-	p.push(&l, bytes.Repeat(small, 16<<20/len(small)))
+	p.push(&l, bytes.Repeat(small, 32<<20/len(small)))
+	var queued time.Duration // at the leader
 	// apply has what is under way applied, as one entry that takes so long for each KiB.
 	apply := func(perKiB time.Duration) (sizeBytes int) {
 		for item, b, _ := p.take(deadStream{}); item != nil; item, b, _ = p.take(deadStream{}) {
 			p.sent(b)
 		}
 		sizeBytes = p.windowBytes
+		<-time.After(queued)
 		p.batchApplied(p.next - 1)
 		p.entryApplied(sizeBytes, perKiB*time.Duration(sizeBytes)/1024)
 		return sizeBytes
@@ -35,6 +40,17 @@ func TestPace(t *testing.T) {
 	}
 	if got := apply(time.Microsecond); got < Default().WindowBytes-2*command.BatchBytesTarget {
 		t.Errorf("%d bytes are under way where they take no time", got)
+	}
+	queued = 2 * paceTarget
+	apply(time.Microsecond)
+	apply(time.Microsecond)
+	if got := apply(time.Microsecond); got > paceQueued+slack || got < paceQueued/2 {
+		t.Errorf("%d bytes are under way that wait at the leader", got)
+	}
+	queued = 0
+	apply(time.Microsecond)
+	if got := apply(time.Microsecond); got <= paceQueued+slack {
+		t.Errorf("%d bytes are under way when nothing waits there any more", got)
 	}
 	apply(time.Millisecond)
 	if got := apply(time.Millisecond); got > 25<<10+slack {

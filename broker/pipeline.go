@@ -27,6 +27,7 @@ type pipeline struct {
 	windowBytes  int
 	pace         int    // bytes that the window may have now (pace.go)
 	hadBatch     bool   // the entry that is being applied, of this node
+	late         bool   // the last batch took longer than paceTarget from its cutting until it was applied
 	next         uint64 // number of the next batch
 	applied      uint64 // number of the last batch applied here
 	begun        uint64 // number of the next one, if it is applied in part
@@ -199,11 +200,9 @@ func (p *pipeline) append(l *lane, commands []byte) {
 			l.buf, p.spareBuffers = p.spareBuffers[k-1], p.spareBuffers[:k-1]
 		}
 	}
+	p.line(l, commands)
 	l.add(commands)
 	p.waiting += len(commands)
-	if !l.inRing {
-		p.enqueue(l)
-	}
 	if p.mayCut() {
 		p.unpark()
 	}

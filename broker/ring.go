@@ -1,9 +1,38 @@
 package broker
 
+import "github.com/triagemq/triagemq/fsm/command"
+
 // The ring: a queue whose front lane has the turn.
 
+// line gives a lane its place, before commands are added to it. A consumer gets nothing new until its acks are applied, so behind the turns of hundreds of publishers it
+// would starve. A lane with nothing but such commands goes first, with credit for these alone: there are no more of them than deliveries.
+func (p *pipeline) line(l *lane, commands []byte) {
+	switch {
+	case l.inRing:
+		if l.ahead = l.ahead && feedsConsumers(commands); l.ahead {
+			l.credit += len(commands)
+		}
+	case p.first != nil && feedsConsumers(commands):
+		l.inRing, l.next, p.first = true, p.first, l
+		l.ahead, l.credit, l.credited = true, len(commands), true
+		p.lanes++
+	default:
+		p.enqueue(l)
+	}
+}
+
+func feedsConsumers(commands []byte) bool {
+	for ok := true; len(commands) > 0; {
+		if kind := command.KindOf(commands); !ok || kind != command.KindAck && kind != command.KindGrant {
+			return false
+		}
+		_, commands, ok = command.Next(commands)
+	}
+	return true
+}
+
 func (p *pipeline) enqueue(l *lane) {
-	l.inRing, l.next = true, nil
+	l.inRing, l.next, l.ahead = true, nil, false
 	if p.first == nil {
 		p.first = l
 	} else {

@@ -1,5 +1,7 @@
 package broker
 
+import "time"
+
 // drained returns a channel that is closed when all that the lane was given is applied here; nil when it is.
 func (p *pipeline) drained(l *lane) (<-chan struct{}, error) {
 	p.mu.Lock()
@@ -43,7 +45,7 @@ func (p *pipeline) batchApplied(seq uint64) {
 	k := 0
 	for k < len(p.window) && p.window[k].seq <= seq {
 		p.windowBytes -= len(p.window[k].item)
-		p.window[k].applied = true
+		p.window[k].applied, p.late = true, time.Since(p.window[k].cut) > paceTarget
 		p.recycle(p.window[k])
 		k++
 	}

@@ -3,8 +3,9 @@ package fsm
 // Lag is how far quick consumers are behind. Quick are those who together settle a message a millisecond, that is, who have had none for more milliseconds than they hold
 // messages. They mostly wait for the broker; others wait for their work, and have no Lag. It decides nothing here.
 type Lag struct {
-	Millis  int32 // that they need for what is waiting, or less
-	Backlog bool  // so much is waiting that somebody must have filled the queue on purpose, or while they were away
+	Millis      int32 // that they need for what is waiting, or less
+	GrownMillis int32 // that very quick ones need for what the queue has grown by under their hands
+	Backlog     bool  // so much is waiting that somebody must have filled the queue on purpose, or while they were away
 }
 
 // MessageWeightBytes of a large message count as one message, where a speed is judged.
@@ -28,9 +29,10 @@ func (s *State) lag(queues []*queue) (most Lag) {
 	for _, q := range queues {
 		for _, p := range q.parts {
 			if l := s.lagOf(p); l.Millis > most.Millis {
-				most = l
+				most.Millis, most.Backlog = l.Millis, l.Backlog
 			}
 		}
+		most.GrownMillis = max(most.GrownMillis, q.grownMillis(s.nowMillis))
 	}
 	return most
 }

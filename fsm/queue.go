@@ -35,6 +35,7 @@ type queue struct {
 	waiting     ring        // consumers that may take a message
 
 	meter      meter
+	growth     growth // (not observable)
 	waits      *waits // nil until a message was handed out
 	failure    string // why the message failed that came back last; "" is unknown (failures.go)
 	alarm             // when it may have expired

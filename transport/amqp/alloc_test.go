@@ -19,7 +19,7 @@ func TestAllocationsOfPublish(t *testing.T) {
 	src := &streamConn{Conn: c.socket}
 	src.b = (&wire.BasicPublish{Exchange: []byte("exchange"), RoutingKey: []byte("key"), Mandatory: true}).AppendFrame(nil, 1)
 	src.b = wire.AppendContent(src.b, 1, 131072, []byte{0x38, 0, 0, 0, 0, 4, 1, 0x78, 0x74, 1, 2, 5}, make([]byte, 1024))
-	before := ch.published
+	before := ch.published.Load()
 	const reads = 200
 	perRead := testing.AllocsPerRun(reads, func() {
 		if err := c.in.Fill(src); err != nil {
@@ -31,7 +31,7 @@ func TestAllocationsOfPublish(t *testing.T) {
 			}
 		}
 	})
-	messages := float64(ch.published-before) / (reads + 1)
+	messages := float64(ch.published.Load()-before) / (reads + 1)
 	if messages < 1 {
 		t.Fatalf("%v messages a read", messages)
 	}

@@ -72,7 +72,7 @@ func BenchmarkPublish(b *testing.B) {
 	b.SetBytes(int64(len(src.b)))
 	b.ReportAllocs()
 	for b.Loop() {
-		for before := ch.published; ch.published == before; {
+		for before := ch.published.Load(); ch.published.Load() == before; {
 			if err := c.handleFrames(); err != nil {
 				b.Fatal(err)
 			}
@@ -87,7 +87,7 @@ func BenchmarkPublish(b *testing.B) {
 			}
 		}
 	}
-	b.ReportMetric(float64(ch.published)/float64(b.N), "publishes/op")
+	b.ReportMetric(float64(ch.published.Load())/float64(b.N), "publishes/op")
 }
 
 // BenchmarkDeliver is one Delivered of 1 KiB, with the writer's share of the bookkeeping once for 64.

@@ -36,10 +36,10 @@ type channel struct {
 	// The reader's own.
 	content    assembly
 	confirms   bool
-	tx         *transaction // nil: not transactional
-	published  uint64       // number of the last publish in confirm mode
-	lastQueue  string       // what an empty queue name means
-	closeAsked bool         // CloseChannel is submitted, which ends the incarnation in the state
+	tx         *transaction  // nil: not transactional
+	published  atomic.Uint64 // number of the last publish in confirm mode; apply reads it too
+	lastQueue  string        // what an empty queue name means
+	closeAsked bool          // CloseChannel is submitted, which ends the incarnation in the state
 
 	// Changed with connection.mu held; the reader reads the state without.
 	atState     atomic.Uint32
@@ -136,10 +136,10 @@ func (ch *channel) handleMethodFrame(payload []byte) (*exception, error) {
 	}
 	switch id { // what comes with every message, without allocation
 	case wire.IDBasicPublish:
-		ch.conn.gatherer.steady.messages++
+		ch.conn.gatherer.count()
 		return ch.handlePublish(arguments), nil
 	case wire.IDBasicAck:
-		ch.conn.gatherer.steady.messages++
+		ch.conn.gatherer.count()
 		return ch.handleAck(arguments), nil
 	}
 	m := wire.NewMethod(id)

@@ -39,7 +39,7 @@ func (ch *channel) settled(e *fsm.Effect) {
 		ch.refused(e)
 		return
 	}
-	ch.conn.yield.note(e)
+	ch.conn.yield.note(e, int(ch.published.Load()-e.Confirm))
 	r := &ch.run
 	if r.first != 0 && e.Confirm == r.last+1 {
 		r.last = e.Confirm

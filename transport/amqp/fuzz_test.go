@@ -247,7 +247,7 @@ func (k *talk) answer(encoded fakeCommand) {
 // confirmOf numbers a channel's publishes as they are applied; 0 while it is not in confirm mode.
 func (k *talk) confirmOf(ref command.Ref) uint64 {
 	ch := k.c.channels[ref.Channel]
-	if ch == nil || ch.ref != ref || !ch.confirms || ch.run.last >= ch.published {
+	if ch == nil || ch.ref != ref || !ch.confirms || ch.run.last >= ch.published.Load() {
 		return 0
 	}
 	return max(ch.run.last, ch.run.next-min(ch.run.next, 1)) + 1

@@ -189,8 +189,7 @@ func (ch *channel) beginPublish(header *wire.ContentHeader) (*exception, error) 
 		return nil, err
 	}
 	if ch.confirms {
-		ch.published++
-		a.command.Confirm = ch.published
+		a.command.Confirm = ch.published.Add(1)
 	}
 	if a.isDirectReply() {
 		return ch.beginReply(header)

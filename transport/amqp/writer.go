@@ -89,7 +89,7 @@ func (c *connection) takeOutput(delivered *[]*consumer, now time.Time) (b *buffe
 	if b != nil {
 		c.writing = len(b.b)
 		if !c.consumes {
-			d = c.yield.take(now)
+			d = c.yield.take(now, c.delayMax())
 		}
 	}
 	*delivered, c.delivered = c.delivered, (*delivered)[:0]

@@ -10,25 +10,30 @@ import (
 // the queue would grow for ever. So such a publisher yields: while quick consumers are behind (fsm.Lag), its confirms are written later, by half of the time that they
 // need for what is waiting. That is a delay and no limit.
 //
-// A wide window shows in one write with yieldConfirms. A narrow one takes several, and so does a client with a rate of its own, who is told apart by going on meanwhile.
+// A wide window has yieldConfirms under way. It yields for all that the queue has grown by, so that hundreds of them are held to the consumers' pace. A narrow one may be
+// that of web requests, and yields little. A client with a rate of its own is told apart by going on meanwhile: beyond its narrow window, or tick after tick.
 const (
 	yieldConfirms = 64                     // to each delay
 	yieldSpan     = 250 * time.Millisecond // in which they come
+	yieldMax      = 2 * time.Second        // a confirm may wait for two delays, and clients for five seconds
 	yieldSpared   = 2 * time.Second        // without a delay, for a client who went on
-	yieldWrites   = 4                      // times its largest write: more confirms behind a delay are of no narrow window
+	yieldWindows  = 4                      // times a narrow window: more confirms behind a delay are of none
+	yieldTick     = 80 * time.Millisecond
+	yieldTicks    = 3 // in a row with further publishes: the rest of a window comes at once
 )
 
 // yield is guarded by connection.mu.
 type yield struct {
 	confirms int // in the output
+	open     int // publishes behind the last of them
 
 	// Since the last delay, within yieldSpan.
-	since   time.Time
-	weight  int // confirms, those of large messages counted as several
-	largest int // confirms of one write
-	lag     fsm.Lag
+	since  time.Time
+	weight int // confirms, those of large messages counted as several
+	window int // the most that were under way
+	lag    fsm.Lag
 
-	sparedEnd time.Time
+	narrowSparedEnd, sparedEnd time.Time
 }
 
 // delay is for how long a write waits.
@@ -37,38 +42,42 @@ type delay struct {
 	behindMax int // confirms; more behind it end it. 0: none do
 }
 
-func (y *yield) note(published *fsm.Effect) {
-	y.confirms++
+func (y *yield) note(published *fsm.Effect, open int) {
+	y.confirms, y.open = y.confirms+1, open
 	y.weight += max(1, min(published.BodyBytes/fsm.MessageWeightBytes, yieldConfirms/2))
 	if published.Lag.Millis > y.lag.Millis {
 		y.lag = published.Lag
 	}
+	y.lag.GrownMillis = published.Lag.GrownMillis
 }
 
-// take follows the output into the writer.
-func (y *yield) take(now time.Time) (d delay) {
-	y.largest, y.confirms = max(y.largest, y.confirms), 0
-	length := time.Duration(y.lag.Millis) * time.Millisecond / 2
+// underWay counts the publishes that the writer has not taken the confirms of.
+func (y *yield) underWay() int { return y.confirms + y.open }
+
+// take follows the output into the writer, who may wait for so long at most.
+func (y *yield) take(now time.Time, longest time.Duration) (d delay) {
+	y.window, y.confirms, y.open = max(y.window, y.underWay()), 0, 0
+	half := func(millis int32) time.Duration { return min(time.Duration(millis)*time.Millisecond/2, longest) }
 	switch {
-	case y.largest >= yieldConfirms:
-		d = delay{length: length}
-	case now.Sub(y.since) > yieldSpan || y.lag.Backlog || now.Before(y.sparedEnd):
+	case now.Before(y.sparedEnd):
+	case y.window >= yieldConfirms:
+		d = delay{length: half(max(y.lag.Millis, y.lag.GrownMillis))}
+	case now.Sub(y.since) > yieldSpan || y.lag.Backlog || now.Before(y.narrowSparedEnd):
 	case y.weight >= yieldConfirms:
-		d = delay{length, yieldWrites * (y.largest + 1)}
+		d = delay{half(y.lag.Millis), yieldWindows * (y.window + 1)}
 	default:
 		return d
 	}
-	*y = yield{since: now.Add(d.length), sparedEnd: y.sparedEnd}
+	y.since, y.weight, y.window, y.lag = now.Add(d.length), 0, 0, fsm.Lag{}
 	return d
 }
 
-// wentOn tells whether the client has published more during a delay than a narrow window allows.
-func (y *yield) wentOn(d delay, now time.Time) bool {
-	if d.behindMax == 0 || y.confirms <= d.behindMax {
-		return false
+// delayMax lets heartbeats, which wait behind a delay, come in time.
+func (c *connection) delayMax() time.Duration {
+	if c.heartbeat() > 0 {
+		return min(yieldMax, c.heartbeat()/2)
 	}
-	*y = yield{sparedEnd: now.Add(yieldSpared)}
-	return true
+	return yieldMax
 }
 
 // await lets the writer wait for a delay to pass, while it is of use.
@@ -76,16 +85,48 @@ func (c *connection) await(d delay) {
 	if d.length == 0 {
 		return
 	}
-	passed := time.NewTimer(d.length)
+	passed, ticks := time.NewTimer(d.length), time.NewTicker(yieldTick)
 	defer passed.Stop()
+	defer ticks.Stop()
+	w := delayWatch{delay: d}
 	for useless := false; !useless; {
+		wentOn := w.beyondWindow
 		select {
 		case <-passed.C:
 			return
+		case <-ticks.C:
+			wentOn = w.tickAfterTick
 		case <-c.writerSignal:
 		}
 		c.mu.Lock()
-		useless = c.finishing || c.yield.wentOn(d, time.Now())
+		useless = c.finishing || wentOn(&c.yield, time.Now())
 		c.mu.Unlock()
 	}
+}
+
+// delayWatch finds out whether a client goes on during a delay, and spares it then.
+type delayWatch struct {
+	delay
+	underWay int // at the last tick
+	ticks    int // in a row, at which it was more
+}
+
+// beyondWindow spares only a narrow window: this may be a wide one that had just begun.
+func (w *delayWatch) beyondWindow(y *yield, now time.Time) bool {
+	if w.behindMax == 0 || y.confirms <= w.behindMax {
+		return false
+	}
+	*y = yield{narrowSparedEnd: now.Add(yieldSpared)}
+	return true
+}
+
+func (w *delayWatch) tickAfterTick(y *yield, now time.Time) bool {
+	if w.ticks++; y.underWay() <= w.underWay {
+		w.ticks = 0
+	}
+	if w.underWay = y.underWay(); w.ticks < yieldTicks {
+		return false
+	}
+	*y = yield{sparedEnd: now.Add(yieldSpared)}
+	return true
 }

@@ -54,7 +54,7 @@ func (c *connection) refuseOpen() {
 			continue
 		}
 		ch.flushConfirms()
-		for n := max(ch.run.next, 1); n <= ch.published; n++ {
+		for n := max(ch.run.next, 1); n <= ch.published.Load(); n++ {
 			b := c.encoder()
 			b.b = (&wire.BasicNack{DeliveryTag: n}).AppendFrame(b.b, ch.id())
 		}

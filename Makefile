@@ -186,6 +186,7 @@ bench: build ## the figures of docs/performance.md: microbenchmarks, then a clus
 	$(GO) test -run '^$$' -bench . -benchmem $(RACE)
 	bin/triagemq-bench lone
 	bin/triagemq-bench beside
+	bin/triagemq-bench crowd --publishers 256
 	bin/triagemq-bench throughput
 	bin/triagemq-bench throughput --client sdk
 	bin/triagemq-bench throughput --client lean

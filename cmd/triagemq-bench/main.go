@@ -1,8 +1,8 @@
 // Command triagemq-bench measures a three-node cluster on this machine: throughput and CPU per message, latency at a fixed rate and of lone messages,
-// what a client waits beside a busy one or beside people who search a backlog, whether memory stays flat, what a large backlog costs in memory and restart time, what a node that is sent all of it costs the others,
+// what a client waits beside a busy one or beside people who search a backlog, whether consumers keep up with a crowd of publishers, whether memory stays flat, what a large backlog costs in memory and restart time, what a node that is sent all of it costs the others,
 // and how long clients notice the end of the leader.
 //
-//	triagemq-bench throughput|rate|soak|lone|beside|browse|backlog|install|failover [flags]
+//	triagemq-bench throughput|rate|soak|lone|beside|crowd|browse|backlog|install|failover [flags]
 //
 // It starts nodes of its own on free ports with a temporary folder, through the same processes as production. Client and nodes share the machine, so
 // compare ratios within one run, not absolute figures across machines.
@@ -51,6 +51,8 @@ type options struct {
 	verbose    bool
 	nodeFlags  string
 	profiles   string
+
+	flags []string // as they were given
 }
 
 func main() {
@@ -64,7 +66,7 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
+	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
 	var o options
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
 	fs.StringVar(&o.binary, "binary", "bin/triagemq", "the triagemq `binary`")
@@ -73,9 +75,9 @@ func run(ctx context.Context, args []string) error {
 	fs.DurationVar(&o.duration, "duration", 15*time.Second, "how long to measure, after 3 s of warm-up")
 	fs.IntVar(&o.publishers, "publishers", 4, "`number` of publishers, spread over the nodes")
 	fs.IntVar(&o.consumers, "consumers", 4, "`number` of consumers, spread over the nodes")
-	fs.IntVar(&o.queues, "queues", 1, "throughput, rate: `number` of queues; each publisher and consumer takes the next")
+	fs.IntVar(&o.queues, "queues", 1, "throughput, rate, crowd: `number` of queues; each publisher and consumer takes the next")
 	fs.IntVar(&o.idle, "idle", 0, "throughput, rate: `number` of further connections, which only send heartbeats")
-	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer")
+	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "body `bytes`")
 	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, install, failover: messages per second in all")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, install: `number` of messages")
@@ -87,7 +89,7 @@ func run(ctx context.Context, args []string) error {
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "further `flags` of every node, in one argument")
 	fs.StringVar(&o.profiles, "profiles", "", "throughput, rate: `folder` for a processor profile of each node")
 	fs.Usage = func() {
-		fmt.Fprintln(fs.Output(), "Usage: triagemq-bench throughput|rate|soak|lone|beside|browse|backlog|install|failover [flags]")
+		fmt.Fprintln(fs.Output(), "Usage: triagemq-bench throughput|rate|soak|lone|beside|crowd|browse|backlog|install|failover [flags]")
 		fs.PrintDefaults()
 	}
 	if len(args) == 0 || args[0] == "help" || strings.HasPrefix(args[0], "-") {
@@ -98,6 +100,10 @@ func run(ctx context.Context, args []string) error {
 	if err := fs.Parse(args[1:]); err != nil {
 		return err
 	}
+	if name == crowdPublishers {
+		return publishCrowd(ctx, o, fs.Args())
+	}
+	o.flags = args[1 : len(args)-fs.NArg()]
 	f, ok := workloads[name]
 	if !ok {
 		return fmt.Errorf("unknown workload %q", name)

@@ -19,8 +19,8 @@ func furnish(c *harness.Cluster, o options) (queues []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for k := range o.queues {
-		queues = append(queues, fmt.Sprint(queue, "-", k))
+	queues = o.queueNames()
+	for k := range queues {
 		noWait := k < o.queues-1
 		if _, err := ch.QueueDeclare(queues[k], true, false, false, noWait, nil); err != nil {
 			return nil, err
@@ -32,4 +32,11 @@ func furnish(c *harness.Cluster, o options) (queues []string, err error) {
 		}
 	}
 	return queues, nil
+}
+
+func (o options) queueNames() (names []string) {
+	for k := range o.queues {
+		names = append(names, fmt.Sprint(queue, "-", k))
+	}
+	return names
 }

@@ -80,4 +80,10 @@ func (j *joining) wait(now time.Time) (longest time.Duration, enoughBytes int64)
 	return longest, enoughBytes
 }
 
+// waitsLong tells whether so many bytes may wait for longer than joinWait.
+func (j *joining) waitsLong(now time.Time, waitingBytes int64) bool {
+	longest, enoughBytes := j.wait(now)
+	return longest > joinWait && waitingBytes < enoughBytes
+}
+
 func (j *joining) entryBytes() int { return min(max(j.grownBytes, entryBytesMin), entryBytesMax) }

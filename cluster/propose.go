@@ -189,7 +189,7 @@ func (p *proposer) next() (int, error) {
 	now := time.Now()
 	items, waitingBytes := p.waiting()
 	p.joining.applied(now, proposal{items: len(p.batch), bytes: bytes, took: now.Sub(began), behind: items, behindBytes: waitingBytes})
-	if longest, enough := p.joining.wait(now); items == 0 || longest > joinWait && waitingBytes < enough { // else the next entry carries the commit index within a millisecond
+	if items == 0 || p.joining.waitsLong(now, waitingBytes) { // else the next entry carries the commit index
 		p.notify(future.Index())
 	}
 	return len(p.batch), nil

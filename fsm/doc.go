@@ -33,5 +33,5 @@
 //	encode, restore, snapshot, digest, invariants       what is replicated: encode.go is its exact definition
 //	view…, meter, waits, sizes, failures                what can be read
 //
-// Below it, command has the commands' fields and encodings, store the messages, route matches bindings, regex names, content has tables and properties, and feature the levels.
+// Below it, command has the commands' fields and encodings, store the messages, route matches bindings, regex names, content has tables and properties, crc32c checksums, and feature the levels.
 package fsm

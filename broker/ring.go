@@ -5,7 +5,8 @@ import "github.com/triagemq/triagemq/fsm/command"
 // The ring: a queue whose front lane has the turn.
 
 // line gives a lane its place, before commands are added to it. A consumer gets nothing new until its acks are applied, so behind the turns of hundreds of publishers it
-// would starve. A lane with nothing but such commands goes first, with credit for these alone: there are no more of them than deliveries.
+// would starve. A lane with nothing but such commands goes next, with credit for these alone: there are no more of them than deliveries. It does not pass the front
+// lane, whose large command may be waiting for an empty window.
 func (p *pipeline) line(l *lane, commands []byte) {
 	switch {
 	case l.inRing:
@@ -13,7 +14,10 @@ func (p *pipeline) line(l *lane, commands []byte) {
 			l.credit += len(commands)
 		}
 	case p.first != nil && feedsConsumers(commands):
-		l.inRing, l.next, p.first = true, p.first, l
+		l.inRing, l.next, p.first.next = true, p.first.next, l
+		if l.next == nil {
+			p.tail = l
+		}
 		l.ahead, l.credit, l.credited = true, len(commands), true
 		p.lanes++
 	default:

@@ -7,8 +7,8 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
-// TestAcksGoFirst among a hundred publishers, of whom a batch has room for sixteen; what else their connection sends waits for its turn.
-func TestAcksGoFirst(t *testing.T) {
+// TestAcksPassPublishers among a hundred publishers, of whom a batch has room for sixteen; what else their connection sends waits for its turn.
+func TestAcksPassPublishers(t *testing.T) {
 	ref := command.Ref{Conn: 999, Channel: 1, Incarnation: 1}
 	acks, grant, publish := bytes.Repeat((&command.Ack{Ref: ref}).Append(nil), 1000), (&command.Grant{Ref: ref}).Append(nil), publishOf("", 999, 10)
 	for name, c := range map[string]struct {
@@ -42,5 +42,23 @@ func TestAcksGoFirst(t *testing.T) {
 		if p.lanes != 0 || p.first != nil {
 			t.Errorf("%s: %d lanes are left in the ring", name, p.lanes)
 		}
+	}
+}
+
+// TestAcksDoNotStarveALargeCommand, which needs a batch and the window to itself.
+func TestAcksDoNotStarveALargeCommand(t *testing.T) {
+	p := openPipeline(Default())
+	p.attach(deadStream{})
+	var publisher, consumer lane
+	offer(t, p, &publisher, publishOf("", 1, 4*command.BatchBytesTarget))
+	for range 100 { // its credit grows by a turn with each
+		offer(t, p, &consumer, (&command.Ack{Ref: command.Ref{Conn: 2, Channel: 1, Incarnation: 1}}).Append(nil))
+		if _, b, _ := p.take(deadStream{}); b != nil {
+			p.sent(b)
+			p.batchApplied(b.seq)
+		}
+	}
+	if publisher.waiting() > 0 || consumer.waiting() > 0 {
+		t.Errorf("%d bytes of the publisher and %d of the consumer still wait", publisher.waiting(), consumer.waiting())
 	}
 }

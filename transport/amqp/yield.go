@@ -33,7 +33,24 @@ type yield struct {
 	window int // the most that were under way
 	lag    fsm.Lag
 
-	narrowSparedEnd, sparedEnd time.Time
+	narrowSparedEnd time.Time
+	own             ownRate
+}
+
+// ownRate is what a client went on at during a delay. It is spared while it keeps to that: a flood that was only short of a processor is far quicker without a delay.
+type ownRate struct {
+	since    time.Time
+	sent     int // within yieldTicks
+	confirms int // since then
+}
+
+func (r *ownRate) keeps(now time.Time, confirms int) bool {
+	r.confirms += confirms
+	elapsed := now.Sub(r.since)
+	if elapsed > yieldSpared || r.confirms > r.sent+r.sent*int(3*elapsed/yieldTick)/(2*yieldTicks) { // half as much again
+		*r = ownRate{}
+	}
+	return r.sent > 0
 }
 
 // delay is for how long a write waits.
@@ -56,10 +73,11 @@ func (y *yield) underWay() int { return y.confirms + y.open }
 
 // take follows the output into the writer, who may wait for so long at most.
 func (y *yield) take(now time.Time, longest time.Duration) (d delay) {
+	spared := y.own.keeps(now, y.confirms)
 	y.window, y.confirms, y.open = max(y.window, y.underWay()), 0, 0
 	half := func(millis int32) time.Duration { return min(time.Duration(millis)*time.Millisecond/2, longest) }
 	switch {
-	case now.Before(y.sparedEnd):
+	case spared:
 	case y.window >= yieldConfirms:
 		d = delay{length: half(max(y.lag.Millis, y.lag.GrownMillis))}
 	case now.Sub(y.since) > yieldSpan || y.lag.Backlog || now.Before(y.narrowSparedEnd):
@@ -127,6 +145,6 @@ func (w *delayWatch) tickAfterTick(y *yield, now time.Time) bool {
 	if w.underWay = y.underWay(); w.ticks < yieldTicks {
 		return false
 	}
-	*y = yield{sparedEnd: now.Add(yieldSpared)}
+	*y = yield{own: ownRate{since: now, sent: w.underWay}}
 	return true
 }

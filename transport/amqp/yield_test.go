@@ -129,3 +129,16 @@ func TestADelayLetsHeartbeatsComeInTime(t *testing.T) {
 		t.Errorf("%v, with a heartbeat each second", d.length)
 	}
 }
+
+func TestWhoIsSparedHasToKeepItsRate(t *testing.T) {
+	for confirms, want := range map[int]time.Duration{10: yieldSpared, 14: yieldSpared, 100: 30 * time.Millisecond} {
+		began := time.Now()
+		r, spared := ownRate{since: began, sent: 240}, time.Duration(0) // a thousand a second
+		for spared < time.Minute && r.keeps(began.Add(spared+10*time.Millisecond), confirms) {
+			spared += 10 * time.Millisecond
+		}
+		if spared > want || spared < want-10*time.Millisecond {
+			t.Errorf("%d confirms in each 10 ms: spared for %v, want %v", confirms, spared, want)
+		}
+	}
+}

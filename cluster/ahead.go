@@ -51,8 +51,7 @@ func (g *Group) SendAhead(ctx context.Context, over <-chan struct{}, command []b
 	cancel()
 	a.join() // they read from command
 	if a.leaderHasIt() {
-		lead, _ := a.leader()
-		g.contents.Describe(id, command, lead.Node != g.self)
+		g.contents.Describe(id, command) // the leader too: another may lead before the command is in the log
 	}
 }
 

@@ -61,14 +61,23 @@ func TestLargeCommandsGoAhead(t *testing.T) {
 		s := x.stream()
 		before := written.Load()
 		x.group.SendAhead(t.Context(), nil, []byte(command))
+		if !x.keeps(command) {
+			t.Errorf("%s would have to be sent its own command by the next leader", x.name)
+		}
 		x.sendItem(s, 1, command)
 		for _, y := range c.nodes {
 			y.applied(command)
+			eventually(t, y.name+" lets go of what it has applied", func() bool { return !y.keeps(command) })
 		}
 		if sent := written.Load() - before; sent > int64(5*len(command)/2) && !isClosed(s.Done()) { // else it was sent again
 			t.Errorf("%d bytes were written for a command of %d to two other nodes", sent, len(command))
 		}
 	}
+}
+
+func (x *testNode) keeps(command string) bool {
+	contents := &x.group.contents
+	return contents.Join(contents.Find([]byte(command)), nil) != nil
 }
 
 // TestLargeCommandsReachEarlierVersions: these do not know the protocol for them.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/bulk"
 	"github.com/triagemq/triagemq/cluster/guard"
 	"github.com/triagemq/triagemq/cluster/storage"
 )
@@ -23,9 +24,10 @@ import (
 // that the Machine has seen, or that its restored state covers, and it never goes back: a raft instance that was started again in this process restores and
 // replays what the Machine already has, and that is skipped.
 type machineFSM struct {
-	machine replicated.Machine
-	fatal   func(error)
-	ctx     context.Context // ends with the Group; a snapshot being written is given up
+	machine  replicated.Machine
+	contents *bulk.Contents
+	fatal    func(error)
+	ctx      context.Context // ends with the Group; a snapshot being written is given up
 
 	applied atomic.Uint64
 	live    atomic.Bool  // raft has started: a restore is an install from a leader
@@ -54,6 +56,7 @@ func (f *machineFSM) Apply(l *raft.Log) any {
 		return l.Term
 	}
 	f.applied.Store(l.Index)
+	f.contents.Applied(l.Data)
 	f.followLevel()
 	f.usage.Add(l.Index, len(l.Data), time.Now(), f.machine.SnapshotBytes)
 	return l.Term

@@ -96,7 +96,7 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 	g.calls.idle = map[string][]*mux.Conn{}
 	g.suspects, g.nonce = make(chan string, 64), 1+rand.Uint64N(math.MaxUint64)
 	g.failovers.nonces, g.failovers.convictions = map[string]uint64{}, failover.Convictions{}
-	g.fsm = &machineFSM{machine: m, fatal: g.fatal, ctx: g.ctx, usage: storage.NewUsage(cfg.SnapshotBytes, cfg.TrailingBytes, cfg.TrailingTime)}
+	g.fsm = &machineFSM{machine: m, contents: &g.contents, fatal: g.fatal, ctx: g.ctx, usage: storage.NewUsage(cfg.SnapshotBytes, cfg.TrailingBytes, cfg.TrailingTime)}
 	return g
 }
 

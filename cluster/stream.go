@@ -218,10 +218,10 @@ func (s *Stream) offer(data []byte) (sent, ended bool) {
 	return true, false
 }
 
-// appendItem leaves out what the leader has already. It does so once: if the leader has it no more, the stream ends, and the next one carries it.
+// appendItem leaves out what the leader has already. If the leader has it no more, the stream ends, and a later one carries it.
 func (s *Stream) appendItem(b, data []byte) []byte {
 	if len(data) >= bulk.AheadLeast {
-		if known := s.g.contents.Claim(data); known.Size > 0 {
+		if known := s.g.contents.Claim(data, s.term); known.Size > 0 {
 			return appendAhead(b, known, data)
 		}
 	}

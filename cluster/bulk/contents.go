@@ -27,7 +27,8 @@ const (
 )
 
 // Contents are large commands that nodes send each other ahead of the log, so that the entries behind do not wait for them. Where such a command then crosses the network in an item or
-// an entry, its ID goes in its place. A node may have forgotten it, or never had it: then all is sent. Methods may be called from any goroutine; the zero value is
+// an entry, its ID goes in its place. A node keeps it until it has applied it, since a change of leader may lose the item, refuse the entry or cut it off the log. It may have forgotten
+// it all the same, or never had it: then all is sent. Methods may be called from any goroutine; the zero value is
 // ready.
 type Contents struct {
 	mu    sync.Mutex // guards what follows
@@ -40,8 +41,11 @@ type content struct {
 	size  int
 	begin []byte // its first bytes
 	sum   uint64
-	room  []byte // the data with margin before and behind it; nil: only described
-	named int    // times, by Claim
+
+	room   []byte // the data with margin before and behind it; nil: only described
+	joined bool   // room is an item's or an entry's too, and must not be written
+	term   uint64 // of the last Claim
+	claims int    // in that term
 }
 
 var seed = maphash.MakeSeed()
@@ -52,22 +56,20 @@ func NewID() (id ID) {
 	return id
 }
 
-// Describe makes data known here which others have got, and keeps a copy where this node will need one.
-func (c *Contents) Describe(id ID, data []byte, keep bool) {
-	var room []byte
-	if keep {
-		room = newRoom(len(data))
-		copy(room[margin:], data)
-	}
-	c.add(id, data, room)
+// Describe makes data known here which others have got, and keeps a copy.
+func (c *Contents) Describe(id ID, data []byte) {
+	room := newRoom(len(data))
+	copy(room[margin:], data)
+	c.keep(id, room)
 }
 
 // newRoom is for so many bytes of data, which begin at margin.
 func newRoom(size int) []byte { return make([]byte, margin+size+margin) }
 
-func (c *Contents) keep(id ID, room []byte) { c.add(id, room[margin:len(room)-margin], room) }
+func dataIn(room []byte) []byte { return room[margin : len(room)-margin] }
 
-func (c *Contents) add(id ID, data, room []byte) {
+func (c *Contents) keep(id ID, room []byte) {
+	data := dataIn(room)
 	x := &content{id: id, size: len(data), begin: bytes.Clone(data[:min(len(data), beginBytes)]), sum: maphash.Bytes(seed, data), room: room}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,33 +104,89 @@ func (c *Contents) forget(id ID) {
 
 // Find finds what was sent ahead in the data of an item or an entry. It may miss it.
 func (c *Contents) Find(data []byte) Known {
-	c.mu.Lock()
-	known := slices.DeleteFunc(slices.Clone(c.known), func(x *content) bool { return x.named == claimsMax })
-	c.mu.Unlock()
-	for _, x := range slices.Backward(known) { // what is compared here never changes; the newest is the likeliest to be there still
-		if x.size > len(data) || len(data)-x.size > 2*margin {
+	var summed Known // messages of one publisher may all have the same size and beginning
+	var sum uint64
+	for _, x := range slices.Backward(c.all()) { // the newest is the likeliest to be there still
+		k := x.placeIn(data)
+		if k.Size == 0 {
 			continue
 		}
-		at := bytes.Index(data[:min(len(data), margin+beginBytes)], x.begin)
-		if at >= 0 && at+x.size <= len(data) && maphash.Bytes(seed, data[at:at+x.size]) == x.sum {
-			return Known{ID: x.id, At: at, Size: x.size}
+		if k.At != summed.At || k.Size != summed.Size {
+			summed, sum = k, maphash.Bytes(seed, data[k.At:k.At+k.Size])
+		}
+		if sum == x.sum {
+			return k
 		}
 	}
 	return Known{}
 }
 
-// claimsMax is how often a command is named in items: the leader may lose one with its office, and the next leader has the content too.
+// all is a copy, so that megabytes are compared without the lock.
+func (c *Contents) all() []content {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := make([]content, len(c.known))
+	for i, x := range c.known {
+		all[i] = *x
+	}
+	return all
+}
+
+// placeIn is where data could have the content, by its size and beginning.
+func (x *content) placeIn(data []byte) Known {
+	if x.size > len(data) || len(data)-x.size > 2*margin {
+		return Known{}
+	}
+	at := bytes.Index(data[:min(len(data), margin+beginBytes)], x.begin)
+	if at < 0 || at+x.size > len(data) {
+		return Known{}
+	}
+	return Known{ID: x.id, At: at, Size: x.size}
+}
+
+// claimsMax is how often a command is named to the leader of one term. A stream ends where the leader lacks it, but also for other reasons.
 const claimsMax = 3
 
-// Claim is Find for those who cannot ask again where the other side lacks it: what they have found claimsMax times is not found any more.
-func (c *Contents) Claim(data []byte) Known {
+// Claim is Find for those who cannot ask again where the leader lacks it: what they have found claimsMax times in a term is not found any more in that.
+func (c *Contents) Claim(data []byte, term uint64) Known {
 	k := c.Find(data)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if x := c.ofLocked(k.ID); x != nil {
-		x.named++
+	x := c.ofLocked(k.ID)
+	if x == nil {
+		return Known{}
+	}
+	if x.term != term {
+		x.term, x.claims = term, 0
+	}
+	if x.claims++; x.claims > claimsMax {
+		return Known{}
 	}
 	return k
+}
+
+// Applied lets go of the content of an entry. It can still be found, for nodes that are behind.
+func (c *Contents) Applied(entry []byte) {
+	if len(entry) < AheadLeast {
+		return
+	}
+	var done *content
+	for _, x := range c.all() {
+		if x.room == nil || done != nil && (done.joined || !x.joined) { // of twins, the one that is used goes
+			continue
+		}
+		if k := x.placeIn(entry); k.Size > 0 && bytes.Equal(entry[k.At:k.At+k.Size], dataIn(x.room)) {
+			done = &x
+		}
+	}
+	if done == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if x := c.ofLocked(done.id); x != nil {
+		c.emptyLocked(x)
+	}
 }
 
 func (c *Contents) ofLocked(id ID) *content {
@@ -138,22 +196,36 @@ func (c *Contents) ofLocked(id ID) *content {
 	return nil
 }
 
-// Join puts the known part of some data between the rest of it. It does so once; nil where the content is not here any more.
+// Join puts the known part of some data between the rest of it, the first time without a copy; nil where the content is not here any more. The result must not be written.
 func (c *Contents) Join(k Known, rest []byte) []byte {
+	if k.At > min(len(rest), margin) || len(rest)-k.At > margin {
+		return nil
+	}
+	room, first := c.lend(k)
+	switch {
+	case room == nil:
+		return nil
+	case !first:
+		return slices.Concat(rest[:k.At], dataIn(room), rest[k.At:])
+	}
+	copy(room[margin-k.At:], rest[:k.At])
+	copy(room[margin+k.Size:], rest[k.At:])
+	return room[margin-k.At : margin+k.Size+len(rest)-k.At]
+}
+
+// lend returns the room of a content. Its margins are the first borrower's.
+func (c *Contents) lend(k Known) (room []byte, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x := c.ofLocked(k.ID)
 	if x != nil && x.room == nil {
 		x = c.twinLocked(x)
 	}
-	if x == nil || x.size != k.Size || k.At > min(len(rest), margin) || len(rest)-k.At > margin {
-		return nil
+	if x == nil || x.size != k.Size {
+		return nil, false
 	}
-	room := x.room
-	c.emptyLocked(x)
-	copy(room[margin-k.At:], rest[:k.At])
-	copy(room[margin+k.Size:], rest[k.At:])
-	return room[margin-k.At : margin+k.Size+len(rest)-k.At]
+	first, x.joined = !x.joined, true
+	return x.room, first
 }
 
 // twinLocked finds the same data under another ID: a message that is published again, or by two clients, is told apart by nobody.

@@ -70,7 +70,7 @@ func (s *receiver) ahead(head []byte) error {
 		return fmt.Errorf("%w: %d bytes ahead", errWire, size)
 	}
 	room := newRoom(int(size))
-	if err := s.data(room[margin : len(room)-margin]); err != nil {
+	if err := s.data(dataIn(room)); err != nil {
 		return err
 	}
 	s.contents.keep(id, room)

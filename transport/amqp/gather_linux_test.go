@@ -96,3 +96,20 @@ func TestABurstIsExpectedAfterOne(t *testing.T) {
 		}
 	}
 }
+
+// TestOneWriteIsNoBurst, however many messages it has.
+func TestOneWriteIsNoBurst(t *testing.T) {
+	client, socket := socketPair(t)
+	g := gatherer{since: time.Now().Add(time.Hour), burst: gatherReads}
+	g.steady.restEnd = g.since
+	_, _ = client.Write([]byte{1}) // the read tells
+	if n, err := g.read(socket, make([]byte, 100)); n != 1 || !g.gathering {
+		t.Fatalf("%d bytes and %v, gathering %v", n, err, g.gathering)
+	}
+	for range burstLong {
+		g.count()
+	}
+	if g.gather(socket, make([]byte, 100)); g.burst >= gatherReads {
+		t.Errorf("a burst of %d is expected", g.burst)
+	}
+}

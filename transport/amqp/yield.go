@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -62,10 +63,11 @@ type delay struct {
 func (y *yield) note(published *fsm.Effect, open int) {
 	y.confirms, y.open = y.confirms+1, open
 	y.weight += max(1, min(published.BodyBytes/fsm.MessageWeightBytes, yieldConfirms/2))
+	grown := cmp.Or(published.Lag.GrownMillis, y.lag.GrownMillis) // the latest, which a publish to a calm queue does not hide
 	if published.Lag.Millis > y.lag.Millis {
 		y.lag = published.Lag
 	}
-	y.lag.GrownMillis = published.Lag.GrownMillis
+	y.lag.GrownMillis = grown
 }
 
 // underWay counts the publishes that the writer has not taken the confirms of.

@@ -142,3 +142,24 @@ func TestWhoIsSparedHasToKeepItsRate(t *testing.T) {
 		}
 	}
 }
+
+func TestAFloodThatWasSparedYieldsAgain(t *testing.T) {
+	now, grown := time.Now(), fsm.Effect{Lag: fsm.Lag{GrownMillis: 1000}}
+	ch := &channel{conn: &connection{yield: yield{own: ownRate{since: now, sent: 240}}}}
+	for i, want := range []time.Duration{0, 500 * time.Millisecond} {
+		confirmLike(ch, 200, grown)
+		if _, d, _ := ch.conn.takeOutput(new([]*consumer), now); d.length != want {
+			t.Errorf("write %d: %v, want %v", i, d.length, want)
+		}
+	}
+}
+
+func TestACalmQueueHidesNoGrowth(t *testing.T) {
+	ch := &channel{conn: &connection{}}
+	confirmLike(ch, 100, fsm.Effect{Lag: fsm.Lag{GrownMillis: 3000}})
+	confirmLike(ch, 100, fsm.Effect{Lag: fsm.Lag{GrownMillis: 1000}})
+	confirmLike(ch, 1, fsm.Effect{Lag: fsm.Lag{Millis: 1}})
+	if _, d, _ := ch.conn.takeOutput(new([]*consumer), time.Now()); d.length != 500*time.Millisecond {
+		t.Errorf("%v, want half of the latest growth", d.length)
+	}
+}

@@ -4,7 +4,7 @@ import "github.com/triagemq/triagemq/fsm/command"
 
 // The ring: a queue whose front lane has the turn.
 
-// line gives a lane its place, before commands are added to it. A consumer gets nothing new until its acks are applied, so behind the turns of hundreds of publishers it
+// line gives a lane its place, before commands are added to it. A consumer gets nothing new until its acks and nacks are applied, so behind the turns of hundreds of publishers it
 // would starve. A lane with nothing but such commands goes next, with credit for these alone: there are no more of them than deliveries. It does not pass the front
 // lane, whose large command may be waiting for an empty window.
 func (p *pipeline) line(l *lane, commands []byte) {
@@ -27,10 +27,15 @@ func (p *pipeline) line(l *lane, commands []byte) {
 
 func feedsConsumers(commands []byte) bool {
 	for ok := true; len(commands) > 0; {
-		if kind := command.KindOf(commands); !ok || kind != command.KindAck && kind != command.KindGrant {
+		if !ok {
 			return false
 		}
-		_, commands, ok = command.Next(commands)
+		switch command.KindOf(commands) {
+		case command.KindAck, command.KindNack, command.KindNackBecause, command.KindGrant:
+			_, commands, ok = command.Next(commands)
+		default:
+			return false
+		}
 	}
 	return true
 }

@@ -17,6 +17,7 @@ func TestAcksPassPublishers(t *testing.T) {
 	}{
 		"acks":                  {[][]byte{acks}, 0},
 		"more of them, a grant": {[][]byte{acks, acks, grant}, 0},
+		"nacks":                 {[][]byte{(&command.Nack{Ref: ref}).Append(nil), (&command.NackBecause{Ref: ref}).Append(nil)}, 0},
 		"a publish behind them": {[][]byte{acks, publish, grant}, len(publish) + len(grant)},
 		"a publish among them":  {[][]byte{bytes.Join([][]byte{grant, publish}, nil)}, len(grant) + len(publish)},
 		"a publish before them": {[][]byte{publish, acks}, len(publish) + len(acks)},
@@ -42,6 +43,19 @@ func TestAcksPassPublishers(t *testing.T) {
 		if p.lanes != 0 || p.first != nil {
 			t.Errorf("%s: %d lanes are left in the ring", name, p.lanes)
 		}
+	}
+}
+
+// TestAcksBehindALonePublisher are the end of the ring, where the next publisher lines up.
+func TestAcksBehindALonePublisher(t *testing.T) {
+	p := openPipeline(Default())
+	p.attach(deadStream{})
+	var first, consumer, second lane
+	offer(t, p, &first, publishOf("", 1, 10))
+	offer(t, p, &consumer, (&command.Ack{Ref: command.Ref{Conn: 2, Channel: 1, Incarnation: 1}}).Append(nil))
+	offer(t, p, &second, publishOf("", 3, 10))
+	if p.first != &first || first.next != &consumer || consumer.next != &second || p.tail != &second {
+		t.Error("the ring is not the publisher, the consumer and the other publisher")
 	}
 }
 

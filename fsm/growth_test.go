@@ -47,3 +47,16 @@ func TestGrowth(t *testing.T) {
 		}
 	}
 }
+
+// TestWhatKeepsConsumersBusyIsNoGrowth: as many as they hold may wait.
+func TestWhatKeepsConsumersBusyIsNoGrowth(t *testing.T) {
+	d := newDriver(t)
+	d.declare("q", nil)
+	q := d.state.vhosts["/"].queues["q"]
+	q.growth = growth{sampledMillis: d.nowMillis, perSecond: 1000}
+	d.publishMany("q", 1000)
+	d.apply(slices.Repeat([]command.Command{&command.Get{Ref: driverChannel, Queue: "q"}}, 300)...)
+	if got := q.grownMillis(d.nowMillis); got != 400 {
+		t.Errorf("%d ms for 700 beside 300 that are held, want 400", got)
+	}
+}

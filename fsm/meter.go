@@ -32,7 +32,7 @@ const (
 type Counters [CounterCount]uint64
 
 // meter counts what happened to an object on this replica since it has its state. It is not replicated: a replica that started from a snapshot has
-// seen less. It influences nothing.
+// seen less. It may delay a confirm (Lag), and never bears on the state.
 type meter struct {
 	counts     Counters
 	taken      Reading // when TakeMoved saw it last

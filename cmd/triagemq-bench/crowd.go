@@ -41,7 +41,11 @@ func crowd(ctx context.Context, c *harness.Cluster, o options) (err error) {
 	}
 	m.Reset()
 	began := time.Now()
-	waiting, err := watchReady(run, c.Nodes[0], consumers.Queues, o.duration)
+	var waiting []int
+	err = harness.OnChannel(c.Nodes[0], func(ch *amqp.Channel) (err error) {
+		waiting, err = watchReady(run, ch, consumers.Queues, o.duration)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -51,16 +55,7 @@ func crowd(ctx context.Context, c *harness.Cluster, o options) (err error) {
 }
 
 // watchReady counts the ready messages of all queues, ten times within a duration.
-func watchReady(run context.Context, n *harness.Node, queues []string, duration time.Duration) ([]int, error) {
-	conn, err := amqp.Dial(n.URL())
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return nil, err
-	}
+func watchReady(run context.Context, ch *amqp.Channel, queues []string, duration time.Duration) ([]int, error) {
 	ready, began := make([]int, 10), time.Now()
 	for i := range ready {
 		if err := bench.Pass(run, time.Until(began.Add(duration*time.Duration(i+1)/10))); err != nil {

@@ -10,21 +10,18 @@ import (
 
 // furnish makes the queues and the idle connections that the flags ask for. Connections end with the nodes.
 func furnish(c *harness.Cluster, o options) (queues []string, err error) {
-	conn, err := amqp.Dial(c.Nodes[0].URL())
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return nil, err
-	}
 	queues = o.queueNames()
-	for k := range queues {
-		noWait := k < o.queues-1
-		if _, err := ch.QueueDeclare(queues[k], true, false, false, noWait, nil); err != nil {
-			return nil, err
+	err = harness.OnChannel(c.Nodes[0], func(ch *amqp.Channel) error {
+		for k, name := range queues {
+			noWait := k < o.queues-1
+			if _, err := ch.QueueDeclare(name, true, false, false, noWait, nil); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	for k := range o.idle {
 		if _, err := amqp.Dial(c.Nodes[k%len(c.Nodes)].URL()); err != nil {

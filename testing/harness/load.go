@@ -102,7 +102,7 @@ func (cfg *LoadConfig) declare(n *Node) error {
 	if len(cfg.FanOut) == 0 {
 		return nil
 	}
-	return onChannel(n, func(ch *amqp.Channel) error {
+	return OnChannel(n, func(ch *amqp.Channel) error {
 		err := ch.ExchangeDeclare(cfg.Queue, amqp.ExchangeFanout, true, false, false, false, nil)
 		for _, q := range cfg.FanOut {
 			if err == nil {
@@ -115,7 +115,7 @@ func (cfg *LoadConfig) declare(n *Node) error {
 
 // Declare makes a durable queue through a node.
 func Declare(n *Node, queue string, args amqp.Table) error {
-	return onChannel(n, func(ch *amqp.Channel) error {
+	return OnChannel(n, func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(queue, true, false, false, false, args)
 		return err
 	})
@@ -123,7 +123,7 @@ func Declare(n *Node, queue string, args amqp.Table) error {
 
 // QueueLength asks a node how many messages are ready in a queue.
 func QueueLength(n *Node, queue string) (ready int, err error) {
-	err = onChannel(n, func(ch *amqp.Channel) error {
+	err = OnChannel(n, func(ch *amqp.Channel) error {
 		q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
 		ready = q.Messages
 		return err
@@ -131,7 +131,8 @@ func QueueLength(n *Node, queue string) (ready int, err error) {
 	return ready, err
 }
 
-func onChannel(n *Node, f func(*amqp.Channel) error) error {
+// OnChannel calls f with a channel of a connection that lasts as long.
+func OnChannel(n *Node, f func(*amqp.Channel) error) error {
 	conn, err := amqp.Dial(n.URL())
 	if err != nil {
 		return err

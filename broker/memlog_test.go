@@ -340,7 +340,9 @@ func (m *memNode) applyOne() bool {
 	m.applied++
 	index := uint64(m.applied)
 	m.c.mu.Unlock()
-	if err := m.node.Apply(index, e.term, e.data); err != nil {
+	lent := bytes.Clone(e.data)
+	defer clear(lent)
+	if err := m.node.Apply(index, e.term, lent); err != nil {
 		m.c.t.Error(err)
 	}
 	return true

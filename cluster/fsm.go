@@ -55,8 +55,8 @@ func (f *machineFSM) Apply(l *raft.Log) any {
 		f.fatal(f.needs(err))
 		return l.Term
 	}
-	f.applied.Store(l.Index)
 	f.contents.Applied(l.Data)
+	f.applied.Store(l.Index) // from here on the log may write over the data
 	f.followLevel()
 	f.usage.Add(l.Index, len(l.Data), time.Now(), f.machine.SnapshotBytes)
 	return l.Term

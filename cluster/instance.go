@@ -80,6 +80,7 @@ func (g *Group) openInstance() (*instance, error) {
 			return r != nil && guard.MajorityOfTwo(servers(r), raft.ServerID(g.self), id) && r.State() == raft.Leader && r.CurrentTerm() == term
 		},
 		Log:   g.stores.Logs.GetLog,
+		Pin:   g.stores.Logs.Pin,
 		Large: in.large.send,
 	})
 	in.transport = transport

@@ -116,8 +116,20 @@ func (a *largeRequests) accept(l *mux.Listener, to *guard.Transport) {
 		}
 		g.wg.Go(func() {
 			defer kept.Close()
-			err := bulk.Serve(kept, to, &g.contents)
+			err := bulk.Serve(kept, largeHandler{to, g.stores.Logs}, &g.contents)
 			g.log.Trace("a connection for large requests ended", "from", c.Peer.Server, "cause", err)
 		})
 	}
+}
+
+// largeHandler is bulk.Handler.
+type largeHandler struct {
+	to  *guard.Transport
+	log *guard.LogStore
+}
+
+func (h largeHandler) Buffer(size int) []byte { return h.log.Buffer(size) }
+
+func (h largeHandler) Append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+	return h.to.Append(req)
 }

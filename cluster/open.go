@@ -121,8 +121,8 @@ func (g *Group) openPort() (err error) {
 func (g *Group) storesConfig() storage.Config {
 	return storage.Config{
 		Dir: g.dir, Kind: g.cfg.LogStore, Elsewhere: g.cfg.Stores, WriteBound: g.cfg.LogWriteBound, CacheBytes: g.cfg.LogCacheBytes, SegmentBytes: g.cfg.LogSegmentBytes,
-		Measured: g.disk.Measure,
-		Usage:    g.fsm.usage, Free: func(path string) (int64, error) { return g.free(path) }, Logger: g.cfg.Logger, Fatal: g.fatal,
+		Measured: g.disk.Measure, Applied: g.fsm.applied.Load,
+		Usage: g.fsm.usage, Free: func(path string) (int64, error) { return g.free(path) }, Logger: g.cfg.Logger, Fatal: g.fatal,
 	}
 }
 

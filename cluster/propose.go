@@ -171,8 +171,7 @@ func (p *proposer) next() (int, error) {
 		p.data = append(p.data, it.data)
 		bytes += len(it.data)
 	}
-	// A fresh buffer each time: raft and the cache of the log keep the entry for as long as they like.
-	entry := p.g.machine.Seal(make([]byte, 0, bytes+64+16*len(p.batch)), p.data)
+	entry := p.g.machine.Seal(p.g.stores.Logs.Buffer(bytes + 64 + 16*len(p.batch))[:0], p.data)
 	for _, it := range p.batch {
 		it.free(p.g)
 	}

@@ -110,7 +110,7 @@ func (c *scriptCluster) apply(entry []byte) (output string) {
 func (c *scriptCluster) applyOn(r *scriptReplica, index uint64, entry []byte) {
 	r.effects = nil
 	if r.style != styleFrozen {
-		r.state.Apply(index, entry)
+		applyLent(r.state, index, entry)
 		return
 	}
 	snapshot := r.state.Freeze()
@@ -119,6 +119,13 @@ func (c *scriptCluster) applyOn(r *scriptReplica, index uint64, entry []byte) {
 		c.t.Fatalf("%s: a snapshot taken before the entry was written after it and shows something of it", c.at)
 	}
 	r.state.Thaw(snapshot)
+}
+
+// applyLent writes over the entry afterwards, as the log does: a state that kept some of it differs from the others.
+func applyLent(s *State, index uint64, entry []byte) {
+	lent := bytes.Clone(entry)
+	s.Apply(index, lent)
+	clear(lent)
 }
 
 // compare holds all replicas against the first.

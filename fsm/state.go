@@ -151,7 +151,7 @@ func (s *State) findMine() {
 }
 
 // Apply applies the entry at a log index; indexes ascend, gaps are allowed (raft's own entries). It panics on an entry that does not decode: it was
-// checked before it was proposed, so the log is damaged or the code is wrong, and going on would diverge.
+// checked before it was proposed, so the log is damaged or the code is wrong, and going on would diverge. It keeps nothing of entry.
 func (s *State) Apply(index uint64, entry []byte) {
 	if index <= s.applied {
 		panic(fmt.Sprintf("fsm: entry %d applied after %d", index, s.applied))

@@ -40,8 +40,10 @@ func TestReplicasAgree(t *testing.T) {
 			before := snapshotBytes(t, replicas[1].state)
 			for _, r := range replicas {
 				r.effects = nil
-				r.state.Apply(index, entry)
 			}
+			applyLent(replicas[0].state, index, entry)
+			replicas[1].state.Apply(index, entry)
+			replicas[2].state.Apply(index, entry)
 			if !bytes.Equal(writeSnapshot(t, frozen), before) {
 				t.Fatalf("a snapshot shows what was applied after it")
 			}

@@ -17,7 +17,7 @@ type Machine interface {
 // State is what the entries of the log make. Apply, Freeze and Restore are never called concurrently with one another; the rest by any goroutine.
 type State interface {
 	// Apply applies a committed entry. An error says that this program cannot apply it, and leaves the state as it was: nothing is applied after it, and the node ends. It
-	// is a LevelError where a newer program could.
+	// is a LevelError where a newer program could. Nothing of entry may be kept: its memory is used again.
 	Apply(index, term uint64, entry []byte) error
 	// Freeze captures the state for a snapshot.
 	Freeze() (Frozen, error)

@@ -21,6 +21,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // handler answers as it is told.
 type handler func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error)
 
+func (handler) Buffer(size int) []byte { return bytes.Repeat([]byte{0xff}, size) }
+
 func (h handler) Append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
 	return h(req)
 }

@@ -92,10 +92,7 @@ func (s *Sender) request(kind byte, head []byte, data [][]byte) ([]byte, error) 
 	if len(head) > headMax {
 		return nil, ErrTooLarge
 	}
-	left := 0
-	for _, d := range data {
-		left += len(d)
-	}
+	left := sizeOf(data)
 	if err := s.extend(); err != nil {
 		return nil, err
 	}

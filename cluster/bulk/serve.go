@@ -16,6 +16,8 @@ const IdleMax = 2 * time.Minute
 
 // Handler carries out what arrives. The data of a request is its own from then on.
 type Handler interface {
+	// Buffer returns memory for the data of a command in a request.
+	Buffer(size int) []byte
 	Append(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error)
 }
 
@@ -82,17 +84,19 @@ func (s *receiver) append(head []byte, h Handler) error {
 	if err != nil {
 		return err
 	}
-	total := 0
-	for _, x := range shapes {
-		total += x.size - x.known.Size
+	parts := make([][]byte, len(shapes))
+	for i, x := range shapes {
+		if req.Entries[i].Type == raft.LogCommand && x.known.Size == 0 {
+			parts[i] = h.Buffer(x.size)
+		} else {
+			parts[i] = make([]byte, x.size-x.known.Size)
+		}
+		req.Entries[i].Data = parts[i]
 	}
-	data := make([]byte, total)
-	if err := s.data(data); err != nil {
+	if err := s.data(parts...); err != nil {
 		return err
 	}
 	for i, x := range shapes {
-		size := x.size - x.known.Size
-		req.Entries[i].Data, data = data[:size:size], data[size:]
 		if x.known.Size == 0 {
 			continue
 		}
@@ -118,20 +122,20 @@ func (s *receiver) head() ([]byte, error) {
 	return head, err
 }
 
-// data fills left with what comes in pieces, and confirms each.
-func (s *receiver) data(left []byte) error {
-	for len(left) > 0 {
-		size, err := s.length(min(pieceBytes, len(left)))
+// data fills parts with what comes in pieces, and confirms each.
+func (s *receiver) data(parts ...[]byte) error {
+	for left := sizeOf(parts); left > 0; {
+		size, err := s.length(min(pieceBytes, left))
 		if err != nil {
 			return err
 		}
 		if size == 0 {
 			return errWire
 		}
-		if _, err := io.ReadFull(s.r, left[:size]); err != nil {
+		if parts, err = s.piece(parts, size); err != nil {
 			return err
 		}
-		if left = left[size:]; len(left) > 0 { // what the answer takes would count as the network's time
+		if left -= size; left > 0 { // what the answer takes would count as the network's time
 			s.word[0] = pieceArrived
 			if _, err := s.c.Write(s.word[:1]); err != nil {
 				return err
@@ -139,6 +143,28 @@ func (s *receiver) data(left []byte) error {
 		}
 	}
 	return nil
+}
+
+// piece reads the next size bytes of parts, and returns what is left to fill.
+func (s *receiver) piece(parts [][]byte, size int) ([][]byte, error) {
+	for size > 0 {
+		n, err := io.ReadFull(s.r, parts[0][:min(size, len(parts[0]))])
+		if err != nil {
+			return nil, err
+		}
+		size -= n
+		if parts[0] = parts[0][n:]; len(parts[0]) == 0 {
+			parts = parts[1:]
+		}
+	}
+	return parts, nil
+}
+
+func sizeOf(parts [][]byte) (bytes int) {
+	for _, p := range parts {
+		bytes += len(p)
+	}
+	return bytes
 }
 
 // length reads the length of what follows, which has its own time from now on.

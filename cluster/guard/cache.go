@@ -18,31 +18,47 @@ const entryOverhead = 128
 // Adding evicts from the front, but the newest entriesKept stay however large they are. Raft reads both for each request to each follower (the last but one
 // for its term alone), and followers read the last one again to apply it: from the store each of these reads would be two copies, and on a small node with
 // messages of 16 MiB that is more memory than the entries. Data and Extensions are shared with raft, the store and every reader: whoever gets an entry must not
-// write to them.
+// write to them. Data that lies in a buffer is written over some time after its entry has left, see reuse.go.
 type entryCache struct {
-	bound int64 // bytes; 0 keeps nothing
+	bound   int64         // bytes; 0 keeps nothing
+	applied func() uint64 // nil: there are no buffers
+	buffers bufferPool
 
 	mu    sync.RWMutex // guards what follows
-	ring  []raft.Log
+	ring  []cachedEntry
 	head  int // position of the oldest entry in ring
 	count int
 	bytes int64
 }
 
+type cachedEntry struct {
+	raft.Log
+	buffer *buffer // that has its Data; nil: none
+}
+
 // entriesKept is how many of the newest entries are kept whatever they take, unless the bound is 0.
 const entriesKept = 2
 
-func newEntryCache(bound int64) *entryCache { return &entryCache{bound: bound} }
+func newEntryCache(bound int64, applied func() uint64) *entryCache {
+	c := &entryCache{bound: bound, applied: applied}
+	if applied != nil {
+		c.buffers.bound = int(bound / 2)
+	}
+	return c
+}
 
-// get copies entry index to out, or reports that it is not here.
-func (c *entryCache) get(index uint64, out *raft.Log) bool {
+// get copies entry index to out, or reports that it is not here. Its buffer, if it has one, is pinned.
+func (c *entryCache) get(index uint64, out *raft.Log) (pinned *buffer, found bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.count == 0 || index < c.ring[c.head].Index || index-c.ring[c.head].Index >= uint64(c.count) {
-		return false
+		return nil, false
 	}
-	*out = *c.at(int(index - c.ring[c.head].Index))
-	return true
+	e := c.at(int(index - c.ring[c.head].Index))
+	if *out = e.Log; e.buffer != nil {
+		e.buffer.pins.Add(1)
+	}
+	return e.buffer, true
 }
 
 // add appends entries that the store has just written. Entries that do not continue the run replace it.
@@ -76,10 +92,11 @@ func (c *entryCache) dropTo(index uint64) {
 }
 
 func (c *entryCache) push(l *raft.Log) {
-	size := entrySize(l)
 	if c.bound == 0 {
 		return
 	}
+	e := cachedEntry{*l, c.buffers.takeLent(l.Data)}
+	size := e.size()
 	for c.count >= entriesKept && c.bytes+size > c.bound {
 		c.popOldest()
 	}
@@ -87,11 +104,14 @@ func (c *entryCache) push(l *raft.Log) {
 		c.grow()
 	}
 	c.count++
-	*c.at(c.count - 1) = *l
+	*c.at(c.count - 1) = e
 	c.bytes += size
 }
 
 func (c *entryCache) popOldest() {
+	if e := c.at(0); e.buffer != nil && e.Index <= c.applied() && e.buffer.pins.Load() == 0 {
+		c.buffers.putFree(e.buffer)
+	}
 	c.release(0)
 	c.head = (c.head + 1) % len(c.ring)
 	c.count--
@@ -104,7 +124,7 @@ func (c *entryCache) clear() {
 }
 
 func (c *entryCache) grow() {
-	bigger := make([]raft.Log, max(64, 2*len(c.ring)))
+	bigger := make([]cachedEntry, max(64, 2*len(c.ring)))
 	for i := range c.count {
 		bigger[i] = *c.at(i)
 	}
@@ -112,12 +132,19 @@ func (c *entryCache) grow() {
 }
 
 // at is the i-th entry from the oldest; release gives its memory back.
-func (c *entryCache) at(i int) *raft.Log { return &c.ring[(c.head+i)%len(c.ring)] }
+func (c *entryCache) at(i int) *cachedEntry { return &c.ring[(c.head+i)%len(c.ring)] }
 
 func (c *entryCache) release(i int) {
-	l := c.at(i)
-	c.bytes -= entrySize(l)
-	*l = raft.Log{}
+	e := c.at(i)
+	c.bytes -= e.size()
+	*e = cachedEntry{}
+}
+
+func (e *cachedEntry) size() int64 {
+	if e.buffer != nil {
+		return entrySize(&e.Log) + int64(cap(e.Data)-len(e.Data))
+	}
+	return entrySize(&e.Log)
 }
 
 func entrySize(l *raft.Log) int64 {

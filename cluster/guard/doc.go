@@ -7,7 +7,7 @@
 //     with the first heartbeat that it answers; no election waits for a time-out because of a broken connection or a pre-vote that came too soon.
 //     A follower that makes a majority with the leader commits an entry as it stores it.
 //   - LogStore goes around raft-wal or raft-boltdb: a write that fails or hangs ends the process, every entry carries a checksum that every read checks, and a
-//     durable index beside the log tells a torn tail from damage. It also keeps recent entries in memory.
+//     durable index beside the log tells a torn tail from damage. It also keeps recent entries in memory, and uses that memory again.
 //   - StableStore goes around the store of term and vote: the vote is one record, and values are checksummed.
 //   - Configure, TransportLimits and the Validate functions keep the settings on which the rest relies.
 //   - ConflictsAt, CheckInstall and TruncateConflict deal with snapshots that contradict the log.

@@ -34,7 +34,7 @@ const justStored = 4
 // deleteChunk bounds the entries that one write deletes from a store that deletes them one by one, so that a large compaction stays within the write bound.
 const deleteChunk = 1024
 
-// LogStoreConfig says what a LogStore wraps. All fields but KeepFrom and Covered are required.
+// LogStoreConfig says what a LogStore wraps. All fields but Applied, KeepFrom and Covered are required.
 type LogStoreConfig struct {
 	// Inner is the store that holds the log, raft-wal or raft-boltdb. It stays the caller's to close, after the LogStore. Nobody else may write to it.
 	Inner raft.LogStore
@@ -44,6 +44,9 @@ type LogStoreConfig struct {
 	WriteBound time.Duration
 	// CacheBytes bounds the memory for recent entries; 0 keeps none.
 	CacheBytes int64
+	// Applied is the last entry whose data the state machine is done with. With it the memory of entries is used again, see Buffer, and Inner must keep no reference to
+	// their data. It must be quick.
+	Applied func() uint64
 	// Fatal must end the process: the store can no longer be trusted. It is called at most once, on the goroutine that found the fault, which may be
 	// raft's or a timer's: it must not wait for raft or for the LogStore.
 	Fatal func(error)
@@ -105,7 +108,7 @@ func OpenLogStore(cfg LogStoreConfig) (*LogStore, error) {
 	s := &LogStore{
 		inner: cfg.Inner,
 		dog:   newWatchdog(cfg.WriteBound, cfg.Fatal),
-		cache: newEntryCache(cfg.CacheBytes),
+		cache: newEntryCache(cfg.CacheBytes, cfg.Applied),
 
 		keepFrom: cfg.KeepFrom,
 
@@ -164,23 +167,31 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.last.Load(), nil }
 
 // GetLog reads and verifies an entry. raft.ErrLogNotFound (never wrapped: raft compares it) means that it was compacted or does not exist yet; an entry that
 // must be there and is not, or does not match its checksum, is fatal: raft would retry for ever, or ship a snapshot where it should stop. Data and Extensions
-// of the result are shared and must not be written to.
+// of the result are shared and must not be written to; see Pin for how long Data lasts.
 func (s *LogStore) GetLog(index uint64, out *raft.Log) error {
+	pinned, err := s.get(index, out)
+	if pinned != nil {
+		pinned.pins.Add(-1)
+	}
+	return err
+}
+
+func (s *LogStore) get(index uint64, out *raft.Log) (pinned *buffer, err error) {
 	// raft-wal returns entries that were deleted as long as their segment is there: raft would verify requests against what it has given up.
 	if !s.holds(index) {
-		return raft.ErrLogNotFound
+		return nil, raft.ErrLogNotFound
 	}
-	if s.cache.get(index, out) {
+	if pinned, found := s.cache.get(index, out); found {
 		if index+justStored > s.last.Load() {
-			return nil
+			return pinned, nil
 		}
-		return s.verdict(checkEntry(index, out))
+		return pinned, s.verdict(checkEntry(index, out))
 	}
-	err := s.read(index, out)
-	if err != nil {
+	*out = raft.Log{} // a store may decode into what is there
+	if err = s.read(index, out); err != nil {
 		err = s.readAgain(index, out)
 	}
-	return s.verdict(err)
+	return nil, s.verdict(err)
 }
 
 // readAgain tells an entry that was deleted or stored in this moment from one that is missing or damaged: no write runs while it looks. Not only may the first

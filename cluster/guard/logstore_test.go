@@ -107,7 +107,7 @@ func (r *logRun) check() {
 	c := r.store.cache
 	var bytes int64
 	for i := range c.count {
-		bytes += entrySize(c.at(i))
+		bytes += c.at(i).size()
 	}
 	if bytes != c.bytes || bytes > c.bound && c.count > entriesKept || c.bound == 0 && c.count > 0 {
 		r.t.Fatalf("the cache holds %d bytes, says %d, may hold %d", bytes, c.bytes, c.bound)
@@ -236,20 +236,21 @@ func TestCacheSurvivesCompaction(t *testing.T) {
 
 // TestCacheKeepsTheNewest: entries above the bound are here for as long as raft reads them to send them, and no longer.
 func TestCacheKeepsTheNewest(t *testing.T) {
-	c := newEntryCache(1000)
+	c := newEntryCache(1000, nil)
+	has := func(index uint64) bool { _, found := c.get(index, &raft.Log{}); return found }
 	large := entries(string(make([]byte, 2000)), 1, 1, 3)
 	c.add(large)
 	for i, want := range []bool{false, true, true} {
-		if got := c.get(uint64(i+1), &raft.Log{}); got != want {
+		if got := has(uint64(i + 1)); got != want {
 			t.Errorf("large entry %d is kept: %v", i+1, got)
 		}
 	}
 	c.add(entries("y", 1, 4, 4))
-	if c.get(2, &raft.Log{}) || !c.get(3, &raft.Log{}) || !c.get(4, &raft.Log{}) {
+	if has(2) || !has(3) || !has(4) {
 		t.Error("behind a small entry the newest two are not kept")
 	}
 	c.add(entries("y", 1, 5, 5))
-	if c.get(3, &raft.Log{}) || c.bytes > c.bound {
+	if has(3) || c.bytes > c.bound {
 		t.Errorf("a large entry stays behind two others: %d bytes", c.bytes)
 	}
 }
@@ -357,7 +358,7 @@ func TestVerifyEntry(t *testing.T) {
 }
 
 func BenchmarkGetLogCached(b *testing.B) {
-	cache := newEntryCache(64 << 20)
+	cache := newEntryCache(64<<20, nil)
 	l := entries("e", 1, 1, 1)
 	l[0].Data, l[0].Extensions = make([]byte, 64<<10), nil
 	if err := seal(l); err != nil {

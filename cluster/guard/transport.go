@@ -53,6 +53,8 @@ type Hooks struct {
 	// requests are filled up, see fill, and none leaves this node after its term here; nil: they are sent as raft made them.
 	Leads func(term uint64) (last uint64, leads bool)
 	Log   func(index uint64, out *raft.Log) error
+	// Pin is that of the log that raft has; nil: the data of its entries never changes.
+	Pin func(entries []*raft.Log) (unpin func(), err error)
 	// Completes tells whether the local raft still leads a term, and is a majority with a server by its latest configuration (MajorityOfTwo). What that server stores is then
 	// sent to it as committed, see committing; nil: nothing is.
 	Completes func(id raft.ServerID, term uint64) bool

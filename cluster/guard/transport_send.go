@@ -31,6 +31,13 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.fill(args); err != nil {
 		return err
 	}
+	if t.hooks.Pin != nil {
+		unpin, err := t.hooks.Pin(args.Entries)
+		if err != nil {
+			return err
+		}
+		defer unpin()
+	}
 	commits := t.hooks.Completes != nil && t.hooks.Completes(id, args.Term)
 	rest := *args
 	for {

@@ -26,7 +26,8 @@ type Stores struct {
 	closers []func() error // in order of opening
 }
 
-// Elsewhere keep raft's log and vote elsewhere than in files of the data folder. They are used from Open to the end of Close; each write must be durable when it returns.
+// Elsewhere keep raft's log and vote elsewhere than in files of the data folder. They are used from Open to the end of Close; each write must be durable when it returns,
+// and keep no reference to the data of entries.
 type Elsewhere struct {
 	Log  raft.LogStore
 	Vote raft.StableStore
@@ -39,6 +40,7 @@ type Config struct {
 	Elsewhere    *Elsewhere // nil: files in Dir
 	WriteBound   time.Duration
 	CacheBytes   int64                             // recent entries kept in memory
+	Applied      func() uint64                     // see guard.LogStoreConfig
 	SegmentBytes int                               // of raft-wal; compaction frees whole segments
 	Measured     func(raft.LogStore) raft.LogStore // the log, for whoever wants to know how long writes take; nil: nobody
 	Usage        *Usage
@@ -74,7 +76,7 @@ func (s *Stores) openEach(cfg *Config) error {
 		return fmt.Errorf("opening snapshots: %w", err)
 	}
 	s.Logs, err = guard.OpenLogStore(guard.LogStoreConfig{
-		Inner: inner, Dir: cfg.Dir.File("log"), WriteBound: cfg.WriteBound, CacheBytes: cfg.CacheBytes, Fatal: cfg.Fatal,
+		Inner: inner, Dir: cfg.Dir.File("log"), WriteBound: cfg.WriteBound, CacheBytes: cfg.CacheBytes, Applied: cfg.Applied, Fatal: cfg.Fatal,
 		KeepFrom: func() uint64 { return cfg.Usage.keepFrom(time.Now()) }, Covered: s.Snapshots.newestIndex(),
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -171,7 +172,9 @@ var errGap = errors.New("sim: a gap in the log")
 func (d *disk) StoreLogs(logs []*raft.Log) error {
 	d.mu.Lock()
 	for _, l := range logs {
-		d.writing = append(d.writing, *l)
+		written := *l
+		written.Data = bytes.Clone(l.Data)
+		d.writing = append(d.writing, written)
 	}
 	gap := len(d.entries) > 0 && logs[0].Index != d.last()+1
 	d.mu.Unlock()

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -263,7 +264,9 @@ func (t tap) Apply(index, term uint64, entry []byte) error {
 	if !w.applied(t.process.machine.name, before, index, term, entry) {
 		return nil
 	}
-	return t.Machine.Apply(index, term, entry)
+	lent := bytes.Clone(entry)
+	defer clear(lent) // as the log writes over large ones, sooner or later
+	return t.Machine.Apply(index, term, lent)
 }
 
 // Restore implements replicated.Machine.

@@ -36,7 +36,7 @@ func (t *Trace) note(index, term uint64, data []byte, by string) (known Entry, s
 	t.reach(index)
 	known = t.Entries[index]
 	if known.By == "" {
-		t.Entries[index] = Entry{term, data, by}
+		t.Entries[index] = Entry{term, bytes.Clone(data), by}
 		return known, true
 	}
 	return known, known.Term == term && bytes.Equal(known.Data, data)

@@ -107,6 +107,7 @@ func (l *memoryLog) run() {
 		index := l.index
 		l.mu.Unlock()
 		l.node.Apply(index, 1, entry)
+		clear(entry) // nothing of it may be kept
 	}
 }
 

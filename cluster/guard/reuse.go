@@ -60,11 +60,11 @@ func (p *bufferPool) lend(size int) []byte {
 	return b.data[:size]
 }
 
-// takeFree takes the smallest that is large enough, unless most of it would be wasted.
+// takeFree takes the smallest that is large enough, unless nearly all of it would be wasted.
 func (p *bufferPool) takeFree(size int) *buffer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	best, most := -1, 2*size+bufferStep
+	best, most := -1, 4*size
 	for i, b := range p.free {
 		if cap(b.data) >= size && cap(b.data) <= most {
 			best, most = i, cap(b.data)

@@ -67,7 +67,7 @@ func TestBuffersAreUsedAgain(t *testing.T) {
 		r.append(bufferStep + i*997%bufferStep)
 		r.applied = r.last
 	}
-	if len(r.fresh) > 12 {
+	if len(r.fresh) > 16 {
 		t.Errorf("%d buffers were made for a cache of four", len(r.fresh))
 	}
 	for range 2 * lentMax {

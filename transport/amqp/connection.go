@@ -78,6 +78,7 @@ type connection struct {
 	replying   sync.WaitGroup // mandatory direct replies that may still come back
 
 	held         atomic.Bool   // the reader waits for the broker, not for the peer
+	yieldTold    bool          // the writer's own: a long delay has been logged
 	writerSignal chan struct{} // capacity 1
 	writerDone   chan struct{}
 	readerSignal chan struct{} // capacity 1: see wakeReader

@@ -19,6 +19,7 @@ const (
 	yieldMax      = 2 * time.Second        // a confirm may wait for two delays, and clients for five seconds
 	yieldSpared   = 2 * time.Second        // without a delay, for a client who went on
 	yieldWindows  = 4                      // times a narrow window: more confirms behind a delay are of none
+	yieldTold     = 250 * time.Millisecond // the first delay of a connection that is so long is logged
 	yieldTick     = 80 * time.Millisecond
 	yieldTicks    = 3 // in a row with further publishes: the rest of a window comes at once
 )
@@ -104,6 +105,10 @@ func (c *connection) delayMax() time.Duration {
 func (c *connection) await(d delay) {
 	if d.length == 0 {
 		return
+	}
+	if d.length >= yieldTold && !c.yieldTold {
+		c.yieldTold = true
+		c.log.Info("delaying confirms while consumers are behind", "name", c.client.name, "delay", d.length)
 	}
 	passed, ticks := time.NewTimer(d.length), time.NewTicker(yieldTick)
 	defer passed.Stop()

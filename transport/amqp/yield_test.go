@@ -1,9 +1,12 @@
 package amqp
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/fsm"
 )
@@ -73,7 +76,7 @@ func TestADelayEndsWhereItIsOfNoUse(t *testing.T) {
 		"the connection's end": {func(ch *channel) { ch.conn.finishWriter(false) }, soon, whole},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			ch := &channel{conn: &connection{writerSignal: make(chan struct{}, 1)}}
+			ch := &channel{conn: &connection{log: hclog.NewNullLogger(), writerSignal: make(chan struct{}, 1)}}
 			nextDelay := func() (d delay) {
 				for i := 0; i < 20 && d.length == 0; i++ {
 					confirmLike(ch, 8, behind)
@@ -103,7 +106,7 @@ func TestAWideWindowIsSparedOnlyWithARateOfItsOwn(t *testing.T) {
 		"a rate of its own":    {[]time.Duration{50 * ms, 100 * ms, 150 * ms, 200 * ms}, yieldTicks * yieldTick, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			ch := &channel{conn: &connection{writerSignal: make(chan struct{}, 1)}}
+			ch := &channel{conn: &connection{log: hclog.NewNullLogger(), writerSignal: make(chan struct{}, 1)}}
 			nextDelay := func() delay {
 				confirmLike(ch, 64, grown)
 				_, d, _ := ch.conn.takeOutput(new([]*consumer), time.Now())
@@ -162,4 +165,17 @@ func TestACalmQueueHidesNoGrowth(t *testing.T) {
 	if _, d, _ := ch.conn.takeOutput(new([]*consumer), time.Now()); d.length != 500*time.Millisecond {
 		t.Errorf("%v, want half of the latest growth", d.length)
 	}
+}
+
+func TestALongDelayIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		c := &connection{log: hclog.New(&hclog.LoggerOptions{Output: &log})}
+		for _, length := range []time.Duration{yieldTold - 1, time.Second, yieldMax} {
+			c.await(delay{length: length})
+		}
+		if got := log.String(); strings.Count(got, "delaying confirms") != 1 || !strings.Contains(got, "delay=1s") {
+			t.Errorf("the log has %q", got)
+		}
+	})
 }

@@ -96,7 +96,7 @@ func (s *State) encodeObjects(dst []byte) (objects []byte, ids []idWindow) {
 			ids = append(ids, w.frozen())
 		}
 	}
-	return slices.Clip(dst), ids
+	return dst, ids
 }
 
 // encodeLater writes the lists of objects that came with feature level 3, behind those of earlier levels.

@@ -43,14 +43,14 @@ type Snapshot struct {
 // Freeze captures the state for a snapshot in time that does not grow with the bodies. At most one Snapshot is open.
 func (s *State) Freeze() *Snapshot {
 	sn := &Snapshot{index: s.applied, store: s.store.Freeze()}
-	sn.objects, sn.ids = s.encodeObjects(nil)
+	sn.objects, sn.ids = s.encodeObjects(make([]byte, 0, s.objectBytes+s.objectBytes/16))
+	s.objectBytes = len(sn.objects)
 	sn.behind = s.encodeNext(s.encodeLater(nil))
 	return sn
 }
 
-// encoded is the first half. Exchanges and queues may remember millions of ids: they are encoded here, where apply does not wait for it.
-func (sn *Snapshot) encoded() []byte {
-	b := sn.objects
+// encodedRest is what the first half has behind objects. Exchanges and queues may remember millions of ids: they are encoded here, where apply does not wait for it.
+func (sn *Snapshot) encodedRest() (b []byte) {
 	for i := range sn.ids {
 		b = sn.ids[i].encodeWhole(b)
 	}
@@ -76,22 +76,23 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 func (sn *Snapshot) writeObjects(w io.Writer) (int64, error) {
 	n, err := w.Write(append([]byte(snapshotMagic), snapshotVersion))
 	written := int64(n)
-	for rest, last := sn.encoded(), false; err == nil && !last; {
-		size := min(len(rest), sectionBytesMax)
-		last = size == 0
-		n, err = writeSection(w, rest[:size])
+	objects, rest := sn.objects, sn.encodedRest()
+	section := make([]byte, 0, sectionHeadBytes+min(len(objects)+len(rest), sectionBytesMax)+sectionTailBytes)
+	for last := false; err == nil && !last; {
+		size := min(len(objects)+len(rest), sectionBytesMax)
+		ofObjects := min(size, len(objects))
+		n, err = w.Write(appendSection(section, objects[:ofObjects], rest[:size-ofObjects]))
+		objects, rest, last = objects[ofObjects:], rest[size-ofObjects:], size == 0
 		written += int64(n)
-		rest = rest[size:]
 	}
 	return written, err
 }
 
-func writeSection(w io.Writer, b []byte) (int, error) {
-	section := make([]byte, 0, sectionHeadBytes+len(b)+sectionTailBytes)
-	section = binary.BigEndian.AppendUint32(section, uint32(len(b)))
-	section = append(section, b...)
-	section = binary.BigEndian.AppendUint32(section, crc32.Checksum(section, castagnoli))
-	return w.Write(section)
+// appendSection makes one section of two parts, in an empty buffer.
+func appendSection(section, first, second []byte) []byte {
+	section = binary.BigEndian.AppendUint32(section, uint32(len(first)+len(second)))
+	section = append(append(section, first...), second...)
+	return binary.BigEndian.AppendUint32(section, crc32.Checksum(section, castagnoli))
 }
 
 // Restore reads a snapshot into a new State; o.Sink sees nothing of it. Damage is an error, never a panic; so is a feature level that this program does not

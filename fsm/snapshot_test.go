@@ -134,3 +134,20 @@ func TestRestoreOfSenselessVoids(t *testing.T) {
 		}
 	}
 }
+
+// TestSectionsAreFull, wherever the objects end and what is behind them begins.
+func TestSectionsAreFull(t *testing.T) {
+	whole := make([]byte, 2*sectionBytesMax+10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(whole) // never fails
+	for _, objects := range []int{0, 5, sectionBytesMax, sectionBytesMax + 5, len(whole)} {
+		var b bytes.Buffer
+		written, err := (&Snapshot{objects: whole[:objects], behind: whole[objects:]}).writeObjects(&b)
+		if want := len(snapshotMagic) + 1 + len(whole) + 4*(sectionHeadBytes+sectionTailBytes); err != nil || written != int64(want) || b.Len() != want {
+			t.Fatalf("%d bytes of objects: %d bytes, counted as %d, want %d; %v", objects, b.Len(), written, want, err)
+		}
+		b.Next(len(snapshotMagic) + 1)
+		if got, err := readSections(&b); err != nil || !bytes.Equal(got, whole) {
+			t.Errorf("%d bytes of objects: other bytes were read; %v", objects, err)
+		}
+	}
+}

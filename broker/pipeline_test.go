@@ -46,6 +46,33 @@ func offer(t testing.TB, p *pipeline, l *lane, commands []byte) {
 	}
 }
 
+// TestFewBatchesGoAtOnce: behind eagerBatches, one goes when it is worth a write or an earlier one is applied.
+func TestFewBatchesGoAtOnce(t *testing.T) {
+	p := openPipeline(Default())
+	p.attach(deadStream{})
+	var l lane
+	goes := func(bodyBytes int) bool {
+		offer(t, p, &l, publishOf("", 1, bodyBytes))
+		_, b, _ := p.take(deadStream{})
+		p.sent(b)
+		return b != nil
+	}
+	for i := range eagerBatches {
+		if !goes(10) {
+			t.Fatalf("batch %d waits", i)
+		}
+	}
+	if goes(10) {
+		t.Error("a small batch goes behind them")
+	}
+	if p.batchApplied(1); !goes(10) {
+		t.Error("none goes when the first is applied")
+	}
+	if !goes(fillBytes) {
+		t.Error("a full one waits")
+	}
+}
+
 // TestFairByBytes lets one connection with large messages and one with small ones compete: each gets half of the bytes, whatever its messages' size.
 func TestFairByBytes(t *testing.T) {
 	for _, sizes := range [][2]int{{100, 100}, {100, 60 << 10}, {300 << 10, 1000}, {20 << 10, 7}} {

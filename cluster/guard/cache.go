@@ -42,7 +42,7 @@ const entriesKept = 2
 func newEntryCache(bound int64, applied func() uint64) *entryCache {
 	c := &entryCache{bound: bound, applied: applied}
 	if applied != nil {
-		c.buffers.bound = int(bound) // sizes vary: with half of it, a tenth of the entries finds no buffer that fits
+		c.buffers.bound = int(bound) // sizes vary: with less, more entries find no buffer that fits
 	}
 	return c
 }

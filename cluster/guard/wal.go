@@ -27,8 +27,12 @@ import (
 // torn by a power failure, although raft-wal then drops it. So before raft-wal looks at the tail, the index is taken out of it, see unseal; the
 // segment is sealed again with the next batch.
 func OpenWAL(dir string, segmentBytes int, log hclog.Logger) (*WAL, error) {
+	return openWAL(dir, segmentBytes, withDirectWrites(fs.New(), log), log)
+}
+
+func openWAL(dir string, segmentBytes int, disk types.VFS, log hclog.Logger) (*WAL, error) {
 	return Open(func() (*WAL, error) {
-		filer := &unsealingFiler{dir: dir, inner: segment.NewFiler(dir, shortReads{withDirectWrites(fs.New(), log)})}
+		filer := &segmentFiler{dir: dir, inner: segment.NewFiler(dir, shortReads{fs.New()}), disk: disk, blocks: newBlocks()}
 		w, err := wal.Open(dir, wal.WithSegmentFiler(filer), wal.WithSegmentSize(segmentBytes), wal.WithLogger(log))
 		if errors.Is(err, wal.ErrCorrupt) {
 			err = errors.Join(ErrCorrupt, err)
@@ -44,13 +48,18 @@ func OpenWAL(dir string, segmentBytes int, log hclog.Logger) (*WAL, error) {
 // fails, and refuses the next append with "segment is sealed".
 type WAL struct {
 	*wal.WAL
-	filer *unsealingFiler
+	filer *segmentFiler
 }
 
 // StoreLogs is raft.LogStore, for one goroutine at a time.
 func (w *WAL) StoreLogs(logs []*raft.Log) error {
-	defer w.filer.batch.end()
-	err := w.WAL.StoreLogs(w.filer.batch.begin(logs))
+	standIns := make([]*raft.Log, len(logs))
+	for i, l := range logs {
+		standIns[i] = &raft.Log{Index: l.Index}
+	}
+	w.filer.batch = logs
+	err := w.WAL.StoreLogs(standIns)
+	w.filer.batch = nil
 	if cause := w.filer.failed.Load(); errors.Is(err, types.ErrSealed) && cause != nil {
 		return fmt.Errorf("making the next segment: %w", *cause)
 	}
@@ -66,50 +75,69 @@ func (w *WAL) Close() error {
 // StoreLog is raft.LogStore.
 func (w *WAL) StoreLog(l *raft.Log) error { return w.StoreLogs([]*raft.Log{l}) }
 
-// unsealingFiler is raft-wal's own filer but for RecoverTail, Delete, and its writers (walencode.go).
-type unsealingFiler struct {
+// segmentFiler is raft-wal's own filer but for RecoverTail, Delete, and its writers (waltail.go).
+type segmentFiler struct {
 	dir   string
 	inner types.SegmentFiler
+	disk  types.VFS // for the writers
 
-	batch    appending
+	batch    []*raft.Log // that is being stored
+	blocks   *blocks
 	deleting sync.WaitGroup
 	failed   atomic.Pointer[error] // why the last segment could not be made
 }
 
-var _ types.SegmentFiler = (*unsealingFiler)(nil)
+var _ types.SegmentFiler = (*segmentFiler)(nil)
 
-func (f *unsealingFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
+func (f *segmentFiler) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
 	if err := unseal(filepath.Join(f.dir, segment.FileName(info))); err != nil {
 		return nil, err // os.ErrNotExist too: raft-wal handles it
 	}
-	w, err := f.inner.RecoverTail(info)
-	return encodingWriter{w, &f.batch}, err
+	whole := info
+	whole.MinIndex = info.BaseIndex // the index will have the entries that are deleted, too
+	recovered, err := f.inner.RecoverTail(whole)
+	if err != nil {
+		return nil, err
+	}
+	defer recovered.Close()
+	file, err := f.disk.OpenWriter(f.dir, segment.FileName(info))
+	if err != nil {
+		return nil, err
+	}
+	w := &tailWriter{info: info, file: file, filer: f}
+	if err := w.resume(recovered); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return w, nil
 }
 
-func (f *unsealingFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
-	w, err := f.inner.Create(info)
+func (f *segmentFiler) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+	file, err := f.disk.Create(f.dir, segment.FileName(info), uint64(info.SizeLimit))
 	if err != nil {
 		f.failed.Store(&err)
+		return nil, err
 	}
-	return encodingWriter{w, &f.batch}, err
+	return &tailWriter{info: info, file: file, filer: f}, nil
 }
-func (f *unsealingFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
+
+func (f *segmentFiler) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	return f.inner.Open(info)
 }
-func (f *unsealingFiler) List() (map[uint64]uint64, error) { return f.inner.List() }
+func (f *segmentFiler) List() (map[uint64]uint64, error) { return f.inner.List() }
 
 // Delete takes the name away, and has the blocks freed beside the log: raft-wal calls it with appends held up, and 64 MiB take a file system 20 to 60 ms.
-func (f *unsealingFiler) Delete(baseIndex, id uint64) error {
+func (f *segmentFiler) Delete(baseIndex, id uint64) error {
 	if held, err := os.Open(filepath.Join(f.dir, segment.FileName(types.SegmentInfo{BaseIndex: baseIndex, ID: id}))); err == nil {
 		defer f.deleting.Go(func() { held.Close() })
 	}
 	return f.inner.Delete(baseIndex, id)
 }
 
-// Format of a segment file: a header of 32 bytes, then frames with a header of 8 bytes, padded to 8 bytes:
+// Format of a segment file: a header of four words (walMagic, first index, id, codec), then frames with a header of 8 bytes, padded to 8 bytes:
 //
 //	byte 0 type; bytes 4-7, little endian, the length of the payload; in a commit frame, which has none, the CRC32C of all since the previous one
 const (
+	walMagic       = 0x58eb6b0d
 	walFileHeader  = 32
 	walFrameHeader = 8
 
@@ -162,7 +190,7 @@ func findIndex(f io.ReaderAt) (batch, index int64, whole bool, err error) {
 			if header[0] == walIndex {
 				index = at
 			}
-			at += walFrameHeader + (int64(value)+7)&^7
+			at += walFrameHeader + padded(int64(value))
 		case walCommit:
 			if index != 0 {
 				sum := crc32.New(castagnoli)

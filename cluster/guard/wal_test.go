@@ -142,17 +142,19 @@ func TestSealedTail(t *testing.T) {
 	})
 }
 
-// fullFiler has no space for another segment.
-type fullFiler struct{ types.SegmentFiler }
+// fullDisk has no space for another segment.
+type fullDisk struct{ types.VFS }
 
-func (fullFiler) Create(types.SegmentInfo) (types.SegmentWriter, error) { return nil, syscall.ENOSPC }
+func (fullDisk) Create(string, string, uint64) (types.WritableFile, error) {
+	return nil, syscall.ENOSPC
+}
 
 // TestNoSpaceForTheNextSegment: whoever appends is told, not raft-wal's log alone.
 func TestNoSpaceForTheNextSegment(t *testing.T) {
 	w, err := OpenWAL(t.TempDir(), 4<<10, hclog.NewNullLogger())
 	noError(t, err)
 	defer w.Close()
-	w.filer.inner = fullFiler{w.filer.inner}
+	w.filer.disk = fullDisk{w.filer.disk}
 	noError(t, w.StoreLogs(entries("fills a segment", 1, 1, 200)))
 	if err := w.StoreLogs(entries("more", 1, 201, 201)); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("the next append: %v", err)

@@ -14,41 +14,35 @@ import (
 )
 
 // The log is synced as soon as it is written, and hardly ever read: recent entries are in entryCache. The page cache has nothing to give it, takes twice the processor time
-// for each write, and would push out the messages that wait. So segments are written past it (O_DIRECT), where the file system allows. That goes in whole blocks:
-//
-//	|  what the block had  |  new bytes  …  |  …  |  zeros  |
-//
-// The disk gets what it would get from the page cache, which writes whole pages too. Zeros are where a segment ends, to raft-wal. Reads go through the page cache, from which
+// for each write, and would push out the messages that wait. So segments are written past it (O_DIRECT), where the file system allows. Reads go through the page cache, from which
 // the kernel drops what is written past it.
-const (
-	directBlock = 4 << 10
-	directBytes = 2 << 20 // in one write: a huge page, which a disk takes sooner than hundreds of small ones
-)
 
-// directWrites is a file system for raft-wal, which writes to one file at a time, and only at the end of what counts in it.
+// directWrites is a file system for a blockWriter with newBlocks.
 type directWrites struct {
 	types.VFS
-	blocks []byte            // mapped for as long as this is reachable
 	cached func(cause error) // is told when a segment goes through the page cache after all
 }
 
 func withDirectWrites(inner types.VFS, log hclog.Logger) types.VFS {
 	var once sync.Once
-	cached := func(cause error) {
+	return &directWrites{inner, func(cause error) {
 		once.Do(func() {
 			log.Info("the log is written through the page cache, which takes more processor time", "cause", cause)
 		})
-	}
-	mapped, err := unix.Mmap(-1, 0, 2*directBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	}}
+}
+
+// newBlocks returns a huge page, or else memory that the kernel may refuse for direct writes.
+func newBlocks() *blocks {
+	mapped, err := unix.Mmap(-1, 0, 2*blocksBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
-		cached(err)
-		return inner
+		return &blocks{make([]byte, blocksBytes)}
 	}
-	skip := -uintptr(unsafe.Pointer(&mapped[0])) % directBytes
-	v := &directWrites{inner, mapped[skip:][:directBytes], cached}
-	_ = unix.Madvise(v.blocks, unix.MADV_HUGEPAGE) // advice
-	runtime.AddCleanup(v, func(mapped []byte) { _ = unix.Munmap(mapped) }, mapped)
-	return v
+	skip := -uintptr(unsafe.Pointer(&mapped[0])) % blocksBytes
+	b := &blocks{mapped[skip:][:blocksBytes]}
+	_ = unix.Madvise(b.bytes, unix.MADV_HUGEPAGE) // advice
+	runtime.AddCleanup(b, func(mapped []byte) { _ = unix.Munmap(mapped) }, mapped)
+	return b
 }
 
 func (v *directWrites) Create(dir, name string, size uint64) (types.WritableFile, error) {
@@ -83,44 +77,17 @@ type directFile struct {
 	of      *directWrites
 	named   bool // its name is durable
 	refused bool // the file system wants another alignment
-
-	end  int64  // of the last write
-	last []byte // what the block with that end has before it
 }
 
 func (f *directFile) WriteAt(p []byte, at int64) (int, error) {
 	if !f.refused {
-		n, err := f.writeBlocks(p, at)
+		n, err := f.direct.WriteAt(p, at)
 		if f.refused = errors.Is(err, unix.EINVAL); !f.refused {
 			return n, err
 		}
 		f.of.cached(err)
 	}
 	return f.WritableFile.WriteAt(p, at)
-}
-
-func (f *directFile) writeBlocks(p []byte, at int64) (written int, err error) {
-	defer runtime.KeepAlive(f.of)
-	if at != f.end {
-		last := make([]byte, at%directBlock)
-		if _, err := f.ReadAt(last, at-int64(len(last))); err != nil {
-			return 0, err
-		}
-		f.end, f.last = at, last
-	}
-	for written < len(p) {
-		old := copy(f.of.blocks, f.last)
-		n := copy(f.of.blocks[old:], p[written:])
-		used := old + n
-		whole := f.of.blocks[:(used+directBlock-1)/directBlock*directBlock]
-		clear(whole[used:])
-		if _, err := f.direct.WriteAt(whole, f.end-int64(old)); err != nil {
-			return written, err
-		}
-		f.end, f.last = f.end+int64(n), append(f.last[:0], whole[used-used%directBlock:used]...)
-		written += n
-	}
-	return written, nil
 }
 
 // Sync leaves out the file's times, for which most file systems would write their journal. The first is the library's, which syncs the folder too.

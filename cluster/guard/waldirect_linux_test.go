@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,20 +15,21 @@ import (
 func TestDirectWrites(t *testing.T) {
 	for _, refused := range []bool{false, true} {
 		var said bytes.Buffer
-		dir, disk := t.TempDir(), withDirectWrites(fs.New(), hclog.New(&hclog.LoggerOptions{Output: &said})).(*directWrites)
+		dir, disk, memory := t.TempDir(), withDirectWrites(fs.New(), hclog.New(&hclog.LoggerOptions{Output: &said})), newBlocks()
 		if refused {
-			disk.blocks = make([]byte, directBytes+1)[1:] // as if the file system wanted another alignment
+			memory = &blocks{make([]byte, blocksBytes+1)[1:]} // as if the file system wanted another alignment
 		}
 		f, err := disk.Create(dir, "segment", 64<<10)
 		noError(t, err)
 		random := rand.NewChaCha8([32]byte{})
 		var want []byte
-		for i, size := range []int{40, 8, directBlock - 48, directBlock, 3000, 3000, 8, 100_000, 16, directBytes, 8, 2*directBytes + 24, 8} {
+		for i, size := range []int{40, 8, blockBytes - 48, blockBytes, 3000, 3000, 8, 100_000, 16, blocksBytes, 8, 2*blocksBytes + 24, 8} {
 			piece := make([]byte, size)
 			_, _ = random.Read(piece) // never fails
-			if n, err := f.WriteAt(piece, int64(len(want))); n != size || err != nil {
-				t.Fatalf("%d of %d bytes: %v", n, size, err)
-			}
+			out := newBlockWriter(f, memory, int64(len(want)), want[len(want)-len(want)%blockBytes:])
+			_, _ = out.Write(piece) // it keeps its error for the flush
+			_, err = out.flush()
+			noError(t, err)
 			noError(t, f.Sync())
 			want = append(want, piece...)
 			got, err := os.ReadFile(filepath.Join(dir, "segment"))
@@ -52,32 +51,6 @@ func TestDirectWrites(t *testing.T) {
 		if lines := bytes.Count(said.Bytes(), []byte("page cache")); lines > 1 || (lines == 0) != (direct && !d.refused) {
 			t.Errorf("refused %v, and the log says %q", refused, &said)
 		}
-	}
-}
-
-// TestTailIsReadWhileItIsWritten: a reader brings into the page cache the very block that is being written past it.
-func TestTailIsReadWhileItIsWritten(t *testing.T) {
-	f, err := withDirectWrites(fs.New(), hclog.NewNullLogger()).Create(t.TempDir(), "segment", 1<<20)
-	noError(t, err)
-	defer f.Close()
-	const pieces, size = 500, 200
-	var end atomic.Int64
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	defer end.Store(-1)
-	reader.Go(func() {
-		for at := end.Load(); at >= 0; at = end.Load() {
-			_, _ = f.ReadAt(make([]byte, size), at) // whatever is there
-		}
-	})
-	for i := range int64(pieces) {
-		want, got := bytes.Repeat([]byte{byte(i) | 1}, size), make([]byte, size)
-		_, err := f.WriteAt(want, i*size)
-		noError(t, err)
-		if _, err := f.ReadAt(got, i*size); err != nil || !bytes.Equal(got, want) {
-			t.Fatalf("piece %d reads as %x: %v", i, got, err)
-		}
-		end.Add(size)
 	}
 }
 

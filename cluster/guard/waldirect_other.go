@@ -9,3 +9,5 @@ import (
 
 // withDirectWrites changes nothing here.
 func withDirectWrites(inner types.VFS, _ hclog.Logger) types.VFS { return inner }
+
+func newBlocks() *blocks { return &blocks{make([]byte, blocksBytes)} }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"io"
 	"slices"
-	"sync/atomic"
 
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -27,45 +26,26 @@ func (v shortReads) OpenReader(dir, name string) (types.ReadableFile, error) {
 	return shortReader{f}, nil
 }
 
+// OpenWriter serves raft-wal's recovery of a tail, which writes nothing.
 func (v shortReads) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := v.VFS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
 	}
-	w := &shortWriter{WritableFile: f}
-	w.ahead.Store(&headers{inner: f})
-	return w, nil
-}
-
-func (v shortReads) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	f, err := v.VFS.Create(dir, name, size)
-	if err != nil {
-		return nil, err
-	}
-	return &shortWriter{WritableFile: f}, nil
+	return walkedTail{f, &headers{inner: f}}, nil
 }
 
 type shortReader struct{ types.ReadableFile }
 
 func (f shortReader) ReadAt(p []byte, at int64) (int, error) { return readFrame(f.ReadableFile, p, at) }
 
-// shortWriter reads ahead until it is written to: raft-wal walks through a tail when it opens it, on one goroutine, and nobody else has the file yet.
-type shortWriter struct {
+// walkedTail reads ahead: raft-wal walks through a tail when it opens it, on one goroutine.
+type walkedTail struct {
 	types.WritableFile
-	ahead atomic.Pointer[headers] // nil: no more
+	ahead *headers
 }
 
-func (f *shortWriter) ReadAt(p []byte, at int64) (int, error) {
-	if h := f.ahead.Load(); h != nil && len(p) == walFrameHeader {
-		return h.ReadAt(p, at)
-	}
-	return readFrame(f.WritableFile, p, at)
-}
-
-func (f *shortWriter) WriteAt(p []byte, at int64) (int, error) {
-	f.ahead.Store(nil)
-	return f.WritableFile.WriteAt(p, at)
-}
+func (f walkedTail) ReadAt(p []byte, at int64) (int, error) { return f.ahead.ReadAt(p, at) }
 
 // headers reads the headers of frames, one after the other, from a file that does not change meanwhile: those of small entries many at a time. Whatever is longer
 // than a header it passes on. One goroutine at a time.
@@ -123,3 +103,6 @@ func readFrame(f io.ReaderAt, p []byte, at int64) (int, error) {
 func frameSize(header []byte) int64 {
 	return walFrameHeader + int64(binary.LittleEndian.Uint32(header[4:]))
 }
+
+// padded is where a frame may begin behind so many bytes.
+func padded(bytes int64) int64 { return (bytes + 7) &^ 7 }

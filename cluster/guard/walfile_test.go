@@ -2,17 +2,11 @@ package guard
 
 import (
 	"bytes"
-	"errors"
-	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/segment"
-	"github.com/hashicorp/raft-wal/types"
 )
 
 // payloadOf is what raft-wal makes of an entry.
@@ -45,12 +39,16 @@ func TestShortReads(t *testing.T) {
 	}
 	for name, segment := range map[string]int{"tail": 64 << 20, "sealed": 64 << 10} {
 		t.Run(name, func(t *testing.T) {
-			w, err := OpenWAL(t.TempDir(), segment, hclog.NewNullLogger())
+			dir := t.TempDir()
+			w, err := OpenWAL(dir, segment, hclog.NewNullLogger())
 			noError(t, err)
-			defer w.Close()
 			for _, l := range logs {
 				noError(t, w.StoreLog(l))
 			}
+			noError(t, w.Close())
+			w, err = OpenWAL(dir, segment, hclog.NewNullLogger())
+			noError(t, err)
+			defer w.Close()
 			for _, want := range logs {
 				var got raft.Log
 				noError(t, w.GetLog(want.Index, &got))
@@ -60,40 +58,4 @@ func TestShortReads(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestFailedSyncIsTold: a batch that does not get to the disk is not stored.
-func TestFailedSyncIsTold(t *testing.T) {
-	dir, disk := t.TempDir(), &failingDisk{VFS: fs.New()}
-	w, err := wal.Open(dir, wal.WithSegmentFiler(segment.NewFiler(dir, shortReads{disk})))
-	noError(t, err)
-	defer w.Close()
-	noError(t, w.StoreLogs(entries("a", 1, 1, 1)))
-	disk.fails.Store(true)
-	if err := w.StoreLogs(entries("b", 1, 2, 2)); !errors.Is(err, syscall.EIO) {
-		t.Errorf("an fsync fails, and storing says %v", err)
-	}
-}
-
-// failingDisk has every fsync of a file fail once it should.
-type failingDisk struct {
-	types.VFS
-	fails atomic.Bool
-}
-
-func (d *failingDisk) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	f, err := d.VFS.Create(dir, name, size)
-	return failingFile{f, d}, err
-}
-
-type failingFile struct {
-	types.WritableFile
-	disk *failingDisk
-}
-
-func (f failingFile) Sync() error {
-	if f.disk.fails.Load() {
-		return syscall.EIO
-	}
-	return f.WritableFile.Sync()
 }

@@ -71,7 +71,7 @@ func (r *walReader) findCommit(batch int64) (commit int64, err error) {
 		}
 		switch kind {
 		case walEntry, walIndex:
-			at += walFrameHeader + (int64(value)+7)&^7
+			at += walFrameHeader + padded(int64(value))
 		case walCommit:
 			sum := crc32.New(castagnoli)
 			if _, err := io.Copy(sum, io.NewSectionReader(r.f, batch, at-batch)); err != nil || sum.Sum32() != value {
@@ -99,7 +99,7 @@ func (r *walReader) entries(at, commit int64) error {
 			}
 			r.next++
 		}
-		at += walFrameHeader + (int64(size)+7)&^7
+		at += walFrameHeader + padded(int64(size))
 	}
 	return nil
 }

@@ -8,20 +8,9 @@ func ofDisks() []Mutant {
 		{
 			Name: "fsync-late", About: "log entries count as stored before they are on the disk, where they get once a second",
 			Bug: []Edit{
-				{"cluster/guard/walfile.go", "\tahead atomic.Pointer[headers] // nil: no more\n}\n", `
-	ahead  atomic.Pointer[headers] // nil: no more
-	synced time.Time
-}
-
-func (f *shortWriter) Sync() error {
-	if time.Since(f.synced) < time.Second {
-		return nil
-	}
-	f.synced = time.Now()
-	return f.WritableFile.Sync()
-}
-`},
-				{"cluster/guard/walfile.go", "\t\"sync/atomic\"\n", "\t\"sync/atomic\"\n\t\"time\"\n"},
+				{"cluster/guard/waltail.go", "\tif err == nil {\n\t\terr = w.file.Sync()\n", "\tif err == nil && time.Since(w.synced) >= time.Second {\n\t\terr, w.synced = w.file.Sync(), time.Now()\n"},
+				{"cluster/guard/waltail.go", "\tfiler *segmentFiler\n", "\tfiler *segmentFiler\n\tsynced time.Time\n"},
+				{"cluster/guard/waltail.go", "\t\"sync\"\n", "\t\"sync\"\n\t\"time\"\n"},
 				{"cluster/guard/durable.go", "\tif !d.dirty.Swap(false) {\n", "\tif true {\n"},
 			},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"power-all"}, Length: time.Minute, Checkers: []string{"total", "availability"}, Needs: Disks},
@@ -29,13 +18,7 @@ func (f *shortWriter) Sync() error {
 		{
 			Name: "fsync-error-ignored", About: "an fsync of the log that fails is taken for one that worked",
 			Bug: []Edit{
-				{"cluster/guard/walfile.go", "func (f *shortWriter) ReadAt(", `
-func (f *shortWriter) Sync() error {
-	_ = f.WritableFile.Sync()
-	return nil
-}
-
-func (f *shortWriter) ReadAt(`},
+				{"cluster/guard/waltail.go", "\t\terr = w.file.Sync()\n", "\t\t_ = w.file.Sync()\n"},
 				{"cluster/guard/durable.go", "\treturn d.f.Sync()\n}\n\nfunc (d *durableIndex) close()", "\t_ = d.f.Sync()\n\treturn nil\n}\n\nfunc (d *durableIndex) close()"},
 			},
 			Trial: Trial{Test: Test{"./cluster/guard", "TestFailedSyncIsTold"}},

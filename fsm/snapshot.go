@@ -43,8 +43,11 @@ type Snapshot struct {
 // Freeze captures the state for a snapshot in time that does not grow with the bodies. At most one Snapshot is open.
 func (s *State) Freeze() *Snapshot {
 	sn := &Snapshot{index: s.applied, store: s.store.Freeze()}
-	sn.objects, sn.ids = s.encodeObjects(make([]byte, 0, s.objectBytes+s.objectBytes/16))
-	s.objectBytes = len(sn.objects)
+	sn.objects, sn.ids = s.encodeObjects(s.objectsRoom[:0])
+	// Beside many connections or queues, fresh memory costs more than the encoding. It is let go when most of them are gone.
+	if s.objectsRoom = sn.objects; len(sn.objects) < cap(sn.objects)/2 {
+		s.objectsRoom = nil
+	}
 	sn.behind = s.encodeNext(s.encodeLater(nil))
 	return sn
 }

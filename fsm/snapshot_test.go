@@ -151,3 +151,20 @@ func TestSectionsAreFull(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotsUseTheirMemoryAgainUnlessItIsFarTooLarge(t *testing.T) {
+	s := New(Options{})
+	objects := func() []byte {
+		sn := s.Freeze()
+		defer s.Thaw(sn)
+		return sn.objects
+	}
+	first := bytes.Clone(objects())
+	if second, third := objects(), objects(); &second[0] != &third[0] || !bytes.Equal(third, first) {
+		t.Errorf("the objects are %x at %p, after %x at %p", third, third, first, second)
+	}
+	s.objectsRoom = make([]byte, 1<<20) // of connections that have gone since
+	if objects(); cap(objects()) >= 1<<20 {
+		t.Error("all their memory stays")
+	}
+}

@@ -71,7 +71,7 @@ type State struct {
 	moved        []*meter          // that counted something since TakeMoved
 	deadLettered map[string]uint64 // messages, by the reason
 	failures     failures
-	objectBytes  int // in the last snapshot: the next one makes room for as many at once
+	objectsRoom  []byte // the last snapshot's memory for its objects, see Freeze
 
 	// Of the entry that is being applied.
 	index   uint64

@@ -29,6 +29,16 @@ func (c *connection) armRead(now time.Time) {
 	c.armed = now
 }
 
+// heartbeatMoments is at how many moments of a pause heartbeats go. Ten thousand quiet connections then share wake-ups, and those of one moment keep a core for less than a millisecond.
+const heartbeatMoments = 256
+
+// untilHeartbeat is how long it is until the last such moment within a pause from the last write.
+func untilHeartbeat(now, written time.Time, pause time.Duration) time.Duration {
+	due := written.Add(pause)
+	early := due.Sub(due.Truncate(pause / heartbeatMoments)) // by the wall clock; the rest is not, should that jump
+	return due.Sub(now) - early
+}
+
 // sendHeartbeat puts a heartbeat into the output buffer.
 func (c *connection) sendHeartbeat() {
 	c.mu.Lock()

@@ -69,12 +69,12 @@ func (c *connection) write() {
 		select {
 		case <-c.writerSignal:
 		case now := <-wakeup.C:
-			quiet := now.Sub(written)
-			if quiet >= interval {
+			wait := untilHeartbeat(now, written, interval)
+			if wait <= 0 {
 				c.sendHeartbeat()
-				quiet = 0
+				wait = untilHeartbeat(now, now, interval)
 			}
-			wakeup.Reset(interval - quiet)
+			wakeup.Reset(wait)
 		}
 	}
 }

@@ -82,7 +82,8 @@ type segmentFiler struct {
 	disk  types.VFS // for the writers
 
 	batch    []*raft.Log // that is being stored
-	blocks   *blocks
+	blocks   *blocks     // for writing it
+	reader   blockReader
 	deleting sync.WaitGroup
 	failed   atomic.Pointer[error] // why the last segment could not be made
 }

@@ -14,10 +14,10 @@ import (
 )
 
 // The log is synced as soon as it is written, and hardly ever read: recent entries are in entryCache. The page cache has nothing to give it, takes twice the processor time
-// for each write, and would push out the messages that wait. So segments are written past it (O_DIRECT), where the file system allows. Reads go through the page cache, from which
+// for each write, and would push out the messages that wait. So segments are written past it (O_DIRECT), where the file system allows. Small reads go through the page cache, from which
 // the kernel drops what is written past it.
 
-// directWrites is a file system for a blockWriter with newBlocks.
+// directWrites is a file system for blockWriter and blockReader.
 type directWrites struct {
 	types.VFS
 	cached func(cause error) // is told when a segment goes through the page cache after all
@@ -62,7 +62,7 @@ func (v *directWrites) OpenWriter(dir, name string) (types.WritableFile, error) 
 }
 
 func (v *directWrites) wrap(f types.WritableFile, path string) types.WritableFile {
-	direct, err := os.OpenFile(path, os.O_WRONLY|unix.O_DIRECT, 0)
+	direct, err := os.OpenFile(path, os.O_RDWR|unix.O_DIRECT, 0)
 	if err != nil {
 		v.cached(err)
 		return f
@@ -88,6 +88,16 @@ func (f *directFile) WriteAt(p []byte, at int64) (int, error) {
 		f.of.cached(err)
 	}
 	return f.WritableFile.WriteAt(p, at)
+}
+
+// ReadAt goes past the page cache for many whole blocks, where the file system allows.
+func (f *directFile) ReadAt(p []byte, at int64) (int, error) {
+	if len(p) >= wholeBlocksLeast && len(p)%blockBytes == 0 && at%blockBytes == 0 {
+		if n, err := f.direct.ReadAt(p, at); !errors.Is(err, unix.EINVAL) {
+			return n, err
+		}
+	}
+	return f.WritableFile.ReadAt(p, at)
 }
 
 // Sync leaves out the file's times, for which most file systems would write their journal. The first is the library's, which syncs the folder too.

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -37,6 +38,10 @@ func TestDirectWrites(t *testing.T) {
 			if rest, ok := bytes.CutPrefix(got, want); !ok || len(bytes.Trim(rest, "\x00")) > 0 {
 				t.Fatalf("refused %v, after piece %d: the file begins with what was written: %v; only zeros must follow", refused, i, ok)
 			}
+			whole := memory.bytes[:min(blocksBytes, len(want)-len(want)%blockBytes)]
+			if _, err := f.ReadAt(whole, 0); err != nil || !bytes.HasPrefix(want, whole) {
+				t.Fatalf("refused %v, after piece %d: whole blocks read as something else: %v", refused, i, err)
+			}
 			if d, ok := f.(*directFile); ok && d.refused && !refused {
 				t.Fatalf("piece %d was not aligned", i)
 			}
@@ -66,5 +71,12 @@ func TestDirectFileTellsFailures(t *testing.T) {
 	noError(t, d.direct.Close())
 	if _, err := f.WriteAt(make([]byte, 8), 0); err == nil || f.Sync() == nil {
 		t.Errorf("the write says %v, the sync %v", err, f.Sync())
+	}
+	var r blockReader
+	for size, direct := range map[int64]bool{wholeBlocksLeast - 1: false, wholeBlocksLeast + 1: true, blocksBytes - 8: true, blocksBytes: false} {
+		_, release, err := r.read(f, 8, 8+size)
+		if release(); errors.Is(err, os.ErrClosed) != direct {
+			t.Errorf("%d bytes are read with %v; past the page cache: %v", size, err, direct)
+		}
 	}
 }

@@ -2,9 +2,7 @@ package guard
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -184,15 +182,15 @@ func (w *tailWriter) GetLog(index uint64) (*types.PooledBuffer, error) {
 	if !ok {
 		return nil, types.ErrNotFound
 	}
-	frame := make([]byte, to-from)
-	n, err := w.file.ReadAt(frame, from)
-	if err != nil && !errors.Is(err, io.EOF) {
+	frame, release, err := w.filer.reader.read(w.file, from, to)
+	if err == nil && (len(frame) < walFrameHeader || frame[0] != walEntry || frameSize(frame) > int64(len(frame))) {
+		err = fmt.Errorf("%w: the frame of entry %d", types.ErrCorrupt, index)
+	}
+	if err != nil {
+		release()
 		return nil, err
 	}
-	if n < walFrameHeader || frame[0] != walEntry || frameSize(frame) > int64(n) {
-		return nil, fmt.Errorf("%w: the frame of entry %d", types.ErrCorrupt, index)
-	}
-	return &types.PooledBuffer{Bs: frame[walFrameHeader:frameSize(frame)]}, nil
+	return &types.PooledBuffer{Bs: frame[walFrameHeader:frameSize(frame)], CloseFn: release}, nil
 }
 
 // find tells where the frame of an entry begins, and where the next entry would.

@@ -200,20 +200,23 @@ func (f failingFile) Sync() error {
 func TestDamagedFrameOfTheTail(t *testing.T) {
 	for name, damage := range map[string]func(*os.File) error{
 		"type":   func(f *os.File) error { _, err := f.WriteAt([]byte{walIndex}, walFileHeader); return err },
-		"length": func(f *os.File) error { _, err := f.WriteAt([]byte{1}, walFileHeader+6); return err },
+		"length": func(f *os.File) error { _, err := f.WriteAt([]byte{7}, walFileHeader+6); return err },
+		"gone":   func(f *os.File) error { return f.Truncate(0) },
 		"cut":    func(f *os.File) error { return f.Truncate(walFileHeader + 4) },
 	} {
-		dir := t.TempDir()
-		w, err := OpenWAL(dir, 1<<20, hclog.NewNullLogger())
-		noError(t, err)
-		noError(t, w.StoreLogs(filler(1, 2)))
-		paths, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
-		f, err := os.OpenFile(paths[0], os.O_WRONLY, 0)
-		noError(t, err)
-		noError(t, errors.Join(damage(f), f.Close()))
-		if err := w.GetLog(1, new(raft.Log)); !errors.Is(err, wal.ErrCorrupt) {
-			t.Errorf("%s: %v", name, err)
+		for _, size := range []int{100, wholeBlocksLeast} {
+			dir := t.TempDir()
+			w, err := OpenWAL(dir, 1<<20, hclog.NewNullLogger())
+			noError(t, err)
+			noError(t, w.StoreLog(&raft.Log{Index: 1, Data: make([]byte, size)}))
+			paths, _ := filepath.Glob(filepath.Join(dir, "*.wal"))
+			f, err := os.OpenFile(paths[0], os.O_WRONLY, 0)
+			noError(t, err)
+			noError(t, errors.Join(damage(f), f.Close()))
+			if err := w.GetLog(1, new(raft.Log)); !errors.Is(err, wal.ErrCorrupt) {
+				t.Errorf("%s, of %d bytes: %v", name, size, err)
+			}
+			noError(t, w.Close())
 		}
-		noError(t, w.Close())
 	}
 }

@@ -70,7 +70,7 @@ func (s *Sender) append(req *raft.AppendEntriesRequest, known []Known) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	data := make([][]byte, 0, 2*len(req.Entries))
+	data := make(parts, 0, 2*len(req.Entries))
 	for i, l := range req.Entries {
 		k := known[i]
 		data = append(data, l.Data[:k.At], l.Data[k.At+k.Size:])
@@ -83,16 +83,16 @@ func (s *Sender) Ahead(id ID, data []byte) error {
 	if len(data) > DataMax {
 		return ErrTooLarge
 	}
-	_, err := s.request(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), [][]byte{data})
+	_, err := s.request(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), parts{data})
 	return err
 }
 
 // request sends a request with its data and returns the answer.
-func (s *Sender) request(kind byte, head []byte, data [][]byte) ([]byte, error) {
+func (s *Sender) request(kind byte, head []byte, data parts) ([]byte, error) {
 	if len(head) > headMax {
 		return nil, ErrTooLarge
 	}
-	left := sizeOf(data)
+	left := data.size()
 	if err := s.extend(); err != nil {
 		return nil, err
 	}
@@ -117,8 +117,7 @@ func (s *Sender) request(kind byte, head []byte, data [][]byte) ([]byte, error) 
 			return nil, err
 		}
 		s.pace.Sent(size, time.Now())
-		data = s.piece(data, size)
-		if err := s.w.Flush(); err != nil {
+		if err := s.piece(&data, size); err != nil {
 			return nil, err
 		}
 		left -= size
@@ -133,19 +132,14 @@ func (s *Sender) request(kind byte, head []byte, data [][]byte) ([]byte, error) 
 	}
 }
 
-// piece writes the next size bytes of data, and returns what is left.
-func (s *Sender) piece(data [][]byte, size int) [][]byte {
+// piece sends the next size bytes of data.
+func (s *Sender) piece(data *parts, size int) error {
 	binary.BigEndian.PutUint32(s.word[:], uint32(size))
 	_, _ = s.w.Write(s.word[:])
-	for size > 0 {
-		n := min(size, len(data[0]))
-		_, _ = s.w.Write(data[0][:n])
-		size -= n
-		if data[0] = data[0][n:]; len(data[0]) == 0 {
-			data = data[1:]
-		}
+	for b := range data.take(size) {
+		_, _ = s.w.Write(b)
 	}
-	return data
+	return s.w.Flush()
 }
 
 // hear takes the next word of the other side; done says that it is the answer.

@@ -72,7 +72,7 @@ func (s *receiver) ahead(head []byte) error {
 		return fmt.Errorf("%w: %d bytes ahead", errWire, size)
 	}
 	room := newRoom(int(size))
-	if err := s.data(dataIn(room)); err != nil {
+	if err := s.data(parts{dataIn(room)}); err != nil {
 		return err
 	}
 	s.contents.keep(id, room)
@@ -84,16 +84,16 @@ func (s *receiver) append(head []byte, h Handler) error {
 	if err != nil {
 		return err
 	}
-	parts := make([][]byte, len(shapes))
+	room := make(parts, len(shapes))
 	for i, x := range shapes {
 		if req.Entries[i].Type == raft.LogCommand && x.known.Size == 0 {
-			parts[i] = h.Buffer(x.size)
+			room[i] = h.Buffer(x.size)
 		} else {
-			parts[i] = make([]byte, x.size-x.known.Size)
+			room[i] = make([]byte, x.size-x.known.Size)
 		}
-		req.Entries[i].Data = parts[i]
+		req.Entries[i].Data = room[i]
 	}
-	if err := s.data(parts...); err != nil {
+	if err := s.data(room); err != nil {
 		return err
 	}
 	for i, x := range shapes {
@@ -122,9 +122,9 @@ func (s *receiver) head() ([]byte, error) {
 	return head, err
 }
 
-// data fills parts with what comes in pieces, and confirms each.
-func (s *receiver) data(parts ...[]byte) error {
-	for left := sizeOf(parts); left > 0; {
+// data fills room with what comes in pieces, and confirms each.
+func (s *receiver) data(room parts) error {
+	for left := room.size(); left > 0; {
 		size, err := s.length(min(pieceBytes, left))
 		if err != nil {
 			return err
@@ -132,8 +132,10 @@ func (s *receiver) data(parts ...[]byte) error {
 		if size == 0 {
 			return errWire
 		}
-		if parts, err = s.piece(parts, size); err != nil {
-			return err
+		for b := range room.take(size) {
+			if _, err := io.ReadFull(s.r, b); err != nil {
+				return err
+			}
 		}
 		if left -= size; left > 0 { // what the answer takes would count as the network's time
 			s.word[0] = pieceArrived
@@ -143,28 +145,6 @@ func (s *receiver) data(parts ...[]byte) error {
 		}
 	}
 	return nil
-}
-
-// piece reads the next size bytes of parts, and returns what is left to fill.
-func (s *receiver) piece(parts [][]byte, size int) ([][]byte, error) {
-	for size > 0 {
-		n, err := io.ReadFull(s.r, parts[0][:min(size, len(parts[0]))])
-		if err != nil {
-			return nil, err
-		}
-		size -= n
-		if parts[0] = parts[0][n:]; len(parts[0]) == 0 {
-			parts = parts[1:]
-		}
-	}
-	return parts, nil
-}
-
-func sizeOf(parts [][]byte) (bytes int) {
-	for _, p := range parts {
-		bytes += len(p)
-	}
-	return bytes
 }
 
 // length reads the length of what follows, which has its own time from now on.

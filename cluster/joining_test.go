@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,5 +98,19 @@ func TestAFloodIsAwaitedWhileItComes(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestWhatWasSentAheadHasAnEntryOfItsOwn(t *testing.T) {
+	r := &reign{space: make(chan struct{})}
+	for _, kiB := range []int{1, 2, 512, 3, 511, 500, 600, 4} {
+		r.queue = append(r.queue, item{data: make([]byte, kiB<<10)})
+	}
+	var items []int
+	for len(r.queue) > 0 {
+		items = append(items, len(r.take(nil, entryBytesMax)))
+	}
+	if want := []int{2, 1, 3, 1, 1}; !slices.Equal(items, want) {
+		t.Errorf("entries of %v items, want %v", items, want)
 	}
 }

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"time"
+
+	"github.com/triagemq/triagemq/cluster/bulk"
 )
 
 // item is what an origin or this node's duties want in the log.
@@ -10,6 +12,9 @@ type item struct {
 	data   []byte
 	buffer *[]byte // the pooled buffer behind data; nil where data is the caller's
 }
+
+// shares tells whether others may be in its entry: what was sent ahead is found, and let go, only in an entry of its own.
+func (it item) shares() bool { return len(it.data) < bulk.AheadLeast }
 
 func (it item) free(g *Group) {
 	if it.buffer != nil {
@@ -66,7 +71,7 @@ func (r *reign) take(batch []item, entryBytes int) []item {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n, bytes := 0, 0
-	for n < len(r.queue) && (n == 0 || bytes+len(r.queue[n].data) <= entryBytes) {
+	for n < len(r.queue) && (n == 0 || bytes+len(r.queue[n].data) <= entryBytes && r.queue[0].shares() && r.queue[n].shares()) {
 		bytes += len(r.queue[n].data)
 		n++
 	}

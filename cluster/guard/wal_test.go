@@ -142,6 +142,32 @@ func TestSealedTail(t *testing.T) {
 	})
 }
 
+// TestTailSealedForNothing: the process ends after the tail was sealed to be cut, and before that is noted. The index then stands behind a commit frame.
+func TestTailSealedForNothing(t *testing.T) {
+	dir := t.TempDir()
+	meta := &haltingMeta{tried: make(chan struct{})}
+	cut, err := wal.Open(dir, wal.WithSegmentSize(1<<20), wal.WithMetaStore(meta), wal.WithLogger(hclog.NewNullLogger()))
+	noError(t, err)
+	last := uint64(2000) // so that the index has more than a block
+	noError(t, cut.StoreLogs(entries("a", 1, 1, last)))
+	if meta.halted.Store(true); cut.DeleteRange(last, last) == nil {
+		t.Fatal("the cut was noted")
+	}
+	noError(t, cut.Close())
+	for range 4 {
+		w, err := OpenWAL(dir, 1<<20, hclog.NewNullLogger())
+		noError(t, err)
+		for i := uint64(1); i <= last; i++ {
+			var l raft.Log
+			if err := w.GetLog(i, &l); err != nil || !sameEntry(&l, entries("a", 1, i, i)[0]) {
+				t.Fatalf("entry %d of %d is %q: %v", i, last, l.Data, err)
+			}
+		}
+		noError(t, errors.Join(w.StoreLogs(entries("a", 1, last+1, last+60)), w.Close()))
+		last += 60
+	}
+}
+
 // fullDisk has no space for another segment.
 type fullDisk struct{ types.VFS }
 

@@ -1,11 +1,18 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // meteredNet is this machine's TCP, which counts what is written.
@@ -98,6 +105,61 @@ func TestLargeCommandsReachEarlierVersions(t *testing.T) {
 					y.applied(command)
 				}
 			}
+		})
+	}
+}
+
+// TestWhoIsWaitedForAhead: a sends to b and c, a command after the other.
+func TestWhoIsWaitedForAhead(t *testing.T) {
+	const ms, never, refuses = time.Millisecond, time.Hour, -1
+	type command struct {
+		after, b, c time.Duration // since the last; until each has it
+		leader      string
+		took        time.Duration
+		got         string
+	}
+	hangs := command{b: ms, c: never, took: 102 * ms, got: "b"}
+	for name, commands := range map[string][]command{
+		"one is slower":        {{b: ms, c: 90 * ms, took: 90 * ms, got: "bc"}, {b: ms, c: 90 * ms, took: 90 * ms, got: "bc"}},
+		"one stands still":     {hangs, {b: ms, c: never, took: ms, got: "b"}, {after: 1990 * ms, b: ms, c: never, took: ms, got: "b"}, {after: 10 * ms, b: ms, c: 2 * ms, took: 2 * ms, got: "bc"}},
+		"then the other does":  {hangs, {b: never, c: ms, took: 302 * ms, got: "c"}, {b: never, c: ms, took: 302 * ms, got: "c"}},
+		"then the other ends":  {hangs, {b: refuses, c: ms, took: 101 * ms, got: "c"}},
+		"then it leads":        {hangs, {leader: "c", b: ms, c: 2 * ms, took: 2 * ms, got: "bc"}},
+		"then links are thin":  {hangs, {b: 9000 * ms, c: 9000 * ms, took: 9100 * ms, got: "bc"}},
+		"both cannot take any": {{b: refuses, c: refuses}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var late latecomers
+				for i, x := range commands {
+					time.Sleep(x.after)
+					a := aheadTransfer{late: &late}
+					a.leader = func() (replicated.Leadership, <-chan struct{}) {
+						return replicated.Leadership{Node: cmp.Or(x.leader, "a")}, nil
+					}
+					a.send = func(ctx context.Context, to raft.ServerID) error {
+						takes := map[raft.ServerID]time.Duration{"b": x.b, "c": x.c}[to]
+						if takes == refuses {
+							return net.ErrClosed
+						}
+						select {
+						case <-time.After(takes):
+						case <-ctx.Done():
+						}
+						return ctx.Err()
+					}
+					began, got := time.Now(), ""
+					a.run(t.Context(), nil, "a", []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}})
+					for _, id := range []raft.ServerID{"b", "c"} {
+						if !a.lacking[id] {
+							got += string(id)
+						}
+					}
+					if took := time.Since(began); took != x.took || got != x.got {
+						t.Errorf("command %d: %q got it in %v, want %q in %v", i, got, took, x.got, x.took)
+					}
+				}
+			})
 		})
 	}
 }

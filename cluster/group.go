@@ -55,6 +55,7 @@ type Group struct {
 
 	contents bulk.Contents // see SendAhead
 	ahead    chan struct{} // held by each SendAhead; capacity aheadMax
+	late     latecomers
 
 	failovers failovers
 	nonce     uint64      // of this process, drawn at random; see testimony

@@ -251,7 +251,9 @@ func newWalk(t testing.TB, seed uint64, mutant string) *walk {
 		due: map[int]int{}, applied: map[int]int{}, closings: map[int]int{},
 	}
 	w.c = newMemCluster(t, 3, walkConfig)
+	w.c.mu.Lock() // the nodes are running
 	w.c.mutant, w.c.onCommit = mutant, w.committed
+	w.c.mu.Unlock()
 	for range 4 {
 		w.clients = append(w.clients, &walkClient{w: w, left: 12})
 	}
@@ -547,7 +549,9 @@ func randomWalk(t *testing.T, seed uint64, mutant string) (why string) {
 		w := newWalk(t, seed, mutant)
 		why = w.run(400)
 		w.tally()
+		w.c.mu.Lock()
 		w.c.mutant = ""
+		w.c.mu.Unlock()
 		w.c.close()
 	})
 	return why

@@ -20,11 +20,6 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-type closingLog interface {
-	raft.LogStore
-	Close() error
-}
-
 // TestTailWritesAsTheLibrary appends, deletes at both ends and reopens, with raft-wal as it ships beside ours. At each reopening they change folders.
 func TestTailWritesAsTheLibrary(t *testing.T) {
 	for seed, size := range []int{256, 1 << 10, 4 << 10, 64 << 10, 1 << 20, 8 << 20} {
@@ -40,11 +35,10 @@ func TestTailWritesAsTheLibrary(t *testing.T) {
 					change := randomChange(random, source, theirs, size)
 					noError(t, errors.Join(change(theirs), change(ours)))
 				}
+				// This waits for the next segment: until that is there, a tail returns entries that were deleted.
+				noError(t, errors.Join(theirs.DeleteRange(0, 0), ours.DeleteRange(0, 0)))
 				compareEntries(t, theirs, ours)
-				for _, w := range []closingLog{theirs, ours} {
-					noError(t, w.DeleteRange(0, 0)) // waits for the next segment
-					noError(t, w.Close())
-				}
+				noError(t, errors.Join(theirs.Close(), ours.Close()))
 				compareSegments(t, dirs[0], dirs[1])
 				dirs[0], dirs[1] = dirs[1], dirs[0]
 			}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -56,6 +57,7 @@ func (l *latecomers) add(id raft.ServerID) {
 	if l.at == nil {
 		l.at = map[raft.ServerID]time.Time{}
 	}
+	maps.DeleteFunc(l.at, func(_ raft.ServerID, at time.Time) bool { return time.Since(at) >= aheadLate }) // servers come and go
 	l.at[id] = time.Now()
 }
 

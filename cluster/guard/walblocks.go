@@ -74,7 +74,7 @@ func (w *blockWriter) flush() (partial []byte, err error) {
 // wholeBlocksLeast is the least that is read in whole blocks. Smaller entries gain by what the kernel reads ahead.
 const wholeBlocksLeast = 128 << 10
 
-// blockReader reads large entries so that they may come past the page cache too. A follower that is behind gets each once, and filling fresh pages with them costs more than all else
+// blockReader reads large entries so that they may come past the page cache too. A follower that is behind gets each once, and filling fresh pages with them can cost more than all else
 // that is done for it. Any goroutine; the zero value is ready.
 type blockReader struct{ spare sync.Pool } // of *blocks
 

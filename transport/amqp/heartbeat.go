@@ -29,7 +29,7 @@ func (c *connection) armRead(now time.Time) {
 	c.armed = now
 }
 
-// heartbeatMoments is at how many moments of a pause heartbeats go. Ten thousand quiet connections then share wake-ups, and those of one moment keep a core for less than a millisecond.
+// heartbeatMoments is at how many moments of a pause heartbeats go. Quiet connections then share wake-ups; with fewer moments, each would hold up the busy ones for longer.
 const heartbeatMoments = 256
 
 // untilHeartbeat is how long it is until the last such moment within a pause from the last write.

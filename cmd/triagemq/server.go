@@ -64,6 +64,8 @@ func server(in *cli.Invocation) error {
 	if err != nil {
 		return err
 	}
+	stopAdapting := adaptProcessors(systemTimes(), os.Getenv)
+	defer stopAdapting()
 	departed := false
 	select {
 	case <-signals:

@@ -178,30 +178,22 @@ func unseal(path string) error {
 // findIndex finds the frame of the index, 0 if there is none, the start of the batch that it ends, and whether that batch is whole.
 func findIndex(f io.ReaderAt) (batch, index int64, whole bool, err error) {
 	for at := int64(walFileHeader); ; {
-		var header [walFrameHeader]byte
-		if n, err := f.ReadAt(header[:], at); n < walFrameHeader {
-			if errors.Is(err, io.EOF) {
-				err = nil
-			}
-			return batch, index, false, err
-		}
-		value := binary.LittleEndian.Uint32(header[4:])
-		switch header[0] {
+		kind, value, err := frameAt(f, at)
+		switch kind {
 		case walEntry, walIndex:
-			if header[0] == walIndex {
+			if kind == walIndex {
 				index = at
 			}
 			at += walFrameHeader + padded(int64(value))
 		case walCommit:
 			if index != 0 {
-				sum := crc32.New(castagnoli)
-				_, err := io.Copy(sum, io.NewSectionReader(f, batch, at-batch))
-				return batch, index, sum.Sum32() == value, err
+				sum, err := sumOf(f, batch, at)
+				return batch, index, sum == value, err
 			}
 			at += walFrameHeader
 			batch = at
 		default:
-			return batch, index, false, nil
+			return batch, index, false, err
 		}
 	}
 }

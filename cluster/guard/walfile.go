@@ -1,7 +1,6 @@
 package guard
 
 import (
-	"encoding/binary"
 	"io"
 	"slices"
 
@@ -98,11 +97,3 @@ func readFrame(f io.ReaderAt, p []byte, at int64) (int, error) {
 	}
 	return n, err
 }
-
-// frameSize is the length of the frame that a header begins, without padding.
-func frameSize(header []byte) int64 {
-	return walFrameHeader + int64(binary.LittleEndian.Uint32(header[4:]))
-}
-
-// padded is where a frame may begin behind so many bytes.
-func padded(bytes int64) int64 { return (bytes + 7) &^ 7 }

@@ -2,11 +2,8 @@ package guard
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -65,7 +62,7 @@ type walReader struct {
 // findCommit finds the commit frame that ends the batch which begins at an offset, 0 if there is no whole one. Nothing is believed before its sum fits.
 func (r *walReader) findCommit(batch int64) (commit int64, err error) {
 	for at := max(batch, walFileHeader); ; {
-		kind, value, err := r.frame(at)
+		kind, value, err := frameAt(r.f, at)
 		if err != nil {
 			return 0, err
 		}
@@ -73,8 +70,7 @@ func (r *walReader) findCommit(batch int64) (commit int64, err error) {
 		case walEntry, walIndex:
 			at += walFrameHeader + padded(int64(value))
 		case walCommit:
-			sum := crc32.New(castagnoli)
-			if _, err := io.Copy(sum, io.NewSectionReader(r.f, batch, at-batch)); err != nil || sum.Sum32() != value {
+			if sum, err := sumOf(r.f, batch, at); err != nil || sum != value {
 				return 0, err
 			}
 			return at, nil
@@ -87,7 +83,7 @@ func (r *walReader) findCommit(batch int64) (commit int64, err error) {
 // entries walks through the frames of a batch.
 func (r *walReader) entries(at, commit int64) error {
 	for at < commit {
-		kind, size, err := r.frame(at)
+		kind, size, err := frameAt(r.f, at)
 		if err != nil {
 			return err
 		}
@@ -117,18 +113,6 @@ func (r *walReader) entry(at int64, size uint32) error {
 		return fmt.Errorf("%w: entry %d found in the place of %d", ErrCorrupt, l.Index, r.next)
 	}
 	return r.each(&l)
-}
-
-// frame reads a frame's header; kind 0 behind the end.
-func (r *walReader) frame(at int64) (kind byte, value uint32, err error) {
-	var header [walFrameHeader]byte
-	if n, err := r.f.ReadAt(header[:], at); n < walFrameHeader {
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		return 0, 0, err
-	}
-	return header[0], binary.LittleEndian.Uint32(header[4:]), nil
 }
 
 // ReadDurableIndex reads the durable index of a log's folder and changes nothing. Under a node that is writing it, it may be one write old.

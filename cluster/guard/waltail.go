@@ -47,20 +47,21 @@ func (w *tailWriter) resume(recovered types.SegmentWriter) error {
 		return nil
 	}
 	last := int64(w.offsets[len(w.offsets)-1])
-	var header [walFrameHeader]byte
-	if _, err := w.file.ReadAt(header[:], last); err != nil {
+	_, size, err := frameAt(w.file, last)
+	if err != nil {
 		return err
 	}
-	commit := last + padded(frameSize(header[:]))
-	if _, err := w.file.ReadAt(header[:], commit); err != nil {
+	commit := last + walFrameHeader + padded(int64(size))
+	kind, _, err := frameAt(w.file, commit)
+	if err != nil {
 		return err
 	}
-	if header[0] != walCommit {
-		return fmt.Errorf("%w: a frame of type %d follows entry %d", types.ErrCorrupt, header[0], recovered.LastIndex())
+	if kind != walCommit {
+		return fmt.Errorf("%w: a frame of type %d follows entry %d", types.ErrCorrupt, kind, recovered.LastIndex())
 	}
 	w.end = commit + walFrameHeader
 	w.partial = make([]byte, w.end%blockBytes)
-	_, err := w.file.ReadAt(w.partial, w.end-int64(len(w.partial)))
+	_, err = w.file.ReadAt(w.partial, w.end-int64(len(w.partial)))
 	return err
 }
 

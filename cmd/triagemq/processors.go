@@ -22,6 +22,10 @@ const (
 	lookEvery = 50 * time.Millisecond
 	lookLate  = 10 * time.Millisecond
 	usedUp    = 0.8
+
+	// A node that computes in bursts looks fit for one processor until it has it. After a stay shorter than stayLeast it waits for as long, and twice that the next time.
+	stayLeast = time.Second
+	retryMax  = time.Minute
 )
 
 // processorTimes tells sums of processor time, from any beginning.
@@ -35,17 +39,27 @@ func adaptProcessors(times processorTimes, getenv func(string) string) (stop fun
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	if times != nil && getenv("GOMAXPROCS") == "" {
-		running.Go(func() {
-			for ctx.Err() == nil {
-				if oneWillDo(times, func() bool { return pause(ctx, judgeEvery) }) {
-					stayOnOne(ctx, times)
-				}
-			}
-		})
+		running.Go(func() { adapt(ctx, times) })
 	}
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+func adapt(ctx context.Context, times processorTimes) {
+	for retry := stayLeast; ctx.Err() == nil; {
+		if !oneWillDo(times, func() bool { return pause(ctx, judgeEvery) }) {
+			continue
+		}
+		began := time.Now()
+		stayOnOne(ctx, times)
+		if time.Since(began) >= stayLeast {
+			retry = stayLeast
+			continue
+		}
+		pause(ctx, retry)
+		retry = min(2*retry, retryMax)
 	}
 }
 

@@ -115,7 +115,7 @@ func TestAllProcessorsComeBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onMachine(t, "", func(t *testing.T, m *machine) {
-				if !m.run(fullMachine, 2*judgeEvery) {
+				if !m.run(fullMachine, judgeEvery+stayLeast) {
 					t.Fatal("all processors on a full machine")
 				}
 				if m.run(c.load, c.within) {
@@ -127,4 +127,30 @@ func TestAllProcessorsComeBack(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOneProcessorIsTriedMoreAndMoreRarely(t *testing.T) {
+	stalling := load{used: 0.3, stall: 2 * lookLate}
+	onMachine(t, "", func(t *testing.T, m *machine) {
+		tries := func(d time.Duration) (count int) {
+			for began, was := time.Now(), true; time.Since(began) < d; {
+				one := m.run(stalling, lookLate)
+				if one && !was {
+					count++
+				}
+				was = one
+			}
+			return count
+		}
+		tries(5 * time.Minute)
+		if got := tries(5 * time.Minute); got < 4 || got > 5 {
+			t.Errorf("%d tries in five minutes", got)
+		}
+		if !m.run(fullMachine, 2*retryMax) {
+			t.Fatal("all processors when the stalls are over")
+		}
+		if got := tries(3 * stayLeast); got != 2 {
+			t.Errorf("%d tries in the first seconds after a long stay", got)
+		}
+	})
 }

@@ -10,7 +10,7 @@ import (
 // Go wakes a second thread whenever a goroutine becomes ready. On a machine without an idle processor that thread only takes its turn from others, and mostly finds the work
 // done. So a node that needs less than one processor of a full machine runs its goroutines on one:
 //
-//	all ── for judgeEvery the machine was full, and the node neither idle nor near usedHigh ──▶ one
+//	all ── for judgeEvery the machine was full, and the node between usedLow and usedHigh ──▶ one
 //	one ── that no longer holds, or a look finds the processor used up or comes late ──▶ all
 const (
 	judgeEvery = 500 * time.Millisecond

@@ -33,7 +33,7 @@ func (m *machine) advance() (l load, used, idle time.Duration) {
 
 func (m *machine) used() time.Duration {
 	l, used, _ := m.advance()
-	time.Sleep(l.stall)
+	time.Sleep(l.stall) //test:faketime onMachine has opened the bubble
 	return used
 }
 

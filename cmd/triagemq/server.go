@@ -28,6 +28,9 @@ over the environment, the environment over the file. A variable TRIAGEMQ_… tha
 Without --join and with --bootstrap-expect 1 the node is a whole broker on its own. The three nodes of a new cluster are all started with the same --join list
 and --bootstrap-expect 3; a node with --join alone waits to be taken into the cluster that the list leads to.
 
+While all processors of the machine are busy, a node that needs less than one uses only one (the metric go_sched_gomaxprocs_threads). GOMAXPROCS, set to their
+number, turns that off.
+
 The exit code is 0 after an orderly stop, 1 where the node could not start or stop, 2 where its configuration is wrong, 3 where its disk or its state cannot be
 trusted any more, 6 where it is no member of its cluster any more (docs/operations/cli.md).`
 

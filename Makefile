@@ -14,7 +14,7 @@ HOURS ?= 1
 ENGINE ?= $(shell command -v docker || command -v podman)
 
 # What runs in one process and may race; folders that do not exist yet are left out.
-RACE_DIRS := $(wildcard fsm broker cluster transport client)
+RACE_DIRS := $(wildcard fsm broker cluster transport client testing/faketime)
 RACE := $(RACE_DIRS:%=./%/...)
 
 # Modules of their own: what they need does not reach programs that do without them.

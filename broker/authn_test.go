@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // putUser makes a user on one node and waits until all have him.
@@ -155,7 +156,7 @@ func TestSecretsStayOutOfLogs(t *testing.T) {
 
 // TestOneHashForManyLogins: who comes while the same password is hashed waits for what comes of it, and occupies nothing.
 func TestOneHashForManyLogins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		l, err := newLogins(1)
 		if err != nil {
 			t.Fatal(err)

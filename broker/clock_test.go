@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // jumpyClock is the machine's wall clock plus an offset that tests move.
@@ -19,7 +21,7 @@ const toYear2099 = 99 * 365 * 24 * time.Hour
 // TestLeaderClockSlews: whatever target the clock is steered to, it advances by 1 % more or less than real time, never backwards, never standing still.
 func TestLeaderClockSlews(t *testing.T) {
 	for _, target := range []time.Duration{toYear2099, -toYear2099, time.Millisecond, -2 * time.Second, 0} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			start := time.Now().UnixMilli()
 			c := newLeaderClock(start)
 			last := start
@@ -41,7 +43,7 @@ func TestLeaderClockSlews(t *testing.T) {
 }
 
 func TestLeaderClockKeepsFractions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		start := time.Now()
 		c := newLeaderClock(start.UnixMilli())
 		for range 100_000 {
@@ -68,7 +70,7 @@ func TestMedianIsNeverAhead(t *testing.T) {
 // TestClockJump runs a cluster whose first leader's clock goes to 2099 and back. Time in the log keeps to real time throughout, over changes of leader too, and
 // the leader hands over once.
 func TestClockJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		clocks := make([]jumpyClock, 3)
 		c := newMemCluster(t, 3, func(i int) Config {
 			cfg := memConfig(i)
@@ -121,7 +123,7 @@ func TestClockJump(t *testing.T) {
 
 // TestClockColdStart: the first leader after a start, its clock in 2099, asks the others before it stamps anything.
 func TestClockColdStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		clocks := make([]jumpyClock, 3)
 		clocks[0].jump(toYear2099)
 		c := newMemCluster(t, 3, func(i int) Config {
@@ -143,7 +145,7 @@ func TestClockColdStart(t *testing.T) {
 
 // TestSlowReadingsOfClocks: a node was paused, or its messages were; its clock is none the slower for it. One that was set back is believed at once, or soon.
 func TestSlowReadingsOfClocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		var w wallClocks
 		start := time.Now()
 		clock := func() int64 { return time.Since(start).Milliseconds() }
@@ -169,7 +171,7 @@ func TestSlowReadingsOfClocks(t *testing.T) {
 
 // TestReckoning: a word that was on its way for long counts less than a quicker one before, and a newer term's counts whatever it says.
 func TestReckoning(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		var r reckoning
 		start := time.Now()
 		clock := func() int64 { return time.Since(start).Milliseconds() }
@@ -202,7 +204,7 @@ func TestReckoning(t *testing.T) {
 
 // TestClockGoesOnWithTheNextLeader: what a leader's clock is behind the wall clocks, its successor's is too, or messages that its predecessor delayed would come early.
 func TestClockGoesOnWithTheNextLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		clocks := make([]jumpyClock, 3)
 		c := newMemCluster(t, 3, func(i int) Config {
 			cfg := memConfig(i)

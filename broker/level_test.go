@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestApplyOfAnUnknownLevel leaves the state as it was and says what is needed.
@@ -58,7 +59,7 @@ func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
 
 // TestSilentFounderDelaysNobody: clients are accepted as soon as a majority can, and the level rises when the third is there.
 func TestSilentFounderDelaysNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		c := newMemCluster(t, 3, memConfig)
 		defer c.close()
 		defer c.live()()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,7 +84,7 @@ func inCluster(t *testing.T, nodes int, f func(t *testing.T, c *memCluster)) {
 }
 
 func inClusterOf(t *testing.T, nodes int, cfg func(int) Config, f func(t *testing.T, c *memCluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		c := newMemCluster(t, nodes, cfg)
 		defer c.close()
 		defer c.live()()
@@ -754,7 +755,7 @@ func TestStopIsBounded(t *testing.T) {
 		})
 	})
 	t.Run("before run", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			n, err := New(memConfig(0))
 			must(t, err)
 			bounded(t, n)

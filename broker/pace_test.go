@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestPace: where entries take long, less is under way; where they do not, as much as the window may have.
-func TestPace(t *testing.T) { synctest.Test(t, testPace) }
+func TestPace(t *testing.T) { faketime.Test(t, testPace) }
 
 func testPace(t *testing.T) {
 	p := openPipeline(Default())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // publishOf is a publish whose body starts with a name and has the size given.
@@ -230,7 +231,7 @@ func TestGapOnce(t *testing.T) {
 
 // TestBackPressure: with a log that stalls, a connection gets no further than its share and the window, and goes on when the log does.
 func TestBackPressure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		p := openPipeline(Default())
 		p.attach(deadStream{})
 		s := &Session{node: nodeOf(p), done: make(chan struct{})}
@@ -299,7 +300,7 @@ func nodeOf(p *pipeline) *Node {
 
 // TestCrowd: large commands of many connections wait for one another in front of the lanes, and all get through.
 func TestCrowd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		cfg := Default()
 		cfg.PendingBytesTotal = 1 << 20
 		p := openPipeline(cfg)

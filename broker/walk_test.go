@@ -17,6 +17,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 var (
@@ -545,7 +546,7 @@ func (w *walk) run(steps int) string {
 }
 
 func randomWalk(t *testing.T, seed uint64, mutant string) (why string) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		w := newWalk(t, seed, mutant)
 		why = w.run(400)
 		w.tally()

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // meteredNet is this machine's TCP, which counts what is written.
@@ -129,7 +129,7 @@ func TestWhoIsWaitedForAhead(t *testing.T) {
 		"both cannot take any": {{b: refuses, c: refuses}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				var late latecomers
 				for i, x := range commands {
 					time.Sleep(x.after)

@@ -3,8 +3,9 @@ package cluster
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestWhatWaitsForMore(t *testing.T) {
@@ -77,7 +78,7 @@ func TestAFloodIsAwaitedWhileItComes(t *testing.T) {
 		"all are back":         {9, 10, 3 * joinWait / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				g := newGroup(testConfig(t, "n1"), newTestMachine())
 				defer g.cancel()
 				p := proposer{reign: newReign(g, nil, 1), timer: time.NewTimer(time.Hour)}

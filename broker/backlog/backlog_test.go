@@ -3,13 +3,13 @@ package backlog
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestDiskIsBounded: however sparse the files are, some snapshots bring them to a quarter more than is needed and 128 MiB, and then nothing more is copied.
@@ -87,7 +87,7 @@ func TestPace(t *testing.T) {
 		mib              int
 		cameWithin, want time.Duration
 	}{{31, 0, 0}, {31, 640 * time.Millisecond, 310 * time.Millisecond}, {2, time.Hour, 100 * time.Millisecond}, {999, time.Hour, 1998 * time.Millisecond}} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			p := pacer{pace: PaceFor(int64(c.mib)<<20, c.cameWithin), began: time.Now()}
 			for range 4 * c.mib {
 				p.wrote(store.ChunkBytes)

@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/client/idempotency"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 var errBoom = errors.New("boom")
@@ -92,7 +92,7 @@ func TestAPanicReleasesTheMessage(t *testing.T) {
 }
 
 func TestALongHandlerKeepsItsClaim(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		calls := 0
 		handle := idempotency.Once(idempotency.NewMemory(0), idempotency.Config{})(func(context.Context, *client.Delivery) error {
 			calls++
@@ -118,7 +118,7 @@ func TestALongHandlerKeepsItsClaim(t *testing.T) {
 
 // TestADeadWorkersMessageWaits: it must not go back to the queue meanwhile, which would count as a failure each time.
 func TestADeadWorkersMessageWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		const hold = 10 * time.Second
 		store, calls := idempotency.NewMemory(0), 0
 		handle := idempotency.Once(store, idempotency.Config{Hold: hold})(counted(&calls))
@@ -133,7 +133,7 @@ func TestADeadWorkersMessageWaits(t *testing.T) {
 }
 
 func TestWaitingEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		store, calls := idempotency.NewMemory(0), 0
 		if _, err := store.Claim(t.Context(), idempotency.Claim{Key: "emails/4711", Owner: "other", Hold: time.Hour}); err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func TestWaitingEndsWithItsContext(t *testing.T) {
 }
 
 func TestAHandlerEndsWhenItsMessageWasTakenOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		handle := idempotency.Once(&faulty{Store: idempotency.NewMemory(0), taken: true}, idempotency.Config{})(func(ctx context.Context, _ *client.Delivery) error {
 			<-ctx.Done()
 			return context.Cause(ctx)

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestDecide(t *testing.T) {
@@ -45,7 +46,7 @@ func TestInquiryWaitsForTheBetterLog(t *testing.T) {
 		late time.Duration
 		want Finding
 	}{{answerGrace / 2, findOther}, {10 * answerGrace, FindSelf}} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			q := Inquiry{
 				Charge: Charge{"l", 3}, Self: "a", Voters: []string{"a", "b", "c", "d", "l"},
 				Testify: func(context.Context) Testimony { return Testimony{Yes: true, Term: 3, LastTerm: 3, LastIndex: 5} },

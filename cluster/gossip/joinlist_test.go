@@ -7,10 +7,11 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestJoinListResolvesAnew(t *testing.T) {
@@ -45,7 +46,7 @@ func TestJoinListResolvesAnew(t *testing.T) {
 
 func TestJoinListAsksABalancerRarely(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		j := newJoinList(nil)
 		if !j.due("10.0.0.7:7946", false) {
 			t.Error("not asked at first")

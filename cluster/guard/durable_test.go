@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func openDurable(t *testing.T, dir string) *durableIndex {
@@ -75,7 +77,7 @@ func TestDurableIndexUnfinished(t *testing.T) {
 // TestDurableIndexIsSynced: once a second, when there is something to sync, and at Close.
 func TestDurableIndexIsSynced(t *testing.T) {
 	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		logs := openStore(t, raft.NewInmemStore(), dir)
 		noError(t, logs.StoreLogs(entries("e", 1, 1, 3)))
 		if !logs.durable.dirty.Load() {

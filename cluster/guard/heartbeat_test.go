@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // slowTerm is a store in which one term takes a second.
@@ -24,7 +26,7 @@ func (s slowTerm) SetUint64(key []byte, val uint64) error {
 // TestHeartbeatTakesTermBack: a heartbeat of term 8 and a request for a vote in term 9 arrive at once, and the 8 takes longer to write.
 func TestHeartbeatTakesTermBack(t *testing.T) {
 	run := func(wrap func(Inner) raft.Transport) (term uint64) {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			n, inner := newNode("x"), newRecorder()
 			n.config.HeartbeatTimeout, n.config.ElectionTimeout = time.Hour, time.Hour
 			n.stable = slowTerm{raft.NewInmemStore(), 8}
@@ -61,7 +63,7 @@ func TestHeartbeatTakesTermBack(t *testing.T) {
 // TestEntryUnderAnotherTerm: a leader hears of its successor by a heartbeat, and gets one more entry from a client.
 func TestEntryUnderAnotherTerm(t *testing.T) {
 	run := func(wrap func(Inner) raft.Transport) (stored bool) {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			n, inner := newNode("x"), newRecorder()
 			_, founding := raft.NewInmemTransport("x")
 			alone := raft.Configuration{Servers: []raft.Server{{ID: "x", Address: "x"}}}
@@ -95,7 +97,7 @@ func TestEntryUnderAnotherTerm(t *testing.T) {
 
 // TestHeartbeatWhileRaftIsBusy: a leader hears of a follower whose raft waits for its disk, and nobody else does.
 func TestHeartbeatWhileRaftIsBusy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		inner := newRecorder()
 		tr := NewTransport(inner, Hooks{Follows: func(leader raft.ServerID, term uint64) (uint64, bool) { return 12, leader == "y" && term == 7 }})
 		defer tr.Close()

@@ -3,15 +3,16 @@ package guard
 import (
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestInstallStalls: a leader that stops in the middle of a snapshot does not keep raft's main goroutine for ever, and one that is slow is left alone.
 func TestInstallStalls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		snapshot, leader := io.Pipe()
 		var stalledAt time.Duration
 		began := time.Now()

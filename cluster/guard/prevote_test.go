@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // loyalOnce refuses the first request for its pre-vote.
@@ -29,7 +31,7 @@ func TestPreVoteIsAskedForAgain(t *testing.T) {
 		"its log is as good":  {3, 10, false},
 		"it keeps its leader": {},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			var over atomic.Bool
 			inner := &loyalOnce{recorder: newRecorder()}
 			tr := NewTransport(inner, Hooks{Campaigns: func(uint64) bool { return !over.Load() }})

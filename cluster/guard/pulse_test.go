@@ -5,10 +5,11 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // deafTransport fails every request while deaf.
@@ -39,7 +40,7 @@ func beat(t *Transport, stop <-chan struct{}) {
 // TestReplicationGoesOnWithTheFirstHeartbeat: a server is away for ten minutes. Raft must not count hundreds of failures meanwhile, or it would pause for
 // ten seconds when the server is back.
 func TestReplicationGoesOnWithTheFirstHeartbeat(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		_, inmem := raft.NewInmemTransport("a")
 		inner := &deafTransport{InmemTransport: inmem}
 		var term atomic.Uint64
@@ -96,7 +97,7 @@ func (fullTransport) InstallSnapshot(raft.ServerID, raft.ServerAddress, *raft.In
 
 // TestFullServersAreLeftInPeace: a snapshot that finds no room is not sent again at once.
 func TestFullServersAreLeftInPeace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		_, inmem := raft.NewInmemTransport("a")
 		var over atomic.Bool
 		tr := NewTransport(fullTransport{inmem}, Hooks{Replicates: func(raft.ServerID, uint64) bool { return !over.Load() }})

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestWatchdogHang(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		fatal := make(chan error, 10)
 		dog := newWatchdog(5*time.Second, func(err error) { fatal <- err })
 		noError(t, dog.do("write", func() error { time.Sleep(5*time.Second - 1); return nil }))

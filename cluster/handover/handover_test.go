@@ -6,11 +6,12 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // fake is a leader of three, whose other voters take over or fail to.
@@ -72,7 +73,7 @@ func TestTo(t *testing.T) {
 		{"this node does not lead", func(f *fake) { f.leads = false }, 0, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				f := newFake()
 				tt.with(f)
 				led := f.leads
@@ -106,7 +107,7 @@ func TestWatchDisk(t *testing.T) {
 		{"quick", 20 * time.Millisecond, 0, time.Millisecond, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				f := newFake()
 				f.disks["b"], f.disks["c"], f.rests = tt.others, tt.others, time.Now().Add(tt.rests)
 				over, end := context.WithTimeout(t.Context(), 10*time.Second)
@@ -129,7 +130,7 @@ func TestWatchDisk(t *testing.T) {
 // TestVolumeIsNotSlowness: the largest message takes a good disk that others use too a second; a bad one takes as long for nothing.
 func TestVolumeIsNotSlowness(t *testing.T) {
 	for size, want := range map[int]time.Duration{100: 1400 * time.Millisecond, 16 << 20: 120 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			var d Disk
 			if err := d.timed(volumeTime([]*raft.Log{{Data: make([]byte, size)}}), func() error { time.Sleep(1400 * time.Millisecond); return nil }); err != nil {
 				t.Fatal(err)
@@ -155,7 +156,7 @@ func TestWriteTimeOfASilentDisk(t *testing.T) {
 
 // TestWriteThatTurnsOutToHang: the hand-over begins while the write is only slow.
 func TestWriteThatTurnsOutToHang(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		f := newFake()
 		f.node.Halt = func(ctx context.Context) error { return wait(ctx, time.Hour) }
 		began := time.Now()

@@ -6,11 +6,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestRounds: calls that wait for the same round are served by one answer, and none by one to a question that was asked before it.
 func TestRounds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		asked := uint64(0)
 		r := Rounds{Go: func(run func()) error { go run(); return nil }}
 		r.Ask = func(context.Context) (uint64, error) {
@@ -38,7 +40,7 @@ func TestRounds(t *testing.T) {
 
 // TestConfirm: of two followers one is silent, and costs one question however often the others are asked.
 func TestConfirm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		over := make(chan struct{})
 		var silent atomic.Int64 // questions to the one of that name
 		f := Followers{Over: over, Go: func(run func()) error { go run(); return nil }, Follows: func(voter string) bool {

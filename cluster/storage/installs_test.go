@@ -2,14 +2,15 @@ package storage
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestLogIsKeptForAnInstall: while a snapshot is on its way, and a while longer, compaction spares the log behind it; not for ever, and not on a full disk.
 func TestLogIsKeptForAnInstall(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		u := NewUsage(1<<40, 64<<20, time.Second)
 		for i := uint64(1); i <= 2000; i++ {
 			u.Add(i, 64<<10, time.Now(), func() int64 { return 0 })

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // load is what a machine does, in processors.
@@ -62,14 +64,16 @@ func onMachine(t *testing.T, setting string, test func(*testing.T, *machine)) {
 	if all == 1 {
 		t.Skip("this machine has one processor")
 	}
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		runtime.SetDefaultGOMAXPROCS() // which faketime takes away from the race detector
 		m := &machine{at: time.Now()}
-		defer adaptProcessors(m, func(name string) string { return map[string]string{"GOMAXPROCS": setting}[name] })()
+		stop := adaptProcessors(m, func(name string) string { return map[string]string{"GOMAXPROCS": setting}[name] })
+		defer stop()
 		test(t, m)
+		if stop(); runtime.GOMAXPROCS(0) != all {
+			t.Errorf("%d of %d processors after the stop", runtime.GOMAXPROCS(0), all)
+		}
 	})
-	if got := runtime.GOMAXPROCS(0); got != all {
-		t.Errorf("%d of %d processors after the stop", got, all)
-	}
 }
 
 var fullMachine = load{used: 0.3, idle: 0.2}

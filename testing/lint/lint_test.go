@@ -23,6 +23,7 @@ var rules = []struct {
 	{"state", State},
 	{"names", Names},
 	{"sleeps", Sleeps},
+	{"bubbles", Bubbles},
 	{"comments", Comments},
 }
 

@@ -7,14 +7,14 @@ import (
 )
 
 // fakeTimeMark, with a reason behind it, excuses a sleep on its own line or the next, where Sleeps cannot see that it runs in
-// the bubble of a synctest.Test.
+// the bubble of a faketime.Test.
 const fakeTimeMark = "//test:faketime "
 
 // Sleeps finds time.Sleep in tests: a test waits for a condition or a signal, or it is slow and flaky at once. Allowed are
-// sleeps in the bubble of a synctest.Test, where time is fake, and, below testing/system and testing/bench, which watch other
+// sleeps in the bubble of a faketime.Test, where time is fake, and, below testing/system and testing/bench, which watch other
 // processes, in functions whose names begin with poll.
 //
-// What runs in a bubble is told by names: the function literals that are given to synctest.Test, or to a function of the
+// What runs in a bubble is told by names: the function literals that are given to faketime.Test, or to a function of the
 // tests that calls it, and what is reached from the tests of the package only through them.
 func Sleeps(t *Tree) []Finding {
 	var found []Finding
@@ -86,7 +86,7 @@ func isRoot(f *ast.FuncDecl) bool {
 	return false
 }
 
-// wrappers are the names of functions, other than tests, that call synctest.Test, or hand a parameter on to one of these.
+// wrappers are the names of functions, other than tests, that call faketime.Test, or hand a parameter on to one of these.
 func wrappers(funcs map[string][]testFunc) map[string]bool {
 	names := map[string]bool{}
 	for more := true; more; {
@@ -111,7 +111,7 @@ func (fn testFunc) wraps(known map[string]bool) bool {
 		}
 		switch fun := ast.Unparen(call.Fun).(type) {
 		case *ast.SelectorExpr:
-			found = found || fn.file.selects(fun, "testing/synctest", "Test")
+			found = found || fn.file.opensBubble(fun)
 		case *ast.Ident:
 			found = found || known[fun.Name] && slices.ContainsFunc(call.Args, fn.isParameter)
 		}
@@ -170,7 +170,7 @@ func (v *sleepVisitor) opensBubble(call *ast.CallExpr) bool {
 	case *ast.Ident:
 		return v.wrappers[fun.Name]
 	case *ast.SelectorExpr:
-		return v.wrappers[fun.Sel.Name] || v.fn.file.selects(fun, "testing/synctest", "Test")
+		return v.wrappers[fun.Sel.Name] || v.fn.file.opensBubble(fun)
 	}
 	return false
 }

@@ -8,12 +8,12 @@ import (
 	"runtime/pprof"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // Options say what Run does. Default has all but the seed.
@@ -59,7 +59,7 @@ func Run(t *testing.T, o Options) *Report {
 	log := &tail{}
 	began, beat := time.Now(), new(atomic.Int64)
 	defer watch(o.Seed, beat)()
-	synctest.Test(t, func(*testing.T) {
+	faketime.Test(t, func(*testing.T) {
 		logger := hclog.New(&hclog.LoggerOptions{Level: hclog.LevelFromString(o.LogLevel), Output: log})
 		w := newWorld(o, dir, logger, beat)
 		w.recorder = history.NewRecorder(&recorded, w.header())

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/testing/chaos/history"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // thinLinks runs a story in a world of machines at 10 Mbit/s. The leader must stay.
@@ -38,7 +38,7 @@ func onThinLinks(t *testing.T, story func(ctx context.Context, t *testing.T, w *
 	defer os.RemoveAll(dir)
 	beat := new(atomic.Int64)
 	defer watch(1, beat)()
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		o := Default()
 		o.Seed = 1
 		w := newWorld(o, dir, hclog.New(&hclog.LoggerOptions{Level: hclog.LevelFromString(os.Getenv("TEST_LOG")), Output: os.Stderr}), beat)

@@ -8,12 +8,13 @@ import (
 	"testing/synctest"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
 // TestIntake: what is let in stays within the bound, but for one that is larger; first come, first served; who gives up leaves no trace.
 func TestIntake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		in := intake{maxBytes: 100}
 		admitted := make(chan int, 10)
 		acquire := func(ctx context.Context, size int) {

@@ -3,12 +3,12 @@ package amqp
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // confirmLike has so many more published, and as many confirmed in one entry.
@@ -75,7 +75,7 @@ func TestADelayEndsWhereItIsOfNoUse(t *testing.T) {
 		"a rate of its own":    {func(ch *channel) { confirmLike(ch, 70, behind) }, soon, 0},
 		"the connection's end": {func(ch *channel) { ch.conn.finishWriter(false) }, soon, whole},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			ch := &channel{conn: &connection{log: hclog.NewNullLogger(), writerSignal: make(chan struct{}, 1)}}
 			nextDelay := func() (d delay) {
 				for i := 0; i < 20 && d.length == 0; i++ {
@@ -105,7 +105,7 @@ func TestAWideWindowIsSparedOnlyWithARateOfItsOwn(t *testing.T) {
 		"… that comes late":    {[]time.Duration{ms, 100 * ms, 300 * ms, 700 * ms}, whole, whole},
 		"a rate of its own":    {[]time.Duration{50 * ms, 100 * ms, 150 * ms, 200 * ms}, yieldTicks * yieldTick, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			ch := &channel{conn: &connection{log: hclog.NewNullLogger(), writerSignal: make(chan struct{}, 1)}}
 			nextDelay := func() delay {
 				confirmLike(ch, 64, grown)
@@ -168,7 +168,7 @@ func TestACalmQueueHidesNoGrowth(t *testing.T) {
 }
 
 func TestALongDelayIsLoggedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		c := &connection{log: hclog.New(&hclog.LoggerOptions{Output: &log})}
 		for _, length := range []time.Duration{yieldTold - 1, time.Second, yieldMax} {

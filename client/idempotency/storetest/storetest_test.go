@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/client/idempotency"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestMemory(t *testing.T) { Run(t, idempotency.NewMemory(0)) }
@@ -104,7 +104,7 @@ var mutants = []struct {
 func TestMutantsAreFound(t *testing.T) {
 	for _, m := range mutants {
 		t.Run(m.promise, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				m.store.Memory = idempotency.NewMemory(0)
 				for _, c := range checks {
 					if c.promise != m.promise {

@@ -3,8 +3,9 @@ package cli
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestProgress(t *testing.T) {
@@ -12,7 +13,7 @@ func TestProgress(t *testing.T) {
 		true:  "\r[#####               ] 100 of 400, 100 a second, 3s left\x1b[K\r[####################] 500 of 500, 50 a second, 0s left\x1b[K\r\x1b[K",
 		false: "500 of 500, 50 a second, 0s left\n",
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			var shown strings.Builder
 			p := newProgress(&shown)
 			p.terminal = terminal

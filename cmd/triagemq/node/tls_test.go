@@ -5,17 +5,17 @@ import (
 	"net"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/testing/certs"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestCertificateRotation: clients that come after the files were replaced see the new certificate; what cannot be used changes nothing.
 func TestCertificateRotation(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		authority, dir := certs.New(t), t.TempDir()
 		cfg := Default()
 		cfg.AMQPSAddr = "127.0.0.1:5671"

@@ -2,13 +2,14 @@ package broker
 
 import (
 	"testing"
-	"testing/synctest"
 	clock "time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestA(t *testing.T) {
 	clock.Sleep(1) // want "time.Sleep in a test"
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		clock.Sleep(1)
 		inBubble()
 		inBoth()
@@ -22,7 +23,7 @@ func TestA(t *testing.T) {
 
 func bubble(t *testing.T, f func()) {
 	clock.Sleep(1) // want "time.Sleep in a test"
-	synctest.Test(t, func(t *testing.T) { f() })
+	faketime.Test(t, func(t *testing.T) { f() })
 }
 
 // bubbles hands f on; noBubble does not.

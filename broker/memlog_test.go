@@ -644,6 +644,12 @@ func (m *memNode) Gone(_ context.Context, node string) bool {
 	return m.c.gone[node]
 }
 
+func (m *memNode) QuorumGone(context.Context) bool {
+	m.c.mu.Lock()
+	defer m.c.mu.Unlock()
+	return 2*len(m.c.gone) >= len(m.c.nodes)
+}
+
 func (m *memNode) NextBoot() (uint64, error) {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()

@@ -721,6 +721,31 @@ func TestStopFailsNobody(t *testing.T) {
 	})
 }
 
+// TestStopWaitsWhileThereIsAQuorum, for a log that does not answer.
+func TestStopWaitsWhileThereIsAQuorum(t *testing.T) {
+	for gone, want := range map[int]error{1: errUnclean, 2: nil} {
+		inCluster(t, 3, func(t *testing.T, c *memCluster) {
+			n := c.nodes[2].node
+			s, d := session(t, n)
+			c.stalled.Store(true)
+			publish(t, s, 1)
+			time.AfterFunc(time.Second, func() {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				for _, other := range c.nodes[:gone] {
+					c.gone[other.id] = true
+				}
+			})
+			start := time.Now()
+			err := n.Stop(t.Context())
+			took := time.Since(start)
+			if !errors.Is(err, want) || took < time.Second || (took <= time.Second+quorumLookEvery) != (want == nil) || d.end() == "" {
+				t.Errorf("with %d of 3 gone: %v after %v, clients were told %q", gone, err, took, d.end())
+			}
+		})
+	}
+}
+
 // TestStopIsBounded: alone, without a leader, with a log that stalls, before Run and twice.
 func TestStopIsBounded(t *testing.T) {
 	bounded := func(t *testing.T, n *Node) {

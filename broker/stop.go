@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 )
 
@@ -13,6 +14,12 @@ const (
 	downBound     = 3 * time.Second
 	joinBound     = time.Second
 )
+
+// quorumLookEvery is how often a node that stops looks whether anybody is left to wait for. Most stops are over before the first look.
+const quorumLookEvery = 200 * time.Millisecond
+
+// errQuorumGone ends the waiting of the last nodes of a cluster that is stopped.
+var errQuorumGone = errors.New("broker: too few nodes are running")
 
 // errUnclean says that the log did not end this node's sessions in time: the next leader or the next boot will.
 var errUnclean = errors.New("broker: stopped without having ended the sessions in the log")
@@ -52,6 +59,8 @@ func (n *Node) beginStop() bool {
 
 // closeOwnOrigin drains the window, hands leadership over and has the log close this boot. Every step is bounded and the next one is taken whatever comes of it.
 func (n *Node) closeOwnOrigin(ctx context.Context) error {
+	ctx, done := n.whileQuorum(ctx)
+	defer done()
 	if await(ctx, n.pipe.whenIdle(), drainBound) != nil {
 		n.logger.Warn("not all that clients sent was applied in time")
 	}
@@ -63,10 +72,35 @@ func (n *Node) closeOwnOrigin(ctx context.Context) error {
 		cancel()
 	}
 	n.pipe.closeOrigin()
-	if await(ctx, n.gone, downBound) != nil {
+	switch {
+	case await(ctx, n.gone, downBound) == nil:
+	case errors.Is(context.Cause(ctx), errQuorumGone):
+		n.logger.Info("no quorum is left: this node's sessions end in the log when there is one again")
+	default:
 		return errUnclean
 	}
 	return nil
+}
+
+// whileQuorum ends a context with errQuorumGone once nothing can be committed any more.
+func (n *Node) whileQuorum(ctx context.Context) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		for ctx.Err() == nil {
+			select {
+			case <-time.After(quorumLookEvery):
+				if n.log.QuorumGone(ctx) {
+					cancel(errQuorumGone)
+				}
+			case <-ctx.Done():
+			}
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		looking.Wait()
+	}
 }
 
 // await waits for c to be closed.

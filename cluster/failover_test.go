@@ -168,6 +168,22 @@ func TestGone(t *testing.T) {
 	}
 }
 
+func TestQuorumGone(t *testing.T) {
+	t.Parallel()
+	for size, stops := range map[int]int{2: 1, 3: 2} {
+		c := newCluster(t, size, nil).start()
+		last := c.leader()
+		for range stops {
+			if last.group.QuorumGone(t.Context()) {
+				t.Errorf("gone with %d of %d running", len(c.running()), size)
+			}
+			others := slices.DeleteFunc(c.running(), func(n *testNode) bool { return n == last })
+			others[0].stop()
+		}
+		eventually(t, "found gone", func() bool { return last.group.QuorumGone(t.Context()) })
+	}
+}
+
 // TestTransferDoesNotWaitForOneThatHangs: while nothing is sent all followers look alike to raft. One that takes nothing any more must not be chosen, nor waited
 // for at the end.
 func TestTransferDoesNotWaitForOneThatHangs(t *testing.T) {

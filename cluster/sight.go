@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -71,11 +73,27 @@ func (g *Group) lastEntry(r *raft.Raft) (term, index uint64) {
 	return 0, index
 }
 
+// QuorumGone is replicated.Peers.
+func (g *Group) QuorumGone(ctx context.Context) bool {
+	voters := g.voters()
+	var gone atomic.Int64
+	var looks sync.WaitGroup
+	for _, v := range voters {
+		looks.Go(func() {
+			if v != g.self && g.look(ctx, v) == sightGone {
+				gone.Add(1)
+			}
+		})
+	}
+	looks.Wait()
+	return len(voters) > 0 && 2*int(gone.Load()) >= len(voters)
+}
+
 // lookBound keeps a look at a host that is silent short: nothing follows from silence.
 const lookBound = 300 * time.Millisecond
 
 // look dials the peer port of a server. REFUSED comes from its host: nothing listens there, the process that did has ended. A firewall may say the same, which
-// is why nobody acts on what it alone has seen.
+// is why nobody acts against another on what it alone has seen.
 func (g *Group) look(ctx context.Context, server string) sight {
 	ctx, cancel := context.WithTimeout(ctx, lookBound)
 	defer cancel()

@@ -112,6 +112,7 @@ func (*log) Call(context.Context, string, []byte) ([]byte, error) { return nil, 
 func (*log) Post(context.Context, string, []byte) error           { return errAlone }
 func (l *log) Members() []replicated.Member                       { return []replicated.Member{l.member} }
 func (*log) Gone(context.Context, string) bool                    { return false }
+func (*log) QuorumGone(context.Context) bool                      { return false }
 func (*log) LastHeard(string) time.Time                           { return time.Now() }
 func (*log) Trouble() replicated.Trouble                          { return replicated.Trouble{} }
 func (*log) AskSnapshot()                                         {}

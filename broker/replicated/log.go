@@ -84,6 +84,9 @@ type Peers interface {
 	// Gone reports whether, from the call on, a majority of the voters finds that the process of a node has ended: its host says that nothing listens there.
 	// Silence is no proof. It takes a few milliseconds, and as long as ctx where hosts are silent.
 	Gone(ctx context.Context, node string) bool
+	// QuorumGone reports whether the processes of so many voters have ended that the rest is no majority. That is this node's finding alone, which a firewall can mislead.
+	// It takes a few milliseconds, and some hundreds where hosts are silent.
+	QuorumGone(ctx context.Context) bool
 	// Call asks another node; its Machine.Answer answers.
 	Call(ctx context.Context, node string, request []byte) ([]byte, error)
 	// Post sends a datagram to another node's Machine.Posted. It may be lost; nil says that it is on its way. It blocks for a few seconds at most, while that node does not

@@ -60,6 +60,7 @@ func (l *memoryLog) FreshSnapshot(context.Context, uint64) (replicated.Snapshot,
 func (l *memoryLog) TransferLeadership(context.Context) error { return nil }
 
 func (*memoryLog) Gone(context.Context, string) bool { return false }
+func (*memoryLog) QuorumGone(context.Context) bool   { return false }
 
 func (l *memoryLog) NextBoot() (uint64, error) {
 	l.mu.Lock()

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -162,12 +161,12 @@ func unseal(path string) error {
 	}
 	var header [walFrameHeader]byte
 	if whole {
-		content := make([]byte, index-batch)
-		if _, err := f.ReadAt(content, batch); err != nil {
+		sum, err := sumOf(f, batch, index)
+		if err != nil {
 			return err
 		}
 		header[0] = walCommit
-		binary.LittleEndian.PutUint32(header[4:], crc32.Checksum(content, castagnoli))
+		binary.LittleEndian.PutUint32(header[4:], sum)
 	}
 	if _, err := f.WriteAt(header[:], index); err != nil {
 		return err

@@ -122,6 +122,7 @@ type client struct {
 
 // newConnection takes a socket over; secrets is nil for a door without TLS.
 func newConnection(s *Server, tcp net.Conn, secrets *tls.Config) *connection {
+	tcp = detachable(tcp)
 	name := tcp.RemoteAddr().String() + " -> " + tcp.LocalAddr().String()
 	c := &connection{
 		server:       s,

@@ -11,6 +11,9 @@ import (
 //	waking ── gatherReads reads within gatherPause, or one after a burst ──▶ gathering ── nothing has come ──▶ waking
 //
 // A client that waits for an answer before it writes again never gets there.
+//
+// SO_RCVLOWAT keeps the socket from waking anybody, at a price: below that mark Linux acknowledges every second packet at once. Above it the acknowledgement waits for the
+// read, which costs both ends less, but each packet wakes a thread. So the mark is low, and a socket that gets beyond it is detached from the poller while it gathers.
 const (
 	gatherReads = 12 // and so many messages in a gathering are a burst
 	gatherPause = time.Millisecond
@@ -25,6 +28,7 @@ type gatherer struct {
 	found     bool // something, in this gathering
 	messages  int  // in it
 	burst     int  // the most that recent ones had; it is halved with each
+	mostBytes int  // the most that one of their reads had, halved likewise
 	more      bool // the last read has filled its buffer
 	reads     int  // that have not, since then
 	since     time.Time
@@ -63,16 +67,19 @@ func (g *gatherer) gather(socket net.Conn, b []byte) (n int) {
 		return 0
 	}
 	if !g.more {
+		if g.mostBytes >= wakeWhenFull {
+			detach(socket)
+		}
 		time.Sleep(pause)
 	}
 	if n = readNow(socket, b); n > 0 {
-		g.found, g.more = true, n == len(b)
+		g.found, g.more, g.mostBytes = true, n == len(b), max(g.mostBytes, n)
 		return n
 	}
 	if g.burst /= 2; g.found { // what came in one write is no burst
 		g.burst = max(g.burst, g.messages)
 	}
-	g.gathering = false
+	g.gathering, g.mostBytes = false, g.mostBytes/2
 	setWaking(socket, wakeAlways)
 	return 0
 }
@@ -94,5 +101,5 @@ func (g *gatherer) pause(socket net.Conn) time.Duration {
 // How many bytes wake a reader.
 const (
 	wakeAlways   = 1
-	wakeWhenFull = 64 << 10
+	wakeWhenFull = 20 << 10
 )

@@ -2,35 +2,16 @@ package amqp
 
 import (
 	"net"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // setWaking says how many bytes must have come before the socket counts as readable, and whether that could be said.
-func setWaking(socket net.Conn, leastBytes int) (ok bool) {
-	if raw := rawOf(socket); raw != nil {
-		_ = raw.Control(func(fd uintptr) {
-			ok = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, leastBytes) == nil
-		})
-	}
-	return ok
+func setWaking(socket net.Conn, leastBytes int) bool {
+	s, ok := socket.(*detachableSocket)
+	return ok && s.control(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVLOWAT, leastBytes) }) == nil
 }
 
-// readNow reads what is there, however little. It leaves the end, errors and deadlines to the next Read.
-func readNow(socket net.Conn, b []byte) (n int) {
-	if raw := rawOf(socket); raw != nil {
-		_ = raw.Read(func(fd uintptr) (done bool) {
-			n, _ = syscall.Read(int(fd), b)
-			return true
-		})
-	}
-	return max(n, 0)
-}
-
-func rawOf(socket net.Conn) syscall.RawConn {
-	tcp, ok := socket.(*net.TCPConn)
-	if !ok {
-		return nil
-	}
-	raw, _ := tcp.SyscallConn()
-	return raw
-}
+// readNow and detach are for a socket on which setWaking has worked.
+func readNow(socket net.Conn, b []byte) int { return socket.(*detachableSocket).readNow(b) }
+func detach(socket net.Conn)                { socket.(*detachableSocket).detach() }

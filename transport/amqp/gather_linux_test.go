@@ -25,6 +25,7 @@ func socketPair(t *testing.T) (client, socket net.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	socket = detachable(socket)
 	t.Cleanup(func() { socket.Close() })
 	return client, socket
 }
@@ -111,5 +112,59 @@ func TestOneWriteIsNoBurst(t *testing.T) {
 	}
 	if g.gather(socket, make([]byte, 100)); g.burst >= gatherReads {
 		t.Errorf("a burst of %d is expected", g.burst)
+	}
+}
+
+// TestAFloodIsDetached from its second read on, and the next one at once; that ends when the client has become quiet.
+func TestAFloodIsDetached(t *testing.T) {
+	client, socket := socketPair(t)
+	g := gatherer{since: time.Now().Add(time.Hour)}
+	g.steady.restEnd = g.since
+	b := make([]byte, 2*wakeWhenFull)
+	gathered := func(size int) (detached bool) {
+		t.Helper()
+		g.gathering = true
+		_, _ = client.Write(b[:size]) // the read tells
+		awaitUnread(t, socket, size)
+		if n := g.gather(socket, b); n != size {
+			t.Fatalf("%d of %d bytes", n, size)
+		}
+		return isDetached(socket)
+	}
+	lone := func() {
+		t.Helper()
+		g.gather(socket, b) // finds nothing
+		_, _ = client.Write(b[:1])
+		if n, err := g.read(socket, b); n != 1 || isDetached(socket) {
+			t.Fatalf("%d bytes and %v, detached: %v", n, err, isDetached(socket))
+		}
+	}
+	if gathered(wakeWhenFull-1) || gathered(len(b)-1) || !gathered(len(b)-1) {
+		t.Fatal("not detached after the first read beyond the mark, or before")
+	}
+	if !gathered(len(b)) {
+		t.Fatal("polled again within a flood")
+	}
+	if lone(); !gathered(1) {
+		t.Fatal("the next flood is not expected")
+	}
+	if lone(); gathered(1) {
+		t.Fatal("detached for a quiet client")
+	}
+}
+
+func TestAConnectionCanGather(t *testing.T) {
+	s := serve(t, ForNode(newNode(t)), testConfig())
+	connect(t, s)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	can := 0
+	for c := range s.connections {
+		if setWaking(c.socket.(*pacedSocket).Conn, wakeAlways) {
+			can++
+		}
+	}
+	if can != 1 {
+		t.Errorf("%d connections can", can)
 	}
 }

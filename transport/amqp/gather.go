@@ -28,7 +28,8 @@ type gatherer struct {
 	found     bool // something, in this gathering
 	messages  int  // in it
 	burst     int  // the most that recent ones had; it is halved with each
-	mostBytes int  // the most that one of their reads had, halved likewise
+	lastBytes int  // that have come in the last pause
+	mostBytes int  // in one of the recent ones, halved like burst
 	more      bool // the last read has filled its buffer
 	reads     int  // that have not, since then
 	since     time.Time
@@ -71,15 +72,17 @@ func (g *gatherer) gather(socket net.Conn, b []byte) (n int) {
 			detach(socket)
 		}
 		time.Sleep(pause)
+		g.lastBytes = 0
 	}
 	if n = readNow(socket, b); n > 0 {
-		g.found, g.more, g.mostBytes = true, n == len(b), max(g.mostBytes, n)
+		g.found, g.more, g.lastBytes = true, n == len(b), g.lastBytes+n
+		g.mostBytes = max(g.mostBytes, g.lastBytes)
 		return n
 	}
 	if g.burst /= 2; g.found { // what came in one write is no burst
 		g.burst = max(g.burst, g.messages)
 	}
-	g.gathering, g.mostBytes = false, g.mostBytes/2
+	g.gathering, g.lastBytes, g.mostBytes = false, 0, g.mostBytes/2
 	setWaking(socket, wakeAlways)
 	return 0
 }

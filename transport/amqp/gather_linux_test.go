@@ -139,7 +139,7 @@ func TestAFloodIsDetached(t *testing.T) {
 			t.Fatalf("%d bytes and %v, detached: %v", n, err, isDetached(socket))
 		}
 	}
-	if gathered(wakeWhenFull-1) || gathered(len(b)-1) || !gathered(len(b)-1) {
+	if gathered(wakeWhenFull-1) || gathered(1) || gathered(1) || gathered(len(b)-1) || !gathered(len(b)-1) {
 		t.Fatal("not detached after the first read beyond the mark, or before")
 	}
 	if !gathered(len(b)) {
@@ -150,6 +150,23 @@ func TestAFloodIsDetached(t *testing.T) {
 	}
 	if lone(); gathered(1) {
 		t.Fatal("detached for a quiet client")
+	}
+}
+
+// TestAFloodIsDetachedThroughSmallReads, such as those of crypto/tls.
+func TestAFloodIsDetachedThroughSmallReads(t *testing.T) {
+	client, socket := socketPair(t)
+	g := gatherer{gathering: true}
+	g.steady.restEnd = time.Now().Add(time.Hour)
+	for _, size := range []int{wakeWhenFull + 1, 1} {
+		_, _ = client.Write(make([]byte, size)) // the read tells
+		awaitUnread(t, socket, size)
+		for range size/1024 + 1 {
+			g.gather(socket, make([]byte, 1024))
+		}
+	}
+	if !isDetached(socket) {
+		t.Error("polled")
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 type testMachine struct {
 	mu       sync.Mutex // guards what follows
 	changed  chan struct{}
+	saving   func() error // is called before a snapshot is written
 	state    testState
 	reigns   []uint64 // Lead adds the term, Follow a zero
 	heard    map[string]int
@@ -132,9 +133,17 @@ func (m *testMachine) announce() {
 	m.changed = make(chan struct{})
 }
 
-type frozenTest struct{ b []byte }
+type frozenTest struct {
+	b      []byte
+	saving func() error
+}
 
 func (f frozenTest) Save(w io.Writer, _ *datafile.Writer) error {
+	if f.saving != nil {
+		if err := f.saving(); err != nil {
+			return err
+		}
+	}
 	_, err := w.Write(f.b)
 	return err
 }
@@ -144,7 +153,7 @@ func (m *testMachine) Freeze() (replicated.Frozen, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := json.Marshal(m.state)
-	return frozenTest{b}, err
+	return frozenTest{b, m.saving}, err
 }
 
 func (m *testMachine) Restore(r io.Reader, _ datafile.Folder, live bool) error {

@@ -22,7 +22,7 @@ func (g *Group) takeSnapshots() {
 		}
 		for since, overdue := g.fsm.usage.Overdue(); overdue && g.ctx.Err() == nil; since, overdue = g.fsm.usage.Overdue() {
 			err := g.takeSnapshot()
-			if err == nil {
+			if err == nil || g.ctx.Err() != nil { // a stop cuts it short
 				break
 			}
 			g.fsm.usage.NotFrozen(since)

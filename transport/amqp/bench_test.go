@@ -58,7 +58,7 @@ func benchConnection(b testing.TB) (*connection, *channel) {
 	ch := &channel{conn: c, ref: command.Ref{Conn: 1, Channel: 1, Incarnation: 1}}
 	c.channels[1] = ch
 	ch.consumerStarted(ch.newConsumer("ctag"))
-	b.Cleanup(c.lost)
+	b.Cleanup(func() { c.lost(nil) })
 	return c, ch
 }
 

@@ -57,7 +57,7 @@ type connection struct {
 	tuned        wire.ConnectionTune // what was agreed on
 
 	ctx        context.Context // ends when the socket is lost or given up: whatever the reader waits for is in vain
-	lost       context.CancelFunc
+	lost       context.CancelCauseFunc
 	session    Session
 	in         *wire.Reader
 	armed      time.Time // when the read deadline was last set; zero: it must be set again
@@ -141,7 +141,7 @@ func newConnection(s *Server, tcp net.Conn, secrets *tls.Config) *connection {
 	if secrets != nil {
 		c.socket = tls.Server(c.socket, secrets)
 	}
-	c.ctx, c.lost = context.WithCancel(context.Background())
+	c.ctx, c.lost = context.WithCancelCause(context.Background())
 	return c
 }
 
@@ -158,6 +158,9 @@ func (c *connection) serve() {
 	}
 	c.log.Info("connection opened", "user", c.user, "vhost", c.vhost, "name", c.client.name)
 	err = c.read()
+	if c.ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)) { // it was given up, mostly by the writer
+		err = context.Cause(c.ctx)
+	}
 	c.end(err)
 	c.log.Info("connection closed", "reason", err)
 }

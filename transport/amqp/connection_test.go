@@ -12,11 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/logged"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -515,7 +518,9 @@ func TestWindowsAreShared(t *testing.T) {
 // TestPeerThatTakesNothing: no heartbeats, nothing is read: after the stall limit the peer is dropped and its session ends.
 func TestPeerThatTakesNothing(t *testing.T) {
 	config := testConfig()
-	config.WriteStallMax = 200 * time.Millisecond
+	var told logged.Lines
+	config.WriteStallMax, config.Logger = 200*time.Millisecond, told.Logger("amqp")
+	config.Logger.SetLevel(hclog.Info)
 	p, session, s := openFake(t, config, nil)
 	if err := p.conn.(*net.TCPConn).SetReadBuffer(4 << 10); err != nil {
 		t.Fatal(err)
@@ -528,6 +533,9 @@ func TestPeerThatTakesNothing(t *testing.T) {
 	receiveClosed(t, session.closed)
 	if took := time.Since(begin); took < config.WriteStallMax || s.Stats().PeersStalled != 1 {
 		t.Fatalf("dropped after %v, %+v", took, s.Stats())
+	}
+	if s.Close(t.Context()); told.Count("connection closed", "write tcp", "i/o timeout") != 1 {
+		t.Error("the log does not have the writer's error as the reason")
 	}
 }
 

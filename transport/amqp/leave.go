@@ -58,7 +58,7 @@ func (c *connection) answerClose() {
 
 // seeOff keeps the socket open until the client has closed it, or its time is up.
 func (c *connection) seeOff() {
-	defer c.lost()
+	defer c.lost(nil)
 	c.mu.Lock()
 	c.channels, c.recent, c.confirming, c.due = nil, nil, nil, nil
 	c.saidAt = time.Now()
@@ -124,7 +124,7 @@ func (c *connection) endOutput() {
 
 // abandon gives the socket up: reads, writes and waits end at once. Any goroutine.
 func (c *connection) abandon() {
-	c.lost()
+	c.lost(nil)
 	_ = c.tcp.Close() // not TLS's way, which would write, and wait for it
 }
 

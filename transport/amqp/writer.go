@@ -54,6 +54,7 @@ func (c *connection) write() {
 			_, err := c.socket.Write(b.b)
 			c.wrote(b, delivered)
 			if err != nil {
+				c.lost(err)
 				c.abandon()
 				return
 			}

@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -34,18 +33,9 @@ func detachedPair(t *testing.T) (client, socket net.Conn) {
 	return client, socket
 }
 
-func awaitThat(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for began := time.Now(); !holds(); runtime.Gosched() {
-		if time.Since(began) > time.Minute {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
-}
-
 func awaitUnread(t *testing.T, socket net.Conn, size int) {
 	t.Helper()
-	awaitThat(t, "what was written", func() bool {
+	waitFor(t, "what was written", func() bool {
 		unread := 0
 		err := socket.(*detachableSocket).control(func(fd int) (err error) {
 			unread, err = unix.IoctlGetInt(fd, unix.SIOCINQ)
@@ -156,7 +146,7 @@ func TestAWriteThatWaitsIsNotDetached(t *testing.T) {
 		_, err := socket.Write(make([]byte, 256<<20)) // more than a kernel takes
 		ended <- err
 	}()
-	awaitThat(t, "a write that waits", func() bool { return !isDetached(socket) })
+	waitFor(t, "a write that waits", func() bool { return !isDetached(socket) })
 	if detach(socket); isDetached(socket) {
 		t.Error("detached under a write")
 	}

@@ -5,6 +5,7 @@
 //	1      0.1.0          the first release
 //	2      0.2.0          producer sequences, deduplication, reasons of consumers, transactions that are refused without ending their channel
 //	3      0.3.0          transactions that are decided on what their own commands leave; losses of clients are failed deliveries; tracing
+//	4      0.4.0          bulk work that is bounded in bytes; replay to the queue where a message failed; no length limit on the broker's own queues
 //
 // What a level brings says so itself: kinds of commands in the table of fsm/command, everything else where the state machine asks for its level. docs/contributing.md has the recipe.
 package feature
@@ -18,9 +19,12 @@ const (
 	// Level3 is the feature level of version 0.3.0.
 	Level3 = 3
 
+	// Level4 is the feature level of version 0.4.0.
+	Level4 = 4
+
 	// LevelMax is the newest feature level that this program can apply. Programs built with the tag nextlevel know one more, with a command and an object of its own, so that the way from one level to the
 	// next is tested before a release takes it (next_on.go here, in fsm/command and in fsm).
-	LevelMax = Level3 + levelsAhead
+	LevelMax = Level4 + levelsAhead
 )
 
 // versionOf is the first version of the program that knows a level, for people: "" where this program does not know it itself.
@@ -32,6 +36,8 @@ func versionOf(level uint32) string {
 		return "0.2.0"
 	case level == Level3:
 		return "0.3.0"
+	case level == Level4:
+		return "0.4.0"
 	case level <= LevelMax:
 		return "nextlevel"
 	}

@@ -10,7 +10,7 @@ import (
 const module = "github.com/triagemq/triagemq"
 
 // next is the release that this source leads up to; .ci/release moves it on.
-const next = "0.3.0"
+const next = "0.4.0"
 
 // Version is the product's version, as server-properties, gossip and `triagemq version` show it: that of the tag it was built from, and of any other commit next with the commit, as in 0.3.0-dev+a0edd7712345.
 var Version = versionOf(debug.ReadBuildInfo())

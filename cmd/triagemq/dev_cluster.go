@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/crash"
 )
 
 // devCluster is dev.json: what start-node needs to start a node as dev did.
@@ -159,8 +161,7 @@ func (n *devNode) awaitAlive(bound time.Duration) error {
 
 func (n *devNode) logTail() string {
 	b, _ := os.ReadFile(n.logFile())
-	lines := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
-	return strings.Join(lines[max(0, len(lines)-15):], "\n")
+	return crash.Tail(string(b), 15)
 }
 
 // stop ends every node that runs, those that start-node started too: SIGTERM to all, then SIGKILL to what is left.

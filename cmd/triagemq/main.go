@@ -9,12 +9,17 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
+	"github.com/triagemq/triagemq/cmd/triagemq/crash"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 	"github.com/triagemq/triagemq/cmd/triagemq/offline"
 )
 
 func main() {
 	args := os.Args[1:]
+	crash.Abort()
+	if len(args) == 0 || args[0] != "consume" { // the user's program that consume runs would inherit it
+		crash.DisableCoreFiles()
+	}
 	if len(args) == 1 && args[0] == "--version" {
 		args = []string{"version"}
 	}

@@ -32,7 +32,9 @@ While all processors of the machine are busy, a node that needs less than one us
 number, turns that off.
 
 The exit code is 0 after an orderly stop, 1 where the node could not start or stop, 2 where its configuration is wrong, 3 where its disk or its state cannot be
-trusted any more, 6 where it is no member of its cluster any more (docs/operations/cli.md).`
+trusted any more, 6 where it is no member of its cluster any more (docs/operations/cli.md).
+
+A node that crashes prints a stack trace and ends with SIGABRT. It writes no core file, because that would contain messages, unless GOTRACEBACK=crash is set.`
 
 const serverExample = `triagemq server --data-dir /var/lib/triagemq
 # one of three nodes; /etc/triagemq.toml has what they share: addresses, join, bootstrap-expect, cluster-secret-file

@@ -18,6 +18,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/crash"
 )
 
 // Node is one process of a Cluster. Its methods may be called by several goroutines.
@@ -222,11 +224,10 @@ func (n *Node) signal(s syscall.Signal) <-chan struct{} {
 	return n.exited
 }
 
-// LogTail returns the last lines of the node's log.
+// LogTail returns the last lines of the node's log or, after a crash, the lines that name the cause.
 func (n *Node) LogTail(lines int) string {
 	b, _ := os.ReadFile(n.LogFile())
-	all := strings.Split(strings.TrimRight(string(b), "\n"), "\n")
-	return strings.Join(all[max(0, len(all)-lines):], "\n")
+	return crash.Tail(string(b), lines)
 }
 
 // CPU is the user and system time that the present process has used.

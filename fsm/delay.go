@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -18,8 +20,15 @@ const DelayedExchangeType = "x-delayed-message"
 const (
 	argDelayedType = "x-delayed-type"
 	headerDelay    = "x-delay"
-	delayMillisMax = math.MaxUint32 // beyond that a message is not delayed at all, as with RabbitMQ's plugin
 )
+
+// delayMillisMax is the longest delay: ten years, like the longest TTL, or 49.7 days below level 4.
+func delayMillisMax(level uint32) int64 {
+	if level < feature.Level4 {
+		return math.MaxUint32
+	}
+	return expiryMillisMax
+}
 
 // delayedKind is the type that a delayed exchange has otherwise.
 func delayedKind(arguments content.Table) (route.Kind, *refusal) {
@@ -39,17 +48,38 @@ func delayedKind(arguments content.Table) (route.Kind, *refusal) {
 type wait struct {
 	exchanges []*exchange
 	millis    int64
+	fault     string // what is wrong with x-delay, if the message has met a delayed exchange
 }
 
-// delayOf is the time that a message wants to wait; 0 is none.
-func delayOf(headers content.Table) int64 {
+// delayOf returns how long a message asks to wait, without any fraction of a millisecond; 0 is no
+// delay. A fault is the reason to reject a publish. A dead letter cannot be rejected, so it waits
+// for millis anyway.
+func delayOf(headers content.Table, level uint32) (millis int64, fault string) {
 	v, _ := headers.Get(headerDelay)
+	if level < feature.Level4 {
+		return integerDelay(v, delayMillisMax(level)), ""
+	}
+	if v == nil || v == "" { // how clients send a variable that is not set
+		return 0, ""
+	}
+	millis, ok := content.Truncate(v)
+	switch longest := delayMillisMax(level); {
+	case !ok:
+		return 0, fmt.Sprintf("invalid header '%s': its value (of type %s) is not a number of milliseconds", headerDelay, content.TypeName(v))
+	case millis > longest:
+		return longest, fmt.Sprintf("invalid header '%s': the longest delay is %d ms (ten years)", headerDelay, longest)
+	}
+	return max(millis, 0), ""
+}
+
+// integerDelay reads x-delay below level 4, where anything but an integer in range means no delay.
+func integerDelay(v any, longestMillis int64) int64 {
 	millis, ok := content.Integer(v)
 	if text, isText := v.(string); isText {
 		n, err := strconv.ParseInt(text, 10, 64)
 		millis, ok = n, err == nil
 	}
-	if !ok || millis < 0 || millis > delayMillisMax {
+	if !ok || millis < 0 || millis > longestMillis {
 		return 0
 	}
 	return millis
@@ -77,7 +107,7 @@ func (s *State) nextDelay(spanMillis int64) store.Delay {
 // and consumers can tell that it was.
 func (s *State) routeDelayed(x *exchange, info *store.Info) {
 	m := s.content(*info)
-	m.Properties = withoutDelay(m.Properties)
+	m.Properties = withoutDelay(m.Properties, s.level)
 	found, _ := content.Scan(m.Properties) // validated when it was published
 	var keys []string
 	if found.Copies {
@@ -89,14 +119,15 @@ func (s *State) routeDelayed(x *exchange, info *store.Info) {
 	}
 }
 
-func withoutDelay(properties []byte) []byte {
+func withoutDelay(properties []byte, level uint32) []byte {
 	p, err := content.DecodeProperties(properties)
 	if err != nil {
 		return properties // it has no headers to routing then
 	}
-	var negated any = -delayOf(p.Headers)
-	if n := -delayOf(p.Headers); n >= math.MinInt32 {
-		negated = int32(n)
+	millis, _ := delayOf(p.Headers, level)
+	var negated any = -millis
+	if -millis >= math.MinInt32 {
+		negated = int32(-millis)
 	}
 	p.Headers = p.Headers.With(headerDelay, negated)
 	return p.Append(nil)

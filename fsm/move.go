@@ -151,7 +151,7 @@ func (s *State) put(v *vhost, m *moving) {
 		m.to, terms.ttlMillis = s.ownQueue(v, DeletedQueue), undoMillis
 	}
 	if x := m.to.newest().exchange; x != nil {
-		s.delay(wait{exchanges: []*exchange{x}, millis: min(max(m.dueMillis, s.nowMillis)-s.nowMillis, delayMillisMax)}, m.content, terms)
+		s.delay(wait{exchanges: []*exchange{x}, millis: min(max(m.dueMillis, s.nowMillis)-s.nowMillis, delayMillisMax(s.level))}, m.content, terms)
 		return
 	}
 	s.enqueue([]*queue{m.to}, m.content, terms)

@@ -145,7 +145,9 @@ func (s *State) judgePublish(ch *channel, c *scannedPublish, d *publishing, o *o
 	if r := ch.session.mayRoute(d.exchange, c.RoutingKey, d.copies.keys); r != nil {
 		return r
 	}
-	s.routePublish(v, &c.Publish, d)
+	if s.routePublish(v, &c.Publish, d); d.wait.fault != "" {
+		return refuse(PreconditionFailed, "%s", d.wait.fault)
+	}
 	if found.Deduplication { // from here on: and somebody deduplicates
 		if d.id, d.deduplicated, r = idFor(d.exchange, d.queues, found); r != nil {
 			return r
@@ -360,7 +362,7 @@ func (s *State) traverse(v *vhost, x *exchange, properties []byte) (queues []*qu
 		x := r.exchanges[i]
 		byKeyAlone = byKeyAlone && x.kind != route.Headers && x.delayed == nil
 		if x.delayed != nil {
-			if w.millis = delayOf(r.headers()); w.millis > 0 {
+			if w.millis, w.fault = delayOf(r.headers(), s.level); w.millis > 0 {
 				r.delayed = append(r.delayed, x)
 				continue
 			}

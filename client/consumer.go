@@ -68,7 +68,7 @@ func (c ConsumerConfig) resolve() (ConsumerConfig, error) {
 }
 
 // hold is how long a message may be in this client's hands: it waits until handlers are done with those before it, is handled, and may wait once more where it has failed. The broker is told:
-// by default it takes everything back from a consumer that has had a message for 30 min, though its handler may have begun a minute ago.
+// by default a quorum queue takes everything back from a consumer that has had a message for 30 min, though its handler may have begun a minute ago.
 func (c *ConsumerConfig) hold() time.Duration {
 	turns := time.Duration((c.Prefetch + c.Concurrency - 1) / c.Concurrency)
 	if c.Timeout > holdMost/turns || c.Retry.Max > holdMost {

@@ -164,7 +164,7 @@ func (s *State) ownQueue(v *vhost, name string) *queue {
 	if q := v.queues[name]; q != nil {
 		return q
 	}
-	q := &queue{vhost: v, name: name, durable: true, args: defaultQueueArguments()}
+	q := &queue{vhost: v, name: name, durable: true, args: defaultQueueArguments(s.level)}
 	q.args.priorityMax, q.args.maxLength = 0, int64(s.limits.deadQueueMessages)
 	q.arguments = content.Table{
 		{Name: argMaxPriority, Value: int32(q.args.priorityMax)},

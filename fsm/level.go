@@ -35,8 +35,9 @@ func (s *State) raiseLevel(level uint32) {
 		return
 	}
 	before := s.level
-	if s.level = level; before < feature.Level3 && level >= feature.Level3 {
-		s.reconfigureAll(s.gather().queues) // policies mean something else
+	if s.level = level; before < feature.Level4 && level >= feature.Level3 {
+		// Level 3 changes how policies merge, and level 4 the defaults of classic queues.
+		s.reconfigureAll(s.gather().queues)
 	}
 	s.addTraceExchanges()
 }

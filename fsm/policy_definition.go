@@ -162,7 +162,7 @@ func merged(strong, weak content.Table, prefix string, level uint32) content.Tab
 
 // effective is what a queue's arguments mean together with its policies. What it was declared with stays what declarations are compared with.
 func (q *queue) effective(level uint32) queueArguments {
-	a, _ := parseQueueArguments(merged(tableOf(q.arguments), q.definition(level), "x-", level), q.name)
+	a, _ := parseQueueArguments(merged(tableOf(q.arguments), q.definition(level), "x-", level), q.name, level)
 	return a
 }
 

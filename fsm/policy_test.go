@@ -51,7 +51,7 @@ func TestEffectiveArguments(t *testing.T) {
 				q.policies[f] = &policy{definition: definition}
 			}
 		}
-		want, _ := parseQueueArguments(parseTable(c.want), "q")
+		want, _ := parseQueueArguments(parseTable(c.want), "q", feature.LevelMax)
 		if got := q.effective(feature.LevelMax); got != want {
 			t.Errorf("%+v gives\n%+v, wanted\n%+v", c, got, want)
 		}

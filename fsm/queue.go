@@ -285,7 +285,7 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 	if limit := ses.vhost.queuesMax; reached(limit, len(ses.vhost.queues)) {
 		return nil, args, refuse(PreconditionFailed, "cannot declare queue '%s': queue limit in vhost '%s' (%d) is reached", c.Name, ses.vhost.name, limit)
 	}
-	if args, r = parseQueueArguments(tableOf(c.Arguments), label); r == nil && args.quorum {
+	if args, r = parseQueueArguments(tableOf(c.Arguments), label, s.level); r == nil && args.quorum {
 		r = checkQuorum(c, label)
 	}
 	if r == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // queueArguments is what a queue's arguments mean.
@@ -58,7 +59,8 @@ const (
 
 var delayedRetryNames = [...]string{retryAtOnce: "disabled", retryAll: "all", retryFailed: "failed", retryReturned: "returned"}
 
-// Types of queues: both are the one replicated queue; what a delivery limit is by default tells them apart.
+// Both queue types are the same replicated queue. They differ in the default delivery limit and in
+// how they treat consumer timeouts.
 const (
 	queueTypeClassic = "classic"
 	queueTypeQuorum  = "quorum"
@@ -108,11 +110,14 @@ var comparedQueueArguments = [...]string{
 	argQueueMode, argQueueVersion,
 }
 
-func defaultQueueArguments() queueArguments {
-	return queueArguments{
-		priorityMax: -1, deliveryLimit: -1, consumerTimeout: consumerTimeoutMillisDefault,
-		messageTTL: -1, expires: -1, maxLength: -1, maxLengthBytes: -1,
+// defaultQueueArguments describes a classic queue without arguments. From level 4 on it has no
+// consumer timeout, as in RabbitMQ 4.3.
+func defaultQueueArguments(level uint32) queueArguments {
+	a := queueArguments{priorityMax: -1, deliveryLimit: -1, messageTTL: -1, expires: -1, maxLength: -1, maxLengthBytes: -1}
+	if level < feature.Level4 {
+		a.consumerTimeout = consumerTimeoutMillisDefault
 	}
+	return a
 }
 
 // clamp is the priority that a message has in this queue.
@@ -124,13 +129,13 @@ func (a *queueArguments) clamp(priority uint8) uint8 {
 }
 
 // parseQueueArguments goes on after the first refusal.
-func parseQueueArguments(t content.Table, label string) (queueArguments, *refusal) {
-	a := defaultQueueArguments()
+func parseQueueArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
+	a := defaultQueueArguments(level)
 	p := argumentParser{table: t, label: label}
 	switch kind, given := p.text(argQueueType); {
 	case !given, kind == queueTypeClassic:
 	case kind == queueTypeQuorum:
-		a.deliveryLimit, a.quorum = deliveryLimitQuorum, true
+		a.deliveryLimit, a.consumerTimeout, a.quorum = deliveryLimitQuorum, consumerTimeoutMillisDefault, true
 	default:
 		p.fail(argQueueType, fmt.Sprintf("\"unsupported queue type '%s'\"", kind))
 	}

@@ -458,7 +458,7 @@ func (r *restorer) queue() {
 	if r.err != nil {
 		return
 	}
-	args, refused := parseQueueArguments(tableOf(q.arguments), q.name)
+	args, refused := parseQueueArguments(tableOf(q.arguments), q.name, r.s.level)
 	if q.owner = r.sessions[owner]; refused != nil || len(q.parts) == 0 || owner != 0 && q.owner == nil {
 		r.fail(errSnapshotReference)
 		return

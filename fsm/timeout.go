@@ -6,10 +6,11 @@ import (
 	"math"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// A consumer that holds a message for longer than its time-out loses all it has, and is cancelled. The deadline of its channel says when to look. A look reads the deliveries
+// A consumer that holds a message for longer than its time-out loses all it has, and is cancelled or loses its channel. The deadline of its channel says when to look. A look reads the deliveries
 // in order of their tags, which is that of their times, and ends where nothing later can matter. Only if something is overdue is everything that the channel holds sorted by who
 // holds it (holders): once in an entry, however many consumers of the channel it then takes their messages from.
 
@@ -188,12 +189,12 @@ func (s *State) forgetHolders() {
 	s.timingOut = s.timingOut[:0]
 }
 
-// timeOut takes everything from a consumer that held a message too long. Where the client cannot be told that its consumer is cancelled, or there is none
-// to cancel, the channel fails, as in RabbitMQ.
+// timeOut takes everything from a consumer that held a message too long. It cancels the consumer
+// if the client can be expected to handle that, and closes the channel otherwise.
 func (s *State) timeOut(ch *channel, overdue *holder, spanMillis int64) {
 	c := ch.consumer(overdue.consumer)
 	failed := ch.holders.held[overdue.first].tag
-	if c == nil || !ch.session.cancelNotify {
+	if c == nil || !s.cancelsOnTimeout(c) {
 		s.evictOne(ch, failed)
 		s.failChannel(ch, 0, refuse(PreconditionFailed, "delivery acknowledgement on channel %d timed out. Timeout value used: %d ms. "+
 			"This timeout value can be configured, see consumers doc guide to learn more", ch.number, spanMillis))
@@ -208,6 +209,14 @@ func (s *State) timeOut(ch *channel, overdue *holder, spanMillis int64) {
 		s.remainders = append(s.remainders, &remainder{channel: ch, channelSerial: ch.serial, evicted: c.serial})
 	}
 	s.deleteIfUnused(q)
+}
+
+// cancelsOnTimeout reports whether a timeout ends a consumer with basic.cancel, as RabbitMQ 4.3
+// does on quorum queues. No RabbitMQ does that on a classic queue, so frameworks do not take the
+// cancel to mean that their deliveries are gone. NestJS 11 ignores it and never consumes again.
+// Dramatiq consumes again but keeps the delayed jobs that it held, and then runs each copy.
+func (s *State) cancelsOnTimeout(c *consumer) bool {
+	return c.channel.session.cancelNotify && (c.queue.args.quorum || s.level < feature.Level4)
 }
 
 // tagsOf lists what a holder has, the first n at most.

@@ -122,3 +122,40 @@ func TestReleaseConsumer(t *testing.T) {
 		d.check()
 	}
 }
+
+// Level 4 takes the default timeout away from existing classic queues and from the deliveries
+// that are already running. Configured timeouts keep their deadline and then close the channel.
+func TestTimeoutsWhenLevel4Begins(t *testing.T) {
+	hour := timeoutArgument(3_600_000)
+	for _, c := range []struct {
+		name              string
+		queue, consumer   content.Table
+		cancelled, closed int
+	}{
+		{name: "classic"},
+		{name: "queue argument", queue: hour, closed: 1},
+		{name: "consumer argument", consumer: hour, closed: 1},
+		{name: "quorum", queue: content.Table{{Name: argQueueType, Value: queueTypeQuorum}}, cancelled: 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			d := newDriver(t)
+			d.items(command.AppendFeatureLevel(nil, feature.Level3))
+			d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "q", Durable: true, Arguments: c.queue.Append(nil)})
+			d.apply(publishTo("q", 0, "held"), consumeWith("q", "c", c.consumer))
+			if _, armed := d.state.NextDeadline(); !armed {
+				t.Fatal("no timeout is running at level 3")
+			}
+			d.items(command.AppendFeatureLevel(nil, feature.Level4))
+			d.check()
+			d.nowMillis += 3_600_000
+			d.tick()
+			if d.count(ConsumerCancelled) != c.cancelled || d.count(ChannelFailed) != c.closed {
+				t.Errorf("after an hour: %+v", d.effects)
+			}
+			if _, armed := d.state.NextDeadline(); armed {
+				t.Error("a deadline is left")
+			}
+			d.check()
+		})
+	}
+}

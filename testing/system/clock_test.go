@@ -109,13 +109,13 @@ func timesOut(t *testing.T, n *harness.Node, when string) {
 	ch := channel(t, n)
 	check(t, ch.Confirm(false))
 	queue := must(ch.QueueDeclare("", false, false, false, false, amqp.Table{"x-consumer-timeout": int32(2000)}))(t).Name
-	cancelled := ch.NotifyCancel(make(chan string, 1))
+	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 	deliveries := must(ch.Consume(queue, "late", false, false, false, false, nil))(t)
 	confirmed(t, ch, queue, amqp.Publishing{MessageId: "brief"})
 	next(t, deliveries)
 	began := time.Now()
 	select {
-	case <-cancelled:
+	case <-closed:
 	case <-time.After(10 * time.Second):
 	}
 	// A virtual second is within 1 % of a real one, and the delivery took its moment to come here.

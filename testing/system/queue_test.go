@@ -101,12 +101,12 @@ func TestStaleAck(t *testing.T) {
 	}
 }
 
-// TestConsumerTimeout lets a consumer keep a message too long: it goes to another consumer, and the late ack does nothing.
+// TestConsumerTimeout lets a consumer of a quorum queue keep a message too long: it goes to another consumer, and the late ack does nothing.
 func TestConsumerTimeout(t *testing.T) {
 	c := harness.Start(t, 3)
 	slow := channel(t, c.Nodes[1])
 	check(t, slow.Confirm(false))
-	must(slow.QueueDeclare("slow", true, false, false, false, amqp.Table{"x-consumer-timeout": int32(1000)}))(t)
+	must(slow.QueueDeclare("slow", true, false, false, false, amqp.Table{"x-queue-type": "quorum", "x-consumer-timeout": int32(1000)}))(t)
 	confirmed(t, slow, "slow", amqp.Publishing{MessageId: "1"})
 	cancelled := slow.NotifyCancel(make(chan string, 1))
 	late := next(t, must(slow.Consume("slow", "sleeper", false, false, false, false, nil))(t))

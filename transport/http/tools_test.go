@@ -131,7 +131,7 @@ func TestWhatWasAlwaysNought(t *testing.T) {
 	})
 	s.walk(t, []step{
 		{"GET", "queues/%2F/q", "", 200, `"consumer_utilisation":1.0,"consumer_capacity":1.0`},
-		{"GET", "consumers", "", 200, `"consumer_timeout":1800000`},
+		{"GET", "consumers", "", 200, `"consumer_timeout":0`},
 		{"GET", "overview", "", 200, `"get_empty":0`},
 	})
 	s.walk(t, []step{

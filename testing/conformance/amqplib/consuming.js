@@ -222,9 +222,9 @@ test('the delivery limit: to the dead-letter exchange, with x-delivery-count on 
   assert.strictEqual(m.properties.headers['x-death'][0].reason, 'delivery_limit');
 });
 
-test('consumer time-out: the consumer is cancelled, the message comes again, a late ack is no error', async (s) => {
+test('consumer time-out: the consumer of a quorum queue is cancelled, the message comes again, a late ack is no error', async (s) => {
   const ch = await s.channel(), q = s.name(), got = [];
-  await ch.assertQueue(q, {arguments: {'x-consumer-timeout': 500}});
+  await ch.assertQueue(q, {durable: true, arguments: {'x-queue-type': 'quorum', 'x-consumer-timeout': 500}});
   ch.sendToQueue(q, Buffer.from('slow'));
   await ch.consume(q, (m) => got.push(m));
   await eventually(() => got.length === 2, 'the message and the cancel');

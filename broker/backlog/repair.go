@@ -32,17 +32,18 @@ func (f *Files) Repair(ctx context.Context, file datafile.File, r Replica) (fetc
 	}
 	defer open.Close()
 	for _, m := range strandedIn(open, file, r) {
-		content := readBlock(open, m.Block)
-		if content == nil {
-			if content = r.Fetch(ctx, m); content != nil {
-				fetched++
-			}
+		rewrite := func(data []byte) (ok bool) {
+			ok = true // Nothing is left to repair if another state has taken this one's place.
+			r.With(func(c fsm.Contents) { ok = c.Rewrite(m, data) })
+			return ok
 		}
-		r.With(func(c fsm.Contents) {
-			if !c.Rewrite(m, content) {
-				left = append(left, m)
-			}
-		})
+		switch {
+		case rewrite(readBlock(open, m.Block)):
+		case rewrite(r.Fetch(ctx, m)):
+			fetched++
+		default:
+			left = append(left, m)
+		}
 	}
 	if len(left) == 0 {
 		f.spoil(file)
@@ -54,7 +55,7 @@ func strandedIn(open *os.File, file datafile.File, r Replica) (stranded []store.
 	var blocks, damaged []store.Block
 	r.With(func(c fsm.Contents) { blocks = c.BlocksIn(file.Number) })
 	for _, b := range blocks {
-		if readBlock(open, b) == nil {
+		if data := readBlock(open, b); data == nil || !b.Matches(data) {
 			damaged = append(damaged, b)
 		}
 	}
@@ -64,10 +65,10 @@ func strandedIn(open *os.File, file datafile.File, r Replica) (stranded []store.
 	return stranded
 }
 
-// readBlock returns nil for one that is damaged.
+// readBlock returns nil if the block cannot be read.
 func readBlock(file *os.File, b store.Block) []byte {
 	data := make([]byte, b.Bytes)
-	if _, err := file.ReadAt(data, int64(b.Offset)); err != nil || !b.Matches(data) {
+	if _, err := file.ReadAt(data, int64(b.Offset)); err != nil {
 		return nil
 	}
 	return data

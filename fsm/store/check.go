@@ -273,6 +273,8 @@ func (c *checker) entries() {
 
 func (c *checker) messages() {
 	s := c.s
+	c.bases()
+	s.departed.each(func(d *departure) { c.refs[d.message]++ })
 	for p := range s.messages.meta {
 		for _, slot := range s.messages.meta[p].appendSlots(nil, uint32(p)) {
 			r := s.messages.at(slot)
@@ -284,6 +286,29 @@ func (c *checker) messages() {
 				c.fault("message %d has %d references, and counts %d", slot, want, r.refs)
 			}
 		}
+	}
+}
+
+// bases checks the messages that share a body, and counts their references to their bases.
+func (c *checker) bases() {
+	s, sharing := c.s, 0
+	for p := range s.messages.meta {
+		for _, slot := range s.messages.meta[p].appendSlots(nil, uint32(p)) {
+			r := s.messages.at(slot)
+			if r.base == 0 {
+				continue
+			}
+			sharing++
+			c.refs[r.base]++
+			if base := uint32(r.base); !s.messages.has(base) || s.messages.at(base).base != 0 {
+				c.fault("message %d shares the body of message %d, which has none", slot, base)
+			} else if _, head, body := s.content(Message(slot)); !r.matches(head, body) || len(body) != int(r.bodyBytes) {
+				c.fault("message %d does not match the body that it shares", slot)
+			}
+		}
+	}
+	if sharing != s.sharing {
+		c.fault("%d messages share a body, %d are counted", sharing, s.sharing)
 	}
 }
 
@@ -332,7 +357,7 @@ func (c *checker) content(slot uint32, r *messageRecord) {
 	if binary.LittleEndian.Uint32(header) != slot || binary.LittleEndian.Uint32(header[4:]) != size {
 		c.fault("message %d has another's header in chunk %d", slot, r.chunk)
 	}
-	if crc32c.Sum(c.s.contents.content(r.chunk, r.offset, size)) != r.crc {
+	if crc32c.Sum(c.s.contents.content(r.chunk, r.offset, size)) != r.storedCRC() {
 		c.fault("message %d does not match its checksum", slot)
 	}
 }

@@ -50,8 +50,8 @@ func (s *Store) evacuate(number uint32, budgetBytes int) int {
 			budgetBytes -= int(need)
 			last := k.contents == 1
 			k.scanned += need
-			_, content := s.content(m)
-			s.move(m, content)
+			_, stored := s.stored(m)
+			s.move(m, stored)
 			if last {
 				return budgetBytes
 			}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"github.com/triagemq/triagemq/fsm/crc32c"
 )
 
 // The stream within the sections (section.go), version 1. Numbers are unsigned varints in their shortest form unless noted; those of fixed size are
@@ -148,22 +146,24 @@ func (r *entryRecord) flags() (flags byte) {
 	return flags
 }
 
-// appendTo appends the lengths and the checksum.
-func (r *messageRecord) appendTo(b []byte) []byte {
+// appendTo appends the lengths and the checksum. body is the body's length, or what stands for it
+// in a file (baseMark).
+func (r *messageRecord) appendTo(b []byte, body uint64) []byte {
 	b = append(b, r.exchangeBytes, r.keyBytes)
 	b = binary.AppendUvarint(b, uint64(r.propertiesBytes))
-	b = binary.AppendUvarint(b, uint64(r.bodyBytes))
+	b = binary.AppendUvarint(b, body)
 	return binary.BigEndian.AppendUint32(b, r.crc)
 }
 
 func (e *encoder) content(b []byte, m *messageRecord) {
-	e.scratch = m.appendTo(b)
+	e.scratch = m.appendTo(b, uint64(m.bodyBytes))
 	e.out.write(e.scratch)
-	content := e.f.content(m)
-	if crc32c.Sum(content) != m.crc && e.out.err == nil {
-		e.out.err = fmt.Errorf("store: a content of %d bytes in memory does not match its checksum", len(content))
+	head, body := e.f.content(m)
+	if !m.matches(head, body) && e.out.err == nil {
+		e.out.err = fmt.Errorf("store: a content of %d bytes in memory does not match its checksum", len(head)+len(body))
 	}
-	e.out.write(content)
+	e.out.write(head)
+	e.out.write(body)
 }
 
 func (e *encoder) end() {

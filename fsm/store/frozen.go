@@ -12,6 +12,7 @@ type Frozen struct {
 	entriesLive  int
 	messageSlots int
 	digest       Digest
+	sharing      bool // some messages share the body of another
 	saved        bool // Save has come to its end
 	thawed       bool
 }
@@ -32,6 +33,7 @@ func (s *Store) Freeze() *Frozen {
 		entriesLive:  s.entries.live,
 		messageSlots: len(s.messages.pages) * pageRecords,
 		digest:       s.digest,
+		sharing:      s.sharing > 0,
 	}
 	s.frozen = f
 	return f
@@ -54,8 +56,12 @@ func (s *Store) Thaw(f *Frozen) {
 	}
 }
 
-// content returns a message's parts in one slice.
-func (f *Frozen) content(r *messageRecord) []byte {
-	from := r.offset + contentHeaderBytes
-	return f.chunks[r.chunk].data[from : from+r.sizeBytes()]
+// content returns a message's head and body.
+func (f *Frozen) content(r *messageRecord) (head, body []byte) {
+	b := f.chunks[r.chunk].data[r.offset+contentHeaderBytes:]
+	if head = b[:r.headBytes()]; r.base != 0 {
+		_, body = f.content(f.messages.at(uint32(r.base)))
+		return head, body
+	}
+	return head, b[len(head):r.sizeBytes()]
 }

@@ -10,12 +10,14 @@ type loader struct {
 	*decoder
 	files   Files
 	byQueue [][]Entry // by the slot of the queue
+	sharing []Message // those that have a base
 }
 
 func (l *loader) run() error {
 	s := l.s
 	l.chunks()
 	loadPages(l, &s.messages, l.messages)
+	l.linkBases()
 	loadPages(l, &s.entries, l.entries)
 	for slot, entries := range l.byQueue {
 		l.order(s.queueSlots[slot], entries)
@@ -103,7 +105,7 @@ func (l *loader) messages(in *sectionReader, slots []uint32) {
 	var chunks, offsets delta
 	for _, slot := range slots {
 		number, offset := chunks.read(in), offsets.read(in)
-		r := readMessage(in)
+		r := l.readMessage(in)
 		need := uint64(r.sizeBytes()) + contentHeaderBytes
 		if number >= uint64(len(c.chunks)) || !c.chunks[number].fits(offset, need) {
 			in.fail(damaged("chunk %d has no %d bytes at %d", number, need, offset))
@@ -113,6 +115,9 @@ func (l *loader) messages(in *sectionReader, slots []uint32) {
 		}
 		r.chunk, r.offset = uint32(number), uint32(offset)
 		*l.s.messages.mut(slot) = r
+		if r.base != 0 {
+			l.sharing = append(l.sharing, Message(slot))
+		}
 		c.chunks[number].live += uint32(need)
 		c.chunks[number].contents++
 		c.contentBytes += int64(r.sizeBytes())
@@ -161,16 +166,15 @@ func (l *loader) order(q *Queue, entries []Entry) {
 	}
 }
 
-// dropUnused frees messages that were put and in no queue when they were saved, and finds the sparse chunks.
+// dropUnused frees messages that were in no queue when they were saved, and finds the sparse chunks.
 func (l *loader) dropUnused() {
 	s := l.s
 	var slots []uint32
 	for p := range s.messages.meta {
 		slots = s.messages.meta[p].appendSlots(slots[:0], uint32(p))
 		for _, slot := range slots {
-			if r := s.messages.at(slot); r.refs == 0 {
-				s.contents.release(r.chunk, r.sizeBytes())
-				s.messages.free(slot)
+			if s.messages.has(slot) && s.messages.at(slot).refs == 0 { // A base goes with its last sharer.
+				s.free(Message(slot), s.messages.at(slot))
 			}
 		}
 	}

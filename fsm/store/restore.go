@@ -16,7 +16,7 @@ func Restore(c Chunks, r io.Reader) (*Store, error) { return Load(c, nil, r) }
 func Load(c Chunks, files Files, r io.Reader) (*Store, error) {
 	d := decoder{in: newSectionReader(r), s: New(c)}
 	var err error
-	if d.header() == streamVersionSaved {
+	if d.version = d.header(); d.version >= streamVersionSaved {
 		err = (&loader{decoder: &d, files: files}).run()
 	} else {
 		err = d.run()
@@ -31,6 +31,7 @@ func Load(c Chunks, files Files, r io.Reader) (*Store, error) {
 type decoder struct {
 	in       *sectionReader
 	s        *Store
+	version  byte
 	contents []Message // by number
 	buffer   []byte
 }
@@ -52,8 +53,8 @@ func (d *decoder) header() (version byte) {
 	if string(d.buffer) != streamMagic {
 		d.in.fail(damaged("it is not a store's snapshot"))
 	}
-	if version = d.in.byte(); version != streamVersion && version != streamVersionSaved {
-		d.in.fail(damaged("it has version %d, this program knows up to %d", version, streamVersionSaved))
+	if version = d.in.byte(); version < streamVersion || version > streamVersionSharing {
+		d.in.fail(damaged("it has version %d, this program knows up to %d", version, streamVersionSharing))
 	}
 	return version
 }
@@ -189,17 +190,22 @@ func (d *decoder) message(flags byte) (Message, bool) {
 }
 
 // readMessage reads what messageRecord.appendTo wrote.
-func readMessage(in *sectionReader) messageRecord {
-	r := messageRecord{exchangeBytes: in.byte(), keyBytes: in.byte(), propertiesBytes: in.uvarint32(), bodyBytes: in.uvarint32(), crc: in.uint32()}
-	if uint64(r.propertiesBytes)+uint64(r.bodyBytes) > contentBytesMax-510 {
-		in.fail(damaged("a content of %d and %d bytes", r.propertiesBytes, r.bodyBytes))
+func (d *decoder) readMessage(in *sectionReader) messageRecord {
+	r := messageRecord{exchangeBytes: in.byte(), keyBytes: in.byte(), propertiesBytes: in.uvarint32()}
+	body := in.uvarint()
+	if d.version >= streamVersionSharing && body > baseMark && body < 2*baseMark {
+		r.base, body = Message(body-baseMark), 0
+	}
+	r.bodyBytes, r.crc = uint32(body), in.uint32()
+	if body >= baseMark || uint64(r.propertiesBytes)+body > contentBytesMax-510-headSumBytes {
+		in.fail(damaged("a content of %d and %d bytes", r.propertiesBytes, body))
 	}
 	return r
 }
 
 func (d *decoder) content() (Message, bool) {
 	in := d.in
-	r := readMessage(in)
+	r := d.readMessage(in)
 	if in.err != nil {
 		return 0, false
 	}

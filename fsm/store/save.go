@@ -21,7 +21,16 @@ import (
 //	entry    = Δ serial of the queue | Δ slot of the message | Δ index | from ordinal to hold or delay as in version 1
 //
 // Δ is the difference from the record before in the page, a zigzag varint.
-const streamVersionSaved = 2
+//
+// Version 3 is written instead while messages share bodies (share.go). Its only difference is that
+// the record of such a message has baseMark plus the slot of its base in place of the body length.
+// Blocks that were written for version 2 therefore stay valid.
+const (
+	streamVersionSaved   = 2
+	streamVersionSharing = 3
+
+	baseMark = 1 << 32
+)
 
 // recordBytesSaved is about what a record takes in a file.
 const recordBytesSaved = 12
@@ -78,7 +87,11 @@ func (f *Frozen) Save(w io.Writer, files FileWriter) (int64, error) {
 		panic("store: Save of a view that was thawed")
 	}
 	s := saver{files: files, out: newSectionWriter(w)}
-	s.out.write(append([]byte(streamMagic), streamVersionSaved))
+	version := byte(streamVersionSaved)
+	if f.sharing {
+		version = streamVersionSharing
+	}
+	s.out.write(append([]byte(streamMagic), version))
 	s.chunks(f.chunks)
 	s.pages(f.messages.used, f.messages.saved, f.appendMessages)
 	s.pages(f.entries.used, f.entries.saved, f.appendEntries)
@@ -150,7 +163,11 @@ func (f *Frozen) appendMessages(b []byte, slots []uint32) []byte {
 		r := f.messages.at(slot)
 		b = chunk.append(b, uint64(r.chunk))
 		b = offset.append(b, uint64(r.offset))
-		b = r.appendTo(b)
+		if r.base != 0 {
+			b = r.appendTo(b, baseMark+uint64(r.base))
+		} else {
+			b = r.appendTo(b, uint64(r.bodyBytes))
+		}
 	}
 	return b
 }

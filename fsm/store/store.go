@@ -8,7 +8,7 @@
 // Invariants, which Check verifies:
 //   - an entry is in exactly one place: ready in its queue, held, or delayed;
 //   - an entry that waits for a time (ready and to expire, or delayed) has a node in the timers, and the first node is of such an entry;
-//   - a message has as many references as entries, plus one between Put and Release;
+//   - a message has a reference for each entry, departure and message that shares its body, plus one between Put and Release;
 //   - Digest is the sum over the entries' parts, whatever the history;
 //   - slots are never part of observable state: after Restore they differ between replicas.
 //
@@ -26,7 +26,9 @@ type Store struct {
 	holds    slab[holdRecord]
 	delays   slab[Delay]
 	contents contents
-	timers   timers // derived
+	timers   timers   // derived
+	sharing  int      // messages that share the body of another (not observable)
+	departed departed // (not observable)
 
 	queues       map[uint64]*Queue // by serial; never ranged over
 	queueSlots   []*Queue          // by slot, nil where vacant

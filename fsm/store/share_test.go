@@ -1,0 +1,186 @@
+package store
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// forward replaces an entry of queue 1 by one with the same body and a new routing key, as a move
+// does. It shares the body or copies it.
+func forward(s *Store, e Entry, index uint64, share bool) Entry {
+	from := s.Info(e).Message
+	c := s.Content(from)
+	c.RoutingKey = fmt.Append(nil, "key ", index)
+	if !share {
+		from = 0
+	}
+	m := s.Share(from, c)
+	next := s.Queue(1).Push(m, ID{Index: index}, Placement{})
+	s.Release(m)
+	s.Queue(1).RemoveKeepingContent(e)
+	return next
+}
+
+func TestSharingIsNotObservable(t *testing.T) {
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareSharing(t, rand.New(rand.NewPCG(seed, 0))) })
+	}
+}
+
+// compareSharing does the same to a store that copies and to one that shares, saves and compacts.
+func compareSharing(t *testing.T, random *rand.Rand) {
+	chunks := newStrictChunks(t)
+	copying, sharing := New(HeapChunks{}), New(chunks)
+	var disk memoryFiles
+	var ids []ID
+	find := func(s *Store, id ID) Entry { return s.Queue(1).Find([]Sought{{ID: id}})[0] }
+	for index := uint64(1); index <= 400; index++ {
+		roll, i := random.IntN(20), random.IntN(max(len(ids), 1))
+		switch {
+		case roll < 5 || len(ids) == 0:
+			c := Content{Properties: make([]byte, random.IntN(900)), Body: bytes.Repeat([]byte{byte(index)}, random.IntN(1<<random.IntN(18)))}
+			for _, s := range []*Store{copying, sharing} {
+				m := s.Put(c)
+				s.Queue(1).Push(m, ID{Index: index}, Placement{})
+				s.Release(m)
+			}
+			ids = append(ids, ID{Index: index})
+		case roll < 13:
+			forward(copying, find(copying, ids[i]), index, false)
+			forward(sharing, find(sharing, ids[i]), index, true)
+			ids[i] = ID{Index: index}
+		case roll < 16:
+			copying.Queue(1).Remove(find(copying, ids[i]))
+			sharing.Queue(1).Remove(find(sharing, ids[i]))
+			ids = slices.Delete(ids, i, i+1)
+		case roll == 16:
+			disk.offload(t, sharing)
+		case roll == 17:
+			stream := disk.offload(t, sharing)
+			sharing.Discard()
+			var err error
+			if sharing, err = Load(chunks, disk.files, bytes.NewReader(stream)); err != nil {
+				t.Fatal(err)
+			}
+		case roll == 18:
+			sharing.ForgetDeparted()
+		default:
+			sharing.contents.deadMin = 0
+			sharing.Compact(1 << 20)
+		}
+		if err := sharing.Check(); err != nil || sharing.Digest() != copying.Digest() {
+			t.Fatalf("after step %d the digests are %x and %x; Check: %v", index, sharing.Digest(), copying.Digest(), err)
+		}
+	}
+	if !bytes.Equal(encode(sharing), encode(copying)) {
+		t.Error("the stores write different version 1 snapshots")
+	}
+	for _, id := range ids {
+		sharing.Queue(1).Remove(find(sharing, id))
+	}
+	sharing.ForgetDeparted()
+	sharing.ForgetDeparted()
+	if st := sharing.Stats(); st.Messages != 0 || st.ContentBytes != 0 {
+		t.Errorf("an empty store holds %+v", st)
+	}
+}
+
+func TestSharedBodiesStayInTheirFiles(t *testing.T) {
+	const count = 2000
+	s := New(HeapChunks{})
+	entries := pushNumbered(s, 1, count)
+	var disk memoryFiles
+	disk.offload(t, s)
+	for i, e := range entries {
+		forward(s, e, uint64(count+i), true)
+	}
+	disk.offload(t, s)
+	if written := len(disk.files[2]); written > len(disk.files[1])/4 {
+		t.Errorf("moving the messages wrote %d bytes, publishing them %d", written, len(disk.files[1]))
+	}
+}
+
+func TestDepartedContentsCanStillBeCopied(t *testing.T) {
+	s := New(HeapChunks{})
+	entries := pushNumbered(s, 1, 600)
+	var disk memoryFiles
+	disk.offload(t, s)
+	s.Queue(1).RemoveKeepingContent(entries[0])
+	for calls, want := range [][]byte{numbered(1).Body, numbered(1).Body, nil} {
+		if got := s.Copy(1, ID{Index: 1}, 0, 2000); !bytes.Equal(got, want) {
+			t.Errorf("after %d calls of ForgetDeparted, Copy returns %d bytes, want %d", calls, len(got), len(want))
+		}
+		s.ForgetDeparted()
+	}
+}
+
+func TestDamageToSharedMessagesIsRepaired(t *testing.T) {
+	body := bytes.Repeat([]byte("body"), 500)
+	for name, c := range map[string]struct {
+		damage     string // the first byte of this text is changed
+		needsCopy  bool
+		unreadable bool // the message is damaged before the repair
+	}{
+		"the body":     {"body", true, true},
+		"the new head": {"key 2", true, true},
+		"the old head": {"old key", false, false},
+		"a neighbour":  {"neighbour", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := New(HeapChunks{})
+			m := s.Put(Content{RoutingKey: []byte("old key"), Body: body})
+			e := s.Queue(1).Push(m, ID{Index: 1}, Placement{})
+			s.Release(m)
+			s.Release(s.Put(Content{Body: []byte("neighbour")}))
+			e = forward(s, e, 2, true)
+			whole := s.Copy(1, ID{Index: 2}, 0, 1<<20)
+			pushNumbered(s, 3, 600) // This closes the chunk.
+			var disk memoryFiles
+			disk.offload(t, s)
+			disk.files[1][bytes.Index(disk.files[1], []byte(c.damage))] ^= 1
+			if sound := s.IsSound(s.Info(e).Message); sound == c.unreadable {
+				t.Errorf("IsSound is %t", sound)
+			}
+			copied := false
+			for _, m := range s.Quarantine(s.BlocksIn(1)) {
+				if !s.Rewrite(m, disk.files.at(m.Block)) {
+					if copied = true; !s.Rewrite(m, whole) {
+						t.Fatal("the right content was not taken")
+					}
+				}
+			}
+			if err := s.Check(); err != nil || copied != c.needsCopy || len(s.BlocksIn(1)) > 0 {
+				t.Errorf("Check: %v; a copy was needed: %t; %d chunks are left in the file", err, copied, len(s.BlocksIn(1)))
+			}
+			if got := s.Content(s.Info(e).Message); !bytes.Equal(got.Body, body) || string(got.RoutingKey) != "key 2" {
+				t.Errorf("the repaired message has the key %q and %d bytes", got.RoutingKey, len(got.Body))
+			}
+		})
+	}
+}
+
+// TestSharingBytes pins stream version 3.
+func TestSharingBytes(t *testing.T) {
+	s := New(HeapChunks{})
+	m := s.Put(Content{Body: make([]byte, sharedBodyBytesMin)})
+	e := s.Queue(1).Push(m, ID{Index: 1}, Placement{})
+	s.Release(m)
+	forward(s, e, 2, true)
+	var disk memoryFiles
+	stream := disk.offload(t, s)
+	unused := hex.EncodeToString(make([]byte, 15*8))
+	want := "02000000" + "09000000" + "6b65792032" + "36b2fb5b" + // the head and its checksum
+		"0000000000000007" + unused + "0000" + "0000008004" + "30fcedc0" + // messages: the base
+		"009008" + "000500" + "8180808010" + "880e112a" + // and the one that shares its body
+		"0000000000000005" + unused + "020404" + "0000000000" // entries
+	if got := hex.EncodeToString(disk.files[1][contentHeaderBytes+sharedBodyBytesMin:]); got != want {
+		t.Errorf("behind the base, the file is\n%s, want\n%s", got, want)
+	}
+	if !bytes.Contains(stream, []byte("TMQM\x03")) {
+		t.Errorf("the stream is %x, want version 3", stream)
+	}
+}

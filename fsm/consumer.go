@@ -53,9 +53,8 @@ func (s *State) offer(c *consumer) {
 		s.touch(c.queue)
 		s.wake(c.queue)
 	}
-	if s.store.HasSuspects() && !c.channel.session.holds() {
-		c.queue.tries = true
-		s.wake(c.queue)
+	if s.store.HasSuspects() && s.offerRequestsSearch(c.channel.session) {
+		s.requestSearch(c.queue)
 	}
 }
 

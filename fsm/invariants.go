@@ -238,15 +238,20 @@ func (k *checker) checkActive(q *queue) {
 	}
 }
 
-// checkSuspects verifies that suspects wait only where nobody could try them.
+// checkSuspects verifies that suspects wait only where nobody could try them. Level 3 guarantees
+// this only for sessions that hold nothing.
 func (k *checker) checkSuspects(q *queue) {
+	if q.search != noSearch && (q.search == replicatedSearch) != (k.s.level >= feature.Level4) {
+		k.failf("queue %d has a pending search of kind %d at level %d", q.serial, q.search, k.s.level)
+	}
 	_, suspect, ok := q.firstSuspect()
 	_, front, ready := k.s.front(q)
 	if !ok || q.paused || ready && k.s.store.Info(front).Priority > k.s.store.Info(suspect).Priority {
 		return
 	}
 	for _, c := range q.consumers {
-		if !c.noAck && c.canTake() && c.channel.session.isFree(ready) {
+		ses := c.channel.session
+		if !c.noAck && c.canTake() && ses.isFree(ready) && k.s.offerRequestsSearch(ses) {
 			k.failf("consumer %d of queue %d could try a suspect", c.serial, q.serial)
 		}
 	}

@@ -40,6 +40,9 @@ func (s *State) raiseLevel(level uint32) {
 		s.reconfigureAll(s.gather().queues)
 	}
 	s.addTraceExchanges()
+	if before < feature.Level4 && level >= feature.Level4 {
+		s.replicateSearches()
+	}
 }
 
 // LevelAllowed is the highest level that operators allow the cluster to be raised to (LevelHoldParameter); never below the present one.

@@ -8,9 +8,9 @@ func (s *State) decidePauseQueue(ch *channel, c *command.PauseQueue) (*queue, *r
 
 func (s *State) pauseQueue(ch *channel, c *command.PauseQueue, q *queue) {
 	if q.paused == c.Resume {
-		q.paused, q.tries = !c.Resume, true
+		q.paused = !c.Resume
 		s.touch(q)
-		s.wake(q)
+		s.requestSearch(q)
 	}
 	ch.reply(s, command.KindPauseQueue, false, Effect{})
 }

@@ -44,7 +44,8 @@ type queue struct {
 	in    bindingSet
 	seen  uint64 // the last traversal that met it (not observable)
 	woken bool   // in State.woken
-	tries bool   // a session may have become free for a suspect since it was last looked for one (not observable)
+
+	search trialSearch // whether a consumer may have become eligible for a suspect
 
 	shedding bool // a remainder drops what is beyond its length limit (derived)
 

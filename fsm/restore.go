@@ -190,6 +190,9 @@ func (s *State) restoreObjects(b []byte) error {
 	if r.err == nil {
 		r.takeHolds()
 	}
+	if r.err == nil && s.level < feature.Level4 {
+		r.inferSearches()
+	}
 	return r.err
 }
 
@@ -443,9 +446,12 @@ func (r *restorer) exchange() {
 
 func (r *restorer) queue() {
 	r.kind(objectQueue)
-	q := &queue{serial: r.serial(), vhost: r.vhostNamed(), name: r.text(), tries: true}
+	q := &queue{serial: r.serial(), vhost: r.vhostNamed(), name: r.text()}
 	flag := r.flags()
 	q.durable, q.autoDelete, q.hadConsumer, q.paused = flag(0), flag(1), flag(2), flag(3)
+	if r.s.level >= feature.Level4 && flag(4) {
+		q.search = replicatedSearch
+	}
 	owner := r.uint(r.s.lastSerial)
 	q.arguments = r.table()
 	q.usedMillis, q.deadlineMillis = r.int(), r.int()
@@ -634,6 +640,16 @@ func (r *restorer) takeHolds() {
 	}
 	if entries != s.store.Stats().Entries {
 		r.fail(errSnapshotReference)
+	}
+}
+
+// inferSearches fills in what snapshots lack before level 4.
+func (r *restorer) inferSearches() {
+	//fsm:unordered queues do not affect one another
+	for _, t := range r.s.targets {
+		if t.queue != nil {
+			r.s.setSearch(t.queue, r.s.inferSearch(t.queue))
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -46,8 +47,7 @@ func (s *State) setAside(p *part, e store.Entry, end *ending) {
 	delay := s.nextDelay(suspectMillis)
 	delay.AloneMillis = end.aloneMillis
 	p.messages.Delay(e, end.how.cause(), delay)
-	p.queue.tries = true
-	s.wake(p.queue)
+	s.requestSearch(p.queue)
 }
 
 func (q *queue) firstSuspect() (p *part, e store.Entry, ok bool) {
@@ -61,10 +61,10 @@ func (q *queue) firstSuspect() (p *part, e store.Entry, ok bool) {
 
 // trySuspects hands suspects to waiting consumers whose sessions are free for them. More urgent messages go first.
 func (s *State) trySuspects(q *queue) {
-	if !q.tries || q.paused {
+	if q.search == noSearch || q.paused {
 		return
 	}
-	q.tries = false
+	s.setSearch(q, false)
 	_, front, ready := s.front(q)
 	free := make(map[*session]bool)
 	for c := q.waiting.first; c != nil; c = c.next {
@@ -73,7 +73,7 @@ func (s *State) trySuspects(q *queue) {
 			return
 		}
 		if ready && s.store.Info(front).Priority > s.store.Info(e).Priority {
-			q.tries = true // when it has gone
+			s.setSearch(q, true) // search again when the more urgent message has gone
 			return
 		}
 		ses := c.channel.session
@@ -82,7 +82,9 @@ func (s *State) trySuspects(q *queue) {
 		}
 		if _, known := free[ses]; !known {
 			free[ses] = ses.isFree(ready)
-			q.tries = q.tries || !free[ses] && ses.isFree(false) // when nothing else is ready
+			if !free[ses] && ses.isFree(false) {
+				s.setSearch(q, true) // search again when nothing else is ready
+			}
 		}
 		if free[ses] {
 			s.try(p, e, c)
@@ -115,6 +117,15 @@ func (s *State) acquit(q *queue) {
 // isFree tells whether a session may get a suspect, where other messages are ready or not.
 func (ses *session) isFree(ready bool) bool {
 	return !ses.holds() || !ready && ses.solo.delivery != 0 && !ses.solo.on()
+}
+
+// offerRequestsSearch tells whether a consumer of the session that gains room makes its queue search
+// for a trial. Level 3 overlooks a session whose time alone with a suspect is over.
+func (s *State) offerRequestsSearch(ses *session) bool {
+	if s.level < feature.Level4 {
+		return !ses.holds()
+	}
+	return ses.isFree(false)
 }
 
 func (ses *session) holds() bool {
@@ -157,8 +168,7 @@ func (s *State) serveAll(ses *session) {
 	for _, number := range slices.Sorted(maps.Keys(ses.channels)) {
 		for _, c := range ses.channels[number].consumers {
 			s.offer(c)
-			c.queue.tries = true
-			s.wake(c.queue)
+			s.requestSearch(c.queue)
 		}
 	}
 }

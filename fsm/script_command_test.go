@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // The commands of scripts. A line is a verb, words and key=value pairs; a value with spaces is a Go string literal, a table {key=value,key=value}.
@@ -352,6 +353,9 @@ func (e *entryBuilder) entry() []byte {
 	}
 	if len(e.items) == 0 {
 		return nil
+	}
+	if c := e.cluster; c.atNewest && c.index == 0 {
+		e.items = slices.Insert(e.items, 0, command.AppendFeatureLevel(nil, feature.LevelMax))
 	}
 	for _, b := range e.items {
 		if err := command.CheckItem(b); err != nil {

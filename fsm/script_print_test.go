@@ -179,7 +179,7 @@ func (c *scriptCluster) look(l *scriptLine, line string) (output string, ok bool
 		return "", true
 	case "snapshot-restore":
 		for _, r := range c.replicas {
-			c.restore(r, c.snapshot(r.state))
+			c.restore(r)
 		}
 		return "", true
 	case "check":
@@ -245,6 +245,9 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 		}
 		fmt.Fprintf(&text, "+%.3fs\n", float64(millis-scriptStartMillis)/1000)
 	case "level":
+		if c.atNewest {
+			return "newest\n" // the number depends on the build
+		}
 		fmt.Fprintf(&text, "%d\n", s.FeatureLevel())
 	case "users", "permissions", "vhosts":
 		text.WriteString(showAuth(s, l.words[0]))

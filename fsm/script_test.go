@@ -12,10 +12,17 @@ import (
 // block are one log entry, those of one origin in a row one batch. Every effect for every origin is a line of output. script_command_test.go has the
 // commands, script_cluster_test.go the replicas that run them.
 //
+// Every script runs twice: as written, which starts at feature level 1, and with the newest level in
+// force from the first entry. A block whose output differs in the second run has a second ending,
+// after the line "---- at the newest level".
+//
 //	go test ./fsm -run Script            compares
 //	go test ./fsm -run Script -update    writes the endings: read the difference before you commit it
 
-const scriptSeparator = "----"
+const (
+	scriptSeparator = "----"
+	newestSeparator = "---- at the newest level"
+)
 
 func TestScript(t *testing.T) {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
@@ -41,9 +48,19 @@ func runScript(t *testing.T, file string) {
 		b := &blocks[i]
 		got := runBlock(t, c, file, b)
 		if got != b.output && !*update {
-			t.Errorf("%s:%d:\n%s\ngives\n%s\nwanted\n%s", file, b.line, strings.Join(b.commands, "\n"), indent(got), indent(b.output))
+			t.Errorf("%s:\n%s\ngives\n%s\nwanted\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(b.output))
 		}
 		b.output = got
+	}
+	c = newScriptCluster(t, scriptOrigins(blocks))
+	c.atNewest = true
+	for i := range blocks {
+		b := &blocks[i]
+		got := runBlock(t, c, file, b)
+		if got != b.newestOutput && !*update {
+			t.Errorf("%s:\n%s\ngives\n%s\nwanted\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(b.newestOutput))
+		}
+		b.newestOutput = got
 	}
 	if *update {
 		if err := os.WriteFile(file, []byte(formatScript(blocks)), 0o644); err != nil {
@@ -56,12 +73,15 @@ func runScript(t *testing.T, file string) {
 func runBlock(t *testing.T, c *scriptCluster, file string, b *scriptBlock) string {
 	defer func() {
 		if fault := recover(); fault != nil {
-			t.Errorf("%s:%d: %s", file, b.line, strings.Join(b.commands, "\n"))
+			t.Errorf("%s: %s", c.at, strings.Join(b.commands, "\n"))
 			panic(fault)
 		}
 	}()
 	c.t.Helper()
 	c.at = fmt.Sprintf("%s:%d", file, b.line)
+	if c.atNewest {
+		c.at += " at the newest level"
+	}
 	return c.run(b.commands)
 }
 
@@ -71,21 +91,30 @@ type scriptBlock struct {
 	comment  []string
 	commands []string
 	output   string // lines, each with its newline
+
+	newestOutput string // the output at the newest feature level
 }
 
 func parseScript(text string) (blocks []scriptBlock, err error) {
 	var b scriptBlock
-	inOutput := false
+	inOutput, inNewest := false, false
 	flush := func() {
+		if !inNewest {
+			b.newestOutput = b.output
+		}
 		if len(b.commands) > 0 || len(b.comment) > 0 {
 			blocks = append(blocks, b)
 		}
-		b, inOutput = scriptBlock{}, false
+		b, inOutput, inNewest = scriptBlock{}, false, false
 	}
 	for i, line := range strings.Split(text, "\n") {
 		switch {
 		case strings.TrimSpace(line) == "":
 			flush()
+		case inNewest:
+			b.newestOutput += line + "\n"
+		case inOutput && line == newestSeparator:
+			inNewest = true
 		case inOutput:
 			b.output += line + "\n"
 		case line == scriptSeparator:
@@ -117,6 +146,9 @@ func formatScript(blocks []scriptBlock) string {
 		}
 		if len(b.commands) > 0 {
 			text.WriteString(scriptSeparator + "\n" + b.output)
+		}
+		if b.newestOutput != b.output {
+			text.WriteString(newestSeparator + "\n" + b.newestOutput)
 		}
 	}
 	return text.String()

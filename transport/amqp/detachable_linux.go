@@ -153,6 +153,15 @@ func (s *detachableSocket) CloseWrite() error {
 	return s.control(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
 }
 
+// SetLinger is net.TCPConn's.
+func (s *detachableSocket) SetLinger(seconds int) error {
+	var linger unix.Linger
+	if seconds >= 0 {
+		linger = unix.Linger{Onoff: 1, Linger: int32(seconds)}
+	}
+	return s.control(func(fd int) error { return unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &linger) })
+}
+
 func (s *detachableSocket) Close() error {
 	s.fdMu.Lock()
 	s.closed = true

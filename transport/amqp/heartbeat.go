@@ -8,7 +8,7 @@ import (
 
 // Heartbeats (AMQP 0-9-1 §4.2.7): we send one when nothing was written for half the interval, and take a peer for dead that was
 // silent for two. 0 switches both off. What the peer cannot help is not held against it: while we do not read its socket, its
-// silence is not judged.
+// silence is not judged. The connection of a dead peer is reset (see resetOnClose).
 
 func (c *connection) heartbeat() time.Duration {
 	return time.Duration(c.tuned.Heartbeat) * time.Second

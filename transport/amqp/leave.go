@@ -26,6 +26,9 @@ func (c *connection) end(reason error) {
 	isException := errors.As(reason, &x)
 	clientCloses := !isException && errors.Is(reason, errClientCloses)
 	if c.session != nil && !isException && !clientCloses && !errors.Is(reason, errEnded) {
+		if errors.Is(reason, errSilent) {
+			c.resetOnClose()
+		}
 		c.setPhase(phaseClosed)
 		c.abandon()
 	}
@@ -66,7 +69,9 @@ func (c *connection) seeOff() {
 	closes := c.phase == phaseClosing
 	c.mu.Unlock()
 	if closes {
-		c.awaitCloseOk()
+		if isTimeout(c.awaitCloseOk()) && c.server.stop.Err() == nil {
+			c.resetOnClose()
+		}
 		c.finishWriter(true)
 	}
 	c.in.Close()
@@ -88,15 +93,15 @@ func (c *connection) limitLeave() {
 }
 
 // awaitCloseOk reads until the client has answered connection.close, or will not: after a malformed frame there are no frames to find any more.
-func (c *connection) awaitCloseOk() {
+func (c *connection) awaitCloseOk() error {
 	for {
 		f, ok, err := c.in.Next()
 		if err != nil {
-			return
+			return err
 		}
 		if !ok {
-			if c.in.Fill(c.socket) != nil {
-				return
+			if err := c.in.Fill(c.socket); err != nil {
+				return err
 			}
 			continue
 		}
@@ -105,7 +110,7 @@ func (c *connection) awaitCloseOk() {
 		}
 		switch id, _, _ := wire.SplitMethod(f.Payload); id {
 		case wire.IDConnectionCloseOk:
-			return
+			return nil
 		case wire.IDConnectionClose: // both at once: answer, and go on waiting
 			c.answerClose()
 		}
@@ -119,6 +124,15 @@ func (c *connection) endOutput() {
 	}
 	if half, ok := c.tcp.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite()
+	}
+}
+
+// resetOnClose makes closing the socket send a TCP reset. It is for a client that has stopped
+// responding. After an orderly close that client's next write would succeed, and a message
+// published without confirms would vanish unnoticed. After a reset the write fails.
+func (c *connection) resetOnClose() {
+	if socket, ok := c.tcp.(interface{ SetLinger(seconds int) error }); ok {
+		_ = socket.SetLinger(0) // fails only if the socket is closed already
 	}
 }
 

@@ -50,6 +50,7 @@ func (s *pacedSocket) Write(b []byte) (written int, err error) {
 		if stalled >= slices {
 			c.server.metrics.stalled.Add(1)
 			c.log.Warn("client takes nothing, dropping it", "unsent_bytes", len(b)-written)
+			c.resetOnClose()
 			return written, err
 		}
 	}

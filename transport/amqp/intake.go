@@ -25,26 +25,37 @@ type newcomer struct {
 	in   chan struct{} // closed when it is let in
 }
 
-// acquire waits for room. Every success wants a release.
-func (in *intake) acquire(ctx context.Context, sizeBytes int) error {
+// join puts a message at the end of the line. The caller must later release its room, once it has
+// been admitted, or call leave.
+func (in *intake) join(sizeBytes int) *newcomer {
 	in.mu.Lock()
+	defer in.mu.Unlock()
 	w := &newcomer{size: sizeBytes, in: make(chan struct{})}
 	in.waiting = append(in.waiting, w)
 	in.admit()
-	in.mu.Unlock()
+	return w
+}
+
+// await waits until the message is admitted. If ctx ends first, the message keeps its place.
+func (w *newcomer) await(ctx context.Context) error {
 	select {
 	case <-w.in:
 		return nil
 	case <-ctx.Done():
+		return ctx.Err()
 	}
+}
+
+// leave gives up a message's place in the line, or its room if it has been admitted meanwhile.
+func (in *intake) leave(w *newcomer) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	before := len(in.waiting)
-	if in.waiting = slices.DeleteFunc(in.waiting, func(o *newcomer) bool { return o == w }); len(in.waiting) == before {
-		return nil // it was let in at the same moment
+	if i := slices.Index(in.waiting, w); i >= 0 {
+		in.waiting = slices.Delete(in.waiting, i, i+1)
+	} else {
+		in.used -= w.size
 	}
 	in.admit() // those behind it may be smaller
-	return ctx.Err()
 }
 
 // take takes room that may not be there.
@@ -88,18 +99,16 @@ func (ch *channel) reserve(bodyBytes int) error {
 	if err := c.submit(); err != nil {
 		return err
 	}
-	for {
-		if err := c.attend(); err != nil {
-			return err
-		}
-		done, err := c.awaitGate(func(ctx context.Context) error { return c.server.intake.acquire(ctx, bodyBytes) })
-		if done {
-			ch.reserved(bodyBytes)
-		}
-		if done || err != nil {
-			return err
-		}
+	if err := c.attend(); err != nil { // a client that does not read gets no place in the line
+		return err
 	}
+	place := c.server.intake.join(bodyBytes)
+	if err := c.awaitAttending(place.await); err != nil {
+		c.server.intake.leave(place)
+		return err
+	}
+	ch.reserved(bodyBytes)
+	return nil
 }
 
 func (ch *channel) reserved(bodyBytes int) {

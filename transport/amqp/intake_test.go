@@ -12,6 +12,16 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
+// acquire waits for room, and leaves the line if ctx ends first.
+func (in *intake) acquire(ctx context.Context, sizeBytes int) error {
+	place := in.join(sizeBytes)
+	err := place.await(ctx)
+	if err != nil {
+		in.leave(place)
+	}
+	return err
+}
+
 // TestIntake: what is let in stays within the bound, but for one that is larger; first come, first served; who gives up leaves no trace.
 func TestIntake(t *testing.T) {
 	faketime.Test(t, func(t *testing.T) {
@@ -128,4 +138,40 @@ func TestTightMessageKeepsItsRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.intake.release(200 << 10)
+}
+
+// TestWokenReaderKeepsItsPlace checks that a reader that is woken while it waits for the intake,
+// as it is for every grant of a consumer on its connection, stays ahead of later messages.
+func TestWokenReaderKeepsItsPlace(t *testing.T) {
+	config := testConfig()
+	config.IntakeBytesMax = 100 << 10
+	p, session, s := openFake(t, config, nil)
+	inLine := func(n int) {
+		t.Helper()
+		waitFor(t, "the line", func() bool {
+			s.intake.mu.Lock()
+			defer s.intake.mu.Unlock()
+			return len(s.intake.waiting) == n
+		})
+	}
+	s.intake.take(1)
+	p.send(large(1, nil))
+	inLine(1)
+	go func() { _ = s.intake.acquire(t.Context(), 300<<10) }()
+	inLine(2)
+	c := s.live()[0]
+	for range 2 { // the second wake-up finds the reader waiting again
+		waitFor(t, "the reader to wait", func() bool {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return !c.woken && c.readerAt == placeAwaiting
+		})
+		c.mu.Lock()
+		c.wakeReader()
+		c.mu.Unlock()
+	}
+	inLine(2)
+	s.intake.release(1)
+	p.send(body(1, bytes.Repeat([]byte("x"), 200<<10)))
+	session.await(t, command.KindPublish)
 }

@@ -194,11 +194,17 @@ func (c *connection) awaitPublish() error {
 		return err
 	}
 	c.published = true
+	return c.awaitAttending(c.session.AwaitPublish)
+}
+
+// awaitAttending calls wait until it succeeds or fails. Whenever the reader is woken, it interrupts
+// the wait and attends to what is due.
+func (c *connection) awaitAttending(wait func(context.Context) error) error {
 	for {
 		if err := c.attend(); err != nil {
 			return err
 		}
-		done, err := c.awaitGate(c.session.AwaitPublish)
+		done, err := c.awaitGate(wait)
 		if done || err != nil {
 			return err
 		}

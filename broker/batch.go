@@ -72,6 +72,7 @@ func (p *pipeline) cut() *batch {
 			size += len(part)
 			p.parts, p.taken = append(p.parts, part), append(p.taken, l)
 			l.last = p.next
+			p.repay(l, len(part))
 		}
 		if l.waiting() == 0 {
 			p.dequeue()
@@ -112,6 +113,7 @@ func (p *pipeline) number(size int) *batch {
 	p.waiting -= size
 	p.releaseTaken()
 	p.disperse()
+	p.advanceBarriers()
 	return b
 }
 
@@ -142,9 +144,11 @@ func (p *pipeline) release(l *lane) {
 func (p *pipeline) drop(l *lane) {
 	p.unlink(l)
 	p.waiting -= l.waiting()
+	p.repay(l, l.waiting())
 	l.head = len(l.buf)
 	p.release(l)
 	p.disperse()
+	p.advanceBarriers()
 }
 
 func (p *pipeline) dropAll() {

@@ -13,6 +13,8 @@ type lane struct {
 	closing bool          // CloseSession is in buf or in a batch: nothing may follow it
 	over    bool          // the session has ended
 
+	owedBytes int // at the start of what waits; a barrier waits for them (barrier.go)
+
 	// The ring of lanes that have something waiting, and their turns (deficit round robin).
 	next     *lane
 	inRing   bool

@@ -36,6 +36,7 @@ type Node struct {
 
 	replica   *replica
 	pipe      *pipeline
+	inputs    inputs
 	flow      *flow
 	applied   appliedIndex
 	level     atomic.Uint32 // the state's feature level

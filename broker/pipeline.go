@@ -34,6 +34,7 @@ type pipeline struct {
 	begunBytes   int    // so much of it by the entry that is being applied
 	movedAt      int64  // age when one was applied last
 	drainers     []*lane
+	barriers     barriers
 	crowd        []*lane       // lanes with a large command for which all the others left no room
 	idle         chan struct{} // closed when nothing waits and the window is empty; nil when nobody asks
 	parts        [][]byte      // scratch of cut, as taken
@@ -92,6 +93,7 @@ func (p *pipeline) end() {
 	clear(p.drainers)
 	p.drainers = p.drainers[:0]
 	p.open, p.ended, p.wantDown = false, true, false
+	p.advanceBarriers()
 	p.settleIdle()
 	if p.stream != nil {
 		p.stale, p.stream = p.stream, nil

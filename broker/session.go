@@ -56,6 +56,7 @@ func (r *Refusal) Error() string { return r.Text }
 type Session struct {
 	node    *Node
 	conn    uint32
+	vhost   string
 	handler Handler
 	lane    lane          // guarded by pipeline.mu
 	opened  chan error    // capacity 1: the outcome of OpenSession
@@ -63,6 +64,8 @@ type Session struct {
 	closing atomic.Bool   // Close was called
 	traffic *Traffic
 	mute    atomic.Bool // nobody listens to the handler any more
+
+	input, olderInput *inputPeriod // the reader's shares in Node.inputs, or nil
 
 	// Guarded by Node.applyMu.
 	isOpen  bool   // the state machine has it, and the handler is called
@@ -73,7 +76,7 @@ type Session struct {
 
 // OpenSession registers a connection and waits until the state machine has it. Refusals are *Refusal; ErrNotAccepting. Any goroutine.
 func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*Session, error) {
-	s := &Session{node: n, handler: h, opened: make(chan error, 1), done: make(chan struct{}), traffic: spec.Traffic}
+	s := &Session{node: n, vhost: spec.VHost, handler: h, opened: make(chan error, 1), done: make(chan struct{}), traffic: spec.Traffic}
 	_, cutOff := n.CutOff()
 	if err := n.register(s, spec); err != nil {
 		return nil, err
@@ -196,6 +199,7 @@ func (s *Session) AwaitPublish(ctx context.Context) error {
 		if free {
 			return nil
 		}
+		s.EndInput() // nobody must wait for a blocked publisher
 		select {
 		case <-opened:
 		case <-s.done:
@@ -208,7 +212,9 @@ func (s *Session) AwaitPublish(ctx context.Context) error {
 
 // Probe answers a command without writing the log if it would change nothing: it waits until everything submitted before has applied here, takes a read
 // index and asks State.Probe. ok is false when the command must be submitted instead. Content fields of the reply are not set.
+// A passive declaration and a get from an empty queue also wait for other connections (AwaitEarlier).
 func (s *Session) Probe(ctx context.Context, encoded []byte) (reply fsm.Effect, ok bool, err error) {
+	s.EndInput()
 	if err := s.AwaitApplied(ctx); err != nil {
 		return fsm.Effect{}, false, err
 	}
@@ -223,7 +229,16 @@ func (s *Session) Probe(ctx context.Context, encoded []byte) (reply fsm.Effect, 
 		return fsm.Effect{}, false, err
 	}
 	origin := n.pipe.boot()
-	n.replica.view(func(st *fsm.State) { reply, ok = st.Probe(origin, encoded) })
+	waits := false
+	n.replica.view(func(st *fsm.State) {
+		if waits = s.needsEarlier(st, encoded); !waits {
+			reply, ok = st.Probe(origin, encoded)
+		}
+	})
+	if waits {
+		s.AwaitEarlier(ctx)
+		n.replica.view(func(st *fsm.State) { reply, ok = st.Probe(origin, encoded) })
+	}
 	if reply.Empty {
 		n.counters.getEmpty.Add(1)
 	}

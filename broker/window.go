@@ -59,6 +59,7 @@ func (p *pipeline) batchApplied(seq uint64) {
 	p.hadBatch = true
 	p.pos = max(p.pos, p.applied+1)
 	p.settleDrainers()
+	p.advanceBarriers()
 	p.settleIdle()
 	if p.mayCut() || p.wantDown || p.begun != 0 {
 		p.unpark()

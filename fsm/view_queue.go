@@ -27,6 +27,14 @@ func (s *State) QueueNames(vhost string, into []ObjectName) []ObjectName {
 	return into
 }
 
+// QueueSerial returns the serial of a queue, or 0 if there is no such queue.
+func (s *State) QueueSerial(vhost, name string) uint64 {
+	if q := s.find(ObjectName{VHost: vhost, Name: name}); q != nil {
+		return q.serial
+	}
+	return 0
+}
+
 // QueueDetail is a queue with what is known of it beyond the replicated state.
 type QueueDetail struct {
 	QueueView

@@ -14,7 +14,10 @@ import (
 )
 
 // nullSession takes everything.
-type nullSession struct{ bytes int }
+type nullSession struct {
+	unordered
+	bytes int
+}
 
 func (s *nullSession) Conn() uint32 { return 1 }
 func (s *nullSession) Submit(_ context.Context, b []byte) error {

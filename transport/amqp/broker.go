@@ -32,6 +32,10 @@ type Session interface {
 	Submit(ctx context.Context, commands []byte) error
 	AwaitPublish(ctx context.Context) error
 	AwaitApplied(ctx context.Context) error
+	AwaitEarlier(ctx context.Context)
+	BeginInput()
+	PauseInput()
+	EndInput()
 	Probe(ctx context.Context, command []byte) (reply fsm.Effect, ok bool, err error)
 	Close(ctx context.Context)
 }

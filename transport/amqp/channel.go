@@ -186,9 +186,9 @@ func (ch *channel) handleMethod(m wire.Method) (*exception, error) {
 	case *wire.QueueUnbind:
 		return ch.unbindQueue(m), nil
 	case *wire.QueuePurge:
-		return ch.purgeQueue(m), nil
+		return ch.purgeQueue(m)
 	case *wire.QueueDelete:
-		return ch.deleteQueue(m), nil
+		return ch.deleteQueue(m)
 	case *wire.BasicQos:
 		return ch.handleQos(m), nil
 	case *wire.BasicConsume:

@@ -94,6 +94,7 @@ func (b *fakeBroker) ReplyRefused(string, string) string            { return "" 
 func (b *fakeBroker) ReplyAddressOpen(context.Context, string) bool { return false }
 
 type fakeSession struct {
+	unordered
 	handler  broker.Handler
 	spec     broker.SessionSpec
 	commands chan fakeCommand

@@ -148,6 +148,7 @@ func FuzzConversation(f *testing.F) {
 
 // talk is a conversation under way.
 type talk struct {
+	unordered
 	t       *testing.T
 	c       *connection
 	waiting []fakeCommand // submitted and not yet answered

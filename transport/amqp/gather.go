@@ -10,7 +10,8 @@ import (
 //
 //	waking ── gatherReads reads within gatherPause, or one after a burst ──▶ gathering ── nothing has come ──▶ waking
 //
-// A client that waits for an answer before it writes again never gets there.
+// A client that waits for an answer before it writes again does not get there this way, but it may
+// be put on the beat for a trial (steady.go).
 //
 // SO_RCVLOWAT keeps the socket from waking anybody, at a price: below that mark Linux acknowledges every second packet at once. Above it the acknowledgement waits for the
 // read, which costs both ends less, but each packet wakes a thread. So the mark is low, and a socket that gets beyond it is detached from the poller while it gathers.
@@ -22,6 +23,7 @@ const (
 
 // gatherer reads a socket. One goroutine at a time.
 type gatherer struct {
+	input     input
 	steady    steadiness
 	onBeat    bool
 	gathering bool
@@ -45,7 +47,9 @@ func (g *gatherer) read(socket net.Conn, b []byte) (n int, err error) {
 	if n = g.gather(socket, b); n > 0 {
 		return n, nil
 	}
+	g.input.end()
 	n, err = socket.Read(b) // an error that gather met comes again
+	g.input.begin()
 	if g.more = n == len(b); err != nil || g.more {
 		return n, err
 	}
@@ -67,6 +71,7 @@ func (g *gatherer) gather(socket net.Conn, b []byte) (n int) {
 	if !g.gathering {
 		return 0
 	}
+	g.input.pause()
 	if !g.more {
 		if g.mostBytes >= wakeWhenFull {
 			detach(socket)
@@ -74,6 +79,7 @@ func (g *gatherer) gather(socket net.Conn, b []byte) (n int) {
 		time.Sleep(pause)
 		g.lastBytes = 0
 	}
+	g.input.begin()
 	if n = readNow(socket, b); n > 0 {
 		g.found, g.more, g.lastBytes = true, n == len(b), g.lastBytes+n
 		g.mostBytes = max(g.mostBytes, g.lastBytes)

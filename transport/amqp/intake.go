@@ -36,6 +36,15 @@ func (in *intake) join(sizeBytes int) *newcomer {
 	return w
 }
 
+func (w *newcomer) isAdmitted() bool {
+	select {
+	case <-w.in:
+		return true
+	default:
+		return false
+	}
+}
+
 // await waits until the message is admitted. If ctx ends first, the message keeps its place.
 func (w *newcomer) await(ctx context.Context) error {
 	select {
@@ -103,9 +112,13 @@ func (ch *channel) reserve(bodyBytes int) error {
 		return err
 	}
 	place := c.server.intake.join(bodyBytes)
-	if err := c.awaitAttending(place.await); err != nil {
-		c.server.intake.leave(place)
-		return err
+	if !place.isAdmitted() {
+		c.gatherer.input.end()
+		if err := c.awaitAttending(place.await); err != nil {
+			c.server.intake.leave(place)
+			return err
+		}
+		c.gatherer.input.begin()
 	}
 	ch.reserved(bodyBytes)
 	return nil

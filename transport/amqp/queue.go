@@ -105,21 +105,29 @@ func (ch *channel) unbindQueue(m *wire.QueueUnbind) *exception {
 	return nil
 }
 
-func (ch *channel) purgeQueue(m *wire.QueuePurge) *exception {
+func (ch *channel) purgeQueue(m *wire.QueuePurge) (*exception, error) {
 	name, x := ch.queueName(m.Queue, m.ID())
 	if x != nil {
-		return x
+		return x, nil
+	}
+	if err := ch.conn.awaitEarlier(); err != nil {
+		return nil, err
 	}
 	ch.ask(&command.PurgeQueue{Ref: ch.ref, Name: name}, expectation{command: command.KindPurgeQueue, ok: wire.IDQueuePurgeOk, asked: m.ID()}, m.NoWait)
-	return nil
+	return nil, nil
 }
 
-func (ch *channel) deleteQueue(m *wire.QueueDelete) *exception {
+func (ch *channel) deleteQueue(m *wire.QueueDelete) (*exception, error) {
 	name, x := ch.queueName(m.Queue, m.ID())
 	if x != nil {
-		return x
+		return x, nil
+	}
+	if m.IfEmpty {
+		if err := ch.conn.awaitEarlier(); err != nil {
+			return nil, err
+		}
 	}
 	ch.ask(&command.DeleteQueue{Ref: ch.ref, Name: name, IfUnused: m.IfUnused, IfEmpty: m.IfEmpty},
 		expectation{command: command.KindDeleteQueue, ok: wire.IDQueueDeleteOk, asked: m.ID()}, m.NoWait)
-	return nil
+	return nil, nil
 }

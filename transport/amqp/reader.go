@@ -43,6 +43,11 @@ func notify(signal chan struct{}) {
 
 // read decodes and submits until the connection ends; the error says why.
 func (c *connection) read() error {
+	c.gatherer.input = input{session: c.session}
+	defer func() {
+		c.gatherer.input.end()
+		c.gatherer.input = input{}
+	}()
 	for {
 		if err := c.attend(); err != nil {
 			return err
@@ -169,6 +174,7 @@ func (c *connection) attend() error {
 
 // awaitRoom waits for wakeReader. While a get is under way it is the broker that is waited for; a full buffer is the peer's doing.
 func (c *connection) awaitRoom(getting bool) error {
+	c.gatherer.input.end()
 	c.held.Store(getting)
 	defer c.held.Store(false)
 	var err error
@@ -190,6 +196,7 @@ func (c *connection) awaitPublish() error {
 		return nil
 	}
 	c.nowPublishes()
+	c.gatherer.input.publishes = true
 	if err := c.submit(); err != nil {
 		return err
 	}

@@ -281,6 +281,7 @@ func (r *request) getMessages() (response, error) {
 	}
 	messages := []object{}
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {
+		s.broker.AwaitEarlier(ctx)
 		messages, err = s.get(ctx, r.args["queue"], &g, r.reserve)
 		return err
 	})

@@ -320,6 +320,7 @@ func (r *request) deleteQueue() (response, error) {
 		return response{}, err
 	}
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {
+		s.broker.AwaitEarlier(ctx)
 		_, err := s.do(ctx, func(ref command.Ref) command.Command {
 			return &command.DeleteQueue{Ref: ref, Name: q.Name, IfUnused: r.query.Get("if-unused") == "true", IfEmpty: r.query.Get("if-empty") == "true"}
 		})
@@ -337,6 +338,7 @@ func (r *request) purgeQueue() (response, error) {
 		return response{}, err
 	}
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {
+		s.broker.AwaitEarlier(ctx)
 		_, err := s.do(ctx, func(ref command.Ref) command.Command { return &command.PurgeQueue{Ref: ref, Name: q.Name} })
 		return err
 	})

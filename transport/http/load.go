@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	nethttp "net/http"
+	"slices"
 	"strings"
 
 	"github.com/triagemq/triagemq/broker"
@@ -72,21 +73,31 @@ func (s *Server) loadAll(ctx context.Context, files []Definitions, run func(r *r
 	if err := s.broker.PutUser(ctx, broker.UserSpec{Name: Loader, Tags: r.who.Tags}); err != nil {
 		return err
 	}
-	err := r.loading(ctx, func() error {
-		for _, d := range s.unloaded(files) {
-			if err := r.load(&d, run); err != nil {
-				return err
-			}
+	return r.loading(ctx, func(holdsLock func() bool) error {
+		err := r.loadFiles(ctx, files, run, first)
+		switch {
+		case !holdsLock():
+			return ErrLoading // what was refused may be due to another node that deleted the loader
+		case err != nil && !errors.Is(err, ErrDefinitions):
+			return err // the loader stays, so that the next attempt knows that work is left
 		}
-		if len(s.broker.Users()) > 1 {
-			return nil
-		}
-		return first(ctx)
+		// Deleting the loader ends its session and so releases the lock, in one step. If the lock
+		// were released first, another node could take it and then lose its user halfway.
+		return errors.Join(err, s.broker.DeleteUser(ctx, Loader))
 	})
-	if errors.Is(err, ErrLoading) {
-		return err
+}
+
+// loadFiles loads the files that the cluster has not had, and calls first if there is no user then.
+func (r *request) loadFiles(ctx context.Context, files []Definitions, run func(r *request, body fields) error, first func(ctx context.Context) error) error {
+	for _, d := range r.server.unloaded(files) {
+		if err := r.load(&d, run); err != nil {
+			return err
+		}
 	}
-	return errors.Join(err, s.broker.DeleteUser(ctx, Loader))
+	if slices.ContainsFunc(r.server.broker.Users(), func(u fsm.UserView) bool { return u.Name != Loader }) {
+		return nil
+	}
+	return first(ctx)
 }
 
 func (s *Server) unloaded(files []Definitions) (left []Definitions) {
@@ -98,16 +109,20 @@ func (s *Server) unloaded(files []Definitions) (left []Definitions) {
 	return left
 }
 
-// loading runs f while no other node loads.
-func (r *request) loading(ctx context.Context, f func() error) error {
+// loading runs f while no other node loads. The lock is lost if this node's session ends.
+func (r *request) loading(ctx context.Context, f func(holdsLock func() bool) error) error {
 	vhosts := r.server.broker.VHosts()
 	if len(vhosts) == 0 {
-		return f() // nobody can connect to anything
+		return f(func() bool { return true }) // nobody can connect to anything
 	}
-	if err := r.enter(ctx, vhosts[0].Name); err != nil {
+	vhost := vhosts[0].Name
+	if _, there := r.server.broker.VHost("/"); there {
+		vhost = "/" // all nodes choose the same, even if the definitions add one that sorts before it
+	}
+	if err := r.enter(ctx, vhost); err != nil {
 		return err
 	}
-	return r.withSessionUntil(ctx, vhosts[0].Name, func(ctx context.Context, s *session) error {
+	return r.withSessionUntil(ctx, vhost, func(ctx context.Context, s *session) error {
 		_, err := s.do(ctx, func(ref command.Ref) command.Command {
 			return &command.DeclareQueue{Ref: ref, Name: loadingQueue, Exclusive: true}
 		})
@@ -118,7 +133,14 @@ func (r *request) loading(ctx context.Context, f func() error) error {
 		if err != nil {
 			return err
 		}
-		return f()
+		return f(func() bool {
+			select {
+			case <-s.ended:
+				return false
+			default:
+				return true
+			}
+		})
 	})
 }
 

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 func never(context.Context) error { return errors.New("there are users") }
@@ -51,5 +55,102 @@ func TestLoadWhatIsRefused(t *testing.T) {
 	other, _ := startNode(t)
 	if err := other.Try(t.Context(), []Definitions{bad}); err != nil {
 		t.Errorf("the cluster may have the exchange: %v", err)
+	}
+}
+
+// hookedBroker runs a test's functions ahead of calls that loading makes.
+type hookedBroker struct {
+	Broker
+	beforeUsers, beforeDeleteUser func()
+	beforeOpenSession             func(vhost string)
+}
+
+func (b *hookedBroker) Users() []fsm.UserView {
+	if b.beforeUsers != nil {
+		b.beforeUsers()
+	}
+	return b.Broker.Users()
+}
+
+func (b *hookedBroker) DeleteUser(ctx context.Context, name string) error {
+	if b.beforeDeleteUser != nil {
+		b.beforeDeleteUser()
+	}
+	return b.Broker.DeleteUser(ctx, name)
+}
+
+func (b *hookedBroker) OpenSession(ctx context.Context, spec broker.SessionSpec, h broker.Handler) (*broker.Session, error) {
+	if b.beforeOpenSession != nil {
+		b.beforeOpenSession(spec.VHost)
+	}
+	return b.Broker.OpenSession(ctx, spec, h)
+}
+
+// startEmptyNode returns a node without users, as a new cluster with --load-definitions has.
+func startEmptyNode(t *testing.T) *broker.Node {
+	_, n := startNode(t)
+	if err := n.DeleteUser(t.Context(), "guest"); err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// TestLoadersDoNotMakeADefaultUser has a second node start loading just before the first one deletes
+// the loader, and count the users just after. It must not take the file's only user for the loader.
+func TestLoadersDoNotMakeADefaultUser(t *testing.T) {
+	n := startEmptyNode(t)
+	files := []Definitions{{Name: "1.json", Text: []byte(`{"users":[{"name":"ann","password_hash":"","tags":""}]}`)}}
+	makeDefault := func(context.Context) error {
+		t.Error("the default user is made although the definitions have a user")
+		return nil
+	}
+	arrived, deleted := make(chan struct{}), make(chan struct{})
+	arrive := sync.OnceFunc(func() { close(arrived) })
+	second := New(Default(), &hookedBroker{Broker: n, beforeUsers: func() { arrive(); <-deleted }})
+	var loading sync.WaitGroup
+	first := New(Default(), &hookedBroker{Broker: n, beforeDeleteUser: func() {
+		loading.Go(func() {
+			defer arrive()
+			_ = second.Load(t.Context(), files, makeDefault) // a node tries again after an error
+		})
+		<-arrived
+	}})
+	err := first.Load(t.Context(), files, makeDefault)
+	close(deleted)
+	loading.Wait()
+	if err := errors.Join(err, second.Load(t.Context(), files, makeDefault)); err != nil {
+		t.Fatal(err)
+	}
+	if users := n.Users(); len(users) != 1 || users[0].Name != "ann" {
+		t.Errorf("the users are %+v", users)
+	}
+}
+
+// TestLoadRetriesTheDefaultUser checks that a failure after the last file does not leave a cluster
+// without any user.
+func TestLoadRetriesTheDefaultUser(t *testing.T) {
+	s := New(Default(), startEmptyNode(t))
+	files := []Definitions{{Name: "1.json", Text: []byte(`{}`)}}
+	if err := s.Load(t.Context(), files, func(context.Context) error { return broker.ErrOutcomeUnknown }); !errors.Is(err, broker.ErrOutcomeUnknown) {
+		t.Fatal(err)
+	}
+	made := false
+	if err := s.Load(t.Context(), files, func(context.Context) error { made = true; return nil }); err != nil || !made {
+		t.Errorf("the second attempt made the default user: %v, %v", made, err)
+	}
+}
+
+// TestLosingTheLoaderIsNoFaultOfTheFile covers a node that is cut off while it loads, so that another
+// one finishes and deletes the loader. ErrDefinitions would make the first node exit.
+func TestLosingTheLoaderIsNoFaultOfTheFile(t *testing.T) {
+	n := startEmptyNode(t)
+	s := New(Default(), &hookedBroker{Broker: n, beforeOpenSession: func(vhost string) {
+		if vhost == "v" {
+			_ = n.DeleteUser(t.Context(), Loader)
+		}
+	}})
+	files := []Definitions{{Name: "1.json", Text: []byte(`{"vhosts":[{"name":"v"}],"queues":[{"name":"q","vhost":"v"}]}`)}}
+	if err := s.Load(t.Context(), files, never); err == nil || errors.Is(err, ErrDefinitions) {
+		t.Errorf("got %v, want an error after which the node tries again", err)
 	}
 }

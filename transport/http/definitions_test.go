@@ -134,3 +134,34 @@ func rabbitHash(t *testing.T, algorithm, password string) string {
 	}
 	return base64.StdEncoding.EncodeToString(append(salted[:4:4], sum...))
 }
+
+// TestReservedNamesAreSkipped checks that amq. names do not fail an import, as on RabbitMQ.
+func TestReservedNamesAreSkipped(t *testing.T) {
+	binding := func(source, kind, destination string) string {
+		return `{"vhost":"/","source":"` + source + `","destination_type":"` + kind + `","destination":"` + destination + `","routing_key":"k"}`
+	}
+	text := `{"queues":[{"name":"jobs","vhost":"/"},{"name":"amq.gen-abc","vhost":"/"}],
+		"exchanges":[{"name":"amq.rabbitmq.log","vhost":"/","type":"topic"},{"name":"amq.own","vhost":"/","type":"nope"},{"name":"amq.topic","vhost":"/","type":"topic"}],
+		"bindings":[` + strings.Join([]string{
+		binding("amq.topic", "queue", "jobs"), binding("amq.topic", "queue", "amq.gen-abc"), binding("amq.topic", "queue", "amq.gen-unlisted"),
+		binding("amq.rabbitmq.event", "queue", "jobs"), binding("amq.own", "queue", "jobs"), binding("amq.topic", "exchange", "amq.own"),
+	}, ",") + `]}`
+	for way, load := range map[string]func(s *Server){
+		"http":  func(s *Server) { s.walk(t, []step{{"POST", "definitions", text, 204, ""}}) },
+		"vhost": func(s *Server) { s.walk(t, []step{{"POST", "definitions/%2F", text, 204, ""}}) },
+		"start": func(s *Server) {
+			if err := s.Load(t.Context(), []Definitions{{Name: "1.json", Text: []byte(text)}}, never); err != nil {
+				t.Error(err)
+			}
+		},
+	} {
+		t.Log(way)
+		s, _ := startNode(t)
+		load(s)
+		s.walk(t, []step{
+			{"GET", "queues?columns=name", "", 200, `[{"name":"jobs"}]`},
+			{"GET", "bindings?columns=source,destination", "", 200, `[{"source":"","destination":"jobs"},{"source":"amq.topic","destination":"jobs"}]`},
+			{"POST", "definitions", `{"bindings":[` + binding("amq.tropic", "queue", "jobs") + `]}`, 400, "no exchange 'amq.tropic'"},
+		})
+	}
+}

@@ -65,6 +65,7 @@ type importer struct {
 
 	entries int
 	refused []refusedEntry
+	skipped map[resource]bool // because of their reserved names
 }
 
 // refusedEntry is an entry of definitions that is not in, under a name that its author finds.
@@ -352,31 +353,25 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []declarin
 }
 
 func (in *importer) queue(vhost string, item fields) (func(ref command.Ref) command.Command, error) {
-	if name, err := item.name("name"); err == nil && fsm.IsOwnQueue(name) {
-		return nil, nil // the broker makes it itself; earlier releases exported it
+	name, err := item.name("name")
+	if err != nil || fsm.IsOwnQueue(name) { // the broker makes those itself; earlier releases exported them
+		return nil, err
 	}
-	return in.unlessThere(item, queueDeclaration, func(s *fsm.State, name string) (there bool) { _, there = s.Queue(vhost, name); return there })
+	if in.skips(resource{vhost: vhost, name: name}) {
+		return nil, nil
+	}
+	return queueDeclaration(name, item)
 }
 
 func (in *importer) exchange(vhost string, item fields) (func(ref command.Ref) command.Command, error) {
-	return in.unlessThere(item, exchangeDeclaration, func(s *fsm.State, name string) (there bool) { _, there = s.Exchange(vhost, name); return there })
-}
-
-// unlessThere reads what an item declares. It is nil where one of that name is there: it stays as it is, whatever was asked.
-func (in *importer) unlessThere(item fields, read declaration, there func(s *fsm.State, name string) bool) (func(ref command.Ref) command.Command, error) {
 	name, err := item.name("name")
-	if err != nil {
+	if err != nil || in.skips(resource{vhost: vhost, name: name, isExchange: true}) {
 		return nil, err
 	}
-	exists := false
-	in.view(func(s *fsm.State) { exists = there(s, name) })
-	if exists {
-		return nil, nil
-	}
-	return read(name, item)
+	return exchangeDeclaration(name, item)
 }
 
-func (in *importer) binding(_ string, item fields) (func(ref command.Ref) command.Command, error) {
+func (in *importer) binding(vhost string, item fields) (func(ref command.Ref) command.Command, error) {
 	source, err := item.name("source")
 	if err != nil {
 		return nil, err
@@ -392,7 +387,12 @@ func (in *importer) binding(_ string, item fields) (func(ref command.Ref) comman
 	if source == "" { // every queue has it
 		return nil, nil
 	}
+	toExchange := item["destination_type"] == "exchange"
+	if in.isUnavailable(resource{vhost, source, true}) || in.isUnavailable(resource{vhost, destination, toExchange}) {
+		in.server.log.Warn("skipping a binding in the definitions: it refers to a reserved name", "vhost", vhost, "source", source, "destination", destination)
+		return nil, nil
+	}
 	return func(ref command.Ref) command.Command {
-		return &command.Bind{Ref: ref, Source: source, Destination: destination, ToExchange: item["destination_type"] == "exchange", Key: key, Arguments: table}
+		return &command.Bind{Ref: ref, Source: source, Destination: destination, ToExchange: toExchange, Key: key, Arguments: table}
 	}, nil
 }

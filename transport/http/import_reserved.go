@@ -1,0 +1,60 @@
+package http
+
+import (
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// Only the broker may create queues and exchanges whose names begin with reservedPrefix. Exported
+// definitions contain such names all the same: server-named queues, and the exchanges of RabbitMQ's
+// plugins. An import skips them with a warning, as RabbitMQ does, and also skips their bindings.
+const (
+	reservedPrefix = "amq."
+	pluginPrefix   = "amq.rabbitmq." // such as amq.rabbitmq.log and amq.rabbitmq.event
+)
+
+// resource is a queue or an exchange that definitions name.
+type resource struct {
+	vhost, name string
+	isExchange  bool
+}
+
+func (in *importer) exists(r resource) (exists bool) {
+	in.view(func(s *fsm.State) {
+		if r.isExchange {
+			_, exists = s.Exchange(r.vhost, r.name)
+		} else {
+			exists = s.QueueSerial(r.vhost, r.name) != 0
+		}
+	})
+	return exists
+}
+
+// skips reports whether a resource is not to be declared, because its name is reserved or because
+// it exists. An existing one stays as it is, whatever the definitions say.
+func (in *importer) skips(r resource) bool {
+	if in.exists(r) {
+		return true
+	}
+	if !strings.HasPrefix(r.name, reservedPrefix) {
+		return false
+	}
+	if in.skipped == nil {
+		in.skipped = map[resource]bool{}
+	}
+	in.skipped[r] = true
+	in.server.log.Warn("skipping a queue or exchange in the definitions: its name is reserved", "vhost", r.vhost, "name", r.name)
+	return true
+}
+
+// isUnavailable reports whether one end of a binding is missing because its name is reserved.
+// Exports list such bindings even if they omit the queue or exchange. Other missing amq. exchanges
+// are probably misspelt, so their bindings are refused.
+func (in *importer) isUnavailable(r resource) bool {
+	prefix := reservedPrefix
+	if r.isExchange {
+		prefix = pluginPrefix
+	}
+	return in.skipped[r] || strings.HasPrefix(r.name, prefix) && !in.exists(r)
+}

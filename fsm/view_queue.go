@@ -40,6 +40,7 @@ type QueueDetail struct {
 	QueueView
 	Meter             MeterView
 	Quorum            bool       // declared with x-queue-type quorum
+	DeliveryLimit     int64      // in effect, from arguments, policies or the default; -1 is none
 	ExclusiveConsumer string     // tag
 	ActiveConsumer    string     // tag of the single active one
 	OwnerSession      SessionKey // of an exclusive queue
@@ -58,6 +59,7 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 		return QueueDetail{}, false
 	}
 	d := QueueDetail{QueueView: s.viewQueue(q), Meter: q.meter.view(), Quorum: q.isQuorum(), HeadTimestamp: s.headTimestamp(q), HeldBytes: q.heldBytes(), Takes: slices.ContainsFunc(q.consumers, (*consumer).canTake), Failure: q.failure}
+	d.DeliveryLimit = q.args.deliveryLimit
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waits.within(50), q.waits.within(99)
 	if q.exclusive != nil {
 		d.ExclusiveConsumer = q.exclusive.tag

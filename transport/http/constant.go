@@ -22,6 +22,7 @@ func (r *request) featureFlags() (response, error) {
 		{"implicit_default_bindings", "Default bindings are now implicit, instead of being stored in the database"},
 		{"maintenance_mode_status", "Maintenance mode status"},
 		{"quorum_queue", "Support queues of type `quorum`"},
+		{"stream_queue", "Listed for clients that require this flag; queues of type `stream` are not supported"},
 		{"user_limits", "Configure connection and channel limits for a user"},
 		{"virtual_host_metadata", "Virtual host metadata (description, tags, etc)"},
 	} {

@@ -158,7 +158,7 @@ func (l queueStream) writeTo(w io.Writer) {
 const streamBytes = 64 << 10
 
 // queueFields is about how many a queue has.
-const queueFields = 52
+const queueFields = 54
 
 // queueBasics is what a queue is.
 func queueBasics(q *fsm.QueueDetail, where *replicas) object {
@@ -222,6 +222,12 @@ func appendQueueStats(o object, q *fsm.QueueDetail) object {
 		{"waited_p50", zeroIsNull(q.WaitHalfSeconds)},
 		{"waited_p99", zeroIsNull(q.WaitMostSeconds)},
 	}...)
+	switch {
+	case q.DeliveryLimit >= 0:
+		o = append(o, field{"delivery_limit", q.DeliveryLimit})
+	case q.Quorum:
+		o = append(o, field{"delivery_limit", "unlimited"})
+	}
 	return append(o, idleSince(q.Meter.LastMillis)...)
 }
 

@@ -148,3 +148,20 @@ func TestWhatWasAlwaysNought(t *testing.T) {
 	s.nodes.nodes = nil // they are asked again
 	s.walk(t, []step{{"GET", "overview", "", 200, `"get_empty":1`}})
 }
+
+// TestNServiceBusStarts follows its RabbitMQ transport, which needs a feature flag and lifts the
+// delivery limit of its queue with a policy.
+func TestNServiceBusStarts(t *testing.T) {
+	s, _ := startNode(t)
+	s.walk(t, []step{
+		{"GET", "feature-flags?columns=name,state", "", 200, `{"name":"stream_queue","state":"enabled"}`},
+		{"PUT", "queues/%2F/endpoint", `{"arguments":{"x-queue-type":"quorum"}}`, 201, ""},
+		{"GET", "queues/%2F/endpoint", "", 200, `"delivery_limit":20`},
+		{"PUT", "policies/%2F/nsb.endpoint.delivery-limit", `{"pattern":"endpoint","apply-to":"quorum_queues","definition":{"delivery-limit":-1},"priority":0}`, 201, ""},
+		{"GET", "queues/%2F/endpoint", "", 200, `"delivery_limit":"unlimited"`},
+		{"PUT", "policies/%2F/nsb.endpoint.delivery-limit", `{"pattern":"endpoint","definition":{"delivery-limit":50}}`, 204, ""},
+		{"PUT", "queues/%2F/limited", `{"arguments":{"x-delivery-limit":0}}`, 201, ""},
+		{"PUT", "queues/%2F/plain", "", 201, ""},
+		{"GET", "queues?columns=name,delivery_limit", "", 200, `[{"name":"endpoint","delivery_limit":50},{"name":"limited","delivery_limit":0},{"name":"plain"}]`},
+	})
+}

@@ -19,6 +19,7 @@ type Contents interface {
 	Quarantine([]store.Block) []store.Stranded
 	Copy(queue uint64, id store.ID, offset, sizeBytes uint32) []byte
 	Rewrite(store.Stranded, []byte) bool
+	ForgetDeparted()
 }
 
 // Contents returns it.
@@ -68,7 +69,7 @@ func (s *State) DropDamaged(mark []byte) (dropped []ObjectName) {
 		p.messages.Each(look)
 		p.messages.EachDelayed(look)
 		for _, e := range damaged {
-			s.remove(p, e)
+			s.remove(p, e, dropDeleted)
 		}
 		s.trim(p)
 	}

@@ -182,7 +182,7 @@ func (s *State) removeConsumer(c *consumer) {
 
 func (s *State) deleteIfUnused(q *queue) {
 	if q.autoDelete && q.hadConsumer && len(q.consumers) == 0 && !s.isGone(q) {
-		s.dropQueue(q)
+		s.dropQueue(q, dropQueueAutoDeleted)
 	}
 }
 

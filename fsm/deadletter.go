@@ -16,8 +16,8 @@ const (
 	reasonExpired       = "expired"
 )
 
-// DeadQueue is the queue of every virtual host that takes what its consumers gave up and has nowhere else to go. It comes into being when it is
-// first needed and holds the latest limits.deadQueueMessages messages: that is its x-max-length.
+// DeadQueue is the queue of every virtual host that keeps the messages that consumers gave up on and
+// that have nowhere else to go. It is created when it is first needed.
 const DeadQueue = ownPrefix + "dead"
 
 // ownPrefix begins the names of queues that the broker makes itself. Clients use them and do not declare them: a triagemq.dead that someone's session owned, or
@@ -39,31 +39,35 @@ type death struct {
 	said   string // by the consumer whose failure it was; "" is nothing
 }
 
-// deadLetter is what a message that dies goes on as.
+// deadLetter is what becomes of a message that dies.
 type deadLetter struct {
-	content store.Content
-	traits  traits
-	queues  []*queue // valid until the next routing
-	wait    wait
+	exit     exit // exitForwarded, or why it is dropped
+	cost     int  // of reading its content, in the units of the entry's budget
+	content  store.Content
+	priority uint8 // as published: what its queue made of the priority ends with that queue
+	traits   traits
+	queues   []*queue // valid until the next routing
+	wait     wait
 
 	// kept is for the virtual host's own queue, and toKept whether it goes there. That queue need not be there yet: then it is not among queues.
 	kept, toKept bool
 }
 
-// decideDeadLetter decides what becomes of an entry that is leaving q. A queue without a dead-letter exchange, or whose exchange is not there, drops it (ok is false), as RabbitMQ does, but for what
-// isKept tells.
-func (s *State) decideDeadLetter(q *queue, info *store.Info, how death) (d deadLetter, ok bool) {
-	m := s.content(*info)
+// decideDeadLetter decides what becomes of an entry that is leaving q. As in RabbitMQ, the message
+// is dropped if it has no destination, except for what isKept names.
+func (s *State) decideDeadLetter(q *queue, info *store.Info, how death) (d deadLetter) {
 	x, deadLetters := q.deadExchange()
 	if !deadLetters && !isKept(q, how) {
-		return d, false
+		return deadLetter{exit: q.dropExit(how)}
 	}
+	m := s.content(*info)
+	published, _ := content.Scan(m.Properties) // validated when it was published
 	properties, deaths, copies := s.withDeath(q, &m, info, how)
+	d = deadLetter{exit: dropDeadLetterCycle, cost: s.contentCost(&m), priority: published.Priority, traits: fromDeadLetter | copies.traits}
 	if isAutomatic(how.reason) && (deaths == nil || len(deaths) > automaticDeathsMax) {
-		return d, false
+		return d
 	}
 	d.content = store.Content{RoutingKey: m.RoutingKey, Properties: properties, Body: m.Body}
-	d.traits = fromDeadLetter | copies.traits
 	if deadLetters {
 		d.content.Exchange = []byte(q.args.deadExchange)
 		if q.args.deadKeySet {
@@ -72,8 +76,7 @@ func (s *State) decideDeadLetter(q *queue, info *store.Info, how death) (d deadL
 		d.queues, d.wait = s.routeFrom(q.vhost, x, d.content.RoutingKey, copies.keys, properties)
 		d.toKept = x == nil && namesDeadQueue(d.content.RoutingKey, copies.keys)
 	} else {
-		d.content.RoutingKey = []byte(DeadQueue)
-		d.kept, d.toKept = true, true
+		d.sendToDeadQueue()
 	}
 	routed := len(d.queues)
 	if how.reason != reasonRejected {
@@ -81,34 +84,61 @@ func (s *State) decideDeadLetter(q *queue, info *store.Info, how death) (d deadL
 		d.toKept = d.toKept && !isCycle(DeadQueue, deaths)
 	}
 	if s.level >= feature.Level3 && len(d.queues) > 1 && len(d.queues) < routed && overflowsAgain(deaths) {
-		return d, false
+		return deadLetter{exit: dropDeadLetterCycle, cost: d.cost}
 	}
-	return d, true
+	switch {
+	case len(d.queues)+len(d.wait.exchanges) > 0 || d.kept && d.toKept:
+		d.exit = exitForwarded
+	case s.level >= feature.Level4 && isKept(q, how): // Its dead-letter exchange leads nowhere.
+		d.sendToDeadQueue()
+		d.exit = exitForwarded
+	case routed == 0 && deadLetters:
+		d.exit = dropDeadLetterUnroutable
+	}
+	return d
 }
 
-// deadLetter publishes a copy of an entry that is leaving q to where its dead letters go; the caller removes the entry.
-func (s *State) deadLetter(q *queue, info *store.Info, how death) {
-	d, ok := s.decideDeadLetter(q, info, how)
-	if !ok {
-		return
+func (d *deadLetter) sendToDeadQueue() {
+	d.content.Exchange, d.content.RoutingKey = nil, []byte(DeadQueue)
+	d.kept, d.toKept = true, true
+}
+
+// dropExit is the reason for dropping a message that dies in a queue without a dead-letter exchange.
+func (q *queue) dropExit(how death) exit {
+	switch {
+	case q.args.deadLetter: // It names an exchange that does not exist.
+		return dropDeadLetterUnroutable
+	case q.name == DeletedQueue:
+		return dropDeleted
+	case how.reason == reasonExpired:
+		return dropExpired
+	case how.reason == reasonMaxLen:
+		return dropMaxLen
 	}
+	return dropRejected
+}
+
+// deadLetter sends an entry that is leaving q to where its dead letters go. The caller removes the
+// entry, with the reason that is returned.
+func (s *State) deadLetter(q *queue, info *store.Info, how death) exit {
+	d := s.decideDeadLetter(q, info, how)
+	s.charge(d.cost)
 	if d.kept {
 		if own := s.ownQueue(q.vhost, DeadQueue); d.toKept {
 			d.queues = []*queue{own}
 		}
 	}
-	copied := len(d.queues) + len(d.wait.exchanges)
-	if copied == 0 {
-		return
+	if d.exit != exitForwarded {
+		return d.exit
 	}
 	s.deadLettered[how.reason]++
-	s.budget -= copied - 1
-	published, _ := content.Scan(s.content(*info).Properties) // validated when it was published; what this queue made of the priority ends with it
-	terms := terms{priority: published.Priority, ttlMillis: noTTL, traits: d.traits}
+	s.budget -= len(d.queues) + len(d.wait.exchanges) - 1
+	terms := terms{priority: d.priority, ttlMillis: noTTL, traits: d.traits, source: info.Message}
 	if len(d.queues) > 0 {
 		s.enqueue(d.queues, d.content, terms)
 	}
 	s.delay(d.wait, d.content, terms)
+	return exitForwarded
 }
 
 // namesDeadQueue tells whether one of the routing keys of a message is the name of the virtual host's own queue.
@@ -159,19 +189,33 @@ func (q *queue) deadExchange() (x *exchange, ok bool) {
 	return x, x != nil
 }
 
-// ownQueue is one of the virtual host's queues for what has nowhere else to go. It is in order of arrival, so that what it drops is the oldest.
+// ownQueue returns one of the queues that the broker creates for itself. They ignore priorities, so
+// messages are listed in order of arrival.
 func (s *State) ownQueue(v *vhost, name string) *queue {
 	if q := v.queues[name]; q != nil {
 		return q
 	}
-	q := &queue{vhost: v, name: name, durable: true, args: defaultQueueArguments(s.level)}
-	q.args.priorityMax, q.args.maxLength = 0, int64(s.limits.deadQueueMessages)
-	q.arguments = content.Table{
-		{Name: argMaxPriority, Value: int32(q.args.priorityMax)},
-		{Name: argMaxLength, Value: q.args.maxLength},
-	}.Append(nil)
+	arguments := content.Table{{Name: argMaxPriority, Value: int32(0)}}
+	if s.level < feature.Level4 {
+		arguments = arguments.With(argMaxLength, int64(s.limits.deadQueueMessages))
+	}
+	q := &queue{vhost: v, name: name, durable: true, arguments: arguments.Append(nil)}
+	q.args = q.effective(s.level)
 	s.addQueue(q)
 	return q
+}
+
+// unlimitOwnQueues removes the length limit that the broker's own queues had before feature level 4.
+// The caller then computes their effective arguments again.
+func (s *State) unlimitOwnQueues() {
+	for _, v := range bySerial(s.vhosts) {
+		for _, name := range [...]string{DeadQueue, DeletedQueue} {
+			if q := v.queues[name]; q != nil {
+				q.arguments = tableOf(q.arguments).Without(argMaxLength).Append(nil)
+				s.touch(q)
+			}
+		}
+	}
 }
 
 // withDeath returns a message's properties as a dead letter has them, its deaths, this one first, and the further keys that it is routed by: those that it

@@ -328,14 +328,6 @@ func (p *part) count(properties []byte, change int) {
 	}
 }
 
-// remove takes an entry out of its queue for good.
-func (s *State) remove(p *part, e store.Entry) {
-	if p.ids != nil {
-		p.count(s.content(s.store.Info(e)).Properties, -1)
-	}
-	p.messages.Remove(e)
-}
-
 // knowsID tells whether a queue has a text, or remembers it.
 func (q *queue) knowsID(id messageID, nowMillis int64) bool {
 	if q.ids != nil {

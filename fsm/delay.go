@@ -90,7 +90,7 @@ func (s *State) delay(w wait, c store.Content, t terms) {
 	if len(w.exchanges) == 0 {
 		return
 	}
-	m := s.store.Put(c)
+	m := s.keep(c, &t)
 	for _, x := range w.exchanges {
 		x.delayed.messages.Push(m, s.nextID(t.traits), store.Placement{Priority: t.priority, Delay: s.nextDelay(w.millis)})
 	}
@@ -105,8 +105,9 @@ func (s *State) nextDelay(spanMillis int64) store.Delay {
 
 // routeDelayed routes a message that is due; the caller removes the entry. Its header x-delay is negated, so that no other exchange on its way delays it again
 // and consumers can tell that it was.
-func (s *State) routeDelayed(x *exchange, info *store.Info) {
+func (s *State) routeDelayed(x *exchange, info *store.Info) exit {
 	m := s.content(*info)
+	s.chargeContent(&m)
 	m.Properties = withoutDelay(m.Properties, s.level)
 	found, _ := content.Scan(m.Properties) // validated when it was published
 	var keys []string
@@ -114,9 +115,12 @@ func (s *State) routeDelayed(x *exchange, info *store.Info) {
 		keys = copiesOf(m.Properties).keys
 	}
 	queues, _ := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties)
-	if len(queues) > 0 {
-		s.enqueue(queues, m, terms{priority: info.Priority, ttlMillis: ttlOf(&found), traits: traitsOf(info.ID)})
+	if len(queues) == 0 {
+		s.countUnroutableDelayed(x.vhost)
+		return dropDelayedUnroutable
 	}
+	s.enqueue(queues, m, terms{priority: info.Priority, ttlMillis: ttlOf(&found), traits: traitsOf(info.ID), source: info.Message})
+	return exitForwarded
 }
 
 func withoutDelay(properties []byte, level uint32) []byte {

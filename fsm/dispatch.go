@@ -90,7 +90,7 @@ func (s *State) deliver(p *part, e store.Entry, c *consumer) {
 		s.traceDelivery(ch, p.queue, &info)
 	}
 	if c.noAck {
-		s.remove(p, e)
+		s.remove(p, e, exitAutoAcked)
 		s.trim(p)
 	}
 }
@@ -153,7 +153,7 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 		s.traceDelivery(ch, q, &info)
 	}
 	if c.NoAck {
-		s.remove(p, e)
+		s.remove(p, e, exitAutoAcked)
 		s.trim(p)
 	}
 }

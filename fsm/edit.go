@@ -34,10 +34,15 @@ func (s *State) decideReplayEdited(ch *channel, c *command.ReplayEdited) (d edit
 		return d, refuse(NotFound, "no message %d-%d in %s: it is gone, or was moved and has another id, or a consumer has it", c.Index, c.Ordinal, queueLabel(q.name, q.vhost))
 	}
 	info := s.store.Info(d.entry)
-	original := s.content(info)
-	d.copy = moving{traits: traitsOf(id), content: store.Content{
-		Exchange: slices.Clone(original.Exchange), RoutingKey: slices.Clone(original.RoutingKey), Properties: c.Properties, Body: c.Body,
+	d.original = s.newMoving(&info)
+	original := d.original.content
+	d.copy = moving{traits: traitsOf(id), expiresMillis: d.original.expiresMillis, content: store.Content{
+		Exchange: slices.Clone(original.Exchange), RoutingKey: slices.Clone(original.RoutingKey),
+		Properties: s.withOriginalHistory(c.Properties, original.Properties), Body: c.Body,
 	}}
+	if !sameExpiration(c.Properties, original.Properties) {
+		d.copy.expiresMillis = 0 // The new time to live starts now.
+	}
 	if !d.copy.prepare(s, &way, q) {
 		return d, refuse(PreconditionFailed, "the message is no dead letter, and has no queue to return to, or its headers are too long")
 	}
@@ -56,17 +61,23 @@ func (s *State) decideReplayEdited(ch *channel, c *command.ReplayEdited) (d edit
 	d.record = ses.moveOf(&command.StartMove{Name: c.Name, Queue: q.name, Way: command.WayEdited, To: d.copy.to.name, Expected: 2})
 	d.record.from, d.record.moved = q.serial, 1
 	const ahead = 2 // the original gets its new id before the copy
-	d.original = moving{content: original, traits: traitsOf(id), edited: copyPlace{d.copy.to.name, store.ID{Index: s.index, Ordinal: (s.ordinal+ahead)<<traitBits | uint32(d.copy.traits)}}}
+	d.original.edited = copyPlace{d.copy.to.name, store.ID{Index: s.index, Ordinal: (s.ordinal+ahead)<<traitBits | uint32(d.copy.traits)}}
 	if !d.original.prepare(s, &command.MoveMessages{Way: command.WayTrash, Name: c.Name}, q) {
 		return d, refuse(PreconditionFailed, "the message cannot be kept: its headers are too long")
 	}
 	return d, nil
 }
 
+func sameExpiration(a, b []byte) bool {
+	x, _ := content.Scan(a)
+	y, _ := content.Scan(b)
+	return string(x.Expiration) == string(y.Expiration)
+}
+
 func (s *State) replayEdited(ch *channel, _ *command.ReplayEdited, d editing) {
 	s.put(ch.session.vhost, &d.original)
 	s.put(ch.session.vhost, &d.copy)
-	s.remove(d.part, d.entry)
+	s.remove(d.part, d.entry, exitForwarded)
 	s.wake(d.part.queue)
 	s.trim(d.part)
 	s.beginMove(d.record)

@@ -234,7 +234,7 @@ func (s *State) dropExchange(x *exchange) {
 	s.removeInbound(&x.in)
 	s.topologyChanged()
 	if x.delayed != nil {
-		x.delayed.exchange = nil
+		x.delayed.exchange, x.delayed.deletedAs = nil, dropExchangeDeleted
 		s.drain(x.delayed)
 	}
 }

@@ -26,15 +26,21 @@ func ttlOf(p *content.Summary) int64 {
 	return millis
 }
 
-// expiryMillis is when a message enqueued now expires; 0 is never. The shorter time to live counts: the queue's or its own.
-func (s *State) expiryMillis(q *queue, ttlMillis int64) int64 {
+// expiryMillis returns when a message that is enqueued now expires, or 0 for never. The earliest of
+// the queue's time to live, its own, and the deadline that it brings along counts.
+func (s *State) expiryMillis(q *queue, t *terms) int64 {
+	ttlMillis := t.ttlMillis
 	if own := q.args.messageTTL; own != noTTL && (ttlMillis == noTTL || own < ttlMillis) {
 		ttlMillis = own
 	}
 	if ttlMillis == noTTL {
-		return 0
+		return t.expiresMillis
 	}
-	return max(later(s.nowMillis, ttlMillis), 1) // 0 would mean never
+	deadline := max(later(s.nowMillis, ttlMillis), 1) // 0 would mean never
+	if t.expiresMillis != 0 {
+		return min(deadline, t.expiresMillis)
+	}
+	return deadline
 }
 
 // fireDue sees to what is due, in order of time.
@@ -54,17 +60,15 @@ func (s *State) fire(e store.Entry, what store.Due) {
 	p := s.parts[info.Queue]
 	switch {
 	case p.exchange != nil:
-		s.routeDelayed(p.exchange, &info)
-		s.remove(p, e)
+		s.remove(p, e, s.routeDelayed(p.exchange, &info))
 	case p.queue == nil || p.draining: // it was deleted or purged already
-		s.remove(p, e)
+		s.remove(p, e, p.drainExit())
 	case what == store.Matured:
 		p.messages.Promote(e)
 		s.wake(p.queue)
 	default:
 		s.chargeDeadLetter(p.queue)
-		s.deadLetter(p.queue, &info, death{reason: reasonExpired})
-		s.remove(p, e)
+		s.remove(p, e, s.deadLetter(p.queue, &info, death{reason: reasonExpired}))
 		s.wake(p.queue)
 	}
 	s.trim(p)

@@ -67,8 +67,7 @@ func (s *State) shedFront(q *queue) {
 		panic(fmt.Sprintf("fsm: queue %d is over its limit and has no front", q.serial))
 	}
 	info := s.store.Info(e)
-	s.deadLetter(q, &info, death{reason: reasonMaxLen})
-	s.remove(p, e)
+	s.remove(p, e, s.deadLetter(q, &info, death{reason: reasonMaxLen}))
 	s.trim(p)
 	s.dispatch(q) // a consumer still waits only if that front had expired; it can take what was behind it
 }
@@ -100,15 +99,19 @@ func (s *State) accepting(queues []*queue, bodyBytes int) (accept, refuse []*que
 	return accept, refuse
 }
 
-// deadLetterRefused dead-letters a message that was refused, for each of the queues that wants that.
-func (s *State) deadLetterRefused(queues []*queue, c *store.Content) {
+// deadLetterRefused dead-letters a refused message for each of the queues that asks for that. It
+// counts the message as dropped where it ends nowhere and the publisher gets no nack.
+func (s *State) deadLetterRefused(queues []*queue, c *store.Content, nacked bool) {
 	for _, q := range queues {
-		if q.args.overflow != rejectPublishDLX {
-			continue
+		why := dropMaxLen
+		if q.args.overflow == rejectPublishDLX {
+			m := s.store.Put(*c)
+			why = s.deadLetter(q, &store.Info{Message: m}, death{reason: reasonMaxLen})
+			s.store.Release(m)
 		}
-		m := s.store.Put(*c)
-		s.deadLetter(q, &store.Info{Message: m}, death{reason: reasonMaxLen})
-		s.store.Release(m)
+		if !nacked {
+			s.exits[why]++
+		}
 	}
 }
 

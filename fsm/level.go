@@ -35,7 +35,10 @@ func (s *State) raiseLevel(level uint32) {
 		return
 	}
 	before := s.level
-	if s.level = level; before < feature.Level4 && level >= feature.Level3 {
+	if s.level = level; before < feature.Level4 && level >= feature.Level4 {
+		s.unlimitOwnQueues()
+	}
+	if before < feature.Level4 && level >= feature.Level3 {
 		// Level 3 changes how policies merge, and level 4 the defaults of classic queues.
 		s.reconfigureAll(s.gather().queues)
 	}

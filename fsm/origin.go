@@ -31,6 +31,8 @@ type origin struct {
 	counts   Counters // the same of what its clients did
 	sizes    Sizes    // of the messages that they published
 
+	unroutableDelayed uint64 // see countUnroutableDelayed (not observable)
+
 	work   int // that the entry worked in has done for it
 	worked uint64
 }

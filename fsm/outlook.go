@@ -255,10 +255,8 @@ func (o *outlook) end(e store.Entry, end *ending) {
 
 // deadLetter follows the State's.
 func (o *outlook) deadLetter(q *queue, info *store.Info, how death) {
-	d, ok := o.state.decideDeadLetter(q, info, how)
-	if !ok {
-		return
-	}
+	d := o.state.decideDeadLetter(q, info, how)
+	o.budget -= d.cost
 	o.deadQueue = o.deadQueue || d.kept
 	copied := len(d.queues) + len(d.wait.exchanges)
 	if d.toKept && o.deadQueue && (d.kept || q.vhost.queues[DeadQueue] == nil) {

@@ -213,6 +213,9 @@ func (s *State) publish(ch *channel, c *scannedPublish, d *publishing) {
 	} else {
 		taken = s.place(ch, &c.Publish, &c.found, d)
 	}
+	if d.known {
+		s.exits[dropDuplicate]++
+	}
 	switch {
 	case d.repeated:
 		s.heard(v.producers[string(d.sequence.Producer)])
@@ -239,12 +242,19 @@ func (s *State) place(ch *channel, c *command.Publish, found *content.Summary, d
 	if d.sequence.Number != 0 {
 		m.Properties = s.router.withoutSequence(m.Properties)
 	}
+	if found.History {
+		m.Properties = s.withoutForgedHeaders(ch.session, m.Properties)
+	}
+	if d.routed == 0 && !c.Mandatory {
+		s.exits[dropUnroutable]++
+	}
+	s.exits[dropDuplicate] += uint64(d.having)
 	terms := terms{priority: c.Priority, ttlMillis: ttlOf(found), traits: d.copies.traits}
 	if len(d.queues) > 0 {
 		s.enqueue(d.queues, m, terms)
 	}
 	s.delay(d.wait, m, terms)
-	s.deadLetterRefused(d.full, &m)
+	s.deadLetterRefused(d.full, &m, d.why != "")
 	s.settlePublish(ch, c, d.why, d.queues)
 	taken = len(d.queues)+len(d.wait.exchanges)+d.having > 0 || d.routed == 0 && !c.Mandatory
 	if taken && d.deduplicated {
@@ -429,19 +439,31 @@ type terms struct {
 	priority  uint8
 	ttlMillis int64 // noTTL: none of its own
 	traits    traits
+
+	expiresMillis int64         // a deadline that the message brings from another queue; 0: none
+	source        store.Message // the stored message whose body it has, if it is not new; 0: none
+}
+
+// keep stores a content. From feature level 4 on, the body of a message that only changes its queue
+// stays where it is; earlier versions cannot read a snapshot with such messages.
+func (s *State) keep(c store.Content, t *terms) store.Message {
+	if s.level < feature.Level4 {
+		return s.store.Put(c)
+	}
+	return s.store.Share(t.source, c)
 }
 
 // enqueue puts a message into queues, all of them: nothing can refuse it any more. Those with drop-head shed what that is too much, later.
 func (s *State) enqueue(queues []*queue, c store.Content, t terms) {
 	s.work += workCopy * len(queues)
-	m := s.store.Put(c)
+	m := s.keep(c, &t)
 	for _, q := range queues {
 		p := q.newest()
 		if p.ids != nil {
 			p.count(c.Properties, 1)
 		}
 		p.messages.Push(m, s.nextID(t.traits), store.Placement{
-			Priority: q.args.clamp(t.priority), ExpiresMillis: s.expiryMillis(q, t.ttlMillis),
+			Priority: q.args.clamp(t.priority), ExpiresMillis: s.expiryMillis(q, &t),
 		})
 		s.count(&q.meter, q.serial, PublishCount, 1)
 		s.wake(q)

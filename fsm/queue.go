@@ -63,6 +63,8 @@ type part struct {
 	parked   []parked
 	ids      map[messageID]int // how many messages have each deduplication id; nil where the queue does not want to know (derived)
 	idPeak   idPeak
+
+	deletedAs exit // why its queue or exchange was deleted, for the counters (not observable)
 }
 
 // parked is an entry that is no longer its holder's and that its part has not taken back yet. The store still has it as held.
@@ -342,6 +344,9 @@ func (q *queue) equivalent(ses *session, c *command.DeclareQueue, label string) 
 		return r
 	}
 	received := tableOf(c.Arguments)
+	if q.own() && !q.args.limited() { // Before feature level 4, a client had to declare the limit.
+		received = received.Without(argMaxLength)
+	}
 	if r := equivalentDeduplication(tableOf(q.arguments), received, label); r != nil {
 		return r
 	}
@@ -371,7 +376,7 @@ func (s *State) deleteQueue(ch *channel, c *command.DeleteQueue, q *queue) {
 	count := 0
 	if q != nil {
 		count = q.ready() + q.delayed()
-		s.dropQueue(q)
+		s.dropQueue(q, dropQueueDeleted)
 		ch.session.origin.churn.QueuesDeleted++
 	}
 	ch.reply(s, command.KindDeleteQueue, c.NoWait, Effect{Count: countOf(count)})
@@ -379,7 +384,7 @@ func (s *State) deleteQueue(ch *channel, c *command.DeleteQueue, q *queue) {
 
 // dropQueue removes a queue: its name is free at once, its messages go now or in remainders. What consumers hold stays under their tags, so that acking
 // it is no error, and does nothing.
-func (s *State) dropQueue(q *queue) {
+func (s *State) dropQueue(q *queue, why exit) {
 	delete(q.vhost.queues, q.name)
 	delete(s.targets, route.Dest(q.serial))
 	s.disarm(q)
@@ -394,7 +399,7 @@ func (s *State) dropQueue(q *queue) {
 	s.removeInbound(&q.in)
 	s.topologyChanged()
 	for _, p := range slices.Clone(q.parts) {
-		p.queue = nil
+		p.queue, p.deletedAs = nil, why
 		s.drain(p)
 	}
 }
@@ -465,7 +470,7 @@ func (s *State) drainSome(p *part) (done bool) {
 		if !ok {
 			break
 		}
-		s.remove(p, e)
+		s.remove(p, e, p.drainExit())
 	}
 	p.draining = p.draining && p.loose() > 0
 	for ; !p.draining && s.budget > 0 && len(p.parked) > 0; s.budget-- {

@@ -105,7 +105,7 @@ func (s *State) endSessions(ending []*session, how settlement) {
 	}
 	for _, ses := range slices.Backward(ending) {
 		for _, q := range slices.Backward(slices.Clone(ses.exclusive)) {
-			s.dropQueue(q)
+			s.dropQueue(q, dropQueueAutoDeleted)
 		}
 	}
 	if how == lostByClient {

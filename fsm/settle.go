@@ -207,13 +207,15 @@ func (s *State) settle(ch *channel, e store.Entry, end ending) {
 	case parkedAside:
 		s.park(p, e, &info, &end)
 	case dead:
-		s.deadLetter(p.queue, &info, d)
-		s.remove(p, e)
+		s.remove(p, e, s.deadLetter(p.queue, &info, d))
 	case done:
+		why := exitAcked
 		if p.queue != nil {
 			s.countAck(ch, p.queue)
+		} else if end.how != acked {
+			why = p.drainExit()
 		}
-		s.remove(p, e)
+		s.remove(p, e, why)
 	}
 	s.trim(p)
 }
@@ -279,7 +281,7 @@ func (s *State) unpark(p *part) {
 	one := p.parked[0]
 	p.parked = p.parked[1:]
 	if p.queue == nil || one.cause == parkedPurged {
-		s.remove(p, one.entry)
+		s.remove(p, one.entry, p.drainExit())
 		return
 	}
 	info := s.store.Info(one.entry)

@@ -70,6 +70,7 @@ type State struct {
 	// Of this replica alone.
 	moved        []*meter          // that counted something since TakeMoved
 	deadLettered map[string]uint64 // messages, by the reason
+	exits        [exitCount]uint64 // messages, by why they left
 	failures     failures
 	objectsRoom  []byte // the last snapshot's memory for its objects, see Freeze
 
@@ -95,7 +96,7 @@ type State struct {
 type limits struct {
 	bulkMoves         int // what one entry moves in bulk: purge, deletion, ends of sessions, channels and origins, multiple acks
 	work              int // that one entry does for one origin (work_limits.go)
-	deadQueueMessages int // what the built-in queue for dead letters holds
+	deadQueueMessages int // what the broker's own queues hold before feature level 4
 	producers         int // that a virtual host remembers (producer.go); beyond that new ones are refused, rather than a repetition be taken for a new message
 	movesRunning      int // long moves that run in a virtual host at once
 	movesKept         int // long moves that a virtual host remembers, those that run included

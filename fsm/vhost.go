@@ -105,7 +105,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 		})
 	}
 	for _, q := range slices.Backward(bySerial(v.queues)) {
-		s.dropQueue(q)
+		s.dropQueue(q, dropQueueDeleted)
 	}
 	s.endSessions(ending, lostByConnection)
 	for _, x := range slices.Backward(bySerial(v.exchanges)) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -22,6 +24,28 @@ type MessageView struct {
 	Failure     string // why it failed last, where this replica knows it and it is no dead letter
 
 	store *store.Store
+	vhost *vhost
+	level uint32
+}
+
+// IsDead reports whether the message can be replayed: this cluster dead-lettered it, or import-from
+// brought it over as a dead letter.
+func (m *MessageView) IsDead() bool {
+	return m.DeadLetter || isImportedDeadLetter(m.headers(), m.Queue)
+}
+
+// Home returns the name of the queue to which a replay sends a dead letter.
+func (m *MessageView) Home() string {
+	if m.level < feature.Level4 {
+		return findText(m.headers(), headerFirstDeathQueue)
+	}
+	return m.vhost.homeOf(m.headers())
+}
+
+// headers returns the encoded table of headers, or nil.
+func (m *MessageView) headers() []byte {
+	found, _ := content.Scan(m.Properties)
+	return found.Headers
 }
 
 // IsDamaged tells whether this node's disk has changed the content. Who shows or keeps it asks first; who only searches need not.
@@ -67,6 +91,7 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, most int, f
 func (s *State) fill(m *MessageView, q *queue, e store.Entry) {
 	m.Queue, m.Entry, m.SinceMillis, m.DeadLetter = q.name, e, s.trail.since(m.ID.Index), traitsOf(m.ID)&fromDeadLetter != 0
 	m.Consumer, m.Session, m.Failure, m.store = "", SessionKey{}, "", s.store
+	m.vhost, m.level = q.vhost, s.level
 	if m.Failures > 0 {
 		m.Failure = s.failures.said[m.ID]
 	}

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/feature"
+import (
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
 // Limits that keep single commands short where their work is a product, of what a client asks for and what there is. They hold from Level3 on, because earlier versions do not know them.
 const (
@@ -40,6 +43,31 @@ func (s *State) chargeDeadLetter(q *queue) {
 	if s.level >= feature.Level3 && q.args.deadLetter {
 		s.budget -= moves
 	}
+}
+
+// Moving, dead-lettering or routing a stored message reads all of it, perhaps from disk, to verify
+// its checksum. From Level4 on, an entry pays for these bytes, and so reads about 10 MiB at most
+// before it leaves the rest to later entries.
+const (
+	contentBytesPerMove = 1 << 10
+	workPerContentMove  = 200
+)
+
+// contentCost returns what reading a content takes from an entry's budget.
+func (s *State) contentCost(c *store.Content) int {
+	if s.level < feature.Level4 {
+		return 0
+	}
+	return (len(c.Properties) + len(c.Body)) / contentBytesPerMove
+}
+
+// chargeContent pays for reading a content.
+func (s *State) chargeContent(c *store.Content) { s.charge(s.contentCost(c)) }
+
+// charge pays a contentCost, from the entry's budget and from the present origin's share of work.
+func (s *State) charge(cost int) {
+	s.budget -= cost
+	s.work += workPerContentMove * cost
 }
 
 // chargeDeletion takes from the entry's budget what it costs to delete a queue that expires, beyond the move that it pays for.

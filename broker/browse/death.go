@@ -9,14 +9,14 @@ import (
 
 // Death is why a message is a dead letter. As part of a Filter, empty fields fit all.
 type Death struct {
-	Queue   string // where it failed first
+	Queue   string // where it failed, and where a replay sends it
 	Reason  string // of the last time, as x-death spells it
 	Failure string // what its consumer said the last time, with # for each number. In a Filter a part of it, where # is any number
 }
 
 // matches compares with the headers of a dead letter.
-func (want *Death) matches(headers []byte) bool {
-	d := deathOf(headers)
+func (want *Death) matches(m *fsm.MessageView, headers []byte) bool {
+	d := deathOf(m, headers)
 	return (want.Queue == "" || want.Queue == d.Queue) && (want.Reason == "" || want.Reason == d.Reason) && (want.Failure == "" || says(textOf(headers, "x-failure-reason"), want.Failure))
 }
 
@@ -75,8 +75,8 @@ func sinceMillis(m *fsm.MessageView) int64 {
 	return m.SinceMillis
 }
 
-func deathOf(headers []byte) Death {
-	d := Death{Queue: textOf(headers, firstDeathQueue), Reason: textOf(headers, "x-last-death-reason"), Failure: masked(textOf(headers, "x-failure-reason"))}
+func deathOf(m *fsm.MessageView, headers []byte) Death {
+	d := Death{Queue: m.Home(), Reason: textOf(headers, "x-last-death-reason"), Failure: masked(textOf(headers, "x-failure-reason"))}
 	if d.Reason == "" { // RabbitMQ has that header from 3.13 on
 		deaths, _ := content.Find(headers, "x-death")
 		last, _ := deaths.FirstTable()
@@ -85,16 +85,8 @@ func deathOf(headers []byte) Death {
 	return d
 }
 
-const firstDeathQueue = "x-first-death-queue"
-
-// IsDead tells dead letters: those of this cluster, and those that were published with the headers of a death in another queue than where they are, as an import from another broker does.
-func IsDead(m *fsm.MessageView) bool {
-	if m.DeadLetter {
-		return true
-	}
-	queue := textOf(headersOf(m.Properties), firstDeathQueue)
-	return queue != "" && queue != m.Queue
-}
+// IsDead reports whether a message is a dead letter that can be replayed.
+func IsDead(m *fsm.MessageView) bool { return m.IsDead() }
 
 func textOf(headers []byte, name string) string {
 	v, _ := content.Find(headers, name)

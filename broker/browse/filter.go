@@ -87,10 +87,10 @@ func (f *Filter) matchesHeaders(m *fsm.MessageView) bool {
 			return false
 		}
 	}
-	if f.FailureIs != nil && !(IsDead(m) && deathOf(headers).Failure == masked(*f.FailureIs)) {
+	if f.FailureIs != nil && !(IsDead(m) && deathOf(m, headers).Failure == masked(*f.FailureIs)) {
 		return false
 	}
-	return (f.Death == (Death{}) || IsDead(m) && f.Death.matches(headers)) && (f.Moved == "" || f.Moved == lastMove(headers, "name"))
+	return (f.Death == (Death{}) || IsDead(m) && f.Death.matches(m, headers)) && (f.Moved == "" || f.Moved == lastMove(headers, "name"))
 }
 
 func (f *Filter) matchesIDs(properties []byte) bool {

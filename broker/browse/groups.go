@@ -41,7 +41,7 @@ func (g *Groups) Add(in fsm.ObjectName, m *fsm.MessageView) {
 		g.groups = map[groupKey]*Group{}
 	}
 	headers := headersOf(m.Properties)
-	key := groupKey{in.Serial, deathOf(headers)}
+	key := groupKey{in.Serial, deathOf(m, headers)}
 	group := g.groups[key]
 	if group == nil && len(g.groups) >= groupsMax {
 		key.Failure = "…"

@@ -47,7 +47,12 @@ type Picked struct {
 	Next   Position       // where to go on
 }
 
-// Next finds the next messages from a position on, most at most. It finds fewer, perhaps none, at the end of a queue and where ctx ends.
+// pickedBytesMax ends a step of a move. Every node reads all messages of a step within one log entry,
+// and other clients wait meanwhile.
+const pickedBytesMax = 8 << 20
+
+// Next finds up to most messages from a position on. It finds fewer, perhaps none, at the end of a
+// queue, when ctx ends, and once the messages add up to pickedBytesMax.
 func (p *Picker) Next(ctx context.Context, from Position, most int) Picked {
 	found := Picked{To: map[string]int{}, Next: from}
 	queues := []fsm.ObjectName{p.Queue}
@@ -83,7 +88,7 @@ func (p *Picker) mayRead(queue fsm.ObjectName) (may bool) {
 }
 
 func (p *Picker) look(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, most int, found *Picked) fsm.MessagePosition {
-	now := time.Now().UnixMilli()
+	now, sizeBytes := time.Now().UnixMilli(), 0
 	next, there := p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
 		if !p.Filter.Matches(m, now) {
 			return true
@@ -96,7 +101,10 @@ func (p *Picker) look(ctx context.Context, queue fsm.ObjectName, from fsm.Messag
 		found.To[to]++
 		found.Places = command.AppendPlace(found.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
 		found.Count++
-		return found.Count < most
+		if p.Way != command.WayGone && p.Way != command.WayNow {
+			sizeBytes += len(m.Properties) + len(m.Body)
+		}
+		return found.Count < most && sizeBytes < pickedBytesMax
 	})
 	if !there { // deleted meanwhile, with all that was left
 		next.Section = store.SectionNone
@@ -120,7 +128,7 @@ func (p *Picker) takeRoom(queue string, bodyBytes int64) bool {
 func (p *Picker) destination(m *fsm.MessageView) (queue string, can bool) {
 	switch p.Way {
 	case command.WayHome:
-		return textOf(headersOf(m.Properties), firstDeathQueue), IsDead(m) && !m.Held
+		return m.Home(), IsDead(m) && !m.Held
 	case command.WayBack:
 		return lastMove(headersOf(m.Properties), "queue"), !m.Held
 	case command.WayNow:
@@ -129,7 +137,7 @@ func (p *Picker) destination(m *fsm.MessageView) (queue string, can bool) {
 	return p.To, !m.Held
 }
 
-// lastMove is a field of what the header x-moved says of the last move; see fsm/move.go.
+// lastMove is a field of what the header x-moved says of the last move; see fsm/move_message.go.
 func lastMove(headers []byte, field string) string {
 	moves, _ := content.Find(headers, "x-moved")
 	last, _ := moves.FirstTable()

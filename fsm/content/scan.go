@@ -12,7 +12,14 @@ type Summary struct {
 	Copies        bool   // the headers have CC or BCC, whatever their value
 	Sequence      bool   // the headers have one of those that number a producer's messages, whatever its value
 	Deduplication bool   // the headers have x-deduplication-header, whatever its value
+	History       bool   // the headers have HeaderMoved or HeaderImported, whatever their value
 }
+
+// Headers that record where a message has been. A publisher may not forge them.
+const (
+	HeaderMoved    = "x-moved"
+	HeaderImported = "x-imported"
+)
 
 // HeaderDeduplication is the header whose text exchanges and queues may deduplicate by.
 const HeaderDeduplication = "x-deduplication-header"
@@ -31,6 +38,7 @@ const (
 	marksCopies marks = 1 << iota
 	marksSequence
 	marksDeduplication
+	marksHistory
 )
 
 // marksOf is on the way of every header: the compiler makes a search by length of it, which most names end at.
@@ -42,6 +50,8 @@ func marksOf(name []byte) marks {
 		return marksSequence
 	case HeaderDeduplication:
 		return marksDeduplication
+	case HeaderMoved, HeaderImported:
+		return marksHistory
 	}
 	return 0
 }
@@ -78,6 +88,7 @@ func (s *Summary) scan(bit uint16, r *reader) (err error) {
 		var found marks
 		found, err = r.skipFields(1)
 		s.Copies, s.Sequence, s.Deduplication = found&marksCopies != 0, found&marksSequence != 0, found&marksDeduplication != 0
+		s.History = found&marksHistory != 0
 		s.Headers = table[:len(table)-len(r.rest)]
 	case HasDeliveryMode:
 		_, err = r.uint8()

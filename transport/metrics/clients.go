@@ -31,6 +31,8 @@ var clientCounters = []struct {
 // clients are this node's.
 func clients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
 	counts, sizes := state.ClientCounters(own.Node)
+	routed := counts[fsm.PublishCount] - counts[fsm.DropUnroutableCount] - counts[fsm.ReturnUnroutableCount]
+	counts[fsm.DropUnroutableCount] += state.UnroutableDelayed(own.Node)
 	for _, c := range clientCounters {
 		sum := uint64(0)
 		for _, counter := range c.of {
@@ -38,7 +40,6 @@ func clients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
 		}
 		s.counter("rabbitmq_global_messages_"+c.name+"_total", c.help, float64(sum), "protocol", protocol)
 	}
-	routed := counts[fsm.PublishCount] - counts[fsm.DropUnroutableCount] - counts[fsm.ReturnUnroutableCount]
 	s.counter("rabbitmq_global_messages_routed_total", "Messages that a queue took.", float64(routed), "protocol", protocol)
 	s.counter("rabbitmq_global_messages_get_empty_total", "Gets that found nothing.", float64(own.GetsEmpty), "protocol", protocol)
 	messageSizes(s, &sizes)

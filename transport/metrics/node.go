@@ -20,6 +20,7 @@ func (e *Exporter) summary(s *scrape) {
 	e.node.View(func(state *fsm.State) {
 		clients(s, &own, state)
 		deadLetters(s, state)
+		dropped(s, state)
 		if own.Leader {
 			common(s, state)
 		}

@@ -36,6 +36,14 @@ func deadLetters(s *scrape, state *fsm.State) {
 	}
 }
 
+// dropped reports the messages that left the broker without being acknowledged or delivered.
+func dropped(s *scrape, state *fsm.State) {
+	counts := state.Dropped()
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
+		s.counter("triagemq_messages_dropped_total", "Messages that the cluster dropped since this node started, by reason. All nodes count the same messages, so take the maximum.", float64(counts[reason]), "reason", reason)
+	}
+}
+
 // backlog tells how late the work is.
 func (e *Exporter) backlog(s *scrape) {
 	oldest, idle := 0.0, 0

@@ -32,6 +32,8 @@ type meter struct {
 	trim func() // gives back what the store keeps for later
 	last atomic.Pointer[measurement]
 
+	setHeadroom func(sizeBytes int64) // tells the store's allocator when to spill to disk
+
 	applied     uint64 // at the last look
 	restedBytes int64  // the least that the process had at rest since the last collection
 
@@ -49,6 +51,10 @@ func (m *meter) open(c *Config) {
 	if keeps, ok := c.Chunks.(interface{ Trim() }); ok {
 		m.trim = keeps.Trim
 	}
+	m.setHeadroom = func(int64) {}
+	if spills, ok := c.Chunks.(interface{ SetHeadroom(int64) }); ok {
+		m.setHeadroom = spills.SetHeadroom
+	}
 	m.read = func() measurement {
 		u := read()
 		return measurement{memory: u, watermarkBytes: watermark.Of(u.LimitBytes), freeBytes: diskFreeBytes(folder)}
@@ -61,8 +67,17 @@ func (m *meter) sample() *measurement {
 	m.sampledWith.Store(m.stateBytes.Load())
 	now := m.read()
 	m.heap.Steer(now.memory, now.watermarkBytes)
+	if now.memory.OwnBytes >= 0 {
+		m.setHeadroom(now.spillBytes() - now.memory.OwnBytes)
+	}
 	m.last.Store(&now)
 	return &now
+}
+
+// spillBytes is the memory use above which new message contents go to temporary files. It is above
+// the watermark, so that publishers are blocked first, and below the threshold of a shortage.
+func (m *measurement) spillBytes() int64 {
+	return m.watermarkBytes + (m.memory.LimitBytes-m.watermarkBytes)/8
 }
 
 // reclaim gives back what nobody uses.

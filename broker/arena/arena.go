@@ -6,6 +6,8 @@
 // Memory is mapped in regions of 64 MiB and lent in units of 64 KiB; unused pages of a block are never touched and so never resident.
 // Few mappings are needed whatever is freed in whatever order (Linux allows a process 65,530 of them). A mutex guards all state; there are
 // no goroutines. On systems without mmap the Go heap serves instead (arena_other.go). Start reading at Alloc.
+//
+// A Spill wraps an Arena and lends memory from temporary files once the process has no more to spare.
 package arena
 
 import "github.com/triagemq/triagemq/fsm/store"

@@ -30,3 +30,6 @@ func (a *Arena) Stats() Stats {
 
 // Close does nothing: the garbage collector does.
 func (a *Arena) Close() {}
+
+// NewSpill returns a plain Arena: spill files need mmap.
+func NewSpill(string, func(error)) *Arena { return New() }

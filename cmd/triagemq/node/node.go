@@ -254,7 +254,10 @@ func (n *Node) brokerConfig() broker.Config {
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
 	c.PendingBytesTotal = n.budget.pendingBytes
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
-	c.Chunks, c.Heap = arena.New(), memory.OpenHeap()
+	c.Heap = memory.OpenHeap()
+	c.Chunks = arena.NewSpill(c.DataDir, func(err error) {
+		c.Logger.Warn("memory is nearly exhausted and messages cannot be spilled to disk", "error", err)
+	})
 	c.Backlog = backlog.PolicyFor(n.cfg.OffloadAfter, c.MemoryWatermark.Of(n.budget.limitBytes))
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates

@@ -25,8 +25,8 @@ type frozenState struct {
 }
 
 func (r *replica) freeze() *frozenState {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.lock()
+	defer r.unlock()
 	now := r.state.Stats()
 	r.frozen = &frozenState{
 		replica: r, state: r.state, files: r.files, snapshot: r.state.Freeze(), at: time.Now(),
@@ -78,8 +78,8 @@ func (f *frozenState) Release(saved *datafile.Folder) {
 
 // thaw ends the snapshot, and has the state read from its files, where there are any.
 func (f *frozenState) thaw(files store.Files) {
-	f.replica.mu.Lock()
-	defer f.replica.mu.Unlock()
+	f.replica.lock()
+	defer f.replica.unlock()
 	if files != nil {
 		f.state.Offload(f.snapshot, files)
 	}

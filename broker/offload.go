@@ -12,17 +12,25 @@ import (
 const (
 	offloadLook  = time.Second
 	compactPause = time.Millisecond // between two steps, for apply
+
+	// forgetDepartedEvery is the least time for which a node can still give a lagging peer the content
+	// of a message that has left its queue.
+	forgetDepartedEvery = 5 * time.Second
 )
 
 // offload asks for the snapshots that take a backlog out of memory, and off the disk once it has drained. It also compacts what too few entries come for.
 func (n *Node) offload(ctx context.Context) {
 	timer := time.NewTimer(offloadLook)
 	defer timer.Stop()
+	forget := time.NewTicker(forgetDepartedEvery)
+	defer forget.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-n.replica.flooded:
+		case <-forget.C:
+			n.replica.change(func(s *fsm.State) { s.Contents().ForgetDeparted() })
 		case <-timer.C:
 			if n.replica.compact() {
 				timer.Reset(compactPause)

@@ -11,14 +11,17 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// fetchDamaged is fsm.Options.Damaged: apply waits while another node is asked. That has the message still where it is being delivered, since only this node can
-// bring its acknowledgement; where the entry takes it out of its queue, perhaps not.
+// fetchDamaged is fsm.Options.Damaged: apply waits while other nodes are asked for the message. They
+// still have it, either in its queue or among the contents that they keep for this purpose after
+// applying the same entry.
 func (n *Node) fetchDamaged(m store.Stranded, _ store.Content) (store.Content, bool) {
 	if !n.isAttached() {
 		return store.Content{}, false
 	}
 	n.damage.metIn.Store(m.Block.File)
-	return m.Split((&repairing{node: n}).Fetch(context.Background(), m))
+	var content []byte
+	n.replica.whileServingContents(func() { content = (&repairing{node: n}).Fetch(context.Background(), m) })
+	return m.Split(content)
 }
 
 // askContent, followed by a contentPart, is answered with its bytes; with none where the message is not there.
@@ -40,9 +43,9 @@ func (n *Node) answerContent(request []byte) (content []byte, err error) {
 	if _, err := binary.Decode(request, binary.BigEndian, &p); err != nil {
 		return nil, err
 	}
-	n.replica.change(func(s *fsm.State) {
+	n.replica.readContents(func(c fsm.Contents) {
 		err = backlog.Reading(func() error { // this disk may be damaged too
-			content = s.Contents().Copy(p.Queue, p.ID, p.Offset, contentPartBytes)
+			content = c.Copy(p.Queue, p.ID, p.Offset, contentPartBytes)
 			return nil
 		})
 	})
@@ -65,21 +68,33 @@ func (r *repairing) With(f func(fsm.Contents)) {
 }
 
 func (r *repairing) Fetch(ctx context.Context, m store.Stranded) []byte {
-	for _, member := range r.node.log.Members() {
-		if member.Node == r.node.self || slices.Contains(r.silent, member.Node) {
-			continue
-		}
-		if content, err := r.fetchFrom(ctx, member.Node, m); err != nil {
-			r.silent = append(r.silent, member.Node)
-		} else if m.Block.Matches(content) {
+	for _, node := range r.peers() {
+		if content, err := r.fetchFrom(ctx, node, m); err != nil {
+			r.silent = append(r.silent, node)
+		} else if _, whole := m.Split(content); whole {
 			return content
 		}
 	}
 	return nil
 }
 
+// peers lists the nodes to ask. The leader is first, because it is the most likely to answer.
+func (r *repairing) peers() (nodes []string) {
+	leadership, _ := r.node.log.Leadership()
+	for _, member := range r.node.log.Members() {
+		switch {
+		case member.Node == r.node.self || slices.Contains(r.silent, member.Node):
+		case member.Node == leadership.Node:
+			nodes = slices.Insert(nodes, 0, member.Node)
+		default:
+			nodes = append(nodes, member.Node)
+		}
+	}
+	return nodes
+}
+
 func (r *repairing) fetchFrom(ctx context.Context, node string, m store.Stranded) (content []byte, err error) {
-	for len(content) < int(m.Block.Bytes) {
+	for len(content) < m.ContentBytes() {
 		request, _ := binary.Append([]byte(askContent), binary.BigEndian, contentPart{m.Queue, m.ID, uint32(len(content))}) // its size is fixed
 		call, cancel := context.WithTimeout(ctx, contentBound)
 		part, err := r.node.log.Call(call, node, request)

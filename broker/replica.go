@@ -27,6 +27,12 @@ type replica struct {
 	fatal   func(error)
 	flooded chan struct{} // capacity 1: contents should go to files now
 
+	// contentsMu is held with mu for writing, and alone to copy contents for another node. Apply
+	// releases it while it waits for a copy itself, or nodes that meet damage in the same entry would
+	// wait for each other.
+	contentsMu sync.Mutex
+	applying   bool // used only by the goroutine that calls Apply and Restore
+
 	mu     sync.RWMutex // guards what follows: Apply, Freeze, Thaw and Restore write, views and probes read
 	state  *fsm.State
 	files  *backlog.Files // that it reads
@@ -45,7 +51,9 @@ func newReplica(cfg *Config, options fsm.Options) *replica {
 // apply applies an entry; effects go to the sink meanwhile. It returns the state's earliest deadline.
 func (r *replica) apply(index uint64, entry []byte) (deadlineMillis int64, due bool) {
 	r.change(func(s *fsm.State) {
+		r.applying = true
 		s.Apply(index, entry)
+		r.applying = false
 		s.Compact(compactBytes)
 		if r.frozen == nil && r.policyLocked().Flooded(s.Stats(), r.saved) {
 			notify(r.flooded)
@@ -69,10 +77,38 @@ func (r *replica) view(f func(*fsm.State)) {
 }
 
 func (r *replica) change(f func(*fsm.State)) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.lock()
+	defer r.unlock()
 	defer r.endOnDamage(debug.SetPanicOnFault(true))
 	f(r.state)
+}
+
+// lock takes the locks that are needed to change the state or to replace it.
+func (r *replica) lock() {
+	r.mu.Lock()
+	r.contentsMu.Lock()
+}
+
+func (r *replica) unlock() {
+	r.contentsMu.Unlock()
+	r.mu.Unlock()
+}
+
+// readContents runs f, which may only copy contents, while the state does not change.
+func (r *replica) readContents(f func(fsm.Contents)) {
+	r.contentsMu.Lock()
+	defer r.contentsMu.Unlock()
+	f(r.state.Contents())
+}
+
+// whileServingContents runs wait, which is called from within Apply or Restore, and lets readContents
+// proceed meanwhile.
+func (r *replica) whileServingContents(wait func()) {
+	if r.applying {
+		r.contentsMu.Unlock()
+		defer r.contentsMu.Lock()
+	}
+	wait()
 }
 
 // endOnDamage is deferred by whoever may read contents. Where one cannot be read, or is damaged and no other node has it any more, the node
@@ -125,13 +161,13 @@ func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() u
 
 // replace puts another state in the place of the present one.
 func (r *replica) replace(state *fsm.State, files *backlog.Files) {
-	r.mu.Lock()
+	r.lock()
 	old := r.files
 	beingSaved := r.frozen != nil && r.frozen.files == old // that snapshot stays readable, and closes them
 	r.state.Discard()
 	r.state, r.files, r.saved = state, files, backlog.Saved{At: time.Now(), MappedBytes: state.Stats().MappedBytes}
 	r.state.SetLocal(r.local)
-	r.mu.Unlock()
+	r.unlock()
 	if !beingSaved {
 		old.Close()
 	}

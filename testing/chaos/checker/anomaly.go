@@ -16,6 +16,7 @@ const (
 	Beside      = "beside"      // handed out to a second consumer where one alone may be active
 	Unfenced    = "unfenced"    // came with a fencing token that is not higher than the one before
 	Early       = "early"       // came before it was due
+	Late        = "late"        // came long after it was due, with no fault or overload to explain it
 	Nonlinear   = "nonlinear"   // no order of the operations explains what clients were told
 	Diverged    = "diverged"    // two nodes have another state at the same place of the log
 	Hang        = "hang"        // an operation was open for longer than a client can be asked to wait

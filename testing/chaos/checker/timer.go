@@ -6,28 +6,30 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// timer judges that delayed messages do not come, and expired ones do not leave, before their time; and tells how late clients saw them. There is no bound on that: what is on
-// its way to or from a node that is paused waits as long as the pause.
+// timer checks that delayed messages arrive, and expiring messages leave, neither before their time
+// nor long after it. It also reports how late clients saw them.
 type timer struct {
 	opinion
 	queue    string // where they come when it is time
 	expiry   bool
 	messages table[deadline]
 	late     durations
+	punctual punctuality
 }
 
 // newDelay judges kind delay.
 func newDelay(w *history.Workload) *timer {
-	return &timer{opinion: newOpinion("delay", w.Name), queue: w.Queues[0]}
+	return &timer{opinion: newOpinion("delay", w.Name), queue: w.Queues[0], punctual: punctuality{calm: newCalmClock(w.Name)}}
 }
 
 // newExpire judges kind expire.
 func newExpire(w *history.Workload) *timer {
-	return &timer{opinion: newOpinion("expire", w.Name), queue: w.Queues[len(w.Queues)-1], expiry: true}
+	return &timer{opinion: newOpinion("expire", w.Name), queue: w.Queues[len(w.Queues)-1], expiry: true, punctual: punctuality{calm: newCalmClock(w.Name)}}
 }
 
 // Observe implements Checker.
 func (t *timer) Observe(e *history.Event) {
+	t.punctual.observe(e)
 	switch {
 	case e.Workload != t.workload:
 	case e.F == "publish" && e.Type == history.Invoke:
@@ -55,6 +57,7 @@ func (t *timer) deliver(e *history.Event, d *deadline) {
 	}
 	if !e.Value.Redelivered {
 		t.late = append(t.late, max(0, d.lateness(e.Time)))
+		t.punctual.deliver(e, time.Duration(d.millis)*time.Millisecond)
 	}
 }
 
@@ -63,7 +66,8 @@ func (t *timer) Finish() Result {
 	if len(t.late) == 0 {
 		t.doubt("nothing that was due came")
 	}
+	t.punctual.report(&t.opinion)
 	late := t.late.sorted()
-	return t.result("%d came, late by %v in the median, %v at p99, %v at most", len(late),
-		late.quantile(50).Round(time.Millisecond), late.quantile(99).Round(time.Millisecond), late.quantile(100).Round(time.Millisecond))
+	return t.result("%d came, late by %v in the median, %v at p99, %v at most; %v", len(late),
+		late.quantile(50).Round(time.Millisecond), late.quantile(99).Round(time.Millisecond), late.quantile(100).Round(time.Millisecond), &t.punctual)
 }

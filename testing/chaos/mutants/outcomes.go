@@ -2,7 +2,7 @@ package mutants
 
 import "time"
 
-// ofOutcomes are bugs in what becomes of a message: one that is lost, comes early, or is in two places or in none.
+// ofOutcomes are bugs in what becomes of a message: one that is lost, comes early or late, or is in two places or in none.
 func ofOutcomes() []Mutant {
 	return []Mutant{
 		{
@@ -31,6 +31,11 @@ func ofOutcomes() []Mutant {
 			Name: "delay-early", About: "a delay ends after three quarters of its time",
 			Bug:   []Edit{{"fsm/delay.go", "later(s.nowMillis, spanMillis)", "later(s.nowMillis, spanMillis*3/4)"}},
 			Trial: Trial{Workloads: []string{"delay"}, Length: 20 * time.Second, Checkers: []string{"delay"}},
+		},
+		{
+			Name: "delay-late", About: "every delayed message is routed 4 s late",
+			Bug:   []Edit{{"fsm/delay.go", "later(s.nowMillis, spanMillis)", "later(s.nowMillis, spanMillis+4000)"}},
+			Trial: Trial{Workloads: []string{"delay"}, Faults: []string{"kill", "pause"}, Length: 20 * time.Second, Checkers: []string{"delay"}},
 		},
 		{
 			Name: "dead-letter-in-two-steps", About: "a rejected message is acknowledged at once and published as a dead letter 200 ms later, unless its consumer's node is lost meanwhile",

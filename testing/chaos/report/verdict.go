@@ -27,6 +27,7 @@ var wrongs = []wrong{
 	{checker.Beside, "message went to a second consumer beside the active one", "messages went to a second consumer beside the active one"},
 	{checker.Unfenced, "message had a fencing token that went back", "messages had a fencing token that went back"},
 	{checker.Early, "message came too early", "messages came too early"},
+	{checker.Late, "message came too late", "messages came too late"},
 	{checker.Misreasoned, "dead letter has a wrong reason", "dead letters have a wrong reason"},
 	{checker.Unhealed, "time the cluster did not work again after it was healed", "times the cluster did not work again after it was healed"},
 	{checker.Hang, "operation hung", "operations hung"},

@@ -21,8 +21,8 @@ type workRow struct {
 var promises = map[history.Kind]string{
 	history.KindQueue:    "each message reaches every queue once",
 	history.KindDead:     "each message is acknowledged or dead-lettered: never both, never neither",
-	history.KindDelay:    "each message comes once, and not before its delay is over",
-	history.KindExpire:   "each message expires into the dead letters, and not too early",
+	history.KindDelay:    "each message comes once, when its delay is over",
+	history.KindExpire:   "each message expires into the dead letters, on time",
 	history.KindOnce:     "publishes of unknown outcome are repeated, and still enqueued once",
 	history.KindMove:     "each message is moved to the next queue by a transaction, once",
 	history.KindSingle:   "one consumer at a time is served",

@@ -154,6 +154,11 @@ chaos-short: build ## the same for a minute; and three builds with a bug that mu
 	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
 	bin/triagemq-chaos mutants --short
 
+.PHONY: chaos-memory
+chaos-memory: build ## replay, move, delete and undo under faults; as root, 704 MiB of messages on nodes limited to 512 MiB
+	@limit=512; if ((EUID != 0)); then limit=0; echo 'Not root: running without a memory limit, and with 32 MiB of large messages.'; fi; \
+	bin/triagemq-chaos run --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
+
 .PHONY: chaos-mutants
 chaos-mutants: build ## builds with one bug each, each of which a run must catch; some need root (about an hour)
 	bin/triagemq-chaos mutants

@@ -45,7 +45,7 @@ func (o *runFlags) takeSite(fs *flag.FlagSet) (err error) {
 	if o.url == "" {
 		return nil
 	}
-	for _, name := range []string{"nodes", "binary", "earlier", "network", "disks", "clocks", "memory", "memory-max"} {
+	for _, name := range []string{"nodes", "binary", "earlier", "network", "disks", "clocks", "memory", "memory-max", "memory-limit"} {
 		if f := fs.Lookup(name); f.Value.String() != f.DefValue {
 			return cli.UsageErrorf("--%s is for nodes that this program starts, not for those of --url", name)
 		}

@@ -43,7 +43,7 @@ func (o *runFlags) chosen() ([]nemesis.Fault, error) {
 
 // equipped tells whether the flag was given that lets a part of the nodes be broken.
 func (o *runFlags) equipped(part string) bool {
-	return map[string]bool{"network": o.network, "disks": o.disks != "", "clocks": o.clocks, "memory": o.memory, "earlier": o.earlier != ""}[part]
+	return map[string]bool{"network": o.network, "disks": o.disks != "", "clocks": o.clocks, "memory": o.memory || o.memoryLimit > 0, "earlier": o.earlier != ""}[part]
 }
 
 // usable are the faults that can be carried out. One that was named and cannot is a mistake: a run without it would look as if the cluster had stood it.

@@ -45,6 +45,8 @@ func TestCommandLines(t *testing.T) {
 		{"run --url http://127.0.0.1:1/?vhost=a", cli.Usage, "nothing may follow the virtual host"},
 		{"run --url http://127.0.0.1:1 --disks strict", cli.Usage, "--disks is for nodes that this program starts"},
 		{"run --url http://127.0.0.1:1 --memory-max 5", cli.Usage, "--memory-max is for nodes that this program starts"},
+		{"run --url http://127.0.0.1:1 --memory-limit 512", cli.Usage, "--memory-limit is for nodes that this program starts"},
+		{"run --memory-limit 536870912", cli.Usage, "want a number of MiB"},
 		{"judge", cli.Usage, "which run?"},
 		{"judge " + dir, cli.Failed, "history.jsonl: no such file"},
 		{"judge " + text, cli.Failed, "no header line of a chaos run"},

@@ -28,6 +28,8 @@ judges what the clients saw, and writes a page about it. Without more flags it n
 --network, --disks, --clocks and --memory give every node a network, a disk, a clock or a memory of its own that can be broken too; all but --clocks
 need root. triagemq-chaos faults lists what each is good for.
 
+--memory-limit 512 limits each node to 512 MiB and gives the workload bulk a backlog that is larger than that. A node that the kernel kills for memory fails the run.
+
 To try a cluster of your own, name one of its management addresses with --url, and commands that break and mend a node with --strike and --heal:
 
   triagemq-chaos run --url http://user:password@mq-0:15672/chaos --strike 'lose-pod=kubectl delete pod "$TRIAGEMQ_NODE" --grace-period=0'
@@ -44,7 +46,7 @@ type runFlags struct {
 	length                  time.Duration
 	faults, workloads       string
 	rate                    int
-	memoryMax               int64
+	memoryMax, memoryLimit  int64
 	dir                     string
 	nodes                   int
 	binary, earlier         string
@@ -73,6 +75,7 @@ func (o *runFlags) cluster(fs *flag.FlagSet) {
 	fs.StringVar(&o.disks, "disks", "", "each node on a disk of its own, of this `kind`: strict forgets what was not fsynced, ext4 is a real file system")
 	fs.BoolVar(&o.clocks, "clocks", false, "each node with a wall clock of its own; Linux on amd64, and Go with this repository")
 	fs.BoolVar(&o.memory, "memory", false, "each node in a control group of its own")
+	fs.Int64Var(&o.memoryLimit, "memory-limit", 0, "memory limit of each node in `MiB`, 256 or more; implies --memory")
 	fs.StringVar(&o.url, "url", "", "management `address` of a cluster of yours, instead of one that is started: http://user:password@host:port/VIRTUALHOST")
 	fs.Var(&o.strikes, "strike", "`NAME=COMMAND` that breaks the node $TRIAGEMQ_NODE; may be repeated")
 	fs.Var(&o.heals, "heal", "`NAME=COMMAND` that mends what the strike of that name broke")
@@ -139,6 +142,8 @@ func (o *runFlags) config() (cfg chaos.Config, err error) {
 		return cfg, cli.UsageErrorf("--duration %v: want more than nothing", o.length)
 	case o.rate < 1:
 		return cfg, cli.UsageErrorf("--rate %d: want 1 at least", o.rate)
+	case o.memoryLimit != 0 && (o.memoryLimit < 256 || o.memoryLimit > 1<<20):
+		return cfg, cli.UsageErrorf("--memory-limit %d: want a number of MiB from 256 to 1048576", o.memoryLimit)
 	case o.nodes < 1 || o.nodes > 9:
 		return cfg, cli.UsageErrorf("--nodes %d: --nodes is 1 to 9", o.nodes)
 	}
@@ -217,6 +222,7 @@ func (o *runFlags) arena(ctx context.Context, cfg *chaos.Config) (*nemesis.Arena
 	cfg.Version = strings.TrimSpace(string(version))
 	return nemesis.OpenArena(ctx, nemesis.ArenaConfig{
 		Binary: o.binary, Earlier: o.earlier, Dir: cfg.Dir, Nodes: o.nodes, Network: o.network, Disks: disk.Kind(o.disks), Clocks: o.clocks, Memory: o.memory,
+		MemoryLimitBytes: o.memoryLimit << 20,
 	})
 }
 

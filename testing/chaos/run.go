@@ -33,6 +33,9 @@ type Config struct {
 	Rate      int             // publishes a second of each workload
 	Dir       string          // where the history and the report go; it must exist
 
+	// Script, if set, runs in place of Faults and Length, on the goroutine that called Run.
+	Script func()
+
 	Version string                                // of the nodes, for the report
 	Command string                                // that repeats the run, likewise
 	Say     func(format string, arguments ...any) // tells people how far it is, a line at a time
@@ -55,6 +58,9 @@ const (
 	drainBound   = 2 * time.Minute
 	digestsBound = time.Minute
 	sayEvery     = 10 * time.Second
+
+	// drainBytesPerSecond extends drainBound for the backlog of the workload bulk.
+	drainBytesPerSecond = 2 << 20
 )
 
 // Run carries out a run on a cluster that is ready, and judges it. An error says that there is nothing to judge, or no report; that the cluster fails is no error, but a
@@ -120,7 +126,7 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 	if err := r.meet(ctx); err != nil {
 		return err
 	}
-	header := history.Header{Seed: cfg.Seed, Command: cfg.Command, Version: cfg.Version, MemoryBytesMax: cfg.MemoryBytesMax}
+	header := history.Header{Seed: cfg.Seed, Command: cfg.Command, Version: cfg.Version, MemoryBytesMax: cfg.MemoryBytesMax, MemoryLimitBytes: a.MemoryLimitBytes()}
 	for _, n := range a.Cluster.Nodes {
 		header.Nodes = append(header.Nodes, n.Name)
 	}
@@ -145,7 +151,7 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 // meet finds out what the nodes are able to do. An earlier version takes publishes that are sent again for new ones: that is no anomaly there.
 func (r *run) meet(ctx context.Context) error {
 	for _, n := range r.arena.Cluster.Nodes {
-		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL()})
+		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP})
 	}
 	recognises, err := workload.Recognises(ctx, r.nodes)
 	if err != nil {
@@ -155,12 +161,31 @@ func (r *run) meet(ctx context.Context) error {
 		r.Say("these nodes do not recognise publishes that come again: there are no workloads once and single, and no client repeats publishes")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(k history.Kind) bool { return k == history.KindOnce || k == history.KindSingle })
 	}
-	return nil
+	return r.dropTriage(ctx)
+}
+
+// dropTriage leaves out the workloads that move messages if the nodes are too old for them.
+func (r *run) dropTriage(ctx context.Context) error {
+	moves := func(k history.Kind) bool { return k == history.KindTriage || k == workload.KindBulk }
+	if !slices.ContainsFunc(r.Workloads, moves) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, prepareBound)
+	defer cancel()
+	can, err := workload.CanMove(ctx, r.nodes)
+	if err == nil && !can {
+		r.Say("these nodes cannot move messages, so the workloads triage and bulk are left out")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), moves)
+	}
+	return err
 }
 
 func (r *run) env(kind history.Kind) workload.Env {
-	return workload.Env{Name: string(kind), Nodes: r.nodes, Recorder: r.recorder, Seed: r.Seed, Rate: r.Rate, Forgetful: r.forgets}
+	return workload.Env{Name: string(kind), Nodes: r.nodes, Recorder: r.recorder, Seed: r.Seed, Rate: r.Rate, BulkBytes: r.bulkBytes(), Forgetful: r.forgets}
 }
+
+// bulkBytes is a backlog that no node can hold in memory: 704 MiB for a limit of 512 MiB.
+func (r *run) bulkBytes() int64 { return r.arena.MemoryLimitBytes() / 8 * 11 }
 
 func (r *run) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareBound)
@@ -180,6 +205,8 @@ func (r *run) prepare(ctx context.Context) error {
 
 // work is the run from the first publish to the last: publishers end with the faults, consumers when nothing is left.
 func (r *run) work(ctx context.Context) {
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
 	publishing, stopPublishing := context.WithCancel(ctx)
 	defer stopPublishing()
 	consuming, stopConsuming := context.WithCancel(ctx)
@@ -193,6 +220,12 @@ func (r *run) work(ctx context.Context) {
 	}
 	others.Go(func() { nemesis.Observe(consuming, r.arena, r.recorder) })
 	others.Go(func() { r.tell(consuming) })
+	others.Go(func() {
+		if err := r.arena.WatchMemoryKills(consuming, r.recorder); err != nil {
+			r.Say("%v", err)
+			abort() // The verdict is settled, and the node would probably be killed again.
+		}
+	})
 	defer context.AfterFunc(ctx, func() { r.Say("stopped; judging what there is") })()
 
 	r.phase(history.PhaseWarmUp, nil)
@@ -231,6 +264,10 @@ var errOver = errors.New("the time for faults is over")
 
 // strike breaks and heals the cluster for as long as it should. The error is that the cluster did not recover.
 func (r *run) strike(ctx context.Context) error {
+	if r.Script != nil {
+		r.Script()
+		return nil
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.Length, errOver)
 	defer cancel()
 	faults := r.arena.Usable(r.Faults)
@@ -260,7 +297,7 @@ func (r *run) told(f nemesis.Fault) nemesis.Fault {
 
 // drain waits until the queues are empty. What is left is in the history.
 func (r *run) drain(whole context.Context) {
-	ctx, cancel := context.WithTimeout(whole, drainBound)
+	ctx, cancel := context.WithTimeout(whole, drainBound+time.Duration(r.bulkBytes()/drainBytesPerSecond)*time.Second)
 	defer cancel()
 	var all sync.WaitGroup
 	for i, w := range r.loads {
@@ -291,6 +328,6 @@ func (r *run) compare(whole context.Context) error {
 // tell says now and then how far it is.
 func (r *run) tell(ctx context.Context) {
 	for nemesis.Wait(ctx, sayEvery) == nil {
-		r.Say("%d publishes confirmed", r.recorder.Confirmed())
+		r.Say("%d publishes confirmed", r.recorder.Confirmed()+r.recorder.Filled())
 	}
 }

@@ -7,6 +7,9 @@ const (
 	Aborted     = "aborted"     // refused, or moved by a transaction that had failed, and yet delivered
 	Resurrected = "resurrected" // handed out after it had left the queue for good
 	Duplicate   = "duplicate"   // more than one copy of it came to a queue
+	Misplaced   = "misplaced"   // is in another queue than the one where the operations put it
+	Corrupt     = "corrupt"     // has another body than the one that was published
+	Refused     = "refused"     // a valid replay, move, deletion or undo was refused or failed
 	Torn        = "torn"        // reached some of the queues that it was published to, and not others
 	Reordered   = "reordered"   // handed out after a message that stood behind it
 	Overtaken   = "overtaken"   // handed out after a message of lower priority, while both waited
@@ -24,4 +27,5 @@ const (
 	Silent      = "silent"      // nothing was confirmed for too long, though a majority of the nodes was healthy
 	Unhealed    = "unhealed"    // the cluster or its clients did not work again after all was healed
 	Swollen     = "swollen"     // a node's process took more memory than it may
+	Killed      = "killed"      // the kernel killed a node for memory
 )

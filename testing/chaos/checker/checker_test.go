@@ -458,6 +458,9 @@ var twins = []struct {
 	{"memory", Swollen, "queue a", "more than it may", `
 		-memory n1 count=2000000
 		+memory n1 count=1000000`},
+	{"memory", Killed, "queue a", "killed by the kernel", `
+		memory n1 count=1000000
+		-oom n1`},
 	{"availability", Hang, "queue a", "open for more than a minute", `
 		publish 1 invoke/-
 		-wait 61s
@@ -625,6 +628,7 @@ func TestKindsHaveCheckers(t *testing.T) {
 	for kind, want := range map[history.Kind]string{
 		history.KindQueue: "total order priority", history.KindDead: "total dead", history.KindDelay: "total delay", history.KindExpire: "total expire",
 		history.KindOnce: "total once", history.KindMove: "total move", history.KindSingle: "total order exclusion", history.KindTopology: "topology",
+		history.KindTriage: "triage",
 	} {
 		var names []string
 		for _, c := range For(&history.Header{Workloads: []history.Workload{{Name: "w", Kind: kind, Queues: []string{"a", "b"}}}}) {

@@ -8,12 +8,15 @@ func For(h *history.Header) []Checker {
 	for i := range h.Workloads {
 		all = append(all, forWorkload(&h.Workloads[i])...)
 	}
-	return append(all, newDigests(), newAvailability(len(h.Nodes)), newMemory(h.MemoryBytesMax), newHealth(h))
+	return append(all, newDigests(), newAvailability(len(h.Nodes)), newMemory(h), newHealth(h))
 }
 
 func forWorkload(w *history.Workload) []Checker {
 	if w.Kind == history.KindTopology {
 		return []Checker{newTopology(w)}
+	}
+	if w.Kind == history.KindTriage {
+		return []Checker{newTriage(w)}
 	}
 	all := []Checker{newTotal(w)}
 	switch w.Kind {

@@ -51,7 +51,7 @@ func (h *health) Observe(e *history.Event) {
 		}
 	case "strike", "heal":
 		h.harm(e)
-	case "publish", "left", create, remove, look:
+	case "publish", "fill", "left", create, remove, look:
 		for _, w := range h.works {
 			if w.Name == e.Workload {
 				w.observe(e)

@@ -9,11 +9,12 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// memory judges that no node's process takes more than it may.
+// memory judges that no node's process takes more than it may, or is killed for memory.
 type memory struct {
 	opinion
-	bytesMax int64
-	peaks    map[string]peak // by node
+	bytesMax   int64
+	limitBytes int64
+	peaks      map[string]peak // by node
 }
 
 // peak is the most that was seen.
@@ -22,12 +23,15 @@ type peak struct {
 	index uint64
 }
 
-func newMemory(bytesMax int64) *memory {
-	return &memory{opinion: newOpinion("memory", ""), bytesMax: bytesMax, peaks: map[string]peak{}}
+func newMemory(h *history.Header) *memory {
+	return &memory{opinion: newOpinion("memory", ""), bytesMax: h.MemoryBytesMax, limitBytes: h.MemoryLimitBytes, peaks: map[string]peak{}}
 }
 
 // Observe implements Checker.
 func (m *memory) Observe(e *history.Event) {
+	if e.F == "oom" {
+		m.object(Anomaly{Kind: Killed, Index: e.Index}, "the kernel killed %s for memory", e.Node)
+	}
 	if e.F == "memory" && e.Value.Count > m.peaks[e.Node].bytes {
 		m.peaks[e.Node] = peak{e.Value.Count, e.Index}
 	}
@@ -48,6 +52,9 @@ func (m *memory) Finish() Result {
 		if m.bytesMax > 0 {
 			m.doubt("there is a bound, and nobody looked")
 		}
+	}
+	if m.limitBytes > 0 {
+		told = append(told, fmt.Sprintf("with a limit of %d MiB each", m.limitBytes>>20))
 	}
 	return m.result("%s", strings.Join(told, ", "))
 }

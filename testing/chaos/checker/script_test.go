@@ -90,11 +90,14 @@ func (s *script) tell(words []string) error {
 		return err
 	}
 	types := []history.Type{history.Invoke, history.OK}
-	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late"}, e.F) {
+	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom"}, e.F) {
 		types = types[1:]
 	}
 	if slices.Contains([]string{"phase", "strike", "heal", "digest", "memory", "late"}, e.F) {
 		e.Process, e.Workload = 0, ""
+	}
+	if e.F == "operate" {
+		e.Value.Operation, words = &history.Operation{Action: history.Action(words[1])}, words[1:]
 	}
 	for _, word := range words[1:] {
 		if said := typesOf(word); said != nil {
@@ -132,6 +135,18 @@ func (s *script) describe(e *history.Event, word string) (err error) {
 	switch key {
 	case "again":
 		v.Redelivered = true
+	case "corrupt":
+		v.Corrupt = true
+	case "from":
+		v.Operation.From = value
+	case "to":
+		v.Operation.To = value
+	case "name":
+		v.Operation.Name = value
+	case "group":
+		if v.Key = value; v.Operation != nil {
+			v.Operation.Group = value
+		}
 	case "there":
 		v.Present = true
 	case "reason":
@@ -170,7 +185,7 @@ func (s *script) name(e *history.Event, word string) error {
 		e.Value.Key = word
 	case "phase":
 		e.Value.Phase = word
-	case "digest", "memory":
+	case "digest", "memory", "oom":
 		e.Node = word
 	case "strike", "heal":
 		e.Value.Fault = &history.Fault{Number: int(number), Kind: "kill"}

@@ -14,6 +14,10 @@
 //	move     invoke, ok, fail, info   ID, Queue: a transaction that acknowledges ID from Queue and publishes it to the workload's last queue
 //	left     ok alone                 Queue, Count: messages in it after the drain, ready and in consumers' hands, as the broker says; of each of Queues
 //	create, remove, look              Key, Present: topology; look answers Present
+//	fill     invoke, ok, fail, info   ID, Key (its group), Count (its bytes): a publish of kind triage. These come in bursts and say nothing about the pace of the run
+//	operate  invoke, ok, fail, info   Operation. ok: it is complete. info: it may be partly done, and is repeated. fail: it was refused, and the workload ends
+//	found    ok alone                 ID, Queue, Corrupt: the management API lists this message
+//	census   ok alone                 Count: the found events since the last census are all messages in all of Queues
 //
 // and, of no workload,
 //
@@ -23,6 +27,7 @@
 //	leader   ok alone                 Event.Node leads, Count is the term; Node "": nobody does
 //	digest   ok alone                 Event.Node has Digest at log index Count
 //	memory   ok alone                 Event.Node's process has Count bytes resident
+//	oom      ok alone                 the kernel has killed Event.Node for memory, and no fault had lowered its limit
 //	late     ok alone                 the machine kept the harness itself waiting for Count milliseconds
 //
 // A workload is of a kind, which says what its publishes must come to:
@@ -34,5 +39,6 @@
 //	once      as queue, but a publish of unknown outcome is repeated with the same ID until it is known, and still is enqueued once
 //	move      each reaches Queues[0], and is moved to Queues[1], where it arrives once
 //	single    as queue, and of all consumers one is served: the next one when that is gone
+//	triage    each reaches Queues[0], and is then exactly where the completed operations put it
 //	topology  no messages: Keys, of which none is there at first, are created, removed and looked for, linearizably. What is there already is created, and what is not is removed, without an error
 package history

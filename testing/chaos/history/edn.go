@@ -33,7 +33,7 @@ func WriteEDN(w io.Writer, r *Reader) error {
 // isAlone tells whether an event ends no operation.
 func isAlone(e *Event) bool {
 	switch e.F {
-	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late":
+	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late", "found", "census", "oom":
 		return true
 	}
 	return false
@@ -89,7 +89,7 @@ func (w *edn) also(key, text string) {
 // jepsens is what Jepsen's checkers call an f.
 func jepsens(f string) string {
 	switch f {
-	case "publish":
+	case "publish", "fill":
 		return "enqueue"
 	case "deliver":
 		return "dequeue"
@@ -107,13 +107,15 @@ func (e *Event) edn() string {
 		return "[" + quote(v.Key) + " " + strconv.FormatBool(v.Present) + "]"
 	case v.Key != "":
 		return "[" + quote(v.Key) + " nil]"
+	case v.Operation != nil:
+		return quote(v.Operation.String())
 	case v.Phase != "":
 		return quote(v.Phase)
 	case v.Fault != nil:
 		return "[" + strconv.Itoa(v.Fault.Number) + " " + quote(v.Fault.Kind) + "]"
 	case v.Digest != "":
 		return "[" + strconv.FormatInt(v.Count, 10) + " " + quote(v.Digest) + "]"
-	case e.Type != Invoke && (e.F == "left" || e.F == "leader" || e.F == "memory" || e.F == "late"):
+	case e.Type != Invoke && (e.F == "left" || e.F == "leader" || e.F == "memory" || e.F == "late" || e.F == "census"):
 		return strconv.FormatInt(v.Count, 10)
 	}
 	return "nil"

@@ -16,7 +16,8 @@ type Header struct {
 	Workloads []Workload `json:"workloads"`
 	Faults    []string   `json:"faults,omitempty"` // the kinds that are to strike; none: nothing is, on purpose
 
-	MemoryBytesMax int64 `json:"memory_bytes_max,omitempty"` // that a node's process may have resident; 0: not judged
+	MemoryBytesMax   int64 `json:"memory_bytes_max,omitempty"`   // that a node's process may have resident; 0: not judged
+	MemoryLimitBytes int64 `json:"memory_limit_bytes,omitempty"` // of each node's control group; 0: none
 }
 
 // Workload says how the events that name it are to be read.
@@ -38,6 +39,7 @@ const (
 	KindOnce     Kind = "once"
 	KindMove     Kind = "move"
 	KindSingle   Kind = "single"
+	KindTriage   Kind = "triage"
 	KindTopology Kind = "topology"
 )
 
@@ -74,8 +76,11 @@ type Value struct {
 	DelayMillis  int64  `json:"delay_ms,omitempty"`
 	ExpiryMillis int64  `json:"expiry_ms,omitempty"`
 	Redelivered  bool   `json:"redelivered,omitempty"`
-	Token        int64  `json:"token,omitempty"`  // fencing token: grows with each delivery of the cluster
-	Reason       string `json:"reason,omitempty"` // why a dead letter is one, of x-death's first entry: rejected, expired, maxlen, delivery_limit
+	Token        int64  `json:"token,omitempty"`   // fencing token: grows with each delivery of the cluster
+	Reason       string `json:"reason,omitempty"`  // why a dead letter is one, of x-death's first entry: rejected, expired, maxlen, delivery_limit
+	Corrupt      bool   `json:"corrupt,omitempty"` // the body is not the one that was published
+
+	Operation *Operation `json:"operation,omitempty"`
 
 	Key     string `json:"key,omitempty"`
 	Present bool   `json:"present,omitempty"`

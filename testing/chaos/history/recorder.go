@@ -18,6 +18,7 @@ type Recorder struct {
 	encoder   *json.Encoder
 	index     uint64
 	confirmed int // publishes answered ok
+	filled    int // fills answered ok
 	processes int
 	err       error // the first that writing had
 }
@@ -45,6 +46,9 @@ func (r *Recorder) Record(e Event) time.Duration {
 	if e.F == "publish" && e.Type == OK {
 		r.confirmed++
 	}
+	if e.F == "fill" && e.Type == OK {
+		r.filled++
+	}
 	if err := r.encoder.Encode(&e); err != nil && r.err == nil {
 		r.err = err
 	}
@@ -56,6 +60,13 @@ func (r *Recorder) Confirmed() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.confirmed
+}
+
+// Filled is how many publishes of the kind triage were answered ok. Confirmed leaves them out.
+func (r *Recorder) Filled() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.filled
 }
 
 // Flush writes what is buffered and returns the first error so far.

@@ -56,7 +56,7 @@ const (
 
 // All are the mutants that there are.
 func All() []Mutant {
-	return slices.Concat(ofOutcomes(), ofReplicas(), ofNodes(), ofConsensus(), ofDisks())
+	return slices.Concat(ofOutcomes(), ofMoves(), ofReplicas(), ofNodes(), ofConsensus(), ofDisks())
 }
 
 // Find returns a mutant by name.

@@ -16,10 +16,12 @@ import (
 // Arena is the cluster with what can be done to it. Faults whose means are missing are not drawn.
 type Arena struct {
 	Cluster *harness.Cluster
-	Network *harness.Network           // nil: all nodes are on this machine's loopback
-	Disks   map[string]*disk.Disk      // by node; nil: folders of this machine
-	Clocks  map[string]Clock           // by node; nil: this machine's
-	Groups  map[string]*harness.Cgroup // by node, to take memory from it; nil: none
+	Network *harness.Network      // nil: all nodes are on this machine's loopback
+	Disks   map[string]*disk.Disk // by node; nil: folders of this machine
+	Clocks  map[string]Clock      // by node; nil: this machine's
+
+	groups           map[string]*memoryGroup // by node; nil: none
+	memoryLimitBytes int64                   // of each group; 0: none
 
 	foreign bool           // the nodes are not this program's: hooks alone can break them
 	relays  *relays        // nil: nodes are reached directly

@@ -36,7 +36,7 @@ func noDescriptors(_ context.Context, _ *Arena, n *harness.Node) (heal, error) {
 }
 
 func grouped(a *Arena) error {
-	if a.Groups == nil {
+	if a.groups == nil {
 		return errors.New("the nodes have no control groups of their own")
 	}
 	return ours(a)
@@ -45,10 +45,10 @@ func grouped(a *Arena) error {
 // lessMemory sets the limit so that the alarm is raised, at half of it or above, and there is room beside. Where a node holds little, that is far less than any should run with: one that the
 // kernel kills starts again.
 func lessMemory(_ context.Context, a *Arena, n *harness.Node) (heal, error) {
-	group := a.Groups[n.Name]
+	group := a.groups[n.Name]
 	used, err := group.UsedBytes()
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error { return errors.Join(group.SetLimit(noLimit), starts(n)(ctx)) }, group.SetLimit(used * 9 / 5)
+	return func(ctx context.Context) error { return errors.Join(group.restore(), starts(n)(ctx)) }, group.lower(used * 9 / 5)
 }

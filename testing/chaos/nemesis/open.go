@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,9 @@ type ArenaConfig struct {
 	Disks   disk.Kind // each on a disk of its own, of this kind; root. "": in a folder of this machine
 	Clocks  bool      // each with a wall clock of its own; Linux on amd64
 	Memory  bool      // each in a control group of its own; root
+
+	// MemoryLimitBytes limits the memory of each node, and implies Memory. 0 means no limit.
+	MemoryLimitBytes int64
 
 	// Skewed is the path of the command testing/skew/skewed, for Clocks. "": it is built, which takes Go and this module's source.
 	Skewed string
@@ -55,7 +59,7 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 		wanted bool
 		equip  func(ArenaConfig, *harness.Config) error
 	}{
-		{cfg.Disks != "", a.openDisks}, {cfg.Clocks, a.openClocks}, {cfg.Network, a.openNetwork}, {cfg.Memory, a.openGroups}, // what each runs a node by runs that of those before it
+		{cfg.Disks != "", a.openDisks}, {cfg.Clocks, a.openClocks}, {cfg.Network, a.openNetwork}, {cfg.Memory || cfg.MemoryLimitBytes > 0, a.openGroups}, // what each runs a node by runs that of those before it
 	} {
 		if part.wanted {
 			if err := part.equip(cfg, &c); err != nil {
@@ -105,15 +109,16 @@ func (a *Arena) openNetwork(_ ArenaConfig, c *harness.Config) (err error) {
 // noLimit is more memory than any machine has.
 const noLimit = 1 << 50
 
-func (a *Arena) openGroups(_ ArenaConfig, c *harness.Config) error {
-	a.Groups = map[string]*harness.Cgroup{}
+func (a *Arena) openGroups(cfg ArenaConfig, c *harness.Config) error {
+	a.groups, a.memoryLimitBytes = map[string]*memoryGroup{}, cfg.MemoryLimitBytes
+	limitBytes := cmp.Or(cfg.MemoryLimitBytes, noLimit)
 	for k := range c.Hosts {
-		g, err := harness.OpenCgroup(nodeName(k), noLimit)
+		g, err := harness.OpenCgroup(nodeName(k), limitBytes)
 		if err != nil {
 			return err
 		}
 		a.atClose(g.Close)
-		a.Groups[nodeName(k)] = g
+		a.groups[nodeName(k)] = &memoryGroup{Cgroup: g, limitBytes: limitBytes}
 		c.Hosts[k].Run = slices.Concat(g.Host().Run, c.Hosts[k].Run)
 	}
 	return nil

@@ -101,10 +101,10 @@ func (r *run) observeWork(i int, at time.Duration, e *history.Event) {
 			w.redelivered++
 		}
 		r.timeline.slot(at).delivered[i]++
-	case e.F == "publish" && e.Type == history.Invoke:
+	case (e.F == "publish" || e.F == "fill") && e.Type == history.Invoke:
 		w.published++
 		r.asked[e.Process] = at
-	case e.F == "publish":
+	case e.F == "publish", e.F == "fill":
 		asked := r.asked[e.Process]
 		delete(r.asked, e.Process)
 		switch e.Type {

@@ -174,6 +174,9 @@ func leaderScene(l span) scene {
 // happened says what an event is to its message.
 var happened = map[string]map[history.Type]string{
 	"publish": {history.Invoke: "is published", history.OK: "is confirmed", history.Fail: "is refused"},
+	"fill":    {history.Invoke: "is published", history.OK: "is confirmed", history.Fail: "is refused"},
+	"found":   {history.OK: "is listed"},
+	"oom":     {history.OK: "is killed for memory"},
 	"deliver": {history.OK: "is delivered"},
 	"ack":     {history.Invoke: "is acknowledged", history.OK: "its acknowledgement has taken effect"},
 	"nack":    {history.Invoke: "is given back", history.OK: "its return has taken effect"},
@@ -213,10 +216,14 @@ func noteOf(e *history.Event) string {
 	note(asked && v.DelayMillis != 0, "to be delayed by %d ms", v.DelayMillis)
 	note(asked && v.ExpiryMillis != 0, "expires after %d ms", v.ExpiryMillis)
 	note(v.Queue != "" && e.Type != history.OK || e.F == "deliver", "from %s", v.Queue)
+	note(e.F == "found", "in %s", v.Queue)
+	note(v.Corrupt, "with a corrupt body")
+	note(v.Operation != nil, "%v", v.Operation)
 	note(v.Redelivered, "marked as redelivered")
 	note(v.Token != 0, "fencing token %d", v.Token)
 	note(v.Reason != "", "a dead letter: %s", v.Reason)
-	note(v.Key != "", "key %s, present: %t", v.Key, v.Present)
+	note(e.F == "fill", "group %s, %d bytes", v.Key, v.Count)
+	note(v.Key != "" && e.F != "fill", "key %s, present: %t", v.Key, v.Present)
 	note(v.Phase != "", "%s", v.Phase)
 	note(v.Digest != "", "%s at log index %d", v.Digest, v.Count)
 	note(e.F == "memory", "%d bytes", v.Count)

@@ -14,6 +14,8 @@ type wrong struct{ kind, one, many string }
 var wrongs = []wrong{
 	{checker.Lost, "message was lost", "messages were lost"},
 	{checker.Neither, "message is neither acknowledged nor a dead letter", "messages are neither acknowledged nor dead letters"},
+	{checker.Corrupt, "message has a corrupt body", "messages have corrupt bodies"},
+	{checker.Killed, "node was killed for memory", "nodes were killed for memory"},
 	{checker.Diverged, "time the nodes disagreed about what had happened", "times the nodes disagreed about what had happened"},
 	{checker.Phantom, "message came that nobody had sent", "messages came that nobody had sent"},
 	{checker.Aborted, "refused message was delivered", "refused messages were delivered"},
@@ -21,6 +23,8 @@ var wrongs = []wrong{
 	{checker.Duplicate, "message was enqueued twice", "messages were enqueued twice"},
 	{checker.Resurrected, "message came back after it had been acknowledged", "messages came back after they had been acknowledged"},
 	{checker.Both, "message was acknowledged and became a dead letter", "messages were acknowledged and became dead letters"},
+	{checker.Misplaced, "message is in the wrong queue", "messages are in the wrong queue"},
+	{checker.Refused, "valid operation was refused", "valid operations were refused"},
 	{checker.Nonlinear, "answer about a queue contradicts the others", "answers about queues contradict the others"},
 	{checker.Reordered, "message came out of order", "messages came out of order"},
 	{checker.Overtaken, "message was overtaken by one of lower priority", "messages were overtaken by some of lower priority"},

@@ -26,6 +26,7 @@ var promises = map[history.Kind]string{
 	history.KindOnce:     "publishes of unknown outcome are repeated, and still enqueued once",
 	history.KindMove:     "each message is moved to the next queue by a transaction, once",
 	history.KindSingle:   "one consumer at a time is served",
+	history.KindTriage:   "each message is exactly where replays, moves, deletions and undos put it",
 	history.KindTopology: "queues are created, removed and looked for as if one at a time",
 }
 

@@ -7,11 +7,12 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// Kinds of work that the history calls queue, or delay: what they promise is the same.
+// Kinds of work that the history calls queue, delay or triage: what they promise is the same.
 const (
 	KindFanout  history.Kind = "fanout"
 	KindChurn   history.Kind = "churn"
 	KindBacklog history.Kind = "backlog"
+	KindBulk    history.Kind = "bulk"
 )
 
 // Choice is a kind of work that New knows.
@@ -35,6 +36,8 @@ func Kinds() []Choice {
 		{history.KindOnce, "number messages, and publish each again until its outcome is known", newOnce},
 		{history.KindMove, "take from one queue and publish to another in one transaction", newMove},
 		{history.KindSingle, "have several consumers of a queue, of which one is active; its connection is cut every second", newSingle},
+		{history.KindTriage, "dead-letter batches of messages, then replay, move, delete and undo them through the management API", newTriage},
+		{KindBulk, "as triage, with messages of 1 to 3 MiB: 32 MiB of them, or more than --memory-limit", newBulk},
 		{history.KindTopology, "create, delete and look for queues, exchanges and bindings", newTopology},
 	}
 }

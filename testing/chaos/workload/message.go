@@ -28,15 +28,21 @@ func (m *message) publishing() amqp.Publishing {
 
 // body follows from the id alone, so that a delivery tells whether it brings another message's. Most are small; some are as large as what applications send at times.
 func body(id, padBytes uint64) []byte {
-	size := 16 + id*37%400 + padBytes
-	if id%64 == 0 {
-		size += 16 << 10
-	}
-	b := make([]byte, 0, size+8)
+	size := bodyBytes(id, padBytes)
+	b := make([]byte, 0, size)
 	for n := id; uint64(len(b)) < size; n++ {
 		b = binary.BigEndian.AppendUint64(b, n*0x9e3779b97f4a7c15)
 	}
 	return b
+}
+
+// bodyBytes is the length of a body, a multiple of 8.
+func bodyBytes(id, padBytes uint64) uint64 {
+	size := 16 + id*37%400 + padBytes
+	if id%64 == 0 {
+		size += 16 << 10
+	}
+	return (size + 7) &^ 7
 }
 
 // identify returns the id of a delivery; 0, which no message has, where the body is not the one that was published.

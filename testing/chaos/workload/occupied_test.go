@@ -21,7 +21,7 @@ func TestLookForOthers(t *testing.T) {
 	for _, k := range Kinds() {
 		kinds = append(kinds, k.Kind)
 	}
-	nodes := []Node{{"n1", broker.URL}}
+	nodes := []Node{{Name: "n1", URL: broker.URL}}
 	if err := LookForOthers(t.Context(), nodes, kinds); err != nil {
 		t.Errorf("empty queues: %v", err)
 	}

@@ -17,6 +17,7 @@ import (
 type Node struct {
 	Name string
 	URL  string // amqp://user:password@host:port/vhost
+	HTTP string // host:port of the management API
 }
 
 // Env is what a workload works with.
@@ -26,6 +27,8 @@ type Env struct {
 	Recorder *history.Recorder
 	Seed     uint64
 	Rate     int // publishes a second, over all publishers
+
+	BulkBytes int64 // the size of the backlog of KindBulk, if more than the default
 
 	Forgetful bool // the nodes do not recognise a publish that comes again (see Recognises): no client repeats any
 }

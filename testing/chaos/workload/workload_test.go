@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -49,6 +50,8 @@ func expectations(kind history.Kind) []string {
 		return append(all, "nack ok")
 	case history.KindMove:
 		return append(all, "move ok", "move info")
+	case history.KindTriage, KindBulk:
+		return []string{"fill ok", "operate ok", "found ok", "census ok", "deliver ok", "left ok"}
 	case history.KindTopology:
 		return []string{"create ok", "remove ok", "look ok"}
 	}
@@ -102,7 +105,7 @@ func TestPaused(t *testing.T) {
 }
 
 func TestNew(t *testing.T) {
-	env := Env{Name: "x", Nodes: []Node{{"n1", "amqp://127.0.0.1"}}, Rate: 1}
+	env := Env{Name: "x", Nodes: []Node{{Name: "n1", URL: "amqp://127.0.0.1"}}, Rate: 1}
 	if _, err := New("none", env); err == nil {
 		t.Error("there is a kind none")
 	}
@@ -129,7 +132,7 @@ func newStage(t *testing.T, begin func(Env) Workload) *stage {
 	for i := range 3 {
 		d := newDoor(t, broker.URL)
 		s.doors = append(s.doors, d)
-		env.Nodes = append(env.Nodes, Node{fmt.Sprint("n", i+1), d.url()})
+		env.Nodes = append(env.Nodes, Node{fmt.Sprint("n", i+1), d.url(), strings.TrimPrefix(broker.HTTP, "http://")})
 	}
 	s.recorder = history.NewRecorder(&s.file, history.Header{Seed: env.Seed, Nodes: []string{"n1", "n2", "n3"}, Workloads: []history.Workload{begin(env).Describe()}})
 	env.Recorder = s.recorder
@@ -202,7 +205,7 @@ func (s *stage) tally(t *testing.T) map[string]int {
 		seen[e.F+" "+string(e.Type)]++
 		begun, busy := open[e.Process]
 		begins := e.Type == history.Invoke
-		alone := slices.Contains([]string{"consume", "deliver", "left", "phase"}, e.F)
+		alone := slices.Contains([]string{"consume", "deliver", "left", "phase", "found", "census"}, e.F)
 		switch {
 		case busy == (begins || alone):
 			t.Fatalf("event %d, %s %s, comes when the process is at %+v", e.Index, e.F, e.Type, begun)

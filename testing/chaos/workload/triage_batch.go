@@ -1,0 +1,135 @@
+package workload
+
+import (
+	"bytes"
+	"context"
+	"strconv"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/testing/chaos/history"
+)
+
+// Headers of the messages of a triage workload, by which the management API selects them.
+const (
+	tagHeader   = "chaos-run"
+	groupHeader = "chaos-group"
+)
+
+// groupOf divides a batch into three groups, so that an operation can apply to a part of a queue.
+func groupOf(id uint64) string { return string(rune('a' + id%3)) }
+
+const (
+	// A chunk is what is published before the operator waits for the confirms.
+	chunkMessages = 100
+	chunkBytes    = 16 << 20
+
+	// triagePrefetch bounds the memory that large deliveries take in this program.
+	triagePrefetch = 16
+)
+
+// padBytes makes a large message 1 to 3 MiB longer.
+func (w *triage) padBytes(id uint64) uint64 {
+	if id%w.largeOneIn != 0 {
+		return 0
+	}
+	return 1<<20 + id*400_009%(2<<20)
+}
+
+// fill publishes a batch to the work queue. Unless whole is set, it stops when the run ends.
+func (w *triage) fill(ctx context.Context, whole bool) error {
+	var b batchSize
+	for !w.isFull(b.messages, b.bytes) && (whole || !w.stopped()) {
+		if err := w.repeat(ctx, func(_ context.Context, c *console) error { return w.publishChunk(c, &b) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// batchSize counts the confirmed messages of a batch.
+type batchSize struct {
+	messages int
+	bytes    int64
+}
+
+// publishChunk publishes new messages and records their outcomes. It never repeats a message.
+func (w *triage) publishChunk(c *console, b *batchSize) error {
+	type flight struct {
+		process *history.Process
+		bytes   int64
+	}
+	var flying []flight
+	var flyingBytes int64
+	confirms := c.channel.NotifyPublish(make(chan amqp.Confirmation, chunkMessages))
+	err := c.channel.Confirm(false)
+	for err == nil && len(flying) < chunkMessages && flyingBytes < chunkBytes && !w.isFull(b.messages+len(flying), b.bytes+flyingBytes) {
+		value, m := w.compose()
+		f := flight{w.Recorder.Process(w.Name, c.node), value.Count}
+		flying, flyingBytes = append(flying, f), flyingBytes+f.bytes
+		f.process.Invoke("fill", value)
+		err = c.channel.Publish("", w.work, false, false, m)
+	}
+	if err != nil {
+		c.close() // This closes confirms.
+	}
+	for _, f := range flying {
+		switch confirm, open := <-confirms; {
+		case !open:
+			err = amqp.ErrClosed
+			f.process.End(history.Info, err)
+		case !confirm.Ack:
+			err = errNacked
+			f.process.End(history.Fail, err)
+		default:
+			b.messages, b.bytes = b.messages+1, b.bytes+f.bytes
+			f.process.End(history.OK, nil)
+		}
+	}
+	return err
+}
+
+// compose returns the next message and its description for the history.
+func (w *triage) compose() (history.Value, amqp.Publishing) {
+	w.lastID++
+	id, group := w.lastID, groupOf(w.lastID)
+	m := amqp.Publishing{
+		MessageId: strconv.FormatUint(id, 10), DeliveryMode: amqp.Persistent, Body: body(id, w.padBytes(id)),
+		Headers: amqp.Table{tagHeader: w.tag, groupHeader: group},
+	}
+	return history.Value{ID: id, Key: group, Count: int64(len(m.Body))}, m
+}
+
+// empty consumes a queue until it is empty, and rejects or acknowledges every message.
+func (w *triage) empty(ctx context.Context, c *console, op *history.Operation) error {
+	if err := c.channel.Qos(triagePrefetch, 0, false); err != nil {
+		return err
+	}
+	deliveries, err := c.channel.Consume(op.From, w.tag, false, false, false, false, nil)
+	for err == nil {
+		select {
+		case d, open := <-deliveries:
+			if !open {
+				return amqp.ErrClosed
+			}
+			err = w.settle(&d, op)
+		case <-time.After(movePollEvery):
+			// The listing includes messages that the consumer of a lost node still holds.
+			var page listing
+			if page, err = c.list(ctx, op.From, w.tag, "", 1); err == nil && len(page.Messages) == 0 && page.Next == "" {
+				return c.channel.Cancel(w.tag, false)
+			}
+		}
+	}
+	return err
+}
+
+func (w *triage) settle(d *amqp.Delivery, op *history.Operation) error {
+	id, _ := strconv.ParseUint(d.MessageId, 10, 64) // The checker reports 0 as a phantom.
+	w.sees.Saw("deliver", history.Value{ID: id, Queue: op.From, Redelivered: d.Redelivered, Corrupt: !bytes.Equal(d.Body, body(id, w.padBytes(id)))})
+	if op.Action == history.Reject {
+		return d.Reject(false)
+	}
+	return d.Ack(false)
+}

@@ -54,6 +54,13 @@ func (s *State) Refound(index uint64) {
 	}
 }
 
+// FencingToken returns the highest fencing token that may have been handed out.
+func (s *State) FencingToken() uint64 { return s.lastDelivery }
+
+// SkipFencingTokens makes all later tokens greater than token. It follows Refound, because the old
+// cluster may have gone on after this state was taken, and is never applied from a log.
+func (s *State) SkipFencingTokens(token uint64) { s.lastDelivery = max(s.lastDelivery, token) }
+
 // Digest is the digest of the whole state, as a Mark here would remember it. It needs time in proportion to the objects that changed since the last one, and
 // changes no state that replicas share; call it where Apply is called.
 func (s *State) Digest() [16]byte { return s.hash() }

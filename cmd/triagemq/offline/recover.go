@@ -43,6 +43,7 @@ func recoverQuorum(in *cli.Invocation) error {
 	name := fs.String("node-id", "", "new `name` of the node; without it the name stays")
 	address := peerFlags(fs, "", "`host:port` of the node's peer port; without it as the old cluster knew it")
 	confirmed := fs.Bool(confirmation, false, "do it")
+	fence := fenceFlag(fs, in.Stderr)
 	asJSON := fs.Bool("json", false, "print what was made as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
@@ -63,6 +64,7 @@ func recoverQuorum(in *cli.Invocation) error {
 		return tellSurvivor(in, *dir)
 	}
 	m := newSalvagingReplica()
+	m.fence = *fence
 	done, err := refound.Recover(refound.Config{DataDir: *dir, NodeID: *name, PeerAddr: peer, Logger: logger(in), EvenAlone: hasDamagedFiles(*dir)}, m)
 	if err != nil {
 		return explain(err)

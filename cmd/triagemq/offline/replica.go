@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/backlog"
@@ -22,6 +23,7 @@ import (
 type replica struct {
 	state *fsm.State
 	files *backlog.Files
+	fence fence
 
 	mark    []byte // see salvage.go; nil: a damaged message is an error
 	dropped []fsm.ObjectName
@@ -101,6 +103,9 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 // Refound implements refound.Replica.
 func (r *replica) Refound(index uint64) error {
 	r.state.Refound(index)
+	if err := r.fence.raise(r.state, time.Now()); err != nil {
+		return err
+	}
 	if r.mark == nil {
 		return nil
 	}

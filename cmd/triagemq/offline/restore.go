@@ -30,6 +30,8 @@ cluster count as lost: unacknowledged messages are back in their queues, exclusi
 marked as redelivered, because the old cluster may have delivered it after the backup was taken. Users, permissions, policies and topology are as they were.
 Time-outs go on by the clock: a message that expired since the backup was taken expires when the new cluster starts.
 
+Fencing tokens continue above those of the old cluster. They start from this machine's clock, so check that it is correct.
+
 A folder that is not empty is refused. Interrupted, the same command is run again.`,
 		Run: restore,
 	}
@@ -52,6 +54,7 @@ func restore(in *cli.Invocation) error {
 	name := fs.String("node-id", "", "`name` of the node")
 	address := peerFlags(fs, node.Default().PeerAddr, "`host:port` of the node's peer port, as in triagemq server")
 	logStore := fs.String("log-store", node.Default().LogStore, "store of the replicated log: wal or boltdb")
+	fence := fenceFlag(fs, in.Stderr)
 	asJSON := fs.Bool("json", false, "print what was made as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
@@ -67,6 +70,7 @@ func restore(in *cli.Invocation) error {
 		return err
 	}
 	m := newReplica()
+	m.fence = *fence
 	done, err := refound.Restore(refound.Config{
 		DataDir: *dir, NodeID: *name, PeerAddr: peer, LogStore: storage.Kind(*logStore), Logger: logger(in),
 	}, m, func() (uint64, uint64, error) { return load(in, *from, m, filepath.Join(*dir, refound.Scratch)) })

@@ -1,0 +1,75 @@
+package offline
+
+import (
+	"bytes"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/cluster/inspect"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// stateIn loads the newest snapshot of a data directory and verifies every message.
+func stateIn(t *testing.T, dir string) *fsm.State {
+	t.Helper()
+	state, info, err := inspect.OpenState(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer state.Close()
+	m := newReplica()
+	if err := m.Restore(state, info.Files); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.state.Check(); err != nil {
+		t.Fatal(err)
+	}
+	return m.state
+}
+
+func TestRestoresNeverRepeatFencingTokens(t *testing.T) {
+	file := written(t)
+	restored := func(flags ...string) uint64 {
+		dir := filepath.Join(t.TempDir(), "n1")
+		if code, out, errs := run(t, file, append([]string{"restore", "--from", "-", "--data-dir", dir, "--node-id", "n1"}, flags...)...); code != 0 {
+			t.Fatal(code, out, errs)
+		}
+		return stateIn(t, dir).FencingToken()
+	}
+	const oldCluster = 10 * 365 * 86400 * 100_000 // ten years of 100,000 deliveries per second
+	first, second := restored(), restored()
+	if first <= oldCluster || second <= first || second >= 1<<53 {
+		t.Errorf("the same backup continues from %d, then from %d", first, second)
+	}
+	if got := restored("--fencing-tokens-above", "4000000000000000"); got != 4e15 {
+		t.Errorf("with the flag it continues from %d", got)
+	}
+	for _, bad := range []string{"-1", "many", "9007199254740992"} {
+		expect(t, 2, "fencing-tokens-above", "recover", "--data-dir", t.TempDir(), "--fencing-tokens-above", bad)
+	}
+}
+
+func TestFencingTokensWithAWrongClock(t *testing.T) {
+	saved := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	token := uint64(saved.UnixMicro())
+	for name, c := range map[string]struct {
+		last uint64
+		now  time.Time
+	}{
+		"never set":                  {5, time.Unix(0, 0)},
+		"ahead at the last recovery": {token + 1e12, saved.Add(time.Hour)},
+	} {
+		state := fsm.New(fsm.Options{})
+		state.Apply(1, command.AppendEntry(nil, saved.UnixMilli(), [][]byte{command.AppendTick(nil)}))
+		state.SkipFencingTokens(c.last)
+		var warnings bytes.Buffer
+		if err := (fence{warnings: &warnings}).raise(state, c.now); err != nil || warnings.Len() == 0 || state.FencingToken() != max(c.last, token)+blindJump {
+			t.Errorf("%s: token %d, error %v, warning %q", name, state.FencingToken(), err, &warnings)
+		}
+	}
+	if err := (fence{}).raise(fsm.New(fsm.Options{}), saved.AddDate(300, 0, 0)); err == nil {
+		t.Error("a clock in the year 2326 was accepted, although its tokens are above 2^53")
+	}
+}

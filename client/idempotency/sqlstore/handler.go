@@ -25,7 +25,7 @@ func (s *Store) Handler(handle func(ctx context.Context, tx *sql.Tx, d *client.D
 		if d.Transactional() {
 			return idempotency.ErrTransactional
 		}
-		tx, err := s.db.BeginTx(ctx, nil)
+		tx, err := s.db.BeginTx(ctx, &sql.TxOptions{Isolation: s.conf.Isolation})
 		if err != nil {
 			return fmt.Errorf("sqlstore: %w", err)
 		}

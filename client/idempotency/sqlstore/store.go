@@ -19,6 +19,9 @@ type Config struct {
 	Key  idempotency.KeyFunc // of Handler: Message.ID, or its publisher's number
 	Keep time.Duration       // of Handler: how long a message is remembered: 7 days, see idempotency.Config.Keep
 
+	// Isolation is the isolation level of Handler's transactions: the database's default.
+	Isolation sql.IsolationLevel
+
 	Logger *slog.Logger // of Handler: messages that have no key; slog.Default()
 }
 
@@ -26,10 +29,11 @@ const defaultKeep = 7 * 24 * time.Hour
 
 // Store is an idempotency.Store, and does better yet with Handler. Its methods may be called by any goroutine.
 type Store struct {
-	db   *sql.DB
-	conf Config
+	db      *sql.DB
+	conf    Config
+	dialect dialect
 
-	create, enter, take, look, finish, release, prune statement
+	create, probe, enter, take, look, finish, release, expired statement
 }
 
 // PostgreSQL returns a store in a PostgreSQL database, version 9.5 or later. db stays the caller's.
@@ -43,25 +47,30 @@ func newStore(db *sql.DB, conf Config, d dialect) *Store {
 	conf.Table, conf.Keep, conf.Logger = cmp.Or(conf.Table, "triagemq_handled"), cmp.Or(conf.Keep, defaultKeep), cmp.Or(conf.Logger, slog.Default())
 	write := func(text string) statement { return d.statement(conf.Table, text) }
 	return &Store{
-		db: db, conf: conf,
+		db: db, conf: conf, dialect: d,
 		create:  write(d.create),
+		probe:   write(`SELECT name, owner, done, until FROM {table} WHERE false`),
 		enter:   write(`INSERT INTO {table} (name, owner, done, until) VALUES ($1, $2, $3, {now} + $4) {unless}`),
 		take:    write(`UPDATE {table} SET owner = $2, done = $3, until = {now} + $4 WHERE name = $1 AND (until <= {now} OR owner = $2)`),
-		look:    write(`SELECT owner, done FROM {table} WHERE name = $1`),
+		look:    write(d.look),
 		finish:  write(`UPDATE {table} SET owner = '', done = true, until = {now} + $2 WHERE name = $1`),
 		release: write(`DELETE FROM {table} WHERE name = $1 AND owner = $2`),
-		prune:   write(`DELETE FROM {table} WHERE until <= {now}`),
+		expired: write(fmt.Sprint(`SELECT name FROM {table} WHERE name > $1 AND until <= {now} ORDER BY name LIMIT `, pruneBatchRows)),
 	}
 }
 
-// Create makes the table where there is none.
+// Create creates the table if it does not exist. Several workers may call it at once.
 func (s *Store) Create(ctx context.Context) error {
 	_, err := s.run(ctx, s.db, s.create)
+	if err != nil {
+		// CREATE TABLE IF NOT EXISTS can fail although the table exists: on PostgreSQL when another
+		// session has just created it, and on any server when this user may not create tables.
+		if _, missing := s.run(ctx, s.db, s.probe); missing == nil {
+			return nil
+		}
+	}
 	return err
 }
-
-// Prune deletes what was kept for its time, and returns how many rows that were.
-func (s *Store) Prune(ctx context.Context) (int64, error) { return s.run(ctx, s.db, s.prune) }
 
 // Claim is idempotency.Store.
 func (s *Store) Claim(ctx context.Context, c idempotency.Claim) (idempotency.State, error) {
@@ -90,6 +99,7 @@ func (s *Store) Release(ctx context.Context, c idempotency.Claim) error {
 // session is a database or a transaction.
 type session interface {
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 

@@ -21,6 +21,7 @@ import (
 func TestPostgreSQL(t *testing.T) {
 	db := open(t, "pgx", "user=postgres dbname=postgres host="+servers.PostgreSQL(t))
 	run(t, db, sqlstore.PostgreSQL(db, sqlstore.Config{}))
+	database{db, sqlstore.PostgreSQL}.runConcurrent(t)
 }
 
 func TestMariaDB(t *testing.T) {
@@ -30,6 +31,7 @@ func TestMariaDB(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			db := open(t, "mysql", "root@unix("+socket+")/shop"+options)
 			run(t, db, sqlstore.MySQL(db, sqlstore.Config{}))
+			database{db, sqlstore.MySQL}.runConcurrent(t)
 		})
 	}
 }

@@ -21,7 +21,8 @@ import (
 	"github.com/triagemq/triagemq/client/idempotency"
 )
 
-// Store is an idempotency.Store.
+// Store is an idempotency.Store. Its methods return when their context ends, whatever timeouts the
+// Redis client has. A request that was already sent may still take effect.
 type Store struct {
 	redis  redis.Scripter
 	prefix string
@@ -50,10 +51,10 @@ var (
 
 // Claim is idempotency.Store.
 func (s *Store) Claim(ctx context.Context, c idempotency.Claim) (idempotency.State, error) {
-	value, err := claim.Run(ctx, s.redis, s.keys(c.Key), c.Owner, millis(c.Hold)).Text()
+	value, err := s.run(ctx, claim, c.Key, c.Owner, millis(c.Hold))
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("redisstore: %w", err)
+		return 0, err
 	case value == c.Owner:
 		return idempotency.Claimed, nil
 	case value == done:
@@ -64,15 +65,35 @@ func (s *Store) Claim(ctx context.Context, c idempotency.Claim) (idempotency.Sta
 
 // Finish is idempotency.Store.
 func (s *Store) Finish(ctx context.Context, key string, keep time.Duration) error {
-	return explain(finish.Run(ctx, s.redis, s.keys(key), done, millis(keep)).Err())
+	_, err := s.run(ctx, finish, key, done, millis(keep))
+	return err
 }
 
 // Release is idempotency.Store.
 func (s *Store) Release(ctx context.Context, c idempotency.Claim) error {
-	return explain(release.Run(ctx, s.redis, s.keys(c.Key), c.Owner).Err())
+	_, err := s.run(ctx, release, c.Key, c.Owner)
+	return err
 }
 
-func (s *Store) keys(key string) []string { return []string{s.prefix + key} }
+// run runs a script and returns its reply, or the error of ctx as soon as that ends.
+//
+// While go-redis waits for a reply, it ignores cancellation, and it ignores deadlines unless the
+// client has ContextTimeoutEnabled. The request therefore runs in a goroutine that may outlive this
+// call, until Redis answers, the client's read timeout passes or the client is closed. The client's
+// pool bounds the number of such goroutines, because the wait for a connection does end with ctx.
+func (s *Store) run(ctx context.Context, script *redis.Script, key string, args ...any) (any, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, explain(err)
+	}
+	replies := make(chan *redis.Cmd, 1)
+	go func() { replies <- script.Run(ctx, s.redis, []string{s.prefix + key}, args...) }()
+	select {
+	case reply := <-replies:
+		return reply.Val(), explain(reply.Err())
+	case <-ctx.Done():
+		return nil, explain(ctx.Err())
+	}
+}
 
 func millis(d time.Duration) int64 { return max(d.Milliseconds(), 1) }
 

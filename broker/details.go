@@ -51,6 +51,7 @@ type NodeDetails struct {
 	HTTPAddr        string
 	PeerAddr        string
 	GetsEmpty       uint64     // of its clients since it started: gets that found nothing
+	RepliesDropped  uint64     // direct replies that it could not pass on; a broken link counts once
 	Use             ProcessUse // zero where the node's version does not tell
 }
 
@@ -67,6 +68,7 @@ func (n *Node) details() NodeDetails {
 		MemUsed: now.memory.OwnBytes, MemLimit: now.watermarkBytes, MemAlarm: held&alarmMemory != 0,
 		DiskFree: now.freeBytes, DiskLimit: n.cfg.DiskFreeLowBytes + n.LiveBytes(), DiskAlarm: held&alarmDisk != 0, AlarmDetails: n.alarmDetails(),
 		AMQPAddr: n.cfg.AMQPAddr, AMQPSAddr: n.cfg.AMQPSAddr, HTTPAddr: n.cfg.HTTPAddr, PeerAddr: n.cfg.PeerAddr, Use: use, GetsEmpty: n.counters.getEmpty.Load(),
+		RepliesDropped: n.counters.repliesDropped.Load(),
 	}
 	if leadership.Self {
 		d.Voters, d.VotersReachable = n.countVoters()

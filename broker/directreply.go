@@ -103,6 +103,7 @@ func (n *Node) SendReply(ctx context.Context, r DirectReply, outcome func(taken 
 	node, key, ok := splitReplyAddress(r.Address)
 	switch {
 	case !ok:
+		n.counters.repliesDropped.Add(1)
 		settleReply(outcome, false)
 	case node == n.self:
 		settleReply(outcome, n.takeReply(key, r))
@@ -135,8 +136,11 @@ func settleReply(outcome func(bool), taken bool) {
 
 // takeReply hands a reply to the door of its requester.
 func (n *Node) takeReply(key string, r DirectReply) bool {
-	t := n.replies.taker(key)
-	return t != nil && t.TakeReply(r)
+	if t := n.replies.taker(key); t != nil && t.TakeReply(r) {
+		return true
+	}
+	n.counters.repliesDropped.Add(1)
+	return false
 }
 
 func (d *directReplies) taker(key string) ReplyTaker {
@@ -156,6 +160,9 @@ func (n *Node) postReply(ctx context.Context, node string, m replyDatagram, outc
 	}
 	if err := n.log.Post(ctx, node, m.append(nil)); err != nil {
 		n.logger.Debug("a direct reply is lost", "node", node, "error", err)
+		if m.kind == replySent {
+			n.counters.repliesDropped.Add(1)
+		}
 		n.replies.answered(m.asked, false)
 	}
 }
@@ -209,6 +216,7 @@ func (n *Node) Posted(from string, datagram []byte) {
 
 // PostsLost says that datagrams to a node were lost (Log.Post): what it was asked is not answered. Any goroutine.
 func (n *Node) PostsLost(node string) {
+	n.counters.repliesDropped.Add(1)
 	for _, number := range n.replies.askedOf(node) {
 		n.replies.answered(number, false)
 	}

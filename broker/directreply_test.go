@@ -76,6 +76,9 @@ func TestDirectReplyToNobody(t *testing.T) {
 		if len(r.replies) > 0 {
 			t.Errorf("%d replies came", len(r.replies))
 		}
+		if dropped := n.OwnDetails().RepliesDropped + c.nodes[1].node.OwnDetails().RepliesDropped; dropped != 16 {
+			t.Errorf("%d of 16 replies are counted as dropped", dropped)
+		}
 	})
 }
 

@@ -10,6 +10,8 @@ import (
 type counters struct {
 	getEmpty atomic.Uint64 // basic.get that found nothing
 	gaps     atomic.Uint64 // own batches that the log had out of turn: they were sent again
+
+	repliesDropped atomic.Uint64 // direct replies that did not reach their requester
 }
 
 func (c *counters) count(e *fsm.Effect) {

@@ -27,9 +27,10 @@
 //	publish, copies, delay, dedup, sequence, producer   a message on its way into queues
 //	dispatch, consumer, ring, single_active             who gets the next one: the heart
 //	settle, timeout, lost_worker, suspects, deadletter  how a delivery ends, and what becomes of the message
+//	exit                                                every way in which a message leaves a queue
 //	tx, outlook                                         transactions, and what their own commands would leave
 //	remainder, work_limits                              what is too much for one entry
-//	pause, release, move, longmove, edit, audit         what operators do
+//	pause, release, move…, longmove, home, edit, audit  what operators do
 //	encode, restore, snapshot, digest, invariants       what is replicated: encode.go is its exact definition
 //	view…, meter, waits, sizes, failures                what can be read
 //

@@ -11,7 +11,7 @@ type ReplayEdited struct {
 	Ordinal uint32
 	Near    uint32 // a guess at its place, as in Place
 
-	To         string // queue; "": where it failed first
+	To         string // queue; "": where it failed
 	Name       string
 	Properties []byte // all that the copy has
 	Body       []byte // all that the copy has

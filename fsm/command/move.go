@@ -22,7 +22,7 @@ type Way uint8
 // Ways.
 const (
 	WayTo     Way = iota + 1 // to a queue
-	WayHome                  // dead letters to the queue where they failed first, as they were published
+	WayHome                  // dead letters to the queue where they failed, as they were published
 	WayBack                  // to where a move of that Name took them from, as they were there
 	WayTrash                 // to the virtual host's queue triagemq.deleted, for ten minutes
 	WayGone                  // nowhere, for good

@@ -95,10 +95,10 @@ func TestBrowse(t *testing.T) {
 	}
 }
 
-// TestDeadLettersFromElsewhere: those that were moved here from another broker are grouped and replayed as any other. What a client publishes again where it died, with all its headers, is none.
+// TestDeadLettersFromElsewhere: those that import-from brought here are grouped and replayed as any other. What a client publishes again where it died, with all its headers, is none.
 func TestDeadLettersFromElsewhere(t *testing.T) {
 	s, _ := startNode(t)
-	const died = `{"headers":{"x-first-death-queue":"q","x-death":[{"queue":"q","reason":"delivery_limit","count":1,"exchange":"","routing-keys":["q"]}]}}`
+	const died = `{"headers":{"x-imported":{"exchange":"dlx"},"x-first-death-queue":"q","x-death":[{"queue":"q","reason":"delivery_limit","count":1,"exchange":"","routing-keys":["q"]}]}}`
 	publish := func(queue, payload string) step {
 		return step{"POST", "exchanges/%2F/amq.default/publish", toPublish(queue, died, payload, "string"), 200, `{"routed":true}`}
 	}
@@ -106,11 +106,12 @@ func TestDeadLettersFromElsewhere(t *testing.T) {
 		{"PUT", "queues/%2F/q", `{"durable":true}`, 201, ""},
 		{"PUT", "queues/%2F/failed", `{"durable":true}`, 201, ""},
 		publish("failed", "job"),
+		{"POST", "exchanges/%2F/amq.default/publish", toPublish("failed", strings.Replace(died, "x-imported", "x-other", 1), "forged", "string"), 200, `{"routed":true}`},
 		publish("q", "tried again by its client"),
 		{"GET", "dead-letters", ``, 200, `{"groups":[{"vhost":"/","queue":"failed","died_in":"q","reason":"delivery_limit","failure":"","count":1,`},
 		{"GET", "queues/%2F/failed/messages?died_in=q", ``, 200, `"way":[{"queue":"q","reason":"delivery_limit","count":1,`},
 		{"POST", "queues/%2F/q/messages/replay", `{}`, 200, `"moved":0,"left":1`},
-		{"POST", "queues/%2F/failed/messages/replay", `{}`, 200, `"moved":1,"left":0`},
+		{"POST", "queues/%2F/failed/messages/replay", `{}`, 200, `"moved":1,"left":1`},
 		{"GET", "dead-letters", ``, 200, `{"groups":[],`},
 	})
 	if got := s.payloads(t, "queues/%2F/q/messages", "", 9); !slices.Equal(got, []string{"tried again by its client", "job"}) {

@@ -47,6 +47,21 @@ func TestWhoSeesMetrics(t *testing.T) {
 	}
 }
 
+func TestDropsAreInTheMetrics(t *testing.T) {
+	_, n := startNode(t)
+	s := New(Default(), n)
+	publish := step{"POST", "exchanges/%2F/amq.default/publish", `{"routing_key":"q","payload":"","payload_encoding":"string","properties":{}}`, 200, ``}
+	s.walk(t, []step{{"PUT", "queues/%2F/q", `{"durable":true}`, 201, ``}, publish, publish, {"DELETE", "queues/%2F/q/contents", "", 204, ``}})
+	body := askFrom(s, "/metrics", "127.0.0.1:40000", "").Body.String()
+	for _, want := range []string{
+		`triagemq_messages_dropped_total{reason="purged"} 2`, `triagemq_messages_dropped_total{reason="expired"} 0`, "triagemq_direct_replies_dropped_total 0",
+	} {
+		if !strings.Contains(body, want) {
+			t.Errorf("/metrics lacks %s", want)
+		}
+	}
+}
+
 func askFrom(s *Server, path, from, user string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest("GET", path, nil)
 	r.RemoteAddr = from

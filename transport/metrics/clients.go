@@ -42,6 +42,7 @@ func clients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
 	}
 	s.counter("rabbitmq_global_messages_routed_total", "Messages that a queue took.", float64(routed), "protocol", protocol)
 	s.counter("rabbitmq_global_messages_get_empty_total", "Gets that found nothing.", float64(own.GetsEmpty), "protocol", protocol)
+	s.counter("triagemq_direct_replies_dropped_total", "Direct replies that this node could not pass on to their requester.", float64(own.RepliesDropped))
 	messageSizes(s, &sizes)
 	churn(s, own, state)
 }

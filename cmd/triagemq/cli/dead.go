@@ -17,7 +17,7 @@ func Dead() Command {
 					"EXAMPLE is the last one: triagemq message show QUEUE EXAMPLE.",
 				Example: "triagemq dead list --newer 1h"},
 			{Name: "replay", Args: "[QUEUE] [flags]", Summary: "send dead letters back to where they failed", Run: replay,
-				Help: "Takes dead letters out of QUEUE, which is triagemq.dead where you name none, and puts each back into the queue where it failed first, with the exchange, routing key and headers that it was published with, " +
+				Help: "Takes dead letters out of QUEUE, which is triagemq.dead where you name none, and puts each back into the queue where it failed, with the exchange, routing key and headers that it was published with, " +
 					"and a count of failures that begins anew. What fails again meanwhile is not replayed again. The flags say which messages are meant: all of them must fit." + undoHelp,
 				Example: "triagemq dead replay --died-in emails --failure 'connection refused' --limit 10"},
 		},

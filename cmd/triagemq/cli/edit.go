@@ -12,7 +12,7 @@ import (
 func editCommand() Command {
 	return Command{
 		Name: "edit", Args: "QUEUE ID [flags]", Summary: "replay one message with other headers or another body", Run: editMessage,
-		Help: "Sends an edited copy of a message on: a dead letter to the queue where it failed first, or any message to another queue. The message itself is kept in the queue triagemq.deleted for ten minutes, " +
+		Help: "Sends an edited copy of a message on: a dead letter to the queue where it failed, or any message to another queue. The message itself is kept in the queue triagemq.deleted for ten minutes, " +
 			"and the command that is printed takes back both; triagemq message moves lists it. ID is as lists have it. What no flag names stays as it was.",
 	}
 }
@@ -42,7 +42,7 @@ func editMessage(in *Invocation) error {
 		return nil
 	})
 	v.fs.StringVar(&e.bodyFile, "body-file", "", "`file` with another body; - is standard input")
-	v.fs.StringVar(&e.to, "to", "", "`queue` that the copy goes to; without it, where the message failed first")
+	v.fs.StringVar(&e.to, "to", "", "`queue` that the copy goes to; without it, where the message failed")
 	words, err := v.open(2)
 	if err != nil {
 		return err

@@ -63,7 +63,7 @@ func addFilter(fs *flag.FlagSet) *filterFlags {
 	text("message-id", "message_id", "only those with this message `id`")
 	text("correlation-id", "correlation_id", "only those with this correlation `id`")
 	text("routing-key", "routing_key", "only those with this routing `key`")
-	text("died-in", "died_in", "only dead letters that failed first in this `queue`")
+	text("died-in", "died_in", "only dead letters that failed in this `queue`")
 	text("reason", "reason", "only dead letters of this `reason`: rejected, delivery_limit, expired or maxlen")
 	text("failure", "failure", "only dead letters whose consumer said something with this `text`; # stands for any number")
 	came("older", "min_age", "until", "only those that came to the queue, or died, before this `time`: 15m (ago), 12:00 or 2026-12-24T12:00:00Z")

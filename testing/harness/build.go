@@ -13,7 +13,7 @@ import (
 )
 
 // Build compiles the triagemq command into dir and returns the binary's path.
-func Build(dir string, flags ...string) (string, error) { return buildIn(".", dir, flags...) }
+func Build(dir string, flags ...string) (string, error) { return buildIn(".", dir, nil, flags...) }
 
 // BuildCommit compiles the triagemq command of a commit of this repository into dir and returns the binary's path. The commit's source goes below dir too.
 func BuildCommit(dir, commit string) (string, error) {
@@ -32,14 +32,15 @@ func BuildCommit(dir, commit string) (string, error) {
 			return "", fmt.Errorf("unpacking %s: %w\n%s", commit, err, out)
 		}
 	}
-	return buildIn(source, dir)
+	// These are the settings of a release. With -trimpath, the build cache also serves the next copy.
+	return buildIn(source, dir, []string{"CGO_ENABLED=0"}, "-trimpath")
 }
 
-func buildIn(source, dir string, flags ...string) (string, error) {
+func buildIn(source, dir string, env []string, flags ...string) (string, error) {
 	bin := filepath.Join(dir, "triagemq")
 	args := append([]string{"build", "-o", bin}, flags...)
 	cmd := exec.Command("go", append(args, "github.com/triagemq/triagemq/cmd/triagemq")...)
-	cmd.Dir = source
+	cmd.Dir, cmd.Env = source, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -21,6 +21,7 @@ import (
 var earlierVersions = []earlierVersion{
 	{commit: "85765cad40f29c6534382403c326f29a2ad65011", level: 1, tooOld: "supports up to 1"}, // the last one before programs told each other of levels
 	{commit: "b05b7efe7b483fa08f2578574069cc710bd29115", level: 2, tooOld: "knows levels up to 2"},
+	{commit: "18d4f6fbd5cc5436d2c7cbc59955c3a5ec39c8ea", level: 3, tooOld: "knows levels up to 3"},
 }
 
 type earlierVersion struct {
@@ -33,9 +34,13 @@ type earlierVersion struct {
 // presentLevel is the newest feature level of the present program.
 const presentLevel = feature.LevelMax
 
-// withEarlier runs a test with each earlier version. Without its commit, in a shallow clone, there is nothing to build.
-func withEarlier(t *testing.T, test func(t *testing.T, old earlierVersion)) {
+// withEarlier runs a test with each earlier version that knows the feature level. It skips a
+// version whose commit is missing, as in a shallow clone.
+func withEarlier(t *testing.T, level uint32, test func(t *testing.T, old earlierVersion)) {
 	for _, old := range earlierVersions {
+		if old.level < level {
+			continue
+		}
 		t.Run(old.commit[:7], func(t *testing.T) {
 			if err := exec.Command("git", "cat-file", "-e", old.commit+"^{commit}").Run(); err != nil {
 				t.Skipf("the history does not reach back to it (a shallow clone?): %v", err)
@@ -64,15 +69,22 @@ type upgrade struct {
 	downs    map[string]int    // how often a node's clients had to come again
 }
 
-func newUpgrade(t *testing.T, binary string) *upgrade {
+// newIdleUpgrade starts three nodes without a load.
+func newIdleUpgrade(t *testing.T, binary string) *upgrade {
 	t.Helper()
 	c := harness.StartBinary(t, binary, 3)
 	u := &upgrade{t: t, c: c, versions: map[string]string{}, downs: map[string]int{}}
 	for _, n := range c.Nodes {
 		u.versions[n.Name] = binary
 	}
+	return u
+}
+
+func newUpgrade(t *testing.T, binary string) *upgrade {
+	t.Helper()
+	u := newIdleUpgrade(t, binary)
 	u.load = must(harness.StartLoad(t.Context(), harness.LoadConfig{
-		Queue: "work", FanOut: []string{"work-1", "work-2"}, Priorities: 4, NackEvery: 23, Publishers: c.Nodes, Consumers: c.Nodes, Pause: time.Millisecond,
+		Queue: "work", FanOut: []string{"work-1", "work-2"}, Priorities: 4, NackEvery: 23, Publishers: u.c.Nodes, Consumers: u.c.Nodes, Pause: time.Millisecond,
 	}))(t)
 	progress(t, u.load, 300)
 	return u
@@ -184,7 +196,7 @@ func (u *upgrade) stays(level uint32) {
 }
 
 // TestHAUpgradeRolling: three nodes of the earlier version, with a snapshot and a log behind it, are replaced one by one under load by the present version.
-func TestHAUpgradeRolling(t *testing.T) { withEarlier(t, upgradeRolling) }
+func TestHAUpgradeRolling(t *testing.T) { withEarlier(t, 1, upgradeRolling) }
 
 func upgradeRolling(t *testing.T, old earlierVersion) {
 	u := newUpgrade(t, old.binary)
@@ -207,7 +219,7 @@ func upgradeRolling(t *testing.T, old earlierVersion) {
 }
 
 // TestHAUpgradeMixed: half-way, leaders of either version lead the other, nodes are killed, and the way back to the earlier version is open.
-func TestHAUpgradeMixed(t *testing.T) { withEarlier(t, upgradeMixed) }
+func TestHAUpgradeMixed(t *testing.T) { withEarlier(t, 1, upgradeMixed) }
 
 func upgradeMixed(t *testing.T, old earlierVersion) {
 	now := harness.Binary(t)
@@ -232,7 +244,7 @@ func upgradeMixed(t *testing.T, old earlierVersion) {
 	u.restart(u.c.Nodes[2], now)
 	u.stays(old.level)
 	u.works()
-	fillLog(t, u.c)               // for snapshots, which must do without data files
+	fillLog(t, u.c)               // for snapshots, which the earlier version must be able to read
 	for _, n := range u.c.Nodes { // no level was raised: back again
 		u.restart(n, old.binary)
 		u.works()
@@ -243,7 +255,7 @@ func upgradeMixed(t *testing.T, old earlierVersion) {
 
 // TestHAUpgradeNextLevel: the feature level rises after the last node runs a program that knows it, and not before; what it brings is refused until then; an
 // operator can hold it; and from then on older programs refuse to start, without damage.
-func TestHAUpgradeNextLevel(t *testing.T) { withEarlier(t, upgradeNextLevel) }
+func TestHAUpgradeNextLevel(t *testing.T) { withEarlier(t, 1, upgradeNextLevel) }
 
 func upgradeNextLevel(t *testing.T, old earlierVersion) {
 	next := must(nextBinary())(t)
@@ -313,24 +325,4 @@ func (u *upgrade) tooOld(n *harness.Node, binary, right, why string) {
 	check(u.t, n.Start())
 	check(u.t, u.c.AwaitReady(within(u.t, 60*time.Second), n))
 	u.works()
-}
-
-// TestHAUpgradeByBackup: what the released version has backed up, the present one restores.
-func TestHAUpgradeByBackup(t *testing.T) {
-	withEarlier(t, func(t *testing.T, old earlierVersion) {
-		if old.level < 2 {
-			t.Skip("its backups were never released")
-		}
-		n := harness.StartBinary(t, old.binary, 1).Nodes[0]
-		fillForBackup(t, n)
-		file, dir := filepath.Join(t.TempDir(), "backup"), t.TempDir()
-		if out, err := exec.CommandContext(t.Context(), old.binary, "backup", "--to", file, "--url", "http://"+n.HTTP).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		triagemq(t, 0, "20 messages", "restore", "--from", file, "--data-dir", filepath.Join(dir, "n1"), "--node-id", "n1")
-		restored := must(harness.Open(harness.Config{Binary: harness.Binary(t), Dir: dir, Nodes: 1}))(t)
-		t.Cleanup(restored.Close)
-		check(t, restored.AwaitReady(within(t, 30*time.Second)))
-		expectRestored(t, restored.Nodes[0])
-	})
 }

@@ -66,17 +66,17 @@ func (s *failingStore) StoreLogs(logs []*raft.Log) error {
 
 // TestPipelineWedge: with raft's default of two requests in flight, an error of the follower's log store stops replication to it for good, heartbeats going on.
 func TestPipelineWedge(t *testing.T) {
-	run := func(t *testing.T, wrap func(Inner) raft.Transport, patience time.Duration) (wedged bool) {
+	run := func(t *testing.T, wrap func(Inner) raft.Transport, rounds int, patience time.Duration) (wedged bool) {
 		nodes := newTCPTrio(t, wrap)
 		nodes.start(t)
 		defer nodes.stop()
-		leader := nodes.leader(t, nil)
-		victim := nodes.trio[0]
-		if victim == leader {
-			victim = nodes.trio[1]
-		}
-		disk := victim.logs.(*failingStore)
-		for range 30 {
+		for round := range rounds {
+			leader := nodes.leader(t, nil) // a busy machine may have caused an election
+			victim := nodes.trio[0]
+			if victim == leader {
+				victim = nodes.trio[1]
+			}
+			disk := victim.logs.(*failingStore)
 			stopLoad := load(leader)
 			disk.failing.Store(true)
 			within(20*time.Millisecond, func() bool { return false })
@@ -84,18 +84,20 @@ func TestPipelineWedge(t *testing.T) {
 			stopLoad()
 			target := leader.raft.LastIndex()
 			if !within(patience, func() bool { return victim.raft.LastIndex() >= target }) {
+				t.Logf("the follower is stuck after round %d", round+1)
 				return true
 			}
 		}
 		return false
 	}
 	t.Run("without", func(t *testing.T) {
-		if !run(t, plain, 1500*time.Millisecond) {
-			t.Skip("no request met the error in the pipeline: nothing shown this time")
+		// Whether a round wedges the pipeline is a race inside raft, so there are plenty of them.
+		if !run(t, plain, 1000, 1500*time.Millisecond) {
+			t.Error("raft's pipeline never got stuck, so this test does not show that the guard is needed")
 		}
 	})
 	t.Run("with", func(t *testing.T) {
-		if run(t, guarded, awaitMax) {
+		if run(t, guarded, 30, awaitMax) {
 			t.Error("the follower is stuck")
 		}
 	})

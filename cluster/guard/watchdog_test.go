@@ -129,28 +129,22 @@ func TestLeaderWithHungDisk(t *testing.T) {
 		leader := nodes.leader(t, nil)
 		hang.Store(leader)
 		leader.raft.Apply([]byte("hangs"), 0)
-		replaced = within(awaitIf(watched, time.Second), func() bool { return nodes.leading(leader) != nil })
+		replaced = within(awaitMax, func() bool { return nodes.leading(leader) != nil })
 		hang.Store(nil)
 		close(release)
 		nodes.stop()
 		return replaced
 	}
 	t.Run("without", func(t *testing.T) {
-		if run(t, false) {
-			t.Skip("an election happened for another reason: a busy machine shows nothing here")
-		}
+		faketime.Test(t, func(t *testing.T) { // in real time, a busy machine could cause an election
+			if run(t, false) {
+				t.Error("raft replaced the leader by itself, so this test does not show that the watchdog is needed")
+			}
+		})
 	})
 	t.Run("with", func(t *testing.T) {
 		if !run(t, true) {
 			t.Error("the leader was not replaced")
 		}
 	})
-}
-
-// awaitIf waits long for what must happen and only so long for what must not.
-func awaitIf(must bool, short time.Duration) time.Duration {
-	if must {
-		return awaitMax
-	}
-	return short
 }

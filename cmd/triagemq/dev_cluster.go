@@ -90,9 +90,9 @@ func (n *devNode) running() (int, bool) {
 	if err != nil || pid <= 0 {
 		return 0, false
 	}
-	args, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	if err != nil {
-		return pid, !errors.Is(err, os.ErrNotExist) && syscall.Kill(pid, 0) == nil
+	args, err := commandLine(pid)
+	if err != nil { // the process is gone, or the system does not report command lines
+		return pid, syscall.Kill(pid, 0) == nil
 	}
 	if len(args) == 0 { // it has ended and nobody has waited for it, or the kernel is still loading its program
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))

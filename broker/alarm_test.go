@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/memory"
 )
 
@@ -85,5 +86,24 @@ func TestAlarmLog(t *testing.T) {
 		if l.follow(step.a, began.Add(step.after), func() []any { return nil }); strings.Count(written.String(), "\n") != step.lines {
 			t.Errorf("%+v: %s", step, written.String())
 		}
+	}
+}
+
+// TestMemoryAlarmWithoutProc uses an empty root directory, which is how macOS looks to a node.
+func TestMemoryAlarmWithoutProc(t *testing.T) {
+	chunks := arena.NewSpill(t.TempDir(), func(err error) { t.Error(err) })
+	defer chunks.Close()
+	source := openMemory(t.TempDir(), chunks)
+	watermark := source.Read().OwnBytes + 128<<20
+	judge := func(before alarms) alarms {
+		return new(Node).judge(before, &measurement{memory: source.Read(), watermarkBytes: watermark}, 0)
+	}
+	bodies := chunks.Alloc(256 << 20)
+	if judge(0) != alarmMemory {
+		t.Error("message bodies above the watermark raise no alarm")
+	}
+	chunks.Free(bodies)
+	if judge(alarmMemory) != 0 {
+		t.Error("the alarm does not end when the bodies are freed")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -45,7 +46,7 @@ type meter struct {
 func (m *meter) open(c *Config) {
 	read, watermark, folder := c.ReadMemory, c.MemoryWatermark, c.DataDir
 	if read == nil {
-		read = memory.Open("/").Read
+		read = openMemory("/", c.Chunks).Read
 	}
 	m.heap, m.grown, m.trim = c.Heap, make(chan struct{}, 1), func() {}
 	if keeps, ok := c.Chunks.(interface{ Trim() }); ok {
@@ -60,6 +61,18 @@ func (m *meter) open(c *Config) {
 		return measurement{memory: u, watermarkBytes: watermark.Of(u.LimitBytes), freeBytes: diskFreeBytes(folder)}
 	}
 	m.sample()
+}
+
+// openMemory returns a source that, if it has to estimate, counts the message bodies in chunks.
+func openMemory(root string, chunks store.Chunks) *memory.Source {
+	source := memory.Open(root)
+	if a, outside := chunks.(interface{ Stats() arena.Stats }); outside {
+		source.OutsideHeap = func() int64 {
+			stats := a.Stats()
+			return stats.LentBytes + stats.WarmBytes
+		}
+	}
+	return source
 }
 
 // sample measures, and steers the heap.

@@ -9,6 +9,7 @@ package memory
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"os"
 	"path/filepath"
@@ -19,7 +20,7 @@ import (
 // Usage is what a Source read.
 type Usage struct {
 	LimitBytes int64 // the least limit of this process's groups, or the machine's memory
-	OwnBytes   int64 // anonymous memory of this process that is resident; -1 unknown
+	OwnBytes   int64 // anonymous memory of this process that is resident; see Source.Estimated
 
 	// The group that is nearest to its limit: what all its processes use, the kernel's memory for them included, pages of files not. 0 where no group has a limit.
 	GroupUsedBytes, GroupLimitBytes int64
@@ -27,6 +28,10 @@ type Usage struct {
 
 // Source finds the figures below a root folder.
 type Source struct {
+	// OutsideHeap returns the memory that the process has allocated outside the Go heap. It is used
+	// only for an estimate (see Estimated), and may be nil.
+	OutsideHeap func() int64
+
 	root         string
 	machineBytes int64
 	groups       []group
@@ -161,8 +166,9 @@ func (g group) usedBytes() int64 {
 	return max(used, 0)
 }
 
-// ownBytes is the resident set less what it shares: mapped files and the program itself.
-func (s *Source) ownBytes() int64 {
+// residentBytes is the resident set less what it shares: mapped files and the program itself. It
+// is -1 if the system does not report it.
+func (s *Source) residentBytes() int64 {
 	b, err := os.ReadFile(s.file("/proc/self/statm"))
 	fields := bytes.Fields(b)
 	if err != nil || len(fields) < 3 {
@@ -176,13 +182,10 @@ func (s *Source) ownBytes() int64 {
 	return (resident - shared) * int64(os.Getpagesize())
 }
 
-// machineBytes is MemTotal; where it cannot be read, 1 GiB, so that a watermark exists.
+// machineBytes is MemTotal or, without /proc/meminfo, what the kernel reports. If both fail it is
+// 1 GiB, so that a watermark exists.
 func machineBytes(root string) int64 {
-	const fallback = 1 << 30
-	b, err := os.ReadFile(filepath.Join(root, "/proc/meminfo"))
-	if err != nil {
-		return fallback
-	}
+	b, _ := os.ReadFile(filepath.Join(root, "/proc/meminfo"))
 	for line := range strings.Lines(string(b)) {
 		if rest, ok := strings.CutPrefix(line, "MemTotal:"); ok {
 			kib, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")), 10, 64)
@@ -191,5 +194,5 @@ func machineBytes(root string) int64 {
 			}
 		}
 	}
-	return fallback
+	return cmp.Or(physicalBytes(), 1<<30)
 }

@@ -45,8 +45,8 @@ func TestSource(t *testing.T) {
 		files map[string]string
 		want  Usage
 	}{
-		"no groups":           {with(), Usage{LimitBytes: 4 << 20, OwnBytes: own}},
-		"nothing can be read": {map[string]string{}, Usage{LimitBytes: 1 << 30, OwnBytes: -1}},
+		"no groups":  {with(), Usage{LimitBytes: 4 << 20, OwnBytes: own}},
+		"no meminfo": {map[string]string{"proc/self/statm": "9000 300 100"}, Usage{LimitBytes: physicalBytes(), OwnBytes: own}},
 		"v2": {with("proc/self/mountinfo", mountV2, "proc/self/cgroup", "0::/system.slice/x.service\n",
 			"sys/fs/cgroup/system.slice/x.service/memory.max", "2097152\n", "sys/fs/cgroup/system.slice/x.service/memory.current", "1500000\n",
 			"sys/fs/cgroup/system.slice/x.service/memory.stat", "anon 5\ninactive_file 100000\nactive_file 200000\nslab_reclaimable 1000\n"),

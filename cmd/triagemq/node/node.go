@@ -51,7 +51,8 @@ type Node struct {
 
 // Open starts a node and returns when its doors are bound; it serves clients once it has a leader and its origin is open. On an error nothing stays open.
 func Open(cfg Config) (n *Node, err error) {
-	n = &Node{cfg: cfg, budget: budgetOf(memory.Open("/").Read().LimitBytes), log: logger(cfg.LogLevel), end: func() {}, failed: make(chan struct{})}
+	machine := memory.Open("/")
+	n = &Node{cfg: cfg, budget: budgetOf(machine.Read().LimitBytes), log: logger(cfg.LogLevel), end: func() {}, failed: make(chan struct{})}
 	if err = n.prepare(); err != nil {
 		return nil, err
 	}
@@ -63,6 +64,7 @@ func Open(cfg Config) (n *Node, err error) {
 		n.log.Warn("the first user of a new cluster is guest, who may log in from this machine only: set --default-user and --default-pass before its first start")
 	}
 	cfg.warnOfOpenFiles(n.log)
+	warnOfEstimatedMemory(machine, n.log)
 	defer func() {
 		if err != nil {
 			n.Close(context.Background())
@@ -108,6 +110,7 @@ func Open(cfg Config) (n *Node, err error) {
 			n.fatal(err)
 		}
 	})
+	n.runs.Go(func() { watchMappings(ctx, machine, n.log) })
 	if cfg.ClusterSecretFile != "" || cfg.PeerTLSCert != "" {
 		n.runs.Go(func() { cfg.reloadedTrust(n.trust).watch(ctx, n.log.Named("trust")) })
 	}

@@ -73,6 +73,10 @@ const transactionMax = 31 << 20
 // Transactional tells whether its consumer is, and Publish can be called.
 func (d *Delivery) Transactional() bool { return d.from != nil && d.from.crew.conf.Transactional }
 
+// Tag returns the AMQP delivery tag, which numbers the deliveries of one channel. It is for logs and
+// traces: it does not identify a message, and a redelivery has another one.
+func (d *Delivery) Tag() uint64 { return d.tag }
+
 // Reply answers a request, see Client.Request. Key, Exchange and CorrelationID of the answer are the client's business. Where nobody waits for it any more, it is dropped, and that is no error:
 // the request would come again.
 func (d *Delivery) Reply(ctx context.Context, answer Message) error {

@@ -27,8 +27,8 @@ func TestBroker(t *testing.T) {
 	}
 	t.Logf("published after %v", time.Since(began))
 	for _, want := range []string{"ada", "bob"} {
-		if d := clienttest.Next(t, c, "emails"); string(d.Body) != want {
-			t.Errorf("%s, not %s", d.Body, want)
+		if d := clienttest.Next(t, c, "emails"); string(d.Body) != want || d.Tag() == 0 {
+			t.Errorf("%s with tag %d, not %s", d.Body, d.Tag(), want)
 		}
 	}
 }

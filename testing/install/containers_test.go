@@ -115,6 +115,9 @@ type container struct {
 
 type probe struct {
 	HTTPGet struct{ Path, Port string } `yaml:"httpGet"`
+
+	PeriodSeconds    int `yaml:"periodSeconds"`
+	SuccessThreshold int `yaml:"successThreshold"`
 }
 
 // manifests reads the files that a kustomization lists.
@@ -178,6 +181,10 @@ func TestKubernetes(t *testing.T) {
 }
 
 func checkProbes(t *testing.T, pod *container) {
+	pause := (pod.ReadinessProbe.SuccessThreshold - 1) * pod.ReadinessProbe.PeriodSeconds
+	if !strings.Contains(read(t, "kubernetes.md"), fmt.Sprintf("`/readyz` for %d seconds", pause)) {
+		t.Errorf("a rolling update pauses for %d s, which is not what kubernetes.md says", pause)
+	}
 	door, err := os.ReadFile("../../transport/http/server.go")
 	if err != nil {
 		t.Fatal(err)

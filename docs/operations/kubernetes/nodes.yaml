@@ -6,7 +6,6 @@ spec:
   replicas: 3
   podManagementPolicy: Parallel    # the cluster forms once all three are there; updates still go one by one
   updateStrategy: {type: RollingUpdate}
-  minReadySeconds: 10
   selector: {matchLabels: {app: triagemq}}
   template:
     metadata: {labels: {app: triagemq}}
@@ -45,7 +44,8 @@ spec:
             - {name: http, containerPort: 15672}
             - {name: peer, containerPort: 7672}
             - {name: gossip, containerPort: 7946}
-          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 3}
+          # Six successes take 10 s, which is the pause between two pods of a rolling update.
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2, successThreshold: 6, failureThreshold: 3}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
           resources:

@@ -79,7 +79,7 @@ func TestPackageFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sources := regexp.MustCompile(`(?m)(?:src: |^  (?:post|pre)[a-z]+: )([a-zA-Z.]+)`).FindAllStringSubmatch(read(t, "package/nfpm.yaml"), -1)
+	sources := regexp.MustCompile(`(?m)(?:src: |^  (?:post|pre)[a-z]+: )([a-zA-Z0-9.-]+)`).FindAllStringSubmatch(read(t, "package/nfpm.yaml"), -1)
 	if len(sources) < 12 {
 		t.Fatalf("only %d files are packed", len(sources))
 	}

@@ -28,6 +28,7 @@ func TestInstallService(t *testing.T) {
 		h.do(page.inline("secret /etc"))
 	}
 	for _, h := range all {
+		h.do("runuser -u triagemq -- test -w /var/lib/triagemq") // restore needs it before the first start
 		h.do(fmt.Sprintf(`sed -Ei 's/^#([a-z])/\1/; s/"a"/"%s"/; /^join/!s/10.0.0.1/%s/; s/something long/%s/' %s`, h.name, h.address, password, page.inline("triagemq.toml")))
 		h.do(page.block("systemctl enable"))
 	}
@@ -43,7 +44,15 @@ func TestInstallService(t *testing.T) {
 	b.do(page.block("apt install") + " --reinstall; kill -0 $node") // an upgrade lets it run
 	b.do("systemctl restart triagemq")
 	b.until(healthy("triagemq", 3))
+	b.do("systemctl kill --signal=QUIT triagemq") // the Go runtime ends the process, as after a panic
+	b.until("test $(systemctl show -P NRestarts triagemq) = 1")
+	b.until(healthy("triagemq", 3))
+
+	b.do(page.inline("apt remove") + " --yes triagemq; test $(systemctl show -P MainPID triagemq) = 0")
+	b.do(page.block("apt install") + " | grep 'not running'; systemctl is-enabled triagemq; systemctl start triagemq")
+	b.until(healthy("triagemq", 3))
 	a.do(page.inline("apt purge") + " --yes triagemq; test ! -e /etc/triagemq/triagemq.toml; test -d /var/lib/triagemq/node")
+	a.do("test ! -L /etc/systemd/system/multi-user.target.wants/triagemq.service")
 	c.until("triagemq consume emails --count 1 --wait 10s | grep -x ada")
 	page.followed()
 }

@@ -113,8 +113,8 @@ type limitRun struct {
 }
 
 func TestLengthLimitAgainstModel(t *testing.T) {
-	for seed := range uint64(300) {
-		r := &limitRun{driver: newDriver(t), random: rand.New(rand.NewPCG(seed, 2)), known: map[string]modelMessage{}}
+	forModelSeeds(t, 300, func(d *driver, seed uint64) {
+		r := &limitRun{driver: d, random: rand.New(rand.NewPCG(seed, 2)), known: map[string]modelMessage{}}
 		r.model = limitModel{held: map[uint64]modelMessage{}, own: r.drawLimit(), policy: modelLimit{-1, -1, ""}}
 		arguments := content.Table{{Name: argDeadExchange, Value: ""}, {Name: argDeadKey, Value: "dead"}}
 		for _, field := range r.model.own.table() {
@@ -127,7 +127,7 @@ func TestLengthLimitAgainstModel(t *testing.T) {
 			r.compare(fmt.Sprintf("seed %d, step %d, %s", seed, step, what))
 		}
 		r.compareDead(seed)
-	}
+	})
 }
 
 func (r *limitRun) drawLimit() modelLimit {

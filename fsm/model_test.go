@@ -1,14 +1,17 @@
 package fsm
 
 import (
+	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -171,8 +174,8 @@ type modelRun struct {
 	coming modelConsumer
 }
 
-func newModelRun(t *testing.T, seed uint64) *modelRun {
-	r := &modelRun{driver: newDriver(t), random: rand.New(rand.NewPCG(seed, 1)), channel: driverChannel}
+func newModelRun(d *driver, seed uint64) *modelRun {
+	r := &modelRun{driver: d, random: rand.New(rand.NewPCG(seed, 1)), channel: driverChannel}
 	r.model = queueModel{
 		ready: map[string]bool{}, dead: map[string]bool{}, held: map[uint64]modelHold{}, failures: map[string]int{}, limit: int(seed%3) - 1,
 		expires: map[string]int64{}, notBefore: map[string]int64{}, retryMillis: int64(seed/3%3) * 50,
@@ -186,24 +189,47 @@ func newModelRun(t *testing.T, seed uint64) *modelRun {
 	if r.model.singleActive = seed/9%2 == 1; r.model.singleActive {
 		arguments = append(arguments, content.Field{Name: argSingleActive, Value: true})
 	}
+	if r.state.level >= feature.Level4 { // only a quorum queue cancels a consumer that times out
+		arguments = arguments.With(argQueueType, queueTypeQuorum)
+		if r.model.limit < 0 {
+			arguments = arguments.With(argDeliveryLimit, int32(math.MaxInt32))
+		}
+	}
 	r.arguments = arguments.Append(nil)
 	r.state.limits.bulkMoves = 1 + int(seed%4)
-	r.do(&command.DeclareQueue{Ref: r.channel, Name: "dead"}, &command.DeclareQueue{Ref: r.channel, Name: "q", Arguments: r.arguments})
+	r.do(&command.DeclareQueue{Ref: r.channel, Name: "dead"}, &command.DeclareQueue{Ref: r.channel, Name: "q", Durable: true, Arguments: r.arguments})
 	return r
 }
 
-func TestQueueAgainstModel(t *testing.T) {
-	for seed := range uint64(400) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runAgainstModel(t, seed) })
-	}
+// For a longer run: go test ./fsm -run AgainstModel -models 500
+var replicatedModelSeeds = flag.Uint64("models", 18, "seeds for which a model test restores replicas after every entry")
+
+// forModelSeeds runs a model test for some seeds at level 1 and at the newest level. Restoring
+// replicas after every entry takes much longer, so that is done for the first seeds only.
+func forModelSeeds(t *testing.T, seeds uint64, test func(d *driver, seed uint64)) {
+	forLevels(t, 1, func(t *testing.T, level uint32) {
+		for seed := range max(seeds, *replicatedModelSeeds) {
+			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+				if level == feature.LevelMax && seed < *replicatedModelSeeds {
+					test(newReplicatedDriver(t, level), seed)
+					return
+				}
+				d := newDriver(t)
+				d.items(command.AppendFeatureLevel(nil, level))
+				test(d, seed)
+			})
+		}
+	})
 }
 
-func runAgainstModel(t *testing.T, seed uint64) {
-	r := newModelRun(t, seed)
+func TestQueueAgainstModel(t *testing.T) { forModelSeeds(t, 400, runAgainstModel) }
+
+func runAgainstModel(d *driver, seed uint64) {
+	r := newModelRun(d, seed)
 	for step := range 150 {
 		r.step()
 		if err := r.state.Check(); err != nil {
-			t.Fatalf("seed %d, step %d: %v", seed, step, err)
+			r.t.Fatalf("seed %d, step %d: %v", seed, step, err)
 		}
 	}
 	r.nextIncarnation()
@@ -382,6 +408,14 @@ func (r *modelRun) transaction() {
 	add(&command.Ack{Ref: r.channel, Tag: 1 << 40})
 	at := r.random.IntN(len(commands))
 	commands[at], commands[len(commands)-1] = commands[len(commands)-1], commands[at]
+	if r.state.level >= feature.Level3 {
+		// A channel exception would count as a lost client, which workforce_test.go models.
+		r.do(&command.TryTx{Ref: r.channel, Commands: slices.Concat(commands...)})
+		if _, reply := r.reply(command.KindTryTx); reply.Code != PreconditionFailed {
+			r.t.Fatalf("a transaction with an unknown tag has the effects %+v", r.effects)
+		}
+		return
+	}
 	r.apply(&command.Tx{Ref: r.channel, Commands: slices.Concat(commands...)})
 	if _, reply := r.reply(command.KindTx); reply.Kind != ChannelFailed {
 		r.t.Fatalf("a transaction with an unknown tag has the effects %+v", r.effects)
@@ -476,7 +510,7 @@ func (r *modelRun) replaceQueue() {
 		r.model.held[tag] = modelHold{"", h.consumer}
 	}
 	r.model.consumers, r.model.active = nil, ""
-	r.apply(&command.DeleteQueue{Ref: r.channel, Name: "q"}, &command.DeclareQueue{Ref: r.channel, Name: "q", Arguments: r.arguments})
+	r.apply(&command.DeleteQueue{Ref: r.channel, Name: "q"}, &command.DeclareQueue{Ref: r.channel, Name: "q", Durable: true, Arguments: r.arguments})
 	r.forget(overdue)
 	for _, e := range r.effects {
 		if e.Kind == Delivered {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,12 +13,14 @@ import (
 )
 
 // replicaSet applies the same entries to several replicas and fails the test when they differ in
-// effects, digest, deadline or snapshot. The first replica is left alone. The others are disturbed
+// effects, digest, deadline, snapshot or fields. The first replica is left alone. The others are disturbed
 // between entries in ways that must have no effect. Every replica checks its invariants.
 type replicaSet struct {
 	t            fataler
 	replicas     []*replica
 	lastSnapshot []byte // of the first replica, at the last comparison
+	random       *rand.Rand
+	exactLevel3  bool // restored replicas get copyLevel3Gaps
 }
 
 // replicaStyle is what happens to a replica between entries.
@@ -28,9 +31,11 @@ const (
 	styleRestored replicaStyle = "restored" // is replaced by the result of WriteTo and Restore
 	styleLoaded   replicaStyle = "loaded"   // is replaced by the result of Save and Load
 	styleFrozen   replicaStyle = "frozen"   // saves a snapshot while it applies, and moves its messages to the files
+
+	stylePerturbed replicaStyle = "perturbed" // has its localFields changed before every entry
 )
 
-var allStyles = []replicaStyle{stylePlain, styleRestored, styleLoaded, styleFrozen}
+var allStyles = []replicaStyle{stylePlain, styleRestored, styleLoaded, styleFrozen, stylePerturbed}
 
 type replica struct {
 	style   replicaStyle
@@ -43,7 +48,7 @@ type replica struct {
 }
 
 func newReplicaSet(t fataler, origin command.Origin, styles ...replicaStyle) *replicaSet {
-	set := &replicaSet{t: t}
+	set := &replicaSet{t: t, random: rand.New(rand.NewPCG(1, 1))}
 	set.add(origin, styles...)
 	return set
 }
@@ -57,6 +62,9 @@ func (set *replicaSet) add(origin command.Origin, styles ...replicaStyle) {
 		set.replicas = append(set.replicas, r)
 	}
 }
+
+// first returns the state that is never replaced.
+func (set *replicaSet) first() *State { return set.replicas[0].state }
 
 func (set *replicaSet) firstOf(origin command.Origin) *replica {
 	return set.replicas[slices.IndexFunc(set.replicas, func(r *replica) bool { return r.origin == origin })]
@@ -81,10 +89,20 @@ func (r *replica) Emit(e *Effect) {
 	r.effects = append(r.effects, c)
 }
 
-// applyEverywhere applies an entry and compares the effects.
+// step applies the next entry, compares the replicas and disturbs them.
+func (set *replicaSet) step(entry []byte) {
+	set.applyEverywhere(set.first().applied+1, entry)
+	set.compare()
+	set.disturb()
+}
+
+// applyEverywhere applies an entry and compares the effects. All replicas use the limits of the first.
 func (set *replicaSet) applyEverywhere(index uint64, entry []byte) {
 	for _, r := range set.replicas {
-		r.effects = nil
+		r.effects, r.state.limits = nil, set.first().limits
+		if r.style == stylePerturbed && isSmall(r.state) {
+			perturb(r.state, set.random)
+		}
 		if r.style == styleFrozen {
 			set.applyFrozen(r, index, entry)
 		} else {
@@ -128,7 +146,7 @@ func listEffects(effects []Effect) string {
 
 // compare compares every replica with the first one.
 func (set *replicaSet) compare() {
-	first := set.replicas[0].state
+	first := set.first()
 	set.lastSnapshot = snapshotBytes(set.t, first)
 	want := summarize(first)
 	for _, r := range set.replicas {
@@ -147,6 +165,19 @@ func (set *replicaSet) compare() {
 		}
 	}
 }
+
+// compareFields compares a replica that has just been restored with the first one.
+func (set *replicaSet) compareFields(r *replica) {
+	if !isSmall(r.state) {
+		return
+	}
+	if err := compareStates(set.first(), r.state); err != nil {
+		set.t.Fatalf("%s differs from the first replica in a field that is not in localFields: %v", r.name(), err)
+	}
+}
+
+// isSmall tells whether it is quick to walk through a state by reflection.
+func isSmall(s *State) bool { return s.Stats().Entries < 1000 }
 
 // stateSummary is what a node reads from the state to drive the cluster.
 type stateSummary struct {
@@ -210,8 +241,12 @@ func (set *replicaSet) replace(r *replica, files store.Files, snapshot []byte) {
 	s.limits = r.state.limits
 	s.SetLocal(r.origin)
 	s.marked = r.state.marked // a restored replica does not vouch for an older Mark, but this one computed it
+	if set.exactLevel3 {
+		copyLevel3Gaps(s, r.state)
+	}
 	r.state.Discard()
 	r.state = s
+	set.compareFields(r)
 }
 
 // memoryFiles implements store.FileWriter. Each snapshot adds one file.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -51,13 +52,14 @@ func (c *scriptCluster) Fatalf(format string, args ...any) {
 }
 
 // apply applies an entry everywhere and returns the effects, origin by origin in the order of their opening, each origin's in their own order.
-func (c *scriptCluster) apply(entry []byte) (output string) {
+func (c *scriptCluster) apply(entry []byte) string {
+	var output strings.Builder
 	c.index++
 	c.applyEverywhere(c.index, entry)
 	for _, o := range c.origins {
 		for _, e := range c.firstOf(o).effects {
 			if e.Kind != BatchApplied { // the replica set compares this effect with the state
-				output += originName(o) + ": " + describeEffect(&e) + "\n"
+				output.WriteString(originName(o) + ": " + describeEffect(&e) + "\n")
 			}
 		}
 	}
@@ -65,7 +67,7 @@ func (c *scriptCluster) apply(entry []byte) (output string) {
 	c.applyEverywhere(c.index, command.AppendEntry(nil, c.nowMillis, [][]byte{command.AppendMark(nil)}))
 	c.compare()
 	c.disturb()
-	return output
+	return output.String()
 }
 
 // originName is the node alone for its first boot.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // fuzzSource makes random numbers of fuzzed bytes, so that the fuzzer steers the generator of entries; after the last byte it is a generator of its own.
@@ -24,7 +25,7 @@ func (f *fuzzSource) Uint64() uint64 {
 	return n * 0x0001_0001_0001_0001
 }
 
-// FuzzApply applies entries that make sense, or nearly: none may panic or break an invariant, and the snapshot must bring the state back.
+// FuzzApply applies entries that make sense, or nearly: none may panic or break an invariant, and replicas of every style must agree.
 func FuzzApply(f *testing.F) {
 	f.Add([]byte("triage"))
 	for seed := range uint64(4) {
@@ -36,19 +37,7 @@ func FuzzApply(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		g := newEntryGenerator(t, &fuzzSource{b: b, tail: rand.NewPCG(uint64(len(b)), 1)})
-		r := newTestReplica(g.origins[0])
-		for index := uint64(1); index <= 24; index++ {
-			g.state = r.state
-			entry, _ := g.entry()
-			r.effects = nil
-			r.state.Apply(index, entry)
-		}
-		before := snapshotBytes(t, r.state)
-		r.restore(t)
-		if !bytes.Equal(snapshotBytes(t, r.state), before) {
-			t.Fatal("a restored state writes another snapshot")
-		}
+		compareOnHistory(newEntryGenerator(t, &fuzzSource{b: b, tail: rand.NewPCG(uint64(len(b)), 1)}), 24)
 	})
 }
 
@@ -65,18 +54,20 @@ func FuzzApplyRaw(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, entry []byte) {
-		g := newEntryGenerator(t, rand.NewPCG(1, 1))
-		r := newTestReplica(g.origins[0])
-		for index := uint64(1); index <= 6; index++ {
-			g.state = r.state
-			entry, _ := g.entry()
-			r.state.Apply(index, entry)
-		}
 		if !admissible(entry) {
 			return
 		}
-		r.state.Apply(100, entry)
-		r.restore(t)
+		for _, level := range []int{feature.Level3, feature.LevelMax} {
+			g := newEntryGenerator(t, rand.NewPCG(1, 1))
+			set := newReplicaSet(t, g.origins[0], stylePlain, styleRestored)
+			g.state, g.levelMin, g.levelMax, set.exactLevel3 = set.first(), level, level, true
+			g.state.limits = testLimits
+			for range 6 {
+				before, _ := g.entry()
+				set.step(before)
+			}
+			set.step(entry)
+		}
 	})
 }
 

@@ -17,6 +17,7 @@ type driver struct {
 	seq       uint64
 	nowMillis int64
 	effects   []Effect
+	replicas  *replicaSet // nil if state is the only replica
 }
 
 var (
@@ -34,6 +35,16 @@ func newDriver(t testing.TB) *driver {
 	return d
 }
 
+// newReplicatedDriver is like newDriver at a feature level. It also applies every entry to a replica
+// that is restored afterwards, and fails the test if the two differ.
+func newReplicatedDriver(t testing.TB, level uint32) *driver {
+	d := &driver{t: t, nowMillis: 1_000_000, replicas: newReplicaSet(t, driverOrigin, stylePlain, styleRestored)}
+	d.state = d.replicas.first()
+	d.items(command.AppendFeatureLevel(nil, level), command.AppendOriginOpen(nil, driverOrigin))
+	d.apply(&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", CancelNotify: true}, &command.OpenChannel{Ref: driverChannel})
+	return d
+}
+
 // Emit implements Sink.
 func (d *driver) Emit(e *Effect) {
 	c := *e
@@ -44,8 +55,14 @@ func (d *driver) Emit(e *Effect) {
 
 func (d *driver) items(items ...[]byte) {
 	d.index++
+	entry := command.AppendEntry(nil, d.nowMillis, items)
+	if d.replicas != nil {
+		d.replicas.step(entry)
+		d.effects = d.replicas.replicas[0].effects
+		return
+	}
 	d.effects = d.effects[:0]
-	d.state.Apply(d.index, command.AppendEntry(nil, d.nowMillis, items))
+	d.state.Apply(d.index, entry)
 }
 
 func (d *driver) apply(commands ...command.Command) {

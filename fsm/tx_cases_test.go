@@ -9,7 +9,9 @@ import (
 )
 
 // TestTransactionCases: transactions about what their own commands, others before them in the log, or an operator leave. Each must do what its commands one by one would.
-func TestTransactionCases(t *testing.T) {
+func TestTransactionCases(t *testing.T) { forLevels(t, feature.Level3, testTransactionCases) }
+
+func testTransactionCases(t *testing.T, level uint32) {
 	full := func(overflow string) content.Table {
 		return content.Table{{Name: argMaxLength, Value: int32(1)}, {Name: argOverflow, Value: overflow}}
 	}
@@ -81,7 +83,7 @@ func TestTransactionCases(t *testing.T) {
 			for _, before := range c.before {
 				b = before.Append(b)
 			}
-			r.state.Apply(1, command.AppendEntry(nil, 1, [][]byte{command.AppendFeatureLevel(nil, feature.Level3), command.AppendOriginOpen(nil, r.local), command.AppendBatch(nil, r.local, 1, b)}))
+			r.state.Apply(1, command.AppendEntry(nil, 1, [][]byte{command.AppendFeatureLevel(nil, level), command.AppendOriginOpen(nil, r.local), command.AppendBatch(nil, r.local, 1, b)}))
 			x := &trial{t: t, replica: r, ref: driverChannel, text: name}
 			for _, one := range c.tx {
 				x.commands = append(x.commands, one.Append(nil))

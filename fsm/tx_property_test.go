@@ -19,10 +19,22 @@ import (
 // For more than the first seeds: go test ./fsm -run TransactionsAre -transactions 100000
 var transactionSeeds = flag.Uint64("transactions", 20, "histories in which transactions are compared with their commands")
 
+// forLevels runs a test at a feature level and at the newest one.
+func forLevels(t *testing.T, first uint32, test func(t *testing.T, level uint32)) {
+	t.Parallel()
+	for _, level := range []uint32{first, feature.LevelMax} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { test(t, level) })
+	}
+}
+
 func TestTransactionsAreTheirCommands(t *testing.T) {
+	forLevels(t, feature.Level3, testTransactionsAreTheirCommands)
+}
+
+func testTransactionsAreTheirCommands(t *testing.T, level uint32) {
 	accepted, refused := 0, 0
 	for seed := range *transactionSeeds {
-		a, r := compareTransactions(t, seed)
+		a, r := compareTransactions(t, seed, level)
 		accepted, refused = accepted+a, refused+r
 	}
 	if accepted < int(*transactionSeeds) || refused < int(*transactionSeeds) {
@@ -31,9 +43,10 @@ func TestTransactionsAreTheirCommands(t *testing.T) {
 }
 
 // compareTransactions draws a history and tries transactions in each of its states.
-func compareTransactions(t fataler, seed uint64) (accepted, refused int) {
+func compareTransactions(t fataler, seed uint64, level uint32) (accepted, refused int) {
 	g := newEntryGenerator(t, rand.NewPCG(seed, 1))
-	g.often = oneOf(g, []int{6, lostClients}) // transactions are tried beside
+	g.often = oneOf(g, []emphasis{noEmphasis, lostClients}) // transactions are tried beside
+	g.levelMin, g.levelMax = int(level), int(level)
 	r := newTestReplica(g.origins[0])
 	r.limit(oneOf(g, []int{1, 2, 3, 6, 10_000}))
 	var history []string
@@ -45,8 +58,8 @@ func compareTransactions(t fataler, seed uint64) (accepted, refused int) {
 	apply := func(entry []byte, text string) {
 		history = append(history, text)
 		r.state.Apply(r.state.applied+1, entry)
+		r.restore(t)
 	}
-	apply(command.AppendEntry(nil, 0, [][]byte{command.AppendFeatureLevel(nil, feature.Level3)}), "level")
 	for range 25 {
 		g.state = r.state
 		apply(g.entry())
@@ -216,6 +229,10 @@ func (x *trial) oneByOne(routes bool) *testReplica {
 
 // TestTransactionsMeetThemselves: in small states, transactions whose commands are about what those before them return, dead-letter and number.
 func TestTransactionsMeetThemselves(t *testing.T) {
+	forLevels(t, feature.Level3, testTransactionsMeetThemselves)
+}
+
+func testTransactionsMeetThemselves(t *testing.T, level uint32) {
 	for seed := range 40 * *transactionSeeds {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 9))
 		r := newTestReplica(g.origins[0])
@@ -231,7 +248,7 @@ func TestTransactionsMeetThemselves(t *testing.T) {
 			b = (&command.Publish{Ref: ref, RoutingKey: []byte(q), Properties: []byte{0, 0}}).Append(b)
 			b = (&command.Get{Ref: ref, Queue: q}).Append(b)
 		}
-		r.state.Apply(1, command.AppendEntry(nil, 1, [][]byte{command.AppendFeatureLevel(nil, feature.Level3), command.AppendOriginOpen(nil, r.local), command.AppendBatch(nil, r.local, 1, b)}))
+		r.state.Apply(1, command.AppendEntry(nil, 1, [][]byte{command.AppendFeatureLevel(nil, level), command.AppendOriginOpen(nil, r.local), command.AppendBatch(nil, r.local, 1, b)}))
 		x := &trial{t: t, replica: r, ref: ref}
 		for range 5 {
 			var c command.Command

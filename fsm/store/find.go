@@ -85,7 +85,7 @@ func (f *search) inOrder(first Entry) {
 			return
 		}
 		if f.left[i].id == r.id() {
-			f.found[f.left[i].at] = e
+			f.note(i, e)
 			if r.next != 0 { // e itself may be removed next
 				q.searched = r.next
 			}
@@ -96,6 +96,14 @@ func (f *search) inOrder(first Entry) {
 
 func (f *search) look(e Entry, id ID) {
 	if i, ok := slices.BinarySearchFunc(f.left, id, func(t target, id ID) int { return compareIDs(t.id, id) }); ok {
+		f.note(i, e)
+	}
+}
+
+// note records an entry for target i and for the following targets with the same ID. A correct
+// guess finds an ID as often as it is sought, and the result must not depend on guesses.
+func (f *search) note(i int, e Entry) {
+	for id := f.left[i].id; i < len(f.left) && f.left[i].id == id; i++ {
 		f.found[f.left[i].at] = e
 	}
 }

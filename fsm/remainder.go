@@ -73,6 +73,11 @@ func (s *State) step(r *remainder) (done bool) {
 	case r.crowdedSerial != 0:
 		return s.stepShed(r.crowded)
 	}
+	if r.channel != nil && r.channel.ended && s.level >= feature.Level4 {
+		// A restored replica does not have the channel, and settling on it would wake the queues of
+		// its session, which changes the order of deliveries.
+		r.channel = nil
+	}
 	for ; s.budget > 0; s.budget-- {
 		_, e, _, ok := r.held.TakeFirst(r.upTo)
 		if !ok {

@@ -65,8 +65,21 @@ var goldenLevelThreeScript = [][]string{
 	{"note-act 0.0#4 /api/users/a id=7 user=guest from=127.0.0.1 query=x=y", "note-act 0.0#5 /api/users/b id=8 user=guest from=127.0.0.1", "note-act 0.0#6 /api/users/b id=8 refused=404"},
 }
 
+// goldenLevelFourScript has what feature level 4 brought: a queue with a pending search for a suspect's
+// trial, and a dead letter in a triagemq.dead without a length limit.
+var goldenLevelFourScript = [][]string{
+	{"open n1 1", "level 4", "session 1", "channel 1.1", "declare-queue 1.1 q args={x-delivery-limit=0}", "publish 1.1 key=q body=m{i} times=3"},
+	{"get 1.1 q", "nack 1.1 tag=1 requeue"},
+	{"session 2", "channel 2.1", "consume 2.1 q", "close-session 2"},
+}
+
 // goldenSnapshots are the scripts by the folder of the file that they give.
-var goldenSnapshots = map[string][][]string{"testdata/golden/v1": goldenSnapshotScript, "testdata/golden/level2": goldenLevelTwoScript, "testdata/golden/level3": goldenLevelThreeScript}
+var goldenSnapshots = map[string][][]string{
+	"testdata/golden/v1":     goldenSnapshotScript,
+	"testdata/golden/level2": goldenLevelTwoScript,
+	"testdata/golden/level3": goldenLevelThreeScript,
+	"testdata/golden/level4": goldenLevelFourScript,
+}
 
 // TestGoldenSnapshot: the states of the scripts give the bytes of their files, and the files of all versions give back a state that writes itself as it was
 // read. When apply changes what it does, the first half may change with it; the format must not.

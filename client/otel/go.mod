@@ -3,7 +3,7 @@ module github.com/triagemq/triagemq/client/otel
 go 1.26.0
 
 require (
-	github.com/triagemq/triagemq v0.0.0-20261217201013-b05b7efe7b48
+	github.com/triagemq/triagemq v0.0.0-20261226181849-0a7e2596c98f
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
 	go.opentelemetry.io/otel/trace v1.48.0

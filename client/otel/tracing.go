@@ -19,6 +19,7 @@ type Config struct {
 	Propagator propagation.TextMapPropagator // otel.GetTextMapPropagator(), which carries nothing until the program has called otel.SetTextMapPropagator
 
 	// Continue makes the span of a handler a child of the publish, so that both are in one trace, and one decision samples both. For messages that are handled soon, and once.
+	// A span that is already in the handler's context becomes a link.
 	Continue bool
 }
 
@@ -61,9 +62,16 @@ func (t *Tracing) Handle(next client.Handler) client.Handler {
 			trace.WithSpanKind(trace.SpanKindConsumer),
 			trace.WithAttributes(where.attributes(&d.Message, semconv.MessagingOperationName("process"), semconv.MessagingOperationTypeProcess)...),
 		}
+		if tag := d.Tag(); tag != 0 { // 0: it did not come from a broker
+			options = append(options, trace.WithAttributes(semconv.RabbitMQMessageDeliveryTagKey.Int64(int64(tag))))
+		}
+		ambient := trace.SpanContextFromContext(ctx)
 		ctx, creation := t.extract(ctx, d.Headers)
 		if creation.IsValid() {
 			options = append(options, trace.WithLinks(trace.Link{SpanContext: creation}))
+		}
+		if t.continues && creation.IsValid() && ambient.IsValid() { // the publish has replaced it as the parent
+			options = append(options, trace.WithLinks(trace.Link{SpanContext: ambient}))
 		}
 		ctx, span := t.tracer.Start(ctx, where.span("process"), options...)
 		err := errPanic

@@ -3,6 +3,7 @@ package otel_test
 import (
 	"context"
 	"errors"
+	"reflect"
 	"testing"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -121,5 +122,43 @@ func TestAMessageWithoutAContextHasNoLink(t *testing.T) {
 	span := spans.Ended()[0]
 	if len(span.Links()) != 0 || span.Parent().SpanID() != around.SpanContext().SpanID() {
 		t.Errorf("links %v, parent %v; want none, and the span around it", span.Links(), span.Parent().SpanID())
+	}
+}
+
+func TestTheAmbientSpanIsTheParentOrALink(t *testing.T) {
+	for _, continues := range []bool{false, true} {
+		tracing, spans := record(otel.Config{Continue: continues})
+		var m client.Message
+		tracing.Publish(t.Context(), &m)(nil)
+		ctx, ambient := trace.NewTracerProvider().Tracer("test").Start(t.Context(), "ambient")
+		_ = tracing.Handle(func(context.Context, *client.Delivery) error { return nil })(ctx, &client.Delivery{Message: m})
+		ambient.End()
+
+		publish, process := spans.Ended()[0].SpanContext().SpanID(), spans.Ended()[1]
+		parent, want := ambient.SpanContext().SpanID(), []api.SpanID{publish}
+		if continues {
+			parent, want = publish, append(want, parent)
+		}
+		var links []api.SpanID
+		for _, link := range process.Links() {
+			links = append(links, link.SpanContext.SpanID())
+		}
+		if process.Parent().SpanID() != parent || !reflect.DeepEqual(links, want) {
+			t.Errorf("Continue %v: parent %v and links %v, want %v and %v", continues, process.Parent().SpanID(), links, parent, want)
+		}
+	}
+}
+
+func TestDeliveryTag(t *testing.T) {
+	for _, tag := range []uint64{0, 7} {
+		// Only a broker sets the tag, and running one would add its dependencies to this module.
+		d := new(client.Delivery)
+		*(*uint64)(reflect.ValueOf(d).Elem().FieldByName("tag").Addr().UnsafePointer()) = tag
+		tracing, spans := record(otel.Config{})
+		_ = tracing.Handle(func(context.Context, *client.Delivery) error { return nil })(t.Context(), d)
+		attributes := attribute.NewSet(spans.Ended()[0].Attributes()...)
+		if got, ok := attributes.Value("rabbitmq.message.delivery_tag"); ok != (tag != 0) || got.AsInt64() != int64(tag) {
+			t.Errorf("the attribute of tag %d is %d (present: %v)", tag, got.AsInt64(), ok)
+		}
 	}
 }

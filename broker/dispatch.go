@@ -100,6 +100,9 @@ func (n *Node) forget(s *Session) {
 	}
 	s.over = true
 	delete(n.sessions, s.conn)
+	if s.traffic != nil {
+		n.tallies.add(s.vhostSerial, s.traffic.tally())
+	}
 	if n.recent == s {
 		n.recent = nil
 	}

@@ -20,7 +20,7 @@
 //	Node.applyMu   serialises every call of a Handler; guards the sessions' table and the changes of phase
 //	replica.mu     guards the State: Apply, Freeze, Thaw and Restore write, views and probes read
 //	pipeline.mu    guards lanes, window and stream position
-//	the rest       (flow, inputs, beacons, clock, marks, waiters) are leaves: nothing is called while one is held
+//	the rest       (flow, inputs, tallies, beacons, clock, marks, waiters) are leaves: nothing is called while one is held
 //
 // Handlers are called with applyMu and, inside an entry, replica.mu held: that is why they must not block and must not call back.
 //

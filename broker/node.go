@@ -45,6 +45,8 @@ type Node struct {
 	logins    *logins
 	counters  counters
 	rates     rates
+	tallies   tallies
+	pagedOut  pagedOut
 	started   time.Time
 	clocks    wallClocks
 	reckoning reckoning

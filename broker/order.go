@@ -59,17 +59,20 @@ func (s *Session) await(ctx context.Context, done <-chan struct{}) bool {
 // declaration, which counts messages, or a get from an empty queue. Other declarations and gets do
 // not wait, because applications send them all the time and must not queue behind bulk publishers.
 func (s *Session) needsEarlier(st *fsm.State, encoded []byte) bool {
+	if queue, isGet := s.queueOfGet(st, encoded); isGet {
+		return st.ReadyIn(queue) == 0
+	}
+	var declare command.DeclareQueue
 	kind, ref, payload, _, err := command.DecodeHead(encoded)
-	if err != nil {
-		return false
+	return err == nil && kind == command.KindDeclareQueue && declare.Decode(ref, payload) == nil && declare.Passive
+}
+
+// queueOfGet returns the serial of the queue that a get names, which is 0 if it does not exist.
+func (s *Session) queueOfGet(st *fsm.State, encoded []byte) (serial uint64, isGet bool) {
+	var get command.Get
+	kind, ref, payload, _, err := command.DecodeHead(encoded)
+	if err != nil || kind != command.KindGet || get.Decode(ref, payload) != nil {
+		return 0, false
 	}
-	switch kind {
-	case command.KindDeclareQueue:
-		var declare command.DeclareQueue
-		return declare.Decode(ref, payload) == nil && declare.Passive
-	case command.KindGet:
-		var get command.Get
-		return get.Decode(ref, payload) == nil && st.ReadyIn(st.QueueSerial(s.vhost, get.Queue)) == 0
-	}
-	return false
+	return st.QueueSerial(s.vhost, get.Queue), true
 }

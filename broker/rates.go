@@ -93,6 +93,7 @@ func (n *Node) takeRates() *RateTable {
 		r.note()
 	}
 	n.replica.view(func(s *fsm.State) { t.sum(s); r.sampleChurn(s, t, seconds) })
+	n.sampleTallies(seconds)
 	return t
 }
 

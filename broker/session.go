@@ -56,7 +56,6 @@ func (r *Refusal) Error() string { return r.Text }
 type Session struct {
 	node    *Node
 	conn    uint32
-	vhost   string
 	handler Handler
 	lane    lane          // guarded by pipeline.mu
 	opened  chan error    // capacity 1: the outcome of OpenSession
@@ -64,6 +63,9 @@ type Session struct {
 	closing atomic.Bool   // Close was called
 	traffic *Traffic
 	mute    atomic.Bool // nobody listens to the handler any more
+
+	vhost       string
+	vhostSerial uint64 // 0 until the session is open; set with Node.applyMu held
 
 	input, olderInput *inputPeriod // the reader's shares in Node.inputs, or nil
 
@@ -86,6 +88,7 @@ func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*S
 		if err != nil {
 			return nil, err
 		}
+		n.findVHost(s)
 		return s, nil
 	case <-cutOff:
 		s.giveUp()
@@ -94,6 +97,12 @@ func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*S
 		s.giveUp()
 		return nil, ctx.Err()
 	}
+}
+
+func (n *Node) findVHost(s *Session) {
+	n.applyMu.Lock()
+	defer n.applyMu.Unlock()
+	n.replica.view(func(st *fsm.State) { s.vhostSerial = st.VHostSerial(s.vhost) })
 }
 
 // giveUp ends a session that nobody waits for any more. It may have been opened, or be in a batch: the log has to end it.
@@ -240,9 +249,19 @@ func (s *Session) Probe(ctx context.Context, encoded []byte) (reply fsm.Effect, 
 		n.replica.view(func(st *fsm.State) { reply, ok = st.Probe(origin, encoded) })
 	}
 	if reply.Empty {
-		n.counters.getEmpty.Add(1)
+		s.countEmptyGet(encoded)
 	}
 	return reply, ok, nil
+}
+
+// countEmptyGet counts a get that Probe has answered.
+func (s *Session) countEmptyGet(encoded []byte) {
+	n, one := s.node, Tally{GetsEmpty: Rated{Total: 1}}
+	var queue uint64
+	n.replica.view(func(st *fsm.State) { queue, _ = s.queueOfGet(st, encoded) })
+	n.counters.getEmpty.Add(1)
+	n.tallies.add(queue, one)
+	n.tallies.add(s.vhostSerial, one)
 }
 
 // AwaitApplied waits until all that was submitted is applied here. ErrSessionOver, ctx's error.

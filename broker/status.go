@@ -100,6 +100,9 @@ func (n *Node) Answer(_ context.Context, from string, request []byte) ([]byte, e
 		return json.Marshal(n.details())
 	case askTraffic:
 		return json.Marshal(n.ownTraffic())
+	case askTallies:
+		now, _ := n.ownTallies()
+		return now.encode(), nil
 	case askBeacon:
 		return n.Beacon(), nil
 	case askLevel:

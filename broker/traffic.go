@@ -3,7 +3,8 @@ package broker
 import (
 	"context"
 	"encoding/json"
-	"sync"
+	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -35,36 +36,23 @@ func (n *Node) ownTraffic() map[uint32]TrafficReading {
 	return all
 }
 
+func decodeTraffic(b []byte) (all map[uint32]TrafficReading, err error) {
+	err = json.Unmarshal(b, &all)
+	return all, err
+}
+
 // Traffic asks all nodes at once what went over the sockets of their clients, which the replicated state does not know. Nodes that do not answer within 500 ms, or have
 // an earlier version, are left out. Any goroutine.
 func (n *Node) Traffic(ctx context.Context) map[fsm.SessionKey]TrafficReading {
-	out := map[fsm.SessionKey]TrafficReading{}
-	if !n.isAttached() {
-		return out
-	}
 	boots := map[string]command.Origin{}
 	for _, s := range n.Sessions() {
 		boots[s.Origin.Node] = s.Origin
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusBound)
-	defer cancel()
-	var mu sync.Mutex // guards out
-	var calls sync.WaitGroup
-	for node, origin := range boots {
-		calls.Go(func() {
-			all := map[uint32]TrafficReading{}
-			if node == n.self {
-				all = n.ownTraffic()
-			} else if answer, err := n.log.Call(ctx, node, []byte(askTraffic)); err != nil || json.Unmarshal(answer, &all) != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			for conn, t := range all {
-				out[fsm.SessionKey{Origin: origin, Conn: conn}] = t
-			}
-		})
+	out := map[fsm.SessionKey]TrafficReading{}
+	for node, all := range askEach(ctx, n, slices.Collect(maps.Keys(boots)), askTraffic, n.ownTraffic, decodeTraffic) {
+		for conn, t := range all {
+			out[fsm.SessionKey{Origin: boots[node], Conn: conn}] = t
+		}
 	}
-	calls.Wait()
 	return out
 }

@@ -165,6 +165,28 @@ func (s *State) ReadyIn(serial uint64) int {
 	return 0
 }
 
+// VHostSerial returns the serial of a virtual host, or 0 if there is no such virtual host.
+func (s *State) VHostSerial(name string) uint64 {
+	if v := s.vhosts[name]; v != nil {
+		return v.serial
+	}
+	return 0
+}
+
+// HasQueueOrVHost reports whether a serial belongs to a queue or a virtual host that still exists.
+func (s *State) HasQueueOrVHost(serial uint64) bool {
+	if s.targets[route.Dest(serial)].queue != nil {
+		return true
+	}
+	//fsm:unordered a search
+	for _, v := range s.vhosts {
+		if v.serial == serial {
+			return true
+		}
+	}
+	return false
+}
+
 // MeterView is what a meter shows.
 type MeterView struct {
 	Counts     Counters

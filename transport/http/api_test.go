@@ -214,7 +214,7 @@ func TestGolden(t *testing.T) {
 	})
 	for _, path := range []string{
 		"overview", "whoami", "nodes/n1", "queues/%2F/q", "queues/%2F", "exchanges/%2F/amq.topic", "bindings/%2F", "connections", "channels", "consumers",
-		"connections/127.0.0.1:50000%20-%3E%20127.0.0.1:5672", "connections/worker/channels", "connections/username/guest", "vhosts/%2F/connections",
+		"connections/127.0.0.1:50000%20-%3E%20127.0.0.1:5672", "connections/worker/channels", "connections/username/guest", "vhosts/%2F", "vhosts/%2F/connections",
 		"channels/127.0.0.1:50000%20-%3E%20127.0.0.1:5672%20(1)", "feature-flags", "deprecated-features", "cluster-name", "extensions", "auth",
 	} {
 		got := s.ask("GET", path, "")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -100,19 +101,28 @@ func (r *request) eachQueue(names []fsm.ObjectName, paths []string, f func(q *fs
 	rates := r.server.broker.Rates()
 	bare, counted := r.query.Get("disable_stats") == "true", r.query.Get("enable_queue_totals") == "true"
 	wantsMessageStats := paths == nil || slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, "message_stats") })
+	var tallies broker.Tallies
+	if wantsMessageStats && !bare {
+		tallies = r.server.clusterTallies(r.ctx())
+	}
+	var pagedOut map[uint64]fsm.PagedOut
+	if !bare && (paths == nil || slices.ContainsFunc(paths, needsPagedOut)) {
+		pagedOut = r.server.broker.PagedOut()
+	}
 	for chunk := range slices.Chunk(names, queuesAtOnce) {
 		for _, q := range r.server.broker.QueueDetails(chunk) {
 			o := queueBasics(&q, &where)
 			switch of := rates.Of(q.Serial); {
 			case !bare:
 				o = append(o, r.lengthSamples(messageCounts(q.Ready, q.Held, &of))...)
-				o = appendQueueStats(o, &q)
+				o = appendQueueStats(o, &q, pagedOut[q.Serial])
 				if q.Failure != "" && r.readRefused(fsm.ObjectName{VHost: q.VHost, Name: q.Name}) != "" {
 					q.Failure = "" // it is of what is in the messages
 				}
 				o = append(o, backlogFields(&q, &of)...)
 				if wantsMessageStats {
-					o = append(o, field{"message_stats", messageStats(queueCounters, &q.Meter.Counts, &of)})
+					stats := messageStats(queueCounters, &q.Meter.Counts, &of)
+					o = append(o, field{"message_stats", append(stats, getsEmpty(&q.Meter.Counts, &of, tallies[q.Serial].GetsEmpty)...)})
 				}
 			case counted:
 				o = append(o, field{"messages", q.Ready + q.Held}, field{"messages_ready", q.Ready}, field{"messages_unacknowledged", q.Held})
@@ -123,6 +133,11 @@ func (r *request) eachQueue(names []fsm.ObjectName, paths []string, f func(q *fs
 			f(&q, o)
 		}
 	}
+}
+
+// needsPagedOut reports whether a column depends on which messages are in data files.
+func needsPagedOut(column string) bool {
+	return strings.HasSuffix(column, "_paged_out") || strings.HasSuffix(column, "_ram")
 }
 
 // queuesAtOnce bounds what a long list holds in memory.
@@ -158,7 +173,7 @@ func (l queueStream) writeTo(w io.Writer) {
 const streamBytes = 64 << 10
 
 // queueFields is about how many a queue has.
-const queueFields = 54
+const queueFields = 56
 
 // queueBasics is what a queue is.
 func queueBasics(q *fsm.QueueDetail, where *replicas) object {
@@ -200,17 +215,21 @@ func orNull(s string) any {
 }
 
 // appendQueueStats adds what happens in a queue.
-func appendQueueStats(o object, q *fsm.QueueDetail) object {
+func appendQueueStats(o object, q *fsm.QueueDetail, paged fsm.PagedOut) object {
+	// The count may be older than the queue's figures, and messages may have left since.
+	paged.Entries, paged.BodyBytes = min(paged.Entries, q.Ready+q.Held), min(paged.BodyBytes, q.Bytes+q.HeldBytes)
 	o = append(o, object{
 		{"paused", q.Paused},                      // ours: it delivers nothing
 		{"messages_delayed", q.Delayed},           // wait for their retry, neither ready nor unacknowledged
 		{"messages_persistent", q.Ready + q.Held}, // all are on disk
-		{"messages_ram", q.Ready + q.Held},        // and in memory
+		{"messages_ram", q.Ready + q.Held - paged.Entries},
+		{"messages_paged_out", paged.Entries},
 		{"message_bytes", q.Bytes + q.HeldBytes},
 		{"message_bytes_ready", q.Bytes},
 		{"message_bytes_unacknowledged", q.HeldBytes},
 		{"message_bytes_persistent", q.Bytes + q.HeldBytes},
-		{"message_bytes_ram", q.Bytes + q.HeldBytes},
+		{"message_bytes_ram", q.Bytes + q.HeldBytes - paged.BodyBytes},
+		{"message_bytes_paged_out", paged.BodyBytes},
 		{"memory", q.Bytes + q.HeldBytes},
 		{"consumers", q.Consumers},
 		{"consumer_utilisation", capacity(q)},

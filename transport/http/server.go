@@ -77,6 +77,8 @@ type Broker interface {
 	OwnDetails() broker.NodeDetails
 	Details(ctx context.Context) []broker.NodeDetails
 	Traffic(ctx context.Context) map[fsm.SessionKey]broker.TrafficReading
+	Tallies(ctx context.Context, nodes []string) broker.Tallies
+	PagedOut() map[uint64]fsm.PagedOut
 	TransferLeadershipTo(ctx context.Context, name string) error
 	RemoveServer(ctx context.Context, name string, force bool) error
 	Leave(ctx context.Context) error
@@ -98,6 +100,7 @@ type Server struct {
 	routes    []route
 	nodes     nodeCache
 	socks     trafficCache
+	tallies   tallyCache
 	bodies    bodies
 	trends    trends
 	origin    nethttp.CrossOriginProtection

@@ -15,7 +15,7 @@ var counterNames = [fsm.CounterCount]string{
 	fsm.PublishInCount: "publish_in", fsm.PublishOutCount: "publish_out",
 }
 
-// Gets that find nothing are left out: they are seldom in the log. The overview has them from the nodes.
+// Gets that find nothing are added separately, because most of them are not in the log (getsEmpty).
 var (
 	queueCounters = []fsm.Counter{
 		fsm.AckCount, fsm.DeliverCount, fsm.DeliverNoAckCount, fsm.GetCount, fsm.GetNoAckCount, fsm.PublishCount, fsm.RedeliverCount,
@@ -27,7 +27,7 @@ var (
 
 // messageStats are counters with their rates; deliver_get is the sum of all that was handed out.
 func messageStats(which []fsm.Counter, counts *fsm.Counters, rates *broker.Rates) object {
-	stats := make(object, 0, 2*len(which)+2)
+	stats := make(object, 0, 2*len(which)+4)
 	for _, c := range which {
 		stats = appendRate(stats, counterNames[c], counterDetails[c], counts[c], rates.Counts[c])
 	}

@@ -102,6 +102,7 @@ func TestTraffic(t *testing.T) {
 	counted.Reads.Add(3)
 	counted.Writes.Add(4)
 	s.walk(t, []step{{"GET", "connections", "", 200, `"recv_cnt":3,"send_cnt":4,"recv_oct":1000,"recv_oct_details":{"rate":0.0},"send_oct":5000,"send_oct_details":{"rate":0.0}`}})
+	s.walk(t, []step{{"GET", "vhosts?columns=recv_oct,send_oct", "", 200, `[{"recv_oct":1000,"send_oct":5000}]`}})
 }
 
 func TestTrends(t *testing.T) {
@@ -147,6 +148,11 @@ func TestWhatWasAlwaysNought(t *testing.T) {
 	}
 	s.nodes.nodes = nil // they are asked again
 	s.walk(t, []step{{"GET", "overview", "", 200, `"get_empty":1`}})
+	s.walk(t, []step{{"POST", "queues/%2F/q/get", `{"count":1,"ackmode":"ack_requeue_false","encoding":"auto"}`, 200, `[]`}}) // through the log
+	s.tallies.at = time.Time{}
+	for _, path := range []string{"queues/%2F/q", "queues", "vhosts/%2F"} {
+		s.walk(t, []step{{"GET", path, "", 200, `"get_empty":2,"get_empty_details":{"rate":`}})
+	}
 }
 
 // TestNServiceBusStarts follows its RabbitMQ transport, which needs a feature flag and lifts the

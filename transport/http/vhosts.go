@@ -12,11 +12,8 @@ func (r *request) vhostObject(v *fsm.VHostView, where *replicas) object {
 	counts := fsm.VHostCounts{}
 	r.view(func(s *fsm.State) { counts, _ = s.VHostCounts(v.Name) })
 	var serial uint64
-	r.view(func(s *fsm.State) {
-		x, _ := s.Exchange(v.Name, "")
-		serial = x.Serial
-	})
-	rates := r.server.broker.Rates().Of(serial)
+	r.view(func(s *fsm.State) { serial = s.VHostSerial(v.Name) })
+	rates, tally := r.server.broker.Rates().Of(serial), r.server.clusterTallies(r.ctx())[serial]
 	state := object{}
 	for _, name := range where.members {
 		word := "stopped"
@@ -36,8 +33,11 @@ func (r *request) vhostObject(v *fsm.VHostView, where *replicas) object {
 		{"protected_from_deletion", false},
 		{"cluster_state", state},
 	}
+	o = append(o, withRate("recv_oct", tally.ReceivedBytes.Total, tally.ReceivedBytes.PerSecond)...)
+	o = append(o, withRate("send_oct", tally.SentBytes.Total, tally.SentBytes.PerSecond)...)
 	o = append(o, messageCounts(counts.Ready, counts.Held, &rates)...)
-	return append(o, field{"message_stats", messageStats(vhostCounters, &counts.Meter.Counts, &rates)})
+	stats := messageStats(vhostCounters, &counts.Meter.Counts, &rates)
+	return append(o, field{"message_stats", append(stats, getsEmpty(&counts.Meter.Counts, &rates, tally.GetsEmpty)...)})
 }
 
 // defaultQueueType is classic where nothing was said: both types are the same replicated queue here.

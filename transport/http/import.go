@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/text"
 )
 
 // importBound is how long an import may take.
@@ -35,12 +37,29 @@ func (r *request) importVHostDefinitions() (response, error) {
 
 // definitionsBody has the place of a fault in its reason: people see no more of an import than that.
 func (r *request) definitionsBody() (fields, error) {
-	body, err := r.body()
+	b, err := r.raw()
+	if err != nil {
+		return nil, err
+	}
+	body, err := decodeDefinitions(b)
 	var f *failure
 	if errors.As(err, &f) && f.more != nil {
 		return nil, badRequest(f.text())
 	}
 	return body, err
+}
+
+// decodeDefinitions rejects an empty text, which is what a failed export or a missing file leaves.
+func decodeDefinitions(b []byte) (fields, error) {
+	if isBlank(b) {
+		return nil, badRequest("the definitions are empty; write {} if there are none")
+	}
+	return decodeObject(b)
+}
+
+func isBlank(b []byte) bool {
+	b, err := text.UTF8(b)
+	return err == nil && len(bytes.TrimSpace(b)) == 0
 }
 
 func (r *request) importInto(vhost string, body fields) (response, error) {

@@ -57,6 +57,9 @@ func (s *Server) Load(ctx context.Context, files []Definitions, first func(ctx c
 
 // Try is Load for a node that is made for it, to find faults before a cluster has them. What definitions refer to and do not have may be in the cluster: it is passed over.
 func (s *Server) Try(ctx context.Context, files []Definitions) error {
+	// Earlier releases accepted empty files. A cluster that has loaded one must still start, so only
+	// Load rejects them.
+	files = slices.DeleteFunc(slices.Clone(files), func(d Definitions) bool { return isBlank(d.Text) })
 	return s.loadAll(ctx, files, func(r *request, body fields) error {
 		in := importer{request: r, body: body, enter: r.enter, trial: true}
 		return in.run()
@@ -150,7 +153,7 @@ func (r *request) enter(ctx context.Context, vhost string) error {
 }
 
 func (r *request) load(d *Definitions, run func(r *request, body fields) error) error {
-	body, err := decodeObject(d.Text)
+	body, err := decodeDefinitions(d.Text)
 	if err == nil {
 		err = run(r, body)
 	}

@@ -154,3 +154,16 @@ func TestLosingTheLoaderIsNoFaultOfTheFile(t *testing.T) {
 		t.Errorf("got %v, want an error after which the node tries again", err)
 	}
 }
+
+// TestEmptyDefinitions covers the empty file that a failed export leaves. Taking it for definitions
+// without users would give a new cluster the default administrator.
+func TestEmptyDefinitions(t *testing.T) {
+	s, _ := startNode(t)
+	for _, text := range []string{"", "\uFEFF\r\n"} {
+		err := s.Load(t.Context(), []Definitions{{Name: "1.json", Text: []byte(text)}}, never)
+		if !errors.Is(err, ErrDefinitions) || !strings.Contains(err.Error(), "1.json: the definitions are empty") {
+			t.Errorf("%q: %v", text, err)
+		}
+		s.walk(t, []step{{"POST", "definitions", text, 400, "the definitions are empty"}})
+	}
+}

@@ -15,10 +15,41 @@ import (
 type Traffic struct {
 	ReceivedBytes, SentBytes atomic.Int64
 	Reads, Writes            atomic.Int64 // of the socket
+
+	// Pending, unless it is nil, reports what the connection has under way. It is called like the
+	// methods of a Handler, and must not block.
+	Pending func() Pending
 }
 
 // TrafficReading is what a Traffic showed.
-type TrafficReading struct{ ReceivedBytes, SentBytes, Reads, Writes int64 }
+type TrafficReading struct {
+	ReceivedBytes, SentBytes, Reads, Writes int64
+
+	Pending Pending `json:",omitzero"`
+}
+
+// Pending is what a connection has under way that is not in the replicated state.
+type Pending struct {
+	UnsentBytes int                       `json:",omitzero"`
+	Channels    map[uint16]ChannelPending `json:",omitzero"` // by number, without the zero values
+}
+
+// ChannelPending is what a channel has under way.
+type ChannelPending struct {
+	Transactional        bool `json:",omitzero"`
+	UncommittedPublishes int  `json:",omitzero"`
+	UncommittedAcks      int  `json:",omitzero"`
+	Unconfirmed          int  `json:",omitzero"` // publishes that wait for their confirm
+	Unanswered           int  `json:",omitzero"` // other commands that wait for their reply
+}
+
+func (t *Traffic) read() TrafficReading {
+	r := TrafficReading{ReceivedBytes: t.ReceivedBytes.Load(), SentBytes: t.SentBytes.Load(), Reads: t.Reads.Load(), Writes: t.Writes.Load()}
+	if t.Pending != nil {
+		r.Pending = t.Pending()
+	}
+	return r
+}
 
 // askTraffic asks a node for the traffic of its sessions: JSON, by number of the connection.
 const askTraffic = "traffic"
@@ -30,7 +61,7 @@ func (n *Node) ownTraffic() map[uint32]TrafficReading {
 	all := make(map[uint32]TrafficReading, len(n.sessions))
 	for conn, s := range n.sessions {
 		if t := s.traffic; t != nil {
-			all[conn] = TrafficReading{t.ReceivedBytes.Load(), t.SentBytes.Load(), t.Reads.Load(), t.Writes.Load()}
+			all[conn] = t.read()
 		}
 	}
 	return all

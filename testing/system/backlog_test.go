@@ -2,6 +2,7 @@ package system
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -25,6 +26,17 @@ func TestBacklogInFiles(t *testing.T) {
 	for _, n := range c.Nodes {
 		awaitInFiles(t, n)
 	}
+	check(t, harness.Poll(within(t, 30*time.Second), func() error {
+		var q struct {
+			InMemory int `json:"messages_ram"`
+			PagedOut int `json:"messages_paged_out"`
+		}
+		_, body := request(t, n2, "GET", "/api/queues/%2F/backlog", "")
+		if check(t, json.Unmarshal([]byte(body), &q)); q.PagedOut == 0 || q.PagedOut+q.InMemory != backlogMessages {
+			return fmt.Errorf("the management API reports %+v", q)
+		}
+		return nil
+	}))
 
 	// All are killed, and each disk damages another message meanwhile: no node has them all.
 	for k, n := range c.Nodes {

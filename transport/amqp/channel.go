@@ -36,7 +36,8 @@ type channel struct {
 	// The reader's own.
 	content    assembly
 	confirms   bool
-	tx         *transaction  // nil: not transactional
+	tx         *transaction // nil: not transactional
+	txFigures  txFigures
 	published  atomic.Uint64 // number of the last publish in confirm mode; apply reads it too
 	lastQueue  string        // what an empty queue name means
 	closeAsked bool          // CloseChannel is submitted, which ends the incarnation in the state
@@ -47,6 +48,7 @@ type channel struct {
 	alsoCloseOk bool       // failing, closing: the client and we both closed
 	expected    expectations
 	run         confirmRun
+	answered    uint64               // publishes that were confirmed or refused
 	consumers   map[string]*consumer // those that the state machine has, by tag
 	windows     int                  // the same, and those that are being started
 	lastServed  *consumer

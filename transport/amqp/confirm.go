@@ -35,6 +35,7 @@ func (ch *channel) selectConfirms(m *wire.ConfirmSelect) (*exception, error) {
 
 // settled takes a Published. Called with mu held.
 func (ch *channel) settled(e *fsm.Effect) {
+	ch.answered++
 	if e.Code != fsm.OK {
 		ch.refused(e)
 		return

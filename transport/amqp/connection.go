@@ -137,6 +137,7 @@ func newConnection(s *Server, tcp net.Conn, secrets *tls.Config) *connection {
 		readerSignal: make(chan struct{}, 1),
 		channels:     make(map[uint16]*channel),
 	}
+	c.traffic.Pending = c.pending
 	c.socket = &pacedSocket{Conn: tcp, c: c}
 	if secrets != nil {
 		c.socket = tls.Server(c.socket, secrets)

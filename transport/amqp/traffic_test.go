@@ -1,9 +1,15 @@
 package amqp
 
 import (
+	"fmt"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/wire"
 )
 
 // TestTraffic: what goes over a client's socket is counted, both ways.
@@ -36,4 +42,28 @@ func TestTraffic(t *testing.T) {
 	if len(all) != 1 {
 		t.Errorf("%d sessions", len(all))
 	}
+}
+
+// TestPending checks the figures of a channel that only its node knows.
+func TestPending(t *testing.T) {
+	p, session, _ := openFake(t, testConfig(), nil)
+	expect := func(channel uint16, want broker.ChannelPending) {
+		t.Helper()
+		waitFor(t, fmt.Sprintf("%+v", want), func() bool { return session.spec.Traffic.Pending().Channels[channel] == want })
+	}
+	p.send((&wire.ConfirmSelect{NoWait: true}).AppendFrame(nil, 1))
+	p.publish(3)
+	p.send((&wire.BasicQos{PrefetchCount: 1}).AppendFrame(nil, 1))
+	expect(1, broker.ChannelPending{Unconfirmed: 3, Unanswered: 1})
+	session.effects(fsm.Effect{Kind: fsm.Published, Ref: session.await(t, command.KindPublish).ref, Confirm: 1})
+	expect(1, broker.ChannelPending{Unconfirmed: 2, Unanswered: 1})
+
+	b := (&wire.TxSelect{}).AppendFrame((&wire.ChannelOpen{}).AppendFrame(nil, 2), 2)
+	for range 2 {
+		b = wire.AppendContent((&wire.BasicPublish{RoutingKey: []byte("q")}).AppendFrame(b, 2), 2, 131072, nil, []byte("body"))
+	}
+	p.send((&wire.BasicAck{Multiple: true}).AppendFrame(b, 2))
+	expect(2, broker.ChannelPending{Transactional: true, UncommittedPublishes: 2, UncommittedAcks: 1})
+	p.send((&wire.TxRollback{}).AppendFrame(nil, 2))
+	expect(2, broker.ChannelPending{Transactional: true})
 }

@@ -30,6 +30,7 @@ func (ch *channel) selectTx(m *wire.TxSelect) (*exception, error) {
 	}
 	if ch.tx == nil {
 		ch.tx = &transaction{settled: make(map[uint64]struct{}), known: make(map[string]struct{})}
+		ch.txFigures.selected.Store(true)
 	}
 	return nil, ch.answer(&wire.TxSelectOk{})
 }
@@ -110,6 +111,7 @@ func (ch *channel) addReply(r *outgoingReply) *exception {
 		return x
 	}
 	t.replies = append(t.replies, r)
+	ch.txFigures.publishes.Add(1)
 	return nil
 }
 
@@ -150,6 +152,8 @@ func (ch *channel) forgetTx() {
 	for _, r := range t.replies {
 		ch.conn.forgetInTx(len(r.content.b))
 	}
+	ch.txFigures.publishes.Store(0)
+	ch.txFigures.acks.Store(0)
 	clear(t.settled)
 	*t = transaction{settled: t.settled, known: t.known}
 }
@@ -183,6 +187,11 @@ func (ch *channel) addToTx(method wire.MethodID, encoded []byte) *exception {
 	}
 	t.commands.b = append(t.commands.b, encoded...)
 	t.count++
+	if method == wire.IDBasicPublish {
+		ch.txFigures.publishes.Add(1)
+	} else {
+		ch.txFigures.acks.Add(1)
+	}
 	return nil
 }
 

@@ -31,6 +31,7 @@ func channelObject(ch *fsm.ChannelView, c *connection) object {
 	if ch.Failed {
 		state = "closing"
 	}
+	pending := c.traffic.Pending.Channels[ch.Number]
 	return object{
 		{"name", channelName(c, ch.Number)},
 		{"number", int(ch.Number)},
@@ -45,7 +46,11 @@ func channelObject(ch *fsm.ChannelView, c *connection) object {
 		{"global_prefetch_count", int(ch.PrefetchShared)},
 		{"consumer_count", ch.Consumers},
 		{"messages_unacknowledged", ch.Unacked},
-		{"messages_unconfirmed", 0}, // rabbitmqadmin wants it
+		{"messages_unconfirmed", pending.Unconfirmed},
+		{"transactional", pending.Transactional},
+		{"messages_uncommitted", pending.UncommittedPublishes},
+		{"acks_uncommitted", pending.UncommittedAcks},
+		{"pending_raft_commands", pending.Unconfirmed + pending.Unanswered},
 	}
 }
 

@@ -121,7 +121,8 @@ func (c *connection) object() object {
 	}
 	o = append(o, field{"recv_cnt", c.traffic.Reads}, field{"send_cnt", c.traffic.Writes})
 	o = append(o, withRate("recv_oct", c.traffic.ReceivedBytes, c.rates[0])...)
-	return append(o, withRate("send_oct", c.traffic.SentBytes, c.rates[1])...)
+	o = append(o, withRate("send_oct", c.traffic.SentBytes, c.rates[1])...)
+	return append(o, field{"send_pend", c.traffic.Pending.UnsentBytes})
 }
 
 // brief is how other resources name a connection.

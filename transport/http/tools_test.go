@@ -95,14 +95,22 @@ func TestPluginsThatAreNotThere(t *testing.T) {
 // TestTraffic: what a door counts of a client's socket is shown of his connection, and what changes of it in a second.
 func TestTraffic(t *testing.T) {
 	s, n := startNode(t)
-	var counted broker.Traffic
-	openClient(t, n, broker.SessionSpec{VHost: "/", User: "guest", Name: "worker", Details: worker().Append(nil), Traffic: &counted})
+	counted := broker.Traffic{Pending: func() broker.Pending {
+		channel := broker.ChannelPending{Transactional: true, UncommittedPublishes: 2, UncommittedAcks: 1, Unconfirmed: 4, Unanswered: 3}
+		return broker.Pending{UnsentBytes: 9, Channels: map[uint16]broker.ChannelPending{1: channel}}
+	}}
+	c := openClient(t, n, broker.SessionSpec{VHost: "/", User: "guest", Name: "worker", Details: worker().Append(nil), Traffic: &counted})
+	c.must(func(ref command.Ref) command.Command { return &command.SetQos{Ref: ref, Count: 1} })
 	counted.ReceivedBytes.Add(1000)
 	counted.SentBytes.Add(5000)
 	counted.Reads.Add(3)
 	counted.Writes.Add(4)
 	s.walk(t, []step{{"GET", "connections", "", 200, `"recv_cnt":3,"send_cnt":4,"recv_oct":1000,"recv_oct_details":{"rate":0.0},"send_oct":5000,"send_oct_details":{"rate":0.0}`}})
-	s.walk(t, []step{{"GET", "vhosts?columns=recv_oct,send_oct", "", 200, `[{"recv_oct":1000,"send_oct":5000}]`}})
+	s.walk(t, []step{
+		{"GET", "vhosts?columns=recv_oct,send_oct", "", 200, `[{"recv_oct":1000,"send_oct":5000}]`},
+		{"GET", "connections", "", 200, `"send_pend":9`},
+		{"GET", "channels", "", 200, `"messages_unconfirmed":4,"transactional":true,"messages_uncommitted":2,"acks_uncommitted":1,"pending_raft_commands":7`},
+	})
 }
 
 func TestTrends(t *testing.T) {

@@ -68,7 +68,7 @@ func (s *Session) BeginInput() {
 }
 
 // PauseInput announces that the connection leaves its socket unread for a few milliseconds, to read
-// more at once. Whoever began to wait after its latest read also waits for its next one.
+// more at once. Sessions that began to wait after its latest read also wait for its next one.
 func (s *Session) PauseInput() {
 	if s.input == nil {
 		s.input = s.node.inputs.enter()

@@ -11,7 +11,7 @@ const (
 	Failed    = 1 // nothing came of it: no node answered, a file could not be written, the node cannot do it now
 	Usage     = 2 // the command line is wrong; nothing was asked of anybody
 	Refused   = 3 // the cluster answered no: a login, a permission, an unknown node, a removal that would cost the quorum
-	Unhealthy = 4 // the question was answered, and the answer is bad news
+	Unhealthy = 4 // the command worked and found a problem, such as messages that an import left behind
 	Unknown   = 5 // asked for, and the effect was not seen in time: it may come yet
 )
 

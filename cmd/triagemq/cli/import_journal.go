@@ -1,125 +1,131 @@
 package cli
 
 import (
+	"bytes"
+	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"math"
+	"net/http"
+	"regexp"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// journalPrefix begins the names of the queues that an import keeps here while it is at work.
+// journalPrefix begins the names of the queues that an import keeps while it works.
 const journalPrefix = "import-from."
 
-// fingerprint tells messages apart by all that they have.
-type fingerprint [16]byte
+// recordType is the content type of a record. Records of version 0.3 and earlier have none.
+const recordType = "application/json"
 
-// journal is the record of the batch that was published last, as a message of a queue of its own. It changes in one transaction with the messages.
+func journalName(queue string) string {
+	return fmt.Sprintf("%s%.12x", journalPrefix, sha256.Sum256([]byte(queue)))
+}
+
+// journal publishes messages to a target queue. It keeps an importRecord as the only message of a
+// queue of its own, and replaces it in the same transaction.
 type journal struct {
-	ch       *amqp.Channel
-	queue    string
-	tag      uint64              // of the record; 0 = there is none
-	known    map[fingerprint]int // what is here and may come again,
-	count    int                 // so many
+	m            *migration
+	vhost, queue string // of the messages
+	name         string // of the journal's own queue
+
+	ch       *amqp.Channel // nil after a failure
+	closed   chan *amqp.Error
 	returned chan amqp.Return
-	closed   chan *amqp.Error // why the broker has closed ch
+
+	loaded    bool
+	tag       uint64 // of the record's delivery; 0 if there is no record
+	stored    []byte // the record
+	attempted []byte // the record of a commit whose outcome is not known
 }
 
-func openJournal(c *amqp.Connection, queue string) (*journal, error) {
-	ch, err := c.Channel()
-	if err != nil {
-		return nil, err
+var (
+	errNoQueue        = finalError{errors.New("this cluster has no queue of that name: import the definitions too, or declare it")}
+	errJournalChanged = finalError{errors.New("the record of this import was changed or removed while the import was running")}
+)
+
+// open connects, unless it is connected, and reads the record. committed reports that the last
+// commit took effect although it returned an error.
+func (j *journal) open(ctx context.Context) (committed bool, err error) {
+	if j.ch != nil {
+		return false, nil
 	}
-	j := &journal{ch: ch, queue: fmt.Sprintf("%s%.12x", journalPrefix, sha256.Sum256([]byte(queue))), known: map[fingerprint]int{}, closed: ch.NotifyClose(make(chan *amqp.Error, 1))}
-	if _, err := ch.QueueDeclare(j.queue, true, false, false, false, nil); err != nil {
-		return nil, err
+	if err := j.m.connectTarget(ctx, j.vhost); err != nil {
+		return false, err
 	}
-	if err := ch.Tx(); err != nil {
-		return nil, err
+	if j.ch, err = j.m.target.Channel(); err != nil {
+		return false, err
 	}
-	j.returned = ch.NotifyReturn(make(chan amqp.Return, 2*batchMessages)) // more than a batch: its reader must not be held up
+	defer j.closeAfter(&err)
+	j.closed = j.ch.NotifyClose(make(chan *amqp.Error, 1))
+	j.returned = j.ch.NotifyReturn(make(chan amqp.Return, batchMessages+1)) // a whole transaction
+	if _, err := j.ch.QueueDeclare(j.name, true, false, false, false, nil); err != nil {
+		return false, err
+	}
+	if err := j.ch.Tx(); err != nil {
+		return false, err
+	}
 	record, err := j.read()
-	for ; len(record) >= len(fingerprint{}); record = record[len(fingerprint{}):] {
-		j.known[fingerprint(record)]++
-		j.count++
+	if err != nil {
+		return false, err
 	}
-	return j, err
+	committed = j.attempted != nil && bytes.Equal(record, j.attempted)
+	if j.loaded && !committed && !bytes.Equal(record, j.stored) {
+		return false, errJournalChanged
+	}
+	j.loaded, j.stored, j.attempted = true, record, nil
+	return committed, nil
 }
 
-// read takes the record, to acknowledge it with the next commit.
+// read takes the record, which the next commit acknowledges.
 func (j *journal) read() ([]byte, error) {
-	j.tag = 0
-	d, there, err := j.ch.Get(j.queue, false)
-	if !there || err != nil {
-		return nil, err
+	d, found, err := j.ch.Get(j.name, false)
+	if j.tag = d.DeliveryTag; found && len(d.Body) > 0 && d.ContentType != recordType {
+		return nil, finalError{fmt.Errorf("an earlier version of triagemq began to import it: finish with that version, "+
+			"or delete the queue %s and accept up to %d duplicates", j.name, len(d.Body)/16)}
 	}
-	j.tag = d.DeliveryTag
-	return d.Body, nil
+	return d.Body, err
 }
 
-func fingerprintOf(d *amqp.Delivery) (f fingerprint) {
-	p := republished("", d)
-	p.Body = nil
-	h := sha256.New()
-	fmt.Fprintf(h, "%#v\n", p) // maps are in the order of their keys
-	h.Write(d.Body)
-	copy(f[:], h.Sum(nil))
-	return f
+// record returns the stored record.
+func (j *journal) record() (r importRecord, err error) {
+	if len(j.stored) == 0 {
+		return r, nil
+	}
+	if err := json.Unmarshal(j.stored, &r); err != nil {
+		return r, finalError{fmt.Errorf("the record in the queue %s cannot be read: %w", j.name, err)}
+	}
+	return r, nil
 }
 
-// sift leaves out what is here already, and notes the whole batch. An acknowledgement is for a whole batch too: if it was lost, all of them come again. If only some seem to, these are others that look the
-// same, as jobs do that have neither an id nor a content of their own.
-func (j *journal) sift(batch []amqp.Delivery) (fresh []amqp.Delivery) {
-	known, noted, again := maps.Clone(j.known), map[fingerprint]int{}, 0
-	here := make([]bool, len(batch))
-	for i := range batch {
-		f := fingerprintOf(&batch[i])
-		noted[f]++
-		if batch[i].Redelivered && known[f] > 0 {
-			known[f]--
-			again++
-			here[i] = true
-		}
-	}
-	for i, d := range batch {
-		if !here[i] || again < j.count && d.MessageId == "" {
-			fresh = append(fresh, d)
-		}
-	}
-	j.known, j.count = noted, len(batch)
-	return fresh
-}
-
-var errNoQueue = errors.New("there is no queue of that name here: import the definitions too, or add it")
-
-// commit publishes messages and the record of them in one step.
-func (j *journal) commit(queue string, fresh []amqp.Delivery) error {
-	for i := range fresh {
-		if err := j.ch.Publish("", queue, true, false, republished(queue, &fresh[i])); err != nil {
+// commit publishes messages and replaces the record, in one transaction. After an error, open
+// reports whether it took effect.
+func (j *journal) commit(messages []amqp.Publishing, r importRecord) (err error) {
+	defer j.closeAfter(&err)
+	before := j.stored
+	for _, p := range messages {
+		if err := j.ch.Publish("", j.queue, true, false, p); err != nil {
 			return err
 		}
 	}
-	if err := j.write(j.known); err != nil {
+	record, err := json.Marshal(r)
+	if err != nil {
 		return err
 	}
-	select {
-	case <-j.returned: // then all of them came back, as they go to one queue
-		return errors.Join(errNoQueue, j.write(nil))
-	default:
-		return nil
+	if err := j.replace(record); err != nil {
+		return err
 	}
+	if len(j.returned) > 0 { // the queue is gone, so the new record is wrong
+		return errors.Join(errNoQueue, j.replace(before))
+	}
+	return nil
 }
 
-// write replaces the record, and commits.
-func (j *journal) write(known map[fingerprint]int) error {
-	var record []byte
-	for f, n := range known {
-		for range n {
-			record = append(record, f[:]...)
-		}
-	}
-	if err := j.ch.Publish("", j.queue, true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: record}); err != nil {
+func (j *journal) replace(record []byte) error {
+	p := amqp.Publishing{DeliveryMode: amqp.Persistent, ContentType: recordType, Body: record}
+	if err := j.ch.Publish("", j.name, true, false, p); err != nil {
 		return err
 	}
 	if j.tag != 0 {
@@ -127,17 +133,68 @@ func (j *journal) write(known map[fingerprint]int) error {
 			return err
 		}
 	}
+	j.attempted = record
 	if err := j.ch.TxCommit(); err != nil {
 		return err
 	}
-	_, err := j.read()
+	stored, err := j.read()
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(stored, record) {
+		return errJournalChanged
+	}
+	j.stored, j.attempted = record, nil
+	return nil
+}
+
+// exempt keeps policies for all queues from expiring or dropping the record, by giving the
+// journal's queue a policy of its own that has no effect. It warns if that is not possible.
+func (j *journal) exempt(ctx context.Context) error {
+	q, err := j.m.targetQueue(ctx, j.vhost, j.name)
+	if err != nil || !q.dropsMessages() {
+		return err
+	}
+	policy, err := json.Marshal(map[string]any{
+		"pattern": "^" + regexp.QuoteMeta(j.name) + "$", "apply-to": "queues", "priority": math.MaxInt32,
+		"definition": map[string]string{"queue-mode": "default"},
+	})
+	if err != nil {
+		return err
+	}
+	if err := j.m.to.exchange(ctx, http.MethodPut, apiPath("policies", j.vhost, j.name), policy, nil); err != nil && CodeOf(err) != Refused {
+		return err
+	}
+	if q, err = j.m.targetQueue(ctx, j.vhost, j.name); err == nil && q.dropsMessages() {
+		j.m.warn("A policy limits the queue %s, which holds the record of this import. "+
+			"If the import is interrupted and the record is dropped, a batch may be copied twice.", j.name)
+	}
 	return err
 }
 
-// remove deletes the record: everything is acknowledged there.
-func (j *journal) remove() error {
-	_, err := j.ch.QueueDelete(j.queue, false, false, false)
-	return err
+// remove deletes the journal's queue, and its policy if it has one.
+func (j *journal) remove(ctx context.Context) (err error) {
+	defer j.closeAfter(&err)
+	j.loaded = false // after an error the queue may or may not exist
+	if _, err := j.ch.QueueDelete(j.name, false, false, false); err != nil {
+		return err
+	}
+	// There is usually no such policy, and one that remains matches no queue.
+	_ = j.m.to.exchange(context.WithoutCancel(ctx), http.MethodDelete, apiPath("policies", j.vhost, j.name), nil, nil)
+	return nil
 }
 
-func (j *journal) close() { _ = j.ch.Close() } // an error: it has ended
+// closeAfter closes the channel if *err is set, and replaces *err by the broker's reason.
+func (j *journal) closeAfter(err *error) {
+	if *err != nil {
+		*err = whyClosed(*err, j.closed)
+		j.close()
+	}
+}
+
+func (j *journal) close() {
+	if j.ch != nil {
+		_ = j.ch.Close() // an error means that it has ended
+		j.ch = nil
+	}
+}

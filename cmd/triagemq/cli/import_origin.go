@@ -17,6 +17,10 @@ type origin struct {
 	*Client         // its management API
 	amqp    url.URL // with the login, without a virtual host
 	vhost   string  // that the address names; "" = none
+
+	isTriageMQ bool
+	version    string // of RabbitMQ
+	noStats    bool   // its management API reports no message counts
 }
 
 // parse takes an address of AMQP or of the management API.
@@ -55,14 +59,18 @@ func (o *origin) parse(address, management string) error {
 // connect asks the management API whether it is there, and for the port of AMQP where the address does not say it.
 func (o *origin) connect(ctx context.Context) error {
 	var overview struct {
+		Product   string `json:"product_name"`
+		Version   string `json:"rabbitmq_version"`
+		NoStats   bool   `json:"disable_stats"`
 		Listeners []struct {
 			Protocol string
 			Port     int
 		}
 	}
 	if err := o.Get(ctx, "/api/overview", &overview); err != nil {
-		return fmt.Errorf("the other broker's management API (--management says where it is): %w", err)
+		return fmt.Errorf("the source broker's management API (--management says where it is): %w", err)
 	}
+	o.isTriageMQ, o.version, o.noStats = overview.Product == "TriageMQ", overview.Version, overview.NoStats
 	if o.amqp.Port() != "" {
 		return nil
 	}
@@ -75,37 +83,73 @@ func (o *origin) connect(ctx context.Context) error {
 	return fmt.Errorf("%s tells no port for AMQP: use its address amqp://…", o.urls[0])
 }
 
-// originQueue is a queue there.
+// queueKey identifies a queue on either broker.
+type queueKey struct{ VHost, Name string }
+
+// originQueue is a queue of the source broker.
 type originQueue struct {
-	VHost     string
-	Name      string
-	Type      string
-	Exclusive bool
-	Ready     int `json:"messages_ready"`
-	Unacked   int `json:"messages_unacknowledged"`
-	Delayed   int `json:"messages_delayed"` // of a TriageMQ
-	Bytes     int `json:"message_bytes_ready"`
+	queueKey
+	queueSettings
+	queueStatistics
+	Type       string
+	Exclusive  bool
+	AutoDelete bool `json:"auto_delete"`
 }
 
-// unmovable says why a queue's messages stay where they are; "" = they do not.
+// queueStatistics are the management API's counts. RabbitMQ's are some seconds old, or missing.
+type queueStatistics struct {
+	Ready       int `json:"messages_ready"`
+	Unacked     int `json:"messages_unacknowledged"`
+	Delayed     int `json:"messages_delayed"` // wait for a retry
+	DeadLetters int `json:"messages_dlx"`     // wait in a quorum queue for their dead-letter queue
+	Bytes       int `json:"message_bytes_ready"`
+	Consumers   int
+
+	ExclusiveConsumer string `json:"exclusive_consumer_tag"`
+	Paused            bool   // only TriageMQ pauses queues
+}
+
+// notReady is the number of messages that the queue holds and does not offer to a consumer.
+func (s *queueStatistics) notReady() int { return s.Unacked + s.Delayed + s.DeadLetters }
+
+// unmovable says why the import never reads a queue, or is "".
 func (q *originQueue) unmovable() string {
 	switch {
 	case q.Exclusive:
-		return "it belongs to a connection, and goes with it"
+		return "it is exclusive to another connection"
 	case q.Type == "stream":
 		return "it is a stream"
 	case strings.HasPrefix(q.Name, "triagemq."):
-		return "it is that cluster's own: move what is in it to another queue there (triagemq message move)"
+		return "it is an internal queue of the source: move its messages to another queue there (triagemq message move)"
 	case strings.HasPrefix(q.Name, journalPrefix):
-		return "it is the record of another import"
+		return "it is the record of an unfinished import into the source"
 	}
 	return ""
 }
 
+// queues lists the queues by virtual host, because a connection serves only one.
 func (o *origin) queues(ctx context.Context, vhost string) (queues []originQueue, err error) {
-	err = o.Get(ctx, listPath("queues", vhost)+"?columns=vhost,name,type,exclusive,messages_ready,messages_unacknowledged,messages_delayed,message_bytes_ready", &queues)
-	slices.SortStableFunc(queues, func(a, b originQueue) int { return strings.Compare(a.VHost, b.VHost) }) // a connection is for one virtual host
-	return queues, err
+	// With statistics, RabbitMQ reports a queue's policy some seconds late. Without, it is current.
+	const settings = "?disable_stats=true&columns=vhost,name,type,exclusive,auto_delete,arguments,effective_policy_definition"
+	const counts = "?columns=vhost,name,messages_ready,messages_unacknowledged,messages_delayed,messages_dlx,message_bytes_ready," +
+		"consumers,exclusive_consumer_tag,paused"
+	var counted []originQueue
+	if err := o.Get(ctx, listPath("queues", vhost)+settings, &queues); err != nil {
+		return nil, err
+	}
+	if err := o.Get(ctx, listPath("queues", vhost)+counts, &counted); err != nil {
+		return nil, err
+	}
+	statistics := map[queueKey]queueStatistics{}
+	for _, q := range counted {
+		statistics[q.queueKey] = q.queueStatistics
+	}
+	queues = slices.DeleteFunc(queues, func(q originQueue) bool { return q.Name == lockQueue })
+	for i := range queues {
+		queues[i].queueStatistics = statistics[queues[i].queueKey]
+	}
+	slices.SortStableFunc(queues, func(a, b originQueue) int { return strings.Compare(a.VHost, b.VHost) })
+	return queues, nil
 }
 
 // definitions are those of the management API, by section.

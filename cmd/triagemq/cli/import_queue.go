@@ -4,266 +4,316 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"net/url"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// Messages are moved in batches. Each takes four steps, of which the second is one transaction of this cluster:
+// A queue is moved in batches. Each batch takes these steps:
 //
-//	take them there  →  publish them here, with a record of what they are  →  acknowledge them there  →  the next ones
+//  1. The record notes that messages are about to be taken, which may cost them a return.
+//  2. The messages are taken from the source, and published here in one or more transactions. Each
+//     transaction adds its messages to the record.
+//  3. The record notes that the batch is about to be acknowledged.
+//  4. The batch is acknowledged at the source.
 //
-// Wherever it breaks off, the next run reads the record: what comes again and is in it, is here. While a batch is on its way nothing else is consumed there, so that a message which is delivered for the
-// first time cannot be in the record, however much it is like one that is.
+// If the import is killed, the source delivers the batch again, and the next run skips the messages
+// that the record lists. If only the target fails, the import keeps the batch and tries again,
+// because the source may count every return against a delivery limit.
 
 const (
-	batchMessages = 1000
-	batchBytes    = 4 << 20 // about; a message may be larger
-	idleBound     = 2 * time.Second
+	batchMessages    = 1000
+	batchMessagesMin = 4 // a batch of one message is hard to recognize after an interruption
+	batchBytes       = 4 << 20
+
+	// batchRequestsMax bounds the requests of a batch that grows to cover all returned messages.
+	batchRequestsMax = 16
+
+	// rejectedMax bounds the messages of one queue that are held because the target rejects them.
+	rejectedMax = 1000
 )
 
-// pair is a connection to each broker, for one virtual host.
-type pair struct {
-	vhost       string
-	there, here *amqp.Connection
+var errWithheld = finalError{errors.New("the source does not deliver its messages: the queue is paused, or another consumer has precedence")}
+
+// transfer is one attempt to move a queue. It lasts as long as its channel to the source.
+type transfer struct {
+	m       *migration
+	q       *originQueue
+	source  *sourceReader
+	journal *journal
+	target  targetQueue
+
+	startDepth int               // ready messages at the source when the attempt began
+	expected   fingerprintCounts // copied by earlier attempts, and not yet delivered again
+	ack        pendingAck
+	ackInDoubt bool // ack is from an earlier attempt, and has not been judged
+
+	copied     []fingerprint // the messages of the current batch that are in the target
+	copiedTags []uint64
+	kept       []fingerprint // messages that stay at the source, held until the channel closes
+	rejected   int           // messages that the target rejected
+	putBack    int           // messages that were replaced by a copy at the end of the source queue
+
+	// The source drops a message that is returned with a delivery count of deliveryLimit. Returned
+	// messages are delivered first, so the counts are 0 from the first new message on.
+	deliveryLimit int
+	nextCount     int  // the highest that is expected among the ready messages
+	amongReturned bool // the last message was redelivered
+	batchCount    int  // the highest in the current batch
+	keptCount     int  // the highest among the kept messages
+
+	ready        int    // messages that were ready at the source at the last count
+	taken        int    // messages received in this attempt
+	averageBytes int    // of the last batch
+	txMessages   int    // the most messages in one transaction; it shrinks after failures
+	stopReason   string // why the rest of the queue stays at the source
+	targetErr    error  // why the target cannot be used any more
 }
 
-func (p *pair) close() {
-	for _, c := range []*amqp.Connection{p.there, p.here} {
-		if c != nil {
-			_ = c.CloseDeadline(time.Now().Add(time.Second)) // an error: it has ended
-		}
-	}
-	*p = pair{}
-}
-
-// lockQueue is exclusive to the connection of an import: a second one would take the first one's messages for its own.
-const lockQueue = journalPrefix + "lock"
-
-// open makes the connections, unless they are there.
-func (p *pair) open(ctx context.Context, m *migration, vhost string) (err error) {
-	if p.here != nil && p.vhost == vhost && !p.here.IsClosed() && !p.there.IsClosed() {
-		return nil
-	}
-	p.close()
-	p.vhost = vhost
-	if p.there, err = dial(ctx, m.from.amqp, vhost); err != nil {
-		return fmt.Errorf("the other broker: %w", err)
-	}
-	var errs []error
-	for _, address := range m.here {
-		u, err := url.Parse(address)
-		if err != nil {
-			return err
-		}
-		if m.to.user != "" {
-			u.User = url.UserPassword(m.to.user, m.to.password)
-		}
-		if u.User == nil {
-			u.User = url.UserPassword(defaultLogin, defaultLogin)
-		}
-		u.Path = ""
-		if p.here, err = dial(ctx, *u, vhost); err == nil {
-			return p.lock()
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
-func (p *pair) lock() error {
-	ch, err := p.here.Channel()
+// moveQueue makes one attempt to move a queue, and notes in m.reasons why messages stay behind.
+func (m *migration) moveQueue(ctx context.Context, q *originQueue) error {
+	source, err := openSourceReader(m.source, q)
 	if err != nil {
 		return err
 	}
-	if _, err := ch.QueueDeclare(lockQueue, false, false, true, false, nil); err != nil {
-		return fmt.Errorf("another import runs into this virtual host, or has just ended: %w", err)
+	defer source.close()
+	t := &transfer{
+		m: m, q: q, source: source, deliveryLimit: m.from.deliveryLimit(q), txMessages: batchMessages,
+		journal: &journal{m: m, vhost: q.VHost, queue: q.Name, name: journalName(q.Name)},
 	}
-	return ch.Close()
+	defer t.journal.close()
+	err = t.run(ctx)
+	m.reasons[q.queueKey] = t.reason()
+	if isFinal(err) {
+		return err
+	}
+	return whyClosed(err, source.closed)
 }
 
-func dial(ctx context.Context, u url.URL, vhost string) (*amqp.Connection, error) {
-	c, err := amqp.DialConfig(u.String(), amqp.Config{
-		Vhost: vhost, Heartbeat: 10 * time.Second, Properties: amqp.Table{"connection_name": "triagemq import-from"},
-		Dial: func(network, address string) (net.Conn, error) {
-			d := net.Dialer{Timeout: 5 * time.Second}
-			conn, err := d.DialContext(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return conn, conn.SetDeadline(time.Now().Add(10 * time.Second)) // for the handshake, which clears it
-		},
+func (t *transfer) run(ctx context.Context) error {
+	state, err := t.source.state()
+	if replyCode(err) == amqp.NotFound {
+		return nil // it was deleted; the final survey reports a queue that is only unavailable
+	}
+	if err != nil || state.Messages == 0 && !t.m.journals[queueKey{t.q.VHost, t.journal.name}] {
+		return err
+	}
+	t.q.Consumers = state.Consumers
+	if err := t.resume(ctx, state.Messages); err != nil {
+		return err
+	}
+	err = t.moveBatches(ctx)
+	if t.targetErr != nil {
+		return errors.Join(t.targetErr, err)
+	}
+	if err == nil || errors.Is(err, errWithheld) || t.taken == 0 && replyCode(err) == amqp.AccessRefused {
+		return errors.Join(err, t.finish(ctx))
+	}
+	return err
+}
+
+// resume reads the target queue's settings and the record of earlier attempts.
+func (t *transfer) resume(ctx context.Context, ready int) error {
+	err := t.m.retry(ctx, func() (err error) {
+		if t.target, err = t.m.targetQueue(ctx, t.q.VHost, t.q.Name); err != nil {
+			return err
+		}
+		if _, err := t.journal.open(ctx); err != nil {
+			return err
+		}
+		t.m.journals[queueKey{t.q.VHost, t.journal.name}] = true
+		return t.journal.exempt(ctx)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", u.Host, err)
-	}
-	return c, nil
-}
-
-var errWithheld = errors.New("its messages do not come: it is paused there, or consumers take them")
-
-// isFinal tells errors that come again however often it is tried: the broker answered, and its answer is no.
-func isFinal(err error) bool {
-	if errors.Is(err, errWithheld) || errors.Is(err, errNoQueue) {
-		return true
-	}
-	var e *amqp.Error
-	if !errors.As(err, &e) || !e.Server {
-		return false
-	}
-	switch e.Code {
-	case amqp.AccessRefused, amqp.NotFound, amqp.PreconditionFailed, amqp.NotAllowed, amqp.NotImplemented:
-		return true
-	}
-	return false
-}
-
-// whyClosed is the reason for which a broker has closed one of two channels, where err is no more than that it is closed.
-func whyClosed(err error, there, here <-chan *amqp.Error) error {
-	if !errors.Is(err, amqp.ErrClosed) {
 		return err
 	}
-	var why *amqp.Error
-	select {
-	case why = <-there:
-	case why = <-here:
-	case <-time.After(time.Second):
-	}
-	if why == nil {
-		return err
-	}
-	return why
-}
-
-// drain moves messages until the queue there has none that wait.
-func (m *migration) drain(ctx context.Context, q *originQueue) (err error) {
-	there, err := m.pair.there.Channel()
+	record, err := t.journal.record()
 	if err != nil {
 		return err
 	}
-	defer there.Close()
-	var j *journal
-	closed := there.NotifyClose(make(chan *amqp.Error, 1))
-	defer func() {
-		if j != nil {
-			err = whyClosed(err, closed, j.closed)
-		}
-	}()
-	for empty, again := 0, 0; ctx.Err() == nil; {
-		state, err := there.QueueDeclarePassive(q.Name, true, false, false, false, nil) // which comes behind the last acknowledgement
-		if err != nil {
-			return err
-		}
-		if state.Messages == 0 {
+	t.expected, t.ack, t.nextCount = countFingerprints(record.Copied), record.Ack, record.Returns
+	t.ackInDoubt = len(t.ack.Messages) > 0
+	// The source may still be requeueing the messages of the connection that was lost.
+	for range 10 {
+		if ready >= len(record.Copied) && (t.ack.Confirmed || ready >= t.ack.Depth) {
 			break
 		}
-		if empty == 3 && again == 0 {
-			return errors.Join(errWithheld, j.remove())
+		pause(ctx, 50*time.Millisecond)
+		state, err := t.source.state()
+		if err != nil {
+			return err
 		}
-		if empty == 3 {
-			return errWithheld // and what is in the record may still come
+		ready = state.Messages
+	}
+	t.startDepth, t.ready = ready, ready
+	return nil
+}
+
+// moveBatches moves messages until none is ready or something stops it.
+func (t *transfer) moveBatches(ctx context.Context) error {
+	pass, passEnd, empty := t.ready, t.ready, 0
+	for t.ready > 0 && ctx.Err() == nil {
+		if t.taken >= passEnd {
+			if t.ready >= pass {
+				break // publishers are at least as fast as the import
+			}
+			pass, passEnd = t.ready, t.taken+t.ready
 		}
-		if j == nil {
-			if j, err = openJournal(m.pair.here, q.Name); err != nil {
+		if t.stopReason = t.obstacle(); t.stopReason != "" {
+			break
+		}
+		before := t.taken
+		if err := t.copyBatch(ctx); err != nil || t.targetErr != nil {
+			return err
+		}
+		if err := t.acknowledgeBatch(ctx); err != nil || t.stopReason != "" {
+			return err
+		}
+		t.m.progress.show(t.m.moved+t.m.known, t.m.moved+t.m.known+t.ready+t.m.later)
+		if empty++; t.taken > before {
+			empty = 0
+		} else if empty == 3 && t.ready > 0 {
+			return errWithheld
+		}
+	}
+	return nil
+}
+
+// obstacle says why no further batch may be taken, or is "".
+func (t *transfer) obstacle() string {
+	risk := t.target.expiryRisk(t.q)
+	switch {
+	case t.nextCount >= t.deliveryLimit && !t.m.force:
+		return lastDeliveryReason(t.deliveryLimit)
+	case risk != "" && !t.m.force:
+		return risk
+	case t.room() == 0:
+		return fullReason
+	case t.rejected >= rejectedMax:
+		return "the import did not try the others"
+	}
+	return ""
+}
+
+// room is the number of messages worth taking. Those that are copied already need no room.
+func (t *transfer) room() int {
+	messages, bytes := t.target.room()
+	if bytes == 0 {
+		messages = 0
+	}
+	messages = min(messages, batchMessages) + len(t.expected.list())
+	if t.ackInDoubt && !t.ack.Confirmed {
+		messages += len(t.ack.Messages)
+	}
+	return messages
+}
+
+func (t *transfer) requestSize() int {
+	if t.deliveryLimit != unlimited && (t.taken == 0 || t.nextCount >= t.deliveryLimit) {
+		return 1 // only a delivery shows the delivery count, so the first one is a probe
+	}
+	average := max(t.averageBytes, t.q.Bytes/max(t.q.Ready, 1))
+	if average == 0 {
+		return min(batchMessagesMin, t.room())
+	}
+	return min(max(batchBytes/average, batchMessagesMin), batchMessages, t.room())
+}
+
+// copyBatch takes a batch and publishes it (steps 1 and 2).
+//
+// A quorum queue puts returned messages behind those that were returned earlier. Its batch
+// therefore grows until no returned message is left, so that after a kill the batch is the first to
+// come back.
+func (t *transfer) copyBatch(ctx context.Context) error {
+	for range batchRequestsMax {
+		if err := t.save(ctx, t.record()); err != nil {
+			return err
+		}
+		if err := t.copyMessages(ctx, min(t.requestSize(), t.ready)); err != nil || t.targetErr != nil {
+			return err
+		}
+		state, err := t.source.state()
+		if t.ready = state.Messages; err != nil {
+			return err
+		}
+		if t.target.hasLengthLimit() {
+			if err := t.m.retry(ctx, func() error { return t.refreshTarget(ctx) }); err != nil {
 				return err
 			}
-			defer j.close()
-			again = j.count // all that may come again is to be in the first batch
 		}
-		batch, err := take(ctx, there, q.Name, min(state.Messages, q.batch()+again))
-		if err != nil {
-			return err
+		grows := t.q.Type == "quorum" && t.amongReturned && t.nextCount < t.deliveryLimit && !t.q.hasSingleConsumer()
+		if !grows || t.ready == 0 || t.stopReason != "" || t.obstacle() != "" {
+			break
 		}
-		if len(batch) == 0 {
-			empty++
-			continue
-		}
-		again = 0
-		fresh := j.sift(batch)
-		err = j.commit(q.Name, fresh)
-		if errors.Is(err, errNoQueue) {
-			return errors.Join(err, j.remove())
-		}
-		if err != nil {
-			return err
-		}
-		if err := there.Ack(batch[len(batch)-1].DeliveryTag, true); err != nil {
-			return err
-		}
-		m.moved, m.known, empty = m.moved+len(fresh), m.known+len(batch)-len(fresh), 0
-		m.progress.show(m.moved+m.known, m.moved+m.known+state.Messages-len(batch)+m.later)
 	}
-	if j == nil || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return j.remove()
+	return nil
 }
 
-// batch is how many messages are taken at a time.
-func (q *originQueue) batch() int {
-	if q.Ready == 0 || q.Bytes == 0 {
-		return batchMessages
+// acknowledgeBatch removes the copied messages from the source (steps 3 and 4).
+func (t *transfer) acknowledgeBatch(ctx context.Context) error {
+	if len(t.copied) == 0 {
+		return nil
 	}
-	return max(min(batchMessages, batchBytes/max(q.Bytes/q.Ready, 1)), 1)
+	t.ack = pendingAck{Messages: t.copied, Kept: t.kept, Depth: t.ready + len(t.copied) + len(t.kept)}
+	t.copied, t.ackInDoubt = nil, false
+	if err := t.save(ctx, t.record()); err != nil {
+		return err
+	}
+	if err := t.source.acknowledge(t.copiedTags...); err != nil {
+		return err
+	}
+	t.ack.Confirmed, t.copiedTags, t.batchCount = true, nil, 0
+	return nil
 }
 
-// take consumes up to n messages, and no more than that.
-func take(ctx context.Context, ch *amqp.Channel, queue string, n int) (batch []amqp.Delivery, err error) {
-	if err := ch.Qos(n, 0, false); err != nil {
-		return nil, err
+// record returns the record for a time at which the import holds messages, or is about to.
+func (t *transfer) record() importRecord {
+	return importRecord{
+		Copied: append(t.expected.list(), t.copied...), Ack: t.ack,
+		Returns: max(t.nextCount, t.batchCount, t.keptCount) + 1,
 	}
-	const tag = "import"
-	deliveries, err := ch.Consume(queue, tag, false, false, false, false, nil)
-	if err != nil {
-		return nil, err
-	}
-	idle := time.NewTimer(idleBound)
-	defer idle.Stop()
-	for waiting := true; waiting && len(batch) < n; {
-		select {
-		case d, more := <-deliveries:
-			if !more {
-				return nil, amqp.ErrClosed
-			}
-			batch = append(batch, d)
-			idle.Reset(idleBound)
-		case <-idle.C:
-			waiting = false
-		case <-ctx.Done():
-			return nil, ctx.Err() // they go back with the channel
-		}
-	}
-	if err := ch.Cancel(tag, false); err != nil {
-		return nil, err
-	}
-	for d := range deliveries {
-		batch = append(batch, d)
-	}
-	return batch, nil
 }
 
-// headerImported has what a message loses that goes straight to its queue: exchange, routing key and user.
-const headerImported = "x-imported"
+func (t *transfer) save(ctx context.Context, r importRecord) error {
+	return t.m.retry(ctx, func() error {
+		if _, err := t.journal.open(ctx); err != nil {
+			return err
+		}
+		return t.journal.commit(nil, r)
+	})
+}
 
-// republished is a message as it was published, but straight to its queue.
-func republished(queue string, d *amqp.Delivery) amqp.Publishing {
-	headers := maps.Clone(d.Headers)
-	for _, name := range ofOneSending {
-		delete(headers, name)
+// finish removes the journal, unless the next run needs it.
+func (t *transfer) finish(ctx context.Context) error {
+	r := t.record()
+	if r.Returns = t.nextCount; t.ready <= t.putBack {
+		r.Returns = 0 // only new copies are ready
 	}
-	if d.Exchange != "" || d.RoutingKey != queue || d.UserId != "" {
-		if headers == nil {
-			headers = amqp.Table{}
+	if len(t.kept) > 0 {
+		r.Returns = max(r.Returns, t.keptCount+1)
+	}
+	remain := t.ready+len(t.kept) > 0
+	mayReturn := remain || t.q.notReady()+t.q.Consumers > 0 || t.q.delaysReturns()
+	if remain && t.deliveryLimit != unlimited && r.Returns > 0 ||
+		remain && t.ackInDoubt || mayReturn && len(r.Copied) > 0 {
+		return t.save(ctx, r)
+	}
+	return t.m.retry(ctx, func() error {
+		if _, err := t.journal.open(ctx); err != nil {
+			return err
 		}
-		if _, again := headers[headerImported]; !again {
-			headers[headerImported] = amqp.Table{"exchange": d.Exchange, "routing_key": d.RoutingKey, "user_id": d.UserId}
-		}
+		return t.journal.remove(ctx)
+	})
+}
+
+// reason says why messages stay at the source, or is "".
+func (t *transfer) reason() string {
+	if t.rejected == 0 {
+		return t.stopReason
 	}
-	return amqp.Publishing{
-		Headers: headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode, Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo,
-		Expiration: d.Expiration, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, AppId: d.AppId, Body: d.Body,
+	reason := fmt.Sprintf("this cluster rejects %s, named above", messages(t.rejected))
+	if t.stopReason != "" {
+		reason += "; " + t.stopReason
 	}
+	return reason
 }

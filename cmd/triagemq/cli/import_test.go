@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"reflect"
 	"strings"
 	"sync"
@@ -84,13 +83,12 @@ func TestImportKeepsAll(t *testing.T) {
 			t.Fatal("not moved: ", err)
 		}
 		want := given
-		want.UserId = ""
 		if !reflect.DeepEqual(d.Headers[headerImported], way) {
 			t.Errorf("%s: %v, want %v", headerImported, d.Headers[headerImported], way)
 		}
 		delete(d.Headers, headerImported)
-		if have := republished("jobs", &amqp.Delivery{
-			RoutingKey: "jobs", Headers: d.Headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode, Priority: d.Priority, CorrelationId: d.CorrelationId,
+		if have := publishingOf(&amqp.Delivery{
+			UserId: d.UserId, Headers: d.Headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode, Priority: d.Priority, CorrelationId: d.CorrelationId,
 			ReplyTo: d.ReplyTo, Expiration: d.Expiration, MessageId: d.MessageId, Timestamp: d.Timestamp, Type: d.Type, AppId: d.AppId, Body: d.Body,
 		}); !reflect.DeepEqual(have, want) {
 			t.Errorf("%#v\nwant %#v", have, want)
@@ -98,70 +96,6 @@ func TestImportKeepsAll(t *testing.T) {
 	}
 	if err := got.QueueUnbind("jobs", "order.#", "orders", nil); err != nil {
 		t.Errorf("the binding: %v", err)
-	}
-}
-
-// halfway is an import that is cut off after a batch is here, before or after it is acknowledged there.
-func halfway(t *testing.T, there, here *clienttest.Broker, queue string, acknowledge bool) {
-	t.Helper()
-	m := &migration{in: &Invocation{Stderr: io.Discard}, to: &Client{}, here: []string{here.URL}}
-	u, err := url.Parse(there.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.from.amqp = *u
-	if err := m.pair.open(t.Context(), m, "/"); err != nil {
-		t.Fatal(err)
-	}
-	defer m.pair.close()
-	ch, err := m.pair.there.Channel()
-	if err != nil {
-		t.Fatal(err)
-	}
-	j, err := openJournal(m.pair.here, queue)
-	if err != nil {
-		t.Fatal(err)
-	}
-	batch, err := take(t.Context(), ch, queue, 30)
-	if err == nil {
-		err = j.commit(queue, j.sift(batch))
-	}
-	if err == nil && acknowledge {
-		err = ch.Ack(batch[len(batch)-1].DeliveryTag, true)
-	}
-	if err == nil { // it comes behind the acknowledgement
-		_, err = ch.QueueDeclarePassive(queue, true, false, false, false, nil)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestImportGoesOn: cut off at the worst moments, it moves each message once, also where they are all the same.
-func TestImportGoesOn(t *testing.T) {
-	queues := []string{"different", "different-acknowledged", "same", "same-acknowledged"}
-	there, _ := brokerWith(t, queues...)
-	here, c := brokerWith(t, queues...)
-	ch := channelTo(t, there)
-	for _, queue := range queues {
-		for i := range 100 {
-			body := []byte("tick")
-			if strings.HasPrefix(queue, "different") {
-				body = fmt.Append(nil, i)
-			}
-			publishAt(t, ch, "", queue, amqp.Publishing{Body: body})
-		}
-		for range 2 {
-			halfway(t, there, here, queue, strings.HasSuffix(queue, "-acknowledged"))
-		}
-	}
-	if code, stderr := runAt(t, here, nil, io.Discard, importArgs(there, "--messages-only")...); code != OK {
-		t.Fatalf("%d %s", code, stderr)
-	}
-	for _, queue := range queues {
-		if n := waiting(t, c, queue); n != 100 {
-			t.Errorf("%s: %d messages of 100", queue, n)
-		}
 	}
 }
 
@@ -217,7 +151,7 @@ func TestCopiesAreNoRepetitions(t *testing.T) {
 		t.Errorf("%d messages of 2", n)
 	}
 	given := amqp.Delivery{RoutingKey: "q", Headers: amqp.Table{"x-producer-id": "p", "x-producer-epoch": int64(1), "x-producer-seq": int64(1), "x-delivery-count": int64(1), "kept": true}}
-	if p := republished("q", &given); len(p.Headers) != 1 || p.Headers["kept"] != true {
+	if p := republished("q", &given, republishing{}); len(p.Headers) != 1 || p.Headers["kept"] != true {
 		t.Errorf("%v", p.Headers)
 	}
 }

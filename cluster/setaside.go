@@ -79,7 +79,7 @@ func (g *Group) findLeader() error {
 	defer pause.Stop()
 	for deadline, first := time.Now().Add(takersBound), true; g.askStanding(false) == ""; first = false {
 		if time.Now().After(deadline) {
-			return errors.New("no leader of its cluster answers, and without one nobody could take this node back: start the other nodes; if this one alone had a vote, restore a backup")
+			return errors.New("no leader of its cluster answers, and without one nobody could take this node back: start the other nodes; if this one alone had a vote, run triagemq recover or restore a backup")
 		}
 		if first {
 			g.log.Warn("the data folder is damaged; waiting for a leader before it is set aside", "join", g.cfg.Join, "seconds", takersBound.Seconds())

@@ -1,10 +1,7 @@
 package fsm
 
 import (
-	"bytes"
 	"io"
-	"maps"
-	"slices"
 
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -52,28 +49,6 @@ func (s *State) content(i store.Info) store.Content {
 		}
 	}
 	return s.store.Content(i.Message)
-}
-
-// DropDamaged removes the messages that have changed in their files, and those whose body begins with a mark, and tells where each was. It follows Refound, and is never
-// applied from a log.
-func (s *State) DropDamaged(mark []byte) (dropped []ObjectName) {
-	for _, serial := range slices.Sorted(maps.Keys(s.parts)) {
-		p := s.parts[serial]
-		var damaged []store.Entry
-		look := func(e store.Entry, i store.Info) bool {
-			if !s.store.IsSound(i.Message) || bytes.HasPrefix(s.store.Unchecked(i.Message).Body, mark) {
-				damaged, dropped = append(damaged, e), append(dropped, s.HomeOf(store.Stranded{Queue: serial}))
-			}
-			return true
-		}
-		p.messages.Each(look)
-		p.messages.EachDelayed(look)
-		for _, e := range damaged {
-			s.remove(p, e, dropDeleted)
-		}
-		s.trim(p)
-	}
-	return dropped
 }
 
 // HomeOf names the queue, or the delayed exchange, that has a stranded message; the zero ObjectName where it is deleted.

@@ -32,7 +32,7 @@ func (s *State) dispatchWoken() {
 
 // dispatch hands out messages, one to each waiting consumer in turn, until messages or consumers run out.
 func (s *State) dispatch(q *queue) {
-	if q.paused {
+	if q.paused || s.diverged {
 		return
 	}
 	for c := q.waiting.first; c != nil; c = q.waiting.first {
@@ -129,7 +129,7 @@ func (s *State) decideGet(ch *channel, c *command.Get) (*queue, *refusal) {
 func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	s.use(q)
 	p, e, ok := s.front(q)
-	if !ok || q.paused || s.overdue(e) {
+	if !ok || q.paused || s.diverged || s.overdue(e) {
 		s.countQueue(ch.session, q, GetEmptyCount)
 		ch.reply(s, command.KindGet, false, Effect{Empty: true})
 		return

@@ -81,7 +81,7 @@ func (q *queue) hasRoom(bodyBytes int) bool {
 func (s *State) accepting(queues []*queue, bodyBytes int) (accept, refuse []*queue) {
 	r := &s.router
 	for i, q := range queues {
-		if !q.refuses(bodyBytes) {
+		if !q.refuses(bodyBytes) || s.diverged {
 			if refuse != nil {
 				accept = append(accept, q)
 			}

@@ -190,6 +190,7 @@ var transientFields = []string{
 	"fsm.queue.woken", "fsm.channel.ended", "fsm.channel.holders",
 	"fsm.ending.aloneMillis", "fsm.ending.overdue", "command.NoteAct.Ref",
 	"store.Store.frozen", "store.Store.discarded", "store.messageRecord.put",
+	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.
 }
 
 // TestEveryFieldIsClassified keeps the comparison of replicas from passing only because a field is

@@ -148,7 +148,7 @@ func (o *outlook) enqueue(q *queue, id messageID, bodyBytes int64) *refusal {
 			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication))
 		}
 	}
-	if q.args.overflow == dropHead || !q.args.limited() {
+	if q.args.overflow == dropHead || !q.args.limited() || o.state.diverged {
 		return nil
 	}
 	if o.rules == exact {

@@ -46,7 +46,7 @@ func (s *State) Refound(index uint64) {
 	}
 	s.store.MarkRedelivered()
 	s.budget = 0 // what came back is due, perhaps: that is for the first entry of the new cluster, as what comes due until then
-	s.applied, s.marked = index, mark{}
+	s.applied, s.marked, s.diverged = index, mark{}, false
 	if s.options.Check || invariants {
 		if err := s.Check(); err != nil {
 			panic(fmt.Sprintf("fsm: after refounding at %d: %v", index, err))

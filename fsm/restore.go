@@ -630,7 +630,7 @@ func (r *restorer) takeHolds() {
 	for _, ch := range r.channels {
 		r.addVoids(ch, math.MaxUint64)
 	}
-	if len(r.parked) > 0 {
+	if len(r.parked) > 0 && !s.diverged {
 		r.fail(errSnapshotReference)
 	}
 	entries := 0

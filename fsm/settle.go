@@ -77,18 +77,18 @@ func givenBack(requeue bool) settlement {
 }
 
 func (s *State) decideAck(ch *channel, c *command.Ack) (settling, *refusal) {
-	return decideSettling(&ch.unacked, askedByAck(c))
+	return s.decideSettling(&ch.unacked, askedByAck(c))
 }
 
 func (s *State) decideNack(ch *channel, c *command.Nack) (w settling, r *refusal) {
-	if w, r = decideSettling(&ch.unacked, askedByNack(c)); r != nil {
+	if w, r = s.decideSettling(&ch.unacked, askedByNack(c)); r != nil {
 		r.reject = c.Reject
 	}
 	return w, r
 }
 
 func (s *State) decideNackBecause(ch *channel, c *command.NackBecause) (settling, *refusal) {
-	return decideSettling(&ch.unacked, askedByNackBecause(c))
+	return s.decideSettling(&ch.unacked, askedByNackBecause(c))
 }
 
 func carryOutSettling[P any](s *State, ch *channel, _ P, w settling) {
@@ -99,8 +99,8 @@ func carryOutSettling[P any](s *State, ch *channel, _ P, w settling) {
 type outstanding interface{ Has(tag uint64) bool }
 
 // decideSettling refuses a tag that is not outstanding, even with multiple, as in RabbitMQ. Void tags are outstanding and settle nothing.
-func decideSettling(tags outstanding, w settling) (settling, *refusal) {
-	if w.multiple && w.tag == 0 || tags.Has(w.tag) {
+func (s *State) decideSettling(tags outstanding, w settling) (settling, *refusal) {
+	if w.multiple && w.tag == 0 || tags.Has(w.tag) || s.diverged {
 		return w, nil
 	}
 	return w, refuse(PreconditionFailed, "unknown delivery tag %d", w.tag)
@@ -119,6 +119,9 @@ func (s *State) settleTags(ch *channel, w *settling) {
 	}
 	e, void, ok := ch.unacked.Take(w.tag)
 	if !ok {
+		if s.diverged && w.multiple { // The tags below it may be known.
+			s.settleUpTo(ch, w.tag, w.ending)
+		}
 		return
 	}
 	if void {

@@ -104,6 +104,23 @@ func Restore(o Options, r io.Reader) (*State, error) { return Load(o, nil, r) }
 
 // Load is Restore for a snapshot that may have files (Snapshot.Save). The State reads them until Offload gives it others.
 func Load(o Options, files store.Files, r io.Reader) (*State, error) {
+	objects, err := readObjects(r)
+	if err != nil {
+		return nil, err
+	}
+	s := newEmpty(o)
+	if s.store, err = store.Load(s.options.Chunks, files, r); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	}
+	if err := s.finishRestore(objects); err != nil {
+		s.Discard()
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	}
+	return s, nil
+}
+
+// readObjects reads the first half of a snapshot.
+func readObjects(r io.Reader) ([]byte, error) {
 	head := make([]byte, len(snapshotMagic)+1)
 	if _, err := io.ReadFull(r, head); err != nil {
 		return nil, fmt.Errorf("%w: head: %w", ErrSnapshot, err)
@@ -120,15 +137,7 @@ func Load(o Options, files store.Files, r io.Reader) (*State, error) {
 	} else if level > feature.LevelMax {
 		return nil, &feature.LevelError{Level: level}
 	}
-	s := newEmpty(o)
-	if s.store, err = store.Load(s.options.Chunks, files, r); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
-	}
-	if err := s.finishRestore(objects); err != nil {
-		s.Discard()
-		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
-	}
-	return s, nil
+	return objects, nil
 }
 
 // SnapshotLevel reads the feature level out of a snapshot's first bytes, of which 64 are enough. It checks nothing else.

@@ -67,6 +67,8 @@ type State struct {
 
 	movesRunning int // long moves, of all virtual hosts
 
+	diverged bool // only during an offline recovery, see Diverge
+
 	// Of this replica alone.
 	moved        []*meter          // that counted something since TakeMoved
 	deadLettered map[string]uint64 // messages, by the reason
@@ -181,7 +183,7 @@ func (s *State) Apply(index uint64, entry []byte) {
 		s.marking = false
 		s.mark()
 	}
-	if s.options.Check || invariants {
+	if (s.options.Check || invariants) && !s.diverged {
 		if err := s.Check(); err != nil {
 			panic(fmt.Sprintf("fsm: after entry %d: %v", index, err))
 		}

@@ -61,7 +61,7 @@ func (q *queue) firstSuspect() (p *part, e store.Entry, ok bool) {
 
 // trySuspects hands suspects to waiting consumers whose sessions are free for them. More urgent messages go first.
 func (s *State) trySuspects(q *queue) {
-	if q.search == noSearch || q.paused {
+	if q.search == noSearch || q.paused || s.diverged {
 		return
 	}
 	s.setSearch(q, false)

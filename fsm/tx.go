@@ -59,7 +59,7 @@ func (o *outlook) decide(commands []byte) (publishes []admitted, r *refusal) {
 		s.decoded(err)
 		rest = after
 		if kind != command.KindPublish {
-			w, r := decideSettling(o, s.settlingOf(kind, ref, payload))
+			w, r := s.decideSettling(o, s.settlingOf(kind, ref, payload))
 			if r != nil {
 				return nil, r
 			}

@@ -14,7 +14,7 @@ import (
 )
 
 // changers are the methods that a node calls with the State to itself. Any other, also one that is added later, counts as a view.
-var changers = []string{"Apply", "Check", "Compact", "Digest", "Discard", "DropDamaged", "Freeze", "Offload", "Refound", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
+var changers = []string{"Apply", "Check", "Compact", "Digest", "Discard", "Diverge", "DropDamaged", "Freeze", "Offload", "Refound", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
 
 // TestViewsWriteNothing: views share a read lock, so not even a cache may change. The race detector is the judge.
 func TestViewsWriteNothing(t *testing.T) {

@@ -33,3 +33,6 @@ func (a *Arena) Close() {}
 
 // NewSpill returns a plain Arena: spill files need mmap.
 func NewSpill(string, func(error)) *Arena { return New() }
+
+// SetHeadroom does nothing, because this Arena cannot spill.
+func (a *Arena) SetHeadroom(int64) {}

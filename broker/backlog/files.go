@@ -27,13 +27,18 @@ type Files struct {
 }
 
 // Load reads a snapshot, with files or without. Contents are not read. Damage to files wraps datafile.ErrDamaged.
-func Load(o fsm.Options, r io.Reader, folder datafile.Folder) (state *fsm.State, f *Files, err error) {
+func Load(o fsm.Options, r io.Reader, folder datafile.Folder) (*fsm.State, *Files, error) {
+	return load(folder, func(files store.Files) (*fsm.State, error) { return fsm.Load(o, files, r) })
+}
+
+// load maps the files of a folder and lets read build a state on them.
+func load(folder datafile.Folder, read func(store.Files) (*fsm.State, error)) (state *fsm.State, f *Files, err error) {
 	f = new(Files)
 	if err := f.Follow(folder, func(store.Files) {}); err != nil {
 		return nil, nil, err
 	}
 	err = Reading(func() (err error) {
-		state, err = fsm.Load(o, f.mapped, r)
+		state, err = read(f.mapped)
 		return err
 	})
 	if err != nil {

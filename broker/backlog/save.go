@@ -46,7 +46,14 @@ func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer, pac
 	if errors.Is(err, datafile.ErrDamaged) {
 		folder.Suspect()
 	}
-	return stateBytes, err
+	if err != nil {
+		return stateBytes, err
+	}
+	pages := map[uint32][]datafile.Span{}
+	for _, b := range sn.RecordBlocks() {
+		pages[b.File] = append(pages[b.File], spanOf(b))
+	}
+	return stateBytes, to.CopyRecords(folder, pages)
 }
 
 // linked is a store.FileWriter.

@@ -18,7 +18,7 @@ var ErrRefounding = errors.New("cluster: a restore or recovery of the data folde
 
 // ErrDamaged is wrapped by Open's error when a data folder has lost, or can no longer read, what this node confirmed or voted on the strength of.
 var ErrDamaged = errors.New("cluster: the data folder is damaged: never start this node with it again as if nothing had happened; " +
-	"set the folder aside and let the node join anew under a new id (a node that is alone needs a backup)")
+	"set the folder aside and let the node join anew under a new id (a node that is alone needs triagemq recover if a data file is damaged, and otherwise a backup)")
 
 // CheckParts refuses a folder that was in use and lacks parts. A node that went on without them would take part in elections as if it had never confirmed or
 // voted, and two such votes are enough to take confirmed entries away from everybody.

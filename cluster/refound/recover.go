@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -66,11 +67,15 @@ type replay struct {
 }
 
 func (r *replay) run() error {
-	if err := r.restore(); err != nil {
+	first, err := r.Logs.FirstIndex()
+	if err != nil {
 		return err
 	}
 	last, err := r.Logs.LastIndex()
 	if err != nil {
+		return err
+	}
+	if err := r.restore(first, last); err != nil {
 		return err
 	}
 	for i := r.end.index + 1; i <= last; i++ {
@@ -89,34 +94,59 @@ func (r *replay) run() error {
 	return nil
 }
 
-// restore takes the newest snapshot that is whole, as raft does.
-func (r *replay) restore() error {
+// restore loads the best snapshot that the log continues, or none if the log has everything.
+func (r *replay) restore(first, last uint64) error {
 	list, err := r.Snapshots.List()
 	if err != nil {
 		return err
 	}
-	var faults []error
+	if list, err = r.leastDamagedFirst(list, first, last); err != nil {
+		return err
+	}
+	faults := []error{r.Snapshots.Damage()}
 	for _, meta := range list {
 		if err := r.restoreOne(meta); err != nil {
 			faults = append(faults, fmt.Errorf("snapshot %s: %w", meta.ID, err))
 			continue
 		}
 		r.end, r.conf = end{meta.Index, meta.Term}, meta.Configuration
-		break
+		return nil
 	}
-	if first, err := r.Logs.FirstIndex(); err != nil || first > r.end.index+1 {
-		return errors.Join(append([]error{err, fmt.Errorf("%w: the log begins at %d, and no whole snapshot reaches up to it", datadir.ErrDamaged, first)}, faults...)...)
+	if fault := errors.Join(faults...); first > 1 || first == 0 && fault != nil {
+		return errors.Join(fmt.Errorf("%w: the log begins at %d, and no readable snapshot reaches up to it", datadir.ErrDamaged, first), fault)
 	}
 	return nil
 }
 
+// leastDamagedFirst chooses among the snapshots, which come newest first. If the newest has damaged
+// data files, an older one with the log behind it may have the same messages intact, and so may
+// the log alone.
+func (r *replay) leastDamagedFirst(list []*raft.SnapshotMeta, first, last uint64) ([]*raft.SnapshotMeta, error) {
+	list = slices.DeleteFunc(list, func(meta *raft.SnapshotMeta) bool { return meta.Index+1 < first })
+	if len(list) == 0 || last < list[0].Index {
+		return list, nil
+	}
+	damaged := map[string]int{}
+	for i, meta := range list {
+		files, err := r.Snapshots.DamagedFiles(meta.ID)
+		if err != nil || i == 0 && len(files) == 0 {
+			return list, err
+		}
+		if first == 1 {
+			return nil, nil
+		}
+		damaged[meta.ID] = len(files)
+	}
+	slices.SortStableFunc(list, func(a, b *raft.SnapshotMeta) int { return cmp.Compare(damaged[a.ID], damaged[b.ID]) })
+	return list, nil
+}
+
 func (r *replay) restoreOne(meta *raft.SnapshotMeta) error {
-	_, rc, err := r.Snapshots.Open(meta.ID)
+	source, err := r.Snapshots.OpenState(meta.ID)
 	if err != nil {
 		return err
 	}
-	defer rc.Close()
-	source := storage.SourceOf(rc)
+	defer source.Close()
 	state, index, err := source.State()
 	if err != nil {
 		return err

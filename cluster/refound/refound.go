@@ -34,7 +34,7 @@ import (
 // Open refuses a folder with a plan.
 const newFolder = "refounding"
 
-// Scratch is a name within the data folder under which the load of a Restore may keep files. They are removed before and after, so it is no name that a person would choose.
+// Scratch is a name within the data folder under which a Restore or a Recover may keep files while it loads the state. They are removed before and after, so it is no name that a person would choose.
 const Scratch = ".triagemq-unpacking"
 
 // ErrNotEmpty is wrapped by Restore's error.
@@ -45,7 +45,7 @@ var ErrNothingToRecover = errors.New("cluster: nothing to recover")
 
 // Replica is a state machine outside a running node, for Restore and Recover. One goroutine calls it.
 type Replica interface {
-	// Restore replaces the state by a Machine's snapshot.
+	// Restore replaces the state by a Machine's snapshot. Recover passes files that may be damaged or missing.
 	Restore(r io.Reader, files datafile.Folder) error
 	// Apply applies an entry; an error leaves the state unusable.
 	Apply(index, term uint64, entry []byte) error

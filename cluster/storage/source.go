@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"io"
+	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
@@ -19,6 +20,32 @@ type Source struct {
 	id         string
 	state      io.ReadCloser
 	stateBytes int64
+}
+
+// OpenState opens a snapshot for a recovery. Unlike Open it does not look at the data files, and
+// the Source cannot be read as a stream.
+func (s *Snapshots) OpenState(id string) (*Source, error) {
+	dir := filepath.Join(s.Path, id)
+	meta, err := ReadDescription(dir)
+	if err != nil {
+		return nil, err
+	}
+	state, err := s.verified(id, meta.Size)
+	if err != nil {
+		return nil, err
+	}
+	files := &datafile.Opened{Folder: datafile.Folder{Path: dir, Files: meta.Files}}
+	return &Source{Files: files, store: s, id: id, state: state, stateBytes: meta.Size}, nil
+}
+
+// DamagedFiles reads the data files of a snapshot and lists those that are damaged or missing.
+func (s *Snapshots) DamagedFiles(id string) ([]datafile.File, error) {
+	dir := filepath.Join(s.Path, id)
+	meta, err := ReadDescription(dir)
+	if err != nil {
+		return nil, err
+	}
+	return datafile.Folder{Path: dir, Files: meta.Files}.Damaged()
 }
 
 // SourceOf finds the Source in what Snapshots.Open has returned, and raft may have wrapped.

@@ -67,6 +67,21 @@ func Scan(b []byte) (s Summary, err error) {
 
 // Scan is [Scan] in place. After an error s means nothing.
 func (s *Summary) Scan(b []byte) error {
+	restBytes, err := s.scanPrefix(b)
+	if err == nil && restBytes > 0 {
+		return errTrailing
+	}
+	return err
+}
+
+// PropertiesBytes returns the length of the encoded properties that b begins with.
+func PropertiesBytes(b []byte) (int, error) {
+	var s Summary
+	restBytes, err := s.scanPrefix(b)
+	return len(b) - restBytes, err
+}
+
+func (s *Summary) scanPrefix(b []byte) (restBytes int, err error) {
 	*s = Summary{}
 	r := reader{rest: b}
 	flags, err := r.flags()
@@ -74,10 +89,7 @@ func (s *Summary) Scan(b []byte) error {
 		first := uint16(1) << (bits.Len16(flags) - 1)
 		flags, err = flags&^first, s.scan(first, &r)
 	}
-	if err == nil && len(r.rest) > 0 {
-		return errTrailing
-	}
-	return err
+	return len(r.rest), err
 }
 
 // scan takes in the property of one flag.

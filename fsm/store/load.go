@@ -11,6 +11,7 @@ type loader struct {
 	files   Files
 	byQueue [][]Entry // by the slot of the queue
 	sharing []Message // those that have a base
+	salvage *salvage  // nil unless damaged pages are to be skipped
 }
 
 func (l *loader) run() error {
@@ -33,14 +34,20 @@ func (l *loader) run() error {
 
 // block reads where one is; data is nil for none.
 func (l *loader) block() (b Block, data []byte) {
-	if b.File = l.in.uvarint32(); b.File == 0 {
+	if b = readBlock(l.in); b.File == 0 {
 		return b, nil
 	}
-	b.Offset, b.Bytes, b.CRC = l.in.uvarint32(), l.in.uvarint32(), l.in.uint32()
 	if data = l.files.at(b); data == nil {
 		l.in.fail(damaged("file %d has no %d bytes at %d", b.File, b.Bytes, b.Offset))
 	}
 	return b, data
+}
+
+func readBlock(in *sectionReader) (b Block) {
+	if b.File = in.uvarint32(); b.File != 0 {
+		b.Offset, b.Bytes, b.CRC = in.uvarint32(), in.uvarint32(), in.uint32()
+	}
+	return b
 }
 
 // chunks keeps their numbers. Vacant ones behind the last in use, which a drained backlog leaves, get no memory; so it is with pages.
@@ -80,6 +87,10 @@ func loadPages[T any](l *loader, s *slab[T], records func(in *sectionReader, slo
 			s.openPage(s.grow())
 		}
 		if !b.Matches(data) {
+			if l.salvage != nil {
+				l.salvage.lostPages = append(l.salvage.lostPages, p)
+				continue
+			}
 			l.in.fail(fmt.Errorf("%w: %w: %d bytes at %d of file %d", ErrDamaged, ErrChanged, b.Bytes, b.Offset, b.File))
 			return
 		}
@@ -114,14 +125,19 @@ func (l *loader) messages(in *sectionReader, slots []uint32) {
 			return
 		}
 		r.chunk, r.offset = uint32(number), uint32(offset)
-		*l.s.messages.mut(slot) = r
-		if r.base != 0 {
-			l.sharing = append(l.sharing, Message(slot))
-		}
-		c.chunks[number].live += uint32(need)
-		c.chunks[number].contents++
-		c.contentBytes += int64(r.sizeBytes())
+		l.addMessage(slot, r)
 	}
+}
+
+func (l *loader) addMessage(slot uint32, r messageRecord) {
+	c := &l.s.contents
+	*l.s.messages.mut(slot) = r
+	if r.base != 0 {
+		l.sharing = append(l.sharing, Message(slot))
+	}
+	c.chunks[r.chunk].live += r.sizeBytes() + contentHeaderBytes
+	c.chunks[r.chunk].contents++
+	c.contentBytes += int64(r.sizeBytes())
 }
 
 // fits tells whether one more content may lie there.
@@ -136,6 +152,10 @@ func (l *loader) entries(in *sectionReader, slots []uint32) {
 		serial, m := queues.read(in), messages.read(in)
 		var x decodedEntry
 		x.read(in, indexes.read(in))
+		if l.salvage != nil && !l.s.messages.has(uint32(m)) {
+			l.dropEntry(slot, serial, x.id())
+			continue
+		}
 		if m>>32 != 0 || !l.s.messages.has(uint32(m)) || x.flags&flagContent != 0 {
 			in.fail(damaged("an entry refers to message %d, which is not there", m))
 		}

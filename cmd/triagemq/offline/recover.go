@@ -29,12 +29,19 @@ folder on each, and recover the one whose last entry has the greatest term and, 
 Old nodes that come back belong to the old cluster: the new one refuses them, and they it. Never start the others of the old cluster for clients again: they
 would serve a past that the new cluster has left. Clear their folders and let them join.
 
-Waiting messages that the disk has damaged are left out, and told. So this is also how a node that is alone goes on after it has ended for one.
+Use it also for a single node that does not start because a data file is missing, has the wrong length or has changed. The damaged messages are left out
+and listed, and all others are kept.
 
 Connections count as lost, every message is marked as redelivered, as by triagemq restore. The old parts of the folder are set aside within it. Without
 --` + confirmation + ` it tells what the folder holds and changes nothing. Interrupted, the same command is run again.`,
 		Run: recoverQuorum,
 	}
+}
+
+// recovered is what recover prints with --json.
+type recovered struct {
+	refounded
+	losses
 }
 
 func recoverQuorum(in *cli.Invocation) error {
@@ -63,17 +70,14 @@ func recoverQuorum(in *cli.Invocation) error {
 	if !*confirmed {
 		return tellSurvivor(in, *dir)
 	}
-	m := newSalvagingReplica()
+	m := newSalvager(*dir, in.Stderr)
 	m.fence = *fence
 	done, err := refound.Recover(refound.Config{DataDir: *dir, NodeID: *name, PeerAddr: peer, Logger: logger(in), EvenAlone: hasDamagedFiles(*dir)}, m)
 	if err != nil {
 		return explain(err)
 	}
-	for _, queue := range m.dropped {
-		fmt.Fprintf(in.Stderr, "LOST: a message of %q in %q, which the disk has damaged\n", queue.Name, queue.VHost)
-	}
 	if *asJSON {
-		return cli.PrintJSON(in.Stdout, refounded{*dir, done.Name, done.Server, done.Cluster, done.Index, done.Aside})
+		return cli.PrintJSON(in.Stdout, recovered{refounded{*dir, done.Name, done.Server, done.Cluster, done.Index, done.Aside}, m.losses})
 	}
 	fmt.Fprintf(in.Stdout, "%s is node %s of the new cluster %s, alone so far. The old parts are in %s; delete them once you are sure.\n",
 		*dir, done.Name, done.Cluster, done.Aside)
@@ -106,7 +110,7 @@ func tellSurvivor(in *cli.Invocation, dir string) error {
 	case len(info.Faults) > 0:
 		return &cli.Error{Code: cli.Unhealthy, Err: errors.New("nothing was changed: the folder is damaged, see its faults; take another survivor, or a backup")}
 	case hasDamagedFiles(dir):
-		fmt.Fprintln(in.Stdout, "Files of waiting messages are damaged: the messages that are hit will be LOST.")
+		fmt.Fprintln(in.Stdout, "Data files are damaged: the messages in the damaged parts will be LOST, and all others are kept.")
 	case len(info.Servers) > 0 && len(otherVoters(&info)) == 0:
 		return cli.UsageErrorf("nothing was changed, and need not be: this node is the only voter of its cluster; start it")
 	}

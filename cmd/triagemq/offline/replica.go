@@ -24,9 +24,6 @@ type replica struct {
 	state *fsm.State
 	files *backlog.Files
 	fence fence
-
-	mark    []byte // see salvage.go; nil: a damaged message is an error
-	dropped []fsm.ObjectName
 }
 
 var _ refound.Replica = (*replica)(nil)
@@ -37,18 +34,18 @@ func newReplica() *replica { return &replica{state: fsm.New(options()), files: n
 
 // Restore implements refound.Replica. Unlike a node it reads every message: nobody could repair one later.
 func (r *replica) Restore(from io.Reader, folder datafile.Folder) error {
-	o, load := options(), backlog.LoadVerified
-	if r.mark != nil {
-		o.Damaged, load = r.standIn, backlog.Load
-	}
-	state, files, err := load(o, from, folder)
+	state, files, err := backlog.LoadVerified(options(), from, folder)
 	if err != nil {
 		return err
 	}
+	r.replace(state, files)
+	return nil
+}
+
+func (r *replica) replace(state *fsm.State, files *backlog.Files) {
 	r.state.Discard()
 	r.files.Close()
 	r.state, r.files = state, files
-	return nil
 }
 
 // unpack restores the state of a backup, which it reads to its end. Data files go to scratch, a folder that is made where there are any.
@@ -103,13 +100,7 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 // Refound implements refound.Replica.
 func (r *replica) Refound(index uint64) error {
 	r.state.Refound(index)
-	if err := r.fence.raise(r.state, time.Now()); err != nil {
-		return err
-	}
-	if r.mark == nil {
-		return nil
-	}
-	return backlog.Reading(r.salvage)
+	return r.fence.raise(r.state, time.Now())
 }
 
 // Save implements refound.Replica. What came with files goes on with them.

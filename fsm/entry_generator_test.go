@@ -67,7 +67,7 @@ const (
 
 // emphasised is a command of which there is much in this run, or nil.
 func (g *entryGenerator) emphasised(ref command.Ref) command.Command {
-	if g.often == lostClients && g.chance("client", 85) {
+	if g.often == lostClients && g.chance("client", 92) {
 		return g.workerCommand(ref)
 	}
 	if g.often == manyMoves && g.state.FeatureLevel() >= feature.Level3 && g.chance("operator", 30) {
@@ -94,31 +94,52 @@ func (g *entryGenerator) emphasised(ref command.Ref) command.Command {
 	return nil
 }
 
-// workerCommand draws what a worker does. It loses a session mostly when that makes suspects, and
-// lets a session keep the suspect that it is trying.
+// workerCommand draws what a worker does. It loses a session mostly when that makes suspects.
 func (g *entryGenerator) workerCommand(ref command.Ref) command.Command {
-	queue, tag := oneOf(g, []string{"a", "a", "b"}), fmt.Sprint("w", g.n("tag", 1, 30))
-	held, trying := 0, false
+	queue, held := oneOf(g, []string{"a", "a", "a", "b"}), 0
+	consume := &command.Consume{Ref: ref, Queue: queue, Tag: fmt.Sprint("w", g.n("tag", 1, 1000)), GrantMessages: 100, GrantBytes: 100_000}
 	if o := g.state.origins[g.origins[0].Node]; o != nil && o.channel(ref) != nil {
-		ch := o.channel(ref)
-		held, trying = ch.unacked.Live(), ch.session.solo.delivery != 0
-		if len(ch.consumers) > 0 && g.chance("cancel", 10) {
-			return &command.Cancel{Ref: ref, Tag: oneOf(g, ch.consumers).tag}
+		ses := o.channel(ref).session
+		if ses.solo.delivery != 0 && g.chance("keeps its suspect", 95) {
+			return g.trialCommand(ses, consume)
 		}
+		held = o.channel(ref).unacked.Live()
 	}
 	switch suspects := g.state.store.HasSuspects(); {
-	case held > 1 && !suspects && g.chance("lost", 50), held > 0 && g.chance("lost anyway", 4):
+	case held > 3 && !suspects && g.chance("lost", 50), held > 0 && g.chance("lost anyway", 3):
 		return &command.CloseSession{Ref: command.Ref{Conn: ref.Conn}}
-	case held > 1 && g.chance("closed", 15):
+	case held > 1 && suspects && g.chance("closed", 20):
 		return &command.CloseChannel{Ref: ref}
-	case held > 0 && !trying && g.chance("done", 10):
+	case held > 0 && g.chance("done", 5):
 		return &command.Ack{Ref: ref, Multiple: true}
-	case !suspects && g.chance("job", 60), g.chance("job anyway", 15):
+	case !suspects && g.chance("job", 75), g.chance("job anyway", 5):
 		return &command.Publish{Ref: ref, RoutingKey: []byte(queue), Priority: uint8(g.n("priority", 0, 5) / 5), Properties: []byte{0, 0}}
-	case g.chance("prefetch", 40):
-		return &command.SetQos{Ref: ref, Count: oneOf(g, []uint16{0, 1, 1, 4}), Global: g.chance("global", 10)}
+	case g.chance("prefetch", 20):
+		return &command.SetQos{Ref: ref, Count: oneOf(g, []uint16{0, 0, 1, 4}), Global: g.chance("global", 10)}
 	}
-	return &command.Consume{Ref: ref, Queue: queue, Tag: tag, NoAck: g.chance("no-ack", 10), GrantMessages: oneOf(g, []uint32{1, 100, 100}), GrantBytes: 1000}
+	return consume
+}
+
+// trialCommand draws what a session does that holds a suspect. It gives up its room for other
+// messages while it has the suspect alone, so that more suspects are waiting when it asks again.
+func (g *entryGenerator) trialCommand(ses *session, consume *command.Consume) command.Command {
+	if !ses.solo.on() {
+		return consume
+	}
+	var able []*consumer
+	for _, ch := range bySerial(ses.channels) {
+		for _, c := range ch.consumers {
+			if !c.noAck {
+				able = append(able, c)
+			}
+		}
+	}
+	if len(able) > 0 && g.chance("cancel", 90) {
+		c := oneOf(g, able)
+		return &command.Cancel{Ref: c.channel.ref(), Tag: c.tag}
+	}
+	consume.NoAck = true // waits in the queue, but cannot try a suspect
+	return consume
 }
 
 // backlogCommand draws what fills queues with ready, held and delayed messages and dead letters.
@@ -150,7 +171,7 @@ func (g *entryGenerator) entry() (entry []byte, text string) {
 	if g.chance("time passes", 40) {
 		g.nowMillis += int64(g.n("millis", 0, 1500))
 	}
-	if g.often == lostClients && g.chance("a trial ends", 25) {
+	if g.followsTrials() && g.chance("a trial ends", 40) {
 		g.nowMillis += 4 * aloneMillisMin
 	}
 	if g.chance("a long time passes", 2) {
@@ -174,7 +195,7 @@ func (g *entryGenerator) entry() (entry []byte, text string) {
 	}
 	var items [][]byte
 	var texts []string
-	if due, ok := g.state.NextDeadline(); ok && due <= g.nowMillis && g.chance("the leader ticks", 40) {
+	if due, ok := g.state.NextDeadline(); ok && due <= g.nowMillis && (g.chance("the leader ticks", 40) || g.followsTrials()) {
 		items, texts = append(items, command.AppendTick(nil)), append(texts, "tick")
 	}
 	for n := g.n("items", 1, 3); n > 0; n-- {
@@ -185,6 +206,12 @@ func (g *entryGenerator) entry() (entry []byte, text string) {
 		items, texts = append(items, item), append(texts, text)
 	}
 	return command.AppendEntry(nil, g.nowMillis, items), fmt.Sprintf("time %d, %s", g.nowMillis, strings.Join(texts, "; "))
+}
+
+// followsTrials tells whether the history slows down to one command per batch. Among many random
+// commands, a session would hardly ever last until the end of its time alone with a suspect.
+func (g *entryGenerator) followsTrials() bool {
+	return g.often == lostClients && g.state.store.HasSuspects()
 }
 
 func (g *entryGenerator) isOpen(o command.Origin) bool {
@@ -258,7 +285,11 @@ func (g *entryGenerator) item() (item []byte, text string) {
 	}
 	var commands []byte
 	var texts []string
-	for n := g.n("commands", 1, 8); n > 0; n-- {
+	n := g.n("commands", 1, 8)
+	if g.followsTrials() {
+		n = 1
+	}
+	for ; n > 0; n-- {
 		c := g.command(o)
 		commands = c.Append(commands)
 		texts = append(texts, fmt.Sprintf("%T%+v", c, c))
@@ -316,7 +347,7 @@ func (g *entryGenerator) queueArguments() []byte {
 	add(argDeadExchange, "", "e", "none", "amq.fanout")
 	add(argDeadKey, "a", "dlq")
 	if g.often == lostClients {
-		t = append(t, content.Field{Name: argDeliveryLimit, Value: int32(g.n("limit", 0, 1))})
+		t = append(t, content.Field{Name: argDeliveryLimit, Value: int32(g.n("limit", 0, 3) / 3)})
 	} else {
 		add(argDeliveryLimit, int32(0), int32(1), int32(2), "many")
 	}

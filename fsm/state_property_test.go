@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"pgregory.net/rapid"
 )
 
@@ -34,6 +35,27 @@ func compareOnHistory(g *entryGenerator, entries int) {
 		entry, text := g.entry()
 		history.lines = append(history.lines, fmt.Sprintf("%d: %s", g.state.applied+1, text))
 		set.step(entry)
+	}
+}
+
+// TestNoSuspectIsOverlooked checks the invariants in many histories with lost clients, which is much
+// quicker than comparing replicas. A missing request for a search shows in a few of them only.
+func TestNoSuspectIsOverlooked(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(200) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			g := newEntryGenerator(t, rand.NewPCG(seed, 4))
+			g.often, g.levelMin, g.levelMax = lostClients, feature.LevelMax, feature.LevelMax
+			g.state = New(Options{Check: true})
+			g.state.limits = g.limits()
+			history := historyReporter{t: t}
+			defer history.explainPanic()
+			for index := uint64(1); index <= 40; index++ {
+				entry, text := g.entry()
+				history.lines = append(history.lines, fmt.Sprintf("%d: %s", index, text))
+				g.state.Apply(index, entry)
+			}
+		})
 	}
 }
 

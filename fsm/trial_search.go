@@ -47,13 +47,13 @@ func (s *State) replicateSearches() {
 	}
 }
 
-// inferSearch tells whether a replica that was never restored has a search pending for the queue.
-// It is for snapshots from before level 4.
+// inferSearch estimates whether a replica that was never restored has a search pending for the
+// queue. It is for snapshots from before level 4.
 //
 // A queue that has waiting consumers or a length limit to enforce is dispatched after every
 // request, so its search is pending only if it has to be repeated once the ready messages are gone.
-// For any other queue the snapshot does not tell, and a needless search is the better guess: the
-// events that leave a suspect waiting there all request one.
+// For any other queue the snapshot does not tell, and this assumes a pending search, as version 0.3
+// does.
 func (s *State) inferSearch(q *queue) bool {
 	if q.paused || q.waiting.first == nil {
 		return q.paused || !q.sheds()

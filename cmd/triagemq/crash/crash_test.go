@@ -26,7 +26,7 @@ var causes = map[string]func(){
 	"panic: a bug":                  func() { panic("a bug") },
 	"panic: runtime error: invalid": func() { store(nil) },
 	"fatal error: sync: unlock":     func() { new(sync.Mutex).Unlock() },
-	"fatal error: stack overflow":   func() { debug.SetMaxStack(1 << 16); recurse(0) },
+	"fatal error: stack overflow":   func() { debug.SetMaxStack(1 << 16); os.Exit(recurse(0)) },
 }
 
 func TestEveryCrashAborts(t *testing.T) {

@@ -76,9 +76,8 @@ func (m *moving) redirect(s *State, c *command.MoveMessages, from *queue, p *con
 	switch c.Way {
 	case command.WayTo:
 		m.to = from.vhost.queues[to]
-		if len(m.content.Exchange) == 0 && s.level >= feature.Level4 {
-			// The routing key was a queue's name. Workers such as Celery's publish a retry to it.
-			m.reroute("", to)
+		if s.level >= feature.Level4 && (len(m.content.Exchange) == 0 || isCeleryTask(p.Headers)) {
+			m.reroute("", to) // A retry that is published to the delivery's route must reach the new queue.
 		}
 	case command.WayTrash:
 		m.deleted, to = true, DeletedQueue
@@ -104,6 +103,14 @@ func (m *moving) redirect(s *State, c *command.MoveMessages, from *queue, p *con
 	m.expiresMillis = m.ownDeadline(s, from, p)
 	addMoveNote(p, note)
 	return true
+}
+
+// isCeleryTask recognises Celery's message protocol 2. A Celery worker publishes a retry to the
+// exchange and routing key of the delivery, and uses them for nothing else. Other frameworks choose
+// their handler by the routing key, so their messages keep it.
+func isCeleryTask(headers content.Table) bool {
+	_, retries := headers.Get("retries")
+	return retries && textField(headers, "task") != "" && textField(headers, "id") != ""
 }
 
 // ownDeadline returns when the message's expiration property runs out, or 0 if it has none. That

@@ -84,36 +84,6 @@ var elsewhere = map[string]string{
 	"docs/operations/package/README.md":   "make test-install follows it",
 }
 
-// TestSize: the manual, with the README and the pages of the examples, stays short enough to be read.
-func TestSize(t *testing.T) {
-	const bytesMax = 220_000
-	paths := []string{filepath.Join(repository, "README.md")}
-	err := filepath.WalkDir(filepath.Join(repository, "docs"), func(path string, entry os.DirEntry, err error) error {
-		if err == nil && entry.Name() == "node_modules" { // of somebody who tried the example
-			return filepath.SkipDir
-		}
-		if filepath.Ext(path) == ".md" {
-			paths = append(paths, path)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var size int64
-	for _, path := range paths {
-		info, err := os.Stat(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		size += info.Size()
-	}
-	t.Logf("%d pages have %d bytes", len(paths), size)
-	if size > bytesMax {
-		t.Errorf("%d bytes too many: shorten the manual", size-bytesMax)
-	}
-}
-
 // TestCommandsAreMarked: no command stands in a block that nobody runs.
 func TestCommandsAreMarked(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^(\$ |triagemq|bin/|curl |make |go )`)

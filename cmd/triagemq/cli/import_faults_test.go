@@ -135,7 +135,8 @@ func TestImportSurvivesAKillAtEveryStep(t *testing.T) {
 	}{"different": {numbered(8), 0}, "identical": {same, 0}, "identical and redelivered": {same, 8}} {
 		t.Run(name, func(t *testing.T) {
 			s := newImportScene(t)
-			s.declare("q", nil, nil)
+			// With a delivery limit the first batch is one message, so there are two batches.
+			s.declare("q", amqp.Table{"x-delivery-limit": 100}, nil)
 			s.killAtEveryStep(c.bodies, c.redelivered)
 		})
 	}

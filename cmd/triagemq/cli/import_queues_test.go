@@ -39,8 +39,15 @@ func TestImportSplitsABatchByBytesWithoutStatistics(t *testing.T) {
 	}})
 	defer withoutCounts.Close()
 	s.run("--dry-run --management "+withoutCounts.URL, OK, "would move 38 messages")
-	if out := s.run("--management "+withoutCounts.URL, OK); strings.Contains(out, "trying again") {
-		t.Error(out)
+	sent, largest := 0, 0
+	r := faultyImport(t, s.there, s.here, func(f sentFrame) linkAction {
+		if sent += len(f.payload); f.method == methodCommit {
+			sent, largest = 0, max(largest, sent)
+		}
+		return pass
+	}, "--management", withoutCounts.URL)
+	if r.code != OK || largest > batchBytes+1<<20 {
+		t.Errorf("the largest transaction had %d bytes: %+v", largest, r)
 	}
 	s.expect(s.target, "q", bodies...)
 }

@@ -109,9 +109,9 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"inspect log " + none:       {"json": "maybe", "from": "-1", "to": "x", "bodies": "maybe"},
 		"inspect snapshot " + none:  {"json": "maybe"},
 		"inspect backup " + none:    {"json": "maybe"},
-		"recover --data-dir " + dir: {"data-dir": none, "node-id": "a/b", "peer-addr": "h", "advertise-host": "h:1", "yes-i-may-lose-data": "maybe", "json": "maybe"},
+		"recover --data-dir " + dir: {"data-dir": none, "node-id": "a/b", "peer-addr": "h", "advertise-host": "h:1", "yes-i-may-lose-data": "maybe", "json": "maybe", "fencing-tokens-above": "-1"},
 		"restore --from " + file + " --node-id n1 --data-dir " + dir + "/r": {
-			"from": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe",
+			"from": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe", "fencing-tokens-above": "-1",
 		},
 	}
 	listed := regexp.MustCompile(`(?m)^  --(\S+)`)

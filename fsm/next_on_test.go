@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -114,5 +115,30 @@ func TestGoldenNextLevel(t *testing.T) {
 	restored, err := Restore(Options{Check: true}, bytes.NewReader(snapshotBytes(t, s)))
 	if err != nil || restored.hash() != s.hash() {
 		t.Errorf("restored: %v", err)
+	}
+}
+
+func compareReplicas(t fataler, replicas []*testReplica) {
+	first := replicas[0]
+	want := snapshotBytes(t, first.state)
+	for i, r := range replicas[1:] {
+		if !slices.Equal(r.effects, first.effects) {
+			t.Fatalf("replica %d has effects\n%s\nthe first\n%s", i+1, strings.Join(r.effects, "\n"), strings.Join(first.effects, "\n"))
+		}
+		if !bytes.Equal(snapshotBytes(t, r.state), want) {
+			t.Fatalf("replica %d has another snapshot", i+1)
+		}
+		if r.state.hash() != first.state.hash() {
+			t.Fatalf("replica %d has another digest", i+1)
+		}
+		if a, b := fmt.Sprint(r.state.NextDeadline()), fmt.Sprint(first.state.NextDeadline()); a != b {
+			t.Fatalf("replica %d is due at %s, the first at %s", i+1, a, b)
+		}
+		if a, b := fmt.Sprint(r.state.Queues("")), fmt.Sprint(first.state.Queues("")); a != b {
+			t.Fatalf("replica %d has queues %s, the first %s", i+1, a, b)
+		}
+		if r.state.Counts() != first.state.Counts() {
+			t.Fatalf("replica %d counts %+v, the first %+v", i+1, r.state.Counts(), first.state.Counts())
+		}
 	}
 }

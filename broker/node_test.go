@@ -14,6 +14,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/testing/faketime"
 )
 
@@ -608,7 +609,8 @@ func TestStatusJSON(t *testing.T) {
 func TestTick(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *memCluster) {
 		s, d := session(t, c.nodes[1].node)
-		must(t, s.Submit(t.Context(), (&command.DeclareQueue{Ref: ref(s), Name: "q", Durable: true}).Append(nil)))
+		timeout := content.Table{{Name: "x-consumer-timeout", Value: (30 * time.Minute).Milliseconds()}}
+		must(t, s.Submit(t.Context(), (&command.DeclareQueue{Ref: ref(s), Name: "q", Durable: true, Arguments: timeout.Append(nil)}).Append(nil)))
 		publish(t, s, 1)
 		consume := command.Consume{Ref: ref(s), Queue: "q", Tag: "c", GrantMessages: 10, GrantBytes: 1 << 20}
 		must(t, s.Submit(t.Context(), consume.Append(nil)))

@@ -44,24 +44,21 @@ func runScript(t *testing.T, file string) {
 	if err != nil {
 		t.Fatalf("%s: %v", file, err)
 	}
-	c := newScriptCluster(t, scriptOrigins(blocks))
-	for i := range blocks {
-		b := &blocks[i]
-		got := runBlock(t, c, file, b)
-		if got != b.output && !*update {
-			t.Errorf("%s:\n%s\ngives\n%s\nwanted\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(b.output))
+	for _, atNewest := range []bool{false, true} {
+		c := newScriptCluster(t, scriptOrigins(blocks))
+		c.atNewest = atNewest
+		for i := range blocks {
+			b := &blocks[i]
+			want := &b.output
+			if atNewest {
+				want = &b.newestOutput
+			}
+			got := runBlock(t, c, file, b)
+			if got != *want && !*update {
+				t.Errorf("%s:\n%s\ngives\n%s\nwanted\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(*want))
+			}
+			*want = got
 		}
-		b.output = got
-	}
-	c = newScriptCluster(t, scriptOrigins(blocks))
-	c.atNewest = true
-	for i := range blocks {
-		b := &blocks[i]
-		got := runBlock(t, c, file, b)
-		if got != b.newestOutput && !*update {
-			t.Errorf("%s:\n%s\ngives\n%s\nwanted\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(b.newestOutput))
-		}
-		b.newestOutput = got
 	}
 	if *update {
 		if err := os.WriteFile(file, []byte(formatScript(blocks)), 0o644); err != nil {

@@ -15,17 +15,17 @@ var clientCounters = []struct {
 	name, help string
 	of         []fsm.Counter // summed
 }{
-	{"received", "Messages published.", []fsm.Counter{fsm.PublishCount}},
-	{"confirmed", "Messages confirmed to their publishers.", []fsm.Counter{fsm.ConfirmCount}},
-	{"unroutable_dropped", "Messages that no queue took, and that were not mandatory.", []fsm.Counter{fsm.DropUnroutableCount}},
-	{"unroutable_returned", "Mandatory messages that no queue took.", []fsm.Counter{fsm.ReturnUnroutableCount}},
-	{"delivered", "Messages handed out.", []fsm.Counter{fsm.DeliverCount, fsm.DeliverNoAckCount, fsm.GetCount, fsm.GetNoAckCount}},
-	{"delivered_consume_manual_ack", "Messages delivered to consumers that acknowledge.", []fsm.Counter{fsm.DeliverCount}},
-	{"delivered_consume_auto_ack", "Messages delivered to consumers that do not acknowledge.", []fsm.Counter{fsm.DeliverNoAckCount}},
-	{"delivered_get_manual_ack", "Messages got that are to be acknowledged.", []fsm.Counter{fsm.GetCount}},
-	{"delivered_get_auto_ack", "Messages got that are not.", []fsm.Counter{fsm.GetNoAckCount}},
-	{"redelivered", "Messages handed out that had been delivered before.", []fsm.Counter{fsm.RedeliverCount}},
-	{"acknowledged", "Messages acknowledged.", []fsm.Counter{fsm.AckCount}},
+	{"rabbitmq_global_messages_received_total", "Messages published.", []fsm.Counter{fsm.PublishCount}},
+	{"rabbitmq_global_messages_confirmed_total", "Messages confirmed to their publishers.", []fsm.Counter{fsm.ConfirmCount}},
+	{"rabbitmq_global_messages_unroutable_dropped_total", "Messages that no queue took, and that were not mandatory.", []fsm.Counter{fsm.DropUnroutableCount}},
+	{"rabbitmq_global_messages_unroutable_returned_total", "Mandatory messages that no queue took.", []fsm.Counter{fsm.ReturnUnroutableCount}},
+	{"rabbitmq_global_messages_delivered_total", "Messages handed out.", []fsm.Counter{fsm.DeliverCount, fsm.DeliverNoAckCount, fsm.GetCount, fsm.GetNoAckCount}},
+	{"rabbitmq_global_messages_delivered_consume_manual_ack_total", "Messages delivered to consumers that acknowledge.", []fsm.Counter{fsm.DeliverCount}},
+	{"rabbitmq_global_messages_delivered_consume_auto_ack_total", "Messages delivered to consumers that do not acknowledge.", []fsm.Counter{fsm.DeliverNoAckCount}},
+	{"rabbitmq_global_messages_delivered_get_manual_ack_total", "Messages got that are to be acknowledged.", []fsm.Counter{fsm.GetCount}},
+	{"rabbitmq_global_messages_delivered_get_auto_ack_total", "Messages got that are not.", []fsm.Counter{fsm.GetNoAckCount}},
+	{"rabbitmq_global_messages_redelivered_total", "Messages handed out that had been delivered before.", []fsm.Counter{fsm.RedeliverCount}},
+	{"rabbitmq_global_messages_acknowledged_total", "Messages acknowledged.", []fsm.Counter{fsm.AckCount}},
 }
 
 // clients are this node's.
@@ -38,7 +38,7 @@ func clients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
 		for _, counter := range c.of {
 			sum += counts[counter]
 		}
-		s.counter("rabbitmq_global_messages_"+c.name+"_total", c.help, float64(sum), "protocol", protocol)
+		s.counter(c.name, c.help, float64(sum), "protocol", protocol)
 	}
 	s.counter("rabbitmq_global_messages_routed_total", "Messages that a queue took.", float64(routed), "protocol", protocol)
 	s.counter("rabbitmq_global_messages_get_empty_total", "Gets that found nothing.", float64(own.GetsEmpty), "protocol", protocol)

@@ -39,6 +39,7 @@ type availability struct {
 	hurt      map[string]bool // nodes that were struck since the pace was last as usual: they may not be back
 	excused   bool            // since then something struck that others wait for
 	late      time.Duration   // that the machine has kept this program waiting since
+	paced     bool            // some workload publishes at a steady pace; without one, silence means nothing
 	over      bool            // publishers end what they have begun, and begin nothing new
 
 	outages map[string][]*outage // all, by what struck
@@ -70,6 +71,7 @@ func (a *availability) Observe(e *history.Event) {
 	a.now = e.Time
 	a.judge(a.operations.observe(e))
 	at := time.Duration(e.Time)
+	a.paced = a.paced || e.F == "publish"
 	for a.pace.reach(at) {
 		a.recover()
 	}
@@ -157,6 +159,9 @@ func (a *availability) mended() (last time.Duration) {
 
 // hear measures the silence until now.
 func (a *availability) hear(at time.Duration) {
+	if !a.paced {
+		return
+	}
 	for _, all := range [][]*outage{a.struck, a.silent} {
 		for _, o := range all {
 			o.silence = max(o.silence, at-max(o.struck, a.confirmed))
@@ -241,6 +246,8 @@ func (a *availability) Finish() Result {
 	}
 	if len(told) == 0 {
 		told = []string{"no faults"}
+	} else if !a.paced {
+		told = []string{"outages were not measured, because no workload publishes at a steady pace"}
 	}
 	if a.usual > 0 {
 		told = append(told, fmt.Sprintf("usual are %d confirms a second", a.usual))

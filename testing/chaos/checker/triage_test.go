@@ -74,3 +74,11 @@ func TestTriage(t *testing.T) {
 		}
 	}
 }
+
+// TestTriageAloneMeasuresNoOutage: an operator publishes in bursts, so its pauses are no outages.
+func TestTriageAloneMeasuresNoOutage(t *testing.T) {
+	r := story(t, "triage work", "fill 1\nstrike 1\nwait 50s\nheal 1\nfill 2", 0).judge()["availability"]
+	if r.Verdict != Valid || !strings.Contains(r.Summary, "not measured") {
+		t.Errorf("%s: %s", r.Verdict, r.Summary)
+	}
+}

@@ -19,11 +19,12 @@ func ofOutcomes() []Mutant {
 		{
 			Name: "expired-vanishes", About: "one message in ten that expires is dropped instead of dead-lettered",
 			Bug: []Edit{{"fsm/expiry.go", `
-		s.deadLetter(p.queue, &info, death{reason: reasonExpired})
+		s.remove(p, e, s.deadLetter(p.queue, &info, death{reason: reasonExpired}))
 `, `
 		if s.index%10 != 0 {
 			s.deadLetter(p.queue, &info, death{reason: reasonExpired})
 		}
+		s.remove(p, e, exitForwarded)
 `}},
 			Trial: Trial{Workloads: []string{"expire"}, Length: 20 * time.Second, Checkers: []string{"total"}},
 		},
@@ -41,15 +42,13 @@ func ofOutcomes() []Mutant {
 			Name: "dead-letter-in-two-steps", About: "a rejected message is acknowledged at once and published as a dead letter 200 ms later, unless its consumer's node is lost meanwhile",
 			Bug: []Edit{
 				{"fsm/settle.go", `
-		s.deadLetter(p.queue, &info, d)
-		s.remove(p, e)
+		s.remove(p, e, s.deadLetter(p.queue, &info, d))
 `, `
 		if d.reason == reasonRejected {
 			s.owed = append(s.owed, owed{ch.session.origin, ch.session.origin.boot, p, e, s.nowMillis + 200})
 			break
 		}
-		s.deadLetter(p.queue, &info, d)
-		s.remove(p, e)
+		s.remove(p, e, s.deadLetter(p.queue, &info, d))
 `},
 				{"fsm/settle.go", `
 // release gives a consumer its credit back.
@@ -71,7 +70,7 @@ func (s *State) payOwed() {
 			info := s.store.Info(o.entry)
 			s.deadLetter(o.part.queue, &info, death{reason: reasonRejected})
 		}
-		s.remove(o.part, o.entry)
+		s.remove(o.part, o.entry, exitForwarded)
 		s.trim(o.part)
 	}
 }

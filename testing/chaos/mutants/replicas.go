@@ -8,7 +8,7 @@ func ofReplicas() []Mutant {
 		{
 			Name: "clock-in-apply", About: "each replica takes the time at which a message expires from its own clock",
 			Bug: []Edit{
-				{"fsm/expiry.go", "\treturn max(later(s.nowMillis, ttlMillis), 1)", "\treturn max(later(time.Now().UnixMilli(), ttlMillis), 1)"},
+				{"fsm/expiry.go", "later(s.nowMillis, ttlMillis)", "later(time.Now().UnixMilli(), ttlMillis)"},
 				{"fsm/expiry.go", "import (\n", "import (\n\t\"time\"\n\n"},
 			},
 			Trial: Trial{Workloads: []string{"expire"}, Length: 10 * time.Second, Checkers: []string{"digests", "health"}, Short: true},

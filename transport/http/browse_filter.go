@@ -121,7 +121,13 @@ func wholeNumber(value string, most uint64) (uint64, error) {
 }
 
 // filterOf reads the filter of a query whose other parameters are known. A name that nobody knows is refused: whoever misspells one must not meet all messages.
-func filterOf(query url.Values, others ...string) (f browse.Filter, err error) {
+func filterOf(query url.Values, others ...string) (browse.Filter, error) {
+	return filterFrom(browse.Filter{}, query, others...)
+}
+
+// filterFrom is like filterOf, and starts from the values in defaults.
+func filterFrom(defaults browse.Filter, query url.Values, others ...string) (f browse.Filter, err error) {
+	f = defaults
 	for name, values := range query {
 		set := filterParameters[name]
 		if set == nil {

@@ -60,6 +60,21 @@ func (r *request) startMove(ctx context.Context, m *move) (response, error) {
 	return answer, err
 }
 
+// momentOf returns the log index and the time at which the named background move was started, or a
+// zero Filter. A request that is repeated refers to that moment, and so describes the same move.
+func (r *request) momentOf(name string) (moment browse.Filter) {
+	if r.query.Get("background") != "true" {
+		return moment
+	}
+	r.view(func(s *fsm.State) {
+		if m, there := s.Move(r.vhost(), name); there {
+			plan, _ := browse.DecodePlan(m.Plan) // An edit has none, and its name cannot be used again.
+			moment.UpToIndex, moment.AsOfMillis = plan.Filter.UpToIndex, plan.Filter.AsOfMillis
+		}
+	})
+	return moment
+}
+
 func (r *request) theMove(name string) (response, error) {
 	var m fsm.MoveView
 	var there bool

@@ -78,7 +78,7 @@ func (r *request) undoMove() (response, error) {
 // newMove reads what all moves have in common.
 func (r *request) newMove(way command.Way, others ...string) (m *move, err error) {
 	m = &move{Picker: browse.Picker{Source: r.server.broker, VHost: r.vhost(), User: r.who.User, Way: way}, name: r.query.Get("name"), dry: r.query.Get("dry_run") == "true", to: map[string]int{}}
-	if m.Filter, err = filterOf(r.query, append(others, "after", "limit", "dry_run", "name", "background", "rate")...); err != nil {
+	if m.Filter, err = filterFrom(r.momentOf(m.name), r.query, append(others, "after", "limit", "dry_run", "name", "background", "rate")...); err != nil {
 		return m, err
 	}
 	if m.limit, err = r.number("limit", moveLimitMax, moveLimitMax); err != nil {

@@ -86,6 +86,26 @@ func TestReplayMoveUndo(t *testing.T) {
 	counts("in the end", map[string]int{"other": 0, "triagemq.deleted": 0, "dead": jobs/2 + 1})
 }
 
+func TestBackgroundMoveCanBeRepeated(t *testing.T) {
+	s, _ := startNode(t)
+	publish := step{"POST", "exchanges/%2F/amq.default/publish", toPublish("a", `{}`, "job", "string"), 200, `{"routed":true}`}
+	s.walk(t, []step{{"PUT", "queues/%2F/a", `{"durable":true}`, 201, ""}, {"PUT", "queues/%2F/b", `{"durable":true}`, 201, ""}})
+	for i, filter := range []string{"", "&max_age=3600", "&since=2020-01-01T00:00:00Z"} {
+		name := fmt.Sprint("m", i)
+		request := "queues/%2F/a/messages/move?to=b&background=true&name=" + name + filter
+		s.walk(t, []step{{"DELETE", "queues/%2F/a/contents", "", 204, ""}, publish, {"POST", request, "", 202, ""}})
+		s.awaitMove(t, name)
+		s.walk(t, []step{
+			publish,
+			{"POST", request, "", 202, `"expected":1,"moved":1,`},
+			{"POST", request + "&priority=1", "", 400, "already"},
+		})
+		if left := s.payloads(t, "queues/%2F/a/messages", "", 9); len(left) != 1 {
+			t.Errorf("with the filter %q, the repeated request left %d messages of 1", filter, len(left))
+		}
+	}
+}
+
 // TestLongMoves: the cluster moves what is asked of it in the background, at a rate, until somebody cancels that.
 func TestLongMoves(t *testing.T) {
 	s, _ := startNode(t)

@@ -155,9 +155,9 @@ func (r *request) theMessage(f func(nowMillis int64, m *fsm.MessageView)) error 
 	if err != nil {
 		return badRequest(err.Error())
 	}
-	err = noMessage(r.args["id"], queue.Name)
-	r.walk(queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
-		if m.ID != id {
+	found := false
+	next, there := r.walk(queue, fsm.MessagePosition{}, func(nowMillis int64, m *fsm.MessageView) bool {
+		if found = m.ID == id; !found {
 			return true
 		}
 		if err = intact(m); err == nil {
@@ -166,7 +166,13 @@ func (r *request) theMessage(f func(nowMillis int64, m *fsm.MessageView)) error 
 		}
 		return false
 	})
-	return err
+	switch {
+	case found:
+		return err
+	case there && !next.AtEnd():
+		return unavailable("the search for the message timed out; try again when the node is less busy")
+	}
+	return noMessage(r.args["id"], queue.Name)
 }
 
 const textDamaged = "this node's disk has damaged the message: ask another node"

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -18,10 +19,6 @@ func (r *request) replayEdited() (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	id, err := messageIDOf(r.args["id"])
-	if err != nil {
-		return response{}, badRequest(err.Error())
-	}
 	body, err := r.body()
 	if err != nil {
 		return response{}, err
@@ -31,21 +28,22 @@ func (r *request) replayEdited() (response, error) {
 			return response{}, badRequest("unknown field " + strconv.Quote(name))
 		}
 	}
-	c := command.ReplayEdited{Queue: queue.Name, Index: id.Index, Ordinal: id.Ordinal, To: r.query.Get("to"), Name: cmp.Or(r.query.Get("name"), rand.Text()[:10])}
+	c := command.ReplayEdited{Queue: queue.Name, To: r.query.Get("to"), Name: cmp.Or(r.query.Get("name"), rand.Text()[:10])}
 	if max(len(c.To), len(c.Name)) > command.ShortStringBytesMax {
 		return response{}, badRequest("to, name: want 255 bytes at most")
 	}
-	there := false
-	r.walk(queue, fsm.MessagePosition{}, func(_ int64, m *fsm.MessageView) bool {
-		if there = m.ID == id; there {
-			err = intact(m)
-			c.Near, c.Properties, c.Body = uint32(m.Entry), slices.Clone(m.Properties), slices.Clone(m.Body)
-		}
-		return !there
-	})
-	if !there {
-		return response{}, noMessage(r.args["id"], queue.Name)
+	select {
+	case r.server.edits <- struct{}{}:
+		defer func() { <-r.server.edits }()
+	case <-time.After(outcomeBound):
+		return response{}, unavailable("this node is busy with other edits; try again")
+	case <-r.ctx().Done():
+		return response{}, r.ctx().Err()
 	}
+	err = r.theMessage(func(_ int64, m *fsm.MessageView) {
+		c.Index, c.Ordinal, c.Near = m.ID.Index, m.ID.Ordinal, uint32(m.Entry)
+		c.Properties, c.Body = slices.Clone(m.Properties), slices.Clone(m.Body)
+	})
 	if err != nil {
 		return response{}, err
 	}
@@ -90,6 +88,11 @@ func (r *request) edit(c *command.ReplayEdited, given fields) error {
 	}
 	if _, has := changes["user_id"]; has && p.Has&content.HasUserID != 0 && p.UserID != r.who.User {
 		return badRequest("user_id: want " + strconv.Quote(r.who.User) + ", who is logged in")
+	}
+	if _, has := changes["expiration"]; has && p.Has&content.HasExpiration != 0 {
+		if _, fault := content.ExpirationMillis([]byte(p.Expiration)); fault != "" {
+			return badRequest("invalid expiration " + strconv.Quote(p.Expiration) + ": want a number of milliseconds")
+		}
 	}
 	if err := p.Validate(); err != nil {
 		return badRequest(err.Error())

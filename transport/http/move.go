@@ -78,6 +78,9 @@ func (r *request) undoMove() (response, error) {
 // newMove reads what all moves have in common.
 func (r *request) newMove(way command.Way, others ...string) (m *move, err error) {
 	m = &move{Picker: browse.Picker{Source: r.server.broker, VHost: r.vhost(), User: r.who.User, Way: way}, name: r.query.Get("name"), dry: r.query.Get("dry_run") == "true", to: map[string]int{}}
+	if err = r.checkMoveRequest(); err != nil {
+		return m, err
+	}
 	if m.Filter, err = filterFrom(r.momentOf(m.name), r.query, append(others, "after", "limit", "dry_run", "name", "background", "rate")...); err != nil {
 		return m, err
 	}
@@ -97,6 +100,21 @@ func (r *request) newMove(way command.Way, others ...string) (m *move, err error
 		r.view(func(s *fsm.State) { m.Filter.UpToIndex = s.Applied() })
 	}
 	return m, nil
+}
+
+// checkMoveRequest rejects a request whose filter or switches would be ignored, because it would
+// then move messages that the caller did not mean.
+func (r *request) checkMoveRequest() error {
+	for _, name := range []string{"dry_run", "forever", "background"} {
+		if values := r.query[name]; len(values) > 1 || len(values) == 1 && values[0] != "true" && values[0] != "false" {
+			return badRequest(name + ": want true or false")
+		}
+	}
+	body, err := r.body()
+	if err == nil && len(body) > 0 {
+		return badRequest("this request takes its parameters in the query, not in the body")
+	}
+	return err
 }
 
 // carryOut moves messages for as long as an answer may take, or has the cluster do it.

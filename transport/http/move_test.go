@@ -86,6 +86,27 @@ func TestReplayMoveUndo(t *testing.T) {
 	counts("in the end", map[string]int{"other": 0, "triagemq.deleted": 0, "dead": jobs/2 + 1})
 }
 
+func TestMalformedRequestsMoveNothing(t *testing.T) {
+	s, _ := startNode(t)
+	const remove = "queues/%2F/a/messages/delete?"
+	s.walk(t, []step{
+		{"PUT", "queues/%2F/a", `{"durable":true}`, 201, ""},
+		{"POST", "exchanges/%2F/amq.default/publish", toPublish("a", `{}`, "job", "string"), 200, `{"routed":true}`},
+		{"POST", remove + "forever=true&body=50%", "", 400, "not URL-encoded"},
+		{"POST", remove + "forever=true&body=a;b", "", 400, "not URL-encoded"},
+		{"POST", remove + "forever=true", `{"dry_run":true}`, 400, "in the query"},
+		{"POST", remove + "forever=true", `dry_run=true`, 400, ""},
+		{"POST", remove + "forever=true&dry_run=True", "", 400, "true or false"},
+		{"POST", remove + "forever=flase", "", 400, "true or false"},
+	})
+	var page struct{ Messages []struct{ ID string } }
+	if err := json.Unmarshal(s.ask("GET", "queues/%2F/a/messages", "").Body.Bytes(), &page); err != nil || len(page.Messages) != 1 {
+		t.Fatalf("%d messages are left of 1: %v", len(page.Messages), err)
+	}
+	edit := "queues/%2F/a/messages/" + page.Messages[0].ID + "/replay?to=a"
+	s.walk(t, []step{{"POST", edit, `{"properties":{"expiration":"abc"}}`, 400, "invalid expiration"}})
+}
+
 func TestBackgroundMoveCanBeRepeated(t *testing.T) {
 	s, _ := startNode(t)
 	publish := step{"POST", "exchanges/%2F/amq.default/publish", toPublish("a", `{}`, "job", "string"), 200, `{"routed":true}`}

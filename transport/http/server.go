@@ -14,6 +14,7 @@ import (
 	"io"
 	"net"
 	nethttp "net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -102,6 +103,7 @@ type Server struct {
 	socks     trafficCache
 	tallies   tallyCache
 	bodies    bodies
+	edits     chan struct{} // capacity 1: an edit holds several copies of its message in memory
 	trends    trends
 	origin    nethttp.CrossOriginProtection
 	histories histories
@@ -113,7 +115,7 @@ type Server struct {
 // New returns a server that does nothing until Open.
 func New(cfg Config, b Broker) *Server {
 	log := cfg.Logger
-	s := &Server{cfg: cfg, broker: b, log: log, bodies: bodies{maxBytes: cfg.BodyBytesMax}, histories: newHistories(), routes: append(routes(), nextRoutes()...)}
+	s := &Server{cfg: cfg, broker: b, log: log, bodies: bodies{maxBytes: cfg.BodyBytesMax}, edits: make(chan struct{}, 1), histories: newHistories(), routes: append(routes(), nextRoutes()...)}
 	s.ending, s.end = context.WithCancel(context.Background())
 	mux := nethttp.NewServeMux()
 	mux.HandleFunc("GET /healthz", s.healthz)
@@ -248,7 +250,11 @@ func (s *Server) call(w nethttp.ResponseWriter, req *request) (response, error) 
 		return response{}, err
 	}
 	found, args, methods := match(s.routes, r.Method, parts)
-	req.args, req.query = args, r.URL.Query()
+	req.args = args
+	if req.query, err = url.ParseQuery(r.URL.RawQuery); err != nil && r.Method != nethttp.MethodGet {
+		// The parameter that was left out may be a filter or a condition.
+		return response{}, badRequest("the query is not URL-encoded correctly: " + err.Error())
+	}
 	if found == nil && len(methods) > 0 {
 		w.Header().Set("Allow", strings.Join(methods, ", "))
 		return response{}, &failure{status: nethttp.StatusMethodNotAllowed, name: "method_not_allowed", reason: "Method Not Allowed"}

@@ -256,7 +256,7 @@ func (m *moving) follow(ctx context.Context, c *Client, a moveAnswer, expected i
 	case "cancelled":
 		return a, errors.New("cancelled: the rest stayed where it was")
 	case "failed":
-		return a, fmt.Errorf("%s: the rest stayed where it was", a.Reason)
+		return a, fmt.Errorf("%s: the remaining messages were not moved", a.Reason)
 	}
 	return a, nil
 }

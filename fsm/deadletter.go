@@ -218,8 +218,9 @@ func (s *State) unlimitOwnQueues() {
 	}
 }
 
-// withDeath returns a message's properties as a dead letter has them, its deaths, this one first, and the further keys that it is routed by: those that it
-// was published with, or none where the queue sets the key of its dead letters.
+// withDeath returns a message's properties as a dead letter has them, the deaths that count for
+// cycles, this one first, and the further keys that it is routed by: those that it was published
+// with, or none where the queue sets the key of its dead letters.
 func (s *State) withDeath(q *queue, m *store.Content, info *store.Info, how death) (properties []byte, deaths content.Array, c copies) {
 	known := traitsOf(info.ID)
 	p, err := content.DecodeProperties(m.Properties)
@@ -254,6 +255,9 @@ func (s *State) withDeath(q *queue, m *store.Content, info *store.Info, how deat
 	p.Has |= content.HasHeaders
 	p.Has &^= content.HasExpiration // it must not expire again where it is kept for people to look at
 	p.Expiration = ""
+	if own && s.level >= feature.Level4 {
+		deaths = deathsSinceMove(deaths, &p)
+	}
 	return p.Append(nil), deaths, c
 }
 

@@ -103,9 +103,16 @@ func (s *State) nextDelay(spanMillis int64) store.Delay {
 	return store.Delay{DueMillis: max(later(s.nowMillis, spanMillis), 1), Delivery: s.lastDelivery} // 0 would be no delay
 }
 
-// routeDelayed routes a message that is due; the caller removes the entry. Its header x-delay is negated, so that no other exchange on its way delays it again
-// and consumers can tell that it was.
-func (s *State) routeDelayed(x *exchange, info *store.Info) exit {
+// dueMessage is a message as it leaves a delayed exchange.
+type dueMessage struct {
+	content store.Content
+	terms   terms
+	queues  []*queue // valid until the next routing
+}
+
+// decideDue routes a message whose delay is over. Its header x-delay is negated, so that no other
+// exchange on its way delays it again and consumers can tell that it was delayed.
+func (s *State) decideDue(x *exchange, info *store.Info) dueMessage {
 	m := s.content(*info)
 	s.chargeContent(&m)
 	m.Properties = withoutDelay(m.Properties, s.level)
@@ -115,11 +122,18 @@ func (s *State) routeDelayed(x *exchange, info *store.Info) exit {
 		keys = copiesOf(m.Properties).keys
 	}
 	queues, _ := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties)
-	if len(queues) == 0 {
+	return dueMessage{m, terms{priority: info.Priority, ttlMillis: ttlOf(&found), traits: traitsOf(info.ID), source: info.Message}, queues}
+}
+
+// routeDelayed enqueues a message that is due. The caller removes the entry, with the reason that
+// is returned.
+func (s *State) routeDelayed(x *exchange, info *store.Info) exit {
+	due := s.decideDue(x, info)
+	if len(due.queues) == 0 {
 		s.countUnroutableDelayed(x.vhost)
 		return dropDelayedUnroutable
 	}
-	s.enqueue(queues, m, terms{priority: info.Priority, ttlMillis: ttlOf(&found), traits: traitsOf(info.ID), source: info.Message})
+	s.enqueue(due.queues, due.content, due.terms)
 	return exitForwarded
 }
 

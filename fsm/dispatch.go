@@ -136,6 +136,10 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	}
 	info := s.store.Info(e)
 	tag := s.hand(p, e, ch, 0, c.NoAck)
+	if !q.hadGet && s.level >= feature.Level4 {
+		q.hadGet = true
+		s.touch(q)
+	}
 	s.countDelivered(ch.session, q, GetCount, GetNoAckCount, c.NoAck, &info)
 	if !c.NoAck && q.args.consumerTimeout > 0 {
 		ch.expectTimeout(q.args.consumerTimeout)

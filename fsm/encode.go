@@ -297,7 +297,7 @@ func (q *queue) encode(dst []byte) []byte {
 	dst = putUint(append(dst, objectQueue), q.serial)
 	dst = putText(dst, q.vhost.name)
 	dst = putText(dst, q.name)
-	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.search == replicatedSearch))
+	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.search == replicatedSearch, q.hadGet))
 	dst = putUint(dst, q.owner.serialOrZero())
 	dst = putText(dst, q.arguments)
 	dst = putInt(dst, q.usedMillis)

@@ -93,7 +93,8 @@ func (s *State) replayTarget(from *queue, m *moving, p *content.Properties) (hom
 //
 // That is often not where it died first: frameworks delay a job by letting it expire in a queue
 // that dead-letters to the work queue. So the home is the first queue whose consumer failed on it.
-// Without one, it is the first that overflowed or has had a consumer, and otherwise the first of all.
+// Without one, it is the first that overflowed or that a client has taken messages from, and
+// otherwise the first that still exists.
 func (v *vhost) homeOf(headers []byte) string {
 	first := findText(headers, headerFirstDeathQueue)
 	if reason := findText(headers, headerFirstDeathReason); isFailure(reason) {
@@ -108,8 +109,12 @@ func (v *vhost) homeOf(headers []byte) string {
 		if isFailure(reason) {
 			return name
 		}
-		if q := v.queues[name]; !found && (reason == reasonMaxLen || q != nil && q.hadConsumer) {
+		switch q := v.queues[name]; {
+		case found:
+		case reason == reasonMaxLen || q != nil && (q.hadConsumer || q.hadGet):
 			home, found = name, true
+		case q != nil && v.queues[home] == nil:
+			home = name
 		}
 	}
 	return home

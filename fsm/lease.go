@@ -1,6 +1,6 @@
 package fsm
 
-// A queue with x-expires is deleted once it has been without use for so long: without consumers, declarations (passive ones too), gets and moves into it. Each use renews its
+// A queue with x-expires is deleted once it has been without use for so long: without consumers, declarations (passive ones too), gets and moves into or out of it. Each use renews its
 // lease, and costs a note of the time alone: the deadline stays where it is, and when it comes it is set anew if there was use since. While a queue has
 // consumers its lease does not run; it begins anew when the last one goes.
 

@@ -64,6 +64,9 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, q *queue) (moved 
 	}
 	if q.newest().exchange == nil {
 		s.wake(q) // suspects may have waited for what has gone
+		if s.level >= feature.Level4 {
+			s.use(q) // Otherwise x-expires could delete the queue in the middle of a slow move.
+		}
 	}
 	return moved
 }
@@ -79,13 +82,7 @@ func (s *State) move(ses *session, c *command.MoveMessages, q *queue, p *part, e
 		s.remove(p, e, dropDeleted)
 		return true
 	case command.WayNow:
-		if p.exchange != nil {
-			p.messages.Hurry(e, max(s.nowMillis, 1)) // it is routed as all that is due
-		} else if info.Delayed {
-			p.messages.Promote(e)
-			s.wake(p.queue)
-		}
-		return info.Delayed
+		return info.Delayed && s.hurry(p, e, &info)
 	}
 	m := s.newMoving(&info)
 	s.chargeContent(&m.content)
@@ -108,6 +105,30 @@ func (s *State) move(ses *session, c *command.MoveMessages, q *queue, p *part, e
 		s.remove(edited, copied, dropDeleted)
 		s.wake(edited.queue)
 		s.trim(edited)
+	}
+	return true
+}
+
+// hurry ends the delay of a message. From feature level 4 on, the message keeps waiting if that
+// would drop it or push another one out of a full queue.
+func (s *State) hurry(p *part, e store.Entry, info *store.Info) bool {
+	careful := s.level >= feature.Level4
+	switch {
+	case p.exchange == nil:
+		if careful && !p.queue.hasRoom(info.SizeBytes) {
+			return false
+		}
+		p.messages.Promote(e)
+		s.wake(p.queue)
+	case careful:
+		due := s.decideDue(p.exchange, info)
+		if len(due.queues) == 0 || slices.ContainsFunc(due.queues, func(q *queue) bool { return !q.hasRoom(info.SizeBytes) }) {
+			return false
+		}
+		s.enqueue(due.queues, due.content, due.terms)
+		s.remove(p, e, exitForwarded)
+	default:
+		p.messages.Hurry(e, max(s.nowMillis, 1)) // It is routed like any message that is due.
 	}
 	return true
 }

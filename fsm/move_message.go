@@ -91,6 +91,11 @@ func (m *moving) redirect(s *State, c *command.MoveMessages, from *queue, p *con
 		note = append(note, content.Field{Name: "headers", Value: cutDeath(&p.Headers)})
 		m.traits &^= fromDeadLetter
 	}
+	if m.traits&fromDeadLetter != 0 && s.level >= feature.Level4 {
+		value, _ := p.Headers.Get(headerDeath)
+		deaths, _ := value.(content.Array)
+		note = append(note, content.Field{Name: "deaths", Value: countDeaths(deaths)})
+	}
 	if m.dueMillis != 0 {
 		note = append(note, content.Field{Name: "due", Value: m.dueMillis})
 	}
@@ -194,6 +199,25 @@ func addMoveNote(p *content.Properties, note content.Table) {
 		moves = moves[:len(moves)-1]
 	}
 	p.Headers = p.Headers.With(headerMoved, moves)
+}
+
+// deathsSinceMove returns the entries of x-death that were added or counted up since the latest move.
+// Only these can form a cycle: an operator who sends a dead letter through a delay queue wants it to
+// reach the queue where it died before.
+func deathsSinceMove(deaths content.Array, p *content.Properties) content.Array {
+	if since := countDeaths(deaths) - integerField(lastMoveNote(p), "deaths"); since > 0 && since < int64(len(deaths)) {
+		return deaths[:since] // Each death moves its entry to the front.
+	}
+	return deaths
+}
+
+// countDeaths sums the counts in x-death.
+func countDeaths(deaths content.Array) (n int64) {
+	for _, value := range deaths {
+		death, _ := value.(content.Table)
+		n += integerField(death, "count")
+	}
+	return n
 }
 
 // integerField returns an integer field of a table, or 0.

@@ -32,6 +32,7 @@ type queue struct {
 	served      *consumer   // active, unless it is only waited for (derived)
 	line        line        // all of them, with x-single-active-consumer (derived)
 	hadConsumer bool        // auto-delete waits for the first one
+	hadGet      bool        // basic.get has taken a message, at feature level 4 or later (homeOf)
 	waiting     ring        // consumers that may take a message
 
 	meter      meter

@@ -449,6 +449,7 @@ func (r *restorer) queue() {
 	q := &queue{serial: r.serial(), vhost: r.vhostNamed(), name: r.text()}
 	flag := r.flags()
 	q.durable, q.autoDelete, q.hadConsumer, q.paused = flag(0), flag(1), flag(2), flag(3)
+	q.hadGet = r.s.level >= feature.Level4 && flag(5)
 	if r.s.level >= feature.Level4 && flag(4) {
 		q.search = replicatedSearch
 	}

@@ -48,7 +48,8 @@ func TestViewsWriteNothing(t *testing.T) {
 	}
 }
 
-// callWithAll calls f with every combination of the samples and zero values that fit behind the given arguments. A function is given as one that says true.
+// callWithAll calls f with every combination of the samples and zero values that fit behind the given arguments. A function is given as one that says true,
+// and a pointer as one to a new zero value.
 func callWithAll(f reflect.Value, samples []any, given []reflect.Value) {
 	if len(given) == f.Type().NumIn() {
 		f.Call(given)
@@ -56,7 +57,10 @@ func callWithAll(f reflect.Value, samples []any, given []reflect.Value) {
 	}
 	next := f.Type().In(len(given))
 	first := reflect.Zero(next)
-	if next.Kind() == reflect.Func {
+	switch next.Kind() {
+	case reflect.Pointer:
+		first = reflect.New(next.Elem())
+	case reflect.Func:
 		first = reflect.MakeFunc(next, func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(true)} })
 	}
 	callWithAll(f, samples, append(given, first))

@@ -68,7 +68,7 @@ screenshot: build ## take the picture of the page for the README, docs/images/pa
 .PHONY: test
 test: ## vet, and all tests (under ten minutes on two cores)
 	$(GO) vet ./...
-	$(GO) test -timeout 9m -parallel 4 $$($(GO) list ./... | grep -vE '/testing/(system|modules)$$')
+	$(GO) test -timeout 9m -p 4 -parallel 4 $$($(GO) list ./... | grep -vE '/testing/(system|modules)$$')
 	$(GO) test -timeout 9m -parallel 3 ./testing/system
 
 .PHONY: test-modules

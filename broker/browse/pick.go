@@ -101,7 +101,7 @@ func (p *Picker) look(ctx context.Context, queue fsm.ObjectName, from fsm.Messag
 		found.To[to]++
 		found.Places = command.AppendPlace(found.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
 		found.Count++
-		if p.Way != command.WayGone && p.Way != command.WayNow {
+		if p.Way != command.WayGone { // A permanent deletion does not read the message.
 			sizeBytes += len(m.Properties) + len(m.Body)
 		}
 		return found.Count < most && sizeBytes < pickedBytesMax

@@ -144,7 +144,7 @@ func (k *checker) checkPolicies() {
 		if !q.isSystem() {
 			want.matchPolicies(q.vhost, q.policyTarget(), q.name)
 		}
-		if want != q.policyState || q.args != q.effectiveArguments(k.s.level) {
+		if args := q.effectiveArguments(k.s.level); want != q.policyState || !q.args.equal(&args) {
 			k.failf("queue %d has the wrong policies, or arguments %+v instead of %+v", q.serial, q.args, q.effectiveArguments(k.s.level))
 		}
 	}

@@ -25,8 +25,9 @@ type policy struct {
 	priority int64
 	encoded  []byte // encoded definition
 
-	pattern    regex.Pattern // derived
-	definition content.Table // derived
+	pattern    regex.Pattern      // derived
+	definition content.Table      // derived
+	scheduling schedulingSettings // derived
 }
 
 // policyKind distinguishes user policies from operator policies. A virtual host ranks each kind
@@ -157,7 +158,7 @@ func (s *State) putPolicy(c *command.PutPolicy) *refusal {
 	if r := s.checkPatternComplexity(c.Pattern); r != nil {
 		return r
 	}
-	p, r := newPolicy(v, c)
+	p, r := newPolicy(v, c, s.level)
 	if r != nil {
 		return r
 	}
@@ -185,12 +186,12 @@ func (s *State) deletePolicy(c *command.DeletePolicy) *refusal {
 }
 
 // newPolicy validates a policy and compiles it.
-func newPolicy(v *vhost, c *command.PutPolicy) (*policy, *refusal) {
+func newPolicy(v *vhost, c *command.PutPolicy, level uint32) (*policy, *refusal) {
 	p := &policy{
 		vhost: v, kind: policyKindOf(c.Operator), name: c.Name, source: c.Pattern, priority: c.Priority,
 		encoded: c.Definition, definition: tableOf(c.Definition),
 	}
-	return p, validatePolicy(p, c)
+	return p, validatePolicy(p, c, level)
 }
 
 func (s *State) addPolicy(p *policy) {

@@ -35,8 +35,8 @@ const (
 	mergeMinTimeout
 )
 
-// policyKeys lists the known keys. Some of them only tune RabbitMQ's implementation, and are
-// accepted without having any effect.
+// policyKeys lists the known keys, apart from schedulingNames. Some of them only tune RabbitMQ's
+// implementation, and are accepted without having any effect.
 var policyKeys = [...]policyKey{
 	{name: "message-ttl", description: "message TTL", valid: between(0, expiryMillisMax), merge: mergeMin, operator: true},
 	{name: "expires", description: "queue expiry", valid: between(1, expiryMillisMax), merge: mergeMin, operator: true},
@@ -118,12 +118,7 @@ func (m policyMerge) apply(primary, secondary any, level uint32) any {
 }
 
 // shorterTimeout returns the shorter of two timeouts, where 0 means no timeout.
-func shorterTimeout(a, b int64) int64 {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
-}
+func shorterTimeout(a, b int64) int64 { return lowerLimit(a, b) }
 
 // capTimeout limits a consumer's own timeout to that of the operator policy.
 func (ps *policyState) capTimeout(ownMillis int64) int64 {
@@ -168,15 +163,20 @@ func mergeDefinitions(primary, secondary content.Table, prefix string, level uin
 // effectiveArguments returns a queue's arguments combined with its policies and its virtual host's
 // defaults. Redeclarations are still compared with the declared arguments.
 func (q *queue) effectiveArguments(level uint32) queueArguments {
-	a, _ := parseQueueArguments(mergeDefinitions(tableOf(q.arguments), q.definition(level), "x-", level), q.name, level)
+	arguments := tableOf(q.arguments)
+	a, _ := parseMergeableArguments(mergeDefinitions(arguments, q.definition(level), argumentPrefix, level), q.name, level)
+	if level >= feature.Level4 {
+		a.scheduling = q.policyState.scheduling(arguments)
+	}
 	a.applyDefaults(q.defaults())
 	return a
 }
 
-// validatePolicy validates a policy, and sets its targets and its compiled pattern. The error texts
-// are those of RabbitMQ.
-func validatePolicy(p *policy, c *command.PutPolicy) *refusal {
-	faults := definitionErrors(p.definition, c.Operator)
+// validatePolicy validates a policy, and sets its targets, its compiled pattern and its keys and
+// limits. The error texts are those of RabbitMQ.
+func validatePolicy(p *policy, c *command.PutPolicy, level uint32) *refusal {
+	faults := definitionErrors(p.definition, c.Operator, level)
+	p.scheduling = parseScheduling(p.definition, "")
 	if !p.setTargets(c.ApplyTo) {
 		faults = append(faults, fmt.Sprintf("apply-to '%s' unrecognised; should be one of: 'queues', 'classic_queues',  'quorum_queues', 'streams', "+
 			"'exchanges', or 'all'", c.ApplyTo))
@@ -211,12 +211,20 @@ func (p *policy) setTargets(applyToName string) (ok bool) {
 }
 
 // definitionErrors validates a policy definition. Like RabbitMQ, it reports at most one error.
-func definitionErrors(definition content.Table, operator bool) []string {
+func definitionErrors(definition content.Table, operator bool, level uint32) []string {
 	if len(definition) == 0 {
 		return []string{"no policy provided"}
 	}
 	var unknown content.Table
 	for _, field := range definition {
+		if level >= feature.Level4 {
+			if fault := policySettingFault(field); fault != "" {
+				return []string{fault}
+			}
+			if _, ok := schedulingName(field.Name, ""); ok {
+				continue
+			}
+		}
 		key, known := policyKeyNamed(field.Name)
 		switch {
 		case !known || operator && !key.operator:

@@ -193,7 +193,10 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 		return nil, args, r
 	}
 	if q != nil {
-		return q, args, q.equivalent(ses, c, label)
+		if r = q.equivalent(ses, c, label); r == nil {
+			r = s.equivalentScheduling(q, c, label)
+		}
+		return q, args, r
 	}
 	if limit := ses.vhost.queuesMax; limitReached(limit, len(ses.vhost.queues)) {
 		return nil, args, refuse(PreconditionFailed, "cannot declare queue '%s': queue limit in vhost '%s' (%d) is reached", c.Name, ses.vhost.name, limit)
@@ -203,6 +206,9 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 	}
 	if r == nil {
 		r = s.checkDeduplicationLevel(tableOf(c.Arguments), label)
+	}
+	if r == nil {
+		r = s.checkScheduling(ses.vhost, c, args.quorum, label)
 	}
 	if r == nil && args.deadLetter {
 		r = ses.checkDeadLetterAccess(c.Name, args.deadExchange)

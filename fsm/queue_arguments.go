@@ -39,6 +39,14 @@ type queueArguments struct {
 	keepRejected bool // keep a rejected message in DeadQueue if it has no other destination
 
 	deduplication
+	scheduling scheduling
+}
+
+// equal compares two sets of arguments by value.
+func (a *queueArguments) equal(other *queueArguments) bool {
+	x, y := *a, *other
+	x.scheduling, y.scheduling = scheduling{}, scheduling{}
+	return x == y && a.scheduling.equal(&other.scheduling)
 }
 
 // overflow is the behavior of a queue that reaches its length limit.
@@ -137,8 +145,18 @@ func (a *queueArguments) clampPriority(priority uint8) uint8 {
 }
 
 // parseQueueArguments parses the arguments of a queue. It returns the first refusal, but parses the
-// remaining arguments anyway.
+// remaining arguments anyway. Invalid keys and limits are skipped (see checkScheduling).
 func parseQueueArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
+	a, r := parseMergeableArguments(t, label, level)
+	if level >= feature.Level4 {
+		a.scheduling = new(policyState).scheduling(t)
+	}
+	return a, r
+}
+
+// parseMergeableArguments parses the arguments that mergeDefinitions can combine with policies,
+// which are all but the keys and limits.
+func parseMergeableArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
 	a := defaultQueueArguments(level)
 	p := argumentParser{table: t, label: label}
 	switch kind, given := p.text(argQueueType); {

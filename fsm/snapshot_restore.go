@@ -386,7 +386,7 @@ func (r *restorer) policy() {
 		r.fail(errSnapshotReference)
 		return
 	}
-	p, refused := newPolicy(v, &c)
+	p, refused := newPolicy(v, &c, r.s.level)
 	if p.targets = subjects; refused != nil || p.applyTo() == "" {
 		r.fail(errSnapshotValue)
 		return

@@ -43,6 +43,8 @@ type channel struct {
 	// evicting lists the serials of consumers that timed out or that an operator released, while
 	// later log entries are still requeuing their messages (see continuation).
 	evicting []uint64
+	// renewedMillis is the time of the last renewal of the deliveries that have no consumer, or 0.
+	renewedMillis int64
 
 	// The deadline is the earliest time at which a delivery may time out.
 	deadline

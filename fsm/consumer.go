@@ -28,6 +28,9 @@ type consumer struct {
 	unacked        int   // derived
 	standby        bool  // not served, because the queue has a single active consumer (derived)
 
+	renewedMillis int64  // time of the last renewal, or 0 if there was none
+	progress      string // the text of that renewal
+
 	// These fields link the consumer into its queue's waitList.
 	waiting    bool
 	next, prev *consumer
@@ -180,6 +183,7 @@ func (s *State) removeConsumer(c *consumer) {
 	s.markDirty(q)
 	s.markRemoved(c)
 	s.removeStandby(c)
+	s.inheritRenewal(c)
 	if len(q.consumers) == 0 {
 		s.markUsed(q)
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // A consumer that leaves a message unacked for longer than its timeout is evicted. It loses all its
-// unacked messages, and is either canceled or loses its channel.
+// unacked messages, and is either canceled or loses its channel. A renewal restarts the timeout
+// (see delivery_renewal.go).
 //
 // The channel's deadline triggers a scan of its deliveries in tag order, which is also the order of
 // delivery times. The scan stops as soon as no later delivery can time out first. If a delivery is
@@ -64,7 +65,8 @@ func (s *State) nextTimeout(ch *channel) (nextMillis int64, overdue bool) {
 			return true
 		}
 		shortest = min(shortest, span)
-		nextMillis = min(nextMillis, addMillis(hold.SinceMillis, span))
+		due, _ := s.dueMillis(ch, &hold, genSerial, span)
+		nextMillis = min(nextMillis, due)
 		overdue = nextMillis <= s.nowMillis
 		return !overdue
 	})
@@ -110,7 +112,8 @@ type unackedGroup struct {
 	consumer, generation uint64
 	sinceMillis          int64 // time of its first delivery
 	dueMillis            int64
-	first, last          int // indexes into unackedIndex.deliveries
+	spanMillis           int64 // the timeout that sets dueMillis
+	first, last          int   // indexes into unackedIndex.deliveries
 	timedOut             bool
 }
 
@@ -142,7 +145,8 @@ func (s *State) indexUnacked(ch *channel) {
 	for _, group := range x.byTag {
 		group.dueMillis = never
 		if span := s.timeoutOf(ch, group.consumer, group.generation); span != 0 {
-			group.dueMillis = addMillis(group.sinceMillis, span)
+			first := store.Hold{Consumer: group.consumer, SinceMillis: group.sinceMillis}
+			group.dueMillis, group.spanMillis = s.dueMillis(ch, &first, group.generation, span)
 		}
 	}
 	x.byDue = slices.Clone(x.byTag)
@@ -184,8 +188,8 @@ func (x *unackedIndex) firstOverdue(s *State, ch *channel) (group *unackedGroup,
 		if group.timedOut || group.dueMillis > s.nowMillis {
 			continue
 		}
-		if span := s.timeoutOf(ch, group.consumer, group.generation); span != 0 {
-			return group, span
+		if s.timeoutOf(ch, group.consumer, group.generation) != 0 {
+			return group, group.spanMillis
 		}
 	}
 	return nil, 0
@@ -211,7 +215,7 @@ func (s *State) timeOut(ch *channel, group *unackedGroup, spanMillis int64) {
 		return
 	}
 	q := c.queue
-	s.serverCancel(c)
+	s.cancelForEviction(c)
 	group.timedOut = true
 	s.evict(ch, ch.unackedIndex.tagsOf(group, s.budget), failed)
 	if s.budget <= 0 {
@@ -219,6 +223,13 @@ func (s *State) timeOut(ch *channel, group *unackedGroup, spanMillis int64) {
 		s.continuations = append(s.continuations, &continuation{channel: ch, channelSerial: ch.serial, evicted: c.serial})
 	}
 	s.deleteIfUnused(q)
+}
+
+// cancelForEviction cancels a consumer whose deliveries are about to be requeued. Its channel does
+// not inherit its last renewal, which would only extend other deliveries.
+func (s *State) cancelForEviction(c *consumer) {
+	c.renewedMillis = 0
+	s.serverCancel(c)
 }
 
 // cancelsOnTimeout reports whether a timeout ends a consumer with basic.cancel, as RabbitMQ 4.3
@@ -315,7 +326,7 @@ func (s *State) releaseConsumer(ch *channel, _ *command.ReleaseConsumer, c *cons
 		s.failChannel(owner, 0, refuse(PreconditionFailed, "an operator requeued the unacked messages of consumer '%s' on %s", c.tag, queueLabel(c.queue.name, c.queue.vhost)))
 		return
 	}
-	s.serverCancel(c)
+	s.cancelForEviction(c)
 	cont := &continuation{channel: owner, channelSerial: owner.serial, evicted: c.serial}
 	owner.evicting = append(owner.evicting, c.serial)
 	if !s.evictSome(cont) {

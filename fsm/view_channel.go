@@ -98,6 +98,10 @@ type ConsumerView struct {
 	Prefetch          uint16
 	Priority          int64
 	TimeoutMillis     int64 // consumer timeout; 0 means none
+	RenewedMillis     int64 // time of the last renewal, or 0 if there was none
+	// Progress is the text of the last renewal, or "" if the consumer has no unacked message. It
+	// may reveal message contents.
+	Progress string
 }
 
 // Consumers returns the consumers of a queue in order of creation.
@@ -128,8 +132,13 @@ func (s *State) ChannelConsumers(key SessionKey, number uint16) []ConsumerView {
 }
 
 func (c *consumer) view() ConsumerView {
-	return ConsumerView{
+	v := ConsumerView{
 		VHost: c.queue.vhost.name, Queue: c.queue.name, Tag: c.tag, Serial: c.serial, Session: c.channel.session.key(), Channel: c.channel.number,
 		NoAck: c.noAck, Exclusive: c.queue.exclusive == c, Active: c.isActive(), Single: c.queue.args.singleActive, Prefetch: c.prefetch, Priority: c.priority, TimeoutMillis: c.timeoutMillis,
+		RenewedMillis: c.renewedMillis,
 	}
+	if c.unacked > 0 {
+		v.Progress = c.progress
+	}
+	return v
 }

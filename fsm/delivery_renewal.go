@@ -1,0 +1,102 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A renewal restarts the consumer timeout of all deliveries of one consumer, including prefetched
+// ones. It stores only its time. The deliveries keep their own times, whose order the scan for
+// timeouts relies on, and the channel's deadline moves when it next fires.
+//
+// The deliveries of a channel that have no consumer share channel.renewedMillis.
+
+// renew executes a renewal. Its outcome reaches the client like that of a publish. A renewal that
+// comes too late must not fail the channel, because that would requeue the client's other work.
+func (s *State) renew(ch *channel, c *command.Renew, _ struct{}) {
+	var reason string
+	switch consumer := ch.byTag[c.Tag]; {
+	case consumer != nil:
+		consumer.renewedMillis, consumer.progress = s.nowMillis, c.Progress
+		s.markDirty(consumer)
+	case c.Tag != "":
+		reason = fmt.Sprintf("no consumer '%s' on channel %d; it may have timed out or been canceled", c.Tag, ch.number)
+	case s.hasDeliveriesWithoutConsumer(ch):
+		ch.renewedMillis = s.nowMillis
+		s.markDirty(ch)
+	default:
+		reason = fmt.Sprintf("no unacked message from basic.get on channel %d; to renew a consumer, use its tag as the routing key", ch.number)
+	}
+	s.answerRenewal(ch, c, reason)
+}
+
+// hasDeliveriesWithoutConsumer reports whether the channel has an unacked delivery from basic.get
+// or from a canceled consumer. The counts also differ while a continuation settles deliveries,
+// which merely lets a pointless renewal succeed.
+func (s *State) hasDeliveriesWithoutConsumer(ch *channel) bool {
+	s.work += workSchedule * len(ch.consumers)
+	withConsumer := 0
+	for _, c := range ch.consumers {
+		withConsumer += c.unacked
+	}
+	return ch.unacked.Live() != withConsumer
+}
+
+// answerRenewal confirms a renewal. If reason is not empty, it returns and nacks it instead.
+func (s *State) answerRenewal(ch *channel, c *command.Renew, reason string) {
+	e := Effect{Ref: ch.ref(), Command: command.KindRenew, Confirm: c.Confirm}
+	if reason != "" {
+		e.Code, e.Text = NotFound, reason
+		e.Exchange, e.RoutingKey, e.Properties, e.Body = []byte(command.RenewExchange), []byte(c.Tag), []byte{0, 0}, []byte(c.Progress)
+	}
+	if reason != "" && c.Mandatory {
+		e.Kind = Returned
+		s.emit(ch.session, e)
+	}
+	if c.Confirm != 0 {
+		e.Kind, ch.usesConfirms = Published, true
+		s.emit(ch.session, e)
+	}
+}
+
+// inheritRenewal passes the last renewal of a consumer that is being removed to its channel.
+// Without it, a worker that cancels its consumer to shut down would lose its long job at once.
+func (s *State) inheritRenewal(c *consumer) {
+	if ch := c.channel; c.unacked > 0 && c.renewedMillis > ch.renewedMillis {
+		ch.renewedMillis = c.renewedMillis
+		s.markDirty(ch)
+	}
+}
+
+// dueMillis returns the time at which a delivery with the timeout spanMillis times out, and the
+// timeout that sets this time. The result is never earlier than it would be without a renewal.
+//
+// The consumer timeout of an operator policy is a limit that clients cannot raise, so it counts
+// from the delivery even if the delivery has been renewed.
+func (s *State) dueMillis(ch *channel, hold *store.Hold, genSerial uint64, spanMillis int64) (atMillis, usedMillis int64) {
+	atMillis = addMillis(hold.SinceMillis, spanMillis)
+	renewedMillis := ch.lastRenewal(hold.Consumer)
+	if renewedMillis <= hold.SinceMillis {
+		return atMillis, spanMillis
+	}
+	extended := addMillis(renewedMillis, spanMillis)
+	if q := s.generations[genSerial].queue; q != nil {
+		// A consumer that is older than the policy may have a longer timeout of its own.
+		if limit := q.capTimeout(0); limit != 0 && addMillis(hold.SinceMillis, limit) < extended {
+			limit = max(limit, spanMillis)
+			return addMillis(hold.SinceMillis, limit), limit
+		}
+	}
+	return extended, spanMillis
+}
+
+// lastRenewal returns the time of the last renewal that covers a consumer's deliveries, or 0.
+// consumer is 0 for basic.get.
+func (ch *channel) lastRenewal(consumer uint64) int64 {
+	if c := ch.consumer(consumer); c != nil {
+		return c.renewedMillis
+	}
+	return ch.renewedMillis
+}

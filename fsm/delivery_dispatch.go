@@ -36,10 +36,9 @@ func (s *State) dispatchScheduled() {
 	s.dispatchList = s.dispatchList[:0]
 }
 
-// dispatch chooses the messages to deliver and their consumers. It pairs the queue's next message
-// (see nextMessage) with the first consumer in the waitList, until it runs out of messages or
-// consumers. A consumer that can receive more goes to the back of its priority, which makes the
-// order round-robin.
+// dispatch pairs the queue's next message (see State.selectNext) with the first consumer in the waitList,
+// until it runs out of messages or consumers. A consumer that can receive more goes to the back of
+// its priority, which makes the order round-robin.
 func (s *State) dispatch(q *queue) {
 	if q.paused || s.diverged {
 		return
@@ -52,11 +51,11 @@ func (s *State) dispatch(q *queue) {
 			s.markDirty(q)
 			continue
 		}
-		gen, e, ok := s.nextMessage(q)
-		if !ok || s.isExpired(e) {
+		next := s.selectNext(q, nil)
+		if next.entry == 0 {
 			return
 		}
-		s.deliver(gen, e, c)
+		s.deliver(next.generation, next.entry, c)
 		if q.waiting.first != q.waiting.last || !c.canReceive() {
 			s.markDirty(q)
 			q.waiting.remove(c)
@@ -65,38 +64,6 @@ func (s *State) dispatch(q *queue) {
 			}
 		}
 	}
-}
-
-// nextMessage returns the message that a queue delivers next. That is the oldest ready message of
-// the highest priority, across all generations. A generation is one list of the queue's messages,
-// and a queue has several only after a large purge. A store.Entry is a queued message.
-func (s *State) nextMessage(q *queue) (gen *generation, e store.Entry, ok bool) {
-	if len(q.generations) == 1 && !q.generations[0].draining { // fast path
-		e, ok = q.generations[0].messages.Front()
-		return q.generations[0], e, ok
-	}
-	var best store.Info
-	for _, candidate := range q.generations {
-		front, found := candidate.messages.Front()
-		if !found || candidate.draining {
-			continue
-		}
-		if info := s.store.Info(front); !ok || deliveredBefore(&info, &best) {
-			gen, e, ok, best = candidate, front, true, info
-		}
-	}
-	return gen, e, ok
-}
-
-// deliveredBefore reports whether a precedes b in delivery order.
-func deliveredBefore(a, b *store.Info) bool {
-	if a.Priority != b.Priority {
-		return a.Priority > b.Priority
-	}
-	if a.ID.Index != b.ID.Index {
-		return a.ID.Index < b.ID.Index
-	}
-	return a.ID.Ordinal < b.ID.Ordinal
 }
 
 // deliver delivers a message to a consumer. e must be the generation's front message or its first
@@ -176,8 +143,9 @@ func (s *State) validateGet(ch *channel, c *command.Get) (*queue, *refusal) {
 // get executes basic.get.
 func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	s.markUsed(q)
-	gen, e, ok := s.nextMessage(q)
-	if !ok || q.paused || s.diverged || s.isExpired(e) {
+	next := s.selectNext(q, nil)
+	gen, e := next.generation, next.entry
+	if e == 0 {
 		s.countQueue(ch.session, q, GetEmptyCount)
 		ch.reply(s, command.KindGet, false, Effect{Empty: true})
 		return

@@ -152,30 +152,25 @@ func (s *State) dispatchCandidates(q *queue) {
 		return
 	}
 	s.setSearch(q, false)
-	_, front, ready := s.nextMessage(q)
-	eligible := make(map[*session]bool)
+	ineligible := make(map[*session]bool)
 	for c := q.waiting.first; c != nil; c = c.next {
-		gen, e, ok := q.firstCandidate()
-		if !ok {
-			return
-		}
-		if ready && s.store.Info(front).Priority > s.store.Info(e).Priority {
-			s.setSearch(q, true) // search again when the higher-priority message is gone
-			return
-		}
 		ses := c.channel.session
-		// This is by far the most common case.
-		if ses.isolation.delivery == 0 && c.channel.unacked.Live() > 0 || c.noAck || !c.canReceive() {
+		if ineligible[ses] {
 			continue
 		}
-		if _, known := eligible[ses]; !known {
-			eligible[ses] = ses.canIsolate(ready)
-			if !eligible[ses] && ses.canIsolate(false) {
-				s.setSearch(q, true) // search again when nothing else is ready
-			}
-		}
-		if eligible[ses] {
-			s.deliverIsolated(gen, e, c)
+		switch next := s.selectNext(q, c); next.candidate {
+		case noCandidate:
+			return
+		case candidateSelected:
+			s.deliverIsolated(next.generation, next.entry, c)
+		case candidateOutranked:
+			s.setSearch(q, true) // search again when the higher-priority message is gone
+			return
+		case sessionEligibleLater:
+			s.setSearch(q, true) // search again when nothing else is ready
+			ineligible[ses] = true
+		case sessionIneligible:
+			ineligible[ses] = true
 		}
 	}
 }
@@ -323,7 +318,7 @@ func (s *State) inferSearch(q *queue) bool {
 		return q.paused || !q.dropsHead()
 	}
 	_, candidate, ok := q.firstCandidate()
-	_, front, ready := s.nextMessage(q)
+	_, front, ready := s.frontMessage(q)
 	if !ok || !ready {
 		return false
 	}

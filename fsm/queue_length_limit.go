@@ -72,7 +72,7 @@ func (s *State) dropOverflow(q *queue) (done bool) {
 }
 
 func (s *State) dropFront(q *queue) {
-	gen, e, ok := s.nextMessage(q)
+	gen, e, ok := s.frontMessage(q)
 	if !ok {
 		panic(fmt.Sprintf("fsm: queue %d is over its limit and has no front", q.serial))
 	}

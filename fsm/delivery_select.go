@@ -1,0 +1,97 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/store"
+
+// selection is the result of State.selectNext. A store.Entry is a queued message, and a generation is one
+// list of a queue's messages.
+type selection struct {
+	generation *generation
+	entry      store.Entry // 0 if there is nothing to deliver
+	candidate  candidateVerdict
+}
+
+// candidateVerdict says whether a selection is a poison candidate, and if not, why not.
+type candidateVerdict uint8
+
+const (
+	noCandidate        candidateVerdict = iota // the queue has none that it could deliver
+	candidateSelected                          // the selection must be delivered in isolation
+	candidateOutranked                         // a ready message has a higher priority
+	consumerIneligible                         // the consumer cannot take one
+	sessionIneligible                          // no consumer of the session can take one
+	// sessionEligibleLater means that the session can take one once nothing else is ready.
+	sessionEligibleLater
+)
+
+// selectNext selects the message that a queue delivers next. Every rule about which message may be
+// delivered is applied here. It changes nothing.
+//
+// The result is a poison candidate only if c can receive it in isolation. c is nil if the receiver
+// must not get a candidate, which is the case for basic.get and outside a candidate search.
+func (s *State) selectNext(q *queue, c *consumer) (next selection) {
+	if q.paused || s.diverged {
+		return next
+	}
+	next.generation, next.entry, _ = s.frontMessage(q)
+	if c != nil {
+		if gen, e, ok := q.firstCandidate(); ok {
+			if next.candidate = s.judgeCandidate(e, next.entry, c); next.candidate == candidateSelected {
+				return selection{gen, e, candidateSelected}
+			}
+		}
+	}
+	if next.entry != 0 && s.isExpired(next.entry) {
+		next.entry = 0
+	}
+	return next
+}
+
+// judgeCandidate decides whether a consumer receives a poison candidate. ready is the message that
+// it would receive otherwise, or 0.
+func (s *State) judgeCandidate(candidate, ready store.Entry, c *consumer) candidateVerdict {
+	switch ses := c.channel.session; {
+	case ready != 0 && s.store.Info(ready).Priority > s.store.Info(candidate).Priority:
+		return candidateOutranked
+	// The first condition is by far the most common case, and is cheaper than canIsolate.
+	case ses.isolation.delivery == 0 && c.channel.unacked.Live() > 0 || c.noAck || !c.canReceive():
+		return consumerIneligible
+	case ses.canIsolate(ready != 0):
+		return candidateSelected
+	case ses.canIsolate(false):
+		return sessionEligibleLater
+	}
+	return sessionIneligible
+}
+
+// frontMessage returns the oldest ready message of the highest priority, across all generations. A
+// queue has several generations only after a large purge. Keys and limits are ignored.
+func (s *State) frontMessage(q *queue) (gen *generation, e store.Entry, ok bool) {
+	if len(q.generations) == 1 && !q.generations[0].draining { // fast path
+		e, ok = q.generations[0].messages.Front()
+		return q.generations[0], e, ok
+	}
+	var best store.Info
+	for _, candidate := range q.generations {
+		front, found := candidate.messages.Front()
+		if !found || candidate.draining {
+			continue
+		}
+		if info := s.store.Info(front); !ok || deliveredBefore(&info, &best) {
+			gen, e, ok, best = candidate, front, true, info
+		}
+	}
+	return gen, e, ok
+}
+
+func (s *State) nextMessage(q *queue) (*generation, store.Entry, bool) { return s.frontMessage(q) }
+
+// deliveredBefore reports whether a precedes b in delivery order.
+func deliveredBefore(a, b *store.Info) bool {
+	if a.Priority != b.Priority {
+		return a.Priority > b.Priority
+	}
+	if a.ID.Index != b.ID.Index {
+		return a.ID.Index < b.ID.Index
+	}
+	return a.ID.Ordinal < b.ID.Ordinal
+}

@@ -48,6 +48,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindCancel:  channelHandler(alwaysValid[*command.Cancel], (*State).cancel),
 	command.KindSetQos:  channelHandler((*State).validateSetQos, (*State).setQos),
 	command.KindGrant:   channelHandler(alwaysValid[*command.Grant], (*State).addCredit),
+	command.KindRenew:   channelHandler(alwaysValid[*command.Renew], (*State).renew),
 
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),

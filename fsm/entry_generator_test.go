@@ -432,6 +432,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if c := g.openMissing(o, ref); c != nil {
 		return c
 	}
+	if g.state.FeatureLevel() >= feature.Level4 && g.chance("renew", 5) {
+		return g.renewal(ref)
+	}
 	if g.state.FeatureLevel() >= feature.Level3 && g.chance("operator command", 5) {
 		return g.operatorCommand(ref)
 	}
@@ -465,6 +468,15 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 		return &command.Cancel{Ref: ref, Tag: "t", NoWait: g.flag("no-wait")}
 	}
 	return g.topologyCommand(ref)
+}
+
+// renewal draws a renewal of a consumer, which may be on another channel, or of basic.get.
+func (g *entryGenerator) renewal(ref command.Ref) command.Command {
+	c := &command.Renew{Ref: ref, Mandatory: g.chance("mandatory", 50), Progress: oneOf(g, []string{"", "half"})}
+	if consumers := g.state.collectObjects().consumers; len(consumers) > 0 && g.chance("of a consumer", 70) {
+		c.Tag = oneOf(g, consumers).tag
+	}
+	return c
 }
 
 // operatorCommand draws an operator's action on messages or queues. A move names each message by

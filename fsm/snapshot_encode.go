@@ -366,7 +366,9 @@ func (ch *channel) encode(dst []byte) []byte {
 	dst = putUint(dst, ch.session.serial)
 	dst = putUint(dst, uint64(ch.number))
 	dst = putUint(dst, uint64(ch.incarnation))
-	dst = append(dst, bits(ch.failed))
+	if dst = append(dst, bits(ch.failed, ch.renewedMillis != 0)); ch.renewedMillis != 0 {
+		dst = putInt(dst, ch.renewedMillis)
+	}
 	dst = putUint(dst, ch.lastTag)
 	dst = putUint(dst, uint64(ch.prefetchEach))
 	dst = putUint(dst, uint64(ch.prefetchShared))
@@ -389,7 +391,10 @@ func (c *consumer) encode(dst []byte) []byte {
 	dst = putUint(dst, c.channel.serial)
 	dst = putUint(dst, c.queue.serial)
 	dst = putText(dst, c.tag)
-	dst = append(dst, bits(c.noAck, c.ownTimeout))
+	renewed := c.renewedMillis != 0 || c.progress != ""
+	if dst = append(dst, bits(c.noAck, c.ownTimeout, renewed)); renewed {
+		dst = putText(putInt(dst, c.renewedMillis), c.progress)
+	}
 	dst = putInt(dst, c.priority)
 	dst = putUint(dst, uint64(c.prefetch))
 	dst = putInt(dst, c.creditMessages)

@@ -512,7 +512,10 @@ func (r *restorer) channel() {
 	r.kind(objectChannel)
 	ch := &channel{serial: r.serial(), session: r.sessions[r.serial()]}
 	ch.number, ch.incarnation = uint16(r.uint(math.MaxUint16)), uint32(r.uint(math.MaxUint32))
-	ch.failed = r.flags()(0)
+	flag := r.flags()
+	if ch.failed = flag(0); flag(1) {
+		ch.renewedMillis = r.int()
+	}
 	ch.lastTag = r.uint(math.MaxUint64)
 	ch.prefetchEach, ch.prefetchShared = uint16(r.uint(math.MaxUint16)), uint16(r.uint(math.MaxUint16))
 	ch.lastServed = r.uint(r.s.lastSerial)
@@ -537,7 +540,9 @@ func (r *restorer) consumer() {
 	c := &consumer{serial: r.serial(), channel: r.channels[r.serial()], queue: r.s.targets[route.Dest(r.serial())].queue}
 	c.tag = r.text()
 	flag := r.flags()
-	c.noAck, c.ownTimeout = flag(0), flag(1)
+	if c.noAck, c.ownTimeout = flag(0), flag(1); flag(2) {
+		c.renewedMillis, c.progress = r.int(), r.text()
+	}
 	c.priority = r.int()
 	c.prefetch = uint16(r.uint(math.MaxUint16))
 	c.creditMessages, c.creditBytes, c.timeoutMillis = r.int(), r.int(), r.int()

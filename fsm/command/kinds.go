@@ -73,6 +73,7 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindSignOut:               {"user.sign-out", feature.Level4, newCommand[SignOut]},
 	KindPutVHostDefaults:      {"vhost_defaults.put", feature.Level4, newCommand[PutVHostDefaults]},
 	KindStartHeaderMove:       {"move.start-with-headers", feature.Level4, newCommand[StartHeaderMove]},
+	KindRenew:                 {"consumer.renew", feature.Level4, newCommand[Renew]},
 
 	math.MaxUint8: kindOfNextLevel,
 }

@@ -17,13 +17,14 @@ import (
 // In its error texts, "held" means unacked, "returned" means requeued, a "place" is an entryState,
 // and a "suspect" is a candidate poison message.
 func (s *Store) Check() error {
-	c := checker{s: s, visited: make(map[Entry]entryState), refs: make(map[Message]uint32)}
+	c := checker{s: s, visited: make(map[Entry]entryState), refs: make(map[Message]uint32), linked: make(map[*forest]int)}
 	for slot, q := range s.queueSlots {
 		if q != nil {
 			c.checkQueue(slot, q)
 		}
 	}
 	c.checkEntryCounts()
+	c.checkForest(&s.requeued, "returned entries")
 	c.checkTimers()
 	c.checkRefCounts()
 	c.checkChunks()
@@ -47,6 +48,7 @@ type checker struct {
 	faults   []error
 	visited  map[Entry]entryState // the structure in which each entry was found
 	refs     map[Message]uint32
+	linked   map[*forest]int // nodes found in the trees of each forest
 	unacked  int
 	delays   int
 	suspects int
@@ -119,20 +121,13 @@ func (c *checker) checkLevel(q *Queue, l *priorityLevel, bytes *int64) (n int, p
 		}
 		return r
 	})
-	stale := 0
-	for i := range l.requeued.nodes {
-		node := &l.requeued.nodes[i]
-		if parent := (i - 1) / 2; i > 0 && node.id().Less(l.requeued.nodes[parent].id()) {
-			c.fault("a returned entry of queue %d comes before its parent", q.serial)
+	var prev *entryRecord
+	for _, slot := range c.checkTree(&c.s.requeued, l.requeued, "returned entries") {
+		r := visit(Entry(slot), stateRequeued)
+		if r != nil && prev != nil && !prev.id().Less(r.id()) {
+			c.fault("entry %d is out of order among the returned of queue %d", slot, q.serial)
 		}
-		if node.valid(q) {
-			visit(node.entry, stateRequeued)
-		} else if stale++; i == 0 {
-			c.fault("the first returned entry of queue %d is stale", q.serial)
-		}
-	}
-	if stale != l.requeued.stale || stale > len(l.requeued.nodes)/2 {
-		c.fault("queue %d has %d stale of %d returned, and counts %d", q.serial, stale, len(l.requeued.nodes), l.requeued.stale)
+		prev = r
 	}
 	return n, priority
 }

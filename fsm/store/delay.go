@@ -71,19 +71,19 @@ func (q *Queue) FirstSuspect() (Entry, bool) {
 // HasSuspects reports whether any queue has a delayed poison candidate.
 func (s *Store) HasSuspects() bool { return s.suspects > 0 }
 
-// TakeSuspect delivers the first poison candidate, which becomes unacked. h describes the delivery.
+// NextSuspect returns the poison candidate that follows e, which must be one.
+func (q *Queue) NextSuspect(e Entry) (Entry, bool) {
+	next := q.store.entries.at(uint32(e)).next
+	return next, next != 0
+}
+
+// TakeSuspect delivers the first poison candidate. See TakeEntry.
 func (q *Queue) TakeSuspect(h Hold) (Entry, bool) {
 	e, ok := q.FirstSuspect()
-	if !ok {
-		return 0, false
+	if ok {
+		q.TakeEntry(e, h)
 	}
-	s := q.store
-	s.advanceDeliveryID(h.Delivery)
-	r := q.mutEntry(e)
-	q.removeDelayed(e, r)
-	q.addUnacked(e, r, h)
-	s.timers.remove(s, e)
-	return e, true
+	return e, ok
 }
 
 // EachDelayed calls f for each delayed entry until f returns false. Entries are visited in the
@@ -108,7 +108,7 @@ func (q *Queue) delayListFor(d *Delay) *entryList {
 }
 
 // addDelayed makes an entry delayed. The entry must be detached, that is, in none of the queue's
-// lists or heaps.
+// lists or trees.
 func (q *Queue) addDelayed(e Entry, r *entryRecord, d Delay) {
 	if d.DueMillis == 0 {
 		panic("store: a delay with a DueMillis of 0")

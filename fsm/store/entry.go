@@ -39,8 +39,7 @@ type Info struct {
 // entryState says which structure of its queue holds an entry. The transitions are:
 //
 //	Push          new               -> stateFIFO or stateDelayed
-//	Take          FIFO or requeued  -> stateUnacked
-//	TakeSuspect   delayed           -> stateUnacked
+//	TakeEntry     ready or delayed  -> stateUnacked
 //	Return        unacked           -> stateRequeued
 //	Delay         unacked           -> stateDelayed
 //	Promote       delayed           -> stateRequeued
@@ -51,7 +50,7 @@ type entryState uint8
 
 const (
 	stateFIFO     entryState = iota + 1 // ready, in its priority level's FIFO
-	stateRequeued                       // ready, in its priority level's requeueHeap
+	stateRequeued                       // ready, in its priority level's tree
 	stateUnacked                        // has a hold, and is in Queue.unackedList
 	stateDelayed                        // has a delay, and is in delayedList or suspectList
 )

@@ -32,10 +32,8 @@ func (q *Queue) Find(sought []Sought) []Entry {
 	slices.SortFunc(f.targets, func(a, b target) int { return compareIDs(a.id, b.id) })
 	for i := range q.levels.used {
 		f.scanFIFO(q.levels.used[i].fifo.first)
-		for _, n := range q.levels.used[i].requeued.nodes {
-			if n.valid(q) {
-				f.check(n.entry, n.id())
-			}
+		for slot := q.levels.used[i].requeued.first; slot != 0; slot = q.store.requeued.next(slot) {
+			f.check(Entry(slot), q.store.entries.at(slot).id())
 		}
 	}
 	for _, l := range []entryList{q.delayedList, q.suspectList, q.unackedList} {

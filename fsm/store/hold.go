@@ -65,7 +65,7 @@ func (s *Store) findDuplicateTag(holds []uint32) (channel, tag uint64, duplicate
 }
 
 // addUnacked makes an entry unacked. The entry must be detached, that is, in none of the queue's
-// lists or heaps.
+// lists or trees.
 func (q *Queue) addUnacked(e Entry, r *entryRecord, h Hold) {
 	s := q.store
 	slot := s.holds.alloc()

@@ -11,20 +11,17 @@ import (
 type priorityLevels struct {
 	inUse [4]uint64       // bitmap, indexed by priority
 	used  []priorityLevel // in ascending order of priority
-	spare []requeueNode   // memory of a small heap, kept for reuse
 }
 
 // priorityLevel holds the ready entries of one priority. New entries are in fifo, in order of
 // arrival. Entries that were requeued or delayed are in requeued.
 type priorityLevel struct {
 	fifo     entryList
-	requeued requeueHeap
+	requeued tree // by ID, in Store.requeued
 }
 
-const (
-	retainedLevels = 8  // capacity in levels that an empty queue keeps
-	retainedNodes  = 64 // capacity that an empty requeueHeap keeps
-)
+// retainedLevels is the capacity in levels that an empty queue keeps.
+const retainedLevels = 8
 
 func (l *priorityLevels) highest() *priorityLevel { return &l.used[len(l.used)-1] }
 
@@ -57,9 +54,6 @@ func (l *priorityLevels) rank(priority uint8) int {
 // drop removes an empty level.
 func (l *priorityLevels) drop(priority uint8) {
 	i := l.rank(priority)
-	if nodes := l.used[i].requeued.nodes; l.spare == nil && cap(nodes) > 0 && cap(nodes) <= retainedNodes {
-		l.spare = nodes[:0]
-	}
 	if i == len(l.used)-1 {
 		l.used[i] = priorityLevel{}
 		l.used = l.used[:i]
@@ -72,55 +66,56 @@ func (l *priorityLevels) drop(priority uint8) {
 	}
 }
 
-func (l *priorityLevel) empty() bool { return l.fifo.first == 0 && len(l.requeued.nodes) == 0 }
+func (l *priorityLevel) empty() bool { return l.fifo.first == 0 && l.requeued.root == 0 }
 
 func (l *priorityLevel) push(s *Store, e Entry, r *entryRecord) {
 	r.state = stateFIFO
 	l.fifo.append(s, e, r)
 }
 
-func (l *priorityLevels) requeue(e Entry, r *entryRecord) {
+func (l *priorityLevel) requeue(s *Store, e Entry, r *entryRecord) {
 	r.state = stateRequeued
-	level := l.at(r.priority)
-	if level.requeued.nodes == nil {
-		level.requeued.nodes, l.spare = l.spare, nil
-	}
-	level.requeued.push(requeueNode{index: r.index, ordinal: r.ordinal, entry: e})
+	s.requeued.insert(&l.requeued, uint32(e), func(other uint32) bool { return r.id().Less(s.entries.at(other).id()) })
 }
 
 // front returns the entry with the lowest ID. The level must not be empty.
 func (l *priorityLevel) front(s *Store) Entry {
-	if len(l.requeued.nodes) == 0 {
+	if l.requeued.first == 0 {
 		return l.fifo.first
 	}
-	top := &l.requeued.nodes[0]
-	if l.fifo.first != 0 && s.entries.at(uint32(l.fifo.first)).id().Less(top.id()) {
-		return l.fifo.first
-	}
-	return top.entry
+	return s.older(l.fifo.first, Entry(l.requeued.first))
 }
 
-func (l *priorityLevel) remove(q *Queue, e Entry, r *entryRecord) {
-	if r.state == stateFIFO {
-		l.fifo.remove(q.store, e, r)
-		return
+// older returns the entry with the lower ID. If one of the two is 0, it returns the other.
+func (s *Store) older(a, b Entry) Entry {
+	if b == 0 || a != 0 && s.entries.at(uint32(a)).id().Less(s.entries.at(uint32(b)).id()) {
+		return a
 	}
-	r.state = 0
-	l.requeued.remove(q, e)
+	return b
+}
+
+func (l *priorityLevel) remove(s *Store, e Entry, r *entryRecord) {
+	if r.state == stateFIFO {
+		l.fifo.remove(s, e, r)
+	} else {
+		s.requeued.remove(&l.requeued, uint32(e))
+	}
+}
+
+// requeuedAfter returns the first requeued entry whose ID is greater than id, or 0.
+func (l *priorityLevel) requeuedAfter(s *Store, id ID) Entry {
+	return Entry(s.requeued.search(l.requeued.root, func(slot uint32) bool { return id.Less(s.entries.at(slot).id()) }))
 }
 
 // each calls f for the level's entries in order of ID, until f returns false. It reports whether f
 // always returned true.
-func (l *priorityLevel) each(q *Queue, f func(e Entry) bool) bool {
-	s := q.store
-	requeued := l.requeued.sorted(q)
-	next := l.fifo.first
-	for next != 0 || len(requeued) > 0 {
-		var e Entry
-		if next == 0 || len(requeued) > 0 && requeued[0].id().Less(s.entries.at(uint32(next)).id()) {
-			e, requeued = requeued[0].entry, requeued[1:]
+func (l *priorityLevel) each(s *Store, f func(e Entry) bool) bool {
+	for next, requeued := l.fifo.first, Entry(l.requeued.first); next != 0 || requeued != 0; {
+		e := s.older(next, requeued)
+		if e == next {
+			next = s.entries.at(uint32(e)).next
 		} else {
-			e, next = next, s.entries.at(uint32(next)).next
+			requeued = Entry(s.requeued.next(uint32(e)))
 		}
 		if !f(e) {
 			return false

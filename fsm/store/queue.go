@@ -4,8 +4,8 @@ import "math"
 
 // Queue holds the entries (queued messages) of one queue. Ready entries are delivered in order of
 // descending priority and then ascending ID, even if they were requeued or delayed in between. Each
-// priority level has a FIFO for new entries and a heap for requeued ones. An entry that is in no
-// list or heap, in the middle of a change of state, is called detached.
+// priority level has a FIFO for new entries and a tree for requeued ones. An entry that is in no
+// list or tree, in the middle of a change of state, is called detached.
 type Queue struct {
 	store  *Store
 	serial uint64
@@ -62,7 +62,7 @@ func (q *Queue) appendReady(e Entry, r *entryRecord) {
 
 // requeue makes a detached entry ready, at the position that its ID determines.
 func (q *Queue) requeue(e Entry, r *entryRecord) {
-	q.levels.requeue(e, r)
+	q.levels.at(r.priority).requeue(q.store, e, r)
 	q.ready++
 	q.readyBytes += int64(r.bodyBytes)
 }
@@ -114,28 +114,41 @@ func (q *Queue) Oldest() (oldest ID, ok bool) {
 	return oldest, ok
 }
 
-// Take delivers the front entry, which becomes unacked. h describes the delivery. Delivery IDs must
-// ascend across the whole Store, starting from 1.
+// Take delivers the front entry. See TakeEntry.
 func (q *Queue) Take(h Hold) (Entry, bool) {
-	if q.ready == 0 {
-		return 0, false
+	e, ok := q.Front()
+	if ok {
+		q.TakeEntry(e, h)
 	}
+	return e, ok
+}
+
+// TakeEntry delivers a ready entry at any position, or any poison candidate. The entry becomes
+// unacked, and h describes the delivery. Delivery IDs must ascend across the whole Store, starting
+// from 1.
+func (q *Queue) TakeEntry(e Entry, h Hold) {
 	s := q.store
+	r := q.mutEntry(e)
+	if r.state == stateUnacked || r.state == stateDelayed && s.delays.at(r.hold).AloneMillis == 0 {
+		panic("store: Take of an entry that is neither ready nor a poison candidate")
+	}
 	s.advanceDeliveryID(h.Delivery)
-	e := q.levels.highest().front(s)
-	r := s.entries.mut(uint32(e))
-	q.removeReady(e, r)
+	hasTimer := r.expires != 0 || r.state == stateDelayed
+	if r.state == stateDelayed {
+		q.removeDelayed(e, r)
+	} else {
+		q.removeReady(e, r)
+	}
 	q.addUnacked(e, r, h)
-	if r.expires != 0 {
+	if hasTimer {
 		s.timers.remove(s, e)
 	}
-	return e, true
 }
 
 // removeReady detaches a ready entry from its priority level.
 func (q *Queue) removeReady(e Entry, r *entryRecord) {
 	level := q.levels.at(r.priority)
-	level.remove(q, e, r)
+	level.remove(q.store, e, r)
 	if level.empty() {
 		q.levels.drop(r.priority)
 	}
@@ -198,7 +211,7 @@ func (q *Queue) endDelivery(e Entry, cause ReturnCause) *entryRecord {
 }
 
 // Remove deletes an entry of this queue in any state, and drops its reference to the message.
-// Removing a ready entry other than the front takes amortized O(log n) time.
+// Removing a ready entry other than the front takes O(log n) time at most.
 func (q *Queue) Remove(e Entry) {
 	s := q.store
 	r := q.mutEntry(e)
@@ -233,14 +246,13 @@ func (q *Queue) mutEntry(e Entry) *entryRecord {
 	return r
 }
 
-// Each calls f for the ready entries in delivery order, until f returns false. It takes O(n log n)
-// time if there are requeued entries, and is meant for inspecting a queue. f must not change the
-// Store.
+// Each calls f for the ready entries in delivery order, until f returns false. It is meant for
+// inspecting a queue. f must not change the Store.
 func (q *Queue) Each(f func(e Entry, i Info) bool) {
 	s := q.store
 	for i := len(q.levels.used) - 1; i >= 0; i-- {
 		level := &q.levels.used[i]
-		if !level.each(q, func(e Entry) bool { return f(e, s.Info(e)) }) {
+		if !level.each(s, func(e Entry) bool { return f(e, s.Info(e)) }) {
 			return
 		}
 	}

@@ -94,8 +94,13 @@ func TestManyRequeued(t *testing.T) {
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
 	}
-	if nodes := len(q.levels.used[0].requeued.nodes); nodes > n/2 {
-		t.Fatalf("requeue heap has %d nodes for %d entries, want at most %d", nodes, n/4, n/2)
+	// Entries that leave from the middle can come back.
+	for i, e := range entries[n*3/4:] {
+		q.TakeEntry(e, Hold{Channel: 1, Tag: uint64(n + i + 1), Delivery: uint64(n + i + 1)})
+		q.Return(e, ReturnNode)
+	}
+	if err := s.Check(); err != nil {
+		t.Fatal(err)
 	}
 	var last ID
 	for e, ok := q.Front(); ok; e, ok = q.Front() {
@@ -281,7 +286,7 @@ func TestCheckFindsFaults(t *testing.T) {
 		"content bytes":      func(s *Store, _ *Queue) { s.contents.contentBytes++ },
 		"a leaked hold":      func(s *Store, _ *Queue) { s.holds.alloc() },
 		"a leaked entry":     func(s *Store, _ *Queue) { s.entries.alloc() },
-		"stale node count":   func(_ *Store, q *Queue) { q.levels.used[0].requeued.stale++ },
+		"a tree's balance":   func(s *Store, q *Queue) { *s.requeued.balance(q.levels.used[0].requeued.root)++ },
 		"last delivery ID":   func(s *Store, _ *Queue) { s.lastDelivery = 0 },
 		"a leaked delay":     func(s *Store, _ *Queue) { s.delays.alloc() },
 		"a delay's time":     func(s *Store, q *Queue) { s.delays.mut(s.entries.at(uint32(q.delayedList.first)).hold).DueMillis++ },

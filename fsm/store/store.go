@@ -11,6 +11,7 @@ type Store struct {
 	delays   slab[Delay]
 	contents chunkHeap
 	timers   timerHeap // derived from the entries
+	requeued forest    // links of the requeued entries (not observable)
 	sharing  int       // messages that share the body of another (not observable)
 	departed departed  // not observable
 
@@ -99,7 +100,7 @@ func (s *Store) Stats() Stats {
 		ContentBytes: s.contents.contentBytes,
 		ChunkBytes:   s.contents.allocatedBytes,
 		MappedBytes:  s.contents.mappedBytes,
-		SlabBytes:    s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes(),
+		SlabBytes:    s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() + s.requeued.memoryBytes(),
 		TimerBytes:   s.timers.memoryBytes(),
 	}
 }

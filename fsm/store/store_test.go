@@ -268,8 +268,23 @@ func (m *modelTest) takeSuspect(queue uint64) {
 	}
 }
 
-// take delivers a queue's first ready entry, if it has one.
+// takeAny delivers a random ready entry or poison candidate of a queue, if it has one.
+func (m *modelTest) takeAny(queue uint64) {
+	suspects := slices.DeleteFunc(m.model.delayedOf(queue), func(e *modelEntry) bool { return e.Delay.AloneMillis == 0 })
+	if all := append(m.model.ready(queue), suspects...); len(all) > 0 {
+		e, h := all[m.choose(len(all))], m.hold()
+		m.both(func(r *replica) { r.s.Queue(queue).TakeEntry(r.entries[key{queue, e.ID}], h) })
+		m.model.promote(e)
+		e.Held, e.Hold = true, h
+	}
+}
+
+// take delivers a queue's first ready entry, if it has one, or sometimes another entry.
 func (m *modelTest) take(queue uint64) {
+	if m.choose(3) == 0 {
+		m.takeAny(queue)
+		return
+	}
 	h := m.hold()
 	ready := m.model.ready(queue)
 	m.both(func(r *replica) {

@@ -1,7 +1,5 @@
 package store
 
-import "slices"
-
 // Position is a cursor for Walk, which pages through the entries (messages) of a queue. The zero
 // Position is before the first entry. A Position stays valid indefinitely and on every replica,
 // even if entries are added or removed.
@@ -28,8 +26,7 @@ const (
 
 // Walk calls f for the entries after the position from, until f returns false or limit entries have
 // been examined. It returns the position at which to continue, whose Section is SectionNone at the
-// end of the queue. f must not change the Store. The cost is O(limit) plus O(number of requeued
-// entries).
+// end of the queue. f must not change the Store. The cost is O(limit + log n).
 func (q *Queue) Walk(from Position, limit int, f func(e Entry, i Info) bool) Position {
 	w := walker{queue: q, pos: from, remaining: limit, visit: f}
 	for w.pos.Section == SectionReady {
@@ -42,7 +39,7 @@ func (q *Queue) Walk(from Position, limit int, f func(e Entry, i Info) bool) Pos
 			w.enter(SectionReady, level)
 		}
 		l := q.levels.at(255 - level)
-		if !w.walkList(&l.fifo, stateFIFO, l.requeued.firstAfter(q, w.pos.After, w.remaining)) {
+		if !w.walkList(&l.fifo, stateFIFO, l.requeuedAfter(q.store, w.pos.After)) {
 			return w.pos
 		}
 		if level == 255 {
@@ -52,18 +49,18 @@ func (q *Queue) Walk(from Position, limit int, f func(e Entry, i Info) bool) Pos
 		}
 	}
 	if w.pos.Section == SectionDelayed {
-		if !w.walkList(&q.delayedList, stateDelayed, nil) {
+		if !w.walkList(&q.delayedList, stateDelayed, 0) {
 			return w.pos
 		}
 		w.enter(SectionSuspects, 0)
 	}
 	if w.pos.Section == SectionSuspects {
-		if !w.walkList(&q.suspectList, stateDelayed, nil) {
+		if !w.walkList(&q.suspectList, stateDelayed, 0) {
 			return w.pos
 		}
 		w.enter(SectionHeld, 0)
 	}
-	if w.pos.Section == SectionHeld && w.walkList(&q.unackedList, stateUnacked, nil) {
+	if w.pos.Section == SectionHeld && w.walkList(&q.unackedList, stateUnacked, 0) {
 		w.enter(SectionNone, 0)
 	}
 	return w.pos
@@ -90,16 +87,16 @@ type walker struct {
 
 func (w *walker) enter(s Section, level uint8) { w.pos = Position{Section: s, Level: level} }
 
-// walkList visits the entries of a list that is sorted by key, merged with the sorted requeued
-// entries. It reports whether it reached the end of both.
-func (w *walker) walkList(l *entryList, state entryState, requeued []requeueNode) bool {
+// walkList visits the entries of a list that is sorted by key, merged with the requeued entries
+// from the given one on. It reports whether it reached the end of both.
+func (w *walker) walkList(l *entryList, state entryState, requeued Entry) bool {
 	s := w.queue.store
 	next := l.first
 	if w.canResumeAt(w.pos.Near, l, state) {
 		next = s.entries.at(uint32(w.pos.Near)).next
 	}
-	for w.remaining > 0 { // once remaining is 0, requeued may lack entries
-		if next == 0 && len(requeued) == 0 {
+	for w.remaining > 0 {
+		if next == 0 && requeued == 0 {
 			return true
 		}
 		w.remaining--
@@ -107,11 +104,11 @@ func (w *walker) walkList(l *entryList, state entryState, requeued []requeueNode
 			w.pos.Near, next = next, s.entries.at(uint32(next)).next
 			continue
 		}
-		var e Entry
-		if next == 0 || len(requeued) > 0 && requeued[0].id().Less(w.key(next)) {
-			e, w.pos.After, requeued = requeued[0].entry, requeued[0].id(), requeued[1:]
+		e := s.older(next, requeued)
+		if e == requeued {
+			w.pos.After, requeued = w.key(e), Entry(s.requeued.next(uint32(e)))
 		} else {
-			e, w.pos.After, w.pos.Near = next, w.key(next), next
+			w.pos.After, w.pos.Near = w.key(e), e
 			next = s.entries.at(uint32(next)).next
 		}
 		if !w.visit(e, s.Info(e)) {
@@ -146,25 +143,4 @@ func (w *walker) key(e Entry) ID {
 		return ID{Index: s.delays.at(r.hold).Delivery}
 	}
 	return r.id()
-}
-
-// firstAfter returns the first limit valid nodes whose IDs are greater than after, in order. It
-// takes O(n log limit) time.
-func (h *requeueHeap) firstAfter(q *Queue, after ID, limit int) []requeueNode {
-	var first []requeueNode
-	for _, n := range h.nodes {
-		if !after.Less(n.id()) || !n.valid(q) {
-			continue
-		}
-		if first = append(first, n); len(first) >= 2*limit+64 {
-			sortNodes(first)
-			first = first[:limit]
-		}
-	}
-	sortNodes(first)
-	return first[:min(len(first), limit)]
-}
-
-func sortNodes(nodes []requeueNode) {
-	slices.SortFunc(nodes, func(a, b requeueNode) int { return compareIDs(a.id(), b.id()) })
 }

@@ -40,8 +40,10 @@ type queue struct {
 	waitTimes   *waitHistogram // nil until the first delivery (node-local)
 	lastFailure string         // reason for the last failed delivery, or "" (node-local)
 	ackedMillis int64          // time of the last ack, or 0 (node-local)
-	deadline                   // when the queue may expire
-	usedMillis  int64          // time of the last use, if the queue has x-expires
+	// renewingUntilMillis is the time until which a worker that renews counts as busy (node-local).
+	renewingUntilMillis int64
+	deadline                  // when the queue may expire
+	usedMillis          int64 // time of the last use, if the queue has x-expires
 
 	inbound        bindingSet
 	lastTraversal  uint64 // the last routing traversal that visited it (node-local)

@@ -248,14 +248,8 @@ func (k *checker) checkPoisonCandidates(q *queue) {
 	if q.candidateSearch != noSearch && (q.candidateSearch == replicatedSearch) != (k.s.level >= feature.Level4) {
 		k.failf("queue %d has a pending search of kind %d at level %d", q.serial, q.candidateSearch, k.s.level)
 	}
-	_, candidate, ok := q.firstCandidate()
-	_, front, ready := k.s.nextMessage(q)
-	if !ok || q.paused || ready && k.s.store.Info(front).Priority > k.s.store.Info(candidate).Priority {
-		return
-	}
 	for _, c := range q.consumers {
-		ses := c.channel.session
-		if !c.noAck && c.canReceive() && ses.canIsolate(ready) && k.s.triggersSearch(ses) {
+		if k.s.selectNext(q, c).candidate == candidateSelected && k.s.triggersSearch(c.channel.session) {
 			k.failf("consumer %d of queue %d could receive a poison candidate", c.serial, q.serial)
 		}
 	}
@@ -299,19 +293,13 @@ func (k *checker) checkWaitList(q *queue) {
 		if c.waiting {
 			waiting--
 		}
-		if c.canReceive() && (!c.waiting || k.deliverable(q)) {
+		if c.canReceive() && (!c.waiting || k.s.selectNext(q, nil).entry != 0) {
 			k.failf("consumer %d of queue %d could receive one of %d messages", c.serial, q.serial, q.ready())
 		}
 	}
 	if waiting != 0 {
 		k.failf("the wait list of queue %d contains foreign consumers", q.serial)
 	}
-}
-
-// deliverable reports whether a queue has a message that could be delivered.
-func (k *checker) deliverable(q *queue) bool {
-	_, e, ok := k.s.nextMessage(q)
-	return ok && !q.paused && !k.s.isExpired(e)
 }
 
 func (k *checker) checkConsumers() {

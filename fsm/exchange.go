@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
 )
 
@@ -24,6 +25,7 @@ type exchange struct {
 	alternate string
 	delayed   *generation // the waiting messages, if this is a delayed exchange
 	ids       *idWindow   // nil unless the exchange deduplicates
+	hashed    hashSource  // derived from the arguments
 	policyState
 
 	matcher       route.Matcher
@@ -35,10 +37,23 @@ type exchange struct {
 
 var exchangeKinds = map[string]route.Kind{
 	"direct": route.Direct, "fanout": route.Fanout, "topic": route.Topic, "headers": route.Headers,
+	ConsistentHashExchangeType: route.ConsistentHash, ModulusHashExchangeType: route.ModulusHash,
 }
 
 var exchangeKindNames = [...]string{
 	route.Direct: "direct", route.Fanout: "fanout", route.Topic: "topic", route.Headers: "headers",
+	route.ConsistentHash: ConsistentHashExchangeType, route.ModulusHash: ModulusHashExchangeType,
+}
+
+// exchangeKindAt returns the kind with the given name, if it exists at a feature level.
+func exchangeKindAt(name string, level uint32) (kind route.Kind, ok bool) {
+	kind = exchangeKinds[name]
+	return kind, isExchangeKind(kind, level)
+}
+
+// isExchangeKind reports whether a kind exists at a feature level.
+func isExchangeKind(kind route.Kind, level uint32) bool {
+	return kind >= route.Direct && kind <= route.Headers || kind.Hashes() && level >= feature.Level4
 }
 
 // argAlternate names the alternate exchange, which receives the messages that match no binding. If
@@ -50,7 +65,8 @@ const argAlternate = "alternate-exchange"
 var comparedExchangeArguments = [...]string{argAlternate}
 
 func (s *State) addExchange(x *exchange) {
-	x.matcher = route.New(x.kind)
+	x.matcher = s.newMatcher(x.kind)
+	x.hashed, _ = parseHashSource(x.kind, tableOf(x.arguments), x.name)
 	x.outbound = make(map[uint64]*binding)
 	s.applyExchangePolicies(x)
 	x.vhost.exchanges[x.name] = x
@@ -85,7 +101,7 @@ func alternateOf(arguments content.Table) string {
 // validateDeclareExchange returns the existing exchange, or nil if it must be created.
 func (s *State) validateDeclareExchange(ch *channel, c *command.DeclareExchange) (*exchange, *refusal) {
 	c.Name = withoutLineBreaks(c.Name)
-	x, r := ch.session.checkDeclareExchange(c)
+	x, r := ch.session.checkDeclareExchange(c, s.level)
 	if r == nil && !c.Passive {
 		r = s.checkDeduplicationLevel(tableOf(c.Arguments), exchangeLabel(c.Name, ch.session.vhost))
 	}
@@ -99,7 +115,7 @@ func (s *State) declareExchange(ch *channel, c *command.DeclareExchange, x *exch
 			durable: c.Durable, autoDelete: c.AutoDelete, internal: c.Internal, arguments: c.Arguments,
 		}
 		if c.Type == DelayedExchangeType {
-			x.kind, _ = delayedKind(tableOf(c.Arguments))
+			x.kind, _ = delayedKind(tableOf(c.Arguments), s.level)
 			s.addDelayed(x)
 		}
 		s.addExchange(x)
@@ -111,7 +127,7 @@ func (s *State) declareExchange(ch *channel, c *command.DeclareExchange, x *exch
 
 // checkDeclareExchange validates a declaration without changing anything. x is nil if the exchange
 // would be created.
-func (ses *session) checkDeclareExchange(c *command.DeclareExchange) (x *exchange, r *refusal) {
+func (ses *session) checkDeclareExchange(c *command.DeclareExchange, level uint32) (x *exchange, r *refusal) {
 	v := ses.vhost
 	if c.Name == "" {
 		return nil, onDefaultExchange()
@@ -123,7 +139,8 @@ func (ses *session) checkDeclareExchange(c *command.DeclareExchange) (x *exchang
 		}
 		return x, nil
 	}
-	if _, ok := exchangeKinds[c.Type]; !ok && c.Type != DelayedExchangeType {
+	kind, ok := exchangeKindAt(c.Type, level)
+	if !ok && c.Type != DelayedExchangeType {
 		return nil, refuse(PreconditionFailed, "unknown exchange type '%s'", c.Type)
 	}
 	if r := ses.checkExchangeAccess(configure, c.Name); r != nil {
@@ -135,9 +152,12 @@ func (ses *session) checkDeclareExchange(c *command.DeclareExchange) (x *exchang
 			return nil, reservedName("exchange", c.Name, "amq.*")
 		}
 		if c.Type == DelayedExchangeType {
-			if _, r := delayedKind(tableOf(c.Arguments)); r != nil {
+			if kind, r = delayedKind(tableOf(c.Arguments), level); r != nil {
 				return nil, r
 			}
+		}
+		if _, r := parseHashSource(kind, tableOf(c.Arguments), label); r != nil {
+			return nil, r
 		}
 		if _, r := exchangeDeduplication(tableOf(c.Arguments), label); r != nil {
 			return nil, r

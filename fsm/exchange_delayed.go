@@ -37,13 +37,13 @@ func delayMillisMax(level uint32) int64 {
 }
 
 // delayedKind returns the routing type of a delayed exchange, from its x-delayed-type argument.
-func delayedKind(arguments content.Table) (route.Kind, *refusal) {
+func delayedKind(arguments content.Table, level uint32) (route.Kind, *refusal) {
 	v, _ := arguments.Get(argDelayedType)
 	name, isText := v.(string)
 	if !isText {
 		return 0, refuse(PreconditionFailed, "Invalid argument, 'x-delayed-type' must be an existing exchange type")
 	}
-	kind, ok := exchangeKinds[name]
+	kind, ok := exchangeKindAt(name, level)
 	if !ok {
 		return 0, refuse(PreconditionFailed, "unknown exchange type '%s'", name)
 	}

@@ -122,7 +122,7 @@ func (s *State) traverse(v *vhost, x *exchange, properties []byte) (queues []*qu
 	}
 	for i := 0; i < len(r.exchanges); i++ {
 		x := r.exchanges[i]
-		byKeyAlone = byKeyAlone && x.kind != route.Headers && x.delayed == nil
+		byKeyAlone = byKeyAlone && x.kind != route.Headers && x.delayed == nil && !x.hashed.readsProperties()
 		if x.delayed != nil {
 			if w.millis, w.invalid = delayOf(r.headers(), s.level); w.millis > 0 {
 				r.delayed = append(r.delayed, x)
@@ -144,14 +144,18 @@ func (s *State) match(x *exchange) (matched bool) {
 	r := &s.router
 	for _, key := range r.keys {
 		var steps int
+		if x.hashed.readsProperties() {
+			key, steps = x.hashed.value(r.properties)
+			r.steps += steps
+		}
 		r.dests, steps = x.matcher.Match(key, r.headers, r.dests)
 		r.steps += steps + workDestination*len(r.dests)
 		for _, dest := range r.dests {
 			s.visit(s.targets[dest])
 		}
 		matched = matched || len(r.dests) > 0
-		if x.kind == route.Headers || x.kind == route.Fanout {
-			break // these types ignore the routing key
+		if !x.kind.MatchesEachKey() {
+			break
 		}
 	}
 	return matched

@@ -211,6 +211,10 @@ func (j *journey) route(v *vhost, x *exchange, keys []string) (queues []*queue) 
 		x, matched := exchanges[i], false
 		for _, key := range keys {
 			var steps int
+			if x.hashed.readsProperties() {
+				key, steps = x.hashed.value(j.properties)
+				j.steps, j.readHeaders = j.steps+steps, true
+			}
 			dests, steps = route.Peek(x.matcher, key, j.headers, dests)
 			j.steps += steps + workDestination*(1+len(dests))
 			for _, dest := range dests {
@@ -219,8 +223,8 @@ func (j *journey) route(v *vhost, x *exchange, keys []string) (queues []*queue) 
 					queues = append(queues, t.queue)
 				}
 			}
-			if matched = matched || len(dests) > 0; x.kind == route.Headers || x.kind == route.Fanout {
-				break // these types ignore the routing key
+			if matched = matched || len(dests) > 0; !x.kind.MatchesEachKey() {
+				break
 			}
 		}
 		if !matched && x.alternate != "" {

@@ -44,7 +44,7 @@ func (s *State) probeDeclareExchange(ch *channel, ref command.Ref, payload []byt
 		return false
 	}
 	c.Name = withoutLineBreaks(c.Name)
-	x, r := ch.session.checkDeclareExchange(&c)
+	x, r := ch.session.checkDeclareExchange(&c, s.level)
 	return x != nil && r == nil
 }
 

@@ -2,12 +2,13 @@
 //
 // The state machine owns one Matcher per exchange, and the package has no goroutines or locks.
 // Results depend only on the set of bindings and never on the order in which they were added,
-// because a replica that restored a snapshot must route in the same way. Memory is released when
-// bindings are removed.
+// because a replica that restored a snapshot must route in the same way. The one exception is the
+// order of several bindings from a consistent hash exchange to the same destination, which
+// snapshots and definitions preserve. Memory is released when bindings are removed.
 //
 // Every publish calls Match while the log is applied, so no set of bindings may make it slow. Each
-// implementation documents its bound, and Match returns its cost. Start reading at Matcher. The two
-// nontrivial implementations are in topic.go and headers.go.
+// implementation documents its bound, and Match returns its cost. Start reading at Matcher. The
+// nontrivial implementations are in topic.go, headers.go and hash_consistent.go.
 package route
 
 import (
@@ -25,7 +26,13 @@ const (
 	Fanout
 	Topic
 	Headers
+	ConsistentHash
+	ModulusHash
 )
+
+// MatchesEachKey reports whether the CC and BCC keys of a message can add destinations. The other
+// kinds ignore the routing key, or choose only one destination.
+func (k Kind) MatchesEachKey() bool { return k == Direct || k == Topic }
 
 // Dest identifies a destination queue or exchange by its serial number. The state machine assigns
 // serials in order of creation and never reuses them.
@@ -52,7 +59,7 @@ type Matcher interface {
 	Len() int
 }
 
-// New returns an empty Matcher. It panics if kind is unknown.
+// New returns an empty Matcher. It panics if kind is unknown or needs NewHash.
 func New(kind Kind) Matcher {
 	switch kind {
 	case Direct:

@@ -3,6 +3,7 @@ package amqp
 import (
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -15,6 +16,9 @@ func (ch *channel) declareExchange(m *wire.ExchangeDeclare) (*exception, error) 
 	pending := pendingReply{command: command.KindDeclareExchange, okMethod: wire.IDExchangeDeclareOk, request: m.ID()}
 	if m.Passive {
 		return nil, ch.probeOrRequest(&cmd, pending, m.NoWait)
+	}
+	if reason := fsm.ExchangeTypeNotYet(&cmd, ch.conn.server.broker.FeatureLevel()); reason != "" {
+		return exceptionf(preconditionFailed, m.ID(), "%s", reason), nil
 	}
 	return ch.requestCreate(&cmd, pending, m.NoWait)
 }

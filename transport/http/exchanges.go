@@ -87,7 +87,7 @@ func (h *exchangeHandlers) getExchange(r *request) (response, error) {
 
 func (h *exchangeHandlers) putExchange(r *request) (response, error) {
 	_, findErr := r.findExchange()
-	return r.declare(r.exchangeName(), parseExchangeDeclaration, findErr == nil)
+	return r.declare(r.exchangeName(), r.parseSupportedExchange, findErr == nil)
 }
 
 // declarationParser parses a queue or an exchange, in the format of definitions. It returns a
@@ -114,6 +114,19 @@ func (r *request) declare(name string, parse declarationParser, existed bool) (r
 		return response{}, err
 	}
 	return respondPut(existed)
+}
+
+// parseSupportedExchange is parseExchangeDeclaration, but also refuses a type that needs a higher
+// feature level.
+func (r *request) parseSupportedExchange(name string, body fields) (func(ref command.Ref) command.Command, error) {
+	build, err := parseExchangeDeclaration(name, body)
+	if err != nil {
+		return nil, err
+	}
+	if reason := fsm.ExchangeTypeNotYet(build(command.Ref{}).(*command.DeclareExchange), r.server.broker.FeatureLevel()); reason != "" {
+		return nil, &broker.Refusal{Code: fsm.NotYet, Text: reason}
+	}
+	return build, nil
 }
 
 // parseExchangeDeclaration is the declarationParser for exchanges, which are durable and direct by

@@ -215,7 +215,10 @@ func exchangeTypes() []object {
 	for _, name := range []string{"direct", "fanout", "headers", "topic"} {
 		types = append(types, object{{"name", name}, {"description", "AMQP " + name + " exchange, as per the AMQP specification"}, {"enabled", true}})
 	}
-	return append(types, object{{"name", "x-delayed-message"}, {"description", "Delayed Message Exchange."}, {"enabled", true}})
+	return append(types,
+		object{{"name", fsm.DelayedExchangeType}, {"description", "Delayed Message Exchange."}, {"enabled", true}},
+		object{{"name", fsm.ConsistentHashExchangeType}, {"description", "Routes each message to one destination by a consistent hash. Binding keys are weights."}, {"enabled", true}},
+		object{{"name", fsm.ModulusHashExchangeType}, {"description", "Routes each message to one destination by the hash of its routing key."}, {"enabled", true}})
 }
 
 func authMechanisms() []object {

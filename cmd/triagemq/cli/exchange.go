@@ -21,7 +21,7 @@ func exchangeCommand() Command {
 				var vhost string
 				var arguments json.RawMessage
 				addVHostFlag(cmd.fs, &vhost)
-				kind := cmd.fs.String("type", "direct", "exchange `type`: direct, fanout, topic, headers or x-delayed-message")
+				kind := cmd.fs.String("type", "direct", "exchange `type`: direct, fanout, topic, headers, x-consistent-hash, x-modulus-hash or x-delayed-message")
 				internal := cmd.fs.Bool("internal", false, "accept messages only from other exchanges")
 				jsonFlag(cmd.fs, &arguments, "arguments", "exchange arguments as a JSON `object`")
 				words, err := cmd.open(1)

@@ -397,7 +397,10 @@ func (g *entryGenerator) queueArguments() []byte {
 func (g *entryGenerator) exchangeArguments() []byte {
 	var t content.Table
 	if g.chance("delayed type", 60) {
-		t = append(t, content.Field{Name: argDelayedType, Value: oneOf(g, []any{"direct", "fanout", "fanout", "topic", "odd", int32(1)})})
+		t = append(t, content.Field{Name: argDelayedType, Value: oneOf(g, []any{"direct", "fanout", "fanout", "topic", "odd", int32(1), ConsistentHashExchangeType})})
+	}
+	if g.chance("hash source", 50) {
+		t = append(t, oneOf(g, table(argHashHeader, "h", argHashHeader, "i", argHashProperty, "message_id", argHashProperty, "odd")))
 	}
 	if g.chance("deduplication", 40) {
 		t = append(t, content.Field{Name: argDeduplication, Value: oneOf(g, []any{true, true, false, "yes"})})
@@ -852,7 +855,7 @@ func (g *entryGenerator) topologyCommand(ref command.Ref) command.Command {
 	case 6:
 		return &command.DeclareExchange{
 			Ref: ref, Name: oneOf(g, []string{"e", "f"}), Passive: g.chance("passive", 10),
-			Type:       oneOf(g, []string{"direct", "fanout", "topic", "headers", "odd", DelayedExchangeType, DelayedExchangeType}),
+			Type:       oneOf(g, []string{"direct", "fanout", "topic", "headers", "odd", DelayedExchangeType, DelayedExchangeType, ConsistentHashExchangeType, ModulusHashExchangeType}),
 			Arguments:  g.exchangeArguments(),
 			AutoDelete: g.flag("auto-delete"), Internal: g.chance("internal", 10),
 		}
@@ -862,6 +865,9 @@ func (g *entryGenerator) topologyCommand(ref command.Ref) command.Command {
 		return &command.Unbind{Ref: ref, Source: g.exchangeName(), Destination: g.queueName(), Key: g.key(), Arguments: g.bindingArguments()}
 	}
 	b := &command.Bind{Ref: ref, Source: g.exchangeName(), Destination: g.queueName(), Key: g.key(), Arguments: g.bindingArguments()}
+	if v := g.state.vhosts["/"]; v != nil && v.exchanges[b.Source] != nil && v.exchanges[b.Source].kind.Hashes() && g.chance("weight", 90) {
+		b.Key = oneOf(g, []string{"1", "1", "3"})
+	}
 	if g.flag("to exchange") {
 		b.ToExchange, b.Destination = true, g.exchangeName()
 	}

@@ -438,7 +438,7 @@ func (r *restorer) exchange() {
 	flag := r.flags()
 	x.durable, x.autoDelete, x.internal = flag(0), flag(1), flag(2)
 	x.arguments = r.table()
-	if x.kind < route.Direct || x.kind > route.Headers {
+	if !isExchangeKind(x.kind, r.s.level) {
 		r.fail(errSnapshotValue)
 	}
 	if r.err == nil && flag(3) {

@@ -20,6 +20,8 @@ import {SignIn} from './views/sign_in.js';
 export function Shell() {
   const user = useStore(currentUser);
   if (user === null) return html`<${SignIn} />`;
+  // Without an element around it, Preact reinserts an open dialog whenever it renders the shell.
+  // The dialog then stops being modal and loses the focus.
   return html`
     <${SkipLink} to="#main">Skip to content<//>
     <header class="top">
@@ -32,7 +34,7 @@ export function Shell() {
     <${CurrentView} />
     <${ActiveMove} />
     <${Notices} />
-    <${Dialogs} />
+    <div><${Dialogs} /></div>
   `;
 }
 

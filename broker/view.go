@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // The methods in this file read this node's replica, which may be slightly behind the leader's.
@@ -68,6 +69,15 @@ func (n *Node) Queues(vhost string) (queues []fsm.QueueView) {
 func (n *Node) Queue(vhost, name string) (queue fsm.QueueView, ok bool) {
 	n.replica.view(func(s *fsm.State) { queue, ok = s.Queue(vhost, name) })
 	return queue, ok
+}
+
+// SchedulingEarly returns the reason why a queue cannot be declared with these arguments at the
+// cluster's feature level, or "" if it can.
+func (n *Node) SchedulingEarly(vhost, queue string, arguments []byte) (why string) {
+	if len(arguments) > 0 && n.FeatureLevel() < feature.Level4 {
+		n.replica.view(func(s *fsm.State) { why = s.SchedulingEarly(vhost, queue, arguments) })
+	}
+	return why
 }
 
 // Exchanges lists the exchanges of a virtual host, including the default exchange, sorted by

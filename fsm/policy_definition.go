@@ -152,8 +152,12 @@ func mergeDefinitions(primary, secondary content.Table, prefix string, level uin
 		name := prefix + field.Name
 		value := field.Value
 		if own, both := primary.Get(name); both {
-			key, _ := policyKeyNamed(field.Name)
-			value = key.merge.apply(own, value, level)
+			if _, ok := schedulingName(name, ""); ok {
+				value = mergeSetting(name, own, value)
+			} else {
+				key, _ := policyKeyNamed(field.Name)
+				value = key.merge.apply(own, value, level)
+			}
 		}
 		result = result.With(name, value)
 	}

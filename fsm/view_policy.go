@@ -3,7 +3,9 @@ package fsm
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
@@ -17,7 +19,24 @@ type PolicyView struct {
 // AppliedPolicy describes the policies that apply to a queue or an exchange.
 type AppliedPolicy struct {
 	Policy, OperatorPolicy string // names; empty if no such policy applies
-	Definition             []byte // combined definition as an encoded table, or nil
+	// Definition is the combined definition as an encoded table, or nil. It leaves out key-rules,
+	// which is too large to copy for every queue.
+	Definition []byte
+
+	keyRules [policyKindCount]content.Table // shared with the policies, which never modify them
+}
+
+// HasKeyRules reports whether one of the policies has key-rules.
+func (a *AppliedPolicy) HasKeyRules() bool {
+	return a.keyRules[userPolicy] != nil || a.keyRules[operatorPolicy] != nil
+}
+
+// KeyRules returns the rules of both policies. If both name a key, it returns the operator policy's
+// rule. SchedulingView.Rules has the rules that are in effect.
+func (a *AppliedPolicy) KeyRules() content.Table {
+	rules := slices.Concat(a.keyRules[operatorPolicy], a.keyRules[userPolicy])
+	slices.SortStableFunc(rules, func(a, b content.Field) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(rules, func(a, b content.Field) bool { return a.Name == b.Name })
 }
 
 // Policies returns the policies or the operator policies of a virtual host, or of all virtual hosts
@@ -72,7 +91,13 @@ func (ps *policyState) applied(level uint32) (a AppliedPolicy) {
 		a.OperatorPolicy = p.name
 	}
 	if definition := ps.definition(level); definition != nil {
-		a.Definition = definition.Append(nil)
+		a.Definition = definition.Without(settingKeyRules).Append(nil)
+	}
+	for kind, p := range ps.policies {
+		if p != nil {
+			rules, _ := p.definition.Get(settingKeyRules)
+			a.keyRules[kind], _ = rules.(content.Table)
+		}
 	}
 	return a
 }

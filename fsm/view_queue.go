@@ -65,6 +65,11 @@ type QueueDetail struct {
 	// message is unacked.
 	OldestHeldMillis int64
 	StalledMillis    int64
+	// RenewingUntilMillis is the time until which a worker that renews its deliveries counts as
+	// busy.
+	RenewingUntilMillis int64
+
+	Scheduling SchedulingView
 
 	// Jobs is described at QueueJobs. State.QueueDetail does not look at other queues or for dead
 	// letters. Package broker adds those, and sets the two fields that follow.
@@ -81,7 +86,7 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 		return QueueDetail{}, false
 	}
 	d := QueueDetail{QueueView: s.viewQueue(q), Meter: q.counters.view(), Quorum: q.isQuorum(), HeadTimestamp: s.headTimestamp(q), HeldBytes: q.unackedBytes(), Takes: slices.ContainsFunc(q.consumers, (*consumer).canReceive), Failure: q.lastFailure}
-	d.DeliveryLimit = q.args.deliveryLimit
+	d.DeliveryLimit, d.Scheduling, d.RenewingUntilMillis = q.args.deliveryLimit, s.viewScheduling(q), q.renewingUntilMillis
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)
 	d.Jobs, d.OldestHeldMillis = q.ownJobs(d.DelayQueue), s.oldestHeldMillis(q)
@@ -173,7 +178,7 @@ func (s *State) VHostNames() []string { return slices.Sorted(maps.Keys(s.vhosts)
 // headTimestamp returns the timestamp property of a queue's next message, in seconds. It returns 0
 // if the queue is empty or the message has no timestamp.
 func (s *State) headTimestamp(q *queue) uint64 {
-	_, e, ok := s.nextMessage(q)
+	_, e, ok := s.frontMessage(q)
 	if !ok {
 		return 0
 	}

@@ -16,6 +16,7 @@ type Broker interface {
 	CutOff() (bool, <-chan struct{})
 	MemoryShort() bool
 	FeatureLevel() uint32
+	SchedulingEarly(vhost, queue string, arguments []byte) (why string)
 	AMQPAddrs() []string
 	AMQPSAddrs() []string
 	OpenSession(ctx context.Context, spec broker.SessionSpec, h broker.Handler) (Session, error)

@@ -85,6 +85,14 @@ func (b *fakeBroker) SendReply(_ context.Context, _ broker.DirectReply, outcome 
 	}
 }
 func (b *fakeBroker) FeatureLevel() uint32 { return b.level.Load() }
+
+// SchedulingEarly answers like a cluster at level 1 that has no queues.
+func (b *fakeBroker) SchedulingEarly(vhost, queue string, arguments []byte) string {
+	if b.level.Load() >= feature.Level4 {
+		return ""
+	}
+	return fsm.New(fsm.Options{}).SchedulingEarly(vhost, queue, arguments)
+}
 func (b *fakeBroker) MemoryShort() bool    { return b.lowMemory.Load() }
 func (b *fakeBroker) AMQPAddrs() []string {
 	return []string{"10.0.0.1:5672", strings.Repeat("x", 255), "10.0.0.2:5672"}

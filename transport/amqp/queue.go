@@ -19,6 +19,9 @@ func (ch *channel) declareQueue(m *wire.QueueDeclare) (*exception, error) {
 	if strings.HasPrefix(cmd.Name, directReplyTo) {
 		return ch.declareReplyQueue(cmd.Name, m)
 	}
+	if reason := ch.conn.server.broker.SchedulingEarly(ch.conn.vhost, cmd.Name, cmd.Arguments); reason != "" && !m.Passive {
+		return exceptionf(preconditionFailed, m.ID(), "%s", reason), nil
+	}
 	pending := pendingReply{command: command.KindDeclareQueue, okMethod: wire.IDQueueDeclareOk, request: m.ID()}
 	switch {
 	case cmd.Name == "" && m.Passive: // here "" means neither a new queue nor the last one

@@ -3,6 +3,7 @@ package http
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -94,12 +95,13 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	stalled := ageSeconds(q.StalledMillis)
 	// The rates are a few seconds old, so they do not show work that has only just begun.
 	justBegun := q.StalledMillis != 0 && stalled < stuckBlockingSeconds
+	renewing := q.Held > 0 && time.Now().UnixMilli() < q.RenewingUntilMillis
 	switch {
-	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0:
+	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0 && !renewing:
 		return backlogStuck, fmt.Sprintf("consumers hold every message (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
 	case q.Ready == 0 && q.Jobs.Retrying > 0:
 		return backlogRetrying, retryingText(q)
-	case q.Ready > 0 && !q.Takes && acked+delivered+failed == 0 && !justBegun:
+	case q.Ready > 0 && !q.Takes && acked+delivered+failed == 0 && !justBegun && !renewing:
 		return backlogStuck, fmt.Sprintf("consumers cannot take more messages (%d unacked) and have acknowledged none in the last few seconds", q.Held)
 	case failed > acked && q.Consumers+q.Ready+q.Held > 0:
 		return backlogFailing, fmt.Sprintf("most deliveries fail: %.1f/s failed, %.1f/s acknowledged", failed, acked) + lastErrorSuffix(q)

@@ -65,6 +65,14 @@ func TestBacklogOfIncidents(t *testing.T) {
 		want          string
 		late, failing bool
 	}{
+		"a long job whose worker renews it": {
+			queue: detail{QueueView: view{Held: 1, Consumers: 1}, StalledMillis: hourAgo, RenewingUntilMillis: inAnHour},
+			want:  backlogNone,
+		},
+		"jobs that wait behind a renewed one": {
+			queue: detail{QueueView: view{Ready: 3, Held: 1, Consumers: 1}, StalledMillis: hourAgo, RenewingUntilMillis: inAnHour},
+			want:  backlogNone,
+		},
 		"a delay queue": {
 			queue: detail{QueueView: view{Ready: 9, OldestMillis: hourAgo}, DelayQueue: true, NextExpiryMillis: inAnHour},
 			want:  backlogScheduled,

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
+
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // queryParamsMax limits the number of parameters in a query.
@@ -182,30 +183,8 @@ func (rt *route) checkUnknown(name string, declared []string) error {
 	return nil
 }
 
-// resembles reports whether a name is probably meant to be the known one: it differs only in case,
-// separators and, unless it is short, one typing error.
-func resembles(name, known string) bool {
-	letters := func(name string) string {
-		return strings.Map(func(r rune) rune {
-			if strings.ContainsRune("-_ .[]", r) {
-				return -1
-			}
-			return unicode.ToLower(r)
-		}, name)
-	}
-	a, b := letters(name), letters(known)
-	if a == b || len(b) < 6 {
-		return a == b
-	}
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	swapped := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
-	return len(a) <= 1 && len(b) <= 1 || swapped
-}
+// resembles reports whether a name is probably meant to be the known one.
+func resembles(name, known string) bool { return fsm.Resembles(name, known) }
 
 // shorten truncates a text to bytesMax bytes with an ellipsis, without splitting a character.
 func shorten(text string, bytesMax int) string {

@@ -93,6 +93,9 @@ func (r *request) savePolicy(vhost, name string, operator bool, body fields) err
 	if len(p.Pattern) > command.PatternBytesMax {
 		return badRequest("the pattern is too long")
 	}
+	if err := r.refuseEarly(func(s *fsm.State) string { return fsm.PolicyEarly(p.Definition, s.FeatureLevel()) }); err != nil {
+		return err
+	}
 	return r.operate([]string{vhost, name}, func(ref command.Ref) command.Command {
 		p.Ref = ref
 		return &p

@@ -202,7 +202,7 @@ func (l queueStream) writeTo(w io.Writer) {
 const streamFlushBytes = 64 << 10
 
 // queueFieldsHint is the approximate number of fields in a queue object.
-const queueFieldsHint = 62
+const queueFieldsHint = 68
 
 // queueBasics returns the fields of a queue that are not statistics.
 func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
@@ -226,7 +226,7 @@ func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
 		{"online", nodes.online},
 		{"state", "running"},
 	}...)
-	return append(o, policyFields(&q.Policy)...)
+	return append(append(o, policyFields(&q.Policy)...), schedulingFields(q)...)
 }
 
 func policyFields(p *fsm.AppliedPolicy) object {
@@ -349,6 +349,7 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 		return response{}, notFound()
 	}
 	o := items[0]
+	addKeyRules(o, &q)
 	var consumers []fsm.ConsumerView
 	r.view(func(s *fsm.State) { consumers = s.Consumers(q.VHost, q.Name) })
 	o = append(o, field{"consumer_details", h.connections.consumerObjects(r, consumers)}, field{"incoming", []object{}}, field{"deliveries", []object{}})
@@ -361,7 +362,7 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 
 func (h *queueHandlers) putQueue(r *request) (response, error) {
 	_, findErr := h.findQueue(r)
-	return r.declare(r.pathArgs["queue"], parseQueueDeclaration, findErr == nil)
+	return r.declare(r.pathArgs["queue"], r.queueParser(r.vhost()), findErr == nil)
 }
 
 // parseQueueDeclaration is the declarationParser for queues, which are durable by default.

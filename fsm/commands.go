@@ -71,6 +71,12 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindPutParameter:          adminHandler((*State).putParameter),
 	command.KindDeleteParameter:       adminHandler((*State).deleteParameter),
 
+	command.KindPutSchedule:    adminHandler((*State).putSchedule),
+	command.KindDeleteSchedule: adminHandler((*State).deleteSchedule),
+	command.KindPauseSchedule:  adminHandler((*State).pauseSchedule),
+	command.KindRunSchedule:    adminHandler((*State).runSchedule),
+	command.KindFireSchedule:   adminHandler((*State).fireSchedule),
+
 	math.MaxUint8: handlerOfNextLevel,
 }
 

@@ -429,6 +429,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if g.chance("session command", 5) {
 		return g.sessionCommand(o, ref)
 	}
+	if g.state.level >= feature.Level4 && g.chance("schedule command", 5) {
+		return g.scheduleCommand()
+	}
 	if g.chance("policy command", 5) {
 		return g.policyCommand()
 	}

@@ -88,7 +88,7 @@ func (k *checker) checkObjects() {
 		}
 	}
 	objects := k.checkUsers() + len(k.all.sessions) + len(k.all.exchanges) + len(k.all.queues) + len(k.all.bindings) + len(k.all.channels) +
-		len(k.all.consumers) + len(s.vhosts) + len(s.origins) + len(s.sortedPolicies()) + len(s.parameters) + s.producers.count + len(k.all.idWindows()) + len(s.moves()) + len(s.audit.entries) + len(s.signOuts) + len(s.sortedDefaults()) + len(s.next.objects())
+		len(k.all.consumers) + len(s.vhosts) + len(s.origins) + len(s.sortedPolicies()) + len(s.parameters) + s.producers.count + len(k.all.idWindows()) + len(s.moves()) + len(s.audit.entries) + len(s.signOuts) + len(s.sortedDefaults()) + k.checkSchedules() + len(s.next.objects())
 	if objects != s.digest.objects {
 		k.failf("the digest covers %d objects of %d", s.digest.objects, objects)
 	}
@@ -599,6 +599,10 @@ func (k *checker) checkDigest() {
 	addAll(add, k.s.audit.entries)
 	addAll(add, k.s.signOuts)
 	addAll(add, k.s.sortedDefaults())
+	for _, sc := range k.s.schedules.sorted {
+		add(sc)
+		add(&sc.progress)
+	}
 	addAll(add, k.s.next.objects())
 	if sum != k.s.digest.sum {
 		k.failf("the digest is %x, but recomputing it gives %x", k.s.digest.sum, sum)

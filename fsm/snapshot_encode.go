@@ -36,6 +36,8 @@ const (
 	objectAuditEntry
 	objectSignOut
 	objectVHostDefaults
+	objectSchedule
+	objectScheduleProgress
 )
 
 // These constants identify the kind of an encoded continuation, which is bulk work that is left for
@@ -115,7 +117,7 @@ func (s *State) encodeLaterLevels(dst []byte) []byte {
 	if s.level < feature.Level4 {
 		return dst
 	}
-	return encodeAll(encodeAll(dst, s.signOuts), s.sortedDefaults())
+	return s.encodeDefaultsAndSchedules(encodeAll(dst, s.signOuts))
 }
 
 func encodeAll[T object](dst []byte, objects []T) []byte {

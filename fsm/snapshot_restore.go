@@ -185,7 +185,7 @@ func (s *State) restoreObjects(b []byte) error {
 	}
 	if r.err == nil && s.level >= feature.Level4 {
 		r.each(r.signOut)
-		r.each(r.vhostDefaults)
+		r.each(r.defaultsOrSchedule)
 	}
 	r.next()
 	if len(r.b) > 0 {

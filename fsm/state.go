@@ -60,6 +60,7 @@ type State struct {
 	producers     producerList
 	timeIndex     timeIndex
 	audit         auditLog
+	schedules     scheduleList
 	signOuts      []*signOut      // sorted by serial
 	continuations []*continuation // bulk work left for later entries, oldest first
 	store         *store.Store

@@ -119,6 +119,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 	s.dropPolicies(v)
 	s.setDefaults(v, nil)
 	s.dropParameters(v)
+	s.dropSchedules(s.schedules.span(v.name))
 	for len(v.moves) > 0 {
 		s.dropMove(v.moves[0])
 	}

@@ -73,6 +73,11 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindSignOut:               {"user.sign-out", feature.Level4, newCommand[SignOut]},
 	KindPutVHostDefaults:      {"vhost_defaults.put", feature.Level4, newCommand[PutVHostDefaults]},
 	KindStartHeaderMove:       {"move.start-with-headers", feature.Level4, newCommand[StartHeaderMove]},
+	KindPutSchedule:           {"schedule.put", feature.Level4, newCommand[PutSchedule]},
+	KindDeleteSchedule:        {"schedule.delete", feature.Level4, newCommand[DeleteSchedule]},
+	KindPauseSchedule:         {"schedule.pause", feature.Level4, newCommand[PauseSchedule]},
+	KindRunSchedule:           {"schedule.run", feature.Level4, newCommand[RunSchedule]},
+	KindFireSchedule:          {"schedule.fire", feature.Level4, newCommand[FireSchedule]},
 	KindRenew:                 {"consumer.renew", feature.Level4, newCommand[Renew]},
 
 	math.MaxUint8: kindOfNextLevel,

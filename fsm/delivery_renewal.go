@@ -19,11 +19,13 @@ func (s *State) renew(ch *channel, c *command.Renew, _ struct{}) {
 	var reason string
 	switch consumer := ch.byTag[c.Tag]; {
 	case consumer != nil:
+		s.markRenewing(ch, consumer)
 		consumer.renewedMillis, consumer.progress = s.nowMillis, c.Progress
 		s.markDirty(consumer)
 	case c.Tag != "":
 		reason = fmt.Sprintf("no consumer '%s' on channel %d; it may have timed out or been canceled", c.Tag, ch.number)
 	case s.hasDeliveriesWithoutConsumer(ch):
+		s.markRenewing(ch, nil)
 		ch.renewedMillis = s.nowMillis
 		s.markDirty(ch)
 	default:
@@ -42,6 +44,33 @@ func (s *State) hasDeliveriesWithoutConsumer(ch *channel) bool {
 		withConsumer += c.unacked
 	}
 	return ch.unacked.Live() != withConsumer
+}
+
+const (
+	renewingMillisMin = 60_000 // see markRenewing
+	renewingProbes    = 64     // limits the deliveries that markRenewing looks at
+)
+
+// markRenewing records for the views that a worker is busy and not stuck. The broker does not know
+// how often the worker renews, so it allows twice the time that this renewal took to arrive. c is
+// nil for the deliveries that have no consumer.
+func (s *State) markRenewing(ch *channel, c *consumer) {
+	mark := func(q *queue, previousMillis int64) {
+		q.renewingUntilMillis = max(q.renewingUntilMillis, addMillis(s.nowMillis, max(2*(s.nowMillis-previousMillis), renewingMillisMin)))
+	}
+	if c != nil && c.unacked > 0 {
+		mark(c.queue, s.nowMillis) // in case the probes find none of its deliveries
+	}
+	probes := renewingProbes
+	ch.unacked.Each(func(_ uint64, e store.Entry) bool {
+		s.work += workSchedule
+		genSerial, hold := s.store.Hold(e)
+		if q := s.generations[genSerial].queue; q != nil && ch.consumer(hold.Consumer) == c {
+			mark(q, max(hold.SinceMillis, ch.lastRenewal(hold.Consumer)))
+		}
+		probes--
+		return probes > 0
+	})
 }
 
 // answerRenewal confirms a renewal. If reason is not empty, it returns and nacks it instead.

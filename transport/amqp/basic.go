@@ -117,11 +117,16 @@ func (ch *channel) handleNackBecause(m *wire.BasicNackBecause) *exception {
 // Invalid bytes are replaced by "?" instead of being removed. The result must not become empty,
 // because a message that is rejected with a reason is kept, and one without a reason is dropped.
 func sanitizeReason(reason []byte) string {
-	text := strings.ToValidUTF8(string(reason), "?") // never longer than the input
-	if len(text) <= command.FailureReasonBytesMax {
+	return sanitizeText(reason, command.FailureReasonBytesMax)
+}
+
+// sanitizeText converts a client's text to valid UTF-8 of at most bytesMax bytes.
+func sanitizeText(raw []byte, bytesMax int) string {
+	text := strings.ToValidUTF8(string(raw), "?") // never longer than the input
+	if len(text) <= bytesMax {
 		return text
 	}
-	return strings.ToValidUTF8(text[:command.FailureReasonBytesMax], "") // drops a split character
+	return strings.ToValidUTF8(text[:bytesMax], "") // drops a split character
 }
 
 // handleRecover handles basic.recover and basic.recover-async, which differ only in that the latter

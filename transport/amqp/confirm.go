@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -66,10 +67,11 @@ func (ch *channel) confirmPublish(e *fsm.Effect) {
 }
 
 // sendNack encodes basic.nack for a publish that no queue accepted. A client with the
-// triagemq.nack_reason capability first gets a basic.return with the reason.
+// triagemq.nack_reason capability first gets a basic.return with the reason. A renewal is returned
+// only if it is mandatory, which the state machine decides.
 func (ch *channel) sendNack(e *fsm.Effect) {
 	b := ch.orderedOutput()
-	if ch.conn.client.nackReason {
+	if ch.conn.client.nackReason && e.Command != command.KindRenew {
 		reason := exception{code: resourceError, text: e.Text}
 		m := wire.BasicReturn{ReplyCode: uint16(reason.code), ReplyText: reason.replyText(), Exchange: e.Exchange, RoutingKey: e.RoutingKey}
 		b.b = m.AppendFrame(b.b, ch.id())
@@ -130,11 +132,15 @@ func (c *connection) flushConfirms() {
 	c.channelsToConfirm = c.channelsToConfirm[:0]
 }
 
-// sendReturn encodes basic.return for a mandatory message that matched no queue. It flushes earlier
-// confirms first, so the next multiple ack starts at the returned message.
+// sendReturn encodes basic.return for a mandatory message that matched no queue, or a renewal that
+// matched no consumer. It flushes earlier confirms first, so the next multiple ack starts at the
+// returned message.
 func (ch *channel) sendReturn(e *fsm.Effect) {
 	b := ch.orderedOutput()
 	m := wire.BasicReturn{ReplyCode: uint16(noRoute), ReplyText: noRoute.name(), Exchange: e.Exchange, RoutingKey: e.RoutingKey}
+	if e.Text != "" {
+		m.ReplyText = (&exception{code: noRoute, text: e.Text}).replyText()
+	}
 	b.b = m.AppendFrame(b.b, ch.id())
 	b.b = wire.AppendContent(b.b, ch.id(), ch.conn.tuned.FrameMax, e.Properties, e.Body)
 }

@@ -29,6 +29,14 @@ var capabilities = []string{
 // cluster's feature level, which all nodes support, is at least 2.
 var levelTwoCapabilities = []string{"triagemq.commit_refused", "triagemq.nack_because", "triagemq.producer_sequences", "triagemq.queue_inspect"}
 
+// levelFourCapabilities lists the extensions that need feature level 4.
+var levelFourCapabilities = []string{"triagemq.renew"}
+
+// capabilityKeys tells clients that the server never ignores the queue arguments for keys and
+// limits, as other brokers do. It is announced at every feature level, because the server refuses
+// these arguments until it can apply them.
+const capabilityKeys = "triagemq.keys_and_limits"
+
 // handshake performs the opening handshake. It runs on the reader goroutine and writes to the
 // socket directly, because the writer has not started yet.
 //
@@ -134,9 +142,12 @@ func (c *connection) readProtocolHeader() error {
 }
 
 func (c *connection) serverProperties() []byte {
-	names := capabilities
-	if c.server.broker.FeatureLevel() >= feature.LevelExactlyOnce {
-		names = slices.Concat(capabilities, levelTwoCapabilities)
+	names, level := slices.Concat(capabilities, []string{capabilityKeys}), c.server.broker.FeatureLevel()
+	if level >= feature.LevelExactlyOnce {
+		names = slices.Concat(names, levelTwoCapabilities)
+	}
+	if level >= feature.Level4 {
+		names = slices.Concat(names, levelFourCapabilities)
 	}
 	announced := make(content.Table, len(names))
 	for i, name := range names {

@@ -23,6 +23,7 @@ type partialPublish struct {
 	buf            *buffer      // the command so far; nil if it is assembled in place
 	reservedBytes  int          // reserved in the server's bodyBudget
 	reply          *directReply // set if buf holds a direct reply instead of a command
+	progress       []byte       // the start of the body, if the publish is a renewal
 	// exchange and key are copied from the method frame, because the header may arrive in a later
 	// read. Their memory is reused.
 	exchange []byte
@@ -195,6 +196,9 @@ func (ch *channel) checkSequence(headers []byte) *exception {
 // and encodes the head of the command.
 func (ch *channel) beginPublish(header *wire.ContentHeader) (*exception, error) {
 	c, pub := ch.conn, &ch.incoming
+	if pub.isRenewal() {
+		return ch.beginRenewal(header), nil
+	}
 	if err := c.awaitPublish(); err != nil {
 		return nil, err
 	}
@@ -257,6 +261,10 @@ func (ch *channel) handleBody(payload []byte) (*exception, error) {
 			c.inPlaceChannel = nil
 			pub.nextFrame = expectMethod
 		}
+		return nil, nil
+	}
+	if pub.isRenewal() {
+		ch.continueRenewal(payload)
 		return nil, nil
 	}
 	if c.partialBytes+len(payload) > c.config.PartialBytesMax {

@@ -25,8 +25,12 @@ func (h *connectionHandlers) consumerObjects(r *request, views []fsm.ConsumerVie
 	sessions := h.connectionsByKey(r)
 	items := make([]object, len(views))
 	for i := range views {
-		c := sessions[views[i].Session]
-		items[i] = consumerObject(&views[i], &c)
+		v, c := &views[i], sessions[views[i].Session]
+		// Progress can reveal message contents.
+		if v.Progress != "" && r.readDenied(fsm.ObjectName{VHost: v.VHost, Name: v.Queue}) != "" {
+			v.Progress = ""
+		}
+		items[i] = consumerObject(v, &c)
 	}
 	return items
 }
@@ -51,6 +55,10 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 	} else if !v.Active {
 		status = "waiting"
 	}
+	var renewedAt any
+	if v.RenewedMillis != 0 {
+		renewedAt = v.RenewedMillis
+	}
 	return object{
 		{"consumer_tag", v.Tag},
 		{"consumer_id", consumerID(v.Serial)},
@@ -65,6 +73,8 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 		{"activity_status", status},
 		{"prefetch_count", int(v.Prefetch)},
 		{"consumer_timeout", v.TimeoutMillis},
+		{"renewed_at", renewedAt},
+		{"progress", orNull(v.Progress)},
 		{"arguments", arguments},
 	}
 }

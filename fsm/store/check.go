@@ -11,7 +11,7 @@ import (
 )
 
 // Check verifies all invariants of the store: the state of each entry (queued message), the
-// counters, reference counts, lists, timers, chunks of contents, checksums and the digest. It
+// counters, reference counts, lists, keys, timers, chunks of contents, checksums and the digest. It
 // reports up to maxFaults violations, and takes O(n) time.
 //
 // In its error texts, "held" means unacked, "returned" means requeued, a "place" is an entryState,
@@ -25,6 +25,7 @@ func (s *Store) Check() error {
 	}
 	c.checkEntryCounts()
 	c.checkForest(&s.requeued, "returned entries")
+	c.checkKeys()
 	c.checkTimers()
 	c.checkRefCounts()
 	c.checkChunks()

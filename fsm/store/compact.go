@@ -12,9 +12,14 @@ const scanCostBytes = 16
 // it empties, and moving its contents just before then would be wasted work.
 const defaultMinDeadBytes = 32 * ChunkBytes
 
+// sweptKeys is the number of keys that one call of Compact frees at most.
+const sweptKeys = 4096
+
 // Compact moves contents out of sparse chunks, as long as those chunks hold too much dead memory.
 // It copies at most budgetBytes, and reports whether there is more to do. A budget below a quarter
 // of ChunkBytes may be too small for the next content.
+//
+// Compact also frees some of the keys that dropped indexes have left behind.
 //
 // Call it between log entries. It does not change the replicated state. It does nothing while a
 // Frozen view exists, because the view pins the chunks that would be freed.
@@ -26,7 +31,7 @@ func (s *Store) Compact(budgetBytes int) (more bool) {
 	for budgetBytes > 0 && c.tooSparse() {
 		budgetBytes = s.evacuate(c.sparseFirst, budgetBytes)
 	}
-	return c.tooSparse()
+	return s.keys.sweep(sweptKeys) || c.tooSparse()
 }
 
 func (c *chunkHeap) tooSparse() bool {

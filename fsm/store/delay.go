@@ -20,8 +20,9 @@ const delayBytes = 24
 func (q *Queue) Delay(e Entry, cause ReturnCause, d Delay) {
 	s := q.store
 	s.advanceDeliveryID(d.Delivery)
-	r := q.endDelivery(e, cause)
+	r, edit := q.endDelivery(e, cause)
 	q.addDelayed(e, r, d)
+	edit.endChange(e, r)
 	s.timers.add(s, e, r)
 }
 
@@ -32,8 +33,10 @@ func (q *Queue) Promote(e Entry) {
 	if r.state != stateDelayed {
 		panic("store: Promote of an entry that is not delayed")
 	}
+	edit := q.beginChange(e, r)
 	q.removeDelayed(e, r)
 	q.requeue(e, r)
+	edit.endChange(e, r)
 	s.timers.remove(s, e)
 	s.timers.add(s, e, r)
 }

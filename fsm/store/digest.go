@@ -42,6 +42,10 @@ const (
 	kindEntry = 1
 	kindHold  = 2
 	kindDelay = 3
+
+	kindIndex    = 4
+	kindKey      = 5
+	kindEntryKey = 6
 )
 
 // mixWords hashes eight words by multiplying them in pairs to 128 bits. The XOR with constants
@@ -82,6 +86,23 @@ func holdDigest(queue uint64, r *entryRecord, h *Hold) Digest {
 // delayDigest hashes a delay together with the identity of its entry.
 func delayDigest(queue uint64, r *entryRecord, d *Delay) Digest {
 	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindDelay, uint64(d.DueMillis), d.Delivery, uint64(d.AloneMillis), 0, 0)
+}
+
+// headerDigest hashes a KeyIndex without its keys.
+func (h *indexHeader) headerDigest() Digest {
+	return mixWords(h.serial, h.clock, uint64(h.flags())<<32|kindIndex, 0, h.refiled.high(), h.refiled.low(), 0, 0)
+}
+
+// keyDigest hashes the replicated fields of a key of the index with the given serial.
+func keyDigest(index uint64, key *keyRecord) Digest {
+	return mixWords(index, key.turn,
+		uint64(key.asked)<<48|uint64(key.weight)<<32|kindKey, uint64(key.deliverable),
+		key.id.high(), key.id.low(), uint64(key.bucket), uint64(key.wakeMillis))
+}
+
+// entryKeyDigest hashes the name of an entry's key together with the entry's identity.
+func entryKeyDigest(queue uint64, r *entryRecord, index uint64, id *KeyID) Digest {
+	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindEntryKey, index, id.high(), id.low(), 0, 0)
 }
 
 // Sum hashes b. It uses no per-process seed, so the result is the same on every replica.

@@ -34,6 +34,7 @@ import (
 //	16  delayed, never together with 2
 //	32  deliveries were lost with a node
 //	64  delayed as a poison candidate
+//	128 has a key (key_encode.go)
 //
 // Queues are sorted by serial, and entries by ID. Contents are numbered from 0 in order of
 // appearance. Empty queues and unreferenced messages are omitted. Nothing depends on slots, so
@@ -52,7 +53,7 @@ const (
 	flagDelayed     = 16
 	flagLost        = 32
 	flagSuspect     = 64
-	flagsKnown      = flagRedelivered | flagHeld | flagContent | flagExpires | flagDelayed | flagLost | flagSuspect
+	flagKeyed       = 128
 )
 
 // WriteTo writes the canonical encoding, which is the same on every replica with the same state.
@@ -64,9 +65,12 @@ func (f *Frozen) WriteTo(w io.Writer) (int64, error) {
 		panic("store: WriteTo of a view that was thawed")
 	}
 	e := encoder{f: f, out: newSectionWriter(w), numbers: make([]uint32, f.messageSlots)}
-	e.scratch = append(e.scratch[:0], streamMagic...)
-	e.scratch = append(e.scratch, streamVersion)
-	e.out.write(e.scratch)
+	if f.keys.present() {
+		e.out.write(append([]byte(streamMagic), streamVersionKeyed))
+		f.keys.writeCanonical(e.out)
+	} else {
+		e.out.write(append([]byte(streamMagic), streamVersion))
+	}
 	for _, entries := range f.byQueue() {
 		e.writeQueue(entries)
 	}
@@ -92,7 +96,7 @@ func (e *encoder) writeQueue(entries []Entry) {
 	index := uint64(0)
 	for _, slot := range entries {
 		r := f.entries.at(uint32(slot))
-		e.writeEntry(r, index)
+		e.writeEntry(slot, r, index)
 		index = r.index
 		if e.out.err != nil {
 			return
@@ -100,22 +104,26 @@ func (e *encoder) writeQueue(entries []Entry) {
 	}
 }
 
-func (e *encoder) writeEntry(r *entryRecord, prevIndex uint64) {
+func (e *encoder) writeEntry(slot Entry, r *entryRecord, prevIndex uint64) {
 	b := binary.AppendUvarint(e.scratch[:0], r.index-prevIndex)
 	number := e.numbers[r.message]
 	if number == 0 {
 		e.contents++
 		e.numbers[r.message] = e.contents
-		e.writeContent(e.f.appendEntry(b, r, flagContent), e.f.messages.at(uint32(r.message)))
+		e.writeContent(e.f.appendEntry(b, slot, flagContent), e.f.messages.at(uint32(r.message)))
 		return
 	}
-	e.scratch = binary.AppendUvarint(e.f.appendEntry(b, r, 0), uint64(number-1))
+	e.scratch = binary.AppendUvarint(e.f.appendEntry(b, slot, 0), uint64(number-1))
 	e.out.write(e.scratch)
 }
 
-// appendEntry appends the fields of an entry from its ordinal through its hold or delay.
-func (f *Frozen) appendEntry(b []byte, r *entryRecord, flags byte) []byte {
+// appendEntry appends the fields of an entry from its ordinal through its key.
+func (f *Frozen) appendEntry(b []byte, e Entry, flags byte) []byte {
+	r, key := f.entries.at(uint32(e)), f.keys.of(e)
 	flags |= r.flags()
+	if key != nil {
+		flags |= flagKeyed
+	}
 	if r.state == stateDelayed && f.delays.at(r.hold).AloneMillis != 0 {
 		flags |= flagSuspect
 	}
@@ -138,6 +146,9 @@ func (f *Frozen) appendEntry(b []byte, r *entryRecord, flags byte) []byte {
 		if d.AloneMillis != 0 {
 			b = binary.AppendUvarint(b, uint64(d.AloneMillis))
 		}
+	}
+	if key != nil {
+		b = f.keys.appendName(b, key)
 	}
 	return b
 }

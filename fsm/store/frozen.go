@@ -7,6 +7,7 @@ type Frozen struct {
 	entries  frozenSlab[entryRecord]
 	holds    frozenSlab[holdRecord]
 	delays   frozenSlab[Delay]
+	keys     frozenKeys
 	chunks   []frozenChunk // by chunk number
 	queues   []uint64      // queue serials, indexed by Queue.slot
 
@@ -30,11 +31,12 @@ func (s *Store) Freeze() *Frozen {
 		entries:      s.entries.freeze(),
 		holds:        s.holds.freeze(),
 		delays:       s.delays.freeze(),
+		keys:         s.keys.freeze(),
 		chunks:       s.contents.freeze(),
 		queues:       append([]uint64(nil), s.queueSerials...),
 		entriesLive:  s.entries.live,
 		messageSlots: len(s.messages.pages) * pageRecords,
-		digest:       s.digest,
+		digest:       s.Digest(),
 		sharing:      s.sharing > 0,
 	}
 	s.frozen = f
@@ -53,6 +55,7 @@ func (s *Store) Thaw(f *Frozen) {
 	s.entries.thaw()
 	s.holds.thaw()
 	s.delays.thaw()
+	s.keys.thaw()
 	s.contents.thaw()
 	if s.discarded {
 		s.contents.freeAll()

@@ -18,6 +18,7 @@ type loader struct {
 
 func (l *loader) run() error {
 	s := l.s
+	l.loadKeys()
 	l.loadChunks()
 	loadPages(l, &s.messages, l.loadMessages)
 	l.linkBases()
@@ -171,7 +172,11 @@ func (l *loader) loadEntries(in *sectionReader, slots []uint32) {
 				l.byQueue = append(l.byQueue, nil)
 			}
 		}
-		x.install(q, Entry(slot), Message(m))
+		r := x.install(q, Entry(slot), Message(m))
+		keyed := x.flags&flagKeyed != 0 && l.s.KeyIndex(x.key.index) != nil
+		if keyed && !q.restoreKey(Entry(slot), r, &x.key) && l.salvage == nil {
+			in.fail(corruptf("an entry of queue %d has a key that does not exist", serial))
+		}
 		l.byQueue[q.slot] = append(l.byQueue[q.slot], Entry(slot))
 	}
 }

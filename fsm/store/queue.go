@@ -25,6 +25,10 @@ type Queue struct {
 	pushed       bool  // last is valid
 
 	searched Entry // where Find resumes its scan; not replicated
+
+	index  *KeyIndex    // nil if the entries have no keys
+	keyed  int          // entries with a key in index
+	keying keyingCursor // not replicated
 }
 
 // Placement holds the options for adding a message to a queue.
@@ -32,6 +36,7 @@ type Placement struct {
 	Priority      uint8
 	ExpiresMillis int64 // 0 means never; unacked entries do not expire
 	Delay         Delay // if DueMillis is 0, the entry is ready immediately
+	Key           Key   // ignored unless the queue uses a KeyIndex
 }
 
 // Push appends an entry for m, which gains a reference. id must be greater than every earlier ID in
@@ -50,6 +55,13 @@ func (q *Queue) Push(m Message, id ID, p Placement) Entry {
 		q.appendReady(e, r)
 	}
 	s.timers.add(s, e, r)
+	switch {
+	case q.index == nil:
+	case p.Key.ID == (KeyID{}):
+		q.keying = keyingCursor{}
+	default:
+		q.assignKey(e, r, &p.Key)
+	}
 	return e
 }
 
@@ -125,7 +137,8 @@ func (q *Queue) Take(h Hold) (Entry, bool) {
 
 // TakeEntry delivers a ready entry at any position, or any poison candidate. The entry becomes
 // unacked, and h describes the delivery. Delivery IDs must ascend across the whole Store, starting
-// from 1.
+// from 1. If the entry has a key, the delivery counts toward the key's turn and rate, whether or
+// not its limits allow it.
 func (q *Queue) TakeEntry(e Entry, h Hold) {
 	s := q.store
 	r := q.mutEntry(e)
@@ -134,6 +147,7 @@ func (q *Queue) TakeEntry(e Entry, h Hold) {
 	}
 	s.advanceDeliveryID(h.Delivery)
 	hasTimer := r.expires != 0 || r.state == stateDelayed
+	edit := q.beginChange(e, r)
 	if r.state == stateDelayed {
 		q.removeDelayed(e, r)
 	} else {
@@ -142,6 +156,13 @@ func (q *Queue) TakeEntry(e Entry, h Hold) {
 	q.addUnacked(e, r, h)
 	if hasTimer {
 		s.timers.remove(s, e)
+	}
+	if edit.key != nil {
+		edit.index.charge(edit.slot, edit.key)
+		edit.endChange(e, r)
+	}
+	if edit.index != q.index { // the entry has no key, and may now be behind the cursor
+		q.keying = keyingCursor{}
 	}
 }
 
@@ -176,18 +197,20 @@ const (
 // Return requeues an unacked entry at its original position, and updates its counters. If the entry
 // has expired meanwhile, it is due immediately.
 func (q *Queue) Return(e Entry, cause ReturnCause) {
-	r := q.endDelivery(e, cause)
+	r, edit := q.endDelivery(e, cause)
 	q.requeue(e, r)
+	edit.endChange(e, r)
 	q.store.timers.add(q.store, e, r)
 }
 
-// endDelivery detaches an unacked entry and updates its counters.
-func (q *Queue) endDelivery(e Entry, cause ReturnCause) *entryRecord {
+// endDelivery detaches an unacked entry and updates its counters. The caller must end the change.
+func (q *Queue) endDelivery(e Entry, cause ReturnCause) (*entryRecord, keyEdit) {
 	s := q.store
 	r := q.mutEntry(e)
 	if r.state != stateUnacked {
 		panic("store: Return or Delay of an entry that is not held")
 	}
+	edit := q.beginChange(e, r)
 	q.removeUnacked(e, r)
 	message := s.messages.at(uint32(r.message))
 	s.digest.Sub(entryDigest(q.serial, r, message))
@@ -207,7 +230,7 @@ func (q *Queue) endDelivery(e Entry, cause ReturnCause) *entryRecord {
 		panic("store: Return with an unknown cause")
 	}
 	s.digest.Add(entryDigest(q.serial, r, message))
-	return r
+	return r, edit
 }
 
 // Remove deletes an entry of this queue in any state, and drops its reference to the message.
@@ -216,6 +239,9 @@ func (q *Queue) Remove(e Entry) {
 	s := q.store
 	r := q.mutEntry(e)
 	hasTimer := r.deadline(s) != 0
+	if edit := q.beginChange(e, r); edit.key != nil {
+		q.clearKey(edit, e, r)
+	}
 	switch r.state {
 	case stateUnacked:
 		q.removeUnacked(e, r)

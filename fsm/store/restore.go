@@ -19,7 +19,7 @@ func Restore(c Chunks, r io.Reader) (*Store, error) { return Load(c, nil, r) }
 func Load(c Chunks, files Files, r io.Reader) (*Store, error) {
 	d := decoder{in: newSectionReader(r), s: New(c)}
 	var err error
-	if d.version = d.readHeader(); d.version >= streamVersionSaved {
+	if d.version = d.readHeader(); isSaved(d.version) {
 		err = (&loader{decoder: &d, files: files}).run()
 	} else {
 		err = d.run()
@@ -31,7 +31,12 @@ func Load(c Chunks, files Files, r io.Reader) (*Store, error) {
 	return d.s, nil
 }
 
-// decoder reads a version 1 stream (encode.go). It records the first error in in.err.
+// isSaved reports whether a version of the stream refers to data files.
+func isSaved(version byte) bool {
+	return version >= streamVersionSaved && version != streamVersionKeyed
+}
+
+// decoder reads a canonical stream (encode.go). It records the first error in in.err.
 type decoder struct {
 	in       *sectionReader
 	s        *Store
@@ -41,6 +46,10 @@ type decoder struct {
 }
 
 func (d *decoder) run() error {
+	if d.version == streamVersionKeyed {
+		d.readIndexes()
+		d.readKeys()
+	}
 	d.readQueues()
 	d.checkTotals()
 	if err := d.finish(); err != nil {
@@ -57,8 +66,8 @@ func (d *decoder) readHeader() (version byte) {
 	if string(d.buffer) != streamMagic {
 		d.in.fail(corruptf("the message stream has an unknown header"))
 	}
-	if version = d.in.byte(); version < streamVersion || version > streamVersionSharing {
-		d.in.fail(corruptf("the message stream has version %d, but the highest supported version is %d", version, streamVersionSharing))
+	if version = d.in.byte(); version < streamVersion || version > streamVersionSavedKeyed {
+		d.in.fail(corruptf("the message stream has version %d, but the highest supported version is %d", version, streamVersionSavedKeyed))
 	}
 	return version
 }
@@ -108,7 +117,11 @@ func (d *decoder) readEntry(q *Queue) {
 		return
 	}
 	e := Entry(d.s.entries.alloc())
-	q.linkRestored(e, x.install(q, e, m))
+	r := x.install(q, e, m)
+	if x.flags&flagKeyed != 0 && !q.restoreKey(e, r, &x.key) {
+		d.in.fail(corruptf("an entry of queue %d has a key that does not exist", q.serial))
+	}
+	q.linkRestored(e, r)
 }
 
 // decodedEntry holds the fields that appendEntry wrote for one entry (a queued message).
@@ -117,6 +130,7 @@ type decodedEntry struct {
 	flags byte
 	held  Hold
 	delay Delay
+	key   keyName
 }
 
 func (x *decodedEntry) read(in *sectionReader, index uint64) {
@@ -141,8 +155,11 @@ func (x *decodedEntry) read(in *sectionReader, index uint64) {
 			x.delay.AloneMillis = int64(in.uvarint())
 		}
 	}
+	if flags&flagKeyed != 0 {
+		x.key = readKeyName(in)
+	}
 	switch {
-	case flags&^flagsKnown != 0 || flags&flagHeld != 0 && flags&flagDelayed != 0:
+	case flags&flagHeld != 0 && flags&flagDelayed != 0:
 		in.fail(corruptf("an entry has invalid flags %#x", flags))
 	case (flags&flagExpires != 0) != (x.expires != 0) || (flags&flagDelayed != 0) != (x.delay.DueMillis != 0):
 		in.fail(corruptf("an entry is flagged as expiring or delayed but has no time"))
@@ -177,6 +194,10 @@ func (q *Queue) linkRestored(e Entry, r *entryRecord) {
 		q.appendReady(e, r)
 	}
 	q.store.timers.add(q.store, e, r)
+	if k, slot := q.store.keyOf(e); k != nil {
+		// Only derived fields change, so the key's page stays saved.
+		k.addMember(q.store.keys.records.at(slot), e, r)
+	}
 }
 
 // readContentRef reads a content, or the number of an earlier one.
@@ -198,7 +219,7 @@ func (d *decoder) readContentRef(flags byte) (Message, bool) {
 func (d *decoder) readMessage(in *sectionReader) messageRecord {
 	r := messageRecord{exchangeBytes: in.byte(), keyBytes: in.byte(), propertiesBytes: in.uvarint32()}
 	body := in.uvarint()
-	if d.version >= streamVersionSharing && body > baseMark && body < 2*baseMark {
+	if d.version >= streamVersionSharing && isSaved(d.version) && body > baseMark && body < 2*baseMark {
 		r.base, body = Message(body-baseMark), 0
 	}
 	r.bodyBytes, r.crc = uint32(body), in.uint32()
@@ -240,13 +261,13 @@ func (d *decoder) checkTotals() {
 
 // finish verifies the digest that ends every version of the stream, and sorts the restored lists.
 func (d *decoder) finish() error {
-	if (Digest{Hi: d.in.uint64(), Lo: d.in.uint64()}) != d.s.digest {
+	if (Digest{Hi: d.in.uint64(), Lo: d.in.uint64()}) != d.s.Digest() {
 		d.in.fail(corruptf("the digest does not match the messages"))
 	}
 	if err := d.in.end(); err != nil {
 		return err
 	}
-	return d.sortByDelivery()
+	return cmp.Or(d.sortByDelivery(), d.s.scheduleKeys())
 }
 
 // sortByDelivery sorts each queue's unacked and delayed entries by delivery ID, which is their

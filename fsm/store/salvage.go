@@ -16,7 +16,8 @@ import (
 //
 // A lost page of messages is rebuilt from the headers in the chunks, which give each content's slot
 // and length. A lost page of entries cannot be rebuilt. Its messages become orphans, which the
-// caller may put into queues again.
+// caller may put into queues again. If anything is lost, including a page of keys, every KeyIndex
+// is left empty, and the caller must give the entries their keys again.
 
 // Loss describes the data that Salvage could not load.
 type Loss struct {
@@ -43,10 +44,16 @@ type salvageState struct {
 // RecordBlocks returns the blocks of the pages of records that a stream refers to.
 func RecordBlocks(r io.Reader) (blocks []Block, err error) {
 	d := decoder{in: newSectionReader(r)}
-	if d.readHeader() < streamVersionSaved {
+	if d.version = d.readHeader(); !isSaved(d.version) {
 		return nil, d.in.err
 	}
-	for _, isPages := range []bool{false, true, true} { // chunks, messages, entries
+	lists := []bool{false, true, true} // chunks, messages, entries
+	if d.version == streamVersionSavedKeyed {
+		d.s = new(Store)
+		d.readIndexes()
+		lists = slices.Insert(lists, 0, true) // keys
+	}
+	for _, isPages := range lists {
 		for n := d.in.uvarint32(); n > 0 && d.in.err == nil; n-- {
 			if b := readBlock(d.in); b.File != 0 && isPages {
 				blocks = append(blocks, b)
@@ -58,14 +65,14 @@ func RecordBlocks(r io.Reader) (blocks []Block, err error) {
 
 // RecordBlocks returns the blocks of the pages of records of a saved view.
 func (f *Frozen) RecordBlocks() []Block {
-	return slices.DeleteFunc(slices.Concat(f.messages.saved, f.entries.saved), func(b Block) bool { return b.File == 0 })
+	return slices.DeleteFunc(slices.Concat(f.keys.records.saved, f.messages.saved, f.entries.saved), func(b Block) bool { return b.File == 0 })
 }
 
 // Salvage is like Load for a stream that Save wrote, but skips pages of records that do not match
 // their checksum. If split is nil, it rebuilds no messages.
 func Salvage(c Chunks, files Files, r io.Reader, split Splitter) (*Store, Loss, error) {
 	d := decoder{in: newSectionReader(r), s: New(c)}
-	if d.version = d.readHeader(); d.version < streamVersionSaved {
+	if d.version = d.readHeader(); !isSaved(d.version) {
 		d.in.fail(corruptf("the snapshot has no data files to salvage"))
 	}
 	l := loader{decoder: &d, files: files, salvage: new(salvageState)}
@@ -78,6 +85,8 @@ func Salvage(c Chunks, files Files, r io.Reader, split Splitter) (*Store, Loss, 
 
 func (l *loader) runSalvage(split Splitter) error {
 	s, v := l.s, l.salvage
+	l.loadKeys()
+	v.lostPages = nil
 	l.loadChunks()
 	loadPages(l, &s.messages, l.loadMessages)
 	var duplicates []foundContent
@@ -92,13 +101,19 @@ func (l *loader) runSalvage(split Splitter) error {
 	for slot, entries := range l.byQueue {
 		l.linkQueue(s.queueSlots[slot], entries)
 	}
-	v.Exact = Digest{Hi: l.in.uint64(), Lo: l.in.uint64()} == s.digest
+	v.Exact = Digest{Hi: l.in.uint64(), Lo: l.in.uint64()} == s.Digest()
 	if err := cmp.Or(l.in.end(), l.sortByDelivery()); err != nil {
+		return err
+	}
+	if !v.Exact {
+		s.resetKeys()
+	} else if err := s.scheduleKeys(); err != nil {
 		return err
 	}
 	l.adoptOrphans(duplicates)
 	clear(s.messages.saved) // pages may now differ from their blocks
 	clear(s.entries.saved)
+	clear(s.keys.records.saved)
 	l.dropUnused()
 	return nil
 }

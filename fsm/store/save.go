@@ -75,7 +75,7 @@ type FileWriter interface {
 // UnsavedBytes estimates how much Save would write to data files. Its cost is proportional to the
 // number of slab pages.
 func (s *Store) UnsavedBytes() int64 {
-	return s.contents.allocatedBytes + savedRecordBytes*(s.messages.unsaved()+s.entries.unsaved())
+	return s.contents.allocatedBytes + savedRecordBytes*(s.messages.unsaved()+s.entries.unsaved()) + s.keys.unsavedBytes()
 }
 
 // FileUse returns, for each data file of earlier snapshots, how many of its bytes f needs.
@@ -84,7 +84,7 @@ func (f *Frozen) FileUse() map[uint32]int64 {
 	for i := range f.chunks {
 		use[f.chunks[i].block.File] += int64(f.chunks[i].block.Bytes)
 	}
-	for _, pages := range [][]Block{f.messages.saved, f.entries.saved} {
+	for _, pages := range [][]Block{f.keys.records.saved, f.messages.saved, f.entries.saved} {
 		for _, b := range pages {
 			use[b.File] += int64(b.Bytes)
 		}
@@ -101,11 +101,15 @@ func (f *Frozen) Save(w io.Writer, files FileWriter) (int64, error) {
 		panic("store: Save of a view that was thawed")
 	}
 	s := saver{files: files, out: newSectionWriter(w)}
-	version := byte(streamVersionSaved)
-	if f.sharing {
-		version = streamVersionSharing
+	switch {
+	case f.keys.present():
+		s.out.write(f.keys.appendIndexes(append([]byte(streamMagic), streamVersionSavedKeyed)))
+		s.writePages(f.keys.records.used, f.keys.records.saved, f.keys.appendKeys)
+	case f.sharing:
+		s.out.write(append([]byte(streamMagic), streamVersionSharing))
+	default:
+		s.out.write(append([]byte(streamMagic), streamVersionSaved))
 	}
-	s.out.write(append([]byte(streamMagic), version))
 	s.writeChunks(f.chunks)
 	s.writePages(f.messages.used, f.messages.saved, f.appendMessages)
 	s.writePages(f.entries.used, f.entries.saved, f.appendEntries)
@@ -193,7 +197,7 @@ func (f *Frozen) appendEntries(b []byte, slots []uint32) []byte {
 		b = queue.append(b, f.queues[r.queue])
 		b = message.append(b, uint64(r.message))
 		b = index.append(b, r.index)
-		b = f.appendEntry(b, r, 0)
+		b = f.appendEntry(b, Entry(slot), 0)
 	}
 	return b
 }
@@ -220,6 +224,7 @@ func (s *Store) Offload(f *Frozen, files Files) {
 	}
 	s.messages.markSaved(&f.messages)
 	s.entries.markSaved(&f.entries)
+	s.keys.records.markSaved(&f.keys.records)
 	c := &s.contents
 	for number, saved := range f.chunks {
 		k := &c.chunks[number]

@@ -12,15 +12,16 @@ type Store struct {
 	contents chunkHeap
 	timers   timerHeap // derived from the entries
 	requeued forest    // links of the requeued entries (not observable)
-	sharing  int       // messages that share the body of another (not observable)
-	departed departed  // not observable
+	keys     keyStore
+	sharing  int      // messages that share the body of another (not observable)
+	departed departed // not observable
 
 	queues       map[uint64]*Queue // by serial; never iterated
 	queueSlots   []*Queue          // by slot; nil if vacant
 	queueSerials []uint64          // by slot, for Freeze
 	vacantQueues []uint32
 
-	digest       Digest
+	digest       Digest // without keys.digest
 	lastDelivery uint64 // highest delivery ID of any hold or delay
 	suspects     int    // delayed poison candidates in all queues (derived)
 	frozen       *Frozen
@@ -68,6 +69,7 @@ func (s *Store) DropQueue(serial uint64) {
 	if q.ready+q.unacked+q.delayed > 0 {
 		panic("store: DropQueue of a queue that holds messages")
 	}
+	q.leaveIndex()
 	delete(s.queues, serial)
 	s.queueSlots[q.slot], s.queueSerials[q.slot] = nil, 0
 	s.vacantQueues = append(s.vacantQueues, q.slot)
@@ -75,8 +77,12 @@ func (s *Store) DropQueue(serial uint64) {
 }
 
 // Digest returns, in O(1) time, a hash of all entries. It covers each entry's queue, ID, priority,
-// counters, expiry, hold or delay, and content checksum.
-func (s *Store) Digest() Digest { return s.digest }
+// counters, expiry, hold or delay, key, and content checksum, and also the key indexes.
+func (s *Store) Digest() Digest {
+	d := s.digest
+	d.Add(s.keys.digest)
+	return d
+}
 
 // Stats holds the counts and the memory use of a Store. A message that is in several queues counts
 // once in Messages, and once per queue in Entries. Held is the number of unacked entries.
@@ -86,7 +92,7 @@ type Stats struct {
 	ContentBytes int64 // size of the live contents
 	ChunkBytes   int64 // allocated chunks, including dead space and pinned chunks
 	MappedBytes  int64 // chunks that are mapped from data files
-	SlabBytes    int64
+	SlabBytes    int64 // records and their trees, including keys
 	TimerBytes   int64
 }
 
@@ -100,8 +106,9 @@ func (s *Store) Stats() Stats {
 		ContentBytes: s.contents.contentBytes,
 		ChunkBytes:   s.contents.allocatedBytes,
 		MappedBytes:  s.contents.mappedBytes,
-		SlabBytes:    s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() + s.requeued.memoryBytes(),
-		TimerBytes:   s.timers.memoryBytes(),
+		SlabBytes: s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() +
+			s.requeued.memoryBytes() + s.keys.memoryBytes(),
+		TimerBytes: s.timers.memoryBytes(),
 	}
 }
 

@@ -48,20 +48,20 @@ func (f *forest) balance(slot uint32) *int8 {
 func (f *forest) insert(t *tree, slot uint32, before func(other uint32) bool) {
 	if t.root == 0 || !before(t.last) {
 		f.append(t, slot)
-		return
+	} else {
+		f.insertFromRoot(t, slot, before)
 	}
-	for parent := t.root; ; {
-		side := right
-		if before(parent) {
+}
+
+// insertFromRoot is like insert, but does not rely on t.last.
+func (f *forest) insertFromRoot(t *tree, slot uint32, before func(other uint32) bool) {
+	parent, side := uint32(0), right
+	for next := t.root; next != 0; next = f.at(next).child[side] {
+		if parent, side = next, right; before(next) {
 			side = left
 		}
-		child := f.at(parent).child[side]
-		if child == 0 {
-			f.attach(t, slot, parent, side)
-			return
-		}
-		parent = child
 	}
+	f.attach(t, slot, parent, side)
 }
 
 // append adds a slot at the end of t.

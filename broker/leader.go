@@ -26,9 +26,9 @@ const (
 //
 // Its main goroutine steers the virtual clock that timestamps log entries, proposes Tick items to
 // run due timers, ends the sessions of unresponsive nodes and compares the nodes' state digests.
-// That goroutine starts and joins three more, which check for exited processes, raise the feature
-// level and move messages for operators. Seal and Apply wake the main goroutine when there is new
-// work.
+// That goroutine starts and joins four more, which check for exited processes, raise the feature
+// level, move messages for operators and run schedules. Seal and Apply wake the main goroutine when
+// there is new work.
 type leaderState struct {
 	node           *Node
 	term           uint64
@@ -138,6 +138,7 @@ func (l *leaderState) run() {
 	wg.Go(l.exitCheckLoop)
 	wg.Go(l.levelLoop)
 	wg.Go(l.moveLoop)
+	wg.Go(l.scheduleLoop)
 	l.failureDetector.since = time.Now()
 	next := time.Now()
 	for {

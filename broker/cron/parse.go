@@ -1,0 +1,213 @@
+package cron
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	_ "time/tzdata" // The container image has no zone files.
+
+	library "github.com/gdgvda/cron"
+)
+
+const (
+	textBytesMax = 255
+	intervalMin  = time.Second
+	intervalMax  = 366 * 24 * time.Hour
+
+	example = `"30 2 * * mon-fri" (minute, hour, day of month, month, day of week), "@daily" or "@every 10m"`
+)
+
+// Plan is a parsed cron expression in a time zone. It is safe for concurrent use.
+type Plan struct {
+	zone *time.Location
+
+	// Either interval or fields is set.
+	interval  time.Duration
+	fields    library.Schedule
+	everyHour bool
+}
+
+// Parse parses a cron expression and the IANA name of a time zone. Its errors are meant for users.
+func Parse(expression, zone string) (*Plan, error) {
+	location, err := loadZone(zone)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{zone: location}
+	if len(expression) > textBytesMax {
+		return nil, fmt.Errorf("the cron expression is longer than %d bytes; write, for example, %s", textBytesMax, example)
+	}
+	if err := p.parse(strings.Fields(expression)); err != nil {
+		return nil, fmt.Errorf("invalid cron expression %q: %w; write, for example, %s", expression, err, example)
+	}
+	return p, nil
+}
+
+// Zone returns the plan's time zone.
+func (p *Plan) Zone() *time.Location { return p.zone }
+
+func loadZone(name string) (*time.Location, error) {
+	if isZoneName(name) {
+		if zone, err := time.LoadLocation(name); err == nil {
+			return zone, nil
+		}
+	}
+	return nil, fmt.Errorf(`unknown time zone %.64q; use an IANA name such as "Europe/Berlin", "America/New_York" or "UTC"`, name)
+}
+
+// isZoneName rejects names whose meaning depends on the host, such as "Local" and "localtime".
+// Every part of a real name begins with a capital letter.
+func isZoneName(name string) bool {
+	for part := range strings.SplitSeq(name, "/") {
+		if part == "" || part[0] < 'A' || part[0] > 'Z' {
+			return false
+		}
+	}
+	return name != "Local"
+}
+
+func (p *Plan) parse(words []string) error {
+	if len(words) > 0 && strings.EqualFold(words[0], "@every") {
+		return p.parseInterval(strings.Join(words[1:], ""))
+	}
+	if len(words) == 1 && words[0][0] == '@' {
+		if words = strings.Fields(shorthand(words[0])); len(words) == 0 {
+			return errors.New("the shorthands are @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually and @every")
+		}
+	}
+	switch {
+	case len(words) > 0 && strings.Contains(words[0], "TZ="):
+		return errors.New("the time zone is a separate setting")
+	case len(words) != 5:
+		return fmt.Errorf("it needs 5 fields, not %d", len(words))
+	}
+	return p.parseFields(words)
+}
+
+func shorthand(word string) string {
+	switch strings.ToLower(word) {
+	case "@hourly":
+		return "0 * * * *"
+	case "@daily", "@midnight":
+		return "0 0 * * *"
+	case "@weekly":
+		return "0 0 * * 0"
+	case "@monthly":
+		return "0 0 1 * *"
+	case "@yearly", "@annually":
+		return "0 0 1 1 *"
+	}
+	return ""
+}
+
+func (p *Plan) parseInterval(text string) (err error) {
+	p.interval, err = time.ParseDuration(text)
+	switch {
+	case err != nil:
+		return errors.New("the interval needs a number and one of the units s, m and h")
+	case p.interval < intervalMin || p.interval > intervalMax || p.interval%time.Second != 0:
+		return errors.New("the interval must be a whole number of seconds, from one second to one year")
+	}
+	return nil
+}
+
+func (p *Plan) parseFields(fields []string) (err error) {
+	const hour, weekday = 1, 4
+	fields[weekday] = withSundayAsZero(fields[weekday])
+	// Each field is tried alone first, because the library's errors do not name the field.
+	for i, name := range [...]string{"minute (0-59)", "hour (0-23)", "day of month (1-31)", "month (1-12 or jan-dec)", "day of week (0-7 or sun-sat)"} {
+		alone := []string{"*", "*", "*", "*", "*"}
+		alone[i] = fields[i]
+		matcher, err := compile(alone)
+		if err != nil || hasLongStep(fields[i], [...]int{60, 24, 31, 12, 7}[i]) {
+			return fmt.Errorf("the %s is not valid", name)
+		}
+		if i == hour {
+			p.everyHour = matchesEveryHour(matcher)
+		}
+	}
+	if p.fields, err = compile(fields); err != nil {
+		return err
+	}
+	if p.nextOnWall(time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
+		return errors.New("no date matches it")
+	}
+	return nil
+}
+
+func compile(fields []string) (library.Schedule, error) {
+	parser, err := library.NewDefaultParser(library.Minute | library.Hour | library.Dom | library.Month | library.Dow)
+	if err != nil {
+		return nil, err
+	}
+	matcher, err := parser.Parse(strings.Join(fields, " "))
+	if err != nil {
+		return nil, err
+	}
+	return matcher.WithLocation(time.UTC), nil
+}
+
+// hasLongStep reports whether a field has a step that exceeds its range. The minute "*/90" looks
+// like every 90 minutes, but would run every hour.
+func hasLongStep(field string, values int) bool {
+	for item := range strings.SplitSeq(field, ",") {
+		_, text, _ := strings.Cut(item, "/")
+		if step, err := strconv.Atoi(text); err == nil && step > values {
+			return true
+		}
+	}
+	return false
+}
+
+func matchesEveryHour(matcher library.Schedule) bool {
+	for hour := range 24 {
+		if t := time.Date(2001, 1, 1, hour, 0, 0, 0, time.UTC); !matcher.Next(t.Add(-time.Second)).Equal(t) {
+			return false
+		}
+	}
+	return true
+}
+
+// withSundayAsZero rewrites a day-of-week field for the library, which knows Sunday only as 0. Cron
+// also accepts 7, and ranges that end on Sunday, such as "5-7" and "fri-sun".
+func withSundayAsZero(field string) string {
+	items := strings.Split(field, ",")
+	for i, item := range items {
+		days, stepText, hasStep := strings.Cut(item, "/")
+		first, last, isRange := strings.Cut(days, "-")
+		switch {
+		case item == "7" || item == "7L" || strings.HasPrefix(item, "7#"):
+			items[i] = "0" + item[1:]
+		case isRange && (last == "7" || strings.EqualFold(last, "sun") && weekdayNumber(first) > 0):
+			step, err := strconv.Atoi(stepText)
+			if !hasStep {
+				step, err = 1, nil
+			}
+			if from := weekdayNumber(first); err == nil && from >= 0 && step >= 1 && step <= 7 {
+				items[i] = weekdaysFrom(from, step)
+			}
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+// weekdayNumber returns the number from 0 to 7 that a digit or a name stands for, or -1.
+func weekdayNumber(text string) int {
+	for day := range 8 {
+		if text == strconv.Itoa(day) || strings.EqualFold(text, time.Weekday(day % 7).String()[:3]) {
+			return day
+		}
+	}
+	return -1
+}
+
+// weekdaysFrom lists the days from the given one to Sunday.
+func weekdaysFrom(day, step int) string {
+	var days []string
+	for ; day <= 7; day += step {
+		days = append(days, strconv.Itoa(day%7))
+	}
+	return strings.Join(days, ",")
+}

@@ -57,7 +57,8 @@ func (h *definitionHandlers) exportDefinitions(r *request) (response, error) {
 	o = append(o, field{"users", users}, field{"vhosts", vhosts}, field{"permissions", permissions}, field{"topic_permissions", topics})
 	o = append(o, h.parameters.exportParameters("")...)
 	o = append(o, r.exportDefaults("")...)
-	return ok(append(o, h.exportTopology("")...))
+	o = append(o, h.exportTopology("")...)
+	return ok(append(o, r.exportSchedules("")...))
 }
 
 // exportVHostDefinitions exports one virtual host. It omits users and the "vhost" fields, so that
@@ -67,6 +68,7 @@ func (h *definitionHandlers) exportVHostDefinitions(r *request) (response, error
 	o = append(o, h.parameters.exportParameters(r.vhost())...)
 	o = append(o, r.exportDefaults(r.vhost())...)
 	o = append(o, h.exportTopology(r.vhost())...)
+	o = append(o, r.exportSchedules(r.vhost())...)
 	for _, f := range o {
 		if items, isList := f.value.([]object); isList {
 			for i := range items {

@@ -134,6 +134,10 @@ func (in *importer) run() error {
 	if err := in.importTopology(); err != nil {
 		return err
 	}
+	// Schedules come last, so that their first runs find their queues.
+	if err := in.importSection(schedulesSection, in.scopedNamer("schedule", "name"), in.importSchedule); err != nil {
+		return err
+	}
 	return in.refusalsError()
 }
 
@@ -416,7 +420,7 @@ func (in *importer) parseExchange(vhost string, item fields) (func(ref command.R
 	if err != nil || in.shouldSkip(resource{vhost: vhost, name: name, isExchange: true}) {
 		return nil, err
 	}
-	return parseExchangeDeclaration(name, item)
+	return in.parseSupportedExchange(name, item)
 }
 
 func (in *importer) parseBinding(vhost string, item fields) (func(ref command.Ref) command.Command, error) {

@@ -27,6 +27,7 @@ type definitionsDoc struct {
 	Queues           json.RawMessage `json:"queues"`
 	Exchanges        json.RawMessage `json:"exchanges"`
 	Bindings         json.RawMessage `json:"bindings"`
+	Schedules        json.RawMessage `json:"schedules"`
 
 	DryRun json.RawMessage `json:"dry_run"` // decoded only to reject it
 
@@ -90,6 +91,7 @@ func (d *definitionsDoc) sections() (present []namedSection) {
 		{"users", d.Users}, {"vhosts", d.VHosts}, {"permissions", d.Permissions}, {"topic_permissions", d.TopicPermissions},
 		{"parameters", d.Parameters}, {"global_parameters", d.GlobalParameters}, {"policies", d.Policies},
 		{defaultsSection, d.VHostDefaults}, {"queues", d.Queues}, {"exchanges", d.Exchanges}, {"bindings", d.Bindings},
+		{schedulesSection, d.Schedules},
 	} {
 		if len(s.text) > 0 && string(s.text) != "null" {
 			present = append(present, s)

@@ -16,7 +16,7 @@ var reportParam = boolParam("report")
 const warningsMax = 100
 
 // sectionKeys lists the sections of a definitions file.
-var sectionKeys = []string{"users", "vhosts", "permissions", "topic_permissions", defaultsSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings"}
+var sectionKeys = []string{"users", "vhosts", "permissions", "topic_permissions", defaultsSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings", schedulesSection}
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.
 var exportKeys = []string{
@@ -78,6 +78,9 @@ func (r *importReport) checkTopLevelKeys(doc *definitionsDoc) {
 
 // checkEntryKeys warns about the unknown keys of an entry, once for each section and key.
 func (r *importReport) checkEntryKeys(section, name string, item fields) {
+	if section == schedulesSection {
+		return // importSchedule refuses an entry that has an unknown key.
+	}
 	for _, key := range slices.Sorted(maps.Keys(item)) {
 		if r.truncated || slices.Contains(entryKeys[section], key) {
 			continue

@@ -32,6 +32,14 @@ func preconditionFailed(format string, args ...any) error {
 
 // encodeProperties checks the properties of a message that the user sends, and encodes them.
 func (r *request) encodeProperties(p *content.Properties, bodyBytes int) ([]byte, error) {
+	if r.isForeignUserID(p) {
+		return nil, preconditionFailed("user_id property set to '%s' but authenticated user was '%s'", p.UserID, r.identity.User)
+	}
+	return encodePropertiesOfAnyUser(p, bodyBytes)
+}
+
+// encodePropertiesOfAnyUser is like encodeProperties, but does not check user_id.
+func encodePropertiesOfAnyUser(p *content.Properties, bodyBytes int) ([]byte, error) {
 	if len(p.Headers) > content.EntriesMax {
 		return nil, errTooManyEntries()
 	}
@@ -50,9 +58,6 @@ func (r *request) encodeProperties(p *content.Properties, bodyBytes int) ([]byte
 		if _, fault := content.ExpirationMillis([]byte(p.Expiration)); fault != "" {
 			return nil, preconditionFailed("invalid expiration '%s': %s", p.Expiration, fault)
 		}
-	}
-	if r.isForeignUserID(p) {
-		return nil, preconditionFailed("user_id property set to '%s' but authenticated user was '%s'", p.UserID, r.identity.User)
 	}
 	if p.Has&content.HasReplyTo != 0 && p.ReplyTo == directReplyTo {
 		return nil, preconditionFailed("fast reply consumer does not exist")

@@ -1,0 +1,213 @@
+package http
+
+import (
+	"context"
+	"encoding/base64"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/cron"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
+
+// This file serves /api/schedules. The state machine decides who may change a schedule and who may
+// see its message (see fsm/schedule_access.go). The handlers need only the part of the broker that
+// every request has.
+
+const (
+	nextRunsListed = 5
+	// overdueAfter is how late a run must be to be reported as overdue. It covers an election.
+	overdueAfter = 10 * time.Second
+)
+
+var scheduleActions = []string{"pause", "resume", "run"}
+
+// shownSchedule is a schedule with the requesting user's access to it.
+type shownSchedule struct {
+	fsm.ScheduleView
+	mayRead, mayChange bool
+}
+
+func (r *request) showSchedule(s *fsm.State, view *fsm.ScheduleView) shownSchedule {
+	mayRead, mayChange := s.ScheduleAccess(view.VHost, view.Name, r.identity.User)
+	return shownSchedule{*view, mayRead, mayChange}
+}
+
+// listSchedules leaves out the messages, which could make the list very large.
+func listSchedules(r *request) (response, error) {
+	vhosts := []string{r.vhost()}
+	if r.vhost() == "" {
+		vhosts = r.visibleVHosts()
+	}
+	var items []object
+	for _, vhost := range vhosts {
+		var shown []shownSchedule
+		r.view(func(s *fsm.State) {
+			for _, view := range s.Schedules(vhost) {
+				shown = append(shown, r.showSchedule(s, &view))
+			}
+		})
+		for i := range shown {
+			items = append(items, r.scheduleObject(&shown[i]))
+		}
+	}
+	return r.respondList(items)
+}
+
+func (r *request) findSchedule() (sc shownSchedule, found bool) {
+	r.view(func(s *fsm.State) {
+		sc.ScheduleView, found = s.Schedule(r.vhost(), r.pathArgs["schedule"])
+		sc = r.showSchedule(s, &sc.ScheduleView)
+	})
+	return sc, found
+}
+
+func getSchedule(r *request) (response, error) {
+	sc, found := r.findSchedule()
+	if !found {
+		return response{}, notFound()
+	}
+	o := r.scheduleObject(&sc)
+	if sc.mayRead {
+		o = append(o, scheduleMessageFields(&sc.ScheduleDefinition)...)
+	}
+	return r.respondObject(o)
+}
+
+func (r *request) scheduleObject(sc *shownSchedule) object {
+	runs, zone := []time.Time(nil), time.UTC
+	if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
+		if zone = plan.Zone(); !sc.Paused {
+			runs = nextRuns(plan, &sc.ScheduleView)
+		}
+	}
+	// A schedule that is not paused and has no runs is one that this node cannot compute.
+	overdue := !sc.Paused && (len(runs) == 0 || time.Since(runs[0]) > overdueAfter)
+	return append(scheduleSettingFields(&sc.ScheduleView), object{
+		{"payload_bytes", len(sc.Body)}, {"content_hidden", !sc.mayRead}, {"can_change", sc.mayChange && r.hasVHostAccess(sc.VHost)},
+		{"next_runs", timesJSON(runs)}, {"overdue", overdue}, {"last_run", runJSON(&sc.Last, zone)},
+		{"runs", sc.Runs}, {"failed", sc.Failed}, {"missed", sc.Missed},
+	}...)
+}
+
+// scheduleSettingFields returns the fields that define a schedule, except for its message.
+func scheduleSettingFields(sc *fsm.ScheduleView) object {
+	var lateLimit any
+	if sc.LateLimitMillis > 0 {
+		lateLimit = durationText(time.Duration(sc.LateLimitMillis) * time.Millisecond)
+	}
+	return object{
+		{"name", sc.Name}, {"vhost", sc.VHost}, {"user", sc.Owner}, {"cron", sc.Cron}, {"zone", sc.Zone},
+		{"exchange", sc.Exchange}, {"routing_key", sc.RoutingKey}, {"late_limit", lateLimit}, {"paused", sc.Paused},
+	}
+}
+
+func scheduleMessageFields(d *command.ScheduleDefinition) object {
+	payload, encoding := string(d.Body), "string"
+	if !utf8.Valid(d.Body) {
+		payload, encoding = base64.StdEncoding.EncodeToString(d.Body), "base64"
+	}
+	properties, _ := propertiesJSON(d.Properties, 0).(object)
+	return object{{"payload", payload}, {"payload_encoding", encoding}, {"properties", append(object{}, properties...)}}
+}
+
+// durationText formats a duration without the zero units at its end, as in "1h" for "1h0m0s".
+func durationText(d time.Duration) string {
+	return strings.Replace(strings.Replace(d.String(), "m0s", "m", 1), "h0m", "h", 1)
+}
+
+func nextRuns(plan *cron.Plan, sc *fsm.ScheduleView) (runs []time.Time) {
+	for t := broker.NextRun(plan, sc); !t.IsZero(); t = plan.Next(time.UnixMilli(sc.StartMillis), t) {
+		if runs = append(runs, t); len(runs) == nextRunsListed {
+			break
+		}
+	}
+	return runs
+}
+
+func timesJSON(times []time.Time) []string {
+	texts := []string{}
+	for _, t := range times {
+		texts = append(texts, t.Format(time.RFC3339))
+	}
+	return texts
+}
+
+func runJSON(run *fsm.ScheduleRun, zone *time.Location) any {
+	if run.Outcome == fsm.RunNone {
+		return nil
+	}
+	text := func(millis int64) string { return time.UnixMilli(millis).In(zone).Format(time.RFC3339Nano) }
+	return object{{"due", text(run.DueMillis)}, {"at", text(run.AtMillis)}, {"outcome", run.Outcome.String()}, {"reason", run.Reason}, {"manual", run.Manual}}
+}
+
+func deleteSchedule(r *request) (response, error) {
+	name := r.pathArgs["schedule"]
+	if err := r.operateSchedule(r.vhost(), name, func(ref command.Ref) command.Command {
+		return &command.DeleteSchedule{Ref: ref, VHost: r.vhost(), Name: name, Actor: r.identity.User}
+	}); err != nil {
+		return response{}, err
+	}
+	return noContent()
+}
+
+func postScheduleAction(r *request) (response, error) {
+	action, _ := r.fields["action"].(string)
+	if len(r.fields) != 1 || !slices.Contains(scheduleActions, action) {
+		return response{}, badRequest(`the body must be {"action": "pause"}, {"action": "resume"} or {"action": "run"}`)
+	}
+	if action == "run" {
+		return runSchedule(r)
+	}
+	name := r.pathArgs["schedule"]
+	if err := r.operateSchedule(r.vhost(), name, func(ref command.Ref) command.Command {
+		return &command.PauseSchedule{Ref: ref, VHost: r.vhost(), Name: name, Actor: r.identity.User, Resume: action == "resume"}
+	}); err != nil {
+		return response{}, err
+	}
+	return noContent()
+}
+
+// runSchedule runs a schedule now, and responds with its last run. Like any other publish, it waits
+// while an alarm blocks publishers.
+func runSchedule(r *request) (response, error) {
+	name := r.pathArgs["schedule"]
+	if err := r.withSession(r.vhost(), func(ctx context.Context, s *session) error { return s.awaitPublish(ctx) }); err != nil {
+		return response{}, err
+	}
+	if err := r.operateSchedule(r.vhost(), name, func(ref command.Ref) command.Command {
+		return &command.RunSchedule{Ref: ref, VHost: r.vhost(), Name: name, Actor: r.identity.User}
+	}); err != nil {
+		return response{}, err
+	}
+	sc, found := r.findSchedule()
+	if !found {
+		return response{}, notFound()
+	}
+	zone := time.UTC
+	if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
+		zone = plan.Zone()
+	}
+	return ok(runJSON(&sc.Last, zone))
+}
+
+func (r *request) operateSchedule(vhost, name string, build func(ref command.Ref) command.Command) error {
+	if err := r.checkScheduleLevel(); err != nil {
+		return err
+	}
+	return r.operate([]string{vhost, name}, build)
+}
+
+func (r *request) checkScheduleLevel() error {
+	var level uint32
+	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
+	if needed := command.KindPutSchedule.Level(); level < needed {
+		return &broker.Refusal{Code: fsm.NotYet, Text: feature.NotYet("a schedule", needed, level)}
+	}
+	return nil
+}

@@ -1,0 +1,235 @@
+package http
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/cron"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// This file saves schedules, from a PUT request or from a definitions file.
+
+// schedulesSection is the key of the schedules in a definitions file. RabbitMQ ignores it.
+const schedulesSection = "schedules"
+
+// scheduleKeys lists the fields of a PUT request and of an entry in a definitions file.
+var scheduleKeys = []string{"cron", "zone", "exchange", "routing_key", "payload", "payload_encoding", "properties", "late_limit", "paused", "user", "name", "vhost"}
+
+const scheduleExample = `{"cron": "30 2 * * *", "zone": "Europe/Berlin", "routing_key": "reports", "payload": "nightly"}`
+
+func putSchedule(r *request) (response, error) {
+	c := &command.PutSchedule{VHost: r.vhost(), Name: r.pathArgs["schedule"]}
+	for key, inPath := range map[string]string{"name": c.Name, "vhost": c.VHost} {
+		if given := r.fields[key]; given != nil && given != inPath {
+			return response{}, badRequest(fmt.Sprintf("the field %q differs from the path", key))
+		}
+	}
+	plan, err := r.parseSchedule(c, r.fields)
+	if err != nil {
+		return response{}, err
+	}
+	if dryRunParam.get(r) {
+		return r.previewSchedule(c, plan)
+	}
+	if err := r.checkMemoryForDeclare(); err != nil {
+		return response{}, err
+	}
+	_, existed := r.findSchedule()
+	if err := r.submitSchedule(c); err != nil {
+		return response{}, err
+	}
+	return respondPut(existed)
+}
+
+// previewSchedule responds with the runs that a schedule would have. It accepts a schedule without
+// a destination, so that a form can show the runs while it is being filled in.
+func (r *request) previewSchedule(c *command.PutSchedule, plan *cron.Plan) (response, error) {
+	if err := r.checkScheduleLevel(); err != nil {
+		return response{}, err
+	}
+	if hasDestination(c) {
+		if refusal := r.scheduleRefusal(c); refusal != nil {
+			return response{}, refusal
+		}
+	}
+	now := time.Now().UnixMilli()
+	view := fsm.ScheduleView{StartMillis: now, AfterMillis: now}
+	if old, found := r.findSchedule(); found && old.Cron == c.Cron && old.Zone == c.Zone {
+		view.StartMillis = old.StartMillis
+	}
+	return ok(object{{"next_runs", timesJSON(nextRuns(plan, &view))}})
+}
+
+// scheduleRefusal returns the refusal that a command would get now, or nil.
+func (r *request) scheduleRefusal(c *command.PutSchedule) (refusal *broker.Refusal) {
+	r.view(func(s *fsm.State) {
+		if code, text := s.PutScheduleRefused(c); code != fsm.OK {
+			refusal = &broker.Refusal{Code: code, Text: text}
+		}
+	})
+	return refusal
+}
+
+func hasDestination(c *command.PutSchedule) bool { return c.Exchange != "" || c.RoutingKey != "" }
+
+func (r *request) submitSchedule(c *command.PutSchedule) error {
+	if !hasDestination(c) {
+		return badRequest(`a schedule needs an "exchange", or the name of a queue as its "routing_key", as in ` + scheduleExample)
+	}
+	return r.operateSchedule(c.VHost, c.Name, func(ref command.Ref) command.Command {
+		c.Ref = ref
+		return c
+	})
+}
+
+// parseSchedule fills in a command that already has its virtual host and name.
+func (r *request) parseSchedule(c *command.PutSchedule, body fields) (plan *cron.Plan, err error) {
+	if err := checkKeys(body, scheduleKeys, "field"); err != nil {
+		return nil, err
+	}
+	for _, f := range []struct {
+		key string
+		to  *string
+	}{{"cron", &c.Cron}, {"zone", &c.Zone}, {"exchange", &c.Exchange}, {"routing_key", &c.RoutingKey}, {"user", &c.Owner}} {
+		if *f.to, err = body.shortString(f.key); err != nil {
+			return nil, err
+		}
+	}
+	// An expression that differs only in its spaces must not restart the schedule.
+	c.Cron, c.Zone = strings.Join(strings.Fields(c.Cron), " "), cmp.Or(c.Zone, "UTC")
+	c.Actor, c.Owner = r.identity.User, cmp.Or(c.Owner, r.identity.User)
+	if c.Exchange == "amq.default" {
+		c.Exchange = ""
+	}
+	if c.Cron == "" {
+		return nil, badRequest(`a schedule needs the field "cron", as in ` + scheduleExample)
+	}
+	if plan, err = cron.Parse(c.Cron, c.Zone); err != nil {
+		return nil, badRequest(err.Error())
+	}
+	if now := time.Now(); plan.Next(now, now).IsZero() {
+		return nil, badRequest("clock changes in this time zone skip every time that the cron expression matches")
+	}
+	if c.Pause, err = body.bool("paused", false); err != nil {
+		return nil, err
+	}
+	c.Resume = !c.Pause && body["paused"] != nil
+	if c.LateLimitMillis, err = parseLateLimit(body["late_limit"]); err != nil {
+		return nil, err
+	}
+	return plan, r.parseScheduleMessage(&c.ScheduleDefinition, body)
+}
+
+// checkKeys rejects an object that has other keys than the known ones.
+func checkKeys(o fields, known []string, kind string) error {
+	for _, key := range slices.Sorted(maps.Keys(o)) {
+		if !slices.Contains(known, key) {
+			hint := cmp.Or(didYouMean(key, known), "; the known ones are "+strings.Join(known, ", "))
+			return badRequest(fmt.Sprintf("unknown %s %q%s", kind, excerpt(key), hint))
+		}
+	}
+	return nil
+}
+
+func parseLateLimit(value any) (millis int64, err error) {
+	if value == nil || value == "" {
+		return 0, nil
+	}
+	text, _ := value.(string)
+	limit, err := time.ParseDuration(text)
+	if err != nil || limit < time.Second {
+		return 0, badRequest(`"late_limit" must be a duration of at least one second with its unit, such as "90s", "10m" or "2h"`)
+	}
+	return limit.Milliseconds(), nil
+}
+
+func (r *request) parseScheduleMessage(d *command.ScheduleDefinition, body fields) (err error) {
+	payload := fields{"payload": body["payload"], "payload_encoding": body["payload_encoding"]}
+	switch payload["payload_encoding"] {
+	case nil:
+		payload["payload_encoding"] = "string"
+	case "string", "base64":
+	default:
+		return badRequest(`"payload_encoding" must be "string" or "base64"`)
+	}
+	if d.Body, err = takePayload(payload, min(r.server.cfg.MessageBytesMax, fsm.ScheduleBodyBytesMax)); err != nil {
+		return err
+	}
+	given, err := body.object("properties")
+	if err != nil {
+		return err
+	}
+	var known []string
+	for _, n := range propertyNames {
+		known = append(known, n.name)
+	}
+	if err := checkKeys(given, known, "property"); err != nil {
+		return err
+	}
+	p, err := parseProperties(given)
+	if err != nil {
+		return err
+	}
+	// The state machine checks user_id against the owner, who need not be this user.
+	d.Properties, err = encodePropertiesOfAnyUser(&p, len(d.Body))
+	return err
+}
+
+// exportSchedules returns the section of a definitions file that holds the schedules of one virtual
+// host, or of all if vhost is "". The section is omitted if it would be empty.
+func (r *request) exportSchedules(vhost string) object {
+	var views []fsm.ScheduleView
+	r.view(func(s *fsm.State) {
+		for _, name := range s.VHostNames() {
+			if vhost == "" || name == vhost {
+				views = append(views, s.Schedules(name)...)
+			}
+		}
+	})
+	var items []object
+	for i := range views {
+		items = append(items, append(scheduleSettingFields(&views[i]), scheduleMessageFields(&views[i].ScheduleDefinition)...))
+	}
+	if len(items) == 0 {
+		return nil
+	}
+	return object{{schedulesSection, items}}
+}
+
+// importSchedule saves one entry of a definitions file. Unlike in other sections, an unknown key is
+// an error, because a schedule with a misspelled zone would run at the wrong time.
+//
+// A schedule whose owner or exchange is missing is saved with a warning. An export can contain such
+// a schedule, and refusing it would keep a node that loads the file from starting.
+func (in *importer) importSchedule(name string, item fields) (err error) {
+	c := &command.PutSchedule{}
+	if c.VHost, err = in.vhostOf(item); err != nil {
+		return err
+	}
+	if c.Name, err = item.shortString("name"); err != nil {
+		return err
+	}
+	if _, err := in.parseSchedule(c, item); err != nil {
+		return err
+	}
+	if c.Owner == Loader {
+		return badRequest(`a schedule in a file that a node loads needs the field "user", which names the user whose permissions its runs have`)
+	}
+	refusal := in.scheduleRefusal(c)
+	c.Imported = true
+	if err := in.submitSchedule(c); err != nil {
+		return err
+	}
+	if refusal != nil {
+		in.report.warn("the %s was imported, but its runs will fail: %s", name, refusal.Text)
+	}
+	in.report.imported[schedulesSection]++
+	return nil
+}

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// searchYears is longer than the longest gap between two matching dates, which is the 40 years
-	// between two Februaries that have a fifth Monday.
-	searchYears = 50
+	// searchYears is longer than the longest gap between two matching dates, which is the eight
+	// years between the leap days around 2100.
+	searchYears = 10
 	// libraryYears is how far the library searches at least.
 	libraryYears = 5
 	// countedMax limits how many missed runs of a cron expression are counted one by one.

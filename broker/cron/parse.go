@@ -116,6 +116,9 @@ func (p *Plan) parseInterval(text string) (err error) {
 func (p *Plan) parseFields(fields []string) (err error) {
 	const hour, weekday = 1, 4
 	fields[weekday] = withSundayAsZero(fields[weekday])
+	if hasFifthWeekday(fields[weekday]) {
+		return errors.New(`a fifth weekday is not supported, but "friL" is the last Friday of a month`)
+	}
 	// Each field is tried alone first, because the library's errors do not name the field.
 	for i, name := range [...]string{"minute (0-59)", "hour (0-23)", "day of month (1-31)", "month (1-12 or jan-dec)", "day of week (0-7 or sun-sat)"} {
 		alone := []string{"*", "*", "*", "*", "*"}
@@ -155,6 +158,18 @@ func hasLongStep(field string, values int) bool {
 	for item := range strings.SplitSeq(field, ",") {
 		_, text, _ := strings.Cut(item, "/")
 		if step, err := strconv.Atoi(text); err == nil && step > values {
+			return true
+		}
+	}
+	return false
+}
+
+// hasFifthWeekday reports whether a day-of-week field has an item such as "fri#5". In a month that
+// has only four Fridays, the library would match an unrelated day.
+func hasFifthWeekday(field string) bool {
+	for item := range strings.SplitSeq(field, ",") {
+		_, text, _ := strings.Cut(item, "#")
+		if n, _ := strconv.Atoi(text); n == 5 {
 			return true
 		}
 	}

@@ -412,7 +412,7 @@ func (in *importer) parseQueue(vhost string, item fields) (func(ref command.Ref)
 	if in.shouldSkip(resource{vhost: vhost, name: name}) {
 		return nil, nil
 	}
-	return parseQueueDeclaration(name, item)
+	return in.queueParser(vhost)(name, item)
 }
 
 func (in *importer) parseExchange(vhost string, item fields) (func(ref command.Ref) command.Command, error) {

@@ -16,7 +16,7 @@ var reportParam = boolParam("report")
 const warningsMax = 100
 
 // sectionKeys lists the sections of a definitions file.
-var sectionKeys = []string{"users", "vhosts", "permissions", "topic_permissions", defaultsSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings", schedulesSection}
+var sectionKeys = []string{"users", "vhosts", "permissions", "topic_permissions", defaultsSection, schedulesSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings"}
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.
 var exportKeys = []string{

@@ -28,6 +28,8 @@ const (
 	capabilityReasons   = "triagemq.nack_because"
 	capabilityInspect   = "triagemq.queue_inspect"
 	capabilityCommits   = "triagemq.commit_refused"
+	capabilityRenew     = "triagemq.renew"
+	capabilityKeys      = "triagemq.keys_and_limits"
 )
 
 // dialResult is the result of dialing one endpoint.

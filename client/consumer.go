@@ -34,6 +34,15 @@ type ConsumerConfig struct {
 	// Timeout limits each call of the handler by canceling its context. The default is 25 minutes.
 	Timeout time.Duration
 
+	// TimeoutFromProgress makes each call of [Delivery.Progress] restart Timeout, so that a job can
+	// run for as long as it makes progress. The handler's context then has no deadline.
+	TimeoutFromProgress bool
+
+	// NoRenewal turns off renewals and progress reports. By default, the client renews the broker's
+	// consumer timeout while handlers run, unless one of them has exceeded Timeout. The broker does
+	// not report a queue as stuck while its consumers renew.
+	NoRenewal bool
+
 	// Drain is how long running handlers may continue after the context of [Consumer.Run] is done.
 	// Their contexts are then canceled. The default is 20 seconds.
 	Drain time.Duration
@@ -44,6 +53,7 @@ type ConsumerConfig struct {
 	//
 	// A failed message normally waits in the broker while later messages are delivered. If Prefetch
 	// is 1, it waits in the client and later messages wait behind it, which preserves their order.
+	// That does not apply if this client declared the queue with Keys.Ordered.
 	//
 	// With brokers other than TriageMQ, failed messages always wait in the client. Each one uses
 	// a prefetch slot. If half of the slots are used in this way, the next failed message waits
@@ -88,6 +98,8 @@ func (c ConsumerConfig) resolve() (ConsumerConfig, error) {
 		return c, errors.New("client: set exactly one of ConsumerConfig.Queue and ConsumerConfig.Subscribe")
 	case c.Concurrency < 1 || c.Prefetch < 1 || c.Prefetch > prefetchMax || c.Timeout < 0 || c.Drain < 0:
 		return c, fmt.Errorf("client: invalid ConsumerConfig: Concurrency must be positive, Prefetch must be between 1 and %d, and Timeout and Drain must not be negative", prefetchMax)
+	case c.TimeoutFromProgress && c.NoRenewal:
+		return c, errors.New("client: ConsumerConfig.TimeoutFromProgress cannot be used with NoRenewal, because the broker would still time out")
 	case c.Exclusive && len(c.Subscribe) > 0:
 		return c, errors.New("client: ConsumerConfig.Exclusive cannot be used with Subscribe, whose queue is already exclusive")
 	}
@@ -98,7 +110,8 @@ func (c ConsumerConfig) resolve() (ConsumerConfig, error) {
 // That covers waiting behind the other prefetched messages, the handler call and one retry delay.
 //
 // The value is sent as x-consumer-timeout. By default, a quorum queue cancels a consumer that has
-// held a message for 30 minutes, even if the handler started only a minute ago.
+// held a message for 30 minutes, even if the handler started only a minute ago. The value does not
+// count on renewals, which an older broker lacks and a blocked transactional publish holds up.
 func (c *ConsumerConfig) consumerTimeout() time.Duration {
 	rounds := time.Duration((c.Prefetch + c.Concurrency - 1) / c.Concurrency)
 	if c.Timeout > consumerTimeoutMax/rounds || c.Retry.Max > consumerTimeoutMax {
@@ -209,6 +222,7 @@ func (c *Consumer) openChannel(ctx context.Context, conn *connection, pool *work
 	cc := newConsumeChannel(ctx, c.client, pool)
 	cc.conn = conn
 	cc.hasNackBecause, cc.hasCommitRefused = conn.Server.Has(capabilityReasons), conn.Server.Has(capabilityCommits)
+	cc.renews = conn.Server.Has(capabilityRenew) && !c.conf.NoRenewal
 	var err error
 	if cc.ch, err = conn.Open(ctx, cc); err != nil {
 		return nil, asRefusal(err)

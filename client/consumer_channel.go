@@ -32,7 +32,9 @@ type consumeChannel struct {
 	queue            string
 	hasNackBecause   bool       // the broker can delay a requeue and record a failure reason
 	hasCommitRefused bool       // the broker refuses a commit that has an unroutable message
+	renews           bool       // the broker supports renewals, and they are not turned off
 	ended            chan error // capacity 2, for Cancelled and Ended
+	jobs             runningJobs
 
 	ctx    context.Context // parent of the handlers' contexts; ends with the channel
 	cancel context.CancelCauseFunc
@@ -64,6 +66,7 @@ func newConsumeChannel(run context.Context, c *Client, pool *workerPool) *consum
 // run waits for the channel to end and returns the reason. If ctx ends first, it drains the channel
 // and returns nil.
 func (cc *consumeChannel) run(ctx context.Context) error {
+	defer cc.startRenewing()()
 	// Use the heartbeat timeout, so that a lost binding is detected as quickly as a lost node.
 	rebindTicker := time.NewTicker(2 * cc.client.conf.Heartbeat)
 	defer rebindTicker.Stop()
@@ -106,6 +109,7 @@ func (cc *consumeChannel) rebind(ctx context.Context) {
 func (cc *consumeChannel) drain(ctx context.Context) {
 	closeCtx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
+	cc.sendRenewal(cc.jobs.beginDrain(time.Now()))
 	// An error means that the channel has ended or the connection is unresponsive, so it is
 	// ignored.
 	_ = cc.ch.Call(closeCtx, &wire.BasicCancel{ConsumerTag: consumerTag}, &wire.BasicCancelOk{})
@@ -217,7 +221,9 @@ func (cc *consumeChannel) retry(d *Delivery, v *dispositionError, reason error) 
 		logMessage = "client: handler failed, message exceeded the delivery limit"
 	}
 	cc.pool.log.Warn(logMessage, "queue", cc.queue, "id", d.ID, "failures", d.Failures+1, "pause", pause, "error", reason)
-	if cc.hasNackBecause && (queueHasBackoff || cc.pool.conf.Prefetch > 1) {
+	// With ordered keys, the broker keeps the order and lets the other keys proceed.
+	brokerKeepsOrder := q.Keys != nil && q.Keys.Ordered
+	if cc.hasNackBecause && (queueHasBackoff || brokerKeepsOrder || cc.pool.conf.Prefetch > 1) {
 		cc.sendSettlement(cc.newNack(d.tag, true, pause, reason))
 		return
 	}

@@ -62,8 +62,8 @@ func (p *workerPool) next() *Delivery {
 
 // callHandler calls the handler for one delivery. It converts a panic to an error.
 func (p *workerPool) callHandler(d *Delivery) (err error) {
-	ctx, cancel := context.WithTimeoutCause(d.channel.ctx, p.conf.Timeout, errHandlerTimeout)
-	defer cancel()
+	ctx, endJob := d.channel.beginJob(d)
+	defer endJob()
 	defer p.warnIfStuck(ctx, d)()
 	returned := false
 	defer func() {

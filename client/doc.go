@@ -31,6 +31,9 @@
 // the same message twice. Package [github.com/triagemq/triagemq/client/idempotency] skips such
 // duplicates.
 //
+// [Queue] has settings that share the workers fairly between [Keys], keep the order of each key, and
+// limit concurrency and [Rate] across all workers. A long job can report [Delivery.Progress].
+//
 // # Failover
 //
 // If a node fails or becomes unreachable, the client connects to another node, restarts its

@@ -29,6 +29,7 @@ type Delivery struct {
 	codec      Codec
 	tag        uint64
 	channel    *consumeChannel
+	job        *job             // set when the handler is called
 	decodeErr  error            // set if the properties cannot be decoded
 	txMessages []encodedMessage // published in the same transaction as the ack
 

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -32,6 +33,11 @@ type Message struct {
 
 	// Priority ranges from 0 to 255. Messages with a higher priority are delivered first.
 	Priority uint8
+
+	// KeyWeight sets the share of the workers that the message's key gets in a queue with [Keys].
+	// It ranges from 1 to 1,000, and the default is 1. The key's latest message counts. In a
+	// Delivery, the weight is in the header x-key-weight instead.
+	KeyWeight int
 
 	// Expiry is the message TTL. A message that waits in a queue for longer is dropped or
 	// dead-lettered. Zero means no limit.
@@ -130,6 +136,13 @@ func (m *Message) properties() (content.Properties, error) {
 	}
 	if m.DeduplicationID != "" {
 		p.Headers = append(p.Headers, content.Field{Name: headerDeduplication, Value: m.DeduplicationID})
+	}
+	if m.KeyWeight < 0 || m.KeyWeight > keyWeightMax {
+		return p, fmt.Errorf("client: Message.KeyWeight is %d, but must be between 1 and %d", m.KeyWeight, keyWeightMax)
+	}
+	if m.KeyWeight > 0 {
+		p.Headers = slices.DeleteFunc(p.Headers, func(f content.Field) bool { return f.Name == headerKeyWeight })
+		p.Headers = append(p.Headers, content.Field{Name: headerKeyWeight, Value: int64(m.KeyWeight)})
 	}
 	has(content.HasHeaders, len(p.Headers) > 0)
 	if n := encodedSize(p.Headers); n > headersBytesMax {

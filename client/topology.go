@@ -83,6 +83,17 @@ type Queue struct {
 	// SingleActive delivers to only one consumer at a time. The other consumers are standbys.
 	SingleActive bool
 
+	// Keys, if set, shares the workers fairly between keys, with an optional order and limits per
+	// key.
+	Keys *Keys
+
+	// Concurrency is the maximum number of unacknowledged messages, across all consumers. Zero
+	// means no limit.
+	Concurrency int
+
+	// Rate limits the queue's deliveries, across all consumers.
+	Rate Rate
+
 	// Once, if set, makes the queue drop messages that repeat a Message.DeduplicationID.
 	Once *Deduplication
 
@@ -193,6 +204,9 @@ func (t Topology) declarations() ([]declaration, error) {
 		if q.Name == "" {
 			errs = append(errs, errors.New("client: Queue.Name is required; for a temporary queue, use ConsumerConfig.Subscribe"))
 		}
+		if err := q.checkScheduling(); err != nil {
+			errs = append(errs, fmt.Errorf("client: %s: %w", describeQueue(q.Name), err))
+		}
 		add(1, describeQueue(q.Name), []string{q.Name}, q.arguments(), func(arguments []byte) (wire.Method, wire.Method) {
 			return &wire.QueueDeclare{Queue: q.Name, Durable: true, Arguments: arguments}, &wire.QueueDeclareOk{}
 		})
@@ -279,6 +293,7 @@ func (q Queue) arguments() Headers {
 	h.setIf("x-max-length", q.LengthMax, q.LengthMax > 0)
 	h.setIf("x-overflow", "reject-publish", q.LengthMax > 0)
 	h.setIf("x-single-active-consumer", true, q.SingleActive)
+	q.schedulingArguments(h)
 	q.Once.arguments(h)
 	maps.Copy(h, q.Arguments)
 	return h
@@ -308,6 +323,9 @@ func declare(ctx context.Context, conn *connection, list []declaration) (done in
 	}
 	defer ch.Abandon()
 	for i, d := range list {
+		if d.queueSpec.schedules() && !conn.Server.Has(capabilityKeys) {
+			return i, fmt.Errorf("client: %s: %w", d.description, errNoScheduling())
+		}
 		// Allocate the reply here, because all connections restore the same declarations
 		// concurrently.
 		answer := wire.NewMethod(d.reply)

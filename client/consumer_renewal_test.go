@@ -1,0 +1,71 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func newTestChannel(conf ConsumerConfig) *consumeChannel {
+	return newConsumeChannel(context.Background(), nil, &workerPool{conf: conf})
+}
+
+func TestRenewalSchedule(t *testing.T) {
+	cc := newTestChannel(ConsumerConfig{Timeout: time.Hour})
+	defer cc.cancel(nil)
+	first, second := &Delivery{channel: cc}, &Delivery{channel: cc}
+	_, endFirst := cc.beginJob(first)
+	now := first.job.began
+	expect := func(what string, after time.Duration, want *renewal) {
+		t.Helper()
+		now = now.Add(after)
+		if got, due := cc.jobs.next(now); due != (want != nil) || due && got != *want {
+			t.Fatalf("%s: next() = %+v, %t, want %+v", what, got, due, want)
+		}
+	}
+	expect("a short job", renewCheckInterval-1, nil)
+	expect("a long job", 1, &renewal{tag: consumerTag})
+	expect("within the interval", renewInterval-1, nil)
+	expect("after the interval", 1, &renewal{tag: consumerTag})
+	_, endSecond := cc.beginJob(second)
+	first.Progress("first")
+	second.Progress("second")
+	expect("new progress", 0, &renewal{consumerTag, "second"})
+	endSecond()
+	second.Progress("too late")
+	expect("the reporting job has ended", 0, &renewal{consumerTag, "first"})
+
+	hung, cancel := context.WithCancel(t.Context())
+	cancel()
+	stuck := &job{ctx: hung}
+	cc.jobs.add(stuck)
+	expect("beside a hung handler", time.Hour, nil)
+	cc.jobs.remove(stuck)
+
+	if got, due := cc.jobs.beginDrain(now); !due || got.tag != consumerTag {
+		t.Fatalf("beginDrain() = %+v, %t, want a renewal of the consumer", got, due)
+	}
+	expect("after the cancel", 0, &renewal{})
+	endFirst()
+	expect("without a job", time.Hour, nil)
+}
+
+func TestProgressRestartsTimeoutOnlyIfAsked(t *testing.T) {
+	for fromProgress, want := range map[bool]time.Duration{false: time.Minute, true: 110 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			cc := newTestChannel(ConsumerConfig{Timeout: time.Minute, TimeoutFromProgress: fromProgress})
+			d := &Delivery{channel: cc}
+			ctx, end := cc.beginJob(d)
+			defer end()
+			time.AfterFunc(50*time.Second, func() { d.Progress("busy") })
+			<-ctx.Done()
+			if got := time.Since(d.job.began); got != want || !errors.Is(context.Cause(ctx), errHandlerTimeout) {
+				t.Errorf("with TimeoutFromProgress %t, the context ended after %v with %v, want a timeout after %v", fromProgress, got, context.Cause(ctx), want)
+			}
+		})
+	}
+}
+
+func TestProgressWithoutConsumer(*testing.T) { new(Delivery).Progress("a handler under test") }

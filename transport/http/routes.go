@@ -206,6 +206,16 @@ func (h *handlers) routes() []route {
 		change("DELETE", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.deleteDefaults,
 			"clear the retry defaults of virtual host {vhost}").withOnlyParams(),
 
+		list("schedules", requireManagement, listSchedules).inPool(searchPool),
+		list("schedules/{vhost}", requireVHostVisible, listSchedules).inPool(searchPool),
+		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule),
+		change("PUT", "schedules/{vhost}/{schedule}", requireVHostAccess, putSchedule,
+			"save schedule {schedule}").withOnlyParams(dryRunParam).withBody(objectBody),
+		change("DELETE", "schedules/{vhost}/{schedule}", requireVHostAccess, deleteSchedule,
+			"delete schedule {schedule}").withOnlyParams(),
+		change("POST", "schedules/{vhost}/{schedule}/actions", requireVHostAccess, postScheduleAction,
+			"{action} schedule {schedule}").withOnlyParams().withBody(objectBody),
+
 		list("users", requireAdmin, h.users.listUsers),
 		list("users/without-permissions", requireAdmin, h.users.listUsersWithoutPermissions),
 		change("POST", "users/bulk-delete", requireAdmin, h.users.deleteUsers,

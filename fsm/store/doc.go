@@ -12,6 +12,9 @@
 // not deal with exchanges, consumers or credit. It orders entries by deadline (timers.go), but has
 // no clock.
 //
+// A KeyIndex groups the entries of a queue by key, and chooses the next delivery among the keys
+// that their limits leave open (key_index.go). Entries without a key do not pay for it.
+//
 // The package has no goroutines, locks or I/O of its own. One goroutine owns a Store, and only a
 // Frozen view may be read concurrently.
 //
@@ -21,7 +24,9 @@
 //   - Each entry with a deadline has a node in the timer heap, and the top node is never stale.
 //   - A message has one reference for each entry, each removed entry that keeps its content
 //     (departed.go) and each message that shares its body, plus one between Put and Release.
-//   - The digest is the sum of the entries' hashes, regardless of history.
+//   - An entry with a key is in one of that key's trees, and the key is listed as open or asleep
+//     exactly if its record says so. Every tree is balanced (tree.go).
+//   - The digest is the sum of the hashes of the entries, keys and indexes, regardless of history.
 //
 // The observable state is the part that must be equal on all replicas. Slots are never part of it,
 // because they differ between replicas after a restore.
@@ -32,5 +37,5 @@
 //
 // Start reading at queue.go, then entry.go and message.go. slab.go and chunk.go manage the memory.
 // encode.go defines the canonical snapshot format, and save.go the format that keeps a backlog in
-// data files.
+// data files. key.go defines how a key is scheduled, and key_encode.go what keys add to the formats.
 package store

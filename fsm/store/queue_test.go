@@ -116,9 +116,9 @@ func TestManyRequeued(t *testing.T) {
 	}
 }
 
-// TestStaleNodes reuses the slot of a removed requeued entry for a requeued entry of another
-// priority, while the first entry's node is still in its requeue heap.
-func TestStaleNodes(t *testing.T) {
+// TestRequeuedSlotIsReused reuses the slot of a removed requeued entry for a requeued entry of
+// another priority.
+func TestRequeuedSlotIsReused(t *testing.T) {
 	s := New(HeapChunks{})
 	q := s.Queue(1)
 	var held []Entry
@@ -130,7 +130,7 @@ func TestStaleNodes(t *testing.T) {
 	for _, e := range held {
 		q.Return(e, ReturnNode)
 	}
-	q.Remove(held[5]) // not the front, so its node stays
+	q.Remove(held[5])
 	if e := push(s, q, 11, 7); e != held[5] {
 		t.Fatalf("Push() = slot %d, want the slot %d that was just freed", e, held[5])
 	}
@@ -190,9 +190,8 @@ func TestCounts(t *testing.T) {
 	}
 }
 
-// TestStaleRequeueNodesAreBounded checks the limit on stale nodes, which removed entries leave in a
-// requeue heap. Taking the first entry raises their share of the heap without adding one.
-func TestStaleRequeueNodesAreBounded(t *testing.T) {
+// TestRequeuedEntriesLeaveFromBothEnds removes the last requeued entries and then takes the first.
+func TestRequeuedEntriesLeaveFromBothEnds(t *testing.T) {
 	s := New(HeapChunks{})
 	q := s.Queue(1)
 	var entries []Entry

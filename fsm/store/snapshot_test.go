@@ -294,12 +294,13 @@ func TestTagsAreUnique(t *testing.T) {
 }
 
 // FuzzRestore feeds Restore with streams that have valid checksums. A stream that is accepted must
-// yield a consistent store, which encodes to the same bytes. From version 2 on, a stream keeps its
-// records in data files, so without any files it can only describe the empty store.
+// yield a consistent store, which encodes to the same bytes. A stream that keeps its records in
+// data files can, without any files, only describe a store that has nothing but empty key indexes.
 func FuzzRestore(f *testing.F) {
 	f.Add(stream(encode(New(HeapChunks{}))))
 	f.Add(stream(encode(sampleStore(3))))
 	f.Add(stream(encode(sampleStore(12))))
+	f.Add(stream(encode(sampleKeyedStore())))
 	for version := byte(streamVersionSaved); version <= streamVersionSharing; version++ {
 		for _, vacant := range []uint64{0, 2, 20_000} {
 			blocks := append(binary.AppendUvarint(nil, vacant), make([]byte, vacant)...)
@@ -309,7 +310,7 @@ func FuzzRestore(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in []byte) {
 		b := sections(in)
 		want := b
-		if len(in) > len(streamMagic) && in[len(streamMagic)] >= streamVersionSaved {
+		if len(in) > len(streamMagic) && isSaved(in[len(streamMagic)]) {
 			want = encode(New(HeapChunks{}))
 		}
 		var before, after runtime.MemStats
@@ -327,6 +328,11 @@ func FuzzRestore(f *testing.F) {
 		}
 		if err := s.Check(); err != nil {
 			t.Fatal(err)
+		}
+		if in[len(streamMagic)] == streamVersionSavedKeyed {
+			for _, k := range s.keys.indexSlots {
+				k.Drop()
+			}
 		}
 		if got := encode(s); !bytes.Equal(got, want) {
 			t.Fatalf("the restored store encodes to\n%x, want\n%x", got, want)

@@ -110,14 +110,15 @@ func (s *State) trace(ch *channel, key string, m *store.Content, extra content.F
 	key = key[:min(len(key), command.ShortStringBytesMax)]
 	properties := traceHeaders(ch, m, extra)
 	queues, _ := s.routeFrom(x.vhost, x, []byte(key), nil, properties)
+	traced := store.Content{Exchange: []byte(TraceExchange), RoutingKey: []byte(key), Properties: properties, Body: m.Body}
 	var accepting []*queue
 	for _, q := range queues {
-		if !q.rejectsPublish(len(m.Body)) && q.bytes()+int64(len(m.Body)) <= traceQueueBytesMax {
+		if !q.rejectsPublish(len(m.Body)) && !q.rejectsKey(&traced) && q.bytes()+int64(len(m.Body)) <= traceQueueBytesMax {
 			accepting = append(accepting, q)
 		}
 	}
 	if len(accepting) > 0 {
-		s.enqueue(accepting, store.Content{Exchange: []byte(TraceExchange), RoutingKey: []byte(key), Properties: properties, Body: m.Body}, enqueueOptions{ttlMillis: noTTL})
+		s.enqueue(accepting, traced, enqueueOptions{ttlMillis: noTTL})
 	}
 }
 

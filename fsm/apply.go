@@ -21,6 +21,7 @@ func (s *State) Apply(index uint64, entry []byte) {
 	timeMillis, items, err := command.OpenEntry(entry)
 	mustDecode(index, err)
 	s.nowMillis = max(s.nowMillis, timeMillis)
+	s.store.SetTime(s.nowMillis)
 	s.index, s.ordinal, s.budget = index, 0, s.limits.bulkBudget
 	clear(s.router.charged)
 	s.processDueMessages()

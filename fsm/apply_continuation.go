@@ -7,13 +7,14 @@ import (
 
 // continuation is bulk work that did not fit into the work budget of one log entry (see
 // limits.bulkBudget). Its logical effect is already complete, and the Tick items of later entries
-// do the remaining work. There are four kinds:
+// do the remaining work. There are five kinds:
 //
 //   - If generation is set, it removes the messages of a purged or deleted queue, and then requeues
 //     the messages whose requeue was deferred during the purge.
 //   - If evicted is set, it requeues the unacked messages of the consumer with that serial, after a
 //     consumer timeout or an operator's ReleaseConsumer.
 //   - If overflowSerial is set, it drops messages until that queue is within its length limit.
+//   - If reindexSerial is set, it brings that queue's key index up to date.
 //   - Otherwise, it settles the deliveries in the unacked field, which are those of the channel up
 //     to the tag upTo. To other commands, such as a purge or a get, these messages are still
 //     unacked.
@@ -26,6 +27,8 @@ type continuation struct {
 
 	overflowQueue  *queue // nil after a restore if the queue was deleted
 	overflowSerial uint64
+
+	reindexSerial uint64
 
 	unacked    store.Unacked
 	upTo       uint64
@@ -77,6 +80,8 @@ func (s *State) stepContinuation(cont *continuation) (done bool) {
 		return s.evictSome(cont)
 	case cont.overflowSerial != 0:
 		return s.stepOverflow(cont.overflowQueue)
+	case cont.reindexSerial != 0:
+		return s.stepReindex(cont.reindexSerial)
 	}
 	if cont.channel != nil && cont.channel.ended && s.level >= feature.Level4 {
 		// A restored replica does not have the channel, and settling on it would schedule the

@@ -32,6 +32,7 @@ const (
 	workCopy        = 8   // to enqueue a message in one queue
 	workDestination = 4   // to follow a binding
 	workDelivery    = 16  // to deliver a message
+	workKey         = 40  // to file a message or a delivery under its key
 	workSchedule    = 4   // to check whether a consumer can receive a message
 	workPattern     = 25  // to match a name against a policy
 	workVHost       = 500 // to create a virtual host with its exchanges
@@ -65,6 +66,19 @@ const (
 	contentBytesPerUnit = 1 << 10
 	workPerContentUnit  = 200
 )
+
+// Finding a message's key means scanning its headers, which can be many and small.
+const (
+	propertyBytesPerWork = 2
+	propertyBytesPerUnit = 256
+)
+
+// keyCost is the cost, in units of the entry's budget, of giving a message its key, of filing a key
+// again, or of waking a key and delivering its message.
+const keyCost = 2
+
+// keySteps returns how many such steps a positive budget allows.
+func keySteps(budget int) int { return (budget-1)/keyCost + 1 }
 
 // contentCost returns the cost of reading a message's properties and body, in units of the entry's
 // budget.

@@ -14,7 +14,8 @@ func addMillis(millis, spanMillis int64) int64 {
 }
 
 // An object has at most one deadline. For a channel, it is the earliest time at which a delivery
-// may time out. For a queue, it is the time at which x-expires may run out.
+// may time out. For a queue, it is the time at which x-expires may run out or a rate allows another
+// delivery.
 //
 // A deadline only ever moves earlier, and stays when its cause goes away. When it fires, the object
 // checks what is really due and sets a new deadline if it needs one. A delivery therefore costs

@@ -10,7 +10,7 @@ import (
 // queue gains a message or a waiting consumer. Deferring the dispatch puts replies before
 // deliveries, and visits a queue only once even if the command changed it several times.
 func (s *State) scheduleDispatch(q *queue) {
-	if !q.inDispatchList && (q.waiting.first != nil || q.dropsHead()) {
+	if !q.inDispatchList && (q.waiting.first != nil || q.dropsHead() || q.scheduler != nil) {
 		q.inDispatchList = true
 		s.dispatchList = append(s.dispatchList, q)
 	}
@@ -25,6 +25,10 @@ func (s *State) dispatchScheduled() {
 		q := s.dispatchList[i]
 		s.dispatchList[i] = nil
 		q.inDispatchList = false
+		if q.scheduler != nil {
+			s.startReindex(q)
+			s.wake(q)
+		}
 		s.dispatchCandidates(q)
 		s.dispatch(q)
 		s.dispatchCandidates(q) // messages that outranked a candidate may be gone now
@@ -32,6 +36,9 @@ func (s *State) dispatchScheduled() {
 		// Dead-lettering can fan out to many queues, so the first drop stops being free once the
 		// log entry's work budget is spent (see enforceLengthLimit).
 		s.enforceLengthLimit(q, s.budget > 0 || i < direct && !(q.args.deadLetter && s.level >= feature.Level3))
+		if q.scheduler != nil {
+			s.armWakeUp(q)
+		}
 	}
 	s.dispatchList = s.dispatchList[:0]
 }
@@ -66,8 +73,7 @@ func (s *State) dispatch(q *queue) {
 	}
 }
 
-// deliver delivers a message to a consumer. e must be the generation's front message or its first
-// poison candidate.
+// deliver delivers a message that selectNext has chosen to a consumer.
 func (s *State) deliver(gen *generation, e store.Entry, c *consumer) {
 	var info store.Info
 	s.store.Describe(e, &info)
@@ -106,20 +112,18 @@ func (s *State) deliver(gen *generation, e store.Entry, c *consumer) {
 	}
 }
 
-// assignTag gives a message the channel's next delivery tag and marks it as unacked. e must be the
-// generation's front message or its first poison candidate. With noAck, the message stays in place,
-// and the caller removes it after emitting its content.
+// assignTag gives a message the channel's next delivery tag and marks it as unacked. With noAck, the
+// message stays in place, and the caller removes it after emitting its content.
 func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer uint64, noAck bool) (tag uint64) {
 	ch.lastTag++
 	s.lastDelivery++
 	s.markDirty(ch)
+	if gen.queue.scheduler != nil {
+		s.chargeDelivery(gen, e, noAck)
+	}
 	if !noAck {
 		hold := store.Hold{Channel: ch.serial, Consumer: consumer, Tag: ch.lastTag, Delivery: s.lastDelivery, SinceMillis: s.nowMillis}
-		if first, _ := gen.messages.FirstSuspect(); first == e {
-			gen.messages.TakeSuspect(hold)
-		} else {
-			gen.messages.Take(hold)
-		}
+		gen.messages.TakeEntry(e, hold)
 		ch.unacked.Add(ch.lastTag, e)
 	}
 	return ch.lastTag
@@ -143,6 +147,10 @@ func (s *State) validateGet(ch *channel, c *command.Get) (*queue, *refusal) {
 // get executes basic.get.
 func (s *State) get(ch *channel, c *command.Get, q *queue) {
 	s.markUsed(q)
+	if q.scheduler != nil {
+		s.wake(q)
+		s.scheduleDispatch(q)
+	}
 	next := s.selectNext(q, nil)
 	gen, e := next.generation, next.entry
 	if e == 0 {

@@ -193,8 +193,7 @@ func (s *State) releaseCandidates(q *queue) {
 		if !ok {
 			break
 		}
-		gen.messages.Promote(e)
-		s.scheduleDispatch(q)
+		s.promote(gen, e)
 	}
 }
 

@@ -29,12 +29,16 @@ const (
 // The result is a poison candidate only if c can receive it in isolation. c is nil if the receiver
 // must not get a candidate, which is the case for basic.get and outside a candidate search.
 func (s *State) selectNext(q *queue, c *consumer) (next selection) {
-	if q.paused || s.diverged {
+	if q.paused || s.diverged || q.scheduler != nil && q.holdsBackAll() {
 		return next
 	}
-	next.generation, next.entry, _ = s.frontMessage(q)
+	if keys := q.keys(); keys == nil {
+		next.generation, next.entry, _ = s.frontMessage(q)
+	} else if e, ok := keys.Next(); ok {
+		next.generation, next.entry = s.generationOf(q, e), e
+	}
 	if c != nil {
-		if gen, e, ok := q.firstCandidate(); ok {
+		if gen, e, ok := q.nextCandidate(); ok {
 			if next.candidate = s.judgeCandidate(e, next.entry, c); next.candidate == candidateSelected {
 				return selection{gen, e, candidateSelected}
 			}
@@ -44,6 +48,28 @@ func (s *State) selectNext(q *queue, c *consumer) (next selection) {
 		next.entry = 0
 	}
 	return next
+}
+
+// candidatesExaminedMax bounds the search for a poison candidate whose key is open. The candidates
+// beyond it move up as earlier ones leave, and are released when their quarantine ends.
+const candidatesExaminedMax = 64
+
+// nextCandidate returns the first poison candidate that its key allows to be delivered.
+func (q *queue) nextCandidate() (gen *generation, e store.Entry, ok bool) {
+	keys := q.keys()
+	if keys == nil {
+		return q.firstCandidate()
+	}
+	examined := 0
+	for _, gen = range q.generations {
+		for e, ok = gen.messages.FirstSuspect(); ok && examined < candidatesExaminedMax; e, ok = gen.messages.NextSuspect(e) {
+			if keys.Admits(e) {
+				return gen, e, true
+			}
+			examined++
+		}
+	}
+	return nil, 0, false
 }
 
 // judgeCandidate decides whether a consumer receives a poison candidate. ready is the message that
@@ -82,8 +108,6 @@ func (s *State) frontMessage(q *queue) (gen *generation, e store.Entry, ok bool)
 	}
 	return gen, e, ok
 }
-
-func (s *State) nextMessage(q *queue) (*generation, store.Entry, bool) { return s.frontMessage(q) }
 
 // deliveredBefore reports whether a precedes b in delivery order.
 func deliveredBefore(a, b *store.Info) bool {

@@ -264,11 +264,19 @@ func (s *State) releasePrefetch(ch *channel, serial uint64) {
 // requeue makes an unacked message ready again. If the consumer asked for a pause or the queue has
 // a retry delay, the message first waits for the longer of the two.
 func (s *State) requeue(gen *generation, e store.Entry, info *store.Info, cause store.ReturnCause, pauseMillis int64) {
+	s.unblock(gen.queue)
 	if millis := max(pauseMillis, gen.queue.args.retryDelayMillis(info.Failures, cause)); millis > 0 {
 		gen.messages.Delay(e, cause, s.nextDelay(millis))
 		return
 	}
 	gen.messages.Return(e, cause)
+	s.scheduleDispatch(gen.queue)
+}
+
+// promote makes a delayed message of a queue ready.
+func (s *State) promote(gen *generation, e store.Entry) {
+	s.unblock(gen.queue)
+	gen.messages.Promote(e)
 	s.scheduleDispatch(gen.queue)
 }
 

@@ -116,7 +116,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.prepare(s, c, q) {
 		return false
 	}
-	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to, len(m.content.Body))) {
+	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to, &m.content)) {
 		return false // a move never displaces messages at the destination
 	}
 	if editor != nil && !editor.admit(&m) {
@@ -142,14 +142,13 @@ func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool 
 	checkRoom := s.level >= feature.Level4
 	switch {
 	case gen.exchange == nil:
-		if checkRoom && !gen.queue.hasRoom(info.SizeBytes) {
+		if checkRoom && !(gen.queue.hasRoom(info.SizeBytes) && s.keyHasRoomForDelayed(gen.queue, e)) {
 			return false
 		}
-		gen.messages.Promote(e)
-		s.scheduleDispatch(gen.queue)
+		s.promote(gen, e)
 	case checkRoom:
 		due := s.planDelayedRelease(gen.exchange, info)
-		if len(due.queues) == 0 || slices.ContainsFunc(due.queues, func(q *queue) bool { return !q.hasRoom(info.SizeBytes) }) {
+		if len(due.queues) == 0 || slices.ContainsFunc(due.queues, func(q *queue) bool { return !q.hasRoomFor(&due.content) }) {
 			return false
 		}
 		s.enqueue(due.queues, due.content, due.options)
@@ -169,7 +168,7 @@ func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bo
 	}
 	d := s.planDeadLetter(q, info, cause)
 	s.charge(d.cost)
-	if d.removal != removedForwarded || slices.ContainsFunc(d.queues, func(to *queue) bool { return !to.hasRoom(info.SizeBytes) }) {
+	if d.removal != removedForwarded || slices.ContainsFunc(d.queues, func(to *queue) bool { return !to.hasRoomFor(&d.content) }) {
 		return false
 	}
 	s.chargeDeadLetter(q)
@@ -182,11 +181,11 @@ func (m *MessageView) CanHurry() bool {
 	return m.Delayed || m.level >= feature.Level4 && m.Forecast().Waiting
 }
 
-func (ses *session) canMoveTo(q *queue, bodyBytes int) bool {
+func (ses *session) canMoveTo(q *queue, c *store.Content) bool {
 	if x := q.newest().exchange; x != nil {
 		return ses.checkExchangeAccess(configure, x.name) == nil
 	}
-	return ses.checkOwner(q) == nil && q.hasRoom(bodyBytes)
+	return ses.checkOwner(q) == nil && q.hasRoomFor(c)
 }
 
 // enqueueMoved enqueues a prepared message at its destination.

@@ -328,6 +328,7 @@ func (x *exchange) reconfigure() {
 func (s *State) reconfigure(q *queue, args queueArguments) (timeoutChanged bool) {
 	old := q.args
 	q.args = args
+	s.configureScheduler(q, &old.scheduling)
 	s.scheduleDispatch(q) // the length limit may be lower
 	if q.args.expires != old.expires {
 		s.resetQueueExpiry(q)

@@ -126,9 +126,10 @@ func (s *State) splitQueues(c *command.Publish, plan *publishPlan) {
 	if plan.deduplicated {
 		plan.queues, cacheFull, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, false)
 	}
-	plan.queues, plan.full = s.splitByCapacity(plan.queues, len(c.Body))
+	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	plan.queues, plan.full = s.splitByCapacity(plan.queues, &m)
 	if plan.full = append(plan.full, cacheFull...); len(plan.full) > 0 && c.Confirm != 0 {
-		plan.nackReason = fullQueueReason(plan.full[0], len(c.Body))
+		plan.nackReason = fullQueueReason(plan.full[0], &m)
 		// A nack means that the message is in none of its queues.
 		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
 	}
@@ -287,14 +288,21 @@ func (s *State) storeContent(c store.Content, opts *enqueueOptions) store.Messag
 func (s *State) enqueue(queues []*queue, c store.Content, opts enqueueOptions) {
 	s.work += workCopy * len(queues)
 	m := s.storeContent(c, &opts)
+	var finder keyFinder
 	for _, q := range queues {
 		p := q.newest()
 		if p.ids != nil {
 			p.countID(c.Properties, 1)
 		}
-		p.messages.Push(m, s.nextID(opts.flags), store.Placement{
-			Priority: q.args.clampPriority(opts.priority), ExpiresMillis: s.expiryMillis(q, &opts),
-		})
+		place := store.Placement{Priority: q.args.clampPriority(opts.priority), ExpiresMillis: s.expiryMillis(q, &opts)}
+		if q.keys() == nil {
+			p.messages.Push(m, s.nextID(opts.flags), place)
+		} else {
+			s.work += workKey
+			place.Key = finder.find(s, q, &c)
+			p.messages.Push(m, s.nextID(opts.flags), place)
+			s.noteArrival(q, place.Key.ID)
+		}
 		if opts.flags&fromDeadLetter != 0 || opts.source != 0 || opts.imported {
 			p.historyIndex = s.index
 		}

@@ -429,9 +429,12 @@ func (s *State) recordID(x *exchange, queues []*queue, id dedupID) {
 }
 
 // fullQueueReason returns the error text for a queue that refuses a message.
-func fullQueueReason(q *queue, bodyBytes int) string {
-	if q.rejectsPublish(bodyBytes) {
+func fullQueueReason(q *queue, c *store.Content) string {
+	if q.rejectsPublish(len(c.Body)) {
 		return lengthLimitReason(q)
+	}
+	if q.rejectsKey(c) {
+		return keyLengthReason(q)
 	}
 	return tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication)
 }

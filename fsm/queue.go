@@ -23,7 +23,8 @@ type queue struct {
 	args                queueArguments // effective arguments, including policies (derived)
 	ids                 *idWindow      // nil unless the queue deduplicates with x-cache-ttl
 	policyState
-	paused bool // deliveries are suspended
+	paused    bool       // deliveries are suspended
+	scheduler *scheduler // nil unless the queue has keys or delivery limits
 
 	generations []*generation // oldest first; new messages go to the last one
 	consumers   []*consumer   // sorted by serial
@@ -42,7 +43,7 @@ type queue struct {
 	ackedMillis int64          // time of the last ack, or 0 (node-local)
 	// renewingUntilMillis is the time until which a worker that renews counts as busy (node-local).
 	renewingUntilMillis int64
-	deadline                  // when the queue may expire
+	deadline                  // when the queue may expire, or its scheduler must wake up
 	usedMillis          int64 // time of the last use, if the queue has x-expires
 
 	inbound        bindingSet
@@ -56,6 +57,8 @@ type queue struct {
 	// droppingOverflow is set while a continuation, which is work left for later log entries, is
 	// enforcing the length limit. It is derived.
 	droppingOverflow bool
+	// hasReindexContinuation is set while a continuation updates the key index. It is derived.
+	hasReindexContinuation bool
 }
 
 func (q *queue) newest() *generation { return q.generations[len(q.generations)-1] }
@@ -163,6 +166,7 @@ func (s *State) addQueue(q *queue) {
 	q.vhost.queues[q.name] = q
 	s.targets[route.Dest(q.serial)] = target{queue: q}
 	s.applyQueuePolicies(q)
+	s.configureScheduler(q, &scheduling{})
 	q.ids = s.openWindow(q.serial, q.args.deduplication)
 	s.markDirty(q)
 	s.markUsed(q)
@@ -315,6 +319,7 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	s.disarm(q)
 	s.markRemoved(q)
 	s.closeWindow(q.ids)
+	s.dropScheduler(q)
 	if ses := q.owner; ses != nil {
 		ses.exclusive = withoutSerial(ses.exclusive, q)
 	}

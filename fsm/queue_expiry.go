@@ -68,8 +68,7 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 	case gen.queue == nil || gen.draining: // already deleted or purged
 		s.remove(gen, e, gen.drainReason())
 	case dueKind == store.Matured:
-		gen.messages.Promote(e)
-		s.scheduleDispatch(gen.queue)
+		s.promote(gen, e)
 	default:
 		s.chargeDeadLetter(gen.queue)
 		s.remove(gen, e, s.deadLetter(gen.queue, &info, deathCause{reason: reasonExpired}))
@@ -111,7 +110,8 @@ func (s *State) markUsed(q *queue) {
 	}
 }
 
-// resetQueueExpiry starts a new period after x-expires has changed.
+// resetQueueExpiry starts a new period after x-expires has changed. The caller must schedule a
+// dispatch, which sets the deadline again if the queue's scheduler needs it.
 func (s *State) resetQueueExpiry(q *queue) {
 	s.disarm(q)
 	s.markUsed(q)
@@ -121,6 +121,10 @@ func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.ex
 
 // onDeadline implements timed.
 func (q *queue) onDeadline(s *State) {
+	if q.scheduler != nil {
+		s.wake(q)
+		s.scheduleDispatch(q) // also sets the deadline for the next wake-up
+	}
 	s.budget-- // many queues may expire at once
 	switch {
 	case q.args.expires < 0 || len(q.consumers) > 0:

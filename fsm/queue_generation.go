@@ -63,9 +63,26 @@ func (gen *generation) firstQueued() (e store.Entry, ok bool) {
 	return e, ok
 }
 
+// draining reports whether a purge is still removing messages from the queue.
+func (q *queue) draining() bool {
+	// The newest generation never drains.
+	return len(q.generations) > 1 && slices.ContainsFunc(q.generations, func(gen *generation) bool { return gen.draining })
+}
+
+// generationOf returns the generation that holds one of the queue's messages.
+func (s *State) generationOf(q *queue, e store.Entry) *generation {
+	if len(q.generations) == 1 {
+		return q.generations[0]
+	}
+	return s.generations[s.store.Info(e).Queue]
+}
+
 func (s *State) addGeneration(q *queue, serial uint64) *generation {
 	gen := &generation{serial: serial, messages: s.store.Queue(serial), queue: q}
 	gen.initIDs(q)
+	if keys := q.keys(); keys != nil {
+		gen.messages.UseKeys(keys)
+	}
 	q.generations = append(q.generations, gen)
 	s.generations[serial] = gen
 	return gen
@@ -99,6 +116,7 @@ func (s *State) purgeQueue(ch *channel, c *command.PurgeQueue, q *queue) {
 }
 
 func (s *State) purge(q *queue) {
+	s.forgetCrowdedKeys(q)
 	if q.newest().queued() > max(s.budget, 0) {
 		s.addGeneration(q, s.nextSerial())
 		s.markDirty(q)
@@ -165,6 +183,7 @@ func (s *State) drainSome(gen *generation) (done bool) {
 		s.resumeDeferred(gen)
 	}
 	if gen.queue != nil && !gen.draining {
+		s.unblock(gen.queue)
 		s.scheduleDispatch(gen.queue)
 	}
 	return !gen.hasContinuation()

@@ -10,7 +10,7 @@ import (
 // messages do not count until they are requeued.
 //
 // With drop-head, a message is always enqueued. After the command, and after waiting consumers have
-// been served, the queue drops the excess from its front, in delivery order.
+// been served, the queue drops the excess from its front, by priority and then by age.
 //
 // With reject-publish, a client's message is refused before it is enqueued anywhere. Dead letters,
 // delayed messages that come due and requeued messages have no publisher to notify. They are always
@@ -29,7 +29,7 @@ func (a *queueArguments) exceeds(ready, bytes int64) bool {
 
 // overLimit reports whether the queue must drop messages.
 func (q *queue) overLimit() bool {
-	return q.dropsHead() && q.args.exceeds(int64(q.ready()), q.bytes())
+	return q.dropsHead() && q.args.exceeds(int64(q.ready()), q.bytes()) || q.hasCrowdedKeys()
 }
 
 // rejectsPublish reports whether the queue refuses a client's message because it is full. As in
@@ -49,7 +49,7 @@ func (s *State) enforceLengthLimit(q *queue, free bool) {
 		return
 	}
 	if free {
-		s.dropFront(q)
+		s.dropOne(q)
 	}
 	if s.dropOverflow(q) || q.droppingOverflow {
 		return
@@ -66,21 +66,33 @@ func (s *State) dropOverflow(q *queue) (done bool) {
 			return false
 		}
 		s.chargeDeadLetter(q)
-		s.dropFront(q)
+		s.dropOne(q)
 	}
 	return true
 }
 
-func (s *State) dropFront(q *queue) {
+// dropOne takes one step toward the limits of a queue. Keys come first, because a message that its
+// own key displaces also makes room in the queue.
+func (s *State) dropOne(q *queue) {
+	if q.hasCrowdedKeys() {
+		if gen, e, ok := s.takeCrowdedKey(q); ok {
+			s.dropExcess(gen, e)
+		}
+		return
+	}
 	gen, e, ok := s.frontMessage(q)
 	if !ok {
 		panic(fmt.Sprintf("fsm: queue %d is over its limit and has no front", q.serial))
 	}
+	s.dropExcess(gen, e)
+}
+
+func (s *State) dropExcess(gen *generation, e store.Entry) {
+	q := gen.queue
 	info := s.store.Info(e)
 	s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonMaxLen}))
 	s.dropIfEmpty(gen)
-	// A consumer can only be waiting here if the dropped message had expired. That consumer can now
-	// receive the next message.
+	// If the dropped message had expired, a waiting consumer can now receive the next one.
 	s.dispatch(q)
 }
 
@@ -90,12 +102,15 @@ func (q *queue) hasRoom(bodyBytes int) bool {
 	return !q.args.limited() || !q.args.exceeds(int64(q.ready())+1, q.bytes()+int64(bodyBytes))
 }
 
+// hasRoomFor is like hasRoom, and also checks the length limit of the message's key.
+func (q *queue) hasRoomFor(c *store.Content) bool { return q.hasRoom(len(c.Body)) && q.keyHasRoom(c) }
+
 // splitByCapacity splits queues into those that accept a client's message and those that refuse it.
 // Both slices are valid until the next call.
-func (s *State) splitByCapacity(queues []*queue, bodyBytes int) (accept, refuse []*queue) {
+func (s *State) splitByCapacity(queues []*queue, c *store.Content) (accept, refuse []*queue) {
 	r := &s.router
 	for i, q := range queues {
-		if !q.rejectsPublish(bodyBytes) || s.diverged {
+		if !q.rejectsPublish(len(c.Body)) && !q.rejectsKey(c) || s.diverged {
 			if refuse != nil {
 				accept = append(accept, q)
 			}

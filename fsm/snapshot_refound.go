@@ -27,10 +27,14 @@ func (s *State) Refound(index uint64) {
 		panic(fmt.Sprintf("fsm: refounding at %d, applied is %d", index, s.applied))
 	}
 	s.index, s.ordinal, s.budget = index, 0, math.MaxInt
+	s.diverged = true // Corrupt messages may still be present; see contentForKey.
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		if o := s.origins[node]; o.open {
 			s.closeOrigin(o)
 		}
+	}
+	for _, q := range s.collectObjects().queues {
+		s.unblock(q) // A salvaged queue may have messages without keys.
 	}
 	for len(s.continuations) > 0 {
 		s.runContinuations()

@@ -109,7 +109,10 @@ func serveNewCluster(t fataler, s *State) {
 	}
 	want := 0
 	for _, q := range s.Queues("/") {
-		want += min(q.Ready, 1)
+		// A rate or a paused key may hold back every message of a queue.
+		if queue := s.vhosts["/"].queues[q.Name]; queue.scheduler == nil || s.selectNext(queue, nil).entry != 0 {
+			want += min(q.Ready, 1)
+		}
 		if q.Paused {
 			commands = (&command.PauseQueue{Ref: ref, Name: q.Name, Resume: true}).Append(commands)
 		}

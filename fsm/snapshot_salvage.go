@@ -224,4 +224,5 @@ func (s *State) DropDamaged(mark []byte, dropped func(m LostMessage, body []byte
 		}
 		s.dropIfEmpty(gen)
 	}
+	s.dispatchScheduled()
 }

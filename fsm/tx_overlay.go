@@ -13,7 +13,7 @@ import (
 // affect its validation.
 //
 // The consequences of acks and nacks are resolved lazily, when a publish depends on them. A publish
-// can depend on a queue's length, on the deduplication IDs in a queue, or on the existence of
+// can depend on the length of a queue or a key, on the deduplication IDs in a queue, or on the existence of
 // DeadQueue, which its first message creates.
 type txOverlay struct {
 	state        *State
@@ -63,7 +63,8 @@ type pendingSettlement struct {
 
 // txDelta is the difference that the transaction makes to an exchange or a queue.
 type txDelta struct {
-	messages, bytes int64 // ready messages and their bytes
+	messages, bytes int64                 // ready messages and their bytes
+	keys            map[store.KeyID]int64 // ready messages per key, if the queue refuses by key-max-length
 	// ids is the change in the number of messages per deduplication ID. For an idWindow, it is 1
 	// for each new ID.
 	ids      map[dedupID]int
@@ -128,8 +129,9 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if r := o.state.checkTxCopies(o.copies); r != nil {
 		return r
 	}
+	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
 	for _, q := range plan.queues {
-		if r := o.enqueue(q, plan.id, int64(len(c.Body))); r != nil {
+		if r := o.enqueue(q, plan.id, &m); r != nil {
 			return r
 		}
 	}
@@ -151,8 +153,8 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 }
 
 // enqueue adds a message to a queue's delta, unless it is a duplicate. It refuses the message if
-// the queue or its ID cache would be full.
-func (o *txOverlay) enqueue(q *queue, id dedupID, bodyBytes int64) *refusal {
+// the queue, its ID cache or the message's key would be full.
+func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content) *refusal {
 	if q.args.deduplication.on && id != (dedupID{}) {
 		if o.hasID(q, id) {
 			return nil
@@ -161,7 +163,7 @@ func (o *txOverlay) enqueue(q *queue, id dedupID, bodyBytes int64) *refusal {
 			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication))
 		}
 	}
-	if q.args.overflow == dropHead || !q.args.limited() || o.state.diverged {
+	if q.args.overflow == dropHead || !q.args.limited() && !q.rejectsByKey() || o.state.diverged {
 		return nil
 	}
 	if o.rules == txRulesExact {
@@ -169,11 +171,26 @@ func (o *txOverlay) enqueue(q *queue, id dedupID, bodyBytes int64) *refusal {
 	}
 	a := o.delta(q.serial)
 	a.messages++
-	a.bytes += bodyBytes
+	a.bytes += int64(len(c.Body))
 	if o.rules != txRulesSequencesOnly && q.args.exceeds(int64(q.ready())+a.messages, q.bytes()+a.bytes) {
 		return refuse(PreconditionFailed, "%s", lengthLimitReason(q))
 	}
+	if q.rejectsByKey() {
+		if key := q.args.scheduling.keyFrom.keyOf(c).ID; q.keyExceeds(key, o.addToKey(q, key)) {
+			return refuse(PreconditionFailed, "%s", keyLengthReason(q))
+		}
+	}
 	return nil
+}
+
+// addToKey counts one more ready message for a key, and returns how many the transaction adds.
+func (o *txOverlay) addToKey(q *queue, key store.KeyID) int64 {
+	c := o.delta(q.serial)
+	if c.keys == nil {
+		c.keys = make(map[store.KeyID]int64)
+	}
+	c.keys[key]++
+	return c.keys[key]
 }
 
 // hasID reports whether a message with the given ID would be a duplicate in the queue.
@@ -256,6 +273,9 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	case dispositionRequeue:
 		if max(end.pauseMillis, q.args.retryDelayMillis(info.Failures, end.kind.cause())) == 0 {
 			o.addReady(q, nil, info.SizeBytes)
+			if key, ok := s.store.EntryKey(e); ok && q.rejectsByKey() {
+				o.addToKey(q, key)
+			}
 		}
 		return
 	case dispositionDefer:
@@ -282,6 +302,9 @@ func (o *txOverlay) deadLetter(q *queue, info *store.Info, cause deathCause) {
 	}
 	for _, q := range d.queues {
 		o.addReady(q, d.content.Properties, len(d.content.Body))
+		if q.rejectsByKey() {
+			o.addToKey(q, q.args.scheduling.keyFrom.keyOf(&d.content).ID)
+		}
 	}
 }
 

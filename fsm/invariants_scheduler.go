@@ -1,0 +1,48 @@
+package fsm
+
+// checkSchedulers verifies that exactly the queues with keys or limits have a scheduler, and that
+// something is pending that will end each wait. The store checks the key indexes themselves.
+func (k *checker) checkSchedulers() {
+	continuations := make(map[uint64]int)
+	for _, cont := range k.s.continuations {
+		continuations[cont.reindexSerial]++
+	}
+	indexes := 0
+	for _, q := range k.all.queues {
+		if n := continuations[q.serial]; n > 1 || q.hasReindexContinuation != (n == 1) || q.reindexing() && n == 0 {
+			k.failf("%d continuations reindex queue %d", n, q.serial)
+		}
+		if (q.scheduler != nil) != (q.args.scheduling != scheduling{}) {
+			k.failf("the scheduler of queue %d does not match its settings", q.serial)
+		} else if q.scheduler != nil {
+			k.checkScheduler(q)
+		}
+		for _, gen := range q.generations {
+			if gen.messages.Keys() != q.keys() {
+				k.failf("generation %d does not use the key index of its queue %d", gen.serial, q.serial)
+			}
+		}
+		if q.keys() != nil {
+			indexes++
+		}
+	}
+	if n := k.s.store.KeyIndexes(); n != indexes {
+		k.failf("the store has %d key indexes, the queues have %d", n, indexes)
+	}
+}
+
+func (k *checker) checkScheduler(q *queue) {
+	sc, settings := q.scheduler, &q.args.scheduling
+	if (sc.keys != nil) != (settings.keyFrom.kind != keyNone) || sc.keys != nil && (sc.keys.Ordered() != settings.keyOrdered || k.s.store.KeyIndex(sc.keys.Serial()) != sc.keys) {
+		k.failf("the key index of queue %d does not match its settings", q.serial)
+	}
+	if sc.rate != settings.queueLimits.rate.compile() || !sc.asleep && !sc.rate.Allows(sc.bucket, k.s.nowMillis) {
+		k.failf("queue %d has the wrong rate, or is awake although its rate allows no delivery", q.serial)
+	}
+	if millis, ok := sc.wakeUpMillis(); ok && (q.deadlineMillis == 0 || q.deadlineMillis > millis) {
+		k.failf("queue %d must wake up at %d and has the deadline %d", q.serial, millis, q.deadlineMillis)
+	}
+	if len(sc.crowdedKeys) > 0 && !q.dropsKeyHeads() {
+		k.failf("queue %d has pending drops for keys without a length limit", q.serial)
+	}
+}

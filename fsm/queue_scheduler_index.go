@@ -1,0 +1,144 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/route"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A change of settings can leave a queue's key index out of date in two ways. If key-from or
+// key-ordered changes, the queue gets a new index, and every message must be read to find its key.
+// If a limit or a rule changes, every key must be filed as open or closed again. Both are called
+// reindexing. The queue accepts messages and acks in the meantime, but delivers nothing.
+//
+// The store knows which messages and keys remain, so the continuation that does the work has no
+// position of its own. A second change in the middle only changes what remains.
+
+// configureKeys updates a queue's key index after its settings have changed.
+func (s *State) configureKeys(q *queue, old *scheduling) {
+	settings := &q.args.scheduling
+	switch {
+	case settings.keyFrom != old.keyFrom || settings.keyOrdered != old.keyOrdered:
+		s.replaceKeyIndex(q)
+	case !settings.equalKeyLimits(old):
+		q.scheduler.keys.SetRules(newKeyLimiter(settings))
+		q.scheduler.keys.StartRefile()
+	}
+}
+
+// equalKeyLimits reports whether two settings give every key the same weight and limits.
+func (c *scheduling) equalKeyLimits(other *scheduling) bool {
+	a, b := scheduling{keyLimits: c.keyLimits, keyRules: c.keyRules}, scheduling{keyLimits: other.keyLimits, keyRules: other.keyRules}
+	return a.equal(&b)
+}
+
+// replaceKeyIndex drops a queue's key index, and gives the queue an empty one if it needs one.
+func (s *State) replaceKeyIndex(q *queue) {
+	sc, settings := q.scheduler, &q.args.scheduling
+	if sc.keys != nil {
+		sc.keys.Drop()
+	}
+	sc.keys, sc.crowdedKeys = nil, nil
+	s.markDirty(q)
+	if settings.keyFrom.kind != keyNone {
+		s.work += workObject
+		q.useKeys(s.store.NewKeyIndex(s.nextSerial(), settings.keyOrdered))
+	}
+}
+
+// useKeys links a queue, its generations and its settings to a key index.
+func (q *queue) useKeys(keys *store.KeyIndex) {
+	q.scheduler.keys = keys
+	keys.SetRules(newKeyLimiter(&q.args.scheduling))
+	for _, gen := range q.generations {
+		gen.messages.UseKeys(keys)
+	}
+}
+
+// keyLimiter implements store.KeyRules. It has its own copy of the settings, because its answers
+// must not change before the index is told.
+type keyLimiter struct {
+	settings scheduling // only keyLimits and keyRules are set
+	rate     store.Rate // of a key without a rule
+}
+
+func newKeyLimiter(c *scheduling) *keyLimiter {
+	return &keyLimiter{scheduling{keyLimits: c.keyLimits, keyRules: c.keyRules}, c.keyLimits.rate.compile()}
+}
+
+// LimitsFor implements store.KeyRules.
+func (l *keyLimiter) LimitsFor(id store.KeyID) store.KeyLimits {
+	if !l.settings.hasRules() {
+		return store.KeyLimits{Concurrency: l.settings.keyLimits.concurrency, Rate: l.rate}
+	}
+	r := l.settings.ruleFor(id)
+	return store.KeyLimits{Concurrency: r.limits.concurrency, Rate: r.limits.rate.compile(), Weight: uint16(r.weight), Paused: r.paused}
+}
+
+// reindexing reports whether the queue's key index is out of date.
+func (q *queue) reindexing() bool {
+	keys := q.keys()
+	return keys != nil && (keys.Refiling() || q.unkeyedGeneration() != nil)
+}
+
+// unkeyedGeneration returns the first generation with messages whose keys are unknown, or nil. A
+// draining generation does not count until it has finished, so that purged messages are not read.
+func (q *queue) unkeyedGeneration() *generation {
+	for _, gen := range q.generations {
+		if gen.messages.Unkeyed() > 0 && !gen.draining {
+			return gen
+		}
+	}
+	return nil
+}
+
+// startReindex brings a queue's key index up to date, unless a continuation is already doing so. It
+// leaves the rest to a continuation when the entry's budget is spent.
+func (s *State) startReindex(q *queue) {
+	if q.hasReindexContinuation || !q.reindexing() || s.reindexSome(q) {
+		return
+	}
+	q.hasReindexContinuation = true
+	s.continuations = append(s.continuations, &continuation{reindexSerial: q.serial})
+}
+
+// stepReindex continues reindexing the queue with the given serial, which may have been deleted or
+// may have lost its keys since.
+func (s *State) stepReindex(serial uint64) (done bool) {
+	q := s.targets[route.Dest(serial)].queue
+	if q == nil {
+		return true
+	}
+	q.hasReindexContinuation = q.reindexing() && !s.reindexSome(q)
+	s.unblock(q)
+	return !q.hasReindexContinuation
+}
+
+// reindexSome works on a queue's key index until the budget is spent, and reports whether it is up
+// to date.
+func (s *State) reindexSome(q *queue) (done bool) {
+	if keys := q.scheduler.keys; keys.Refiling() && s.budget > 0 {
+		s.budget -= keyCost * keys.Refile(keySteps(s.budget))
+	}
+	for gen := q.unkeyedGeneration(); gen != nil && s.budget > 0; gen = q.unkeyedGeneration() {
+		e, _ := gen.messages.NextUnkeyed()
+		c := s.contentForKey(s.store.Info(e))
+		gen.messages.SetKey(e, q.args.scheduling.keyFrom.keyOf(&c))
+		s.chargeContent(&c)
+		s.budget -= keyCost + len(c.Properties)/propertyBytesPerUnit
+	}
+	if q.reindexing() {
+		return false
+	}
+	s.searchIfCandidates(q)
+	return true
+}
+
+// contentForKey reads a message in order to find its key. A key from a corrupt copy would make this
+// replica diverge, so the checksum is verified although it covers the body too. An offline recovery
+// has no other replica to ask or to agree with, and drops corrupt messages afterward.
+func (s *State) contentForKey(info store.Info) store.Content {
+	if s.diverged {
+		return s.store.Unchecked(info.Message)
+	}
+	return s.content(info)
+}

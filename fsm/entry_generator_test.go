@@ -31,8 +31,9 @@ type entryGenerator struct {
 	// last has the newest incarnation of each channel number, which grows whenever it is reopened.
 	last     map[channelOf]uint32
 	emphasis emphasis
-	levelMin int // the first entry sets this feature level
-	levelMax int // later entries may raise it up to this one
+	usesKeys bool // the history has keys and delivery limits
+	levelMin int  // the first entry sets this feature level
+	levelMax int  // later entries may raise it up to this one
 }
 
 // fataler is the method that *testing.T and *rapid.T have in common.
@@ -48,6 +49,7 @@ func newEntryGenerator(t fataler, source rand.Source) *entryGenerator {
 	g.emphasis = oneOf(g, []emphasis{noEmphasis, manyUsers, manyPolicies, manyTransactions, manyPurges, manyDeletions, lostClients, lostClients, lostClients, manyMoves, manyMoves})
 	g.levelMin = oneOf(g, []int{1, feature.LevelExactlyOnce, feature.Level3, feature.Level3, feature.LevelMax, feature.LevelMax, feature.LevelMax})
 	g.levelMax = max(g.levelMin, oneOf(g, []int{feature.Level3, feature.LevelMax, feature.LevelMax}))
+	g.usesKeys = g.chance("keys", 45)
 	return g
 }
 
@@ -121,7 +123,7 @@ func (g *entryGenerator) workerCommand(ref command.Ref) command.Command {
 	case unacked > 0 && g.chance("ack all", 5):
 		return &command.Ack{Ref: ref, Multiple: true}
 	case !hasCandidates && g.chance("publish", 75), g.chance("publish anyway", 5):
-		return &command.Publish{Ref: ref, RoutingKey: []byte(queue), Priority: uint8(g.n("priority", 0, 5) / 5), Properties: []byte{0, 0}}
+		return &command.Publish{Ref: ref, RoutingKey: []byte(queue), Priority: uint8(g.n("priority", 0, 5) / 5), Properties: g.keyProperties()}
 	case g.chance("prefetch", 20):
 		return &command.SetQos{Ref: ref, Count: oneOf(g, []uint16{0, 0, 1, 4}), Global: g.chance("global", 10)}
 	}
@@ -388,7 +390,7 @@ func (g *entryGenerator) queueArguments() []byte {
 	if g.state.FeatureLevel() >= feature.LevelExactlyOnce && g.chance("deduplication with a TTL", percent) {
 		t = t.With(argDeduplication, true).With(argCacheTTL, int32(2000))
 	}
-	if t == nil {
+	if t = g.withScheduling(t, "x-"); t == nil {
 		return nil
 	}
 	return t.Append(nil)
@@ -434,6 +436,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	}
 	if g.chance("policy command", 5) {
 		return g.policyCommand()
+	}
+	if g.usesKeys && g.chance("scheduling policy", 5) {
+		return g.schedulingPolicy()
 	}
 	if c := g.openMissing(o, ref); c != nil {
 		return c
@@ -680,6 +685,7 @@ func (g *entryGenerator) publish(ref command.Ref) *command.Publish {
 			p.Headers = append(p.Headers, content.Field{Name: headerDeath, Value: "mine"})
 		}
 	}
+	g.addKey(&p)
 	if g.flag("expiration") {
 		p.Has |= content.HasExpiration
 		p.Expiration = oneOf(g, []string{"0", "300", "1000"})

@@ -26,6 +26,7 @@ func (s *State) Check() error {
 		k.checkActive(q)
 		k.checkPoisonCandidates(q)
 	}
+	k.checkSchedulers()
 	k.checkIsolation()
 	k.checkConsumers()
 	k.checkUnacked()

@@ -178,6 +178,9 @@ var localFields = map[string]localField{
 	"store.Store.queueSlots":   layoutDependent,
 	"store.Store.queueSerials": layoutDependent,
 	"store.Store.vacantQueues": layoutDependent,
+	"store.Store.keys":         layoutDependent,
+	"store.KeyIndex.layout":    layoutDependent,
+	"store.Queue.keying":       layoutDependent,
 	"store.Queue.slot":         layoutDependent,
 	"store.Queue.levels":       layoutDependent,
 	"store.Unacked.deliveries": layoutDependent,
@@ -202,7 +205,7 @@ var transientFields = []string{
 	"fsm.router.properties", "fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
 	"fsm.queue.inDispatchList", "fsm.channel.ended", "fsm.channel.unackedIndex",
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",
-	"store.Store.frozen", "store.Store.discarded", "store.messageRecord.put",
+	"store.Store.frozen", "store.Store.discarded", "store.KeyIndex.dropped", "store.messageRecord.put",
 	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.
 }
 

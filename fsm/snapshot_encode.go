@@ -47,6 +47,7 @@ const (
 	continuationEvict
 	continuationSettle
 	continuationOverflow
+	continuationReindex
 )
 
 func putUint(dst []byte, n uint64) []byte { return binary.AppendUvarint(dst, n) }
@@ -203,6 +204,8 @@ func (cont *continuation) encode(dst []byte, level uint32) []byte {
 		return putUint(putUint(append(dst, continuationEvict), cont.channelSerial), cont.evicted)
 	case cont.overflowSerial != 0:
 		return putUint(append(dst, continuationOverflow), cont.overflowSerial)
+	case cont.reindexSerial != 0:
+		return putUint(append(dst, continuationReindex), cont.reindexSerial)
 	}
 	dst = putUint(append(dst, continuationSettle), cont.channelSerial)
 	dst = append(putUint(dst, cont.upTo), uint8(cont.settlement.kind))
@@ -311,7 +314,7 @@ func (q *queue) encode(dst []byte) []byte {
 	dst = putUint(append(dst, objectQueue), q.serial)
 	dst = putText(dst, q.vhost.name)
 	dst = putText(dst, q.name)
-	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.candidateSearch == replicatedSearch, q.hadGet))
+	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.candidateSearch == replicatedSearch, q.hadGet, q.scheduler != nil))
 	dst = putUint(dst, q.owner.serialOrZero())
 	dst = putText(dst, q.arguments)
 	dst = putInt(dst, q.usedMillis)
@@ -330,7 +333,8 @@ func (q *queue) encode(dst []byte) []byte {
 	for c := q.waiting.first; c != nil; c = c.next {
 		dst = putUint(dst, c.serial)
 	}
-	return putUint(dst, 0) // 0 ends the wait list, because no serial is 0
+	dst = putUint(dst, 0) // 0 ends the wait list, because no serial is 0
+	return q.scheduler.encode(dst)
 }
 
 func (ses *session) serialOrZero() uint64 {

@@ -222,6 +222,7 @@ func (r *restorer) head() []continuationRecord {
 	s := r.s
 	r.kind(objectHead)
 	s.nowMillis = r.int()
+	s.store.SetTime(s.nowMillis)
 	s.level = uint32(r.uint(math.MaxUint32))
 	if s.level < 1 {
 		r.fail(errSnapshotValue)
@@ -240,7 +241,7 @@ func (r *restorer) head() []continuationRecord {
 	var records []continuationRecord
 	r.each(func() {
 		record := continuationRecord{kind: r.uint8(), serial: r.uint(math.MaxUint64)}
-		if record.kind != continuationDrain && record.kind != continuationOverflow {
+		if record.kind == continuationEvict || record.kind == continuationSettle {
 			record.n = r.uint(math.MaxUint64)
 		}
 		if record.kind == continuationSettle {
@@ -493,6 +494,7 @@ func (r *restorer) queue() {
 		r.s.pushTimer(q)
 	}
 	r.s.applyQueuePolicies(q)
+	r.scheduler(q, r.s.level >= feature.Level4 && flag(6))
 	r.s.markDirty(q)
 }
 
@@ -617,6 +619,8 @@ func (r *restorer) continuation(record *continuationRecord) {
 		if cont.overflowQueue = r.s.targets[route.Dest(record.serial)].queue; cont.overflowQueue != nil {
 			cont.overflowQueue.droppingOverflow = true
 		}
+	case continuationReindex:
+		r.reindexContinuation(cont, record.serial)
 	default:
 		r.fail(errSnapshotValue)
 	}

@@ -56,12 +56,24 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		all := with(map[string]string{
 			"vhost": anyText, "id": "", "header": "none", "body": "", "message-id": "", "correlation-id": "", "routing-key": "", "died-in": "", "reason": "", "failure": "", "older": "old", "newer": "-1s", "priority": "256", "failures": "many",
 			"limit": "0", "rate": "-1", "dry-run": "maybe", "detach": "maybe", "forever": "maybe", "state": "asleep",
-			"set-header": "none", "remove-header": "", "bound-for": "", "failure-is": anyText,
+			"set-header": "none", "remove-header": "", "bound-for": "", "key": "", "failure-is": anyText,
 		})
 		maps.Copy(all, more)
 		return all
 	}
-	policy := with(map[string]string{"pattern": anyText, "definition": "null", "apply-to": anyText, "priority": "high", "dry-run": "maybe"})
+	scheduling := func(more map[string]string) map[string]string { // adds the flags for keys and limits
+		all := with(map[string]string{
+			"key-from": "tenant", "key-ordered": "maybe", "key-concurrency": "0", "key-rate": "10", "key-burst": "-1", "key-max-length": "long",
+			"key-rule": "acme:wieght=5", "concurrency": "1.5", "rate": "10/week", "burst": "0",
+		})
+		maps.Copy(all, more)
+		return all
+	}
+	schedule := with(map[string]string{
+		"cron": "", "zone": "", "queue": "", "exchange": "", "key": anyText, "owner": "", "body": anyText, "body-file": none,
+		"properties": "[]", "header": "none", "late-limit": "soon", "paused": "maybe", "dry-run": "maybe",
+	})
+	policy := scheduling(map[string]string{"pattern": anyText, "definition": "null", "apply-to": anyText, "priority": "high", "dry-run": "maybe"})
 	vhost := with(map[string]string{"description": anyText, "tags": anyText, "default-queue-type": "fast", "tracing": "maybe"})
 	binding := with(map[string]string{"key": anyText, "to-exchange": "maybe", "arguments": "[]"})
 	// Each key is a valid command line, and maps each of its flags to an invalid value.
@@ -84,8 +96,11 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"queue list":              with(map[string]string{"vhost": anyText, "limit": "-1", "sort": "colour"}),
 		"queue pause q":           with(map[string]string{"vhost": anyText}),
 		"queue resume q":          with(map[string]string{"vhost": anyText}),
-		"queue add q":             with(map[string]string{"type": anyText, "arguments": "7"}), "queue delete q": with(map[string]string{"if-empty": "maybe", "if-unused": "maybe"}),
+		"queue add q":             scheduling(map[string]string{"type": anyText, "arguments": "7"}), "queue delete q": with(map[string]string{"if-empty": "maybe", "if-unused": "maybe"}),
 		"queue show q": with(nil), "queue purge q": with(map[string]string{"forever": "maybe", "dry-run": "maybe"}),
+		"queue keys q":                 with(map[string]string{"sort": "name", "limit": "1001", "key": anyText}),
+		"schedule add s --cron @daily": schedule, "schedule set s": schedule, "schedule list": with(nil), "schedule show s": with(nil),
+		"schedule run s": with(nil), "schedule pause s": with(nil), "schedule resume s": with(nil), "schedule delete s": with(nil),
 		"retries enable": with(map[string]string{"min-delay": "soon", "max-delay": "soon", "delivery-limit": "many", "keep-rejected": "maybe"}),
 		"retries show":   with(nil), "retries disable": with(nil),
 		"status": with(nil), "ping": with(map[string]string{"wait": "-1s"}), "node list": with(nil),

@@ -36,6 +36,9 @@ var commandAliases = map[string][]string{
 	"policy delete":          {"clear", "unset"},
 	"queue purge":            {"clear", "empty"},
 	"queue resume":           {"unpause"},
+	"schedule resume":        {"unpause"},
+	"schedule run":           {"trigger"},
+	"triagemq schedule":      {"cron"},
 	"triagemq dead":          {"dlq", "dead-letter", "dead-letters"},
 	"triagemq parameter":     {"global-parameter", "global-parameters"},
 }

@@ -30,7 +30,7 @@ func TestSuggestions(t *testing.T) {
 		step{"list_queues", exit.Usage, "(did you mean queue list?)"},
 		step{"set_operator_policy", exit.Usage, "(did you mean operator-policy set?)"},
 		step{"declare queue x", exit.Usage, "(did you mean queue add?)"},
-		step{"pause a", exit.Usage, "(did you mean queue pause?)"},
+		step{"pause a", exit.Usage, "(did you mean queue pause or schedule pause?)"},
 		step{"limits", exit.Usage, "(did you mean user limit or vhost limit?)"},
 		step{"queue list --jsno", exit.Usage, "unknown flag --jsno (did you mean --json?)"},
 		step{"queue add q --arg {}", exit.Usage, "(did you mean --arguments?)"},

@@ -39,7 +39,7 @@ type bindingSpec struct {
 func parseBinding(in *Invocation) (*bindingSpec, error) {
 	b := &bindingSpec{apiCommand: in.newAPICommand(), kind: "queue"}
 	addVHostFlag(b.fs, &b.vhost)
-	b.fs.StringVar(&b.key, "key", "", "binding `key`; a pattern for a topic exchange")
+	b.fs.StringVar(&b.key, "key", "", "binding `key`; a pattern for a topic exchange, or a weight such as 1 for a consistent hash exchange")
 	toExchange := b.fs.Bool("to-exchange", false, "the second name is an exchange instead of a queue")
 	jsonFlag(b.fs, &b.arguments, "arguments", "binding arguments as a JSON `object`, such as the headers that a headers exchange matches")
 	b.arguments = nil // to recognize an absent flag

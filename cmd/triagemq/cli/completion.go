@@ -23,11 +23,11 @@ const completionTimeout = time.Second
 // or the name of the flag itself (--vhost).
 var resourceByPlaceholder = map[string]string{
 	"QUEUE": "queues", "EXCHANGE": "exchanges", "POLICY": "policies", "VHOST": "vhosts", "USER": "users", "CONNECTION": "connections", "NODE": "nodes",
-	"CHANNEL": "channels", "OPERATOR-POLICY": "operator-policies", "PARAMETER": "global-parameters",
+	"CHANNEL": "channels", "OPERATOR-POLICY": "operator-policies", "PARAMETER": "global-parameters", "SCHEDULE": "schedules",
 }
 
 // vhostResources lists the resources that belong to a virtual host.
-var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies"}
+var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies", "schedules"}
 
 // filePlaceholders lists the placeholders that are completed with file names.
 var filePlaceholders = []string{"FILE", "FILE|-", "DIR", "DIRECTORY", "FOLDER"}
@@ -37,7 +37,7 @@ func CompletionCommand() Command {
 	return Command{
 		Name: "completion", Args: "bash|zsh|fish", Summary: "print a shell completion script", Run: printCompletion,
 		Help: "Prints a completion script for bash, zsh or fish. The script completes commands and flags, and the " +
-			"names of queues, exchanges, policies, virtual hosts, users, connections, channels, parameters and nodes.\n\n" +
+			"names of queues, exchanges, policies, schedules, virtual hosts, users, connections, channels, parameters and nodes.\n\n" +
 			"Names are fetched from the cluster at --url or TRIAGEMQ_URL with your login. If the cluster does not " +
 			"respond within one second, no names are offered.",
 		Example: `# bash, with the package bash-completion

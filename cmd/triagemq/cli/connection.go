@@ -68,7 +68,10 @@ func consumerCommand() Command {
 	}
 }
 
-var consumerColumns = []column{{"TAG", "consumer_tag"}, {"ACTIVE", "active"}, {"PREFETCH", "prefetch_count"}, {"CHANNEL", "channel_details.name"}}
+var consumerColumns = []column{
+	{"TAG", "consumer_tag"}, {"ACTIVE", "active"}, {"PREFETCH", "prefetch_count"}, {"CHANNEL", "channel_details.name"},
+	{"RENEWED", "renewed_at"}, {"PROGRESS", "progress"},
+}
 
 func releaseCommand() Command {
 	return Command{

@@ -19,7 +19,7 @@ func definitionsCommand() Command {
 	return Command{
 		Name: "definitions", Args: "COMMAND", Summary: "export and import definitions in RabbitMQ's format",
 		Commands: []Command{
-			{Name: "export", Args: "[flags]", Summary: "print users, virtual hosts, queues, exchanges, bindings and policies as JSON", Example: "triagemq definitions export >definitions.json", Run: func(in *Invocation) error {
+			{Name: "export", Args: "[flags]", Summary: "print users, virtual hosts, queues, exchanges, bindings, policies and schedules as JSON", Example: "triagemq definitions export >definitions.json", Run: func(in *Invocation) error {
 				cmd := in.newAPICommand()
 				if _, err := cmd.open(0); err != nil {
 					return err

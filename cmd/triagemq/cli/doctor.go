@@ -29,8 +29,11 @@ func Doctor() Command {
 			"  - jobs that failed and are waiting to be retried, with the last error\n" +
 			"  - queues that are paused, have no consumers, or have stuck or slow consumers\n" +
 			"  - queues that are working off a spike\n" +
-			"  - messages that were dead-lettered in the last hour\n\n" +
-			"Scheduled jobs and delay queues are not problems. A job that has been running for a long time while no " +
+			"  - messages that were dead-lettered in the last hour\n" +
+			"  - schedules whose last run failed\n" +
+			"  - paused keys, and key settings that have no effect\n" +
+			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +
+			"Scheduled jobs, delay queues and jobs that a limit holds back are not problems. A job that has been running for a long time while no " +
 			"others wait gets a note, which does not affect the exit code or the JSON output.\n\n" +
 			"The exit code is 0 if there are no problems, 4 if there are, and 1 if a check could not be completed.",
 		Example: "triagemq doctor\ntriagemq doctor --json | jq -r '.[].code' | sort | uniq -c",
@@ -39,13 +42,14 @@ func Doctor() Command {
 
 // finding is one problem that doctor reports.
 type finding struct {
-	Code  string `json:"code"` // a cluster warning's code, or one of doctor's own
-	Node  string `json:"node,omitempty"`
-	VHost string `json:"vhost,omitempty"`
-	Queue string `json:"queue,omitempty"`
-	What  string `json:"what"`
-	Means string `json:"means"` // the impact on messages
-	Do    string `json:"do"`
+	Code     string `json:"code"` // a cluster warning's code, or one of doctor's own
+	Node     string `json:"node,omitempty"`
+	VHost    string `json:"vhost,omitempty"`
+	Queue    string `json:"queue,omitempty"`
+	Schedule string `json:"schedule,omitempty"`
+	What     string `json:"what"`
+	Means    string `json:"means"` // the impact on messages
+	Do       string `json:"do"`
 	// Commands holds the shell commands that Do mentions.
 	Commands []string `json:"commands,omitempty"`
 
@@ -69,9 +73,11 @@ type doctorRun struct {
 	findings []finding
 	notes    []finding // observations that may be normal
 	// connection holds the connection flags that suggested commands must repeat.
-	connection string
-	lookups    int // requests for single messages so far
-	queuesSeen int // queues that the user may list
+	connection   string
+	lookups      int // requests for single messages so far
+	ruleLookups  int // requests for the rules of single queues so far
+	featureLevel uint32
+	queuesSeen   int // queues that the user may list
 	// holdsDeadLetters is the set of queues that store dead letters, keyed by virtual host and
 	// name. Such queues are not expected to have consumers.
 	holdsDeadLetters map[[2]string]bool
@@ -100,7 +106,7 @@ func doctor(in *Invocation) error {
 	if err := d.checkCluster(); err != nil { // no node responds, so the other checks are pointless
 		return err
 	}
-	err = joinDistinct(d.checkCertificates(), d.checkDeadLetters(), d.checkQueues())
+	err = joinDistinct(d.checkCertificates(), d.checkDeadLetters(), d.checkQueues(), d.checkSchedules())
 	if *asJSON {
 		err = errors.Join(err, output.PrintJSON(in.Stdout, d.findings))
 	} else {
@@ -155,6 +161,7 @@ func (d *doctorRun) checkCluster() error {
 	if err != nil {
 		return err
 	}
+	d.featureLevel = status.FeatureLevel
 	versions := map[string][]string{}
 	for _, m := range status.Nodes {
 		versions[m.Version] = append(versions[m.Version], m.ID)

@@ -83,7 +83,7 @@ func (d *doctorRun) diagnoseBacklog(q *queueHealth) finding {
 		return finding{
 			Code: "paused", What: fmt.Sprintf("queue %s is paused (%s)", q.label(), q.readyText()), Means: "messages are kept but not delivered",
 		}.withCommand("resume the queue", d.command("queue resume", q.VHost, []string{q.Name}))
-	case q.Backlog == "scheduled" || q.Backlog == "kept" || strings.HasPrefix(q.Name, "triagemq."):
+	case q.Backlog == "scheduled" || q.Backlog == "kept" || q.Backlog == "limited" || strings.HasPrefix(q.Name, "triagemq."):
 		return finding{}
 	case q.Backlog == "no_consumer" && q.Unacked > 0:
 		q.Why = "its workers poll with basic.get, and have finished no job in the last few seconds"
@@ -121,7 +121,7 @@ func (d *doctorRun) diagnoseNoConsumer(q *queueHealth) finding {
 // diagnoseStuck looks at a queue whose consumers have stopped acknowledging. The broker cannot tell
 // a stuck consumer from a long job, so this is a problem only if other messages have to wait.
 func (d *doctorRun) diagnoseStuck(q *queueHealth) finding {
-	if q.Ready > 0 && !q.hasWaited(backlogWarningAge) {
+	if q.Ready > q.Limited && !q.hasWaited(backlogWarningAge) {
 		return finding{}
 	}
 	longest := d.longestUnacked(q)
@@ -148,9 +148,9 @@ func (d *doctorRun) diagnoseStuck(q *queueHealth) finding {
 // diagnoseLoad looks at a queue whose consumers work.
 func (q *queueHealth) diagnoseLoad() finding {
 	switch {
-	case q.Ready == 0:
+	case q.Ready <= q.Limited: // more consumers would not help
 	case q.Growth.Rate < 0:
-		drain := float64(q.Ready) / -q.Growth.Rate
+		drain := float64(q.Ready-q.Limited) / -q.Growth.Rate
 		if drain >= backlogWarningAge.Seconds() && q.hasWaited(growthWarningAge) {
 			return finding{
 				Code: "spike", What: fmt.Sprintf("queue %s is working off a spike (%s), which shrinks by %.1f per second", q.label(), q.readyText(), -q.Growth.Rate),
@@ -183,6 +183,9 @@ func queueLabel(vhost, name string) string {
 func (q *queueHealth) readyText() string {
 	if q.Ready == 0 {
 		return "no ready messages"
+	}
+	if q.Limited > 0 {
+		return fmt.Sprintf("%s ready, %d of them held back by order or a limit", output.Messages(q.Ready), q.Limited)
 	}
 	return fmt.Sprintf("%s ready, oldest %s", output.Messages(q.Ready), output.Seconds(&q.Oldest))
 }

@@ -26,7 +26,7 @@ import (
 func runWithoutEnv(t *testing.T, args ...string) (code int, printed string) {
 	t.Helper()
 	var out strings.Builder
-	root := Command{Name: "triagemq", Commands: append(Objects(), Doctor(), Queue(), Message(), Dead())}
+	root := Command{Name: "triagemq", Commands: append(Objects(), Doctor(), Queue(), Message(), Dead(), Schedule())}
 	code = Main(root, Invocation{Context: t.Context(), Args: args, Stdin: strings.NewReader(""), Stdout: output.WithWidth(&out, 60), Stderr: &out, Getenv: func(string) string { return "" }})
 	return code, out.String()
 }

@@ -34,6 +34,11 @@ type queueHealth struct {
 		DeliverNoAck perSecond `json:"deliver_no_ack_details"`
 		GetNoAck     perSecond `json:"get_no_ack_details"`
 	} `json:"message_stats"`
+
+	Limited    int `json:"messages_limited"` // the ready messages that order or a limit holds back
+	Scheduling *schedulingInfo
+	KeyRules   int      `json:"key_rules"`
+	Unused     []string `json:"unused_settings"`
 }
 
 type perSecond struct{ Rate float64 }
@@ -51,13 +56,13 @@ func (q *queueHealth) succeeds() bool {
 }
 
 func (d *doctorRun) checkQueues() error {
-	queues, err := d.backloggedQueues()
+	queues, err := d.queuesToCheck()
 	if err != nil {
 		return fmt.Errorf("listing queues: %w", err)
 	}
 	for i := range queues {
 		q := &queues[i]
-		for _, f := range []finding{d.diagnoseFailures(q), d.diagnoseBacklog(q)} {
+		for _, f := range []finding{d.diagnoseFailures(q), d.diagnoseBacklog(q), d.diagnosePausedKeys(q), d.diagnoseUnusedSettings(q)} {
 			f.VHost, f.Queue = q.VHost, q.Name
 			switch f.Code {
 			case "":
@@ -68,19 +73,19 @@ func (d *doctorRun) checkQueues() error {
 			}
 		}
 	}
-	return nil
+	return d.checkConsumerSettings(queues)
 }
 
 // queueListTimeout limits the request that lists all queues.
 const queueListTimeout = 2 * time.Minute
 
-// backloggedQueues returns the queues that are paused, have a backlog or have retrying jobs. It
-// reads all queues in one streamed response, because the node would scan all of them again for
-// every page.
-func (d *doctorRun) backloggedQueues() (queues []queueHealth, err error) {
+// queuesToCheck returns the queues that are paused, or have a backlog, retrying jobs, keys or
+// limits. It reads all queues in one streamed response, because the node would scan all of them
+// again for every page.
+func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 	const columns = "vhost,name,paused,messages_ready,messages_ready_details.rate,consumers,oldest_message_age,backlog,backlog_reason," +
 		"messages_unacknowledged,messages_delayed,messages_retrying,waiting_in,last_error,message_stats.ack_details.rate," +
-		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate"
+		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings"
 	ctx, cancel := context.WithTimeout(d.ctx, queueListTimeout)
 	defer cancel()
 	r, err := d.Do(ctx, http.MethodGet, api.Path("queues")+"?columns="+columns, nil)
@@ -98,7 +103,7 @@ func (d *doctorRun) backloggedQueues() (queues []queueHealth, err error) {
 			return nil, err
 		}
 		d.queuesSeen++
-		if q.Paused || q.Backlog != "" || q.Ready > 0 || q.retrying() > 0 {
+		if q.Paused || q.Backlog != "" || q.Ready > 0 || q.retrying() > 0 || q.Scheduling != nil || len(q.Unused) > 0 {
 			queues = append(queues, q)
 		}
 	}

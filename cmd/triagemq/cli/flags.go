@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -95,6 +96,18 @@ func optionalFlag(fs *flag.FlagSet, name, usage string) *optionalValue {
 		return nil
 	})
 	return o
+}
+
+// boolFlag adds a boolean flag that calls set only if it is given.
+func boolFlag(fs *flag.FlagSet, name, usage string, set func(bool)) {
+	fs.BoolFunc(name, usage, func(value string) error {
+		b, err := strconv.ParseBool(value)
+		if err != nil {
+			return errors.New("expected true or false")
+		}
+		set(b)
+		return nil
+	})
 }
 
 // addVHostFilter adds a --vhost flag that is empty, for all virtual hosts, by default.

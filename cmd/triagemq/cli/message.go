@@ -87,6 +87,7 @@ type messageInfo struct {
 	} `json:"way"`
 
 	// Older nodes do not return the following fields.
+	messageKey
 	Queue          string   `json:"queue"`
 	JobState       string   `json:"job_state"`
 	BoundFor       []string `json:"bound_for"`
@@ -117,6 +118,7 @@ type waitingPlace struct {
 func listMessages(in *Invocation) error {
 	fs := in.Flags()
 	flags, filter := in.ClientFlags(fs), addFilterFlags(fs)
+	filter.addKeyFlag(fs)
 	limit := fs.Int("limit", 20, "maximum `number` of messages")
 	newest := fs.Bool("newest", false, "list the newest messages first")
 	asJSON := fs.Bool("json", false, "print the messages as JSON")
@@ -135,6 +137,9 @@ func listMessages(in *Invocation) error {
 		return err
 	}
 	queue, state := words[0], filter.query.Get("state")
+	if err := filter.checkKeyFlag(in.Context, c, queue); err != nil {
+		return err
+	}
 	list := messageList{messages: []json.RawMessage{}, limit: *limit}
 	if err := list.fetch(in.Context, c, filter.vhost, queue, filter.query); err != nil {
 		return err
@@ -147,7 +152,8 @@ func listMessages(in *Invocation) error {
 	_ = c.Get(in.Context, api.Path("queues", filter.vhost, queue)+"?columns=waiting_in,messages_dead", &elsewhere)
 	unlisted := map[string]int{}
 	for _, place := range elsewhere.Waiting {
-		if place.State != state || filter.query.Has("bound_for") {
+		// A message has a key only once it is in the queue.
+		if place.State != state || filter.query.Has("bound_for") || filter.query.Has("key") {
 			unlisted[place.State] += place.Messages
 			continue
 		}
@@ -220,6 +226,10 @@ func (l *messageList) print(w io.Writer, queue string) error {
 	}
 	head := []string{"ID", "STATE", "AGE", "FAILURES", "LAST FAILURE", "ROUTING KEY", "BYTES", "BODY"}
 	elsewhere := slices.ContainsFunc(messages, func(m messageInfo) bool { return m.Queue != "" && m.Queue != queue })
+	keyed := slices.ContainsFunc(messages, func(m messageInfo) bool { return m.Key != nil })
+	if keyed {
+		head = slices.Insert(head, 1, "KEY")
+	}
 	if elsewhere {
 		head = slices.Insert(head, 1, "STORED IN")
 	}
@@ -231,6 +241,9 @@ func (l *messageList) print(w io.Writer, queue string) error {
 			failures += "+"
 		}
 		row := []any{m.ID, m.describeState(), output.Seconds(m.Age), failures, output.OneLine(m.Failure, 40), output.OneLine(m.RoutingKey, 40), m.Bytes, output.OneLine(m.body(), 60)}
+		if keyed {
+			row = slices.Insert(row, 1, any(m.keyText(40)))
+		}
 		if elsewhere {
 			row = slices.Insert(row, 1, any(output.OneLine(m.Queue, 300)))
 		}
@@ -291,6 +304,7 @@ func (m *messageInfo) print(w io.Writer) error {
 	t.Row("ID", m.ID)
 	t.Row("State", strings.TrimSpace(m.describeState()+" "+m.ConsumerTag))
 	optional("Stored in", m.Queue)
+	addRow(t, "Key", m.keyText(1024))
 	optional("Bound for", strings.Join(m.BoundFor, ", "))
 	if m.DiedIn != "" {
 		optional("Died in", m.DiedIn+" ("+m.Reason+")")

@@ -103,6 +103,35 @@ func addFilterFlags(fs *flag.FlagSet) *filterFlags {
 	return f
 }
 
+// addKeyFlag adds --key, for the commands that read one queue. They must call checkKeyFlag.
+func (f *filterFlags) addKeyFlag(fs *flag.FlagSet) {
+	fs.Func("key", "match messages with this `key`, as shown by queue keys", func(value string) error {
+		if value == "" {
+			return errors.New("must not be empty")
+		}
+		f.query.Set("key", value)
+		return nil
+	})
+}
+
+// checkKeyFlag returns an error if --key is given for a queue without keys. An older node may
+// ignore the filter, and a deletion would then match every message.
+func (f *filterFlags) checkKeyFlag(ctx context.Context, c *api.Client, queue string) error {
+	if !f.query.Has("key") {
+		return nil
+	}
+	var q queueInfo
+	switch err := c.Get(ctx, api.Path("queues", f.vhost, queue)+"?columns=name,scheduling", &q); {
+	case isNotFound(err):
+		return f.noSuchQueue(ctx, c, queue)
+	case err != nil:
+		return err
+	case q.Scheduling == nil || q.Scheduling.KeyFrom == "":
+		return api.Refusal("bad_request", "--key: queue %q has no keys; to match the routing key, use --routing-key", queue)
+	}
+	return nil
+}
+
 // checkNames returns an error if --died-in or one of the given queues names a queue that does not
 // exist. Commands call it when nothing matches, so that a misspelled name does not look like an
 // empty result.

@@ -138,6 +138,7 @@ func hurry(in *Invocation) error {
 // runOnQueue parses the QUEUE argument and runs the action on that queue. If prepare is not nil, it
 // is called after the flags are parsed.
 func (m *moveCommand) runOnQueue(action, pastTense string, prepare func() error) error {
+	m.filter.addKeyFlag(m.fs)
 	words, err := m.in.Parse(m.fs, 1, 1)
 	if err != nil {
 		return err
@@ -148,8 +149,8 @@ func (m *moveCommand) runOnQueue(action, pastTense string, prepare func() error)
 		}
 	}
 	m.pastTense = pastTense
-	return m.run(func(context.Context, *api.Client) ([]movePart, error) {
-		return []movePart{{path: api.Path("queues", m.filter.vhost, words[0], "messages", action)}}, nil
+	return m.run(func(ctx context.Context, c *api.Client) ([]movePart, error) {
+		return []movePart{{path: api.Path("queues", m.filter.vhost, words[0], "messages", action)}}, m.filter.checkKeyFlag(ctx, c, words[0])
 	})
 }
 

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -96,16 +98,26 @@ func listCommand(resource, summary string, perVHost bool, columns ...column) Com
 // listedBelowVHost has the resources whose path for one virtual host is vhosts/VHOST/RESOURCE.
 var listedBelowVHost = []string{"connections", "channels", "permissions", "topic-permissions"}
 
+// rareFields lists the fields whose columns appear only if some object has a value.
+var rareFields = []string{"renewed_at", "progress"}
+
 func objectTable(objects []apiObject, columns ...column) *output.Table {
+	columns = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
+		return slices.Contains(rareFields, c.field) && !slices.ContainsFunc(objects, func(o apiObject) bool { return o[c.field] != nil })
+	})
 	var headings []string
 	for _, c := range columns {
 		headings = append(headings, c.heading)
 	}
-	t := output.NewTable(headings...).Wrap("DESCRIPTION")
+	t := output.NewTable(headings...).Wrap("DESCRIPTION", "PROGRESS")
 	for _, o := range objects {
 		var cells []any
 		for _, c := range columns {
-			cells = append(cells, o.cell(c.field))
+			cell := o.cell(c.field)
+			if millis, err := strconv.ParseInt(cell, 10, 64); err == nil && c.field == "renewed_at" {
+				cell = output.Duration(max(time.Since(time.UnixMilli(millis)), 0)) + " ago"
+			}
+			cells = append(cells, cell)
 		}
 		t.Row(cells...)
 	}

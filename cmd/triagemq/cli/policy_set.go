@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -19,17 +20,19 @@ import (
 // their path in the API.
 func policySetCommand(resource, noun string) Command {
 	article, applyTo := "a ", "all"
-	example := `triagemq policy set limits --pattern '^jobs\.' --apply-to queues --definition '{"max-length": 100000, "overflow": "reject-publish"}'`
+	example := `triagemq policy set limits --pattern '^jobs\.' --apply-to queues --definition '{"max-length": 100000, "overflow": "reject-publish"}'
+triagemq policy set fair --pattern '^imports$' --key-from header:tenant --key-rate 10/1s --key-rule acme:weight=5,rate=50/1s
+triagemq policy set in-order --pattern '^accounts$' --key-from routing-key --key-ordered`
 	if resource == "operator-policies" {
 		article, applyTo = "an ", "queues"
 		example = `triagemq operator-policy set cap --pattern '.*' --definition '{"max-length": 1000000}'`
 	}
 	return Command{
-		Name: "set", Args: "NAME --pattern REGEX --definition JSON [flags]", Summary: "create or replace " + article + noun, Example: example,
+		Name: "set", Args: "NAME --pattern REGEX [--definition JSON] [flags]", Summary: "create or replace " + article + noun, Example: example,
 		Help: "Creates or replaces " + article + noun + ". Only one " + noun + " applies to a queue: the matching one with the highest " +
 			"priority or, if the priorities are equal, the first in alphabetical order. The command reports the others that " +
 			"this one displaces, and those that outrank it. If it replaces a definition, it reports the settings that " +
-			"the new one lacks. Use --dry-run to see that report first.",
+			"the new one lacks. Use --dry-run to see that report first.\n\nThe flags for keys and limits add their settings to the definition. " + schedulingHelp,
 		Run: func(in *Invocation) error { return setPolicy(in, resource, noun, applyTo) },
 	}
 }
@@ -51,12 +54,34 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	cmd.fs.StringVar(&body.ApplyTo, "apply-to", applyTo, "`kind` of object that the policy applies to: all, queues, classic_queues, quorum_queues or exchanges")
 	cmd.fs.IntVar(&body.Priority, "priority", 0, "priority, a `number`; if several policies match, only the one with the highest priority applies")
 	jsonFlag(cmd.fs, &body.Definition, "definition", "policy definition as a JSON `object`, such as {\"message-ttl\": 60000}")
+	body.Definition = nil // to recognize an absent flag
+	scheduling := addSchedulingFlags(cmd.fs)
 	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace; the definition is not validated")
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
 	}
-	path := api.Path(resource, vhost, words[0])
+	if body.Definition == nil {
+		if len(scheduling) == 0 {
+			return exit.UsageErrorf("--definition JSON is missing; give it, or a flag for keys or limits such as --key-from")
+		}
+		body.Definition = json.RawMessage("{}")
+	}
+	if body.Definition, err = scheduling.addTo(body.Definition, "definition", ""); err != nil {
+		return err
+	}
+	if len(scheduling) > 0 {
+		if err := cmd.checkSchedulingSupport(); err != nil {
+			return err
+		}
+	}
+	return cmd.putPolicy(resource, noun, vhost, words[0], body, *dryRun)
+}
+
+// putPolicy sets a policy and reports its effects on other policies.
+func (cmd *apiCommand) putPolicy(resource, noun, vhost, name string, body policyBody, dryRun bool) error {
+	in := cmd.in
+	path := api.Path(resource, vhost, name)
 	query := url.Values{"pattern": {body.Pattern}, "apply-to": {body.ApplyTo}, "priority": {strconv.Itoa(body.Priority)}}
 	var preview policyPreview
 	previewErr := cmd.Get(in.Context, path+"/preview?"+query.Encode(), &preview)
@@ -67,20 +92,22 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 		}
 		preview.lost = lostSettings(earlier.Definition, body.Definition)
 	}
-	if *dryRun {
+	if dryRun {
 		if previewErr != nil {
 			return cmd.explainNotFound(previewErr, vhost, "preview a policy")
 		}
-		return printLines(in, append([]string{fmt.Sprintf("Dry run: %s %s was not set.", noun, words[0])}, preview.describe(noun, body.Definition, true)...))
+		return printLines(in, append([]string{fmt.Sprintf("Dry run: %s %s was not set.", noun, name)}, preview.describe(noun, body.Definition, true)...))
 	}
 	if respErr := (*api.ResponseError)(nil); previewErr != nil && !errors.As(previewErr, &respErr) {
 		return previewErr // No node has responded.
 	}
 	// An older node has no preview, and the PUT explains an invalid request better.
-	err = cmd.do(http.MethodPut, path, body, resultTexts{done: fmt.Sprintf("Set %s %s.", noun, words[0]), missing: doesNotExist("virtual host", vhost, "")})
-	switch {
-	case err != nil:
+	err := cmd.do(http.MethodPut, path, body, resultTexts{done: fmt.Sprintf("Set %s %s.", noun, name), missing: doesNotExist("virtual host", vhost, "")})
+	if err != nil {
 		return err
+	}
+	defer cmd.warnOfUnusedSettings(vhost, strings.ReplaceAll(noun, " ", "_"), name, body.Definition)
+	switch {
 	case previewErr != nil && !isNotFound(previewErr):
 		_, err = output.Printf(in.Stderr, "Could not check which policies it displaces: %s\n", previewErr)
 		return err

@@ -21,16 +21,19 @@ func Queue() Command {
 					"  RETRYING    has failed, and waits for its next attempt\n" +
 					"  SCHEDULED   has not been attempted, and waits for its time\n" +
 					"  DEAD        has failed permanently, and waits for you to replay or delete it\n\n" +
-					"OLDEST is the age of the oldest ready message. WAIT P50/P99 is the median and the 99th " +
+					"If a queue has keys or limits, LIMITED counts the ready jobs that order or a limit holds back, and KEYS counts the keys.\n\n" +
+					"OLDEST is the age of the oldest ready message that is not limited. WAIT P50/P99 is the median and the 99th " +
 					"percentile of the time that recently delivered messages waited, rounded up to at least a second. " +
 					"DRAINS IN estimates when the queue will be empty at the current rates. WHY explains the backlog and gives the last error.",
 				Example: "triagemq queue list --watch\ntriagemq queue list --sort dead --limit 5\n# the names of queues without consumers\ntriagemq queue list --limit 0 --json | jq -r '.[] | select(.consumers == 0).name'"},
 			{Name: "show", Args: "QUEUE [flags]", Summary: "show a queue's jobs, settings, consumers and bindings", Run: showQueue,
 				Example: "triagemq queue show emails"},
+			queueKeysCommand(),
 			{Name: "add", Args: "NAME [--type quorum] [flags]", Summary: "create a durable queue", Run: addQueue,
 				Help: "Creates a durable queue. Classic and quorum queues are replicated in the same way, but have different " +
-					"defaults. As in RabbitMQ, a client that also declares the queue must use the same type and arguments.",
-				Example: "triagemq queue add emails --type quorum\ntriagemq queue add emails --arguments '{\"x-message-ttl\": 60000, \"x-max-priority\": 9}'"},
+					"defaults. As in RabbitMQ, a client that also declares the queue must use the same type and arguments. A policy avoids that, and can be changed later.\n\n" + schedulingHelp,
+				Example: "triagemq queue add emails --type quorum\ntriagemq queue add emails --arguments '{\"x-message-ttl\": 60000, \"x-max-priority\": 9}'\n" +
+					"triagemq queue add imports --key-from header:tenant --key-concurrency 2 --key-rule acme:weight=5,concurrency=10"},
 			{Name: "purge", Args: "QUEUE [flags]", Summary: "delete a queue's waiting messages", Run: purgeQueue,
 				Help: "Deletes the messages that wait in a queue, including those that wait for a retry. Unacked messages " +
 					"stay, and so do jobs that wait in a delayed exchange or in another queue.\n\n" +
@@ -56,12 +59,21 @@ func addQueue(in *Invocation) error {
 	addVHostFlag(cmd.fs, &vhost)
 	kind := cmd.fs.String("type", "", "queue `type`: classic or quorum; by default the virtual host's default type")
 	jsonFlag(cmd.fs, &arguments, "arguments", "queue arguments as a JSON `object`, such as {\"x-message-ttl\": 60000}")
+	scheduling := addSchedulingFlags(cmd.fs)
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
 	}
 	if err := checkArguments(arguments, queueArguments); err != nil {
 		return err
+	}
+	if arguments, err = scheduling.addTo(arguments, "arguments", "x-"); err != nil {
+		return err
+	}
+	if len(scheduling) > 0 {
+		if err := cmd.checkSchedulingSupport(); err != nil {
+			return err
+		}
 	}
 	body := map[string]any{"durable": true, "arguments": arguments}
 	if *kind != "" {

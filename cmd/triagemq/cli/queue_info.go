@@ -29,6 +29,10 @@ type queueInfo struct {
 	Why        string   `json:"backlog_reason"`
 	LastError  string   `json:"last_error"`
 
+	Limited    int             `json:"messages_limited"` // the ready jobs that order or a limit holds back
+	Keys       int             `json:"keys"`
+	Scheduling *schedulingInfo `json:"scheduling"` // nil without keys and limits
+
 	Stats messageRates `json:"message_stats"`
 }
 
@@ -42,7 +46,7 @@ type messageRates struct {
 const (
 	queueColumns = "vhost,name,type,policy,messages_ready,messages_unacknowledged,messages_delayed," +
 		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,consumers," +
-		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error"
+		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling"
 	queueRateColumns = "message_stats.publish_details.rate,message_stats.ack_details.rate"
 )
 
@@ -81,13 +85,24 @@ func (q *queueInfo) stateCells() (ready, unacked, retrying, scheduled, dead stri
 	return ready, unacked, retrying, scheduled, dead
 }
 
+// limitCells returns the numbers of limited jobs and of keys, where they apply.
+func (q *queueInfo) limitCells() []any {
+	switch {
+	case q.Scheduling == nil:
+		return []any{"", ""}
+	case q.Scheduling.KeyFrom == "":
+		return []any{q.Limited, ""}
+	}
+	return []any{q.Limited, q.Keys}
+}
+
 // formatTimes formats the age of the oldest ready message, the wait times of recent deliveries, and
 // the estimated time until the queue is empty. A value that does not apply is empty.
 func (q *queueInfo) formatTimes() (oldest, waited, drain string) {
 	if q.WaitedP50 != nil && q.WaitedP99 != nil {
 		waited = output.Seconds(q.WaitedP50) + "/" + output.Seconds(q.WaitedP99)
 	}
-	if q.Ready > 0 && !q.isHolding() {
+	if q.Ready > q.Limited && !q.isHolding() {
 		oldest, drain = output.Seconds(&q.Oldest), "never"
 		if q.Drain != nil {
 			drain = output.Seconds(q.Drain)
@@ -128,12 +143,16 @@ func queueTable(queues []queueInfo, width int, withRates bool) *output.Table {
 	if withRates {
 		extra = []string{"IN/S", "ACKED/S"}
 	}
+	var limits []string
+	if slices.ContainsFunc(queues, func(q queueInfo) bool { return q.Scheduling != nil }) {
+		limits = []string{"LIMITED", "KEYS"}
+	}
 	t := output.NewTable(slices.Concat(
-		[]string{"QUEUE", "VHOST", "READY", "UNACKED", "RETRYING", "SCHEDULED", "DEAD", "CONSUMERS", "OLDEST"}, extra, []string{"DRAINS IN", "WHY"})...)
+		[]string{"QUEUE", "VHOST", "READY", "UNACKED", "RETRYING", "SCHEDULED", "DEAD", "CONSUMERS", "OLDEST"}, extra, []string{"DRAINS IN"}, limits, []string{"WHY"})...)
 	if !slices.ContainsFunc(queues, func(q queueInfo) bool { return q.VHost != "/" }) {
 		t.Optional("VHOST")
 	}
-	t.Wrap("WHY").Optional("WAIT P50/P99", "DRAINS IN", "ACKED/S", "IN/S", "OLDEST")
+	t.Wrap("WHY").Optional("WAIT P50/P99", "DRAINS IN", "ACKED/S", "IN/S", "KEYS", "OLDEST")
 	for _, q := range queues {
 		ready, unacked, retrying, scheduled, dead := q.stateCells()
 		oldest, waited, drain := q.formatTimes()
@@ -147,7 +166,11 @@ func queueTable(queues []queueInfo, width int, withRates bool) *output.Table {
 		if width > 0 {
 			why = output.OneLine(why, whyRunesMax)
 		}
-		t.Row(append(cells, drain, why)...)
+		cells = append(cells, drain)
+		if limits != nil {
+			cells = append(cells, q.limitCells()...)
+		}
+		t.Row(append(cells, why)...)
 	}
 	return t
 }

@@ -23,6 +23,7 @@ type queueDetail struct {
 	} `json:"waiting_in"`
 	ConsumerDetails []apiObject   `json:"consumer_details"`
 	RetrySettings   retrySettings `json:"retry_settings"`
+	Unused          []string      `json:"unused_settings"`
 	all             apiObject
 }
 
@@ -60,6 +61,7 @@ func showQueue(in *Invocation) error {
 	q.addJobs(fields)
 	q.addSettings(fields)
 	fields.Print(in.Stdout)
+	cmd.printBusiestKeys(&q.queueInfo)
 	printSome(in.Stdout, q.ConsumerDetails, "triagemq consumer list"+vhostSuffix(vhost), slices.Concat([]column{{"CONSUMER TAG", "consumer_tag"}}, consumerColumns[1:])...)
 	printSome(in.Stdout, bindings, "triagemq binding list"+vhostSuffix(vhost), column{"BOUND TO", "source"}, column{"KEY", "routing_key"}, column{"ARGUMENTS", "arguments"})
 	q.printNextSteps(in.Stdout)
@@ -77,10 +79,16 @@ func (q *queueDetail) addJobs(t *output.Table) {
 	t.Row("Status", cmp.Or(q.diagnosis(), "no backlog"))
 	addRow(t, "Last error", q.LastError)
 	t.Row("Ready", ready)
+	if q.Scheduling != nil {
+		t.Row("Limited", fmt.Sprintf("%d (ready, but held back by order or a limit)", q.Limited))
+	}
 	t.Row("Unacked", unacked)
 	t.Row("Retrying", retrying+q.waitingPlaces("retrying"))
 	t.Row("Scheduled", scheduled+q.waitingPlaces("scheduled"))
 	t.Row("Dead", dead)
+	if q.Scheduling != nil && q.Scheduling.KeyFrom != "" {
+		t.Row("Keys", q.Keys)
+	}
 	t.Row("Consumers", q.Consumers)
 	t.Row("Rates", fmt.Sprintf("%.1f published/s, %.1f acked/s", q.Stats.Publish.Rate, q.Stats.Ack.Rate))
 	addRow(t, "Wait p50/p99", waited)
@@ -113,6 +121,12 @@ func (q *queueDetail) addSettings(t *output.Table) {
 	t.Row("Policy", q.all.cell("policy"))
 	addRow(t, "Operator policy", q.all.cell("operator_policy"))
 	addRow(t, "From policies", q.all.settings("effective_policy_definition"))
+	if q.Scheduling != nil {
+		q.Scheduling.addTo(t)
+	}
+	if len(q.Unused) > 0 {
+		t.Row("Unused settings", strings.Join(q.Unused, ", ")+" ("+unusedAdvice(q.Unused, q.Scheduling != nil && q.Scheduling.KeyFrom != "")+")")
+	}
 	q.RetrySettings.addTo(t)
 	if len(q.RetrySettings) == 0 { // an older node
 		addRow(t, "Delivery limit", q.all.cell("delivery_limit"))
@@ -124,7 +138,11 @@ func (o apiObject) settings(field string) string {
 	values, _ := o[field].(map[string]any)
 	var pairs []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		pairs = append(pairs, key+"="+cmp.Or(formatCell(values[key]), `""`))
+		value := cmp.Or(formatCell(values[key]), `""`)
+		if rules, ok := values[key].(map[string]any); ok && strings.TrimPrefix(key, "x-") == "key-rules" {
+			value = "(" + output.Count(len(rules), "rule") + ")" // there can be a thousand
+		}
+		pairs = append(pairs, key+"="+value)
 	}
 	return strings.Join(pairs, ", ")
 }

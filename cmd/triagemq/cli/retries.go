@@ -86,13 +86,8 @@ func (d retryDefaults) addFlags(fs *flag.FlagSet) {
 		d[keyDeliveryLimit] = float64(n)
 		return nil
 	})
-	fs.BoolFunc("keep-rejected", "keep messages that are rejected without requeue; --keep-rejected=false drops them (initially true)", func(value string) error {
-		keep, err := strconv.ParseBool(value)
-		if err != nil {
-			return errors.New("expected true or false")
-		}
+	boolFlag(fs, "keep-rejected", "keep messages that are rejected without requeue; --keep-rejected=false drops them (initially true)", func(keep bool) {
 		d[keyKeepRejected] = keep
-		return nil
 	})
 }
 

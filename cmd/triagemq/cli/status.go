@@ -23,7 +23,7 @@ func Status() Command {
 
 // overview holds the totals of the cluster.
 type overview struct {
-	Jobs   *struct{ Ready, Unacked, Retrying, Scheduled, Dead int } `json:"job_totals"`
+	Jobs   *struct{ Ready, Limited, Unacked, Retrying, Scheduled, Dead int } `json:"job_totals"`
 	Queues struct {
 		Ready   int `json:"messages_ready"`
 		Unacked int `json:"messages_unacknowledged"`
@@ -47,7 +47,11 @@ func (o *overview) jobs() string {
 	if j == nil { // an older node
 		return fmt.Sprintf("%d ready, %d unacked", o.Queues.Ready, o.Queues.Unacked)
 	}
-	return fmt.Sprintf("%d ready, %d unacked, %d retrying, %d scheduled, %d dead", j.Ready, j.Unacked, j.Retrying, j.Scheduled, j.Dead)
+	limited := ""
+	if j.Limited > 0 {
+		limited = fmt.Sprintf(" (%d limited)", j.Limited)
+	}
+	return fmt.Sprintf("%d ready%s, %d unacked, %d retrying, %d scheduled, %d dead", j.Ready, limited, j.Unacked, j.Retrying, j.Scheduled, j.Dead)
 }
 
 func (o *overview) rates() string {

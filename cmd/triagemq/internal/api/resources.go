@@ -40,7 +40,7 @@ const ImportTimeout = 10 * time.Minute
 type Definitions map[string]json.RawMessage
 
 // DefinitionKeys lists the sections that are arrays, in the order in which the CLI reports them.
-var DefinitionKeys = []string{"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings"}
+var DefinitionKeys = []string{"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings", "schedules"}
 
 // Items returns the objects in a section.
 func (d Definitions) Items(key string) (items []map[string]any) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
@@ -33,6 +34,9 @@ func (imp *importer) importDefinitions(ctx context.Context) error {
 	d, err := imp.fetchDefinitions(ctx)
 	if err != nil {
 		return err
+	}
+	if n := d.Count("schedules"); n > 0 {
+		imp.warn("The source has %s, which will run on both clusters until you shut the source down or pause them there.", output.Count(n, "schedule"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.ImportTimeout)
 	defer cancel()

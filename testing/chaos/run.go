@@ -25,6 +25,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/testing/chaos/checker"
 	"github.com/triagemq/triagemq/testing/chaos/history"
 	"github.com/triagemq/triagemq/testing/chaos/nemesis"
@@ -64,6 +65,7 @@ type Outcome struct {
 // These are the timeouts and intervals of a run, apart from those of its faults.
 const (
 	prepareTimeout = 30 * time.Second
+	levelTimeout   = 5 * time.Second
 	warmUp         = 3 * time.Second
 	drainTimeout   = 2 * time.Minute
 	digestsTimeout = time.Minute
@@ -176,7 +178,36 @@ func (r *run) detectFeatures(ctx context.Context) error {
 		r.Say("these nodes do not deduplicate publishes, so the once and single workloads are skipped and clients do not retry publishes")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(k history.Kind) bool { return k == history.KindOnce || k == history.KindSingle })
 	}
+	r.dropScheduling(ctx)
 	return r.dropTriage(ctx)
+}
+
+// dropScheduling leaves out the workloads that use keys, limits or schedules if the cluster's
+// feature level is too low for them. A new cluster may take a moment to raise its level.
+func (r *run) dropScheduling(ctx context.Context) {
+	schedules := func(k history.Kind) bool {
+		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule
+	}
+	if !slices.ContainsFunc(r.Workloads, schedules) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
+	defer cancel()
+	tooLow := false
+	_ = harness.Poll(ctx, func() error { // Prepare reports a cluster that does not respond.
+		status, err := r.arena.Cluster.Nodes[0].Status(ctx)
+		if err != nil {
+			return err
+		}
+		if tooLow = status.FeatureLevel < feature.Level4; tooLow {
+			return errors.New("the feature level is too low")
+		}
+		return nil
+	})
+	if tooLow {
+		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate and schedule workloads are skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), schedules)
+	}
 }
 
 // dropTriage leaves out the workloads that move messages if the nodes are too old for them.

@@ -38,6 +38,19 @@ const (
 	Beside = "beside"
 	// Unfenced means that a fencing token was not higher than the previous one.
 	Unfenced = "unfenced"
+	// Overlapped means that a message of an ordered key was dispatched before the previous one was
+	// acknowledged.
+	Overlapped = "overlapped"
+	// Overlimit means that a key or a queue had more unsettled deliveries than its limit allows.
+	Overlimit = "overlimit"
+	// Overrate means that a key or a queue dispatched messages faster than its rate allows.
+	Overrate = "overrate"
+	// Stuck means that a key or a schedule made no progress after all faults were healed.
+	Stuck = "stuck"
+	// Skipped means that a schedule left out a run although the cluster was running others.
+	Skipped = "skipped"
+	// Miscounted means that the counters of a schedule do not match the runs that were delivered.
+	Miscounted = "miscounted"
 	// Early means that a message arrived before it was due.
 	Early = "early"
 	// Late means that a message arrived long after it was due, without a fault or overload.

@@ -124,6 +124,9 @@ func forWorkload(w *history.Workload) []Checker {
 	if w.Kind == history.KindTriage {
 		return []Checker{newTriageChecker(w)}
 	}
+	if w.Kind == history.KindSchedule {
+		return []Checker{newScheduleChecker(w)}
+	}
 	all := []Checker{newTotalChecker(w)}
 	switch w.Kind {
 	case history.KindQueue:
@@ -140,6 +143,12 @@ func forWorkload(w *history.Workload) []Checker {
 		return append(all, newOrderChecker(w), newExclusionChecker(w))
 	case history.KindMove:
 		return append(all, newMoveChecker(w))
+	case history.KindOrdered:
+		return append(all, newKeyOrderChecker(w), newProgressChecker(w))
+	case history.KindConcurrency:
+		return append(all, newConcurrencyChecker(w), newProgressChecker(w))
+	case history.KindRate:
+		return append(all, newRateChecker(w), newProgressChecker(w))
 	}
 	return all
 }

@@ -8,16 +8,14 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
+type historyPair struct{ checker, kind, workload, about, text string }
+
 // historyPairs holds, for each anomaly, a script for a history that has it and for an almost
 // identical history that does not. See script for the syntax.
 //
 // The columns are the checker that must find the anomaly, the kind of anomaly, the workload (its
 // kind, followed by its queues), a description and the script.
-var historyPairs = []struct {
-	checker, kind, workload string
-	about                   string
-	text                    string
-}{
+var historyPairs = []historyPair{
 	{"total", Lost, "queue a", "never delivered", `
 		publish 1
 		+deliver 1 a
@@ -483,7 +481,7 @@ var historyPairs = []struct {
 // TestHistoryPairs checks that the bad history of each pair is invalid and the good history is
 // valid.
 func TestHistoryPairs(t *testing.T) {
-	for _, pair := range historyPairs {
+	for _, pair := range allHistoryPairs() {
 		t.Run(pair.checker+"/"+pair.kind+"/"+pair.about, func(t *testing.T) {
 			bad := parseScript(t, pair.workload, pair.text, '-')
 			bad.header.MemoryBytesMax = 1 << 20
@@ -507,9 +505,9 @@ func TestHistoryPairs(t *testing.T) {
 
 // TestAnomalyKindsHavePairs checks that historyPairs covers the listed kinds of anomalies.
 func TestAnomalyKindsHavePairs(t *testing.T) {
-	for _, kind := range []string{Lost, Phantom, Aborted, Resurrected, Duplicate, Torn, Reordered, Overtaken, Both, Neither, Misreasoned, Early, Nonlinear, Diverged, Hang, Swollen} {
+	for _, kind := range []string{Lost, Phantom, Aborted, Resurrected, Duplicate, Torn, Reordered, Overtaken, Both, Neither, Misreasoned, Early, Nonlinear, Diverged, Hang, Swollen, Overlapped, Overlimit, Overrate, Stuck, Skipped, Miscounted} {
 		found := false
-		for _, pair := range historyPairs {
+		for _, pair := range allHistoryPairs() {
 			found = found || pair.kind == kind
 		}
 		if !found {

@@ -24,7 +24,7 @@ type healthChecker struct {
 type workloadProgress struct {
 	history.Workload
 	drain drainState
-	done  int // confirmed publishes or successful topology operations
+	done  int // confirmed publishes, successful topology operations or acknowledged scheduled runs
 }
 
 // doneMin is the number of operations that each workload must complete.
@@ -52,7 +52,7 @@ func (h *healthChecker) Observe(e *history.Event) {
 		}
 	case "strike", "heal":
 		h.observeFault(e)
-	case "publish", "fill", "left", opCreate, opRemove, opLookup:
+	case "publish", "fill", "ack", "left", opCreate, opRemove, opLookup:
 		for _, w := range h.workloads {
 			if w.Name == e.Workload {
 				w.observe(e)
@@ -76,7 +76,7 @@ func (h *healthChecker) observeFault(e *history.Event) {
 func (w *workloadProgress) observe(e *history.Event) {
 	if e.F == "left" {
 		w.drain.observe(e)
-	} else if e.Type == history.OK {
+	} else if e.Type == history.OK && (e.F != "ack" || w.Kind == history.KindSchedule) {
 		w.done++
 	}
 }

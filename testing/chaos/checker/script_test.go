@@ -24,6 +24,7 @@ import (
 //	late count=250         the machine stalled the test harness for 250 ms
 //	left a count=2         queue a still has two messages after the drain
 //	look x there           a lookup that finds the key x; without "there", it is missing
+//	schedule key=s runs=2  a node reports two runs of the schedule s
 //
 // Package history describes all events. As in Jepsen, an operation completes with ok, with fail if
 // it had no effect, or with info if its outcome is indeterminate.
@@ -46,6 +47,7 @@ func parseScript(t *testing.T, workload, text string, variant byte) *script {
 		Nodes:     []string{"n1", "n2", "n3"},
 		Workloads: []history.Workload{{Name: "work", Kind: history.Kind(words[0]), Queues: words[1:]}},
 	}}
+	addSettings(&s.header.Workloads[0], text)
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.ContainsRune("+-", rune(line[0])) && line[0] != variant {
@@ -101,11 +103,14 @@ func (s *script) parseLine(words []string) error {
 		return err
 	}
 	types := []history.Type{history.Invoke, history.OK}
-	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom"}, e.F) {
+	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule"}, e.F) {
 		types = types[1:]
 	}
 	if slices.Contains([]string{"phase", "strike", "heal", "digest", "memory", "late"}, e.F) {
 		e.Process, e.Workload = 0, ""
+	}
+	if e.F == "schedule" {
+		e.Value.Schedule = &history.ScheduleStatus{}
 	}
 	if e.F == "operate" {
 		e.Value.Operation, words = &history.Operation{Action: history.Action(words[1])}, words[1:]
@@ -159,6 +164,20 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		if v.Key = value; v.Operation != nil {
 			v.Operation.Group = value
 		}
+	case "key":
+		v.Key = value
+	case "due":
+		v.DueMillis, err = number, notNumber
+	case "runs":
+		v.Schedule.Runs, err = number, notNumber
+	case "missed":
+		v.Schedule.Missed, err = number, notNumber
+	case "last":
+		v.Schedule.LastDueMillis, err = number, notNumber
+	case "at":
+		v.Schedule.LastAtMillis, err = number, notNumber
+	case "paused":
+		v.Schedule.Paused = true
 	case "there":
 		v.Present = true
 	case "reason":

@@ -15,15 +15,16 @@
 // # Events of workloads
 //
 // Each item gives Event.F, the possible types of the completion, and the fields of Value in use.
-//   - publish (ok, fail, info): ID, Producer, Priority, DelayMillis, ExpiryMillis. An ok is a
-//     confirm. A fail is a refusal, so the message is in no queue.
+//   - publish (ok, fail, info): ID, Producer, Priority, DelayMillis, ExpiryMillis, Key. An ok is
+//     a confirm. A fail is a refusal, so the message is in no queue.
 //   - consume (observation): Queue. The process is about to consume on a new channel. Everything
 //     that it receives from now on is dispatched after this event.
 //   - deliver (observation): ID, Queue, Redelivered. Reason is set for a dead letter, and Token for
-//     a single-active-consumer queue.
-//   - ack (ok, info): ID, Queue. An ok means that the broker has answered a later request on the
-//     same channel, so the ack has taken effect.
-//   - nack (ok, info): ID, Queue. The message is requeued.
+//     a queue with a single active consumer or with keys. A scheduled run also has Key, which is
+//     the name of its schedule, and DueMillis. Runs have the same ID if these two are the same.
+//   - ack (ok, info): ID, Queue, and the Token of the delivery. An ok means that the broker has
+//     answered a later request on the same channel, so the ack has taken effect.
+//   - nack (ok, info): ID, Queue, Token. The message is requeued.
 //   - reject (ok, info): ID, Queue. The message is removed from its queue.
 //   - move (ok, fail, info): ID, Queue. A transaction acknowledges the message and publishes it to
 //     the workload's last queue.
@@ -38,6 +39,8 @@
 //   - found (observation): ID, Queue, Corrupt. The management API lists this message.
 //   - census (observation): Count. The found events since the last census are a complete listing of
 //     the workload's queues.
+//   - schedule (observation): Key, Schedule. A node reports this status of a schedule. The status
+//     may be out of date.
 //
 // # Events without a workload
 //
@@ -69,6 +72,13 @@
 //   - move: The message reaches Queues[0], and is moved to Queues[1] exactly once.
 //   - single: Like queue, but only one consumer is active at a time. Another takes over when it
 //     disconnects.
+//   - ordered: Like queue, but the messages of a key are delivered one at a time, in order of
+//     arrival, whatever their priorities are.
+//   - concurrency: Like queue, but Limits bounds the unsettled deliveries of each key and of the
+//     queue.
+//   - rate: Like queue, but Limits bounds the delivery rate of each key and of the queue.
+//   - schedule: Clients publish nothing. Each schedule in PeriodsMillis publishes one message to
+//     Queues[0] in every period. After an outage, the latest due run replaces the earlier ones.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
 //   - topology: There are no messages. Keys, which initially do not exist, are created, removed and

@@ -27,6 +27,10 @@ type Workload struct {
 	Name   string   `json:"name"` // unique within the run
 	Kind   Kind     `json:"kind"`
 	Queues []string `json:"queues,omitempty"`
+
+	Limits *Limits `json:"limits,omitempty"` // of Queues[0], for KindConcurrency and KindRate
+	// PeriodsMillis holds the period of each schedule by name, for KindSchedule.
+	PeriodsMillis map[string]int64 `json:"periods_ms,omitempty"`
 }
 
 // Kind is the kind of a workload. The package comment lists the guarantee of each kind.
@@ -43,6 +47,11 @@ const (
 	KindSingle   Kind = "single"
 	KindTriage   Kind = "triage"
 	KindTopology Kind = "topology"
+
+	KindOrdered     Kind = "ordered"
+	KindConcurrency Kind = "concurrency"
+	KindRate        Kind = "rate"
+	KindSchedule    Kind = "schedule"
 )
 
 // Type distinguishes the invocation of an operation from its three possible completions.
@@ -91,6 +100,10 @@ type Value struct {
 	Corrupt bool   `json:"corrupt,omitempty"` // the body differs from the published one
 
 	Operation *Operation `json:"operation,omitempty"`
+
+	// DueMillis is the time at which a scheduled run was due, in Unix time on the broker's clock.
+	DueMillis int64           `json:"due_ms,omitempty"`
+	Schedule  *ScheduleStatus `json:"schedule,omitempty"`
 
 	Key     string `json:"key,omitempty"`
 	Present bool   `json:"present,omitempty"`

@@ -59,6 +59,8 @@ func (d *fastDecoder) value(v *Value) {
 			v.ExpiryMillis = int64(d.number(math.MaxInt64))
 		case "redelivered":
 			v.Redelivered = d.boolean()
+		case "token":
+			v.Token = int64(d.number(math.MaxInt64))
 		case "reason":
 			v.Reason = d.name()
 		case "key":

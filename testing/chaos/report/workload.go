@@ -30,6 +30,11 @@ var guarantees = map[history.Kind]string{
 	history.KindSingle:   "only one consumer at a time receives messages",
 	history.KindTriage:   "each message is exactly where replays, moves, deletions and undos put it",
 	history.KindTopology: "declarations, deletions and lookups are linearizable",
+
+	history.KindOrdered:     "the messages of a key are delivered one at a time, in order of arrival",
+	history.KindConcurrency: "no key and no queue has more unacked messages than its limit allows",
+	history.KindRate:        "no key and no queue delivers faster than its rate allows",
+	history.KindSchedule:    "each scheduled run is published exactly once, unless it is missed in an outage",
 }
 
 func (r *run) workloadRows() (rows []workloadRow) {

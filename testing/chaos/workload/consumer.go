@@ -16,6 +16,12 @@ type subscription struct {
 	settle func(id uint64, d *amqp.Delivery) string
 }
 
+// job is a delivery that a consumer has received and not yet settled.
+type job struct {
+	amqp.Delivery
+	id uint64
+}
+
 const (
 	prefetch = 100
 
@@ -45,6 +51,10 @@ func newConsumer(w *messageWorkload, n Node, t subscription) *consumer {
 
 func (c *consumer) run(ctx context.Context) {
 	for ctx.Err() == nil {
+		if c.pace.isOver() {
+			c.lifetime = 0
+		}
+		c.pace.awaitOnline(ctx)
 		c.withConnection(ctx, func(conn *connection) { c.work(ctx, conn) })
 	}
 }
@@ -62,15 +72,24 @@ func (c *consumer) work(ctx context.Context, conn *connection) {
 	}
 	ticker := time.NewTicker(verifyEvery)
 	defer ticker.Stop()
+	offline := c.pace.nextOffline()
+	finished := make(chan job, prefetch) // has room for every unsettled delivery
 	for err == nil {
 		select {
 		case d, open := <-deliveries:
 			if !open {
 				return
 			}
-			if err = c.handle(&d); err == nil && len(c.unverified) >= unverifiedMax {
-				err = c.verifySettlements(ch)
+			j := job{d, c.recordDelivery(c.receiver, c.queue, &d)}
+			if hold := c.pace.holdTime(); hold > 0 {
+				time.AfterFunc(hold, func() { finished <- j })
+			} else {
+				err = c.finish(ch, &j)
 			}
+		case j := <-finished:
+			err = c.finish(ch, &j)
+		case <-offline:
+			return
 		case <-ticker.C:
 			err = c.verifySettlements(ch)
 		case <-ctx.Done():
@@ -94,9 +113,16 @@ func (w *messageWorkload) consume(receiver *history.Process, ch *amqp.Channel, q
 	return ch.Consume(queue, "", false, false, false, false, args)
 }
 
-// handle records a delivery and settles it.
-func (c *consumer) handle(d *amqp.Delivery) error {
-	id, action := c.recordDelivery(c.receiver, c.queue, d), "ack"
+// finish settles a job, and verifies the settlements if enough of them have accumulated.
+func (c *consumer) finish(ch *amqp.Channel, j *job) error {
+	if err := c.sendSettlement(j.id, &j.Delivery); err != nil || len(c.unverified) < unverifiedMax {
+		return err
+	}
+	return c.verifySettlements(ch)
+}
+
+func (c *consumer) sendSettlement(id uint64, d *amqp.Delivery) error {
+	action := "ack"
 	if c.settle != nil {
 		action = c.settle(id, d)
 	}
@@ -106,7 +132,7 @@ func (c *consumer) handle(d *amqp.Delivery) error {
 	p := c.idle[len(c.idle)-1]
 	c.idle = c.idle[:len(c.idle)-1]
 	c.unverified = append(c.unverified, p)
-	p.Invoke(action, history.Value{ID: id, Queue: c.queue})
+	p.Invoke(action, history.Value{ID: id, Queue: c.queue, Token: tokenOf(d)})
 	switch action {
 	case "nack":
 		return d.Nack(false, true)

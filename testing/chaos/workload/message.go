@@ -66,3 +66,9 @@ func deadLetterReason(d *amqp.Delivery) string {
 	reason, _ := last["reason"].(string)
 	return reason
 }
+
+// tokenOf returns the fencing token of a delivery, or 0 if it has none.
+func tokenOf(d *amqp.Delivery) int64 {
+	token, _ := d.Headers[fencingToken].(int64)
+	return token
+}

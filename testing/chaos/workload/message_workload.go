@@ -35,6 +35,12 @@ type messageWorkload struct {
 	sequenced bool
 	epoch     int64 // producer epoch of the sequence numbers
 
+	pace   *workPace       // nil if consumers settle each delivery at once
+	limits *history.Limits // of the first queue; may be nil
+	// identifyRun sets the ID, key and due time of a delivery that a schedule published. It is nil
+	// if clients publish the messages.
+	identifyRun func(*amqp.Delivery, *history.Value)
+
 	ids         atomic.Uint64
 	undelivered idSet
 }
@@ -51,7 +57,7 @@ type exchange struct {
 
 // Describe implements Workload.
 func (w *messageWorkload) Describe() history.Workload {
-	return history.Workload{Name: w.Name, Kind: w.kind, Queues: w.Queues()}
+	return history.Workload{Name: w.Name, Kind: w.kind, Queues: w.Queues(), Limits: w.limits}
 }
 
 // Queues implements Workload.
@@ -126,6 +132,7 @@ func (w *messageWorkload) Publish(ctx context.Context) {
 		all.Go(func() { newSDKPublisher(w, len(w.Nodes)+1).run(ctx) })
 	}
 	all.Wait()
+	w.pace.end()
 }
 
 // newPacer returns a pacer for one publisher's share of the rate.
@@ -166,11 +173,13 @@ func (w *messageWorkload) Consume(ctx context.Context) {
 
 // recordDelivery records a delivery and returns its message ID.
 func (w *messageWorkload) recordDelivery(p *history.Process, queue string, d *amqp.Delivery) uint64 {
-	id := identify(d, w.padBytes)
-	token, _ := d.Headers[fencingToken].(int64)
-	p.Saw("deliver", history.Value{ID: id, Queue: queue, Redelivered: d.Redelivered, Reason: deadLetterReason(d), Token: token})
-	w.undelivered.remove(id)
-	return id
+	v := history.Value{ID: identify(d, w.padBytes), Queue: queue, Redelivered: d.Redelivered, Reason: deadLetterReason(d), Token: tokenOf(d)}
+	if w.identifyRun != nil {
+		w.identifyRun(d, &v)
+	}
+	p.Saw("deliver", v)
+	w.undelivered.remove(v.ID)
+	return v.ID
 }
 
 // randomFor returns a pseudo-random number in [0, 1) that depends only on the seed and the message

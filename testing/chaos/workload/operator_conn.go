@@ -96,18 +96,30 @@ func (m managementClient) movePath(name string) string {
 
 // call sends a request and decodes the answer. A 4xx status is a *refusal.
 func (m managementClient) call(ctx context.Context, method, path string, query url.Values, answer any) error {
-	r, err := http.NewRequestWithContext(ctx, method, "http://"+m.address+"/api/"+path+"?"+query.Encode(), nil)
+	return m.send(ctx, method, path+"?"+query.Encode(), "", answer)
+}
+
+// send is like call, with a JSON body. It ignores the answer if answer is nil.
+func (m managementClient) send(ctx context.Context, method, target, body string, answer any) error {
+	path, _, _ := strings.Cut(target, "?")
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+m.address+"/api/"+target, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
 	r.Close = true // An idle connection would not survive the next fault.
 	r.SetBasicAuth(m.user, m.password)
+	if body != "" {
+		r.Header.Set("Content-Type", "application/json")
+	}
 	response, err := new(http.Transport).RoundTrip(r)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode < http.StatusMultipleChoices {
+		if answer == nil {
+			return nil
+		}
 		return json.NewDecoder(response.Body).Decode(answer)
 	}
 	// The status is enough if this fails.

@@ -48,8 +48,10 @@ func expectations(kind history.Kind) []string {
 	switch kind {
 	case history.KindDead:
 		return append(all, "reject ok", "nack ok")
-	case history.KindQueue, KindFanout, KindChurn:
+	case history.KindQueue, KindFanout, KindChurn, history.KindOrdered, history.KindConcurrency, history.KindRate:
 		return append(all, "nack ok")
+	case history.KindSchedule:
+		return []string{"deliver ok", "ack ok", "schedule ok", "left ok"}
 	case history.KindMove:
 		return append(all, "move ok", "move info")
 	case history.KindTriage, KindBulk:
@@ -213,7 +215,7 @@ func (f *fixture) countEvents(t *testing.T) map[string]int {
 		seen[e.F+" "+string(e.Type)]++
 		begun, busy := open[e.Process]
 		begins := e.Type == history.Invoke
-		standalone := slices.Contains([]string{"consume", "deliver", "left", "phase", "found", "census"}, e.F)
+		standalone := slices.Contains([]string{"consume", "deliver", "left", "phase", "found", "census", "schedule"}, e.F)
 		switch {
 		case busy == (begins || standalone):
 			t.Fatalf("event %d (%s %s) is out of sequence; the open operation of its process is %+v", e.Index, e.F, e.Type, begun)

@@ -101,7 +101,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "newest-first", About: "the newest ready message is delivered first",
-			Bug:   []Edit{{"fsm/store/priority.go", "\tif len(l.requeued.nodes) == 0 {\n\t\treturn l.fifo.first\n", "\tif len(l.requeued.nodes) == 0 {\n\t\treturn l.fifo.last\n"}},
+			Bug:   []Edit{{"fsm/store/priority.go", "\tif l.requeued.first == 0 {\n\t\treturn l.fifo.first\n", "\tif l.requeued.first == 0 {\n\t\treturn l.fifo.last\n"}},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill-all"}, Length: time.Minute, Checkers: []string{"order"}},
 		},
 		{

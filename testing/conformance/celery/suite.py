@@ -1,6 +1,8 @@
 """Tests a Celery application with workers on several nodes, some of which are killed. Prints
 TAP."""
+import base64
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -48,6 +50,14 @@ def test(name):
 def control(path, method="POST"):
     with urllib.request.urlopen(urllib.request.Request(os.environ["CONTROL_URL"] + path, method=method), timeout=60) as r:
         return r.read().decode().strip()
+
+
+def manage(method, path, body=None):
+    """Sends a request to the management API."""
+    headers = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"}
+    request = urllib.request.Request(f"{os.environ['HTTP_URL']}/api/{path}", body and json.dumps(body).encode(), headers, method=method)
+    with urllib.request.urlopen(request, timeout=SECONDS) as r:
+        return r.status
 
 
 def leader():
@@ -269,6 +279,30 @@ def remote_control():
         tell(w, "add_consumer", "later", exchange="later", exchange_type="direct", routing_key="later")
         tasks.note.apply_async(["new queue", "x"], exchange="later", routing_key="later")
         until("a new queue to be consumed", lambda: lines("new queue"))
+
+
+@test("a policy limits the rate of one task across workers while other tasks proceed")
+def policy_rate():
+    per_second, backlog, others = 2, 300, 50  # the backlog outlasts every wait of this test
+    policy = {"pattern": "^shared$", "apply-to": "queues",
+              "definition": {"key-from": "header:task", "key-rules": {"tasks.call_api": {"rate": f"{per_second}/1s"}}}}
+    until("the policy to be set", lambda: manage("PUT", "policies/%2F/limit-api", policy))
+    with Worker("one", "shared"), Worker("two", "shared", node=1):
+        began = time.time()
+        for _ in range(backlog):
+            tasks.call_api.apply_async(queue="shared")
+        for n in range(others):
+            tasks.note.apply_async(["unlimited", str(n)], queue="shared", ignore_result=True)
+        until("the other tasks to run", lambda: len(set(lines("unlimited"))) == others)
+        until("both workers to call the API", lambda: len(calls := lines("api-calls")) >= 10 and len({c.split()[1] for c in calls}) == 2)
+        calls = sorted((float(at) - began, worker) for at, worker in map(str.split, lines("api-calls")))
+    # A slow machine only delays a call, so each call is compared with the earliest time that the
+    # rate allows. The broker may be 50 ms early, and its clock is not the test's.
+    early = [(n, at) for n, (at, _) in enumerate(calls) if at < n / per_second - 0.2]
+    equal([], early)
+    assert len(calls) < backlog, "the other tasks waited for the limited ones"
+    by_worker = {worker: sum(w == worker for _, w in calls) for worker in sorted({w for _, w in calls})}
+    print(f"# {others} other tasks ran, and {len(calls)} of {backlog} limited ones in {calls[-1][0]:.2f} s: {by_worker}", flush=True)
 
 
 @test("live prefetch: the pool grows, shrinks and scales")

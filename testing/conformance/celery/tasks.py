@@ -101,6 +101,12 @@ def flaky(self, name, failures):
     return self.request.retries
 
 
+@app.task(bind=True, acks_late=True, ignore_result=True)
+def call_api(self):
+    """Has no rate limit of its own. A policy limits it."""
+    mark("api-calls", f"{time.time()} {self.request.hostname}")
+
+
 @app.task
 def now():
     return time.time()

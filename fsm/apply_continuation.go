@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -53,18 +55,36 @@ func (s *State) settleLater(cont *continuation, ch *channel, tag uint64, e store
 	s.updateIsolation(ch.session, hold.Delivery)
 }
 
-// runContinuations spends the entry's budget on the continuations, oldest first.
-func (s *State) runContinuations() {
-	for len(s.continuations) > 0 && s.budget > 0 {
-		if !s.stepContinuation(s.continuations[0]) {
-			return
+// runContinuations spends the entry's budget on the continuations of one class, oldest first.
+func (s *State) runContinuations(class continuationClass) {
+	for i := 0; i < len(s.continuations) && s.budget > 0; i++ {
+		if cont := s.continuations[i]; cont.class() == class {
+			if !s.stepContinuation(cont) {
+				break
+			}
+			s.continuations[i] = nil
 		}
-		s.continuations[0] = nil
-		s.continuations = s.continuations[1:]
 	}
+	s.continuations = slices.DeleteFunc(s.continuations, func(cont *continuation) bool { return cont == nil })
 	if len(s.continuations) == 0 {
 		s.continuations = nil
 	}
+}
+
+// continuationClass says when a Tick runs a continuation. Reindexing reads a whole backlog, which
+// can take minutes, so it must not hold up requeues, timeouts and the rates of other queues.
+type continuationClass uint8
+
+const (
+	beforeDeadlines continuationClass = iota
+	afterDeadlines
+)
+
+func (cont *continuation) class() continuationClass {
+	if cont.reindexSerial != 0 {
+		return afterDeadlines
+	}
+	return beforeDeadlines
 }
 
 // stepContinuation works on one continuation and reports whether it is done.

@@ -130,13 +130,14 @@ func (s *State) NextDeadline() (millis int64, ok bool) {
 	return millis, ok
 }
 
-// tick runs the continuations and then fires the deadlines that have passed.
+// tick runs the continuations and fires the deadlines that have passed.
 func (s *State) tick() {
-	s.runContinuations()
+	s.runContinuations(beforeDeadlines)
 	for s.budget > 0 && len(s.timers) > 0 && s.timers[0].timerState().deadlineMillis <= s.nowMillis {
 		t := s.timers[0]
 		s.disarm(t)
 		t.onDeadline(s)
 	}
 	s.dropUnackedIndexes()
+	s.runContinuations(afterDeadlines)
 }

@@ -89,6 +89,9 @@ func (s *State) dropOne(q *queue) {
 
 func (s *State) dropExcess(gen *generation, e store.Entry) {
 	q := gen.queue
+	if q.keys() != nil {
+		s.work += workKeyedDrop
+	}
 	info := s.store.Info(e)
 	s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonMaxLen}))
 	s.dropIfEmpty(gen)

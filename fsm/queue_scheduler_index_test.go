@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // newReindexingDriver returns a driver whose full queue is in the middle of getting ordered keys.
@@ -143,4 +145,86 @@ func TestReindexingIsBoundedInBytes(t *testing.T) {
 		t.Errorf("8 MiB were read in 1 entry and %d Ticks, want 3 Ticks of 2 MiB each", ticks)
 	}
 	d.check()
+}
+
+func TestReindexingDelaysNoOtherQueue(t *testing.T) {
+	d := newKeyDriver(t, nil)
+	d.declare("limited", table("x-rate", "1/s"))
+	d.do(keyedPublish("limited", "z1"), keyedPublish("limited", "z2"), consumeAll("limited"))
+	d.publish(numbered("a", 20))
+	d.state.limits.bulkBudget = keyCost
+	d.policy("key-from", "header:k")
+	d.nowMillis += 1000
+	d.step()
+	d.want("z1 z2")
+}
+
+// saveToFiles returns a snapshot of the driver's state that keeps its messages in data files.
+func (d *driver) saveToFiles() (store.Files, []byte) {
+	var disk memoryFiles
+	sn := d.state.Freeze()
+	defer d.state.Thaw(sn)
+	snapshot := disk.save(d.t, sn)
+	return disk.files, snapshot
+}
+
+func TestReindexingUsesNoCorruptHeader(t *testing.T) {
+	t.Parallel()
+	d := &keyDriver{driver: newLevel4Driver(t)}
+	d.declare("q", nil)
+	intact := publishWithHeaders("q", table("k", "tenant-1"))
+	d.apply(intact)
+	files, snapshot := d.saveToFiles()
+	for _, file := range files {
+		copy(file, bytes.ReplaceAll(file, []byte("tenant-1"), []byte("tenant-2")))
+	}
+	var err error
+	d.state, err = Load(Options{Sink: d, Damaged: func(store.Stranded, store.Content) (store.Content, bool) {
+		return store.Content{RoutingKey: intact.RoutingKey, Properties: intact.Properties, Body: intact.Body}, true
+	}}, files, bytes.NewReader(snapshot))
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.state.SetLocal(driverOrigin)
+	d.policy("key-from", "header:k")
+	if n := d.state.vhosts["/"].queues["q"].keys().Ready(store.KeyOf([]byte("tenant-1"))); n != 1 {
+		t.Errorf("the message's real key has %d messages, want 1", n)
+	}
+}
+
+// TestSalvagedMessagesHaveKeys damages each part of a data file in turn. Whatever an offline
+// recovery saves must be deliverable by key.
+func TestSalvagedMessagesHaveKeys(t *testing.T) {
+	t.Parallel()
+	d := &keyDriver{driver: newLevel4Driver(t), unacked: map[string]Effect{}}
+	d.declare("q", byKey("x-key-ordered", true, "x-key-rate", "1/s"))
+	d.publish(numbered("a", 5) + " " + numbered("b", 5))
+	d.get(1, false)
+	files, snapshot := d.saveToFiles()
+	inexact := 0
+	for _, file := range files {
+		for at := 0; at < len(file); at += max(len(file)/300, 1) {
+			file[at] ^= 0x40
+			s, _, err := Salvage(Options{}, files, snapshot)
+			if err != nil {
+				t.Fatalf("damage at byte %d: %v", at, err)
+			}
+			if s.Diverged() {
+				inexact++
+			}
+			s.Refound(s.applied + 1)
+			s.DropDamaged([]byte("none"), func(LostMessage, []byte) {})
+			// Check would also report harmless damage to the framing of a content.
+			k := &checker{s: s, all: s.collectObjects()}
+			k.checkSchedulers()
+			if q := s.vhosts["/"].queues["q"]; k.violations != nil || q.reindexing() || q.keys().Occupied() > 2 {
+				t.Fatalf("damage at byte %d: %d keys, reindexing %v, %v", at, q.keys().Occupied(), q.reindexing(), k.violations)
+			}
+			s.Discard()
+			file[at] ^= 0x40
+		}
+	}
+	if inexact == 0 {
+		t.Error("no damage hit a page of records")
+	}
 }

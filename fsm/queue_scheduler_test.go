@@ -447,3 +447,17 @@ func TestKeysChooseTheMessageAndNotTheConsumer(t *testing.T) {
 		t.Errorf("b1 went to %+v, want the active consumer", d.unacked["b1"].Ref)
 	}
 }
+
+func TestAckThatOpensAKeyCannotWait(t *testing.T) {
+	d := newKeyDriver(t, byKey("x-key-ordered", true))
+	d.publish("a1")
+	d.get(1, false)
+	d.worker(2, 0)
+	ack := (&command.Ack{Ref: driverChannel, Tag: 1}).Append(nil)
+	for _, want := range []bool{true, false} {
+		if got := d.state.AcksCanWait(command.AppendBatch(nil, driverOrigin, d.seq+1, ack), 8); got != want {
+			t.Errorf("AcksCanWait() = %v with %d ready messages", got, d.queue("q").Ready)
+		}
+		d.publish("a2")
+	}
+}

@@ -37,7 +37,8 @@ func (s *State) Refound(index uint64) {
 		s.unblock(q) // A salvaged queue may have messages without keys.
 	}
 	for len(s.continuations) > 0 {
-		s.runContinuations()
+		s.runContinuations(beforeDeadlines)
+		s.runContinuations(afterDeadlines)
 	}
 	s.dispatchScheduled()
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/command"
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
 // Probe returns the reply to an encoded command if applying the command now would succeed without
 // changing anything. That is true of a passive or identical declaration, a binding that already
@@ -96,7 +99,7 @@ func (s *State) AcksCanWait(item []byte, batchesMax uint64) bool {
 			return false
 		}
 		ch := record.channel(ref)
-		if ch == nil || ch != checked && ch.needsCredit() {
+		if ch == nil || ch != checked && (ch.needsCredit() || s.mayUnblockOthers(ch)) {
 			return false
 		}
 		checked, rest = ch, next
@@ -115,4 +118,17 @@ func (ch *channel) needsCredit() bool {
 		}
 	}
 	return false
+}
+
+// mayUnblockOthers reports whether an ack on the channel may open a key or free a slot for another
+// channel's consumer. needsCredit misses that if the message came from basic.get or from a consumer
+// that has been canceled since. Only the oldest unacked message is examined.
+func (s *State) mayUnblockOthers(ch *channel) (may bool) {
+	ch.unacked.Each(func(_ uint64, e store.Entry) bool {
+		serial, _ := s.store.Hold(e)
+		q := s.generations[serial].queue
+		may = q != nil && q.scheduler != nil && q.waiting.first != nil && q.ready() > 0
+		return false
+	})
+	return may
 }

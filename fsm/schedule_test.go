@@ -267,3 +267,17 @@ func TestSchedulesSurviveRefoundButNotTheirVHost(t *testing.T) {
 func TestSchedulesNeedLevel4(t *testing.T) {
 	scheduleDriver{newLevel3Driver(t)}.expect(annsSchedule(), NotYet)
 }
+
+// TestRunsDoNotOverlap checks the settings that docs/schedules.md recommends.
+func TestRunsDoNotOverlap(t *testing.T) {
+	d := newScheduleDriver(t)
+	policy := table("key-from", "header:"+headerSchedule, "key-concurrency", int32(1), "key-max-length", int32(1))
+	d.expect(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^q$", ApplyTo: "queues", Definition: policy.Append(nil)}, OK)
+	d.apply(annsSchedule(), &command.Consume{Ref: rootChannel, Queue: "q", Tag: "worker", GrantMessages: 100, GrantBytes: 1 << 20})
+	for range 4 {
+		d.expect(d.dueRun(), OK)
+	}
+	if q := d.queue("q"); q.Held != 1 || q.Ready != 1 {
+		t.Errorf("%d jobs are running and %d are waiting, want 1 and 1", q.Held, q.Ready)
+	}
+}

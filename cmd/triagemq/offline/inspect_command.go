@@ -34,8 +34,11 @@ type commandInfo struct {
 func describeCommand(c *command.Info, bodies bool) commandInfo {
 	info := commandInfo{Kind: c.Kind.String(), Bytes: c.SizeBytes, Arguments: map[string]any{}}
 	v := reflect.ValueOf(c.Command).Elem()
-	for i := range v.NumField() {
-		name, field := v.Type().Field(i).Name, v.Field(i)
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		if f.Anonymous {
+			continue // Its fields follow one by one, so that a body among them stays hidden.
+		}
+		name, field := f.Name, v.FieldByIndex(f.Index)
 		switch value := field.Interface().(type) {
 		case command.Ref:
 			info.Connection, info.Channel, info.Incarnation = value.Conn, value.Channel, value.Incarnation

@@ -47,6 +47,7 @@ type vhostInfo struct {
 	Exchanges int         `json:"exchanges"`
 	Bindings  int         `json:"bindings"`
 	Policies  int         `json:"policies"`
+	Schedules int         `json:"schedules"`
 	Queues    []queueInfo `json:"queues"`
 }
 
@@ -136,6 +137,7 @@ func describeState(s *fsm.State) stateInfo {
 	for _, name := range s.VHostNames() {
 		counts, _ := s.VHostCounts(name)
 		v := vhostInfo{Name: name, Exchanges: counts.Exchanges, Bindings: counts.Bindings, Policies: len(s.Policies(name, false)) + len(s.Policies(name, true)), Queues: []queueInfo{}}
+		v.Schedules = len(s.Schedules(name))
 		for _, q := range s.Queues(name) {
 			v.Queues = append(v.Queues, queueInfo{q.Name, q.Ready, q.Held, q.Delayed, q.Bytes, q.Consumers, q.Exclusive})
 		}
@@ -163,7 +165,11 @@ func (i *stateInfo) print(w io.Writer, asJSON bool) error {
 		head.Row("origin", fmt.Sprintf("%s boot %d %s, batch %d, %d sessions", o.Node, o.Boot, map[bool]string{true: "open", false: "closed"}[o.Open], o.Batch, o.Sessions))
 	}
 	for _, v := range i.VHosts {
-		head.Row("virtual host", fmt.Sprintf("%s: %d exchanges, %d queues, %d bindings, %d policies", v.Name, v.Exchanges, len(v.Queues), v.Bindings, v.Policies))
+		counts := fmt.Sprintf("%s: %d exchanges, %d queues, %d bindings, %d policies", v.Name, v.Exchanges, len(v.Queues), v.Bindings, v.Policies)
+		if v.Schedules > 0 {
+			counts += fmt.Sprintf(", %d schedules", v.Schedules)
+		}
+		head.Row("virtual host", counts)
 	}
 	head.Print(w)
 	queues := output.NewTable("VHOST", "QUEUE", "READY", "UNACKED", "DELAYED", "BYTES", "CONSUMERS", "EXCLUSIVE")

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func newTestChannel(conf ConsumerConfig) *consumeChannel {
@@ -54,7 +55,7 @@ func TestRenewalSchedule(t *testing.T) {
 
 func TestProgressRestartsTimeoutOnlyIfAsked(t *testing.T) {
 	for fromProgress, want := range map[bool]time.Duration{false: time.Minute, true: 110 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
+		faketime.Test(t, func(t *testing.T) {
 			cc := newTestChannel(ConsumerConfig{Timeout: time.Minute, TimeoutFromProgress: fromProgress})
 			d := &Delivery{channel: cc}
 			ctx, end := cc.beginJob(d)

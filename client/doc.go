@@ -31,8 +31,8 @@
 // the same message twice. Package [github.com/triagemq/triagemq/client/idempotency] skips such
 // duplicates.
 //
-// [Queue] has settings that share the workers fairly between [Keys], keep the order of each key, and
-// limit concurrency and [Rate] across all workers. A long job can report [Delivery.Progress].
+// [Queue] has settings that share the workers fairly between [Keys], keep the order of each key,
+// and limit concurrency and [Rate] across all workers. A long job can report [Delivery.Progress].
 //
 // # Failover
 //

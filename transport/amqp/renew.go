@@ -32,7 +32,7 @@ func (ch *channel) beginRenewal(header *wire.ContentHeader) *exception {
 // body that is too long is truncated, because a verbose worker should not lose its job.
 func (ch *channel) continueRenewal(payload []byte) {
 	pub := &ch.incoming
-	// The extra bytes complete a character that the limit splits, so that it is not seen as invalid.
+	// The extra bytes complete a character that the limit splits, which would look invalid.
 	room := command.ProgressBytesMax + utf8.UTFMax - len(pub.progress)
 	if pub.progress = append(pub.progress, payload[:min(len(payload), room)]...); pub.remainingBytes > 0 {
 		return

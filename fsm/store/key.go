@@ -116,15 +116,18 @@ func (k *KeyIndex) edit(slot uint32) *keyRecord {
 	return key
 }
 
-// create adds a key without entries, whose turn comes after those of the keys that are waiting. The
-// caller must file the key afterward.
+// create adds a key without entries. The caller must file the key afterward.
+//
+// The new key comes after the keys that are still waiting for their turn in this round, but just
+// before those that have had it. In a tie it would lose to their older heads, and wait for one more
+// job. A stream of new keys starves nobody, because serving one of them advances the clock.
 func (k *KeyIndex) create(id KeyID, asked uint16) (slot uint32, key *keyRecord) {
 	keys := &k.store.keys
 	slot = keys.records.alloc()
 	key = keys.records.mut(slot)
 	*key = keyRecord{id: id, asked: asked, index: k.slot}
 	limits := k.limitsFor(id)
-	key.turn = k.clock + turnsPerRound/uint64(key.effectiveWeight(&limits))
+	key.turn = k.clock + turnsPerRound/uint64(key.effectiveWeight(&limits)) - 1
 	k.table.insert(keys, slot)
 	return slot, key
 }

@@ -81,7 +81,7 @@ func (m *keyModel) setKey(e *modelEntry, to Key) {
 	asked := min(max(to.Weight, 1), MaxWeight)
 	if m.keys[to.ID] == nil {
 		m.keys[to.ID] = &modelKey{asked: asked}
-		m.keys[to.ID].turn = m.clock + 65536/m.weight(to.ID)
+		m.keys[to.ID].turn = m.clock + 65536/m.weight(to.ID) - 1
 	}
 	if ready, _, _ := m.entriesOf(to.ID); len(ready) == 0 || ready[len(ready)-1].ID.Less(e.ID) {
 		m.keys[to.ID].asked = asked

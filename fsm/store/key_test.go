@@ -81,6 +81,28 @@ func TestRateDoesNotOverflow(t *testing.T) {
 	}
 }
 
+// TestNewKeyGetsTheNextFreeWorker has one worker, and a key with a backlog. A new key goes before it,
+// unless another new key has just done so.
+func TestNewKeyGetsTheNextFreeWorker(t *testing.T) {
+	s, q, k := keyedStore(10, 1, nil)
+	m := s.Put(Content{})
+	deliver := func(want Key) {
+		t.Helper()
+		e, _ := k.Next()
+		if id, _ := s.EntryKey(e); id != want.ID {
+			t.Fatalf("the next entry is %v, want one of key %x", s.Info(e).ID, want.ID)
+		}
+		q.Charge(e)
+		q.Remove(e)
+	}
+	deliver(numberedKey(0))
+	q.Push(m, ID{Index: 100}, Placement{Key: numberedKey(1)})
+	deliver(numberedKey(1))
+	q.Push(m, ID{Index: 101}, Placement{Key: numberedKey(2)})
+	deliver(numberedKey(0))
+	deliver(numberedKey(2))
+}
+
 func TestDeliverableCountsWhatTheLimitsAdmit(t *testing.T) {
 	_, q, k := keyedStore(40, 4, modelRules{
 		numberedKey(0).ID: {concurrency: 3},
@@ -206,13 +228,13 @@ func TestKeyedBytes(t *testing.T) {
 		want string
 	}{
 		{"version 4", stream(encode(s)), "" +
-			"544d514d040107028080045feceb66ffc86f38d952786c6d696c79020101075feceb66ffc86f38d952786c6d696c798080088094ebdc03" +
-			"b607000101076b86b273ff34fce19d6b804eff5a3f578080040000010101030100860000000100010100075feceb66ffc86f38d952786c" +
+			"544d514d04010702ffff035feceb66ffc86f38d952786c6d696c79020101075feceb66ffc86f38d952786c6d696c79ffff078094ebdc03" +
+			"b607000101076b86b273ff34fce19d6b804eff5a3f57ffff030000010101030100860000000100010100075feceb66ffc86f38d952786c" +
 			"6d696c7900000001527d535100010084000000076b86b273ff34fce19d6b804eff5a3f5700000001a016d05201010084000000075feceb" +
-			"66ffc86f38d952786c6d696c7900000001b34623a6020003031a1eae4e7dd3858516aa13324f9759e2"},
+			"66ffc86f38d952786c6d696c7900000001b34623a6020003032b976110618ed7c2d9270f69891ab7d6"},
 		{"version 5", stream(disk.offload(t, s)), "" +
-			"544d514d050107028080045feceb66ffc86f38d952786c6d696c79010100b7015d5be5e60101b7011b8c4f85280101d2019e012f1d96de" +
-			"0101f002d0011fa6ace41a1eae4e7dd3858516aa13324f9759e2"},
+			"544d514d05010702ffff035feceb66ffc86f38d952786c6d696c79010100b701b71f9e460101b7011b8c4f85280101d2019e012f1d96de" +
+			"0101f002d0011fa6ace42b976110618ed7c2d9270f69891ab7d6"},
 	} {
 		if got := hex.EncodeToString(c.got); got != c.want {
 			t.Errorf("%s is\n%s, want\n%s", c.name, got, c.want)

@@ -275,7 +275,7 @@ func TestPurgeKeepsOrderAndSuspendsDeliveries(t *testing.T) {
 	d.nack("a1", true)
 	d.want("")
 	d.pass(0)
-	d.want("a1 c1")
+	d.want("c1 a1")
 	d.ack("a1")
 	d.ack("b1")
 	d.want("a9 b2")

@@ -113,7 +113,7 @@ func (s *State) equivalentScheduling(q *queue, c *command.DeclareQueue, label st
 
 func (c *schedulingSettings) equal(other *schedulingSettings) bool {
 	return c.keyFrom == other.keyFrom && c.keyOrdered == other.keyOrdered && c.keyLimits == other.keyLimits &&
-		c.keyMaxLength == other.keyMaxLength && c.queueLimits == other.queueLimits && c.keyRules.equal(other.keyRules)
+		c.keyMaxLength == other.keyMaxLength && c.queueLimits == other.queueLimits && c.keyRules.sum == other.keyRules.sum
 }
 
 func shownArgument(v any, present bool) string {

@@ -182,26 +182,26 @@ func (r rateLimit) String() string {
 func parseRules(v any) (ruleTable, string) {
 	table, ok := v.(content.Table)
 	if !ok {
-		return nil, expected("a table from key to rule, such as "+ruleExample, v)
+		return ruleTable{}, expected("a table from key to rule, such as "+ruleExample, v)
 	}
 	if len(table) > keyRulesMax {
-		return nil, fmt.Sprintf("there are %d rules, but the limit is %d; set key-concurrency or key-rate for all keys, and keep rules for the exceptions", len(table), keyRulesMax)
+		return ruleTable{}, fmt.Sprintf("there are %d rules, but the limit is %d; set key-concurrency or key-rate for all keys, and keep rules for the exceptions", len(table), keyRulesMax)
 	}
-	rules := make(ruleTable, len(table))
+	rules := make([]keyRule, len(table))
 	for i, field := range table {
 		sum := sha256.Sum256([]byte(field.Name))
 		rules[i] = keyRule{id: [16]byte(sum[:16]), key: field.Name}
 		if fault := rules[i].parse(field.Value); fault != "" {
-			return nil, fmt.Sprintf("in the rule for %s, %s", shownValue(field.Name), fault)
+			return ruleTable{}, fmt.Sprintf("in the rule for %s, %s", shownValue(field.Name), fault)
 		}
 	}
 	slices.SortFunc(rules, func(a, b keyRule) int { return bytes.Compare(a.id[:], b.id[:]) })
 	for i := 1; i < len(rules); i++ {
 		if rules[i].id == rules[i-1].id {
-			return nil, fmt.Sprintf("there are two rules for %s; combine them, as in %s", shownValue(rules[i].key), ruleExample)
+			return ruleTable{}, fmt.Sprintf("there are two rules for %s; combine them, as in %s", shownValue(rules[i].key), ruleExample)
 		}
 	}
-	return rules, ""
+	return newRuleTable(rules), ""
 }
 
 func (r *keyRule) parse(v any) (fault string) {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"iter"
 	"slices"
 )
@@ -68,20 +69,36 @@ type keyRule struct {
 	limits deliveryLimits
 }
 
-// ruleTable is a parsed key-rules setting, sorted by ID. Its rules contain only the fields that
-// were given. It is never modified, so all queues of a policy share one.
-type ruleTable []keyRule
+// ruleTable is a parsed key-rules setting. Its rules contain only the fields that were given. It is
+// never modified, so all queues of a policy share one list.
+type ruleTable struct {
+	list []keyRule // sorted by ID
+	// sum is a hash of the list. When a policy is replaced, each of its queues compares the old
+	// rules with the new ones, which must not take time in proportion to their number.
+	sum [sha256.Size]byte
+}
 
-func (t ruleTable) find(id [16]byte) (keyRule, bool) {
-	i, ok := slices.BinarySearchFunc(t, id, func(r keyRule, id [16]byte) int { return bytes.Compare(r.id[:], id[:]) })
+// newRuleTable returns the table for a list that is sorted by ID.
+func newRuleTable(list []keyRule) ruleTable {
+	if len(list) == 0 {
+		return ruleTable{}
+	}
+	var b []byte
+	for _, r := range list {
+		b = append(append(b, r.id[:]...), bits(r.paused))
+		for _, n := range [...]int64{r.weight, r.limits.concurrency, r.limits.rate.count, r.limits.rate.periodMillis, r.limits.rate.burst} {
+			b = putInt(b, n)
+		}
+	}
+	return ruleTable{list, sha256.Sum256(b)}
+}
+
+func (t *ruleTable) find(id [16]byte) (keyRule, bool) {
+	i, ok := slices.BinarySearchFunc(t.list, id, func(r keyRule, id [16]byte) int { return bytes.Compare(r.id[:], id[:]) })
 	if !ok {
 		return keyRule{}, false
 	}
-	return t[i], true
-}
-
-func (t ruleTable) equal(other ruleTable) bool {
-	return len(t) == len(other) && (len(t) == 0 || &t[0] == &other[0] || slices.Equal(t, other))
+	return t.list[i], true
 }
 
 // keyRules holds what is needed to compute the effective rule of a key. Rules are combined on
@@ -118,7 +135,7 @@ func combineScheduling(argument, policy, operator *schedulingSettings) schedulin
 	c.keyLimits = defaults.cappedBy(operator.keyLimits)
 	c.keyOrdered = argument.keyOrdered || policy.keyOrdered || operator.keyOrdered
 	c.keyMaxLength = lowerLimit(argument.keyMaxLength, lowerLimit(policy.keyMaxLength, operator.keyMaxLength))
-	if len(argument.keyRules)+len(policy.keyRules)+len(operator.keyRules) > 0 {
+	if len(argument.keyRules.list)+len(policy.keyRules.list)+len(operator.keyRules.list) > 0 {
 		c.keyRules = &keyRules{argument.keyRules, policy.keyRules, operator.keyRules, defaults, operator.keyLimits}
 	}
 	return c
@@ -154,7 +171,7 @@ func (c *scheduling) rules() iter.Seq[keyRule] {
 		}
 		tables := [...]ruleTable{c.keyRules.argument, c.keyRules.policy, c.keyRules.operator}
 		for i, table := range tables {
-			for _, rule := range table {
+			for _, rule := range table.list {
 				seen := slices.ContainsFunc(tables[:i], func(earlier ruleTable) bool {
 					_, ok := earlier.find(rule.id)
 					return ok
@@ -176,7 +193,7 @@ func (c *scheduling) equal(other *scheduling) bool {
 		return a == b && x == y
 	}
 	return a == b && x.defaults == y.defaults && x.ceiling == y.ceiling &&
-		x.argument.equal(y.argument) && x.policy.equal(y.policy) && x.operator.equal(y.operator)
+		x.argument.sum == y.argument.sum && x.policy.sum == y.policy.sum && x.operator.sum == y.operator.sum
 }
 
 // stricter returns the stricter value of each limit.

@@ -217,7 +217,7 @@ func TestQueuesShareTheRulesOfAPolicy(t *testing.T) {
 	if rule := q.args.scheduling.ruleFor([16]byte(sum[:16])); rule.weight != 42 || rule.limits.concurrency != 3 {
 		t.Errorf("ruleFor() = %+v, want weight 42 and concurrency 3", rule)
 	}
-	if args := q.effectiveArguments(feature.Level4); &args.scheduling.keyRules.policy[0] != &q.policies[userPolicy].scheduling.keyRules[0] {
+	if args := q.effectiveArguments(feature.Level4); &args.scheduling.keyRules.policy.list[0] != &q.policies[userPolicy].scheduling.keyRules.list[0] {
 		t.Error("the queue has a copy of the policy's rules")
 	}
 	if n := len(d.queue("q").Policy.Definition); n > 100 {

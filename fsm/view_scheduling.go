@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -38,13 +39,23 @@ func (v *SchedulingView) Rules() (rules content.Table) {
 	return rules
 }
 
+// MillisForDeliveries returns the least time in which the queue's rate allows n further deliveries
+// once its burst is used up. It returns 0 if the queue has no rate.
+func (v *SchedulingView) MillisForDeliveries(n int) int64 {
+	r := v.effective.queueLimits.rate
+	if r.count == 0 {
+		return 0
+	}
+	return min(int64(n), math.MaxInt64/r.periodMillis) * r.periodMillis / r.count
+}
+
 // RuleCount returns the number of rules in the queue's argument and policies together.
 func (v *SchedulingView) RuleCount() int {
 	r := v.effective.keyRules
 	if r == nil {
 		return 0
 	}
-	return len(r.argument) + len(r.policy) + len(r.operator)
+	return len(r.argument.list) + len(r.policy.list) + len(r.operator.list)
 }
 
 func (c *scheduling) table() (t content.Table) {

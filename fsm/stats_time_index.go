@@ -92,17 +92,9 @@ func (r *restorer) timeIndex() {
 }
 
 // oldestReadyMillis returns the time at which a queue's oldest ready message was enqueued, in
-// virtual Unix milliseconds. It returns 0 if no message is ready.
+// virtual Unix milliseconds. It ignores limited messages, and returns 0 if no other is ready.
 func (s *State) oldestReadyMillis(q *queue) int64 {
-	first := uint64(0)
-	for _, gen := range q.generations {
-		if gen.draining {
-			continue
-		}
-		if id, ok := gen.messages.Oldest(); ok && (first == 0 || id.Index < first) {
-			first = id.Index
-		}
-	}
+	first := s.oldestUnlimitedIndex(q)
 	if first == 0 {
 		return 0
 	}

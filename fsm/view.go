@@ -21,7 +21,7 @@ type QueueView struct {
 	Delayed int
 	Bytes   int64
 	// OldestMillis is the time at which the oldest ready message entered the queue, in Unix
-	// milliseconds on the replicated clock, or 0 if there is none.
+	// milliseconds on the replicated clock, or 0 if there is none. It ignores limited messages.
 	OldestMillis int64
 	Consumers    int
 	Paused       bool   // deliveries are suspended

@@ -11,6 +11,7 @@ import (
 // JobCounts holds the number of jobs in each of the five states.
 type JobCounts struct {
 	Ready, Unacked, Retrying, Scheduled, Dead int
+	Limited                                   int // the part of Ready that a limit holds back
 }
 
 // Add adds other to c.
@@ -20,6 +21,7 @@ func (c *JobCounts) Add(other JobCounts) {
 	c.Retrying += other.Retrying
 	c.Scheduled += other.Scheduled
 	c.Dead += other.Dead
+	c.Limited += other.Limited
 }
 
 // WaitingPlace counts the jobs that are bound for a queue and wait somewhere else.
@@ -123,7 +125,7 @@ func (s *State) countTarget(c *JobCensus, f *forecaster, t target) (done bool) {
 	}
 	if c.place.byClass == nil {
 		isDelayQueue := f.isDelayQueue(s, q)
-		if c.table.addOwn(q, q.ownJobs(isDelayQueue)); !isDelayQueue {
+		if c.table.addOwn(q, s.ownJobs(q, isDelayQueue)); !isDelayQueue {
 			return true
 		}
 	}
@@ -131,10 +133,10 @@ func (s *State) countTarget(c *JobCensus, f *forecaster, t target) (done bool) {
 }
 
 // ownJobs counts the jobs that are in a queue and will be delivered from it.
-func (q *queue) ownJobs(isDelayQueue bool) JobCounts {
+func (s *State) ownJobs(q *queue, isDelayQueue bool) JobCounts {
 	jobs := JobCounts{Unacked: q.unacked(), Retrying: q.delayed()}
 	if !isDelayQueue && q.name != DeletedQueue {
-		jobs.Ready = q.ready()
+		jobs.Ready, jobs.Limited = q.ready(), s.limitedMessages(q)
 	}
 	return jobs
 }
@@ -225,7 +227,8 @@ func withPlace(places []WaitingPlace, p WaitingPlace) []WaitingPlace {
 func (s *State) AddDeadLetters(t *JobTable, serial uint64, failedIn, stored int) {
 	if q := s.targets[route.Dest(serial)].queue; q != nil {
 		stored = min(stored, t.Queues[serial].Jobs.Ready) // the two counts differ in age
-		t.addToQueue(q, JobCounts{Ready: -stored, Dead: failedIn})
-		t.addToVHost(q.vhost, JobCounts{Ready: -stored, Dead: stored})
+		limited := min(stored, t.Queues[serial].Jobs.Limited)
+		t.addToQueue(q, JobCounts{Ready: -stored, Limited: -limited, Dead: failedIn})
+		t.addToVHost(q.vhost, JobCounts{Ready: -stored, Limited: -limited, Dead: stored})
 	}
 }

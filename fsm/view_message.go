@@ -199,7 +199,8 @@ func (s *State) ReadRefused(vhost, user, queue string) string {
 type Room struct{ Messages, Bytes int64 }
 
 // Rooms returns the remaining capacity of the queues in a virtual host that have a length limit. It
-// leaves out queues that are delivering to consumers, because deliveries free capacity.
+// leaves out queues that are delivering to consumers, because deliveries free capacity, unless
+// keys or limits may hold those deliveries back.
 func (s *State) Rooms(vhost string) map[string]Room {
 	left := func(limit, used int64) int64 {
 		if limit < 0 {
@@ -211,7 +212,7 @@ func (s *State) Rooms(vhost string) map[string]Room {
 	if v := s.vhosts[vhost]; v != nil {
 		//fsm:unordered the result is a map
 		for name, q := range v.queues {
-			if q.args.limited() && (len(q.consumers) == 0 || q.paused) {
+			if q.args.limited() && (len(q.consumers) == 0 || q.paused || q.scheduler != nil) {
 				rooms[name] = Room{Messages: left(q.args.maxLength, int64(q.ready())), Bytes: left(q.args.maxLengthBytes, q.bytes())}
 			}
 		}

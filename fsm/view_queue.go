@@ -70,6 +70,9 @@ type QueueDetail struct {
 	RenewingUntilMillis int64
 
 	Scheduling SchedulingView
+	Keys       KeyTotals
+	// Limited counts the ready messages that order, a concurrency limit or a rate holds back.
+	Limited int
 
 	// Jobs is described at QueueJobs. State.QueueDetail does not look at other queues or for dead
 	// letters. Package broker adds those, and sets the two fields that follow.
@@ -89,7 +92,8 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 	d.DeliveryLimit, d.Scheduling, d.RenewingUntilMillis = q.args.deliveryLimit, s.viewScheduling(q), q.renewingUntilMillis
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)
-	d.Jobs, d.OldestHeldMillis = q.ownJobs(d.DelayQueue), s.oldestHeldMillis(q)
+	d.Jobs, d.OldestHeldMillis = s.ownJobs(q, d.DelayQueue), s.oldestHeldMillis(q)
+	d.Keys, d.Limited = q.keyTotals(), s.limitedMessages(q)
 	if e, ok := q.newest().messages.Front(); ok && d.DelayQueue {
 		d.NextExpiryMillis = s.store.Info(e).ExpiresMillis
 	}

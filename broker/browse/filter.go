@@ -91,6 +91,9 @@ type Filter struct {
 	// JobState is a field of its own, so that a leader that does not know it refuses the plan.
 	JobState JobState `json:"job_state,omitempty"`
 	BoundFor string   `json:"bound_for,omitempty"` // the queue to which a waiting job will go
+	// Key selects the messages with this key, which may be empty or not UTF-8. It matches nothing
+	// in a queue without keys.
+	Key *[]byte `json:"key,omitempty"`
 
 	failureGroup string // caches the group text of FailureIs
 }
@@ -145,7 +148,15 @@ func (f *Filter) Matches(m *fsm.MessageView, nowMillis int64) bool {
 		f.BoundFor != "" && !m.Forecast().BoundFor(f.BoundFor) {
 		return false
 	}
-	return f.matchesAge(m, nowMillis) && f.matchesHeaders(m) && f.matchesIDs(m.Properties) && (f.Body == "" || bytes.Contains(m.Body, []byte(f.Body)))
+	return f.matchesKey(m) && f.matchesAge(m, nowMillis) && f.matchesHeaders(m) && f.matchesIDs(m.Properties) && (f.Body == "" || bytes.Contains(m.Body, []byte(f.Body)))
+}
+
+func (f *Filter) matchesKey(m *fsm.MessageView) bool {
+	if f.Key == nil {
+		return true
+	}
+	key, ok := m.Key()
+	return ok && bytes.Equal(key, *f.Key)
 }
 
 func (f *Filter) matchesAge(m *fsm.MessageView, nowMillis int64) bool {

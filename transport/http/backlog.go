@@ -19,6 +19,7 @@ const (
 	backlogRetrying   = "retrying"    // failed jobs wait for their next attempt
 	backlogKept       = "kept"        // a queue of dead or deleted messages
 	backlogScheduled  = "scheduled"   // a delay queue, whose messages wait for their TTL
+	backlogLimited    = "limited"     // order or a limit holds back all ready messages
 	backlogSlow       = "slow"        // the backlog is growing
 	backlogCatchingUp = "catching_up" // the backlog is shrinking
 )
@@ -26,7 +27,7 @@ const (
 // backlogStates lists the values other than backlogNone.
 var backlogStates = []string{
 	backlogPaused, backlogNoConsumer, backlogStuck, backlogFailing, backlogRetrying,
-	backlogKept, backlogScheduled, backlogSlow, backlogCatchingUp,
+	backlogKept, backlogScheduled, backlogLimited, backlogSlow, backlogCatchingUp,
 }
 
 // Consumers are stuck if they hold messages and have acked none for a number of seconds. They get
@@ -52,7 +53,8 @@ func drainSeconds(q *fsm.QueueDetail, rates *broker.Rates) any {
 	case rates.Ready >= 0 || !hasWorkers(q, rates) || q.Paused:
 		return nil
 	}
-	return math.Ceil(float64(q.Ready) / -rates.Ready)
+	// The measured rate can include a burst, which the queue's own rate does not repeat.
+	return math.Ceil(max(float64(q.Ready)/-rates.Ready, float64(q.Scheduling.MillisForDeliveries(q.Limited))/1000))
 }
 
 // hasWorkers reports whether the queue has consumers, or clients that poll it as Laravel's do. A
@@ -96,12 +98,15 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	// The rates are a few seconds old, so they do not show work that has only just begun.
 	justBegun := q.StalledMillis != 0 && stalled < stuckBlockingSeconds
 	renewing := q.Held > 0 && time.Now().UnixMilli() < q.RenewingUntilMillis
+	deliverable := q.Ready - q.Limited
 	switch {
 	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0 && !renewing:
 		return backlogStuck, fmt.Sprintf("consumers hold every message (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
-	case q.Ready == 0 && q.Jobs.Retrying > 0:
+	case stalled >= stuckSeconds && failed == 0 && deliverable == 0 && !renewing:
+		return backlogStuck, fmt.Sprintf("consumers hold every message that the limits allow (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
+	case deliverable == 0 && q.Jobs.Retrying > 0:
 		return backlogRetrying, retryingText(q)
-	case q.Ready > 0 && !q.Takes && acked+delivered+failed == 0 && !justBegun && !renewing:
+	case deliverable > 0 && !q.Takes && acked+delivered+failed == 0 && !justBegun && !renewing:
 		return backlogStuck, fmt.Sprintf("consumers cannot take more messages (%d unacked) and have acknowledged none in the last few seconds", q.Held)
 	case failed > acked && q.Consumers+q.Ready+q.Held > 0:
 		return backlogFailing, fmt.Sprintf("most deliveries fail: %.1f/s failed, %.1f/s acknowledged", failed, acked) + lastErrorSuffix(q)
@@ -109,6 +114,8 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 		return backlogNone, ""
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2 && acked <= delivered/2:
 		return backlogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
+	case deliverable == 0:
+		return backlogLimited, "order or a limit holds back every ready message, so more consumers would not help"
 	case q.Jobs.Retrying > 0 && (acked == 0 || rates.Ready == 0):
 		return backlogRetrying, retryingText(q)
 	case rates.Ready > 0:

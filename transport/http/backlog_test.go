@@ -73,6 +73,23 @@ func TestBacklogOfIncidents(t *testing.T) {
 			queue: detail{QueueView: view{Ready: 3, Held: 1, Consumers: 1}, StalledMillis: hourAgo, RenewingUntilMillis: inAnHour},
 			want:  backlogNone,
 		},
+		"a rate that holds back a growing backlog": {
+			queue: detail{QueueView: view{Ready: 9, Consumers: 1}, Limited: 9, Takes: true},
+			rates: broker.Rates{Ready: 5, Counts: counts{fsm.PublishCount: 6, fsm.DeliverCount: 1, fsm.AckCount: 1}},
+			want:  backlogLimited,
+		},
+		"a job that keeps its only consumer and its key busy": {
+			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 1}, Limited: 9},
+			want:  backlogLimited,
+		},
+		"a consumer that hangs and so blocks an ordered key": {
+			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 2}, Limited: 9, Takes: true, StalledMillis: hourAgo},
+			want:  backlogStuck, late: true,
+		},
+		"a limited queue without consumers": {
+			queue: detail{QueueView: view{Ready: 9, OldestMillis: hourAgo}, Limited: 8},
+			want:  backlogNoConsumer, late: true,
+		},
 		"a delay queue": {
 			queue: detail{QueueView: view{Ready: 9, OldestMillis: hourAgo}, DelayQueue: true, NextExpiryMillis: inAnHour},
 			want:  backlogScheduled,

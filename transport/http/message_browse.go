@@ -324,7 +324,7 @@ func (r *request) readableQueue() (fsm.ObjectName, error) {
 			return name, r.explainMissingQueue(target)
 		}
 	}
-	return name, nil
+	return name, r.checkKeyFilter(name)
 }
 
 // explainMissingQueue returns the error for a queue that does not exist, with the name that the
@@ -387,8 +387,8 @@ const failureBytes = 256
 // browsedMessage copies a message and its state for a messageStream. Ages are in seconds. m.Held
 // means that the message is unacked, and the field "way" is a dead letter's x-death history.
 func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
-	size := len(m.Body)
-	if m.IsDamaged() {
+	size, damaged := len(m.Body), m.IsDamaged()
+	if damaged {
 		m.Content, m.DeadLetter, m.Failure = store.Content{Properties: []byte{0, 0}}, false, textCorrupt
 	}
 	body, properties := newPayload(m.Body, truncate, false).clone(), slices.Clone(m.Properties)
@@ -397,6 +397,9 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 		{"deliveries", int(m.Acquired)}, {"failures", int(m.Failures)}, {"failure", browse.FailureOf(m)}, {"exchange", string(m.Exchange)}, {"routing_key", string(m.RoutingKey)},
 		{"properties", lazyValue(func() any { return propertiesJSON(properties, 0) })},
 		{"payload_bytes", size}, {"payload", body}, {"payload_encoding", body.encoding()},
+	}
+	if !damaged {
+		o = append(o, messageKeyFields(m)...)
 	}
 	if m.ExpiresMillis > 0 {
 		o = append(o, field{"expires", timeJSON(m.ExpiresMillis)})

@@ -75,6 +75,11 @@ var filterSetters = map[string]func(f *browse.Filter, value string) error{
 		f.Priority = &priority
 		return err
 	},
+	"key": func(f *browse.Filter, value string) error {
+		key := append([]byte{}, value...) // never nil, which JSON would turn into no filter
+		f.Key = &key
+		return nil
+	},
 	"failure_is": func(f *browse.Filter, value string) error {
 		f.FailureIs = &value
 		return checkLength(value, command.FailureReasonBytesMax)

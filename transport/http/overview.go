@@ -86,7 +86,7 @@ func (h *overviewHandlers) visibleJobs(r *request) (total fsm.JobCounts) {
 }
 
 func jobCountsObject(c fsm.JobCounts) object {
-	return object{{"ready", c.Ready}, {"unacked", c.Unacked}, {"retrying", c.Retrying}, {"scheduled", c.Scheduled}, {"dead", c.Dead}}
+	return object{{"ready", c.Ready}, {"unacked", c.Unacked}, {"retrying", c.Retrying}, {"scheduled", c.Scheduled}, {"dead", c.Dead}, {"limited", c.Limited}}
 }
 
 // clusterEmptyGets returns the number of gets that found no message. Nodes answer such gets without

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker/history"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // queueBackend is the part of the broker that queueHandlers uses.
@@ -20,6 +21,8 @@ type queueBackend interface {
 	Rates() *broker.RateTable
 	History() *history.Store
 	PagedOut() map[uint64]fsm.PagedOut
+	BusiestKeys(ctx context.Context, census fsm.KeyCensus) ([]fsm.KeyView, error)
+	Keys(queue fsm.ObjectName, ids []store.KeyID) []fsm.KeyView
 }
 
 // queueHandlers serves /api/queues.
@@ -291,6 +294,9 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 		places[i] = object{{"queue", p.Queue}, {"state", state}, {"messages", p.Messages}}
 	}
 	return append(o, object{
+		{"messages_limited", q.Limited},
+		{"keys", q.Keys.Count},
+		{"reindexing", q.Keys.Reindexing},
 		{"messages_retrying", q.Jobs.Retrying},
 		{"messages_scheduled", q.Jobs.Scheduled},
 		{"messages_dead", q.Jobs.Dead},

@@ -41,7 +41,7 @@ func TestQueueJobs(t *testing.T) {
 		{"GET", "queues?failing=maybe", "", 400, "failing"},
 		{"GET", "queues?sort=messages_scheduled&sort_reverse=true&columns=name", "", 200, `[{"name":"mail"},`},
 	})
-	s.awaitBody(t, "overview", `"job_totals":{"ready":1,"unacked":0,"retrying":1,"scheduled":2,"dead":1}`)
+	s.awaitBody(t, "overview", `"job_totals":{"ready":1,"unacked":0,"retrying":1,"scheduled":2,"dead":1,"limited":0}`)
 	s.runSteps(t, []step{
 		{"GET", "queues/%2F/reports", "", 200, `"messages_dead":1,"messages_dead_stored":0`},
 		{"GET", "queues?backlog=kept&columns=name,messages_dead_stored", "", 200, `[{"name":"reports.dlq","messages_dead_stored":1}]`},

@@ -119,6 +119,8 @@ func (h *handlers) routes() []route {
 			"{action} queue {queue}").withBody(objectBody),
 		get("queues/{vhost}/{queue}/priorities", requireVHostAccess, h.messages.listPriorities).
 			inPool(searchPool),
+		get("queues/{vhost}/{queue}/keys", requireVHostAccess, h.queues.listKeys).
+			withOnlyParams(keyOrderParam, keyLimitParam, keyTextParam).inPool(searchPool),
 		get("queues/{vhost}/{queue}/messages", requireVHostAccess, h.messages.listMessages).
 			withOnlyParams(filterParam, pageLimitParam, positionParam, truncateParam, orderParam).inPool(searchPool),
 		get("queues/{vhost}/{queue}/messages/{id}", requireVHostAccess, h.messages.getMessage).

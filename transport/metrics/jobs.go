@@ -25,12 +25,15 @@ var queueJobs = queueMetric{
 // collectJobs reports the cluster's jobs by state, and a summary of the queues that need attention.
 // Only the leader calls it.
 func (e *Exporter) collectJobs(s *scrape) {
-	for i, count := range countsByState(e.node.JobTotals()) {
+	totals := e.node.JobTotals()
+	for i, count := range countsByState(totals) {
 		s.gauge("triagemq_jobs", "Jobs in the cluster by state. Each message is counted once.", float64(count), "state", stateLabels[i].GetValue())
 	}
-	var oldest, unconsumed, paused, retrying float64
+	s.gauge("triagemq_jobs_limited", "Ready jobs in the cluster that order, a concurrency limit or a rate holds back.", float64(totals.Limited))
+	var oldest, unconsumed, paused, retrying, keys float64
 	e.eachQueue("", func(nowMillis int64, q *fsm.QueueDetail) {
 		paused += boolValue(q.Paused)
+		keys += float64(q.Keys.Count)
 		retrying += boolValue(q.Jobs.Retrying > 0)
 		// Dead letters wait for an operator and scheduled jobs for their time, so they are no
 		// backlog.
@@ -39,8 +42,9 @@ func (e *Exporter) collectJobs(s *scrape) {
 			unconsumed += boolValue(q.Consumers == 0)
 		}
 	})
-	s.gauge("triagemq_oldest_message_age_seconds", "Age of the oldest waiting message in any queue that has ready jobs, or 0 if there is none.", oldest)
+	s.gauge("triagemq_oldest_message_age_seconds", "Age of the oldest ready job that no limit holds back, or 0 if there is none.", oldest)
 	s.gauge("triagemq_queues_without_consumer", "Queues with ready jobs and no consumer.", unconsumed)
+	s.gauge("triagemq_keys", "Keys that have messages, summed over all queues.", keys)
 	s.gauge("triagemq_queues_paused", "Queues that are paused.", paused)
 	s.gauge("triagemq_queues_retrying", "Queues with jobs that failed and are waiting to be retried.", retrying)
 }

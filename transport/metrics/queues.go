@@ -95,7 +95,7 @@ var families = map[string][]queueMetric{
 			func(_ int64, q *fsm.QueueDetail) (float64, bool) {
 				return float64(q.HeadTimestamp), q.HeadTimestamp != 0
 			}},
-		{"triagemq_queue_oldest_message_age_seconds", "Age of the oldest waiting message, or 0 if there is none.", prometheus.GaugeValue,
+		{"triagemq_queue_oldest_message_age_seconds", "Age of the oldest ready message that no limit holds back, or 0 if there is none.", prometheus.GaugeValue,
 			func(now int64, q *fsm.QueueDetail) (float64, bool) { return ageSeconds(now, q.OldestMillis), true }},
 		{"triagemq_queue_waited_p50_seconds", "Median time that recently delivered messages waited in the queue, rounded up. Absent before the first delivery.", prometheus.GaugeValue,
 			func(_ int64, q *fsm.QueueDetail) (float64, bool) {
@@ -106,6 +106,8 @@ var families = map[string][]queueMetric{
 				return float64(q.WaitMostSeconds), q.WaitMostSeconds != 0
 			}},
 		gaugeOf("triagemq_queue_messages_delayed", "Messages that are waiting for a retry.", func(q *fsm.QueueDetail) int { return q.Delayed }),
+		gaugeOf("triagemq_queue_messages_limited", "Ready messages that order, a concurrency limit or a rate holds back.", func(q *fsm.QueueDetail) int { return q.Limited }),
+		gaugeOf("triagemq_queue_keys", "Keys that have messages in the queue.", func(q *fsm.QueueDetail) int { return q.Keys.Count }),
 		queueJobs,
 		gaugeOf("triagemq_queue_paused", "1 if the queue is paused, otherwise 0.", func(q *fsm.QueueDetail) int { return int(boolValue(q.Paused)) }),
 	},

@@ -33,6 +33,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 		collectDropped(s, state)
 		if own.Leader {
 			collectClusterTotals(s, state)
+			collectSchedules(s, state)
 		}
 	})
 	if own.Leader {

@@ -87,6 +87,7 @@ groups:
 
   # Only the leader reports queues. These rules drop the instance label, so that an alert does not
   # start over when the leader changes. Workers that poll with basic.get count as consumers.
+  # The age leaves out messages that order or a limit holds back, so those raise no alert.
   - name: triagemq-work
     rules:
       - alert: TriageMQWorkIsLate
@@ -156,3 +157,19 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} messages were dead-lettered in the last 15 minutes because they were rejected or exceeded the delivery limit."
           action: "Run 'triagemq dead list', or inspect triagemq.dead and your own dead-letter queues. The x-death and x-failure-reason headers give the cause."
+
+      - alert: TriageMQScheduleFailing
+        expr: max by (job, cluster) (triagemq_schedules_failing{job=~"triagemq.*"}) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The last run of {{ $value }} schedules could not publish its message."
+          action: "Run 'triagemq schedule list' to see the reason. After you have fixed it, 'triagemq schedule run' publishes the message and clears the alert."
+
+      - alert: TriageMQScheduleOverdue
+        expr: max by (job, cluster) (triagemq_schedules_overdue_seconds{job=~"triagemq.*"}) > 60
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A run of a schedule has been due for {{ $value | humanizeDuration }}."
+          action: "Schedules wait during a memory or disk alarm. Run 'triagemq cluster status' to check for one."

@@ -164,3 +164,37 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="TriageMQJobsFail", cluster="dead"}', value: 1}
+
+  - name: limited jobs raise no alert, unless the queue has no workers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq"}', values: 1x20}
+      # Now and then all workers are busy when the limit releases an old job.
+      - {series: 'triagemq_queue_jobs{job="triagemq-queues", queue="served", state="ready"}', values: 9000x20}
+      - {series: 'triagemq_queue_oldest_message_age_seconds{job="triagemq-queues", queue="served"}', values: 0x8 5000 0x8 5000 5000}
+      - {series: 'rabbitmq_detailed_queue_consumers{job="triagemq-queues", queue="served"}', values: 2x20}
+      - {series: 'triagemq_queue_jobs{job="triagemq-queues", queue="abandoned", state="ready"}', values: 9000x20}
+      - {series: 'triagemq_queue_oldest_message_age_seconds{job="triagemq-queues", queue="abandoned"}', values: 0 5000+60x19}
+      - {series: 'rabbitmq_detailed_queue_consumers{job="triagemq-queues", queue="abandoned"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, queue) (count_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TriageMQNobodyWorks", queue="abandoned"}', value: 1}
+
+  - name: failing and overdue schedules fire an alert, and a run that is about to happen does not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_schedules_failing{job="triagemq", cluster="failing"}', values: 1x20}
+      - {series: 'triagemq_schedules_overdue_seconds{job="triagemq", cluster="blocked"}', values: 0+60x20}
+      - {series: 'triagemq_schedules_failing{job="triagemq", cluster="healthy"}', values: 0x20}
+      - {series: 'triagemq_schedules_overdue_seconds{job="triagemq", cluster="healthy"}', values: 0.2x20}
+    promql_expr_test:
+      - expr: count by (alertname, alertstate, cluster) (ALERTS)
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TriageMQScheduleFailing", alertstate="firing", cluster="failing"}', value: 1}
+          - {labels: '{alertname="TriageMQScheduleOverdue", alertstate="firing", cluster="blocked"}', value: 1}

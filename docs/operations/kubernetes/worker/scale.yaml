@@ -6,6 +6,10 @@ spec:
   minReplicaCount: 1               # with 0, KEDA could stop the last worker during a job, because the metric ignores unacked messages
   maxReplicaCount: 20
   pollingInterval: 15
+  advanced:
+    horizontalPodAutoscalerConfig:
+      behavior:
+        scaleUp: {stabilizationWindowSeconds: 45}   # ignores the brief jump in age when a limit releases an old job
   triggers:
     - type: metrics-api
       metricType: Value            # at twice the target age, KEDA doubles the number of workers

@@ -1,0 +1,25 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// collectSchedules reports totals over all schedules. Only the leader calls it. The metrics have no
+// names of schedules or virtual hosts, because /metrics needs no login.
+func collectSchedules(s *scrape, state *fsm.State) {
+	var sum fsm.ScheduleTotals
+	var overdue float64
+	now := time.Now().UnixMilli()
+	for _, t := range state.ScheduleTotals() {
+		sum.Schedules += t.Schedules
+		sum.Paused += t.Paused
+		sum.Failing += t.Failing
+		overdue = max(overdue, ageSeconds(now, t.EarliestDueMillis))
+	}
+	s.gauge("triagemq_schedules", "Schedules in the cluster.", float64(sum.Schedules))
+	s.gauge("triagemq_schedules_paused", "Schedules that are paused.", float64(sum.Paused))
+	s.gauge("triagemq_schedules_failing", "Schedules that are not paused and whose last run failed.", float64(sum.Failing))
+	s.gauge("triagemq_schedules_overdue_seconds", "Time since the earliest run that is due and has not happened, or 0 if there is none.", overdue)
+}

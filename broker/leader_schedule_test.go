@@ -45,13 +45,21 @@ func scheduleRuns(n *Node, name string) (sc fsm.ScheduleView, due []int64) {
 }
 
 // TestScheduleUnderLeaderChanges changes the leader at every phase of an interval, also at the
-// instant of a run. Every run must be published exactly once.
+// instant of a run, while one node's clock jumps back and forth. Every run must be published
+// exactly once.
 func TestScheduleUnderLeaderChanges(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+	clocks := make([]offsetClock, 3)
+	inClusterOf(t, 3, func(i int) Config {
+		cfg := memConfig(i)
+		cfg.Clock = &clocks[i]
+		return cfg
+	}, func(t *testing.T, c *memCluster) {
+		clocks[2].jump(time.Hour)
 		putSchedule(t, c.nodes[2].node, "s", "@every 2s", 0)
 		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 		for k := range 80 {
 			time.Sleep(750 * time.Millisecond)
+			clocks[2].jump(time.Duration(k/10%3-1) * time.Hour)
 			c.step.Lock()
 			c.elect((k+1)%3, k%2)
 			c.step.Unlock()
@@ -59,12 +67,12 @@ func TestScheduleUnderLeaderChanges(t *testing.T) {
 		time.Sleep(2500 * time.Millisecond)
 		for _, n := range c.nodes {
 			sc, due := scheduleRuns(n.node, "s")
-			if len(due) < 30 || sc.Runs != uint64(len(due)) || sc.Missed != 0 {
-				t.Fatalf("schedule = %+v with %d messages, want at least 30 runs and none missed", sc, len(due))
+			if len(due) < 30 || len(due) > 35 || sc.Runs != uint64(len(due)) || sc.Missed != 0 {
+				t.Fatalf("schedule = %+v with %d messages, want 30 to 35 runs and none missed", sc, len(due))
 			}
 			for i := range due {
 				if due[i] != 2*int64(i+1) {
-					t.Fatalf("due times = %v, want every second second once", due)
+					t.Fatalf("due times = %v, want each multiple of 2 once", due)
 				}
 			}
 		}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -90,8 +89,15 @@ func (s *State) checkScheduleCanRun(v *vhost, user string, d *command.ScheduleDe
 	case x != nil && x.internal:
 		return refuse(AccessRefused, "cannot publish to internal %s", exchangeLabel(x.name, v))
 	}
+	if r := ses.checkRoutingKeys(x, []byte(d.RoutingKey), nil); r != nil {
+		return r
+	}
+	if ses.checkRoutingKeys(x, []byte(d.RoutingKey), parseCC(d.Properties).keys) != nil {
+		// The text omits the key, because users who may not see the headers can read it.
+		return ses.accessRefused(write, "a topic in the CC or BCC header")
+	}
 	found, _ := content.Scan(d.Properties) // checkScheduleDefinition has validated them.
-	return cmp.Or(ses.checkRoutingKeys(x, []byte(d.RoutingKey), parseCC(d.Properties).keys), s.checkUserID(user, found.UserID))
+	return s.checkUserID(user, found.UserID)
 }
 
 // checkUserID checks the user_id property, which may be nil, of a message that a user publishes.

@@ -148,6 +148,10 @@ func TestRunOutcomes(t *testing.T) {
 			RunPermissionLost, annsSchedule(scheduleWith(content.Properties{Has: content.HasUserID, UserID: "root"})),
 			[]command.Command{&command.PutUser{Name: "ann", Tags: []string{"impersonator"}}}, []command.Command{&command.PutUser{Name: "ann"}},
 		},
+		{
+			RunPermissionLost, annsSchedule(scheduleTo("amq.topic"), headers(headerBCC, content.Array{"secret"})),
+			nil, []command.Command{&command.PutTopicPermission{VHost: "/", User: "ann", Exchange: "amq.topic", Write: "^q$"}},
+		},
 		{RunUserDeleted, annsSchedule(), nil, []command.Command{
 			&command.DeleteUser{Name: "ann"}, &command.PutUser{Name: "ann"}, &command.PutPermission{VHost: "/", User: "ann", Write: ".*"},
 		}},
@@ -162,6 +166,9 @@ func TestRunOutcomes(t *testing.T) {
 			sc := d.schedule()
 			if sc.Last.Outcome != c.want || (sc.Last.Reason == "") != (c.want == RunPublished) || sc.NextMillis != fire.NextMillis {
 				t.Errorf("schedule = %+v, want the outcome %v with its reason, and a next run", sc, c.want)
+			}
+			if strings.Contains(sc.Last.Reason, "secret") {
+				t.Errorf("the reason %q shows a header", sc.Last.Reason)
 			}
 			if q, _ := d.state.Queue("/", "q"); uint64(q.Ready) != sc.Runs || sc.Runs+sc.Failed+sc.Missed != before.Runs+1 || (sc.Failed == 1) != c.want.Failed() {
 				t.Errorf("schedule = %+v with %d messages, want each run to be counted once", sc, q.Ready)

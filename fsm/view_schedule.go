@@ -14,8 +14,8 @@ type ScheduleView struct {
 	NextMillis  int64 // the next run, or 0 if it is the first one after AfterMillis
 
 	Last ScheduleRun // Its outcome is RunNone if the schedule has not run yet.
-	// Runs counts the published runs, and Failed those that failed. Missed counts the runs that were
-	// merged into a later one, were too late, or were duplicates.
+	// Runs counts the published runs, and Failed those that failed. Missed counts the runs that
+	// were merged into a later one, were too late, or were duplicates.
 	Runs, Failed, Missed uint64
 }
 

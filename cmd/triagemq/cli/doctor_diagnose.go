@@ -20,7 +20,9 @@ const (
 	// outageJobsMin is the number of failing jobs from which they probably have a common cause.
 	outageJobsMin = 5
 
-	codeLongJob = "long_job" // the code of a note, which is not a problem
+	// These are the codes of notes, which are not problems.
+	codeLongJob   = "long_job"
+	codeUnusedCap = "unused_cap"
 )
 
 // diagnoseFailures reports a queue's failing jobs. It returns an empty finding if there are none.

@@ -35,10 +35,11 @@ type queueHealth struct {
 		GetNoAck     perSecond `json:"get_no_ack_details"`
 	} `json:"message_stats"`
 
-	Limited    int `json:"messages_limited"` // the ready messages that order or a limit holds back
-	Scheduling *schedulingInfo
-	KeyRules   int      `json:"key_rules"`
-	Unused     []string `json:"unused_settings"`
+	Limited        int `json:"messages_limited"` // the ready messages that order or a limit holds back
+	Scheduling     *schedulingInfo
+	KeyRules       int      `json:"key_rules"`
+	Unused         []string `json:"unused_settings"`
+	OperatorPolicy string   `json:"operator_policy"`
 }
 
 type perSecond struct{ Rate float64 }
@@ -66,7 +67,7 @@ func (d *doctorRun) checkQueues() error {
 			f.VHost, f.Queue = q.VHost, q.Name
 			switch f.Code {
 			case "":
-			case codeLongJob:
+			case codeLongJob, codeUnusedCap:
 				d.notes = append(d.notes, f)
 			default:
 				d.findings = append(d.findings, f)
@@ -85,7 +86,7 @@ const queueListTimeout = 2 * time.Minute
 func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 	const columns = "vhost,name,paused,messages_ready,messages_ready_details.rate,consumers,oldest_message_age,backlog,backlog_reason," +
 		"messages_unacknowledged,messages_delayed,messages_retrying,waiting_in,last_error,message_stats.ack_details.rate," +
-		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings"
+		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings,operator_policy"
 	ctx, cancel := context.WithTimeout(d.ctx, queueListTimeout)
 	defer cancel()
 	r, err := d.Do(ctx, http.MethodGet, api.Path("queues")+"?columns="+columns, nil)

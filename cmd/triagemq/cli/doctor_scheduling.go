@@ -44,8 +44,12 @@ func (d *doctorRun) diagnoseUnusedSettings(q *queueHealth) finding {
 	if len(q.Unused) == 0 {
 		return finding{}
 	}
+	code := "unused_settings"
+	if q.OperatorPolicy != "" { // it may cap the keys of all queues, including those that have none
+		code = codeUnusedCap
+	}
 	return finding{
-		Code: "unused_settings", What: fmt.Sprintf("queue %s has settings without effect: %s", q.label(), strings.Join(q.Unused, ", ")),
+		Code: code, What: fmt.Sprintf("queue %s has settings without effect: %s", q.label(), strings.Join(q.Unused, ", ")),
 		Means: "messages are delivered as if these settings did not exist",
 	}.withCommand(unusedAdvice(q.Unused, q.Scheduling != nil && q.Scheduling.KeyFrom != "")+". To see the queue's arguments and policies, run", d.command("queue show", q.VHost, []string{q.Name}))
 }

@@ -28,6 +28,8 @@ func TestDoctorChecksScheduling(t *testing.T) {
 		{name: "auto-ack", queue: fair, consumer: autoAck, want: "auto_ack"},
 		{name: "auto-ack with order", queue: ordered, consumer: autoAck, want: "auto_ack"},
 		{name: "auto-ack with a rate", queue: rate, consumer: autoAck},
+		{name: "unused setting", queue: `"unused_settings":["key-rate"]`, want: "unused_settings"},
+		{name: "unused operator limit", queue: `"unused_settings":["key-rate"],"operator_policy":"cap"`},
 		{name: "failing schedule", schedule: `{"last_run":{"outcome":"unroutable"}}`, want: "schedule_failing"},
 		{name: "paused schedule", schedule: `{"paused":true,"last_run":{"outcome":"unroutable"}}`},
 		{name: "skipped run", schedule: `{"last_run":{"outcome":"skipped"}}`},

@@ -137,6 +137,9 @@ func printJobSummary(w io.Writer, o *overview, troubled []queueInfo, visible int
 	} else {
 		output.Println(w, "No queue has a backlog or retrying jobs.")
 	}
+	if o.Jobs != nil && o.Jobs.Limited > 0 {
+		output.Println(w, "Limited jobs do not count as a backlog. To see them: triagemq queue list --sort ready")
+	}
 	if o.Jobs != nil && o.Jobs.Dead > 0 {
 		output.Println(w, "To see the dead letters: triagemq dead list")
 	}

@@ -43,9 +43,9 @@ func (s *State) dispatchScheduled() {
 	s.dispatchList = s.dispatchList[:0]
 }
 
-// dispatch pairs the queue's next message (see State.selectNext) with the first consumer in the waitList,
-// until it runs out of messages or consumers. A consumer that can receive more goes to the back of
-// its priority, which makes the order round-robin.
+// dispatch pairs the queue's next message (see State.selectNext) with the first consumer in the
+// waitList, until it runs out of messages or consumers. A consumer that can receive more goes to
+// the back of its priority, which makes the order round-robin.
 func (s *State) dispatch(q *queue) {
 	if q.paused || s.diverged {
 		return
@@ -112,8 +112,8 @@ func (s *State) deliver(gen *generation, e store.Entry, c *consumer) {
 	}
 }
 
-// assignTag gives a message the channel's next delivery tag and marks it as unacked. With noAck, the
-// message stays in place, and the caller removes it after emitting its content.
+// assignTag gives a message the channel's next delivery tag and marks it as unacked. With noAck,
+// the message stays in place, and the caller removes it after emitting its content.
 func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer uint64, noAck bool) (tag uint64) {
 	ch.lastTag++
 	s.lastDelivery++

@@ -2,8 +2,8 @@ package fsm
 
 import "github.com/triagemq/triagemq/fsm/store"
 
-// selection is the result of State.selectNext. A store.Entry is a queued message, and a generation is one
-// list of a queue's messages.
+// selection is the result of State.selectNext. A store.Entry is a queued message, and a generation
+// is one list of a queue's messages.
 type selection struct {
 	generation *generation
 	entry      store.Entry // 0 if there is nothing to deliver

@@ -113,7 +113,7 @@ func (q *queue) hasRoomFor(c *store.Content) bool { return q.hasRoom(len(c.Body)
 func (s *State) splitByCapacity(queues []*queue, c *store.Content) (accept, refuse []*queue) {
 	r := &s.router
 	for i, q := range queues {
-		if !q.rejectsPublish(len(c.Body)) && !q.rejectsKey(c) || s.diverged {
+		if !q.rejectsPublish(len(c.Body)) && (q.scheduler == nil || !q.rejectsKey(c)) || s.diverged {
 			if refuse != nil {
 				accept = append(accept, q)
 			}

@@ -86,9 +86,13 @@ func (s *State) dropScheduler(q *queue) {
 // for the consumer of a poison candidate. q may be nil.
 func (s *State) unblock(q *queue) {
 	if q != nil && q.scheduler != nil {
-		s.searchIfCandidates(q)
-		s.scheduleDispatch(q)
+		s.unblockScheduler(q) // a separate function, so that the check is inlined
 	}
+}
+
+func (s *State) unblockScheduler(q *queue) {
+	s.searchIfCandidates(q)
+	s.scheduleDispatch(q)
 }
 
 func (s *State) searchIfCandidates(q *queue) {

@@ -55,7 +55,7 @@ func (q *queue) useKeys(keys *store.KeyIndex) {
 }
 
 // keyLimiter implements store.KeyRules. It has its own copy of the settings, because its answers
-// must not change before the index is told.
+// may change only together with a call of StartRefile.
 type keyLimiter struct {
 	settings scheduling // only keyLimits and keyRules are set
 	rate     store.Rate // of a key without a rule

@@ -13,8 +13,8 @@ import (
 // affect its validation.
 //
 // The consequences of acks and nacks are resolved lazily, when a publish depends on them. A publish
-// can depend on the length of a queue or a key, on the deduplication IDs in a queue, or on the existence of
-// DeadQueue, which its first message creates.
+// can depend on the length of a queue or a key, on the deduplication IDs in a queue, or on the
+// existence of DeadQueue, which its first message creates.
 type txOverlay struct {
 	state        *State
 	channel      *channel

@@ -53,23 +53,25 @@ type KeyRules interface {
 // sleeping keys without knowing the rules or the time. It could not derive that outcome anyway,
 // because waking and refiling proceed under a budget.
 type keyRecord struct {
-	// These fields are replicated.
+	// servedBefore reads only the first 27 bytes, which usually share a cache line.
+	turn         uint64
+	headIndex    uint64 // ID and priority of the first ready entry, if the key is open (derived)
+	headOrdinal  uint32
+	held         uint32 // derived
+	weight       uint16 // effective weight
+	headPriority uint8
+
+	deliverable uint32 // entries that the key's limits admitted; nonzero if the key is open
 	id          KeyID
-	turn        uint64
 	bucket      Bucket
 	wakeMillis  int64  // nonzero if the key is asleep
-	deliverable uint32 // entries that the key's limits admitted; nonzero if the key is open
 	asked       uint16 // weight that the latest entry asked for
-	weight      uint16 // effective weight
 
 	// These fields are derived.
-	headIndex            uint64 // ID and priority of the first ready entry, if the key is open
-	headOrdinal          uint32
-	index                uint32 // slot of the KeyIndex
-	ready, held, delayed uint32
-	readyTree            tree // in the key's delivery order
-	otherTree            tree // unacked and delayed entries, in no particular order
-	headPriority         uint8
+	index          uint32 // slot of the KeyIndex
+	ready, delayed uint32
+	readyTree      tree // in the key's delivery order
+	otherTree      tree // unacked and delayed entries, in no particular order
 }
 
 const keyRecordBytes = 104

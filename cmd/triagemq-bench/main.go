@@ -37,6 +37,7 @@ Workloads:
   lone        measure the latency of single messages on an idle cluster
   beside      measure confirm latency while another client publishes to 100 queues
   crowd       check whether consumers keep up with many publishers
+  keys        compare the throughput of a backlogged queue with and without keys
   browse      measure confirm latency while a backlog is being searched
   backlog     fill a queue, restart all nodes and drain the queue
   install     restore a follower that lost its data, under load
@@ -65,6 +66,7 @@ type options struct {
 	bodyBytes  int
 	rate       int
 	messages   int
+	keys       int
 	memoryMiB  int64
 	browsers   int
 	kills      int
@@ -87,7 +89,7 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
+	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "keys": keys, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
 	var o options
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
 	fs.StringVar(&o.binary, "binary", "bin/triagemq", "`path` of the triagemq binary")
@@ -101,7 +103,8 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "message body size in `bytes`")
 	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, install, failover: total messages per second")
-	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, install: `number` of messages")
+	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, install, keys: `number` of messages")
+	fs.IntVar(&o.keys, "keys", 100_000, "keys: `number` of keys")
 	fs.Int64Var(&o.memoryMiB, "memory", 0, "cgroup memory limit of each node in `MiB` (needs root); 0 means no limit")
 	fs.IntVar(&o.browsers, "browsers", 1, "browse: `number` of concurrent searches")
 	fs.IntVar(&o.kills, "kills", 50, "failover: `number` of times to kill the leader with SIGKILL")
@@ -132,7 +135,7 @@ func run(ctx context.Context, args []string) error {
 	if _, ok := clients[o.client]; !ok {
 		return fmt.Errorf("--client %q: want amqp091, sdk or lean", o.client)
 	}
-	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.queues < 1 || o.idle < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
+	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.queues < 1 || o.idle < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.keys < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
 		return errors.New("a numeric flag is out of range: counts must be positive, --body at least 8 and --window at most 65535")
 	}
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {

@@ -2,13 +2,16 @@ package bench
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/url"
 	"sync/atomic"
 	"time"
 
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -167,9 +170,16 @@ func (p *leanPublisher) publishLoop(ctx context.Context) error {
 	body := make([]byte, p.load.BodyBytes)
 	method := wire.BasicPublish{RoutingKey: []byte(p.queue)}
 	properties := []byte{0x10, 0x00, 2} // delivery-mode: persistent
+	if p.load.Keys > 0 {
+		headers := content.Table{{Name: KeyHeader, Value: int64(0)}}
+		properties = (&content.Properties{Has: content.HasHeaders | content.HasDeliveryMode, Headers: headers, DeliveryMode: 2}).Append(nil)
+	}
 	for sent := uint64(0); ; {
 		for sent-p.confirmed.Load() < uint64(p.load.Window) && len(p.conn.out) < leanOutBytes && p.mayPublish(ctx) {
 			p.sentAt[sent%uint64(p.load.Window)].Store(int64(Stamp(body)))
+			if p.load.Keys > 0 { // the header's value is followed only by the delivery mode
+				binary.BigEndian.PutUint64(properties[len(properties)-9:], rand.Uint64N(uint64(p.load.Keys)))
+			}
 			p.conn.out = method.AppendFrame(p.conn.out, leanChannel)
 			p.conn.out = wire.AppendContent(p.conn.out, leanChannel, p.conn.frameMax, properties, body)
 			sent++

@@ -16,11 +16,18 @@ type Client interface {
 	Consume(ctx context.Context, url, queue string, prefetch int, m *Meter) error
 }
 
+// KeyHeader is the header that [Load.Keys] adds to messages.
+const KeyHeader = "tenant"
+
 // Load describes the work of one publisher.
 type Load struct {
 	Window    int              // the maximum number of unconfirmed messages
 	BodyBytes int              // at least 8, for the timestamp
 	Pace      <-chan time.Time // one message per tick; nil means no rate limit
+
+	// Keys is the number of values of the header KeyHeader, of which each message gets a random
+	// one. If it is 0, messages have no headers. Only [Lean] supports it.
+	Keys int
 
 	// Scheduled means that each tick of Pace is the time at which its message was due. Clients that
 	// use Messages then measure latency from that time, so that waiting for the window counts too.

@@ -20,8 +20,8 @@
 //
 //   - Publish: validatePublish routes the message, publish enqueues it, and confirmPublish emits
 //     its confirm (publish.go).
-//   - Delivery: after each command, dispatch chooses the next message and its consumer, and deliver
-//     emits the delivery (delivery_dispatch.go).
+//   - Delivery: after each command, dispatch pairs a consumer with the message that selectNext
+//     chooses, and deliver emits the delivery (delivery_dispatch.go, delivery_select.go).
 //   - Ack or nack: settle removes, requeues or dead-letters the message (delivery_settle.go).
 //
 // The files are grouped by prefix:
@@ -31,8 +31,11 @@
 //	            the sources of commands and the receivers of deliveries
 //	vhost*, exchange*, queue*
 //	            the topology, retry defaults, and what happens to messages while they are queued
+//	queue_key*, queue_schedul*
+//	            keys, fair shares, order per key, and limits on concurrency and rate
+//	schedule*   cron schedules: the object, who may use it, and its runs
 //	publish*    routing, confirms, producer sequences, deduplication
-//	delivery_*  dispatch, acks, consumer timeouts, poison messages
+//	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages
 //	tx*         transactions
 //	auth_*      users and permissions
 //	policy*     policies

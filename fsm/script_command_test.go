@@ -491,6 +491,14 @@ func commandOf(l *scriptLine, ref command.Ref) command.Command {
 			ApplyTo: l.text("apply-to", "all"), Priority: l.integer("priority"), Definition: l.table("definition")}
 	case "vhost-defaults":
 		return &command.PutVHostDefaults{Ref: ref, VHost: name, Definition: l.table("definition")}
+	case "put-schedule":
+		return &command.PutSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", ""), Owner: l.text("user", ""), ScheduleDefinition: command.ScheduleDefinition{
+			Cron: l.text("cron", ""), Zone: l.text("zone", ""), RoutingKey: l.text("key", ""), Properties: []byte{0, 0}, Body: []byte(l.text("body", "")),
+		}}
+	case "run-schedule":
+		return &command.RunSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", "")}
+	case "renew":
+		return &command.Renew{Ref: ref, Tag: name, Progress: l.text("progress", "")}
 	case "delete-policy":
 		return &command.DeletePolicy{Ref: ref, VHost: l.text("vhost", "/"), Name: name, Operator: l.has("operator")}
 	case "put-parameter":

@@ -82,12 +82,27 @@ var goldenLevelFourScript = [][]string{
 	{"vhost-defaults 0.0#5 / definition={delivery-limit=5,keep-rejected=true}"},
 }
 
+// goldenSchedulingScript covers the scheduling objects of feature level 4. It has open, closed and
+// sleeping keys, a queue that is reindexing, renewals, a hash exchange and a schedule that has run.
+var goldenSchedulingScript = [][]string{
+	{"open n1 1", "level 4", "session 1", "channel 1.1", "declare-queue 1.1 q args={x-key-from=header:k,x-key-rate=1/1m,x-rate=9/1s,x-burst=5,x-key-rules={c={weight=3}}}"},
+	{"publish 1.1 key=q body=a{i} headers={k=a} times=2", "publish 1.1 key=q body=b headers={k=b,x-key-weight=2}", "publish 1.1 key=q body=c headers={k=c}"},
+	{"consume 1.1 q tag=c messages=1", "get 1.1 q"},
+	{"tick +1s", "renew 1.1 c progress=half", "renew 1.1"},
+	{"declare-exchange 1.1 ring type=x-consistent-hash", "declare-queue 1.1 full", "bind 1.1 full source=ring key=2", "publish 1.1 exchange=ring key=r body=r{i} times=4"},
+	{"put-schedule 0.0#1 nightly cron=@daily zone=Europe/Berlin key=full body=report", "run-schedule 0.0#2 nightly"},
+	{"limits moves=1"},
+	{"put-policy 0.0#3 keys pattern=^full$ definition={key-from=routing-key,key-ordered=true}"},
+}
+
 // goldenSnapshots maps the directory of each golden file to the script that produces it.
 var goldenSnapshots = map[string][][]string{
 	"testdata/golden/v1":     goldenSnapshotScript,
 	"testdata/golden/level2": goldenLevelTwoScript,
 	"testdata/golden/level3": goldenLevelThreeScript,
 	"testdata/golden/level4": goldenLevelFourScript,
+
+	"testdata/golden/level4-scheduling": goldenSchedulingScript,
 }
 
 // TestGoldenSnapshot checks that each script produces its golden file, and that the file of every

@@ -28,8 +28,9 @@ export function path(texts, ...names) {
 // exchangeSegment returns the name of an exchange for use in a path.
 export const exchangeSegment = name => (name === '' ? 'amq.default' : name);
 
-// An empty failure_is selects the messages that failed without a reason.
-const emptyAllowed = 'failure_is';
+// allowsEmpty reports whether an empty parameter has a meaning. An empty failure_is selects the
+// messages that failed without a reason, and an empty key selects those without a key.
+export const allowsEmpty = name => name === 'failure_is' || name === 'key';
 
 // encodeQuery encodes a query string. A value can be a list, and empty values are omitted.
 export function encodeQuery(query) {
@@ -39,7 +40,7 @@ export function encodeQuery(query) {
       if (
         item !== undefined &&
         item !== null &&
-        (item !== '' || name === emptyAllowed) &&
+        (item !== '' || allowsEmpty(name)) &&
         item !== false
       )
         s.append(name, item);

@@ -18,13 +18,17 @@ export const ackRate = queue => perSecond(queue, 'ack', 'deliver_no_ack', 'get_n
 // queue or a delay queue.
 export const isParking = q => q.backlog === 'kept' || q.backlog === 'scheduled';
 
+// deliverableCount returns the ready messages that no order, concurrency limit or rate holds back.
+// Only those can be a backlog.
+export const deliverableCount = q => q.messages_ready - (q.messages_limited ?? 0);
+
 // isLate reports whether a ready message has waited too long for a consumer.
 export const isLate = q => !isParking(q) && q.oldest_message_age >= backlogAfterSeconds;
 
 // isBlocked reports whether a queue needs attention even if none of its ready messages is late.
 // Consumers look stuck for a moment when a burst begins, so ready messages must be late first.
 export const isBlocked = q =>
-  q.backlog === 'paused' || (q.backlog === 'stuck' && !q.messages_ready);
+  q.backlog === 'paused' || (q.backlog === 'stuck' && !deliverableCount(q));
 
 // isFailing reports whether failures are the cause of a queue's backlog.
 export const isFailing = q => q.backlog === 'failing' || q.backlog === 'retrying';
@@ -70,7 +74,7 @@ export function diagnoseFailures(q) {
   const isLooping = q.backlog === 'failing';
   if (!q.messages_retrying && !isLooping) return null;
   const failing =
-    q.messages_retrying + (isLooping ? q.messages_ready + q.messages_unacknowledged : 0);
+    q.messages_retrying + (isLooping ? deliverableCount(q) + q.messages_unacknowledged : 0);
   if (failing < outageJobsMin)
     return {
       label: failing > 1 ? 'few jobs failing' : 'one job failing',

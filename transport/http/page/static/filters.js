@@ -1,6 +1,7 @@
 // This module defines the message filters. They have the same names in the UI's URLs and in the
 // API.
 
+import {allowsEmpty} from './api.js';
 import {currentRoute} from './router.js';
 import {formatDuration, formatTime, pluralize, reasonLabels} from './format.js';
 
@@ -22,6 +23,7 @@ export const filters = [
   {name: 'message_id', label: 'Message ID', hint: 'exact ID'},
   {name: 'correlation_id', label: 'Correlation ID', hint: 'exact ID'},
   {name: 'routing_key', label: 'Routing key', hint: 'exact key'},
+  {name: 'key', label: 'Key', hint: 'exact key', format: text => text || 'not set'},
   {name: 'priority', label: 'Priority', hint: '0 to 255', parse: integerParser(255)},
   {
     name: 'failures',
@@ -52,9 +54,9 @@ export const states = [
   ['dead', 'Dead'],
 ];
 
-// valuesOf returns the values of a filter in a query. Only failure_is can be empty.
+// valuesOf returns the values of a filter in a query.
 export const valuesOf = (query, name) =>
-  query.getAll(name).filter(value => value || name === 'failure_is');
+  query.getAll(name).filter(value => value || allowsEmpty(name));
 
 // filterOf converts the filters in a URL's query to API parameters.
 export function filterOf(query) {

@@ -32,6 +32,17 @@ export function formatDuration(seconds) {
   return `${days} d` + (hours % 24 ? ` ${hours % 24} h` : '');
 }
 
+// formatRelativeTime returns a text such as "in 14 min" or "31 s ago".
+export function formatRelativeTime(time) {
+  const seconds = (new Date(time) - Date.now()) / 1000;
+  if (seconds >= 1) return `in ${formatDuration(seconds)}`;
+  return seconds > -1 ? 'just now' : `${formatDuration(-seconds)} ago`;
+}
+
+// formatTimeUntil is for a future time, which may have passed since the last refresh.
+export const formatTimeUntil = time =>
+  new Date(time) - Date.now() < 1000 ? 'now' : formatRelativeTime(time);
+
 export function formatBytes(n) {
   if (n < 1024) return pluralize(n ?? 0, 'byte');
   const units = ['KiB', 'MiB', 'GiB', 'TiB'];
@@ -54,6 +65,18 @@ export function formatTime(time) {
   return date.toDateString() === new Date().toDateString()
     ? text
     : `${date.getDate()} ${months[date.getMonth()]}, ${text}`;
+}
+
+const weekdays = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
+
+// formatZonedTime shows an RFC 3339 time at its own offset, as in "Mon 28 Dec 2026, 02:30 UTC+1".
+// It does not use the browser's time zone data, which may differ from the node's.
+export function formatZonedTime(time) {
+  const date = new Date(time.slice(0, 10));
+  const day = `${weekdays[date.getUTCDay()]} ${date.getUTCDate()} ${months[date.getUTCMonth()]}`;
+  const clock = time.slice(11, 19).replace(/:00$/, '');
+  const [, sign = '', hours = '', minutes = ''] = /([+-])0?(\d+)(?::00|(:\d\d))$/.exec(time) ?? [];
+  return `${day} ${date.getUTCFullYear()}, ${clock} UTC${sign.replace('-', '−')}${hours}${minutes}`;
 }
 
 // formatList returns "a", "a and b" or "a, b and c".

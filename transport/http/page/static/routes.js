@@ -9,6 +9,7 @@ import {Message} from './views/message.js';
 import {Overview} from './views/overview.js';
 import {Queue} from './views/queue.js';
 import {Queues} from './views/queues.js';
+import {Schedule, Schedules} from './views/schedules.js';
 
 // sections are the entries of the main navigation. Each has the first segment of its URLs, a name,
 // and the views for its list, for one object (detail) and for a part of that object (child). The
@@ -17,6 +18,7 @@ export const sections = [
   {segment: '', name: 'Overview', list: Overview},
   {segment: 'queues', name: 'Queues', list: Queues, detail: Queue, child: Message},
   {segment: 'dead', name: 'Dead letters', list: DeadLetters},
+  {segment: 'schedules', name: 'Schedules', list: Schedules, detail: Schedule},
   {segment: 'exchanges', name: 'Exchanges', list: Exchanges, detail: Exchange},
   {segment: 'connections', name: 'Connections', list: Connections, detail: Connection},
   {segment: 'cluster', name: 'Cluster', list: Cluster},

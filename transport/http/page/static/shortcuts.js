@@ -23,6 +23,7 @@ export const shortcuts = [
   ['n', 'Go to Overview', () => navigate([])],
   ['q', 'Go to Queues', () => navigate(['queues'])],
   ['d', 'Go to Dead letters', () => navigate(['dead'])],
+  ['s', 'Go to Schedules', () => navigate(['schedules'])],
   ['c', 'Go to Cluster', () => navigate(['cluster'])],
   ['?', 'Show keyboard shortcuts', () => openDialog(ShortcutHelp, {shortcuts})],
 ];

@@ -2,7 +2,7 @@
 
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
-import {ackRate, diagnoseBacklog, diagnoseFailures} from '../diagnosis.js';
+import {ackRate, deliverableCount, diagnoseBacklog, diagnoseFailures} from '../diagnosis.js';
 import {formatCount, formatDuration, formatRate} from '../format.js';
 import {Badge} from './badge.js';
 import {ReadySparkline} from './charts.js';
@@ -98,12 +98,16 @@ const backlogColumns = [
   {
     name: 'Oldest',
     kind: 'number wide',
-    cell: q => (q.messages_ready ? formatDuration(q.oldest_message_age) : '–'),
+    cell: q => (deliverableCount(q) ? formatDuration(q.oldest_message_age) : '–'),
   },
   {
     name: 'Ready',
     kind: 'number',
-    cell: q => html`<span class="tally ready">${formatCount(q.messages_ready)}</span>`,
+    cell: q => html`
+      <span class="tally ready">${formatCount(deliverableCount(q))}</span>
+      ${q.messages_limited > 0 &&
+      html`<span class="note">and ${formatCount(q.messages_limited)} limited</span>`}
+    `,
   },
 ];
 

@@ -4,6 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {confirm, Form, openDialog} from './dialog.js';
+import {routingType} from './exchange_types.js';
 import {FieldEditor} from './field_editor.js';
 import {formatValue, tableOf} from './field_table.js';
 import {notify} from './notice.js';
@@ -13,6 +14,13 @@ export const openBindDialog = known => openDialog(BindDialog, known);
 
 const suggestionsMax = 50;
 
+// keyLabels says what the key of a binding means, by the type of the exchange.
+const keyLabels = {
+  'x-consistent-hash': ['Weight', 'a whole number; weight 2 gets twice the share of weight 1'],
+  'x-modulus-hash': ['Routing key', 'ignored by a modulus-hash exchange'],
+  other: ['Routing key', 'a pattern, for a topic exchange'],
+};
+
 function BindDialog({vhost, exchange, queue, close}) {
   const [typed, setTyped] = useState('');
   const [args, setArgs] = useState([]);
@@ -21,6 +29,13 @@ function BindDialog({vhost, exchange, queue, close}) {
     {page: 1, page_size: suggestionsMax, name: typed, columns: 'name'},
     {intervalMs: 60_000},
   );
+  const sourceName = exchange ?? typed;
+  const {data: sourceDetails} = usePolling(
+    sourceName ? path`exchanges/${vhost}/${sourceName}` : null,
+    {columns: 'type,arguments'},
+    {intervalMs: 60_000},
+  );
+  const [keyLabel, keyHint] = keyLabels[routingType(sourceDetails)] ?? keyLabels.other;
   const run = async form => {
     const source = exchange ?? form.get('exchange');
     const destination = queue ?? form.get('queue');
@@ -59,8 +74,9 @@ function BindDialog({vhost, exchange, queue, close}) {
         ${suggestions?.items.map(({name}) => name && html`<option value=${name} />`)}
       </datalist>
       <label>
-        Routing key <span class="muted">(a pattern, for a topic exchange)</span> <input
+        ${keyLabel} <span class="muted">(${keyHint})</span> <input
           name="key"
+          required=${keyLabel === 'Weight'}
           autocomplete="off"
           autocapitalize="none"
           spellcheck=${false}

@@ -73,6 +73,11 @@ export function Form({title, submitLabel, danger, run, close, ready = true, chil
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState(null);
   const canSubmit = useStore(loadingFields) === 0 && ready && !busy;
+  const buttons = useRef();
+  // Enter can submit a long form while its end, where the error appears, is out of sight.
+  useEffect(() => {
+    if (failure) buttons.current.scrollIntoView({block: 'nearest'});
+  }, [failure]);
   const submit = async event => {
     event.preventDefault();
     if (!canSubmit) return;
@@ -91,7 +96,7 @@ export function Form({title, submitLabel, danger, run, close, ready = true, chil
       <h2 id="dialog-title">${title}</h2>
       ${children}
       ${failure && html`<p class="failure" role="alert">${failure.message}</p>`}
-      <div class="buttons">
+      <div class="buttons" ref=${buttons}>
         <button type="button" class="quiet" onClick=${close}>Cancel</button>
         <button
           class=${danger ? 'danger' : 'primary'}

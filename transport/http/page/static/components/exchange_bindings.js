@@ -7,6 +7,7 @@ import {path} from '../api.js';
 import {usePolling} from '../polling.js';
 import {usePermissions} from '../permissions.js';
 import {bindingKey, confirmUnbind, openBindDialog} from './binding_dialogs.js';
+import {routingType} from './exchange_types.js';
 
 const rowHeight = 30;
 const shownMax = 200;
@@ -62,6 +63,7 @@ export function ExchangeBindings({exchange: x}) {
               <${Destination}
                 key=${b.destination_type + b.destination + b.properties_key}
                 binding=${b}
+                isWeighted=${routingType(x) === 'x-consistent-hash'}
               />
             `,
           )}
@@ -93,12 +95,12 @@ function Lines({count, height, inward}) {
   `;
 }
 
-function Destination({binding: b}) {
+function Destination({binding: b, isWeighted}) {
   const isQueue = b.destination_type === 'queue';
   const key = bindingKey(b);
   return html`
     <li>
-      <code>${key}</code> <a
+      <code>${isWeighted && 'weight '}${key}</code> <a
         class="name"
         href=${routeURL([isQueue ? 'queues' : 'exchanges', b.vhost, b.destination])}
       >

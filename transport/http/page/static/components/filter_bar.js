@@ -6,8 +6,9 @@ import {filters, states, valuesOf} from '../filters.js';
 import {useStore} from '../store.js';
 
 // FilterBar preselects the filter named by first. hideStates is for lists whose messages all have
-// the same state, such as dead letters and the messages of a delayed exchange.
-export function FilterBar({first = 'body', hideStates}) {
+// the same state, such as dead letters and the messages of a delayed exchange. hasKeys offers the
+// filter by key.
+export function FilterBar({first = 'body', hideStates, hasKeys}) {
   const {query} = useStore(currentRoute);
   return html`
     <div class="filters" role="search" tabindex="-1" aria-label="Message filters">
@@ -19,7 +20,7 @@ export function FilterBar({first = 'body', hideStates}) {
           `,
         ),
       )}
-      <${AddFilter} first=${first} />
+      <${AddFilter} first=${first} hasKeys=${hasKeys} />
     </div>
   `;
 }
@@ -59,7 +60,7 @@ function Chip({filter, value, all}) {
   `;
 }
 
-function AddFilter({first}) {
+function AddFilter({first, hasKeys}) {
   const [name, setName] = useState(first);
   const [failure, setFailure] = useState('');
   const filter = filters.find(f => f.name === name);
@@ -83,7 +84,7 @@ function AddFilter({first}) {
     <form class="add" onSubmit=${add}>
       <select aria-label="Filter by" value=${name} onChange=${event => setName(event.target.value)}>
         ${filters
-          .filter(f => f.hint)
+          .filter(f => f.hint && (hasKeys || f.name !== 'key'))
           .map(f => html`<option value=${f.name} selected=${f.name === name}>${f.label}</option>`)}
       </select>
       <input

@@ -10,6 +10,7 @@ const paths = {
   overview: 'M3 12h4l3-8 4 16 3-8h4',
   queues: 'M4 6h16M4 12h16M4 18h10',
   dead: 'M3 4h18v5H3zM5 9v11h14V9M10 13h4',
+  schedules: circle + 'M12 7v5l3 2',
   exchanges: 'M3 12h6c4 0 3-6 7-6h5M9 12c4 0 3 6 7 6h5M18 3l3 3-3 3M18 15l3 3-3 3',
   connections: 'M9 3v5M15 3v5M6 8h12v4a6 6 0 0 1-12 0zM12 18v3',
   cluster: 'M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01',

@@ -21,6 +21,7 @@ export function countsOf(q) {
   return {
     ...Object.fromEntries(Object.entries(countFields).map(([state, field]) => [state, q[field]])),
     ready: isParking(q) ? 0 : Math.max(q.messages_ready - stored, 0),
+    limited: q.messages_limited,
     dead: Math.max(q.messages_dead, stored),
   };
 }
@@ -33,6 +34,9 @@ export const JobCounts = ({counts, urlOf, onSelect, label}) => html`
         <li key=${state} class="${state} ${counts?.[state] ? '' : 'zero'}">
           <a class="card" href=${urlOf(state)} title=${meaning} onClick=${onSelect}>
             <span>${state}</span> <b>${counts ? formatCount(counts[state]) : '–'}</b>
+            ${state === 'ready' &&
+            counts?.limited > 0 &&
+            html` <small>${counts.limited < counts.ready ? formatCount(counts.limited) : 'all'} limited</small>`}
           </a>
         </li>
       `,

@@ -5,6 +5,7 @@ import {html} from '../vendor/preact.js';
 import {delayedPrefix, routeURL} from '../router.js';
 import {formatDuration, formatReason, formatTime} from '../format.js';
 import {StateBadge} from './badge.js';
+import {KeyText} from './key_text.js';
 import {PayloadPreview} from './payload.js';
 
 // deadLetterReason returns the consumer's error message, or else the reason from x-death.
@@ -37,6 +38,11 @@ export function messageColumns(vhost, queue, filter, messages = []) {
       name: 'State',
       kind: allDead ? 'wide nowrap' : 'nowrap',
       cell: m => html`<${StateBadge} state=${m.job_state} />`,
+    },
+    messages.some(m => m.key) && {
+      name: 'Key',
+      kind: 'wide message-key',
+      cell: m => html`<${KeyText} of=${m} />`,
     },
     messages.some(dueOf) && {
       name: 'Due',

@@ -44,11 +44,12 @@ export function Messages({vhost, queue, details}) {
   const filter = filterOf(query);
   const isFiltered = Object.keys(filter).length > 0;
   const isExchange = queue.startsWith(delayedPrefix);
-  const places = placesOf(details, query.get('state'));
+  // A job gets its key when it arrives, so those that wait elsewhere have none.
+  const places = filter.key ? [] : placesOf(details, query.get('state'));
   const key = name => `${vhost}/${name}?${encodeQuery(filter)}`;
   return html`
     ${!isFiltered && !isExchange && html`<${Priorities} vhost=${vhost} queue=${queue} />`}
-    <${FilterBar} hideStates=${isExchange} />
+    <${FilterBar} hideStates=${isExchange} hasKeys=${Boolean(details?.scheduling?.['key-from'])} />
     <${MessageList}
       key=${key(queue)}
       ...${{vhost, queue, filter, isFiltered}}
@@ -177,7 +178,7 @@ function MessageList({vhost, queue, filter, isFiltered, after, onPage, pageSize,
     ${(messages ? messages.length > 0 || data.next || empty : !error) &&
     html`
       <${Table}
-        caption="Messages: ready messages in delivery order, then the others in order of arrival"
+        caption="Messages: ready messages by priority and age, then the others in order of arrival"
         columns=${columns}
         rows=${messages}
         id=${m => m.id}

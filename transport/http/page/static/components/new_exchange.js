@@ -4,6 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {navigate} from '../router.js';
 import {path, request} from '../api.js';
 import {Form, openDialog} from './dialog.js';
+import {typeDescriptions} from './exchange_types.js';
 import {tableOf} from './field_table.js';
 import {notify} from './notice.js';
 import {FieldEditor} from './field_editor.js';
@@ -16,10 +17,13 @@ const types = {
   topic: 'topic (routing key patterns)',
   fanout: 'fanout (all bindings)',
   headers: 'headers (header values)',
+  'x-consistent-hash': 'x-consistent-hash (one destination, by weight)',
+  'x-modulus-hash': 'x-modulus-hash (one destination, equal shares)',
 };
 
 function NewExchange({close}) {
   const [settings, setSettings] = useState([]);
+  const [type, setType] = useState('direct');
   const run = async form => {
     const vhost = form.get('vhost') ?? '/';
     const name = form.get('name');
@@ -45,17 +49,20 @@ function NewExchange({close}) {
         <${VHostSelect} />
       </div>
       <label>
-        Type <select name="type">
+        Type <select name="type" aria-describedby="type-hint" onChange=${e => setType(e.target.value)}>
           ${Object.entries(types).map(
             ([type, text]) => html`<option value=${type}>${text}</option>`,
           )}
         </select>
       </label>
+      <p id="type-hint" class="note">${typeDescriptions[type]}</p>
       <${FieldEditor}
         title="Arguments"
         rows=${settings}
         onChange=${setSettings}
-        example=${['alternate-exchange', 'unrouted']}
+        example=${type === 'x-consistent-hash'
+          ? ['hash-header', 'customer']
+          : ['alternate-exchange', 'unrouted']}
       />
     <//>
   `;

@@ -9,6 +9,7 @@ import {tableOf} from './field_table.js';
 import {notify} from './notice.js';
 import {describeFallback} from './queue_settings.js';
 import {formatDelay, formatLimit, hasBackOff} from './retry_defaults.js';
+import {mergeScheduling, SchedulingFields} from './scheduling_fields.js';
 import {FieldEditor} from './field_editor.js';
 import {VHostSelect} from './vhost_select.js';
 
@@ -41,6 +42,7 @@ function describeRetries(defaults) {
 
 function NewQueue({close}) {
   const [others, setOthers] = useState([]);
+  const [scheduling, setScheduling] = useState({});
   const [chosenVHost, setChosenVHost] = useState();
   const defaults = useRetryDefaults(chosenVHost);
   const defaultLimit = defaults?.['delivery-limit'];
@@ -66,7 +68,7 @@ function NewQueue({close}) {
             'x-dead-letter-exchange': '',
             'x-dead-letter-routing-key': deadLetterQueue,
           }),
-          ...tableOf(others),
+          ...mergeScheduling(scheduling, tableOf(others), 'x-'),
         },
       },
     });
@@ -117,6 +119,7 @@ function NewQueue({close}) {
         />
       </label>
       <p id="dead-hint" class="muted">${defaults && describeRetries(defaults)}</p>
+      <${SchedulingFields} draft=${scheduling} onChange=${setScheduling} />
       <${FieldEditor}
         title="Other arguments"
         rows=${others}

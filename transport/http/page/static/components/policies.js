@@ -8,6 +8,7 @@ import {hasTag} from '../session.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {rowsOf, tableOf} from './field_table.js';
 import {notify} from './notice.js';
+import {mergeScheduling, SchedulingFields, splitScheduling} from './scheduling_fields.js';
 import {FieldEditor} from './field_editor.js';
 import {Table} from './table.js';
 import {ErrorMessage} from './error_message.js';
@@ -214,8 +215,13 @@ function PolicyPreview({kind, policy, keys}) {
 }
 
 function PolicyDialog({kind, policy: p, refresh, close}) {
-  const [settings, setSettings] = useState(() => rowsOf(p?.definition ?? {}));
-  const keys = settings.map(row => row.name);
+  const [savedScheduling, savedOthers] = splitScheduling(p?.definition ?? {});
+  const [scheduling, setScheduling] = useState(savedScheduling);
+  const [settings, setSettings] = useState(() => rowsOf(savedOthers));
+  const keys = [
+    ...settings.map(row => row.name),
+    ...Object.keys(scheduling).filter(name => scheduling[name].length !== 0),
+  ];
   const run = async form => {
     const vhost = p?.vhost ?? form.get('vhost');
     const name = p?.name ?? form.get('name');
@@ -227,7 +233,7 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
         pattern: form.get('pattern'),
         'apply-to': form.get('apply'),
         priority: Number(form.get('priority')),
-        definition: tableOf(settings),
+        definition: mergeScheduling(scheduling, tableOf(settings)),
       },
     });
     const conflicts = preview ? describeConflicts(kind, preview, keys) : [];
@@ -287,6 +293,7 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
         example=${kind.example}
         suggestions=${kind.suggestions}
       />
+      <${SchedulingFields} draft=${scheduling} onChange=${setScheduling} />
       <${PolicyPreview} kind=${kind} policy=${p} keys=${keys} />
     <//>
   `;

@@ -4,12 +4,19 @@ import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {path, request} from '../api.js';
 import {usePolling} from '../polling.js';
-import {formatCount, formatDuration, pluralize} from '../format.js';
+import {formatCount, formatDuration, formatRelativeTime, pluralize} from '../format.js';
 import {confirm} from './dialog.js';
 import {notify} from './notice.js';
+import {Text} from './payload.js';
 import {Table} from './table.js';
 
 const sampleSize = 1000; // unacked messages
+
+// Renewal shows when a consumer last extended its timeout, and the progress that it reported.
+const Renewal = ({consumer: c}) => html`
+  ${c.progress && html`<span class="progress" title=${c.progress}><bdi><${Text} text=${c.progress} /></bdi></span>`}
+  <span class="note">renewed ${formatRelativeTime(c.renewed_at)}</span>
+`;
 
 export function Consumers({vhost, queue, details}) {
   const {data, refresh} = usePolling(path`queues/${vhost}/${queue}/messages`, {
@@ -48,6 +55,7 @@ export function Consumers({vhost, queue, details}) {
             ${clients.get(c.channel_details.connection_name) ?? c.channel_details.connection_name}
           </bdi>
         </a>
+        ${c.renewed_at && html`<span class="narrow"><${Renewal} consumer=${c} /></span>`}
       `,
     },
     {name: 'Consumer tag', kind: 'wide', cell: c => html`<bdi>${c.consumer_tag}</bdi>`},
@@ -61,7 +69,7 @@ export function Consumers({vhost, queue, details}) {
       kind: 'number',
       cell: c => html`
         <a href=${routeURL(['queues', vhost, queue], {state: 'unacked'})}>
-          ${formatCount(unacked.get(c.consumer_id)?.length)}
+          ${data ? formatCount(unacked.get(c.consumer_id)?.length) : '–'}
         </a>
       `,
     },
@@ -69,6 +77,11 @@ export function Consumers({vhost, queue, details}) {
       name: 'Oldest unacked',
       kind: 'number',
       cell: c => (unacked.has(c.consumer_id) ? formatDuration(longest(c.consumer_id)) : '–'),
+    },
+    details?.consumer_details?.some(c => c.renewed_at) && {
+      name: 'Progress',
+      kind: 'wide',
+      cell: c => (c.renewed_at ? html`<${Renewal} consumer=${c} />` : '–'),
     },
     {name: 'Prefetch', kind: 'number wide', cell: c => c.prefetch_count || 'unlimited'},
     {name: 'State', kind: 'wide', cell: c => (c.active ? 'active' : 'waiting')},
@@ -87,7 +100,7 @@ export function Consumers({vhost, queue, details}) {
           </button>
         `,
     },
-  ];
+  ].filter(Boolean);
   return html`
     <${Table}
       caption="Consumers"

@@ -5,6 +5,7 @@ import {formatBytes} from '../format.js';
 import {hasTag} from '../session.js';
 import {FieldList} from './field_list.js';
 import {formatDelay, formatLimit, hasBackOff, openRetryDefaultsDialog} from './retry_defaults.js';
+import {SchedulingRows} from './scheduling_summary.js';
 
 const sourceNames = {
   argument: () => 'queue argument',
@@ -96,6 +97,7 @@ export function Settings({details: q}) {
         <dt>Effective policy definition</dt>
         <dd><${FieldList} of=${q.effective_policy_definition} empty="none" /></dd>
       </div>
+      <${SchedulingRows} queue=${q} />
       <div><dt>Dead-lettering</dt><dd>${describeDeadLettering(q)}</dd></div>
       <${RetrySettings} queue=${q} />
     </dl>

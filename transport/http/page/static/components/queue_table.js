@@ -2,7 +2,7 @@
 
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
-import {ackRate, diagnose, diagnoseBacklog, diagnoseFailures, isFailing, isLate, isParking, publishRate} from '../diagnosis.js';
+import {ackRate, deliverableCount, diagnose, diagnoseBacklog, diagnoseFailures, isFailing, isLate, isParking, publishRate} from '../diagnosis.js';
 import {formatCount, formatDuration, formatRate, pluralize} from '../format.js';
 import {Badge, jobStates} from './badge.js';
 import {countFields, countsOf} from './job_counts.js';
@@ -14,6 +14,8 @@ export const queueColumns = [
   'vhost',
   ...Object.values(countFields),
   'messages_dead_stored',
+  'messages_limited',
+  'reindexing',
   'last_error',
   'consumers',
   'paused',
@@ -47,11 +49,15 @@ export const QueueName = ({queue}) => html`
 export function QueueBadges({queue: q}) {
   if (q.backlog === 'scheduled') return html` <${Badge}>delay queue<//>`;
   if (q.backlog === 'kept' && q.messages_dead_stored) return html` <${Badge}>dead-letter queue<//>`;
-  return diagnose(q).map(d => html` <${Badge} tone=${d.tone}>${d.label}<//>`);
+  return [
+    ...diagnose(q),
+    q.reindexing && {label: 'reindexing', tone: 'info'},
+    q.messages_limited > 0 && {label: `${formatCount(q.messages_limited)} limited`},
+  ].map(d => d && html` <${Badge} tone=${d.tone}>${d.label}<//>`);
 }
 
 // On a phone, the counts that are not zero replace the five columns.
-const CountSummary = ({counts}) => html`
+export const CountSummary = ({counts}) => html`
   <span class="narrow count-summary">
     ${Object.keys(jobStates)
       .filter(state => counts[state])
@@ -71,14 +77,14 @@ function noteOf(q) {
 
 const dimZero = text => (text === '0' ? html`<span class="zero">0</span>` : text);
 
+export const Tally = ({state, count}) =>
+  count ? html`<span class="tally ${state}">${formatCount(count)}</span>` : dimZero('0');
+
 const countColumn = state => ({
   name: state[0].toUpperCase() + state.slice(1),
   sort: countFields[state],
   kind: 'number wide',
-  cell: q => {
-    const n = countsOf(q)[state];
-    return n ? html`<span class="tally ${state}">${formatCount(n)}</span>` : dimZero('0');
-  },
+  cell: q => html`<${Tally} state=${state} count=${countsOf(q)[state]} />`,
 });
 
 const columns = [
@@ -98,7 +104,7 @@ const columns = [
     sort: 'oldest_message_age',
     kind: 'number',
     cell: q =>
-      q.messages_ready
+      deliverableCount(q)
         ? html`
             <span class=${isLate(q) ? 'warning' : 'muted'}>
               ${formatDuration(q.oldest_message_age)}

@@ -6,7 +6,8 @@ import {formatCount} from '../format.js';
 
 // Table shows rows, or a placeholder while rows is undefined. A column is {name, cell: row => …,
 // kind, sort}. kind holds CSS classes, such as "number", "wide" (hidden on phones) and "widest"
-// (hidden on tablets too). sort is the field by which the server sorts.
+// (hidden on tablets too). sort is the field by which the server sorts, in either direction unless
+// the column has descendingOnly.
 export function Table({caption, columns, rows, id, empty, sorted}) {
   if (rows && rows.length === 0) return html`<p class="empty">${empty}</p>`;
   return html`
@@ -39,7 +40,7 @@ function HeaderCell({column, sorted}) {
   // The first click sorts names in ascending order and other columns in descending order.
   const next = {
     sort: column.sort,
-    up: (isSorted ? down : column.sort === 'name') ? 'true' : undefined,
+    up: !column.descendingOnly && (isSorted ? down : column.sort === 'name') ? 'true' : undefined,
     page: undefined,
   };
   const click = event => {

@@ -6,6 +6,7 @@ import {exchangeSegment, path, request} from '../api.js';
 import {usePolling} from '../polling.js';
 import {StateBadge} from '../components/badge.js';
 import {confirm} from '../components/dialog.js';
+import {typeDescriptions} from '../components/exchange_types.js';
 import {Messages} from '../components/messages.js';
 import {NameFilter} from '../components/name_filter.js';
 import {openNewExchangeDialog} from '../components/new_exchange.js';
@@ -165,13 +166,3 @@ export function Exchange({names: [vhost, name]}) {
     html`<h2>Arguments</h2><${FieldList} of=${x.arguments} />`}
   `;
 }
-
-const typeDescriptions = {
-  direct: 'A direct exchange routes a message to the bindings whose key equals its routing key.',
-  fanout: 'A fanout exchange routes every message to all bound queues and exchanges.',
-  topic:
-    'A topic exchange routes a message to the bindings whose pattern matches its routing key. In a pattern, * matches one word and # matches zero or more words.',
-  headers: 'A headers exchange routes a message to the bindings whose arguments match its headers.',
-  'x-delayed-message':
-    'A delayed-message exchange holds each message for the time in its x-delay header and then routes it.',
-};

@@ -8,6 +8,7 @@ import {usePolling} from '../polling.js';
 import {openEditDialog} from '../components/edit_message.js';
 import {isBrokerHeader} from '../components/field_table.js';
 import {isJSON} from '../components/json.js';
+import {KeyLink} from '../components/key_text.js';
 import {MessageActions} from '../components/messages.js';
 import {StateBadge} from '../components/badge.js';
 import {Table} from '../components/table.js';
@@ -68,6 +69,12 @@ export function Message({names: [vhost, queue, , id]}) {
         ${m.failure && html`<b class="bad"><bdi>${m.failure}</bdi></b><br />`}
         <${Situation} vhost=${vhost} message=${m} /> ${summary(m)}
       </p>
+      ${typeof m.key === 'string' &&
+      html`
+        <p class="lead">
+          Key: <${KeyLink} of=${m} href=${routeURL(['queues', vhost, queue, 'keys'], {key: m.key})} />
+        </p>
+      `}
       <${Errors} message=${m} />
       ${m.way?.length > 0 && html`<${DeathHistory} way=${m.way} />`}
       <${Body} message=${m} url=${path`queues/${vhost}/${queue}/messages/${id}`} />

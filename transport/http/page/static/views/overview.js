@@ -4,7 +4,7 @@
 import {html, useEffect} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {usePolling} from '../polling.js';
-import {backlogAfterSeconds, diagnoseBacklog, diagnoseFailures, isBlocked, isLate} from '../diagnosis.js';
+import {backlogAfterSeconds, deliverableCount, diagnoseBacklog, diagnoseFailures, isBlocked, isLate} from '../diagnosis.js';
 import {clusterStatus} from '../failover.js';
 import {BacklogTable, RetryingTable} from '../components/attention.js';
 import {HistoryCharts} from '../components/charts.js';
@@ -14,6 +14,8 @@ import {Icon} from '../components/icon.js';
 import {countFields, JobCounts} from '../components/job_counts.js';
 import {Onboarding} from '../components/onboarding.js';
 import {queueColumns, queueID} from '../components/queue_table.js';
+import {ScheduleTable} from '../components/schedule_table.js';
+import {needsAttention, summarizeSchedules} from '../schedules.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {formatCount, formatDuration, formatList, pluralize} from '../format.js';
@@ -48,6 +50,8 @@ export const overviewRequests = [
 export function Overview() {
   const requests = overviewRequests.map(request => usePolling(...request));
   const [lateList, blockedList, failingList, dead, totals] = requests.map(r => r.data);
+  // An error is not shown, because the Schedules view reports it.
+  const schedules = usePolling('schedules').data?.filter(needsAttention) ?? [];
   const cluster = useStore(clusterStatus);
   // The headline does not wait for the dead letters, because counting a million takes a second.
   const found = lateList &&
@@ -59,6 +63,7 @@ export function Overview() {
       deadCount: dead?.groups.reduce((sum, g) => sum + g.count, 0),
       isDeadCountComplete: dead?.complete !== false,
       cluster,
+      schedules,
     };
   useTitle((found && tabTitle(found)) || 'Overview');
   // The mark is for measurements in the browser's developer tools.
@@ -66,7 +71,8 @@ export function Overview() {
     if (found) performance.mark('told');
   }, [!found]);
   const error = html`<${ErrorMessage} error=${requests.find(r => r.error)?.error} />`;
-  if (lateList?.total_count === 0) return html`${error}<${Onboarding} cluster=${cluster} />`;
+  if (lateList?.total_count === 0 && schedules.length === 0)
+    return html`${error}<${Onboarding} cluster=${cluster} />`;
   return html`
     <div class="verdict ${found ? toneOf(found) : ''}">
       <${Icon} name=${found && toneOf(found)} />
@@ -75,6 +81,7 @@ export function Overview() {
     ${error}
     <${JobCounts} label="Jobs in all queues" counts=${totals?.job_totals} urlOf=${stateURL} />
     ${found && html`<${Retrying} ...${found} /><${Backlogs} ...${found} />`}
+    <${TroubledSchedules} schedules=${schedules} />
     ${dead?.groups.length > 0 && html`<${DeadLetters} ...${dead} />`}
     ${found && html`<${HistoryCharts} />`}
   `;
@@ -91,9 +98,9 @@ function select({items, filtered_count: total}, test) {
   return {queues, count: queues.length + unseen};
 }
 
-// sumOf adds up a field of the selected queues, and says so if there are queues on later pages.
-function sumOf({queues, count}, field, noun) {
-  const sum = queues.reduce((total, q) => total + q[field], 0);
+// sumOf adds up a count of the selected queues, and says so if there are queues on later pages.
+function sumOf({queues, count}, countOf, noun) {
+  const sum = queues.reduce((total, q) => total + countOf(q), 0);
   return (count > queues.length ? 'more than ' : '') + pluralize(sum, noun);
 }
 
@@ -105,6 +112,7 @@ function headline(found) {
     clusterSummary(found.cluster),
     ...failureSummaries(found.failing),
     blockedSummary(found.blocked, 'stuck', 'has stuck consumers', 'have stuck consumers'),
+    summarizeSchedules(found.schedules),
     backlogSummary(found.late),
     blockedSummary(found.blocked, 'paused', 'is paused', 'are paused'),
   ].filter(Boolean);
@@ -131,7 +139,7 @@ function clusterSummary(cluster) {
 function failureSummaries(failing) {
   const waiting = failing.queues.filter(q => q.messages_retrying);
   const looping = failing.queues.length - waiting.length;
-  const jobs = capitalize(sumOf(failing, 'messages_retrying', 'job'));
+  const jobs = capitalize(sumOf(failing, q => q.messages_retrying, 'job'));
   return [
     outageSummary(failing.queues.filter(q => diagnoseFailures(q).isOutage)),
     waiting.length && `${jobs} ${jobs === '1 job' ? 'is' : 'are'} retrying.`,
@@ -148,7 +156,7 @@ function outageSummary([first, ...others]) {
 function backlogSummary(late) {
   if (late.queues.length === 0) return '';
   const oldest = formatDuration(Math.max(...late.queues.map(q => q.oldest_message_age)));
-  return `${pluralize(late.count, 'queue has', 'queues have')} a backlog of ${sumOf(late, 'messages_ready', 'message')} (oldest: ${oldest}).`;
+  return `${pluralize(late.count, 'queue has', 'queues have')} a backlog of ${sumOf(late, deliverableCount, 'message')} (oldest: ${oldest}).`;
 }
 
 function blockedSummary(blocked, backlog, singular, plural) {
@@ -164,12 +172,12 @@ function deadSummary({deadCount: n, isDeadCountComplete}, isCalm) {
   return isCalm && n === 0 && isDeadCountComplete ? 'There are no dead letters.' : '';
 }
 
-function toneOf({late, blocked, failing, deadCount, cluster}) {
+function toneOf({late, blocked, failing, deadCount, cluster, schedules}) {
   const tones = [
     ...[...late.queues, ...blocked.queues].map(q => diagnoseBacklog(q).tone),
     ...failing.queues.map(q => diagnoseFailures(q).tone),
   ];
-  if (cluster?.warnings.length || tones.includes('bad')) return 'bad';
+  if (cluster?.warnings.length || schedules.length || tones.includes('bad')) return 'bad';
   return tones.length || deadCount ? 'warning' : 'good';
 }
 
@@ -216,6 +224,14 @@ function Backlogs({late, blocked}) {
     `
   );
 }
+
+const TroubledSchedules = ({schedules}) =>
+  schedules.length > 0 &&
+  html`
+    <${Section} id="schedules" title="Schedules" count=${schedules.length} noun="schedule" url="#/schedules">
+      <${ScheduleTable} schedules=${schedules.slice(0, shownMax)} />
+    <//>
+  `;
 
 const DeadLetters = ({groups, complete}) => html`
   <${Section} id="failed" title="Dead letters" count=${groups.length} noun="group" url="#/dead">

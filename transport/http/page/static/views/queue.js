@@ -4,7 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {currentRoute, delayedPrefix, routeURL} from '../router.js';
 import {path} from '../api.js';
 import {usePolling} from '../polling.js';
-import {ackRate, diagnoseBacklog, diagnoseFailures, isFailing, isParking, publishRate} from '../diagnosis.js';
+import {ackRate, deliverableCount, diagnoseBacklog, diagnoseFailures, isFailing, isParking, publishRate} from '../diagnosis.js';
 import {LastError} from '../components/attention.js';
 import {StateBadge} from '../components/badge.js';
 import {HistoryCharts} from '../components/charts.js';
@@ -14,8 +14,10 @@ import {Messages} from '../components/messages.js';
 import {QueueActions} from '../components/queue_actions.js';
 import {QueueBindings} from '../components/queue_bindings.js';
 import {Consumers} from '../components/queue_consumers.js';
+import {Keys} from '../components/queue_keys.js';
 import {Settings} from '../components/queue_settings.js';
 import {jobsURL, QueueBadges, queueColumns} from '../components/queue_table.js';
+import {UnusedSettings} from '../components/scheduling_summary.js';
 import {SkipLink} from '../components/skip_link.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
@@ -23,6 +25,7 @@ import {formatCount, formatDuration, formatRate, pluralize, toSentence} from '..
 
 const tabs = [
   ['', 'Messages', Messages],
+  ['keys', 'Keys', Keys],
   ['consumers', 'Consumers', Consumers],
   ['bindings', 'Bindings', QueueBindings],
   ['settings', 'Settings', Settings],
@@ -51,8 +54,8 @@ export function Queue({names: [vhost, name]}) {
       ${queue && html`<${QueueActions} queue=${queue} />`}
     </div>
     <${ErrorMessage} error=${error} />
-    <p class="lead">${queue ? describeQueue(queue) : ' '}</p>
-    ${queue && html`<${Diagnoses} queue=${queue} />`}
+    <p class="lead">${queue ? html`${describeQueue(queue)}<${LimitedNote} queue=${queue} />` : ' '}</p>
+    ${queue && html`<${Diagnoses} queue=${queue} /><${UnusedSettings} queue=${queue} />`}
     <${JobCounts}
       label="Jobs by state"
       counts=${queue && countsOf(queue)}
@@ -95,6 +98,9 @@ const columns = [
   'waited_p50',
   'waited_p99',
   'retry_settings',
+  'keys',
+  'scheduling',
+  'unused_settings',
 ].join();
 
 // describeQueue summarizes the state of a queue in a few sentences.
@@ -109,7 +115,8 @@ function describeQueue(q) {
   const are = (n, state) => n && `${pluralize(n, 'message is', 'messages are')} ${state}.`;
   const sentences = [
     are(q.messages_ready, 'ready'),
-    q.messages_ready && `The oldest has been waiting for ${formatDuration(q.oldest_message_age)}.`,
+    deliverableCount(q) &&
+      `The oldest ${q.messages_limited ? 'that no limit holds back ' : ''}has been waiting for ${formatDuration(q.oldest_message_age)}.`,
     !q.messages_ready && are(q.messages_unacknowledged, 'unacked'),
     are(q.messages_retrying, 'retrying'),
     are(q.messages_scheduled, 'scheduled'),
@@ -118,10 +125,23 @@ function describeQueue(q) {
   return sentences.filter(Boolean).join(' ') || 'No messages are waiting.';
 }
 
+const LimitedNote = ({queue: q}) =>
+  q.messages_limited > 0 &&
+  html`
+    ${' '}The queue’s <a href=${routeURL(['queues', q.vhost, q.name, 'keys'])}>order and limits</a>
+    ${` hold back ${pluralize(q.messages_limited, 'message')}, regardless of the number of workers.`}
+  `;
+
 function Diagnoses({queue: q}) {
   const backlog = !isFailing(q) && diagnoseBacklog(q);
   const failures = diagnoseFailures(q);
   return html`
+    ${q.reindexing &&
+    html`
+      <p class="callout">
+        <b>The queue is reindexing, because its keys or limits have changed.</b> It accepts messages and acks, but delivers nothing until it has finished.
+      </p>
+    `}
     ${backlog &&
     q.backlog_reason &&
     html`
@@ -140,7 +160,7 @@ function Diagnoses({queue: q}) {
 
 // drainTime shows the estimated time until the queue has no ready messages.
 function drainTime(q) {
-  if (isParking(q) || q.drain_time === 0) return '–';
+  if (isParking(q) || q.drain_time === 0 || !deliverableCount(q)) return '–';
   return q.drain_time === null ? 'never' : formatDuration(q.drain_time);
 }
 

@@ -152,8 +152,9 @@ func (ps *policyState) scheduling(arguments content.Table) scheduling {
 }
 
 // SchedulingEarly returns the reason why a queue cannot be declared with these arguments yet, or
-// "". Below feature level 4, Apply ignores keys and limits like any unknown argument, so a node must
-// check this before it proposes the declaration. Arguments that the queue already has are allowed.
+// "". Below feature level 4, Apply ignores keys and limits like any unknown argument, so a node
+// must check this before it proposes the declaration. Arguments that the queue already has are
+// allowed.
 func (s *State) SchedulingEarly(vhost, name string, arguments []byte) string {
 	if s.level >= feature.Level4 {
 		return ""

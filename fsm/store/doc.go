@@ -37,5 +37,6 @@
 //
 // Start reading at queue.go, then entry.go and message.go. slab.go and chunk.go manage the memory.
 // encode.go defines the canonical snapshot format, and save.go the format that keeps a backlog in
-// data files. key.go defines how a key is scheduled, and key_encode.go what keys add to the formats.
+// data files. key.go defines how a key is scheduled, and key_encode.go what keys add to the
+// formats.
 package store

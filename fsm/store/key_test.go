@@ -81,8 +81,8 @@ func TestRateDoesNotOverflow(t *testing.T) {
 	}
 }
 
-// TestNewKeyGetsTheNextFreeWorker has one worker, and a key with a backlog. A new key goes before it,
-// unless another new key has just done so.
+// TestNewKeyGetsTheNextFreeWorker has one worker, and a key with a backlog. A new key goes before
+// it, unless another new key has just done so.
 func TestNewKeyGetsTheNextFreeWorker(t *testing.T) {
 	s, q, k := keyedStore(10, 1, nil)
 	m := s.Put(Content{})

@@ -59,10 +59,15 @@ func (s *State) settleLater(cont *continuation, ch *channel, tag uint64, e store
 func (s *State) runContinuations(class continuationClass) {
 	for i := 0; i < len(s.continuations) && s.budget > 0; i++ {
 		if cont := s.continuations[i]; cont.class() == class {
-			if !s.stepContinuation(cont) {
+			done := s.stepContinuation(cont)
+			if !done && class == beforeDeadlines {
 				break
 			}
-			s.continuations[i] = nil
+			if s.continuations[i] = nil; !done {
+				// A queue delivers nothing while it is reindexed, so queues take turns.
+				s.continuations = append(s.continuations, cont)
+				break
+			}
 		}
 	}
 	s.continuations = slices.DeleteFunc(s.continuations, func(cont *continuation) bool { return cont == nil })

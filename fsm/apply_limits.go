@@ -33,6 +33,7 @@ const (
 	workDestination = 4   // to follow a binding
 	workDelivery    = 16  // to deliver a message
 	workKey         = 40  // to file a message or a delivery under its key
+	workKeyLookup   = 12  // to check whether a key is full
 	workKeyedDrop   = 60  // to drop a message that has a key
 	workSchedule    = 4   // to check whether a consumer can receive a message
 	workPattern     = 25  // to match a name against a policy

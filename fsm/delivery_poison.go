@@ -153,12 +153,21 @@ func (s *State) dispatchCandidates(q *queue) {
 	}
 	s.setSearch(q, false)
 	ineligible := make(map[*session]bool)
+	visited := 0
+	if q.scheduler != nil {
+		// Every settlement in such a queue requests a search (see unblock).
+		defer func() { s.charge(visited * workSchedule / workPerContentUnit) }()
+	}
+	judged := false // the next candidate is known to need nothing but a consumer
 	for c := q.waiting.first; c != nil; c = c.next {
+		visited++
 		ses := c.channel.session
-		if ineligible[ses] {
+		if judged && (c.cannotIsolate() || ineligible[ses]) {
 			continue
 		}
-		switch next := s.selectNext(q, c); next.candidate {
+		next := s.selectNext(q, c)
+		judged = next.candidate != candidateSelected
+		switch next.candidate {
 		case noCandidate:
 			return
 		case candidateSelected:

@@ -78,8 +78,7 @@ func (s *State) judgeCandidate(candidate, ready store.Entry, c *consumer) candid
 	switch ses := c.channel.session; {
 	case ready != 0 && s.store.Info(ready).Priority > s.store.Info(candidate).Priority:
 		return candidateOutranked
-	// The first condition is by far the most common case, and is cheaper than canIsolate.
-	case ses.isolation.delivery == 0 && c.channel.unacked.Live() > 0 || c.noAck || !c.canReceive():
+	case c.cannotIsolate():
 		return consumerIneligible
 	case ses.canIsolate(ready != 0):
 		return candidateSelected
@@ -87,6 +86,11 @@ func (s *State) judgeCandidate(candidate, ready store.Entry, c *consumer) candid
 		return sessionEligibleLater
 	}
 	return sessionIneligible
+}
+
+// cannotIsolate is a cheap test that rules out most consumers as receivers of a poison candidate.
+func (c *consumer) cannotIsolate() bool {
+	return c.channel.session.isolation.delivery == 0 && c.channel.unacked.Live() > 0 || c.noAck || !c.canReceive()
 }
 
 // frontMessage returns the oldest ready message of the highest priority, across all generations. A

@@ -40,6 +40,16 @@ func (q *queue) rejectsKey(c *store.Content) bool {
 	return q.rejectsByKey() && q.keyExceeds(q.args.scheduling.keyFrom.keyOf(c).ID, 1)
 }
 
+// rejectsKeyOnRoute is like rejectsKey for one of the many queues on a message's route. It reads
+// the headers once for all of them, and charges for the work.
+func (s *State) rejectsKeyOnRoute(q *queue, c *store.Content, finder *keyFinder) bool {
+	if !q.rejectsByKey() {
+		return false
+	}
+	s.work += workKeyLookup
+	return q.keyExceeds(finder.find(s, q, c).ID, 1)
+}
+
 // keyHasRoom reports whether a message is certain to fit within key-max-length.
 func (q *queue) keyHasRoom(c *store.Content) bool {
 	settings := &q.args.scheduling

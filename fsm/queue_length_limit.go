@@ -112,8 +112,9 @@ func (q *queue) hasRoomFor(c *store.Content) bool { return q.hasRoom(len(c.Body)
 // Both slices are valid until the next call.
 func (s *State) splitByCapacity(queues []*queue, c *store.Content) (accept, refuse []*queue) {
 	r := &s.router
+	var finder keyFinder
 	for i, q := range queues {
-		if !q.rejectsPublish(len(c.Body)) && (q.scheduler == nil || !q.rejectsKey(c)) || s.diverged {
+		if !q.rejectsPublish(len(c.Body)) && (q.scheduler == nil || !s.rejectsKeyOnRoute(q, c, &finder)) || s.diverged {
 			if refuse != nil {
 				accept = append(accept, q)
 			}

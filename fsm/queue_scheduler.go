@@ -141,8 +141,12 @@ func (s *State) wake(q *queue) {
 		// The deliveries that follow are bulk work, because many queues may wake at once.
 		woken = 1 + int(min(int64(q.ready()), sc.rate.Available(sc.bucket, s.nowMillis), int64(s.limits.bulkBudget)))
 	}
-	if sc.keys != nil && s.budget > 0 {
-		woken += keyCost * sc.keys.Wake(keySteps(s.budget))
+	for keys := sc.keys; keys != nil && woken < s.budget; {
+		before := keys.Deliverable()
+		if keys.Wake(1) == 0 {
+			break
+		}
+		woken += keyCost + max(keys.Deliverable()-before-1, 0) // a key may deliver a whole burst
 	}
 	if woken > 0 {
 		s.budget -= woken

@@ -130,8 +130,9 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 		return r
 	}
 	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	var finder keyFinder
 	for _, q := range plan.queues {
-		if r := o.enqueue(q, plan.id, &m); r != nil {
+		if r := o.enqueue(q, plan.id, &m, &finder); r != nil {
 			return r
 		}
 	}
@@ -154,7 +155,7 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 
 // enqueue adds a message to a queue's delta, unless it is a duplicate. It refuses the message if
 // the queue, its ID cache or the message's key would be full.
-func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content) *refusal {
+func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content, finder *keyFinder) *refusal {
 	if q.args.deduplication.on && id != (dedupID{}) {
 		if o.hasID(q, id) {
 			return nil
@@ -176,7 +177,8 @@ func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content) *refusal {
 		return refuse(PreconditionFailed, "%s", lengthLimitReason(q))
 	}
 	if q.rejectsByKey() {
-		if key := q.args.scheduling.keyFrom.keyOf(c).ID; q.keyExceeds(key, o.addToKey(q, key)) {
+		o.state.work += workKeyLookup
+		if key := finder.find(o.state, q, c).ID; q.keyExceeds(key, o.addToKey(q, key)) {
 			return refuse(PreconditionFailed, "%s", keyLengthReason(q))
 		}
 	}
@@ -300,10 +302,11 @@ func (o *txOverlay) deadLetter(q *queue, info *store.Info, cause deathCause) {
 	if copied > 0 {
 		o.budget -= copied - 1
 	}
+	var finder keyFinder
 	for _, q := range d.queues {
 		o.addReady(q, d.content.Properties, len(d.content.Body))
 		if q.rejectsByKey() {
-			o.addToKey(q, q.args.scheduling.keyFrom.keyOf(&d.content).ID)
+			o.addToKey(q, finder.find(o.state, q, &d.content).ID)
 		}
 	}
 }

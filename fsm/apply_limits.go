@@ -48,7 +48,20 @@ const (
 func (s *State) chargeRoute(k routeKey, steps int) {
 	if _, paid := s.router.charged[k]; !paid {
 		s.router.charged[k] = struct{}{}
-		s.work += steps
+		s.chargeRouteWork(steps)
+	}
+}
+
+func (s *State) chargeRouteWork(steps int) {
+	s.work += steps
+	s.router.work += steps
+}
+
+// chargeRoutesSince charges the entry's budget for the routes that were followed since router.work
+// had the given value. Expiry and overflow need this, because the work limit does not stop them.
+func (s *State) chargeRoutesSince(work int) {
+	if s.level >= feature.Level4 {
+		s.budget -= (s.router.work - work) / workPerContentUnit
 	}
 }
 

@@ -21,6 +21,7 @@ type router struct {
 	stripped   []byte // buffer of withoutSequence
 	headers    func() content.Table
 	steps      int // work done by the current traversal
+	work       int // work charged for routes so far; only its growth within an entry is used
 	cache      map[routeKey]cachedRoute
 	cached     int // total number of queues in the cached routes
 	// charged holds the expensive routes that already count toward the work limit of the current
@@ -68,7 +69,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	if len(ccKeys) > 0 {
 		r.keys = append(append(r.keys[:0], string(key)), ccKeys...)
 		queues, delays, _ := s.traverse(v, x, properties)
-		s.work += r.steps
+		s.chargeRouteWork(r.steps)
 		return queues, delays
 	}
 	if x == nil {
@@ -86,7 +87,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	queues, delays, byKeyAlone := s.traverse(v, x, properties)
 	switch {
 	case !byKeyAlone:
-		s.work += r.steps
+		s.chargeRouteWork(r.steps)
 		return queues, delays
 	case r.steps > freeRouteSteps:
 		s.chargeRoute(routeKey{x.serial, k}, r.steps)

@@ -53,7 +53,9 @@ func (s *State) processDueMessages() {
 		if !ok {
 			return
 		}
+		routed := s.router.work
 		s.processDue(e, what)
+		s.chargeRoutesSince(routed)
 		s.dispatchScheduled()
 	}
 }

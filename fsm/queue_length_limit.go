@@ -66,7 +66,9 @@ func (s *State) dropOverflow(q *queue) (done bool) {
 			return false
 		}
 		s.chargeDeadLetter(q)
+		routed := s.router.work
 		s.dropOne(q)
+		s.chargeRoutesSince(routed)
 	}
 	return true
 }

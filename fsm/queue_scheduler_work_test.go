@@ -83,3 +83,26 @@ func TestQueuesTakeTurnsAtReindexing(t *testing.T) {
 	d.step()
 	d.want("z1")
 }
+
+func TestExpiryIsChargedForExpensiveRoutes(t *testing.T) {
+	t.Parallel()
+	const destinations, messages = 1000, 100
+	l := &entryTimer{driver: newLevel4Driver(t)}
+	l.queues(destinations, nil)
+	l.driver.apply(&command.DeclareExchange{Ref: driverChannel, Name: "hash", Type: ConsistentHashExchangeType})
+	l.prepare(destinations, func(i int) command.Command {
+		return &command.Bind{Ref: driverChannel, Source: "hash", Destination: fmt.Sprint("q", i), Key: "1"}
+	})
+	l.declare("source", table("x-message-ttl", int32(1000), "x-dead-letter-exchange", "hash"))
+	l.driver.apply(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: "source"})
+	l.prepare(messages, func(i int) command.Command {
+		c := publishTo(fmt.Sprint(i), 0, "")
+		c.Exchange = []byte("amq.fanout")
+		return c
+	})
+	l.state.limits.bulkBudget = 5 * messages // enough for all of them if routing were free
+	l.nowMillis += 1000
+	if l.tick(); l.state.vhosts["/"].queues["source"].ready() == 0 {
+		t.Error("one entry routed all messages")
+	}
+}

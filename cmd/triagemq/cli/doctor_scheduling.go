@@ -29,7 +29,7 @@ func (d *doctorRun) checkSchedules() error {
 			f.Code, f.What = "schedule_failing", fmt.Sprintf("schedule %s last ran %s", label, output.OneLine(s.lastRun(), 300))
 			f.Means = "that run published no message, and it is not repeated"
 			d.findings = append(d.findings, f.withCommand("check its destination and its owner", d.command("schedule show", s.VHost, []string{s.Name})).
-				withCommand("fix the cause, then make up for the run", d.command("schedule run", s.VHost, []string{s.Name})))
+				withCommand("fix the cause, then run the schedule manually", d.command("schedule run", s.VHost, []string{s.Name})))
 		case "overdue":
 			f.Code, f.What = "schedule_overdue", fmt.Sprintf("schedule %s is overdue", label)
 			f.Means, f.Do = "its run waits until the cluster accepts messages again", "clear the memory or disk alarm"

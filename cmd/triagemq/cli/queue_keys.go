@@ -65,10 +65,10 @@ var waitReasons = map[string]string{
 	"worker":            "a free consumer",
 	"order":             "an earlier message of this key to finish",
 	"retry":             "the retry of a failed message",
-	"key_concurrency":   "room under the key's concurrency limit",
+	"key_concurrency":   "the key's concurrency limit",
 	"key_rate":          "the key's rate limit",
 	"key_paused":        "the removal of the rule that pauses this key",
-	"queue_concurrency": "room under the queue's concurrency limit",
+	"queue_concurrency": "the queue's concurrency limit",
 	"queue_rate":        "the queue's rate limit",
 	"queue_paused":      "the queue to be resumed",
 	"reindexing":        "the queue to apply its new key settings",
@@ -103,7 +103,7 @@ func listKeys(in *Invocation) error {
 	cmd := in.newAPICommand()
 	var vhost string
 	addVHostFlag(cmd.fs, &vhost)
-	order := cmd.fs.String("sort", "ready", "list first the keys that have the most messages in this state: `ready|unacked`")
+	order := cmd.fs.String("sort", "ready", "sort the keys by their number of messages in this state, highest first: `ready|unacked`")
 	limit := cmd.fs.Int("limit", 20, fmt.Sprint("maximum `number` of keys, up to ", keysPerRequestMax))
 	key := optionalFlag(cmd.fs, "key", "show only this `key`; '' selects the messages without a key")
 	asJSON := cmd.fs.Bool("json", false, "print the keys as JSON")

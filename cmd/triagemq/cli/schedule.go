@@ -253,7 +253,7 @@ func showSchedule(in *Invocation) error {
 func (s *scheduleInfo) addMessage(t *output.Table) {
 	const bodyRunesMax = 300
 	if s.ContentHidden {
-		t.Row("Body", output.Count(s.PayloadBytes, "byte")+" (you may not read the destination)")
+		t.Row("Body", output.Count(s.PayloadBytes, "byte")+" (hidden because you have no read permission on the destination)")
 		return
 	}
 	m := messageInfo{Payload: s.Payload, Encoding: s.Encoding}

@@ -41,7 +41,7 @@ func addScheduleFlags(fs *flag.FlagSet) *scheduleFlags {
 	text("zone", "zone", "time `zone` of the expression, such as Europe/Berlin (initially UTC)")
 	text("exchange", "exchange", "`exchange` to publish to, instead of --queue")
 	text("key", "routing_key", "routing `key`; requires --exchange")
-	text("owner", "user", "`user` whose permissions apply to the runs (initially you); only administrators may name another")
+	text("owner", "user", "`user` whose permissions apply to the runs (initially the user who creates the schedule); only administrators may name another user")
 	f.queue = optionalFlag(fs, "queue", "`queue` to publish to")
 	f.body = optionalFlag(fs, "body", "`text` of the message (initially empty)")
 	f.bodyFile = optionalFlag(fs, "body-file", "`file` with the body of the message, or - for standard input")
@@ -55,7 +55,7 @@ func addScheduleFlags(fs *flag.FlagSet) *scheduleFlags {
 		f.headers[name] = text
 		return nil
 	})
-	fs.Func("late-limit", "skip a run that is late by more than this `duration`; 0 means never (initially 0)", func(value string) error {
+	fs.Func("late-limit", "skip a run that is late by more than this `duration`; 0 means no limit (initially 0)", func(value string) error {
 		limit, err := time.ParseDuration(value)
 		if err != nil || limit < 0 {
 			return errors.New("expected a duration such as 90s, 10m or 2h")
@@ -156,7 +156,7 @@ func putSchedule(in *Invocation) error {
 			return err
 		}
 		if verb = "Changed"; current != nil && current.ContentHidden {
-			return api.Refusal("not_authorised", "you may not read the message of schedule %q, so it cannot be kept; replace the schedule with \"triagemq schedule add\"", cmd.name)
+			return api.Refusal("not_authorised", "changing part of schedule %q requires permission to read its message; replace the whole schedule with \"triagemq schedule add\"", cmd.name)
 		}
 	}
 	body, err := flags.request(current, *dryRun)

@@ -118,7 +118,7 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 		return RunSkipped, "the run was later than the late limit allows"
 	}
 	if !s.ownsSchedule(sc, sc.owner.name) {
-		return RunUserDeleted, "user '" + sc.owner.name + "' was deleted; save the schedule again to give it a new owner"
+		return RunUserDeleted, "user '" + sc.owner.name + "' was deleted; set another user as the schedule's owner"
 	}
 	if r := s.checkScheduleCanRun(sc.vhost, sc.owner.name, d); r != nil {
 		if r.code == NotFound {

@@ -124,7 +124,10 @@ func (p *Plan) parseFields(fields []string) (err error) {
 		alone := []string{"*", "*", "*", "*", "*"}
 		alone[i] = fields[i]
 		matcher, err := compile(alone)
-		if err != nil || hasLongStep(fields[i], [...]int{60, 24, 31, 12, 7}[i]) {
+		switch {
+		case hasLongStep(fields[i], [...]int{60, 24, 31, 12, 7}[i]):
+			return fmt.Errorf("the %s is not valid, because its step exceeds that range; use @every for a longer interval", name)
+		case err != nil:
 			return fmt.Errorf("the %s is not valid", name)
 		}
 		if i == hour {

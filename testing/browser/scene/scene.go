@@ -75,6 +75,10 @@ var workloads = []workload{
 		body:    func(n int) string { return fmt.Sprintf(`{"contact":"%s@example.org"}`, customer(n)) },
 		failure: func(int) error { return errors.New("dial tcp 10.0.4.17:443: connection refused") },
 	},
+	{
+		queue: client.Queue{Name: "imports", Keys: &client.Keys{Header: "customer", Rate: client.Rate{Count: 3, Per: time.Minute}, Rules: map[string]client.KeyRule{"100": {Weight: 5}}}}, backlog: 2000, interval: 500 * time.Millisecond, workers: 6, workTime: 300 * time.Millisecond,
+		body: func(n int) string { return fmt.Sprintf(`{"row":%d}`, n) },
+	},
 	{queue: client.Queue{Name: "newsletter"}, backlog: 240, delay: 6 * time.Hour, workers: 1, body: func(n int) string { return fmt.Sprintf(`{"to":"%s@example.org"}`, customer(n)) }},
 }
 
@@ -151,7 +155,8 @@ func (w *workload) work(ctx context.Context, endpoints []string) {
 		return
 	}
 	defer c.Close(context.WithoutCancel(ctx))
-	consumer, err := c.Consumer(client.ConsumerConfig{Queue: w.queue.Name, Concurrency: w.workers, Prefetch: 2 * w.workers, Drain: time.Millisecond})
+	// Without renewals, the worker that hangs is shown as stuck.
+	consumer, err := c.Consumer(client.ConsumerConfig{Queue: w.queue.Name, Concurrency: w.workers, Prefetch: 2 * w.workers, Drain: time.Millisecond, NoRenewal: true})
 	if err != nil {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 type object = map[string]any
 
-// Staff creates the shop's users, virtual hosts and policies.
+// Staff creates the shop's users, virtual hosts, policies and schedules.
 func Staff(ctx context.Context, n *harness.Node) error {
 	user := func(name, tags string) object {
 		return object{"name": name, "password": "only for pictures", "tags": tags}
@@ -22,6 +22,10 @@ func Staff(ctx context.Context, n *harness.Node) error {
 		"permissions": []object{
 			permission("anna", "/", ".*", ".*", ".*"), permission("anna", "staging", ".*", ".*", ".*"), permission("oncall", "/", "", "", ".*"), permission("mailer", "/", "^$", "^$", "^emails$"), permission("shop", "/", "^shop", "^shop", "^$"),
 			permission("guest", "staging", ".*", ".*", ".*"),
+		},
+		"schedules": []object{
+			{"name": "nightly-reindex", "vhost": "/", "cron": "30 2 * * *", "zone": "Europe/Berlin", "routing_key": "search.index", "payload": `{"all":true}`},
+			{"name": "sweep-sessions", "vhost": "/", "cron": "@every 10s", "routing_key": "sessions.expire"},
 		},
 		"policies": []object{
 			{"name": "expire-sessions", "vhost": "/", "pattern": `^sessions\.`, "apply-to": "queues", "priority": 0, "definition": object{"message-ttl": 3600000}},

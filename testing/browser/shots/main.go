@@ -37,6 +37,7 @@ var views = []view{
 	{name: "queue-consumers", path: "queues/%2F/emails/consumers", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "queue-bindings", path: "queues/%2F/emails/bindings", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "queue-settings", path: "queues/%2F/webhooks/settings", readySelector: ".settings"},
+	{name: "queue-keys", path: "queues/%2F/imports/keys", readySelector: "td .key"},
 	{name: "queue-retrying", path: "queues/%2F/webhooks", readySelector: "td.message"},
 	{name: "queue-failing", path: "queues/%2F/crm.sync", readySelector: "td.message"},
 	{name: "queue-scheduled", path: "queues/%2F/newsletter", readySelector: ".elsewhere"},
@@ -61,6 +62,9 @@ var views = []view{
 		}
 		return t.AwaitText(ctx, "dialog", "will be sent back")
 	}},
+	{name: "schedules", path: "schedules", readySelector: "td time"},
+	{name: "schedule", path: "schedules/%2F/nightly-reindex", readySelector: ".runs"},
+	{name: "new-schedule", path: "schedules", readySelector: "td time", prepare: openDialog("New schedule")},
 	{name: "exchanges", path: "exchanges", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "exchange", path: "exchanges/%2F/shop", readySelector: ".routes li"},
 	{name: "connections", path: "connections", readySelector: "tbody tr:not(.placeholder)"},

@@ -610,6 +610,73 @@ var longestEntries = []struct {
 	{command.KindSignOut, "a full entry", func(l *entryTimer) {
 		l.fill(func(i int) command.Command { return &command.SignOut{User: "guest", Session: uint64(i + 1)} })
 	}},
+	{command.KindPutSchedule, "a full entry", func(l *entryTimer) {
+		l.schedules()
+		l.fill(func(i int) command.Command { return numberedSchedule(i % schedulesPerVHostMax) })
+	}},
+	{command.KindDeleteSchedule, "a full entry", func(l *entryTimer) {
+		l.schedules()
+		l.fill(func(i int) command.Command {
+			return &command.DeleteSchedule{VHost: "/", Name: fmt.Sprint(i), Actor: "ann"}
+		})
+	}},
+	{command.KindPauseSchedule, "a full entry", func(l *entryTimer) {
+		l.schedules()
+		l.fill(func(i int) command.Command {
+			return &command.PauseSchedule{VHost: "/", Name: fmt.Sprint(i / 2 % schedulesPerVHostMax), Actor: "ann", Resume: i%2 == 1}
+		})
+	}},
+	{command.KindRunSchedule, "a full entry", func(l *entryTimer) {
+		l.schedules()
+		l.fill(func(i int) command.Command {
+			return &command.RunSchedule{VHost: "/", Name: fmt.Sprint(i % schedulesPerVHostMax), Actor: "ann"}
+		})
+		l.requireReady("q0")
+	}},
+	{command.KindFireSchedule, "all schedules of a virtual host", func(l *entryTimer) {
+		l.schedules()
+		l.nowMillis += 60_000
+		var runs []command.Command
+		for i := range schedulesPerVHostMax {
+			sc, _ := l.state.Schedule("/", fmt.Sprint(i))
+			runs = append(runs, &command.FireSchedule{
+				VHost: "/", Name: fmt.Sprint(i), Version: sc.Version, StoredMillis: sc.NextMillis, DueMillis: l.nowMillis, NextMillis: l.nowMillis + 60_000,
+			})
+		}
+		l.apply(runs...)
+		l.requireReady("q0")
+	}},
+	{command.KindRenew, "a full entry for a consumer with 100,000 unacked messages", func(l *entryTimer) {
+		l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
+		l.queues(1, table(argConsumerTimeout, int32(60_000)))
+		l.consumers(1)
+		l.publishMany("q0", 100_000)
+		l.fill(func(i int) command.Command { return renewalOf("0", fmt.Sprint(i)) })
+	}},
+}
+
+// schedules creates as many schedules as a virtual host may have. They all publish to q0.
+func (l *entryTimer) schedules() {
+	l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
+	l.queues(1, nil)
+	for i := range schedulesPerVHostMax {
+		l.driver.apply(numberedSchedule(i)) // One batch of them all would exceed an entry's work limit.
+	}
+}
+
+// numberedSchedule returns the schedule with the name i. Its body is nearly as large as the limit
+// for all schedules of a virtual host allows.
+func numberedSchedule(i int) command.Command {
+	return annsSchedule(func(c *command.PutSchedule) {
+		c.Name, c.RoutingKey, c.Body = fmt.Sprint(i), "q0", make([]byte, 2000)
+	})
+}
+
+// requireReady fails if a queue is empty, which means that a case has measured only refusals.
+func (l *entryTimer) requireReady(name string) {
+	if l.queue(name).Ready == 0 {
+		l.t.Fatalf("queue %s has no ready messages", name)
+	}
 }
 
 func TestEveryKindHasALongestEntry(t *testing.T) {

@@ -130,7 +130,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		v.SetUint(rapid.Uint64().Draw(t, name) >> (64 - v.Type().Bits()))
 	case AuditStage:
 		v.SetUint(rapid.Uint64Range(0, AuditStages-1).Draw(t, name))
-	case NoteAct, StartMove:
+	case NoteAct, StartMove, ScheduleDefinition:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}

@@ -152,7 +152,7 @@ func TestErrorsShowAnExample(t *testing.T) {
 		"":                        "5 fields, not 0",
 		"0 0 9 * * *":             "5 fields, not 6",
 		"60 * * * *":              "minute",
-		"*/90 * * * *":            "use @every for a longer interval",
+		"*/90 * * * *":            "minute (0-59) is not valid, because its step exceeds that range; use @every for a longer interval",
 		"0 24 * * *":              "hour",
 		"0 0 0 * *":               "day of month",
 		"0 0 * foo *":             "month",

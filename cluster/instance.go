@@ -17,6 +17,7 @@ import (
 // the Group replaces the instance with a new one on the same stores.
 type raftInstance struct {
 	raft      *raft.Raft
+	fsm       *instanceFSM
 	layer     *streamLayer
 	transport *guard.Transport
 	bulk      *bulkTransport
@@ -38,7 +39,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	in := &raftInstance{layer: newStreamLayer(g, l)}
+	in := &raftInstance{fsm: &instanceFSM{machine: g.fsm}, layer: newStreamLayer(g, l)}
 	in.layer.bulkListener = bulkListener
 	in.bulk = newBulkTransport(in.layer)
 	network := g.networkTransport(in.layer, guard.PoolMax, 10*time.Second)
@@ -88,7 +89,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 	g.wg.Go(func() { in.bulk.accept(bulkListener, transport) })
 	conf, err := g.raftConfig()
 	if err == nil {
-		in.raft, err = raft.NewRaft(conf, g.fsm, g.stores.Logs, g.stores.Stable, g.stores.Snapshots, transport)
+		in.raft, err = raft.NewRaft(conf, in.fsm, g.stores.Logs, g.stores.Stable, g.stores.Snapshots, transport)
 	}
 	if err != nil {
 		return nil, errors.Join(err, transport.Close())
@@ -161,7 +162,7 @@ func (in *raftInstance) close() error {
 		return nil
 	}
 	in.waiters.Wait()
-	f := in.raft.Shutdown()
+	f := in.fsm.shutDown(in.raft)
 	// Shutdown waits for the replication goroutines, which may be waiting for a hung server.
 	in.layer.closeOutbound()
 	return f.Error() // also closes the transport

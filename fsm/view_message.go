@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -193,29 +192,4 @@ func (s *State) findSource(name ObjectName) *queue {
 // user may read it.
 func (s *State) ReadRefused(vhost, user, queue string) string {
 	return s.refusalText(vhost, user, func(ses *session) *refusal { return ses.checkBrowseAccess(queue) })
-}
-
-// Room is the capacity that a queue has left within its length limits.
-type Room struct{ Messages, Bytes int64 }
-
-// Rooms returns the remaining capacity of the queues in a virtual host that have a length limit. It
-// leaves out queues that are delivering to consumers, because deliveries free capacity, unless
-// keys or limits may hold those deliveries back.
-func (s *State) Rooms(vhost string) map[string]Room {
-	left := func(limit, used int64) int64 {
-		if limit < 0 {
-			return math.MaxInt64
-		}
-		return limit - used
-	}
-	rooms := map[string]Room{}
-	if v := s.vhosts[vhost]; v != nil {
-		//fsm:unordered the result is a map
-		for name, q := range v.queues {
-			if q.args.limited() && (len(q.consumers) == 0 || q.paused || q.scheduler != nil) {
-				rooms[name] = Room{Messages: left(q.args.maxLength, int64(q.ready())), Bytes: left(q.args.maxLengthBytes, q.bytes())}
-			}
-		}
-	}
-	return rooms
 }

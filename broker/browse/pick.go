@@ -34,7 +34,7 @@ type Picker struct {
 	Filter Filter
 	// Rooms holds the free capacity of each destination queue during a dry run. The Picker
 	// subtracts each message that it selects, and skips messages that do not fit.
-	Rooms map[string]fsm.Room
+	Rooms *fsm.Rooms
 }
 
 // Position is a position among the messages of a virtual host, and is valid on all replicas. The
@@ -137,23 +137,15 @@ func (p *Picker) pickForMove(m *fsm.MessageView, _ *fsm.UndoScope, nowMillis int
 	if !p.Filter.Matches(m, nowMillis) {
 		return "", false
 	}
-	if to, take = p.destination(m); take && p.takeRoom(to, int64(len(m.Body))) {
+	if to, take = p.destination(m); take && p.takeRoom(m, to) {
 		return to, true
 	}
 	found.Left++
 	return "", false
 }
 
-func (p *Picker) takeRoom(queue string, bodyBytes int64) bool {
-	room, limited := p.Rooms[queue]
-	if !limited {
-		return true
-	}
-	if room.Messages < 1 || room.Bytes < bodyBytes {
-		return false
-	}
-	p.Rooms[queue] = fsm.Room{Messages: room.Messages - 1, Bytes: room.Bytes - bodyBytes}
-	return true
+func (p *Picker) takeRoom(m *fsm.MessageView, queue string) bool {
+	return p.Rooms == nil || p.Rooms.Take(m, &command.MoveMessages{Way: p.Way, To: p.To, Name: p.Filter.Moved}, queue)
 }
 
 // destination returns the queue to which a message would go, and whether it can be moved. The queue

@@ -49,7 +49,7 @@ func (p *Picker) pickForUndo(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis
 		return "", false
 	case status.Obstacle == fsm.UndoCopyGone:
 		tally.CopyGone = true // The copy is counted where it is, if it still exists.
-	case status.Obstacle == 0 && p.takeRoom(status.Queue, int64(len(m.Body))):
+	case status.Obstacle == 0 && p.takeRoom(m, status.Queue):
 		tally.take(status.Failed, 1)
 		found.failed = append(found.failed, status.Failed)
 		return status.Queue, true

@@ -182,7 +182,7 @@ func (r *request) runMove(m *moveRequest) (response, error) {
 // countMove counts the messages that would be moved. Messages whose destination is missing or full
 // count as skipped.
 func (r *request) countMove(ctx context.Context, m *moveRequest) {
-	r.view(func(s *fsm.State) { m.Rooms = s.Rooms(r.vhost()) })
+	r.view(func(s *fsm.State) { m.Rooms = s.Rooms(r.vhost(), m.headers) })
 	_ = m.eachBatch(ctx, moveLimitMax, func(p *browse.Picked) (int, error) {
 		if p.Queue == fsm.DeletedQueue {
 			m.fromDeleted += p.Count

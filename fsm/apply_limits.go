@@ -58,11 +58,22 @@ func (s *State) chargeRouteWork(steps int) {
 }
 
 // chargeRoutesSince charges the entry's budget for the routes that were followed since router.work
-// had the given value. Expiry and overflow need this, because the work limit does not stop them.
+// had the given value. Messages that come due need this, because the work limit does not stop them.
 func (s *State) chargeRoutesSince(work int) {
 	if s.level >= feature.Level4 {
 		s.budget -= (s.router.work - work) / workPerContentUnit
 	}
+}
+
+// lastRouteCost returns the cost of the route that routeFrom returned last, in units of the entry's
+// budget. One command can dead-letter many messages, and only the budget stops it. Unlike
+// chargeRoute, this counts a repeated route each time, so that a transaction's validation can
+// predict the budget.
+func (s *State) lastRouteCost() int {
+	if s.level < feature.Level4 {
+		return 0
+	}
+	return s.router.steps / workPerContentUnit
 }
 
 // chargeDeadLetter charges the entry's budget for the extra cost of dead-lettering a message that

@@ -20,7 +20,7 @@ type router struct {
 	properties []byte // of the current message
 	stripped   []byte // buffer of withoutSequence
 	headers    func() content.Table
-	steps      int // work done by the current traversal
+	steps      int // work of the current traversal, or of the route that routeFrom returned last
 	work       int // work charged for routes so far; only its growth within an entry is used
 	cache      map[routeKey]cachedRoute
 	cached     int // total number of queues in the cached routes
@@ -73,11 +73,12 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 		return queues, delays
 	}
 	if x == nil {
+		r.steps = 0
 		return s.routeDefault(v, key), delayPlan{}
 	}
 	// This conversion does not allocate.
 	if known, ok := r.cache[routeKey{x.serial, string(key)}]; ok {
-		if known.steps > freeRouteSteps {
+		if r.steps = known.steps; known.steps > freeRouteSteps {
 			s.chargeRoute(routeKey{x.serial, string(key)}, known.steps)
 		}
 		return known.queues, delayPlan{}

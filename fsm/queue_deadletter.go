@@ -43,7 +43,7 @@ type deathCause struct {
 // deadLetterPlan describes the content and the destinations of a dead letter.
 type deadLetterPlan struct {
 	removal  removalReason // removedForwarded, or the reason for dropping the message
-	cost     int           // cost of reading the content; see contentCost
+	cost     int           // cost of reading and routing it; see contentCost and lastRouteCost
 	content  store.Content
 	priority uint8 // as published, without the cap of the queue that it leaves
 	flags    messageFlags
@@ -77,6 +77,7 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 			d.content.RoutingKey = []byte(q.args.deadKey)
 		}
 		d.queues, d.delay = s.routeFrom(q.vhost, x, d.content.RoutingKey, cc.keys, properties)
+		d.cost += s.lastRouteCost()
 		d.toDeadQueue = x == nil && namesDeadQueue(d.content.RoutingKey, cc.keys)
 	} else {
 		d.sendToDeadQueue()

@@ -66,9 +66,7 @@ func (s *State) dropOverflow(q *queue) (done bool) {
 			return false
 		}
 		s.chargeDeadLetter(q)
-		routed := s.router.work
 		s.dropOne(q)
-		s.chargeRoutesSince(routed)
 	}
 	return true
 }

@@ -84,25 +84,75 @@ func TestQueuesTakeTurnsAtReindexing(t *testing.T) {
 	d.want("z1")
 }
 
-func TestExpiryIsChargedForExpensiveRoutes(t *testing.T) {
+// TestBulkWorkIsChargedForExpensiveRoutes covers the routes that the work limit cannot stop,
+// because they are followed within one command or by a Tick.
+func TestBulkWorkIsChargedForExpensiveRoutes(t *testing.T) {
 	t.Parallel()
 	const destinations, messages = 1000, 100
-	l := &entryTimer{driver: newLevel4Driver(t)}
-	l.queues(destinations, nil)
-	l.driver.apply(&command.DeclareExchange{Ref: driverChannel, Name: "hash", Type: ConsistentHashExchangeType})
-	l.prepare(destinations, func(i int) command.Command {
-		return &command.Bind{Ref: driverChannel, Source: "hash", Destination: fmt.Sprint("q", i), Key: "1"}
-	})
-	l.declare("source", table("x-message-ttl", int32(1000), "x-dead-letter-exchange", "hash"))
-	l.driver.apply(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: "source"})
-	l.prepare(messages, func(i int) command.Command {
-		c := publishTo(fmt.Sprint(i), 0, "")
-		c.Exchange = []byte("amq.fanout")
-		return c
-	})
-	l.state.limits.bulkBudget = 5 * messages // enough for all of them if routing were free
-	l.nowMillis += 1000
-	if l.tick(); l.state.vhosts["/"].queues["source"].ready() == 0 {
-		t.Error("one entry routed all messages")
+	// fill publishes messages with different routing keys, so that no route is cached.
+	fill := func(l *entryTimer, exchange string, headers content.Table) {
+		l.prepare(messages, func(i int) command.Command {
+			c := publishWithHeaders(fmt.Sprint(i), headers)
+			c.Exchange = []byte(exchange)
+			return c
+		})
+	}
+	source := func(l *entryTimer, name string, arguments ...any) {
+		l.declare(name, table(append(arguments, argDeadExchange, "hash")...))
+		l.driver.apply(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: name})
+	}
+	for name, run := range map[string]func(l *entryTimer){
+		"expiry": func(l *entryTimer) {
+			source(l, "source", argMessageTTL, int32(1000))
+			fill(l, "amq.fanout", nil)
+			l.nowMillis += 1000
+			l.tick()
+		},
+		"a lower length limit": func(l *entryTimer) {
+			source(l, "source")
+			fill(l, "amq.fanout", nil)
+			l.driver.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^source$", Definition: table("max-length", int32(0)).Append(nil)})
+		},
+		"the first drop of many queues": func(l *entryTimer) {
+			for i := range messages {
+				source(l, fmt.Sprint("source", i), argMaxLength, int32(0), argDeadKey, fmt.Sprint(i))
+			}
+			l.driver.apply(toFanout(0))
+		},
+		"a nack of many messages": func(l *entryTimer) {
+			source(l, "source")
+			fill(l, "amq.fanout", nil)
+			l.driver.apply(consumeAll("source"))
+			l.driver.apply(&command.Nack{Ref: driverChannel, Multiple: true})
+		},
+		"the end of a delay": func(l *entryTimer) {
+			l.driver.apply(&command.DeclareExchange{Ref: driverChannel, Name: "later", Type: DelayedExchangeType, Arguments: table(argDelayedType, "fanout").Append(nil)},
+				&command.Bind{Ref: driverChannel, Source: "later", Destination: "hash", ToExchange: true})
+			fill(l, "later", table(headerDelay, int32(1000)))
+			l.nowMillis += 1000
+			l.tick()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := &entryTimer{driver: newLevel4Driver(t)}
+			l.queues(destinations, nil)
+			l.driver.apply(&command.DeclareExchange{Ref: driverChannel, Name: "hash", Type: ConsistentHashExchangeType})
+			l.prepare(destinations, func(i int) command.Command {
+				return &command.Bind{Ref: driverChannel, Source: "hash", Destination: fmt.Sprint("q", i), Key: "1"}
+			})
+			routed := func() (n int) {
+				for i := range destinations {
+					n += l.state.vhosts["/"].queues[fmt.Sprint("q", i)].ready()
+				}
+				return n
+			}
+			l.state.limits.bulkBudget = 4*messages + 1 // enough for all of them if routing were free
+			if run(l); routed() == 0 || routed() == messages {
+				t.Errorf("one entry routed %d of %d messages, want some but not all", routed(), messages)
+			}
+			if l.tickAll(); routed() != messages {
+				t.Errorf("%d messages were routed in the end, want %d", routed(), messages)
+			}
+		})
 	}
 }

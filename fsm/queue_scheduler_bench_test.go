@@ -26,7 +26,16 @@ func BenchmarkLongestSchedulerEntry(b *testing.B) {
 			return publishWithHeaders("q0", append(more, table("k", int32(i%keys))...))
 		})
 	}
-	var manyHeaders content.Table
+	lengthLimit := &command.PutPolicy{VHost: "/", Name: "p", Definition: table("max-length", int32(5)).Append(nil)}
+	differentQueues := func(l *entryTimer, n int, arguments content.Table) {
+		for i := range n {
+			l.driver.apply(&command.DeclareQueue{Ref: driverChannel, Name: fmt.Sprint("q", i), Arguments: arguments.With(argMessageTTL, int32(1000+i)).Append(nil)})
+		}
+	}
+	var rules, manyHeaders content.Table
+	for i := range keyRulesMax {
+		rules = append(rules, content.Field{Name: fmt.Sprint("tenant-", i), Value: table("weight", int32(2))})
+	}
 	for i := range 900 {
 		manyHeaders = append(manyHeaders, content.Field{Name: fmt.Sprint(i), Value: true})
 	}
@@ -46,9 +55,25 @@ func BenchmarkLongestSchedulerEntry(b *testing.B) {
 			l.queues(50_000, nil)
 			l.apply(policy())
 		}},
+		{"1,000 rules for 50,000 queues", func(l *entryTimer) {
+			l.queues(50_000, nil)
+			l.apply(policy("key-rules", rules))
+		}},
 		{"a length limit for 50,000 queues, for comparison", func(l *entryTimer) {
 			l.queues(50_000, nil)
-			l.apply(&command.PutPolicy{VHost: "/", Name: "p", Definition: table("max-length", int32(5)).Append(nil)})
+			l.apply(lengthLimit)
+		}},
+		{"keys for 50,000 queues with different arguments", func(l *entryTimer) {
+			differentQueues(l, 50_000, nil)
+			l.apply(policy())
+		}},
+		{"a length limit for 50,000 queues with different arguments, for comparison", func(l *entryTimer) {
+			differentQueues(l, 50_000, nil)
+			l.apply(lengthLimit)
+		}},
+		{"a policy for 1,000 queues that were each declared with 1,000 rules", func(l *entryTimer) {
+			differentQueues(l, 1000, byKey("x-key-rules", rules))
+			l.apply(lengthLimit)
 		}},
 		{"new limits for 500,000 keys", func(l *entryTimer) {
 			backlog(l, byKey(), 500_000, 500_000, nil)

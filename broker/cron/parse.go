@@ -1,12 +1,14 @@
 package cron
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // The container image has no zone files.
+	"unicode"
 
 	library "github.com/gdgvda/cron"
 )
@@ -106,11 +108,23 @@ func (p *Plan) parseInterval(text string) (err error) {
 	p.interval, err = time.ParseDuration(text)
 	switch {
 	case err != nil:
-		return errors.New("the interval needs a number and one of the units s, m and h")
+		return errors.New("the interval needs a number and one of the units s, m and h" + inHoursHint(text))
 	case p.interval < intervalMin || p.interval > intervalMax || p.interval%time.Second != 0:
 		return errors.New("the interval must be a whole number of seconds, from one second to one year")
 	}
 	return nil
+}
+
+// inHoursHint shows how to write an interval that was given in days or weeks. It returns "" for any
+// other text.
+func inHoursHint(text string) string {
+	number := strings.TrimRightFunc(text, unicode.IsLetter)
+	hours := map[string]int{"d": 24, "day": 24, "days": 24, "w": 168, "week": 168, "weeks": 168}[strings.ToLower(text[len(number):])]
+	n, err := strconv.Atoi(cmp.Or(number, "1"))
+	if err != nil || hours == 0 || n < 1 || n > int(intervalMax/time.Hour)/hours {
+		return ""
+	}
+	return fmt.Sprintf(`, so use "@every %dh"`, n*hours)
 }
 
 func (p *Plan) parseFields(fields []string) (err error) {
@@ -120,15 +134,13 @@ func (p *Plan) parseFields(fields []string) (err error) {
 		return errors.New(`a fifth weekday is not supported, but "friL" is the last Friday of a month`)
 	}
 	// Each field is tried alone first, because the library's errors do not name the field.
-	for i, name := range [...]string{"minute (0-59)", "hour (0-23)", "day of month (1-31)", "month (1-12 or jan-dec)", "day of week (0-7 or sun-sat)"} {
-		alone := []string{"*", "*", "*", "*", "*"}
-		alone[i] = fields[i]
-		matcher, err := compile(alone)
+	for i, kind := range fieldKinds {
+		matcher, err := compileAlone(i, fields[i])
 		switch {
-		case hasLongStep(fields[i], [...]int{60, 24, 31, 12, 7}[i]):
-			return fmt.Errorf("the %s is not valid, because its step exceeds that range; use @every for a longer interval", name)
+		case hasLongStep(fields[i], kind.values):
+			return fmt.Errorf("the %s is not valid, because its step exceeds that range; use @every for a longer interval", kind.name)
 		case err != nil:
-			return fmt.Errorf("the %s is not valid", name)
+			return fmt.Errorf("the %s is not valid%s", kind.name, wrapHint(i, fields[i]))
 		}
 		if i == hour {
 			p.everyHour = matchesEveryHour(matcher)
@@ -141,6 +153,61 @@ func (p *Plan) parseFields(fields []string) (err error) {
 		return errors.New("no date matches it")
 	}
 	return nil
+}
+
+// fieldKinds describes the five fields of an expression, in order.
+var fieldKinds = [...]struct {
+	name                string
+	values              int
+	first, last         string
+	firstName, lastName string // empty if the values have no names
+}{
+	{"minute (0-59)", 60, "0", "59", "", ""},
+	{"hour (0-23)", 24, "0", "23", "", ""},
+	{"day of month (1-31)", 31, "1", "31", "", ""},
+	{"month (1-12 or jan-dec)", 12, "1", "12", "jan", "dec"},
+	{"day of week (0-7 or sun-sat)", 7, "0", "6", "sun", "sat"},
+}
+
+// wrapHint explains the first range in field i that wraps around, such as "22-2". It returns "" if
+// there is none.
+func wrapHint(i int, field string) string {
+	const reason = ", because a range cannot wrap around"
+	valid := func(text string) bool {
+		_, err := compileAlone(i, text)
+		return err == nil
+	}
+	span := func(from, to string) string {
+		if strings.EqualFold(from, to) {
+			return from
+		}
+		return from + "-" + to
+	}
+	for item := range strings.SplitSeq(field, ",") {
+		ends, _, hasStep := strings.Cut(item, "/")
+		from, to, isRange := strings.Cut(ends, "-")
+		if !isRange || from == "" || valid(from+"-"+to) || !valid(to+"-"+from) {
+			continue
+		}
+		kind := fieldKinds[i]
+		first, last := kind.first, kind.last
+		if unicode.IsLetter(rune(from[0])) {
+			first, last = kind.firstName, kind.lastName
+		}
+		split := span(from, last) + "," + span(first, to)
+		if hasStep || !valid(split) { // A step would start again in the second range.
+			return reason + ", so list the values instead"
+		}
+		return fmt.Sprintf("%s, so use %q instead of %q", reason, split, item)
+	}
+	return ""
+}
+
+// compileAlone compiles an expression in which only field i is restricted.
+func compileAlone(i int, field string) (library.Schedule, error) {
+	fields := []string{"*", "*", "*", "*", "*"}
+	fields[i] = field
+	return compile(fields)
 }
 
 func compile(fields []string) (library.Schedule, error) {

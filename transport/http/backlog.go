@@ -3,10 +3,12 @@ package http
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 // These are the values of a queue's "backlog" field, which says why messages are waiting.
@@ -102,7 +104,7 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	switch {
 	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0 && !renewing:
 		return backlogStuck, fmt.Sprintf("consumers hold every message (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
-	case stalled >= stuckSeconds && failed == 0 && deliverable == 0 && !renewing:
+	case stalled >= stuckSeconds && failed == 0 && deliverable == 0 && !renewing && unackedMayBlock(q):
 		return backlogStuck, fmt.Sprintf("consumers hold every message that the limits allow (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
 	case deliverable == 0 && q.Jobs.Retrying > 0:
 		return backlogRetrying, retryingText(q)
@@ -124,6 +126,24 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 		return backlogCatchingUp, fmt.Sprintf("consumers are catching up: %.1f/s in, %.1f/s out", in, out) + retryingSuffix(q)
 	}
 	return backlogNone, ""
+}
+
+// unackedMayBlock reports whether the unacked messages can be the reason why others are limited. If
+// only a rate or a paused key holds messages back, an acknowledgement would release none of them.
+func unackedMayBlock(q *fsm.QueueDetail) bool {
+	reached := func(settings content.Table, name string) bool {
+		value, _ := settings.Get(name)
+		limit, _ := value.(int64)
+		return limit > 0 && int64(q.Held) >= limit
+	}
+	settings := q.Scheduling.Settings
+	if ordered, _ := settings.Get("key-ordered"); ordered == true || reached(settings, "concurrency") || reached(settings, "key-concurrency") {
+		return true
+	}
+	return slices.ContainsFunc(q.Scheduling.Rules(), func(rule content.Field) bool {
+		limits, _ := rule.Value.(content.Table)
+		return reached(limits, "concurrency")
+	})
 }
 
 func retryingText(q *fsm.QueueDetail) string {

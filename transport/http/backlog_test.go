@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 func TestBacklog(t *testing.T) {
@@ -59,6 +60,9 @@ func TestBacklogOfIncidents(t *testing.T) {
 	)
 	hourAgo, inAnHour := time.Now().Add(-time.Hour).UnixMilli(), time.Now().Add(time.Hour).UnixMilli()
 	justNow := inAnHour // an age is never negative, so this stays 0 however slowly the test runs
+	setting := func(name string, value any) fsm.SchedulingView {
+		return fsm.SchedulingView{Settings: content.Table{{Name: name, Value: value}}}
+	}
 	for name, c := range map[string]struct {
 		queue         detail
 		rates         broker.Rates
@@ -83,8 +87,20 @@ func TestBacklogOfIncidents(t *testing.T) {
 			want:  backlogLimited,
 		},
 		"a consumer that hangs and so blocks an ordered key": {
-			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 2}, Limited: 9, Takes: true, StalledMillis: hourAgo},
+			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 2}, Limited: 9, Takes: true, StalledMillis: hourAgo, Scheduling: setting("key-ordered", true)},
 			want:  backlogStuck, late: true,
+		},
+		"a consumer that hangs and so uses up a concurrency limit": {
+			queue: detail{QueueView: view{Ready: 9, Held: 2, Consumers: 2}, Limited: 9, StalledMillis: hourAgo, Scheduling: setting("concurrency", int64(2))},
+			want:  backlogStuck, late: true,
+		},
+		"a long job while a rate holds back the others": {
+			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 2}, Limited: 9, StalledMillis: hourAgo, Scheduling: setting("rate", "1/1d")},
+			want:  backlogLimited,
+		},
+		"a long job below the concurrency limit while the others are limited": {
+			queue: detail{QueueView: view{Ready: 9, Held: 1, Consumers: 2}, Limited: 9, StalledMillis: hourAgo, Scheduling: setting("key-concurrency", int64(2))},
+			want:  backlogLimited,
 		},
 		"a limited queue without consumers": {
 			queue: detail{QueueView: view{Ready: 9, OldestMillis: hourAgo}, Limited: 8},

@@ -227,7 +227,7 @@ func (in *importer) refusalsError() error {
 		texts = append(texts, fmt.Sprintf("and %d more", unlisted))
 	}
 	note := " (the others were imported)"
-	if in.dryRun {
+	if in.dryRun || in.refusals >= in.entries {
 		note = ""
 	}
 	apiErr := badRequest(fmt.Sprintf("%d of %d definitions were refused%s: %s", in.refusals, in.entries, note, strings.Join(texts, "; ")))

@@ -22,6 +22,7 @@ const (
 	noBody          bodyRule = iota
 	loginBody                // a small JSON object, which is read before the login
 	objectBody               // a JSON object
+	scheduleBody             // a JSON object with a schedule, whose payload has a lower limit
 	clusterBody              // a small JSON object that is declared as application/json
 	messageBody              // a JSON object with a message's payload
 	textBody                 // any bytes, which are not decoded
@@ -37,7 +38,7 @@ const (
 // bytesMax returns the size limit of a body.
 func (b bodyRule) bytesMax(cfg *Config) int {
 	switch b {
-	case objectBody, textBody:
+	case objectBody, scheduleBody, textBody:
 		return min(objectBodyBytesMax, cfg.BodyBytesMax)
 	case messageBody, definitionsBody:
 		return min(largeBodyBytesMax, cfg.BodyBytesMax)
@@ -104,7 +105,7 @@ func (r *request) readLimited(bytesMax int) (b []byte, err error) {
 		r.bodyRead = true
 		return nil, nil
 	case length > int64(bytesMax):
-		return nil, tooLarge(bytesMax)
+		return nil, r.tooLarge(bytesMax)
 	case length > 0:
 		expected = int(length)
 	}
@@ -120,7 +121,7 @@ func (r *request) readLimited(bytesMax int) (b []byte, err error) {
 	}
 	switch {
 	case len(b) > expected:
-		return nil, tooLarge(bytesMax)
+		return nil, r.tooLarge(bytesMax)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, &apiError{status: nethttp.StatusRequestTimeout, code: "request_timeout", reason: "the request body arrived too slowly"}
 	case err != io.EOF:
@@ -150,6 +151,9 @@ func (r *request) readInto(b []byte) (_ []byte, err error) {
 	return b, err
 }
 
-func tooLarge(bytesMax int) error {
+func (r *request) tooLarge(bytesMax int) error {
+	if r.route.body == scheduleBody {
+		return badRequest(fmt.Sprintf("payload_too_large: %s, and the whole request at most %d bytes", r.schedulePayloadRule(), bytesMax))
+	}
 	return badRequest(fmt.Sprintf("payload_too_large: the body of this request may have at most %d bytes", bytesMax))
 }

@@ -133,7 +133,7 @@ func unsignedProperty(f fields, name string, limit uint64) (uint64, error) {
 		return n, nil
 	}
 	if digits := strings.TrimPrefix(text, "-"); digits == "" || strings.Trim(digits, "0123456789") != "" {
-		return 0, badRequest([]any{"not_int", name})
+		return 0, wrongType("not_int", name, "a whole number")
 	}
 	return 0, badRequest(fmt.Sprintf("%s must be from 0 to %d", name, limit))
 }

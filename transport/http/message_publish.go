@@ -107,7 +107,7 @@ func takePayload(body fields, limitBytes int) ([]byte, error) {
 	}
 	payload, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		return nil, badRequest([]any{"not_base64", "payload"})
+		return nil, wrongType("not_base64", "payload", "valid base64")
 	}
 	return payload, nil
 }

@@ -212,7 +212,7 @@ func (h *handlers) routes() []route {
 		list("schedules/{vhost}", requireVHostVisible, listSchedules).inPool(searchPool),
 		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule),
 		change("PUT", "schedules/{vhost}/{schedule}", requireVHostAccess, putSchedule,
-			"save schedule {schedule}").withOnlyParams(dryRunParam).withBody(objectBody),
+			"save schedule {schedule}").withOnlyParams(dryRunParam).withBody(scheduleBody),
 		change("DELETE", "schedules/{vhost}/{schedule}", requireVHostAccess, deleteSchedule,
 			"delete schedule {schedule}").withOnlyParams(),
 		change("POST", "schedules/{vhost}/{schedule}/actions", requireVHostAccess, postScheduleAction,

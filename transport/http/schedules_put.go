@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,7 @@ func putSchedule(r *request) (response, error) {
 	}
 	plan, err := r.parseSchedule(c, r.fields)
 	if err != nil {
-		return response{}, err
+		return response{}, inPlainWords(err)
 	}
 	if dryRunParam.get(r) {
 		return r.previewSchedule(c, plan)
@@ -46,6 +47,15 @@ func putSchedule(r *request) (response, error) {
 		return response{}, err
 	}
 	return respondPut(existed)
+}
+
+// inPlainWords replaces a reason in RabbitMQ's notation, which may not name the field. RabbitMQ has
+// no schedules, so no client expects that notation here.
+func inPlainWords(err error) error {
+	if apiErr := toAPIError(err); apiErr.plain != "" {
+		return badRequest(apiErr.plain)
+	}
+	return err
 }
 
 // previewSchedule responds with the runs that a schedule would have. It accepts a schedule without
@@ -150,6 +160,16 @@ func parseLateLimit(value any) (millis int64, err error) {
 	return limit.Milliseconds(), nil
 }
 
+func (r *request) schedulePayloadBytesMax() int {
+	return min(r.server.cfg.MessageBytesMax, fsm.ScheduleBodyBytesMax)
+}
+
+// schedulePayloadRule states the limit of a payload, for an error message.
+func (r *request) schedulePayloadRule() string {
+	limit := r.schedulePayloadBytesMax()
+	return fmt.Sprintf("the payload of a schedule may have at most %d KiB (%d bytes)", limit>>10, limit)
+}
+
 func (r *request) parseScheduleMessage(d *command.ScheduleDefinition, body fields) (err error) {
 	payload := fields{"payload": body["payload"], "payload_encoding": body["payload_encoding"]}
 	switch payload["payload_encoding"] {
@@ -159,8 +179,12 @@ func (r *request) parseScheduleMessage(d *command.ScheduleDefinition, body field
 	default:
 		return badRequest(`"payload_encoding" must be "string" or "base64"`)
 	}
-	if d.Body, err = takePayload(payload, min(r.server.cfg.MessageBytesMax, fsm.ScheduleBodyBytesMax)); err != nil {
+	// The limit is checked here, because the error of takePayload speaks of a configured size.
+	if d.Body, err = takePayload(payload, math.MaxInt); err != nil {
 		return err
+	}
+	if len(d.Body) > r.schedulePayloadBytesMax() {
+		return badRequest(fmt.Sprintf("%s, but this one has %d bytes", r.schedulePayloadRule(), len(d.Body)))
 	}
 	given, err := body.object("properties")
 	if err != nil {

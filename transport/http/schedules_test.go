@@ -2,6 +2,7 @@ package http
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -56,7 +57,9 @@ func TestInvalidSchedules(t *testing.T) {
 		{"PUT", schedulePath, with(`"name":{}`), 400, "differs from the path"},
 		{"PUT", schedulePath, with(`"payload":{"a":1}`), 400, "payload"},
 		{"PUT", schedulePath, with(`"payload_encoding":{}`), 400, "base64"},
-		{"PUT", schedulePath, with(`"payload":"` + strings.Repeat("x", 64<<10+1) + `"`), 400, "65536"},
+		{"PUT", schedulePath, with(`"payload":"` + strings.Repeat("x", 64<<10+1) + `"`), 400, "at most 64 KiB (65536 bytes), but this one has 65537"},
+		{"PUT", schedulePath, with(`"paused":"yes"`), 400, `\"paused\" must be true or false`},
+		{"PUT", schedulePath, with(`"properties":{"priority":"high"}`), 400, `\"priority\" must be a whole number`},
 		{"PUT", schedulePath, with(`"properties":{"contentType":"a"}`), 400, `did you mean \"content_type\"`},
 		{"PUT", schedulePath, with(`"properties":{"expiration":"soon"}`), 400, "invalid expiration"},
 		{"PUT", schedulePath, with(`"properties":{"user_id":"other"}`), 401, "impersonator"},
@@ -147,4 +150,12 @@ func TestSchedulesNeedFeatureLevel4(t *testing.T) {
 		{"PUT", schedulePath, someSchedule, 409, "version 0.4.0"},
 		{"PUT", schedulePath + "?dry_run=true", someSchedule, 409, "version 0.4.0"},
 	})
+}
+
+func TestScheduleAboveRequestLimit(t *testing.T) {
+	w := newRouteWalk(t)
+	i := slices.IndexFunc(w.routes, func(rt route) bool { return rt.method == "PUT" && strings.HasPrefix(rt.path, "schedules/") })
+	body := `{"payload":"` + strings.Repeat("x", objectBodyBytesMax) + `"}`
+	w.wantRejected(&w.routes[i], "", strings.NewReader(body), "the payload of a schedule may have at most")
+	w.wantRejected(&w.routes[i], "", withoutLength(body), "the payload of a schedule may have at most")
 }

@@ -65,7 +65,7 @@ type Outcome struct {
 // These are the timeouts and intervals of a run, apart from those of its faults.
 const (
 	prepareTimeout = 30 * time.Second
-	levelTimeout   = 5 * time.Second
+	levelTimeout   = time.Minute
 	warmUp         = 3 * time.Second
 	drainTimeout   = 2 * time.Minute
 	digestsTimeout = time.Minute
@@ -183,7 +183,8 @@ func (r *run) detectFeatures(ctx context.Context) error {
 }
 
 // dropScheduling leaves out the workloads that use keys, limits or schedules if the cluster's
-// feature level is too low for them. A new cluster may take a moment to raise its level.
+// feature level is too low for them. A new cluster on a busy machine can take long to raise its
+// level, so the workloads are dropped early only if a node is too old for them.
 func (r *run) dropScheduling(ctx context.Context) {
 	schedules := func(k history.Kind) bool {
 		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule
@@ -199,7 +200,7 @@ func (r *run) dropScheduling(ctx context.Context) {
 		if err != nil {
 			return err
 		}
-		if tooLow = status.FeatureLevel < feature.Level4; tooLow {
+		if tooLow = status.FeatureLevel < feature.Level4; tooLow && mayReachLevel(status, feature.Level4) {
 			return errors.New("the feature level is too low")
 		}
 		return nil
@@ -208,6 +209,17 @@ func (r *run) dropScheduling(ctx context.Context) {
 		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate and schedule workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), schedules)
 	}
+}
+
+// mayReachLevel reports whether no node is known to lack support for a feature level. A node whose
+// support is still unknown reports 0.
+func mayReachLevel(status harness.Status, level uint32) bool {
+	for _, n := range status.Nodes {
+		if n.Supported != 0 && n.Supported < level {
+			return false
+		}
+	}
+	return true
 }
 
 // dropTriage leaves out the workloads that move messages if the nodes are too old for them.

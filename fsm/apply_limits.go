@@ -48,25 +48,12 @@ const (
 func (s *State) chargeRoute(k routeKey, steps int) {
 	if _, paid := s.router.charged[k]; !paid {
 		s.router.charged[k] = struct{}{}
-		s.chargeRouteWork(steps)
-	}
-}
-
-func (s *State) chargeRouteWork(steps int) {
-	s.work += steps
-	s.router.work += steps
-}
-
-// chargeRoutesSince charges the entry's budget for the routes that were followed since router.work
-// had the given value. Messages that come due need this, because the work limit does not stop them.
-func (s *State) chargeRoutesSince(work int) {
-	if s.level >= feature.Level4 {
-		s.budget -= (s.router.work - work) / workPerContentUnit
+		s.work += steps
 	}
 }
 
 // lastRouteCost returns the cost of the route that routeFrom returned last, in units of the entry's
-// budget. One command can dead-letter many messages, and only the budget stops it. Unlike
+// budget. One command or Tick can route many stored messages, and only the budget stops it. Unlike
 // chargeRoute, this counts a repeated route each time, so that a transaction's validation can
 // predict the budget.
 func (s *State) lastRouteCost() int {

@@ -100,7 +100,6 @@ var localFields = map[string]localField{
 	"fsm.origin.work":      arbitrary,
 	"fsm.origin.workIndex": lowerBound,
 	"fsm.router.steps":     arbitrary,
-	"fsm.router.work":      arbitrary,
 	"fsm.router.charged":   {},
 
 	// These are reused buffers.

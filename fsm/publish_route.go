@@ -21,7 +21,6 @@ type router struct {
 	stripped   []byte // buffer of withoutSequence
 	headers    func() content.Table
 	steps      int // work of the current traversal, or of the route that routeFrom returned last
-	work       int // work charged for routes so far; only its growth within an entry is used
 	cache      map[routeKey]cachedRoute
 	cached     int // total number of queues in the cached routes
 	// charged holds the expensive routes that already count toward the work limit of the current
@@ -69,7 +68,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	if len(ccKeys) > 0 {
 		r.keys = append(append(r.keys[:0], string(key)), ccKeys...)
 		queues, delays, _ := s.traverse(v, x, properties)
-		s.chargeRouteWork(r.steps)
+		s.work += r.steps
 		return queues, delays
 	}
 	if x == nil {
@@ -88,7 +87,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	queues, delays, byKeyAlone := s.traverse(v, x, properties)
 	switch {
 	case !byKeyAlone:
-		s.chargeRouteWork(r.steps)
+		s.work += r.steps
 		return queues, delays
 	case r.steps > freeRouteSteps:
 		s.chargeRoute(routeKey{x.serial, k}, r.steps)

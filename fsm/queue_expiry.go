@@ -53,9 +53,7 @@ func (s *State) processDueMessages() {
 		if !ok {
 			return
 		}
-		routed := s.router.work
 		s.processDue(e, what)
-		s.chargeRoutesSince(routed)
 		s.dispatchScheduled()
 	}
 }

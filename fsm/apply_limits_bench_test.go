@@ -705,8 +705,12 @@ func BenchmarkLongestEntry(b *testing.B) {
 			shortest := time.Duration(never)
 			for b.Loop() {
 				d := newDriver(b)
-				d.applyItems(command.AppendFeatureLevel(nil, feature.Level3))
-				d.state.options.Sink = discardSink{}
+				level := uint32(feature.Level4)
+				if e.kind == 0 {
+					level = feature.Level3 // At level 4, a classic queue has no consumer timeout.
+				}
+				d.applyItems(command.AppendFeatureLevel(nil, level))
+				d.state.options.Sink = &workSink{t: b, kind: e.kind}
 				l := &entryTimer{driver: d}
 				e.run(l)
 				shortest = min(shortest, l.took)

@@ -101,7 +101,7 @@ func BenchmarkLongestSchedulerEntry(b *testing.B) {
 			for b.Loop() {
 				l := &entryTimer{driver: newDriver(b)}
 				l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
-				l.state.options.Sink = discardSink{}
+				l.state.options.Sink = &workSink{t: b}
 				c.run(l)
 				l.tickAll()
 				shortest = min(shortest, l.took)

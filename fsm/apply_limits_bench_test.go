@@ -72,7 +72,9 @@ func (l *entryTimer) prepare(n int, make func(i int) command.Command) {
 		for ; i < n && len(batch) < 2000; i++ {
 			batch = append(batch, make(i))
 		}
-		l.driver.apply(batch...)
+		took := l.took
+		l.apply(batch...) // Unlike the driver, this completes a batch that reaches the work limit.
+		l.took = took
 	}
 }
 
@@ -580,7 +582,7 @@ var longestEntries = []struct {
 		places := l.places("q0")
 		l.fill(func(i int) command.Command {
 			p := places[i]
-			return &command.ReplayEdited{Ref: driverChannel, Queue: "q0", Index: p.Index, Ordinal: p.Ordinal, Near: p.Near, To: "q1", Name: "m", Properties: []byte{0, 0}}
+			return &command.ReplayEdited{Ref: driverChannel, Queue: "q0", Index: p.Index, Ordinal: p.Ordinal, Near: p.Near, To: "q1", Name: fmt.Sprint("m", i), Properties: []byte{0, 0}}
 		})
 	}},
 	{command.KindReleaseConsumer, "100,000 unacked messages", func(l *entryTimer) {
@@ -608,7 +610,8 @@ var longestEntries = []struct {
 		})
 	}},
 	{command.KindSignOut, "a full entry", func(l *entryTimer) {
-		l.fill(func(i int) command.Command { return &command.SignOut{User: "guest", Session: uint64(i + 1)} })
+		l.users(1)
+		l.fill(func(i int) command.Command { return &command.SignOut{User: "u0", Session: uint64(i + 1)} })
 	}},
 	{command.KindPutSchedule, "a full entry", func(l *entryTimer) {
 		l.schedules()

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// shutdownTrials is how often the tests below shut Raft down. The library skips an entry in about a
-// third of the trials.
+// shutdownTrials is how often the tests below shut Raft down. Whether the library skips an entry
+// depends on the random choices of two select statements.
 const shutdownTrials = 100
 
 // TestLibrarySkipsEntriesDuringShutdown shows the fault that instanceFSM prevents.

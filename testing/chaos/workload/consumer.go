@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"math/rand/v2"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -23,7 +24,8 @@ type job struct {
 }
 
 const (
-	prefetch = 100
+	prefetch    = 100
+	slowJobTime = 100 * time.Millisecond // the minimum; see messageWorkload.slowJobs
 
 	// The broker does not respond to a settlement (an ack, nack or reject). To learn that its
 	// settlements have taken effect, a consumer sends a synchronous request on the same channel
@@ -74,6 +76,7 @@ func (c *consumer) work(ctx context.Context, conn *connection) {
 	defer ticker.Stop()
 	offline := c.pace.nextOffline()
 	finished := make(chan job, prefetch) // has room for every unsettled delivery
+	held := 0                            // jobs that will arrive on finished
 	for err == nil {
 		select {
 		case d, open := <-deliveries:
@@ -81,12 +84,14 @@ func (c *consumer) work(ctx context.Context, conn *connection) {
 				return
 			}
 			j := job{d, c.recordDelivery(c.receiver, c.queue, &d)}
-			if hold := c.pace.holdTime(); hold > 0 {
+			if hold := c.holdTime(held); hold > 0 {
+				held++
 				time.AfterFunc(hold, func() { finished <- j })
 			} else {
 				err = c.finish(ch, &j)
 			}
 		case j := <-finished:
+			held--
 			err = c.finish(ch, &j)
 		case <-offline:
 			return
@@ -97,6 +102,14 @@ func (c *consumer) work(ctx context.Context, conn *connection) {
 			return
 		}
 	}
+}
+
+// holdTime returns how long the consumer keeps a new delivery, given how many it already holds.
+func (c *consumer) holdTime(held int) time.Duration {
+	if held < c.slowJobs {
+		return slowJobTime + rand.N(slowJobTime)
+	}
+	return c.pace.holdTime()
 }
 
 // consume starts a consumer on ch. It records the "consume" event first, so that all deliveries are

@@ -37,6 +37,10 @@ type messageWorkload struct {
 
 	pace   *workPace       // nil if consumers settle each delivery at once
 	limits *history.Limits // of the first queue; may be nil
+	// slowJobs is the number of deliveries that each consumer keeps unsettled for a moment, so that
+	// a node has unacked messages whenever it fails. The loss of a message cannot be detected after
+	// its settlement has been sent.
+	slowJobs int
 	// identifyRun sets the ID, key and due time of a delivery that a schedule published. It is nil
 	// if clients publish the messages.
 	identifyRun func(*amqp.Delivery, *history.Value)

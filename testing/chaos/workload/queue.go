@@ -27,7 +27,7 @@ func newChurn(env Env) Workload {
 }
 
 func newQueueWorkload(env Env, suffixes ...string) *messageWorkload {
-	w := &messageWorkload{Env: env, kind: history.KindQueue}
+	w := &messageWorkload{Env: env, kind: history.KindQueue, slowJobs: 4}
 	w.customize = func(r *rand.Rand, m *message) {
 		m.Priority = uint8(r.IntN(priorityLevels))
 		m.value.Priority = m.Priority

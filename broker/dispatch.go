@@ -85,26 +85,26 @@ func (n *Node) dispatch(e *fsm.Effect) {
 		}
 	}
 	if e.Kind == fsm.SessionFailed || e.Kind == fsm.Replied && e.Command == command.KindCloseSession {
-		n.removeSession(s)
+		n.removeSession(s, e)
 	}
 }
 
 // finishOpen handles a session's first effect, which reports whether the state machine accepted the
 // session.
 func (n *Node) finishOpen(s *Session, e *fsm.Effect) {
-	if e.Kind == fsm.Replied && e.Command == command.KindOpenSession && e.Code == fsm.OK {
+	if e.Kind == fsm.Replied && e.Code == fsm.OK {
 		s.isOpen = true
 		n.notifyBlocked(s, n.alarms.Reason())
 		s.opened <- nil
 		return
 	}
-	n.removeSession(s)
+	n.removeSession(s, e)
 	s.opened <- &Refusal{Code: e.Code, Text: e.Text}
 }
 
 // removeSession removes an ended session from the session table and closes its lane, which is its
-// command queue in the pipeline.
-func (n *Node) removeSession(s *Session) {
+// command queue in the pipeline. last is the effect that ended it, or nil if the boot has ended.
+func (n *Node) removeSession(s *Session, last *fsm.Effect) {
 	if s.ended {
 		return
 	}
@@ -115,6 +115,9 @@ func (n *Node) removeSession(s *Session) {
 	}
 	if n.lastSession == s {
 		n.lastSession = nil
+	}
+	if s.shared != nil {
+		s.shared.finish(last)
 	}
 	n.pipeline.CloseLane(&s.lane)
 	close(s.done)
@@ -129,7 +132,7 @@ func (n *Node) endSessions(text string) {
 			s.handler.End(fsm.Forced, text)
 		}
 		s.needsFlush = false
-		n.removeSession(s)
+		n.removeSession(s, nil)
 	}
 	clear(n.unflushed)
 	n.unflushed = n.unflushed[:0]

@@ -51,6 +51,8 @@ type Node struct {
 	pipeline      *pipeline.Pipeline
 	inputs        inputTracker
 	operatorCalls *operatorCalls
+	shared        sharedSessions
+	blockedSends  atomic.Int32 // Send calls that have found an alarm and not returned yet
 	alarms        *alarm.Tracker
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
@@ -118,6 +120,7 @@ func New(cfg Config) (*Node, error) {
 	n.alarms = alarm.NewTracker()
 	n.monitor = alarm.NewMonitor(cfg.alarmConfig(), monitoredReplica{n}, n.alarms)
 	n.operatorCalls = newOperatorCalls()
+	n.shared.byKey = map[sharedKey]*sharedSession{}
 	n.backupSlots = make(chan struct{}, backupsMax)
 	n.auditSlots = make(chan struct{}, auditCallsMax)
 	n.walkSlot = make(chan struct{}, 1)

@@ -80,7 +80,8 @@ type Session struct {
 	done    chan struct{} // closed when the session has ended for any reason
 	closing atomic.Bool   // Close was called
 	traffic *Traffic
-	muted   atomic.Bool // the handler must not be called any more
+	muted   atomic.Bool    // the handler must not be called any more
+	shared  *sharedSession // nil for a client connection
 
 	vhost       string
 	vhostSerial uint64 // unique ID of vhost; 0 until open; set with Node.applyMu held
@@ -98,7 +99,8 @@ type Session struct {
 // a *Refusal if the state machine rejects the session, ErrNotAccepting if the node is not accepting
 // clients, or the context's error.
 func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*Session, error) {
-	s := &Session{node: n, vhost: spec.VHost, handler: h, opened: make(chan error, 1), done: make(chan struct{}), traffic: spec.Traffic}
+	s := n.newSession(spec.VHost, h)
+	s.traffic = spec.Traffic
 	_, cutOff := n.CutOff()
 	if err := n.register(s, spec); err != nil {
 		return nil, err
@@ -119,6 +121,10 @@ func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*S
 	}
 }
 
+func (n *Node) newSession(vhost string, h Handler) *Session {
+	return &Session{node: n, vhost: vhost, handler: h, opened: make(chan error, 1), done: make(chan struct{})}
+}
+
 func (n *Node) resolveVHost(s *Session) {
 	n.applyMu.Lock()
 	defer n.applyMu.Unlock()
@@ -135,14 +141,24 @@ func (s *Session) abandon() {
 func (n *Node) register(s *Session, spec SessionSpec) error {
 	n.applyMu.Lock()
 	defer n.applyMu.Unlock()
+	return n.registerLocked(s, func(ref command.Ref) command.Command {
+		return &command.OpenSession{Ref: ref, VHost: spec.VHost, User: spec.User, Name: spec.Name, CancelNotify: spec.CancelNotify, Details: boundedDetails(spec.Details)}
+	})
+}
+
+// registerLocked numbers a session and submits the command that opens it.
+func (n *Node) registerLocked(s *Session, open func(command.Ref) command.Command) error {
 	if cut, _ := n.cutOff.State(); cut || n.phase() != phaseLive {
 		return ErrNotAccepting
+	}
+	encoded := open(command.Ref{Conn: n.lastConn + 1}).Append(nil)
+	if err := n.checkLevel(encoded); err != nil {
+		return err
 	}
 	n.lastConn++
 	s.conn = n.lastConn
 	n.sessions[s.conn] = s
-	open := command.OpenSession{Ref: command.Ref{Conn: s.conn}, VHost: spec.VHost, User: spec.User, Name: spec.Name, CancelNotify: spec.CancelNotify, Details: boundedDetails(spec.Details)}
-	n.pipeline.Push(&s.lane, open.Append(nil))
+	n.pipeline.Push(&s.lane, encoded)
 	return nil
 }
 

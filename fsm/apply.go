@@ -143,6 +143,8 @@ func (s *State) applyCommand(o *origin, kind command.Kind, ref command.Ref, payl
 		apply(s, o, s.decode(kind, ref, payload))
 	case ref.Conn == 0:
 		s.replyToAdmin(o, kind, ref, s.applyAdminCommand(kind, ref, payload))
+	case commands[kind].applyRequest != nil:
+		s.applyRequest(o, kind, ref, payload)
 	default:
 		// A command for an unknown, replaced or failed channel was sent before its node learned
 		// that the channel was gone. Such a command must have no effect.

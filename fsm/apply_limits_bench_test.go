@@ -656,6 +656,9 @@ var longestEntries = []struct {
 		l.publishMany("q0", 100_000)
 		l.fill(func(i int) command.Command { return renewalOf("0", fmt.Sprint(i)) })
 	}},
+	{command.KindReceive, "a full entry of receives, whose 120,000 leases end together", (*entryTimer).receiveAndExpire},
+	{command.KindSettle, "a full entry for a queue with 120,000 leases", (*entryTimer).settleLeases},
+	{command.KindExtend, "a full entry for a queue with 120,000 ended leases", (*entryTimer).extendLeases},
 }
 
 // schedules creates as many schedules as a virtual host may have. They all publish to q0.

@@ -10,8 +10,8 @@ import (
 // fields of the commands.
 //
 // A channel command has two functions. The first validates the command, which only reads the state.
-// The second executes it and cannot fail. An administrative command does both steps in one
-// function, in the same order, because it is never part of a transaction.
+// The second executes it and cannot fail. An administrative command or a request does both steps in
+// one function, in the same order, because it is never part of a transaction.
 var commands = [math.MaxUint8 + 1]handler{
 	command.KindOpenSession:  originHandler((*State).openSession),
 	command.KindCloseSession: originHandler((*State).closeSession),
@@ -49,6 +49,10 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSetQos:  channelHandler((*State).validateSetQos, (*State).setQos),
 	command.KindGrant:   channelHandler(alwaysValid[*command.Grant], (*State).addCredit),
 	command.KindRenew:   channelHandler(alwaysValid[*command.Renew], (*State).renew),
+
+	command.KindReceive: requestHandler((*State).receive),
+	command.KindSettle:  requestHandler((*State).settleLeases),
+	command.KindExtend:  requestHandler((*State).extendLeases),
 
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),
@@ -88,6 +92,7 @@ type handler struct {
 	applyOrigin  func(s *State, o *origin, c command.Command)
 	applyChannel func(s *State, ch *channel, c command.Command) *refusal
 	applyAdmin   func(s *State, c command.Command) *refusal
+	applyRequest func(s *State, ses *session, c command.Request) (Effect, *refusal)
 }
 
 // pointerTo constrains a type to be a pointer to the command struct C.

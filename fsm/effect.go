@@ -5,13 +5,13 @@ import "github.com/triagemq/triagemq/fsm/command"
 // EffectKind is the type of an Effect.
 type EffectKind uint8
 
-// The kinds from OriginOpened on are addressed to the node itself. The others are addressed to the
-// local connection that Effect.Ref names. The local origin is this node in its role as a source of
-// commands, which it sends in numbered batches.
+// The kinds from OriginOpened to Undecided are addressed to the node itself. The others are
+// addressed to the local connection that Effect.Ref names. The local origin is this node in its
+// role as a source of commands, which it sends in numbered batches.
 const (
 	// Replied is the successful reply to Command. Queue, Count and Consumers are set if the AMQP
 	// method has them. The reply to an administrative command or a TryTx may also carry an error in
-	// Code and Text.
+	// Code and Text. So may the reply to a command.Request, which has its number in Confirm.
 	Replied EffectKind = iota + 1
 	// Published is the confirm of the publish numbered Confirm. It is an ack if Code is OK.
 	// Otherwise it is a nack, and the message is in none of the queues that it was routed to.
@@ -47,6 +47,12 @@ const (
 	Outvoted
 	// Undecided reports that no digest has a majority at MarkIndex. The node must block publishers.
 	Undecided
+	// Leased is one message of the Receive numbered Confirm. Lease and the content fields are set.
+	// Queue names the queue that the message was last dead-lettered from, if any.
+	Leased
+	// LeaseChanged is the Outcome for one handle of the Settle or Extend numbered Confirm. There is
+	// one for each handle, in order, unless the whole command is refused.
+	LeaseChanged
 )
 
 // Effect is a result of applying a command, such as a reply, a confirm or a delivery. The State
@@ -88,6 +94,9 @@ type Effect struct {
 	RoutingKey  []byte
 	Properties  []byte
 	Body        []byte
+
+	Lease   Lease
+	Outcome LeaseOutcome
 
 	Seq       uint64
 	MarkIndex uint64

@@ -12,9 +12,10 @@ import (
 
 // Options configures a State. Except for SkipEntry, no option may influence the result of Apply.
 type Options struct {
-	Chunks store.Chunks // memory for message contents; nil means the Go heap
-	Sink   Sink         // nil discards the effects
-	Check  bool         // run Check after every Apply, and panic if it fails
+	Chunks  store.Chunks // memory for message contents; nil means the Go heap
+	Sink    Sink         // nil discards the effects
+	Watcher Watcher      // may be nil
+	Check   bool         // run Check after every Apply, and panic if it fails
 
 	// Damaged is called during Apply or Load when a message is corrupt in its data file, and
 	// returns an intact copy. If it is nil or has no copy, Apply or Load panics (see

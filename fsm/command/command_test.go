@@ -130,7 +130,13 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		v.SetUint(rapid.Uint64().Draw(t, name) >> (64 - v.Type().Bits()))
 	case AuditStage:
 		v.SetUint(rapid.Uint64Range(0, AuditStages-1).Draw(t, name))
-	case NoteAct, StartMove, ScheduleDefinition:
+	case []Handle, []Extension:
+		n := rapid.IntRange(0, LeaseBatchMax).Draw(t, name)
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		for i := range n {
+			drawField(t, kind, name, v.Index(i))
+		}
+	case NoteAct, StartMove, ScheduleDefinition, Handle, Extension:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -269,6 +275,10 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf(exampleCommand(KindNoteAct)).Elem())
 		case StartMove:
 			f.Set(reflect.ValueOf(exampleCommand(KindStartMove)).Elem())
+		case []Handle:
+			f.Set(reflect.ValueOf([]Handle{{1, 2, 3, 4}, {5, 6, 7, 8}}))
+		case []Extension:
+			f.Set(reflect.ValueOf([]Extension{{Handle{1, 2, 3, 4}, 5}, {Handle{6, 7, 8, 9}, 10}}))
 		case AuditStage:
 			f.SetUint(uint64(AuditRefused))
 		case string:

@@ -158,8 +158,7 @@ func describeFields(c any) string {
 	v := reflect.ValueOf(c).Elem()
 	for i := range v.NumField() {
 		value := fmt.Sprintf("%+v", v.Field(i))
-		switch f := v.Field(i); f.Kind() {
-		case reflect.String, reflect.Slice:
+		if f := v.Field(i); f.Kind() == reflect.String || f.Kind() == reflect.Slice && f.Type().Elem().Kind() != reflect.Struct {
 			value = fmt.Sprintf("%q", f)
 		}
 		fmt.Fprintf(&text, "# %s: %s\n", v.Type().Field(i).Name, value)

@@ -79,6 +79,9 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindRunSchedule:           {"schedule.run", feature.Level4, newCommand[RunSchedule]},
 	KindFireSchedule:          {"schedule.fire", feature.Level4, newCommand[FireSchedule]},
 	KindRenew:                 {"consumer.renew", feature.Level4, newCommand[Renew]},
+	KindReceive:               {"lease.receive", feature.Level4, newCommand[Receive]},
+	KindSettle:                {"lease.settle", feature.Level4, newCommand[Settle]},
+	KindExtend:                {"lease.extend", feature.Level4, newCommand[Extend]},
 
 	math.MaxUint8: kindOfNextLevel,
 }

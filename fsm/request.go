@@ -1,0 +1,37 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/command"
+
+// requestHandler returns the handler for a command.Request. apply validates and then executes the
+// command. It returns the fields that the reply has besides its kind and address.
+func requestHandler[C any, P interface {
+	*C
+	command.Request
+}](apply func(*State, *session, P) (Effect, *refusal)) handler {
+	return handler{newCommand: newCommand[C, P], applyRequest: func(s *State, ses *session, c command.Request) (Effect, *refusal) {
+		return apply(s, ses, c.(P))
+	}}
+}
+
+// applyRequest applies a request and emits its reply. It replies even if the session has ended,
+// because the node may have sent the request before it learned of that.
+func (s *State) applyRequest(o *origin, kind command.Kind, ref command.Ref, payload []byte) {
+	c := s.decode(kind, ref, payload).(command.Request)
+	var reply Effect
+	r := s.checkCommandLevel(kind)
+	switch ses := o.sessions[ref.Conn]; {
+	case r != nil:
+	case ses == nil:
+		r = refuse(Forced, "the session has ended")
+	default:
+		reply, r = commands[kind].applyRequest(s, ses, c)
+	}
+	if s.localOrigin != o {
+		return
+	}
+	if r != nil {
+		reply = Effect{Code: r.code, Text: r.text}
+	}
+	reply.Kind, reply.Ref, reply.Command, reply.Confirm = Replied, ref, kind, c.RequestNumber()
+	s.emitNode(reply)
+}

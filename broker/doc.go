@@ -1,5 +1,5 @@
 // Package broker implements one node of a TriageMQ cluster. It connects the protocol front ends
-// (AMQP and HTTP) to the replicated log and the state machine, and depends on neither AMQP nor
+// (AMQP, HTTP and SQS) to the replicated log and the state machine, and depends on neither AMQP nor
 // Raft. Front ends import this package, and the program that starts the node supplies a
 // [replicated.Log].
 //
@@ -43,6 +43,7 @@
 //
 //	node.go, config.go     Node, its lifecycle, and Apply
 //	session*.go            client connections: commands in
+//	request*.go            clients without a connection: shared sessions and long polls
 //	dispatch.go            confirms, deliveries and replies out
 //	sender.go              the stream to the leader
 //	origin*.go             boots, loss of quorum, and shutdown
@@ -77,7 +78,7 @@
 //  2. replica.mu guards the state. Apply, Freeze, Thaw and Restore write it. Views and probes read
 //     it.
 //  3. The pipeline's mutex guards the lanes, the window and the stream position.
-//  4. The other locks (alarms, inputs, tallies, digests, clocks, waiters) are leaves.
+//  4. The other locks (alarms, inputs, tallies, digests, clocks, waiters, polls) are leaves.
 //
 // Handlers are called with applyMu held, and during an entry also with replica.mu held. They must
 // therefore neither block nor call back into the node.

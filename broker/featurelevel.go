@@ -31,13 +31,14 @@ type levelReply struct {
 // FeatureLevel returns the feature level of the state that this node has applied.
 func (n *Node) FeatureLevel() uint32 { return n.level.Load() }
 
-// updateFromState caches the state's feature level, and wakes the leader's move loop if a long move
-// has started. It is called with applyMu held.
+// updateFromState caches the state's feature level, wakes the long polls that have messages, and
+// wakes the leader's move loop if a long move has started. It is called with applyMu held.
 func (n *Node) updateFromState() {
 	moves := 0
 	n.replica.view(func(s *fsm.State) {
 		n.level.Store(s.FeatureLevel())
 		moves = s.MovesRunning()
+		n.polls.serveChanged(s)
 	})
 	if leader := n.leader.Load(); leader != nil && moves > n.runningMoves {
 		notify.Signal(leader.moveStarted)

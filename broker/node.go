@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/internal/alarm"
@@ -53,6 +54,8 @@ type Node struct {
 	operatorCalls *operatorCalls
 	shared        sharedSessions
 	blockedSends  atomic.Int32 // Send calls that have found an alarm and not returned yet
+	polls         pollTable
+	replyMemory   *semaphore.Weighted // in bytes; for the replies to receives
 	alarms        *alarm.Tracker
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
@@ -121,6 +124,8 @@ func New(cfg Config) (*Node, error) {
 	n.monitor = alarm.NewMonitor(cfg.alarmConfig(), monitoredReplica{n}, n.alarms)
 	n.operatorCalls = newOperatorCalls()
 	n.shared.byKey = map[sharedKey]*sharedSession{}
+	n.polls.lines = map[uint64]*pollLine{}
+	n.replyMemory = semaphore.NewWeighted(replyBytesMax)
 	n.backupSlots = make(chan struct{}, backupsMax)
 	n.auditSlots = make(chan struct{}, auditCallsMax)
 	n.walkSlot = make(chan struct{}, 1)
@@ -130,7 +135,7 @@ func New(cfg Config) (*Node, error) {
 	if n.auth, err = auth.New(n, cfg.hashIterations); err != nil {
 		return nil, err
 	}
-	n.replica = newReplica(&cfg, fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
+	n.replica = newReplica(&cfg, fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
 	n.updateFromState()
 	return n, nil
 }

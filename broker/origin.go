@@ -52,6 +52,9 @@ func (n *Node) setPhase(p phase) {
 	n.currentPhase.Store(int32(p))
 	n.live.Set(p == phaseLive)
 	n.updateAccepting()
+	if p != phaseLive {
+		n.polls.wakeAll()
+	}
 }
 
 const (

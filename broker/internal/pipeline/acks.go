@@ -6,7 +6,8 @@ import "github.com/triagemq/triagemq/fsm/command"
 // credit therefore skip the round robin among the connections' lanes (command queues), and do not
 // wait for room in the window of unapplied batches. They go into the ack lane, which all
 // connections share. Its commands are always batched first, in a batch of their own.
-// Renewals take the same lane, because a late renewal costs a worker its job.
+// Renewals take the same lane, because a late renewal costs a worker its job. So do the commands
+// that make, end and extend leases, which are the deliveries, acks and renewals of SQS clients.
 
 // ackLaneBytesMax limits the unapplied commands that have gone through the ack lane. It is enough
 // for about 10,000 acks. Further acks wait in their connection's lane like any other command.
@@ -18,14 +19,16 @@ func (p *Pipeline) canUseAckLane(l *Lane, commands []byte) bool {
 	return l.pendingBytes() == 0 && p.ackBytes+len(commands) <= ackLaneBytesMax && onlyAcks(commands)
 }
 
-// onlyAcks reports whether commands consists entirely of acks, nacks, credit and renewals.
+// onlyAcks reports whether commands consists entirely of acks, nacks, credit, renewals and lease
+// commands.
 func onlyAcks(commands []byte) bool {
 	for ok := true; len(commands) > 0; {
 		if !ok {
 			return false
 		}
 		switch command.KindOf(commands) {
-		case command.KindAck, command.KindNack, command.KindNackBecause, command.KindGrant, command.KindRenew:
+		case command.KindAck, command.KindNack, command.KindNackBecause, command.KindGrant, command.KindRenew,
+			command.KindReceive, command.KindSettle, command.KindExtend:
 			_, commands, ok = command.Next(commands)
 		default:
 			return false

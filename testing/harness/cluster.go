@@ -35,6 +35,7 @@ type Config struct {
 	Ports []int
 	Hosts []Host // one per node; the default is the loopback interface
 	Login string // user:password for clients; default guest:guest
+	SQS   bool   // the nodes that Open starts also serve SQS and SNS, on free ports
 }
 
 // Host describes where a node runs. Run is a command prefix that starts a program there, such as
@@ -89,6 +90,15 @@ func Open(cfg Config) (*Cluster, error) {
 		n.args = []string{"server", "--node-id", n.Name, "--data-dir", n.DataDir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP, "--peer-addr", n.Peer, "--gossip-addr", n.Gossip}
 		if cfg.Nodes > 1 {
 			n.args = append(n.args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(cfg.Nodes))
+		}
+		if cfg.SQS {
+			port, err := c.takePorts(1)
+			if err != nil {
+				c.Close()
+				return nil, err
+			}
+			n.SQS = h.addr(port[0])
+			n.args = append(n.args, "--sqs-addr", n.SQS)
 		}
 		n.args = append(n.args, cfg.Args...)
 		if cfg.ArgsOf != nil {

@@ -27,6 +27,7 @@ type Node struct {
 	Name, Dir                string
 	DataDir                  string // same as Dir, unless Host.DataDir is set
 	AMQP, HTTP, Peer, Gossip string // host:port
+	SQS                      string // host:port; empty without Config.SQS
 	Login                    string // user:password; default guest:guest
 	VirtualHost              string // for clients; default /
 	command                  []string

@@ -39,6 +39,7 @@ const (
 	workPattern     = 25  // to match a name against a policy
 	workVHost       = 500 // to create a virtual host with its exchanges
 	workObject      = 30  // per object, to find the objects that a change affects
+	workSendEntry   = 100 // to plan one copy of a message in a Send
 	freeRouteSteps  = 256 // a cacheable route of up to this many steps is not charged
 )
 

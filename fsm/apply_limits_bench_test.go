@@ -659,6 +659,12 @@ var longestEntries = []struct {
 	{command.KindReceive, "a full entry of receives, whose 120,000 leases end together", (*entryTimer).receiveAndExpire},
 	{command.KindSettle, "a full entry for a queue with 120,000 leases", (*entryTimer).settleLeases},
 	{command.KindExtend, "a full entry for a queue with 120,000 ended leases", (*entryTimer).extendLeases},
+	{command.KindCreateObject, "a full entry of FIFO queues", (*entryTimer).createQueues},
+	{command.KindDeleteObject, "a full entry of FIFO queues", (*entryTimer).deleteQueues},
+	{command.KindSetAttributes, "a full entry for a queue with the largest attributes", (*entryTimer).changeLargeAttributes},
+	{command.KindSetAttributes, "a retention period that 200,000 messages have outlived", (*entryTimer).shortenRetention},
+	{command.KindSend, "a full entry of duplicates", (*entryTimer).sendDuplicates},
+	{command.KindSend, "the largest batch to 2000 FIFO queues", (*entryTimer).sendToManyQueues},
 }
 
 // schedules creates as many schedules as a virtual host may have. They all publish to q0.

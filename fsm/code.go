@@ -21,6 +21,7 @@ const (
 	Forced                  // closed by an operator or by the broker
 	NotYet                  // needs a higher feature level
 	NoRoute                 // unroutable mandatory message; only TryTx reports this code
+	Conflict                // the object is not as a request expects it; only requests report this code
 )
 
 // refusal is the error of a command that was refused. A nil *refusal means success.

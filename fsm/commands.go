@@ -54,6 +54,11 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSettle:  requestHandler((*State).settleLeases),
 	command.KindExtend:  requestHandler((*State).extendLeases),
 
+	command.KindCreateObject:  requestHandler((*State).createObject),
+	command.KindSetAttributes: requestHandler((*State).setAttributes),
+	command.KindDeleteObject:  requestHandler((*State).deleteObject),
+	command.KindSend:          requestHandler((*State).send),
+
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),
 	command.KindPutVHostLimits:        adminHandler((*State).putVHostLimits),

@@ -10,7 +10,7 @@ import (
 // queue gains a message or a waiting consumer. Deferring the dispatch puts replies before
 // deliveries, and visits a queue only once even if the command changed it several times.
 func (s *State) scheduleDispatch(q *queue) {
-	if !q.inDispatchList && (q.waiting.first != nil || q.dropsHead() || q.scheduler != nil) {
+	if !q.inDispatchList && (q.waiting.first != nil || q.dropsHead() || q.scheduler != nil || q.attributes.retentionMillis != 0) {
 		q.inDispatchList = true
 		s.dispatchList = append(s.dispatchList, q)
 	}
@@ -24,6 +24,9 @@ func (s *State) dispatchScheduled() {
 	for i := 0; i < len(s.dispatchList); i++ {
 		q := s.dispatchList[i]
 		s.dispatchList[i] = nil
+		if q.attributes.retentionMillis != 0 {
+			s.enforceRetention(q) // while q is listed, so that the drops do not list it again
+		}
 		q.inDispatchList = false
 		if q.scheduler != nil {
 			s.startReindex(q)

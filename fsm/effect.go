@@ -53,6 +53,9 @@ const (
 	// LeaseChanged is the Outcome for one handle of the Settle or Extend numbered Confirm. There is
 	// one for each handle, in order, unless the whole command is refused.
 	LeaseChanged
+	// Sent is the result for one entry of the Send numbered Confirm. If Code is OK, Receipt is set.
+	// Otherwise the message is in none of its queues.
+	Sent
 )
 
 // Effect is a result of applying a command, such as a reply, a confirm or a delivery. The State
@@ -97,6 +100,7 @@ type Effect struct {
 
 	Lease   Lease
 	Outcome LeaseOutcome
+	Receipt Receipt
 
 	Seq       uint64
 	MarkIndex uint64

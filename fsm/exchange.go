@@ -27,6 +27,7 @@ type exchange struct {
 	ids       *idWindow   // nil unless the exchange deduplicates
 	hashed    hashSource  // derived from the arguments
 	policyState
+	attributes attributes
 
 	matcher       route.Matcher
 	outbound      map[uint64]*binding // by serial (derived)
@@ -110,19 +111,29 @@ func (s *State) validateDeclareExchange(ch *channel, c *command.DeclareExchange)
 
 func (s *State) declareExchange(ch *channel, c *command.DeclareExchange, x *exchange) {
 	if x == nil {
-		x = &exchange{
-			serial: s.nextSerial(), vhost: ch.session.vhost, name: c.Name, kind: exchangeKinds[c.Type],
-			durable: c.Durable, autoDelete: c.AutoDelete, internal: c.Internal, arguments: c.Arguments,
-		}
-		if c.Type == DelayedExchangeType {
-			x.kind, _ = delayedKind(tableOf(c.Arguments), s.level)
-			s.addDelayed(x)
-		}
-		s.addExchange(x)
-		d, _ := exchangeDeduplication(tableOf(x.arguments), x.name)
-		x.ids = s.openWindow(x.serial, d)
+		s.createExchange(ch.session.vhost, c, attributes{})
 	}
 	ch.reply(s, command.KindDeclareExchange, c.NoWait, Effect{})
+}
+
+// createExchange creates the exchange of a validated declaration.
+func (s *State) createExchange(v *vhost, c *command.DeclareExchange, a attributes) {
+	x := &exchange{
+		serial: s.nextSerial(), vhost: v, name: c.Name, kind: exchangeKinds[c.Type],
+		durable: c.Durable, autoDelete: c.AutoDelete, internal: c.Internal, arguments: c.Arguments, attributes: a,
+	}
+	if c.Type == DelayedExchangeType {
+		x.kind, _ = delayedKind(tableOf(c.Arguments), s.level)
+		s.addDelayed(x)
+	}
+	s.addExchange(x)
+	x.ids = s.openWindow(x.serial, x.deduplication())
+}
+
+// deduplication returns the exchange's deduplication settings.
+func (x *exchange) deduplication() deduplication {
+	declared, _ := exchangeDeduplication(tableOf(x.arguments), x.name)
+	return x.attributes.deduplication(declared)
 }
 
 // checkDeclareExchange validates a declaration without changing anything. x is nil if the exchange
@@ -226,11 +237,8 @@ func firstInequivalent(label string, properties [3]boolProperty) *refusal {
 func (s *State) validateDeleteExchange(ch *channel, c *command.DeleteExchange) (*exchange, *refusal) {
 	c.Name = withoutLineBreaks(c.Name)
 	v := ch.session.vhost
-	switch {
-	case c.Name == "":
-		return nil, onDefaultExchange()
-	case strings.HasPrefix(c.Name, "amq."):
-		return nil, refuse(AccessRefused, "deletion of system %s not allowed", exchangeLabel(c.Name, v))
+	if r := checkDeletable(c.Name, v); r != nil {
+		return nil, r
 	}
 	if r := ch.session.checkExchangeAccess(configure, c.Name); r != nil {
 		return nil, r
@@ -240,6 +248,17 @@ func (s *State) validateDeleteExchange(ch *channel, c *command.DeleteExchange) (
 		return nil, refuse(PreconditionFailed, "%s in use", exchangeLabel(c.Name, v))
 	}
 	return x, nil
+}
+
+// checkDeletable refuses to delete a built-in exchange.
+func checkDeletable(name string, v *vhost) *refusal {
+	switch {
+	case name == "":
+		return onDefaultExchange()
+	case strings.HasPrefix(name, "amq."):
+		return refuse(AccessRefused, "deletion of system %s not allowed", exchangeLabel(name, v))
+	}
+	return nil
 }
 
 func (s *State) deleteExchange(ch *channel, c *command.DeleteExchange, x *exchange) {

@@ -455,7 +455,7 @@ func (k *checker) checkIDs() {
 	for _, w := range k.all.idWindows() {
 		var total store.Digest
 		for i := range w.order {
-			total.Add(w.order[i].sum())
+			total.Add(w.sum(i))
 			if i > 0 && w.order[i].untilMillis < w.order[i-1].untilMillis || w.expiries[w.order[i].id] < w.order[i].untilMillis {
 				k.failf("id %d of window %d is out of order or missing from the map", i, w.serial)
 			}
@@ -529,6 +529,9 @@ func (k *checker) checkTimers() {
 	for _, q := range k.all.queues {
 		if q.deadlineMillis != 0 {
 			armed++
+		}
+		if q.attributes.retentionMillis > 0 && q.ready() > 0 && q.deadlineMillis == 0 {
+			k.failf("queue %d has a retention period and ready messages, but no deadline", q.serial)
 		}
 		if q.args.expires >= 0 && len(q.consumers) == 0 && (q.deadlineMillis == 0 || q.deadlineMillis > max(q.expiresMillis(), 1)) {
 			k.failf("queue %d expires at %d and has the deadline %d", q.serial, q.expiresMillis(), q.deadlineMillis)

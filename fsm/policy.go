@@ -257,7 +257,7 @@ func (s *State) reconfigureAll(queues []*queue) {
 	var timeoutChanged []*queue
 	known := make(map[effectiveKey]queueArguments) // many queues have the same arguments
 	for _, q := range queues {
-		key := effectiveKey{string(q.arguments), q.policies, q.defaults()}
+		key := effectiveKey{string(q.arguments), q.policies, q.defaults(), q.attributes.attributeSettings}
 		args, ok := known[key]
 		if !ok {
 			args = q.effectiveArguments(s.level)
@@ -275,6 +275,7 @@ type effectiveKey struct {
 	arguments string
 	policies  [policyKindCount]*policy
 	defaults  *vhostDefaults
+	settings  attributeSettings
 }
 
 // policyTarget returns the queue's type for the apply-to field of policies. Classic and quorum
@@ -300,7 +301,7 @@ func (s *State) applyQueuePolicies(q *queue) {
 		return
 	}
 	s.work += workPattern * q.vhost.policyCount()
-	if q.policyState.matchPolicies(q.vhost, q.policyTarget(), q.name) {
+	if q.policyState.matchPolicies(q.vhost, q.policyTarget(), q.name) || q.attributes.groups {
 		q.args = q.effectiveArguments(s.level)
 	} else {
 		q.args.applyDefaults(q.defaults())

@@ -164,13 +164,14 @@ func mergeDefinitions(primary, secondary content.Table, prefix string, level uin
 	return result
 }
 
-// effectiveArguments returns a queue's arguments combined with its policies and its virtual host's
-// defaults. Redeclarations are still compared with the declared arguments.
+// effectiveArguments returns a queue's arguments combined with its attributes, its policies and
+// its virtual host's defaults. Redeclarations are still compared with the declared arguments.
 func (q *queue) effectiveArguments(level uint32) queueArguments {
 	arguments := tableOf(q.arguments)
 	a, _ := parseMergeableArguments(mergeDefinitions(arguments, q.definition(level), argumentPrefix, level), q.name, level)
 	if level >= feature.Level4 {
-		a.scheduling = q.policyState.scheduling(arguments)
+		a.scheduling = q.policyState.scheduling(arguments, q.attributes.attributeSettings)
+		a.deduplication = q.attributes.deduplication(a.deduplication)
 	}
 	a.applyDefaults(q.defaults())
 	return a

@@ -29,6 +29,12 @@ type publishPlan struct {
 	full            []*queue // queues that refuse the message
 	duplicateQueues int      // number of queues that already have the deduplication ID
 	delay           delayPlan
+
+	receipt Receipt // enqueuePublish sets its Sequence
+	// The following fields are set only by a Send, which deduplicates for its topic itself.
+	sent           bool
+	ownDelay       bool // the message waits for ownDelayMillis instead of its queue's delay
+	ownDelayMillis int64
 }
 
 // scannedPublish is a Publish with a summary of its properties, which is computed during decoding.
@@ -102,7 +108,7 @@ func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
 // window returns the cache of recent deduplication IDs of the message's exchange, or nil if the
 // exchange does not deduplicate this message.
 func (plan *publishPlan) window() *idWindow {
-	if !plan.deduplicated || plan.exchange == nil {
+	if !plan.deduplicated || plan.exchange == nil || plan.sent {
 		return nil
 	}
 	return plan.exchange.ids
@@ -124,7 +130,7 @@ func (s *State) splitQueues(c *command.Publish, plan *publishPlan) {
 	var cacheFull []*queue
 	// Check for duplicates first, because a full queue must confirm a message that it already has.
 	if plan.deduplicated {
-		plan.queues, cacheFull, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, false)
+		plan.queues, cacheFull, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, c.Properties, false)
 	}
 	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
 	plan.queues, plan.full = s.splitByCapacity(plan.queues, &m)
@@ -182,6 +188,8 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	}
 	s.removals[dropDuplicate] += uint64(plan.duplicateQueues)
 	opts := enqueueOptions{priority: c.Priority, ttlMillis: ttlOf(found), flags: plan.cc.flags, imported: found.History}
+	opts.published, opts.ownDelay, opts.ownDelayMillis = true, plan.ownDelay, plan.ownDelayMillis
+	plan.receipt.Sequence = store.ID{Index: s.index, Ordinal: (s.ordinal + 1) << flagBits}
 	if len(plan.queues) > 0 {
 		s.enqueue(plan.queues, m, opts)
 	}
@@ -190,7 +198,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	s.confirmPublish(ch, c, plan.nackReason)
 	taken = len(plan.queues)+len(plan.delay.exchanges)+plan.duplicateQueues > 0 || plan.routed == 0 && !c.Mandatory
 	if taken && plan.deduplicated {
-		s.recordID(plan.exchange, plan.queues, plan.id)
+		s.recordID(plan, c.Properties)
 	}
 	return taken
 }
@@ -269,8 +277,23 @@ type enqueueOptions struct {
 	flags     messageFlags
 	imported  bool // it may have content.HeaderImported
 
+	// A message that a client has just published waits for its queue's delay, or for its own.
+	published, ownDelay bool
+	ownDelayMillis      int64
+
 	expiresMillis int64         // deadline carried over from another queue, or 0
 	source        store.Message // the stored message that has the body, or 0 for a new message
+}
+
+// delayMillis returns how long the message is invisible after it enters a queue.
+func (opts *enqueueOptions) delayMillis(q *queue) int64 {
+	switch {
+	case opts.ownDelay:
+		return opts.ownDelayMillis
+	case opts.published:
+		return q.attributes.delayMillis
+	}
+	return 0
 }
 
 // storeContent adds a message's content to the store. From feature level 4 on, a message that only
@@ -295,6 +318,9 @@ func (s *State) enqueue(queues []*queue, c store.Content, opts enqueueOptions) {
 			p.countID(c.Properties, 1)
 		}
 		place := store.Placement{Priority: q.args.clampPriority(opts.priority), ExpiresMillis: s.expiryMillis(q, &opts)}
+		if millis := opts.delayMillis(q); millis > 0 {
+			place.Delay = s.nextDelay(millis)
+		}
 		if q.keys() == nil {
 			p.messages.Push(m, s.nextID(opts.flags), place)
 		} else {

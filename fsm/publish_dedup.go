@@ -42,6 +42,8 @@ type deduplication struct {
 	on         bool
 	spanMillis int64 // 0 means for as long as the message is in the queue
 	size       int64 // maximum number of IDs
+	// keepsReceipts is set for FIFO queues and topics (see publish_dedup_fifo.go).
+	keepsReceipts bool
 }
 
 func (p *argumentParser) deduplication() (d deduplication) {
@@ -91,8 +93,12 @@ type dedupID [16]byte
 func dedupIDOf(headers []byte) (id dedupID, ok bool) {
 	v, _ := content.Find(headers, content.HeaderDeduplication)
 	text, ok := v.Text()
+	return hashID(text), ok
+}
+
+func hashID(text []byte) (id dedupID) {
 	sum := sha256.Sum256(text)
-	return dedupID(sum[:len(id)]), ok
+	return dedupID(sum[:len(id)])
 }
 
 // dedupIDFromProperties is like dedupIDOf for encoded properties, which need not have the header.
@@ -110,10 +116,6 @@ type expiringID struct {
 	untilMillis int64
 }
 
-func (r *expiringID) sum() store.Digest {
-	return store.Sum(putInt(append(make([]byte, 0, 32), r.id[:]...), r.untilMillis))
-}
-
 // idWindow is the cache of IDs of an exchange or queue that has x-cache-ttl. It keeps a running sum
 // of the hashes of its IDs, so that computing a digest does not hash a million of them.
 type idWindow struct {
@@ -126,8 +128,20 @@ type idWindow struct {
 	expiries map[dedupID]int64 // by ID, in virtual Unix milliseconds
 	peak     idPeak
 	order    []expiringID // sorted by expiry time
+	receipts []Receipt    // one for each element of order, if keepsReceipts is set
 	total    store.Digest
 }
+
+// encodeID appends element i of the window's order.
+func (w *idWindow) encodeID(dst []byte, i int) []byte {
+	dst = putInt(append(dst, w.order[i].id[:]...), w.order[i].untilMillis)
+	if w.keepsReceipts {
+		dst = w.receipts[i].encode(dst)
+	}
+	return dst
+}
+
+func (w *idWindow) sum(i int) store.Digest { return store.Sum(w.encodeID(make([]byte, 0, 64), i)) }
 
 func newIDWindow(serial, owner uint64, d deduplication) *idWindow {
 	return &idWindow{serial: serial, owner: owner, deduplication: d, expiries: make(map[dedupID]int64)}
@@ -163,35 +177,40 @@ func (s *State) closeWindow(w *idWindow) {
 func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id] > nowMillis }
 
 // addID adds an ID that is not in the window.
-func (s *State) addID(w *idWindow, id dedupID) {
+func (s *State) addID(w *idWindow, id dedupID, receipt Receipt) {
 	s.expireIDs(w)
-	w.add(expiringID{id: id, untilMillis: max(addMillis(s.nowMillis, w.spanMillis), 1)})
+	w.add(expiringID{id: id, untilMillis: max(addMillis(s.nowMillis, w.spanMillis), 1)}, receipt)
 	s.arm(w, w.order[0].untilMillis)
 	s.markDirty(w)
 }
 
-func (w *idWindow) add(r expiringID) {
+func (w *idWindow) add(r expiringID, receipt Receipt) {
 	w.expiries[r.id] = r.untilMillis
 	w.peak.update(len(w.expiries))
 	w.order = append(w.order, r)
-	w.total.Add(r.sum())
+	if w.keepsReceipts {
+		w.receipts = append(w.receipts, receipt)
+	}
+	w.total.Add(w.sum(len(w.order) - 1))
 }
 
 // expireIDs removes expired IDs until the log entry's budget for bulk work is spent.
 func (s *State) expireIDs(w *idWindow) {
 	for ; s.budget > 0 && len(w.order) > 0 && w.order[0].untilMillis <= s.nowMillis; s.budget-- {
 		first := w.order[0]
-		w.total.Sub(first.sum())
+		w.total.Sub(w.sum(0))
 		if w.expiries[first.id] == first.untilMillis { // otherwise the ID has been added again
 			delete(w.expiries, first.id)
 		}
-		w.order = w.order[1:]
+		if w.order = w.order[1:]; w.keepsReceipts {
+			w.receipts = w.receipts[1:]
+		}
 	}
 	if len(w.order) == 0 {
-		w.order = nil
+		w.order, w.receipts = nil, nil
 	}
 	if w.peak.shouldCompact(len(w.expiries)) {
-		w.expiries, w.order = compactMap(w.expiries), slices.Clone(w.order)
+		w.expiries, w.order, w.receipts = compactMap(w.expiries), slices.Clone(w.order), slices.Clone(w.receipts)
 	}
 	s.markDirty(w)
 }
@@ -238,17 +257,20 @@ func (w *idWindow) encodeHead(dst []byte) []byte {
 	return putUint(putInt(dst, w.deadlineMillis), uint64(len(w.order)))
 }
 
-// frozen returns a copy of the window for a snapshot. The copy can share the order slice, because
-// elements are only appended to it or sliced off its front, and never modified.
+// frozen returns a copy of the window for a snapshot. The copy can share the slices, because
+// elements are only appended to them or sliced off their front, and never modified.
 func (w *idWindow) frozen() idWindow {
-	return idWindow{serial: w.serial, owner: w.owner, deadline: deadline{deadlineMillis: w.deadlineMillis}, order: w.order}
+	return idWindow{
+		serial: w.serial, owner: w.owner, deadline: deadline{deadlineMillis: w.deadlineMillis}, deduplication: w.deduplication,
+		order: w.order, receipts: w.receipts,
+	}
 }
 
 // encodeWithIDs appends the encoding for snapshots.
 func (w *idWindow) encodeWithIDs(dst []byte) []byte {
 	dst = w.encodeHead(slices.Grow(dst, 64+len(w.order)*(len(dedupID{})+binary.MaxVarintLen64)))
 	for i := range w.order {
-		dst = putInt(append(dst, w.order[i].id[:]...), w.order[i].untilMillis)
+		dst = w.encodeID(dst, i)
 	}
 	return dst
 }
@@ -264,13 +286,12 @@ func (r *restorer) idWindow() {
 	w.serial, w.deadlineMillis = serial, deadline
 	for n := r.count(); n > 0 && r.err == nil; n-- {
 		var one expiringID
-		if len(r.b) < len(one.id) {
-			r.fail(errSnapshotShort)
-			return
+		var receipt Receipt
+		r.fixed(one.id[:])
+		if one.untilMillis = r.int(); w.keepsReceipts {
+			receipt = r.receipt()
 		}
-		r.b = r.b[copy(one.id[:], r.b):]
-		one.untilMillis = r.int()
-		w.add(one)
+		w.add(one, receipt)
 	}
 	if w.deadlineMillis != 0 {
 		r.s.pushTimer(w)
@@ -399,11 +420,11 @@ func dedupIDFor(x *exchange, queues []*queue, found *content.Summary) (id dedupI
 // filterDuplicates splits the queues that a message is routed to. It returns the queues that accept
 // the ID, those whose ID cache is full, and the number of queues for which the message is a
 // duplicate. With ignoreCacheSize, no cache counts as full.
-func (s *State) filterDuplicates(queues []*queue, id dedupID, ignoreCacheSize bool) (fresh, cacheFull []*queue, duplicates int) {
+func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte, ignoreCacheSize bool) (fresh, cacheFull []*queue, duplicates int) {
 	fresh = s.router.fresh[:0] // do not modify queues, which may be a cached route
 	for _, q := range queues {
 		switch {
-		case q.args.deduplication.on && q.hasID(id, s.nowMillis):
+		case q.args.deduplication.on && q.hasID(q.scopedID(id, properties), s.nowMillis):
 			duplicates++
 		case q.args.deduplication.on && !ignoreCacheSize && q.idCacheFull(s):
 			cacheFull = append(cacheFull, q)
@@ -417,13 +438,13 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, ignoreCacheSize bo
 
 // recordID adds the ID of an enqueued message to the windows of its exchange and its queues. Queues
 // without a window count the ID when they enqueue the message.
-func (s *State) recordID(x *exchange, queues []*queue, id dedupID) {
-	if x != nil && x.ids != nil {
-		s.addID(x.ids, id)
+func (s *State) recordID(plan *publishPlan, properties []byte) {
+	if w := plan.window(); w != nil {
+		s.addID(w, plan.id, plan.receipt)
 	}
-	for _, q := range queues {
+	for _, q := range plan.queues {
 		if q.ids != nil {
-			s.addID(q.ids, id)
+			s.addID(q.ids, q.scopedID(plan.id, properties), plan.receipt)
 		}
 	}
 }
@@ -440,5 +461,8 @@ func fullQueueReason(q *queue, c *store.Content) string {
 }
 
 func tooManyIDs(label string, d *deduplication) string {
+	if d.keepsReceipts {
+		return fmt.Sprintf("too many deduplication ids: %s has accepted %d messages within five minutes", label, d.size)
+	}
 	return fmt.Sprintf("too many deduplication ids: %s has reached its x-cache-size of %d", label, d.size)
 }

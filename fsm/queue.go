@@ -22,6 +22,7 @@ type queue struct {
 	arguments           []byte         // encoded table, as declared
 	args                queueArguments // effective arguments, including policies (derived)
 	ids                 *idWindow      // nil unless the queue deduplicates with x-cache-ttl
+	attributes          attributes
 	policyState
 	paused    bool       // deliveries are suspended
 	scheduler *scheduler // nil unless the queue has keys or delivery limits

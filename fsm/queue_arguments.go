@@ -149,7 +149,7 @@ func (a *queueArguments) clampPriority(priority uint8) uint8 {
 func parseQueueArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
 	a, r := parseMergeableArguments(t, label, level)
 	if level >= feature.Level4 {
-		a.scheduling = new(policyState).scheduling(t)
+		a.scheduling = new(policyState).scheduling(t, attributeSettings{})
 	}
 	return a, r
 }

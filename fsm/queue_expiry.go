@@ -123,7 +123,9 @@ func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.ex
 func (q *queue) onDeadline(s *State) {
 	if q.scheduler != nil {
 		s.wake(q)
-		s.scheduleDispatch(q) // also sets the deadline for the next wake-up
+	}
+	if q.scheduler != nil || q.attributes.retentionMillis != 0 {
+		s.scheduleDispatch(q) // also sets the deadline for the next wake-up or expiry
 	}
 	s.budget-- // many queues may expire at once
 	switch {

@@ -117,6 +117,7 @@ func (s *State) purgeQueue(ch *channel, c *command.PurgeQueue, q *queue) {
 
 func (s *State) purge(q *queue) {
 	s.forgetCrowdedKeys(q)
+	s.forgetIDs(q)
 	if q.newest().queued() > max(s.budget, 0) {
 		s.addGeneration(q, s.nextSerial())
 		s.markDirty(q)

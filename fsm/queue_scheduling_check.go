@@ -30,7 +30,7 @@ func (s *State) checkScheduling(v *vhost, c *command.DeclareQueue, quorum bool, 
 	}
 	var ps policyState
 	ps.matchPolicies(v, (&queue{args: queueArguments{quorum: quorum}}).policyTarget(), c.Name)
-	effective := ps.scheduling(arguments)
+	effective := ps.scheduling(arguments, attributeSettings{})
 	for _, field := range arguments {
 		name, ok := schedulingName(field.Name, argumentPrefix)
 		if missing := effective.lacks(name); ok && missing != "" && field.Value != false {
@@ -146,9 +146,11 @@ func policySettingFault(field content.Field) string {
 }
 
 // scheduling combines a queue's arguments with the settings of its policies.
-func (ps *policyState) scheduling(arguments content.Table) scheduling {
+func (ps *policyState) scheduling(arguments content.Table, attributes attributeSettings) scheduling {
 	own, none := parseScheduling(arguments, argumentPrefix), &policy{}
-	return combineScheduling(&own, &cmp.Or(ps.policies[userPolicy], none).scheduling, &cmp.Or(ps.policies[operatorPolicy], none).scheduling)
+	user, operator := &cmp.Or(ps.policies[userPolicy], none).scheduling, &cmp.Or(ps.policies[operatorPolicy], none).scheduling
+	attributes.withGroups(&own, cmp.Or(own.keyFrom, user.keyFrom, operator.keyFrom).kind != keyNone)
+	return combineScheduling(&own, user, operator)
 }
 
 // SchedulingEarly returns the reason why a queue cannot be declared with these arguments yet, or

@@ -306,15 +306,15 @@ func (x *exchange) encode(dst []byte) []byte {
 	dst = putUint(append(dst, objectExchange), x.serial)
 	dst = putText(dst, x.vhost.name)
 	dst = putText(dst, x.name)
-	dst = append(dst, uint8(x.kind), bits(x.durable, x.autoDelete, x.internal, x.delayed != nil))
-	return putText(dst, x.arguments)
+	dst = append(dst, uint8(x.kind), bits(x.durable, x.autoDelete, x.internal, x.delayed != nil, x.attributes.revision != 0))
+	return x.attributes.encode(putText(dst, x.arguments))
 }
 
 func (q *queue) encode(dst []byte) []byte {
 	dst = putUint(append(dst, objectQueue), q.serial)
 	dst = putText(dst, q.vhost.name)
 	dst = putText(dst, q.name)
-	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.candidateSearch == replicatedSearch, q.hadGet, q.scheduler != nil))
+	dst = append(dst, bits(q.durable, q.autoDelete, q.hadConsumer, q.paused, q.candidateSearch == replicatedSearch, q.hadGet, q.scheduler != nil, q.attributes.revision != 0))
 	dst = putUint(dst, q.owner.serialOrZero())
 	dst = putText(dst, q.arguments)
 	dst = putInt(dst, q.usedMillis)
@@ -334,7 +334,7 @@ func (q *queue) encode(dst []byte) []byte {
 		dst = putUint(dst, c.serial)
 	}
 	dst = putUint(dst, 0) // 0 ends the wait list, because no serial is 0
-	return q.scheduler.encode(dst)
+	return q.scheduler.encode(q.attributes.encode(dst))
 }
 
 func (ses *session) serialOrZero() uint64 {

@@ -438,7 +438,7 @@ func (r *restorer) exchange() {
 	x := &exchange{serial: r.serial(), vhost: r.vhostNamed(), name: r.text(), kind: route.Kind(r.uint8())}
 	flag := r.flags()
 	x.durable, x.autoDelete, x.internal = flag(0), flag(1), flag(2)
-	x.arguments = r.table()
+	x.arguments, x.attributes = r.table(), r.attributes(flag(4), true)
 	if !isExchangeKind(x.kind, r.s.level) {
 		r.fail(errSnapshotValue)
 	}
@@ -450,8 +450,7 @@ func (r *restorer) exchange() {
 		r.s.addDelayed(x)
 	}
 	if r.err == nil {
-		d, _ := exchangeDeduplication(tableOf(x.arguments), x.name)
-		x.ids = placeholderWindow(x.serial, d)
+		x.ids = placeholderWindow(x.serial, x.deduplication())
 		r.s.addExchange(x)
 	}
 }
@@ -474,7 +473,7 @@ func (r *restorer) queue() {
 	for c := r.uint(r.s.lastSerial); c != 0; c = r.uint(r.s.lastSerial) {
 		r.waitLists[q] = append(r.waitLists[q], c)
 	}
-	if r.err != nil {
+	if q.attributes = r.attributes(flag(7), false); r.err != nil {
 		return
 	}
 	args, refused := parseQueueArguments(tableOf(q.arguments), q.name, r.s.level)
@@ -482,6 +481,7 @@ func (r *restorer) queue() {
 		r.fail(errSnapshotReference)
 		return
 	}
+	args.deduplication = q.attributes.deduplication(args.deduplication)
 	q.args = args
 	q.ids = placeholderWindow(q.serial, args.deduplication)
 	q.newest().rebuildIDs(r.s, q)

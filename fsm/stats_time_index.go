@@ -58,14 +58,32 @@ func (x timeIndex) timeOf(index uint64) int64 {
 	if len(x) == 0 {
 		return 0
 	}
-	if last := x[len(x)-1]; index >= last.index {
-		return last.millis
+	return x[x.sampleOf(index)].millis
+}
+
+// latestTimeOf returns a time that is not before the one at which an entry was applied, provided
+// that the entry is at most ageMillis old. The entry must have been recorded.
+func (x timeIndex) latestTimeOf(index uint64, ageMillis int64) int64 {
+	if len(x) == 0 {
+		return 0
+	}
+	i, errorMillis := x.sampleOf(index), int64(timeSampleStepMillis)
+	if i+1 < len(x) { // samples in between may have been removed
+		errorMillis = max(errorMillis, min(x[i+1].millis-x[i].millis, ageMillis/timeSampleGrain))
+	}
+	return addMillis(x[i].millis, errorMillis)
+}
+
+// sampleOf returns the position of the last sample at or before a log index, or else 0.
+func (x timeIndex) sampleOf(index uint64) int {
+	if index >= x[len(x)-1].index {
+		return len(x) - 1
 	}
 	i, found := slices.BinarySearchFunc(x, index, func(m timeSample, index uint64) int { return cmp.Compare(m.index, index) })
 	if !found {
 		i--
 	}
-	return x[max(i, 0)].millis
+	return max(i, 0)
 }
 
 func (x timeIndex) encode(dst []byte) []byte {

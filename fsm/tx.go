@@ -142,6 +142,6 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 		return
 	}
 	if s.routePublish(v, c, plan); plan.deduplicated {
-		plan.queues, _, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, true)
+		plan.queues, _, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, c.Properties, true)
 	}
 }

@@ -157,7 +157,7 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 // the queue, its ID cache or the message's key would be full.
 func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content, finder *keyFinder) *refusal {
 	if q.args.deduplication.on && id != (dedupID{}) {
-		if o.hasID(q, id) {
+		if id = q.scopedID(id, c.Properties); o.hasID(q, id) {
 			return nil
 		}
 		if !o.addID(q.serial, id, q.ids, len(q.newest().ids), q.args.deduplication.size) {

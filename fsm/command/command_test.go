@@ -136,7 +136,15 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		for i := range n {
 			drawField(t, kind, name, v.Index(i))
 		}
-	case NoteAct, StartMove, ScheduleDefinition, Handle, Extension:
+	case []SendEntry, []SendCopy:
+		n := rapid.IntRange(0, 2).Draw(t, name)
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		for i := range n {
+			drawField(t, kind, name, v.Index(i))
+		}
+	case [16]byte:
+		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
+	case NoteAct, StartMove, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -150,7 +158,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 // drawBytes generates a valid value for the []byte field with the given name.
 func drawBytes(t *rapid.T, name string) []byte {
 	switch name {
-	case "Arguments", "Details", "Definition":
+	case "Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags":
 		if table := drawTable(t, 2); len(table) > 0 {
 			return table.Append(nil)
 		}
@@ -281,6 +289,11 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf([]Extension{{Handle{1, 2, 3, 4}, 5}, {Handle{6, 7, 8, 9}, 10}}))
 		case AuditStage:
 			f.SetUint(uint64(AuditRefused))
+		case []SendEntry:
+			f.Set(reflect.ValueOf([]SendEntry{{
+				MessageID: [16]byte{1, 15: 2}, DelayMillis: 3, GroupID: "group", DeduplicationID: "id",
+				Copies: []SendCopy{{Queues: []string{"q"}, SequenceOffset: 4, Properties: []byte{0, 0}, Body: []byte("body")}},
+			}}))
 		case string:
 			f.SetString(strings.ToLower(v.Type().Field(i).Name))
 		case bool:
@@ -296,8 +309,8 @@ func exampleCommand(kind Kind) Command {
 		}
 	}
 	table := content.Table{{Name: "x-max-priority", Value: int32(9)}, {Name: "x-dead-letter-exchange", Value: "dlx"}}
-	for _, name := range []string{"Arguments", "Details", "Definition"} {
-		if f := v.FieldByName(name); f.IsValid() {
+	for _, name := range []string{"Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags"} {
+		if f := v.FieldByName(name); f.IsValid() && f.Type() == reflect.TypeFor[[]byte]() {
 			f.SetBytes(table.Append(nil))
 		}
 	}

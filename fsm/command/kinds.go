@@ -82,6 +82,10 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindReceive:               {"lease.receive", feature.Level4, newCommand[Receive]},
 	KindSettle:                {"lease.settle", feature.Level4, newCommand[Settle]},
 	KindExtend:                {"lease.extend", feature.Level4, newCommand[Extend]},
+	KindCreateObject:          {"object.create", feature.Level4, newCommand[CreateObject]},
+	KindSetAttributes:         {"object.set-attributes", feature.Level4, newCommand[SetAttributes]},
+	KindDeleteObject:          {"object.delete", feature.Level4, newCommand[DeleteObject]},
+	KindSend:                  {"messages.send", feature.Level4, newCommand[Send]},
 
 	math.MaxUint8: kindOfNextLevel,
 }

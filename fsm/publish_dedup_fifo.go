@@ -1,0 +1,65 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// A FIFO queue or topic deduplicates with an idWindow, as if it had x-message-deduplication. It
+// differs in three ways. An ID may be unique only within its message group. The window keeps the
+// Receipt of each message, so that a sender who repeats a request gets the same answer. A purge
+// makes the queue forget its IDs.
+
+// inGroup returns the form of an ID that is unique to a message group.
+func (id dedupID) inGroup(group []byte) dedupID { return hashID(append(id[:], group...)) }
+
+// scopedID returns the ID under which the queue knows a message.
+func (q *queue) scopedID(id dedupID, properties []byte) dedupID {
+	if !q.attributes.fifo || !q.attributes.groupScope {
+		return id
+	}
+	return id.inGroup(keySource{kind: keyHeader, header: HeaderGroup}.text(nil, properties))
+}
+
+// receiptOf returns the receipt of the original of a duplicate. It returns the duplicate's own
+// receipt if the window, which may be nil, keeps none.
+func (s *State) receiptOf(w *idWindow, id dedupID, own Receipt) Receipt {
+	if w == nil || !w.keepsReceipts {
+		return own
+	}
+	first, _ := slices.BinarySearchFunc(w.order, w.expiries[id], func(r expiringID, untilMillis int64) int { return cmp.Compare(r.untilMillis, untilMillis) })
+	// The search is linear among the IDs that were added in the same millisecond.
+	n := slices.IndexFunc(w.order[first:], func(r expiringID) bool { return r.id == id })
+	s.work += n
+	original := w.receipts[first+n]
+	original.MessageID = cmp.Or(original.MessageID, own.MessageID)
+	return original
+}
+
+// forgetIDs empties the window of a FIFO queue.
+func (s *State) forgetIDs(q *queue) {
+	if q.attributes.fifo && len(q.ids.order) > 0 {
+		s.closeWindow(q.ids)
+		q.ids = s.openWindow(q.serial, q.args.deduplication)
+	}
+}
+
+func (r *Receipt) encode(dst []byte) []byte {
+	return putUint(putUint(append(dst, r.MessageID[:]...), r.Sequence.Index), uint64(r.Sequence.Ordinal))
+}
+
+func (r *restorer) receipt() (receipt Receipt) {
+	r.fixed(receipt.MessageID[:])
+	receipt.Sequence.Index, receipt.Sequence.Ordinal = r.uint(math.MaxUint64), uint32(r.uint(math.MaxUint32))
+	return receipt
+}
+
+// fixed reads as many bytes as into has.
+func (r *snapshotReader) fixed(into []byte) {
+	if len(r.b) < len(into) {
+		r.fail(errSnapshotShort)
+		return
+	}
+	r.b = r.b[copy(into, r.b):]
+}

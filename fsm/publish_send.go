@@ -1,0 +1,262 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/route"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A Send is a batch of publishes that needs no channel and whose destinations the sender has
+// chosen. It is validated as a whole first. Each entry is then accepted or refused on its own, by
+// the limits of its queues, and goes the same way as any other publish from there on.
+
+// Receipt identifies a message that was sent.
+type Receipt struct {
+	// MessageID is that of the command.SendEntry. It is zero if an AMQP client published the
+	// message.
+	MessageID [16]byte
+	// Sequence grows with every message. SequenceOfMessage formats it.
+	Sequence store.ID
+}
+
+// SequenceDigits is the length of every result of SequenceOfMessage.
+const SequenceDigits = 24
+
+// SequenceOfMessage returns the sequence number of a message in a queue, or of a Receipt. Later
+// messages have higher numbers. The leading 1 keeps the length fixed without leading zeros.
+func SequenceOfMessage(id store.ID) string {
+	const indexEnd = 10_000_000_000_000 // 30 years of 10,000 log entries per second
+	return fmt.Sprintf("1%013d%010d", id.Index%indexEnd, id.Ordinal>>flagBits)
+}
+
+// sendMessagesMax is the maximum number of messages that one Send may enqueue, counting each message
+// once per queue.
+const sendMessagesMax = 20_000
+
+// sendPlan is a validated Send.
+type sendPlan struct {
+	channel  *channel   // stands in for the channel of a publish, and emits nothing
+	exchange *exchange  // nil unless the Send is for a topic
+	name     []byte     // of the queue or the exchange
+	queues   [][]*queue // the destinations of each copy, in order
+}
+
+// send applies a Send.
+func (s *State) send(ses *session, c *command.Send) (Effect, *refusal) {
+	plan := sendPlan{channel: &channel{session: ses}, name: []byte(c.Name)}
+	validate := s.validateQueueSend
+	if c.Topic {
+		validate = s.validateTopicSend
+	}
+	if r := validate(ses, c, &plan); r != nil {
+		return Effect{}, r
+	}
+	if r := checkSendEntries(c); r != nil {
+		return Effect{}, r
+	}
+	for i := range c.Entries {
+		entry := &c.Entries[i]
+		receipt, r := s.sendEntry(&plan, entry, plan.queues[:len(entry.Copies)])
+		plan.queues = plan.queues[len(entry.Copies):]
+		if e := s.effectFor(ses); e != nil {
+			e.Kind, e.Ref, e.Command, e.Confirm, e.Receipt = Sent, c.Ref, command.KindSend, c.Request, receipt
+			if r != nil {
+				e.Code, e.Text = r.code, r.text
+			}
+			s.emitEffect()
+		}
+	}
+	return Effect{}, nil
+}
+
+func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan) *refusal {
+	if r := ses.checkSendAccess(c.Name); r != nil {
+		return r
+	}
+	q := ses.vhost.queues[c.Name]
+	switch {
+	case q == nil || !q.durable:
+		return noQueue(c.Name, ses.vhost)
+	case c.Version != 0 && c.Version != q.version():
+		return refuse(Conflict, "%s has changed", queueLabel(c.Name, ses.vhost))
+	case slices.ContainsFunc(c.Entries, func(e command.SendEntry) bool { return len(e.Copies) != 1 }):
+		return refuse(PreconditionFailed, "a message for a queue must have exactly one copy")
+	}
+	plan.queues = slices.Repeat([][]*queue{{q}}, len(c.Entries))
+	return nil
+}
+
+// checkSendAccess checks the permission to send to a queue. Write access to the default exchange
+// allows an AMQP client to publish to every queue, so it does here too. Write access to the queue
+// allows sending to that queue alone.
+func (ses *session) checkSendAccess(name string) *refusal {
+	if p := &ses.permission.write; p.matchesAll || p.matchesCached([]byte(name)) || ses.checkPublishAccess(nil) == nil {
+		return nil
+	}
+	return ses.accessRefused(write, queueLabel(name, ses.vhost))
+}
+
+func (s *State) validateTopicSend(ses *session, c *command.Send, plan *sendPlan) *refusal {
+	x, r := ses.exchangeForPublish(plan.name)
+	switch {
+	case r != nil:
+		return r
+	case x == nil || !x.durable:
+		return noExchange(c.Name, ses.vhost)
+	// A topic permission limits the routing keys, and a Send has none to check.
+	case x.kind == route.Topic && ses.topics[x.name] != nil:
+		return ses.accessRefused(write, "all routing keys of "+exchangeLabel(x.name, ses.vhost))
+	}
+	s.work += workObject * len(x.outbound)
+	if c.Version != 0 && c.Version != x.version() {
+		return refuse(Conflict, "%s or its bindings have changed", exchangeLabel(x.name, ses.vhost))
+	}
+	plan.exchange = x
+	return s.findSubscribers(c, plan)
+}
+
+// findSubscribers looks up the queues of every copy. They must be bound to the exchange, because
+// the user's permission covers only the exchange.
+func (s *State) findSubscribers(c *command.Send, plan *sendPlan) *refusal {
+	x := plan.exchange
+	lastEntry := make(map[*queue]int, len(x.outbound)) // the last entry that named the queue, from 1
+	//fsm:unordered the result is a set
+	for _, b := range x.outbound {
+		if b.dest.queue != nil {
+			lastEntry[b.dest.queue] = 0
+		}
+	}
+	total := 0
+	for i := range c.Entries {
+		for _, one := range c.Entries[i].Copies {
+			s.work += workPattern * len(one.Queues)
+			if total += len(one.Queues); total > sendMessagesMax {
+				return refuse(PreconditionFailed, "one request can enqueue at most %d messages, counting each message once per queue", sendMessagesMax)
+			}
+			queues := make([]*queue, len(one.Queues))
+			for j, name := range one.Queues {
+				q := x.vhost.queues[name]
+				switch last, bound := lastEntry[q]; {
+				case !bound:
+					return refuse(PreconditionFailed, "%s is not bound to exchange '%s'", queueLabel(name, x.vhost), x.name)
+				case last == i+1:
+					return refuse(PreconditionFailed, "a message names %s twice", queueLabel(name, x.vhost))
+				}
+				queues[j], lastEntry[q] = q, i+1
+			}
+			plan.queues = append(plan.queues, queues)
+		}
+	}
+	return nil
+}
+
+func checkSendEntries(c *command.Send) *refusal {
+	for i := range c.Entries {
+		entry := &c.Entries[i]
+		if entry.DelayMillis < command.QueueDelay || entry.DelayMillis > expiryMillisMax {
+			return refuse(PreconditionFailed, "a delay must be from 0 to ten years")
+		}
+		for _, one := range entry.Copies {
+			if one.SequenceOffset != 0 && int64(one.SequenceOffset)+SequenceDigits > int64(len(one.Body)) {
+				return refuse(PreconditionFailed, "the place for the sequence number is outside the body")
+			}
+		}
+	}
+	return nil
+}
+
+// plannedCopy is a copy of an entry with the queues that accept it.
+type plannedCopy struct {
+	scannedPublish
+	plan publishPlan
+}
+
+// sendEntry enqueues all copies of an entry, or none if one of its queues refuses it. queues has
+// the destinations of each copy.
+func (s *State) sendEntry(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (Receipt, *refusal) {
+	s.work += workSendEntry
+	if plan.exchange != nil {
+		return s.sendToTopic(plan, entry, queues)
+	}
+	var one plannedCopy
+	if r := s.planCopy(plan, entry, &entry.Copies[0], queues[0], &one); r != nil {
+		return Receipt{}, r
+	}
+	s.enqueuePublish(plan.channel, &one.Publish, &one.found, &one.plan)
+	if q := queues[0][0]; one.plan.duplicateQueues > 0 {
+		return s.receiptOf(q.ids, q.scopedID(one.plan.id, one.Properties), one.plan.receipt), nil
+	}
+	return one.plan.receipt, nil
+}
+
+func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][]*queue) (Receipt, *refusal) {
+	x, receipt := plan.exchange, Receipt{MessageID: entry.MessageID, Sequence: s.nextID(0)}
+	id, deduplicated := hashID([]byte(entry.DeduplicationID)), x.ids != nil && entry.DeduplicationID != ""
+	if x.attributes.groupScope {
+		id = id.inGroup([]byte(entry.GroupID))
+	}
+	switch {
+	case !deduplicated:
+	case x.ids.has(id, s.nowMillis):
+		s.removals[dropDuplicate]++
+		return s.receiptOf(x.ids, id, receipt), nil
+	case x.ids.full(s):
+		return Receipt{}, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
+	}
+	copies := make([]plannedCopy, len(queues))
+	for i := range copies {
+		s.work += workSendEntry
+		if r := s.planCopy(plan, entry, &entry.Copies[i], queues[i], &copies[i]); r != nil {
+			return Receipt{}, r
+		}
+		// Planning the next copy may overwrite the router's buffers.
+		copies[i].plan.queues = slices.Clone(copies[i].plan.queues)
+	}
+	for i := range copies {
+		one := &copies[i]
+		if at := entry.Copies[i].SequenceOffset; at != 0 {
+			one.Body = slices.Clone(one.Body) // the original is part of the log entry
+			copy(one.Body[at:], SequenceOfMessage(receipt.Sequence))
+		}
+		s.enqueuePublish(plan.channel, &one.Publish, &one.found, &one.plan)
+	}
+	if len(copies) == 0 {
+		s.countPublish(plan.channel.session, x, false, 0)
+		s.removals[dropUnroutable]++
+	}
+	if deduplicated {
+		s.addID(x.ids, id, receipt)
+	}
+	return receipt, nil
+}
+
+// planCopy turns a copy into a validated publish to the given queues. A queue that is full refuses
+// it as it would refuse a publish with a confirm.
+func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.SendCopy, queues []*queue, into *plannedCopy) (r *refusal) {
+	s.work += len(c.Properties) / propertyBytesPerWork
+	into.found, _ = content.Scan(c.Properties) // validated by the decoder
+	into.Publish = command.Publish{RoutingKey: plan.name, Priority: into.found.Priority, Properties: c.Properties, Body: c.Body}
+	if plan.exchange != nil {
+		into.Exchange, into.RoutingKey = plan.name, nil
+	}
+	p := &into.plan
+	p.exchange, p.queues, p.routed = plan.exchange, queues, len(queues)
+	p.sent, p.receipt.MessageID = true, entry.MessageID
+	p.ownDelay, p.ownDelayMillis = entry.DelayMillis != command.QueueDelay, entry.DelayMillis
+	if into.found.Deduplication {
+		if p.id, p.deduplicated, r = dedupIDFor(nil, queues, &into.found); r != nil {
+			return r
+		}
+	}
+	if s.splitQueues(&into.Publish, p); len(p.full) == 0 {
+		return nil
+	}
+	m := store.Content{Exchange: into.Exchange, RoutingKey: into.RoutingKey, Properties: c.Properties, Body: c.Body}
+	r = refuse(ResourceError, "%s", fullQueueReason(p.full[0], &m))
+	s.deadLetterRefused(p.full, &m, true)
+	return r
+}

@@ -1,0 +1,55 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/store"
+
+// A queue with a retention period expires its ready messages once they have been in the queue for
+// that long. Unlike a TTL, the period is not stored with the messages. The queue compares it with
+// the age of its oldest ready message whenever it is dispatched, and sets its deadline for that
+// message. A new period therefore applies to the whole backlog at once, and costs no memory.
+//
+// Ages come from the timeIndex, so a message expires late by up to a second or a thirtieth of the
+// period, but never early. An unacked or delayed message expires when it becomes ready.
+
+// enforceRetention expires the ready messages that have outlived the queue's retention period. If
+// the entry's budget runs out, the next Tick continues.
+func (s *State) enforceRetention(q *queue) {
+	if q.attributes.retentionMillis == 0 || s.isRemoved(q) {
+		return
+	}
+	for ; ; s.budget-- {
+		gen, e, ok := q.oldestReady()
+		if !ok {
+			return
+		}
+		info := s.store.Info(e)
+		if dueMillis := s.retainedUntil(q, info.ID.Index); dueMillis > s.nowMillis || s.budget <= 0 {
+			s.arm(q, dueMillis)
+			return
+		}
+		routed := s.router.work
+		s.chargeDeadLetter(q)
+		s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonExpired}))
+		s.chargeRoutesSince(routed)
+		s.dropIfEmpty(gen)
+	}
+}
+
+// oldestReady returns the ready message that arrived first.
+func (q *queue) oldestReady() (*generation, store.Entry, bool) {
+	for _, gen := range q.generations {
+		if e, ok := gen.messages.OldestEntry(); ok && !gen.draining {
+			return gen, e, true
+		}
+	}
+	return nil, 0, false
+}
+
+// retainedUntil returns a time at which the messages of a log entry are certain to be older than
+// the queue's retention period.
+func (s *State) retainedUntil(q *queue, index uint64) int64 {
+	periodMillis := q.attributes.retentionMillis
+	if index == s.index { // the timeIndex does not have this entry yet
+		return addMillis(s.nowMillis, periodMillis)
+	}
+	return addMillis(s.timeIndex.latestTimeOf(index, periodMillis), periodMillis)
+}

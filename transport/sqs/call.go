@@ -1,0 +1,55 @@
+package sqs
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// outcomeTimeout is how long a request waits for the cluster, in addition to the wait of a long
+// poll. It covers an election, and is shorter than the read timeouts of the SDKs.
+const outcomeTimeout = 10 * time.Second
+
+// call is one request that is being served. The handlers of actions are its methods.
+type call struct {
+	// ctx ends when the client disconnects, or after outcomeTimeout.
+	ctx  context.Context
+	node *broker.Node
+
+	// These fields describe the caller, and are set before the handler runs.
+	accessKey, user, vhost string
+	region                 string // from the request's signature
+
+	server    *Server
+	http      *http.Request
+	requestID string
+	service   service
+	protocol  protocol
+	action    *action
+}
+
+func (c *call) principal() broker.Principal { return broker.Principal{VHost: c.vhost, User: c.user} }
+
+// stopping returns a channel that is closed when the server begins to shut down.
+func (c *call) stopping() <-chan struct{} { return c.server.stopping }
+
+// read calls f with this node's state, once that includes everything that any node has confirmed.
+func (c *call) read(f func(s *fsm.State)) error {
+	if err := c.node.ReadBarrier(c.ctx); err != nil {
+		return err
+	}
+	c.node.View(f)
+	return nil
+}
+
+// longPoll calls wait, which may wait for messages for up to timeout. Its context allows for that
+// time, and ends early if the client disconnects. A handler calls longPoll at most once.
+func (c *call) longPoll(timeout time.Duration, wait func(ctx context.Context)) error {
+	ctx, cancel := context.WithTimeout(c.http.Context(), timeout+outcomeTimeout)
+	defer cancel()
+	wait(ctx)
+	return nil
+}

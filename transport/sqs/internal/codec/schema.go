@@ -1,0 +1,151 @@
+package codec
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// Layout says how the Query protocol represents lists and maps.
+type Layout uint8
+
+const (
+	// Flattened is the layout of SQS: X.1 in a form, and repeated X elements in XML.
+	Flattened Layout = iota
+	// Wrapped is the layout of SNS: X.member.1 or X.entry.1 in a form, and the same nesting in XML.
+	Wrapped
+)
+
+// ValuesMax limits the number of values in a request, which take many times their size in memory.
+// The largest valid request, a batch with all attributes, has about 500.
+const ValuesMax = 4096
+
+// Schema describes a struct type on the wire. It is immutable and safe for concurrent use.
+type Schema struct {
+	root   *shape
+	layout Layout
+}
+
+type kind uint8
+
+const (
+	kindString kind = iota
+	kindBytes
+	kindBool
+	kindInt
+	kindStruct
+	kindPointer
+	kindList
+	kindMap
+)
+
+// shape describes one type.
+type shape struct {
+	kind   kind
+	elem   *shape  // of a pointer, list or map
+	fields []field // of a struct
+}
+
+// field describes one field of a struct.
+type field struct {
+	*shape
+	index     []int
+	name      string
+	queryName string
+	// keyName and valueName name the parts of a map's entry in the Query protocol.
+	keyName, valueName string
+	omitEmpty          bool
+}
+
+// SchemaOf returns the schema of a struct type. It panics if a field has an unsupported type.
+func SchemaOf[T any](layout Layout) *Schema {
+	return &Schema{root: shapeOf(reflect.TypeFor[T](), layout), layout: layout}
+}
+
+func shapeOf(t reflect.Type, layout Layout) *shape {
+	switch k := t.Kind(); {
+	case k == reflect.String:
+		return &shape{kind: kindString}
+	case k == reflect.Bool:
+		return &shape{kind: kindBool}
+	case k == reflect.Int, k == reflect.Int64:
+		return &shape{kind: kindInt}
+	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+		return &shape{kind: kindBytes}
+	case k == reflect.Slice:
+		return &shape{kind: kindList, elem: shapeOf(t.Elem(), layout)}
+	case k == reflect.Pointer:
+		return &shape{kind: kindPointer, elem: shapeOf(t.Elem(), layout)}
+	case k == reflect.Map && t.Key() == reflect.TypeFor[string]():
+		return &shape{kind: kindMap, elem: shapeOf(t.Elem(), layout)}
+	case k == reflect.Struct:
+		return &shape{kind: kindStruct, fields: fieldsOf(t, layout)}
+	}
+	panic(fmt.Sprintf("codec: the type %v is not supported", t))
+}
+
+// fieldsOf lists the exported fields of a struct, including those of embedded structs.
+func fieldsOf(t reflect.Type, layout Layout) (fields []field) {
+	for _, sf := range reflect.VisibleFields(t) {
+		if sf.Anonymous || !sf.IsExported() {
+			continue
+		}
+		name, option, _ := strings.Cut(sf.Tag.Get("json"), ",")
+		f := field{shape: shapeOf(sf.Type, layout), index: sf.Index, name: cmp.Or(name, sf.Name), omitEmpty: option == "omitempty"}
+		if f.keyName, f.valueName = "Name", "Value"; layout == Wrapped {
+			f.keyName, f.valueName = "key", "value"
+		}
+		query := strings.Split(sf.Tag.Get("query"), ",")
+		if f.queryName = cmp.Or(query[0], f.name); len(query) == 3 {
+			f.keyName, f.valueName = query[1], query[2]
+		}
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+// omitted reports whether a result leaves out the field, whose value is v.
+func (f *field) omitted(v reflect.Value) bool {
+	switch f.kind {
+	case kindPointer:
+		return v.IsNil()
+	case kindBytes, kindList, kindMap:
+		return f.omitEmpty && v.Len() == 0
+	}
+	return f.omitEmpty && f.kind != kindStruct && v.IsZero()
+}
+
+// ParameterError reports a request that is well-formed, but has a parameter that is misspelt,
+// repeated or of the wrong type.
+type ParameterError struct {
+	Name    string
+	Problem string // completes the sentence "The parameter Name ..."
+}
+
+// Error implements error.
+func (e *ParameterError) Error() string {
+	return fmt.Sprintf("the parameter %.80s %s", e.Name, e.Problem)
+}
+
+// checkUnknown returns an error if name, which is none of the known names, resembles one of them.
+func checkUnknown(name string, known ...string) error {
+	for _, k := range known {
+		if len(name) <= 2*len(k) && fsm.Resembles(name, k) {
+			return &ParameterError{name, "is unknown; check whether you meant " + k}
+		}
+	}
+	return nil
+}
+
+func (k kind) wrongType(name string) error {
+	expected := [...]string{
+		kindString: "a string", kindBytes: "in base64", kindBool: "true or false", kindInt: "an integer",
+		kindStruct: "a structure", kindList: "a list", kindMap: "a map",
+	}
+	return &ParameterError{name, "must be " + expected[k]}
+}
+
+func errTooManyValues() error { return fmt.Errorf("the request has more than %d values", ValuesMax) }

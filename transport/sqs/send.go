@@ -1,0 +1,4 @@
+package sqs
+
+// sendActions lists the actions that send messages.
+func sendActions() []action { return nil }

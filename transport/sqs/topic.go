@@ -1,0 +1,4 @@
+package sqs
+
+// topicActions lists the actions of SNS.
+func topicActions() []action { return nil }

@@ -1,0 +1,149 @@
+package message
+
+import (
+	"encoding/base64"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// idLengthMax is the length limit of the ID of a batch entry. Consumers often use a MessageId as
+// such an ID, so a message_id that would be invalid there is not used as the MessageId.
+const idLengthMax = 80
+
+// FromContent returns the SQS form of any AMQP message. origin and sentMillis come from its
+// fsm.Lease, and stand in for an ID and a time that the content lacks. The result shares no memory
+// with the arguments. Its body and attributes have only valid characters, but may exceed the limits
+// on size and number.
+func FromContent(properties, body []byte, origin store.ID, sentMillis int64) Message {
+	d := decoder{Message: Message{Body: string(body), SentMillis: sentMillis}}
+	if !isText(d.Body) {
+		d.Body = base64.StdEncoding.EncodeToString(body)
+		d.addText(BodyEncoding, "base64")
+	}
+	p, err := content.DecodeProperties(properties)
+	if err != nil { // Repeated dead-lettering can make headers exceed the limits of the codec.
+		d.omitted = append(d.omitted, "(all)")
+	}
+	for _, one := range textProperties(&p) {
+		d.addText(one.attribute, *one.value)
+	}
+	d.addText("amqp.user_id", p.UserID)
+	if d.ID = p.MessageID; d.ID == "" || len(d.ID) > idLengthMax || strings.ContainsFunc(d.ID, func(r rune) bool { return !isWordCharacter(r) }) {
+		d.ID = idOf(origin).String()
+		d.addText("amqp.message_id", p.MessageID)
+	}
+	d.addHeaders(p.Headers)
+	if len(d.omitted) > 0 {
+		delete(d.Attributes, OmittedHeaders)
+		d.addText(OmittedHeaders, strings.Join(d.omitted, ", "))
+	}
+	return d.Message
+}
+
+// decoder builds a Message.
+type decoder struct {
+	Message
+	omitted []string
+}
+
+func (d *decoder) addHeaders(headers content.Table) {
+	v, _ := headers.Get(headerTypes)
+	types, _ := v.(content.Table)
+	for _, f := range headers {
+		switch f.Name {
+		case fsm.HeaderGroup:
+			d.GroupID = d.systemAttribute(f)
+		case content.HeaderDeduplication:
+			d.DeduplicationID = d.systemAttribute(f)
+		case headerTrace:
+			d.TraceHeader = d.systemAttribute(f)
+		case headerSender:
+			d.SenderID = d.systemAttribute(f)
+		case headerSent:
+			if millis, ok := content.Integer(f.Value); ok && millis > 0 {
+				d.SentMillis = millis
+			}
+		case headerEscaped:
+			for list, _ := f.Value.(content.Array); len(list) >= 3; list = list[3:] {
+				name, _ := list[0].(string)
+				d.add(name, list[2], list[1])
+			}
+		default:
+			if !isReserved(f.Name) {
+				dataType, _ := types.Get(f.Name)
+				d.add(f.Name, f.Value, dataType)
+			}
+		}
+	}
+}
+
+// systemAttribute returns a header as text, or "" if it has no such form.
+func (d *decoder) systemAttribute(f content.Field) string {
+	text := attributeOf(f.Value).StringValue
+	if text == "" {
+		d.omitted = append(d.omitted, f.Name)
+	}
+	return text
+}
+
+func (d *decoder) addText(name, text string) {
+	if text != "" {
+		d.add(name, text, nil)
+	}
+}
+
+// add adds an attribute, or notes that it was omitted. dataType replaces the type that the value
+// implies, if it is a string that fits the value.
+func (d *decoder) add(name string, value, dataType any) {
+	a := attributeOf(value)
+	if given, ok := dataType.(string); ok {
+		if typed := (Attribute{given, a.StringValue, a.BinaryValue}); typed.fault() == "" {
+			a = typed
+		}
+	}
+	if _, taken := d.Attributes[name]; taken || validateName(name) != nil || a.fault() != "" {
+		quoted := strconv.QuoteToASCII(name)
+		d.omitted = append(d.omitted, quoted[1:len(quoted)-1])
+		return
+	}
+	if d.Attributes == nil {
+		d.Attributes = make(map[string]Attribute)
+	}
+	d.Attributes[name] = a
+}
+
+// attributeOf converts the value of a header. It returns the zero value for a table, an array and a
+// void value.
+func attributeOf(value any) Attribute {
+	number := func(text string) Attribute { return Attribute{DataType: typeNumber, StringValue: text} }
+	if n, ok := content.Integer(value); ok {
+		return number(strconv.FormatInt(n, 10))
+	}
+	switch v := value.(type) {
+	case string:
+		if isText(v) {
+			return Attribute{DataType: typeString, StringValue: v}
+		}
+		return Attribute{DataType: typeBinary, BinaryValue: []byte(v)}
+	case []byte:
+		return Attribute{DataType: typeBinary, BinaryValue: v}
+	case bool:
+		return Attribute{DataType: typeString, StringValue: strconv.FormatBool(v)}
+	case uint64:
+		return number(strconv.FormatUint(v, 10))
+	case content.Timestamp:
+		return number(strconv.FormatUint(uint64(v), 10))
+	case content.Float32:
+		return number(strconv.FormatFloat(float64(math.Float32frombits(uint32(v))), 'g', -1, 32))
+	case content.Float64:
+		return number(strconv.FormatFloat(math.Float64frombits(uint64(v)), 'g', -1, 64))
+	case content.Decimal:
+		return number(strconv.FormatUint(uint64(v.Value), 10) + "e-" + strconv.Itoa(int(v.Scale)))
+	}
+	return Attribute{}
+}

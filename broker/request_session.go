@@ -65,7 +65,7 @@ func (n *Node) sharedSession(key sharedKey) (*sharedSession, error) {
 	s.Session = n.newSession(key.VHost, s)
 	s.Session.shared = s
 	err := n.registerLocked(s.Session, func(ref command.Ref) command.Command {
-		return &command.OpenSession{Ref: ref, VHost: key.VHost, User: key.User}
+		return &command.OpenSharedSession{Ref: ref, VHost: key.VHost, User: key.User}
 	})
 	if err != nil {
 		return nil, err

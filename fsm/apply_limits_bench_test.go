@@ -324,6 +324,17 @@ var longestEntries = []struct {
 		l.users(1)
 		l.fill(func(i int) command.Command { return openOf(i+10, "u0") })
 	}},
+	{command.KindOpenSharedSession, "a full entry", func(l *entryTimer) {
+		l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
+		l.users(1)
+		l.fill(func(i int) command.Command {
+			return &command.OpenSharedSession{Ref: command.Ref{Conn: uint32(i + 10)}, VHost: "/", User: "u0"}
+		})
+	}},
+	{command.KindPurge, "a full entry for a queue with 120,000 leases", func(l *entryTimer) {
+		l.leaseAll()
+		l.fill(func(int) command.Command { return &command.Purge{Ref: driverSession, Queue: "q0"} })
+	}},
 	{command.KindCloseSession, "100,000 unacked messages", func(l *entryTimer) {
 		l.queues(1, nil)
 		l.consumers(1)

@@ -111,11 +111,11 @@ func (s *State) attachUser(ses *session) {
 	u := s.users[ses.user]
 	if old := ses.account; old != u {
 		if old != nil {
-			old.sessions--
+			old.sessions -= ses.connections()
 			old.channels -= len(ses.channels)
 		}
 		if u != nil {
-			u.sessions++
+			u.sessions += ses.connections()
 			u.channels += len(ses.channels)
 		}
 		ses.account = u
@@ -127,7 +127,7 @@ func (s *State) attachUser(ses *session) {
 // they end.
 func (ses *session) detachUser() {
 	if ses.account != nil {
-		ses.account.sessions--
+		ses.account.sessions -= ses.connections()
 	}
 }
 

@@ -18,6 +18,8 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindOpenChannel:  originHandler((*State).openChannel),
 	command.KindCloseChannel: originHandler((*State).closeChannel),
 
+	command.KindOpenSharedSession: originHandler((*State).openSharedSession),
+
 	command.KindDeclareExchange: channelHandler((*State).validateDeclareExchange, (*State).declareExchange),
 	command.KindDeleteExchange:  channelHandler((*State).validateDeleteExchange, (*State).deleteExchange),
 	command.KindDeclareQueue:    channelHandler((*State).validateDeclareQueue, (*State).declareQueue),
@@ -58,6 +60,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSetAttributes: requestHandler((*State).setAttributes),
 	command.KindDeleteObject:  requestHandler((*State).deleteObject),
 	command.KindSend:          requestHandler((*State).send),
+	command.KindPurge:         requestHandler((*State).purgeDurable),
 
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),

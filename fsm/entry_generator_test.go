@@ -626,6 +626,9 @@ func (g *entryGenerator) openMissing(o command.Origin, ref command.Ref) command.
 		return &command.PutVHost{Name: "/"}
 	}
 	if record.sessions[ref.Conn] == nil {
+		if g.state.level >= feature.Level4 && g.chance("shared", 30) {
+			return &command.OpenSharedSession{Ref: command.Ref{Conn: ref.Conn}, VHost: "/", User: "u"}
+		}
 		return &command.OpenSession{Ref: command.Ref{Conn: ref.Conn}, VHost: "/", User: "u", CancelNotify: ref.Conn == 1}
 	}
 	if record.channel(ref) == nil {
@@ -860,6 +863,9 @@ func (g *entryGenerator) topologyCommand(ref command.Ref) command.Command {
 	case 4:
 		return &command.DeleteQueue{Ref: ref, Name: g.queueName(), IfUnused: g.flag("if-unused"), IfEmpty: g.flag("if-empty")}
 	case 5:
+		if g.state.level >= feature.Level4 && g.chance("request", 30) {
+			return &command.Purge{Ref: command.Ref{Conn: ref.Conn}, Queue: g.queueName()}
+		}
 		return &command.PurgeQueue{Ref: ref, Name: g.queueName()}
 	case 6:
 		return &command.DeclareExchange{

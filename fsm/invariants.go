@@ -74,7 +74,10 @@ func (k *checker) checkObjects() {
 		counts.consumers += v.consumers
 		counts.bindings += v.bindings
 	}
-	if counts.sessions != len(k.all.sessions) || counts.channels != len(k.all.channels) ||
+	for _, ses := range k.all.sessions {
+		counts.sessions -= ses.connections()
+	}
+	if counts.sessions != 0 || counts.channels != len(k.all.channels) ||
 		counts.consumers != len(k.all.consumers) || counts.bindings != len(k.all.bindings) {
 		k.failf("the virtual hosts have wrong counts of sessions, channels, consumers or bindings")
 	}
@@ -106,7 +109,7 @@ func (k *checker) checkUsers() (objects int) {
 		if ses.account != s.users[ses.user] || ses.permission != rights || len(ses.topics) != len(topics) {
 			k.failf("session %d has different permissions from its user", ses.serial)
 		}
-		open[ses.account]++
+		open[ses.account] += ses.connections()
 		channels[ses.account] += len(ses.channels)
 	}
 	for _, u := range bySerial(s.users) {

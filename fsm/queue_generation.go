@@ -115,6 +115,18 @@ func (s *State) purgeQueue(ch *channel, c *command.PurgeQueue, q *queue) {
 	ch.reply(s, command.KindPurgeQueue, c.NoWait, Effect{Count: countOf(count)})
 }
 
+// purgeDurable applies a Purge. A queue that is not durable does not exist for requests.
+func (s *State) purgeDurable(ses *session, c *command.Purge) (Effect, *refusal) {
+	q, r := ses.accessQueue(read, c.Queue)
+	if r == nil && !q.durable {
+		r = noQueue(c.Queue, ses.vhost)
+	}
+	if r == nil {
+		s.purge(q)
+	}
+	return Effect{}, r
+}
+
 func (s *State) purge(q *queue) {
 	s.forgetCrowdedKeys(q)
 	s.forgetIDs(q)

@@ -21,6 +21,7 @@ type session struct {
 	topics       map[string]*topicPermission // the user's topic permissions, by exchange (derived)
 	details      []byte                      // encoded table, for views
 	cancelNotify bool
+	shared       bool // see command.OpenSharedSession
 	// channels holds the latest incarnation of each channel number. A failed channel stays here
 	// until it is closed.
 	channels  map[uint16]*channel
@@ -29,35 +30,54 @@ type session struct {
 	isolation isolation
 }
 
-func (s *State) openSession(o *origin, c *command.OpenSession) {
+// connections returns the number of client connections that the session counts as.
+func (ses *session) connections() int {
+	if ses.shared {
+		return 0
+	}
+	return 1
+}
+
+func (s *State) openSession(o *origin, c *command.OpenSession) { s.open(o, c, command.KindOpenSession) }
+
+func (s *State) openSharedSession(o *origin, c *command.OpenSharedSession) {
+	s.open(o, &command.OpenSession{Ref: c.Ref, VHost: c.VHost, User: c.User}, command.KindOpenSharedSession)
+}
+
+// open opens a session for a command of either kind.
+func (s *State) open(o *origin, c *command.OpenSession, kind command.Kind) {
 	if c.Ref.Conn == 0 || o.sessions[c.Ref.Conn] != nil {
 		return // connection numbers are never reused, so this is a bug in the origin
 	}
-	v, r := s.admit(c)
+	v, r := s.admit(c, kind)
 	if r != nil {
 		if s.localOrigin == o {
-			s.emitNode(Effect{Kind: SessionFailed, Ref: sessionRef(c.Ref.Conn), Command: command.KindOpenSession, Code: r.code, Text: r.text})
+			s.emitNode(Effect{Kind: SessionFailed, Ref: sessionRef(c.Ref.Conn), Command: kind, Code: r.code, Text: r.text})
 		}
 		return
 	}
 	ses := &session{
 		serial: s.nextSerial(), origin: o, conn: c.Ref.Conn, vhost: v, user: c.User, name: c.Name, details: c.Details,
-		cancelNotify: c.CancelNotify, channels: make(map[uint16]*channel),
+		cancelNotify: c.CancelNotify, shared: kind == command.KindOpenSharedSession, channels: make(map[uint16]*channel),
 	}
 	o.sessions[ses.conn] = ses
-	v.sessions++
+	v.sessions += ses.connections()
 	s.attachUser(ses)
-	o.churn.ConnectionsCreated++
+	o.churn.ConnectionsCreated += uint64(ses.connections())
 	s.markDirty(ses)
-	s.emit(ses, Effect{Kind: Replied, Ref: ses.ref(), Command: command.KindOpenSession})
+	s.emit(ses, Effect{Kind: Replied, Ref: ses.ref(), Command: kind})
 }
 
 // admit checks whether a user may connect to a virtual host.
-func (s *State) admit(c *command.OpenSession) (*vhost, *refusal) {
+func (s *State) admit(c *command.OpenSession, kind command.Kind) (*vhost, *refusal) {
+	if r := s.checkCommandLevel(kind); r != nil {
+		return nil, r
+	}
 	v, u := s.vhosts[c.VHost], s.users[c.User]
 	switch {
 	case v == nil:
 		return nil, refuse(NotAllowed, "vhost %s not found", c.VHost)
+	case kind == command.KindOpenSharedSession: // connection limits do not apply
 	case limitReached(v.connectionsMax, v.sessions):
 		return nil, refuse(NotAllowed, "access to vhost '%s' refused for user '%s': connection limit (%d) is reached", v.name, c.User, v.connectionsMax)
 	case u != nil && limitReached(u.connectionsMax, u.sessions):
@@ -98,9 +118,9 @@ func (s *State) endSessions(sessions []*session, settleAs settleKind) {
 	var channels []*channel
 	for _, ses := range sessions {
 		delete(ses.origin.sessions, ses.conn)
-		ses.vhost.sessions--
+		ses.vhost.sessions -= ses.connections()
 		ses.detachUser()
-		ses.origin.churn.ConnectionsClosed++
+		ses.origin.churn.ConnectionsClosed += uint64(ses.connections())
 		s.markRemoved(ses)
 		for _, number := range slices.Sorted(maps.Keys(ses.channels)) {
 			channels = append(channels, ses.channels[number])

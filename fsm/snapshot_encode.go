@@ -360,7 +360,7 @@ func (ses *session) encode(dst []byte) []byte {
 	dst = putText(dst, ses.user)
 	dst = putText(dst, ses.name)
 	dst = putText(dst, ses.details)
-	dst = append(dst, bits(ses.cancelNotify, ses.isolation != isolation{}))
+	dst = append(dst, bits(ses.cancelNotify, ses.isolation != isolation{}, ses.shared))
 	if o := ses.isolation; o != (isolation{}) {
 		dst = putInt(putUint(dst, o.delivery), o.untilMillis)
 	}

@@ -418,7 +418,7 @@ func (r *restorer) session() {
 	ses := &session{serial: r.serial(), origin: r.s.origins[r.text()], conn: uint32(r.uint(math.MaxUint32)), vhost: r.vhostNamed()}
 	ses.user, ses.name, ses.details = r.text(), r.text(), r.table()
 	flag := r.flags()
-	if ses.cancelNotify = flag(0); flag(1) {
+	if ses.cancelNotify, ses.shared = flag(0), flag(2); flag(1) {
 		ses.isolation = isolation{delivery: r.uint(r.s.lastDelivery), untilMillis: r.int()}
 	}
 	ses.channels = make(map[uint16]*channel)
@@ -427,7 +427,7 @@ func (r *restorer) session() {
 		return
 	}
 	ses.origin.sessions[ses.conn] = ses
-	ses.vhost.sessions++
+	ses.vhost.sessions += ses.connections()
 	r.s.attachUser(ses)
 	r.sessions[ses.serial] = ses
 	r.s.markDirty(ses)

@@ -88,6 +88,9 @@ func (s *State) Sessions() []SessionView {
 	for _, o := range s.origins {
 		//fsm:unordered sorted below
 		for _, ses := range o.sessions {
+			if ses.shared {
+				continue
+			}
 			views = append(views, SessionView{
 				Origin: o.name(), Conn: ses.conn, VHost: ses.vhost.name, User: ses.user, Name: ses.name,
 				Details: slices.Clone(ses.details), Channels: len(ses.channels),

@@ -26,12 +26,15 @@ type SessionKey struct {
 	Conn   uint32
 }
 
-// OriginSessions returns the number of sessions on a node.
-func (s *State) OriginSessions(node string) int {
+// OriginSessions returns the number of client connections on a node.
+func (s *State) OriginSessions(node string) (connections int) {
 	if o := s.origins[node]; o != nil {
-		return len(o.sessions)
+		//fsm:unordered a sum does not depend on the order
+		for _, ses := range o.sessions {
+			connections += ses.connections()
+		}
 	}
-	return 0
+	return connections
 }
 
 // Channels returns the channels of a session, sorted by number.
@@ -71,9 +74,9 @@ func (s *State) ClientTotals(node string) (t ClientTotals) {
 	if o == nil {
 		return t
 	}
-	t.Sessions = len(o.sessions)
 	//fsm:unordered a sum does not depend on the order
 	for _, ses := range o.sessions {
+		t.Sessions += ses.connections()
 		t.Channels += len(ses.channels)
 		//fsm:unordered a sum does not depend on the order
 		for _, ch := range ses.channels {

@@ -86,6 +86,8 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindSetAttributes:         {"object.set-attributes", feature.Level4, newCommand[SetAttributes]},
 	KindDeleteObject:          {"object.delete", feature.Level4, newCommand[DeleteObject]},
 	KindSend:                  {"messages.send", feature.Level4, newCommand[Send]},
+	KindOpenSharedSession:     {"session.open-shared", feature.Level4, newCommand[OpenSharedSession]},
+	KindPurge:                 {"queue.purge-request", feature.Level4, newCommand[Purge]},
 
 	math.MaxUint8: kindOfNextLevel,
 }

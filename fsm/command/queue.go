@@ -108,3 +108,33 @@ func (c *PauseQueue) fields(f codec) codec {
 	f.short(&c.Name)
 	return f
 }
+
+// KindPurge is the kind of Purge.
+const KindPurge Kind = 71
+
+// Purge is PurgeQueue as a Request, for a durable queue. It needs feature level 4.
+type Purge struct {
+	Ref     Ref
+	Request uint64
+	Queue   string
+}
+
+// RequestNumber implements Request.
+func (c *Purge) RequestNumber() uint64 { return c.Request }
+
+// Append implements Command.
+func (c *Purge) Append(dst []byte) []byte {
+	return c.fields(newEncoder(dst, KindPurge, c.Ref)).finishEncode()
+}
+
+// Decode implements Command.
+func (c *Purge) Decode(ref Ref, payload []byte) error {
+	c.Ref = ref
+	return c.fields(newDecoder(payload)).finishDecode(KindPurge)
+}
+
+func (c *Purge) fields(f codec) codec {
+	f.uint64(&c.Request)
+	f.short(&c.Queue)
+	return f
+}

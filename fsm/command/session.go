@@ -5,6 +5,8 @@ const (
 	KindOpenSession  Kind = 1
 	KindCloseSession Kind = 2
 	KindEndSession   Kind = 24
+
+	KindOpenSharedSession Kind = 70
 )
 
 // OpenSession creates a session, which is the replicated state of a client connection. The reply is
@@ -44,6 +46,32 @@ func (c *OpenSession) fields(f codec) codec {
 // DetailsBytesMax bounds OpenSession.Details, which is informational and is replicated for every
 // connection.
 const DetailsBytesMax = 4 << 10
+
+// OpenSharedSession is like OpenSession for a session on which a node runs the requests of all
+// clients of one user (see Request). Such a session is not a client connection. Views do not list or
+// count it, and connection limits do not apply to it. The command needs feature level 4.
+type OpenSharedSession struct {
+	Ref   Ref
+	VHost string
+	User  string
+}
+
+// Append implements Command.
+func (c *OpenSharedSession) Append(dst []byte) []byte {
+	return c.fields(newEncoder(dst, KindOpenSharedSession, c.Ref)).finishEncode()
+}
+
+// Decode implements Command.
+func (c *OpenSharedSession) Decode(ref Ref, payload []byte) error {
+	c.Ref = ref
+	return c.fields(newDecoder(payload)).finishDecode(KindOpenSharedSession)
+}
+
+func (c *OpenSharedSession) fields(f codec) codec {
+	f.short(&c.VHost)
+	f.long(&c.User)
+	return f
+}
 
 // CloseSession ends a session, deletes its exclusive queues and requeues its unacked messages. The
 // reply is a Replied effect, once the session is logically closed.

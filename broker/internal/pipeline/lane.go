@@ -51,7 +51,8 @@ func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publ
 		if !ok || end > l.deficit && !alone || end > room && (!first || size > 0) {
 			break
 		}
-		if size = end; command.KindOf(encoded) == command.KindPublish {
+		size = end
+		if kind := command.KindOf(encoded); kind == command.KindPublish || kind == command.KindSend {
 			publishes++
 		}
 	}

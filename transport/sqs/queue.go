@@ -1,12 +1,140 @@
 package sqs
 
-import "github.com/triagemq/triagemq/fsm"
+import (
+	"errors"
+	"strings"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
 
 // queueActions lists the actions that manage queues.
 func queueActions() []action {
 	return []action{
+		sqsAction("CreateQueue", (*call).createQueue),
+		sqsAction("DeleteQueue", (*call).deleteQueue),
+		sqsAction("PurgeQueue", (*call).purgeQueue),
 		sqsAction("GetQueueUrl", (*call).getQueueURL),
+		sqsAction("ListQueues", (*call).listQueues),
+		sqsAction("ListDeadLetterSourceQueues", (*call).listDeadLetterSourceQueues),
+		sqsAction("GetQueueAttributes", (*call).getQueueAttributes),
+		sqsAction("SetQueueAttributes", (*call).setQueueAttributes),
+		sqsAction("TagQueue", (*call).tagQueue),
+		sqsAction("UntagQueue", (*call).untagQueue),
+		sqsAction("ListQueueTags", (*call).listQueueTags),
+		sqsAction("AddPermission", (*call).changeQueuePermission),
+		sqsAction("RemovePermission", (*call).changeQueuePermission),
 	}
+}
+
+const (
+	queueNameLengthMax = 80
+	fifoQueueSuffix    = ".fifo"
+)
+
+// queueRequest is the request of an action whose only parameter is the queue.
+type queueRequest struct {
+	QueueURL string `json:"QueueUrl"`
+}
+
+type queueURLResult struct {
+	QueueURL string `json:"QueueUrl"`
+}
+
+type createQueueRequest struct {
+	QueueName  string            `json:"QueueName"`
+	Attributes map[string]string `json:"Attributes" query:"Attribute"`
+	// CreateQueue spells this parameter in lower case, unlike TagQueue. Both spellings work.
+	Tags            map[string]string `json:"tags" query:"Tag,Key,Value"`
+	CapitalizedTags map[string]string `json:"Tags" query:",Key,Value"`
+}
+
+func (c *call) createQueue(in *createQueueRequest) (*queueURLResult, error) {
+	name, fifo := in.QueueName, strings.EqualFold(in.Attributes[fsm.AttributeFIFOQueue], "true")
+	if err := checkNewQueueName(name, fifo); err != nil {
+		return nil, err
+	}
+	attributes, err := c.parseQueueAttributes(name, fifo, in.Attributes, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(in.Tags) == 0 {
+		in.Tags = in.CapitalizedTags
+	}
+	tags, err := parseQueueTags(in.Tags)
+	if err != nil {
+		return nil, err
+	}
+	err = c.submitNewQueue(command.CreateObject{
+		Name: name, Attributes: attributes.Append(nil), Defaults: newQueueDefaults(fifo).Append(nil), Tags: tags.Append(nil),
+	})
+	if refusal, ok := errors.AsType[*broker.Refusal](err); ok && refusal.Code == fsm.Conflict {
+		err = &apiError{codeQueueNameExists, sentence(refusal.Text)}
+	}
+	return &queueURLResult{c.queueURL(name)}, err
+}
+
+func checkNewQueueName(name string, fifo bool) error {
+	base, hasSuffix := strings.CutSuffix(name, fifoQueueSuffix)
+	valid := isIdentifier(base, queueNameLengthMax) && len(name) <= queueNameLengthMax
+	switch {
+	case name == "":
+		return errMissing("QueueName")
+	case fifo && !(valid && hasSuffix):
+		return newError(codeInvalidParameterValue, "The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length.")
+	case !fifo && (!valid || hasSuffix):
+		return newError(codeInvalidParameterValue, "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
+	}
+	return nil
+}
+
+// submitNewQueue runs a CreateObject. Many programs create their queues whenever they start, so a
+// request for a queue that exists is not audited.
+func (c *call) submitNewQueue(create command.CreateObject) error {
+	var reply broker.Reply
+	submit := func() (err error) {
+		reply, err = c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+			create.Ref, create.Request = ref, request
+			return &create
+		})
+		return err
+	}
+	if _, exists := c.node.Queue(c.vhost, create.Name); !exists {
+		if c.node.MemoryShort() {
+			return newError(codeServiceUnavailable, "This node is low on memory, so no queue can be created until memory is freed.")
+		}
+		return c.audited(c.queueARN(create.Name), submit)
+	}
+	err := submit()
+	if err == nil && reply.Count > 0 { // The queue had just been deleted.
+		c.auditOutcome(c.auditEntry(c.queueARN(create.Name)), nil)
+	}
+	return err
+}
+
+func (c *call) deleteQueue(in *queueRequest) (*noResult, error) {
+	return c.changeQueue(in.QueueURL, func(ref command.Ref, request uint64, name string) command.Command {
+		return &command.DeleteObject{Ref: ref, Request: request, Name: name}
+	})
+}
+
+func (c *call) purgeQueue(in *queueRequest) (*noResult, error) {
+	return c.changeQueue(in.QueueURL, func(ref command.Ref, request uint64, name string) command.Command {
+		return &command.DeleteObject{Ref: ref, Request: request, Name: name, Purge: true}
+	})
+}
+
+// changeQueue runs an audited command on the queue with the given URL.
+func (c *call) changeQueue(queueURL string, build func(ref command.Ref, request uint64, name string) command.Command) (*noResult, error) {
+	name, err := c.queueName(queueURL)
+	if err != nil {
+		return nil, err
+	}
+	return nil, c.audited(c.queueARN(name), func() error {
+		_, err := c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command { return build(ref, request, name) })
+		return err
+	})
 }
 
 type getQueueURLRequest struct {
@@ -15,20 +143,43 @@ type getQueueURLRequest struct {
 	QueueOwnerAWSAccountID string `json:"QueueOwnerAWSAccountId"`
 }
 
-type queueURLResult struct {
-	QueueURL string `json:"QueueUrl"`
-}
-
 func (c *call) getQueueURL(in *getQueueURLRequest) (*queueURLResult, error) {
 	if in.QueueName == "" {
 		return nil, errMissing("QueueName")
 	}
-	var exists bool
-	if err := c.read(func(s *fsm.State) { _, exists = s.Queue(c.vhost, in.QueueName) }); err != nil {
-		return nil, err
+	_, err := c.inspectQueue(in.QueueName)
+	return &queueURLResult{c.queueURL(in.QueueName)}, err
+}
+
+// inspectQueue returns the current state of a queue on which the user has any permission. Without
+// one, the error does not reveal whether the queue exists.
+func (c *call) inspectQueue(name string) (view fsm.AttributesView, err error) {
+	var allowed, exists bool
+	err = c.read(func(s *fsm.State) {
+		if allowed = s.MayUseQueue(c.vhost, c.user, name); allowed {
+			view, exists = s.QueueAttributes(c.vhost, name)
+		}
+	})
+	switch {
+	case err != nil:
+	case !allowed:
+		err = newError(codeAccessDenied, "The user '%s' has no permission for the queue '%.255s' in the virtual host '%s'.", c.user, name, c.vhost)
+	case !exists:
+		err = errNoQueue()
 	}
-	if !exists {
-		return nil, errNoQueue()
+	return view, err
+}
+
+// inspectQueueAt is like inspectQueue for a queue's URL.
+func (c *call) inspectQueueAt(queueURL string) (name string, view fsm.AttributesView, err error) {
+	if name, err = c.queueName(queueURL); err == nil {
+		view, err = c.inspectQueue(name)
 	}
-	return &queueURLResult{c.queueURL(in.QueueName)}, nil
+	return name, view, err
+}
+
+// changeQueuePermission rejects AddPermission and RemovePermission. Their only purpose is to change
+// who has access, and a success would claim that this has happened.
+func (c *call) changeQueuePermission(*queueRequest) (*noResult, error) {
+	return nil, newError(codeUnsupportedOperation, "%s is not supported, because TriageMQ does not evaluate IAM policies. Change the permissions of the access key's user instead.", c.action.name)
 }

@@ -10,6 +10,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -52,6 +53,26 @@ func (c testClient) withContext(ctx context.Context) *testClient {
 // url and arn return the addresses that the server gives to a queue.
 func (c *testClient) url(queue string) string { return c.endpoint + "/000000000000/" + queue }
 func (c *testClient) arn(queue string) string { return "arn:aws:sqs:us-east-1:000000000000:" + queue }
+
+// createQueue creates a queue and returns its URL. A name that ends in .fifo makes it a FIFO queue.
+func (c *testClient) createQueue(name string, attributes map[string]string) (queueURL string) {
+	c.t.Helper()
+	request := createQueueRequest{QueueName: name, Attributes: map[string]string{}}
+	if maps.Copy(request.Attributes, attributes); strings.HasSuffix(name, fifoQueueSuffix) {
+		request.Attributes["FifoQueue"] = "true"
+	}
+	var result queueURLResult
+	c.must("CreateQueue", request, &result)
+	return result.QueueURL
+}
+
+// attributes returns all attributes of a queue.
+func (c *testClient) attributes(queueURL string) map[string]string {
+	c.t.Helper()
+	var result getQueueAttributesResult
+	c.must("GetQueueAttributes", getQueueAttributesRequest{queueURL, []string{"All"}}, &result)
+	return result.Attributes
+}
 
 // must calls an action, and fails the test on an error. The result is a pointer, or nil.
 func (c *testClient) must(action string, request, result any) {

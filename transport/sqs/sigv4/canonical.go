@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -102,15 +101,21 @@ func headerValues(r *http.Request, name string) []string {
 	return r.Header.Values(name)
 }
 
+// appendCanonicalQuery appends the parameters in the order of their encoded names and values.
 func appendCanonicalQuery(b []byte, query url.Values) []byte {
-	start := len(b)
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		for _, value := range slices.Sorted(slices.Values(query[name])) {
-			if len(b) > start {
-				b = append(b, '&')
-			}
-			b = appendEscaped(append(appendEscaped(b, name, ""), '='), value, "")
+	var pairs [][2]string
+	for name, values := range query {
+		escaped := string(appendEscaped(nil, name, ""))
+		for _, value := range values {
+			pairs = append(pairs, [2]string{escaped, string(appendEscaped(nil, value, ""))})
 		}
+	}
+	slices.SortFunc(pairs, func(x, y [2]string) int { return slices.Compare(x[:], y[:]) })
+	for i, pair := range pairs {
+		if i > 0 {
+			b = append(b, '&')
+		}
+		b = append(append(append(b, pair[0]...), '='), pair[1]...)
 	}
 	return b
 }

@@ -59,6 +59,7 @@ type Node struct {
 	alarms        *alarm.Tracker
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
+	keyring       *auth.Keyring
 	replies       *reply.Router
 
 	// These fields hold this node's view of the rest of the cluster.
@@ -135,6 +136,7 @@ func New(cfg Config) (*Node, error) {
 	if n.auth, err = auth.New(n, cfg.hashIterations); err != nil {
 		return nil, err
 	}
+	n.keyring = auth.NewKeyring(keyDirectory{n}, n.auth)
 	n.replica = newReplica(&cfg, fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
 	n.updateFromState()
 	return n, nil

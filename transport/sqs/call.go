@@ -29,6 +29,8 @@ type call struct {
 	service   service
 	protocol  protocol
 	action    *action
+
+	finish func() // if a handler sets it, it is called after the response has been written
 }
 
 func (c *call) principal() broker.Principal { return broker.Principal{VHost: c.vhost, User: c.user} }

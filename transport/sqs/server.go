@@ -33,6 +33,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), outcomeTimeout)
 	defer cancel()
 	c := &call{ctx: ctx, node: s.node, server: s, http: r, requestID: newUUID(), protocol: protocolOf(r)}
+	defer func() {
+		if c.finish != nil {
+			c.finish()
+		}
+	}()
 	var body []byte
 	status := http.StatusOK
 	if result, err := c.process(); err != nil {

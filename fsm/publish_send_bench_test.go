@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // These are the worst cases of longestEntries for attributes and Send.
@@ -35,10 +36,26 @@ func fifoSend(i int) command.Command {
 	return &command.Send{Ref: driverSession, Name: "q0", Entries: []command.SendEntry{{Copies: []command.SendCopy{fifoCopy(i)}}}}
 }
 
-func (l *entryTimer) createQueues() { l.fill(fifoQueueNumber) }
+// setUp is like prepare at feature level 4, for commands that may exceed an entry's work limit.
+func (l *entryTimer) setUp(n int, make func(i int) command.Command) {
+	l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
+	var b []byte
+	for i := range n {
+		if b = make(i).Append(b); i%1000 == 999 || i == n-1 {
+			l.batch(b)
+			b = b[:0]
+		}
+	}
+	l.took = 0
+}
+
+func (l *entryTimer) createQueues() {
+	l.setUp(0, nil)
+	l.fill(fifoQueueNumber)
+}
 
 func (l *entryTimer) deleteQueues() {
-	l.prepare(50_000, fifoQueueNumber)
+	l.setUp(50_000, fifoQueueNumber)
 	l.fill(func(i int) command.Command {
 		return &command.DeleteObject{Ref: driverSession, Name: fmt.Sprint("q", i)}
 	})
@@ -46,15 +63,17 @@ func (l *entryTimer) deleteQueues() {
 
 func (l *entryTimer) changeLargeAttributes() {
 	large := stringTable("Policy", strings.Repeat("p", AttributesBytesMax-100))
-	l.apply(&command.CreateObject{Ref: driverSession, Name: "q0", Attributes: large, Tags: large})
+	l.setUp(1, func(int) command.Command {
+		return &command.CreateObject{Ref: driverSession, Name: "q0", Attributes: large, Tags: large}
+	})
 	l.fill(func(i int) command.Command {
 		return &command.SetAttributes{Ref: driverSession, Name: "q0", Attributes: stringTable(AttributeGroups, fmt.Sprint(i%2 == 0))}
 	})
 }
 
 func (l *entryTimer) shortenRetention() {
-	l.apply(&command.CreateObject{Ref: driverSession, Name: "q0", Attributes: stringTable(AttributeGroups, "true")})
-	l.prepare(200_000, fifoSend)
+	l.setUp(1, func(int) command.Command { return creation("q0", AttributeGroups, "true") })
+	l.setUp(200_000, fifoSend)
 	l.nowMillis += 100_000
 	l.apply(&command.SetAttributes{Ref: driverSession, Name: "q0", Attributes: stringTable(AttributeRetention, "60")})
 	l.tickAll()
@@ -62,14 +81,14 @@ func (l *entryTimer) shortenRetention() {
 
 func (l *entryTimer) sendDuplicates() {
 	const ids = 100_000 // all of them are added in the same millisecond
-	l.apply(fifoQueueNumber(0))
-	l.prepare(ids, fifoSend)
+	l.setUp(1, fifoQueueNumber)
+	l.setUp(ids, fifoSend)
 	l.fill(func(int) command.Command { return fifoSend(ids - 1) })
 }
 
 func (l *entryTimer) sendToManyQueues() {
 	const queues = 2000
-	l.prepare(queues, fifoQueueNumber)
+	l.setUp(queues, fifoQueueNumber)
 	l.fanout(queues)
 	var names []string
 	for i := range queues {

@@ -26,6 +26,7 @@ func (s *Store) Check() error {
 	c.checkEntryCounts()
 	c.checkForest(&s.requeued, "returned entries")
 	c.checkKeys()
+	c.checkReceipts()
 	c.checkTimers()
 	c.checkRefCounts()
 	c.checkChunks()

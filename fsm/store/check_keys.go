@@ -94,7 +94,7 @@ func (c *checker) checkKey(k *KeyIndex, slot uint32, keyed map[*Queue]int) Diges
 			}
 			r := s.entries.at(e)
 			want, count := recount.placeFor(r.state)
-			if *count++; want != members || members == &recount.readyTree && prev != nil && !k.deliveredBefore(prev, r) {
+			if *count++; want != members || (k.ordered || members == &recount.readyTree) && prev != nil && !k.deliveredBefore(prev, r) {
 				c.fault("entry %d is in the wrong place in key %d", e, slot)
 			}
 			if e == key.readyTree.first && key.deliverable > 0 && (r.id() != key.head() || r.priority != key.headPriority) {
@@ -134,8 +134,8 @@ func (c *checker) checkKeyColumn() {
 		for i := 0; page != nil && i < pageRecords; i++ {
 			keyed += int(min(page[i], 1))
 		}
-		if total += keyed; keyed != int(column.meta[p].keyed) || keyed == 0 && page != nil {
-			c.fault("page %d has %d entries with keys, and counts %d", p, keyed, column.meta[p].keyed)
+		if total += keyed; keyed != int(column.meta[p].filled) || keyed == 0 && page != nil {
+			c.fault("page %d has %d entries with keys, and counts %d", p, keyed, column.meta[p].filled)
 		}
 	}
 	if listed := c.linked[&c.s.keys.members]; total != listed {

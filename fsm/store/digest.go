@@ -46,6 +46,8 @@ const (
 	kindIndex    = 4
 	kindKey      = 5
 	kindEntryKey = 6
+
+	kindReceipt = 7
 )
 
 // mixWords hashes eight words by multiplying them in pairs to 128 bits. The XOR with constants
@@ -86,6 +88,13 @@ func holdDigest(queue uint64, r *entryRecord, h *Hold) Digest {
 // delayDigest hashes a delay together with the identity of its entry.
 func delayDigest(queue uint64, r *entryRecord, d *Delay) Digest {
 	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindDelay, uint64(d.DueMillis), d.Delivery, uint64(d.AloneMillis), 0, 0)
+}
+
+// receiptDigest hashes a receipt together with the identity of its entry.
+func receiptDigest(queue uint64, r *entryRecord, rc *Receipt) Digest {
+	d := mixWords(queue, r.index, uint64(r.ordinal)<<32|uint64(rc.AttemptSize)<<8|kindReceipt,
+		rc.Delivery, uint64(rc.UntilMillis), uint64(rc.ReceivedMillis), uint64(rc.FirstMillis), uint64(rc.SentMillis))
+	return mixWords(d.Hi, rc.Attempt, d.Lo, rc.Origin.Index, uint64(rc.Origin.Ordinal)<<32|uint64(rc.Earlier), 0, 0, 0)
 }
 
 // headerDigest hashes a KeyIndex without its keys.

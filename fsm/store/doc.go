@@ -15,6 +15,9 @@
 // A KeyIndex groups the entries of a queue by key, and chooses the next delivery among the keys
 // that their limits leave open (key_index.go). Entries without a key do not pay for it.
 //
+// A lease is a Hold without a channel, which ends at a deadline. An entry that has been leased has
+// a Receipt, by which it can be found even after the lease has ended (receipt.go).
+//
 // The package has no goroutines, locks or I/O of its own. One goroutine owns a Store, and only a
 // Frozen view may be read concurrently.
 //

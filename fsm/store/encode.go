@@ -17,7 +17,7 @@ import (
 //	queue   = 1 (byte) | serial | number of entries, at least 1 | entry...
 //	entry   = index minus the previous index in this queue | ordinal | flags (byte)
 //	          | priority (byte) | deliveries | failures
-//	          | deliveries lost with a node (byte), if flagged
+//	          | deliveries lost with a node (byte) or a receipt (receipt_encode.go), if flagged
 //	          | expiry (zigzag varint), if flagged | hold or delay, if flagged
 //	          | content, or the number of an earlier content
 //	hold    = channel | consumer | tag | delivery | since (zigzag varint)
@@ -32,7 +32,7 @@ import (
 //	4   a content follows, instead of a number
 //	8   expires
 //	16  delayed, never together with 2
-//	32  deliveries were lost with a node
+//	32  deliveries were lost with a node, or has a receipt
 //	64  delayed as a poison candidate
 //	128 has a key (key_encode.go)
 //
@@ -124,6 +124,10 @@ func (f *Frozen) appendEntry(b []byte, e Entry, flags byte) []byte {
 	if key != nil {
 		flags |= flagKeyed
 	}
+	rc := f.receipts.of(e)
+	if rc != nil {
+		flags |= flagLost
+	}
 	if r.state == stateDelayed && f.delays.at(r.hold).AloneMillis != 0 {
 		flags |= flagSuspect
 	}
@@ -131,7 +135,9 @@ func (f *Frozen) appendEntry(b []byte, e Entry, flags byte) []byte {
 	b = append(b, flags, r.priority)
 	b = binary.AppendUvarint(b, uint64(r.deliveries))
 	b = binary.AppendUvarint(b, uint64(r.failures))
-	if r.lost > 0 {
+	if rc != nil {
+		b = rc.appendTo(append(b, receiptMark, r.lost))
+	} else if r.lost > 0 {
 		b = append(b, r.lost)
 	}
 	if r.expires != 0 {

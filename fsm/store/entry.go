@@ -40,6 +40,7 @@ type Info struct {
 //
 //	Push          new               -> stateFIFO or stateDelayed
 //	TakeEntry     ready or delayed  -> stateUnacked
+//	Lease         ready             -> stateUnacked
 //	Return        unacked           -> stateRequeued
 //	Delay         unacked           -> stateDelayed
 //	Promote       delayed           -> stateRequeued

@@ -8,6 +8,7 @@ type Frozen struct {
 	holds    frozenSlab[holdRecord]
 	delays   frozenSlab[Delay]
 	keys     frozenKeys
+	receipts frozenReceipts
 	chunks   []frozenChunk // by chunk number
 	queues   []uint64      // queue serials, indexed by Queue.slot
 
@@ -32,6 +33,7 @@ func (s *Store) Freeze() *Frozen {
 		holds:        s.holds.freeze(),
 		delays:       s.delays.freeze(),
 		keys:         s.keys.freeze(),
+		receipts:     s.receipts.freeze(),
 		chunks:       s.contents.freeze(),
 		queues:       append([]uint64(nil), s.queueSerials...),
 		entriesLive:  s.entries.live,
@@ -56,6 +58,7 @@ func (s *Store) Thaw(f *Frozen) {
 	s.holds.thaw()
 	s.delays.thaw()
 	s.keys.thaw()
+	s.receipts.thaw()
 	s.contents.thaw()
 	if s.discarded {
 		s.contents.freeAll()

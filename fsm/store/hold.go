@@ -8,7 +8,7 @@ import (
 // Hold describes the delivery of an entry (a message in a queue) that is not acknowledged yet. The
 // API calls such an unacked entry "held".
 type Hold struct {
-	Channel  uint64 // serial of the channel, never reused
+	Channel  uint64 // serial of the channel, never reused; 0 for a lease
 	Consumer uint64 // serial of the consumer, 0 for basic.get
 	Tag      uint64 // delivery tag within the channel
 	// Delivery is the delivery ID, which is unique and ascends across the whole Store. It also
@@ -20,7 +20,7 @@ type Hold struct {
 type holdRecord struct {
 	Hold
 	entry Entry
-	_     uint32
+	lease uint32 // slot of the entry's receipt if the hold is a lease, or 0 (derived)
 }
 
 const holdRecordBytes = 48

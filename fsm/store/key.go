@@ -71,7 +71,7 @@ type keyRecord struct {
 	index          uint32 // slot of the KeyIndex
 	ready, delayed uint32
 	readyTree      tree // in the key's delivery order
-	otherTree      tree // unacked and delayed entries, in no particular order
+	otherTree      tree // unacked and delayed entries; by ID if the index is ordered
 }
 
 const keyRecordBytes = 104
@@ -180,7 +180,7 @@ func (k *KeyIndex) file(slot uint32, key *keyRecord) {
 // room returns how many of a key's ready entries could be delivered at once, apart from its rate.
 func (k *KeyIndex) room(key *keyRecord, limits *KeyLimits) int64 {
 	switch {
-	case limits.Paused, k.ordered && key.held+key.delayed > 0:
+	case limits.Paused, k.waitsForOrder(key):
 		return 0
 	case k.ordered:
 		return min(int64(key.ready), 1)
@@ -188,6 +188,30 @@ func (k *KeyIndex) room(key *keyRecord, limits *KeyLimits) int64 {
 		return min(int64(key.ready), max(limits.Concurrency-int64(key.held), 0))
 	}
 	return int64(key.ready)
+}
+
+// waitsForOrder reports whether a key of an ordered index must hold back its first ready entry.
+func (k *KeyIndex) waitsForOrder(key *keyRecord) bool {
+	return k.ordered && k.holdsBack(key.otherTree.first, key.readyTree.first)
+}
+
+// holdsBack reports whether an unacked or delayed entry keeps another entry of its ordered key from
+// being delivered. Either may be 0. A newer entry does not if it is leased, because one request can
+// lease several entries of a key, and their leases can end in any order. Neither does a newer entry
+// that was pushed with a delay, or a steady stream of those would close the key forever.
+func (k *KeyIndex) holdsBack(other, e uint32) bool {
+	if other == 0 || e == 0 {
+		return other != 0
+	}
+	s := k.store
+	r := s.entries.at(other)
+	if r.id().Less(s.entries.at(e).id()) {
+		return true
+	}
+	if r.state == stateDelayed {
+		return r.deliveries > 0
+	}
+	return s.leaseOf(r) == 0
 }
 
 // schedule adds a key to the tree of open or of sleeping keys, if its record says so.

@@ -137,7 +137,7 @@ func (k *KeyIndex) addMember(key *keyRecord, e Entry, r *entryRecord) {
 	}
 	members, count := key.placeFor(r.state)
 	*count++
-	if members == &key.otherTree {
+	if members == &key.otherTree && !k.ordered {
 		s.keys.members.append(members, uint32(e))
 		return
 	}

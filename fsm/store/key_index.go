@@ -42,7 +42,7 @@ type layout struct {
 // created.
 type keyStore struct {
 	records   slab[keyRecord]
-	ofEntry   keyColumn
+	ofEntry   slotColumn
 	members   forest // over entries: the trees of each key
 	buckets   forest // over keys: the trees of each keyTable
 	schedules forest // over keys: the open and the sleeping keys of each index
@@ -163,7 +163,7 @@ func (k *KeyIndex) Admits(e Entry) bool {
 	if owner != k || k.refiling {
 		return false
 	}
-	key, r := s.keys.records.at(slot), s.entries.at(uint32(e))
+	key := s.keys.records.at(slot)
 	limits := k.limitsFor(key.id)
 	switch {
 	case limits.Paused || key.wakeMillis != 0 || !limits.Rate.Allows(key.bucket, s.keys.nowMillis):
@@ -171,11 +171,28 @@ func (k *KeyIndex) Admits(e Entry) bool {
 	case !k.ordered:
 		return limits.Concurrency == 0 || int64(key.held) < limits.Concurrency
 	}
-	others := key.held + key.delayed
-	if r.state == stateDelayed {
-		others--
+	other := key.otherTree.first
+	if other == uint32(e) {
+		other = s.keys.members.next(other)
 	}
-	return others == 0 && s.older(Entry(key.readyTree.first), e) == e
+	return !k.holdsBack(other, uint32(e)) && s.older(Entry(key.readyTree.first), e) == e
+}
+
+// Follower returns the entry that comes next in the ordered key of a leased entry, if the key's
+// limits allow it to be leased too. The caller must hold the leases of all older entries of the
+// key.
+func (k *KeyIndex) Follower(leased Entry) (Entry, bool) {
+	s := k.store
+	owner, slot := s.keyOf(leased)
+	if owner != k || k.refiling || !k.ordered {
+		return 0, false
+	}
+	key := s.keys.records.at(slot)
+	limits, head := k.limitsFor(key.id), key.readyTree.first
+	if head == 0 || k.holdsBack(s.keys.members.next(uint32(leased)), head) || !limits.Rate.Allows(key.bucket, s.keys.nowMillis) {
+		return 0, false
+	}
+	return Entry(head), true
 }
 
 // Ready returns the number of ready entries of a key.

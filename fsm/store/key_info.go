@@ -87,9 +87,9 @@ func (k *KeyIndex) describe(slot uint32) KeyInfo {
 		i.Wait = KeyWaitMessage
 	case i.Limits.Paused:
 		i.Wait = KeyWaitPaused
-	case k.ordered && key.held > 0:
+	case k.waitsForOrder(key) && key.held > 0:
 		i.Wait = KeyWaitOrder
-	case k.ordered && key.delayed > 0:
+	case k.waitsForOrder(key):
 		i.Wait = KeyWaitRetry
 	case key.wakeMillis == 0 || k.room(key, &i.Limits) == 0:
 		i.Wait = KeyWaitConcurrency

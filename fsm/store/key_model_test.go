@@ -126,16 +126,24 @@ func (m *keyModel) wait(e *modelEntry) KeyWait {
 	id := m.keyOf[e]
 	rule := m.rules.of(id)
 	ready, held, delayed := m.entriesOf(id)
+	// The oldest of the other entries blocks an ordered key, unless it is newer and has never been
+	// delivered.
+	others := slices.DeleteFunc(slices.Concat(held, delayed), func(o *modelEntry) bool { return o == e })
+	blocked := false
+	if m.ordered && len(others) > 0 {
+		first := slices.MinFunc(others, func(a, b *modelEntry) int { return compareIDs(a.ID, b.ID) })
+		blocked = first.ID.Less(e.ID) || first.Held || first.Deliveries > 0
+	}
 	switch {
 	case rule.paused:
 		return KeyWaitPaused
-	case m.ordered && len(held) > 0:
+	case blocked && len(held) > 0:
 		return KeyWaitOrder
-	case m.ordered && slices.ContainsFunc(delayed, func(o *modelEntry) bool { return o != e }):
+	case blocked:
 		return KeyWaitRetry
 	case m.ordered && len(ready) > 0 && ready[0].ID.Less(e.ID):
 		return KeyWaitOrder
-	case rule.concurrency > 0 && int64(len(held)) >= rule.concurrency:
+	case rule.concurrency > 0 && !m.ordered && int64(len(held)) >= rule.concurrency:
 		return KeyWaitConcurrency
 	case rule.count > 0 && m.nowMillis*1e6 < m.keys[id].tatNanos-(rule.burst-1)*rule.stepNanos()-50e6:
 		return KeyWaitRate

@@ -24,6 +24,9 @@ type Queue struct {
 	last         ID    // highest ID pushed since New or Restore
 	pushed       bool  // last is valid
 
+	leased   int // part of unacked
+	receipts queueReceipts
+
 	searched Entry // where Find resumes its scan; not replicated
 
 	index  *KeyIndex    // nil if the entries have no keys
@@ -139,7 +142,10 @@ func (q *Queue) Take(h Hold) (Entry, bool) {
 // unacked, and h describes the delivery. Delivery IDs must ascend across the whole Store, starting
 // from 1. If the entry has a key, the delivery counts toward the key's turn and rate, whether or
 // not its limits allow it.
-func (q *Queue) TakeEntry(e Entry, h Hold) {
+func (q *Queue) TakeEntry(e Entry, h Hold) { q.take(e, h, nil, true) }
+
+// take makes an entry unacked. lease is nil for a delivery to a channel.
+func (q *Queue) take(e Entry, h Hold, lease *Receipt, chargeKey bool) {
 	s := q.store
 	r := q.mutEntry(e)
 	if r.state == stateUnacked || r.state == stateDelayed && s.delays.at(r.hold).AloneMillis == 0 {
@@ -157,10 +163,16 @@ func (q *Queue) TakeEntry(e Entry, h Hold) {
 	if hasTimer {
 		s.timers.remove(s, e)
 	}
-	if edit.key != nil {
-		edit.index.charge(edit.slot, edit.key)
-		edit.endChange(e, r)
+	if lease != nil {
+		q.putReceipt(e, r, lease)
+		s.timers.add(s, e, r)
+	} else if q.receipts.received.root != 0 {
+		q.revokeReceipt(e, r)
 	}
+	if edit.key != nil && chargeKey {
+		edit.index.charge(edit.slot, edit.key)
+	}
+	edit.endChange(e, r)
 	if edit.index != q.index { // the entry has no key, and may now be behind the cursor
 		q.keying = keyingCursor{}
 	}
@@ -197,8 +209,13 @@ const (
 // Return requeues an unacked entry at its original position, and updates its counters. If the entry
 // has expired meanwhile, it is due immediately.
 func (q *Queue) Return(e Entry, cause ReturnCause) {
+	leased := q.leased > 0 && q.store.leaseOf(q.mutEntry(e)) != 0
 	r, edit := q.endDelivery(e, cause)
 	q.requeue(e, r)
+	if leased {
+		q.clearLease(e, r)
+		q.store.timers.remove(q.store, e)
+	}
 	edit.endChange(e, r)
 	q.store.timers.add(q.store, e, r)
 }
@@ -249,6 +266,9 @@ func (q *Queue) Remove(e Entry) {
 		q.removeDelayed(e, r)
 	default:
 		q.removeReady(e, r)
+	}
+	if s.receipts.records.live > 0 {
+		q.dropReceipt(e, r)
 	}
 	message := s.messages.mut(uint32(r.message))
 	s.digest.Sub(entryDigest(q.serial, r, message))

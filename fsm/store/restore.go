@@ -127,10 +127,11 @@ func (d *decoder) readEntry(q *Queue) {
 // decodedEntry holds the fields that appendEntry wrote for one entry (a queued message).
 type decodedEntry struct {
 	entryRecord
-	flags byte
-	held  Hold
-	delay Delay
-	key   keyName
+	flags   byte
+	held    Hold
+	delay   Delay
+	key     keyName
+	receipt *Receipt
 }
 
 func (x *decodedEntry) read(in *sectionReader, index uint64) {
@@ -139,8 +140,9 @@ func (x *decodedEntry) read(in *sectionReader, index uint64) {
 	x.flags, x.redelivered, x.priority = flags, flags&flagRedelivered != 0, in.byte()
 	x.deliveries, x.failures = in.uvarint32(), in.uvarint32()
 	if flags&flagLost != 0 {
-		if x.lost = in.byte(); x.lost == 0 {
-			in.fail(corruptf("an entry is flagged as lost with a node but has a count of 0"))
+		if x.lost = in.byte(); x.lost == receiptMark {
+			x.lost = in.byte()
+			x.receipt = readReceipt(in)
 		}
 	}
 	if flags&flagExpires != 0 {
@@ -165,6 +167,8 @@ func (x *decodedEntry) read(in *sectionReader, index uint64) {
 		in.fail(corruptf("an entry is flagged as expiring or delayed but has no time"))
 	case (flags&flagSuspect != 0) != (x.delay.AloneMillis > 0):
 		in.fail(corruptf("an entry is flagged as a suspected poison message but has no isolation time"))
+	case x.receipt != nil && !x.receipt.fits(flags&flagHeld != 0, flags&flagDelayed != 0):
+		in.fail(corruptf("an entry has a receipt that does not match its state"))
 	}
 }
 
@@ -183,6 +187,9 @@ func (x *decodedEntry) install(q *Queue, e Entry, m Message) *entryRecord {
 		q.addUnacked(e, r, x.held)
 	case x.flags&flagDelayed != 0:
 		q.addDelayed(e, r, x.delay)
+	}
+	if x.receipt != nil {
+		q.putReceipt(e, r, x.receipt)
 	}
 	return r
 }

@@ -10,7 +10,7 @@ func TestRecordSizes(t *testing.T) {
 	for _, c := range []struct {
 		record any
 		bytes  int
-	}{{messageRecord{}, messageRecordBytes}, {entryRecord{}, entryRecordBytes}, {holdRecord{}, holdRecordBytes}, {keyRecord{}, keyRecordBytes}} {
+	}{{messageRecord{}, messageRecordBytes}, {entryRecord{}, entryRecordBytes}, {holdRecord{}, holdRecordBytes}, {keyRecord{}, keyRecordBytes}, {receiptRecord{}, receiptRecordBytes}} {
 		typ := reflect.TypeOf(c.record)
 		if int(typ.Size()) != c.bytes {
 			t.Errorf("size of %v = %d bytes, want %d", typ, typ.Size(), c.bytes)

@@ -13,6 +13,7 @@ type Store struct {
 	timers   timerHeap // derived from the entries
 	requeued forest    // links of the requeued entries (not observable)
 	keys     keyStore
+	receipts receiptStore
 	sharing  int      // messages that share the body of another (not observable)
 	departed departed // not observable
 
@@ -77,7 +78,7 @@ func (s *Store) DropQueue(serial uint64) {
 }
 
 // Digest returns, in O(1) time, a hash of all entries. It covers each entry's queue, ID, priority,
-// counters, expiry, hold or delay, key, and content checksum, and also the key indexes.
+// counters, expiry, hold or delay, key, receipt and content checksum, and also the key indexes.
 func (s *Store) Digest() Digest {
 	d := s.digest
 	d.Add(s.keys.digest)
@@ -107,7 +108,7 @@ func (s *Store) Stats() Stats {
 		ChunkBytes:   s.contents.allocatedBytes,
 		MappedBytes:  s.contents.mappedBytes,
 		SlabBytes: s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() +
-			s.requeued.memoryBytes() + s.keys.memoryBytes(),
+			s.requeued.memoryBytes() + s.keys.memoryBytes() + s.receipts.memoryBytes(),
 		TimerBytes: s.timers.memoryBytes(),
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// timerHeap orders all entries (queued messages) that have a deadline, which are delayed entries
-// and ready entries that expire. It is derived from the entries, and is not part of snapshots or
-// digests.
+// timerHeap orders all entries (queued messages) that have a deadline, which are delayed entries,
+// leased entries and ready entries that expire. It is derived from the entries, and is not part of
+// snapshots or digests.
 //
 // It is a min-heap by (time, ID), so entries come due in the same order on every replica. Each node
 // has four children, because cache misses dominate the cost of a heap with millions of nodes.
@@ -39,8 +39,9 @@ type Due uint8
 
 // These are the values of Due.
 const (
-	Expired Due = iota + 1 // a ready or delayed entry has reached its ExpiresMillis
-	Matured                // an entry's delay has ended, at its DueMillis
+	Expired    Due = iota + 1 // a ready or delayed entry has reached its ExpiresMillis
+	Matured                   // an entry's delay has ended, at its DueMillis
+	LeaseEnded                // a lease has reached its UntilMillis
 )
 
 // NextDue returns the earliest deadline in O(1) time. ok is false if no entry has one.
@@ -52,23 +53,29 @@ func (s *Store) NextDue() (millis int64, ok bool) {
 }
 
 // Due returns the first entry, by deadline and then by ID, whose deadline is at or before
-// nowMillis. The caller must remove or promote the entry before Due returns the next one.
+// nowMillis. The caller must remove, promote or return the entry before Due returns the next one.
 func (s *Store) Due(nowMillis int64) (e Entry, kind Due, ok bool) {
 	if millis, pending := s.NextDue(); !pending || millis > nowMillis {
 		return 0, 0, false
 	}
 	e = s.timers.nodes[0].entry
-	if s.entries.at(uint32(e)).expires == s.timers.nodes[0].millis {
+	switch r := s.entries.at(uint32(e)); {
+	case r.state == stateUnacked:
+		return e, LeaseEnded, true
+	case r.expires == s.timers.nodes[0].millis:
 		return e, Expired, true
 	}
 	return e, Matured, true
 }
 
-// deadline returns the time at which the entry expires or its delay ends, whichever is first. It
-// returns 0 if there is no such time.
+// deadline returns the time at which the entry expires or its delay ends, whichever is first. For
+// a leased entry it is the end of the lease. It returns 0 if there is no such time.
 func (r *entryRecord) deadline(s *Store) int64 {
 	switch {
 	case r.state == stateUnacked:
+		if slot := s.holds.at(r.hold).lease; slot != 0 {
+			return s.receipts.records.at(slot).UntilMillis
+		}
 		return 0
 	case r.state != stateDelayed:
 		return r.expires
@@ -80,7 +87,7 @@ func (r *entryRecord) deadline(s *Store) int64 {
 	return due
 }
 
-// add adds a node for an entry that has just become ready or delayed, if it has a deadline.
+// add adds a node for an entry that has just become ready, delayed or leased, if it has a deadline.
 func (t *timerHeap) add(s *Store, e Entry, r *entryRecord) {
 	millis := r.deadline(s)
 	if millis == 0 {

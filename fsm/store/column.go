@@ -2,10 +2,10 @@ package store
 
 import "slices"
 
-// keyColumn maps the slot of each entry to the slot of its key, or to 0. A page exists only while
-// one of its entries has a key, so entries without keys cost nothing. Pages are copied on write
-// while a Frozen view shares them.
-type keyColumn struct {
+// slotColumn maps the slot of each entry to the slot of its key or its receipt, or to 0. A page
+// exists only while one of its entries has a value, so the other entries cost nothing. Pages are
+// copied on write while a Frozen view shares them.
+type slotColumn struct {
 	pages     columnPages
 	meta      []columnMeta
 	spare     *[pageRecords]uint32 // all zeros; saves an allocation when a queue refills
@@ -15,7 +15,7 @@ type keyColumn struct {
 type columnPages []*[pageRecords]uint32
 
 type columnMeta struct {
-	keyed  uint16
+	filled uint16
 	shared bool
 }
 
@@ -26,8 +26,8 @@ func (pages columnPages) at(e Entry) uint32 {
 	return 0
 }
 
-// set gives a key to an entry that has none.
-func (c *keyColumn) set(e Entry, key uint32) {
+// set gives a value to an entry that has none.
+func (c *slotColumn) set(e Entry, slot uint32) {
 	p := int(e >> pageShift)
 	for len(c.pages) <= p {
 		c.pages, c.meta = append(c.pages, nil), append(c.meta, columnMeta{})
@@ -38,21 +38,21 @@ func (c *keyColumn) set(e Entry, key uint32) {
 		}
 		c.allocated++
 	}
-	c.mut(p)[e&(pageRecords-1)] = key
-	c.meta[p].keyed++
+	c.mut(p)[e&(pageRecords-1)] = slot
+	c.meta[p].filled++
 }
 
-// clear removes the key of an entry that has one.
-func (c *keyColumn) clear(e Entry) {
+// clear removes the value of an entry that has one.
+func (c *slotColumn) clear(e Entry) {
 	p := int(e >> pageShift)
 	c.mut(p)[e&(pageRecords-1)] = 0
-	if c.meta[p].keyed--; c.meta[p].keyed == 0 {
+	if c.meta[p].filled--; c.meta[p].filled == 0 {
 		c.spare, c.pages[p] = c.pages[p], nil
 		c.allocated--
 	}
 }
 
-func (c *keyColumn) mut(p int) *[pageRecords]uint32 {
+func (c *slotColumn) mut(p int) *[pageRecords]uint32 {
 	if c.meta[p].shared {
 		copied := *c.pages[p]
 		c.pages[p], c.meta[p].shared = &copied, false
@@ -60,19 +60,19 @@ func (c *keyColumn) mut(p int) *[pageRecords]uint32 {
 	return c.pages[p]
 }
 
-func (c *keyColumn) freeze() columnPages {
+func (c *slotColumn) freeze() columnPages {
 	for p := range c.meta {
 		c.meta[p].shared = c.pages[p] != nil
 	}
 	return slices.Clone(c.pages)
 }
 
-func (c *keyColumn) thaw() {
+func (c *slotColumn) thaw() {
 	for p := range c.meta {
 		c.meta[p].shared = false
 	}
 }
 
-func (c *keyColumn) memoryBytes() int64 {
+func (c *slotColumn) memoryBytes() int64 {
 	return int64(c.allocated)*pageRecords*4 + int64(len(c.pages))*(8+4)
 }

@@ -24,6 +24,7 @@ func (s *State) Apply(index uint64, entry []byte) {
 	s.store.SetTime(s.nowMillis)
 	s.index, s.ordinal, s.budget = index, 0, s.limits.bulkBudget
 	clear(s.router.charged)
+	s.startWatch()
 	s.processDueMessages()
 	for {
 		it, ok, err := items.Next()
@@ -34,6 +35,7 @@ func (s *State) Apply(index uint64, entry []byte) {
 		s.applyItem(&it)
 	}
 	s.applied = index
+	s.finishWatch()
 	if s.ordinal > 0 && s.level >= feature.LevelExactlyOnce {
 		s.timeIndex.record(index, s.nowMillis)
 	}

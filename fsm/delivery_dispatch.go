@@ -10,6 +10,7 @@ import (
 // queue gains a message or a waiting consumer. Deferring the dispatch puts replies before
 // deliveries, and visits a queue only once even if the command changed it several times.
 func (s *State) scheduleDispatch(q *queue) {
+	s.watch.noteChange(q)
 	if !q.inDispatchList && (q.waiting.first != nil || q.dropsHead() || q.scheduler != nil || q.attributes.retentionMillis != 0) {
 		q.inDispatchList = true
 		s.dispatchList = append(s.dispatchList, q)

@@ -50,6 +50,17 @@ func (s *State) selectNext(q *queue, c *consumer) (next selection) {
 	return next
 }
 
+// selectLease selects the next message of a Receive. last is the message that the Receive took
+// before, or 0. In a FIFO queue, the rest of that message's key comes before other keys.
+func (s *State) selectLease(q *queue, last store.Entry) selection {
+	if keys := q.keys(); last != 0 && q.attributes.fifo && keys != nil && !q.holdsBackAll() {
+		if e, ok := keys.Follower(last); ok && !s.isExpired(e) {
+			return selection{generation: s.generationOf(q, e), entry: e}
+		}
+	}
+	return s.selectNext(q, nil)
+}
+
 // candidatesExaminedMax bounds the search for a poison candidate whose key is open. The candidates
 // beyond it move up as earlier ones leave, and are released when their quarantine ends.
 const candidatesExaminedMax = 64

@@ -36,6 +36,7 @@
 //	schedule*   cron schedules: the object, who may use it, and its runs
 //	publish*    routing, confirms, producer sequences, deduplication
 //	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages
+//	lease*      deliveries without a channel, as SQS has them: receives, deadlines, redrive
 //	tx*         transactions
 //	auth_*      users and permissions
 //	policy*     policies
@@ -71,8 +72,8 @@
 // State.Check verifies these invariants after an entry:
 //
 //   - A message is in exactly one place. It is ready or delayed in a queue, delayed in an exchange,
-//     or unacked. An unacked message belongs to one delivery tag of a channel, to a continuation,
-//     or to the deferred requeues of a queue that is being purged.
+//     or unacked. An unacked message is leased, or belongs to one delivery tag of a channel, to a
+//     continuation, or to the deferred requeues of a queue that is being purged.
 //   - A consumer that can receive a message is in its queue's waitList, and that queue has no
 //     message that could be delivered.
 //   - A failed or ended channel has no consumers and no unacked deliveries, and accepts no

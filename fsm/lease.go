@@ -1,15 +1,141 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/command"
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
-func (s *State) receive(ses *session, c *command.Receive) (Effect, *refusal) {
-	return Effect{}, refuse(NotImplemented, "leases are not implemented")
+// A lease is an unacked delivery that belongs to no channel, session or node. The store keeps its
+// deadline among the timers of messages, in a store.Receipt that outlives the lease.
+//
+// A lease that runs out makes its message ready at once. That counts as a delivery, but not as a
+// failure of the message, so the delivery limit, the retry delay and poison isolation do not apply.
+// Only the queue's redrive attributes limit how often a message is received (see lease_redrive.go).
+//
+// A purge or a deletion takes leased messages too. The leases of a draining generation are
+// therefore logically gone, and the requeue of a leased message is never deferred.
+
+// failureOfLease is the reason that is shown for a lease that ended without a Settle.
+const failureOfLease = "the visibility timeout expired"
+
+// leased returns the number of the queue's leases.
+func (q *queue) leased() int {
+	n := 0
+	for _, gen := range q.generations {
+		if !gen.draining {
+			n += gen.messages.Leased()
+		}
+	}
+	return n
 }
 
+// leaseDeadline returns the end of a lease that lasts for spanMillis from now.
+func (s *State) leaseDeadline(spanMillis uint32) int64 {
+	return max(addMillis(s.nowMillis, int64(spanMillis)), 1) // 0 would mean no lease
+}
+
+// endLease makes a leased message ready again.
+func (s *State) endLease(gen *generation, e store.Entry) {
+	q := gen.queue
+	q.lastFailure = failureOfLease
+	s.countFailure(q, requeued)
+	s.unblock(q)
+	gen.messages.Return(e, store.ReturnConnection)
+	s.scheduleDispatch(q)
+}
+
+// claim is a message that a handle still refers to.
+type claim struct {
+	generation *generation
+	entry      store.Entry
+	receipt    store.Receipt
+}
+
+// findClaim looks up the message of a handle. The outcome is LeaseDone if the holder of the handle
+// may delete the message or change its deadline. In a standard queue that is so until the message
+// is delivered again. In a FIFO queue it ends with the lease.
+func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOutcome) {
+	if h.Queue != q.serial {
+		return c, LeaseForeign
+	}
+	s.work += workLease
+	for _, gen := range q.generations {
+		e, found := gen.messages.FindReceived(store.ID{Index: h.Index, Ordinal: h.Ordinal})
+		if !found || gen.draining {
+			continue
+		}
+		rc, _ := s.store.Receipt(e)
+		switch {
+		case q.attributes.fifo && (rc.Delivery != h.Delivery || rc.UntilMillis <= s.nowMillis):
+			return c, LeaseExpired
+		case rc.Delivery == h.Delivery:
+			return claim{gen, e, rc}, LeaseDone
+		}
+	}
+	return c, LeaseGone
+}
+
+// settleLeases applies a Settle.
 func (s *State) settleLeases(ses *session, c *command.Settle) (Effect, *refusal) {
-	return Effect{}, refuse(NotImplemented, "leases are not implemented")
+	q, r := ses.accessQueue(read, c.Queue)
+	if r != nil {
+		return Effect{}, r
+	}
+	s.markUsed(q)
+	for _, h := range c.Handles {
+		found, outcome := s.findClaim(q, h)
+		if outcome == LeaseDone {
+			q.ackedMillis = s.nowMillis
+			s.countQueue(ses, q, AckCount)
+			s.remove(found.generation, found.entry, removedAcked)
+			s.dropIfEmpty(found.generation)
+			s.scheduleDispatch(q)
+		}
+		s.emit(ses, Effect{Kind: LeaseChanged, Ref: c.Ref, Command: command.KindSettle, Confirm: c.Request, Outcome: outcome})
+	}
+	return Effect{}, nil
 }
 
+// extendLeases applies an Extend.
 func (s *State) extendLeases(ses *session, c *command.Extend) (Effect, *refusal) {
-	return Effect{}, refuse(NotImplemented, "leases are not implemented")
+	q, r := ses.accessQueue(read, c.Queue)
+	if r != nil {
+		return Effect{}, r
+	}
+	s.markUsed(q)
+	for _, x := range c.Extensions {
+		found, outcome := s.findClaim(q, x.Handle)
+		if outcome == LeaseDone {
+			outcome = s.extendLease(found, x.VisibilityMillis)
+		}
+		s.emit(ses, Effect{Kind: LeaseChanged, Ref: c.Ref, Command: command.KindExtend, Confirm: c.Request, Outcome: outcome})
+	}
+	return Effect{}, nil
+}
+
+// extendLease sets the deadline of a lease. A lease that has run out is resumed without regard to
+// the queue's limits, because its worker has had the message all along.
+func (s *State) extendLease(c claim, spanMillis uint32) LeaseOutcome {
+	gen, rc, leased := c.generation, c.receipt, c.receipt.UntilMillis != 0
+	rc.UntilMillis, rc.Attempt, rc.AttemptSize = s.leaseDeadline(spanMillis), 0, 0
+	switch {
+	case spanMillis == 0:
+		if leased {
+			s.endLease(gen, c.entry)
+		}
+		return LeaseDone
+	case rc.UntilMillis > addMillis(rc.ReceivedMillis, command.LeaseMillisMax):
+		return LeaseTooLong
+	case leased:
+		gen.messages.SetReceipt(c.entry, rc)
+	case s.isExpired(c.entry):
+		return LeaseGone
+	default:
+		s.lastDelivery++
+		gen.messages.ResumeLease(c.entry, s.lastDelivery, rc)
+		s.unblock(gen.queue)
+		s.scheduleDispatch(gen.queue)
+	}
+	gen.queue.renewingUntilMillis = max(gen.queue.renewingUntilMillis, rc.UntilMillis)
+	return LeaseDone
 }

@@ -353,7 +353,9 @@ func (s *State) rearmTimeouts(queues []*queue) {
 	for _, q := range queues {
 		for _, gen := range q.generations {
 			gen.messages.EachHeld(func(_ store.Entry, info store.Info) bool {
-				channels[info.Hold.Channel] = true
+				if info.Hold.Channel != 0 { // a lease has no consumer timeout
+					channels[info.Hold.Channel] = true
+				}
 				return true
 			})
 		}

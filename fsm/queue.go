@@ -50,6 +50,7 @@ type queue struct {
 	inbound        bindingSet
 	lastTraversal  uint64 // the last routing traversal that visited it (node-local)
 	inDispatchList bool   // listed in State.dispatchList
+	watched        bool   // listed in State.watch
 
 	// candidateSearch is pending if a consumer may have become eligible to receive a suspected
 	// poison message (see delivery_poison.go).
@@ -75,10 +76,13 @@ func (q *queue) ready() int {
 	return n
 }
 
+// unacked returns the number of unacked messages, including leased ones.
 func (q *queue) unacked() int {
 	n := 0
 	for _, gen := range q.generations {
-		n += gen.messages.Held()
+		if n += gen.messages.Held(); gen.draining {
+			n -= gen.messages.Leased()
+		}
 	}
 	return n
 }
@@ -295,7 +299,7 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 		return nil, r
 	case c.IfUnused && len(q.consumers) > 0:
 		return nil, refuse(PreconditionFailed, "%s in use", queueLabel(q.name, q.vhost))
-	case c.IfEmpty && q.ready()+q.delayed() > 0:
+	case c.IfEmpty && q.ready()+q.delayed()+q.leased() > 0:
 		return nil, refuse(PreconditionFailed, "%s not empty", queueLabel(q.name, q.vhost))
 	}
 	return q, nil
@@ -304,7 +308,7 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 func (s *State) deleteQueue(ch *channel, c *command.DeleteQueue, q *queue) {
 	count := 0
 	if q != nil {
-		count = q.ready() + q.delayed()
+		count = q.ready() + q.delayed() + q.leased()
 		s.dropQueue(q, dropQueueDeleted)
 		ch.session.origin.churn.QueuesDeleted++
 	}
@@ -319,6 +323,7 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	delete(s.targets, route.Dest(q.serial))
 	s.disarm(q)
 	s.markRemoved(q)
+	s.watch.noteChange(q)
 	s.closeWindow(q.ids)
 	s.dropScheduler(q)
 	if ses := q.owner; ses != nil {

@@ -58,7 +58,7 @@ func (s *State) processDueMessages() {
 	}
 }
 
-// processDue handles one queued message that has expired, or whose delay has ended (store.Matured).
+// processDue handles one queued message that has expired, or whose delay or lease has ended.
 func (s *State) processDue(e store.Entry, dueKind store.Due) {
 	info := s.store.Info(e)
 	gen := s.generations[info.Queue]
@@ -67,6 +67,8 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 		s.remove(gen, e, s.releaseDelayed(gen.exchange, &info))
 	case gen.queue == nil || gen.draining: // already deleted or purged
 		s.remove(gen, e, gen.drainReason())
+	case dueKind == store.LeaseEnded:
+		s.endLease(gen, e)
 	case dueKind == store.Matured:
 		s.promote(gen, e)
 	default:

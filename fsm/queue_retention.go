@@ -8,7 +8,8 @@ import "github.com/triagemq/triagemq/fsm/store"
 // message. A new period therefore applies to the whole backlog at once, and costs no memory.
 //
 // Ages come from the timeIndex, so a message expires late by up to a second or a thirtieth of the
-// period, but never early. An unacked or delayed message expires when it becomes ready.
+// period, but never early. An unacked or delayed message expires when it becomes ready. A
+// redriven message keeps its age, but does not expire before those that entered the queue earlier.
 
 // enforceRetention expires the ready messages that have outlived the queue's retention period. If
 // the entry's budget runs out, the next Tick continues.
@@ -22,7 +23,7 @@ func (s *State) enforceRetention(q *queue) {
 			return
 		}
 		info := s.store.Info(e)
-		if dueMillis := s.retainedUntil(q, info.ID.Index); dueMillis > s.nowMillis || s.budget <= 0 {
+		if dueMillis := s.retainedUntil(q, s.arrivalIndex(q, e, &info)); dueMillis > s.nowMillis || s.budget <= 0 {
 			s.arm(q, dueMillis)
 			return
 		}

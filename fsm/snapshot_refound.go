@@ -15,7 +15,7 @@ import (
 // queues are deleted, and their unacked messages are requeued without counting a failure. Their
 // origin records are removed too, because the new cluster has different nodes and cannot receive
 // commands from the old ones. Every message is marked as redelivered, because the old cluster may
-// have delivered it after this state was captured.
+// have delivered it after this state was captured. Leases belong to no node, and run on.
 //
 // The virtual clock does not advance until the first entry of the new cluster, which may come at
 // any later time. Messages that expire in the meantime are removed by that entry.

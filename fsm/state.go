@@ -94,6 +94,7 @@ type State struct {
 	budget       int    // bulk work left for this entry; the last operation may overdraw it
 	work         int    // work done for the current origin; see workMax
 	dispatchList []*queue
+	watch        watch // node-local
 	current      currentCommand
 
 	indexedChannels []*channel // channels that have an unackedIndex

@@ -169,6 +169,11 @@ func (c *stateComparison) entries(a, b store.Entry) error {
 	if err := same(x, y); err != nil {
 		return err
 	}
+	xReceipt, _ := c.a.store.Receipt(a)
+	yReceipt, _ := c.b.store.Receipt(b)
+	if err := same(xReceipt, yReceipt); err != nil {
+		return err
+	}
 	return c.values(recordIn(c.a.store, "entries", int(a)), recordIn(c.b.store, "entries", int(b)))
 }
 

@@ -118,6 +118,9 @@ func (q *Queue) Front() (Entry, bool) {
 	return q.levels.highest().front(q.store), true
 }
 
+// Back returns the entry that was pushed last with the given priority. It must still be ready.
+func (q *Queue) Back(priority uint8) Entry { return q.levels.at(priority).fifo.last }
+
 // Oldest returns the lowest ID among the ready entries of all priorities.
 func (q *Queue) Oldest() (oldest ID, ok bool) {
 	for i := range q.levels.used {

@@ -1,0 +1,68 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A redrive moves a message to its queue's dead-letter queue when a Receive would deliver it once
+// more than the queue's attributes allow. The message becomes an ordinary dead letter with the
+// reason delivery_limit, and its receipt carries its count and its age along. If the dead-letter
+// queue is missing or full, the message is received as usual, and a later Receive tries again.
+
+// redriveTarget returns the queue to which a message must move instead of being received, or nil.
+func (q *queue) redriveTarget(info *store.Info, rc *store.Receipt) *queue {
+	a := &q.attributes
+	if a.redriveQueue == "" || int64(rc.Earlier)+int64(info.Acquired) < a.maxReceives {
+		return nil
+	}
+	// A queue that vanishes with its connection would take the message with it.
+	if target := q.vhost.queues[a.redriveQueue]; target != nil && target != q && target.durable {
+		return target
+	}
+	return nil
+}
+
+// redrive moves a ready message to target. It changes nothing and returns false if the target has
+// no room, even if the target would make room by dropping another message.
+func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *store.Receipt, target *queue) bool {
+	if !target.hasRoom(info.SizeBytes) {
+		return false
+	}
+	q, m, cause := gen.queue, s.content(*info), deathCause{reason: reasonDeliveryLimit}
+	s.charge(redriveCost + s.contentCost(&m))
+	properties, _, cc := s.withDeath(q, &m, info, cause)
+	letter := store.Content{RoutingKey: []byte(target.name), Properties: properties, Body: m.Body}
+	if !target.hasRoomFor(&letter) {
+		return false
+	}
+	published, _ := content.Scan(m.Properties) // validated when it was published
+	opts := enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message}
+	ordinal := s.ordinal
+	s.enqueue([]*queue{target}, letter, opts)
+	carried := store.Receipt{FirstMillis: rc.FirstMillis, SentMillis: rc.SentMillis, Origin: rc.Origin, Earlier: rc.Earlier + info.Acquired}
+	messages := target.newest().messages
+	messages.SetReceipt(messages.Back(target.args.clampPriority(opts.priority)), carried)
+	s.deadLettered[cause.reason]++
+	if info.Acquired > 0 {
+		// The history describes a message at the end of its last delivery.
+		last := *info
+		last.Acquired, last.Failures = info.Acquired-1, info.Acquired-1
+		s.passOnFailures(q, &last, cause, ordinal, opts.flags)
+	}
+	s.remove(gen, e, removedForwarded)
+	s.dropIfEmpty(gen)
+	return true
+}
+
+// redriveCost is the cost of a redrive apart from its content, in units of the entry's budget.
+const redriveCost = 4
+
+// arrivalIndex returns the log entry from which a message's age counts. A redrive restarts the age
+// only in a FIFO queue.
+func (s *State) arrivalIndex(q *queue, e store.Entry, info *store.Info) uint64 {
+	if rc, ok := s.store.Receipt(e); ok && !q.attributes.fifo {
+		return rc.Origin.Index
+	}
+	return info.ID.Index
+}

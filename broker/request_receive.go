@@ -157,6 +157,8 @@ func (r *receiveCall) shortPoll(ctx context.Context) (received Received, err err
 		switch {
 		case view.Code != fsm.OK:
 			err = &Refusal{Code: view.Code, Text: view.Text}
+		case view.Messages == 0 && r.node.mustRecordUse(view):
+			return r.attempt(ctx, view)
 		case view.Messages == 0:
 			return Received{}, nil
 		default:
@@ -170,6 +172,16 @@ func (r *receiveCall) shortPoll(ctx context.Context) (received Received, err err
 		err = r.longPollError(err)
 	}
 	return received, err
+}
+
+// mustRecordUse reports whether a queue with x-expires is due for a Receive, which shows that the
+// queue is still in use.
+func (n *Node) mustRecordUse(view fsm.ReceiveView) bool {
+	if view.UseByMillis == 0 {
+		return false
+	}
+	lag, _ := n.clockLag()
+	return n.cfg.Clock.Now().UnixMilli()-int64(lag.Millis) >= view.UseByMillis
 }
 
 // catchUp runs a read barrier. A long poll that has waited in vain does not fail because the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -91,8 +92,8 @@ func (t *sharedSessions) set(key sharedKey, s *sharedSession) {
 	}
 }
 
-// call submits a request and waits for its reply. orphaned, if it is not nil, is called exactly once
-// if and only if the error wraps ErrOutcomeUnknown. Its Reply is nil if the session ended first.
+// call submits a request and waits for its reply. orphaned, if it is not nil, is called once if and
+// only if the error wraps ErrOutcomeUnknown. Its Reply is nil if the session ended first.
 func (s *sharedSession) call(ctx context.Context, build BuildRequest, orphaned func(*sharedSession, *Reply)) (Reply, error) {
 	c := &requestCall{done: make(chan struct{})}
 	id, ok := s.begin(c)
@@ -190,8 +191,9 @@ func (s *sharedSession) Effect(e *fsm.Effect) {
 		s.items = append(s.items, ownEffect(e))
 		return
 	}
-	items := s.items
-	s.items = nil
+	items := slices.Clone(s.items)
+	clear(s.items)
+	s.items = s.items[:0]
 	s.mu.Lock()
 	c := s.calls[e.Confirm]
 	delete(s.calls, e.Confirm)

@@ -40,8 +40,9 @@ func (r *Received) Close() {
 }
 
 const (
-	// replyBytesMax limits the messages that receives have asked for and that their clients have not
-	// been sent yet. Any one message fits. A receive waits for its share for up to replyWaitMax.
+	// replyBytesMax limits the messages that receives have asked for and that their clients have
+	// not been sent yet. Any one message fits. A receive waits for its share for up to
+	// replyWaitMax.
 	replyBytesMax = command.BytesMax
 	replyWaitMax  = 5 * time.Second
 
@@ -50,8 +51,9 @@ const (
 	reservationBytesMin = 128 << 10
 	reservationBytesMax = 4 << 20
 
-	// lateAttemptsMax limits the commands of a receive after its wait has ended. A command can return
-	// nothing because another node was faster, or because it moved messages to a dead-letter queue.
+	// lateAttemptsMax limits the commands of a receive after its wait has ended. A command can
+	// return nothing because another node was faster, or because it moved messages to a dead-letter
+	// queue.
 	lateAttemptsMax = 8
 
 	// lastLookTimeout limits the read barrier at the end of a long poll.

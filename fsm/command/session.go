@@ -48,8 +48,8 @@ func (c *OpenSession) fields(f codec) codec {
 const DetailsBytesMax = 4 << 10
 
 // OpenSharedSession is like OpenSession for a session on which a node runs the requests of all
-// clients of one user (see Request). Such a session is not a client connection. Views do not list or
-// count it, and connection limits do not apply to it. The command needs feature level 4.
+// clients of one user (see Request). Such a session is not a client connection. Views do not list
+// or count it, and connection limits do not apply to it. The command needs feature level 4.
 type OpenSharedSession struct {
 	Ref   Ref
 	VHost string

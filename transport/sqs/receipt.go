@@ -10,8 +10,8 @@ import (
 
 // A receipt handle is the URL-safe base64 form of a version byte, a command.Handle, and the CRC-32C
 // of both. The checksum tells a damaged handle from that of a deleted message, for which a delete
-// would report success. A handle is no credential, because every use is checked against the caller's
-// permissions.
+// would report success. A handle is no credential, because every use is checked against the
+// caller's permissions.
 const (
 	receiptVersion = 1
 	receiptBytes   = 1 + command.HandleBytes + 4

@@ -97,8 +97,8 @@ func (c *call) receiveSpec(in *receiveRequest) (spec broker.ReceiveSpec, fifo bo
 	if err := in.check(); err != nil {
 		return spec, false, err
 	}
-	// The barrier is skipped for a queue that this node knows, because it would cost every receive a
-	// round trip. A default that was changed on another node a moment ago may thus not apply yet.
+	// The barrier is skipped for a queue that this node knows, because it would cost every receive
+	// a round trip. A default that was changed on another node a moment ago may thus not apply yet.
 	var queue fsm.AttributesView
 	var exists bool
 	look := func(s *fsm.State) { queue, exists = s.QueueAttributes(c.vhost, spec.Queue) }

@@ -56,7 +56,8 @@ func upToTen(queue string) receiveRequest {
 
 // pass lets some seconds go by, and the timers that end with them.
 func pass(seconds int) {
-	<-time.After(time.Duration(seconds)*time.Second + 50*time.Millisecond)
+	//test:faketime Only tests that use inFakeTime call it.
+	time.Sleep(time.Duration(seconds)*time.Second + 50*time.Millisecond)
 	synctest.Wait()
 }
 

@@ -178,6 +178,8 @@ var localFields = map[string]localField{
 	"store.Store.queueSlots":   layoutDependent,
 	"store.Store.queueSerials": layoutDependent,
 	"store.Store.vacantQueues": layoutDependent,
+	"store.Store.receipts":     layoutDependent,
+	"store.Queue.receipts":     layoutDependent,
 	"store.Store.keys":         layoutDependent,
 	"store.KeyIndex.layout":    layoutDependent,
 	"store.Queue.keying":       layoutDependent,
@@ -203,7 +205,7 @@ var localFields = map[string]localField{
 var transientFields = []string{
 	"fsm.State.checkpointPending", "fsm.State.dispatchList", "fsm.State.current", "fsm.State.indexedChannels", "fsm.State.effect", "fsm.State.denyAll",
 	"fsm.router.properties", "fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
-	"fsm.queue.inDispatchList", "fsm.channel.ended", "fsm.channel.unackedIndex",
+	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.channel.ended", "fsm.channel.unackedIndex",
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",
 	"store.Store.frozen", "store.Store.discarded", "store.KeyIndex.dropped", "store.messageRecord.put",
 	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.

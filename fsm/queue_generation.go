@@ -55,10 +55,16 @@ func (gen *generation) hasContinuation() bool { return gen.draining || len(gen.d
 // queued returns the number of ready and delayed messages.
 func (gen *generation) queued() int { return gen.messages.Ready() + gen.messages.Delayed() }
 
-// firstQueued returns the next message that draining removes.
-func (gen *generation) firstQueued() (e store.Entry, ok bool) {
+// purgeable returns the number of ready, delayed and leased messages.
+func (gen *generation) purgeable() int { return gen.queued() + gen.messages.Leased() }
+
+// firstPurgeable returns the next message that draining removes.
+func (gen *generation) firstPurgeable() (e store.Entry, ok bool) {
 	if e, ok = gen.messages.Front(); !ok {
 		e, ok = gen.messages.FirstDelayed()
+	}
+	if !ok {
+		e, ok = gen.messages.FirstReceived()
 	}
 	return e, ok
 }
@@ -110,7 +116,7 @@ func (s *State) validatePurgeQueue(ch *channel, c *command.PurgeQueue) (*queue, 
 }
 
 func (s *State) purgeQueue(ch *channel, c *command.PurgeQueue, q *queue) {
-	count := q.ready() + q.delayed() + q.deferredCount()
+	count := q.ready() + q.delayed() + q.leased() + q.deferredCount()
 	s.purge(q)
 	ch.reply(s, command.KindPurgeQueue, c.NoWait, Effect{Count: countOf(count)})
 }
@@ -130,14 +136,18 @@ func (s *State) purgeDurable(ses *session, c *command.Purge) (Effect, *refusal) 
 func (s *State) purge(q *queue) {
 	s.forgetCrowdedKeys(q)
 	s.forgetIDs(q)
-	if q.newest().queued() > max(s.budget, 0) {
+	if q.leased() > 0 { // their slots are free at once, even if the budget is spent
+		s.unblock(q)
+		s.scheduleDispatch(q)
+	}
+	if q.newest().purgeable() > max(s.budget, 0) {
 		s.addGeneration(q, s.nextSerial())
 		s.markDirty(q)
 	}
 	// Drain the newest generation first, because it receives new messages and must not be left half
 	// drained. Older generations can have ready messages that were requeued.
 	for _, gen := range slices.Backward(slices.Clone(q.generations)) {
-		if gen.hasContinuation() || gen.queued() > 0 {
+		if gen.hasContinuation() || gen.purgeable() > 0 {
 			s.drain(gen)
 		}
 	}
@@ -157,8 +167,8 @@ func (q *queue) deferredCount() int {
 	return n
 }
 
-// drain removes the ready, delayed and deferred messages of a generation. It leaves the rest to a
-// continuation when the entry's budget is spent.
+// drain removes the ready, delayed, leased and deferred messages of a generation. It leaves the
+// rest to a continuation when the entry's budget is spent.
 func (s *State) drain(gen *generation) {
 	if gen.queue != nil {
 		s.markDirty(gen.queue)
@@ -185,13 +195,13 @@ func (s *State) drainSome(gen *generation) (done bool) {
 		s.markDirty(gen.queue)
 	}
 	for ; gen.draining && s.budget > 0; s.budget-- {
-		e, ok := gen.firstQueued()
+		e, ok := gen.firstPurgeable()
 		if !ok {
 			break
 		}
 		s.remove(gen, e, gen.drainReason())
 	}
-	gen.draining = gen.draining && gen.queued() > 0
+	gen.draining = gen.draining && gen.purgeable() > 0
 	for ; !gen.draining && s.budget > 0 && len(gen.deferred) > 0; s.budget-- {
 		s.resumeDeferred(gen)
 	}

@@ -148,9 +148,6 @@ func (ses *session) checkRedrive(name, deadLetterQueue string) *refusal {
 
 // deleteObject applies a DeleteObject.
 func (s *State) deleteObject(ses *session, c *command.DeleteObject) (Effect, *refusal) {
-	if c.Purge {
-		return Effect{}, s.purgeObject(ses, c.Name)
-	}
 	t, r := ses.configurableDurable(c.Name, c.Exchange)
 	switch {
 	case r != nil:
@@ -163,18 +160,6 @@ func (s *State) deleteObject(ses *session, c *command.DeleteObject) (Effect, *re
 		}
 	}
 	return Effect{}, r
-}
-
-func (s *State) purgeObject(ses *session, name string) *refusal {
-	if r := ses.checkQueueAccess(read, name); r != nil {
-		return r
-	}
-	q := ses.vhost.queues[name]
-	if q == nil || !q.durable {
-		return refuse(NotFound, "no %s", queueLabel(name, ses.vhost))
-	}
-	s.purge(q)
-	return nil
 }
 
 // configurable checks the configure permission for a queue or an exchange, and looks it up. The

@@ -94,9 +94,7 @@ type DeleteObject struct {
 	Ref      Ref
 	Request  uint64
 	Exchange bool // the object is an exchange instead of a queue
-	// Purge deletes only the messages of a queue, as PurgeQueue does. Exchange is then ignored.
-	Purge bool
-	Name  string
+	Name     string
 }
 
 // RequestNumber returns the number that the reply echoes.
@@ -114,7 +112,7 @@ func (c *DeleteObject) Decode(ref Ref, payload []byte) error {
 }
 
 func (c *DeleteObject) fields(f codec) codec {
-	f.flags(&c.Exchange, &c.Purge)
+	f.flags(&c.Exchange)
 	f.uint64(&c.Request)
 	f.short(&c.Name)
 	return f

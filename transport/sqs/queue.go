@@ -121,7 +121,7 @@ func (c *call) deleteQueue(in *queueRequest) (*noResult, error) {
 
 func (c *call) purgeQueue(in *queueRequest) (*noResult, error) {
 	return c.changeQueue(in.QueueURL, func(ref command.Ref, request uint64, name string) command.Command {
-		return &command.DeleteObject{Ref: ref, Request: request, Name: name, Purge: true}
+		return &command.Purge{Ref: ref, Request: request, Queue: name}
 	})
 }
 

@@ -214,6 +214,9 @@ func TestDelays(t *testing.T) {
 	d.expectCounts("q", 1, 3)
 	d.advance(1)
 	d.expectCounts("q", 3, 1)
+	if q, _ := d.state.QueueDetail(ObjectName{VHost: "/", Name: "q"}); q.Jobs.Scheduled != 1 || q.Jobs.Retrying != 0 {
+		t.Errorf("the jobs are %+v, want the delayed one to be scheduled", q.Jobs)
+	}
 }
 
 func TestFIFODeduplication(t *testing.T) {

@@ -31,10 +31,11 @@
 //	            the sources of commands and the receivers of deliveries
 //	vhost*, exchange*, queue*
 //	            the topology, retry defaults, and what happens to messages while they are queued
+//	attributes* the attributes and tags that SQS and SNS give to queues and exchanges
 //	queue_key*, queue_schedul*
 //	            keys, fair shares, order per key, and limits on concurrency and rate
 //	schedule*   cron schedules: the object, who may use it, and its runs
-//	publish*    routing, confirms, producer sequences, deduplication
+//	publish*    routing, confirms, producer sequences, deduplication, the Send request
 //	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages
 //	lease*      deliveries without a channel, as SQS has them: receives, deadlines, redrive
 //	tx*         transactions

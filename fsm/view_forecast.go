@@ -79,7 +79,7 @@ func (f *forecaster) of(s *State, q *queue, info *store.Info) Forecast {
 	x := q.generations[0].exchange
 	switch {
 	case x == nil && info.Delayed:
-		return Forecast{Waiting: true, Retrying: true, queues: []*queue{q}}
+		return Forecast{Waiting: true, Retrying: info.Redelivered, queues: []*queue{q}}
 	case x == nil && (info.Held || info.ExpiresMillis == 0 || !q.onlyDelays()):
 		return Forecast{}
 	}

@@ -134,7 +134,13 @@ func (s *State) countTarget(c *JobCensus, f *forecaster, t target) (done bool) {
 
 // ownJobs counts the jobs that are in a queue and will be delivered from it.
 func (s *State) ownJobs(q *queue, isDelayQueue bool) JobCounts {
-	jobs := JobCounts{Unacked: q.unacked(), Retrying: q.delayed()}
+	jobs := JobCounts{Unacked: q.unacked()}
+	for _, gen := range q.generations {
+		if !gen.draining {
+			jobs.Scheduled += gen.messages.Scheduled()
+		}
+	}
+	jobs.Retrying = q.delayed() - jobs.Scheduled
 	if !isDelayQueue && q.name != DeletedQueue {
 		jobs.Ready, jobs.Limited = q.ready(), s.limitedMessages(q)
 	}

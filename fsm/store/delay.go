@@ -57,6 +57,9 @@ func (q *Queue) Hurry(e Entry, dueMillis int64) {
 	s.timers.add(s, e, r)
 }
 
+// Scheduled returns the number of delayed entries that have never been delivered.
+func (q *Queue) Scheduled() int { return q.scheduled }
+
 // FirstDelayed returns the entry that has been delayed the longest. It returns a poison candidate
 // only if no other entry is delayed.
 func (q *Queue) FirstDelayed() (Entry, bool) {
@@ -124,7 +127,9 @@ func (q *Queue) addDelayed(e Entry, r *entryRecord, d Delay) {
 	if d.AloneMillis != 0 {
 		s.suspects++
 	}
-	q.delayed++
+	if q.delayed++; !r.redelivered {
+		q.scheduled++
+	}
 	s.digest.Add(delayDigest(q.serial, r, &d))
 }
 
@@ -139,5 +144,7 @@ func (q *Queue) removeDelayed(e Entry, r *entryRecord) {
 	}
 	s.delays.free(r.hold)
 	r.state, r.hold = 0, 0
-	q.delayed--
+	if q.delayed--; !r.redelivered {
+		q.scheduled--
+	}
 }

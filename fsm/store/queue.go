@@ -19,6 +19,7 @@ type Queue struct {
 	ready        int
 	unacked      int
 	delayed      int
+	scheduled    int   // delayed entries that have never been delivered
 	readyBytes   int64 // body bytes
 	unackedBytes int64 // body bytes
 	last         ID    // highest ID pushed since New or Restore

@@ -135,7 +135,9 @@ func (s *Store) MarkRedelivered() {
 			r := s.entries.mut(slot)
 			serial, message := s.queueSerials[r.queue], s.messages.at(uint32(r.message))
 			s.digest.Sub(entryDigest(serial, r, message))
-			r.redelivered = true
+			if r.redelivered = true; r.state == stateDelayed {
+				s.queues[serial].scheduled--
+			}
 			s.digest.Add(entryDigest(serial, r, message))
 		}
 	}

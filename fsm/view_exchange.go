@@ -15,6 +15,7 @@ type ExchangeView struct {
 	Serial                        uint64
 	Durable, AutoDelete, Internal bool
 	Arguments                     []byte // encoded table; must not be modified
+	Attributes, Tags              []byte // encoded tables of strings, or nil; must not be modified
 	Delayed                       int    // messages that are waiting in a delayed exchange
 	Meter                         MeterView
 	Policy                        AppliedPolicy
@@ -62,7 +63,7 @@ func (x *exchange) view() ExchangeView {
 	view := ExchangeView{
 		VHost: x.vhost.name, Name: x.name, Type: x.typeName(), Serial: x.serial,
 		Durable: x.durable, AutoDelete: x.autoDelete, Internal: x.internal, Arguments: x.arguments, Meter: x.counters.view(),
-		Policy: x.applied(feature.Level3),
+		Policy: x.applied(feature.Level3), Attributes: x.attributes.values, Tags: x.attributes.tags,
 	}
 	if x.delayed != nil {
 		view.Delayed = x.delayed.messages.Delayed()

@@ -69,6 +69,9 @@ type QueueDetail struct {
 	// busy.
 	RenewingUntilMillis int64
 
+	// Attributes and Tags are encoded tables of strings, or nil. They must not be modified.
+	Attributes, Tags []byte
+
 	Scheduling SchedulingView
 	Keys       KeyTotals
 	// Limited counts the ready messages that order, a concurrency limit or a rate holds back.
@@ -93,6 +96,7 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)
 	d.Jobs, d.OldestHeldMillis = s.ownJobs(q, d.DelayQueue), s.oldestHeldMillis(q)
+	d.Attributes, d.Tags = q.attributes.values, q.attributes.tags
 	d.Keys, d.Limited = q.keyTotals(), s.limitedMessages(q)
 	if e, ok := q.newest().messages.Front(); ok && d.DelayQueue {
 		d.NextExpiryMillis = s.store.Info(e).ExpiresMillis

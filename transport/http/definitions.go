@@ -88,18 +88,18 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 			omitted[[2]string{q.VHost, q.Name}] = true
 			continue
 		}
-		queues = append(queues, object{
+		queues = append(queues, append(object{
 			{"name", q.Name}, {"vhost", q.VHost}, {"durable", q.Durable}, {"auto_delete", q.AutoDelete}, {"arguments", tableJSON(q.Arguments)},
-		})
+		}, attributeFields(q.Attributes, q.Tags)...))
 	}
 	for _, x := range h.broker.Exchanges(vhost) {
 		if x.Name == "" || strings.HasPrefix(x.Name, "amq.") {
 			continue
 		}
-		exchanges = append(exchanges, object{
+		exchanges = append(exchanges, append(object{
 			{"name", x.Name}, {"vhost", x.VHost}, {"type", x.Type}, {"durable", x.Durable}, {"auto_delete", x.AutoDelete}, {"internal", x.Internal},
 			{"arguments", tableJSON(x.Arguments)},
-		})
+		}, attributeFields(x.Attributes, x.Tags)...))
 	}
 	for _, b := range h.broker.Bindings(vhost) {
 		if b.ToExchange || !omitted[[2]string{b.VHost, b.Destination}] {

@@ -46,6 +46,7 @@ func (h *exchangeHandlers) exchangeObject(x *fsm.ExchangeView) object {
 		{"internal", x.Internal},
 		{"arguments", tableJSON(x.Arguments)},
 	}
+	o = append(o, attributeFields(x.Attributes, x.Tags)...)
 	// Like RabbitMQ, omit the field if there is no policy. A null makes rabbitmqadmin crash.
 	if x.Policy.Policy != "" {
 		o = append(o, field{"policy", x.Policy.Policy})

@@ -412,7 +412,11 @@ func (in *importer) parseQueue(vhost string, item fields) (func(ref command.Ref)
 	if in.shouldSkip(resource{vhost: vhost, name: name}) {
 		return nil, nil
 	}
-	return in.queueParser(vhost)(name, item)
+	build, err := in.queueParser(vhost)(name, item)
+	if err != nil {
+		return nil, err
+	}
+	return in.withAttributes(item, build)
 }
 
 func (in *importer) parseExchange(vhost string, item fields) (func(ref command.Ref) command.Command, error) {
@@ -420,7 +424,11 @@ func (in *importer) parseExchange(vhost string, item fields) (func(ref command.R
 	if err != nil || in.shouldSkip(resource{vhost: vhost, name: name, isExchange: true}) {
 		return nil, err
 	}
-	return in.parseSupportedExchange(name, item)
+	build, err := in.parseSupportedExchange(name, item)
+	if err != nil {
+		return nil, err
+	}
+	return in.withAttributes(item, build)
 }
 
 func (in *importer) parseBinding(vhost string, item fields) (func(ref command.Ref) command.Command, error) {

@@ -35,8 +35,8 @@ var entryKeys = map[string][]string{
 	"global_parameters": {"name", "value"},
 	"policies":          {"vhost", "name", "pattern", "apply-to", "definition", "priority"},
 	defaultsSection:     {"vhost", "value"},
-	"queues":            {"vhost", "name", "type", "durable", "auto_delete", "arguments"},
-	"exchanges":         {"vhost", "name", "type", "durable", "auto_delete", "internal", "arguments"},
+	"queues":            {"vhost", "name", "type", "durable", "auto_delete", "arguments", "attributes", "tags"},
+	"exchanges":         {"vhost", "name", "type", "durable", "auto_delete", "internal", "arguments", "attributes", "tags"},
 	"bindings":          {"vhost", "source", "destination", "destination_type", "routing_key", "arguments", "properties_key"},
 }
 

@@ -229,6 +229,7 @@ func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
 		{"online", nodes.online},
 		{"state", "running"},
 	}...)
+	o = append(o, attributeFields(q.Attributes, q.Tags)...)
 	return append(append(o, policyFields(&q.Policy)...), schedulingFields(q)...)
 }
 

@@ -44,6 +44,8 @@ type session struct {
 	endReason       *broker.Refusal // valid once ended is closed
 	// returned is set if the current publish was returned. Only the apply goroutine uses it.
 	returned bool
+	// failedIncarnation is the last one that a refusal closed. Only the apply goroutine uses it.
+	failedIncarnation uint32
 }
 
 // outcome is the result of one command.
@@ -207,15 +209,27 @@ func (s *session) Effect(e *fsm.Effect) {
 		s.returned = false
 		s.pushOutcome(o)
 	case fsm.Replied:
-		if e.Command != command.KindCloseSession {
-			s.pushOutcome(outcome{empty: e.Empty, count: e.Count, queue: e.Queue})
-		}
+		s.replied(e)
 	case fsm.Delivered:
 		s.pushOutcome(outcome{message: copyMessage(e)})
 	case fsm.ChannelFailed:
+		s.failedIncarnation = e.Ref.Incarnation
 		s.pushOutcome(outcome{refusal: &broker.Refusal{Code: e.Code, Text: e.Text}, channelClosed: true})
 	case fsm.SessionFailed:
 		s.End(e.Code, e.Text)
+	}
+}
+
+func (s *session) replied(e *fsm.Effect) {
+	switch isRequest := e.Command == command.KindCreateObject || e.Command == command.KindSetAttributes; {
+	case e.Command == command.KindCloseSession:
+	case isRequest && e.Ref.Incarnation == s.failedIncarnation:
+		// A request needs no channel, so it is applied even after a refusal has closed the channel.
+		// doAll sends it again like any other command, which is harmless for these two kinds.
+	case isRequest && e.Code != fsm.OK:
+		s.pushOutcome(outcome{refusal: &broker.Refusal{Code: e.Code, Text: e.Text}})
+	default:
+		s.pushOutcome(outcome{empty: e.Empty, count: e.Count, queue: e.Queue})
 	}
 }
 

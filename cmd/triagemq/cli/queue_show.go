@@ -118,6 +118,8 @@ func (q *queueDetail) addSettings(t *output.Table) {
 	}
 	t.Row("Type", kind)
 	t.Row("Arguments", q.all.settings("arguments"))
+	addRow(t, "SQS attributes", q.all.settings("attributes"))
+	addRow(t, "Tags", q.all.settings("tags"))
 	t.Row("Policy", q.all.cell("policy"))
 	addRow(t, "Operator policy", q.all.cell("operator_policy"))
 	addRow(t, "From policies", q.all.settings("effective_policy_definition"))

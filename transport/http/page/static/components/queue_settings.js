@@ -91,6 +91,9 @@ export function Settings({details: q}) {
         <dd>${formatBytes(q.message_bytes)} in ready and unacked messages</dd>
       </div>
       <div><dt>Arguments</dt><dd><${FieldList} of=${q.arguments} empty="none" /></dd></div>
+      ${q.attributes &&
+      html`<div><dt>SQS attributes</dt><dd><${FieldList} of=${q.attributes} /></dd></div>`}
+      ${q.tags && html`<div><dt>Tags</dt><dd><${FieldList} of=${q.tags} /></dd></div>`}
       <div><dt>Policy</dt><dd>${q.policy || 'none'}</dd></div>
       <div><dt>Operator policy</dt><dd>${q.operator_policy || 'none'}</dd></div>
       <div>

@@ -15,10 +15,11 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// The default ports of AMQP clients and management API clients.
+// The default ports of AMQP clients and management API clients, and the SQS port of "make run".
 const (
 	StandardPort     = 5672
 	StandardHTTPPort = 15672
+	StandardSQSPort  = 9324
 )
 
 // firstPort is the first of the nodes' own ports. Each node has four.
@@ -35,7 +36,8 @@ type World struct {
 	Logf     func(format string, a ...any)
 
 	http    *Balancer
-	chaotic bool // Chaos is running LoseLeader
+	sqs     *Balancer // nil if RabbitMQ is set
+	chaotic bool      // Chaos is running LoseLeader
 	control *control
 }
 
@@ -73,6 +75,13 @@ func (w *World) open() (err error) {
 	if w.Front, err = NewBalancer(amqp, localhostAddrs(StandardPort)...); err == nil {
 		w.http, err = NewBalancer(http, localhostAddrs(StandardHTTPPort)...)
 	}
+	if err == nil && w.Cluster != nil {
+		var sqs []string
+		for _, n := range w.Cluster.Nodes {
+			sqs = append(sqs, n.SQS)
+		}
+		w.sqs, err = NewBalancer(sqs, localhostAddrs(StandardSQSPort)...)
+	}
 	if err == nil {
 		w.control, err = newControl(w)
 	}
@@ -104,7 +113,7 @@ func (w *World) Close() {
 	if w.control != nil {
 		w.control.close()
 	}
-	for _, b := range []*Balancer{w.Front, w.http} {
+	for _, b := range []*Balancer{w.Front, w.http, w.sqs} {
 		if b != nil {
 			b.Close()
 		}
@@ -124,6 +133,8 @@ func (w *World) Close() {
 //     entry is the balancer's address, so that clients can be kept off the node that is killed
 //     next.
 //   - HTTP_URL and HTTP_NODES are the same for the management API.
+//   - SQS_URL is the URL of the SQS balancer. The AWS_ variables give the AWS SDKs the key of the
+//     user guest, and keep them from looking for credentials elsewhere.
 //   - CONTROL_URL accepts POST /lose-leader, /kill?node=n1 and /start?node=n1, which respond when
 //     the action is complete. GET /leader returns the leader's name.
 func (w *World) Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
@@ -147,6 +158,9 @@ func (w *World) Env() []string {
 		"AMQP_NODES=" + strings.Join(amqp, ","),
 		"HTTP_URL=http://" + net.JoinHostPort("127.0.0.1", fmt.Sprint(StandardHTTPPort)),
 		"HTTP_NODES=" + strings.Join(http, ","),
+		"SQS_URL=http://" + net.JoinHostPort("127.0.0.1", fmt.Sprint(StandardSQSPort)),
+		"AWS_ACCESS_KEY_ID=guest", "AWS_SECRET_ACCESS_KEY=guest", "AWS_DEFAULT_REGION=us-east-1", "AWS_MAX_ATTEMPTS=10",
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull,
 		"CONTROL_URL=http://" + w.control.addr(),
 		"LC_ALL=C.UTF-8",
 	}

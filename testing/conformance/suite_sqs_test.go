@@ -1,0 +1,84 @@
+//go:build conformance
+
+package conformance
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// The releases of the Python clients that come from conda-forge. They use the JSON protocol, and
+// Debian's older ones use the Query protocol.
+const (
+	boto3Release     = "1.43.107"
+	awsCLIRelease    = "2.36.47"
+	celerySQSRelease = "5.6.3"
+)
+
+// sqsSuites returns the suites of SQS and SNS clients. RabbitMQ cannot run them, and they retry by
+// themselves when their node is killed.
+func sqsSuites() []Suite {
+	all := []Suite{
+		suiteSQSGo(),
+		{
+			Name: "sqs-js", About: "Our tests of the AWS SDK for JavaScript and sqs-consumer",
+			Install: npmInstall("sqsjs"), Version: npmVersion("sqsjs", "@aws-sdk/client-sqs"),
+			Run: func(ctx context.Context, w *World) ([]Outcome, error) {
+				return w.TAP(ctx, filepath.Join(w.Cache.Dir, "sqsjs"), "node", "suite.js")
+			},
+		},
+		condaSuite("sqs-boto3", "Our tests of boto3, in the JSON protocol", boto3Release, "suite_boto3.py"),
+		{
+			Name: "sqs-boto3-query", About: "The same tests in the Query protocol",
+			Debian: []string{"python3-boto3"}, Version: DebianVersion("python3-boto3"),
+			Run: func(ctx context.Context, w *World) ([]Outcome, error) {
+				return runPythonSuite(ctx, w, "/usr/bin/python3", "suite_boto3.py")
+			},
+		},
+		condaSuite("sqs-cli", "Our tests of the AWS CLI", awsCLIRelease, "suite_awscli.py"),
+		condaSuite("sqs-celery", "A Celery application on the SQS transport: retries, killed workers, FIFO", celerySQSRelease, "suite_celery_sqs.py"),
+	}
+	for k := range all {
+		all[k].Alone, all[k].Reconnects, all[k].Timeout = true, true, 8*time.Minute
+	}
+	return all
+}
+
+func suiteSQSGo() Suite {
+	const dir = "pubsub/awssnssqs"
+	return goTests{
+		suite: "sqs-go", module: "gocloud.dev", version: "v0.49.0", dir: dir, args: []string{"-test.run=TestServer"}, levels: 3,
+		patch: func(module string) error {
+			harness, err := os.ReadFile("testdata/gocloud_sqs_test.go")
+			if err != nil {
+				return err
+			}
+			return os.WriteFile(filepath.Join(module, dir, "server_test.go"), harness, 0o644)
+		},
+	}.Suite("gocloud.dev's driver tests for SQS, SNS and raw SNS, and our tests of aws-sdk-go-v2", 0)
+}
+
+// condaSuite returns a suite that runs a script with the Python clients from conda-forge.
+func condaSuite(name, about, release, script string) Suite {
+	const environment = "aws"
+	return Suite{
+		Name: name, About: about,
+		Install: func(ctx context.Context, c *Cache) error {
+			return c.conda(ctx, environment, "python=3.12", "boto3="+boto3Release, "awscli="+awsCLIRelease, "celery="+celerySQSRelease, "pycurl")
+		},
+		Version: func(context.Context, *Cache) (string, error) { return release, nil },
+		Run: func(ctx context.Context, w *World) ([]Outcome, error) {
+			return runPythonSuite(ctx, w, filepath.Join(w.Cache.Conda(environment), "bin", "python"), script)
+		},
+	}
+}
+
+func runPythonSuite(ctx context.Context, w *World, python, script string) ([]Outcome, error) {
+	script, err := filepath.Abs(filepath.Join("python", script))
+	if err != nil {
+		return nil, err
+	}
+	return w.TAP(ctx, w.Dir, python, "-B", script)
+}

@@ -47,7 +47,7 @@ func OpenWorld(ctx context.Context, binary, dir string, cache *Cache, logf func(
 	for k := range ports {
 		ports[k] = firstPort + k
 	}
-	c, err := harness.Open(harness.Config{Binary: binary, Dir: dir, Nodes: 3, Ports: ports, Args: args})
+	c, err := harness.Open(harness.Config{Binary: binary, Dir: dir, Nodes: 3, Ports: ports, Args: args, SQS: true})
 	if err != nil {
 		return nil, err
 	}

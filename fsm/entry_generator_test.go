@@ -443,6 +443,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if c := g.openMissing(o, ref); c != nil {
 		return c
 	}
+	if g.state.level >= feature.Level4 && g.chance("attributes", 10) {
+		return g.attributeCommand(ref.Conn)
+	}
 	if g.state.FeatureLevel() >= feature.Level4 && g.chance("renew", 5) {
 		return g.renewal(ref)
 	}

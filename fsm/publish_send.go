@@ -33,8 +33,8 @@ func SequenceOfMessage(id store.ID) string {
 	return fmt.Sprintf("1%013d%010d", id.Index%indexEnd, id.Ordinal>>flagBits)
 }
 
-// sendMessagesMax is the maximum number of messages that one Send may enqueue, counting each message
-// once per queue.
+// sendMessagesMax is the maximum number of messages that one Send may enqueue, counting each
+// message once per queue.
 const sendMessagesMax = 20_000
 
 // sendPlan is a validated Send.

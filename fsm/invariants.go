@@ -339,6 +339,10 @@ func (k *checker) checkUnacked() {
 	byConsumer := make(map[uint64]int)
 	deferred, settling := k.detachedDeliveries()
 	s.store.EachHeld(func(e store.Entry, info store.Info) {
+		if rc, _ := s.store.Receipt(e); rc.UntilMillis != 0 {
+			k.checkLease(&info, &rc)
+			return
+		}
 		if deferred[info.Hold.Delivery] {
 			delete(deferred, info.Hold.Delivery)
 			return
@@ -370,6 +374,15 @@ func (k *checker) checkUnacked() {
 		if byConsumer[c.serial] != c.unacked {
 			k.failf("consumer %d counts %d unacked messages, the store has %d", c.serial, c.unacked, byConsumer[c.serial])
 		}
+	}
+}
+
+// checkLease verifies that a lease has no channel, is within its time limit, and goes with its
+// queue.
+func (k *checker) checkLease(info *store.Info, rc *store.Receipt) {
+	gen := k.s.generations[info.Queue]
+	if info.Hold.Channel != 0 || rc.UntilMillis > addMillis(max(rc.ReceivedMillis, 1), command.LeaseMillisMax) || gen.queue == nil && !gen.draining {
+		k.failf("generation %d has an invalid lease: %+v", gen.serial, *rc)
 	}
 }
 

@@ -633,6 +633,12 @@ func (r *restorer) restoreUnacked() {
 	s := r.s
 	s.store.EachHeld(func(e store.Entry, info store.Info) {
 		h := &info.Hold
+		if rc, _ := s.store.Receipt(e); rc.UntilMillis != 0 {
+			if gen := s.generations[info.Queue]; gen == nil || gen.queue == nil && !gen.draining || h.Delivery > s.lastDelivery {
+				r.fail(errSnapshotReference)
+			}
+			return // a lease has no owner
+		}
 		if deferred := r.deferred[h.Delivery]; deferred != nil {
 			deferred.entry = e
 			delete(r.deferred, h.Delivery)

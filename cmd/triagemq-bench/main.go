@@ -38,6 +38,7 @@ Workloads:
   beside      measure confirm latency while another client publishes to 100 queues
   crowd       check whether consumers keep up with many publishers
   keys        compare the throughput of a backlogged queue with and without keys
+  sqs         compare SQS with AMQP in CPU time and latency, and measure waiting long polls
   browse      measure confirm latency while a backlog is being searched
   backlog     fill a queue, restart all nodes and drain the queue
   install     restore a follower that lost its data, under load
@@ -67,6 +68,8 @@ type options struct {
 	rate       int
 	messages   int
 	keys       int
+	polls      int
+	sqs        bool // the nodes serve SQS
 	memoryMiB  int64
 	browsers   int
 	kills      int
@@ -89,7 +92,7 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "keys": keys, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
+	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "keys": keys, "sqs": sqs, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
 	var o options
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
 	fs.StringVar(&o.binary, "binary", "bin/triagemq", "`path` of the triagemq binary")
@@ -105,13 +108,14 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, install, failover: total messages per second")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, install, keys: `number` of messages")
 	fs.IntVar(&o.keys, "keys", 100_000, "keys: `number` of keys")
+	fs.IntVar(&o.polls, "polls", 5000, "sqs: `number` of waiting long polls")
 	fs.Int64Var(&o.memoryMiB, "memory", 0, "cgroup memory limit of each node in `MiB` (needs root); 0 means no limit")
 	fs.IntVar(&o.browsers, "browsers", 1, "browse: `number` of concurrent searches")
 	fs.IntVar(&o.kills, "kills", 50, "failover: `number` of times to kill the leader with SIGKILL")
 	fs.IntVar(&o.terms, "terms", 50, "failover: `number` of times to stop the leader with SIGTERM")
 	fs.BoolVar(&o.verbose, "verbose", false, "failover: print one line per round")
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "additional server `flags` for every node, as one argument")
-	fs.StringVar(&o.profiles, "profiles", "", "throughput, rate: write a CPU profile of each node to this `directory`")
+	fs.StringVar(&o.profiles, "profiles", "", "throughput, rate, sqs: write a CPU profile of each node to this `directory`")
 	fs.Usage = func() {
 		fmt.Fprint(fs.Output(), help)
 		fs.PrintDefaults()
@@ -135,7 +139,7 @@ func run(ctx context.Context, args []string) error {
 	if _, ok := clients[o.client]; !ok {
 		return fmt.Errorf("--client %q: want amqp091, sdk or lean", o.client)
 	}
-	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.queues < 1 || o.idle < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.keys < 1 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
+	if o.publishers < 1 || o.consumers < 0 || o.memoryMiB < 0 || o.queues < 1 || o.idle < 0 || o.window < 1 || o.bodyBytes < 8 || o.rate < 1 || o.messages < 1 || o.keys < 1 || o.polls < 0 || o.browsers < 1 || o.kills < 0 || o.terms < 0 || o.window > 65535 {
 		return errors.New("a numeric flag is out of range: counts must be positive, --body at least 8 and --window at most 65535")
 	}
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {
@@ -144,6 +148,7 @@ func run(ctx context.Context, args []string) error {
 	if o.profiles != "" {
 		o.nodeFlags += " --pprof"
 	}
+	o.sqs = name == "sqs"
 	return withCluster(ctx, o, f)
 }
 
@@ -166,7 +171,7 @@ func withCluster(ctx context.Context, o options, f func(context.Context, *harnes
 		defer group.Close()
 		hosts = append(hosts, group.Host())
 	}
-	c, err := harness.Open(harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: 3, Args: append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)})
+	c, err := harness.Open(harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: 3, SQS: o.sqs, Args: append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)})
 	if err != nil {
 		return err
 	}

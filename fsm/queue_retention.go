@@ -27,10 +27,8 @@ func (s *State) enforceRetention(q *queue) {
 			s.arm(q, dueMillis)
 			return
 		}
-		routed := s.router.work
 		s.chargeDeadLetter(q)
 		s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonExpired}))
-		s.chargeRoutesSince(routed)
 		s.dropIfEmpty(gen)
 	}
 }

@@ -44,6 +44,23 @@ func (s *State) endLease(gen *generation, e store.Entry) {
 	s.scheduleDispatch(q)
 }
 
+// returnLeases makes all leased messages of a queue ready, without counting a failure. Its work is
+// not bounded.
+func (s *State) returnLeases(q *queue) {
+	for _, gen := range q.generations {
+		var leased []store.Entry
+		gen.messages.EachHeld(func(e store.Entry, _ store.Info) bool {
+			if rc, _ := s.store.Receipt(e); rc.UntilMillis != 0 {
+				leased = append(leased, e)
+			}
+			return true
+		})
+		for _, e := range leased {
+			gen.messages.Return(e, store.ReturnConnection)
+		}
+	}
+}
+
 // claim is a message that a handle still refers to.
 type claim struct {
 	generation *generation

@@ -10,8 +10,8 @@ import (
 )
 
 // A Receive with an AttemptID is recorded only in the receipts of its messages, each of which says
-// how many there were. A lease that ends or changes drops its mark, so the attempt is intact exactly
-// if all of them are found. Attempts therefore need no limit and no deadline of their own.
+// how many there were. A lease that ends or changes drops its mark, so the attempt is intact
+// exactly if all of them are found. Attempts therefore need no limit and no deadline of their own.
 
 // attemptMillis is the time for which a Receive can be repeated.
 const attemptMillis = 5 * 60 * 1000

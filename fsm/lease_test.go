@@ -146,8 +146,14 @@ func TestLeaseOutlivesItsNode(t *testing.T) {
 	b = (&command.Settle{Ref: driverSession, Queue: "q", Handles: []command.Handle{d.handle("a")}}).Append(b)
 	d.applyItems(command.AppendBatch(nil, other, 1, b))
 	d.requireCounts("q", 0, 1)
+}
+
+func TestRefoundEndsLeases(t *testing.T) {
+	d := newLeaseDriver(t)
+	d.send("q", "a b c")
+	d.receive(2, "a b")
 	d.state.Refound(d.index + 1)
-	d.requireCounts("q", 0, 1)
+	d.requireCounts("q", 3, 0)
 }
 
 func TestHandleOfAStandardQueueWorksAfterTheDeadline(t *testing.T) {

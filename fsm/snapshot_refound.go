@@ -15,7 +15,10 @@ import (
 // queues are deleted, and their unacked messages are requeued without counting a failure. Their
 // origin records are removed too, because the new cluster has different nodes and cannot receive
 // commands from the old ones. Every message is marked as redelivered, because the old cluster may
-// have delivered it after this state was captured. Leases belong to no node, and run on.
+// have delivered it after this state was captured.
+//
+// Leases end too. Their holders are clients of the old cluster, so they could otherwise hide
+// messages and block FIFO groups for up to 12 hours.
 //
 // The virtual clock does not advance until the first entry of the new cluster, which may come at
 // any later time. Messages that expire in the meantime are removed by that entry.
@@ -34,6 +37,7 @@ func (s *State) Refound(index uint64) {
 		}
 	}
 	for _, q := range s.collectObjects().queues {
+		s.returnLeases(q)
 		s.unblock(q) // A salvaged queue may have messages without keys.
 	}
 	for len(s.continuations) > 0 {

@@ -219,7 +219,6 @@ func (s *State) DropDamaged(mark []byte, dropped func(m LostMessage, body []byte
 		}
 		gen.messages.Each(look)
 		gen.messages.EachDelayed(look)
-		gen.messages.EachHeld(look) // only leases are left
 		for _, e := range damaged {
 			s.remove(gen, e, dropDeleted)
 		}

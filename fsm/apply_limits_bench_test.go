@@ -624,6 +624,15 @@ var longestEntries = []struct {
 		l.users(1)
 		l.fill(func(i int) command.Command { return &command.SignOut{User: "u0", Session: uint64(i + 1)} })
 	}},
+	{command.KindCreateAccessKey, "a full entry", func(l *entryTimer) {
+		l.prepare(1, func(int) command.Command { return &command.PutUser{Name: "ann"} })
+		l.fill(func(i int) command.Command { return numberedAccessKey(i) })
+	}},
+	{command.KindRevokeAccessKey, "a full entry", func(l *entryTimer) {
+		l.prepare(1, func(int) command.Command { return &command.PutUser{Name: "ann"} })
+		l.prepare(AccessKeysPerUserMax, func(i int) command.Command { return numberedAccessKey(i) })
+		l.fill(func(i int) command.Command { return &command.RevokeAccessKey{ID: numberedAccessKey(i).ID} })
+	}},
 	{command.KindPutSchedule, "a full entry", func(l *entryTimer) {
 		l.schedules()
 		l.fill(func(i int) command.Command { return numberedSchedule(i % schedulesPerVHostMax) })

@@ -257,8 +257,8 @@ func (s *State) dropTopicPermissions(u *user, vhost string) {
 	delete(u.topics, vhost)
 }
 
-// dropPermissions removes all permissions in a virtual host that is being deleted. Its sessions
-// must already have ended.
+// dropPermissions removes all permissions and access keys in a virtual host that is being deleted.
+// Its sessions must already have ended.
 func (s *State) dropPermissions(v *vhost) {
 	for _, u := range bySerial(s.users) {
 		if p := u.permissions[v.name]; p != nil {
@@ -266,6 +266,7 @@ func (s *State) dropPermissions(v *vhost) {
 			s.markRemoved(p)
 		}
 		s.dropTopicPermissions(u, v.name)
+		s.dropAccessKeys(u, func(k *accessKey) bool { return k.vhost == v })
 	}
 }
 

@@ -21,7 +21,8 @@ type user struct {
 	// By virtual host and exchange; no inner map is empty.
 	topics map[string]map[string]*topicPermission
 
-	sessions, channels int // currently open (derived)
+	accessKeys         []*accessKey // sorted by serial (derived)
+	sessions, channels int          // currently open (derived)
 }
 
 // initUsers creates the first user. It takes effect only once in the life of a cluster.
@@ -87,6 +88,7 @@ func (s *State) deleteUser(c *command.DeleteUser) *refusal {
 	for _, vhost := range slices.Sorted(maps.Keys(u.topics)) {
 		s.dropTopicPermissions(u, vhost)
 	}
+	s.dropAccessKeys(u, func(*accessKey) bool { return true })
 	delete(s.users, u.name)
 	s.markRemoved(u)
 	return nil

@@ -80,6 +80,8 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindNoteAct:               adminHandler((*State).recordLegacyAudit),
 	command.KindAudit:                 adminHandler((*State).recordAudit),
 	command.KindSignOut:               adminHandler((*State).signOut),
+	command.KindCreateAccessKey:       adminHandler((*State).createAccessKey),
+	command.KindRevokeAccessKey:       adminHandler((*State).revokeAccessKey),
 	command.KindPutParameter:          adminHandler((*State).putParameter),
 	command.KindDeleteParameter:       adminHandler((*State).deleteParameter),
 

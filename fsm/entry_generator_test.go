@@ -514,6 +514,9 @@ func (g *entryGenerator) operatorCommand(ref command.Ref) command.Command {
 	if users := slices.Sorted(maps.Keys(g.state.users)); len(users) > 0 && g.chance("sign out", 15) {
 		return &command.SignOut{Ref: command.Ref{Incarnation: 1}, User: oneOf(g, users), Session: uint64(g.n("session", 0, 9))}
 	}
+	if g.chance("access key", 20) {
+		return g.accessKeyCommand()
+	}
 	if g.chance("audit entry", 20) {
 		act := command.NoteAct{Ref: command.Ref{Incarnation: 1}, ID: uint64(g.n("act", 1, 3)), Refused: uint16(g.n("refused", 0, 1) * 404), User: oneOf(g, []string{"u", "v"}),
 			Address: "a", Node: "n1", Method: "PUT", VHost: "/", Path: oneOf(g, []string{"/a", "/api/queues"}), Query: "q"}

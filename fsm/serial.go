@@ -33,7 +33,8 @@ func (ch *channel) serialNumber() uint64 { return ch.serial }
 
 func (p *producer) serialNumber() uint64 { return p.serial }
 
-func (w *idWindow) serialNumber() uint64 { return w.serial }
+func (w *idWindow) serialNumber() uint64  { return w.serial }
+func (k *accessKey) serialNumber() uint64 { return k.serial }
 
 // nextSerial returns the serial for a new object.
 func (s *State) nextSerial() uint64 {

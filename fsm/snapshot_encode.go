@@ -38,6 +38,7 @@ const (
 	objectVHostDefaults
 	objectSchedule
 	objectScheduleProgress
+	objectAccessKey
 )
 
 // These constants identify the kind of an encoded continuation, which is bulk work that is left for
@@ -118,7 +119,7 @@ func (s *State) encodeLaterLevels(dst []byte) []byte {
 	if s.level < feature.Level4 {
 		return dst
 	}
-	return s.encodeDefaultsAndSchedules(encodeAll(dst, s.signOuts))
+	return s.encodeDefaultsAndSchedules(encodeAll(encodeAll(dst, s.signOuts), bySerial(s.accessKeys)))
 }
 
 func encodeAll[T object](dst []byte, objects []T) []byte {

@@ -185,6 +185,7 @@ func (s *State) restoreObjects(b []byte) error {
 	}
 	if r.err == nil && s.level >= feature.Level4 {
 		r.each(r.signOut)
+		r.each(r.accessKey)
 		r.each(r.defaultsOrSchedule)
 	}
 	r.next()

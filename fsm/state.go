@@ -57,6 +57,7 @@ type State struct {
 	targets map[route.Dest]target // every exchange and queue, by serial
 	// Message lists by serial, including those of deleted queues.
 	generations   map[uint64]*generation
+	accessKeys    map[string]*accessKey // by ID
 	parameters    map[parameterKey]*parameter
 	producers     producerList
 	timeIndex     timeIndex
@@ -149,6 +150,7 @@ func newEmpty(o Options) *State {
 		origins:     make(map[string]*origin),
 		vhosts:      make(map[string]*vhost),
 		users:       make(map[string]*user),
+		accessKeys:  make(map[string]*accessKey),
 		targets:     make(map[route.Dest]target),
 		generations: make(map[uint64]*generation),
 

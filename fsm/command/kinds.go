@@ -71,6 +71,8 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindNoteAct:               {"act.note", feature.Level3, newCommand[NoteAct]},
 	KindAudit:                 {"audit.record", feature.Level4, newCommand[Audit]},
 	KindSignOut:               {"user.sign-out", feature.Level4, newCommand[SignOut]},
+	KindCreateAccessKey:       {"access_key.create", feature.Level4, newCommand[CreateAccessKey]},
+	KindRevokeAccessKey:       {"access_key.revoke", feature.Level4, newCommand[RevokeAccessKey]},
 	KindPutVHostDefaults:      {"vhost_defaults.put", feature.Level4, newCommand[PutVHostDefaults]},
 	KindStartHeaderMove:       {"move.start-with-headers", feature.Level4, newCommand[StartHeaderMove]},
 	KindPutSchedule:           {"schedule.put", feature.Level4, newCommand[PutSchedule]},

@@ -66,8 +66,8 @@ func (c *PutUser) fields(f codec) codec {
 	return f
 }
 
-// DeleteUser removes a user with their permissions, and ends their sessions. It fails with NotFound
-// if the user does not exist.
+// DeleteUser removes a user with their permissions and access keys, and ends their sessions. It
+// fails with NotFound if the user does not exist.
 type DeleteUser struct {
 	Ref  Ref
 	Name string

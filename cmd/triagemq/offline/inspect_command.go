@@ -56,7 +56,7 @@ func describeCommand(c *command.Info, bodies bool) commandInfo {
 		}
 		switch {
 		case field.IsZero():
-		case name == "Hash":
+		case name == "Hash" || name == "Secret":
 			info.add(name, "(hidden)")
 		default:
 			info.add(name, field.Interface())

@@ -14,3 +14,10 @@ func TestPayloadOfAScheduleIsShownOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretOfAnAccessKeyIsNeverShown(t *testing.T) {
+	c := &command.Info{Kind: command.KindCreateAccessKey, Command: &command.CreateAccessKey{ID: "K", Secret: "secret"}}
+	if got := describeCommand(c, true).Arguments; got["Secret"] != "(hidden)" || got["ID"] != "K" {
+		t.Errorf("arguments = %v, want the ID and a hidden secret", got)
+	}
+}

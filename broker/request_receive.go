@@ -16,6 +16,10 @@ type ReceiveSpec struct {
 	VisibilityMillis uint32
 	AttemptID        string
 
+	// AccessKey is the ID of the caller's access key, if there is one. The receive is refused once
+	// that key has been revoked, even if it was already waiting.
+	AccessKey string
+
 	// Wait is how long to wait for the first message. A call that waits is a long poll.
 	Wait time.Duration
 	// Stop, if it is not nil, ends the wait early when it is closed.
@@ -92,6 +96,9 @@ type receiveCall struct {
 }
 
 func (r *receiveCall) viewOf(s *fsm.State) fsm.ReceiveView {
+	if isRevoked(s, r.spec.AccessKey) {
+		return fsm.ReceiveView{Code: fsm.AccessRefused, Text: "the access key has been revoked"}
+	}
 	return s.ReceiveView(r.who.VHost, r.who.User, r.spec.Queue, r.spec.AttemptID)
 }
 

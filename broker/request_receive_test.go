@@ -133,6 +133,29 @@ func TestPollsOfAnEmptyQueueWriteNothing(t *testing.T) {
 	})
 }
 
+func TestWaitingPollGetsNothingAfterItsKeyIsRevoked(t *testing.T) {
+	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
+		other := c.nodes[2].node
+		key, err := other.CreateAccessKey(t.Context(), AccessKeySpec{User: guest.User, VHost: guest.VHost})
+		must(t, err)
+		_, err = n.LookUpAccessKey(t.Context(), key.ID, "127.0.0.1:1")
+		must(t, err)
+		spec := longPollOf("q")
+		spec.AccessKey = key.ID
+		revoked := startReceive(t.Context(), n, spec)
+		next := startReceive(t.Context(), n, longPollOf("q"))
+		wantWaiting(t, revoked)
+
+		must(t, other.RevokeAccessKey(t.Context(), key.ID))
+		mustSend(t, other, "a")
+		var refusal *Refusal
+		if r := finished(t, revoked); !errors.As(r.err, &refusal) || refusal.Code != fsm.AccessRefused {
+			t.Errorf("the poll with the revoked key returned %q, %v, want AccessRefused", r.bodies, r.err)
+		}
+		wantBodies(t, next, "a")
+	})
+}
+
 func TestOneMessageWakesOnePoll(t *testing.T) {
 	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
 		var polls []chan receiveResult

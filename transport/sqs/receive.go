@@ -119,7 +119,7 @@ func (c *call) receiveSpec(in *receiveRequest) (spec broker.ReceiveSpec, fifo bo
 		}
 		return fallback
 	}
-	spec.Messages, spec.Stop = uint8(*cmp.Or(in.Messages, new(1))), c.stopping()
+	spec.Messages, spec.AccessKey, spec.Stop = uint8(*cmp.Or(in.Messages, new(1))), c.accessKey, c.stopping()
 	spec.VisibilityMillis = uint32(setting(in.VisibilityTimeout, "VisibilityTimeout", leaseSecondsDefault, leaseSecondsMax)) * 1000
 	spec.Wait = time.Duration(setting(in.WaitTimeSeconds, "ReceiveMessageWaitTimeSeconds", 0, pollSecondsMax)) * time.Second
 	if fifo = queue.Attributes[fsm.AttributeFIFOQueue] == "true"; fifo && in.AttemptID != nil {

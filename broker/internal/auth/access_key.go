@@ -21,6 +21,9 @@ const KeyStalenessMax = 500 * time.Millisecond
 // secret scanners can tell the keys apart.
 const keyIDPrefix = "TMQK"
 
+// GuestKeyID is the ID of the built-in key of the user guest.
+const GuestKeyID = guest
+
 // AccessKey is an access key with its secret, which must never be logged.
 type AccessKey struct {
 	fsm.AccessKeyView
@@ -76,7 +79,7 @@ func (k *Keyring) LookUp(ctx context.Context, id, remoteAddr string) (AccessKey,
 }
 
 func (k *Keyring) find(ctx context.Context, id, remoteAddr string) (AccessKey, error) {
-	if id == guest {
+	if id == GuestKeyID {
 		return k.guestKey(ctx, remoteAddr)
 	}
 	key, ok := k.keys.AccessKey(id)

@@ -58,7 +58,7 @@ func TestKeyringFollowsChanges(t *testing.T) {
 			t.Errorf("two lookups took %d barriers, want 1", keys.barriers)
 		}
 
-		// The barrier for the new key is slow, and the revocation is committed just after its start.
+		// The barrier for the new key is slow, and the revocation is committed while it runs.
 		keys.committed["B"], keys.barrierTime = "ann", KeyStalenessMax/2
 		lookUp("B", remote, nil)
 		delete(keys.committed, "A")

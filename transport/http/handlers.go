@@ -16,6 +16,7 @@ type Broker interface {
 	backupBackend
 	vhostBackend
 	userBackend
+	accessKeyBackend
 	permissionBackend
 	limitBackend
 	policyBackend
@@ -51,6 +52,7 @@ type handlers struct {
 	backup      *backupHandlers
 	vhosts      *vhostHandlers
 	users       *userHandlers
+	accessKeys  *accessKeyHandlers
 	permissions *permissionHandlers
 	limits      *limitHandlers
 	policies    *policyHandlers
@@ -76,6 +78,7 @@ func newHandlers(b Broker) *handlers {
 	h.backup = &backupHandlers{broker: b}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}
 	h.users = &userHandlers{broker: b}
+	h.accessKeys = &accessKeyHandlers{broker: b}
 	h.permissions = &permissionHandlers{broker: b, users: h.users}
 	h.limits = &limitHandlers{broker: b, vhosts: h.vhosts, users: h.users}
 	h.policies = &policyHandlers{broker: b}

@@ -249,6 +249,14 @@ func (h *handlers) routes() []route {
 		change("DELETE", "topic-permissions/{vhost}/{user}/{exchange}", requireAdmin, h.permissions.deleteTopicPermission,
 			"clear topic permissions for user {user} on exchange {exchange}"),
 
+		list("access-keys", requireManagement, h.accessKeys.listKeys).inPool(searchPool),
+		list("access-keys/{vhost}", requireVHostVisible, h.accessKeys.listKeys).inPool(searchPool),
+		list("access-keys/{vhost}/{user}", requireSelfOrAdmin, h.accessKeys.listKeys),
+		change("POST", "access-keys/{vhost}/{user}", requireKeyCreator, h.accessKeys.createKey,
+			"create an access key for user {user}").withOnlyParams().withBody(objectBody),
+		change("DELETE", "access-keys/{vhost}/{user}/{id}", requireSelfOrAdmin, h.accessKeys.revokeKey,
+			"revoke access key {id} of user {user}").withOnlyParams(),
+
 		list("policies", requirePolicymaker, h.policies.listPolicies),
 		list("policies/{vhost}", requirePolicymaker, h.policies.listPolicies),
 		get("policies/{vhost}/{policy}", requirePolicymaker, h.policies.getPolicy),

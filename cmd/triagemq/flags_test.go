@@ -119,6 +119,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"policy list": with(nil), "policy delete p": with(nil),
 		"policy set p --pattern a --definition {}": policy,
 		"user list": with(nil), "user delete u": with(nil), "user set u --new-password-file " + file: with(map[string]string{"new-password-file": none, "tags": "admin"}),
+		"access-key list": with(nil), "access-key create u": with(map[string]string{"description": anyText}), "access-key revoke k": with(nil),
 		"permission list": with(nil), "permission clear u": with(nil), "permission set u": with(map[string]string{"configure": anyText, "write": anyText, "read": anyText}),
 		"vhost list": with(nil), "vhost delete v": with(nil), "vhost add v": vhost,
 		"definitions export": with(nil), "definitions import " + file: with(nil),

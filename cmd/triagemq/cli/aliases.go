@@ -19,6 +19,8 @@ var commandAliases = map[string][]string{
 	"delete": {"rm", "remove", "del"},
 	"clear":  {"delete", "rm", "remove", "del", "unset"},
 
+	"access-key create":      {"add", "new"},
+	"access-key revoke":      {"delete", "rm", "remove", "del"},
 	"binding add":            {"bind"},
 	"binding delete":         {"unbind"},
 	"cluster members":        {"list", "ls", "nodes"},

@@ -19,7 +19,7 @@ import (
 func Objects() []Command {
 	return []Command{
 		exchangeCommand(), bindingCommand(), connectionCommand(), channelCommand(), consumerCommand(),
-		userCommand(), permissionCommand(), topicPermissionCommand(), vhostCommand(),
+		userCommand(), accessKeyCommand(), permissionCommand(), topicPermissionCommand(), vhostCommand(),
 		policyCommand(), retriesCommand(), operatorPolicyCommand(), parameterCommand(), definitionsCommand(),
 	}
 }

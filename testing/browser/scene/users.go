@@ -8,7 +8,7 @@ import (
 
 type object = map[string]any
 
-// Staff creates the shop's users, virtual hosts, policies and schedules.
+// Staff creates the shop's users, virtual hosts, access keys, policies and schedules.
 func Staff(ctx context.Context, n *harness.Node) error {
 	user := func(name, tags string) object {
 		return object{"name": name, "password": "only for pictures", "tags": tags}
@@ -16,7 +16,7 @@ func Staff(ctx context.Context, n *harness.Node) error {
 	permission := func(user, vhost, configure, write, read string) object {
 		return object{"user": user, "vhost": vhost, "configure": configure, "write": write, "read": read}
 	}
-	return n.Post(ctx, "/api/definitions", object{
+	err := n.Post(ctx, "/api/definitions", object{
 		"vhosts": []object{{"name": "staging", "description": "the shop before it opens"}},
 		"users":  []object{user("anna", "administrator"), user("oncall", "monitoring"), user("mailer", ""), user("shop", ""), user("grafana", "monitoring")},
 		"permissions": []object{
@@ -32,4 +32,8 @@ func Staff(ctx context.Context, n *harness.Node) error {
 			{"name": "bounded", "vhost": "/", "pattern": "^(images|thumbnails)", "apply-to": "queues", "priority": 5, "definition": object{"max-length": 100000, "overflow": "reject-publish"}},
 		},
 	})
+	if err != nil {
+		return err
+	}
+	return n.Post(ctx, "/api/access-keys/%2F/mailer", object{"description": "mail workers"})
 }

@@ -77,6 +77,8 @@ var views = []view{
 	{name: "cluster", path: "cluster", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "users", path: "admin/users", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "user", path: "admin/users/mailer", readySelector: "tbody tr:not(.placeholder)"},
+	{name: "access-keys", path: "admin/access-keys", readySelector: "td button"},
+	{name: "new-access-key", path: "admin/access-keys", readySelector: "td button", prepare: openDialog("New access key")},
 	{name: "vhosts", path: "admin/vhosts", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "retry-defaults", path: "admin/vhosts", readySelector: "td button", prepare: openDialog("Retries")},
 	{name: "audit", path: "admin/audit", readySelector: "tbody tr:not(.placeholder)"},

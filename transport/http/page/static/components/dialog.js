@@ -68,8 +68,9 @@ export function useLoadingField(isLoading) {
 }
 
 // Form is the content of a dialog, with a title, fields and a submit button. If run throws, the
-// dialog stays open and shows the error.
-export function Form({title, submitLabel, danger, run, close, ready = true, children}) {
+// dialog stays open and shows the error. With staysOpen, it also stays open after a success, so
+// that the caller can replace the form with a result.
+export function Form({title, submitLabel, danger, run, close, ready = true, staysOpen, children}) {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState(null);
   const canSubmit = useStore(loadingFields) === 0 && ready && !busy;
@@ -85,7 +86,7 @@ export function Form({title, submitLabel, danger, run, close, ready = true, chil
     setFailure(null);
     try {
       await run(new FormData(event.target));
-      close();
+      if (!staysOpen) close();
     } catch (error) {
       setFailure(error);
       setBusy(false);

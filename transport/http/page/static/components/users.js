@@ -14,7 +14,7 @@ import {ErrorMessage} from './error_message.js';
 import {VHostSelect} from './vhost_select.js';
 
 const roles = [
-  ['', 'none (AMQP access only)'],
+  ['', 'none (AMQP and SQS access only)'],
   ['management', 'management (web UI and management API)'],
   ['policymaker', 'policymaker (can also set policies)'],
   ['monitoring', 'monitoring (can view all connections and nodes)'],
@@ -50,7 +50,7 @@ export function Users() {
   return html`
     <div class="head">
       <p class="lead">
-        Tags grant access to the web UI and the management API. Permissions grant access to a virtual host. An application that uses only AMQP needs permissions but no tag.
+        Tags grant access to the web UI and the management API. Permissions grant access to a virtual host. An application that uses only AMQP or SQS needs permissions but no tag.
       </p>
       <button onClick=${() => openDialog(EditUser, {refresh})}>New user…</button>
     </div>
@@ -135,7 +135,7 @@ export function User({name}) {
       title: `Delete user ${name}?`,
       danger: true,
       submitLabel: 'Delete user',
-      text: 'The user’s connections and web UI sessions will be closed immediately.',
+      text: 'The user’s connections and web UI sessions will be closed immediately, and their access keys will be revoked.',
       run: async () => {
         await request('DELETE', path`users/${name}`);
         notify(`Deleted user ${name}.`);
@@ -204,7 +204,7 @@ export function User({name}) {
       ${user &&
       (user.tags.length
         ? `This user has the ${user.tags.length > 1 ? 'tags' : 'tag'} ${formatList(user.tags)}.`
-        : 'This user has no tags and can connect only over AMQP.')} ${user &&
+        : 'This user has no tags and can connect only over AMQP and SQS.')} ${user &&
       describeLimits(userLimits, user.limits) &&
       `The user is limited to ${describeLimits(userLimits, user.limits)}.`}
     </p>

@@ -1,7 +1,9 @@
-// This view has the tabs for users, virtual hosts, policies, definitions and the audit log.
+// This view has the tabs for users, virtual hosts, access keys, policies, definitions and the audit
+// log.
 
 import {html} from '../vendor/preact.js';
 import {currentRoute, routeURL} from '../router.js';
+import {AccessKeys} from '../components/access_keys.js';
 import {Audit} from '../components/audit.js';
 import {Definitions} from '../components/definitions.js';
 import {Policies} from '../components/policies.js';
@@ -15,6 +17,7 @@ import {useTitle} from '../title.js';
 const tabs = [
   {segment: 'users', name: 'Users', tags: [], view: Users},
   {segment: 'vhosts', name: 'Virtual hosts', view: VHosts},
+  {segment: 'access-keys', name: 'Access keys', view: AccessKeys},
   {segment: 'policies', name: 'Policies', tags: ['policymaker'], view: Policies},
   {segment: 'definitions', name: 'Definitions', tags: [], view: Definitions},
   {segment: 'audit', name: 'Audit log', tags: ['monitoring'], view: Audit},

@@ -5,12 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
 	nethttp "net/http"
-	"os"
 	"slices"
-	"time"
+
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // bodyRule says what a route accepts as a request body.
@@ -69,7 +68,7 @@ func (r *request) readBody() (err error) {
 	case rule == noBody && json.Valid(b) && !bytes.HasPrefix(bytes.TrimSpace(b), []byte("{")):
 		return nil // such as the null that some clients send for a missing body
 	}
-	r.fields, err = decodeObject(b, func(costBytes int) error { return r.memory.acquire(r.ctx(), costBytes) })
+	r.fields, err = decodeObject(b, func(costBytes int) error { return r.exchange.Memory.Acquire(r.ctx(), costBytes) })
 	if err != nil {
 		return err
 	}
@@ -96,57 +95,16 @@ func (r *request) checkMisplacedParams() error {
 	return nil
 }
 
-// readLimited reads a body of at most bytesMax bytes. Memory is acquired as the bytes arrive, so a
-// client that announces a large body and sends nothing holds no memory.
-func (r *request) readLimited(bytesMax int) (b []byte, err error) {
-	expected := bytesMax
-	switch length := r.http.ContentLength; {
-	case length == 0:
-		r.bodyRead = true
-		return nil, nil
-	case length > int64(bytesMax):
-		return nil, r.tooLarge(bytesMax)
-	case length > 0:
-		expected = int(length)
-	}
-	for err == nil && len(b) <= expected {
-		if len(b) == cap(b) {
-			size := min(max(2*cap(b), smallBodyBytesMax+1), expected+1)
-			if err := r.memory.acquire(r.ctx(), size-cap(b)); err != nil {
-				return nil, err
-			}
-			b = append(make([]byte, 0, size), b...)
-		}
-		b, err = r.readInto(b)
-	}
+// readLimited reads a body of at most bytesMax bytes.
+func (r *request) readLimited(bytesMax int) ([]byte, error) {
+	b, err := r.exchange.ReadBody(bytesMax)
 	switch {
-	case len(b) > expected:
+	case errors.Is(err, httpport.ErrTooLarge):
 		return nil, r.tooLarge(bytesMax)
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, &apiError{status: nethttp.StatusRequestTimeout, code: "request_timeout", reason: "the request body arrived too slowly"}
-	case err != io.EOF:
-		return nil, badRequest("the request body is incomplete: " + err.Error())
-	}
-	r.bodyRead = true
-	// An expired read deadline would cancel a long-running request.
-	_ = r.controller.SetReadDeadline(time.Time{})
-	return b, nil
-}
-
-// readInto reads until b is full. Each transferStepBytes must arrive within readTimeout.
-func (r *request) readInto(b []byte) (_ []byte, err error) {
-	r.conn.beginTransfer()
-	defer r.conn.endTransfer()
-	for stepEnd := 0; len(b) < cap(b) && err == nil; {
-		if len(b) >= stepEnd {
-			stepEnd = min(len(b)+transferStepBytes, cap(b))
-			// A test's recorder has no deadlines.
-			_ = r.controller.SetReadDeadline(time.Now().Add(readTimeout))
-		}
-		var n int
-		n, err = r.http.Body.Read(b[len(b):stepEnd])
-		b = b[:len(b)+n]
-		r.conn.progress(n, cap(b))
+	case errors.Is(err, httpport.ErrTooSlow):
+		return nil, &apiError{status: nethttp.StatusRequestTimeout, code: "request_timeout", reason: err.Error()}
+	case errors.Is(err, httpport.ErrIncomplete):
+		return nil, badRequest(err.Error())
 	}
 	return b, err
 }

@@ -55,7 +55,7 @@ func post(s *Server, path, user, contentType, body string) (int, string) {
 	}
 	r.Header.Set("Content-Type", contentType)
 	w := httptest.NewRecorder()
-	s.http.Handler.ServeHTTP(w, r)
+	s.dispatch(w, r)
 	return w.Code, w.Body.String()
 }
 

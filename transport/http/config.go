@@ -19,7 +19,3 @@ type Config struct {
 func Default() Config {
 	return Config{MessageBytesMax: 16 << 20, BodyBytesMax: 256 << 20, Logger: hclog.NewNullLogger()}
 }
-
-// connectionsMax returns the limit on HTTP connections, which scales with BodyBytesMax. It is 1,024
-// on a node with 512 MiB.
-func (c *Config) connectionsMax() int { return min(max(c.BodyBytesMax/(32<<10), 512), 4096) }

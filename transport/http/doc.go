@@ -8,11 +8,11 @@
 //
 // Every request takes the same path, which makes a new route safe by default:
 //
-//	listener.go  limits connections, and the bytes that they may send before a login
+//	httpport     limits connections, and the bytes that they may send before a login
 //	router.go    finds the route in the table of routes.go
 //	serve.go     checks the login (login.go, throttle.go), the role (access.go), the parameters
 //	             (params.go) and the body (body.go), as the route declares (route.go)
-//	pool.go      limits concurrent handlers, and memory.go the memory of bodies and responses
+//	pool.go      limits concurrent handlers, and httpport the memory of bodies and responses
 //	audit.go     records a change, runs its handler and records the outcome
 //	response.go  encodes and sends the result
 //

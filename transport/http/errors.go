@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/httpport"
 	"github.com/triagemq/triagemq/transport/text"
 )
 
@@ -75,6 +76,8 @@ func toAPIError(err error) *apiError {
 		return refusalError(refusal)
 	case errors.Is(err, broker.ErrInvalid):
 		return badRequest(err.Error())
+	case errors.Is(err, httpport.ErrNoMemory):
+		return busy(err.Error())
 	case errors.Is(err, broker.ErrBusy):
 		return busy("this node is handling too many changes; try again shortly")
 	case errors.Is(err, broker.ErrNotAccepting):

@@ -36,7 +36,7 @@ type definitionsDoc struct {
 
 // readDefinitions decodes the body of an import.
 func (r *request) readDefinitions(b []byte) (err error) {
-	if err := r.memory.acquire(r.ctx(), decodeCopies*len(b)); err != nil {
+	if err := r.exchange.Memory.Acquire(r.ctx(), decodeCopies*len(b)); err != nil {
 		return err
 	}
 	r.definitions, err = decodeDefinitions(b)

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // asGuest is the header line that logs in as guest.
@@ -76,23 +78,26 @@ func requestHead(method, path, header string, length int) string {
 	return fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\n%sContent-Length: %d\r\n\r\n", method, path, header, length)
 }
 
-// await spins until the condition holds for one of the server's connections.
-func (s *connSet) await(holds func(c *clientConn) bool) {
-	for found := false; !found; runtime.Gosched() {
-		s.mu.Lock()
-		for c := range s.conns {
-			found = found || holds(c)
-		}
-		s.mu.Unlock()
+// await spins until the condition holds for the server's port.
+func (s *Server) await(holds func(httpport.Usage) bool) {
+	for !holds(s.port.Usage()) {
+		runtime.Gosched()
 	}
+}
+
+// changeLimits gives a server that has not been opened a port with other limits.
+func (s *Server) changeLimits(change func(*httpport.Limits)) {
+	limits := httpport.LimitsFor(s.cfg.BodyBytesMax)
+	change(&limits)
+	s.port = httpport.New(nethttp.HandlerFunc(s.dispatch), limits, s.log)
 }
 
 func TestIdleConnectionsAreEvicted(t *testing.T) {
 	s, _ := startNode(t)
-	s.conns.countMax, s.http.ReadHeaderTimeout, s.http.ReadTimeout = 8, 0, 0
+	s.changeLimits(func(l *httpport.Limits) { l.ConnectionsMax, l.HeaderTimeout = 8, time.Minute })
 	dial := startListener(t, s)
 	upload := dial(requestHead("PUT", "/api/queues/%2F/q", asGuest, 2) + "{")
-	s.conns.await(func(c *clientConn) bool { return c.transferring })
+	s.await(func(u httpport.Usage) bool { return u.Transferring > 0 })
 	first := dial("GET /")
 	for range 20 {
 		dial("GET /")
@@ -105,17 +110,17 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 
 func TestHeadersBeforeALoginShareABudget(t *testing.T) {
 	s, _ := startNode(t)
-	s.http.ReadHeaderTimeout, s.http.ReadTimeout = 0, 0
+	s.changeLimits(func(l *httpport.Limits) { l.HeaderTimeout = time.Minute })
 	dial := startListener(t, s)
 	padding := "Padding: " + strings.Repeat("x", 30<<10) + "\r\n"
 	first := dial("GET / HTTP/1.1\r\n" + padding)
-	s.conns.await(func(c *clientConn) bool { return c.anonymousBytes > len(padding) })
-	for range anonymousBytesMax / (20 << 10) {
+	s.await(func(u httpport.Usage) bool { return u.AnonymousBytes > len(padding) })
+	for range httpport.AnonymousBytesMax / (20 << 10) {
 		dial("GET / HTTP/1.1\r\n" + padding)
 	}
 	first.wantClosed()
 	dial(requestHead("GET", "/api/whoami", asGuest+padding, 0)).want(200, "guest")
-	dial(requestHead("GET", "/api/whoami", asGuest+strings.Repeat("A: b\r\n", headerFieldsMax), 0)).want(431, "header fields")
+	dial(requestHead("GET", "/api/whoami", asGuest+strings.Repeat("A: b\r\n", httpport.HeaderFieldsMax), 0)).want(431, "header fields")
 }
 
 func TestRejectedUploadGetsResponse(t *testing.T) {
@@ -127,24 +132,17 @@ func TestRejectedUploadGetsResponse(t *testing.T) {
 
 func TestSlowUploadIsEvicted(t *testing.T) {
 	s, _ := startNode(t)
-	s.memory.maxBytes = 1 << 20
+	s.changeLimits(func(l *httpport.Limits) { l.MemoryBytes = 1 << 20 })
 	dial, body := startListener(t, s), "{}"+strings.Repeat(" ", 1<<20)
 	slow := dial(requestHead("POST", "/api/definitions", asGuest, len(body)) + body[:len(body)-1])
-	s.conns.await(func(*clientConn) bool { return s.hasOverdraft() })
+	s.await(func(u httpport.Usage) bool { return u.Overdraft })
 	dial(requestHead("POST", "/api/definitions", asGuest, len(body))+body).want(204, "")
 	slow.wantClosed()
 }
 
-// hasOverdraft reports whether a request is the one that is allowed to exceed the memory budget.
-func (s *Server) hasOverdraft() bool {
-	s.memory.mu.Lock()
-	defer s.memory.mu.Unlock()
-	return s.memory.overdraft != nil
-}
-
 func TestKeepAliveIsLimited(t *testing.T) {
 	s, _ := startNode(t)
-	s.conns.countMax = 8
+	s.changeLimits(func(l *httpport.Limits) { l.ConnectionsMax = 8 })
 	dial, probe := startListener(t, s), requestHead("GET", "/healthz", "", 0)
 	first := dial(probe)
 	first.want(200, "ok")

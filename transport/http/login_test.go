@@ -31,7 +31,7 @@ func (v *testClient) call(method, path, body string) *httptest.ResponseRecorder 
 		r.AddCookie(c)
 	}
 	w := httptest.NewRecorder()
-	v.server.http.Handler.ServeHTTP(w, r)
+	v.server.dispatch(w, r)
 	for _, c := range w.Result().Cookies() {
 		v.cookies[c.Name] = c
 		if c.Expires.Before(time.Now()) {

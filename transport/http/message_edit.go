@@ -45,7 +45,7 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 			c.Body = slices.Clone(m.Body)
 		}
 		// Only one edit runs at a time, so it can take memory without waiting for the budget.
-		r.memory.add(len(c.Body) + len(m.Properties))
+		r.exchange.Memory.Add(len(c.Body) + len(m.Properties))
 	})
 	if err != nil {
 		return response{}, err

@@ -19,7 +19,7 @@ type responseMemory struct {
 // tryReserve reserves memory for a message, unless it would have to wait.
 func (m *responseMemory) tryReserve(sizeBytes int) bool {
 	if missing := m.reservedBytes + sizeBytes - m.heldBytes; missing > 0 {
-		if taken, _, _ := m.r.memory.tryAcquire(missing); !taken {
+		if !m.r.exchange.Memory.TryAcquire(missing) {
 			m.wantedBytes = m.reservedBytes + sizeBytes
 			return false
 		}
@@ -29,9 +29,9 @@ func (m *responseMemory) tryReserve(sizeBytes int) bool {
 	return true
 }
 
-// resize sets the reserved memory, even if that exceeds the server's memoryBudget.
+// resize sets the reserved memory, even if that exceeds the port's memory budget.
 func (m *responseMemory) resize(sizeBytes int) {
-	m.r.memory.add(sizeBytes - m.heldBytes)
+	m.r.exchange.Memory.Add(sizeBytes - m.heldBytes)
 	m.heldBytes, m.reservedBytes = sizeBytes, sizeBytes
 }
 
@@ -50,7 +50,7 @@ func (r *request) withResponseMemory(collect func(mem *responseMemory) error) er
 			return err
 		}
 		mem.resize(0)
-		if err := r.memory.acquire(ctx, mem.wantedBytes); err != nil {
+		if err := r.exchange.Memory.Acquire(ctx, mem.wantedBytes); err != nil {
 			return err
 		}
 		mem = responseMemory{r: r, heldBytes: mem.wantedBytes}

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 func TestResponsesStayWithinMemoryBudget(t *testing.T) {
 	s, _ := startNode(t)
-	s.cfg.MessageBytesMax, s.cfg.BodyBytesMax, s.memory.maxBytes = 300<<10, 400<<10, 400<<10
+	s.cfg.MessageBytesMax, s.cfg.BodyBytesMax = 300<<10, 400<<10
+	s.changeLimits(func(l *httpport.Limits) { l.MemoryBytes = s.cfg.BodyBytesMax })
 	large := strings.Repeat("x", 90<<10)
 	s.fillQueue(t, "bodies", slices.Repeat([]string{large}, 10)...)
 	s.fillQueue(t, "headers")
@@ -24,8 +27,8 @@ func TestResponsesStayWithinMemoryBudget(t *testing.T) {
 			{method: "GET", path: "messages?limit=1000&truncate=200000"},
 			{method: "GET", path: "messages?limit=1000&truncate=200000&order=newest"},
 		} {
-			if got := s.call(c.method, queue+c.path, c.body); got.Code != 200 || got.Body.Len() < len(large) || got.Body.Len() > s.memory.maxBytes {
-				t.Errorf("%s %s%s = %d with %d bytes, want 200 with %d to %d bytes", c.method, queue, c.path, got.Code, got.Body.Len(), len(large), s.memory.maxBytes)
+			if got := s.call(c.method, queue+c.path, c.body); got.Code != 200 || got.Body.Len() < len(large) || got.Body.Len() > s.cfg.BodyBytesMax {
+				t.Errorf("%s %s%s = %d with %d bytes, want 200 with %d to %d bytes", c.method, queue, c.path, got.Code, got.Body.Len(), len(large), s.cfg.BodyBytesMax)
 			}
 		}
 		for _, order := range []string{"delivery", "newest"} {
@@ -34,27 +37,28 @@ func TestResponsesStayWithinMemoryBudget(t *testing.T) {
 			}
 		}
 	}
-	if len(s.memory.holders) != 0 {
-		t.Errorf("%d requests still hold memory", len(s.memory.holders))
+	if s.port.Usage().MemoryHolders != 0 {
+		t.Errorf("%d requests still hold memory", s.port.Usage().MemoryHolders)
 	}
 }
 
 func TestLargeResponsesWaitForMemory(t *testing.T) {
 	s := New(Default(), &fakeBroker{})
-	r := &request{server: s, http: httptest.NewRequest("GET", "/", nil), memory: s.memory.open(nil)}
-	other := s.memory.open(nil)
-	if err := other.acquire(t.Context(), s.memory.maxBytes); err != nil {
+	r := &request{server: s, http: httptest.NewRequest("GET", "/", nil)}
+	r.exchange = s.port.Begin(httptest.NewRecorder(), r.http)
+	other := s.port.Begin(httptest.NewRecorder(), r.http).Memory
+	if err := other.Acquire(t.Context(), s.cfg.BodyBytesMax); err != nil {
 		t.Fatal(err)
 	}
-	large := s.memory.maxBytes / 2
+	large := s.cfg.BodyBytesMax / 2
 	var outcomes []bool
 	err := r.withResponseMemory(func(mem *responseMemory) error {
 		outcomes = append(outcomes, mem.tryReserve(large))
-		other.close()
+		other.Close()
 		return nil
 	})
-	if err != nil || !slices.Equal(outcomes, []bool{false, true}) || r.memory.held() != large {
-		t.Errorf("withResponseMemory() = %v after the attempts %v with %d bytes reserved, want nil, [false true] and %d", err, outcomes, r.memory.held(), large)
+	if err != nil || !slices.Equal(outcomes, []bool{false, true}) || r.exchange.Memory.Held() != large {
+		t.Errorf("withResponseMemory() = %v after the attempts %v with %d bytes reserved, want nil, [false true] and %d", err, outcomes, r.exchange.Memory.Held(), large)
 	}
 }
 

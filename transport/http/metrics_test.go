@@ -76,6 +76,6 @@ func getFrom(s *Server, path, from, user string) *httptest.ResponseRecorder {
 		r.SetBasicAuth(user, "p")
 	}
 	w := httptest.NewRecorder()
-	s.http.Handler.ServeHTTP(w, r)
+	s.dispatch(w, r)
 	return w
 }

@@ -3,6 +3,8 @@ package http
 import (
 	"context"
 	"sync"
+
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // poolKind names a group of routes that share a limit on concurrent requests. The groups are
@@ -53,15 +55,15 @@ func (r *request) enterPool(kind poolKind) (leave func(), err error) {
 	if !r.loggedIn() && kind == lookupPool {
 		return func() {}, nil
 	}
-	ctx, cancel := context.WithTimeout(r.ctx(), admissionTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx(), httpport.AdmissionTimeout)
 	defer cancel()
 	leavePool, entered := r.server.pools[kind].enter(ctx, r.identity.User)
 	if !entered {
 		return nil, busy("this node is handling too many requests of this kind; try again shortly")
 	}
-	before := r.conn.setState(connWorking)
+	before := r.exchange.Conn.SetState(httpport.Working)
 	return func() {
-		r.conn.setState(before)
+		r.exchange.Conn.SetState(before)
 		leavePool()
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // stateBackend is the part of the broker that gives every request access to the replicated state.
@@ -19,12 +20,10 @@ type stateBackend interface {
 
 // request is one call of the management API. Its handler sees only what its route declares.
 type request struct {
-	server     *Server
-	http       *nethttp.Request
-	route      *route
-	conn       *clientConn
-	controller *nethttp.ResponseController
-	memory     *memoryAccount
+	server   *Server
+	http     *nethttp.Request
+	route    *route
+	exchange *httpport.Exchange
 
 	identity broker.Identity
 	// accessibleVHosts caches the virtual hosts in which the user has permissions. It is nil until
@@ -34,7 +33,6 @@ type request struct {
 	pathArgs map[string]string // values of the path's wildcards
 	params   map[parameter]any // see param.get
 	requestBody
-	bodyRead bool
 }
 
 // requestBody is a request's body in the form that the route's bodyRule asks for.

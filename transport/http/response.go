@@ -6,7 +6,6 @@ import (
 	"maps"
 	nethttp "net/http"
 	"strconv"
-	"time"
 )
 
 // response is the result of a handler that succeeded. At most one of body, encoded and raw is set.
@@ -80,17 +79,17 @@ func (r *request) render(reply response) (response, error) {
 			return reply, nil
 		}
 	case stream:
-		sizeBytes = r.memory.held() + body.memoryBytes()
+		sizeBytes = r.exchange.Memory.Held() + body.memoryBytes()
 	default:
 		reply.body, reply.encoded, reply.header = nil, append(appendJSON(nil, body), '\n'), jsonHeader()
 		sizeBytes = cap(reply.encoded)
 	}
-	more := sizeBytes - r.memory.held()
+	more := sizeBytes - r.exchange.Memory.Held()
 	if more <= 0 || r.route.method != nethttp.MethodGet {
-		r.memory.add(more)
+		r.exchange.Memory.Add(more)
 		return reply, nil
 	}
-	return reply, r.memory.acquire(r.ctx(), more)
+	return reply, r.exchange.Memory.Acquire(r.ctx(), more)
 }
 
 func jsonHeader() nethttp.Header {
@@ -104,9 +103,8 @@ func (r *request) send(w nethttp.ResponseWriter, reply *response) {
 	if reply.cookie != nil {
 		nethttp.SetCookie(w, reply.cookie)
 	}
-	r.conn.beginTransfer()
-	defer r.conn.endTransfer()
-	w = &progressWriter{ResponseWriter: w, request: r}
+	w = r.exchange.BeginResponse()
+	defer r.exchange.EndResponse()
 	switch body, isStream := reply.body.(stream); {
 	case reply.raw != nil:
 		reply.raw(w)
@@ -121,48 +119,10 @@ func (r *request) send(w nethttp.ResponseWriter, reply *response) {
 	}
 }
 
-// transferStepBytes is how much is read or written between two reports of a transfer's progress.
-const transferStepBytes = 64 << 10
-
-// progressWriter reports the progress of a response to the request's connection, to detect slow
-// clients.
-type progressWriter struct {
-	nethttp.ResponseWriter
-	request *request
-}
-
-func (w *progressWriter) Write(b []byte) (written int, err error) {
-	for written < len(b) && err == nil {
-		var n int
-		n, err = w.ResponseWriter.Write(b[written:min(written+transferStepBytes, len(b))])
-		written += n
-		w.request.conn.progress(n, w.request.memory.held())
-	}
-	return written, err
-}
-
-// Unwrap is for net/http.ResponseController.
-func (w *progressWriter) Unwrap() nethttp.ResponseWriter { return w.ResponseWriter }
-
-// discardTimeout is how long the rest of a rejected request's body is read and discarded.
-const discardTimeout = 5 * time.Second
-
-// fail sends an error response. Many clients read the response only after they have sent the whole
-// body, and would report a broken pipe instead of the reason. So a large unread body is discarded.
+// fail sends an error response.
 func (r *request) fail(w nethttp.ResponseWriter, apiErr *apiError) {
 	r.requestBody = requestBody{}
-	r.memory.close()
-	unread := !r.bodyRead && (r.http.ContentLength < 0 || r.http.ContentLength > smallBodyBytesMax)
-	if !unread || apiErr.status == nethttp.StatusRequestHeaderFieldsTooLarge || r.controller.EnableFullDuplex() != nil {
-		writeError(w, apiErr)
-		return
-	}
-	r.conn.setState(connDiscarding)
-	w.Header().Set("Connection", "close")
-	writeError(w, apiErr)
-	if r.controller.Flush() == nil && r.controller.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
-		_, _ = io.Copy(io.Discard, r.http.Body)
-	}
+	r.exchange.Reject(func() { writeError(w, apiErr) })
 }
 
 // realm matches RabbitMQ's realm, because some clients send their password only for that realm.

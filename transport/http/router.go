@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // Paths below /api/ are matched here and not by net/http.ServeMux, for two reasons. ServeMux
@@ -81,7 +83,7 @@ func (rt *route) wildcardValues(parts []string) map[string]string {
 
 // dispatch finds the route of a request and serves it.
 func (s *Server) dispatch(w nethttp.ResponseWriter, r *nethttp.Request) {
-	if !requestConn(r).mayKeepAlive() {
+	if !httpport.ConnOf(r).MayKeepAlive() {
 		w.Header().Set("Connection", "close")
 	}
 	if !strings.HasPrefix(r.URL.Path, apiPrefix) {

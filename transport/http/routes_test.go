@@ -80,7 +80,7 @@ func (w *routeWalk) try(rt *route, user, query string, body io.Reader) (ran bool
 	}
 	calls, before := w.calls, w.lastAuditEntry()
 	reply = httptest.NewRecorder()
-	w.http.Handler.ServeHTTP(reply, r)
+	w.dispatch(reply, r)
 	ran = w.calls > calls
 
 	dryRun := ran && query == "dry_run=true"
@@ -197,8 +197,8 @@ func TestRouteBodies(t *testing.T) {
 			w.wantRejected(rt, "", strings.NewReader(body), reason)
 		}
 	}
-	if w.memory.usedBytes != 0 || w.memory.overdraft != nil || len(w.memory.holders) != 0 {
-		t.Errorf("budget after all requests finished = %+v, want nothing in use", w.memory)
+	if u := w.port.Usage(); u.MemoryBytes != 0 || u.Overdraft || u.MemoryHolders != 0 {
+		t.Errorf("budget after all requests finished = %+v, want nothing in use", u)
 	}
 }
 

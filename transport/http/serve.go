@@ -3,30 +3,22 @@ package http
 import (
 	"context"
 	"errors"
-	"fmt"
 	nethttp "net/http"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
-const (
-	// catchUpTimeout is how long a request waits for the node to apply the entries that were
-	// committed before it arrived. Without a leader, the request is then answered from the node's
-	// own state.
-	catchUpTimeout = 500 * time.Millisecond
-
-	// headerFieldsMax limits the number of header fields, which take many times their size in
-	// memory.
-	headerFieldsMax = 100
-)
+// catchUpTimeout is how long a request waits for the node to apply the entries that were committed
+// before it arrived. Without a leader, the request is then answered from the node's own state.
+const catchUpTimeout = 500 * time.Millisecond
 
 // serve answers a request for a route. It is the only caller of handlers, and enforces everything
 // that the route declares.
 func (s *Server) serve(w nethttp.ResponseWriter, hr *nethttp.Request, rt *route, args map[string]string) {
-	r := &request{server: s, http: hr, route: rt, pathArgs: args, conn: requestConn(hr), controller: nethttp.NewResponseController(w)}
-	r.memory = s.memory.open(r.conn)
-	defer r.memory.close()
+	r := &request{server: s, http: hr, route: rt, pathArgs: args, exchange: s.port.Begin(w, hr)}
+	defer r.exchange.Memory.Close()
 	reply, err := r.process()
 	if err != nil {
 		r.fail(w, toAPIError(err))
@@ -60,15 +52,9 @@ func (r *request) process() (response, error) {
 
 // authenticate sets r.identity, if the route requires a login.
 func (r *request) authenticate() error {
-	if headerFields(r.http.Header) > headerFieldsMax {
-		return &apiError{
-			status: nethttp.StatusRequestHeaderFieldsTooLarge, code: "bad_request",
-			reason: fmt.Sprintf("the request has more than %d header fields", headerFieldsMax),
-		}
+	if err := r.exchange.CheckHeader(); err != nil {
+		return &apiError{status: nethttp.StatusRequestHeaderFieldsTooLarge, code: "bad_request", reason: err.Error()}
 	}
-	// The header is complete and small, so it need no longer count against the limit on bytes
-	// received before a login (anonymousBytesMax). setState resets that count.
-	r.conn.setState(connAnonymous)
 	if r.server.crossOrigin.Check(r.http) != nil {
 		return &apiError{
 			status: nethttp.StatusForbidden, code: "cross_origin",
@@ -93,15 +79,8 @@ func (r *request) authenticate() error {
 		return err
 	}
 	r.identity = identity
-	r.conn.setState(connLoggedIn)
+	r.exchange.Conn.SetState(httpport.LoggedIn)
 	return nil
-}
-
-func headerFields(h nethttp.Header) (n int) {
-	for _, values := range h {
-		n += len(values)
-	}
-	return n
 }
 
 func (s *Server) catchUp(ctx context.Context) {

@@ -55,7 +55,7 @@ func getStatus(s *Server, path, from string, login ...string) (int, string) {
 		r.SetBasicAuth(login[0], login[1])
 	}
 	w := httptest.NewRecorder()
-	s.http.Handler.ServeHTTP(w, r)
+	s.dispatch(w, r)
 	return w.Code, w.Body.String()
 }
 

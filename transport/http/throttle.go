@@ -10,16 +10,11 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
-const (
-	// A client may fail failuresBurst logins at once, and then one per failureInterval.
-	failuresBurst   = 20
-	failureInterval = 500 * time.Millisecond
-
-	// loginWaitTimeout is how long a login waits at the throttle.
-	loginWaitTimeout = 5 * time.Second
-)
+// loginWaitTimeout is how long a login waits at the throttle.
+const loginWaitTimeout = 5 * time.Second
 
 // errThrottled means that a client has failed too many logins.
 var errThrottled = &apiError{
@@ -55,20 +50,9 @@ type loginGate struct {
 	lock    chan struct{}
 	waiting int // logins that hold or wait for lock
 
-	failures  tokenBucket
-	repeats   tokenBucket       // limits repetitions of lastWrong
-	lastWrong [sha256.Size]byte // identifies the last password that failed
-}
-
-// tokenBucket is a token bucket, stored as the time at which it is full again.
-type tokenBucket struct{ fullAt time.Time }
-
-func (b *tokenBucket) wait() time.Duration {
-	return max(time.Until(b.fullAt), 0) - (failuresBurst-1)*failureInterval
-}
-
-func (b *tokenBucket) spend() {
-	b.fullAt = time.Now().Add(max(time.Until(b.fullAt), 0) + failureInterval)
+	failures  httpport.FailureBucket
+	repeats   httpport.FailureBucket // limits repetitions of lastWrong
+	lastWrong [sha256.Size]byte      // identifies the last password that failed
 }
 
 func newLoginThrottle() *loginThrottle {
@@ -79,7 +63,7 @@ func newLoginThrottle() *loginThrottle {
 func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error) {
 	wait, cancel := context.WithTimeout(ctx, loginWaitTimeout)
 	defer cancel()
-	g, leave := s.throttle.enter(wait, gateKey{sourceOf(remoteAddr), sha256.Sum256([]byte(user))})
+	g, leave := s.throttle.enter(wait, gateKey{httpport.SourceOf(remoteAddr), sha256.Sum256([]byte(user))})
 	if g == nil {
 		return broker.Identity{}, errThrottled
 	}
@@ -90,10 +74,10 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 	record, _ := s.broker.User(user)
 	attempt := sha256.Sum256([]byte(record.Hash + "\x00" + password))
 	if attempt == g.lastWrong {
-		if g.repeats.wait() > 0 {
+		if g.repeats.Wait() > 0 {
 			return broker.Identity{}, errThrottled
 		}
-		g.repeats.spend()
+		g.repeats.Spend()
 		return broker.Identity{}, broker.ErrAccess
 	}
 
@@ -106,7 +90,7 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 	}
 	// Spend the token before hashing. The delay already shows an attacker that the guess was wrong,
 	// so they need not wait for the result.
-	g.failures.spend()
+	g.failures.Spend()
 	identity, err := s.hashPassword(ctx, wait, user, password, remoteAddr)
 	if errors.Is(err, broker.ErrAccess) {
 		if g.lastWrong = attempt; delayed {
@@ -119,7 +103,7 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 // hashPassword checks a password that is not cached. The parameter wait limits the time spent at
 // the throttle, and ctx limits the check itself.
 func (s *Server) hashPassword(ctx, wait context.Context, user, password, remoteAddr string) (broker.Identity, error) {
-	g, leave := s.throttle.enter(wait, gateKey{source: sourceOf(remoteAddr)})
+	g, leave := s.throttle.enter(wait, gateKey{source: httpport.SourceOf(remoteAddr)})
 	if g == nil {
 		return broker.Identity{}, errThrottled
 	}
@@ -133,7 +117,7 @@ func (s *Server) hashPassword(ctx, wait context.Context, user, password, remoteA
 	defer func() { <-s.throttle.hashing }()
 	identity, err := s.broker.Login(ctx, user, password, remoteAddr)
 	if errors.Is(err, broker.ErrAccess) {
-		g.failures.spend()
+		g.failures.Spend()
 		s.log.Info("login failed", "user", shorten(user, 255), "from", remoteAddr)
 	}
 	return identity, err
@@ -141,7 +125,7 @@ func (s *Server) hashPassword(ctx, wait context.Context, user, password, remoteA
 
 // await waits until the gate allows another failure.
 func (g *loginGate) await(ctx context.Context) (delayed, admitted bool) {
-	delay := g.failures.wait()
+	delay := g.failures.Wait()
 	if delay <= 0 {
 		return false, true
 	}
@@ -186,7 +170,7 @@ func (t *loginThrottle) sweep() {
 	}
 	t.sweptAt = now
 	for key, g := range t.gates {
-		if g.waiting == 0 && g.failures.fullAt.Before(now) && g.repeats.fullAt.Before(now) {
+		if g.waiting == 0 && g.failures.Full() && g.repeats.Full() {
 			delete(t.gates, key)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/testing/faketime"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // passwordBroker accepts the password "right" for every user, and counts slow hashes.
@@ -53,10 +54,10 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 	}
 	scenario("guessing one user's password", func(t *testing.T, _ *passwordBroker, login func(from, user, password string) (int, time.Duration)) {
 		start, last := time.Now(), 0
-		for i := range failuresBurst + 10 {
+		for i := range httpport.FailuresBurst + 10 {
 			last, _ = login(here, "ann", fmt.Sprint("guess", i))
 		}
-		if took := time.Since(start); took != 10*failureInterval || last != 429 {
+		if took := time.Since(start); took != 10*httpport.FailureInterval || last != 429 {
 			t.Errorf("the guesses took %v and the last one returned %d, want 10*failureInterval and 429", took, last)
 		}
 		for _, other := range [][2]string{{here, "bob"}, {elsewhere, "ann"}} {
@@ -64,16 +65,16 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 				t.Errorf("login from %s as %s returned %d after %v, want 200 without a delay", other[0], other[1], status, took)
 			}
 		}
-		if status, took := login(here, "ann", "right"); status != 200 || took != failureInterval {
+		if status, took := login(here, "ann", "right"); status != 200 || took != httpport.FailureInterval {
 			t.Errorf("the correct guess returned %d after %v, want 200 after the same delay as a wrong one", status, took)
 		}
 	})
 	scenario("trying many users from one IPv6 network", func(t *testing.T, _ *passwordBroker, login func(from, user, password string) (int, time.Duration)) {
 		start := time.Now()
-		for i := range failuresBurst + 10 {
+		for i := range httpport.FailuresBurst + 10 {
 			login(fmt.Sprintf("[2001:db8::%d]:9", i), fmt.Sprint("user", i), "guess")
 		}
-		if took := time.Since(start); took != 10*failureInterval {
+		if took := time.Since(start); took != 10*httpport.FailureInterval {
 			t.Errorf("the guesses took %v, want 10*failureInterval", took)
 		}
 	})
@@ -83,8 +84,8 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 			status, _ := login(here, "ann", "right2")
 			statuses[status]++
 		}
-		if statuses[401] != failuresBurst+1 || statuses[429] != 99-failuresBurst || b.hashes != 1 {
-			t.Errorf("got the status counts %v and %d password hashes, want %d times 401, then only 429, and 1 hash", statuses, b.hashes, failuresBurst+1)
+		if statuses[401] != httpport.FailuresBurst+1 || statuses[429] != 99-httpport.FailuresBurst || b.hashes != 1 {
+			t.Errorf("got the status counts %v and %d password hashes, want %d times 401, then only 429, and 1 hash", statuses, b.hashes, httpport.FailuresBurst+1)
 		}
 		if status, took := login(here, "ann", "right"); status != 200 || took != 0 {
 			t.Errorf("the correct password from the same address returned %d after %v, want 200 without a delay", status, took)

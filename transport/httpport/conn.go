@@ -1,10 +1,10 @@
-package http
+package httpport
 
 import (
 	"context"
 	"crypto/tls"
 	"net"
-	nethttp "net/http"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -12,45 +12,50 @@ import (
 
 const (
 	// A header that consists of tiny fields takes 25 times its size in memory. Before its login,
-	// each connection may send anonymousFreeBytes. All connections share anonymousBytesMax for the
+	// each connection may send anonymousFreeBytes. All connections share AnonymousBytesMax for the
 	// bytes beyond that.
 	anonymousFreeBytes = 1 << 10
-	anonymousBytesMax  = 1 << 20
+
+	// AnonymousBytesMax limits the headers that are being received.
+	AnonymousBytesMax = 1 << 20
 
 	// slowAfter is how long a client may take to transfer a tenth of the memory that its request
 	// holds, before it counts as slow.
 	slowAfter = 2 * time.Second
 )
 
-// connState is the activity of a connection, which determines how readily it is evicted.
-type connState uint8
+// State is the activity of a connection, which determines how readily it is evicted.
+type State uint8
 
+// These are the states of a connection.
 const (
-	connAnonymous  connState = iota // idle, or the request has not logged in
-	connDiscarding                  // discarding the body of a rejected request
-	connLoggedIn                    // waiting for the client, memory or a pool
-	connWorking                     // running a handler; never evicted
+	Anonymous  State = iota // idle, or the request has not logged in
+	Unverified              // receiving a body without a login, or discarding it
+	LoggedIn                // waiting for the client, memory or a pool
+	Working                 // running a handler; never evicted
 )
 
 // connSet bounds the connections of all listeners of a server. At the limit, a new connection
 // replaces an old one, because refusing it would let idle connections lock everybody out.
 type connSet struct {
-	countMax int
+	countMax   int // not counting trusted connections
+	trustedMax int
 
 	mu             sync.Mutex // guards the fields below, and those of all connections
-	conns          map[*clientConn]bool
+	conns          map[*Conn]bool
 	bySource       map[netip.Addr]*int // the number of connections
 	anonymousBytes int
 	keptAlive      int // connections that may carry more than one request
+	trusted        int
 }
 
-func newConnSet(countMax int) *connSet {
-	return &connSet{countMax: countMax, conns: map[*clientConn]bool{}, bySource: map[netip.Addr]*int{}}
+func newConnSet(countMax, trustedMax int) *connSet {
+	return &connSet{countMax: countMax, trustedMax: trustedMax, conns: map[*Conn]bool{}, bySource: map[netip.Addr]*int{}}
 }
 
-// clientConn is a connection in a connSet. A request that did not come through a listener has a nil
-// clientConn, so the methods that request handling calls do nothing on a nil receiver.
-type clientConn struct {
+// Conn is a connection in a connSet. A request that did not come through a listener has a nil
+// Conn, so the methods that request handling calls do nothing on a nil receiver.
+type Conn struct {
 	*net.TCPConn
 	set    *connSet
 	source netip.Addr
@@ -58,10 +63,11 @@ type clientConn struct {
 	cancel context.CancelFunc
 
 	sourceConns      *int // the number of connections from source
-	state            connState
+	state            State
 	since            time.Time // time of the last state change, or of progress after login
-	anonymousBytes   int       // read since the state became connAnonymous
+	anonymousBytes   int       // read since the state became Anonymous
 	keptAlive        bool
+	trusted          bool
 	transferring     bool // The request waits for the client.
 	transferredBytes int  // transferred since the last progress
 }
@@ -77,14 +83,14 @@ func (l limitedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &clientConn{TCPConn: tcp, set: l.set, source: sourceOf(tcp.RemoteAddr().String()), since: time.Now()}
+	c := &Conn{TCPConn: tcp, set: l.set, source: SourceOf(tcp.RemoteAddr().String()), since: time.Now()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	l.set.add(c)
 	return c, nil
 }
 
-// sourceOf identifies a client by its address. An IPv6 client usually controls a whole /64.
-func sourceOf(remoteAddr string) netip.Addr {
+// SourceOf identifies a client by its address. An IPv6 client usually controls a whole /64.
+func SourceOf(remoteAddr string) netip.Addr {
 	addrPort, _ := netip.ParseAddrPort(remoteAddr)
 	addr := addrPort.Addr().Unmap()
 	if addr.Is6() {
@@ -93,10 +99,10 @@ func sourceOf(remoteAddr string) netip.Addr {
 	return addr
 }
 
-func (s *connSet) add(c *clientConn) {
+func (s *connSet) add(c *Conn) {
 	s.mu.Lock()
-	var victim *clientConn
-	if len(s.conns) >= s.countMax {
+	var victim *Conn
+	if len(s.conns)-s.trusted >= s.countMax {
 		victim = s.pickVictim()
 		s.remove(victim)
 	}
@@ -112,16 +118,19 @@ func (s *connSet) add(c *clientConn) {
 // pickVictim chooses the connection to evict for a new one. Among the connections of the client
 // address that has the most, it picks the one that has made no progress for longest. Logged-in
 // requests are spared while more than a quarter of the limit is taken by other connections. A
-// victim always exists, because the limits on concurrent handlers (pool.go) add up to less than
-// countMax.
-func (s *connSet) pickVictim() *clientConn {
-	var anonymous, other *clientConn
+// victim always exists, because a server keeps fewer than countMax connections in the state
+// Working.
+func (s *connSet) pickVictim() *Conn {
+	var anonymous, other *Conn
 	anonymousCount := 0
 	for c := range s.conns {
-		if c.state != connWorking && c.evictBefore(other) {
+		if c.trusted {
+			continue
+		}
+		if c.state != Working && c.evictBefore(other) {
 			other = c
 		}
-		if c.state < connLoggedIn {
+		if c.state < LoggedIn {
 			if anonymousCount++; c.evictBefore(anonymous) {
 				anonymous = c
 			}
@@ -133,17 +142,20 @@ func (s *connSet) pickVictim() *clientConn {
 	return other
 }
 
-func (c *clientConn) evictBefore(other *clientConn) bool {
+func (c *Conn) evictBefore(other *Conn) bool {
 	return other == nil || *c.sourceConns > *other.sourceConns || *c.sourceConns == *other.sourceConns && c.since.Before(other.since)
 }
 
-func (s *connSet) remove(c *clientConn) {
+func (s *connSet) remove(c *Conn) {
 	if !s.conns[c] {
 		return
 	}
 	c.resetAnonymous()
 	if c.keptAlive {
 		s.keptAlive--
+	}
+	if c.trusted {
+		s.trusted--
 	}
 	delete(s.conns, c)
 	if *c.sourceConns--; *c.sourceConns == 0 {
@@ -153,7 +165,7 @@ func (s *connSet) remove(c *clientConn) {
 
 // Read counts the bytes that arrive before a login, because net/http keeps them in memory as the
 // request's header.
-func (c *clientConn) Read(b []byte) (int, error) {
+func (c *Conn) Read(b []byte) (int, error) {
 	n, err := c.TCPConn.Read(b)
 	for _, victim := range c.set.received(c, n) {
 		victim.abort()
@@ -162,18 +174,18 @@ func (c *clientConn) Read(b []byte) (int, error) {
 }
 
 // received counts n bytes from c, and returns the connections that must be closed to stay within
-// anonymousBytesMax.
-func (s *connSet) received(c *clientConn, n int) (victims []*clientConn) {
+// AnonymousBytesMax.
+func (s *connSet) received(c *Conn, n int) (victims []*Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.state != connAnonymous || !s.conns[c] {
+	if c.state != Anonymous || !s.conns[c] {
 		return nil
 	}
 	s.anonymousBytes -= c.countedBytes()
 	c.anonymousBytes += n
 	s.anonymousBytes += c.countedBytes()
-	for s.anonymousBytes > anonymousBytesMax {
-		var victim *clientConn
+	for s.anonymousBytes > AnonymousBytesMax {
+		var victim *Conn
 		for other := range s.conns {
 			if other.countedBytes() > 0 && other.evictBefore(victim) {
 				victim = other
@@ -185,15 +197,15 @@ func (s *connSet) received(c *clientConn, n int) (victims []*clientConn) {
 	return victims
 }
 
-func (c *clientConn) countedBytes() int { return max(c.anonymousBytes-anonymousFreeBytes, 0) }
+func (c *Conn) countedBytes() int { return max(c.anonymousBytes-anonymousFreeBytes, 0) }
 
-func (c *clientConn) resetAnonymous() {
+func (c *Conn) resetAnonymous() {
 	c.set.anonymousBytes -= c.countedBytes()
 	c.anonymousBytes = 0
 }
 
 // Close implements net.Conn.
-func (c *clientConn) Close() error {
+func (c *Conn) Close() error {
 	c.set.mu.Lock()
 	c.set.remove(c)
 	c.set.mu.Unlock()
@@ -202,7 +214,7 @@ func (c *clientConn) Close() error {
 }
 
 // abort closes the connection at once, and drops any data that the kernel has not sent yet.
-func (c *clientConn) abort() {
+func (c *Conn) abort() {
 	if c != nil {
 		_ = c.SetLinger(0)
 		_ = c.Close()
@@ -210,7 +222,7 @@ func (c *clientConn) abort() {
 }
 
 // update runs f under the lock.
-func (c *clientConn) update(f func()) {
+func (c *Conn) update(f func()) {
 	if c != nil {
 		c.set.mu.Lock()
 		defer c.set.mu.Unlock()
@@ -218,8 +230,8 @@ func (c *clientConn) update(f func()) {
 	}
 }
 
-// setState sets the connection's state and returns the previous one.
-func (c *clientConn) setState(state connState) (before connState) {
+// SetState sets the connection's state and returns the previous one.
+func (c *Conn) SetState(state State) (before State) {
 	c.update(func() {
 		c.resetAnonymous()
 		before, c.state, c.since = c.state, state, time.Now()
@@ -227,10 +239,10 @@ func (c *clientConn) setState(state connState) (before connState) {
 	return before
 }
 
-// mayKeepAlive reports whether the connection can stay open after its request. Only an eighth of
+// MayKeepAlive reports whether the connection can stay open after its request. Only an eighth of
 // the connections can, because net/http buffers the header of a pipelined request before it can be
-// counted against anonymousBytesMax.
-func (c *clientConn) mayKeepAlive() bool {
+// counted against AnonymousBytesMax.
+func (c *Conn) MayKeepAlive() bool {
 	may := true
 	c.update(func() {
 		if s := c.set; !c.keptAlive && s.conns[c] && s.keptAlive < s.countMax/8 {
@@ -242,11 +254,25 @@ func (c *clientConn) mayKeepAlive() bool {
 	return may
 }
 
+// Trust moves a connection that has logged in from the limit Limits.ConnectionsMax to
+// Limits.TrustedMax, where new connections do not evict it. It reports whether there was room.
+func (c *Conn) Trust() bool {
+	trusted := true
+	c.update(func() {
+		if s := c.set; !c.trusted && s.conns[c] && s.trusted < s.trustedMax {
+			c.trusted = true
+			s.trusted++
+		}
+		trusted = c.trusted
+	})
+	return trusted
+}
+
 // exemptHandshake returns a copy of cfg under which the ClientHello does not count as header bytes.
 func exemptHandshake(cfg *tls.Config) *tls.Config {
 	cfg, next := cfg.Clone(), cfg.GetConfigForClient
 	cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		c := clientConnOf(hello.Conn)
+		c := unwrapConn(hello.Conn)
 		c.update(c.resetAnonymous)
 		if next == nil {
 			return nil, nil
@@ -256,16 +282,16 @@ func exemptHandshake(cfg *tls.Config) *tls.Config {
 	return cfg
 }
 
-func (c *clientConn) beginTransfer() {
+func (c *Conn) beginTransfer() {
 	c.update(func() { c.transferring, c.since, c.transferredBytes = true, time.Now(), 0 })
 }
 
-func (c *clientConn) endTransfer() { c.update(func() { c.transferring = false }) }
+func (c *Conn) endTransfer() { c.update(func() { c.transferring = false }) }
 
 // progress records that n bytes were transferred for a request that holds heldBytes of memory.
-func (c *clientConn) progress(n, heldBytes int) {
+func (c *Conn) progress(n, heldBytes int) {
 	c.update(func() {
-		if c.transferredBytes += n; c.state == connLoggedIn && c.transferredBytes >= max(heldBytes/10, transferStepBytes) {
+		if c.transferredBytes += n; c.state == LoggedIn && c.transferredBytes >= max(heldBytes/10, transferStepBytes) {
 			c.since, c.transferredBytes = time.Now(), 0
 		}
 	})
@@ -273,37 +299,37 @@ func (c *clientConn) progress(n, heldBytes int) {
 
 // isSlow reports whether the connection's request has been waiting for the client for longer than
 // slowAfter.
-func (c *clientConn) isSlow() (slow bool) {
+func (c *Conn) isSlow() (slow bool) {
 	c.update(func() { slow = c.transferring && time.Since(c.since) > slowAfter })
 	return slow
 }
 
 type connKey struct{}
 
-// requestConn returns the connection of a request, or nil.
-func requestConn(r *nethttp.Request) *clientConn {
-	c, _ := r.Context().Value(connKey{}).(*clientConn)
+// ConnOf returns the connection of a request, or nil.
+func ConnOf(r *http.Request) *Conn {
+	c, _ := r.Context().Value(connKey{}).(*Conn)
 	return c
 }
 
-func clientConnOf(conn net.Conn) *clientConn {
+func unwrapConn(conn net.Conn) *Conn {
 	if secure, isTLS := conn.(*tls.Conn); isTLS {
 		conn = secure.NetConn()
 	}
-	return conn.(*clientConn)
+	return conn.(*Conn)
 }
 
 // connContext is net/http.Server's ConnContext. Requests end when their connection is closed.
 func connContext(ctx context.Context, conn net.Conn) context.Context {
-	c := clientConnOf(conn)
+	c := unwrapConn(conn)
 	ctx, cancel := context.WithCancel(context.WithValue(ctx, connKey{}, c))
 	context.AfterFunc(c.ctx, cancel)
 	return ctx
 }
 
 // trackState is net/http.Server's ConnState.
-func trackState(conn net.Conn, state nethttp.ConnState) {
-	if state == nethttp.StateIdle {
-		clientConnOf(conn).setState(connAnonymous)
+func trackState(conn net.Conn, state http.ConnState) {
+	if state == http.StateIdle {
+		unwrapConn(conn).SetState(Anonymous)
 	}
 }

@@ -1,7 +1,8 @@
-package http
+package httpport
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -12,13 +13,16 @@ const (
 	// large ones.
 	uncountedBytes = 32 << 10
 
-	// admissionTimeout is how long a request waits for memory, or for its turn under the limit on
-	// concurrent handlers (pool.go).
-	admissionTimeout = 10 * time.Second
+	// AdmissionTimeout is how long a request waits for memory, or for its turn under the limit on
+	// concurrent handlers.
+	AdmissionTimeout = 10 * time.Second
 
 	// slowCheckInterval is how often a request that waits for memory looks for slow clients.
 	slowCheckInterval = 250 * time.Millisecond
 )
+
+// ErrNoMemory means that a request has waited for memory in vain.
+var ErrNoMemory = errors.New("this node is using all the memory that it allows for HTTP requests; try again shortly")
 
 // memoryBudget bounds the memory of the request bodies and responses that are in progress.
 //
@@ -31,39 +35,39 @@ type memoryBudget struct {
 
 	mu        sync.Mutex // guards the fields below, and heldBytes of all accounts
 	usedBytes int        // sum of sharedBytes over all accounts
-	overdraft *memoryAccount
-	holders   map[*memoryAccount]bool // accounts with more than uncountedBytes
-	freed     chan struct{}           // closed and replaced when memory is released
+	overdraft *Account
+	holders   map[*Account]bool // accounts with more than uncountedBytes
+	freed     chan struct{}     // closed and replaced when memory is released
 }
 
 func newMemoryBudget(maxBytes int) *memoryBudget {
-	return &memoryBudget{maxBytes: maxBytes, holders: map[*memoryAccount]bool{}, freed: make(chan struct{})}
+	return &memoryBudget{maxBytes: maxBytes, holders: map[*Account]bool{}, freed: make(chan struct{})}
 }
 
-// memoryAccount tracks the memory that one request holds.
-type memoryAccount struct {
+// Account tracks the memory that one request holds.
+type Account struct {
 	budget    *memoryBudget
-	conn      *clientConn
+	conn      *Conn
 	heldBytes int
 }
 
-func (m *memoryBudget) open(conn *clientConn) *memoryAccount {
-	return &memoryAccount{budget: m, conn: conn}
+func (m *memoryBudget) open(conn *Conn) *Account {
+	return &Account{budget: m, conn: conn}
 }
 
-// held returns the bytes that the request holds. Only the request's goroutine may call it.
-func (a *memoryAccount) held() int { return a.heldBytes }
+// Held returns the bytes that the request holds. Only the request's goroutine may call it.
+func (a *Account) Held() int { return a.heldBytes }
 
-// acquire waits until the request may use sizeBytes more. It fails after admissionTimeout, or when
+// Acquire waits until the request may use sizeBytes more. It fails after AdmissionTimeout, or when
 // ctx ends.
-func (a *memoryAccount) acquire(ctx context.Context, sizeBytes int) error {
-	for deadline := time.Now().Add(admissionTimeout); ; {
+func (a *Account) Acquire(ctx context.Context, sizeBytes int) error {
+	for deadline := time.Now().Add(AdmissionTimeout); ; {
 		taken, blockers, freed := a.tryAcquire(sizeBytes)
 		if taken {
 			return nil
 		}
 		if ctx.Err() != nil || time.Now().After(deadline) {
-			return busy("this node is using all the memory that it allows for HTTP requests; try again shortly")
+			return ErrNoMemory
 		}
 		for _, conn := range blockers {
 			if conn.isSlow() {
@@ -78,9 +82,15 @@ func (a *memoryAccount) acquire(ctx context.Context, sizeBytes int) error {
 	}
 }
 
+// TryAcquire is like Acquire, but reports failure instead of waiting.
+func (a *Account) TryAcquire(sizeBytes int) bool {
+	taken, _, _ := a.tryAcquire(sizeBytes)
+	return taken
+}
+
 // tryAcquire acquires memory without waiting. If it fails, it returns the connections that hold the
 // missing memory, and a channel that is closed when memory is released.
-func (a *memoryAccount) tryAcquire(sizeBytes int) (taken bool, blockers []*clientConn, freed <-chan struct{}) {
+func (a *Account) tryAcquire(sizeBytes int) (taken bool, blockers []*Conn, freed <-chan struct{}) {
 	m := a.budget
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -104,17 +114,17 @@ func (a *memoryAccount) tryAcquire(sizeBytes int) (taken bool, blockers []*clien
 	return true, nil, nil
 }
 
-// add accounts for memory that is already in use, or releases memory if sizeBytes is negative.
-func (a *memoryAccount) add(sizeBytes int) {
+// Add accounts for memory that is already in use, or releases memory if sizeBytes is negative.
+func (a *Account) Add(sizeBytes int) {
 	a.budget.mu.Lock()
 	defer a.budget.mu.Unlock()
 	a.resize(a.heldBytes + sizeBytes)
 }
 
-// close releases all of the request's memory.
-func (a *memoryAccount) close() { a.add(-a.heldBytes) }
+// Close releases all of the request's memory.
+func (a *Account) Close() { a.Add(-a.heldBytes) }
 
-func (a *memoryAccount) resize(heldBytes int) {
+func (a *Account) resize(heldBytes int) {
 	m, wasHolder, shrinks := a.budget, a.heldBytes > uncountedBytes, heldBytes < a.heldBytes
 	m.usedBytes -= a.sharedBytes()
 	a.heldBytes = heldBytes
@@ -133,7 +143,7 @@ func (a *memoryAccount) resize(heldBytes int) {
 }
 
 // sharedBytes returns the account's part of usedBytes.
-func (a *memoryAccount) sharedBytes() int {
+func (a *Account) sharedBytes() int {
 	if a.budget.overdraft == a {
 		return 0
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // outcomeTimeout is how long a request waits for the cluster, in addition to the wait of a long
@@ -25,6 +26,7 @@ type call struct {
 
 	server    *Server
 	http      *http.Request
+	exchange  *httpport.Exchange
 	requestID string
 	service   service
 	protocol  protocol

@@ -7,10 +7,13 @@ type Config struct {
 	// BodyBytesMax is the memory budget for request bodies and responses in progress. The default
 	// is 256 MiB.
 	BodyBytesMax int
-	Logger       hclog.Logger
+	// Ready reports whether the node has finished starting. Until then, every request gets an error
+	// that SDKs retry.
+	Ready  func() bool
+	Logger hclog.Logger
 }
 
 // Default returns the configuration of a node with plenty of memory.
 func Default() Config {
-	return Config{BodyBytesMax: 256 << 20, Logger: hclog.NewNullLogger()}
+	return Config{BodyBytesMax: 256 << 20, Ready: func() bool { return true }, Logger: hclog.NewNullLogger()}
 }

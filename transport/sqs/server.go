@@ -2,22 +2,34 @@ package sqs
 
 import (
 	"context"
-	"io"
+	"crypto/tls"
+	"net"
 	"net/http"
 	"strconv"
-	"strings"
+	"sync"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/httpport"
 	"github.com/triagemq/triagemq/transport/sqs/internal/codec"
+	"github.com/triagemq/triagemq/transport/sqs/sigv4"
 )
+
+// closeTimeout is how long Close waits for running requests. It is short, because the node must
+// still hand over its leadership afterwards.
+const closeTimeout = 2 * time.Second
 
 // Server answers SQS and SNS requests for one node.
 type Server struct {
 	cfg         Config
 	node        *broker.Node
+	port        *httpport.Port
+	verifier    sigv4.Verifier
 	actions     [2]map[string]*action // by service and name
 	errorSchema *codec.Schema
-	stopping    chan struct{}
+
+	stopping chan struct{} // closed by Close, which ends the long polls
+	stopOnce sync.Once
 }
 
 // New returns a server that does nothing until Open.
@@ -26,46 +38,77 @@ func New(cfg Config, node *broker.Node) *Server {
 	for _, a := range allActions() {
 		s.actions[a.service][a.name] = &a
 	}
+	limits := httpport.LimitsFor(cfg.BodyBytesMax)
+	limits.TrustedMax = 8 * limits.ConnectionsMax
+	s.port = httpport.New(http.HandlerFunc(s.serve), limits, cfg.Logger)
 	return s
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), outcomeTimeout)
-	defer cancel()
-	c := &call{ctx: ctx, node: s.node, server: s, http: r, requestID: newUUID(), protocol: protocolOf(r)}
-	defer func() {
-		if c.finish != nil {
-			c.finish()
-		}
-	}()
-	var body []byte
-	status := http.StatusOK
-	if result, err := c.process(); err != nil {
-		e := toAPIError(err, c.service)
-		body, status = c.appendError(nil, w.Header(), e), e.code.status()
-	} else {
-		body = c.appendResult(nil, result)
-	}
-	w.Header().Set("Content-Type", c.protocol.contentType())
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	w.Header().Set("X-Amzn-Requestid", c.requestID)
-	w.WriteHeader(status)
-	_, _ = w.Write(body)
+// Open binds addr and serves plain HTTP in the background.
+func (s *Server) Open(addr string) (net.Addr, error) { return s.port.Listen(addr, nil) }
+
+// OpenTLS binds addr and serves HTTPS in the background.
+func (s *Server) OpenTLS(addr string, cfg *tls.Config) (net.Addr, error) {
+	return s.port.Listen(addr, cfg)
 }
 
+// Close stops accepting connections, and answers the waiting long polls with an empty result. Other
+// requests may finish until closeTimeout has passed or ctx ends, and are then disconnected.
+func (s *Server) Close(ctx context.Context) {
+	s.stopOnce.Do(func() { close(s.stopping) })
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	if err := s.port.Close(ctx); err != nil {
+		s.cfg.Logger.Info("disconnected the clients whose requests had not finished", "reason", err)
+	}
+}
+
+func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	c := &call{node: s.node, server: s, http: r, exchange: s.port.Begin(w, r), requestID: newUUID(), protocol: protocolOf(r)}
+	defer c.release()
+	result, err := c.process()
+	if !(c.user != "" && c.exchange.Conn.Trust()) && !c.exchange.Conn.MayKeepAlive() {
+		w.Header().Set("Connection", "close")
+	}
+	if err != nil {
+		e := toAPIError(err, c.service)
+		c.exchange.Reject(func() { c.write(w, e.code.status(), c.appendError(nil, w.Header(), e)) })
+		return
+	}
+	body := c.appendResult(nil, result)
+	c.exchange.Memory.Add(cap(body) - c.exchange.Memory.Held())
+	defer c.exchange.EndResponse()
+	c.write(c.exchange.BeginResponse(), http.StatusOK, body)
+}
+
+// process authenticates and decodes the request, and runs its action.
 func (c *call) process() (any, error) {
-	body, err := io.ReadAll(c.http.Body)
+	body, err := c.authenticate()
 	if err != nil {
 		return nil, err
 	}
-	// The server has no listener yet. Until it verifies signatures, only tests can reach it.
-	c.accessKey, c.user, c.vhost, c.region = "guest", "guest", "/", "us-east-1"
-	if strings.Contains(c.http.Header.Get("Authorization"), "/sns/") {
-		c.service = serviceSNS
-	}
+	c.exchange.Conn.Trust()
 	request, err := c.decode(body)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(c.http.Context(), outcomeTimeout)
+	defer cancel()
+	c.ctx = ctx
 	return c.action.handle(c, request)
+}
+
+func (c *call) write(w http.ResponseWriter, status int, body []byte) {
+	w.Header().Set("Content-Type", c.protocol.contentType())
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	w.Header().Set("X-Amzn-Requestid", c.requestID)
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // An error means that the client has gone.
+}
+
+func (c *call) release() {
+	c.exchange.Memory.Close()
+	if c.finish != nil {
+		c.finish()
+	}
 }

@@ -3,8 +3,6 @@ package sqs
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
@@ -21,6 +19,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/sqs/sigv4"
 )
 
 // testClient is a small signing client. It reads the tags of the request and result structs, but
@@ -136,19 +135,8 @@ func (c *testClient) formRequest(path, body string) *http.Request {
 func (c *testClient) signed(method, target, body string, header http.Header) *http.Request {
 	r, err := http.NewRequestWithContext(c.ctx, method, c.endpoint+target, strings.NewReader(body))
 	c.check(err)
-	now := time.Now().UTC().Format("20060102T150405Z")
 	r.Header = header
-	r.Header.Set("X-Amz-Date", now)
-	scope := now[:8] + "/us-east-1/" + c.service.String() + "/aws4_request"
-	canonical := fmt.Sprintf("%s\n%s\n%s\nhost:%s\nx-amz-date:%s\n\nhost;x-amz-date\n%x", method,
-		strings.ReplaceAll(r.URL.EscapedPath(), "%", "%25"), strings.ReplaceAll(r.URL.Query().Encode(), "+", "%20"), r.Host, now, sha256.Sum256([]byte(body)))
-	key := []byte("AWS4" + c.secret)
-	for _, text := range append(strings.Split(scope, "/"), fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, sha256.Sum256([]byte(canonical)))) {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(text))
-		key = mac.Sum(nil)
-	}
-	r.Header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=host;x-amz-date, Signature=%x", c.accessKey, scope, key))
+	sigv4.Signer{KeyID: c.accessKey, Secret: c.secret, Region: "us-east-1", Service: c.service.String()}.Sign(r, []byte(body), time.Now())
 	return r
 }
 

@@ -1,0 +1,92 @@
+package sqs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/httpport"
+	"github.com/triagemq/triagemq/transport/sqs/sigv4"
+)
+
+// bodyBytesMax limits the body of a request. The messages of a request have at most 1 MiB, and JSON
+// can spell each of their bytes with six.
+const bodyBytesMax = 7 << 20
+
+// authenticate verifies the request's signature, sets the fields that describe the caller, and
+// returns the body. The signature covers the body, so the body has to be read first. It is read
+// only for a key that exists.
+func (c *call) authenticate() (body []byte, err error) {
+	if err := c.exchange.CheckHeader(); err != nil {
+		return nil, &apiError{codeRequestTooLarge, sentence(err.Error())}
+	}
+	c.exchange.Conn.SetState(httpport.Unverified)
+	signature, err := sigv4.Parse(c.http, time.Now())
+	if err != nil {
+		return nil, signatureError(err)
+	}
+	switch signature.Service {
+	case serviceSQS.String():
+	case serviceSNS.String():
+		c.service = serviceSNS
+	default:
+		return nil, newError(codeSignatureDoesNotMatch, "The request is signed for the service %s, but this endpoint serves only sqs and sns.", signature.Service)
+	}
+	key, err := c.lookUpKey(signature.KeyID)
+	if err != nil {
+		return nil, err
+	}
+	if body, err = c.exchange.ReadBody(bodyBytesMax); err != nil {
+		return nil, bodyError(err)
+	}
+	if err := c.server.verifier.Verify(signature, key.Secret, body); err != nil {
+		return nil, signatureError(err)
+	}
+	c.accessKey, c.user, c.vhost, c.region = key.ID, key.User, key.VHost, signature.Region
+	c.exchange.Conn.SetState(httpport.LoggedIn)
+	return body, nil
+}
+
+// lookUpKey returns the access key with the given ID, if the node can serve requests.
+func (c *call) lookUpKey(id string) (broker.AccessKey, error) {
+	if !c.server.cfg.Ready() {
+		return broker.AccessKey{}, broker.ErrNotAccepting
+	}
+	ctx, cancel := context.WithTimeout(c.http.Context(), outcomeTimeout)
+	defer cancel()
+	key, err := c.node.LookUpAccessKey(ctx, id, c.http.RemoteAddr)
+	unknown := errors.Is(err, broker.ErrAccess)
+	// The lookup has caught up with the leader, so a low level is not just this node's lag.
+	switch level := c.node.FeatureLevel(); {
+	case err != nil && !unknown:
+		return key, err
+	case level < feature.Level4:
+		return key, newError(codeUnsupportedOperation, "The SQS and SNS APIs need feature level %d, but the cluster is at level %d. Upgrade every node, and then raise the feature level.", feature.Level4, level)
+	case unknown && id == "guest":
+		return key, newError(codeInvalidClientTokenID, "The access key guest works only from the node's own machine, and only while the user guest has the password guest. Use an access key of your own.")
+	case unknown:
+		return key, newError(codeInvalidClientTokenID, "The security token included in the request is invalid. The access key does not exist, or cannot be used from this address.")
+	}
+	return key, nil
+}
+
+func signatureError(err error) error {
+	if e := new(sigv4.Error); errors.As(err, &e) {
+		return &apiError{errorCode(e.Code), e.Message}
+	}
+	return err
+}
+
+func bodyError(err error) error {
+	switch {
+	case errors.Is(err, httpport.ErrTooLarge):
+		return newError(codeRequestTooLarge, "The request body may have at most %d bytes.", bodyBytesMax)
+	case errors.Is(err, httpport.ErrNoMemory):
+		return &apiError{codeServiceUnavailable, sentence(err.Error())}
+	case errors.Is(err, httpport.ErrTooSlow):
+		return &apiError{codeRequestTimeout, sentence(err.Error())}
+	}
+	return &apiError{codeMalformedInput, sentence(err.Error())}
+}

@@ -28,6 +28,7 @@ type devFlags struct {
 	nodes                                    int
 	dataDir, logFormat                       string
 	amqpPort, httpPort, peerPort, gossipPort int
+	sqsPort                                  int // 0 for no SQS listeners
 }
 
 // devHelp is the description in "triagemq dev --help".
@@ -92,6 +93,7 @@ func (f *devFlags) flagSet() *flag.FlagSet {
 	fs.StringVar(&f.dataDir, "data-dir", "", "`directory` in which to keep data between runs; by default, the data is deleted on exit")
 	fs.IntVar(&f.amqpPort, "amqp-port", 5672, "AMQP `port` of n1; for each kind of port, n2 uses the next number, and so on")
 	fs.IntVar(&f.httpPort, "http-port", defaultHTTPPort, "`port` of the web UI and management API of n1")
+	fs.IntVar(&f.sqsPort, "sqs-port", 0, "SQS and SNS `port` of n1, such as 9324; by default, the nodes do not serve these APIs")
 	fs.IntVar(&f.peerPort, "peer-port", 7672, "peer `port` of n1")
 	fs.IntVar(&f.gossipPort, "gossip-port", 7946, "gossip `port` of n1")
 	fs.StringVar(&f.logFormat, "log-format", "", "`format` of the nodes' log files: text or json (default text)")
@@ -120,9 +122,9 @@ func parseDev(args []string) (devFlags, error) {
 	if f.nodes < 1 || f.nodes > 9 {
 		return f, fmt.Errorf("--nodes %d: must be between 1 and 9", f.nodes)
 	}
-	for name, port := range map[string]int{"amqp": f.amqpPort, "http": f.httpPort, "peer": f.peerPort, "gossip": f.gossipPort} {
-		if port < 1 || port+f.nodes-1 > 65535 {
-			return f, fmt.Errorf("--%s-port %d: must be between 1 and %d", name, port, 65536-f.nodes)
+	for _, r := range f.portRanges() {
+		if r.base < 1 || r.base+f.nodes-1 > 65535 {
+			return f, fmt.Errorf("--%s %d: must be between 1 and %d", r.flag, r.base, 65536-f.nodes)
 		}
 	}
 	return f, errors.Join(f.checkOverlap(), flags.Folder("data-dir", f.dataDir))
@@ -159,6 +161,10 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 		n.Dir = filepath.Join(dir, n.Name)
 		n.Args = []string{"server", "--node-id", n.Name, "--data-dir", n.Dir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP,
 			"--peer-addr", loopback(f.peerPort + k), "--gossip-addr", loopback(f.gossipPort + k)}
+		if f.sqsPort != 0 {
+			n.SQS = loopback(f.sqsPort + k)
+			n.Args = append(n.Args, "--sqs-addr", n.SQS)
+		}
 		if f.nodes > 1 {
 			n.Args = append(n.Args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(f.nodes))
 		}
@@ -170,13 +176,24 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 	return plan, remove, nil
 }
 
+// portRange is a flag that gives the first of the nodes' consecutive ports.
+type portRange struct {
+	flag string
+	base int
+}
+
+func (f *devFlags) portRanges() []portRange {
+	all := []portRange{{"amqp-port", f.amqpPort}, {"http-port", f.httpPort}, {"peer-port", f.peerPort}, {"gossip-port", f.gossipPort}}
+	if f.sqsPort != 0 {
+		all = append(all, portRange{"sqs-port", f.sqsPort})
+	}
+	return all
+}
+
 // checkOverlap returns an error if two of the port ranges overlap.
 func (f *devFlags) checkOverlap() error {
 	taken := map[int]string{}
-	for _, r := range []struct {
-		flag string
-		base int
-	}{{"amqp-port", f.amqpPort}, {"http-port", f.httpPort}, {"peer-port", f.peerPort}, {"gossip-port", f.gossipPort}} {
+	for _, r := range f.portRanges() {
 		for k := range f.nodes {
 			if other := taken[r.base+k]; other != "" {
 				return fmt.Errorf("--%s %d and --%s overlap: each needs %d consecutive ports", r.flag, r.base, other, f.nodes)
@@ -203,7 +220,7 @@ func (c *devCluster) checkFree() (errs []error) {
 			}
 			l, err := net.Listen("tcp", n.Args[i+1])
 			if err != nil {
-				errs = append(errs, fmt.Errorf("%s cannot listen on %s: %w; choose other ports with --amqp-port, --http-port, --peer-port and --gossip-port", n.Name, n.Args[i+1], err))
+				errs = append(errs, fmt.Errorf("%s cannot listen on %s: %w; choose other ports with --amqp-port, --http-port, --sqs-port, --peer-port and --gossip-port", n.Name, n.Args[i+1], err))
 				continue
 			}
 			l.Close()
@@ -221,6 +238,9 @@ func (c *devCluster) print(w io.Writer) {
 		fmt.Fprintf(t, "%s\tamqp://guest:guest@%s\thttp://%s\t%d\n", n.Name, n.AMQP, n.HTTP, pid)
 	}
 	t.Flush()
+	if sqs := c.Nodes[0].SQS; sqs != "" {
+		fmt.Fprintf(w, "\nSQS and SNS endpoint: http://%s (access key guest, secret guest)\n", sqs)
+	}
 	if c.Nodes[0].HTTP != loopback(defaultHTTPPort) {
 		var urls []string
 		for _, n := range c.Nodes {

@@ -31,6 +31,7 @@ type devNode struct {
 	Dir  string   `json:"dir"`
 	AMQP string   `json:"amqp"`
 	HTTP string   `json:"http"`
+	SQS  string   `json:"sqs,omitempty"`
 	Args []string `json:"args"`
 }
 

@@ -32,6 +32,8 @@ type Config struct {
 	AnonymousUser     string   // --anonymous-user; empty to refuse SASL ANONYMOUS
 	HTTPAddr          string   // --http-addr
 	HTTPSAddr         string   // --https-addr; empty for no HTTPS listener
+	SQSAddr           string   // --sqs-addr; empty for no SQS listener
+	SQSTLSAddr        string   // --sqs-tls-addr; empty for no SQS listener with TLS
 	Profiles          bool     // --pprof
 	PeerAddr          string   // --peer-addr, for Raft and forwarding
 	GossipAddr        string   // --gossip-addr, for both TCP and UDP
@@ -135,13 +137,15 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` in which the node stores its Raft log, snapshots, messages and identity")
 	fs.StringVar(&c.AMQPAddr, "amqp-addr", c.AMQPAddr, "`host:port` to listen on for AMQP 0-9-1 without TLS")
 	fs.StringVar(&c.AMQPSAddr, "amqps-addr", c.AMQPSAddr, "`host:port` to listen on for AMQP 0-9-1 over TLS, usually port 5671; needs --tls-cert and --tls-key")
-	fs.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "PEM `file` with the server certificate for AMQPS and HTTPS, followed by any intermediate certificates")
+	fs.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "PEM `file` with the server certificate for AMQPS, HTTPS and SQS, followed by any intermediate certificates")
 	fs.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "PEM `file` with the private key for --tls-cert")
 	fs.StringVar(&c.TLSCA, "tls-ca", c.TLSCA, "PEM `file` with CA certificates; if set, AMQPS clients must present a certificate signed by one of these CAs (HTTPS clients are never asked for one)")
 	fs.StringVar(&c.TLSLoginFrom, "tls-login-from", c.TLSLoginFrom, "`field` of a client certificate that is the user name for SASL EXTERNAL: common_name, distinguished_name or subject_alternative_name (the first DNS name)")
 	fs.StringVar(&c.AnonymousUser, "anonymous-user", c.AnonymousUser, "`name` of the user that SASL ANONYMOUS clients log in as; if not set, anonymous logins are refused")
 	fs.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "`host:port` to listen on for the management API, web UI, metrics and health probes without TLS")
 	fs.StringVar(&c.HTTPSAddr, "https-addr", c.HTTPSAddr, "`host:port` to listen on for HTTPS, with the same endpoints as --http-addr, usually port 15671; needs --tls-cert and --tls-key")
+	fs.StringVar(&c.SQSAddr, "sqs-addr", c.SQSAddr, "`host:port` to listen on for the Amazon SQS and SNS APIs without TLS, usually port 9324")
+	fs.StringVar(&c.SQSTLSAddr, "sqs-tls-addr", c.SQSTLSAddr, "`host:port` to listen on for the Amazon SQS and SNS APIs over TLS; needs --tls-cert and --tls-key")
 	fs.BoolVar(&c.Profiles, "pprof", c.Profiles, "serve Go profiles to administrators at /debug/pprof/ on the management port")
 	fs.StringVar(&c.PeerAddr, "peer-addr", c.PeerAddr, "`host:port` to listen on for Raft replication and other requests from the cluster's nodes")
 	fs.StringVar(&c.GossipAddr, "gossip-addr", c.GossipAddr, "`host:port` to listen on, over TCP and UDP, for the gossip by which nodes find each other")
@@ -285,6 +289,9 @@ func (c *Config) Validate() error {
 	}
 	errs = append(errs, flags.Node("node-id", c.NodeID))
 	require(c.DataDir != "", "--data-dir must not be empty")
+	if c.SQSAddr != "" {
+		errs = append(errs, flags.Address("sqs-addr", c.SQSAddr))
+	}
 	for _, a := range []struct{ flag, addr string }{{"amqp-addr", c.AMQPAddr}, {"http-addr", c.HTTPAddr}, {"peer-addr", c.PeerAddr}, {"gossip-addr", c.GossipAddr}} {
 		errs = append(errs, flags.Address(a.flag, a.addr))
 	}

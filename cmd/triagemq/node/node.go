@@ -31,6 +31,7 @@ import (
 	"github.com/triagemq/triagemq/transport/amqp"
 	"github.com/triagemq/triagemq/transport/http"
 	"github.com/triagemq/triagemq/transport/mux"
+	"github.com/triagemq/triagemq/transport/sqs"
 )
 
 // Node is a running node.
@@ -43,6 +44,7 @@ type Node struct {
 	httpAddr net.Addr
 	group    *cluster.Group
 	amqp     *amqp.Server
+	sqs      *sqs.Server // nil without an SQS listener
 	trust    *mux.Trust
 	certs    listenerCertificates
 	wg       sync.WaitGroup // the goroutines that Open starts
@@ -111,6 +113,9 @@ func Open(cfg Config) (n *Node, err error) {
 			return n, fmt.Errorf("--amqps-addr: %w", err)
 		}
 	}
+	if err = n.openSQS(); err != nil {
+		return n, err
+	}
 	// These addresses are advertised to members and clients, so resolve port 0.
 	n.cfg.AMQPAddr, n.cfg.HTTPAddr = withPort(cfg.AMQPAddr, n.AMQPAddr()), withPort(cfg.HTTPAddr, n.HTTPAddr())
 	//  3. Open the replicated log: the data directory, the peer port, gossip and Raft. Entries are
@@ -141,9 +146,9 @@ func Open(cfg Config) (n *Node, err error) {
 			}
 		})
 	}
-	//  5. Serve AMQP clients. They are admitted once the definitions are loaded.
+	//  5. Serve clients. They are admitted once the definitions are loaded.
 	n.amqp.Serve()
-	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "node", n.group.Self())
+	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "sqs", n.cfg.SQSAddr, "sqs_tls", n.cfg.SQSTLSAddr, "node", n.group.Self())
 	return n, nil
 }
 
@@ -226,6 +231,9 @@ func (n *Node) Close(ctx context.Context) error {
 	var errs []error
 	// Undo the steps of Open in reverse order, starting with step 5: send the outstanding confirms
 	// and replies, and disconnect the clients.
+	if n.sqs != nil {
+		n.sqs.Close(ctx)
+	}
 	if n.amqp != nil {
 		if err := n.broker.Stop(ctx); err != nil {
 			n.log.Warn("the shutdown was not clean; confirmed messages are not affected", "error", err)

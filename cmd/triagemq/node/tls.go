@@ -15,12 +15,14 @@ import (
 )
 
 // servesTLS reports whether the node has a listener that uses --tls-cert.
-func (c *Config) servesTLS() bool { return c.AMQPSAddr != "" || c.HTTPSAddr != "" }
+func (c *Config) servesTLS() bool {
+	return c.AMQPSAddr != "" || c.HTTPSAddr != "" || c.SQSTLSAddr != ""
+}
 
 // validateTLS reports TLS listeners without a certificate, and TLS files without a listener.
 func (c *Config) validateTLS() error {
 	var errs []error
-	for _, l := range []struct{ flag, addr string }{{"amqps-addr", c.AMQPSAddr}, {"https-addr", c.HTTPSAddr}} {
+	for _, l := range []struct{ flag, addr string }{{"amqps-addr", c.AMQPSAddr}, {"https-addr", c.HTTPSAddr}, {"sqs-tls-addr", c.SQSTLSAddr}} {
 		if l.addr == "" {
 			continue
 		}
@@ -31,7 +33,7 @@ func (c *Config) validateTLS() error {
 	}
 	for _, f := range []struct{ flag, value string }{{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}} {
 		if f.value != "" && !c.servesTLS() {
-			errs = append(errs, fmt.Errorf("--%s needs --amqps-addr or --https-addr", f.flag))
+			errs = append(errs, fmt.Errorf("--%s needs --amqps-addr, --https-addr or --sqs-tls-addr", f.flag))
 		}
 	}
 	// Ignoring --tls-ca would let an operator believe that HTTPS requires client certificates.
@@ -96,6 +98,9 @@ func (c *Config) certificates() (all []broker.Certificate) {
 	}
 	if c.HTTPSAddr != "" {
 		all = append(all, broker.Certificate{Protocol: "https", Addr: c.advertised(c.HTTPSAddr), Own: readExpiry(c.TLSCert)})
+	}
+	if c.SQSTLSAddr != "" {
+		all = append(all, broker.Certificate{Protocol: "sqs/ssl", Addr: c.advertised(c.SQSTLSAddr), Own: readExpiry(c.TLSCert)})
 	}
 	if c.PeerTLSCert != "" {
 		all = append(all, broker.Certificate{Protocol: "clustering", Addr: c.advertised(c.PeerAddr), Own: readExpiry(c.PeerTLSCert), Authorities: readExpiry(c.PeerTLSCA)})

@@ -1,0 +1,33 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/triagemq/triagemq/transport/sqs"
+)
+
+// openSQS starts the listeners for SQS and SNS that the configuration asks for. They answer
+// with an error that SDKs retry until the node admits clients.
+func (n *Node) openSQS() error {
+	if n.cfg.SQSAddr == "" && n.cfg.SQSTLSAddr == "" {
+		return nil
+	}
+	c := sqs.Default()
+	c.BodyBytesMax, c.Ready, c.Logger = n.budget.httpBytes, n.definitions.areLoaded, n.log.Named("sqs")
+	n.sqs = sqs.New(c, n.broker)
+	if addr := n.cfg.SQSAddr; addr != "" {
+		bound, err := n.sqs.Open(addr)
+		if err != nil {
+			return fmt.Errorf("--sqs-addr: %w", err)
+		}
+		n.cfg.SQSAddr = withPort(addr, bound.String())
+	}
+	if addr := n.cfg.SQSTLSAddr; addr != "" {
+		bound, err := n.sqs.OpenTLS(addr, n.certs.httpsConfig())
+		if err != nil {
+			return fmt.Errorf("--sqs-tls-addr: %w", err)
+		}
+		n.cfg.SQSTLSAddr = withPort(addr, bound.String())
+	}
+	return nil
+}

@@ -11,9 +11,11 @@ import (
 // queue is missing or full, the message is received as usual, and a later Receive tries again.
 
 // redriveTarget returns the queue to which a message must move instead of being received, or nil.
+// A message is delivered at least once from each queue, whatever count it has brought along. Long
+// polls on a cycle of queues would otherwise pass it around forever.
 func (q *queue) redriveTarget(info *store.Info, rc *store.Receipt) *queue {
 	a := &q.attributes
-	if a.redriveQueue == "" || int64(rc.Earlier)+int64(info.Acquired) < a.maxReceives {
+	if a.redriveQueue == "" || info.Acquired == 0 || int64(rc.Earlier)+int64(info.Acquired) < a.maxReceives {
 		return nil
 	}
 	// A queue that vanishes with its connection would take the message with it.
@@ -44,12 +46,10 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 	messages := target.newest().messages
 	messages.SetReceipt(messages.Back(target.args.clampPriority(opts.priority)), carried)
 	s.deadLettered[cause.reason]++
-	if info.Acquired > 0 {
-		// The history describes a message at the end of its last delivery.
-		last := *info
-		last.Acquired, last.Failures = info.Acquired-1, info.Acquired-1
-		s.passOnFailures(q, &last, cause, ordinal, opts.flags)
-	}
+	// The history describes a message at the end of its last delivery.
+	last := *info
+	last.Acquired, last.Failures = info.Acquired-1, info.Acquired-1
+	s.passOnFailures(q, &last, cause, ordinal, opts.flags)
 	s.remove(gen, e, removedForwarded)
 	s.dropIfEmpty(gen)
 	return true

@@ -57,6 +57,7 @@ func (s *State) returnLeases(q *queue) {
 		})
 		for _, e := range leased {
 			gen.messages.Return(e, store.ReturnConnection)
+			s.scheduleDispatch(q)
 		}
 	}
 }

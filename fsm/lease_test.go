@@ -156,6 +156,17 @@ func TestRefoundEndsLeases(t *testing.T) {
 	d.requireCounts("q", 3, 0)
 }
 
+func TestRetentionAppliesToLeasesThatRefoundEnds(t *testing.T) {
+	d := newLeaseDriver(t, AttributeRetention, "60")
+	d.send("q", "a")
+	d.receiveWith(command.Receive{Queue: "q", Messages: 1, VisibilityMillis: 600_000}, "a")
+	d.advance(90_000)
+	d.state.Refound(d.index + 1)
+	d.requireCounts("q", 1, 0)
+	d.state.Apply(d.index+2, command.AppendEntry(nil, d.nowMillis, [][]byte{command.AppendTick(nil)}))
+	d.requireCounts("q", 0, 0)
+}
+
 func TestHandleOfAStandardQueueWorksAfterTheDeadline(t *testing.T) {
 	d := newLeaseDriver(t)
 	d.send("q", "a b")
@@ -297,6 +308,22 @@ func TestRedriveKeepsCountAndAge(t *testing.T) {
 	d.requireCounts("dlq", 1, 0)
 	d.advance(6_000)
 	d.requireCounts("dlq", 0, 0)
+}
+
+// Two queues that are each other's dead-letter queue must not pass a message back and forth without
+// delivering it.
+func TestMessageIsReceivedInEveryQueueOfARedriveCycle(t *testing.T) {
+	d := newLeaseDriver(t, AttributeDeadLetterQueue, "retry", AttributeMaxReceives, "1")
+	d.create("retry", nil, AttributeDeadLetterQueue, "q", AttributeMaxReceives, "1")
+	d.send("q", "a")
+	for _, queue := range []string{"q", "retry", "q"} {
+		peek := command.Receive{Queue: queue, Messages: 1}
+		d.receiveWith(peek, "a")
+		d.receiveWith(peek, "")
+	}
+	if got := d.leases["a"].Receives; got != 3 {
+		t.Errorf("the receive count is %d, want 3", got)
+	}
 }
 
 func TestRedriveWithoutRoomDeliversAgain(t *testing.T) {

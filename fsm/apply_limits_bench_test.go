@@ -676,6 +676,9 @@ var longestEntries = []struct {
 		l.publishMany("q0", 100_000)
 		l.fill(func(i int) command.Command { return renewalOf("0", fmt.Sprint(i)) })
 	}},
+	{command.KindSubscribe, "a full entry for a topic with 2000 subscriptions", (*entryTimer).subscribeMany},
+	{command.KindStartMoveTask, "a full entry of tasks that are canceled", (*entryTimer).startAndCancelTasks},
+	{command.KindCancelMoveTask, "a full entry of tasks that are canceled", (*entryTimer).startAndCancelTasks},
 	{command.KindReceive, "a full entry of receives, whose 120,000 leases end together", (*entryTimer).receiveAndExpire},
 	{command.KindSettle, "a full entry for a queue with 120,000 leases", (*entryTimer).settleLeases},
 	{command.KindExtend, "a full entry for a queue with 120,000 ended leases", (*entryTimer).extendLeases},

@@ -62,6 +62,10 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSend:          requestHandler((*State).send),
 	command.KindPurge:         requestHandler((*State).purgeDurable),
 
+	command.KindSubscribe:      requestHandler((*State).subscribe),
+	command.KindStartMoveTask:  requestHandler((*State).startMoveTask),
+	command.KindCancelMoveTask: requestHandler((*State).cancelMoveTask),
+
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),
 	command.KindPutVHostLimits:        adminHandler((*State).putVHostLimits),

@@ -457,6 +457,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if g.state.FeatureLevel() >= feature.Level3 && g.chance("operator command", 5) {
 		return g.operatorCommand(ref)
 	}
+	if g.state.FeatureLevel() >= feature.Level4 && g.chance("sns command", 4) {
+		return g.snsCommand(command.Ref{Conn: ref.Conn}, g.queueName())
+	}
 	if c := g.emphasizedCommand(ref); c != nil {
 		return c
 	}

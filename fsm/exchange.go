@@ -38,12 +38,12 @@ type exchange struct {
 
 var exchangeKinds = map[string]route.Kind{
 	"direct": route.Direct, "fanout": route.Fanout, "topic": route.Topic, "headers": route.Headers,
-	ConsistentHashExchangeType: route.ConsistentHash, ModulusHashExchangeType: route.ModulusHash,
+	ConsistentHashExchangeType: route.ConsistentHash, ModulusHashExchangeType: route.ModulusHash, SNSExchangeType: route.Subscriptions,
 }
 
 var exchangeKindNames = [...]string{
 	route.Direct: "direct", route.Fanout: "fanout", route.Topic: "topic", route.Headers: "headers",
-	route.ConsistentHash: ConsistentHashExchangeType, route.ModulusHash: ModulusHashExchangeType,
+	route.ConsistentHash: ConsistentHashExchangeType, route.ModulusHash: ModulusHashExchangeType, route.Subscriptions: SNSExchangeType,
 }
 
 // exchangeKindAt returns the kind with the given name, if it exists at a feature level.
@@ -54,7 +54,7 @@ func exchangeKindAt(name string, level uint32) (kind route.Kind, ok bool) {
 
 // isExchangeKind reports whether a kind exists at a feature level.
 func isExchangeKind(kind route.Kind, level uint32) bool {
-	return kind >= route.Direct && kind <= route.Headers || kind.Hashes() && level >= feature.Level4
+	return kind >= route.Direct && kind <= route.Headers || (kind.Hashes() || kind == route.Subscriptions) && level >= feature.Level4
 }
 
 // argAlternate names the alternate exchange, which receives the messages that match no binding. If
@@ -166,6 +166,9 @@ func (ses *session) checkDeclareExchange(c *command.DeclareExchange, level uint3
 			if kind, r = delayedKind(tableOf(c.Arguments), level); r != nil {
 				return nil, r
 			}
+		}
+		if r := checkNewSNSTopic(kind, c, label); r != nil {
+			return nil, r
 		}
 		if _, r := parseHashSource(kind, tableOf(c.Arguments), label); r != nil {
 			return nil, r

@@ -94,7 +94,8 @@ func (s *State) validateBind(ch *channel, c *command.Bind) (*binding, *refusal) 
 	if r := source.checkHashBinding(c.Key); r != nil {
 		return nil, r
 	}
-	return &binding{source: source, dest: dest, key: c.Key, arguments: c.Arguments, table: table}, nil
+	b := &binding{source: source, dest: dest, key: c.Key, arguments: c.Arguments, table: table}
+	return b, s.checkSNSBinding(b, nil)
 }
 
 func (s *State) bind(ch *channel, c *command.Bind, b *binding) {

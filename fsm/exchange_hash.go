@@ -48,7 +48,7 @@ func ExchangeTypeNotYet(c *command.DeclareExchange, level uint32) string {
 	if name == DelayedExchangeType {
 		name = textField(tableOf(c.Arguments), argDelayedType)
 	}
-	if !exchangeKinds[name].Hashes() {
+	if kind := exchangeKinds[name]; isExchangeKind(kind, level) || !isExchangeKind(kind, feature.Level4) {
 		return ""
 	}
 	return feature.NotYet(fmt.Sprintf("exchange type '%s'", name), feature.Level4, level)

@@ -49,13 +49,19 @@ func (ses *session) validateMove(c *command.MoveMessages) (*queue, *refusal) {
 }
 
 func (s *State) moveMessages(ch *channel, c *command.MoveMessages, q *queue) {
-	moved := s.moveAll(ch.session, c, nil, q)
+	moved := s.moveAll(ch.session, c, moveOptions{}, q)
 	ch.reply(s, command.KindMoveMessages, false, Effect{Count: countOf(moved)})
 }
 
+// moveOptions are the settings that only a long move can have.
+type moveOptions struct {
+	editor *headerEditor // changes the headers of each message, or nil
+	task   bool          // see move_task.go
+}
+
 // moveAll moves the messages that c lists, skips those that cannot be moved, and returns how many
-// were moved. editor is nil unless their headers are changed.
-func (s *State) moveAll(ses *session, c *command.MoveMessages, editor *headerEditor, q *queue) (moved int) {
+// were moved.
+func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions, q *queue) (moved int) {
 	var sought []store.Sought
 	c.EachPlace(func(p command.Place) {
 		sought = append(sought, store.Sought{ID: store.ID{Index: p.Index, Ordinal: p.Ordinal}, Near: store.Entry(p.Near)})
@@ -71,7 +77,7 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, editor *headerEdi
 		for i, e := range gen.messages.Find(sought) {
 			// A message that is listed twice has already been moved, and its slot in the store may
 			// have been reused.
-			if gen.messages.IsAt(e, sought[i].ID) && s.moveOne(ses, &scope, c, editor, q, gen, e) {
+			if gen.messages.IsAt(e, sought[i].ID) && s.moveOne(ses, &scope, c, opts, q, gen, e) {
 				moved++
 				s.budget--
 			}
@@ -89,7 +95,7 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, editor *headerEdi
 }
 
 // moveOne moves one message and reports whether that was possible.
-func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages, editor *headerEditor, q *queue, gen *generation, e store.Entry) bool {
+func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages, opts moveOptions, q *queue, gen *generation, e store.Entry) bool {
 	info := s.store.Info(e)
 	if info.Held || s.isExpired(e) {
 		return false
@@ -105,7 +111,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 		return s.endDelay(gen, e, &info)
 	}
 	m := s.newMovedMessage(ses, &info)
-	m.editor = editor
+	m.moveOptions = opts
 	s.chargeContent(&m.content)
 	if scope.OwnOnly && !scope.Owns(m.content.Properties) {
 		return false
@@ -119,7 +125,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to, &m.content)) {
 		return false // a move never displaces messages at the destination
 	}
-	if editor != nil && !editor.admit(&m) {
+	if m.editor != nil && !m.editor.admit(&m) {
 		return false
 	}
 	edited, copied := s.findCopy(ses, m.editedCopy)

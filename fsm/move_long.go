@@ -53,6 +53,7 @@ type longMove struct {
 	plan    []byte
 	headers []byte // the changes of command.StartHeaderMove, or nil
 	token   uint64 // see command.StartHeaderMove
+	task    bool   // see move_task.go
 
 	state                      MoveState
 	reason                     string // why it failed
@@ -115,7 +116,7 @@ func (ses *session) newLongMove(c *command.StartMove) *longMove {
 
 func (m *longMove) sameRequest(n *longMove) bool {
 	return m.user == n.user && m.queue == n.queue && m.way == n.way && m.to == n.to && m.undoes == n.undoes && string(m.plan) == string(n.plan) &&
-		string(m.headers) == string(n.headers)
+		string(m.headers) == string(n.headers) && m.task == n.task
 }
 
 func (v *vhost) movesRunning() (running int) {
@@ -207,7 +208,7 @@ func (s *State) stepMove(c *command.StepMove) *refusal {
 	step.Queue, step.Places = c.Queue, c.Places
 	moved := uint64(0)
 	if q, r := s.validateMoveStep(ses, step); r == nil {
-		moved = uint64(s.moveAll(ses, step, s.newHeaderEditor(ses, m), q))
+		moved = uint64(s.moveAll(ses, step, moveOptions{s.newHeaderEditor(ses, m), m.task}, q))
 	} else if r.code == AccessRefused && step.Count() > 0 && s.level >= feature.Level4 {
 		s.endMove(m, MoveFailed, r.text)
 		return nil
@@ -266,19 +267,25 @@ func (s *State) cancelMove(ch *channel, _ *command.CancelMove, m *longMove) {
 	ch.reply(s, command.KindCancelMove, false, Effect{})
 }
 
-// moveHasHeaders is set in the encoded state of a move whose changes to headers and token follow
-// the state.
-const moveHasHeaders = 0x80
+// These flags are set in the encoded state of a move.
+const (
+	moveHasHeaders = 0x80 // the changes to headers and the token follow the state
+	moveIsTask     = 0x40
+)
 
 func (m *longMove) encode(dst []byte) []byte {
 	dst = putText(putUint(append(dst, objectMove), m.serial), m.vhost.name)
 	dst = putUint(putText(putText(dst, m.name), m.user), m.account)
 	dst = putUint(putText(dst, m.queue), m.from)
 	dst = putText(putText(append(dst, uint8(m.way)), m.to), m.undoes)
+	state := uint8(m.state)
+	if m.task {
+		state |= moveIsTask
+	}
 	if dst = putText(dst, m.plan); m.headers == nil {
-		dst = append(dst, uint8(m.state))
+		dst = append(dst, state)
 	} else {
-		dst = putUint(putText(append(dst, uint8(m.state)|moveHasHeaders), m.headers), m.token)
+		dst = putUint(putText(append(dst, state|moveHasHeaders), m.headers), m.token)
 	}
 	dst = putText(dst, m.reason)
 	dst = putUint(putUint(putUint(putUint(dst, m.expected), m.steps), m.moved), m.skipped)
@@ -292,6 +299,9 @@ func (r *restorer) move() {
 	m.queue, m.from = r.text(), r.uint(r.s.lastSerial)
 	m.way, m.to, m.undoes = command.Way(r.uint8()), r.text(), r.text()
 	m.plan, m.state = slices.Clone(r.bytes()), MoveState(r.uint8())
+	if m.state&moveIsTask != 0 && r.s.level >= feature.Level4 {
+		m.state, m.task = m.state&^moveIsTask, true
+	}
 	if m.state&moveHasHeaders != 0 {
 		m.state, m.headers, m.token = m.state&^moveHasHeaders, slices.Clone(r.bytes()), r.uint(math.MaxUint64)
 		if _, ok := decodeHeaderChanges(m.headers); !ok || r.s.level < feature.Level4 {

@@ -23,14 +23,14 @@ const (
 // movedMessage is a message on its way from one queue to another. Its prepare method rewrites it
 // for the destination.
 type movedMessage struct {
+	moveOptions
 	to      *queue // nil if there is no queue of that name
 	deleted bool   // it goes to DeletedQueue, which may not exist yet
 	content store.Content
 	source  store.Message // the stored message that has the body; 0 for an edited copy
 	flags   messageFlags
-	actor   actor         // the user who moves it
-	editor  *headerEditor // changes its headers, or nil
-	edit    string        // name of the edit that made this copy, or ""
+	actor   actor  // the user who moves it
+	edit    string // name of the edit that made this copy, or ""
 
 	priority uint8
 	// expiresMillis is the message's deadline, or 0. It applies to the old queue before prepare,
@@ -81,27 +81,33 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 		{Name: "exchange", Value: string(m.content.Exchange)}, {Name: "routing-key", Value: string(m.content.RoutingKey)},
 	}
 	to := c.To
-	switch c.Way {
-	case command.WayTo:
-		m.to = from.vhost.queues[to]
-		if s.level >= feature.Level4 && (len(m.content.Exchange) == 0 || isCeleryTask(p.Headers)) {
-			// A retry that is published to the delivery's route must reach the new queue.
-			m.reroute("", to)
+	switch {
+	case m.task || c.Way == command.WayHome:
+		var known bool
+		if m.task {
+			to, known = s.taskTarget(c, from, m, p)
+		} else {
+			to, known = s.replayTarget(from, m, p)
 		}
-	case command.WayTrash:
+		if !known {
+			return false
+		}
+		m.to = from.vhost.queues[to]
+		if m.restoreRoute(p.Headers, to); c.Way == command.WayTo {
+			m.followQueue(to, p)
+		}
+		note = append(note, content.Field{Name: "headers", Value: removeDeathHeaders(&p.Headers)})
+		m.flags &^= fromDeadLetter
+	case c.Way == command.WayTo:
+		m.to = from.vhost.queues[to]
+		if s.level >= feature.Level4 {
+			m.followQueue(to, p)
+		}
+	case c.Way == command.WayTrash:
 		m.deleted, to = true, DeletedQueue
 		if s.level >= feature.Level4 {
 			note = append(note, content.Field{Name: noteUser, Value: m.actor.name}, content.Field{Name: noteAccount, Value: int64(m.actor.account)})
 		}
-	case command.WayHome:
-		var dead bool
-		if to, dead = s.replayTarget(from, m, p); !dead {
-			return false
-		}
-		m.to = from.vhost.queues[to]
-		m.restoreRoute(p.Headers, to)
-		note = append(note, content.Field{Name: "headers", Value: removeDeathHeaders(&p.Headers)})
-		m.flags &^= fromDeadLetter
 	}
 	if m.flags&fromDeadLetter != 0 && s.level >= feature.Level4 {
 		value, _ := p.Headers.Get(headerDeath)
@@ -126,6 +132,14 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 	m.expiresMillis = m.ownDeadline(s, from, p)
 	addMoveNote(p, note)
 	return true
+}
+
+// followQueue addresses a message to its new queue, if a consumer may publish a retry to the
+// delivery's route.
+func (m *movedMessage) followQueue(to string, p *content.Properties) {
+	if len(m.content.Exchange) == 0 || isCeleryTask(p.Headers) {
+		m.reroute("", to)
+	}
 }
 
 // isCeleryTask recognizes Celery's message protocol 2. A Celery worker publishes a retry to the

@@ -70,6 +70,9 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if plan.exchange, r = ch.session.exchangeForPublish(c.Exchange); r != nil {
 		return r
 	}
+	if plan.exchange.isSNSTopic() {
+		return onSNSTopic(plan.exchange)
+	}
 	if found.Copies {
 		plan.cc = parseCC(c.Properties)
 	}

@@ -88,6 +88,8 @@ func (s *State) checkScheduleCanRun(v *vhost, user string, d *command.ScheduleDe
 		return noExchange(d.Exchange, v)
 	case x != nil && x.internal:
 		return refuse(AccessRefused, "cannot publish to internal %s", exchangeLabel(x.name, v))
+	case x.isSNSTopic():
+		return onSNSTopic(x)
 	}
 	if r := ses.checkRoutingKeys(x, []byte(d.RoutingKey), nil); r != nil {
 		return r

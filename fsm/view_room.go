@@ -55,7 +55,7 @@ func (r *Rooms) Take(m *MessageView, c *command.MoveMessages, queue string) bool
 // takeKey mirrors queue.keyHasRoom. It rewrites the message first, because a move can change the
 // routing key and the headers.
 func (r *Rooms) takeKey(m *MessageView, c *command.MoveMessages, to *room) bool {
-	moved := movedMessage{content: m.Content, flags: flagsOf(m.ID), editor: r.editor}
+	moved := movedMessage{content: m.Content, flags: flagsOf(m.ID), moveOptions: moveOptions{editor: r.editor}}
 	if !moved.prepare(m.state, c, m.source) || moved.to == nil {
 		return false
 	}

@@ -28,6 +28,7 @@ const (
 	Headers
 	ConsistentHash
 	ModulusHash
+	Subscriptions
 )
 
 // MatchesEachKey reports whether the CC and BCC keys of a message can add destinations. The other
@@ -70,6 +71,8 @@ func New(kind Kind) Matcher {
 		return &topic{}
 	case Headers:
 		return &headers{}
+	case Subscriptions:
+		return &subscriptions{}
 	}
 	panic(fmt.Sprintf("route: exchange kind %d", kind))
 }

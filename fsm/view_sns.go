@@ -1,0 +1,63 @@
+package fsm
+
+import "slices"
+
+// SNSTopic returns the attributes of an SNS topic. denied is the reason why the user may not know
+// about it, or "". Any permission for its exchange is enough.
+func (s *State) SNSTopic(vhost, user, name string) (topic AttributesView, exists bool, denied string) {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return topic, false, noVHost(vhost).text
+	}
+	if r := s.detachedSession(v, user).checkAnyExchangeAccess(name); r != nil {
+		return topic, false, r.text
+	}
+	if v.exchanges[name].isSNSTopic() {
+		topic, exists = s.ExchangeAttributes(vhost, name)
+	}
+	return topic, exists, ""
+}
+
+// SNSTopics returns the sorted names of the SNS topics that a user may know about.
+func (s *State) SNSTopics(vhost, user string) (names []string) {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return nil
+	}
+	ses := s.detachedSession(v, user)
+	//fsm:unordered sorted below
+	for _, x := range v.exchanges {
+		if x.isSNSTopic() && ses.checkAnyExchangeAccess(x.name) == nil {
+			names = append(names, x.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (ses *session) checkAnyExchangeAccess(name string) *refusal {
+	if ses.permission.write.matches(name) || ses.permission.configure.matches(name) {
+		return nil
+	}
+	return ses.checkExchangeAccess(read, name)
+}
+
+// SubscriptionView describes a binding of an SNS topic.
+type SubscriptionView struct {
+	Queue     string
+	Serial    uint64 // for command.Subscribe
+	Arguments []byte // encoded table for StringsOf; it never changes, and must not be modified
+}
+
+// Subscriptions returns the subscriptions of an SNS topic, oldest first.
+func (s *State) Subscriptions(vhost, topic string) []SubscriptionView {
+	v := s.vhosts[vhost]
+	if v == nil || !v.exchanges[topic].isSNSTopic() {
+		return nil
+	}
+	views := make([]SubscriptionView, 0, len(v.exchanges[topic].outbound))
+	for _, b := range bySerial(v.exchanges[topic].outbound) {
+		views = append(views, SubscriptionView{Queue: b.dest.queue.name, Serial: b.serial, Arguments: b.arguments})
+	}
+	return views
+}

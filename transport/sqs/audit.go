@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -22,6 +23,21 @@ func (c *call) audited(arn string, change func() error) error {
 	err := change()
 	c.auditOutcome(entry, err)
 	return err
+}
+
+// change runs a command that changes the resource with the given ARN, and audits it. A request that
+// only repeats what exists is not audited, because many programs make one whenever they start.
+func (c *call) change(arn string, repeated bool, build broker.BuildRequest) (reply broker.Reply, err error) {
+	submit := func() error {
+		reply, err = c.node.Request(c.ctx, c.principal(), build)
+		return err
+	}
+	if repeated {
+		err = submit()
+	} else {
+		err = c.audited(arn, submit)
+	}
+	return reply, err
 }
 
 func (c *call) auditEntry(arn string) command.Audit {

@@ -142,6 +142,15 @@ func errNoQueue() error {
 	return newError(codeQueueDoesNotExist, "The specified queue does not exist.")
 }
 
+// errDenied returns the error for a missing permission. reason is the text of a refusal.
+func errDenied(reason string) error { return &apiError{codeAccessDenied, sentence(reason)} }
+
+// isRefusal reports whether the state machine has refused a command with the given code.
+func isRefusal(err error, code fsm.Code) bool {
+	var refusal *broker.Refusal
+	return errors.As(err, &refusal) && refusal.Code == code
+}
+
 func errMissing(parameter string) error {
 	return newError(codeMissingParameter, "The request must contain the parameter %s.", parameter)
 }

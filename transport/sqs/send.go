@@ -207,15 +207,20 @@ func (c *call) submitSend(b *sendBatch, messages []*outgoingMessage) error {
 	return nil
 }
 
+// traceHeader returns the trace ID of the request, or "" if it has no valid one.
+func (c *call) traceHeader() string {
+	if header := c.http.Header.Get("X-Amzn-Trace-Id"); len(header) <= traceBytesMax && message.ValidateBody(header) == nil {
+		return header
+	}
+	return ""
+}
+
 // sendEntry converts a valid message.
 func (c *call) sendEntry(in *outgoingMessage, settings *sendSettings) command.SendEntry {
 	id := message.NewID()
 	m := message.Message{
 		ID: id.String(), Body: in.Body, Attributes: in.Attributes, SenderID: c.user, SentMillis: time.Now().UnixMilli(),
-		TraceHeader: in.SystemAttributes[traceAttribute].StringValue,
-	}
-	if header := c.http.Header.Get("X-Amzn-Trace-Id"); len(header) <= traceBytesMax && message.ValidateBody(header) == nil {
-		m.TraceHeader = cmp.Or(m.TraceHeader, header)
+		TraceHeader: cmp.Or(in.SystemAttributes[traceAttribute].StringValue, c.traceHeader()),
 	}
 	if in.GroupID != nil {
 		m.GroupID = *in.GroupID

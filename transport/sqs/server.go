@@ -27,6 +27,7 @@ type Server struct {
 	verifier    sigv4.Verifier
 	actions     [2]map[string]*action // by service and name
 	errorSchema *codec.Schema
+	subscribers subscriberCache
 
 	stopping chan struct{} // closed by Close, which ends the long polls
 	stopOnce sync.Once

@@ -18,6 +18,7 @@ const suggestionsMax = 50;
 const keyLabels = {
   'x-consistent-hash': ['Weight', 'a whole number; weight 2 gets twice the share of weight 1'],
   'x-modulus-hash': ['Routing key', 'ignored by a modulus-hash exchange'],
+  'x-sns-topic': ['Routing key', 'must be empty for an SNS topic'],
   other: ['Routing key', 'a pattern, for a topic exchange'],
 };
 

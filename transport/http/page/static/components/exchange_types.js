@@ -12,6 +12,8 @@ export const typeDescriptions = {
     'A consistent-hash exchange routes each message to one destination, chosen by a hash of its routing key, or of the header or property that the argument hash-header or hash-property names. The key of a binding is its weight, such as 1 or 10.',
   'x-modulus-hash':
     'A modulus-hash exchange routes each message to one destination, chosen by a hash of its routing key. All bindings get an equal share, and their keys are ignored.',
+  'x-sns-topic':
+    'This exchange is an SNS topic, and accepts messages only through the SNS API. Each binding is a subscription, and its arguments hold attributes such as FilterPolicy.',
 };
 
 // routingType returns the type by which an exchange, which may be undefined, matches its bindings.

@@ -1,17 +1,137 @@
 package codec
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
 
 // DecodeJSON fills the struct that target points to.
 func (s *Schema) DecodeJSON(b []byte, target any) error {
 	if len(b) == 0 {
 		return nil
 	}
-	return json.Unmarshal(b, target)
+	if err := checkJSON(b, s.root); err != nil {
+		return err
+	}
+	err := json.Unmarshal(b, target)
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		// The original text names Go types, and may quote a number of any length.
+		if e.Field == "" {
+			return errors.New("the request must be a JSON object")
+		}
+		return &ParameterError{e.Field, "has the wrong type, or is out of range"}
+	}
+	return err
 }
 
 // AppendJSON appends the struct that source points to.
 func (s *Schema) AppendJSON(b []byte, source any) []byte {
 	encoded, _ := json.Marshal(source) // Every type of a schema can be encoded.
+	if len(b) == 0 {
+		return encoded
+	}
 	return append(b, encoded...)
+}
+
+var errNotUnicode = errors.New("the request has text that is not valid Unicode")
+
+// checkJSON rejects what json.Unmarshal would accept: more than ValuesMax values, misspelt names,
+// and invalid Unicode, which it would replace silently. Syntax errors are left to json.Unmarshal.
+func checkJSON(b []byte, root *shape) error {
+	if !utf8.Valid(b) {
+		return errNotUnicode
+	}
+	// A nil shape stands for a value that the schema does not describe.
+	open := make([]*shape, 0, 8) // the objects and arrays around the current position
+	next := root                 // the shape of the next value
+	var text []byte              // the last string
+	for i, values := 0, 0; i < len(b); i++ {
+		var err error
+		switch b[i] {
+		case '"':
+			text, err = rawString(b[i+1:])
+			i += len(text) + 1
+		case ':':
+			if len(open) > 0 {
+				next, err = open[len(open)-1].member(text)
+			}
+		case '}', ']':
+			open = open[:max(len(open)-1, 0)]
+		case '{', '[':
+			for next != nil && next.kind == kindPointer {
+				next = next.elem
+			}
+			open = append(open, next)
+			fallthrough
+		case ',':
+			if values++; values > ValuesMax {
+				return errTooManyValues()
+			}
+			if next = nil; len(open) > 0 && open[len(open)-1] != nil {
+				next = open[len(open)-1].elem
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rawString returns b up to the quote that ends a JSON string, without resolving escapes.
+func rawString(b []byte) ([]byte, error) {
+	quote := -1
+	for i := 0; i < len(b); i += 2 {
+		if quote < i {
+			n := bytes.IndexByte(b[i:], '"')
+			if n < 0 {
+				break
+			}
+			quote = i + n
+		}
+		n := bytes.IndexByte(b[i:quote], '\\')
+		if n < 0 {
+			return b[:quote], nil
+		}
+		i += n
+		if first := escapedRune(b[i:]); utf16.IsSurrogate(first) {
+			if i += len(`\uD800`); utf16.DecodeRune(first, escapedRune(b[i:])) == utf8.RuneError {
+				return nil, errNotUnicode
+			}
+		}
+	}
+	return b, nil
+}
+
+// escapedRune returns the value of the escape \uXXXX at the start of b, or 0 if there is none.
+func escapedRune(b []byte) rune {
+	if len(b) < 6 || b[0] != '\\' || b[1] != 'u' {
+		return 0
+	}
+	r, _ := strconv.ParseUint(string(b[2:6]), 16, 16)
+	return rune(r)
+}
+
+// member returns the shape of the value that has the given name in a JSON object.
+func (s *shape) member(name []byte) (*shape, error) {
+	if s == nil {
+		return nil, nil
+	}
+	for i := range s.fields {
+		if strings.EqualFold(string(name), s.fields[i].name) { // json.Unmarshal ignores case too.
+			return s.fields[i].shape, nil
+		}
+	}
+	unknown := string(name)
+	for i := range s.fields {
+		if err := checkUnknown(unknown, s.fields[i].name); err != nil {
+			return nil, err
+		}
+	}
+	return s.elem, nil
 }

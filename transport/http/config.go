@@ -1,6 +1,9 @@
 package http
 
-import "github.com/hashicorp/go-hclog"
+import (
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // Config configures a Server. Start from Default.
 type Config struct {
@@ -12,7 +15,9 @@ type Config struct {
 	BodyBytesMax int
 	// Profiles enables /debug/pprof for administrators.
 	Profiles bool
-	Logger   hclog.Logger
+	// Collectors provide further metrics for /metrics, such as those of the SQS port.
+	Collectors []prometheus.Collector
+	Logger     hclog.Logger
 }
 
 // Default returns the configuration of a node with plenty of memory.

@@ -19,7 +19,7 @@ type nodeRoutesBackend interface {
 
 // allRoutes returns the route table, which has everything that the management port serves.
 func (s *Server) allRoutes(b nodeRoutesBackend) []route {
-	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b))
+	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b, &s.cfg))
 	if s.cfg.Profiles {
 		all = append(all, profileRoutes()...)
 	}
@@ -28,10 +28,10 @@ func (s *Server) allRoutes(b nodeRoutesBackend) []route {
 
 // nodeRoutes returns the routes of the probes, the metrics and the web UI. Those that need no login
 // reveal no names.
-func (h *handlers) nodeRoutes(b nodeRoutesBackend) []route {
+func (h *handlers) nodeRoutes(b nodeRoutesBackend, cfg *Config) []route {
 	exporter := metrics.New(b, func() metrics.Identity {
 		return metrics.Identity{ClusterName: h.parameters.clusterName(), RabbitMQ: rabbitVersion}
-	})
+	}, cfg.Collectors...)
 	ui := streamed(page.New(b.HTTPAddrs, page.WithHTTPS(b.HTTPSAddrs)).ServeHTTP)
 	return []route{
 		public("GET", "/healthz", h.health.healthz),

@@ -255,17 +255,35 @@ func (c *Conn) MayKeepAlive() bool {
 }
 
 // Trust moves a connection that has logged in from the limit Limits.ConnectionsMax to
-// Limits.TrustedMax, where new connections do not evict it. It reports whether there was room.
+// Limits.TrustedMax, where connections without a login cannot evict it. At that limit, it replaces
+// an idle connection. It reports whether there was room.
 func (c *Conn) Trust() bool {
 	trusted := true
+	var victim *Conn
 	c.update(func() {
-		if s := c.set; !c.trusted && s.conns[c] && s.trusted < s.trustedMax {
-			c.trusted = true
-			s.trusted++
+		if s := c.set; !c.trusted && s.conns[c] {
+			if s.trusted >= s.trustedMax {
+				victim = s.idleTrusted()
+				s.remove(victim)
+			}
+			if c.trusted = s.trusted < s.trustedMax; c.trusted {
+				s.trusted++
+			}
 		}
 		trusted = c.trusted
 	})
+	victim.abort()
 	return trusted
+}
+
+// idleTrusted returns any trusted connection that has no request, or nil.
+func (s *connSet) idleTrusted() *Conn {
+	for c := range s.conns {
+		if c.trusted && c.state == Anonymous {
+			return c
+		}
+	}
+	return nil
 }
 
 // exemptHandshake returns a copy of cfg under which the ClientHello does not count as header bytes.

@@ -30,13 +30,15 @@ type Identity struct {
 type Exporter struct {
 	node     Node
 	identity func() Identity
-	process  *prometheus.Registry // the go_* and process_* metrics
+	process  *prometheus.Registry // the go_* and process_* metrics, and those of other front ends
 }
 
-// New returns an Exporter, which calls identity on every scrape.
-func New(node Node, identity func() Identity) *Exporter {
+// New returns an Exporter, which calls identity on every scrape. The metrics of the other
+// collectors are served with those of the process.
+func New(node Node, identity func() Identity, others ...prometheus.Collector) *Exporter {
 	e := &Exporter{node: node, identity: identity, process: prometheus.NewRegistry()}
 	e.process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	e.process.MustRegister(others...)
 	return e
 }
 

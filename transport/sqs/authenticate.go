@@ -11,10 +11,6 @@ import (
 	"github.com/triagemq/triagemq/transport/sqs/sigv4"
 )
 
-// bodyBytesMax limits the body of a request. The messages of a request have at most 1 MiB, and JSON
-// can spell each of their bytes with six.
-const bodyBytesMax = 7 << 20
-
 // authenticate verifies the request's signature, sets the fields that describe the caller, and
 // returns the body. The signature covers the body, so the body has to be read first. It is read
 // only for a key that exists.
@@ -42,7 +38,7 @@ func (c *call) authenticate() (body []byte, err error) {
 		return nil, bodyError(err)
 	}
 	if err := c.server.verifier.Verify(signature, key.Secret, body); err != nil {
-		return nil, signatureError(err)
+		return nil, c.loginFailed(signatureError(err), "reason", "wrong signature", "key", key.ID)
 	}
 	c.accessKey, c.user, c.vhost, c.region = key.ID, key.User, key.VHost, signature.Region
 	c.exchange.Conn.SetState(httpport.LoggedIn)
@@ -64,12 +60,34 @@ func (c *call) lookUpKey(id string) (broker.AccessKey, error) {
 		return key, err
 	case level < feature.Level4:
 		return key, newError(codeUnsupportedOperation, "The SQS and SNS APIs need feature level %d, but the cluster is at level %d. Upgrade every node, and then raise the feature level.", feature.Level4, level)
-	case unknown && id == "guest":
-		return key, newError(codeInvalidClientTokenID, "The access key guest works only from the node's own machine, and only while the user guest has the password guest. Use an access key of your own.")
 	case unknown:
-		return key, newError(codeInvalidClientTokenID, "The security token included in the request is invalid. The access key does not exist, or cannot be used from this address.")
+		// The ID is not logged, because a client may have swapped it with its secret.
+		return key, c.loginFailed(errUnknownKey(id), "reason", "unknown access key")
 	}
 	return key, nil
+}
+
+func errUnknownKey(id string) error {
+	if id == "guest" {
+		return newError(codeInvalidClientTokenID, "The access key guest works only from the node's own machine, and only while the user guest has the password guest. Use an access key of your own.")
+	}
+	return newError(codeInvalidClientTokenID, "The security token included in the request is invalid. The access key does not exist, or cannot be used from this address.")
+}
+
+// loginFailed logs a failed login and returns err. If the client's address has failed too often, it
+// delays the answer instead of logging it.
+func (c *call) loginFailed(err error, details ...any) error {
+	if c.server.failures.allow(httpport.SourceOf(c.http.RemoteAddr)) {
+		c.server.cfg.Logger.Info("login failed", append(details, "from", c.http.RemoteAddr)...)
+		return err
+	}
+	c.exchange.Memory.Close()
+	select {
+	case <-time.After(httpport.FailureInterval):
+	case <-c.http.Context().Done():
+	case <-c.stopping():
+	}
+	return err
 }
 
 func signatureError(err error) error {

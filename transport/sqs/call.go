@@ -17,8 +17,9 @@ const outcomeTimeout = 10 * time.Second
 // call is one request that is being served. The handlers of actions are its methods.
 type call struct {
 	// ctx ends when the client disconnects, or after outcomeTimeout.
-	ctx  context.Context
-	node *broker.Node
+	ctx    context.Context
+	cancel context.CancelFunc
+	node   *broker.Node
 
 	// These fields describe the caller, and are set before the handler runs.
 	accessKey, user, vhost string
@@ -27,12 +28,14 @@ type call struct {
 	server    *Server
 	http      *http.Request
 	exchange  *httpport.Exchange
+	trusted   bool // The connection is among those that have logged in; see httpport.Conn.Trust.
+	bodyBytes int
 	requestID string
 	service   service
 	protocol  protocol
 	action    *action
 
-	finish func() // if a handler sets it, it is called after the response has been written
+	finish func() // if a handler sets it, it is called once the result is no longer needed
 }
 
 func (c *call) principal() broker.Principal { return broker.Principal{VHost: c.vhost, User: c.user} }
@@ -50,8 +53,17 @@ func (c *call) read(f func(s *fsm.State)) error {
 }
 
 // longPoll calls wait, which may wait for messages for up to timeout. Its context allows for that
-// time, and ends early if the client disconnects. A handler calls longPoll at most once.
+// time, and ends early if the client disconnects. A handler calls longPoll at most once, and c.ctx
+// has ended afterwards. The error says why the poll was not admitted.
 func (c *call) longPoll(timeout time.Duration, wait func(ctx context.Context)) error {
+	if c.bodyBytes > pollBodyBytesMax {
+		return newError(codeRequestTooLarge, "The request body of a long poll may have at most %d bytes.", pollBodyBytesMax)
+	}
+	if !c.trusted || !c.server.polls.enter(c.user) {
+		return newError(codeThrottling, "This node has too many long polls or connections. Try again, or use another node.")
+	}
+	defer c.server.polls.leave(c.user)
+	c.cancel()
 	ctx, cancel := context.WithTimeout(c.http.Context(), timeout+outcomeTimeout)
 	defer cancel()
 	wait(ctx)

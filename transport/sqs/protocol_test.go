@@ -78,8 +78,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// FuzzReceipt checks that a handle survives formatting, and that any other text is rejected with the
-// right error.
+// FuzzReceipt checks that a handle survives formatting, and that a rejected text gets the right
+// error.
 func FuzzReceipt(f *testing.F) {
 	f.Add(formatReceipt(command.Handle{}))
 	f.Add(strings.Repeat("h", command.HandleBytes))

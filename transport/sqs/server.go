@@ -6,8 +6,11 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/transport/httpport"
@@ -24,6 +27,9 @@ type Server struct {
 	cfg         Config
 	node        *broker.Node
 	port        *httpport.Port
+	polls       *pollLimit
+	failures    failureLimit
+	requests    *prometheus.CounterVec
 	verifier    sigv4.Verifier
 	actions     [2]map[string]*action // by service and name
 	errorSchema *codec.Schema
@@ -31,6 +37,9 @@ type Server struct {
 
 	stopping chan struct{} // closed by Close, which ends the long polls
 	stopOnce sync.Once
+	// serving is read-locked by each request. Close locks it permanently, so that no request uses
+	// the broker afterwards.
+	serving sync.RWMutex
 }
 
 // New returns a server that does nothing until Open.
@@ -39,8 +48,8 @@ func New(cfg Config, node *broker.Node) *Server {
 	for _, a := range allActions() {
 		s.actions[a.service][a.name] = &a
 	}
-	limits := httpport.LimitsFor(cfg.BodyBytesMax)
-	limits.TrustedMax = 8 * limits.ConnectionsMax
+	limits := portLimits(cfg.BodyBytesMax)
+	s.polls, s.requests = newPollLimit(limits.TrustedMax), newRequestCounter()
 	s.port = httpport.New(http.HandlerFunc(s.serve), limits, cfg.Logger)
 	return s
 }
@@ -56,47 +65,80 @@ func (s *Server) OpenTLS(addr string, cfg *tls.Config) (net.Addr, error) {
 // Close stops accepting connections, and answers the waiting long polls with an empty result. Other
 // requests may finish until closeTimeout has passed or ctx ends, and are then disconnected.
 func (s *Server) Close(ctx context.Context) {
-	s.stopOnce.Do(func() { close(s.stopping) })
-	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
-	defer cancel()
-	if err := s.port.Close(ctx); err != nil {
-		s.cfg.Logger.Info("disconnected the clients whose requests had not finished", "reason", err)
-	}
+	s.stopOnce.Do(func() {
+		close(s.stopping)
+		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+		defer cancel()
+		if err := s.port.Close(ctx); err != nil {
+			s.cfg.Logger.Info("disconnected the clients whose requests had not finished", "reason", err)
+		}
+		s.serving.Lock()
+	})
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
+	if !s.serving.TryRLock() {
+		panic(http.ErrAbortHandler) // Close has already closed the connection.
+	}
+	defer s.serving.RUnlock()
 	c := &call{node: s.node, server: s, http: r, exchange: s.port.Begin(w, r), requestID: newUUID(), protocol: protocolOf(r)}
 	defer c.release()
 	result, err := c.process()
-	if !(c.user != "" && c.exchange.Conn.Trust()) && !c.exchange.Conn.MayKeepAlive() {
-		w.Header().Set("Connection", "close")
-	}
-	if err != nil {
-		e := toAPIError(err, c.service)
-		c.exchange.Reject(func() { c.write(w, e.code.status(), c.appendError(nil, w.Header(), e)) })
-		return
-	}
-	body := c.appendResult(nil, result)
-	c.exchange.Memory.Add(cap(body) - c.exchange.Memory.Held())
-	defer c.exchange.EndResponse()
-	c.write(c.exchange.BeginResponse(), http.StatusOK, body)
+	c.respond(w, result, err)
 }
 
 // process authenticates and decodes the request, and runs its action.
 func (c *call) process() (any, error) {
+	request, err := c.readRequest()
+	if err != nil {
+		return nil, err
+	}
+	c.ctx, c.cancel = context.WithTimeout(c.http.Context(), outcomeTimeout)
+	defer c.cancel()
+	return c.action.handle(c, request)
+}
+
+func (c *call) readRequest() (request any, err error) {
 	body, err := c.authenticate()
 	if err != nil {
 		return nil, err
 	}
-	c.exchange.Conn.Trust()
-	request, err := c.decode(body)
-	if err != nil {
-		return nil, err
+	c.trusted, c.bodyBytes = c.exchange.Conn.Trust(), len(body)
+	if err := c.exchange.Memory.Acquire(c.http.Context(), bodyCopies*len(body)); err != nil {
+		return nil, bodyError(err)
 	}
-	ctx, cancel := context.WithTimeout(c.http.Context(), outcomeTimeout)
-	defer cancel()
-	c.ctx = ctx
-	return c.action.handle(c, request)
+	return c.decode(body)
+}
+
+func (c *call) respond(w http.ResponseWriter, result any, err error) {
+	if !c.trusted && !c.exchange.Conn.MayKeepAlive() {
+		w.Header().Set("Connection", "close")
+	}
+	if err != nil {
+		e := toAPIError(err, c.service)
+		c.count(strings.TrimPrefix(string(e.code), legacyPrefix))
+		c.exchange.Reject(func() { c.write(w, e.code.status(), c.appendError(nil, w.Header(), e)) })
+		return
+	}
+	c.count(resultSuccess)
+	body := c.appendResult(nil, result)
+	c.holdResponse(cap(body))
+	defer c.exchange.EndResponse()
+	c.write(c.exchange.BeginResponse(), http.StatusOK, body)
+}
+
+// holdResponse exchanges the request's memory for that of its response. Received messages then
+// count against the port's budget, which evicts slow clients, and no longer against the broker's,
+// for which other receives wait. The response is sent even if there is no room, because it reports
+// what has already happened.
+func (c *call) holdResponse(sizeBytes int) {
+	c.exchange.Memory.Close()
+	if c.exchange.Memory.Acquire(c.http.Context(), sizeBytes) != nil {
+		c.exchange.Memory.Add(sizeBytes)
+	} else if c.finish != nil {
+		c.finish()
+		c.finish = nil
+	}
 }
 
 func (c *call) write(w http.ResponseWriter, status int, body []byte) {

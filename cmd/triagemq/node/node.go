@@ -90,6 +90,7 @@ func Open(cfg Config) (n *Node, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	//  2. Start HTTP early, so that probes can see a node that is still replaying its log.
+	n.sqs = n.newSQS()
 	n.http = http.New(n.httpConfig(), gatedHTTPBroker{n.broker, n.definitions})
 	if n.httpAddr, err = n.http.Open(cfg.HTTPAddr); err != nil {
 		n.http = nil
@@ -339,5 +340,8 @@ func (n *Node) httpConfig() http.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.BodyBytesMax, c.Profiles = n.budget.httpBytes, n.cfg.Profiles
 	c.Logger = n.log.Named("http")
+	if n.sqs != nil {
+		c.Collectors = append(c.Collectors, n.sqs)
+	}
 	return c
 }

@@ -6,15 +6,19 @@ import (
 	"github.com/triagemq/triagemq/transport/sqs"
 )
 
-// openSQS starts the listeners for SQS and SNS that the configuration asks for. They answer
-// with an error that SDKs retry until the node admits clients.
-func (n *Node) openSQS() error {
+// newSQS returns the server for SQS and SNS, or nil if the configuration has no listener for it.
+func (n *Node) newSQS() *sqs.Server {
 	if n.cfg.SQSAddr == "" && n.cfg.SQSTLSAddr == "" {
 		return nil
 	}
 	c := sqs.Default()
 	c.BodyBytesMax, c.Ready, c.Logger = n.budget.httpBytes, n.definitions.areLoaded, n.log.Named("sqs")
-	n.sqs = sqs.New(c, n.broker)
+	return sqs.New(c, n.broker)
+}
+
+// openSQS starts the listeners for SQS and SNS that the configuration asks for. They answer
+// with an error that SDKs retry until the node admits clients.
+func (n *Node) openSQS() error {
 	if addr := n.cfg.SQSAddr; addr != "" {
 		bound, err := n.sqs.Open(addr)
 		if err != nil {

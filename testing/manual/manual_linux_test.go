@@ -23,7 +23,7 @@ func TestPages(t *testing.T) {
 		t.Run(page, func(t *testing.T) {
 			s := &session{t: t, dir: t.TempDir(), env: environment(t)}
 			if page != "README.md" { // the README starts its own cluster
-				s.command("triagemq dev --nodes 1 --data-dir "+filepath.Join(t.TempDir(), "data"), []string{"Connect any AMQP 0-9-1 client to any node. Ctrl-C stops the cluster."})
+				s.command("triagemq dev --nodes 1 --sqs-port 9324 --data-dir "+filepath.Join(t.TempDir(), "data"), []string{"Connect any AMQP 0-9-1 client to any node. Ctrl-C stops the cluster."})
 				s.command(commonSetup, nil)
 			}
 			if setup := pageSetups[page]; setup != nil {
@@ -56,5 +56,6 @@ func environment(t *testing.T) []string {
 		"PATH="+filepath.Join(os.Getenv(sandboxVariable), "bin")+":"+os.Getenv("PATH"), "PASSWORD="+password,
 		"GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=url.file://"+root+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+address, "GIT_CONFIG_KEY_1=safe.directory", "GIT_CONFIG_VALUE_1=*",
 		"GOPRIVATE="+address, "GONOSUMDB=*", "GOPROXY=file://"+filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"), "GOWORK=off",
+		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull, "AWS_PAGER=",
 	)
 }

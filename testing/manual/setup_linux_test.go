@@ -26,10 +26,11 @@ const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
 
 // pageSetups holds the functions that create the prerequisites of individual pages.
 var pageSetups = map[string]func(y *session){
-	"README.md":          func(y *session) { servers.Need(y.t, pika); y.command(checkout+" && cd triagemq", nil) },
+	"README.md":          func(y *session) { servers.Need(y.t, pika, "aws"); y.command(checkout+" && cd triagemq", nil) },
 	"docs/client.md":     func(y *session) { y.command(checkout, nil) },
 	"docs/retries.md":    func(y *session) { servers.Need(y.t, pika, "/usr/lib/python3/dist-packages/celery") },
 	"docs/scheduling.md": func(y *session) { servers.Need(y.t, pika) },
+	"docs/sqs.md":        func(y *session) { servers.Need(y.t, "aws") },
 	"docs/management-api.md": func(y *session) {
 		createFailedJobs(y)
 		y.command("triagemq queue add old; triagemq queue delete old", nil)

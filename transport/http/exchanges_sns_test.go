@@ -15,6 +15,6 @@ func TestSNSTopicsAreImportedAndExported(t *testing.T) {
 		{"GET", "definitions", "", 200, `"type":"x-sns-topic"`},
 		{"GET", "definitions", "", 200, `"attributes":{"FifoTopic":"true"}`},
 		{"GET", "definitions", "", 200, arguments},
-		{"POST", "exchanges/%2F/t.fifo/publish", `{"properties":{},"routing_key":"","payload":"x","payload_encoding":"string"}`, 403, "only through the SNS API"},
+		{"POST", "exchanges/%2F/t.fifo/publish", `{"properties":{},"routing_key":"","payload":"x","payload_encoding":"string"}`, 401, "only through the SNS API"},
 	})
 }

@@ -98,6 +98,16 @@ func TestReplacingSubscriptionInvalidatesEarlierReads(t *testing.T) {
 	}
 }
 
+// A restore from a backup is a snapshot followed by Refound.
+func TestSubscriptionsSurviveABackup(t *testing.T) {
+	d := newTopicDriver(t)
+	restored := refound(t, snapshotBytes(t, d.state), d.state.applied+1)
+	subs := restored.Subscriptions("/", "t")
+	if len(subs) != 1 || subs[0].Queue != "q" || StringsOf(subs[0].Arguments)[SubscriptionFilter] != `{"a":[1]}` {
+		t.Errorf("after the restore the subscriptions are %+v", subs)
+	}
+}
+
 func TestSubscriptionLimits(t *testing.T) {
 	d := newDriver(t)
 	d.applyItems(command.AppendFeatureLevel(nil, feature.Level4))

@@ -48,6 +48,8 @@ const (
 	codeParameterValueInvalid errorCode = "ParameterValueInvalid"
 	codeAuthorizationError    errorCode = "AuthorizationError"
 	codeTagResourceNotFound   errorCode = "ResourceNotFound"
+	codeTagLimitExceeded      errorCode = "TagLimitExceeded"
+	codeValidationError       errorCode = "ValidationError"
 )
 
 // These errors are common to both services. SDKs retry the last four.

@@ -64,7 +64,7 @@ func (c *call) startMoveTask(in *startMoveTaskRequest) (*taskHandle, error) {
 	})
 	switch {
 	case isRefusal(err, fsm.Conflict):
-		return nil, newError(codeInvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue.")
+		return nil, newError(codeInvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 	case isRefusal(err, fsm.NotFound):
 		return nil, errNoResource("SourceArn or DestinationArn")
 	}

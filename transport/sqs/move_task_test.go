@@ -4,12 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/transport/sqs/message"
 )
 
@@ -56,27 +53,14 @@ func (c *testClient) latestTask(queue string) moveTask {
 	return list.Results[0]
 }
 
-// passTime lets simulated time pass.
-func passTime(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
-}
-
-// inSimulatedTime is like inBothProtocols with a simulated clock.
-func inSimulatedTime(t *testing.T, test func(t *testing.T, c *testClient)) {
-	for name, p := range map[string]protocol{"JSON": protocolJSON, "Query": protocolQuery} {
-		t.Run(name, func(t *testing.T) { faketime.Test(t, func(t *testing.T) { test(t, startServer(t, p)) }) })
-	}
-}
-
 func TestMoveTaskReturnsMessagesToTheirSources(t *testing.T) {
-	inSimulatedTime(t, func(t *testing.T, c *testClient) {
+	inFakeTime(t, func(t *testing.T, c *testClient) {
 		for _, suffix := range []string{"", ".fifo"} {
 			a, b, dead := "a"+suffix, "b"+suffix, "dead"+suffix
 			c.addDeadLetters(a, dead, "a1", "a2")
 			c.addDeadLetters(b, dead, "b1")
 			c.must("StartMessageMoveTask", startMoveTaskRequest{SourceARN: c.arn(dead)}, nil)
-			passTime(time.Second)
+			pass(1)
 			task := c.latestTask(dead)
 			if want := (moveTask{Status: "COMPLETED", SourceARN: c.arn(dead), Moved: 3, ToMove: 3, StartedMillis: task.StartedMillis}); task != want || task.StartedMillis == 0 {
 				t.Errorf("the task is %+v, want %+v", task, want)
@@ -90,20 +74,20 @@ func TestMoveTaskReturnsMessagesToTheirSources(t *testing.T) {
 }
 
 func TestMoveTaskKeepsItsRateUntilCanceled(t *testing.T) {
-	inSimulatedTime(t, func(t *testing.T, c *testClient) {
+	inFakeTime(t, func(t *testing.T, c *testClient) {
 		c.addDeadLetters("q", "dead", strings.Split("abcdefghijklmnopqrst", "")...)
 		c.addQueue("to")
 		var handle taskHandle
 		start := startMoveTaskRequest{c.arn("dead"), c.arn("to"), new(2)}
 		c.must("StartMessageMoveTask", start, &handle)
 		c.mustFail("StartMessageMoveTask", start, codeInvalidParameterValue, "already a task running")
-		passTime(2250 * time.Millisecond)
+		pass(2)
 		if task := c.latestTask("dead"); task.Status != "RUNNING" || task.TaskHandle != handle.TaskHandle || task.Rate != 2 || task.DestinationARN != c.arn("to") {
 			t.Errorf("the task is %+v", task)
 		}
 		var canceled cancelMoveTaskResult
 		c.must("CancelMessageMoveTask", handle, &canceled)
-		passTime(2 * time.Second)
+		pass(2)
 		c.expectContents("to", "a", "b", "c", "d", "e")
 		if task := c.latestTask("dead"); task.Status != "CANCELLED" || task.TaskHandle != "" || canceled.Moved != 5 {
 			t.Errorf("the task is %+v after moving %d messages", task, canceled.Moved)
@@ -111,7 +95,7 @@ func TestMoveTaskKeepsItsRateUntilCanceled(t *testing.T) {
 
 		c.must("StartMessageMoveTask", start, &handle)
 		c.dropQueue("to")
-		passTime(2 * time.Second)
+		pass(2)
 		var list listMoveTasksResult
 		c.must("ListMessageMoveTasks", listMoveTasksRequest{c.arn("dead"), new(10)}, &list)
 		if len(list.Results) != 2 || list.Results[0].Status != "FAILED" || !strings.Contains(list.Results[0].FailureReason, "queue 'to'") {
@@ -122,11 +106,11 @@ func TestMoveTaskKeepsItsRateUntilCanceled(t *testing.T) {
 }
 
 func TestMoveTaskLeavesMessagesWithoutSource(t *testing.T) {
-	inSimulatedTime(t, func(t *testing.T, c *testClient) {
+	inFakeTime(t, func(t *testing.T, c *testClient) {
 		c.addDeadLetters("q", "dead", "failed")
 		c.fill("dead", "direct")
 		c.must("StartMessageMoveTask", startMoveTaskRequest{SourceARN: c.arn("dead")}, nil)
-		passTime(time.Second)
+		pass(1)
 		if task := c.latestTask("dead"); task.Status != "FAILED" || task.Moved != 1 || !strings.Contains(task.FailureReason, "not moved: 1") {
 			t.Errorf("the task is %+v", task)
 		}

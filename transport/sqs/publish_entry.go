@@ -71,6 +71,9 @@ func (n *notification) validate() (body string, _ error) {
 	}
 	// The attributes are checked one by one, because SNS does not limit their number.
 	for _, name := range slices.Sorted(maps.Keys(n.Attributes)) {
+		if n.Attributes[name].DataType == "" {
+			return "", newError(codeValidationError, "The message attribute '%.256s' must have a DataType.", name)
+		}
 		if err := message.ValidateAttributes(map[string]message.Attribute{name: n.Attributes[name]}); err != nil {
 			return "", &apiError{codeParameterValueInvalid, sentence(err.Error())}
 		}

@@ -123,6 +123,8 @@ func TestPublishValidation(t *testing.T) {
 		c.mustFail("Publish", publishRequest{TopicARN: topic, notification: n}, codeInvalidParameter, text)
 	}
 	c.mustFail("Publish", publishRequest{TopicARN: topic, notification: withColor("x", "")}, codeParameterValueInvalid, "color")
+	untyped := notification{Message: "x", Attributes: map[string]message.Attribute{"a": {StringValue: "v"}}}
+	c.mustFail("Publish", publishRequest{TopicARN: topic, notification: untyped}, codeValidationError, "DataType")
 	c.mustFail("Publish", publishRequest{PhoneNumber: "+15550100", notification: withColor("x", "red")}, codeInvalidParameter, "only to queues")
 	c.mustFail("Publish", publishRequest{TopicARN: topic + "x", notification: withColor("x", "red")}, codeNotFound, "Topic does not exist")
 	batch := func(entries ...publishEntry) publishBatchRequest { return publishBatchRequest{topic, entries} }
@@ -159,7 +161,8 @@ func TestPublishReachesAllQueuesOrNone(t *testing.T) {
 func TestFIFOTopic(t *testing.T) {
 	c := startSNS(t)
 	topic := c.addTopic("t.fifo", "FifoTopic", "true")
-	c.addSubscriber(topic, "q.fifo")
+	sub := c.addSubscriber(topic, "q.fifo")
+	c.mustFail("SetSubscriptionAttributes", setSubscriptionAttributesRequest{sub, "RedrivePolicy", `{"deadLetterTargetArn":"` + c.arn("dead") + `"}`}, codeInvalidParameter, "FIFO queue")
 	c.addSubscriber(topic, "standard", "RawMessageDelivery", "true")
 	c.mustFail("Publish", publishRequest{TopicARN: topic, notification: notification{Message: "x", DeduplicationID: "d"}}, codeInvalidParameter, "MessageGroupId")
 	c.mustFail("Publish", publishRequest{TopicARN: topic, notification: notification{Message: "x", GroupID: "g"}}, codeInvalidParameter, "ContentBasedDeduplication")

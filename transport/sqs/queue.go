@@ -70,9 +70,22 @@ func (c *call) createQueue(in *createQueueRequest) (*queueURLResult, error) {
 		Name: name, Attributes: attributes.Append(nil), Defaults: newQueueDefaults(fifo).Append(nil), Tags: tags.Append(nil),
 	})
 	if refusal, ok := errors.AsType[*broker.Refusal](err); ok && refusal.Code == fsm.Conflict {
-		err = &apiError{codeQueueNameExists, sentence(refusal.Text)}
+		err = errQueueExists(refusal.Text)
 	}
 	return &queueURLResult{c.queueURL(name)}, err
+}
+
+// errQueueExists translates the refusal to create a queue again. It uses AWS's message where there
+// is one, because some libraries recognize the error by it.
+func errQueueExists(reason string) error {
+	_, attribute, differs := strings.Cut(reason, "a different value for attribute ")
+	switch {
+	case !differs:
+		return &apiError{codeQueueNameExists, sentence(reason)}
+	case attribute == fsm.AttributeDeadLetterQueue || attribute == fsm.AttributeMaxReceives:
+		attribute = "RedrivePolicy"
+	}
+	return newError(codeQueueNameExists, "A queue already exists with the same name and a different value for attribute %s", attribute)
 }
 
 func checkNewQueueName(name string, fifo bool) error {

@@ -100,11 +100,12 @@ func (c *call) parseQueueAttributes(queue string, fifo bool, given, current map[
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		a, exists := known[name]
 		switch {
-		case name == fsm.AttributeFIFOQueue && !strings.EqualFold(given[name], strconv.FormatBool(fifo)):
-			return nil, errAttributeValue(name, "It must be true or false, and cannot be changed after the queue is created.")
-		case name == fsm.AttributeFIFOQueue && !fifo:
-		case !exists || a.fifoOnly && !fifo:
+		case !fifo && (name == fsm.AttributeQueueScope || name == "FifoThroughputLimit"):
+			return nil, newError(codeInvalidAttributeName, "You can specify the %s only when FifoQueue is set to true.", name)
+		case !exists || a.fifoOnly && !fifo: // As on AWS, this includes FifoQueue with the value false.
 			return nil, errAttributeName(name)
+		case name == fsm.AttributeFIFOQueue && !strings.EqualFold(given[name], "true"):
+			return nil, errAttributeValue(name, "Modifying queue type is not supported.")
 		case name == "RedrivePolicy":
 			if result[fsm.AttributeDeadLetterQueue], result[fsm.AttributeMaxReceives], err = c.parseRedrivePolicy(queue, fifo, given[name]); err != nil {
 				return nil, err

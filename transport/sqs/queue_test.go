@@ -31,7 +31,7 @@ func TestQueueLifecycle(t *testing.T) {
 		}
 		c.createQueue("jobs", nil)
 		c.createQueue("jobs", textMap{"DelaySeconds": "5", "VisibilityTimeout": "30"})
-		c.mustFail("CreateQueue", createQueueRequest{QueueName: "jobs", Attributes: textMap{"DelaySeconds": "6"}}, codeQueueNameExists, "DelaySeconds")
+		c.mustFail("CreateQueue", createQueueRequest{QueueName: "jobs", Attributes: textMap{"DelaySeconds": "6"}}, codeQueueNameExists, "same name and a different value for attribute DelaySeconds")
 		c.must("PurgeQueue", queueRequest{url}, nil)
 		c.must("DeleteQueue", queueRequest{url}, nil)
 		for _, action := range []string{"DeleteQueue", "PurgeQueue", "GetQueueAttributes", "ListQueueTags", "ListDeadLetterSourceQueues"} {
@@ -68,7 +68,9 @@ func TestInvalidQueuesAreNotCreated(t *testing.T) {
 			{"q.fifo", nil, codeInvalidParameterValue},
 			{"q", textMap{"FifoQueue": "true"}, codeInvalidParameterValue},
 			{strings.Repeat("q", 76) + ".fifo", textMap{"FifoQueue": "true"}, codeInvalidParameterValue},
-			{"q", textMap{"FifoQueue": "yes"}, codeInvalidAttributeValue},
+			{"q", textMap{"FifoQueue": "yes"}, codeInvalidAttributeName},
+			{"q", textMap{"FifoQueue": "false"}, codeInvalidAttributeName},
+			{"q", textMap{"DeduplicationScope": "queue"}, codeInvalidAttributeName},
 			{"q", textMap{"ContentBasedDeduplication": "true"}, codeInvalidAttributeName},
 			{"q", textMap{"QueueArn": "x"}, codeInvalidAttributeName},
 			{"q", textMap{"MessageGroups": "false"}, codeInvalidAttributeName},
@@ -98,7 +100,9 @@ func TestSetQueueAttributes(t *testing.T) {
 		if want := (textMap{"ContentBasedDeduplication": "true", "DeduplicationScope": "queue"}); !maps.Equal(got.Attributes, want) {
 			t.Errorf("attributes = %v, want %v", got.Attributes, want)
 		}
-		c.mustFail("SetQueueAttributes", setQueueAttributesRequest{url, textMap{"FifoQueue": "false"}}, codeInvalidAttributeValue, "cannot be changed")
+		c.mustFail("SetQueueAttributes", setQueueAttributesRequest{url, textMap{"FifoQueue": "false"}}, codeInvalidAttributeValue, "queue type")
+		c.must("SetQueueAttributes", setQueueAttributesRequest{url, textMap{"FifoQueue": "true"}}, nil)
+		c.mustFail("SetQueueAttributes", setQueueAttributesRequest{c.createQueue("q", nil), textMap{"FifoQueue": "true"}}, codeInvalidAttributeName, "FifoQueue")
 		c.mustFail("GetQueueAttributes", getQueueAttributesRequest{url, []string{"Colour"}}, codeInvalidAttributeName, "Colour")
 	})
 }
@@ -114,6 +118,7 @@ func TestRedrivePolicyAttribute(t *testing.T) {
 		if got, want := c.attributes(url)["RedrivePolicy"], policy("dead", "3")["RedrivePolicy"]; got != want {
 			t.Errorf("RedrivePolicy = %s, want %s", got, want)
 		}
+		c.mustFail("CreateQueue", createQueueRequest{QueueName: "q", Attributes: policy("dead", "4")}, codeQueueNameExists, "attribute RedrivePolicy")
 		c.mustFail("CreateQueue", createQueueRequest{QueueName: "other", Attributes: policy("dead", "3")}, codeInvalidParameterValue, "RedriveAllowPolicy")
 		for reason, bad := range map[string]textMap{
 			"does not exist": policy("none", "3"), "same type": policy("dead.fifo", "3"), "from 1 to 1000": policy("dead", "1001"),

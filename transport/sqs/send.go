@@ -84,6 +84,9 @@ func (c *call) sendMessageBatch(in *sendBatchRequest) (*sendBatchResult, error) 
 		return nil, newError(codeBatchRequestTooLong, "Batch requests cannot be longer than %d bytes. You have sent %d bytes.", message.BytesMax, sizeBytes)
 	}
 	outcomes, err := c.sendToQueue(in.QueueURL, messages)
+	if errors.Is(err, errNoGroup) { // In a batch, AWS reports this with another code.
+		return nil, &apiError{codeInvalidParameterValue, toAPIError(err, serviceSQS).message}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -240,12 +243,14 @@ func (c *call) sendEntry(in *outgoingMessage, settings *sendSettings) command.Se
 	return entry
 }
 
+var errNoGroup = errMissing("MessageGroupId")
+
 // checkRequired checks for the IDs that a FIFO queue requires. Without them, the whole batch fails.
 func (m *outgoingMessage) checkRequired(settings *sendSettings) error {
 	switch {
 	case !settings.fifo:
 	case m.GroupID == nil:
-		return errMissing("MessageGroupId")
+		return errNoGroup
 	case m.DeduplicationID == nil && !settings.contentBased:
 		return newError(codeInvalidParameterValue, "The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
 	}

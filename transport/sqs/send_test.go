@@ -123,7 +123,12 @@ func TestFIFOSendsAreDeduplicated(t *testing.T) {
 		}
 		withoutGroup := batchOfBodies("q.fifo", "c", "d")
 		withoutGroup.Entries[1].GroupID = nil
-		c.mustFail("SendMessageBatch", withoutGroup, codeMissingParameter, "MessageGroupId")
+		c.mustFail("SendMessageBatch", withoutGroup, codeInvalidParameterValue, "must contain the parameter MessageGroupId")
+		queueForSends(c, "explicit.fifo", "FifoQueue", "true")
+		withoutID := batchOfBodies("explicit.fifo", "c", "d")
+		withoutID.Entries[0].DeduplicationID = new("c")
+		c.mustFail("SendMessageBatch", withoutID, codeInvalidParameterValue, "MessageDeduplicationId")
+		wantQueued(c, "explicit.fifo", 0, 0)
 		wantQueued(c, "q.fifo", 2, 0)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/sqs/filter"
@@ -14,7 +15,7 @@ import (
 func changeSubscription(sub fsm.SubscriptionView, changes map[string]string) (map[string]string, error) {
 	attributes := fsm.StringsOf(sub.Arguments)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		value, err := parseSubscriptionAttribute(name, changes[name])
+		value, err := parseSubscriptionAttribute(sub.Queue, name, changes[name])
 		if err != nil {
 			return nil, err
 		}
@@ -33,7 +34,7 @@ func changeSubscription(sub fsm.SubscriptionView, changes map[string]string) (ma
 	return attributes, nil
 }
 
-func parseSubscriptionAttribute(name, value string) (string, error) {
+func parseSubscriptionAttribute(queue, name, value string) (string, error) {
 	switch name {
 	case fsm.SubscriptionRaw:
 		return parseSNSBool(name, value)
@@ -42,7 +43,7 @@ func parseSubscriptionAttribute(name, value string) (string, error) {
 	case fsm.SubscriptionFilter:
 		return value, nil
 	case fsm.SubscriptionRedrive:
-		return value, checkSubscriptionRedrive(value)
+		return value, checkSubscriptionRedrive(queue, value)
 	case "DeliveryPolicy", "ReplayPolicy", "SubscriptionRoleArn":
 		if value == "" || value == "{}" {
 			return "", nil
@@ -54,7 +55,7 @@ func parseSubscriptionAttribute(name, value string) (string, error) {
 
 // checkSubscriptionRedrive validates a RedrivePolicy. The policy is stored but never needed,
 // because a publish that cannot reach one of its queues fails as a whole.
-func checkSubscriptionRedrive(value string) error {
+func checkSubscriptionRedrive(queue, value string) error {
 	if value == "" {
 		return nil
 	}
@@ -64,8 +65,11 @@ func checkSubscriptionRedrive(value string) error {
 	if json.Unmarshal([]byte(value), &policy) != nil {
 		return errInvalidParameter("RedrivePolicy: failed to parse JSON")
 	}
-	if _, ok := parseARN(policy.Target, serviceSQS); !ok {
-		return errInvalidParameter("RedrivePolicy: deadLetterTargetArn must be the ARN of a queue")
+	switch target, ok := parseARN(policy.Target, serviceSQS); {
+	case !ok:
+		return errInvalidParameter("RedrivePolicy: deadLetterTargetArn is an invalid arn")
+	case strings.HasSuffix(queue, fifoQueueSuffix) && !strings.HasSuffix(target, fifoQueueSuffix):
+		return errInvalidParameter("RedrivePolicy: must use a FIFO queue as DLQ for a FIFO Subscription to a FIFO Topic.")
 	}
 	return nil
 }

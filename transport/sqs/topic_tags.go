@@ -30,7 +30,7 @@ type emptyTagsResult struct{}
 func parseTopicTags(list []topicTag) (map[string]string, error) {
 	const valueLengthMax = 256
 	if len(list) > fsm.TagsMax {
-		return nil, errInvalidParameter("Tags Reason: A topic can have at most %d tags", fsm.TagsMax)
+		return nil, errTooManyTopicTags()
 	}
 	tags := make(map[string]string, len(list))
 	for _, tag := range list {
@@ -43,6 +43,10 @@ func parseTopicTags(list []topicTag) (map[string]string, error) {
 		tags[tag.Key] = tag.Value
 	}
 	return tags, nil
+}
+
+func errTooManyTopicTags() error {
+	return newError(codeTagLimitExceeded, "A topic can have at most %d tags.", fsm.TagsMax)
 }
 
 func isTopicTagKey(key string) bool {
@@ -66,6 +70,10 @@ func (c *call) tagTopic(in *topicTagsRequest) (*emptyTagsResult, error) {
 	t, err := c.readTaggedTopic(in.ResourceARN)
 	if err != nil {
 		return nil, err
+	}
+	all := maps.Clone(tags)
+	if maps.Copy(all, t.Tags); len(all) > fsm.TagsMax {
+		return nil, errTooManyTopicTags()
 	}
 	return nil, c.changeTopic(t.name, nil, encodeStrings(tags))
 }

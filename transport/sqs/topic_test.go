@@ -163,6 +163,12 @@ func TestTopicTags(t *testing.T) {
 	}
 	c.mustFail("TagResource", topicTagsRequest{ResourceARN: arn, Tags: []topicTag{{"a", "1"}, {"a", "2"}}}, codeInvalidParameter, "Duplicated")
 	c.mustFail("TagResource", topicTagsRequest{ResourceARN: arn, Tags: []topicTag{{strings.Repeat("é", 128), "1"}}}, codeInvalidParameter, "Tags")
+	var many []topicTag
+	for i := range fsm.TagsMax - 1 {
+		many = append(many, topicTag{fmt.Sprint(i), "v"})
+	}
+	c.mustFail("TagResource", topicTagsRequest{ResourceARN: arn, Tags: many}, codeTagLimitExceeded, "")
+	c.must("TagResource", topicTagsRequest{ResourceARN: arn, Tags: many[1:]}, nil)
 	c.mustFail("ListTagsForResource", topicTagsRequest{ResourceARN: arn + "x"}, codeTagResourceNotFound, "")
 }
 
@@ -178,7 +184,9 @@ func TestSubscriptionLifecycle(t *testing.T) {
 	}
 	c.addQueue("q.fifo")
 	c.mustFail("Subscribe", subscribe("sqs", c.arn("q"), "RawMessageDelivery", "false"), codeInvalidParameter, "different attributes")
-	c.mustFail("Subscribe", subscribe("email", "a@example.com"), codeInvalidParameter, "only to queues")
+	for _, protocol := range []string{"http", "https", "email", "email-json", "sms", "lambda", "firehose", "application", ""} {
+		c.mustFail("Subscribe", subscribe(protocol, c.arn("q")), codeInvalidParameter, "only to queues")
+	}
 	c.mustFail("Subscribe", subscribe("sqs", c.url("q")), codeInvalidParameter, "SQS endpoint ARN")
 	c.mustFail("Subscribe", subscribe("sqs", c.arn("missing")), codeNotFound, "queue 'missing'")
 	c.mustFail("Subscribe", subscribe("sqs", c.arn("q.fifo")), codeInvalidParameter, "FIFO queue")

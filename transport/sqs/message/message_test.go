@@ -95,7 +95,7 @@ func TestInvalidInput(t *testing.T) {
 	if err := ValidateBody("\t\r\n\x7f\uFFFD\U0010FFFF"); err != nil {
 		t.Error(err)
 	}
-	for _, name := range []string{"", "a b", "é", "AWS.a", "amazon.a", ".a", "a.", "a..b", strings.Repeat("n", 257)} {
+	for _, name := range []string{"", "a b", "§", "\xff", "AWS.a", "amazon.a", ".a", "a.", "a..b", strings.Repeat("n", 257)} {
 		if ValidateAttributes(map[string]Attribute{name: text("String", "v")}) == nil {
 			t.Errorf("the name %q was accepted", name)
 		}

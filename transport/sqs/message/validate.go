@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -79,9 +80,12 @@ func ValidateAttributes(attributes map[string]Attribute) error {
 func validateName(name string) error {
 	lower := strings.ToLower(name)
 	switch {
-	case name == "" || len(name) > nameLengthMax:
+	case name == "" || utf8.RuneCountInString(name) > nameLengthMax:
 		return fmt.Errorf("the name of a message (user) attribute must have 1 to %d characters", nameLengthMax)
-	case strings.ContainsFunc(name, func(r rune) bool { return !isWordCharacter(r) && r != '.' }):
+	// AWS documents only ASCII, but accepts the letters and digits of every script.
+	case strings.ContainsFunc(name, func(r rune) bool {
+		return !isWordCharacter(r) && r != '.' && !unicode.In(r, unicode.Letter, unicode.Digit)
+	}):
 		return errors.New("the name of a message (user) attribute can only contain letters, digits, periods, hyphens and underscores")
 	case strings.HasPrefix(lower, "aws.") || strings.HasPrefix(lower, "amazon."):
 		return errors.New("you can't use message attribute names beginning with 'AWS.' or 'Amazon.'")

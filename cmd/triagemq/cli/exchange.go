@@ -14,7 +14,7 @@ func exchangeCommand() Command {
 			listCommand("exchanges", "list exchanges", true, column{"NAME", "name"}, column{"VHOST", "vhost"}, column{"TYPE", "type"}, column{"DURABLE", "durable"}, column{"INTERNAL", "internal"}, column{"SCHEDULED", "messages_delayed"}, column{"ARGUMENTS", "arguments"}),
 			showCommand("exchange", "EXCHANGE", column{"Exchange", "name"}, column{"Virtual host", "vhost"}, column{"Type", "type"},
 				column{"Durable", "durable"}, column{"Auto-delete", "auto_delete"}, column{"Internal", "internal"},
-				column{"Arguments", "arguments"}, column{"Policy", "policy"}, column{"Scheduled", "messages_delayed"},
+				column{"Arguments", "arguments"}, column{"SNS attributes", "attributes"}, column{"Tags", "tags"}, column{"Policy", "policy"}, column{"Scheduled", "messages_delayed"},
 				column{"Published/s", "message_stats.publish_in_details.rate"}, column{"Routed/s", "message_stats.publish_out_details.rate"}),
 			{Name: "add", Args: "NAME [--type TYPE] [flags]", Summary: "create a durable exchange", Example: "triagemq exchange add orders --type topic", Run: func(in *Invocation) error {
 				cmd := in.newAPICommand()

@@ -151,7 +151,10 @@ func showCommand(noun, placeholder string, fields ...column) Command {
 		}
 		t := output.NewFields()
 		for _, f := range fields {
-			t.Row(f.heading, o.cell(f.field))
+			// The API leaves out these two fields of an exchange that is not an SNS topic.
+			if _, present := o[f.field]; present || f.field != "attributes" && f.field != "tags" {
+				t.Row(f.heading, o.cell(f.field))
+			}
 		}
 		t.Print(in.Stdout)
 		return nil

@@ -163,7 +163,7 @@ func TestRetentionAppliesToLeasesThatRefoundEnds(t *testing.T) {
 	d.advance(90_000)
 	d.state.Refound(d.index + 1)
 	d.requireCounts("q", 1, 0)
-	d.state.Apply(d.index+2, command.AppendEntry(nil, d.nowMillis, [][]byte{command.AppendTick(nil)}))
+	d.state.Apply(d.index+2, command.AppendEntry(nil, d.nowMillis+1, [][]byte{command.AppendTick(nil)}))
 	d.requireCounts("q", 0, 0)
 }
 

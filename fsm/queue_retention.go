@@ -12,8 +12,7 @@ import "github.com/triagemq/triagemq/fsm/store"
 // redriven message keeps its age, but does not expire before those that entered the queue earlier.
 
 // enforceRetention expires the ready messages that have outlived the queue's retention period. If
-// the entry's budget runs out, the next Tick continues. So it does after Refound, which must not
-// dead-letter a message that may be corrupt.
+// the entry's budget runs out, the next Tick continues.
 func (s *State) enforceRetention(q *queue) {
 	if q.attributes.retentionMillis == 0 || s.isRemoved(q) {
 		return
@@ -24,7 +23,11 @@ func (s *State) enforceRetention(q *queue) {
 			return
 		}
 		info := s.store.Info(e)
-		if dueMillis := s.retainedUntil(q, s.arrivalIndex(q, e, &info)); dueMillis > s.nowMillis || s.budget <= 0 || s.diverged {
+		dueMillis := s.retainedUntil(q, s.arrivalIndex(q, e, &info))
+		if s.diverged { // an offline recovery must not dead-letter a message that may be corrupt
+			dueMillis = max(dueMillis, addMillis(s.nowMillis, 1))
+		}
+		if dueMillis > s.nowMillis || s.budget <= 0 {
 			s.arm(q, dueMillis)
 			return
 		}

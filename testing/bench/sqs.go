@@ -51,11 +51,12 @@ func (SQS) Publish(ctx context.Context, addr, queue string, l Load, m *Meter) er
 	})
 }
 
-// Consume implements Client. For every ten messages of the prefetch, one worker alternates between
-// a long poll and the deletion of its messages.
+// Consume implements Client. Each worker alternates between a long poll and the deletion of its
+// messages. That takes two requests for each request of a publisher, so there are three workers for
+// every ten messages of the prefetch. With fewer, a backlog would grow.
 func (SQS) Consume(ctx context.Context, addr, queue string, prefetch int, m *Meter) error {
 	receive := fmt.Appendf(nil, `{"QueueUrl":%q,"MaxNumberOfMessages":%d,"WaitTimeSeconds":20}`, queue, sqsBatch)
-	return sqsWorkers(ctx, addr, prefetch, func(ctx context.Context, c *harness.SQSClient) error {
+	return sqsWorkers(ctx, addr, 3*prefetch, func(ctx context.Context, c *harness.SQSClient) error {
 		var request []byte
 		var response bytes.Buffer
 		for {

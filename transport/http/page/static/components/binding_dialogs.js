@@ -4,7 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {confirm, Form, openDialog} from './dialog.js';
-import {routingType} from './exchange_types.js';
+import {isSNSTopic, routingType} from './exchange_types.js';
 import {FieldEditor} from './field_editor.js';
 import {formatValue, tableOf} from './field_table.js';
 import {notify} from './notice.js';
@@ -37,6 +37,7 @@ function BindDialog({vhost, exchange, queue, close}) {
     {intervalMs: 60_000},
   );
   const [keyLabel, keyHint] = keyLabels[routingType(sourceDetails)] ?? keyLabels.other;
+  const isSubscription = isSNSTopic(sourceDetails);
   const run = async form => {
     const source = exchange ?? form.get('exchange');
     const destination = queue ?? form.get('queue');
@@ -84,10 +85,10 @@ function BindDialog({vhost, exchange, queue, close}) {
         />
       </label>
       <${FieldEditor}
-        title="Arguments (for a headers exchange)"
+        title=${isSubscription ? 'Subscription attributes' : 'Arguments (for a headers exchange)'}
         rows=${args}
         onChange=${setArgs}
-        example=${['x-match', 'all']}
+        example=${isSubscription ? ['FilterPolicyScope', 'MessageBody'] : ['x-match', 'all']}
       />
     <//>
   `;

@@ -19,3 +19,6 @@ export const typeDescriptions = {
 // routingType returns the type by which an exchange, which may be undefined, matches its bindings.
 export const routingType = x =>
   x?.type === 'x-delayed-message' ? x.arguments['x-delayed-type'] : x?.type;
+
+// isSNSTopic reports whether an exchange, which may be undefined, is an SNS topic.
+export const isSNSTopic = x => x?.type === 'x-sns-topic';

@@ -6,7 +6,7 @@ import {exchangeSegment, path, request} from '../api.js';
 import {usePolling} from '../polling.js';
 import {StateBadge} from '../components/badge.js';
 import {confirm} from '../components/dialog.js';
-import {typeDescriptions} from '../components/exchange_types.js';
+import {isSNSTopic, typeDescriptions} from '../components/exchange_types.js';
 import {Messages} from '../components/messages.js';
 import {NameFilter} from '../components/name_filter.js';
 import {openNewExchangeDialog} from '../components/new_exchange.js';
@@ -130,6 +130,7 @@ export function Exchange({names: [vhost, name]}) {
       <h1><bdi>${name}</bdi></h1>
       <div class="actions">
         ${can('write', name) &&
+        !isSNSTopic(x) &&
         html`
           <button onClick=${() => openPublishDialog(vhost, name === 'amq.default' ? '' : name, '')}>
             Publish…
@@ -164,5 +165,7 @@ export function Exchange({names: [vhost, name]}) {
     ${x &&
     Object.keys(x.arguments).length > 0 &&
     html`<h2>Arguments</h2><${FieldList} of=${x.arguments} />`}
+    ${x?.attributes && html`<h2>SNS attributes</h2><${FieldList} of=${x.attributes} />`}
+    ${x?.tags && html`<h2>Tags</h2><${FieldList} of=${x.tags} />`}
   `;
 }

@@ -196,6 +196,8 @@ func (c *call) describeTask(m *fsm.MoveView) moveTask {
 		task.Status, task.TaskHandle = "RUNNING", m.Name
 	case m.State == fsm.MoveCancelled:
 		task.Status = "CANCELLED"
+	case m.State == fsm.MoveFailed && strings.HasPrefix(m.Reason, "no queue '"+m.To+"'"):
+		task.Status, task.FailureReason = "FAILED", string(codeQueueDoesNotExist)
 	case m.State == fsm.MoveFailed:
 		task.Status, task.FailureReason = "FAILED", sentence(m.Reason)
 	case m.Left > 0:

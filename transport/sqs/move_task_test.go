@@ -98,7 +98,7 @@ func TestMoveTaskKeepsItsRateUntilCanceled(t *testing.T) {
 		pass(2)
 		var list listMoveTasksResult
 		c.must("ListMessageMoveTasks", listMoveTasksRequest{c.arn("dead"), new(10)}, &list)
-		if len(list.Results) != 2 || list.Results[0].Status != "FAILED" || !strings.Contains(list.Results[0].FailureReason, "queue 'to'") {
+		if len(list.Results) != 2 || list.Results[0].Status != "FAILED" || list.Results[0].FailureReason != "AWS.SimpleQueueService.NonExistentQueue" {
 			t.Errorf("the tasks are %+v", list.Results)
 		}
 		c.mustFail("CancelMessageMoveTask", handle, codeInvalidParameterValue, "already ended")

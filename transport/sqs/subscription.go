@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -31,7 +30,10 @@ func (c *call) subscriptionARN(topic, queue string) string {
 // readSubscription returns the subscription with the given ARN, and its topic.
 func (c *call) readSubscription(arn string) (*topicState, fsm.SubscriptionView, error) {
 	var none fsm.SubscriptionView
-	end := max(strings.LastIndexByte(arn, ':'), 0)
+	if _, err := topicName("SubscriptionArn", arn); err != nil && strings.Count(arn, ":") < 5 {
+		return nil, none, err
+	}
+	end := strings.LastIndexByte(arn, ':')
 	name, ok := parseARN(arn[:end], serviceSNS)
 	if !ok || len(arn[end:]) != len(":"+subscriptionID("", "")) {
 		return nil, none, errInvalidParameter("SubscriptionArn Reason: It must be the ARN of a topic, a colon and the ID of a subscription")
@@ -162,8 +164,7 @@ type listSubscriptionsByTopicRequest struct {
 	NextToken string `json:"NextToken"`
 }
 
-// subscriptionPage is a page of subscriptions, ordered by topic and queue. Its token has the
-// names of the first subscription on the next page.
+// subscriptionPage is a page of subscriptions, ordered by topic and queue.
 type subscriptionPage struct {
 	Subscriptions []listedSubscription `json:"Subscriptions"`
 	NextToken     string               `json:"NextToken,omitempty"`
@@ -194,7 +195,7 @@ func (c *call) listSubscriptionsByTopic(in *listSubscriptionsByTopicRequest) (*s
 
 // pageOfSubscriptions lists the subscriptions of the topics whose sorted names a function returns.
 func (c *call) pageOfSubscriptions(token string, topics func(*fsm.State) ([]string, error)) (*subscriptionPage, error) {
-	fromTopic, fromQueue, err := parseSubscriptionToken(token)
+	fromTopic, fromQueue, err := parsePageToken(token)
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +215,7 @@ func (c *call) pageOfSubscriptions(token string, topics func(*fsm.State) ([]stri
 					continue
 				}
 				if len(page.Subscriptions) == snsPageSize {
-					page.NextToken = strconv.Itoa(len(topic)) + ":" + topic + sub.Queue
+					page.NextToken = pageToken(topic, sub.Queue)
 					return
 				}
 				page.Subscriptions = append(page.Subscriptions, listedSubscription{c.subscriptionARN(topic, sub.Queue), c.topicARN(topic), accountID, "sqs", c.queueARN(sub.Queue)})
@@ -222,13 +223,4 @@ func (c *call) pageOfSubscriptions(token string, topics func(*fsm.State) ([]stri
 		}
 	})
 	return page, cmp.Or(err, missing)
-}
-
-func parseSubscriptionToken(token string) (topic, queue string, err error) {
-	length, names, _ := strings.Cut(cmp.Or(token, "0:"), ":")
-	n, err := strconv.Atoi(length)
-	if err != nil || n < 0 || n > len(names) {
-		return "", "", errInvalidParameter("NextToken")
-	}
-	return names[:n], names[n:], nil
 }

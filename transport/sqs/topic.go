@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"cmp"
+	"encoding/base64"
 	"maps"
 	"slices"
 	"strconv"
@@ -47,11 +48,17 @@ func errNoTopic() error { return newError(codeNotFound, "Topic does not exist") 
 
 // topicName returns the name in a topic's ARN.
 func topicName(parameter, arn string) (string, error) {
+	const elementsMin = 6
 	name, ok := parseARN(arn, serviceSNS)
-	if !ok {
-		return "", errInvalidParameter("%s Reason: It must have the form arn:aws:sns:REGION:ACCOUNT:NAME", parameter)
+	switch elements := strings.Count(arn, ":") + 1; {
+	case ok:
+		return name, nil
+	case arn == "":
+		return "", errInvalidParameter("%s Reason: no value for required parameter", parameter)
+	case elements < elementsMin:
+		return "", errInvalidParameter("%s Reason: An ARN must have at least %d elements, not %d", parameter, elementsMin, elements)
 	}
-	return name, nil
+	return "", errInvalidParameter("%s Reason: It must begin with arn:aws:sns:REGION:ACCOUNT: and the name of a topic", parameter)
 }
 
 // topicIn returns a topic, if it exists and the caller may know about it.
@@ -155,15 +162,17 @@ func (c *call) checkMemory() error {
 	return nil
 }
 
-// checkSame refuses to create a topic again with different attributes or tags.
+// checkSame refuses to create a topic again with an attribute or a tag that it does not have.
 func (t *topicState) checkSame(attributes, tags map[string]string) error {
 	for name, value := range attributes {
 		if value != t.attribute(name) {
 			return errInvalidParameter("Attributes Reason: Topic already exists with different attributes")
 		}
 	}
-	if len(tags) > 0 && !maps.Equal(tags, t.Tags) {
-		return errInvalidParameter("Tags Reason: Topic already exists with different tags")
+	for key, value := range tags {
+		if current, has := t.Tags[key]; !has || current != value {
+			return errInvalidParameter("Tags Reason: Topic already exists with different tags")
+		}
 	}
 	return nil
 }
@@ -186,9 +195,28 @@ func (c *call) deleteTopic(in *topicRef) (*noResult, error) {
 	return nil, ignoreNotFound(err)
 }
 
-// pageRequest asks for a page of a list. The token is the last name on the previous page.
+// pageRequest asks for a page of a list.
 type pageRequest struct {
 	NextToken string `json:"NextToken"`
+}
+
+// pageToken returns the token of the page that begins with a topic, or with its subscription of a
+// queue. It has names instead of a position, so it stays valid on every node and after changes.
+func pageToken(topic, queue string) string {
+	return base64.StdEncoding.EncodeToString(slices.Concat([]byte{byte(len(topic))}, []byte(topic), []byte(queue)))
+}
+
+// parsePageToken is the inverse of pageToken. Both names are empty for the first page.
+func parsePageToken(token string) (topic, queue string, _ error) {
+	if token == "" {
+		return "", "", nil
+	}
+	b, err := base64.StdEncoding.DecodeString(token)
+	if err != nil || len(b) == 0 || int(b[0]) >= len(b) {
+		return "", "", errInvalidParameter("NextToken")
+	}
+	names := string(b[1:])
+	return names[:b[0]], names[b[0]:], nil
 }
 
 type listTopicsResult struct {
@@ -197,12 +225,16 @@ type listTopicsResult struct {
 }
 
 func (c *call) listTopics(in *pageRequest) (*listTopicsResult, error) {
+	first, _, err := parsePageToken(in.NextToken)
+	if err != nil {
+		return nil, err
+	}
 	var names []string
-	err := c.read(func(s *fsm.State) { names = s.SNSTopics(c.vhost, c.user) })
-	names = slices.DeleteFunc(names, func(name string) bool { return name <= in.NextToken })
+	err = c.read(func(s *fsm.State) { names = s.SNSTopics(c.vhost, c.user) })
+	names = slices.DeleteFunc(names, func(name string) bool { return name < first })
 	result := new(listTopicsResult)
 	if len(names) > snsPageSize {
-		names, result.NextToken = names[:snsPageSize], names[snsPageSize-1]
+		names, result.NextToken = names[:snsPageSize], pageToken(names[snsPageSize], "")
 	}
 	for _, name := range names {
 		result.Topics = append(result.Topics, topicRef{c.topicARN(name)})

@@ -130,7 +130,7 @@ func TestTopicLifecycle(t *testing.T) {
 	c.must("DeleteTopic", topicRef{arn}, nil)
 	c.must("DeleteTopic", topicRef{arn}, nil)
 	c.mustFail("GetTopicAttributes", topicRef{arn}, codeNotFound, "Topic does not exist")
-	c.mustFail("GetTopicAttributes", topicRef{"orders"}, codeInvalidParameter, "TopicArn")
+	c.mustFail("GetTopicAttributes", topicRef{"orders"}, codeInvalidParameter, "TopicArn Reason: An ARN must have at least 6 elements, not 1")
 	for _, name := range []string{"", "a.b", "a b", "a.fifo", strings.Repeat("a", 256)} {
 		c.mustFail("CreateTopic", createTopicRequest{Name: name}, codeInvalidParameter, "Topic Name")
 	}
@@ -155,6 +155,8 @@ func TestTopicTags(t *testing.T) {
 	c := startSNS(t)
 	c.must("CreateTopic", createTopicRequest{Name: "t", Tags: []topicTag{{"a", "1"}, {"b", "2"}}}, nil)
 	arn := topicARNPrefix + "t"
+	c.must("CreateTopic", createTopicRequest{Name: "t", Tags: []topicTag{{"a", "1"}}}, nil) // Some of its tags are enough.
+	c.mustFail("CreateTopic", createTopicRequest{Name: "t", Tags: []topicTag{{"a", "2"}}}, codeInvalidParameter, "different tags")
 	c.must("TagResource", topicTagsRequest{ResourceARN: arn, Tags: []topicTag{{"b", "3"}, {"c", ""}}}, nil)
 	c.must("UntagResource", topicTagsRequest{ResourceARN: arn, TagKeys: []string{"a", "unknown"}}, nil)
 	var got topicTagsResult
@@ -212,7 +214,9 @@ func TestSubscriptionLifecycle(t *testing.T) {
 
 	c.must("Unsubscribe", subscriptionRef{arn}, nil)
 	c.must("Unsubscribe", subscriptionRef{arn}, nil)
-	c.mustFail("Unsubscribe", subscriptionRef{topic}, codeInvalidParameter, "SubscriptionArn")
+	for _, invalid := range []string{"", "q", "arn:aws:sns:us-east-1:q", topic} {
+		c.mustFail("Unsubscribe", subscriptionRef{invalid}, codeInvalidParameter, "SubscriptionArn")
+	}
 	c.mustFail("GetSubscriptionAttributes", subscriptionRef{arn}, codeNotFound, "Subscription does not exist")
 	c.addSubscriber(topic, "q")
 	c.dropQueue("q")
@@ -245,7 +249,10 @@ func TestSNSListsHavePages(t *testing.T) {
 			t.Errorf("%s lists %d subscriptions, of which %d differ; want %d", action, total, len(seen), want)
 		}
 	}
-	c.mustFail("ListSubscriptions", pageRequest{"9:a"}, codeInvalidParameter, "NextToken")
+	for _, token := range []string{"?", "\n", "AmE="} {
+		c.mustFail("ListSubscriptions", pageRequest{token}, codeInvalidParameter, "NextToken")
+		c.mustFail("ListTopics", pageRequest{token}, codeInvalidParameter, "NextToken")
+	}
 }
 
 func TestSNSAndMoveTasksNeedPermissions(t *testing.T) {

@@ -168,7 +168,7 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 // retried publish as a new one, which is not an anomaly for that version.
 func (r *run) detectFeatures(ctx context.Context) error {
 	for _, n := range r.arena.Cluster.Nodes {
-		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP})
+		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP, SQS: n.SQS})
 	}
 	deduplicates, err := workload.Recognises(ctx, r.nodes)
 	if err != nil {
@@ -178,8 +178,18 @@ func (r *run) detectFeatures(ctx context.Context) error {
 		r.Say("these nodes do not deduplicate publishes, so the once and single workloads are skipped and clients do not retry publishes")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(k history.Kind) bool { return k == history.KindOnce || k == history.KindSingle })
 	}
+	r.dropSQS()
 	r.dropScheduling(ctx)
 	return r.dropTriage(ctx)
+}
+
+// dropSQS leaves out the SQS and SNS workloads unless every node has a known SQS port.
+func (r *run) dropSQS() {
+	lacksPort := func(n workload.Node) bool { return n.SQS == "" }
+	if slices.ContainsFunc(r.Workloads, workload.NeedsSQS) && slices.ContainsFunc(r.nodes, lacksPort) {
+		r.Say("this run did not start the nodes with an SQS port, so the sqs, sqs-fifo and sns workloads are skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), workload.NeedsSQS)
+	}
 }
 
 // dropScheduling leaves out the workloads that use keys, limits or schedules if the cluster's
@@ -189,7 +199,8 @@ func (r *run) dropScheduling(ctx context.Context) {
 	schedules := func(k history.Kind) bool {
 		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule
 	}
-	if !slices.ContainsFunc(r.Workloads, schedules) {
+	// The SQS workloads wait for the same level. Nodes with an SQS port all support it.
+	if !slices.ContainsFunc(r.Workloads, schedules) && !slices.ContainsFunc(r.Workloads, workload.NeedsSQS) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)

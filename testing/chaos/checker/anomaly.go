@@ -41,6 +41,8 @@ const (
 	// Overlapped means that a message of an ordered key was dispatched before the previous one was
 	// acknowledged.
 	Overlapped = "overlapped"
+	// Exposed means that a message was received while an earlier receiver's lease was running.
+	Exposed = "exposed"
 	// Overlimit means that a key or a queue had more unsettled deliveries than its limit allows.
 	Overlimit = "overlimit"
 	// Overrate means that a key or a queue dispatched messages faster than its rate allows.

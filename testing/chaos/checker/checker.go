@@ -149,6 +149,10 @@ func forWorkload(w *history.Workload) []Checker {
 		return append(all, newConcurrencyChecker(w), newProgressChecker(w))
 	case history.KindRate:
 		return append(all, newRateChecker(w), newProgressChecker(w))
+	case history.KindSQS, history.KindSNS:
+		return append(all, newLeaseChecker(w), newProgressChecker(w))
+	case history.KindFIFO:
+		return append(all, newLeaseChecker(w), newGroupOrderChecker(w), newProgressChecker(w))
 	}
 	return all
 }

@@ -56,7 +56,7 @@ func (p *progressChecker) Observe(e *history.Event) {
 		m.key, m.confirmed = e.Value.Key, true
 	case e.F == "deliver":
 		p.idle.since = e.Time
-	case e.F == "ack" && e.Type == history.Invoke:
+	case (e.F == "ack" || e.F == "delete") && e.Type == history.Invoke:
 		p.messages.at(e.Value.ID).acked = true
 		p.acked++
 	case e.F == "left":
@@ -72,7 +72,7 @@ func (p *progressChecker) reportStuck(left *history.Event) {
 	for id, m := range p.messages.all() {
 		if m.confirmed && !m.acked && !reported[m.key] {
 			reported[m.key] = true
-			p.addAnomaly(Anomaly{Kind: Stuck, ID: id, Index: left.Index}, "of key %s was still waiting after its queue had delivered nothing for %v without a fault", m.key, idle)
+			p.addAnomaly(Anomaly{Kind: Stuck, ID: id, Index: left.Index}, "of key %q was still waiting after its queue had delivered nothing for %v without a fault", m.key, idle)
 		}
 	}
 	if len(reported) == 0 { // The publishes or acks of the remaining messages were indeterminate.
@@ -83,5 +83,5 @@ func (p *progressChecker) reportStuck(left *history.Event) {
 // Finish implements Checker.
 func (p *progressChecker) Finish() Result {
 	p.requireDrained(&p.drain)
-	return p.result("%d acks sent", p.acked)
+	return p.result("%d acks or deletes sent", p.acked)
 }

@@ -283,4 +283,4 @@ func TestSchedulingInconclusive(t *testing.T) {
 	}
 }
 
-func allHistoryPairs() []historyPair { return slices.Concat(historyPairs, schedulingPairs) }
+func allHistoryPairs() []historyPair { return slices.Concat(historyPairs, schedulingPairs, sqsPairs) }

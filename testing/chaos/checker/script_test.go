@@ -194,6 +194,8 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		v.DelayMillis, err = number, notNumber
 	case "expiry":
 		v.ExpiryMillis, err = number, notNumber
+	case "lease":
+		v.LeaseMillis, err = number, notNumber
 	case "count":
 		v.Count, err = number, notNumber
 	case "spares":

@@ -81,7 +81,7 @@ func (t *totalChecker) Observe(e *history.Event) {
 		t.dispatched.advance(consumerKey{e.Process, q}, eventIndex(e))
 	case e.F == "deliver":
 		t.observeDelivery(e, q)
-	case e.F == "ack", e.F == "reject", e.F == "move":
+	case e.F == "ack", e.F == "reject", e.F == "move", e.F == "delete":
 		t.observeSettlement(e, q)
 	}
 }
@@ -150,17 +150,18 @@ func (t *totalChecker) checkResurrected(e *history.Event, c *copyState, after ui
 	}
 }
 
-// observeSettlement processes an ack, reject or move, which removes a message from queue q.
+// observeSettlement processes an ack, reject, move or delete, which removes a message from queue q.
 func (t *totalChecker) observeSettlement(e *history.Event, q int) {
 	if m := t.messages.find(e.Value.ID); m == nil || m.invoked == 0 {
 		return // observeDelivery has already reported the unpublished message.
 	}
 	c := t.copies[q].at(e.Value.ID)
 	// In a chained workload, a rejected or moved message must appear in the next queue.
-	if e.F == "ack" || e.F == "reject" && !t.chained {
+	if e.F == "ack" || e.F == "delete" || e.F == "reject" && !t.chained {
 		c.flags |= copySettled
 	}
-	if e.Type == history.OK && c.removedAt == 0 {
+	// A successful delete does not prove that the message is gone (see leaseChecker).
+	if e.Type == history.OK && e.F != "delete" && c.removedAt == 0 {
 		c.removedAt = eventIndex(e)
 	}
 }

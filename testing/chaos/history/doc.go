@@ -42,6 +42,13 @@
 //   - schedule (observation): Key, Schedule. A node reports this status of a schedule. The status
 //     may be out of date.
 //
+// SQS workloads record a consume before each ReceiveMessage, and a deliver for each message of the
+// response. The deliver also has LeaseMillis, and the message's receive count as Count. A delivery
+// is followed by at most one of each of these operations, in this order:
+//   - extend (ok, fail, info): ID, Queue, Count, LeaseMillis. This is ChangeMessageVisibility.
+//   - delete (ok, fail, info): ID, Queue, Count. Unlike an ack, it may succeed and leave the
+//     message in its queue, if the message has been received again.
+//
 // # Events without a workload
 //
 //   - phase (a single ok, fail or info): Phase, which is warm-up, chaos, drain or end. A fail means
@@ -79,6 +86,11 @@
 //   - rate: Like queue, but Limits bounds the delivery rate of each key and of the queue.
 //   - schedule: Clients publish nothing. Each schedule in PeriodsMillis publishes one message to
 //     Queues[0] in every period. After an outage, the latest due run replaces the earlier ones.
+//   - sqs: Like queue, through the SQS API. A message is not received again during its lease.
+//   - sqs-fifo: Like sqs, but an indeterminate publish is retried as in once. Key is the group. A
+//     producer sends its next batch only after it has stopped retrying the previous one. A message
+//     is received only if the older ones of its group are deleted or in the same response.
+//   - sns: Like sqs, but an SNS topic sends the message to all of Queues.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
 //   - topology: There are no messages. Keys, which initially do not exist, are created, removed and

@@ -52,6 +52,10 @@ const (
 	KindConcurrency Kind = "concurrency"
 	KindRate        Kind = "rate"
 	KindSchedule    Kind = "schedule"
+
+	KindSQS  Kind = "sqs"
+	KindFIFO Kind = "sqs-fifo"
+	KindSNS  Kind = "sns"
 )
 
 // Type distinguishes the invocation of an operation from its three possible completions.
@@ -98,6 +102,9 @@ type Value struct {
 	// or delivery_limit.
 	Reason  string `json:"reason,omitempty"`
 	Corrupt bool   `json:"corrupt,omitempty"` // the body differs from the published one
+
+	// LeaseMillis is the visibility timeout of an SQS receive, or the one that an extend asks for.
+	LeaseMillis int64 `json:"lease_ms,omitempty"`
 
 	Operation *Operation `json:"operation,omitempty"`
 

@@ -57,6 +57,8 @@ func (d *fastDecoder) value(v *Value) {
 			v.DelayMillis = int64(d.number(math.MaxInt64))
 		case "expiry_ms":
 			v.ExpiryMillis = int64(d.number(math.MaxInt64))
+		case "lease_ms":
+			v.LeaseMillis = int64(d.number(math.MaxInt64))
 		case "redelivered":
 			v.Redelivered = d.boolean()
 		case "token":

@@ -1,11 +1,13 @@
 package nemesis
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 
@@ -59,6 +61,7 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 	if cfg.Earlier != "" {
 		c.Binary, a.upgradeBinary = cfg.Earlier, cfg.Binary
 	}
+	c.SQS = servesSQS(ctx, c.Binary) && servesSQS(ctx, cfg.Binary)
 	for k := range cfg.Nodes {
 		c.Hosts = append(c.Hosts, harness.Host{IP: "127.0.0.1", DataDir: filepath.Join(cfg.Dir, nodeName(k), "data")})
 	}
@@ -81,6 +84,13 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 	}
 	a.onClose(func() error { a.Cluster.Close(); return nil })
 	return a.awaitReady(ctx)
+}
+
+// servesSQS reports whether a binary has the flag --sqs-addr, which earlier versions would reject.
+func servesSQS(ctx context.Context, binary string) bool {
+	// If the binary cannot run at all, starting the nodes reports that.
+	help, _ := exec.CommandContext(ctx, binary, "server", "--help").CombinedOutput()
+	return bytes.Contains(help, []byte("-sqs-addr"))
 }
 
 // nodeName returns the name that package harness gives to the node on host k.

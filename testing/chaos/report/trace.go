@@ -188,6 +188,8 @@ var eventLabels = map[string]map[history.Type]string{
 	"ack":     {history.Invoke: "ack sent", history.OK: "ack applied"},
 	"nack":    {history.Invoke: "nack sent", history.OK: "nack applied"},
 	"reject":  {history.Invoke: "reject sent", history.OK: "reject applied"},
+	"extend":  {history.Invoke: "visibility change sent", history.OK: "visibility changed", history.Fail: "visibility change refused"},
+	"delete":  {history.Invoke: "delete sent", history.OK: "delete confirmed", history.Fail: "delete refused"},
 	"move":    {history.Invoke: "transaction started", history.OK: "transaction committed", history.Fail: "transaction failed"},
 }
 
@@ -228,6 +230,8 @@ func eventNote(e *history.Event) string {
 	note(v.Operation != nil, "%v", v.Operation)
 	note(v.Redelivered, "marked as redelivered")
 	note(v.Token != 0, "fencing token %d", v.Token)
+	note(v.LeaseMillis != 0 || e.F == "extend" || e.F == "delete", "receive number %d", v.Count)
+	note(v.LeaseMillis != 0 || e.F == "extend", "visibility timeout %d ms", v.LeaseMillis)
 	note(v.Reason != "", "dead-letter reason %s", v.Reason)
 	note(e.F == "fill", "group %s, %d bytes", v.Key, v.Count)
 	note(isPublish && v.Key != "", "key %s", v.Key)

@@ -31,6 +31,7 @@ var anomalyPhrases = []anomalyPhrase{
 	{checker.Beside, "message went to a consumer other than the single active consumer", "messages went to a consumer other than the single active consumer"},
 	{checker.Unfenced, "message had a fencing token that did not increase", "messages had a fencing token that did not increase"},
 	{checker.Overlapped, "message was delivered before the previous one of its key was acknowledged", "messages were delivered before the previous ones of their keys were acknowledged"},
+	{checker.Exposed, "message was received again during its visibility timeout", "messages were received again during their visibility timeouts"},
 	{checker.Overlimit, "message exceeded a concurrency limit", "messages exceeded a concurrency limit"},
 	{checker.Overrate, "message exceeded a rate limit", "messages exceeded a rate limit"},
 	{checker.Skipped, "gap between scheduled runs has no explanation", "gaps between scheduled runs have no explanation"},

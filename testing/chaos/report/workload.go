@@ -35,6 +35,10 @@ var guarantees = map[history.Kind]string{
 	history.KindConcurrency: "no key and no queue has more unacked messages than its limit allows",
 	history.KindRate:        "no key and no queue delivers faster than its rate allows",
 	history.KindSchedule:    "each scheduled run is published exactly once, unless it is missed in an outage",
+
+	history.KindSQS:  "each message is enqueued once, and is invisible during its visibility timeout",
+	history.KindFIFO: "the messages of a group are received in order, and a retried send is enqueued only once",
+	history.KindSNS:  "each message reaches all subscribed queues or none",
 }
 
 func (r *run) workloadRows() (rows []workloadRow) {

@@ -23,6 +23,9 @@ func LookForOthers(ctx context.Context, nodes []Node, kinds []history.Kind) erro
 	}
 	defer closeClient(c, closeTimeout)
 	for _, kind := range kinds {
+		if NeedsSQS(kind) {
+			continue // These workloads delete no queues.
+		}
 		e.Name = string(kind)
 		w, err := New(kind, e)
 		if err != nil {

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,13 +20,13 @@ type proxy struct {
 	open map[net.Conn]struct{}
 }
 
-func newProxy(t testing.TB, brokerURL string) *proxy {
+func newProxy(t testing.TB, broker string) *proxy {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &proxy{listener: listener, broker: brokerURL[strings.Index(brokerURL, "@")+1:], open: map[net.Conn]struct{}{}}
+	p := &proxy{listener: listener, broker: broker, open: map[net.Conn]struct{}{}}
 	p.accepts.Go(p.accept)
 	t.Cleanup(func() {
 		_ = listener.Close()

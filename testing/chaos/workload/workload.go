@@ -21,6 +21,7 @@ type Node struct {
 	Name string
 	URL  string // amqp://user:password@host:port/vhost
 	HTTP string // host:port of the management API
+	SQS  string // host:port of the SQS and SNS APIs; empty if the node does not serve them
 }
 
 // Env is the configuration of a workload.

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/triagemq/triagemq/client/clienttest"
+	"github.com/triagemq/triagemq/cmd/triagemq/node"
 	"github.com/triagemq/triagemq/testing/chaos/checker"
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -52,6 +52,8 @@ func expectations(kind history.Kind) []string {
 		return append(all, "nack ok")
 	case history.KindSchedule:
 		return []string{"deliver ok", "ack ok", "schedule ok", "left ok"}
+	case history.KindSQS, history.KindFIFO, history.KindSNS:
+		return []string{"publish ok", "publish info", "deliver ok", "delete ok", "extend ok", "left ok"}
 	case history.KindMove:
 		return append(all, "move ok", "move info")
 	case history.KindTriage, KindBulk:
@@ -134,17 +136,43 @@ type fixture struct {
 func newFixture(t *testing.T, create func(Env) Workload) *fixture {
 	t.Helper()
 	s := &fixture{}
-	broker := clienttest.Start(t)
+	broker := startNode(t)
 	env := Env{Name: "work", Seed: 7, Rate: 600}
+	var sqsProxies []*proxy
 	for i := range 3 {
-		d := newProxy(t, broker.URL)
-		s.proxies = append(s.proxies, d)
-		env.Nodes = append(env.Nodes, Node{fmt.Sprint("n", i+1), d.url(), strings.TrimPrefix(broker.HTTP, "http://")})
+		d, sqs := newProxy(t, broker.AMQPAddr()), newProxy(t, broker.SQSAddr())
+		s.proxies, sqsProxies = append(s.proxies, d), append(sqsProxies, sqs)
+		env.Nodes = append(env.Nodes, Node{fmt.Sprint("n", i+1), d.url(), broker.HTTPAddr(), sqs.listener.Addr().String()})
 	}
 	s.recorder = history.NewRecorder(&s.file, history.Header{Seed: env.Seed, Nodes: []string{"n1", "n2", "n3"}, Workloads: []history.Workload{create(env).Describe()}})
 	env.Recorder = s.recorder
 	s.workload = create(env)
+	if NeedsSQS(s.workload.Describe().Kind) {
+		s.proxies = sqsProxies
+	}
 	return s
+}
+
+// startNode starts a single node that also serves SQS, and stops it when the test ends.
+func startNode(t *testing.T) *node.Node {
+	t.Helper()
+	const anyPort, quickly = "127.0.0.1:0", 50 * time.Millisecond
+	conf := node.Default()
+	conf.DataDir, conf.LogLevel, conf.DiskFreeLow = filepath.Join(t.TempDir(), "data"), "error", 0
+	conf.AMQPAddr, conf.HTTPAddr, conf.SQSAddr, conf.PeerAddr, conf.GossipAddr = anyPort, anyPort, anyPort, anyPort, anyPort
+	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaseTimeout = quickly, quickly, quickly
+	n, err := node.Open(conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+		defer cancel()
+		if err := n.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	return n
 }
 
 // run follows the steps of a chaos run. It publishes and consumes for span while disturb runs, and

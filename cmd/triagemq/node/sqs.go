@@ -35,3 +35,6 @@ func (n *Node) openSQS() error {
 	}
 	return nil
 }
+
+// SQSAddr returns the address of the SQS listener without TLS, or "" if there is none.
+func (n *Node) SQSAddr() string { return n.cfg.SQSAddr }

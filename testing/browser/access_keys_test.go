@@ -20,7 +20,7 @@ func TestAccessKeys(t *testing.T) {
 	p.fill("dialog input[name=description]", "mail workers")
 	p.click("dialog button", "Create key")
 	p.awaitText("dialog", "It cannot be shown again.")
-	p.awaitFocus("dialog pre", "AWS_ACCESS_KEY_ID")
+	p.awaitFocus("dialog pre", "Access key")
 	p.checkAccessibleNames("the new key")
 
 	var shown string

@@ -1,6 +1,6 @@
 // These components list, create and revoke the access keys of SQS and SNS clients.
 
-import {html, useState} from '../vendor/preact.js';
+import {html, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
 import {formatTime} from '../format.js';
 import {usePolling} from '../polling.js';
@@ -111,10 +111,10 @@ function UserSelect() {
   `;
 }
 
-const focus = element => element?.focus();
-
 function Secret({created, close}) {
   const [status, setStatus] = useState('');
+  const shown = useRef();
+  useLayoutEffect(() => shown.current.focus(), []);
   const variables = `AWS_ACCESS_KEY_ID=${created.access_key_id}\nAWS_SECRET_ACCESS_KEY=${created.secret_access_key}`;
   const copy = () =>
     navigator.clipboard.writeText(variables).then(
@@ -128,7 +128,7 @@ function Secret({created, close}) {
       <p id="dialog-text">
         <b>Copy the secret now. It cannot be shown again.</b> The key acts as user <bdi>${created.user}</bdi> in virtual host <bdi>${created.vhost}</bdi>.
       </p>
-      <pre class="body" tabindex="0" role="region" aria-label="Access key" ref=${focus}>${variables}</pre>
+      <pre class="body" tabindex="0" role="region" aria-label="Access key" ref=${shown}>${variables}</pre>
       <p class="muted" role="status">${status}</p>
       <div class="buttons">
         ${navigator.clipboard && html`<button type="button" onClick=${copy}>Copy</button>`}

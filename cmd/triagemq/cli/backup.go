@@ -27,7 +27,7 @@ func Backup() Command {
 			"command started. The node that you contact writes a snapshot to its own disk and sends it, so the other " +
 			"nodes do no extra work.\n\n" +
 			"The file gets its final name only after it has been verified and synced to disk. It contains message " +
-			"bodies and password hashes, so protect it as you protect the cluster. Use \"triagemq restore\" to " +
+			"bodies, password hashes and the secrets of access keys, so protect it as you protect the cluster. Use \"triagemq restore\" to " +
 			"create a new cluster from it.",
 		Example: `triagemq backup --to /backups/$(date +%F).tmq
 # stream to another machine, at no more than 5 MB per second

@@ -59,7 +59,7 @@ func (c *call) lookUpKey(id string) (broker.AccessKey, error) {
 	case err != nil && !unknown:
 		return key, err
 	case level < feature.Level4:
-		return key, newError(codeUnsupportedOperation, "The SQS and SNS APIs need feature level %d, but the cluster is at level %d. Upgrade every node, and then raise the feature level.", feature.Level4, level)
+		return key, newError(codeUnsupportedOperation, "The SQS and SNS APIs need feature level %d, but the cluster is at level %d. The level rises once every node has been upgraded, unless the parameter feature_level_max holds it.", feature.Level4, level)
 	case unknown:
 		// The ID is not logged, because a client may have swapped it with its secret.
 		return key, c.loginFailed(errUnknownKey(id), "reason", "unknown access key")

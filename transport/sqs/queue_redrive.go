@@ -43,6 +43,8 @@ func (c *call) parseRedrivePolicy(queue string, fifo bool, text string) (target,
 		return invalid("Redrive policy does not contain mandatory attribute: maxReceiveCount.")
 	case !isARN:
 		return invalid("Invalid value for deadLetterTargetArn.")
+	case target == queue:
+		return invalid("A queue cannot be its own dead-letter queue.")
 	case count < 1 || count > redriveReceivesMax:
 		return invalid("Invalid value for maxReceiveCount, valid values are from 1 to 1000 both inclusive.")
 	}

@@ -2,6 +2,7 @@ package message
 
 import (
 	"encoding/base64"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -143,7 +144,14 @@ func attributeOf(value any) Attribute {
 	case content.Float64:
 		return number(strconv.FormatFloat(math.Float64frombits(uint64(v)), 'g', -1, 64))
 	case content.Decimal:
-		return number(strconv.FormatUint(uint64(v.Value), 10) + "e-" + strconv.Itoa(int(v.Scale)))
+		return number(formatDecimal(v))
 	}
 	return Attribute{}
+}
+
+// formatDecimal returns a decimal without an exponent, such as 1.50.
+func formatDecimal(d content.Decimal) string {
+	digits := fmt.Sprintf("%0*d", int(d.Scale)+1, d.Value)
+	point := len(digits) - int(d.Scale)
+	return strings.TrimSuffix(digits[:point]+"."+digits[point:], ".")
 }

@@ -66,11 +66,13 @@ func TestAMQPConsumersSeePlainHeaders(t *testing.T) {
 func TestAMQPMessagesAreConverted(t *testing.T) {
 	p := content.Properties{Has: content.HasHeaders | content.HasMessageID | content.HasReplyTo, MessageID: "a:b", ReplyTo: "r", Headers: content.Table{
 		{Name: "int", Value: int8(-3)}, {Name: "float", Value: content.Float64(math.Float64bits(1.5))}, {Name: "flag", Value: true}, {Name: "raw", Value: "\xff"},
+		{Name: "price", Value: content.Decimal{Scale: 2, Value: 150}}, {Name: "cents", Value: content.Decimal{Scale: 2, Value: 5}}, {Name: "whole", Value: content.Decimal{Value: 7}},
 		{Name: "x-group-id", Value: int32(4)}, {Name: "x-death", Value: content.Array{}},
 		{Name: "table", Value: content.Table{}}, {Name: "empty", Value: ""}, {Name: "a\x00", Value: "v"},
 	}}
 	got := FromContent(p.Append(nil), []byte{0xff}, store.ID{Index: 1}, 9)
 	want := Message{ID: idOf(store.ID{Index: 1}).String(), Body: "/w==", GroupID: "4", SentMillis: 9, Attributes: map[string]Attribute{
+		"price": text("Number", "1.50"), "cents": text("Number", "0.05"), "whole": text("Number", "7"),
 		"int": text("Number", "-3"), "float": text("Number", "1.5"), "flag": text("String", "true"), "raw": {DataType: "Binary", BinaryValue: []byte{0xff}},
 		"amqp.reply_to": text("String", "r"), "amqp.message_id": text("String", "a:b"),
 		BodyEncoding: text("String", "base64"), OmittedHeaders: text("String", `table, empty, a\x00`),

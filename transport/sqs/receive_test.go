@@ -218,6 +218,11 @@ func TestHandlesOfAStandardQueue(t *testing.T) {
 		c.must("DeleteMessage", deleteMessageRequest{"q", latest}, nil)
 		c.mustFail("ChangeMessageVisibility", changeVisibilityRequest{"q", latest, new(5)}, codeInvalidParameterValue,
 			"Message does not exist or is not available for visibility timeout change.")
+		var batch changeVisibilityBatchResult
+		c.must("ChangeMessageVisibilityBatch", changeVisibilityBatchRequest{"q", []changeVisibilityEntry{{"1", latest, new(5)}}}, &batch)
+		if len(batch.Failed) != 1 || batch.Failed[0].Code != string(codeReceiptHandleIsInvalid) {
+			t.Errorf("a batch that changes a deleted message returned %+v, want the failure ReceiptHandleIsInvalid", batch)
+		}
 
 		enqueue(c, "q", "m")
 		handle = take()
@@ -268,7 +273,7 @@ func TestBatchesOfHandles(t *testing.T) {
 		c.must("ChangeMessageVisibilityBatch", changeVisibilityBatchRequest{"q", []changeVisibilityEntry{
 			{"1", m[1].ReceiptHandle, new(43201)}, {"2", m[0].ReceiptHandle, new(0)}, {"3", m[2].ReceiptHandle, new(0)},
 		}}, &changed)
-		if got, want := describe(changed.Successful, changed.Failed), "[{3}] 1:InvalidParameterValue:true 2:InvalidParameterValue:true"; got != want {
+		if got, want := describe(changed.Successful, changed.Failed), "[{3}] 1:InvalidParameterValue:true 2:ReceiptHandleIsInvalid:true"; got != want {
 			t.Errorf("ChangeMessageVisibilityBatch returned %s, want %s", got, want)
 		}
 		wantReceive(c, upToTen("q"), "c")

@@ -91,7 +91,7 @@ func (c *call) changeVisibilityBatch(in *changeVisibilityBatchRequest) (*changeV
 
 // leaseChange is the deletion of one message, or the change of its visibility timeout.
 type leaseChange struct {
-	id, receipt string
+	id, receipt string // id is empty outside a batch
 	command.Extension
 	err error // the change is invalid, or the state machine has refused it
 }
@@ -174,7 +174,12 @@ func (l *leaseChange) errorOf(kind command.Kind, outcome fsm.LeaseOutcome) error
 	case outcome == fsm.LeaseForeign:
 		return newError(codeReceiptHandleIsInvalid, "The receipt handle %q is not valid for this queue.", l.receipt)
 	}
-	return errInvalidValue("ReceiptHandle", l.receipt, "Message does not exist or is not available for visibility timeout change.")
+	// AWS reports this with another code in a batch, and clients ignore the entry by that code.
+	const gone = "Message does not exist or is not available for visibility timeout change."
+	if l.id != "" {
+		return newError(codeReceiptHandleIsInvalid, gone)
+	}
+	return errInvalidValue("ReceiptHandle", l.receipt, gone)
 }
 
 func (c *call) splitChanges(changes []leaseChange) (successful []entryID, failed []batchFailure) {

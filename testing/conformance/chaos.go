@@ -12,6 +12,7 @@ import (
 // The intervals between the leader failures that World.Chaos injects while a suite runs.
 const (
 	killEvery = 20 * time.Second // for failures that disconnect clients
+	killOften = 2 * time.Second  // the same in a short suite
 	loseEvery = 5 * time.Second  // for failures that keep clients connected
 )
 
@@ -21,13 +22,17 @@ const drainTimeout = 2 * time.Second
 // Chaos makes the leader fail repeatedly until ctx ends or stop is called. The stop function
 // returns the number of failures, and any error in injecting them.
 //
-// If reconnects is true, Chaos kills the leader every 20 seconds regardless of its clients.
-// Otherwise it calls LoseLeader at once and then every five seconds, which keeps clients connected.
-func (w *World) Chaos(ctx context.Context, reconnects bool) (stop func() (int, error)) {
+// If the suite's clients reconnect, Chaos kills the leader regardless of its clients, every 20
+// seconds, or every two in a short suite. Otherwise it calls LoseLeader at once and then every five
+// seconds, which keeps clients connected.
+func (w *World) Chaos(ctx context.Context, s Suite) (stop func() (int, error)) {
 	lose, first, every := w.LoseLeader, time.Duration(0), loseEvery
-	if reconnects {
+	switch {
+	case s.Reconnects && s.Short:
+		lose, first, every = w.KillLeader, killOften/4, killOften
+	case s.Reconnects:
 		lose, first, every = w.KillLeader, killEvery/4, killEvery
-	} else {
+	default:
 		w.chaotic = true
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -219,7 +219,7 @@ func withNodes(t *testing.T, s Suite, cache *Cache, chaos bool) []Outcome {
 	w := openWorld(t, ctx, s, cache)
 	stop := func() (int, error) { return 0, nil }
 	if chaos {
-		stop = w.Chaos(ctx, s.Reconnects)
+		stop = w.Chaos(ctx, s)
 	}
 	outcomes, err := s.Run(ctx, w)
 	times, failedChaos := stop()

@@ -19,6 +19,9 @@ type Suite struct {
 	// Reconnects means that the suite's clients reconnect by themselves, so Chaos may kill a leader
 	// that has clients.
 	Reconnects bool
+	// Short means that the suite takes only seconds, so Chaos kills the leader more often. It
+	// applies only with Reconnects.
+	Short bool
 	// Alone means that the suite is not also run against RabbitMQ. Such a suite starts its own
 	// RabbitMQ, kills cluster nodes, or checks guarantees that only TriageMQ gives.
 	Alone bool

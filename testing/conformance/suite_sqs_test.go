@@ -41,15 +41,17 @@ func sqsSuites() []Suite {
 		condaSuite("sqs-celery", "A Celery application on the SQS transport: retries, killed workers, FIFO", celerySQSRelease, "suite_celery_sqs.py"),
 	}
 	for k := range all {
-		all[k].Alone, all[k].Reconnects, all[k].Timeout = true, true, 8*time.Minute
+		all[k].Alone, all[k].Reconnects, all[k].Short, all[k].Timeout = true, true, true, 8*time.Minute
 	}
 	return all
 }
 
 func suiteSQSGo() Suite {
 	const dir = "pubsub/awssnssqs"
+	// The driver's tests skip this one by themselves, also on AWS, because it needs a topic.
+	const needsTopic = "TestServerDriver/^SQS$/TestSendReceiveTwo"
 	return goTests{
-		suite: "sqs-go", module: "gocloud.dev", version: "v0.49.0", dir: dir, args: []string{"-test.run=TestServer"}, levels: 3,
+		suite: "sqs-go", module: "gocloud.dev", version: "v0.49.0", dir: dir, args: []string{"-test.run=TestServer", "-test.skip=" + needsTopic}, levels: 3,
 		patch: func(module string) error {
 			harness, err := os.ReadFile("testdata/gocloud_sqs_test.go")
 			if err != nil {

@@ -10,7 +10,7 @@ func schedulingMutants() []Mutant {
 	return []Mutant{
 		{
 			Name: "key-passes-retry", About: "an ordered key delivers its next message while the previous one waits for a retry",
-			Bug:   []Edit{{"fsm/store/key.go", "k.ordered && key.held+key.delayed > 0", "k.ordered && key.held > 0"}},
+			Bug:   []Edit{{"fsm/store/key.go", "k.ordered && k.holdsBack(", "k.ordered && key.held > 0 && k.holdsBack("}},
 			Trial: trial("ordered", "key-order"),
 		},
 		{

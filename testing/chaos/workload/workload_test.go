@@ -21,24 +21,37 @@ func TestWorkloads(t *testing.T) {
 	for _, choice := range Kinds() {
 		t.Run(string(choice.Kind), func(t *testing.T) {
 			t.Parallel()
-			s := newFixture(t, func(env Env) Workload {
-				w, err := New(choice.Kind, env)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return w
-			})
-			s.run(t, 2*time.Second, s.cutInTurn)
-			seen := s.countEvents(t)
-			t.Log(seen)
-			for _, expected := range expectations(choice.Kind) {
-				if seen[expected] == 0 {
-					t.Errorf("the history has no %q event", expected)
-				}
+			gaps := runWithCuts(t, choice.Kind, 2*time.Second)
+			if len(gaps) > 0 && !t.Failed() { // An overloaded machine does too little in that time.
+				gaps = runWithCuts(t, choice.Kind, 15*time.Second)
 			}
-			s.check(t)
+			for _, gap := range gaps {
+				t.Error(gap)
+			}
 		})
 	}
+}
+
+// runWithCuts runs a workload, and fails the test if its history is malformed or has an anomaly. It
+// returns the reasons why the run proves too little, if there are any.
+func runWithCuts(t *testing.T, kind history.Kind, span time.Duration) (gaps []string) {
+	t.Helper()
+	s := newFixture(t, func(env Env) Workload {
+		w, err := New(kind, env)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return w
+	})
+	s.run(t, span, s.cutInTurn)
+	seen := s.countEvents(t)
+	t.Log(seen)
+	for _, expected := range expectations(kind) {
+		if seen[expected] == 0 {
+			gaps = append(gaps, fmt.Sprintf("the history has no %q event", expected))
+		}
+	}
+	return append(gaps, s.judge(t)...)
 }
 
 // expectations returns the events that the history of a kind of workload must contain. Each is the
@@ -261,9 +274,9 @@ func (f *fixture) countEvents(t *testing.T) map[string]int {
 	return seen
 }
 
-// check runs the checkers on the history, and fails the test if they find an anomaly or cannot
-// judge the workload.
-func (f *fixture) check(t *testing.T) {
+// judge runs the checkers on the history, and fails the test if they find an anomaly. It returns
+// the summaries of the workload's checkers that reach no verdict.
+func (f *fixture) judge(t *testing.T) (gaps []string) {
 	t.Helper()
 	j, err := checker.Judge(f.read(t))
 	if err != nil {
@@ -274,11 +287,15 @@ func (f *fixture) check(t *testing.T) {
 		for _, a := range r.Anomalies {
 			t.Logf("%s: %s (event %d)", a.Kind, a.Text, a.Index)
 		}
-		// The checkers of the whole run need more than one node, so they may be unknown.
-		if r.Verdict == checker.Invalid || r.Verdict == checker.Unknown && r.Workload != "" {
+		switch {
+		case r.Verdict == checker.Invalid:
 			t.Fail()
+		case r.Verdict == checker.Unknown && r.Workload != "":
+			// The checkers of the whole run need more than one node, so they may be unknown.
+			gaps = append(gaps, r.Checker+" reaches no verdict: "+r.Summary)
 		}
 	}
+	return gaps
 }
 
 // eventually waits until ok returns true, and fails the test after testTimeout.

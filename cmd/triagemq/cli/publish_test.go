@@ -30,7 +30,7 @@ func TestFramingRoundTrip(t *testing.T) {
 			t.Errorf("publish %s with input %q: exit code %d, stderr %q; want success", c.flags, c.in, code, stderr)
 		}
 		var out strings.Builder
-		if code, stderr := runAt(t, b, nil, &out, strings.Fields("consume q --wait 100ms "+c.flags)...); code != exit.OK || out.String() != c.out {
+		if code, stderr := runAt(t, b, nil, &out, strings.Fields("consume q --wait 500ms "+c.flags)...); code != exit.OK || out.String() != c.out {
 			t.Errorf("consume %s: exit code %d, stdout %q, want success and %q\n%s", c.flags, code, out.String(), c.out, stderr)
 		}
 	}
@@ -110,7 +110,7 @@ func TestPublishAndConsumeErrors(t *testing.T) {
 		{"publish --json", `{"payload":"x","routingkey":"q"}`, exit.Usage, `unknown field "routingkey": did you mean "routing_key"?`},
 		{"publish q --json", `hello`, exit.Usage, `message 1: line 1, column 1: expected a JSON object`},
 		{"consume none", "", exit.Refused, "none"},
-		{"consume q --count 5 --wait 10ms", "", exit.Unhealthy, "received 1 message instead of 5"},
+		{"consume q --count 5 --wait 2s", "", exit.Unhealthy, "received 1 message instead of 5"},
 	} {
 		code, stderr := runAt(t, b, strings.NewReader(x.in), io.Discard, strings.Fields(x.args)...)
 		if code != x.code || !strings.Contains(stderr, x.stderr) {

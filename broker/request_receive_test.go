@@ -361,7 +361,7 @@ func TestRestoreEndsPolls(t *testing.T) {
 
 func TestPollOnALaggingNode(t *testing.T) {
 	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
-		// The node is left out while the others apply a request, and catches up when it is told to.
+		// The node is down while the others apply a request, and stays behind until catchUp.
 		lagBehind := func(build BuildRequest) (catchUp func()) {
 			c.nodes[1].setUp(false)
 			mustRequest(t, c.nodes[2].node, build)

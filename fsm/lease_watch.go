@@ -1,6 +1,6 @@
 package fsm
 
-// Watcher is told when a Receive may succeed, so that long polls can wait on their node. Apply
+// Watcher is notified when a Receive may succeed, so that long polls can wait on their node. Apply
 // calls its methods, which must not block or call the State. A Watcher never influences a result.
 type Watcher interface {
 	// Watching reports whether any poll is waiting. It is called once at the start of each entry.

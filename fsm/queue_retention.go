@@ -7,7 +7,7 @@ import "github.com/triagemq/triagemq/fsm/store"
 // the age of its oldest ready message whenever it is dispatched, and sets its deadline for that
 // message. A new period therefore applies to the whole backlog at once, and costs no memory.
 //
-// Ages come from the timeIndex, so a message expires late by up to a second or a thirtieth of the
+// Ages come from the timeIndex, so a message expires late by up to a second or 1/32 of the
 // period, but never early. An unacked or delayed message expires when it becomes ready. A
 // redriven message keeps its age, but does not expire before those that entered the queue earlier.
 

@@ -36,6 +36,7 @@ func (s *State) Apply(index uint64, entry []byte) {
 	}
 	s.applied = index
 	s.finishWatch()
+	s.publishStreams()
 	if s.ordinal > 0 && s.level >= feature.LevelExactlyOnce {
 		s.timeIndex.record(index, s.nowMillis)
 	}

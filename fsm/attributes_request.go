@@ -11,7 +11,7 @@ import (
 
 // The requests in this file create, change and delete durable queues and exchanges for SQS and SNS.
 // They need the same permissions as the corresponding AMQP methods. To them, an object that is not
-// durable does not exist.
+// durable does not exist, and neither does a stream.
 
 // createObject applies a CreateObject.
 func (s *State) createObject(ses *session, c *command.CreateObject) (Effect, *refusal) {
@@ -39,6 +39,9 @@ func (s *State) createObject(ses *session, c *command.CreateObject) (Effect, *re
 
 // checkSame checks that an existing object is the one that a CreateObject describes.
 func (t target) checkSame(c *command.CreateObject, given, defaults content.Table, label string) *refusal {
+	if t.queue != nil && t.queue.stream != nil {
+		return refuse(Conflict, "%s already exists, and is a stream", label)
+	}
 	if !t.durable() {
 		return refuse(Conflict, "%s already exists, and is not durable", label)
 	}
@@ -59,6 +62,9 @@ func (s *State) createQueueWith(ses *session, c *command.CreateObject, a attribu
 	_, args, r := s.checkDeclareQueue(ses, &declaration)
 	if r = cmp.Or(r, ses.checkRedrive(c.Name, a.redriveQueue)); r != nil {
 		return r
+	}
+	if args.stream.on {
+		return refuse(PreconditionFailed, "%s would be a stream, which is the default queue type there", queueLabel(c.Name, ses.vhost))
 	}
 	s.stamp(&a)
 	args.deduplication = a.deduplication(args.deduplication)
@@ -180,9 +186,10 @@ func (ses *session) configurableDurable(name string, exchange bool) (target, *re
 	return t, r
 }
 
-// durable reports whether the object exists and is durable. An exclusive queue never is.
+// durable reports whether the object exists and is durable, and is not a stream. An exclusive queue
+// is never durable.
 func (t target) durable() bool {
-	return t.queue != nil && t.queue.durable || t.exchange != nil && t.exchange.durable
+	return t.queue != nil && t.queue.durable && t.queue.stream == nil || t.exchange != nil && t.exchange.durable
 }
 
 func (t target) attributes() *attributes {

@@ -101,8 +101,18 @@ func (ses *session) checkTopicAccess(a access, x *exchange, key string) *refusal
 	return refuse(AccessRefused, "%s access to topic '%s' in %s refused for user '%s'", accessNames[a], key, exchangeLabel(x.name, ses.vhost), ses.user)
 }
 
-// accessQueue looks up a queue and checks that the session has the given access to it.
+// accessQueue looks up a queue and checks that the session has the given access to it. It refuses a
+// stream.
 func (ses *session) accessQueue(a access, name string) (*queue, *refusal) {
+	q, r := ses.accessQueueOrStream(a, name)
+	if r == nil && q.stream != nil {
+		return nil, notForStreams(q)
+	}
+	return q, r
+}
+
+// accessQueueOrStream is like accessQueue, but also accepts a stream.
+func (ses *session) accessQueueOrStream(a access, name string) (*queue, *refusal) {
 	name = withoutLineBreaks(name)
 	if r := ses.checkQueueAccess(a, name); r != nil {
 		return nil, r

@@ -32,6 +32,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindAck:         channelHandler((*State).validateAck, executeSettle[*command.Ack]),
 	command.KindNack:        channelHandler((*State).validateNack, executeSettle[*command.Nack]),
 	command.KindNackBecause: channelHandler((*State).validateNackBecause, executeSettle[*command.NackBecause]),
+	command.KindSettleUpTo:  channelHandler((*State).validateSettleUpTo, executeSettle[*command.SettleUpTo]),
 	command.KindRecover:     channelHandler(alwaysValid[*command.Recover], (*State).recover),
 	command.KindTx:          channelHandler((*State).validateTx, (*State).commit),
 	command.KindTryTx:       channelHandler((*State).validateTryTx, (*State).tryCommit),
@@ -51,6 +52,9 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSetQos:  channelHandler((*State).validateSetQos, (*State).setQos),
 	command.KindGrant:   channelHandler(alwaysValid[*command.Grant], (*State).addCredit),
 	command.KindRenew:   channelHandler(alwaysValid[*command.Renew], (*State).renew),
+
+	command.KindCommitOffset: channelHandler(alwaysValid[*command.CommitOffset], (*State).commitOffset),
+	command.KindResetOffset:  channelHandler((*State).validateResetOffset, (*State).resetOffset),
 
 	command.KindReceive: requestHandler((*State).receive),
 	command.KindSettle:  requestHandler((*State).settleLeases),

@@ -22,11 +22,12 @@ type consumer struct {
 	// creditMessages and creditBytes are flow-control credit, which limits further deliveries. The
 	// consumer's node grants more credit as the client's socket drains.
 	creditMessages int64
-	creditBytes    int64 // may be negative by up to one message
-	timeoutMillis  int64 // consumer timeout; 0 means none
-	ownTimeout     bool  // the timeout comes from the consumer's arguments, not the queue's
-	unacked        int   // derived
-	standby        bool  // not served, because the queue has a single active consumer (derived)
+	creditBytes    int64         // may be negative by up to one message
+	timeoutMillis  int64         // consumer timeout; 0 means none
+	ownTimeout     bool          // the timeout comes from the consumer's arguments, not the queue's
+	unacked        int           // derived
+	standby        bool          // not served, because the queue has a single active consumer (derived)
+	offset         *storedOffset // set for a stream's consumer that has a name
 
 	renewedMillis int64  // time of the last renewal, or 0 if there was none
 	progress      string // the text of that renewal
@@ -40,7 +41,7 @@ type consumer struct {
 // isolation, which is processing a suspected poison message, receives nothing else. The unacked
 // count can exceed a prefetch limit, because the limit may have been lowered.
 func (c *consumer) canReceive() bool {
-	if c.standby || c.creditMessages <= 0 || c.creditBytes <= 0 || c.channel.session.isolation.active() {
+	if c.standby || c.queue.stream != nil || c.creditMessages <= 0 || c.creditBytes <= 0 || c.channel.session.isolation.active() {
 		return false
 	}
 	// As in RabbitMQ, a channel at its shared prefetch limit gets no deliveries at all. That
@@ -71,11 +72,15 @@ func (s *State) scheduleConsumer(c *consumer) {
 type consumePlan struct {
 	queue                   *queue
 	timeoutMillis, priority int64
+	stream                  streamConsumePlan
 }
 
 func (s *State) validateConsume(ch *channel, c *command.Consume) (plan consumePlan, r *refusal) {
 	if plan.queue, plan.timeoutMillis, plan.priority, r = ch.checkConsume(c); r == nil {
 		r = s.checkSharedPrefetch(len(ch.consumers)+1, ch.prefetchShared)
+	}
+	if r == nil && plan.queue.stream != nil {
+		plan.stream, r = s.checkStreamConsume(ch, c, plan.queue)
 	}
 	return plan, r
 }
@@ -96,7 +101,10 @@ func (s *State) consume(ch *channel, c *command.Consume, plan consumePlan) {
 	}
 	s.markDirty(n)
 	s.markDirty(q)
-	ch.reply(s, command.KindConsume, c.NoWait, Effect{Consumer: c.Tag})
+	ch.reply(s, command.KindConsume, c.NoWait, Effect{Consumer: c.Tag, Stream: q.stream != nil})
+	if q.stream != nil {
+		s.startStreamConsumer(n, plan.stream)
+	}
 	s.chooseActive(q)
 	s.scheduleConsumer(n)
 }
@@ -115,7 +123,7 @@ func (c *consumer) attach() {
 }
 
 func (ch *channel) checkConsume(c *command.Consume) (q *queue, timeoutMillis, priority int64, r *refusal) {
-	if q, r = ch.session.accessQueue(read, c.Queue); r != nil {
+	if q, r = ch.session.accessQueueOrStream(read, c.Queue); r != nil {
 		return nil, 0, 0, r
 	}
 	label := queueLabel(q.name, q.vhost)
@@ -152,7 +160,7 @@ func (s *State) cancel(ch *channel, c *command.Cancel, _ struct{}) {
 // the consumer_cancel_notify capability.
 func (s *State) serverCancel(c *consumer) {
 	ch := c.channel
-	if ch.session.cancelNotify {
+	if ch.session.cancelNotify || c.queue.stream != nil { // the node must stop reading a stream
 		s.emit(ch.session, Effect{Kind: ConsumerCancelled, Ref: ch.ref(), Consumer: c.tag, Queue: c.queue.name})
 	}
 	s.removeConsumer(c)
@@ -183,6 +191,9 @@ func (s *State) removeConsumer(c *consumer) {
 	s.markDirty(q)
 	s.markRemoved(c)
 	s.removeStandby(c)
+	if c.offset != nil {
+		s.releaseName(c)
+	}
 	s.inheritRenewal(c)
 	if len(q.consumers) == 0 {
 		s.markUsed(q)

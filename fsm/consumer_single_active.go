@@ -133,6 +133,11 @@ func (s *State) switchActiveIfIdle(c *consumer) {
 	}
 }
 
-// isActive reports whether a consumer is active. Without x-single-active-consumer, all consumers
-// are.
-func (c *consumer) isActive() bool { return !c.queue.args.singleActive || c.queue.active == c }
+// isActive reports whether a consumer is active. Without x-single-active-consumer or a consumer
+// name, all consumers are.
+func (c *consumer) isActive() bool {
+	if c.offset != nil {
+		return c.offset.consumers[0] == c
+	}
+	return !c.queue.args.singleActive || c.queue.active == c
+}

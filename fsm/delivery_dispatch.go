@@ -145,7 +145,7 @@ func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
 }
 
 func (s *State) validateGet(ch *channel, c *command.Get) (*queue, *refusal) {
-	return ch.session.accessQueue(read, c.Queue)
+	return ch.session.accessQueueFor("basic.get", c.Queue)
 }
 
 // get executes basic.get.

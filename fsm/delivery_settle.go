@@ -66,18 +66,27 @@ type settleRequest struct {
 	tag      uint64
 	multiple bool // also settle all lower tags, or all tags if tag is 0
 	settlement
+	anyTag bool // the tag need not be outstanding
 }
 
 func ackRequest(c *command.Ack) settleRequest {
-	return settleRequest{c.Tag, c.Multiple, settlement{kind: acked}}
+	return settleRequest{tag: c.Tag, multiple: c.Multiple, settlement: settlement{kind: acked}}
 }
 
 func nackRequest(c *command.Nack) settleRequest {
-	return settleRequest{c.Tag, c.Multiple, settlement{kind: nackKind(c.Requeue)}}
+	return settleRequest{tag: c.Tag, multiple: c.Multiple, settlement: settlement{kind: nackKind(c.Requeue)}}
 }
 
 func nackBecauseRequest(c *command.NackBecause) settleRequest {
-	return settleRequest{c.Tag, c.Multiple, settlement{kind: nackKind(c.Requeue), reason: c.Reason, pauseMillis: int64(c.PauseMillis)}}
+	return settleRequest{tag: c.Tag, multiple: c.Multiple, settlement: settlement{kind: nackKind(c.Requeue), reason: c.Reason, pauseMillis: int64(c.PauseMillis)}}
+}
+
+func settleUpToRequest(c *command.SettleUpTo) settleRequest {
+	req := settleRequest{tag: c.Tag, multiple: c.Tag != 0, anyTag: true, settlement: settlement{kind: acked}}
+	if c.Nack {
+		req.settlement = settlement{kind: nackKind(c.Requeue), reason: c.Reason, pauseMillis: int64(c.PauseMillis)}
+	}
+	return req
 }
 
 func nackKind(requeue bool) settleKind {
@@ -102,6 +111,10 @@ func (s *State) validateNackBecause(ch *channel, c *command.NackBecause) (settle
 	return s.validateSettle(&ch.unacked, nackBecauseRequest(c))
 }
 
+func (s *State) validateSettleUpTo(_ *channel, c *command.SettleUpTo) (settleRequest, *refusal) {
+	return settleUpToRequest(c), nil
+}
+
 func executeSettle[P any](s *State, ch *channel, _ P, req settleRequest) {
 	s.settleTags(ch, &req)
 }
@@ -112,7 +125,7 @@ type tagSet interface{ Has(tag uint64) bool }
 // validateSettle refuses a tag that is not outstanding, even with multiple, as RabbitMQ does. A
 // stale tag, whose message was taken away from the consumer, is outstanding but settles nothing.
 func (s *State) validateSettle(tags tagSet, req settleRequest) (settleRequest, *refusal) {
-	if req.multiple && req.tag == 0 || tags.Has(req.tag) || s.diverged {
+	if req.multiple && req.tag == 0 || req.anyTag || tags.Has(req.tag) || s.diverged {
 		return req, nil
 	}
 	return req, refuse(PreconditionFailed, "unknown delivery tag %d", req.tag)
@@ -131,7 +144,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 	}
 	e, stale, ok := ch.unacked.Take(req.tag)
 	if !ok {
-		if s.diverged && req.multiple { // The tags below it may be known.
+		if (s.diverged || req.anyTag) && req.multiple { // The tags below it may be known.
 			s.settleUpTo(ch, req.tag, req.settlement)
 		}
 		return

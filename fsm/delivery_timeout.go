@@ -301,7 +301,7 @@ func (s *State) evictSome(cont *continuation) (done bool) {
 }
 
 func (s *State) validateReleaseConsumer(ch *channel, c *command.ReleaseConsumer) (*consumer, *refusal) {
-	q, r := ch.session.accessQueue(read, c.Queue)
+	q, r := ch.session.accessQueueOrStream(read, c.Queue)
 	if r != nil {
 		return nil, r
 	}

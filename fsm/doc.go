@@ -38,6 +38,7 @@
 //	publish*    routing, confirms, producer sequences, deduplication, the Send request
 //	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages
 //	lease*      deliveries without a channel, as SQS has them: receives, deadlines, redrive
+//	stream*     streams: appends, retention, consumer names and their stored offsets
 //	tx*         transactions
 //	auth_*      users and permissions
 //	policy*     policies
@@ -50,8 +51,9 @@
 //	            view_forecast.go predicts where a waiting job will go, view_dead.go decides
 //	            which messages are dead, and view_jobs.go counts the jobs of all queues
 //
-// Package store holds the messages, route matches bindings, regex matches names, content encodes
-// AMQP tables and properties, crc32c computes checksums, and feature lists the feature levels.
+// Package store holds the messages of queues, stream lays out those of streams, route matches
+// bindings, regex matches names, content encodes AMQP tables and properties, crc32c computes
+// checksums, and feature lists the feature levels.
 // docs/contributing.md explains how to add a command.
 //
 // # Terms

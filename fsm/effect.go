@@ -56,6 +56,10 @@ const (
 	// Sent is the result for one entry of the Send numbered Confirm. If Code is OK, Receipt is set.
 	// Otherwise the message is in none of its queues.
 	Sent
+	// StreamStarted tells the node to read the stream Queue for Consumer, as Start describes. It
+	// follows the reply to Consume, at once or when the consumer takes over its name. It comes again
+	// if an operator resets the name's offset.
+	StreamStarted
 )
 
 // Effect is a result of applying a command, such as a reply, a confirm or a delivery. The State
@@ -78,6 +82,7 @@ type Effect struct {
 	Consumers uint32
 	Held      uint32 // DeclareQueue: the number of unacked messages
 	Empty     bool   // Get: the queue was empty
+	Stream    bool   // Consume: the queue is a stream
 	Consumer  string
 	Confirm   uint64
 
@@ -101,6 +106,7 @@ type Effect struct {
 	Lease   Lease
 	Outcome LeaseOutcome
 	Receipt Receipt
+	Start   StreamStart
 
 	Seq       uint64
 	MarkIndex uint64

@@ -131,7 +131,7 @@ func (s *State) planDelayedRelease(x *exchange, info *store.Info) dueMessage {
 		keys = parseCC(m.Properties).keys
 	}
 	queues, _ := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties)
-	s.charge(s.lastRouteCost())
+	s.charge(s.lastRouteCost() + s.streamCopyCost(queues, &m))
 	return dueMessage{m, enqueueOptions{priority: info.Priority, ttlMillis: ttlOf(&found), flags: flagsOf(info.ID), source: info.Message}, queues}
 }
 

@@ -184,6 +184,7 @@ func (k *checker) checkBindings() {
 }
 
 func (k *checker) checkQueue(q *queue) {
+	k.checkStream(q)
 	if k.s.targets[route.Dest(q.serial)].queue != q || q.vhost.queues[q.name] != q {
 		k.failf("queue %d is not registered under its name or serial", q.serial)
 	}

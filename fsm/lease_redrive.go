@@ -19,7 +19,7 @@ func (q *queue) redriveTarget(info *store.Info, rc *store.Receipt) *queue {
 		return nil
 	}
 	// A queue that vanishes with its connection would take the message with it.
-	if target := q.vhost.queues[a.redriveQueue]; target != nil && target != q && target.durable {
+	if target := q.vhost.queues[a.redriveQueue]; target != nil && target != q && target.durable && target.stream == nil {
 		return target
 	}
 	return nil

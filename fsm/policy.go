@@ -47,14 +47,16 @@ func policyKindOf(operator bool) policyKind {
 	return userPolicy
 }
 
-// policyTargets is a bit set of the object types that a policy applies to. Streams are not
-// supported.
+// policyTargets is a bit set of the object types that a policy applies to.
 type policyTargets uint8
 
 const (
 	targetClassicQueue policyTargets = 1 << iota
 	targetQuorumQueue
 	targetExchange
+	// targetStream is never part of a policy's targets, whose encoding is older than streams. See
+	// appliesToStreams.
+	targetStream
 )
 
 // applyToValues maps RabbitMQ's apply-to values to object types.
@@ -80,7 +82,7 @@ func (p *policy) applyTo() string {
 }
 
 func (p *policy) matches(kind policyTargets, name string) bool {
-	return p.targets&kind != 0 && p.pattern.Matches(name)
+	return (p.targets&kind != 0 || kind == targetStream && p.appliesToStreams()) && p.pattern.Matches(name)
 }
 
 // compareRank orders policies of the same kind, with the winning policy first.
@@ -159,6 +161,9 @@ func (s *State) putPolicy(c *command.PutPolicy) *refusal {
 		return r
 	}
 	p, r := newPolicy(v, c, s.level)
+	if r == nil {
+		r = s.checkPolicyAge(p)
+	}
 	if r != nil {
 		return r
 	}
@@ -281,6 +286,9 @@ type effectiveKey struct {
 // policyTarget returns the queue's type for the apply-to field of policies. Classic and quorum
 // queues share one implementation.
 func (q *queue) policyTarget() policyTargets {
+	if q.args.stream.on {
+		return targetStream
+	}
 	if q.args.quorum {
 		return targetQuorumQueue
 	}
@@ -328,7 +336,10 @@ func (x *exchange) reconfigure() {
 // contains. It reports whether a new consumer timeout requires checking the unacked deliveries.
 func (s *State) reconfigure(q *queue, args queueArguments) (timeoutChanged bool) {
 	old := q.args
-	q.args = args
+	if q.args = args; q.stream != nil {
+		s.trimStream(q)
+		return false
+	}
 	s.configureScheduler(q, &old.scheduling)
 	s.scheduleDispatch(q) // the length limit may be lower
 	if q.args.expires != old.expires {

@@ -167,6 +167,9 @@ func mergeDefinitions(primary, secondary content.Table, prefix string, level uin
 // effectiveArguments returns a queue's arguments combined with its attributes, its policies and
 // its virtual host's defaults. Redeclarations are still compared with the declared arguments.
 func (q *queue) effectiveArguments(level uint32) queueArguments {
+	if q.args.stream.on {
+		return q.effectiveStreamArguments(level)
+	}
 	arguments := tableOf(q.arguments)
 	a, _ := parseMergeableArguments(mergeDefinitions(arguments, q.definition(level), argumentPrefix, level), q.name, level)
 	if level >= feature.Level4 {
@@ -228,6 +231,9 @@ func definitionErrors(definition content.Table, operator bool, level uint32) []s
 			}
 			if _, ok := schedulingName(field.Name, ""); ok {
 				continue
+			}
+			if field.Name == "stream-filter-size-bytes" && !operator && between(16, 255)(field.Value) {
+				continue // has no effect
 			}
 		}
 		key, known := policyKeyNamed(field.Name)

@@ -90,6 +90,9 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if o != nil {
 		return o.validatePublish(v, &c.Publish, plan)
 	}
+	if s.extraStreamBytes(plan.queues, c.Properties, c.Body) > StreamCopyBytesMax {
+		return plan.refuse(&c.Publish, tooManyStreamCopies)
+	}
 	if w := plan.window(); w != nil {
 		if plan.duplicateID = w.has(plan.id, s.nowMillis); !plan.duplicateID && w.full(s) {
 			return plan.refuse(&c.Publish, tooManyIDs(exchangeLabel(plan.exchange.name, v), &w.deduplication))
@@ -309,13 +312,20 @@ func (s *State) storeContent(c store.Content, opts *enqueueOptions) store.Messag
 	return s.store.Share(opts.source, c)
 }
 
-// enqueue adds a message to all the given queues and cannot fail. Queues with drop-head enforce
-// their length limit after the command.
+// enqueue adds a message to all the given queues and streams, and cannot fail. Queues with
+// drop-head enforce their length limit after the command.
 func (s *State) enqueue(queues []*queue, c store.Content, opts enqueueOptions) {
 	s.work += workCopy * len(queues)
-	m := s.storeContent(c, &opts)
+	var m store.Message
 	var finder keyFinder
 	for _, q := range queues {
+		if q.stream != nil {
+			s.appendToStream(q, &c, opts.flags)
+			continue
+		}
+		if m == 0 {
+			m = s.storeContent(c, &opts)
+		}
 		p := q.newest()
 		if p.ids != nil {
 			p.countID(c.Properties, 1)
@@ -338,7 +348,9 @@ func (s *State) enqueue(queues []*queue, c store.Content, opts enqueueOptions) {
 		s.count(&q.counters, q.serial, PublishCount, 1)
 		s.scheduleDispatch(q)
 	}
-	s.store.Release(m)
+	if m != 0 {
+		s.store.Release(m)
+	}
 }
 
 // nextID returns the ID for a newly enqueued message.

@@ -79,7 +79,7 @@ func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan)
 	}
 	q := ses.vhost.queues[c.Name]
 	switch {
-	case q == nil || !q.durable:
+	case !(target{queue: q}).durable():
 		return noQueue(c.Name, ses.vhost)
 	case c.Version != 0 && c.Version != q.version():
 		return refuse(Conflict, "%s has changed", queueLabel(c.Name, ses.vhost))

@@ -24,8 +24,9 @@ type queue struct {
 	ids                 *idWindow      // nil unless the queue deduplicates with x-cache-ttl
 	attributes          attributes
 	policyState
-	paused    bool       // deliveries are suspended
-	scheduler *scheduler // nil unless the queue has keys or delivery limits
+	paused    bool         // deliveries are suspended
+	scheduler *scheduler   // nil unless the queue has keys or delivery limits
+	stream    *streamState // nil unless the queue is a stream
 
 	generations []*generation // oldest first; new messages go to the last one
 	consumers   []*consumer   // sorted by serial
@@ -98,6 +99,15 @@ func (q *queue) delayed() int {
 	return n
 }
 
+// stored returns the number of messages that would be lost with the queue. It leaves out those that
+// consumers have received and not acked.
+func (q *queue) stored() int {
+	if q.stream != nil {
+		return int(q.stream.log.View().Messages())
+	}
+	return q.ready() + q.delayed() + q.leased()
+}
+
 func (q *queue) bytes() int64 {
 	n := int64(0)
 	for _, gen := range q.generations {
@@ -160,6 +170,9 @@ func (s *State) declareQueue(ch *channel, c *command.DeclareQueue, plan declareQ
 }
 
 func (s *State) declareReply(q *queue) Effect {
+	if q.stream != nil {
+		return Effect{Queue: q.name, Count: countOf(q.stored()), Consumers: countOf(len(q.consumers))}
+	}
 	return Effect{Queue: q.name, Count: countOf(q.ready()), Consumers: countOf(len(q.consumers)), Held: countOf(q.unacked()), OldestMillis: s.oldestReadyMillis(q)}
 }
 
@@ -170,6 +183,9 @@ func (s *State) addQueue(q *queue) {
 	s.addGeneration(q, q.serial)
 	q.vhost.queues[q.name] = q
 	s.targets[route.Dest(q.serial)] = target{queue: q}
+	if q.args.stream.on {
+		s.addStream(q)
+	}
 	s.applyQueuePolicies(q)
 	s.configureScheduler(q, &scheduling{})
 	q.ids = s.openWindow(q.serial, q.args.deduplication)
@@ -215,6 +231,9 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 	if args, r = parseQueueArguments(tableOf(c.Arguments), label, s.level); r == nil && args.quorum {
 		r = checkQuorum(c, label)
 	}
+	if r == nil && args.stream.on {
+		r = checkStream(c, label)
+	}
 	if r == nil {
 		r = s.checkDeduplicationLevel(tableOf(c.Arguments), label)
 	}
@@ -231,8 +250,8 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 // queue can have that type. It refuses arguments that have no room for another field, because they
 // could not be decoded afterward.
 func (v *vhost) fillQueueType(c *command.DeclareQueue, label string) *refusal {
-	quorum := v.defaultQueueType == queueTypeQuorum
-	if v.defaultQueueType == "" || quorum && (!c.Durable || c.Exclusive || c.AutoDelete) {
+	transient := !c.Durable || c.Exclusive || c.AutoDelete || c.ServerNamed && v.defaultQueueType == queueTypeStream
+	if v.defaultQueueType == "" || transient && v.defaultQueueType != queueTypeClassic {
 		return nil
 	}
 	arguments := tableOf(c.Arguments)
@@ -282,7 +301,10 @@ func (q *queue) equivalent(ses *session, c *command.DeclareQueue, label string) 
 	if r := equivalentDeduplication(tableOf(q.arguments), received, label); r != nil {
 		return r
 	}
-	return equivalentArguments(comparedQueueArguments[:], tableOf(q.arguments), received, label)
+	if r := equivalentArguments(comparedQueueArguments[:], tableOf(q.arguments), received, label); r != nil || q.stream == nil {
+		return r
+	}
+	return equivalentArguments(comparedStreamArguments[:], tableOf(q.arguments), received, label)
 }
 
 // validateDeleteQueue returns the queue to delete. It returns nil if the queue does not exist,
@@ -299,7 +321,7 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 		return nil, r
 	case c.IfUnused && len(q.consumers) > 0:
 		return nil, refuse(PreconditionFailed, "%s in use", queueLabel(q.name, q.vhost))
-	case c.IfEmpty && q.ready()+q.delayed()+q.leased() > 0:
+	case c.IfEmpty && q.stored() > 0:
 		return nil, refuse(PreconditionFailed, "%s not empty", queueLabel(q.name, q.vhost))
 	}
 	return q, nil
@@ -308,7 +330,7 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 func (s *State) deleteQueue(ch *channel, c *command.DeleteQueue, q *queue) {
 	count := 0
 	if q != nil {
-		count = q.ready() + q.delayed() + q.leased()
+		count = q.stored()
 		s.dropQueue(q, dropQueueDeleted)
 		ch.session.origin.churn.QueuesDeleted++
 	}
@@ -326,6 +348,9 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	s.watch.noteChange(q)
 	s.closeWindow(q.ids)
 	s.dropScheduler(q)
+	if q.stream != nil {
+		s.dropStream(q)
+	}
 	if ses := q.owner; ses != nil {
 		ses.exclusive = withoutSerial(ses.exclusive, q)
 	}

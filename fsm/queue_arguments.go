@@ -40,6 +40,7 @@ type queueArguments struct {
 
 	deduplication
 	scheduling scheduling
+	stream     streamArguments
 }
 
 // equal compares two sets of arguments by value.
@@ -147,6 +148,9 @@ func (a *queueArguments) clampPriority(priority uint8) uint8 {
 // parseQueueArguments parses the arguments of a queue. It returns the first refusal, but parses the
 // remaining arguments anyway. Invalid keys and limits are skipped (see checkScheduling).
 func parseQueueArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
+	if declaresStream(t, level) {
+		return parseStreamArguments(t, label, level)
+	}
 	a, r := parseMergeableArguments(t, label, level)
 	if level >= feature.Level4 {
 		a.scheduling = new(policyState).scheduling(t, attributeSettings{})

@@ -77,7 +77,7 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 			d.content.RoutingKey = []byte(q.args.deadKey)
 		}
 		d.queues, d.delay = s.routeFrom(q.vhost, x, d.content.RoutingKey, cc.keys, properties)
-		d.cost += s.lastRouteCost()
+		d.cost += s.lastRouteCost() + s.streamCopyCost(d.queues, &m)
 		d.toDeadQueue = x == nil && namesDeadQueue(d.content.RoutingKey, cc.keys)
 	} else {
 		d.sendToDeadQueue()

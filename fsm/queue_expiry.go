@@ -123,6 +123,9 @@ func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.ex
 
 // onDeadline implements timed.
 func (q *queue) onDeadline(s *State) {
+	if q.stream != nil {
+		s.trimStream(q)
+	}
 	if q.scheduler != nil {
 		s.wake(q)
 	}

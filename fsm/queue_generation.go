@@ -112,7 +112,7 @@ func (s *State) dropIfEmpty(gen *generation) {
 }
 
 func (s *State) validatePurgeQueue(ch *channel, c *command.PurgeQueue) (*queue, *refusal) {
-	return ch.session.accessQueue(read, c.Name)
+	return ch.session.accessQueueFor("queue.purge", c.Name)
 }
 
 func (s *State) purgeQueue(ch *channel, c *command.PurgeQueue, q *queue) {

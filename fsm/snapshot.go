@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // A snapshot has this layout:
@@ -38,15 +39,16 @@ type Snapshot struct {
 	objects []byte
 	// ids holds the deduplication caches. From feature level 2 on, they are written after objects.
 	// They are followed by tail, which holds the objects of later levels.
-	ids   []idWindow
-	tail  []byte
-	store *store.Frozen
+	ids     []idWindow
+	tail    []byte
+	store   *store.Frozen
+	streams []stream.View
 }
 
 // Freeze captures the state for a snapshot, in time that does not depend on the size of the message
 // bodies. At most one Snapshot may be open at a time.
 func (s *State) Freeze() *Snapshot {
-	sn := &Snapshot{index: s.applied, store: s.store.Freeze()}
+	sn := &Snapshot{index: s.applied, store: s.store.Freeze(), streams: s.Streams()}
 	sn.objects, sn.ids = s.encodeObjects(s.objectsBuffer[:0])
 	// With many connections or queues, allocating the buffer costs more than the encoding, so it is
 	// reused. It is released when the objects fill less than half of it.

@@ -335,7 +335,7 @@ func (q *queue) encode(dst []byte) []byte {
 		dst = putUint(dst, c.serial)
 	}
 	dst = putUint(dst, 0) // 0 ends the wait list, because no serial is 0
-	return q.scheduler.encode(q.attributes.encode(dst))
+	return q.stream.encode(q.scheduler.encode(q.attributes.encode(dst)))
 }
 
 func (ses *session) serialOrZero() uint64 {
@@ -406,5 +406,5 @@ func (c *consumer) encode(dst []byte) []byte {
 	dst = putUint(dst, uint64(c.prefetch))
 	dst = putInt(dst, c.creditMessages)
 	dst = putInt(dst, c.creditBytes)
-	return putInt(dst, c.timeoutMillis)
+	return c.encodeName(putInt(dst, c.timeoutMillis))
 }

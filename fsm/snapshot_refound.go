@@ -60,6 +60,7 @@ func (s *State) Refound(index uint64) {
 		}
 	}
 	s.store.MarkRedelivered()
+	s.publishStreams()
 	// Requeued messages may be due. The first entry of the new cluster processes them, together
 	// with those that come due until then.
 	s.budget = 0

@@ -496,6 +496,9 @@ func (r *restorer) queue() {
 	}
 	r.s.applyQueuePolicies(q)
 	r.scheduler(q, r.s.level >= feature.Level4 && flag(6))
+	if args.stream.on {
+		r.stream(q)
+	}
 	r.s.markDirty(q)
 }
 
@@ -554,6 +557,7 @@ func (r *restorer) consumer() {
 		return
 	}
 	c.attach()
+	r.consumerName(c)
 	r.consumers[c.serial] = c
 	r.s.markDirty(c)
 }

@@ -154,7 +154,9 @@ func (s *State) generationsFor(v *vhost, c *store.Content) (generations []*gener
 	}
 	queues, w := s.routeFrom(v, x, c.RoutingKey, parseCC(c.Properties).keys, c.Properties)
 	for _, q := range queues {
-		generations = append(generations, q.newest())
+		if q.stream == nil { // a stream has its own copy
+			generations = append(generations, q.newest())
+		}
 	}
 	for _, x := range w.exchanges {
 		generations = append(generations, x.delayed)

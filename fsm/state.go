@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // Options configures a State. Except for SkipEntry, no option may influence the result of Apply.
@@ -15,6 +16,7 @@ type Options struct {
 	Chunks  store.Chunks // memory for message contents; nil means the Go heap
 	Sink    Sink         // nil discards the effects
 	Watcher Watcher      // may be nil
+	Streams stream.Sink  // stores the messages of streams; nil discards them
 	Check   bool         // run Check after every Apply, and panic if it fails
 
 	// Damaged is called during Apply or Load when a message is corrupt in its data file, and
@@ -63,6 +65,7 @@ type State struct {
 	timeIndex     timeIndex
 	audit         auditLog
 	schedules     scheduleList
+	streams       streamSet
 	signOuts      []*signOut      // sorted by serial
 	continuations []*continuation // bulk work left for later entries, oldest first
 	store         *store.Store
@@ -160,6 +163,7 @@ func newEmpty(o Options) *State {
 	}
 	s.unrestricted.configure.matchesAll, s.unrestricted.write.matchesAll, s.unrestricted.read.matchesAll = true, true, true
 	s.router.init()
+	s.streams.writer.Sink = o.Streams
 	return s
 }
 

@@ -63,6 +63,9 @@ func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *
 		kind, ref, payload, after, err := command.DecodeHead(rest)
 		s.checkDecoded(err)
 		rest = after
+		if kind == command.KindCommitOffset {
+			continue
+		}
 		if kind != command.KindPublish {
 			req, r := s.validateSettle(o, s.decodeSettleRequest(kind, ref, payload))
 			if r != nil {
@@ -101,6 +104,10 @@ func (s *State) decodeSettleRequest(kind command.Kind, ref command.Ref, payload 
 		var c command.Nack
 		s.checkDecoded(c.Decode(ref, payload))
 		return nackRequest(&c)
+	case command.KindSettleUpTo:
+		var c command.SettleUpTo
+		s.checkDecoded(c.Decode(ref, payload))
+		return settleUpToRequest(&c)
 	}
 	var c command.NackBecause
 	s.checkDecoded(c.Decode(ref, payload))
@@ -114,6 +121,12 @@ func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []vali
 		kind, ref, payload, after, err := command.DecodeHead(rest)
 		s.checkDecoded(err)
 		rest = after
+		if kind == command.KindCommitOffset {
+			var commit command.CommitOffset
+			s.checkDecoded(commit.Decode(ref, payload))
+			s.commitOffset(ch, &commit, struct{}{})
+			continue
+		}
 		if kind != command.KindPublish {
 			req := s.decodeSettleRequest(kind, ref, payload)
 			s.settleTags(ch, &req)

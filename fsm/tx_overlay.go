@@ -25,9 +25,10 @@ type txOverlay struct {
 	settledTo uint64
 	settled   map[uint64]struct{}
 
-	copies  int                 // messages that the publishes enqueue, counted once per queue
-	pending []pendingSettlement // settlements whose consequences are not resolved yet
-	budget  int                 // what will be left of the log entry's budget for bulk work
+	copies      int                 // messages that the publishes enqueue, counted once per queue
+	streamBytes int                 // see State.extraStreamBytes
+	pending     []pendingSettlement // settlements whose consequences are not resolved yet
+	budget      int                 // what will be left of the log entry's budget for bulk work
 
 	deadQueue bool // DeadQueue will exist
 	// dependsOnDeadQueue is set if the outcome of a message with a sequence number depends on
@@ -103,7 +104,7 @@ func (o *txOverlay) settle(req *settleRequest) {
 	case req.tag == 0:
 		o.settledTo = o.channel.lastTag
 	default:
-		o.settledTo = req.tag
+		o.settledTo = max(o.settledTo, min(req.tag, o.channel.lastTag))
 	}
 }
 
@@ -128,6 +129,9 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	o.copies += len(plan.queues)
 	if r := o.state.checkTxCopies(o.copies); r != nil {
 		return r
+	}
+	if o.streamBytes += o.state.extraStreamBytes(plan.queues, c.Properties, c.Body); o.streamBytes > StreamCopyBytesMax {
+		return refuse(PreconditionFailed, tooManyStreamCopies)
 	}
 	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
 	var finder keyFinder

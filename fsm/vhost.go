@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
 )
 
@@ -66,7 +67,7 @@ func (s *State) putVHost(c *command.PutVHost) *refusal {
 	if c.Name == "" {
 		return refuse(PreconditionFailed, "the virtual host name must not be empty")
 	}
-	if t := c.DefaultQueueType; t != "" && t != queueTypeClassic && t != queueTypeQuorum {
+	if t := c.DefaultQueueType; t != "" && t != queueTypeClassic && t != queueTypeQuorum && (t != queueTypeStream || s.level < feature.Level4) {
 		return refuse(PreconditionFailed, "unsupported default queue type '%s'", t)
 	}
 	v := s.vhosts[c.Name]

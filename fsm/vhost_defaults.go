@@ -147,7 +147,7 @@ func (q *queue) defaults() *vhostDefaults {
 // from d, which may be nil, or else its built-in value.
 func (a *queueArguments) applyDefaults(d *vhostDefaults) {
 	from := &queueArguments{}
-	if d != nil {
+	if d != nil && !a.stream.on {
 		from = &d.values
 	}
 	a.keepRejected = from.keepRejected

@@ -27,6 +27,7 @@ type QueueView struct {
 	Paused       bool   // deliveries are suspended
 	Owner        string // connection name, if the queue is exclusive
 	Policy       AppliedPolicy
+	Stream       *StreamView // nil unless the queue is a stream
 }
 
 // SessionView describes a client connection.
@@ -73,7 +74,7 @@ func (s *State) viewQueue(q *queue) QueueView {
 	view := QueueView{
 		VHost: q.vhost.name, Name: q.name, Serial: q.serial, Durable: q.durable, Exclusive: q.owner != nil, AutoDelete: q.autoDelete,
 		Arguments: slices.Clone(q.arguments), Ready: q.ready(), Held: q.unacked(), Delayed: q.delayed(), Bytes: q.bytes(), OldestMillis: s.oldestReadyMillis(q), Consumers: len(q.consumers), Paused: q.paused,
-		Policy: q.applied(s.level),
+		Policy: q.applied(s.level), Stream: q.viewStream(),
 	}
 	if q.owner != nil {
 		view.Owner = q.owner.name

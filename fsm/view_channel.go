@@ -96,8 +96,9 @@ type ConsumerView struct {
 	Session           SessionKey
 	Channel           uint16
 	NoAck, Exclusive  bool
-	Active            bool // false while another consumer is the single active consumer
-	Single            bool // the queue has x-single-active-consumer
+	Active            bool   // false while another consumer is the single active consumer
+	Single            bool   // the queue has x-single-active-consumer, or Name is set
+	Name              string // x-stream-consumer-name
 	Prefetch          uint16
 	Priority          int64
 	TimeoutMillis     int64 // consumer timeout; 0 means none
@@ -137,8 +138,8 @@ func (s *State) ChannelConsumers(key SessionKey, number uint16) []ConsumerView {
 func (c *consumer) view() ConsumerView {
 	v := ConsumerView{
 		VHost: c.queue.vhost.name, Queue: c.queue.name, Tag: c.tag, Serial: c.serial, Session: c.channel.session.key(), Channel: c.channel.number,
-		NoAck: c.noAck, Exclusive: c.queue.exclusive == c, Active: c.isActive(), Single: c.queue.args.singleActive, Prefetch: c.prefetch, Priority: c.priority, TimeoutMillis: c.timeoutMillis,
-		RenewedMillis: c.renewedMillis,
+		NoAck: c.noAck, Exclusive: c.queue.exclusive == c, Active: c.isActive(), Single: c.queue.args.singleActive || c.offset != nil, Prefetch: c.prefetch, Priority: c.priority, TimeoutMillis: c.timeoutMillis,
+		RenewedMillis: c.renewedMillis, Name: c.offsetName(),
 	}
 	if c.unacked > 0 {
 		v.Progress = c.progress

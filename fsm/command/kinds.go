@@ -92,6 +92,9 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindDeleteObject:          {"object.delete", feature.Level4, newCommand[DeleteObject]},
 	KindSend:                  {"messages.send", feature.Level4, newCommand[Send]},
 	KindOpenSharedSession:     {"session.open-shared", feature.Level4, newCommand[OpenSharedSession]},
+	KindCommitOffset:          {"stream.commit-offset", feature.Level4, newCommand[CommitOffset]},
+	KindResetOffset:           {"stream.reset-offset", feature.Level4, newCommand[ResetOffset]},
+	KindSettleUpTo:            {"basic.settle-up-to", feature.Level4, newCommand[SettleUpTo]},
 	KindPurge:                 {"queue.purge-request", feature.Level4, newCommand[Purge]},
 
 	math.MaxUint8: kindOfNextLevel,

@@ -12,10 +12,10 @@ const TxCommandsMax = 100_000
 
 // Tx is tx.commit, which applies the transaction of one channel atomically.
 //
-// Commands is a concatenation of at most TxCommandsMax encoded Publish, Ack, Nack and NackBecause
-// commands with the same Ref. No publish may request a confirm. If any command would be refused,
-// the channel fails and none is executed. Unroutable mandatory messages are returned before the
-// reply.
+// Commands is a concatenation of at most TxCommandsMax encoded Publish, Ack, Nack, NackBecause,
+// SettleUpTo and CommitOffset commands with the same Ref. No publish may request a confirm. If any
+// command would be refused, the channel fails and none is executed. Unroutable mandatory messages
+// are returned before the reply.
 type Tx struct {
 	Ref      Ref
 	Commands []byte
@@ -104,6 +104,10 @@ func checkInTx(kind Kind, ref Ref, payload []byte) error {
 		return new(Nack).Decode(ref, payload)
 	case KindNackBecause:
 		return new(NackBecause).Decode(ref, payload)
+	case KindSettleUpTo:
+		return new(SettleUpTo).Decode(ref, payload)
+	case KindCommitOffset:
+		return new(CommitOffset).Decode(ref, payload)
 	}
 	return errKind
 }

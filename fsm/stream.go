@@ -1,0 +1,151 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// A stream keeps its messages after they have been read. It shares its name, bindings, permissions
+// and policies with queues, so it is a queue object whose stream field is set. Its messages never
+// enter the store. They go to segment files through Options.Streams, and the state holds only a
+// description of those files (see package stream).
+//
+// Consumers read the files on their own node, outside the log. The state machine only registers
+// them, says where they start, and stores the offsets of named consumers (stream_consumer.go).
+
+// streamState is what a stream has in addition to a queue's fields.
+type streamState struct {
+	log     stream.Log
+	offsets []*storedOffset // sorted by name
+	changed bool            // listed in streamSet.changed (node-local)
+}
+
+// streamSet lists the streams of all virtual hosts.
+type streamSet struct {
+	all     []*queue      // sorted by serial (derived)
+	changed []*queue      // created, changed or deleted by the current entry (node-local)
+	writer  stream.Writer // node-local
+}
+
+// StreamCopyBytesMax limits the bytes that one publish or transaction appends to streams. Unlike
+// queues, each stream stores its own copy of a message. A single copy is always allowed.
+const StreamCopyBytesMax = 256 << 20
+
+// workPerStreamKiB is the work to checksum a KiB and to copy it towards a segment file.
+const workPerStreamKiB = 50
+
+func (s *State) addStream(q *queue) {
+	q.stream = &streamState{log: stream.NewLog(q.serial)}
+	s.streams.all = append(s.streams.all, q)
+	s.streamChanged(q)
+}
+
+func (s *State) dropStream(q *queue) {
+	s.streams.all = withoutSerial(s.streams.all, q)
+	s.streamChanged(q)
+}
+
+// streamChanged records that a stream's segments have changed, for publishStreams.
+func (s *State) streamChanged(q *queue) {
+	s.markDirty(q)
+	if !q.stream.changed {
+		q.stream.changed = true
+		s.streams.changed = append(s.streams.changed, q)
+	}
+}
+
+// publishStreams tells Options.Streams what the current entry has changed. Readers therefore see
+// all messages of a transaction or none.
+func (s *State) publishStreams() {
+	for _, q := range s.streams.changed {
+		q.stream.changed = false
+		switch sink := s.options.Streams; {
+		case sink == nil:
+		case s.isRemoved(q):
+			sink.Remove(q.serial)
+		default:
+			sink.Publish(*q.stream.log.View())
+		}
+	}
+	clear(s.streams.changed)
+	s.streams.changed = s.streams.changed[:0]
+}
+
+// appendToStream appends a message and cannot fail. Priorities, TTLs and delays do not apply.
+func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
+	m := stream.Message{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: flags.visibleProperties(c.Properties), Body: c.Body}
+	s.work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
+	q.stream.log.Append(&s.streams.writer, &m, s.nowMillis, q.args.stream.Retention)
+	s.count(&q.counters, q.serial, PublishCount, 1)
+	s.streamChanged(q)
+	s.trimStream(q)
+}
+
+// trimStream applies a stream's retention, and sets the deadline for its oldest segment.
+func (s *State) trimStream(q *queue) {
+	log, retention := &q.stream.log, q.args.stream.Retention
+	if dropped := log.Trim(s.nowMillis, retention); dropped > 0 {
+		s.work += workCopy * (dropped + len(q.stream.offsets))
+		for _, o := range q.stream.offsets {
+			o.skipTo(log.View().First())
+		}
+		s.streamChanged(q)
+	}
+	if dueMillis, ok := retention.Due(log.View()); ok {
+		s.arm(q, dueMillis)
+	}
+}
+
+// countStreams returns the number of streams among a message's destinations.
+func (s *State) countStreams(queues []*queue) (n int) {
+	if len(s.streams.all) == 0 {
+		return 0
+	}
+	for _, q := range queues {
+		if q.stream != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// extraStreamBytes returns how many bytes the second and further streams among a message's
+// destinations would store.
+func (s *State) extraStreamBytes(queues []*queue, properties, body []byte) int {
+	return max(s.countStreams(queues)-1, 0) * (len(properties) + len(body))
+}
+
+// streamCopyCost is the cost of extraStreamBytes in units of the entry's budget. It applies to
+// messages that the broker routes itself, which it cannot refuse.
+func (s *State) streamCopyCost(queues []*queue, c *store.Content) int {
+	return s.extraStreamBytes(queues, c.Properties, c.Body) / contentBytesPerUnit
+}
+
+// tooManyStreamCopies is the reason for refusing more than StreamCopyBytesMax.
+const tooManyStreamCopies = "the copies for all destination streams would be larger than 256 MiB"
+
+// notForStreams refuses an operation that needs a queue.
+func notForStreams(q *queue) *refusal {
+	return refuse(PreconditionFailed, "%s is a stream, which does not support this operation", queueLabel(q.name, q.vhost))
+}
+
+// accessQueueFor is like accessQueue for an AMQP method that RabbitMQ refuses on a stream with a
+// connection exception.
+func (ses *session) accessQueueFor(method, name string) (*queue, *refusal) {
+	q, r := ses.accessQueueOrStream(read, name)
+	if r == nil && q.stream != nil {
+		return nil, refuseSession(NotImplemented, "%s not supported by stream queues %s", method, queueLabel(q.name, q.vhost))
+	}
+	return q, r
+}
+
+// Streams describes the segments of all streams, in order of serial.
+func (s *State) Streams() []stream.View {
+	views := slices.Grow([]stream.View(nil), len(s.streams.all))
+	for _, q := range s.streams.all {
+		views = append(views, *q.stream.log.View())
+	}
+	return views
+}

@@ -1,0 +1,131 @@
+package stream
+
+import (
+	"errors"
+	"hash/crc32"
+)
+
+// SegmentHead is the start of every segment file.
+const SegmentHead = "TMQR\x01"
+
+// Sink stores the segments of a replica's streams. The state machine calls it while it applies an
+// entry. It has no way to report an error, because a replica that cannot store a committed message
+// must stop.
+type Sink interface {
+	// Write writes bytes at a position of a segment, which is where the last write to that segment
+	// ended. Position 0 starts a new segment. data is valid only during the call.
+	Write(id SegmentID, position uint32, data []byte)
+	// Publish is called at the end of an entry for each stream that the entry has created or
+	// changed. The view covers all earlier writes. Segments before v.First are no longer needed,
+	// including any that were written and dropped since the last call.
+	Publish(v View)
+	// Remove is called at the end of an entry for each stream that the entry has deleted.
+	Remove(serial uint64)
+}
+
+// Writer connects Logs to a Sink. The zero value discards the bytes.
+type Writer struct {
+	Sink   Sink
+	buffer []byte
+}
+
+// Log is the replicated state of one stream's storage.
+type Log struct{ view View }
+
+// NewLog returns the log of a new stream.
+func NewLog(serial uint64) Log { return Log{View{Serial: serial}} }
+
+// RestoreLog returns the log that a view describes. It computes the view's Bytes itself.
+func RestoreLog(v View) (Log, error) {
+	v.Bytes = 0
+	for s := range v.Segments() {
+		v.Bytes += int64(s.Bytes)
+	}
+	l := Log{v}
+	return l, l.Check()
+}
+
+// View returns the current description of the stream. The caller must not modify it, and must copy
+// it to keep it across a change of the log.
+func (l *Log) View() *View { return &l.view }
+
+// Append appends a message. timeMillis must not be lower than in any earlier call.
+func (l *Log) Append(w *Writer, m *Message, timeMillis int64, r Retention) {
+	v := &l.view
+	if v.Tail.Bytes > 0 && r.isFull(v, timeMillis) {
+		w.buffer = v.Index.Append(w.buffer[:0])
+		l.write(w, w.buffer)
+		v.Sealed, v.Tail, v.Index = append(v.Sealed, v.Tail), Segment{}, nil
+	}
+	w.buffer = w.buffer[:0]
+	if v.Tail.Bytes == 0 {
+		v.Tail = Segment{SegmentID: SegmentID{v.Serial, v.Next}, FirstMillis: timeMillis}
+		w.buffer = append(w.buffer, SegmentHead...)
+	}
+	v.Index = v.Index.with(IndexEntry{v.Next, timeMillis, v.Tail.Bytes + uint32(len(w.buffer))})
+	record := Record{v.Next, timeMillis, *m}
+	w.buffer = record.appendHead(w.buffer)
+	l.write(w, w.buffer)
+	l.write(w, m.Body)
+	v.Next++
+	v.Tail.Next, v.Tail.LastMillis, v.Tail.RecordsEnd = v.Next, timeMillis, v.Tail.Bytes
+}
+
+func (l *Log) write(w *Writer, data []byte) {
+	tail := &l.view.Tail
+	if w.Sink != nil && len(data) > 0 {
+		w.Sink.Write(tail.SegmentID, tail.Bytes, data)
+	}
+	tail.Bytes, tail.CRC = tail.Bytes+uint32(len(data)), crc32.Update(tail.CRC, castagnoli, data)
+	l.view.Bytes += int64(len(data))
+}
+
+// Trim drops the oldest segments that the retention no longer keeps, and returns their number.
+func (l *Log) Trim(nowMillis int64, r Retention) (dropped int) {
+	for v := &l.view; v.Len() > 0 && r.dropsOldest(v, nowMillis); dropped++ {
+		if v.Bytes -= int64(v.At(0).Bytes); len(v.Sealed) == 0 {
+			v.Tail, v.Index = Segment{}, nil
+		} else if v.Sealed = v.Sealed[1:]; len(v.Sealed) == 0 {
+			v.Sealed = nil
+		}
+	}
+	return dropped
+}
+
+// Check verifies that the segments are consecutive, and that the index fits the newest one.
+func (l *Log) Check() error {
+	v := &l.view
+	next, lastMillis, sizeBytes := v.First(), int64(0), int64(0)
+	for i := range v.Len() {
+		s := v.At(i)
+		switch {
+		case s.Stream != v.Serial || s.First != next || s.Next <= s.First:
+			return errors.New("the segments of a stream are not consecutive")
+		case s.FirstMillis < lastMillis || s.LastMillis < s.FirstMillis:
+			return errors.New("the times of a stream's segments decrease")
+		case s.RecordsEnd <= uint32(len(SegmentHead)) || s.Bytes < s.RecordsEnd || s.Sealed() != (i < len(v.Sealed)):
+			return errors.New("a segment has an invalid length")
+		}
+		next, lastMillis, sizeBytes = s.Next, s.LastMillis, sizeBytes+int64(s.Bytes)
+	}
+	if next != v.Next || sizeBytes != v.Bytes {
+		return errors.New("the segments do not add up to their stream")
+	}
+	return v.checkIndex()
+}
+
+func (v *View) checkIndex() error {
+	x := v.Index
+	if len(x) == 0 && v.Tail == (Segment{}) {
+		return nil
+	}
+	valid := len(x) > 0 && len(x) <= indexEntriesMax && x[0] == IndexEntry{v.Tail.First, v.Tail.FirstMillis, uint32(len(SegmentHead))} &&
+		x[len(x)-1].Offset < v.Next && x[len(x)-1].Position < v.Tail.RecordsEnd
+	for i := 1; valid && i < len(x); i++ {
+		valid = x[i].Offset > x[i-1].Offset && x[i].TimeMillis >= x[i-1].TimeMillis && x[i].Position > x[i-1].Position
+	}
+	if !valid {
+		return errors.New("the index of a stream does not fit its newest segment")
+	}
+	return nil
+}

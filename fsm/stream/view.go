@@ -1,0 +1,117 @@
+package stream
+
+import (
+	"fmt"
+	"iter"
+	"sort"
+)
+
+// SegmentID identifies a segment on all nodes of a cluster. It is never reused.
+type SegmentID struct {
+	Stream uint64 // the stream's serial
+	First  uint64 // the offset of the segment's first message
+}
+
+// Name returns the name of the segment's file.
+func (id SegmentID) Name() string { return fmt.Sprintf("stream-%d-%020d", id.Stream, id.First) }
+
+// Segment describes a segment file. It has at least one message. The file may be longer than Bytes,
+// and whatever follows is not part of the segment.
+type Segment struct {
+	SegmentID
+	Next                    uint64 // the offset after its last message
+	FirstMillis, LastMillis int64  // the times of its first and last messages
+	RecordsEnd              uint32 // the position after its last record
+	Bytes                   uint32 // more than RecordsEnd once the segment is sealed
+	CRC                     uint32 // CRC-32C of all Bytes
+}
+
+// Sealed reports whether the segment is complete and ends with its index.
+func (s Segment) Sealed() bool { return s.Bytes > s.RecordsEnd }
+
+// Position selects the first message that has at least this offset and at least this time.
+type Position struct {
+	Offset     uint64
+	TimeMillis int64
+}
+
+// Reached reports whether a record is at or after the position.
+func (p Position) Reached(r *Record) bool {
+	return r.Offset >= p.Offset && r.TimeMillis >= p.TimeMillis
+}
+
+// View describes a stream at one point of the replicated log. It never changes, so any goroutine
+// may keep and read it. Copying it is cheap.
+type View struct {
+	Serial uint64
+	Next   uint64    // the offset that the next message will get
+	Bytes  int64     // the total size of the segments
+	Sealed []Segment // oldest first
+	Tail   Segment   // the segment that is being written; its Bytes is 0 if there is none
+	Index  Index     // of Tail
+}
+
+// Len returns the number of segments.
+func (v *View) Len() int {
+	if v.Tail.Bytes == 0 {
+		return len(v.Sealed)
+	}
+	return len(v.Sealed) + 1
+}
+
+// At returns one of the Len segments, counting from the oldest.
+func (v *View) At(i int) Segment {
+	if i < len(v.Sealed) {
+		return v.Sealed[i]
+	}
+	return v.Tail
+}
+
+// Segments iterates over all segments, oldest first.
+func (v *View) Segments() iter.Seq[Segment] {
+	return func(yield func(Segment) bool) {
+		for i := 0; i < v.Len() && yield(v.At(i)); i++ {
+		}
+	}
+}
+
+// First returns the offset of the oldest message, or Next if the stream is empty. It is also the
+// number of messages that retention has removed.
+func (v *View) First() uint64 {
+	if v.Len() == 0 {
+		return v.Next
+	}
+	return v.At(0).First
+}
+
+// Messages returns the number of messages that the stream holds.
+func (v *View) Messages() uint64 { return v.Next - v.First() }
+
+// Find returns the segment that holds the first message at or after p. ok is false if the stream
+// has no such message yet.
+func (v *View) Find(p Position) (s Segment, ok bool) {
+	i := sort.Search(v.Len(), func(i int) bool { s := v.At(i); return s.Next > p.Offset && s.LastMillis >= p.TimeMillis })
+	if i == v.Len() {
+		return Segment{}, false
+	}
+	return v.At(i), true
+}
+
+// Since returns the position of the first message that was appended at or after a time, or the end
+// of the stream if there is none. The position's Offset is only a lower bound unless its TimeMillis
+// is 0, because the exact offset may be known only to the segment file.
+func (v *View) Since(timeMillis int64) Position {
+	p := Position{TimeMillis: timeMillis}
+	s, ok := v.Find(p)
+	switch {
+	case !ok:
+		return Position{Offset: v.Next}
+	case s.FirstMillis >= timeMillis:
+		return Position{Offset: s.First}
+	case s.Sealed():
+		p.Offset = s.First
+	default:
+		p.Offset = v.Index.Find(p).Offset
+	}
+	return p
+}

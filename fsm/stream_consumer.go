@@ -1,0 +1,223 @@
+package fsm
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// StreamNamesMax is the number of consumer names that one stream can have.
+const StreamNamesMax = 1000
+
+// storedOffset is the position of a consumer name in a stream. It outlives its consumers.
+type storedOffset struct {
+	name string
+	// epoch is a serial that changes when an operator resets the offset. A commit that was sent
+	// before the reset has the old epoch, and so cannot undo it.
+	epoch       uint64
+	position    stream.Position // the next message to read; has a time only until the first commit
+	movedMillis int64           // when it was last committed or reset
+	missed      uint64          // messages that retention removed before they were acked
+	consumers   []*consumer     // sorted by serial; the first is active (derived)
+}
+
+// skipTo moves the position past the messages that retention has removed.
+func (o *storedOffset) skipTo(first uint64) {
+	if o.position.Offset < first {
+		o.missed += first - o.position.Offset
+		o.position.Offset = first
+	}
+}
+
+// findOffset returns the stored offset of a name, or nil and the place where it would be.
+func (st *streamState) findOffset(name string) (o *storedOffset, at int) {
+	at, found := slices.BinarySearchFunc(st.offsets, name, func(o *storedOffset, name string) int { return strings.Compare(o.name, name) })
+	if found {
+		o = st.offsets[at]
+	}
+	return o, at
+}
+
+// checkName checks that a stream has a consumer name or can get it.
+func (q *queue) checkName(name string) *refusal {
+	switch o, _ := q.stream.findOffset(name); {
+	case name == "":
+		return refuse(PreconditionFailed, "the consumer name must not be empty")
+	case o == nil && len(q.stream.offsets) >= StreamNamesMax:
+		return refuse(PreconditionFailed, "%s already has %d consumer names; delete those that are no longer used", queueLabel(q.name, q.vhost), StreamNamesMax)
+	}
+	return nil
+}
+
+// ensureOffset returns the stored offset of a name. A new name starts at the given position.
+func (s *State) ensureOffset(q *queue, name string, start stream.Position) *storedOffset {
+	o, at := q.stream.findOffset(name)
+	if o == nil {
+		o = &storedOffset{name: name, epoch: s.nextSerial(), position: start, movedMillis: s.nowMillis}
+		q.stream.offsets = slices.Insert(q.stream.offsets, at, o)
+		s.markDirty(q)
+	}
+	return o
+}
+
+// streamConsumePlan is the part of a validated basic.consume that is specific to streams.
+type streamConsumePlan struct {
+	name  string // empty if no offset is stored
+	start stream.Position
+}
+
+// checkStreamConsume validates a consumer of a stream. The error texts are those of RabbitMQ.
+func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
+	arguments, label := tableOf(c.Arguments), queueLabel(q.name, q.vhost)
+	p := argumentParser{table: arguments, label: label}
+	for _, name := range [...]string{argPriority, argConsumerTimeout} {
+		if _, given := arguments.Get(name); given {
+			p.setRefusal(invalidForStreams(name, label))
+		}
+	}
+	if _, invalid := stream.FilterOf(arguments); invalid != "" {
+		v, _ := arguments.Get(invalid)
+		p.fail(invalid, "{unacceptable_type,"+content.TypeName(v)+"}")
+	}
+	plan.start = p.streamStart(q.stream.log.View(), s.nowMillis)
+	name, named := p.text(stream.ArgConsumerName)
+	switch plan.name = name; {
+	case p.refusal != nil:
+		r = p.refusal
+	case c.NoAck:
+		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
+	case ch.prefetchEach == 0:
+		r = refuse(PreconditionFailed, "consumer prefetch count is not set for stream %s", label)
+	case ch.prefetchShared != 0:
+		r = refuseSession(NotImplemented, "%s does not support global qos", label)
+	case named:
+		r = q.checkName(name)
+	}
+	return plan, r
+}
+
+// streamStart returns the position that a consumer's x-stream-offset selects.
+func (p *argumentParser) streamStart(v *stream.View, nowMillis int64) stream.Position {
+	value, given := p.table.Get(stream.ArgOffset)
+	if n, ok := content.Integer(value); ok {
+		return clampOffset(v, uint64(max(n, 0)))
+	}
+	if seconds, ok := value.(content.Timestamp); ok {
+		return v.Since(int64(min(seconds, math.MaxInt64/1000)) * 1000)
+	}
+	text, _ := value.(string)
+	switch ageMillis, isAge := stream.ParseAge(text); {
+	case isAge:
+		return v.Since(nowMillis - ageMillis)
+	case text == "first":
+		return clampOffset(v, 0)
+	case text == "last":
+		return clampOffset(v, max(v.Next, 1)-1)
+	case given && text != "next":
+		p.fail(stream.ArgOffset, "{invalid_stream_offset_arg,{"+content.TypeName(value)+","+erlangTerm(value)+"}}")
+	}
+	return clampOffset(v, v.Next)
+}
+
+// clampOffset returns the position within a stream that is nearest to an offset.
+func clampOffset(v *stream.View, offset uint64) stream.Position {
+	return stream.Position{Offset: min(max(offset, v.First()), v.Next)}
+}
+
+// startStreamConsumer lets a new consumer read, unless its name already has an active consumer.
+func (s *State) startStreamConsumer(c *consumer, plan streamConsumePlan) {
+	if plan.name == "" {
+		s.emitStart(c, StreamStart{Position: plan.start})
+		return
+	}
+	c.offset = s.ensureOffset(c.queue, plan.name, plan.start)
+	if c.offset.consumers = append(c.offset.consumers, c); len(c.offset.consumers) == 1 {
+		s.resume(c.offset)
+	}
+}
+
+// releaseName removes a consumer from its name. If it was active, the oldest other one takes over.
+func (s *State) releaseName(c *consumer) {
+	o := c.offset
+	active := o.consumers[0] == c
+	if o.consumers = withoutSerial(o.consumers, c); active && !s.isRemoved(c.queue) {
+		s.resume(o)
+	}
+}
+
+// resume makes the active consumer of a name, if there is one, read from the stored offset.
+func (s *State) resume(o *storedOffset) {
+	if len(o.consumers) > 0 {
+		s.emitStart(o.consumers[0], StreamStart{Position: o.position, Epoch: o.epoch})
+	}
+}
+
+// StreamStart says where a consumer reads a stream.
+type StreamStart struct {
+	Stream   uint64 // the stream's serial
+	Position stream.Position
+	Epoch    uint64 // for command.CommitOffset; 0 if the consumer has no name
+}
+
+func (s *State) emitStart(c *consumer, start StreamStart) {
+	start.Stream = c.queue.serial
+	s.emit(c.channel.session, Effect{Kind: StreamStarted, Ref: c.channel.ref(), Consumer: c.tag, Queue: c.queue.name, Start: start})
+}
+
+// commitOffset executes a CommitOffset. It needs no permission check, because a node learns an
+// epoch only through a consumer. A consumer that has been canceled may still commit, since its acks
+// show that the messages were processed.
+func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
+	q := ch.session.vhost.queues[c.Queue]
+	if q == nil || q.stream == nil {
+		return
+	}
+	o, _ := q.stream.findOffset(c.Name)
+	if o == nil || o.epoch != c.Epoch || c.Offset < o.position.Offset || c.Offset > q.stream.log.View().Next {
+		return
+	}
+	o.position, o.movedMillis = stream.Position{Offset: c.Offset}, s.nowMillis
+	s.markDirty(q)
+}
+
+func (s *State) validateResetOffset(ch *channel, c *command.ResetOffset) (*queue, *refusal) {
+	q, r := ch.session.accessStream(c.Queue)
+	if r != nil {
+		return nil, r
+	}
+	switch o, _ := q.stream.findOffset(c.Name); {
+	case o == nil && (c.Delete || !c.Create):
+		return nil, refuse(NotFound, "no consumer name '%s' in %s", c.Name, queueLabel(q.name, q.vhost))
+	case c.Delete && len(o.consumers) > 0:
+		return nil, refuse(PreconditionFailed, "consumer name '%s' in %s in use", c.Name, queueLabel(q.name, q.vhost))
+	}
+	return q, q.checkName(c.Name)
+}
+
+func (s *State) resetOffset(ch *channel, c *command.ResetOffset, q *queue) {
+	s.markDirty(q)
+	start := clampOffset(q.stream.log.View(), c.Offset)
+	switch o, at := q.stream.findOffset(c.Name); {
+	case c.Delete:
+		q.stream.offsets = slices.Delete(q.stream.offsets, at, at+1)
+	case o == nil:
+		s.ensureOffset(q, c.Name, start)
+	default:
+		o.epoch, o.position, o.movedMillis = s.nextSerial(), start, s.nowMillis
+		s.resume(o)
+	}
+	ch.reply(s, command.KindResetOffset, false, Effect{})
+}
+
+// accessStream looks up a stream and checks that the session may read it.
+func (ses *session) accessStream(name string) (*queue, *refusal) {
+	q, r := ses.accessQueueOrStream(read, name)
+	if r == nil && q.stream == nil {
+		return nil, refuse(PreconditionFailed, "%s is not a stream", queueLabel(q.name, q.vhost))
+	}
+	return q, r
+}

@@ -25,14 +25,15 @@ type File struct {
 // Name returns the file's name within its directory.
 func (f File) Name() string { return fmt.Sprintf("data-%08d", f.Number) }
 
-// Folder is a snapshot's directory and its data files, sorted by number. The zero value has no
-// files.
+// Folder is a snapshot's directory, with its data files and the segments of its streams. The zero
+// value has neither.
 type Folder struct {
-	Path  string
-	Files []File
+	Path     string
+	Files    []File // sorted by number
+	Segments []Segment
 }
 
-// Bytes returns the total size of the files.
+// Bytes returns the total size of the data files.
 func (d Folder) Bytes() (sum int64) {
 	for _, f := range d.Files {
 		sum += int64(f.Bytes)

@@ -23,6 +23,8 @@ type Writer struct {
 	lastNumber uint32         // the highest file number used so far
 	file       io.WriteCloser // the file being written, or nil
 	out        *bufio.Writer
+
+	copiedSegments bool
 }
 
 // NewWriter returns a Writer for an existing directory. create must create a file whose Close makes

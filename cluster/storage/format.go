@@ -51,7 +51,8 @@ func WriteState(ctx context.Context, to raft.SnapshotSink, index uint64, state S
 	if err := s.Close(); err != nil {
 		return nil, err
 	}
-	return &datafile.Folder{Path: filepath.Join(s.store.Path, s.meta.ID), Files: s.meta.Files}, nil
+	saved := s.meta.Folder(filepath.Join(s.store.Path, s.meta.ID))
+	return &saved, nil
 }
 
 // ReadHead reads the header of a snapshot's state, and returns the index of the last command in it.

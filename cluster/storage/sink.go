@@ -114,7 +114,8 @@ func (s *sink) complete() error {
 	if err != nil {
 		return err
 	}
-	s.meta.Size, s.meta.CRC, s.meta.Files = s.state.bytes, s.state.crc64.Sum(nil), s.files.Folder().Files
+	written := s.files.Folder()
+	s.meta.Size, s.meta.CRC, s.meta.Files, s.meta.Segments = s.state.bytes, s.state.crc64.Sum(nil), written.Files, written.Segments
 	description, err := json.Marshal(&s.meta)
 	if err != nil {
 		return err

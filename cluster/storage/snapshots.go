@@ -186,7 +186,7 @@ func (s *Snapshots) openSource(id string) (*raft.SnapshotMeta, *Source, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	files, err := datafile.Folder{Path: dir, Files: meta.Files}.Open()
+	files, err := meta.Folder(dir).Open()
 	if err != nil {
 		return nil, nil, errors.Join(err, state.Close())
 	}
@@ -273,12 +273,18 @@ func (s *Snapshots) remove(id string) {
 	}
 }
 
-// Description is the content of a snapshot's meta.json: raft's metadata and the list of data files.
-// Size and CRC cover only the state.
+// Description is the content of a snapshot's meta.json: raft's metadata and the lists of data files
+// and segments. Size and CRC cover only the state.
 type Description struct {
 	raft.SnapshotMeta
-	CRC   []byte
-	Files []datafile.File `json:",omitempty"`
+	CRC      []byte
+	Files    []datafile.File    `json:",omitempty"`
+	Segments []datafile.Segment `json:",omitempty"`
+}
+
+// Folder returns the files of the snapshot, given its directory.
+func (d *Description) Folder(dir string) datafile.Folder {
+	return datafile.Folder{Path: dir, Files: d.Files, Segments: d.Segments}
 }
 
 // ReadDescription reads the metadata of the snapshot in dir.

@@ -36,7 +36,7 @@ func (s *Snapshots) OpenState(id string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	files := &datafile.Opened{Folder: datafile.Folder{Path: dir, Files: meta.Files}}
+	files := &datafile.Opened{Folder: meta.Folder(dir)}
 	return &Source{Files: files, store: s, id: id, state: state, stateBytes: meta.Size}, nil
 }
 
@@ -47,7 +47,7 @@ func (s *Snapshots) DamagedFiles(id string) ([]datafile.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return datafile.Folder{Path: dir, Files: meta.Files}.Damaged()
+	return meta.Folder(dir).Damaged()
 }
 
 // SourceOf returns the Source from Snapshots.Open, which raft may have wrapped in rc.

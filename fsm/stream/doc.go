@@ -15,6 +15,7 @@
 //	record   length u32 | CRC-32C u32 | offset u64 | time i64 | format u8 | payload
 //	payload  for FormatAMQP: exchange and routing key, each with a u8 length |
 //	         properties with a u32 length | body
+//	         for FormatLost: the number of lost offsets u32
 //	index    (offset u64 | time i64 | position u32)… | CRC-32C u32
 //
 // A record's length counts the whole record, and its checksum covers everything after the checksum.

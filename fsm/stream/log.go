@@ -63,7 +63,7 @@ func (l *Log) Append(w *Writer, m *Message, timeMillis int64, r Retention) {
 		w.buffer = append(w.buffer, SegmentHead...)
 	}
 	v.Index = v.Index.with(IndexEntry{v.Next, timeMillis, v.Tail.Bytes + uint32(len(w.buffer))})
-	record := Record{v.Next, timeMillis, *m}
+	record := Record{Offset: v.Next, TimeMillis: timeMillis, Message: *m}
 	w.buffer = record.appendHead(w.buffer)
 	l.write(w, w.buffer)
 	l.write(w, m.Body)

@@ -10,14 +10,19 @@ import (
 // Format says how a record's payload is encoded. The numbers are part of the file format.
 type Format uint8
 
-// FormatAMQP is a message with AMQP 0-9-1 properties.
-const FormatAMQP Format = 1
+const (
+	// FormatAMQP is a message with AMQP 0-9-1 properties.
+	FormatAMQP Format = 1
+	// FormatLost stands for consecutive messages that a recovery could not read (see Salvage).
+	FormatLost Format = 2
+)
 
 const (
 	// RecordPrefixBytes is the number of bytes that RecordBytes needs.
 	RecordPrefixBytes = 4
 	summedFrom        = RecordPrefixBytes + crcBytes
 	recordHeadBytes   = summedFrom + 8 + 8 + 1
+	lostRecordBytes   = recordHeadBytes + 4
 	crcBytes          = 4
 )
 
@@ -36,7 +41,13 @@ type Record struct {
 	Offset     uint64
 	TimeMillis int64 // when the message was appended
 	Message
+	// Lost is 0 for a message. Otherwise, the record has no message and stands for this many lost
+	// offsets, starting at Offset. Readers skip it.
+	Lost uint32
 }
+
+// Next returns the offset of the record that follows.
+func (r *Record) Next() uint64 { return r.Offset + uint64(max(r.Lost, 1)) }
 
 // appendHead appends the encoding of a record, except for the body that must follow it.
 func (r *Record) appendHead(dst []byte) []byte {
@@ -44,10 +55,14 @@ func (r *Record) appendHead(dst []byte) []byte {
 	dst = append(dst, make([]byte, summedFrom)...)
 	dst = binary.BigEndian.AppendUint64(dst, r.Offset)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.TimeMillis))
-	dst = append(dst, byte(FormatAMQP))
-	dst = append(append(dst, byte(len(r.Exchange))), r.Exchange...)
-	dst = append(append(dst, byte(len(r.RoutingKey))), r.RoutingKey...)
-	dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Properties))), r.Properties...)
+	if r.Lost > 0 {
+		dst = binary.BigEndian.AppendUint32(append(dst, byte(FormatLost)), r.Lost)
+	} else {
+		dst = append(dst, byte(FormatAMQP))
+		dst = append(append(dst, byte(len(r.Exchange))), r.Exchange...)
+		dst = append(append(dst, byte(len(r.RoutingKey))), r.RoutingKey...)
+		dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Properties))), r.Properties...)
+	}
 	head := dst[start:]
 	binary.BigEndian.PutUint32(head, uint32(len(head)+len(r.Body)))
 	sum := crc32.Update(crc32.Checksum(head[summedFrom:], castagnoli), castagnoli, r.Body)
@@ -66,18 +81,33 @@ func ParseRecord(b []byte) (r Record, err error) {
 		return r, fmt.Errorf("%w: a record has an invalid length", ErrCorrupt)
 	case crc32.Checksum(b[summedFrom:], castagnoli) != binary.BigEndian.Uint32(b[RecordPrefixBytes:]):
 		return r, fmt.Errorf("%w: a record does not match its checksum", ErrCorrupt)
-	case Format(b[recordHeadBytes-1]) != FormatAMQP:
-		return r, fmt.Errorf("%w: a record has the unknown format %d", ErrCorrupt, b[recordHeadBytes-1])
 	}
-	r.Offset = binary.BigEndian.Uint64(b[summedFrom:])
-	r.TimeMillis = int64(binary.BigEndian.Uint64(b[summedFrom+8:]))
-	rest, ok := b[recordHeadBytes:], true
+	r, ok := parseHead(b)
+	switch {
+	case !ok:
+		return Record{}, fmt.Errorf("%w: a record has the unknown format %d", ErrCorrupt, b[recordHeadBytes-1])
+	case r.Lost > 0:
+		return r, nil
+	}
+	rest := b[recordHeadBytes:]
 	r.Exchange, rest, ok = cutField(rest, 1, ok)
 	r.RoutingKey, rest, ok = cutField(rest, 1, ok)
 	if r.Properties, r.Body, ok = cutField(rest, 4, ok); !ok {
 		return Record{}, fmt.Errorf("%w: a record is truncated", ErrCorrupt)
 	}
 	return r, nil
+}
+
+// parseHead decodes everything but the message, without verifying it. b must have at least
+// recordHeadBytes. ok is false if the record has no valid format.
+func parseHead(b []byte) (r Record, ok bool) {
+	r.Offset = binary.BigEndian.Uint64(b[summedFrom:])
+	r.TimeMillis = int64(binary.BigEndian.Uint64(b[summedFrom+8:]))
+	format := Format(b[recordHeadBytes-1])
+	if format == FormatLost && len(b) >= lostRecordBytes && RecordBytes(b) == lostRecordBytes {
+		r.Lost = binary.BigEndian.Uint32(b[recordHeadBytes:])
+	}
+	return r, format == FormatAMQP || r.Lost > 0
 }
 
 // cutField splits off a field that is preceded by its length, unless an earlier field has failed.

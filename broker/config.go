@@ -20,7 +20,7 @@ import (
 type Config struct {
 	Name      string // the node's name, from --node-id
 	Version   string // product version, for status reports
-	DataDir   string // its free disk space is monitored; empty in tests
+	DataDir   string // holds the files of streams, and its free space is monitored; empty in tests
 	AMQPAddr  string // this and the other addresses are as advertised to others
 	AMQPSAddr string // empty if there is no such listener
 	HTTPAddr  string
@@ -54,6 +54,9 @@ type Config struct {
 	// shrinks as more of them have commands pending. A command above 64 KiB waits until it fits, or
 	// until nothing else is pending.
 	PendingBytesTotal int
+	// StreamReadBytes limits the large buffers of all readers of streams together. One message is
+	// always allowed.
+	StreamReadBytes int64
 
 	// Chunks allocates the memory for message bodies.
 	Chunks store.Chunks
@@ -88,7 +91,7 @@ func Default() Config {
 		Name: "n1", Version: "0.0.0",
 		DefaultUser: "guest", DefaultPass: "guest", firstUser: true, hashIterations: auth.DefaultIterations,
 		MemoryWatermark: memory.Watermark{Share: 0.6}, DiskFreeLowBytes: 512 << 20,
-		WindowBytes: 4 << 20, PendingBytesPerConn: 1 << 20, PendingBytesTotal: 256 << 20,
+		WindowBytes: 4 << 20, PendingBytesPerConn: 1 << 20, PendingBytesTotal: 256 << 20, StreamReadBytes: 256 << 20,
 		Chunks: store.HeapChunks{}, Clock: SystemClock{}, Logger: hclog.NewNullLogger(),
 		Fatal: func(err error) { panic(err) },
 	}
@@ -111,6 +114,7 @@ func (c *Config) Validate() error {
 	check(c.WindowBytes > 0, "broker: window size %d is not positive", c.WindowBytes)
 	check(c.PendingBytesPerConn >= pipeline.LaneBytesMin, "broker: pending bytes per connection is %d, but must be at least %d", c.PendingBytesPerConn, pipeline.LaneBytesMin)
 	check(c.PendingBytesTotal >= c.PendingBytesPerConn, "broker: total pending bytes %d is below the limit for one connection", c.PendingBytesTotal)
+	check(c.StreamReadBytes > 0, "broker: the memory for reading streams, %d, is not positive", c.StreamReadBytes)
 	check(c.Chunks != nil && c.Clock != nil && c.Logger != nil && c.Fatal != nil, "broker: Chunks, Clock, Logger and Fatal are required")
 	return errors.Join(errs...)
 }

@@ -47,7 +47,7 @@
 //	dispatch.go            confirms, deliveries and replies out
 //	sender.go              the stream to the leader
 //	origin*.go             boots, loss of quorum, and shutdown
-//	replica*.go            the state machine's locks, snapshots and data files
+//	replica*.go            the state machine's locks, snapshots, data files and streams
 //	leader*.go             the leader's tasks: timestamps, timers, digests, dead nodes, moves
 //	epoch*.go              deletion of non-durable objects after a full cluster restart
 //	featurelevel.go        checking and raising the feature level
@@ -68,9 +68,10 @@
 //
 // Run executes the origin loop, which opens boots, detects the loss of quorum and notifies handlers
 // of alarms. It also starts and joins the sender, the resource monitor, the propagation of alarms,
-// the rate sampler, the offloader, the scrubber and, in a new cluster, the creation of the first
-// user. Lead starts the leader's goroutines, and Follow joins them. Apply, Freeze and Restore run
-// on the log's goroutine. Everything else runs on its caller's goroutine.
+// the rate sampler, the offloader, the two scrubbers and, in a new cluster, the creation of the
+// first user. Lead starts the leader's goroutines, and Follow joins them. Close joins the writer of
+// stream segments (package segment). Apply, Freeze and Restore run on the log's goroutine.
+// Everything else runs on its caller's goroutine.
 //
 // # Lock order
 //

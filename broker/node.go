@@ -20,6 +20,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/pipeline"
 	"github.com/triagemq/triagemq/broker/internal/reply"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -61,6 +62,8 @@ type Node struct {
 	auth          *auth.Authenticator
 	keyring       *auth.Keyring
 	replies       *reply.Router
+
+	segmentScrubber *segment.Scrubber
 
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
@@ -137,7 +140,8 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.keyring = auth.NewKeyring(keyDirectory{n}, n.auth)
-	n.replica = newReplica(&cfg, fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
+	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
+	n.segmentScrubber = n.replica.streams.NewScrubber()
 	n.updateFromState()
 	return n, nil
 }
@@ -168,6 +172,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.deadCountLoop(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.scrubLoop(ctx) })
+	wg.Go(func() { n.scrubSegmentsLoop(ctx) })
 	err := n.originLoop(ctx)
 	cancel()
 	wg.Wait()
@@ -263,12 +268,16 @@ func (n *Node) Restore(r io.Reader, folder datafile.Folder, live bool) error {
 }
 
 // Close releases the state's memory and files. It must be called after the log has stopped.
-func (n *Node) Close() { n.replica.reset() }
+func (n *Node) Close() {
+	n.replica.reset()
+	n.replica.streams.Close()
+}
 
-// LiveBytes estimates the size of a snapshot, including its data files.
+// LiveBytes estimates the size of a snapshot, including its data files. The segments of streams
+// count only on a file system without hard links, where each snapshot has its own copy of them.
 func (n *Node) LiveBytes() (sizeBytes int64) {
 	n.replica.view(func(s *fsm.State) { sizeBytes = s.LiveBytes() })
-	return sizeBytes
+	return sizeBytes + n.replica.streams.Usage().CopyBytes
 }
 
 // View calls f with the state under a read lock. f must be fast and must not keep references into

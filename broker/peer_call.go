@@ -21,7 +21,7 @@ const (
 const callTimeout = 500 * time.Millisecond
 
 // Answer handles a request that another node has sent with Log.Call.
-func (n *Node) Answer(_ context.Context, from string, request []byte) ([]byte, error) {
+func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte, error) {
 	if !n.isAttached() {
 		return nil, errNotRunning
 	}
@@ -31,6 +31,9 @@ func (n *Node) Answer(_ context.Context, from string, request []byte) ([]byte, e
 	}
 	if b, ok := bytes.CutPrefix(request, []byte(requestContent)); ok {
 		return n.answerContent(b)
+	}
+	if b, ok := bytes.CutPrefix(request, []byte(requestSegment)); ok {
+		return n.answerSegment(ctx, b)
 	}
 	switch string(request) {
 	case requestStatus:

@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/internal/notify"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -24,6 +25,7 @@ const compactBytes = 64 << 10
 // replica owns this node's copy of the state and the locks that guard it.
 type replica struct {
 	options    fsm.Options
+	streams    *segment.Store // outlives the states that write to it
 	policy     backlog.Policy
 	logger     hclog.Logger
 	fatal      func(error)
@@ -45,9 +47,10 @@ type replica struct {
 	local  command.Origin
 }
 
-func newReplica(cfg *Config, options fsm.Options) *replica {
+func newReplica(cfg *Config, streams *segment.Store, options fsm.Options) *replica {
+	options.Streams = streams
 	return &replica{
-		options: options, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, offloadNow: make(chan struct{}, 1),
+		options: options, streams: streams, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, offloadNow: make(chan struct{}, 1),
 		state: fsm.New(options), files: new(backlog.Files), saved: backlog.Saved{At: time.Now()},
 	}
 }
@@ -150,8 +153,8 @@ func (r *replica) setLocal(o command.Origin) {
 // reset replaces the state with an empty one, which frees its memory.
 func (r *replica) reset() { r.replace(fsm.New(r.options), new(backlog.Files)) }
 
-// restore builds a new state from a snapshot without touching the current one. swap installs the
-// new state and returns its log index.
+// restore builds a new state from a snapshot without touching the current one, and switches the
+// streams to the snapshot's segments. swap installs the new state and returns its log index.
 func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() uint64, err error) {
 	load := backlog.Load
 	if folder.Suspected() {
@@ -159,6 +162,11 @@ func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() u
 	}
 	state, files, err := load(r.options, from, folder)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.streams.Reset(state.Streams(), folder); err != nil {
+		state.Discard()
+		files.Close()
 		return nil, err
 	}
 	index := state.Applied()

@@ -19,8 +19,8 @@ const (
 )
 
 // offloadLoop requests the snapshots that move a backlog from memory to data files, and those that
-// delete the files once the backlog has drained. It also compacts message memory when too few
-// entries arrive for Apply to do so.
+// delete the files of a drained backlog or of dropped stream segments. It also compacts message
+// memory when too few entries arrive for Apply to do so.
 func (n *Node) offloadLoop(ctx context.Context) {
 	timer := time.NewTimer(offloadInterval)
 	defer timer.Stop()
@@ -40,7 +40,7 @@ func (n *Node) offloadLoop(ctx context.Context) {
 				timer.Reset(offloadInterval)
 			}
 		}
-		if n.replica.snapshotDue() {
+		if n.replica.snapshotDue() || n.segmentsNeedSnapshot() {
 			n.log.AskSnapshot()
 		}
 	}
@@ -76,5 +76,5 @@ func (n *Node) SnapshotBytes() (sizeBytes int64) {
 			sizeBytes = r.saved.StateBytes + s.Contents().UnsavedBytes()
 		}
 	})
-	return sizeBytes
+	return sizeBytes + r.streams.Usage().CopyBytes
 }

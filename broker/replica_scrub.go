@@ -56,21 +56,34 @@ func (n *Node) scrubLoop(ctx context.Context) {
 		}
 		// Before the node is live, the other nodes may not answer. Without hard links, the mapped
 		// files may have been deleted with their snapshot, and cannot be opened.
-		if n.phase() == phaseLive && s.files.NoLinks() == nil {
-			s.checkUrgent(ctx)
+		if n.phase() != phaseLive {
+			continue
+		}
+		if suspected := s.takeSuspicion(); s.files.NoLinks() == nil {
+			s.checkUrgent(ctx, suspected)
 			s.checkNext(ctx)
 		}
 	}
 }
 
+// takeSuspicion reports whether corruption has been seen somewhere in the snapshots, and passes
+// that on to the scrubber of the streams' segments. Both kinds of file share one marker.
+func (s *scrubber) takeSuspicion() bool {
+	for _, folder := range []datafile.Folder{s.files.Folder(), s.replica.streams.Folder()} {
+		if folder.Suspected() {
+			folder.Acquit()
+			s.segmentScrubber.Suspect()
+			return true
+		}
+	}
+	return false
+}
+
 // checkUrgent checks the files in which corruption is suspected, and those whose repair is due for
 // a retry.
-func (s *scrubber) checkUrgent(ctx context.Context) {
+func (s *scrubber) checkUrgent(ctx context.Context, all bool) {
 	folder := s.files.Folder()
-	all, reported, retryDue := folder.Suspected(), s.corruption.foundInFile.Swap(0), time.Now().After(s.retryAt)
-	if all {
-		folder.Acquit()
-	}
+	reported, retryDue := s.corruption.foundInFile.Swap(0), time.Now().After(s.retryAt)
 	unrepaired := 0
 	for _, file := range folder.Files {
 		if all || file.Number == reported || retryDue && s.unrepaired[file] > 0 {

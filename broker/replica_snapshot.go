@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -17,6 +18,7 @@ type frozenState struct {
 	state    *fsm.State
 	files    *backlog.Files
 	snapshot *fsm.Snapshot
+	segments *segment.Frozen
 	at       time.Time
 	pace     backlog.Pace
 
@@ -33,11 +35,15 @@ func (r *replica) freeze() *frozenState {
 		replica: r, state: r.state, files: r.files, snapshot: r.state.Freeze(), at: time.Now(),
 		pace: backlog.PaceFor(now.ChunkBytes, time.Since(r.saved.At)), useFiles: r.policyLocked().Files(now), mappedBytes: now.MappedBytes,
 	}
+	r.frozen.segments = r.streams.Freeze(r.frozen.snapshot.Streams())
 	return r.frozen
 }
 
 // Save implements replicated.Frozen. It runs concurrently with Apply.
 func (f *frozenState) Save(state io.Writer, files *datafile.Writer) (err error) {
+	if err := f.segments.Save(files); err != nil {
+		return err
+	}
 	if f.useFiles = f.useFiles && files != nil; !f.useFiles {
 		return backlog.Reading(func() error {
 			_, err := f.snapshot.WriteTo(state)
@@ -55,6 +61,7 @@ func (f *frozenState) Save(state io.Writer, files *datafile.Writer) (err error) 
 // lock, because both can wait for the disk.
 func (f *frozenState) Release(saved *datafile.Folder) {
 	r := f.replica
+	f.segments.Release(saved)
 	switch {
 	case saved != nil && f.useFiles:
 		if err := f.files.Follow(*saved, f.thaw); err != nil {

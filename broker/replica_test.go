@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -29,7 +30,7 @@ func (c *countingChunks) Free(chunk []byte) {
 
 // filledReplica returns a replica whose messages occupy several chunks.
 func filledReplica(chunks store.Chunks, messages int) *replica {
-	r := newReplica(&Config{}, fsm.Options{Chunks: chunks, Check: true})
+	r := newReplica(&Config{}, segment.New(segment.Config{}), fsm.Options{Chunks: chunks, Check: true})
 	origin := command.Origin{Node: "n1", Boot: 1}
 	ref := command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
 	commands := [][]byte{

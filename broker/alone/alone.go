@@ -2,8 +2,8 @@
 // and the state is lost when the node stops. It is used for dry runs, which show how a cluster
 // would respond to a change, and for tests of front ends.
 //
-// Start starts two goroutines, which Node.Close joins. The package writes no files and opens no
-// ports.
+// Start starts two goroutines, which Node.Close joins. The package opens no ports. It writes
+// files only for messages in streams, to a temporary directory unless Config.DataDir is set.
 package alone
 
 import (
@@ -56,6 +56,7 @@ func (n *Node) Close() {
 	n.stopNode()
 	n.stopLog()
 	n.wg.Wait()
+	n.Node.Close()
 }
 
 // localLog implements replicated.Log by committing every item as it arrives.

@@ -65,3 +65,29 @@ func (p Policy) Due(now store.Stats, last Saved, files *Files) bool {
 
 // cleanupInterval is the shortest time between snapshots that are taken only to free disk space.
 const cleanupInterval = 5 * time.Second
+
+// Reclaim decides when to take a snapshot for the sake of streams. A segment that retention or a
+// deletion has dropped stays on disk until no snapshot links it any more.
+type Reclaim struct {
+	HeldBytes     int64 // size of the dropped segments that snapshots still link
+	SnapshotBytes int64 // how much a snapshot writes
+	Links         int   // number of segments that it links
+	Urgent        bool  // disk space is short, or the last snapshot has a bad file
+}
+
+const (
+	linkCostBytes = 4 << 10 // linking a file costs about as much as writing this much
+	// Any amount of space is reclaimed after reclaimInterval for each fileBytesMin that a snapshot
+	// costs.
+	reclaimInterval = 30 * time.Second
+)
+
+// Due reports whether a snapshot is worthwhile, given the time since the last one.
+func (r Reclaim) Due(elapsed time.Duration) bool {
+	if elapsed < cleanupInterval {
+		return false
+	}
+	costBytes := r.SnapshotBytes + linkCostBytes*int64(r.Links)
+	waited := int64(elapsed/reclaimInterval) > costBytes/fileBytesMin
+	return r.Urgent || r.HeldBytes >= max(fileBytesMin, costBytes) || r.HeldBytes > 0 && waited
+}

@@ -12,10 +12,11 @@ type memoryBudget struct {
 	appendEntriesMax int   // entries read at once for a lagging follower
 	// The following limits apply to all connections together.
 	pendingBytes     int
-	inboundBytes     int // large messages that are being received
-	transactionBytes int // uncommitted transactions
-	httpBytes        int // bodies of HTTP requests
-	connectionsMax   int // assumes connectionBytes per connection
+	inboundBytes     int   // large messages that are being received
+	transactionBytes int   // uncommitted transactions
+	httpBytes        int   // bodies of HTTP requests
+	streamReadBytes  int64 // buffers of the readers of streams
+	connectionsMax   int   // assumes connectionBytes per connection
 }
 
 const (
@@ -40,6 +41,7 @@ func newMemoryBudget(limitBytes int64) memoryBudget {
 		inboundBytes:     int(share(messageDivisor, 1<<20, 256<<20)),
 		transactionBytes: int(share(16, 1<<20, 256<<20)),
 		httpBytes:        int(share(16, 4<<20, 256<<20)),
+		streamReadBytes:  share(8, 4<<20, 256<<20),
 		connectionsMax:   int(share(connectionBytes*connectionsDivisor, 256, 1<<20)),
 	}
 }

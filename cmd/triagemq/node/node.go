@@ -289,7 +289,7 @@ func (n *Node) brokerConfig() broker.Config {
 		c.DefaultUser, c.DefaultPass = http.Loader, rand.Text()
 	}
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
-	c.PendingBytesTotal = n.budget.pendingBytes
+	c.PendingBytesTotal, c.StreamReadBytes = n.budget.pendingBytes, n.budget.streamReadBytes
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
 	c.Heap = memory.OpenHeap()
 	c.Chunks = arena.NewSpill(c.DataDir, func(err error) {

@@ -1,0 +1,117 @@
+package broker
+
+import (
+	"context"
+	"encoding/binary"
+	"path/filepath"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/backlog"
+	"github.com/triagemq/triagemq/broker/internal/alarm"
+	"github.com/triagemq/triagemq/broker/segment"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// StreamReader reads the committed messages of a stream from this node's files.
+type StreamReader = segment.Reader
+
+var (
+	// ErrStreamGone reports that a stream has been deleted.
+	ErrStreamGone = segment.ErrGone
+	// ErrStreamDamaged is wrapped by a StreamReader's error if a message is corrupt on this node,
+	// and no other node has supplied a copy.
+	ErrStreamDamaged = segment.ErrDamaged
+)
+
+// ReadStream opens a reader, or returns ErrStreamGone. It checks no permission. It may be called as
+// soon as a StreamStarted effect has been seen, but not from a Handler or from within View.
+func (n *Node) ReadStream(serial uint64, from stream.Position) (r *StreamReader, err error) {
+	// The lock waits for the end of the entry that is being applied, which may create the stream.
+	n.replica.view(func(*fsm.State) { r, err = n.replica.streams.Read(serial, from) })
+	return r, err
+}
+
+func (n *Node) streamsConfig() segment.Config {
+	c := segment.Config{ReadBytes: n.cfg.StreamReadBytes, Peers: segmentPeers{n}, NameOf: n.streamName, Logger: n.logger, Fatal: n.cfg.Fatal}
+	if n.cfg.DataDir != "" {
+		c.Dir = filepath.Join(n.cfg.DataDir, "streams")
+	}
+	return c
+}
+
+func (n *Node) streamName(serial uint64) (vhost, name string) {
+	n.View(func(s *fsm.State) {
+		for _, found := range s.StreamNames() {
+			if found.Serial == serial {
+				vhost, name = found.VHost, found.Name
+			}
+		}
+	})
+	return vhost, name
+}
+
+// scrubSegmentsLoop verifies the segments of all streams, and repairs them.
+func (n *Node) scrubSegmentsLoop(ctx context.Context) {
+	if err := n.replica.streams.Start(); err != nil {
+		n.logger.Warn("cannot delete a stream segment that is no longer needed; the next start deletes it", "error", err)
+	}
+	tick := time.NewTicker(segment.ScrubInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if n.phase() == phaseLive { // Before that, the other nodes may not answer.
+			n.segmentScrubber.Step(ctx)
+		}
+	}
+}
+
+// segmentsNeedSnapshot reports whether a snapshot should be taken to give back the disk space of
+// dropped segments, or to replace a snapshot that has a bad one.
+func (n *Node) segmentsNeedSnapshot() bool {
+	r := n.replica
+	u := r.streams.Usage()
+	if u.HeldBytes == 0 && !u.Faulty {
+		return false
+	}
+	r.mu.RLock()
+	saving, last := r.frozen != nil, r.saved.At
+	r.mu.RUnlock()
+	return !saving && backlog.Reclaim{
+		HeldBytes: u.HeldBytes, SnapshotBytes: n.SnapshotBytes(), Links: u.Links,
+		Urgent: u.Faulty || n.alarms.Local()&alarm.Disk != 0,
+	}.Due(time.Since(last))
+}
+
+// requestSegment, followed by an encoded segment.Part, asks a node for part of a segment. The
+// answer is empty if the node does not have it.
+const requestSegment = "segment "
+
+func (n *Node) answerSegment(ctx context.Context, request []byte) ([]byte, error) {
+	var p segment.Part
+	if _, err := binary.Decode(request, binary.BigEndian, &p); err != nil {
+		return nil, err
+	}
+	return n.replica.streams.ReadPart(ctx, p)
+}
+
+// segmentPeers implements segment.Peers.
+type segmentPeers struct{ node *Node }
+
+func (p segmentPeers) Nodes() []string {
+	if !p.node.isAttached() {
+		return nil
+	}
+	return (&repairer{node: p.node}).peers()
+}
+
+func (p segmentPeers) ReadPart(ctx context.Context, node string, part segment.Part) ([]byte, error) {
+	request, _ := binary.Append([]byte(requestSegment), binary.BigEndian, part) // the size is fixed
+	ctx, cancel := context.WithTimeout(ctx, contentTimeout)
+	defer cancel()
+	return p.node.log.Call(ctx, node, request)
+}

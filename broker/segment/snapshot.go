@@ -1,0 +1,197 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// links describes the hard links that snapshots have to the segments.
+type links struct {
+	folder    datafile.Folder    // of the last snapshot
+	copied    bool               // that snapshot had to copy the segments
+	frozen    int                // number of snapshots in progress
+	postponed []stream.SegmentID // dropped while there was one
+	resets    int                // number of calls of Reset
+
+	// droppedBytes is the running total of the linked segments that have been dropped. savedBytes
+	// is what it was when the last snapshot was frozen, and freedBytes when the one before was. A
+	// node keeps two snapshots, so only freedBytes have left the disk.
+	droppedBytes, savedBytes, freedBytes int64
+	// faults counts the times that the last snapshot may have lost a file, or got a bad one.
+	// savedFaults is what it was when that snapshot was frozen.
+	faults, savedFaults int
+}
+
+// Usage describes what snapshots cost and what another would gain.
+type Usage struct {
+	// HeldBytes is the disk space of dropped segments that only snapshots still use.
+	HeldBytes int64
+	// CopyBytes is how much of the segments a snapshot writes. It is 0 if it can link them.
+	CopyBytes int64
+	// Links is the number of segments in the last snapshot.
+	Links int
+	// Faulty reports that the last snapshot may have a file that is missing or corrupt.
+	Faulty bool
+}
+
+// Usage returns the current figures.
+func (s *Store) Usage() Usage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &s.links
+	u := Usage{HeldBytes: l.droppedBytes - l.freedBytes, Links: len(l.folder.Segments), Faulty: l.faults > l.savedFaults}
+	if l.copied {
+		u.CopyBytes = s.bytes
+	}
+	return u
+}
+
+// Folder returns the directory of the last snapshot that was saved or restored.
+func (s *Store) Folder() datafile.Folder {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.links.folder
+}
+
+// Frozen keeps the segments of a snapshot in progress from being deleted.
+type Frozen struct {
+	store  *Store
+	views  []stream.View
+	at     links // as they were when the snapshot was frozen
+	copied bool
+}
+
+// Freeze starts a snapshot of the streams, whose current views the caller passes. It does no I/O.
+func (s *Store) Freeze(views []stream.View) *Frozen {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.links.frozen++
+	for i := range views {
+		s.streamLocked(views[i].Serial).linked = views[i].Next
+	}
+	return &Frozen{store: s, views: views, at: s.links}
+}
+
+// syncsMax is how many files are synced at once. Concurrent fsyncs share a commit of the file
+// system's journal, which matters with thousands of streams.
+const syncsMax = 8
+
+// Save makes the segments durable and links them into a snapshot. It runs concurrently with apply.
+func (f *Frozen) Save(to *datafile.Writer) error {
+	if err := f.sync(); err != nil {
+		return err
+	}
+	for i := range f.views {
+		for segment := range f.views[i].Segments() {
+			if err := f.link(to, segment); err != nil {
+				return fmt.Errorf("cannot add a stream segment to the snapshot: %w", err)
+			}
+			f.copied = to.CopiedSegments()
+		}
+	}
+	return nil
+}
+
+// sync syncs the files that have grown since the last snapshot.
+func (f *Frozen) sync() error {
+	s := f.store
+	if err := s.flush(); err != nil {
+		return err
+	}
+	var syncs errgroup.Group
+	syncs.SetLimit(syncsMax)
+	for i := range f.views {
+		v := &f.views[i]
+		var synced stream.Segment
+		s.withStream(v.Serial, func(st *streamState) { synced = st.synced })
+		for segment := range v.Segments() {
+			if segment.First > synced.First || segment.First == synced.First && segment.Bytes > synced.Bytes {
+				syncs.Go(func() error { return s.complete(segment) })
+			}
+		}
+	}
+	return syncs.Wait()
+}
+
+func (s *Store) withStream(serial uint64, f func(*streamState)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.streams[serial]; st != nil {
+		f(st)
+	}
+}
+
+func (f *Frozen) link(to *datafile.Writer, segment stream.Segment) error {
+	if to == nil {
+		return errors.New("this kind of snapshot cannot contain files")
+	}
+	s, described := f.store, describe(segment)
+	err := to.LinkSegment(s.dir.pathOf(segment.SegmentID), described)
+	if !errors.Is(err, datafile.ErrDamaged) {
+		return err
+	}
+	if err := s.complete(segment); err != nil {
+		return err
+	}
+	return to.LinkSegment(s.dir.pathOf(segment.SegmentID), described)
+}
+
+func describe(s stream.Segment) datafile.Segment {
+	return datafile.Segment{Name: s.Name(), Bytes: s.Bytes, CRC: s.CRC}
+}
+
+// complete makes a segment's file durable at its full length. A file that is missing or short gets
+// a hole, which a repair fills later. Failing the snapshot instead would keep the log from being
+// truncated for as long as no other node has a copy.
+func (s *Store) complete(segment stream.Segment) error {
+	s.filesMu.Lock()
+	file, err := s.openOrReplace(segment.SegmentID)
+	if err != nil {
+		s.filesMu.Unlock()
+		return err
+	}
+	info, err := file.Stat()
+	if err == nil && info.Size() < int64(segment.Bytes) {
+		s.suspect(segment.SegmentID)
+		err = file.Truncate(int64(segment.Bytes))
+	}
+	s.filesMu.Unlock()
+	return errors.Join(err, s.syncAndClose(file))
+}
+
+// syncAndClose treats a failed fsync as fatal. The kernel reports a failed write only once, and
+// then marks the pages as clean, so another attempt would succeed without writing them.
+func (s *Store) syncAndClose(file *os.File) error {
+	err := file.Sync()
+	if err != nil {
+		s.fail(err)
+	}
+	return errors.Join(err, file.Close())
+}
+
+// Release ends the snapshot. saved is its directory if it is durable, and nil otherwise.
+func (f *Frozen) Release(saved *datafile.Folder) {
+	s := f.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &s.links
+	if saved != nil && l.resets == f.at.resets {
+		l.folder, l.copied, l.savedFaults = *saved, f.copied, f.at.faults
+		l.freedBytes, l.savedBytes = l.savedBytes, f.at.droppedBytes
+		for i := range f.views {
+			if st := s.streams[f.views[i].Serial]; st != nil && f.views[i].Len() > 0 {
+				st.synced = f.views[i].At(f.views[i].Len() - 1)
+			}
+		}
+	}
+	if l.frozen--; l.frozen == 0 && len(l.postponed) > 0 && s.failure == nil {
+		b := s.pendingLocked()
+		b.dropped, l.postponed = append(b.dropped, l.postponed...), nil
+	}
+}

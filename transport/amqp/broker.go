@@ -17,6 +17,7 @@ type Broker interface {
 	MemoryShort() bool
 	FeatureLevel() uint32
 	SchedulingEarly(vhost, queue string, arguments []byte) (why string)
+	View(f func(s *fsm.State))
 	AMQPAddrs() []string
 	AMQPSAddrs() []string
 	OpenSession(ctx context.Context, spec broker.SessionSpec, h broker.Handler) (Session, error)

@@ -197,6 +197,8 @@ func (ch *channel) handleMethod(m wire.Method) (*exception, error) {
 		return ch.declareQueue(m)
 	case *wire.QueueInspect:
 		return ch.inspectQueue(m)
+	case *wire.StreamInspect:
+		return ch.inspectStream(m)
 	case *wire.QueueBind:
 		return ch.bindQueue(m)
 	case *wire.QueueUnbind:

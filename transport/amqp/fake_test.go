@@ -93,7 +93,8 @@ func (b *fakeBroker) SchedulingEarly(vhost, queue string, arguments []byte) stri
 	}
 	return fsm.New(fsm.Options{}).SchedulingEarly(vhost, queue, arguments)
 }
-func (b *fakeBroker) MemoryShort() bool { return b.lowMemory.Load() }
+func (b *fakeBroker) View(f func(*fsm.State)) { f(fsm.New(fsm.Options{})) }
+func (b *fakeBroker) MemoryShort() bool       { return b.lowMemory.Load() }
 func (b *fakeBroker) AMQPAddrs() []string {
 	return []string{"10.0.0.1:5672", strings.Repeat("x", 255), "10.0.0.2:5672"}
 }

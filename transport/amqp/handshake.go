@@ -30,7 +30,7 @@ var capabilities = []string{
 var levelTwoCapabilities = []string{"triagemq.commit_refused", "triagemq.nack_because", "triagemq.producer_sequences", "triagemq.queue_inspect"}
 
 // levelFourCapabilities lists the extensions that need feature level 4.
-var levelFourCapabilities = []string{"triagemq.renew"}
+var levelFourCapabilities = []string{"triagemq.renew", "triagemq.streams"}
 
 // capabilityKeys tells clients that the server never ignores the queue arguments for keys and
 // limits, as other brokers do. It is announced at every feature level, because the server refuses

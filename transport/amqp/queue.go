@@ -22,6 +22,9 @@ func (ch *channel) declareQueue(m *wire.QueueDeclare) (*exception, error) {
 	if reason := ch.conn.server.broker.SchedulingEarly(ch.conn.vhost, cmd.Name, cmd.Arguments); reason != "" && !m.Passive {
 		return exceptionf(preconditionFailed, m.ID(), "%s", reason), nil
 	}
+	if exc := ch.conn.checkStreamLevel(m); exc != nil {
+		return exc, nil
+	}
 	pending := pendingReply{command: command.KindDeclareQueue, okMethod: wire.IDQueueDeclareOk, request: m.ID()}
 	switch {
 	case cmd.Name == "" && m.Passive: // here "" means neither a new queue nor the last one

@@ -67,6 +67,8 @@ const (
 	IDBasicRecoverOk           MethodID = 60<<16 | 111
 	IDBasicNack                MethodID = 60<<16 | 120
 	IDBasicNackBecause         MethodID = 60<<16 | 121
+	IDStreamInspect            MethodID = 75<<16 | 10
+	IDStreamInspectOk          MethodID = 75<<16 | 11
 	IDConfirmSelect            MethodID = 85<<16 | 10
 	IDConfirmSelectOk          MethodID = 85<<16 | 11
 	IDTxSelect                 MethodID = 90<<16 | 10
@@ -202,6 +204,10 @@ func methodName(id MethodID) string {
 		return "basic.nack"
 	case IDBasicNackBecause:
 		return "basic.nack-because"
+	case IDStreamInspect:
+		return "stream.inspect"
+	case IDStreamInspectOk:
+		return "stream.inspect-ok"
 	case IDConfirmSelect:
 		return "confirm.select"
 	case IDConfirmSelectOk:
@@ -349,6 +355,10 @@ func NewMethod(id MethodID) Method {
 		return new(BasicNack)
 	case IDBasicNackBecause:
 		return new(BasicNackBecause)
+	case IDStreamInspect:
+		return new(StreamInspect)
+	case IDStreamInspectOk:
+		return new(StreamInspectOk)
 	case IDConfirmSelect:
 		return new(ConfirmSelect)
 	case IDConfirmSelectOk:
@@ -2399,6 +2409,68 @@ func (m *BasicNackBecause) Decode(b []byte) error {
 	m.PauseMillis = a.long()
 	m.Reason = a.longstr()
 	return a.finish(IDBasicNackBecause)
+}
+
+// StreamInspect is the method stream.inspect.
+type StreamInspect struct {
+	Queue string
+}
+
+// ID implements Method.
+func (m *StreamInspect) ID() MethodID { return IDStreamInspect }
+
+// AppendFrame appends the method to dst as a complete frame.
+func (m *StreamInspect) AppendFrame(dst []byte, channel uint16) []byte {
+	dst, at := beginFrame(dst, FrameMethod, channel)
+	return endFrame(m.Append(dst), at)
+}
+
+// Append implements Method.
+func (m *StreamInspect) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(IDStreamInspect))
+	dst = appendShortstr(dst, m.Queue)
+	return dst
+}
+
+// Decode implements Method.
+func (m *StreamInspect) Decode(b []byte) error {
+	a := arguments{b: b}
+	m.Queue = string(a.shortstr())
+	return a.finish(IDStreamInspect)
+}
+
+// StreamInspectOk is the method stream.inspect-ok.
+type StreamInspectOk struct {
+	Serial uint64
+	First  uint64
+	Next   uint64
+}
+
+// ID implements Method.
+func (m *StreamInspectOk) ID() MethodID { return IDStreamInspectOk }
+
+// AppendFrame appends the method to dst as a complete frame.
+func (m *StreamInspectOk) AppendFrame(dst []byte, channel uint16) []byte {
+	dst, at := beginFrame(dst, FrameMethod, channel)
+	return endFrame(m.Append(dst), at)
+}
+
+// Append implements Method.
+func (m *StreamInspectOk) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(IDStreamInspectOk))
+	dst = binary.BigEndian.AppendUint64(dst, m.Serial)
+	dst = binary.BigEndian.AppendUint64(dst, m.First)
+	dst = binary.BigEndian.AppendUint64(dst, m.Next)
+	return dst
+}
+
+// Decode implements Method.
+func (m *StreamInspectOk) Decode(b []byte) error {
+	a := arguments{b: b}
+	m.Serial = a.longlong()
+	m.First = a.longlong()
+	m.Next = a.longlong()
+	return a.finish(IDStreamInspectOk)
 }
 
 // ConfirmSelect is the method confirm.select.

@@ -120,6 +120,11 @@ func spec() []class {
 			// nack-because is a TriageMQ extension.
 			{"nack-because", 121, []field{{"DeliveryTag", longlong}, {"Multiple", bit}, {"Requeue", bit}, {"PauseMillis", long}, {"Reason", longstr}}},
 		}},
+		// The class stream is a TriageMQ extension.
+		{"stream", 75, []method{
+			{"inspect", 10, []field{{"Queue", shortstr}}},
+			{"inspect-ok", 11, []field{{"Serial", longlong}, {"First", longlong}, {"Next", longlong}}},
+		}},
 		{"confirm", 85, []method{
 			{"select", 10, []field{{"NoWait", bit}}},
 			{"select-ok", 11, nil},

@@ -1,0 +1,42 @@
+package amqp
+
+import (
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/wire"
+)
+
+// checkStreamLevel refuses the declaration of a stream while the cluster's feature level is too
+// low. The state machine would refuse it too, but only as an unsupported queue type.
+func (c *connection) checkStreamLevel(m *wire.QueueDeclare) *exception {
+	level := c.server.broker.FeatureLevel()
+	if level >= feature.Level4 || m.Passive {
+		return nil
+	}
+	value, _ := content.Find(m.Arguments, "x-queue-type")
+	if kind, _ := value.Text(); string(kind) != "stream" {
+		return nil
+	}
+	return exceptionf(preconditionFailed, m.ID(), "%s", feature.NotYet("the queue type 'stream'", feature.Level4, level))
+}
+
+// inspectStream handles stream.inspect, which is a TriageMQ extension. The reply comes from this
+// node's state, after it has applied the connection's earlier commands.
+func (ch *channel) inspectStream(m *wire.StreamInspect) (exc *exception, err error) {
+	c := ch.conn
+	if err := c.submitAndAwait(); err != nil {
+		return nil, err
+	}
+	var reply wire.StreamInspectOk
+	c.server.broker.View(func(s *fsm.State) {
+		v, code, text := s.InspectStream(c.vhost, c.user, stripNewlines(m.Queue))
+		if reply = (wire.StreamInspectOk{Serial: v.Serial, First: v.First(), Next: v.Next}); code != fsm.OK {
+			exc = &exception{replyCodeOf(code), text, m.ID()}
+		}
+	})
+	if exc != nil {
+		return exc, nil
+	}
+	return nil, ch.replyLocally(&reply)
+}

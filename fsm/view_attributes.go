@@ -21,10 +21,10 @@ type AttributesView struct {
 	Visible, InFlight, Delayed int
 }
 
-// QueueAttributes returns the attributes, tags and counts of a durable queue.
+// QueueAttributes returns the attributes, tags and counts of a durable queue that is not a stream.
 func (s *State) QueueAttributes(vhost, name string) (AttributesView, bool) {
 	q := s.findQueue(ObjectName{VHost: vhost, Name: name})
-	if q == nil || !q.durable {
+	if !(target{queue: q}).durable() {
 		return AttributesView{}, false
 	}
 	view := q.attributes.view(q.version())
@@ -60,9 +60,9 @@ func StringsOf(encoded []byte) map[string]string {
 	return strings
 }
 
-// DurableQueues returns the sorted names of the durable queues of a virtual host.
+// DurableQueues returns the sorted names of the durable queues of a virtual host, without streams.
 func (s *State) DurableQueues(vhost string) []string {
-	return s.queuesWhere(vhost, func(q *queue) bool { return q.durable })
+	return s.queuesWhere(vhost, func(q *queue) bool { return target{queue: q}.durable() })
 }
 
 // DeadLetterSources returns the sorted names of the queues whose AttributeDeadLetterQueue is name.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/triagemq/triagemq/fsm"
 )
@@ -20,6 +21,8 @@ type Tally struct {
 	GetsEmpty     Rated // empty gets without a log entry; the state counts the others
 	ReceivedBytes Rated // only for virtual hosts; includes closed connections
 	SentBytes     Rated
+
+	StreamDelivered, StreamAcked Rated // see Session.CountStreamReads
 }
 
 // Rated is a total together with its rate over the last sampling interval.
@@ -28,7 +31,9 @@ type Rated struct {
 	PerSecond float64
 }
 
-func (t *Tally) fields() [3]*Rated { return [...]*Rated{&t.GetsEmpty, &t.ReceivedBytes, &t.SentBytes} }
+func (t *Tally) fields() [5]*Rated {
+	return [...]*Rated{&t.GetsEmpty, &t.ReceivedBytes, &t.SentBytes, &t.StreamDelivered, &t.StreamAcked}
+}
 
 // Tallies maps the serial (unique ID) of a queue or virtual host to its Tally. Objects without
 // activity are absent.
@@ -43,15 +48,27 @@ func (all Tallies) add(serial uint64, more Tally) {
 	all[serial] = sum
 }
 
-// encode writes each serial, followed by its three totals and their rates in thousandths, as
-// varints. A queue takes about 12 bytes, so some 80,000 polled queues fit into the 1 MiB that an
-// answer between nodes may have. JSON would not fit 50,000.
+// streamEntry marks the serial of a second entry, which has the counts of stream reads. Earlier
+// versions take it for an object that they do not have.
+const streamEntry = 1 << 63
+
+// encode writes each serial, followed by three totals and their rates in thousandths, as varints. A
+// queue takes about 12 bytes, so some 80,000 polled queues fit into the 1 MiB that an answer
+// between nodes may have. JSON would not fit 50,000.
 func (all Tallies) encode() (b []byte) {
 	for serial, t := range all {
-		b = binary.AppendUvarint(b, serial)
-		for _, f := range t.fields() {
-			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(f.Total)), uint64(f.PerSecond*1000+0.5))
+		b = appendTallyEntry(b, serial, t.GetsEmpty, t.ReceivedBytes, t.SentBytes)
+		if t.StreamDelivered.Total+t.StreamAcked.Total > 0 {
+			b = appendTallyEntry(b, serial|streamEntry, t.StreamDelivered, t.StreamAcked, Rated{})
 		}
+	}
+	return b
+}
+
+func appendTallyEntry(b []byte, serial uint64, values ...Rated) []byte {
+	b = binary.AppendUvarint(b, serial)
+	for _, v := range values {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(v.Total)), uint64(v.PerSecond*1000+0.5))
 	}
 	return b
 }
@@ -67,11 +84,12 @@ func decodeTallies(b []byte) (Tallies, error) {
 			}
 			numbers[i], b = number, b[size:]
 		}
-		var t Tally
-		for i, f := range t.fields() {
-			*f = Rated{int64(numbers[1+2*i]), float64(numbers[2+2*i]) / 1000}
+		value := func(i int) Rated { return Rated{int64(numbers[1+2*i]), float64(numbers[2+2*i]) / 1000} }
+		if serial := numbers[0]; serial&streamEntry == 0 {
+			all.add(serial, Tally{GetsEmpty: value(0), ReceivedBytes: value(1), SentBytes: value(2)})
+		} else {
+			all.add(serial&^streamEntry, Tally{StreamDelivered: value(0), StreamAcked: value(1)})
 		}
-		all[numbers[0]] = t
 	}
 	return all, nil
 }
@@ -81,6 +99,8 @@ type localTallies struct {
 	mu      sync.Mutex
 	totals  Tallies // excludes open connections, and has no rates
 	sampled Tallies // the last sample; replaced but never modified
+
+	streamDelivered, streamAcked atomic.Uint64 // include deleted streams
 }
 
 func (t *localTallies) add(serial uint64, more Tally) {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -47,4 +48,11 @@ func TestTallies(t *testing.T) {
 			t.Errorf("Tallies() after the queue was deleted = %+v, want only the virtual host's entry", got)
 		}
 	})
+}
+
+func TestTalliesKeepStreamReadsInEncoding(t *testing.T) {
+	want := Tallies{7: {GetsEmpty: Rated{1, 0.5}, StreamDelivered: Rated{30, 2}, StreamAcked: Rated{20, 1}}, 8: {SentBytes: Rated{Total: 9}}}
+	if got, err := decodeTallies(want.encode()); err != nil || !maps.Equal(got, want) {
+		t.Errorf("the decoded tallies are %v (%v), want %v", got, err, want)
+	}
 }

@@ -34,10 +34,13 @@ var clientCounters = []struct {
 }
 
 // collectClients reports the activity of this node's clients.
-func collectClients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
+func (e *Exporter) collectClients(s *scrape, own *broker.NodeDetails, state *fsm.State) {
 	counts, sizes := state.ClientCounters(own.Node)
 	routed := counts[fsm.PublishCount] - counts[fsm.DropUnroutableCount] - counts[fsm.ReturnUnroutableCount]
 	counts[fsm.DropUnroutableCount] += state.UnroutableDelayed(own.Node)
+	delivered, acked := e.node.StreamReads()
+	counts[fsm.DeliverCount] += delivered
+	counts[fsm.AckCount] += acked
 	for _, c := range clientCounters {
 		sum := uint64(0)
 		for _, counter := range c.of {

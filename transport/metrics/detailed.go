@@ -29,9 +29,10 @@ func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails,
 		return base
 	}
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		omitted := e.addQueues(metrics, vhosts)
+		omitted, omittedNames := e.addQueues(metrics, vhosts)
 		all, err := prometheus.Gatherers{base, registryOf(func(s *scrape) {
 			s.gauge("triagemq_queues_left_out", "Queues omitted from this scrape because it reached the limit of 10,000 queues.", float64(omitted))
+			s.gauge("triagemq_stream_consumer_names_left_out", "Consumer names omitted from this scrape because it reached the limit of 10,000 names.", float64(omittedNames))
 		})}.Gather()
 		for _, m := range metrics {
 			if len(m.family.Metric) > 0 {
@@ -43,14 +44,15 @@ func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails,
 }
 
 // addQueues adds the series of the queues in the given virtual hosts, or in all if there are none.
-// It returns the number of queues beyond queuesMax.
-func (e *Exporter) addQueues(metrics []gatheredMetric, vhosts []string) (omitted int) {
+// It returns the number of queues beyond queuesMax, and of consumer names beyond consumerNamesMax.
+func (e *Exporter) addQueues(metrics []gatheredMetric, vhosts []string) (omitted, omittedNames int) {
 	// A series must not be reported twice.
 	vhosts = slices.Compact(slices.Sorted(slices.Values(vhosts)))
 	if len(vhosts) == 0 || vhosts[0] == "" {
 		vhosts = []string{""}
 	}
-	reported := 0
+	reported, reportedNames := 0, 0
+	firstOfNames := slices.IndexFunc(metrics, func(m gatheredMetric) bool { return m.name == nameMetrics[0].name })
 	for _, vhost := range vhosts {
 		e.eachQueue(vhost, func(nowMillis int64, q *fsm.QueueDetail) {
 			if reported == queuesMax {
@@ -62,9 +64,13 @@ func (e *Exporter) addQueues(metrics []gatheredMetric, vhosts []string) (omitted
 			for i := range metrics {
 				metrics[i].addQueue(nowMillis, q, shared)
 			}
+			if q.Stream != nil && firstOfNames >= 0 {
+				added := e.addConsumerNames(metrics[firstOfNames:], q, shared, consumerNamesMax-reportedNames)
+				reportedNames, omittedNames = reportedNames+added, omittedNames+max(q.Stream.Names-added, 0)
+			}
 		})
 	}
-	return omitted
+	return omitted, omittedNames
 }
 
 // labelPair quotes a value that is not valid UTF-8. AMQP allows such names, but Prometheus would
@@ -87,7 +93,12 @@ func (m *gatheredMetric) addQueue(nowMillis int64, q *fsm.QueueDetail, labels []
 		for i, count := range countsByState(q.Jobs) {
 			m.add([]*dto.LabelPair{labels[0], stateLabels[i], labels[1]}, float64(count))
 		}
-	} else if value, known := m.value(nowMillis, q); known {
+		return
+	}
+	if m.value == nil { // one of nameMetrics
+		return
+	}
+	if value, known := m.value(nowMillis, q); known {
 		m.add(labels, value)
 	}
 }

@@ -18,6 +18,7 @@ type Node interface {
 	QueueNames(vhost string) []fsm.ObjectName
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	JobTotals() fsm.JobCounts
+	StreamReads() (delivered, acked uint64)
 }
 
 // Identity holds the label values that identify a cluster in dashboards.

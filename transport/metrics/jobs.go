@@ -22,8 +22,8 @@ var queueJobs = queueMetric{
 	help: "Jobs of the queue by state. Retrying, scheduled and dead jobs count toward the queue that processes them, wherever they are stored.",
 }
 
-// collectJobs reports the cluster's jobs by state, and a summary of the queues that need attention.
-// Only the leader calls it.
+// collectJobs reports the cluster's jobs by state, its streams, and a summary of the queues that
+// need attention. Only the leader calls it.
 func (e *Exporter) collectJobs(s *scrape) {
 	totals := e.node.JobTotals()
 	for i, count := range countsByState(totals) {
@@ -31,7 +31,11 @@ func (e *Exporter) collectJobs(s *scrape) {
 	}
 	s.gauge("triagemq_jobs_limited", "Ready jobs in the cluster that order, a concurrency limit or a rate holds back.", float64(totals.Limited))
 	var oldest, unconsumed, paused, retrying, keys float64
+	var streams streamTotals
 	e.eachQueue("", func(nowMillis int64, q *fsm.QueueDetail) {
+		if q.Stream != nil {
+			streams.add(q.Stream)
+		}
 		paused += boolValue(q.Paused)
 		keys += float64(q.Keys.Count)
 		retrying += boolValue(q.Jobs.Retrying > 0)
@@ -42,6 +46,7 @@ func (e *Exporter) collectJobs(s *scrape) {
 			unconsumed += boolValue(q.Consumers == 0)
 		}
 	})
+	streams.collect(s)
 	s.gauge("triagemq_oldest_message_age_seconds", "Age of the oldest ready job that no limit holds back, or 0 if there is none.", oldest)
 	s.gauge("triagemq_queues_without_consumer", "Queues with ready jobs and no consumer.", unconsumed)
 	s.gauge("triagemq_keys", "Keys that have messages, summed over all queues.", keys)

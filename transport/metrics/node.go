@@ -28,7 +28,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 		return
 	}
 	e.node.View(func(state *fsm.State) {
-		collectClients(s, own, state)
+		e.collectClients(s, own, state)
 		collectDeadLetters(s, state)
 		collectDropped(s, state)
 		if own.Leader {

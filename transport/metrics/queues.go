@@ -85,7 +85,7 @@ var families = map[string][]queueMetric{
 		gaugeOf("queue_messages", "Ready and unacked messages.", func(q *fsm.QueueDetail) int { return q.Ready + q.Held }),
 	},
 	"queue_consumer_count": {consumerCount},
-	"queue_metrics": {
+	"queue_metrics": slices.Concat([]queueMetric{
 		consumerCount,
 		gaugeOf("queue_consumer_capacity", "1 if a consumer can accept another message, otherwise 0.", func(q *fsm.QueueDetail) int { return int(boolValue(q.Takes)) }),
 		gaugeOf("queue_messages_bytes", "Total body size of ready and unacked messages.", func(q *fsm.QueueDetail) int { return int(q.Bytes + q.HeldBytes) }),
@@ -110,7 +110,7 @@ var families = map[string][]queueMetric{
 		gaugeOf("triagemq_queue_keys", "Keys that have messages in the queue.", func(q *fsm.QueueDetail) int { return q.Keys.Count }),
 		queueJobs,
 		gaugeOf("triagemq_queue_paused", "1 if the queue is paused, otherwise 0.", func(q *fsm.QueueDetail) int { return int(boolValue(q.Paused)) }),
-	},
+	}, streamMetrics, nameMetrics),
 	"queue_delivery_metrics": {
 		counterOf("queue_messages_published_total", "Messages published to the queue.", fsm.PublishCount),
 		counterOf("queue_messages_delivered_ack_total", "Messages delivered to consumers with manual acknowledgement.", fsm.DeliverCount),

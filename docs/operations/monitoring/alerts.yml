@@ -173,3 +173,26 @@ groups:
         annotations:
           summary: "A run of a schedule has been due for {{ $value | humanizeDuration }}."
           action: "Schedules wait during a memory or disk alarm. Run 'triagemq cluster status' to check for one."
+
+      # These two rules compare values instead of using increase(), because a series moves to
+      # another node with the leadership.
+      - alert: TriageMQStreamConsumerStalled
+        expr: |
+          max by (job, cluster, vhost, queue, consumer_name) (triagemq_stream_consumer_lag{job=~"triagemq.*"}) > 0
+          and
+          max by (job, cluster, vhost, queue, consumer_name) (triagemq_stream_consumer_offset{job=~"triagemq.*"})
+            == max by (job, cluster, vhost, queue, consumer_name) (triagemq_stream_consumer_offset{job=~"triagemq.*"} offset 5m)
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The consumer name {{ $labels.consumer_name }} of stream {{ $labels.queue }} (virtual host {{ $labels.vhost }}) is {{ $value }} messages behind and is not advancing."
+          action: "Start or restart its consumer. If the name is no longer used, delete it on the stream's page in the web UI."
+
+      - alert: TriageMQStreamMessagesMissed
+        expr: |
+          max by (job, cluster, vhost, queue, consumer_name) (triagemq_stream_consumer_missed_total{job=~"triagemq.*"})
+            - min by (job, cluster, vhost, queue, consumer_name) (min_over_time(triagemq_stream_consumer_missed_total{job=~"triagemq.*"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "In the last hour, retention removed {{ $value }} messages from stream {{ $labels.queue }} (virtual host {{ $labels.vhost }}) before the consumer name {{ $labels.consumer_name }} had acknowledged them."
+          action: "Raise the stream's max-age or max-length-bytes with a policy, or make the consumer faster. The removed messages cannot be read again."

@@ -198,3 +198,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="TriageMQScheduleFailing", alertstate="firing", cluster="failing"}', value: 1}
           - {labels: '{alertname="TriageMQScheduleOverdue", alertstate="firing", cluster="blocked"}', value: 1}
+
+  - name: a stalled or overtaken consumer name fires an alert, and a busy or idle one does not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_stream_consumer_offset{job="triagemq-queues", consumer_name="stalled"}', values: 7x20}
+      - {series: 'triagemq_stream_consumer_lag{job="triagemq-queues", consumer_name="stalled"}', values: 1+5x20}
+      - {series: 'triagemq_stream_consumer_offset{job="triagemq-queues", consumer_name="busy"}', values: 0+100x20}
+      - {series: 'triagemq_stream_consumer_lag{job="triagemq-queues", consumer_name="busy"}', values: 30x20}
+      - {series: 'triagemq_stream_consumer_missed_total{job="triagemq-queues", consumer_name="busy"}', values: 40x20}
+      - {series: 'triagemq_stream_consumer_offset{job="triagemq-queues", consumer_name="idle"}', values: 7x20}
+      - {series: 'triagemq_stream_consumer_lag{job="triagemq-queues", consumer_name="idle"}', values: 0x20}
+      - {series: 'triagemq_stream_consumer_missed_total{job="triagemq-queues", consumer_name="overtaken"}', values: 0x10 500x9}
+    promql_expr_test:
+      - expr: count by (alertname, alertstate, consumer_name) (ALERTS)
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TriageMQStreamConsumerStalled", alertstate="firing", consumer_name="stalled"}', value: 1}
+          - {labels: '{alertname="TriageMQStreamMessagesMissed", alertstate="firing", consumer_name="overtaken"}', value: 1}

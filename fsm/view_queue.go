@@ -91,7 +91,7 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 	if q == nil {
 		return QueueDetail{}, false
 	}
-	d := QueueDetail{QueueView: s.viewQueue(q), Meter: q.counters.view(), Quorum: q.isQuorum(), HeadTimestamp: s.headTimestamp(q), HeldBytes: q.unackedBytes(), Takes: slices.ContainsFunc(q.consumers, (*consumer).canReceive), Failure: q.lastFailure}
+	d := QueueDetail{QueueView: s.viewQueue(q), Meter: q.counters.view(), Quorum: q.isQuorum(), HeadTimestamp: s.headTimestamp(q), HeldBytes: q.unackedBytes(), Takes: q.stream != nil && len(q.consumers) > 0 || slices.ContainsFunc(q.consumers, (*consumer).canReceive), Failure: q.lastFailure}
 	d.DeliveryLimit, d.Scheduling, d.RenewingUntilMillis = q.args.deliveryLimit, s.viewScheduling(q), q.renewingUntilMillis
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)

@@ -128,7 +128,7 @@ func (r *request) auditQuery() string {
 	if action, _ := r.fields["action"].(string); slices.Contains(slices.Concat(queueActions, scheduleActions), action) && strings.Contains(r.route.action, "{action}") {
 		return "action=" + action
 	}
-	text := r.http.URL.RawQuery
+	text := r.query
 	query, err := url.ParseQuery(text)
 	declared, rewritten := r.route.paramNames(), err != nil
 	for name := range query {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"mime"
 	nethttp "net/http"
+	"net/url"
 	"slices"
 
 	"github.com/triagemq/triagemq/transport/httpport"
@@ -23,6 +24,7 @@ const (
 	objectBody               // a JSON object
 	scheduleBody             // a JSON object with a schedule, whose payload has a lower limit
 	clusterBody              // a small JSON object that is declared as application/json
+	paramsBody               // a small JSON object whose fields are parameters of the route
 	messageBody              // a JSON object with a message's payload
 	textBody                 // any bytes, which are not decoded
 	definitionsBody          // a JSON object that the importer decodes one entry at a time
@@ -72,7 +74,36 @@ func (r *request) readBody() (err error) {
 	if err != nil {
 		return err
 	}
+	if rule == paramsBody {
+		return r.addBodyParams()
+	}
 	return r.checkMisplacedParams()
+}
+
+// addBodyParams adds the body's fields to the query, so that they are checked and audited like
+// other parameters. A list stands for a repeated parameter, and null for a missing one.
+func (r *request) addBodyParams() error {
+	query, _ := url.ParseQuery(r.query) // parseQuery has rejected an invalid query.
+	for name, value := range r.fields {
+		values, isList := value.([]any)
+		if !isList {
+			values = []any{value}
+		}
+		if len(values) == 0 {
+			return badRequest(fmt.Sprintf("%q must not be an empty list", excerpt(name)))
+		}
+		for _, v := range values {
+			switch v.(type) {
+			case nil:
+			case string, bool, json.Number:
+				query.Add(name, fmt.Sprint(v))
+			default:
+				return badRequest(fmt.Sprintf("%q must be a string, a number or a boolean", excerpt(name)))
+			}
+		}
+	}
+	r.query = query.Encode()
+	return r.parseQuery()
 }
 
 // checkMisplacedParams rejects a body with fields that belong in the query, where ignoring them

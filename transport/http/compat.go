@@ -24,7 +24,7 @@ func listFeatureFlags(r *request) (response, error) {
 		{"implicit_default_bindings", "Default bindings are now implicit, instead of being stored in the database"},
 		{"maintenance_mode_status", "Maintenance mode status"},
 		{"quorum_queue", "Support queues of type `quorum`"},
-		{"stream_queue", "Listed for clients that require this flag; queues of type `stream` are not supported"},
+		{"stream_queue", "Support queues of type `stream`"},
 		{"user_limits", "Configure connection and channel limits for a user"},
 		{"virtual_host_metadata", "Virtual host metadata (description, tags, etc)"},
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 func (h *connectionHandlers) listConsumers(r *request) (response, error) {
@@ -49,6 +50,9 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 	if v.Priority != 0 {
 		arguments = object{{"x-priority", v.Priority}}
 	}
+	if v.Name != "" {
+		arguments = append(arguments, field{stream.ArgConsumerName, v.Name})
+	}
 	status := "up"
 	if v.Active && v.Single {
 		status = "single_active"
@@ -71,6 +75,7 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 		{"exclusive", v.Exclusive},
 		{"active", v.Active},
 		{"activity_status", status},
+		{"stream_consumer_name", orNull(v.Name)},
 		{"prefetch_count", int(v.Prefetch)},
 		{"consumer_timeout", v.TimeoutMillis},
 		{"renewed_at", renewedAt},

@@ -83,14 +83,21 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 	// Exclusive and built-in queues are omitted, and so are their bindings.
 	omitted := map[[2]string]bool{}
 	queues, exchanges, bindings := []object{}, []object{}, []object{}
+	streamsByDefault := map[string]bool{}
+	for _, v := range h.broker.VHosts() {
+		streamsByDefault[v.Name] = v.DefaultQueueType == queueTypeStream
+	}
 	for _, q := range h.broker.QueueDetails(h.broker.QueueNames(vhost)) {
 		if q.Exclusive || fsm.IsOwnQueue(q.Name) {
 			omitted[[2]string{q.VHost, q.Name}] = true
 			continue
 		}
-		queues = append(queues, append(object{
-			{"name", q.Name}, {"vhost", q.VHost}, {"durable", q.Durable}, {"auto_delete", q.AutoDelete}, {"arguments", tableJSON(q.Arguments)},
-		}, attributeFields(q.Attributes, q.Tags)...))
+		o := object{{"name", q.Name}, {"vhost", q.VHost}, {"durable", q.Durable}, {"auto_delete", q.AutoDelete}, {"arguments", tableJSON(q.Arguments)}}
+		if streamsByDefault[q.VHost] {
+			// Otherwise an import would turn a queue that is older than the default into a stream.
+			o = append(o, field{"type", queueType(&q)})
+		}
+		queues = append(queues, append(o, attributeFields(q.Attributes, q.Tags)...))
 	}
 	for _, x := range h.broker.Exchanges(vhost) {
 		if x.Name == "" || strings.HasPrefix(x.Name, "amq.") {

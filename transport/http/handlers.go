@@ -27,6 +27,7 @@ type Broker interface {
 	bindingBackend
 	messageBackend
 	moveBackend
+	streamBackend
 	definitionBackend
 	signInBackend
 	loaderBackend
@@ -62,6 +63,7 @@ type handlers struct {
 	bindings    *bindingHandlers
 	messages    *messageHandlers
 	moves       *moveHandlers
+	streams     *streamHandlers
 	definitions *definitionHandlers
 	signIn      *signInHandlers
 	loader      *definitionsLoader
@@ -89,6 +91,7 @@ func newHandlers(b Broker) *handlers {
 	h.bindings = &bindingHandlers{broker: b, queues: h.queues}
 	h.messages = &messageHandlers{broker: b}
 	h.moves = &moveHandlers{broker: b}
+	h.streams = &streamHandlers{broker: b}
 	h.definitions = &definitionHandlers{
 		broker: b, overview: h.overview, parameters: h.parameters, users: h.users, vhosts: h.vhosts,
 		permissions: h.permissions,

@@ -148,6 +148,11 @@ func (h *messageHandlers) getMessage(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	return r.respondMessage(found)
+}
+
+// respondMessage responds with the columns that the request selects from one message.
+func (r *request) respondMessage(found object) (response, error) {
 	for i := range found {
 		// Evaluate lazy fields now, because the columns parameter can select parts of them.
 		if value, ok := found[i].value.(lazyValue); ok {
@@ -159,18 +164,22 @@ func (h *messageHandlers) getMessage(r *request) (response, error) {
 	return resp, err
 }
 
-// getMessageBody responds with the raw body of a message. The headers make browsers download the
-// body and never render it.
+// getMessageBody responds with the raw body of a message.
 func (h *messageHandlers) getMessageBody(r *request) (response, error) {
 	var body []byte
 	err := h.copyMessage(r, func(_ int64, m *fsm.MessageView) { body = slices.Clone(m.Body) })
 	if err != nil {
 		return response{}, err
 	}
+	return downloadBody(r.pathArgs["id"], body)
+}
+
+// downloadBody responds with headers that make browsers download a body and never render it.
+func downloadBody(id string, body []byte) (response, error) {
 	return response{raw: func(w nethttp.ResponseWriter) {
 		header := w.Header()
 		header.Set("Content-Type", "application/octet-stream")
-		header.Set("Content-Disposition", `attachment; filename="message-`+r.pathArgs["id"]+`"`)
+		header.Set("Content-Disposition", `attachment; filename="message-`+id+`"`)
 		header.Set("X-Content-Type-Options", "nosniff")
 		header.Set("Cache-Control", "no-store")
 		_, _ = w.Write(body) // An error means that the client has gone.
@@ -233,6 +242,9 @@ func checkNotCorrupt(m *fsm.MessageView) error {
 // Messages that were deleted or replaced by an edited copy have been dealt with, so
 // fsm.DeletedQueue is included only if the request names it.
 func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
+	if err := r.refuseStream(queueParam.get(r), adviceBrowse); err != nil {
+		return response{}, err
+	}
 	filter := filterParam.get(r)
 	var groups browse.Groups
 	var unfinished, unreadable []object
@@ -319,6 +331,9 @@ func (r *request) readableQueue() (fsm.ObjectName, error) {
 	if refused := r.readDenied(name); refused != "" {
 		return name, notAuthorized(refused)
 	}
+	if err := r.refuseStream(name.Name, adviceBrowse); err != nil {
+		return name, err
+	}
 	if target := filterParam.get(r).BoundFor; target != "" {
 		if _, exists := r.lookupQueue(target); !exists {
 			return name, r.explainMissingQueue(target)
@@ -353,13 +368,14 @@ func (r *request) explainMissingQueue(name string) *apiError {
 }
 
 func (r *request) lookupQueue(name string) (queue fsm.ObjectName, exists bool) {
-	queue = fsm.ObjectName{VHost: r.vhost(), Name: name}
-	r.view(func(s *fsm.State) {
-		var q fsm.QueueView
-		q, exists = s.Queue(queue.VHost, name)
-		queue.Serial = q.Serial
-	})
-	return queue, exists
+	q, exists := r.viewQueue(name)
+	return fsm.ObjectName{VHost: r.vhost(), Name: name, Serial: q.Serial}, exists
+}
+
+// viewQueue returns a queue or a stream of the virtual host in the path.
+func (r *request) viewQueue(name string) (q fsm.QueueView, exists bool) {
+	r.view(func(s *fsm.State) { q, exists = s.Queue(r.vhost(), name) })
+	return q, exists
 }
 
 func messageNotFound(id, queue string) *apiError {

@@ -21,6 +21,9 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	if err := r.refuseStream(toParam.get(r), adviceTarget); err != nil {
+		return response{}, err
+	}
 	body := r.fields
 	for name := range body {
 		if !slices.Contains([]string{"properties", "payload", "payload_encoding"}, name) {

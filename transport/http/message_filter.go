@@ -140,9 +140,9 @@ func ageFilter(field func(f *browse.Filter) *int64) func(f *browse.Filter, value
 // messages when the request is repeated.
 func timeFilter(field func(f *browse.Filter) *int64) func(f *browse.Filter, value string) error {
 	return func(f *browse.Filter, value string) error {
-		at, err := time.Parse(time.RFC3339, value)
+		at, err := parseTime(value)
 		if err != nil {
-			return errors.New("expected a time such as 2026-12-24T12:00:00Z")
+			return err
 		}
 		if f.AsOfMillis == 0 {
 			f.AsOfMillis = time.Now().UnixMilli()
@@ -153,6 +153,14 @@ func timeFilter(field func(f *browse.Filter) *int64) func(f *browse.Filter, valu
 		}
 		return setOnce(field(f), age)
 	}
+}
+
+func parseTime(value string) (time.Time, error) {
+	at, err := time.Parse(time.RFC3339, value)
+	if err != nil {
+		return at, errors.New("expected a time such as 2026-12-24T12:00:00Z")
+	}
+	return at, nil
 }
 
 func setOnce(field *int64, value int64) error {

@@ -67,6 +67,9 @@ func (h *messageHandlers) getMessages(r *request) (response, error) {
 	if len(r.pathArgs["queue"]) > command.ShortStringBytesMax {
 		return response{}, notFound()
 	}
+	if err := r.refuseStream(r.pathArgs["queue"], adviceBrowse); err != nil {
+		return response{}, err
+	}
 	var mem *responseMemory
 	err = r.withResponseMemory(func(first *responseMemory) error {
 		mem = first

@@ -12,10 +12,10 @@ import (
 // because JSON can be six times as large as a message body, and decoded headers are larger still.
 type messageStream struct{ value any }
 
-// memoryBytes implements stream. The handler has already reserved the memory of the messages.
+// memoryBytes implements streamedBody. The handler has already reserved the memory of the messages.
 func (s messageStream) memoryBytes() int { return 0 }
 
-// writeTo implements stream.
+// writeTo implements streamedBody.
 func (s messageStream) writeTo(w io.Writer) {
 	b := bufio.NewWriter(w)
 	streamJSON(b, s.value)

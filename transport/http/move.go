@@ -98,6 +98,9 @@ func (h *moveHandlers) moveMessages(r *request) (response, error) {
 	if _, exists := r.lookupQueue(m.To); !exists && way == command.WayTo {
 		return response{}, queueNotFound(fsm.ObjectName{VHost: queue.VHost, Name: m.To})
 	}
+	if err := r.refuseStream(m.To, adviceTarget); err != nil {
+		return response{}, err
+	}
 	if way == command.WayTrash && foreverParam.get(r) {
 		m.Way = command.WayGone
 	}

@@ -33,8 +33,12 @@ func (h *overviewHandlers) getOverview(r *request) (response, error) {
 	own := h.broker.OwnDetails()
 	var counts fsm.Counts
 	var totals fsm.Counters
+	streamVHosts := map[uint64]bool{} // the serials of the virtual hosts that have streams
 	r.view(func(s *fsm.State) {
 		counts = s.Counts()
+		for _, name := range s.StreamNames() {
+			streamVHosts[s.VHostSerial(name.VHost)] = true
+		}
 		for _, name := range s.VHostNames() {
 			x, _ := s.Exchange(name, "")
 			for i, n := range x.Meter.Counts {
@@ -43,6 +47,9 @@ func (h *overviewHandlers) getOverview(r *request) (response, error) {
 		}
 	})
 	rates := h.broker.Rates().Total
+	for serial := range streamVHosts {
+		addStreamReads(&totals, &rates, h.nodes.clusterTallies(r.ctx())[serial])
+	}
 	o := h.productFields()
 	o = append(o, object{
 		{"management_version", rabbitVersion},

@@ -122,7 +122,7 @@ const textNoDryRun = "dry_run: this request has no dry run, so it was not carrie
 
 // parseQuery checks the request's query against the parameters that its route declares.
 func (r *request) parseQuery() (err error) {
-	r.params, err = r.route.parseQuery(r.http.URL.RawQuery)
+	r.params, err = r.route.parseQuery(r.query)
 	return err
 }
 

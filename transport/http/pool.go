@@ -19,6 +19,7 @@ const (
 	reportPool                  // reads that hold all objects of a kind in memory
 	changePool                  // changes, which wait for the log
 	messagePool                 // publishing and getting messages
+	streamPool                  // scans of streams, which read from disk
 	scrapePool                  // the metrics summary, which needs no login
 
 	poolKinds = iota
@@ -27,7 +28,7 @@ const (
 // newPools sizes the pools for the memory that the configuration allows.
 func newPools(cfg *Config) (pools [poolKinds]*pool) {
 	for kind, size := range [poolKinds]int{
-		lookupPool: 64, searchPool: 8, changePool: 32, messagePool: 128, scrapePool: 1,
+		lookupPool: 64, searchPool: 8, changePool: 32, messagePool: 128, streamPool: 3, scrapePool: 1,
 		reportPool: min(max(cfg.BodyBytesMax/(16<<20), 2), 8),
 	} {
 		pools[kind] = &pool{slots: make(chan struct{}, size), users: map[string]*userShare{}}

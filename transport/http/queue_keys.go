@@ -67,16 +67,13 @@ func (r *request) checkKeyFilter(queue fsm.ObjectName) error {
 }
 
 func keyObject(k *fsm.KeyView) object {
-	var concurrency, next any
+	var concurrency any
 	if k.Concurrency >= 0 {
 		concurrency = k.Concurrency
 	}
-	if k.NextDeliveryMillis != 0 {
-		next = time.UnixMilli(k.NextDeliveryMillis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
-	}
 	return append(keyFields(k.Text, k.Truncated), object{
 		{"ready", k.Ready}, {"unacked", k.Unacked}, {"retrying", k.Retrying}, {"weight", k.Weight}, {"concurrency", concurrency}, {"rate", orNull(k.Rate)},
-		{"waiting_for", orNull(string(k.WaitingFor))}, {"next_delivery_at", next},
+		{"waiting_for", orNull(string(k.WaitingFor))}, {"next_delivery_at", exactTimeJSON(k.NextDeliveryMillis)},
 	}...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 // keyRulesName is the setting that only the response for a single queue contains. In a list, one
@@ -34,8 +35,8 @@ func addKeyRules(o object, q *fsm.QueueDetail) {
 	}
 }
 
-// queueParser returns the declarationParser for the queues of a virtual host. It refuses keys and
-// limits while the cluster's feature level is too low, because they would be ignored.
+// queueParser returns the declarationParser for the queues of a virtual host. It refuses streams,
+// keys and limits while the cluster's feature level is too low.
 func (r *request) queueParser(vhost string) declarationParser {
 	return func(name string, body fields) (func(ref command.Ref) command.Command, error) {
 		build, err := parseQueueDeclaration(name, body)
@@ -43,6 +44,10 @@ func (r *request) queueParser(vhost string) declarationParser {
 			return nil, err
 		}
 		declaration := build(command.Ref{}).(*command.DeclareQueue)
+		kind, _ := content.Find(declaration.Arguments, "x-queue-type")
+		if text, _ := kind.Text(); string(text) == queueTypeStream {
+			return build, r.refuseEarlyStream()
+		}
 		return build, r.refuseEarly(func(s *fsm.State) string { return s.SchedulingEarly(vhost, name, declaration.Arguments) })
 	}
 }

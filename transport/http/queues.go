@@ -135,9 +135,13 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 	for chunk := range slices.Chunk(names, queueChunkSize) {
 		for _, q := range h.broker.QueueDetails(chunk) {
 			o := queueBasics(&q, &nodes)
+			ready := q.Ready
+			if q.Stream != nil {
+				ready = int(q.Stream.Messages()) // as in RabbitMQ, although none of them is a waiting job
+			}
 			switch queueRates := rates.Of(q.Serial); {
 			case !noStats:
-				o = append(o, r.lengthSamples(messageCounts(q.Ready, q.Held, &queueRates))...)
+				o = append(o, r.lengthSamples(messageCounts(ready, q.Held, &queueRates))...)
 				o = appendQueueStats(o, &q, pagedOut[q.Serial], now)
 				if q.Failure != "" && r.readDenied(fsm.ObjectName{VHost: q.VHost, Name: q.Name}) != "" {
 					// A failure reason can reveal message contents.
@@ -145,11 +149,10 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 				}
 				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates)...)
 				if wantsMessageStats {
-					stats := messageStats(queueCounters, &q.Meter.Counts, &queueRates)
-					o = append(o, field{"message_stats", append(stats, emptyGets(&q.Meter.Counts, &queueRates, tallies[q.Serial].GetsEmpty)...)})
+					o = append(o, field{"message_stats", talliedStats(queueCounters, q.Meter.Counts, queueRates, tallies[q.Serial])})
 				}
 			case withTotals:
-				o = append(o, field{"messages", q.Ready + q.Held}, field{"messages_ready", q.Ready}, field{"messages_unacknowledged", q.Held})
+				o = append(o, field{"messages", ready + q.Held}, field{"messages_ready", ready}, field{"messages_unacknowledged", q.Held})
 			}
 			if slices.Contains(paths, "ready_history") {
 				o = append(o, field{"ready_history", readyHistory(h.broker.History(), q.Serial)})
@@ -175,13 +178,13 @@ type queueStream struct {
 	names    []fsm.ObjectName
 }
 
-// memoryBytes implements stream. It counts the names, the details of queueChunkSize queues, and the
+// memoryBytes implements streamedBody. It counts the names, the details of queueChunkSize queues, and the
 // buffer.
 func (l queueStream) memoryBytes() int {
 	return cap(l.names)*64 + min(len(l.names), queueChunkSize)*(2<<10)
 }
 
-// writeTo implements stream.
+// writeTo implements streamedBody.
 func (l queueStream) writeTo(w io.Writer) {
 	b := []byte{'['}
 	paths := l.request.columnPaths()
@@ -209,15 +212,11 @@ const queueFieldsHint = 68
 
 // queueBasics returns the fields of a queue that are not statistics.
 func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
-	kind := "classic"
-	if q.Quorum {
-		kind = "quorum"
-	}
 	o := make(object, 0, queueFieldsHint)
 	o = append(o, object{
 		{"name", q.Name},
 		{"vhost", q.VHost},
-		{"type", kind},
+		{"type", queueType(q)},
 		{"durable", q.Durable},
 		{"auto_delete", q.AutoDelete},
 		{"exclusive", q.Exclusive},
@@ -229,8 +228,21 @@ func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
 		{"online", nodes.online},
 		{"state", "running"},
 	}...)
+	if q.Stream != nil {
+		o = append(o, field{"stream", streamObject(q.Stream)})
+	}
 	o = append(o, attributeFields(q.Attributes, q.Tags)...)
 	return append(append(o, policyFields(&q.Policy)...), schedulingFields(q)...)
+}
+
+func queueType(q *fsm.QueueDetail) string {
+	switch {
+	case q.Stream != nil:
+		return queueTypeStream
+	case q.Quorum:
+		return "quorum"
+	}
+	return "classic"
 }
 
 func policyFields(p *fsm.AppliedPolicy) object {
@@ -276,6 +288,7 @@ func appendQueueStats(o object, q *fsm.QueueDetail, paged fsm.PagedOut, now time
 		{"waited_p99", zeroIsNull(q.WaitMostSeconds)},
 	}...)
 	switch {
+	case q.Stream != nil:
 	case q.DeliveryLimit >= 0:
 		o = append(o, field{"delivery_limit", q.DeliveryLimit})
 	case q.Quorum:
@@ -360,7 +373,9 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 	var consumers []fsm.ConsumerView
 	r.view(func(s *fsm.State) { consumers = s.Consumers(q.VHost, q.Name) })
 	o = append(o, field{"consumer_details", h.connections.consumerObjects(r, consumers)}, field{"incoming", []object{}}, field{"deliveries", []object{}})
-	o = append(o, field{"retry_settings", r.retrySettings(q.VHost, q.Name)})
+	if q.Stream == nil {
+		o = append(o, field{"retry_settings", r.retrySettings(q.VHost, q.Name)})
+	}
 	if q.Exclusive {
 		o = append(o, field{"owner_pid_details", h.connections.connectionByKey(r, q.OwnerSession).summary()})
 	}
@@ -427,6 +442,9 @@ func (h *queueHandlers) purgeQueue(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	if err := r.refuseStream(q.Name, advicePurge); err != nil {
+		return response{}, err
+	}
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {
 		s.broker.AwaitEarlier(ctx)
 		_, err := s.do(ctx, func(ref command.Ref) command.Command { return &command.PurgeQueue{Ref: ref, Name: q.Name} })
@@ -455,6 +473,9 @@ func (h *queueHandlers) postQueueAction(r *request) (response, error) {
 	case "sync", "cancel_sync": // These apply only to RabbitMQ's mirrored queues.
 		return noContent()
 	case "pause", "resume":
+		if err := r.refuseStream(q.Name, advicePause); err != nil {
+			return response{}, err
+		}
 		err := r.withSession(q.VHost, func(ctx context.Context, s *session) error {
 			_, err := s.do(ctx, func(ref command.Ref) command.Command {
 				return &command.PauseQueue{Ref: ref, Name: q.Name, Resume: action == "resume"}

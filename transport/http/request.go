@@ -31,6 +31,7 @@ type request struct {
 	accessibleVHosts map[string]bool
 
 	pathArgs map[string]string // values of the path's wildcards
+	query    string            // still encoded; includes the fields of a paramsBody
 	params   map[parameter]any // see param.get
 	requestBody
 }

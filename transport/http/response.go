@@ -60,8 +60,8 @@ type responseBuffer struct {
 func (b *responseBuffer) Header() nethttp.Header { return b.header }
 func (b *responseBuffer) WriteHeader(status int) { b.status = status }
 
-// stream is a JSON body that is produced while it is written.
-type stream interface {
+// streamedBody is a JSON body that is produced while it is written.
+type streamedBody interface {
 	writeTo(w io.Writer)
 	// memoryBytes returns the memory that writeTo needs, beyond what the handler has reserved.
 	memoryBytes() int
@@ -78,7 +78,7 @@ func (r *request) render(reply response) (response, error) {
 			// A raw response keeps the memory that its handler has reserved.
 			return reply, nil
 		}
-	case stream:
+	case streamedBody:
 		sizeBytes = r.exchange.Memory.Held() + body.memoryBytes()
 	default:
 		reply.body, reply.encoded, reply.header = nil, append(appendJSON(nil, body), '\n'), jsonHeader()
@@ -105,7 +105,7 @@ func (r *request) send(w nethttp.ResponseWriter, reply *response) {
 	}
 	w = r.exchange.BeginResponse()
 	defer r.exchange.EndResponse()
-	switch body, isStream := reply.body.(stream); {
+	switch body, isStream := reply.body.(streamedBody); {
 	case reply.raw != nil:
 		reply.raw(w)
 	case isStream:

@@ -136,6 +136,21 @@ func (h *handlers) routes() []route {
 		change("POST", "queues/{vhost}/{queue}/messages/{id}/replay", requireVHostAccess, h.messages.replayEdited,
 			"replay an edited copy of message {id} in queue {queue}").
 			withOnlyParams(toParam, moveNameParam).withBody(messageBody),
+		get("streams/{vhost}/{stream}/messages", requireVHostAccess, h.streams.listMessages).
+			withOnlyParams(rangeParams...).withParams(pageLimitParam, truncateParam).inPool(streamPool),
+		get("streams/{vhost}/{stream}/messages/{offset}", requireVHostAccess, h.streams.getMessage).
+			withOnlyParams(columnsParam).inPool(streamPool),
+		get("streams/{vhost}/{stream}/messages/{offset}/body", requireVHostAccess, h.streams.getMessageBody).
+			withOnlyParams().inPool(streamPool),
+		get("streams/{vhost}/{stream}/offsets", requireVHostAccess, listOffsets).withOnlyParams(),
+		change("PUT", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, h.streams.putOffset,
+			"set the offset of consumer name {name} in stream {stream}").
+			withOnlyParams(offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
+		change("DELETE", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, deleteOffset,
+			"delete consumer name {name} in stream {stream}").withOnlyParams(),
+		change("POST", "streams/{vhost}/{stream}/copy", requireVHostAccess, h.streams.copyMessages,
+			"copy messages from stream {stream}").
+			withOnlyParams(copyParams...).withBody(paramsBody).inPool(streamPool),
 		get("moves/{vhost}", requireVHostAccess, h.moves.listMoves),
 		get("moves/{vhost}/{name}", requireVHostAccess, h.moves.getMove),
 		change("DELETE", "moves/{vhost}/{name}", requireVHostAccess, h.moves.cancelMove,

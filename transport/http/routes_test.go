@@ -194,7 +194,9 @@ func TestRouteBodies(t *testing.T) {
 			`{"a":` + strings.Repeat("[", 100) + strings.Repeat("]", 100) + `}`: "nested",
 			`{"dry_run":true}`: "",
 		} {
-			w.wantRejected(rt, "", strings.NewReader(body), reason)
+			if reason != "" || rt.body != paramsBody || !slices.Contains(rt.paramNames(), "dry_run") {
+				w.wantRejected(rt, "", strings.NewReader(body), reason)
+			}
 		}
 	}
 	if u := w.port.Usage(); u.MemoryBytes != 0 || u.Overdraft || u.MemoryHolders != 0 {

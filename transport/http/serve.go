@@ -17,7 +17,7 @@ const catchUpTimeout = 500 * time.Millisecond
 // serve answers a request for a route. It is the only caller of handlers, and enforces everything
 // that the route declares.
 func (s *Server) serve(w nethttp.ResponseWriter, hr *nethttp.Request, rt *route, args map[string]string) {
-	r := &request{server: s, http: hr, route: rt, pathArgs: args, exchange: s.port.Begin(w, hr)}
+	r := &request{server: s, http: hr, route: rt, pathArgs: args, query: hr.URL.RawQuery, exchange: s.port.Begin(w, hr)}
 	defer r.exchange.Memory.Close()
 	reply, err := r.process()
 	if err != nil {

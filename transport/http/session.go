@@ -226,7 +226,7 @@ func (s *session) replied(e *fsm.Effect) {
 	case isRequest && e.Ref.Incarnation == s.failedIncarnation:
 		// A request needs no channel, so it is applied even after a refusal has closed the channel.
 		// doAll sends it again like any other command, which is harmless for these two kinds.
-	case isRequest && e.Code != fsm.OK:
+	case (isRequest || e.Command == command.KindTryTx) && e.Code != fsm.OK:
 		s.pushOutcome(outcome{refusal: &broker.Refusal{Code: e.Code, Text: e.Text}})
 	default:
 		s.pushOutcome(outcome{empty: e.Empty, count: e.Count, queue: e.Queue})

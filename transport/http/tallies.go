@@ -34,6 +34,20 @@ func (h *nodeHandlers) clusterTallies(ctx context.Context) broker.Tallies {
 	return c.sum
 }
 
+// talliedStats returns the message_stats of a queue or a virtual host, including the activity that
+// nodes count outside the log.
+func talliedStats(counters []fsm.Counter, counts fsm.Counters, rates broker.Rates, tally broker.Tally) object {
+	addStreamReads(&counts, &rates, tally)
+	return append(messageStats(counters, &counts, &rates), emptyGets(&counts, &rates, tally.GetsEmpty)...)
+}
+
+func addStreamReads(counts *fsm.Counters, rates *broker.Rates, tally broker.Tally) {
+	counts[fsm.DeliverCount] += uint64(tally.StreamDelivered.Total)
+	counts[fsm.AckCount] += uint64(tally.StreamAcked.Total)
+	rates.Counts[fsm.DeliverCount] += tally.StreamDelivered.PerSecond
+	rates.Counts[fsm.AckCount] += tally.StreamAcked.PerSecond
+}
+
 // emptyGets returns the get_empty fields of a queue or a virtual host. It adds up the empty gets in
 // the log and those that nodes have answered locally.
 func emptyGets(counts *fsm.Counters, rates *broker.Rates, unlogged broker.Rated) object {

@@ -15,10 +15,13 @@ import (
 
 // startNode starts a real broker without a cluster, and returns a server for it that is not bound
 // to a port.
-func startNode(t testing.TB) (*Server, *broker.Node) {
+func startNode(t testing.TB, configure ...func(*broker.Config)) (*Server, *broker.Node) {
 	t.Helper()
 	cfg := broker.Default()
 	cfg.AMQPAddr, cfg.HTTPAddr, cfg.PeerAddr, cfg.Version = "127.0.0.1:5672", "127.0.0.1:15672", "127.0.0.1:7672", "0.1.0"
+	for _, f := range configure {
+		f(&cfg)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	n, err := alone.Start(ctx, cfg)

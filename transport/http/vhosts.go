@@ -51,8 +51,7 @@ func (h *vhostHandlers) vhostObject(r *request, v *fsm.VHostView, nodes *memberL
 	o = append(o, withRate("recv_oct", tally.ReceivedBytes.Total, tally.ReceivedBytes.PerSecond)...)
 	o = append(o, withRate("send_oct", tally.SentBytes.Total, tally.SentBytes.PerSecond)...)
 	o = append(o, messageCounts(counts.Ready, counts.Held, &rates)...)
-	stats := messageStats(vhostCounters, &counts.Meter.Counts, &rates)
-	return append(o, field{"message_stats", append(stats, emptyGets(&counts.Meter.Counts, &rates, tally.GetsEmpty)...)})
+	return append(o, field{"message_stats", talliedStats(vhostCounters, counts.Meter.Counts, rates, tally)})
 }
 
 // defaultQueueType returns the virtual host's default queue type, or "classic" if none is set.
@@ -124,6 +123,11 @@ func (h *vhostHandlers) saveVHost(r *request, name string, body fields) error {
 	}
 	if v.DefaultQueueType == "undefined" {
 		v.DefaultQueueType = ""
+	}
+	if v.DefaultQueueType == queueTypeStream {
+		if err := r.refuseEarlyStream(); err != nil {
+			return err
+		}
 	}
 	tracing, given, err := r.parseTracing(body)
 	if err != nil {

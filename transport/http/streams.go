@@ -1,0 +1,111 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// A stream is declared, listed, bound and deleted like a queue. The routes below /api/streams read
+// its messages from this node's files, and manage its stored offsets.
+
+// streamBackend is the part of the broker that streamHandlers uses.
+type streamBackend interface {
+	ReadStream(serial uint64, from stream.Position) (*broker.StreamReader, error)
+}
+
+// streamHandlers serves /api/streams.
+type streamHandlers struct {
+	broker streamBackend
+}
+
+const queueTypeStream = "stream"
+
+// namedStream is a stream as it was when a request looked it up.
+type namedStream struct {
+	name fsm.ObjectName
+	*fsm.StreamView
+}
+
+// readableStream returns the stream in the path, or an error if it does not exist or the user may
+// not read it.
+func (r *request) readableStream() (namedStream, error) {
+	name := fsm.ObjectName{VHost: r.vhost(), Name: r.pathArgs["stream"]}
+	q, exists := r.viewQueue(name.Name)
+	if !exists {
+		return namedStream{}, r.explainMissingQueue(name.Name)
+	}
+	if refused := r.readDenied(name); refused != "" {
+		return namedStream{}, notAuthorized(refused)
+	}
+	if q.Stream == nil {
+		return namedStream{}, badRequest(fmt.Sprintf("queue '%s' is not a stream; its routes are below queues/VHOST/QUEUE", name.Name))
+	}
+	name.Serial = q.Serial
+	return namedStream{name, q.Stream}, nil
+}
+
+// These texts say what to do instead of an operation that only queues have.
+const (
+	adviceBrowse = "read its messages with GET streams/VHOST/STREAM/messages, or copy them into a queue with POST streams/VHOST/STREAM/copy"
+	advicePurge  = "it cannot be purged, but a policy with max-age or max-length-bytes removes its old messages"
+	advicePause  = "it cannot be paused, because each consumer reads it at its own pace"
+	adviceTarget = "messages can be moved or copied only into a queue"
+)
+
+// refuseStream returns an error with the given advice if the named queue is a stream.
+func (r *request) refuseStream(name, advice string) error {
+	if q, _ := r.viewQueue(name); q.Stream != nil {
+		return badRequest(fmt.Sprintf("'%s' is a stream; %s", name, advice))
+	}
+	return nil
+}
+
+// refuseEarlyStream returns an error if the feature level is too low for streams.
+func (r *request) refuseEarlyStream() error {
+	return r.refuseEarly(func(s *fsm.State) string {
+		if s.FeatureLevel() >= feature.Level4 {
+			return ""
+		}
+		return feature.NotYet("the queue type 'stream'", feature.Level4, s.FeatureLevel())
+	})
+}
+
+// streamObject returns the field "stream" of a queue's object.
+func streamObject(v *fsm.StreamView) object {
+	var oldestMillis, newestMillis int64
+	if n := v.Len(); n > 0 {
+		oldestMillis, newestMillis = v.At(0).FirstMillis, v.At(n-1).LastMillis
+	}
+	return object{
+		{"first_offset", v.First()}, {"next_offset", v.Next}, {"bytes", v.Bytes}, {"segments", v.Len()},
+		{"oldest_at", exactTimeJSON(oldestMillis)}, {"newest_at", exactTimeJSON(newestMillis)},
+		{"max_age_seconds", zeroIsNull(v.Retention.AgeMillis / 1000)}, {"max_bytes", zeroIsNull(v.Retention.Bytes)},
+		{"consumer_names", v.Names}, {"max_lag", v.LagMax},
+	}
+}
+
+// exactTimeJSON formats a time with its milliseconds, or returns nil for 0.
+func exactTimeJSON(millis int64) any {
+	if millis == 0 {
+		return nil
+	}
+	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}
+
+// streamReadError converts an error from reading a stream's files.
+func streamReadError(s *namedStream, err error) error {
+	switch {
+	case errors.Is(err, broker.ErrStreamGone):
+		return queueNotFound(s.name)
+	case errors.Is(err, context.DeadlineExceeded):
+		return unavailable(fmt.Sprintf("reading stream '%s' on this node timed out; try again, or try another node", s.name.Name))
+	}
+	return unavailable(fmt.Sprintf("stream '%s' cannot be read on this node: %v", s.name.Name, err))
+}

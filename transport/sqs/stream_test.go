@@ -38,8 +38,9 @@ func TestStreamsAreNotQueues(t *testing.T) {
 		t.Errorf("ListQueues returned %v, want only %s", list.QueueURLs, url)
 	}
 	c.mustFail("GetQueueUrl", getQueueURLRequest{QueueName: "events"}, codeQueueDoesNotExist, "")
-	for _, action := range []string{"GetQueueAttributes", "ListQueueTags", "ReceiveMessage", "PurgeQueue", "DeleteQueue"} {
+	for _, action := range []string{"GetQueueAttributes", "ListQueueTags", "ReceiveMessage", "DeleteQueue"} {
 		c.mustFail(action, queueRequest{c.url("events")}, codeQueueDoesNotExist, "")
 	}
+	c.mustFail("PurgeQueue", queueRequest{c.url("events")}, codeInvalidParameterValue, "is a stream")
 	c.mustFail("CreateQueue", createQueueRequest{QueueName: "events"}, codeQueueNameExists, "")
 }

@@ -12,7 +12,7 @@ func (ch *channel) handleQos(m *wire.BasicQos) *exception {
 		return exceptionf(notImplemented, m.ID(), "prefetch_size!=0 (%d)", m.PrefetchSize)
 	}
 	ch.request(&command.SetQos{Ref: ch.ref, Count: m.PrefetchCount, Global: m.Global},
-		pendingReply{command: command.KindSetQos, okMethod: wire.IDBasicQosOk, request: m.ID()}, false)
+		pendingReply{command: command.KindSetQos, okMethod: wire.IDBasicQosOk, request: m.ID(), qos: m}, false)
 	return nil
 }
 
@@ -32,7 +32,7 @@ func (ch *channel) handleGet(m *wire.BasicGet) (*exception, error) {
 	if !ch.blockReaderUntilReply() {
 		return nil, nil
 	}
-	ch.request(get, pendingReply{command: command.KindGet, okMethod: wire.IDBasicGetOk, request: m.ID()}, false)
+	ch.request(get, pendingReply{command: command.KindGet, okMethod: wire.IDBasicGetOk, request: m.ID(), noAck: m.NoAck}, false)
 	if err := ch.conn.submit(); err != nil {
 		return nil, err
 	}
@@ -71,6 +71,9 @@ func (ch *channel) handleAck(arguments []byte) *exception {
 	if err := m.Decode(arguments); err != nil {
 		return malformed(m.ID(), err)
 	}
+	if ch.translates(m.DeliveryTag, m.Multiple) {
+		return ch.settleTranslated(settlement{method: m.ID(), tag: m.DeliveryTag, multiple: m.Multiple})
+	}
 	ack := command.Ack{Ref: ch.ref, Tag: m.DeliveryTag, Multiple: m.Multiple}
 	if ch.tx != nil {
 		heapCopy := ack // keeps ack itself from escaping to the heap
@@ -88,6 +91,9 @@ type nackOptions struct {
 }
 
 func (ch *channel) handleNack(tag uint64, opts nackOptions) *exception {
+	if ch.translates(tag, opts.multiple) {
+		return ch.settleTranslated(settlement{opts.method, tag, opts.multiple, outcome{nack: true, requeue: opts.requeue}})
+	}
 	nack := &command.Nack{Ref: ch.ref, Tag: tag, Multiple: opts.multiple, Requeue: opts.requeue, Reject: opts.method == wire.IDBasicReject}
 	if ch.tx != nil {
 		return ch.settleInTx(opts.method, tag, opts.multiple, nack)
@@ -104,6 +110,9 @@ func (ch *channel) handleNackBecause(m *wire.BasicNackBecause) *exception {
 	nack := &command.NackBecause{Ref: ch.ref, Tag: m.DeliveryTag, Multiple: m.Multiple, Requeue: m.Requeue, Reason: sanitizeReason(m.Reason), PauseMillis: m.PauseMillis}
 	if reason := command.Early(nack.Append(nil), ch.conn.server.broker.FeatureLevel()); reason != "" {
 		return exceptionf(preconditionFailed, m.ID(), "%s", reason)
+	}
+	if ch.translates(m.DeliveryTag, m.Multiple) {
+		return ch.settleTranslated(settlement{m.ID(), m.DeliveryTag, m.Multiple, outcome{true, m.Requeue, nack.Reason, m.PauseMillis}})
 	}
 	if ch.tx != nil {
 		return ch.settleInTx(m.ID(), m.DeliveryTag, m.Multiple, nack)
@@ -148,6 +157,5 @@ func (ch *channel) handleRecover(method wire.MethodID, requeue bool) (*exception
 		}
 		return nil, ch.replyLocally(&wire.BasicRecoverOk{})
 	}
-	ch.request(&command.Recover{Ref: ch.ref}, pending, false)
-	return nil, nil
+	return nil, ch.requestRecover(pending)
 }

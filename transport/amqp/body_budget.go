@@ -163,5 +163,5 @@ func newPublishBuffer(sizeBytes int) *buffer {
 	if sizeBytes <= largeBodyBytes {
 		return getBuffer()
 	}
-	return &buffer{make([]byte, 0, sizeBytes)}
+	return &buffer{b: make([]byte, 0, sizeBytes)}
 }

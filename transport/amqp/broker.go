@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // Broker is the part of a broker node that the AMQP server uses. ForNode adapts a *broker.Node,
@@ -27,10 +28,19 @@ type Broker interface {
 	ReplyRefused(vhost, user string) (why string)
 	SendReply(ctx context.Context, r broker.DirectReply, outcome func(taken bool))
 	ReplyAddressOpen(ctx context.Context, address string) bool
+
+	ReadStream(serial uint64, from stream.Position) (StreamReader, error)
+}
+
+// StreamReader is the part of *broker.StreamReader that a stream consumer uses.
+type StreamReader interface {
+	TryNext(ctx context.Context) (record stream.Record, ok bool, err error)
+	Wait(ctx context.Context) error
+	Release()
 }
 
 // Session is the part of *broker.Session that a connection uses. Only the reader goroutine calls
-// its methods, except for Close.
+// its methods, except for Close and CountStreamReads.
 type Session interface {
 	Conn() uint32
 	Submit(ctx context.Context, commands []byte) error
@@ -54,4 +64,12 @@ func (n node) OpenSession(ctx context.Context, spec broker.SessionSpec, h broker
 		return nil, err // returning s would wrap a nil pointer in a non-nil interface
 	}
 	return s, nil
+}
+
+func (n node) ReadStream(serial uint64, from stream.Position) (StreamReader, error) {
+	r, err := n.Node.ReadStream(serial, from)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
 }

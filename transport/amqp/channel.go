@@ -64,10 +64,15 @@ type channel struct {
 	consumers       map[string]*consumer // by tag; only those that the state machine has started
 	consumerCount   int                  // len(consumers) plus those that are being started
 	lastConsumer    *consumer
-	lastDeliveryTag uint64
+	lastDeliveryTag uint64        // as the client sees it
 	replyConsumer   replyConsumer // the consumer of direct replies, if any
 	awaitedReplies  int
-	maxDeliveryTag  uint64 // highest tag that a transaction may settle
+
+	// The state machine applies the prefetch limits to queues. These copies are for streams.
+	prefetchEach, prefetchShared uint16
+	// tags is nil until the channel's first stream consumer. The reader also loads it without the
+	// lock.
+	tags atomic.Pointer[tagTable]
 
 	commitRefused bool // the most recent commit was refused
 }

@@ -43,6 +43,7 @@ func (ch *channel) submitClose() {
 	if ch.closeSubmitted {
 		return
 	}
+	ch.conn.flushStreams()
 	ch.closeSubmitted = true
 	b := ch.conn.beginCommand()
 	b.b = (&command.CloseChannel{Ref: ch.ref}).Append(b.b)
@@ -160,7 +161,9 @@ func (ch *channel) releaseLocked() {
 	}
 	for _, consumer := range ch.consumers {
 		consumer.removed = true
+		consumer.stream.stop()
 	}
+	ch.releaseTags()
 	ch.consumers, ch.lastConsumer, ch.consumerCount = nil, nil, 0
 	ch.closeReplyAddress()
 	ch.pendingReplies = replyQueue{}

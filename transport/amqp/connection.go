@@ -81,6 +81,8 @@ type connection struct {
 	lastIncarnation       uint32         // counter that distinguishes reuses of a channel number
 	directRepliesInFlight sync.WaitGroup // mandatory direct replies that may still be returned
 
+	streams connectionStreams // has its own rules for locking
+
 	waitingForBroker atomic.Bool   // the reader is waiting for the broker, not for the client
 	writerSignal     chan struct{} // capacity 1
 	writerDone       chan struct{}
@@ -89,6 +91,7 @@ type connection struct {
 	mu                sync.Mutex // guards the fields below
 	phase             phase
 	out               *buffer // frames that the writer has not taken yet; nil if none
+	earlierBytes      int     // bytes in out.earlier and the buffers before it
 	writingBytes      int     // bytes that the writer has taken and not yet written
 	writerStarted     bool
 	writerStopping    bool      // the writer exits once all output is written

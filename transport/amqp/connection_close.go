@@ -37,6 +37,7 @@ func (c *connection) end(reason error) {
 		c.setPhase(phaseClosed)
 		c.abort()
 	}
+	c.endStreams()
 	c.closeSession(clientCloses)
 	switch {
 	case isException:

@@ -28,6 +28,8 @@ type consumer struct {
 	removed   bool
 
 	wantsFencingToken bool
+	noAck             bool
+	stream            *streamConsumer // nil for a queue. A stream's consumer does not use the window.
 }
 
 type deliveryTotals struct {
@@ -144,6 +146,7 @@ func (ch *channel) findConsumer(tag string) *consumer {
 func (ch *channel) removeConsumer(tag string) {
 	if found := ch.consumers[tag]; found != nil {
 		found.removed = true
+		found.stream.stop()
 		ch.consumerCount--
 		delete(ch.consumers, tag)
 	}
@@ -156,7 +159,8 @@ func (ch *channel) handleConsume(m *wire.BasicConsume) *exception {
 		return exc
 	}
 	tag := consumerTag(m.ConsumerTag)
-	fenced := wantsFencing(m.Arguments)
+	arguments, _, _ := content.DecodeTable(m.Arguments) // The state machine rejects an invalid table.
+	fenced, _ := arguments.Get(fencingToken)
 	c := ch.conn
 	c.mu.Lock()
 	if c.consumerCount() >= lowMemoryConsumersMax && c.server.broker.MemoryShort() {
@@ -164,12 +168,12 @@ func (ch *channel) handleConsume(m *wire.BasicConsume) *exception {
 		return lowMemoryException(m.ID())
 	}
 	consumer := ch.newConsumer(tag)
-	consumer.wantsFencingToken = fenced
+	consumer.wantsFencingToken, consumer.noAck = fenced == true, m.NoAck
 	c.mu.Unlock()
 	ch.request(&command.Consume{
 		Ref: ch.ref, Queue: name, Tag: tag, NoAck: m.NoAck, Exclusive: m.Exclusive, Arguments: m.Arguments,
 		GrantMessages: consumer.windowMessages, GrantBytes: consumer.windowBytes,
-	}, pendingReply{command: command.KindConsume, okMethod: wire.IDBasicConsumeOk, request: m.ID(), consumer: consumer}, m.NoWait)
+	}, pendingReply{command: command.KindConsume, okMethod: wire.IDBasicConsumeOk, request: m.ID(), consumer: consumer, arguments: arguments}, m.NoWait)
 	return nil
 }
 
@@ -178,15 +182,6 @@ func (ch *channel) handleConsume(m *wire.BasicConsume) *exception {
 // rejects writes with a lower token than it has seen is safe from a worker that has been replaced
 // but is still running.
 const fencingToken = "x-fencing-token"
-
-func wantsFencing(arguments []byte) bool {
-	t, _, err := content.DecodeTable(arguments)
-	if err != nil {
-		return false // the table is absent, or the state machine will reject it
-	}
-	v, _ := t.Get(fencingToken)
-	return v == true
-}
 
 // consumerTag returns the requested tag, or a generated one if it is empty.
 func consumerTag(requested string) string {

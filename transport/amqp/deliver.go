@@ -11,22 +11,23 @@ import (
 // basic.get-ok. The caller must hold connection.mu.
 func (ch *channel) sendDelivery(e *fsm.Effect) {
 	c := ch.conn
-	ch.maxDeliveryTag = e.Tag
 	b := c.output()
 	fenced := false
-	ch.lastDeliveryTag = e.Tag
 	if e.Get {
 		b = ch.orderedOutput()
 		ch.awaitedReplyArrived()
-		if pending, ok := ch.pendingReplies.first(); ok && pending.command == command.KindGet {
+		pending, ok := ch.pendingReplies.first()
+		if ok && pending.command == command.KindGet {
 			ch.pendingReplies.pop()
 		}
-		m := wire.BasicGetOk{DeliveryTag: e.Tag, Redelivered: e.Redelivered, Exchange: e.Exchange, RoutingKey: e.RoutingKey, MessageCount: e.Count}
+		m := wire.BasicGetOk{DeliveryTag: ch.clientTag(e, pending.noAck), Redelivered: e.Redelivered, Exchange: e.Exchange, RoutingKey: e.RoutingKey, MessageCount: e.Count}
 		b.b = m.AppendFrame(b.b, ch.id())
 	} else {
-		m := wire.BasicDeliver{ConsumerTag: e.Consumer, DeliveryTag: e.Tag, Redelivered: e.Redelivered, Exchange: e.Exchange, RoutingKey: e.RoutingKey}
+		consumer := ch.findConsumer(e.Consumer)
+		tag := ch.clientTag(e, consumer != nil && consumer.noAck)
+		m := wire.BasicDeliver{ConsumerTag: e.Consumer, DeliveryTag: tag, Redelivered: e.Redelivered, Exchange: e.Exchange, RoutingKey: e.RoutingKey}
 		b.b = m.AppendFrame(b.b, ch.id())
-		if consumer := ch.findConsumer(e.Consumer); consumer != nil {
+		if consumer != nil {
 			c.countDelivery(consumer, len(e.Body))
 			fenced = consumer.wantsFencingToken
 		}

@@ -17,15 +17,17 @@
 //     channel.sendAcks encodes the basic.ack (both in confirm.go).
 //   - Delivery: connection.Effect calls channel.sendDelivery (deliver.go).
 //   - Consumer ack: channel.handleAck (basic.go) encodes a command.
+//   - Delivery from a stream: streamFeed.step (stream_feed.go) reads the node's files. See
+//     stream_consumer.go for an overview.
 //
 // In every case, connection.writeLoop (writer.go) writes the encoded frames to the socket.
 //
 // # Goroutines
 //
 // A Server has one accept goroutine per listener. Each connection has a reader goroutine, which
-// owns the session and submits commands, and a writer goroutine. Server.Close waits for all of
-// them. Effects arrive on the broker's apply goroutine, which encodes them directly into the
-// connection's output buffer.
+// owns the session and submits commands, and a writer goroutine. Each active stream consumer has a
+// goroutine too. Server.Close waits for all of them. Effects arrive on the broker's apply goroutine,
+// which encodes them directly into the connection's output buffer.
 //
 //	socket ──▶ reader ──Submit──▶ log ··· apply ──Effect──▶ output buffer ──▶ writer ──▶ socket
 //	             ▲                                               │              │
@@ -42,5 +44,5 @@
 // The reader stops reading while the session has no room for commands, while an alarm blocks
 // publishers, while the output buffer exceeds Config.OutputBytesMax, and while a basic.get is in
 // flight. Deliveries are bounded by each consumer's credit window (consumer.go), which is refilled
-// as the socket drains.
+// as the socket drains. Stream consumers instead wait while the output buffer is half full.
 package amqp

@@ -42,6 +42,8 @@ func (ch *channel) handleEffect(e *fsm.Effect) {
 		ch.sendReturn(e)
 	case fsm.ConsumerCancelled:
 		ch.notifyCancelled(e)
+	case fsm.StreamStarted:
+		ch.startStream(e)
 	case fsm.ChannelFailed:
 		exc := exceptionOf(e)
 		if pending, ok := ch.pendingReplies.first(); ok && pending.command == e.Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // fakeBroker is a Broker whose behavior the test controls.
@@ -83,6 +84,9 @@ func (b *fakeBroker) SendReply(_ context.Context, _ broker.DirectReply, outcome 
 	if outcome != nil {
 		outcome(false)
 	}
+}
+func (b *fakeBroker) ReadStream(uint64, stream.Position) (StreamReader, error) {
+	return nil, broker.ErrStreamGone
 }
 func (b *fakeBroker) FeatureLevel() uint32 { return b.level.Load() }
 

@@ -147,6 +147,7 @@ func newNode(t testing.TB) *broker.Node {
 		cancel()
 		close(l.done)
 		running.Wait()
+		n.Close()
 	})
 	_, accepting := n.Accepting()
 	select {

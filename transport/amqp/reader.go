@@ -141,9 +141,9 @@ func (c *connection) fill() error {
 	}
 }
 
-// handleWakeup does the work that wakeReader signals. It submits credit grants, and returns
-// errClosedByBroker if the connection has ended. It blocks while the output buffer is full or a
-// reply is awaited (see blockReaderUntilReply).
+// handleWakeup does the work that wakeReader signals. It submits credit grants and stream offsets,
+// and returns errClosedByBroker if the connection has ended. It blocks while the output buffer is
+// full or a reply is awaited (see blockReaderUntilReply).
 func (c *connection) handleWakeup() error {
 	for {
 		c.mu.Lock()
@@ -155,14 +155,15 @@ func (c *connection) handleWakeup() error {
 			c.mu.Unlock()
 			return errClosedByBroker
 		}
-		granted := c.appendCreditGrants()
+		mustSubmit := c.appendCreditGrants() || c.streams.commitDue
+		c.streams.commitDue = false
 		mustWait := c.awaitedReplies > 0 || c.unsentBytes() > c.config.OutputBytesMax
-		if mustWait && !granted {
+		if mustWait && !mustSubmit {
 			c.readerState = readerInSignalWait
 		}
 		awaitingReply := c.awaitedReplies > 0
 		c.mu.Unlock()
-		if granted {
+		if mustSubmit {
 			if err := c.submit(); err != nil {
 				return err
 			}
@@ -267,6 +268,7 @@ func (c *connection) beginCommand() *buffer {
 // submit passes the commands decoded so far to the session. It blocks while the session has no
 // room, which applies backpressure to the socket.
 func (c *connection) submit() error {
+	c.flushStreams()
 	c.evictInPlacePublish()
 	b := c.commands
 	if b == nil {
@@ -277,7 +279,11 @@ func (c *connection) submit() error {
 	if len(b.b) == 0 {
 		return nil
 	}
-	return c.submitBytes(b.b)
+	err := c.submitBytes(b.b)
+	if err == nil {
+		c.streams.unsubmitted = c.streams.unsubmitted[:0]
+	}
+	return err
 }
 
 func (c *connection) submitBytes(commands []byte) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -22,10 +23,13 @@ import (
 // pendingReply describes the reply that is expected for a submitted command.
 type pendingReply struct {
 	command     command.Kind
-	okMethod    wire.MethodID // method to reply with; 0 for no-wait and basic.recover-async
-	request     wire.MethodID // method to name in an exception; several can share a command
-	readerWaits bool          // see blockReaderUntilReply
-	consumer    *consumer     // the consumer that is being started, or nil
+	okMethod    wire.MethodID  // method to reply with; 0 for no-wait and basic.recover-async
+	request     wire.MethodID  // method to name in an exception; several can share a command
+	readerWaits bool           // see blockReaderUntilReply
+	consumer    *consumer      // the consumer that is being started, or nil
+	arguments   content.Table  // of that consumer
+	qos         *wire.BasicQos // the prefetch limit that is being set, or nil
+	noAck       bool           // of a basic.get
 }
 
 // replyQueue is a FIFO queue of pending replies. Its length is bounded by the session's limit on
@@ -49,6 +53,7 @@ func (q *replyQueue) contains(f func(pendingReply) bool) bool {
 }
 
 func (q *replyQueue) pop() {
+	q.list[q.head] = pendingReply{}
 	if q.head++; q.head == len(q.list) {
 		q.list, q.head = q.list[:0], 0
 	} else if q.head >= 64 && 2*q.head >= len(q.list) {
@@ -118,7 +123,13 @@ func (ch *channel) handleReplied(e *fsm.Effect) {
 	ch.pendingReplies.pop()
 	switch e.Command {
 	case command.KindConsume:
-		ch.addConsumer(pending.consumer)
+		if ch.addConsumer(pending.consumer); e.Stream {
+			ch.addStreamConsumer(pending.consumer, pending.arguments)
+		}
+	case command.KindSetQos:
+		ch.setPrefetch(pending.qos)
+	case command.KindRecover:
+		ch.recoverTags()
 	case command.KindCancel:
 		ch.removeConsumer(e.Consumer)
 	}
@@ -166,6 +177,7 @@ func (ch *channel) request(cmd command.Command, pending pendingReply, noWait boo
 	if noWait {
 		pending.okMethod = 0
 	}
+	ch.conn.flushStreams()
 	ch.expectReply(pending)
 	b := ch.conn.beginCommand()
 	b.b = cmd.Append(b.b)

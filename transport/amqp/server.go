@@ -25,6 +25,8 @@ type Server struct {
 	bodyBudget bodyBudget
 	txBytes    atomic.Int64 // bytes in the uncommitted transactions of all connections
 
+	streamLimits *streamLimits
+
 	listeners     []*listener
 	stopCtx       context.Context // canceled when Close begins
 	cancelStopCtx context.CancelFunc
@@ -48,12 +50,13 @@ type listener struct {
 // New returns a server that is not listening yet. The caller must have validated config.
 func New(config Config, b Broker) *Server {
 	s := &Server{
-		config:      config,
-		broker:      b,
-		log:         config.Logger,
-		connections: make(map[*connection]struct{}),
-		handshakes:  make(map[string]int),
-		bodyBudget:  bodyBudget{maxBytes: config.IntakeBytesMax},
+		config:       config,
+		broker:       b,
+		log:          config.Logger,
+		connections:  make(map[*connection]struct{}),
+		handshakes:   make(map[string]int),
+		bodyBudget:   bodyBudget{maxBytes: config.IntakeBytesMax},
+		streamLimits: newStreamLimits(&config),
 	}
 	s.stopCtx, s.cancelStopCtx = context.WithCancel(context.Background())
 	return s

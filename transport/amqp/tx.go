@@ -20,6 +20,7 @@ type transaction struct {
 	directReplies  []*directReply      // sent after the commit succeeds
 	settledUpTo    uint64              // acks, nacks or rejects cover all tags up to this one
 	settled        map[uint64]struct{} // further tags that are acked, nacked or rejected
+	held           []heldSettlement    // of translated tags; see stream_tx.go
 	recoverPending bool                // a basic.recover is deferred until the transaction ends
 
 	checkedExchanges map[string]struct{} // exchanges that checkExchange has seen since tx.select
@@ -52,6 +53,10 @@ func (ch *channel) commitTx(m *wire.TxCommit) (*exception, error) {
 	if t == nil {
 		return notTransactional(m.ID()), nil
 	}
+	offsets, exc := ch.addOffsetsToTx()
+	if exc != nil {
+		return exc, nil
+	}
 	replies := t.directReplies
 	t.directReplies = nil
 	if t.count == 0 {
@@ -68,7 +73,12 @@ func (ch *channel) commitTx(m *wire.TxCommit) (*exception, error) {
 			ch.request(tx, pending, false)
 		}
 	}
-	ch.endTx()
+	if err := ch.settleHeld(offsets); err != nil {
+		return nil, err
+	}
+	if err := ch.endTx(); err != nil {
+		return nil, err
+	}
 	return nil, ch.sendTxDirectReplies(replies)
 }
 
@@ -136,8 +146,7 @@ func (ch *channel) rollbackTx(m *wire.TxRollback) (*exception, error) {
 	if err := ch.replyLocally(&wire.TxRollbackOk{}); err != nil {
 		return nil, err
 	}
-	ch.endTx()
-	return nil, nil
+	return nil, ch.endTx()
 }
 
 func notTransactional(method wire.MethodID) *exception {
@@ -146,12 +155,13 @@ func notTransactional(method wire.MethodID) *exception {
 
 // endTx starts the next transaction. It submits a deferred basic.recover now that the set of
 // unacked messages is determined.
-func (ch *channel) endTx() {
+func (ch *channel) endTx() error {
 	recovers := ch.tx.recoverPending
 	ch.resetTx()
 	if recovers {
-		ch.request(&command.Recover{Ref: ch.ref}, pendingReply{command: command.KindRecover, request: wire.IDBasicRecover}, true)
+		return ch.requestRecover(pendingReply{command: command.KindRecover, request: wire.IDBasicRecover})
 	}
+	return nil
 }
 
 // resetTx discards the transaction's buffered work.
@@ -167,6 +177,7 @@ func (ch *channel) resetTx() {
 	for _, r := range t.directReplies {
 		ch.conn.releaseTxBytes(len(r.content.b))
 	}
+	ch.restoreHeld()
 	ch.txStats.publishes.Store(0)
 	ch.txStats.acks.Store(0)
 	clear(t.settled)
@@ -255,12 +266,15 @@ func (ch *channel) checkExchange(name []byte) {
 func (ch *channel) settleInTx(method wire.MethodID, tag uint64, multiple bool, cmd command.Command) *exception {
 	t := ch.tx
 	ch.conn.mu.Lock()
-	delivered := ch.maxDeliveryTag
+	delivered := ch.lastDeliveryTag
 	ch.conn.mu.Unlock()
 	_, alreadySettled := t.settled[tag]
 	all := multiple && tag == 0
 	if !all && (alreadySettled || tag <= t.settledUpTo || tag > delivered) {
 		return exceptionf(preconditionFailed, method, "unknown delivery tag %d", tag)
+	}
+	if all && ch.conn.server.broker.FeatureLevel() >= command.KindSettleUpTo.Level() {
+		cmd = ch.settleUpTo(delivered, cmd)
 	}
 	b := getBuffer()
 	defer b.free()
@@ -279,7 +293,20 @@ func (ch *channel) settleInTx(method wire.MethodID, tag uint64, multiple bool, c
 	return nil
 }
 
+// settleUpTo converts a settlement of all tags to one that ends at a tag. At the commit, "all" would
+// also cover the deliveries that the client has received since.
+func (ch *channel) settleUpTo(tag uint64, all command.Command) command.Command {
+	upTo := &command.SettleUpTo{Ref: ch.ref, Tag: tag}
+	switch c := all.(type) {
+	case *command.Nack:
+		upTo.Nack, upTo.Requeue = true, c.Requeue
+	case *command.NackBecause:
+		upTo.Nack, upTo.Requeue, upTo.Reason, upTo.PauseMillis = true, c.Requeue, c.Reason, c.PauseMillis
+	}
+	return upTo
+}
+
 // hasSettlements reports whether the transaction contains an ack, nack or reject. t may be nil.
 func (t *transaction) hasSettlements() bool {
-	return t != nil && (t.settledUpTo > 0 || len(t.settled) > 0)
+	return t != nil && (t.settledUpTo > 0 || len(t.settled) > 0 || len(t.held) > 0)
 }

@@ -10,13 +10,28 @@ func (c *connection) output() *buffer {
 	return c.out
 }
 
+// addOutput adds encoded frames to the output, and takes over their buffer. It links a large buffer
+// instead of copying it, so that the lock is held only briefly. The caller must hold c.mu.
+func (c *connection) addOutput(frames *buffer) {
+	const copyBytesMax = 32 << 10
+	if len(frames.b) <= copyBytesMax {
+		out := c.output()
+		out.b = append(out.b, frames.b...)
+		frames.free()
+		return
+	}
+	c.earlierBytes = c.unsentBytes() - c.writingBytes + len(frames.b)
+	frames.earlier, c.out = c.out, getBuffer()
+	c.out.earlier = frames
+}
+
 // unsentBytes returns the amount of output that has not been written to the socket yet. The caller
 // must hold c.mu.
 func (c *connection) unsentBytes() int {
 	if c.out == nil {
 		return c.writingBytes
 	}
-	return c.writingBytes + len(c.out.b)
+	return c.writingBytes + c.earlierBytes + len(c.out.b)
 }
 
 func (c *connection) signalWriter() { notify(c.writerSignal) }
@@ -53,7 +68,7 @@ func (c *connection) writeLoop() {
 	for {
 		b, finish := c.takeOutput(&delivered)
 		if b != nil {
-			_, err := c.socket.Write(b.b)
+			err := c.write(b)
 			c.finishWrite(b, delivered)
 			if err != nil {
 				c.cancel(err)
@@ -82,6 +97,17 @@ func (c *connection) writeLoop() {
 	}
 }
 
+// write writes a buffer to the socket, after those that precede it.
+func (c *connection) write(b *buffer) (err error) {
+	if b.earlier != nil {
+		err = c.write(b.earlier)
+	}
+	if err == nil && len(b.b) > 0 {
+		_, err = c.socket.Write(b.b)
+	}
+	return err
+}
+
 // takeOutput takes the output buffer, which may be nil, and stores the consumers that have
 // deliveries in it in *delivered. It also reports whether the writer should stop.
 func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, finish bool) {
@@ -90,7 +116,7 @@ func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, finish bool)
 	b = c.out
 	c.out = nil
 	if b != nil {
-		c.writingBytes = len(b.b)
+		c.writingBytes, c.earlierBytes = c.earlierBytes+len(b.b), 0
 	}
 	*delivered, c.consumersInOutput = c.consumersInOutput, (*delivered)[:0]
 	for _, consumer := range *delivered {
@@ -115,5 +141,6 @@ func (c *connection) finishWrite(b *buffer, delivered []*consumer) {
 	if len(c.creditDue) > 0 || c.readerState == readerInSignalWait && c.unsentBytes() <= c.config.OutputBytesMax {
 		c.wakeReader()
 	}
+	notify(c.streams.room)
 	b.free()
 }

@@ -1,0 +1,167 @@
+package amqp
+
+import (
+	"context"
+	"encoding/binary"
+	"sync"
+
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/transport/wire"
+)
+
+const (
+	// streamBatchBytes is the work after which a batch ends. Work is counted in bytes read, plus a
+	// fixed cost for each record and each seek.
+	streamBatchBytes  = 128 << 10
+	streamRecordBytes = 128
+	streamSeekBytes   = 16 << 10
+
+	// streamLargeBytes is the size above which a message needs a reservation in streamLimits.large.
+	streamLargeBytes = 512 << 10
+)
+
+// streamBatch holds encoded deliveries that have no tags yet. They are either all new or all
+// redeliveries.
+type streamBatch struct {
+	frames       *buffer
+	deliveries   []streamDelivery
+	properties   []byte // scratch space
+	credit       int
+	workBytes    int
+	largestBytes int // of the records that were read
+
+	from      stream.Position // the feed's position after the batch
+	again     []uint64        // the feed's requeued offsets after the batch
+	lost      []uint64        // requeued offsets that retention has removed
+	redeliver bool
+	atEnd     bool // the stream has no further message
+	postponed bool // the next message waits for the feed's reservation
+}
+
+type streamDelivery struct {
+	offset uint64
+	tagAt  int // the position of the delivery tag in frames
+}
+
+var streamBatchPool = sync.Pool{New: func() any { return new(streamBatch) }}
+
+func (f *streamFeed) newBatch() *streamBatch {
+	b := streamBatchPool.Get().(*streamBatch)
+	b.credit = f.takeRequeued()
+	b.frames, b.from, b.again, b.redeliver = getBuffer(), f.from, f.again, len(f.again) > 0
+	return b
+}
+
+func (b *streamBatch) free() {
+	if b.frames != nil {
+		b.frames.free()
+	}
+	*b = streamBatch{deliveries: b.deliveries[:0], properties: b.properties[:0]}
+	streamBatchPool.Put(b)
+}
+
+func (b *streamBatch) hasRoom() bool {
+	return len(b.deliveries) < b.credit && b.workBytes < streamBatchBytes && !b.postponed
+}
+
+// fill reads and encodes the next messages.
+func (f *streamFeed) fill(ctx context.Context, b *streamBatch) error {
+	if b.redeliver {
+		return f.fillAgain(ctx, b)
+	}
+	for filter := f.cursor.consumer.filter; b.hasRoom(); {
+		r, ok, err := f.read(ctx, b.from, b)
+		if !ok {
+			b.atEnd = err == nil
+			return err
+		}
+		b.from = stream.Position{Offset: r.Offset}
+		if !filter.Matches(r.Properties) || f.encode(b, &r) {
+			b.from.Offset++
+		}
+	}
+	return nil
+}
+
+// fillAgain reads and encodes requeued messages.
+func (f *streamFeed) fillAgain(ctx context.Context, b *streamBatch) error {
+	for len(b.again) > 0 && b.hasRoom() {
+		r, ok, err := f.read(ctx, stream.Position{Offset: b.again[0]}, b)
+		if err != nil {
+			return err
+		}
+		for len(b.again) > 0 && (!ok || b.again[0] < r.Offset) {
+			b.lost, b.again = append(b.lost, b.again[0]), b.again[1:]
+		}
+		if len(b.again) > 0 && b.again[0] == r.Offset && f.encode(b, &r) {
+			b.again = b.again[1:]
+		}
+	}
+	return nil
+}
+
+// encode adds a delivery to the batch. It returns false if the message is large and must wait for
+// memory.
+func (f *streamFeed) encode(b *streamBatch, r *stream.Record) bool {
+	if len(r.Body) > streamLargeBytes {
+		if b.postponed = !f.reserve(len(r.Body)); b.postponed {
+			return false
+		}
+	}
+	consumer, frames := f.cursor.consumer, b.frames
+	id := consumer.channel.id()
+	b.deliveries = append(b.deliveries, streamDelivery{r.Offset, len(frames.b) + wire.DeliveryTagAt(consumer.tag)})
+	m := wire.BasicDeliver{ConsumerTag: consumer.tag, Redelivered: b.redeliver, Exchange: r.Exchange, RoutingKey: r.RoutingKey}
+	b.properties = content.AppendWithInteger(b.properties[:0], r.Properties, stream.ArgOffset, int64(r.Offset))
+	frames.b = wire.AppendContent(m.AppendFrame(frames.b, id), id, f.conn.tuned.FrameMax, b.properties, r.Body)
+	return true
+}
+
+// reserve reports whether the feed has a reservation for a large message, and requests one if not.
+func (f *streamFeed) reserve(sizeBytes int) bool {
+	budget := &f.conn.server.streamLimits.large
+	if f.reservation != nil && f.reservation.size < sizeBytes { // It was made for another message.
+		budget.cancel(f.reservation)
+		f.reservation = nil
+	}
+	if f.reservation == nil {
+		f.reservation = budget.reserve(sizeBytes)
+	}
+	return f.reservation.isAdmitted()
+}
+
+// send gives the deliveries their tags, adds them to the output and advances the feed. It returns
+// their number. It drops the batch if the consumer has ended or its prefetch limit has been lowered
+// in the meantime.
+func (f *streamFeed) send(b *streamBatch) (delivered int) {
+	c, cur := f.conn, f.cursor
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !cur.isActive() || len(b.deliveries) > cur.consumer.credit() {
+		b.atEnd = false
+		return 0
+	}
+	ch := cur.consumer.channel
+	tags := ch.tags.Load()
+	for _, d := range b.deliveries {
+		ch.lastDeliveryTag++
+		binary.BigEndian.PutUint64(b.frames.b[d.tagAt:], ch.lastDeliveryTag)
+		tags.unacked.add(ch.lastDeliveryTag, d.offset, cur)
+		if cur.epoch != 0 && !b.redeliver {
+			cur.unprocessed.add(d.offset, d.offset, nil)
+		}
+	}
+	for _, offset := range b.lost {
+		cur.unprocessed.take(offset)
+	}
+	f.from, f.again, cur.next = b.from, b.again, b.from.Offset
+	cur.consumer.countUnacked(len(b.deliveries))
+	cur.commitLater()
+	if len(b.deliveries) > 0 {
+		c.addOutput(b.frames)
+		b.frames = nil
+		c.signalWriter()
+	}
+	return len(b.deliveries)
+}

@@ -1,0 +1,105 @@
+package amqp
+
+import (
+	"context"
+	"time"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// The stored offset of a named consumer is the lowest one that it has not processed. Acks only
+// change a cursor. The reader then sends one CommitOffset per changed cursor before its next request
+// or submit, and so before any cancel or close.
+
+// commitDelay is how long an offset that has advanced without an ack may wait for its commit.
+// Otherwise, each message that a filter skips would cost a log entry.
+const commitDelay = 500 * time.Millisecond
+
+// lastCommitTimeout limits the wait for room in the session when a connection ends.
+const lastCommitTimeout = 5 * time.Second
+
+// markChanged lists the cursor for flushStreams. The caller must hold connection.mu.
+func (cur *streamCursor) markChanged() {
+	if s := &cur.consumer.channel.conn.streams; !cur.listed {
+		cur.listed, s.changed = true, append(s.changed, cur)
+		s.anyChanged.Store(true)
+	}
+}
+
+// commitCommand returns the command that stores the cursor's offset, given its unprocessed
+// messages. ok is false if there is nothing new to store. The caller must hold connection.mu.
+func (cur *streamCursor) commitCommand(unprocessed *runList) (commit command.CommitOffset, ok bool) {
+	commit = command.CommitOffset{Ref: cur.consumer.channel.ref, Queue: cur.queue, Name: cur.consumer.name, Epoch: cur.epoch, Offset: unprocessed.lowest(cur.next)}
+	return commit, cur.epoch != 0 && commit.Offset > cur.committed
+}
+
+// commitLater makes the reader store an offset that the feed has advanced, even if the client sends
+// nothing. The caller must hold connection.mu.
+func (cur *streamCursor) commitLater() {
+	if _, due := cur.commitCommand(&cur.unprocessed); !due {
+		return
+	}
+	cur.markChanged()
+	if c := cur.consumer.channel.conn; c.streams.commitTimer == nil {
+		c.streams.commitTimer = time.AfterFunc(commitDelay, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.streams.commitTimer = nil; !c.streams.ended {
+				c.streams.commitDue = true
+				c.wakeReader()
+			}
+		})
+	}
+}
+
+// flushStreams does the work that the acks of one socket read share. For each changed cursor, it
+// queues a commit and wakes the feed. It runs on the reader goroutine.
+func (c *connection) flushStreams() {
+	if !c.streams.anyChanged.Load() {
+		return
+	}
+	b := c.beginCommand()
+	c.mu.Lock()
+	changed := c.streams.changed
+	c.streams.changed = nil
+	c.streams.anyChanged.Store(false)
+	acks := make([]int, len(changed))
+	var woken *channel
+	for i, cur := range changed {
+		acks[i], cur.acks, cur.listed = cur.acks, 0, false
+		ch := cur.consumer.channel
+		if commit, ok := cur.commitCommand(&cur.unprocessed); ok && !ch.closeSubmitted {
+			b.b, cur.committed = commit.Append(b.b), commit.Offset
+			c.streams.unsubmitted = append(c.streams.unsubmitted, commit)
+		}
+		if cur.consumer.wake(); ch.prefetchShared != 0 && ch != woken {
+			ch.wakeStreams()
+			woken = ch
+		}
+	}
+	notify(c.streams.room)
+	c.mu.Unlock()
+	for i, cur := range changed {
+		if acks[i] > 0 {
+			c.countStreamReads(cur.serial, 0, acks[i])
+		}
+	}
+}
+
+// submitLastCommits submits the remaining commits of a connection that is ending. They include
+// those of a submit that the loss of the socket has interrupted.
+func (c *connection) submitLastCommits() {
+	c.flushStreams()
+	var commands []byte
+	for _, commit := range c.streams.unsubmitted {
+		commands = commit.Append(commands)
+	}
+	if len(commands) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lastCommitTimeout)
+	defer cancel()
+	if err := c.session.Submit(ctx, commands); err != nil {
+		c.log.Debug("cannot store the last stream offsets, so some messages will be delivered again", "error", err)
+	}
+}

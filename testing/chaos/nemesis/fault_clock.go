@@ -13,22 +13,28 @@ import (
 // timeout or delay end early or late, and no process may exit. A leader whose clock is far off
 // transfers leadership (see the clock alarm in docs/operations).
 func clockFaults() []Fault {
-	const needs, clocks = "Linux on amd64", "clocks"
+	const needs = "Linux on amd64"
 	return []Fault{
-		{Name: "clock-ahead", About: "set the wall clock three hours ahead", Needs: needs, Part: clocks, Weight: 2, Available: requireClocks, Strike: jumpClock(func() time.Duration { return 3 * time.Hour })},
-		{Name: "clock-back", About: "set the wall clock three hours back", Needs: needs, Part: clocks, Weight: 2, Available: requireClocks, Strike: jumpClock(func() time.Duration { return -3 * time.Hour })},
-		{Name: "clock-2099", About: "set the wall clock to the year 2099", Needs: needs, Part: clocks, Weight: 1, Available: requireClocks, Strike: jumpClock(func() time.Duration {
+		{Name: "clock-ahead", About: "set the wall clock three hours ahead", Needs: needs, Part: clocksPart, Weight: 2, Available: requireClocks, Strike: jumpClock(func() time.Duration { return 3 * time.Hour })},
+		{Name: "clock-back", About: "set the wall clock three hours back", Needs: needs, Part: clocksPart, Weight: 2, Available: requireClocks, Strike: jumpClock(func() time.Duration { return -3 * time.Hour })},
+		{Name: "clock-2099", About: "set the wall clock to the year 2099", Needs: needs, Part: clocksPart, Weight: 1, Available: requireClocks, Strike: jumpClock(func() time.Duration {
 			return time.Until(time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC))
 		})},
-		{Name: "clock-strobe", About: "move the wall clock back and forth by ten seconds, ten times per second", Needs: needs, Part: clocks, Weight: 1, Available: requireClocks, Strike: strobeClock},
+		{Name: "clock-strobe", About: "move the wall clock back and forth by ten seconds, ten times per second", Needs: needs, Part: clocksPart, Weight: 1, Available: requireClocks, Strike: strobeClock},
 	}
 }
+
+const clocksPart = "clocks"
+
+// wrongClocksMax returns how many clocks may be wrong at once. The cluster follows the median
+// clock, so a wrong majority would rightly end delays and leases early.
+func wrongClocksMax(a *Arena) int { return (len(a.Cluster.Nodes) - 1) / 2 }
 
 func requireClocks(a *Arena) error {
 	if a.Clocks == nil {
 		return errors.New("the nodes do not have their own clocks (use --clocks)")
 	}
-	return requireManaged(a)
+	return requireManagedNodes(3)(a)
 }
 
 func jumpClock(ahead func() time.Duration) injector {

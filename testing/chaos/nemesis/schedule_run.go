@@ -72,15 +72,20 @@ func (rn *runner) measureThroughput(ctx context.Context, d time.Duration) (float
 }
 
 // injectAll runs the faults of a round concurrently, and returns when all are healed. In a small
-// cluster, two roles may name the same node, which then gets only the first fault.
+// cluster, two roles may name the same node, which then gets only the first fault. Clock faults
+// are left out once another one would make half of the clocks wrong.
 func (rn *runner) injectAll(ctx context.Context, strikes []Strike, leader *harness.Node) error {
 	targeted := map[*harness.Node]bool{}
+	clocksLeft := wrongClocksMax(rn.arena)
 	errs := make([]error, len(strikes))
 	var all sync.WaitGroup
 	for i, s := range strikes {
 		n := rn.arena.nodeWithRole(s.Role, leader)
-		if targeted[n] {
+		if targeted[n] || s.Fault.Part == clocksPart && clocksLeft == 0 {
 			continue
+		}
+		if s.Fault.Part == clocksPart {
+			clocksLeft--
 		}
 		targeted[n] = true
 		rn.injected++

@@ -123,6 +123,23 @@ strike ok  3 brief  0
 	}
 }
 
+// TestWrongClocksStayInMinority runs a round with two clock faults on three nodes. Only the first
+// may be injected, and the round's other fault is not affected.
+func TestWrongClocksStayInMinority(t *testing.T) {
+	a, clocks, other := attachFakeCluster(t), &fakeFault{injected: make(chan string, 9)}, &fakeFault{injected: make(chan string, 9)}
+	clock := clocks.fault()
+	clock.Part = clocksPart
+	schedule := Schedule{Rounds: []Round{{Strikes: []Strike{{Fault: clock, Role: "n1"}, {Fault: clock, Role: "n2"}, {Fault: other.fault(), Role: "n3"}}}}}
+	record(t, func(r *history.Recorder) {
+		if err := schedule.Run(t.Context(), a, r); err != nil {
+			t.Error(err)
+		}
+	})
+	if len(clocks.injected) != 1 || len(other.injected) != 1 {
+		t.Errorf("%d clock faults and %d other faults were injected, want one of each", len(clocks.injected), len(other.injected))
+	}
+}
+
 // TestRunHeals interrupts runs in the middle of a round. Every injected fault must be healed, and
 // no further round may start.
 func TestRunHeals(t *testing.T) {

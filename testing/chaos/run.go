@@ -192,12 +192,12 @@ func (r *run) dropSQS() {
 	}
 }
 
-// dropScheduling leaves out the workloads that use keys, limits or schedules if the cluster's
-// feature level is too low for them. A new cluster on a busy machine can take long to raise its
-// level, so the workloads are dropped early only if a node is too old for them.
+// dropScheduling leaves out the workloads that use keys, limits, schedules or streams if the
+// cluster's feature level is too low for them. A new cluster on a busy machine can take long to
+// raise its level, so the workloads are dropped early only if a node is too old for them.
 func (r *run) dropScheduling(ctx context.Context) {
 	schedules := func(k history.Kind) bool {
-		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule
+		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule || k == history.KindStream
 	}
 	// The SQS workloads wait for the same level. Nodes with an SQS port all support it.
 	if !slices.ContainsFunc(r.Workloads, schedules) && !slices.ContainsFunc(r.Workloads, workload.NeedsSQS) {
@@ -217,7 +217,7 @@ func (r *run) dropScheduling(ctx context.Context) {
 		return nil
 	})
 	if tooLow {
-		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate and schedule workloads are skipped")
+		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate, schedule and stream workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), schedules)
 	}
 }
@@ -313,6 +313,7 @@ func (r *run) execute(ctx context.Context) {
 	digestErr := r.compareDigests(ctx)
 	stopConsuming()
 	others.Wait()
+	nemesis.RecordInstalls(r.arena, r.recorder)
 	if ctx.Err() == nil { // Otherwise, the history is left incomplete.
 		r.phase(history.PhaseEnd, digestErr)
 	}

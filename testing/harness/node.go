@@ -290,18 +290,35 @@ func (n *Node) Post(ctx context.Context, path string, body any) error {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	_, err = n.send(req, 1<<20)
+	return err
+}
+
+// send sends a request with the node's login and without a timeout of its own. It returns up to
+// bytesMax of the response, or an error for a status of 300 or above.
+func (n *Node) send(req *http.Request, bytesMax int64) ([]byte, error) {
 	if user, password, ok := strings.Cut(cmp.Or(n.Login, "guest:guest"), ":"); ok {
 		req.SetBasicAuth(user, password)
 	}
 	r, err := http.DefaultTransport.RoundTrip(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer r.Body.Close()
-	response, err := io.ReadAll(io.LimitReader(r.Body, 1<<20))
+	response, err := io.ReadAll(io.LimitReader(r.Body, bytesMax))
 	if err == nil && r.StatusCode >= 300 {
-		err = fmt.Errorf("%s on %s: %s: %s", path, n.Name, r.Status, strings.TrimSpace(string(response)))
+		err = fmt.Errorf("%s on %s: %s: %s", req.URL.Path, n.Name, r.Status, strings.TrimSpace(string(response)))
 	}
+	return response, err
+}
+
+// TakeSnapshot makes the node take a snapshot. It starts a backup, and does not download it.
+func (n *Node) TakeSnapshot(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+"/api/backup", nil)
+	if err != nil {
+		return err
+	}
+	_, err = n.send(req, 1<<10)
 	return err
 }
 

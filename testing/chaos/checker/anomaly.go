@@ -43,6 +43,14 @@ const (
 	Overlapped = "overlapped"
 	// Exposed means that a message was received while an earlier receiver's lease was running.
 	Exposed = "exposed"
+	// Forked means that two readers got different messages at one offset of a stream.
+	Forked = "forked"
+	// Gap means that a reader of a stream left out a message that retention cannot have removed.
+	Gap = "gap"
+	// Stale means that a reader that asked for the end of a stream started before it.
+	Stale = "stale"
+	// Oversized means that a stream kept more than its size limit allows.
+	Oversized = "oversized"
 	// Overlimit means that a key or a queue had more unsettled deliveries than its limit allows.
 	Overlimit = "overlimit"
 	// Overrate means that a key or a queue dispatched messages faster than its rate allows.

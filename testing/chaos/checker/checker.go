@@ -112,12 +112,12 @@ func worse(a, b Verdict) Verdict {
 func For(h *history.Header) []Checker {
 	var all []Checker
 	for i := range h.Workloads {
-		all = append(all, forWorkload(&h.Workloads[i])...)
+		all = append(all, forWorkload(&h.Workloads[i], h.Nodes)...)
 	}
 	return append(all, newDigestChecker(), newAvailabilityChecker(len(h.Nodes)), newMemoryChecker(h), newHealthChecker(h))
 }
 
-func forWorkload(w *history.Workload) []Checker {
+func forWorkload(w *history.Workload, nodes []string) []Checker {
 	if w.Kind == history.KindTopology {
 		return []Checker{newTopologyChecker(w)}
 	}
@@ -139,6 +139,8 @@ func forWorkload(w *history.Workload) []Checker {
 		return append(all, newExpireChecker(w))
 	case history.KindOnce:
 		return append(all, newOnceChecker(w))
+	case history.KindStream:
+		return append(all, newOnceChecker(w), newStreamChecker(w, nodes))
 	case history.KindSingle:
 		return append(all, newOrderChecker(w), newExclusionChecker(w))
 	case history.KindMove:

@@ -283,4 +283,6 @@ func TestSchedulingInconclusive(t *testing.T) {
 	}
 }
 
-func allHistoryPairs() []historyPair { return slices.Concat(historyPairs, schedulingPairs, sqsPairs) }
+func allHistoryPairs() []historyPair {
+	return slices.Concat(historyPairs, schedulingPairs, sqsPairs, streamPairs)
+}

@@ -48,6 +48,7 @@ func parseScript(t *testing.T, workload, text string, variant byte) *script {
 		Workloads: []history.Workload{{Name: "work", Kind: history.Kind(words[0]), Queues: words[1:]}},
 	}}
 	addSettings(&s.header.Workloads[0], text)
+	addStreams(&s.header)
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" || strings.ContainsRune("+-", rune(line[0])) && line[0] != variant {
@@ -103,7 +104,7 @@ func (s *script) parseLine(words []string) error {
 		return err
 	}
 	types := []history.Type{history.Invoke, history.OK}
-	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule"}, e.F) {
+	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule", "read", "done", "again", "end"}, e.F) {
 		types = types[1:]
 	}
 	if slices.Contains([]string{"phase", "strike", "heal", "digest", "memory", "late"}, e.F) {
@@ -198,6 +199,14 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		v.LeaseMillis, err = number, notNumber
 	case "count":
 		v.Count, err = number, notNumber
+	case "offset":
+		v.Offset, err = uint64(number), notNumber
+	case "tx":
+		v.Transaction, err = uint64(number), notNumber
+	case "start":
+		v.Start = value
+	case "consumer":
+		v.Consumer = value
 	case "spares":
 		v.Fault.Spares = true
 	case "node":

@@ -88,6 +88,13 @@ func (t *totalChecker) Observe(e *history.Event) {
 
 func (t *totalChecker) observePublish(e *history.Event) {
 	m := t.messages.at(e.Value.ID)
+	if m.observe(e); e.Type == history.Fail && t.queuesReached(e.Value.ID) > 0 {
+		t.reportAborted(e, m)
+	}
+}
+
+// observe records an event of an attempt to publish the message.
+func (m *publishState) observe(e *history.Event) {
 	switch e.Type {
 	case history.Invoke:
 		if m.invoked == 0 {
@@ -99,9 +106,6 @@ func (t *totalChecker) observePublish(e *history.Event) {
 		m.outcome |= indeterminate
 	case history.Fail:
 		m.outcome |= refused
-		if t.queuesReached(e.Value.ID) > 0 {
-			t.reportAborted(e, m)
-		}
 	}
 }
 

@@ -49,6 +49,16 @@
 //   - delete (ok, fail, info): ID, Queue, Count. Unlike an ack, it may succeed and leave the
 //     message in its queue, if the message has been received again.
 //
+// In the stream workload, a publish also has Count (the size of the body in bytes) and, if it is
+// part of one, Transaction. The readers of streams record these events, with the stream as Queue:
+//   - open (ok, fail, info): Start, Offset, Consumer. This is a basic.consume. The following events
+//     of the process belong to this consumer.
+//   - read (observation): ID, Offset, Redelivered. The consumer has received a message.
+//   - done, again (observations): ID, Offset. A named consumer is about to ack or requeue a
+//     message.
+//   - store (ok, info): A named consumer closes its channel. After an ok, its acks are stored.
+//   - end (observation): The consumer has read the whole stream after the drain.
+//
 // # Events without a workload
 //
 //   - phase (a single ok, fail or info): Phase, which is warm-up, chaos, drain or end. A fail means
@@ -62,6 +72,7 @@
 //   - digest (observation): Event.Node has the state Digest at log index Count.
 //   - memory (observation): Event.Node has Count bytes of resident memory.
 //   - oom (observation): the OOM killer killed Event.Node while no fault had lowered its limit.
+//   - installs (observation): Event.Node has installed Count snapshots during the run.
 //   - late (observation): the machine stalled the harness itself for Count milliseconds.
 //
 // # Kinds of workloads
@@ -91,6 +102,7 @@
 //     producer sends its next batch only after it has stopped retrying the previous one. A message
 //     is received only if the older ones of its group are deleted or in the same response.
 //   - sns: Like sqs, but an SNS topic sends the message to all of Queues.
+//   - stream: Like once, and the message is also appended to each of Streams, at the same offset.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
 //   - topology: There are no messages. Keys, which initially do not exist, are created, removed and

@@ -39,7 +39,7 @@ func WriteEDN(w io.Writer, r *Reader) error {
 // without an invocation.
 func isStandalone(e *Event) bool {
 	switch e.F {
-	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late", "found", "census", "oom":
+	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late", "found", "census", "oom", "read", "done", "again", "end", "installs":
 		return true
 	}
 	return false
@@ -73,6 +73,9 @@ func (w *ednWriter) write(e *Event, standalone bool) {
 	}
 	if e.Value.Token > 0 {
 		w.writeAll(", :token ", strconv.FormatInt(e.Value.Token, 10))
+	}
+	if e.F == "read" {
+		w.writeAll(", :offset ", strconv.FormatUint(e.Value.Offset, 10))
 	}
 	if e.Value.Redelivered {
 		w.writeAll(", :redelivered true")

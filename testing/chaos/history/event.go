@@ -31,6 +31,8 @@ type Workload struct {
 	Limits *Limits `json:"limits,omitempty"` // of Queues[0], for KindConcurrency and KindRate
 	// PeriodsMillis holds the period of each schedule by name, for KindSchedule.
 	PeriodsMillis map[string]int64 `json:"periods_ms,omitempty"`
+	// Streams lists the streams that receive each message in addition to Queues, for KindStream.
+	Streams []Stream `json:"streams,omitempty"`
 }
 
 // Kind is the kind of a workload. The package comment lists the guarantee of each kind.
@@ -56,6 +58,8 @@ const (
 	KindSQS  Kind = "sqs"
 	KindFIFO Kind = "sqs-fifo"
 	KindSNS  Kind = "sns"
+
+	KindStream Kind = "stream"
 )
 
 // Type distinguishes the invocation of an operation from its three possible completions.
@@ -107,6 +111,12 @@ type Value struct {
 	LeaseMillis int64 `json:"lease_ms,omitempty"`
 
 	Operation *Operation `json:"operation,omitempty"`
+
+	Offset   uint64 `json:"offset,omitempty"`   // in a stream
+	Start    string `json:"start,omitempty"`    // where a reader of a stream begins, such as StartFirst
+	Consumer string `json:"consumer,omitempty"` // the name under which a stream stores an offset
+	// Transaction is the ID of the first message of the transaction that publishes this one.
+	Transaction uint64 `json:"transaction,omitempty"`
 
 	// DueMillis is the time at which a scheduled run was due, in Unix time on the broker's clock.
 	DueMillis int64           `json:"due_ms,omitempty"`

@@ -67,6 +67,14 @@ func (d *fastDecoder) value(v *Value) {
 			v.Reason = d.name()
 		case "key":
 			v.Key = d.name()
+		case "offset":
+			v.Offset = d.number(math.MaxUint64)
+		case "start":
+			v.Start = d.name()
+		case "consumer":
+			v.Consumer = d.name()
+		case "transaction":
+			v.Transaction = d.number(math.MaxUint64)
 		case "present":
 			v.Present = d.boolean()
 		case "count":

@@ -91,8 +91,8 @@ func TestCatalog(t *testing.T) {
 			}
 		}
 	}
-	if short != 3 {
-		t.Errorf("make check runs %d mutants, want 3", short)
+	if short != 4 {
+		t.Errorf("make check runs %d mutants, want 4", short)
 	}
 }
 

@@ -62,7 +62,7 @@ const (
 // Faults returns all built-in faults. The process, membership and client faults, which need no
 // privileges, come first.
 func Faults() []Fault {
-	return slices.Concat(processFaults(), memberFaults(), clientFaults(), networkFaults(), limitFaults(), diskFaults(), clockFaults())
+	return slices.Concat(processFaults(), memberFaults(), snapshotFaults(), clientFaults(), networkFaults(), limitFaults(), diskFaults(), clockFaults())
 }
 
 // Usable returns those of the faults that are available in the arena.

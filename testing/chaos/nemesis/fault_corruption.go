@@ -67,6 +67,24 @@ func flipData(_ context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
 	}, err
 }
 
+// flipSegment flips a bit in a random segment of a running node. It needs no heal, because the node
+// repairs the file when a reader, the scrubber or a snapshot transfer reaches the damage.
+func flipSegment(_ context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
+	paths, err := filepath.Glob(filepath.Join(n.DataDir, "streams", "stream-*"))
+	if len(paths) == 0 {
+		return nil, err
+	}
+	path := paths[rand.N(len(paths))]
+	info, err := os.Stat(path)
+	if err == nil && info.Size() > 0 {
+		err = flipRandomBit(path, int(info.Size()))
+	}
+	if errors.Is(err, os.ErrNotExist) { // Retention has removed it.
+		return nil, nil
+	}
+	return nil, err
+}
+
 // truncateLog cuts off half of the used part of the newest log segment.
 func truncateLog(dataDir string) error {
 	path, used, err := newestFile(filepath.Join(dataDir, "log", "*.wal"))

@@ -45,6 +45,7 @@ func diskFaults() []Fault {
 		{Name: "flip-log", About: "kill the node with SIGKILL and flip a bit in its log", Weight: 1, Scope: Alone, Available: requireManagedNodes(3), Strike: corruptFiles(flipLog)},
 		{Name: "flip-snapshot", About: "kill the node with SIGKILL and flip a bit in its newest snapshot, or in its log if it has no snapshot", Weight: 1, Scope: Alone, Available: requireManagedNodes(3), Strike: corruptFiles(flipSnapshot)},
 		{Name: "flip-data", About: "flip a bit in a message data file, if there is one; the node must repair the file or exit", Weight: 1, Scope: Alone, Available: requireManagedNodes(3), Strike: flipData},
+		{Name: "flip-segment", About: "flip a bit in a segment file of a stream, if there is one; the node must repair the file", Weight: 1, Scope: Alone, Brief: true, Available: requireManagedNodes(3), Strike: flipSegment},
 		{Name: "cut-log", About: "kill the node with SIGKILL and truncate the end of its log", Weight: 1, Scope: Alone, Available: requireManagedNodes(3), Strike: corruptFiles(truncateLog)},
 	}
 }

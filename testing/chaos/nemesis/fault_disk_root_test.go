@@ -15,7 +15,7 @@ import (
 // TestRootDiskFaults injects the faults of a Strict disk into the leader.
 func TestRootDiskFaults(t *testing.T) {
 	a := openArena(t, ArenaConfig{Nodes: 3, Disks: disk.Strict})
-	injectEach(t, a, time.Second, "power-loss", "power-torn", "power-all", "power-torn-all", "fsync-error", "write-error", "disk-slow", "disk-crawl", "disk-fills", "disk-full", "flip-log", "flip-snapshot", "cut-log")
+	injectEach(t, a, time.Second, "power-loss", "power-torn", "power-all", "power-torn-all", "fsync-error", "write-error", "disk-slow", "disk-crawl", "disk-fills", "disk-full", "flip-log", "flip-snapshot", "flip-segment", "cut-log")
 	injectEach(t, a, 8*time.Second, "disk-stall", "disk-freeze", "transfer-stall")
 }
 

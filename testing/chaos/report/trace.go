@@ -185,6 +185,8 @@ var eventLabels = map[string]map[history.Type]string{
 	"found":   {history.OK: "listed"},
 	"oom":     {history.OK: "killed by the OOM killer"},
 	"deliver": {history.OK: "delivered"},
+	"done":    {history.OK: "ack sent"},
+	"again":   {history.OK: "nack sent"},
 	"ack":     {history.Invoke: "ack sent", history.OK: "ack applied"},
 	"nack":    {history.Invoke: "nack sent", history.OK: "nack applied"},
 	"reject":  {history.Invoke: "reject sent", history.OK: "reject applied"},
@@ -226,6 +228,9 @@ func eventNote(e *history.Event) string {
 	note(isPublish && v.ExpiryMillis != 0, "TTL %d ms", v.ExpiryMillis)
 	note(v.Queue != "" && e.Type != history.OK || e.F == "deliver", "from %s", v.Queue)
 	note(e.F == "found", "in %s", v.Queue)
+	note(e.F == "read" || e.F == "done" || e.F == "again", "at offset %d of %s", v.Offset, v.Queue)
+	note(v.Consumer != "", "consumer name %s", v.Consumer)
+	note(isPublish && v.Transaction != 0, "in the transaction of message %d", v.Transaction)
 	note(v.Corrupt, "with a corrupt body")
 	note(v.Operation != nil, "%v", v.Operation)
 	note(v.Redelivered, "marked as redelivered")

@@ -39,6 +39,8 @@ var guarantees = map[history.Kind]string{
 	history.KindSQS:  "each message is enqueued once, and is invisible during its visibility timeout",
 	history.KindFIFO: "the messages of a group are received in order, and a retried send is enqueued only once",
 	history.KindSNS:  "each message reaches all subscribed queues or none",
+
+	history.KindStream: "every reader on every node sees the same gapless sequence, with each confirmed message once",
 }
 
 func (r *run) workloadRows() (rows []workloadRow) {

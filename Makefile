@@ -167,7 +167,7 @@ chaos: build ## inject random faults under load for five minutes and check the r
 	bin/triagemq-chaos run $(CHAOS)
 
 .PHONY: chaos-short
-chaos-short: build ## run a one-minute chaos test, and check that three deliberate bugs are caught
+chaos-short: build ## run a one-minute chaos test, and check that four deliberate bugs are caught
 	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
 	bin/triagemq-chaos mutants --short
 
@@ -202,6 +202,10 @@ profile: build ## record a new CPU profile for profile-guided optimization
 .PHONY: bench-peers
 bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes; needs strace, redis-server and network access); UPDATE=1 updates docs/performance.md
 	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
+
+.PHONY: bench-streams
+bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (7 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/performance.md
+	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
 .PHONY: bench
 bench: build ## run the microbenchmarks and the three-node benchmarks of docs/performance.md

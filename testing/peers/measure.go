@@ -9,6 +9,9 @@ type measure struct {
 	higherIsBetter bool
 }
 
+// publishCPU is the key of the CPU time of all nodes per confirmed message, in microseconds.
+const publishCPU = "publish_cpu_us"
+
 var (
 	confirm50  = measure{"confirm_p50_ms", "Confirm latency, p50 (ms)", false}
 	confirm99  = measure{"confirm_p99_ms", "Confirm latency, p99 (ms)", false}

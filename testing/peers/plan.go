@@ -99,31 +99,39 @@ func (p plan) measure(ctx context.Context, round int, d disk, k int) (samples []
 	if len(chosen) == 0 {
 		return nil, nil
 	}
+	err = withCluster(ctx, b, d, func(c cluster, dir string) error {
+		for _, w := range chosen {
+			syscall.Sync() // Earlier writes must not reach the disk during the measurement.
+			f, err := p.runWorkload(ctx, c, dir, w, p.firstNode(round))
+			if err == nil && about.durable() {
+				err = d.checkDelayed(f)
+			}
+			if err != nil {
+				return fmt.Errorf("workload %s: %w", w.id, err)
+			}
+			fmt.Fprintf(os.Stderr, "round %d, %s disk, %s, %s: %s\n", round+1, d.ID, about.Name, w.id, w.summary(f))
+			samples = append(samples, sample{Round: round, Disk: d.ID, Broker: k, Workload: w.id, Figures: f})
+		}
+		return nil
+	})
+	return samples, err
+}
+
+// withCluster starts a broker in a temporary directory, calls use, and removes both again.
+func withCluster(ctx context.Context, b broker, d disk, use func(c cluster, dir string) error) error {
 	dir, err := os.MkdirTemp("", "triagemq-peers-")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer os.RemoveAll(dir)
 	opening, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	c, err := b.open(opening, dir, d)
 	if err != nil {
-		return nil, fmt.Errorf("starting: %w", err)
+		return fmt.Errorf("starting: %w", err)
 	}
 	defer c.close()
-	for _, w := range chosen {
-		syscall.Sync() // Earlier writes must not reach the disk during the measurement.
-		f, err := p.runWorkload(ctx, c, dir, w, p.firstNode(round))
-		if err == nil && about.durable() {
-			err = d.checkDelayed(f)
-		}
-		if err != nil {
-			return samples, fmt.Errorf("workload %s: %w", w.id, err)
-		}
-		fmt.Fprintf(os.Stderr, "round %d, %s disk, %s, %s: %s\n", round+1, d.ID, about.Name, w.id, w.summary(f))
-		samples = append(samples, sample{Round: round, Disk: d.ID, Broker: k, Workload: w.id, Figures: f})
-	}
-	return samples, nil
+	return use(c, dir)
 }
 
 // runWorkload runs a workload on a new queue. It deletes the queue afterwards, so that a backlog

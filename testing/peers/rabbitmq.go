@@ -149,11 +149,20 @@ func (c *rabbitMQNodes) prepare(n rabbitMQNode) ([]string, error) {
 	return env, nil
 }
 
-// declare uses the first node, which the client-local locator makes the leader of the queue.
 func (c *rabbitMQNodes) declare(_ context.Context, queue string) (leader int, err error) {
+	return c.declareType(queue, "quorum", "x-quorum-initial-group-size")
+}
+
+func (c *rabbitMQNodes) declareStream(_ context.Context, name string) (leader int, err error) {
+	return c.declareType(name, "stream", "x-initial-cluster-size")
+}
+
+// declareType uses the first node, which the client-local locator makes the leader of the queue.
+// replicas is the name of the argument for the number of replicas.
+func (c *rabbitMQNodes) declareType(queue, queueType, replicas string) (leader int, err error) {
 	return 0, onChannel(c.urls()[0], func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(queue, true, false, false, false,
-			amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": len(c.nodes), "x-queue-leader-locator": "client-local"})
+			amqp.Table{"x-queue-type": queueType, replicas: len(c.nodes), "x-queue-leader-locator": "client-local"})
 		return err
 	})
 }

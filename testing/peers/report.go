@@ -11,6 +11,7 @@ import (
 const (
 	begin        = "<!-- peers: begin (make bench-peers UPDATE=1 writes it) -->\n"
 	beginBacklog = "<!-- peers with a backlog: begin -->\n"
+	beginStreams = "<!-- streams: begin (make bench-streams UPDATE=1 writes it) -->\n"
 	end          = "<!-- peers: end -->"
 )
 
@@ -31,7 +32,7 @@ func (r *results) report() string {
 
 // method says how the figures were measured.
 func (r *results) method() string {
-	text := fmt.Sprintf("Measured at commit %s on %s, on %d cores with an initial load average of %s.", r.Commit, r.Date, r.Cores, r.LoadAverage)
+	text := r.conditions.String()
 	if r.rounds() == 1 {
 		text += " Each figure is from one round"
 	} else {
@@ -52,26 +53,11 @@ func (r *results) method() string {
 // update replaces the generated part of a page. Except after a run with -backlog, it also writes
 // the chart into the images directory beside the page.
 func (r *results) update(page string) error {
-	text, err := os.ReadFile(page)
-	if err != nil {
-		return err
-	}
-	marker := begin
+	marker, body := begin, r.method()
 	if r.Backlog > 0 {
 		marker = beginBacklog
-	}
-	before, rest, ok1 := strings.Cut(string(text), marker)
-	_, after, ok2 := strings.Cut(rest, end)
-	if !ok1 || !ok2 {
-		return fmt.Errorf("%s does not contain the table markers", page)
-	}
-	body := r.method()
-	if r.Backlog > 0 {
 		body += " Parentheses show the ratio to TriageMQ in the same round.\n"
 	} else {
-		if err := os.WriteFile(filepath.Join(filepath.Dir(page), "images", "peers.svg"), []byte(r.plot()), 0o644); err != nil {
-			return err
-		}
 		body += "\n\n![Bar chart of the median confirm latency for each broker, workload and disk](images/peers.svg)\n"
 	}
 	comparisons := r.comparisons()
@@ -84,6 +70,23 @@ func (r *results) update(page string) error {
 			rows = c.detailedRows
 		}
 		body += "\n" + c.table(rows)
+	}
+	if err := replaceTables(page, marker, body); err != nil || r.Backlog > 0 {
+		return err
+	}
+	return os.WriteFile(filepath.Join(filepath.Dir(page), "images", "peers.svg"), []byte(r.plot()), 0o644)
+}
+
+// replaceTables replaces the part of a page that lies between marker and the next end marker.
+func replaceTables(page, marker, body string) error {
+	text, err := os.ReadFile(page)
+	if err != nil {
+		return err
+	}
+	before, rest, ok1 := strings.Cut(string(text), marker)
+	_, after, ok2 := strings.Cut(rest, end)
+	if !ok1 || !ok2 {
+		return fmt.Errorf("%s does not contain the table markers", page)
 	}
 	return os.WriteFile(page, []byte(before+marker+body+end+after), 0o644)
 }

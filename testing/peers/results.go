@@ -13,17 +13,14 @@ import (
 
 // results are the raw figures of a run, and everything else that is needed to report them.
 type results struct {
-	Commit      string        `json:"commit"`
-	Date        string        `json:"date"`
-	Cores       int           `json:"cores"`
-	LoadAverage string        `json:"load_average"` // before the first round
-	WarmUp      time.Duration `json:"warm_up_ns"`
-	Duration    time.Duration `json:"duration_ns"`
-	Placement   string        `json:"placement"`
-	Backlog     int           `json:"backlog,omitempty"` // the value of -backlog
-	Brokers     []description `json:"brokers"`
-	Disks       []disk        `json:"disks"`
-	Samples     []sample      `json:"samples"`
+	conditions
+	WarmUp    time.Duration `json:"warm_up_ns"`
+	Duration  time.Duration `json:"duration_ns"`
+	Placement string        `json:"placement"`
+	Backlog   int           `json:"backlog,omitempty"` // the value of -backlog
+	Brokers   []description `json:"brokers"`
+	Disks     []disk        `json:"disks"`
+	Samples   []sample      `json:"samples"`
 }
 
 // sample is one measurement.
@@ -35,15 +32,30 @@ type sample struct {
 	Figures  figures `json:"figures"`
 }
 
-func newResults(p plan) *results {
+// conditions say when and where a run took place.
+type conditions struct {
+	Commit      string `json:"commit"`
+	Date        string `json:"date"`
+	Cores       int    `json:"cores"`
+	LoadAverage string `json:"load_average"` // before the first round
+}
+
+func (c conditions) String() string {
+	return fmt.Sprintf("Measured at commit %s on %s, on %d cores with an initial load average of %s.", c.Commit, c.Date, c.Cores, c.LoadAverage)
+}
+
+func currentConditions() conditions {
 	commit, err := exec.Command("git", "rev-parse", "--short", "HEAD").Output()
 	if err != nil {
 		commit = []byte("unknown")
 	}
 	loads, _ := os.ReadFile("/proc/loadavg")
 	load, _, _ := strings.Cut(string(loads), " ")
-	r := &results{Commit: strings.TrimSpace(string(commit)), Date: time.Now().Format(time.DateOnly), Cores: runtime.NumCPU(), LoadAverage: load,
-		WarmUp: p.warmUp, Duration: p.duration, Placement: p.placement, Backlog: p.workloads[0].backlog, Disks: slices.Clone(p.disks)}
+	return conditions{Commit: strings.TrimSpace(string(commit)), Date: time.Now().Format(time.DateOnly), Cores: runtime.NumCPU(), LoadAverage: load}
+}
+
+func newResults(p plan) *results {
+	r := &results{conditions: currentConditions(), WarmUp: p.warmUp, Duration: p.duration, Placement: p.placement, Backlog: p.workloads[0].backlog, Disks: slices.Clone(p.disks)}
 	for _, b := range p.brokers {
 		r.Brokers = append(r.Brokers, b.describe())
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/testing/bench"
 	"github.com/triagemq/triagemq/testing/harness"
 )
@@ -49,7 +51,21 @@ func (b triageMQ) open(ctx context.Context, dir string, d disk) (cluster, error)
 type triageMQNodes struct{ *harness.Cluster }
 
 func (c triageMQNodes) declare(ctx context.Context, queue string) (leader int, err error) {
-	if err := harness.Declare(c.Nodes[0], queue, nil); err != nil {
+	return c.declareWith(ctx, queue, nil)
+}
+
+// declareStream retries, because a new cluster refuses streams until it has raised its feature
+// level.
+func (c triageMQNodes) declareStream(ctx context.Context, name string) (leader int, err error) {
+	err = harness.Poll(ctx, func() (err error) {
+		leader, err = c.declareWith(ctx, name, amqp.Table{"x-queue-type": "stream"})
+		return err
+	})
+	return leader, err
+}
+
+func (c triageMQNodes) declareWith(ctx context.Context, queue string, args amqp.Table) (leader int, err error) {
+	if err := harness.Declare(c.Nodes[0], queue, args); err != nil {
 		return 0, err
 	}
 	node, err := c.AwaitLeader(ctx)

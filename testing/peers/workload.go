@@ -105,6 +105,7 @@ func (w workload) run(ctx context.Context, c cluster, crowd bench.Crowd, warmUp,
 	f := figures{
 		confirmed.key: float64(seen.Confirmed) / seconds, acked.key: float64(seen.Acked) / seconds,
 		confirm50.key: milliseconds(seen.Confirm.P50), confirm99.key: milliseconds(seen.Confirm.P99),
+		publishCPU: float64((after - before).Microseconds()) / float64(seen.Confirmed),
 	}
 	if seen.Acked > 0 {
 		f[delivery50.key], f[delivery99.key] = milliseconds(seen.EndToEnd.P50), milliseconds(seen.EndToEnd.P99)

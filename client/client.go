@@ -13,9 +13,9 @@ import (
 
 // Notes for maintainers. Start reading at Client. Publishing is in the publisher files: Publisher
 // queues messages in an unconfirmedSet and sends them on a publishChannel. Consuming is in the
-// consumer files: Consumer receives on a consumeChannel and runs handlers in a workerPool. Package
-// internal/link implements a single AMQP connection, and a reconnectingConn keeps one of those
-// open.
+// consumer files: Consumer receives on a consumeChannel and runs handlers in a workerPool. A
+// streamReader borrows both to read a stream. Package internal/link implements a single AMQP
+// connection, and a reconnectingConn keeps one of those open.
 //
 // Each reconnectingConn and each Publisher has one goroutine, each connection has two, and each
 // running handler has one. Client.Close stops every Consumer.Run, which waits for its handlers, and

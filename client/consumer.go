@@ -151,26 +151,18 @@ func (c *Client) Consume(ctx context.Context, queue string, handle Handler) erro
 // Run calls handle for each message until ctx is done. It then waits for running handlers and
 // returns nil. No handler is running when Run returns.
 //
-// Run returns a [*Refusal] if the queue does not exist, another consumer has exclusive use of it,
-// or the user may not read it. It returns [ErrClosed] if the client is closed.
+// Run returns a [*Refusal] if the queue does not exist, is a stream, another consumer has exclusive
+// use of it, or the user may not read it. It returns [ErrClosed] if the client is closed.
 //
 // After an Exclusive consumer reconnects, it waits until the queue is free, because the broker can
 // take some time to notice that the old connection is gone.
 func (c *Consumer) Run(ctx context.Context, handle Handler) error {
-	if handle == nil {
-		// A typical cause is a lookup with a misspelled key in a map of handlers.
-		return errors.New("client: the handler is nil")
-	}
-	for i := len(c.conf.Wrap) - 1; i >= 0; i-- {
-		handle = c.conf.Wrap[i](handle)
-	}
-	ctx, unregister, err := c.client.registerRun(ctx)
+	pool, finish, err := c.client.startRun(ctx, c.conf, handle)
 	if err != nil {
 		return err
 	}
-	defer unregister()
-	pool := &workerPool{runCtx: ctx, conf: c.conf, log: c.client.conf.Logger, handle: handle}
-	defer pool.stopAndWait()
+	defer finish()
+	ctx = pool.runCtx
 	consumedBefore := false
 	for failures := 0; ; {
 		conn, err := c.client.consumeConn.await(ctx)
@@ -194,6 +186,27 @@ func (c *Consumer) Run(ctx context.Context, handle Handler) error {
 			sleep(ctx, c.client.conf.Reconnect.delay(failures))
 		}
 	}
+}
+
+// startRun registers a run of a consumer or reader, and returns the pool for its handler. The
+// caller must call finish, which waits for the running handlers.
+func (c *Client) startRun(ctx context.Context, conf ConsumerConfig, handle Handler) (pool *workerPool, finish func(), err error) {
+	if handle == nil {
+		// A typical cause is a lookup with a misspelled key in a map of handlers.
+		return nil, nil, errors.New("client: the handler is nil")
+	}
+	for i := len(conf.Wrap) - 1; i >= 0; i-- {
+		handle = conf.Wrap[i](handle)
+	}
+	ctx, unregister, err := c.registerRun(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	pool = &workerPool{runCtx: ctx, conf: conf, log: c.conf.Logger, handle: handle}
+	return pool, func() {
+		pool.stopAndWait()
+		unregister()
+	}, nil
 }
 
 // isExclusiveUseError reports whether the broker refused a consumer because the queue is in
@@ -229,7 +242,7 @@ func (c *Consumer) openChannel(ctx context.Context, conn *connection, pool *work
 	}
 	if err := c.consume(ctx, cc); err != nil {
 		_ = cc.ch.Close(ctx) // fails only if the channel has ended already
-		return nil, fmt.Errorf("client: consuming from queue %q: %w", cc.queue, asRefusal(err))
+		return nil, fmt.Errorf("client: consuming from queue %q: %w", cc.queue, explainStream(asRefusal(err)))
 	}
 	return cc, nil
 }
@@ -241,19 +254,25 @@ func (c *Consumer) consume(ctx context.Context, cc *consumeChannel) error {
 			return err
 		}
 	}
-	if c.conf.Transactional {
+	return cc.startConsuming(ctx, Headers{"x-priority": c.conf.Priority, "x-consumer-timeout": c.conf.consumerTimeout().Milliseconds()})
+}
+
+// startConsuming sets up the channel and sends basic.consume with the given arguments.
+func (cc *consumeChannel) startConsuming(ctx context.Context, h Headers) error {
+	conf := &cc.pool.conf
+	if conf.Transactional {
 		if err := cc.ch.Call(ctx, &wire.TxSelect{}, &wire.TxSelectOk{}); err != nil {
 			return err
 		}
 	}
-	if err := cc.ch.Call(ctx, &wire.BasicQos{PrefetchCount: uint16(c.conf.Prefetch)}, &wire.BasicQosOk{}); err != nil {
+	if err := cc.ch.Call(ctx, &wire.BasicQos{PrefetchCount: uint16(conf.Prefetch)}, &wire.BasicQosOk{}); err != nil {
 		return err
 	}
-	arguments, err := Headers{"x-priority": c.conf.Priority, "x-consumer-timeout": c.conf.consumerTimeout().Milliseconds()}.table()
+	arguments, err := h.table()
 	if err != nil {
 		return err
 	}
-	return cc.ch.Call(ctx, &wire.BasicConsume{Queue: cc.queue, ConsumerTag: consumerTag, Exclusive: c.conf.Exclusive, Arguments: arguments.Append(nil)}, &wire.BasicConsumeOk{})
+	return cc.ch.Call(ctx, &wire.BasicConsume{Queue: cc.queue, ConsumerTag: consumerTag, Exclusive: conf.Exclusive, Arguments: arguments.Append(nil)}, &wire.BasicConsumeOk{})
 }
 
 // consumerTag is the tag of every consumer. A constant is enough, because each consumer has its own

@@ -280,12 +280,8 @@ func (cc *consumeChannel) nackAfter(tag uint64, pause time.Duration, nack wire.M
 // together with the handler's messages. If those messages are refused, it returns the error, and
 // the delivery is still unacked.
 func (cc *consumeChannel) sendSettlement(settlement wire.Method, messages ...encodedMessage) (refused error) {
-	frames := func(dst []byte, channel uint16, frameMax uint32) []byte {
-		dst = appendPublishes(dst, channel, frameMax, messages)
-		return wire.AppendMethod(dst, channel, settlement)
-	}
 	if !cc.pool.conf.Transactional {
-		_ = cc.ch.Send(frames) // if the channel has ended, the message is redelivered
+		_ = cc.ch.Send(settlementFrames(settlement, messages)) // after an error, it is redelivered
 		return nil
 	}
 	// A handler can succeed after Drain has canceled cc.ctx, so ignore that cancellation.
@@ -297,7 +293,7 @@ func (cc *consumeChannel) sendSettlement(settlement wire.Method, messages ...enc
 		}
 		messages = nil
 	}
-	err := asRefusal(cc.ch.CallAfter(ctx, frames, &wire.TxCommit{}, &wire.TxCommitOk{}))
+	err := asRefusal(cc.ch.CallAfter(ctx, settlementFrames(settlement, messages), &wire.TxCommit{}, &wire.TxCommitOk{}))
 	switch {
 	case errors.Is(err, ErrRefused) && len(messages) > 0 && cc.ch.Err() == nil:
 		return err
@@ -307,6 +303,13 @@ func (cc *consumeChannel) sendSettlement(settlement wire.Method, messages ...enc
 		cc.pool.log.Info("client: transaction interrupted, message will be redelivered unless the commit succeeded", "queue", cc.queue, "error", err)
 	}
 	return nil
+}
+
+// settlementFrames returns the frames of a handler's messages, followed by its ack or nack.
+func settlementFrames(settlement wire.Method, messages []encodedMessage) link.Frames {
+	return func(dst []byte, channel uint16, frameMax uint32) []byte {
+		return wire.AppendMethod(appendPublishes(dst, channel, frameMax, messages), channel, settlement)
+	}
 }
 
 // publishFirst commits the handler's messages in a transaction of their own, before the ack. It is

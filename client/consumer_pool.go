@@ -43,7 +43,11 @@ func (p *workerPool) submit(d *Delivery) {
 
 func (p *workerPool) work() {
 	for d := p.next(); d != nil; d = p.next() {
-		d.channel.settle(d, p.callHandler(d))
+		d.channel.settle(d, p.callHandler(d, func() {
+			// This goroutine is exiting, so start a replacement.
+			d.channel.settle(d, errGoexit)
+			p.workers.Go(p.work)
+		}))
 	}
 }
 
@@ -60,8 +64,9 @@ func (p *workerPool) next() *Delivery {
 	return d
 }
 
-// callHandler calls the handler for one delivery. It converts a panic to an error.
-func (p *workerPool) callHandler(d *Delivery) (err error) {
+// callHandler calls the handler for one delivery. It converts a panic to an error. If the handler
+// calls runtime.Goexit, for example through t.Fatal, callHandler calls exiting and does not return.
+func (p *workerPool) callHandler(d *Delivery, exiting func()) (err error) {
 	ctx, endJob := d.channel.beginJob(d)
 	defer endJob()
 	defer p.warnIfStuck(ctx, d)()
@@ -71,11 +76,8 @@ func (p *workerPool) callHandler(d *Delivery) (err error) {
 		case panicValue != nil:
 			p.log.Error("client: handler panicked", "queue", d.Queue, "id", d.ID, "panic", panicValue, "stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", panicValue)
-		// The handler called runtime.Goexit, for example through t.Fatal. This goroutine is
-		// exiting, so start a replacement.
 		case !returned:
-			d.channel.settle(d, errGoexit)
-			p.workers.Go(p.work)
+			exiting()
 		}
 	}()
 	if d.decodeErr != nil {

@@ -34,6 +34,11 @@
 // [Queue] has settings that share the workers fairly between [Keys], keep the order of each key,
 // and limit concurrency and [Rate] across all workers. A long job can report [Delivery.Progress].
 //
+// # Streams
+//
+// A [Stream] keeps its messages after they have been read. [Client.ReadStream] reads it in order
+// from any [Position], and can resume at an offset that the broker stores.
+//
 // # Failover
 //
 // If a node fails or becomes unreachable, the client connects to another node, restarts its

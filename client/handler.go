@@ -10,13 +10,16 @@ import (
 	"github.com/triagemq/triagemq/client/internal/link"
 )
 
-// Delivery is a message received from a queue.
+// Delivery is a message received from a queue or a stream.
 type Delivery struct {
 	// Message is the message as it was published.
 	Message
 
-	// Queue is the queue that delivered the message.
+	// Queue is the queue or stream that delivered the message.
 	Queue string
+
+	// Offset is the message's position in its stream. It is 0 for a message from a queue.
+	Offset uint64
 
 	// Redelivered reports whether the message may have been delivered before.
 	Redelivered bool
@@ -46,6 +49,7 @@ func newDelivery(codec Codec, x link.Content) *Delivery {
 	failures, _ := d.Headers[headerFailures].(int64)
 	d.Failures = int(failures)
 	d.DeduplicationID, _ = d.Headers[headerDeduplication].(string)
+	d.FilterValue, _ = d.Headers[headerFilterValue].(string)
 	for _, header := range []string{headerDeduplication, headerProducer, headerEpoch, headerSequence, headerFailures, headerAcquired, headerDelay} {
 		delete(d.Headers, header)
 	}
@@ -70,7 +74,7 @@ const (
 // the two steps can publish them twice.
 func (d *Delivery) Publish(ctx context.Context, messages ...Message) error {
 	if !d.Transactional() {
-		return errors.New("client: Delivery.Publish requires ConsumerConfig.Transactional")
+		return errors.New("client: Delivery.Publish requires ConsumerConfig.Transactional or ReaderConfig.Transactional")
 	}
 	for _, m := range messages {
 		o, err := d.channel.client.encodeMessage(ctx, m, nil)
@@ -131,6 +135,8 @@ const headerFailureReason = "x-failure-reason"
 // The context is canceled when ConsumerConfig.Timeout expires, when ConsumerConfig.Drain expires
 // during shutdown, or when the connection is lost. In the last case, [context.Cause] returns
 // [ErrTakenAway].
+//
+// Streams have no dead letters. See [Client.ReadStream] for the effect of an error there.
 type Handler func(ctx context.Context, d *Delivery) error
 
 // Middleware wraps a [Handler], for example to add logging or tracing. See ConsumerConfig.Wrap.

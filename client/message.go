@@ -74,6 +74,10 @@ type Message struct {
 	// when the publisher cannot assign sequence numbers.
 	DeduplicationID string
 
+	// FilterValue is what the readers of a stream can select with ReaderConfig.Filter, such as a
+	// region or an event type. It is sent in the header x-stream-filter-value.
+	FilterValue string
+
 	// Sequence is the message's sequence number, starting at 1. It is required if
 	// PublisherConfig.Producer is set, and must be zero otherwise.
 	Sequence uint64
@@ -90,6 +94,8 @@ const (
 	headerProducer      = "x-producer-id"
 	headerEpoch         = "x-producer-epoch"
 	headerSequence      = "x-producer-seq"
+	headerFilterValue   = "x-stream-filter-value"
+	headerStreamOffset  = "x-stream-offset"
 
 	persistent = 2 // the AMQP delivery mode
 )
@@ -141,8 +147,10 @@ func (m *Message) properties() (content.Properties, error) {
 		return p, fmt.Errorf("client: Message.KeyWeight is %d, but must be between 1 and %d", m.KeyWeight, keyWeightMax)
 	}
 	if m.KeyWeight > 0 {
-		p.Headers = slices.DeleteFunc(p.Headers, func(f content.Field) bool { return f.Name == headerKeyWeight })
-		p.Headers = append(p.Headers, content.Field{Name: headerKeyWeight, Value: int64(m.KeyWeight)})
+		p.Headers = withField(p.Headers, headerKeyWeight, int64(m.KeyWeight))
+	}
+	if m.FilterValue != "" {
+		p.Headers = withField(p.Headers, headerFilterValue, m.FilterValue)
 	}
 	has(content.HasHeaders, len(p.Headers) > 0)
 	if n := encodedSize(p.Headers); n > headersBytesMax {
@@ -152,6 +160,11 @@ func (m *Message) properties() (content.Properties, error) {
 		return p, fmt.Errorf("client: %w", err)
 	}
 	return p, nil
+}
+
+// withField sets a field of a table, and replaces any field of the same name.
+func withField(t content.Table, name string, value any) content.Table {
+	return append(slices.DeleteFunc(t, func(f content.Field) bool { return f.Name == name }), content.Field{Name: name, Value: value})
 }
 
 const nameBytesMax = 255

@@ -55,7 +55,8 @@ func (c *Client) Purge(ctx context.Context, queue string) (removed int, err erro
 	return int(purged.MessageCount), err
 }
 
-// DeleteQueue deletes a queue and all its messages. It is not an error if the queue does not exist.
+// DeleteQueue deletes a queue or a stream and all its messages. It is not an error if there is none
+// of that name.
 func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
 	if queue == "" {
 		return errors.New("client: DeleteQueue requires a queue name")

@@ -13,11 +13,12 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-// Topology lists the exchanges, queues and bindings that a program needs. Pass it to
+// Topology lists the exchanges, queues, streams and bindings that a program needs. Pass it to
 // [Client.Declare]. Everything in it is durable and replicated.
 type Topology struct {
 	Exchanges []Exchange
 	Queues    []Queue
+	Streams   []Stream
 	Bindings  []Binding
 }
 
@@ -105,7 +106,7 @@ type Queue struct {
 // Exchange.
 type Binding struct {
 	From      string  // source exchange
-	Queue     string  // destination queue
+	Queue     string  // destination queue or stream
 	Exchange  string  // destination exchange
 	Key       string  // binding key, or the pattern for a Topic exchange
 	Arguments Headers // headers to match, for a Matched exchange
@@ -123,8 +124,8 @@ type Deduplication struct {
 	Size int
 }
 
-// Declare creates the exchanges, queues and bindings in t that do not exist yet. The client
-// declares them again whenever it reconnects.
+// Declare creates the objects in t that do not exist yet. The client declares them again whenever
+// it reconnects.
 //
 // If an object already exists with different settings, or the broker refuses it for another reason,
 // Declare returns a [*Refusal] that names the object. Other objects in t may already have been
@@ -144,6 +145,9 @@ func (c *Client) Declare(ctx context.Context, t Topology) error {
 	for _, q := range t.Queues {
 		// The queue may have been recreated without its binding for delayed messages.
 		c.existence.invalidate(delayTarget{queue: q.Name}.String())
+	}
+	for _, s := range t.Streams {
+		c.existence.invalidate(delayTarget{queue: s.Name}.String())
 	}
 	for _, x := range t.Exchanges {
 		c.existence.invalidate(delayTarget{exchange: x.Name}.String())
@@ -207,12 +211,16 @@ func (t Topology) declarations() ([]declaration, error) {
 		if err := q.checkScheduling(); err != nil {
 			errs = append(errs, fmt.Errorf("client: %s: %w", describeQueue(q.Name), err))
 		}
-		add(1, describeQueue(q.Name), []string{q.Name}, q.arguments(), func(arguments []byte) (wire.Method, wire.Method) {
-			return &wire.QueueDeclare{Queue: q.Name, Durable: true, Arguments: arguments}, &wire.QueueDeclareOk{}
-		})
+		add(1, describeQueue(q.Name), []string{q.Name}, q.arguments(), declareQueue(q.Name))
 		if len(list) > 0 {
 			list[len(list)-1].queueSpec = q
 		}
+	}
+	for _, s := range t.Streams {
+		if s.Name == "" || s.AgeMax < 0 || s.BytesMax < 0 {
+			errs = append(errs, fmt.Errorf("client: %s: Name is required, and AgeMax and BytesMax must not be negative", describeStream(s.Name)))
+		}
+		add(1, describeStream(s.Name), []string{s.Name}, s.arguments(), declareQueue(s.Name))
 	}
 	for _, b := range t.Bindings {
 		if b.From == "" || (b.Queue == "") == (b.Exchange == "") {
@@ -221,6 +229,13 @@ func (t Topology) declarations() ([]declaration, error) {
 		add(2, b.String(), []string{b.From, b.Queue, b.Exchange, b.Key}, b.Arguments, b.methods)
 	}
 	return list, errors.Join(errs...)
+}
+
+// declareQueue returns a function that builds the methods that declare a queue or a stream.
+func declareQueue(name string) func(arguments []byte) (request, answer wire.Method) {
+	return func(arguments []byte) (wire.Method, wire.Method) {
+		return &wire.QueueDeclare{Queue: name, Durable: true, Arguments: arguments}, &wire.QueueDeclareOk{}
+	}
 }
 
 func describeQueue(name string) string { return fmt.Sprintf("queue %q", name) }

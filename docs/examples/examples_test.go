@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 // prepare holds, for each example, a function that creates the prerequisites of its README in a
 // copy of its directory.
 var prepare = map[string]func(t *testing.T, dir string){
-	"accounts": nil, "order": nil, "reminder": nil, "sign-up": nil, "worker": nil,
+	"accounts": nil, "order": nil, "reminder": nil, "search-index": nil, "sign-up": nil, "worker": nil,
 	"thumbnails": func(t *testing.T, dir string) {
 		for _, name := range []string{"library/1.png", "library/2.png", "portrait.png"} {
 			write(t, filepath.Join(dir, name), picture(t))

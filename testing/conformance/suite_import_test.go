@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -40,19 +41,21 @@ const importMessages = 5000
 var importQueues = map[string]amqp.Table{"classic": nil, "urgent": {"x-max-priority": int32(9)}, "quorum": {"x-queue-type": "quorum"}}
 
 func importAll(ctx context.Context, w *World, r *RabbitMQ) (outcomes []Outcome, err error) {
-	if err := fillRabbitMQ(ctx, r); err != nil {
+	if err := withChannel(r.AMQP, func(ch *amqp.Channel) error { return fillRabbitMQ(ctx, ch) }); err != nil {
 		return nil, err
 	}
-	for kills := 0; ; {
-		killed, err := importOnce(ctx, w, r, kills < 10)
-		if err != nil {
-			return nil, err
-		}
-		if !killed {
-			w.Logf("import-from was killed %d times", kills)
-			break
-		}
-		kills++
+	// The stream gets half of its messages later, so that a second run has to add only those.
+	if err := fillStream(ctx, r, 0); err != nil {
+		return nil, err
+	}
+	if err := importWithKills(ctx, w, r); err != nil {
+		return nil, err
+	}
+	if err := fillStream(ctx, r, importMessages); err != nil {
+		return nil, err
+	}
+	if err := importWithKills(ctx, w, r); err != nil {
+		return nil, err
 	}
 	c, err := amqp.Dial("amqp://guest:guest@" + w.Cluster.Nodes[0].AMQP)
 	if err != nil {
@@ -69,13 +72,29 @@ func importAll(ctx context.Context, w *World, r *RabbitMQ) (outcomes []Outcome, 
 		}
 		outcomes = append(outcomes, o)
 	}
+	for name, address := range map[string]string{"stream": w.Cluster.Nodes[0].AMQP, "stream stays on the source": r.AMQP} {
+		o := Outcome{Name: name}
+		if err := checkStream(ctx, address); err != nil {
+			o.Status, o.Text = Failed, err.Error()
+		}
+		outcomes = append(outcomes, o)
+	}
 	return outcomes, nil
 }
 
-// fillRabbitMQ publishes the messages. Half of them are numbered, and the other half have identical
-// bodies.
-func fillRabbitMQ(ctx context.Context, r *RabbitMQ) error {
-	c, err := amqp.Dial("amqp://guest:guest@" + r.AMQP)
+// importWithKills runs the import until it completes, and kills the first ten runs.
+func importWithKills(ctx context.Context, w *World, r *RabbitMQ) error {
+	for kills := 0; ; kills++ {
+		if killed, err := importOnce(ctx, w, r, kills < 10); err != nil || !killed {
+			w.Logf("import-from was killed %d times", kills)
+			return err
+		}
+	}
+}
+
+// withChannel calls use with a channel of a new connection.
+func withChannel(address string, use func(ch *amqp.Channel) error) error {
+	c, err := amqp.Dial("amqp://guest:guest@" + address)
 	if err != nil {
 		return err
 	}
@@ -84,6 +103,55 @@ func fillRabbitMQ(ctx context.Context, r *RabbitMQ) error {
 	if err != nil {
 		return err
 	}
+	return use(ch)
+}
+
+// fillStream appends importMessages numbers to the stream "events", starting with first. Its small
+// segments make RabbitMQ write records of its own, which leave gaps in the offsets.
+func fillStream(ctx context.Context, r *RabbitMQ, first int) error {
+	return withChannel(r.AMQP, func(ch *amqp.Channel) error {
+		for _, name := range []string{"events", "no events"} {
+			if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "stream", "x-stream-max-segment-size-bytes": 50_000}); err != nil {
+				return err
+			}
+		}
+		if err := errors.Join(ch.QueueBind("events", "", "amq.fanout", false, nil), ch.Confirm(false)); err != nil {
+			return err
+		}
+		for i := first; i < first+importMessages; i++ {
+			confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, "amq.fanout", "key", true, false, amqp.Publishing{Body: fmt.Append(nil, i)})
+			if err != nil {
+				return err
+			}
+			if i%500 == 499 && !confirm.Wait() {
+				return fmt.Errorf("RabbitMQ did not confirm message %d", i)
+			}
+		}
+		return nil
+	})
+}
+
+// checkStream checks that the stream "events" has each number once and in order. It appends one
+// more number to find the end.
+func checkStream(ctx context.Context, address string) error {
+	const last = 2 * importMessages
+	return withChannel(address, func(ch *amqp.Channel) error {
+		if err := errors.Join(ch.Qos(2*last, 0, false), ch.PublishWithContext(ctx, "", "events", true, false, amqp.Publishing{Body: fmt.Append(nil, last)})); err != nil {
+			return err
+		}
+		deliveries, err := ch.ConsumeWithContext(ctx, "events", "", false, false, false, false, amqp.Table{"x-stream-offset": "first"})
+		for i := 0; i <= last && err == nil; i++ {
+			if d := <-deliveries; string(d.Body) != fmt.Sprint(i) {
+				return fmt.Errorf("found message %q at offset %v, want %d", d.Body, d.Headers["x-stream-offset"], i)
+			}
+		}
+		return err
+	})
+}
+
+// fillRabbitMQ publishes the messages. Half of them are numbered, and the other half have identical
+// bodies.
+func fillRabbitMQ(ctx context.Context, ch *amqp.Channel) error {
 	if err := ch.Tx(); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ func ImportFrom() Command {
 			"A message is acknowledged at the source only after this cluster has stored it. You can interrupt the command and run it again from any machine: " +
 			"a record in this cluster lists the messages that were copied and not yet acknowledged. " +
 			"A message is published straight to its queue. The header x-imported holds its original exchange, routing key, user_id and CC header.\n\n" +
+			"Streams are copied in order, and the source keeps them. A later run adds only new messages. The copies get new offsets and append times.\n\n" +
 			"The command and its dry run list all messages that stay on the source, such as delayed or unacknowledged ones, and then exit with 4. " +
 			"Stop the source's consumers and publishers before the last run, and keep the source until a run exits with 0.",
 		Example: "triagemq import-from amqp://admin:secret@rabbit.example.org --dry-run\ntriagemq import-from amqp://admin:secret@rabbit.example.org\n" +
@@ -26,7 +27,7 @@ func importFrom(in *Invocation) error {
 	fs.StringVar(&cfg.VHost, "vhost", "", "`name` of the virtual host; by default all")
 	management := fs.String("management", "", "`URL` of the source's management API; by default the source's host with port 15672, or 15671 for amqps://")
 	fs.BoolVar(&cfg.MessagesOnly, "messages-only", false, "move only messages; the queues must already exist in this cluster")
-	fs.BoolVar(&cfg.Force, "force", false, "also move messages that have reached the source's delivery limit, or that would expire sooner in this cluster")
+	fs.BoolVar(&cfg.Force, "force", false, "also move messages that have reached the source's delivery limit, or that would expire sooner in this cluster, and skip the messages of a stream that this cluster rejects")
 	fs.BoolVar(&cfg.DryRun, "dry-run", false, "show what would be moved, and change nothing")
 	words, err := in.Parse(fs, 1, 1)
 	if err != nil {

@@ -112,39 +112,18 @@ func (t *transfer) skipIfCopied(m sourceMessage) bool {
 	return true
 }
 
-// rejection is the error with which the target refused a transaction of a single message.
-type rejection struct{ error }
-
 // publish commits the first n messages of a part. It returns 0 and no error if the queue is full.
-// After a failure it tries half as many messages. That isolates a message that the target rejects,
-// and makes progress over a connection that keeps breaking.
 func (t *transfer) publish(ctx context.Context, part []sourceMessage) (n int, err error) {
-	err = t.imp.retry(ctx, func() error {
-		for {
-			if committed, err := t.journal.open(ctx); err != nil || committed {
-				return err
+	err = t.journal.commitHalving(ctx, &t.txMessages, func() (int, error) {
+		if n = min(len(part), t.txMessages); t.target.hasLengthLimit() {
+			if err := t.refreshTarget(ctx); err != nil {
+				return 0, err
 			}
-			if n = min(len(part), t.txMessages); t.target.hasLengthLimit() {
-				if err := t.refreshTarget(ctx); err != nil {
-					return err
-				}
-				if n = t.target.countFitting(part[:n]); n == 0 {
-					return nil
-				}
-			}
-			err := t.commit(part[:n])
-			if err == nil {
-				t.txMessages = min(t.txMessages+t.txMessages/4+1, batchMessages)
-				return nil
-			}
-			t.txMessages = max(n/2, 1)
-			if code := replyCode(err); code != amqp.PreconditionFailed && code != amqp.FrameError && code != amqp.SyntaxError {
-				return err
-			}
-			if n == 1 {
-				return permanentError{rejection{err}}
+			if n = t.target.countFitting(part[:n]); n == 0 {
+				return 0, nil
 			}
 		}
+		return n, t.commit(part[:n])
 	})
 	if err != nil {
 		return 0, err

@@ -11,7 +11,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
-// dryRun prints what run would move and what it would leave behind. It receives no messages.
+// dryRun prints what run would move and what it would leave behind. It takes no messages from queues.
 func (imp *importer) dryRun(ctx context.Context) error {
 	if !imp.messagesOnly {
 		d, err := imp.fetchDefinitions(ctx)
@@ -62,7 +62,13 @@ func (imp *importer) predictLeftovers(ctx context.Context, q *sourceQueue) (coun
 	case err != nil:
 		return 0, "", err
 	}
-	returns, err := imp.recordedReturns(ctx, q)
+	if q.isStream() {
+		if err == nil && target.Stream == nil {
+			return q.Ready, errNotAStream.Error(), nil
+		}
+		return 0, "", nil
+	}
+	record, err := imp.storedRecord(ctx, q)
 	if err != nil {
 		return 0, "", err
 	}
@@ -77,7 +83,7 @@ func (imp *importer) predictLeftovers(ctx context.Context, q *sourceQueue) (coun
 		return q.Ready, "it is paused on the source", nil
 	case q.Consumers > 0 && !q.AutoDelete && (q.ExclusiveConsumer != "" || q.hasSingleConsumer()):
 		return q.Ready, "it delivers to one consumer only: stop its consumers", nil
-	case returns >= limit && !imp.force:
+	case record.Returns >= limit && !imp.force:
 		return q.Ready, lastDeliveryReason(limit), nil
 	case risk != "" && !imp.force:
 		return q.Ready, risk, nil
@@ -89,27 +95,31 @@ func (imp *importer) predictLeftovers(ctx context.Context, q *sourceQueue) (coun
 	return 0, "", nil
 }
 
-// recordedReturns returns the highest delivery count that an earlier run expected in the source
-// queue (importRecord.Returns). It reads that run's progress record from the journal queue in the
-// target, without consuming the record.
-func (imp *importer) recordedReturns(ctx context.Context, q *sourceQueue) (int, error) {
+// storedRecord reads the record of an earlier run from the journal queue in the target, without
+// consuming it. The record is empty if there is none.
+func (imp *importer) storedRecord(ctx context.Context, q *sourceQueue) (r importRecord, err error) {
 	name := journalName(q.Name)
 	if !imp.journals[queueKey{q.VHost, name}] {
-		return 0, nil
+		return r, nil
 	}
 	var page struct{ Messages []struct{ Payload string } }
 	if err := imp.targetAPI.Get(ctx, api.Path("queues", q.VHost, name, "messages")+"?truncate=1000000", &page); err != nil || len(page.Messages) == 0 {
-		return 0, err
+		return r, err
 	}
-	var r importRecord
 	// Ignore an unreadable record here. A real run reports it.
 	_ = json.Unmarshal([]byte(page.Messages[0].Payload), &r)
-	return r.Returns, nil
+	return r, nil
 }
 
 // notes lists the caveats for a queue that a dry run cannot check without receiving its messages.
 func (imp *importer) notes(q *sourceQueue) string {
 	var notes []string
+	if q.isStream() {
+		notes = append(notes, "a stream, which the source keeps")
+	}
+	if q.isStream() && !imp.src.isTriageMQ {
+		notes = append(notes, "the count is an estimate")
+	}
 	if q.AutoDelete {
 		notes = append(notes, "auto-delete, so it is read one message at a time")
 	}

@@ -122,9 +122,17 @@ func TestImportPutsBackAMessageThatAReturnWouldDrop(t *testing.T) {
 	}
 }
 
+// enlargeOversized makes a message with the header "oversized" too large on its way to the target.
+// The source could not hold such a message, because both brokers have the same size limit.
+func enlargeOversized(f sentFrame) linkAction {
+	if !f.toSource && bytes.Contains(f.payload, []byte("oversized")) {
+		f.payload[8] = 2 // the body size in the content header grows by 32 MiB
+	}
+	return pass
+}
+
 // TestImportMovesTheMessagesAroundARejectedOne checks that a message that the target rejects does
-// not hold up the others. Both brokers have the same size limit, so the proxy makes one message too
-// large on its way to the target.
+// not hold up the others.
 func TestImportMovesTheMessagesAroundARejectedOne(t *testing.T) {
 	s := newImportFixture(t)
 	s.declare("q", nil, nil)
@@ -132,12 +140,7 @@ func TestImportMovesTheMessagesAroundARejectedOne(t *testing.T) {
 	s.fill("q", nil, bodies[:9]...)
 	s.fill("q", amqp.Table{"oversized": true}, "big")
 	s.fill("q", nil, bodies[9:]...)
-	r := faultyImport(t, s.from, s.to, func(f sentFrame) linkAction {
-		if !f.toSource && bytes.Contains(f.payload, []byte("oversized")) {
-			f.payload[8] = 2 // the body size in the content header grows by 32 MiB
-		}
-		return pass
-	})
+	r := faultyImport(t, s.from, s.to, enlargeOversized)
 	if r.code != exit.Unhealthy || !strings.Contains(r.stderr, "larger than configured max size") || !strings.Contains(r.stdout, "rejects 1 message") {
 		t.Errorf("import = %+v, want exit.Unhealthy and 1 message rejected as too large", r)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -53,6 +52,7 @@ func Run(ctx context.Context, cfg Config) error {
 		force:        cfg.Force,
 		journals:     map[queueKey]bool{},
 		reasons:      map[queueKey]string{},
+		streams:      map[queueKey]*streamRecord{},
 		progress:     output.NewProgress(cfg.Stderr),
 	}
 	if err := imp.readTarget(ctx); err != nil {
@@ -86,9 +86,11 @@ type importer struct {
 	journals               map[queueKey]bool // the journal queues that may exist in the target
 	// reasons records, for each queue, why ready messages were left on the source.
 	reasons map[queueKey]string
+	streams map[queueKey]*streamRecord // the records that this run has read or written
 
 	remaining   int // ready messages in the queues after the current one
 	moved       int
+	fromStreams int // moved messages that a stream of the source still has
 	skipped     int // messages that an interrupted attempt had already copied
 	lostUserID  int // moved messages whose user_id this login may not set
 	deadLetters int // moved messages that are dead letters
@@ -103,7 +105,7 @@ func (imp *importer) readTarget(ctx context.Context) error {
 		return err
 	}
 	for _, q := range queues {
-		if strings.HasPrefix(q.Name, journalPrefix) {
+		if IsJournal(q.Name) {
 			imp.journals[q] = true
 		}
 	}
@@ -140,8 +142,11 @@ func (imp *importer) run(ctx context.Context) error {
 
 func (imp *importer) moveQueues(ctx context.Context, queues []sourceQueue) (errs []error) {
 	defer imp.disconnect()
-	for _, q := range queues {
-		imp.remaining += q.Ready
+	for i := range queues {
+		if queues[i].isStream() {
+			queues[i].Ready = 0 // the count includes the messages that earlier runs have copied
+		}
+		imp.remaining += queues[i].Ready
 	}
 	// Remember unreachable virtual hosts, to avoid repeating the retries for each of their queues.
 	unreachable := map[string]bool{}
@@ -153,7 +158,9 @@ func (imp *importer) moveQueues(ctx context.Context, queues []sourceQueue) (errs
 		}
 		err := imp.retry(ctx, func() error {
 			err := imp.connectSource(ctx, q.VHost)
-			if err == nil {
+			if err == nil && q.isStream() {
+				err = imp.copyStream(ctx, &q)
+			} else if err == nil {
 				err = imp.moveQueue(ctx, &q)
 			}
 			if err != nil && !isPermanent(err) {
@@ -221,6 +228,10 @@ func (imp *importer) countMoved(d *amqp.Delivery) {
 func (imp *importer) printSummary() {
 	imp.progress.Clear()
 	output.Printf(imp.stdout, "Moved %s in %s.\n", output.Messages(imp.moved), output.Duration(imp.progress.Elapsed()))
+	if imp.fromStreams > 0 {
+		output.Printf(imp.stdout, "That includes %s from streams, which the source keeps. The queues %s* record how far the streams are copied. "+
+			"Delete them after the last import.\n", output.Messages(imp.fromStreams), journalPrefix)
+	}
 	if imp.skipped > 0 {
 		output.Printf(imp.stdout, "Skipped %s that had been copied before an interruption.\n", output.Messages(imp.skipped))
 	}

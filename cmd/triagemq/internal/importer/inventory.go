@@ -63,8 +63,8 @@ func (imp *importer) takeInventory(ctx context.Context) (s inventory, err error)
 		if !shared {
 			q.Unacked = 0 // no client is connected, so the count is stale
 		}
-		if why := q.skipReason(); q.Exclusive || q.Type == "stream" {
-			if n := q.Ready + q.notReady(); n > 0 || imp.src.noStats || q.Type == "stream" {
+		if why := q.skipReason(); q.Exclusive {
+			if n := q.Ready + q.notReady(); n > 0 || imp.src.noStats {
 				s.addLeftover(q, n, why)
 			}
 			continue
@@ -89,6 +89,15 @@ func (imp *importer) inventoryQueue(ctx context.Context, s *inventory, q *source
 	}
 	if err != nil {
 		s.addLeftover(q, q.Ready+q.notReady(), "the source does not report its state: "+err.Error())
+		return
+	}
+	if q.isStream() && q.skipReason() == "" {
+		// What its consumers hold does not matter, because they remove nothing.
+		q.queueStatistics = queueStatistics{}
+		if q.Ready, err = imp.countUncopied(ctx, q, state.Messages); err != nil {
+			s.addLeftover(q, 0, "the import cannot read the stream: "+err.Error())
+		}
+		s.queues = append(s.queues, *q)
 		return
 	}
 	if q.Ready != state.Messages {

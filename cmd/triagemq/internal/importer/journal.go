@@ -10,6 +10,7 @@ import (
 	"math"
 	"net/http"
 	"regexp"
+	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -23,6 +24,9 @@ const journalPrefix = "import-from."
 // recordType is the content type of the message that holds an importRecord, the saved progress of
 // one queue's import. Records of version 0.3 and earlier have no content type.
 const recordType = "application/json"
+
+// IsJournal reports whether a queue is one in which an import records its progress.
+func IsJournal(queue string) bool { return strings.HasPrefix(queue, journalPrefix) }
 
 func journalName(queue string) string {
 	return fmt.Sprintf("%s%.12x", journalPrefix, sha256.Sum256([]byte(queue)))
@@ -50,6 +54,29 @@ var (
 	errNoQueue        = permanentError{errors.New("this cluster has no queue of that name: import the definitions too, or declare it")}
 	errJournalChanged = permanentError{errors.New("the record of this import was changed or removed while the import was running")}
 )
+
+// begin opens the journal for an attempt to import its queue. It returns the state of the target
+// queue and the record of earlier attempts.
+func (j *journal) begin(ctx context.Context) (target targetQueue, r importRecord, err error) {
+	err = j.imp.retry(ctx, func() (err error) {
+		if _, err := j.imp.targetQueue(ctx, j.vhost, j.queue); err != nil {
+			return err
+		}
+		if _, err := j.open(ctx); err != nil {
+			return err
+		}
+		j.imp.journals[queueKey{j.vhost, j.name}] = true
+		// The queue is read again, because only now is it as recent as the record.
+		if target, err = j.imp.targetQueue(ctx, j.vhost, j.queue); err != nil {
+			return err
+		}
+		return j.exempt(ctx)
+	})
+	if err == nil {
+		r, err = j.record()
+	}
+	return target, r, err
+}
 
 // open connects and reads the record, unless the journal is already open. It reports whether the
 // last commit took effect although it returned an error.
@@ -127,6 +154,47 @@ func (j *journal) commit(messages []amqp.Publishing, r importRecord) (err error)
 		return errors.Join(errNoQueue, j.replace(before))
 	}
 	return nil
+}
+
+// save replaces the record, and retries after errors.
+func (j *journal) save(ctx context.Context, r importRecord) error {
+	return j.imp.retry(ctx, func() error {
+		if _, err := j.open(ctx); err != nil {
+			return err
+		}
+		return j.commit(nil, r)
+	})
+}
+
+// rejection is the error with which the target refused a transaction of a single message.
+type rejection struct{ error }
+
+// commitHalving calls commit until it has taken effect. commit publishes at most *limit messages,
+// and returns how many it tried. After a failure the limit is halved. That isolates a message that
+// the target rejects, and makes progress over a connection that keeps breaking.
+func (j *journal) commitHalving(ctx context.Context, limit *int, commit func() (n int, err error)) error {
+	return j.imp.retry(ctx, func() error {
+		for {
+			if committed, err := j.open(ctx); err != nil || committed {
+				return err
+			}
+			n, err := commit()
+			if n == 0 {
+				return err
+			}
+			if err == nil {
+				*limit = min(*limit+*limit/4+1, batchMessages)
+				return nil
+			}
+			*limit = max(n/2, 1)
+			if code := replyCode(err); code != amqp.PreconditionFailed && code != amqp.FrameError && code != amqp.SyntaxError {
+				return err
+			}
+			if n == 1 {
+				return permanentError{rejection{err}}
+			}
+		}
+	})
 }
 
 func (j *journal) replace(record []byte) error {

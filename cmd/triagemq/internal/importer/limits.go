@@ -72,7 +72,7 @@ const quorumDeliveryLimit = 20
 func (s *Source) deliveryLimit(q *sourceQueue) int {
 	hasDefault := s.isTriageMQ || !strings.HasPrefix(s.version, "3.")
 	switch {
-	case q.Type != "quorum" && !s.isTriageMQ:
+	case q.isStream(), q.Type != "quorum" && !s.isTriageMQ:
 		return unlimited
 	case q.Type == "quorum" && hasDefault && len(q.values("delivery-limit")) == 0:
 		return quorumDeliveryLimit
@@ -92,6 +92,9 @@ type targetQueue struct {
 	Ready     int `json:"messages_ready"`
 	Bytes     int `json:"message_bytes_ready"`
 	Consumers int
+	Stream    *struct {
+		Next int `json:"next_offset"`
+	} // nil unless it is a stream
 }
 
 // targetQueue fetches the current state of a queue. It returns errNoQueue if the queue does not

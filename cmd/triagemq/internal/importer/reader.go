@@ -18,6 +18,8 @@ type sourceReader struct {
 	ch     *amqp.Channel // transactional, so that a batch is acknowledged as a whole
 	closed chan *amqp.Error
 	queue  *sourceQueue
+	// arguments are those of each consumer.
+	arguments amqp.Table
 
 	requests   int
 	wanted     int                  // messages that the current request still lacks
@@ -56,7 +58,7 @@ func (r *sourceReader) request(n int) (err error) {
 	}
 	r.requests++
 	r.consumer = fmt.Sprint("import-", r.requests)
-	r.deliveries, err = r.ch.Consume(r.queue.Name, r.consumer, false, false, false, false, nil)
+	r.deliveries, err = r.ch.Consume(r.queue.Name, r.consumer, false, false, false, false, r.arguments)
 	return err
 }
 

@@ -14,6 +14,8 @@ type importRecord struct {
 	// Returns is the highest delivery count that a message at the source is expected to have once
 	// the import's channel has closed. It is written before messages are received.
 	Returns int `json:"returns"`
+	// Stream is the only field that is set for a stream.
+	Stream *streamRecord `json:"stream,omitempty"`
 }
 
 // pendingAck is the acknowledgement of one batch. The source applied all of it or none.

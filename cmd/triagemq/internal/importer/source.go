@@ -174,17 +174,17 @@ type queueStatistics struct {
 // notReady returns the number of messages in the queue that cannot be delivered now.
 func (s *queueStatistics) notReady() int { return s.Unacked + s.Delayed + s.DeadLetters }
 
+func (q *sourceQueue) isStream() bool { return q.Type == "stream" }
+
 // skipReason returns why the import never reads the queue, or "" if it does.
 func (q *sourceQueue) skipReason() string {
 	switch {
 	case q.Exclusive:
 		return "it is exclusive to another connection"
-	case q.Type == "stream":
-		return "it is a stream"
 	case strings.HasPrefix(q.Name, "triagemq."):
 		return "it is an internal queue of the source: move its messages to another queue there (triagemq message move)"
-	case strings.HasPrefix(q.Name, journalPrefix):
-		return "it is the record of an unfinished import into the source"
+	case IsJournal(q.Name):
+		return "it is the record of an import into the source: delete it when that import is finished"
 	}
 	return ""
 }

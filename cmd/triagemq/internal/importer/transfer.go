@@ -122,23 +122,11 @@ func (t *transfer) run(ctx context.Context) error {
 
 // resume reads the target queue's settings and the record of earlier attempts.
 func (t *transfer) resume(ctx context.Context, ready int) error {
-	err := t.imp.retry(ctx, func() (err error) {
-		if t.target, err = t.imp.targetQueue(ctx, t.q.VHost, t.q.Name); err != nil {
-			return err
-		}
-		if _, err := t.journal.open(ctx); err != nil {
-			return err
-		}
-		t.imp.journals[queueKey{t.q.VHost, t.journal.name}] = true
-		return t.journal.exempt(ctx)
-	})
+	target, record, err := t.journal.begin(ctx)
 	if err != nil {
 		return err
 	}
-	record, err := t.journal.record()
-	if err != nil {
-		return err
-	}
+	t.target = target
 	t.expected, t.ack, t.nextCount = countFingerprints(record.Copied), record.Ack, record.Returns
 	t.ackInDoubt = len(t.ack.Messages) > 0
 	// The source may still be requeueing the messages of the connection that was lost.
@@ -235,7 +223,7 @@ func (t *transfer) requestSize() int {
 // be redelivered.
 func (t *transfer) copyBatch(ctx context.Context) error {
 	for range batchRequestsMax {
-		if err := t.save(ctx, t.record()); err != nil {
+		if err := t.journal.save(ctx, t.record()); err != nil {
 			return err
 		}
 		if err := t.copyMessages(ctx, min(t.requestSize(), t.ready)); err != nil || t.targetErr != nil {
@@ -265,7 +253,7 @@ func (t *transfer) acknowledgeBatch(ctx context.Context) error {
 	}
 	t.ack = pendingAck{Messages: t.copied, Kept: t.kept, Depth: t.ready + len(t.copied) + len(t.kept)}
 	t.copied, t.ackInDoubt = nil, false
-	if err := t.save(ctx, t.record()); err != nil {
+	if err := t.journal.save(ctx, t.record()); err != nil {
 		return err
 	}
 	if err := t.source.acknowledge(t.copiedTags...); err != nil {
@@ -283,15 +271,6 @@ func (t *transfer) record() importRecord {
 	}
 }
 
-func (t *transfer) save(ctx context.Context, r importRecord) error {
-	return t.imp.retry(ctx, func() error {
-		if _, err := t.journal.open(ctx); err != nil {
-			return err
-		}
-		return t.journal.commit(nil, r)
-	})
-}
-
 // finish removes the journal, unless the next run needs it.
 func (t *transfer) finish(ctx context.Context) error {
 	r := t.record()
@@ -305,7 +284,7 @@ func (t *transfer) finish(ctx context.Context) error {
 	mayReturn := remain || t.q.notReady()+t.q.Consumers > 0 || t.q.delaysReturns()
 	if remain && t.deliveryLimit != unlimited && r.Returns > 0 ||
 		remain && t.ackInDoubt || mayReturn && len(r.Copied) > 0 {
-		return t.save(ctx, r)
+		return t.journal.save(ctx, r)
 	}
 	return t.imp.retry(ctx, func() error {
 		if _, err := t.journal.open(ctx); err != nil {

@@ -1,0 +1,105 @@
+package importer
+
+import (
+	"errors"
+	"iter"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+// headerOffset is the header of a delivery from a stream, and the argument that says where a
+// consumer starts.
+const headerOffset = "x-stream-offset"
+
+// streamMessage is a message that the import has read from a stream of the source.
+type streamMessage struct {
+	sourceMessage
+	offset int64
+}
+
+// streamSource reads a stream of the source broker.
+//
+// AMQP has no way to ask for the end of a stream. RabbitMQ's message count is seconds old, and its
+// offsets have gaps, so neither tells when to stop. A consumer at "last" does: it starts with the
+// last chunk, which is a group of messages that were written together.
+type streamSource struct {
+	conn  *connection
+	queue *sourceQueue
+	exact bool // the source is TriageMQ, whose counts are current and whose "last" is one message
+}
+
+// lastChunk returns the offset at which the last chunk begins. found is false if the stream is
+// empty.
+func (s streamSource) lastChunk() (offset int64, found bool, err error) {
+	state, err := s.conn.inspect(s.queue.Name)
+	if err != nil || s.exact && state.Messages == 0 {
+		return 0, false, err
+	}
+	m, err := s.first("last")
+	if m != nil {
+		return m.offset, true, nil
+	}
+	// RabbitMQ also counts records of its own, so only a delivery proves that there are messages.
+	if err == nil && state.Messages > 0 {
+		if m, err = s.first("first"); m != nil || err == nil && s.exact {
+			err = errStreamSilent
+		}
+	}
+	return 0, false, err
+}
+
+// first returns the first message from a position on, or nil if the source delivers none.
+func (s streamSource) first(from any) (*streamMessage, error) {
+	for m, err := range s.read(from, 1) {
+		if err != nil {
+			return nil, err
+		}
+		return &m, nil
+	}
+	return nil, nil
+}
+
+// read yields about n messages from a position on, or fewer if the source falls silent. It uses a
+// channel of its own and acknowledges nothing.
+func (s streamSource) read(from any, n int) iter.Seq2[streamMessage, error] {
+	return func(yield func(streamMessage, error) bool) {
+		r, err := openSourceReader(s.conn, s.queue)
+		if r != nil {
+			defer r.close()
+		}
+		if err == nil {
+			r.arguments = amqp.Table{headerOffset: from}
+			err = r.request(n)
+		}
+		for start, _ := from.(int64); err == nil; {
+			var d *amqp.Delivery
+			if d, err = r.next(); d == nil {
+				break
+			}
+			offset, ok := d.Headers[headerOffset].(int64)
+			if !ok {
+				err = permanentError{errors.New("the source delivered a message without an offset")}
+			} else if offset >= start && !yield(streamMessage{newSourceMessage(d), offset}, nil) {
+				return
+			}
+		}
+		if err != nil && r != nil {
+			err = closeReason(err, r.closed)
+		}
+		if err != nil {
+			yield(streamMessage{}, err)
+		}
+	}
+}
+
+// copyOfStreamMessage is like copyOf, and moves the message's offset to the header x-imported.
+func copyOfStreamMessage(stream string, m streamMessage, opts copyOptions) amqp.Publishing {
+	p := copyOf(stream, m.Delivery, opts)
+	imported, ok := p.Headers[headerImported].(amqp.Table)
+	if !ok {
+		imported = amqp.Table{"exchange": m.Exchange, "routing_key": m.RoutingKey}
+	}
+	imported["offset"], p.Headers[headerImported] = m.offset, imported
+	delete(p.Headers, headerOffset)
+	return p
+}

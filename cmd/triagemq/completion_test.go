@@ -16,8 +16,11 @@ import (
 // TestCompletion sends the requests that the shell completion scripts send.
 func TestCompletion(t *testing.T) {
 	b := clienttest.Start(t)
-	if err := b.Client(t).Declare(t.Context(), client.Topology{Queues: []client.Queue{{Name: "emails"}, {Name: "eggs"}, {Name: "jobs"}}}); err != nil {
+	if err := b.Client(t).Declare(t.Context(), client.Topology{Queues: []client.Queue{{Name: "emails"}, {Name: "eggs"}, {Name: "jobs"}}, Streams: []client.Stream{{Name: "signups"}}}); err != nil {
 		t.Fatal(err)
+	}
+	if code, _, stderr := runIn(t, nil, "stream", "offset", "reset", "signups", "search", "--to", "0", "--create", "--url", b.HTTP); code != exit.OK {
+		t.Fatal(stderr)
 	}
 	unused, err := ports.Take(1)
 	if err != nil {
@@ -34,6 +37,10 @@ func TestCompletion(t *testing.T) {
 		{[]string{"queue", "rm", "--url", b.HTTP, "-p", "/", "j"}, "jobs"},
 		{[]string{"queue", "list", "--sort", "re"}, "ready retrying"},
 		{[]string{"vhost", "limit", "set", "/", "max-q"}, "max-queues"},
+		{[]string{"stream", "show", "--url", b.HTTP, ""}, "signups"},
+		{[]string{"stream", "offset", "delete", "--url", b.HTTP, "signups", ""}, "search"},
+		{[]string{"consume", "signups", "--url", b.HTTP, "--name", ""}, "search"},
+		{[]string{"consume", "signups", "--from", "f"}, "first"},
 		{[]string{"backup", "v"}, "verify"},
 		{[]string{"queue", "list", "--wa"}, "--watch"},
 		{[]string{"queue", "pause", "--url", b.HTTP, "e"}, "eggs emails"},

@@ -40,6 +40,8 @@ var commandAliases = map[string][]string{
 	"queue resume":           {"unpause"},
 	"schedule resume":        {"unpause"},
 	"schedule run":           {"trigger"},
+	"stream browse":          {"messages"},
+	"offset reset":           {"set"},
 	"triagemq schedule":      {"cron"},
 	"triagemq dead":          {"dlq", "dead-letter", "dead-letters"},
 	"triagemq parameter":     {"global-parameter", "global-parameters"},

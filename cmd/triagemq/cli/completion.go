@@ -24,6 +24,7 @@ const completionTimeout = time.Second
 var resourceByPlaceholder = map[string]string{
 	"QUEUE": "queues", "EXCHANGE": "exchanges", "POLICY": "policies", "VHOST": "vhosts", "USER": "users", "CONNECTION": "connections", "NODE": "nodes",
 	"CHANNEL": "channels", "OPERATOR-POLICY": "operator-policies", "PARAMETER": "global-parameters", "SCHEDULE": "schedules",
+	"STREAM": "queues",
 }
 
 // vhostResources lists the resources that belong to a virtual host.
@@ -37,7 +38,7 @@ func CompletionCommand() Command {
 	return Command{
 		Name: "completion", Args: "bash|zsh|fish", Summary: "print a shell completion script", Run: printCompletion,
 		Help: "Prints a completion script for bash, zsh or fish. The script completes commands and flags, and the " +
-			"names of queues, exchanges, policies, schedules, virtual hosts, users, connections, channels, parameters and nodes.\n\n" +
+			"names of queues, streams, exchanges, policies, schedules, virtual hosts, users, connections, channels, parameters and nodes.\n\n" +
 			"Names are fetched from the cluster at --url or TRIAGEMQ_URL with your login. If the cluster does not " +
 			"respond within one second, no names are offered.",
 		Example: `# bash, with the package bash-completion
@@ -72,25 +73,29 @@ func isCompletion(args []string) bool {
 
 // registerCompletions sets the completion functions for a command's arguments and flag values.
 func (in Invocation) registerCompletions(cmd *cobra.Command, given *flag.FlagSet, client *api.Options) {
-	names := func(word string) ([]string, cobra.ShellCompDirective) {
+	names := func(word string, args []string) ([]string, cobra.ShellCompDirective) {
 		switch {
 		case slices.Contains(filePlaceholders, word):
 			return nil, cobra.ShellCompDirectiveDefault
 		case word == "ORDER":
 			return queueOrderNames(), cobra.ShellCompDirectiveNoFileComp
+		case word == "POSITION":
+			return []string{"first", "last", "next"}, cobra.ShellCompDirectiveNoFileComp
 		case strings.Contains(word, "|"):
 			return strings.Split(word, "|"), cobra.ShellCompDirectiveNoFileComp
+		case word == "CONSUMER-NAME" && len(args) > 0:
+			return in.fetchNames(api.Path("streams", given.Lookup("vhost").Value.String(), args[0], "offsets"), false, client), cobra.ShellCompDirectiveNoFileComp
 		case resourceByPlaceholder[word] == "" || client == nil:
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return in.fetchNames(resourceByPlaceholder[word], given, client), cobra.ShellCompDirectiveNoFileComp
+		return in.fetchNames(namesPath(resourceByPlaceholder[word], given), word == "STREAM", client), cobra.ShellCompDirectiveNoFileComp
 	}
 	wanted := placeholders(in.Command.Args)
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		if len(args) >= len(wanted) {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		found, directive := names(wanted[len(args)])
+		found, directive := names(wanted[len(args)], args)
 		return withPrefix(found, prefix), directive
 	}
 	given.VisitAll(func(f *flag.Flag) {
@@ -99,8 +104,8 @@ func (in Invocation) registerCompletions(cmd *cobra.Command, given *flag.FlagSet
 		if word = strings.ToUpper(word); resourceByPlaceholder[strings.ToUpper(f.Name)] != "" && f.Name != "user" {
 			word = strings.ToUpper(f.Name)
 		}
-		_ = cmd.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			found, directive := names(word)
+		_ = cmd.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			found, directive := names(word, args)
 			return withPrefix(found, prefix), directive
 		}) // fails only if the flag is registered twice
 	})
@@ -124,25 +129,30 @@ func withPrefix(names []string, prefix string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
 }
 
-// fetchNames returns the names of a resource's objects, or nil on any error or timeout.
-func (in Invocation) fetchNames(resource string, given *flag.FlagSet, client *api.Options) (names []string) {
+// namesPath returns the API path that lists the names of a resource's objects.
+func namesPath(resource string, given *flag.FlagSet) string {
+	path := api.Path(resource)
+	if vhost := given.Lookup("vhost"); vhost != nil && vhost.Value.String() != "" && slices.Contains(vhostResources, resource) {
+		path = api.Path(resource, vhost.Value.String())
+	}
+	return path + "?columns=name,type&disable_stats=true"
+}
+
+// fetchNames returns the names of the objects at a path, or nil on any error or timeout.
+func (in Invocation) fetchNames(path string, onlyStreams bool, client *api.Options) (names []string) {
 	c, err := client.Open()
 	if err != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(in.Context, completionTimeout)
 	defer cancel()
-	path := api.Path(resource)
-	if vhost := given.Lookup("vhost"); vhost != nil && vhost.Value.String() != "" && slices.Contains(vhostResources, resource) {
-		path = api.Path(resource, vhost.Value.String())
-	}
-	var found []struct{ Name string }
-	if c.Get(ctx, path+"?columns=name&disable_stats=true", &found) != nil {
+	var found []struct{ Name, Type string }
+	if c.Get(ctx, path, &found) != nil {
 		return nil
 	}
 	for _, each := range found {
 		// Omit names that would be escaped, because the result would name a different object.
-		if each.Name != "" && text.Escape(each.Name) == each.Name {
+		if each.Name != "" && text.Escape(each.Name) == each.Name && (!onlyStreams || each.Type == "stream") {
 			names = append(names, each.Name)
 		}
 	}

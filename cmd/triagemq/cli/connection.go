@@ -69,7 +69,7 @@ func consumerCommand() Command {
 }
 
 var consumerColumns = []column{
-	{"TAG", "consumer_tag"}, {"ACTIVE", "active"}, {"PREFETCH", "prefetch_count"}, {"CHANNEL", "channel_details.name"},
+	{"TAG", "consumer_tag"}, {"CONSUMER NAME", "stream_consumer_name"}, {"ACTIVE", "active"}, {"PREFETCH", "prefetch_count"}, {"CHANNEL", "channel_details.name"},
 	{"RENEWED", "renewed_at"}, {"PROGRESS", "progress"},
 }
 

@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/pipe"
@@ -25,11 +28,17 @@ func Consume() Command {
 			"reason.\n\n" +
 			"Consuming continues until --count or --wait is reached, you press Ctrl-C, or the output pipe is closed. " +
 			"Unacked messages then return to the queue. If a node fails, the command reconnects to another node. A " +
-			"message that was written just before the failure may be delivered again.",
+			"message that was written just before the failure may be delivered again.\n\n" +
+			"If QUEUE is a stream, the command follows it and removes nothing. It starts at --from, or with --name where the last run with that " +
+			"name stopped. With --json, each message has its offset. A failed --exec command is repeated until it succeeds, and later messages wait. " +
+			positionHelp,
 		Example: `triagemq consume emails --wait 2s >emails.txt
 triagemq consume emails --json | jq -r '.properties.headers.customer'
 # a worker that retries failed requests; start several to work in parallel
-triagemq consume orders --exec 'curl -fsS --json @- https://shop.example.org/hook'`,
+triagemq consume orders --exec 'curl -fsS --json @- https://shop.example.org/hook'
+# print the last two hours of a stream, and then follow it
+triagemq consume signups --from 2h --json
+triagemq consume signups --name archive --from first --wait 2s >>signups.txt`,
 	}
 }
 
@@ -42,11 +51,45 @@ func addConsumeFlags(fs *flag.FlagSet, c *pipe.Consumer) {
 	fs.DurationVar(&c.Timeout, "timeout", 25*time.Minute, "how long the --exec command may run before it counts as failed")
 }
 
+// readerFlags holds the flags of consume that apply only to streams.
+type readerFlags struct {
+	from   position
+	name   string
+	filter []string
+}
+
+func (f *readerFlags) add(fs *flag.FlagSet) {
+	fs.Var(&f.from, "from", "`position` at which to start reading a stream, unless --name has a stored offset; by default next")
+	nonEmptyFlag(fs, "name", "`consumer-name` under which the cluster stores the offset in a stream", func(name string) { f.name = name })
+	addFilterValueFlag(fs, &f.filter)
+}
+
+// config returns the settings for reading a stream, or nil if the queue is not a stream.
+func (f *readerFlags) config(ctx context.Context, c *client.Client, queue string) (*client.ReaderConfig, error) {
+	state, err := c.StreamState(ctx, queue)
+	var refused *client.Refusal
+	switch {
+	case err == nil:
+		return &client.ReaderConfig{Stream: queue, From: f.from.forClient(state), Name: f.name, Filter: f.filter}, nil
+	case ctx.Err() != nil, !f.from.isSet() && f.name == "" && f.filter == nil && errors.Is(err, client.ErrRefused):
+		return nil, nil // the consumer reports a queue that is missing or may not be read
+	case errors.As(err, &refused) && refused.Code == preconditionFailed:
+		return nil, exit.UsageErrorf("--from, --name and --filter apply only to streams: %s", strings.TrimPrefix(refused.Reason, "PRECONDITION_FAILED - "))
+	}
+	return nil, amqpconn.WithExitCode(err)
+}
+
+// preconditionFailed is the AMQP reply code with which a broker refuses to treat a queue as a
+// stream.
+const preconditionFailed = 406
+
 func consume(in *Invocation) error {
 	fs := in.Flags()
 	dialer, consumer := in.amqpFlags(fs), &pipe.Consumer{Stdout: in.Stdout, Stderr: in.Stderr}
 	addVHostFlag(fs, &dialer.VHost)
 	addConsumeFlags(fs, consumer)
+	var reader readerFlags
+	reader.add(fs)
 	words, err := in.Parse(fs, 1, 1)
 	if err != nil {
 		return err
@@ -64,7 +107,9 @@ func consume(in *Invocation) error {
 		return err
 	}
 	interrupted, stop := in.UntilInterrupted()
-	err = consumer.Run(interrupted, c)
+	if consumer.Stream, err = reader.config(interrupted, c, consumer.Queue); err == nil {
+		err = consumer.Run(interrupted, c)
+	}
 	stop() // a signal during Close ends the process
 	return errors.Join(err, amqpconn.Close(c, amqpconn.CloseTimeout))
 }

@@ -29,6 +29,7 @@ func Doctor() Command {
 			"  - jobs that failed and are waiting to be retried, with the last error\n" +
 			"  - queues that are paused, have no consumers, or have stuck or slow consumers\n" +
 			"  - queues that are working off a spike\n" +
+			"  - consumer names of a stream that retention has overtaken\n" +
 			"  - messages that were dead-lettered in the last hour\n" +
 			"  - schedules whose last run failed\n" +
 			"  - paused keys, and key settings that have no effect\n" +

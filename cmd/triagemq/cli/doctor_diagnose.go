@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
 )
 
 const (
@@ -85,7 +86,7 @@ func (d *doctorRun) diagnoseBacklog(q *queueHealth) finding {
 		return finding{
 			Code: "paused", What: fmt.Sprintf("queue %s is paused (%s)", q.label(), q.readyText()), Means: "messages are kept but not delivered",
 		}.withCommand("resume the queue", d.command("queue resume", q.VHost, []string{q.Name}))
-	case q.Backlog == "scheduled" || q.Backlog == "kept" || q.Backlog == "limited" || strings.HasPrefix(q.Name, "triagemq."):
+	case q.Backlog == "scheduled" || q.Backlog == "kept" || q.Backlog == "limited" || strings.HasPrefix(q.Name, "triagemq.") || importer.IsJournal(q.Name):
 		return finding{}
 	case q.Backlog == "no_consumer" && q.Unacked > 0:
 		q.Why = "its workers poll with basic.get, and have finished no job in the last few seconds"

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
@@ -40,6 +41,8 @@ type queueHealth struct {
 	KeyRules       int      `json:"key_rules"`
 	Unused         []string `json:"unused_settings"`
 	OperatorPolicy string   `json:"operator_policy"`
+
+	Stream *streamInfo // nil unless the queue is a stream
 }
 
 type perSecond struct{ Rate float64 }
@@ -63,7 +66,7 @@ func (d *doctorRun) checkQueues() error {
 	}
 	for i := range queues {
 		q := &queues[i]
-		for _, f := range []finding{d.diagnoseFailures(q), d.diagnoseBacklog(q), d.diagnosePausedKeys(q), d.diagnoseUnusedSettings(q)} {
+		for _, f := range d.diagnose(q) {
 			f.VHost, f.Queue = q.VHost, q.Name
 			switch f.Code {
 			case "":
@@ -77,6 +80,35 @@ func (d *doctorRun) checkQueues() error {
 	return d.checkConsumerSettings(queues)
 }
 
+// diagnose returns the findings for a queue or a stream. Some of them may be empty.
+func (d *doctorRun) diagnose(q *queueHealth) []finding {
+	if q.Stream != nil {
+		return d.diagnoseStream(q)
+	}
+	return []finding{d.diagnoseFailures(q), d.diagnoseBacklog(q), d.diagnosePausedKeys(q), d.diagnoseUnusedSettings(q)}
+}
+
+// diagnoseStream reports the consumer names whose next message is the oldest one, because retention
+// has overtaken them. A stream's messages are meant to stay, so lag alone is not a problem.
+func (d *doctorRun) diagnoseStream(q *queueHealth) (findings []finding) {
+	if q.Stream.First == 0 || q.Stream.LagMax < q.Stream.Next-q.Stream.First || q.Stream.LagMax == 0 {
+		return nil
+	}
+	var offsets []storedOffset
+	if d.lookups++; d.lookups > lookupsMax || d.Get(d.ctx, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets) != nil {
+		return nil // the user may lack the permission to read the stream
+	}
+	for _, o := range offsets {
+		if o.Missed > 0 && o.Offset == q.Stream.First {
+			findings = append(findings, finding{
+				Code: "stream_missed", What: fmt.Sprintf("consumer name %s of stream %s has missed %s", output.OneLine(o.Name, 100), q.label(), output.Messages(int(o.Missed))),
+				Means: "retention removes messages before they are processed, because the consumer is too slow or not running",
+			}.withCommand("start the consumer or keep messages for longer. If the name is no longer used, delete it", d.command("stream offset delete", q.VHost, []string{q.Name, o.Name})))
+		}
+	}
+	return findings
+}
+
 // queueListTimeout limits the request that lists all queues.
 const queueListTimeout = 2 * time.Minute
 
@@ -86,7 +118,7 @@ const queueListTimeout = 2 * time.Minute
 func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 	const columns = "vhost,name,paused,messages_ready,messages_ready_details.rate,consumers,oldest_message_age,backlog,backlog_reason," +
 		"messages_unacknowledged,messages_delayed,messages_retrying,waiting_in,last_error,message_stats.ack_details.rate," +
-		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings,operator_policy"
+		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings,operator_policy,stream"
 	ctx, cancel := context.WithTimeout(d.ctx, queueListTimeout)
 	defer cancel()
 	r, err := d.Do(ctx, http.MethodGet, api.Path("queues")+"?columns="+columns, nil)

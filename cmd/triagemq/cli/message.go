@@ -32,7 +32,8 @@ func Message() Command {
 					"With --state retrying or --state scheduled, the list includes the jobs that wait for QUEUE in a delay " +
 					"queue or a delayed exchange. STORED IN then shows the name to use with the other commands." + filtered,
 				Example: "triagemq message list emails --header customer=17 --older 10m"},
-			{Name: "show", Args: "QUEUE ID [flags]", Summary: "show a message's state, attempts, errors, properties and body", Run: showMessage},
+			{Name: "show", Args: "QUEUE ID [flags]", Summary: "show a message's state, attempts, errors, properties and body", Run: showMessage,
+				Help: "Shows a message's state, attempts, errors, properties and body. For a stream, ID is the message's offset."},
 			{Name: "move", Args: "QUEUE --to QUEUE [flags]", Summary: "move messages to another queue", Run: moveTo,
 				Help:    "Moves messages to the tail of another queue. Unacked messages are skipped." + filtered + undoHelp,
 				Example: "triagemq message move emails --to emails.slow --body newsletter"},
@@ -142,7 +143,7 @@ func listMessages(in *Invocation) error {
 	}
 	list := messageList{messages: []json.RawMessage{}, limit: *limit}
 	if err := list.fetch(in.Context, c, filter.vhost, queue, filter.query); err != nil {
-		return err
+		return explainStream(in.Context, c, filter.vhost, queue, err)
 	}
 	var elsewhere struct {
 		Waiting []waitingPlace `json:"waiting_in"`
@@ -262,7 +263,11 @@ func showMessage(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	return in.printMessage(cmd.Client, api.Path("queues", vhost, words[0], "messages", words[1]), *asJSON)
+	resource := "queues"
+	if isStream(in.Context, cmd.Client, vhost, words[0]) {
+		resource = "streams"
+	}
+	return in.printMessage(cmd.Client, api.Path(resource, vhost, words[0], "messages", words[1]), *asJSON)
 }
 
 // printMessage prints the message at an API path.
@@ -274,9 +279,12 @@ func (in *Invocation) printMessage(c *api.Client, path string, asJSON bool) erro
 	if asJSON {
 		return output.PrintJSON(in.Stdout, raw)
 	}
-	var m messageInfo
+	var m streamMessage
 	if err := json.Unmarshal(raw, &m); err != nil {
 		return err
+	}
+	if m.Appended == nil { // it is in a queue
+		return m.messageInfo.print(in.Stdout)
 	}
 	return m.print(in.Stdout)
 }
@@ -334,6 +342,11 @@ func (m *messageInfo) print(w io.Writer) error {
 		}
 		t.Print(w)
 	}
+	return m.printContent(w)
+}
+
+// printContent prints the properties and the body.
+func (m *messageInfo) printContent(w io.Writer) error {
 	output.Printf(w, "\nProperties\n")
 	if err := output.PrintJSON(w, m.Properties); err != nil {
 		return err

@@ -58,7 +58,7 @@ func editMessage(in *Invocation) error {
 	var m messageInfo
 	path := api.Path("queues", vhost, words[0], "messages", words[1])
 	if err := cmd.Get(in.Context, path, &m); err != nil {
-		return err
+		return explainStream(in.Context, cmd.Client, vhost, words[0], err)
 	}
 	body, err := e.requestBody(in, &m)
 	if err != nil {

@@ -150,6 +150,9 @@ func (m *moveCommand) runOnQueue(action, pastTense string, prepare func() error)
 	}
 	m.pastTense = pastTense
 	return m.run(func(ctx context.Context, c *api.Client) ([]movePart, error) {
+		if isStream(ctx, c, m.filter.vhost, words[0]) {
+			return nil, notForStreams(m.filter.vhost, words[0])
+		}
 		return []movePart{{path: api.Path("queues", m.filter.vhost, words[0], "messages", action)}}, m.filter.checkKeyFlag(ctx, c, words[0])
 	})
 }

@@ -99,7 +99,7 @@ func listCommand(resource, summary string, perVHost bool, columns ...column) Com
 var listedBelowVHost = []string{"connections", "channels", "permissions", "topic-permissions"}
 
 // rareFields lists the fields whose columns appear only if some object has a value.
-var rareFields = []string{"renewed_at", "progress"}
+var rareFields = []string{"renewed_at", "progress", "stream_consumer_name"}
 
 func objectTable(objects []apiObject, columns ...column) *output.Table {
 	columns = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {

@@ -21,7 +21,8 @@ func Queue() Command {
 					"  RETRYING    has failed, and waits for its next attempt\n" +
 					"  SCHEDULED   has not been attempted, and waits for its time\n" +
 					"  DEAD        has failed permanently, and waits for you to replay or delete it\n\n" +
-					"If a queue has keys or limits, LIMITED counts the ready jobs that order or a limit holds back, and KEYS counts the keys.\n\n" +
+					"If a queue has keys or limits, LIMITED counts the ready jobs that order or a limit holds back, and KEYS counts the keys. " +
+					"The messages of a stream are not jobs, so only WHY counts them.\n\n" +
 					"OLDEST is the age of the oldest ready message that is not limited. WAIT P50/P99 is the median and the 99th " +
 					"percentile of the time that recently delivered messages waited, rounded up to at least a second. " +
 					"DRAINS IN estimates when the queue will be empty at the current rates. WHY explains the backlog and gives the last error.",
@@ -57,7 +58,7 @@ func addQueue(in *Invocation) error {
 	var vhost string
 	var arguments json.RawMessage
 	addVHostFlag(cmd.fs, &vhost)
-	kind := cmd.fs.String("type", "", "queue `type`: classic or quorum; by default the virtual host's default type")
+	kind := cmd.fs.String("type", "", "queue `type`: classic, quorum or stream; by default the virtual host's default type")
 	jsonFlag(cmd.fs, &arguments, "arguments", "queue arguments as a JSON `object`, such as {\"x-message-ttl\": 60000}")
 	scheduling := addSchedulingFlags(cmd.fs)
 	words, err := cmd.open(1)

@@ -32,6 +32,9 @@ func purgeQueue(in *Invocation) error {
 	if err != nil {
 		return err
 	}
+	if q.Stream != nil {
+		return notForStreams(vhost, q.Name)
+	}
 	*forever = *forever || q.Name == deletedQueue
 	undo := "You can undo this for ten minutes."
 	if *forever {
@@ -72,24 +75,6 @@ func deleteQueue(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	held := q.Ready + q.Unacked + q.Delayed
-	effects := "delete queue " + q.Name + " with " + output.Messages(held)
-	if q.Consumers > 0 {
-		effects += ", and cancel " + output.Count(q.Consumers, "consumer")
-	}
-	for _, place := range q.WaitingIn[:min(len(q.WaitingIn), 3)] {
-		effects += fmt.Sprintf(". It is the destination of %s in %s", output.Count(place.Messages, place.State+" job"), place.Queue)
-	}
-	if err := in.confirm(yes, "This will "+effects+". This cannot be undone. Continue?"); err != nil {
-		return err
-	}
-	// The queue may have changed while the prompt waited for an answer.
-	if !yes && output.IsTerminal(in.Stdin) {
-		if q, _, err = cmd.getQueue(vhost, words[0]); err != nil {
-			return err
-		}
-		held = q.Ready + q.Unacked + q.Delayed
-	}
 	// A condition that is off is left out, because the audit log shows every parameter.
 	query := url.Values{}
 	if *ifEmpty {
@@ -98,7 +83,36 @@ func deleteQueue(in *Invocation) error {
 	if *ifUnused {
 		query.Set("if-unused", "true")
 	}
-	return cmd.do(http.MethodDelete, api.Path("queues", vhost, q.Name)+"?"+query.Encode(), nil, resultTexts{
-		done: fmt.Sprintf("Deleted queue %s. It held %s.", q.Name, output.Messages(held)), missing: doesNotExist("queue", q.Name, vhost),
+	return cmd.confirmAndDelete(q, yes, query)
+}
+
+// confirmAndDelete deletes a queue or a stream. The query holds the conditions for that.
+func (cmd *apiCommand) confirmAndDelete(q queueDetail, yes bool, query url.Values) (err error) {
+	noun, held := "queue", q.Ready+q.Unacked+q.Delayed
+	if q.Stream != nil {
+		noun = "stream"
+	}
+	effects := "delete " + noun + " " + q.Name + " with " + output.Messages(held)
+	if q.Stream != nil && q.Stream.Names > 0 {
+		effects += " and " + output.Count(q.Stream.Names, "stored offset")
+	}
+	if q.Consumers > 0 {
+		effects += ", and cancel " + output.Count(q.Consumers, "consumer")
+	}
+	for _, place := range q.WaitingIn[:min(len(q.WaitingIn), 3)] {
+		effects += fmt.Sprintf(". It is the destination of %s in %s", output.Count(place.Messages, place.State+" job"), place.Queue)
+	}
+	if err := cmd.in.confirm(yes, "This will "+effects+". This cannot be undone. Continue?"); err != nil {
+		return err
+	}
+	// The queue may have changed while the prompt waited for an answer.
+	if !yes && output.IsTerminal(cmd.in.Stdin) {
+		if q, _, err = cmd.getQueue(q.VHost, q.Name); err != nil {
+			return err
+		}
+		held = q.Ready + q.Unacked + q.Delayed
+	}
+	return cmd.do(http.MethodDelete, api.Path("queues", q.VHost, q.Name)+"?"+query.Encode(), nil, resultTexts{
+		done: fmt.Sprintf("Deleted %s %s. It held %s.", noun, q.Name, output.Messages(held)), missing: doesNotExist(noun, q.Name, q.VHost),
 	})
 }

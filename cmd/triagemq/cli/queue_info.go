@@ -33,6 +33,8 @@ type queueInfo struct {
 	Keys       int             `json:"keys"`
 	Scheduling *schedulingInfo `json:"scheduling"` // nil without keys and limits
 
+	Stream *streamInfo `json:"stream"` // nil unless the queue is a stream
+
 	Stats messageRates `json:"message_stats"`
 }
 
@@ -46,7 +48,7 @@ type messageRates struct {
 const (
 	queueColumns = "vhost,name,type,policy,messages_ready,messages_unacknowledged,messages_delayed," +
 		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,consumers," +
-		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling"
+		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling,stream"
 	queueRateColumns = "message_stats.publish_details.rate,message_stats.ack_details.rate"
 )
 
@@ -65,7 +67,7 @@ func (q *queueInfo) isInTrouble() bool {
 	case "failing", "retrying", "stuck", "paused", "no_consumer":
 		return true
 	}
-	return !q.isHolding() && (q.retrying() > 0 || q.Oldest >= slowAfterSeconds)
+	return !q.isHolding() && q.Stream == nil && (q.retrying() > 0 || q.Oldest >= slowAfterSeconds)
 }
 
 func (q *queueInfo) retrying() int { return *cmp.Or(q.Retrying, &q.Delayed) }
@@ -74,6 +76,9 @@ func (q *queueInfo) retrying() int { return *cmp.Or(q.Retrying, &q.Delayed) }
 // that the node does not report is empty. The API counts the contents of a holding queue as ready,
 // as RabbitMQ does, but they are not waiting for a consumer.
 func (q *queueInfo) stateCells() (ready, unacked, retrying, scheduled, dead string) {
+	if q.Stream != nil {
+		return "", "", "", "", "" // its messages are not jobs
+	}
 	ready, unacked, retrying = fmt.Sprint(q.Ready), fmt.Sprint(q.Unacked), fmt.Sprint(q.retrying())
 	if q.Scheduled == nil || q.Dead == nil {
 		return ready, unacked, retrying, "", ""
@@ -102,7 +107,7 @@ func (q *queueInfo) formatTimes() (oldest, waited, drain string) {
 	if q.WaitedP50 != nil && q.WaitedP99 != nil {
 		waited = output.Seconds(q.WaitedP50) + "/" + output.Seconds(q.WaitedP99)
 	}
-	if q.Ready > q.Limited && !q.isHolding() {
+	if q.Ready > q.Limited && !q.isHolding() && q.Stream == nil {
 		oldest, drain = output.Seconds(&q.Oldest), "never"
 		if q.Drain != nil {
 			drain = output.Seconds(q.Drain)
@@ -115,6 +120,8 @@ func (q *queueInfo) formatTimes() (oldest, waited, drain string) {
 func (q *queueInfo) diagnosis() string {
 	why := strings.Replace(q.Why, "; last error: "+q.LastError, "", 1)
 	switch {
+	case q.Stream != nil:
+		return q.Stream.summary()
 	case q.LastError == "" && !q.isHolding():
 		return q.Why
 	case q.isHolding() && q.Ready > 0:

@@ -51,20 +51,31 @@ func showQueue(in *Invocation) error {
 	if *asJSON {
 		return output.PrintJSON(in.Stdout, raw)
 	}
-	var bindings []apiObject
-	if err := cmd.Get(in.Context, api.Path("queues", vhost, q.Name, "bindings"), &bindings); err != nil {
-		return err
+	if q.Stream != nil {
+		return cmd.printStream(&q)
 	}
-	// Every queue is bound to the default exchange.
-	bindings = slices.DeleteFunc(bindings, func(b apiObject) bool { return b["source"] == "" })
 	fields := output.NewFields()
 	q.addJobs(fields)
 	q.addSettings(fields)
 	fields.Print(in.Stdout)
 	cmd.printBusiestKeys(&q.queueInfo)
-	printSome(in.Stdout, q.ConsumerDetails, "triagemq consumer list"+vhostSuffix(vhost), slices.Concat([]column{{"CONSUMER TAG", "consumer_tag"}}, consumerColumns[1:])...)
-	printSome(in.Stdout, bindings, "triagemq binding list"+vhostSuffix(vhost), column{"BOUND TO", "source"}, column{"KEY", "routing_key"}, column{"ARGUMENTS", "arguments"})
+	if err := cmd.printConsumersAndBindings(&q); err != nil {
+		return err
+	}
 	q.printNextSteps(in.Stdout)
+	return nil
+}
+
+func (cmd *apiCommand) printConsumersAndBindings(q *queueDetail) error {
+	var bindings []apiObject
+	if err := cmd.Get(cmd.in.Context, api.Path("queues", q.VHost, q.Name, "bindings"), &bindings); err != nil {
+		return err
+	}
+	// Every queue is bound to the default exchange.
+	bindings = slices.DeleteFunc(bindings, func(b apiObject) bool { return b["source"] == "" })
+	w, vhost := cmd.in.Stdout, vhostSuffix(q.VHost)
+	printSome(w, q.ConsumerDetails, "triagemq consumer list"+vhost, slices.Concat([]column{{"CONSUMER TAG", "consumer_tag"}}, consumerColumns[1:])...)
+	printSome(w, bindings, "triagemq binding list"+vhost, column{"BOUND TO", "source"}, column{"KEY", "routing_key"}, column{"ARGUMENTS", "arguments"})
 	return nil
 }
 

@@ -36,8 +36,8 @@ const (
 	writeTimeout = 24 * time.Hour
 )
 
-// Consumer writes the messages of a queue to standard output, or runs a command for each. Set the
-// exported fields and then call Run once.
+// Consumer writes the messages of a queue or a stream to standard output, or runs a command for
+// each. Set the exported fields and then call Run once.
 type Consumer struct {
 	Framing
 	Queue    string
@@ -47,13 +47,17 @@ type Consumer struct {
 	Command  string        // a shell command to run for each message; empty to write to Stdout
 	Timeout  time.Duration // limits one run of Command
 
+	// Stream is nil unless Queue is a stream. Run fills in its limits.
+	Stream *client.ReaderConfig
+
 	Stdout, Stderr io.Writer
 
 	stop     context.CancelFunc
 	writeErr error // the error that ended writing to Stdout
 	handled  uint  // messages that were handled successfully
 
-	mu         sync.Mutex // guards busy and lastActive
+	mu         sync.Mutex // guards the fields below
+	nextOffset uint64     // the offset after the last message of the stream that was handled
 	busy       bool       // a message is being handled
 	lastActive time.Time  // when busy last changed, or the wait was extended
 }
@@ -77,10 +81,6 @@ func (c *Consumer) config() client.ConsumerConfig {
 // Run consumes until Count or Wait is reached, the output is closed, or interrupted ends. It
 // returns an error with the exit code exit.Unhealthy if Wait ends it before Count is reached.
 func (c *Consumer) Run(interrupted context.Context, amqpClient *client.Client) error {
-	consumer, err := amqpClient.Consumer(c.config())
-	if err != nil {
-		return err
-	}
 	sigpipe := make(chan os.Signal, 1)
 	// While SIGPIPE is caught, a write to a closed pipe returns EPIPE instead of ending the
 	// process.
@@ -94,8 +94,7 @@ func (c *Consumer) Run(interrupted context.Context, amqpClient *client.Client) e
 	if c.Wait > 0 {
 		wg.Go(func() { c.stopWhenIdle(ctx, amqpClient) })
 	}
-	err = consumer.Run(ctx, c.handle)
-	switch {
+	switch err := c.receive(ctx, amqpClient); {
 	case err != nil:
 		return amqpconn.WithExitCode(err)
 	case errors.Is(c.writeErr, syscall.EPIPE):
@@ -108,11 +107,26 @@ func (c *Consumer) Run(interrupted context.Context, amqpClient *client.Client) e
 	return nil
 }
 
+// receive passes messages to handle until ctx ends.
+func (c *Consumer) receive(ctx context.Context, amqpClient *client.Client) error {
+	conf := c.config()
+	if c.Stream != nil {
+		reader := *c.Stream
+		reader.Prefetch, reader.Timeout, reader.Drain = conf.Prefetch, conf.Timeout, conf.Drain
+		return amqpClient.ReadStream(ctx, reader, c.handle)
+	}
+	consumer, err := amqpClient.Consumer(conf)
+	if err != nil {
+		return err
+	}
+	return consumer.Run(ctx, c.handle)
+}
+
 // handle processes one delivery. Calls are never concurrent.
 func (c *Consumer) handle(ctx context.Context, d *client.Delivery) error {
 	c.setBusy(true)
 	defer c.setBusy(false)
-	record, err := c.encode(d)
+	record, err := c.encode(d, c.Stream != nil)
 	if err != nil {
 		return err
 	}
@@ -127,6 +141,9 @@ func (c *Consumer) handle(ctx context.Context, d *client.Delivery) error {
 		<-ctx.Done()
 		return err
 	}
+	c.mu.Lock()
+	c.nextOffset = d.Offset + 1
+	c.mu.Unlock()
 	if c.handled++; c.handled == c.Count {
 		c.stop() // prevents another delivery from starting
 	}
@@ -165,7 +182,7 @@ func (c *Consumer) idleTime() time.Duration {
 
 // stopWhenIdle stops the consumer after it has been idle for Wait. If the queue still has ready
 // messages, a node may have failed, so it waits once more. If nothing arrives then either, the
-// queue is paused or served by other consumers.
+// queue is paused or served by other consumers, or the rest of the stream is not selected.
 func (c *Consumer) stopWhenIdle(ctx context.Context, amqpClient *client.Client) {
 	for extended := (time.Time{}); ; {
 		if left := c.Wait - c.idleTime(); left > 0 {
@@ -175,12 +192,23 @@ func (c *Consumer) stopWhenIdle(ctx context.Context, amqpClient *client.Client) 
 			}
 			continue
 		}
-		state, err := amqpClient.QueueState(ctx, c.Queue)
-		if err == nil && state.Ready == 0 || !c.extendWait(&extended) {
+		if c.isDrained(ctx, amqpClient) || !c.extendWait(&extended) {
 			c.stop()
 			return
 		}
 	}
+}
+
+// isDrained reports whether it is certain that no message is waiting for this consumer.
+func (c *Consumer) isDrained(ctx context.Context, amqpClient *client.Client) bool {
+	if c.Stream == nil {
+		state, err := amqpClient.QueueState(ctx, c.Queue)
+		return err == nil && state.Ready == 0
+	}
+	state, err := amqpClient.StreamState(ctx, c.Queue)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return err == nil && state.Next == max(state.First, c.nextOffset)
 }
 
 // extendWait restarts the idle period and returns true, unless no message has arrived since the

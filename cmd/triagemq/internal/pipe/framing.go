@@ -110,7 +110,7 @@ func endOfString(data []byte) int {
 }
 
 // encode returns a delivery in its output form, including any delimiter.
-func (f *Framing) encode(d *client.Delivery) ([]byte, error) {
+func (f *Framing) encode(d *client.Delivery, fromStream bool) ([]byte, error) {
 	switch {
 	case f.Whole:
 		return d.Body, nil
@@ -126,6 +126,9 @@ func (f *Framing) encode(d *client.Delivery) ([]byte, error) {
 			ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, Priority: d.Priority, CorrelationID: d.CorrelationID, ReplyTo: d.ReplyTo,
 			MessageID: d.ID, Type: d.Type, AppID: d.AppID, Headers: d.Headers,
 		},
+	}
+	if fromStream {
+		line.Offset = &d.Offset
 	}
 	if d.Expiry > 0 {
 		line.Properties.Expiration = strconv.FormatInt(d.Expiry.Milliseconds(), 10)

@@ -21,9 +21,10 @@ import (
 // jsonMessage is the JSON form of a message. It uses the field names of the management API, so that
 // the output of "message list --json" can be published again.
 type jsonMessage struct {
-	Queue      string `json:"queue,omitempty"`
-	Exchange   string `json:"exchange"`
-	RoutingKey string `json:"routing_key"`
+	Queue      string  `json:"queue,omitempty"`
+	Offset     *uint64 `json:"offset,omitempty"` // only for a message of a stream
+	Exchange   string  `json:"exchange"`
+	RoutingKey string  `json:"routing_key"`
 	// Priority is the message's priority in its queue, as "message list" prints it. The priority
 	// property takes precedence.
 	Priority    uint8           `json:"priority,omitempty"`

@@ -1,0 +1,311 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+)
+
+// Stream returns the stream command, which inspects and manages streams.
+func Stream() Command {
+	return Command{
+		Name: "stream", Args: "COMMAND", Summary: "create, browse and copy streams, and manage their stored offsets",
+		Commands: []Command{
+			{Name: "list", Args: "[flags]", Summary: "list streams", Run: listStreams,
+				Help:    "Lists streams. NAMES counts the consumer names that have a stored offset, and MAX LAG is the number of messages that the slowest of them has yet to process.",
+				Example: "triagemq stream list\n# the streams with a reader that is far behind\ntriagemq stream list --json | jq -r '.[] | select(.stream.max_lag > 10000).name'"},
+			{Name: "show", Args: "STREAM [flags]", Summary: "show a stream's range, size, retention and consumer names", Run: showStream,
+				Help: "Shows a stream and its consumer names. OFFSET is the next message that a name will read, and LAG counts the messages from there to the end. " +
+					"MISSED counts the messages that retention removed before they were processed.",
+				Example: "triagemq stream show signups"},
+			{Name: "add", Args: "NAME [flags]", Summary: "create a stream", Run: addStream,
+				Help: "Creates a stream, which keeps its messages after they have been read. Bind it and publish to it like a queue. " +
+					"Without --max-age and --max-bytes, it grows until the disk is full.\n\n" +
+					"A client that also declares the stream must use the same arguments. A policy with max-age or max-length-bytes avoids that, and can be changed later.",
+				Example: "triagemq stream add signups --max-age 90D --max-bytes 20GiB\ntriagemq binding add user.signed_up signups"},
+			browseCommand(), copyCommand(), offsetCommand(),
+			{Name: "delete", Args: "STREAM [flags]", Summary: "delete a stream, its messages and its stored offsets", Run: deleteStream,
+				Help:    "Deletes a stream with its messages and stored offsets, and cancels its consumers. This cannot be undone.",
+				Example: "triagemq stream delete signups"},
+		},
+	}
+}
+
+// streamInfo is the field "stream" of a queue in the management API.
+type streamInfo struct {
+	First    uint64     `json:"first_offset"`
+	Next     uint64     `json:"next_offset"`
+	Bytes    int64      `json:"bytes"`
+	Segments int        `json:"segments"`
+	Oldest   *time.Time `json:"oldest_at"`
+	Newest   *time.Time `json:"newest_at"`
+	AgeMax   *float64   `json:"max_age_seconds"`
+	BytesMax *int64     `json:"max_bytes"`
+	Names    int        `json:"consumer_names"`
+	LagMax   uint64     `json:"max_lag"`
+}
+
+func (s *streamInfo) messages() int { return int(s.Next - s.First) }
+
+// offsets describes the range of the stream.
+func (s *streamInfo) offsets() string {
+	if s.Next == s.First {
+		return fmt.Sprint("none, next is ", s.Next)
+	}
+	return fmt.Sprintf("%d to %d", s.First, s.Next-1)
+}
+
+func (s *streamInfo) retention() string {
+	var limits []string
+	if s.AgeMax != nil {
+		limits = append(limits, output.Seconds(s.AgeMax))
+	}
+	if s.BytesMax != nil {
+		limits = append(limits, formatSize(*s.BytesMax))
+	}
+	return cmp.Or(strings.Join(limits, " or "), "unlimited")
+}
+
+// summary describes the stream in a list of queues.
+func (s *streamInfo) summary() string {
+	text := "a stream that keeps " + output.Messages(s.messages())
+	if s.LagMax > 0 {
+		text += fmt.Sprint("; the highest lag is ", s.LagMax)
+	}
+	return text
+}
+
+// localTime formats a time, which may be nil.
+func localTime(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return t.Local().Format(time.DateTime)
+}
+
+// streamCommand holds the flags that the commands for one stream share.
+type streamCommand struct {
+	*apiCommand
+	vhost, name string
+	asJSON      bool
+}
+
+func (in *Invocation) newStreamCommand() *streamCommand {
+	cmd := &streamCommand{apiCommand: in.newAPICommand()}
+	addVHostFlag(cmd.fs, &cmd.vhost)
+	cmd.fs.BoolVar(&cmd.asJSON, "json", false, "print the result as JSON")
+	return cmd
+}
+
+// open is like apiCommand.open. The first argument is the stream.
+func (cmd *streamCommand) open(argCount int) (words []string, err error) {
+	if words, err = cmd.apiCommand.open(argCount); err == nil {
+		cmd.name = words[0]
+	}
+	return words, err
+}
+
+// path returns the API path of a resource of the stream.
+func (cmd *streamCommand) path(parts ...string) string {
+	return api.Path(append([]string{"streams", cmd.vhost, cmd.name}, parts...)...)
+}
+
+// get fetches the stream. It fails if the name is that of a queue.
+func (cmd *streamCommand) get() (q queueDetail, err error) {
+	switch q, _, err = cmd.getQueue(cmd.vhost, cmd.name); {
+	case isNotFound(err):
+		return q, api.Refusal("not_found", "%s", doesNotExist("stream", cmd.name, cmd.vhost))
+	case err == nil && q.Stream == nil:
+		return q, api.Refusal("bad_request", "%q is a queue, not a stream. To see it, run: triagemq queue show %s%s", cmd.name, output.ShellWord(cmd.name), vhostSuffix(cmd.vhost))
+	}
+	return q, err
+}
+
+// report prints the result of a change as JSON or as a sentence.
+func (cmd *streamCommand) report(result any, format string, args ...any) error {
+	if cmd.asJSON {
+		return output.PrintJSON(cmd.in.Stdout, result)
+	}
+	_, err := output.Printf(cmd.in.Stdout, format+"\n", args...)
+	return err
+}
+
+func listStreams(in *Invocation) error {
+	cmd := in.newAPICommand()
+	vhost := addVHostFilter(cmd.fs)
+	asJSON := cmd.fs.Bool("json", false, "print the streams as JSON")
+	if _, err := cmd.open(0); err != nil {
+		return err
+	}
+	var queues []json.RawMessage
+	if err := cmd.Get(in.Context, api.ListPath("queues", *vhost)+"?columns=vhost,name,policy,consumers,stream", &queues); err != nil {
+		return nameMissing(err, doesNotExist("virtual host", *vhost, ""))
+	}
+	streams := []json.RawMessage{}
+	t := output.NewTable("STREAM", "VHOST", "MESSAGES", "OFFSETS", "SIZE", "OLDEST", "RETENTION", "CONSUMERS", "NAMES", "MAX LAG").Optional("OFFSETS", "OLDEST")
+	for _, raw := range queues {
+		var q queueInfo
+		if err := json.Unmarshal(raw, &q); err != nil {
+			return err
+		}
+		if s := q.Stream; s != nil {
+			streams = append(streams, raw)
+			t.Row(q.Name, q.VHost, s.messages(), s.offsets(), formatSize(s.Bytes), localTime(s.Oldest), s.retention(), q.Consumers, s.Names, s.LagMax)
+		}
+	}
+	if *asJSON {
+		return output.PrintJSON(in.Stdout, streams)
+	}
+	t.Print(in.Stdout)
+	return nil
+}
+
+func showStream(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	if _, err := cmd.open(1); err != nil {
+		return err
+	}
+	q, err := cmd.get()
+	if err != nil {
+		return err
+	}
+	if !cmd.asJSON {
+		return cmd.printStream(&q)
+	}
+	var offsets json.RawMessage
+	if err := cmd.Get(in.Context, cmd.path("offsets"), &offsets); err != nil {
+		return err
+	}
+	q.all["offsets"] = offsets
+	return output.PrintJSON(in.Stdout, q.all)
+}
+
+// printStream prints a stream with its consumer names, consumers and bindings.
+func (cmd *apiCommand) printStream(q *queueDetail) error {
+	s, t, w := q.Stream, output.NewFields(), cmd.in.Stdout
+	t.Row("Stream", q.Name)
+	t.Row("Virtual host", q.VHost)
+	t.Row("Messages", s.messages())
+	t.Row("Offsets", s.offsets())
+	addRow(t, "Oldest", localTime(s.Oldest))
+	addRow(t, "Newest", localTime(s.Newest))
+	t.Row("Size", formatSize(s.Bytes)+" in "+output.Count(s.Segments, "segment"))
+	t.Row("Retention", s.retention())
+	t.Row("Consumers", q.Consumers)
+	t.Row("Rate", fmt.Sprintf("%.1f published/s", q.Stats.Publish.Rate))
+	t.Row("Arguments", q.all.settings("arguments"))
+	addRow(t, "Policy", q.all.cell("policy"))
+	addRow(t, "Operator policy", q.all.cell("operator_policy"))
+	t.Print(w)
+	var offsets []storedOffset
+	// A user may see a stream without the read permission that its consumer names need.
+	switch err := cmd.Get(cmd.in.Context, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets); {
+	case err != nil:
+		cmd.in.warn("cannot list the consumer names: " + output.OneLine(err.Error(), 500))
+	case len(offsets) > 0:
+		printOffsets(w, offsets)
+	}
+	return cmd.printConsumersAndBindings(q)
+}
+
+func printOffsets(w io.Writer, offsets []storedOffset) {
+	t := output.NewTable("CONSUMER NAME", "OFFSET", "LAG", "MISSED", "CONSUMERS", "UPDATED")
+	for _, o := range offsets {
+		t.Row(o.Name, o.Offset, o.Lag, o.Missed, o.Consumers, localTime(o.Updated))
+	}
+	output.Println(w)
+	t.Print(w)
+}
+
+func addStream(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	arguments := map[string]any{"x-queue-type": "stream"}
+	cmd.fs.Func("max-age", "remove messages after this `age`: a number followed by Y, M (30 days), D, h, m or s", func(value string) error {
+		if arguments["x-max-age"] = strings.Replace(value, "d", "D", 1); !maxAgePattern.MatchString(value) {
+			return errors.New("expected a number from 1 and one unit, such as 12h, 7D or 1Y")
+		}
+		return nil
+	})
+	for _, f := range [][3]string{
+		{"max-bytes", "x-max-length-bytes", "remove the oldest messages when the stream exceeds this `size`, such as 500MiB or 20GB"},
+		{"segment-bytes", "x-stream-max-segment-size-bytes", "`size` of the files that retention removes; by default 64MiB, or less with a small --max-bytes"},
+	} {
+		cmd.fs.Func(f[0], f[2], func(value string) (err error) {
+			arguments[f[1]], err = parseSize(value)
+			return err
+		})
+	}
+	if _, err := cmd.open(1); err != nil {
+		return err
+	}
+	if cmd.asJSON {
+		cmd.in = in.withoutOutput()
+	}
+	body := map[string]any{"durable": true, "arguments": arguments}
+	if err := cmd.do(http.MethodPut, api.Path("queues", cmd.vhost, cmd.name), body, declareTexts("stream", cmd.name, cmd.vhost)); err != nil || !cmd.asJSON {
+		return err
+	}
+	q, err := cmd.get()
+	if err != nil {
+		return err
+	}
+	return output.PrintJSON(in.Stdout, q.all)
+}
+
+// withoutOutput returns a copy of the invocation that discards its standard output.
+func (in Invocation) withoutOutput() *Invocation {
+	in.Stdout = io.Discard
+	return &in
+}
+
+func deleteStream(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
+	if _, err := cmd.open(1); err != nil {
+		return err
+	}
+	q, err := cmd.get()
+	if err != nil {
+		return err
+	}
+	if !cmd.asJSON {
+		return cmd.confirmAndDelete(q, yes, nil)
+	}
+	cmd.in = in.withoutOutput()
+	if err := cmd.confirmAndDelete(q, yes, nil); err != nil {
+		return err
+	}
+	return output.PrintJSON(in.Stdout, q.all)
+}
+
+// explainStream replaces the refusal of an operation on messages if the queue is a stream. It
+// returns other errors, and nil, unchanged.
+func explainStream(ctx context.Context, c *api.Client, vhost, queue string, err error) error {
+	if exit.CodeOf(err) == exit.Refused && isStream(ctx, c, vhost, queue) {
+		return notForStreams(vhost, queue)
+	}
+	return err
+}
+
+// isStream reports whether a queue is known to be a stream.
+func isStream(ctx context.Context, c *api.Client, vhost, queue string) bool {
+	var q queueInfo
+	return c.Get(ctx, api.Path("queues", vhost, queue)+"?columns=name,stream", &q) == nil && q.Stream != nil
+}
+
+// notForStreams returns the error of a command that works only on the messages of a queue.
+func notForStreams(vhost, stream string) error {
+	return api.Refusal("bad_request", "%q is a stream, so this command does not apply: its messages cannot be changed, and only retention removes them. "+
+		"To see them, run \"triagemq stream browse %s%s\". To process them again, use \"triagemq stream copy\"", stream, output.ShellWord(stream), vhostSuffix(vhost))
+}

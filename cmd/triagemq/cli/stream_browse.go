@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/url"
+	"time"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/internal/output"
+)
+
+func browseCommand() Command {
+	return Command{
+		Name: "browse", Args: "STREAM [flags]", Summary: "list a stream's messages by offset or time", Run: browseStream,
+		Help: "Lists the messages of a stream in order. Browsing changes no stored offset. Long bodies are truncated. " +
+			"To see a whole message, run \"triagemq message show STREAM OFFSET\". To follow a stream, use \"triagemq consume\".\n\n" + positionHelp,
+		Example: "triagemq stream browse signups --from -10\ntriagemq stream browse signups --from 2h --until 1h --filter eu --limit 100 --json",
+	}
+}
+
+// streamMessage is a message of a stream as the management API returns it.
+type streamMessage struct {
+	messageInfo
+	Offset   uint64     `json:"offset"`
+	Appended *time.Time `json:"appended_at"`
+}
+
+// streamPage is one page of the messages of a stream.
+type streamPage struct {
+	Messages []json.RawMessage
+	Next     uint64 `json:"next_offset"`
+	More     bool
+}
+
+func browseStream(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	selected := addRangeFlags(cmd.fs, "start at this `position`; by default first")
+	limit := cmd.fs.Int("limit", 20, "maximum `number` of messages")
+	if _, err := cmd.open(1); err != nil {
+		return err
+	}
+	if *limit < 1 {
+		return exit.UsageErrorf("--limit %d: must be at least 1", *limit)
+	}
+	if _, err := cmd.get(); err != nil {
+		return err
+	}
+	query := url.Values{"filter": selected.filter}
+	for name, value := range selected.bounds() {
+		query.Set(name, fmt.Sprint(value))
+	}
+	all := streamPage{Messages: []json.RawMessage{}, More: true}
+	for all.More && len(all.Messages) < *limit {
+		query.Set("limit", fmt.Sprint(min(*limit-len(all.Messages), pageSizeMax)))
+		var page streamPage
+		if err := cmd.Get(in.Context, cmd.path("messages")+"?"+query.Encode(), &page); err != nil {
+			return err
+		}
+		all = streamPage{append(all.Messages, page.Messages...), page.Next, page.More}
+		query.Set("offset", fmt.Sprint(page.Next))
+	}
+	if cmd.asJSON {
+		return output.PrintJSON(in.Stdout, all.Messages)
+	}
+	return all.print(in)
+}
+
+func (p *streamPage) print(in *Invocation) error {
+	t := output.NewTable("OFFSET", "APPENDED", "EXCHANGE", "ROUTING KEY", "BYTES", "BODY").Truncate("BODY").Optional("BYTES", "EXCHANGE", "ROUTING KEY")
+	for _, raw := range p.Messages {
+		var m streamMessage
+		if err := json.Unmarshal(raw, &m); err != nil {
+			return err
+		}
+		t.Row(m.Offset, localTime(m.Appended), output.OneLine(m.Exchange, 40), output.OneLine(m.RoutingKey, 40), m.Bytes, output.OneLine(m.body(), 60))
+	}
+	t.Print(in.Stdout)
+	if p.More {
+		output.Printf(in.Stderr, "There may be more messages. To see them, use --from %d.\n", p.Next)
+	} else if len(p.Messages) == 0 {
+		output.Println(in.Stderr, "No messages found.")
+	}
+	return nil
+}
+
+func (m *streamMessage) print(w io.Writer) error {
+	t := output.NewFields()
+	t.Row("Offset", m.Offset)
+	t.Row("Appended", localTime(m.Appended))
+	t.Row("Exchange", output.OneLine(m.Exchange, 255))
+	t.Row("Routing key", output.OneLine(m.RoutingKey, 255))
+	t.Print(w)
+	return m.printContent(w)
+}

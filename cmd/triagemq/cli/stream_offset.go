@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/suggest"
+)
+
+func offsetCommand() Command {
+	return Command{
+		Name: "offset", Args: "COMMAND", Summary: "reset and delete the stored offsets of consumer names",
+		Commands: []Command{
+			{Name: "reset", Args: "STREAM CONSUMER-NAME --to POSITION [flags]", Summary: "move a consumer name to another position", Run: resetOffset,
+				Help: "Sets the offset at which a consumer name continues. A running consumer finishes the messages that it has already received, " +
+					"and then continues there. \"triagemq stream show\" lists the names.\n\n" + positionHelp,
+				Example: "# process everything again\ntriagemq stream offset reset signups search --to first\ntriagemq stream offset reset signups search --to 2h"},
+			{Name: "delete", Args: "STREAM CONSUMER-NAME [flags]", Summary: "delete the stored offset of a consumer name", Run: deleteOffset,
+				Help:    "Deletes a consumer name that has no consumers. A consumer that uses the name later starts where it asks to.",
+				Example: "triagemq stream offset delete signups search"},
+		},
+	}
+}
+
+// storedOffset is the position of a consumer name, as the management API returns it.
+type storedOffset struct {
+	Name      string     `json:"name"`
+	Offset    uint64     `json:"offset"`
+	Lag       uint64     `json:"lag"`
+	Missed    uint64     `json:"missed"`
+	Consumers int        `json:"consumers"`
+	Updated   *time.Time `json:"updated_at"`
+}
+
+// findOffset fetches the stored offset of a consumer name. If there is none, it returns an error,
+// or nil if the name is optional.
+func (cmd *streamCommand) findOffset(name string, optional bool) (*storedOffset, error) {
+	if _, err := cmd.get(); err != nil {
+		return nil, err
+	}
+	var offsets []storedOffset
+	if err := cmd.Get(cmd.in.Context, cmd.path("offsets"), &offsets); err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, o := range offsets {
+		names = append(names, o.Name)
+	}
+	switch i := slices.Index(names, name); {
+	case i >= 0:
+		return &offsets[i], nil
+	case optional:
+		return nil, nil
+	}
+	return nil, api.Refusal("not_found", "stream %q has no consumer name %q%s", cmd.name, name, suggest.DidYouMean(name, names))
+}
+
+func resetOffset(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	var to position
+	var yes bool
+	cmd.fs.Var(&to, "to", "`position` of the next message to read")
+	create := cmd.fs.Bool("create", false, "create the consumer name if it does not exist")
+	addYesFlag(cmd.fs, &yes)
+	words, err := cmd.open(2)
+	if err != nil {
+		return err
+	}
+	name := words[1]
+	before, err := cmd.findOffset(name, *create)
+	if err != nil {
+		return err
+	}
+	was := ""
+	if before != nil {
+		was = fmt.Sprintf(" It was at offset %d.", before.Offset)
+		if err := in.confirm(yes, fmt.Sprintf("This will move consumer name %s from offset %d to %s. Continue?", name, before.Offset, &to)); err != nil {
+			return err
+		}
+	}
+	fields := map[string]any{"create": *create}
+	to.addTo(fields, "offset", "since")
+	body, err := json.Marshal(fields)
+	if err != nil {
+		return err
+	}
+	if err := cmd.Call(in.Context, http.MethodPut, cmd.path("offsets", name), body, nil); err != nil {
+		return err
+	}
+	after, err := cmd.findOffset(name, false)
+	if err != nil {
+		return fmt.Errorf("the offset was reset, but cannot be read: %w", err)
+	}
+	return cmd.report(after, "Consumer name %s is now at offset %d, with %s to read.%s", name, after.Offset, output.Messages(int(after.Lag)), was)
+}
+
+func deleteOffset(in *Invocation) error {
+	cmd := in.newStreamCommand()
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
+	words, err := cmd.open(2)
+	if err != nil {
+		return err
+	}
+	o, err := cmd.findOffset(words[1], false)
+	if err != nil {
+		return err
+	}
+	if err := in.confirm(yes, fmt.Sprintf("This will delete consumer name %s, which is at offset %d. Continue?", o.Name, o.Offset)); err != nil {
+		return err
+	}
+	if err := cmd.Call(in.Context, http.MethodDelete, cmd.path("offsets", o.Name), nil, nil); err != nil {
+		return err
+	}
+	return cmd.report(o, "Deleted consumer name %s. It was at offset %d.", o.Name, o.Offset)
+}

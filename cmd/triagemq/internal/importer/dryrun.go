@@ -11,7 +11,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
-// dryRun prints what run would move and what it would leave behind. It takes no messages from queues.
+// dryRun prints what run would move and what it would leave behind. It consumes no messages.
 func (imp *importer) dryRun(ctx context.Context) error {
 	if !imp.messagesOnly {
 		d, err := imp.fetchDefinitions(ctx)

@@ -23,6 +23,7 @@ const (
 	callReadIndex byte = 2 // asks the leader for a read index, a uint64
 	callFailover  byte = 3 // a failover.Request and its failover.Reply
 	callAdmin     byte = 4 // an adminRequest and its adminResponse, as JSON
+	callOffer     byte = 5 // a segmentOffer and the segments that the receiver holds, as JSON
 
 	callOK       byte = 0
 	callFailed   byte = 1
@@ -177,6 +178,8 @@ func (g *Group) dispatchCall(ctx context.Context, from string, kind byte, reques
 		response, err = g.serveReadIndex(ctx)
 	case callAdmin:
 		response, err = g.serveAdmin(ctx, from, request)
+	case callOffer:
+		response, err = g.serveOffer(ctx, request)
 	case callFailover:
 		response, err = g.serveFailoverRequest(ctx, request)
 	default:

@@ -44,9 +44,14 @@ func (g *Group) openInstance() (*raftInstance, error) {
 	in.bulk = newBulkTransport(in.layer)
 	network := g.networkTransport(in.layer, guard.PoolMax, 10*time.Second)
 	var started atomic.Pointer[raft.Raft]
+	replicates := func(id raft.ServerID, term uint64) bool {
+		r := started.Load()
+		return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && isConfigured(r, id)
+	}
 	transport := guard.NewTransport(network, guard.Hooks{
 		BeforeInstall: g.beforeInstall,
 		Installing:    func(id raft.ServerID, index uint64) func(bool) { return g.fsm.usage.Installs.Begin(string(id), index) },
+		Install:       (&installer{g: g, layer: in.layer, plain: network, replicates: replicates}).install,
 		InstallStalled: func(id raft.ServerID) {
 			g.log.Warn("closing the connections from the leader because its snapshot transfer has stalled", "leader", string(id))
 			in.layer.closeInboundFrom(string(id))
@@ -56,10 +61,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 			r := started.Load()
 			return r != nil && r.State() == raft.Candidate && r.CurrentTerm() < term
 		},
-		Replicates: func(id raft.ServerID, term uint64) bool {
-			r := started.Load()
-			return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && isConfigured(r, id)
-		},
+		Replicates: replicates,
 		Follows: func(leader raft.ServerID, term uint64) (uint64, bool) {
 			r := started.Load()
 			if r == nil {

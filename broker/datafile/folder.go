@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// ErrDamaged is wrapped by errors about a missing or corrupt data file.
+// ErrDamaged is wrapped by errors about a missing or corrupt data file or segment.
 var ErrDamaged = errors.New("a data file is corrupt")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -63,45 +63,54 @@ func (d Folder) open(f File, flags int) (*os.File, error) {
 	return file, nil
 }
 
-func (d Folder) mismatch(f File) error {
-	return fmt.Errorf("%w: %s does not match its checksum", ErrDamaged, d.PathOf(f))
+func mismatch(path string) error {
+	return fmt.Errorf("%w: %s does not match its checksum", ErrDamaged, path)
 }
 
-// verifyBytes is the size of Verify's buffer. The Go heap aligns a buffer of this size to pages,
-// which direct I/O requires.
-const verifyBytes = 1 << 20
+// The size of the buffer for a verification is a multiple of verifyBytesMin, up to verifyBytes. The
+// Go heap aligns such a buffer to pages, which direct I/O requires.
+const (
+	verifyBytesMin = 64 << 10
+	verifyBytes    = 1 << 20
+)
 
 // Verify checks a file against its checksum. It bypasses the page cache if possible, because the
 // cache would hide corruption on the disk and has more useful data to keep.
 func (d Folder) Verify(f File) error {
-	err := d.verify(f, uncached)
-	if err != nil && !errors.Is(err, ErrDamaged) {
-		return d.verify(f, 0)
+	sum, err := checksum(func(flags int) (*os.File, error) { return d.open(f, flags) }, f.Bytes)
+	if err == nil && sum != f.CRC {
+		return mismatch(d.PathOf(f))
 	}
 	return err
 }
 
-func (d Folder) verify(f File, flags int) error {
-	file, err := d.open(f, flags)
+// checksum returns the CRC-32C of the first sizeBytes of a file, as they are on the disk.
+func checksum(open func(flags int) (*os.File, error), sizeBytes uint32) (uint32, error) {
+	sum, err := readChecksum(open, uncached, sizeBytes)
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return readChecksum(open, 0, sizeBytes)
+	}
+	return sum, err
+}
+
+func readChecksum(open func(flags int) (*os.File, error), flags int, sizeBytes uint32) (sum uint32, err error) {
+	file, err := open(flags)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer file.Close()
-	sum, buffer := uint32(0), make([]byte, verifyBytes)
-	for left := int(f.Bytes); left > 0; {
+	buffer := make([]byte, min(verifyBytes, (int(sizeBytes)/verifyBytesMin+1)*verifyBytesMin))
+	for left := int(sizeBytes); left > 0; {
 		n, err := file.Read(buffer)
 		if err == io.EOF {
-			break
+			return 0, mismatch(file.Name())
 		}
 		if err != nil {
-			return err
+			return 0, err
 		}
-		sum, left = crc32.Update(sum, castagnoli, buffer[:n]), left-n
+		sum, left = crc32.Update(sum, castagnoli, buffer[:min(n, left)]), left-n
 	}
-	if sum != f.CRC {
-		return d.mismatch(f)
-	}
-	return nil
+	return sum, nil
 }
 
 // markerPath returns the path of the marker file that Suspect creates. The marker is in the parent
@@ -113,9 +122,10 @@ func (d Folder) markerPath() string { return filepath.Join(filepath.Dir(d.Path),
 // will be found again.
 func (d Folder) Suspect() { _ = os.WriteFile(d.markerPath(), nil, 0o600) }
 
-// Suspected reports whether the marker from Suspect exists and the directory has data files.
+// Suspected reports whether the marker from Suspect exists and the directory has data files or
+// segments.
 func (d Folder) Suspected() bool {
-	if len(d.Files) == 0 {
+	if len(d.Files)+len(d.Segments) == 0 {
 		return false
 	}
 	_, err := os.Lstat(d.markerPath())

@@ -8,15 +8,17 @@ import (
 )
 
 // Damaged reads all files and lists those that are missing, have the wrong length or are corrupt.
-func (d Folder) Damaged() (damaged []File, err error) {
-	for _, f := range d.Files {
-		if err := d.Verify(f); errors.Is(err, ErrDamaged) {
-			damaged = append(damaged, f)
+func (d Folder) Damaged() ([]File, error) { return damaged(d.Files, d.Verify) }
+
+func damaged[T any](files []T, verify func(T) error) (found []T, err error) {
+	for _, f := range files {
+		if err := verify(f); errors.Is(err, ErrDamaged) {
+			found = append(found, f)
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	return damaged, nil
+	return found, nil
 }
 
 // Share links an intact file into another directory, or copies it if that fails.

@@ -1,12 +1,14 @@
 package datafile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -31,7 +33,8 @@ func IsSegmentName(name string) bool {
 	return ok && rest != "" && len(name) <= segmentNameBytesMax && strings.Trim(rest, "0123456789-") == ""
 }
 
-func (s Segment) check() error {
+// Check returns an error that wraps ErrDamaged if the name is invalid or the segment is empty.
+func (s Segment) Check() error {
 	if !IsSegmentName(s.Name) || s.Bytes == 0 {
 		return fmt.Errorf("%w: invalid segment %q of %d bytes", ErrDamaged, s.Name, s.Bytes)
 	}
@@ -61,14 +64,43 @@ func (s Segment) checkLength(path string) error {
 	return err
 }
 
+// VerifySegment checks a segment against its checksum, in the same way as Verify.
+func (d Folder) VerifySegment(s Segment) error { return s.VerifyAt(d.SegmentPath(s.Name)) }
+
+// VerifyAt is like Folder.VerifySegment for a copy at any path.
+func (s Segment) VerifyAt(path string) error {
+	if err := cmp.Or(s.Check(), s.checkLength(path)); err != nil {
+		return err
+	}
+	sum, err := checksum(func(flags int) (*os.File, error) { return os.OpenFile(path, os.O_RDONLY|flags, 0) }, s.Bytes)
+	if err == nil && sum != s.CRC {
+		return mismatch(path)
+	}
+	return err
+}
+
+// DamagedSegments reads all segments and lists those that are missing, too short or corrupt.
+func (d Folder) DamagedSegments() ([]Segment, error) { return damaged(d.Segments, d.VerifySegment) }
+
+// Copies returns the paths of the distinct files that have a name in any of the directories, in the
+// order of those. Hard links to the same file count once.
+func Copies(name string, dirs []string) (paths []string) {
+	var found []os.FileInfo
+	for _, dir := range dirs {
+		path := filepath.Join(dir, name)
+		info, err := os.Stat(path)
+		if err == nil && info.Mode().IsRegular() && !slices.ContainsFunc(found, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+			paths, found = append(paths, path), append(found, info)
+		}
+	}
+	return paths
+}
+
 // LinkSegment adds the segment at path to the directory, with a hard link or else as a copy. The
 // caller must have fsynced the file, and must never change its first s.Bytes. If the file is missing
 // or too short, the error wraps ErrDamaged, and the Writer remains usable.
 func (w *Writer) LinkSegment(path string, s Segment) error {
-	if err := s.check(); err != nil {
-		return err
-	}
-	if err := s.checkLength(path); err != nil {
+	if err := cmp.Or(s.Check(), s.checkLength(path)); err != nil {
 		return err
 	}
 	err := os.Link(path, w.folder.SegmentPath(s.Name))
@@ -97,4 +129,21 @@ func (w *Writer) copySegment(path string, s Segment) error {
 	}
 	_, err = io.CopyN(out, in, int64(s.Bytes))
 	return errors.Join(err, out.Close())
+}
+
+// BeginSegment implements Receiver for a directory that holds no part of any segment.
+func (w *Writer) BeginSegment(held Segment) (io.WriteCloser, error) {
+	if held.Bytes > 0 {
+		return nil, fmt.Errorf("%w: the stream omits the start of %s", ErrDamaged, held.Name)
+	}
+	return w.create(w.folder.SegmentPath(held.Name))
+}
+
+// EndSegment implements Receiver.
+func (w *Writer) EndSegment(s Segment, omitted bool) error {
+	if omitted {
+		return fmt.Errorf("%w: the stream omits %s", ErrDamaged, s.Name)
+	}
+	w.folder.Segments = append(w.folder.Segments, s)
+	return nil
 }

@@ -7,12 +7,16 @@ import (
 	"math"
 )
 
-// Unpacker splits a stream from Pack into the state and its data files, as the stream is written to
-// it. It moves through these stages:
+// Unpacker splits a stream from Pack into the state, its data files and its segments, as the stream
+// is written to it. It moves through these stages, and skips those that the stream does not have:
 //
-//	atHead ─▶ inState ─▶ atFile ⇄ inFile ─▶ atEnd
+//	atHead ─▶ inState ─▶ (atFile ─▶ inFile)… ─▶ atCount ─▶ (atName ─▶ atSegment ─▶ inSegment)… ─▶ atEnd
 //	   └────▶ inPlain, for a state without files
 type Unpacker struct {
+	// Segments stores the segments. It is the Writer of the data files, unless the caller replaces it
+	// before the first Write.
+	Segments Receiver
+
 	state io.Writer
 	files *Writer
 
@@ -21,6 +25,11 @@ type Unpacker struct {
 	head      []byte // the header bytes received so far
 	filesLeft uint32
 	want      File
+
+	countFollows bool // the number of segments follows the data files
+	segmentsLeft uint32
+	segment      arrivingSegment
+	names        map[string]bool // of the segments so far
 }
 
 type unpackStage uint8
@@ -31,12 +40,17 @@ const (
 	inState
 	atFile
 	inFile
+	atCount
+	atName
+	atSegment
+	inSegment
 	atEnd
 )
 
-// NewUnpacker returns an Unpacker that writes to state and files. It closes neither.
+// NewUnpacker returns an Unpacker that writes to state and files. It closes neither. The caller
+// must call Close.
 func NewUnpacker(state io.Writer, files *Writer) *Unpacker {
-	return &Unpacker{state: state, files: files, left: uint64(packHeadBytes)}
+	return &Unpacker{Segments: files, names: map[string]bool{}, state: state, files: files, left: uint64(packHeadBytes)}
 }
 
 // Write implements io.Writer. An error about a malformed stream wraps ErrDamaged.
@@ -57,12 +71,14 @@ func (u *Unpacker) Write(b []byte) (written int, err error) {
 
 func (u *Unpacker) consume(b []byte) (err error) {
 	switch u.stage {
-	case atHead, atFile:
+	case atHead, atFile, atCount, atName, atSegment:
 		u.head = append(u.head, b...)
 	case inPlain, inState:
 		_, err = u.state.Write(b)
 	case inFile:
 		err = u.files.write(b)
+	case inSegment:
+		err = u.segment.write(b)
 	case atEnd:
 		err = fmt.Errorf("%w: extra data after the last file", ErrDamaged)
 	}
@@ -79,7 +95,8 @@ func (u *Unpacker) advance() error {
 			u.stage, u.left = inPlain, math.MaxUint64
 			return u.consume(head)
 		}
-		u.stage, u.left, u.filesLeft = inState, binary.BigEndian.Uint64(head[len(packMagic):]), binary.BigEndian.Uint32(head[len(packMagic)+8:])
+		head = head[len(packMagic):]
+		u.stage, u.left, u.filesLeft, u.countFollows = inState, binary.BigEndian.Uint64(head[1:]), binary.BigEndian.Uint32(head[1+8:]), head[0] == versionSegments
 		return nil
 	case atFile:
 		if _, err := binary.Decode(head, binary.BigEndian, &u.want); err != nil || u.want.Number <= u.files.lastNumber || u.want.Bytes == 0 {
@@ -89,14 +106,35 @@ func (u *Unpacker) advance() error {
 		return u.files.begin(u.want.Number)
 	case inFile:
 		if *u.files.newest() != u.want {
-			return u.files.folder.mismatch(u.want)
+			return mismatch(u.files.folder.PathOf(u.want))
 		}
 		u.filesLeft--
+	case atCount:
+		u.countFollows, u.segmentsLeft = false, binary.BigEndian.Uint32(head)
+	case atName:
+		u.stage, u.left = atSegment, uint64(head[0])+segmentNumbersBytes
+		return nil
+	case atSegment:
+		return u.beginSegment(head)
+	case inSegment:
+		return u.endSegment()
 	}
-	if u.stage, u.left = atFile, fileHeadBytes; u.filesLeft == 0 {
-		u.stage = atEnd
-	}
+	u.expectNext()
 	return nil
+}
+
+// expectNext moves to the first stage of whatever follows the state, a file or a segment.
+func (u *Unpacker) expectNext() {
+	switch {
+	case u.filesLeft > 0:
+		u.stage, u.left = atFile, fileHeadBytes
+	case u.countFollows:
+		u.stage, u.left = atCount, segmentCountBytes
+	case u.segmentsLeft > 0:
+		u.stage, u.left = atName, 1
+	default:
+		u.stage, u.left = atEnd, math.MaxUint64
+	}
 }
 
 // End marks the end of the stream. It returns an error if the stream is incomplete.
@@ -107,5 +145,5 @@ func (u *Unpacker) End() error {
 	case inPlain, atEnd:
 		return nil
 	}
-	return fmt.Errorf("%w: the stream ended early (files missing: %d)", ErrDamaged, u.filesLeft)
+	return fmt.Errorf("%w: the stream ended early (files missing: %d)", ErrDamaged, uint64(u.filesLeft)+uint64(u.segmentsLeft))
 }

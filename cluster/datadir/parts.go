@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 )
 
@@ -19,7 +20,7 @@ var ErrRefounding = errors.New("a restore or recovery of the data directory was 
 // ErrDamaged reports that a data directory is corrupt. Data on which the node's confirms or votes
 // were based is missing or unreadable.
 var ErrDamaged = errors.New("the data directory is corrupt and must not be used as it is; " +
-	"move it aside so that the node rejoins as a new member (a standalone node needs triagemq recover if a data file is corrupt, and a backup in all other cases)")
+	"move it aside so that the node rejoins as a new member (a standalone node needs triagemq recover if a data file or a stream segment is corrupt, and a backup in all other cases)")
 
 // CheckParts returns ErrDamaged if a directory that has been used lacks its log, vote or snapshots.
 // Without them, the node would vote as if it had never confirmed or voted before. Two such votes
@@ -44,6 +45,25 @@ func (d *Dir) CheckParts() error {
 // Parts lists the files and subdirectories that hold a node's data, in the order in which a restore
 // moves them into place. identity.json is last, because it marks the directory as complete.
 var Parts = []string{"snapshots", "stable.bolt", "log", "boot", "identity.json"}
+
+// These subdirectories hold segments of streams. Neither is one of the Parts, because a node
+// rebuilds them from its snapshot, its log and its leader.
+const (
+	Streams  = "streams"  // the segments that the node reads and appends to
+	Incoming = "incoming" // the segments of a snapshot that the node is receiving
+)
+
+// SegmentDirs returns the directories of a data directory that may hold copies of a segment.
+func SegmentDirs(path string) []string {
+	dirs := []string{filepath.Join(path, Incoming), filepath.Join(path, Streams)}
+	entries, _ := os.ReadDir(filepath.Join(path, "snapshots")) // An error only hides some copies.
+	for _, e := range entries {
+		if e.IsDir() {
+			dirs = append(dirs, filepath.Join(path, "snapshots", e.Name()))
+		}
+	}
+	return dirs
+}
 
 // Exists reports whether path exists. It returns false on any error.
 func Exists(path string) bool {

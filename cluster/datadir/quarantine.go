@@ -107,7 +107,7 @@ func (d *Dir) moveParts(plan SettingAside) error {
 	if err := os.MkdirAll(target, 0o700); err != nil {
 		return err
 	}
-	for _, part := range append([]string{"level"}, Parts...) {
+	for _, part := range append([]string{"level", Streams, Incoming}, Parts...) {
 		if err := os.Rename(d.File(part), filepath.Join(target, part)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -45,6 +45,9 @@ type Hooks struct {
 	// Installing is called, on any of raft's goroutines, before a snapshot that ends at index is
 	// sent to a server. The returned function is called afterward with the outcome.
 	Installing func(id raft.ServerID, index uint64) (end func(installed bool))
+	// Install sends a snapshot, after Installing. It must not change req. If Install is nil, the
+	// inner transport sends the snapshot.
+	Install func(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error
 	// InstallStalled is called, on any goroutine, when a leader stops sending in the middle of a
 	// snapshot. It must close the connections from that leader.
 	InstallStalled func(id raft.ServerID)

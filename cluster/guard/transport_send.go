@@ -94,7 +94,11 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if t.hooks.Installing != nil {
 		end = t.hooks.Installing(id, args.LastLogIndex)
 	}
-	err := t.recordContact(id, t.inner.InstallSnapshot(id, target, args, resp, data))
+	send := t.hooks.Install
+	if send == nil {
+		send = t.inner.InstallSnapshot
+	}
+	err := t.recordContact(id, send(id, target, args, resp, data))
 	end(err == nil && resp.Success)
 	switch {
 	case err == nil:

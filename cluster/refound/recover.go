@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/logstore"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -125,26 +126,29 @@ func (r *replay) restore(first, last uint64) error {
 }
 
 // leastCorruptFirst returns the usable snapshots in order of preference. list must be sorted newest
-// first. If the newest snapshot has corrupt data files (the files that hold messages), an older
-// snapshot and the log after it may have intact copies of the same messages. If in that case the
-// log starts at entry 1, no snapshot is needed and the result is empty.
+// first. If the newest snapshot has corrupt data files or segments (the files that hold messages),
+// an older snapshot and the log after it may have intact copies of the same messages. If in that
+// case the log starts at entry 1, no snapshot is needed and the result is empty.
 func (r *replay) leastCorruptFirst(list []*raft.SnapshotMeta, first, last uint64) ([]*raft.SnapshotMeta, error) {
 	list = slices.DeleteFunc(list, func(meta *raft.SnapshotMeta) bool { return meta.Index+1 < first })
 	if len(list) == 0 || last < list[0].Index {
 		return list, nil
 	}
-	corrupt := map[string]int{}
+	corrupt := map[string]datafile.Folder{}
 	for i, meta := range list {
-		files, err := r.Snapshots.DamagedFiles(meta.ID)
-		if err != nil || i == 0 && len(files) == 0 {
+		damaged, err := r.Snapshots.DamagedFiles(meta.ID)
+		if err != nil || i == 0 && len(damaged.Files)+len(damaged.Segments) == 0 {
 			return list, err
 		}
 		if first == 1 {
 			return nil, nil
 		}
-		corrupt[meta.ID] = len(files)
+		corrupt[meta.ID] = damaged
 	}
-	slices.SortStableFunc(list, func(a, b *raft.SnapshotMeta) int { return cmp.Compare(corrupt[a.ID], corrupt[b.ID]) })
+	slices.SortStableFunc(list, func(a, b *raft.SnapshotMeta) int {
+		x, y := corrupt[a.ID], corrupt[b.ID]
+		return cmp.Or(cmp.Compare(len(x.Files), len(y.Files)), cmp.Compare(x.SegmentBytes(), y.SegmentBytes()))
+	})
 	return list, nil
 }
 

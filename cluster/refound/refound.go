@@ -54,8 +54,8 @@ var ErrNothingToRecover = errors.New("nothing to recover")
 // Replica is a state machine outside a running node. Restore and Recover call it from one
 // goroutine.
 type Replica interface {
-	// Restore replaces the state with a snapshot. Recover may pass data files that are corrupt or
-	// missing.
+	// Restore replaces the state with a snapshot. Recover may pass data files and segments that are
+	// corrupt or missing.
 	Restore(r io.Reader, files datafile.Folder) error
 	// Apply applies a log entry. After an error, the state is unusable.
 	Apply(index, term uint64, entry []byte) error
@@ -332,6 +332,9 @@ func (op *operation) swapParts() error {
 		}
 	}
 	if op.plan.Aside != "" {
+		if err := op.moveSegmentsAside(); err != nil {
+			return err
+		}
 		if err := errors.Join(datadir.SyncFolder(op.file(op.plan.Aside)), datadir.SyncFolder(op.DataDir)); err != nil {
 			return err
 		}
@@ -348,4 +351,18 @@ func (op *operation) swapParts() error {
 		return err
 	}
 	return errors.Join(os.Remove(op.file(datadir.RefoundingPlan)), datadir.SyncFolder(op.DataDir))
+}
+
+// moveSegmentsAside moves the old segments of streams. Nothing replaces them, because the new node
+// links those of its snapshot when it starts.
+func (op *operation) moveSegmentsAside() error {
+	for _, part := range []string{datadir.Streams, datadir.Incoming} {
+		if !datadir.Exists(op.file(part)) {
+			continue
+		}
+		if err := errors.Join(os.Rename(op.file(part), op.file(op.plan.Aside, part)), op.step("aside "+part)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -4,8 +4,9 @@
 //
 //   - Open (stores.go) opens all stores or none. It rejects a directory that has lost confirmed
 //     entries or votes (check.go). Start reading there.
-//   - Snapshots (snapshots.go, sink.go, source.go) extends raft's file snapshot store. format.go
-//     defines the header of a snapshot's state.
+//   - Snapshots (snapshots.go, sink.go, source.go, reap.go) extends raft's file snapshot store.
+//     format.go defines the header of a snapshot's state.
+//   - Incoming (incoming.go) collects the stream segments of a snapshot that the node receives.
 //   - Usage (usage.go, installs.go) is the policy for snapshots and log compaction.
 //
 // Package cluster opens the stores of a running node. Other packages may open those of a stopped

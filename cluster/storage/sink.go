@@ -42,6 +42,7 @@ type sink struct {
 	unpacker  *datafile.Unpacker // splits a received stream into state and files
 	state     checksummedFile
 	files     *datafile.Writer
+	segments  segmentReceiver
 	canceled  func() error // returns an error if writing should stop
 	syncBytes int          // for the syncingWriter of each new file
 	closed    bool
@@ -59,6 +60,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	}
 	out.files = datafile.NewWriter(out.dir, out.create)
 	out.unpacker = datafile.NewUnpacker(&out.state, out.files)
+	out.segments.sink, out.unpacker.Segments = out, &out.segments
 	err := os.Mkdir(out.dir, 0o755)
 	if err == nil {
 		out.state.file, err = out.create(filepath.Join(out.dir, StateFile))
@@ -99,12 +101,10 @@ func (s *sink) Close() error {
 		return s.abort(err)
 	}
 	s.closed = true
+	s.segments.release()
+	s.store.Incoming.clearUpTo(s.meta.Index)
 	return errors.Join(datadir.SyncFolder(s.store.Path), s.store.reap())
 }
-
-// reap durably deletes old snapshots. Without the fsync, one could reappear empty after a power
-// loss and look corrupt.
-func (s *Snapshots) reap() error { return errors.Join(s.ReapSnapshots(), datadir.SyncFolder(s.Path)) }
 
 // complete writes the metadata and the checksums, and renames the snapshot's directory to its final
 // name.
@@ -150,13 +150,18 @@ func (s *sink) create(path string) (io.WriteCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.syncing(f), nil
+}
+
+// syncing adds the syncs of create to an open file.
+func (s *sink) syncing(f File) io.WriteCloser {
 	sync := func() error { return errors.Join(f.Sync(), s.store.checkSpace(), s.canceled()) }
 	var w io.Writer = f
 	// Start writeback between the syncs, so that the disk works while more data arrives.
 	if file, ok := f.(*os.File); ok && s.syncBytes > localSyncBytes {
 		w = &syncingWriter{w: f, sync: func() error { datadir.StartWriteback(file.Fd()); return nil }, syncBytes: localSyncBytes}
 	}
-	return &sinkFile{syncingWriter: syncingWriter{w: w, sync: sync, syncBytes: s.syncBytes}, file: f, sink: s}, nil
+	return &sinkFile{syncingWriter: syncingWriter{w: w, sync: sync, syncBytes: s.syncBytes}, file: f, sink: s}
 }
 
 // sinkFile is a file of a sink. Close syncs it, unless the snapshot was aborted.
@@ -193,6 +198,8 @@ func (s *sink) abort(cause error) error {
 	s.closed = true
 	s.store.recordIfFull(cause)
 	s.files.Close() // errors do not matter, as the files are deleted
+	s.unpacker.Close()
+	s.segments.release()
 	if s.state.file != nil {
 		s.state.file.Close()
 	}

@@ -34,6 +34,8 @@ import (
 //     unverified.
 //   - Raft falls back to an older snapshot even if the log no longer continues from it, and then
 //     panics at the first missing entry. Snapshots does not open such a snapshot.
+//   - Raft's store deletes an old snapshot while it is being read. Snapshots waits until it is
+//     closed, because its segments are opened only one at a time.
 type Snapshots struct {
 	*raft.FileSnapshotStore
 	Path          string
@@ -48,8 +50,13 @@ type Snapshots struct {
 
 	Full atomic.Bool // set when a snapshot fails for lack of space
 
-	mu         sync.Mutex       // guards unreadable
+	// Incoming collects the segments of the next snapshot that this node receives.
+	Incoming *Incoming
+
+	mu         sync.Mutex       // guards the following fields
 	unreadable map[string]error // the cause, by snapshot ID
+	readers    map[string]int   // the number of open Sources, by snapshot ID
+	obsolete   map[string]bool  // snapshots that are being deleted, or will be once they are closed
 }
 
 var _ raft.SnapshotStore = (*Snapshots)(nil)
@@ -60,10 +67,12 @@ func openSnapshots(dir string, log hclog.Logger) (*Snapshots, error) {
 		return nil, err
 	}
 	inner, err := raft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, guard.Logger(log))
-	return &Snapshots{
-		FileSnapshotStore: inner, Path: path, log: log, unreadable: map[string]error{},
+	s := &Snapshots{
+		FileSnapshotStore: inner, Path: path, log: log, unreadable: map[string]error{}, readers: map[string]int{}, obsolete: map[string]bool{},
 		firstLogIndex: func() (uint64, error) { return 0, nil }, onUnreadable: func() {}, NewFile: NewFile, checkSpace: func() error { return nil },
-	}, err
+	}
+	s.Incoming = newIncoming(s, dir)
+	return s, err
 }
 
 // These are raft's names for the files in a snapshot's directory.
@@ -152,7 +161,14 @@ func (s *Snapshots) markUnreadable(id string, cause error) {
 // Open implements raft.SnapshotStore. It reads the state once to verify its checksum, and returns a
 // *Source.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	release, err := s.hold(id)
+	if err != nil {
+		return nil, nil, err
+	}
 	meta, source, err := s.openSource(id)
+	if err != nil {
+		defer release()
+	}
 	if _, statErr := os.Stat(filepath.Join(s.Path, id)); err != nil && errors.Is(statErr, os.ErrNotExist) {
 		return nil, nil, err // deleted since it was listed
 	}
@@ -164,6 +180,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		s.markUnreadable(id, err)
 		return nil, nil, err
 	}
+	source.release = release
 	first, err := s.firstLogIndex()
 	if err == nil && meta.Index+1 < first {
 		err = fmt.Errorf("the log starts at entry %d and no longer has the entries that follow snapshot %s", first, id)
@@ -266,13 +283,6 @@ func (s *Snapshots) RemoveUndescribed() {
 	}
 }
 
-// remove deletes a snapshot. Readers that have it open are not affected.
-func (s *Snapshots) remove(id string) {
-	if err := os.RemoveAll(filepath.Join(s.Path, id)); err != nil {
-		s.log.Warn("cannot delete a snapshot", "snapshot", id, "error", err)
-	}
-}
-
 // Description is the content of a snapshot's meta.json: raft's metadata and the lists of data files
 // and segments. Size and CRC cover only the state.
 type Description struct {
@@ -313,6 +323,6 @@ func (s *Snapshots) DropOlder() {
 		return
 	}
 	for _, meta := range list[1:] {
-		s.remove(meta.ID)
+		s.warnUnlessRemoved(meta.ID, s.remove(meta.ID))
 	}
 }

@@ -22,6 +22,7 @@ type Source struct {
 	id         string
 	state      io.ReadCloser
 	stateBytes int64
+	release    func() // lets the snapshot be deleted
 }
 
 // OpenState opens a snapshot for a recovery. Unlike Open, it does not check the data files, and the
@@ -37,17 +38,22 @@ func (s *Snapshots) OpenState(id string) (*Source, error) {
 		return nil, err
 	}
 	files := &datafile.Opened{Folder: meta.Folder(dir)}
-	return &Source{Files: files, store: s, id: id, state: state, stateBytes: meta.Size}, nil
+	return &Source{Files: files, store: s, id: id, state: state, stateBytes: meta.Size, release: func() {}}, nil
 }
 
-// DamagedFiles reads the data files of a snapshot, and returns those that are corrupt or missing.
-func (s *Snapshots) DamagedFiles(id string) ([]datafile.File, error) {
-	dir := filepath.Join(s.Path, id)
-	meta, err := ReadDescription(dir)
+// DamagedFiles reads the data files and segments of a snapshot, and returns those that are corrupt
+// or missing.
+func (s *Snapshots) DamagedFiles(id string) (damaged datafile.Folder, err error) {
+	damaged.Path = filepath.Join(s.Path, id)
+	meta, err := ReadDescription(damaged.Path)
 	if err != nil {
-		return nil, err
+		return damaged, err
 	}
-	return meta.Folder(dir).Damaged()
+	all := meta.Folder(damaged.Path)
+	if damaged.Files, err = all.Damaged(); err == nil {
+		damaged.Segments, err = all.DamagedSegments()
+	}
+	return damaged, err
 }
 
 // SourceOf returns the Source from Snapshots.Open, which raft may have wrapped in rc.
@@ -76,5 +82,14 @@ func (s *Source) Refused(cause error) {
 	}
 }
 
+// Without returns a stream to read instead of the Source, and its length. It omits the segments, or
+// starts of segments, that the receiver holds.
+func (s *Source) Without(held map[string]datafile.Segment) (stream io.Reader, sizeBytes int64) {
+	return s.Files.PackWithout(s.state, s.stateBytes, held)
+}
+
 // Close closes the state and the data files.
-func (s *Source) Close() error { return errors.Join(s.state.Close(), s.Files.Close()) }
+func (s *Source) Close() error {
+	defer s.release()
+	return errors.Join(s.state.Close(), s.Files.Close())
+}

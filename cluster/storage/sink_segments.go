@@ -1,0 +1,82 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/triagemq/triagemq/broker/datafile"
+)
+
+// segmentReceiver implements datafile.Receiver for a snapshot from the leader. It completes each
+// segment in Incoming, and links it into the snapshot. It holds Incoming's lock from the first
+// segment until the sink is closed.
+type segmentReceiver struct {
+	sink   *sink
+	locked bool
+}
+
+func (r *segmentReceiver) acquire() *Incoming {
+	in := r.sink.store.Incoming
+	if !r.locked {
+		r.locked = in.lock(context.Background()) == nil
+	}
+	return in
+}
+
+func (r *segmentReceiver) release() {
+	if r.locked {
+		r.locked = false
+		r.sink.store.Incoming.unlock()
+	}
+}
+
+// BeginSegment implements datafile.Receiver.
+func (r *segmentReceiver) BeginSegment(held datafile.Segment) (io.WriteCloser, error) {
+	in := r.acquire()
+	path, have := in.folder.SegmentPath(held.Name), in.held[held.Name]
+	delete(in.held, held.Name)
+	if held.Bytes == 0 {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		if err := os.MkdirAll(in.folder.Path, 0o700); err != nil {
+			return nil, err
+		}
+		return r.sink.create(path)
+	}
+	if have != (heldFile{Segment: held, partial: true}) {
+		return nil, notHeld(held)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return nil, err
+	}
+	return r.sink.syncing(f), nil
+}
+
+// EndSegment implements datafile.Receiver.
+func (r *segmentReceiver) EndSegment(s datafile.Segment, omitted bool) error {
+	in := r.acquire()
+	if omitted && in.held[s.Name] != (heldFile{Segment: s}) {
+		return notHeld(s)
+	}
+	delete(in.held, s.Name)
+	path := in.folder.SegmentPath(s.Name)
+	if err := r.sink.files.LinkSegment(path, s); err != nil {
+		return err
+	}
+	if r.sink.files.CopiedSegments() {
+		return os.Remove(path) // Without hard links, keeping it would double the space.
+	}
+	in.held[s.Name] = heldFile{Segment: s}
+	return r.sink.store.checkSpace()
+}
+
+// notHeld reports a transfer that another one has overtaken. The leader tries again.
+func notHeld(s datafile.Segment) error {
+	return fmt.Errorf("the snapshot omits %d bytes of %s, which this node does not hold", s.Bytes, s.Name)
+}

@@ -29,7 +29,7 @@ type Snapshot struct {
 	Servers  []Server `json:"servers"`
 	Verified bool     `json:"verified"` // checksums were verified and match
 
-	// Files lists the data files that the state machine stores next to the snapshot's state.
+	// Files lists the data files and stream segments that are stored next to the snapshot's state.
 	Files datafile.Folder `json:"-"`
 }
 
@@ -80,8 +80,8 @@ func inspectSnapshot(dir string, verify bool) (info Snapshot, err error) {
 	if err != nil {
 		return info, err
 	}
-	files := datafile.Folder{Path: dir, Files: meta.Files}
-	info = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size + files.Bytes(), Files: files, Servers: serverInfos(meta.Configuration)}
+	files := meta.Folder(dir)
+	info = Snapshot{ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size + files.Bytes() + files.SegmentBytes(), Files: files, Servers: serverInfos(meta.Configuration)}
 	if !verify {
 		return info, nil
 	}
@@ -98,6 +98,11 @@ func inspectSnapshot(dir string, verify bool) (info Snapshot, err error) {
 	}
 	for _, file := range files.Files {
 		if err := files.Verify(file); err != nil {
+			return info, err
+		}
+	}
+	for _, s := range files.Segments {
+		if err := files.VerifySegment(s); err != nil {
 			return info, err
 		}
 	}

@@ -19,7 +19,7 @@ func loadState(t *testing.T, dir string) *fsm.State {
 		t.Fatal(err)
 	}
 	defer state.Close()
-	m := newReplica()
+	m := newReplica(t.TempDir())
 	if err := m.Restore(state, info.Files); err != nil {
 		t.Fatal(err)
 	}

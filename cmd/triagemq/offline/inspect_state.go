@@ -59,6 +59,8 @@ type queueInfo struct {
 	Bytes     int64  `json:"bytes"`
 	Consumers int    `json:"consumers"`
 	Exclusive bool   `json:"exclusive"`
+
+	Stream *streamInfo `json:"stream,omitempty"`
 }
 
 func inspectSnapshot(in *cli.Invocation) error {
@@ -71,7 +73,7 @@ func inspectSnapshot(in *cli.Invocation) error {
 		return err
 	}
 	defer state.Close()
-	m := newReplica()
+	m := newReplica("")
 	if err := m.Restore(state, info.Files); err != nil {
 		return withCorruptionCode(words[0], err)
 	}
@@ -99,7 +101,8 @@ func inspectBackup(in *cli.Invocation) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	m := newReplica()
+	m := newReplica("")
+	m.readOnly = true
 	if err := m.unpack(r, filepath.Join(scratch, "files")); err != nil {
 		return withCorruptionCode(words[0], err)
 	}
@@ -139,7 +142,7 @@ func describeState(s *fsm.State) stateInfo {
 		v := vhostInfo{Name: name, Exchanges: counts.Exchanges, Bindings: counts.Bindings, Policies: len(s.Policies(name, false)) + len(s.Policies(name, true)), Queues: []queueInfo{}}
 		v.Schedules = len(s.Schedules(name))
 		for _, q := range s.Queues(name) {
-			v.Queues = append(v.Queues, queueInfo{q.Name, q.Ready, q.Held, q.Delayed, q.Bytes, q.Consumers, q.Exclusive})
+			v.Queues = append(v.Queues, queueInfo{q.Name, q.Ready, q.Held, q.Delayed, q.Bytes, q.Consumers, q.Exclusive, describeStream(s, fsm.ObjectName{VHost: name, Name: q.Name}, q.Stream)})
 		}
 		out.VHosts = append(out.VHosts, v)
 	}
@@ -176,13 +179,16 @@ func (i *stateInfo) print(w io.Writer, asJSON bool) error {
 	rows := 0
 	for _, v := range i.VHosts {
 		for _, q := range v.Queues {
-			queues.Row(v.Name, q.Name, q.Ready, q.Unacked, q.Delayed, q.Bytes, q.Consumers, q.Exclusive)
-			rows++
+			if q.Stream == nil {
+				queues.Row(v.Name, q.Name, q.Ready, q.Unacked, q.Delayed, q.Bytes, q.Consumers, q.Exclusive)
+				rows++
+			}
 		}
 	}
 	if rows > 0 {
 		output.Println(w)
 		queues.Print(w)
 	}
+	i.printStreams(w)
 	return nil
 }

@@ -8,9 +8,11 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-// lossReport lists the messages that a recovery lost or requeued because of corrupt data files.
+// lossReport lists the messages that a recovery lost or requeued because of corrupt data files
+// or segments.
 type lossReport struct {
 	Lost []queueCount `json:"lost,omitempty"`
 
@@ -24,6 +26,8 @@ type lossReport struct {
 
 	Redelivers bool `json:"redelivers_consumed,omitempty"` // see fsm.State.Diverge
 
+	Streams []streamLoss `json:"lost_from_streams,omitempty"`
+
 	messages []fsm.LostMessage
 	seen     map[fsm.LostMessage]bool
 }
@@ -33,6 +37,36 @@ type queueCount struct {
 	VHost    string `json:"vhost"`
 	Queue    string `json:"queue"`
 	Messages int    `json:"messages"`
+}
+
+// streamLoss lists the offsets that one stream has lost.
+type streamLoss struct {
+	VHost    string        `json:"vhost"`
+	Stream   string        `json:"stream"`
+	Messages uint64        `json:"messages"`
+	Offsets  []offsetRange `json:"offsets"`
+}
+
+// offsetRange includes both of its ends.
+type offsetRange struct {
+	First uint64 `json:"first"`
+	Last  uint64 `json:"last"`
+}
+
+// addGaps records lost offsets. The calls for one stream must be consecutive and in order.
+func (l *lossReport) addGaps(name fsm.ObjectName, gaps []stream.Gap) {
+	for _, g := range gaps {
+		if n := len(l.Streams); n == 0 || l.Streams[n-1].VHost != name.VHost || l.Streams[n-1].Stream != name.Name {
+			l.Streams = append(l.Streams, streamLoss{VHost: name.VHost, Stream: name.Name})
+		}
+		s := &l.Streams[len(l.Streams)-1]
+		s.Messages += g.Last - g.First + 1
+		if n := len(s.Offsets); n > 0 && s.Offsets[n-1].Last+1 == g.First {
+			s.Offsets[n-1].Last = g.Last
+		} else {
+			s.Offsets = append(s.Offsets, offsetRange(g))
+		}
+	}
 }
 
 func newLossReport(s fsm.Salvaged) lossReport {
@@ -72,6 +106,12 @@ func (l *lossReport) print(w io.Writer) {
 	l.Lost = sortedCounts(counts)
 	for _, c := range l.Lost {
 		output.Printf(w, "Messages lost from queue \"%s\" in \"%s\": %d.\n", c.Queue, c.VHost, c.Messages)
+	}
+	for _, s := range l.Streams {
+		for _, r := range s.Offsets {
+			output.Printf(w, "LOST: offsets %d to %d of stream \"%s\" in \"%s\" are corrupt or missing\n", r.First, r.Last, s.Stream, s.VHost)
+		}
+		output.Printf(w, "Messages lost from stream \"%s\" in \"%s\": %d. All others keep their offsets.\n", s.Stream, s.VHost, s.Messages)
 	}
 	if l.RecordPages > 0 {
 		output.Printf(w, "Unreadable pages of queue records: %d. They described up to %d further messages, which are LOST unless they are listed as requeued.\n",

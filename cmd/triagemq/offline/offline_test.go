@@ -48,7 +48,7 @@ func entries() [][]byte {
 // testBackup returns a backup of the state that results from entries.
 func testBackup(t *testing.T) []byte {
 	t.Helper()
-	m := newReplica()
+	m := newReplica(t.TempDir())
 	for i, e := range entries() {
 		if err := m.Apply(uint64(i+3), 2, e); err != nil {
 			t.Fatal(err)

@@ -31,8 +31,9 @@ func Recover() cli.Command {
 			"has the highest term. If the terms are equal, choose the highest index.\n\n" +
 			"The new cluster and the nodes of the old cluster refuse each other. Never let clients use the old nodes " +
 			"again, because they would serve outdated data. Empty their data directories and let them join.\n\n" +
-			"The command also repairs a single node that does not start because a data file is missing, has the " +
-			"wrong length or is corrupt. It drops and lists the corrupt messages, and keeps all others.\n\n" +
+			"The command also repairs a single node that does not start because a data file or a segment of a " +
+			"stream is missing, has the wrong length or is corrupt. It drops and lists the corrupt messages, and " +
+			"keeps all others. The messages of a stream keep their offsets.\n\n" +
 			"As after a restore, all connections count as closed and every message is marked as redelivered. The old " +
 			"files are moved to a subdirectory. Without --yes-i-may-lose-data, the command only describes the data " +
 			"directory. If the command is interrupted, run it again.",
@@ -84,21 +85,23 @@ func recoverQuorum(in *cli.Invocation) error {
 	output.Printf(in.Stdout, "Recovered the data. %s is node %s of the new cluster %s, and its only member.\n"+
 		"The old files are in %s. Delete them after you have checked the result.\n",
 		*dir, done.Name, done.Cluster, done.Aside)
-	if c := m.state.Counts(); m.state.Applied() == done.Index {
-		printContents(in.Stdout, c.Ready, c.Queues, c.VHosts)
+	if m.state.Applied() == done.Index {
+		printContents(in.Stdout, m.state)
 	}
 	output.Printf(in.Stdout, "Next, start this node. Then start the other nodes with EMPTY data directories and with --join pointing to it.\n")
 	return nil
 }
 
-// hasCorruptFiles reports whether a data file of the newest snapshot in dir fails verification.
+// hasCorruptFiles reports whether a data file or a segment of the newest snapshot in dir fails
+// verification.
 func hasCorruptFiles(dir string) bool {
 	state, info, err := inspect.OpenState(dir)
 	if err != nil {
 		return false // the recovery itself reports this error
 	}
 	defer state.Close()
-	return slices.ContainsFunc(info.Files.Files, func(f datafile.File) bool { return errors.Is(info.Files.Verify(f), datafile.ErrDamaged) })
+	return slices.ContainsFunc(info.Files.Files, func(f datafile.File) bool { return errors.Is(info.Files.Verify(f), datafile.ErrDamaged) }) ||
+		slices.ContainsFunc(info.Files.Segments, func(s datafile.Segment) bool { return errors.Is(info.Files.VerifySegment(s), datafile.ErrDamaged) })
 }
 
 // previewRecovery prints what a recovery would keep and what it may lose. It always returns an
@@ -114,7 +117,7 @@ func previewRecovery(in *cli.Invocation, dir string) error {
 	case len(info.Faults) > 0:
 		return &exit.Error{Code: exit.Unhealthy, Err: errors.New("nothing was changed, because the data directory is corrupt (see the FAULT lines above). Use another surviving node or a backup")}
 	case hasCorruptFiles(dir):
-		output.Println(in.Stdout, "Some data files are corrupt. The messages in the corrupt parts will be LOST, and all others will be kept.")
+		output.Println(in.Stdout, "Some data files or stream segments are corrupt. The messages in the corrupt parts will be LOST, and all others will be kept.")
 	case len(info.Servers) > 0 && len(otherVoters(&info)) == 0:
 		return exit.UsageErrorf("nothing was changed, and no recovery is needed: this node is the only voter of its cluster, so you can start it")
 	}

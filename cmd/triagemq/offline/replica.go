@@ -21,36 +21,54 @@ import (
 
 // replica runs the state machine outside a node. It implements refound.Replica.
 type replica struct {
-	state *fsm.State
-	files *backlog.Files
-	fence tokenFloor
+	state    *fsm.State
+	files    *backlog.Files
+	segments *segmentFiles
+	fence    tokenFloor
+
+	readOnly bool // The state is only inspected, so the segments of a backup are not stored.
 }
 
 var _ refound.Replica = (*replica)(nil)
 
-func options() fsm.Options { return fsm.Options{Chunks: arena.New()} }
+func (r *replica) options() fsm.Options { return fsm.Options{Chunks: arena.New(), Streams: r.segments} }
 
-func newReplica() *replica { return &replica{state: fsm.New(options()), files: new(backlog.Files)} }
+// newReplica returns an empty replica. dataDir is needed only if it appends to streams.
+func newReplica(dataDir string) *replica {
+	r := &replica{files: new(backlog.Files), segments: newSegmentFiles(dataDir)}
+	r.state = fsm.New(r.options())
+	return r
+}
 
 // Restore implements refound.Replica. Unlike a node, it verifies every message, because there are
 // no peers from which to repair one later.
 func (r *replica) Restore(from io.Reader, folder datafile.Folder) error {
-	state, files, err := backlog.LoadVerified(options(), from, folder)
+	for _, s := range folder.Segments {
+		if err := folder.VerifySegment(s); err != nil {
+			return err
+		}
+	}
+	return r.load(from, folder)
+}
+
+// load is like Restore, but does not read the segments.
+func (r *replica) load(from io.Reader, folder datafile.Folder) error {
+	state, files, err := backlog.LoadVerified(r.options(), from, folder)
 	if err != nil {
 		return err
 	}
-	r.replace(state, files)
-	return nil
+	r.replace(state, files, folder)
+	return checkListed(state.Streams(), folder)
 }
 
-func (r *replica) replace(state *fsm.State, files *backlog.Files) {
+func (r *replica) replace(state *fsm.State, files *backlog.Files, folder datafile.Folder) {
 	r.state.Discard()
 	r.files.Close()
-	r.state, r.files = state, files
+	r.state, r.files, r.segments.loaded = state, files, folder
 }
 
 // unpack restores the state from a backup, and reads the backup to its end. If the backup has data
-// files, it creates the directory scratch and writes them there.
+// files or segments, it creates the directory scratch and writes them there.
 func (r *replica) unpack(from io.Reader, scratch string) error {
 	in := bufio.NewReaderSize(from, 256<<10)
 	head, err := in.Peek(64)
@@ -68,13 +86,17 @@ func (r *replica) unpack(from io.Reader, scratch string) error {
 		}
 		var b bytes.Buffer
 		to := datafile.NewUnpacker(&b, files)
+		if r.readOnly {
+			to.Segments = listedSegments{files}
+		}
 		_, err := io.Copy(to, in)
-		if err := cmp.Or(err, to.End(), files.Close()); err != nil {
+		if err := cmp.Or(err, to.End(), to.Close(), files.Close()); err != nil {
 			return err
 		}
 		state = &b
 	}
-	if err := r.Restore(state, files.Folder()); err != nil {
+	// The Unpacker has verified the segments.
+	if err := r.load(state, files.Folder()); err != nil {
 		return err
 	}
 	if n, err := io.Copy(io.Discard, state); err != nil || n > 0 {
@@ -98,14 +120,14 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 		}
 	}()
 	r.state.Apply(index, entry)
-	return nil
+	return r.segments.err
 }
 
 // Refound implements refound.Replica. It turns the state into the initial state of a new cluster,
 // and advances the fencing tokens past those of the old cluster.
 func (r *replica) Refound(index uint64) error {
 	r.state.Refound(index)
-	return r.fence.apply(r.state, time.Now())
+	return cmp.Or(r.segments.closeAll(), r.fence.apply(r.state, time.Now()))
 }
 
 // Save implements refound.Replica. A state that was loaded with data files is saved with data
@@ -113,6 +135,9 @@ func (r *replica) Refound(index uint64) error {
 func (r *replica) Save(state io.Writer, files *datafile.Writer) (err error) {
 	snapshot := r.state.Freeze()
 	defer r.state.Thaw(snapshot)
+	if err := r.segments.save(snapshot.Streams(), files); err != nil {
+		return err
+	}
 	if len(r.files.Folder().Files) == 0 {
 		_, err = snapshot.WriteTo(state)
 	} else {

@@ -19,6 +19,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // Restore returns the restore command, which creates the first node of a new cluster from a backup.
@@ -29,7 +30,7 @@ func Restore() cli.Command {
 			"that node with \"triagemq server\" and the same --node-id and --data-dir. Then start the other nodes " +
 			"with empty data directories and with --join pointing to it.\n\n" +
 			"The new cluster has its own ID, so it can never merge with the original cluster, even if that is still " +
-			"running. Users, permissions, policies and topology are restored unchanged.\n\n" +
+			"running. Users, permissions, policies, topology, streams and stored offsets are restored unchanged.\n\n" +
 			"All connections of the original cluster count as closed. Unacked messages return to their queues. " +
 			"Exclusive queues are deleted, and so are auto-delete queues that had consumers. Every message is marked " +
 			"as redelivered, because the original cluster may have delivered it after the backup. Messages whose TTL " +
@@ -73,7 +74,7 @@ func restore(in *cli.Invocation) error {
 	if err != nil {
 		return err
 	}
-	m := newReplica()
+	m := newReplica(*dir)
 	m.fence = *fence
 	done, err := refound.Restore(refound.Config{
 		DataDir: *dir, NodeID: *name, PeerAddr: peer, LogStore: storage.Kind(*logStore), Logger: logger(in),
@@ -87,7 +88,7 @@ func restore(in *cli.Invocation) error {
 	c := m.state.Counts()
 	output.Printf(in.Stdout, "Restored the backup. %s is node %s of the new cluster %s.\n", *dir, *name, done.Cluster)
 	if c.VHosts > 0 && m.state.Applied() == done.Index {
-		printContents(in.Stdout, c.Ready, c.Queues, c.VHosts)
+		printContents(in.Stdout, m.state)
 	}
 	output.Printf(in.Stdout, "Next, start this node with the following command and your other flags:\n"+
 		"  triagemq server --node-id %s --data-dir %s\n"+
@@ -95,8 +96,16 @@ func restore(in *cli.Invocation) error {
 	return nil
 }
 
-func printContents(w io.Writer, messages, queues, vhosts int) {
-	output.Printf(w, "It holds %s in %s and %s.\n", output.Count(messages, "message"), output.Count(queues, "queue"), output.Count(vhosts, "virtual host"))
+func printContents(w io.Writer, s *fsm.State) {
+	c, streams := s.Counts(), s.Streams()
+	output.Printf(w, "It holds %s in %s and %s.\n", output.Count(c.Ready, "message"), output.Count(c.Queues-len(streams), "queue"), output.Count(c.VHosts, "virtual host"))
+	if len(streams) > 0 {
+		var sizeBytes int64
+		for _, v := range streams {
+			sizeBytes += v.Bytes
+		}
+		output.Printf(w, "It also holds %s with %d bytes.\n", output.Count(len(streams), "stream"), sizeBytes)
+	}
 }
 
 // loadBackup reads a whole backup into m, and returns its log index and term.

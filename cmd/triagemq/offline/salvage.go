@@ -28,6 +28,7 @@ import (
 type salvager struct {
 	*replica
 	options fsm.Options
+	dataDir string
 	scratch string    // directory for reconstructed data files
 	report  io.Writer // receives the losses before the data directory changes
 
@@ -44,11 +45,12 @@ const contentBytesMax = 128 << 20
 
 func newSalvager(dataDir string, report io.Writer) *salvager {
 	marker := rand.Text()
-	s := &salvager{scratch: filepath.Join(dataDir, refound.Scratch), report: report, marker: []byte(marker), reportedMarker: []byte(marker + "!")}
+	s := &salvager{dataDir: dataDir, scratch: filepath.Join(dataDir, refound.Scratch), report: report, marker: []byte(marker), reportedMarker: []byte(marker + "!")}
 	chunks := arena.NewSpill(dataDir, func(err error) { output.Printf(report, "WARNING: keeping all messages in memory: %v\n", err) })
 	chunks.SetHeadroom(contentBytesMax)
-	s.options = fsm.Options{Chunks: chunks, Damaged: s.placeholder}
-	s.replica = &replica{state: fsm.New(s.options), files: new(backlog.Files)}
+	segments := newSegmentFiles(dataDir)
+	s.options = fsm.Options{Chunks: chunks, Damaged: s.placeholder, Streams: placeholderSink{segments, s.marker}}
+	s.replica = &replica{state: fsm.New(s.options), files: new(backlog.Files), segments: segments}
 	return s
 }
 
@@ -62,7 +64,7 @@ func (s *salvager) Restore(from io.Reader, folder datafile.Folder) error {
 	if s.diverged {
 		state.Diverge()
 	}
-	s.replace(state, files)
+	s.replace(state, files, folder)
 	s.losses = newLossReport(salvaged)
 	return nil
 }
@@ -91,6 +93,9 @@ func (s *salvager) Refound(index uint64) error {
 		return err
 	}
 	if err := backlog.Reading(s.dropCorrupt); err != nil {
+		return err
+	}
+	if err := s.salvageStreams(); err != nil {
 		return err
 	}
 	s.losses.print(s.report)

@@ -33,7 +33,7 @@ type fixture struct {
 
 // newFixture creates the queues a and b with 1,500 numbered messages each, in data files 1 and 2.
 func newFixture(t *testing.T, arguments ...content.Field) *fixture {
-	s := &fixture{T: t, r: newReplica(), dir: t.TempDir()}
+	s := &fixture{T: t, r: newReplica(t.TempDir()), dir: t.TempDir()}
 	s.entry(command.AppendOriginOpen(nil, node1), command.AppendFeatureLevel(nil, feature.LevelMax))
 	s.apply(&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/"}, &command.OpenChannel{Ref: testChannel})
 	for _, queue := range []string{"a", "b"} {

@@ -26,7 +26,8 @@ type testMachine struct {
 	changed    chan struct{}
 	beforeSave func() error // called before a snapshot is written
 	state      testState
-	leadCalls  []uint64 // Lead appends the term, and Follow appends 0
+	segments   datafile.Folder // linked into each snapshot, and replaced by Restore
+	leadCalls  []uint64        // Lead appends the term, and Follow appends 0
 	heartbeats map[string]int
 	lost       []string
 	restores   []bool // the live argument of each Restore call
@@ -144,9 +145,15 @@ func (m *testMachine) notifyChanged() {
 type testSnapshot struct {
 	b          []byte
 	beforeSave func() error
+	segments   datafile.Folder
 }
 
-func (f testSnapshot) Save(w io.Writer, _ *datafile.Writer) error {
+func (f testSnapshot) Save(w io.Writer, files *datafile.Writer) error {
+	for _, s := range f.segments.Segments {
+		if err := files.LinkSegment(f.segments.SegmentPath(s.Name), s); err != nil {
+			return err
+		}
+	}
 	if f.beforeSave != nil {
 		if err := f.beforeSave(); err != nil {
 			return err
@@ -161,10 +168,10 @@ func (m *testMachine) Freeze() (replicated.Frozen, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := json.Marshal(m.state)
-	return testSnapshot{b, m.beforeSave}, err
+	return testSnapshot{b, m.beforeSave, m.segments}, err
 }
 
-func (m *testMachine) Restore(r io.Reader, _ datafile.Folder, live bool) error {
+func (m *testMachine) Restore(r io.Reader, files datafile.Folder, live bool) error {
 	var s testState
 	if err := json.NewDecoder(r).Decode(&s); err != nil {
 		return err
@@ -174,7 +181,7 @@ func (m *testMachine) Restore(r io.Reader, _ datafile.Folder, live bool) error {
 	if m.maxLevel > 0 && s.Level > m.maxLevel {
 		return fmt.Errorf("restoring: %w", testLevelError(s.Level))
 	}
-	m.state, m.restores = s, append(m.restores, live)
+	m.state, m.segments, m.restores = s, files, append(m.restores, live)
 	m.setLevel(s.Level)
 	m.notifyChanged()
 	return nil

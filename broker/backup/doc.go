@@ -5,8 +5,8 @@
 //	section  length u32, 1 byte to 1 MiB | bytes | CRC-32C u32 of length and bytes
 //	trailer  0 u32 | total length of the sections u64 | SHA-256 of all preceding bytes
 //
-// There may be any number of sections, and together they hold an fsm snapshot. Integers are
-// big-endian.
+// There may be any number of sections, and together they hold an fsm snapshot, packed with its data
+// files and stream segments if it has any (see package datafile). Integers are big-endian.
 //
 // A Reader returns an error for a file that is truncated, altered or followed by extra data, and
 // returns io.EOF only after it has verified the whole file. The SHA-256 detects accidents and not

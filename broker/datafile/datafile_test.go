@@ -61,6 +61,7 @@ func unpacked(t testing.TB, stream []byte, piece int) (string, Folder, error) {
 	w := newWriter(t)
 	defer w.Close()
 	u := NewUnpacker(&state, w)
+	defer u.Close()
 	for b := range slices.Chunk(stream, piece) {
 		if _, err := u.Write(b); err != nil {
 			return "", Folder{}, err
@@ -123,6 +124,12 @@ func TestCorruptFileIsNotSent(t *testing.T) {
 			if found := d.Verify(d.Files[1]); !errors.Is(found, ErrDamaged) || !errors.Is(err, ErrDamaged) || d.Suspected() != (name == "changed") {
 				t.Errorf("Verify() = %v, packing = %v, Suspected() = %t; want ErrDamaged twice, and true only for a changed file", found, err, d.Suspected())
 			}
+			d = twoSegments(t)
+			must(t, harm(d.SegmentPath(d.Segments[1].Name)))
+			_, err = packed(t, d, "state")
+			if found, _ := d.DamagedSegments(); len(found) != 1 || !errors.Is(err, ErrDamaged) || d.Suspected() != (name == "changed") {
+				t.Errorf("DamagedSegments() = %v, packing = %v, Suspected() = %t; want one segment, ErrDamaged, and true only for a changed file", found, err, d.Suspected())
+			}
 		})
 	}
 }
@@ -135,6 +142,9 @@ func FuzzUnpack(f *testing.F) {
 	stream, err := packed(f, twoFiles(f), "state")
 	must(f, err)
 	f.Add(stream)
+	stream, err = packed(f, twoSegments(f), "state")
+	must(f, err)
+	f.Add(stream)
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		var out bytes.Buffer
 		w := NewWriter("", func(string) (io.WriteCloser, error) { return nopCloser{&out}, nil })
@@ -142,7 +152,14 @@ func FuzzUnpack(f *testing.F) {
 		_, err := u.Write(stream)
 		err = cmp.Or(err, u.End(), w.Close())
 		rest, _ := StateOf(stream)
-		if err != nil && !errors.Is(err, ErrDamaged) || err == nil && out.Len()+fileHeadBytes*len(w.Folder().Files) != len(rest) {
+		heads := fileHeadBytes * len(w.Folder().Files)
+		if len(rest) < len(stream) && stream[len(packMagic)] == versionSegments {
+			heads += segmentCountBytes
+		}
+		for _, s := range w.Folder().Segments {
+			heads += 1 + len(s.Name) + segmentNumbersBytes
+		}
+		if err != nil && !errors.Is(err, ErrDamaged) || err == nil && out.Len()+heads != len(rest) {
 			t.Errorf("unpacked %d of %d bytes with error %v, want the whole content or ErrDamaged", out.Len(), len(stream), err)
 		}
 	})

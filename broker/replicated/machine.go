@@ -28,7 +28,8 @@ type State interface {
 	// state first, so an error makes the process exit. It then finds the snapshot on disk at its
 	// next start.
 	Restore(r io.Reader, files datafile.Folder, live bool) error
-	// LiveBytes estimates the total size of a snapshot.
+	// LiveBytes estimates the total size of a snapshot. It leaves out the segments of streams if a
+	// snapshot can link them, because they then take no further space.
 	LiveBytes() int64
 	// SnapshotBytes estimates how much the next snapshot has to write. That is less than LiveBytes
 	// if it shares data files with the last one.
@@ -44,7 +45,7 @@ type State interface {
 // Frozen is a state that has been captured for a snapshot.
 type Frozen interface {
 	// Save writes the state, concurrently with Apply. If files is not nil, it may write parts of
-	// the state to data files.
+	// the state to data files, and link the segments of streams.
 	Save(state io.Writer, files *datafile.Writer) error
 	// Release is called exactly once, as the last call. saved is the snapshot's directory if the
 	// snapshot is durable, and nil otherwise. The directory exists until two newer snapshots are

@@ -12,7 +12,7 @@ import (
 // with the planned identity and with all old data in the subdirectory.
 func TestQuarantineIsResumed(t *testing.T) {
 	t.Parallel()
-	steps := append([]string{""}, Parts...)
+	steps := append([]string{"", Streams, Incoming}, Parts...)
 	for i := range steps {
 		t.Run(fmt.Sprint(steps[:i+1]), func(t *testing.T) {
 			t.Parallel()
@@ -43,7 +43,7 @@ func TestQuarantineIsResumed(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			for _, part := range Parts {
+			for _, part := range steps[1:] {
 				if !Exists(filepath.Join(d.File(plan.Folder), part)) || Exists(d.File(part)) && part != "identity.json" {
 					t.Errorf("%s was not quarantined", part)
 				}
@@ -78,7 +78,7 @@ func newUsedDir(t *testing.T) *Dir {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"log", "snapshots"} {
+	for _, part := range []string{"log", "snapshots", Streams, Incoming} {
 		if err := os.Mkdir(d.File(part), 0o700); err != nil {
 			t.Fatal(err)
 		}

@@ -155,8 +155,8 @@ func (g *Group) awaitSpace(noSpace *noSpaceError) {
 	}
 }
 
-// checkSpaceForInstall returns an error if a snapshot from the leader does not fit on the disk. size
-// does not include the segments that this node already has. The leader retries later.
+// checkSpaceForInstall returns an error if a snapshot from the leader does not fit on the disk.
+// size does not include the segments that this node already has. The leader retries later.
 func (g *Group) checkSpaceForInstall(size int64) error {
 	free, err := g.freeBytes(g.dir.Path)
 	needed := size + int64(g.cfg.LogSegmentBytes)

@@ -25,7 +25,8 @@ type installer struct {
 const (
 	installPauseMax        = time.Minute
 	installPausePerSegment = 10 * time.Millisecond
-	// installPausePerScale is the time to restore snapshotTimeoutScale bytes of state or data files.
+	// installPausePerScale is the time to restore snapshotTimeoutScale bytes of state or data
+	// files.
 	installPausePerScale = 10 * time.Second
 )
 

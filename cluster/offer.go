@@ -15,8 +15,8 @@ import (
 
 // A follower that needs a snapshot usually has most of its stream segments. Before the leader sends
 // the snapshot, it therefore offers the segments in a series of calls. The follower verifies its
-// own copies, sets them aside in storage.Incoming, and answers with what it holds. The snapshot then
-// omits those bytes.
+// own copies, sets them aside in storage.Incoming, and answers with what it holds. The snapshot
+// then omits those bytes.
 //
 // Verifying many gigabytes takes minutes. It happens before the transfer, because a follower does
 // not vote while Raft receives a snapshot.

@@ -3,8 +3,8 @@
 // it still needs. Every snapshot's directory is therefore complete, and the file system frees a
 // file together with the last snapshot that links it.
 //
-// A snapshot links the segments of streams in the same way (segment.go). They are written elsewhere,
-// and may grow after they have been linked.
+// A snapshot links the segments of streams in the same way (segment.go). They are written
+// elsewhere, and may grow after they have been linked.
 //
 // The package is part of the contract between cluster, which owns the directories and sends them to
 // other nodes, and broker, which interprets the files. A Writer creates the files, Folder.Map reads

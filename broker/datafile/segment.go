@@ -13,8 +13,8 @@ import (
 )
 
 // Segment describes a file of a stream as one snapshot needs it. Unlike a data file, the newest
-// segment of a stream keeps growing after a snapshot has linked it. The file may therefore be longer
-// than Bytes, and whatever follows is not part of the snapshot.
+// segment of a stream keeps growing after a snapshot has linked it. The file may therefore be
+// longer than Bytes, and whatever follows is not part of the snapshot.
 type Segment struct {
 	Name  string
 	Bytes uint32
@@ -97,8 +97,8 @@ func Copies(name string, dirs []string) (paths []string) {
 }
 
 // LinkSegment adds the segment at path to the directory, with a hard link or else as a copy. The
-// caller must have fsynced the file, and must never change its first s.Bytes. If the file is missing
-// or too short, the error wraps ErrDamaged, and the Writer remains usable.
+// caller must have fsynced the file, and must never change its first s.Bytes. If the file is
+// missing or too short, the error wraps ErrDamaged, and the Writer remains usable.
 func (w *Writer) LinkSegment(path string, s Segment) error {
 	if err := cmp.Or(s.Check(), s.checkLength(path)); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 //	atHead ─▶ inState ─▶ (atFile ─▶ inFile)… ─▶ atCount ─▶ (atName ─▶ atSegment ─▶ inSegment)… ─▶ atEnd
 //	   └────▶ inPlain, for a state without files
 type Unpacker struct {
-	// Segments stores the segments. It is the Writer of the data files, unless the caller replaces it
-	// before the first Write.
+	// Segments stores the segments. It is the Writer of the data files, unless the caller replaces
+	// it before the first Write.
 	Segments Receiver
 
 	state io.Writer

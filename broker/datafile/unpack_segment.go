@@ -10,7 +10,8 @@ import (
 // distinct.
 type Receiver interface {
 	// BeginSegment returns a writer for the rest of a segment. held describes the start that the
-	// stream omits, and its Bytes may be 0. It is not called if the stream omits all of the segment.
+	// stream omits, and its Bytes may be 0. It is not called if the stream omits all of the
+	// segment.
 	BeginSegment(held Segment) (io.WriteCloser, error)
 	// EndSegment is called for every segment, after any writer has been closed. The omitted and the
 	// written bytes together match the checksum. omitted means that the stream omits all of it.

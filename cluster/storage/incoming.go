@@ -91,8 +91,8 @@ func (in *Incoming) Gather(ctx context.Context, index uint64, first bool, segmen
 	return held, nil
 }
 
-// gather puts the best copy of a segment into the directory. It ignores a copy that causes an error,
-// because the leader can send the segment instead.
+// gather puts the best copy of a segment into the directory. It ignores a copy that causes an
+// error, because the leader can send the segment instead.
 func (in *Incoming) gather(s datafile.Segment, dirs []string) datafile.Segment {
 	if h, ok := in.held[s.Name]; ok && (h == heldFile{Segment: s} || h.partial && h.Bytes < s.Bytes) {
 		return h.Segment
@@ -162,8 +162,8 @@ func (in *Incoming) copyStart(path, name string, sizeBytes int64) (datafile.Segm
 // put lets create make a file under a temporary name, and moves the file into place.
 func (in *Incoming) put(h *heldFile, create func(temporary string) error) error {
 	temporary := filepath.Join(in.folder.Path, "new")
-	// Errors do not matter, because create fails if the name is taken. The name is left over after a
-	// crash, and after a rename to another link of the same file.
+	// Errors do not matter, because create fails if the name is taken. The name is left over after
+	// a crash, and after a rename to another link of the same file.
 	_ = os.Remove(temporary)
 	defer os.Remove(temporary)
 	if err := create(temporary); err != nil {

@@ -51,8 +51,8 @@ func (s *Snapshots) remove(id string) error {
 }
 
 // delete deletes an obsolete snapshot that is not open. Deleting thousands of segments takes a
-// while, so it first gives the directory the name of an unfinished snapshot. After a crash, the rest
-// is then deleted instead of looking corrupt.
+// while, so it first gives the directory the name of an unfinished snapshot. After a crash, the
+// rest is then deleted instead of looking corrupt.
 func (s *Snapshots) delete(id string) error {
 	path := filepath.Join(s.Path, id)
 	if os.Rename(path, path+tmpSuffix) == nil { // It can fail on a full disk.

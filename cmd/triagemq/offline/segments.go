@@ -19,8 +19,8 @@ import (
 
 // segmentFiles stores the segments of a replica's streams. It implements stream.Sink.
 //
-// It never writes to the segments of the snapshot that the replica was loaded from. Before the first
-// write to one of them, it makes a copy in a scratch directory.
+// It never writes to the segments of the snapshot that the replica was loaded from. Before the
+// first write to one of them, it makes a copy in a scratch directory.
 type segmentFiles struct {
 	loaded  datafile.Folder
 	scratch datafile.Folder // created with its first file

@@ -173,6 +173,20 @@ func TestRetentionWorkIsBounded(t *testing.T) {
 	d.check()
 }
 
+func TestRetentionProgressesWhenMoreQueuesAreDueThanTheBudget(t *testing.T) {
+	d := newAttributeDriver(t)
+	names := []string{"a", "b", "c"}
+	for _, name := range names {
+		d.expect(creation(name, AttributeRetention, "60"), OK)
+		d.expect(sendOf(name, "old"), OK)
+	}
+	d.state.limits.bulkBudget = 2
+	d.advance(70_000)
+	for _, name := range names {
+		d.expectCounts(name, 0, 0)
+	}
+}
+
 // TestThinnedTimeIndexNeverExpiresEarly compares the bound that retention uses with the true times.
 func TestThinnedTimeIndexNeverExpiresEarly(t *testing.T) {
 	const entries, stepMillis = 20_000, 700

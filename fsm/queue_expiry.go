@@ -132,6 +132,9 @@ func (q *queue) onDeadline(s *State) {
 	if q.scheduler != nil || q.attributes.retentionMillis != 0 {
 		s.scheduleDispatch(q) // also sets the deadline for the next wake-up or expiry
 	}
+	// This must not wait for the dispatch. If enough queues are due at once, their deadlines alone
+	// spend the budget of every Tick, and no message would ever expire.
+	s.enforceRetention(q)
 	s.budget-- // many queues may expire at once
 	switch {
 	case q.args.expires < 0 || len(q.consumers) > 0:

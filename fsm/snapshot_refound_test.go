@@ -104,11 +104,19 @@ func serveNewCluster(t fataler, s *State) {
 	commands = (&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "operator"}).Append(commands)
 	commands = (&command.OpenChannel{Ref: ref}).Append(commands)
 	// Remove expired messages first, because they cannot be delivered.
+	const ticksMax = 2000
+	first := s.applied
 	for due, ok := s.NextDeadline(); ok && due <= s.nowMillis; due, ok = s.NextDeadline() {
+		if s.applied-first > ticksMax {
+			t.Fatalf("a Tick is still due after %d Ticks", ticksMax)
+		}
 		s.Apply(s.applied+1, command.AppendEntry(nil, s.nowMillis, [][]byte{command.AppendTick(nil)}))
 	}
 	want := 0
 	for _, q := range s.Queues("/") {
+		if q.Stream != nil {
+			continue // basic.get would close the session
+		}
 		// A rate or a paused key may hold back every message of a queue.
 		if queue := s.vhosts["/"].queues[q.Name]; queue.scheduler == nil || s.selectNext(queue, nil).entry != 0 {
 			want += min(q.Ready, 1)

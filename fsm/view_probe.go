@@ -79,7 +79,15 @@ func (s *State) probeGet(ch *channel, ref command.Ref, payload []byte) bool {
 		return false
 	}
 	q, r := ch.session.accessQueue(read, c.Queue)
-	return r == nil && q.ready() == 0 && q.args.expires < 0
+	if r != nil || q.ready() > 0 || q.args.expires >= 0 {
+		return false
+	}
+	// A Get also wakes the keys whose rate has recovered, and sets the deadline for the others.
+	if q.scheduler != nil {
+		_, sleeping := q.scheduler.wakeUpMillis()
+		return !sleeping
+	}
+	return true
 }
 
 // AcksCanWait reports whether an encoded log item is a batch of nothing but acks and grants of

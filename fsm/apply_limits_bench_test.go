@@ -676,6 +676,10 @@ var longestEntries = []struct {
 		l.publishMany("q0", 100_000)
 		l.fill(func(i int) command.Command { return renewalOf("0", fmt.Sprint(i)) })
 	}},
+	{command.KindPublish, "a full entry to a fan-out of 1000 streams", (*entryTimer).appendToManyStreams},
+	{command.KindCommitOffset, "a full entry for 1000 names", (*entryTimer).commitOffsets},
+	{command.KindResetOffset, "a full entry for 1000 names", (*entryTimer).resetOffsets},
+	{command.KindSettleUpTo, "100,000 at once", (*entryTimer).settleManyUpTo},
 	{command.KindSubscribe, "a full entry for a topic with 2000 subscriptions", (*entryTimer).subscribeMany},
 	{command.KindStartMoveTask, "a full entry of tasks that are canceled", (*entryTimer).startAndCancelTasks},
 	{command.KindCancelMoveTask, "a full entry of tasks that are canceled", (*entryTimer).startAndCancelTasks},

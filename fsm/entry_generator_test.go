@@ -29,12 +29,13 @@ type entryGenerator struct {
 	entries   int // generated so far
 	nowMillis int64
 	// last has the newest incarnation of each channel number, which grows whenever it is reopened.
-	last       map[channelOf]uint32
-	emphasis   emphasis
-	usesKeys   bool // the history has keys and delivery limits
-	usesLeases bool // the history has leases from level 4 on
-	levelMin   int  // the first entry sets this feature level
-	levelMax   int  // later entries may raise it up to this one
+	last        map[channelOf]uint32
+	emphasis    emphasis
+	usesKeys    bool // the history has keys and delivery limits
+	usesLeases  bool // the history has leases from level 4 on
+	usesStreams bool // the history has streams from level 4 on
+	levelMin    int  // the first entry sets this feature level
+	levelMax    int  // later entries may raise it up to this one
 }
 
 // fataler is the method that *testing.T and *rapid.T have in common.
@@ -52,6 +53,7 @@ func newEntryGenerator(t fataler, source rand.Source) *entryGenerator {
 	g.levelMax = max(g.levelMin, oneOf(g, []int{feature.Level3, feature.LevelMax, feature.LevelMax}))
 	g.usesKeys = g.chance("keys", 45)
 	g.usesLeases = g.emphasis != lostClients && g.chance("leases", 50)
+	g.usesStreams = g.emphasis != lostClients && g.chance("streams", 25)
 	return g
 }
 
@@ -447,6 +449,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	}
 	if g.state.level >= feature.Level4 && g.chance("attributes", 10) {
 		return g.attributeCommand(ref.Conn)
+	}
+	if g.usesStreams && g.state.level >= feature.Level4 && g.chance("stream command", 65) {
+		return g.streamCommand(o, ref)
 	}
 	if g.usesLeases && g.state.level >= feature.Level4 && g.chance("lease command", 45) {
 		return g.leaseCommand(ref)

@@ -106,6 +106,7 @@ var localFields = map[string]localField{
 	"fsm.State.objectsBuffer": disposable,
 	"fsm.State.commands":      disposable,
 	"fsm.State.publishPlan":   disposable,
+	"fsm.streamSet.writer":    {},
 	"fsm.digest.buffer":       disposable,
 	"fsm.router.queues":       disposable,
 	"fsm.router.accept":       disposable,
@@ -205,7 +206,8 @@ var localFields = map[string]localField{
 var transientFields = []string{
 	"fsm.State.checkpointPending", "fsm.State.dispatchList", "fsm.State.current", "fsm.State.indexedChannels", "fsm.State.effect", "fsm.State.denyAll",
 	"fsm.router.properties", "fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
-	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.channel.ended", "fsm.channel.unackedIndex",
+	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.streamState.changed",
+	"fsm.channel.ended", "fsm.channel.unackedIndex",
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",
 	"store.Store.frozen", "store.Store.discarded", "store.KeyIndex.dropped", "store.messageRecord.put",
 	"fsm.State.diverged", // Only an offline recovery sets it, and Refound clears it.
@@ -216,7 +218,7 @@ var transientFields = []string{
 func TestEveryFieldIsClassified(t *testing.T) {
 	filled := map[string]bool{}
 	var empty []string
-	for seed := range uint64(300) {
+	for seed := range uint64(1000) {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 3))
 		s := New(Options{})
 		s.limits = g.limits()

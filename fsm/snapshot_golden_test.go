@@ -95,6 +95,15 @@ var goldenSchedulingScript = [][]string{
 	{"put-policy 0.0#3 keys pattern=^full$ definition={key-from=routing-key,key-ordered=true}"},
 }
 
+// goldenStreamScript covers streams. It has sealed segments, messages that retention has removed,
+// and consumers with and without a name.
+var goldenStreamScript = [][]string{
+	{"open n1 1", "level 4", "session 1", "channel 1.1", "qos 1.1 count=5", "declare-queue 1.1 s args={x-queue-type=stream,x-max-age=4s}"},
+	{"consume 1.1 s tag=a args={x-stream-consumer-name=n}", "consume 1.1 s tag=b args={x-stream-consumer-name=n}", "consume 1.1 s tag=c", "publish 1.1 key=s body=old"},
+	{"tick +2s", "publish 1.1 key=s body=sealed{i} times=2"},
+	{"tick +2s", "publish 1.1 key=s body=new"},
+}
+
 // goldenSnapshots maps the directory of each golden file to the script that produces it.
 var goldenSnapshots = map[string][][]string{
 	"testdata/golden/v1":     goldenSnapshotScript,
@@ -103,6 +112,7 @@ var goldenSnapshots = map[string][][]string{
 	"testdata/golden/level4": goldenLevelFourScript,
 
 	"testdata/golden/level4-scheduling": goldenSchedulingScript,
+	"testdata/golden/level4-streams":    goldenStreamScript,
 }
 
 // TestGoldenSnapshot checks that each script produces its golden file, and that the file of every

@@ -16,15 +16,15 @@ func replicaMutants() []Mutant {
 		{
 			Name: "map-order", About: "a message routed to several queues is enqueued in Go map order",
 			Bug: []Edit{{"fsm/publish.go", `
+	var finder keyFinder
 	for _, q := range queues {
-		p := q.newest()
 `, `
+	var finder keyFinder
 	unordered := map[*queue]bool{}
 	for _, q := range queues {
 		unordered[q] = true
 	}
 	for q := range unordered {
-		p := q.newest()
 `}},
 			// The order affects the digest only for messages that are still queued when a digest is
 			// computed. The trial therefore pauses consumers.

@@ -101,6 +101,8 @@ func Play(ctx context.Context, endpoints []string) error {
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx) // stops the workloads after an error
+	defer cancel()
 	for _, j := range workloads {
 		if err := j.fill(ctx, c); err != nil {
 			return err
@@ -111,6 +113,9 @@ func Play(ctx context.Context, endpoints []string) error {
 		if j.workers > 0 {
 			wg.Go(func() { j.work(ctx, endpoints) })
 		}
+	}
+	if err := playStream(ctx, endpoints[0]); err != nil {
+		return err
 	}
 	<-ctx.Done()
 	return nil

@@ -41,6 +41,18 @@ var views = []view{
 	{name: "queue-retrying", path: "queues/%2F/webhooks", readySelector: "td.message"},
 	{name: "queue-failing", path: "queues/%2F/crm.sync", readySelector: "td.message"},
 	{name: "queue-scheduled", path: "queues/%2F/newsletter", readySelector: ".elsewhere"},
+	{name: "stream", path: "streams/%2F/order.events", readySelector: "td.message"},
+	{name: "stream-consumers", path: "streams/%2F/order.events/consumers", readySelector: "td button"},
+	{name: "stream-reset", path: "streams/%2F/order.events/consumers", readySelector: "td button", prepare: openDialog("Reset")},
+	{name: "stream-copy", path: "streams/%2F/order.events", readySelector: "td.message", prepare: func(ctx context.Context, t *browser.Tab) error {
+		if err := openDialog("Copy to queue")(ctx, t); err != nil {
+			return err
+		}
+		if err := t.Fill(ctx, "dialog [list=targets]", "search.index"); err != nil {
+			return err
+		}
+		return t.AwaitText(ctx, "dialog", "will be copied")
+	}},
 	{name: "selection", path: "queues/%2F/crm.sync?state=retrying", readySelector: "td.message", prepare: func(ctx context.Context, t *browser.Tab) error {
 		return t.Click(ctx, "td.select input", "")
 	}},

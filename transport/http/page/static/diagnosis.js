@@ -19,8 +19,8 @@ export const ackRate = queue => perSecond(queue, 'ack', 'deliver_no_ack', 'get_n
 export const isParking = q => q.backlog === 'kept' || q.backlog === 'scheduled';
 
 // deliverableCount returns the ready messages that no order, concurrency limit or rate holds back.
-// Only those can be a backlog.
-export const deliverableCount = q => q.messages_ready - (q.messages_limited ?? 0);
+// Only those can be a backlog. A stream's messages are not waiting for a consumer.
+export const deliverableCount = q => (q.stream ? 0 : q.messages_ready - (q.messages_limited ?? 0));
 
 // isLate reports whether a ready message has waited too long for a consumer.
 export const isLate = q => !isParking(q) && q.oldest_message_age >= backlogAfterSeconds;

@@ -10,6 +10,7 @@ import {Overview} from './views/overview.js';
 import {Queue} from './views/queue.js';
 import {Queues} from './views/queues.js';
 import {Schedule, Schedules} from './views/schedules.js';
+import {Stream, StreamMessage} from './views/stream.js';
 
 // sections are the entries of the main navigation. Each has the first segment of its URLs, a name,
 // and the views for its list, for one object (detail) and for a part of that object (child). The
@@ -25,11 +26,17 @@ export const sections = [
   {segment: 'admin', name: 'Administration', list: Admin, detail: UserView},
 ];
 
+// Streams have their own pages, but are listed with the queues.
+const streams = {segment: 'streams', name: 'Queues', list: Queues, detail: Stream, child: StreamMessage};
+
+// navigationSegment returns the entry of the main navigation that a URL's first segment belongs to.
+export const navigationSegment = first => (first === streams.segment ? 'queues' : first);
+
 // resolveRoute returns the view for the segments of a URL. For example, ['queues', vhost, queue] is
 // one queue, and further segments select a tab or a message. The key stays the same when only the
 // tab changes. The title is for screen readers.
 export function resolveRoute([first = '', ...names]) {
-  const section = sections.find(p => p.segment === first);
+  const section = [...sections, streams].find(p => p.segment === first);
   if (!section) return {key: first, title: 'Page not found'};
   if (names.length < 2) return {view: section.list, names, key: first, title: section.name};
   const isChild = section.child && names[2] === 'messages' && names[3];

@@ -11,7 +11,7 @@ import {BrandMark, Icon} from './components/icon.js';
 import {SkipLink} from './components/skip_link.js';
 import {Notices, notifyError} from './components/notice.js';
 import {ActiveMove} from './components/move_progress.js';
-import {resolveRoute, sections} from './routes.js';
+import {navigationSegment, resolveRoute, sections} from './routes.js';
 import {currentUser, signOut} from './session.js';
 import {useStore} from './store.js';
 import {ClusterStatus} from './views/cluster_status.js';
@@ -55,7 +55,7 @@ function Navigation() {
         p => html`
           <a
             href=${routeURL(p.segment ? [p.segment] : [])}
-            aria-current=${p.segment === first ? 'page' : undefined}
+            aria-current=${p.segment === navigationSegment(first) ? 'page' : undefined}
           >
             <${Icon} name=${p.segment || 'overview'} />${p.name}
           </a>

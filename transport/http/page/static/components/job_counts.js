@@ -15,12 +15,13 @@ export const countFields = {
 };
 
 // countsOf returns the jobs of a queue by state. The API's messages_ready also counts dead letters,
-// deleted messages and the contents of a delay queue, which no consumer is meant to take.
+// deleted messages and the contents of a delay queue or a stream, which no consumer is meant to
+// take.
 export function countsOf(q) {
   const stored = q.messages_dead_stored;
   return {
     ...Object.fromEntries(Object.entries(countFields).map(([state, field]) => [state, q[field]])),
-    ready: isParking(q) ? 0 : Math.max(q.messages_ready - stored, 0),
+    ready: isParking(q) || q.stream ? 0 : Math.max(q.messages_ready - stored, 0),
     limited: q.messages_limited,
     dead: Math.max(q.messages_dead, stored),
   };

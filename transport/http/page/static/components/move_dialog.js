@@ -125,15 +125,17 @@ function describePreview(way, {moved, left, to}, queue) {
   return description + skipped;
 }
 
-// QueuePicker is an input that suggests queue names.
-function QueuePicker({vhost, exclude, onSelect}) {
+// QueuePicker is an input that suggests the names of queues, but not those of streams.
+export function QueuePicker({vhost, exclude, onSelect}) {
   const [text, setText] = useState('');
   const {data} = usePolling(
     path`queues/${vhost}`,
-    {page: 1, page_size: 20, name: text, columns: 'name'},
+    {page: 1, page_size: 20, name: text, columns: 'name,type'},
     {intervalMs: 60_000},
   );
-  const names = (data?.items ?? []).map(q => q.name).filter(name => name !== exclude);
+  const names = (data?.items ?? [])
+    .filter(q => q.name !== exclude && q.type !== 'stream')
+    .map(q => q.name);
   const chosen = names.includes(text) ? text : '';
   useEffect(() => onSelect(chosen), [chosen]);
   return html`

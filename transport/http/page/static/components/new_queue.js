@@ -1,4 +1,4 @@
-// This dialog creates a queue.
+// This dialog creates a queue or a stream.
 
 import {html, useState} from '../vendor/preact.js';
 import {navigate} from '../router.js';
@@ -40,10 +40,34 @@ function describeRetries(defaults) {
   return `${backOff} Without a dead-letter queue, ${describeFallback(defaults['keep-rejected'])} A matching policy can change this.`;
 }
 
+const RetentionFields = () => html`
+  <div class="pair">
+    <label>Max age <input name="age" type="number" min="1" placeholder="unlimited" /></label>
+    <label>
+      Unit <select name="age-unit">
+        <option value="D">days</option>
+        <option value="h">hours</option>
+        <option value="m">minutes</option>
+      </select>
+    </label>
+  </div>
+  <label>Max size (MiB) <input name="size" type="number" min="1" placeholder="unlimited" /></label>
+  <p class="muted">
+    The oldest messages are removed at either limit. Without a limit, the stream grows until the disk is full.
+  </p>
+`;
+
+const retentionArguments = form => ({
+  ...(form.get('age') && {'x-max-age': Number(form.get('age')) + form.get('age-unit')}),
+  ...(form.get('size') && {'x-max-length-bytes': Number(form.get('size')) * 2 ** 20}),
+});
+
 function NewQueue({close}) {
   const [others, setOthers] = useState([]);
   const [scheduling, setScheduling] = useState({});
   const [chosenVHost, setChosenVHost] = useState();
+  const [isStream, setStream] = useState(false);
+  const kind = isStream ? 'stream' : 'queue';
   const defaults = useRetryDefaults(chosenVHost);
   const defaultLimit = defaults?.['delivery-limit'];
   const hints = {
@@ -68,15 +92,42 @@ function NewQueue({close}) {
             'x-dead-letter-exchange': '',
             'x-dead-letter-routing-key': deadLetterQueue,
           }),
-          ...mergeScheduling(scheduling, tableOf(others), 'x-'),
+          ...retentionArguments(form),
+          ...mergeScheduling(isStream ? {} : scheduling, tableOf(others), 'x-'),
         },
       },
     });
-    notify(`Created queue ${name}.`);
-    navigate(['queues', vhost, name]);
+    notify(`Created ${kind} ${name}.`);
+    navigate([isStream ? 'streams' : 'queues', vhost, name]);
   };
+  const queueFields = html`
+    ${commonArguments.map(
+      ([argument, label, hint]) => html`
+        <label>
+          ${label} <input
+            name=${argument}
+            type="number"
+            min="0"
+            placeholder=${hints[argument] || hint}
+          />
+        </label>
+      `,
+    )}
+    <label>
+      Dead-letter queue <input
+        name="dead"
+        placeholder="name of an existing queue"
+        aria-describedby="dead-hint"
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck=${false}
+      />
+    </label>
+    <p id="dead-hint" class="muted">${defaults && describeRetries(defaults)}</p>
+    <${SchedulingFields} draft=${scheduling} onChange=${setScheduling} />
+  `;
   return html`
-    <${Form} title="New queue" submitLabel="Create queue" ...${{run, close}}>
+    <${Form} title="New queue" submitLabel="Create ${kind}" ...${{run, close}}>
       <div class="pair" onChange=${noteVHost}>
         <label>
           Name <input
@@ -91,40 +142,18 @@ function NewQueue({close}) {
         <${VHostSelect} />
       </div>
       <label>
-        Type <select name="type">
+        Type <select name="type" onChange=${event => setStream(event.target.value === 'stream')}>
           <option value="classic">classic</option>
           <option value="quorum">quorum</option>
-        </select> <span class="muted">Both types are replicated.</span>
+          <option value="stream">stream</option>
+        </select> <span class="muted">${isStream ? 'A stream keeps messages after they are read.' : 'All types are replicated.'}</span>
       </label>
-      ${commonArguments.map(
-        ([argument, label, hint]) => html`
-          <label>
-            ${label} <input
-              name=${argument}
-              type="number"
-              min="0"
-              placeholder=${hints[argument] || hint}
-            />
-          </label>
-        `,
-      )}
-      <label>
-        Dead-letter queue <input
-          name="dead"
-          placeholder="name of an existing queue"
-          aria-describedby="dead-hint"
-          autocomplete="off"
-          autocapitalize="none"
-          spellcheck=${false}
-        />
-      </label>
-      <p id="dead-hint" class="muted">${defaults && describeRetries(defaults)}</p>
-      <${SchedulingFields} draft=${scheduling} onChange=${setScheduling} />
+      ${isStream ? html`<${RetentionFields} />` : queueFields}
       <${FieldEditor}
         title="Other arguments"
         rows=${others}
         onChange=${setOthers}
-        example=${['x-max-priority', '10']}
+        example=${isStream ? ['x-stream-max-segment-size-bytes', '67108864'] : ['x-max-priority', '10']}
       />
     <//>
   `;

@@ -43,6 +43,7 @@ const kinds = [
       'delayed-retry-max',
       'delayed-retry-min',
       'delayed-retry-type',
+      'max-age',
     ],
     text: 'A policy applies settings to all queues or exchanges whose names match its pattern. If several policies match, only the one with the highest priority applies.',
     empty: 'There are no policies.',
@@ -268,7 +269,7 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
         </label>
         <label>
           Apply to <select name="apply">
-            ${['queues', 'classic_queues', 'quorum_queues', 'exchanges', 'all'].map(
+            ${['queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges', 'all'].map(
               target => html`
                 <option value=${target} selected=${(p?.['apply-to'] ?? 'queues') === target}>
                   ${target}

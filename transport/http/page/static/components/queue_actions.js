@@ -1,14 +1,15 @@
-// This component shows the buttons that act on a whole queue.
+// This component shows the buttons that act on a whole queue or stream.
 
 import {html} from '../vendor/preact.js';
 import {navigate} from '../router.js';
 import {path, request} from '../api.js';
 import {refreshAll} from '../polling.js';
-import {usePermissions} from '../permissions.js';
+import {canMove, usePermissions} from '../permissions.js';
 import {pluralize} from '../format.js';
 import {confirm} from './dialog.js';
 import {notify, notifyError} from './notice.js';
 import {openPublishDialog} from './publish.js';
+import {openCopyDialog} from './stream_copy.js';
 
 export function QueueActions({queue: q}) {
   const can = usePermissions(q.vhost);
@@ -31,6 +32,24 @@ export function QueueActions({queue: q}) {
       ${!isBuiltin &&
       canChange &&
       html`<button class="danger" onClick=${run(confirmDelete)}>Delete queue…</button>`}
+    </div>
+  `;
+}
+
+export function StreamActions({queue: q}) {
+  const can = usePermissions(q.vhost);
+  return html`
+    <div class="actions">
+      ${can('write', 'amq.default') &&
+      html`<button onClick=${() => openPublishDialog(q.vhost, '', q.name)}>Publish…</button>`}
+      ${canMove(can, q.name) &&
+      html`<button onClick=${() => openCopyDialog(q.vhost, q.name)}>Copy to queue…</button>`}
+      ${can('configure', q.name) &&
+      html`
+        <button class="danger" onClick=${() => confirmDelete(q).catch(notifyError)}>
+          Delete stream…
+        </button>
+      `}
     </div>
   `;
 }
@@ -81,16 +100,17 @@ async function confirmPurge(q) {
 
 async function confirmDelete(q) {
   const now = await currentCounts(q);
+  const kind = q.stream ? 'stream' : 'queue';
   confirm({
-    title: `Delete queue ${q.name}?`,
+    title: `Delete ${kind} ${q.name}?`,
     danger: true,
-    submitLabel: 'Delete queue',
+    submitLabel: `Delete ${kind}`,
     text:
-      `This permanently deletes the queue, its bindings and ${pluralize(now.messages_ready + now.messages_unacknowledged + now.messages_delayed, 'message')}.` +
+      `This permanently deletes the ${kind}, its bindings${q.stream ? ', its stored offsets' : ''} and ${pluralize(now.messages_ready + now.messages_unacknowledged + now.messages_delayed, 'message')}.` +
       (now.consumers ? ` ${pluralize(now.consumers, 'consumer')} will be canceled.` : ''),
     run: async () => {
       await request('DELETE', path`queues/${q.vhost}/${q.name}`);
-      notify(`Deleted queue ${q.name}.`);
+      notify(`Deleted ${kind} ${q.name}.`);
       navigate(['queues']);
     },
   });

@@ -18,18 +18,32 @@ const Renewal = ({consumer: c}) => html`
   <span class="note">renewed ${formatRelativeTime(c.renewed_at)}</span>
 `;
 
+// useClientNames returns a map from connections to the names that their clients have given them.
+export function useClientNames(vhost) {
+  const {data} = usePolling(
+    path`vhosts/${vhost}/connections`,
+    {page: 1, page_size: 500, columns: 'name,user_provided_name'},
+    {intervalMs: 30_000},
+  );
+  return new Map(data?.items?.map(c => [c.name, c.user_provided_name]));
+}
+
+export function ClientLink({consumer, names}) {
+  const connection = consumer.channel_details.connection_name;
+  return html`
+    <a class="name" href=${routeURL(['connections', '-', connection])}>
+      <bdi>${names.get(connection) ?? connection}</bdi>
+    </a>
+  `;
+}
+
 export function Consumers({vhost, queue, details}) {
   const {data, refresh} = usePolling(path`queues/${vhost}/${queue}/messages`, {
     state: 'unacked',
     limit: sampleSize,
     truncate: 0,
   });
-  const {data: connections} = usePolling(
-    path`vhosts/${vhost}/connections`,
-    {page: 1, page_size: 500, columns: 'name,user_provided_name'},
-    {intervalMs: 30_000},
-  );
-  const clients = new Map(connections?.items?.map(c => [c.name, c.user_provided_name]));
+  const clients = useClientNames(vhost);
   const unacked = Map.groupBy(data?.messages ?? [], m => m.consumer_id);
   const longest = id => Math.max(0, ...(unacked.get(id) ?? []).map(m => m.held_for));
   const release = c =>
@@ -50,11 +64,7 @@ export function Consumers({vhost, queue, details}) {
     {
       name: 'Client',
       cell: c => html`
-        <a class="name" href=${routeURL(['connections', '-', c.channel_details.connection_name])}>
-          <bdi>
-            ${clients.get(c.channel_details.connection_name) ?? c.channel_details.connection_name}
-          </bdi>
-        </a>
+        <${ClientLink} consumer=${c} names=${clients} />
         ${c.renewed_at && html`<span class="narrow"><${Renewal} consumer=${c} /></span>`}
       `,
     },

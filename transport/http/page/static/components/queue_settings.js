@@ -1,7 +1,7 @@
 // This component shows the arguments of a queue, the policies that apply to it, and the result.
 
 import {html} from '../vendor/preact.js';
-import {formatBytes} from '../format.js';
+import {formatBytes, pluralize} from '../format.js';
 import {hasTag} from '../session.js';
 import {FieldList} from './field_list.js';
 import {formatDelay, formatLimit, hasBackOff, openRetryDefaultsDialog} from './retry_defaults.js';
@@ -73,6 +73,21 @@ function RetrySettings({queue: q}) {
   `;
 }
 
+const SizeRow = ({queue: q}) =>
+  q.stream
+    ? html`
+        <div>
+          <dt>Size on each node</dt>
+          <dd>${formatBytes(q.stream.bytes)} in ${pluralize(q.stream.segments, 'segment file')}</dd>
+        </div>
+      `
+    : html`
+        <div>
+          <dt>Total body size</dt>
+          <dd>${formatBytes(q.message_bytes)} in ready and unacked messages</dd>
+        </div>
+      `;
+
 export function Settings({details: q}) {
   if (!q) return null;
   const kind = [
@@ -86,10 +101,7 @@ export function Settings({details: q}) {
   return html`
     <dl class="settings">
       <div><dt>Type and features</dt><dd>${kind}</dd></div>
-      <div>
-        <dt>Total body size</dt>
-        <dd>${formatBytes(q.message_bytes)} in ready and unacked messages</dd>
-      </div>
+      <${SizeRow} queue=${q} />
       <div><dt>Arguments</dt><dd><${FieldList} of=${q.arguments} empty="none" /></dd></div>
       ${q.attributes &&
       html`<div><dt>SQS attributes</dt><dd><${FieldList} of=${q.attributes} /></dd></div>`}
@@ -100,9 +112,12 @@ export function Settings({details: q}) {
         <dt>Effective policy definition</dt>
         <dd><${FieldList} of=${q.effective_policy_definition} empty="none" /></dd>
       </div>
-      <${SchedulingRows} queue=${q} />
-      <div><dt>Dead-lettering</dt><dd>${describeDeadLettering(q)}</dd></div>
-      <${RetrySettings} queue=${q} />
+      ${!q.stream &&
+      html`
+        <${SchedulingRows} queue=${q} />
+        <div><dt>Dead-lettering</dt><dd>${describeDeadLettering(q)}</dd></div>
+        <${RetrySettings} queue=${q} />
+      `}
     </dl>
   `;
 }

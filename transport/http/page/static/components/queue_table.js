@@ -3,7 +3,7 @@
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {ackRate, deliverableCount, diagnose, diagnoseBacklog, diagnoseFailures, isFailing, isLate, isParking, publishRate} from '../diagnosis.js';
-import {formatCount, formatDuration, formatRate, pluralize} from '../format.js';
+import {formatBytes, formatCount, formatDuration, formatRate, pluralize} from '../format.js';
 import {Badge, jobStates} from './badge.js';
 import {countFields, countsOf} from './job_counts.js';
 import {Table} from './table.js';
@@ -13,6 +13,7 @@ export const queueColumns = [
   'name',
   'vhost',
   ...Object.values(countFields),
+  'stream',
   'messages_dead_stored',
   'messages_limited',
   'reindexing',
@@ -39,7 +40,7 @@ export const jobsURL = (q, state) =>
     : routeURL(['queues', q.vhost, q.name], {state});
 
 export const QueueName = ({queue}) => html`
-  <a class="name" href=${routeURL(['queues', queue.vhost, queue.name])}>
+  <a class="name" href=${routeURL([queue.stream ? 'streams' : 'queues', queue.vhost, queue.name])}>
     ${queue.name || '(no name)'}
   </a>
   ${queue.vhost !== '/' && html` <span class="muted">in ${queue.vhost}</span>`}
@@ -47,6 +48,7 @@ export const QueueName = ({queue}) => html`
 
 // QueueBadges shows what is wrong with a queue, or else what kind of queue it is.
 export function QueueBadges({queue: q}) {
+  if (q.stream) return html` <${Badge} tone="info">stream<//>`;
   if (q.backlog === 'scheduled') return html` <${Badge}>delay queue<//>`;
   if (q.backlog === 'kept' && q.messages_dead_stored) return html` <${Badge}>dead-letter queue<//>`;
   return [
@@ -68,6 +70,11 @@ export const CountSummary = ({counts}) => html`
 // noteOf returns what the badges and counts of a row do not say. A healthy queue is often a little
 // behind for a moment, which needs no explanation.
 function noteOf(q) {
+  if (q.stream)
+    return (
+      `keeps ${pluralize(q.messages_ready, 'message')} (${formatBytes(q.stream.bytes)})` +
+      (q.stream.max_lag ? `, highest lag ${formatCount(q.stream.max_lag)}` : '')
+    );
   if (isParking(q) && q.messages_ready > q.messages_dead_stored)
     return `holds ${pluralize(q.messages_ready, 'message')}`;
   const badgeSaysAll = q.backlog === 'paused' || q.backlog === 'no_consumer';

@@ -1,27 +1,21 @@
 // This view shows one message in full.
 
-import {html, useState} from '../vendor/preact.js';
+import {html} from '../vendor/preact.js';
 import {currentRoute, delayedPrefix, routeURL} from '../router.js';
 import {path} from '../api.js';
 import {filterOf} from '../filters.js';
 import {usePolling} from '../polling.js';
 import {openEditDialog} from '../components/edit_message.js';
-import {isBrokerHeader} from '../components/field_table.js';
-import {isJSON} from '../components/json.js';
 import {KeyLink} from '../components/key_text.js';
 import {MessageActions} from '../components/messages.js';
 import {StateBadge} from '../components/badge.js';
 import {Table} from '../components/table.js';
-import {Payload} from '../components/payload.js';
 import {ErrorMessage} from '../components/error_message.js';
-import {FieldList} from '../components/field_list.js';
+import {MessageContent, shownBytes} from '../components/message_content.js';
 import {canMove, usePermissions} from '../permissions.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
-import {formatBytes, formatDuration, formatList, formatReason, formatTime, pluralize} from '../format.js';
-
-// Longer bodies are truncated.
-const shownBytes = 64 << 10;
+import {formatDuration, formatList, formatReason, formatTime, pluralize} from '../format.js';
 
 export function Message({names: [vhost, queue, , id]}) {
   const {data, error} = usePolling(
@@ -77,17 +71,7 @@ export function Message({names: [vhost, queue, , id]}) {
       `}
       <${Errors} message=${m} />
       ${m.way?.length > 0 && html`<${DeathHistory} way=${m.way} />`}
-      <${Body} message=${m} url=${path`queues/${vhost}/${queue}/messages/${id}`} />
-      <${Headers} of=${m.properties.headers ?? {}} />
-      <h2>Properties</h2>
-      <${FieldList}
-        of=${{
-          exchange: m.exchange || '(default)',
-          routing_key: m.routing_key,
-          ...m.properties,
-          headers: undefined,
-        }}
-      />
+      <${MessageContent} message=${m} url=${path`queues/${vhost}/${queue}/messages/${id}`} />
     `}
   `;
 }
@@ -165,19 +149,6 @@ function Errors({message: m}) {
   `;
 }
 
-// Headers shows the publisher's headers first, and then those that the broker added.
-function Headers({of}) {
-  const [userHeaders, brokerHeaders] = [false, true].map(wantBroker =>
-    Object.fromEntries(Object.entries(of).filter(([name]) => isBrokerHeader(name) === wantBroker)),
-  );
-  return html`
-    <h2>Headers</h2>
-    <${FieldList} of=${userHeaders} empty="none" />
-    ${Object.keys(brokerHeaders).length > 0 &&
-    html`<details><summary>System headers</summary><${FieldList} of=${brokerHeaders} /></details>`}
-  `;
-}
-
 const DeathHistory = ({way}) => html`
   <h2>Dead-letter history</h2>
   <ol class="death-history" aria-label="Dead-letter history">
@@ -193,30 +164,3 @@ const DeathHistory = ({way}) => html`
     )}
   </ol>
 `;
-
-function Body({message: m, url}) {
-  const [pretty, setPretty] = useState(true);
-  const isComplete = m.payload_bytes <= shownBytes;
-  const json = isComplete && m.payload_encoding === 'string' && isJSON(m.payload);
-  return html`
-    <div class="head">
-      <h2>Body <span class="muted">${formatBytes(m.payload_bytes)}</span></h2>
-      <div class="actions">
-        ${json &&
-        html`<button aria-pressed=${!pretty} onClick=${() => setPretty(!pretty)}>Show raw</button>`}
-        ${m.payload_bytes > 0 &&
-        html`<a class="button" href=${'api/' + url + '/body'} download>Download</a>`}
-      </div>
-    </div>
-    ${m.payload_bytes === 0
-      ? html`<p class="empty">The body is empty.</p>`
-      : html`
-          <${Payload}
-            payload=${m.payload}
-            encoding=${m.payload_encoding}
-            pretty=${json && pretty}
-          />
-        `}
-    ${!isComplete && html`<p class="muted">The body is truncated. Download it to see the rest.</p>`}
-  `;
-}

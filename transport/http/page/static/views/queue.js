@@ -8,23 +8,25 @@ import {ackRate, deliverableCount, diagnoseBacklog, diagnoseFailures, isFailing,
 import {LastError} from '../components/attention.js';
 import {StateBadge} from '../components/badge.js';
 import {HistoryCharts} from '../components/charts.js';
-import {ErrorMessage} from '../components/error_message.js';
 import {countsOf, JobCounts} from '../components/job_counts.js';
 import {Messages} from '../components/messages.js';
 import {QueueActions} from '../components/queue_actions.js';
 import {QueueBindings} from '../components/queue_bindings.js';
 import {Consumers} from '../components/queue_consumers.js';
 import {Keys} from '../components/queue_keys.js';
+import {QueuePage, useRedirect} from '../components/queue_page.js';
 import {Settings} from '../components/queue_settings.js';
-import {jobsURL, QueueBadges, queueColumns} from '../components/queue_table.js';
+import {jobsURL, queueColumns} from '../components/queue_table.js';
 import {UnusedSettings} from '../components/scheduling_summary.js';
-import {SkipLink} from '../components/skip_link.js';
-import {useStore} from '../store.js';
-import {useTitle} from '../title.js';
 import {formatCount, formatDuration, formatRate, pluralize, toSentence} from '../format.js';
 
+const MessagesTab = properties => html`
+  ${properties.details && html`<${WaitingElsewhere} queue=${properties.details} />`}
+  <${Messages} ...${properties} />
+`;
+
 const tabs = [
-  ['', 'Messages', Messages],
+  ['', 'Messages', MessagesTab],
   ['keys', 'Keys', Keys],
   ['consumers', 'Consumers', Consumers],
   ['bindings', 'Bindings', QueueBindings],
@@ -32,53 +34,22 @@ const tabs = [
 ];
 
 export function Queue({names: [vhost, name]}) {
-  const {segments} = useStore(currentRoute);
-  const {data: queue, error} = usePolling(path`queues/${vhost}/${name}`, {columns});
+  const {data, error} = usePolling(path`queues/${vhost}/${name}`, {columns});
   const [isExpanded, setExpanded] = useState(startsWithStatistics);
-  useTitle(name);
-  if (error?.status === 404)
-    return html`
-      <h1><bdi>${name}</bdi></h1>
-      <${ErrorMessage} error=${error} />
-      <p><a href="#/queues">View all queues</a></p>
-    `;
-  const [, tabTitle, Tab] = tabs.find(([segment]) => segment === (segments[3] ?? '')) ?? tabs[0];
+  useRedirect(Boolean(data?.stream), 'streams');
+  const queue = data?.stream ? undefined : data;
   return html`
-    <${SkipLink} to="#tab">Skip to ${tabTitle.toLowerCase()}<//>
-    <p class="crumb"><a href="#/queues">← Queues</a></p>
-    <div class="head">
-      <div class="title">
-        <h1><bdi>${name}</bdi>${vhost !== '/' && html` <span class="muted">in ${vhost}</span>`}</h1>
-        ${queue && html`<${QueueBadges} queue=${queue} />`}
-      </div>
-      ${queue && html`<${QueueActions} queue=${queue} />`}
-    </div>
-    <${ErrorMessage} error=${error} />
-    <p class="lead">${queue ? html`${describeQueue(queue)}<${LimitedNote} queue=${queue} />` : ' '}</p>
-    ${queue && html`<${Diagnoses} queue=${queue} /><${UnusedSettings} queue=${queue} />`}
-    <${JobCounts}
-      label="Jobs by state"
-      counts=${queue && countsOf(queue)}
-      urlOf=${state => jobsURL(queue ?? {vhost, name}, state)}
-      onSelect=${() => setExpanded(false)}
-    />
-    <${Statistics} ...${{vhost, name, queue}} open=${isExpanded} onToggle=${setExpanded} />
-    <nav class="tabs" aria-label="Queue sections">
-      ${tabs.map(
-        ([segment, title, View]) => html`
-          <a
-            href=${routeURL(['queues', vhost, name, ...(segment ? [segment] : [])])}
-            aria-current=${View === Tab ? 'page' : undefined}
-          >
-            ${title}
-          </a>
-        `,
-      )}
-    </nav>
-    <section id="tab" tabindex="-1" aria-label=${tabTitle}>
-      ${queue && Tab === Messages && html`<${WaitingElsewhere} queue=${queue} />`}
-      <${Tab} vhost=${vhost} queue=${name} details=${queue} />
-    </section>
+    <${QueuePage} section="queues" Actions=${QueueActions} ...${{vhost, name, queue, error, tabs}}>
+      <p class="lead">${queue ? html`${describeQueue(queue)}<${LimitedNote} queue=${queue} />` : ' '}</p>
+      ${queue && html`<${Diagnoses} queue=${queue} /><${UnusedSettings} queue=${queue} />`}
+      <${JobCounts}
+        label="Jobs by state"
+        counts=${queue && countsOf(queue)}
+        urlOf=${state => jobsURL(queue ?? {vhost, name}, state)}
+        onSelect=${() => setExpanded(false)}
+      />
+      <${Statistics} ...${{vhost, name, queue}} open=${isExpanded} onToggle=${setExpanded} />
+    <//>
   `;
 }
 

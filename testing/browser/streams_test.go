@@ -1,0 +1,134 @@
+package browser_test
+
+import (
+	"fmt"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/testing/browser"
+	"github.com/triagemq/triagemq/testing/harness"
+)
+
+// setValue sets a field that takes no typed text, such as a select or a date.
+func (p *pageDriver) setValue(selector, value string) {
+	p.t.Helper()
+	p.await(fmt.Sprintf(`(e => e && (e.value = %q, ['input', 'change'].map(type => e.dispatchEvent(new Event(type, {bubbles: true}))), true))(document.querySelector(%q))`, value, selector))
+}
+
+// awaitOffsets waits until the list of a stream's messages has the given first and last offsets.
+func (p *pageDriver) awaitOffsets(first, last int) {
+	p.t.Helper()
+	p.await(fmt.Sprintf(`(cells => cells[0]?.textContent === '%d' && cells.at(-1).textContent === '%d')([...document.querySelectorAll('td.count')])`, first, last))
+}
+
+// appendEvents publishes numbered messages to "events". Every tenth has the filter value "tens".
+func (p *pageDriver) appendEvents(n *harness.Node, count int) {
+	p.t.Helper()
+	conn, err := amqp.Dial("amqp://guest:guest@" + n.AMQP)
+	p.must(err)
+	defer conn.Close()
+	channel, err := conn.Channel()
+	p.must(err)
+	p.must(channel.Tx())
+	for i := range count {
+		m := amqp.Publishing{Body: fmt.Appendf(nil, "<b>event %d</b>", i)}
+		if i%10 == 0 {
+			m.Headers = amqp.Table{"x-stream-filter-value": "tens"}
+		}
+		p.must(channel.PublishWithContext(p.ctx, "", "events", false, false, m))
+	}
+	p.must(channel.TxCommit())
+}
+
+func TestStreamLifecycle(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	p := openSignedIn(t, n)
+	p.navigate("queues")
+	p.click("button", "New queue…")
+	p.fill("dialog [name=name]", "events")
+	p.setValue("dialog [name=type]", "stream")
+	p.fill("dialog [name=age]", "7")
+	p.fill("dialog [name=size]", "512")
+	p.checkAccessibleNames("the dialog for a new stream")
+	p.click("dialog button", "Create stream")
+	p.awaitText(".lead", "This stream is empty. It keeps messages for 7 d and up to 512 MiB.")
+
+	p.appendEvents(n, 120)
+	p.navigate("queues")
+	p.awaitText("td .note", "keeps 120 messages")
+	p.check("to show no waiting jobs and no warning for a stream", `!document.querySelector('.tally, td .badge.bad, td .badge.warning')`)
+	p.navigate("queues/%2F/events") // A link that does not know the type leads to the stream.
+	p.awaitOffsets(70, 119)
+	p.checkAccessibleNames("the page of a stream")
+	p.click("button", "Previous")
+	p.awaitOffsets(20, 69)
+	p.click("button", "Oldest")
+	p.awaitOffsets(0, 49)
+	p.click("button", "Next")
+	p.awaitOffsets(50, 99)
+	p.fill("[name=filter]", "tens")
+	p.click("button", "Show")
+	p.awaitOffsets(50, 110)
+	p.setValue("[name=since]", "2001-01-01T00:00")
+	p.click("button", "Show")
+	p.awaitOffsets(0, 110)
+	p.click("td.message a", "event 30")
+	p.awaitText("pre.body", "<b>event 30</b>")
+	p.click(".crumb a", "events")
+	p.awaitOffsets(0, 110)
+	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
+	p.check("to fit a phone screen", fitsScreen)
+
+	p.click("button", "Delete stream…")
+	p.awaitText("dialog", "its stored offsets and 120 messages")
+	p.click("dialog button", "Delete stream")
+	p.awaitText(".empty", "There are no queues yet.")
+}
+
+func TestStreamOffsets(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
+	p := openSignedIn(t, n)
+	p.appendEvents(n, 20)
+	api(t, n, "PUT", "streams/%2F/events/offsets/search%2Findex", fields{"offset": 3, "create": true})
+	p.navigate("streams/%2F/events/consumers")
+	p.awaitText("td.number", "17")
+	p.click("button", "Reset… search/index")
+	p.setValue("dialog [name=target]", "offset")
+	p.fill("dialog [name=offset]", "21")
+	p.click("dialog button", "Reset offset")
+	p.awaitText("dialog .failure", "beyond the end")
+	p.fill("dialog [name=offset]", "8")
+	p.click("dialog button", "Reset offset")
+	p.awaitText("td.number", "12")
+	p.click("button", "Delete… search/index")
+	p.click("dialog button", "Delete name")
+	p.awaitText(".empty", "No offsets are stored.")
+}
+
+// TestStreamCopy copies more messages than the queue has room for, and continues after a stop.
+func TestStreamCopy(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
+	api(t, n, "PUT", "queues/%2F/work", fields{"arguments": fields{"x-max-length": 20}})
+	p := openSignedIn(t, n)
+	p.appendEvents(n, 30)
+	p.navigate("streams/%2F/events")
+	p.click("button", "Copy to queue…")
+	p.fill("dialog [list=targets]", "work")
+	p.setValue("dialog [name=until]", "2001-01-01T00:00")
+	p.awaitText("dialog", "This range has no matching messages.")
+	p.setValue("dialog [name=until]", "2999-01-01T00:00")
+	p.awaitText("dialog", "30 messages will be copied to work.")
+	p.checkAccessibleNames("the copy dialog")
+	p.appendEvents(n, 1) // This message was not counted, so it must not be copied.
+	p.click("dialog button", "Copy 30 messages")
+	p.awaitText("dialog .failure", "length limit")
+	p.click("dialog button", "Stop")
+	p.awaitText(".notice", "Copied 20 of 30 messages to work.")
+	api(t, n, "DELETE", "queues/%2F/work/contents", nil)
+	p.click(".notice button", "Continue")
+	p.awaitText(".notice", "Copied 30 of 30 messages to work.")
+	p.awaitJSON("queues/%2F/work", "r.messages_ready === 10")
+}

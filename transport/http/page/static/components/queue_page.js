@@ -1,0 +1,59 @@
+// This component is the frame that the pages of queues and streams share.
+
+import {html, useLayoutEffect} from '../vendor/preact.js';
+import {currentRoute, routeURL} from '../router.js';
+import {useStore} from '../store.js';
+import {useTitle} from '../title.js';
+import {ErrorMessage} from './error_message.js';
+import {QueueBadges} from './queue_table.js';
+import {SkipLink} from './skip_link.js';
+
+// useRedirect moves to the same object in another section if isNeeded. A link often cannot know
+// whether a name belongs to a queue or to a stream.
+export function useRedirect(isNeeded, section) {
+  useLayoutEffect(() => {
+    if (isNeeded) location.replace(routeURL([section, ...currentRoute.value.segments.slice(1)]));
+  }, [isNeeded]);
+}
+
+// QueuePage shows its children above the tabs, each of which is [segment, title, view]. queue is
+// the API object, or undefined while it is loading.
+export function QueuePage({section, vhost, name, queue, error, tabs, Actions, children}) {
+  const {segments} = useStore(currentRoute);
+  useTitle(name);
+  if (error?.status === 404)
+    return html`
+      <h1><bdi>${name}</bdi></h1>
+      <${ErrorMessage} error=${error} />
+      <p><a href="#/queues">View all queues</a></p>
+    `;
+  const [, tabTitle, Tab] = tabs.find(([segment]) => segment === (segments[3] ?? '')) ?? tabs[0];
+  return html`
+    <${SkipLink} to="#tab">Skip to ${tabTitle.toLowerCase()}<//>
+    <p class="crumb"><a href="#/queues">← Queues</a></p>
+    <div class="head">
+      <div class="title">
+        <h1><bdi>${name}</bdi>${vhost !== '/' && html` <span class="muted">in ${vhost}</span>`}</h1>
+        ${queue && html`<${QueueBadges} queue=${queue} />`}
+      </div>
+      ${queue && html`<${Actions} queue=${queue} />`}
+    </div>
+    <${ErrorMessage} error=${error} />
+    ${children}
+    <nav class="tabs" aria-label=${section === 'streams' ? 'Stream sections' : 'Queue sections'}>
+      ${tabs.map(
+        ([segment, title, View]) => html`
+          <a
+            href=${routeURL([section, vhost, name, ...(segment ? [segment] : [])])}
+            aria-current=${View === Tab ? 'page' : undefined}
+          >
+            ${title}
+          </a>
+        `,
+      )}
+    </nav>
+    <section id="tab" tabindex="-1" aria-label=${tabTitle}>
+      <${Tab} vhost=${vhost} queue=${name} details=${queue} />
+    </section>
+  `;
+}

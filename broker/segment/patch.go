@@ -60,11 +60,11 @@ type patcher struct {
 
 func (p *patcher) open() (err error) {
 	s := p.store
-	s.withStream(p.segment.Stream, func(st *streamState) {
-		if st.view.Tail.SegmentID == p.segment.SegmentID {
-			p.index = st.view.Index
-		}
-	})
+	s.mu.Lock()
+	if st := s.streams[p.segment.Stream]; st != nil && st.view.Tail.SegmentID == p.segment.SegmentID {
+		p.index = st.view.Index
+	}
+	s.mu.Unlock()
 	s.filesMu.Lock()
 	defer s.filesMu.Unlock()
 	if !s.keeps(p.segment.SegmentID) { // Creating the file would leak it.

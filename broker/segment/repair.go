@@ -54,6 +54,12 @@ func (s *Store) Damaged() (n int) {
 	return n
 }
 
+func (s *Store) failedRecently(id stream.SegmentID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.damage[id].retryAt)
+}
+
 // intactAfter returns the first offset that can be read after an offset that cannot.
 func (s *Store) intactAfter(segment stream.Segment, offset uint64) uint64 {
 	s.mu.Lock()
@@ -69,6 +75,9 @@ func (s *Store) intactAfter(segment stream.Segment, offset uint64) uint64 {
 // repair verifies a segment, fixes as much of it as it can, and logs the outcome. It returns an
 // error only if ctx ends or the store has failed.
 func (s *Store) repair(ctx context.Context, id stream.SegmentID) error {
+	if s.failedRecently(id) && len(s.cfg.Peers.Nodes()) == 0 { // Another attempt would fail too.
+		return nil
+	}
 	s.suspect(id) // If ctx ends, the scrubber finishes the repair.
 	r := &s.repairs
 	before := r.count.Load()

@@ -63,6 +63,7 @@ func (s *Store) Folder() datafile.Folder {
 type Frozen struct {
 	store  *Store
 	views  []stream.View
+	synced []stream.Segment // of each stream, as in streamState
 	at     links // as they were when the snapshot was frozen
 	copied bool
 }
@@ -72,10 +73,12 @@ func (s *Store) Freeze(views []stream.View) *Frozen {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.links.frozen++
+	f := &Frozen{store: s, views: views, synced: make([]stream.Segment, len(views)), at: s.links}
 	for i := range views {
-		s.streamLocked(views[i].Serial).linked = views[i].Next
+		st := s.streamLocked(views[i].Serial)
+		st.linked, f.synced[i] = views[i].Next, st.synced
 	}
-	return &Frozen{store: s, views: views, at: s.links}
+	return f
 }
 
 // syncsMax is how many files are synced at once. Concurrent fsyncs share a commit of the file
@@ -106,25 +109,14 @@ func (f *Frozen) sync() error {
 	}
 	var syncs errgroup.Group
 	syncs.SetLimit(syncsMax)
-	for i := range f.views {
-		v := &f.views[i]
-		var synced stream.Segment
-		s.withStream(v.Serial, func(st *streamState) { synced = st.synced })
-		for segment := range v.Segments() {
+	for i, synced := range f.synced {
+		for segment := range f.views[i].Segments() {
 			if segment.First > synced.First || segment.First == synced.First && segment.Bytes > synced.Bytes {
 				syncs.Go(func() error { return s.complete(segment) })
 			}
 		}
 	}
 	return syncs.Wait()
-}
-
-func (s *Store) withStream(serial uint64, f func(*streamState)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if st := s.streams[serial]; st != nil {
-		f(st)
-	}
 }
 
 func (f *Frozen) link(to *datafile.Writer, segment stream.Segment) error {

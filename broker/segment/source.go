@@ -51,6 +51,9 @@ type source struct {
 	failed  bool   // the node did not answer, and is not asked again
 	start   uint32 // the position of window
 	window  []byte // the bytes that were read last
+	// The copy had nothing at missingFrom. Up to missingTo it is not asked again, or a missing file
+	// would cost a request for each record.
+	missingFrom, missingTo uint32
 }
 
 // sources returns this node's copy of a segment, followed by those of the other nodes.
@@ -74,11 +77,13 @@ func (c *source) bytes(position, length uint32) []byte {
 		c.window = c.window[position-c.start:]
 	}
 	for c.start = position; uint32(len(c.window)) < length; {
-		if c.failed {
+		end := position + uint32(len(c.window))
+		if c.failed || c.missingFrom <= end && end < c.missingTo {
 			return nil
 		}
-		part, err := c.read(position + uint32(len(c.window)))
+		part, err := c.read(end)
 		if c.failed = err != nil; len(part) == 0 {
+			c.missingFrom, c.missingTo = end, end+partBytes
 			return nil
 		}
 		c.window = append(c.window, part...)

@@ -142,7 +142,9 @@ func (s *Store) takeBatch(lingered bool) (b *batch, more bool) {
 		s.pending, s.writing = nil, b
 		close(b.taken)
 	}
-	s.running = b != nil || !lingered && s.failure == nil
+	if s.running = b != nil || !lingered && s.failure == nil; !s.running {
+		s.spare = writes{}
+	}
 	return b, s.running
 }
 

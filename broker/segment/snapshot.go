@@ -64,7 +64,7 @@ type Frozen struct {
 	store  *Store
 	views  []stream.View
 	synced []stream.Segment // of each stream, as in streamState
-	at     links // as they were when the snapshot was frozen
+	at     links            // as they were when the snapshot was frozen
 	copied bool
 }
 

@@ -66,6 +66,8 @@ type NodeStatus struct {
 	// DamagedMessages counts the corrupt messages on the node's disk that it could not fetch from
 	// other nodes.
 	DamagedMessages int64 `json:"damaged_messages,omitempty"`
+	// DamagedSegments counts the corrupt segments of streams that the node could not repair.
+	DamagedSegments int `json:"damaged_segments,omitempty"`
 	// ClaimedBy and NoRoom are described at replicated.Trouble.
 	ClaimedBy string `json:"claimed_by,omitempty"`
 	NoRoom    string `json:"no_room,omitempty"`
@@ -111,6 +113,7 @@ func (n *Node) status() NodeStatus {
 		Version:         n.cfg.Version,
 		Supported:       feature.LevelMax,
 		DamagedMessages: n.corruption.unrepaired.Load(),
+		DamagedSegments: n.replica.streams.Damaged(),
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
 	}

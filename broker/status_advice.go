@@ -43,6 +43,10 @@ var adviceFor = map[WarningCode]advice{
 		impact: "this node cannot make a backup, and it exits if it has to deliver one of the corrupt messages",
 		remedy: "start the other nodes so that this node can copy the messages. If there are none, take the queue and message ID from the node's log and run triagemq message delete --forever. Then check the disk",
 	},
+	WarnDamagedStream: {
+		impact: "consumers on this node get an error when they reach a corrupt message. The node keeps running, but it cannot make a backup or send its state to a new node",
+		remedy: "start the other nodes so that this node can copy the messages. If there are none, stop the node and run triagemq recover, which keeps all intact messages. The node's log names the stream and the offsets. Then check the disk",
+	},
 	WarnNoRoom: {
 		impact: "the other nodes have all messages. This node serves no clients and cannot stand in for a failed node",
 		remedy: "free some space on the disk that holds the node's data directory. The leader retries every minute",

@@ -32,18 +32,19 @@ type WarningCode string
 const (
 	WarnDiverged WarningCode = "diverged" // replicas have different states
 	// WarnClaimed means that the node started a new cluster but belongs to another.
-	WarnClaimed     WarningCode = "other_cluster"
-	WarnStarting    WarningCode = "starting"    // the node has no list of members yet
-	WarnNoQuorum    WarningCode = "no_quorum"   // fewer than a quorum of voters answer
-	WarnNoLeader    WarningCode = "no_leader"   // writes are stalled
-	WarnUnreachable WarningCode = "unreachable" // a node does not answer
-	WarnNoReserve   WarningCode = "no_reserve"  // one more failure would stop writes
-	WarnAlarm       WarningCode = "alarm"       // a node is low on memory or disk space
-	WarnDamaged     WarningCode = "damaged"     // a node cannot repair its corrupt messages
-	WarnNoRoom      WarningCode = "no_room"     // a node has no space for the leader's snapshot
-	WarnBehind      WarningCode = "behind"      // a replica is far behind the leader
-	WarnClock       WarningCode = "clock"       // a node's wall clock is wrong
-	WarnName        WarningCode = "name_twice"  // two servers have the same name
+	WarnClaimed       WarningCode = "other_cluster"
+	WarnStarting      WarningCode = "starting"       // the node has no list of members yet
+	WarnNoQuorum      WarningCode = "no_quorum"      // fewer than a quorum of voters answer
+	WarnNoLeader      WarningCode = "no_leader"      // writes are stalled
+	WarnUnreachable   WarningCode = "unreachable"    // a node does not answer
+	WarnNoReserve     WarningCode = "no_reserve"     // one more failure would stop writes
+	WarnAlarm         WarningCode = "alarm"          // a node is low on memory or disk space
+	WarnDamaged       WarningCode = "damaged"        // a node cannot repair its corrupt messages
+	WarnDamagedStream WarningCode = "damaged_stream" // a node cannot repair a stream's segment
+	WarnNoRoom        WarningCode = "no_room"        // a node has no space for the leader's snapshot
+	WarnBehind        WarningCode = "behind"         // a replica is far behind the leader
+	WarnClock         WarningCode = "clock"          // a node's wall clock is wrong
+	WarnName          WarningCode = "name_twice"     // two servers have the same name
 )
 
 // Warning describes a problem that needs an operator's attention.
@@ -153,6 +154,9 @@ func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 	}
 	if s.DamagedMessages > 0 {
 		c.warn(WarnDamaged, s.ID, "%s has corrupt messages on disk (%d), and no reachable node has a copy of them", s.ID, s.DamagedMessages)
+	}
+	if s.DamagedSegments > 0 {
+		c.warn(WarnDamagedStream, s.ID, "%s has corrupt stream segments on disk (%d), and no reachable node has a copy of them", s.ID, s.DamagedSegments)
 	}
 	if s.NoRoom != "" {
 		c.warn(WarnNoRoom, s.ID, "%s cannot catch up: %s", s.ID, s.NoRoom)

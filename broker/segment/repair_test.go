@@ -1,8 +1,10 @@
 package segment
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -83,8 +85,8 @@ func forEachDamage(t *testing.T, test func(t *testing.T, n *node)) {
 			damage(n)
 			test(t, n)
 			n.expectFiles()
-			if !n.Usage().Faulty || n.Damaged() != 0 {
-				t.Errorf("after the repair, Faulty = %v and Damaged = %d", n.Usage().Faulty, n.Damaged())
+			if logged := n.logged.String(); n.Damaged() != 0 || !strings.Contains(logged, "check the disk") {
+				t.Errorf("after the repair, Damaged = %d, and the log is:\n%s", n.Damaged(), logged)
 			}
 			n.snapshot()
 			if n.snapshot(); n.Usage().Faulty {
@@ -96,7 +98,11 @@ func forEachDamage(t *testing.T, test func(t *testing.T, n *node)) {
 }
 
 func TestReaderRepairs(t *testing.T) {
-	forEachDamage(t, func(_ *testing.T, n *node) { n.expectAll(1) })
+	forEachDamage(t, func(t *testing.T, n *node) {
+		if n.expectAll(1); !n.Usage().Faulty {
+			t.Error("the repair does not ask for a new snapshot")
+		}
+	})
 }
 
 // TestScrubberRepairs also checks that the damage stops neither appends nor snapshots.
@@ -189,6 +195,29 @@ func TestWithoutAGoodCopy(t *testing.T) {
 		expect(t, r, 1, corrupt, clusterMessages)
 		n.expectIntactSnapshots()
 	})
+}
+
+func TestRecoveredStreamHasAGap(t *testing.T) {
+	n := newCluster(t, 1)[0]
+	saved := n.snapshot()
+	path, segment := n.path(1, 0), &saved.views[0].Sealed[0]
+	b, err := os.ReadFile(path)
+	check(t, err)
+	clear(b[100_000:103_000])
+	var rewritten bytes.Buffer
+	salvaged, err := stream.Salvage(*segment, []io.ReaderAt{bytes.NewReader(b)}, &rewritten)
+	check(t, err)
+	check(t, os.WriteFile(path, rewritten.Bytes(), 0o600))
+	n.Close()
+	*segment, saved.folder.Segments[0] = salvaged.Segment, describe(salvaged.Segment)
+	n.open()
+	n.restore(saved)
+
+	lost := salvaged.Lost[0]
+	r := n.reader(1, stream.Position{})
+	expect(t, r, 1, 0, lost.First)
+	expect(t, r, 1, lost.Last+1, clusterMessages)
+	expect(t, n.reader(1, stream.Position{Offset: lost.First + 1}), 1, lost.Last+1, clusterMessages)
 }
 
 func TestDroppedSegmentIsNoLongerDamaged(t *testing.T) {

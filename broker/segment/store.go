@@ -41,6 +41,7 @@ type Store struct {
 	cfg     Config
 	buffers *buffers
 	writer  sync.WaitGroup
+	spare   sync.Pool     // of *writes that have been written
 	hurry   chan struct{} // makes the writer take the pending batch now; capacity 1
 
 	filesMu sync.Mutex // serializes changes to the files
@@ -51,7 +52,6 @@ type Store struct {
 	streams map[uint64]*streamState
 	bytes   int64  // total size of all segments
 	pending *batch // collects what apply writes; nil if there is nothing
-	spare   writes // the memory of a batch that has been written
 	writing *batch // the batch that the writer has taken, or nil
 	running bool   // the writer goroutine exists
 	failure error  // why nothing is written any more

@@ -207,7 +207,3 @@ func TestTemporaryDirectory(t *testing.T) {
 		t.Error("Close has left the temporary directory")
 	}
 }
-
-func TestReaderSkipsLostOffsets(t *testing.T) {
-	t.Skip("TODO")
-}

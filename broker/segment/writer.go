@@ -29,7 +29,7 @@ const (
 
 // batch is the work that apply has handed over since the writer last took any.
 type batch struct {
-	writes
+	*writes
 	dropped []stream.SegmentID // deleted after the writes
 	streams []*streamState     // whose views the batch completes
 	taken   chan struct{}      // closed when the writer has taken the batch
@@ -57,6 +57,9 @@ func (w *writes) add(id stream.SegmentID, position uint32, data []byte) int {
 	if len(w.spans) == 0 || w.spans[len(w.spans)-1].id != id {
 		w.spans = append(w.spans, span{id: id, position: position, start: uint32(len(w.data))})
 	}
+	if len(w.data)+n > cap(w.data) { // Doubling makes less garbage than append, which adds a quarter.
+		w.data = slices.Grow(w.data, min(len(w.data)+n, batchBytes-len(w.data)))
+	}
 	w.data = append(w.data, data[:n]...)
 	w.spans[len(w.spans)-1].end = uint32(len(w.data))
 	return n
@@ -65,7 +68,11 @@ func (w *writes) add(id stream.SegmentID, position uint32, data []byte) int {
 // pendingLocked returns the batch to add to, and makes sure that the writer will take it.
 func (s *Store) pendingLocked() *batch {
 	if s.pending == nil {
-		s.pending, s.spare = &batch{writes: s.spare, taken: make(chan struct{}), done: make(chan struct{})}, writes{}
+		w, ok := s.spare.Get().(*writes)
+		if !ok {
+			w = new(writes)
+		}
+		s.pending = &batch{writes: w, taken: make(chan struct{}), done: make(chan struct{})}
 		if !s.running {
 			s.running = true
 			s.writer.Go(s.writeBatches)
@@ -142,16 +149,15 @@ func (s *Store) takeBatch(lingered bool) (b *batch, more bool) {
 		s.pending, s.writing = nil, b
 		close(b.taken)
 	}
-	if s.running = b != nil || !lingered && s.failure == nil; !s.running {
-		s.spare = writes{}
-	}
+	s.running = b != nil || !lingered && s.failure == nil
 	return b, s.running
 }
 
 func (s *Store) finishBatch(b *batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.writing, s.spare = nil, writes{b.data[:0], b.spans[:0]}
+	s.writing, b.data, b.spans = nil, b.data[:0], b.spans[:0]
+	s.spare.Put(b.writes)
 	close(b.done)
 	for _, st := range b.streams {
 		st.wake()

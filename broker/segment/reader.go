@@ -11,7 +11,7 @@ import (
 
 // ErrDamaged is wrapped by a Reader's error if a message is corrupt on this node, and no other node
 // has supplied a copy.
-var ErrDamaged = errors.New("a message of the stream is corrupt on this node, and no reachable node has a copy")
+var ErrDamaged = errors.New("the stream is corrupt on this node, and no reachable node has a copy")
 
 const (
 	headBytes = uint32(len(stream.SegmentHead))
@@ -187,8 +187,7 @@ func (r *Reader) recover(ctx context.Context, cause error, repaired bool) error 
 	case outOfDescriptors(cause):
 		return cause
 	case repaired:
-		return fmt.Errorf("%w: offset %d in %s (%v); read from another node, or continue at offset %d",
-			ErrDamaged, r.offset, r.segment.Name(), cause, r.store.intactAfter(r.segment, r.offset))
+		return fmt.Errorf("%w of offset %d; try another node, or continue at offset %d", ErrDamaged, r.offset, r.store.intactAfter(r.segment, r.offset))
 	}
 	return r.store.repair(ctx, r.segment.SegmentID)
 }

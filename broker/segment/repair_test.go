@@ -176,7 +176,7 @@ func TestWithoutAGoodCopy(t *testing.T) {
 		r := n.reader(1, stream.Position{})
 		expect(t, r, 1, 0, corrupt)
 		_, _, err := r.TryNext(t.Context())
-		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), fmt.Sprint("offset ", corrupt, " in")) || !strings.HasSuffix(err.Error(), fmt.Sprint("continue at offset ", nextIndexed)) {
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), fmt.Sprint("offset ", corrupt, ";")) || !strings.HasSuffix(err.Error(), fmt.Sprint("continue at offset ", nextIndexed)) {
 			t.Errorf("TryNext = %v", err)
 		}
 		n.expectLogged(fmt.Sprintf("stream=s1 unreadable_offsets=%d-%d", corrupt, nextIndexed-1), 1)

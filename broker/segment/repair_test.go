@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // The stream of newCluster has a sealed segment with several index entries, and a growing one.
@@ -166,7 +166,7 @@ func TestRecordsOfAnotherClusterAreReplaced(t *testing.T) {
 }
 
 func TestWithoutAGoodCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		nodes := newCluster(t, 3)
 		n := nodes[0]
 		flipBit(t, n.path(1, 0), 100_000)
@@ -232,7 +232,7 @@ func TestDroppedSegmentIsNoLongerDamaged(t *testing.T) {
 }
 
 func TestScrubberSchedule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		n := newNode(t, stream.Retention{})
 		n.apply(scrubStepBytes>>20+1, 1<<20, 1)
 		n.snapshot()

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestReadersFollowTheWriter(t *testing.T) {
@@ -55,7 +56,7 @@ func TestWait(t *testing.T) {
 		"the node's shutdown":      {func(n *node) { n.Close() }, errClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
 				n := newNode(t, stream.Retention{})
 				n.apply(3, 10, 1, 2)
 				r := n.reader(1, stream.Position{Offset: 100})
@@ -130,7 +131,7 @@ func TestStreamsAndReadersHoldNoDescriptors(t *testing.T) {
 }
 
 func TestReadersShareAMemoryBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
 		n := newNode(t, stream.Retention{})
 		n.buffers = newBuffers(4 * readAheadBytes) // one read-ahead buffer, and one large message
 		n.apply(2, 2*readAheadBytes, 1)

@@ -13,7 +13,7 @@
 //	4      0.4.0  bulk work that is bounded in bytes; replay to the queue where a message
 //	              failed; no length limit on the built-in queues; signing out on every node;
 //	              a separate budget for refused requests in the audit log; retry defaults
-//	              for virtual hosts
+//	              for virtual hosts; keys and limits; schedules; leases; streams
 //
 // The table of kinds in fsm/command gives the level of each command. Other behavior is gated where
 // the state machine checks its level. docs/contributing.md explains how to add a level.

@@ -50,6 +50,7 @@ type Session interface {
 	BeginInput()
 	EndInput()
 	Probe(ctx context.Context, command []byte) (reply fsm.Effect, ok bool, err error)
+	CountStreamReads(serial uint64, delivered, acked int)
 	Close(ctx context.Context)
 }
 

@@ -100,6 +100,7 @@ func TestCommandsSeePublishesOfOtherConnections(t *testing.T) {
 // noOrdering is embedded by fake sessions that have no other connections to wait for.
 type noOrdering struct{}
 
-func (noOrdering) AwaitEarlier(context.Context) {}
-func (noOrdering) BeginInput()                  {}
-func (noOrdering) EndInput()                    {}
+func (noOrdering) AwaitEarlier(context.Context)      {}
+func (noOrdering) BeginInput()                       {}
+func (noOrdering) EndInput()                         {}
+func (noOrdering) CountStreamReads(uint64, int, int) {}

@@ -81,7 +81,7 @@ func (c *connection) flushStreams() {
 	c.mu.Unlock()
 	for i, cur := range changed {
 		if acks[i] > 0 {
-			c.countStreamReads(cur.serial, 0, acks[i])
+			c.session.CountStreamReads(cur.serial, 0, acks[i])
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (f *streamFeed) deliver(ctx context.Context) (atEnd bool, err error) {
 		}
 		// The messages before an unreadable one are still delivered.
 		if delivered := f.send(b); delivered > 0 {
-			c.countStreamReads(f.cursor.serial, delivered, 0)
+			c.session.CountStreamReads(f.cursor.serial, delivered, 0)
 		}
 		atEnd, postponed := b.atEnd, b.postponed
 		b.free()

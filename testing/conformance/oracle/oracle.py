@@ -9,6 +9,7 @@ import argparse
 import cases_basic  # noqa: F401  (registers its cases, as those below do)
 import cases_connection  # noqa: F401
 import cases_deadletter  # noqa: F401
+import cases_stream  # noqa: F401
 import cases_topology  # noqa: F401
 import transcript
 

@@ -1,0 +1,69 @@
+package amqp
+
+import (
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// TestRunListAgainstMap compares a runList with a map, for several seeds.
+func TestRunListAgainstMap(t *testing.T) {
+	sources := []*streamCursor{nil, {}}
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var list runList
+		var held []run
+		var key, value uint64
+		model, heldModel := map[uint64]uint64{}, map[uint64]uint64{}
+		for step := range 500 {
+			some := key - min(key, random.Uint64N(150))
+			var taken []run
+			switch n := random.IntN(20); {
+			case n < 3:
+				value += random.Uint64N(2)
+				for source := sources[random.IntN(2)]; random.IntN(40) > 0; {
+					key, value = key+1, value+1
+					list.add(key, value, source)
+					model[key] = value
+				}
+			case n == 3:
+				list.restore(held)
+				maps.Copy(model, heldModel)
+				fallthrough
+			case n == 4:
+				held, heldModel = nil, map[uint64]uint64{}
+			case n == 5:
+				taken = list.takeUpTo(some, nil)
+				checkTaken(t, taken, model, heldModel, 0, some)
+			case list.find(some) != nil:
+				taken = []run{list.take(some)}
+				checkTaken(t, taken, model, heldModel, some, some)
+			}
+			held = append(held, taken...)
+			lowest := slices.Min(append(slices.Collect(maps.Keys(model)), math.MaxUint64))
+			if _, has := model[some]; has != (list.find(some) != nil) || list.lowest(math.MaxUint64) != lowest || len(list.runs) > 2*len(model) {
+				t.Fatalf("seed %d, step %d: the list %+v differs from %v", seed, step, list, model)
+			}
+		}
+	}
+}
+
+// checkTaken checks that runs hold the model's values from first to last, and moves those to held.
+func checkTaken(t *testing.T, taken []run, model, held map[uint64]uint64, first, last uint64) {
+	t.Helper()
+	var got, want []uint64
+	for _, r := range taken {
+		got = slices.AppendSeq(got, r.values())
+	}
+	for _, key := range slices.Sorted(maps.Keys(model)) {
+		if first <= key && key <= last {
+			want, held[key] = append(want, model[key]), model[key]
+			delete(model, key)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Fatalf("took the values %v for the keys %d to %d, want %v", got, first, last, want)
+	}
+}

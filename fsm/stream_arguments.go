@@ -72,7 +72,9 @@ func parseStreamArguments(t content.Table, label string, level uint32) (queueArg
 		}
 	}
 	a.stream.Bytes = sizeLimit(p.integer(argMaxLengthBytes, 0, math.MaxInt64, -1))
-	a.stream.SegmentBytes = p.integer(argSegmentBytes, 0, segmentBytesMax, 0)
+	if a.stream.SegmentBytes = p.integer(argSegmentBytes, 0, math.MaxInt64, 0); a.stream.SegmentBytes > segmentBytesMax {
+		p.setRefusal(refuse(PreconditionFailed, "Exceeded max value for %s", argSegmentBytes))
+	}
 	if n := p.integer(argFilterBytes, 0, math.MaxInt64, 16); n < 16 || n > 255 {
 		p.setRefusal(refuse(PreconditionFailed, "Invalid value for %s", argFilterBytes))
 	}
@@ -97,7 +99,7 @@ func checkStream(c *command.DeclareQueue, label string) *refusal {
 	if r := checkQuorum(c, label); r != nil || !c.ServerNamed {
 		return r
 	}
-	return refuse(PreconditionFailed, "Cannot declare a queue with a server-generated name of queue type rabbit_stream_queue")
+	return refuse(PreconditionFailed, "Cannot declare a server-named queue for type rabbit_stream_queue")
 }
 
 // effectiveStreamArguments combines a stream's arguments with its policies. As in RabbitMQ, a

@@ -74,7 +74,7 @@ type streamConsumePlan struct {
 func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
 	arguments, label := tableOf(c.Arguments), queueLabel(q.name, q.vhost)
 	p := argumentParser{table: arguments, label: label}
-	for _, name := range [...]string{argPriority, argConsumerTimeout} {
+	for _, name := range [...]string{argPriority, argConsumerTimeout, "x-fencing-token"} {
 		if _, given := arguments.Get(name); given {
 			p.setRefusal(invalidForStreams(name, label))
 		}
@@ -88,10 +88,10 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 	switch plan.name = name; {
 	case p.refusal != nil:
 		r = p.refusal
-	case c.NoAck:
-		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
 	case ch.prefetchEach == 0:
 		r = refuse(PreconditionFailed, "consumer prefetch count is not set for stream %s", label)
+	case c.NoAck:
+		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
 	case ch.prefetchShared != 0:
 		r = refuseSession(NotImplemented, "%s does not support global qos", label)
 	case named:

@@ -24,6 +24,7 @@ type streamFeed struct {
 	reader      StreamReader // may be nil
 	readerAt    uint64       // the reader has returned the offsets below this one
 	reservation *reservation // for a large message; may be nil
+	pace        feedPace
 }
 
 // streamSkipMax is the number of messages that a feed skips instead of opening another reader.
@@ -60,17 +61,20 @@ func (f *streamFeed) step(ctx context.Context) error {
 	case err != nil:
 		return err
 	case atEnd:
+		f.pace.records, f.pace.cost = 0, 0
 		return f.awaitMessage(ctx)
 	}
+	f.chargeReplay()
 	runtime.Gosched()
 	return ctx.Err()
 }
 
-// awaitCredit waits until the prefetch limits allow a delivery and no nack's pause is running.
+// awaitCredit waits until the prefetch limits allow a delivery, and neither a nack nor the replay
+// budget asks for a pause.
 func (f *streamFeed) awaitCredit(ctx context.Context) error {
 	for cur := f.cursor; ; {
 		f.conn.mu.Lock()
-		ready, pause := cur.isActive() && cur.consumer.credit() > 0, time.Until(cur.pausedUntil)
+		ready, pause := cur.isActive() && cur.consumer.credit() > 0, max(time.Until(cur.pausedUntil), time.Until(f.pace.until))
 		f.conn.mu.Unlock()
 		if ready && pause <= 0 {
 			return nil
@@ -235,6 +239,7 @@ func (f *streamFeed) read(ctx context.Context, from stream.Position, b *streamBa
 		}
 		sizeBytes := streamRecordBytes + len(r.Properties) + len(r.Body)
 		b.workBytes, b.largestBytes = b.workBytes+sizeBytes, max(b.largestBytes, sizeBytes)
+		f.pace.count(len(r.Properties) + len(r.Body))
 		if f.readerAt = r.Offset + 1; r.Offset >= from.Offset {
 			return r, true, nil
 		}

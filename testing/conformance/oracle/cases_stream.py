@@ -27,7 +27,7 @@ def append(t, bodies, name="o.stream", **properties):
     c = t.channel()
     c.do(spec.Confirm.Select(), quiet=True)
     for body in bodies:
-        c.publish("", name, body, quiet=True, **properties)
+        c.publish("", name, body, quiet=True, delivery_mode=2, **properties)
         c.ch.method()
     c.conn.close()
 
@@ -45,10 +45,12 @@ def consume(c, arguments=None, prefetch=100, queue="o.stream", tag="c", quiet=Fa
 
 
 def arriving(c):
-    """Returns the deliveries that arrive until the channel is quiet."""
+    """Returns the deliveries that arrive until the channel is quiet. It skips replies, whose place
+    among the deliveries depends on timing."""
     got = []
     while (m := c.ch.method(QUIET_SECONDS)) is not None:
-        got.append(m)
+        if isinstance(m, spec.Basic.Deliver):
+            got.append(m)
     return got
 
 
@@ -165,13 +167,13 @@ def stream_delivery(t):
     c.bind("o.stream", "o.events", "user.*")
     consume(c, {"x-stream-offset": "first"})
     for properties in (
-        {},
-        {"content_type": "text/plain", "content_encoding": "utf-8", "message_id": "id", "delivery_mode": 2, "headers": {"mine": "x"}},
+        {"delivery_mode": None},
+        {"content_type": "text/plain", "content_encoding": "utf-8", "message_id": "id", "headers": {"mine": "x"}},
         {"priority": 5, "expiration": "1", "correlation_id": "c", "reply_to": "r", "type": "t", "app_id": "a", "timestamp": 1000},
         {"headers": {"x-stream-offset": 99}},
         {"headers": {"list": [1], "table": {"a": 1}}},
     ):
-        c.publish("o.events", "user.new", quiet=True, **properties)
+        c.publish("o.events", "user.new", quiet=True, **{"delivery_mode": 2, **properties})
         c.next(label=f"delivery with {sorted(properties.get('headers', properties))}")
 
 
@@ -183,8 +185,8 @@ def stream_settle(t):
     for method in (spec.Basic.Ack(1), spec.Basic.Nack(2, False, True), spec.Basic.Reject(3, True), spec.Basic.Reject(4, False), spec.Basic.Ack(6, True), spec.Basic.Ack(0, True)):
         c.send(method)
         bodies(t, c, f"bodies after {method.NAME} {method.delivery_tag}")
-    c.do(spec.Basic.Recover(True))
-    bodies(t, c)
+    c.send(spec.Basic.Recover(True))
+    bodies(t, c, "bodies after Basic.Recover")
     c.do(spec.Basic.Ack(1))
 
 
@@ -213,8 +215,8 @@ def stream_refusals(t):
     c.do(spec.Basic.Consume(queue="o.stream"))
     c.do(spec.Basic.Qos(prefetch_count=1, global_qos=True))
     consume(c)
-    consume(c, no_ack=True)
-    c.do(spec.Basic.Consume(queue="o.stream", no_ack=True))
+    consume(t.channel(), no_ack=True)
+    t.channel().do(spec.Basic.Consume(queue="o.stream", no_ack=True))
     for arguments in ({"x-priority": 1}, {"x-stream-filter": 1}, {"x-stream-filter": [1]}, {"x-stream-match-unfiltered": "yes"}, {"x-unknown": 1}):
         consume(t.channel(), arguments)
     c.get("o.stream")
@@ -264,8 +266,8 @@ def stream_transaction(t):
     bodies(t, c)
     c.do(spec.Tx.Rollback())
     c.do(spec.Basic.Ack(1))
-    c.do(spec.Tx.Commit())
-    bodies(t, c)
+    c.send(spec.Tx.Commit())
+    bodies(t, c, "bodies after the commit")
 
 
 @case
@@ -291,9 +293,9 @@ def stream_dead_letters(t):
 
 
 def applied_policy(t):
-    """Returns the policy of o.stream, once RabbitMQ's statistics have caught up."""
-    time.sleep(1.2)
-    return api(t, "GET", "queues/%2F/o.stream")[1].get("policy") or "none"
+    """Returns the policy of o.stream. With statistics, RabbitMQ would report an outdated one."""
+    time.sleep(QUIET_SECONDS)
+    return api(t, "GET", "queues/%2F/o.stream?disable_stats=true")[1].get("policy") or "none"
 
 
 @case
@@ -314,11 +316,11 @@ def retention(t, arguments, label):
     """Appends 100 KB, and records whether the stream drops its start and keeps its end."""
     c = t.channel()
     declare(c, quiet=True, arguments={"x-stream-max-segment-size-bytes": 5000, **arguments})
-    append(t, [b"%1000d" % n for n in range(100)])
+    append(t, [b"%2500d" % n for n in range(40)])
     time.sleep(1)
     consume(c, {"x-stream-offset": 0}, prefetch=1000, quiet=True)
     kept = [int(m.body) for m in arriving(c)]
-    t.line(label, f"dropped the start: {kept[0] > 50}, kept the rest in order: {kept == list(range(kept[0], 100))}")
+    t.line(label, f"dropped the start: {kept[0] > 20}, kept the rest in order: {kept == list(range(kept[0], 40))}")
     c.do(spec.Queue.Delete(queue="o.stream"), quiet=True)
 
 

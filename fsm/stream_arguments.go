@@ -20,6 +20,7 @@ const (
 	// These arguments have no effect, but are validated as in RabbitMQ.
 	argFilterBytes = "x-stream-filter-size-bytes"
 	argClusterSize = "x-initial-cluster-size"
+	argLocator     = "x-queue-leader-locator"
 )
 
 // segmentBytesMax is RabbitMQ's limit for argSegmentBytes.
@@ -40,10 +41,10 @@ var comparedStreamArguments = [...]string{argMaxAge, argSegmentBytes}
 var queueOnlyArguments = [...]string{
 	argMaxLength, argMessageTTL, argExpires, argDeadExchange, argDeadKey, argDeadStrategy, argMaxPriority, argOverflow, argSingleActive,
 	argDeliveryLimit, argConsumerTimeout, argDelayedRetry, argDelayedRetryMin, argDelayedRetryMax, argQueueMode, argQueueVersion, argGroupSize,
-	argDeduplication, argCacheSize, argCacheTTL,
+	argDeduplication, argCacheSize, argCacheTTL, "x-max-in-memory-length", "x-max-in-memory-bytes",
 }
 
-// streamPolicyKeys are the keys that a policy for all queues may have and still apply to streams.
+// streamPolicyKeys are the keys that a policy may have and still apply to streams.
 var streamPolicyKeys = [...]string{
 	"max-age", "max-length-bytes", "stream-max-segment-size-bytes", "stream-filter-size-bytes",
 	"initial-cluster-size", "queue-leader-locator", "queue-master-locator", alternatePolicy,
@@ -79,6 +80,9 @@ func parseStreamArguments(t content.Table, label string, level uint32) (queueArg
 		p.setRefusal(refuse(PreconditionFailed, "Invalid value for %s", argFilterBytes))
 	}
 	p.integer(argClusterSize, 1, math.MaxInt64, 1)
+	if text, given := p.text(argLocator); given && !slices.Contains([]string{"client-local", "balanced", "random", "least-leaders"}, text) {
+		p.fail(argLocator, "invalid_queue_locator_arg")
+	}
 	return a, p.refusal
 }
 
@@ -149,11 +153,11 @@ func (s *State) checkPolicyAge(p *policy) *refusal {
 	return refuse(PreconditionFailed, "Validation failed\n\n%s is not a valid max age\n", erlangTerm(v))
 }
 
-// appliesToStreams reports whether a policy can apply to a stream. As in RabbitMQ, a policy for all
-// queues does so only if it has no key that streams lack. Otherwise, a size limit that was meant
-// for work queues would silently delete a stream's history.
+// appliesToStreams reports whether a policy can apply to a stream. As in RabbitMQ, it does so only
+// if it has no key that streams lack. Otherwise, a size limit that was meant for work queues would
+// silently delete a stream's history.
 func (p *policy) appliesToStreams() bool {
 	const allQueues = targetClassicQueue | targetQuorumQueue
-	return p.targets == 0 || p.targets&allQueues == allQueues &&
+	return (p.targets == 0 || p.targets&allQueues == allQueues) &&
 		!slices.ContainsFunc(p.definition, func(f content.Field) bool { return !slices.Contains(streamPolicyKeys[:], f.Name) })
 }

@@ -92,8 +92,6 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 		r = refuse(PreconditionFailed, "consumer prefetch count is not set for stream %s", label)
 	case c.NoAck:
 		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
-	case ch.prefetchShared != 0:
-		r = refuseSession(NotImplemented, "%s does not support global qos", label)
 	case named:
 		r = q.checkName(name)
 	}

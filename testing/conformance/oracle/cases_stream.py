@@ -116,7 +116,7 @@ def stream_arguments(t):
         "x-stream-max-segment-size-bytes": [1000, 3_000_000_000, 3_000_000_001, -1, "1000"],
         "x-stream-filter-size-bytes": [15, 16, 255, 256, "16"],
         "x-initial-cluster-size": [1, 3, 0, "1"],
-        "x-queue-leader-locator": ["client-local", "balanced", "other"],
+        "x-queue-leader-locator": ["client-local", "balanced", "random", "least-leaders", "other"],
         "x-max-length": [1], "x-message-ttl": [1], "x-expires": [1000], "x-dead-letter-exchange": ["x"], "x-dead-letter-routing-key": ["k"],
         "x-dead-letter-strategy": ["at-most-once"], "x-max-priority": [1], "x-overflow": ["drop-head"], "x-single-active-consumer": [True],
         "x-delivery-limit": [1], "x-queue-mode": ["lazy"], "x-queue-version": [2], "x-quorum-initial-group-size": [1], "x-consumer-timeout": [60000],
@@ -215,6 +215,10 @@ def stream_refusals(t):
     c.do(spec.Basic.Consume(queue="o.stream"))
     c.do(spec.Basic.Qos(prefetch_count=1, global_qos=True))
     consume(c)
+    other = t.channel()
+    for shared in (False, True):
+        other.do(spec.Basic.Qos(prefetch_count=1, global_qos=shared), quiet=True)
+    t.line("a global limit beside the consumer's own", other.do(spec.Basic.Consume(queue="o.stream"), quiet=True))
     consume(t.channel(), no_ack=True)
     t.channel().do(spec.Basic.Consume(queue="o.stream", no_ack=True))
     for arguments in ({"x-priority": 1}, {"x-stream-filter": 1}, {"x-stream-filter": [1]}, {"x-stream-match-unfiltered": "yes"}, {"x-unknown": 1}):

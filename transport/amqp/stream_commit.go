@@ -8,8 +8,8 @@ import (
 )
 
 // The stored offset of a named consumer is the lowest one that it has not processed. Acks only
-// change a cursor. The reader then sends one CommitOffset per changed cursor before its next request
-// or submit, and so before any cancel or close.
+// change a cursor. The reader then sends one CommitOffset per changed cursor before its next
+// request or submit, and so before any cancel or close.
 
 // commitDelay is how long an offset that has advanced without an ack may wait for its commit.
 // Otherwise, each message that a filter skips would cost a log entry.

@@ -16,8 +16,8 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-// readingClient returns a client with the consumer "named" on the stream "s" of ten messages. It has
-// received the offsets 0 to 2 under the tags 1 to 3, which is its prefetch limit.
+// readingClient returns a client with the consumer "named" on the stream "s" of ten messages. It
+// has received the offsets 0 to 2 under the tags 1 to 3, which is its prefetch limit.
 func readingClient(t *testing.T, capabilities ...string) (*streamFixture, *streamClient) {
 	f := newStreamFixture(t, testConfig())
 	c := f.connect(capabilities...)

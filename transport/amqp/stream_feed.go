@@ -222,8 +222,8 @@ func (f *streamFeed) takeRequeued() (credit int) {
 	return credit
 }
 
-// read returns the first record at or after a position, and counts the work in b. ok is false at the
-// end of the stream.
+// read returns the first record at or after a position, and counts the work in b. ok is false at
+// the end of the stream.
 func (f *streamFeed) read(ctx context.Context, from stream.Position, b *streamBatch) (r stream.Record, ok bool, err error) {
 	if f.reader == nil || from.Offset < f.readerAt || from.Offset-f.readerAt > streamSkipMax {
 		f.releaseReader()

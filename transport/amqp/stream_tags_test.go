@@ -208,7 +208,8 @@ func (m *tagModel) receive(d streamMessage) {
 	m.unacked[d.tag] = d
 }
 
-// check waits until every consumer is at its prefetch limit, and compares the broker with the model.
+// check waits until every consumer is at its prefetch limit, and compares the broker with the
+// model.
 func (m *tagModel) check() {
 	count := func(consumers ...string) (n int) {
 		for _, d := range m.unacked {

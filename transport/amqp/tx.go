@@ -293,8 +293,8 @@ func (ch *channel) settleInTx(method wire.MethodID, tag uint64, multiple bool, c
 	return nil
 }
 
-// settleUpTo converts a settlement of all tags to one that ends at a tag. At the commit, "all" would
-// also cover the deliveries that the client has received since.
+// settleUpTo converts a settlement of all tags to one that ends at a tag. At the commit, "all"
+// would also cover the deliveries that the client has received since.
 func (ch *channel) settleUpTo(tag uint64, all command.Command) command.Command {
 	upTo := &command.SettleUpTo{Ref: ch.ref, Tag: tag}
 	switch c := all.(type) {

@@ -75,8 +75,8 @@ func ContentSize(frameMax uint32, properties, body []byte) int {
 	return frames*FrameOverhead + contentHeaderFixed + max(len(properties), len(noProperties)) + len(body)
 }
 
-// DeliveryTagAt returns the position of the delivery tag in a basic.deliver frame for a consumer. It
-// lets a server encode a delivery before it knows the tag.
+// DeliveryTagAt returns the position of the delivery tag in a basic.deliver frame for a consumer.
+// It lets a server encode a delivery before it knows the tag.
 func DeliveryTagAt(consumerTag string) int {
 	const methodIDBytes = 4
 	return frameHeaderSize + methodIDBytes + 1 + len(consumerTag)

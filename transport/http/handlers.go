@@ -91,7 +91,7 @@ func newHandlers(b Broker) *handlers {
 	h.bindings = &bindingHandlers{broker: b, queues: h.queues}
 	h.messages = &messageHandlers{broker: b}
 	h.moves = &moveHandlers{broker: b}
-	h.streams = &streamHandlers{broker: b}
+	h.streams = &streamHandlers{broker: b, scanTime: streamScanTime}
 	h.definitions = &definitionHandlers{
 		broker: b, overview: h.overview, parameters: h.parameters, users: h.users, vhosts: h.vhosts,
 		permissions: h.permissions,

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/memory"
@@ -65,6 +66,18 @@ func TestRepeatedCopy(t *testing.T) {
 	s.runSteps(t, []step{{"GET", "audit?limit=1", "", 200, `"what":"copy messages from stream events (end_offset=20, filter=tens, id=a, offset=10, to=work)"`}})
 }
 
+func TestRequestsWithoutTimeMakeProgress(t *testing.T) {
+	s, c := startStream(t, streamType)
+	c.appendNumbers(0, 12)
+	s.handlers.streams.scanTime = -time.Millisecond
+	s.expectPage(t, "offset=3", true, 3)
+	if page := s.expectPage(t, "offset=3&filter=tens", true); page.NextOffset != 4 {
+		t.Errorf("next_offset = %d, want 4", page.NextOffset)
+	}
+	s.copyAll(t, 8, `"id":"a","filter":"tens"`)
+	s.expectCopies(t, 10, 11)
+}
+
 func TestConcurrentCopies(t *testing.T) {
 	s, c := startStream(t, streamType)
 	c.appendNumbers(0, 2000)
@@ -101,12 +114,12 @@ func TestCopyStopsAtLengthLimit(t *testing.T) {
 }
 
 func TestCopyStopsDuringAlarm(t *testing.T) {
-	t.Parallel() // The request waits for the alarm to clear.
 	var usedBytes atomic.Int64
 	s, c := startStream(t, streamType, func(cfg *broker.Config) {
 		cfg.ReadMemory = func() memory.Usage { return memory.Usage{LimitBytes: 1 << 30, OwnBytes: usedBytes.Load()} }
 	})
 	c.appendNumbers(0, 3)
+	s.handlers.streams.scanTime = 0 // Do not wait for the alarm to clear.
 	usedBytes.Store(1 << 30)
 	s.awaitBody(t, "health/checks/alarms", "failed")
 	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"work","offset":0,"id":"a"}`, 503, "alarm"}})

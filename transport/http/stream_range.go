@@ -147,6 +147,7 @@ type streamScan struct {
 	ctx      context.Context // ends well after deadline, and only stops a read that hangs
 	cancel   context.CancelFunc
 	deadline time.Time
+	begun    bool // a record has been read
 
 	next, end uint64 // the offsets that are left
 	missed    uint64 // number of offsets before next whose messages the stream no longer has
@@ -166,8 +167,8 @@ func (h *streamHandlers) openScan(r *request, s *namedStream, from stream.Positi
 	if err != nil {
 		return nil, streamReadError(s, err)
 	}
-	scan := &streamScan{stream: s, reader: reader, deadline: time.Now().Add(streamScanTime), next: from.Offset, end: end}
-	scan.ctx, scan.cancel = context.WithTimeout(r.ctx(), browseTimeout)
+	scan := &streamScan{stream: s, reader: reader, deadline: time.Now().Add(h.scanTime), next: from.Offset, end: end}
+	scan.ctx, scan.cancel = context.WithTimeout(r.ctx(), h.scanTime+browseTimeout)
 	return scan, nil
 }
 
@@ -185,7 +186,7 @@ func (s *streamScan) read() (record stream.Record, found bool, err error) {
 		if record, found, err = s.reader.TryNext(s.ctx); err != nil {
 			return record, false, streamReadError(s.stream, err)
 		}
-		if !found || record.Offset >= s.end {
+		if s.begun = true; !found || record.Offset >= s.end {
 			s.missed, s.next = s.missed+s.end-s.next, s.end
 			break
 		}
@@ -200,4 +201,6 @@ func (s *streamScan) read() (record stream.Record, found bool, err error) {
 	return stream.Record{}, false, nil
 }
 
-func (s *streamScan) late() bool { return time.Now().After(s.deadline) }
+// late reports whether the scan's time is up. The first read is never late, so that every request
+// makes progress.
+func (s *streamScan) late() bool { return s.begun && time.Now().After(s.deadline) }

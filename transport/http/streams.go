@@ -22,7 +22,8 @@ type streamBackend interface {
 
 // streamHandlers serves /api/streams.
 type streamHandlers struct {
-	broker streamBackend
+	broker   streamBackend
+	scanTime time.Duration // streamScanTime, except in tests
 }
 
 const queueTypeStream = "stream"

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -25,6 +26,7 @@ const (
 // startStream starts a node that has the stream "events" and the queue "work", and opens a session.
 func startStream(t *testing.T, declaration string, configure ...func(*broker.Config)) (*Server, *testSession) {
 	s, n := startNode(t, configure...)
+	s.handlers.streams.scanTime = time.Minute
 	s.runSteps(t, []step{{"PUT", eventsQueue, declaration, 201, ""}, {"PUT", "queues/%2F/work", "", 201, ""}})
 	return s, openTestSession(t, n, broker.SessionSpec{VHost: "/", User: "guest"})
 }

@@ -178,8 +178,8 @@ type queueStream struct {
 	names    []fsm.ObjectName
 }
 
-// memoryBytes implements streamedBody. It counts the names, the details of queueChunkSize queues, and the
-// buffer.
+// memoryBytes implements streamedBody. It counts the names, the details of queueChunkSize queues,
+// and the buffer.
 func (l queueStream) memoryBytes() int {
 	return cap(l.names)*64 + min(len(l.names), queueChunkSize)*(2<<10)
 }

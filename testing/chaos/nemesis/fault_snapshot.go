@@ -1,9 +1,9 @@
 package nemesis
 
 import (
-	"bytes"
 	"context"
 	"os"
+	"regexp"
 	"sync"
 	"time"
 
@@ -13,7 +13,7 @@ import (
 
 // snapshotFaults returns faults that make nodes take and install snapshots, which a light load
 // rarely does by itself. A node keeps the last minute of its log after a snapshot, so a wiped node
-// needs the snapshot only after the first minute of a run.
+// may catch up from the log instead in the first minute of a run.
 func snapshotFaults() []Fault {
 	return []Fault{
 		{Name: "snapshot", About: "make all nodes take a snapshot, from which they recover after later faults", Weight: 2, Scope: AllNodes, Brief: true, Available: requireManaged, Strike: snapshotAll},
@@ -38,8 +38,9 @@ func snapshotAndWipe(ctx context.Context, a *Arena, n *harness.Node) (healFunc, 
 	return wipeNode(ctx, a, n)
 }
 
-// installedMessage is what a node logs when it has installed a snapshot from the leader.
-const installedMessage = "Installed remote snapshot"
+// installedMessage is what a node logs when it has installed a snapshot from the leader. At a
+// restart, it logs the same with live=false.
+var installedMessage = regexp.MustCompile(`state restored from a snapshot: index=\d+ live=true`)
 
 // RecordInstalls records how many snapshots each node has installed, according to its log file.
 func RecordInstalls(a *Arena, r *history.Recorder) {
@@ -48,7 +49,7 @@ func RecordInstalls(a *Arena, r *history.Recorder) {
 	}
 	for _, n := range a.Cluster.Nodes {
 		text, _ := os.ReadFile(n.LogFile()) // A missing file shows no installs.
-		if count := bytes.Count(text, []byte(installedMessage)); count > 0 {
+		if count := len(installedMessage.FindAll(text, -1)); count > 0 {
 			r.Record(history.Event{Type: history.OK, F: "installs", Node: n.Name, Value: history.Value{Count: int64(count)}})
 		}
 	}

@@ -57,8 +57,8 @@ const (
 	// Otherwise the message is in none of its queues.
 	Sent
 	// StreamStarted tells the node to read the stream Queue for Consumer, as Start describes. It
-	// follows the reply to Consume, at once or when the consumer takes over its name. It comes again
-	// if an operator resets the name's offset.
+	// follows the reply to Consume, at once or when the consumer takes over its name. It comes
+	// again if an operator resets the name's offset.
 	StreamStarted
 )
 

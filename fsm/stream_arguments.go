@@ -55,6 +55,18 @@ func declaresStream(arguments content.Table, level uint32) bool {
 	return kind == queueTypeStream && level >= feature.Level4
 }
 
+// StreamEarly returns the reason why a queue type is not allowed yet at a feature level, or "" if
+// it is allowed. Apply would only call the type unsupported, so front ends check this first.
+func StreamEarly(queueType string, level uint32) (why string) {
+	if queueType != queueTypeStream || level >= feature.Level4 {
+		return ""
+	}
+	return feature.NotYet("the queue type 'stream'", feature.Level4, level)
+}
+
+// DeclaredQueueType returns the x-queue-type in an encoded table of arguments, or "".
+func DeclaredQueueType(arguments []byte) string { return findText(arguments, argQueueType) }
+
 // parseStreamArguments parses the arguments of a stream.
 func parseStreamArguments(t content.Table, label string, level uint32) (queueArguments, *refusal) {
 	a := defaultQueueArguments(level)

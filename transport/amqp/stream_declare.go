@@ -2,23 +2,17 @@ package amqp
 
 import (
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
 // checkStreamLevel refuses the declaration of a stream while the cluster's feature level is too
 // low. The state machine would refuse it too, but only as an unsupported queue type.
 func (c *connection) checkStreamLevel(m *wire.QueueDeclare) *exception {
-	level := c.server.broker.FeatureLevel()
-	if level >= feature.Level4 || m.Passive {
+	why := fsm.StreamEarly(fsm.DeclaredQueueType(m.Arguments), c.server.broker.FeatureLevel())
+	if why == "" || m.Passive {
 		return nil
 	}
-	value, _ := content.Find(m.Arguments, "x-queue-type")
-	if kind, _ := value.Text(); string(kind) != "stream" {
-		return nil
-	}
-	return exceptionf(preconditionFailed, m.ID(), "%s", feature.NotYet("the queue type 'stream'", feature.Level4, level))
+	return exceptionf(preconditionFailed, m.ID(), "%s", why)
 }
 
 // inspectStream handles stream.inspect, which is a TriageMQ extension. The reply comes from this

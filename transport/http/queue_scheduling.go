@@ -6,7 +6,6 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/content"
 )
 
 // keyRulesName is the setting that only the response for a single queue contains. In a list, one
@@ -44,8 +43,7 @@ func (r *request) queueParser(vhost string) declarationParser {
 			return nil, err
 		}
 		declaration := build(command.Ref{}).(*command.DeclareQueue)
-		kind, _ := content.Find(declaration.Arguments, "x-queue-type")
-		if text, _ := kind.Text(); string(text) == queueTypeStream {
+		if fsm.DeclaredQueueType(declaration.Arguments) == queueTypeStream {
 			return build, r.refuseEarlyStream()
 		}
 		return build, r.refuseEarly(func(s *fsm.State) string { return s.SchedulingEarly(vhost, name, declaration.Arguments) })

@@ -8,7 +8,6 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -70,12 +69,7 @@ func (r *request) refuseStream(name, advice string) error {
 
 // refuseEarlyStream returns an error if the feature level is too low for streams.
 func (r *request) refuseEarlyStream() error {
-	return r.refuseEarly(func(s *fsm.State) string {
-		if s.FeatureLevel() >= feature.Level4 {
-			return ""
-		}
-		return feature.NotYet("the queue type 'stream'", feature.Level4, s.FeatureLevel())
-	})
+	return r.refuseEarly(func(s *fsm.State) string { return fsm.StreamEarly(queueTypeStream, s.FeatureLevel()) })
 }
 
 // streamObject returns the field "stream" of a queue's object.

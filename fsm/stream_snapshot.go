@@ -8,7 +8,7 @@ import (
 )
 
 // Streams describes the segments that the snapshot needs, in order of serial. The snapshot itself
-// contains only these descriptions, so whoever stores it must also keep the segment files.
+// contains only these descriptions, so the caller must store the segment files with it.
 func (sn *Snapshot) Streams() []stream.View { return sn.streams }
 
 // encode appends what a stream adds to the encoding of its queue. A nil state adds nothing.

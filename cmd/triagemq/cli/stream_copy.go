@@ -15,7 +15,7 @@ func copyCommand() Command {
 		Help: "Copies messages of a stream to the tail of a queue, in order, so that its workers process them again. The stream does not change, " +
 			"and no other queue receives the messages. On a terminal, the command shows how many messages match and asks for confirmation.\n\n" +
 			"Before it starts, the command prints a command line with the exact range and an --id. If the copy is interrupted or fails, " +
-			"run that line as the same user within 24 hours. It copies only what is missing. Without --id, every run is a new copy.\n\n" + positionHelp,
+			"run that line as the same user within 24 hours. It skips every message up to the last one that was copied with that ID, so do not widen its range. Without --id, every run is a new copy.\n\n" + positionHelp,
 		Example: "triagemq stream copy signups --to welcome --from 2h --dry-run\n" +
 			"triagemq stream copy signups --to welcome --from 2026-12-24T09:00:00Z --until 2026-12-24T11:30:00Z",
 	}

@@ -57,6 +57,14 @@ func TestReadIndexCoversAFollowerAhead(t *testing.T) {
 	ahead.await("the follower to receive the entry", logs[ahead.name].blocked.Load)
 	t.Cleanup(nets[ahead.name].silence())
 	logs[ahead.name].unblock()
+	// The leader's commit notice may have overtaken the entry. The leader would repeat it only
+	// after the response that is held back, so the test delivers the notice too.
+	l, _ := leader.group.Leadership()
+	last := leader.group.instance().raft.LastIndex()
+	notice := raft.AppendEntriesRequest{RPCHeader: leader.group.rpcHeader(), Term: l.Term, PrevLogEntry: last, PrevLogTerm: l.Term, LeaderCommitIndex: last}
+	if resp, err := ahead.group.instance().transport.Append(&notice); err != nil || !resp.Success {
+		t.Fatalf("the follower did not accept the commit notice: %+v, %v", resp, err)
+	}
 	ahead.awaitApplied("ahead")
 	confirmed := ahead.machine.copyState().Index
 	if commit := leader.group.CommitIndex(); commit >= confirmed {

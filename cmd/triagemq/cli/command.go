@@ -128,7 +128,9 @@ func (in Invocation) cobraCommand(c *Command, completing bool) *cobra.Command {
 			f.DefValue = declared.DefValue
 			cmd.Flags().AddFlag(f)
 		})
-		in.registerCompletions(cmd, given, client)
+		if completing { // Cobra keeps these functions, and with them the whole tree, in a global map.
+			in.registerCompletions(cmd, given, client)
+		}
 	}
 	for i := range c.Commands {
 		sub := in

@@ -24,6 +24,7 @@ import (
 func Explained(fs *flag.FlagSet) *flag.FlagSet {
 	out := flag.NewFlagSet(fs.Name(), flag.ContinueOnError)
 	out.SetOutput(io.Discard)
+	out.Usage = func() {} // The default would format every flag, only to have the text discarded.
 	fs.VisitAll(func(f *flag.Flag) { out.Var(explainedValue{f.Value}, f.Name, f.Usage) })
 	return out
 }

@@ -55,10 +55,10 @@ type streamCopy struct {
 
 // copyProgress describes the part of a range that has been copied.
 type copyProgress struct {
-	next          uint64
-	copied        int // includes alreadyCopied
-	alreadyCopied int
-	missed        uint64
+	next    uint64
+	matched int // copied or skipped
+	skipped int // below resumeAt
+	missed  uint64
 }
 
 func (h *streamHandlers) copyMessages(r *request) (response, error) {
@@ -94,7 +94,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 		return response{}, err
 	}
 	return ok(object{
-		{"copied", c.copied}, {"already_copied", c.alreadyCopied}, {"missed", c.missed},
+		{"copied", c.matched - c.skipped}, {"skipped", c.skipped}, {"missed", c.missed}, {"dry_run", dryRunParam.get(r)},
 		{"next_offset", c.next}, {"end_offset", offsets.end}, {"done", c.next == offsets.end}, {"id", id},
 	})
 }
@@ -128,7 +128,7 @@ func (c *streamCopy) count() error {
 	if len(streamFilterParam.get(c.request)) == 0 && !moveLimitParam.isSet(c.request) {
 		end := c.scan.end
 		first := min(max(c.next, c.scan.stream.First()), end)
-		c.copyProgress = copyProgress{next: end, copied: int(end - first), alreadyCopied: int(min(max(c.resumeAt, first), end) - first), missed: first - c.next}
+		c.copyProgress = copyProgress{next: end, matched: int(end - first), skipped: int(min(max(c.resumeAt, first), end) - first), missed: first - c.next}
 		return nil
 	}
 	for c.hasMore() {
@@ -143,15 +143,15 @@ func (c *streamCopy) count() error {
 
 // hasMore reports whether the range, the limit and the time allow another read.
 func (c *streamCopy) hasMore() bool {
-	return !c.scan.done() && c.copied < c.limit && !c.scan.late()
+	return !c.scan.done() && c.matched < c.limit && !c.scan.late()
 }
 
 // advanced returns the progress after the scan's latest read.
 func (c *streamCopy) advanced(p copyProgress, offset uint64, found bool) copyProgress {
 	p.next, p.missed = c.scan.next, c.scan.missed
 	if found {
-		if p.copied++; offset < c.resumeAt {
-			p.alreadyCopied++
+		if p.matched++; offset < c.resumeAt {
+			p.skipped++
 		}
 	}
 	return p
@@ -205,7 +205,7 @@ func (c *streamCopy) readBatch(ctx context.Context) (b copyBatch, err error) {
 			b.messages, b.progress, b.sizeBytes = append(b.messages, m), append(b.progress, progress), b.sizeBytes+sizeBytes
 		}
 		b.end = progress
-		more = found && progress.copied < c.limit && len(b.messages) < copyBatchMessages && b.sizeBytes < copyBatchBytes && !c.scan.late()
+		more = found && progress.matched < c.limit && len(b.messages) < copyBatchMessages && b.sizeBytes < copyBatchBytes && !c.scan.late()
 	}
 	return b, nil
 }

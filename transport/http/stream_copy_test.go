@@ -17,7 +17,7 @@ import (
 
 type copyResult struct {
 	Copied, Missed int
-	AlreadyCopied  int `json:"already_copied"`
+	Skipped        int `json:"skipped"`
 	NextOffset     int `json:"next_offset"`
 	EndOffset      int `json:"end_offset"`
 	Done           bool
@@ -29,7 +29,7 @@ func (s *Server) copyAll(t *testing.T, offset int, fields string) (sum copyResul
 	for !sum.Done {
 		var r copyResult
 		s.decode(t, "POST", events+"copy", fmt.Sprintf(`{"to":"work","offset":%d,%s}`, offset, fields), &r)
-		r.Copied, r.AlreadyCopied, r.Missed = r.Copied+sum.Copied, r.AlreadyCopied+sum.AlreadyCopied, r.Missed+sum.Missed
+		r.Copied, r.Skipped, r.Missed = r.Copied+sum.Copied, r.Skipped+sum.Skipped, r.Missed+sum.Missed
 		sum, offset = r, r.NextOffset
 	}
 	return sum
@@ -51,15 +51,16 @@ func TestRepeatedCopy(t *testing.T) {
 	s, c := startStream(t, streamType)
 	c.appendNumbers(0, 6000)
 	s.copyAll(t, 10, `"id":"a","end_offset":5000,"limit":1700`)
-	want := copyResult{Copied: 5990, AlreadyCopied: 4990, NextOffset: 6000, EndOffset: 6000, Done: true}
+	want := copyResult{Copied: 1000, Skipped: 4990, NextOffset: 6000, EndOffset: 6000, Done: true}
 	for _, fields := range []string{`"id":"a","dry_run":true`, `"id":"a","dry_run":true,"limit":4000`, `"id":"a"`} {
 		if got := s.copyAll(t, 10, fields); got != want {
 			t.Errorf("the copy with %s = %+v, want %+v", fields, got, want)
 		}
 	}
+	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"work","offset":0,"end_offset":1,"id":"a"}`, 200, `"copied":0,"skipped":1,"missed":0,"dry_run":false`}})
 	s.expectCopies(t, 10, 6000)
 	for _, fields := range []string{`"id":"b","end_offset":11`, `"id":"a","end_offset":20,"filter":["tens"]`} {
-		if got := s.copyAll(t, 10, fields); got.Copied != 1 || got.AlreadyCopied != 0 {
+		if got := s.copyAll(t, 10, fields); got.Copied != 1 || got.Skipped != 0 {
 			t.Errorf("the copy with %s = %+v, want one new message", fields, got)
 		}
 	}
@@ -158,7 +159,7 @@ func TestCopyErrors(t *testing.T) {
 		{"POST", events + "copy", `{"to":"work","offset":0,"filter":""}`, 400, "filter"},
 		{"POST", events + "copy", `{"to":"work","offset":0,"filter":[]}`, 400, "empty list"},
 		{"POST", events + "copy?dry_run=true", `{"to":"work","offset":0,"dry_run":false}`, 400, "more than once"},
-		{"POST", events + "copy", `{"to":"work","offset":0,"dry_run":true}`, 200, `"copied":2,`},
+		{"POST", events + "copy", `{"to":"work","offset":0,"dry_run":true}`, 200, `"copied":2,"skipped":0,"missed":0,"dry_run":true`},
 	})
 	s.expectCopies(t, 0, 0)
 	s.runSteps(t, []step{

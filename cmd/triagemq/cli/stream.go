@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // Stream returns the stream command, which inspects and manages streams.
@@ -231,7 +232,9 @@ func addStream(in *Invocation) error {
 	cmd := in.newStreamCommand()
 	arguments := map[string]any{"x-queue-type": "stream"}
 	cmd.fs.Func("max-age", "remove messages after this `age`: a number followed by Y, M (30 days), D, h, m or s", func(value string) error {
-		if arguments["x-max-age"] = strings.Replace(value, "d", "D", 1); !maxAgePattern.MatchString(value) {
+		age := strings.Replace(value, "d", "D", 1)
+		arguments["x-max-age"] = age
+		if _, ok := stream.ParseAge(age); !ok {
 			return errors.New("expected a number from 1 and one unit, such as 12h, 7D or 1Y")
 		}
 		return nil

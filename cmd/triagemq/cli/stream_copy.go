@@ -23,9 +23,9 @@ func copyCommand() Command {
 
 // copyTotals counts the messages of one or more requests of a copy.
 type copyTotals struct {
-	Copied        int `json:"copied"`
-	AlreadyCopied int `json:"already_copied"` // the part of Copied that an earlier run delivered
-	Missed        int `json:"missed"`         // removed by retention before they could be copied
+	Copied  int `json:"copied"`
+	Skipped int `json:"skipped"` // an earlier run with the same ID had already passed their offsets
+	Missed  int `json:"missed"`  // removed by retention before they could be copied
 }
 
 // copyBatch is the response to one request of a copy.
@@ -71,7 +71,7 @@ func copyStream(in *Invocation) error {
 			return err
 		}
 		if c.DryRun {
-			return cmd.report(c, "Dry run: %s would be copied to queue %s%s.", output.Messages(c.Copied), c.To, c.describeRange())
+			return cmd.report(c, "Dry run: %s would be copied to queue %s%s.%s", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())
 		}
 		if err := in.confirm(c.Copied == 0, fmt.Sprintf("This will copy %s to queue %s%s. Continue?", output.Messages(c.Copied), c.To, c.describeRange())); err != nil {
 			return err
@@ -113,7 +113,7 @@ func (c *streamCopy) run(ctx context.Context, dryRun bool) error {
 		if err := c.cmd.Post(ctx, c.cmd.path("copy"), request, &batch); err != nil {
 			return err
 		}
-		c.copyTotals = copyTotals{c.Copied + batch.Copied, c.AlreadyCopied + batch.AlreadyCopied, c.Missed + batch.Missed}
+		c.copyTotals = copyTotals{c.Copied + batch.Copied, c.Skipped + batch.Skipped, c.Missed + batch.Missed}
 		progress.Show(int(batch.Next-c.Start), int(c.End-c.Start))
 	}
 	return nil
@@ -124,6 +124,15 @@ func (c *streamCopy) describeRange() string {
 		return ""
 	}
 	return fmt.Sprintf(" (offsets %d to %d)", c.Start, c.End-1)
+}
+
+// describeSkipped does not say that the skipped messages are in the queue. The cluster remembers
+// only where the earlier run ended, and that run may have started after them.
+func (c *streamCopy) describeSkipped() string {
+	if c.Skipped == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nSkipped %s before the point that an earlier run with this --id reached. To copy the whole range, omit --id.", output.Messages(c.Skipped))
 }
 
 // commandLine returns the command that continues the copy.
@@ -139,9 +148,5 @@ func (c *streamCopy) report() error {
 	if c.Missed > 0 {
 		c.cmd.in.warn(fmt.Sprintf("retention had removed %s of the range", output.Messages(c.Missed)))
 	}
-	earlier := ""
-	if c.AlreadyCopied > 0 {
-		earlier = fmt.Sprintf(" An earlier run had copied %s.", output.Messages(c.AlreadyCopied))
-	}
-	return c.cmd.report(c, "Copied %s to queue %s%s.%s", output.Messages(c.Copied-c.AlreadyCopied), c.To, c.describeRange(), earlier)
+	return c.cmd.report(c, "Copied %s to queue %s%s.%s", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())
 }

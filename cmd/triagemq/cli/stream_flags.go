@@ -139,10 +139,7 @@ func nonEmptyFlag(fs *flag.FlagSet, name, usage string, set func(value string)) 
 	})
 }
 
-var (
-	maxAgePattern = regexp.MustCompile(`^[1-9]\d{0,9}[YMDdhms]$`)
-	sizePattern   = regexp.MustCompile(`^([1-9]\d*)(?:([kKMGT])(i?))?B?$`)
-)
+var sizePattern = regexp.MustCompile(`^([1-9]\d*)(?:([kKMGT])(i?))?B?$`)
 
 const sizePrefixes = "KMGT"
 

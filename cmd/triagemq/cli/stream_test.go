@@ -113,8 +113,9 @@ func TestStreamCopy(t *testing.T) {
 	// This is what a copy of the whole stream leaves behind if it is killed halfway.
 	s.run("stream copy s --to q --from first --until 3 --id x", exit.OK, "Copied 3 messages")
 	const resume = "stream copy s --to q --from 0 --until 6 --id x"
-	s.run("stream copy s --to q --from 1h --id x", exit.OK, "triagemq "+resume, "Copied 3 messages", "An earlier run had copied 3 messages")
-	s.run(resume+" --json", exit.OK, `"already_copied": 6`)
+	s.run("stream copy s --to q --from 1h --id x", exit.OK, "triagemq "+resume, "Copied 3 messages", "Skipped 3 messages")
+	s.run(resume+" --json", exit.OK, `"copied": 0`, `"skipped": 6`)
+	s.run(resume+" --dry-run", exit.OK, "0 messages would be copied", "Skipped 6 messages")
 	s.run("stream copy s --to q --from -4 --filter odd", exit.OK, "--from 2 --until 6 --filter odd", "Copied 2 messages")
 	s.expectWords("consume q --count 8", "m0 m1 m2 m3 m4 m5 m3 m5")
 	if n := readyCount(t, s.client, "q"); n != 0 {

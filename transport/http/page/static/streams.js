@@ -40,7 +40,7 @@ export async function advanceCopy(copy) {
   return {
     ...copy,
     body: {...copy.body, offset: r.next_offset, end_offset: r.end_offset},
-    copied: copy.copied + r.copied,
+    copied: copy.copied + r.copied + r.skipped, // A repeated request skips what its first attempt copied.
     missed: copy.missed + r.missed,
     done: r.done,
   };

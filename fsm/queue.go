@@ -349,7 +349,7 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	s.closeWindow(q.ids)
 	s.dropScheduler(q)
 	if q.stream != nil {
-		s.dropStream(q)
+		s.dropStream(q, reason)
 	}
 	if ses := q.owner; ses != nil {
 		ses.exclusive = withoutSerial(ses.exclusive, q)

@@ -56,7 +56,7 @@ func checkSchedulingArgument(field content.Field, label string) *refusal {
 	for _, name := range schedulingNames {
 		// Applications may have their own arguments with names as common as "concurrency".
 		if Resembles(field.Name, argumentPrefix+name) && (strings.HasPrefix(name, perKeyPrefix) || strings.EqualFold(field.Name[:1], "x")) {
-			return invalidArgument(field.Name, label, fmt.Sprintf("unknown argument; did you mean '%s%s'?", argumentPrefix, name))
+			return misspelledArgument(field.Name, argumentPrefix+name, label)
 		}
 	}
 	return nil

@@ -42,7 +42,8 @@ func (s *State) addStream(q *queue) {
 	s.streamChanged(q)
 }
 
-func (s *State) dropStream(q *queue) {
+func (s *State) dropStream(q *queue, reason removalReason) {
+	s.removals[reason] += q.stream.log.View().Messages()
 	s.streams.all = withoutSerial(s.streams.all, q)
 	s.streamChanged(q)
 }

@@ -78,6 +78,7 @@ func parseStreamArguments(t content.Table, label string, level uint32) (queueArg
 			p.setRefusal(invalidForStreams(f.Name, label))
 		}
 	}
+	p.refuseMisspelled(argMaxAge, argMaxLengthBytes, argSegmentBytes)
 	if text, given := p.text(argMaxAge); given {
 		var ok bool
 		if a.stream.AgeMillis, ok = stream.ParseAge(text); !ok {

@@ -79,6 +79,7 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 			p.setRefusal(invalidForStreams(name, label))
 		}
 	}
+	p.refuseMisspelled(stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
 	if _, invalid := stream.FilterOf(arguments); invalid != "" {
 		v, _ := arguments.Get(invalid)
 		p.fail(invalid, "{unacceptable_type,"+content.TypeName(v)+"}")
@@ -158,11 +159,12 @@ func (s *State) resume(o *storedOffset) {
 type StreamStart struct {
 	Stream   uint64 // the stream's serial
 	Position stream.Position
+	End      uint64 // the stream's next offset at this point of the log
 	Epoch    uint64 // for command.CommitOffset; 0 if the consumer has no name
 }
 
 func (s *State) emitStart(c *consumer, start StreamStart) {
-	start.Stream = c.queue.serial
+	start.Stream, start.End = c.queue.serial, c.queue.stream.log.View().Next
 	s.emit(c.channel.session, Effect{Kind: StreamStarted, Ref: c.channel.ref(), Consumer: c.tag, Queue: c.queue.name, Start: start})
 }
 
@@ -183,6 +185,9 @@ func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
 }
 
 func (s *State) validateResetOffset(ch *channel, c *command.ResetOffset) (*queue, *refusal) {
+	if r := ch.session.checkQueueAccess(configure, withoutLineBreaks(c.Queue)); r != nil {
+		return nil, r
+	}
 	q, r := ch.session.accessStream(c.Queue)
 	if r != nil {
 		return nil, r

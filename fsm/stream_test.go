@@ -193,6 +193,18 @@ func TestStreamRetentionBySize(t *testing.T) {
 	}
 	d.publish(20_000, "large")
 	d.want("s", "5:large")
+	d.publish(1, "small")
+	d.want("s", "5:large 6:small")
+}
+
+func TestLoweredSizeLimitKeepsRecentMessages(t *testing.T) {
+	d := newStreamDriver(t)
+	d.publish(5000, "a", "b", "c", "d")
+	d.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "s", ApplyTo: "streams", Definition: table("max-length-bytes", int64(16_000)).Append(nil)})
+	d.publish(5000, "e", "f")
+	d.want("s", "0:a 1:b 2:c 3:d 4:e 5:f")
+	d.publish(5000, "g")
+	d.want("s", "4:e 5:f 6:g")
 }
 
 func TestStreamRetentionByAge(t *testing.T) {
@@ -307,6 +319,9 @@ func TestDeleteStream(t *testing.T) {
 	if d.wantStarts(); d.count(ConsumerCancelled) != 2 || len(d.views) != 0 || len(d.state.Streams()) != 0 {
 		t.Errorf("the deletion left the views %v and had the effects %+v, want no views and two cancellations", d.views, d.effects)
 	}
+	if got := d.state.Dropped()["queue_deleted"]; got != 2 {
+		t.Errorf("the deletion counted %d dropped messages, want 2", got)
+	}
 	d.declare("s", streamTable())
 	d.publish(1, "c")
 	if d.want("s", "0:c"); len(d.stored()) != 0 {
@@ -368,6 +383,11 @@ func TestStreamRefusals(t *testing.T) {
 		{"invalid property 'non-durable'", []step{func(ref command.Ref) command.Command {
 			return &command.DeclareQueue{Ref: ref, Name: "t", Arguments: streamTable().Append(nil)}
 		}}},
+		{"did you mean 'x-max-age'", []step{declare("t", "x-max-agee", "1h")}},
+		{"did you mean 'x-max-length-bytes'", []step{declare("t", "max-length-bytes", int64(1))}},
+		{"did you mean 'x-stream-offset'", []step{qos, consume("x-stream-ofset", "first")}},
+		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x_stream_consumer_name", "n")}},
+		{"did you mean 'x-stream-filter'", []step{qos, consume("x-stream-filters", "a")}},
 		{"prefetch count is not set", []step{consume()}},
 		{"invalid_stream_offset_arg", []step{qos, consume(stream.ArgOffset, "3")}},
 		{"invalid arg 'x-stream-filter'", []step{qos, consume(stream.ArgFilter, int64(1))}},

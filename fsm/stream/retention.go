@@ -40,11 +40,13 @@ func (r Retention) isFull(v *View, nowMillis int64) bool {
 	return int64(v.Tail.Bytes) >= min(max(sizeBytes, segmentBytesMin, v.Bytes/growthDivisor), segmentBytesMax)
 }
 
-// dropsOldest reports whether the oldest segment must go. The size limit never removes the newest
-// segment, so that even a message larger than the limit can be read.
+// dropsOldest reports whether the oldest segment must go. The size limit removes it only if the
+// newer segments fill three quarters of the limit. A segment can be much larger than the limit,
+// because of a large message or because the limit was lowered, and removing it at once would take
+// the most recent messages with it.
 func (r Retention) dropsOldest(v *View, nowMillis int64) bool {
 	dueMillis, ok := r.Due(v)
-	return ok && dueMillis <= nowMillis || r.Bytes > 0 && v.Bytes > r.Bytes && v.Len() > 1
+	return ok && dueMillis <= nowMillis || r.Bytes > 0 && v.Bytes > r.Bytes && v.Bytes-int64(v.At(0).Bytes) >= r.Bytes-r.Bytes/4
 }
 
 // Due returns the time at which the oldest segment becomes too old. ok is false if it never does.

@@ -107,6 +107,17 @@ func TestStreamOffsets(t *testing.T) {
 	p.awaitText(".empty", "No offsets are stored.")
 }
 
+func TestStreamReaderCannotChangeOffsets(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
+	api(t, n, "PUT", "streams/%2F/events/offsets/search", fields{"offset": 0, "create": true})
+	api(t, n, "PUT", "permissions/%2F/guest", fields{"configure": "", "write": "", "read": ".*"})
+	p := openSignedIn(t, n)
+	p.navigate("streams/%2F/events/consumers")
+	p.awaitText("td", "search")
+	p.await(`!document.querySelector('.actions-cell button')`)
+}
+
 // TestStreamCopy copies more messages than the queue has room for, and continues after a stop.
 func TestStreamCopy(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]

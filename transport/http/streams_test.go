@@ -219,10 +219,13 @@ func TestStreamPermissions(t *testing.T) {
 		step{"POST", events + "copy", copyAll, 401, ""},
 	)
 	s.runStepsAs(t, "reader",
-		step{"GET", events + "messages/0", "", 200, ""}, step{"PUT", events + "offsets/a", reset, 201, ""},
+		step{"GET", events + "messages/0", "", 200, ""}, step{"GET", events + "offsets", "", 200, ""},
+		step{"PUT", events + "offsets/a", reset, 401, "configure access"}, step{"DELETE", events + "offsets/a", "", 401, "configure access"},
 		step{"POST", events + "copy?dry_run=true", copyAll, 401, "amq.default"}, step{"POST", events + "copy", copyAll, 401, "amq.default"},
 	)
 	s.expectPayloads(t, "work")
+	s.runSteps(t, []step{{"PUT", "permissions/%2F/reader", `{"configure":"^events$","write":"","read":"^events$"}`, 204, ""}})
+	s.runStepsAs(t, "reader", step{"PUT", events + "offsets/a", reset, 201, ""}, step{"DELETE", events + "offsets/a", "", 204, ""})
 }
 
 func TestStreamsNeedLevel4(t *testing.T) {

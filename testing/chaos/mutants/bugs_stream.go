@@ -11,7 +11,7 @@ func streamMutants() []Mutant {
 	return []Mutant{
 		{
 			Name: "retention-too-eager", About: "a stream keeps only a quarter of its size limit",
-			Bug:   []Edit{{"fsm/stream/retention.go", "v.Bytes > r.Bytes && v.Len() > 1", "v.Bytes > r.Bytes/4 && v.Len() > 1"}},
+			Bug:   []Edit{{"fsm/stream/retention.go", "v.Bytes > r.Bytes && v.Bytes-int64(v.At(0).Bytes) >= r.Bytes-r.Bytes/4", "v.Bytes > r.Bytes/4 && v.Len() > 1"}},
 			Trial: short,
 		},
 		{

@@ -32,9 +32,10 @@ const (
 	// The segments are small, so that even a short run seals, removes and transfers many of them.
 	// At the default rate, the limited stream keeps less than two seconds of messages.
 	unlimitedSegmentBytes = 256 << 10
-	limitedSegmentBytes   = 16 << 10
+	limitedSegmentBytes   = 12 << 10
 	limitedBytes          = 128 << 10
 	// segmentExcessBytes is how much a segment can exceed its size, by one message and its index.
+	// A size limit is exact only while each segment is at most a quarter of it.
 	segmentExcessBytes = 20 << 10
 )
 

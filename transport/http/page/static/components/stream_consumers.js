@@ -3,6 +3,7 @@
 import {html, useState} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {path, request} from '../api.js';
+import {usePermissions} from '../permissions.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {toAPITime} from '../streams.js';
 import {formatCount, formatRelativeTime, pluralize} from '../format.js';
@@ -35,6 +36,9 @@ const nameColumns = (vhost, stream) => [
   {name: 'Lag', kind: 'number', cell: o => formatCount(o.lag)},
   {name: 'Consumers', kind: 'number wide', cell: o => formatCount(o.consumers)},
   {name: 'Updated', kind: 'number wide', cell: o => formatRelativeTime(o.updated_at)},
+];
+
+const actionColumns = (vhost, stream) => [
   {
     name: html`<span class="sr-only">Actions</span>`,
     kind: 'actions-cell',
@@ -70,6 +74,8 @@ const consumerColumns = clients => [
 export function StreamConsumers({vhost, queue, details}) {
   const {data, error} = usePolling(path`streams/${vhost}/${queue}/offsets`);
   const clients = useClientNames(vhost);
+  const can = usePermissions(vhost);
+  const actions = can('configure', queue) ? actionColumns(vhost, queue) : [];
   return html`
     <h2>Consumer names</h2>
     <${ErrorMessage} error=${error} />
@@ -77,7 +83,7 @@ export function StreamConsumers({vhost, queue, details}) {
     html`
       <${Table}
         caption="Consumer names"
-        columns=${nameColumns(vhost, queue)}
+        columns=${[...nameColumns(vhost, queue), ...actions]}
         rows=${data}
         id=${o => o.name}
         empty="No offsets are stored. A consumer stores its offset if it has the argument x-stream-consumer-name."

@@ -77,8 +77,8 @@ screenshot: build ## update the README's screenshot of the web UI (needs Chromiu
 .PHONY: test
 test: ## run go vet, the tests of the broker, the client and the CLI, and the smoke test (under ten minutes on two cores)
 	$(GO) vet ./...
-	$(GO) test -timeout 9m -p 4 -parallel 4 $$($(GO) list ./... | grep -vxF "$$($(GO) list $(EXTRA) ./testing/system ./testing/modules)")
-	$(GO) test -timeout 9m -run Smoke ./testing/system
+	$(GO) test -vet=off -timeout 9m -p 4 -parallel 4 $$($(GO) list ./... | grep -vxF "$$($(GO) list $(EXTRA) ./testing/system ./testing/modules)")
+	$(GO) test -vet=off -timeout 9m -run Smoke ./testing/system
 
 .PHONY: test-system
 test-system: ## test clusters of real server processes

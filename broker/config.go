@@ -71,8 +71,11 @@ type Config struct {
 	// should exit the process. The node serves no clients afterwards.
 	Fatal func(error)
 
-	firstUser      bool // the leader creates the first user; off in tests that control every step
-	hashIterations int  // PBKDF2 cost for the first user and for logins of unknown users
+	firstUser bool // the leader creates the first user; off in tests that control every step
+
+	// HashIterations is the PBKDF2 cost for the first user and for logins of unknown users. Only
+	// tests should lower it.
+	HashIterations int
 
 	// Certificates, if not nil, describes the certificates of this node's listeners so that their
 	// expiry can be reported. It must be safe for concurrent use.
@@ -89,7 +92,7 @@ type Config struct {
 func Default() Config {
 	return Config{
 		Name: "n1", Version: "0.0.0",
-		DefaultUser: "guest", DefaultPass: "guest", firstUser: true, hashIterations: auth.DefaultIterations,
+		DefaultUser: "guest", DefaultPass: "guest", firstUser: true, HashIterations: auth.DefaultIterations,
 		MemoryWatermark: memory.Watermark{Share: 0.6}, DiskFreeLowBytes: 512 << 20,
 		WindowBytes: 4 << 20, PendingBytesPerConn: 1 << 20, PendingBytesTotal: 256 << 20, StreamReadBytes: 256 << 20,
 		Chunks: store.HeapChunks{}, Clock: SystemClock{}, Logger: hclog.NewNullLogger(),
@@ -111,6 +114,7 @@ func (c *Config) Validate() error {
 		errs = append(errs, fmt.Errorf("broker: %w", err))
 	}
 	check(c.DiskFreeLowBytes >= 0, "broker: free disk limit %d is negative", c.DiskFreeLowBytes)
+	check(c.HashIterations > 0, "broker: the number of hash iterations, %d, is not positive", c.HashIterations)
 	check(c.WindowBytes > 0, "broker: window size %d is not positive", c.WindowBytes)
 	check(c.PendingBytesPerConn >= pipeline.LaneBytesMin, "broker: pending bytes per connection is %d, but must be at least %d", c.PendingBytesPerConn, pipeline.LaneBytesMin)
 	check(c.PendingBytesTotal >= c.PendingBytesPerConn, "broker: total pending bytes %d is below the limit for one connection", c.PendingBytesTotal)

@@ -57,7 +57,7 @@ func (n *Node) awaitChange(ctx context.Context, changed, opened <-chan struct{})
 }
 
 func (n *Node) initUsers(ctx context.Context) error {
-	h, err := auth.HashPassword(n.cfg.DefaultPass, n.cfg.hashIterations)
+	h, err := auth.HashPassword(n.cfg.DefaultPass, n.cfg.HashIterations)
 	if err != nil {
 		return err
 	}

@@ -163,7 +163,7 @@ func memConfig(i int) Config {
 	cfg.DiskFreeLowBytes = 0
 	cfg.MemoryWatermark = memory.Watermark{Bytes: 1 << 50}
 	cfg.CheckState = true
-	cfg.hashIterations = 1
+	cfg.HashIterations = 1
 	return cfg
 }
 

@@ -136,7 +136,7 @@ func New(cfg Config) (*Node, error) {
 	n.dead.wake = make(chan struct{}, 1)
 	n.replies = reply.NewRouter(replyNetwork{n}, n.logger)
 	var err error
-	if n.auth, err = auth.New(n, cfg.hashIterations); err != nil {
+	if n.auth, err = auth.New(n, cfg.HashIterations); err != nil {
 		return nil, err
 	}
 	n.keyring = auth.NewKeyring(keyDirectory{n}, n.auth)

@@ -60,7 +60,7 @@ func Open(dir string) (*Broker, error) {
 	conf.AMQPAddr, conf.HTTPAddr, conf.PeerAddr, conf.GossipAddr = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	// A single node has no peers to wait for, so it can elect itself quickly.
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaseTimeout = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
-	conf.DiskFreeLow = 0
+	conf.DiskFreeLow, conf.CheapDefaultPass = 0, true
 	b := &Broker{conf: conf}
 	return b, b.open()
 }

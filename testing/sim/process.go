@@ -206,7 +206,7 @@ func (p *process) brokerConfig() broker.Config {
 	m := p.machine
 	c := broker.Default()
 	c.Name, c.Version = m.name, "sim"
-	c.DiskFreeLowBytes = 0
+	c.DiskFreeLowBytes, c.HashIterations = 0, 1
 	c.MemoryWatermark = memory.Watermark{Bytes: 512 << 20}
 	c.ReadMemory = func() memory.Usage {
 		u := memory.Usage{LimitBytes: 1 << 30, OwnBytes: 1 << 20}
@@ -246,7 +246,7 @@ func (p *process) clusterConfig() cluster.Config {
 	// sooner from the leader's separate commit notices.
 	c.CommitTimeout = 300 * time.Millisecond
 	c.FeatureLevel = feature.LevelMax
-	c.DiskFreeLowBytes = 0
+	c.DiskFreeLowBytes, c.HashIterations = 0, 1
 	c.SnapshotBytes, c.TrailingBytes, c.TrailingTime = snapshotBytes, trailingBytes, trailingTime
 	c.Logger, c.Fatal = p.logger.Named("cluster"), p.fatal
 	return c

@@ -127,6 +127,7 @@ func (s *memoryStream) Close()                 { s.once.Do(func() { close(s.done
 func newNode(t testing.TB) *broker.Node {
 	t.Helper()
 	cfg := broker.Default()
+	cfg.HashIterations = 1
 	cfg.DiskFreeLowBytes = 0
 	cfg.MemoryWatermark = memory.Watermark{Bytes: 1 << 50}
 	cfg.Logger = testLogger("broker")

@@ -18,6 +18,7 @@ import (
 func startNode(t testing.TB, configure ...func(*broker.Config)) (*Server, *broker.Node) {
 	t.Helper()
 	cfg := broker.Default()
+	cfg.HashIterations = 1
 	cfg.AMQPAddr, cfg.HTTPAddr, cfg.PeerAddr, cfg.Version = "127.0.0.1:5672", "127.0.0.1:15672", "127.0.0.1:7672", "0.1.0"
 	for _, f := range configure {
 		f(&cfg)

@@ -27,6 +27,7 @@ func inBothProtocols(t *testing.T, test func(t *testing.T, c *testClient)) {
 func startServer(t testing.TB, p protocol) *testClient {
 	t.Helper()
 	cfg := broker.Default()
+	cfg.HashIterations = 1
 	cfg.AMQPAddr, cfg.HTTPAddr, cfg.PeerAddr, cfg.Version = "127.0.0.1:5672", "127.0.0.1:15672", "127.0.0.1:7672", "0.1.0"
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -67,6 +67,10 @@ type Config struct {
 	MemoryWatermark memory.Watermark // --memory-watermark
 
 	Misnomers []Misnomer // unknown TRIAGEMQ_ variables, which Open logs
+
+	// CheapDefaultPass hashes DefaultPass with a single iteration, which saves a test broker most
+	// of its startup time. No flag sets it.
+	CheapDefaultPass bool
 }
 
 // Default returns the configuration of a standalone broker on the standard ports on loopback.

@@ -288,6 +288,9 @@ func (n *Node) brokerConfig() broker.Config {
 	if n.cfg.LoadDefinitions != "" { // the definitions provide the real users
 		c.DefaultUser, c.DefaultPass = http.Loader, rand.Text()
 	}
+	if n.cfg.CheapDefaultPass {
+		c.HashIterations = 1
+	}
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
 	c.PendingBytesTotal, c.StreamReadBytes = n.budget.pendingBytes, n.budget.streamReadBytes
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)

@@ -36,6 +36,7 @@ func parseStreamPlan(args []string) (p streamPlan, err error) {
 	fs.IntVar(&p.readers, "readers", 10, "`number` of readers that replay beside the steady publisher")
 	fs.IntVar(&p.rate, "rate", 1000, "messages per second of the steady publisher")
 	fs.IntVar(&p.large, "large", 20_000_000, "`number` of messages with which TriageMQ's memory, restarts and seeks are measured; 0 skips them")
+	limit := fs.String("replay-rate", "8MiB", "also measure TriageMQ with this `size` as its --stream-replay-rate; 0 skips that")
 	fs.StringVar(&p.page, "update", "", "write the tables between the markers in this Markdown `file`")
 	if err := fs.Parse(args); err != nil {
 		return p, err
@@ -53,6 +54,10 @@ func parseStreamPlan(args []string) (p streamPlan, err error) {
 		return p, nil
 	}
 	p.brokers, err = choose("-brokers", *brokers, []broker{p.build, &rabbitMQ{}, &natsJetStream{}}, func(b broker) string { return b.describe().Kind })
+	if i := slices.Index(p.brokers, broker(p.build)); i >= 0 && *limit != "0" {
+		limited := triageMQ{label: "TriageMQ, replay limit " + *limit, binary: p.build.binary, replayRate: *limit}
+		p.brokers = slices.Insert(p.brokers, i+1, broker(limited))
+	}
 	return p, err
 }
 
@@ -79,7 +84,7 @@ func runStreams(ctx context.Context, args []string) error {
 func (p streamPlan) measure(ctx context.Context, r *streamResults) error {
 	for _, b := range p.brokers {
 		err := withCluster(ctx, b, disk{ID: fastDisk}, func(c cluster, _ string) error {
-			columns, err := p.compare(ctx, b.describe(), c.(streamCluster))
+			columns, err := p.compare(ctx, b, c.(streamCluster))
 			r.columns = append(r.columns, columns...)
 			return err
 		})

@@ -45,11 +45,12 @@ func (c streamColumn) add(m measure, value float64) {
 }
 
 // compare measures the streams of one broker. For TriageMQ, it measures appends to a queue too.
-func (p streamPlan) compare(ctx context.Context, about description, c streamCluster) ([]streamColumn, error) {
+func (p streamPlan) compare(ctx context.Context, b broker, c streamCluster) ([]streamColumn, error) {
+	about := b.describe()
 	streams := newStreamColumn(about.Name)
 	columns := []streamColumn{streams}
 	declare := []func(context.Context, string) (int, error){c.declareStream}
-	if about.Kind == kindTriageMQ {
+	if b == p.build {
 		columns, declare = append(columns, newStreamColumn(about.Name+", queue")), append(declare, c.declare)
 	}
 	for round := range p.rounds {

@@ -16,7 +16,8 @@ import (
 // triageMQ is one build of TriageMQ.
 type triageMQ struct {
 	label, binary string
-	single        bool // run one node instead of three
+	single        bool   // run one node instead of three
+	replayRate    string // the value of --stream-replay-rate, or "" to omit that flag
 }
 
 func (b triageMQ) describe() description {
@@ -37,7 +38,11 @@ func (b triageMQ) open(ctx context.Context, dir string, d disk) (cluster, error)
 		nodes = 1
 	}
 	hosts := slices.Repeat([]harness.Host{{IP: "127.0.0.1", Run: d.command()}}, nodes)
-	c, err := harness.Open(harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: []string{"--log-level", "warn"}})
+	args := []string{"--log-level", "warn"}
+	if b.replayRate != "" {
+		args = append(args, "--stream-replay-rate", b.replayRate)
+	}
+	c, err := harness.Open(harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: args})
 	if err != nil {
 		return nil, err
 	}

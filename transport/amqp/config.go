@@ -71,6 +71,9 @@ type Config struct {
 	// TxBytesMax limits the uncommitted transactions of all connections. Exceeding it closes the
 	// connection with code 506. The default is 256 MiB.
 	TxBytesMax int
+	// ReplayBytesPerSecond limits the total rate at which stream consumers read the messages that
+	// were appended before they started. The default is 0, which means no limit.
+	ReplayBytesPerSecond int64
 	// WindowMessages is a consumer's credit window: the number of messages that may be delivered to
 	// it but not yet written to its socket. The default is 1,000.
 	WindowMessages uint32
@@ -133,6 +136,7 @@ func (c *Config) Validate() error {
 		"close timeout": c.CloseTimeout, "stop timeout": c.StopTimeout, "write stall limit": c.WriteStallMax} {
 		check(d > 0, "%s must be positive, got %v", name, d)
 	}
+	check(c.ReplayBytesPerSecond >= 0, "replay rate must not be negative, got %d", c.ReplayBytesPerSecond)
 	check(c.LoginDelay >= 0, "login delay must not be negative, got %v", c.LoginDelay)
 	for name, n := range map[string]int{"handshakes per address": c.HandshakesPerAddress, "connections": c.ConnectionsMax,
 		"output bytes": c.OutputBytesMax, "intake bytes": c.IntakeBytesMax, "transaction bytes": c.TxBytesMax, "window messages": int(c.WindowMessages), "window bytes": int(c.WindowBytes)} {

@@ -112,7 +112,7 @@ func (ch *channel) startStream(e *fsm.Effect) {
 		consumer: consumer, queue: e.Queue, serial: e.Start.Stream, signal: make(chan struct{}, 1), stop: stop,
 		epoch: e.Start.Epoch, next: from.Offset, committed: from.Offset,
 	}
-	feed := &streamFeed{conn: c, cursor: consumer.cursor, from: from}
+	feed := &streamFeed{conn: c, cursor: consumer.cursor, from: from, replayEnd: e.Start.End}
 	c.streams.feeds.Go(func() { feed.run(ctx) })
 }
 

@@ -24,7 +24,10 @@ type streamFeed struct {
 	reader      StreamReader // may be nil
 	readerAt    uint64       // the reader has returned the offsets below this one
 	reservation *reservation // for a large message; may be nil
-	pace        feedPace
+
+	replayEnd     uint64    // the offsets below this one count toward the replay limit
+	replayedBytes int       // read since the last call of chargeReplay
+	resumeAt      time.Time // the result of that call
 }
 
 // streamSkipMax is the number of messages that a feed skips instead of opening another reader.
@@ -32,6 +35,7 @@ const streamSkipMax = 16
 
 func (f *streamFeed) run(ctx context.Context) {
 	defer f.releaseReader()
+	f.resumeAt = f.chargeReplay()
 	var err error
 	for err == nil {
 		err = f.step(ctx)
@@ -57,24 +61,23 @@ func (f *streamFeed) step(ctx context.Context) error {
 	}
 	atEnd, err := f.deliver(ctx)
 	notify(f.conn.streams.turn)
+	f.resumeAt = f.chargeReplay()
 	switch {
 	case err != nil:
 		return err
 	case atEnd:
-		f.pace.records, f.pace.cost = 0, 0
 		return f.awaitMessage(ctx)
 	}
-	f.chargeReplay()
 	runtime.Gosched()
 	return ctx.Err()
 }
 
 // awaitCredit waits until the prefetch limits allow a delivery, and neither a nack nor the replay
-// budget asks for a pause.
+// limit asks for a pause.
 func (f *streamFeed) awaitCredit(ctx context.Context) error {
 	for cur := f.cursor; ; {
 		f.conn.mu.Lock()
-		ready, pause := cur.isActive() && cur.consumer.credit() > 0, max(time.Until(cur.pausedUntil), time.Until(f.pace.until))
+		ready, pause := cur.isActive() && cur.consumer.credit() > 0, max(time.Until(cur.pausedUntil), time.Until(f.resumeAt))
 		f.conn.mu.Unlock()
 		if ready && pause <= 0 {
 			return nil
@@ -239,7 +242,9 @@ func (f *streamFeed) read(ctx context.Context, from stream.Position, b *streamBa
 		}
 		sizeBytes := streamRecordBytes + len(r.Properties) + len(r.Body)
 		b.workBytes, b.largestBytes = b.workBytes+sizeBytes, max(b.largestBytes, sizeBytes)
-		f.pace.count(len(r.Properties) + len(r.Body))
+		if r.Offset < f.replayEnd && !b.redeliver {
+			f.replayedBytes += sizeBytes
+		}
 		if f.readerAt = r.Offset + 1; r.Offset >= from.Offset {
 			return r, true, nil
 		}

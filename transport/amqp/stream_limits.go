@@ -14,8 +14,8 @@ type streamLimits struct {
 	parked chan struct{}
 	// large limits the deliveries above streamLargeBytes that have not been written yet.
 	large bodyBudget
-	// replays limits the rate of the consumers that are behind (see stream_pace.go).
-	replays replayBudget
+	// replays limits the rate at which consumers read old messages.
+	replays replayLimiter
 }
 
 const (
@@ -34,7 +34,7 @@ func newStreamLimits(config *Config) *streamLimits {
 		encoders: newTokens(max(runtime.GOMAXPROCS(0)/2, 1)),
 		parked:   newTokens(parkedFeedsMax),
 		large:    bodyBudget{maxBytes: config.IntakeBytesMax / 4},
-		replays:  replayBudget{spareCores: max(runtime.GOMAXPROCS(0)-1, 1)},
+		replays:  replayLimiter{bytesPerSecond: config.ReplayBytesPerSecond},
 	}
 }
 

@@ -333,6 +333,7 @@ func (n *Node) amqpConfig() amqp.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.IntakeBytesMax, c.TxBytesMax = n.budget.inboundBytes, n.budget.transactionBytes
 	c.ConnectionsMax = min(c.ConnectionsMax, n.budget.connectionsMax)
+	c.ReplayBytesPerSecond = n.cfg.StreamReplayRate
 	c.CertificateName, c.AnonymousUser = amqp.CertificateName(n.cfg.TLSLoginFrom), n.cfg.AnonymousUser
 	c.Logger = n.log.Named("amqp")
 	return c

@@ -19,7 +19,7 @@ var referenceSections = []struct{ title, flags string }{
 	{"Users and definitions", "default-user default-pass anonymous-user load-definitions"},
 	{"Clustering", "peer-addr gossip-addr join bootstrap-expect dead-server-after"},
 	{"Security between nodes", "cluster-secret-file peer-tls-cert peer-tls-key peer-tls-ca peer-tls-name"},
-	{"Memory and disk", "memory-watermark offload-after disk-free-low log-store"},
+	{"Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate"},
 	{"Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage skip-entry"},
 	{"Logging and profiling", "log-level log-format pprof"},
 }

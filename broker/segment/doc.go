@@ -12,6 +12,7 @@
 //	snapshot.go  saving to a snapshot, and the disk space that snapshots hold
 //	reset.go     restoring from a snapshot
 //	reader.go    seeking and reading; buffer.go bounds the memory of all readers
+//	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background
 //
@@ -27,5 +28,6 @@
 //     Writing through a hard link therefore cannot harm a snapshot, and a repair also fixes it.
 //   - Nothing beyond Segment.Bytes is read, and every record is verified before it is returned.
 //   - A file is open only for the duration of one operation. Neither streams nor readers hold file
-//     descriptors, so their number is not limited, and deleting a file frees its space.
+//     descriptors, so their number is not limited, and deleting a file frees its space. Only the
+//     result of Reader.OpenBody keeps a file open.
 package segment

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"context"
+	"io"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -35,6 +36,7 @@ type Broker interface {
 // StreamReader is the part of *broker.StreamReader that a stream consumer uses.
 type StreamReader interface {
 	TryNext(ctx context.Context) (record stream.Record, ok bool, err error)
+	OpenBody(record *stream.Record) (io.ReadCloser, error)
 	Wait(ctx context.Context) error
 	Release()
 }

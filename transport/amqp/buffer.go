@@ -6,7 +6,8 @@ import "sync"
 // which keeps large numbers of connections cheap.
 type buffer struct {
 	b       []byte
-	earlier *buffer // output that precedes b; see connection.addOutput
+	earlier *buffer   // output that precedes b; see connection.addOutput
+	body    *fileBody // output that follows b; may be nil
 }
 
 // pooledBufferBytesMax is the largest capacity that is returned to the pool. Larger buffers are
@@ -21,6 +22,10 @@ func (b *buffer) free() {
 	if b.earlier != nil {
 		b.earlier.free()
 		b.earlier = nil
+	}
+	if b.body != nil {
+		_ = b.body.Close() // The file was only read.
+		b.body = nil
 	}
 	if cap(b.b) <= pooledBufferBytesMax {
 		b.b = b.b[:0]

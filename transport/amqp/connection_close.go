@@ -89,6 +89,7 @@ func (c *connection) drainAndClose() {
 		_, err = c.socket.Read(dropped)
 	}
 	<-c.writerDone
+	c.discardOutput()
 	_ = c.socket.Close()
 }
 

@@ -16,9 +16,6 @@ const (
 	streamBatchBytes  = 128 << 10
 	streamRecordBytes = 128
 	streamSeekBytes   = 16 << 10
-
-	// streamLargeBytes is the size above which a message needs a reservation in streamLimits.large.
-	streamLargeBytes = 512 << 10
 )
 
 // streamBatch holds encoded deliveries that have no tags yet. They are either all new or all
@@ -36,7 +33,6 @@ type streamBatch struct {
 	lost      []uint64        // requeued offsets that retention has removed
 	redeliver bool
 	atEnd     bool // the stream has no further message
-	postponed bool // the next message waits for the feed's reservation
 }
 
 type streamDelivery struct {
@@ -62,7 +58,7 @@ func (b *streamBatch) free() {
 }
 
 func (b *streamBatch) hasRoom() bool {
-	return len(b.deliveries) < b.credit && b.workBytes < streamBatchBytes && !b.postponed
+	return len(b.deliveries) < b.credit && b.workBytes < streamBatchBytes && b.frames.body == nil
 }
 
 // fill reads and encodes the next messages.
@@ -101,34 +97,28 @@ func (f *streamFeed) fillAgain(ctx context.Context, b *streamBatch) error {
 	return nil
 }
 
-// encode adds a delivery to the batch. It returns false if the message is large and must wait for
-// memory.
+// encode adds a delivery to the batch. It returns false if the file of a large message cannot be
+// opened, usually because retention has just removed it. Reading the offset again then skips the
+// message or reports the error.
 func (f *streamFeed) encode(b *streamBatch, r *stream.Record) bool {
+	consumer, frames := f.cursor.consumer, b.frames
+	id, frameMax := consumer.channel.id(), f.conn.tuned.FrameMax
 	if len(r.Body) > streamLargeBytes {
-		if b.postponed = !f.reserve(len(r.Body)); b.postponed {
+		body, err := f.reader.OpenBody(r)
+		if err != nil {
 			return false
 		}
+		frames.body = &fileBody{body, id, len(r.Body), wire.ContentSize(frameMax, nil, r.Body) - wire.ContentSize(frameMax, nil, nil)}
 	}
-	consumer, frames := f.cursor.consumer, b.frames
-	id := consumer.channel.id()
 	b.deliveries = append(b.deliveries, streamDelivery{r.Offset, len(frames.b) + wire.DeliveryTagAt(consumer.tag)})
 	m := wire.BasicDeliver{ConsumerTag: consumer.tag, Redelivered: b.redeliver, Exchange: r.Exchange, RoutingKey: r.RoutingKey}
 	b.properties = content.AppendWithInteger(b.properties[:0], r.Properties, stream.ArgOffset, int64(r.Offset))
-	frames.b = wire.AppendContent(m.AppendFrame(frames.b, id), id, f.conn.tuned.FrameMax, b.properties, r.Body)
+	if frames.b = m.AppendFrame(frames.b, id); frames.body != nil {
+		frames.b = wire.AppendContentHeader(frames.b, id, b.properties, uint64(len(r.Body)))
+	} else {
+		frames.b = wire.AppendContent(frames.b, id, frameMax, b.properties, r.Body)
+	}
 	return true
-}
-
-// reserve reports whether the feed has a reservation for a large message, and requests one if not.
-func (f *streamFeed) reserve(sizeBytes int) bool {
-	budget := &f.conn.server.streamLimits.large
-	if f.reservation != nil && f.reservation.size < sizeBytes { // It was made for another message.
-		budget.cancel(f.reservation)
-		f.reservation = nil
-	}
-	if f.reservation == nil {
-		f.reservation = budget.reserve(sizeBytes)
-	}
-	return f.reservation.isAdmitted()
 }
 
 // send gives the deliveries their tags, adds them to the output and advances the feed. It returns

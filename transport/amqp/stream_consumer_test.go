@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -93,12 +94,24 @@ func TestStartByTimeIsStoredAsAnOffset(t *testing.T) {
 	f := newStreamFixture(t, testConfig())
 	c := f.connect()
 	c.fill("s", "stream", 3)
-	seconds := time.Now().Unix() + 1
-	f.eventually("the next second", func() bool { return time.Now().Unix() >= seconds })
-	c.do("publish s late", "basic.qos PrefetchCount=1")
+	// The cluster's clock can be slightly behind the wall clock, so the times come from the stream.
+	newest := func() (offset uint64, seconds int64) {
+		f.node.View(func(s *fsm.State) {
+			tail := s.Streams()[0].Tail
+			offset, seconds = tail.Next-1, tail.LastMillis/1000
+		})
+		return offset, seconds
+	}
+	_, before := newest()
+	f.eventually("a message in the next second", func() bool {
+		c.do("publish s late", "basic.qos PrefetchCount=1")
+		_, seconds := newest()
+		return seconds > before
+	})
+	offset, seconds := newest()
 	c.consume("s", "named", content.Field{Name: stream.ArgOffset, Value: content.Timestamp(seconds)})
-	c.expect(3)
-	f.awaitStored("s", 3)
+	c.expect(offset)
+	f.awaitStored("s", offset)
 }
 
 func TestResetRestartsTheConsumer(t *testing.T) {
@@ -198,36 +211,38 @@ func TestNoStreamDeliveryFollowsTheEnd(t *testing.T) {
 	c.expectNoMore()
 }
 
-// Two clients that do not read want 32 MiB each. The node may hold only one message for them.
-func TestLargeStreamMessagesShareABudget(t *testing.T) {
-	const count, sizeBytes = 4, 8 << 20
+func TestStalledConsumersDoNotHoldUpLargeMessages(t *testing.T) {
+	const count, sizeBytes = 3, 8 << 20
 	config := testConfig()
-	config.IntakeBytesMax = 4 * sizeBytes
+	config.IntakeBytesMax = sizeBytes
 	f := newStreamFixture(t, config)
-	clients := []*streamClient{f.connect(), f.connect()}
-	clients[0].fill("s", "stream", 0)
-	for range count {
-		clients[0].send(wire.AppendContent((&wire.BasicPublish{RoutingKey: []byte("s")}).AppendFrame(nil, 1), 1, 131072, nil, make([]byte, sizeBytes)))
+	clients := []*streamClient{f.connect(), f.connect(), f.connect()}
+	clients[0].fill("s", "stream", 1)
+	bodies := []string{"0"}
+	for i := range count {
+		body := bytes.Repeat(fmt.Appendf(nil, "body %d.", i), sizeBytes/7)
+		clients[0].send(wire.AppendContent((&wire.BasicPublish{RoutingKey: []byte("s")}).AppendFrame(nil, 1), 1, 131072, nil, body))
+		clients[0].sync("publish s small")
+		bodies = append(bodies, string(body), "small")
 	}
 	for _, c := range clients {
 		c.do("basic.qos PrefetchCount=65535")
 		c.consume("s", "c")
 	}
-	budget := &f.server.streamLimits.large
-	usage := func() (usedBytes, waiting int) {
-		budget.mu.Lock()
-		defer budget.mu.Unlock()
-		return budget.used, len(budget.waiting)
+	// The first client never reads, and the second one does so only after the third has finished.
+	for _, c := range []*streamClient{clients[2], clients[1]} {
+		for offset, want := range bodies {
+			if m := c.take(); m.body != want {
+				t.Fatalf("offset %d has the body %.20q of %d bytes, want %.20q of %d", offset, m.body, len(m.body), want, len(want))
+			}
+		}
 	}
-	f.eventually("a consumer that waits for memory", func() bool { _, waiting := usage(); return waiting == 1 })
 	for _, c := range f.server.liveConnections() {
 		if unsent := c.pending().UnsentBytes; unsent > sizeBytes+config.OutputBytesMax {
 			t.Errorf("a connection has %d unsent bytes, want at most one message", unsent)
 		}
 	}
 	clients[0].conn.Close()
-	clients[1].expect(0, 1, 2, 3)
-	f.eventually("an unused budget", func() bool { used, _ := usage(); return used == 0 })
 }
 
 // failingStreams is a node whose streams cannot be read.

@@ -21,9 +21,8 @@ type streamFeed struct {
 	from   stream.Position // of the next new message
 	again  []uint64        // requeued offsets, in ascending order; they precede new messages
 
-	reader      StreamReader // may be nil
-	readerAt    uint64       // the reader has returned the offsets below this one
-	reservation *reservation // for a large message; may be nil
+	reader   StreamReader // may be nil
+	readerAt uint64       // the reader has returned the offsets below this one
 
 	replayEnd     uint64    // the offsets below this one count toward the replay limit
 	replayedBytes int       // read since the last call of chargeReplay
@@ -99,57 +98,35 @@ func (f *streamFeed) awaitCredit(ctx context.Context) error {
 // deliver reads a batch and adds it to the output. The feed must have the connection's turn.
 func (f *streamFeed) deliver(ctx context.Context) (atEnd bool, err error) {
 	c, limits := f.conn, f.conn.server.streamLimits
-	defer f.releaseReservation()
-	for {
-		if err := f.awaitOutput(ctx, streamUnackedMax); err != nil {
-			return false, err
-		}
-		if err := f.await(ctx, limits.encoders); err != nil {
-			return false, err
-		}
-		lease := time.AfterFunc(encoderLease, func() { notify(limits.encoders) })
-		b := f.newBatch()
-		err := f.fill(ctx, b)
-		if lease.Stop() {
-			notify(limits.encoders)
-		}
-		if b.largestBytes > parkedRecordBytesMax {
-			f.releaseReader()
-		}
-		// The messages before an unreadable one are still delivered.
-		if delivered := f.send(b); delivered > 0 {
-			c.session.CountStreamReads(f.cursor.serial, delivered, 0)
-		}
-		atEnd, postponed := b.atEnd, b.postponed
-		b.free()
-		if err != nil || !postponed {
-			return atEnd, err
-		}
-		if err := f.await(ctx, f.reservation.admitted); err != nil {
-			return false, err
-		}
+	if err := f.awaitOutput(ctx); err != nil {
+		return false, err
 	}
-}
-
-// releaseReservation returns the budget of a large message once the socket has taken most of it.
-// The output outlives a cancel, so only the end of the connection cuts the wait short.
-func (f *streamFeed) releaseReservation() {
-	if f.reservation == nil {
-		return
+	if err := f.await(ctx, limits.encoders); err != nil {
+		return false, err
 	}
-	if f.reservation.isAdmitted() {
-		_ = f.awaitOutput(f.conn.streams.ctx, streamUnackedMax+1)
+	lease := time.AfterFunc(encoderLease, func() { notify(limits.encoders) })
+	b := f.newBatch()
+	defer b.free()
+	err = f.fill(ctx, b)
+	if lease.Stop() {
+		notify(limits.encoders)
 	}
-	f.conn.server.streamLimits.large.cancel(f.reservation)
-	f.reservation = nil
+	if b.largestBytes > parkedRecordBytesMax {
+		f.releaseReader()
+	}
+	// The messages before an unreadable one are still delivered.
+	if delivered := f.send(b); delivered > 0 {
+		c.session.CountStreamReads(f.cursor.serial, delivered, 0)
+	}
+	return b.atEnd, err
 }
 
 // awaitOutput waits until the output buffer is at most half full, and the connection has fewer
-// unacked stream deliveries than unackedMax. A full buffer would keep acks from being read.
-func (f *streamFeed) awaitOutput(ctx context.Context, unackedMax int) error {
+// unacked stream deliveries than streamUnackedMax. A full buffer would keep acks from being read.
+func (f *streamFeed) awaitOutput(ctx context.Context) error {
 	for c := f.conn; ; {
 		c.mu.Lock()
-		ready := c.unsentBytes() <= c.config.OutputBytesMax/2 && c.streams.unacked < unackedMax
+		ready := c.unsentBytes() <= c.config.OutputBytesMax/2 && c.streams.unacked < streamUnackedMax
 		c.mu.Unlock()
 		if ready {
 			return nil

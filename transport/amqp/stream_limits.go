@@ -12,8 +12,6 @@ type streamLimits struct {
 	encoders chan struct{}
 	// parked holds a token for each feed that may keep its reader's buffer while it waits.
 	parked chan struct{}
-	// large limits the deliveries above streamLargeBytes that have not been written yet.
-	large bodyBudget
 	// replays limits the rate at which consumers read old messages.
 	replays replayLimiter
 }
@@ -33,7 +31,6 @@ func newStreamLimits(config *Config) *streamLimits {
 	return &streamLimits{
 		encoders: newTokens(max(runtime.GOMAXPROCS(0)/2, 1)),
 		parked:   newTokens(parkedFeedsMax),
-		large:    bodyBudget{maxBytes: config.IntakeBytesMax / 4},
 		replays:  replayLimiter{bytesPerSecond: config.ReplayBytesPerSecond},
 	}
 }

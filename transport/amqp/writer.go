@@ -14,13 +14,16 @@ func (c *connection) output() *buffer {
 // instead of copying it, so that the lock is held only briefly. The caller must hold c.mu.
 func (c *connection) addOutput(frames *buffer) {
 	const copyBytesMax = 32 << 10
-	if len(frames.b) <= copyBytesMax {
+	if len(frames.b) <= copyBytesMax && frames.body == nil {
 		out := c.output()
 		out.b = append(out.b, frames.b...)
 		frames.free()
 		return
 	}
 	c.earlierBytes = c.unsentBytes() - c.writingBytes + len(frames.b)
+	if frames.body != nil {
+		c.earlierBytes += frames.body.wireBytes
+	}
 	frames.earlier, c.out = c.out, getBuffer()
 	c.out.earlier = frames
 }
@@ -105,7 +108,21 @@ func (c *connection) write(b *buffer) (err error) {
 	if err == nil && len(b.b) > 0 {
 		_, err = c.socket.Write(b.b)
 	}
+	if err == nil && b.body != nil {
+		err = c.writeBody(b.body)
+	}
 	return err
+}
+
+// discardOutput frees the output that remains after the writer has exited. It may have a file open.
+func (c *connection) discardOutput() {
+	c.mu.Lock()
+	b := c.out
+	c.out, c.earlierBytes = nil, 0
+	c.mu.Unlock()
+	if b != nil {
+		b.free()
+	}
 }
 
 // takeOutput takes the output buffer, which may be nil, and stores the consumers that have
@@ -129,6 +146,7 @@ func (c *connection) takeOutput(delivered *[]*consumer) (b *buffer, finish bool)
 // has been written. It wakes the reader goroutine if a consumer needs more credit, or if the reader
 // was waiting for the output to drain.
 func (c *connection) finishWrite(b *buffer, delivered []*consumer) {
+	b.free()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.server.metrics.bytesOut.Add(uint64(c.writingBytes))
@@ -142,5 +160,4 @@ func (c *connection) finishWrite(b *buffer, delivered []*consumer) {
 		c.wakeReader()
 	}
 	notify(c.streams.room)
-	b.free()
 }

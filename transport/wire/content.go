@@ -60,12 +60,16 @@ func AppendContent(dst []byte, channel uint16, frameMax uint32, properties, body
 	for len(body) > 0 {
 		part := body[:min(len(body), payloadMax)]
 		body = body[len(part):]
-		dst = append(dst, byte(FrameBody), byte(channel>>8), byte(channel))
-		dst = binary.BigEndian.AppendUint32(dst, uint32(len(part)))
-		dst = append(dst, part...)
-		dst = append(dst, frameEnd)
+		dst = AppendBodyFrame(dst, channel, part)
 	}
 	return dst
+}
+
+// AppendBodyFrame appends one frame with a part of a message's body.
+func AppendBodyFrame(dst []byte, channel uint16, part []byte) []byte {
+	dst = append(dst, byte(FrameBody), byte(channel>>8), byte(channel))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(part)))
+	return append(append(dst, part...), frameEnd)
 }
 
 // ContentSize returns the number of bytes that AppendContent appends.

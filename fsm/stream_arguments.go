@@ -50,6 +50,9 @@ var streamPolicyKeys = [...]string{
 	"initial-cluster-size", "queue-leader-locator", "queue-master-locator", alternatePolicy,
 }
 
+// IsStreamPolicyKey reports whether a policy with this key can apply to streams.
+func IsStreamPolicyKey(key string) bool { return slices.Contains(streamPolicyKeys[:], key) }
+
 func declaresStream(arguments content.Table, level uint32) bool {
 	kind, _ := arguments.Get(argQueueType)
 	return kind == queueTypeStream && level >= feature.Level4
@@ -172,5 +175,5 @@ func (s *State) checkPolicyAge(p *policy) *refusal {
 func (p *policy) appliesToStreams() bool {
 	const allQueues = targetClassicQueue | targetQuorumQueue
 	return (p.targets == 0 || p.targets&allQueues == allQueues) &&
-		!slices.ContainsFunc(p.definition, func(f content.Field) bool { return !slices.Contains(streamPolicyKeys[:], f.Name) })
+		!slices.ContainsFunc(p.definition, func(f content.Field) bool { return !IsStreamPolicyKey(f.Name) })
 }

@@ -96,6 +96,9 @@ func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error
 	if sinceParam.isSet(r) && untilParam.isSet(r) && untilParam.get(r).Before(sinceParam.get(r)) {
 		return streamRange{}, badRequest("until must not be earlier than since")
 	}
+	if from, end := offsetParam.get(r), endOffsetParam.get(r); from.absolute && end < from.n {
+		return streamRange{}, badRequest(fmt.Sprintf("the range ends at offset %d, before its start at offset %d", end, from.n))
+	}
 	start, end := offsetParam.get(r).in(&s.View), min(endOffsetParam.get(r), s.Next)
 	if sinceParam.isSet(r) {
 		offset, err := h.offsetAt(r, s, sinceParam.get(r))

@@ -51,7 +51,7 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	var body policyBody
 	addVHostFlag(cmd.fs, &vhost)
 	cmd.fs.StringVar(&body.Pattern, "pattern", "", "regular `expression` that selects queues or exchanges by name")
-	cmd.fs.StringVar(&body.ApplyTo, "apply-to", applyTo, "`kind` of object that the policy applies to: all, queues, classic_queues, quorum_queues or exchanges")
+	cmd.fs.StringVar(&body.ApplyTo, "apply-to", applyTo, "`kind` of object that the policy applies to: all, queues, classic_queues, quorum_queues, streams or exchanges")
 	cmd.fs.IntVar(&body.Priority, "priority", 0, "priority, a `number`; if several policies match, only the one with the highest priority applies")
 	jsonFlag(cmd.fs, &body.Definition, "definition", "policy definition as a JSON `object`, such as {\"message-ttl\": 60000}")
 	body.Definition = nil // to recognize an absent flag
@@ -106,6 +106,7 @@ func (cmd *apiCommand) putPolicy(resource, noun, vhost, name string, body policy
 	if err != nil {
 		return err
 	}
+	defer in.warnOfStreamPolicy(body)
 	defer cmd.warnOfUnusedSettings(vhost, strings.ReplaceAll(noun, " ", "_"), name, body.Definition)
 	switch {
 	case previewErr != nil && !isNotFound(previewErr):

@@ -132,7 +132,7 @@ func (c *streamCopy) describeSkipped() string {
 	if c.Skipped == 0 {
 		return ""
 	}
-	return fmt.Sprintf("\nSkipped %s before the point that an earlier run with this --id reached. To copy the whole range, omit --id.", output.Messages(c.Skipped))
+	return fmt.Sprintf(" Skipped %s before the point that an earlier run with this --id reached. That run copied those within its own range.", output.Messages(c.Skipped))
 }
 
 // commandLine returns the command that continues the copy.

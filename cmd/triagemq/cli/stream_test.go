@@ -113,7 +113,7 @@ func TestStreamCopy(t *testing.T) {
 	// This is what a copy of the whole stream leaves behind if it is killed halfway.
 	s.run("stream copy s --to q --from first --until 3 --id x", exit.OK, "Copied 3 messages")
 	const resume = "stream copy s --to q --from 0 --until 6 --id x"
-	s.run("stream copy s --to q --from 1h --id x", exit.OK, "triagemq "+resume, "Copied 3 messages", "Skipped 3 messages")
+	s.run("stream copy s --to q --from 1h --id x", exit.OK, "triagemq "+resume, "Copied 3 messages", "to 5). Skipped 3 messages")
 	s.run(resume+" --json", exit.OK, `"copied": 0`, `"skipped": 6`)
 	s.run(resume+" --dry-run", exit.OK, "0 messages would be copied", "Skipped 6 messages")
 	s.run("stream copy s --to q --from -4 --filter odd", exit.OK, "--from 2 --until 6 --filter odd", "Copied 2 messages")
@@ -121,8 +121,18 @@ func TestStreamCopy(t *testing.T) {
 	if n := readyCount(t, s.client, "q"); n != 0 {
 		t.Errorf("the queue has %d more messages, want none", n)
 	}
+	s.run("stream copy s --to q --from 4 --until 2", exit.Refused, "ends at offset 2, before its start")
 	s.run("stream copy s --to none --from first", exit.Refused, "none")
 	s.run("stream copy s --to q", exit.Usage, "--from POSITION is missing")
+}
+
+func TestPolicyThatCannotApplyToStreams(t *testing.T) {
+	s := newStreamFixture(t)
+	const set = "policy set p --pattern s --apply-to streams --definition "
+	s.run(set+`{"max-age":"1D","message-ttl":5}`, exit.OK, "no effect, because streams do not support message-ttl")
+	if r := s.run(set+`{"max-age":"1D"}`, exit.OK); r.stderr != "" {
+		t.Errorf("a valid policy caused the warning %q", r.stderr)
+	}
 }
 
 func TestQueueCommandsOnStreams(t *testing.T) {

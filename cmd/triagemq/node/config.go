@@ -177,7 +177,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.DurationVar(&c.ElectionTimeout, "election-timeout", c.ElectionTimeout, "time that a node waits for votes in a leader election; at least --heartbeat-timeout and at most 30s")
 	fs.DurationVar(&c.LeaseTimeout, "lease-timeout", c.LeaseTimeout, "time without contact from a quorum after which the leader steps down; at least 25ms and at most --heartbeat-timeout")
 	fs.DurationVar(&c.LogWriteBound, "log-write-bound", c.LogWriteBound, "exit if a write or fsync of the Raft log takes longer than this, 500ms to 5m")
-	fs.Var((*sizeFlag)(&c.StreamReplayRate), "stream-replay-rate", "limit this node's stream consumers to a total of this `size` per second, such as 16MiB, while they read messages from before they started; 0 means no limit")
+	fs.Var((*sizeFlag)(&c.StreamReplayRate), "stream-replay-rate", "limit this node's stream consumers to a total of this `size` per second (at least 1MiB) while they read messages from before they started; 0 means no limit")
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")
 }
@@ -320,7 +320,6 @@ func (c *Config) Validate() error {
 	require(c.BootstrapExpect == 1 || len(c.Join) > 0, "--bootstrap-expect %d needs --join", c.BootstrapExpect)
 	require(c.DefaultUser != "" && c.DefaultPass != "", "--default-user and --default-pass must not be empty")
 	require(len(c.DefaultUser) <= command.ShortStringBytesMax, "--default-user %q: must be at most %d bytes long", c.DefaultUser, command.ShortStringBytesMax)
-	require(c.StreamReplayRate == 0 || c.StreamReplayRate >= 1<<20, "--stream-replay-rate %d: must be 0 or at least 1MiB; the rate is in bytes per second", c.StreamReplayRate)
 	require(c.OffloadAfter >= 0, "--offload-after %v: must not be negative", c.OffloadAfter)
 	require(c.DeadServerAfter == 0 || c.DeadServerAfter >= time.Minute, "--dead-server-after %v: must be 0 or at least 1m", c.DeadServerAfter)
 	require(c.HeartbeatTimeout >= 50*time.Millisecond && c.HeartbeatTimeout <= 10*time.Second, "--heartbeat-timeout %v: must be between 50ms and 10s", c.HeartbeatTimeout)

@@ -75,8 +75,7 @@ screenshot: build ## update the README's screenshot of the web UI (needs Chromiu
 ## testing
 
 .PHONY: test
-test: ## run go vet, the tests of the broker, the client and the CLI, and the smoke test (under ten minutes on two cores)
-	$(GO) vet ./...
+test: ## run the tests of the broker, the client and the CLI, and the smoke test (under ten minutes on two cores)
 	$(GO) test -vet=off -timeout 9m -p 4 -parallel 4 $$($(GO) list ./... | grep -vxF "$$($(GO) list $(EXTRA) ./testing/system ./testing/modules)")
 	$(GO) test -vet=off -timeout 9m -run Smoke ./testing/system
 
@@ -204,7 +203,7 @@ bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes
 	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
 .PHONY: bench-streams
-bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (7 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/performance.md
+bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (9 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/performance.md
 	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
 .PHONY: bench

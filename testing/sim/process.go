@@ -246,7 +246,7 @@ func (p *process) clusterConfig() cluster.Config {
 	// sooner from the leader's separate commit notices.
 	c.CommitTimeout = 300 * time.Millisecond
 	c.FeatureLevel = feature.LevelMax
-	c.DiskFreeLowBytes, c.HashIterations = 0, 1
+	c.DiskFreeLowBytes = 0
 	c.SnapshotBytes, c.TrailingBytes, c.TrailingTime = snapshotBytes, trailingBytes, trailingTime
 	c.Logger, c.Fatal = p.logger.Named("cluster"), p.fatal
 	return c

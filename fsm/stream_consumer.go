@@ -70,7 +70,8 @@ type streamConsumePlan struct {
 	start stream.Position
 }
 
-// checkStreamConsume validates a consumer of a stream. The error texts are those of RabbitMQ.
+// checkStreamConsume validates a consumer of a stream. Errors that RabbitMQ also reports use its
+// texts.
 func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
 	arguments, label := tableOf(c.Arguments), queueLabel(q.name, q.vhost)
 	p := argumentParser{table: arguments, label: label}

@@ -25,8 +25,8 @@ var (
 	replayFast   = measure{"replay_fast", "The same with the fastest client", true}
 	confirmAlone = measure{"alone", "Confirm latency of a steady publisher, p99 (ms)", false}
 	confirmBusy  = measure{"busy", "The same while the readers replay (ms)", false}
-	confirmRatio = measure{"ratio", "Ratio of the two within a round", false}
-	readersRate  = measure{"readers", "Replayed per second, all readers together", true}
+	confirmRatio = measure{"ratio", "p99 with readers divided by p99 without, per round", false}
+	readersRate  = measure{"readers", "Replayed per second, all readers on the three nodes", true}
 
 	streamMeasures = []measure{appendRate, appendCPU, replayRate, replayFast, confirmAlone, confirmBusy, confirmRatio, readersRate}
 )

@@ -71,8 +71,8 @@ type Config struct {
 	// TxBytesMax limits the uncommitted transactions of all connections. Exceeding it closes the
 	// connection with code 506. The default is 256 MiB.
 	TxBytesMax int
-	// ReplayBytesPerSecond limits the total rate at which stream consumers read the messages that
-	// were appended before they started. The default is 0, which means no limit.
+	// ReplayBytesPerSecond limits the total rate at which stream consumers read the backlog that
+	// they have after a start, a takeover or a reset. The default is 0, which means no limit.
 	ReplayBytesPerSecond int64
 	// WindowMessages is a consumer's credit window: the number of messages that may be delivered to
 	// it but not yet written to its socket. The default is 1,000.

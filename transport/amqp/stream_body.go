@@ -11,7 +11,7 @@ import (
 const streamLargeBytes = 512 << 10
 
 // fileBody is output that the writer reads from a segment file, one frame at a time. A client that
-// stops reading in the middle of a large message therefore holds no memory that others wait for.
+// stops reading in the middle of a large message therefore does not tie up shared buffers.
 type fileBody struct {
 	io.ReadCloser
 	channel   uint16

@@ -26,7 +26,7 @@ type streamFeed struct {
 
 	replayEnd     uint64    // the offsets below this one count toward the replay limit
 	replayedBytes int       // read since the last call of chargeReplay
-	resumeAt      time.Time // the result of that call
+	resumeAt      time.Time // when the replay limit allows the next batch
 }
 
 // streamSkipMax is the number of messages that a feed skips instead of opening another reader.

@@ -6,7 +6,7 @@ import (
 )
 
 // replayLimiter enforces Config.ReplayBytesPerSecond for all stream consumers of a node. A replay
-// is the reading of the messages that a stream already had when its consumer started. Later
+// is the reading of the messages that a stream already had when a streamFeed started. Later
 // messages are never limited, so a consumer catches up even if the stream grows faster than the
 // limit.
 //
@@ -16,7 +16,7 @@ type replayLimiter struct {
 	bytesPerSecond int64 // 0 means no limit
 
 	mu   sync.Mutex // guards next
-	next time.Time  // when the rate allows for all bytes that have been charged
+	next time.Time  // the earliest time for the next read, given the bytes charged so far
 }
 
 // replayBurst is how much unused time a replayLimiter carries over. Without it, late timers would

@@ -114,7 +114,8 @@ func (c *connection) write(b *buffer) (err error) {
 	return err
 }
 
-// discardOutput frees the output that remains after the writer has exited. It may have a file open.
+// discardOutput frees the output that remains after the writer has exited. That output may hold an
+// open segment file.
 func (c *connection) discardOutput() {
 	c.mu.Lock()
 	b := c.out

@@ -128,7 +128,7 @@ func (in Invocation) cobraCommand(c *Command, completing bool) *cobra.Command {
 			f.DefValue = declared.DefValue
 			cmd.Flags().AddFlag(f)
 		})
-		if completing { // Cobra keeps these functions, and with them the whole tree, in a global map.
+		if completing { // Cobra stores completion functions globally, which leaks the tree.
 			in.registerCompletions(cmd, given, client)
 		}
 	}

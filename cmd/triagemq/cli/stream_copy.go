@@ -73,7 +73,7 @@ func copyStream(in *Invocation) error {
 		if c.DryRun {
 			return cmd.report(c, "Dry run: %s would be copied to queue %s%s.%s", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())
 		}
-		if err := in.confirm(c.Copied == 0, fmt.Sprintf("This will copy %s to queue %s%s. Continue?", output.Messages(c.Copied), c.To, c.describeRange())); err != nil {
+		if err := in.confirm(c.Copied == 0, fmt.Sprintf("This will copy %s to queue %s%s.%s Continue?", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())); err != nil {
 			return err
 		}
 	}
@@ -126,13 +126,13 @@ func (c *streamCopy) describeRange() string {
 	return fmt.Sprintf(" (offsets %d to %d)", c.Start, c.End-1)
 }
 
-// describeSkipped does not say that the skipped messages are in the queue. The cluster remembers
-// only where the earlier run ended, and that run may have started after them.
+// describeSkipped reports the skipped messages. They may never have been copied, because the
+// cluster stores only where the earlier run ended.
 func (c *streamCopy) describeSkipped() string {
 	if c.Skipped == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Skipped %s before the point that an earlier run with this --id reached. That run copied those within its own range.", output.Messages(c.Skipped))
+	return fmt.Sprintf(" Skipped %s because an earlier run with this --id had already passed their offsets. To copy messages from before that run's start, use a new --id.", output.Messages(c.Skipped))
 }
 
 // commandLine returns the command that continues the copy.

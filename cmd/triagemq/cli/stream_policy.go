@@ -13,10 +13,10 @@ import (
 // RabbitMQ, the cluster accepts such a policy, but applies none of its keys.
 func (in *Invocation) warnOfStreamPolicy(p policyBody) {
 	var definition map[string]json.RawMessage
-	if p.ApplyTo != "streams" || json.Unmarshal(p.Definition, &definition) != nil {
+	if json.Unmarshal(p.Definition, &definition) != nil || p.ApplyTo != "streams" && definition["max-age"] == nil {
 		return
 	}
 	if keys := slices.DeleteFunc(slices.Sorted(maps.Keys(definition)), fsm.IsStreamPolicyKey); len(keys) > 0 {
-		in.warn("the policy has no effect, because streams do not support " + strings.Join(keys, " or "))
+		in.warn("the policy has no effect on streams, because they do not support " + strings.Join(keys, " or "))
 	}
 }

@@ -129,7 +129,8 @@ func TestStreamCopy(t *testing.T) {
 func TestPolicyThatCannotApplyToStreams(t *testing.T) {
 	s := newStreamFixture(t)
 	const set = "policy set p --pattern s --apply-to streams --definition "
-	s.run(set+`{"max-age":"1D","message-ttl":5}`, exit.OK, "no effect, because streams do not support message-ttl")
+	s.run(set+`{"max-age":"1D","message-ttl":5}`, exit.OK, "no effect on streams, because they do not support message-ttl")
+	s.run(`policy set p --pattern s --definition {"max-age":"1D","expires":60000}`, exit.OK, "no effect on streams")
 	if r := s.run(set+`{"max-age":"1D"}`, exit.OK); r.stderr != "" {
 		t.Errorf("a valid policy caused the warning %q", r.stderr)
 	}

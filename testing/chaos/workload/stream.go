@@ -35,7 +35,8 @@ const (
 	limitedSegmentBytes   = 12 << 10
 	limitedBytes          = 128 << 10
 	// segmentExcessBytes is how much a segment can exceed its size, by one message and its index.
-	// A size limit is exact only while each segment is at most a quarter of it.
+	// With limitedSegmentBytes, it must add up to at most limitedBytes/4. Otherwise, the stream may
+	// exceed its limit.
 	segmentExcessBytes = 20 << 10
 )
 

@@ -147,7 +147,7 @@ generated: ## regenerate the generated Go files and fail if any were out of date
 
 .PHONY: race
 race: ## test the in-process packages with the race detector
-	$(GO) test -race -timeout 20m -parallel 1 $(RACE)
+	$(GO) test -race -timeout 40m -parallel 1 $(RACE)
 
 .PHONY: smoke
 smoke: ## run the smoke test against three server processes

@@ -142,11 +142,22 @@ func compareReplicas(t fataler, replicas []*testReplica) {
 		if a, b := fmt.Sprint(r.state.NextDeadline()), fmt.Sprint(first.state.NextDeadline()); a != b {
 			t.Fatalf("replica %d: NextDeadline() = %s, want %s as on replica 0", i+1, a, b)
 		}
-		if a, b := fmt.Sprint(r.state.Queues("")), fmt.Sprint(first.state.Queues("")); a != b {
+		if a, b := describeQueues(r.state), describeQueues(first.state); a != b {
 			t.Fatalf("replica %d: Queues() = %s, want %s as on replica 0", i+1, a, b)
 		}
 		if r.state.Counts() != first.state.Counts() {
 			t.Fatalf("replica %d: Counts() = %+v, want %+v as on replica 0", i+1, r.state.Counts(), first.state.Counts())
 		}
 	}
+}
+
+// describeQueues prints all queues. For a stream, it prints the view's contents, not its address.
+func describeQueues(s *State) string {
+	var text strings.Builder
+	for _, q := range s.Queues("") {
+		view := q.Stream
+		q.Stream = nil
+		fmt.Fprintln(&text, q, view)
+	}
+	return text.String()
 }

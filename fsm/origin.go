@@ -132,9 +132,11 @@ func (s *State) downOrigin(name command.Origin) {
 // consumers, so their unacked messages do not count as failed.
 func (s *State) closeOrigin(o *origin) {
 	wasMine := s.localOrigin == o
-	// Suppress the effects for the individual sessions, whose messages are already being
-	// redelivered elsewhere. The local node gets a single OriginClosed instead.
-	s.localOrigin = nil
+	if wasMine {
+		// The node that is lost gets a single OriginClosed instead of effects for each session. The
+		// other nodes must still get theirs, because a consumer there may take over a stream.
+		s.localOrigin = nil
+	}
 	sessions := make([]*session, 0, len(o.sessions))
 	for _, conn := range slices.Sorted(maps.Keys(o.sessions)) {
 		sessions = append(sessions, o.sessions[conn])

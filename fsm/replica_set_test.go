@@ -99,18 +99,22 @@ func (set *replicaSet) step(entry []byte) {
 	set.disturb()
 }
 
-// applyEverywhere applies an entry and compares the effects. All replicas use the limits of the
-// first.
+// applyEverywhere applies an entry, and checks that the effects are complete and the same on each
+// replica of an origin. All replicas use the limits of the first.
 func (set *replicaSet) applyEverywhere(index uint64, entry []byte) {
 	for _, r := range set.replicas {
 		r.effects, r.state.limits = nil, set.first().limits
 		if r.style == stylePerturbed && isSmall(r.state) {
 			perturb(r.state, set.random)
 		}
+		before := localProgress(r.state)
 		if r.style == styleFrozen {
 			set.applyFrozen(r, index, entry)
 		} else {
 			applyLent(r.state, index, entry)
+		}
+		if err := localProgress(r.state).checkReported(before, r.effects); err != nil {
+			set.t.Fatalf("on %s, %v; the effects are\n%s", r.name(), err, listEffects(r.effects))
 		}
 		if first := set.firstOf(r.origin); !reflect.DeepEqual(r.effects, first.effects) {
 			set.t.Fatalf("%s has the effects\n%s\n%s has\n%s", r.name(), listEffects(r.effects), first.name(), listEffects(first.effects))

@@ -311,6 +311,39 @@ func TestStoredOffset(t *testing.T) {
 	}
 }
 
+// TestStandbyTakesOverFromAnotherNode ends the active consumer of a name, which is on another node,
+// in each way that a node can lose a consumer.
+func TestStandbyTakesOverFromAnotherNode(t *testing.T) {
+	other := command.Origin{Node: "n2", Boot: 1}
+	second := func(c command.Command) []byte { return command.AppendBatch(nil, other, 2, c.Append(nil)) }
+	for name, item := range map[string][]byte{
+		"the node goes down":    command.AppendOriginDown(nil, other),
+		"the node restarts":     command.AppendOriginOpen(nil, command.Origin{Node: other.Node, Boot: 2}),
+		"the connection closes": second(&command.CloseSession{Ref: sessionRef(driverChannel.Conn)}),
+		"an operator closes it": second(&command.EndSession{Node: other.Node, Boot: other.Boot, Conn: driverChannel.Conn}),
+		"the channel closes":    second(&command.CloseChannel{Ref: driverChannel}),
+		"the channel fails":     second(&command.Ack{Ref: driverChannel, Tag: 9}),
+		"the consumer cancels":  second(&command.Cancel{Ref: driverChannel, Tag: "active"}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newStreamDriver(t)
+			d.publish(1, "a", "b")
+			var commands []byte
+			for _, c := range []command.Command{
+				&command.OpenSession{Ref: sessionRef(driverChannel.Conn), VHost: "/"}, &command.OpenChannel{Ref: driverChannel},
+				&command.SetQos{Ref: driverChannel, Count: 10}, consumeStream("active", stream.ArgConsumerName, "n", stream.ArgOffset, "last"),
+			} {
+				commands = c.Append(commands)
+			}
+			d.applyItems(command.AppendOriginOpen(nil, other), command.AppendBatch(nil, other, 1, commands))
+			d.apply(consumeStream("standby", stream.ArgConsumerName, "n"))
+			d.wantStarts()
+			d.applyItems(item)
+			d.wantStarts("standby@1")
+		})
+	}
+}
+
 func TestDeleteStream(t *testing.T) {
 	d := newStreamDriver(t)
 	d.publish(1, "a")

@@ -81,6 +81,12 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 		}
 	}
 	p.refuseMisspelled(stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
+	// Ignoring these would be costly: without a stored offset, a restarted consumer skips messages.
+	for _, name := range [...]string{"x-stream-consumer", "x-stream-name", "x-consumer-name"} {
+		if _, given := arguments.Get(name); given {
+			p.setRefusal(misspelledArgument(name, stream.ArgConsumerName, label))
+		}
+	}
 	if _, invalid := stream.FilterOf(arguments); invalid != "" {
 		v, _ := arguments.Get(invalid)
 		p.fail(invalid, "{unacceptable_type,"+content.TypeName(v)+"}")

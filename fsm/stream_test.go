@@ -422,6 +422,8 @@ func TestStreamRefusals(t *testing.T) {
 		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x_stream_consumer_name", "n")}},
 		{"did you mean 'x-stream-filter'", []step{qos, consume("x-stream-filters", "a")}},
 		{"prefetch count is not set", []step{consume()}},
+		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x-stream-consumer", "n")}},
+		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x-consumer-name", "n")}},
 		{"invalid_stream_offset_arg", []step{qos, consume(stream.ArgOffset, "3")}},
 		{"invalid arg 'x-stream-filter'", []step{qos, consume(stream.ArgFilter, int64(1))}},
 		{"name must not be empty", []step{qos, consume(stream.ArgConsumerName, "")}},

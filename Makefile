@@ -145,9 +145,12 @@ manifests: ## build the Kubernetes manifests with Kustomize and validate them ag
 generated: ## regenerate the generated Go files and fail if any were out of date
 	.ci/generated
 
+# The other tests of package fsm run on one goroutine, so they cannot have a data race. testing/lint
+# enforces that.
 .PHONY: race
 race: ## test the in-process packages with the race detector
-	$(GO) test -race -timeout 40m -parallel 1 $(RACE)
+	$(GO) test -race -run '^TestConcurrent' ./fsm
+	$(GO) test -race -timeout 40m -parallel 1 $$($(GO) list $(RACE) | grep -vxF "$$($(GO) list ./fsm)")
 
 .PHONY: smoke
 smoke: ## run the smoke test against three server processes

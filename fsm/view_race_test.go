@@ -11,29 +11,33 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // exclusiveMethods need exclusive access to the State. Every other method counts as a view,
 // including any that is added later.
-var exclusiveMethods = []string{"Apply", "Check", "Compact", "Digest", "Discard", "Diverge", "DropDamaged", "Freeze", "Offload", "Refound", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
+var exclusiveMethods = []string{"Apply", "Check", "Compact", "Digest", "Discard", "Diverge", "DropDamaged", "Freeze", "Offload", "Refound", "ReplaceSegment", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
 
-// TestViewsWriteNothing uses the race detector to check that views do not write, not even to a
-// cache, because they share a read lock.
-func TestViewsWriteNothing(t *testing.T) {
+// TestConcurrentViewsWriteNothing uses the race detector to check that views do not write, not even
+// to a cache, because they share a read lock.
+func TestConcurrentViewsWriteNothing(t *testing.T) {
 	d := newDriver(t)
-	d.applyItems(command.AppendFeatureLevel(nil, feature.Level3))
+	d.applyItems(command.AppendFeatureLevel(nil, feature.LevelMax))
 	second := command.Ref{Conn: 1, Channel: 2, Incarnation: 1}
 	d.declare("q", nil)
 	d.apply(&command.OpenChannel{Ref: second}, &command.Bind{Ref: second, Source: "amq.topic", Destination: "q", Key: "q.#"},
 		&command.PutPolicy{Ref: command.Ref{Incarnation: 1}, VHost: "/", Name: "q", Pattern: "^q", ApplyTo: "all", Definition: content.Table{{Name: "max-length", Value: int32(99)}}.Append(nil)})
 	d.publishMany("q", 20)
 	d.apply(&command.Consume{Ref: second, Queue: "q", Tag: "c", GrantMessages: 5, GrantBytes: 1 << 20})
+	d.declare("s", streamTable())
+	d.publishMany("s", 20)
+	d.apply(&command.SetQos{Ref: driverChannel, Count: 1}, consumeStream("reader", stream.ArgConsumerName, "n"))
 	var probes []any
 	for _, ref := range []command.Ref{driverChannel, second} {
 		probes = append(probes, (&command.DeclareQueue{Ref: ref, Name: "q", Durable: true}).Append(nil), (&command.Get{Ref: ref, Queue: "q"}).Append(nil),
 			(&command.DeclareExchange{Ref: ref, Name: "amq.topic", Passive: true}).Append(nil), (&command.Bind{Ref: ref, Source: "amq.topic", Destination: "q", Key: "q.#"}).Append(nil))
 	}
-	samples := append(probes, "/", "q", "amq.topic", driverOrigin.Node, true, 100, uint16(2), driverOrigin, ObjectName{VHost: "/", Name: "q"}, SessionKey{Origin: driverOrigin, Conn: 1})
+	samples := append(probes, "/", "q", "s", "amq.topic", driverOrigin.Node, true, 100, uint16(2), driverOrigin, ObjectName{VHost: "/", Name: "q"}, ObjectName{VHost: "/", Name: "s"}, SessionKey{Origin: driverOrigin, Conn: 1})
 
 	state := reflect.ValueOf(d.state)
 	for method, call := range state.Methods() {

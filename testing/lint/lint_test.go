@@ -24,6 +24,7 @@ var rules = []struct {
 	{"names", Names},
 	{"sleeps", Sleeps},
 	{"bubbles", Bubbles},
+	{"goroutines", Goroutines},
 	{"comments", Comments},
 	{"widths", Widths},
 }

@@ -1,0 +1,5 @@
+package store
+
+func helper() {
+	go helper()
+}

@@ -55,7 +55,8 @@ const (
 	Overlimit = "overlimit"
 	// Overrate means that a key or a queue dispatched messages faster than its rate allows.
 	Overrate = "overrate"
-	// Stuck means that a key or a schedule made no progress after all faults were healed.
+	// Stuck means that a key, a schedule or a consumer name made no progress after all faults were
+	// healed.
 	Stuck = "stuck"
 	// Skipped means that a schedule left out a run although the cluster was running others.
 	Skipped = "skipped"

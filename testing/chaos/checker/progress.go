@@ -22,7 +22,8 @@ type awaitedMessage struct {
 	confirmed, acked bool
 }
 
-// stuckAfter is how long a key or a schedule may make no progress on a healthy cluster.
+// stuckAfter is how long a key, a schedule or a consumer name may make no progress on a healthy
+// cluster.
 const stuckAfter = time.Minute
 
 // idleTimer measures the time without progress since the cluster recovered from the last fault.

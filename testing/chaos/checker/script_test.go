@@ -104,7 +104,7 @@ func (s *script) parseLine(words []string) error {
 		return err
 	}
 	types := []history.Type{history.Invoke, history.OK}
-	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule", "read", "done", "again", "end"}, e.F) {
+	if slices.Contains([]string{"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule", "read", "done", "again", "end", "lag"}, e.F) {
 		types = types[1:]
 	}
 	if slices.Contains([]string{"phase", "strike", "heal", "digest", "memory", "late"}, e.F) {

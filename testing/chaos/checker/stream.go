@@ -17,6 +17,7 @@ type streamChecker struct {
 	streams  []history.Stream
 	nodes    []string
 	drain    drainState
+	idle     idleTimer // since is the start of the drain
 	messages table[streamMessage]
 	sequence table[uint64] // message ID by offset; 0 if no reader has seen the offset
 	length   uint64        // the highest offset seen, plus 1
@@ -73,6 +74,7 @@ func newStreamChecker(w *history.Workload, nodes []string) *streamChecker {
 
 // Observe implements Checker.
 func (c *streamChecker) Observe(e *history.Event) {
+	c.idle.observe(e)
 	if e.F == "installs" {
 		c.installs += int(e.Value.Count)
 	}
@@ -86,6 +88,8 @@ func (c *streamChecker) Observe(e *history.Event) {
 		c.messages.at(e.Value.ID).delivered = true
 	case e.F == "left":
 		c.drain.observe(e)
+	case e.F == "lag":
+		c.checkLag(e)
 	case e.F == "open" && e.Type == history.Invoke:
 		c.observeOpen(e)
 	case s == nil:

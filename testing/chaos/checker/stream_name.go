@@ -3,6 +3,7 @@ package checker
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -15,6 +16,7 @@ type nameState struct {
 	acked   table[bool] // by offset; set when the ack is sent
 	checked uint64      // the offsets below are known to be acked, or are already in a gap
 	stored  uint64      // the stored offset is known to be at least this
+	ackedAt int64       // the time of the last ack
 	// closed holds the sessions whose channels the broker confirmed as closed. Such a consumer was
 	// active from its first read until then, so no two of them can have acked the same message.
 	closed []storedRange
@@ -49,7 +51,7 @@ func (n *nameState) newSession() *namedSession {
 func (n *namedSession) observe(s *readSession, e *history.Event) {
 	switch offset := e.Value.Offset; {
 	case e.F == "done":
-		*n.acked.at(offset), n.done[offset] = true, true
+		*n.acked.at(offset), n.done[offset], n.ackedAt = true, true, e.Time
 	case e.F == "again":
 		n.requeued[offset] = true
 	case e.F == "store" && e.Type != history.Invoke:
@@ -87,6 +89,20 @@ func (c *streamChecker) checkResume(s *readSession, e *history.Event) {
 		}
 	}
 	n.checked = max(n.checked, s.first)
+}
+
+// checkLag checks the lag of a name at the end of the drain. A name with a lag may only be slow. It
+// is stuck if its consumers have also acked nothing for stuckAfter.
+func (c *streamChecker) checkLag(e *history.Event) {
+	v, idle := &e.Value, c.idle
+	idle.since = max(idle.since, c.nameOf(e).ackedAt)
+	switch {
+	case v.Count == 0:
+	case idle.isStuck(e.Time):
+		c.addAnomaly(Anomaly{Kind: Stuck, Index: e.Index}, "the consumers named %s have %d messages of %s left, but received nothing for %v without a fault", v.Consumer, v.Count, v.Queue, time.Duration(e.Time-idle.since).Round(time.Second))
+	default:
+		c.markUnknown("the consumers named %s have %d messages of %s left", v.Consumer, v.Count, v.Queue)
+	}
 }
 
 // checkTakeovers checks that each cleanly closed session of a name started where the earlier ones

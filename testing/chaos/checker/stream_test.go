@@ -149,6 +149,12 @@ var streamPairs = []historyPair{
 		2: done 1 all offset=0
 		store all
 		2: store all`, ""),
+	streamPair(Stuck, "no waiting consumer takes over a name", `
+		open all consumer=x start=first
+		phase drain
+		wait 2m
+		-lag all consumer=x count=3
+		+lag all consumer=x count=0`, ""),
 	streamPair(Reordered, "only a requeued message comes again", `
 		open all consumer=x start=first
 		read 1 all offset=0
@@ -156,6 +162,21 @@ var streamPairs = []historyPair{
 		+again 1 all offset=0
 		read 1 all offset=0 again
 		read 3 all offset=2`, ""),
+}
+
+// TestSlowNameIsNotStuck checks that a name with a lag neither passes nor fails if its consumers
+// were still making progress.
+func TestSlowNameIsNotStuck(t *testing.T) {
+	text := threeMessages + finalReads("") + `
+		phase drain
+		wait 2m
+		open all consumer=x start=first
+		read 1 all offset=0
+		done 1 all offset=0
+		lag all consumer=x count=2`
+	if r := parseScript(t, "stream a", text, 0).check()["stream"]; r.Verdict != Unknown {
+		t.Errorf("verdict = %s (%s), want unknown", r.Verdict, r.Summary)
+	}
 }
 
 // TestStreamEvidence checks that a history does not pass without the final reads or without a named

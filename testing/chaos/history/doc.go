@@ -58,6 +58,8 @@
 //     message.
 //   - store (ok, info): A named consumer closes its channel. After an ok, its acks are stored.
 //   - end (observation): The consumer has read the whole stream after the drain.
+//   - lag (observation): At the end of the drain, the consumers with the name Consumer have not
+//     received the last Count messages.
 //
 // # Events without a workload
 //

@@ -39,7 +39,7 @@ func WriteEDN(w io.Writer, r *Reader) error {
 // without an invocation.
 func isStandalone(e *Event) bool {
 	switch e.F {
-	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late", "found", "census", "oom", "read", "done", "again", "end", "installs":
+	case "consume", "deliver", "left", "phase", "leader", "digest", "memory", "late", "found", "census", "oom", "read", "done", "again", "end", "lag", "installs":
 		return true
 	}
 	return false
@@ -124,7 +124,7 @@ func (e *Event) ednValue() string {
 		return "[" + strconv.Itoa(v.Fault.Number) + " " + quote(v.Fault.Kind) + "]"
 	case v.Digest != "":
 		return "[" + strconv.FormatInt(v.Count, 10) + " " + quote(v.Digest) + "]"
-	case e.Type != Invoke && (e.F == "left" || e.F == "leader" || e.F == "memory" || e.F == "late" || e.F == "census"):
+	case e.Type != Invoke && (e.F == "left" || e.F == "leader" || e.F == "memory" || e.F == "late" || e.F == "census" || e.F == "lag"):
 		return strconv.FormatInt(v.Count, 10)
 	}
 	return "nil"

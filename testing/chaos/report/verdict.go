@@ -40,7 +40,7 @@ var anomalyPhrases = []anomalyPhrase{
 	{checker.Overrate, "message exceeded a rate limit", "messages exceeded a rate limit"},
 	{checker.Skipped, "gap between scheduled runs has no explanation", "gaps between scheduled runs have no explanation"},
 	{checker.Miscounted, "schedule's counters do not match its runs", "schedules' counters do not match their runs"},
-	{checker.Stuck, "key or schedule was stuck after the faults were healed", "keys or schedules were stuck after the faults were healed"},
+	{checker.Stuck, "key, schedule or consumer name was stuck after the faults were healed", "keys, schedules or consumer names were stuck after the faults were healed"},
 	{checker.Early, "message arrived too early", "messages arrived too early"},
 	{checker.Late, "message arrived too late", "messages arrived too late"},
 	{checker.Misreasoned, "dead letter has the wrong reason", "dead letters have the wrong reason"},

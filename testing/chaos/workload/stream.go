@@ -20,8 +20,9 @@ type streamWorkload struct {
 	streams []history.Stream
 	full    string // name of a queue that refuses every message
 
-	seen      atomic.Uint64 // an offset that some reader has received
-	readsOver atomic.Bool   // set when the final reads begin
+	seenNext   atomic.Uint64 // the offset after the highest one that a reader has received
+	steadyNext atomic.Uint64 // the same for the consumers of steadyName
+	readsOver  atomic.Bool   // set when the final reads begin
 }
 
 const (
@@ -109,11 +110,13 @@ func (w *streamWorkload) Publish(ctx context.Context) {
 }
 
 // Consume implements Workload. Each node has two readers of each stream. One starts at various
-// positions, and the other competes with those of the other nodes for a consumer name. At the end,
-// Consume deletes the streams, because their messages would block the next run.
+// positions, and the other competes with those of the other nodes for a consumer name. Each node
+// also has a consumer of steadyName. At the end, Consume deletes the streams, because their
+// messages would block the next run.
 func (w *streamWorkload) Consume(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, n := range w.Nodes {
+		all.Go(func() { newStreamReader(w, n, w.streams[0].Name, steadyName).runSteady(ctx) })
 		for _, s := range w.streams {
 			all.Go(func() { newStreamReader(w, n, s.Name, "").run(ctx) })
 			all.Go(func() { newStreamReader(w, n, s.Name, "indexer").run(ctx) })
@@ -133,7 +136,8 @@ func (w *streamWorkload) Consume(ctx context.Context) {
 	})
 }
 
-// Drain implements Workload. Once the queue is empty, it reads each stream in full on every node.
+// Drain implements Workload. Once the queue is empty, it reads each stream in full on every node,
+// and waits for the consumers of steadyName.
 func (w *streamWorkload) Drain(ctx context.Context) error {
 	if err := w.messageWorkload.Drain(ctx); err != nil {
 		return err
@@ -149,5 +153,5 @@ func (w *streamWorkload) Drain(ctx context.Context) error {
 		})
 	}
 	all.Wait()
-	return errors.Join(errs...)
+	return errors.Join(append(errs, w.awaitSteady(ctx))...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -88,10 +89,16 @@ func (r *streamReader) record(d *amqp.Delivery) history.Value {
 	offset, _ := d.Headers[streamOffset].(int64)
 	v := history.Value{ID: identify(d, r.padBytes), Queue: r.stream, Consumer: r.name, Offset: uint64(offset), Redelivered: d.Redelivered}
 	r.process.Saw("read", v)
-	if r.next = v.Offset + 1; v.Offset > r.seen.Load() {
-		r.seen.Store(v.Offset)
-	}
+	r.next = v.Offset + 1
+	raise(&r.seenNext, r.next)
 	return v
+}
+
+// raise sets v to n, unless it is already higher.
+func raise(v *atomic.Uint64, n uint64) {
+	for old := v.Load(); old < n && !v.CompareAndSwap(old, n); {
+		old = v.Load()
+	}
 }
 
 // receive records and acks deliveries until more returns false, and reports whether it got that
@@ -128,7 +135,7 @@ func (r *streamReader) browse(ctx context.Context, conn *connection) {
 	case 0:
 		offset = r.next
 	case 1:
-		offset = rand.N(r.seen.Load() + 1)
+		offset = rand.N(max(r.seenNext.Load(), 1))
 	default:
 		start = starts[rand.N(len(starts))]
 	}

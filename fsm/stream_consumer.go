@@ -16,9 +16,10 @@ const StreamNamesMax = 1000
 // storedOffset is the position of a consumer name in a stream. It outlives its consumers.
 type storedOffset struct {
 	name string
-	// epoch is a serial that changes when an operator resets the offset. A commit that was sent
-	// before the reset has the old epoch, and so cannot undo it.
+	// epoch is a serial that changes when a consumer becomes active, and when an operator resets
+	// the offset. A commit with an older epoch cannot move the offset.
 	epoch       uint64
+	activeEpoch uint64          // the epoch at which a consumer last became active, or the name was created
 	position    stream.Position // the next message to read; has a time only until the first commit
 	movedMillis int64           // when it was last committed or reset
 	missed      uint64          // messages that retention removed before they were acked
@@ -57,7 +58,8 @@ func (q *queue) checkName(name string) *refusal {
 func (s *State) ensureOffset(q *queue, name string, start stream.Position) *storedOffset {
 	o, at := q.stream.findOffset(name)
 	if o == nil {
-		o = &storedOffset{name: name, epoch: s.nextSerial(), position: start, movedMillis: s.nowMillis}
+		epoch := s.nextSerial()
+		o = &storedOffset{name: name, epoch: epoch, activeEpoch: epoch, position: start, movedMillis: s.nowMillis}
 		q.stream.offsets = slices.Insert(q.stream.offsets, at, o)
 		s.markDirty(q)
 	}
@@ -80,13 +82,7 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 			p.setRefusal(invalidForStreams(name, label))
 		}
 	}
-	p.refuseMisspelled(stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
-	// Ignoring these would be costly: without a stored offset, a restarted consumer skips messages.
-	for _, name := range [...]string{"x-stream-consumer", "x-stream-name", "x-consumer-name"} {
-		if _, given := arguments.Get(name); given {
-			p.setRefusal(misspelledArgument(name, stream.ArgConsumerName, label))
-		}
-	}
+	p.refuseUnknownStreamArguments(stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
 	if _, invalid := stream.FilterOf(arguments); invalid != "" {
 		v, _ := arguments.Get(invalid)
 		p.fail(invalid, "{unacceptable_type,"+content.TypeName(v)+"}")
@@ -104,6 +100,25 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 		r = q.checkName(name)
 	}
 	return plan, r
+}
+
+// refuseUnknownStreamArguments refuses the arguments of a consumer that are evidently meant for
+// streams but would have no effect. A consumer whose name was ignored, for example, would skip
+// messages at every restart.
+func (p *argumentParser) refuseUnknownStreamArguments(known ...string) {
+	const prefix = "x-stream-"
+	p.refuseMisspelled(known...)
+	for _, f := range p.table {
+		// Some programs pass the same arguments to queue.declare and basic.consume.
+		if slices.Contains(known, f.Name) || f.Name == argSegmentBytes || f.Name == argFilterBytes {
+			continue
+		}
+		if long := prefix + strings.TrimPrefix(f.Name, argumentPrefix); slices.Contains(known, long) {
+			p.setRefusal(misspelledArgument(f.Name, long, p.label))
+		} else if strings.HasPrefix(f.Name, prefix) {
+			p.setRefusal(invalidArgument(f.Name, p.label, "unknown argument; a consumer's arguments are "+strings.Join(known, ", ")))
+		}
+	}
 }
 
 // streamStart returns the position that a consumer's x-stream-offset selects.
@@ -142,7 +157,7 @@ func (s *State) startStreamConsumer(c *consumer, plan streamConsumePlan) {
 	}
 	c.offset = s.ensureOffset(c.queue, plan.name, plan.start)
 	if c.offset.consumers = append(c.offset.consumers, c); len(c.offset.consumers) == 1 {
-		s.resume(c.offset)
+		s.activate(c)
 	}
 }
 
@@ -150,9 +165,19 @@ func (s *State) startStreamConsumer(c *consumer, plan streamConsumePlan) {
 func (s *State) releaseName(c *consumer) {
 	o := c.offset
 	active := o.consumers[0] == c
-	if o.consumers = withoutSerial(o.consumers, c); active && !s.isRemoved(c.queue) {
-		s.resume(o)
+	if o.consumers = withoutSerial(o.consumers, c); active && len(o.consumers) > 0 && !s.isRemoved(c.queue) {
+		s.activate(o.consumers[0])
 	}
+}
+
+// activate starts the consumer that has become the first of its name. It reads again whatever its
+// predecessors have not committed, so their commits are void from now on.
+func (s *State) activate(c *consumer) {
+	o := c.offset
+	o.epoch = s.nextSerial()
+	o.activeEpoch = o.epoch
+	s.markDirty(c.queue)
+	s.resume(o)
 }
 
 // resume makes the active consumer of a name, if there is one, read from the stored offset.
@@ -176,19 +201,33 @@ func (s *State) emitStart(c *consumer, start StreamStart) {
 }
 
 // commitOffset executes a CommitOffset. It needs no permission check, because a node learns an
-// epoch only through a consumer. A consumer that has been canceled may still commit, since its acks
-// show that the messages were processed.
+// epoch only through a consumer. A consumer that has been canceled may still commit until another
+// one becomes active, since its acks show that the messages were processed.
 func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
-	q := ch.session.vhost.queues[c.Queue]
-	if q == nil || q.stream == nil {
-		return
-	}
-	o, _ := q.stream.findOffset(c.Name)
+	q, o := ch.session.vhost.offsetOf(c)
 	if o == nil || o.epoch != c.Epoch || c.Offset < o.position.Offset || c.Offset > q.stream.log.View().Next {
 		return
 	}
 	o.position, o.movedMillis = stream.Position{Offset: c.Offset}, s.nowMillis
 	s.markDirty(q)
+}
+
+// checkTxCommitOffset refuses a transaction that acks messages which another consumer has been
+// given since. Otherwise, both consumers would publish their results for those messages.
+func (ch *channel) checkTxCommitOffset(c *command.CommitOffset) *refusal {
+	if q, o := ch.session.vhost.offsetOf(c); o != nil && c.Epoch < o.activeEpoch {
+		return refuse(PreconditionFailed, "another consumer has taken over the name '%s' in %s, and receives the messages that this transaction acknowledges", c.Name, queueLabel(q.name, q.vhost))
+	}
+	return nil
+}
+
+// offsetOf returns the stream and the stored offset of a commit. The offset is nil if either of
+// them has been deleted.
+func (v *vhost) offsetOf(c *command.CommitOffset) (q *queue, o *storedOffset) {
+	if q = v.queues[c.Queue]; q != nil && q.stream != nil {
+		o, _ = q.stream.findOffset(c.Name)
+	}
+	return q, o
 }
 
 func (s *State) validateResetOffset(ch *channel, c *command.ResetOffset) (*queue, *refusal) {

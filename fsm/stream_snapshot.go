@@ -28,7 +28,7 @@ func (st *streamState) encode(dst []byte) []byte {
 	}
 	dst = putUint(dst, uint64(len(st.offsets)))
 	for _, o := range st.offsets {
-		dst = putUint(putText(dst, o.name), o.epoch)
+		dst = putUint(putUint(putText(dst, o.name), o.epoch), o.activeEpoch)
 		dst = putInt(putUint(dst, o.position.Offset), o.position.TimeMillis)
 		dst = putUint(putInt(dst, o.movedMillis), o.missed)
 	}
@@ -44,7 +44,7 @@ func (r *restorer) stream(q *queue) {
 	q.stream = &streamState{log: log}
 	r.s.streams.all = append(r.s.streams.all, q)
 	for n := r.count(); n > 0 && r.err == nil; n-- {
-		o := &storedOffset{name: r.text(), epoch: r.serial(), position: stream.Position{Offset: r.uint(math.MaxInt64), TimeMillis: r.int()}}
+		o := &storedOffset{name: r.text(), epoch: r.serial(), activeEpoch: r.serial(), position: stream.Position{Offset: r.uint(math.MaxInt64), TimeMillis: r.int()}}
 		o.movedMillis, o.missed = r.int(), r.uint(math.MaxUint64)
 		q.stream.offsets = append(q.stream.offsets, o)
 	}
@@ -103,11 +103,12 @@ func (r *restorer) consumerName(c *consumer) {
 	}
 }
 
-// offsetsValid reports whether the stored offsets are sorted by name and lie within the stream.
+// offsetsValid reports whether the stored offsets are sorted by name, have consistent epochs and
+// lie within the stream.
 func (st *streamState) offsetsValid() bool {
 	v, previous := st.log.View(), ""
 	for _, o := range st.offsets {
-		if o.name <= previous || o.position.Offset < v.First() || o.position.Offset > v.Next {
+		if o.name <= previous || o.activeEpoch > o.epoch || o.position.Offset < v.First() || o.position.Offset > v.Next {
 			return false
 		}
 		previous = o.name

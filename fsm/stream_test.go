@@ -291,6 +291,7 @@ func TestStoredOffset(t *testing.T) {
 	d.wantStarts()
 	d.apply(&command.Cancel{Ref: driverChannel, Tag: "one"})
 	d.wantStarts("two@2")
+	epoch = d.lastStart().Epoch
 
 	// A refused transaction commits nothing.
 	unknownTag := (&command.Ack{Ref: driverChannel, Tag: 9}).Append(nil)
@@ -342,6 +343,43 @@ func TestStandbyTakesOverFromAnotherNode(t *testing.T) {
 			d.wantStarts("standby@1")
 		})
 	}
+}
+
+// TestTransactionAfterATakeoverIsRefused checks that a canceled consumer cannot publish its results
+// for messages that its successor receives too.
+func TestTransactionAfterATakeoverIsRefused(t *testing.T) {
+	d := newStreamDriver(t)
+	d.declare("out", nil)
+	d.publish(1, "a", "b", "c")
+	d.apply(consumeStream("one", stream.ArgConsumerName, "n", stream.ArgOffset, "first"))
+	epoch := d.lastStart().Epoch
+	commit := func(offset uint64) *command.CommitOffset {
+		return &command.CommitOffset{Ref: driverChannel, Queue: "s", Name: "n", Epoch: epoch, Offset: offset}
+	}
+	process := func(offset uint64) []byte { return commit(offset + 1).Append(publishTo("out", 0, "x").Append(nil)) }
+	want := func(when string, offset uint64, published int) {
+		t.Helper()
+		if o, q := d.stored()[0], d.queue("out"); o.Offset != offset || q.Ready != published {
+			t.Fatalf("%s, the offset is %d and %d messages are published, want %d and %d", when, o.Offset, q.Ready, offset, published)
+		}
+	}
+	d.apply(&command.Cancel{Ref: driverChannel, Tag: "one"}, &command.Tx{Ref: driverChannel, Commands: process(0)})
+	want("without a successor", 1, 1)
+
+	d.apply(consumeStream("two", stream.ArgConsumerName, "n"))
+	successor := d.lastStart().Epoch
+	d.apply(commit(2), &command.TryTx{Ref: driverChannel, Commands: process(1)})
+	want("with a successor", 1, 1)
+	if e := d.effects[0]; e.Code != PreconditionFailed || !strings.Contains(e.Text, "another consumer has taken over the name 'n'") {
+		t.Errorf("the reply is %+v, want a refusal that names the takeover", e)
+	}
+	d.apply(&command.Cancel{Ref: driverChannel, Tag: "two"}, &command.TryTx{Ref: driverChannel, Commands: process(1)})
+	want("after the successor has left", 1, 1)
+
+	// A reset is not a takeover. It only keeps the offset from moving.
+	epoch = successor
+	d.apply(&command.ResetOffset{Ref: driverChannel, Queue: "s", Name: "n"}, &command.Tx{Ref: driverChannel, Commands: process(1)})
+	want("after a reset", 0, 2)
 }
 
 func TestDeleteStream(t *testing.T) {
@@ -422,7 +460,9 @@ func TestStreamRefusals(t *testing.T) {
 		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x_stream_consumer_name", "n")}},
 		{"did you mean 'x-stream-filter'", []step{qos, consume("x-stream-filters", "a")}},
 		{"prefetch count is not set", []step{consume()}},
-		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x-stream-consumer", "n")}},
+		{"did you mean 'x-stream-offset'", []step{qos, consume("x-offset", "first")}},
+		{"a consumer's arguments are x-stream-offset, x-stream-consumer-name,", []step{qos, consume("x-stream-consumer", "n")}},
+		{"a consumer's arguments are", []step{qos, consume("x-stream-filter-value", "eu")}},
 		{"did you mean 'x-stream-consumer-name'", []step{qos, consume("x-consumer-name", "n")}},
 		{"invalid_stream_offset_arg", []step{qos, consume(stream.ArgOffset, "3")}},
 		{"invalid arg 'x-stream-filter'", []step{qos, consume(stream.ArgFilter, int64(1))}},
@@ -441,6 +481,12 @@ func TestStreamRefusals(t *testing.T) {
 		}
 	}
 	d.want("s", "0:kept")
+}
+
+func TestConsumerMayRepeatTheArgumentsOfItsStream(t *testing.T) {
+	d := newStreamDriver(t)
+	d.apply(consumeStream("c", argQueueType, queueTypeStream, argSegmentBytes, int64(1<<20), argFilterBytes, int64(32), "x-other", true))
+	d.wantStarts("c@0")
 }
 
 func TestStreamNamesAreLimited(t *testing.T) {

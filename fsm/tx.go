@@ -64,6 +64,11 @@ func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *
 		s.checkDecoded(err)
 		rest = after
 		if kind == command.KindCommitOffset {
+			var commit command.CommitOffset
+			s.checkDecoded(commit.Decode(ref, payload))
+			if r := o.channel.checkTxCommitOffset(&commit); r != nil {
+				return nil, r
+			}
 			continue
 		}
 		if kind != command.KindPublish {

@@ -8,9 +8,10 @@ const (
 )
 
 // CommitOffset advances the stored offset of a consumer name in a stream. Offset is the next
-// message to read. The command has no reply and never fails. It does nothing if the stored offset
-// is already higher, or if Epoch is not the name's current epoch, which changes with a ResetOffset.
-// It may be part of a transaction.
+// message to read. The command has no reply. It does nothing if the stored offset is already
+// higher, or if Epoch is not the name's current epoch, which changes with a ResetOffset and when a
+// consumer becomes active. It may be part of a transaction. That transaction is refused if a
+// consumer has become active since Epoch.
 type CommitOffset struct {
 	Ref           Ref
 	Queue, Name   string

@@ -77,6 +77,28 @@ func TestAckAfterCancelIsStored(t *testing.T) {
 	c.expectNoMore()
 }
 
+// TestCommitAfterATakeoverIsRefused has a canceled consumer finish a message that its successor has
+// received too. An ack out of order moves no offset, but must be refused all the same.
+func TestCommitAfterATakeoverIsRefused(t *testing.T) {
+	for _, ack := range []string{"basic.ack DeliveryTag=1", "basic.ack DeliveryTag=2"} {
+		t.Run(ack, func(t *testing.T) {
+			f, first := readingClient(t)
+			second := f.connect()
+			second.do("basic.qos PrefetchCount=2")
+			second.consume("s", "named")
+			first.do("tx.select")
+			first.do("basic.cancel ConsumerTag=named")
+			second.expect(0, 1)
+			if got := fields(first.call(ack, "publish s x", "tx.commit")); !strings.Contains(got, "ReplyCode=406") || !strings.Contains(got, "has taken over") {
+				t.Errorf("got%s, want channel.close with code 406 and the cause", got)
+			}
+			if got := f.stored("s"); got != 0 {
+				t.Errorf("the stored offset is %d, want 0", got)
+			}
+		})
+	}
+}
+
 func TestSkippedMessagesAdvanceTheOffset(t *testing.T) {
 	f := newStreamFixture(t, testConfig())
 	c := f.connect()

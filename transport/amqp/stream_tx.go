@@ -70,8 +70,9 @@ func (ch *channel) heldCommits() map[*streamCursor]command.CommitOffset {
 	}
 	commits := make(map[*streamCursor]command.CommitOffset)
 	for cur, list := range unprocessed {
-		if commit, ok := cur.commitCommand(list); ok {
-			commits[cur] = commit
+		// Even a commit that does not advance the offset lets the state machine detect a takeover.
+		if cur.epoch != 0 {
+			commits[cur], _ = cur.commitCommand(list)
 		}
 	}
 	return commits

@@ -35,8 +35,13 @@ func streamMutants() []Mutant {
 		},
 		{
 			Name: "name-shared", About: "all consumers of a name are active at once",
-			Bug:   []Edit{{"fsm/stream_consumer.go", "len(c.offset.consumers) == 1 {\n\t\ts.resume(c.offset)", "true {\n\t\ts.emitStart(c, StreamStart{Position: c.offset.position, Epoch: c.offset.epoch})"}},
+			Bug:   []Edit{{"fsm/stream_consumer.go", "len(c.offset.consumers) == 1 {\n\t\ts.activate(c)", "true {\n\t\ts.emitStart(c, StreamStart{Position: c.offset.position, Epoch: c.offset.epoch})"}},
 			Trial: quiet,
+		},
+		{
+			Name: "takeover-unannounced", About: "a waiting consumer is not told to take over from one whose node is lost",
+			Bug:   []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
+			Trial: Trial{Workloads: []string{"stream"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"stream"}},
 		},
 		{
 			Name: "segments-unsynced", About: "a snapshot completes before the segments that it links are fsynced",

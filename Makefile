@@ -145,8 +145,8 @@ manifests: ## build the Kubernetes manifests with Kustomize and validate them ag
 generated: ## regenerate the generated Go files and fail if any were out of date
 	.ci/generated
 
-# The other tests of package fsm run on one goroutine, so they cannot have a data race. testing/lint
-# enforces that.
+# In package fsm, only the TestConcurrent* tests start goroutines, so the others cannot have a data
+# race. testing/lint enforces that.
 .PHONY: race
 race: ## test the in-process packages with the race detector
 	$(GO) test -race -run '^TestConcurrent' ./fsm

@@ -116,7 +116,7 @@ func (p *argumentParser) refuseUnknownStreamArguments(known ...string) {
 		if long := prefix + strings.TrimPrefix(f.Name, argumentPrefix); slices.Contains(known, long) {
 			p.setRefusal(misspelledArgument(f.Name, long, p.label))
 		} else if strings.HasPrefix(f.Name, prefix) {
-			p.setRefusal(invalidArgument(f.Name, p.label, "unknown argument; a consumer's arguments are "+strings.Join(known, ", ")))
+			p.setRefusal(invalidArgument(f.Name, p.label, "unknown argument; the supported stream arguments are "+strings.Join(known, ", ")))
 		}
 	}
 }
@@ -170,8 +170,8 @@ func (s *State) releaseName(c *consumer) {
 	}
 }
 
-// activate starts the consumer that has become the first of its name. It reads again whatever its
-// predecessors have not committed, so their commits are void from now on.
+// activate makes c the active consumer of its name. c starts at the stored offset, so later commits
+// from earlier consumers must not move that offset.
 func (s *State) activate(c *consumer) {
 	o := c.offset
 	o.epoch = s.nextSerial()
@@ -212,11 +212,11 @@ func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
 	s.markDirty(q)
 }
 
-// checkTxCommitOffset refuses a transaction that acks messages which another consumer has been
-// given since. Otherwise, both consumers would publish their results for those messages.
+// checkTxCommitOffset refuses a transaction that acks messages that were delivered before another
+// consumer took over. Otherwise, both consumers would publish their results for those messages.
 func (ch *channel) checkTxCommitOffset(c *command.CommitOffset) *refusal {
 	if q, o := ch.session.vhost.offsetOf(c); o != nil && c.Epoch < o.activeEpoch {
-		return refuse(PreconditionFailed, "another consumer has taken over the name '%s' in %s, and receives the messages that this transaction acknowledges", c.Name, queueLabel(q.name, q.vhost))
+		return refuse(PreconditionFailed, "transaction refused: another consumer has taken over the name '%s' in %s and will receive the acknowledged messages again", c.Name, queueLabel(q.name, q.vhost))
 	}
 	return nil
 }

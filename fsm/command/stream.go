@@ -11,7 +11,7 @@ const (
 // message to read. The command has no reply. It does nothing if the stored offset is already
 // higher, or if Epoch is not the name's current epoch, which changes with a ResetOffset and when a
 // consumer becomes active. It may be part of a transaction. That transaction is refused if a
-// consumer has become active since Epoch.
+// consumer became active in a later epoch.
 type CommitOffset struct {
 	Ref           Ref
 	Queue, Name   string

@@ -17,7 +17,7 @@ type streamChecker struct {
 	streams  []history.Stream
 	nodes    []string
 	drain    drainState
-	idle     idleTimer // since is the start of the drain
+	idle     idleTimer // idle.since is the start of the drain
 	messages table[streamMessage]
 	sequence table[uint64] // message ID by offset; 0 if no reader has seen the offset
 	length   uint64        // the highest offset seen, plus 1

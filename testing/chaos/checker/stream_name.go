@@ -91,15 +91,15 @@ func (c *streamChecker) checkResume(s *readSession, e *history.Event) {
 	n.checked = max(n.checked, s.first)
 }
 
-// checkLag checks the lag of a name at the end of the drain. A name with a lag may only be slow. It
-// is stuck if its consumers have also acked nothing for stuckAfter.
+// checkLag checks the lag of a name at the end of the drain. A name with a lag might just be slow.
+// It is stuck if its consumers have also acked nothing for stuckAfter.
 func (c *streamChecker) checkLag(e *history.Event) {
 	v, idle := &e.Value, c.idle
 	idle.since = max(idle.since, c.nameOf(e).ackedAt)
 	switch {
 	case v.Count == 0:
 	case idle.isStuck(e.Time):
-		c.addAnomaly(Anomaly{Kind: Stuck, Index: e.Index}, "the consumers named %s have %d messages of %s left, but received nothing for %v without a fault", v.Consumer, v.Count, v.Queue, time.Duration(e.Time-idle.since).Round(time.Second))
+		c.addAnomaly(Anomaly{Kind: Stuck, Index: e.Index}, "the consumers named %s have %d messages of %s left, but acked nothing for %v without a fault", v.Consumer, v.Count, v.Queue, time.Duration(e.Time-idle.since).Round(time.Second))
 	default:
 		c.markUnknown("the consumers named %s have %d messages of %s left", v.Consumer, v.Count, v.Queue)
 	}

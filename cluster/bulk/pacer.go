@@ -16,6 +16,11 @@ import (
 // example, 64 KiB that were acknowledged within 1 ms must have crossed the link in that time.
 // Smaller samples would be misleading, because a rate-limited link lets a burst of about 32 KiB
 // pass at once.
+//
+// The transfers to two followers often share the leader's link. Entries are committed at the speed
+// of the faster transfer, so on a saturated link the other follower would fall ever further behind.
+// A transfer to a follower that is behind therefore tolerates a queue that is longer by
+// catchUpDelay. The other transfer then slows down first, and leaves it the larger share.
 const (
 	// maxChunkBytes is the size of the largest chunk, and thus the most data under one deadline.
 	maxChunkBytes = 512 << 10
@@ -24,6 +29,7 @@ const (
 	windowMin     = 2 * MinChunkBytes // 13 ms at 10 Mbit/s
 	windowMax     = 4 << 20
 	maxQueueDelay = 30 * time.Millisecond
+	catchUpDelay  = 15 * time.Millisecond
 	// pacerIdleReset is how long an unused window is trusted to describe the link.
 	pacerIdleReset = time.Second
 	// pacerMaxAge is how long the fastest round trip is trusted, because the route may change.
@@ -39,6 +45,7 @@ type Pacer struct {
 	inFlightBytes int
 	inFlight      []chunk // unacknowledged chunks, oldest first
 	minRTT        time.Duration
+	extraDelay    time.Duration // catchUpDelay or 0
 	nextSeq       int
 	// recoverySeq is the first chunk that was sent after the window was last halved. Delays of
 	// earlier chunks do not halve it again.
@@ -61,8 +68,11 @@ func (p *Pacer) Begin(now time.Time) {
 	if now.Sub(p.lastUsed) > pacerIdleReset || now.Sub(p.began) > pacerMaxAge {
 		*p = Pacer{window: windowMin, minRTT: time.Hour, inFlight: p.inFlight, began: now}
 	}
-	p.inFlight, p.inFlightBytes = p.inFlight[:0], 0
+	p.inFlight, p.inFlightBytes, p.extraDelay = p.inFlight[:0], 0, 0
 }
+
+// catchUp marks the current transfer as one to a follower that is behind.
+func (p *Pacer) catchUp() { p.extraDelay = catchUpDelay }
 
 // Next returns the size of the chunk that may be sent now, or 0 if an acknowledgment must arrive
 // first. left is the number of bytes that remain to be sent.
@@ -99,7 +109,7 @@ func (p *Pacer) Arrived(after, by time.Time) bool {
 	took := by.Sub(c.sentAt)
 	p.minRTT = min(p.minRTT, took)
 	p.sampleBandwidth(c, by)
-	switch queued := after.Sub(c.sentAt) - p.minRTT; {
+	switch queued := after.Sub(c.sentAt) - p.minRTT - p.extraDelay; {
 	case queued > maxQueueDelay:
 		if c.seq >= p.recoverySeq {
 			p.window, p.recoverySeq = max(windowMin, slices.Max(p.samples[:]), p.window/2), p.nextSeq

@@ -9,8 +9,10 @@ import (
 // transfer is one of the requests that share a simulated link.
 type transfer struct {
 	Pacer
-	left int
-	acks []time.Time // when the outstanding acknowledgments arrive
+	left   int
+	acks   []time.Time // when the outstanding acknowledgments arrive
+	behind bool        // the receiver is a follower that is behind
+	took   time.Duration
 }
 
 // link is a simulated network link with an unlimited queue.
@@ -24,13 +26,21 @@ type link struct {
 // simulate sends requests of the given sizes over the link concurrently. It returns the total time
 // and the longest time that a byte spent in the queue.
 func simulate(l link, sizes ...int) (took, queued time.Duration) {
-	start := time.Unix(1e9, 0)
-	now, idle := start, start // idle is when the link's queue will be empty, ignoring the burst
-	burst := l.transmitTime(l.burst)
 	transfers := make([]*transfer, len(sizes))
 	for i, size := range sizes {
 		transfers[i] = &transfer{left: size}
-		transfers[i].Begin(now)
+	}
+	return simulateTransfers(l, transfers...)
+}
+
+func simulateTransfers(l link, transfers ...*transfer) (took, queued time.Duration) {
+	start := time.Unix(1e9, 0)
+	now, idle := start, start // idle is when the link's queue will be empty, ignoring the burst
+	burst := l.transmitTime(l.burst)
+	for _, f := range transfers {
+		if f.Begin(now); f.behind {
+			f.catchUp()
+		}
 	}
 	for {
 		var first *transfer
@@ -65,6 +75,7 @@ func simulate(l link, sizes ...int) (took, queued time.Duration) {
 		}
 		now, first.acks = first.acks[0], first.acks[1:]
 		first.Confirmed(now)
+		first.took = now.Sub(start)
 	}
 }
 
@@ -103,6 +114,22 @@ func TestPacingKeepsTheLinkQueueShort(t *testing.T) {
 		t.Logf("%s: took %v, link utilization %.0f%%, longest queueing delay %v", tt.name, took, 100*used, queued)
 		if queued > tt.queued || used < tt.used {
 			t.Errorf("%s: queueing delay = %v, utilization = %.0f%%; want at most %v and at least %.0f%%", tt.name, queued, 100*used, tt.queued, 100*tt.used)
+		}
+	}
+}
+
+// TestFollowerThatIsBehindGetsTheLargerShare sends the same amount to two followers at once. The
+// queueing delay may exceed that of TestPacingKeepsTheLinkQueueShort by catchUpDelay.
+func TestFollowerThatIsBehindGetsTheLargerShare(t *testing.T) {
+	for _, roundTrip := range []time.Duration{time.Millisecond, 30 * time.Millisecond} {
+		for order := range 2 {
+			transfers := []*transfer{{left: 4 << 20}, {left: 4 << 20}}
+			behind, other := transfers[order], transfers[1-order]
+			behind.behind = true
+			_, queued := simulateTransfers(link{rate: 10_000_000 / 8, roundTrip: roundTrip}, transfers...)
+			if behind.took > other.took*9/10 || queued > 115*time.Millisecond {
+				t.Errorf("with a round trip of %v, the follower that is behind took %v, the other took %v, and the queueing delay was %v; want a tenth less time, and a delay of at most 115ms", roundTrip, behind.took, other.took, queued)
+			}
 		}
 	}
 }

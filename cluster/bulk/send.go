@@ -82,7 +82,8 @@ func (s *Sender) append(req *raft.AppendEntriesRequest, refs []Ref) ([]byte, err
 		ref := refs[i]
 		data = append(data, l.Data[:ref.At], l.Data[ref.At+ref.Size:])
 	}
-	return s.request(kindAppend, header, data)
+	behind := len(req.Entries) > 0 && req.Entries[0].Index <= req.LeaderCommitIndex
+	return s.request(kindAppend, header, data, behind)
 }
 
 // Ahead sends a command to the receiver's Cache, ahead of the log entry that will contain it. It
@@ -91,12 +92,13 @@ func (s *Sender) Ahead(id ID, data []byte) error {
 	if len(data) > DataMax {
 		return ErrTooLarge
 	}
-	_, err := s.request(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), buffers{data})
+	_, err := s.request(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), buffers{data}, false)
 	return err
 }
 
-// request sends a header and its data in paced chunks, and returns the response body.
-func (s *Sender) request(kind byte, header []byte, data buffers) ([]byte, error) {
+// request sends a header and its data in paced chunks, and returns the response body. behind
+// is true if the receiver lacks entries that are already committed.
+func (s *Sender) request(kind byte, header []byte, data buffers, behind bool) ([]byte, error) {
 	if len(header) > maxHeaderBytes {
 		return nil, ErrTooLarge
 	}
@@ -111,6 +113,9 @@ func (s *Sender) request(kind byte, header []byte, data buffers) ([]byte, error)
 		s.pacer = Pacer{}
 	}
 	s.pacer.Begin(time.Now())
+	if behind {
+		s.pacer.catchUp()
+	}
 	for left > 0 {
 		size := s.pacer.Next(left)
 		if size == 0 {

@@ -120,7 +120,7 @@ nextlevel: ## test the state machine, broker and management API with one extra f
 	$(GO) test -tags nextlevel -timeout 9m ./fsm ./fsm/command ./broker ./transport/http
 
 .PHONY: check
-check: lint macos generated manifests package test-system test-extra test-modules race nextlevel fuzz-short chaos-short ## run everything that CI runs after make test (about an hour)
+check: lint macos generated manifests package test-system test-extra test-modules race nextlevel fuzz-short chaos-short ## run everything that CI runs after make test (about 40 minutes)
 
 .PHONY: lint
 lint: ## run gofmt, go vet, staticcheck and the rules in testing/lint

@@ -22,28 +22,23 @@ func TestClientReadsAStreamThroughAKill(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	must := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
-	}
 	victim, err := cluster.AwaitLeader(ctx)
-	must(err)
+	check(t, err)
 	open := func(n *harness.Node) *client.Client {
 		c, err := client.Open(ctx, client.Config{Endpoints: []string{n.URL()}, Logger: slog.New(slog.DiscardHandler)})
-		must(err)
+		check(t, err)
 		t.Cleanup(func() { _ = c.Close(ctx) })
 		return c
 	}
 	// The client learns the addresses of the other nodes from its first one.
 	reader, survivor := open(victim), open(cluster.Others(victim)[0])
-	must(survivor.Declare(ctx, client.Topology{Streams: []client.Stream{{Name: "events"}, {Name: "copies"}, {Name: "quiet"}}}))
+	check(t, survivor.Declare(ctx, client.Topology{Streams: []client.Stream{{Name: "events"}, {Name: "copies"}, {Name: "quiet"}}}))
 	publish := func(stream string, first int) {
 		messages := make([]client.Message, half)
 		for i := range messages {
 			messages[i] = client.Message{Key: stream, Body: fmt.Append(nil, first+i)}
 		}
-		must(survivor.PublishAll(ctx, messages...))
+		check(t, survivor.PublishAll(ctx, messages...))
 	}
 	read := func(conf client.ReaderConfig, handle client.Handler) {
 		running.Go(func() {
@@ -60,7 +55,7 @@ func TestClientReadsAStreamThroughAKill(t *testing.T) {
 			received <- string(d.Body)
 			return nil
 		})
-		must(harness.Poll(ctx, func() error {
+		check(t, harness.Poll(ctx, func() error {
 			if state, err := survivor.QueueState(ctx, stream); err != nil || state.Consumers == 0 {
 				return fmt.Errorf("%s has no reader yet (error: %v)", stream, err)
 			}

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -16,30 +15,22 @@ import (
 // without reconnecting.
 func TestStandbyTakesOverAStreamFromALostNode(t *testing.T) {
 	cluster := harness.Start(t, 3)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	check := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	ctx := within(t, 2*time.Minute)
 	leader := must(cluster.AwaitLeader(ctx))(t)
 	nodes := append([]*harness.Node{leader}, cluster.Others(leader)...)
 	channels, deliveries := make([]*amqp.Channel, len(nodes)), make([]<-chan amqp.Delivery, len(nodes))
 	for i, n := range nodes {
-		conn := must(amqp.Dial(n.URL()))(t)
-		t.Cleanup(func() { _ = conn.Close() })
-		ch := must(conn.Channel())(t)
+		ch := channel(t, n)
 		must(ch.QueueDeclare("events", true, false, false, false, amqp.Table{"x-queue-type": "stream"}))(t)
-		check(ch.Qos(10, 0, false))
-		check(ch.Tx())
+		check(t, ch.Qos(10, 0, false))
+		check(t, ch.Tx())
 		arguments := amqp.Table{"x-stream-consumer-name": "indexer", "x-stream-offset": "first"}
 		channels[i], deliveries[i] = ch, must(ch.Consume("events", "", false, false, false, false, arguments))(t)
 	}
 	for i := range nodes {
-		check(channels[0].PublishWithContext(ctx, "", "events", true, false, amqp.Publishing{Body: fmt.Append(nil, i)}))
+		check(t, channels[0].PublishWithContext(ctx, "", "events", true, false, amqp.Publishing{Body: fmt.Append(nil, i)}))
 	}
-	check(channels[0].TxCommit())
+	check(t, channels[0].TxCommit())
 
 	// Consumer i acknowledges only message i. The commit shows that the offset has been stored.
 	process := func(i int) {
@@ -49,8 +40,8 @@ func TestStandbyTakesOverAStreamFromALostNode(t *testing.T) {
 			if string(d.Body) != fmt.Sprint(i) {
 				t.Fatalf("the consumer on %s started with message %q, want %d", nodes[i].Name, d.Body, i)
 			}
-			check(d.Ack(false))
-			check(channels[i].TxCommit())
+			check(t, d.Ack(false))
+			check(t, channels[i].TxCommit())
 		case <-ctx.Done():
 			t.Fatalf("the consumer on %s did not take over", nodes[i].Name)
 		}
@@ -58,8 +49,8 @@ func TestStandbyTakesOverAStreamFromALostNode(t *testing.T) {
 	process(0)
 	nodes[0].Kill()
 	process(1)
-	check(nodes[0].Start())
-	check(cluster.AwaitReady(ctx))
-	check(nodes[1].Terminate(ctx))
+	check(t, nodes[0].Start())
+	check(t, cluster.AwaitReady(ctx))
+	check(t, nodes[1].Terminate(ctx))
 	process(2)
 }

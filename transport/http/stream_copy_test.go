@@ -23,12 +23,12 @@ type copyResult struct {
 	Done           bool
 }
 
-// copyAll repeats a copy to the queue "work" as a client does, and adds up the responses.
+// copyAll repeats a copy to the queue "mails" as a client does, and adds up the responses.
 func (s *Server) copyAll(t *testing.T, offset int, fields string) (sum copyResult) {
 	t.Helper()
 	for !sum.Done {
 		var r copyResult
-		s.decode(t, "POST", events+"copy", fmt.Sprintf(`{"to":"work","offset":%d,%s}`, offset, fields), &r)
+		s.decode(t, "POST", events+"copy", fmt.Sprintf(`{"to":"mails","offset":%d,%s}`, offset, fields), &r)
 		r.Copied, r.Skipped, r.Missed = r.Copied+sum.Copied, r.Skipped+sum.Skipped, r.Missed+sum.Missed
 		sum, offset = r, r.NextOffset
 	}
@@ -41,7 +41,7 @@ func (s *Server) expectCopies(t *testing.T, first, end int) {
 	for i := first; i < end; i++ {
 		want = append(want, fmt.Sprint(i))
 	}
-	if got := s.payloads(t, "queues/%2F/work/messages", "", 1000); !slices.Equal(got, want) {
+	if got := s.payloads(t, "queues/%2F/mails/messages", "", 1000); !slices.Equal(got, want) {
 		t.Errorf("the queue has %d messages, starting with %q; want those from %d up to %d", len(got), got[:min(len(got), 10)], first, end)
 	}
 }
@@ -57,14 +57,14 @@ func TestRepeatedCopy(t *testing.T) {
 			t.Errorf("the copy with %s = %+v, want %+v", fields, got, want)
 		}
 	}
-	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"work","offset":0,"end_offset":1,"id":"a"}`, 200, `"copied":0,"skipped":1,"missed":0,"dry_run":false`}})
+	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"mails","offset":0,"end_offset":1,"id":"a"}`, 200, `"copied":0,"skipped":1,"missed":0,"dry_run":false`}})
 	s.expectCopies(t, 10, 6000)
 	for _, fields := range []string{`"id":"b","end_offset":11`, `"id":"a","end_offset":20,"filter":["tens"]`} {
 		if got := s.copyAll(t, 10, fields); got.Copied != 1 || got.Skipped != 0 {
 			t.Errorf("the copy with %s = %+v, want one new message", fields, got)
 		}
 	}
-	s.runSteps(t, []step{{"GET", "audit?limit=1", "", 200, `"what":"copy messages from stream events (end_offset=20, filter=tens, id=a, offset=10, to=work)"`}})
+	s.runSteps(t, []step{{"GET", "audit?limit=1", "", 200, `"what":"copy messages from stream events (end_offset=20, filter=tens, id=a, offset=10, to=mails)"`}})
 }
 
 func TestRequestsWithoutTimeMakeProgress(t *testing.T) {
@@ -84,7 +84,7 @@ func TestConcurrentCopies(t *testing.T) {
 	c.appendNumbers(0, 2000)
 	var wg sync.WaitGroup
 	for range 2 {
-		wg.Go(func() { s.call("POST", events+"copy", `{"to":"work","offset":0,"id":"a"}`) })
+		wg.Go(func() { s.call("POST", events+"copy", `{"to":"mails","offset":0,"id":"a"}`) })
 	}
 	wg.Wait()
 	s.copyAll(t, 0, `"id":"a"`)
@@ -98,17 +98,17 @@ func TestCopyStopsAtLengthLimit(t *testing.T) {
 		`"x-max-length":4`, `"x-max-length":4,"x-overflow":"reject-publish"`, `"x-max-length-bytes":4`, `"x-key-from":"header:none","x-key-max-length":4`,
 	} {
 		s.runSteps(t, []step{
-			{"DELETE", "queues/%2F/work", "", 204, ""},
-			{"PUT", "queues/%2F/work", `{"arguments":{` + arguments + `}}`, 201, ""},
+			{"DELETE", "queues/%2F/mails", "", 204, ""},
+			{"PUT", "queues/%2F/mails", `{"arguments":{` + arguments + `}}`, 201, ""},
 		})
 		for offset := 0; offset < 4; {
 			var r copyResult
-			s.decode(t, "POST", events+"copy", fmt.Sprintf(`{"to":"work","offset":%d,"id":"a"}`, offset), &r)
+			s.decode(t, "POST", events+"copy", fmt.Sprintf(`{"to":"mails","offset":%d,"id":"a"}`, offset), &r)
 			offset = r.NextOffset
 		}
-		s.runSteps(t, []step{{"POST", events + "copy", `{"to":"work","offset":4,"id":"a"}`, 409, "length limit"}})
+		s.runSteps(t, []step{{"POST", events + "copy", `{"to":"mails","offset":4,"id":"a"}`, 409, "length limit"}})
 		s.expectCopies(t, 0, 4)
-		s.runSteps(t, []step{{"DELETE", "queues/%2F/work/contents", "", 204, ""}})
+		s.runSteps(t, []step{{"DELETE", "queues/%2F/mails/contents", "", 204, ""}})
 		s.copyAll(t, 0, `"id":"a","end_offset":8`)
 		s.expectCopies(t, 4, 8)
 	}
@@ -123,7 +123,7 @@ func TestCopyStopsDuringAlarm(t *testing.T) {
 	s.handlers.streams.scanTime = 0 // Do not wait for the alarm to clear.
 	usedBytes.Store(1 << 30)
 	s.awaitBody(t, "health/checks/alarms", "failed")
-	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"work","offset":0,"id":"a"}`, 503, "alarm"}})
+	s.runSteps(t, []step{{"POST", events + "copy", `{"to":"mails","offset":0,"id":"a"}`, 503, "alarm"}})
 	s.expectCopies(t, 0, 0)
 }
 
@@ -138,8 +138,8 @@ func TestCopiedProperties(t *testing.T) {
 	s.copyAll(t, 0, `"id":"a"`)
 	s.expectPayloads(t, "other")
 	s.runSteps(t, []step{
-		{"GET", "queues/%2F/work/messages", "", 200, `"properties":{"message_id":"m","priority":3,"headers":{"trace":"t","x-stream-offset":0,"x-stream-exchange":"","x-stream-routing-key":"events"}}`},
-		{"GET", "queues/%2F/work/priorities", "", 200, `"priority":3`},
+		{"GET", "queues/%2F/mails/messages", "", 200, `"properties":{"message_id":"m","priority":3,"headers":{"trace":"t","x-stream-offset":0,"x-stream-exchange":"","x-stream-routing-key":"events"}}`},
+		{"GET", "queues/%2F/mails/priorities", "", 200, `"priority":3`},
 	})
 	s.createUser(t, "ada", "management", ".*", ".*")
 	s.runStepsAs(t, "ada", step{"POST", events + "copy", `{"to":"other","offset":0}`, 200, `"copied":1`}, step{"GET", "queues/%2F/other/messages", "", 200, `"user_id":"ada"`})
@@ -151,20 +151,20 @@ func TestCopyErrors(t *testing.T) {
 	c.appendMessage(content.Properties{Has: content.HasHeaders, Headers: content.Table{{Name: "h", Value: strings.Repeat("x", propertiesBytesMax-20)}}}, nil)
 	s.runSteps(t, []step{
 		{"POST", events + "copy", `{"offset":0}`, 400, `\"to\" is missing`},
-		{"POST", events + "copy", `{"to":"work"}`, 400, `\"offset\" or \"since\"`},
-		{"POST", events + "copy", `{"to":"Work","offset":0}`, 404, "did you mean 'work'"},
+		{"POST", events + "copy", `{"to":"mails"}`, 400, `\"offset\" or \"since\"`},
+		{"POST", events + "copy", `{"to":"Mails","offset":0}`, 404, "did you mean 'mails'"},
 		{"POST", events + "copy", `{"to":"events","offset":0}`, 400, "only into a queue"},
-		{"POST", events + "copy", `{"to":"work","offset":0,"Until":"` + longAgo + `"}`, 400, `did you mean \"until\"`},
-		{"POST", events + "copy", `{"to":"work","offset":0,"until":""}`, 400, "expected a time"},
-		{"POST", events + "copy", `{"to":"work","offset":0,"filter":""}`, 400, "filter"},
-		{"POST", events + "copy", `{"to":"work","offset":0,"filter":[]}`, 400, "empty list"},
-		{"POST", events + "copy?dry_run=true", `{"to":"work","offset":0,"dry_run":false}`, 400, "more than once"},
-		{"POST", events + "copy", `{"to":"work","offset":0,"dry_run":true}`, 200, `"copied":2,"skipped":0,"missed":0,"dry_run":true`},
+		{"POST", events + "copy", `{"to":"mails","offset":0,"Until":"` + longAgo + `"}`, 400, `did you mean \"until\"`},
+		{"POST", events + "copy", `{"to":"mails","offset":0,"until":""}`, 400, "expected a time"},
+		{"POST", events + "copy", `{"to":"mails","offset":0,"filter":""}`, 400, "filter"},
+		{"POST", events + "copy", `{"to":"mails","offset":0,"filter":[]}`, 400, "empty list"},
+		{"POST", events + "copy?dry_run=true", `{"to":"mails","offset":0,"dry_run":false}`, 400, "more than once"},
+		{"POST", events + "copy", `{"to":"mails","offset":0,"dry_run":true}`, 200, `"copied":2,"skipped":0,"missed":0,"dry_run":true`},
 	})
 	s.expectCopies(t, 0, 0)
 	s.runSteps(t, []step{
-		{"POST", events + "copy", `{"to":"work","offset":0}`, 200, `"next_offset":1,"end_offset":2,"done":false`},
-		{"POST", events + "copy", `{"to":"work","offset":1}`, 400, "continue at offset 2"},
+		{"POST", events + "copy", `{"to":"mails","offset":0}`, 200, `"next_offset":1,"end_offset":2,"done":false`},
+		{"POST", events + "copy", `{"to":"mails","offset":1}`, 400, "continue at offset 2"},
 	})
 	s.expectCopies(t, 0, 1)
 }
@@ -196,7 +196,7 @@ func TestLargeStreamMessages(t *testing.T) {
 		t.Errorf("the page has %d messages and more=%t, want it to end after the first", len(page.Messages), page.More)
 	}
 	s.copyAll(t, 1, `"id":"a"`)
-	s.runSteps(t, []step{{"GET", "queues/%2F/work", "", 200, fmt.Sprintf(`"message_bytes":%d,`, len(body))}})
+	s.runSteps(t, []step{{"GET", "queues/%2F/mails", "", 200, fmt.Sprintf(`"message_bytes":%d,`, len(body))}})
 	if u := s.port.Usage(); u.MemoryBytes != 0 {
 		t.Errorf("the requests still hold %d bytes", u.MemoryBytes)
 	}

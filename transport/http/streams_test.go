@@ -23,11 +23,11 @@ const (
 	eventsQueue = "queues/%2F/events"
 )
 
-// startStream starts a node that has the stream "events" and the queue "work", and opens a session.
+// startStream starts a node with the stream "events" and the queue "mails", and opens a session.
 func startStream(t *testing.T, declaration string, configure ...func(*broker.Config)) (*Server, *testSession) {
 	s, n := startNode(t, configure...)
 	s.handlers.streams.scanTime = time.Minute
-	s.runSteps(t, []step{{"PUT", eventsQueue, declaration, 201, ""}, {"PUT", "queues/%2F/work", "", 201, ""}})
+	s.runSteps(t, []step{{"PUT", eventsQueue, declaration, 201, ""}, {"PUT", "queues/%2F/mails", "", 201, ""}})
 	return s, openTestSession(t, n, broker.SessionSpec{VHost: "/", User: "guest"})
 }
 
@@ -116,7 +116,7 @@ func TestBrowseStream(t *testing.T) {
 		{"GET", events + "messages?since=yesterday", "", 400, "expected a time"},
 		{"GET", events + "messages?since=" + farInFuture + "&until=" + longAgo, "", 400, "earlier than since"},
 		{"GET", "streams/%2F/event/messages", "", 404, "did you mean 'events'"},
-		{"GET", "streams/%2F/work/messages", "", 400, "is not a stream"},
+		{"GET", "streams/%2F/mails/messages", "", 400, "is not a stream"},
 	})
 }
 
@@ -134,7 +134,7 @@ func TestStreamRangeByTime(t *testing.T) {
 	s.runSteps(t, []step{
 		{"PUT", events + "offsets/a", `{"create":true,"since":"` + m.AppendedAt + `"}`, 201, ""},
 		{"GET", events + "offsets", "", 200, fmt.Sprintf(`"offset":%d,"lag":1,`, m.Offset)},
-		{"POST", events + "copy", `{"to":"work","since":"` + m.AppendedAt + `"}`, 200, `{"copied":1,`},
+		{"POST", events + "copy", `{"to":"mails","since":"` + m.AppendedAt + `"}`, 200, `{"copied":1,`},
 	})
 }
 
@@ -180,14 +180,14 @@ func (c *testSession) consumeAs(name, tag string) {
 func TestQueueRoutesOnStream(t *testing.T) {
 	s, c := startStream(t, `{"arguments":{"x-queue-type":"stream","x-max-age":"2h"}}`)
 	c.appendNumbers(0, 3)
-	s.fillQueue(t, "work", "job")
+	s.fillQueue(t, "mails", "job")
 	const browse = "GET streams/VHOST/STREAM/messages"
 	s.runSteps(t, []step{
 		{"GET", eventsQueue + "?columns=type,messages,messages_ready,backlog,oldest_message_age,delivery_limit,retry_settings", "", 200,
 			`{"type":"stream","messages":3,"messages_ready":3,"oldest_message_age":0.0,"backlog":""}`},
 		{"GET", eventsQueue, "", 200, `"stream":{"first_offset":0,"next_offset":3,`},
 		{"GET", eventsQueue, "", 200, `"max_age_seconds":7200,"max_bytes":null`},
-		{"GET", "queues?backlog=no_consumer&columns=name", "", 200, `[{"name":"work"}]`},
+		{"GET", "queues?backlog=no_consumer&columns=name", "", 200, `[{"name":"mails"}]`},
 		{"GET", "overview?columns=queue_totals.messages,job_totals.ready", "", 200, `{"queue_totals":{"messages":1}`},
 		{"GET", "history/%2F/events", "", 200, "publish_rate"},
 		{"GET", "policies/%2F/p/preview?pattern=.&apply-to=streams", "", 200, `"applies_to":{"queues":1,`},
@@ -197,8 +197,8 @@ func TestQueueRoutesOnStream(t *testing.T) {
 		{"GET", eventsQueue + "/keys", "", 400, browse},
 		{"GET", eventsQueue + "/priorities", "", 400, browse},
 		{"GET", "dead-letters/%2F?queue=events", "", 400, browse},
-		{"POST", eventsQueue + "/messages/move?to=work", "", 400, "POST streams/VHOST/STREAM/copy"},
-		{"POST", "queues/%2F/work/messages/move?to=events&dry_run=true", "", 400, "only into a queue"},
+		{"POST", eventsQueue + "/messages/move?to=mails", "", 400, "POST streams/VHOST/STREAM/copy"},
+		{"POST", "queues/%2F/mails/messages/move?to=events&dry_run=true", "", 400, "only into a queue"},
 		{"DELETE", eventsQueue + "/contents", "", 400, "cannot be purged"},
 		{"POST", eventsQueue + "/actions", `{"action":"pause"}`, 400, "cannot be paused"},
 		{"DELETE", eventsQueue + "?if-empty=true", "", 400, "not empty"},
@@ -210,9 +210,9 @@ func TestQueueRoutesOnStream(t *testing.T) {
 func TestStreamPermissions(t *testing.T) {
 	s, c := startStream(t, streamType)
 	c.appendNumbers(0, 1)
-	s.createUser(t, "outsider", "management", ".*", "^work$")
+	s.createUser(t, "outsider", "management", ".*", "^mails$")
 	s.createUser(t, "reader", "management", "", "^events$")
-	const copyAll, reset = `{"to":"work","offset":"first"}`, `{"offset":0,"create":true}`
+	const copyAll, reset = `{"to":"mails","offset":"first"}`, `{"offset":0,"create":true}`
 	s.runStepsAs(t, "outsider",
 		step{"GET", events + "messages", "", 401, ""}, step{"GET", events + "messages/0", "", 401, ""}, step{"GET", events + "messages/0/body", "", 401, ""},
 		step{"GET", events + "offsets", "", 401, ""}, step{"PUT", events + "offsets/a", reset, 401, ""}, step{"DELETE", events + "offsets/a", "", 401, ""},
@@ -223,7 +223,7 @@ func TestStreamPermissions(t *testing.T) {
 		step{"PUT", events + "offsets/a", reset, 401, "configure access"}, step{"DELETE", events + "offsets/a", "", 401, "configure access"},
 		step{"POST", events + "copy?dry_run=true", copyAll, 401, "amq.default"}, step{"POST", events + "copy", copyAll, 401, "amq.default"},
 	)
-	s.expectPayloads(t, "work")
+	s.expectPayloads(t, "mails")
 	s.runSteps(t, []step{{"PUT", "permissions/%2F/reader", `{"configure":"^events$","write":"","read":"^events$"}`, 204, ""}})
 	s.runStepsAs(t, "reader", step{"PUT", events + "offsets/a", reset, 201, ""}, step{"DELETE", events + "offsets/a", "", 204, ""})
 }
@@ -294,7 +294,7 @@ func TestStreamMetrics(t *testing.T) {
 				t.Errorf("%s lacks %s", path, want)
 			}
 		}
-		if strings.Contains(metrics, `triagemq_stream_messages{queue="work"`) {
+		if strings.Contains(metrics, `triagemq_stream_messages{queue="mails"`) {
 			t.Errorf("%s reports a queue as a stream", path)
 		}
 	}

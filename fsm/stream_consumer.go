@@ -19,7 +19,7 @@ type storedOffset struct {
 	// epoch is a serial that changes when a consumer becomes active, and when an operator resets
 	// the offset. A commit with an older epoch cannot move the offset.
 	epoch       uint64
-	activeEpoch uint64          // the epoch at which a consumer last became active, or the name was created
+	activeEpoch uint64          // the value of epoch when a consumer last became active; initially epoch
 	position    stream.Position // the next message to read; has a time only until the first commit
 	movedMillis int64           // when it was last committed or reset
 	missed      uint64          // messages that retention removed before they were acked

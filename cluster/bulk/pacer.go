@@ -20,7 +20,7 @@ import (
 // The transfers to two followers often share the leader's link. Entries are committed at the speed
 // of the faster transfer, so on a saturated link the other follower would fall ever further behind.
 // A transfer to a follower that is behind therefore tolerates a queue that is longer by
-// catchUpDelay. The other transfer then slows down first, and leaves it the larger share.
+// catchUpDelay. The other transfer then slows down first, so that follower gets the larger share.
 const (
 	// maxChunkBytes is the size of the largest chunk, and thus the most data under one deadline.
 	maxChunkBytes = 512 << 10

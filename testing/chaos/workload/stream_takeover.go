@@ -8,9 +8,9 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// steadyName is the consumer name whose consumers never give up their connections. The name then
-// makes progress after the loss of a node only if a waiting consumer takes over. The other readers
-// reconnect every few seconds, which would hide a takeover that did not happen.
+// steadyName is the consumer name whose consumers keep their connections. After the loss of a node,
+// this name advances only if a waiting consumer takes over. The other readers reconnect every few
+// seconds, so their name would advance even if a takeover failed.
 const steadyName = "archiver"
 
 // runSteady consumes under steadyName until ctx ends. It reconnects only if its connection fails.
@@ -39,7 +39,7 @@ func (r *streamReader) runSteady(ctx context.Context) {
 }
 
 // awaitSteady waits until the consumers of steadyName have received every message that a reader has
-// seen, and records how many they have not.
+// seen. It records how many messages are still missing when it stops waiting.
 func (w *streamWorkload) awaitSteady(ctx context.Context) error {
 	ticker := time.NewTicker(retryEvery)
 	defer ticker.Stop()

@@ -23,7 +23,10 @@ type scriptCluster struct {
 	lastOf    map[channelOf]uint32
 	lastEntry []byte
 	limits    limits
-	atNewest  bool // the first entry raises the feature level to the newest one
+	scriptRun scriptRun
+	digests   scriptDigests
+	leases    scriptLeases
+	segments  scriptSegments
 }
 
 // channelOf identifies a channel number of a connection.
@@ -35,9 +38,10 @@ type channelOf struct {
 
 const scriptStartMillis = 1_000_000
 
-func newScriptCluster(t *testing.T, origins []command.Origin) *scriptCluster {
+func newScriptCluster(t *testing.T, origins []command.Origin, run scriptRun) *scriptCluster {
 	c := &scriptCluster{
-		t: t, nowMillis: scriptStartMillis, origins: origins,
+		t: t, nowMillis: scriptStartMillis, origins: origins, scriptRun: run,
+		leases: scriptLeases{}, segments: scriptSegments{},
 		lastSeq: map[command.Origin]uint64{}, incarnations: map[channelOf]uint32{}, lastOf: map[channelOf]uint32{}, limits: defaultLimits(),
 	}
 	c.replicaSet = newReplicaSet(c, origins[0], allStyles...)
@@ -59,9 +63,12 @@ func (c *scriptCluster) Fatalf(format string, args ...any) {
 func (c *scriptCluster) apply(entry []byte) string {
 	var output strings.Builder
 	c.index++
+	c.segments.attach(c.first())
 	c.applyEverywhere(c.index, entry)
+	c.digests.record(c.first())
 	for _, o := range c.origins {
 		for _, e := range c.firstOf(o).effects {
+			c.leases.record(&e)
 			if e.Kind != BatchApplied { // the replica set compares this effect with the state
 				output.WriteString(originName(o) + ": " + describeEffect(&e) + "\n")
 			}

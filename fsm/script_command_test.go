@@ -10,7 +10,6 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // This file defines the script language. A line consists of a verb, words and key=value pairs. A
@@ -24,19 +23,21 @@ import (
 //	again                                repeat the previous block's entry
 //	wait +DURATION                       advance the clock without a tick
 //	quiet                                print only the number of effects
+//	digests                              end this block and every later entry with a digest
 //
 // A command of an origin has an address AT of the form [NODE[/BOOT]:]CONN[.CHANNEL[#INCARNATION]].
 // The defaults are the first node, its newest boot and the channel's newest incarnation. commandOf
-// lists all commands.
+// lists the commands. Those for leases, moves, schedules, sends and streams have their own files.
 //
 //	session AT vhost=/ ..., channel AT, publish AT key=q body=x ...
 //	tx, commit [try]   enclose the commands of a transaction
-//	times=N            repeats a command; {i} in a body is the number of the repetition
+//	times=N            repeats a command; {i} is the number of the repetition
 //
 // These lines inspect or configure the state without an entry:
 //
 //	show queues|delayed|users|permissions|vhosts|consumers|sessions|origins
 //	show counts|time|deadline|level|policies|applied|parameters
+//	show messages QUEUE, show keys QUEUE, show stream NAME, show streams|moves|schedules|drops
 //	probe COMMAND, check, snapshot-restore
 //	limits [moves=N] [dead=N]   set the budget of an entry and the length of triagemq.dead
 
@@ -85,6 +86,19 @@ func firstToken(s string) string {
 		}
 	}
 	return s
+}
+
+// repetition returns a copy of the line in which {i} is replaced with a number.
+func (l *scriptLine) repetition(i uint64) *scriptLine {
+	number := strconv.FormatUint(i, 10)
+	copied := &scriptLine{verb: l.verb, pairs: map[string]string{}, used: l.used}
+	for _, word := range l.words {
+		copied.words = append(copied.words, strings.ReplaceAll(word, "{i}", number))
+	}
+	for key, value := range l.pairs {
+		copied.pairs[key] = strings.ReplaceAll(value, "{i}", number)
+	}
+	return copied
 }
 
 // text returns the value of a key, or otherwise if the key is absent.
@@ -238,6 +252,10 @@ func (c *scriptCluster) run(commands []string) (output string) {
 			effects = fmt.Sprintf("%d effects\n", strings.Count(effects, "\n"))
 		}
 		output += effects
+		e.digest = c.digests.shown
+	}
+	if e.digest && c.scriptRun != newestRun {
+		output += c.digests.line()
 	}
 	return output
 }
@@ -261,6 +279,7 @@ type entryBuilder struct {
 	open     bool // a batch is being filled
 	whole    []byte
 	quiet    bool
+	digest   bool // the block ends with a digest
 
 	tx       bool // the following commands go into a transaction
 	txRef    command.Ref
@@ -293,6 +312,8 @@ func (e *entryBuilder) add(l *scriptLine) {
 		e.whole = c.lastEntry
 	case "quiet":
 		e.quiet = true
+	case "digests":
+		c.digests.shown, e.digest = true, true
 	case "tx":
 		e.tx = true
 	case "commit":
@@ -311,12 +332,9 @@ func (e *entryBuilder) command(l *scriptLine) {
 		e.begin(origin, e.cluster.lastSeq[origin]+1)
 	}
 	for i := range l.number("times", 1) {
-		encoded := commandOf(l, ref)
+		encoded := e.cluster.commandOf(l.repetition(i+1), ref)
 		if encoded == nil {
 			e.cluster.t.Fatalf("%s: unknown command %s", e.cluster.at, l.verb)
-		}
-		if p, ok := encoded.(*command.Publish); ok {
-			p.Body = bytes.ReplaceAll(p.Body, []byte("{i}"), strconv.AppendUint(nil, i+1, 10))
 		}
 		if e.tx {
 			e.txRef, e.txBuffer = ref, encoded.Append(e.txBuffer)
@@ -369,8 +387,8 @@ func (e *entryBuilder) entry() []byte {
 	if len(e.items) == 0 {
 		return nil
 	}
-	if c := e.cluster; c.atNewest && c.index == 0 {
-		e.items = slices.Insert(e.items, 0, command.AppendFeatureLevel(nil, feature.LevelMax))
+	if c := e.cluster; c.scriptRun.level > 1 && c.index == 0 {
+		e.items = slices.Insert(e.items, 0, command.AppendFeatureLevel(nil, c.scriptRun.level))
 	}
 	for _, b := range e.items {
 		if err := command.CheckItem(b); err != nil {
@@ -471,12 +489,30 @@ func parseUint32(s string) uint32 {
 	return uint32(n)
 }
 
-// commandOf builds a command of an origin.
-func commandOf(l *scriptLine, ref command.Ref) command.Command {
+// commandOf builds a command of an origin, or returns nil if the verb is unknown.
+func (c *scriptCluster) commandOf(l *scriptLine, ref command.Ref) command.Command {
 	name := l.text("name", "")
 	if len(l.words) > 1 && name == "" {
 		name = l.words[1] // as in "declare-queue 1.1 q"
 	}
+	builders := []func(*scriptLine, command.Ref, string) command.Command{
+		commandOf,
+		c.leaseCommandOf,
+		c.moveCommandOf,
+		c.scheduleCommandOf,
+		c.sendCommandOf,
+		c.streamCommandOf,
+	}
+	for _, build := range builders {
+		if built := build(l, ref, name); built != nil {
+			return built
+		}
+	}
+	return nil
+}
+
+// commandOf builds a command on connections, policies, queues, exchanges or bindings.
+func commandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 	switch l.verb {
 	case "session":
 		return &command.OpenSession{Ref: ref, VHost: l.text("vhost", "/"), User: l.text("user", "guest"), Name: l.text("name", "client"), CancelNotify: l.has("cancel-notify")}
@@ -491,12 +527,6 @@ func commandOf(l *scriptLine, ref command.Ref) command.Command {
 			ApplyTo: l.text("apply-to", "all"), Priority: l.integer("priority"), Definition: l.table("definition")}
 	case "vhost-defaults":
 		return &command.PutVHostDefaults{Ref: ref, VHost: name, Definition: l.table("definition")}
-	case "put-schedule":
-		return &command.PutSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", ""), Owner: l.text("user", ""), ScheduleDefinition: command.ScheduleDefinition{
-			Cron: l.text("cron", ""), Zone: l.text("zone", ""), RoutingKey: l.text("key", ""), Properties: []byte{0, 0}, Body: []byte(l.text("body", "")),
-		}}
-	case "run-schedule":
-		return &command.RunSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", "")}
 	case "renew":
 		return &command.Renew{Ref: ref, Tag: name, Progress: l.text("progress", "")}
 	case "delete-policy":
@@ -554,14 +584,6 @@ func basicCommandOf(l *scriptLine, ref command.Ref, name string) command.Command
 		return &command.Recover{Ref: ref}
 	case "pause":
 		return &command.PauseQueue{Ref: ref, Name: name, Resume: l.has("resume")}
-	case "start-move": // ends delays, or moves to another queue
-		c := &command.StartMove{Ref: ref, Name: name, Queue: l.text("queue", ""), Way: command.WayNow, To: l.text("to", ""), Expected: l.number("expected", 0), Plan: []byte(l.text("plan", ""))}
-		if c.To != "" {
-			c.Way = command.WayTo
-		}
-		return c
-	case "step-move": // moves no messages
-		return &command.StepMove{Ref: ref, VHost: "/", Name: name, Step: l.number("step", 0), Left: uint32(l.number("left", 0)), Next: []byte(l.text("next", "")), Last: l.has("last"), Fault: l.text("fault", "")}
 	case "note-act":
 		act := command.NoteAct{Ref: ref, ID: l.number("id", 0), Refused: uint16(l.number("refused", 0)), User: l.text("user", ""), Address: l.text("from", ""), Node: "n1", Method: "PUT", VHost: "/", Path: name, Query: l.text("query", "")}
 		if stage, given := map[string]command.AuditStage{"pending": command.AuditPending, "changed": command.AuditChanged, "refused": command.AuditRefused}[l.text("stage", "")]; given {
@@ -574,9 +596,15 @@ func basicCommandOf(l *scriptLine, ref command.Ref, name string) command.Command
 	return operatorCommandOf(l, ref, name)
 }
 
-// publishOf builds a publish. The body is given as body=TEXT, and size=N repeats the text up to N
-// bytes.
+// publishOf builds a publish. The body is given as body=TEXT.
 func publishOf(l *scriptLine, ref command.Ref) command.Command {
+	p := l.properties()
+	return &command.Publish{Ref: ref, Exchange: []byte(l.text("exchange", "")), RoutingKey: []byte(l.text("key", "")), Mandatory: l.has("mandatory"),
+		Confirm: l.number("confirm", 0), Priority: p.Priority, Properties: p.Append(nil), Body: l.padded(l.text("body", ""))}
+}
+
+// properties reads the properties of a message.
+func (l *scriptLine) properties() content.Properties {
 	p := content.Properties{}
 	if v, ok := l.pairs["priority"]; ok {
 		p.Has |= content.HasPriority
@@ -597,10 +625,14 @@ func publishOf(l *scriptLine, ref command.Ref) command.Command {
 	for _, key := range []string{"priority", "headers", "expiration", "message-id"} {
 		l.used[key] = true
 	}
-	body := []byte(l.text("body", ""))
-	if size := int(l.number("size", 0)); size > 0 {
-		body = bytes.Repeat(append(body, '.'), size)[:size]
+	return p
+}
+
+// padded returns the body of a message. size=N repeats the text up to N bytes.
+func (l *scriptLine) padded(text string) []byte {
+	size := int(l.number("size", 0))
+	if size == 0 {
+		return []byte(text)
 	}
-	return &command.Publish{Ref: ref, Exchange: []byte(l.text("exchange", "")), RoutingKey: []byte(l.text("key", "")), Mandatory: l.has("mandatory"),
-		Confirm: l.number("confirm", 0), Priority: p.Priority, Properties: p.Append(nil), Body: body}
+	return bytes.Repeat([]byte(text+"."), size/(len(text)+1)+1)[:size]
 }

@@ -42,6 +42,14 @@ func describeEffect(e *Effect) string {
 		return "outvoted"
 	case Undecided:
 		return "undecided"
+	case Leased:
+		return describeRef(e.Ref) + describeLease(e)
+	case LeaseChanged:
+		return describeRef(e.Ref) + "lease " + leaseOutcomeNames[e.Outcome]
+	case Sent:
+		return describeRef(e.Ref) + describeSent(e)
+	case StreamStarted:
+		return describeRef(e.Ref) + describeStreamStart(e)
 	}
 	return fmt.Sprintf("effect of unknown kind %d", e.Kind)
 }
@@ -75,6 +83,7 @@ func describeCode(e *Effect) string {
 var codeNames = [...]string{
 	OK: "OK", NotFound: "NotFound", AccessRefused: "AccessRefused", ResourceLocked: "ResourceLocked", PreconditionFailed: "PreconditionFailed",
 	NotAllowed: "NotAllowed", NotImplemented: "NotImplemented", ResourceError: "ResourceError", FrameTooLarge: "FrameTooLarge", Forced: "Forced", NotYet: "NotYet", NoRoute: "NoRoute",
+	Conflict: "Conflict",
 }
 
 func describeReply(e *Effect) string {
@@ -88,6 +97,16 @@ func describeReply(e *Effect) string {
 	case command.KindGet:
 		if e.Empty {
 			return " empty"
+		}
+	case command.KindMoveMessages, command.KindCancelMoveTask, command.KindPurge:
+		if e.Code == OK {
+			return fmt.Sprintf(" messages=%d", e.Count)
+		}
+	case command.KindReplayEdited:
+		return " " + e.Queue
+	case command.KindReceive:
+		if e.Count > 0 {
+			return fmt.Sprintf(" needs=%d", e.Count)
 		}
 	}
 	if e.Code != OK {
@@ -248,7 +267,7 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 		}
 		fmt.Fprintf(&text, "+%.3fs\n", float64(millis-scriptStartMillis)/1000)
 	case "level":
-		if c.atNewest {
+		if c.scriptRun == newestRun {
 			return "newest\n" // the number depends on the build
 		}
 		fmt.Fprintf(&text, "%d\n", s.FeatureLevel())
@@ -258,6 +277,20 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 		}
 	case "users", "permissions", "vhosts":
 		text.WriteString(showAuth(s, l.words[0]))
+	case "messages":
+		showMessages(&text, s, l.words[1])
+	case "keys":
+		showKeys(&text, s, l.words[1])
+	case "drops":
+		showDrops(&text, s)
+	case "moves":
+		showMoves(&text, s)
+	case "schedules":
+		showSchedules(&text, s)
+	case "streams":
+		showStreams(&text, s)
+	case "stream":
+		c.showStream(&text, l.words[1])
 	default:
 		c.t.Fatalf("%s: unknown argument of show", c.at)
 	}
@@ -307,7 +340,7 @@ func (c *scriptCluster) probe(line string) (output string) {
 		c.t.Fatalf("%s: %v", c.at, err)
 	}
 	origin, ref := c.ref(l.words[0], false)
-	encoded := commandOf(l, ref).Append(nil)
+	encoded := c.commandOf(l, ref).Append(nil)
 	for i, r := range c.replicas {
 		got := "no\n"
 		if reply, ok := r.state.Probe(origin, encoded); ok {

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // A script is a file of blocks. Each block has some commands, the line "----" and the expected
@@ -13,17 +16,33 @@ import (
 // one batch. Every effect for every origin is a line of output. script_command_test.go defines the
 // commands, and script_cluster_test.go the replicas that run them.
 //
-// Every script runs twice. The first run starts at feature level 1, and the second at the newest
-// level. If a block's output differs in the second run, it follows the line "---- at the newest
-// level".
+// Every script runs once for each of scriptRuns. If a block's output differs from that of the
+// previous run, it follows the separator of its run.
 //
 //	go test ./fsm -run Script           compares the output
 //	go test ./fsm -run Script -update   rewrites it; read the diff before you commit it
 
-const (
-	scriptSeparator = "----"
-	newestSeparator = "---- at the newest level"
-)
+// scriptRun is one of the ways in which every script runs.
+type scriptRun struct {
+	level uint32 // the feature level that the first entry sets
+	name  string // empty for the first run
+}
+
+// newestRun starts at the newest level. Its behavior may still change, so it prints no digests.
+var newestRun = scriptRun{level: feature.LevelMax, name: "at the newest level"}
+
+var scriptRuns = [...]scriptRun{{level: 1}, {level: feature.Level4, name: "at level 4"}, newestRun}
+
+// separator returns the line that precedes the run's output.
+func (r scriptRun) separator() string { return strings.TrimSpace("---- " + r.name) }
+
+// inherit returns the output that the run expects of a block that lists none for it.
+func (r scriptRun) inherit(previous string) string {
+	if r == newestRun {
+		return withoutDigest(previous)
+	}
+	return previous
+}
 
 func TestScript(t *testing.T) {
 	t.Parallel()
@@ -36,31 +55,23 @@ func TestScript(t *testing.T) {
 	}
 }
 
-// runScript runs a script from level 1 and at the newest level. With -update, it rewrites the
-// expected output.
+// runScript runs a script once for each of scriptRuns. With -update, it rewrites the expected
+// output.
 func runScript(t *testing.T, file string) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks, err := parseScript(string(text))
-	if err != nil {
-		t.Fatalf("%s: %v", file, err)
-	}
-	for _, atNewest := range []bool{false, true} {
-		c := newScriptCluster(t, scriptOrigins(blocks))
-		c.atNewest = atNewest
-		for i := range blocks {
-			b := &blocks[i]
-			want := &b.output
-			if atNewest {
-				want = &b.newestOutput
+	blocks := parseScript(string(text))
+	for i, run := range scriptRuns {
+		c := newScriptCluster(t, scriptOrigins(blocks), run)
+		for j := range blocks {
+			b := &blocks[j]
+			got, want := runBlock(t, c, file, b), b.outputs[i]
+			if got != want && !*update {
+				t.Errorf("%s:\n%s\noutput:\n%s\nwant:\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(want))
 			}
-			got := runBlock(t, c, file, b)
-			if got != *want && !*update {
-				t.Errorf("%s:\n%s\noutput:\n%s\nwant:\n%s", c.at, strings.Join(b.commands, "\n"), indent(got), indent(*want))
-			}
-			*want = got
+			b.outputs[i] = got
 		}
 	}
 	if *update {
@@ -80,10 +91,7 @@ func runBlock(t *testing.T, c *scriptCluster, file string, b *scriptBlock) strin
 		}
 	}()
 	c.t.Helper()
-	c.at = fmt.Sprintf("%s:%d", file, b.line)
-	if c.atNewest {
-		c.at += " at the newest level"
-	}
+	c.at = strings.TrimSpace(fmt.Sprintf("%s:%d %s", file, b.line, c.scriptRun.name))
 	return c.run(b.commands)
 }
 
@@ -92,47 +100,48 @@ type scriptBlock struct {
 	line     int // of the first command
 	comment  []string
 	commands []string
-	output   string // lines, each with its newline
-
-	newestOutput string // the output at the newest feature level
+	outputs  [len(scriptRuns)]string // for each run, lines with their newlines
 }
 
 // parseScript splits a script into blocks, which blank lines separate.
-func parseScript(text string) (blocks []scriptBlock, err error) {
-	var b scriptBlock
-	inOutput, inNewest := false, false
-	flush := func() {
-		if !inNewest {
-			b.newestOutput = b.output
+func parseScript(text string) (blocks []scriptBlock) {
+	lines, start := strings.Split(text+"\n", "\n"), 0
+	for i, line := range lines {
+		if strings.TrimSpace(line) != "" {
+			continue
 		}
-		if len(b.commands) > 0 || len(b.comment) > 0 {
-			blocks = append(blocks, b)
+		if i > start {
+			blocks = append(blocks, parseBlock(lines[start:i], start+1))
 		}
-		b, inOutput, inNewest = scriptBlock{}, false, false
+		start = i + 1
 	}
-	for i, line := range strings.Split(text, "\n") {
+	return blocks
+}
+
+// parseBlock parses the lines of a block, the first of which has the given number.
+func parseBlock(lines []string, number int) (b scriptBlock) {
+	var listed [len(scriptRuns)]bool
+	current := -1 // the run whose output is being read
+	for _, line := range lines {
+		run := slices.IndexFunc(scriptRuns[:], func(r scriptRun) bool { return r.separator() == line })
 		switch {
-		case strings.TrimSpace(line) == "":
-			flush()
-		case inNewest:
-			b.newestOutput += line + "\n"
-		case inOutput && line == newestSeparator:
-			inNewest = true
-		case inOutput:
-			b.output += line + "\n"
-		case line == scriptSeparator:
-			inOutput = true
+		case run >= 0:
+			current, listed[run] = run, true
+		case current >= 0:
+			b.outputs[current] += line + "\n"
 		case strings.HasPrefix(line, "#") && len(b.commands) == 0:
 			b.comment = append(b.comment, line)
 		default:
-			if len(b.commands) == 0 {
-				b.line = i + 1
-			}
 			b.commands = append(b.commands, line)
 		}
 	}
-	flush()
-	return blocks, nil
+	b.line = number + len(b.comment)
+	for i := 1; i < len(scriptRuns); i++ {
+		if !listed[i] {
+			b.outputs[i] = scriptRuns[i].inherit(b.outputs[i-1])
+		}
+	}
+	return b
 }
 
 // formatScript is the inverse of parseScript.
@@ -142,17 +151,16 @@ func formatScript(blocks []scriptBlock) string {
 		if i > 0 {
 			text.WriteString("\n")
 		}
-		for _, line := range b.comment {
+		for _, line := range slices.Concat(b.comment, b.commands) {
 			text.WriteString(line + "\n")
 		}
-		for _, line := range b.commands {
-			text.WriteString(line + "\n")
+		if len(b.commands) == 0 {
+			continue
 		}
-		if len(b.commands) > 0 {
-			text.WriteString(scriptSeparator + "\n" + b.output)
-		}
-		if b.newestOutput != b.output {
-			text.WriteString(newestSeparator + "\n" + b.newestOutput)
+		for j, run := range scriptRuns {
+			if j == 0 || b.outputs[j] != run.inherit(b.outputs[j-1]) {
+				text.WriteString(run.separator() + "\n" + b.outputs[j])
+			}
 		}
 	}
 	return text.String()

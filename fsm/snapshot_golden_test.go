@@ -120,7 +120,7 @@ var goldenSnapshots = map[string][][]string{
 // may affect the first check, but the format must never change.
 func TestGoldenSnapshot(t *testing.T) {
 	for dir, script := range goldenSnapshots {
-		c := newScriptCluster(t, []command.Origin{{Node: "n1", Boot: 1}, {Node: "n2", Boot: 4}})
+		c := newScriptCluster(t, []command.Origin{{Node: "n1", Boot: 1}, {Node: "n2", Boot: 4}}, scriptRuns[0])
 		c.at = "golden snapshot"
 		for _, commands := range script {
 			c.run(commands)

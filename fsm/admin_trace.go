@@ -14,8 +14,8 @@ import (
 
 // Tracing implements RabbitMQ's firehose. While it is on in a virtual host, every publish and every
 // delivery there sends a trace message to TraceExchange. Apply generates these messages itself, so
-// they take no space in the log. They are neither traced nor confirmed, and a queue that has no
-// room for one is skipped.
+// they take no space in the log. They are neither traced nor confirmed, and State.admit skips
+// those for which there is no room.
 
 // TraceExchange is the exchange for trace messages. Every virtual host has it from level 3 on.
 const TraceExchange = "amq.rabbitmq.trace"
@@ -27,14 +27,9 @@ const (
 	TraceParameter = "on"
 )
 
-const (
-	// traceQueueBytesMax is the size at which a queue gets no more trace messages, so that an
-	// unread trace cannot cause a memory alarm.
-	traceQueueBytesMax = 128 << 20
-	// traceHeadersBytesMax keeps the properties small enough for the single frame in which clients
-	// receive them.
-	traceHeadersBytesMax = 100 << 10
-)
+// traceHeadersBytesMax keeps the properties small enough for the single frame in which clients
+// receive them.
+const traceHeadersBytesMax = 100 << 10
 
 // TracingEarly returns the error text for a feature level that does not support tracing, or "" if
 // the level supports it.
@@ -79,7 +74,8 @@ func (s *State) Tracing(vhost string) bool {
 
 // tracePublish sends the trace message for a publish. It first copies the destinations in plan,
 // which routing the trace message would overwrite.
-func (s *State) tracePublish(ch *channel, c *command.Publish, m *store.Content, plan *publishPlan) {
+func (s *State) tracePublish(ch *channel, c *command.Publish, plan *publishPlan) {
+	m := &plan.content
 	plan.queues, plan.full, plan.delay.exchanges = slices.Clone(plan.queues), slices.Clone(plan.full), slices.Clone(plan.delay.exchanges)
 	routed := content.Array{}
 	queues, _ := s.routeFrom(ch.session.vhost, plan.exchange, c.RoutingKey, plan.cc.keys, m.Properties)
@@ -110,15 +106,12 @@ func (s *State) trace(ch *channel, key string, m *store.Content, extra content.F
 	key = key[:min(len(key), command.ShortStringBytesMax)]
 	properties := traceHeaders(ch, m, extra)
 	queues, _ := s.routeFrom(x.vhost, x, []byte(key), nil, properties)
-	traced := store.Content{Exchange: []byte(TraceExchange), RoutingKey: []byte(key), Properties: properties, Body: m.Body}
-	var accepting []*queue
-	for _, q := range queues {
-		if !q.rejectsPublish(len(m.Body)) && !q.rejectsKey(&traced) && q.bytes()+int64(len(m.Body)) <= traceQueueBytesMax {
-			accepting = append(accepting, q)
-		}
+	traced := arrival{
+		cause: causeTrace, vhost: x.vhost, queues: queues, enqueueOptions: enqueueOptions{ttlMillis: noTTL},
+		content: store.Content{Exchange: []byte(TraceExchange), RoutingKey: []byte(key), Properties: properties, Body: m.Body},
 	}
-	if len(accepting) > 0 {
-		s.enqueue(accepting, traced, enqueueOptions{ttlMillis: noTTL})
+	if s.admit(&traced) {
+		s.enqueue(&traced)
 	}
 }
 

@@ -73,6 +73,8 @@ func (s *State) applyItem(it *command.Item) {
 		s.raiseLevel(it.Level)
 	case command.ItemClockLag:
 		s.clockLag = it.Lag
+	case command.ItemResources:
+		s.setResources(it.Resources)
 	}
 	s.dispatchScheduled()
 	s.processDueMessages()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -58,7 +59,7 @@ func (s *State) settleLater(cont *continuation, ch *channel, tag uint64, e store
 // runContinuations spends the entry's budget on the continuations of one class, oldest first.
 func (s *State) runContinuations(class continuationClass) {
 	for i := 0; i < len(s.continuations) && s.budget > 0; i++ {
-		if cont := s.continuations[i]; cont.class() == class {
+		if cont := s.continuations[i]; cont.class() == class && !s.waitsForAlarm(cont) {
 			done := s.stepContinuation(cont)
 			if !done && class == beforeDeadlines {
 				break
@@ -90,6 +91,11 @@ func (cont *continuation) class() continuationClass {
 		return afterDeadlines
 	}
 	return beforeDeadlines
+}
+
+// waitsForAlarm reports whether a continuation can do nothing until an alarm ends.
+func (s *State) waitsForAlarm(cont *continuation) bool {
+	return cont.reindexSerial != 0 && s.reindexWaits(s.targets[route.Dest(cont.reindexSerial)].queue)
 }
 
 // stepContinuation works on one continuation and reports whether it is done.

@@ -49,6 +49,9 @@ func (s *State) raiseLevel(level uint32) {
 	if before < feature.Level4 && level >= feature.Level4 {
 		s.replicateSearches()
 	}
+	if before < feature.Level5 && level >= feature.Level5 {
+		s.level5Index = s.index
+	}
 }
 
 // LevelAllowed returns the highest level that LevelHoldParameter allows. The result is never below

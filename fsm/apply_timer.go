@@ -118,10 +118,12 @@ func (s *State) disarm(t timed) {
 
 // NextDeadline returns the earliest time at which a Tick item in the log would have work to do. ok
 // is false if there is no such time. Continuations, the bulk work left over from earlier log
-// entries, are due immediately.
+// entries, are due immediately unless they wait for an alarm to end.
 func (s *State) NextDeadline() (millis int64, ok bool) {
-	if len(s.continuations) > 0 {
-		return s.nowMillis, true
+	for _, cont := range s.continuations {
+		if !s.waitsForAlarm(cont) {
+			return s.nowMillis, true
+		}
 	}
 	millis, ok = s.store.NextDue()
 	if len(s.timers) > 0 && (!ok || s.timers[0].timerState().deadlineMillis < millis) {

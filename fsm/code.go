@@ -22,6 +22,7 @@ const (
 	NotYet                  // needs a higher feature level
 	NoRoute                 // unroutable mandatory message; only TryTx reports this code
 	Conflict                // the object is not as a request expects it; only requests report this code
+	QuotaExceeded           // the virtual host would store more than its quota allows
 )
 
 // refusal is the error of a command that was refused. A nil *refusal means success.

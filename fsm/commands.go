@@ -74,6 +74,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),
 	command.KindPutVHostLimits:        adminHandler((*State).putVHostLimits),
 	command.KindPutVHostDefaults:      adminHandler((*State).putVHostDefaults),
+	command.KindPutQuota:              adminHandler((*State).putQuota),
 	command.KindEndSession:            adminHandler((*State).endSession),
 	command.KindInitUsers:             adminHandler((*State).initUsers),
 	command.KindPutUser:               adminHandler((*State).putUser),

@@ -242,7 +242,7 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 	case dispositionDefer:
 		s.deferRequeue(gen, e, &info, &end)
 	case dispositionDeadLetter:
-		s.remove(gen, e, s.deadLetter(gen.queue, &info, d))
+		s.deadLetter(gen, e, &info, d)
 	case dispositionRemove:
 		reason := removedAcked
 		if gen.queue != nil {
@@ -283,14 +283,15 @@ func (s *State) requeue(gen *generation, e store.Entry, info *store.Info, cause 
 		return
 	}
 	gen.messages.Return(e, cause)
-	s.scheduleDispatch(gen.queue)
+	s.becameReady(gen.queue, e, false)
 }
 
 // promote makes a delayed message of a queue ready.
 func (s *State) promote(gen *generation, e store.Entry) {
+	isNew := s.level >= feature.Level5 && s.store.Info(e).Acquired == 0
 	s.unblock(gen.queue)
 	gen.messages.Promote(e)
-	s.scheduleDispatch(gen.queue)
+	s.becameReady(gen.queue, e, isNew)
 }
 
 // retryDelayMillis returns how long a requeued message waits. The delay grows with the number of

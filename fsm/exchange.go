@@ -28,6 +28,7 @@ type exchange struct {
 	hashed    hashSource  // derived from the arguments
 	policyState
 	attributes attributes
+	deadline   // when its postponed messages are tried again
 
 	matcher       route.Matcher
 	outbound      map[uint64]*binding // by serial (derived)
@@ -90,6 +91,7 @@ func (x *exchange) typeName() string {
 // addDelayed gives a new delayed exchange a generation, the list that stores its waiting messages.
 func (s *State) addDelayed(x *exchange) {
 	x.delayed = &generation{serial: x.serial, messages: s.store.Queue(x.serial), exchange: x}
+	x.delayed.countFor(x.vhost)
 	s.generations[x.serial] = x.delayed
 }
 
@@ -276,6 +278,7 @@ func (s *State) deleteExchange(ch *channel, c *command.DeleteExchange, x *exchan
 func (s *State) dropExchange(x *exchange) {
 	delete(x.vhost.exchanges, x.name)
 	delete(s.targets, route.Dest(x.serial))
+	s.disarm(x)
 	s.markRemoved(x)
 	s.closeWindow(x.ids)
 	for _, b := range slices.Backward(bySerial(x.outbound)) {
@@ -284,8 +287,7 @@ func (s *State) dropExchange(x *exchange) {
 	s.removeInbound(&x.inbound)
 	s.topologyChanged()
 	if x.delayed != nil {
-		x.delayed.exchange, x.delayed.deletedAs = nil, dropExchangeDeleted
-		s.drain(x.delayed)
+		s.orphan(x.delayed, dropExchangeDeleted)
 	}
 }
 

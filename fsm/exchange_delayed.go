@@ -92,18 +92,6 @@ func integerDelay(v any, longestMillis int64) int64 {
 	return millis
 }
 
-// delay stores a message in the delayed exchanges of a plan.
-func (s *State) delay(w delayPlan, c store.Content, opts enqueueOptions) {
-	if len(w.exchanges) == 0 {
-		return
-	}
-	m := s.storeContent(c, &opts)
-	for _, x := range w.exchanges {
-		x.delayed.messages.Push(m, s.nextID(opts.flags), store.Placement{Priority: opts.priority, Delay: s.nextDelay(w.millis)})
-	}
-	s.store.Release(m)
-}
-
 // nextDelay returns a delay that starts now. Delays take their IDs from the same counter as
 // deliveries.
 func (s *State) nextDelay(spanMillis int64) store.Delay {
@@ -112,16 +100,9 @@ func (s *State) nextDelay(spanMillis int64) store.Delay {
 	return store.Delay{DueMillis: max(addMillis(s.nowMillis, spanMillis), 1), Delivery: s.lastDelivery}
 }
 
-// dueMessage is a message as it leaves a delayed exchange.
-type dueMessage struct {
-	content store.Content
-	options enqueueOptions
-	queues  []*queue // valid until the next routing
-}
-
 // planDelayedRelease routes a message whose delay has ended. It negates the x-delay header, so that
 // no other exchange delays the message again and consumers can see that it was delayed.
-func (s *State) planDelayedRelease(x *exchange, info *store.Info) dueMessage {
+func (s *State) planDelayedRelease(x *exchange, info *store.Info, cause arrivalCause) arrival {
 	m := s.content(*info)
 	s.chargeContent(&m)
 	m.Properties = withoutDelay(m.Properties, s.level)
@@ -132,19 +113,29 @@ func (s *State) planDelayedRelease(x *exchange, info *store.Info) dueMessage {
 	}
 	queues, _ := s.routeFrom(x.vhost, x, m.RoutingKey, keys, m.Properties)
 	s.charge(s.lastRouteCost() + s.streamCopyCost(queues, &m))
-	return dueMessage{m, enqueueOptions{priority: info.Priority, ttlMillis: ttlOf(&found), flags: flagsOf(info.ID), source: info.Message}, queues}
+	opts := enqueueOptions{priority: info.Priority, ttlMillis: ttlOf(&found), flags: flagsOf(info.ID), source: info.Message}
+	return arrival{cause: cause, vhost: x.vhost, content: m, enqueueOptions: opts, queues: queues}
 }
 
-// releaseDelayed enqueues a message whose delay has ended. The caller must then remove the message
-// from the exchange with the returned reason.
-func (s *State) releaseDelayed(x *exchange, info *store.Info) removalReason {
-	due := s.planDelayedRelease(x, info)
-	if len(due.queues) == 0 {
+// releaseDelayed takes a due message out of its delayed exchange and routes it. It changes nothing
+// and returns false if the message has to wait.
+func (s *State) releaseDelayed(gen *generation, e store.Entry, info *store.Info, overtakes bool) bool {
+	x, reason := gen.exchange, removedForwarded
+	due := s.planDelayedRelease(x, info, causeTimer)
+	due.overtakes = overtakes
+	switch {
+	case len(due.queues) == 0:
 		s.countUnroutableDelayed(x.vhost)
-		return dropDelayedUnroutable
+		reason = dropDelayedUnroutable
+	case s.admit(&due):
+		s.enqueue(&due)
+	case due.verdict == verdictTooLarge: // It goes to DeadQueue, which always takes it.
+		reason, _ = s.sendDeadLetter(x.asSource(), info, deathCause{reasonRejected, tooManyStreamCopies}, false)
+	default:
+		return false
 	}
-	s.enqueue(due.queues, due.content, due.options)
-	return removedForwarded
+	s.remove(gen, e, reason)
+	return true
 }
 
 func withoutDelay(properties []byte, level uint32) []byte {

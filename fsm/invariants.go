@@ -31,6 +31,8 @@ func (s *State) Check() error {
 	k.checkConsumers()
 	k.checkUnacked()
 	k.checkGenerations()
+	k.checkUsage()
+	k.checkPostponed()
 	k.checkProducers()
 	k.checkIDs()
 	k.checkMoves()
@@ -552,6 +554,11 @@ func (k *checker) checkTimers() {
 		}
 		if q.args.expires >= 0 && len(q.consumers) == 0 && (q.deadlineMillis == 0 || q.deadlineMillis > max(q.expiresMillis(), 1)) {
 			k.failf("queue %d expires at %d and has the deadline %d", q.serial, q.expiresMillis(), q.deadlineMillis)
+		}
+	}
+	for _, x := range k.all.exchanges {
+		if x.deadlineMillis != 0 {
+			armed++
 		}
 	}
 	for _, w := range k.all.idWindows() {

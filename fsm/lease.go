@@ -41,7 +41,7 @@ func (s *State) endLease(gen *generation, e store.Entry) {
 	s.countFailure(q, requeued)
 	s.unblock(q)
 	gen.messages.Return(e, store.ReturnConnection)
-	s.scheduleDispatch(q)
+	s.becameReady(q, e, false)
 }
 
 // returnLeases makes all leased messages of a queue ready, without counting a failure. Its work is
@@ -57,7 +57,7 @@ func (s *State) returnLeases(q *queue) {
 		})
 		for _, e := range leased {
 			gen.messages.Return(e, store.ReturnConnection)
-			s.scheduleDispatch(q)
+			s.becameReady(q, e, false)
 		}
 	}
 }

@@ -34,22 +34,25 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 	q, m, cause := gen.queue, s.content(*info), deathCause{reason: reasonDeliveryLimit}
 	s.charge(redriveCost + s.contentCost(&m))
 	properties, _, cc := s.withDeath(q, &m, info, cause)
-	letter := store.Content{RoutingKey: []byte(target.name), Properties: properties, Body: m.Body}
-	if !target.hasRoomFor(&letter) {
+	published, _ := content.Scan(m.Properties) // validated when it was published
+	letter := arrival{
+		cause: causeMove, vhost: q.vhost, queues: []*queue{target},
+		content:        store.Content{RoutingKey: []byte(target.name), Properties: properties, Body: m.Body},
+		enqueueOptions: enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message},
+	}
+	if !s.admit(&letter) {
 		return false
 	}
-	published, _ := content.Scan(m.Properties) // validated when it was published
-	opts := enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message}
 	ordinal := s.ordinal
-	s.enqueue([]*queue{target}, letter, opts)
+	s.enqueue(&letter)
 	carried := store.Receipt{FirstMillis: rc.FirstMillis, SentMillis: rc.SentMillis, Origin: rc.Origin, Earlier: rc.Earlier + info.Acquired}
 	messages := target.newest().messages
-	messages.SetReceipt(messages.Back(target.args.clampPriority(opts.priority)), carried)
+	messages.SetReceipt(messages.Back(target.args.clampPriority(letter.priority)), carried)
 	s.deadLettered[cause.reason]++
 	// The history describes a message at the end of its last delivery.
 	last := *info
 	last.Acquired, last.Failures = info.Acquired-1, info.Acquired-1
-	s.passOnFailures(q, &last, cause, ordinal, opts.flags)
+	s.passOnFailures(q, &last, cause, ordinal, letter.flags)
 	s.remove(gen, e, removedForwarded)
 	s.dropIfEmpty(gen)
 	return true

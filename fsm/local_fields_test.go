@@ -83,6 +83,7 @@ var localFields = map[string]localField{
 	"fsm.origin.counts":             arbitrary,
 	"fsm.origin.sizes":              arbitrary,
 	"fsm.vhost.counters":            arbitrary,
+	"fsm.vhost.quotaRefusals":       arbitrary,
 	"fsm.exchange.counters":         arbitrary,
 	"fsm.queue.counters":            arbitrary,
 	"fsm.queue.waitTimes":           arbitrary,

@@ -122,7 +122,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.prepare(s, c, q) {
 		return false
 	}
-	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to, &m.content)) {
+	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to) || !s.admitMoved(&m, causeMove)) {
 		return false // a move never displaces messages at the destination
 	}
 	if m.editor != nil && !m.editor.admit(&m) {
@@ -147,17 +147,19 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool {
 	checkRoom := s.level >= feature.Level4
 	switch {
+	case info.Delay.Postponed != 0:
+		return false // It is due already.
 	case gen.exchange == nil:
 		if checkRoom && !(gen.queue.hasRoom(info.SizeBytes) && s.keyHasRoomForDelayed(gen.queue, e)) {
 			return false
 		}
 		s.promote(gen, e)
 	case checkRoom:
-		due := s.planDelayedRelease(gen.exchange, info)
-		if len(due.queues) == 0 || slices.ContainsFunc(due.queues, func(q *queue) bool { return !q.hasRoomFor(&due.content) }) {
+		due := s.planDelayedRelease(gen.exchange, info, causeEarlyRelease)
+		if len(due.queues) == 0 || !s.admit(&due) {
 			return false
 		}
-		s.enqueue(due.queues, due.content, due.options)
+		s.enqueue(&due)
 		s.remove(gen, e, removedForwarded)
 	default:
 		gen.messages.Hurry(e, max(s.nowMillis, 1)) // It is routed like any message that is due.
@@ -174,39 +176,57 @@ func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bo
 	}
 	d := s.planDeadLetter(q, info, cause)
 	s.charge(d.cost)
-	if d.removal != removedForwarded || slices.ContainsFunc(d.queues, func(to *queue) bool { return !to.hasRoomFor(&d.content) }) {
+	d.cause = causeEarlyRelease
+	if d.removal != removedForwarded || !s.admit(&d.arrival) {
 		return false
 	}
 	s.chargeDeadLetter(q)
-	s.remove(gen, e, s.deadLetter(q, info, cause))
+	s.deadLetter(gen, e, info, cause)
 	return true
 }
 
 // CanHurry reports whether a message is waiting in a way that command.WayNow can end.
 func (m *MessageView) CanHurry() bool {
+	if m.Delay.Postponed != 0 {
+		return false
+	}
 	return m.Delayed || m.level >= feature.Level4 && m.Forecast().Waiting
 }
 
-func (ses *session) canMoveTo(q *queue, c *store.Content) bool {
+// canMoveTo reports whether the session may move messages to a queue or a delayed exchange.
+func (ses *session) canMoveTo(q *queue) bool {
 	if x := q.newest().exchange; x != nil {
 		return ses.checkExchangeAccess(configure, x.name) == nil
 	}
-	return ses.checkOwner(q) == nil && q.hasRoomFor(c)
+	return ses.checkOwner(q) == nil
 }
 
-// enqueueMoved enqueues a prepared message at its destination.
-func (s *State) enqueueMoved(v *vhost, m *movedMessage) {
-	opts := enqueueOptions{priority: m.priority, ttlMillis: noTTL, expiresMillis: m.expiresMillis, flags: m.flags, source: m.source}
-	if m.deleted {
-		m.to, opts.ttlMillis, opts.expiresMillis = s.systemQueue(v, DeletedQueue), undoMillis, 0
-	}
+// admitMoved asks State.admit whether a prepared message may enter m.to.
+func (s *State) admitMoved(m *movedMessage, cause arrivalCause) bool {
+	a := &m.arrival
+	*a = arrival{cause: cause, vhost: m.to.vhost, content: m.content}
+	a.enqueueOptions = enqueueOptions{priority: m.priority, ttlMillis: noTTL, expiresMillis: m.expiresMillis, flags: m.flags, source: m.source}
 	if x := m.to.newest().exchange; x != nil {
-		s.delay(delayPlan{exchanges: []*exchange{x}, millis: min(max(m.dueMillis, s.nowMillis)-s.nowMillis, delayMillisMax(s.level))}, m.content, opts)
-		return
+		waitMillis := max(m.dueMillis, s.nowMillis) - s.nowMillis
+		a.delay = delayPlan{exchanges: []*exchange{x}, millis: min(waitMillis, delayMillisMax(s.level))}
+	} else {
+		a.queues = []*queue{m.to}
 	}
-	if s.level >= feature.Level4 {
+	return s.admit(a)
+}
+
+// enqueueMoved enqueues a deleted message, or one that admitMoved has admitted.
+func (s *State) enqueueMoved(v *vhost, m *movedMessage) {
+	a := &m.arrival
+	if m.deleted {
+		m.to = s.systemQueue(v, DeletedQueue)
+		s.admitMoved(m, causeDeletion)
+		a.ttlMillis, a.expiresMillis = undoMillis, 0
+	}
+	a.content = m.content // a header editor may have hidden the exchange since
+	if len(a.queues) > 0 && s.level >= feature.Level4 {
 		// Otherwise x-expires could delete the queue right after the messages arrive.
 		s.markUsed(m.to)
 	}
-	s.enqueue([]*queue{m.to}, m.content, opts)
+	s.enqueue(a)
 }

@@ -45,8 +45,9 @@ func (s *State) validateReplayEdited(ch *channel, c *command.ReplayEdited) (plan
 	if s.level >= feature.Level4 {
 		r = ses.checkEditTopicAccess(&plan.copy)
 	}
-	if r = cmp.Or(r, ses.checkOwner(plan.copy.to)); r == nil && !plan.copy.to.hasRoomFor(&plan.copy.content) {
-		r = refuse(PreconditionFailed, "%s is full", queueLabel(plan.copy.to.name, q.vhost))
+	r = cmp.Or(r, ses.checkOwner(plan.copy.to))
+	if r == nil && !s.admitMoved(&plan.copy, causeEdit) {
+		r = plan.copy.arrival.refusal
 	}
 	if r != nil {
 		return plan, r

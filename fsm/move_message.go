@@ -38,6 +38,8 @@ type movedMessage struct {
 	expiresMillis int64
 	dueMillis     int64        // due time in the delayed exchange that it leaves or returns to
 	editedCopy    copyLocation // the edited copy that replaced it, or the zero value
+
+	arrival arrival // set by State.admitMoved
 }
 
 // newMovedMessage reads a message that is about to be moved.

@@ -89,7 +89,7 @@ func (s *State) encodeNext(dst []byte) []byte {
 	if s.level < feature.LevelMax {
 		return dst
 	}
-	return encodeAll(dst, s.next.objects())
+	return encodeAll(dst, recordsTagged, s.next.objects())
 }
 
 // nextHead reads what encodeNextHead writes.
@@ -104,7 +104,7 @@ func (r *restorer) next() {
 	if r.err != nil || r.s.level < feature.LevelMax {
 		return
 	}
-	r.each(r.note)
+	r.records(r.note)
 }
 
 func (r *restorer) note() {

@@ -20,21 +20,14 @@ type validatedPublish struct {
 // publishPlan is a validated publish with its destinations.
 type publishPlan struct {
 	validatedPublish
-	duplicateID bool   // the exchange already has the deduplication ID
-	nackReason  string // if not empty, the message is nacked and not enqueued
+	arrival
+	routed int // number of queues and delayed exchanges that routing found
 
-	// The destinations are valid until the next message is routed.
-	routed          int // number of queues and delayed exchanges that routing found
-	queues          []*queue
-	full            []*queue // queues that refuse the message
-	duplicateQueues int      // number of queues that already have the deduplication ID
-	delay           delayPlan
+	// If nackReason is not empty, the message is nacked and not enqueued.
+	nackReason string
+	nackCode   Code
 
 	receipt Receipt // enqueuePublish sets its Sequence
-	// The following fields are set only by a Send, which deduplicates for its topic itself.
-	sent           bool
-	ownDelay       bool // the message waits for ownDelayMillis instead of its queue's delay
-	ownDelayMillis int64
 }
 
 // scannedPublish is a Publish with a summary of its properties, which is computed during decoding.
@@ -64,7 +57,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return refuse(PreconditionFailed, "%s", reason)
 		}
 		if plan.duplicateSequence, reason = s.validateSequence(v, &plan.sequence, o); plan.duplicateSequence || reason != "" {
-			return plan.refuse(&c.Publish, reason)
+			return plan.refuse(&c.Publish, ResourceError, reason)
 		}
 	}
 	if plan.exchange, r = ch.session.exchangeForPublish(c.Exchange); r != nil {
@@ -79,7 +72,8 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if r := ch.session.checkRoutingKeys(plan.exchange, c.RoutingKey, plan.cc.keys); r != nil {
 		return r
 	}
-	if s.routePublish(v, &c.Publish, plan); plan.delay.invalid != "" {
+	s.routePublish(v, &c.Publish, plan)
+	if plan.delay.invalid != "" {
 		return refuse(PreconditionFailed, "%s", plan.delay.invalid)
 	}
 	if found.Deduplication {
@@ -90,19 +84,30 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if o != nil {
 		return o.validatePublish(v, &c.Publish, plan)
 	}
-	if s.extraStreamBytes(plan.queues, c.Properties, c.Body) > StreamCopyBytesMax {
-		return plan.refuse(&c.Publish, tooManyStreamCopies)
+	plan.describe(causePublish, v, &c.Publish)
+	if !s.admit(&plan.arrival) {
+		return plan.refuse(&c.Publish, plan.refusal.code, plan.refusal.text)
 	}
-	if w := plan.window(); w != nil {
-		if plan.duplicateID = w.has(plan.id, s.nowMillis); !plan.duplicateID && w.full(s) {
-			return plan.refuse(&c.Publish, tooManyIDs(exchangeLabel(plan.exchange.name, v), &w.deduplication))
-		}
-		if plan.duplicateID {
-			return nil
-		}
+	if len(plan.full) > 0 && c.Confirm != 0 {
+		plan.nackCode, plan.nackReason = ResourceError, fullQueueReason(plan.full[0], &plan.content)
+		// A nack means that the message is in none of its queues.
+		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
 	}
-	s.splitQueues(&c.Publish, plan)
 	return nil
+}
+
+// describe fills in what State.admit needs to know about a routed publish.
+func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publish) {
+	plan.cause, plan.vhost, plan.published = cause, v, true
+	plan.content = store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	if !plan.deduplicated {
+		return
+	}
+	plan.dedup = dedupRequest{on: true, id: plan.id}
+	// A Send deduplicates for its topic itself.
+	if x := plan.exchange; x != nil && x.ids != nil && cause != causeSend {
+		plan.dedup.exchange = x
+	}
 }
 
 // routePublish sets the destinations of a plan.
@@ -111,40 +116,17 @@ func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
 	plan.routed = len(plan.queues) + len(plan.delay.exchanges)
 }
 
-// window returns the cache of recent deduplication IDs of the message's exchange, or nil if the
-// exchange does not deduplicate this message.
-func (plan *publishPlan) window() *idWindow {
-	if !plan.deduplicated || plan.exchange == nil || plan.sent {
-		return nil
-	}
-	return plan.exchange.ids
-}
-
 // refuse stops a publish, either with a reason or, if reason is empty, as a duplicate. The reason
 // is reported with a nack, or with a channel exception if the publisher does not use confirms.
-func (plan *publishPlan) refuse(c *command.Publish, reason string) *refusal {
-	if c.Confirm == 0 && reason != "" {
-		return refuse(PreconditionFailed, "%s", reason)
+func (plan *publishPlan) refuse(c *command.Publish, code Code, reason string) *refusal {
+	if c.Confirm != 0 || reason == "" {
+		plan.nackCode, plan.nackReason = code, reason
+		return nil
 	}
-	plan.nackReason = reason
-	return nil
-}
-
-// splitQueues splits the destination queues into those that accept the message, those that refuse
-// it, and those for which it is a duplicate.
-func (s *State) splitQueues(c *command.Publish, plan *publishPlan) {
-	var cacheFull []*queue
-	// Check for duplicates first, because a full queue must confirm a message that it already has.
-	if plan.deduplicated {
-		plan.queues, cacheFull, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, c.Properties, false)
+	if code == ResourceError { // As an exception, this code would close the whole connection.
+		code = PreconditionFailed
 	}
-	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
-	plan.queues, plan.full = s.splitByCapacity(plan.queues, &m)
-	if plan.full = append(plan.full, cacheFull...); len(plan.full) > 0 && c.Confirm != 0 {
-		plan.nackReason = fullQueueReason(plan.full[0], &m)
-		// A nack means that the message is in none of its queues.
-		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
-	}
+	return refuse(code, "%s", reason)
 }
 
 // publish executes a validated publish.
@@ -152,7 +134,7 @@ func (s *State) publish(ch *channel, c *scannedPublish, plan *publishPlan) {
 	v := ch.session.vhost
 	taken := true
 	if plan.duplicateSequence || plan.duplicateID || plan.nackReason != "" && len(plan.full) == 0 {
-		s.confirmPublish(ch, &c.Publish, plan.nackReason)
+		s.confirmPublish(ch, &c.Publish, plan)
 	} else {
 		taken = s.enqueuePublish(ch, &c.Publish, &c.found, plan)
 	}
@@ -170,12 +152,12 @@ func (s *State) publish(ch *channel, c *scannedPublish, plan *publishPlan) {
 // enqueuePublish enqueues a routed message and emits its confirm. taken is false if the message was
 // refused or returned as unroutable, so that the publisher may retry it.
 func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.Summary, plan *publishPlan) (taken bool) {
-	m := store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	m := &plan.content
 	if found.Copies {
 		c.Properties = plan.cc.flags.visibleProperties(c.Properties) // for effects; m keeps BCC
 	}
 	if ch.session.vhost.trace != nil {
-		s.tracePublish(ch, c, &m, plan)
+		s.tracePublish(ch, c, plan)
 	}
 	s.countPublish(ch.session, plan.exchange, c.Mandatory, plan.routed)
 	ch.session.origin.sizes.count(len(c.Body))
@@ -193,33 +175,28 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 		s.removals[dropUnroutable]++
 	}
 	s.removals[dropDuplicate] += uint64(plan.duplicateQueues)
-	opts := enqueueOptions{priority: c.Priority, ttlMillis: ttlOf(found), flags: plan.cc.flags, imported: found.History}
-	opts.published, opts.ownDelay, opts.ownDelayMillis = true, plan.ownDelay, plan.ownDelayMillis
+	plan.priority, plan.ttlMillis, plan.flags, plan.imported = c.Priority, ttlOf(found), plan.cc.flags, found.History
 	plan.receipt.Sequence = store.ID{Index: s.index, Ordinal: (s.ordinal + 1) << flagBits}
-	if len(plan.queues) > 0 {
-		s.enqueue(plan.queues, m, opts)
-	}
-	s.delay(plan.delay, m, opts)
-	s.deadLetterRefused(plan.full, &m, plan.nackReason != "")
-	s.confirmPublish(ch, c, plan.nackReason)
-	taken = len(plan.queues)+len(plan.delay.exchanges)+plan.duplicateQueues > 0 || plan.routed == 0 && !c.Mandatory
+	s.enqueue(&plan.arrival)
+	s.deadLetterRefused(plan.full, m, plan.nackReason != "")
+	s.confirmPublish(ch, c, plan)
+	taken = plan.copies()+plan.duplicateQueues > 0 || plan.routed == 0 && !c.Mandatory
 	if taken && plan.deduplicated {
 		s.recordID(plan, c.Properties)
 	}
 	return taken
 }
 
-// confirmPublish emits the confirm for a publish, if the publisher asked for one. A non-empty
-// reason makes it a nack. A nack carries the content, so that the front end can identify the
-// message.
-func (s *State) confirmPublish(ch *channel, c *command.Publish, reason string) {
+// confirmPublish emits the confirm for a publish, if the publisher asked for one. A nack carries
+// the content, so that the front end can identify the message.
+func (s *State) confirmPublish(ch *channel, c *command.Publish, plan *publishPlan) {
 	if c.Confirm == 0 {
 		return
 	}
 	ch.usesConfirms = true
-	if reason != "" {
+	if plan.nackReason != "" {
 		e := ch.contentEffect(Published, c)
-		e.Code, e.Text = ResourceError, reason
+		e.Code, e.Text = plan.nackCode, plan.nackReason
 		s.emit(ch.session, e)
 		return
 	}
@@ -256,105 +233,4 @@ func (ses *session) exchangeForPublish(name []byte) (*exchange, *refusal) {
 		return nil, refuse(AccessRefused, "cannot publish to internal %s", exchangeLabel(x.name, v))
 	}
 	return x, nil
-}
-
-// messageFlags are facts about a queued message that are not part of its content. A message's ID is
-// the index of the log entry that enqueued it and an ordinal within that entry. The flags are
-// stored in the lowest bits of the ordinal.
-type messageFlags uint32
-
-const (
-	// fromDeadLetter means that the broker wrote the x-death header. Without this flag, the header
-	// comes from a client and is not interpreted.
-	fromDeadLetter messageFlags = 1 << iota
-	// hasBCC means that the message has a BCC header. The header is kept for routing dead letters,
-	// and is never shown to clients.
-	hasBCC
-)
-
-const flagBits = 2
-
-func flagsOf(id store.ID) messageFlags { return messageFlags(id.Ordinal) & (1<<flagBits - 1) }
-
-// enqueueOptions are the settings of a message that apply in every queue that it enters.
-type enqueueOptions struct {
-	priority  uint8
-	ttlMillis int64 // the message's own TTL, or noTTL
-	flags     messageFlags
-	imported  bool // it may have content.HeaderImported
-
-	// A message that a client has just published waits for its queue's delay, or for its own.
-	published, ownDelay bool
-	ownDelayMillis      int64
-
-	expiresMillis int64         // deadline carried over from another queue, or 0
-	source        store.Message // the stored message that has the body, or 0 for a new message
-}
-
-// delayMillis returns how long the message is invisible after it enters a queue.
-func (opts *enqueueOptions) delayMillis(q *queue) int64 {
-	switch {
-	case opts.ownDelay:
-		return opts.ownDelayMillis
-	case opts.published:
-		return q.attributes.delayMillis
-	}
-	return 0
-}
-
-// storeContent adds a message's content to the store. From feature level 4 on, a message that only
-// changes its queue shares the body of its source. Earlier versions cannot read a snapshot that has
-// such messages.
-func (s *State) storeContent(c store.Content, opts *enqueueOptions) store.Message {
-	if s.level < feature.Level4 {
-		return s.store.Put(c)
-	}
-	return s.store.Share(opts.source, c)
-}
-
-// enqueue adds a message to all the given queues and streams, and cannot fail. Queues with
-// drop-head enforce their length limit after the command.
-func (s *State) enqueue(queues []*queue, c store.Content, opts enqueueOptions) {
-	s.work += workCopy * len(queues)
-	var m store.Message
-	var finder keyFinder
-	for _, q := range queues {
-		if q.stream != nil {
-			s.appendToStream(q, &c, opts.flags)
-			continue
-		}
-		if m == 0 {
-			m = s.storeContent(c, &opts)
-		}
-		p := q.newest()
-		if p.ids != nil {
-			p.countID(c.Properties, 1)
-		}
-		place := store.Placement{Priority: q.args.clampPriority(opts.priority), ExpiresMillis: s.expiryMillis(q, &opts)}
-		if millis := opts.delayMillis(q); millis > 0 {
-			place.Delay = s.nextDelay(millis)
-		}
-		if q.keys() == nil {
-			p.messages.Push(m, s.nextID(opts.flags), place)
-		} else {
-			s.work += workKey
-			place.Key = finder.find(s, q, &c)
-			p.messages.Push(m, s.nextID(opts.flags), place)
-			s.noteArrival(q, place.Key.ID)
-		}
-		if opts.flags&fromDeadLetter != 0 || opts.source != 0 || opts.imported {
-			p.historyIndex = s.index
-		}
-		s.count(&q.counters, q.serial, PublishCount, 1)
-		s.scheduleDispatch(q)
-	}
-	if m != 0 {
-		s.store.Release(m)
-	}
-}
-
-// nextID returns the ID for a newly enqueued message.
-func (s *State) nextID(flags messageFlags) store.ID {
-	s.ordinal++
-	return store.ID{Index: s.index, Ordinal: s.ordinal<<flagBits | uint32(flags)}
 }

@@ -327,8 +327,8 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 }
 
 // A queue without x-cache-ttl has no window. Its newest generation, the list that receives new
-// messages, counts the IDs of the messages that it contains. A restore rebuilds those counts from
-// the messages.
+// messages, counts the IDs of the messages that it contains, except for postponed ones. A restore
+// rebuilds those counts from the messages.
 
 // initIDs allocates the ID counts of a new generation, if its queue needs them.
 func (gen *generation) initIDs(q *queue) {
@@ -342,12 +342,21 @@ func (gen *generation) rebuildIDs(s *State, q *queue) {
 		return
 	}
 	count := func(_ store.Entry, i store.Info) bool {
-		gen.countID(s.content(i).Properties, 1)
+		if i.Delay.Postponed == 0 {
+			gen.countID(s.content(i).Properties, 1)
+		}
 		return true
 	}
 	gen.messages.Each(count)
 	gen.messages.EachHeld(count)
 	gen.messages.EachDelayed(count)
+}
+
+// uncountID removes the ID of a message that is leaving from its generation's counts.
+func (s *State) uncountID(gen *generation, e store.Entry) {
+	if info := s.store.Info(e); info.Delay.Postponed == 0 {
+		gen.countID(s.content(info).Properties, -1)
+	}
 }
 
 // countID adjusts the count of a message's ID when the message enters or leaves the generation.
@@ -417,6 +426,33 @@ func dedupIDFor(x *exchange, queues []*queue, found *content.Summary) (id dedupI
 	return id, true, nil
 }
 
+// checkDuplicates removes the queues for which a publish is a duplicate, and those whose ID cache is
+// full, which it returns. It refuses the message if the cache of its exchange is full.
+func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
+	if !a.dedup.on {
+		return nil, nil
+	}
+	if x := a.dedup.exchange; x != nil {
+		a.duplicateID = x.ids.has(a.dedup.id, s.nowMillis)
+		if a.duplicateID {
+			return nil, nil
+		}
+		if x.ids.full(s) {
+			return nil, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
+		}
+	}
+	a.queues, cacheFull, a.duplicateQueues = s.filterDuplicates(a.queues, a.dedup.id, a.content.Properties, false)
+	return cacheFull, nil
+}
+
+// dropDuplicates removes the queues for which the publish of a validated transaction is a
+// duplicate. No cache counts as full.
+func (s *State) dropDuplicates(a *arrival) {
+	if a.dedup.on {
+		a.queues, _, a.duplicateQueues = s.filterDuplicates(a.queues, a.dedup.id, a.content.Properties, true)
+	}
+}
+
 // filterDuplicates splits the queues that a message is routed to. It returns the queues that accept
 // the ID, those whose ID cache is full, and the number of queues for which the message is a
 // duplicate. With ignoreCacheSize, no cache counts as full.
@@ -439,8 +475,8 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 // recordID adds the ID of an enqueued message to the windows of its exchange and its queues. Queues
 // without a window count the ID when they enqueue the message.
 func (s *State) recordID(plan *publishPlan, properties []byte) {
-	if w := plan.window(); w != nil {
-		s.addID(w, plan.id, plan.receipt)
+	if x := plan.dedup.exchange; x != nil {
+		s.addID(x.ids, plan.id, plan.receipt)
 	}
 	for _, q := range plan.queues {
 		if q.ids != nil {

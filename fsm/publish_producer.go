@@ -66,10 +66,10 @@ func (l *producerList) remove(p *producer) {
 	}
 }
 
-func (l *producerList) encode(dst []byte) []byte {
+func (l *producerList) encode(dst []byte, version recordVersion) []byte {
 	dst = putUint(dst, uint64(l.count))
 	for p := l.first; p != nil; p = p.next {
-		dst = p.encode(dst)
+		dst = version.endRecord(p.encode(dst))
 	}
 	return dst
 }

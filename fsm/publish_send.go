@@ -43,6 +43,7 @@ type sendPlan struct {
 	exchange *exchange  // nil unless the Send is for a topic
 	name     []byte     // of the queue or the exchange
 	queues   [][]*queue // the destinations of each copy, in order
+	earlier  admittedEarlier
 }
 
 // send applies a Send.
@@ -60,7 +61,12 @@ func (s *State) send(ses *session, c *command.Send) (Effect, *refusal) {
 	}
 	for i := range c.Entries {
 		entry := &c.Entries[i]
+		before := admittedEarlier{extraStreamBytes: plan.earlier.extraStreamBytes}
+		plan.earlier = before // the earlier entries have been enqueued
 		receipt, r := s.sendEntry(&plan, entry, plan.queues[:len(entry.Copies)])
+		if r != nil {
+			plan.earlier = before
+		}
 		plan.queues = plan.queues[len(entry.Copies):]
 		if e := s.effectFor(ses); e != nil {
 			e.Kind, e.Ref, e.Command, e.Confirm, e.Receipt = Sent, c.Ref, command.KindSend, c.Request, receipt
@@ -221,6 +227,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		if at := entry.Copies[i].SequenceOffset; at != 0 {
 			one.Body = slices.Clone(one.Body) // the original is part of the log entry
 			copy(one.Body[at:], SequenceOfMessage(receipt.Sequence))
+			one.plan.content.Body = one.Body
 		}
 		s.enqueuePublish(plan.channel, &one.Publish, &one.found, &one.plan)
 	}
@@ -245,18 +252,21 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	}
 	p := &into.plan
 	p.exchange, p.queues, p.routed = plan.exchange, queues, len(queues)
-	p.sent, p.receipt.MessageID = true, entry.MessageID
+	p.earlier, p.receipt.MessageID = &plan.earlier, entry.MessageID
 	p.ownDelay, p.ownDelayMillis = entry.DelayMillis != command.QueueDelay, entry.DelayMillis
 	if into.found.Deduplication {
 		if p.id, p.deduplicated, r = dedupIDFor(nil, queues, &into.found); r != nil {
 			return r
 		}
 	}
-	if s.splitQueues(&into.Publish, p); len(p.full) == 0 {
+	p.describe(causeSend, plan.channel.session.vhost, &into.Publish)
+	if !s.admit(&p.arrival) {
+		return p.refusal
+	}
+	if len(p.full) == 0 {
 		return nil
 	}
-	m := store.Content{Exchange: into.Exchange, RoutingKey: into.RoutingKey, Properties: c.Properties, Body: c.Body}
-	r = refuse(ResourceError, "%s", fullQueueReason(p.full[0], &m))
-	s.deadLetterRefused(p.full, &m, true)
+	r = refuse(ResourceError, "%s", fullQueueReason(p.full[0], &p.content))
+	s.deadLetterRefused(p.full, &p.content, true)
 	return r
 }

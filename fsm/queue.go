@@ -360,8 +360,7 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	s.removeInbound(&q.inbound)
 	s.topologyChanged()
 	for _, gen := range slices.Clone(q.generations) {
-		gen.queue, gen.deletedAs = nil, reason
-		s.drain(gen)
+		s.orphan(gen, reason)
 	}
 }
 

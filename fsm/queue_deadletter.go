@@ -40,15 +40,18 @@ type deathCause struct {
 	consumerReason string // given by the consumer that failed, or ""
 }
 
+func (c deathCause) arrivalCause() arrivalCause {
+	if isAutomatic(c.reason) {
+		return causeTimer
+	}
+	return causeRejection
+}
+
 // deadLetterPlan describes the content and the destinations of a dead letter.
 type deadLetterPlan struct {
-	removal  removalReason // removedForwarded, or the reason for dropping the message
-	cost     int           // cost of reading and routing it; see contentCost and lastRouteCost
-	content  store.Content
-	priority uint8 // as published, without the cap of the queue that it leaves
-	flags    messageFlags
-	queues   []*queue // valid until the next message is routed
-	delay    delayPlan
+	arrival               // its priority is as published, without the cap of the queue that it leaves
+	removal removalReason // removedForwarded, or the reason for dropping the message
+	cost    int           // cost of reading and routing it; see contentCost and lastRouteCost
 
 	// createsDeadQueue is set if DeadQueue must be created in case it does not exist. toDeadQueue
 	// is set if the message is addressed to DeadQueue. A DeadQueue that does not exist yet is not
@@ -66,7 +69,9 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 	m := s.content(*info)
 	published, _ := content.Scan(m.Properties) // validated when it was published
 	properties, deaths, cc := s.withDeath(q, &m, info, cause)
-	d = deadLetterPlan{removal: dropDeadLetterCycle, cost: s.contentCost(&m), priority: published.Priority, flags: fromDeadLetter | cc.flags}
+	d = deadLetterPlan{removal: dropDeadLetterCycle, cost: s.contentCost(&m)}
+	d.cause, d.vhost = cause.arrivalCause(), q.vhost
+	d.enqueueOptions = enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message}
 	if isAutomatic(cause.reason) && (deaths == nil || len(deaths) > automaticDeathsMax) {
 		return d
 	}
@@ -91,7 +96,7 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 		return deadLetterPlan{removal: dropDeadLetterCycle, cost: d.cost}
 	}
 	switch {
-	case len(d.queues)+len(d.delay.exchanges) > 0 || d.createsDeadQueue && d.toDeadQueue:
+	case d.copies() > 0 || d.createsDeadQueue && d.toDeadQueue:
 		d.removal = removedForwarded
 	// The dead-letter exchange has no usable route for the message.
 	case s.level >= feature.Level4 && belongsInDeadQueue(q, cause):
@@ -123,29 +128,58 @@ func (q *queue) dropReason(cause deathCause) removalReason {
 	return dropRejected
 }
 
-// deadLetter sends a message to the dead-letter destinations of q. The caller must then remove the
-// message from q with the returned reason.
-func (s *State) deadLetter(q *queue, info *store.Info, cause deathCause) removalReason {
+// admitDeadLetter plans a dead letter and asks State.admit for its verdict. A message with too many
+// copies for streams would wait forever, so it goes to DeadQueue instead.
+func (s *State) admitDeadLetter(q *queue, info *store.Info, cause deathCause, overtakes bool) deadLetterPlan {
 	d := s.planDeadLetter(q, info, cause)
+	if d.removal != removedForwarded {
+		return d
+	}
+	d.overtakes = overtakes
+	if s.admit(&d.arrival) || d.verdict != verdictTooLarge {
+		return d
+	}
+	m := s.content(*info)
+	cause.consumerReason = tooManyStreamCopies
+	d.content.Properties, _, _ = s.withDeath(q, &m, info, cause)
+	d.queues, d.delay = nil, delayPlan{}
+	d.sendToDeadQueue()
+	s.admit(&d.arrival)
+	return d
+}
+
+// deadLetter takes a message out of its queue and sends it to the queue's dead-letter destinations.
+// If they cannot take it now, the message is postponed.
+func (s *State) deadLetter(gen *generation, e store.Entry, info *store.Info, cause deathCause) {
+	if reason, ok := s.sendDeadLetter(gen.queue, info, cause, gen.messages.Postponed() > 0); ok {
+		s.remove(gen, e, reason)
+	} else {
+		s.postponeDeadLetter(gen, e, info, cause)
+	}
+}
+
+// sendDeadLetter sends a message to the dead-letter destinations of q. The caller must then remove
+// the message with the returned reason. ok is false if the message has to wait.
+func (s *State) sendDeadLetter(q *queue, info *store.Info, cause deathCause, overtakes bool) (_ removalReason, ok bool) {
+	d := s.admitDeadLetter(q, info, cause, overtakes)
 	s.charge(d.cost)
+	if d.verdict == verdictWait {
+		return 0, false
+	}
 	if d.createsDeadQueue {
 		if deadQueue := s.systemQueue(q.vhost, DeadQueue); d.toDeadQueue {
 			d.queues = []*queue{deadQueue}
 		}
 	}
 	if d.removal != removedForwarded {
-		return d.removal
+		return d.removal, true
 	}
 	s.deadLettered[cause.reason]++
-	s.budget -= len(d.queues) + len(d.delay.exchanges) - 1
-	opts := enqueueOptions{priority: d.priority, ttlMillis: noTTL, flags: d.flags, source: info.Message}
+	s.budget -= d.copies() - 1
 	ordinal := s.ordinal
-	if len(d.queues) > 0 {
-		s.enqueue(d.queues, d.content, opts)
-	}
-	s.delay(d.delay, d.content, opts)
+	s.enqueue(&d.arrival)
 	s.passOnFailures(q, info, cause, ordinal, d.flags)
-	return removedForwarded
+	return removedForwarded, true
 }
 
 // namesDeadQueue reports whether one of a message's routing keys is DeadQueue.

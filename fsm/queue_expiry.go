@@ -64,7 +64,9 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 	gen := s.generations[info.Queue]
 	switch {
 	case gen.exchange != nil:
-		s.remove(gen, e, s.releaseDelayed(gen.exchange, &info))
+		if !s.releaseDelayed(gen, e, &info, gen.messages.Postponed() > 0) {
+			s.postpone(gen, e, postponedDue)
+		}
 	case gen.queue == nil || gen.draining: // already deleted or purged
 		s.remove(gen, e, gen.drainReason())
 	case dueKind == store.LeaseEnded:
@@ -73,7 +75,7 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 		s.promote(gen, e)
 	default:
 		s.chargeDeadLetter(gen.queue)
-		s.remove(gen, e, s.deadLetter(gen.queue, &info, deathCause{reason: reasonExpired}))
+		s.deadLetter(gen, e, &info, deathCause{reason: reasonExpired})
 		s.scheduleDispatch(gen.queue)
 	}
 	s.dropIfEmpty(gen)
@@ -117,6 +119,9 @@ func (s *State) markUsed(q *queue) {
 func (s *State) resetQueueExpiry(q *queue) {
 	s.disarm(q)
 	s.markUsed(q)
+	if q.postponed() > 0 {
+		s.arm(q, addMillis(s.nowMillis, postponedRetryMillis))
+	}
 }
 
 func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.expires) }
@@ -135,6 +140,10 @@ func (q *queue) onDeadline(s *State) {
 	// This must not wait for the dispatch. If enough queues are due at once, their deadlines alone
 	// spend the budget of every Tick, and no message would ever expire.
 	s.enforceRetention(q)
+	if q.postponed() > 0 {
+		s.retryPostponed(q, q.generations)
+		s.markUsed(q) // deleting the queue would lose its dead letters
+	}
 	s.budget-- // many queues may expire at once
 	switch {
 	case q.args.expires < 0 || len(q.consumers) > 0:

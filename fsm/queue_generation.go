@@ -23,6 +23,7 @@ type generation struct {
 	messages *store.Queue
 	queue    *queue    // nil if the queue was deleted, or if exchange is set
 	exchange *exchange // set if the generation belongs to a delayed exchange
+	vhost    *vhost    // see countFor; may be nil if the generation is orphaned
 	draining bool      // a continuation is removing the ready messages
 	deferred []deferredRequeue
 	// ids counts the messages per deduplication ID. It is nil unless the queue deduplicates without
@@ -85,6 +86,7 @@ func (s *State) generationOf(q *queue, e store.Entry) *generation {
 
 func (s *State) addGeneration(q *queue, serial uint64) *generation {
 	gen := &generation{serial: serial, messages: s.store.Queue(serial), queue: q}
+	gen.countFor(q.vhost)
 	gen.initIDs(q)
 	if keys := q.keys(); keys != nil {
 		gen.messages.UseKeys(keys)

@@ -10,8 +10,8 @@ import (
 // that key alone (see queue_length_limit.go).
 //
 // With drop-head, each arrival displaces at most one message, the first of its key. That happens
-// after waiting consumers have been served. A requeue displaces nothing, and neither does lowering
-// the limit.
+// after waiting consumers have been served, and for a delayed message when it becomes ready. A
+// requeue displaces nothing, and neither does lowering the limit.
 //
 // The counts of the key index are too low while messages lack their keys, and too high while a
 // purge is draining. Drops wait until the counts are exact. A publish cannot wait, so it is refused
@@ -65,9 +65,18 @@ func (s *State) keyHasRoomForDelayed(q *queue, e store.Entry) bool {
 	return q.hasExactKeyCounts() && !q.keyExceeds(id, 1)
 }
 
-// noteArrival records that a message has been enqueued, if it may have to displace another.
-func (s *State) noteArrival(q *queue, id store.KeyID) {
-	if q.dropsKeyHeads() && (q.keyExceeds(id, 0) || !q.hasExactKeyCounts()) {
+// noteArrival records that a new message has become ready, if it may have to displace another.
+func (s *State) noteArrival(q *queue, e store.Entry) {
+	if q.keys() == nil {
+		return
+	}
+	id, known := s.store.EntryKey(e)
+	if !known { // It was delayed when the queue got its keys, and reindexing has not reached it.
+		c := s.contentForKey(s.store.Info(e))
+		s.chargeContent(&c)
+		id = q.args.scheduling.keyFrom.keyOf(&c).ID
+	}
+	if q.keyExceeds(id, 0) || !q.hasExactKeyCounts() {
 		q.scheduler.crowdedKeys = append(q.scheduler.crowdedKeys, id)
 		s.markDirty(q)
 	}

@@ -13,8 +13,8 @@ import (
 // been served, the queue drops the excess from its front, by priority and then by age.
 //
 // With reject-publish, a client's message is refused before it is enqueued anywhere. Dead letters,
-// delayed messages that come due and requeued messages have no publisher to notify. They are always
-// accepted, and may take the queue over its limit.
+// delayed messages that come due and requeued messages have no publisher to notify. They may take
+// the queue over its limit.
 
 // limited reports whether the queue has a length limit.
 func (a *queueArguments) limited() bool { return a.maxLength >= 0 || a.maxLengthBytes >= 0 }
@@ -93,7 +93,7 @@ func (s *State) dropExcess(gen *generation, e store.Entry) {
 		s.work += workKeyedDrop
 	}
 	info := s.store.Info(e)
-	s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonMaxLen}))
+	s.deadLetter(gen, e, &info, deathCause{reason: reasonMaxLen})
 	s.dropIfEmpty(gen)
 	// If the dropped message had expired, a waiting consumer can now receive the next one.
 	s.dispatch(q)
@@ -104,9 +104,6 @@ func (s *State) dropExcess(gen *generation, e store.Entry) {
 func (q *queue) hasRoom(bodyBytes int) bool {
 	return !q.args.limited() || !q.args.exceeds(int64(q.ready())+1, q.bytes()+int64(bodyBytes))
 }
-
-// hasRoomFor is like hasRoom, and also checks the length limit of the message's key.
-func (q *queue) hasRoomFor(c *store.Content) bool { return q.hasRoom(len(c.Body)) && q.keyHasRoom(c) }
 
 // splitByCapacity splits queues into those that accept a client's message and those that refuse it.
 // Both slices are valid until the next call.
@@ -133,13 +130,16 @@ func (s *State) splitByCapacity(queues []*queue, c *store.Content) (accept, refu
 }
 
 // deadLetterRefused dead-letters a refused message for each queue with reject-publish-dlx. It
-// counts the message as dropped if it is not forwarded and the publisher gets no nack.
+// counts the message as dropped if it is not forwarded and the publisher gets no nack. The message
+// is in no queue, so it cannot be postponed.
 func (s *State) deadLetterRefused(queues []*queue, c *store.Content, nacked bool) {
 	for _, q := range queues {
 		reason := dropMaxLen
 		if q.args.overflow == rejectPublishDLX {
 			m := s.store.Put(*c)
-			reason = s.deadLetter(q, &store.Info{Message: m}, deathCause{reason: reasonMaxLen})
+			if forwarded, ok := s.sendDeadLetter(q, &store.Info{Message: m}, deathCause{reason: reasonMaxLen}, false); ok {
+				reason = forwarded
+			}
 			s.store.Release(m)
 		}
 		if !nacked {

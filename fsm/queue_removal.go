@@ -71,7 +71,7 @@ func (s *State) remove(gen *generation, e store.Entry, reason removalReason) {
 	s.removals[reason]++
 	s.unblock(gen.queue)
 	if gen.ids != nil {
-		gen.countID(s.content(s.store.Info(e)).Properties, -1)
+		s.uncountID(gen, e)
 	}
 	if gen.ids != nil || reason.readsContent() {
 		// A replica whose copy is corrupt may still ask this one for the content.

@@ -32,7 +32,7 @@ func (s *State) enforceRetention(q *queue) {
 			return
 		}
 		s.chargeDeadLetter(q)
-		s.remove(gen, e, s.deadLetter(q, &info, deathCause{reason: reasonExpired}))
+		s.deadLetter(gen, e, &info, deathCause{reason: reasonExpired})
 		s.dropIfEmpty(gen)
 	}
 }

@@ -12,6 +12,9 @@ import (
 //
 // The store knows which messages and keys remain, so the continuation that does the work has no
 // position of its own. A second change in the middle only changes what remains.
+//
+// Keys take memory, so no message gets its key during an alarm. The operator can then free space
+// or take the setting back.
 
 // configureKeys updates a queue's key index after its settings have changed.
 func (s *State) configureKeys(q *queue, old *scheduling) {
@@ -113,13 +116,19 @@ func (s *State) stepReindex(serial uint64) (done bool) {
 	return !q.hasReindexContinuation
 }
 
+// reindexWaits reports whether all that is left of a queue's reindexing must wait for an alarm to
+// end. q may be nil.
+func (s *State) reindexWaits(q *queue) bool {
+	return s.resources.Alarm() && q != nil && q.reindexing() && !q.keys().Refiling()
+}
+
 // reindexSome works on a queue's key index until the budget is spent, and reports whether it is up
 // to date.
 func (s *State) reindexSome(q *queue) (done bool) {
 	if keys := q.scheduler.keys; keys.Refiling() && s.budget > 0 {
 		s.budget -= keyCost * keys.Refile(keySteps(s.budget))
 	}
-	for gen := q.unkeyedGeneration(); gen != nil && s.budget > 0; gen = q.unkeyedGeneration() {
+	for gen := q.unkeyedGeneration(); gen != nil && s.budget > 0 && !s.resources.Alarm(); gen = q.unkeyedGeneration() {
 		e, _ := gen.messages.NextUnkeyed()
 		c := s.contentForKey(s.store.Info(e))
 		gen.messages.SetKey(e, q.args.scheduling.keyFrom.keyOf(&c))

@@ -40,11 +40,13 @@ const (
 	RunPermissionLost                    // the owner may not publish the message
 	RunUserDeleted                       // the owner does not exist
 	RunRejected                          // the exchange refused the message for another reason
+	RunQuotaExceeded                     // the virtual host is at its quota for bytes or messages
 	runOutcomeCount
 )
 
 var runOutcomeNames = [runOutcomeCount]string{
 	"none", "published", "duplicate", "skipped", "unroutable", "exchange_missing", "queue_full", "permission_lost", "user_deleted", "rejected",
+	"quota_exceeded",
 }
 
 // String returns the name of the outcome in the management API.
@@ -130,7 +132,11 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 	// The statistics and the trace attribute the message to the node that proposed the run.
 	ch.session.origin, ch.session.name = s.origins[s.current.batch.Origin.Node], "schedule "+sc.name
 	plan, r := s.validatePublish(ch, c)
-	if r != nil {
+	switch {
+	case r == nil:
+	case r.code == QuotaExceeded:
+		return RunQuotaExceeded, r.text
+	default:
 		return RunRejected, r.text
 	}
 	outcome, reason = outcomeOfPlan(plan, sc)

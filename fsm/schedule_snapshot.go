@@ -8,16 +8,17 @@ import (
 // encodeDefaultsAndSchedules encodes the defaults of the virtual hosts and then the schedules, each
 // with its progress. They share one list, so that schedules add nothing to a snapshot that has
 // none.
-func (s *State) encodeDefaultsAndSchedules(dst []byte) []byte {
+func (s *State) encodeDefaultsAndSchedules(dst []byte, version recordVersion) []byte {
 	defaults := s.sortedDefaults()
 	dst = putUint(dst, uint64(len(defaults)+len(s.schedules.sorted)))
 	for _, d := range defaults {
-		dst = d.encode(dst)
+		dst = version.endRecord(d.encode(dst))
 	}
 	// Growing the buffer step by step would copy the payloads several times while Apply waits.
 	dst = slices.Grow(dst, s.schedules.sizeBytes+256*len(s.schedules.sorted))
 	for _, sc := range s.schedules.sorted {
-		dst = sc.progress.encode(sc.encode(dst))
+		dst = version.endRecord(sc.encode(dst))
+		dst = version.endRecord(sc.progress.encode(dst))
 	}
 	return dst
 }
@@ -57,6 +58,7 @@ func (r *restorer) schedule() {
 	d.Cron, d.Zone, sc.startMillis, d.LateLimitMillis = r.text(), r.text(), r.int(), r.int()
 	d.Exchange, d.RoutingKey = r.text(), r.text()
 	d.Properties, d.Body = slices.Clone(r.bytes()), append([]byte(nil), r.bytes()...)
+	r.endRecord()
 	r.scheduleProgress(&sc.progress)
 	switch {
 	case r.err != nil:

@@ -49,7 +49,7 @@ func (s *State) open(o *origin, c *command.OpenSession, kind command.Kind) {
 	if c.Ref.Conn == 0 || o.sessions[c.Ref.Conn] != nil {
 		return // connection numbers are never reused, so this is a bug in the origin
 	}
-	v, r := s.admit(c, kind)
+	v, r := s.checkOpenSession(c, kind)
 	if r != nil {
 		if s.localOrigin == o {
 			s.emitNode(Effect{Kind: SessionFailed, Ref: sessionRef(c.Ref.Conn), Command: kind, Code: r.code, Text: r.text})
@@ -68,8 +68,8 @@ func (s *State) open(o *origin, c *command.OpenSession, kind command.Kind) {
 	s.emit(ses, Effect{Kind: Replied, Ref: ses.ref(), Command: kind})
 }
 
-// admit checks whether a user may connect to a virtual host.
-func (s *State) admit(c *command.OpenSession, kind command.Kind) (*vhost, *refusal) {
+// checkOpenSession checks whether a user may connect to a virtual host.
+func (s *State) checkOpenSession(c *command.OpenSession, kind command.Kind) (*vhost, *refusal) {
 	if r := s.checkCommandLevel(kind); r != nil {
 		return nil, r
 	}

@@ -36,6 +36,7 @@ var ErrSnapshot = errors.New("fsm: corrupt snapshot")
 // Snapshot is a frozen copy of the state. Another goroutine may write it out while Apply continues.
 type Snapshot struct {
 	index   uint64
+	version recordVersion
 	objects []byte
 	// ids holds the deduplication caches. From feature level 2 on, they are written after objects.
 	// They are followed by tail, which holds the objects of later levels.
@@ -48,7 +49,7 @@ type Snapshot struct {
 // Freeze captures the state for a snapshot, in time that does not depend on the size of the message
 // bodies. At most one Snapshot may be open at a time.
 func (s *State) Freeze() *Snapshot {
-	sn := &Snapshot{index: s.applied, store: s.store.Freeze(), streams: s.Streams()}
+	sn := &Snapshot{index: s.applied, version: recordVersionAt(s.level), store: s.store.Freeze(), streams: s.Streams()}
 	sn.objects, sn.ids = s.encodeObjects(s.objectsBuffer[:0])
 	// With many connections or queues, allocating the buffer costs more than the encoding, so it is
 	// reused. It is released when the objects fill less than half of it.
@@ -63,7 +64,7 @@ func (s *State) Freeze() *Snapshot {
 // IDs, so they are encoded here, where Apply does not wait for them.
 func (sn *Snapshot) encodedRest() (b []byte) {
 	for i := range sn.ids {
-		b = sn.ids[i].encodeWithIDs(b)
+		b = sn.version.endRecord(sn.ids[i].encodeWithIDs(b))
 	}
 	return append(b, sn.tail...)
 }

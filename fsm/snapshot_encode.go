@@ -13,6 +13,7 @@ import (
 // checksums) use. Integers are varints, strings are prefixed with their length, and each object
 // starts with its kind. Fields that a restore can rebuild (derived) or that may differ between
 // replicas (node-local) are left out. snapshot_restore.go reads the fields in the same order.
+// New fields are tagged (see snapshot_fields.go).
 
 // These constants identify the kind of an encoded object.
 const (
@@ -80,26 +81,27 @@ func putTexts(dst []byte, list []string) []byte {
 // encodeObjects encodes the state, except for the messages and the deduplication windows. It
 // returns frozen copies of the windows, which the caller writes after the objects.
 func (s *State) encodeObjects(dst []byte) (objects []byte, ids []idWindow) {
+	version := recordVersionAt(s.level)
 	dst = putUint(dst, s.applied)
 	dst = s.encodeHead(dst)
 	origins := make([]*origin, 0, len(s.origins))
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		origins = append(origins, s.origins[node])
 	}
-	dst = encodeAll(dst, origins)
-	dst = encodeAll(dst, bySerial(s.vhosts))
+	dst = encodeAll(dst, version, origins)
+	dst = encodeAll(dst, version, bySerial(s.vhosts))
 	dst = s.encodeUsers(dst)
-	dst = encodeAll(dst, s.sortedPolicies())
-	dst = encodeAll(dst, s.sortedParameters())
+	dst = encodeAll(dst, version, s.sortedPolicies())
+	dst = encodeAll(dst, version, s.sortedParameters())
 	all := s.collectObjects()
-	dst = encodeAll(dst, all.sessions)
-	dst = encodeAll(dst, all.exchanges)
-	dst = encodeAll(dst, all.queues)
-	dst = encodeAll(dst, all.bindings)
-	dst = encodeAll(dst, all.channels)
-	dst = encodeAll(dst, all.consumers)
+	dst = encodeAll(dst, version, all.sessions)
+	dst = encodeAll(dst, version, all.exchanges)
+	dst = encodeAll(dst, version, all.queues)
+	dst = encodeAll(dst, version, all.bindings)
+	dst = encodeAll(dst, version, all.channels)
+	dst = encodeAll(dst, version, all.consumers)
 	if s.level >= feature.LevelExactlyOnce {
-		dst = s.producers.encode(dst)
+		dst = s.producers.encode(dst, version)
 		windows := all.idWindows()
 		dst = putUint(dst, uint64(len(windows)))
 		for _, w := range windows {
@@ -115,17 +117,21 @@ func (s *State) encodeLaterLevels(dst []byte) []byte {
 	if s.level < feature.Level3 {
 		return dst
 	}
-	dst = encodeAll(encodeAll(dst, s.moves()), s.audit.entries)
+	version := recordVersionAt(s.level)
+	dst = encodeAll(dst, version, s.moves())
+	dst = encodeAll(dst, version, s.audit.entries)
 	if s.level < feature.Level4 {
 		return dst
 	}
-	return s.encodeDefaultsAndSchedules(encodeAll(encodeAll(dst, s.signOuts), bySerial(s.accessKeys)))
+	dst = encodeAll(dst, version, s.signOuts)
+	dst = encodeAll(dst, version, bySerial(s.accessKeys))
+	return s.encodeDefaultsAndSchedules(dst, version)
 }
 
-func encodeAll[T object](dst []byte, objects []T) []byte {
+func encodeAll[T object](dst []byte, version recordVersion, objects []T) []byte {
 	dst = putUint(dst, uint64(len(objects)))
 	for _, o := range objects {
-		dst = o.encode(dst)
+		dst = version.endRecord(o.encode(dst))
 	}
 	return dst
 }
@@ -172,6 +178,10 @@ func (s *State) encodeHead(dst []byte) []byte {
 	dst = append(dst, objectHead)
 	dst = putInt(dst, s.nowMillis)
 	dst = putUint(dst, uint64(s.level))
+	version := recordVersionAt(s.level)
+	if version != recordsFixed {
+		dst = append(dst, uint8(version))
+	}
 	dst = putUint(dst, s.lastSerial)
 	dst = putUint(dst, s.lastDelivery)
 	lags := s.clockLag != command.ClockLag{}
@@ -194,7 +204,8 @@ func (s *State) encodeHead(dst []byte) []byte {
 	if s.level >= feature.LevelExactlyOnce {
 		dst = s.timeIndex.encode(dst)
 	}
-	return s.encodeNextHead(dst)
+	dst = s.encodeHeadFields(s.encodeNextHead(dst), orphans)
+	return version.endRecord(dst)
 }
 
 func (cont *continuation) encode(dst []byte, level uint32) []byte {
@@ -249,12 +260,13 @@ func (v *vhost) encode(dst []byte) []byte {
 	dst = putText(dst, v.description)
 	dst = putText(dst, v.defaultQueueType)
 	dst = putTexts(dst, v.tags)
-	return putInt(putInt(dst, v.connectionsMax), v.queuesMax)
+	dst = putInt(putInt(dst, v.connectionsMax), v.queuesMax)
+	return putField(dst, fieldVHostQuotas, v.quotas.encode())
 }
 
 // encodeUsers encodes the users and then their permissions, each list sorted by serial.
 func (s *State) encodeUsers(dst []byte) []byte {
-	users := bySerial(s.users)
+	version, users := recordVersionAt(s.level), bySerial(s.users)
 	var permissions []*permission
 	var topics []*topicPermission
 	for _, u := range users {
@@ -264,9 +276,9 @@ func (s *State) encodeUsers(dst []byte) []byte {
 			topics = append(topics, bySerial(byExchange)...)
 		}
 	}
-	dst = encodeAll(dst, users)
-	dst = encodeAll(dst, sortBySerial(permissions))
-	return encodeAll(dst, sortBySerial(topics))
+	dst = encodeAll(dst, version, users)
+	dst = encodeAll(dst, version, sortBySerial(permissions))
+	return encodeAll(dst, version, sortBySerial(topics))
 }
 
 func (u *user) encode(dst []byte) []byte {
@@ -308,7 +320,8 @@ func (x *exchange) encode(dst []byte) []byte {
 	dst = putText(dst, x.vhost.name)
 	dst = putText(dst, x.name)
 	dst = append(dst, uint8(x.kind), bits(x.durable, x.autoDelete, x.internal, x.delayed != nil, x.attributes.revision != 0))
-	return x.attributes.encode(putText(dst, x.arguments))
+	dst = x.attributes.encode(putText(dst, x.arguments))
+	return putUintField(dst, fieldExchangeDeadline, uint64(x.deadlineMillis))
 }
 
 func (q *queue) encode(dst []byte) []byte {

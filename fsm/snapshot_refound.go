@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // Refound turns the state of an old cluster into the initial state of a new one, as if an entry had
@@ -30,7 +32,8 @@ func (s *State) Refound(index uint64) {
 		panic(fmt.Sprintf("fsm: refounding at %d, applied is %d", index, s.applied))
 	}
 	s.index, s.ordinal, s.budget = index, 0, math.MaxInt
-	s.diverged = true // Corrupt messages may still be present; see contentForKey.
+	s.resources = command.Resources{} // The new cluster has other machines.
+	s.diverged = true                 // Corrupt messages may still be present; see contentForKey.
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		if o := s.origins[node]; o.open {
 			s.closeOrigin(o)

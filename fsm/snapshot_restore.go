@@ -142,6 +142,7 @@ func (r *snapshotReader) uints() []uint64 {
 type restorer struct {
 	snapshotReader
 	s         *State
+	version   recordVersion
 	vhosts    map[string]*vhost
 	sessions  map[uint64]*session
 	channels  map[uint64]*channel
@@ -152,6 +153,8 @@ type restorer struct {
 	staleTags map[*channel][]uint64
 	deferred  map[uint64]*deferredRequeue // by delivery ID
 	settling  map[uint64][]*continuation
+
+	orphanVHosts []orphanVHost // the virtual hosts are read later
 }
 
 func (s *State) restoreObjects(b []byte) error {
@@ -162,31 +165,31 @@ func (s *State) restoreObjects(b []byte) error {
 	}
 	s.applied = r.uint(math.MaxUint64)
 	continuations := r.head()
-	r.each(r.origin)
-	r.each(r.vhost)
-	r.each(r.user)
-	r.each(r.permission)
-	r.each(r.topicPermission)
-	r.each(r.policy)
-	r.each(r.parameter)
-	r.each(r.session)
-	r.each(r.exchange)
-	r.each(r.queue)
-	r.each(r.binding)
-	r.each(r.channel)
-	r.each(r.consumer)
+	r.records(r.origin)
+	r.records(r.vhost)
+	r.records(r.user)
+	r.records(r.permission)
+	r.records(r.topicPermission)
+	r.records(r.policy)
+	r.records(r.parameter)
+	r.records(r.session)
+	r.records(r.exchange)
+	r.records(r.queue)
+	r.records(r.binding)
+	r.records(r.channel)
+	r.records(r.consumer)
 	if r.err == nil && s.level >= feature.LevelExactlyOnce {
-		r.each(r.producer)
-		r.each(r.idWindow)
+		r.records(r.producer)
+		r.records(r.idWindow)
 	}
 	if r.err == nil && s.level >= feature.Level3 {
-		r.each(r.move)
-		r.each(r.auditEntry)
+		r.records(r.move)
+		r.records(r.auditEntry)
 	}
 	if r.err == nil && s.level >= feature.Level4 {
-		r.each(r.signOut)
-		r.each(r.accessKey)
-		r.each(r.defaultsOrSchedule)
+		r.records(r.signOut)
+		r.records(r.accessKey)
+		r.records(r.defaultsOrSchedule)
 	}
 	r.next()
 	if len(r.b) > 0 {
@@ -231,6 +234,10 @@ func (r *restorer) head() []continuationRecord {
 	if s.level > feature.LevelMax {
 		r.fail(&feature.LevelError{Level: s.level})
 	}
+	r.version = recordVersionAt(s.level)
+	if r.version != recordsFixed && r.uint8() != uint8(r.version) {
+		r.fail(errSnapshotValue)
+	}
 	s.lastSerial = r.uint(math.MaxUint64)
 	s.lastDelivery = r.uint(math.MaxUint64)
 	flag := r.flags()
@@ -257,6 +264,8 @@ func (r *restorer) head() []continuationRecord {
 		r.timeIndex()
 	}
 	r.nextHead()
+	r.headFields()
+	r.endRecord()
 	return records
 }
 
@@ -272,6 +281,7 @@ func (r *restorer) generations(q *queue) {
 		r.s.generations[serial] = gen
 		if q != nil {
 			q.generations = append(q.generations, gen)
+			gen.countFor(q.vhost)
 		}
 		flag := r.flags()
 		gen.draining = flag(0)
@@ -320,6 +330,7 @@ func (r *restorer) vhost() {
 	v := newVHost(r.serial(), r.text())
 	v.description, v.defaultQueueType, v.tags = r.text(), r.text(), r.texts()
 	v.connectionsMax, v.queuesMax = r.limit(), r.limit()
+	r.field(fieldVHostQuotas, func() { v.quotas = r.quotas() })
 	r.s.vhosts[v.name] = v
 	r.s.markDirty(v)
 }
@@ -440,7 +451,8 @@ func (r *restorer) exchange() {
 	flag := r.flags()
 	x.durable, x.autoDelete, x.internal = flag(0), flag(1), flag(2)
 	x.arguments, x.attributes = r.table(), r.attributes(flag(4), true)
-	if !isExchangeKind(x.kind, r.s.level) {
+	x.deadlineMillis = int64(r.uintField(fieldExchangeDeadline))
+	if !isExchangeKind(x.kind, r.s.level) || x.deadlineMillis != 0 && !flag(3) {
 		r.fail(errSnapshotValue)
 	}
 	if r.err == nil && flag(3) {
@@ -449,6 +461,9 @@ func (r *restorer) exchange() {
 			return
 		}
 		r.s.addDelayed(x)
+		if x.deadlineMillis != 0 {
+			r.s.pushTimer(x)
+		}
 	}
 	if r.err == nil {
 		x.ids = placeholderWindow(x.serial, x.deduplication())
@@ -595,6 +610,7 @@ func (r *restorer) link(continuations []continuationRecord) {
 	for _, record := range continuations {
 		r.continuation(&record)
 	}
+	r.linkOrphanVHosts()
 	s.updateLocalOrigin()
 }
 

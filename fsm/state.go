@@ -41,12 +41,15 @@ type State struct {
 	localOrigin *origin
 
 	// These scalars are replicated.
-	applied      uint64
-	nowMillis    int64
-	clockLag     command.ClockLag
-	level        uint32
-	lastSerial   uint64 // last serial given to an object of any kind; serials are never reused
-	lastDelivery uint64
+	applied       uint64
+	nowMillis     int64
+	clockLag      command.ClockLag
+	level         uint32
+	lastSerial    uint64 // last serial given to an object of any kind; serials are never reused
+	lastDelivery  uint64
+	level5Index   uint64 // the log entry that raised the feature level to 5, or 0
+	resources     command.Resources
+	defaultQuotas Quotas // for new virtual hosts
 
 	next nextState // state of the test-only feature level
 
@@ -159,7 +162,8 @@ func newEmpty(o Options) *State {
 
 		parameters: make(map[parameterKey]*parameter),
 
-		deadLettered: make(map[string]uint64),
+		deadLettered:  make(map[string]uint64),
+		defaultQuotas: noQuotas(),
 	}
 	s.unrestricted.configure.matchesAll, s.unrestricted.write.matchesAll, s.unrestricted.read.matchesAll = true, true, true
 	s.router.init()

@@ -3,14 +3,16 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // A stream keeps its messages after they have been read. It shares its name, bindings, permissions
-// and policies with queues, so it is a queue object whose stream field is set. Its messages never
-// enter the store. They go to segment files through Options.Streams, and the state holds only a
-// description of those files (see package stream).
+// and policies with queues, so it is a queue object whose stream field is set. As a destination it
+// has its own type, streamDestination. Its messages never enter the store. They go to segment files
+// through Options.Streams, and the state holds only a description of those files (see package
+// stream).
 //
 // Consumers read the files on their own node, outside the log. The state machine only registers
 // them, says where they start, and stores the offsets of named consumers (stream_consumer.go).
@@ -19,6 +21,7 @@ import (
 type streamState struct {
 	log     stream.Log
 	offsets []*storedOffset // sorted by name
+	counted Usage           // what the virtual host's usage includes for this stream (derived)
 	changed bool            // listed in streamSet.changed (node-local)
 }
 
@@ -27,6 +30,8 @@ type streamSet struct {
 	all     []*queue      // sorted by serial (derived)
 	changed []*queue      // created, changed or deleted by the current entry (node-local)
 	writer  stream.Writer // node-local
+
+	writtenBytes uint64 // see State.StreamBytesWritten
 }
 
 // StreamCopyBytesMax limits the bytes that one publish or transaction appends to streams. Unlike
@@ -51,10 +56,27 @@ func (s *State) dropStream(q *queue, reason removalReason) {
 // streamChanged records that a stream's segments have changed, for publishStreams.
 func (s *State) streamChanged(q *queue) {
 	s.markDirty(q)
+	s.recountStream(q)
 	if !q.stream.changed {
 		q.stream.changed = true
 		s.streams.changed = append(s.streams.changed, q)
 	}
+}
+
+// usage returns the number of the stream's messages and the size of its files.
+func (st *streamState) usage() Usage {
+	view := st.log.View()
+	return Usage{Messages: int64(view.Messages()), Bytes: view.Bytes}
+}
+
+// recountStream updates the usage of a stream's virtual host.
+func (s *State) recountStream(q *queue) {
+	q.vhost.usage.Sub(q.stream.counted)
+	q.stream.counted = Usage{}
+	if !s.isRemoved(q) {
+		q.stream.counted = q.stream.usage()
+	}
+	q.vhost.usage.Add(q.stream.counted)
 }
 
 // publishStreams tells Options.Streams what the current entry has changed. Readers therefore see
@@ -78,7 +100,11 @@ func (s *State) publishStreams() {
 func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
 	m := stream.Message{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: flags.visibleProperties(c.Properties), Body: c.Body}
 	s.work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
+	before := q.stream.log.View().Bytes
 	q.stream.log.Append(&s.streams.writer, &m, s.nowMillis, q.args.stream.Retention)
+	if s.level >= feature.Level5 {
+		s.streams.writtenBytes += uint64(q.stream.log.View().Bytes - before)
+	}
 	s.count(&q.counters, q.serial, PublishCount, 1)
 	s.streamChanged(q)
 	s.trimStream(q)
@@ -112,20 +138,25 @@ func (s *State) countStreams(queues []*queue) (n int) {
 	return n
 }
 
-// extraStreamBytes returns how many bytes the second and further streams among a message's
-// destinations would store.
-func (s *State) extraStreamBytes(queues []*queue, properties, body []byte) int {
-	return max(s.countStreams(queues)-1, 0) * (len(properties) + len(body))
+// streamCopies returns how many bytes the streams among a message's destinations would store, and
+// how many of those are for the second and further streams.
+func (s *State) streamCopies(queues []*queue, c *store.Content) (sizeBytes, extraBytes int64) {
+	streams, copyBytes := int64(s.countStreams(queues)), int64(len(c.Properties)+len(c.Body))
+	return streams * copyBytes, max(streams-1, 0) * copyBytes
 }
 
-// streamCopyCost is the cost of extraStreamBytes in units of the entry's budget. It applies to
-// messages that the broker routes itself, which it cannot refuse.
+// streamCopyCost is the cost of the second and further copies for streams, in units of the entry's
+// budget. It applies to messages that the broker routes itself.
 func (s *State) streamCopyCost(queues []*queue, c *store.Content) int {
-	return s.extraStreamBytes(queues, c.Properties, c.Body) / contentBytesPerUnit
+	_, extraBytes := s.streamCopies(queues, c)
+	return int(extraBytes / contentBytesPerUnit)
 }
 
-// tooManyStreamCopies is the reason for refusing more than StreamCopyBytesMax.
-const tooManyStreamCopies = "the copies for all destination streams would be larger than 256 MiB"
+// These are the reasons for refusing a message that goes to several streams.
+const (
+	tooManyStreamCopies   = "the copies for all destination streams would be larger than 256 MiB"
+	noDiskForStreamCopies = "a node does not have enough disk space for the copies for all destination streams"
+)
 
 // notForStreams refuses an operation that needs a queue.
 func notForStreams(q *queue) *refusal {

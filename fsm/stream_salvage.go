@@ -9,6 +9,7 @@ func (s *State) ReplaceSegment(with *stream.Salvaged) {
 		if q.serial == with.Segment.Stream {
 			q.stream.log.Replace(with)
 			s.markDirty(q)
+			s.recountStream(q)
 		}
 	}
 }

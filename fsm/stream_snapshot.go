@@ -43,6 +43,7 @@ func (r *restorer) stream(q *queue) {
 	}
 	q.stream = &streamState{log: log}
 	r.s.streams.all = append(r.s.streams.all, q)
+	r.s.recountStream(q)
 	for n := r.count(); n > 0 && r.err == nil; n-- {
 		o := &storedOffset{name: r.text(), epoch: r.serial(), activeEpoch: r.serial(), position: stream.Position{Offset: r.uint(math.MaxInt64), TimeMillis: r.int()}}
 		o.movedMillis, o.missed = r.int(), r.uint(math.MaxUint64)

@@ -86,7 +86,7 @@ func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *
 		}
 		publishes = append(publishes, plan.validatedPublish)
 	}
-	return publishes, nil
+	return publishes, o.checkQuota()
 }
 
 func countPublishes(commands []byte) (n int) {
@@ -153,13 +153,13 @@ func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishP
 	if p := v.producers[string(plan.sequence.Producer)]; p != nil && plan.sequence.Number != 0 {
 		plan.duplicateSequence = plan.duplicateSequence || p.status(&plan.sequence) == sequenceApplied
 	}
-	if w := plan.window(); w != nil {
-		plan.duplicateID = w.has(plan.id, s.nowMillis)
+	plan.describe(causeCommit, v, c)
+	if x := plan.dedup.exchange; x != nil {
+		plan.duplicateID = x.ids.has(plan.id, s.nowMillis)
 	}
 	if plan.duplicateSequence || plan.duplicateID {
 		return
 	}
-	if s.routePublish(v, c, plan); plan.deduplicated {
-		plan.queues, _, plan.duplicateQueues = s.filterDuplicates(plan.queues, plan.id, c.Properties, true)
-	}
+	s.routePublish(v, c, plan)
+	s.admit(&plan.arrival)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -25,10 +26,11 @@ type txOverlay struct {
 	settledTo uint64
 	settled   map[uint64]struct{}
 
-	copies      int                 // messages that the publishes enqueue, counted once per queue
-	streamBytes int                 // see State.extraStreamBytes
-	pending     []pendingSettlement // settlements whose consequences are not resolved yet
-	budget      int                 // what will be left of the log entry's budget for bulk work
+	copies  int                 // messages that the publishes enqueue, counted once per queue
+	earlier admittedEarlier     // what the publishes add
+	acked   Usage               // what the resolved settlements remove
+	pending []pendingSettlement // settlements whose consequences are not resolved yet
+	budget  int                 // what will be left of the log entry's budget for bulk work
 
 	deadQueue bool // DeadQueue will exist
 	// dependsOnDeadQueue is set if the outcome of a message with a sequence number depends on
@@ -111,8 +113,9 @@ func (o *txOverlay) settle(req *settleRequest) {
 // validatePublish finishes the validation of a publish that has passed the permission checks and
 // has been routed. It records the changes that the publish would make.
 func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishPlan) *refusal {
-	w := plan.window()
-	plan.duplicateID = w != nil && (w.has(plan.id, o.state.nowMillis) || o.delta(plan.exchange.serial).ids[plan.id] > 0)
+	plan.describe(causeTransaction, v, c)
+	x := plan.dedup.exchange
+	plan.duplicateID = x != nil && (x.ids.has(plan.id, o.state.nowMillis) || o.delta(x.serial).ids[plan.id] > 0)
 	taken := plan.duplicateID || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
 		return noRoute(plan.exchange, c.RoutingKey, v)
@@ -123,24 +126,44 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	if plan.duplicateID || !taken {
 		return nil
 	}
-	if w != nil && !o.addID(plan.exchange.serial, plan.id, w, 0, w.size) {
-		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(plan.exchange.name, v), &w.deduplication))
+	plan.overlay, plan.earlier = o, &o.earlier
+	o.state.admit(&plan.arrival)
+	return plan.refusal
+}
+
+// admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as a
+// whole if one of its queues is full. The quota is checked at the end, by checkQuota.
+func (o *txOverlay) admit(a *arrival) *refusal {
+	if x := a.dedup.exchange; x != nil && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.size) {
+		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
 	}
-	o.copies += len(plan.queues)
+	o.copies += len(a.queues)
 	if r := o.state.checkTxCopies(o.copies); r != nil {
 		return r
 	}
-	if o.streamBytes += o.state.extraStreamBytes(plan.queues, c.Properties, c.Body); o.streamBytes > StreamCopyBytesMax {
-		return refuse(PreconditionFailed, tooManyStreamCopies)
+	if reason := o.state.checkStreamCopies(a); reason != "" {
+		return refuse(PreconditionFailed, "%s", reason)
 	}
-	m := store.Content{RoutingKey: c.RoutingKey, Properties: c.Properties, Body: c.Body}
+	o.earlier.usage.Add(a.usageOf(len(a.delay.exchanges)))
 	var finder keyFinder
-	for _, q := range plan.queues {
-		if r := o.enqueue(q, plan.id, &m, &finder); r != nil {
+	for _, q := range a.queues {
+		if r := o.enqueue(q, a, &finder); r != nil {
 			return r
 		}
 	}
 	return nil
+}
+
+// checkQuota refuses a transaction that would take its virtual host above a quota. Its acks count
+// too, so that a worker can replace a job with the next one even at the quota.
+func (o *txOverlay) checkQuota() *refusal {
+	v, change := o.channel.session.vhost, o.earlier.usage
+	if v.checkQuota(change) == nil {
+		return nil
+	}
+	o.resolvePending()
+	change.Sub(o.acked)
+	return o.state.checkClientQuota(v, change)
 }
 
 // reachesDeadQueue reports whether a message that is unroutable now will go to DeadQueue, because
@@ -159,7 +182,8 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 
 // enqueue adds a message to a queue's delta, unless it is a duplicate. It refuses the message if
 // the queue, its ID cache or the message's key would be full.
-func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content, finder *keyFinder) *refusal {
+func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
+	id, c := a.dedup.id, &a.content
 	if q.args.deduplication.on && id != (dedupID{}) {
 		if id = q.scopedID(id, c.Properties); o.hasID(q, id) {
 			return nil
@@ -168,35 +192,49 @@ func (o *txOverlay) enqueue(q *queue, id dedupID, c *store.Content, finder *keyF
 			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication))
 		}
 	}
+	o.earlier.usage.Add(c.Usage())
 	if q.args.overflow == dropHead || !q.args.limited() && !q.rejectsByKey() || o.state.diverged {
 		return nil
 	}
 	if o.rules == txRulesExact {
 		o.resolvePending()
 	}
-	a := o.delta(q.serial)
-	a.messages++
-	a.bytes += int64(len(c.Body))
-	if o.rules != txRulesSequencesOnly && q.args.exceeds(int64(q.ready())+a.messages, q.bytes()+a.bytes) {
+	// A delayed message is refused by a full queue, but takes no room until it is ready.
+	takesRoom := a.delayMillis(q) == 0 || o.state.level < feature.Level5
+	return o.checkLength(q, c, takesRoom, finder)
+}
+
+// checkLength mirrors State.splitByCapacity for one queue.
+func (o *txOverlay) checkLength(q *queue, c *store.Content, takesRoom bool, finder *keyFinder) *refusal {
+	d, bodyBytes := o.delta(q.serial), int64(len(c.Body))
+	if o.rules != txRulesSequencesOnly && q.args.exceeds(int64(q.ready())+d.messages+1, q.bytes()+d.bytes+bodyBytes) {
 		return refuse(PreconditionFailed, "%s", lengthLimitReason(q))
 	}
-	if q.rejectsByKey() {
-		o.state.work += workKeyLookup
-		if key := finder.find(o.state, q, c).ID; q.keyExceeds(key, o.addToKey(q, key)) {
-			return refuse(PreconditionFailed, "%s", keyLengthReason(q))
-		}
+	if takesRoom {
+		d.messages++
+		d.bytes += bodyBytes
+	}
+	if !q.rejectsByKey() {
+		return nil
+	}
+	o.state.work += workKeyLookup
+	key := finder.find(o.state, q, c).ID
+	if q.keyExceeds(key, d.keys[key]+1) {
+		return refuse(PreconditionFailed, "%s", keyLengthReason(q))
+	}
+	if takesRoom {
+		o.addToKey(q, key)
 	}
 	return nil
 }
 
-// addToKey counts one more ready message for a key, and returns how many the transaction adds.
-func (o *txOverlay) addToKey(q *queue, key store.KeyID) int64 {
+// addToKey counts one more ready message for a key.
+func (o *txOverlay) addToKey(q *queue, key store.KeyID) {
 	c := o.delta(q.serial)
 	if c.keys == nil {
 		c.keys = make(map[store.KeyID]int64)
 	}
 	c.keys[key]++
-	return c.keys[key]
 }
 
 // hasID reports whether a message with the given ID would be a duplicate in the queue.
@@ -287,19 +325,26 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	case dispositionDefer:
 		return
 	case dispositionDeadLetter:
-		o.deadLetter(q, &info, cause)
+		o.deadLetter(gen, &info, cause)
+	case dispositionRemove:
+		o.acked.Add(s.store.UsageOf(info.Message))
 	}
 	if q != nil && q.newest() == gen && gen.ids != nil {
 		o.countID(q, s.content(info).Properties, -1)
 	}
 }
 
-// deadLetter mirrors State.deadLetter.
-func (o *txOverlay) deadLetter(q *queue, info *store.Info, cause deathCause) {
-	d := o.state.planDeadLetter(q, info, cause)
+// deadLetter mirrors State.deadLetter. Whether the message is postponed is judged by the state
+// before the transaction. If execution decides otherwise, a length limit is off by this message.
+func (o *txOverlay) deadLetter(gen *generation, info *store.Info, cause deathCause) {
+	q := gen.queue
+	d := o.state.admitDeadLetter(q, info, cause, gen.messages.Postponed() > 0)
 	o.budget -= d.cost
+	if d.verdict == verdictWait {
+		return
+	}
 	o.deadQueue = o.deadQueue || d.createsDeadQueue
-	copied := len(d.queues) + len(d.delay.exchanges)
+	copied := d.copies()
 	if d.toDeadQueue && o.deadQueue && (d.createsDeadQueue || q.vhost.queues[DeadQueue] == nil) {
 		copied++
 	}

@@ -16,6 +16,7 @@ type vhost struct {
 	description, defaultQueueType string
 	tags                          []string
 	connectionsMax, queuesMax     int64 // or command.NoLimit
+	quotas                        Quotas
 	exchanges                     map[string]*exchange
 	queues                        map[string]*queue
 	producers                     map[string]*producer
@@ -27,7 +28,10 @@ type vhost struct {
 
 	// These counts are derived.
 	sessions, channels, consumers, bindings int
+	usage                                   Usage
 	counters                                objectCounters // also counts for the default exchange
+
+	quotaRefusals uint64 // see QuotaView.Refused (node-local)
 }
 
 // builtInExchanges lists the exchanges that every virtual host starts with. The default exchange is
@@ -45,7 +49,7 @@ var builtInExchanges = [...]struct {
 
 func newVHost(serial uint64, name string) *vhost {
 	return &vhost{
-		serial: serial, name: name, connectionsMax: command.NoLimit, queuesMax: command.NoLimit,
+		serial: serial, name: name, connectionsMax: command.NoLimit, queuesMax: command.NoLimit, quotas: noQuotas(),
 		exchanges: make(map[string]*exchange), queues: make(map[string]*queue), producers: make(map[string]*producer),
 	}
 }
@@ -53,6 +57,7 @@ func newVHost(serial uint64, name string) *vhost {
 func (s *State) createVHost(name string) *vhost {
 	s.work += workVHost
 	v := newVHost(s.nextSerial(), name)
+	v.quotas = s.defaultQuotas
 	s.vhosts[name] = v
 	s.markDirty(v)
 	for _, b := range builtInExchanges {
@@ -115,6 +120,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 			s.dropExchange(x)
 		}
 	}
+	s.releaseOrphans(v)
 	s.dropProducers(v)
 	s.dropPermissions(v)
 	s.dropPolicies(v)

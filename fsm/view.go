@@ -19,7 +19,10 @@ type QueueView struct {
 	Ready, Held                    int
 	// Delayed counts the messages that wait for a retry, and are neither ready nor unacked.
 	Delayed int
-	Bytes   int64
+	// Postponed counts the dead letters that cannot leave yet, because of an alarm or a quota. They
+	// are included in Delayed.
+	Postponed int
+	Bytes     int64
 	// OldestMillis is the time at which the oldest ready message entered the queue, in Unix
 	// milliseconds on the replicated clock, or 0 if there is none. It ignores limited messages.
 	OldestMillis int64
@@ -74,7 +77,7 @@ func (s *State) viewQueue(q *queue) QueueView {
 	view := QueueView{
 		VHost: q.vhost.name, Name: q.name, Serial: q.serial, Durable: q.durable, Exclusive: q.owner != nil, AutoDelete: q.autoDelete,
 		Arguments: slices.Clone(q.arguments), Ready: q.ready(), Held: q.unacked(), Delayed: q.delayed(), Bytes: q.bytes(), OldestMillis: s.oldestReadyMillis(q), Consumers: len(q.consumers), Paused: q.paused,
-		Policy: q.applied(s.level), Stream: q.viewStream(),
+		Policy: q.applied(s.level), Stream: q.viewStream(), Postponed: q.postponed(),
 	}
 	if q.owner != nil {
 		view.Owner = q.owner.name

@@ -17,6 +17,7 @@ type ExchangeView struct {
 	Arguments                     []byte // encoded table; must not be modified
 	Attributes, Tags              []byte // encoded tables of strings, or nil; must not be modified
 	Delayed                       int    // messages that are waiting in a delayed exchange
+	Postponed                     int    // those of them that are due, and wait because of an alarm or a quota
 	Meter                         MeterView
 	Policy                        AppliedPolicy
 }
@@ -66,7 +67,7 @@ func (x *exchange) view() ExchangeView {
 		Policy: x.applied(feature.Level3), Attributes: x.attributes.values, Tags: x.attributes.tags,
 	}
 	if x.delayed != nil {
-		view.Delayed = x.delayed.messages.Delayed()
+		view.Delayed, view.Postponed = x.delayed.messages.Delayed(), x.postponed()
 	}
 	return view
 }

@@ -78,6 +78,8 @@ func (f *forecaster) isDelayQueue(s *State, q *queue) (is bool) {
 func (f *forecaster) of(s *State, q *queue, info *store.Info) Forecast {
 	x := q.generations[0].exchange
 	switch {
+	case x == nil && info.Delay.Postponed != 0:
+		return Forecast{}
 	case x == nil && info.Delayed:
 		return Forecast{Waiting: true, Retrying: info.Redelivered, queues: []*queue{q}}
 	case x == nil && (info.Held || info.ExpiresMillis == 0 || !q.onlyDelays()):

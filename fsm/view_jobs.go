@@ -140,7 +140,7 @@ func (s *State) ownJobs(q *queue, isDelayQueue bool) JobCounts {
 			jobs.Scheduled += gen.messages.Scheduled()
 		}
 	}
-	jobs.Retrying = q.delayed() - jobs.Scheduled
+	jobs.Retrying = q.delayed() - jobs.Scheduled - q.postponed()
 	if !isDelayQueue && q.name != DeletedQueue {
 		jobs.Ready, jobs.Limited = q.ready(), s.limitedMessages(q)
 	}

@@ -46,7 +46,7 @@ func exampleItems() (encoded [][]byte, decoded []Item) {
 // of later levels.
 func itemsOfAllLevels() [][]byte {
 	encoded, _ := exampleItems()
-	return append(encoded, AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}))
+	return append(encoded, AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}), AppendResources(nil, Resources{DiskAlarm: true}))
 }
 
 // readItems returns the remaining items, up to the first error.
@@ -116,7 +116,7 @@ func TestItemRoundTrip(t *testing.T) {
 
 // drawItem generates a random item and returns it both encoded and decoded.
 func drawItem(t *rapid.T) ([]byte, Item) {
-	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemClockLag)).Draw(t, "kind"))}
+	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemResources)).Draw(t, "kind"))}
 	switch it.Kind {
 	case ItemBatch:
 		it.Origin = drawOrigin(t)
@@ -137,6 +137,10 @@ func drawItem(t *rapid.T) ([]byte, Item) {
 		}
 	case ItemClockLag:
 		it.Lag = ClockLag{Term: rapid.Uint64().Draw(t, "term"), Millis: rapid.Uint32().Draw(t, "lag")}
+	case ItemResources:
+		it.Resources.MemoryAlarm = rapid.Bool().Draw(t, "memory")
+		it.Resources.DiskAlarm = rapid.Bool().Draw(t, "disk")
+		it.Resources.StreamCeilingBytes = rapid.Uint64().Draw(t, "ceiling")
 	case ItemFeatureLevel:
 		it.Level = rapid.Uint32Max(feature.LevelMax).Draw(t, "level")
 	}
@@ -160,6 +164,8 @@ func appendItem(dst []byte, it Item) []byte {
 		return AppendOriginDown(dst, it.Origin)
 	case ItemClockLag:
 		return AppendClockLag(dst, it.Lag)
+	case ItemResources:
+		return AppendResources(dst, it.Resources)
 	case ItemTick:
 		return AppendTick(dst)
 	case ItemMark:
@@ -305,6 +311,19 @@ func TestCheckEntry(t *testing.T) {
 		if errors.As(err, &level) == test.fits || !test.fits && level.NeedsLevel() != feature.LevelMax+1 {
 			t.Errorf("%s: CheckEntry() = %v, want accepted = %t (otherwise a LevelError for LevelMax+1)", name, err, test.fits)
 		}
+	}
+}
+
+func TestResourcesNeedLevel5(t *testing.T) {
+	item := AppendResources(nil, Resources{DiskAlarm: true, StreamCeilingBytes: 0x0102})
+	if want := []byte{9, 0, 0, 0, 9, 2, 0, 0, 0, 0, 0, 0, 1, 2}; !bytes.Equal(item, want) {
+		t.Errorf("AppendResources() = %x, want %x", item, want)
+	}
+	if err := CheckItemAt(item, feature.Level4); !errors.Is(err, errLevelTooLow) {
+		t.Errorf("CheckItemAt(level 4) = %v, want errLevelTooLow", err)
+	}
+	if err := CheckItemAt(item, feature.Level5); err != nil {
+		t.Errorf("CheckItemAt(level 5) = %v, want nil", err)
 	}
 }
 

@@ -24,6 +24,7 @@ const (
 	ItemVerify
 	ItemFeatureLevel
 	ItemClockLag
+	ItemResources
 )
 
 var itemNames = [...]string{
@@ -35,6 +36,7 @@ var itemNames = [...]string{
 	ItemVerify:       "verify",
 	ItemFeatureLevel: "feature level",
 	ItemClockLag:     "clock lag",
+	ItemResources:    "resources",
 }
 
 func (k ItemKind) String() string {
@@ -51,6 +53,8 @@ func (k ItemKind) level() uint32 {
 		return 1
 	case k == ItemClockLag:
 		return feature.Level3
+	case k == ItemResources:
+		return feature.Level5
 	}
 	return 0
 }
@@ -67,6 +71,7 @@ type Item struct {
 	Reports   []DigestReport // for ItemVerify; sorted by node, one per node
 	Level     uint32         // for ItemFeatureLevel
 	Lag       ClockLag       // for ItemClockLag
+	Resources Resources      // for ItemResources
 }
 
 // ClockLag is how far the virtual clock of a term's leader is behind the voters' wall clocks. The
@@ -219,6 +224,8 @@ func decodeItem(kind ItemKind, payload []byte) (Item, error) {
 		it.Level = r.readUint32()
 	case ItemClockLag:
 		it.Lag = ClockLag{Term: r.readUint64(), Millis: r.readUint32()}
+	case ItemResources:
+		it.Resources = r.readResources()
 	default:
 		r.err = errKind
 	}

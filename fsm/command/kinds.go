@@ -96,6 +96,7 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindResetOffset:           {"stream.reset-offset", feature.Level4, newCommand[ResetOffset]},
 	KindSettleUpTo:            {"basic.settle-up-to", feature.Level4, newCommand[SettleUpTo]},
 	KindPurge:                 {"queue.purge-request", feature.Level4, newCommand[Purge]},
+	KindPutQuota:              {"quota.put", feature.Level5, newCommand[PutQuota]},
 
 	math.MaxUint8: kindOfNextLevel,
 }

@@ -14,6 +14,8 @@
 //	              failed; no length limit on the built-in queues; signing out on every node;
 //	              a separate budget for refused requests in the audit log; retry defaults
 //	              for virtual hosts; keys and limits; schedules; leases; streams
+//	5      0.5.0  quotas for virtual hosts; alarms in the log, for which the broker's own work
+//	              waits; order per key through moves; snapshot records with tagged fields
 //
 // The table of kinds in fsm/command gives the level of each command. Other behavior is gated where
 // the state machine checks its level. docs/contributing.md explains how to add a level.
@@ -33,11 +35,14 @@ const (
 	// Level4 is the feature level of version 0.4.0.
 	Level4 = 4
 
+	// Level5 is the feature level of version 0.5.0.
+	Level5 = 5
+
 	// LevelMax is the highest feature level that this program can apply. Builds with the tag
 	// nextlevel support one more level, with a command and an object of its own, so that upgrades
 	// can be tested before a release needs them. See next_on.go in this package, in fsm/command and
 	// in fsm.
-	LevelMax = Level4 + levelsAhead
+	LevelMax = Level5 + levelsAhead
 )
 
 // versionOf returns the first release that supports a level, or "" if the level is above LevelMax.
@@ -51,6 +56,8 @@ func versionOf(level uint32) string {
 		return "0.3.0"
 	case level == Level4:
 		return "0.4.0"
+	case level == Level5:
+		return "0.5.0"
 	case level <= LevelMax:
 		return "nextlevel"
 	}

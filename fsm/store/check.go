@@ -55,6 +55,7 @@ type checker struct {
 	delays   int
 	suspects int
 	digest   Digest
+	usage    Usage // of the queue that is being checked
 }
 
 const maxFaults = 20
@@ -70,6 +71,7 @@ func (c *checker) checkQueue(slot int, q *Queue) {
 		c.fault("queue %d is not where it should be", q.serial)
 		return
 	}
+	c.usage = Usage{}
 	ready, bytes := 0, int64(0)
 	var inUse [4]uint64
 	for i := range q.levels.used {
@@ -91,7 +93,14 @@ func (c *checker) checkQueue(slot int, q *Queue) {
 	unacked, unackedBytes := c.checkUnacked(q)
 	c.unacked += unacked
 	suspects := c.checkDelayed(q, &q.suspectList)
-	delayed := c.checkDelayed(q, &q.delayedList) + suspects
+	postponed := c.checkDelayed(q, &q.postponedList)
+	if postponed != q.postponed {
+		c.fault("queue %d has %d postponed entries, and counts %d", q.serial, postponed, q.postponed)
+	}
+	delayed := c.checkDelayed(q, &q.delayedList) + suspects + postponed
+	if c.usage != q.usage {
+		c.fault("queue %d has the usage %+v, and counts %+v", q.serial, c.usage, q.usage)
+	}
 	c.delays += delayed
 	c.suspects += suspects
 	if ready != q.ready || unacked != q.unacked || delayed != q.delayed || bytes != q.readyBytes || unackedBytes != q.unackedBytes {
@@ -257,6 +266,7 @@ func (c *checker) visit(q *Queue, e Entry, want entryState) *entryRecord {
 		c.fault("entry %d has %d bytes, its message %d", e, r.bodyBytes, m.bodyBytes)
 	}
 	c.refs[r.message]++
+	c.usage.Add(m.usage())
 	c.digest.Add(entryDigest(q.serial, r, m))
 	return r
 }

@@ -1,5 +1,7 @@
 package store
 
+import "cmp"
+
 // Delay describes when a delayed entry (a message in a queue) becomes ready.
 type Delay struct {
 	DueMillis int64 // never 0
@@ -11,9 +13,12 @@ type Delay struct {
 	// deliver such an entry before it is due, and its consumer should then get nothing else for
 	// this long.
 	AloneMillis int64
+
+	// Postponed is nonzero for a postponed entry (postpone.go). The caller defines its values.
+	Postponed uint8
 }
 
-const delayBytes = 24
+const delayBytes = 32
 
 // Delay ends the delivery of an unacked entry as Return does, but delays the entry instead of
 // requeuing it. Promote later makes it ready at its original position.
@@ -61,12 +66,10 @@ func (q *Queue) Hurry(e Entry, dueMillis int64) {
 func (q *Queue) Scheduled() int { return q.scheduled }
 
 // FirstDelayed returns the entry that has been delayed the longest. It returns a poison candidate
-// only if no other entry is delayed.
+// or a postponed entry only if no other entry is delayed.
 func (q *Queue) FirstDelayed() (Entry, bool) {
-	if q.delayedList.first == 0 {
-		return q.FirstSuspect()
-	}
-	return q.delayedList.first, true
+	e := cmp.Or(q.delayedList.first, q.suspectList.first, q.postponedList.first)
+	return e, e != 0
 }
 
 // FirstSuspect returns the poison candidate that has been delayed the longest.
@@ -93,10 +96,11 @@ func (q *Queue) TakeSuspect(h Hold) (Entry, bool) {
 }
 
 // EachDelayed calls f for each delayed entry until f returns false. Entries are visited in the
-// order in which they were delayed, with poison candidates last. f must not change the Store.
+// order in which they were delayed, followed by poison candidates and postponed entries. f must not
+// change the Store.
 func (q *Queue) EachDelayed(f func(e Entry, i Info) bool) {
 	s := q.store
-	for _, list := range [...]entryList{q.delayedList, q.suspectList} {
+	for _, list := range [...]entryList{q.delayedList, q.suspectList, q.postponedList} {
 		for e := list.first; e != 0; e = s.entries.at(uint32(e)).next {
 			if !f(e, s.Info(e)) {
 				return
@@ -107,8 +111,11 @@ func (q *Queue) EachDelayed(f func(e Entry, i Info) bool) {
 
 // delayListFor returns the list for entries with the delay d.
 func (q *Queue) delayListFor(d *Delay) *entryList {
-	if d.AloneMillis != 0 {
+	switch {
+	case d.AloneMillis != 0:
 		return &q.suspectList
+	case d.Postponed != 0:
+		return &q.postponedList
 	}
 	return &q.delayedList
 }
@@ -124,12 +131,7 @@ func (q *Queue) addDelayed(e Entry, r *entryRecord, d Delay) {
 	*s.delays.mut(slot) = d
 	r.state, r.hold = stateDelayed, slot
 	q.delayListFor(&d).append(s, e, r)
-	if d.AloneMillis != 0 {
-		s.suspects++
-	}
-	if q.delayed++; !r.redelivered {
-		q.scheduled++
-	}
+	q.countDelayed(r, &d, 1)
 	s.digest.Add(delayDigest(q.serial, r, &d))
 }
 
@@ -139,12 +141,20 @@ func (q *Queue) removeDelayed(e Entry, r *entryRecord) {
 	d := s.delays.at(r.hold)
 	s.digest.Sub(delayDigest(q.serial, r, d))
 	q.delayListFor(d).remove(s, e, r)
-	if d.AloneMillis != 0 {
-		s.suspects--
-	}
+	q.countDelayed(r, d, -1)
 	s.delays.free(r.hold)
 	r.state, r.hold = 0, 0
-	if q.delayed--; !r.redelivered {
-		q.scheduled--
+}
+
+// countDelayed adds change to the counts that include an entry with the delay d.
+func (q *Queue) countDelayed(r *entryRecord, d *Delay, change int) {
+	q.delayed += change
+	if d.AloneMillis != 0 {
+		q.store.suspects += change
+	}
+	if d.Postponed != 0 {
+		q.postponed += change
+	} else if !r.redelivered {
+		q.scheduled += change
 	}
 }

@@ -25,7 +25,13 @@ type departed struct{ newer, older []departedEntry }
 // RemoveKeepingContent is like Remove, but Copy still finds the content until the second call of
 // ForgetDeparted, or until maxDepartedPerGeneration further contents have been kept.
 func (q *Queue) RemoveKeepingContent(e Entry) {
-	s, r := q.store, q.mutEntry(e)
+	q.keepContent(q.mutEntry(e))
+	q.Remove(e)
+}
+
+// keepContent keeps the content that an entry is about to lose, if it is in a data file.
+func (q *Queue) keepContent(r *entryRecord) {
+	s := q.store
 	if s.inFile(r.message) {
 		if len(s.departed.newer) == maxDepartedPerGeneration {
 			s.ForgetDeparted()
@@ -33,7 +39,6 @@ func (q *Queue) RemoveKeepingContent(e Entry) {
 		s.messages.mut(uint32(r.message)).refs++
 		s.departed.newer = append(s.departed.newer, departedEntry{q.serial, r.id(), r.message})
 	}
-	q.Remove(e)
 }
 
 // ForgetDeparted frees the contents that were kept before its previous call.

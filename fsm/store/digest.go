@@ -87,7 +87,7 @@ func holdDigest(queue uint64, r *entryRecord, h *Hold) Digest {
 
 // delayDigest hashes a delay together with the identity of its entry.
 func delayDigest(queue uint64, r *entryRecord, d *Delay) Digest {
-	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindDelay, uint64(d.DueMillis), d.Delivery, uint64(d.AloneMillis), 0, 0)
+	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindDelay, uint64(d.DueMillis), d.Delivery, uint64(d.AloneMillis), uint64(d.Postponed), 0)
 }
 
 // receiptDigest hashes a receipt together with the identity of its entry.

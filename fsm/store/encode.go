@@ -15,7 +15,8 @@ import (
 //	stream  = "TMQM" | version (byte) | queue... | 0 (byte) | number of entries
 //	          | number of contents | digest Hi, Lo (uint64 each)
 //	queue   = 1 (byte) | serial | number of entries, at least 1 | entry...
-//	entry   = index minus the previous index in this queue | ordinal | flags (byte)
+//	entry   = index minus the previous index in this queue | ordinal
+//	          | tagged fields, if any (entry_fields.go) | flags (byte)
 //	          | priority (byte) | deliveries | failures
 //	          | deliveries lost with a node (byte) or a receipt (receipt_encode.go), if flagged
 //	          | expiry (zigzag varint), if flagged | hold or delay, if flagged
@@ -132,6 +133,7 @@ func (f *Frozen) appendEntry(b []byte, e Entry, flags byte) []byte {
 		flags |= flagSuspect
 	}
 	b = binary.AppendUvarint(b, uint64(r.ordinal))
+	b = f.appendFields(b, r)
 	b = append(b, flags, r.priority)
 	b = binary.AppendUvarint(b, uint64(r.deliveries))
 	b = binary.AppendUvarint(b, uint64(r.failures))

@@ -44,6 +44,7 @@ type Info struct {
 //	Return        unacked           -> stateRequeued
 //	Delay         unacked           -> stateDelayed
 //	Promote       delayed           -> stateRequeued
+//	Postpone      any state         -> stateDelayed
 //	Remove        any state         -> freed
 //
 // In the middle of a transition, an entry is in no structure and is called detached.
@@ -53,7 +54,7 @@ const (
 	stateFIFO     entryState = iota + 1 // ready, in its priority level's FIFO
 	stateRequeued                       // ready, in its priority level's tree
 	stateUnacked                        // has a hold, and is in Queue.unackedList
-	stateDelayed                        // has a delay, and is in delayedList or suspectList
+	stateDelayed                        // has a delay, and is in the list that delayListFor returns
 )
 
 // entryRecord is the stored form of an entry. It has no pointers.

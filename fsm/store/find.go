@@ -36,7 +36,7 @@ func (q *Queue) Find(sought []Sought) []Entry {
 			f.check(Entry(slot), q.store.entries.at(slot).id())
 		}
 	}
-	for _, l := range []entryList{q.delayedList, q.suspectList, q.unackedList} {
+	for _, l := range []entryList{q.delayedList, q.suspectList, q.postponedList, q.unackedList} {
 		for e := l.first; e != 0; e = q.store.entries.at(uint32(e)).next {
 			f.check(e, q.store.entries.at(uint32(e)).id())
 		}

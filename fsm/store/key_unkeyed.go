@@ -37,8 +37,8 @@ func (q *Queue) Unkeyed() int {
 }
 
 // NextUnkeyed returns the first entry that lacks a key. Unacked entries come first, then delayed
-// ones, poison candidates and ready ones, each in the order in which Walk visits them. The result
-// depends only on the observable state.
+// ones, poison candidates, postponed ones and ready ones, each in the order in which Walk visits
+// them. The result depends only on the observable state.
 //
 // A call takes amortized O(1) time, provided that no entry without a key is pushed or delivered
 // meanwhile. All other changes move an entry to a later group, so the search need not go back.
@@ -77,6 +77,7 @@ const (
 	groupUnacked = iota + 1
 	groupDelayed
 	groupSuspects
+	groupPostponed
 	groupReady
 )
 
@@ -89,6 +90,8 @@ func (c *keyingCursor) advance(q *Queue) {
 		c.listed = q.delayedList.first
 	case groupSuspects:
 		c.listed = q.suspectList.first
+	case groupPostponed:
+		c.listed = q.postponedList.first
 	default:
 		level, ok := q.levels.nextInUse(uint8(c.group - groupReady))
 		if !ok || c.group > groupReady+255 {

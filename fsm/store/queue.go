@@ -12,18 +12,23 @@ type Queue struct {
 	// slot is the index in Store.queueSlots.
 	slot uint32
 
-	levels       priorityLevels
-	unackedList  entryList // in order of delivery
-	delayedList  entryList // without poison candidates, ordered by Delay.Delivery
-	suspectList  entryList // delayed poison candidates, in the same order
-	ready        int
-	unacked      int
-	delayed      int
-	scheduled    int   // delayed entries that have never been delivered
-	readyBytes   int64 // body bytes
-	unackedBytes int64 // body bytes
-	last         ID    // highest ID pushed since New or Restore
-	pushed       bool  // last is valid
+	levels        priorityLevels
+	unackedList   entryList // in order of delivery
+	delayedList   entryList // without the following two, ordered by Delay.Delivery
+	suspectList   entryList // delayed poison candidates, in the same order
+	postponedList entryList // postponed entries, in the same order
+	ready         int
+	unacked       int
+	delayed       int
+	postponed     int   // part of delayed
+	scheduled     int   // delayed entries that have never been delivered and are not postponed
+	readyBytes    int64 // body bytes
+	unackedBytes  int64 // body bytes
+	last          ID    // highest ID pushed since New or Restore
+	pushed        bool  // last is valid
+
+	usage Usage
+	total *Usage // see CountIn; may be nil
 
 	leased   int // part of unacked
 	receipts queueReceipts
@@ -108,6 +113,7 @@ func (q *Queue) newEntry(m Message, id ID, p *Placement) (Entry, *entryRecord) {
 		queue: q.slot, priority: p.Priority, expires: p.ExpiresMillis,
 	}
 	s.digest.Add(entryDigest(q.serial, r, message))
+	q.addUsage(message)
 	return e, r
 }
 
@@ -263,6 +269,22 @@ func (q *Queue) Remove(e Entry) {
 	if edit := q.beginChange(e, r); edit.key != nil {
 		q.clearKey(edit, e, r)
 	}
+	q.detach(e, r)
+	if s.receipts.records.live > 0 {
+		q.dropReceipt(e, r)
+	}
+	message := s.messages.mut(uint32(r.message))
+	s.digest.Sub(entryDigest(q.serial, r, message))
+	q.subUsage(message)
+	s.unref(r.message, message)
+	s.entries.free(uint32(e))
+	if hasTimer {
+		s.timers.remove(s, e)
+	}
+}
+
+// detach takes an entry in any state out of its list or tree.
+func (q *Queue) detach(e Entry, r *entryRecord) {
 	switch r.state {
 	case stateUnacked:
 		q.removeUnacked(e, r)
@@ -270,16 +292,6 @@ func (q *Queue) Remove(e Entry) {
 		q.removeDelayed(e, r)
 	default:
 		q.removeReady(e, r)
-	}
-	if s.receipts.records.live > 0 {
-		q.dropReceipt(e, r)
-	}
-	message := s.messages.mut(uint32(r.message))
-	s.digest.Sub(entryDigest(q.serial, r, message))
-	s.unref(r.message, message)
-	s.entries.free(uint32(e))
-	if hasTimer {
-		s.timers.remove(s, e)
 	}
 }
 

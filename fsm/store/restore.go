@@ -137,6 +137,10 @@ type decodedEntry struct {
 func (x *decodedEntry) read(in *sectionReader, index uint64) {
 	x.index, x.ordinal = index, in.uvarint32()
 	flags := in.byte()
+	if flags == fieldsMark {
+		x.readFields(in)
+		flags = in.byte()
+	}
 	x.flags, x.redelivered, x.priority = flags, flags&flagRedelivered != 0, in.byte()
 	x.deliveries, x.failures = in.uvarint32(), in.uvarint32()
 	if flags&flagLost != 0 {
@@ -152,7 +156,7 @@ func (x *decodedEntry) read(in *sectionReader, index uint64) {
 	case flags&flagHeld != 0:
 		x.held = Hold{Channel: in.uvarint(), Consumer: in.uvarint(), Tag: in.uvarint(), Delivery: in.uvarint(), SinceMillis: in.varint()}
 	case flags&flagDelayed != 0:
-		x.delay = Delay{DueMillis: in.varint(), Delivery: in.uvarint()}
+		x.delay.DueMillis, x.delay.Delivery = in.varint(), in.uvarint()
 		if flags&flagSuspect != 0 {
 			x.delay.AloneMillis = int64(in.uvarint())
 		}
@@ -167,6 +171,8 @@ func (x *decodedEntry) read(in *sectionReader, index uint64) {
 		in.fail(corruptf("an entry is flagged as expiring or delayed but has no time"))
 	case (flags&flagSuspect != 0) != (x.delay.AloneMillis > 0):
 		in.fail(corruptf("an entry is flagged as a suspected poison message but has no isolation time"))
+	case x.delay.Postponed != 0 && flags&(flagDelayed|flagSuspect|flagExpires) != flagDelayed:
+		in.fail(corruptf("a postponed entry has invalid flags %#x", flags))
 	case x.receipt != nil && !x.receipt.fits(flags&flagHeld != 0, flags&flagDelayed != 0):
 		in.fail(corruptf("an entry has a receipt that does not match its state"))
 	}
@@ -182,6 +188,7 @@ func (x *decodedEntry) install(q *Queue, e Entry, m Message) *entryRecord {
 	*r = x.entryRecord
 	r.message, r.bodyBytes, r.queue = m, message.bodyBytes, q.slot
 	s.digest.Add(entryDigest(q.serial, r, message))
+	q.addUsage(message)
 	switch {
 	case x.flags&flagHeld != 0:
 		q.addUnacked(e, r, x.held)
@@ -312,7 +319,7 @@ func (d *decoder) sortDelayedByDelivery() error {
 			all = append(all, e)
 			return true
 		})
-		q.delayedList, q.suspectList = entryList{}, entryList{}
+		q.delayedList, q.suspectList, q.postponedList = entryList{}, entryList{}, entryList{}
 	}
 	delivery := func(e Entry) uint64 { return s.delays.at(s.entries.at(uint32(e)).hold).Delivery }
 	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(delivery(a), delivery(b)) })

@@ -135,7 +135,8 @@ func (s *Store) MarkRedelivered() {
 			r := s.entries.mut(slot)
 			serial, message := s.queueSerials[r.queue], s.messages.at(uint32(r.message))
 			s.digest.Sub(entryDigest(serial, r, message))
-			if r.redelivered = true; r.state == stateDelayed {
+			r.redelivered = true
+			if r.state == stateDelayed && s.delays.at(r.hold).Postponed == 0 {
 				s.queues[serial].scheduled--
 			}
 			s.digest.Add(entryDigest(serial, r, message))

@@ -80,11 +80,14 @@ func (r *entryRecord) deadline(s *Store) int64 {
 	case r.state != stateDelayed:
 		return r.expires
 	}
-	due := s.delays.at(r.hold).DueMillis
-	if r.expires != 0 {
-		return min(due, r.expires)
+	switch d := s.delays.at(r.hold); {
+	case d.Postponed != 0:
+		return 0
+	case r.expires != 0:
+		return min(d.DueMillis, r.expires)
+	default:
+		return d.DueMillis
 	}
-	return due
 }
 
 // add adds a node for an entry that has just become ready, delayed or leased, if it has a deadline.

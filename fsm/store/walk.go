@@ -15,13 +15,17 @@ type Position struct {
 // Section is one of the groups of entries that Walk visits.
 type Section uint8
 
-// Walk visits the sections in this order.
+// Walk visits the sections in this order, except that SectionPostponed precedes SectionHeld. The
+// numbers are stored in cursors and must never change.
 const (
-	SectionReady    Section = iota // in delivery order
-	SectionDelayed                 // in the order in which they were delayed
-	SectionSuspects                // poison candidates, in the same order
-	SectionHeld                    // unacked entries, in the order of their deliveries
-	SectionNone                    // after the last entry
+	SectionReady     Section = iota // in delivery order
+	SectionDelayed                  // in the order in which they were delayed
+	SectionSuspects                 // poison candidates, in the same order
+	SectionHeld                     // unacked entries, in the order of their deliveries
+	SectionNone                     // after the last entry
+	SectionPostponed                // in the order in which they were postponed
+
+	SectionMax = SectionPostponed
 )
 
 // Walk calls f for the entries after the position from, until f returns false or limit entries have
@@ -56,6 +60,12 @@ func (q *Queue) Walk(from Position, limit int, f func(e Entry, i Info) bool) Pos
 	}
 	if w.pos.Section == SectionSuspects {
 		if !w.walkList(&q.suspectList, stateDelayed, 0) {
+			return w.pos
+		}
+		w.enter(SectionPostponed, 0)
+	}
+	if w.pos.Section == SectionPostponed {
+		if !w.walkList(&q.postponedList, stateDelayed, 0) {
 			return w.pos
 		}
 		w.enter(SectionHeld, 0)

@@ -84,7 +84,7 @@ func replyCodeOf(code fsm.Code) replyCode {
 	case fsm.ResourceLocked:
 		return resourceLocked
 	// An oversized command is a channel error (406) too, not a frame error.
-	case fsm.PreconditionFailed, fsm.NotYet, fsm.FrameTooLarge, fsm.Conflict:
+	case fsm.PreconditionFailed, fsm.NotYet, fsm.FrameTooLarge, fsm.Conflict, fsm.QuotaExceeded:
 		return preconditionFailed
 	case fsm.NotAllowed:
 		return notAllowed

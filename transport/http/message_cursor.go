@@ -28,7 +28,7 @@ func parsePosition(text string) (p fsm.MessagePosition, err error) {
 
 // checkPosition rejects a position from which a scan would never reach the end of a queue.
 func checkPosition(p fsm.MessagePosition) error {
-	if p.Section > store.SectionNone {
+	if p.Section > store.SectionMax {
 		return badRequest(textBadCursor)
 	}
 	return nil

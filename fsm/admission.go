@@ -1,0 +1,302 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// Every message enters its queues, streams and delayed exchanges in two steps. State.admit decides
+// whether it may, and State.enqueue stores it and cannot fail. The decision depends on the cause of
+// the arrival and on the type of each destination (admission_destination.go):
+//
+//	cause                 length limits     quota            alarms           if not admitted
+//	publish, transaction  reject-publish    must fit         (the node waits) refused
+//	trace                 reject-publish    below 80 %       none in an alarm skipped
+//	edit                  must fit          must fit         disk, if stream  refused
+//	move                  must fit          -                disk, if stream  stays where it is
+//	deletion              -                 -                -                -
+//	rejection, timer      -                 see pressure     see pressure     postponed
+//	early release         must fit          see pressure     see pressure     stays where it is
+//
+// Quotas and alarms exist from feature level 5 on. Below it no quota can be set and no alarm is in
+// the log, so most rules need no check of the level.
+
+// arrivalCause is the reason why a message arrives. TestAdmission needs a row for each cause.
+type arrivalCause uint8
+
+const (
+	causePublish      arrivalCause = iota + 1 // a client or a schedule publishes it
+	causeSend                                 // an SQS or SNS client sends it
+	causeTransaction                          // a transaction that is being validated publishes it
+	causeCommit                               // that transaction is being executed
+	causeTrace                                // it is the trace of a publish or a delivery
+	causeEdit                                 // it is the edited copy of another message
+	causeMove                                 // a move, a replay, an undo or a redrive takes it there
+	causeDeletion                             // an operator deletes it, and may undo that later
+	causeRejection                            // it is the dead letter of a failed delivery
+	causeTimer                                // it has expired, has overflowed or is due
+	causeEarlyRelease                         // an operator ends its wait in an exchange or a delay queue
+	causeCount
+)
+
+// verdict is the result of State.admit.
+type verdict uint8
+
+const (
+	verdictAdmitted verdict = iota + 1
+	verdictRefused          // see arrival.refusal
+	verdictWait             // the same message may be admitted later
+	verdictTooLarge         // its copies for streams exceed StreamCopyBytesMax
+)
+
+// arrival is a message on its way into destinations of one virtual host.
+type arrival struct {
+	cause   arrivalCause
+	vhost   *vhost
+	content store.Content
+	enqueueOptions
+
+	// The destinations are valid until the next message is routed. admit may remove some.
+	queues []*queue // includes streams
+	delay  delayPlan
+
+	dedup     dedupRequest
+	earlier   *admittedEarlier // nil unless the command has other messages
+	overlay   *txOverlay       // set for causeTransaction
+	overtakes bool             // older messages from the same place are postponed
+
+	// admit sets the following fields.
+	verdict         verdict
+	refusal         *refusal
+	full            []*queue // queues that refuse a publish, which the others may still take
+	duplicateID     bool     // the exchange already has the deduplication ID
+	duplicateQueues int      // number of queues that already have it
+}
+
+// dedupRequest is the deduplication ID of a publish. It is the zero value if neither the exchange
+// nor a queue deduplicates.
+type dedupRequest struct {
+	on       bool
+	id       dedupID
+	exchange *exchange // nil unless the exchange deduplicates
+}
+
+// admittedEarlier adds up the messages of a command that have been admitted, so that the limits
+// apply to the command as a whole.
+type admittedEarlier struct {
+	usage            Usage // of those that are not enqueued yet
+	streamBytes      int64 // the same for streams alone
+	extraStreamBytes int64 // see streamCopies; includes those that are enqueued
+}
+
+// admit decides whether a message may enter its destinations, and reports whether it may. It
+// changes nothing that is replicated, except that it charges for its work.
+func (s *State) admit(a *arrival) bool {
+	switch a.cause {
+	case causePublish, causeSend:
+		a.decide(s.admitPublish(a))
+	case causeTransaction:
+		a.decide(a.overlay.admit(a))
+	case causeCommit:
+		s.dropDuplicates(a)
+		a.verdict = verdictAdmitted
+	case causeTrace:
+		a.verdict = s.admitTrace(a)
+	case causeEdit:
+		a.decide(s.admitEdit(a))
+	case causeMove:
+		a.verdict = s.admitMove(a)
+	case causeDeletion:
+		a.verdict = verdictAdmitted
+	case causeRejection, causeTimer, causeEarlyRelease:
+		a.verdict = s.admitForwarded(a)
+	default:
+		panic("fsm: an arrival without a cause")
+	}
+	return a.verdict == verdictAdmitted
+}
+
+func (a *arrival) decide(r *refusal) {
+	a.verdict, a.refusal = verdictAdmitted, r
+	if r != nil {
+		a.verdict = verdictRefused
+	}
+}
+
+// admitPublish checks a client's message. It moves the queues that are full to a.full, and leaves
+// it to the caller whether the other queues get the message.
+func (s *State) admitPublish(a *arrival) *refusal {
+	if a.cause == causePublish || s.level >= feature.Level5 {
+		if reason := s.checkStreamCopies(a); reason != "" {
+			return refuse(ResourceError, "%s", reason)
+		}
+	}
+	// Duplicates come first, because a full queue must confirm a message that it already has.
+	cacheFull, r := s.checkDuplicates(a)
+	if r != nil || a.duplicateID {
+		return r
+	}
+	if a.vhost.quotas.limitsStorage() {
+		// A full queue counts too, because it may dead-letter what it refuses.
+		if r := s.checkPublishQuota(a, a.copies()+len(cacheFull)); r != nil {
+			return r
+		}
+	}
+	a.queues, a.full = s.splitByCapacity(a.queues, &a.content)
+	a.full = append(a.full, cacheFull...)
+	return nil
+}
+
+func (s *State) checkPublishQuota(a *arrival, copies int) *refusal {
+	change := a.usageOf(copies)
+	if a.earlier != nil {
+		a.earlier.usage.Add(change)
+		change = a.earlier.usage
+	}
+	return s.checkClientQuota(a.vhost, change)
+}
+
+// checkClientQuota is like vhost.checkQuota, and counts a refusal. A diverged state keeps the
+// messages that were consumed, so its usage must not refuse a publish that was confirmed.
+func (s *State) checkClientQuota(v *vhost, change Usage) *refusal {
+	r := v.checkQuota(change)
+	if r == nil || s.diverged {
+		return nil
+	}
+	v.quotaRefusals++
+	return r
+}
+
+// checkStreamCopies returns the reason why a client's message has too many copies for streams, or
+// "". A single copy is always allowed, because it is no larger than its log entry, and the disk
+// alarm blocks its publisher in time.
+func (s *State) checkStreamCopies(a *arrival) (reason string) {
+	if len(s.streams.all) == 0 {
+		return ""
+	}
+	sizeBytes, extraBytes := s.streamCopies(a.queues, &a.content)
+	if e := a.earlier; e != nil {
+		e.streamBytes += sizeBytes
+		e.extraStreamBytes += extraBytes
+		sizeBytes, extraBytes = e.streamBytes, e.extraStreamBytes
+	}
+	switch {
+	case extraBytes > StreamCopyBytesMax:
+		return tooManyStreamCopies
+	case extraBytes > 0 && s.exceedsStreamCeiling(sizeBytes) && !s.diverged:
+		return noDiskForStreamCopies
+	}
+	return ""
+}
+
+// traceBytesMax is the size at which a queue or a stream gets no more trace messages, so that an
+// unread trace cannot cause an alarm.
+const traceBytesMax = 128 << 20
+
+// admitTrace removes the destinations that have no room for a trace message. Traces leave the last
+// fifth of a quota to the messages that they describe.
+func (s *State) admitTrace(a *arrival) verdict {
+	var accepting []*queue
+	for _, q := range a.queues {
+		if q.destination().acceptsTrace(&a.content, s.level) {
+			accepting = append(accepting, q)
+		}
+	}
+	a.queues = accepting
+	switch {
+	case len(accepting) == 0 || s.resources.Alarm():
+		return verdictRefused
+	case s.level < feature.Level5:
+		return verdictAdmitted
+	}
+	sizeBytes, extraBytes := s.streamCopies(accepting, &a.content)
+	if extraBytes > StreamCopyBytesMax || s.streamsLackDisk(sizeBytes) {
+		return verdictRefused
+	}
+	change, quotas := a.usageOf(len(accepting)), &a.vhost.quotas
+	change.Add(Usage{Messages: max(quotas.Messages, 0) / 5, Bytes: max(quotas.Bytes, 0) / 5})
+	if a.vhost.checkQuota(change) != nil {
+		return verdictRefused
+	}
+	return verdictAdmitted
+}
+
+// admitEdit checks an edited copy. It adds to the usage, because the original is kept for an undo.
+func (s *State) admitEdit(a *arrival) *refusal {
+	if s.admitMove(a) != verdictAdmitted {
+		return refuse(PreconditionFailed, "%s is full", queueLabel(a.queues[0].name, a.vhost))
+	}
+	return s.checkClientQuota(a.vhost, a.usageOf(1))
+}
+
+// admitMove checks a message that only changes its place. It never displaces another message.
+func (s *State) admitMove(a *arrival) verdict {
+	sizeBytes, _ := s.streamCopies(a.queues, &a.content)
+	if !a.fits() || s.streamsLackDisk(sizeBytes) {
+		return verdictWait
+	}
+	return verdictAdmitted
+}
+
+// pressure says why the broker must be careful with a dead letter or a due message. Such a message
+// has no publisher to refuse or to block, so it waits where it is. It still moves on if consumers
+// are keeping up, because they may need it in order to free the memory or the quota.
+type pressure struct {
+	alarm     bool // an alarm is raised, and no consumer paces the message
+	diskFull  bool // its copies for streams must not be written
+	overQuota bool // its further copies exceed a quota
+	overtakes bool // see arrival.overtakes
+}
+
+// admitForwarded checks a dead letter or a due message. It enters all of its destinations or none.
+func (s *State) admitForwarded(a *arrival) verdict {
+	if a.cause == causeEarlyRelease && !a.fits() {
+		return verdictWait
+	}
+	if s.level < feature.Level5 {
+		return verdictAdmitted
+	}
+	sizeBytes, extraBytes := s.streamCopies(a.queues, &a.content)
+	if extraBytes > StreamCopyBytesMax {
+		return verdictTooLarge
+	}
+	further := a.copies() - 1 // the first copy replaces the message that leaves
+	p := pressure{
+		alarm:     s.resources.Alarm() && (a.cause != causeRejection || further > 0),
+		diskFull:  s.streamsLackDisk(sizeBytes),
+		overQuota: a.vhost.checkQuota(a.usageOf(further)) != nil,
+		overtakes: a.overtakes,
+	}
+	if p != (pressure{}) && !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
+		return verdictWait
+	}
+	return verdictAdmitted
+}
+
+// copies returns the number of destinations.
+func (a *arrival) copies() int { return len(a.queues) + len(a.delay.exchanges) }
+
+// usageOf returns the usage of a number of copies of the message.
+func (a *arrival) usageOf(copies int) Usage {
+	return Usage{Messages: int64(copies), Bytes: int64(copies) * a.content.Usage().Bytes}
+}
+
+// fits reports whether every destination stays within its length limits with the message.
+func (a *arrival) fits() bool {
+	return a.all(func(d destination) bool { return d.hasRoomFor(&a.content) })
+}
+
+// all reports whether a condition holds for every destination.
+func (a *arrival) all(condition func(destination) bool) bool {
+	for _, q := range a.queues {
+		if !condition(q.destination()) {
+			return false
+		}
+	}
+	for _, x := range a.delay.exchanges {
+		if !condition((*delayDestination)(x)) {
+			return false
+		}
+	}
+	return true
+}

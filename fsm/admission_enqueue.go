@@ -1,0 +1,140 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// messageFlags are facts about a queued message that are not part of its content. A message's ID is
+// the index of the log entry that enqueued it and an ordinal within that entry. The flags are
+// stored in the lowest bits of the ordinal.
+type messageFlags uint32
+
+const (
+	// fromDeadLetter means that the broker wrote the x-death header. Without this flag, the header
+	// comes from a client and is not interpreted.
+	fromDeadLetter messageFlags = 1 << iota
+	// hasBCC means that the message has a BCC header. The header is kept for routing dead letters,
+	// and is never shown to clients.
+	hasBCC
+)
+
+const flagBits = 2
+
+func flagsOf(id store.ID) messageFlags { return messageFlags(id.Ordinal) & (1<<flagBits - 1) }
+
+// enqueueOptions are the settings of a message that apply in every queue that it enters.
+type enqueueOptions struct {
+	priority  uint8
+	ttlMillis int64 // the message's own TTL, or noTTL
+	flags     messageFlags
+	imported  bool // it may have content.HeaderImported
+
+	// A message that a client has just published waits for its queue's delay, or for its own.
+	published, ownDelay bool
+	ownDelayMillis      int64
+
+	expiresMillis int64         // deadline carried over from another queue, or 0
+	source        store.Message // the stored message that has the body, or 0 for a new message
+}
+
+// delayMillis returns how long the message is invisible after it enters a queue.
+func (opts *enqueueOptions) delayMillis(q *queue) int64 {
+	switch {
+	case opts.ownDelay:
+		return opts.ownDelayMillis
+	case opts.published:
+		return q.attributes.delayMillis
+	}
+	return 0
+}
+
+// storeContent adds a message's content to the store. From feature level 4 on, a message that only
+// changes its queue shares the body of its source. Earlier versions cannot read a snapshot that has
+// such messages.
+func (s *State) storeContent(c store.Content, opts *enqueueOptions) store.Message {
+	if s.level < feature.Level4 {
+		return s.store.Put(c)
+	}
+	return s.store.Share(opts.source, c)
+}
+
+// enqueue stores a message that State.admit has admitted in all its destinations, and cannot fail.
+// Queues with drop-head enforce their length limit after the command.
+func (s *State) enqueue(a *arrival) {
+	if a.verdict != verdictAdmitted {
+		panic("fsm: a message was enqueued without being admitted")
+	}
+	s.work += workCopy * len(a.queues)
+	var m store.Message
+	var finder keyFinder
+	for _, q := range a.queues {
+		if q.stream != nil {
+			s.appendToStream(q, &a.content, a.flags)
+			continue
+		}
+		if m == 0 {
+			m = s.storeContent(a.content, &a.enqueueOptions)
+		}
+		s.pushToQueue(q, m, a, &finder)
+	}
+	if m != 0 {
+		s.store.Release(m)
+	}
+	if len(a.delay.exchanges) > 0 {
+		s.pushToExchanges(a)
+	}
+}
+
+func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFinder) {
+	gen := q.newest()
+	if gen.ids != nil {
+		gen.countID(a.content.Properties, 1)
+	}
+	place := store.Placement{Priority: q.args.clampPriority(a.priority), ExpiresMillis: s.expiryMillis(q, &a.enqueueOptions)}
+	delayMillis := a.delayMillis(q)
+	if delayMillis > 0 {
+		place.Delay = s.nextDelay(delayMillis)
+	}
+	if q.keys() != nil {
+		s.work += workKey
+		place.Key = finder.find(s, q, &a.content)
+	}
+	e := gen.messages.Push(m, s.nextID(a.flags), place)
+	if a.flags&fromDeadLetter != 0 || a.source != 0 || a.imported {
+		gen.historyIndex = s.index
+	}
+	s.count(&q.counters, q.serial, PublishCount, 1)
+	if delayMillis > 0 && s.level >= feature.Level5 {
+		s.scheduleDispatch(q) // the new message may close its key
+		return
+	}
+	s.becameReady(q, e, true)
+}
+
+// pushToExchanges stores a message in its delayed exchanges.
+func (s *State) pushToExchanges(a *arrival) {
+	m := s.storeContent(a.content, &a.enqueueOptions)
+	for _, x := range a.delay.exchanges {
+		place := store.Placement{Priority: a.priority, Delay: s.nextDelay(a.delay.millis)}
+		x.delayed.messages.Push(m, s.nextID(a.flags), place)
+	}
+	s.store.Release(m)
+}
+
+// becameReady must be called whenever a message of a queue becomes ready: when it is enqueued, when
+// its delay ends and when it is requeued. isNew is set if it has not been ready before, in which
+// case it may displace an older message of its key. Below feature level 5, a delayed message counts
+// as new when it is enqueued instead.
+func (s *State) becameReady(q *queue, e store.Entry, isNew bool) {
+	if isNew && q.dropsKeyHeads() {
+		s.noteArrival(q, e)
+	}
+	s.scheduleDispatch(q)
+}
+
+// nextID returns the ID for a newly enqueued message.
+func (s *State) nextID(flags messageFlags) store.ID {
+	s.ordinal++
+	return store.ID{Index: s.index, Ordinal: s.ordinal<<flagBits | uint32(flags)}
+}

@@ -1,0 +1,69 @@
+package store
+
+import "encoding/binary"
+
+// All flags of an entry are in use, so further fields are tagged. An entry that has any begins with
+// fieldsMark in place of its flags, which is an otherwise invalid combination of them. The fields
+// and the real flags follow:
+//
+//	fields = fieldsMark (byte) | field..., at least 1, by ascending tag | 0
+//	field  = tag | length | value
+//
+// A field is written only if it is set, so pages in data files stay valid when a tag is added. An
+// unknown tag is an error, because a replica that dropped the field would diverge.
+const fieldsMark = flagHeld | flagDelayed
+
+// These are the tags of an entry's fields. They must never change.
+const (
+	fieldEnd       = 0
+	fieldPostponed = 1 // Delay.Postponed (byte)
+)
+
+// appendFields appends the tagged fields of an entry, or nothing if it has none.
+func (f *Frozen) appendFields(b []byte, r *entryRecord) []byte {
+	start := len(b)
+	b = append(b, fieldsMark)
+	if r.state == stateDelayed {
+		if postponed := f.delays.at(r.hold).Postponed; postponed != 0 {
+			b = appendField(b, fieldPostponed, postponed)
+		}
+	}
+	if len(b) == start+1 {
+		return b[:start]
+	}
+	return append(b, fieldEnd)
+}
+
+func appendField(b []byte, tag uint64, value ...byte) []byte {
+	b = binary.AppendUvarint(b, tag)
+	b = binary.AppendUvarint(b, uint64(len(value)))
+	return append(b, value...)
+}
+
+// readFields reads the fields that follow a fieldsMark.
+func (x *decodedEntry) readFields(in *sectionReader) {
+	for previous := uint64(fieldEnd); in.err == nil; {
+		tag := in.uvarint()
+		if tag == fieldEnd && previous != fieldEnd {
+			return
+		}
+		if tag <= previous {
+			in.fail(corruptf("the fields of an entry are out of order"))
+			return
+		}
+		x.readField(in, tag, in.uvarint())
+		previous = tag
+	}
+}
+
+func (x *decodedEntry) readField(in *sectionReader, tag, length uint64) {
+	switch {
+	case tag == fieldPostponed && length == 1:
+		x.delay.Postponed = in.byte()
+		if x.delay.Postponed == 0 {
+			in.fail(corruptf("an entry is postponed without a cause"))
+		}
+	default:
+		in.fail(corruptf("an entry has the unknown field %d of %d bytes", tag, length))
+	}
+}

@@ -1,0 +1,179 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A virtual host's usage is the sum over its queues, delayed exchanges and streams. The store keeps
+// the first two current through store.Queue.CountIn, and streamState.recount adds the third. Usage
+// is known at every feature level, and State.admit compares it with the quotas.
+
+// Usage is a number of stored messages and their size. A message counts once for each queue, stream
+// or delayed exchange that holds it, with its body, properties, exchange and routing key.
+type Usage = store.Usage
+
+// Quotas limits what a virtual host may store and publish. NoLimit means that a quota is not set.
+// The nodes enforce PublishRate before a message reaches the log.
+type Quotas struct {
+	Bytes, Messages int64
+	PublishRate     int64 // messages per second
+}
+
+func noQuotas() Quotas { return Quotas{command.NoLimit, command.NoLimit, command.NoLimit} }
+
+// limitsStorage reports whether there is a quota for bytes or for messages.
+func (q *Quotas) limitsStorage() bool { return q.Bytes >= 0 || q.Messages >= 0 }
+
+func (s *State) putQuota(c *command.PutQuota) *refusal {
+	if c.VHost == "" {
+		return s.defaultQuotas.set(c.Name, c.Value)
+	}
+	v := s.vhosts[c.VHost]
+	if v == nil {
+		return noVHost(c.VHost)
+	}
+	s.markDirty(v)
+	return v.quotas.set(c.Name, c.Value)
+}
+
+func (q *Quotas) set(name string, value int64) *refusal {
+	value = max(value, command.NoLimit)
+	switch name {
+	case command.QuotaBytes:
+		q.Bytes = value
+	case command.QuotaMessages:
+		q.Messages = value
+	case command.QuotaPublishRate:
+		q.PublishRate = value
+	default:
+		return refuse(PreconditionFailed, "unknown quota '%s'; the quotas are %s, %s and %s",
+			name, command.QuotaBytes, command.QuotaMessages, command.QuotaPublishRate)
+	}
+	return nil
+}
+
+// checkQuota refuses a change that would take the virtual host's usage above a quota. A change that
+// does not add to the usage is allowed even above the quota.
+func (v *vhost) checkQuota(change Usage) *refusal {
+	switch {
+	case exceedsQuota(v.quotas.Messages, v.usage.Messages, change.Messages):
+		return refuse(QuotaExceeded, "quota exceeded: vhost '%s' stores %d messages and cannot take %d more; %s is %d",
+			v.name, v.usage.Messages, change.Messages, command.QuotaMessages, v.quotas.Messages)
+	case exceedsQuota(v.quotas.Bytes, v.usage.Bytes, change.Bytes):
+		return refuse(QuotaExceeded, "quota exceeded: vhost '%s' stores %d bytes and cannot take %d more; %s is %d",
+			v.name, v.usage.Bytes, change.Bytes, command.QuotaBytes, v.quotas.Bytes)
+	}
+	return nil
+}
+
+func exceedsQuota(quota, used, change int64) bool {
+	return quota >= 0 && change > 0 && used+change > quota
+}
+
+// countFor makes a generation's messages count toward the usage of v, which may be nil.
+func (gen *generation) countFor(v *vhost) {
+	gen.vhost = v
+	if v == nil {
+		gen.messages.CountIn(nil)
+	} else {
+		gen.messages.CountIn(&v.usage)
+	}
+}
+
+// orphan detaches a generation from its deleted queue or exchange. Its messages count until they are
+// gone, or a tenant could store any amount by receiving messages and then deleting their queue.
+// Snapshots below feature level 5 cannot record that.
+func (s *State) orphan(gen *generation, reason removalReason) {
+	gen.queue, gen.exchange, gen.deletedAs = nil, nil, reason
+	if s.level < feature.Level5 {
+		gen.countFor(nil)
+	}
+	s.drain(gen)
+}
+
+// releaseOrphans stops counting the orphaned generations of a deleted virtual host.
+func (s *State) releaseOrphans(v *vhost) {
+	//fsm:unordered generations do not affect one another
+	for _, gen := range s.generations {
+		if gen.vhost == v {
+			gen.countFor(nil)
+		}
+	}
+}
+
+// encode returns the value of a snapshot field, which is empty if no quota is set.
+func (q *Quotas) encode() []byte {
+	if *q == noQuotas() {
+		return nil
+	}
+	return putInt(putInt(putInt(nil, q.Bytes), q.Messages), q.PublishRate)
+}
+
+func (r *restorer) quotas() Quotas {
+	q := Quotas{Bytes: r.limit(), Messages: r.limit(), PublishRate: r.limit()}
+	if q == noQuotas() {
+		r.fail(errSnapshotField)
+	}
+	return q
+}
+
+// orphanVHost names the virtual host for which an orphaned generation counts.
+type orphanVHost struct {
+	generation uint64
+	vhost      string
+}
+
+func encodeOrphanVHosts(orphans []*generation) (value []byte) {
+	for _, gen := range orphans {
+		if gen.vhost != nil {
+			value = putText(putUint(value, gen.serial), gen.vhost.name)
+		}
+	}
+	return value
+}
+
+func (r *restorer) readOrphanVHosts() {
+	for len(r.b) > 0 && r.err == nil {
+		r.orphanVHosts = append(r.orphanVHosts, orphanVHost{r.serial(), r.text()})
+	}
+}
+
+func (r *restorer) linkOrphanVHosts() {
+	for _, o := range r.orphanVHosts {
+		gen, v := r.s.generations[o.generation], r.vhosts[o.vhost]
+		if gen == nil || gen.vhost != nil || v == nil {
+			r.fail(errSnapshotReference)
+			return
+		}
+		gen.countFor(v)
+	}
+}
+
+// checkUsage recomputes the usage of every virtual host. The store's own check recomputes that of
+// each generation from its messages.
+func (k *checker) checkUsage() {
+	usage := make(map[*vhost]Usage)
+	add := func(v *vhost, more Usage) {
+		more.Add(usage[v])
+		usage[v] = more
+	}
+	for _, gen := range bySerial(k.s.generations) {
+		add(gen.vhost, gen.messages.Usage())
+		switch {
+		case gen.queue != nil && gen.vhost != gen.queue.vhost, gen.exchange != nil && gen.vhost != gen.exchange.vhost:
+			k.failf("generation %d does not count for its own virtual host", gen.serial)
+		case gen.vhost != nil && k.s.isRemoved(gen.vhost):
+			k.failf("generation %d counts for a deleted virtual host", gen.serial)
+		}
+	}
+	for _, q := range k.s.streams.all {
+		add(q.vhost, q.stream.usage())
+	}
+	for _, v := range bySerial(k.s.vhosts) {
+		if v.usage != usage[v] {
+			k.failf("virtual host %d has the usage %+v, and counts %+v", v.serial, usage[v], v.usage)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package fsm
+
+// QuotaView describes the quotas of a virtual host and how much of them it uses.
+type QuotaView struct {
+	VHost  string
+	Limits Quotas
+	Used   Usage
+	// Refused counts the publishes, transactions and sends that exceeded the quota for bytes or
+	// messages, since this replica was created or restored.
+	Refused uint64
+	// Postponed counts the dead letters and due messages that wait for room or for an alarm to end.
+	Postponed int
+}
+
+// Quota returns the quotas and the usage of a virtual host, in time proportional to its number of
+// queues and exchanges.
+func (s *State) Quota(vhost string) (QuotaView, bool) {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return QuotaView{}, false
+	}
+	return v.viewQuota(), true
+}
+
+// Quotas returns the quotas and the usage of all virtual hosts, sorted by name.
+func (s *State) Quotas() []QuotaView {
+	views := make([]QuotaView, 0, len(s.vhosts))
+	for _, name := range s.VHostNames() {
+		views = append(views, s.vhosts[name].viewQuota())
+	}
+	return views
+}
+
+// DefaultQuotas returns the quotas with which new virtual hosts start.
+func (s *State) DefaultQuotas() Quotas { return s.defaultQuotas }
+
+func (v *vhost) viewQuota() QuotaView {
+	view := QuotaView{VHost: v.name, Limits: v.quotas, Used: v.usage, Refused: v.quotaRefusals}
+	//fsm:unordered a sum does not depend on the order
+	for _, q := range v.queues {
+		view.Postponed += q.postponed()
+	}
+	//fsm:unordered a sum does not depend on the order
+	for _, x := range v.exchanges {
+		view.Postponed += x.postponed()
+	}
+	return view
+}

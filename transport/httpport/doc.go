@@ -4,6 +4,7 @@
 //	port.go      the listeners, the timeouts and the limits
 //	conn.go      limits connections, and the bytes that they may send before a login
 //	memory.go    limits the memory of bodies and responses, and evicts slow clients that hold it
+//	             (memory_unverified.go also evicts uploads whose sender is unknown)
 //	exchange.go  reads the body of a request and writes its response, within these limits
 //	failures.go  limits the rate of failed logins
 //

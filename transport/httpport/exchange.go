@@ -98,6 +98,24 @@ func (e *Exchange) ReadBody(bytesMax int) (b []byte, err error) {
 	return b, nil
 }
 
+// ReadUnverifiedBody is like ReadBody for a request whose sender can be verified only afterwards.
+// Until Verified is called, other requests may take its memory by closing its connection.
+func (e *Exchange) ReadUnverifiedBody(bytesMax int) ([]byte, error) {
+	u := &upload{since: time.Now(), sizeBytes: bytesMax}
+	if length := e.request.ContentLength; length >= 0 {
+		u.sizeBytes = int(min(length, int64(bytesMax)))
+	}
+	e.Conn.update(func() { u.trusted = e.Conn.trusted })
+	e.Memory.setUpload(u)
+	return e.ReadBody(bytesMax)
+}
+
+// Verified records that the sender of the body from ReadUnverifiedBody has logged in.
+func (e *Exchange) Verified() {
+	e.Memory.setUpload(nil)
+	e.Conn.SetState(LoggedIn)
+}
+
 func (e *Exchange) endBody() {
 	e.skipDiscard = true
 	// An expired read deadline would cancel a long-running request.

@@ -29,15 +29,18 @@ var ErrNoMemory = errors.New("this node is using all the memory that it allows f
 // Requests share maxBytes, and none gets more than a quarter of it. One request at a time may
 // exceed these limits. That request holds the overdraft, and does not count against the others. So
 // one request can always finish, and half-received uploads cannot deadlock. When a request has to
-// wait, slow clients that hold the memory it needs are disconnected.
+// wait, slow clients that hold the memory it needs are disconnected. So are unverified uploads, as
+// memory_unverified.go explains.
 type memoryBudget struct {
 	maxBytes int
 
-	mu        sync.Mutex // guards the fields below, and heldBytes of all accounts
+	mu        sync.Mutex // guards the fields below, and those of all accounts
 	usedBytes int        // sum of sharedBytes over all accounts
 	overdraft *Account
 	holders   map[*Account]bool // accounts with more than uncountedBytes
 	freed     chan struct{}     // closed and replaced when memory is released
+
+	contestedUntil time.Time // see contestedFor
 }
 
 func newMemoryBudget(maxBytes int) *memoryBudget {
@@ -49,6 +52,9 @@ type Account struct {
 	budget    *memoryBudget
 	conn      *Conn
 	heldBytes int
+
+	unverified *upload // nil unless the request's sender has yet to be verified
+	evicted    bool    // heldBytes no longer counts, and the request gets no more memory
 }
 
 func (m *memoryBudget) open(conn *Conn) *Account {
@@ -63,7 +69,7 @@ func (a *Account) Held() int { return a.heldBytes }
 func (a *Account) Acquire(ctx context.Context, sizeBytes int) error {
 	for deadline := time.Now().Add(AdmissionTimeout); ; {
 		taken, blockers, freed := a.tryAcquire(sizeBytes)
-		if taken {
+		if taken || a.takeFromUnverified(sizeBytes) {
 			return nil
 		}
 		if ctx.Err() != nil || time.Now().After(deadline) {
@@ -94,25 +100,37 @@ func (a *Account) tryAcquire(sizeBytes int) (taken bool, blockers []*Conn, freed
 	m := a.budget
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	total := a.heldBytes + sizeBytes
-	large := total > m.maxBytes/4
+	if a.acquireLocked(sizeBytes) {
+		return true, nil, nil
+	}
+	large := m.isLarge(a.heldBytes + sizeBytes)
+	for other := range m.holders {
+		if other != a && (!large || other == m.overdraft) {
+			blockers = append(blockers, other.conn)
+		}
+	}
+	return false, blockers, m.freed
+}
+
+func (a *Account) acquireLocked(sizeBytes int) (taken bool) {
+	m, total := a.budget, a.heldBytes+sizeBytes
 	switch {
-	case total <= uncountedBytes, m.overdraft == a, !large && m.usedBytes+sizeBytes <= m.maxBytes:
+	case a.evicted:
+		return false
+	case total <= uncountedBytes, m.overdraft == a, !m.isLarge(total) && m.usedBytes+sizeBytes <= m.maxBytes:
 	case m.overdraft == nil:
 		m.usedBytes -= a.sharedBytes()
 		m.overdraft = a
 		m.wake()
 	default:
-		for other := range m.holders {
-			if other != a && (!large || other == m.overdraft) {
-				blockers = append(blockers, other.conn)
-			}
-		}
-		return false, blockers, m.freed
+		return false
 	}
 	a.resize(total)
-	return true, nil, nil
+	return true
 }
+
+// isLarge reports whether a request of this size needs the overdraft.
+func (m *memoryBudget) isLarge(sizeBytes int) bool { return sizeBytes > m.maxBytes/4 }
 
 // Add accounts for memory that is already in use, or releases memory if sizeBytes is negative.
 func (a *Account) Add(sizeBytes int) {
@@ -122,13 +140,22 @@ func (a *Account) Add(sizeBytes int) {
 }
 
 // Close releases all of the request's memory.
-func (a *Account) Close() { a.Add(-a.heldBytes) }
+func (a *Account) Close() {
+	m := a.budget
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if a.unverified != nil && m.holders[a] {
+		m.contestedUntil = time.Now().Add(contestedFor)
+	}
+	a.resize(0)
+	a.unverified, a.evicted = nil, false
+}
 
 func (a *Account) resize(heldBytes int) {
 	m, wasHolder, shrinks := a.budget, a.heldBytes > uncountedBytes, heldBytes < a.heldBytes
 	m.usedBytes -= a.sharedBytes()
 	a.heldBytes = heldBytes
-	if heldBytes > uncountedBytes {
+	if heldBytes > uncountedBytes && !a.evicted {
 		m.holders[a] = true
 	} else {
 		delete(m.holders, a)
@@ -144,7 +171,7 @@ func (a *Account) resize(heldBytes int) {
 
 // sharedBytes returns the account's part of usedBytes.
 func (a *Account) sharedBytes() int {
-	if a.budget.overdraft == a {
+	if a.budget.overdraft == a || a.evicted {
 		return 0
 	}
 	return max(a.heldBytes-uncountedBytes, 0)

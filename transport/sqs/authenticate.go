@@ -34,14 +34,14 @@ func (c *call) authenticate() (body []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if body, err = c.exchange.ReadBody(bodyBytesMax); err != nil {
+	if body, err = c.exchange.ReadUnverifiedBody(bodyBytesMax); err != nil {
 		return nil, bodyError(err)
 	}
 	if err := c.server.verifier.Verify(signature, key.Secret, body); err != nil {
 		return nil, c.loginFailed(signatureError(err), "reason", "wrong signature", "key", key.ID)
 	}
 	c.accessKey, c.user, c.vhost, c.region = key.ID, key.User, key.VHost, signature.Region
-	c.exchange.Conn.SetState(httpport.LoggedIn)
+	c.exchange.Verified()
 	return body, nil
 }
 

@@ -14,6 +14,9 @@ import (
 type PolicyScope struct {
 	ranked  []*policy // a policy's name, rank and pattern never change
 	objects []policyObject
+
+	kind     policyKind
+	backlogs []scopedBacklog
 }
 
 // policyObject is a queue or an exchange with the policy that applies to it.
@@ -29,18 +32,22 @@ func (s *State) PolicyScope(vhost string, operator bool) PolicyScope {
 	if v == nil {
 		return PolicyScope{}
 	}
+	scope := PolicyScope{ranked: slices.Clone(v.policies[kind]), kind: kind}
 	objects := make([]policyObject, 0, len(v.queues)+len(v.exchanges))
 	//fsm:unordered the objects are only counted
 	for _, q := range v.queues {
 		if !q.isSystem() {
-			objects = append(objects, policyObject{q.name, q.policyTarget(), q.policies[kind]})
+			o := policyObject{q.name, q.policyTarget(), q.policies[kind]}
+			objects = append(objects, o)
+			scope.addBacklog(q, o)
 		}
 	}
 	//fsm:unordered the objects are only counted
 	for _, x := range v.exchanges {
 		objects = append(objects, policyObject{x.name, targetExchange, x.policies[kind]})
 	}
-	return PolicyScope{ranked: slices.Clone(v.policies[kind]), objects: objects}
+	scope.objects = objects
+	return scope
 }
 
 // PolicyPreview says which objects a policy would apply to, given that only one policy of each kind
@@ -71,16 +78,9 @@ func (c *PolicyCounts) add(target policyTargets) {
 
 // Preview returns what creating or replacing a policy would do. Rivals are sorted by rank.
 func (scope PolicyScope) Preview(name, pattern, applyTo string, priority int64) (PolicyPreview, error) {
-	candidate := &policy{name: name, priority: priority}
-	if !candidate.setTargets(applyTo) {
-		return PolicyPreview{}, fmt.Errorf("unknown apply-to value '%s'", applyTo)
-	}
-	if len(pattern) > command.PatternBytesMax {
-		return PolicyPreview{}, fmt.Errorf("the pattern is longer than %d bytes", command.PatternBytesMax)
-	}
-	var err error
-	if candidate.pattern, err = regex.CompileSimple(pattern); err != nil {
-		return PolicyPreview{}, fmt.Errorf("invalid pattern: %w", err)
+	candidate, err := candidatePolicy(name, pattern, applyTo, priority)
+	if err != nil {
+		return PolicyPreview{}, err
 	}
 	var preview PolicyPreview
 	contested := make(map[*policy]*PolicyCounts, len(scope.ranked))
@@ -112,6 +112,22 @@ func (scope PolicyScope) Preview(name, pattern, applyTo string, priority int64) 
 		}
 	}
 	return preview, nil
+}
+
+// candidatePolicy returns a policy without a definition.
+func candidatePolicy(name, pattern, applyTo string, priority int64) (*policy, error) {
+	candidate := &policy{name: name, priority: priority}
+	if !candidate.setTargets(applyTo) {
+		return nil, fmt.Errorf("unknown apply-to value '%s'", applyTo)
+	}
+	if len(pattern) > command.PatternBytesMax {
+		return nil, fmt.Errorf("the pattern is longer than %d bytes", command.PatternBytesMax)
+	}
+	var err error
+	if candidate.pattern, err = regex.CompileSimple(pattern); err != nil {
+		return nil, fmt.Errorf("invalid pattern: %w", err)
+	}
+	return candidate, nil
 }
 
 // rivalOf returns the policy that would apply to an object without the named one, or nil.

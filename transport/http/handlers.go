@@ -83,7 +83,7 @@ func newHandlers(b Broker) *handlers {
 	h.accessKeys = &accessKeyHandlers{broker: b}
 	h.permissions = &permissionHandlers{broker: b, users: h.users}
 	h.limits = &limitHandlers{broker: b, vhosts: h.vhosts, users: h.users}
-	h.policies = &policyHandlers{broker: b}
+	h.policies = &policyHandlers{broker: b, nodes: h.nodes}
 	h.connections = &connectionHandlers{broker: b, nodes: h.nodes}
 	h.queues = &queueHandlers{broker: b, nodes: h.nodes, connections: h.connections}
 	h.history = &historyHandlers{broker: b}

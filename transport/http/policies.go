@@ -16,6 +16,7 @@ type policyBackend interface {
 // policyHandlers serves /api/policies and /api/operator-policies.
 type policyHandlers struct {
 	broker policyBackend
+	nodes  *nodeHandlers
 }
 
 func policyObject(p *fsm.PolicyView) object {

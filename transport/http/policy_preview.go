@@ -3,6 +3,7 @@ package http
 import (
 	"math"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -14,22 +15,34 @@ var (
 	previewPatternParam  = textParam("pattern", command.PatternBytesMax)
 	previewApplyToParam  = textParam("apply-to", command.ShortStringBytesMax)
 	previewPriorityParam = intParam("priority", 0, math.MinInt, math.MaxInt)
+	previewKeyFromParam  = textParam("key-from", len("header:")+command.ShortStringBytesMax)
+	previewOrderedParam  = boolParam("key-ordered")
 
-	previewParams = []parameter{previewPatternParam, previewApplyToParam, previewPriorityParam}
+	previewParams = []parameter{
+		previewPatternParam, previewApplyToParam, previewPriorityParam, previewKeyFromParam, previewOrderedParam,
+	}
 )
 
 func (h *policyHandlers) previewPolicy(r *request) (response, error) {
-	return previewPolicyOf(r, false)
+	return h.previewPolicyOf(r, false)
 }
 
 func (h *policyHandlers) previewOperatorPolicy(r *request) (response, error) {
-	return previewPolicyOf(r, true)
+	return h.previewPolicyOf(r, true)
 }
 
-func previewPolicyOf(r *request, operator bool) (response, error) {
+func (h *policyHandlers) previewPolicyOf(r *request, operator bool) (response, error) {
 	var scope fsm.PolicyScope
 	r.view(func(s *fsm.State) { scope = s.PolicyScope(r.vhost(), operator) })
-	p, err := scope.Preview(r.pathArgs["policy"], previewPatternParam.get(r), previewApplyToParam.get(r), int64(previewPriorityParam.get(r)))
+	c := &command.PutPolicy{
+		Name: r.pathArgs["policy"], Pattern: previewPatternParam.get(r), ApplyTo: previewApplyToParam.get(r),
+		Priority: int64(previewPriorityParam.get(r)),
+	}
+	p, err := scope.Preview(c.Name, c.Pattern, c.ApplyTo, c.Priority)
+	if err != nil {
+		return response{}, badRequest(err.Error())
+	}
+	cost, err := scope.KeyCost(c, previewKeyFromParam.get(r), previewOrderedParam.get(r))
 	if err != nil {
 		return response{}, badRequest(err.Error())
 	}
@@ -38,7 +51,29 @@ func previewPolicyOf(r *request, operator bool) (response, error) {
 		{"displaces", rivalObjects(p.Displaces)},
 		{"loses_to", rivalObjects(p.LosesTo)},
 		{"leaves", policyCountFields(p.Leaves)},
+		{"key_memory", keyMemoryFields(cost, h.nodes.nodeDetails(r.ctx()))},
 	})
+}
+
+// keyMemoryFields compares the cost of a policy's keys with the memory that the tightest node has
+// left below its watermark. Every node builds the same indexes.
+func keyMemoryFields(cost fsm.KeyCost, nodes []broker.NodeDetails) object {
+	fields := object{
+		{"estimate", "upper_bound"}, {"queues", cost.Queues}, {"messages", cost.Messages}, {"bytes", cost.BytesMax},
+	}
+	tightest, freeBytes := "", int64(math.MaxInt64)
+	for _, n := range nodes {
+		free := max(n.MemLimit-n.MemUsed, 0)
+		if n.Running && n.MemUsed >= 0 && free < freeBytes {
+			tightest, freeBytes = n.Name, free
+		}
+	}
+	if tightest == "" {
+		return fields
+	}
+	return append(fields, object{
+		{"node", tightest}, {"free_bytes", freeBytes}, {"exceeds_free", cost.BytesMax > freeBytes},
+	}...)
 }
 
 func policyCountFields(c fsm.PolicyCounts) object {

@@ -1,6 +1,12 @@
 package http
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
 
 func TestPolicyPreview(t *testing.T) {
 	s, _ := startNode(t)
@@ -30,4 +36,48 @@ func TestPolicyPreview(t *testing.T) {
 		{"GET", "policies/%2F/p/preview?patern=a", "", 400, "did you mean"},
 		{"GET", "policies/nowhere/p/preview", "", 404, ""},
 	})
+}
+
+func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
+	s, _ := startNode(t)
+	s.fillQueue(t, "a", "1", "2")
+	s.fillQueue(t, "b", "3")
+	s.fillQueue(t, "empty")
+	const preview = "policies/%2F/p/preview?"
+	const both, onlyA, none = `"queues":2,"messages":3,"bytes":510`, `"queues":1,"messages":2`, `"messages":0,"bytes":0`
+	s.runSteps(t, []step{
+		{"GET", preview + "key-from=routing-key", "", 200, `"key_memory":{"estimate":"upper_bound",` + both},
+		{"GET", preview + "key-from=routing-key&pattern=^a$", "", 200, onlyA},
+		{"GET", "operator-" + preview + "key-from=routing-key", "", 200, both},
+		{"GET", preview + "key-ordered=true", "", 200, none},
+		{"GET", preview, "", 200, none},
+		{"GET", preview + "key-from=tenant", "", 400, "invalid key-from"},
+
+		// Queues that keep their keys cost nothing.
+		{"PUT", "policies/%2F/p", `{"pattern":"","definition":{"key-from":"routing-key"}}`, 201, ""},
+		{"GET", preview + "key-from=routing-key", "", 200, none},
+		{"GET", preview + "key-from=routing-key&key-ordered=true", "", 200, both},
+
+		// A queue that the policy leaves can get other keys from the policy beneath it.
+		{"PUT", "policies/%2F/low", `{"pattern":"","priority":-1,"definition":{"key-from":"header:t"}}`, 201, ""},
+		{"GET", preview + "key-from=routing-key&pattern=^b$", "", 200, onlyA},
+	})
+}
+
+func TestKeyMemoryIsComparedWithTheTightestNode(t *testing.T) {
+	nodes := []broker.NodeDetails{
+		{Name: "roomy", Running: true, MemLimit: 9000, MemUsed: 2000},
+		{Name: "tight", Running: true, MemLimit: 2000, MemUsed: 1000},
+		{Name: "stopped"},
+		{Name: "unmeasured", Running: true, MemLimit: 10, MemUsed: -1},
+	}
+	for sizeBytes, want := range map[int64]string{
+		1000: `"node":"tight","free_bytes":1000,"exceeds_free":false`,
+		1001: `"node":"tight","free_bytes":1000,"exceeds_free":true`,
+	} {
+		got := string(appendJSON(nil, keyMemoryFields(fsm.KeyCost{BytesMax: sizeBytes}, nodes)))
+		if !strings.Contains(got, want) {
+			t.Errorf("the estimate is %s, want %s in it", got, want)
+		}
+	}
 }

@@ -56,7 +56,7 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	jsonFlag(cmd.fs, &body.Definition, "definition", "policy definition as a JSON `object`, such as {\"message-ttl\": 60000}")
 	body.Definition = nil // to recognize an absent flag
 	scheduling := addSchedulingFlags(cmd.fs)
-	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace; the definition is not validated")
+	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace, and the memory that its keys need; the definition is not validated")
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (cmd *apiCommand) putPolicy(resource, noun, vhost, name string, body policy
 	path := api.Path(resource, vhost, name)
 	query := url.Values{"pattern": {body.Pattern}, "apply-to": {body.ApplyTo}, "priority": {strconv.Itoa(body.Priority)}}
 	var preview policyPreview
-	previewErr := cmd.Get(in.Context, path+"/preview?"+query.Encode(), &preview)
+	previewErr := cmd.getPreview(path, query, body.Definition, &preview)
 	if previewErr == nil {
 		var earlier struct{ Definition map[string]json.RawMessage }
 		if previewErr = cmd.Get(in.Context, path, &earlier); isNotFound(previewErr) {
@@ -112,6 +112,7 @@ func (cmd *apiCommand) putPolicy(resource, noun, vhost, name string, body policy
 	case previewErr != nil && !isNotFound(previewErr):
 		_, err = output.Printf(in.Stderr, "Could not check which policies it displaces: %s\n", previewErr)
 		return err
+	case preview.KeyMemory.ExceedsFree:
 	case len(preview.Displaces)+len(preview.LosesTo)+len(preview.lost) == 0 && preview.Leaves == policyCounts{}:
 		return nil
 	}
@@ -133,6 +134,7 @@ type policyPreview struct {
 	Displaces []policyRival
 	LosesTo   []policyRival `json:"loses_to"`
 	Leaves    policyCounts
+	KeyMemory keyMemory `json:"key_memory"`
 
 	lost []string // the keys that only the policy's earlier definition has
 }
@@ -182,7 +184,7 @@ func (p *policyPreview) describe(noun string, definition json.RawMessage, dryRun
 	if p.Leaves != (policyCounts{}) {
 		lines = append(lines, fmt.Sprintf("%s to %v.", verb("no longer applies", "no longer apply"), p.Leaves))
 	}
-	return lines
+	return append(lines, p.KeyMemory.describe()...)
 }
 
 // lostSettings returns the sorted keys of an earlier definition that a new definition lacks.

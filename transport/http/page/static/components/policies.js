@@ -3,7 +3,7 @@
 import {html, useEffect, useRef, useState} from '../vendor/preact.js';
 import {ensureAbsent, get, path, request} from '../api.js';
 import {usePolling} from '../polling.js';
-import {formatList, pluralize} from '../format.js';
+import {formatBytes, formatList, pluralize} from '../format.js';
 import {hasTag} from '../session.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {rowsOf, tableOf} from './field_table.js';
@@ -162,6 +162,31 @@ function describeConflicts(kind, preview, keys) {
   ];
 }
 
+// describeKeyMemory returns the sentences about the memory that keys for existing backlogs need.
+function describeKeyMemory(memory) {
+  if (!memory?.messages) return [];
+  const estimate =
+    `Keys for ${pluralize(memory.messages, 'message')} in ${pluralize(memory.queues, 'queue')} ` +
+    `need up to ${formatBytes(memory.bytes)} of memory on each node. ` +
+    'This upper bound assumes a different key in each message.';
+  if (!memory.exceeds_free) return [estimate];
+  const warning =
+    `Node ${memory.node} has only ${formatBytes(memory.free_bytes)} left below its memory ` +
+    'watermark. If most keys differ, the memory alarm will block publishers, and these queues ' +
+    'will deliver nothing until memory is freed or the policy is deleted.';
+  return [estimate, warning];
+}
+
+// keyParameters returns the key settings for a preview. It leaves out a source that is still being
+// typed, which the preview would reject.
+function keyParameters(form) {
+  const source = (form.get('key-from') ?? '').trim();
+  return {
+    ...(/^(routing-key$|header:\S)/.test(source) && {'key-from': source}),
+    ...(form.has('key-ordered') && {'key-ordered': true}),
+  };
+}
+
 // previewRequest returns the path and the query of the preview for the dialog's fields. The name
 // matters, because it decides between policies of equal priority.
 const previewRequest = (kind, form, policy) => [
@@ -171,6 +196,7 @@ const previewRequest = (kind, form, policy) => [
     pattern: form.get('pattern'),
     'apply-to': form.get('apply'),
     priority: Number(form.get('priority')),
+    ...keyParameters(form),
   },
 ];
 
@@ -201,6 +227,7 @@ function PolicyPreview({kind, policy, keys}) {
     };
   }, []);
   const {data, error} = usePolling(target[0], target[1], {intervalMs: 60_000});
+  const memory = describeKeyMemory(data?.key_memory).join(' ');
   return html`
     <div ref=${element} class="policy-preview" aria-live="polite">
       ${error && html`<p class="muted">No preview: ${error.message}</p>`}
@@ -210,6 +237,8 @@ function PolicyPreview({kind, policy, keys}) {
         ${describeConflicts(kind, data, keys).map(
           text => html`<p class="callout warning">${text}</p>`,
         )}
+        ${memory &&
+        html`<p class=${data.key_memory.exceeds_free ? 'callout warning' : 'muted'}>${memory}</p>`}
       `}
     </div>
   `;
@@ -238,7 +267,8 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
       },
     });
     const conflicts = preview ? describeConflicts(kind, preview, keys) : [];
-    notify([`Saved ${kind.name} ${name}.`, ...conflicts].join(' '));
+    const memory = preview?.key_memory?.exceeds_free ? describeKeyMemory(preview.key_memory) : [];
+    notify([`Saved ${kind.name} ${name}.`, ...conflicts, ...memory].join(' '));
     refresh();
   };
   return html`

@@ -36,10 +36,15 @@ func newOperatorCalls() *operatorCalls { return &operatorCalls{calls: map[uint32
 // Operate submits an operator's command and waits until this node has applied it. build creates the
 // command from the Ref that it must carry. The reply's message content fields are not set.
 //
-// If the state machine rejects the command, the error is a *Refusal. ErrNotAccepting and ErrBusy
-// mean that nothing was submitted. After ErrOutcomeUnknown or a context error, the command may
-// still take effect.
+// If the state machine rejects the command, the error is a *Refusal. ErrNotAccepting, ErrBusy and
+// ErrMemoryShort mean that nothing was submitted. After ErrOutcomeUnknown or a context error, the
+// command may still take effect.
 func (n *Node) Operate(ctx context.Context, build func(ref command.Ref) command.Command) (fsm.Effect, error) {
+	if n.MemoryShort() {
+		if err := n.CheckMemory(ctx, Requester{}, build(command.Ref{})); err != nil {
+			return fsm.Effect{}, err
+		}
+	}
 	id, reply, err := n.beginCall(build)
 	if err != nil {
 		return fsm.Effect{}, err

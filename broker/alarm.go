@@ -18,9 +18,8 @@ const pushBeaconTimeout = time.Second
 // alarm clears once FreeBytes reaches NeededBytes.
 type AlarmDetail = alarm.Detail
 
-// MemoryShort reports whether this node's memory is so low that no new queues, exchanges or
-// bindings may be declared. Blocking publishers does not free the memory of such objects, because
-// no consumer drains them.
+// MemoryShort reports whether this node's memory is so low that the state must not grow any more.
+// CheckMemory decides which commands that affects.
 func (n *Node) MemoryShort() bool { return n.monitor.MemoryCritical() }
 
 // propagateAlarms sends changed alarms immediately: a follower's to the leader, and the leader's to

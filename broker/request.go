@@ -41,10 +41,14 @@ var errSessionFailed = errors.New("the shared session has ended")
 //   - If the error is nil, the command has been applied.
 //   - If the error wraps ErrOutcomeUnknown, the command may or may not take effect.
 //   - After any other error, the command has had no effect and never will. The error is a *Refusal
-//     (the Reply is then set if the state machine sent one), ErrNotAccepting, or the context's.
+//     (the Reply is then set if the state machine sent one), ErrNotAccepting, ErrMemoryShort, or
+//     the context's.
 //
 // Concurrent requests are applied in any order. Use Send for commands that add messages.
 func (n *Node) Request(ctx context.Context, who Principal, build BuildRequest) (Reply, error) {
+	if err := n.checkRequestMemory(ctx, who, build); err != nil {
+		return Reply{}, err
+	}
 	return n.request(ctx, sharedKey{Principal: who}, build, nil)
 }
 

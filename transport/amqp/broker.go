@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -17,6 +18,7 @@ type Broker interface {
 	Accepting() (bool, <-chan struct{})
 	CutOff() (bool, <-chan struct{})
 	MemoryShort() bool
+	CheckMemory(ctx context.Context, who broker.Requester, c command.Command) error
 	FeatureLevel() uint32
 	SchedulingEarly(vhost, queue string, arguments []byte) (why string)
 	View(f func(s *fsm.State))

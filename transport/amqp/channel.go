@@ -3,6 +3,7 @@ package amqp
 import (
 	"sync/atomic"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -106,6 +107,12 @@ func (c *connection) openChannel(f wire.Frame) error {
 	}
 	if f.Channel > c.tuned.ChannelMax {
 		return exceptionf(notAllowed, id, "channel number %d is above the negotiated channel_max (%d)", f.Channel, c.tuned.ChannelMax)
+	}
+	c.mu.Lock()
+	who := broker.Requester{Channels: len(c.channels)}
+	c.mu.Unlock()
+	if exc := c.checkMemory(&command.OpenChannel{}, id, who); exc != nil {
+		return exc
 	}
 	c.lastIncarnation++
 	ch := &channel{conn: c, ref: command.Ref{Conn: c.session.Conn(), Channel: f.Channel, Incarnation: c.lastIncarnation}}

@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -162,18 +163,24 @@ func (ch *channel) handleConsume(m *wire.BasicConsume) *exception {
 	arguments, _, _ := content.DecodeTable(m.Arguments) // The state machine rejects an invalid table.
 	fenced, _ := arguments.Get(fencingToken)
 	c := ch.conn
-	c.mu.Lock()
-	if c.consumerCount() >= lowMemoryConsumersMax && c.server.broker.MemoryShort() {
-		c.mu.Unlock()
-		return lowMemoryException(m.ID())
+	cmd := &command.Consume{
+		Ref: ch.ref, Queue: name, Tag: tag, NoAck: m.NoAck, Exclusive: m.Exclusive, Arguments: m.Arguments,
 	}
+	c.mu.Lock()
+	who := broker.Requester{Consumers: c.consumerCount()}
+	c.mu.Unlock()
+	if exc := c.checkMemory(cmd, m.ID(), who); exc != nil {
+		return exc
+	}
+	c.mu.Lock()
 	consumer := ch.newConsumer(tag)
 	consumer.wantsFencingToken, consumer.noAck = fenced == true, m.NoAck
 	c.mu.Unlock()
-	ch.request(&command.Consume{
-		Ref: ch.ref, Queue: name, Tag: tag, NoAck: m.NoAck, Exclusive: m.Exclusive, Arguments: m.Arguments,
-		GrantMessages: consumer.windowMessages, GrantBytes: consumer.windowBytes,
-	}, pendingReply{command: command.KindConsume, okMethod: wire.IDBasicConsumeOk, request: m.ID(), consumer: consumer, arguments: arguments}, m.NoWait)
+	cmd.GrantMessages, cmd.GrantBytes = consumer.windowMessages, consumer.windowBytes
+	ch.request(cmd, pendingReply{
+		command: command.KindConsume, okMethod: wire.IDBasicConsumeOk, request: m.ID(),
+		consumer: consumer, arguments: arguments,
+	}, m.NoWait)
 	return nil
 }
 

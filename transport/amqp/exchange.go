@@ -20,7 +20,7 @@ func (ch *channel) declareExchange(m *wire.ExchangeDeclare) (*exception, error) 
 	if reason := fsm.ExchangeTypeNotYet(&cmd, ch.conn.server.broker.FeatureLevel()); reason != "" {
 		return exceptionf(preconditionFailed, m.ID(), "%s", reason), nil
 	}
-	return ch.requestCreate(&cmd, pending, m.NoWait)
+	return ch.requestCreate(&cmd, pending, m.NoWait, true)
 }
 
 func (ch *channel) deleteExchange(m *wire.ExchangeDelete) {

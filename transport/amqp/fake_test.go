@@ -99,6 +99,18 @@ func (b *fakeBroker) SchedulingEarly(vhost, queue string, arguments []byte) stri
 }
 func (b *fakeBroker) View(f func(*fsm.State)) { f(fsm.New(fsm.Options{})) }
 func (b *fakeBroker) MemoryShort() bool       { return b.lowMemory.Load() }
+
+// CheckMemory answers like a node that has no queues, exchanges or bindings.
+func (b *fakeBroker) CheckMemory(_ context.Context, _ broker.Requester, c command.Command) error {
+	switch c.(type) {
+	case *command.DeclareQueue, *command.DeclareExchange, *command.Bind:
+		if b.MemoryShort() {
+			return broker.ErrMemoryShort
+		}
+	}
+	return nil
+}
+
 func (b *fakeBroker) AMQPAddrs() []string {
 	return []string{"10.0.0.1:5672", strings.Repeat("x", 255), "10.0.0.2:5672"}
 }

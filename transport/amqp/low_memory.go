@@ -1,33 +1,50 @@
 package amqp
 
 import (
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-// lowMemoryConsumersMax limits the consumers of a connection while the node is low on memory. It is
-// enough to drain queues, but keeps new consumers from using much memory.
-const lowMemoryConsumersMax = 64
-
-// requestCreate is like probeOrRequest, for a command that creates a queue, exchange or binding.
-// While the node is low on memory, the command is refused unless a probe (a read that needs no log
-// entry) finds that the object exists already. Redeclaring must keep working, because consumers
-// declare the queues that they drain.
-func (ch *channel) requestCreate(cmd command.Command, pending pendingReply, noWait bool) (*exception, error) {
+// requestCreate is like probeOrRequest, for a command that may create a queue, exchange or binding.
+// It probes (reads without a log entry) only if mayExist is set or the node is short of memory.
+func (ch *channel) requestCreate(
+	cmd command.Command, pending pendingReply, noWait, mayExist bool,
+) (*exception, error) {
 	if err := ch.conn.throttleCreate(); err != nil {
 		return nil, err
-	}
-	if !ch.conn.server.broker.MemoryShort() {
-		return nil, ch.probeOrRequest(cmd, pending, noWait)
 	}
 	if noWait {
 		pending.okMethod = 0
 	}
-	answered, err := ch.probe(cmd, pending.okMethod)
-	if answered || err != nil {
-		return nil, err
+	// A probe brings the node's state up to date, so that the memory check then knows exactly which
+	// objects exist. Consumers must be able to redeclare the queues that they drain.
+	if mayExist && !noWait || ch.conn.server.broker.MemoryShort() {
+		answered, err := ch.probe(cmd, pending.okMethod)
+		if answered || err != nil {
+			return nil, err
+		}
 	}
-	return lowMemoryException(pending.request), nil
+	if exc := ch.conn.checkMemory(cmd, pending.request, broker.Requester{}); exc != nil {
+		return exc, nil
+	}
+	ch.request(cmd, pending, noWait)
+	return nil, nil
+}
+
+// checkMemory returns the exception for a command that the node has no memory for. The caller must
+// not hold c.mu.
+func (c *connection) checkMemory(cmd command.Command, method wire.MethodID, who broker.Requester) *exception {
+	who.VHost = c.vhost
+	err := c.server.broker.CheckMemory(c.ctx, who, cmd)
+	switch {
+	case err == nil:
+		return nil
+	case method == wire.IDChannelOpen: // There is no channel yet that an exception could close.
+		return exceptionf(resourceError, method, "%v: it refuses additional channels until memory is freed", err)
+	}
+	const refused = "new queues, exchanges, bindings, consumer names and additional consumers"
+	return exceptionf(preconditionFailed, method, "%v: it refuses %s until memory is freed", err, refused)
 }
 
 // creatingCommandsMax limits a connection's unapplied commands that create an object. A 30-byte
@@ -46,8 +63,4 @@ func (c *connection) throttleCreate() error {
 		return err
 	}
 	return c.awaitApplied()
-}
-
-func lowMemoryException(method wire.MethodID) *exception {
-	return exceptionf(preconditionFailed, method, "this node is short of memory: it refuses new queues, exchanges, bindings and additional consumers until memory is freed")
 }

@@ -5,7 +5,9 @@ import (
 	"encoding/base64"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/subscription"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -31,22 +33,12 @@ func (ch *channel) declareQueue(m *wire.QueueDeclare) (*exception, error) {
 		return exceptionf(notFound, m.ID(), "no queue '' in vhost '%s'", ch.conn.vhost), nil
 	case cmd.Name == "":
 		cmd.Name, cmd.ServerNamed = uniqueName("amq.gen-"), true
-		if err := ch.conn.throttleCreate(); err != nil {
-			return nil, err
-		}
-		if ch.conn.server.broker.MemoryShort() {
-			return lowMemoryException(m.ID()), nil
-		}
-		ch.lastQueue = cmd.Name
-		// A generated name is new, so do not check whether it exists.
-		ch.request(&cmd, pending, m.NoWait)
-		return nil, nil
 	}
 	ch.lastQueue = cmd.Name // safe to set early: a failure closes the channel
 	if m.Passive {
 		return nil, ch.probeOrRequest(&cmd, pending, m.NoWait)
 	}
-	return ch.requestCreate(&cmd, pending, m.NoWait)
+	return ch.requestCreate(&cmd, pending, m.NoWait, !cmd.ServerNamed)
 }
 
 // inspectQueue handles queue.inspect, which is a passive declaration with a more detailed reply. An
@@ -95,16 +87,23 @@ func (ch *channel) bindQueue(m *wire.QueueBind) (*exception, error) {
 }
 
 // bind requests a queue or exchange binding. Most bindings are new, so it submits the command
-// without first checking whether the binding exists, unless the node is low on memory.
+// without first checking whether the binding exists.
 func (ch *channel) bind(cmd *command.Bind, pending pendingReply, noWait bool) (*exception, error) {
-	if ch.conn.server.broker.MemoryShort() {
-		return ch.requestCreate(cmd, pending, noWait)
-	}
-	if err := ch.conn.throttleCreate(); err != nil {
+	c := ch.conn
+	var err error
+	invalid := subscription.CheckBinding(cmd, func() (isTopic bool) {
+		// The probe waits for the declaration of the source, which may not have been applied yet.
+		_, _, err = c.probe(cmd.Append(nil))
+		c.server.broker.View(func(s *fsm.State) { isTopic = s.IsSNSTopic(c.vhost, cmd.Source) })
+		return isTopic
+	})
+	if err != nil {
 		return nil, err
 	}
-	ch.request(cmd, pending, noWait)
-	return nil, nil
+	if invalid != nil {
+		return exceptionf(preconditionFailed, pending.request, "%v", invalid), nil
+	}
+	return ch.requestCreate(cmd, pending, noWait, false)
 }
 
 func (ch *channel) unbindQueue(m *wire.QueueUnbind) *exception {

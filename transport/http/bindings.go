@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/transport/subscription"
 )
 
 // bindingBackend is the part of the broker that bindingHandlers uses.
@@ -212,9 +213,6 @@ func (h *bindingHandlers) getBinding(r *request) (response, error) {
 
 func (h *bindingHandlers) postBinding(r *request) (response, error) {
 	body := r.fields
-	if err := r.checkMemoryForDeclare(); err != nil {
-		return response{}, err
-	}
 	e, err := r.parseBindingEnds()
 	if err != nil {
 		return response{}, err
@@ -223,9 +221,16 @@ func (h *bindingHandlers) postBinding(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	bind := command.Bind{
+		Source: e.source, Destination: e.destination, ToExchange: e.toExchange, Key: key, Arguments: table,
+	}
+	if err := r.checkSubscription(r.vhost(), &bind); err != nil {
+		return response{}, err
+	}
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {
 		_, err := s.do(ctx, func(ref command.Ref) command.Command {
-			return &command.Bind{Ref: ref, Source: e.source, Destination: e.destination, ToExchange: e.toExchange, Key: key, Arguments: table}
+			bind.Ref = ref
+			return &bind
 		})
 		return err
 	})
@@ -233,6 +238,18 @@ func (h *bindingHandlers) postBinding(r *request) (response, error) {
 		return response{}, err
 	}
 	return response{status: 201, location: url.PathEscape(e.destination) + "/" + url.PathEscape(propertiesKey(key, table))}, nil
+}
+
+// checkSubscription refuses a binding to an SNS topic whose filter policy is invalid.
+func (r *request) checkSubscription(vhost string, bind *command.Bind) error {
+	err := subscription.CheckBinding(bind, func() (isTopic bool) {
+		r.view(func(s *fsm.State) { isTopic = s.IsSNSTopic(vhost, bind.Source) })
+		return isTopic
+	})
+	if err != nil {
+		return badRequest(err.Error())
+	}
+	return nil
 }
 
 func parseBindingBody(body fields) (key string, table []byte, err error) {

@@ -95,6 +95,7 @@ func (s *Server) Try(ctx context.Context, files []Definitions) error {
 }
 
 func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Definitions, run func(r *request, doc *definitionsDoc) error, createDefaultUser func(ctx context.Context) error) error {
+	ctx = broker.WithoutMemoryCheck(ctx) // The node serves no client until it has loaded the files.
 	h.broker.CatchUp(ctx)
 	// If the Loader user exists, a node was interrupted while it was loading.
 	_, interrupted := h.broker.User(Loader)

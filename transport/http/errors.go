@@ -78,6 +78,8 @@ func toAPIError(err error) *apiError {
 		return badRequest(err.Error())
 	case errors.Is(err, httpport.ErrNoMemory):
 		return busy(err.Error())
+	case errors.Is(err, broker.ErrMemoryShort):
+		return unavailable("this node is low on memory, so nothing can be created or enlarged until memory is freed")
 	case errors.Is(err, broker.ErrBusy):
 		return busy("this node is handling too many changes; try again shortly")
 	case errors.Is(err, broker.ErrNotAccepting):

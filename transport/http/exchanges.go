@@ -98,11 +98,6 @@ type declarationParser func(name string, body fields) (func(ref command.Ref) com
 // declare handles a PUT of a queue or an exchange, in a session of the user. It responds with 204
 // if the object existed before, and with 201 otherwise.
 func (r *request) declare(name string, parse declarationParser, existed bool) (response, error) {
-	if !existed {
-		if err := r.checkMemoryForDeclare(); err != nil {
-			return response{}, err
-		}
-	}
 	build, err := parse(name, r.fields)
 	if err != nil {
 		return response{}, err

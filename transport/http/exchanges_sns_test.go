@@ -18,3 +18,26 @@ func TestSNSTopicsAreImportedAndExported(t *testing.T) {
 		{"POST", "exchanges/%2F/t.fifo/publish", `{"properties":{},"routing_key":"","payload":"x","payload_encoding":"string"}`, 401, "only through the SNS API"},
 	})
 }
+
+func TestInvalidFilterPolicyIsRefused(t *testing.T) {
+	const broken = `"arguments":{"FilterPolicy":"{\"region\":\"eu\"}"}`
+	const definitions = `{
+		"queues":[{"name":"q","vhost":"/"}],
+		"exchanges":[{"name":"t","vhost":"/","type":"x-sns-topic"}],
+		"bindings":[{"source":"t","vhost":"/","destination":"q","destination_type":"queue","routing_key":"",` + broken + `}]}`
+	const nested = `"FilterPolicy":"{\"a\":{\"b\":[1]}}"`
+	s, _ := startNode(t)
+	s.runSteps(t, []step{
+		{"POST", "definitions", definitions, 400, "invalid arg 'FilterPolicy'"},
+		{"POST", "bindings/%2F/e/t/q/q", "{" + broken + "}", 400, "invalid arg 'FilterPolicy'"},
+		{"POST", "bindings/%2F/e/t/q/q", `{"arguments":{` + nested + `}}`, 400, "nested"},
+		{"GET", "exchanges/%2F/t/bindings/source", "", 200, "[]"},
+		{"POST", "bindings/%2F/e/t/q/q", `{"arguments":{"FilterPolicyScope":"MessageBody",` + nested + `}}`, 201, ""},
+		{"POST", "bindings/%2F/e/amq.headers/q/q", "{" + broken + "}", 201, ""},
+	})
+
+	trial, _ := startNode(t)
+	if err := trial.Try(t.Context(), []Definitions{{Name: "old.json", Text: []byte(definitions)}}); err != nil {
+		t.Errorf("Try() = %v, want a node to start with a file that an earlier release has loaded", err)
+	}
+}

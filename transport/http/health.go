@@ -148,6 +148,9 @@ func (h *healthHandlers) checkAliveness(r *request) (response, error) {
 		if err != nil {
 			return err
 		}
+		if err := s.awaitPublish(ctx); err != nil {
+			return err
+		}
 		_, err = s.do(ctx, func(ref command.Ref) command.Command {
 			return &command.Publish{Ref: ref, RoutingKey: []byte(alivenessQueue), Confirm: 1, Properties: []byte{0, 0}, Body: []byte("test_message")}
 		})

@@ -2,11 +2,13 @@ package http
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	nethttp "net/http"
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -22,11 +24,13 @@ const refusedListedMax = 1000
 
 // importDefinitions imports into the virtual host in the path, or else into the whole cluster.
 func (h *definitionHandlers) importDefinitions(r *request) (response, error) {
-	if err := r.checkMemoryForDeclare(); err != nil {
-		return response{}, err
+	in := importer{request: r, handlers: h, vhost: r.vhost(), doc: r.definitions}
+	err := in.run()
+	if errors.Is(err, broker.ErrMemoryShort) {
+		return response{}, unavailable("the import stopped because this node is low on memory; " +
+			"part of it may have been imported, and it can be repeated")
 	}
-	in := importer{request: r, handlers: h, vhost: r.vhost(), doc: r.definitions, stopOnLowMemory: true}
-	if err := in.run(); err != nil {
+	if err != nil {
 		return response{}, err
 	}
 	if reportParam.get(r) {
@@ -40,10 +44,9 @@ func (h *definitionHandlers) importDefinitions(r *request) (response, error) {
 // existing objects are replaced. An entry that is refused is recorded, and the import continues.
 type importer struct {
 	*request
-	handlers        *definitionHandlers
-	vhost           string // if set, overrides the vhost of every entry
-	doc             *definitionsDoc
-	stopOnLowMemory bool
+	handlers *definitionHandlers
+	vhost    string // if set, overrides the vhost of every entry
+	doc      *definitionsDoc
 	// grantAccess gives the user permissions in a virtual host. If it is nil, the user's existing
 	// permissions apply.
 	grantAccess func(ctx context.Context, vhost string) error
@@ -321,9 +324,6 @@ func (in *importer) importTopology() error {
 	byVHost, batched := map[string][]pendingDeclaration{}, 0
 	var vhosts []string // in the order of the definitions
 	flush := func() error {
-		if in.stopOnLowMemory && batched > 0 && in.server.broker.MemoryShort() {
-			return unavailable("the import stopped because this node is low on memory; part of it may have been imported, and it can be repeated")
-		}
 		for _, vhost := range vhosts {
 			if err := in.declareAll(ctx, vhost, byVHost[vhost]); err != nil {
 				return err
@@ -360,8 +360,12 @@ func (in *importer) importTopology() error {
 		if err != nil {
 			return err
 		}
+		// The check of a binding needs the type of its source, so each section is completed first.
+		if err := flush(); err != nil {
+			return err
+		}
 	}
-	return flush()
+	return nil
 }
 
 func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingDeclaration) error {
@@ -452,7 +456,14 @@ func (in *importer) parseBinding(vhost string, item fields) (func(ref command.Re
 		in.report.warn("skipped the %s, which refers to a reserved name", in.bindingName(item))
 		return nil, nil
 	}
+	bind := command.Bind{Source: source, Destination: destination, ToExchange: toExchange, Key: key, Arguments: table}
+	// Earlier releases accepted an invalid filter policy. A cluster that has loaded one must still
+	// start, so the trial run before each start accepts it.
+	if err := in.checkSubscription(vhost, &bind); err != nil && !in.dryRun {
+		return nil, err
+	}
 	return func(ref command.Ref) command.Command {
-		return &command.Bind{Ref: ref, Source: source, Destination: destination, ToExchange: toExchange, Key: key, Arguments: table}
+		bind.Ref = ref
+		return &bind
 	}, nil
 }

@@ -13,7 +13,6 @@ import (
 // stateBackend is the part of the broker that gives every request access to the replicated state.
 type stateBackend interface {
 	CatchUp(ctx context.Context)
-	MemoryShort() bool
 	Operate(ctx context.Context, build func(ref command.Ref) command.Command) (fsm.Effect, error)
 	View(f func(s *fsm.State))
 }
@@ -49,15 +48,6 @@ func (r *request) vhost() string { return r.pathArgs["vhost"] }
 
 // view calls f with this node's replicated state, under the state's lock.
 func (r *request) view(f func(s *fsm.State)) { r.server.broker.View(f) }
-
-// checkMemoryForDeclare returns an error if the node is low on memory, because declared objects
-// stay in memory.
-func (r *request) checkMemoryForDeclare() error {
-	if r.server.broker.MemoryShort() {
-		return unavailable("this node is low on memory, so nothing can be declared until memory is freed")
-	}
-	return nil
-}
 
 // operate submits an administrative command to the log and waits for its outcome. It first checks
 // that the given names from the request fit in a short string, because the command could not be

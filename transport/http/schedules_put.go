@@ -39,9 +39,6 @@ func putSchedule(r *request) (response, error) {
 	if dryRunParam.get(r) {
 		return r.previewSchedule(c, plan)
 	}
-	if err := r.checkMemoryForDeclare(); err != nil {
-		return response{}, err
-	}
 	_, existed := r.findSchedule()
 	if err := r.submitSchedule(c); err != nil {
 		return response{}, err

@@ -165,7 +165,11 @@ func (s *session) submit(ctx context.Context, builds []func(ref command.Ref) com
 		b = (&command.OpenChannel{Ref: s.ref()}).Append(b)
 	}
 	for _, build := range builds {
-		b = build(s.ref()).Append(b)
+		c := build(s.ref())
+		if err := s.broker.CheckMemory(ctx, c); err != nil {
+			return err
+		}
+		b = c.Append(b)
 		if len(b) >= command.BatchBytesTarget {
 			if err := s.broker.Submit(ctx, b); err != nil {
 				return err

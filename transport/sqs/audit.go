@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"time"
@@ -51,7 +52,8 @@ func (c *call) auditOutcome(entry command.Audit, outcome error) {
 	entry.Stage = command.AuditChanged
 	if outcome != nil {
 		e := toAPIError(outcome, c.service)
-		if entry.Refused = uint16(e.code.status()); e.senderFault() {
+		entry.Refused = uint16(e.code.status())
+		if e.senderFault() || errors.Is(outcome, broker.ErrMemoryShort) {
 			entry.Stage = command.AuditRefused
 		}
 	}

@@ -181,6 +181,9 @@ func toAPIError(err error, s service) *apiError {
 		e.code, e.message = codeInternalFailure, "The outcome is unknown, because the cluster had no quorum or this node was cut off from it. Send the request again."
 	case errors.Is(err, broker.ErrBlocked):
 		e.code, e.message = codeServiceUnavailable, sentence(err.Error())
+	case errors.Is(err, broker.ErrMemoryShort):
+		e.code = codeServiceUnavailable
+		e.message = "This node is low on memory, so nothing can be created or enlarged until memory is freed."
 	case errors.Is(err, broker.ErrBusy):
 		e.code, e.message = codeServiceUnavailable, "This node is handling too many requests. Try again shortly."
 	case errors.Is(err, broker.ErrNotAccepting):

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/sqs/message"
@@ -98,15 +100,24 @@ func TestPublishAppliesFilterPolicies(t *testing.T) {
 	c.expectContents("red", "one", "three")
 	c.expectContents("large", `{"a":{"n":6}}`, `{"a":{"n":7}}`)
 
-	// AMQP clients and definitions can store a policy that nobody has validated.
+	// An earlier release may have stored a policy that nobody has validated.
+	var log strings.Builder
+	c.server.cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
 	c.addQueue("broken")
 	c.asGuest(func(ref command.Ref, request uint64) command.Command {
 		return &command.Subscribe{Ref: ref, Request: request, Topic: "t", Queue: "broken", Arguments: encodeStrings(byName("FilterPolicy", "{"))}
 	})
-	c.mustFail("Publish", publishRequest{TopicARN: topic, notification: withColor("four", "blue")}, codeInvalidParameter, `queue "broken" has an invalid FilterPolicy`)
+	c.publishTo(topic, withColor("four", "blue"))
+	c.publishTo(topic, withColor("for nobody", "green"))
+	if warnings := strings.Count(log.String(), "queue=broken"); warnings != 1 {
+		t.Errorf("two publishes logged %d warnings, want 1: %s", warnings, &log)
+	}
 	c.must("SetSubscriptionAttributes", setSubscriptionAttributesRequest{topic + ":" + subscriptionID("t", "broken"), "FilterPolicy", ""}, nil)
 	c.publishTo(topic, withColor("five", "blue"))
-	c.expectContents("red", "one", "three", "five")
+	c.expectContents("red", "one", "three", "four", "five")
+	if broken, _ := c.node.Queue("/", "broken"); broken.Ready != 1 {
+		t.Errorf("the queue has %d messages, want only the one after its policy was corrected", broken.Ready)
+	}
 }
 
 func TestPublishValidation(t *testing.T) {

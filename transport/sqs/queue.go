@@ -114,9 +114,6 @@ func (c *call) submitNewQueue(create command.CreateObject) error {
 		return err
 	}
 	if _, exists := c.node.Queue(c.vhost, create.Name); !exists {
-		if c.node.MemoryShort() {
-			return newError(codeServiceUnavailable, "This node is low on memory, so no queue can be created until memory is freed.")
-		}
 		return c.audited(c.queueARN(create.Name), submit)
 	}
 	err := submit()

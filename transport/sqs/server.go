@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,6 +35,8 @@ type Server struct {
 	actions     [2]map[string]*action // by service and name
 	errorSchema *codec.Schema
 	subscribers subscriberCache
+
+	brokenLoggedMillis atomic.Int64 // when reportBroken last logged
 
 	stopping chan struct{} // closed by Close, which ends the long polls
 	stopOnce sync.Once

@@ -99,11 +99,6 @@ func (c *call) subscribe(in *subscribeRequest) (*subscriptionRef, error) {
 
 // putSubscription creates a subscription, or replaces the one that has the same serial.
 func (c *call) putSubscription(topic string, sub fsm.SubscriptionView, repeated bool) error {
-	if sub.Serial == 0 {
-		if err := c.checkMemory(); err != nil {
-			return err
-		}
-	}
 	_, err := c.change(c.subscriptionARN(topic, sub.Queue), repeated, func(ref command.Ref, request uint64) command.Command {
 		return &command.Subscribe{Ref: ref, Request: request, Topic: topic, Queue: sub.Queue, Replaces: sub.Serial, Arguments: sub.Arguments}
 	})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/transport/sqs/filter"
+	"github.com/triagemq/triagemq/transport/subscription"
 )
 
 // changeSubscription returns the attributes that a subscription has after some changes. An empty
@@ -24,7 +24,7 @@ func changeSubscription(sub fsm.SubscriptionView, changes map[string]string) (ma
 		}
 	}
 	// The policy is checked last, because its validity depends on the scope.
-	policy, err := filterOf(attributes)
+	policy, err := subscription.Filter(attributes)
 	if err != nil {
 		return nil, errInvalidParameter("FilterPolicy: %v", err)
 	}
@@ -72,15 +72,6 @@ func checkSubscriptionRedrive(queue, value string) error {
 		return errInvalidParameter("RedrivePolicy: must use a FIFO queue as DLQ for a FIFO Subscription to a FIFO Topic.")
 	}
 	return nil
-}
-
-// filterOf parses the filter policy among a subscription's attributes. It is nil if there is none.
-func filterOf(attributes map[string]string) (*filter.Policy, error) {
-	scope := filter.MessageAttributes
-	if attributes[fsm.SubscriptionScope] == "MessageBody" {
-		scope = filter.MessageBody
-	}
-	return filter.Parse(attributes[fsm.SubscriptionFilter], scope)
 }
 
 func withSubscriptionDefaults(attributes map[string]string) map[string]string {

@@ -24,11 +24,14 @@ func inBothProtocols(t *testing.T, test func(t *testing.T, c *testClient)) {
 
 // startServer starts a real broker without a cluster, and returns a client of guest for it. The
 // client calls the server's handler directly, so it also works in simulated time.
-func startServer(t testing.TB, p protocol) *testClient {
+func startServer(t testing.TB, p protocol, configure ...func(*broker.Config)) *testClient {
 	t.Helper()
 	cfg := broker.Default()
 	cfg.HashIterations = 1
 	cfg.AMQPAddr, cfg.HTTPAddr, cfg.PeerAddr, cfg.Version = "127.0.0.1:5672", "127.0.0.1:15672", "127.0.0.1:7672", "0.1.0"
+	for _, f := range configure {
+		f(&cfg)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n, err := alone.Start(ctx, cfg)

@@ -137,8 +137,8 @@ func (c *call) createTopic(in *createTopicRequest) (*topicRef, error) {
 	exists := err == nil
 	if exists {
 		err = t.checkSame(attributes, tags)
-	} else if err = ignoreNotFound(err); err == nil {
-		err = c.checkMemory()
+	} else {
+		err = ignoreNotFound(err)
 	}
 	if err != nil {
 		return nil, err
@@ -152,14 +152,6 @@ func (c *call) createTopic(in *createTopicRequest) (*topicRef, error) {
 		}
 	})
 	return &topicRef{c.topicARN(in.Name)}, err
-}
-
-// checkMemory refuses to add a topic or a subscription while the node is low on memory.
-func (c *call) checkMemory() error {
-	if c.node.MemoryShort() {
-		return newError(codeServiceUnavailable, "This node is low on memory, so no topic or subscription can be created until memory is freed.")
-	}
-	return nil
 }
 
 // checkSame refuses to create a topic again with an attribute or a tag that it does not have.

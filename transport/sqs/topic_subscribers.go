@@ -3,9 +3,11 @@ package sqs
 import (
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/sqs/filter"
+	"github.com/triagemq/triagemq/transport/subscription"
 )
 
 // subscriber is a subscription in the form that a publish needs. It is immutable.
@@ -15,21 +17,49 @@ type subscriber struct {
 	policy *filter.Policy
 }
 
-// parseSubscribers parses the subscriptions of a topic. A binding from AMQP or from definitions can
-// have an invalid filter policy. Ignoring either the policy or the queue would go unnoticed, so
-// publishing fails until somebody corrects it.
-func parseSubscribers(subscriptions []fsm.SubscriptionView) (subscribers []subscriber, sizeBytes int, _ error) {
+// topicSubscribers holds the parsed subscriptions of one version of a topic. It is immutable.
+type topicSubscribers struct {
+	version     uint64 // of the topic
+	subscribers []subscriber
+	sizeBytes   int
+
+	// brokenQueue is the first queue that is left out because of its filter policy, and brokenBy is
+	// the fault in that policy.
+	brokenQueue string
+	brokenBy    error
+}
+
+// parseSubscribers parses the subscriptions of a topic. A binding that an earlier release accepted
+// can have an invalid filter policy. Such a policy matches no message, because its queue must
+// neither stop the other subscribers nor get the messages that it meant to exclude.
+func parseSubscribers(t *topicState) topicSubscribers {
 	const overheadBytes = 16
-	for _, sub := range subscriptions {
+	parsed := topicSubscribers{version: t.Version}
+	for _, sub := range t.subscriptions {
 		attributes := fsm.StringsOf(sub.Arguments)
-		policy, err := filterOf(attributes)
-		if err != nil {
-			return nil, 0, errInvalidParameter("TopicArn Reason: The subscription of queue %q has an invalid FilterPolicy: %v", sub.Queue, err)
+		parsed.sizeBytes += overheadBytes + len(attributes[fsm.SubscriptionFilter])
+		policy, err := subscription.Filter(attributes)
+		if err == nil {
+			raw := attributes[fsm.SubscriptionRaw] == "true"
+			parsed.subscribers = append(parsed.subscribers, subscriber{sub.Queue, raw, policy})
+		} else if parsed.brokenBy == nil {
+			parsed.brokenQueue, parsed.brokenBy = sub.Queue, err
 		}
-		subscribers = append(subscribers, subscriber{sub.Queue, attributes[fsm.SubscriptionRaw] == "true", policy})
-		sizeBytes += overheadBytes + len(attributes[fsm.SubscriptionFilter])
 	}
-	return subscribers, sizeBytes, nil
+	return parsed
+}
+
+// brokenLogInterval is the least time between two warnings about broken subscriptions.
+const brokenLogInterval = time.Minute
+
+// reportBroken logs that a publish has left out a subscription.
+func (s *Server) reportBroken(topic topicKey, parsed *topicSubscribers) {
+	now, last := time.Now().UnixMilli(), s.brokenLoggedMillis.Load()
+	if now-last < brokenLogInterval.Milliseconds() || !s.brokenLoggedMillis.CompareAndSwap(last, now) {
+		return
+	}
+	s.cfg.Logger.Warn("a subscription gets no messages because its filter policy is invalid",
+		"vhost", topic.vhost, "topic", topic.name, "queue", parsed.brokenQueue, "error", parsed.brokenBy)
 }
 
 // subscriberCacheBytesMax limits the source text of what a subscriberCache holds. The parsed form
@@ -40,32 +70,26 @@ const subscriberCacheBytesMax = 4 << 20
 // When it is full, it starts again empty. The zero value is ready to use.
 type subscriberCache struct {
 	mu        sync.Mutex
-	topics    map[topicKey]cachedSubscribers
+	topics    map[topicKey]topicSubscribers
 	sizeBytes int // of all topics
 }
 
 type topicKey struct{ vhost, name string }
 
-type cachedSubscribers struct {
-	version     uint64 // of the topic
-	subscribers []subscriber
-	sizeBytes   int
-}
-
-func (c *subscriberCache) get(key topicKey, version uint64) ([]subscriber, bool) {
+func (c *subscriberCache) get(key topicKey, version uint64) (topicSubscribers, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cached := c.topics[key]
-	return cached.subscribers, cached.version == version
+	return cached, cached.version == version
 }
 
-func (c *subscriberCache) put(key topicKey, cached cachedSubscribers) {
+func (c *subscriberCache) put(key topicKey, cached topicSubscribers) {
 	const overheadBytes = 128
 	cached.sizeBytes += overheadBytes + len(key.vhost) + len(key.name)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.sizeBytes += cached.sizeBytes - c.topics[key].sizeBytes; c.topics == nil || c.sizeBytes > subscriberCacheBytesMax {
-		c.topics, c.sizeBytes = map[topicKey]cachedSubscribers{}, cached.sizeBytes
+		c.topics, c.sizeBytes = map[topicKey]topicSubscribers{}, cached.sizeBytes
 	}
 	c.topics[key] = cached
 }
@@ -73,20 +97,24 @@ func (c *subscriberCache) put(key topicKey, cached cachedSubscribers) {
 // subscribersOf returns a topic and its subscribers from this node's state, which may lag.
 func (c *call) subscribersOf(name string) (t *topicState, subscribers []subscriber, err error) {
 	t, key, cached := &topicState{name: name}, topicKey{c.vhost, strings.Clone(name)}, false
+	var parsed topicSubscribers
 	c.node.View(func(s *fsm.State) {
 		if t.AttributesView, err = c.topicIn(s, name); err != nil {
 			return
 		}
-		if subscribers, cached = c.server.subscribers.get(key, t.Version); !cached {
+		if parsed, cached = c.server.subscribers.get(key, t.Version); !cached {
 			t.subscriptions = s.Subscriptions(c.vhost, name)
 		}
 	})
-	if err != nil || cached {
-		return t, subscribers, err
+	if err != nil {
+		return t, nil, err
 	}
-	subscribers, sizeBytes, err := parseSubscribers(t.subscriptions)
-	if err == nil {
-		c.server.subscribers.put(key, cachedSubscribers{t.Version, subscribers, sizeBytes})
+	if !cached {
+		parsed = parseSubscribers(t)
+		c.server.subscribers.put(key, parsed)
 	}
-	return t, subscribers, err
+	if parsed.brokenBy != nil {
+		c.server.reportBroken(key, &parsed)
+	}
+	return t, parsed.subscribers, nil
 }

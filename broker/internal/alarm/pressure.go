@@ -13,7 +13,7 @@ func (m *Monitor) MemoryCritical() bool { return m.critical.Load() }
 func (m *Monitor) updateCritical(d *pressureDetector, s *Sample) {
 	critical := d.update(s, time.Now())
 	if m.critical.Swap(critical) != critical {
-		m.cfg.Logger.Warn("memory pressure changed; new queues, exchanges and bindings are refused while memory is critically low", "short", critical,
+		m.cfg.Logger.Warn("memory pressure changed; requests that would use more memory are refused while memory is critically low", "short", critical,
 			"memory_bytes", s.Memory.OwnBytes, "memory_watermark_bytes", s.WatermarkBytes, "memory_limit_bytes", s.Memory.LimitBytes)
 	}
 }

@@ -32,6 +32,7 @@ func Doctor() Command {
 			"  - consumer names of a stream that retention has overtaken\n" +
 			"  - messages that were dead-lettered in the last hour\n" +
 			"  - schedules whose last run failed\n" +
+			"  - subscriptions of SNS topics whose filter policy is invalid\n" +
 			"  - paused keys, and key settings that have no effect\n" +
 			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +
 			"Scheduled jobs, delay queues and jobs that a limit holds back are not problems. A job that has been running for a long time while no " +
@@ -108,6 +109,7 @@ func doctor(in *Invocation) error {
 		return err
 	}
 	err = joinDistinct(d.checkCertificates(), d.checkDeadLetters(), d.checkQueues(), d.checkSchedules())
+	d.diagnoseSubscriptions()
 	if *asJSON {
 		err = errors.Join(err, output.PrintJSON(in.Stdout, d.findings))
 	} else {

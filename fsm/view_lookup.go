@@ -1,0 +1,62 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/command"
+
+// The views in this file look up one object without listing the others of its kind.
+
+// Permission returns a user's permission in a virtual host.
+func (s *State) Permission(vhost, user string) (PermissionView, bool) {
+	u := s.users[user]
+	if u == nil || u.permissions[vhost] == nil {
+		return PermissionView{}, false
+	}
+	p := u.permissions[vhost]
+	return PermissionView{
+		VHost: vhost, User: user, Configure: p.configure.source, Write: p.write.source, Read: p.read.source,
+	}, true
+}
+
+// TopicPermission returns a user's permission for a topic exchange.
+func (s *State) TopicPermission(vhost, user, exchange string) (TopicPermissionView, bool) {
+	u := s.users[user]
+	if u == nil || u.topics[vhost][exchange] == nil {
+		return TopicPermissionView{}, false
+	}
+	t := u.topics[vhost][exchange]
+	return TopicPermissionView{
+		VHost: vhost, User: user, Exchange: exchange, Write: t.writeSource, Read: t.readSource,
+	}, true
+}
+
+// HasBinding reports whether a virtual host already has the binding that c would create.
+func (s *State) HasBinding(vhost string, c *command.Bind) bool {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return false
+	}
+	source, name := v.exchanges[withoutLineBreaks(c.Source)], withoutLineBreaks(c.Destination)
+	dest := target{queue: v.queues[name]}
+	if c.ToExchange {
+		dest = target{exchange: v.exchanges[name]}
+	}
+	if source == nil || dest == (target{}) {
+		return false
+	}
+	return dest.inbound().find(source, c.Key, tableOf(c.Arguments)) != nil
+}
+
+// IsSNSTopic reports whether a binding with the given source would be a subscription.
+func (s *State) IsSNSTopic(vhost, source string) bool {
+	v := s.vhosts[vhost]
+	return v != nil && v.exchanges[withoutLineBreaks(source)].isSNSTopic()
+}
+
+// HasConsumerName reports whether a stream stores an offset for a consumer name.
+func (s *State) HasConsumerName(vhost, stream, name string) bool {
+	q := s.findQueue(ObjectName{VHost: vhost, Name: stream})
+	if q == nil || q.stream == nil {
+		return false
+	}
+	o, _ := q.stream.findOffset(name)
+	return o != nil
+}

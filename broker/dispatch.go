@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -162,8 +163,10 @@ func (n *Node) notifyAllBlocked() {
 	}
 }
 
-// notifyBlocked calls a session's Handler.Blocked if the reason has changed.
-func (n *Node) notifyBlocked(s *Session, reason string) {
+// notifyBlocked calls a session's Handler.Blocked if the reason has changed. An alarm takes
+// precedence over the publish rate.
+func (n *Node) notifyBlocked(s *Session, alarmReason string) {
+	reason := cmp.Or(alarmReason, s.throttle.blockedReason)
 	if s.blockedReason != reason && !s.muted.Load() {
 		s.blockedReason = reason
 		s.handler.Blocked(reason)

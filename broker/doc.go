@@ -44,6 +44,7 @@
 //	node.go, config.go     Node, its lifecycle, and Apply
 //	session*.go            client connections: commands in
 //	request*.go            clients without a connection: shared sessions and long polls
+//	publish_rate.go        the quota for the publish rate
 //	dispatch.go            confirms, deliveries and replies out
 //	sender.go              the stream to the leader
 //	origin*.go             boots, loss of quorum, and shutdown
@@ -56,10 +57,11 @@
 //	view*.go               reads of the replicated state
 //	status*.go, stats*.go  health reports and statistics
 //
-// Five packages under internal own their state and locks, and Node only coordinates them:
+// Six packages under internal own their state and locks, and Node only coordinates them:
 //
 //	pipeline  batching, fairness and back-pressure   used by session.go and sender.go
 //	alarm     memory and disk alarms                 used by alarm.go
+//	throttle  publish rates of virtual hosts         used by publish_rate.go
 //	auth      passwords and logins                   used by login.go
 //	clock     the virtual clock                      used by leader_clock.go
 //	reply     direct reply-to                        used by directreply.go
@@ -79,7 +81,7 @@
 //  2. replica.mu guards the state. Apply, Freeze, Thaw and Restore write it. Views and probes read
 //     it.
 //  3. The pipeline's mutex guards the lanes, the window and the stream position.
-//  4. The other locks (alarms, inputs, tallies, digests, clocks, waiters, polls) are leaves.
+//  4. The other locks (alarms, rates, inputs, tallies, digests, clocks, waiters, polls) are leaves.
 //
 // Handlers are called with applyMu held, and during an entry also with replica.mu held. They must
 // therefore neither block nor call back into the node.

@@ -39,6 +39,9 @@ func (n *Node) updateFromState() {
 		n.level.Store(s.FeatureLevel())
 		moves = s.MovesRunning()
 		n.polls.serveChanged(s)
+		if !n.publishRates.IsEmpty() {
+			n.publishRates.SetNodes(s.OpenOrigins())
+		}
 	})
 	if leader := n.leader.Load(); leader != nil && moves > n.runningMoves {
 		notify.Signal(leader.moveStarted)

@@ -12,6 +12,8 @@ type counters struct {
 	getEmpty atomic.Uint64 // basic.get found the queue empty
 	gaps     atomic.Uint64 // a batch reached the log out of sequence and was resent
 	nacks    atomic.Uint64 // a publisher received basic.nack
+
+	throttled atomic.Uint64 // a message waited for a publish rate or was refused by it
 }
 
 func (c *counters) count(e *fsm.Effect) {

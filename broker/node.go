@@ -19,6 +19,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/notify"
 	"github.com/triagemq/triagemq/broker/internal/pipeline"
 	"github.com/triagemq/triagemq/broker/internal/reply"
+	"github.com/triagemq/triagemq/broker/internal/throttle"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
@@ -57,6 +58,7 @@ type Node struct {
 	blockedSends  atomic.Int32 // Send calls that have found an alarm and not returned yet
 	polls         pollTable
 	replyMemory   *semaphore.Weighted // in bytes; for the replies to receives
+	publishRates  throttle.Table      // changed with applyMu held
 	alarms        *alarm.Tracker
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
@@ -140,7 +142,10 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.keyring = auth.NewKeyring(keyDirectory{n}, n.auth)
-	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt})
+	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{
+		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, RateMeter: (*rateMeter)(n),
+		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt,
+	})
 	n.segmentScrubber = n.replica.streams.NewScrubber()
 	n.updateFromState()
 	return n, nil
@@ -256,6 +261,7 @@ func (n *Node) Restore(r io.Reader, folder datafile.Folder, live bool) error {
 	}
 	n.applyMu.Lock()
 	index := swap()
+	n.loadPublishRates()
 	n.updateFromState()
 	if n.pipeline.OpenWasSent() {
 		n.closeBootLocked(phaseClosed, textRestored)

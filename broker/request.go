@@ -20,8 +20,8 @@ import (
 type Principal struct{ VHost, User string }
 
 // BuildRequest creates a request's command from the Ref and the request number that it must carry.
-// It is called again if the request has to move to another session. The command's fields must be
-// within the limits of command.Command.Append.
+// It may be called several times, for example if the request has to move to another session. The
+// command's fields must be within the limits of command.Command.Append.
 type BuildRequest func(ref command.Ref, request uint64) command.Command
 
 // Reply is the answer to a request. It owns its memory.
@@ -54,12 +54,23 @@ func (n *Node) Request(ctx context.Context, who Principal, build BuildRequest) (
 
 // Send is like Request for a command that adds messages. It waits behind the user's other sends
 // when the log is saturated, while other requests overtake it. During a resource alarm it waits for
-// a few seconds at most, and then returns an error that wraps ErrBlocked.
+// a few seconds at most, and then returns an error that wraps ErrBlocked. It returns a
+// *ThrottledError if the virtual host's publish rate does not allow the messages now.
 func (n *Node) Send(ctx context.Context, who Principal, build BuildRequest) (Reply, error) {
 	if err := n.awaitSendAllowed(ctx); err != nil {
 		return Reply{}, err
 	}
-	return n.request(ctx, sharedKey{Principal: who, sends: true}, build, nil)
+	refund, err := n.admitSend(who.VHost, build)
+	if err != nil {
+		return Reply{}, err
+	}
+	reply, err := n.request(ctx, sharedKey{Principal: who, sends: true}, build, nil)
+	// A send that is refused as a whole may be repeated at once, or come from a user who must not
+	// use up the rate.
+	if err != nil && !errors.Is(err, ErrOutcomeUnknown) {
+		refund()
+	}
+	return reply, err
 }
 
 // request implements Request. If ctx ends after the command has been submitted, orphaned is called

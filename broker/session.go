@@ -88,6 +88,8 @@ type Session struct {
 
 	input *inputPeriod // the period in which Node.inputs counts the reader, or nil
 
+	throttle sessionThrottle
+
 	// These fields are guarded by Node.applyMu.
 	isOpen        bool // the state machine has accepted the session
 	ended         bool

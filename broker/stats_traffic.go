@@ -27,10 +27,13 @@ type TrafficReading struct {
 	ReceivedBytes, SentBytes, Reads, Writes int64
 
 	Pending Pending `json:",omitzero"`
+	// Throttled is the reason if the publish rate of its virtual host is slowing the connection.
+	Throttled string `json:",omitzero"`
 }
 
 // Pending describes a connection's work in progress that is not in the replicated state.
 type Pending struct {
+	Blocked     string                    `json:",omitzero"` // why the connection cannot publish
 	UnsentBytes int                       `json:",omitzero"`
 	Channels    map[uint16]ChannelPending `json:",omitzero"` // by number; zero values are omitted
 }
@@ -63,7 +66,9 @@ func (n *Node) ownTraffic() map[uint32]TrafficReading {
 	all := make(map[uint32]TrafficReading, len(n.sessions))
 	for conn, s := range n.sessions {
 		if t := s.traffic; t != nil {
-			all[conn] = t.read()
+			reading := t.read()
+			reading.Throttled = s.throttledReason()
+			all[conn] = reading
 		}
 	}
 	return all

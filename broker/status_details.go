@@ -57,6 +57,8 @@ type NodeDetails struct {
 	PublishesNacked uint64     // publishes since the node started that were answered with a nack
 	RepliesDropped  uint64     // undeliverable direct replies; a broken link counts once
 	Use             ProcessUse // zero if the node's version does not report it
+
+	PublishesThrottled uint64 // messages since the node started that a publish rate delayed or refused
 }
 
 // details collects this node's NodeDetails, except for Voter.
@@ -98,6 +100,7 @@ func (n *Node) details() NodeDetails {
 		PublishesNacked: n.counters.nacks.Load(),
 		RepliesDropped:  n.replies.Dropped(),
 	}
+	d.PublishesThrottled = n.counters.throttled.Load()
 	if leadership.Self {
 		d.Voters, d.VotersReachable = n.countVoters()
 	}

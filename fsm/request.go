@@ -25,6 +25,9 @@ func (s *State) applyRequest(o *origin, kind command.Kind, ref command.Ref, payl
 		r = refuse(Forced, "the session has ended")
 	default:
 		reply, r = commands[kind].applyRequest(s, ses, c)
+		if r == nil {
+			s.meterRequest(ses, c)
+		}
 	}
 	if s.localOrigin != o {
 		return

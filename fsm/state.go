@@ -19,6 +19,8 @@ type Options struct {
 	Streams stream.Sink  // stores the messages of streams; nil discards them
 	Check   bool         // run Check after every Apply, and panic if it fails
 
+	RateMeter RateMeter // may be nil
+
 	// Damaged is called during Apply or Load when a message is corrupt in its data file, and
 	// returns an intact copy. If it is nil or has no copy, Apply or Load panics (see
 	// store.AsChanged).

@@ -58,6 +58,7 @@ func (s *State) createVHost(name string) *vhost {
 	s.work += workVHost
 	v := newVHost(s.nextSerial(), name)
 	v.quotas = s.defaultQuotas
+	s.reportRate(name, v.quotas.PublishRate)
 	s.vhosts[name] = v
 	s.markDirty(v)
 	for _, b := range builtInExchanges {
@@ -131,6 +132,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 		s.dropMove(v.moves[0])
 	}
 	delete(s.vhosts, v.name)
+	s.reportRate(v.name, command.NoLimit)
 	s.markRemoved(v)
 	return nil
 }

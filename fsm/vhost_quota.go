@@ -35,7 +35,9 @@ func (s *State) putQuota(c *command.PutQuota) *refusal {
 		return noVHost(c.VHost)
 	}
 	s.markDirty(v)
-	return v.quotas.set(c.Name, c.Value)
+	r := v.quotas.set(c.Name, c.Value)
+	s.reportRate(v.name, v.quotas.PublishRate)
+	return r
 }
 
 func (q *Quotas) set(name string, value int64) *refusal {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sort"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -28,8 +27,6 @@ const (
 // balance like any others, and the reserves of all nodes add up to less than the rate, so they do
 // not raise the total.
 type Bucket struct {
-	throttled atomic.Uint64
-
 	mu         sync.Mutex // guards the fields below
 	rate       int64
 	shared     tokens
@@ -152,9 +149,6 @@ func (b *Bucket) Rate() int64 {
 	defer b.mu.Unlock()
 	return b.rate
 }
-
-// CountThrottled counts n messages that had to wait or were refused.
-func (b *Bucket) CountThrottled(n int) { b.throttled.Add(uint64(n)) }
 
 // configure sets the rate and the number of nodes that share it. A new rate cancels any debt,
 // which could take very long to repay at a lower rate.

@@ -69,15 +69,6 @@ func (t *Table) SetNodes(nodes int) {
 	}
 }
 
-// Throttled returns the count of Bucket.CountThrottled for each virtual host that has a rate.
-func (t *Table) Throttled() map[string]uint64 {
-	counts := map[string]uint64{}
-	for vhost, b := range t.all() {
-		counts[vhost] = b.throttled.Load()
-	}
-	return counts
-}
-
 func (t *Table) all() map[string]*Bucket {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

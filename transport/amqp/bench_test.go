@@ -15,6 +15,7 @@ import (
 // nullSession is a Session that discards all commands.
 type nullSession struct {
 	noOrdering
+	noRate
 	bytes int
 }
 

@@ -49,6 +49,9 @@ type Session interface {
 	Conn() uint32
 	Submit(ctx context.Context, commands []byte) error
 	AwaitPublish(ctx context.Context) error
+	TakeToken() bool
+	BorrowToken()
+	AwaitToken(ctx context.Context) error
 	AwaitApplied(ctx context.Context) error
 	AwaitEarlier(ctx context.Context)
 	BeginInput()

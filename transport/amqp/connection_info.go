@@ -135,6 +135,9 @@ func (c *connection) pending() broker.Pending {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := broker.Pending{UnsentBytes: c.unsentBytes()}
+	if c.isPublisher {
+		p.Blocked = c.blockedReason
+	}
 	for number, ch := range c.channels {
 		if one := ch.pending(); one != (broker.ChannelPending{}) && ch.state() == channelOpen {
 			if p.Channels == nil {

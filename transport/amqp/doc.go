@@ -41,8 +41,9 @@
 //
 // # Backpressure
 //
-// The reader stops reading while the session has no room for commands, while an alarm blocks
-// publishers, while the output buffer exceeds Config.OutputBytesMax, and while a basic.get is in
-// flight. Deliveries are bounded by each consumer's credit window (consumer.go), which is refilled
-// as the socket drains. Stream consumers instead wait while the output buffer is half full.
+// The reader stops reading while the session has no room for commands, while an alarm or the
+// publish rate (publish_rate.go) blocks a publish, while the output buffer exceeds
+// Config.OutputBytesMax, and while a basic.get is in flight. Deliveries are bounded by each
+// consumer's credit window (consumer.go), which is refilled as the socket drains. Stream consumers
+// instead wait while the output buffer is half full.
 package amqp

@@ -87,9 +87,9 @@ func (c *connection) Blocked(reason string) {
 	c.announceBlocked()
 }
 
-// announceBlocked sends connection.blocked when the first alarm starts, and connection.unblocked
-// when the last one ends. Only clients that have published and support the extension get them. The
-// caller must hold c.mu.
+// announceBlocked sends connection.blocked when the first reason to block begins, and
+// connection.unblocked when the last one ends. Only clients that have published and support the
+// extension get them. The caller must hold c.mu.
 func (c *connection) announceBlocked() {
 	if c.phase != phaseRunning || !c.client.blocked || !c.isPublisher || c.blockedSent == (c.blockedReason != "") {
 		return

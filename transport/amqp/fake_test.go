@@ -121,6 +121,7 @@ func (b *fakeBroker) ReplyAddressOpen(context.Context, string) bool { return fal
 // fakeSession is a Session that records the submitted commands. The test supplies their effects.
 type fakeSession struct {
 	noOrdering
+	noRate
 	handler  broker.Handler
 	spec     broker.SessionSpec
 	commands chan fakeCommand

@@ -153,6 +153,7 @@ func FuzzConversation(f *testing.F) {
 // output.
 type fuzzSession struct {
 	noOrdering
+	noRate
 	t        *testing.T
 	c        *connection
 	waiting  []fakeCommand // submitted and not yet applied

@@ -202,6 +202,9 @@ func (ch *channel) beginPublish(header *wire.ContentHeader) (*exception, error) 
 	if err := c.awaitPublish(); err != nil {
 		return nil, err
 	}
+	if err := ch.awaitToken(); err != nil {
+		return nil, err
+	}
 	if err := ch.reserveBody(int(header.BodySize)); err != nil {
 		return nil, err
 	}

@@ -22,6 +22,7 @@ type transaction struct {
 	settled        map[uint64]struct{} // further tags that are acked, nacked or rejected
 	held           []heldSettlement    // of translated tags; see stream_tx.go
 	recoverPending bool                // a basic.recover is deferred until the transaction ends
+	hasToken       bool                // a publish has waited for the publish rate; see awaitToken
 
 	checkedExchanges map[string]struct{} // exchanges that checkExchange has seen since tx.select
 }

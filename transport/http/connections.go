@@ -108,9 +108,21 @@ func (c *connection) userProvidedName() any {
 	return nil
 }
 
+// state returns RabbitMQ's name for the state of the connection, and what has caused that state.
+func (c *connection) state() (state, reason string) {
+	switch t := &c.traffic; {
+	case t.Pending.Blocked != "":
+		return "blocked", t.Pending.Blocked
+	case t.Throttled != "":
+		return "flow", t.Throttled
+	}
+	return "running", ""
+}
+
 func (c *connection) object() object {
 	ssl, _ := c.details.Get("ssl")
 	secure, _ := ssl.(bool)
+	state, stateReason := c.state()
 	o := object{
 		{"name", c.name},
 		{"user_provided_name", c.userProvidedName()},
@@ -119,7 +131,7 @@ func (c *connection) object() object {
 		{"user", c.User},
 		{"user_who_performed_action", c.User},
 		{"type", "network"},
-		{"state", "running"},
+		{"state", state},
 		{"protocol", cmp.Or(c.detailString("protocol"), "AMQP 0-9-1")},
 		{"channels", c.Channels},
 		{"channel_max", c.detailInt("channel_max")},
@@ -137,6 +149,9 @@ func (c *connection) object() object {
 	for _, name := range []string{"ssl_protocol", "ssl_cipher", "ssl_hash", "ssl_key_exchange", "peer_cert_subject", "peer_cert_issuer", "peer_cert_validity"} {
 		v, _ := c.details.Get(name)
 		o = append(o, field{name, valueJSON(v)})
+	}
+	if stateReason != "" {
+		o = append(o, field{"state_reason", stateReason})
 	}
 	o = append(o, field{"recv_cnt", c.traffic.Reads}, field{"send_cnt", c.traffic.Writes})
 	o = append(o, withRate("recv_oct", c.traffic.ReceivedBytes, c.rates[0])...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	nethttp "net/http"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -15,12 +16,12 @@ import (
 // apiError is an error response in RabbitMQ's format: {"error": …, "reason": …}.
 type apiError struct {
 	status     int
-	code       string // the "error" field, such as "bad_request"
-	reason     any    // a string or a list
-	plain      string // if set, says in words what reason says in RabbitMQ's notation
-	challenge  bool   // send WWW-Authenticate
-	retryAfter bool   // send Retry-After
-	partial    bool   // The request was carried out in part.
+	code       string        // the "error" field, such as "bad_request"
+	reason     any           // a string or a list
+	plain      string        // if set, says in words what reason says in RabbitMQ's notation
+	challenge  bool          // send WWW-Authenticate
+	retryAfter time.Duration // if not 0, send Retry-After
+	partial    bool          // The request was carried out in part.
 	cookie     *nethttp.Cookie
 	extra      object // TriageMQ's own fields, after RabbitMQ's
 }
@@ -61,19 +62,30 @@ func unavailable(reason string) *apiError {
 // limits.
 func busy(reason string) *apiError {
 	apiErr := unavailable(reason)
-	apiErr.retryAfter = true
+	apiErr.retryAfter = time.Second
 	return apiErr
+}
+
+// quotaExceeded returns the error for a request that a quota of its virtual host does not allow.
+// retryAfter is 0 if waiting alone does not help.
+func quotaExceeded(reason string, retryAfter time.Duration) *apiError {
+	return &apiError{
+		status: nethttp.StatusTooManyRequests, code: "quota_exceeded", reason: reason, retryAfter: retryAfter,
+	}
 }
 
 // toAPIError converts any error from a handler to a response.
 func toAPIError(err error) *apiError {
 	var apiErr *apiError
 	var refusal *broker.Refusal
+	var throttled *broker.ThrottledError
 	switch {
 	case errors.As(err, &apiErr):
 		return apiErr
 	case errors.As(err, &refusal):
 		return refusalError(refusal)
+	case errors.As(err, &throttled):
+		return quotaExceeded(throttled.Error(), throttled.RetryAfter)
 	case errors.Is(err, broker.ErrInvalid):
 		return badRequest(err.Error())
 	case errors.Is(err, httpport.ErrNoMemory):
@@ -101,6 +113,8 @@ func refusalError(r *broker.Refusal) *apiError {
 		return unavailable(r.Text)
 	case nethttp.StatusConflict:
 		return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: r.Text}
+	case nethttp.StatusTooManyRequests:
+		return quotaExceeded(r.Text, 0)
 	}
 	return badRequest(r.Text)
 }
@@ -117,6 +131,8 @@ func statusOf(code fsm.Code) int {
 		return nethttp.StatusServiceUnavailable
 	case fsm.NotYet:
 		return nethttp.StatusConflict
+	case fsm.QuotaExceeded:
+		return nethttp.StatusTooManyRequests
 	}
 	return nethttp.StatusBadRequest
 }

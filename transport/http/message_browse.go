@@ -20,6 +20,7 @@ import (
 
 // messageBackend is the part of the broker that messageHandlers uses.
 type messageBackend interface {
+	publishAdmitter
 	QueueNames(vhost string) []fsm.ObjectName
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	QueuesToSearchForDead(diedIn string) []fsm.ObjectName

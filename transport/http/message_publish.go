@@ -10,6 +10,11 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
+// publishAdmitter is the part of the broker that enforces publish rates.
+type publishAdmitter interface {
+	AdmitPublishes(vhost string, wanted int) (admitted int, err error)
+}
+
 // publish publishes one message and responds after the publish has been confirmed.
 func (h *messageHandlers) publish(r *request) (response, error) {
 	body := r.fields
@@ -24,6 +29,13 @@ func (h *messageHandlers) publish(r *request) (response, error) {
 	message, err := r.parsePublish(x.Name, body)
 	if err != nil {
 		return response{}, err
+	}
+	// This comes before the session, which takes log entries too. A user without permission is
+	// refused below, and must not use up the rate.
+	if r.writeDenied(x.Name) == "" {
+		if _, err := h.broker.AdmitPublishes(r.vhost(), 1); err != nil {
+			return response{}, err
+		}
 	}
 	routed := false
 	err = r.withSession(r.vhost(), func(ctx context.Context, s *session) error {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	nethttp "net/http"
 	"strconv"
+	"time"
 )
 
 // response is the result of a handler that succeeded. At most one of body, encoded and raw is set.
@@ -136,8 +137,9 @@ func writeError(w nethttp.ResponseWriter, apiErr *apiError) {
 	if apiErr.challenge {
 		h.Set("WWW-Authenticate", `Basic realm="`+realm+`"`)
 	}
-	if apiErr.retryAfter {
-		h.Set("Retry-After", "1")
+	if apiErr.retryAfter > 0 {
+		seconds := (apiErr.retryAfter + time.Second - 1) / time.Second
+		h.Set("Retry-After", strconv.Itoa(int(seconds)))
 	}
 	if apiErr.cookie != nil {
 		nethttp.SetCookie(w, apiErr.cookie)

@@ -207,8 +207,12 @@ func (s *session) Effect(e *fsm.Effect) {
 		s.returned = true
 	case fsm.Published:
 		o := outcome{returned: s.returned}
-		if e.Code != fsm.OK {
-			o.refusal = &broker.Refusal{Code: e.Code, Text: "rejected"}
+		switch e.Code {
+		case fsm.OK:
+		case fsm.QuotaExceeded:
+			o.refusal = &broker.Refusal{Code: e.Code, Text: e.Text}
+		default:
+			o.refusal = &broker.Refusal{Code: e.Code, Text: "rejected"} // as in RabbitMQ
 		}
 		s.returned = false
 		s.pushOutcome(o)

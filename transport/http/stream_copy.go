@@ -43,6 +43,7 @@ const copyRoomInterval = 20 * time.Millisecond
 // streamCopy holds the parameters and the progress of one request.
 type streamCopy struct {
 	*request
+	admitter publishAdmitter
 	scan     *streamScan
 	to       fsm.ObjectName
 	producer string
@@ -66,7 +67,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	c := &streamCopy{request: r, limit: moveLimitParam.get(r)}
+	c := &streamCopy{request: r, admitter: h.broker, limit: moveLimitParam.get(r)}
 	if c.to, err = r.copyDestination(); err != nil {
 		return response{}, err
 	}
@@ -210,18 +211,28 @@ func (c *streamCopy) readBatch(ctx context.Context) (b copyBatch, err error) {
 	return b, nil
 }
 
-// publish publishes a batch, in several transactions if the queue has no room for all of it.
+// publish publishes a batch, in several transactions if the queue or a quota has no room for all of
+// it. It does not wait for the publish rate, because the request holds one of the node's few slots
+// for scans.
 func (c *streamCopy) publish(ctx context.Context, ses *session, b *copyBatch) error {
+	txMessagesMax := len(b.messages)
 	for sent := 0; sent < len(b.messages); {
 		n, err := c.awaitRoom(ctx, ses, b.messages[sent:])
 		if err != nil {
 			return err
 		}
-		_, err = ses.do(ctx, func(ref command.Ref) command.Command { return transactionOf(ref, b.messages[sent:sent+n]) })
-		if refusal := (*broker.Refusal)(nil); errors.As(err, &refusal) && refusal.Code == fsm.PreconditionFailed {
-			return c.conflict(refusal.Text)
+		if n, err = c.admitter.AdmitPublishes(c.vhost(), min(n, txMessagesMax)); err != nil {
+			return err
 		}
-		if err != nil {
+		_, err = ses.do(ctx, func(ref command.Ref) command.Command { return transactionOf(ref, b.messages[sent:sent+n]) })
+		var refusal *broker.Refusal
+		switch refused := errors.As(err, &refusal); {
+		case refused && refusal.Code == fsm.QuotaExceeded && n > 1:
+			txMessagesMax = n / 2
+			continue
+		case refused && refusal.Code == fsm.PreconditionFailed:
+			return c.conflict(refusal.Text)
+		case err != nil:
 			return err
 		}
 		sent += n

@@ -16,6 +16,7 @@ import (
 
 // streamBackend is the part of the broker that streamHandlers uses.
 type streamBackend interface {
+	publishAdmitter
 	ReadStream(serial uint64, from stream.Position) (*broker.StreamReader, error)
 }
 

@@ -18,7 +18,7 @@ const loginWaitTimeout = 5 * time.Second
 
 // errThrottled means that a client has failed too many logins.
 var errThrottled = &apiError{
-	status: nethttp.StatusTooManyRequests, code: "too_many_requests", retryAfter: true,
+	status: nethttp.StatusTooManyRequests, code: "too_many_requests", retryAfter: time.Second,
 	reason: "too many failed logins from this address; check the user name and password, and try again in a few seconds",
 }
 

@@ -56,6 +56,9 @@ func (e *Exporter) collectClients(s *scrape, own *broker.NodeDetails, state *fsm
 	s.counter("rabbitmq_global_messages_get_empty_total", "Calls of basic.get that found no message.", float64(own.GetsEmpty), "protocol", protocol)
 	s.counter("rabbitmq_channel_get_empty_total", "Calls of basic.get that found no message.", float64(own.GetsEmpty))
 	s.counter("triagemq_direct_replies_dropped_total", "Direct reply-to messages that this node could not deliver to the requester.", float64(own.RepliesDropped))
+	s.counter("triagemq_publishes_throttled_total",
+		"Messages of this node's clients that waited for the quota max-publish-rate or were refused by it.",
+		float64(own.PublishesThrottled))
 	collectMessageSizes(s, &sizes)
 	collectChurn(s, own, state)
 }

@@ -179,6 +179,8 @@ func toAPIError(err error, s service) *apiError {
 		e.code, e.message = codeInvalidParameterValue, sentence(err.Error())
 	case errors.Is(err, broker.ErrOutcomeUnknown):
 		e.code, e.message = codeInternalFailure, "The outcome is unknown, because the cluster had no quorum or this node was cut off from it. Send the request again."
+	case errors.As(err, new(*broker.ThrottledError)):
+		e.code, e.message = codeThrottling, sentence(err.Error())
 	case errors.Is(err, broker.ErrBlocked):
 		e.code, e.message = codeServiceUnavailable, sentence(err.Error())
 	case errors.Is(err, broker.ErrMemoryShort):
@@ -210,6 +212,8 @@ func refusalCode(code fsm.Code) errorCode {
 		return codeUnsupportedOperation
 	case fsm.ResourceError:
 		return codeOverLimit
+	case fsm.QuotaExceeded:
+		return codeThrottling
 	case fsm.Forced:
 		return codeServiceUnavailable
 	}

@@ -10,9 +10,10 @@ export const outageSince = store(0);
 export const signedOut = store(0);
 
 export class APIError extends Error {
-  constructor(status, reason) {
+  constructor(status, reason, retrySeconds = 0) {
     super(reason);
     this.status = status; // 0 if there was no response
+    this.retrySeconds = retrySeconds; // from Retry-After
   }
 }
 
@@ -106,6 +107,7 @@ export async function request(method, url, {query, body, signal} = {}) {
   throw new APIError(
     response.status,
     reasonOf(text) || `${response.status} ${response.statusText}`,
+    Number(response.headers.get('Retry-After')),
   );
 }
 

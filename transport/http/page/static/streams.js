@@ -34,9 +34,21 @@ export const newCopy = (vhost, stream, range) => ({
   done: false,
 });
 
-// advanceCopy sends the next request of a copy, and returns its new state.
+// A copy stops if the node asks for a longer wait than this, as it does at a publish rate of 0.
+const retrySecondsMax = 30;
+
+// advanceCopy sends the next request of a copy, and returns its new state. If the publish rate of
+// the virtual host refuses the request, it waits and returns the same state.
 export async function advanceCopy(copy) {
-  const r = await request('POST', copy.url, {body: copy.body});
+  let r;
+  try {
+    r = await request('POST', copy.url, {body: copy.body});
+  } catch (error) {
+    if (error.status !== 429 || !error.retrySeconds || error.retrySeconds > retrySecondsMax)
+      throw error;
+    await new Promise(resolve => setTimeout(resolve, error.retrySeconds * 1000));
+    return copy;
+  }
   return {
     ...copy,
     body: {...copy.body, offset: r.next_offset, end_offset: r.end_offset},

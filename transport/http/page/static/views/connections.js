@@ -157,6 +157,8 @@ export function Connection({names: [, name]}) {
           c.send_oct_details,
         )}.
       </p>
+      ${c.state_reason &&
+      html`<p>Its publishes are ${c.state === 'blocked' ? 'blocked' : 'slowed'}: ${c.state_reason}.</p>`}
       <${Table}
         caption="Channels"
         columns=${channelColumns}

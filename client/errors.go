@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/triagemq/triagemq/client/internal/link"
 )
@@ -20,6 +21,11 @@ var (
 	// no binding matches the routing key. It wraps ErrRefused. Set Message.Optional if an
 	// unroutable message is not an error.
 	ErrUnroutable = fmt.Errorf("%w: unroutable message", ErrRefused)
+
+	// ErrQuotaExceeded means that the virtual host would store more bytes or messages than its
+	// quota allows. It wraps ErrRefused. The client does not resend the message. Publishing it
+	// again can succeed after consumers have made room.
+	ErrQuotaExceeded = fmt.Errorf("%w: the virtual host is full", ErrRefused)
 
 	// ErrUnknownOutcome means that the message was sent but no confirm arrived. Either the context
 	// was done first, or the connection was lost and the client could not safely resend the
@@ -46,7 +52,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return fmt.Sprintf("%v: %s", r.kind, r.Reason) }
 
-// Unwrap returns [ErrRefused] or [ErrUnroutable].
+// Unwrap returns [ErrRefused], [ErrUnroutable] or [ErrQuotaExceeded].
 func (r *Refusal) Unwrap() error { return r.kind }
 
 // asRefusal converts an AMQP exception to a *Refusal. It returns other errors unchanged.
@@ -58,7 +64,17 @@ func asRefusal(err error) error {
 	case x.Code == noRoute:
 		return &Refusal{Code: noRoute, Reason: x.Text, kind: ErrUnroutable}
 	}
-	return &Refusal{Code: int(x.Code), Reason: x.Text, kind: ErrRefused}
+	return newRefusal(int(x.Code), x.Text)
+}
+
+// newRefusal returns the error for a reply code and text. AMQP has no code for a quota, so TriageMQ
+// marks it at the start of the text, after the name of the code.
+func newRefusal(code int, text string) *Refusal {
+	r := &Refusal{Code: code, Reason: text, kind: ErrRefused}
+	if _, detail, _ := strings.Cut(text, " - "); strings.HasPrefix(detail, "quota exceeded: ") {
+		r.kind = ErrQuotaExceeded
+	}
+	return r
 }
 
 // unroutableError returns the error for a message that the broker returned because it matched no

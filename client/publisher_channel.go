@@ -137,7 +137,7 @@ func (pc *publishChannel) Confirmed(tag uint64, multiple, ok bool) {
 func (p *publication) outcome(ok bool) error {
 	switch {
 	case !ok && p.returned != nil:
-		return &Refusal{Code: int(p.returned.Code), Reason: p.returned.Text, kind: ErrRefused}
+		return newRefusal(int(p.returned.Code), p.returned.Text)
 	case !ok:
 		return &Refusal{Reason: "no reason given; a queue may be full", kind: ErrRefused}
 	case p.returned == nil || p.message.Optional:

@@ -17,6 +17,7 @@ func connectionCommand() Command {
 			showCommand("connection", "CONNECTION", column{"Connection", "name"}, column{"Client name", "user_provided_name"},
 				column{"Client library", "client_properties.product"}, column{"Client version", "client_properties.version"},
 				column{"User", "user"}, column{"Virtual host", "vhost"}, column{"Node", "node"}, column{"State", "state"},
+				column{"Reason", "state_reason"},
 				column{"Channels", "channels"}, column{"TLS", "ssl"}, column{"Heartbeat (s)", "timeout"},
 				column{"Bytes received", "recv_oct"}, column{"Bytes sent", "send_oct"}),
 			deleteCommand("close", "connection", "CONNECTION", " and requeue its unacked messages"),

@@ -124,6 +124,10 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 	return t
 }
 
+// optionalFields lists the fields that the API leaves out for an exchange that is not an SNS topic,
+// and for a connection that is running normally.
+var optionalFields = []string{"attributes", "tags", "state_reason"}
+
 // showCommand returns the show subcommand for the objects that a placeholder stands for.
 func showCommand(noun, placeholder string, fields ...column) Command {
 	resource := resourceByPlaceholder[placeholder]
@@ -151,8 +155,7 @@ func showCommand(noun, placeholder string, fields ...column) Command {
 		}
 		t := output.NewFields()
 		for _, f := range fields {
-			// The API leaves out these two fields of an exchange that is not an SNS topic.
-			if _, present := o[f.field]; present || f.field != "attributes" && f.field != "tags" {
+			if _, present := o[f.field]; present || !slices.Contains(optionalFields, f.field) {
 				t.Row(f.heading, o.cell(f.field))
 			}
 		}

@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/sleep"
 )
 
 func copyCommand() Command {
@@ -110,13 +113,29 @@ func (c *streamCopy) run(ctx context.Context, dryRun bool) error {
 	c.copyTotals = copyTotals{}
 	for batch := (copyBatch{Next: c.Start, Done: c.Start == c.End}); !batch.Done; {
 		request["offset"] = batch.Next
-		if err := c.cmd.Post(ctx, c.cmd.path("copy"), request, &batch); err != nil {
+		if err := c.post(ctx, request, &batch); err != nil {
 			return err
 		}
 		c.copyTotals = copyTotals{c.Copied + batch.Copied, c.Skipped + batch.Skipped, c.Missed + batch.Missed}
 		progress.Show(int(batch.Next-c.Start), int(c.End-c.Start))
 	}
 	return nil
+}
+
+// post sends one request of a copy. It repeats the request while the publish rate of the virtual
+// host refuses it, unless the node asks for a long wait, as it does at a rate of 0.
+func (c *streamCopy) post(ctx context.Context, request map[string]any, batch *copyBatch) error {
+	for {
+		err := c.cmd.Post(ctx, c.cmd.path("copy"), request, batch)
+		var refusal *api.ResponseError
+		if !errors.As(err, &refusal) || refusal.Name != "quota_exceeded" {
+			return err
+		}
+		if refusal.RetryAfter == 0 || refusal.RetryAfter > retryTimeout {
+			return err
+		}
+		sleep.For(ctx, refusal.RetryAfter)
+	}
 }
 
 func (c *streamCopy) describeRange() string {

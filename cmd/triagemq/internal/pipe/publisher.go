@@ -25,6 +25,7 @@ type Publisher struct {
 	unconfirmed []pendingPublish // in input order
 	read        int              // the number of records read
 	confirmed   int
+	timedOut    bool // a confirm has not arrived within Timeout
 	errs        []error
 	blankLines  lineCount
 	linesWithCR lineCount
@@ -34,6 +35,15 @@ type Publisher struct {
 type pendingPublish struct {
 	number int // its position in the input, starting at 1
 	*client.Receipt
+}
+
+func (m *pendingPublish) isDone() bool {
+	select {
+	case <-m.Done():
+		return true
+	default:
+		return false
+	}
 }
 
 // Run publishes records until the input ends, a message fails or interrupted ends. It then waits
@@ -123,14 +133,19 @@ func (p *Publisher) Warnings() (warnings []string) {
 	return warnings
 }
 
-// awaitOldest waits for the outcome of the oldest unconfirmed message.
+// awaitOldest waits for the outcome of the oldest unconfirmed message. Confirms arrive in order, so
+// after one timeout it does not wait again for each of the later messages.
 func (p *Publisher) awaitOldest(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	oldest := p.unconfirmed[0]
 	p.unconfirmed = p.unconfirmed[1:]
+	if p.timedOut && !oldest.isDone() {
+		cancel()
+	}
 	if err := oldest.Wait(ctx); err != nil {
 		if ctx.Err() != nil {
+			p.timedOut = true
 			err = fmt.Errorf("%w: no confirm within %v", client.ErrUnknownOutcome, p.Timeout)
 		}
 		p.fail(oldest.number, err)

@@ -14,7 +14,8 @@ import (
 // needs one more snapshot. The node therefore distinguishes three levels of free space:
 //
 //   - plenty: The node keeps a reserve, which is a file that only occupies space. Its size is a
-//     quarter of DiskFreeLowBytes.
+//     quarter of DiskFreeLowBytes. The closer it gets to the next level, the less of the log it
+//     keeps for lagging followers.
 //   - low: Less than DiskFreeLowBytes + LiveBytes is free. The node takes a snapshot, keeps only
 //     the log entries that safety requires, and deletes the older snapshot, which such a short log
 //     no longer reaches. It repeats this whenever that would free a log segment. It takes no
@@ -88,6 +89,7 @@ func (g *Group) checkDiskSpace(before spaceLevel, low int64) spaceLevel {
 	live := g.machine.LiveBytes()
 	level := classifySpace(before, free, low, live)
 	g.fsm.usage.Tight.Store(level != spacePlenty)
+	g.fsm.usage.SetRoom(free - low - live)
 	if level == spaceCritical {
 		g.dir.ReleaseReserve()
 	}

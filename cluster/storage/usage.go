@@ -28,6 +28,7 @@ type Usage struct {
 	Tight         atomic.Bool    // the disk is nearly full, so keep the minimum of the log
 
 	mu                sync.Mutex // guards the fields below
+	roomBytes         int64      // see SetRoom
 	sinceSnapshot     int64      // bytes applied, plus entryCost for each entry
 	forced            bool       // Ask was called
 	estimatedAt       int64      // sinceSnapshot when estimatedBytes was updated
@@ -48,8 +49,23 @@ type usageSample struct {
 // NewUsage returns a Usage that requests a snapshot after at least threshold bytes, and keeps the
 // entries that are within both trailingBytes and trailingTime.
 func NewUsage(threshold, trailingBytes int64, trailingTime time.Duration) *Usage {
-	return &Usage{threshold: threshold, trailingBytes: trailingBytes, trailingTime: trailingTime, due: make(chan struct{}, 1)}
+	return &Usage{
+		threshold: threshold, trailingBytes: trailingBytes, trailingTime: trailingTime,
+		due: make(chan struct{}, 1), roomBytes: math.MaxInt64,
+	}
 }
+
+// SetRoom records how much can still be written before the disk alarm fires. The log then keeps at
+// most half as much. Otherwise, on a small disk, traffic that leaves nothing in the state would
+// raise the alarm, such as publishes that a quota refuses.
+func (u *Usage) SetRoom(sizeBytes int64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.roomBytes = max(sizeBytes, 0)
+}
+
+// keepBytesLocked returns the most log that is worth keeping.
+func (u *Usage) keepBytesLocked() int64 { return min(u.trailingBytes, u.roomBytes/2) }
 
 // Due returns a channel that receives a value when a snapshot becomes due. Only one goroutine may
 // receive from it.
@@ -94,7 +110,8 @@ func (u *Usage) Add(index uint64, size int, now time.Time, liveBytes func() int6
 // would otherwise cause a snapshot every second. Each would write all queues and connections, and
 // none would free the recent log.
 func (u *Usage) coolingDownLocked(now time.Time) bool {
-	return now.Before(u.cooldownUntil) && u.sinceSnapshot <= min(cooldownThresholdFactor*u.threshold, u.trailingBytes) && !u.Tight.Load()
+	limitBytes := min(cooldownThresholdFactor*u.threshold, u.keepBytesLocked())
+	return now.Before(u.cooldownUntil) && u.sinceSnapshot <= limitBytes && !u.Tight.Load()
 }
 
 func (u *Usage) signal() {
@@ -128,7 +145,7 @@ func (u *Usage) pruneSamplesLocked(now time.Time) {
 func (u *Usage) expiredLocked(s usageSample, now time.Time) bool {
 	missed := u.total - s.total
 	backlog := u.lastSnapshotBytes > u.threshold && missed < u.lastSnapshotBytes && now.Sub(s.at) <= backlogTimeFactor*u.trailingTime
-	return missed > u.trailingBytes || now.Sub(s.at) > u.trailingTime && !backlog
+	return missed > u.keepBytesLocked() || now.Sub(s.at) > u.trailingTime && !backlog
 }
 
 // Frozen records that the state has been captured for a snapshot, or restored from one, and resets

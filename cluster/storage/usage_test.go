@@ -29,6 +29,26 @@ func TestTrailingLogIsBoundedByBytesAndTime(t *testing.T) {
 	}
 }
 
+// TestLogLeavesRoomOnASmallDisk checks that neither the trailing log nor the time between snapshots
+// uses up the space before the disk alarm.
+func TestLogLeavesRoomOnASmallDisk(t *testing.T) {
+	t.Parallel()
+	u := NewUsage(64<<20, 1<<30, time.Minute)
+	u.SetRoom(200 << 20)
+	now := time.Unix(1000, 0)
+	u.Add(1, 1<<20, now, nil)
+	u.Frozen(0)
+	for i := uint64(2); i <= 200; i++ {
+		u.Add(i, 1<<20, now, func() int64 { return 1 })
+	}
+	if got := keptEntries(u, 200, now); got < 100 || got > 102 {
+		t.Errorf("the log keeps %d entries of 1 MiB, want about 100", got)
+	}
+	if len(u.due) != 1 {
+		t.Error("no snapshot is due although the log has used up the room")
+	}
+}
+
 func TestSnapshotIsDueRelativeToLiveBytes(t *testing.T) {
 	t.Parallel()
 	u := NewUsage(10<<20, 0, 0)

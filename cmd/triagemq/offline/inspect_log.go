@@ -58,16 +58,24 @@ type entryInfo struct {
 // itemInfo describes one item of a log entry, such as a batch of commands from one node. Node and
 // Boot, the incarnation number of the node's process, identify the origin that submitted it.
 type itemInfo struct {
-	Kind      string        `json:"kind"`
-	Bytes     int           `json:"bytes"`
-	Node      string        `json:"node,omitempty"` // the origin's node
-	Boot      uint64        `json:"boot,omitempty"`
-	Batch     uint64        `json:"batch,omitempty"`
-	Commands  []commandInfo `json:"commands,omitempty"`
-	MarkIndex uint64        `json:"mark_index,omitempty"`
-	Voters    int           `json:"voters,omitempty"`
-	Reports   []reportInfo  `json:"reports,omitempty"`
-	Level     uint32        `json:"level,omitempty"`
+	Kind      string         `json:"kind"`
+	Bytes     int            `json:"bytes"`
+	Node      string         `json:"node,omitempty"` // the origin's node
+	Boot      uint64         `json:"boot,omitempty"`
+	Batch     uint64         `json:"batch,omitempty"`
+	Commands  []commandInfo  `json:"commands,omitempty"`
+	MarkIndex uint64         `json:"mark_index,omitempty"`
+	Voters    int            `json:"voters,omitempty"`
+	Reports   []reportInfo   `json:"reports,omitempty"`
+	Level     uint32         `json:"level,omitempty"`
+	Resources *resourcesInfo `json:"resources,omitempty"`
+}
+
+// resourcesInfo is a command.Resources with names for JSON.
+type resourcesInfo struct {
+	MemoryAlarm        bool   `json:"memory_alarm"`
+	DiskAlarm          bool   `json:"disk_alarm"`
+	StreamCeilingBytes uint64 `json:"stream_ceiling_bytes"`
 }
 
 type reportInfo struct {
@@ -128,6 +136,9 @@ func (p *entryPrinter) item(it *command.Item, commands []command.Info) itemInfo 
 	out := itemInfo{
 		Kind: it.Kind.String(), Bytes: it.SizeBytes, Node: it.Origin.Node, Boot: it.Origin.Boot, Batch: it.Seq, MarkIndex: it.MarkIndex, Voters: it.Voters, Level: it.Level,
 	}
+	if it.Kind == command.ItemResources {
+		out.Resources = &resourcesInfo{it.Resources.MemoryAlarm, it.Resources.DiskAlarm, it.Resources.StreamCeilingBytes}
+	}
 	for _, r := range it.Reports {
 		out.Reports = append(out.Reports, reportInfo{r.Node, fmt.Sprintf("%x", r.Hash)})
 	}
@@ -171,6 +182,9 @@ func (it *itemInfo) subject() (text string) {
 		text = fmt.Sprintf(" for the checkpoint at %d, %d voters, %v", it.MarkIndex, it.Voters, it.Reports)
 	case it.Level != 0:
 		text = fmt.Sprintf(" %d", it.Level)
+	case it.Resources != nil:
+		r := it.Resources
+		text = fmt.Sprintf(" MemoryAlarm=%t DiskAlarm=%t StreamCeilingBytes=%d", r.MemoryAlarm, r.DiskAlarm, r.StreamCeilingBytes)
 	}
 	return text
 }

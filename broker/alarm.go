@@ -86,6 +86,19 @@ type monitoredReplica struct{ node *Node }
 func (r monitoredReplica) AppliedIndex() uint64 { return r.node.applied.get() }
 func (r monitoredReplica) LiveBytes() int64     { return r.node.LiveBytes() }
 
+func (r monitoredReplica) Streams() (streams alarm.Streams) {
+	n := r.node
+	// The lock keeps the three values consistent: neither an entry nor a restore comes in between.
+	n.replica.view(func(s *fsm.State) {
+		usage := n.replica.streams.Usage()
+		streams = alarm.Streams{
+			WrittenBytes: s.StreamBytesWritten(), PendingBytes: usage.PendingBytes, Copied: usage.CopyBytes > 0,
+			CaughtUp: n.phase() == phaseLive,
+		}
+	})
+	return streams
+}
+
 func (r monitoredReplica) StoreStats() (stats store.Stats) {
 	r.node.replica.view(func(s *fsm.State) { stats = s.Stats() })
 	return stats

@@ -25,10 +25,10 @@ const (
 // leaderState holds the state of the leader's tasks for one term, from Lead to Follow.
 //
 // Its main goroutine steers the virtual clock that timestamps log entries, proposes Tick items to
-// run due timers, ends the sessions of unresponsive nodes and compares the nodes' state digests.
-// That goroutine starts and joins four more, which check for exited processes, raise the feature
-// level, move messages for operators and run schedules. Seal and Apply wake the main goroutine when
-// there is new work.
+// run due timers, records the alarms in the log, ends the sessions of unresponsive nodes and
+// compares the nodes' state digests. That goroutine starts and joins four more, which check for
+// exited processes, raise the feature level, move messages for operators and run schedules. Seal
+// and Apply wake the main goroutine when there is new work.
 type leaderState struct {
 	node           *Node
 	term           uint64
@@ -50,7 +50,8 @@ type leaderState struct {
 
 	changes         changeTracker
 	failureDetector failureDetector
-	digestCheck     digestCheck // used only by the main goroutine
+	digestCheck     digestCheck      // used only by the main goroutine
+	resources       resourceRecorder // used only by the main goroutine
 }
 
 // Lead starts the leader's tasks. The log calls it when this node has become the leader of term and
@@ -140,6 +141,7 @@ func (l *leaderState) run() {
 	wg.Go(l.moveLoop)
 	wg.Go(l.scheduleLoop)
 	l.failureDetector.since = time.Now()
+	l.resources = l.node.newResourceRecorder()
 	next := time.Now()
 	for {
 		if now := time.Now(); !now.Before(next) {
@@ -149,10 +151,12 @@ func (l *leaderState) run() {
 			l.closeUnresponsive(now)
 			next = now.Add(l.checkDigests(now))
 		}
+		l.recordResources() // before the Tick, whose work may have to wait for an alarm
 		wait := min(time.Until(next), l.tickIfDue())
 		timer := time.NewTimer(max(wait, time.Millisecond))
 		select {
 		case <-timer.C:
+		case <-l.node.alarms.ResourcesChanged():
 		case <-l.wake:
 			next = minTime(next, time.Now().Add(leaderIntervalBusy))
 		case <-l.ctx.Done():

@@ -33,6 +33,8 @@ type mover struct {
 	skipped  int             // matching messages that cannot be moved
 	proposed bool            // the step was proposed; its outcome is in the state
 	due      time.Time       // when the step may run
+	heldAt   moveRoute       // where the move waits for an alarm, or the zero value
+	warned   bool            // this leader has logged that the move waits
 
 	// reconciledSteps is the number of steps after which position has a better tally of an undo
 	// than the state has.
@@ -70,7 +72,7 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 			mv = l.node.newMover(m, mv)
 			movers[key] = mv
 		}
-		if time.Until(mv.due) <= 0 {
+		if time.Until(mv.due) <= 0 && !mv.isHeld() {
 			l.stepMove(m, mv)
 		}
 		wait = min(wait, time.Until(mv.due))
@@ -84,7 +86,7 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 func (n *Node) newMover(m *fsm.MoveView, previous *mover) *mover {
 	mv := &mover{Picker: browse.Picker{Source: n, VHost: m.VHost, User: m.User, Queue: m.Queue, Way: m.Way, To: m.To}, due: time.Now()}
 	if previous != nil {
-		mv.due = previous.due
+		mv.due, mv.warned = previous.due, previous.warned
 	}
 	var err error
 	if mv.plan, err = browse.DecodePlan(m.Plan); err == nil {
@@ -111,6 +113,9 @@ func (l *leaderState) stepMove(m *fsm.MoveView, mv *mover) {
 		ctx, cancel := context.WithTimeout(l.ctx, moveScanTimeout)
 		found = mv.Next(ctx, mv.position, limit)
 		cancel()
+		if l.holdStep(m, mv, &found) {
+			return
+		}
 		mv.position, mv.skipped = found.Next, mv.skipped+found.Left
 		if found.Count == 0 && !found.Next.AtEnd {
 			return // the scan continues in the next round

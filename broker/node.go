@@ -217,7 +217,7 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 	}
 	n.applyMu.Lock()
 	began := time.Now()
-	deadlineMillis, due := n.replica.apply(index, entry)
+	deadlineMillis, due, streamBytes := n.replica.apply(index, entry)
 	n.pipeline.EntryApplied(len(entry), time.Since(began))
 	n.updateFromState()
 	n.flushSessions()
@@ -225,6 +225,7 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 	n.applyMu.Unlock()
 	n.applied.advance(index)
 	n.monitor.SetStateBytes(n.replica.memoryBytes())
+	n.monitor.AddWrites(int64(len(entry)) + streamBytes)
 	if leader := n.leader.Load(); leader != nil {
 		leader.entryApplied(deadlineMillis, due)
 	}

@@ -147,6 +147,7 @@ func (n *Node) originOpened() {
 	n.pipeline.OriginOpened()
 	n.cutOff.Set(false) // a quorum has just committed the item
 	n.setPhase(phaseLive)
+	n.monitor.SampleSoon() // The leader waits for a sample that was taken after catching up.
 	n.logger.Info("registered this node with the cluster", "boot", n.pipeline.Origin().Boot)
 }
 

@@ -56,19 +56,21 @@ func newReplica(cfg *Config, streams *segment.Store, options fsm.Options) *repli
 }
 
 // apply applies an entry, which emits its effects to the sink. It returns the state's earliest
-// timer deadline, and whether there is one.
-func (r *replica) apply(index uint64, entry []byte) (deadlineMillis int64, due bool) {
+// timer deadline, whether there is one, and how much the entry has appended to streams.
+func (r *replica) apply(index uint64, entry []byte) (deadlineMillis int64, due bool, streamBytes int64) {
 	r.update(func(s *fsm.State) {
+		before := s.StreamBytesWritten()
 		r.applying = true
 		s.Apply(index, entry)
 		r.applying = false
+		streamBytes = int64(s.StreamBytesWritten() - before)
 		s.Compact(compactBytes)
 		if r.frozen == nil && r.policyLocked().Flooded(s.Stats(), r.saved) {
 			notify.Signal(r.offloadNow)
 		}
 		deadlineMillis, due = s.NextDeadline()
 	})
-	return deadlineMillis, due
+	return deadlineMillis, due, streamBytes
 }
 
 // memoryBytes returns the memory that the state's messages use.

@@ -34,6 +34,8 @@ type Usage struct {
 	HeldBytes int64
 	// CopyBytes is how much of the segments a snapshot writes. It is 0 if it can link them.
 	CopyBytes int64
+	// PendingBytes is how much has been appended to segments, but may not be in their files yet.
+	PendingBytes int64
 	// Links is the number of segments in the last snapshot.
 	Links int
 	// Faulty reports that the last snapshot may have a file that is missing or corrupt.
@@ -48,6 +50,12 @@ func (s *Store) Usage() Usage {
 	u := Usage{HeldBytes: l.droppedBytes - l.freedBytes, Links: len(l.folder.Segments), Faulty: l.faults > l.savedFaults}
 	if l.copied {
 		u.CopyBytes = s.bytes
+	}
+	if s.pending != nil {
+		u.PendingBytes += int64(len(s.pending.data))
+	}
+	if s.writing != nil {
+		u.PendingBytes += int64(len(s.writing.data))
 	}
 	return u
 }

@@ -6,6 +6,10 @@
 // consistency check. Each node sends a [NodeReport] to the leader, and the leader sends the union
 // to all nodes in a [LeaderReport]. The caller carries these reports between the nodes.
 //
+// The leader also records the alarms in the log, together with a limit on the growth of streams
+// (ceiling.go), so that the work that the state machine starts by itself can wait too.
+// [Tracker.NextResources] decides what to record.
+//
 // Publishers are blocked before their commands are submitted. Anything that has been submitted
 // keeps moving during an alarm, in particular the acks that free memory.
 //

@@ -20,6 +20,10 @@ const (
 	// An extra sample is taken when the state has grown by the memory limit divided by
 	// sampleGrowthDivisor. The memory that bulk publishers use up shows as growth of the state.
 	sampleGrowthDivisor = 128
+	// An extra sample is also taken when the log and the streams have grown by the free disk space
+	// divided by sampleWritesDivisor, but at least by sampleWritesBytesMin.
+	sampleWritesDivisor  = 64
+	sampleWritesBytesMin = 1 << 20
 
 	// idleGarbageBytes is the growth of an idle process that is worth a garbage collection.
 	idleGarbageBytes = 16 << 20
@@ -52,6 +56,8 @@ type Replica interface {
 	StoreStats() store.Stats
 	// LiveBytes estimates the size of a snapshot, including its data files.
 	LiveBytes() int64
+	// Streams describes how much has been appended to streams.
+	Streams() Streams
 }
 
 // Sample is one measurement of memory and disk space.
@@ -77,7 +83,8 @@ type Monitor struct {
 	critical          atomic.Bool   // see MemoryCritical
 	stateBytes        atomic.Int64  // size of the state after the last entry
 	sampledStateBytes atomic.Int64  // stateBytes at the last sample
-	stateGrew         chan struct{} // requests an extra sample; capacity 1
+	unsampledWrites   atomic.Int64  // bytes added to the log and to streams since the last sample
+	sampleNow         chan struct{} // requests an extra sample; capacity 1
 
 	// These fields are used only by Run.
 	appliedIndex uint64 // at the last sample
@@ -93,7 +100,7 @@ func NewMonitor(cfg Config, replica Replica, tracker *Tracker) *Monitor {
 		tracker:     tracker,
 		trim:        func() {},
 		setHeadroom: func(int64) {},
-		stateGrew:   make(chan struct{}, 1),
+		sampleNow:   make(chan struct{}, 1),
 	}
 	readMemory := cfg.ReadMemory
 	if readMemory == nil {
@@ -137,11 +144,14 @@ func (m *Monitor) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-m.stateGrew:
+		case <-m.sampleNow:
 		}
 		m.reclaimIfIdle(m.replica.AppliedIndex())
+		m.unsampledWrites.Store(0)
+		streams := m.replica.Streams()
 		alarms, s := m.check(m.tracker.Local())
-		m.tracker.setLocal(alarms)
+		ceilingBytes := m.streamCeiling(streams, s, m.replica.LiveBytes())
+		m.tracker.setLocal(Condition{Alarms: alarms, CaughtUp: streams.CaughtUp, StreamCeilingBytes: ceilingBytes})
 		log.update(alarms, time.Now(), func() []any { return m.logFields(s) })
 		m.updateCritical(&pressure, s)
 		if alarms != 0 || s.memoryGettingLow() {
@@ -160,9 +170,21 @@ func (m *Monitor) Last() *Sample { return m.last.Load() }
 func (m *Monitor) SetStateBytes(sizeBytes int64) {
 	m.stateBytes.Store(sizeBytes)
 	if sizeBytes-m.sampledStateBytes.Load() > m.last.Load().Memory.LimitBytes/sampleGrowthDivisor {
-		notify.Signal(m.stateGrew)
+		m.SampleSoon()
 	}
 }
+
+// AddWrites records that the log or the streams have grown, and triggers a sample if that has used
+// a significant part of the free disk space. It should be called after each log entry.
+func (m *Monitor) AddWrites(sizeBytes int64) {
+	unsampled, free := m.unsampledWrites.Add(sizeBytes), m.last.Load().DiskFreeBytes
+	if free >= 0 && unsampled > max(free/sampleWritesDivisor, sampleWritesBytesMin) {
+		m.SampleSoon()
+	}
+}
+
+// SampleSoon triggers a sample. It does not block.
+func (m *Monitor) SampleSoon() { notify.Signal(m.sampleNow) }
 
 // check takes a sample and returns the alarms that follow from it. It reclaims unused memory first,
 // so that garbage neither raises an alarm nor keeps one active.

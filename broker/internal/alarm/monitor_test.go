@@ -19,6 +19,7 @@ type emptyReplica struct{}
 func (emptyReplica) AppliedIndex() uint64    { return 0 }
 func (emptyReplica) StoreStats() store.Stats { return store.Stats{} }
 func (emptyReplica) LiveBytes() int64        { return 0 }
+func (emptyReplica) Streams() Streams        { return Streams{CaughtUp: true} }
 
 func newMonitor(diskFreeLowBytes int64) *Monitor {
 	cfg := Config{Watermark: memory.Watermark{Share: 0.6}, DiskFreeLowBytes: diskFreeLowBytes, Logger: hclog.NewNullLogger()}
@@ -74,7 +75,7 @@ func TestCachedMemoryRaisesNoAlarm(t *testing.T) {
 	}{{990, 0}, {1001, Memory}, {980, 0}} {
 		used, cached = step.used, 20
 		alarms, _ := m.check(m.tracker.Local())
-		m.tracker.setLocal(alarms)
+		m.tracker.setLocal(Condition{Alarms: alarms})
 		if alarms != step.want {
 			t.Errorf("with %d bytes in use, check() = %q, want %q", used, alarms, step.want)
 		}
@@ -126,7 +127,6 @@ func TestChangeLog(t *testing.T) {
 // TestPressureDetector checks when memory use counts as critical. Each step gives the memory use,
 // the time since the previous step, and the expected result.
 func TestPressureDetector(t *testing.T) {
-	const mib = 1 << 20
 	at := time.Unix(1000, 0)
 	var d pressureDetector
 	for _, step := range []struct {

@@ -16,11 +16,19 @@ const (
 	inheritFor = 2 * time.Second
 )
 
+// Condition is what a node's latest sample says about its resources.
+type Condition struct {
+	Alarms Set `json:"alarms,omitempty"`
+	// CaughtUp reports that the node had caught up with the log when it took the sample.
+	CaughtUp           bool   `json:"caught_up,omitempty"`
+	StreamCeilingBytes uint64 `json:"stream_ceiling,omitempty"` // see ceiling.go; 0 if unknown
+}
+
 // NodeReport is a node's report of its own alarms.
 type NodeReport struct {
-	Alarms Set    `json:"alarms,omitempty"`
-	Nonce  uint64 `json:"life,omitempty"`  // random number that identifies the process
-	Seq    uint64 `json:"count,omitempty"` // increases with each report; 0 from older versions
+	Condition
+	Nonce uint64 `json:"life,omitempty"`  // random number that identifies the process
+	Seq   uint64 `json:"count,omitempty"` // increases with each report; 0 from older versions
 }
 
 // LeaderReport is the leader's report of the alarms of all nodes. It also carries the result of the
@@ -41,8 +49,10 @@ type Tracker struct {
 	reasonChanged  chan struct{} // capacity 1
 	reportsChanged chan struct{} // capacity 1
 
+	resourcesChanged chan struct{} // capacity 1
+
 	mu          sync.Mutex                // guards the following fields
-	local       Set                       // this node's alarms
+	local       Condition                 // of this node
 	leader      LeaderReport              // the newest report from a leader
 	nodes       map[string]receivedReport // by server ID; used while this node is the leader
 	undecidedAt uint64                    // last Mark at which no digest had a majority, or 0
@@ -64,6 +74,8 @@ func NewTracker() *Tracker {
 		reasonChanged:  make(chan struct{}, 1),
 		reportsChanged: make(chan struct{}, 1),
 		nodes:          map[string]receivedReport{},
+
+		resourcesChanged: make(chan struct{}, 1),
 	}
 }
 
@@ -89,18 +101,25 @@ func (t *Tracker) ReportsChanged() <-chan struct{} { return t.reportsChanged }
 func (t *Tracker) Local() Set {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.local
+	return t.local.Alarms
 }
 
-// setLocal replaces this node's own alarms.
-func (t *Tracker) setLocal(alarms Set) {
+// setLocal replaces this node's own condition.
+func (t *Tracker) setLocal(c Condition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	changed := t.local != alarms
-	t.local = alarms
+	t.signalChange(t.local, c)
+	t.local = c
 	t.announceLocked()
-	if changed {
+}
+
+// signalChange wakes the receivers that depend on a change of a node's condition.
+func (t *Tracker) signalChange(before, after Condition) {
+	if before.Alarms != after.Alarms {
 		notify.Signal(t.reportsChanged)
+	}
+	if before != after {
+		notify.Signal(t.resourcesChanged)
 	}
 }
 
@@ -109,7 +128,7 @@ func (t *Tracker) NodeReport() NodeReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.seq++
-	return NodeReport{Alarms: t.local, Nonce: t.nonce, Seq: t.seq}
+	return NodeReport{Condition: t.local, Nonce: t.nonce, Seq: t.seq}
 }
 
 // ObserveNode records another node's report, unless a newer one has already arrived. Reports can be
@@ -121,19 +140,15 @@ func (t *Tracker) ObserveNode(node string, r NodeReport) {
 	if r.Nonce == last.Nonce && r.Seq < last.Seq {
 		return
 	}
-	if last.Alarms != r.Alarms {
-		notify.Signal(t.reportsChanged)
-	}
+	t.signalChange(last.Condition, r.Condition)
 	t.nodes[node] = receivedReport{NodeReport: r, at: time.Now()}
 }
 
-// ForgetNode discards the alarms of a node that is down.
+// ForgetNode discards the report of a node that is down.
 func (t *Tracker) ForgetNode(node string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.nodes[node].Alarms != 0 {
-		notify.Signal(t.reportsChanged)
-	}
+	t.signalChange(t.nodes[node].Condition, Condition{})
 	delete(t.nodes, node)
 }
 
@@ -145,7 +160,7 @@ func (t *Tracker) Inherit() {
 	defer t.mu.Unlock()
 	// Store the alarms under an empty server ID, backdated so that they expire after inheritFor.
 	t.nodes[""] = receivedReport{
-		NodeReport: NodeReport{Alarms: t.leader.Alarms},
+		NodeReport: NodeReport{Condition: Condition{Alarms: t.leader.Alarms}},
 		at:         time.Now().Add(inheritFor - reportAgeMax),
 	}
 }
@@ -155,16 +170,24 @@ func (t *Tracker) Inherit() {
 func (t *Tracker) LeaderReport(term uint64) LeaderReport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	alarms := t.local
+	alarms, _ := t.combineLocked()
+	t.seq++
+	return LeaderReport{Term: term, Seq: t.seq, Alarms: alarms, Verified: t.verifiedAt}
+}
+
+// combineLocked returns the alarms and the lowest stream ceiling of this node and of all nodes that
+// have reported recently.
+func (t *Tracker) combineLocked() (alarms Set, ceilingBytes uint64) {
+	alarms, ceilingBytes = t.local.Alarms, t.local.StreamCeilingBytes
 	for node, r := range t.nodes {
 		if time.Since(r.at) > reportAgeMax {
 			delete(t.nodes, node)
 			continue
 		}
 		alarms |= r.Alarms
+		ceilingBytes = lowerCeiling(ceilingBytes, r.StreamCeilingBytes)
 	}
-	t.seq++
-	return LeaderReport{Term: term, Seq: t.seq, Alarms: alarms, Verified: t.verifiedAt}
+	return alarms, ceilingBytes
 }
 
 // ObserveLeader applies the leader's report, unless a newer one has already arrived (see
@@ -199,7 +222,7 @@ func (t *Tracker) SetVerified(markIndex uint64) {
 
 // activeLocked returns the alarms that block publishers on this node.
 func (t *Tracker) activeLocked() Set {
-	alarms := t.local | t.leader.Alarms
+	alarms := t.local.Alarms | t.leader.Alarms
 	if t.undecidedAt > 0 && t.undecidedAt >= t.verifiedAt {
 		alarms |= Diverged
 	}

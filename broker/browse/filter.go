@@ -44,12 +44,16 @@ const (
 	JobRetrying  JobState = "retrying"  // has failed and waits for its next attempt
 	JobScheduled JobState = "scheduled" // has not been attempted and waits for its time
 	JobDead      JobState = "dead"      // waits for a person
+	JobPostponed JobState = "postponed" // waits for an alarm or a quota to let it leave its queue
 )
 
 // JobStateOf returns the state of a message's job.
 func JobStateOf(m *fsm.MessageView) JobState {
 	if m.Held {
 		return JobUnacked
+	}
+	if IsPostponed(m) {
+		return JobPostponed
 	}
 	switch forecast := m.Forecast(); {
 	case forecast.Retrying:
@@ -61,6 +65,9 @@ func JobStateOf(m *fsm.MessageView) JobState {
 	}
 	return JobReady
 }
+
+// IsPostponed reports whether a message is a dead letter or a due message that cannot move on yet.
+func IsPostponed(m *fsm.MessageView) bool { return m.Delayed && m.Delay.Postponed != 0 }
 
 // Filter selects the messages that match all of its fields. A field with the zero value matches
 // every message. Filters are stored in the log as JSON. A Filter is not safe for concurrent use.

@@ -57,6 +57,7 @@ func (h *definitionHandlers) exportDefinitions(r *request) (response, error) {
 	o = append(o, field{"users", users}, field{"vhosts", vhosts}, field{"permissions", permissions}, field{"topic_permissions", topics})
 	o = append(o, h.parameters.exportParameters("")...)
 	o = append(o, r.exportDefaults("")...)
+	o = append(o, r.exportQuotas("")...)
 	o = append(o, h.exportTopology("")...)
 	return ok(append(o, r.exportSchedules("")...))
 }
@@ -67,6 +68,7 @@ func (h *definitionHandlers) exportVHostDefinitions(r *request) (response, error
 	o := append(object{{"rabbit_version", rabbitVersion}}, h.overview.productFields()...)
 	o = append(o, h.parameters.exportParameters(r.vhost())...)
 	o = append(o, r.exportDefaults(r.vhost())...)
+	o = append(o, r.exportQuotas(r.vhost())...)
 	o = append(o, h.exportTopology(r.vhost())...)
 	o = append(o, r.exportSchedules(r.vhost())...)
 	for _, f := range o {

@@ -52,7 +52,7 @@ func (h *exchangeHandlers) exchangeObject(x *fsm.ExchangeView) object {
 		o = append(o, field{"policy", x.Policy.Policy})
 	}
 	if x.Type == fsm.DelayedExchangeType {
-		o = append(o, field{"messages_delayed", x.Delayed})
+		o = append(o, field{"messages_delayed", x.Delayed}, field{"messages_postponed", x.Postponed})
 	}
 	if x.Meter.LastMillis != 0 {
 		rates := h.broker.Rates().Of(x.Serial)

@@ -80,6 +80,9 @@ func (in *importer) sections() []section {
 		{"global_parameters", globalNamer("global parameter"), in.importGlobalParameter},
 		{"policies", in.scopedNamer("policy", "name"), in.importPolicy},
 		{defaultsSection, in.defaultsName, in.importDefaults},
+		{quotasSection, in.quotasName, in.importQuotas},
+		// These come after the virtual hosts, which may be older than the defaults in the file.
+		{defaultQuotasSection, globalNamer("default quota"), in.importDefaultQuota},
 	}
 }
 
@@ -158,6 +161,7 @@ func (in *importer) dropGlobalSections() {
 	d := in.doc
 	before := d.sections()
 	d.Users, d.VHosts, d.Permissions, d.TopicPermissions, d.GlobalParameters = nil, nil, nil, nil, nil
+	d.DefaultQuotas = nil
 	for _, s := range before {
 		if !slices.ContainsFunc(d.sections(), func(kept namedSection) bool { return kept.key == s.key }) {
 			in.report.warn("ignored %q, which an import into one virtual host does not cover", s.key)
@@ -375,7 +379,7 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingD
 	}
 	if !in.vhostExists(vhost) {
 		for _, d := range all {
-			in.recordRefusal(d.name, &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: "vhost '" + vhost + "' not found"})
+			in.recordRefusal(d.name, vhostNotFound(vhost))
 		}
 		return nil
 	}
@@ -405,6 +409,10 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingD
 		}
 	}
 	return nil
+}
+
+func vhostNotFound(vhost string) *apiError {
+	return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: "vhost '" + vhost + "' not found"}
 }
 
 func (in *importer) parseQueue(vhost string, item fields) (func(ref command.Ref) command.Command, error) {

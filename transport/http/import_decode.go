@@ -24,6 +24,8 @@ type definitionsDoc struct {
 	GlobalParameters json.RawMessage `json:"global_parameters"`
 	Policies         json.RawMessage `json:"policies"`
 	VHostDefaults    json.RawMessage `json:"vhost_defaults"`
+	VHostQuotas      json.RawMessage `json:"vhost_quotas"`
+	DefaultQuotas    json.RawMessage `json:"default_quotas"`
 	Queues           json.RawMessage `json:"queues"`
 	Exchanges        json.RawMessage `json:"exchanges"`
 	Bindings         json.RawMessage `json:"bindings"`
@@ -91,7 +93,7 @@ func (d *definitionsDoc) sections() (present []namedSection) {
 		{"users", d.Users}, {"vhosts", d.VHosts}, {"permissions", d.Permissions}, {"topic_permissions", d.TopicPermissions},
 		{"parameters", d.Parameters}, {"global_parameters", d.GlobalParameters}, {"policies", d.Policies},
 		{defaultsSection, d.VHostDefaults}, {"queues", d.Queues}, {"exchanges", d.Exchanges}, {"bindings", d.Bindings},
-		{schedulesSection, d.Schedules},
+		{schedulesSection, d.Schedules}, {quotasSection, d.VHostQuotas}, {defaultQuotasSection, d.DefaultQuotas},
 	} {
 		if len(s.text) > 0 && string(s.text) != "null" {
 			present = append(present, s)

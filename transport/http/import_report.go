@@ -16,7 +16,10 @@ var reportParam = boolParam("report")
 const warningsMax = 100
 
 // sectionKeys lists the sections of a definitions file.
-var sectionKeys = []string{"users", "vhosts", "permissions", "topic_permissions", defaultsSection, schedulesSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings"}
+var sectionKeys = []string{
+	"users", "vhosts", "permissions", "topic_permissions", defaultsSection, quotasSection, defaultQuotasSection,
+	schedulesSection, "parameters", "global_parameters", "policies", "queues", "exchanges", "bindings",
+}
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.
 var exportKeys = []string{
@@ -27,17 +30,19 @@ var exportKeys = []string{
 // entryKeys lists the keys that the entries of each section can have, including those that RabbitMQ
 // exports and an import does not need.
 var entryKeys = map[string][]string{
-	"users":             {"name", "password", "password_hash", "hashing_algorithm", "tags", "limits"},
-	"vhosts":            {"name", "description", "tags", "default_queue_type", "tracing", "metadata", "limits"},
-	"permissions":       {"user", "vhost", "configure", "write", "read"},
-	"topic_permissions": {"user", "vhost", "exchange", "write", "read"},
-	"parameters":        {"vhost", "component", "name", "value"},
-	"global_parameters": {"name", "value"},
-	"policies":          {"vhost", "name", "pattern", "apply-to", "definition", "priority"},
-	defaultsSection:     {"vhost", "value"},
-	"queues":            {"vhost", "name", "type", "durable", "auto_delete", "arguments", "attributes", "tags"},
-	"exchanges":         {"vhost", "name", "type", "durable", "auto_delete", "internal", "arguments", "attributes", "tags"},
-	"bindings":          {"vhost", "source", "destination", "destination_type", "routing_key", "arguments", "properties_key"},
+	"users":              {"name", "password", "password_hash", "hashing_algorithm", "tags", "limits"},
+	"vhosts":             {"name", "description", "tags", "default_queue_type", "tracing", "metadata", "limits"},
+	"permissions":        {"user", "vhost", "configure", "write", "read"},
+	"topic_permissions":  {"user", "vhost", "exchange", "write", "read"},
+	"parameters":         {"vhost", "component", "name", "value"},
+	"global_parameters":  {"name", "value"},
+	"policies":           {"vhost", "name", "pattern", "apply-to", "definition", "priority"},
+	defaultsSection:      {"vhost", "value"},
+	quotasSection:        {"vhost", "value"},
+	defaultQuotasSection: {"name", "value"},
+	"queues":             {"vhost", "name", "type", "durable", "auto_delete", "arguments", "attributes", "tags"},
+	"exchanges":          {"vhost", "name", "type", "durable", "auto_delete", "internal", "arguments", "attributes", "tags"},
+	"bindings":           {"vhost", "source", "destination", "destination_type", "routing_key", "arguments", "properties_key"},
 }
 
 // importReport says what an import did. An unknown key is a warning and not an error, because

@@ -35,6 +35,29 @@ var (
 	userLimitNames  = [2]string{"max-connections", "max-channels"}
 )
 
+// limitAndQuotaNames lists the names in /api/vhost-limits.
+var limitAndQuotaNames = slices.Concat(vhostLimitNames[:], quotaNames[:])
+
+// checkLimitName returns RabbitMQ's error for an unknown limit, followed by a hint.
+func checkLimitName(name string, known []string) error {
+	if slices.Contains(known, name) {
+		return nil
+	}
+	hint := suggestLimit(name, known)
+	return badRequest("Validation failed\n\nUnrecognised terms " + excerpt(name) + " in limits" + hint + "\n")
+}
+
+// checkLimitSpelling is for requests that ignore unknown limits of a virtual host. It returns an
+// error only for a name that is close to a known one.
+func checkLimitSpelling(names ...string) error {
+	for _, name := range names {
+		if err := checkLimitName(name, limitAndQuotaNames); err != nil && didYouMean(name, limitAndQuotaNames) != "" {
+			return err
+		}
+	}
+	return nil
+}
+
 func limitsObject(limits ...limit) object {
 	o := object{}
 	for _, l := range limits {
@@ -58,11 +81,39 @@ func (h *limitHandlers) listVHostLimits(r *request) (response, error) {
 	var items []object
 	for _, v := range h.broker.VHosts() {
 		wanted, scoped := r.pathArgs["vhost"]
-		if limits := vhostLimits(&v); len(limits) > 0 && slices.Contains(visible, v.Name) && (!scoped || v.Name == wanted) {
+		if !slices.Contains(visible, v.Name) || scoped && v.Name != wanted {
+			continue
+		}
+		if limits := r.limitsAndQuotas(&v); len(limits) > 0 {
 			items = append(items, object{{"vhost", v.Name}, {"value", limits}})
 		}
 	}
 	return r.respondList(items)
+}
+
+// limitsAndQuotas returns everything that /api/vhost-limits has for a virtual host.
+func (r *request) limitsAndQuotas(v *fsm.VHostView) object {
+	limits := vhostLimits(v)
+	if quotas, exists := r.quotasOf(v.Name); exists {
+		limits = append(limits, quotasObject(quotas)...)
+	}
+	return limits
+}
+
+func (h *limitHandlers) getVHostLimit(r *request) (response, error) {
+	name := r.pathArgs["limit"]
+	if err := checkLimitName(name, limitAndQuotaNames); err != nil {
+		return response{}, err
+	}
+	v, err := h.vhosts.findVHost(r)
+	if err != nil {
+		return response{}, err
+	}
+	value, isSet := r.limitsAndQuotas(&v).get(name)
+	if !isSet {
+		return response{}, notFound()
+	}
+	return r.respondObject(object{{"vhost", v.Name}, {"name", name}, {"value", value}})
 }
 
 func (h *limitHandlers) listUserLimits(r *request) (response, error) {
@@ -77,9 +128,9 @@ func (h *limitHandlers) listUserLimits(r *request) (response, error) {
 }
 
 // parseLimit checks the limit name in the path, and returns the value in the body.
-func (r *request) parseLimit(names [2]string) (int64, error) {
-	if !slices.Contains(names[:], r.pathArgs["limit"]) {
-		return 0, badRequest("Validation failed\n\nUnrecognised terms " + r.pathArgs["limit"] + " in limits\n")
+func (r *request) parseLimit(names []string) (int64, error) {
+	if err := checkLimitName(r.pathArgs["limit"], names); err != nil {
+		return 0, err
 	}
 	body := r.fields
 	if err := body.require("value"); err != nil {
@@ -99,7 +150,10 @@ func (r *request) replaceLimit(names [2]string, pair [2]int64, n int64) [2]int64
 }
 
 func (h *limitHandlers) putVHostLimit(r *request) (response, error) {
-	n, err := r.parseLimit(vhostLimitNames)
+	if isQuota(r.pathArgs["limit"]) {
+		return putQuota(r)
+	}
+	n, err := r.parseLimit(limitAndQuotaNames)
 	if err != nil {
 		return response{}, err
 	}
@@ -107,6 +161,12 @@ func (h *limitHandlers) putVHostLimit(r *request) (response, error) {
 }
 
 func (h *limitHandlers) deleteVHostLimit(r *request) (response, error) {
+	if isQuota(r.pathArgs["limit"]) {
+		return deleteQuota(r)
+	}
+	if err := checkLimitSpelling(r.pathArgs["limit"]); err != nil {
+		return response{}, err
+	}
 	return h.setVHostLimit(r, command.NoLimit)
 }
 
@@ -120,7 +180,7 @@ func (h *limitHandlers) setVHostLimit(r *request, n int64) (response, error) {
 }
 
 func (h *limitHandlers) putUserLimit(r *request) (response, error) {
-	n, err := r.parseLimit(userLimitNames)
+	n, err := r.parseLimit(userLimitNames[:])
 	if err != nil {
 		return response{}, err
 	}

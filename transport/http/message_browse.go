@@ -421,7 +421,7 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 	if m.ExpiresMillis > 0 {
 		o = append(o, field{"expires", timeJSON(m.ExpiresMillis)})
 	}
-	if m.Delayed {
+	if m.Delayed && !browse.IsPostponed(m) {
 		o = append(o, field{"due", timeJSON(m.Delay.DueMillis)})
 	}
 	if m.Held {

@@ -29,10 +29,10 @@ var filterSetters = map[string]func(f *browse.Filter, value string) error{
 		switch value {
 		case "ready", "delayed", "unacked":
 			f.State = browse.State(value)
-		case "retrying", "scheduled", "dead":
+		case "retrying", "scheduled", "dead", "postponed":
 			f.JobState = browse.JobState(value)
 		default:
-			return expectedOneOf(value, "ready", "unacked", "retrying", "scheduled", "dead", "delayed")
+			return expectedOneOf(value, "ready", "unacked", "retrying", "scheduled", "dead", "delayed", "postponed")
 		}
 		return nil
 	},

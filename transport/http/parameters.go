@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -102,6 +103,9 @@ func (h *parameterHandlers) putParameter(r *request) (response, error) {
 		return response{}, badRequest("Validation failed\n\ncomponent " + component + " not found\n")
 	}
 	if err := requireAdmin(r); err != nil {
+		return response{}, err
+	}
+	if err := checkLimitsParameter(component, body); err != nil {
 		return response{}, err
 	}
 	body["component"], body["name"] = component, r.pathArgs["name"]
@@ -257,6 +261,11 @@ func (h *parameterHandlers) saveComponentParameter(r *request, vhost string, ite
 		if err != nil {
 			return err
 		}
+		if slices.ContainsFunc(quotaNames[:], func(name string) bool { return value[name] != nil }) {
+			if err := r.saveQuotas(vhost, value, false); err != nil {
+				return err
+			}
+		}
 		_, err = r.runChange(func(ctx context.Context) error { return h.broker.PutVHostLimits(ctx, vhost, pair[0], pair[1]) })
 		return err
 	}
@@ -268,7 +277,21 @@ func (in *importer) importParameter(item fields) error {
 	if err != nil {
 		return err
 	}
+	// Earlier versions accepted such a file, and a node must still start with it.
+	component, _ := item["component"].(string)
+	if err := checkLimitsParameter(component, item); err != nil {
+		in.report.warn("ignored a limit in vhost '%s': %s", vhost, toAPIError(err).text())
+	}
 	return in.handlers.parameters.saveComponentParameter(in.request, vhost, item)
+}
+
+// checkLimitsParameter returns an error if a parameter has a misspelled limit of a virtual host.
+func checkLimitsParameter(component string, item fields) error {
+	value, _ := item["value"].(map[string]any)
+	if component != componentVHostLimits {
+		return nil
+	}
+	return checkLimitSpelling(slices.Sorted(maps.Keys(value))...)
 }
 
 func (in *importer) importGlobalParameter(item fields) error {

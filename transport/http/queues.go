@@ -208,7 +208,7 @@ func (l queueStream) writeTo(w io.Writer) {
 const streamFlushBytes = 64 << 10
 
 // queueFieldsHint is the approximate number of fields in a queue object.
-const queueFieldsHint = 68
+const queueFieldsHint = 69
 
 // queueBasics returns the fields of a queue that are not statistics.
 func queueBasics(q *fsm.QueueDetail, nodes *memberList) object {
@@ -309,6 +309,7 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 	}
 	return append(o, object{
 		{"messages_limited", q.Limited},
+		{"messages_postponed", q.Postponed},
 		{"keys", q.Keys.Count},
 		{"reindexing", q.Keys.Reindexing},
 		{"messages_retrying", q.Jobs.Retrying},

@@ -15,6 +15,7 @@ type vhostBackend interface {
 	PutVHost(ctx context.Context, v broker.VHostSpec) error
 	DeleteVHost(ctx context.Context, name string) error
 	Rates() *broker.RateTable
+	Usage(vhost string) (broker.VHostUsage, bool)
 }
 
 // vhostHandlers serves /api/vhosts.
@@ -47,6 +48,9 @@ func (h *vhostHandlers) vhostObject(r *request, v *fsm.VHostView, nodes *memberL
 		{"tracing", r.tracingEnabled(v.Name)},
 		{"protected_from_deletion", false},
 		{"cluster_state", state},
+	}
+	if usage, exists := h.broker.Usage(v.Name); exists {
+		o = append(o, field{"usage", usageObject(&usage)})
 	}
 	o = append(o, withRate("recv_oct", tally.ReceivedBytes.Total, tally.ReceivedBytes.PerSecond)...)
 	o = append(o, withRate("send_oct", tally.SentBytes.Total, tally.SentBytes.PerSecond)...)

@@ -13,19 +13,25 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 )
 
-// queuesMax limits the queues in one scrape. Each queue has up to 27 series, so a very large number
+// queuesMax limits the queues in one scrape. Each queue has up to 28 series, so a very large number
 // of queues would overload the metrics server long before the broker.
 const queuesMax = 10_000
 
-// withQueues returns a gatherer of the metrics of base, followed by the per-queue metrics of the
-// requested families. Only the leader reports those. Unknown families are ignored, because RabbitMQ
-// has more of them.
+// withQueues returns a gatherer of the metrics of base, followed by the requested families of
+// metrics per queue and per virtual host. Only the leader reports those. Unknown families are
+// ignored, because RabbitMQ has more of them.
 //
 // The per-queue series bypass the registry, which would give each of them its own copy of the
 // labels.
 func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails, prefix string, requested, vhosts []string) prometheus.Gatherer {
 	metrics := metricsOf(prefix, requested)
-	if !own.Running || !own.Leader || len(metrics) == 0 {
+	if !own.Running || !own.Leader {
+		return base
+	}
+	if hasVHostFamily(requested) {
+		base = prometheus.Gatherers{base, registryOf(func(s *scrape) { e.collectVHosts(s, vhosts) })}
+	}
+	if len(metrics) == 0 {
 		return base
 	}
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {

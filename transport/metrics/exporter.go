@@ -17,6 +17,7 @@ type Node interface {
 	View(f func(s *fsm.State))
 	QueueNames(vhost string) []fsm.ObjectName
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
+	Usage(vhost string) (broker.VHostUsage, bool)
 	JobTotals() fsm.JobCounts
 	StreamReads() (delivered, acked uint64)
 }

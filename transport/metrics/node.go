@@ -36,6 +36,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 			collectSchedules(s, state)
 		}
 	})
+	e.collectQuotaTotals(s, own.Leader)
 	if own.Leader {
 		e.collectJobs(s)
 	}

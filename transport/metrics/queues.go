@@ -106,6 +106,8 @@ var families = map[string][]queueMetric{
 				return float64(q.WaitMostSeconds), q.WaitMostSeconds != 0
 			}},
 		gaugeOf("triagemq_queue_messages_delayed", "Messages that are waiting for a retry.", func(q *fsm.QueueDetail) int { return q.Delayed }),
+		gaugeOf("triagemq_queue_messages_postponed", "Messages that an alarm or a quota keeps from their destination.",
+			func(q *fsm.QueueDetail) int { return q.Postponed }),
 		gaugeOf("triagemq_queue_messages_limited", "Ready messages that order, a concurrency limit or a rate holds back.", func(q *fsm.QueueDetail) int { return q.Limited }),
 		gaugeOf("triagemq_queue_keys", "Keys that have messages in the queue.", func(q *fsm.QueueDetail) int { return q.Keys.Count }),
 		queueJobs,

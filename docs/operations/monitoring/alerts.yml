@@ -174,6 +174,34 @@ groups:
           summary: "A run of a schedule has been due for {{ $value | humanizeDuration }}."
           action: "Schedules wait during a memory or disk alarm. Run 'triagemq cluster status' to check for one."
 
+      # The nodes decide the state of a quota: 1 from 80%, and 2 if it is reached.
+      - alert: TriageMQQuotaNearlyUsed
+        expr: |
+          max by (job, cluster, vhost, quota) (
+            triagemq_vhost_quota_used_ratio{job=~"triagemq.*"} and triagemq_vhost_quota_state{job=~"triagemq.*"} >= 1
+          )
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Virtual host {{ $labels.vhost }} uses {{ $value | humanizePercentage }} of its quota {{ $labels.quota }}."
+          action: "Run 'triagemq vhost quota list'. Reduce the virtual host's backlog or publish rate, or raise the quota."
+
+      - alert: TriageMQQuotaReached
+        expr: max by (job, cluster, vhost, quota) (triagemq_vhost_quota_state{job=~"triagemq.*", quota!="max-publish-rate"}) == 2
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Virtual host {{ $labels.vhost }} has reached its quota {{ $labels.quota }}, so its publishes are refused."
+          action: "Consume or delete messages, lower the retention of streams, or raise the quota with 'triagemq vhost quota set'."
+
+      - alert: TriageMQMessagesPostponed
+        expr: max by (job, cluster) (triagemq_messages_postponed{job=~"triagemq.*"}) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "An alarm or a quota keeps {{ $value }} dead letters or due messages from their destination."
+          action: "Run 'triagemq doctor' to see where they are. They move on when the alarm has cleared or the virtual host has room."
+
       # These two rules compare values instead of using increase(), because a series moves to
       # another node with the leadership.
       - alert: TriageMQStreamConsumerStalled

@@ -218,3 +218,27 @@ tests:
         exp_samples:
           - {labels: '{alertname="TriageMQStreamConsumerStalled", alertstate="firing", consumer_name="stalled"}', value: 1}
           - {labels: '{alertname="TriageMQStreamMessagesMissed", alertstate="firing", consumer_name="overtaken"}', value: 1}
+
+  - name: quotas fire alerts in the states warning and reached, and a throttled tenant pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq"}', values: 1x20}
+      - {series: 'triagemq_vhost_quota_used_ratio{job="triagemq-queues", vhost="calm", quota="max-bytes"}', values: 0.79x20}
+      - {series: 'triagemq_vhost_quota_state{job="triagemq-queues", vhost="calm", quota="max-bytes"}', values: 0x20}
+      - {series: 'triagemq_vhost_quota_used_ratio{job="triagemq-queues", vhost="near", quota="max-bytes"}', values: 0.8x20}
+      - {series: 'triagemq_vhost_quota_state{job="triagemq-queues", vhost="near", quota="max-bytes"}', values: 1x20}
+      - {series: 'triagemq_vhost_quota_used_ratio{job="triagemq-queues", vhost="full", quota="max-messages"}', values: 1x20}
+      - {series: 'triagemq_vhost_quota_state{job="triagemq-queues", vhost="full", quota="max-messages"}', values: 2x20}
+      - {series: 'triagemq_vhost_quota_used_ratio{job="triagemq-queues", vhost="fast", quota="max-publish-rate"}', values: 1x20}
+      - {series: 'triagemq_vhost_quota_state{job="triagemq-queues", vhost="fast", quota="max-publish-rate"}', values: 2x20}
+      - {series: 'triagemq_messages_postponed{job="triagemq"}', values: 3x20}
+    promql_expr_test:
+      - expr: count by (alertname, vhost) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TriageMQQuotaNearlyUsed", vhost="near"}', value: 1}
+          - {labels: '{alertname="TriageMQQuotaNearlyUsed", vhost="full"}', value: 1}
+          - {labels: '{alertname="TriageMQQuotaNearlyUsed", vhost="fast"}', value: 1}
+          - {labels: '{alertname="TriageMQQuotaReached", vhost="full"}', value: 1}
+          - {labels: '{alertname="TriageMQMessagesPostponed"}', value: 1}

@@ -1,0 +1,104 @@
+package broker
+
+import (
+	"math"
+
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// This file decides when a quota needs attention. The API, the CLI, the web UI and the alert rules
+// all show that decision.
+
+// QuotaState says how close a virtual host is to a quota. A higher value is more severe.
+type QuotaState uint8
+
+// The states of a quota.
+const (
+	QuotaOK      QuotaState = iota // also the state of a quota that is not set
+	QuotaWarning                   // at least quotaWarningPercent is used
+	QuotaReached                   // the quota holds back publishers
+)
+
+// String returns the name of the state in the management API.
+func (s QuotaState) String() string { return [...]string{"ok", "warning", "reached"}[s] }
+
+const (
+	quotaWarningPercent = 80
+	// rateReachedPercent is below 100, because the rate of throttled publishers varies around the
+	// quota.
+	rateReachedPercent = 95
+)
+
+// QuotaUse compares what a virtual host uses with one of its quotas.
+type QuotaUse struct {
+	Name  string // such as "max-bytes"
+	Used  int64
+	Limit int64 // negative if the quota is not set
+	State QuotaState
+}
+
+// Percent returns the used part of a quota that is set, rounded down. It exceeds 100 if the quota
+// was lowered, and is 100 for a quota of 0.
+func (u QuotaUse) Percent() int64 {
+	if u.Limit == 0 {
+		return 100
+	}
+	return int64(100 * float64(u.Used) / float64(u.Limit))
+}
+
+// VHostUsage describes what a virtual host uses of its quotas.
+type VHostUsage struct {
+	VHost                        string
+	Bytes, Messages, PublishRate QuotaUse
+	Postponed                    int    // messages that wait for room at their destination
+	Refused                      uint64 // refusals by a storage quota since this node started
+}
+
+// Quotas returns the three quotas in the order in which they are shown.
+func (u *VHostUsage) Quotas() [3]QuotaUse { return [...]QuotaUse{u.Bytes, u.Messages, u.PublishRate} }
+
+// State returns the most severe state of the three quotas.
+func (u *VHostUsage) State() QuotaState {
+	return max(u.Bytes.State, u.Messages.State, u.PublishRate.State)
+}
+
+// Usage returns the usage of a virtual host, in time proportional to its queues and exchanges.
+func (n *Node) Usage(vhost string) (usage VHostUsage, exists bool) {
+	var view fsm.QuotaView
+	var serial uint64
+	n.View(func(s *fsm.State) {
+		view, exists = s.Quota(vhost)
+		serial = s.VHostSerial(vhost)
+	})
+	return usageOf(&view, n.Rates().Of(serial).Counts[fsm.PublishCount]), exists
+}
+
+func usageOf(q *fsm.QuotaView, publishedPerSecond float64) VHostUsage {
+	rate := int64(math.Round(publishedPerSecond))
+	u := VHostUsage{
+		VHost:       q.VHost,
+		Bytes:       QuotaUse{Name: command.QuotaBytes, Used: q.Used.Bytes, Limit: q.Limits.Bytes},
+		Messages:    QuotaUse{Name: command.QuotaMessages, Used: q.Used.Messages, Limit: q.Limits.Messages},
+		PublishRate: QuotaUse{Name: command.QuotaPublishRate, Used: rate, Limit: q.Limits.PublishRate},
+		Postponed:   q.Postponed,
+		Refused:     q.Refused,
+	}
+	// Publishes are refused before the last byte is used, as soon as a message no longer fits.
+	averageBytes := max(u.Bytes.Used/max(u.Messages.Used, 1), 1)
+	u.Bytes.assess(u.Bytes.Limit-u.Bytes.Used < averageBytes)
+	u.Messages.assess(u.Messages.Used >= u.Messages.Limit)
+	u.PublishRate.assess(u.PublishRate.Percent() >= rateReachedPercent)
+	return u
+}
+
+func (u *QuotaUse) assess(reached bool) {
+	switch {
+	case u.Limit < 0:
+		u.State = QuotaOK
+	case reached:
+		u.State = QuotaReached
+	case u.Percent() >= quotaWarningPercent:
+		u.State = QuotaWarning
+	}
+}

@@ -1,0 +1,36 @@
+package broker
+
+import (
+	"math"
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm"
+)
+
+func TestQuotaStates(t *testing.T) {
+	bytes := func(n int64) fsm.Quotas { return fsm.Quotas{Bytes: n, Messages: -1, PublishRate: -1} }
+	rate := func(n int64) fsm.Quotas { return fsm.Quotas{Bytes: -1, Messages: -1, PublishRate: n} }
+	for _, c := range []struct {
+		name      string
+		limits    fsm.Quotas
+		used      fsm.Usage
+		published float64
+		want      QuotaState
+	}{
+		{"no quota", bytes(-1), fsm.Usage{Bytes: 1 << 40, Messages: 1}, 1e6, QuotaOK},
+		{"largest quota", bytes(math.MaxInt64), fsm.Usage{Bytes: 1 << 40, Messages: 1}, 0, QuotaOK},
+		{"below 80%", bytes(1000), fsm.Usage{Bytes: 799, Messages: 100}, 0, QuotaOK},
+		{"at 80%", bytes(1000), fsm.Usage{Bytes: 800, Messages: 100}, 0, QuotaWarning},
+		{"room for one message", bytes(1000), fsm.Usage{Bytes: 900, Messages: 9}, 0, QuotaWarning},
+		{"no room for a message", bytes(1000), fsm.Usage{Bytes: 909, Messages: 9}, 0, QuotaReached},
+		{"lowered quota", bytes(10), fsm.Usage{Bytes: 909, Messages: 9}, 0, QuotaReached},
+		{"quota of 0", bytes(0), fsm.Usage{}, 0, QuotaReached},
+		{"rate at 80%", rate(100), fsm.Usage{}, 80, QuotaWarning},
+		{"throttled", rate(100), fsm.Usage{}, 97, QuotaReached},
+	} {
+		usage := usageOf(&fsm.QuotaView{Limits: c.limits, Used: c.used}, c.published)
+		if got := usage.State(); got != c.want {
+			t.Errorf("%s: the state is %v, want %v", c.name, got, c.want)
+		}
+	}
+}

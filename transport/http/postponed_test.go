@@ -1,0 +1,36 @@
+package http
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestPostponedMessagesAreVisible rejects a message whose two copies a quota has no room for.
+func TestPostponedMessagesAreVisible(t *testing.T) {
+	s, _ := startNode(t)
+	s.runSteps(t, []step{{"PUT", "queues/%2F/q", `{"arguments":{"x-dead-letter-exchange":"amq.fanout"}}`, 201, ""}})
+	s.fillQueue(t, "q", "unlucky")
+	s.fillQueue(t, "audit", "earlier")
+	s.fillQueue(t, "failed")
+	s.runSteps(t, []step{
+		{"POST", "bindings/%2F/e/amq.fanout/q/audit", `{}`, 201, ""},
+		{"POST", "bindings/%2F/e/amq.fanout/q/failed", `{}`, 201, ""},
+		{"PUT", "exchanges/%2F/later", `{"type":"x-delayed-message","arguments":{"x-delayed-type":"direct"}}`, 201, ""},
+		{"PUT", "vhost-limits/%2F/max-messages", `{"value":2}`, 204, ""},
+		{"POST", "queues/%2F/q/get", `{"count":1,"ackmode":"reject_requeue_false","encoding":"auto"}`, 200, "unlucky"},
+
+		{"GET", "queues/%2F/q", "", 200, `"messages_postponed":1`},
+		{"GET", "queues/%2F/q", "", 200, `"messages_retrying":0,"messages_scheduled":0`},
+		{"GET", "exchanges/%2F/later", "", 200, `"messages_postponed":0`},
+		{"GET", "vhost-usage/%2F", "", 200, `"messages_postponed":1`},
+		{"GET", "queues/%2F/q/messages?state=postponed", "", 200, `"job_state":"postponed"`},
+		{"GET", "queues/%2F/q/messages?state=retrying", "", 200, `"messages":[]`},
+		{"GET", "queues/%2F/q/messages?bound_for=q", "", 200, `"messages":[]`},
+	})
+	if page := s.call("GET", "queues/%2F/q/messages", "").Body.String(); strings.Contains(page, `"due"`) {
+		t.Errorf("a postponed message has a due time: %s", page)
+	}
+	s.call("POST", "exchanges/%2F/amq.default/publish", publishBody("q", `{}`, "refused", "string"))
+	s.expectSeries(t, "/metrics/per-object", "triagemq_messages_postponed 1", "triagemq_quota_refusals_total 1",
+		`triagemq_vhost_quota_refusals_total{vhost="/"} 1`, `triagemq_queue_messages_postponed{queue="q",vhost="/"} 1`)
+}

@@ -1,0 +1,163 @@
+package http
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
+
+// This file serves /api/vhost-usage, /api/default-quotas, and the quotas in /api/vhost-limits.
+
+// quotaNames lists the quotas in the order of quotaValues.
+var quotaNames = [3]string{command.QuotaBytes, command.QuotaMessages, command.QuotaPublishRate}
+
+func quotaValues(q fsm.Quotas) [3]int64 { return [...]int64{q.Bytes, q.Messages, q.PublishRate} }
+
+// quotasObject returns the quotas that are set.
+func quotasObject(q fsm.Quotas) object {
+	var limits []limit
+	for i, n := range quotaValues(q) {
+		limits = append(limits, limit{quotaNames[i], n})
+	}
+	return limitsObject(limits...)
+}
+
+func isQuota(name string) bool { return slices.Contains(quotaNames[:], name) }
+
+// quotasOf returns the quotas of a virtual host, or the defaults if vhost is "".
+func (r *request) quotasOf(vhost string) (quotas fsm.Quotas, exists bool) {
+	r.view(func(s *fsm.State) {
+		if vhost == "" {
+			quotas, exists = s.DefaultQuotas(), true
+			return
+		}
+		var view fsm.QuotaView
+		view, exists = s.Quota(vhost)
+		quotas = view.Limits
+	})
+	return quotas, exists
+}
+
+// parseQuota returns the value of a quota, which is in the field key of body. It is stricter than
+// RabbitMQ's limits are, because a mistake must not remove a quota.
+func parseQuota(name string, body fields, key string) (int64, error) {
+	n, err := body.integer(key, command.NoLimit)
+	if err == nil && body[key] != nil && n >= command.NoLimit {
+		return n, nil
+	}
+	unit := map[string]string{
+		command.QuotaBytes: "bytes", command.QuotaMessages: "messages", command.QuotaPublishRate: "messages per second",
+	}[name]
+	given := excerpt(string(appendJSON(nil, body[key])))
+	return 0, badRequest(fmt.Sprintf("%s must be a whole number of %s, or -1 for no quota, but is %s", name, unit, given))
+}
+
+func checkQuotaName(name string) error {
+	if isQuota(name) {
+		return nil
+	}
+	return badRequest(fmt.Sprintf("unknown quota %q%s", excerpt(name), suggestLimit(name, quotaNames[:])))
+}
+
+// suggestLimit continues the error for an unknown limit with the name that was probably meant, or
+// else with all names.
+func suggestLimit(name string, known []string) string {
+	if suggestion := didYouMean(name, known); suggestion != "" {
+		return suggestion
+	}
+	return "; expected one of " + strings.Join(known, ", ")
+}
+
+// saveQuota sets a quota to the "value" field of body. If vhost is "", it sets the default.
+func (r *request) saveQuota(vhost, name string, body fields) error {
+	if err := checkQuotaName(name); err != nil {
+		return err
+	}
+	if err := body.require("value"); err != nil {
+		return err
+	}
+	n, err := parseQuota(name, body, "value")
+	if err != nil {
+		return err
+	}
+	return r.submitQuota(vhost, name, n)
+}
+
+func (r *request) submitQuota(vhost, name string, n int64) error {
+	var level uint32
+	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
+	if needed := command.KindPutQuota.Level(); level < needed {
+		return &broker.Refusal{Code: fsm.NotYet, Text: feature.NotYet("changing the quota "+name, needed, level)}
+	}
+	return r.operate([]string{vhost}, func(ref command.Ref) command.Command {
+		return &command.PutQuota{Ref: ref, VHost: vhost, Name: name, Value: n}
+	})
+}
+
+// putQuota sets the quota that the path names. A path without a virtual host names a default.
+func putQuota(r *request) (response, error) {
+	if err := r.saveQuota(r.vhost(), r.pathArgs["limit"], r.fields); err != nil {
+		return response{}, err
+	}
+	return noContent()
+}
+
+// deleteQuota removes the quota or the default that the path names.
+func deleteQuota(r *request) (response, error) {
+	if err := checkQuotaName(r.pathArgs["limit"]); err != nil {
+		return response{}, err
+	}
+	if err := r.submitQuota(r.vhost(), r.pathArgs["limit"], command.NoLimit); err != nil {
+		return response{}, err
+	}
+	return noContent()
+}
+
+func listDefaultQuotas(r *request) (response, error) { return r.respondList(r.defaultQuotaObjects()) }
+
+func (r *request) defaultQuotaObjects() (items []object) {
+	defaults, _ := r.quotasOf("")
+	for _, quota := range quotasObject(defaults) {
+		items = append(items, object{{"name", quota.name}, {"value", quota.value}})
+	}
+	return items
+}
+
+func (h *vhostHandlers) listUsage(r *request) (response, error) {
+	var items []object
+	for _, vhost := range r.visibleVHosts() {
+		if usage, exists := h.broker.Usage(vhost); exists {
+			items = append(items, usageObject(&usage))
+		}
+	}
+	return r.respondList(items)
+}
+
+func (h *vhostHandlers) getUsage(r *request) (response, error) {
+	usage, exists := h.broker.Usage(r.vhost())
+	if !exists {
+		return response{}, notFound()
+	}
+	return r.respondObject(usageObject(&usage))
+}
+
+func usageObject(u *broker.VHostUsage) object {
+	quotas := object{}
+	for _, use := range u.Quotas() {
+		var limit, percent any
+		if use.Limit >= 0 {
+			limit, percent = use.Limit, use.Percent()
+		}
+		o := object{{"used", use.Used}, {"limit", limit}, {"percent", percent}, {"state", use.State.String()}}
+		quotas = append(quotas, field{use.Name, o})
+	}
+	return object{
+		{"vhost", u.VHost}, {"state", u.State().String()}, {"quotas", quotas},
+		{"messages_postponed", u.Postponed}, {"refusals", u.Refused},
+	}
+}

@@ -1,0 +1,86 @@
+package metrics
+
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// collectQuotaTotals reports totals over all virtual hosts. The metrics have no names of virtual
+// hosts, because /metrics needs no login.
+func (e *Exporter) collectQuotaTotals(s *scrape, isLeader bool) {
+	var near, reached, postponed, refused float64
+	for _, u := range e.usages() {
+		near += boolValue(u.State() == broker.QuotaWarning)
+		reached += boolValue(u.State() == broker.QuotaReached)
+		postponed += float64(u.Postponed)
+		refused += float64(u.Refused)
+	}
+	s.counter("triagemq_quota_refusals_total", "Requests that a storage quota refused since this node started. "+
+		"All nodes count the same requests, so take the maximum.", refused)
+	if isLeader {
+		s.gauge("triagemq_vhosts_near_quota", "Virtual hosts that use 80% of a quota or more, and have reached none.", near)
+		s.gauge("triagemq_vhosts_at_quota", "Virtual hosts that have reached a quota.", reached)
+		s.gauge("triagemq_messages_postponed", "Messages that an alarm or a quota keeps from their destination.", postponed)
+	}
+}
+
+// usages returns the usage of all virtual hosts. It locks the state for one of them at a time.
+func (e *Exporter) usages() (all []broker.VHostUsage) {
+	var names []string
+	e.node.View(func(s *fsm.State) { names = s.VHostNames() })
+	for _, name := range names {
+		if usage, exists := e.node.Usage(name); exists {
+			all = append(all, usage)
+		}
+	}
+	return all
+}
+
+// vhostFamilies lists the families that have the metrics of virtual hosts. The first one is for
+// scrapers that want no series per queue.
+var vhostFamilies = []string{"vhost_quotas", "queue_metrics"}
+
+func hasVHostFamily(requested []string) bool {
+	return slices.ContainsFunc(requested, func(family string) bool { return slices.Contains(vhostFamilies, family) })
+}
+
+// collectVHosts reports the usage of the given virtual hosts, or of all if there are none. Only the
+// leader calls it.
+func (e *Exporter) collectVHosts(s *scrape, vhosts []string) {
+	all := len(vhosts) == 0 || slices.Contains(vhosts, "")
+	for _, u := range e.usages() {
+		if all || slices.Contains(vhosts, u.VHost) {
+			collectVHost(s, &u)
+		}
+	}
+}
+
+func collectVHost(s *scrape, u *broker.VHostUsage) {
+	vhost := labelPair("vhost", u.VHost).GetValue()
+	gauge := func(name, help string, value int64) {
+		if value >= 0 { // Otherwise it is a quota that is not set.
+			s.gauge(name, help, float64(value), "vhost", vhost)
+		}
+	}
+	gauge("triagemq_vhost_stored_bytes", "Size of the messages that count toward max-bytes.", u.Bytes.Used)
+	gauge("triagemq_vhost_stored_messages", "Messages that count toward max-messages.", u.Messages.Used)
+	gauge("triagemq_vhost_publish_rate", "Messages published per second, over five seconds.", u.PublishRate.Used)
+	gauge("triagemq_vhost_max_bytes", "The quota max-bytes, if it is set.", u.Bytes.Limit)
+	gauge("triagemq_vhost_max_messages", "The quota max-messages, if it is set.", u.Messages.Limit)
+	gauge("triagemq_vhost_max_publish_rate", "The quota max-publish-rate, if it is set.", u.PublishRate.Limit)
+	gauge("triagemq_vhost_messages_postponed", "Messages that an alarm or a quota keeps from their destination.",
+		int64(u.Postponed))
+	s.counter("triagemq_vhost_quota_refusals_total", "Requests that a storage quota refused since this node started.",
+		float64(u.Refused), "vhost", vhost)
+	for _, use := range u.Quotas() {
+		if use.Limit < 0 {
+			continue
+		}
+		l := labels{"vhost", vhost, "quota", use.Name}
+		s.gauge("triagemq_vhost_quota_used_ratio", "Used part of a quota.", float64(use.Percent())/100, l...)
+		s.gauge("triagemq_vhost_quota_state", "0 below 80% of a quota, 1 from 80%, and 2 if the quota is reached.",
+			float64(use.State), l...)
+	}
+}

@@ -23,6 +23,8 @@ func Doctor() Command {
 		Help: "Checks the cluster and reports each problem with its impact on messages and a suggested action. It " +
 			"changes nothing. It looks for:\n\n" +
 			"  - memory and disk alarms\n" +
+			"  - virtual hosts that use 80% of a quota or more, and quotas that the nodes cannot hold\n" +
+			"  - postponed messages, and reindexing that an alarm has paused\n" +
 			"  - unreachable or lagging nodes, and a quorum that cannot tolerate another failure\n" +
 			"  - clock differences and mixed versions\n" +
 			"  - certificates that expire within 30 days\n" +
@@ -79,7 +81,8 @@ type doctorRun struct {
 	lookups      int // requests for single messages so far
 	ruleLookups  int // requests for the rules of single queues so far
 	featureLevel uint32
-	queuesSeen   int // queues that the user may list
+	hasAlarm     bool // a node has a memory or disk alarm
+	queuesSeen   int  // queues that the user may list
 	// holdsDeadLetters is the set of queues that store dead letters, keyed by virtual host and
 	// name. Such queues are not expected to have consumers.
 	holdsDeadLetters map[[2]string]bool
@@ -108,7 +111,7 @@ func doctor(in *Invocation) error {
 	if err := d.checkCluster(); err != nil { // no node responds, so the other checks are pointless
 		return err
 	}
-	err = joinDistinct(d.checkCertificates(), d.checkDeadLetters(), d.checkQueues(), d.checkSchedules())
+	err = joinDistinct(d.checkCertificates(), d.checkQuotas(), d.checkDeadLetters(), d.checkQueues(), d.checkSchedules())
 	d.diagnoseSubscriptions()
 	if *asJSON {
 		err = errors.Join(err, output.PrintJSON(in.Stdout, d.findings))
@@ -175,6 +178,7 @@ func (d *doctorRun) checkCluster() error {
 			// loopback.
 			continue
 		}
+		d.hasAlarm = d.hasAlarm || w.Code == "alarm"
 		d.findings = append(d.findings, finding{Code: w.Code, Node: w.Node, What: w.Text, Means: w.Means, Do: w.Do})
 	}
 	if len(versions) > 1 {

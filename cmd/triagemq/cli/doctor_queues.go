@@ -19,6 +19,7 @@ type queueHealth struct {
 	Ready     int  `json:"messages_ready"`
 	Unacked   int  `json:"messages_unacknowledged"`
 	Delayed   int  `json:"messages_delayed"`
+	Postponed int  `json:"messages_postponed"`
 	Retrying  *int `json:"messages_retrying"` // nil if the node runs an earlier version
 	WaitingIn []struct {
 		Queue, State string
@@ -38,6 +39,7 @@ type queueHealth struct {
 
 	Limited        int `json:"messages_limited"` // the ready messages that order or a limit holds back
 	Scheduling     *schedulingInfo
+	Reindexing     bool
 	KeyRules       int      `json:"key_rules"`
 	Unused         []string `json:"unused_settings"`
 	OperatorPolicy string   `json:"operator_policy"`
@@ -85,7 +87,14 @@ func (d *doctorRun) diagnose(q *queueHealth) []finding {
 	if q.Stream != nil {
 		return d.diagnoseStream(q)
 	}
-	return []finding{d.diagnoseFailures(q), d.diagnoseBacklog(q), d.diagnosePausedKeys(q), d.diagnoseUnusedSettings(q)}
+	if q.Reindexing && d.hasAlarm && d.featureLevel >= api.QuotaLevel {
+		// The consumers are not the cause of this queue's backlog.
+		return []finding{d.diagnosePausedReindex(q), d.diagnosePostponed(q)}
+	}
+	return []finding{
+		d.diagnoseFailures(q), d.diagnoseBacklog(q), d.diagnosePostponed(q), d.diagnosePausedKeys(q),
+		d.diagnoseUnusedSettings(q),
+	}
 }
 
 // diagnoseStream reports the consumer names whose next message is the oldest one, because retention
@@ -118,7 +127,8 @@ const queueListTimeout = 2 * time.Minute
 func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 	const columns = "vhost,name,paused,messages_ready,messages_ready_details.rate,consumers,oldest_message_age,backlog,backlog_reason," +
 		"messages_unacknowledged,messages_delayed,messages_retrying,waiting_in,last_error,message_stats.ack_details.rate," +
-		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings,operator_policy,stream"
+		"message_stats.deliver_no_ack_details.rate,message_stats.get_no_ack_details.rate,messages_limited,scheduling,key_rules,unused_settings,operator_policy,stream," +
+		"messages_postponed,reindexing"
 	ctx, cancel := context.WithTimeout(d.ctx, queueListTimeout)
 	defer cancel()
 	r, err := d.Do(ctx, http.MethodGet, api.Path("queues")+"?columns="+columns, nil)
@@ -136,7 +146,8 @@ func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 			return nil, err
 		}
 		d.queuesSeen++
-		if q.Paused || q.Backlog != "" || q.Ready > 0 || q.retrying() > 0 || q.Scheduling != nil || len(q.Unused) > 0 {
+		waits := q.Backlog != "" || q.Ready > 0 || q.retrying() > 0 || q.Postponed > 0
+		if waits || q.Paused || q.Reindexing || q.Scheduling != nil || len(q.Unused) > 0 {
 			queues = append(queues, q)
 		}
 	}

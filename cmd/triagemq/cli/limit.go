@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,16 +12,21 @@ import (
 )
 
 // limitCommand returns the limit command of users or virtual hosts. Both have the limit
-// max-connections and one other.
-func limitCommand(noun, placeholder, other string) Command {
+// max-connections and one other. The limits of a virtual host also include its quotas.
+func limitCommand(noun, placeholder, other string, quotas ...string) Command {
 	owner := strings.ToLower(placeholder)
-	l := limitKind{noun: noun, resource: owner + "-limits", other: other}
+	l := limitKind{noun: noun, resource: owner + "-limits", other: other, quotas: quotas}
 	args := placeholder + " max-connections|" + other
+	columns := []column{
+		{placeholder, owner}, {"MAX-CONNECTIONS", "value.max-connections"}, {strings.ToUpper(other), "value." + other},
+	}
+	for _, name := range quotas {
+		columns = append(columns, column{strings.ToUpper(name), "value." + name})
+	}
 	return Command{
 		Name: "limit", Args: "COMMAND", Summary: "list, set and clear the limits of " + noun + "s",
 		Commands: []Command{
-			listCommand(l.resource, "list the limits that are set", false,
-				column{placeholder, owner}, column{"MAX-CONNECTIONS", "value.max-connections"}, column{strings.ToUpper(other), "value." + other}),
+			listCommand(l.resource, "list the limits that are set", false, columns...),
 			{Name: "set", Args: args + " NUMBER [flags]", Summary: "set a limit of a " + noun, Run: l.set,
 				Help:    "Sets a limit of a " + noun + ". The limit applies to the whole cluster. Setting it does not close or delete anything.",
 				Example: fmt.Sprintf("triagemq %s limit set shop %s 100", owner, other)},
@@ -30,16 +36,27 @@ func limitCommand(noun, placeholder, other string) Command {
 }
 
 // limitKind describes the limits of either users or virtual hosts.
-type limitKind struct{ noun, resource, other string }
+type limitKind struct {
+	noun, resource, other string
+	quotas                []string
+}
 
 // open parses the arguments, of which the second is the name of a limit.
 func (l limitKind) open(cmd *apiCommand, argCount int) ([]string, error) {
 	words, err := cmd.open(argCount)
-	// The API ignores an unknown name when it clears a limit.
-	if err == nil && words[1] != "max-connections" && words[1] != l.other {
-		err = exit.UsageErrorf("unknown limit %q: expected max-connections or %s", words[1], l.other)
+	if err != nil {
+		return nil, err
 	}
-	return words, err
+	// The API ignores most unknown names when it clears a limit.
+	name := words[1]
+	if name == "max-connections" || name == l.other || slices.Contains(l.quotas, name) {
+		return words, nil
+	}
+	expected := "max-connections or " + l.other
+	if len(l.quotas) > 0 {
+		expected += ", or one of the quotas " + quotaChoices
+	}
+	return nil, exit.UsageErrorf("unknown limit %q: expected %s", name, expected)
 }
 
 func (l limitKind) set(in *Invocation) error {
@@ -47,6 +64,9 @@ func (l limitKind) set(in *Invocation) error {
 	words, err := l.open(cmd, 3)
 	if err != nil {
 		return err
+	}
+	if slices.Contains(l.quotas, words[1]) {
+		return cmd.putQuota(words[0], words[1], words[2])
 	}
 	n, err := strconv.ParseUint(words[2], 10, 31)
 	if err != nil {

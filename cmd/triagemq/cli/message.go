@@ -311,6 +311,9 @@ func (m *messageInfo) print(w io.Writer) error {
 	}
 	t.Row("ID", m.ID)
 	t.Row("State", strings.TrimSpace(m.describeState()+" "+m.ConsumerTag))
+	if m.JobState == "postponed" {
+		t.Row("Waits for", "room at its destination, which an alarm or a quota withholds")
+	}
 	optional("Stored in", m.Queue)
 	addRow(t, "Key", m.keyText(1024))
 	optional("Bound for", strings.Join(m.BoundFor, ", "))

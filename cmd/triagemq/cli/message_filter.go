@@ -81,8 +81,8 @@ func addFilterFlags(fs *flag.FlagSet) *filterFlags {
 		f.query.Add("id", value)
 		return nil
 	})
-	choiceFlag("state", "match messages in this `state`: ready, unacked, retrying, scheduled or dead",
-		"ready", "unacked", "retrying", "scheduled", "dead", "delayed")
+	choiceFlag("state", "match messages in this `state`: ready, unacked, retrying, scheduled, dead or postponed",
+		"ready", "unacked", "retrying", "scheduled", "dead", "delayed", "postponed")
 	textFlag("bound-for", "bound_for", "match retrying and scheduled messages that will go to this `queue`")
 	textFlag("body", "body", "match messages whose body contains this `text`")
 	textFlag("message-id", "message_id", "match messages with this message `id` property")

@@ -28,13 +28,16 @@ func (o *apiObject) UnmarshalJSON(b []byte) error {
 }
 
 // cell formats the field at a path, or returns "" if there is none.
-func (o apiObject) cell(path string) string {
+func (o apiObject) cell(path string) string { return formatCell(o.value(path)) }
+
+// value returns the field at a path, or nil if there is none.
+func (o apiObject) value(path string) any {
 	var value any = map[string]any(o)
 	for key := range strings.SplitSeq(path, ".") {
 		parent, _ := value.(map[string]any)
 		value = parent[key]
 	}
-	return formatCell(value)
+	return value
 }
 
 // formatCell formats a JSON value for a table cell.
@@ -99,11 +102,13 @@ func listCommand(resource, summary string, perVHost bool, columns ...column) Com
 var listedBelowVHost = []string{"connections", "channels", "permissions", "topic-permissions"}
 
 // rareFields lists the fields whose columns appear only if some object has a value.
-var rareFields = []string{"renewed_at", "progress", "stream_consumer_name"}
+var rareFields = []string{
+	"renewed_at", "progress", "stream_consumer_name", "value.max-bytes", "value.max-messages", "value.max-publish-rate",
+}
 
 func objectTable(objects []apiObject, columns ...column) *output.Table {
 	columns = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
-		return slices.Contains(rareFields, c.field) && !slices.ContainsFunc(objects, func(o apiObject) bool { return o[c.field] != nil })
+		return slices.Contains(rareFields, c.field) && !slices.ContainsFunc(objects, func(o apiObject) bool { return o.value(c.field) != nil })
 	})
 	var headings []string
 	for _, c := range columns {

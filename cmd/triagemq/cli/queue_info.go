@@ -19,6 +19,7 @@ type queueInfo struct {
 	Retrying   *int     `json:"messages_retrying"`
 	Scheduled  *int     `json:"messages_scheduled"`
 	Dead       *int     `json:"messages_dead"`
+	Postponed  int      `json:"messages_postponed"`
 	DeadStored int      `json:"messages_dead_stored"`
 	Consumers  int      `json:"consumers"`
 	Oldest     float64  `json:"oldest_message_age"`
@@ -47,7 +48,7 @@ type messageRates struct {
 // has to ask the other nodes for message_stats.
 const (
 	queueColumns = "vhost,name,type,policy,messages_ready,messages_unacknowledged,messages_delayed," +
-		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,consumers," +
+		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,messages_postponed,consumers," +
 		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling,stream"
 	queueRateColumns = "message_stats.publish_details.rate,message_stats.ack_details.rate"
 )

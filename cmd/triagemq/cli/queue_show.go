@@ -96,6 +96,9 @@ func (q *queueDetail) addJobs(t *output.Table) {
 	t.Row("Unacked", unacked)
 	t.Row("Retrying", retrying+q.waitingPlaces("retrying"))
 	t.Row("Scheduled", scheduled+q.waitingPlaces("scheduled"))
+	if q.Postponed > 0 {
+		t.Row("Postponed", fmt.Sprintf("%d (kept from their destination by an alarm or a quota)", q.Postponed))
+	}
 	t.Row("Dead", dead)
 	if q.Scheduling != nil && q.Scheduling.KeyFrom != "" {
 		t.Row("Keys", q.Keys)
@@ -198,6 +201,7 @@ func (q *queueDetail) printNextSteps(w io.Writer) {
 	}
 	add(q.retrying() > 0, "To see the retrying jobs", "message list "+name+" --state "+retrying)
 	add(q.Scheduled != nil && *q.Scheduled > 0, "To see the scheduled jobs", "message list "+name+" --state scheduled")
+	add(q.Postponed > 0, "To see the postponed messages", "message list "+name+" --state postponed")
 	add(q.Dead != nil && *q.Dead > 0, "To see the dead letters", "dead list --died-in "+name)
 	add(q.DeadStored > 0, "To see the dead letters stored here", "dead list "+name)
 	if len(steps) > 0 {

@@ -22,7 +22,8 @@ func vhostCommand() Command {
 				Help:    "Changes the settings that the flags name, and keeps the others.",
 				Example: "triagemq vhost set / --default-queue-type quorum\ntriagemq vhost set shop --tracing        # to stop: --tracing=false"},
 			deleteCommand("delete", "virtual host", "VHOST", " with all its queues and messages"),
-			limitCommand("virtual host", "VHOST", "max-queues"),
+			limitCommand("virtual host", "VHOST", "max-queues", api.QuotaNames...),
+			quotaCommand(),
 		},
 	}
 }

@@ -40,7 +40,10 @@ const ImportTimeout = 10 * time.Minute
 type Definitions map[string]json.RawMessage
 
 // DefinitionKeys lists the sections that are arrays, in the order in which the CLI reports them.
-var DefinitionKeys = []string{"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings", "schedules"}
+var DefinitionKeys = []string{
+	"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings", "schedules",
+	"vhost_quotas", "default_quotas",
+}
 
 // Items returns the objects in a section.
 func (d Definitions) Items(key string) (items []map[string]any) {

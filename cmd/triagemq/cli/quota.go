@@ -1,0 +1,227 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+)
+
+const quotaHelp = "  max-bytes         the size of all stored messages, such as 500MiB or 10GB\n" +
+	"  max-messages      the number of stored messages\n" +
+	"  max-publish-rate  the messages that may be published per second"
+
+// quotaCommand returns the quota command of virtual hosts.
+func quotaCommand() Command {
+	names := strings.Join(api.QuotaNames, "|")
+	return Command{
+		Name: "quota", Args: "COMMAND", Summary: "show the usage of virtual hosts, and set and clear their quotas",
+		Commands: []Command{
+			{Name: "list", Args: "[flags]", Summary: "list the usage and the quotas of virtual hosts", Run: listQuotas,
+				Help: "Lists what each virtual host uses, and its quotas. The state is \"warning\" from 80% of a quota, " +
+					"and \"reached\" when the quota holds back publishers.",
+				Example: "triagemq vhost quota list\ntriagemq vhost quota list --vhost shop --json"},
+			{Name: "set", Args: "VHOST " + names + " VALUE [flags]", Summary: "set a quota of a virtual host", Run: setQuota,
+				Help: "Sets a quota of a virtual host. Stored messages count in every state, and also in streams. " +
+					"Setting a quota deletes nothing, and 0 allows nothing. The quotas are:\n\n" + quotaHelp,
+				Example: "triagemq vhost quota set shop max-bytes 10GiB\ntriagemq vhost quota set shop max-messages 1000000"},
+			{Name: "clear", Args: "VHOST " + names + " [flags]", Summary: "remove a quota of a virtual host", Run: clearQuota},
+			defaultQuotaCommand(names),
+		},
+	}
+}
+
+func defaultQuotaCommand(names string) Command {
+	return Command{
+		Name: "default", Args: "COMMAND", Summary: "list, set and clear the quotas that new virtual hosts start with",
+		Commands: []Command{
+			{Name: "list", Args: "[flags]", Summary: "list the default quotas", Run: listDefaultQuotas},
+			{Name: "set", Args: names + " VALUE [flags]", Summary: "set a default quota", Run: setDefaultQuota,
+				Help: "Sets a quota that new virtual hosts start with. Existing virtual hosts do not change. " +
+					"The quotas are:\n\n" + quotaHelp,
+				Example: "triagemq vhost quota default set max-bytes 1GiB"},
+			{Name: "clear", Args: names + " [flags]", Summary: "remove a default quota", Run: clearDefaultQuota},
+		},
+	}
+}
+
+func listQuotas(in *Invocation) error {
+	cmd := in.newAPICommand()
+	vhost := addVHostFilter(cmd.fs)
+	asJSON := cmd.fs.Bool("json", false, "print all fields as JSON")
+	if _, err := cmd.open(0); err != nil {
+		return err
+	}
+	var raw json.RawMessage
+	if err := cmd.Get(in.Context, api.ListPath("vhost-usage", *vhost), &raw); err != nil {
+		if *vhost != "" {
+			return nameMissing(err, doesNotExist("virtual host", *vhost, ""))
+		}
+		return err
+	}
+	if *vhost != "" { // The API returns one virtual host as an object.
+		raw = json.RawMessage("[" + string(raw) + "]")
+	}
+	if *asJSON {
+		return output.PrintJSON(in.Stdout, raw)
+	}
+	var all []api.VHostUsage
+	if err := json.Unmarshal(raw, &all); err != nil {
+		return fmt.Errorf("the response is not the expected JSON: %w", err)
+	}
+	usageTable(all).Print(in.Stdout)
+	return nil
+}
+
+func usageTable(all []api.VHostUsage) *output.Table {
+	t := output.NewTable("VHOST", "QUOTA", "USED", "LIMIT", "PERCENT", "STATE")
+	for _, v := range all {
+		for _, name := range api.QuotaNames {
+			use := v.Quotas[name]
+			used := formatQuota(name, use.Used)
+			if use.Limit == nil {
+				t.Row(v.VHost, name, used, "", "", "")
+				continue
+			}
+			t.Row(v.VHost, name, used, formatQuota(name, *use.Limit), fmt.Sprintf("%d%%", use.Percent), use.State)
+		}
+	}
+	return t
+}
+
+func setQuota(in *Invocation) error {
+	cmd := in.newAPICommand()
+	words, err := cmd.open(3)
+	if err != nil {
+		return err
+	}
+	return cmd.putQuota(words[0], words[1], words[2])
+}
+
+func (cmd *apiCommand) putQuota(vhost, name, text string) error {
+	n, err := parseQuota(name, text)
+	if err != nil {
+		return err
+	}
+	return cmd.do(http.MethodPut, api.Path("vhost-limits", vhost, name), map[string]int64{"value": n}, resultTexts{
+		done:    fmt.Sprintf("Set %s of virtual host %s to %s.", name, vhost, formatQuota(name, n)),
+		missing: doesNotExist("virtual host", vhost, ""),
+	})
+}
+
+func clearQuota(in *Invocation) error {
+	cmd := in.newAPICommand()
+	words, err := cmd.open(2)
+	if err != nil {
+		return err
+	}
+	vhost, name := words[0], words[1]
+	if err := checkQuotaName(name); err != nil {
+		return err
+	}
+	return cmd.do(http.MethodDelete, api.Path("vhost-limits", vhost, name), nil, resultTexts{
+		done:    fmt.Sprintf("Cleared %s of virtual host %s.", name, vhost),
+		missing: doesNotExist("virtual host", vhost, ""),
+	})
+}
+
+func listDefaultQuotas(in *Invocation) error {
+	cmd := in.newAPICommand()
+	asJSON := cmd.fs.Bool("json", false, "print all fields as JSON")
+	if _, err := cmd.open(0); err != nil {
+		return err
+	}
+	var defaults []struct {
+		Name  string `json:"name"`
+		Value int64  `json:"value"`
+	}
+	if err := cmd.Get(in.Context, api.Path("default-quotas"), &defaults); err != nil {
+		return err
+	}
+	if *asJSON {
+		return output.PrintJSON(in.Stdout, defaults)
+	}
+	t := output.NewTable("QUOTA", "DEFAULT")
+	for _, d := range defaults {
+		t.Row(d.Name, formatQuota(d.Name, d.Value))
+	}
+	t.Print(in.Stdout)
+	return nil
+}
+
+func setDefaultQuota(in *Invocation) error {
+	cmd := in.newAPICommand()
+	words, err := cmd.open(2)
+	if err != nil {
+		return err
+	}
+	name := words[0]
+	n, err := parseQuota(name, words[1])
+	if err != nil {
+		return err
+	}
+	return cmd.do(http.MethodPut, api.Path("default-quotas", name), map[string]int64{"value": n}, resultTexts{
+		done: fmt.Sprintf("Set %s of new virtual hosts to %s.", name, formatQuota(name, n)),
+	})
+}
+
+func clearDefaultQuota(in *Invocation) error {
+	cmd := in.newAPICommand()
+	words, err := cmd.open(1)
+	if err != nil {
+		return err
+	}
+	name := words[0]
+	if err := checkQuotaName(name); err != nil {
+		return err
+	}
+	return cmd.do(http.MethodDelete, api.Path("default-quotas", name), nil, resultTexts{
+		done: fmt.Sprintf("Cleared %s of new virtual hosts.", name),
+	})
+}
+
+// quotaChoices lists the names of the quotas for an error message.
+const quotaChoices = api.QuotaBytes + ", " + api.QuotaMessages + " or " + api.QuotaPublishRate
+
+func checkQuotaName(name string) error {
+	if !slices.Contains(api.QuotaNames, name) {
+		return exit.UsageErrorf("unknown quota %q: expected %s", name, quotaChoices)
+	}
+	return nil
+}
+
+// parseQuota checks the name of a quota, and parses its value.
+func parseQuota(name, text string) (int64, error) {
+	if err := checkQuotaName(name); err != nil {
+		return 0, err
+	}
+	if name == api.QuotaBytes && text != "0" {
+		n, err := parseSize(text)
+		if err != nil {
+			return 0, exit.UsageErrorf("invalid value %q for %s: %w", text, name, err)
+		}
+		return n, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 63)
+	if err != nil {
+		return 0, exit.UsageErrorf("invalid value %q for %s: expected a whole number that is not negative", text, name)
+	}
+	return int64(n), nil
+}
+
+// formatQuota formats a quota, or the usage of it, with its unit.
+func formatQuota(name string, n int64) string {
+	switch name {
+	case api.QuotaBytes:
+		return formatSize(n)
+	case api.QuotaPublishRate:
+		return fmt.Sprintf("%d/s", n)
+	}
+	return strconv.FormatInt(n, 10)
+}

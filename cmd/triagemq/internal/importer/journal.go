@@ -187,6 +187,12 @@ func (j *journal) commitHalving(ctx context.Context, limit *int, commit func() (
 				return nil
 			}
 			*limit = max(n/2, 1)
+			if errors.Is(err, errQuota) {
+				if n > 1 {
+					continue // Fewer messages may fit.
+				}
+				return err
+			}
 			if code := replyCode(err); code != amqp.PreconditionFailed && code != amqp.FrameError && code != amqp.SyntaxError {
 				return err
 			}
@@ -261,9 +267,22 @@ func (j *journal) remove(ctx context.Context) (err error) {
 // closeAfter closes the channel if *err is set, and replaces *err with the broker's reason.
 func (j *journal) closeAfter(err *error) {
 	if *err != nil {
-		*err = closeReason(*err, j.closed)
+		*err = explainQuota(closeReason(*err, j.closed))
 		j.close()
 	}
+}
+
+// errQuota stops the import of a queue. Unlike a rejection, it is not the fault of one message, so
+// no message may be skipped. Importing the definitions again would restore the source's quota.
+var errQuota = errors.New("raise the quota or consume messages, and run the import again with --messages-only")
+
+// explainQuota turns a refusal by a quota into a permanent errQuota. It returns other errors as
+// they are.
+func explainQuota(err error) error {
+	if replyCode(err) == 0 || !strings.Contains(err.Error(), "quota exceeded") || errors.Is(err, errQuota) {
+		return err
+	}
+	return permanentError{fmt.Errorf("%w: %w", err, errQuota)}
 }
 
 func (j *journal) close() {

@@ -62,9 +62,16 @@ func (r *replica) snapshotDue() bool {
 }
 
 // compact performs one compaction step and reports whether more are needed. The contents that it
-// moves occupy memory until the next snapshot, so it does nothing while that snapshot is overdue.
+// moves occupy memory until the next snapshot, so it moves none while that snapshot is overdue.
+// It still frees the keys of a deleted policy then, which may be what ends a memory alarm.
 func (r *replica) compact() (more bool) {
-	r.update(func(s *fsm.State) { more = !r.policyLocked().Flooded(s.Stats(), r.saved) && s.Compact(4*compactBytes) })
+	r.update(func(s *fsm.State) {
+		budgetBytes := 4 * compactBytes
+		if r.policyLocked().Flooded(s.Stats(), r.saved) {
+			budgetBytes = 0
+		}
+		more = s.Compact(budgetBytes)
+	})
 	return more
 }
 

@@ -223,6 +223,8 @@ func (set *replicaSet) disturb() {
 			set.restore(r)
 		case styleLoaded:
 			set.load(r)
+		case stylePerturbed:
+			r.state.Compact(0) // frees the keys of dropped indexes, which other replicas still have
 		}
 	}
 }

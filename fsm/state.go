@@ -201,8 +201,9 @@ func (s *State) ClockLag() command.ClockLag { return s.clockLag }
 // FeatureLevel returns the replicated feature level.
 func (s *State) FeatureLevel() uint32 { return s.level }
 
-// Compact defragments the memory of message contents, and copies at most budgetBytes. It does not
-// change the replicated state. It reports whether there is more to do.
+// Compact defragments the memory of message contents, and copies at most budgetBytes. Even with a
+// budget of 0, it frees some of the keys that are no longer in use. It does not change the
+// replicated state. It reports whether there is more to do.
 func (s *State) Compact(budgetBytes int) (more bool) { return s.store.Compact(budgetBytes) }
 
 // Stats returns the statistics of the message store.

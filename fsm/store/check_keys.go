@@ -22,8 +22,8 @@ func (c *checker) checkKeys() {
 				c.fault("key index %d has the digest %x, its parts add up to %x", k.serial, k.digest, sum)
 			}
 			digest.Add(sum)
-		} else if k.sleeping.root != 0 && !slices.Contains(keys.unswept, k) {
-			c.fault("the sleeping keys of dropped index %d would never be freed", k.serial)
+		} else if !slices.Contains(keys.unswept, k) {
+			c.fault("the keys of dropped index %d would never be freed", k.serial)
 		}
 		records += k.table.count
 		tableBytes += k.table.memoryBytes()

@@ -12,14 +12,16 @@ const scanCostBytes = 16
 // it empties, and moving its contents just before then would be wasted work.
 const defaultMinDeadBytes = 32 * ChunkBytes
 
-// sweptKeys is the number of keys that one call of Compact frees at most.
-const sweptKeys = 4096
+// sweepSteps limits the work of one call of Compact on dropped indexes. A step takes the key away
+// from one entry, or frees a key that has no entries.
+const sweepSteps = 4096
 
 // Compact moves contents out of sparse chunks, as long as those chunks hold too much dead memory.
 // It copies at most budgetBytes, and reports whether there is more to do. A budget below a quarter
 // of ChunkBytes may be too small for the next content.
 //
-// Compact also frees some of the keys that dropped indexes have left behind.
+// Compact also frees some of the keys that dropped indexes have left behind, even if their entries
+// are still queued. With a budget of 0, it does only that.
 //
 // Call it between log entries. It does not change the replicated state. It does nothing while a
 // Frozen view exists, because the view pins the chunks that would be freed.
@@ -28,10 +30,10 @@ func (s *Store) Compact(budgetBytes int) (more bool) {
 	if c.barrier != 0 {
 		return false
 	}
-	for budgetBytes > 0 && c.tooSparse() {
-		budgetBytes = s.evacuate(c.sparseFirst, budgetBytes)
+	for left := budgetBytes; left > 0 && c.tooSparse(); {
+		left = s.evacuate(c.sparseFirst, left)
 	}
-	return s.keys.sweep(sweptKeys) || c.tooSparse()
+	return s.keys.sweep(sweepSteps) || budgetBytes > 0 && c.tooSparse()
 }
 
 func (c *chunkHeap) tooSparse() bool {

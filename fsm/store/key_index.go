@@ -1,5 +1,7 @@
 package store
 
+import "cmp"
+
 // KeyIndex groups the entries of one AMQP queue by key, and chooses which of them is delivered
 // next. Several Queues can share an index. Their methods keep it current.
 //
@@ -36,6 +38,7 @@ type layout struct {
 	sleeping tree // in order of waking
 	queues   []*Queue
 	digest   Digest // this index's part of keyStore.digest
+	swept    KeyID  // the last key that sweep has freed
 }
 
 // keyStore holds the keys of all indexes of a Store. It allocates nothing until the first index is
@@ -50,7 +53,7 @@ type keyStore struct {
 	indexes       map[uint64]*KeyIndex // by serial, without the dropped ones; never iterated
 	indexSlots    []*KeyIndex          // by slot; nil if vacant
 	vacantIndexes []uint32
-	unswept       []*KeyIndex // dropped indexes that may have sleeping keys
+	unswept       []*KeyIndex // dropped indexes that may still have keys
 
 	tableBytes int64
 	digest     Digest
@@ -105,7 +108,7 @@ func (s *Store) KeyIndexes() int { return len(s.keys.indexes) }
 // their entries have no key.
 //
 // The time that Drop takes does not depend on the number of keys or entries. The records of the
-// keys only stop being observable. Each is freed with its last entry, or by Compact if it has none.
+// keys only stop being observable. Compact frees them later.
 func (k *KeyIndex) Drop() {
 	if k.dropped {
 		panic("store: Drop of a KeyIndex that was dropped before")
@@ -117,7 +120,7 @@ func (k *KeyIndex) Drop() {
 	keys.digest.Sub(k.digest)
 	delete(keys.indexes, k.serial)
 	k.dropped, k.queues, k.rules = true, nil, nil
-	if k.sleeping.root != 0 {
+	if k.table.count > 0 {
 		keys.unswept = append(keys.unswept, k)
 	}
 	k.releaseIfUnused()
@@ -132,18 +135,37 @@ func (k *KeyIndex) releaseIfUnused() {
 	}
 }
 
-// sweep frees up to budget sleeping keys of dropped indexes, and reports whether there are more.
-// Filing such a key never puts it back to sleep, because its index has no rules.
+// sweep takes up to budget steps toward freeing the keys of dropped indexes, and reports whether
+// there are more. No snapshot has those keys, so the result is the same as that of a restore.
 func (keys *keyStore) sweep(budget int) (more bool) {
 	for ; budget > 0 && len(keys.unswept) > 0; budget-- {
 		last := len(keys.unswept) - 1
-		if k := keys.unswept[last]; k.sleeping.first != 0 {
-			k.refile(k.sleeping.first)
+		if k := keys.unswept[last]; k.table.count > 0 {
+			k.sweepStep()
 		} else {
 			keys.unswept[last], keys.unswept = nil, keys.unswept[:last]
 		}
 	}
 	return len(keys.unswept) > 0
+}
+
+// sweepStep takes one entry away from the first key of a dropped index. Filing the key frees it if
+// it has no more entries, because the index has no rate that would keep it asleep.
+func (k *KeyIndex) sweepStep() {
+	s := k.store
+	slot := k.table.after(&s.keys, &k.swept)
+	key := s.keys.records.at(slot)
+	if key.ready+key.held+key.delayed <= 1 {
+		k.swept = key.id
+	}
+	// The head goes last, so that the key keeps its place among the open keys until then.
+	e := Entry(cmp.Or(key.otherTree.last, key.readyTree.last))
+	if e == 0 {
+		k.refile(slot)
+		return
+	}
+	r := s.entries.at(uint32(e))
+	s.queueSlots[r.queue].clearKey(s.leaveKey(e, r), e, r)
 }
 
 // Next returns the entry to deliver next, which is the head of the first open key. It returns

@@ -218,6 +218,7 @@ func (k *keyTest) changeRules() {
 func (k *keyTest) replaceIndex() {
 	if k.serial != 0 {
 		k.both(func(r *replica) { k.index(r).Drop() })
+		k.noisy.s.keys.sweep(k.choose(8))
 		if k.choose(2) == 0 {
 			k.restoreNoisy()
 		}

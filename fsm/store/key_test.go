@@ -122,7 +122,7 @@ func TestDeliverableCountsWhatTheLimitsAdmit(t *testing.T) {
 
 // TestDroppedKeysAreFreed drops an index that has both sleeping keys and keys with entries.
 func TestDroppedKeysAreFreed(t *testing.T) {
-	const keys = 3 * sweptKeys
+	const keys = 3 * sweepSteps
 	s, q, k := keyedStore(keys+10, keys, oncePerSecond)
 	deliverAll(q)
 	k.Drop()
@@ -130,8 +130,8 @@ func TestDroppedKeysAreFreed(t *testing.T) {
 	if got := stream(encode(s))[len(streamMagic)]; got != streamVersion {
 		t.Errorf("the stream has version %d after Drop, want %d", got, streamVersion)
 	}
-	if !s.Compact(0) || s.keys.records.live < keys-sweptKeys {
-		t.Fatalf("one call of Compact left %d of %d keys, want it to free at most %d", s.keys.records.live, keys, sweptKeys)
+	if !s.Compact(0) || s.keys.records.live < keys-sweepSteps {
+		t.Fatalf("one call of Compact left %d of %d keys, want it to free at most %d", s.keys.records.live, keys, sweepSteps)
 	}
 	for s.Compact(0) {
 	}
@@ -141,6 +141,43 @@ func TestDroppedKeysAreFreed(t *testing.T) {
 	mustCheck(t, s)
 	if s.keys.inUse() || s.keys.records.live != 0 || s.keys.tableBytes != 0 || s.Digest() != (Digest{}) {
 		t.Errorf("%d keys and %d bytes of buckets are left, want nothing", s.keys.records.live, s.keys.tableBytes)
+	}
+}
+
+// TestCompactFreesDroppedKeysOfABacklog drops the index of a backlog that stays in its queue.
+func TestCompactFreesDroppedKeysOfABacklog(t *testing.T) {
+	const entries = 40 * pageRecords
+	for _, keys := range []int{1, entries} {
+		s, q, k := keyedStore(entries, keys, nil)
+		for delivery := uint64(1); delivery < 20; delivery += 2 {
+			e, _ := q.Take(Hold{Tag: delivery, Delivery: delivery})
+			if delivery > 10 {
+				q.Delay(e, ReturnFailed, Delay{DueMillis: 1, Delivery: delivery + 1})
+			}
+		}
+		k.Drop()
+		digest, snapshot := s.Digest(), encode(s)
+		calls := 1
+		for ; s.Compact(0); calls++ {
+			mustCheck(t, s)
+		}
+		mustCheck(t, s)
+		if least := entries / sweepSteps; calls < least {
+			t.Errorf("%d keys: Compact finished in %d calls, want at least %d", keys, calls, least)
+		}
+		if s.keys.inUse() {
+			t.Errorf("%d keys: %d are left, want none", keys, s.keys.records.live)
+		}
+		const sparePagesBytes = (maxEmptyPages + 2) * (pageRecords*keyRecordBytes + 3*linkPageBytes)
+		if got := s.keys.memoryBytes(); got > sparePagesBytes {
+			t.Errorf("%d keys: they still use %d bytes, want at most %d", keys, got, sparePagesBytes)
+		}
+		if s.Digest() != digest {
+			t.Errorf("%d keys: Compact changed the digest", keys)
+		}
+		if !bytes.Equal(encode(s), snapshot) {
+			t.Errorf("%d keys: Compact changed the snapshot", keys)
+		}
 	}
 }
 

@@ -51,6 +51,7 @@ func (s *State) raiseLevel(level uint32) {
 	}
 	if before < feature.Level5 && level >= feature.Level5 {
 		s.level5Index = s.index
+		s.store.LimitOrderedKeys()
 	}
 }
 

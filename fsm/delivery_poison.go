@@ -93,6 +93,9 @@ func (q *queue) exceedsDeliveryLimit(info *store.Info, kind settleKind) bool {
 // released to their positions in the queue. A candidate that no session receives in time is
 // released too.
 //
+// From level 5 on, a Receive takes a candidate too, and returns it alone. The message is then an
+// ordinary lease, whose end says nothing about a crash (see lease.go).
+//
 // Some workers settle nothing until they have received several messages, so the isolation has a
 // time limit. After that, the session receives other messages again, or the next candidate if no
 // others are ready.
@@ -172,8 +175,8 @@ func (s *State) dispatchCandidates(q *queue) {
 			return
 		case candidateSelected:
 			s.deliverIsolated(next.generation, next.entry, c)
-		case candidateOutranked:
-			s.setSearch(q, true) // search again when the higher-priority message is gone
+		case candidateOutranked, candidateExpired:
+			s.setSearch(q, true) // search again when the higher-priority or expired message is gone
 			return
 		case sessionEligibleLater:
 			s.setSearch(q, true) // search again when nothing else is ready

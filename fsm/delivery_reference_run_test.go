@@ -22,7 +22,9 @@ var schedulerSeeds = flag.Uint64("scheduler-seeds", 30, "number of random runs i
 func TestSchedulerAgainstReference(t *testing.T) {
 	for seed := range *schedulerSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			r := newSchedulerRun(t, seed)
+			r := newSchedulerRun(t, seed, feature.Level4+uint32(seed/2%2))
+			r.declare("q", deadLettersTo("dead"))
+			r.changePolicy()
 			for range 150 {
 				r.step()
 				r.compare()
@@ -45,20 +47,21 @@ type schedulerRun struct {
 	weighted  bool
 	delivered []string // by the real queue, since the last comparison
 	history   []string
+	handles   map[string]command.Handle // of the last lease, by body
 }
 
 var schedulerKeys = []string{"", "a", "b", "c", "d"}
 
-func newSchedulerRun(t *testing.T, seed uint64) *schedulerRun {
+// newSchedulerRun returns a run whose caller must create the queue "q" and give it a policy.
+func newSchedulerRun(t *testing.T, seed uint64, level uint32) *schedulerRun {
 	d := &driver{t: t, nowMillis: 1_000_000, replicas: newReplicaSet(t, driverOrigin, stylePlain, styleRestored, styleLoaded, styleFrozen)}
 	d.state = d.replicas.first()
-	d.applyItems(command.AppendFeatureLevel(nil, feature.Level4), command.AppendOriginOpen(nil, driverOrigin))
+	d.applyItems(command.AppendFeatureLevel(nil, level), command.AppendOriginOpen(nil, driverOrigin))
 	d.apply(&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/"}, &command.OpenChannel{Ref: driverChannel})
 	d.declare("dead", nil)
-	d.declare("q", deadLettersTo("dead"))
 	r := &schedulerRun{driver: d, random: rand.New(rand.NewPCG(seed, 36)), weighted: seed%2 == 0}
+	r.handles = map[string]command.Handle{}
 	r.model = referenceScheduler{keys: map[string]*referenceKey{}, nowMillis: d.nowMillis}
-	r.changePolicy()
 	return r
 }
 
@@ -108,6 +111,9 @@ func (r *schedulerRun) collect() (refused bool) {
 		switch {
 		case e.Kind == Delivered:
 			r.delivered = append(r.delivered, string(e.Body))
+		case e.Kind == Leased:
+			r.delivered = append(r.delivered, string(e.Body))
+			r.handles[string(e.Body)] = e.Lease.Handle
 		case e.Kind == Published:
 			refused = e.Code != OK
 		case e.Code != OK:
@@ -155,7 +161,7 @@ func (r *schedulerRun) publish() {
 		m.weight = pickFrom[int64](r.random, 1, 1, 1, 2, 5)
 	}
 	var headers content.Table
-	for _, name := range []string{"tenant", "account"} {
+	for _, name := range []string{"tenant", "account", HeaderGroup} {
 		if key := pickFrom(r.random, schedulerKeys...); key != "" {
 			m.headers[name], headers = key, headers.With(name, key)
 		}
@@ -281,7 +287,9 @@ func (r *schedulerRun) changePolicy() {
 
 func (r *schedulerRun) randomSettings() referenceSettings {
 	s := referenceSettings{keyHeader: r.model.settings.keyHeader, ordered: r.model.settings.ordered}
-	if r.published == 0 || !r.weighted && r.random.IntN(2) == 0 {
+	if r.model.fifo {
+		s.keyHeader, s.ordered = HeaderGroup, true
+	} else if r.published == 0 || !r.weighted && r.random.IntN(2) == 0 {
 		s.keyHeader, s.ordered = pickFrom(r.random, "tenant", "tenant", "account", ""), r.random.IntN(3) == 0
 	}
 	if r.random.IntN(3) == 0 || s.keyHeader == "" {

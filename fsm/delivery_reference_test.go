@@ -16,6 +16,7 @@ type referenceScheduler struct {
 	bucket    referenceBucket // of the queue's rate
 	nowMillis int64
 	paused    bool
+	fifo      bool // a receive takes several messages of an ordered key
 
 	prefetch int // of the only consumer, or 0 if there is none
 	lastTag  uint64
@@ -53,11 +54,14 @@ type referenceMessage struct {
 	tag        uint64 // 0 unless the message is unacked
 	byConsumer bool
 	dueMillis  int64 // 0 unless the message waits for a retry
-	retry      int   // orders equal values of dueMillis
+	retry      int   // orders equal values of dueMillis, and poison candidates
+	leased     bool
+	candidate  bool // the message is a poison candidate, whose quarantine outlasts the test
+	failures   int
 }
 
-func (m *referenceMessage) unacked() bool  { return m.tag != 0 }
-func (m *referenceMessage) retrying() bool { return m.dueMillis != 0 }
+func (m *referenceMessage) unacked() bool  { return m.tag != 0 || m.leased }
+func (m *referenceMessage) retrying() bool { return m.dueMillis != 0 || m.candidate }
 func (m *referenceMessage) ready() bool    { return !m.unacked() && !m.retrying() }
 
 type referenceKey struct {
@@ -137,28 +141,48 @@ func (r *referenceScheduler) head(key string) (head *referenceMessage) {
 	return head
 }
 
-func (r *referenceScheduler) isOpen(key string) bool {
-	limits, unacked := r.limitsOf(key), r.unackedOf(key)
+// withinKeyLimits reports whether the limits of a key allow another delivery.
+func (r *referenceScheduler) withinKeyLimits(key string) bool {
+	limits := r.limitsOf(key)
 	switch {
 	case r.settings.rules[key].paused:
 		return false
-	case r.settings.ordered && (unacked > 0 || len(r.ofKey(key, (*referenceMessage).retrying)) > 0):
-		return false
-	case limits.concurrency != 0 && unacked >= limits.concurrency:
+	case limits.concurrency != 0 && r.unackedOf(key) >= limits.concurrency:
 		return false
 	}
 	return r.keys[key].bucket.allows(limits, r.nowMillis)
 }
 
-// next returns the message to deliver, or nil.
-func (r *referenceScheduler) next() *referenceMessage {
+// withinQueueLimits reports whether the queue's own limits allow another delivery.
+func (r *referenceScheduler) withinQueueLimits() bool {
 	limits, unacked := r.settings.queue, int64(len(r.filter((*referenceMessage).unacked)))
-	if r.paused || limits.concurrency != 0 && unacked >= limits.concurrency || !r.bucket.allows(limits, r.nowMillis) {
-		return nil
+	if r.paused || limits.concurrency != 0 && unacked >= limits.concurrency {
+		return false
 	}
+	return r.bucket.allows(limits, r.nowMillis)
+}
+
+// inOrder reports whether the order of its key allows a message to be delivered. batch holds the
+// messages that the same receive has already taken.
+func (r *referenceScheduler) inOrder(m *referenceMessage, batch []*referenceMessage) bool {
+	if !r.settings.ordered {
+		return true
+	}
+	others := r.ofKey(r.keyOf(m), func(other *referenceMessage) bool {
+		return other != m && !slices.Contains(batch, other) && (other.number < m.number || !other.ready())
+	})
+	return len(others) == 0 || others[0].number > m.number && others[0].leased
+}
+
+func (r *referenceScheduler) admits(m *referenceMessage, batch []*referenceMessage) bool {
+	return r.withinQueueLimits() && r.withinKeyLimits(r.keyOf(m)) && r.inOrder(m, batch)
+}
+
+// next returns the ready message to deliver, or nil.
+func (r *referenceScheduler) next() *referenceMessage {
 	var heads []*referenceMessage
 	for key := range r.keys {
-		if head := r.head(key); head != nil && r.isOpen(key) {
+		if head := r.head(key); head != nil && r.admits(head, nil) {
 			heads = append(heads, head)
 		}
 	}
@@ -179,14 +203,73 @@ func (r *referenceScheduler) moveToBack(key string) {
 	r.keys[key].turn = r.clock + 65536/r.weightOf(key)
 }
 
+// deliver delivers a message to a channel.
 func (r *referenceScheduler) deliver(m *referenceMessage) {
+	r.charge(m)
+	r.lastTag++
+	m.tag = r.lastTag
+}
+
+// receive leases up to n messages.
+func (r *referenceScheduler) receive(n int) {
+	var batch []*referenceMessage
+	for len(batch) < n {
+		m := r.nextLease(batch)
+		if m == nil {
+			return
+		}
+		alone := m.candidate
+		r.charge(m)
+		m.leased, m.candidate = true, false
+		if alone {
+			return
+		}
+		batch = append(batch, m)
+	}
+}
+
+// nextLease returns the message that a receive takes after those in batch, or nil.
+func (r *referenceScheduler) nextLease(batch []*referenceMessage) *referenceMessage {
+	next := r.next()
+	if len(batch) == 0 {
+		candidates := r.filter(func(m *referenceMessage) bool { return m.candidate && r.admits(m, nil) })
+		slices.SortFunc(candidates, func(a, b *referenceMessage) int { return cmp.Compare(a.retry, b.retry) })
+		if len(candidates) > 0 && (next == nil || next.priority <= candidates[0].priority) {
+			return candidates[0]
+		}
+	} else if r.fifo {
+		if head := r.head(r.keyOf(batch[len(batch)-1])); head != nil && r.admits(head, batch) {
+			return head
+		}
+	}
+	return next
+}
+
+// crash loses the consumer of a queue whose delivery limit is 0.
+func (r *referenceScheduler) crash() {
+	held := r.filter(func(m *referenceMessage) bool { return m.byConsumer })
+	slices.SortFunc(held, func(a, b *referenceMessage) int { return cmp.Compare(a.tag, b.tag) })
+	for i, m := range held {
+		if i == 0 {
+			m.failures++
+		}
+		if len(held) == 1 || i == 0 && m.failures > extraFailuresAllowed {
+			r.deadLetter(m)
+			continue
+		}
+		r.retries++
+		m.tag, m.byConsumer, m.candidate, m.retry = 0, false, true, r.retries
+	}
+	r.prefetch = 0
+}
+
+// charge counts a delivery toward the turns and the rates.
+func (r *referenceScheduler) charge(m *referenceMessage) {
 	key := r.keyOf(m)
 	r.clock = max(r.clock, r.keys[key].turn)
 	r.moveToBack(key)
 	r.keys[key].bucket.charge(r.limitsOf(key), r.nowMillis)
 	r.bucket.charge(r.settings.queue, r.nowMillis)
-	r.lastTag++
-	m.tag = r.lastTag
 	r.delivered = append(r.delivered, m.body)
 }
 
@@ -272,7 +355,7 @@ func (r *referenceScheduler) requeue(m *referenceMessage, pauseMillis int64) {
 func (r *referenceScheduler) advance(millis int64) {
 	r.nowMillis += millis
 	r.forgetKeys()
-	due := r.filter(func(m *referenceMessage) bool { return m.retrying() && m.dueMillis <= r.nowMillis })
+	due := r.filter(func(m *referenceMessage) bool { return m.dueMillis != 0 && m.dueMillis <= r.nowMillis })
 	slices.SortFunc(due, func(a, b *referenceMessage) int {
 		return cmp.Or(cmp.Compare(a.dueMillis, b.dueMillis), cmp.Compare(a.retry, b.retry))
 	})

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/store"
+import (
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
 // selection is the result of State.selectNext. A store.Entry is a queued message, and a generation
 // is one list of a queue's messages.
@@ -17,18 +20,26 @@ const (
 	noCandidate        candidateVerdict = iota // the queue has none that it could deliver
 	candidateSelected                          // the selection must be delivered in isolation
 	candidateOutranked                         // a ready message has a higher priority
+	candidateExpired                           // it has expired, and waits for its removal
 	consumerIneligible                         // the consumer cannot take one
 	sessionIneligible                          // no consumer of the session can take one
 	// sessionEligibleLater means that the session can take one once nothing else is ready.
 	sessionEligibleLater
 )
 
+// isolator is a receiver that may be able to take a poison candidate in isolation.
+type isolator interface {
+	// judgeIsolation reports whether it can do so now. ready is whether the queue has another
+	// message for it.
+	judgeIsolation(ready bool) candidateVerdict
+}
+
 // selectNext selects the message that a queue delivers next. Every rule about which message may be
 // delivered is applied here. It changes nothing.
 //
-// The result is a poison candidate only if c can receive it in isolation. c is nil if the receiver
-// must not get a candidate, which is the case for basic.get and outside a candidate search.
-func (s *State) selectNext(q *queue, c *consumer) (next selection) {
+// The result is a poison candidate only if the receiver can take it in isolation. receiver is nil
+// if it must not get a candidate, as for basic.get and for a consumer outside a candidate search.
+func (s *State) selectNext(q *queue, receiver isolator) (next selection) {
 	if q.paused || s.diverged || q.scheduler != nil && q.holdsBackAll() {
 		return next
 	}
@@ -37,9 +48,10 @@ func (s *State) selectNext(q *queue, c *consumer) (next selection) {
 	} else if e, ok := keys.Next(); ok {
 		next.generation, next.entry = s.generationOf(q, e), e
 	}
-	if c != nil {
+	if receiver != nil {
 		if gen, e, ok := q.nextCandidate(); ok {
-			if next.candidate = s.judgeCandidate(e, next.entry, c); next.candidate == candidateSelected {
+			next.candidate = s.judgeCandidate(e, next.entry, receiver)
+			if next.candidate == candidateSelected {
 				return selection{gen, e, candidateSelected}
 			}
 		}
@@ -52,7 +64,12 @@ func (s *State) selectNext(q *queue, c *consumer) (next selection) {
 
 // selectLease selects the next message of a Receive. last is the message that the Receive took
 // before, or 0. In a FIFO queue, the rest of that message's key comes before other keys.
+//
+// From level 5 on, the first message may be a poison candidate, and the Receive must end with it.
 func (s *State) selectLease(q *queue, last store.Entry) selection {
+	if last == 0 && s.level >= feature.Level5 {
+		return s.selectNext(q, emptyReceive{})
+	}
 	if keys := q.keys(); last != 0 && q.attributes.fifo && keys != nil && !q.holdsBackAll() {
 		if e, ok := keys.Follower(last); ok && !s.isExpired(e) {
 			return selection{generation: s.generationOf(q, e), entry: e}
@@ -60,6 +77,12 @@ func (s *State) selectLease(q *queue, last store.Entry) selection {
 	}
 	return s.selectNext(q, nil)
 }
+
+// emptyReceive is a Receive that has taken no message yet. Nothing is known about the other
+// messages of its worker, so it isolates a poison candidate by returning that one alone.
+type emptyReceive struct{}
+
+func (emptyReceive) judgeIsolation(bool) candidateVerdict { return candidateSelected }
 
 // candidatesExaminedMax bounds the search for a poison candidate whose key is open. The candidates
 // beyond it move up as earlier ones leave, and are released when their quarantine ends.
@@ -83,15 +106,23 @@ func (q *queue) nextCandidate() (gen *generation, e store.Entry, ok bool) {
 	return nil, 0, false
 }
 
-// judgeCandidate decides whether a consumer receives a poison candidate. ready is the message that
-// it would receive otherwise, or 0.
-func (s *State) judgeCandidate(candidate, ready store.Entry, c *consumer) candidateVerdict {
-	switch ses := c.channel.session; {
-	case ready != 0 && s.store.Info(ready).Priority > s.store.Info(candidate).Priority:
+// judgeCandidate decides whether a receiver gets a poison candidate. ready is the message that it
+// would get otherwise, or 0.
+func (s *State) judgeCandidate(candidate, ready store.Entry, receiver isolator) candidateVerdict {
+	if ready != 0 && s.store.Info(ready).Priority > s.store.Info(candidate).Priority {
 		return candidateOutranked
+	}
+	if s.level >= feature.Level5 && s.isExpired(candidate) {
+		return candidateExpired
+	}
+	return receiver.judgeIsolation(ready != 0)
+}
+
+func (c *consumer) judgeIsolation(ready bool) candidateVerdict {
+	switch ses := c.channel.session; {
 	case c.cannotIsolate():
 		return consumerIneligible
-	case ses.canIsolate(ready != 0):
+	case ses.canIsolate(ready):
 		return candidateSelected
 	case ses.canIsolate(false):
 		return sessionEligibleLater

@@ -80,6 +80,9 @@ func (s *State) leaseNext(ses *session, q *queue, c *command.Receive, leased []s
 		}
 		s.lease(ses, next, &info, rc, c)
 		last, leased = next.entry, append(leased, next.entry)
+		if next.candidate == candidateSelected {
+			break
+		}
 	}
 	return leased, 0
 }

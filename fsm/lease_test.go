@@ -453,7 +453,8 @@ func (w recordingWatcher) Receivable(queue uint64) { w[queue] = true }
 func TestWatcherMissesNothing(t *testing.T) {
 	for seed := range uint64(150) {
 		g, watcher := newEntryGenerator(t, rand.NewPCG(seed, 5)), recordingWatcher{}
-		g.levelMin, g.levelMax, g.usesLeases = feature.Level4, feature.Level4, true
+		level := feature.Level4 + int(seed%2)
+		g.levelMin, g.levelMax, g.usesLeases = level, level, true
 		s, unwatched := New(Options{Watcher: watcher}), New(Options{})
 		s.limits = g.limits()
 		unwatched.limits = s.limits

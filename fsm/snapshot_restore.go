@@ -234,6 +234,9 @@ func (r *restorer) head() []continuationRecord {
 	if s.level > feature.LevelMax {
 		r.fail(&feature.LevelError{Level: s.level})
 	}
+	if s.level >= feature.Level5 {
+		s.store.LimitOrderedKeys()
+	}
 	r.version = recordVersionAt(s.level)
 	if r.version != recordsFixed && r.uint8() != uint8(r.version) {
 		r.fail(errSnapshotValue)

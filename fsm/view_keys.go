@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -17,6 +18,9 @@ const (
 	WaitsForWorker           KeyWait = "worker"
 	WaitsForOrder            KeyWait = "order"
 	WaitsForRetry            KeyWait = "retry"
+	WaitsForIsolation        KeyWait = "isolation" // of a poison candidate
+	WaitsForDelay            KeyWait = "delay"     // of a message that has never been delivered
+	WaitsForPostponed        KeyWait = "postponed" // dead letter, until its destination admits it
 	WaitsForKeyConcurrency   KeyWait = "key_concurrency"
 	WaitsForKeyRate          KeyWait = "key_rate"
 	WaitsForKeyResume        KeyWait = "key_paused"
@@ -67,6 +71,9 @@ func (s *State) Key(name ObjectName, id store.KeyID) (view KeyView, ok bool) {
 	if rule.paused {
 		view.Concurrency = 0
 	}
+	if view.WaitingFor == WaitsForRetry && s.level >= feature.Level5 {
+		view.WaitingFor = s.delayWait(q, id)
+	}
 	if view.WaitingFor == WaitsForKeyRate {
 		view.NextDeliveryMillis = key.WakeMillis
 	}
@@ -106,6 +113,23 @@ func (q *queue) keyWait(key *store.KeyInfo) KeyWait {
 		return WaitsForQueueRate
 	}
 	return WaitsForWorker
+}
+
+// delayWait returns why the delayed message for which a key waits is delayed.
+func (s *State) delayWait(q *queue, id store.KeyID) KeyWait {
+	e, ok := q.keys().FirstDelayed(id)
+	if !ok {
+		return WaitsForRetry
+	}
+	switch info := s.store.Info(e); {
+	case info.Delay.AloneMillis != 0:
+		return WaitsForIsolation
+	case info.Delay.Postponed != 0:
+		return WaitsForPostponed
+	case !info.Redelivered:
+		return WaitsForDelay
+	}
+	return WaitsForRetry
 }
 
 // KeyCensus finds the busiest keys of a queue in short steps, between which the state may change. A

@@ -50,11 +50,16 @@ func (s *State) ReceiveView(vhost, user, queue, attemptID string) ReceiveView {
 
 // receivable returns about how many messages Receives could take from a queue now.
 func (s *State) receivable(q *queue) int {
-	switch keys := q.keys(); {
-	case s.selectNext(q, nil).entry == 0 || q.leased() >= LeasesMax:
+	next := s.selectLease(q, 0)
+	if next.entry == 0 || q.leased() >= LeasesMax {
 		return 0
-	case keys != nil:
-		return keys.Deliverable()
 	}
-	return q.ready()
+	messages := q.ready()
+	if keys := q.keys(); keys != nil {
+		messages = keys.Deliverable()
+	}
+	if next.candidate == candidateSelected {
+		messages++ // the next poll is woken for any further candidate once this one is taken
+	}
+	return messages
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"math"
 )
 
 // KeyID identifies a key, which is a group of a queue's messages that has its own share of the
@@ -183,11 +184,17 @@ func (k *KeyIndex) room(key *keyRecord, limits *KeyLimits) int64 {
 	case limits.Paused, k.waitsForOrder(key):
 		return 0
 	case k.ordered:
-		return min(int64(key.ready), 1)
-	case limits.Concurrency > 0:
-		return min(int64(key.ready), max(limits.Concurrency-int64(key.held), 0))
+		return min(int64(key.ready), k.freeSlots(key, limits), 1)
 	}
-	return int64(key.ready)
+	return min(int64(key.ready), k.freeSlots(key, limits))
+}
+
+// freeSlots returns how many more unacked entries a key's concurrency limit allows.
+func (k *KeyIndex) freeSlots(key *keyRecord, limits *KeyLimits) int64 {
+	if limits.Concurrency <= 0 || k.ordered && !k.store.keys.limitsOrdered {
+		return math.MaxInt64
+	}
+	return max(limits.Concurrency-int64(key.held), 0)
 }
 
 // waitsForOrder reports whether a key of an ordered index must hold back its first ready entry.

@@ -58,6 +58,8 @@ type keyStore struct {
 	tableBytes int64
 	digest     Digest
 	nowMillis  int64
+
+	limitsOrdered bool // see LimitOrderedKeys
 }
 
 // inUse reports whether any index exists, even a dropped one that still has keys.
@@ -71,6 +73,11 @@ func (keys *keyStore) memoryBytes() int64 {
 // SetTime sets the time by which the rates of keys are judged. It must be called whenever the
 // caller's clock advances, and after a restore. It wakes no keys.
 func (s *Store) SetTime(nowMillis int64) { s.keys.nowMillis = nowMillis }
+
+// LimitOrderedKeys makes concurrency limits apply to ordered keys, which can have several unacked
+// entries if those are leased. It must be called again after a restore. It affects whether a key is
+// open from that key's next change on.
+func (s *Store) LimitOrderedKeys() { s.keys.limitsOrdered = true }
 
 // NewKeyIndex creates an empty index. The serial must never have been used for an index, because
 // data files may still name a dropped one. In an ordered index, each key delivers its entries one
@@ -190,8 +197,10 @@ func (k *KeyIndex) Admits(e Entry) bool {
 	switch {
 	case limits.Paused || key.wakeMillis != 0 || !limits.Rate.Allows(key.bucket, s.keys.nowMillis):
 		return false
+	case k.freeSlots(key, &limits) == 0:
+		return false
 	case !k.ordered:
-		return limits.Concurrency == 0 || int64(key.held) < limits.Concurrency
+		return true
 	}
 	other := key.otherTree.first
 	if other == uint32(e) {
@@ -211,7 +220,10 @@ func (k *KeyIndex) Follower(leased Entry) (Entry, bool) {
 	}
 	key := s.keys.records.at(slot)
 	limits, head := k.limitsFor(key.id), key.readyTree.first
-	if head == 0 || k.holdsBack(s.keys.members.next(uint32(leased)), head) || !limits.Rate.Allows(key.bucket, s.keys.nowMillis) {
+	if head == 0 || k.holdsBack(s.keys.members.next(uint32(leased)), head) {
+		return 0, false
+	}
+	if limits.Paused || k.freeSlots(key, &limits) == 0 || !limits.Rate.Allows(key.bucket, s.keys.nowMillis) {
 		return 0, false
 	}
 	return Entry(head), true

@@ -54,6 +54,27 @@ func (k *KeyIndex) Lookup(id KeyID) (KeyInfo, bool) {
 	return KeyInfo{}, false
 }
 
+// delayedSearchMax is how many of a key's unacked entries FirstDelayed passes at most.
+const delayedSearchMax = 1024
+
+// FirstDelayed returns a delayed entry of a key: the oldest if the index is ordered, and otherwise
+// the one that has been delayed the longest. It finds none behind very many unacked entries.
+func (k *KeyIndex) FirstDelayed(id KeyID) (Entry, bool) {
+	s := k.store
+	slot := k.table.find(&s.keys, &id)
+	if slot == 0 {
+		return 0, false
+	}
+	e := s.keys.records.at(slot).otherTree.first
+	for passed := 0; e != 0 && passed < delayedSearchMax; passed++ {
+		if s.entries.at(e).state == stateDelayed {
+			return Entry(e), true
+		}
+		e = s.keys.members.next(e)
+	}
+	return 0, false
+}
+
 // Each calls f for the keys whose IDs are greater than after, in order of ID, until f returns
 // false. f must not change the Store.
 func (k *KeyIndex) Each(after KeyID, f func(KeyInfo) bool) {

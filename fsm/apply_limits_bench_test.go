@@ -479,6 +479,11 @@ var longestEntries = []struct {
 	{command.KindPutVHostLimits, "a full entry", func(l *entryTimer) {
 		l.fill(func(i int) command.Command { return &command.PutVHostLimits{VHost: "/", MaxQueues: int64(i)} })
 	}},
+	{command.KindPutQuota, "a full entry", func(l *entryTimer) {
+		l.fill(func(i int) command.Command {
+			return &command.PutQuota{VHost: "/", Name: command.QuotaBytes, Value: int64(i)}
+		})
+	}},
 	{command.KindPutVHostDefaults, "a full entry, beside 50,000 queues", func(l *entryTimer) {
 		l.queues(50_000, nil)
 		l.fill(func(i int) command.Command {

@@ -29,13 +29,14 @@ type entryGenerator struct {
 	entries   int // generated so far
 	nowMillis int64
 	// last has the newest incarnation of each channel number, which grows whenever it is reopened.
-	last        map[channelOf]uint32
-	emphasis    emphasis
-	usesKeys    bool // the history has keys and delivery limits
-	usesLeases  bool // the history has leases from level 4 on
-	usesStreams bool // the history has streams from level 4 on
-	levelMin    int  // the first entry sets this feature level
-	levelMax    int  // later entries may raise it up to this one
+	last         map[channelOf]uint32
+	emphasis     emphasis
+	usesKeys     bool // the history has keys and delivery limits
+	usesLeases   bool // the history has leases from level 4 on
+	usesStreams  bool // the history has streams from level 4 on
+	usesPressure bool // the history has quotas and alarms from level 5 on
+	levelMin     int  // the first entry sets this feature level
+	levelMax     int  // later entries may raise it up to this one
 }
 
 // fataler is the method that *testing.T and *rapid.T have in common.
@@ -49,11 +50,12 @@ func newEntryGenerator(t fataler, source rand.Source) *entryGenerator {
 		batches: make(map[batchName][]byte), nowMillis: 1000, last: make(map[channelOf]uint32),
 	}
 	g.emphasis = oneOf(g, []emphasis{noEmphasis, manyUsers, manyPolicies, manyTransactions, manyPurges, manyDeletions, lostClients, lostClients, lostClients, manyMoves, manyMoves})
-	g.levelMin = oneOf(g, []int{1, feature.LevelExactlyOnce, feature.Level3, feature.Level3, feature.LevelMax, feature.LevelMax, feature.LevelMax})
+	g.levelMin = oneOf(g, []int{1, feature.LevelExactlyOnce, feature.Level3, feature.Level3, feature.Level4, feature.LevelMax, feature.LevelMax, feature.LevelMax})
 	g.levelMax = max(g.levelMin, oneOf(g, []int{feature.Level3, feature.LevelMax, feature.LevelMax}))
 	g.usesKeys = g.chance("keys", 45)
 	g.usesLeases = g.emphasis != lostClients && g.chance("leases", 50)
 	g.usesStreams = g.emphasis != lostClients && g.chance("streams", 25)
+	g.usesPressure = g.emphasis != lostClients && g.chance("pressure", 40)
 	return g
 }
 
@@ -276,6 +278,10 @@ func (g *entryGenerator) preamble() (entry []byte, text string) {
 // item draws one item of a log entry, usually a batch of commands, and describes it.
 func (g *entryGenerator) item() (item []byte, text string) {
 	o := g.origins[g.n("origin", 0, len(g.origins)-1)]
+	if g.usesPressure && g.chance("resources", 10) {
+		r := g.resources()
+		return command.AppendResources(nil, r), fmt.Sprintf("resources %+v", r)
+	}
 	switch roll := g.n("item", 1, 100); {
 	case roll <= 5:
 		return command.AppendOriginOpen(nil, o), fmt.Sprintf("open %v", o)
@@ -446,6 +452,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	}
 	if c := g.openMissing(o, ref); c != nil {
 		return c
+	}
+	if g.usesPressure && g.state.level >= feature.Level5 && g.chance("pressure command", 50) {
+		return g.pressureCommand(ref)
 	}
 	if g.state.level >= feature.Level4 && g.chance("attributes", 10) {
 		return g.attributeCommand(ref.Conn)

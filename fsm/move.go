@@ -125,7 +125,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to) || !s.admitMoved(&m, causeMove)) {
 		return false // a move never displaces messages at the destination
 	}
-	if m.editor != nil && !m.editor.admit(&m) {
+	if m.editor != nil && !m.editor.allows(&m) {
 		return false
 	}
 	edited, copied := s.findCopy(ses, m.editedCopy)

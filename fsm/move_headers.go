@@ -133,8 +133,8 @@ func isNumber(v any) bool {
 	return ok
 }
 
-// admit reports whether the user may send a changed message that has been prepared for a queue.
-func (e *headerEditor) admit(m *movedMessage) bool {
+// allows reports whether the user may send a changed message that has been prepared for a queue.
+func (e *headerEditor) allows(m *movedMessage) bool {
 	m.hideForbiddenExchange(e.session)
 	return len(m.content.Properties) <= changedPropertiesBytesMax && e.session.checkEditTopicAccess(m) == nil
 }

@@ -1,0 +1,263 @@
+package fsm
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// TestAdmission sends one message through every way in, to every kind of destination, under every
+// limit, quota and alarm. admissionTable has the expected outcomes.
+//
+// Each row has one character for each of admissionConditions, in three groups:
+//
+//	limits  none, max-length, key-max-length, x-cache-size
+//	quotas  max-messages, max-bytes, max-messages with empty destinations
+//	alarms  memory, memory with a backlog, disk, disk with a backlog, stream ceiling
+//
+// Only a queue has limits, and only the first of two. The nodes block publishers during an alarm,
+// so a publish that has reached the log is stored.
+var admissionTable = map[string]admissionRow{
+	"publish": clientRow,
+	"publish without confirms": {
+		queue: "+xxx QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
+		twoQueues: "+~~~ QQQ +++++", queueAndStream: "+~~~ QQQ +++++", twoStreams: "++++ QQQ ++++R",
+	},
+	"transaction": clientRow,
+	"schedule": {
+		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
+		twoQueues: "+~~~ QQQ +++++", queueAndStream: "+~~~ QQQ +++++", twoStreams: "++++ QQQ ++++R",
+	},
+	"SQS send": {queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++"},
+	"SNS publish": {
+		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++",
+		twoQueues: "+RRR QQQ +++++", queueAndStream: "+RRR QQQ +++++", twoStreams: "++++ QQQ ++++R",
+	},
+	"trace": {
+		queue: "+xx+ xxx xxxx+", stream: "++++ xxx xxxxx",
+		twoQueues: "+~~+ xxx xxxx+", queueAndStream: "+~~+ xxx xxxxx", twoStreams: "++++ xxx xxxxx",
+	},
+	"rejection":      rejectionRow,
+	"delivery limit": rejectionRow,
+	"expiry":         timerRow,
+	"retention":      timerRow,
+	"overflow":       timerRow,
+	"due message": {
+		queue: timerRow.queue, stream: timerRow.stream,
+		twoQueues: timerRow.twoQueues, queueAndStream: timerRow.queueAndStream, twoStreams: timerRow.twoStreams,
+	},
+	"dead letter of a refused publish": {
+		queue: "++++ QQQ +R+R+", stream: "++++ QQQ ++RRR", delayed: "++++ QQQ +R+R+",
+		twoQueues: "++++ QQQ +R+R+", queueAndStream: "++++ QQQ +RRRR", twoStreams: "++++ QQQ ++RRR",
+	},
+	"early release from a delayed exchange": {
+		queue: "+SS+ +++ +S+S+", stream: "++++ +++ ++SSS",
+		twoQueues: "+SS+ SS+ +S+S+", queueAndStream: "+SS+ SSS +SSSS", twoStreams: "++++ SSS ++SSS",
+	},
+	"early release from a delay queue": {
+		queue: "+SS+ +++ +S+S+", stream: "++++ +++ ++SSS", delayed: "++++ +++ +S+S+",
+		twoQueues: "+SS+ SS+ +S+S+", queueAndStream: "+SS+ SSS +SSSS", twoStreams: "++++ SSS ++SSS",
+	},
+	"redrive":  {queue: "+SS+ +++ +++++", stream: "SSSS SSS SSSSS"},
+	"move":     {queue: "+SS+ +++ +++++", stream: "RRRR RRR RRRRR"},
+	"replay":   {queue: "+SS+ +++ +++++", stream: "++++ +++ ++SSS"},
+	"undo":     {queue: "+SS+ +++ +++++", stream: "++++ +++ ++SSS", delayed: "++++ +++ +++++"},
+	"edit":     {queue: "+RR+ QQQ +++++", stream: "RRRR RRR RRRRR"},
+	"deletion": {queue: "dddd ddd ddddd"},
+}
+
+var (
+	clientRow = admissionRow{
+		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
+		twoQueues: "+RRR QQQ +++++", queueAndStream: "+RRR QQQ +++++", twoStreams: "++++ QQQ ++++R",
+	}
+	rejectionRow = admissionRow{
+		queue: "++++ +++ +++++", stream: "++++ +++ ++PPP", delayed: "++++ +++ +++++",
+		twoQueues: "++++ PP+ +P+P+", queueAndStream: "++++ PPP +PPPP", twoStreams: "++++ PPP ++PPP",
+	}
+	timerRow = admissionRow{
+		queue: "++++ +++ +P+P+", stream: "++++ +++ ++PPP", delayed: "++++ +++ +P+P+",
+		twoQueues: "++++ PP+ +P+P+", queueAndStream: "++++ PPP +PPPP", twoStreams: "++++ PPP ++PPP",
+	}
+)
+
+// These are the outcomes in admissionTable.
+const (
+	outcomeStored    = '+' // every destination has the message
+	outcomePartial   = '~' // only some have it
+	outcomeRefused   = 'R' // none has it, and the client is told
+	outcomeQuota     = 'Q' // the same, with QuotaExceeded
+	outcomePostponed = 'P' // it waits in its source, and arrives once the condition has ended
+	outcomeStays     = 'S' // it is still in its source, unchanged
+	outcomeDeleted   = 'd' // it is in DeletedQueue
+	outcomeDropped   = 'x' // it is nowhere, and nobody is told
+)
+
+// admissionRow has the outcomes of one way in. A field is empty if that way cannot address such
+// destinations.
+type admissionRow struct {
+	queue, stream, delayed                string
+	twoQueues, queueAndStream, twoStreams string
+}
+
+// placeKind is the type of one destination.
+type placeKind string
+
+const (
+	placeQueue   placeKind = "queue"
+	placeStream  placeKind = "stream"
+	placeDelayed placeKind = "delayed exchange"
+)
+
+type admissionCondition struct {
+	name      string
+	arguments []any // of the first destination, if it is a queue
+	backlog   int   // messages that the first destination already has
+	impose    func(c *admissionCell)
+}
+
+var admissionConditions = []admissionCondition{
+	{name: "no limit", backlog: 1},
+	{name: "max-length", backlog: 1, arguments: []any{"x-max-length", int32(1), "x-overflow", "reject-publish"}},
+	{name: "key-max-length", backlog: 1, arguments: []any{
+		"x-key-from", "header:tenant", "x-key-max-length", int32(1), "x-overflow", "reject-publish",
+	}},
+	{name: "x-cache-size", backlog: 1, arguments: []any{argDeduplication, true, argCacheSize, int32(1)}},
+	{name: "max-messages", backlog: 1, impose: (*admissionCell).fillMessageQuota},
+	{name: "max-bytes", backlog: 1, impose: (*admissionCell).fillByteQuota},
+	{name: "max-messages with empty destinations", impose: (*admissionCell).fillMessageQuota},
+	{name: "memory alarm", backlog: 1, impose: raise(command.Resources{MemoryAlarm: true})},
+	{name: "memory alarm with a backlog", backlog: alarmBacklogMax, impose: raise(command.Resources{MemoryAlarm: true})},
+	{name: "disk alarm", backlog: 1, impose: raise(command.Resources{DiskAlarm: true})},
+	{name: "disk alarm with a backlog", backlog: alarmBacklogMax, impose: raise(command.Resources{DiskAlarm: true})},
+	{name: "stream ceiling", backlog: 1, impose: raise(command.Resources{StreamCeilingBytes: 1})},
+}
+
+func raise(r command.Resources) func(*admissionCell) {
+	return func(c *admissionCell) { c.setResources(r) }
+}
+
+func TestAdmission(t *testing.T) {
+	for _, way := range admissionWays {
+		row := admissionTable[way.name]
+		for _, column := range []struct {
+			outcomes string
+			places   []placeKind
+		}{
+			{row.queue, []placeKind{placeQueue}},
+			{row.stream, []placeKind{placeStream}},
+			{row.delayed, []placeKind{placeDelayed}},
+			{row.twoQueues, []placeKind{placeQueue, placeQueue}},
+			{row.queueAndStream, []placeKind{placeQueue, placeStream}},
+			{row.twoStreams, []placeKind{placeStream, placeStream}},
+		} {
+			if column.outcomes != "" {
+				checkAdmissionRow(t, way, column.places, strings.ReplaceAll(column.outcomes, " ", ""))
+			}
+		}
+	}
+}
+
+func checkAdmissionRow(t *testing.T, way admissionWay, places []placeKind, outcomes string) {
+	if len(outcomes) != len(admissionConditions) {
+		t.Fatalf("%s to %v has %d outcomes, want %d", way.name, places, len(outcomes), len(admissionConditions))
+	}
+	for i, condition := range admissionConditions {
+		c := newAdmissionCell(t, way, places, condition)
+		if got := c.run(); got != outcomes[i] {
+			t.Errorf("%s to %v under %s: the outcome is %c, want %c", way.name, places, condition.name, got, outcomes[i])
+		} else if got == outcomePostponed && !c.arrivesAfterRelief() {
+			t.Errorf("%s to %v under %s: the message did not arrive afterward", way.name, places, condition.name)
+		}
+	}
+}
+
+// admissionSteps are the functions on the way to State.admit. Every function that calls one of
+// them is either another step or a way in.
+var admissionSteps = []string{
+	"admit", "enqueue", "planPublish", "validatePublish", "publish", "enqueuePublish", "planCopy", "trace",
+	"admitDeadLetter", "sendDeadLetter", "deadLetter", "deadLetterRefused", "releaseDelayed", "redrive",
+	"admitMoved", "enqueueMoved",
+}
+
+// TestEveryWayInHasARow fails when code starts to store messages without a row in admissionTable.
+func TestEveryWayInHasARow(t *testing.T) {
+	// The first only repeats a postponed arrival, which every outcomePostponed tests. The second
+	// belongs to the validation of transactions, and stores nothing.
+	covered := []string{"passOnFirstPostponed", "resolveDelivery"}
+	var causes []arrivalCause
+	for _, way := range admissionWays {
+		if admissionTable[way.name].queue == "" {
+			t.Errorf("%s has no row in admissionTable", way.name)
+		}
+		covered = append(covered, way.functions...)
+		causes = append(causes, way.causes...)
+	}
+	for cause := causePublish; cause < causeCount; cause++ {
+		if !slices.Contains(causes, cause) {
+			t.Errorf("no way in has the cause %d", cause)
+		}
+	}
+	callers := callersOf(t, admissionSteps...)
+	for _, caller := range callers {
+		if !slices.Contains(covered, caller) && !slices.Contains(admissionSteps, caller) {
+			t.Errorf("%s is a way in; add it to admissionWays and admissionTable", caller)
+		}
+	}
+	for _, name := range covered {
+		if !slices.Contains(callers, name) {
+			t.Errorf("%s is listed as a way in, but is none", name)
+		}
+	}
+}
+
+func TestOnlyEnqueueStoresMessages(t *testing.T) {
+	// requeueOrphan puts back what an offline recovery has found.
+	want := []string{"enqueue", "pushToExchanges", "pushToQueue", "requeueOrphan"}
+	if got := callersOf(t, "Push", "appendToStream"); !slices.Equal(got, want) {
+		t.Errorf("these functions store messages: %v, want %v", got, want)
+	}
+}
+
+// callersOf returns the sorted names of this package's functions that call a method with one of the
+// given names.
+func callersOf(t *testing.T, methods ...string) []string {
+	paths, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	callers := map[string]bool{}
+	for _, path := range slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, declaration := range file.Decls {
+			if f, ok := declaration.(*ast.FuncDecl); ok && callsAny(f, methods) {
+				callers[f.Name.Name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(callers))
+}
+
+func callsAny(f *ast.FuncDecl, methods []string) (calls bool) {
+	for node := range ast.Preorder(f) {
+		call, ok := node.(*ast.CallExpr)
+		if !ok {
+			continue
+		}
+		if method, ok := call.Fun.(*ast.SelectorExpr); ok && slices.Contains(methods, method.Sel.Name) {
+			receiver, _ := method.X.(*ast.Ident)
+			calls = calls || receiver == nil || receiver.Name != "heap"
+		}
+	}
+	return calls
+}

@@ -35,7 +35,7 @@ var admissionTable = map[string]admissionRow{
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
 		twoQueues: "+~~~ QQQ +++++", queueAndStream: "+~~~ QQQ +++++", twoStreams: "++++ QQQ ++++R",
 	},
-	"SQS send": {queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++"},
+	"SQS send": {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
 	"SNS publish": {
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++",
 		twoQueues: "+RRR QQQ +++++", queueAndStream: "+RRR QQQ +++++", twoStreams: "++++ QQQ ++++R",

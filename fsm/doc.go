@@ -18,8 +18,8 @@
 // State.Apply in apply.go applies a log entry. The table in commands.go leads to the functions that
 // validate and execute each command. A message takes this path:
 //
-//   - Publish: validatePublish routes the message, publish enqueues it, and confirmPublish emits
-//     its confirm (publish.go).
+//   - Publish: validatePublish routes the message and asks admit whether it fits, publish enqueues
+//     it, and confirmPublish emits its confirm (publish.go, admission.go).
 //   - Delivery: after each command, dispatch pairs a consumer with the message that selectNext
 //     chooses, and deliver emits the delivery (delivery_dispatch.go, delivery_select.go).
 //   - Ack or nack: settle removes, requeues or dead-letters the message (delivery_settle.go).
@@ -27,10 +27,12 @@
 // The files are grouped by prefix:
 //
 //	apply*      log entries, the work limit of an entry, continuations, timers, feature levels
+//	admission*  the only way into a queue, a stream or a delayed exchange; postponed messages
+//	resources   the alarms that the leader puts into the log
 //	origin, session, channel, consumer*
 //	            the sources of commands and the receivers of deliveries
 //	vhost*, exchange*, queue*
-//	            the topology, retry defaults, and what happens to messages while they are queued
+//	            the topology, retry defaults, quotas, and what happens to queued messages
 //	attributes* the attributes and tags that SQS and SNS give to queues and exchanges
 //	queue_key*, queue_schedul*
 //	            keys, fair shares, order per key, and limits on concurrency and rate
@@ -82,6 +84,8 @@
 //   - A failed or ended channel has no consumers and no unacked deliveries, and accepts no
 //     commands.
 //   - Derived fields, such as counts, indexes and timers, match the replicated fields.
+//   - The usage of a virtual host is the sum over its queues, delayed exchanges and streams.
+//   - A postponed message has a deadline at which it is tried again.
 //   - No message is overdue unless the entry's budget is spent. An expired message is never
 //     delivered.
 //   - One entry does about limits.bulkBudget units of bulk work at most. The logical effect of a

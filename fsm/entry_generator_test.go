@@ -163,6 +163,9 @@ func (g *entryGenerator) isolationCommand(ses *session, consume *command.Consume
 // dead letters.
 func (g *entryGenerator) backlogCommand(ref command.Ref) command.Command {
 	queue := oneOf(g, []string{"a", "a", "b"})
+	if g.emphasis == manyPurges && g.state.level >= feature.Level3 && len(g.state.continuations) > 0 && g.flag("requeue in a purge") {
+		return &command.NackBecause{Ref: ref, Multiple: true, Requeue: true, PauseMillis: 5000}
+	}
 	switch g.n("backlog", 1, 6) {
 	case 1:
 		return &command.Get{Ref: ref, Queue: queue}

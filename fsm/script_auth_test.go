@@ -19,6 +19,8 @@ func operatorCommandOf(l *scriptLine, ref command.Ref, name string) command.Comm
 		return &command.DeleteVHost{Ref: ref, Name: name}
 	case "vhost-limits":
 		return &command.PutVHostLimits{Ref: ref, VHost: name, MaxConnections: l.limit("connections"), MaxQueues: l.limit("queues")}
+	case "quota":
+		return &command.PutQuota{Ref: ref, VHost: l.text("vhost", "/"), Name: name, Value: l.limit("value")}
 	case "end-session":
 		return &command.EndSession{Ref: ref, Node: l.text("node", "n1"), Boot: l.number("boot", 1), Conn: uint32(l.number("conn", 0)), Reason: l.text("reason", "")}
 	case "init-users":

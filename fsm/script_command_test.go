@@ -19,6 +19,7 @@ import (
 //
 //	open NODE BOOT, origin-down NODE BOOT, tick [+DURATION], mark, level N
 //	verify [voters=N] NODE=good|bad ...  report the real or a wrong digest for the last mark
+//	resources [memory] [disk] [ceiling=N]  set the alarms and the stream ceiling
 //	batch NODE[/BOOT] [seq=N]            start a batch for the commands that follow
 //	again                                repeat the previous block's entry
 //	wait +DURATION                       advance the clock without a tick
@@ -38,6 +39,7 @@ import (
 //	show queues|delayed|users|permissions|vhosts|consumers|sessions|origins
 //	show counts|time|deadline|level|policies|applied|parameters
 //	show messages QUEUE, show keys QUEUE, show stream NAME, show streams|moves|schedules|drops
+//	show quotas
 //	probe COMMAND, check, snapshot-restore
 //	limits [moves=N] [dead=N]   set the budget of an entry and the length of triagemq.dead
 
@@ -293,6 +295,9 @@ func (e *entryBuilder) add(l *scriptLine) {
 		e.item(command.AppendOriginOpen(nil, parseOrigin(l.words)))
 	case "origin-down":
 		e.item(command.AppendOriginDown(nil, parseOrigin(l.words)))
+	case "resources":
+		r := command.Resources{MemoryAlarm: l.has("memory"), DiskAlarm: l.has("disk"), StreamCeilingBytes: l.number("ceiling", 0)}
+		e.item(command.AppendResources(nil, r))
 	case "tick":
 		c.advance(l)
 		e.item(command.AppendTick(nil))

@@ -83,7 +83,7 @@ func describeCode(e *Effect) string {
 var codeNames = [...]string{
 	OK: "OK", NotFound: "NotFound", AccessRefused: "AccessRefused", ResourceLocked: "ResourceLocked", PreconditionFailed: "PreconditionFailed",
 	NotAllowed: "NotAllowed", NotImplemented: "NotImplemented", ResourceError: "ResourceError", FrameTooLarge: "FrameTooLarge", Forced: "Forced", NotYet: "NotYet", NoRoute: "NoRoute",
-	Conflict: "Conflict",
+	Conflict: "Conflict", "QuotaExceeded",
 }
 
 func describeReply(e *Effect) string {
@@ -281,6 +281,10 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 		showMessages(&text, s, l.words[1])
 	case "keys":
 		showKeys(&text, s, l.words[1])
+	case "quotas":
+		for _, quota := range s.Quotas() {
+			fmt.Fprintf(&text, "%s limits=%v used=%v postponed=%d\n", quota.VHost, quota.Limits, quota.Used, quota.Postponed)
+		}
 	case "drops":
 		showDrops(&text, s)
 	case "moves":

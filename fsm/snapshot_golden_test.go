@@ -104,6 +104,19 @@ var goldenStreamScript = [][]string{
 	{"tick +2s", "publish 1.1 key=s body=new"},
 }
 
+// goldenLevelFiveScript covers every tagged field of feature level 5. It has quotas and their
+// defaults, an alarm, postponed messages in a queue and in an exchange, and an unacked message of a
+// deleted queue.
+var goldenLevelFiveScript = [][]string{
+	{"open n1 1", "level 5", "session 1", "channel 1.1", "quota 0.0#1 max-bytes value=100000", `quota 0.0#2 max-messages vhost="" value=7`},
+	{"declare-queue 1.1 s args={x-queue-type=stream}", "declare-exchange 1.1 later type=x-delayed-message args={x-delayed-type=fanout}",
+		"bind 1.1 s source=later", "declare-queue 1.1 q args={x-dead-letter-exchange=later}", "declare-queue 1.1 gone"},
+	{"publish 1.1 key=s body=stored", "publish 1.1 exchange=later body=due headers={x-delay=100}", "publish 1.1 key=q body=rejected"},
+	{"resources disk ceiling=5000", "get 1.1 q", "nack 1.1 tag=1 because=why"},
+	{"publish 1.1 key=gone body=orphan", "get 1.1 gone", "delete-queue 1.1 gone"},
+	{"tick +100ms"},
+}
+
 // goldenSnapshots maps the directory of each golden file to the script that produces it.
 var goldenSnapshots = map[string][][]string{
 	"testdata/golden/v1":     goldenSnapshotScript,
@@ -113,6 +126,7 @@ var goldenSnapshots = map[string][][]string{
 
 	"testdata/golden/level4-scheduling": goldenSchedulingScript,
 	"testdata/golden/level4-streams":    goldenStreamScript,
+	"testdata/golden/level5":            goldenLevelFiveScript,
 }
 
 // TestGoldenSnapshot checks that each script produces its golden file, and that the file of every

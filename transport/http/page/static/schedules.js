@@ -19,6 +19,7 @@ const failureAdvice = {
   unroutable: 'Check the routing key and the bindings, or create the queue.',
   exchange_missing: 'Create the exchange, or edit the schedule.',
   queue_full: 'Check that the queue’s workers are running.',
+  quota_exceeded: 'Drain the queues of the virtual host, or raise its quota.',
   permission_lost: 'Restore the owner’s permission, or give the schedule to another user.',
   user_deleted: 'An administrator can give the schedule to another user.',
 };

@@ -38,8 +38,9 @@ func (c *scriptCluster) moveCommandOf(l *scriptLine, ref command.Ref, name strin
 		return startMoveOf(l, ref, name)
 	case "step-move":
 		return &command.StepMove{
-			Ref: ref, VHost: "/", Name: name, Step: l.number("step", 0), Queue: l.text("queue", ""), Places: c.places(l),
-			Left: uint32(l.number("left", 0)), Next: []byte(l.text("next", "")), Last: l.has("last"), Fault: l.text("fault", ""),
+			Ref: ref, VHost: "/", Name: name, Step: l.number("step", 0), Queue: l.text("queue", ""),
+			Places: c.places(l), Left: uint32(l.number("left", 0)), Next: []byte(l.text("next", "")),
+			Last: l.has("last"), Fault: l.text("fault", ""),
 		}
 	case "cancel-move":
 		return &command.CancelMove{Ref: ref, Name: name}
@@ -95,7 +96,8 @@ func (l *scriptLine) way() command.Way {
 func (c *scriptCluster) places(l *scriptLine) (places []byte) {
 	for _, body := range l.list("messages") {
 		m := c.message(l.text("queue", ""), body)
-		places = command.AppendPlace(places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
+		place := command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)}
+		places = command.AppendPlace(places, place)
 	}
 	return places
 }

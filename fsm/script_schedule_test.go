@@ -23,11 +23,15 @@ func (c *scriptCluster) scheduleCommandOf(l *scriptLine, ref command.Ref, name s
 			Exchange: l.text("exchange", ""), RoutingKey: l.text("key", ""),
 			Properties: p.Append(nil), Body: l.padded(l.text("body", "")),
 		}
-		return &command.PutSchedule{Ref: ref, VHost: "/", Name: name, Actor: user, Owner: user, ScheduleDefinition: definition}
+		return &command.PutSchedule{
+			Ref: ref, VHost: "/", Name: name, Actor: user, Owner: user, ScheduleDefinition: definition,
+		}
 	case "run-schedule":
 		return &command.RunSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", "")}
 	case "pause-schedule":
-		return &command.PauseSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", ""), Resume: l.has("resume")}
+		return &command.PauseSchedule{
+			Ref: ref, VHost: "/", Name: name, Actor: l.text("user", ""), Resume: l.has("resume"),
+		}
 	case "delete-schedule":
 		return &command.DeleteSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", "")}
 	case "fire":

@@ -44,7 +44,8 @@ func (c *scriptCluster) sendCommandOf(l *scriptLine, ref command.Ref, name strin
 		return &command.Purge{Ref: ref, Queue: name}
 	case "subscribe":
 		return &command.Subscribe{
-			Ref: ref, Topic: l.text("source", ""), Queue: name, Remove: l.has("remove"), Arguments: l.stringTable("args"),
+			Ref: ref, Topic: l.text("source", ""), Queue: name, Remove: l.has("remove"),
+			Arguments: l.stringTable("args"),
 		}
 	case "send":
 		send := &command.Send{Ref: ref, Topic: l.has("topic"), Name: name, Version: l.number("version", 0)}

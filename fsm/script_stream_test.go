@@ -17,7 +17,8 @@ func (c *scriptCluster) streamCommandOf(l *scriptLine, ref command.Ref, name str
 	switch l.verb {
 	case "commit-offset":
 		return &command.CommitOffset{
-			Ref: ref, Queue: name, Name: l.text("consumer", ""), Epoch: l.number("epoch", 0), Offset: l.number("offset", 0),
+			Ref: ref, Queue: name, Name: l.text("consumer", ""),
+			Epoch: l.number("epoch", 0), Offset: l.number("offset", 0),
 		}
 	case "reset-offset":
 		return &command.ResetOffset{

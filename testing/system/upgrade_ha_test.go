@@ -24,6 +24,7 @@ var earlierVersions = []earlierVersion{
 	{commit: "85765cad40f29c6534382403c326f29a2ad65011", level: 1, tooOld: "supports up to 1"},
 	{commit: "b05b7efe7b483fa08f2578574069cc710bd29115", level: 2, tooOld: "knows levels up to 2"},
 	{commit: "18d4f6fbd5cc5436d2c7cbc59955c3a5ec39c8ea", level: 3, tooOld: "knows levels up to 3"},
+	{commit: "1326220c980f1582bf05591ff0365757d6dd4f78", level: 4, tooOld: "supports levels only up to 4"},
 }
 
 // earlierVersion is a past version of the broker, which the tests build from its commit.

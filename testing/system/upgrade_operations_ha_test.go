@@ -27,18 +27,26 @@ import (
 func TestHAUpgradeOperations(t *testing.T) {
 	withEarlier(t, feature.Level3, func(t *testing.T, old earlierVersion) {
 		u := newIdleUpgrade(t, old.binary)
-		outcome := must(chaos.Run(t.Context(), nemesis.Attach(u.c.Nodes...), chaos.Config{
-			Workloads: []history.Kind{history.KindTriage, workload.KindBulk, history.KindDead, history.KindExpire, history.KindDelay},
-			Seed:      1, Rate: 40, Dir: t.TempDir(), Say: func(string, ...any) {},
-			Script: func() { u.upgradeWithTasks(old) },
-		}))(t)
-		for _, r := range outcome.Judgement.Results {
-			t.Logf("%s %s: %s: %s", r.Checker, r.Workload, r.Verdict, r.Summary)
-			if r.Verdict != checker.Valid {
-				t.Errorf("checker %s, workload %s: verdict = %s, want valid; anomalies: %v", r.Checker, r.Workload, r.Verdict, r.Anomalies)
-			}
+		workloads := []history.Kind{
+			history.KindTriage, workload.KindBulk, history.KindDead, history.KindExpire, history.KindDelay,
 		}
+		u.runUnderChaosLoad(workloads, func() { u.upgradeWithTasks(old) })
 	})
+}
+
+// runUnderChaosLoad calls script while the workloads run. All their checkers must then pass.
+func (u *upgrade) runUnderChaosLoad(workloads []history.Kind, script func()) {
+	t := u.t
+	outcome := must(chaos.Run(t.Context(), nemesis.Attach(u.c.Nodes...), chaos.Config{
+		Workloads: workloads, Script: script, Seed: 1, Rate: 40, Dir: t.TempDir(), Say: func(string, ...any) {},
+	}))(t)
+	for _, r := range outcome.Judgement.Results {
+		t.Logf("%s %s: %s: %s", r.Checker, r.Workload, r.Verdict, r.Summary)
+		if r.Verdict != checker.Valid {
+			t.Errorf("checker %s, workload %s: verdict = %s, want valid; anomalies: %v",
+				r.Checker, r.Workload, r.Verdict, r.Anomalies)
+		}
+	}
 }
 
 // upgradeWithTasks upgrades the nodes one by one while the feature level is capped, and then lets

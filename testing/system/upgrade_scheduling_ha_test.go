@@ -21,6 +21,9 @@ import (
 // rises, and must then apply to the messages that the queue already has.
 func TestHAUpgradeScheduling(t *testing.T) {
 	withEarlier(t, feature.Level3, func(t *testing.T, old earlierVersion) {
+		if old.level >= feature.Level4 {
+			t.Skip("this version already has keys, limits and schedules")
+		}
 		u, now := newIdleUpgrade(t, old.binary), harness.Binary(t)
 		n1, n2, n3 := u.c.Nodes[0], u.c.Nodes[1], u.c.Nodes[2]
 		u.holdLevel(old.level)

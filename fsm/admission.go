@@ -13,7 +13,7 @@ import (
 //	publish, transaction  reject-publish    must fit         (the node waits) refused
 //	trace                 reject-publish    below 80 %       none in an alarm skipped
 //	edit                  must fit          must fit         disk, if stream  refused
-//	move                  must fit          -                disk, if stream  stays where it is
+//	move                  must fit          outgrowsQuota    disk, if stream  stays where it is
 //	deletion              -                 -                -                -
 //	rejection, timer      -                 see pressure     see pressure     postponed
 //	early release         must fit          see pressure     see pressure     stays where it is
@@ -232,7 +232,7 @@ func (s *State) admitEdit(a *arrival) *refusal {
 // admitMove checks a message that only changes its place. It never displaces another message.
 func (s *State) admitMove(a *arrival) verdict {
 	sizeBytes, _ := s.streamCopies(a.queues, &a.content)
-	if !a.fits() || s.streamsLackDisk(sizeBytes) {
+	if !a.fits() || s.streamsLackDisk(sizeBytes) || s.outgrowsQuota(a) {
 		return verdictWait
 	}
 	return verdictAdmitted
@@ -244,7 +244,7 @@ func (s *State) admitMove(a *arrival) verdict {
 type pressure struct {
 	alarm     bool // an alarm is raised, and no consumer paces the message
 	diskFull  bool // its copies for streams must not be written
-	overQuota bool // its further copies exceed a quota
+	overQuota bool // its further copies or its new headers exceed a quota
 	overtakes bool // see arrival.overtakes
 }
 
@@ -264,13 +264,29 @@ func (s *State) admitForwarded(a *arrival) verdict {
 	p := pressure{
 		alarm:     s.resources.Alarm() && (a.cause != causeRejection || further > 0),
 		diskFull:  s.streamsLackDisk(sizeBytes),
-		overQuota: a.vhost.checkQuota(a.usageOf(further)) != nil,
+		overQuota: a.vhost.checkQuota(a.usageOf(further)) != nil || s.outgrowsQuota(a),
 		overtakes: a.overtakes,
 	}
 	if p != (pressure{}) && !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
 		return verdictWait
 	}
 	return verdictAdmitted
+}
+
+// headerAllowanceBytesMin is the least by which new headers may take the usage above max-bytes.
+const headerAllowanceBytesMin = 16 << 20
+
+// outgrowsQuota reports whether the headers that a stored message gains on its way would take the
+// usage too far above max-bytes. Dead letters and moves must work at the quota, so they may double
+// it. Without a bound, they could make tiny messages a hundred times as large.
+func (s *State) outgrowsQuota(a *arrival) bool {
+	quota := a.vhost.quotas.Bytes
+	if quota < 0 || a.source == 0 {
+		return false
+	}
+	growth := a.content.Usage().Bytes - s.store.UsageOf(a.source).Bytes
+	excess := a.vhost.usage.Bytes + growth - quota
+	return growth > 0 && excess > max(quota, headerAllowanceBytesMin)
 }
 
 // copies returns the number of destinations.

@@ -90,6 +90,29 @@ func TestTransactionAtTheQuotaCanReplaceAJob(t *testing.T) {
 	}
 }
 
+func TestNewHeadersCannotOutgrowTheQuota(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", deadLettersTo("dead", "x-message-ttl", int32(100)))
+	d.declare("dead", nil)
+	d.declare("other", nil)
+	d.publishMany("q", 60_000)
+	quota := d.usage().Bytes
+	d.setQuota(command.QuotaBytes, quota)
+	d.advance(100)
+	if excess := d.usage().Bytes - quota; excess < headerAllowanceBytesMin-1000 || excess > headerAllowanceBytesMin {
+		t.Errorf("dead letters took the usage %d bytes above the quota, want just under %d", excess, headerAllowanceBytesMin)
+	}
+	for range 10 {
+		d.moveFirst("dead", command.WayTo, "other")
+	}
+	if excess := d.usage().Bytes - quota; excess > headerAllowanceBytesMin {
+		t.Errorf("moves took the usage %d bytes above the quota, want at most %d", excess, headerAllowanceBytesMin)
+	}
+	d.apply(&command.PurgeQueue{Ref: driverChannel, Name: "dead"})
+	d.advance(postponedRetryMillis)
+	d.wantPostponed("q", 0)
+}
+
 func TestDefaultQuotasApplyToNewVirtualHosts(t *testing.T) {
 	d := newReplicatedDriver(t, feature.Level5)
 	d.apply(&command.PutQuota{Name: command.QuotaBytes, Value: 100}, &command.PutVHost{Name: "new"},

@@ -131,7 +131,6 @@ var localFields = map[string]localField{
 	"fsm.channel.minTimeoutMillis": lowerBound,
 	"fsm.generation.idPeak":        arbitrary,
 	"fsm.idWindow.peak":            arbitrary,
-	"store.Queue.searched":         arbitrary,
 
 	// These only detect misuse. A restore derives them from the entries that are left.
 	"store.Store.lastDelivery": {},
@@ -175,6 +174,8 @@ var localFields = map[string]localField{
 	"store.Store.contents":     layoutDependent,
 	"store.Store.timers":       layoutDependent,
 	"store.Store.requeued":     layoutDependent,
+	"store.Store.marks":        layoutDependent,
+	"store.Queue.delayedByID":  layoutDependent,
 	"store.Store.sharing":      layoutDependent,
 	"store.Store.departed":     layoutDependent,
 	"store.Store.queueSlots":   layoutDependent,

@@ -74,7 +74,7 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions,
 		if gen.draining {
 			continue
 		}
-		for i, e := range gen.messages.Find(sought) {
+		for i, e := range gen.messages.FindQueued(sought) {
 			// A message that is listed twice has already been moved, and its slot in the store may
 			// have been reused.
 			if gen.messages.IsAt(e, sought[i].ID) && s.moveOne(ses, &scope, c, opts, q, gen, e) {

@@ -193,8 +193,8 @@ func (s *State) findMessage(q *queue, id store.ID, hint store.Entry) (*generatio
 		if gen.draining {
 			continue
 		}
-		if e := gen.messages.Find([]store.Sought{{ID: id, Near: hint}})[0]; e != 0 {
-			if s.store.Info(e).Held || s.isExpired(e) {
+		if e := gen.messages.FindQueued([]store.Sought{{ID: id, Near: hint}})[0]; e != 0 {
+			if s.isExpired(e) {
 				break
 			}
 			return gen, e

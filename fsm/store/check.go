@@ -25,6 +25,7 @@ func (s *Store) Check() error {
 	}
 	c.checkEntryCounts()
 	c.checkForest(&s.requeued, "returned entries")
+	c.checkForest(&s.marks.links, "marks")
 	c.checkKeys()
 	c.checkReceipts()
 	c.checkTimers()
@@ -101,6 +102,7 @@ func (c *checker) checkQueue(slot int, q *Queue) {
 	if c.usage != q.usage {
 		c.fault("queue %d has the usage %+v, and counts %+v", q.serial, c.usage, q.usage)
 	}
+	c.checkDelayedByID(q)
 	c.delays += delayed
 	c.suspects += suspects
 	if ready != q.ready || unacked != q.unacked || delayed != q.delayed || bytes != q.readyBytes || unackedBytes != q.unackedBytes {
@@ -132,6 +134,9 @@ func (c *checker) checkLevel(q *Queue, l *priorityLevel, bytes *int64) (n int, p
 		}
 		return r
 	})
+	if len(c.faults) == 0 {
+		c.checkMarks(q, l)
+	}
 	var prev *entryRecord
 	for _, slot := range c.checkTree(&c.s.requeued, l.requeued, "returned entries") {
 		r := visit(Entry(slot), stateRequeued)

@@ -130,6 +130,7 @@ func (q *Queue) addDelayed(e Entry, r *entryRecord, d Delay) {
 	slot := s.delays.alloc()
 	*s.delays.mut(slot) = d
 	r.state, r.hold = stateDelayed, slot
+	s.insertByID(&q.delayedByID, e, r)
 	q.delayListFor(&d).append(s, e, r)
 	q.countDelayed(r, &d, 1)
 	s.digest.Add(delayDigest(q.serial, r, &d))
@@ -142,6 +143,7 @@ func (q *Queue) removeDelayed(e Entry, r *entryRecord) {
 	s.digest.Sub(delayDigest(q.serial, r, d))
 	q.delayListFor(d).remove(s, e, r)
 	q.countDelayed(r, d, -1)
+	s.requeued.remove(&q.delayedByID, uint32(e))
 	s.delays.free(r.hold)
 	r.state, r.hold = 0, 0
 }

@@ -27,6 +27,7 @@
 // Check verifies these invariants:
 //
 //   - An entry is in exactly one state: ready, unacked or delayed.
+//   - Every ready or delayed entry is in a tree by ID, or near a mark that is (mark.go).
 //   - Each entry with a deadline has a node in the timer heap, and the top node is never stale.
 //   - A message has one reference for each entry, each removed entry that keeps its content
 //     (departed.go) and each message that shares its body, plus one between Put and Release.

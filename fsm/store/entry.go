@@ -39,6 +39,7 @@ type Info struct {
 // entryState says which structure of its queue holds an entry. The transitions are:
 //
 //	Push          new               -> stateFIFO or stateDelayed
+//	Insert        new               -> stateRequeued
 //	TakeEntry     ready or delayed  -> stateUnacked
 //	Lease         ready             -> stateUnacked
 //	Return        unacked           -> stateRequeued
@@ -68,7 +69,7 @@ type entryRecord struct {
 	failures    uint32
 	bodyBytes   uint32 // copied from the message record to save a lookup
 	next, prev  Entry  // prev is undefined for the first entry of a list
-	hold        uint32 // slot of the hold if unacked, or of the delay if delayed
+	hold        uint32 // slot of its hold if unacked, its delay if delayed, or its mark if any
 	priority    uint8
 	state       entryState
 	redelivered bool

@@ -11,35 +11,32 @@ type Sought struct {
 	Near Entry // probable handle; may be wrong on other replicas
 }
 
-// Find looks up entries of this queue by ID. The result has one element for each element of sought,
-// which is 0 if that entry no longer exists.
+// FindQueued looks up ready and delayed entries of this queue by ID. The result has one element for
+// each element of sought, which is 0 if that entry is unacked or no longer exists.
 //
-// An entry with a correct hint is found in constant time. For all others, Find scans the queue
-// once. Its scan of the ready entries resumes where the last one ended, so looking up many entries
-// in small batches and in order of arrival costs only one pass in total.
+// An entry with a correct hint is found in constant time. Any other takes O(log n + markSpacing)
+// time for each priority in use, and less if the sought entries arrived close together.
+func (q *Queue) FindQueued(sought []Sought) []Entry {
+	found := q.searchQueued(sought).found
+	for i, e := range found {
+		if e != 0 && q.store.entries.at(uint32(e)).state == stateUnacked {
+			found[i] = 0 // The result must not depend on hints.
+		}
+	}
+	return found
+}
+
+// Find is like FindQueued, but also finds unacked entries. These have no index, because it would
+// slow down every delivery. Find may therefore scan all of them, and Apply must not call it.
 func (q *Queue) Find(sought []Sought) []Entry {
-	f := search{queue: q, found: make([]Entry, len(sought))}
-	for i := range sought {
-		if q.IsAt(sought[i].Near, sought[i].ID) {
-			f.found[i] = sought[i].Near
-		} else {
-			f.targets = append(f.targets, target{sought[i].ID, i})
+	f := q.searchQueued(sought)
+	for e := q.unackedList.first; e != 0 && len(f.targets) > 0; {
+		r := q.store.entries.at(uint32(e))
+		i, _ := slices.BinarySearchFunc(f.targets, r.id(), func(t target, id ID) int { return compareIDs(t.id, id) })
+		for ; i < len(f.targets) && f.targets[i].id == r.id(); i++ {
+			f.found[f.targets[i].resultIndex] = e
 		}
-	}
-	if len(f.targets) == 0 {
-		return f.found
-	}
-	slices.SortFunc(f.targets, func(a, b target) int { return compareIDs(a.id, b.id) })
-	for i := range q.levels.used {
-		f.scanFIFO(q.levels.used[i].fifo.first)
-		for slot := q.levels.used[i].requeued.first; slot != 0; slot = q.store.requeued.next(slot) {
-			f.check(Entry(slot), q.store.entries.at(slot).id())
-		}
-	}
-	for _, l := range []entryList{q.delayedList, q.suspectList, q.postponedList, q.unackedList} {
-		for e := l.first; e != 0; e = q.store.entries.at(uint32(e)).next {
-			f.check(e, q.store.entries.at(uint32(e)).id())
-		}
+		e = r.next
 	}
 	return f.found
 }
@@ -53,11 +50,11 @@ func (q *Queue) IsAt(e Entry, id ID) bool {
 	return r.queue == q.slot && r.id() == id
 }
 
-// search is the state of one call of Find.
+// search is the state of one call of Find or FindQueued.
 type search struct {
-	queue   *Queue
+	store   *Store
 	found   []Entry
-	targets []target // entries without a correct hint, sorted by ID
+	targets []target // entries that have not been found yet, sorted by ID; an ID may repeat
 }
 
 type target struct {
@@ -65,50 +62,66 @@ type target struct {
 	resultIndex int // index in search.found
 }
 
-// scanFIFO looks for the targets in the FIFO that starts at first.
-func (f *search) scanFIFO(first Entry) {
-	if first == 0 {
-		return
-	}
-	s, q := f.queue.store, f.queue
-	priority := s.entries.at(uint32(first)).priority
-	if s.entries.has(uint32(q.searched)) {
-		r := s.entries.at(uint32(q.searched))
-		if r.queue == q.slot && r.state == stateFIFO && r.priority == priority && !f.targets[0].id.Less(r.id()) {
-			first = q.searched
+// searchQueued follows the hints, and looks for the other entries among the ready and delayed ones.
+func (q *Queue) searchQueued(sought []Sought) search {
+	f := search{store: q.store, found: make([]Entry, len(sought))}
+	for i := range sought {
+		if q.IsAt(sought[i].Near, sought[i].ID) {
+			f.found[i] = sought[i].Near
+		} else {
+			f.targets = append(f.targets, target{sought[i].ID, i})
 		}
 	}
-	for e, i := first, 0; e != 0; {
-		r := s.entries.at(uint32(e))
-		for i < len(f.targets) && f.targets[i].id.Less(r.id()) {
-			i++
-		}
-		if i == len(f.targets) {
-			return
-		}
-		if f.targets[i].id == r.id() {
-			f.record(i, e)
-			if r.next != 0 { // resume after e, which may be removed next
-				q.searched = r.next
-			}
-		}
-		e = r.next
+	slices.SortFunc(f.targets, func(a, b target) int { return compareIDs(a.id, b.id) })
+	f.searchTree(q.delayedByID)
+	for i := range q.levels.used {
+		f.searchTree(q.levels.used[i].requeued)
+		f.searchFIFO(&q.levels.used[i])
+	}
+	return f
+}
+
+func (f *search) searchTree(t tree) {
+	if t.root != 0 {
+		f.merge(func(_ Entry, id ID) Entry { return f.store.seekTree(t, id) })
 	}
 }
 
-// check records e if id is one of the targets.
-func (f *search) check(e Entry, id ID) {
-	if i, ok := slices.BinarySearchFunc(f.targets, id, func(t target, id ID) int { return compareIDs(t.id, id) }); ok {
-		f.record(i, e)
-	}
+func (f *search) searchFIFO(l *priorityLevel) {
+	f.merge(func(from Entry, id ID) Entry { return l.seekFIFO(f.store, from, id) })
 }
 
-// record stores e as the result for target i and for the following targets with the same ID.
-// Correct hints would find a repeated ID each time, and the result must not depend on hints.
-func (f *search) record(i int, e Entry) {
-	for id := f.targets[i].id; i < len(f.targets) && f.targets[i].id == id; i++ {
-		f.found[f.targets[i].resultIndex] = e
+// merge looks for the targets in one list or tree, and drops those that it finds. seek returns the
+// first entry whose ID is at least id, or 0. Its argument from is its previous result, or 0.
+func (f *search) merge(seek func(from Entry, id ID) Entry) {
+	var e Entry
+	var id ID // of e
+	missing := f.targets[:0]
+	for i, t := range f.targets {
+		if i == 0 || e != 0 && id.Less(t.id) {
+			e = seek(e, t.id)
+			id = f.store.idOf(e)
+		}
+		if e != 0 && id == t.id {
+			f.found[t.resultIndex] = e
+		} else {
+			missing = append(missing, t)
+		}
 	}
+	f.targets = missing
+}
+
+// seekTree returns the first entry whose ID is at least id in a tree of Store.requeued, or 0.
+func (s *Store) seekTree(t tree, id ID) Entry {
+	return Entry(s.requeued.search(t.root, func(slot uint32) bool { return !s.entries.at(slot).id().Less(id) }))
+}
+
+// idOf returns the ID of an entry, or the zero ID if e is 0.
+func (s *Store) idOf(e Entry) ID {
+	if e == 0 {
+		return ID{}
+	}
+	return s.entries.at(uint32(e)).id()
 }
 
 func compareIDs(a, b ID) int {

@@ -17,7 +17,9 @@ type priorityLevels struct {
 // arrival. Entries that were requeued or delayed are in requeued.
 type priorityLevel struct {
 	fifo     entryList
-	requeued tree // by ID, in Store.requeued
+	requeued tree   // by ID, in Store.requeued
+	marks    tree   // index of fifo, in Store.marks (see mark.go)
+	unmarked uint32 // upper bound on the entries of fifo that follow its last mark
 }
 
 // retainedLevels is the capacity in levels that an empty queue keeps.
@@ -71,11 +73,20 @@ func (l *priorityLevel) empty() bool { return l.fifo.first == 0 && l.requeued.ro
 func (l *priorityLevel) push(s *Store, e Entry, r *entryRecord) {
 	r.state = stateFIFO
 	l.fifo.append(s, e, r)
+	l.unmarked++
+	if l.unmarked == markSpacing {
+		l.mark(s, e, r)
+	}
 }
 
 func (l *priorityLevel) requeue(s *Store, e Entry, r *entryRecord) {
 	r.state = stateRequeued
-	s.requeued.insert(&l.requeued, uint32(e), func(other uint32) bool { return r.id().Less(s.entries.at(other).id()) })
+	s.insertByID(&l.requeued, e, r)
+}
+
+// insertByID adds an entry to a tree of Store.requeued.
+func (s *Store) insertByID(t *tree, e Entry, r *entryRecord) {
+	s.requeued.insert(t, uint32(e), func(other uint32) bool { return r.id().Less(s.entries.at(other).id()) })
 }
 
 // front returns the entry with the lowest ID. The level must not be empty.
@@ -96,6 +107,9 @@ func (s *Store) older(a, b Entry) Entry {
 
 func (l *priorityLevel) remove(s *Store, e Entry, r *entryRecord) {
 	if r.state == stateFIFO {
+		if r.hold != 0 {
+			l.unmark(s, e, r)
+		}
 		l.fifo.remove(s, e, r)
 	} else {
 		s.requeued.remove(&l.requeued, uint32(e))

@@ -33,7 +33,7 @@ type Queue struct {
 	leased   int // part of unacked
 	receipts queueReceipts
 
-	searched Entry // where Find resumes its scan; not replicated
+	delayedByID tree // all delayed entries, in Store.requeued
 
 	index  *KeyIndex    // nil if the entries have no keys
 	keyed  int          // entries with a key in index
@@ -64,14 +64,38 @@ func (q *Queue) Push(m Message, id ID, p Placement) Entry {
 		q.appendReady(e, r)
 	}
 	s.timers.add(s, e, r)
-	switch {
-	case q.index == nil:
-	case p.Key.ID == (KeyID{}):
-		q.keying = keyingCursor{}
-	default:
-		q.assignKey(e, r, &p.Key)
+	if q.index != nil {
+		q.keyNewEntry(e, r, &p.Key)
 	}
 	return e
+}
+
+// Insert is like Push for an entry that takes the place of an earlier one. It is ready at once, at
+// the position that id determines. No entry in the Store may have that ID.
+func (q *Queue) Insert(m Message, id ID, p Placement) Entry {
+	if p.Delay.DueMillis != 0 {
+		panic("store: Insert with a delay")
+	}
+	last := q.last
+	e, r := q.newEntry(m, id, &p)
+	if id.Less(last) {
+		q.last = last
+	}
+	q.requeue(e, r)
+	q.store.timers.add(q.store, e, r)
+	if q.index != nil {
+		q.keyNewEntry(e, r, &p.Key)
+	}
+	return e
+}
+
+// keyNewEntry gives a new entry its key, if it has one. The queue must use an index.
+func (q *Queue) keyNewEntry(e Entry, r *entryRecord, key *Key) {
+	if key.ID == (KeyID{}) {
+		q.keying = keyingCursor{}
+	} else {
+		q.assignKey(e, r, key)
+	}
 }
 
 // appendReady makes a detached entry ready, at the end of its priority level.

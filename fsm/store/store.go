@@ -11,7 +11,8 @@ type Store struct {
 	delays   slab[Delay]
 	contents chunkHeap
 	timers   timerHeap // derived from the entries
-	requeued forest    // links of the requeued entries (not observable)
+	requeued forest    // links of the requeued and the delayed entries (not observable)
+	marks    markStore // not observable
 	keys     keyStore
 	receipts receiptStore
 	sharing  int      // messages that share the body of another (not observable)
@@ -108,7 +109,7 @@ func (s *Store) Stats() Stats {
 		ChunkBytes:   s.contents.allocatedBytes,
 		MappedBytes:  s.contents.mappedBytes,
 		SlabBytes: s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() +
-			s.requeued.memoryBytes() + s.keys.memoryBytes() + s.receipts.memoryBytes(),
+			s.requeued.memoryBytes() + s.marks.memoryBytes() + s.keys.memoryBytes() + s.receipts.memoryBytes(),
 		TimerBytes: s.timers.memoryBytes(),
 	}
 }

@@ -520,6 +520,7 @@ func (m *modelTest) compare(r *replica, want *model) {
 			m.t.Fatalf("FirstHeld() of queue %d = %d, %t, want the model's first unacked entry", queue, first, ok)
 		}
 		m.checkWalk(r, want, queue)
+		m.checkWalkByID(r, want, queue)
 		m.checkFind(r, want, queue)
 	}
 	m.checkEntries(r, want.held(), r.s.EachHeld)

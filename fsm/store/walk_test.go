@@ -39,6 +39,26 @@ func (m *modelTest) checkWalk(r *replica, want *model, queue uint64) {
 	}
 }
 
+// checkWalkByID walks the ready and delayed entries of a queue by ID, a few at a time.
+func (m *modelTest) checkWalkByID(r *replica, want *model, queue uint64) {
+	left := slices.Concat(want.ready(queue), want.delayedOf(queue))
+	slices.SortFunc(left, func(a, b *modelEntry) int { return compareIDs(a.ID, b.ID) })
+	var at ID
+	for atEnd, steps := false, 0; !atEnd; steps++ {
+		at, atEnd = r.s.WalkByID([]*Queue{r.s.Queue(queue)}, at, 1+steps%5, func(e Entry, i Info) bool {
+			if len(left) == 0 {
+				m.t.Fatalf("WalkByID() of queue %d visits %+v after the last entry", queue, i)
+			}
+			m.checkEntry(r, e, i, left[0])
+			left = left[1:]
+			return steps%3 > 0
+		})
+	}
+	if len(left) > 0 {
+		m.t.Fatalf("WalkByID() of queue %d skipped %d entries, want 0", queue, len(left))
+	}
+}
+
 // checkFind looks up all entries of a queue and some of other queues, with right, wrong and missing
 // hints.
 func (m *modelTest) checkFind(r *replica, want *model, queue uint64) {

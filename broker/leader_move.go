@@ -36,8 +36,8 @@ type mover struct {
 	heldAt   moveRoute       // where the move waits for an alarm, or the zero value
 	warned   bool            // this leader has logged that the move waits
 
-	// reconciledSteps is the number of steps after which position has a better tally of an undo
-	// than the state has.
+	// reconciledSteps is the number of steps after which position knows more about their outcome
+	// than the cursor in the state does.
 	reconciledSteps uint64
 }
 
@@ -84,7 +84,7 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 // newMover prepares a move's next step, starting at the position that the state records. It keeps
 // the schedule of the previous step if this leader made one.
 func (n *Node) newMover(m *fsm.MoveView, previous *mover) *mover {
-	mv := &mover{Picker: browse.Picker{Source: n, VHost: m.VHost, User: m.User, Queue: m.Queue, Way: m.Way, To: m.To}, due: time.Now()}
+	mv := &mover{Picker: browse.Picker{Source: n, VHost: m.VHost, User: m.User, Queue: m.Queue, Way: m.Way, To: m.To, Task: m.Task}, due: time.Now()}
 	if previous != nil {
 		mv.due, mv.warned = previous.due, previous.warned
 	}
@@ -97,7 +97,10 @@ func (n *Node) newMover(m *fsm.MoveView, previous *mover) *mover {
 		n.logger.Error("cannot decode the plan of a move", "vhost", m.VHost, "move", m.Name, "error", err)
 	}
 	if previous != nil && previous.reconciledSteps == m.Steps && m.Steps > 0 {
-		mv.position.Undo = previous.position.Undo
+		mv.position.Undo, mv.position.Order = previous.position.Undo, previous.position.Order
+	}
+	if m.Steps == 0 {
+		mv.position = mv.Start(mv.plan.Limit > 0)
 	}
 	mv.Filter = mv.plan.Filter
 	return mv
@@ -137,13 +140,13 @@ func (l *leaderState) stepMove(m *fsm.MoveView, mv *mover) {
 	if err != nil {
 		l.node.logger.Debug("move step failed", "vhost", m.VHost, "move", m.Name, "error", err)
 		mv.due = time.Now().Add(moveRetry)
-	} else if m.Way == command.WayBack && found.Count > 0 {
+	} else if found.Count > 0 {
 		mv.reconcile(m, &found)
 	}
 }
 
-// reconcile corrects the tally of an undo after a step has been applied. before is the move as it
-// was before the step. The next step puts the correction into the log.
+// reconcile corrects the position after a step has been applied. before is the move as it was
+// before the step. The next step puts the correction into the log.
 func (mv *mover) reconcile(before *fsm.MoveView, found *browse.Picked) {
 	var after fsm.MoveView
 	mv.View(func(s *fsm.State) { after, _ = s.Move(before.VHost, before.Name) })

@@ -53,10 +53,13 @@ func (s *State) moveMessages(ch *channel, c *command.MoveMessages, q *queue) {
 	ch.reply(s, command.KindMoveMessages, false, Effect{Count: countOf(moved)})
 }
 
-// moveOptions are the settings that only a long move can have.
+// moveOptions are the settings of one step of a move. Only a long move has an editor or is a task.
 type moveOptions struct {
 	editor *headerEditor // changes the headers of each message, or nil
 	task   bool          // see move_task.go
+	// stalled has the ordered keys of which this step has left a message behind. It is nil below
+	// feature level 5.
+	stalled map[OrderKey]bool
 }
 
 // moveAll moves the messages that c lists, skips those that cannot be moved, and returns how many
@@ -70,19 +73,24 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions,
 	if c.Way == command.WayBack {
 		scope = s.undoScope(ses, q.name)
 	}
-	for _, gen := range slices.Clone(q.generations) {
-		if gen.draining {
-			continue
-		}
-		for i, e := range gen.messages.FindQueued(sought) {
-			// A message that is listed twice has already been moved, and its slot in the store may
-			// have been reused.
-			if gen.messages.IsAt(e, sought[i].ID) && s.moveOne(ses, &scope, c, opts, q, gen, e) {
-				moved++
-				s.budget--
+	if s.level >= feature.Level5 {
+		opts.stalled = map[OrderKey]bool{}
+	}
+	for _, run := range s.runsOf(q, sought) {
+		for _, gen := range slices.Clone(q.generations) {
+			if gen.draining {
+				continue
 			}
+			for i, e := range gen.messages.FindQueued(run) {
+				// A message that is listed twice has already been moved, and its slot in the store
+				// may have been reused.
+				if gen.messages.IsAt(e, run[i].ID) && s.moveOne(ses, &scope, c, opts, q, gen, e) {
+					moved++
+					s.budget--
+				}
+			}
+			s.dropIfEmpty(gen)
 		}
-		s.dropIfEmpty(gen)
 	}
 	if q.newest().exchange == nil {
 		s.scheduleDispatch(q) // suspected poison messages may have waited behind the moved ones
@@ -92,6 +100,16 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions,
 		}
 	}
 	return moved
+}
+
+// runsOf splits the messages of a step into runs, each of which is looked up in one generation
+// after the other. An undo puts old IDs into the newest generation, so a queue with several
+// generations needs runs of one message to move them in the order of the list.
+func (s *State) runsOf(q *queue, sought []store.Sought) [][]store.Sought {
+	if s.level < feature.Level5 || len(q.generations) == 1 {
+		return [][]store.Sought{sought}
+	}
+	return slices.Collect(slices.Chunk(sought, 1))
 }
 
 // moveOne moves one message and reports whether that was possible.
@@ -119,13 +137,18 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if gen.exchange != nil {
 		m.dueMillis = info.Delay.DueMillis
 	}
+	before := m.content
 	if !m.prepare(s, c, q) {
 		return false
 	}
-	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to) || !s.admitMoved(&m, causeMove)) {
-		return false // a move never displaces messages at the destination
+	var key OrderKey
+	if s.level >= feature.Level5 {
+		key = m.orderKey(q, before.RoutingKey, before.Properties)
 	}
-	if m.editor != nil && !m.editor.allows(&m) {
+	if opts.stalled[key] || !s.mayArrive(ses, &m) {
+		if key != 0 {
+			opts.stalled[key] = true
+		}
 		return false
 	}
 	edited, copied := s.findCopy(ses, m.editedCopy)
@@ -140,6 +163,14 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 		s.dropIfEmpty(edited)
 	}
 	return true
+}
+
+// mayArrive reports whether a prepared message may enter its destination.
+func (s *State) mayArrive(ses *session, m *movedMessage) bool {
+	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to) || !s.admitMoved(m, causeMove)) {
+		return false // a move never displaces messages at the destination
+	}
+	return m.editor == nil || m.editor.allows(m)
 }
 
 // endDelay ends the delay of a message. From feature level 4 on, the message keeps waiting if

@@ -208,7 +208,7 @@ func (s *State) stepMove(c *command.StepMove) *refusal {
 	step.Queue, step.Places = c.Queue, c.Places
 	moved := uint64(0)
 	if q, r := s.validateMoveStep(ses, step); r == nil {
-		moved = uint64(s.moveAll(ses, step, moveOptions{s.newHeaderEditor(ses, m), m.task}, q))
+		moved = uint64(s.moveAll(ses, step, moveOptions{editor: s.newHeaderEditor(ses, m), task: m.task}, q))
 	} else if r.code == AccessRefused && step.Count() > 0 && s.level >= feature.Level4 {
 		s.endMove(m, MoveFailed, r.text)
 		return nil
@@ -347,6 +347,7 @@ type MoveView struct {
 	StartedMillis, EndedMillis int64
 	Steps                      uint64
 	Plan, Next                 []byte // the selection and the cursor; must not be modified
+	Task                       bool   // an SQS client started it
 	Headers                    []byte // see command.StartHeaderMove; nil if the move changes none
 }
 
@@ -392,6 +393,6 @@ func (m *longMove) view() MoveView {
 	return MoveView{
 		VHost: m.vhost.name, Name: m.name, User: m.user, Queue: queue, Way: m.way, To: m.to, Undoes: m.undoes, State: m.state, Reason: m.reason,
 		Expected: max(m.expected, 1) - 1, Counted: m.expected > 0, Moved: m.moved, Left: m.skipped, StartedMillis: m.startedMillis, EndedMillis: m.endedMillis,
-		Steps: m.steps, Plan: m.plan, Next: m.cursor, Headers: m.headers,
+		Steps: m.steps, Plan: m.plan, Next: m.cursor, Headers: m.headers, Task: m.task,
 	}
 }

@@ -90,6 +90,10 @@ func (m *MessageView) IsDamaged() bool { return !m.state.store.IsSound(m.Message
 type MessagePosition struct {
 	Part uint64 // serial of one of the queue's message lists (generations)
 	store.Position
+	// ByArrival makes a walk visit the ready and delayed messages together, in order of arrival.
+	// Until it reaches the unacked ones, only After advances. A version that does not know this
+	// field therefore starts again at the first message, and misses none.
+	ByArrival bool `json:",omitempty"`
 }
 
 // AtEnd reports whether no messages follow the position.
@@ -97,31 +101,60 @@ func (p MessagePosition) AtEnd() bool { return p.Section == store.SectionNone }
 
 // WalkMessages calls f for the messages of a queue, starting at from, until f returns false or
 // limit messages have been visited. It visits the ready messages in delivery order, then the
-// delayed ones, and then the unacked ones. It returns the position at which to continue. ok is
-// false if there is no such queue.
+// delayed ones, and then the unacked ones, unless from.ByArrival is set. It returns the position at
+// which to continue. ok is false if there is no such queue.
 func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, f func(m *MessageView) bool) (next MessagePosition, ok bool) {
 	q := s.findSource(queue)
 	if q == nil {
 		return from, false
 	}
-	i := slices.IndexFunc(q.generations, func(gen *generation) bool { return gen.serial >= from.Part && !gen.draining })
-	if i < 0 {
-		return MessagePosition{Position: store.Position{Section: store.SectionNone}}, true
-	}
-	gen := q.generations[i]
-	if gen.serial != from.Part {
-		from = MessagePosition{Part: gen.serial}
-	}
 	var m MessageView // reused, because a walk may visit a million messages
-	from.Position = gen.messages.Walk(from.Position, limit, func(e store.Entry, info store.Info) bool {
+	visit := func(e store.Entry, info store.Info) bool {
 		m.Info, m.Content = info, s.store.Unchecked(info.Message)
 		s.fillMessageView(&m, q, e)
 		return f(&m)
-	})
+	}
+	if from.ByArrival && from.Section == store.SectionReady {
+		return s.walkByArrival(q, from, limit, visit), true
+	}
+	i := slices.IndexFunc(q.generations, func(gen *generation) bool { return gen.serial >= from.Part && !gen.draining })
+	if i < 0 {
+		return MessagePosition{Position: store.Position{Section: store.SectionNone}, ByArrival: from.ByArrival}, true
+	}
+	gen := q.generations[i]
+	if gen.serial != from.Part {
+		from = from.startOf(gen)
+	}
+	from.Position = gen.messages.Walk(from.Position, limit, visit)
 	if from.AtEnd() && i+1 < len(q.generations) {
-		from = MessagePosition{Part: q.generations[i+1].serial}
+		from = from.startOf(q.generations[i+1])
 	}
 	return from, true
+}
+
+// walkByArrival visits the ready and delayed messages of all of a queue's generations by ID. The
+// position after the last of them is before the first unacked message.
+func (s *State) walkByArrival(q *queue, from MessagePosition, limit int, visit func(store.Entry, store.Info) bool) MessagePosition {
+	var lists []*store.Queue
+	for _, gen := range q.generations {
+		if !gen.draining {
+			lists = append(lists, gen.messages)
+		}
+	}
+	last, atEnd := s.store.WalkByID(lists, from.After, limit, visit)
+	if atEnd {
+		return from.startOf(q.generations[0])
+	}
+	return MessagePosition{Position: store.Position{After: last}, ByArrival: true}
+}
+
+// startOf returns the position at which a walk that has reached p enters a generation.
+func (p MessagePosition) startOf(gen *generation) MessagePosition {
+	start := MessagePosition{Part: gen.serial, ByArrival: p.ByArrival}
+	if p.ByArrival {
+		start.Section = store.SectionHeld
+	}
+	return start
 }
 
 // fillMessageView sets the fields that do not come from the store. It overwrites all of them,

@@ -31,6 +31,7 @@ type Picker struct {
 	// Way is the kind of move, which determines where the messages go.
 	Way    command.Way
 	To     string // the destination for command.WayTo
+	Task   bool   // the move is a move task of SQS
 	Filter Filter
 	// Rooms holds the free capacity of each destination queue during a dry run. The Picker
 	// subtracts each message that it selects, and skips messages that do not fit.
@@ -38,12 +39,13 @@ type Picker struct {
 }
 
 // Position is a position among the messages of a virtual host, and is valid on all replicas. The
-// zero value is before the first message.
+// zero value is before the first message, and so is the result of Picker.Start.
 type Position struct {
 	Queue   []byte // name of the queue; nil for the first one
 	Message fsm.MessagePosition
 	AtEnd   bool
 	Undo    UndoTally `json:",omitzero"`
+	Order   KeyOrder  `json:",omitzero"`
 }
 
 // Picked is the result of one step. All of its messages are in one queue.
@@ -71,7 +73,7 @@ func (p *Picker) Next(ctx context.Context, from Position, limit int) Picked {
 		queues = p.QueueNames(p.VHost)
 	}
 	for i, queue := range queues {
-		at := fsm.MessagePosition{}
+		at := fsm.MessagePosition{ByArrival: from.Message.ByArrival}
 		switch order := bytes.Compare([]byte(queue.Name), from.Queue); {
 		case order < 0 && from.Queue != nil:
 			continue
@@ -86,8 +88,12 @@ func (p *Picker) Next(ctx context.Context, from Position, limit int) Picked {
 			continue
 		}
 		found.Queue = queue.Name
+		if queue.Name == string(from.Queue) && !p.stallLeftKeys(ctx, queue, &scope, &found.Next.Order) {
+			return found
+		}
 		at = p.scan(ctx, queue, &scope, at, limit, &found)
-		found.Next = Position{Queue: []byte(queue.Name), Message: at, AtEnd: at.AtEnd() && i == len(queues)-1, Undo: found.Next.Undo}
+		found.Next.Queue, found.Next.Message = []byte(queue.Name), at
+		found.Next.AtEnd = at.AtEnd() && i == len(queues)-1
 		if found.Count > 0 || !at.AtEnd() {
 			return found
 		}
@@ -108,14 +114,15 @@ func (p *Picker) scopeIn(queue fsm.ObjectName) (scope fsm.UndoScope) {
 
 func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, from fsm.MessagePosition, limit int, found *Picked) fsm.MessagePosition {
 	now, sizeBytes := time.Now().UnixMilli(), 0
-	pick := p.pickForMove
-	if p.Way == command.WayBack {
-		pick = p.pickForUndo
-	}
+	order := &found.Next.Order
+	order.Unverified = IDRange{}
 	next, exists := p.WalkMessages(ctx, queue, from, func(m *fsm.MessageView) bool {
-		to, take := pick(m, scope, now, found)
+		to, take := p.pick(m, scope, now, found)
 		if !take {
 			return true
+		}
+		if from.ByArrival && p.canFindNoRoom() {
+			order.Unverified.extendTo(m.ID)
 		}
 		found.To[to]++
 		found.Places = command.AppendPlace(found.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
@@ -131,21 +138,44 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 	return next
 }
 
-// pickForMove reports whether a move takes a message, and its destination. It counts a matching
-// message that cannot be moved in found.
-func (p *Picker) pickForMove(m *fsm.MessageView, _ *fsm.UndoScope, nowMillis int64, found *Picked) (to string, take bool) {
+// pick reports whether a move takes a message, and its destination. It counts a matching message
+// that cannot be moved in found.
+func (p *Picker) pick(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis int64, found *Picked) (to string, take bool) {
+	if p.Way == command.WayBack {
+		return p.pickForUndo(m, scope, nowMillis, found)
+	}
+	return p.pickForMove(m, nowMillis, found)
+}
+
+func (p *Picker) pickForMove(m *fsm.MessageView, nowMillis int64, found *Picked) (to string, take bool) {
 	if !p.Filter.Matches(m, nowMillis) {
 		return "", false
 	}
-	if to, take = p.destination(m); take && p.takeRoom(m, to) {
+	if to, take = p.destination(m); take && p.takeRoom(m, to, &found.Next) {
 		return to, true
 	}
 	found.Left++
 	return "", false
 }
 
-func (p *Picker) takeRoom(m *fsm.MessageView, queue string) bool {
-	return p.Rooms == nil || p.Rooms.Take(m, &command.MoveMessages{Way: p.Way, To: p.To, Name: p.Filter.Moved}, queue)
+// takeRoom reports whether a message may go to a queue, as far as the Picker can tell.
+func (p *Picker) takeRoom(m *fsm.MessageView, queue string, at *Position) bool {
+	order := &at.Order
+	if len(order.Stalled) > 0 && order.isStalled(p.orderKey(m)) {
+		return false
+	}
+	if p.Rooms == nil || p.Rooms.Take(m, p.command(), queue) {
+		return true
+	}
+	if at.Message.ByArrival {
+		order.stall(p.orderKey(m))
+	}
+	return false
+}
+
+// command returns the command for a step of the move, without any messages.
+func (p *Picker) command() *command.MoveMessages {
+	return &command.MoveMessages{Queue: p.Queue.Name, Way: p.Way, To: p.To, Name: p.Filter.Moved}
 }
 
 // destination returns the queue to which a message would go, and whether it can be moved. The queue

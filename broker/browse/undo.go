@@ -49,7 +49,7 @@ func (p *Picker) pickForUndo(m *fsm.MessageView, scope *fsm.UndoScope, nowMillis
 		return "", false
 	case status.Obstacle == fsm.UndoCopyGone:
 		tally.CopyGone = true // The copy is counted where it is, if it still exists.
-	case status.Obstacle == 0 && p.takeRoom(m, status.Queue):
+	case status.Obstacle == 0 && p.takeRoom(m, status.Queue, &found.Next):
 		tally.take(status.Failed, 1)
 		found.failed = append(found.failed, status.Failed)
 		return status.Queue, true
@@ -80,13 +80,21 @@ func (t *UndoTally) leave(status fsm.UndoStatus) {
 	}
 }
 
-// Reconcile corrects the tally of an undo after this node has applied a step that moved only some
-// of the picked messages. A consumer may have taken the others since they were picked, or their
-// original queue was full.
+// Reconcile updates found.Next after this node has applied the step, which moved the given number
+// of messages.
 func (p *Picker) Reconcile(found *Picked, moved int) {
-	if p.Way != command.WayBack || moved >= found.Count {
-		return
+	switch {
+	case moved >= found.Count:
+		found.Next.Order.Unverified = IDRange{}
+	case p.Way == command.WayBack:
+		p.correctTally(found, moved)
 	}
+}
+
+// correctTally corrects the tally of an undo after a step that moved only some of the picked
+// messages. A consumer may have taken the others since they were picked, or their original queue
+// was full.
+func (p *Picker) correctTally(found *Picked, moved int) {
 	tally, queue := &found.Next.Undo, fsm.ObjectName{VHost: p.VHost, Name: found.Queue}
 	taken, i := tally.Taken-found.Count+moved, 0
 	p.View(func(s *fsm.State) {

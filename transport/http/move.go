@@ -158,6 +158,9 @@ func (r *request) runMove(m *moveRequest) (response, error) {
 	if rateParam.isSet(r) && !background {
 		return response{}, badRequest("rate requires background=true")
 	}
+	if m.from.Queue == nil && !m.from.AtEnd {
+		m.from = m.Start(m.limit < moveLimitMax)
+	}
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
 	defer cancel()
 	switch {

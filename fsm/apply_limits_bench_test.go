@@ -574,6 +574,11 @@ var longestEntries = []struct {
 		})
 		l.apply(&command.StepMove{VHost: "/", Name: "m", Queue: "q0", Places: maxPlaces(l.places("q0"))})
 	}},
+	{command.KindStepMove, "500 of a million delayed, on the proposing replica", stepAmongDelayed(false)},
+	{command.KindStepMove, "500 of a million delayed, on a restored replica", stepAmongDelayed(true)},
+	{command.KindMoveMessages, "scattered over a million, on a restored replica", moveScatteredOnRestored(1)},
+	{command.KindMoveMessages, "scattered over 256 priorities, on a restored replica", moveScatteredOnRestored(256)},
+	{command.KindReplayEdited, "the last 100 of a million, on a restored replica", editLastOnRestored},
 	{command.KindStartHeaderMove, "and a step with as many messages and headers as it may have", func(l *entryTimer) {
 		l.queues(2, nil)
 		l.publishMany("q0", command.PlacesMax)

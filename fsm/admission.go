@@ -64,6 +64,7 @@ type arrival struct {
 	earlier   *admittedEarlier // nil unless the command has other messages
 	overlay   *txOverlay       // set for causeTransaction
 	overtakes bool             // older messages from the same place are postponed
+	place     *keptPlace       // nil unless it takes an earlier place in its one queue
 
 	// admit sets the following fields.
 	verdict         verdict
@@ -232,7 +233,11 @@ func (s *State) admitEdit(a *arrival) *refusal {
 // admitMove checks a message that only changes its place. It never displaces another message.
 func (s *State) admitMove(a *arrival) verdict {
 	sizeBytes, _ := s.streamCopies(a.queues, &a.content)
-	if !a.fits() || s.streamsLackDisk(sizeBytes) || s.outgrowsQuota(a) {
+	fits := a.fits()
+	if a.place != nil && a.place.occupant != 0 {
+		fits = s.hasRoomInstead(a.queues[0], &a.content, a.place.occupant)
+	}
+	if !fits || s.streamsLackDisk(sizeBytes) || s.outgrowsQuota(a) {
 		return verdictWait
 	}
 	return verdictAdmitted

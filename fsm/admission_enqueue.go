@@ -100,7 +100,13 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 		s.work += workKey
 		place.Key = finder.find(s, q, &a.content)
 	}
-	e := gen.messages.Push(m, s.nextID(a.flags), place)
+	var e store.Entry
+	if a.place == nil {
+		e = gen.messages.Push(m, s.nextID(a.flags), place)
+	} else {
+		e = gen.messages.Insert(m, a.place.id, place)
+		s.failures.remove(a.place.id) // They belong to the earlier message with this ID.
+	}
 	if a.flags&fromDeadLetter != 0 || a.source != 0 || a.imported {
 		gen.historyIndex = s.index
 	}

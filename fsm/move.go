@@ -141,6 +141,13 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.prepare(s, c, q) {
 		return false
 	}
+	edited, copied := s.findCopy(ses, m.editedCopy, c.Name)
+	if m.editedCopy != (copyLocation{}) && copied == 0 {
+		return false // the edited copy is unacked or gone, so the original must not return
+	}
+	if m.place != nil && copied != 0 && edited.queue == m.to && samePlace(m.place.id, m.editedCopy.id) {
+		m.place.occupant = copied
+	}
 	var key OrderKey
 	if s.level >= feature.Level5 {
 		key = m.orderKey(q, before.RoutingKey, before.Properties)
@@ -151,16 +158,14 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 		}
 		return false
 	}
-	edited, copied := s.findCopy(ses, m.editedCopy)
-	if m.editedCopy != (copyLocation{}) && copied == 0 {
-		return false // the edited copy is unacked or gone, so the original must not return
+	swaps := m.place != nil && copied != 0 // The original may need the ID of its copy.
+	if swaps {
+		s.removeCopy(edited, copied)
 	}
 	s.enqueueMoved(ses.vhost, &m)
 	s.remove(gen, e, removedForwarded)
-	if copied != 0 {
-		s.remove(edited, copied, dropDeleted)
-		s.scheduleDispatch(edited.queue)
-		s.dropIfEmpty(edited)
+	if copied != 0 && !swaps {
+		s.removeCopy(edited, copied)
 	}
 	return true
 }
@@ -241,7 +246,7 @@ func (s *State) admitMoved(m *movedMessage, cause arrivalCause) bool {
 		waitMillis := max(m.dueMillis, s.nowMillis) - s.nowMillis
 		a.delay = delayPlan{exchanges: []*exchange{x}, millis: min(waitMillis, delayMillisMax(s.level))}
 	} else {
-		a.queues = []*queue{m.to}
+		a.queues, a.place = []*queue{m.to}, m.place
 	}
 	return s.admit(a)
 }

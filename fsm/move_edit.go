@@ -45,6 +45,7 @@ func (s *State) validateReplayEdited(ch *channel, c *command.ReplayEdited) (plan
 	if s.level >= feature.Level4 {
 		r = ses.checkEditTopicAccess(&plan.copy)
 	}
+	plan.copy.place = s.placeOfCopy(q, plan.entry, &plan.original, &plan.copy)
 	r = cmp.Or(r, ses.checkOwner(plan.copy.to))
 	if r == nil && !s.admitMoved(&plan.copy, causeEdit) {
 		r = plan.copy.arrival.refusal
@@ -59,6 +60,9 @@ func (s *State) validateReplayEdited(ch *channel, c *command.ReplayEdited) (plan
 	plan.record.from, plan.record.moved = q.serial, 1
 	const copyOffset = 2 // the original gets its new ID before the copy
 	plan.original.editedCopy = copyLocation{plan.copy.to.name, store.ID{Index: s.index, Ordinal: (s.ordinal+copyOffset)<<flagBits | uint32(plan.copy.flags)}}
+	if plan.copy.place != nil {
+		plan.original.editedCopy.id = plan.copy.place.id
+	}
 	if !plan.original.prepare(s, &command.MoveMessages{Way: command.WayTrash, Name: c.Name}, q) {
 		return plan, refuse(PreconditionFailed, "the original message cannot be kept for an undo because it has too many headers")
 	}
@@ -155,8 +159,13 @@ func sameExpiration(a, b []byte) bool {
 
 func (s *State) replayEdited(ch *channel, _ *command.ReplayEdited, plan editPlan) {
 	s.enqueueMoved(ch.session.vhost, &plan.original)
-	s.enqueueMoved(ch.session.vhost, &plan.copy)
-	s.remove(plan.generation, plan.entry, removedForwarded)
+	if plan.copy.place == nil {
+		s.enqueueMoved(ch.session.vhost, &plan.copy)
+		s.remove(plan.generation, plan.entry, removedForwarded)
+	} else { // The copy needs the ID of the original.
+		s.remove(plan.generation, plan.entry, removedForwarded)
+		s.enqueueMoved(ch.session.vhost, &plan.copy)
+	}
 	s.scheduleDispatch(plan.generation.queue)
 	s.dropIfEmpty(plan.generation)
 	s.beginMove(plan.record)
@@ -203,9 +212,9 @@ func (s *State) findMessage(q *queue, id store.ID, hint store.Entry) (*generatio
 	return nil, 0
 }
 
-// findCopy finds the edited copy that an undo has to remove. The returned slot is 0 if the copy is
-// not available.
-func (s *State) findCopy(ses *session, at copyLocation) (*generation, store.Entry) {
+// findCopy finds the copy that the undo of the named edit has to remove. The returned slot is 0 if
+// the copy is not available.
+func (s *State) findCopy(ses *session, at copyLocation, name string) (*generation, store.Entry) {
 	if at == (copyLocation{}) {
 		return nil, 0
 	}
@@ -213,5 +222,20 @@ func (s *State) findCopy(ses *session, at copyLocation) (*generation, store.Entr
 	if r != nil {
 		return nil, 0
 	}
-	return s.findMessage(q, at.id, 0)
+	gen, e := s.findMessage(q, at.id, 0)
+	if e == 0 || s.level < feature.Level5 {
+		return gen, e
+	}
+	c := s.content(s.store.Info(e))
+	s.chargeContent(&c)
+	if isCopyOfAnotherEdit(c.Properties, name) {
+		return nil, 0
+	}
+	return gen, e
+}
+
+func (s *State) removeCopy(gen *generation, e store.Entry) {
+	s.remove(gen, e, dropDeleted)
+	s.scheduleDispatch(gen.queue)
+	s.dropIfEmpty(gen)
 }

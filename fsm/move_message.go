@@ -28,6 +28,8 @@ type movedMessage struct {
 	deleted bool   // it goes to DeletedQueue, which may not exist yet
 	content store.Content
 	source  store.Message // the stored message that has the body; 0 for an edited copy
+	id      store.ID      // before the move; the zero ID for an edited copy
+	place   *keptPlace    // nil if it joins the back of its new queue
 	flags   messageFlags
 	actor   actor  // the user who moves it
 	edit    string // name of the edit that made this copy, or ""
@@ -44,7 +46,7 @@ type movedMessage struct {
 
 // newMovedMessage reads a message that is about to be moved.
 func (s *State) newMovedMessage(ses *session, info *store.Info) movedMessage {
-	m := movedMessage{content: s.content(*info), source: info.Message, flags: flagsOf(info.ID), actor: s.actorOf(ses)}
+	m := movedMessage{content: s.content(*info), source: info.Message, id: info.ID, flags: flagsOf(info.ID), actor: s.actorOf(ses)}
 	if s.level >= feature.Level4 {
 		m.expiresMillis = info.ExpiresMillis
 	}
@@ -82,7 +84,7 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 		{Name: "name", Value: c.Name}, {Name: "queue", Value: from.name}, {Name: "time", Value: content.Timestamp(max(s.nowMillis, 0) / 1000)},
 		{Name: "exchange", Value: string(m.content.Exchange)}, {Name: "routing-key", Value: string(m.content.RoutingKey)},
 	}
-	to := c.To
+	to, needsPlace := c.To, m.needsPlace(s, from, p)
 	switch {
 	case m.task || c.Way == command.WayHome:
 		var known bool
@@ -127,6 +129,9 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 	}
 	if m.edit != "" {
 		note = append(note, content.Field{Name: noteEdit, Value: m.edit})
+	}
+	if needsPlace {
+		note = append(note, m.placeFields(s)...)
 	}
 	if m.editor != nil {
 		note = append(note, m.editor.apply(p)...)
@@ -193,6 +198,9 @@ func (m *movedMessage) undo(s *State, from *queue, name string, p *content.Prope
 		restoreUserID(p, note, from.vhost.moveNamed(name))
 	}
 	m.to = from.vhost.moveSource(textField(note, "queue"))
+	if id := m.earlierPlace(s, note); id != (store.ID{}) {
+		m.place = &keptPlace{id: id}
+	}
 	m.dueMillis = integerField(note, "due")
 	m.reroute(textField(note, "exchange"), textField(note, "routing-key"))
 	if s.level >= feature.Level4 && textField(note, "to") == from.name {

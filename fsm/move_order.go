@@ -17,6 +17,9 @@ func (q *queue) isOrdered() bool {
 	return q != nil && q.keys() != nil && q.args.scheduling.keyOrdered
 }
 
+// IsOrdered reports whether the message is in an ordered queue.
+func (m *MessageView) IsOrdered() bool { return m.source.isOrdered() }
+
 // MovesByArrival reports whether a move must take its messages in order of arrival, and not in the
 // order in which they are listed. limited says whether it moves only a given number of them.
 func (s *State) MovesByArrival(vhost string, c *command.MoveMessages, limited bool) bool {

@@ -42,7 +42,7 @@ func (s *State) Rooms(vhost string, headers []byte) *Rooms {
 // subtracts the message from that queue's capacity. Call it only while the view is valid.
 func (r *Rooms) Take(m *MessageView, c *command.MoveMessages, queue string) bool {
 	to := r.queues[queue]
-	if to == nil {
+	if to == nil || c.Way == command.WayBack && m.takesPlaceOfCopy() {
 		return true
 	}
 	if to.args.exceeds(to.ready+1, to.bytes+int64(len(m.Body))) || to.args.scheduling.keyMaxLength > 0 && !r.takeKey(m, c, to) {

@@ -58,7 +58,7 @@ func (u *UndoScope) inspectMoved(m *MessageView, note content.Table) UndoStatus 
 	status, info := UndoStatus{Queue: textField(note, "queue")}, m.Info
 	value, _ := note.Get("copy")
 	if edited, ok := value.(content.Table); ok {
-		if info, ok = u.copyInfo(m, copyLocationOf(edited)); !ok {
+		if info, ok = u.copyInfo(m, copyLocationOf(edited), textField(note, "name")); !ok {
 			status.Obstacle = UndoCopyGone
 			return status
 		}
@@ -78,8 +78,8 @@ func (u *UndoScope) inspectMoved(m *MessageView, note content.Table) UndoStatus 
 	return status
 }
 
-// copyInfo finds an edited copy, if the user may read its queue.
-func (u *UndoScope) copyInfo(m *MessageView, at copyLocation) (info store.Info, ok bool) {
+// copyInfo finds the copy that the named edit has made, if the user may read its queue.
+func (u *UndoScope) copyInfo(m *MessageView, at copyLocation, name string) (info store.Info, ok bool) {
 	q, r := u.session.accessQueue(read, at.queue)
 	if r != nil {
 		return info, false
@@ -89,7 +89,8 @@ func (u *UndoScope) copyInfo(m *MessageView, at copyLocation) (info store.Info, 
 			continue
 		}
 		if e := gen.messages.Find([]store.Sought{{ID: at.id}})[0]; e != 0 {
-			return m.state.store.Info(e), true
+			info = m.state.store.Info(e)
+			return info, !isCopyOfAnotherEdit(m.state.store.Unchecked(info.Message).Properties, name)
 		}
 	}
 	return info, false

@@ -43,6 +43,9 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 	_, newBody := body["payload"]
 	err = h.visitMessage(r, func(_ int64, m *fsm.MessageView) {
 		c.Index, c.Ordinal, c.Near = m.ID.Index, m.ID.Ordinal, uint32(m.Entry)
+		if c.To == "" && m.IsOrdered() && !m.IsReplayable() {
+			c.To = queue.Name // The job is edited in its place.
+		}
 		original = store.Content{Exchange: slices.Clone(m.Exchange), RoutingKey: slices.Clone(m.RoutingKey), Properties: slices.Clone(m.Properties)}
 		if !newBody {
 			c.Body = slices.Clone(m.Body)

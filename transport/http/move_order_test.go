@@ -141,3 +141,15 @@ func TestSmallJobDoesNotOvertakeALargeOne(t *testing.T) {
 	}
 	s.expectWork(t, "source", "a2-is-large a3")
 }
+
+func TestEditOfAWaitingJobNeedsNoDestination(t *testing.T) {
+	s, _ := startNode(t)
+	s.declareOrdered(t, "q", `,"x-max-length":2`)
+	s.publishJobs(t, "q", "a1")
+	path := "queues/%2F/q/messages/" + s.firstID(t, "q") + "/replay?name=m"
+	s.publishJobs(t, "q", "a2")
+	s.runSteps(t, []step{{"POST", path, `{"payload":"a1-edited"}`, 200, `"to":"q"`}})
+	s.expectPayloads(t, "q", "a1-edited", "a2")
+	s.expectUndo(t, counts{"moved": 1, "returned": 1})
+	s.expectWork(t, "q", "a1 a2")
+}

@@ -50,7 +50,7 @@ func editMessage(in *Invocation) error {
 		return nil
 	})
 	cmd.fs.StringVar(&e.bodyFile, "body-file", "", "`file` with the new body, or - for standard input")
-	cmd.fs.StringVar(&e.to, "to", "", "`queue` to send the copy to; by default the queue in which the message failed")
+	cmd.fs.StringVar(&e.to, "to", "", "`queue` to send the copy to; by default the queue in which the message failed, or the ordered queue in which it waits")
 	words, err := cmd.open(2)
 	if err != nil {
 		return err

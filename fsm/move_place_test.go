@@ -1,0 +1,228 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// newOrderedDriver returns a driver at feature level 5 whose queue "q" is ordered and dead-letters
+// to "dead". It also has the plain queue "plain".
+func newOrderedDriver(t *testing.T, arguments ...any) *keyDriver {
+	d := newKeyDriver(t, deadLettersTo("dead", append(arguments, "x-key-from", "header:k", "x-key-ordered", true)...))
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.declare("plain", nil)
+	return d
+}
+
+// idOfBody returns the ID of the first message with a body.
+func (d *keyDriver) idOfBody(queue, body string) store.ID {
+	d.t.Helper()
+	for _, m := range d.messages(queue) {
+		if string(m.Body) == body {
+			return m.ID
+		}
+	}
+	d.t.Fatalf("queue %s has no message %s", queue, body)
+	return store.ID{}
+}
+
+// moveBodies applies a move to the messages with the given bodies, and checks how many it moves.
+func (d *keyDriver) moveBodies(c command.MoveMessages, want int, bodies ...string) {
+	d.t.Helper()
+	for _, body := range bodies {
+		id := d.idOfBody(c.Queue, body)
+		c.Places = command.AppendPlace(c.Places, command.Place{Index: id.Index, Ordinal: id.Ordinal})
+	}
+	c.Ref = driverChannel
+	d.do(&c)
+	if got := int(d.effects[0].Count); got != want {
+		d.t.Fatalf("move %s took %d of %v from %s, want %d", c.Name, got, bodies, c.Queue, want)
+	}
+}
+
+func moveNamedTo(name, from, to string) command.MoveMessages {
+	return command.MoveMessages{Name: name, Queue: from, Way: command.WayTo, To: to}
+}
+
+func undoIn(name, queue string) command.MoveMessages {
+	return command.MoveMessages{Name: name, Queue: queue, Way: command.WayBack}
+}
+
+// editInQ replaces a message of "q" by another in the same queue, and returns the refusal, or "".
+func (d *keyDriver) editInQ(name, body, newBody string, headers ...any) string {
+	d.t.Helper()
+	id, edited := d.idOfBody("q", body), keyedPublish("q", newBody, headers...)
+	d.do(&command.ReplayEdited{
+		Ref: driverChannel, Name: name, Queue: "q", To: "q", Index: id.Index, Ordinal: id.Ordinal,
+		Properties: edited.Properties, Body: edited.Body,
+	})
+	return d.effects[0].Text
+}
+
+func TestUndoReturnsAJobToItsPlace(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2 a3")
+	d.moveBodies(command.MoveMessages{Name: "m", Queue: "q", Way: command.WayTrash}, 1, "a2")
+	d.publish("a4")
+	d.moveBodies(undoIn("m", DeletedQueue), 1, "a2")
+	d.get(4, true)
+	d.want("a1 a2 a3 a4")
+}
+
+func TestUndoOfAChainOfMovesReturnsAJobToItsPlace(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2")
+	d.moveBodies(moveNamedTo("first", "q", "plain"), 1, "a1")
+	d.moveBodies(moveNamedTo("second", "plain", "dead"), 1, "a1")
+	d.moveBodies(undoIn("second", "dead"), 1, "a1")
+	d.moveBodies(undoIn("first", "plain"), 1, "a1")
+	d.wantQueued("q", "a1 a2")
+}
+
+func TestUndoReturnsADeadLetterOfAnOrderedKeyToItsPlace(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2")
+	d.reject("q")
+	d.reject("q")
+	d.moveBodies(command.MoveMessages{Name: "m", Queue: "dead", Way: command.WayHome}, 1, "a1")
+	d.moveBodies(undoIn("m", "q"), 1, "a1")
+	d.wantQueued("dead", "a1 a2")
+	if !d.messages("dead")[0].DeadLetter {
+		t.Error("the message is no longer a dead letter")
+	}
+}
+
+func TestUndoAppendsToAPlainQueue(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.do(keyedPublish("plain", "a1"), keyedPublish("plain", "a2"))
+	d.moveBodies(moveNamedTo("m", "plain", "q"), 1, "a1")
+	d.moveBodies(undoIn("m", "q"), 1, "a1")
+	d.wantQueued("plain", "a2 a1")
+}
+
+func TestCopiesOfADeadLetterDoNotShareAPlace(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.declare("fans", table("x-dead-letter-exchange", "amq.fanout"))
+	for _, queue := range []string{"plain", "dead"} {
+		d.do(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: queue})
+	}
+	d.publish("a1 a2")
+	d.moveBodies(moveNamedTo("m", "q", "fans"), 1, "a1")
+	d.reject("fans")
+	d.moveBodies(undoIn("m", "plain"), 1, "a1")
+	d.moveBodies(undoIn("m", "dead"), 1, "a1")
+	d.wantQueued("q", "a2 a1 a1")
+}
+
+func TestForgedNoteGivesNoPlace(t *testing.T) {
+	d := &keyDriver{driver: newReplicatedDriver(t, feature.Level3), unacked: map[string]Effect{}}
+	d.declare("q", nil)
+	d.declare("plain", nil)
+	d.publish("a1")
+	own := store.ID{Index: d.index + 1, Ordinal: 1 << flagBits}
+	note := table("name", "m", "queue", "q", noteID, formatID(d.idOfBody("q", "a1")), noteNewID, formatID(own))
+	d.do(keyedPublish("plain", "a2", headerMoved, content.Array{note}))
+	if got := d.idOfBody("plain", "a2"); got != own {
+		t.Fatalf("the forged message has the ID %v, want %v", got, own)
+	}
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.moveBodies(undoIn("m", "plain"), 1, "a2")
+	d.wantQueued("q", "a1 a2")
+}
+
+func TestEditKeepsThePlaceOfAJob(t *testing.T) {
+	for name, headers := range map[string][]any{"plain": nil, "with BCC": {headerBCC, content.Array{"other"}}} {
+		t.Run(name, func(t *testing.T) {
+			// The limits leave no room for one more message.
+			d := newOrderedDriver(t, argMaxLength, int32(3), "x-key-max-length", int32(3), "x-message-deduplication", true)
+			for _, body := range []string{"a1", "a2", "a3"} {
+				d.publish(body, "x-deduplication-header", body)
+			}
+			if refusal := d.editInQ("e", "a2", "a2-edited", headers...); refusal != "" {
+				t.Fatalf("the edit was refused: %s", refusal)
+			}
+			d.wantQueued("q", "a1 a2-edited a3")
+			if got := flagsOf(d.idOfBody("q", "a2-edited"))&hasBCC != 0; got != (headers != nil) {
+				t.Errorf("the copy is flagged as having BCC: %t, want %t", got, headers != nil)
+			}
+			d.moveBodies(undoIn("e", DeletedQueue), 1, "a2")
+			d.get(4, true)
+			d.want("a1 a2 a3")
+		})
+	}
+}
+
+func TestEditOfARetryingJobOpensItsKey(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.worker(2, 0)
+	d.publish("a1 a2")
+	d.do(&command.NackBecause{Ref: d.unacked["a1"].Ref, Tag: 1, Requeue: true, PauseMillis: 1000})
+	d.editInQ("e", "a1", "a1-edited")
+	d.ack("a1-edited")
+	d.want("a1 a1-edited a2")
+}
+
+func TestEditOfTheKeyJoinsTheBackOfTheNewKey(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2 b1")
+	d.editInQ("e", "a1", "b2")
+	d.wantQueued("q", "a2 b1 b2")
+	d.moveBodies(undoIn("e", DeletedQueue), 1, "a1")
+	d.wantQueued("q", "a1 a2 b1")
+}
+
+func TestEditInPlaceMustFitInBytes(t *testing.T) {
+	d := newOrderedDriver(t, "x-max-length-bytes", int32(4))
+	d.publish("a1 a2")
+	if refusal := d.editInQ("e", "a1", "a1-edited"); refusal == "" {
+		t.Error("an edit that exceeds the length limit was accepted")
+	}
+	d.wantQueued("q", "a1 a2")
+}
+
+func TestEditsOfOnePlaceAreUndoneInReverse(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2")
+	d.editInQ("first", "a1", "a1-first")
+	d.editInQ("second", "a1-first", "a1-second")
+	scope := d.state.UndoScope("/", "", DeletedQueue)
+	if got := scope.Inspect(&d.messages(DeletedQueue)[0], "first").Obstacle; got != UndoCopyGone {
+		t.Errorf("the obstacle to undoing the first edit is %d, want UndoCopyGone", got)
+	}
+	d.moveBodies(undoIn("first", DeletedQueue), 0, "a1")
+	d.moveBodies(undoIn("second", DeletedQueue), 1, "a1-first")
+	d.moveBodies(undoIn("first", DeletedQueue), 1, "a1")
+	d.wantQueued("q", "a1 a2")
+}
+
+// A purge leaves an old generation behind while it has a requeued message. An undo then puts an
+// older message into the new generation.
+func TestMoveKeepsTheOrderAcrossGenerations(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.publish("a1 a2 b1 b2 b3")
+	move := moveNamedTo("again", "q", "plain")
+	for _, m := range d.messages("q")[:2] {
+		move.Places = command.AppendPlace(move.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal})
+	}
+	d.moveBodies(moveNamedTo("m", "q", "plain"), 1, "a1")
+	d.get(1, false)
+	for _, r := range d.replicas.replicas {
+		r.state.limits.bulkBudget = 1
+	}
+	d.do(&command.PurgeQueue{Ref: driverChannel, Name: "q"})
+	d.tickAll()
+	d.do(&command.Nack{Ref: driverChannel, Multiple: true, Requeue: true})
+	d.moveBodies(undoIn("m", "plain"), 1, "a1")
+	if got, _ := d.walkFrom(MessagePosition{}, 100); got != "a2 a1" {
+		t.Fatalf("the generations have %q, want a2 a1", got)
+	}
+	if got, _ := d.walkFrom(MessagePosition{ByArrival: true}, 100); got != "a1 a2" {
+		t.Errorf("a walk by arrival visited %q, want a1 a2", got)
+	}
+	d.moveBodies(move, 2)
+	d.wantQueued("plain", "a1 a2")
+}

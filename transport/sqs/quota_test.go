@@ -53,7 +53,8 @@ func TestPublishAboveTheRate(t *testing.T) {
 		c.setQuota(command.QuotaPublishRate, 2)
 		c.publishTo(topic, notification{Message: "counts once for both queues"})
 		c.must("PublishBatch", notificationBatch(topic, "m"), nil)
-		c.mustFail("Publish", publishRequest{TopicARN: topic, notification: notification{Message: "m"}}, codeThrottling, tooFast)
+		one := publishRequest{TopicARN: topic, notification: notification{Message: "m"}}
+		c.mustFail("Publish", one, codeThrottling, tooFast)
 		c.mustFail("PublishBatch", notificationBatch(topic, "m"), codeThrottling, tooFast)
 		wantQueued(c, "a", 2, 0)
 	})
@@ -76,12 +77,12 @@ func wantQuotaFailure(t *testing.T, failed []batchFailure, id string) {
 
 func TestSendAtAStorageQuota(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, c *testClient) {
-		url := queueForSends(c, "q")
+		one := sendMessageRequest{queueForSends(c, "q"), outgoingMessage{Body: "m"}}
 		c.setQuota(command.QuotaMessages, 2)
 		var out sendBatchResult
 		c.must("SendMessageBatch", batchOfBodies("q", "a", "b", "c"), &out)
 		wantQuotaFailure(t, out.Failed, "2")
-		c.mustFail("SendMessage", sendMessageRequest{url, outgoingMessage{Body: "m"}}, codeThrottling, "max-messages is 2")
+		c.mustFail("SendMessage", one, codeThrottling, "max-messages is 2")
 		wantQueued(c, "q", 2, 0)
 	})
 }

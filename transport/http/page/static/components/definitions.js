@@ -65,7 +65,11 @@ function Import() {
 }
 
 // nouns has the singular and plural of the sections for which the API's name does not do.
-const nouns = {vhosts: ['virtual host', 'virtual hosts'], policies: ['policy', 'policies']};
+const nouns = {
+  vhosts: ['virtual host', 'virtual hosts'],
+  policies: ['policy', 'policies'],
+  vhost_quotas: ['set of quotas', 'sets of quotas'],
+};
 
 function countOf([section, n]) {
   const plural = section.replaceAll('_', ' ');

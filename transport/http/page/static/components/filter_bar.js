@@ -25,9 +25,12 @@ export function FilterBar({first = 'body', hideStates, hasKeys}) {
   `;
 }
 
+// Postponed messages are rare, so their button appears only after a link has selected them.
+const choicesFor = current => (current === 'postponed' ? [...states, [current, 'Postponed']] : states);
+
 const StateFilter = ({current}) => html`
   <div class="choice" role="group" aria-label="State">
-    ${states.map(
+    ${choicesFor(current).map(
       ([state, name]) => html`
         <button
           aria-pressed=${current === state}

@@ -16,6 +16,7 @@ export const queueColumns = [
   'stream',
   'messages_dead_stored',
   'messages_limited',
+  'messages_postponed',
   'reindexing',
   'last_error',
   'consumers',
@@ -54,6 +55,7 @@ export function QueueBadges({queue: q}) {
   return [
     ...diagnose(q),
     q.reindexing && {label: 'reindexing', tone: 'info'},
+    q.messages_postponed > 0 && {label: `${formatCount(q.messages_postponed)} postponed`, tone: 'warning'},
     q.messages_limited > 0 && {label: `${formatCount(q.messages_limited)} limited`},
   ].map(d => d && html` <${Badge} tone=${d.tone}>${d.label}<//>`);
 }

@@ -8,6 +8,7 @@ import {formatCount, formatRate} from '../format.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {describeLimits, openLimitsDialog, vhostLimits} from './limits.js';
 import {notify} from './notice.js';
+import {Quotas} from './quotas.js';
 import {describeDefaults, openRetryDefaultsDialog} from './retry_defaults.js';
 import {Table} from './table.js';
 import {ErrorMessage} from './error_message.js';
@@ -60,7 +61,7 @@ export function VHosts() {
       cell: v => formatRate(v.message_stats?.publish_details?.rate),
     },
     {
-      name: 'Limits',
+      name: 'Connections and queues',
       kind: 'wide',
       cell: v =>
         describeLimits(vhostLimits, limitsIn(v)) || html`<span class="muted">no limits</span>`,
@@ -102,6 +103,7 @@ export function VHosts() {
     </div>
     <${ErrorMessage} error=${error} />
     <${Table} caption="Virtual hosts" columns=${columns} rows=${data} id=${v => v.name} />
+    <${Quotas} />
   `;
 }
 

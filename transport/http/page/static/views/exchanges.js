@@ -13,6 +13,7 @@ import {openNewExchangeDialog} from '../components/new_exchange.js';
 import {notify} from '../components/notice.js';
 import {openPublishDialog} from '../components/publish.js';
 import {ExchangeBindings} from '../components/exchange_bindings.js';
+import {PostponedNote} from '../components/quotas.js';
 import {Pagination, Table} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {FieldList} from '../components/field_list.js';
@@ -25,6 +26,8 @@ const nameOf = x => x.name || 'amq.default';
 const rateIn = x => x.message_stats?.publish_in_details.rate ?? 0;
 const rateOut = x => x.message_stats?.publish_out_details.rate ?? 0;
 
+const scheduledIn = x => x.messages_delayed - (x.messages_postponed ?? 0);
+
 const columns = [
   {
     name: 'Exchange',
@@ -34,8 +37,10 @@ const columns = [
         <bdi>${nameOf(x)}</bdi>
       </a>
       ${x.vhost !== '/' && html` <span class="muted">in ${x.vhost}</span>`}
-      ${x.messages_delayed > 0 &&
-      html` <${StateBadge} state="scheduled">${formatCount(x.messages_delayed)} scheduled<//>`}
+      ${scheduledIn(x) > 0 &&
+      html` <${StateBadge} state="scheduled">${formatCount(scheduledIn(x))} scheduled<//>`}
+      ${x.messages_postponed > 0 &&
+      html` <${StateBadge} state="postponed">${formatCount(x.messages_postponed)} postponed<//>`}
     `,
   },
   {name: 'Type', sort: 'type', cell: x => x.type},
@@ -150,6 +155,7 @@ export function Exchange({names: [vhost, name]}) {
           rateIn(x),
         )}/s in, ${formatRate(rateOut(x))}/s out. ${delayedNote && delayedNote + '.'}
       </p>
+      <${PostponedNote} count=${x.messages_postponed} />
     `}
     ${x &&
     (x.name === ''

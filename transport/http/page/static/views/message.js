@@ -99,6 +99,8 @@ function Situation({vhost, message: m}) {
       return html`This message is scheduled and waits${until}.${goes.length > 0
         ? html`${goes}.`
         : ' No queue is bound to receive it.'}`;
+    case 'postponed':
+      return 'This message is postponed, because an alarm or a quota keeps it from its destination. It is not delivered from here, and moves on when there is room.';
     case 'dead':
       return html`This message was dead-lettered in <${QueueLink} vhost=${vhost} name=${m.died_in} /> (${formatReason(m.reason)}).`;
   }

@@ -14,6 +14,7 @@ import {Icon} from '../components/icon.js';
 import {countFields, JobCounts} from '../components/job_counts.js';
 import {Onboarding} from '../components/onboarding.js';
 import {queueColumns, queueID} from '../components/queue_table.js';
+import {quotaTone, summarizeQuotas, UsageTable} from '../components/quotas.js';
 import {ScheduleTable} from '../components/schedule_table.js';
 import {needsAttention, summarizeSchedules} from '../schedules.js';
 import {useStore} from '../store.js';
@@ -52,6 +53,7 @@ export function Overview() {
   const [lateList, blockedList, failingList, dead, totals] = requests.map(r => r.data);
   // An error is not shown, because the Schedules view reports it.
   const schedules = usePolling('schedules').data?.filter(needsAttention) ?? [];
+  const usage = usePolling('vhost-usage').data?.filter(v => quotaTone(v) || v.messages_postponed) ?? [];
   const cluster = useStore(clusterStatus);
   // The headline does not wait for the dead letters, because counting a million takes a second.
   const found = lateList &&
@@ -64,6 +66,7 @@ export function Overview() {
       isDeadCountComplete: dead?.complete !== false,
       cluster,
       schedules,
+      usage,
     };
   useTitle((found && tabTitle(found)) || 'Overview');
   // The mark is for measurements in the browser's developer tools.
@@ -71,7 +74,7 @@ export function Overview() {
     if (found) performance.mark('told');
   }, [!found]);
   const error = html`<${ErrorMessage} error=${requests.find(r => r.error)?.error} />`;
-  if (lateList?.total_count === 0 && schedules.length === 0)
+  if (lateList?.total_count === 0 && schedules.length === 0 && usage.length === 0)
     return html`${error}<${Onboarding} cluster=${cluster} />`;
   return html`
     <div class="verdict ${found ? toneOf(found) : ''}">
@@ -80,6 +83,7 @@ export function Overview() {
     </div>
     ${error}
     <${JobCounts} label="Jobs in all queues" counts=${totals?.job_totals} urlOf=${stateURL} />
+    <${TightQuotas} usage=${usage} />
     ${found && html`<${Retrying} ...${found} /><${Backlogs} ...${found} />`}
     <${TroubledSchedules} schedules=${schedules} />
     ${dead?.groups.length > 0 && html`<${DeadLetters} ...${dead} />`}
@@ -110,6 +114,7 @@ const capitalize = text => text.charAt(0).toUpperCase() + text.slice(1);
 function headline(found) {
   const problems = [
     clusterSummary(found.cluster),
+    ...summarizeQuotas(found.usage),
     ...failureSummaries(found.failing),
     blockedSummary(found.blocked, 'stuck', 'has stuck consumers', 'have stuck consumers'),
     summarizeSchedules(found.schedules),
@@ -172,10 +177,11 @@ function deadSummary({deadCount: n, isDeadCountComplete}, isCalm) {
   return isCalm && n === 0 && isDeadCountComplete ? 'There are no dead letters.' : '';
 }
 
-function toneOf({late, blocked, failing, deadCount, cluster, schedules}) {
+function toneOf({late, blocked, failing, deadCount, cluster, schedules, usage}) {
   const tones = [
     ...[...late.queues, ...blocked.queues].map(q => diagnoseBacklog(q).tone),
     ...failing.queues.map(q => diagnoseFailures(q).tone),
+    ...usage.map(quotaTone),
   ];
   if (cluster?.warnings.length || schedules.length || tones.includes('bad')) return 'bad';
   return tones.length || deadCount ? 'warning' : 'good';
@@ -224,6 +230,14 @@ function Backlogs({late, blocked}) {
     `
   );
 }
+
+const TightQuotas = ({usage}) =>
+  usage.length > 0 &&
+  html`
+    <${Section} id="quotas" title="Quotas" count=${usage.length} noun="virtual host" url="#/admin/vhosts">
+      <${UsageTable} usage=${usage.slice(0, shownMax)} />
+    <//>
+  `;
 
 const TroubledSchedules = ({schedules}) =>
   schedules.length > 0 &&

@@ -17,6 +17,7 @@ import {Keys} from '../components/queue_keys.js';
 import {QueuePage, useRedirect} from '../components/queue_page.js';
 import {Settings} from '../components/queue_settings.js';
 import {jobsURL, queueColumns} from '../components/queue_table.js';
+import {PostponedNote} from '../components/quotas.js';
 import {UnusedSettings} from '../components/scheduling_summary.js';
 import {formatCount, formatDuration, formatRate, pluralize, toSentence} from '../format.js';
 
@@ -91,6 +92,7 @@ function describeQueue(q) {
     !q.messages_ready && are(q.messages_unacknowledged, 'unacked'),
     are(q.messages_retrying, 'retrying'),
     are(q.messages_scheduled, 'scheduled'),
+    are(q.messages_postponed, 'postponed'),
     are(q.messages_dead, 'dead'),
   ];
   return sentences.filter(Boolean).join(' ') || 'No messages are waiting.';
@@ -110,9 +112,10 @@ function Diagnoses({queue: q}) {
     ${q.reindexing &&
     html`
       <p class="callout">
-        <b>The queue is reindexing, because its keys or limits have changed.</b> It accepts messages and acks, but delivers nothing until it has finished.
+        <b>The queue is reindexing, because its keys or limits have changed.</b> It accepts messages and acks, but delivers nothing until it has finished. A memory or disk alarm pauses the reindexing.
       </p>
     `}
+    <${PostponedNote} count=${q.messages_postponed} url=${jobsURL(q, 'postponed')} />
     ${backlog &&
     q.backlog_reason &&
     html`

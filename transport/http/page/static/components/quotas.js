@@ -1,0 +1,220 @@
+// These components show what virtual hosts use of their quotas, and edit the quotas.
+
+import {html} from '../vendor/preact.js';
+import {path, request} from '../api.js';
+import {refreshAll, usePolling} from '../polling.js';
+import {hasTag} from '../session.js';
+import {formatBytes, formatCount, formatList, pluralize} from '../format.js';
+import {Badge} from './badge.js';
+import {Form, openDialog} from './dialog.js';
+import {ErrorMessage} from './error_message.js';
+import {notify} from './notice.js';
+import {Table} from './table.js';
+
+const sizeUnits = {T: 4, G: 3, M: 2, K: 1};
+
+// parseSize accepts a size such as "500 MiB" or "1.5GB".
+function parseSize(text) {
+  const [, number, prefix = '', binary] = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(i?))?B?$/i.exec(text) ?? [];
+  const unit = (binary ? 1024 : 1000) ** (sizeUnits[prefix.toUpperCase()] ?? 0);
+  return Math.round(number * unit);
+}
+
+// exactSize formats a size without rounding it, so that saving a form does not change it.
+function exactSize(n) {
+  const exact = Object.entries(sizeUnits).find(([, power]) => n > 0 && n % 1024 ** power === 0);
+  return exact ? `${n / 1024 ** exact[1]} ${exact[0]}iB` : String(n);
+}
+
+const count = {
+  format: formatCount,
+  parse: text => (/^\d+$/.test(text) ? Number(text) : NaN),
+  edit: String,
+  expected: 'a whole number',
+};
+
+const quotas = [
+  {
+    name: 'max-bytes',
+    label: 'Stored size',
+    format: formatBytes,
+    parse: parseSize,
+    edit: exactSize,
+    expected: 'a size such as 500 MiB or 10 GB',
+    describe: n => `${formatBytes(n)} stored`,
+  },
+  {...count, name: 'max-messages', label: 'Stored messages', describe: n => pluralize(n, 'stored message')},
+  {...count, name: 'max-publish-rate', label: 'Published/s', describe: n => `${formatCount(n)} published/s`},
+];
+
+// The node decides the state of each quota.
+const states = {
+  warning: {tone: 'warning', label: 'near quota'},
+  reached: {tone: 'bad', label: 'at quota'},
+};
+
+// quotaTone returns the tone of a virtual host's usage, or undefined if it needs no attention.
+export const quotaTone = usage => states[usage.state]?.tone;
+
+// summarizeQuotas returns the sentences about virtual hosts that are near or at a quota.
+export function summarizeQuotas(all) {
+  const sentence = (state, singular, plural) => {
+    const found = all.filter(v => v.state === state);
+    if (found.length === 0) return '';
+    return found.length === 1
+      ? `Virtual host ${found[0].vhost} ${singular}.`
+      : `${formatCount(found.length)} virtual hosts ${plural}.`;
+  };
+  const postponed = all.reduce((sum, v) => sum + v.messages_postponed, 0);
+  return [
+    sentence('reached', 'has reached a quota', 'have reached a quota'),
+    sentence('warning', 'is near a quota', 'are near a quota'),
+    postponed > 0 && `${pluralize(postponed, 'message is', 'messages are')} postponed.`,
+  ];
+}
+
+const Usage = ({quota: {label, format}, use: {used, limit, percent, state}}) => html`
+  <div class="usage ${states[state]?.tone ?? ''}">
+    <span class="narrow muted">${label}: </span>
+    ${limit === null
+      ? html`${format(used)} <span class="note">no quota</span>`
+      : html`
+          ${format(used)} of ${format(limit)} (${formatCount(percent)}%)
+          <meter max="100" value=${percent} aria-label=${label}></meter>
+        `}
+  </div>
+`;
+
+const usageOf = (v, quota) => html`<${Usage} quota=${quota} use=${v.quotas[quota.name]} />`;
+
+// On a phone, the usage is below the name.
+const usageColumns = [
+  {
+    name: 'Virtual host',
+    cell: v => html`
+      <b><bdi>${v.vhost}</bdi></b>
+      ${states[v.state] && html` <${Badge} tone=${quotaTone(v)}>${states[v.state].label}<//>`}
+      ${v.messages_postponed > 0 &&
+      html` <${Badge} tone="warning">${formatCount(v.messages_postponed)} postponed<//>`}
+      <div class="narrow">${quotas.map(quota => usageOf(v, quota))}</div>
+    `,
+  },
+  ...quotas.map(quota => ({name: quota.label, kind: 'wide', cell: v => usageOf(v, quota)})),
+];
+
+function openQuotasDialog({vhost, quotas: uses}) {
+  openDialog(QuotasDialog, {
+    title: `Quotas for ${vhost}`,
+    text: 'At a storage quota, publishes to this virtual host are refused. Nothing is deleted.',
+    url: path`vhost-limits/${vhost}`,
+    limits: Object.fromEntries(quotas.map(({name}) => [name, uses[name].limit])),
+    done: `Saved the quotas for ${vhost}.`,
+  });
+}
+
+const actionColumn = {
+  name: html`<span class="sr-only">Actions</span>`,
+  kind: 'actions-cell',
+  cell: v => html`
+    <button aria-label="Quotas… ${v.vhost}" onClick=${() => openQuotasDialog(v)}>Quotas…</button>
+  `,
+};
+
+export const UsageTable = ({usage}) => html`
+  <${Table}
+    caption="Usage and quotas of virtual hosts"
+    columns=${hasTag() ? [...usageColumns, actionColumn] : usageColumns}
+    rows=${usage}
+    id=${v => v.vhost}
+  />
+`;
+
+export function Quotas() {
+  const {data, error} = usePolling('vhost-usage');
+  return html`
+    <section aria-labelledby="quotas">
+      <h2 id="quotas">Usage and quotas</h2>
+      ${hasTag('monitoring') && html`<${DefaultQuotas} />`}
+      <${ErrorMessage} error=${error} />
+      <${UsageTable} usage=${data} />
+    </section>
+  `;
+}
+
+function DefaultQuotas() {
+  const {data} = usePolling('default-quotas');
+  const limits = Object.fromEntries((data ?? []).map(({name, value}) => [name, value]));
+  const described = quotas.filter(q => q.name in limits).map(q => q.describe(limits[q.name]));
+  const edit = () =>
+    openDialog(QuotasDialog, {
+      title: 'Default quotas',
+      text: 'New virtual hosts start with these quotas. Existing ones do not change.',
+      url: 'default-quotas',
+      limits,
+      done: 'Saved the default quotas.',
+    });
+  const text = described.length
+    ? `New virtual hosts are limited to ${formatList(described)}.`
+    : 'New virtual hosts have no quotas.';
+  return html`
+    <div class="head">
+      <p class="lead">${data ? text : ' '}</p>
+      ${hasTag() && html`<button disabled=${!data} onClick=${edit}>Default quotas…</button>`}
+    </div>
+  `;
+}
+
+// parseField returns the value of a quota in a form, or null if the field is empty.
+function parseField(form, {name, label, parse, expected}) {
+  const text = form.get(name).trim();
+  if (text === '') return null;
+  const value = parse(text);
+  if (!Number.isSafeInteger(value)) throw new Error(`${label} must be ${expected}.`);
+  return value;
+}
+
+function QuotasDialog({title, text, url, limits, done, close}) {
+  const current = name => limits[name] ?? null;
+  const run = async form => {
+    // All fields are checked before the first one is saved.
+    const values = quotas.map(quota => [quota.name, parseField(form, quota)]);
+    for (const [name, value] of values) {
+      if (value === current(name)) continue;
+      if (value === null) await request('DELETE', `${url}/${name}`);
+      else await request('PUT', `${url}/${name}`, {body: {value}});
+    }
+    notify(done);
+    refreshAll();
+  };
+  return html`
+    <${Form} submitLabel="Save quotas" ...${{title, run, close}}>
+      <p>${text}</p>
+      ${quotas.map(
+        ({name, label, edit, expected}, i) => html`
+          <label>
+            ${label} <input
+              name=${name}
+              placeholder="unlimited, or ${expected}"
+              defaultValue=${current(name) === null ? '' : edit(current(name))}
+              autocomplete="off"
+              autofocus=${i === 0}
+            />
+          </label>
+        `,
+      )}
+    <//>
+  `;
+}
+
+// PostponedNote explains the postponed messages of a queue or a delayed exchange. The optional
+// url lists them.
+export const PostponedNote = ({count, url}) =>
+  count > 0 &&
+  html`
+    <p class="callout warning">
+      <b>${pluralize(count, 'message is', 'messages are')} postponed.</b> An alarm or a quota keeps ${count === 1
+        ? 'it from its'
+        : 'them from their'} destination. Postponed messages stay here, are not delivered, and move on when there is room.
+      ${url && html` <a href=${url}>View postponed messages</a>`}
+    </p>
+  `;

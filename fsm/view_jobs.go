@@ -176,7 +176,8 @@ func (s *State) countWaiting(c *JobCensus, f *forecaster, q *queue) (done bool) 
 		*p = placeCount{position: MessagePosition{Part: gen.serial}, byClass: map[uint32]int{}}
 	}
 	p.position.Position = gen.messages.Walk(p.position.Position, censusWalkMax, func(e store.Entry, info store.Info) bool {
-		if f.steps += censusMessageWork; !info.Held && info.Delayed == (gen.exchange != nil) {
+		f.steps += censusMessageWork
+		if !info.Held && info.Delayed == (gen.exchange != nil) && info.Delay.Postponed == 0 {
 			c.table.Examined++
 			p.byClass[c.memo.classOf(s, f, q, e, &info)]++
 		}

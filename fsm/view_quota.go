@@ -46,3 +46,17 @@ func (v *vhost) viewQuota() QuotaView {
 	}
 	return view
 }
+
+// PostponedReason says what is to happen to a postponed message. It is "due" for a message that
+// leaves a delayed exchange, the reason in x-death for a dead letter, and "" if the message is not
+// postponed.
+func (m *MessageView) PostponedReason() string {
+	if !m.Delayed {
+		return ""
+	}
+	why := postponement(m.Delay.Postponed)
+	if why == postponedDue {
+		return "due"
+	}
+	return why.reason()
+}

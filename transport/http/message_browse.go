@@ -454,6 +454,9 @@ func jobFields(m *fsm.MessageView) object {
 	if boundFor := m.BoundFor(boundForMax); len(boundFor) > 0 {
 		o = append(o, field{"bound_for", boundFor})
 	}
+	if state == browse.JobPostponed {
+		o = append(o, field{"postponed_reason", m.PostponedReason()})
+	}
 	if m.IsDead() {
 		o = append(o, field{"died_in", m.Home()}, field{"reason", m.DeathReason()})
 	}

@@ -91,6 +91,7 @@ type messageInfo struct {
 	messageKey
 	Queue          string   `json:"queue"`
 	JobState       string   `json:"job_state"`
+	Postponed      string   `json:"postponed_reason"`
 	BoundFor       []string `json:"bound_for"`
 	DiedIn         string   `json:"died_in"`
 	Reason         string   `json:"reason"`
@@ -311,8 +312,8 @@ func (m *messageInfo) print(w io.Writer) error {
 	}
 	t.Row("ID", m.ID)
 	t.Row("State", strings.TrimSpace(m.describeState()+" "+m.ConsumerTag))
-	if m.JobState == "postponed" {
-		t.Row("Waits for", "room at its destination, which an alarm or a quota withholds")
+	if m.Postponed != "" {
+		t.Row("Postponed", m.Postponed+", but an alarm or a quota keeps it from its destination")
 	}
 	optional("Stored in", m.Queue)
 	addRow(t, "Key", m.keyText(1024))

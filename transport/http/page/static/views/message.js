@@ -100,7 +100,7 @@ function Situation({vhost, message: m}) {
         ? html`${goes}.`
         : ' No queue is bound to receive it.'}`;
     case 'postponed':
-      return 'This message is postponed, because an alarm or a quota keeps it from its destination. It is not delivered from here, and moves on when there is room.';
+      return `This message is postponed (${formatReason(m.postponed_reason)}), because an alarm or a quota keeps it from its destination. It is not delivered from here, and moves on when there is room.`;
     case 'dead':
       return html`This message was dead-lettered in <${QueueLink} vhost=${vhost} name=${m.died_in} /> (${formatReason(m.reason)}).`;
   }

@@ -8,9 +8,9 @@ import (
 )
 
 // A dead letter or a due message that State.admit tells to wait is postponed. It stays in its queue
-// or delayed exchange as it is, so waiting takes no more space, and a purge or a move can still take
-// it. It is never delivered from there. The deadline of its queue or exchange tries the postponed
-// messages again in order, and stops at the first one that still has to wait.
+// or delayed exchange as it is, so waiting takes no more space, and a purge or a move can still
+// take it. It is never delivered from there. The deadline of its queue or exchange tries the
+// postponed messages again in order, and stops at the first one that still has to wait.
 
 // These are the intervals between tries. Polling needs no call at the many places that can make
 // room, and writes one Tick per interval however many messages wait.

@@ -135,8 +135,8 @@ func TestRetryOfAPostponedMessageIsNoDuplicate(t *testing.T) {
 	d.wantBodies("q", "job")
 }
 
-// TestRetryLoopDrainsDuringAnAlarm checks that a work queue and its delay queue do not wait for each
-// other, although both have a backlog.
+// TestRetryLoopDrainsDuringAnAlarm checks that a work queue and its delay queue do not wait for
+// each other, although both have a backlog.
 func TestRetryLoopDrainsDuringAnAlarm(t *testing.T) {
 	const jobs = 3 * alarmBacklogMax
 	d := newLevel5Driver(t)

@@ -10,9 +10,9 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
-// admissionWay is one way in which a message reaches its destinations in TestAdmission. The fanout exchange
-// "x" routes to all destinations, and the first of them is named "d0". A message that is already
-// stored starts in the queue or the delayed exchange "source".
+// admissionWay is one way in which a message reaches its destinations in TestAdmission. The fanout
+// exchange "x" routes to all destinations, and the first of them is named "d0". A message that is
+// already stored starts in the queue or the delayed exchange "source".
 type admissionWay struct {
 	name      string
 	functions []string // see TestEveryWayInHasARow

@@ -426,8 +426,8 @@ func dedupIDFor(x *exchange, queues []*queue, found *content.Summary) (id dedupI
 	return id, true, nil
 }
 
-// checkDuplicates removes the queues for which a publish is a duplicate, and those whose ID cache is
-// full, which it returns. It refuses the message if the cache of its exchange is full.
+// checkDuplicates removes the queues for which a publish is a duplicate, and those whose ID cache
+// is full, which it returns. It refuses the message if the cache of its exchange is full.
 func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
 	if !a.dedup.on {
 		return nil, nil

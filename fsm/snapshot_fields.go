@@ -13,9 +13,9 @@ import (
 //	record = the fixed fields of version 1 | field..., by ascending tag | 0
 //	field  = tag | length | value
 //
-// A field is written only if it is set, and the digest of an object leaves out the final 0. The hash
-// of an object therefore does not change when the feature level rises or a tag is added. An unknown
-// tag is an error, because a replica that dropped the field would diverge.
+// A field is written only if it is set, and the digest of an object leaves out the final 0. The
+// hash of an object therefore does not change when the feature level rises or a tag is added. An
+// unknown tag is an error, because a replica that dropped the field would diverge.
 //
 // To add a field, give it the next tag of its kind of object, append it with putField at the end of
 // the object's encode method, and read it with restorer.field.

@@ -131,8 +131,8 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	return plan.refusal
 }
 
-// admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as a
-// whole if one of its queues is full. The quota is checked at the end, by checkQuota.
+// admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as
+// a whole if one of its queues is full. The quota is checked at the end, by checkQuota.
 func (o *txOverlay) admit(a *arrival) *refusal {
 	if x := a.dedup.exchange; x != nil && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))

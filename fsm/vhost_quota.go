@@ -84,8 +84,8 @@ func (gen *generation) countFor(v *vhost) {
 	}
 }
 
-// orphan detaches a generation from its deleted queue or exchange. Its messages count until they are
-// gone, or a tenant could store any amount by receiving messages and then deleting their queue.
+// orphan detaches a generation from its deleted queue or exchange. Its messages count until they
+// are gone, or a tenant could store any amount by receiving messages and then deleting their queue.
 // Snapshots below feature level 5 cannot record that.
 func (s *State) orphan(gen *generation, reason removalReason) {
 	gen.queue, gen.exchange, gen.deletedAs = nil, nil, reason

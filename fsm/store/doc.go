@@ -18,8 +18,8 @@
 // A lease is a Hold without a channel, which ends at a deadline. An entry that has been leased has
 // a Receipt, by which it can be found even after the lease has ended (receipt.go).
 //
-// A postponed entry is a delayed entry without a deadline (postpone.go). Each queue adds up the size
-// of its entries, for quotas (usage.go).
+// A postponed entry is a delayed entry without a deadline (postpone.go). Each queue adds up the
+// size of its entries, for quotas (usage.go).
 //
 // The package has no goroutines, locks or I/O of its own. One goroutine owns a Store, and only a
 // Frozen view may be read concurrently.

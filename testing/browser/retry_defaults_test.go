@@ -54,3 +54,15 @@ func TestPolicyPreview(t *testing.T) {
 	p.click("dialog button", "Create policy")
 	p.awaitText("body", "Saved policy ttl. "+displaces)
 }
+
+func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "queues/%2F/jobs", fields{})
+	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^jobs", "definition": fields{"max-length": 3}})
+	publish(t, n, "jobs", []byte("job"), fields{})
+	p := openSignedIn(t, n)
+	p.navigate("admin/policies")
+	p.click("button", "Edit… limits")
+	p.fill("dialog [name=key-from]", "header:invoice")
+	p.awaitText(".policy-preview", "Keys for 1 message in 1 queue need up to 170")
+}

@@ -15,7 +15,8 @@ func TestInvalidFilterPolicyIsRefused(t *testing.T) {
 	_, err := ch.QueueDeclare("q", true, false, false, false, nil)
 	expectRefusal(t, "declaring a queue", err, "")
 	// The binding arrives before the declaration of its topic has been applied.
-	expectRefusal(t, "declaring a topic", ch.ExchangeDeclare("t", fsm.SNSExchangeType, true, false, false, true, nil), "")
+	err = ch.ExchangeDeclare("t", fsm.SNSExchangeType, true, false, false, true, nil)
+	expectRefusal(t, "declaring a topic", err, "")
 	expectRefusal(t, "an invalid policy", ch.QueueBind("q", "", "t", false, broken), "invalid arg 'FilterPolicy'")
 
 	ch = openChannel(t, conn)

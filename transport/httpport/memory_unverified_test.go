@@ -10,6 +10,8 @@ func TestMemoryIsTakenFromUnverifiedUploads(t *testing.T) {
 	const maxBytes, announcedBytes = 4 << 20, 7 << 20
 	old := time.Now().Add(-2 * slowAfter)
 	stalled := &upload{since: old, sizeBytes: announcedBytes}
+	recent := &upload{since: time.Now().Add(time.Hour), sizeBytes: announcedBytes}
+	trusted := &upload{since: old, sizeBytes: announcedBytes, trusted: true}
 	for _, c := range []struct {
 		name            string
 		holder, request *upload // nil if verified
@@ -20,10 +22,10 @@ func TestMemoryIsTakenFromUnverifiedUploads(t *testing.T) {
 		{name: "verified request", holder: stalled, sizeBytes: 800_000, wantEvicted: 1},
 		{name: "verified request that needs the overdraft", holder: stalled, sizeBytes: maxBytes, wantEvicted: 1},
 		{name: "smaller upload", holder: stalled, request: &upload{sizeBytes: 200_000}, wantEvicted: 1},
-		{name: "known connection", holder: stalled, request: &upload{sizeBytes: announcedBytes, trusted: true}, wantEvicted: 1},
+		{name: "known connection", holder: stalled, request: trusted, wantEvicted: 1},
 		{name: "upload of the same size", holder: stalled, request: &upload{sizeBytes: announcedBytes}},
-		{name: "recent upload", holder: &upload{since: time.Now().Add(time.Hour), sizeBytes: announcedBytes}, request: &upload{}},
-		{name: "upload on a known connection", holder: &upload{since: old, sizeBytes: announcedBytes, trusted: true}, request: &upload{}},
+		{name: "recent upload", holder: recent, request: &upload{}},
+		{name: "upload on a known connection", holder: trusted, request: &upload{}},
 		{name: "verified holders"},
 		{name: "burst of valid requests", holder: stalled, calm: true},
 	} {

@@ -48,12 +48,14 @@ func (m *keyMemory) describe() []string {
 		return nil
 	}
 	lines := []string{fmt.Sprintf(
-		"Keys for %s in %s need up to %s of memory on each node. This upper bound assumes a different key in each message.",
+		"Keys for %s in %s need up to %s of memory on each node. "+
+			"This upper bound assumes a different key in each message.",
 		output.Count(m.Messages, "message"), output.Count(m.Queues, "queue"), formatSize(m.Bytes))}
 	if m.ExceedsFree {
 		lines = append(lines, fmt.Sprintf(
 			"Warning: node %s has only %s left below its memory watermark. If most keys differ, the memory alarm will "+
-				"block publishers, and these queues will deliver nothing until memory is freed or the policy is deleted.",
+				"block publishers, and these queues will deliver nothing "+
+				"until memory is freed or the policy is deleted.",
 			m.Node, formatSize(m.FreeBytes)))
 	}
 	return lines

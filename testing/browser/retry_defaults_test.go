@@ -63,6 +63,7 @@ func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
 	p := openSignedIn(t, n)
 	p.navigate("admin/policies")
 	p.click("button", "Edit… limits")
+	p.click("dialog summary", "Keys and limits")
 	p.fill("dialog [name=key-from]", "header:invoice")
 	p.awaitText(".policy-preview", "Keys for 1 message in 1 queue need up to 170")
 }

@@ -180,6 +180,7 @@ func (r *run) detectFeatures(ctx context.Context) error {
 	}
 	r.dropSQS()
 	r.dropScheduling(ctx)
+	r.dropOrderedTriage(ctx)
 	return r.dropTriage(ctx)
 }
 
@@ -193,8 +194,7 @@ func (r *run) dropSQS() {
 }
 
 // dropScheduling leaves out the workloads that use keys, limits, schedules or streams if the
-// cluster's feature level is too low for them. A new cluster on a busy machine can take long to
-// raise its level, so the workloads are dropped early only if a node is too old for them.
+// cluster's feature level is too low for them.
 func (r *run) dropScheduling(ctx context.Context) {
 	schedules := func(k history.Kind) bool {
 		return k == history.KindOrdered || k == history.KindConcurrency || k == history.KindRate || k == history.KindSchedule || k == history.KindStream
@@ -203,23 +203,38 @@ func (r *run) dropScheduling(ctx context.Context) {
 	if !slices.ContainsFunc(r.Workloads, schedules) && !slices.ContainsFunc(r.Workloads, workload.NeedsSQS) {
 		return
 	}
+	if r.staysBelowLevel(ctx, feature.Level4) {
+		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate, schedule and stream workloads are skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), schedules)
+	}
+}
+
+// dropOrderedTriage leaves out its workload below the level at which moves keep a key's order.
+func (r *run) dropOrderedTriage(ctx context.Context) {
+	i := slices.Index(r.Workloads, history.KindOrderedTriage)
+	if i >= 0 && r.staysBelowLevel(ctx, feature.Level5) {
+		r.Say("this cluster is below feature level 5, so the ordered-triage workload is skipped")
+		r.Workloads = slices.Delete(slices.Clone(r.Workloads), i, i+1)
+	}
+}
+
+// staysBelowLevel waits for the cluster to reach a feature level. A new cluster on a busy machine
+// can take long to raise its level, so the wait ends early only if a node is too old for it.
+func (r *run) staysBelowLevel(ctx context.Context, level uint32) (tooLow bool) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
-	tooLow := false
 	_ = harness.Poll(ctx, func() error { // Prepare reports a cluster that does not respond.
 		status, err := r.arena.Cluster.Nodes[0].Status(ctx)
 		if err != nil {
 			return err
 		}
-		if tooLow = status.FeatureLevel < feature.Level4; tooLow && mayReachLevel(status, feature.Level4) {
+		tooLow = status.FeatureLevel < level
+		if tooLow && mayReachLevel(status, level) {
 			return errors.New("the feature level is too low")
 		}
 		return nil
 	})
-	if tooLow {
-		r.Say("this cluster is below feature level 4, so the ordered, concurrency, rate, schedule and stream workloads are skipped")
-		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), schedules)
-	}
+	return tooLow
 }
 
 // mayReachLevel reports whether no node is known to lack support for a feature level. A node whose

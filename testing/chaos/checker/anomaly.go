@@ -17,7 +17,8 @@ const (
 	Duplicate = "duplicate"
 	// Misplaced means that a message is not in the queue where the operations put it.
 	Misplaced = "misplaced"
-	// Corrupt means that the body of a message differs from the published body.
+	// Corrupt means that the body of a message differs from the published body, or that the message
+	// does not have exactly the edits that were made to it.
 	Corrupt = "corrupt"
 	// Refused means that a valid replay, move, deletion or undo was refused or failed.
 	Refused = "refused"

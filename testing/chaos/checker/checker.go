@@ -124,6 +124,9 @@ func forWorkload(w *history.Workload, nodes []string) []Checker {
 	if w.Kind == history.KindTriage {
 		return []Checker{newTriageChecker(w)}
 	}
+	if w.Kind == history.KindOrderedTriage {
+		return []Checker{newTriageChecker(w), newBacklogOrderChecker(w)}
+	}
 	if w.Kind == history.KindSchedule {
 		return []Checker{newScheduleChecker(w)}
 	}

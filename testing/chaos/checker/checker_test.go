@@ -639,7 +639,7 @@ func TestKindsHaveCheckers(t *testing.T) {
 	for kind, want := range map[history.Kind]string{
 		history.KindQueue: "total order priority", history.KindDead: "total dead", history.KindDelay: "total delay", history.KindExpire: "total expire",
 		history.KindOnce: "total once", history.KindMove: "total move", history.KindSingle: "total order exclusion", history.KindTopology: "topology",
-		history.KindTriage: "triage",
+		history.KindTriage: "triage", history.KindOrderedTriage: "triage backlog-order",
 	} {
 		var names []string
 		for _, c := range For(&history.Header{Workloads: []history.Workload{{Name: "w", Kind: kind, Queues: []string{"a", "b"}}}}) {

@@ -155,6 +155,14 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		v.Redelivered = true
 	case "corrupt":
 		v.Corrupt = true
+	case "retrying":
+		v.Retrying = true
+	case "revision":
+		v.Revision, err = int(number), notNumber
+	case "ordered":
+		v.OrderedKey = value
+	case "message":
+		v.Operation.ID, err = uint64(number), notNumber
 	case "from":
 		v.Operation.From = value
 	case "to":

@@ -10,13 +10,16 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// triageChecker checks a workload of kind triage. It applies each completed operation to a model of
-// the queues, and compares the model with the listing that follows (a "census" in the history).
-// Every message must be listed exactly once, intact, and in the queue where the operations put it.
+// triageChecker checks a workload of kind triage or ordered-triage. It applies each completed
+// operation to a model of the queues, and compares the model with the listing that follows (a
+// "census" in the history). Every message must be listed exactly once, intact, and in the queue
+// where the operations put it.
 type triageChecker struct {
 	findings
 	drain  drainState
 	source string // the queue that messages are published to
+	// actions must each affect at least one message. Otherwise, the run proves nothing about them.
+	actions []history.Action
 
 	messages map[uint64]*trackedMessage // messages that are or may be in a queue
 	gone     table[bool]                // collected, discarded, refused or reported as lost
@@ -37,23 +40,28 @@ type trackedMessage struct {
 	certain bool
 
 	queue     string       // where it should be; empty once it has left the broker
+	revision  int          // the number of edits that have not been undone
 	moves     []undoRecord // moves that can be undone, oldest first
 	found     []string     // queues in which the current listing has the message
 	delivered bool         // during the current operation
 }
 
-// undoRecord holds the queue from which a named move took a message.
-type undoRecord struct{ name, queue string }
-
-// triageActions lists the actions that must each affect at least one message. Otherwise, the run
-// proves nothing about them.
-var triageActions = []history.Action{history.Replay, history.Move, history.Delete, history.Undo}
+// undoRecord holds the queue and the revision that a message had before a named operation.
+type undoRecord struct {
+	name, queue string
+	revision    int
+}
 
 func newTriageChecker(w *history.Workload) *triageChecker {
-	return &triageChecker{
+	t := &triageChecker{
 		findings: newFindings("triage", w.Name), drain: newDrainState(w), source: w.Queues[0],
+		actions:  []history.Action{history.Replay, history.Move, history.Delete, history.Undo},
 		messages: map[uint64]*trackedMessage{}, affected: map[history.Action]int{},
 	}
+	if w.Kind == history.KindOrderedTriage {
+		t.actions = append(t.actions, history.Edit)
+	}
+	return t
 }
 
 // Observe implements Checker.
@@ -101,6 +109,9 @@ func (t *triageChecker) markGone(id uint64) {
 func (t *triageChecker) observeMessage(e *history.Event) {
 	anomaly, queue := Anomaly{ID: e.Value.ID, Index: e.Index}, e.Value.Queue
 	m := t.messages[anomaly.ID]
+	if m != nil && queue == history.DeletedQueue && e.Value.Revision < m.revision {
+		return // The broker keeps the original of an edit for an undo.
+	}
 	switch {
 	case m == nil && *t.gone.at(anomaly.ID):
 		anomaly.Kind = Resurrected
@@ -117,6 +128,10 @@ func (t *triageChecker) observeMessage(e *history.Event) {
 		anomaly.Kind = Corrupt
 		t.addAnomaly(anomaly, "in %s does not have the body that was published", queue)
 	}
+	if m != nil && e.Value.Revision != m.revision {
+		anomaly.Kind = Corrupt
+		t.addAnomaly(anomaly, "in %s has had %d edits after %s, but should have had %d", queue, e.Value.Revision, t.lastOp, m.revision)
+	}
 }
 
 // apply applies a completed operation to the model.
@@ -124,7 +139,7 @@ func (t *triageChecker) apply(op *history.Operation) {
 	t.lastOp = op.String()
 	for _, id := range slices.Sorted(maps.Keys(t.messages)) {
 		m := t.messages[id]
-		if m.apply(op) && m.certain {
+		if (op.ID == 0 || op.ID == id) && m.apply(op) && m.certain {
 			t.affected[op.Action]++
 			if op.Action == history.Collect && !m.delivered {
 				t.addAnomaly(Anomaly{Kind: Lost, ID: id}, "was in %s but was never delivered from it", op.From)
@@ -141,14 +156,17 @@ func (m *trackedMessage) apply(op *history.Operation) bool {
 		if last < 0 || m.moves[last].name != op.Name || m.queue == "" {
 			return false
 		}
-		m.queue, m.moves = m.moves[last].queue, m.moves[:last]
+		m.queue, m.revision, m.moves = m.moves[last].queue, m.moves[last].revision, m.moves[:last]
 		return true
 	}
 	if m.queue != op.From || op.Group != "" && op.Group != m.group {
 		return false
 	}
 	if op.Name != "" {
-		m.moves = append(m.moves, undoRecord{op.Name, m.queue})
+		m.moves = append(m.moves, undoRecord{op.Name, m.queue, m.revision})
+	}
+	if op.Action == history.Edit {
+		m.revision++
 	}
 	m.queue = op.To
 	return true
@@ -197,7 +215,7 @@ func (t *triageChecker) checkLocation(anomaly Anomaly, m *trackedMessage) {
 func (t *triageChecker) Finish() Result {
 	t.requireDrained(&t.drain)
 	var counts []string
-	for _, action := range triageActions {
+	for _, action := range t.actions {
 		counts = append(counts, fmt.Sprintf("%s %d", action, t.affected[action]))
 		if t.affected[action] == 0 {
 			t.markUnknown("no %s was completed", action)

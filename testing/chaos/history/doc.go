@@ -42,6 +42,9 @@
 //   - schedule (observation): Key, Schedule. A node reports this status of a schedule. The status
 //     may be out of date.
 //
+// In the ordered-triage workload, a fill also has Priority and OrderedKey, a deliver has Revision,
+// and a found has Revision and Retrying.
+//
 // SQS workloads record a consume before each ReceiveMessage, and a deliver for each message of the
 // response. The deliver also has LeaseMillis, and the message's receive count as Count. A delivery
 // is followed by at most one of each of these operations, in this order:
@@ -107,6 +110,8 @@
 //   - stream: Like once, and the message is also appended to each of Streams, at the same offset.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
+//   - ordered-triage: Like triage, with ordered keys and edits. All confirmed messages of a key are
+//     in one queue whenever that queue is consumed, and must be delivered in order of ID.
 //   - topology: There are no messages. Keys, which initially do not exist, are created, removed and
 //     looked up linearizably. Creating an existing key or removing a missing one succeeds.
 package history

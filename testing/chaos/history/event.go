@@ -55,6 +55,8 @@ const (
 	KindRate        Kind = "rate"
 	KindSchedule    Kind = "schedule"
 
+	KindOrderedTriage Kind = "ordered-triage"
+
 	KindSQS  Kind = "sqs"
 	KindFIFO Kind = "sqs-fifo"
 	KindSNS  Kind = "sns"
@@ -111,6 +113,10 @@ type Value struct {
 	LeaseMillis int64 `json:"lease_ms,omitempty"`
 
 	Operation *Operation `json:"operation,omitempty"`
+	// OrderedKey is the key of a message in a workload of KindOrderedTriage, where Key is its group.
+	OrderedKey string `json:"ordered_key,omitempty"`
+	Revision   int    `json:"revision,omitempty"` // the number of edits that this copy has had
+	Retrying   bool   `json:"retrying,omitempty"` // a listed message waits for its retry
 
 	Offset   uint64 `json:"offset,omitempty"`   // in a stream
 	Start    string `json:"start,omitempty"`    // where a reader of a stream begins, such as StartFirst

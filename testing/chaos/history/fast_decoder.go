@@ -67,6 +67,12 @@ func (d *fastDecoder) value(v *Value) {
 			v.Reason = d.name()
 		case "key":
 			v.Key = d.name()
+		case "ordered_key":
+			v.OrderedKey = d.name()
+		case "revision":
+			v.Revision = int(d.number(math.MaxInt32))
+		case "retrying":
+			v.Retrying = d.boolean()
 		case "offset":
 			v.Offset = d.number(math.MaxUint64)
 		case "start":

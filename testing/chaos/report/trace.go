@@ -231,6 +231,8 @@ func eventNote(e *history.Event) string {
 	note(e.F == "read" || e.F == "done" || e.F == "again", "at offset %d of %s", v.Offset, v.Queue)
 	note(v.Consumer != "", "consumer name %s", v.Consumer)
 	note(isPublish && v.Transaction != 0, "in the transaction of message %d", v.Transaction)
+	note(v.Revision > 0, "in revision %d", v.Revision)
+	note(v.Retrying, "waiting for a retry")
 	note(v.Corrupt, "with a corrupt body")
 	note(v.Operation != nil, "%v", v.Operation)
 	note(v.Redelivered, "marked as redelivered")

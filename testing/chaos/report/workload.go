@@ -36,6 +36,8 @@ var guarantees = map[history.Kind]string{
 	history.KindRate:        "no key and no queue delivers faster than its rate allows",
 	history.KindSchedule:    "each scheduled run is published exactly once, unless it is missed in an outage",
 
+	history.KindOrderedTriage: "the messages of a key keep their order through moves, replays, deletions, edits and undos",
+
 	history.KindSQS:  "each message is enqueued once, and is invisible during its visibility timeout",
 	history.KindFIFO: "the messages of a group are received in order, and a retried send is enqueued only once",
 	history.KindSNS:  "each message reaches all subscribed queues or none",

@@ -47,6 +47,7 @@ func Kinds() []Choice {
 		{history.KindStream, "publish to a queue and two streams, and read the streams on every node with and without stored offsets", newStream},
 		{history.KindTriage, "dead-letter batches of messages, then replay, move, delete and undo them through the management API", newTriage},
 		{KindBulk, "like triage, with messages of 1 to 3 MiB that total 32 MiB or exceed --memory-limit", newBulk},
+		{history.KindOrderedTriage, "move, replay, delete, edit and undo jobs of ordered keys that have priorities and wait for retries", newOrderedTriage},
 		{history.KindTopology, "declare, delete and look up queues, exchanges and bindings", newTopology},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -59,6 +60,29 @@ func (c *operatorConn) linearizable(f func() error) error {
 func (c *operatorConn) catchUp() error {
 	_, err := c.channel.QueueDeclarePassive(c.queue, true, false, false, false, nil)
 	return err
+}
+
+// awaitNoConsumer waits until a queue has no consumer. That of a lost node stays for a while, and
+// would take messages that the next operation is to move.
+func (c *operatorConn) awaitNoConsumer(ctx context.Context, queue string) error {
+	return poll(ctx, func() (bool, error) {
+		q, err := c.channel.QueueDeclarePassive(queue, true, false, false, false, nil)
+		return q.Consumers == 0, err
+	})
+}
+
+// poll calls check until it reports that it is done or fails.
+func poll(ctx context.Context, check func() (done bool, err error)) error {
+	for {
+		if done, err := check(); done || err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(movePollEvery):
+		}
+	}
 }
 
 // managementClient calls the management API of one node, for one user and virtual host.

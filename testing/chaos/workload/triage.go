@@ -24,6 +24,7 @@ import (
 type triageWorkload struct {
 	Env
 	work, failed, parked string // queue names
+	ordered              bool   // work and parked have ordered keys (see triage_ordered.go)
 
 	// tag marks the messages and moves of this run, because triagemq.deleted and the names of moves
 	// are shared by everyone in the virtual host.
@@ -41,6 +42,7 @@ type triageWorkload struct {
 	nextNode          int // selects the node for the next attempt
 	lastID            uint64
 	moves             int
+	listed            []history.Value  // the last listing
 	remaining         map[string]int64 // messages by queue, in the last listing
 	err               error            // why the work ended early
 }
@@ -61,7 +63,12 @@ const (
 
 // newTriage returns a workload whose batches have small messages and a few large ones.
 func newTriage(env Env) Workload {
-	return newTriageWorkload(env, 200, func(messages int, _ int64) bool { return messages >= min(4*env.Rate, triageBatchMax) })
+	return newTriageWorkload(env, 200, fullByCount(env))
+}
+
+// fullByCount returns a test for a batch that has four seconds' worth of messages.
+func fullByCount(env Env) func(int, int64) bool {
+	return func(messages int, _ int64) bool { return messages >= min(4*env.Rate, triageBatchMax) }
 }
 
 // newBulk returns a workload in whose batches every second message is large.
@@ -79,7 +86,11 @@ func newTriageWorkload(env Env, largeOneIn uint64, isFull func(int, int64) bool)
 
 // Describe implements Workload.
 func (w *triageWorkload) Describe() history.Workload {
-	return history.Workload{Name: w.Name, Kind: history.KindTriage, Queues: append(w.Queues(), history.DeletedQueue)}
+	kind := history.KindTriage
+	if w.ordered {
+		kind = history.KindOrderedTriage
+	}
+	return history.Workload{Name: w.Name, Kind: kind, Queues: append(w.Queues(), history.DeletedQueue)}
 }
 
 // Queues implements Workload.
@@ -88,7 +99,12 @@ func (w *triageWorkload) Queues() []string { return []string{w.work, w.failed, w
 // Prepare implements Workload.
 func (w *triageWorkload) Prepare(ctx context.Context) error {
 	deadLetters := amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": w.failed}
-	return (&messageWorkload{Env: w.Env, queues: []queue{{w.work, deadLetters}, {name: w.failed}, {name: w.parked}}}).Prepare(ctx)
+	queues := []queue{{w.work, deadLetters}, {name: w.failed}, {name: w.parked}}
+	if w.ordered {
+		addOrderedArguments(deadLetters)
+		queues[2].args = deadLetters
+	}
+	return (&messageWorkload{Env: w.Env, queues: queues}).Prepare(ctx)
 }
 
 // Publish implements Workload. It only signals the end of the publishing phase. The operator runs
@@ -141,6 +157,9 @@ func (w *triageWorkload) round(ctx context.Context, first bool) error {
 	}
 	if err := w.recordListing(ctx); err != nil {
 		return err
+	}
+	if w.ordered {
+		return w.finishOrderedRound(ctx, first)
 	}
 	for i := 0; i < passesPerRound && (first && i == 0 || !w.stopped()); i++ {
 		if err := w.operateAll(ctx, w.planPass()); err != nil {
@@ -210,10 +229,7 @@ func (w *triageWorkload) operateAll(ctx context.Context, ops []history.Operation
 
 // operate retries an operation until it is complete, and records each attempt.
 func (w *triageWorkload) operate(ctx context.Context, op *history.Operation) error {
-	do := w.newMoveRequest(op).send
-	if op.Action == history.Reject || op.Action == history.Collect {
-		do = func(ctx context.Context, c *operatorConn) error { return w.consumeAll(ctx, c, op) }
-	}
+	do := w.attemptOf(op)
 	return w.retry(ctx, func(ctx context.Context, c *operatorConn) error {
 		w.process.Invoke("operate", history.Value{Operation: op})
 		err := c.linearizable(func() error { return do(ctx, c) })
@@ -227,6 +243,24 @@ func (w *triageWorkload) operate(ctx context.Context, op *history.Operation) err
 		}
 		return err
 	})
+}
+
+// attemptOf returns the function that makes one attempt at an operation.
+func (w *triageWorkload) attemptOf(op *history.Operation) func(context.Context, *operatorConn) error {
+	switch op.Action {
+	case history.Reject, history.Collect:
+		return func(ctx context.Context, c *operatorConn) error {
+			if err := w.consumeAll(ctx, c, op); err != nil {
+				return err
+			}
+			return c.awaitNoConsumer(ctx, op.From)
+		}
+	case history.Retry:
+		return func(ctx context.Context, c *operatorConn) error { return w.failHeads(ctx, c, op) }
+	case history.Edit:
+		return func(ctx context.Context, c *operatorConn) error { return w.edit(ctx, c, op) }
+	}
+	return w.newMoveRequest(op).send
 }
 
 // attemptTimeout is longer than any pause of a node, and shorter than what counts as a hang.

@@ -101,7 +101,12 @@ func (w *triageWorkload) compose() (history.Value, amqp.Publishing) {
 		MessageId: strconv.FormatUint(id, 10), DeliveryMode: amqp.Persistent, Body: body(id, w.padBytes(id)),
 		Headers: amqp.Table{tagHeader: w.tag, groupHeader: group},
 	}
-	return history.Value{ID: id, Key: group, Count: int64(len(m.Body))}, m
+	value := history.Value{ID: id, Key: group, Count: int64(len(m.Body))}
+	if w.ordered {
+		value.OrderedKey, value.Priority = orderedKeyOf(id), w.anyPriority()
+		m.Headers[keyHeader], m.Priority = value.OrderedKey, value.Priority
+	}
+	return value, m
 }
 
 // consumeAll consumes a queue until it is empty, and rejects or acknowledges every message.
@@ -120,7 +125,7 @@ func (w *triageWorkload) consumeAll(ctx context.Context, c *operatorConn, op *hi
 		case <-time.After(movePollEvery):
 			// The listing includes messages that the consumer of a lost node still holds.
 			var page listing
-			if page, err = c.list(ctx, op.From, w.tag, "", 1); err == nil && len(page.Messages) == 0 && page.Next == "" {
+			if page, err = c.list(ctx, op.From, w.tag, "", "", 1); err == nil && len(page.Messages) == 0 && page.Next == "" {
 				return c.channel.Cancel(w.tag, false)
 			}
 		}
@@ -129,11 +134,18 @@ func (w *triageWorkload) consumeAll(ctx context.Context, c *operatorConn, op *hi
 }
 
 func (w *triageWorkload) settle(d *amqp.Delivery, op *history.Operation) error {
-	// An invalid ID becomes 0, which the checker reports as never published.
-	id, _ := strconv.ParseUint(d.MessageId, 10, 64)
-	w.observer.Saw("deliver", history.Value{ID: id, Queue: op.From, Redelivered: d.Redelivered, Corrupt: !bytes.Equal(d.Body, body(id, w.padBytes(id)))})
+	w.recordDelivery(d, op.From)
 	if op.Action == history.Reject {
 		return d.Reject(false)
 	}
 	return d.Ack(false)
+}
+
+func (w *triageWorkload) recordDelivery(d *amqp.Delivery, queue string) {
+	// An invalid ID becomes 0, which the checker reports as never published.
+	id, _ := strconv.ParseUint(d.MessageId, 10, 64)
+	w.observer.Saw("deliver", history.Value{
+		ID: id, Queue: queue, Redelivered: d.Redelivered, Revision: revisionOf(d.Headers),
+		Corrupt: !bytes.Equal(d.Body, body(id, w.padBytes(id))),
+	})
 }

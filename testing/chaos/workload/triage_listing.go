@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
@@ -26,8 +27,11 @@ type listing struct {
 }
 
 type listedMessage struct {
+	ID         string `json:"id"` // the broker's ID
+	State      string `json:"state"`
 	Properties struct {
-		MessageID string `json:"message_id"`
+		MessageID string         `json:"message_id"`
+		Headers   map[string]any `json:"headers"`
 	} `json:"properties"`
 	Bytes    uint64 `json:"payload_bytes"`
 	Payload  string `json:"payload"`
@@ -35,9 +39,12 @@ type listedMessage struct {
 }
 
 // list returns up to limit messages of a queue that have the given tag, which marks the messages of
-// one run. after is Next of the previous page, or "" for the first page.
-func (c *operatorConn) list(ctx context.Context, queue, tag, after string, limit int) (page listing, err error) {
+// one run. state is "" for all states. after is Next of the previous page, or "" for the first.
+func (c *operatorConn) list(ctx context.Context, queue, tag, state, after string, limit int) (page listing, err error) {
 	query := url.Values{"header": {tagHeader + "=" + tag}, "limit": {strconv.Itoa(limit)}, "truncate": {strconv.Itoa(listingBodyBytes)}}
+	if state != "" {
+		query.Set("state", state)
+	}
 	if after != "" {
 		query.Set("after", after)
 	}
@@ -61,7 +68,7 @@ func (w *triageWorkload) recordListing(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.remaining = map[string]int64{}
+	w.listed, w.remaining = found, map[string]int64{}
 	for _, v := range found {
 		w.observer.Saw("found", v)
 		w.remaining[v.Queue]++
@@ -72,18 +79,52 @@ func (w *triageWorkload) recordListing(ctx context.Context) error {
 
 func (w *triageWorkload) listAll(ctx context.Context, c *operatorConn) (found []history.Value, err error) {
 	for _, queue := range w.Describe().Queues {
-		for page, more := (listing{}), true; more; more = page.Next != "" {
-			if page, err = c.list(ctx, queue, w.tag, page.Next, listingPageSize); err != nil {
-				return nil, err
-			}
-			for _, m := range page.Messages {
-				// An invalid ID becomes 0, which the checker reports as never published.
-				id, _ := strconv.ParseUint(m.Properties.MessageID, 10, 64)
-				found = append(found, history.Value{ID: id, Queue: queue, Corrupt: !m.hasBodyOf(id, w.padBytes(id))})
-			}
+		messages, err := w.listQueue(ctx, c, queue)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range messages {
+			// An invalid ID becomes 0, which the checker reports as never published.
+			id, _ := strconv.ParseUint(m.Properties.MessageID, 10, 64)
+			found = append(found, history.Value{
+				ID: id, Queue: queue, Corrupt: !m.hasBodyOf(id, w.padBytes(id)),
+				Revision: revisionOf(m.Properties.Headers), Retrying: m.State == "delayed",
+			})
 		}
 	}
 	return found, nil
+}
+
+// listQueue lists the workload's messages in a queue.
+//
+// The broker lists ready messages before delayed ones, and so misses a message whose retry becomes
+// due in between. An earlier listing of only the delayed messages has such a message.
+func (w *triageWorkload) listQueue(ctx context.Context, c *operatorConn, queue string) ([]listedMessage, error) {
+	var delayed []listedMessage
+	if w.ordered && (queue == w.work || queue == w.parked) {
+		var err error
+		if delayed, err = c.listPages(ctx, queue, w.tag, "delayed"); err != nil {
+			return nil, err
+		}
+	}
+	all, err := c.listPages(ctx, queue, w.tag, "")
+	for _, m := range delayed {
+		if !slices.ContainsFunc(all, func(other listedMessage) bool { return other.ID == m.ID }) {
+			all = append(all, m)
+		}
+	}
+	return all, err
+}
+
+// listPages returns all pages of a listing.
+func (c *operatorConn) listPages(ctx context.Context, queue, tag, state string) (all []listedMessage, err error) {
+	for page, more := (listing{}), true; more; more = page.Next != "" {
+		if page, err = c.list(ctx, queue, tag, state, page.Next, listingPageSize); err != nil {
+			return nil, err
+		}
+		all = append(all, page.Messages...)
+	}
+	return all, nil
 }
 
 // hasBodyOf reports whether the length and the beginning of the body match those of the message

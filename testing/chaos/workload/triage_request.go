@@ -46,7 +46,10 @@ func (w *triageWorkload) newMoveRequest(op *history.Operation) *moveRequest {
 		query.Set("forever", "true")
 	}
 	if op.Group != "" {
-		query.Set("header", groupHeader+"="+op.Group)
+		query.Add("header", groupHeader+"="+op.Group)
+	}
+	if op.From == history.DeletedQueue {
+		query.Add("header", tagHeader+"="+w.tag)
 	}
 	if !op.Background && w.coinFlip() {
 		query.Set("limit", "100") // The operation then takes several requests.

@@ -71,7 +71,7 @@ func expectations(kind history.Kind) []string {
 		return append(all, "publish fail", "open ok", "read ok", "done ok", "end ok", "lag ok")
 	case history.KindMove:
 		return append(all, "move ok", "move info")
-	case history.KindTriage, KindBulk:
+	case history.KindTriage, KindBulk, history.KindOrderedTriage:
 		return []string{"fill ok", "operate ok", "found ok", "census ok", "deliver ok", "left ok"}
 	case history.KindTopology:
 		return []string{"create ok", "remove ok", "look ok"}

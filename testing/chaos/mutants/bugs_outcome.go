@@ -9,23 +9,24 @@ func outcomeMutants() []Mutant {
 		{
 			Name: "confirmed-dropped", About: "1% of publishes are confirmed but never enqueued",
 			Bug: []Edit{{"fsm/publish.go", `
-	if len(plan.queues) > 0 {
-		s.enqueue(plan.queues, m, opts)
+	s.enqueue(&plan.arrival)
 `, `
-	if len(plan.queues) > 0 && s.index%97 != 0 {
-		s.enqueue(plan.queues, m, opts)
+	if s.index%97 != 0 {
+		s.enqueue(&plan.arrival)
+	}
 `}},
 			Trial: Trial{Workloads: []string{"queue"}, Length: 10 * time.Second, Checkers: []string{"total"}},
 		},
 		{
 			Name: "expired-vanishes", About: "10% of expired messages are dropped instead of dead-lettered",
 			Bug: []Edit{{"fsm/queue_expiry.go", `
-		s.remove(gen, e, s.deadLetter(gen.queue, &info, deathCause{reason: reasonExpired}))
+		s.deadLetter(gen, e, &info, deathCause{reason: reasonExpired})
 `, `
 		if s.index%10 != 0 {
-			s.deadLetter(gen.queue, &info, deathCause{reason: reasonExpired})
+			s.deadLetter(gen, e, &info, deathCause{reason: reasonExpired})
+		} else {
+			s.remove(gen, e, removedForwarded)
 		}
-		s.remove(gen, e, removedForwarded)
 `}},
 			Trial: Trial{Workloads: []string{"expire"}, Length: 20 * time.Second, Checkers: []string{"total"}},
 		},
@@ -43,13 +44,13 @@ func outcomeMutants() []Mutant {
 			Name: "dead-letter-in-two-steps", About: "a rejected message is removed at once and dead-lettered 200 ms later, so losing a node in between loses it",
 			Bug: []Edit{
 				{"fsm/delivery_settle.go", `
-		s.remove(gen, e, s.deadLetter(gen.queue, &info, d))
+		s.deadLetter(gen, e, &info, d)
 `, `
 		if d.reason == reasonRejected {
 			s.pendingDead = append(s.pendingDead, deferredDeath{ch.session.origin, ch.session.origin.boot, gen, e, s.nowMillis + 200})
 			break
 		}
-		s.remove(gen, e, s.deadLetter(gen.queue, &info, d))
+		s.deadLetter(gen, e, &info, d)
 `},
 				{"fsm/delivery_settle.go", `
 func (s *State) settleTags(ch *channel, req *settleRequest) {
@@ -69,7 +70,7 @@ func (s *State) deadLetterDeferred() {
 		s.pendingDead = s.pendingDead[1:]
 		if o.origin.open && o.origin.boot == o.boot && o.gen.queue != nil {
 			info := s.store.Info(o.entry)
-			s.deadLetter(o.gen.queue, &info, deathCause{reason: reasonRejected})
+			s.sendDeadLetter(o.gen.queue, &info, deathCause{reason: reasonRejected}, false)
 		}
 		s.remove(o.gen, o.entry, removedForwarded)
 		s.dropIfEmpty(o.gen)
@@ -106,7 +107,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "priority-inverted", About: "low-priority messages are delivered first",
-			Bug:   []Edit{{"fsm/publish.go", "q.args.clampPriority(opts.priority)", "q.args.clampPriority(255 - opts.priority)"}},
+			Bug:   []Edit{{"fsm/admission_enqueue.go", "q.args.clampPriority(a.priority)", "q.args.clampPriority(255 - a.priority)"}},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill-all"}, Length: time.Minute, Checkers: []string{"priority"}},
 		},
 	}

@@ -15,13 +15,13 @@ func replicaMutants() []Mutant {
 		},
 		{
 			Name: "map-order", About: "a message routed to several queues is enqueued in Go map order",
-			Bug: []Edit{{"fsm/publish.go", `
+			Bug: []Edit{{"fsm/admission_enqueue.go", `
 	var finder keyFinder
-	for _, q := range queues {
+	for _, q := range a.queues {
 `, `
 	var finder keyFinder
 	unordered := map[*queue]bool{}
-	for _, q := range queues {
+	for _, q := range a.queues {
 		unordered[q] = true
 	}
 	for q := range unordered {
@@ -33,7 +33,7 @@ func replicaMutants() []Mutant {
 		},
 		{
 			Name: "sequences-not-in-snapshot", About: "snapshots omit the sequence numbers that deduplicate publishes",
-			Bug:   []Edit{{"fsm/snapshot_encode.go", "\t\tdst = s.producers.encode(dst)\n", "\t\tdst = putUint(dst, 0)\n"}},
+			Bug:   []Edit{{"fsm/snapshot_encode.go", "\t\tdst = s.producers.encode(dst, version)\n", "\t\tdst = putUint(dst, 0)\n"}},
 			Stage: []Edit{frequentSnapshots},
 			Trial: Trial{Workloads: []string{"once"}, Faults: []string{"kill", "kill-all"}, Length: 2 * time.Minute, Checkers: []string{"digests", "once"}},
 		},

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/auth"
 	"github.com/triagemq/triagemq/broker/internal/pipeline"
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -81,6 +82,12 @@ type Config struct {
 	// expiry can be reported. It must be safe for concurrent use.
 	Certificates func() []Certificate
 
+	// Discarded lists the streams that an operator has given up because the disk is full. The node
+	// does not store them, and deletes them from the cluster. It calls DiscardedGone when it has a
+	// snapshot without them.
+	Discarded     []fsm.ObjectName
+	DiscardedGone func()
+
 	SkipEntry  uint64 // index of an entry that no node can apply (fsm.Options.SkipEntry), or 0
 	CheckState bool   // verify every invariant of the state after each entry; slow
 }
@@ -120,6 +127,7 @@ func (c *Config) Validate() error {
 	check(c.PendingBytesTotal >= c.PendingBytesPerConn, "broker: total pending bytes %d is below the limit for one connection", c.PendingBytesTotal)
 	check(c.StreamReadBytes > 0, "broker: the memory for reading streams, %d, is not positive", c.StreamReadBytes)
 	check(c.Chunks != nil && c.Clock != nil && c.Logger != nil && c.Fatal != nil, "broker: Chunks, Clock, Logger and Fatal are required")
+	check(len(c.Discarded) == 0 || c.DiscardedGone != nil, "broker: Discarded requires DiscardedGone")
 	return errors.Join(errs...)
 }
 

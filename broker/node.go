@@ -165,6 +165,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	n.runMu.Unlock()
 	n.log, n.self = log, log.Self()
 	close(n.attached)
+	n.deleteStaleSegments()
 
 	var wg sync.WaitGroup
 	wg.Go(func() { n.sendLoop(ctx) })
@@ -178,6 +179,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.scrubLoop(ctx) })
 	wg.Go(func() { n.scrubSegmentsLoop(ctx) })
+	wg.Go(func() { n.deleteDiscardedLoop(ctx) })
 	err := n.originLoop(ctx)
 	cancel()
 	wg.Wait()

@@ -25,7 +25,8 @@ const compactBytes = 64 << 10
 // replica owns this node's copy of the state and the locks that guard it.
 type replica struct {
 	options    fsm.Options
-	streams    *segment.Store // outlives the states that write to it
+	streams    *segment.Store  // outlives the states that write to it
+	discarding *discardingSink // nil unless Config.Discarded lists a stream
 	policy     backlog.Policy
 	logger     hclog.Logger
 	fatal      func(error)
@@ -48,11 +49,17 @@ type replica struct {
 }
 
 func newReplica(cfg *Config, streams *segment.Store, options fsm.Options) *replica {
-	options.Streams = streams
-	return &replica{
-		options: options, streams: streams, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, offloadNow: make(chan struct{}, 1),
-		state: fsm.New(options), files: new(backlog.Files), saved: backlog.Saved{At: time.Now()},
+	r := &replica{
+		streams: streams, policy: cfg.Backlog, logger: cfg.Logger, fatal: cfg.Fatal, offloadNow: make(chan struct{}, 1),
+		files: new(backlog.Files), saved: backlog.Saved{At: time.Now()},
 	}
+	options.Streams = streams
+	if len(cfg.Discarded) > 0 {
+		r.discarding = newDiscardingSink(r, cfg.Discarded)
+		options.Streams = r.discarding
+	}
+	r.options, r.state = options, fsm.New(options)
+	return r
 }
 
 // apply applies an entry, which emits its effects to the sink. It returns the state's earliest
@@ -165,6 +172,9 @@ func (r *replica) restore(from io.Reader, folder datafile.Folder) (swap func() u
 	state, files, err := load(r.options, from, folder)
 	if err != nil {
 		return nil, err
+	}
+	if r.discarding != nil {
+		r.discarding.match(state)
 	}
 	if err := r.streams.Reset(state.Streams(), folder); err != nil {
 		state.Discard()

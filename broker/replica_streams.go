@@ -51,11 +51,16 @@ func (n *Node) streamName(serial uint64) (vhost, name string) {
 	return vhost, name
 }
 
-// scrubSegmentsLoop verifies the segments of all streams, and repairs them.
-func (n *Node) scrubSegmentsLoop(ctx context.Context) {
+// deleteStaleSegments deletes the segments that an earlier process has left. They may fill the
+// disk, so this must precede the writing of the boot number.
+func (n *Node) deleteStaleSegments() {
 	if err := n.replica.streams.Start(); err != nil {
 		n.logger.Warn("cannot delete a stream segment that is no longer needed; the next start deletes it", "error", err)
 	}
+}
+
+// scrubSegmentsLoop verifies the segments of all streams, and repairs them.
+func (n *Node) scrubSegmentsLoop(ctx context.Context) {
 	tick := time.NewTicker(segment.ScrubInterval)
 	defer tick.Stop()
 	for {

@@ -181,6 +181,9 @@ func (s *Store) openOrReplace(id stream.SegmentID) (*os.File, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
+	if s.isDiscarded(id.Stream) {
+		return s.dir.create(id)
+	}
 	s.cfg.Logger.Error("the file of a stream segment has disappeared and is being replaced; check the disk, and do not delete files in the data directory", "error", err)
 	s.suspect(id)
 	if folder := s.Folder(); folder.Path != "" && s.dir.adopt(id, folder.SegmentPath(id.Name())) == nil {

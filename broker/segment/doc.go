@@ -15,6 +15,7 @@
 //	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background
+//	discard.go   streams that an operator has given up because the disk is full
 //
 // # Goroutines and locks
 //
@@ -26,6 +27,7 @@
 //
 //   - A file is never truncated, and only ever gets the bytes that the log defines for a position.
 //     Writing through a hard link therefore cannot harm a snapshot, and a repair also fixes it.
+//     The files of a discarded stream are holes, which are never read.
 //   - Nothing beyond Segment.Bytes is read, and every record is verified before it is returned.
 //   - A file is open only for the duration of one operation. Neither streams nor readers hold file
 //     descriptors, so their number is not limited, and deleting a file frees its space. Only the

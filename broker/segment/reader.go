@@ -39,7 +39,7 @@ func (s *Store) Read(serial uint64, from stream.Position) (*Reader, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.streams[serial]
-	if st == nil {
+	if st == nil || s.discarded[serial] {
 		return nil, ErrGone
 	}
 	return &Reader{store: s, stream: st, from: from}, nil

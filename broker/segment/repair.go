@@ -37,7 +37,7 @@ type gap struct{ first, next uint64 }
 func (s *Store) suspect(id stream.SegmentID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.damage[id]; !known && s.keepsLocked(id) {
+	if _, known := s.damage[id]; !known && s.keepsLocked(id) && !s.discarded[id.Stream] {
 		s.damage[id] = health{}
 	}
 }

@@ -43,6 +43,7 @@ type Store struct {
 	writer  sync.WaitGroup
 	spare   sync.Pool     // of *writes that have been written
 	hurry   chan struct{} // makes the writer take the pending batch now; capacity 1
+	failed  chan struct{} // closed when a write has failed
 
 	filesMu sync.Mutex // serializes changes to the files
 	dir     directory
@@ -57,6 +58,8 @@ type Store struct {
 	failure error  // why nothing is written any more
 	links   links
 	damage  map[stream.SegmentID]health
+
+	discarded map[uint64]bool // by serial; see Discard
 }
 
 // streamState is what a Store knows about one stream.
@@ -79,6 +82,7 @@ func New(cfg Config) *Store {
 	s := &Store{
 		cfg: cfg, buffers: newBuffers(cfg.ReadBytes), hurry: make(chan struct{}, 1),
 		streams: map[uint64]*streamState{}, damage: map[stream.SegmentID]health{},
+		failed: make(chan struct{}), discarded: map[uint64]bool{},
 	}
 	s.dir.init(cfg.Dir)
 	s.repairs.slot = make(chan struct{}, 1)
@@ -104,6 +108,9 @@ func (s *Store) Close() {
 func (s *Store) Write(id stream.SegmentID, position uint32, data []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.discarded[id.Stream] {
+		return
+	}
 	if position == 0 {
 		st := s.streamLocked(id.Stream)
 		st.started = append(st.started, id.First)
@@ -118,12 +125,16 @@ func (s *Store) Write(id stream.SegmentID, position uint32, data []byte) {
 	}
 }
 
-// awaitRoomLocked waits until the writer has taken a batch that is full.
+// awaitRoomLocked waits until the writer has taken a batch that is full, or has failed. In the
+// second case, Config.Fatal may be waiting for the end of the current entry.
 func (s *Store) awaitRoomLocked(full *batch) {
 	s.hurryWriter()
 	s.mu.Unlock()
 	defer s.mu.Lock()
-	<-full.taken
+	select {
+	case <-full.taken:
+	case <-s.failed:
+	}
 }
 
 // Publish implements stream.Sink.
@@ -202,12 +213,12 @@ func (s *Store) writtenView(ctx context.Context, st *streamState) (stream.View, 
 }
 
 // writtenSegment returns a segment as it is now, once its file has all of it. The error is ErrGone
-// if the segment has been dropped, or does not exist yet.
+// if the segment has been dropped or discarded, or does not exist yet.
 func (s *Store) writtenSegment(ctx context.Context, id stream.SegmentID) (stream.Segment, error) {
 	s.mu.Lock()
 	st := s.streams[id.Stream]
 	s.mu.Unlock()
-	if st == nil {
+	if st == nil || s.isDiscarded(id.Stream) {
 		return stream.Segment{}, ErrGone
 	}
 	v, err := s.writtenView(ctx, st)

@@ -246,6 +246,7 @@ func (s *Store) fail(cause error) {
 	}
 	s.mu.Unlock()
 	if first {
+		close(s.failed)
 		s.cfg.Fatal(err)
 	}
 }

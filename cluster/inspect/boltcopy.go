@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/types"
 	"go.etcd.io/bbolt"
+	"golang.org/x/sys/unix"
 
 	"github.com/triagemq/triagemq/cluster/logstore"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -32,17 +33,43 @@ var errTempCopy = errors.New("cannot make a temporary copy; set TMPDIR to a dire
 // page that the last committed transaction needs. It writes the next transaction's pages elsewhere,
 // and commits by writing one of the two meta pages at the start of the file. So if both meta pages
 // are unchanged after the copy, every page that they refer to was copied intact.
+//
+// If the disk has no space for the copy and no node has the database open, use gets the original.
+// It must therefore open the database read-only.
 func withBoltCopy(path string, use func(copied string) error) error {
+	err := withTemporaryCopy(path, use)
+	if errors.Is(err, errTempCopy) && storage.IsFull(err) && !isLocked(path) {
+		return useBolt(path, use)
+	}
+	return err
+}
+
+func withTemporaryCopy(path string, use func(copied string) error) error {
 	dir, err := os.MkdirTemp("", "triagemq-inspect-")
 	if err != nil {
-		return fmt.Errorf("%w: %v", errTempCopy, err)
+		return fmt.Errorf("%w: %w", errTempCopy, err)
 	}
 	copied := filepath.Join(dir, "copy.db")
 	if err = copyBolt(path, copied); err == nil {
-		// bbolt can panic on a corrupt database.
-		_, err = logstore.SafeOpen(func() (struct{}, error) { return struct{}{}, use(copied) })
+		err = useBolt(copied, use)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
+}
+
+// useBolt calls use, and turns bbolt's panic on a corrupt database into an error.
+func useBolt(path string, use func(path string) error) error {
+	_, err := logstore.SafeOpen(func() (struct{}, error) { return struct{}{}, use(path) })
+	return err
+}
+
+// isLocked reports whether a process has a bbolt database open for writing, or that is unknown.
+func isLocked(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return true
+	}
+	defer f.Close()
+	return unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil
 }
 
 func copyBolt(from, to string) error {
@@ -57,7 +84,7 @@ func copyBolt(from, to string) error {
 			return err
 		}
 		if err := copyFile(in, to); storage.IsFull(err) {
-			return fmt.Errorf("%w: %v", errTempCopy, err)
+			return fmt.Errorf("%w: %w", errTempCopy, err)
 		} else if err != nil {
 			return err
 		}

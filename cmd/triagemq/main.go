@@ -42,7 +42,7 @@ triagemq dead list            # show which jobs failed, and why
 triagemq doctor               # find problems and suggest fixes`,
 		Commands: slices.Concat(
 			section("Queues and messages", cli.Top(), cli.Queue(), cli.Stream(), cli.Message(), cli.Dead(), cli.Schedule(), cli.Publish(), cli.Consume()),
-			section("Cluster operations", cli.Status(), cli.Doctor(), cli.Ping(), cli.Cluster(), cli.Node(), cli.Audit(), cli.Backup(), offline.Restore(), offline.Recover(), offline.Inspect()),
+			section("Cluster operations", cli.Status(), cli.Doctor(), cli.Ping(), cli.Cluster(), cli.Node(), cli.Audit(), cli.Backup(), offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect()),
 			section("Topology, users and permissions", append(cli.Objects(), cli.ImportFrom())...),
 			section("Server and tools",
 				cli.Command{Name: "server", Args: "[flags]", Summary: "run a broker node", Help: serverHelp, Example: serverExample, Run: server},

@@ -27,6 +27,8 @@ import (
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/discard"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/amqp"
 	"github.com/triagemq/triagemq/transport/http"
@@ -49,6 +51,9 @@ type Node struct {
 	certs    listenerCertificates
 	wg       sync.WaitGroup // the goroutines that Open starts
 	cancel   context.CancelFunc
+
+	exiting   sync.Once        // lets only the first fatal error be reported
+	discarded []fsm.ObjectName // streams that triagemq discard-stream has given up
 
 	definitions *definitions
 	failed      chan struct{} // closed after failure is set
@@ -81,6 +86,9 @@ func Open(cfg Config) (n *Node, err error) {
 	}()
 	if n.budget.messageBytesMax < amqp.Default().MessageBytesMax {
 		n.log.Warn("the maximum message size is reduced because this node has little memory; messages of 16 MiB need at least 512 MiB on every node", "message_bytes_max", n.budget.messageBytesMax)
+	}
+	if n.discarded, err = discard.Listed(cfg.DataDir); err != nil {
+		return n, err
 	}
 	//  1. Create the broker's state machine. The log is replayed into it as soon as the Raft group
 	//     opens.
@@ -124,6 +132,10 @@ func Open(cfg Config) (n *Node, err error) {
 	if n.group, err = cluster.Open(n.clusterConfig(), n.broker); err != nil {
 		if errors.Is(err, datadir.ErrOtherNode) {
 			err = configError(err)
+		}
+		if storage.IsFull(err) {
+			n.broker.Close() // The advice needs the memory of the state.
+			err = n.adviseAtStart(err)
 		}
 		return n, err
 	}
@@ -263,8 +275,13 @@ func (n *Node) Close(ctx context.Context) error {
 
 // fatal ends the process at once. It is called when the node's disk or state can no longer be
 // trusted, so that any further response might be wrong.
-func (n *Node) fatal(err error) {
+func (n *Node) fatal(err error) { n.exiting.Do(func() { n.exit(err) }) }
+
+func (n *Node) exit(err error) {
 	shutDownSockets()
+	if storage.IsFull(err) {
+		err = n.adviseWhileRunning(err)
+	}
 	// The log may be on the disk that is stuck, so exit even if the line cannot be written.
 	time.AfterFunc(fatalLogTimeout, func() { os.Exit(fatalExitCode) })
 	n.log.Error("exiting after a fatal error", "error", err)
@@ -300,6 +317,7 @@ func (n *Node) brokerConfig() broker.Config {
 	})
 	c.Backlog = backlog.PolicyFor(n.cfg.OffloadAfter, c.MemoryWatermark.Of(n.budget.limitBytes))
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
+	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
 	return c
 }

@@ -12,10 +12,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// run runs a restore, recover or inspect command.
+// run runs one of the commands of this package.
 func run(t *testing.T, stdin []byte, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	root := cli.Command{Name: "triagemq", Commands: []cli.Command{Restore(), Recover(), Inspect()}}
+	root := cli.Command{Name: "triagemq", Commands: []cli.Command{Restore(), Recover(), DiscardStream(), Inspect()}}
 	var out, err bytes.Buffer
 	code = cli.Main(root, cli.Invocation{Context: t.Context(), Args: args, Stdin: bytes.NewReader(stdin), Stdout: &out, Stderr: &err, Getenv: func(string) string { return "" }})
 	return code, out.String(), err.String()

@@ -1,0 +1,54 @@
+package broker
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// entryWithStream returns an entry that declares the stream "events" and appends a message to it.
+func entryWithStream() []byte {
+	origin, ref := command.Origin{Node: "n1-0", Boot: 1}, command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
+	arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
+	var batch []byte
+	for _, c := range []command.Command{
+		&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "guest"},
+		&command.OpenChannel{Ref: ref},
+		&command.DeclareQueue{Ref: ref, Name: "events", Durable: true, Arguments: arguments},
+		&command.Publish{Ref: ref, RoutingKey: []byte("events"), Properties: []byte{0, 0}, Body: []byte("body")},
+	} {
+		batch = c.Append(batch)
+	}
+	var items [][]byte
+	for level := uint32(2); level <= feature.Level4; level++ {
+		items = append(items, command.AppendFeatureLevel(nil, level))
+	}
+	items = append(items, command.AppendOriginOpen(nil, origin), command.AppendBatch(nil, origin, 1, batch))
+	return command.AppendEntry(nil, 1000, items)
+}
+
+// TestDiscardedStreamMustMatchByName checks that a stream is stored although it has the serial of a
+// discarded one, which happens if that serial came from an entry that was never committed.
+func TestDiscardedStreamMustMatchByName(t *testing.T) {
+	state := fsm.New(fsm.Options{})
+	state.Apply(1, entryWithStream())
+	serial := state.StreamNames()[0].Serial
+	for name, want := range map[string]error{"events": ErrStreamGone, "another": nil} {
+		cfg := Default()
+		cfg.Discarded, cfg.DiscardedGone = []fsm.ObjectName{{VHost: "/", Name: name, Serial: serial}}, func() {}
+		n, err := New(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		n.replica.apply(1, entryWithStream())
+		if _, err := n.ReadStream(serial, stream.Position{}); !errors.Is(err, want) {
+			t.Errorf("with %q discarded, ReadStream() = %v, want %v", name, err, want)
+		}
+	}
+}

@@ -61,6 +61,9 @@ type Config struct {
 
 	// Chunks allocates the memory for message bodies.
 	Chunks store.Chunks
+	// MemoryShortage, if not nil, is called at most once a minute while Chunks finds no room on the
+	// heap for records. It runs on the apply goroutine.
+	MemoryShortage func(MemoryShortage)
 	// Backlog decides when message bodies move to data files. With the zero value they never do.
 	Backlog backlog.Policy
 	// Heap keeps the process's Go heap within the watermark. If it is nil, the heap is not managed.

@@ -66,6 +66,7 @@ type Node struct {
 	replies       *reply.Router
 
 	segmentScrubber *segment.Scrubber
+	shortage        shortageWatch
 
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
@@ -146,6 +147,7 @@ func New(cfg Config) (*Node, error) {
 		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, RateMeter: (*rateMeter)(n),
 		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt,
 	})
+	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
 	n.segmentScrubber = n.replica.streams.NewScrubber()
 	n.updateFromState()
 	return n, nil
@@ -226,6 +228,7 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 	n.updateHasUsers()
 	n.applyMu.Unlock()
 	n.applied.advance(index)
+	n.reportShortage()
 	n.monitor.SetStateBytes(n.replica.memoryBytes())
 	n.monitor.AddWrites(int64(len(entry)) + streamBytes)
 	if leader := n.leader.Load(); leader != nil {
@@ -273,6 +276,7 @@ func (n *Node) Restore(r io.Reader, folder datafile.Folder, live bool) error {
 	n.applyMu.Unlock()
 	n.applied.advance(index)
 	n.logger.Info("state restored from a snapshot", "index", index, "live", live)
+	n.reportShortage()
 	return nil
 }
 

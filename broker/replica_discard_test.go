@@ -11,25 +11,34 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-// entryWithStream returns an entry that declares the stream "events" and appends a message to it.
-func entryWithStream() []byte {
-	origin, ref := command.Origin{Node: "n1-0", Boot: 1}, command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
-	arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
-	var batch []byte
-	for _, c := range []command.Command{
-		&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "guest"},
-		&command.OpenChannel{Ref: ref},
-		&command.DeclareQueue{Ref: ref, Name: "events", Durable: true, Arguments: arguments},
-		&command.Publish{Ref: ref, RoutingKey: []byte("events"), Properties: []byte{0, 0}, Body: []byte("body")},
-	} {
+var (
+	firstOrigin  = command.Origin{Node: "n1-0", Boot: 1}
+	firstChannel = command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
+)
+
+// firstEntry returns an entry that raises the feature level to 4, opens firstChannel and applies
+// commands.
+func firstEntry(commands ...command.Command) []byte {
+	batch := (&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "guest"}).Append(nil)
+	batch = (&command.OpenChannel{Ref: firstChannel}).Append(batch)
+	for _, c := range commands {
 		batch = c.Append(batch)
 	}
 	var items [][]byte
 	for level := uint32(2); level <= feature.Level4; level++ {
 		items = append(items, command.AppendFeatureLevel(nil, level))
 	}
-	items = append(items, command.AppendOriginOpen(nil, origin), command.AppendBatch(nil, origin, 1, batch))
+	items = append(items, command.AppendOriginOpen(nil, firstOrigin), command.AppendBatch(nil, firstOrigin, 1, batch))
 	return command.AppendEntry(nil, 1000, items)
+}
+
+// entryWithStream returns an entry that declares the stream "events" and appends a message to it.
+func entryWithStream() []byte {
+	arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
+	return firstEntry(
+		&command.DeclareQueue{Ref: firstChannel, Name: "events", Durable: true, Arguments: arguments},
+		&command.Publish{Ref: firstChannel, RoutingKey: []byte("events"), Properties: []byte{0, 0}, Body: []byte("body")},
+	)
 }
 
 // TestDiscardedStreamMustMatchByName checks that a stream is stored although it has the serial of a

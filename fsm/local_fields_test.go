@@ -177,6 +177,7 @@ var localFields = map[string]localField{
 	"store.Store.marks":        layoutDependent,
 	"store.Queue.delayedByID":  layoutDependent,
 	"store.Store.sharing":      layoutDependent,
+	"store.Store.pages":        layoutDependent,
 	"store.Store.departed":     layoutDependent,
 	"store.Store.queueSlots":   layoutDependent,
 	"store.Store.queueSerials": layoutDependent,

@@ -31,6 +31,8 @@ const (
 // a short log entry can create far more content than it carries, for example by dead-lettering a
 // backlog. A node that replays such entries can neither refuse them nor wait for a snapshot, which
 // Raft takes only between entries. With a Spill, the node slows down to the speed of its disk.
+//
+// The same goes for the pages of records, which Spill provides as a store.PageSpiller.
 type Spill struct {
 	*Arena
 	path string
@@ -39,11 +41,16 @@ type Spill struct {
 	limitBytes   atomic.Int64 // limit for the Arena's LentBytes
 	spilledBytes atomic.Int64
 
+	pageHeadroomBytes atomic.Int64 // see SetPageHeadroom
+	pageShortages     atomic.Uint64
+
 	// mu guards the following fields. It is held while a file is written, which provides the
 	// back-pressure.
 	mu      sync.Mutex
 	current *spillFile
-	files   map[*byte]*spillFile // by the first byte of each chunk
+	// Pages have their own files, because one that stays in use would keep a file of chunks.
+	currentPages *spillFile
+	files        map[*byte]*spillFile // by the first byte of each chunk
 }
 
 // spillFile is a mapped file without a name. Chunks are cut from it in order, and it is unmapped
@@ -59,6 +66,7 @@ type spillFile struct {
 func NewSpill(dir string, warn func(error)) *Spill {
 	s := &Spill{Arena: New(), path: filepath.Join(dir, "spill"), warn: warn, files: make(map[*byte]*spillFile)}
 	s.limitBytes.Store(math.MaxInt64)
+	s.pageHeadroomBytes.Store(math.MaxInt64)
 	return s
 }
 
@@ -68,7 +76,7 @@ func (s *Spill) SetHeadroom(sizeBytes int64) {
 	s.limitBytes.Store(max(s.Arena.Stats().LentBytes+sizeBytes, arenaBytesMin))
 }
 
-// SpilledBytes returns the size of the chunks that are in files.
+// SpilledBytes returns the size of the chunks and pages that are in files.
 func (s *Spill) SpilledBytes() int64 { return s.spilledBytes.Load() }
 
 // Alloc implements store.Chunks.
@@ -76,7 +84,7 @@ func (s *Spill) Alloc(sizeBytes int) []byte {
 	if s.Arena.Stats().LentBytes+int64(sizeBytes) <= s.limitBytes.Load() {
 		return s.Arena.Alloc(sizeBytes)
 	}
-	chunk, err := s.allocInFile(sizeBytes)
+	chunk, err := s.allocInFile(&s.current, sizeBytes)
 	if err != nil {
 		s.limitBytes.Store(math.MaxInt64)
 		s.warn(err)
@@ -85,24 +93,24 @@ func (s *Spill) Alloc(sizeBytes int) []byte {
 	return chunk
 }
 
-func (s *Spill) allocInFile(sizeBytes int) ([]byte, error) {
+// allocInFile allocates from the file in current, which it replaces if that is full.
+func (s *Spill) allocInFile(current **spillFile, sizeBytes int) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.current != nil && len(s.current.memory)-s.current.used < sizeBytes {
-		full := s.current
-		s.current = nil
+	if full := *current; full != nil && len(full.memory)-full.used < sizeBytes {
+		*current = nil
 		if err := unix.Msync(full.memory, unix.MS_SYNC); err != nil {
 			return nil, os.NewSyscallError("msync", err)
 		}
 	}
-	if s.current == nil {
+	if *current == nil {
 		memory, err := mapTemporaryFile(s.path, max(sizeBytes, spillFileBytes))
 		if err != nil {
 			return nil, err
 		}
-		s.current = &spillFile{memory: memory}
+		*current = &spillFile{memory: memory}
 	}
-	f := s.current
+	f := *current
 	chunk := f.memory[f.used : f.used+sizeBytes : f.used+sizeBytes]
 	f.used += sizeBytes
 	f.chunks++
@@ -131,6 +139,9 @@ func (s *Spill) freeInFile(chunk []byte) bool {
 	if f.chunks--; f.chunks == 0 {
 		if s.current == f {
 			s.current = nil
+		}
+		if s.currentPages == f {
+			s.currentPages = nil
 		}
 		if err := unix.Munmap(f.memory); err != nil {
 			panic("arena: unmapping a spill file: " + err.Error())

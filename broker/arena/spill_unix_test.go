@@ -49,3 +49,40 @@ func TestSpillUsesMemoryWhenItCannotCreateAFile(t *testing.T) {
 		t.Errorf("got %d warnings and %d bytes in memory, want 1 and %d", warnings, lent, arenaBytesMin+2*unitBytes)
 	}
 }
+
+func TestSpillUsesFilesForPagesBeyondItsHeadroom(t *testing.T) {
+	s := NewSpill(t.TempDir(), func(err error) { t.Error(err) })
+	defer s.Close()
+	s.SetPageHeadroom(10_000)
+	var first, second, third *[1001]uint64
+	if s.SpillPage(&first) {
+		t.Error("a page within the headroom was spilled")
+	}
+	if !s.SpillPage(&second) || !s.SpillPage(&third) {
+		t.Fatal("a page beyond the headroom was not spilled")
+	}
+	for i := range second {
+		second[i] = 1
+	}
+	if *third != [1001]uint64{} {
+		t.Error("a new page is not all zeros")
+	}
+	s.FreePage(second)
+	s.FreePage(third)
+	if len(s.files) > 0 || s.currentPages != nil {
+		t.Error("a file is left after all pages were freed")
+	}
+}
+
+func TestSpillCountsAShortageWhenItCannotCreateAFile(t *testing.T) {
+	s := NewSpill(filepath.Join(t.TempDir(), "missing"), func(error) {})
+	defer s.Close()
+	s.SetPageHeadroom(0)
+	var page *[1024]uint64
+	if s.SpillPage(&page) {
+		t.Error("SpillPage() = true without a file")
+	}
+	if got := s.PageShortages(); got != 1 {
+		t.Errorf("PageShortages() = %d, want 1", got)
+	}
+}

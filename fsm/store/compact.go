@@ -30,6 +30,7 @@ func (s *Store) Compact(budgetBytes int) (more bool) {
 	if c.barrier != 0 {
 		return false
 	}
+	s.pages.freeRetired()
 	for left := budgetBytes; left > 0 && c.tooSparse(); {
 		left = s.evacuate(c.sparseFirst, left)
 	}

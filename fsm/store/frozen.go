@@ -62,6 +62,7 @@ func (s *Store) Thaw(f *Frozen) {
 	s.contents.thaw()
 	if s.discarded {
 		s.contents.freeAll()
+		s.pages.freeAll()
 	}
 }
 

@@ -90,6 +90,7 @@ func (s *Store) addKeyIndex(header indexHeader) *KeyIndex {
 	keys := &s.keys
 	if keys.indexes == nil {
 		keys.indexes, keys.records = make(map[uint64]*KeyIndex), newSlab[keyRecord]("keys", keyRecordBytes)
+		keys.records.pool = s.pages
 	}
 	if keys.indexes[header.serial] != nil {
 		panic("store: NewKeyIndex with a serial that is in use")

@@ -26,6 +26,7 @@ const (
 type slab[T any] struct {
 	name        string
 	recordBytes int
+	pool        *pagePool
 
 	pages  []*[pageRecords]T // nil for a released page
 	epochs []uint32          // epoch in which each page was created or last changed
@@ -74,8 +75,10 @@ func (s *slab[T]) mut(slot uint32) *T {
 // shares it.
 func (s *slab[T]) markDirty(p uint32) {
 	if s.epochs[p] < s.barrier {
-		copied := *s.pages[p]
-		s.pages[p] = &copied
+		copied := newPage[[pageRecords]T](s.pool)
+		*copied = *s.pages[p]
+		s.pool.retire(s.pages[p])
+		s.pages[p] = copied
 	}
 	s.epochs[p], s.saved[p] = s.epoch, Block{}
 }
@@ -168,7 +171,7 @@ func (s *slab[T]) grow() uint32 {
 }
 
 func (s *slab[T]) openPage(p uint32) {
-	s.pages[p] = new([pageRecords]T)
+	s.pages[p] = newPage[[pageRecords]T](s.pool)
 	s.epochs[p] = s.epoch
 	s.empty++
 	s.link(p)
@@ -176,6 +179,7 @@ func (s *slab[T]) openPage(p uint32) {
 
 func (s *slab[T]) dropPage(p uint32) {
 	s.unlink(p)
+	s.pool.retire(s.pages[p])
 	s.pages[p] = nil
 	s.meta[p].hint = 0
 	s.vacant = append(s.vacant, p)

@@ -15,8 +15,9 @@ type Store struct {
 	marks    markStore // not observable
 	keys     keyStore
 	receipts receiptStore
-	sharing  int      // messages that share the body of another (not observable)
-	departed departed // not observable
+	sharing  int       // messages that share the body of another (not observable)
+	departed departed  // not observable
+	pages    *pagePool // not observable
 
 	queues       map[uint64]*Queue // by serial; never iterated
 	queueSlots   []*Queue          // by slot; nil if vacant
@@ -32,7 +33,7 @@ type Store struct {
 
 // New returns an empty Store.
 func New(c Chunks) *Store {
-	return &Store{
+	s := &Store{
 		messages: newSlab[messageRecord]("messages", messageRecordBytes),
 		entries:  newSlab[entryRecord]("entries", entryRecordBytes),
 		holds:    newSlab[holdRecord]("holds", holdRecordBytes),
@@ -40,6 +41,8 @@ func New(c Chunks) *Store {
 		contents: newChunkHeap(c),
 		queues:   make(map[uint64]*Queue),
 	}
+	s.usePages(newPagePool(c))
+	return s
 }
 
 // Queue returns the queue with the given serial, and creates it if necessary.
@@ -121,6 +124,7 @@ func (s *Store) Discard() {
 	s.discarded = true
 	if s.frozen == nil {
 		s.contents.freeAll()
+		s.pages.freeAll()
 	}
 }
 

@@ -16,6 +16,7 @@ type forest struct {
 	linked    []uint16    // number of slots in trees, by page
 	spare     []*linkPage // at most maxEmptyPages
 	allocated int         // pages, including spare ones
+	pool      *pagePool
 }
 
 type linkPage struct {
@@ -240,7 +241,7 @@ func (f *forest) claim(slot uint32) {
 		f.pages[p], f.spare[n] = f.spare[n], nil
 		f.spare = f.spare[:n]
 	} else {
-		f.pages[p] = new(linkPage)
+		f.pages[p] = newPage[linkPage](f.pool)
 		f.allocated++
 	}
 }
@@ -253,6 +254,7 @@ func (f *forest) release(slot uint32) {
 	if len(f.spare) < maxEmptyPages {
 		f.spare = append(f.spare, f.pages[p])
 	} else {
+		f.pool.retire(f.pages[p])
 		f.allocated--
 	}
 	f.pages[p] = nil

@@ -40,8 +40,8 @@ type Config struct {
 	// DiskFreeLowBytes is the free space, beyond the size of a snapshot, below which the Disk alarm
 	// is raised. Zero disables that alarm.
 	DiskFreeLowBytes int64
-	// Chunks is the allocator for message bodies. The Monitor calls its methods Stats, Trim and
-	// SetHeadroom if it has them, as the allocators of package arena do.
+	// Chunks is the allocator for message bodies. The Monitor calls its methods Stats, Trim,
+	// SetHeadroom and SetPageHeadroom if it has them, as the allocators of package arena do.
 	Chunks store.Chunks
 	// Heap is the Go heap to keep within the watermark. It may be nil.
 	Heap   *memory.Heap
@@ -75,9 +75,10 @@ type Monitor struct {
 	replica Replica
 	tracker *Tracker
 
-	read        func() Sample         // replaced in tests
-	trim        func()                // releases the allocator's cached memory
-	setHeadroom func(sizeBytes int64) // sets when the allocator spills to disk
+	read            func() Sample         // replaced in tests
+	trim            func()                // releases the allocator's cached memory
+	setHeadroom     func(sizeBytes int64) // sets when the allocator spills to disk
+	setPageHeadroom func(sizeBytes int64) // the same for the pages of records
 
 	last              atomic.Pointer[Sample]
 	critical          atomic.Bool   // see MemoryCritical
@@ -95,12 +96,13 @@ type Monitor struct {
 // raises alarms before Run.
 func NewMonitor(cfg Config, replica Replica, tracker *Tracker) *Monitor {
 	m := &Monitor{
-		cfg:         cfg,
-		replica:     replica,
-		tracker:     tracker,
-		trim:        func() {},
-		setHeadroom: func(int64) {},
-		sampleNow:   make(chan struct{}, 1),
+		cfg:             cfg,
+		replica:         replica,
+		tracker:         tracker,
+		trim:            func() {},
+		setHeadroom:     func(int64) {},
+		setPageHeadroom: func(int64) {},
+		sampleNow:       make(chan struct{}, 1),
 	}
 	readMemory := cfg.ReadMemory
 	if readMemory == nil {
@@ -111,6 +113,9 @@ func NewMonitor(cfg Config, replica Replica, tracker *Tracker) *Monitor {
 	}
 	if chunks, ok := cfg.Chunks.(interface{ SetHeadroom(int64) }); ok {
 		m.setHeadroom = chunks.SetHeadroom
+	}
+	if chunks, ok := cfg.Chunks.(interface{ SetPageHeadroom(int64) }); ok {
+		m.setPageHeadroom = chunks.SetPageHeadroom
 	}
 	m.read = func() Sample {
 		u := readMemory()
@@ -211,6 +216,7 @@ func (m *Monitor) sample() *Sample {
 	m.cfg.Heap.Steer(s.Memory, s.WatermarkBytes)
 	if s.Memory.OwnBytes >= 0 {
 		m.setHeadroom(s.spillBytes() - s.Memory.OwnBytes)
+		m.setPageHeadroom(s.pageSpillBytes() - s.Memory.OwnBytes)
 	}
 	m.last.Store(&s)
 	return &s
@@ -242,6 +248,12 @@ func (m *Monitor) reclaimIfIdle(appliedIndex uint64) {
 // above the watermark, so that publishers are blocked first, and below the critical threshold.
 func (s *Sample) spillBytes() int64 {
 	return s.WatermarkBytes + (s.Memory.LimitBytes-s.WatermarkBytes)/8
+}
+
+// pageSpillBytes is like spillBytes for records. It is higher, because records are read and changed
+// far more often than contents.
+func (s *Sample) pageSpillBytes() int64 {
+	return s.WatermarkBytes + (s.Memory.LimitBytes-s.WatermarkBytes)/8*3
 }
 
 // memoryGettingLow reports whether the process or its cgroup is past half of its allowance.

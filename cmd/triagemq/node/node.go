@@ -313,8 +313,9 @@ func (n *Node) brokerConfig() broker.Config {
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
 	c.Heap = memory.OpenHeap()
 	c.Chunks = arena.NewSpill(c.DataDir, func(err error) {
-		c.Logger.Warn("memory is nearly exhausted and messages cannot be spilled to disk", "error", err)
+		c.Logger.Warn("memory is nearly exhausted and messages cannot be spilled to disk", "error", err, "see", shortageProcedure)
 	})
+	c.MemoryShortage = n.logShortage
 	c.Backlog = backlog.PolicyFor(n.cfg.OffloadAfter, c.MemoryWatermark.Of(n.budget.limitBytes))
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded

@@ -74,7 +74,7 @@ func (n *Node) deleteDiscardedLoop(ctx context.Context) {
 	if len(n.cfg.Discarded) == 0 {
 		return
 	}
-	n.logger.Warn("this node does not store the streams that were discarded, and will delete them from the cluster",
+	n.logger.Warn("this node has discarded streams; it does not store them, and will delete them from the cluster",
 		"streams", len(n.cfg.Discarded))
 	for _, step := range []func(context.Context) error{n.deleteDiscarded, n.snapshotWithoutDiscarded} {
 		if !n.retryWhileLive(ctx, step) {

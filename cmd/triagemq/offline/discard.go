@@ -24,7 +24,7 @@ func DiscardStream() cli.Command {
 		Args:    "--data-dir DIR [--" + confirmation + "] [flags] [STREAM...]",
 		Summary: "give up streams so that a node with a full disk can start",
 		Help: "Use this command when a node does not start because its disk is full, and you cannot free any other " +
-			"space. While the cluster is running, delete the stream with \"triagemq queue delete\" instead.\n\n" +
+			"space. While the cluster is running, delete the stream with \"triagemq stream delete\" instead.\n\n" +
 			"The command works on the data directory of a stopped node, and needs no free space. It frees the disk " +
 			"space of the named streams. Run it on every node that does not start, and then start the nodes. They " +
 			"delete the streams from the WHOLE cluster, with all their messages. Everything else is kept.\n\n" +

@@ -38,7 +38,7 @@ type layout struct {
 	sleeping tree // in order of waking
 	queues   []*Queue
 	digest   Digest // this index's part of keyStore.digest
-	swept    KeyID  // the last key that sweep has freed
+	swept    KeyID  // the last key that sweep has freed in order of ID
 }
 
 // keyStore holds the keys of all indexes of a Store. It allocates nothing until the first index is
@@ -145,27 +145,28 @@ func (k *KeyIndex) releaseIfUnused() {
 
 // sweep takes up to budget steps toward freeing the keys of dropped indexes, and reports whether
 // there are more. No snapshot has those keys, so the result is the same as that of a restore.
+//
+// The indexes take turns, because their keys share pages, and those may be on disk (see
+// PageSpiller).
 func (keys *keyStore) sweep(budget int) (more bool) {
 	for ; budget > 0 && len(keys.unswept) > 0; budget-- {
-		last := len(keys.unswept) - 1
-		if k := keys.unswept[last]; k.table.count > 0 {
+		turn, last := budget%len(keys.unswept), len(keys.unswept)-1
+		if k := keys.unswept[turn]; k.table.count > 0 {
 			k.sweepStep()
 		} else {
+			keys.unswept[turn] = keys.unswept[last]
 			keys.unswept[last], keys.unswept = nil, keys.unswept[:last]
 		}
 	}
 	return len(keys.unswept) > 0
 }
 
-// sweepStep takes one entry away from the first key of a dropped index. Filing the key frees it if
-// it has no more entries, because the index has no rate that would keep it asleep.
+// sweepStep takes one entry away from a key of a dropped index. Filing the key frees it if it has
+// no more entries, because the index has no rate that would keep it asleep.
 func (k *KeyIndex) sweepStep() {
 	s := k.store
-	slot := k.table.after(&s.keys, &k.swept)
+	slot := k.nextToSweep()
 	key := s.keys.records.at(slot)
-	if key.ready+key.held+key.delayed <= 1 {
-		k.swept = key.id
-	}
 	// The head goes last, so that the key keeps its place among the open keys until then.
 	e := Entry(cmp.Or(key.otherTree.last, key.readyTree.last))
 	if e == 0 {
@@ -174,6 +175,20 @@ func (k *KeyIndex) sweepStep() {
 	}
 	r := s.entries.at(uint32(e))
 	s.queueSlots[r.queue].clearKey(s.leaveKey(e, r), e, r)
+}
+
+// nextToSweep prefers the open keys, whose order is about that of their pages. The order of IDs
+// would visit the pages at random.
+func (k *KeyIndex) nextToSweep() (slot uint32) {
+	if k.open.last != 0 {
+		return k.open.last
+	}
+	keys := &k.store.keys
+	slot = k.table.after(keys, &k.swept)
+	if key := keys.records.at(slot); key.ready+key.held+key.delayed <= 1 {
+		k.swept = key.id
+	}
+	return slot
 }
 
 // Next returns the entry to deliver next, which is the head of the first open key. It returns

@@ -65,6 +65,7 @@ func Shortfall(dataDir string, sizes Sizes) int64 {
 			written.add(path)
 		}
 	}
+	written.add(filepath.Join(dataDir, "reserve")) // The headroom includes it.
 	free, _ := datadir.Free(dataDir)
 	return max(total(sizes)-written.bytes+headroomBytes-free, 0)
 }

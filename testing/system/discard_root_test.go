@@ -23,8 +23,8 @@ func TestRootDiscardStreamOnFullDisks(t *testing.T) {
 	c := startOnSmallDisks(t, 3)
 	declareKept(t, c.Nodes[0])
 	declareStreams(t, c.Nodes[0], "history")
-	publishNumbered(t, c.Nodes[0], 0, 10, 100, "kept.stream", "kept.queue")
-	publishNumbered(t, c.Nodes[0], 0, 90, 1<<20, "history")
+	publishCounted(t, c.Nodes[0], 0, 10, 100, "kept.stream", "kept.queue")
+	publishCounted(t, c.Nodes[0], 0, 90, 1<<20, "history")
 	for _, n := range c.Nodes {
 		takeSnapshot(t, n)
 	}
@@ -47,8 +47,8 @@ func TestRootDiscardStreamThatReplayCannotStore(t *testing.T) {
 	n := c.Nodes[0]
 	declareKept(t, n)
 	declareStreams(t, n, "history")
-	publishNumbered(t, n, 0, 10, 100, "kept.stream", "kept.queue")
-	publishNumbered(t, n, 0, 30, 1<<20, "history")
+	publishCounted(t, n, 0, 10, 100, "kept.stream", "kept.queue")
+	publishCounted(t, n, 0, 30, 1<<20, "history")
 	n.Kill()
 	room := filepath.Join(filepath.Dir(n.DataDir), "room")
 	check(t, os.RemoveAll(filepath.Join(n.DataDir, "streams")))

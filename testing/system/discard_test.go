@@ -25,12 +25,12 @@ func TestDiscardStream(t *testing.T) {
 	first := c.Nodes[0]
 	declareKept(t, first)
 	declareStreams(t, first, "history")
-	publishNumbered(t, first, 0, 5, 100, "history", "kept.stream", "kept.queue")
+	publishCounted(t, first, 0, 5, 100, "history", "kept.stream", "kept.queue")
 	for _, n := range c.Nodes[:2] {
 		takeSnapshot(t, n)
 	}
 	declareStreams(t, first, "late")
-	publishNumbered(t, first, 5, 10, 100, "history", "late", "kept.stream", "kept.queue")
+	publishCounted(t, first, 5, 10, 100, "history", "late", "kept.stream", "kept.queue")
 	killWhenEqual(t, c)
 
 	for _, n := range c.Nodes {
@@ -42,13 +42,13 @@ func TestDiscardStream(t *testing.T) {
 
 	t.Log("a new stream with the same name is not affected")
 	declareStreams(t, first, "history")
-	publishNumbered(t, first, 0, 3, 100, "history")
+	publishCounted(t, first, 0, 3, 100, "history")
 	killWhenEqual(t, c)
 	for _, n := range c.Nodes {
 		check(t, n.Start())
 	}
 	check(t, c.AwaitReady(within(t, time.Minute)))
-	expectNumbered(t, first, "history", 3, amqp.Table{"x-stream-offset": "first"})
+	expectCounted(t, first, "history", 3, amqp.Table{"x-stream-offset": "first"})
 }
 
 // TestDiscardStreamChecksItsArguments checks that only a confirmed command with correct names
@@ -58,7 +58,7 @@ func TestDiscardStreamChecksItsArguments(t *testing.T) {
 	c := harness.Start(t, 1)
 	n := c.Nodes[0]
 	declareKept(t, n)
-	publishNumbered(t, n, 0, 3, 100, "kept.stream", "kept.queue")
+	publishCounted(t, n, 0, 3, 100, "kept.stream", "kept.queue")
 	takeSnapshot(t, n)
 	discard := func(code int, want string, args ...string) {
 		t.Helper()
@@ -86,7 +86,7 @@ func TestDiscardStreamCanBeRepeated(t *testing.T) {
 	n := c.Nodes[0]
 	declareKept(t, n)
 	declareStreams(t, n, "history")
-	publishNumbered(t, n, 0, 3, 100, "history", "kept.stream", "kept.queue")
+	publishCounted(t, n, 0, 3, 100, "history", "kept.stream", "kept.queue")
 	takeSnapshot(t, n)
 	for _, interrupted := range []bool{true, false} {
 		n.Kill()
@@ -121,9 +121,9 @@ func declareKept(t *testing.T, n *harness.Node) {
 	check(t, harness.Declare(n, "kept.queue", nil))
 }
 
-// publishNumbered publishes the messages from first up to next to each queue. A body starts with
+// publishCounted publishes the messages from first up to next to each queue. A body starts with
 // its number.
-func publishNumbered(t *testing.T, n *harness.Node, first, next, paddingBytes int, queues ...string) {
+func publishCounted(t *testing.T, n *harness.Node, first, next, paddingBytes int, queues ...string) {
 	t.Helper()
 	ch := channel(t, n)
 	check(t, ch.Confirm(false))
@@ -135,8 +135,8 @@ func publishNumbered(t *testing.T, n *harness.Node, first, next, paddingBytes in
 	}
 }
 
-// expectNumbered reads the first messages of publishNumbered, without acknowledging them.
-func expectNumbered(t *testing.T, n *harness.Node, queue string, count int, args amqp.Table) {
+// expectCounted reads the first messages of publishCounted, without acknowledging them.
+func expectCounted(t *testing.T, n *harness.Node, queue string, count int, args amqp.Table) {
 	t.Helper()
 	ch := channel(t, n)
 	check(t, ch.Qos(count, 0, false))
@@ -151,9 +151,9 @@ func expectNumbered(t *testing.T, n *harness.Node, queue string, count int, args
 func expectKept(t *testing.T, c *harness.Cluster, count int) {
 	t.Helper()
 	check(t, c.AwaitEqualDigests(within(t, time.Minute)))
-	expectNumbered(t, c.Nodes[0], "kept.queue", count, nil)
+	expectCounted(t, c.Nodes[0], "kept.queue", count, nil)
 	for _, n := range c.Nodes {
-		expectNumbered(t, n, "kept.stream", count, amqp.Table{"x-stream-offset": "first"})
+		expectCounted(t, n, "kept.stream", count, amqp.Table{"x-stream-offset": "first"})
 	}
 }
 

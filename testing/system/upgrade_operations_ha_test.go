@@ -30,6 +30,10 @@ func TestHAUpgradeOperations(t *testing.T) {
 		workloads := []history.Kind{
 			history.KindTriage, workload.KindBulk, history.KindDead, history.KindExpire, history.KindDelay,
 		}
+		if old.level >= feature.Level4 {
+			// An ordered queue changes the order in which the moves of its virtual host take messages.
+			workloads = append(workloads, history.KindOrdered)
+		}
 		u.runUnderChaosLoad(workloads, func() { u.upgradeWithTasks(old) })
 	})
 }

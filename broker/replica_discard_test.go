@@ -37,7 +37,7 @@ func entryWithStream() []byte {
 	arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
 	return firstEntry(
 		&command.DeclareQueue{Ref: firstChannel, Name: "events", Durable: true, Arguments: arguments},
-		&command.Publish{Ref: firstChannel, RoutingKey: []byte("events"), Properties: []byte{0, 0}, Body: []byte("body")},
+		&command.Publish{Ref: firstChannel, RoutingKey: []byte("events"), Properties: []byte{0, 0}},
 	)
 }
 

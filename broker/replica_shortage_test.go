@@ -25,7 +25,8 @@ func keyPolicyEntries(messages int) (backlog, policy []byte) {
 	}
 	definition := content.Table{{Name: "key-from", Value: "routing-key"}}.Append(nil)
 	put := &command.PutPolicy{VHost: "/", Name: "order", Pattern: "^jobs", ApplyTo: "queues", Definition: definition}
-	return firstEntry(commands...), command.AppendEntry(nil, 2000, [][]byte{command.AppendBatch(nil, firstOrigin, 2, put.Append(nil))})
+	batch := command.AppendBatch(nil, firstOrigin, 2, put.Append(nil))
+	return firstEntry(commands...), command.AppendEntry(nil, 2000, [][]byte{batch})
 }
 
 func TestReplayWithoutMemoryNamesThePolicy(t *testing.T) {

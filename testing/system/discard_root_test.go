@@ -68,7 +68,8 @@ func TestRootDiscardStreamThatReplayCannotStore(t *testing.T) {
 func startOnSmallDisks(t *testing.T, nodes int) *harness.Cluster {
 	cfg := harness.Config{Binary: harness.Binary(t), Nodes: nodes, Args: []string{"--disk-free-low", "32MiB"}}
 	for range nodes {
-		cfg.Hosts = append(cfg.Hosts, harness.Host{IP: "127.0.0.1", DataDir: filepath.Join(smallDisk(t, 512<<20), "data")})
+		dataDir := filepath.Join(smallDisk(t, 512<<20), "data")
+		cfg.Hosts = append(cfg.Hosts, harness.Host{IP: "127.0.0.1", DataDir: dataDir})
 	}
 	return harness.StartConfig(t, cfg)
 }

@@ -34,7 +34,8 @@ func TestDiscardStream(t *testing.T) {
 	killWhenEqual(t, c)
 
 	for _, n := range c.Nodes {
-		triagemq(t, 0, "discarded", "discard-stream", "--data-dir", n.DataDir, "--yes-i-may-lose-data", "history", "late")
+		triagemq(t, 0, "discarded", "discard-stream", "--data-dir", n.DataDir, "--yes-i-may-lose-data",
+			"history", "late")
 		check(t, n.Start())
 	}
 	expectDiscarded(t, c, "history", "late")

@@ -28,7 +28,7 @@ func TestRootReplayOfKeysBeyondTheMemoryLimit(t *testing.T) {
 		check(t, harness.Declare(n, fmt.Sprint("jobs", i), nil))
 		check(t, ch.QueueBind(fmt.Sprint("jobs", i), "", "amq.fanout", false, nil))
 	}
-	policy := `{"pattern": "^jobs", "apply-to": "queues", "definition": {"key-from": "routing-key", "key-ordered": true}}`
+	policy := `{"pattern": "^jobs", "definition": {"key-from": "routing-key", "key-ordered": true}}`
 	if status, text := request(t, n, "PUT", "/api/policies/%2F/order", policy); status != http.StatusCreated {
 		t.Fatalf("setting the policy: status %d, %s", status, text)
 	}

@@ -27,7 +27,8 @@ func explainShortage(s broker.MemoryShortage) (cause, remedy string) {
 		for _, q := range s.Longest {
 			names = append(names, fmt.Sprintf("'%s' in vhost '%s'", q.Name, q.VHost))
 		}
-		cause = fmt.Sprintf("the queues hold %s; the longest are %s", output.Messages(s.Messages), strings.Join(names, ", "))
+		cause = fmt.Sprintf("the queues hold %s; the longest are %s",
+			output.Messages(s.Messages), strings.Join(names, ", "))
 		return cause, "consume or purge some of these messages"
 	}
 	noun := "policy"

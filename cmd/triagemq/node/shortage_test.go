@@ -19,11 +19,16 @@ func TestExplainShortage(t *testing.T) {
 			"in the queues 'a', 'b', 'c', 'd', 'e' and 2 more",
 		"triagemq policy delete --vhost / order",
 	}, {
-		broker.MemoryShortage{Policy: &fsm.KeyPolicyView{VHost: "my shop", Name: "-x", Operator: true, Queues: []string{"a"}, Keys: 1}},
-		"operator-policy '-x' in vhost 'my shop' has created 1 key, with 0 messages still to be indexed, in the queues 'a'",
+		broker.MemoryShortage{Policy: &fsm.KeyPolicyView{
+			VHost: "my shop", Name: "-x", Operator: true, Queues: []string{"a"}, Keys: 1,
+		}},
+		"operator-policy '-x' in vhost 'my shop' has created 1 key, with 0 messages still to be indexed, " +
+			"in the queues 'a'",
 		"triagemq operator-policy delete --vhost 'my shop' -- '-x'",
 	}, {
-		broker.MemoryShortage{Messages: 500, Longest: []fsm.ObjectName{{VHost: "/", Name: "a"}, {VHost: "shop", Name: "b"}}},
+		broker.MemoryShortage{
+			Messages: 500, Longest: []fsm.ObjectName{{VHost: "/", Name: "a"}, {VHost: "shop", Name: "b"}},
+		},
 		"the queues hold 500 messages; the longest are 'a' in vhost '/', 'b' in vhost 'shop'",
 		"consume or purge some of these messages",
 	}} {

@@ -128,7 +128,8 @@ func Listed(dataDir string) (streams []fsm.ObjectName, err error) {
 	}
 	var entries []listEntry
 	if err := json.Unmarshal(raw, &entries); err != nil {
-		return nil, fmt.Errorf("%s is corrupt; delete it and run triagemq discard-stream again: %w", listPath(dataDir), err)
+		return nil, fmt.Errorf("%s is corrupt; delete it and run triagemq discard-stream again: %w",
+			listPath(dataDir), err)
 	}
 	for _, e := range entries {
 		streams = append(streams, fsm.ObjectName{VHost: string(e.VHost), Name: string(e.Name), Serial: e.Serial})

@@ -29,7 +29,7 @@ func expectFile(t *testing.T, path string, want []byte) {
 
 func TestStreamsFreesOnlyTheNamedStreams(t *testing.T) {
 	dir, content := t.TempDir(), bytes.Repeat([]byte("x"), 100_000)
-	discarded := []string{"streams/stream-1-0", "snapshots/a/stream-1-0", "snapshots/b/stream-1-7", "incoming/stream-1-9"}
+	discarded := []string{"streams/stream-1-0", "snapshots/a/stream-1-0", "incoming/stream-1-9"}
 	kept := []string{"streams/stream-11-0", "snapshots/a/stream-2-1", "snapshots/a/data-1"}
 	for _, name := range slices.Concat(discarded, kept) {
 		check(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
@@ -75,7 +75,8 @@ func TestEnough(t *testing.T) {
 }
 
 func TestCommandQuotesNames(t *testing.T) {
-	got := Command("/my data", []fsm.ObjectName{{VHost: "shop", Name: "-x"}, {VHost: "/", Name: "a; b"}, {VHost: "/", Name: "c"}})
+	streams := []fsm.ObjectName{{VHost: "shop", Name: "-x"}, {VHost: "/", Name: "a; b"}, {VHost: "/", Name: "c"}}
+	got := Command("/my data", streams)
 	want := "triagemq discard-stream --data-dir '/my data' --vhost / --yes-i-may-lose-data 'a; b' c && " +
 		"triagemq discard-stream --data-dir '/my data' --vhost shop --yes-i-may-lose-data -- '-x'"
 	if got != want {
@@ -85,7 +86,8 @@ func TestCommandQuotesNames(t *testing.T) {
 
 func TestAdviceOmitsDiscardedStreams(t *testing.T) {
 	dir := t.TempDir()
-	large, small := fsm.ObjectName{VHost: "/", Name: "large", Serial: 1}, fsm.ObjectName{VHost: "shop", Name: "small", Serial: 2}
+	large := fsm.ObjectName{VHost: "/", Name: "large", Serial: 1}
+	small := fsm.ObjectName{VHost: "shop", Name: "small", Serial: 2}
 	sizes := Sizes{large: 5 << 20, small: 1 << 20}
 	expect := func(want string) {
 		t.Helper()

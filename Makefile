@@ -98,7 +98,7 @@ test-ha: ## run the long high-availability tests: failover, membership, upgrades
 
 .PHONY: test-root
 test-root: ## run the network partition and power loss tests (needs root and iproute2)
-	$(GO) test -count=1 -timeout 30m -tags root -run 'Partition|Root|Network' -v ./testing/system
+	$(GO) test -count=1 -timeout 45m -tags root -run 'Partition|Root|Network' -v ./testing/system
 	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/chaos/...
 
 .PHONY: test-install

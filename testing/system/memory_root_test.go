@@ -248,6 +248,11 @@ type memoryRun struct {
 
 // startInCgroups starts three nodes, each in its own cgroup with the given memory limit.
 func startInCgroups(t *testing.T, limitMiB int, flags ...string) *memoryRun {
+	return startInCgroupsWith(t, limitMiB, func(cfg *harness.Config) { cfg.Args = append(cfg.Args, flags...) })
+}
+
+// startInCgroupsWith is like startInCgroups, but lets configure change the configuration.
+func startInCgroupsWith(t *testing.T, limitMiB int, configure func(*harness.Config)) *memoryRun {
 	m := &memoryRun{T: t, limit: int64(limitMiB) << 20, peak: make([]atomic.Int64, 3), queue: "memory"}
 	var hosts []harness.Host
 	for k := range 3 {
@@ -255,9 +260,11 @@ func startInCgroups(t *testing.T, limitMiB int, flags ...string) *memoryRun {
 		m.groups = append(m.groups, g)
 		hosts = append(hosts, g.Host())
 	}
-	m.c = must(harness.Open(harness.Config{Binary: harness.Binary(t), Dir: t.TempDir(), Nodes: 3, Hosts: hosts,
+	cfg := harness.Config{Binary: harness.Binary(t), Dir: t.TempDir(), Nodes: 3, Hosts: hosts,
 		// Long timeouts prevent elections on a busy machine.
-		Args: append([]string{"--heartbeat-timeout", "3s", "--election-timeout", "3s", "--lease-timeout", "2s"}, flags...)}))(t)
+		Args: []string{"--heartbeat-timeout", "3s", "--election-timeout", "3s", "--lease-timeout", "2s"}}
+	configure(&cfg)
+	m.c = must(harness.Open(cfg))(t)
 	ctx, stop := context.WithCancel(context.Background())
 	m.wg.Go(func() { m.pollPeaks(ctx) })
 	t.Cleanup(func() {
@@ -346,11 +353,18 @@ func (m *memoryRun) publish(n *harness.Node, size int) {
 // checkAlive fails the test if a node has exited or was killed by the OOM killer.
 func (m *memoryRun) checkAlive() {
 	m.Helper()
+	check(m.T, m.alive())
+}
+
+// alive returns an error if a node has exited or was killed by the OOM killer.
+func (m *memoryRun) alive() error {
 	for k, n := range m.c.Nodes {
 		if kills, err := m.groups[k].Kills(); err != nil || kills > 0 || !n.Running() {
-			m.Fatalf("%s: OOM kills = %d (error: %v), running = %v; want 0, true; %s; %d publishes confirmed", n.Name, kills, err, n.Running(), m.peaks(), m.confirmed.Load())
+			return fmt.Errorf("%s: OOM kills = %d (error: %v), running = %v; want 0, true; %s; %d publishes confirmed",
+				n.Name, kills, err, n.Running(), m.peaks(), m.confirmed.Load())
 		}
 	}
+	return nil
 }
 
 // peaks formats each node's peak memory use as a percentage of the limit.

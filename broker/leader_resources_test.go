@@ -129,8 +129,8 @@ func TestMovesDuringAlarm(t *testing.T) {
 
 		submit(&command.StartMove{Ref: ref(s), Name: "delete", Queue: "q", Way: command.WayTrash, Plan: all})
 		wantReady("after a deletion", fsm.DeletedQueue, messages)
-		deleted := browse.Plan{Filter: browse.Filter{Moved: "delete"}}
-		submit(&command.StartMove{Ref: ref(s), Name: "undo", Way: command.WayBack, Undoes: "delete", Plan: deleted.Encode()})
+		deleted := (&browse.Plan{Filter: browse.Filter{Moved: "delete"}}).Encode()
+		submit(&command.StartMove{Ref: ref(s), Name: "undo", Way: command.WayBack, Undoes: "delete", Plan: deleted})
 		wantReady("after its undo", "q", messages)
 
 		submit(&command.StartMove{Ref: ref(s), Name: "move", Queue: "q", Way: command.WayTo, To: "to", Plan: all})

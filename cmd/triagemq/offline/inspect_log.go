@@ -184,7 +184,8 @@ func (it *itemInfo) subject() (text string) {
 		text = fmt.Sprintf(" %d", it.Level)
 	case it.Resources != nil:
 		r := it.Resources
-		text = fmt.Sprintf(" MemoryAlarm=%t DiskAlarm=%t StreamCeilingBytes=%d", r.MemoryAlarm, r.DiskAlarm, r.StreamCeilingBytes)
+		text = fmt.Sprintf(" MemoryAlarm=%t DiskAlarm=%t StreamCeilingBytes=%d",
+			r.MemoryAlarm, r.DiskAlarm, r.StreamCeilingBytes)
 	}
 	return text
 }

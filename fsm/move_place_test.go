@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -225,4 +226,66 @@ func TestMoveKeepsTheOrderAcrossGenerations(t *testing.T) {
 	}
 	d.moveBodies(move, 2)
 	d.wantQueued("plain", "a1 a2")
+}
+
+// TestIDsStayUnique moves, edits, rejects and undoes at random. It reuses the names of moves, so
+// that undos meet the notes of other moves.
+func TestIDsStayUnique(t *testing.T) {
+	d := &keyDriver{driver: newDriver(t), unacked: map[string]Effect{}}
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.state.limits.movesKept = 2
+	d.declare("q", table("x-dead-letter-exchange", "amq.fanout", "x-key-from", "header:k", "x-key-ordered", true))
+	d.declare("other", table("x-key-from", "header:k", "x-key-ordered", true))
+	d.declare("plain", nil)
+	for _, queue := range []string{"other", "plain"} {
+		d.do(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: queue})
+	}
+	d.publish("a1 a2 a3 b1 b2")
+	random := rand.New(rand.NewPCG(1, 2))
+	queues := []string{"q", "other", "plain", DeletedQueue}
+	ref, edits := driverChannel, 0
+	for range 3000 {
+		// A refused edit closes its channel.
+		ref.Incarnation++
+		d.do(&command.OpenChannel{Ref: ref})
+		var all []MessageView
+		places := map[store.ID]bool{}
+		for _, queue := range queues {
+			for _, m := range d.messages(queue) {
+				place := store.ID{Index: m.ID.Index, Ordinal: m.ID.Ordinal >> flagBits}
+				if places[place] {
+					t.Fatalf("after entry %d, two messages have the place of %v", d.index, m.ID)
+				}
+				all, places[place] = append(all, m), true
+			}
+		}
+		m := all[random.IntN(len(all))]
+		name, to := string(rune('m'+random.IntN(3))), queues[random.IntN(3)]
+		move := moveNamedTo(name, m.Queue, to)
+		move.Ref = ref
+		move.Places = command.AppendPlace(nil, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal})
+		var c command.Command = &move
+		switch choice := random.IntN(20); {
+		case len(all) > 20:
+			move.Way = command.WayGone
+		case choice < 12:
+			move.Way = command.WayBack
+		case choice == 12:
+			d.do(&command.Get{Ref: ref, Queue: "q"}, &command.Nack{Ref: ref, Multiple: true})
+			continue
+		case choice < 17:
+			c = &command.ReplayEdited{
+				Ref: ref, Name: name, Queue: m.Queue, To: to, Index: m.ID.Index, Ordinal: m.ID.Ordinal,
+				Properties: m.Properties, Body: m.Body,
+			}
+		}
+		d.do(c)
+		if c != &move {
+			edits += d.count(Replied)
+		}
+	}
+	if edits < 50 {
+		t.Errorf("only %d edits were accepted, want at least 50", edits)
+	}
+	d.check()
 }

@@ -57,7 +57,9 @@ func stepAmongDelayed(restored bool) func(l *entryTimer) {
 		const source, count = DelayedPrefix + "later", 500
 		arguments := table(argDelayedType, "direct").Append(nil)
 		l.prepare(1, func(int) command.Command {
-			return &command.DeclareExchange{Ref: driverChannel, Name: "later", Type: DelayedExchangeType, Arguments: arguments}
+			return &command.DeclareExchange{
+				Ref: driverChannel, Name: "later", Type: DelayedExchangeType, Arguments: arguments,
+			}
 		})
 		delayed := publishWithHeaders("q0", table(headerDelay, int32(3_600_000)))
 		delayed.Exchange = []byte("later")
@@ -83,7 +85,9 @@ func moveScatteredOnRestored(priorities int) func(l *entryTimer) {
 		publish := func(i int) command.Command { return publishTo("q0", uint8(i%priorities), "") }
 		places := maxPlaces(l.backlog("q0", restoredBacklog/command.PlacesMax, publish))
 		l.restore()
-		l.apply(&command.MoveMessages{Ref: driverChannel, Queue: "q0", Way: command.WayTo, To: "q1", Name: "m", Places: places})
+		l.apply(&command.MoveMessages{
+			Ref: driverChannel, Queue: "q0", Way: command.WayTo, To: "q1", Name: "m", Places: places,
+		})
 		l.expectMoved(command.PlacesMax)
 	}
 }

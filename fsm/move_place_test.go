@@ -139,7 +139,8 @@ func TestEditKeepsThePlaceOfAJob(t *testing.T) {
 	for name, headers := range map[string][]any{"plain": nil, "with BCC": {headerBCC, content.Array{"other"}}} {
 		t.Run(name, func(t *testing.T) {
 			// The limits leave no room for one more message.
-			d := newOrderedDriver(t, argMaxLength, int32(3), "x-key-max-length", int32(3), "x-message-deduplication", true)
+			d := newOrderedDriver(t, argMaxLength, int32(3), "x-key-max-length", int32(3),
+				"x-message-deduplication", true)
 			for _, body := range []string{"a1", "a2", "a3"} {
 				d.publish(body, "x-deduplication-header", body)
 			}

@@ -134,7 +134,9 @@ func (s *State) WalkMessages(queue ObjectName, from MessagePosition, limit int, 
 
 // walkByArrival visits the ready and delayed messages of all of a queue's generations by ID. The
 // position after the last of them is before the first unacked message.
-func (s *State) walkByArrival(q *queue, from MessagePosition, limit int, visit func(store.Entry, store.Info) bool) MessagePosition {
+func (s *State) walkByArrival(
+	q *queue, from MessagePosition, limit int, visit func(store.Entry, store.Info) bool,
+) MessagePosition {
 	var lists []*store.Queue
 	for _, gen := range q.generations {
 		if !gen.draining {

@@ -75,7 +75,9 @@ func (p *Picker) orderKey(m *fsm.MessageView) fsm.OrderKey { return m.OrderKey(p
 
 // stallLeftKeys stalls the keys of the unverified messages that are still in their queue. It
 // reports whether it has finished before ctx ended.
-func (p *Picker) stallLeftKeys(ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, order *KeyOrder) (done bool) {
+func (p *Picker) stallLeftKeys(
+	ctx context.Context, queue fsm.ObjectName, scope *fsm.UndoScope, order *KeyOrder,
+) (done bool) {
 	left := &order.Unverified
 	if *left == (IDRange{}) {
 		return true

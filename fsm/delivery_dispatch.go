@@ -54,6 +54,7 @@ func (s *State) dispatch(q *queue) {
 	if q.paused || s.diverged {
 		return
 	}
+	drained := false
 	for c := q.waiting.first; c != nil; c = q.waiting.first {
 		if !c.canReceive() {
 			// Since the consumer joined the list, another queue has used up the shared prefetch
@@ -62,11 +63,15 @@ func (s *State) dispatch(q *queue) {
 			s.markDirty(q)
 			continue
 		}
+		if drained {
+			return // This saves a selection for each message when consumers keep up.
+		}
 		next := s.selectNext(q, nil)
 		if next.entry == 0 {
 			return
 		}
 		s.deliver(next.generation, next.entry, c)
+		drained = q.ready() == 0
 		if q.waiting.first != q.waiting.last || !c.canReceive() {
 			s.markDirty(q)
 			q.waiting.remove(c)
@@ -137,7 +142,10 @@ func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer 
 // message before this delivery. Only the consumer's node calls it, so only that node reads the
 // content, which may be on disk.
 func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
-	e, m := &s.effect, s.content(*info)
+	e, m := &s.effect, s.store.Unchecked(info.Message)
+	if !s.store.IsSound(info.Message) {
+		m = s.content(*info) // fetches an intact copy
+	}
 	e.Kind, e.Ref, e.Delivery, e.Quorum = Delivered, ch.ref(), s.lastDelivery, q.args.quorum
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flagsOf(info.ID).visibleProperties(m.Properties), m.Body

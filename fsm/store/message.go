@@ -145,8 +145,11 @@ func (s *Store) Content(m Message) Content {
 // IsSound reports whether a message's content is intact. It verifies the checksum only for contents
 // in data files, and assumes that those in memory are intact.
 func (s *Store) IsSound(m Message) bool {
+	if !s.inFile(m) {
+		return true
+	}
 	r, head, body := s.content(m)
-	return !s.inFile(m) || r.matches(head, body)
+	return r.matches(head, body)
 }
 
 // inFile reports whether a message's head or body is in a file.

@@ -31,6 +31,9 @@ func (l *priorityLevels) highest() *priorityLevel { return &l.used[len(l.used)-1
 // another level is created or dropped.
 func (l *priorityLevels) at(priority uint8) *priorityLevel {
 	word, bit := priority>>6, uint64(1)<<(priority&63)
+	if len(l.used) == 1 && l.inUse[word]&bit != 0 {
+		return &l.used[0] // Most queues use only one priority.
+	}
 	i := l.rank(priority)
 	if l.inUse[word]&bit == 0 {
 		l.inUse[word] |= bit

@@ -69,7 +69,8 @@ func (r *schedulerRun) endLease() {
 	if r.random.IntN(3) == 0 {
 		r.logf("return %s", m.body)
 		m.leased = false
-		r.run(&command.Extend{Ref: driverSession, Queue: "q", Extensions: []command.Extension{{Handle: r.handles[m.body]}}})
+		now := command.Extension{Handle: r.handles[m.body]}
+		r.run(&command.Extend{Ref: driverSession, Queue: "q", Extensions: []command.Extension{now}})
 		return
 	}
 	r.logf("delete %s", m.body)

@@ -125,6 +125,6 @@ func (b *backlogOrderChecker) Finish() Result {
 	if b.blockedOps == 0 {
 		b.markUnknown("no move or deletion began while a key waited for a retry")
 	}
-	return b.result("%d deliveries checked for the order of their keys; %d moves and deletions began while a key waited for a retry",
+	return b.result("%d deliveries checked for order; %d moves and deletions began while a key waited for a retry",
 		b.deliveries, b.blockedOps)
 }

@@ -81,7 +81,7 @@ func TestOrderedTriage(t *testing.T) {
 		text := strings.Replace(orderedTriageScript, c.from, c.to, 1)
 		r := parseScript(t, "ordered-triage work failed parked triagemq.deleted", text, 0).check()[c.checker]
 		if r.Verdict != c.verdict {
-			t.Errorf("%s: verdict = %s, want %s; summary: %s; anomalies: %v", c.about, r.Verdict, c.verdict, r.Summary, r.Anomalies)
+			t.Errorf("%s: verdict = %s, want %s; %s; %v", c.about, r.Verdict, c.verdict, r.Summary, r.Anomalies)
 		} else if c.anomaly != "" && r.Anomalies[0].Kind != c.anomaly {
 			t.Errorf("%s: anomalies = %v, want %q first", c.about, r.Anomalies, c.anomaly)
 		}

@@ -130,7 +130,8 @@ func (t *triageChecker) observeMessage(e *history.Event) {
 	}
 	if m != nil && e.Value.Revision != m.revision {
 		anomaly.Kind = Corrupt
-		t.addAnomaly(anomaly, "in %s has had %d edits after %s, but should have had %d", queue, e.Value.Revision, t.lastOp, m.revision)
+		t.addAnomaly(anomaly, "in %s has had %d edits after %s, but should have had %d",
+			queue, e.Value.Revision, t.lastOp, m.revision)
 	}
 }
 

@@ -201,10 +201,12 @@ func (w *triageWorkload) sendEdit(ctx context.Context, c *operatorConn, op *hist
 	}
 	job := &page.Messages[0]
 	headers := map[string]string{revisionHeader: strconv.Itoa(revisionOf(job.Properties.Headers) + 1)}
-	changes, err := json.Marshal(map[string]any{"properties": map[string]any{"headers": headers, "priority": w.anyPriority()}})
+	properties := map[string]any{"headers": headers, "priority": w.anyPriority()}
+	changes, err := json.Marshal(map[string]any{"properties": properties})
 	if err != nil {
 		return err
 	}
 	query := url.Values{"to": {op.To}, "name": {op.Name}}
-	return c.send(ctx, http.MethodPost, c.messagesPath(op.From)+"/"+job.ID+"/replay?"+query.Encode(), string(changes), nil)
+	target := c.messagesPath(op.From) + "/" + job.ID + "/replay?" + query.Encode()
+	return c.send(ctx, http.MethodPost, target, string(changes), nil)
 }

@@ -17,7 +17,9 @@ import (
 // All attempts send the same name and the same up_to parameter, which a dry run determines first.
 // up_to excludes messages that entered the queue after that dry run. An attempt that the client has
 // abandoned may still be executed much later, for example by a paused node. It then finds nothing
-// to move, because messages that have returned since are newer than up_to.
+// to move, because messages that have returned since are newer than up_to. That does not hold
+// after an undo into an ordered queue, which restores the old IDs. There the workload relies on the
+// node of an abandoned attempt catching up, or being declared down, before that undo.
 type moveRequest struct {
 	op    *history.Operation
 	query url.Values

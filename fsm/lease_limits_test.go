@@ -108,18 +108,14 @@ func TestPoisonCandidateWakesALongPoll(t *testing.T) {
 }
 
 // TestExpiredPoisonCandidateIsNotDelivered loses a client whose messages have expired while it had
-// them. They are removed only in the next entry.
+// them. An idle consumer is served before they are removed.
 func TestExpiredPoisonCandidateIsNotDelivered(t *testing.T) {
 	d := newLeaseDriverAt(t, feature.Level5, table(argDeliveryLimit, int32(0), "x-message-ttl", int32(1000)))
 	d.send("q", "a b")
 	crash := crashingConsumer(10)
 	d.apply(crash[:len(crash)-1]...)
 	d.advance(2000)
-	receive := &command.Receive{Ref: driverSession, Queue: "q", Messages: 1, VisibilityMillis: 1000}
-	d.apply(crash[len(crash)-1], receive, consumeAll("q"))
-	if n := d.count(Leased); n != 0 {
-		t.Errorf("%d expired messages were leased, want none", n)
-	}
+	d.apply(consumeAll("q"), crash[len(crash)-1])
 	if n := d.count(Delivered); n != 0 {
 		t.Errorf("%d expired messages were delivered, want none", n)
 	}

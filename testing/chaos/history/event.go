@@ -113,7 +113,7 @@ type Value struct {
 	LeaseMillis int64 `json:"lease_ms,omitempty"`
 
 	Operation *Operation `json:"operation,omitempty"`
-	// OrderedKey is the key of a message in a workload of KindOrderedTriage, where Key is its group.
+	// OrderedKey is the key of a message in KindOrderedTriage, where Key is its group.
 	OrderedKey string `json:"ordered_key,omitempty"`
 	Revision   int    `json:"revision,omitempty"` // the number of edits that this copy has had
 	Retrying   bool   `json:"retrying,omitempty"` // a listed message waits for its retry

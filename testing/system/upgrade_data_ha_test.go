@@ -35,10 +35,10 @@ func TestHAUpgradeStoredData(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				c := harness.StartBinary(t, old.binary, 1)
 				n := c.Nodes[0]
-				(&upgrade{t: t, c: c}).awaitLevel(old.level)
 				finishEarly := beginTasks(t, n, "snapshot", old.level)
 				var tenants []*tenant
 				if old.level >= feature.Level4 {
+					(&upgrade{t: t, c: c}).awaitLevel(old.level)
 					tenants = append(tenants, newTenant(t, n, "snapshot"))
 				}
 				publishBacklog(t, c)

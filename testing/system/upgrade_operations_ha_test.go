@@ -31,7 +31,7 @@ func TestHAUpgradeOperations(t *testing.T) {
 			history.KindTriage, workload.KindBulk, history.KindDead, history.KindExpire, history.KindDelay,
 		}
 		if old.level >= feature.Level4 {
-			// An ordered queue changes the order in which the moves of its virtual host take messages.
+			// An ordered queue changes the order in which all moves take their messages.
 			workloads = append(workloads, history.KindOrdered)
 		}
 		u.runUnderChaosLoad(workloads, func() { u.upgradeWithTasks(old) })

@@ -93,7 +93,7 @@ var admissionWays = []admissionWay{
 		c.apply(attributeChange("source", AttributeDeadLetterQueue, "d0", AttributeMaxReceives, "1"), receive, receive)
 	}},
 	{
-		name: "move", functions: []string{"moveOne"}, causes: []arrivalCause{causeMove},
+		name: "move", functions: []string{"moveOne", "mayArrive"}, causes: []arrivalCause{causeMove},
 		prepare: storedWith(), send: func(c *admissionCell) { c.moveFirst("source", command.WayTo, "d0") },
 	},
 	{name: "replay", prepare: failedInDestination, send: func(c *admissionCell) { c.moveFirst("source", command.WayHome, "") }},

@@ -9,14 +9,15 @@ import (
 // whether it may, and State.enqueue stores it and cannot fail. The decision depends on the cause of
 // the arrival and on the type of each destination (admission_destination.go):
 //
-//	cause                 length limits     quota            alarms           if not admitted
-//	publish, transaction  reject-publish    must fit         (the node waits) refused
-//	trace                 reject-publish    below 80 %       none in an alarm skipped
-//	edit                  must fit          must fit         disk, if stream  refused
-//	move                  must fit          outgrowsQuota    disk, if stream  stays where it is
-//	deletion              -                 -                -                -
-//	rejection, timer      -                 see pressure     see pressure     postponed
-//	early release         must fit          see pressure     see pressure     stays where it is
+//   - A publish, a send or a transaction is refused by a quota, and by a length limit with
+//     reject-publish. During an alarm, the node blocks it before it reaches the log.
+//   - A trace is skipped during an alarm, from 80% of a quota on, and where it does not fit.
+//   - An edited copy is refused unless it fits the quota, the length limits and the disk.
+//   - A moved message stays where it is unless it fits the length limits and the disk. A quota
+//     bounds only the headers that it gains.
+//   - A deleted message is always admitted.
+//   - A dead letter or a due message is postponed under the conditions in the type pressure. One
+//     that an operator releases early must also fit the length limits.
 //
 // Quotas and alarms exist from feature level 5 on. Below it no quota can be set and no alarm is in
 // the log, so most rules need no check of the level.
@@ -63,8 +64,8 @@ type arrival struct {
 	dedup     dedupRequest
 	earlier   *admittedEarlier // nil unless the command has other messages
 	overlay   *txOverlay       // set for causeTransaction
-	overtakes bool             // older messages from the same place are postponed
-	place     *keptPlace       // nil unless it takes an earlier place in its one queue
+	overtakes bool             // admitting it would overtake postponed messages of its source
+	place     *keptPlace       // the position that an undo or an edit reuses, or nil
 
 	// admit sets the following fields.
 	verdict         verdict
@@ -85,13 +86,13 @@ type dedupRequest struct {
 // admittedEarlier adds up the messages of a command that have been admitted, so that the limits
 // apply to the command as a whole.
 type admittedEarlier struct {
-	usage            Usage // of those that are not enqueued yet
-	streamBytes      int64 // the same for streams alone
+	usage            Usage // usage of the admitted messages that are not enqueued yet
+	streamBytes      int64 // bytes that those messages add to streams
 	extraStreamBytes int64 // see streamCopies; includes those that are enqueued
 }
 
-// admit decides whether a message may enter its destinations, and reports whether it may. It
-// changes nothing that is replicated, except that it charges for its work.
+// admit decides whether a message may enter its destinations, and reports whether it may. Its
+// only effect on the replicated state is to add to the entry's work count.
 func (s *State) admit(a *arrival) bool {
 	switch a.cause {
 	case causePublish, causeSend:
@@ -124,8 +125,8 @@ func (a *arrival) decide(r *refusal) {
 	}
 }
 
-// admitPublish checks a client's message. It moves the queues that are full to a.full, and leaves
-// it to the caller whether the other queues get the message.
+// admitPublish checks a client's message. It moves the queues that are full to a.full. The
+// caller decides whether the other queues get the message.
 func (s *State) admitPublish(a *arrival) *refusal {
 	if a.cause == causePublish || s.level >= feature.Level5 {
 		if reason := s.checkStreamCopies(a); reason != "" {
@@ -157,8 +158,9 @@ func (s *State) checkPublishQuota(a *arrival, copies int) *refusal {
 	return s.checkClientQuota(a.vhost, change)
 }
 
-// checkClientQuota is like vhost.checkQuota, and counts a refusal. A diverged state keeps the
-// messages that were consumed, so its usage must not refuse a publish that was confirmed.
+// checkClientQuota is like vhost.checkQuota, and counts a refusal. An offline recovery
+// (State.diverged) keeps messages that were already consumed, so its usage is too high. It must not
+// refuse a publish that the cluster confirmed.
 func (s *State) checkClientQuota(v *vhost, change Usage) *refusal {
 	r := v.checkQuota(change)
 	if r == nil || s.diverged {
@@ -224,10 +226,17 @@ func (s *State) admitTrace(a *arrival) verdict {
 
 // admitEdit checks an edited copy. It adds to the usage, because the original is kept for an undo.
 func (s *State) admitEdit(a *arrival) *refusal {
-	if s.admitMove(a) != verdictAdmitted {
-		return refuse(PreconditionFailed, "%s is full", queueLabel(a.queues[0].name, a.vhost))
+	if r := s.checkClientQuota(a.vhost, a.usageOf(1)); r != nil {
+		return r
 	}
-	return s.checkClientQuota(a.vhost, a.usageOf(1))
+	if s.admitMove(a) == verdictAdmitted {
+		return nil
+	}
+	label := queueLabel(a.queues[0].name, a.vhost)
+	if a.queues[0].stream != nil {
+		return refuse(PreconditionFailed, "a node does not have enough disk space for %s", label)
+	}
+	return refuse(PreconditionFailed, "%s is full", label)
 }
 
 // admitMove checks a message that only changes its place. It never displaces another message.
@@ -243,11 +252,11 @@ func (s *State) admitMove(a *arrival) verdict {
 	return verdictAdmitted
 }
 
-// pressure says why the broker must be careful with a dead letter or a due message. Such a message
+// pressure lists the conditions that can postpone a dead letter or a due message. Such a message
 // has no publisher to refuse or to block, so it waits where it is. It still moves on if consumers
 // are keeping up, because they may need it in order to free the memory or the quota.
 type pressure struct {
-	alarm     bool // an alarm is raised, and no consumer paces the message
+	alarm     bool // an alarm is raised; false for a rejected message with one destination
 	diskFull  bool // its copies for streams must not be written
 	overQuota bool // its further copies or its new headers exceed a quota
 	overtakes bool // see arrival.overtakes
@@ -278,12 +287,13 @@ func (s *State) admitForwarded(a *arrival) verdict {
 	return verdictAdmitted
 }
 
-// headerAllowanceBytesMin is the least by which new headers may take the usage above max-bytes.
+// New headers may exceed max-bytes by the quota itself or by headerAllowanceBytesMin, whichever is
+// more.
 const headerAllowanceBytesMin = 16 << 20
 
 // outgrowsQuota reports whether the headers that a stored message gains on its way would take the
-// usage too far above max-bytes. Dead letters and moves must work at the quota, so they may double
-// it. Without a bound, they could make tiny messages a hundred times as large.
+// usage too far above max-bytes. Dead letters and moves must work at the quota, so they get an
+// allowance. Without a bound, they could make tiny messages a hundred times as large.
 func (s *State) outgrowsQuota(a *arrival) bool {
 	quota := a.vhost.quotas.Bytes
 	if quota < 0 || a.source == 0 {

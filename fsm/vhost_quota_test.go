@@ -113,6 +113,19 @@ func TestNewHeadersCannotOutgrowTheQuota(t *testing.T) {
 	d.wantPostponed("q", 0)
 }
 
+func TestEditAtAQuotaNamesTheQuota(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.declare("full", table("x-max-length", int32(0)))
+	d.publishMany("q", 1)
+	d.setQuota(command.QuotaMessages, 1)
+	m := d.messages("q")[0]
+	d.expectCode(&command.ReplayEdited{
+		Ref: driverChannel, Queue: "q", Index: m.ID.Index, Ordinal: m.ID.Ordinal,
+		To: "full", Name: "edit", Properties: m.Properties,
+	}, QuotaExceeded, "max-messages")
+}
+
 func TestDefaultQuotasApplyToNewVirtualHosts(t *testing.T) {
 	d := newReplicatedDriver(t, feature.Level5)
 	d.apply(&command.PutQuota{Name: command.QuotaBytes, Value: 100}, &command.PutVHost{Name: "new"},

@@ -10,8 +10,8 @@ import (
 )
 
 // This file decides which commands a node refuses while it is short of memory. Blocking publishers
-// is not enough then, because no consumer drains the memory of a queue, a user or a filter policy.
-// The decision is made before the log, so it need not be deterministic.
+// is not enough then, because consuming messages does not free the memory that queue objects, users
+// or filter policies take. The decision is made before the log, so it need not be deterministic.
 
 // ErrMemoryShort means that a command was not submitted because it would grow the state.
 var ErrMemoryShort = errors.New("this node is short of memory")
@@ -33,7 +33,7 @@ func (n *Node) CheckMemory(ctx context.Context, who Requester, c command.Command
 	if !n.MemoryShort() || ctx.Value(memoryExemption{}) != nil {
 		return nil
 	}
-	// The encoded form has the kind, and c may stand for several commands.
+	// Encode and decode c to get its kind, and to split it if it holds several commands.
 	commands, err := command.DecodeAll(c.Append(nil))
 	if err != nil {
 		return err
@@ -73,8 +73,8 @@ func (n *Node) checkRequestMemory(ctx context.Context, who Principal, build Buil
 
 type memoryExemption struct{}
 
-// WithoutMemoryCheck returns a context under which CheckMemory accepts every command. It is for the
-// changes that a node must make before it can serve the operator who would free memory.
+// WithoutMemoryCheck returns a context under which CheckMemory accepts every command. It is for
+// changes at startup. If they were refused, the node could not start and nobody could free memory.
 func WithoutMemoryCheck(ctx context.Context) context.Context {
 	return context.WithValue(ctx, memoryExemption{}, true)
 }
@@ -93,8 +93,8 @@ func alwaysGrows(*fsm.State, Requester, command.Command) bool { return true }
 // addsNothing is the rule for commands that remove something or change it in place.
 func addsNothing(*fsm.State, Requester, command.Command) bool { return false }
 
-// addsMessages is the rule for commands that wait for the memory and disk alarms instead. The
-// memory alarm is raised long before memory is short.
+// addsMessages is the rule for commands that add messages. They are not refused here, because the
+// memory alarm blocks them long before memory is short.
 func addsMessages(*fsm.State, Requester, command.Command) bool { return false }
 
 // neededToRecover is the rule for commands without which nobody could log in, drain a queue or
@@ -183,5 +183,5 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindDeleteSchedule:        addsNothing,
 	command.KindRevokeAccessKey:       addsNothing,
 
-	math.MaxUint8: alwaysGrows, // the command of the feature level that only test builds have
+	math.MaxUint8: alwaysGrows, // a command that exists only in test builds
 }

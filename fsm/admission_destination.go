@@ -65,8 +65,8 @@ func (d *queueDestination) acceptsTrace(c *store.Content, level uint32) bool {
 	return usage.Bytes <= traceBytesMax
 }
 
-// acceptsUnder leaves out the queue's own postponed messages. A work queue and its delay queue
-// could otherwise wait for each other.
+// acceptsUnder does not count postponed messages toward the queue's backlog. A work queue and its
+// delay queue could otherwise wait for each other.
 func (d *queueDestination) acceptsUnder(p pressure) bool {
 	q := (*queue)(d)
 	if p.overtakes && q.args.scheduling.keyOrdered {
@@ -78,8 +78,8 @@ func (d *queueDestination) acceptsUnder(p pressure) bool {
 // hasRoomFor is always true, because retention makes room in a stream after the append.
 func (*streamDestination) hasRoomFor(*store.Content) bool { return true }
 
-// acceptsTrace does not limit a stream whose retention does. Retention removes messages only when
-// others arrive, so a larger stream would never get a trace again.
+// acceptsTrace exempts a stream that has max-length-bytes from traceBytesMax. Such a stream shrinks
+// only when messages arrive, so once above traceBytesMax it would never get a trace again.
 func (d *streamDestination) acceptsTrace(c *store.Content, level uint32) bool {
 	if level < feature.Level5 || d.args.stream.Bytes > 0 {
 		return true
@@ -87,8 +87,8 @@ func (d *streamDestination) acceptsTrace(c *store.Content, level uint32) bool {
 	return d.stream.usage().Bytes+c.Usage().Bytes <= traceBytesMax
 }
 
-// acceptsUnder ignores a memory alarm, because a stream keeps its messages on disk. No consumer
-// empties a stream, so it takes nothing beyond a quota.
+// acceptsUnder ignores a memory alarm, because a stream keeps its messages on disk. Consuming does
+// not shrink a stream, so a stream accepts nothing above a quota.
 func (*streamDestination) acceptsUnder(p pressure) bool {
 	return !p.diskFull && !p.overQuota && !p.overtakes
 }

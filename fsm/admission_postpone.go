@@ -9,11 +9,11 @@ import (
 
 // A dead letter or a due message that State.admit tells to wait is postponed. It stays in its queue
 // or delayed exchange as it is, so waiting takes no more space, and a purge or a move can still
-// take it. It is never delivered from there. The deadline of its queue or exchange tries the
-// postponed messages again in order, and stops at the first one that still has to wait.
+// take it. It is never delivered from there. A timer of the queue or exchange retries the postponed
+// messages in order, and stops at the first one that still has to wait.
 
-// These are the intervals between tries. Polling needs no call at the many places that can make
-// room, and writes one Tick per interval however many messages wait.
+// These are the intervals between tries. With polling, the many operations that free space need not
+// wake postponed messages. It writes one Tick per interval however many messages wait.
 const (
 	postponedRetryMillis     = 1000
 	postponedRetrySoonMillis = 100 // after a try in which some messages moved on
@@ -154,8 +154,8 @@ func (x *exchange) onDeadline(s *State) {
 	s.budget-- // many exchanges may be due at once
 }
 
-// checkPostponed verifies that every postponed message has a cause that fits its place, and a
-// deadline at which it is tried again.
+// checkPostponed verifies that every postponed message has a deadline at which it is retried. Its
+// reason must be postponedDue in an exchange, and a dead-letter reason in a queue.
 func (k *checker) checkPostponed() {
 	for _, gen := range bySerial(k.s.generations) {
 		if gen.draining || gen.messages.Postponed() == 0 {

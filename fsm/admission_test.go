@@ -22,8 +22,8 @@ import (
 //	quotas  max-messages, max-bytes, max-messages with empty destinations
 //	alarms  memory, memory with a backlog, disk, disk with a backlog, stream ceiling
 //
-// Only a queue has limits, and only the first of two. The nodes block publishers during an alarm,
-// so a publish that has reached the log is stored.
+// Limits are set only on the first destination, and only if it is a queue. The nodes block
+// publishers during an alarm, so a publish that has reached the log is stored.
 var admissionTable = map[string]admissionRow{
 	"publish": clientRow,
 	"publish without confirms": {
@@ -92,12 +92,12 @@ var (
 const (
 	outcomeStored    = '+' // every destination has the message
 	outcomePartial   = '~' // only some have it
-	outcomeRefused   = 'R' // none has it, and the client is told
+	outcomeRefused   = 'R' // no destination has it, and the client gets an error
 	outcomeQuota     = 'Q' // the same, with QuotaExceeded
 	outcomePostponed = 'P' // it waits in its source, and arrives once the condition has ended
 	outcomeStays     = 'S' // it is still in its source, unchanged
 	outcomeDeleted   = 'd' // it is in DeletedQueue
-	outcomeDropped   = 'x' // it is nowhere, and nobody is told
+	outcomeDropped   = 'x' // it is dropped without an error
 )
 
 // admissionRow has the outcomes of one way in. A field is empty if that way cannot address such

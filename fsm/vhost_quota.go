@@ -7,7 +7,7 @@ import (
 )
 
 // A virtual host's usage is the sum over its queues, delayed exchanges and streams. The store keeps
-// the first two current through store.Queue.CountIn, and streamState.recount adds the third. Usage
+// the first two current through store.Queue.CountIn, and State.recountStream adds the third. Usage
 // is known at every feature level, and State.admit compares it with the quotas.
 
 // Usage is a number of stored messages and their size. A message counts once for each queue, stream
@@ -85,8 +85,8 @@ func (gen *generation) countFor(v *vhost) {
 }
 
 // orphan detaches a generation from its deleted queue or exchange. Its messages count until they
-// are gone, or a tenant could store any amount by receiving messages and then deleting their queue.
-// Snapshots below feature level 5 cannot record that.
+// are gone. Otherwise a tenant could store any amount by receiving messages and then deleting their
+// queue. Snapshots below feature level 5 cannot record that.
 func (s *State) orphan(gen *generation, reason removalReason) {
 	gen.queue, gen.exchange, gen.deletedAs = nil, nil, reason
 	if s.level < feature.Level5 {
@@ -175,7 +175,7 @@ func (k *checker) checkUsage() {
 	}
 	for _, v := range bySerial(k.s.vhosts) {
 		if v.usage != usage[v] {
-			k.failf("virtual host %d has the usage %+v, and counts %+v", v.serial, usage[v], v.usage)
+			k.failf("virtual host %d: recomputed usage is %+v, but the stored total is %+v", v.serial, usage[v], v.usage)
 		}
 	}
 }

@@ -79,8 +79,8 @@ func (n *Node) takeTokens(b *throttle.Bucket, vhost string, messages int) error 
 }
 
 const (
-	// throttledBlockDelay is how long a publish waits before its Handler is told that it is
-	// blocked. It is longer than the time between two tokens at the lowest rate.
+	// throttledBlockDelay is how long a publish waits before the node calls
+	// Handler.Blocked. It is longer than the time between two tokens at the lowest rate.
 	throttledBlockDelay = 2 * time.Second
 	// throttledStatePeriod is how long after a wait a connection is still reported as throttled.
 	throttledStatePeriod = 2 * time.Second
@@ -115,9 +115,9 @@ func (s *Session) BorrowToken() {
 	}
 }
 
-// AwaitToken waits for the token for one message. During a long wait, the Handler is told that the
-// session is blocked. It returns ErrSessionOver or the context's error if it has no token. The next
-// call then continues the same wait, with its place in the queue.
+// AwaitToken waits for the token for one message. During a long wait, it calls Handler.Blocked. It
+// returns ErrSessionOver or the context's error if it has no token. The next call then
+// continues the same wait, with its place in the queue.
 func (s *Session) AwaitToken(ctx context.Context) error {
 	t := &s.throttle
 	if b := s.bucket(); b != nil {

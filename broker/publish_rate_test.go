@@ -23,9 +23,9 @@ func setRate(t *testing.T, n *Node, vhost string, rate int64) {
 	synctest.Wait()
 }
 
-// floodOf returns a function that publishes to the missing queue "q" as fast as the rate allows,
+// publishOf returns a function that publishes to the missing queue "q" as fast as the rate allows,
 // until its context ends. If txSize is not 0, it uses transactions of that size.
-func floodOf(txSize int) func(context.Context, *testing.T, *Node) {
+func publishOf(txSize int) func(context.Context, *testing.T, *Node) {
 	return func(ctx context.Context, t *testing.T, n *Node) {
 		s, _ := openSession(t, n)
 		encoded := (&command.Publish{Ref: ref(s), RoutingKey: []byte("q"), Properties: []byte{0, 0}}).Append(nil)
@@ -41,7 +41,7 @@ func floodOf(txSize int) func(context.Context, *testing.T, *Node) {
 	}
 }
 
-func floodWithSends(ctx context.Context, t *testing.T, n *Node) {
+func publishWithSends(ctx context.Context, t *testing.T, n *Node) {
 	for ctx.Err() == nil {
 		_, err := n.Send(t.Context(), guest, sendBodies("sends", 0, "a", "b", "c"))
 		var throttled *ThrottledError
@@ -68,10 +68,10 @@ func publishedInCluster(c *memCluster) (total uint64) {
 
 func TestPublishRateIsForTheWholeCluster(t *testing.T) {
 	const rate, seconds = 20, 40
-	floods := map[string]func(context.Context, *testing.T, *Node){
-		"publishes": floodOf(0), "transactions": floodOf(25), "sends": floodWithSends,
+	publishers := map[string]func(context.Context, *testing.T, *Node){
+		"publishes": publishOf(0), "transactions": publishOf(25), "sends": publishWithSends,
 	}
-	for name, flood := range floods {
+	for name, publish := range publishers {
 		for _, nodes := range []int{1, 3} {
 			inCluster(t, 3, func(t *testing.T, c *memCluster) {
 				mustRequest(t, c.nodes[0].node, createQueue("sends"))
@@ -79,7 +79,7 @@ func TestPublishRateIsForTheWholeCluster(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				var clients sync.WaitGroup
 				for _, m := range c.nodes[3-nodes:] {
-					clients.Go(func() { flood(ctx, t, m.node) })
+					clients.Go(func() { publish(ctx, t, m.node) })
 				}
 				time.Sleep(15 * time.Second) // repays the first bursts
 				before := publishedInCluster(c)
@@ -215,7 +215,7 @@ func TestReplayIsNotCharged(t *testing.T) {
 		setRate(t, c.nodes[0].node, "/", 20)
 		ctx, stop := context.WithTimeout(t.Context(), 10*time.Second)
 		defer stop()
-		floodOf(0)(ctx, t, c.nodes[0].node)
+		publishOf(0)(ctx, t, c.nodes[0].node)
 		synctest.Wait()
 		c.step.Lock()
 		c.crash(2)

@@ -38,8 +38,8 @@ func inCluster(t *testing.T, rate int64, f func(t *testing.T, c *cluster)) {
 	})
 }
 
-// flood starts a connection that publishes transactions of the given size as fast as it may.
-func (c *cluster) flood(node, size int) {
+// saturate starts a connection that publishes transactions of the given size as fast as it may.
+func (c *cluster) saturate(node, size int) {
 	b := c.buckets[node]
 	c.running.Go(func() {
 		for b.TryTake() || c.await(b) {
@@ -104,7 +104,7 @@ func TestClusterGetsItsRate(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			inCluster(t, tc.rate, func(t *testing.T, c *cluster) {
 				for _, node := range tc.connections {
-					c.flood(node, tc.size)
+					c.saturate(node, tc.size)
 				}
 				c.measure(10 * time.Second) // repays the first bursts
 				_, sum := c.measure(tc.period)
@@ -118,10 +118,10 @@ func TestClusterGetsItsRate(t *testing.T) {
 
 func TestOtherNodesDoNotStarveANode(t *testing.T) {
 	inCluster(t, 1000, func(t *testing.T, c *cluster) {
-		c.flood(0, 1)
+		c.saturate(0, 1)
 		c.measure(time.Second)
 		c.buckets[1].Observe(100_000) // as if the node had applied a backlog of entries
-		c.flood(1, 1)
+		c.saturate(1, 1)
 		each, sum := c.measure(10 * time.Second)
 		if each[1] < 245 {
 			t.Errorf("the second node published %.0f messages per second, want its reserve of 250", each[1])
@@ -134,7 +134,7 @@ func TestOtherNodesDoNotStarveANode(t *testing.T) {
 
 func TestRequestsTakeTurnsWithWaiters(t *testing.T) {
 	inCluster(t, 100, func(t *testing.T, c *cluster) {
-		c.flood(0, 1)
+		c.saturate(0, 1)
 		c.measure(time.Second)
 		before, admitted := c.published[0].Load(), int64(0)
 		for range 10_000 {

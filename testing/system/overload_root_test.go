@@ -20,118 +20,118 @@ import (
 )
 
 const (
-	floodDiskBytes  = 900 << 20
-	floodQuotaBytes = 48 << 20
-	floodCopies     = 40 // queues or streams behind a fan-out
+	overloadDiskBytes  = 900 << 20
+	overloadQuotaBytes = 48 << 20
+	overloadCopies     = 40 // queues or streams behind a fan-out
 )
 
-var floodBody = strings.Repeat("x", 512<<10)
+var overloadBody = strings.Repeat("x", 512<<10)
 
-// floodWay is one way in which messages enter the virtual host "/".
-type floodWay struct {
+// overloadWay is one way in which messages enter the virtual host "/".
+type overloadWay struct {
 	name string
-	// start sets the flood up, and returns a step to repeat. The step is nil if the broker
+	// start sets the overload up, and returns a step to repeat. The step is nil if the broker
 	// continues by itself. A step that is refused or blocked returns an error.
-	start func(f *flood) (step func() error)
+	start func(f *overload) (step func() error)
 	// free deletes the backlog. If it is nil, all queues and streams are deleted.
-	free func(f *flood)
+	free func(f *overload)
 }
 
-var floodWays = []floodWay{
-	{name: "publishes", start: func(f *flood) func() error {
+var overloadWays = []overloadWay{
+	{name: "publishes", start: func(f *overload) func() error {
 		f.declare("q", nil)
-		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(floodBody)})
-	}, free: func(f *flood) { f.must("DELETE", "queues/%2F/q/contents", "") }},
+		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(overloadBody)})
+	}, free: func(f *overload) { f.must("DELETE", "queues/%2F/q/contents", "") }},
 
-	{name: "small publishes to many queues", start: func(f *flood) func() error {
+	{name: "small publishes to many queues", start: func(f *overload) func() error {
 		f.fanOut("amq.fanout", nil)
 		return f.publisher("amq.fanout", "", 500, amqp.Publishing{Body: []byte("x")})
 	}},
 
-	{name: "a consumer that never acks", start: func(f *flood) func() error {
+	{name: "a consumer that never acks", start: func(f *overload) func() error {
 		f.declare("q", nil)
 		f.consume("q", func(amqp.Delivery) {})
-		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(floodBody)})
+		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(overloadBody)})
 	}},
 
-	{name: "transactions", start: func(f *flood) func() error {
+	{name: "transactions", start: func(f *overload) func() error {
 		f.declare("q", asStream)
 		return f.onChannel(func(ch *amqp.Channel) error {
 			err := ch.Tx()
 			for range 8 {
-				err = errors.Join(err, ch.Publish("", "q", false, false, amqp.Publishing{Body: []byte(floodBody)}))
+				err = errors.Join(err, ch.Publish("", "q", false, false, amqp.Publishing{Body: []byte(overloadBody)}))
 			}
 			return errors.Join(err, ch.TxCommit())
 		})
-	}, free: func(f *flood) { f.must("PUT", "policies/%2F/p", `{"pattern":"","definition":{"max-age":"1s"}}`) }},
+	}, free: func(f *overload) { f.must("PUT", "policies/%2F/p", `{"pattern":"","definition":{"max-age":"1s"}}`) }},
 
-	{name: "HTTP", start: func(f *flood) func() error {
+	{name: "HTTP", start: func(f *overload) func() error {
 		f.declare("q", nil)
 		message := map[string]any{
-			"properties": struct{}{}, "routing_key": "q", "payload": floodBody, "payload_encoding": "string",
+			"properties": struct{}{}, "routing_key": "q", "payload": overloadBody, "payload_encoding": "string",
 		}
 		return func() error { return f.node.Post(f.ctx, "/api/exchanges/%2F/amq.default/publish", message) }
 	}},
 
-	{name: "SQS", start: func(f *flood) func() error {
+	{name: "SQS", start: func(f *overload) func() error {
 		f.declare("q", nil)
-		message := map[string]any{"QueueUrl": "q", "MessageBody": floodBody, "DelaySeconds": 900}
+		message := map[string]any{"QueueUrl": "q", "MessageBody": overloadBody, "DelaySeconds": 900}
 		return func() error { return f.sqs.Call(f.ctx, "SendMessage", message, nil) }
 	}},
 
-	{name: "SNS to many streams", start: func(f *flood) func() error {
+	{name: "SNS to many streams", start: func(f *overload) func() error {
 		check(f.T, f.sqs.CallSNS(f.ctx, "CreateTopic", url.Values{"Name": {"x"}}, nil))
 		f.fanOut("x", asStream)
-		message := url.Values{"TopicArn": {"arn:aws:sns:us-east-1:000000000000:x"}, "Message": {floodBody[:200<<10]}}
+		message := url.Values{"TopicArn": {"arn:aws:sns:us-east-1:000000000000:x"}, "Message": {overloadBody[:200<<10]}}
 		return func() error { return f.sqs.CallSNS(f.ctx, "Publish", message, nil) }
 	}},
 
-	{name: "schedules", start: func(f *flood) func() error {
+	{name: "schedules", start: func(f *overload) func() error {
 		f.fanOut("amq.fanout", asStream)
-		schedule := fmt.Sprintf(`{"cron":"@every 1s","exchange":"amq.fanout","payload":%q}`, floodBody[:60<<10])
+		schedule := fmt.Sprintf(`{"cron":"@every 1s","exchange":"amq.fanout","payload":%q}`, overloadBody[:60<<10])
 		for i := range 50 {
 			f.must("PUT", fmt.Sprint("schedules/%2F/s", i), schedule)
 		}
 		return nil
 	}},
 
-	{name: "expiry into streams", start: func(f *flood) func() error {
+	{name: "expiry into streams", start: func(f *overload) func() error {
 		f.fanOut("amq.fanout", asStream)
 		f.declare("q", amqp.Table{"x-dead-letter-exchange": "amq.fanout", "x-message-ttl": 2000})
-		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(floodBody)})
-	}, free: func(f *flood) {
+		return f.publisher("", "q", 8, amqp.Publishing{Body: []byte(overloadBody)})
+	}, free: func(f *overload) {
 		f.restartAll() // The dead letters that wait must not fill the disks afterward either.
 		f.deleteQueues()
 	}},
 
-	{name: "a retry loop with a stream", start: func(f *flood) func() error {
+	{name: "a retry loop with a stream", start: func(f *overload) func() error {
 		f.declare("q", amqp.Table{"x-dead-letter-exchange": "amq.fanout"})
 		back := amqp.Table{"x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q"}
 		f.declare("wait", back)
 		f.must("POST", "bindings/%2F/e/amq.fanout/q/wait", "{}")
 		f.fanOut("amq.fanout", asStream)
-		check(f.T, f.publisher("", "q", 10, amqp.Publishing{Body: []byte(floodBody)})())
+		check(f.T, f.publisher("", "q", 10, amqp.Publishing{Body: []byte(overloadBody)})())
 		f.consume("q", func(d amqp.Delivery) { d.Reject(false) })
 		return nil
 	}},
 
-	{name: "delayed messages to many streams", start: func(f *flood) func() error {
+	{name: "delayed messages to many streams", start: func(f *overload) func() error {
 		f.must("PUT", "exchanges/%2F/x", `{"type":"x-delayed-message","arguments":{"x-delayed-type":"fanout"}}`)
 		f.fanOut("x", asStream)
-		return f.publisher("x", "", 8, amqp.Publishing{Body: []byte(floodBody), Headers: amqp.Table{"x-delay": 2000}})
+		return f.publisher("x", "", 8, amqp.Publishing{Body: []byte(overloadBody), Headers: amqp.Table{"x-delay": 2000}})
 	}},
 
-	{name: "traces", start: func(f *flood) func() error {
+	{name: "traces", start: func(f *overload) func() error {
 		f.fanOut("amq.fanout", asStream)
 		f.must("POST", "bindings/%2F/e/amq.rabbitmq.trace/e/amq.fanout", `{"routing_key":"#"}`)
 		f.must("PUT", "vhosts/%2F", `{"tracing":true}`)
-		return f.publisher("", "nowhere", 8, amqp.Publishing{Body: []byte(floodBody)})
+		return f.publisher("", "nowhere", 8, amqp.Publishing{Body: []byte(overloadBody)})
 	}},
 
-	{name: "moves and undos", start: func(f *flood) func() error {
+	{name: "moves and undos", start: func(f *overload) func() error {
 		f.declare("q", nil)
 		f.declare("to", nil)
-		publish := f.publisher("", "q", 128, amqp.Publishing{Body: []byte(floodBody[:64<<10])})
+		publish := f.publisher("", "q", 128, amqp.Publishing{Body: []byte(overloadBody[:64<<10])})
 		moves := 0
 		return func() error {
 			moves++
@@ -141,32 +141,33 @@ var floodWays = []floodWay{
 		}
 	}},
 
-	{name: "a move that adds a header", start: func(f *flood) func() error {
+	{name: "a move that adds a header", start: func(f *overload) func() error {
 		f.declare("q", nil)
 		f.declare("to", nil)
 		check(f.T, f.publisher("", "q", 150_000, amqp.Publishing{})())
-		f.must("POST", "queues/%2F/q/messages/move?to=to&background=true&set_header=h="+floodBody[:4000], "")
+		f.must("POST", "queues/%2F/q/messages/move?to=to&background=true&set_header=h="+overloadBody[:4000], "")
 		return nil
 	}},
 }
 
 var asStream = amqp.Table{"x-queue-type": "stream"}
 
-// TestRootFlood floods one virtual host through each way in, on three nodes with 512 MiB of memory
-// and small disks. Without a quota, an alarm must fire, no node may exit, and deleting the backlog
-// must clear the alarm. With a quota, a flood of the same length must not disturb another tenant.
-func TestRootFlood(t *testing.T) {
+// TestRootOverload overloads one virtual host through each entry path, on three nodes with 512 MiB
+// of memory and small disks. Without a quota, an alarm must fire, no node may exit, and deleting
+// the backlog must clear the alarm. With a quota, an overload of the same length must not disturb
+// another tenant.
+func TestRootOverload(t *testing.T) {
 	m := startInCgroupsWith(t, 512, func(cfg *harness.Config) {
 		cfg.SQS = true
 		cfg.Args = append(cfg.Args, "--disk-free-low", "256MiB")
 		for k := range cfg.Hosts {
-			cfg.Hosts[k].DataDir = filepath.Join(smallDisk(t, floodDiskBytes), "data")
+			cfg.Hosts[k].DataDir = filepath.Join(smallDisk(t, overloadDiskBytes), "data")
 		}
 	})
-	for _, way := range floodWays {
+	for _, way := range overloadWays {
 		passed := t.Run(way.name, func(t *testing.T) {
-			took := newFlood(t, m).withoutQuota(way)
-			newFlood(t, m).withQuota(way, took)
+			took := newOverload(t, m).withoutQuota(way)
+			newOverload(t, m).withQuota(way, took)
 		})
 		if !passed {
 			return // The cluster may be unusable.
@@ -176,9 +177,9 @@ func TestRootFlood(t *testing.T) {
 	t.Log(m.peaks())
 }
 
-// flood is one run of a floodWay. Its clients use the leader, which never has to install a snapshot
-// and disconnect them.
-type flood struct {
+// overload is one run of an overloadWay. Its clients use the leader, which never has to
+// install a snapshot and disconnect them.
+type overload struct {
 	*testing.T
 	cluster *memoryRun
 	node    *harness.Node
@@ -191,9 +192,9 @@ type flood struct {
 	lastErr error // of a step; valid after stop
 }
 
-// newFlood creates the virtual hosts "/" and "other" anew.
-func newFlood(t *testing.T, m *memoryRun) *flood {
-	f := &flood{T: t, cluster: m, node: must(m.c.AwaitLeader(within(t, time.Minute)))(t)}
+// newOverload creates the virtual hosts "/" and "other" anew.
+func newOverload(t *testing.T, m *memoryRun) *overload {
+	f := &overload{T: t, cluster: m, node: must(m.c.AwaitLeader(within(t, time.Minute)))(t)}
 	for _, vhost := range []string{"%2F", "other"} {
 		request(t, f.node, "DELETE", "/api/vhosts/"+vhost, "")
 		f.must("PUT", "vhosts/"+vhost, "{}")
@@ -205,8 +206,8 @@ func newFlood(t *testing.T, m *memoryRun) *flood {
 	return f
 }
 
-// withoutQuota returns how long the flood took to raise a lasting alarm.
-func (f *flood) withoutQuota(way floodWay) time.Duration {
+// withoutQuota returns how long the overload took to raise a lasting alarm.
+func (f *overload) withoutQuota(way overloadWay) time.Duration {
 	f.run(way)
 	began := time.Now()
 	lastClear := began
@@ -230,17 +231,17 @@ func (f *flood) withoutQuota(way floodWay) time.Duration {
 	return took
 }
 
-func (f *flood) withQuota(way floodWay, length time.Duration) {
+func (f *overload) withQuota(way overloadWay, length time.Duration) {
 	f.await("the disks to be freed", func() bool {
-		isFull := func(n *harness.Node) bool { return freeMiB(f.T, n.DataDir) < floodDiskBytes>>20/2 }
+		isFull := func(n *harness.Node) bool { return freeMiB(f.T, n.DataDir) < overloadDiskBytes>>20/2 }
 		return !slices.ContainsFunc(f.cluster.c.Nodes, isFull)
 	})
-	f.must("PUT", "vhost-limits/%2F/max-bytes", fmt.Sprintf(`{"value":%d}`, floodQuotaBytes))
+	f.must("PUT", "vhost-limits/%2F/max-bytes", fmt.Sprintf(`{"value":%d}`, overloadQuotaBytes))
 	f.must("PUT", "vhost-limits/%2F/max-messages", `{"value":200000}`)
 	confirm, blocked := f.otherTenant()
 	f.run(way)
 	began := time.Now()
-	f.await("the end of the flood", func() bool {
+	f.await("the end of the overload", func() bool {
 		confirm()
 		if len(blocked) > 0 {
 			f.Fatalf("the other tenant was blocked: %s", (<-blocked).Reason)
@@ -254,8 +255,8 @@ func (f *flood) withQuota(way floodWay, length time.Duration) {
 	f.Logf("with a quota, %d MiB are free, and the last error was: %.200v", freeMiB(f.T, f.node.DataDir), f.lastErr)
 }
 
-// run starts a flood, which lasts until stop.
-func (f *flood) run(way floodWay) {
+// run starts an overload, which lasts until stop.
+func (f *overload) run(way overloadWay) {
 	step := way.start(f)
 	f.clients.Go(func() {
 		for step != nil && f.ctx.Err() == nil {
@@ -266,7 +267,7 @@ func (f *flood) run(way floodWay) {
 	})
 }
 
-func (f *flood) stop() {
+func (f *overload) stop() {
 	f.cancel()
 	f.conn.CloseDeadline(time.Now())
 	f.clients.Wait()
@@ -274,7 +275,7 @@ func (f *flood) stop() {
 }
 
 // await polls a condition, and fails the test if a node exits meanwhile.
-func (f *flood) await(what string, done func() bool) {
+func (f *overload) await(what string, done func() bool) {
 	f.Helper()
 	err := harness.Poll(within(f.T, 3*time.Minute), func() error {
 		check(f.T, f.cluster.alive())
@@ -290,7 +291,7 @@ func (f *flood) await(what string, done func() bool) {
 }
 
 // alarms returns the alarms of all nodes.
-func (f *flood) alarms() (all []string) {
+func (f *overload) alarms() (all []string) {
 	var status struct{ Nodes []struct{ Alarms []string } }
 	getJSON(f.T, f.node, "/api/cluster", &status)
 	for _, n := range status.Nodes {
@@ -301,7 +302,7 @@ func (f *flood) alarms() (all []string) {
 
 // otherTenant returns a function that waits for one confirm in the virtual host "other", and the
 // notices that the tenant's connection was blocked.
-func (f *flood) otherTenant() (confirm func(), blocked <-chan amqp.Blocking) {
+func (f *overload) otherTenant() (confirm func(), blocked <-chan amqp.Blocking) {
 	conn := f.dial("other")
 	ch := must(conn.Channel())(f.T)
 	must(ch.QueueDeclare("q", true, false, false, false, nil))(f.T)
@@ -310,36 +311,36 @@ func (f *flood) otherTenant() (confirm func(), blocked <-chan amqp.Blocking) {
 	return confirm, conn.NotifyBlocked(make(chan amqp.Blocking, 1000))
 }
 
-func (f *flood) dial(vhost string) *amqp.Connection {
+func (f *overload) dial(vhost string) *amqp.Connection {
 	conn := must(amqp.DialConfig(f.node.URL(), amqp.Config{Vhost: vhost, Heartbeat: time.Hour}))(f.T)
 	f.Cleanup(func() { conn.CloseDeadline(time.Now()) })
 	return conn
 }
 
 // must sends a request to the management API that has to succeed.
-func (f *flood) must(method, path, body string) {
+func (f *overload) must(method, path, body string) {
 	f.Helper()
 	if status, text := request(f.T, f.node, method, "/api/"+path, body); status >= 300 {
 		f.Fatalf("%s %.100s = %d %s, want success", method, path, status, text)
 	}
 }
 
-func (f *flood) declare(queue string, args amqp.Table) {
+func (f *overload) declare(queue string, args amqp.Table) {
 	check(f.T, f.onChannel(func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(queue, true, false, false, false, args)
 		return err
 	})())
 }
 
-// fanOut binds floodCopies queues or streams to an exchange.
-func (f *flood) fanOut(exchange string, args amqp.Table) {
-	for i := range floodCopies {
+// fanOut binds overloadCopies queues or streams to an exchange.
+func (f *overload) fanOut(exchange string, args amqp.Table) {
+	for i := range overloadCopies {
 		f.declare(fmt.Sprint("copy", i), args)
 		f.must("POST", fmt.Sprintf("bindings/%%2F/e/%s/q/copy%d", exchange, i), "{}")
 	}
 }
 
-func (f *flood) restartAll() {
+func (f *overload) restartAll() {
 	c := f.cluster.c
 	for _, n := range c.Nodes {
 		n.Kill()
@@ -351,7 +352,7 @@ func (f *flood) restartAll() {
 	keepFaultFor(f.T, 3*time.Second)
 }
 
-func (f *flood) deleteQueues() {
+func (f *overload) deleteQueues() {
 	var queues []struct{ Name string }
 	getJSON(f.T, f.node, "/api/queues/%2F", &queues)
 	for _, q := range queues {
@@ -360,7 +361,7 @@ func (f *flood) deleteQueues() {
 }
 
 // onChannel returns a step that runs on a new channel, because a refusal may close it.
-func (f *flood) onChannel(step func(*amqp.Channel) error) func() error {
+func (f *overload) onChannel(step func(*amqp.Channel) error) func() error {
 	return func() error {
 		ch, err := f.conn.Channel()
 		if err != nil {
@@ -372,7 +373,7 @@ func (f *flood) onChannel(step func(*amqp.Channel) error) func() error {
 }
 
 // publisher returns a step that publishes count messages, and waits for the last confirm.
-func (f *flood) publisher(exchange, key string, count int, p amqp.Publishing) func() error {
+func (f *overload) publisher(exchange, key string, count int, p amqp.Publishing) func() error {
 	return f.onChannel(func(ch *amqp.Channel) error {
 		var last *amqp.DeferredConfirmation
 		err := ch.Confirm(false)
@@ -387,7 +388,7 @@ func (f *flood) publisher(exchange, key string, count int, p amqp.Publishing) fu
 }
 
 // consume handles deliveries on a connection of its own, which no alarm blocks.
-func (f *flood) consume(queue string, handle func(amqp.Delivery)) {
+func (f *overload) consume(queue string, handle func(amqp.Delivery)) {
 	conn := f.dial("/")
 	context.AfterFunc(f.ctx, func() { conn.CloseDeadline(time.Now()) })
 	deliveries := must(must(conn.Channel())(f.T).Consume(queue, "", false, false, false, false, nil))(f.T)

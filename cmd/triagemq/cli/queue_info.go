@@ -131,9 +131,14 @@ func (q *queueInfo) diagnosis() string {
 	return why
 }
 
-// why returns the diagnosis, followed by the last error if the queue still has failed jobs.
+// why returns the postponed messages and the diagnosis, followed by the last error if the queue
+// still has failed jobs.
 func (q *queueInfo) why() string {
 	why := q.diagnosis()
+	if q.Postponed > 0 {
+		postponed := output.Messages(q.Postponed) + " postponed by an alarm or a quota"
+		why = strings.TrimSuffix(postponed+"; "+why, "; ")
+	}
 	hasFailures := q.Backlog == "failing" || q.retrying() > 0 || q.Dead != nil && *q.Dead > 0
 	if q.LastError == "" || !hasFailures {
 		return why

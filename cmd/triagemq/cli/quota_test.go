@@ -95,3 +95,15 @@ func TestDoctorChecksQuotas(t *testing.T) {
 		})
 	}
 }
+
+func TestQueueListExplainsPostponedMessages(t *testing.T) {
+	for diagnosis, want := range map[string]string{
+		"":            "2 messages postponed by an alarm or a quota",
+		"no consumer": "2 messages postponed by an alarm or a quota; no consumer",
+	} {
+		q := queueInfo{Postponed: 2, Why: diagnosis}
+		if got := q.why(); got != want {
+			t.Errorf("why() = %q, want %q", got, want)
+		}
+	}
+}

@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"math"
+
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -15,7 +18,7 @@ import (
 //   - An edited copy is refused unless it fits the quota, the length limits and the disk.
 //   - A moved message stays where it is unless it fits the length limits and the disk. A quota
 //     bounds only the headers that it gains.
-//   - A deleted message is always admitted.
+//   - A deleted message is always admitted, but checkUndoSpace can refuse the deletion as a whole.
 //   - A dead letter or a due message is postponed under the conditions in the type pressure. One
 //     that an operator releases early must also fit the length limits.
 //
@@ -246,7 +249,7 @@ func (s *State) admitMove(a *arrival) verdict {
 	if a.place != nil && a.place.occupant != 0 {
 		fits = s.hasRoomInstead(a.queues[0], &a.content, a.place.occupant)
 	}
-	if !fits || s.streamsLackDisk(sizeBytes) || s.outgrowsQuota(a) {
+	if !fits || s.streamsLackDisk(sizeBytes) || s.exceedsAllowance(a) {
 		return verdictWait
 	}
 	return verdictAdmitted
@@ -256,10 +259,11 @@ func (s *State) admitMove(a *arrival) verdict {
 // has no publisher to refuse or to block, so it waits where it is. It still moves on if consumers
 // are keeping up, because they may need it in order to free the memory or the quota.
 type pressure struct {
-	alarm     bool // an alarm is raised; false for a rejected message with one destination
-	diskFull  bool // its copies for streams must not be written
-	overQuota bool // its further copies or its new headers exceed a quota
-	overtakes bool // see arrival.overtakes
+	alarm      bool // an alarm is raised; false for a rejected message with one destination
+	diskFull   bool // its copies for streams must not be written
+	overQuota  bool // see exceedsAllowance
+	overtakes  bool // see arrival.overtakes
+	multiplies bool // it has several destinations, which makes the other conditions stricter
 }
 
 // admitForwarded checks a dead letter or a due message. It enters all of its destinations or none.
@@ -274,34 +278,64 @@ func (s *State) admitForwarded(a *arrival) verdict {
 	if extraBytes > StreamCopyBytesMax {
 		return verdictTooLarge
 	}
-	further := a.copies() - 1 // the first copy replaces the message that leaves
+	multiplies := a.copies() > 1
 	p := pressure{
-		alarm:     s.resources.Alarm() && (a.cause != causeRejection || further > 0),
-		diskFull:  s.streamsLackDisk(sizeBytes),
-		overQuota: a.vhost.checkQuota(a.usageOf(further)) != nil || s.outgrowsQuota(a),
-		overtakes: a.overtakes,
+		alarm:      s.resources.Alarm() && (a.cause != causeRejection || multiplies),
+		diskFull:   s.streamsLackDisk(sizeBytes),
+		overQuota:  s.exceedsAllowance(a),
+		overtakes:  a.overtakes,
+		multiplies: multiplies,
 	}
-	if p != (pressure{}) && !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
+	if !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
 		return verdictWait
 	}
 	return verdictAdmitted
 }
 
-// New headers may exceed max-bytes by the quota itself or by headerAllowanceBytesMin, whichever is
-// more.
-const headerAllowanceBytesMin = 16 << 20
+// allowanceBytesMin is the allowance of a max-bytes quota that is smaller than this.
+const allowanceBytesMin = 16 << 20
 
-// outgrowsQuota reports whether the headers that a stored message gains on its way would take the
-// usage too far above max-bytes. Dead letters and moves must work at the quota, so they get an
-// allowance. Without a bound, they could make tiny messages a hundred times as large.
-func (s *State) outgrowsQuota(a *arrival) bool {
-	quota := a.vhost.quotas.Bytes
-	if quota < 0 || a.source == 0 {
+// exceedsAllowance reports whether forwarding a stored message would take the usage too far above a
+// quota, through further copies or new headers. A tenant at its quota must be able to drain its
+// queues, so the broker's own work may exceed each quota by an allowance of the same size.
+func (s *State) exceedsAllowance(a *arrival) bool {
+	v := a.vhost
+	if !v.quotas.limitsStorage() {
 		return false
 	}
-	growth := a.content.Usage().Bytes - s.store.UsageOf(a.source).Bytes
-	excess := a.vhost.usage.Bytes + growth - quota
-	return growth > 0 && excess > max(quota, headerAllowanceBytesMin)
+	leaving := a.content.Usage()
+	if a.source != 0 {
+		leaving = s.store.UsageOf(a.source)
+	}
+	arriving := a.usageOf(a.copies())
+	messagesMax := withAllowance(v.quotas.Messages, 0)
+	bytesMax := withAllowance(v.quotas.Bytes, allowanceBytesMin)
+	return exceedsQuota(messagesMax, v.usage.Messages, arriving.Messages-1) ||
+		exceedsQuota(bytesMax, v.usage.Bytes, arriving.Bytes-leaving.Bytes)
+}
+
+// withAllowance returns a quota plus its allowance, or NoLimit if the quota is not set or the sum
+// would overflow.
+func withAllowance(quota, allowanceMin int64) int64 {
+	if quota < 0 || quota > math.MaxInt64/2 {
+		return command.NoLimit
+	}
+	return quota + max(quota, allowanceMin)
+}
+
+// deletedInDiskAlarmMax bounds the messages that are kept for an undo during a disk alarm. Each
+// gains a header of about 250 bytes, so deleting a large backlog could fill the disk.
+const deletedInDiskAlarmMax = 100_000
+
+// checkUndoSpace refuses a step of a deletion for which the disks have no room. It decides for the
+// step as a whole, so that the operator gets an error instead of skipped messages.
+func (s *State) checkUndoSpace(v *vhost, way command.Way) *refusal {
+	deleted := v.queues[DeletedQueue]
+	if way != command.WayTrash || !s.resources.DiskAlarm || deleted == nil || deleted.stored() < deletedInDiskAlarmMax {
+		return nil
+	}
+	return refuse(PreconditionFailed, "a disk alarm is active, and a deletion that can be undone needs disk space; "+
+		"delete the messages permanently with --forever (forever=true in the API)")
 }
 
 // copies returns the number of destinations.

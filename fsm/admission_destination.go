@@ -30,19 +30,34 @@ func (q *queue) destination() destination {
 	return (*queueDestination)(q)
 }
 
-// alarmBacklogMax is the backlog at which a queue stops taking the broker's own messages during an
-// alarm. It keeps a queue's consumers busy, and bounds the growth of a queue that has none.
-const alarmBacklogMax = 1000
+// During an alarm, a queue takes the broker's own messages only while its backlog is below these
+// limits. They keep a queue's consumers busy, and bound the growth of a queue that has none.
+const (
+	alarmBacklogMax      = 1000
+	alarmBacklogBytesMax = 4 << 20 // only for a message with several destinations
+)
 
-// allowsBacklog reports whether a place that holds a number of messages may take another one.
-func (p pressure) allowsBacklog(messages int) bool {
+// allowsBacklog reports whether a queue or a delayed exchange may take another message. Its backlog
+// includes the given number of postponed messages.
+func (p pressure) allowsBacklog(backlog Usage, postponed int) bool {
 	switch {
 	case p.overQuota:
-		return messages == 0
-	case p.alarm:
-		return messages < alarmBacklogMax
+		return !p.multiplies && backlog.Messages == 0
+	case !p.alarm:
+		return true
+	case p.multiplies:
+		return backlog.Messages < alarmBacklogMax && backlog.Bytes < alarmBacklogBytesMax
 	}
-	return true
+	// Postponed messages do not count, or a work queue and its delay queue could wait for each other.
+	return backlog.Messages-int64(postponed) < alarmBacklogMax
+}
+
+// usage returns what the queue adds to the usage of its virtual host.
+func (d *queueDestination) usage() (total Usage) {
+	for _, gen := range d.generations {
+		total.Add(gen.messages.Usage())
+	}
+	return total
 }
 
 func (d *queueDestination) hasRoomFor(c *store.Content) bool {
@@ -58,21 +73,15 @@ func (d *queueDestination) acceptsTrace(c *store.Content, level uint32) bool {
 	if level < feature.Level5 {
 		return q.bytes()+int64(len(c.Body)) <= traceBytesMax
 	}
-	usage := c.Usage()
-	for _, gen := range q.generations {
-		usage.Add(gen.messages.Usage())
-	}
-	return usage.Bytes <= traceBytesMax
+	return d.usage().Bytes+c.Usage().Bytes <= traceBytesMax
 }
 
-// acceptsUnder does not count postponed messages toward the queue's backlog. A work queue and its
-// delay queue could otherwise wait for each other.
 func (d *queueDestination) acceptsUnder(p pressure) bool {
 	q := (*queue)(d)
 	if p.overtakes && q.args.scheduling.keyOrdered {
 		return false
 	}
-	return p.allowsBacklog(q.ready() + q.unacked() + q.delayed() - q.postponed())
+	return p.allowsBacklog(d.usage(), q.postponed())
 }
 
 // hasRoomFor is always true, because retention makes room in a stream after the append.
@@ -88,7 +97,7 @@ func (d *streamDestination) acceptsTrace(c *store.Content, level uint32) bool {
 }
 
 // acceptsUnder ignores a memory alarm, because a stream keeps its messages on disk. Consuming does
-// not shrink a stream, so a stream accepts nothing above a quota.
+// not shrink a stream, so it accepts nothing beyond the allowance of a quota.
 func (*streamDestination) acceptsUnder(p pressure) bool {
 	return !p.diskFull && !p.overQuota && !p.overtakes
 }
@@ -99,5 +108,5 @@ func (*delayDestination) acceptsTrace(*store.Content, uint32) bool { return fals
 
 func (d *delayDestination) acceptsUnder(p pressure) bool {
 	messages := d.delayed.messages
-	return p.allowsBacklog(messages.Delayed() - messages.Postponed())
+	return p.allowsBacklog(messages.Usage(), messages.Postponed())
 }

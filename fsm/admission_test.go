@@ -19,7 +19,7 @@ import (
 // Each row has one character for each of admissionConditions, in three groups:
 //
 //	limits  none, max-length, key-max-length, x-cache-size
-//	quotas  max-messages, max-bytes, max-messages with empty destinations
+//	quotas  max-messages, max-bytes, far above max-messages
 //	alarms  memory, memory with a backlog, disk, disk with a backlog, stream ceiling
 //
 // Limits are set only on the first destination, and only if it is a queue. The nodes block
@@ -59,11 +59,11 @@ var admissionTable = map[string]admissionRow{
 	},
 	"early release from a delayed exchange": {
 		queue: "+SS+ +++ +S+S+", stream: "++++ +++ ++SSS",
-		twoQueues: "+SS+ SS+ +S+S+", queueAndStream: "+SS+ SSS +SSSS", twoStreams: "++++ SSS ++SSS",
+		twoQueues: "+SS+ ++S +S+S+", queueAndStream: "+SS+ ++S +SSSS", twoStreams: "++++ ++S ++SSS",
 	},
 	"early release from a delay queue": {
 		queue: "+SS+ +++ +S+S+", stream: "++++ +++ ++SSS", delayed: "++++ +++ +S+S+",
-		twoQueues: "+SS+ SS+ +S+S+", queueAndStream: "+SS+ SSS +SSSS", twoStreams: "++++ SSS ++SSS",
+		twoQueues: "+SS+ ++S +S+S+", queueAndStream: "+SS+ ++S +SSSS", twoStreams: "++++ ++S ++SSS",
 	},
 	"redrive":  {queue: "+SS+ +++ +++++", stream: "SSSS SSS SSSSS"},
 	"move":     {queue: "+SS+ +++ +++++", stream: "RRRR RRR RRRRR"},
@@ -80,11 +80,11 @@ var (
 	}
 	rejectionRow = admissionRow{
 		queue: "++++ +++ +++++", stream: "++++ +++ ++PPP", delayed: "++++ +++ +++++",
-		twoQueues: "++++ PP+ +P+P+", queueAndStream: "++++ PPP +PPPP", twoStreams: "++++ PPP ++PPP",
+		twoQueues: "++++ ++P +P+P+", queueAndStream: "++++ ++P +PPPP", twoStreams: "++++ ++P ++PPP",
 	}
 	timerRow = admissionRow{
 		queue: "++++ +++ +P+P+", stream: "++++ +++ ++PPP", delayed: "++++ +++ +P+P+",
-		twoQueues: "++++ PP+ +P+P+", queueAndStream: "++++ PPP +PPPP", twoStreams: "++++ PPP ++PPP",
+		twoQueues: "++++ ++P +P+P+", queueAndStream: "++++ ++P +PPPP", twoStreams: "++++ ++P ++PPP",
 	}
 )
 
@@ -132,7 +132,7 @@ var admissionConditions = []admissionCondition{
 	{name: "x-cache-size", backlog: 1, arguments: []any{argDeduplication, true, argCacheSize, int32(1)}},
 	{name: "max-messages", backlog: 1, impose: (*admissionCell).fillMessageQuota},
 	{name: "max-bytes", backlog: 1, impose: (*admissionCell).fillByteQuota},
-	{name: "max-messages with empty destinations", impose: (*admissionCell).fillMessageQuota},
+	{name: "far above max-messages", impose: func(c *admissionCell) { c.setQuota(command.QuotaMessages, 0) }},
 	{name: "memory alarm", backlog: 1, impose: raise(command.Resources{MemoryAlarm: true})},
 	{name: "memory alarm with a backlog", backlog: alarmBacklogMax, impose: raise(command.Resources{MemoryAlarm: true})},
 	{name: "disk alarm", backlog: 1, impose: raise(command.Resources{DiskAlarm: true})},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -25,7 +26,8 @@ const undoMillis = 600_000
 //   - WayGone deletes messages permanently.
 //   - WayNow ends the delay of messages, or their wait in a delay queue.
 func (s *State) validateMoveMessages(ch *channel, c *command.MoveMessages) (*queue, *refusal) {
-	return s.validateMoveStep(ch.session, c)
+	q, r := s.validateMoveStep(ch.session, c)
+	return q, cmp.Or(r, s.checkUndoSpace(ch.session.vhost, c.Way))
 }
 
 func (ses *session) validateMove(c *command.MoveMessages) (*queue, *refusal) {

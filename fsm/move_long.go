@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -102,7 +103,7 @@ func (s *State) validateNewMove(ses *session, m *longMove) (_ *longMove, r *refu
 		return nil, refuse(PreconditionFailed, "%d moves are already running in vhost '%s'; cancel one or wait for one to finish", s.limits.movesRunning, v.name)
 	}
 	m.from, r = s.checkMoveAccess(ses, m)
-	return m, r
+	return m, cmp.Or(r, s.checkUndoSpace(v, m.way))
 }
 
 // newLongMove returns the move that a StartMove command describes. It does not change the state.
@@ -235,6 +236,7 @@ func (s *State) moveFailureReason(ses *session, m *longMove) string {
 		return "user '" + m.user + "' was deleted"
 	}
 	queue, r := s.checkMoveAccess(ses, m)
+	r = cmp.Or(r, s.checkUndoSpace(m.vhost, m.way))
 	switch {
 	case r != nil:
 		return r.text

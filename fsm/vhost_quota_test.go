@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -99,18 +102,125 @@ func TestNewHeadersCannotOutgrowTheQuota(t *testing.T) {
 	quota := d.usage().Bytes
 	d.setQuota(command.QuotaBytes, quota)
 	d.advance(100)
-	if excess := d.usage().Bytes - quota; excess < headerAllowanceBytesMin-1000 || excess > headerAllowanceBytesMin {
-		t.Errorf("dead letters took the usage %d bytes above the quota, want just under %d", excess, headerAllowanceBytesMin)
+	if excess := d.usage().Bytes - quota; excess < allowanceBytesMin-1000 || excess > allowanceBytesMin {
+		t.Errorf("dead letters took the usage %d bytes above the quota, want just under %d", excess, allowanceBytesMin)
 	}
 	for range 10 {
 		d.moveFirst("dead", command.WayTo, "other")
 	}
-	if excess := d.usage().Bytes - quota; excess > headerAllowanceBytesMin {
-		t.Errorf("moves took the usage %d bytes above the quota, want at most %d", excess, headerAllowanceBytesMin)
+	if excess := d.usage().Bytes - quota; excess > allowanceBytesMin {
+		t.Errorf("moves took the usage %d bytes above the quota, want at most %d", excess, allowanceBytesMin)
 	}
 	d.apply(&command.PurgeQueue{Ref: driverChannel, Name: "dead"})
 	d.advance(postponedRetryMillis)
 	d.wantPostponed("q", 0)
+}
+
+// declareCascade declares levels of queues whose messages expire at once. Each level is bound to
+// the exchange of its number, and dead-letters to the next one. The last level keeps its messages.
+func (d *driver) declareCascade(levels, width int) {
+	for level := range levels {
+		exchange := fmt.Sprint("x", level)
+		d.apply(&command.DeclareExchange{Ref: driverChannel, Name: exchange, Type: "fanout"})
+		arguments := table("x-message-ttl", int32(0), "x-dead-letter-exchange", fmt.Sprint("x", level+1))
+		if level == levels-1 {
+			arguments = nil
+		}
+		for i := range width {
+			name := fmt.Sprint("q", level, ".", i)
+			d.declare(name, arguments)
+			d.apply(&command.Bind{Ref: driverChannel, Source: exchange, Destination: name})
+		}
+	}
+}
+
+// runCascade publishes one message to the first queue of a cascade and lets it spread.
+func (d *driver) runCascade(body string) {
+	d.apply(publishTo("q0.0", 0, body))
+	for range 100 {
+		d.advance(postponedRetryMillis)
+	}
+}
+
+func TestCascadeOfDeadLettersStopsAtTheAllowance(t *testing.T) {
+	const quota = 100
+	d := newLevel5Driver(t)
+	d.declareCascade(6, 4)
+	d.setQuota(command.QuotaMessages, quota)
+	d.runCascade("job")
+	if got := d.usage().Messages; got <= quota || got > 2*quota {
+		t.Errorf("the cascade stores %d messages, want more than %d and at most %d", got, quota, 2*quota)
+	}
+}
+
+func TestCascadeOfDeadLettersStopsDuringAnAlarm(t *testing.T) {
+	const levels, width, sizeBytes = 6, 4, 1 << 20
+	d := newLevel5Driver(t)
+	d.declareCascade(levels, width)
+	d.setResources(command.Resources{MemoryAlarm: true})
+	d.runCascade(strings.Repeat("x", sizeBytes))
+	if got, want := d.usage().Bytes, int64(levels*width*(alarmBacklogBytesMax+sizeBytes)); got > want {
+		t.Errorf("the cascade stores %d bytes, want at most %d", got, want)
+	}
+}
+
+func TestDueMessagesThatFillTheQuotaReachAQueueAndAStream(t *testing.T) {
+	const jobs = 100
+	d := newLevel5Driver(t)
+	d.declareDelayed("later")
+	d.declare("work", nil)
+	d.declare("history", streamTable())
+	d.apply(&command.Bind{Ref: driverChannel, Source: "later", Destination: "work"},
+		&command.Bind{Ref: driverChannel, Source: "later", Destination: "history"})
+	d.setQuota(command.QuotaMessages, jobs)
+	job := publishWithHeaders("", table(headerDelay, int32(100)))
+	job.Exchange = []byte("later")
+	for range jobs {
+		d.apply(job)
+	}
+	d.advance(100)
+	if got := d.queue("work").Ready; got != jobs {
+		t.Errorf("%d jobs are ready, want %d", got, jobs)
+	}
+}
+
+func TestDiskAlarmBoundsDeletionsThatCanBeUndone(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.publishMany("q", deletedInDiskAlarmMax+1)
+	d.setResources(command.Resources{DiskAlarm: true})
+	d.apply(&command.StartMove{Ref: driverChannel, Name: "running", Queue: "q", Way: command.WayTrash})
+	deletion := func(way command.Way, messages []MessageView) *command.MoveMessages {
+		c := &command.MoveMessages{Ref: driverChannel, Queue: "q", Way: way, Name: "m"}
+		for _, m := range messages {
+			c.Places = command.AppendPlace(c.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal})
+		}
+		return c
+	}
+	messages := d.messages("q") // returns only the start of a long queue
+	for ; len(messages) > 1; messages = d.messages("q") {
+		for step := range slices.Chunk(messages[1:], 500) {
+			d.expectCode(deletion(command.WayTrash, step), OK, "")
+		}
+	}
+	d.apply(&command.StepMove{VHost: "/", Name: "running"})
+	if m, _ := d.state.Move("/", "running"); m.State != MoveFailed {
+		t.Errorf("the running deletion has the state %v, want it failed", m.State)
+	}
+	start := &command.StartMove{Ref: driverChannel, Name: "new", Queue: "q", Way: command.WayTrash}
+	for i, refused := range []command.Command{deletion(command.WayTrash, messages[:1]), start} {
+		d.expectCode(refused, PreconditionFailed, "--forever")
+		ref := driverChannel
+		ref.Incarnation += uint32(i) + 1
+		d.apply(&command.OpenChannel{Ref: ref})
+		start.Ref = ref
+	}
+	permanent := deletion(command.WayGone, messages[:1])
+	permanent.Ref = start.Ref
+	d.apply(permanent)
+	if got := d.queue("q").Ready; got != 0 {
+		t.Errorf("%d messages are left after a permanent deletion, want none", got)
+	}
 }
 
 func TestEditAtAQuotaNamesTheQuota(t *testing.T) {

@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // Replicas that agree with each other can still all leave out the same effect. A client would then
@@ -32,9 +34,19 @@ func localProgress(s *State) clientProgress {
 
 // checkReported returns an error unless the effects report all progress since before.
 func (p clientProgress) checkReported(before clientProgress, effects []Effect) error {
+	type delivery struct {
+		ref command.Ref
+		tag uint64
+	}
+	reported := map[delivery]bool{}
+	for i := range effects {
+		if e := &effects[i]; e.Kind == Delivered {
+			reported[delivery{e.Ref, e.Tag}] = true
+		}
+	}
 	for ch, lastTag := range p.lastTags {
 		for tag := before.lastTags[ch] + 1; tag <= lastTag; tag++ {
-			if !slices.ContainsFunc(effects, func(e Effect) bool { return e.Kind == Delivered && e.Ref == ch.ref() && e.Tag == tag }) {
+			if !reported[delivery{ch.ref(), tag}] {
 				return fmt.Errorf("no effect reports delivery %d on channel %+v", tag, ch.ref())
 			}
 		}

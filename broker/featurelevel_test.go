@@ -102,8 +102,9 @@ func (c *memCluster) gossip(i int, level uint32) {
 	c.gossiped[i] = level
 }
 
-// settledLevel returns the feature level after the leader has had time to raise it.
+// settledLevel returns the feature level after the leader has had time to raise it. The leader
+// raises it by one level in each interval.
 func settledLevel(n *Node) uint32 {
-	time.Sleep(5 * time.Second)
+	time.Sleep((feature.LevelMax + 1) * levelInterval)
 	return n.FeatureLevel()
 }

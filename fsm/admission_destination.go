@@ -48,7 +48,8 @@ func (p pressure) allowsBacklog(backlog Usage, postponed int) bool {
 	case p.multiplies:
 		return backlog.Messages < alarmBacklogMax && backlog.Bytes < alarmBacklogBytesMax
 	}
-	// Postponed messages do not count, or a work queue and its delay queue could wait for each other.
+	// Postponed messages do not count, or a work queue and its delay queue could wait for each
+	// other.
 	return backlog.Messages-int64(postponed) < alarmBacklogMax
 }
 

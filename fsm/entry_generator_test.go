@@ -899,6 +899,12 @@ func (g *entryGenerator) topologyCommand(ref command.Ref) command.Command {
 		}
 		return &command.PurgeQueue{Ref: ref, Name: g.queueName()}
 	case 6:
+		if g.state.level >= feature.Level4 && g.chance("valid hash exchange", 15) {
+			return &command.DeclareExchange{
+				Ref: ref, Name: oneOf(g, []string{"e", "f"}), Type: ConsistentHashExchangeType,
+				Arguments: table(argHashHeader, "h").Append(nil),
+			}
+		}
 		return &command.DeclareExchange{
 			Ref: ref, Name: oneOf(g, []string{"e", "f"}), Passive: g.chance("passive", 10),
 			Type:       oneOf(g, []string{"direct", "fanout", "topic", "headers", "odd", DelayedExchangeType, DelayedExchangeType, ConsistentHashExchangeType, ModulusHashExchangeType}),

@@ -49,7 +49,7 @@ func TestPostponedMessages(t *testing.T) {
 	}
 	publish(t, n, "failed", []byte("earlier"), fields{})
 	publish(t, n, "jobs", []byte("unlucky"), fields{})
-	api(t, n, "PUT", "vhost-limits/%2F/max-messages", fields{"value": 2})
+	api(t, n, "PUT", "vhost-limits/%2F/max-messages", fields{"value": 1})
 	api(t, n, "POST", "queues/%2F/jobs/get", fields{"count": 1, "ackmode": "reject_requeue_false", "encoding": "auto"})
 	p := openSignedIn(t, n)
 	p.navigate("queues/%2F/jobs")

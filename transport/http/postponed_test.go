@@ -15,7 +15,7 @@ func TestPostponedMessagesAreVisible(t *testing.T) {
 	s.runSteps(t, []step{
 		{"POST", "bindings/%2F/e/amq.fanout/q/audit", `{}`, 201, ""},
 		{"POST", "bindings/%2F/e/amq.fanout/q/failed", `{}`, 201, ""},
-		{"PUT", "vhost-limits/%2F/max-messages", `{"value":2}`, 204, ""},
+		{"PUT", "vhost-limits/%2F/max-messages", `{"value":1}`, 204, ""},
 		{"POST", "queues/%2F/q/get", `{"count":1,"ackmode":"reject_requeue_false","encoding":"auto"}`, 200, "unlucky"},
 
 		{"GET", "queues/%2F/q", "", 200, `"messages_postponed":1`},
@@ -36,13 +36,15 @@ func TestPostponedMessagesAreVisible(t *testing.T) {
 
 func TestPostponedDueMessageIsNotScheduled(t *testing.T) {
 	s, _ := startNode(t)
-	s.fillQueue(t, "a", "earlier")
+	s.fillQueue(t, "a")
 	s.fillQueue(t, "b")
+	s.fillQueue(t, "c")
 	s.runSteps(t, []step{
 		{"PUT", "exchanges/%2F/later", `{"type":"x-delayed-message","arguments":{"x-delayed-type":"fanout"}}`, 201, ""},
 		{"POST", "bindings/%2F/e/later/q/a", `{}`, 201, ""},
 		{"POST", "bindings/%2F/e/later/q/b", `{}`, 201, ""},
-		{"PUT", "vhost-limits/%2F/max-messages", `{"value":2}`, 204, ""},
+		{"POST", "bindings/%2F/e/later/q/c", `{}`, 201, ""},
+		{"PUT", "vhost-limits/%2F/max-messages", `{"value":1}`, 204, ""},
 		{"POST", "exchanges/%2F/later/publish", publishBody("", `{"headers":{"x-delay":1}}`, "due", "string"), 200, ""},
 	})
 	s.awaitBody(t, "exchanges/%2F/later", `"messages_postponed":1`)

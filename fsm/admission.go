@@ -266,6 +266,8 @@ type pressure struct {
 	multiplies bool // it has several destinations, which makes the other conditions stricter
 }
 
+func (p pressure) exists() bool { return p.alarm || p.diskFull || p.overQuota || p.overtakes }
+
 // admitForwarded checks a dead letter or a due message. It enters all of its destinations or none.
 func (s *State) admitForwarded(a *arrival) verdict {
 	if a.cause == causeEarlyRelease && !a.fits() {
@@ -286,7 +288,7 @@ func (s *State) admitForwarded(a *arrival) verdict {
 		overtakes:  a.overtakes,
 		multiplies: multiplies,
 	}
-	if !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
+	if p.exists() && !a.all(func(d destination) bool { return d.acceptsUnder(p) }) {
 		return verdictWait
 	}
 	return verdictAdmitted

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -154,7 +153,7 @@ func (s *scrubber) check(ctx context.Context, file datafile.File) {
 		var queue fsm.ObjectName
 		n.View(func(state *fsm.State) { queue = state.HomeOf(unrepaired[0]) })
 		n.logger.Error("found corrupt messages, and no reachable node has a copy; this node will exit if it has to deliver one, so start the other nodes or delete the messages permanently",
-			"damage", verifyErr, "messages", len(unrepaired), "vhost", queue.VHost, "queue", queue.Name, "first", fmt.Sprintf("%d-%d", unrepaired[0].ID.Index, unrepaired[0].ID.Ordinal))
+			"damage", verifyErr, "messages", len(unrepaired), "vhost", queue.VHost, "queue", queue.Name, "first", unrepaired[0].ID.Text())
 	default:
 		n.logger.Error("repaired a corrupt data file without losing messages; check the disk", "damage", verifyErr, "messages_from_others", fetched)
 	}

@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -51,17 +48,17 @@ func (m *movedMessage) needsPlace(s *State, from *queue, p *content.Properties) 
 // that gets an ID.
 func (m *movedMessage) placeFields(s *State) content.Table {
 	next := store.ID{Index: s.index, Ordinal: (s.ordinal+1)<<flagBits | uint32(m.flags)}
-	return content.Table{{Name: noteID, Value: formatID(m.id)}, {Name: noteNewID, Value: formatID(next)}}
+	return content.Table{{Name: noteID, Value: m.id.Text()}, {Name: noteNewID, Value: next.Text()}}
 }
 
 // earlierPlace returns the ID that the message had before the move of a note, or the zero ID if the
 // note has none or was not written for this very message.
 func (m *movedMessage) earlierPlace(s *State, note content.Table) store.ID {
 	// Below feature level 4, a publisher could forge a note.
-	if s.level < feature.Level5 || m.id.Index <= s.level5Index || parseID(textField(note, noteNewID)) != m.id {
+	if s.level < feature.Level5 || m.id.Index <= s.level5Index || store.ParseID(textField(note, noteNewID)) != m.id {
 		return store.ID{}
 	}
-	if id := parseID(textField(note, noteID)); id.Less(m.id) {
+	if id := store.ParseID(textField(note, noteID)); id.Less(m.id) {
 		return id
 	}
 	return store.ID{}
@@ -112,26 +109,10 @@ func (m *MessageView) takesPlaceOfCopy() bool {
 	note, _ := moves.FirstTable()
 	value, _ := content.Find(note, "copy")
 	location, ok := value.Decode().(content.Table)
-	return ok && samePlace(parseID(findText(note, noteID)), copyLocationOf(location).id)
+	return ok && samePlace(store.ParseID(findText(note, noteID)), copyLocationOf(location).id)
 }
 
 // samePlace reports whether two IDs differ at most in their flags.
 func samePlace(a, b store.ID) bool {
 	return a.Index == b.Index && a.Ordinal>>flagBits == b.Ordinal>>flagBits
-}
-
-// formatID returns an ID as the management API shows it.
-func formatID(id store.ID) string {
-	return strconv.FormatUint(id.Index, 10) + "-" + strconv.FormatUint(uint64(id.Ordinal), 10)
-}
-
-// parseID reverses formatID. It returns the zero ID for any other text.
-func parseID(text string) store.ID {
-	first, second, _ := strings.Cut(text, "-")
-	index, indexErr := strconv.ParseUint(first, 10, 64)
-	ordinal, ordinalErr := strconv.ParseUint(second, 10, 32)
-	if indexErr != nil || ordinalErr != nil {
-		return store.ID{}
-	}
-	return store.ID{Index: index, Ordinal: uint32(ordinal)}
 }

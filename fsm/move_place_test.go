@@ -125,7 +125,7 @@ func TestForgedNoteGivesNoPlace(t *testing.T) {
 	d.declare("plain", nil)
 	d.publish("a1")
 	own := store.ID{Index: d.index + 1, Ordinal: 1 << flagBits}
-	note := table("name", "m", "queue", "q", noteID, formatID(d.idOfBody("q", "a1")), noteNewID, formatID(own))
+	note := table("name", "m", "queue", "q", noteID, d.idOfBody("q", "a1").Text(), noteNewID, own.Text())
 	d.do(keyedPublish("plain", "a2", headerMoved, content.Array{note}))
 	if got := d.idOfBody("plain", "a2"); got != own {
 		t.Fatalf("the forged message has the ID %v, want %v", got, own)

@@ -272,7 +272,7 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 	for _, g := range groups.All() {
 		found = append(found, object{
 			{"vhost", g.In.VHost}, {"queue", g.In.Name}, {"died_in", g.Queue}, {"reason", g.Reason}, {"failure", g.Failure}, {"count", g.Count},
-			{"first", timeJSON(g.FirstMillis)}, {"last", timeJSON(g.LastMillis)}, {"example", formatMessageID(g.Example)},
+			{"first", timeJSON(g.FirstMillis)}, {"last", timeJSON(g.LastMillis)}, {"example", g.Example.Text()},
 		})
 	}
 	result := object{{"groups", found}, {"complete", len(unfinished) == 0}}
@@ -410,7 +410,7 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 	}
 	body, properties := newPayload(m.Body, truncate, false).clone(), slices.Clone(m.Properties)
 	o := object{
-		{"id", formatMessageID(m.ID)}, {"state", string(browse.StateOf(m))}, {"age", ageOrNil(nowMillis, m.SinceMillis)}, {"priority", int(m.Priority)}, {"redelivered", m.Redelivered},
+		{"id", m.ID.Text()}, {"state", string(browse.StateOf(m))}, {"age", ageOrNil(nowMillis, m.SinceMillis)}, {"priority", int(m.Priority)}, {"redelivered", m.Redelivered},
 		{"deliveries", int(m.Acquired)}, {"failures", int(m.Failures)}, {"failure", browse.FailureOf(m)}, {"exchange", string(m.Exchange)}, {"routing_key", string(m.RoutingKey)},
 		{"properties", lazyValue(func() any { return propertiesJSON(properties, 0) })},
 		{"payload_bytes", size}, {"payload", body}, {"payload_encoding", body.encoding()},

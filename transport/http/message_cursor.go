@@ -4,8 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"strconv"
-	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -60,21 +58,14 @@ func decodeCursor(text string, position any) error {
 	return nil
 }
 
-// formatMessageID returns the API's ID of a message, which is valid while the message stays in its
-// queue.
-func formatMessageID(id store.ID) string {
-	return strconv.FormatUint(id.Index, 10) + "-" + strconv.FormatUint(uint64(id.Ordinal), 10)
-}
-
 var errMessageID = errors.New("expected a message ID from a list of messages, such as 603-21")
 
-func parseMessageID(text string) (id store.ID, err error) {
-	index, ordinal, _ := strings.Cut(text, "-")
-	i, err := strconv.ParseUint(index, 10, 64)
-	o, err2 := strconv.ParseUint(ordinal, 10, 32)
-	// In a filter, the zero ID would match every message.
-	if errors.Join(err, err2) != nil || i == 0 && o == 0 {
+// parseMessageID parses the API's ID of a message, which is valid while the message stays in its
+// queue.
+func parseMessageID(text string) (store.ID, error) {
+	id := store.ParseID(text)
+	if id == (store.ID{}) { // In a filter, the zero ID would match every message.
 		return id, errMessageID
 	}
-	return store.ID{Index: i, Ordinal: uint32(o)}, nil
+	return id, nil
 }

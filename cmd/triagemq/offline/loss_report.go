@@ -101,7 +101,7 @@ func (l *lossReport) print(w io.Writer) {
 	counts := map[fsm.ObjectName]int{}
 	for _, m := range l.messages {
 		counts[m.Home]++
-		output.Printf(w, "LOST: a message of queue \"%s\" in \"%s\" is corrupt (id %d-%d)\n", m.Home.Name, m.Home.VHost, m.ID.Index, m.ID.Ordinal)
+		output.Printf(w, "LOST: a message of queue \"%s\" in \"%s\" is corrupt (id %s)\n", m.Home.Name, m.Home.VHost, m.ID.Text())
 	}
 	l.Lost = sortedCounts(counts)
 	for _, c := range l.Lost {

@@ -118,8 +118,7 @@ func (r *importReport) refusals(reason string) error {
 // sectionCounts formats the counts that are not zero, as in "users: 1, queues: 2".
 func sectionCounts(bySection map[string]int) string {
 	var counts []string
-	others := []string{"parameters", "global_parameters", "vhost_defaults"}
-	for _, key := range slices.Concat(api.DefinitionKeys, others) {
+	for _, key := range slices.Concat(api.DefinitionKeys, []string{"parameters", "global_parameters", "vhost_defaults"}) {
 		if n := bySection[key]; n > 0 {
 			counts = append(counts, fmt.Sprintf("%s: %d", key, n))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // checkQuotas reports the virtual hosts that are near a quota or have postponed messages, and
@@ -64,9 +65,6 @@ func (d *doctorRun) diagnosePostponed(q *queueHealth) finding {
 	return d.postponedFinding("queue "+q.label(), q.VHost, q.Name, q.Postponed)
 }
 
-// delayedPrefix, followed by the name of a delayed exchange, is the queue name of its messages.
-const delayedPrefix = "amq.delayed:"
-
 // checkDelayedExchanges reports the due messages that have to stay in delayed exchanges.
 func (d *doctorRun) checkDelayedExchanges(all []api.VHostUsage) error {
 	for _, v := range all {
@@ -83,7 +81,7 @@ func (d *doctorRun) checkDelayedExchanges(all []api.VHostUsage) error {
 		for _, x := range exchanges {
 			if x.Postponed > 0 {
 				place := "exchange " + queueLabel(v.VHost, x.Name)
-				d.findings = append(d.findings, d.postponedFinding(place, v.VHost, delayedPrefix+x.Name, x.Postponed))
+				d.findings = append(d.findings, d.postponedFinding(place, v.VHost, fsm.DelayedPrefix+x.Name, x.Postponed))
 			}
 		}
 	}

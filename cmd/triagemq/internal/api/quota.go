@@ -1,17 +1,22 @@
 package api
 
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
+
 // These are the names of the quotas of a virtual host.
 const (
-	QuotaBytes       = "max-bytes"
-	QuotaMessages    = "max-messages"
-	QuotaPublishRate = "max-publish-rate"
+	QuotaBytes       = command.QuotaBytes
+	QuotaMessages    = command.QuotaMessages
+	QuotaPublishRate = command.QuotaPublishRate
 )
 
 // QuotaNames lists the quotas in the order in which the CLI shows them.
 var QuotaNames = []string{QuotaBytes, QuotaMessages, QuotaPublishRate}
 
 // QuotaLevel is the feature level from which a cluster can have quotas.
-const QuotaLevel = 5
+const QuotaLevel = feature.Level5
 
 // These are the states of a quota that need attention. The node decides which one applies.
 const (

@@ -282,7 +282,8 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 	case "keys":
 		showKeys(&text, s, l.words[1])
 	case "quotas":
-		for _, quota := range s.Quotas() {
+		for _, vhost := range s.VHostNames() {
+			quota, _ := s.Quota(vhost)
 			fmt.Fprintf(&text, "%s limits=%v used=%v postponed=%d\n", quota.VHost, quota.Limits, quota.Used, quota.Postponed)
 		}
 	case "drops":

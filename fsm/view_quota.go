@@ -22,17 +22,18 @@ func (s *State) Quota(vhost string) (QuotaView, bool) {
 	return v.viewQuota(), true
 }
 
-// Quotas returns the quotas and the usage of all virtual hosts, sorted by name.
-func (s *State) Quotas() []QuotaView {
-	views := make([]QuotaView, 0, len(s.vhosts))
-	for _, name := range s.VHostNames() {
-		views = append(views, s.vhosts[name].viewQuota())
+// QuotaLimits returns the quotas of a virtual host in constant time. If vhost is "", it returns the
+// quotas with which new virtual hosts start.
+func (s *State) QuotaLimits(vhost string) (Quotas, bool) {
+	if vhost == "" {
+		return s.defaultQuotas, true
 	}
-	return views
+	v := s.vhosts[vhost]
+	if v == nil {
+		return Quotas{}, false
+	}
+	return v.quotas, true
 }
-
-// DefaultQuotas returns the quotas with which new virtual hosts start.
-func (s *State) DefaultQuotas() Quotas { return s.defaultQuotas }
 
 func (v *vhost) viewQuota() QuotaView {
 	view := QuotaView{VHost: v.name, Limits: v.quotas, Used: v.usage, Refused: v.quotaRefusals}

@@ -31,15 +31,7 @@ func isQuota(name string) bool { return slices.Contains(quotaNames[:], name) }
 
 // quotasOf returns the quotas of a virtual host, or the defaults if vhost is "".
 func (r *request) quotasOf(vhost string) (quotas fsm.Quotas, exists bool) {
-	r.view(func(s *fsm.State) {
-		if vhost == "" {
-			quotas, exists = s.DefaultQuotas(), true
-			return
-		}
-		var view fsm.QuotaView
-		view, exists = s.Quota(vhost)
-		quotas = view.Limits
-	})
+	r.view(func(s *fsm.State) { quotas, exists = s.QuotaLimits(vhost) })
 	return quotas, exists
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // A move writes new headers for each message, so moving a large backlog can exhaust a node that is
@@ -14,16 +13,16 @@ import (
 // the leader therefore moves messages only as fast as their destinations are drained. Deletions
 // never wait.
 
-// moveAlarmRetry is how often a move that waits for an alarm checks whether it can continue.
+// moveAlarmRetry is how often a move that an alarm holds back checks whether it can continue.
 const moveAlarmRetry = 100 * time.Millisecond
 
 // moveRoute names the source and one destination of a step.
 type moveRoute struct{ from, to string }
 
-// holdStep reports whether the step that moves found has to wait for an alarm. The step is then
-// discarded, and selected again later.
+// holdStep reports whether an alarm holds back the step for the messages in found. The step is
+// then discarded, and selected again later.
 func (l *leaderState) holdStep(m *fsm.MoveView, mv *mover, found *browse.Picked) bool {
-	if m.Way != command.WayTo && m.Way != command.WayHome && m.Way != command.WayBack {
+	if !mv.SendsToQueues() {
 		return false
 	}
 	for to := range found.To {

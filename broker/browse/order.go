@@ -66,8 +66,9 @@ func (o *KeyOrder) isStalled(key fsm.OrderKey) bool {
 	return len(o.Stalled) >= stalledKeysMax*stalledKeyBytes
 }
 
-// canFindNoRoom reports whether the move takes messages to queues that may refuse them.
-func (p *Picker) canFindNoRoom() bool {
+// SendsToQueues reports whether the move takes its messages to ordinary queues, which may be full.
+// A deletion or the end of a delay does not.
+func (p *Picker) SendsToQueues() bool {
 	return p.Way == command.WayTo || p.Way == command.WayHome || p.Way == command.WayBack
 }
 

@@ -121,7 +121,7 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 		if !take {
 			return true
 		}
-		if from.ByArrival && p.canFindNoRoom() {
+		if from.ByArrival && p.SendsToQueues() {
 			order.Unverified.extendTo(m.ID)
 		}
 		found.To[to]++

@@ -85,7 +85,7 @@ type Config struct {
 	// expiry can be reported. It must be safe for concurrent use.
 	Certificates func() []Certificate
 
-	// Discarded lists the streams that an operator has given up because the disk is full. The node
+	// Discarded lists the streams that an operator has discarded because the disk is full. The node
 	// does not store them, and deletes them from the cluster. It calls DiscardedGone when it has a
 	// snapshot without them.
 	Discarded     []fsm.ObjectName

@@ -151,7 +151,7 @@ func (l *leaderState) run() {
 			l.closeUnresponsive(now)
 			next = now.Add(l.checkDigests(now))
 		}
-		l.recordResources() // before the Tick, whose work may have to wait for an alarm
+		l.recordResources() // before the Tick, whose work an alarm may hold back
 		wait := min(time.Until(next), l.tickIfDue())
 		timer := time.NewTimer(max(wait, time.Millisecond))
 		select {

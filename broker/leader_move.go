@@ -33,7 +33,7 @@ type mover struct {
 	skipped  int             // matching messages that cannot be moved
 	proposed bool            // the step was proposed; its outcome is in the state
 	due      time.Time       // when the step may run
-	heldAt   moveRoute       // where the move waits for an alarm, or the zero value
+	heldAt   moveRoute       // where an alarm holds back the move, or the zero value
 	warned   bool            // this leader has logged that the move waits
 
 	// reconciledSteps is the number of steps after which position knows more about their outcome

@@ -44,7 +44,7 @@ const (
 	JobRetrying  JobState = "retrying"  // has failed and waits for its next attempt
 	JobScheduled JobState = "scheduled" // has not been attempted and waits for its time
 	JobDead      JobState = "dead"      // waits for a person
-	JobPostponed JobState = "postponed" // waits for an alarm or a quota to let it leave its queue
+	JobPostponed JobState = "postponed" // is kept from its destination by an alarm or a quota
 )
 
 // JobStateOf returns the state of a message's job.

@@ -15,7 +15,7 @@
 //	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background
-//	discard.go   streams that an operator has given up because the disk is full
+//	discard.go   streams that an operator has discarded because the disk is full
 //
 // # Goroutines and locks
 //

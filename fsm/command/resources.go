@@ -8,8 +8,8 @@ type Resources struct {
 	MemoryAlarm, DiskAlarm bool // raised on at least one node
 
 	// StreamCeilingBytes is how many bytes the cluster can have appended to streams, counting from
-	// the start of feature level 5, before the fullest disk runs out of space. It covers the time
-	// that an alarm needs to reach the log. 0 means that no ceiling is known.
+	// the start of feature level 5, before the fullest disk has only a safety margin left. It
+	// covers the time that an alarm needs to reach the log. 0 means that no ceiling is known.
 	StreamCeilingBytes uint64
 }
 

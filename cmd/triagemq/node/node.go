@@ -53,7 +53,7 @@ type Node struct {
 	cancel   context.CancelFunc
 
 	exiting   sync.Once        // lets only the first fatal error be reported
-	discarded []fsm.ObjectName // streams that triagemq discard-stream has given up
+	discarded []fsm.ObjectName // streams named in a run of triagemq discard-stream
 
 	definitions *definitions
 	failed      chan struct{} // closed after failure is set

@@ -16,13 +16,13 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 )
 
-// DiscardStream returns the discard-stream command, which gives up streams so that a node with a
+// DiscardStream returns the discard-stream command, which deletes streams so that a node with a
 // full disk can start.
 func DiscardStream() cli.Command {
 	return cli.Command{
 		Name:    "discard-stream",
 		Args:    "--data-dir DIR [--" + confirmation + "] [flags] [STREAM...]",
-		Summary: "give up streams so that a node with a full disk can start",
+		Summary: "permanently delete streams so that a node with a full disk can start",
 		Help: "Use this command when a node does not start because its disk is full, and you cannot free any other " +
 			"space. While the cluster is running, delete the stream with \"triagemq stream delete\" instead.\n\n" +
 			"The command works on the data directory of a stopped node, and needs no free space. It frees the disk " +

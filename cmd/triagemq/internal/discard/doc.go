@@ -1,4 +1,4 @@
-// Package discard frees a full disk by giving up streams that the operator names. It works on the
+// Package discard frees a full disk by deleting streams that the operator names. It works on the
 // data directory of a stopped node, and needs no free space.
 //
 // [Survey] finds the streams by replaying the log without writing anything. [Streams] frees the

@@ -204,7 +204,7 @@ const traceBytesMax = 128 << 20
 func (s *State) admitTrace(a *arrival) verdict {
 	var accepting []*queue
 	for _, q := range a.queues {
-		if q.destination().acceptsTrace(&a.content, s.level) {
+		if q.destination().acceptsTrace(a.content, s.level) {
 			accepting = append(accepting, q)
 		}
 	}
@@ -350,7 +350,7 @@ func (a *arrival) usageOf(copies int) Usage {
 
 // fits reports whether every destination stays within its length limits with the message.
 func (a *arrival) fits() bool {
-	return a.all(func(d destination) bool { return d.hasRoomFor(&a.content) })
+	return a.all(func(d destination) bool { return d.hasRoomFor(a.content) })
 }
 
 // all reports whether a condition holds for every destination.

@@ -6,12 +6,13 @@ import (
 )
 
 // destination is a place that stores messages: a queue, a stream or a delayed exchange. Each type
-// answers the questions of State.admit for itself.
+// answers the questions of State.admit for itself. The methods take the content by value, because
+// passing a pointer through an interface would move every arrival to the heap.
 type destination interface {
 	// hasRoomFor reports whether it stays within its length limits with one more message.
-	hasRoomFor(c *store.Content) bool
+	hasRoomFor(c store.Content) bool
 	// acceptsTrace reports whether it takes one more trace message.
-	acceptsTrace(c *store.Content, level uint32) bool
+	acceptsTrace(c store.Content, level uint32) bool
 	// acceptsUnder reports whether it takes a dead letter or a due message despite the pressure.
 	acceptsUnder(p pressure) bool
 }
@@ -61,14 +62,14 @@ func (d *queueDestination) usage() (total Usage) {
 	return total
 }
 
-func (d *queueDestination) hasRoomFor(c *store.Content) bool {
+func (d *queueDestination) hasRoomFor(c store.Content) bool {
 	q := (*queue)(d)
-	return q.hasRoom(len(c.Body)) && q.keyHasRoom(c)
+	return q.hasRoom(len(c.Body)) && q.keyHasRoom(&c)
 }
 
-func (d *queueDestination) acceptsTrace(c *store.Content, level uint32) bool {
+func (d *queueDestination) acceptsTrace(c store.Content, level uint32) bool {
 	q := (*queue)(d)
-	if q.rejectsPublish(len(c.Body)) || q.rejectsKey(c) {
+	if q.rejectsPublish(len(c.Body)) || q.rejectsKey(&c) {
 		return false
 	}
 	if level < feature.Level5 {
@@ -86,11 +87,11 @@ func (d *queueDestination) acceptsUnder(p pressure) bool {
 }
 
 // hasRoomFor is always true, because retention makes room in a stream after the append.
-func (*streamDestination) hasRoomFor(*store.Content) bool { return true }
+func (*streamDestination) hasRoomFor(store.Content) bool { return true }
 
 // acceptsTrace exempts a stream that has max-length-bytes from traceBytesMax. Such a stream shrinks
 // only when messages arrive, so once above traceBytesMax it would never get a trace again.
-func (d *streamDestination) acceptsTrace(c *store.Content, level uint32) bool {
+func (d *streamDestination) acceptsTrace(c store.Content, level uint32) bool {
 	if level < feature.Level5 || d.args.stream.Bytes > 0 {
 		return true
 	}
@@ -103,9 +104,9 @@ func (*streamDestination) acceptsUnder(p pressure) bool {
 	return !p.diskFull && !p.overQuota && !p.overtakes
 }
 
-func (*delayDestination) hasRoomFor(*store.Content) bool { return true }
+func (*delayDestination) hasRoomFor(store.Content) bool { return true }
 
-func (*delayDestination) acceptsTrace(*store.Content, uint32) bool { return false }
+func (*delayDestination) acceptsTrace(store.Content, uint32) bool { return false }
 
 func (d *delayDestination) acceptsUnder(p pressure) bool {
 	messages := d.delayed.messages

@@ -84,7 +84,7 @@ func (s *State) placeOfCopy(q *queue, e store.Entry, original, edited *movedMess
 func (s *State) hasRoomInstead(q *queue, c *store.Content, e store.Entry) bool {
 	old := s.store.Info(e)
 	if old.Delayed {
-		return q.destination().hasRoomFor(c) // Length limits count only ready messages.
+		return q.destination().hasRoomFor(*c) // Length limits count only ready messages.
 	}
 	if q.args.limited() && q.args.exceeds(int64(q.ready()), q.bytes()+int64(len(c.Body)-old.SizeBytes)) {
 		return false

@@ -34,6 +34,8 @@ type action struct {
 
 	newRequest func() any
 	handle     func(c *call, request any) (result any, err error)
+
+	ignored *ignoredLimit
 }
 
 // noResult is the result type of an action that has none. Its handler returns a nil pointer. An
@@ -54,6 +56,7 @@ func newAction[Request, Result any](s service, name string, handle func(*call, *
 	a := action{
 		service: s, name: name, request: codec.SchemaOf[Request](s.layout()),
 		newRequest: func() any { return new(Request) },
+		ignored:    new(ignoredLimit),
 		handle: func(c *call, request any) (any, error) {
 			result, err := handle(c, request.(*Request))
 			if result == nil && err == nil {

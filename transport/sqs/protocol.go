@@ -47,14 +47,17 @@ func (c *call) decode(body []byte) (request any, err error) {
 	if err := c.findAction(name); err != nil {
 		return nil, err
 	}
-	if request = c.action.newRequest(); c.protocol == protocolQuery {
-		err = c.action.request.DecodeForm(form, request)
+	var ignored []string
+	request = c.action.newRequest()
+	if c.protocol == protocolQuery {
+		ignored, err = c.action.request.DecodeForm(form, request)
 	} else {
-		err = c.action.request.DecodeJSON(body, request)
+		ignored, err = c.action.request.DecodeJSON(body, request)
 	}
 	if err != nil {
 		return nil, decodingError(err)
 	}
+	c.logIgnored(ignored)
 	return request, nil
 }
 

@@ -25,9 +25,6 @@ func TestBadJSONIsRejected(t *testing.T) {
 		text string
 	}{
 		{`{"Entries":[` + strings.Repeat("{},", codec.ValuesMax) + `{}]}`, codeMalformedInput, "more than 4096 values"},
-		{`{"QueueUrl":"jobs","Entrys":[],"Entrie":[]}`, codeInvalidParameterValue, "you meant Entries"},
-		{entry(`"MessageBody":"x","DelaySecond":5`), codeInvalidParameterValue, "you meant DelaySeconds"},
-		{entry(`"MessageBody":"x","MessageAttributes":{"a":{"DataTyp":"String"}}`), codeInvalidParameterValue, "you meant DataType"},
 		{entry(`"MessageBody":5`), codeInvalidParameterValue, "MessageBody has the wrong type"},
 		{entry("\"MessageBody\":\"\xff\""), codeMalformedInput, "Unicode"},
 		{entry(`"MessageBody":"\ud83d!"`), codeMalformedInput, "Unicode"},

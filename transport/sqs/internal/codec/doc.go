@@ -12,8 +12,8 @@
 //	                           of an entry's parts. These default to Name and Value in the Flattened
 //	                           layout, and to key and value in the Wrapped layout.
 //
-// A parameter that the struct does not have is ignored, as it is by AWS, so that newer SDKs keep
-// working. If its name resembles that of a field, it is rejected as misspelt.
+// A parameter that the struct does not have is ignored, as it is by AWS, because clients rely on
+// that. The decoders return the names of such parameters.
 //
 // The package has no goroutines and no mutable state. Start reading at schema.go.
 package codec

@@ -10,23 +10,25 @@ import (
 	"unicode/utf8"
 )
 
-// DecodeJSON fills the struct that target points to.
-func (s *Schema) DecodeJSON(b []byte, target any) error {
+// DecodeJSON fills the struct that target points to, and returns the names of the parameters that
+// the struct does not have.
+func (s *Schema) DecodeJSON(b []byte, target any) (ignored []string, err error) {
 	if len(b) == 0 {
-		return nil
+		return nil, nil
 	}
-	if err := checkJSON(b, s.root); err != nil {
-		return err
+	ignored, err = scanJSON(b, s.root)
+	if err != nil {
+		return nil, err
 	}
-	err := json.Unmarshal(b, target)
+	err = json.Unmarshal(b, target)
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		// The original text names Go types, and may quote a number of any length.
 		if e.Field == "" {
-			return errors.New("the request must be a JSON object")
+			return nil, errors.New("the request must be a JSON object")
 		}
-		return &ParameterError{e.Field, "has the wrong type, or is out of range"}
+		return nil, &ParameterError{e.Field, "has the wrong type, or is out of range"}
 	}
-	return err
+	return ignored, err
 }
 
 // AppendJSON appends the struct that source points to.
@@ -40,25 +42,30 @@ func (s *Schema) AppendJSON(b []byte, source any) []byte {
 
 var errNotUnicode = errors.New("the request has text that is not valid Unicode")
 
-// checkJSON rejects what json.Unmarshal would accept: more than ValuesMax values, misspelt names,
-// and invalid Unicode, which it would replace silently. Syntax errors are left to json.Unmarshal.
-func checkJSON(b []byte, root *shape) error {
+// scanJSON returns the names that json.Unmarshal will ignore. It also rejects what json.Unmarshal
+// would accept: more than ValuesMax values, and invalid Unicode, which it would replace silently.
+// Syntax errors are left to json.Unmarshal.
+func scanJSON(b []byte, root *shape) (ignored []string, err error) {
 	if !utf8.Valid(b) {
-		return errNotUnicode
+		return nil, errNotUnicode
 	}
 	// A nil shape stands for a value that the schema does not describe.
 	open := make([]*shape, 0, 8) // the objects and arrays around the current position
 	next := root                 // the shape of the next value
 	var text []byte              // the last string
 	for i, values := 0, 0; i < len(b); i++ {
-		var err error
 		switch b[i] {
 		case '"':
 			text, err = rawString(b[i+1:])
 			i += len(text) + 1
 		case ':':
-			if len(open) > 0 {
-				next, err = open[len(open)-1].member(text)
+			if len(open) == 0 {
+				continue
+			}
+			object := open[len(open)-1]
+			next = object.member(text)
+			if next == nil && object != nil {
+				ignored = appendIgnored(ignored, text)
 			}
 		case '}', ']':
 			open = open[:max(len(open)-1, 0)]
@@ -70,17 +77,17 @@ func checkJSON(b []byte, root *shape) error {
 			fallthrough
 		case ',':
 			if values++; values > ValuesMax {
-				return errTooManyValues()
+				return nil, errTooManyValues()
 			}
 			if next = nil; len(open) > 0 && open[len(open)-1] != nil {
 				next = open[len(open)-1].elem
 			}
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return ignored, nil
 }
 
 // rawString returns b up to the quote that ends a JSON string, without resolving escapes.
@@ -117,21 +124,16 @@ func escapedRune(b []byte) rune {
 	return rune(r)
 }
 
-// member returns the shape of the value that has the given name in a JSON object.
-func (s *shape) member(name []byte) (*shape, error) {
+// member returns the shape of the value that has the given name in a JSON object, or nil if the
+// schema does not describe it.
+func (s *shape) member(name []byte) *shape {
 	if s == nil {
-		return nil, nil
+		return nil
 	}
 	for i := range s.fields {
 		if strings.EqualFold(string(name), s.fields[i].name) { // json.Unmarshal ignores case too.
-			return s.fields[i].shape, nil
+			return s.fields[i].shape
 		}
 	}
-	unknown := string(name)
-	for i := range s.fields {
-		if err := checkUnknown(unknown, s.fields[i].name); err != nil {
-			return nil, err
-		}
-	}
-	return s.elem, nil
+	return s.elem
 }

@@ -51,9 +51,12 @@ func (f *Form) Take(name string) (value string) {
 	return value
 }
 
-// DecodeForm fills the struct that target points to. It consumes the form.
-func (s *Schema) DecodeForm(form Form, target any) error {
-	return decodeFormStruct(form, s.root, reflect.ValueOf(target).Elem())
+// DecodeForm fills the struct that target points to, and returns the names of the parameters that
+// the struct does not have. It consumes the form.
+func (s *Schema) DecodeForm(form Form, target any) (ignored []string, err error) {
+	var d formDecoder
+	err = d.decodeStruct(form, s.root, reflect.ValueOf(target).Elem())
+	return d.ignored, err
 }
 
 // branch holds the parameters whose names continue with the same segment.
@@ -103,40 +106,57 @@ func (f Form) elements() (all []Form) {
 	return all
 }
 
-func decodeFormStruct(form Form, s *shape, v reflect.Value) error {
+// formDecoder holds the state of one call of DecodeForm.
+type formDecoder struct {
+	ignored []string
+	// scalars counts the values that were stored. If decoding a pointer, an element or an entry
+	// does not raise it, all its parameters were unknown, and it is left out.
+	scalars int
+}
+
+// ignore records an unknown segment of a name. A name without a value is not recorded, because it
+// may be a piece of a value whose ampersand the client did not encode.
+func (d *formDecoder) ignore(b branch) {
+	if b.form[0].value != "" {
+		d.ignored = appendIgnored(d.ignored, cmp.Or(b.segment, b.form[0].name))
+	}
+}
+
+func (d *formDecoder) decodeStruct(form Form, s *shape, v reflect.Value) error {
 	for _, b := range form.branches() {
 		i := slices.IndexFunc(s.fields, func(f field) bool { return b.segment == f.queryName || b.segment == f.name })
-		switch {
-		case b.segment == "" && b.form[0].value != "":
-			return kindStruct.wrongType(b.form[0].name)
-		case i >= 0:
-			f := &s.fields[i]
-			if err := decodeFormValue(b.form, f, f.shape, v.FieldByIndex(f.index)); err != nil {
-				return err
-			}
-		default:
-			for _, f := range s.fields {
-				if err := checkUnknown(b.segment, f.queryName, f.name); err != nil {
-					return err
-				}
-			}
+		if i < 0 {
+			d.ignore(b)
+			continue
+		}
+		f := &s.fields[i]
+		if err := d.decodeValue(b.form, f, f.shape, v.FieldByIndex(f.index)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// decodeFormValue fills v, which is the field f or a part of it.
-func decodeFormValue(form Form, f *field, s *shape, v reflect.Value) error {
+// decodeValue fills v, which is the field f or a part of it.
+func (d *formDecoder) decodeValue(form Form, f *field, s *shape, v reflect.Value) error {
 	switch s.kind {
 	case kindStruct:
-		return decodeFormStruct(form, s, v)
+		return d.decodeStruct(form, s, v)
 	case kindPointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		return decodeFormValue(form, f, s.elem, v.Elem())
+		target, before := reflect.New(v.Type().Elem()), d.scalars
+		err := d.decodeValue(form, f, s.elem, target.Elem())
+		if d.scalars > before {
+			v.Set(target)
+		}
+		return err
 	case kindList:
 		for _, element := range form.elements() {
-			if err := decodeFormValue(element, f, s.elem, appendZero(v)); err != nil {
+			before := d.scalars
+			if err := d.decodeValue(element, f, s.elem, appendZero(v)); err != nil {
 				return err
+			}
+			if d.scalars == before {
+				v.SetLen(v.Len() - 1)
 			}
 		}
 		return nil
@@ -145,37 +165,52 @@ func decodeFormValue(form Form, f *field, s *shape, v reflect.Value) error {
 			v.Set(reflect.MakeMap(v.Type()))
 		}
 		for _, element := range form.elements() {
-			if err := decodeFormEntry(element, f, s.elem, v); err != nil {
+			if err := d.decodeEntry(element, f, s.elem, v); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	switch p := form[0]; {
-	case len(form) > 1:
-		return &ParameterError{p.name, "is given more than once"}
-	case p.rest != "" || !setScalar(v, s.kind, p.value):
-		return s.kind.wrongType(p.name)
+	return d.decodeScalar(form, s.kind, v)
+}
+
+func (d *formDecoder) decodeScalar(form Form, k kind, v reflect.Value) error {
+	before := d.scalars
+	for i, p := range form {
+		switch {
+		case p.rest != "":
+			d.ignore(branch{form: form[i:]})
+		case d.scalars > before:
+			return &ParameterError{p.name, "is given more than once"}
+		case !setScalar(v, k, p.value):
+			return k.wrongType(p.name)
+		default:
+			d.scalars++
+		}
 	}
 	return nil
 }
 
-// decodeFormEntry adds one entry to the map m.
-func decodeFormEntry(form Form, f *field, s *shape, m reflect.Value) error {
+// decodeEntry adds one entry to the map m.
+func (d *formDecoder) decodeEntry(form Form, f *field, s *shape, m reflect.Value) error {
 	key, value := reflect.New(m.Type().Key()).Elem(), reflect.New(m.Type().Elem()).Elem()
+	before := d.scalars
 	for _, b := range form.branches() {
 		var err error
 		switch {
 		case strings.EqualFold(b.segment, f.keyName):
-			err = decodeFormValue(b.form, f, &shape{kind: kindString}, key)
+			err = d.decodeScalar(b.form, kindString, key)
 		case strings.EqualFold(b.segment, f.valueName):
-			err = decodeFormValue(b.form, f, s, value)
+			err = d.decodeValue(b.form, f, s, value)
 		default:
-			err = &ParameterError{b.form[0].name, "is unknown; an entry consists of " + f.keyName + " and " + f.valueName}
+			d.ignore(b)
 		}
 		if err != nil {
 			return err
 		}
+	}
+	if d.scalars == before {
+		return nil
 	}
 	if m.MapIndex(key).IsValid() {
 		return &ParameterError{f.queryName + " " + key.String(), "is given more than once"}

@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
-
-	"github.com/triagemq/triagemq/fsm"
 )
 
 // Layout says how the Query protocol represents lists and maps.
@@ -22,6 +21,12 @@ const (
 // ValuesMax limits the number of values in a request, which take many times their size in memory.
 // The largest valid request, a batch with all attributes, has about 500.
 const ValuesMax = 4096
+
+// A decoder reports at most ignoredMax ignored names, and cuts each to ignoredBytesMax bytes.
+const (
+	ignoredMax      = 16
+	ignoredBytesMax = 64
+)
 
 // Schema describes a struct type on the wire. It is immutable and safe for concurrent use.
 type Schema struct {
@@ -118,8 +123,8 @@ func (f *field) omitted(v reflect.Value) bool {
 	return f.omitEmpty && f.kind != kindStruct && v.IsZero()
 }
 
-// ParameterError reports a request that is well-formed, but has a parameter that is misspelt,
-// repeated or of the wrong type.
+// ParameterError reports a request that is well-formed, but has a parameter that is repeated or of
+// the wrong type.
 type ParameterError struct {
 	Name    string
 	Problem string // completes the sentence "The parameter Name ..."
@@ -130,20 +135,22 @@ func (e *ParameterError) Error() string {
 	return fmt.Sprintf("the parameter %.80s %s", e.Name, e.Problem)
 }
 
-// checkUnknown returns an error if name, which is none of the known names, resembles one of them.
-func checkUnknown(name string, known ...string) error {
-	for _, k := range known {
-		if len(name) <= 2*len(k) && fsm.Resembles(name, k) {
-			return &ParameterError{name, "is unknown; check whether you meant " + k}
-		}
+// appendIgnored adds a name to the list of ignored parameters, unless the list has it or is full.
+// It copies the name, so that the list does not keep the request's body in memory.
+func appendIgnored[Text string | []byte](ignored []string, name Text) []string {
+	if len(ignored) == ignoredMax {
+		return ignored
 	}
-	return nil
+	cut := string(name[:min(len(name), ignoredBytesMax)])
+	if slices.Contains(ignored, cut) {
+		return ignored
+	}
+	return append(ignored, strings.Clone(cut))
 }
 
 func (k kind) wrongType(name string) error {
 	expected := [...]string{
 		kindString: "a string", kindBytes: "in base64", kindBool: "true or false", kindInt: "an integer",
-		kindStruct: "a structure", kindList: "a list", kindMap: "a map",
 	}
 	return &ParameterError{name, "must be " + expected[k]}
 }

@@ -3,6 +3,7 @@ package sqs
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -40,14 +41,23 @@ func (c *call) publish(in *publishRequest) (*publishResult, error) {
 	switch {
 	case in.PhoneNumber != "":
 		return nil, errInvalidParameter("PhoneNumber Reason: This server delivers only to queues")
-	case in.TopicARN != "" && in.TargetARN != "":
-		return nil, errInvalidParameter("TopicArn Reason: It cannot be combined with TargetArn")
+	case in.TopicARN != "" && in.TargetARN != "" && in.TopicARN != in.TargetARN:
+		return nil, errInvalidParameter("TopicArn Reason: It cannot be combined with a different TargetArn")
 	}
 	outcomes, err := c.publishAll(cmp.Or(in.TopicARN, in.TargetARN), []*notification{&in.notification}, errInvalidParameter("Message too long"))
-	if err != nil {
+	switch {
+	case err == nil:
+	case ignoreNotFound(err) == nil && isMobileEndpoint(in.TargetARN):
+		return nil, errInvalidParameter("TargetArn Reason: No endpoint found. This server delivers only to queues")
+	default:
 		return nil, err
 	}
 	return &outcomes[0].publishResult, outcomes[0].err
+}
+
+func isMobileEndpoint(arn string) bool {
+	resource, _ := parseARN(arn, serviceSNS)
+	return strings.HasPrefix(resource, "endpoint/")
 }
 
 type publishBatchRequest struct {

@@ -49,10 +49,14 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 		if err := message.ValidateBody(body); err != nil {
 			return entry, errInvalidParameter("Message Reason: Queue %q has raw delivery, and %v", raw[0], err)
 		}
-		if len(n.Attributes) > message.AttributesMax {
+		attributes := maps.Clone(n.Attributes)
+		maps.DeleteFunc(attributes, func(name string, _ message.Attribute) bool {
+			return message.IsDeliveryOption(name)
+		})
+		if len(attributes) > message.AttributesMax {
 			return entry, errInvalidParameter("MessageAttributes Reason: Queue %q has raw delivery, which allows at most %d attributes", raw[0], message.AttributesMax)
 		}
-		addCopy(raw, 0, body, n.Attributes)
+		addCopy(raw, 0, body, attributes)
 	}
 	if len(enveloped) > 0 {
 		e := newEnvelope(n, body, t.fifo())
@@ -74,7 +78,7 @@ func (n *notification) validate() (body string, _ error) {
 		if n.Attributes[name].DataType == "" {
 			return "", newError(codeValidationError, "The message attribute '%.256s' must have a DataType.", name)
 		}
-		if err := message.ValidateAttributes(map[string]message.Attribute{name: n.Attributes[name]}); err != nil {
+		if err := message.ValidateTopicAttribute(name, n.Attributes[name]); err != nil {
 			return "", &apiError{codeParameterValueInvalid, sentence(err.Error())}
 		}
 	}
@@ -83,10 +87,8 @@ func (n *notification) validate() (body string, _ error) {
 		return "", errInvalidParameter("Empty message")
 	case !utf8.ValidString(n.Message):
 		return "", errInvalidParameter("Message Reason: It must be valid UTF-8")
-	case n.Structure == "":
+	case n.Structure != "json": // Many programs send "string" or "raw".
 		return n.Message, nil
-	case n.Structure != "json":
-		return "", errInvalidParameter("MessageStructure Reason: It must be json if it is given")
 	}
 	return bodyForQueues(n.Message)
 }

@@ -128,8 +128,8 @@ func TestPublishValidation(t *testing.T) {
 	for text, n := range map[string]notification{
 		"Empty message": {}, "Message too long": withColor(largest, "red"), "Subject": {Message: "x", Subject: new("")},
 		"failed to parse": {Message: "{", Structure: "json"}, "No default entry": {Message: `{"default":null,"sqs":"x"}`, Structure: "json"},
-		"MessageStructure": {Message: "x", Structure: "xml"}, "MessageDeduplicationId": {Message: "x", DeduplicationID: "d"},
-		"MessageGroupId": {Message: "x", GroupID: strings.Repeat("g", 300)},
+		"MessageDeduplicationId": {Message: "x", DeduplicationID: "d"},
+		"MessageGroupId":         {Message: "x", GroupID: strings.Repeat("g", 300)},
 	} {
 		c.mustFail("Publish", publishRequest{TopicARN: topic, notification: n}, codeInvalidParameter, text)
 	}

@@ -81,7 +81,7 @@ func (c *call) subscribe(in *subscribeRequest) (*subscriptionRef, error) {
 		if i := slices.IndexFunc(t.subscriptions, func(s fsm.SubscriptionView) bool { return s.Queue == queue }); i >= 0 {
 			sub = t.subscriptions[i]
 		}
-		attributes, err := changeSubscription(sub, in.Attributes)
+		attributes, err := changeSubscription(sub, in.Attributes, c.node.FeatureLevel())
 		switch {
 		case err != nil:
 			return nil, err
@@ -143,7 +143,7 @@ func (c *call) setSubscriptionAttributes(in *setSubscriptionAttributesRequest) (
 		if err != nil {
 			return nil, err
 		}
-		attributes, err := changeSubscription(sub, map[string]string{in.Name: in.Value})
+		attributes, err := changeSubscription(sub, map[string]string{in.Name: in.Value}, c.node.FeatureLevel())
 		if err != nil {
 			return nil, err
 		}

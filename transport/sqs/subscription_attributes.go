@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/subscription"
 )
 
 // changeSubscription returns the attributes that a subscription has after some changes. An empty
-// value removes an attribute.
-func changeSubscription(sub fsm.SubscriptionView, changes map[string]string) (map[string]string, error) {
+// value removes an attribute. level is the cluster's feature level.
+func changeSubscription(sub fsm.SubscriptionView, changes map[string]string, level uint32) (map[string]string, error) {
 	attributes := fsm.StringsOf(sub.Arguments)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		value, err := parseSubscriptionAttribute(sub.Queue, name, changes[name])
@@ -27,6 +28,11 @@ func changeSubscription(sub fsm.SubscriptionView, changes map[string]string) (ma
 	policy, err := subscription.Filter(attributes)
 	if err != nil {
 		return nil, errInvalidParameter("FilterPolicy: %v", err)
+	}
+	// A node of an earlier release would give the queue no messages.
+	if policy.HasManyKeys() && level < feature.Level5 {
+		return nil, errInvalidParameter("FilterPolicy: Below feature level %d, nested keys count toward "+
+			"the limit of 5 keys", feature.Level5)
 	}
 	if policy == nil {
 		delete(attributes, fsm.SubscriptionFilter)

@@ -14,6 +14,16 @@ type condition struct {
 	holds func(value any) bool
 	// scans is the number of times that holds may read a whole string, besides reading it once.
 	scans int
+	// negated is set for anything-but.
+	negated bool
+}
+
+// holdsForEither tests a value that can also be read as a text. A negation must exclude neither.
+func (c condition) holdsForEither(value any, text string) bool {
+	if c.negated {
+		return c.holds(value) && c.holds(text)
+	}
+	return c.holds(value) || c.holds(text)
 }
 
 // operators are the names that a match expression can have.
@@ -160,7 +170,7 @@ func parseAnythingBut(operand any) (condition, error) {
 	if len(excluded) == 0 {
 		return condition{}, errors.New("empty arrays are not allowed")
 	}
-	return condition{holds: func(value any) bool { return !excluded[value] }}, nil
+	return condition{negated: true, holds: func(value any) bool { return !excluded[value] }}, nil
 }
 
 func parseNegatedExpression(expression map[string]any) (c condition, err error) {
@@ -181,7 +191,7 @@ func parseNegatedExpression(expression map[string]any) (c condition, err error) 
 			return c, err
 		}
 	}
-	return condition{scans: len(excluded), holds: func(value any) bool {
+	return condition{negated: true, scans: len(excluded), holds: func(value any) bool {
 		return !slices.ContainsFunc(excluded, func(c condition) bool { return c.holds(value) })
 	}}, nil
 }

@@ -13,6 +13,8 @@ type document struct {
 	// nodes has the values and the member names in the order of the text. It is empty if the text
 	// is not a JSON object.
 	nodes []node
+	// texts has, by node, the attribute values that match both as a JSON value and as a text.
+	texts map[int32]string
 }
 
 // node is a value or a member name. The children of an object or array directly follow it.

@@ -119,6 +119,25 @@ func TestAttributes(t *testing.T) {
 	expectMatch(t, `{"a":[{"exists":false}]}`, MessageAttributes, Message{}, false)
 }
 
+func TestArrayAttributeWithoutBrackets(t *testing.T) {
+	for _, c := range []struct{ value, match, miss string }{
+		{`7`, `7|"7"|{"numeric":[">",6]}|{"anything-but":8}`, `8|{"anything-but":7}|{"anything-but":"7"}`},
+		{` 7.0 `, `7|" 7.0 "`, `"7"|{"exists":false}`},
+		{`"red"`, `"red"|"\"red\""|{"prefix":"r"}`, `"blue"|{"anything-but":{"prefix":"r"}}`},
+		{`red`, `"red"|{"anything-but":"blue"}`, `"blue"|{"anything-but":"red"}`},
+		{`true`, `true|"true"`, `false`},
+		{`null`, `null|"null"|{"exists":true}`, `0`},
+		{`{"a":7}`, `{"prefix":"{"}`, `7`},
+	} {
+		m := Message{Attributes: []Attribute{{"a", "String.Array", "[8]"}, {"k", "String.Array", c.value}}}
+		for want, conditions := range map[bool]string{true: c.match, false: c.miss} {
+			for condition := range strings.SplitSeq(conditions, "|") {
+				expectMatch(t, `{"k":[`+condition+`]}`, MessageAttributes, m, want)
+			}
+		}
+	}
+}
+
 // numbers returns a JSON array of n numbers.
 func numbers(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
 
@@ -127,6 +146,8 @@ func TestLimitsAreInclusive(t *testing.T) {
 		`{"a":` + numbers(150) + `}`,
 		`{"a":{"b":` + numbers(75) + `}}`,
 		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1]}`,
+		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":{"f":[1],"g":[1]}}`,
+		`{"a":[1],"b":[1],"c":[1],"d":[1],"$or":[{"e":[1]},{"f":[1]}]}`,
 		`{"s":` + numbers(3) + `,"$or":[{"a":` + numbers(20) + `},{"b":` + numbers(5) + `,"c":` + numbers(6) + `}]}`,
 		`{"a":[{"anything-but":` + numbers(1000) + `}]}`,
 	} {
@@ -147,7 +168,7 @@ func TestInvalidPolicies(t *testing.T) {
 		`{"a":[{"numeric":[]}]}`: "numeric takes", `{"a":[{"numeric":[">",1,"<"]}]}`: "numeric takes", `{"a":[{"numeric":[1,"<"]}]}`: "unrecognized numeric",
 		`{"a":[{"numeric":["=","1"]}]}`: "must be numeric", `{"a":[{"numeric":["<",5,">",1]}]}`: "first", `{"a":[{"numeric":[">",1,">",2]}]}`: "second",
 		`{"a":[{"numeric":[">",3,"<",3]}]}`: "less than its top", `{"$or":[{"a":[1]}]}`: "unrecognized match type",
-		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":{"f":[1],"g":[1]}}`:                                 "more than 5 keys",
+		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1],"f":{"g":[1]}}`:                                 "more than 5 keys",
 		`{"a":` + numbers(151) + `}`:                                                              "too complex",
 		`{"a":{"b":` + numbers(76) + `}}`:                                                         "too complex",
 		`{"a":` + numbers(13) + `,"b":` + numbers(12) + `}`:                                       "too complex",

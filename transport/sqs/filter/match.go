@@ -121,20 +121,23 @@ func (s *search) values(at int32, wanted keySet) (found keySet) {
 	}
 	source := s.read(at)
 	value := decodeScalar(source)
+	text := s.texts[at]
 	for j, k := range s.keys {
-		if wanted&(1<<j) != 0 && s.satisfies(k, value, len(source)) {
+		if wanted&(1<<j) != 0 && s.satisfies(k, value, text, len(source)+len(text)) {
 			found |= 1 << j
 		}
 	}
 	return found
 }
 
-func (s *search) satisfies(k *key, value any, sizeBytes int) bool {
+// satisfies reports whether a value meets one of a key's conditions. text is a second reading of
+// the value, or "" if there is none.
+func (s *search) satisfies(k *key, value any, text string, sizeBytes int) bool {
 	for _, c := range k.conditions {
 		if *s.steps += (1 + c.scans) * (1 + sizeBytes/bytesPerStep); *s.steps > stepsMax {
 			return false
 		}
-		if c.holds(value) {
+		if text == "" && c.holds(value) || text != "" && c.holdsForEither(value, text) {
 			return true
 		}
 	}

@@ -35,7 +35,7 @@ const (
 )
 
 // alternativeKeysMax is the width of a keySet. An alternative can only have more than keysMax keys
-// if nested "$or" branches repeat them.
+// through nested objects and "$or" branches.
 const alternativeKeysMax = 64
 
 // ErrNested is the error for a nested policy whose scope is MessageAttributes.
@@ -50,6 +50,7 @@ var (
 type Policy struct {
 	scope        Scope
 	alternatives []alternative
+	manyKeys     bool
 }
 
 // alternative is a list of keys that must all match.
@@ -92,8 +93,16 @@ func Parse(text string, scope Scope) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Policy{scope: scope, alternatives: alternatives}, nil
+	manyKeys := len(p.paths) > keysMax
+	if manyKeys && len(object) > keysMax { // As in SNS, only the keys at the top level count.
+		return nil, errTooManyKeys
+	}
+	return &Policy{scope: scope, alternatives: alternatives, manyKeys: manyKeys}, nil
 }
+
+// HasManyKeys reports whether the policy has more than five keys if the nested ones are counted.
+// Releases before feature level 5 consider such a policy invalid.
+func (p *Policy) HasManyKeys() bool { return p != nil && p.manyKeys }
 
 // parser holds the state of one call of Parse.
 type parser struct {
@@ -181,9 +190,8 @@ func (p *parser) branches(list []any, prefix string, depth int) (all []alternati
 
 // key parses the conditions of one key. As in SNS, each counts once for every level of nesting.
 func (p *parser) key(path string, list []any, depth int) ([]alternative, error) {
-	switch p.paths[path] = true; {
-	case len(p.paths) > keysMax:
-		return nil, errTooManyKeys
+	p.paths[path] = true
+	switch {
 	case len(list) == 0:
 		return nil, fmt.Errorf("key %.100q: empty arrays are not allowed", path)
 	case len(list)*depth > combinationsMax:

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -69,10 +70,35 @@ func ValidateAttributes(attributes map[string]Attribute) error {
 		if err := validateName(name); err != nil {
 			return err
 		}
-		a := attributes[name]
-		if fault := a.fault(); fault != "" {
-			return fmt.Errorf("message (user) attribute '%s' %s", name, fault)
+		if err := validateValue(name, attributes[name]); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// ValidateTopicAttribute checks one attribute of a message for a topic. Unlike a queue, a topic
+// accepts the names for which IsDeliveryOption is true.
+func ValidateTopicAttribute(name string, a Attribute) error {
+	ordinary := name
+	if IsDeliveryOption(name) {
+		ordinary = strings.TrimPrefix(name, "AWS.")
+	}
+	if err := validateName(ordinary); err != nil {
+		return err
+	}
+	return validateValue(name, a)
+}
+
+// IsDeliveryOption reports whether an attribute tells SNS how to deliver a text message or a push
+// notification, as AWS.SNS.SMS.SenderID does.
+func IsDeliveryOption(name string) bool {
+	return strings.HasPrefix(name, "AWS.SNS.") || strings.HasPrefix(name, "AWS.MM.")
+}
+
+func validateValue(name string, a Attribute) error {
+	if fault := a.fault(); fault != "" {
+		return fmt.Errorf("message (user) attribute '%s' %s", name, fault)
 	}
 	return nil
 }
@@ -115,10 +141,33 @@ func (a *Attribute) fault() string {
 		return "must have only one of StringValue and BinaryValue"
 	case !isText(a.StringValue):
 		return "contains invalid binary characters"
+	case a.DataType == typeNumberArray && isNumberArray(a.StringValue):
+	case a.DataType == typeNumberArray && !isNumber(a.StringValue):
+		return "must be a JSON array of numbers, such as [100, 50]"
 	case base == typeNumber && !isNumber(a.StringValue):
 		return fmt.Sprintf("must be a number of at most %d digits, between 10^-128 and 10^126", numberDigitsMax)
 	}
 	return ""
+}
+
+// typeNumberArray is a type that SNS's filter policies understand.
+const typeNumberArray = "Number.Array"
+
+func isNumberArray(text string) bool {
+	elements, isArray := strings.CutPrefix(strings.TrimSpace(text), "[")
+	if !isArray || !json.Valid([]byte(text)) {
+		return false
+	}
+	elements = strings.TrimSpace(strings.TrimSuffix(elements, "]"))
+	if elements == "" {
+		return true
+	}
+	for element := range strings.SplitSeq(elements, ",") {
+		if !isNumber(strings.TrimSpace(element)) {
+			return false
+		}
+	}
+	return true
 }
 
 func isNumber(text string) bool {

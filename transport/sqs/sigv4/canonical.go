@@ -54,6 +54,7 @@ func mac(key, data []byte) (sum digest) {
 // signedParts holds everything that a signature covers, except for the body.
 type signedParts struct {
 	request   *http.Request
+	path      string     // percent-encoded once
 	query     url.Values // without X-Amz-Signature
 	headers   []string   // lower-case names, sorted
 	timestamp string     // in timeLayout
@@ -74,7 +75,7 @@ func (p *signedParts) sign(key, body digest) digest {
 func (p *signedParts) appendCanonicalRequest(b []byte, body digest) []byte {
 	b = append(append(b, p.request.Method...), '\n')
 	// The path is encoded a second time, as all AWS services except S3 require.
-	b = append(appendEscaped(b, cmp.Or(p.request.URL.EscapedPath(), "/"), "/"), '\n')
+	b = append(appendEscaped(b, cmp.Or(p.path, "/"), "/"), '\n')
 	b = append(appendCanonicalQuery(b, p.query), '\n')
 	for _, name := range p.headers {
 		b = append(append(b, name...), ':')

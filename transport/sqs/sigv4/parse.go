@@ -52,7 +52,9 @@ func Parse(r *http.Request, now time.Time) (*Signature, error) {
 		return nil, err
 	}
 	query.Del(amzSignature)
-	s := &Signature{parts: signedParts{request: r, query: query, timestamp: f.time.Format(timeLayout)}}
+	s := &Signature{parts: signedParts{
+		request: r, path: r.URL.EscapedPath(), query: query, timestamp: f.time.Format(timeLayout),
+	}}
 	if err := s.parseCredential(f.credential); err != nil {
 		return nil, err
 	}

@@ -50,7 +50,7 @@ func (s Signer) parts(r *http.Request, now time.Time) signedParts {
 	query := r.URL.Query()
 	query.Del(amzSignature)
 	return signedParts{
-		request: r, query: query, headers: headers, timestamp: now.Format(timeLayout),
+		request: r, path: r.URL.EscapedPath(), query: query, headers: headers, timestamp: now.Format(timeLayout),
 		scope: scope{day: now.Format(dayLayout), region: s.Region, service: s.Service},
 	}
 }

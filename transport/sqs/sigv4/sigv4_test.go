@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -211,7 +212,7 @@ func FuzzVerify(f *testing.F) {
 				query.Del(name)
 			}
 		}
-		return fmt.Sprint(r.Method, r.Host, r.URL.Path, query, r.Header["X-Amz-Target"], body)
+		return fmt.Sprint(r.Method, r.Host, path.Clean(r.URL.EscapedPath()), query, r.Header["X-Amz-Target"], body)
 	}
 	want := meaning(newRequest(), testBody)
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -38,7 +38,7 @@ func (v *Verifier) Verify(s *Signature, secret string, body []byte) error {
 	if !cached {
 		key = source.scope.signingKey(secret)
 	}
-	if want := s.parts.sign(key, bodyHash); !hmac.Equal(want[:], s.value[:]) {
+	if !s.matches(key, bodyHash) {
 		return mismatch("The request signature does not match. Check the secret access key. If there is a proxy, it must not change the path, "+
 			"the body or the signed headers. The server received the host %.100q and the path %.100q.", r.Host, r.URL.EscapedPath())
 	}
@@ -46,6 +46,21 @@ func (v *Verifier) Verify(s *Signature, secret string, body []byte) error {
 		v.add(source, key)
 	}
 	return nil
+}
+
+// matches reports whether the signature covers the path as it was sent, or its normalized form.
+func (s *Signature) matches(key, bodyHash digest) bool {
+	parts := s.parts
+	want := parts.sign(key, bodyHash)
+	if hmac.Equal(want[:], s.value[:]) {
+		return true
+	}
+	parts.path = normalizePath(parts.path)
+	if parts.path == s.parts.path {
+		return false
+	}
+	want = parts.sign(key, bodyHash)
+	return hmac.Equal(want[:], s.value[:])
 }
 
 func (v *Verifier) cached(source keySource) (key digest, ok bool) {

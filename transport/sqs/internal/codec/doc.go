@@ -7,7 +7,7 @@
 // from a zero. Two tags name the field:
 //
 //	json:"Name[,omitempty]"    the name in the API. With omitempty, a result omits the field if it
-//	                           is zero or empty. Without it, a nil slice is an empty list.
+//	                           is zero or empty. Without it, a nil slice or map is empty.
 //	query:"Name[,Key,Value]"   the name in the Query protocol if it differs, and for a map the names
 //	                           of an entry's parts. These default to Name and Value in the Flattened
 //	                           layout, and to key and value in the Wrapped layout.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"reflect"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -31,13 +32,60 @@ func (s *Schema) DecodeJSON(b []byte, target any) (ignored []string, err error) 
 	return ignored, err
 }
 
-// AppendJSON appends the struct that source points to.
+// AppendJSON appends the struct that source points to. It replaces the nil slices and maps in that
+// struct with empty ones, because SDKs take null for a missing field.
 func (s *Schema) AppendJSON(b []byte, source any) []byte {
+	s.root.replaceNil(reflect.ValueOf(source).Elem())
 	encoded, _ := json.Marshal(source) // Every type of a schema can be encoded.
 	if len(b) == 0 {
 		return encoded
 	}
 	return append(b, encoded...)
+}
+
+// replaceNil makes every nil slice and map in v empty, unless its field is omitted anyway.
+func (s *shape) replaceNil(v reflect.Value) {
+	switch s.kind {
+	case kindBytes, kindList:
+		if v.IsNil() {
+			v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+		}
+	case kindMap:
+		if v.IsNil() {
+			v.Set(reflect.MakeMap(v.Type()))
+		}
+	}
+	if s.hasNestedNil {
+		s.replaceNestedNil(v)
+	}
+}
+
+func (s *shape) replaceNestedNil(v reflect.Value) {
+	switch s.kind {
+	case kindStruct:
+		for i := range s.fields {
+			f := &s.fields[i]
+			value := v.FieldByIndex(f.index)
+			if !f.omitted(value) {
+				f.replaceNil(value)
+			}
+		}
+	case kindPointer:
+		if !v.IsNil() {
+			s.elem.replaceNil(v.Elem())
+		}
+	case kindList:
+		for i := range v.Len() {
+			s.elem.replaceNil(v.Index(i))
+		}
+	case kindMap:
+		for _, key := range v.MapKeys() {
+			value := reflect.New(v.Type().Elem()).Elem() // A map's own values cannot be changed.
+			value.Set(v.MapIndex(key))
+			s.elem.replaceNil(value)
+			v.SetMapIndex(key, value)
+		}
+	}
 }
 
 var errNotUnicode = errors.New("the request has text that is not valid Unicode")

@@ -174,21 +174,32 @@ func (d *formDecoder) decodeValue(form Form, f *field, s *shape, v reflect.Value
 	return d.decodeScalar(form, s.kind, v)
 }
 
+// decodeScalar sets v from the parameters that have its name. A value may be repeated, for example
+// in both the URL and the body. Different values are refused, because either might be wrong.
 func (d *formDecoder) decodeScalar(form Form, k kind, v reflect.Value) error {
-	before := d.scalars
+	var first *parameter
 	for i, p := range form {
 		switch {
 		case p.rest != "":
 			d.ignore(branch{form: form[i:]})
-		case d.scalars > before:
-			return &ParameterError{p.name, "is given more than once"}
-		case !setScalar(v, k, p.value):
-			return k.wrongType(p.name)
-		default:
-			d.scalars++
+		case first == nil:
+			first = &form[i]
+		case p.value != first.value:
+			return errAmbiguous(p.name)
 		}
 	}
+	if first == nil {
+		return nil
+	}
+	if !setScalar(v, k, first.value) {
+		return k.wrongType(first.name)
+	}
+	d.scalars++
 	return nil
+}
+
+func errAmbiguous(name string) error {
+	return &ParameterError{name, "is given more than once, with different values"}
 }
 
 // decodeEntry adds one entry to the map m.
@@ -212,8 +223,9 @@ func (d *formDecoder) decodeEntry(form Form, f *field, s *shape, m reflect.Value
 	if d.scalars == before {
 		return nil
 	}
-	if m.MapIndex(key).IsValid() {
-		return &ParameterError{f.queryName + " " + key.String(), "is given more than once"}
+	earlier := m.MapIndex(key)
+	if earlier.IsValid() && !reflect.DeepEqual(earlier.Interface(), value.Interface()) {
+		return errAmbiguous(f.queryName + " " + key.String())
 	}
 	m.SetMapIndex(key, value)
 	return nil

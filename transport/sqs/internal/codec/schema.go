@@ -52,6 +52,13 @@ type shape struct {
 	kind   kind
 	elem   *shape  // of a pointer, list or map
 	fields []field // of a struct
+	// hasNestedNil says that an element or a field, at any depth, can be a nil slice or map that is
+	// not omitted. It spares results without one, such as those of receives, a search.
+	hasNestedNil bool
+}
+
+func (s *shape) isCollection() bool {
+	return s.kind == kindBytes || s.kind == kindList || s.kind == kindMap
 }
 
 // field describes one field of a struct.
@@ -81,15 +88,24 @@ func shapeOf(t reflect.Type, layout Layout) *shape {
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return &shape{kind: kindBytes}
 	case k == reflect.Slice:
-		return &shape{kind: kindList, elem: shapeOf(t.Elem(), layout)}
+		return containerShape(kindList, shapeOf(t.Elem(), layout))
 	case k == reflect.Pointer:
-		return &shape{kind: kindPointer, elem: shapeOf(t.Elem(), layout)}
+		return containerShape(kindPointer, shapeOf(t.Elem(), layout))
 	case k == reflect.Map && t.Key() == reflect.TypeFor[string]():
-		return &shape{kind: kindMap, elem: shapeOf(t.Elem(), layout)}
+		return containerShape(kindMap, shapeOf(t.Elem(), layout))
 	case k == reflect.Struct:
-		return &shape{kind: kindStruct, fields: fieldsOf(t, layout)}
+		return structShape(fieldsOf(t, layout))
 	}
 	panic(fmt.Sprintf("codec: the type %v is not supported", t))
+}
+
+func containerShape(k kind, elem *shape) *shape {
+	return &shape{kind: k, elem: elem, hasNestedNil: elem.hasNestedNil || elem.isCollection()}
+}
+
+func structShape(fields []field) *shape {
+	canBeNil := func(f field) bool { return f.hasNestedNil || f.isCollection() && !f.omitEmpty }
+	return &shape{kind: kindStruct, fields: fields, hasNestedNil: slices.ContainsFunc(fields, canBeNil)}
 }
 
 // fieldsOf lists the exported fields of a struct, including those of embedded structs.
@@ -123,8 +139,8 @@ func (f *field) omitted(v reflect.Value) bool {
 	return f.omitEmpty && f.kind != kindStruct && v.IsZero()
 }
 
-// ParameterError reports a request that is well-formed, but has a parameter that is repeated or of
-// the wrong type.
+// ParameterError reports a request that is well-formed, but whose parameter has the wrong type
+// or two different values.
 type ParameterError struct {
 	Name    string
 	Problem string // completes the sentence "The parameter Name ..."

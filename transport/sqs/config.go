@@ -7,8 +7,8 @@ type Config struct {
 	// BodyBytesMax is the memory budget for request bodies and responses in progress. The default
 	// is 256 MiB.
 	BodyBytesMax int
-	// Ready reports whether the node has finished starting. Until then, every request gets an error
-	// that SDKs retry.
+	// Ready reports whether the node has finished starting. Until then, a request waits for a few
+	// seconds, and then gets an error that SDKs retry.
 	Ready  func() bool
 	Logger hclog.Logger
 }

@@ -38,6 +38,8 @@ type Server struct {
 
 	brokenLoggedMillis atomic.Int64 // when reportBroken last logged
 
+	used     atomic.Bool   // A request has had a valid signature.
+	draining atomic.Bool   // set by Drain
 	stopping chan struct{} // closed by Close, which ends the long polls
 	stopOnce sync.Once
 	// serving is read-locked by each request. Close locks it permanently, so that no request uses
@@ -64,6 +66,14 @@ func (s *Server) Open(addr string) (net.Addr, error) { return s.port.Listen(addr
 func (s *Server) OpenTLS(addr string, cfg *tls.Config) (net.Addr, error) {
 	return s.port.Listen(addr, cfg)
 }
+
+// Used reports whether the server has ever had a request with a valid signature.
+func (s *Server) Used() bool { return s.used.Load() }
+
+// Drain makes each further response end its connection, so that the client's next request passes
+// through the load balancer again. The server keeps serving. It leaves idle connections open,
+// because closing one could fail a request that is already on its way.
+func (s *Server) Drain() { s.draining.Store(true) }
 
 // Close stops accepting connections, and answers the waiting long polls with an empty result. Other
 // requests may finish until closeTimeout has passed or ctx ends, and are then disconnected.
@@ -102,9 +112,12 @@ func (c *call) process() (any, error) {
 }
 
 func (c *call) readRequest() (request any, err error) {
-	body, err := c.authenticate()
+	body, err := c.admit()
 	if err != nil {
 		return nil, err
+	}
+	if !c.server.used.Load() {
+		c.server.used.Store(true)
 	}
 	c.trusted, c.bodyBytes = c.exchange.Conn.Trust(), len(body)
 	if err := c.exchange.Memory.Acquire(c.http.Context(), bodyCopies*len(body)); err != nil {
@@ -114,12 +127,13 @@ func (c *call) readRequest() (request any, err error) {
 }
 
 func (c *call) respond(w http.ResponseWriter, result any, err error) {
-	if !c.trusted && !c.exchange.Conn.MayKeepAlive() {
+	if c.server.draining.Load() || !c.trusted && !c.exchange.Conn.MayKeepAlive() {
 		w.Header().Set("Connection", "close")
 	}
 	if err != nil {
 		e := toAPIError(err, c.service)
 		c.count(strings.TrimPrefix(string(e.code), legacyPrefix))
+		adviseRetry(w.Header(), err, e.code)
 		c.exchange.Reject(func() { c.write(w, e.code.status(), c.appendError(nil, w.Header(), e)) })
 		return
 	}

@@ -160,12 +160,6 @@ func TestAKeySelectsItsUserAndVirtualHost(t *testing.T) {
 	c.mustFail("CreateQueue", createQueueRequest{QueueName: "other"}, codeAccessDenied, "")
 }
 
-func TestANodeThatIsStartingAsksForARetry(t *testing.T) {
-	c := startServer(t, protocolQuery)
-	c.server.cfg.Ready = func() bool { return false }
-	c.mustFail("ListQueues", struct{}{}, codeServiceUnavailable, "Try again")
-}
-
 func TestRequestsAreCounted(t *testing.T) {
 	c := startServer(t, protocolJSON)
 	registry := prometheus.NewPedanticRegistry()

@@ -163,7 +163,7 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 			"--peer-addr", loopback(f.peerPort + k), "--gossip-addr", loopback(f.gossipPort + k)}
 		if f.sqsPort != 0 {
 			n.SQS = loopback(f.sqsPort + k)
-			n.Args = append(n.Args, "--sqs-addr", n.SQS)
+			n.Args = append(n.Args, "--sqs-addr", n.SQS, "--sqs-drain", "0")
 		}
 		if f.nodes > 1 {
 			n.Args = append(n.Args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(f.nodes))

@@ -62,6 +62,7 @@ type Config struct {
 	ElectionTimeout  time.Duration // --election-timeout; at least HeartbeatTimeout
 	LeaseTimeout     time.Duration // --lease-timeout; at most HeartbeatTimeout
 	LogWriteBound    time.Duration // --log-write-bound; a slower write ends the process
+	SQSDrain         time.Duration // --sqs-drain
 
 	OffloadAfter    time.Duration    // --offload-after; 0 keeps messages in memory
 	MemoryWatermark memory.Watermark // --memory-watermark
@@ -84,6 +85,7 @@ func Default() Config {
 		LogStore: "wal", DeadServerAfter: 24 * time.Hour, OnDamage: "rejoin", DiskFreeLow: 512 << 20,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
+		SQSDrain: 5 * time.Second,
 	}
 }
 
@@ -152,6 +154,9 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.HTTPSAddr, "https-addr", c.HTTPSAddr, "`host:port` to listen on for HTTPS, with the same endpoints as --http-addr, usually port 15671; needs --tls-cert and --tls-key")
 	fs.StringVar(&c.SQSAddr, "sqs-addr", c.SQSAddr, "`host:port` to listen on for the Amazon SQS and SNS APIs without TLS, usually port 9324")
 	fs.StringVar(&c.SQSTLSAddr, "sqs-tls-addr", c.SQSTLSAddr, "`host:port` to listen on for the Amazon SQS and SNS APIs over TLS; needs --tls-cert and --tls-key")
+	fs.DurationVar(&c.SQSDrain, "sqs-drain", c.SQSDrain, "time for which a stopping node fails its readiness probe "+
+		"but still serves clients, so that load balancers can remove it; 0 to 12s. "+
+		"A node does not wait if it has had no SQS or SNS requests, or is the only member of its cluster")
 	fs.BoolVar(&c.Profiles, "pprof", c.Profiles, "serve Go profiles to administrators at /debug/pprof/ on the management port")
 	fs.StringVar(&c.PeerAddr, "peer-addr", c.PeerAddr, "`host:port` to listen on for Raft replication and other requests from the cluster's nodes")
 	fs.StringVar(&c.GossipAddr, "gossip-addr", c.GossipAddr, "`host:port` to listen on, over TCP and UDP, for the gossip by which nodes find each other")
@@ -320,6 +325,8 @@ func (c *Config) Validate() error {
 	require(c.BootstrapExpect == 1 || len(c.Join) > 0, "--bootstrap-expect %d needs --join", c.BootstrapExpect)
 	require(c.DefaultUser != "" && c.DefaultPass != "", "--default-user and --default-pass must not be empty")
 	require(len(c.DefaultUser) <= command.ShortStringBytesMax, "--default-user %q: must be at most %d bytes long", c.DefaultUser, command.ShortStringBytesMax)
+	require(c.SQSDrain >= 0 && c.SQSDrain <= sqsDrainMax,
+		"--sqs-drain %v: must be between 0 and %v", c.SQSDrain, sqsDrainMax)
 	require(c.OffloadAfter >= 0, "--offload-after %v: must not be negative", c.OffloadAfter)
 	require(c.DeadServerAfter == 0 || c.DeadServerAfter >= time.Minute, "--dead-server-after %v: must be 0 or at least 1m", c.DeadServerAfter)
 	require(c.HeartbeatTimeout >= 50*time.Millisecond && c.HeartbeatTimeout <= 10*time.Second, "--heartbeat-timeout %v: must be between 50ms and 10s", c.HeartbeatTimeout)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -143,13 +144,17 @@ func (b gatedAMQPBroker) Accepting() (bool, <-chan struct{}) {
 }
 
 // gatedHTTPBroker wraps the broker so that its readiness probe fails until the definitions are
-// loaded.
+// loaded, and from the beginning of a shutdown.
 type gatedHTTPBroker struct {
 	*broker.Node
 	definitions *definitions
+	draining    *atomic.Bool
 }
 
 func (b gatedHTTPBroker) Ready() error {
+	if b.draining.Load() {
+		return errDraining
+	}
 	if err := b.Node.Ready(); err != nil || b.definitions.areLoaded() {
 		return err
 	}

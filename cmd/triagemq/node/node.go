@@ -15,6 +15,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -52,6 +53,7 @@ type Node struct {
 	wg       sync.WaitGroup // the goroutines that Open starts
 	cancel   context.CancelFunc
 
+	draining  atomic.Bool      // Close has been called, so the readiness probe fails.
 	exiting   sync.Once        // lets only the first fatal error be reported
 	discarded []fsm.ObjectName // streams named in a run of triagemq discard-stream
 
@@ -99,7 +101,7 @@ func Open(cfg Config) (n *Node, err error) {
 	n.cancel = cancel
 	//  2. Start HTTP early, so that probes can see a node that is still replaying its log.
 	n.sqs = n.newSQS()
-	n.http = http.New(n.httpConfig(), gatedHTTPBroker{n.broker, n.definitions})
+	n.http = http.New(n.httpConfig(), gatedHTTPBroker{n.broker, n.definitions, &n.draining})
 	if n.httpAddr, err = n.http.Open(cfg.HTTPAddr); err != nil {
 		n.http = nil
 		return n, fmt.Errorf("--http-addr: %w", err)
@@ -242,6 +244,7 @@ func (n *Node) Departure() error {
 // confirms and are then disconnected. A leader transfers leadership before it stops.
 func (n *Node) Close(ctx context.Context) error {
 	var errs []error
+	n.drain(ctx)
 	// Undo the steps of Open in reverse order, starting with step 5: send the outstanding confirms
 	// and replies, and disconnect the clients.
 	if n.sqs != nil {

@@ -14,7 +14,7 @@ var update = flag.Bool("update", false, "regenerate the tables in docs/configura
 // referenceSections assigns every flag to a section of the configuration reference.
 var referenceSections = []struct{ title, flags string }{
 	{"Node", "config node-id data-dir"},
-	{"Listeners", "amqp-addr amqps-addr http-addr https-addr sqs-addr sqs-tls-addr advertise-host"},
+	{"Listeners", "amqp-addr amqps-addr http-addr https-addr sqs-addr sqs-tls-addr sqs-drain advertise-host"},
 	{"TLS", "tls-cert tls-key tls-ca tls-login-from"},
 	{"Users and definitions", "default-user default-pass anonymous-user load-definitions"},
 	{"Clustering", "peer-addr gossip-addr join bootstrap-expect dead-server-after"},

@@ -16,8 +16,8 @@ func (n *Node) newSQS() *sqs.Server {
 	return sqs.New(c, n.broker)
 }
 
-// openSQS starts the listeners for SQS and SNS that the configuration asks for. They answer
-// with an error that SDKs retry until the node admits clients.
+// openSQS starts the listeners for SQS and SNS that the configuration asks for. Until the node
+// admits clients, a request waits for a few seconds and then gets an error that SDKs retry.
 func (n *Node) openSQS() error {
 	if addr := n.cfg.SQSAddr; addr != "" {
 		bound, err := n.sqs.Open(addr)

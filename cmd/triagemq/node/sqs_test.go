@@ -15,7 +15,7 @@ import (
 )
 
 // TestSQSListeners checks that both listeners serve the same queues, and that the management port
-// reports their metrics.
+// reports their metrics and the beginning of a shutdown.
 func TestSQSListeners(t *testing.T) {
 	const free = "127.0.0.1:0"
 	authority, cfg := certs.New(t), Default()
@@ -55,4 +55,10 @@ func TestSQSListeners(t *testing.T) {
 	expect(plain+"/?Action=ListQueues", true, plain+"/000000000000/jobs")
 	expect(secure+"/?Action=ListQueues", false, "MissingAuthenticationToken")
 	expect("http://"+n.HTTPAddr()+"/metrics", false, `triagemq_sqs_requests_total{action="CreateQueue",result="Success",service="sqs"} 1`)
+
+	if n.needsDrain() {
+		t.Error("the only member of a cluster would delay its shutdown for a load balancer")
+	}
+	n.drain(t.Context())
+	expect("http://"+n.HTTPAddr()+"/readyz", false, "this node is shutting down")
 }

@@ -73,3 +73,26 @@ func validate(kind string, text []byte) error {
 	}[kind]
 	return yaml.UnmarshalStrict(text, into)
 }
+
+// TestNodesHaveTimeToStop checks that a node gets SIGTERM only after the services have had time to
+// remove its pod, and that the grace period still allows for the slowest shutdown.
+func TestNodesHaveTimeToStop(t *testing.T) {
+	const shutdownSeconds = 25 // see docs/operations/failover.md
+	text, err := os.ReadFile("../../docs/operations/kubernetes/nodes.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var nodes appsv1.StatefulSet
+	if err := yaml.UnmarshalStrict(text, &nodes); err != nil {
+		t.Fatal(err)
+	}
+	pod := nodes.Spec.Template.Spec
+	hooks := pod.Containers[0].Lifecycle
+	if hooks == nil || hooks.PreStop == nil || hooks.PreStop.Sleep == nil {
+		t.Fatal("the container has no preStop hook with the sleep action")
+	}
+	want := hooks.PreStop.Sleep.Seconds + shutdownSeconds
+	if got := *pod.TerminationGracePeriodSeconds; got < want {
+		t.Errorf("terminationGracePeriodSeconds is %d, want at least %d", got, want)
+	}
+}

@@ -12,7 +12,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 25
+      terminationGracePeriodSeconds: 30    # includes the preStop sleep
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -48,6 +48,8 @@ spec:
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2, timeoutSeconds: 2, successThreshold: 6, failureThreshold: 3}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 150}
+          # Services stop routing to a deleted pod only after a delay. The image has no sleep command.
+          lifecycle: {preStop: {sleep: {seconds: 5}}}
           resources:
             requests: {cpu: "1", memory: 4Gi}
             limits: {memory: 4Gi}  # publishers are blocked at the --memory-watermark fraction of this limit

@@ -11,6 +11,7 @@ PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
+ZONE_DIR ?= /usr/share/zoneinfo
 ENGINE ?= $(shell command -v docker || command -v podman)
 
 # Property tests use a fixed seed, so that a commit passes or fails in the same way every time.
@@ -59,8 +60,13 @@ package: ## build and check the Debian package for this architecture, and run sh
 
 .PHONY: release
 release: ## tag all modules with VERSION=v1.2.3 and build the release files into dist/ (does not push)
+	$(GO) run ./broker/zonedata/pack -check $(ZONE_DIR)
 	.ci/release "$(VERSION)"
 	.ci/dist "$(VERSION)"
+
+.PHONY: zones
+zones: ## replace the built-in time zone data with the files in ZONE_DIR (default /usr/share/zoneinfo)
+	$(GO) run ./broker/zonedata/pack $(ZONE_DIR) broker/zonedata/zoneinfo.zip
 
 .PHONY: image
 image: ## build the triagemq container image with docker or podman

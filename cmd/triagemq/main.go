@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	_ "time/tzdata" // for TZ in the container image; schedules use package zonedata instead
 
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/crash"

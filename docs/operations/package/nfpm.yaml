@@ -11,7 +11,7 @@ description: |
   TriageMQ provides replicated work queues for background jobs and works with
   existing RabbitMQ clients. This package contains the server, its command-line
   tools and a systemd service.
-depends: [passwd]
+depends: [passwd, tzdata]
 suggests: [bash-completion]
 
 contents:

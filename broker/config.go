@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/auth"
 	"github.com/triagemq/triagemq/broker/internal/pipeline"
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -84,6 +85,9 @@ type Config struct {
 	// Certificates, if not nil, describes the certificates of this node's listeners so that their
 	// expiry can be reported. It must be safe for concurrent use.
 	Certificates func() []Certificate
+	// ZoneData, if not nil, describes the time zone data that schedules use on this node. It must
+	// be safe for concurrent use.
+	ZoneData func() zonedata.Status
 
 	// Discarded lists the streams that an operator has discarded because the disk is full. The node
 	// does not store them, and deletes them from the cluster. It calls DiscardedGone when it has a

@@ -11,6 +11,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/internal/clock"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -49,6 +50,8 @@ type NodeStatus struct {
 	// Supported is the highest feature level that the node can apply, or 0 if that is unknown.
 	Supported uint32 `json:"feature_level_supported"`
 	Version   string `json:"version,omitempty"`
+	// ZoneData describes the node's time zone data. Earlier versions do not report it.
+	ZoneData zonedata.Status `json:"zone_data,omitzero"`
 
 	// Server is the Raft server ID, which is the name plus a random suffix that is chosen when the
 	// data directory is created.
@@ -111,6 +114,7 @@ func (n *Node) status() NodeStatus {
 		AlarmDetails:    n.monitor.Details(),
 		AppliedIndex:    n.applied.get(),
 		Version:         n.cfg.Version,
+		ZoneData:        n.zoneData(),
 		Supported:       feature.LevelMax,
 		DamagedMessages: n.corruption.unrepaired.Load(),
 		DamagedSegments: n.replica.streams.Damaged(),
@@ -132,6 +136,15 @@ func (n *Node) status() NodeStatus {
 		s.FeatureLevel = st.FeatureLevel()
 	})
 	return s
+}
+
+// zoneData describes this node's time zone data. It returns the zero value if Config.ZoneData is
+// nil.
+func (n *Node) zoneData() zonedata.Status {
+	if n.cfg.ZoneData == nil {
+		return zonedata.Status{}
+	}
+	return n.cfg.ZoneData()
 }
 
 // statusReply returns this node's answer to requestStatus.

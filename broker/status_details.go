@@ -12,6 +12,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -59,6 +60,8 @@ type NodeDetails struct {
 	Use             ProcessUse // zero if the node's version does not report it
 
 	PublishesThrottled uint64 // messages since the node started that a publish rate delayed or refused
+
+	ZoneData zonedata.Status // zero if the node's version does not report it
 }
 
 // details collects this node's NodeDetails, except for Voter.
@@ -96,6 +99,7 @@ func (n *Node) details() NodeDetails {
 		HTTPSAddr:       n.cfg.HTTPSAddr,
 		PeerAddr:        n.cfg.PeerAddr,
 		Use:             use,
+		ZoneData:        n.zoneData(),
 		GetsEmpty:       n.counters.getEmpty.Load(),
 		PublishesNacked: n.counters.nacks.Load(),
 		RepliesDropped:  n.replies.Dropped(),

@@ -14,6 +14,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/testing/browser"
 	"github.com/triagemq/triagemq/testing/harness"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -512,6 +513,7 @@ func TestCluster(t *testing.T) {
 	next := c.Others(leader)[0].Name
 	p := openSignedIn(t, leader)
 	p.click("nav a", "Cluster")
+	p.awaitText("tbody", zonedata.System().Status().Release)
 	p.awaitText("h1", leader.Name+" is the leader. 3 of 3 voting nodes are reachable.")
 	p.must(p.Run(p.ctx, `[...document.querySelectorAll('tbody tr')].find(r => r.textContent.startsWith("`+next+`")).querySelector('button').click()`, nil))
 	p.click("dialog button", "Transfer leadership")

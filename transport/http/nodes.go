@@ -149,7 +149,7 @@ func (h *nodeHandlers) nodeObject(r *request, n *broker.NodeDetails) object {
 		{"mem_calculation_strategy", "rss"},
 		{"cluster_links", []object{}},
 		{"metrics_gc_queue_length", object{}},
-		{"triagemq", object{{"leader", n.Leader}, {"voter", n.Voter}}},
+		{"triagemq", ownNodeFields(n)},
 	}
 	for _, figure := range []struct {
 		name string
@@ -162,6 +162,15 @@ func (h *nodeHandlers) nodeObject(r *request, n *broker.NodeDetails) object {
 		o = append(o, withRate(figure.name, figure.n, r.server.rates.perSecond(n.Node+"/"+figure.name, figure.n, time.Now()))...)
 	}
 	return append(o, h.nodeChurn(r, n.Node)...)
+}
+
+// ownNodeFields returns the fields of a node that RabbitMQ does not have.
+func ownNodeFields(n *broker.NodeDetails) object {
+	o := object{{"leader", n.Leader}, {"voter", n.Voter}}
+	if n.ZoneData.Release != "" {
+		o = append(o, object{{"zone_data", n.ZoneData}}...)
+	}
+	return o
 }
 
 // contexts lists the node's management listeners in RabbitMQ's format.

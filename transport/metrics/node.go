@@ -54,6 +54,10 @@ func (e *Exporter) collectBuild(s *scrape, own *broker.NodeDetails) {
 	s.gauge("rabbitmq_build_info", "Version information. Always 1.", 1,
 		"rabbitmq_version", e.identity().RabbitMQ, "erlang_version", "none", "product_name", "TriageMQ", "product_version", own.Version)
 	s.gauge("rabbitmq_erlang_uptime_seconds", "Time since the node's process started.", float64(own.UptimeMillis)/1000)
+	if own.ZoneData.Release != "" {
+		s.gauge("triagemq_zone_data_info", "Release and source of the time zone rules for schedules. Always 1.", 1,
+			"release", own.ZoneData.Release, "source", string(own.ZoneData.Source))
+	}
 }
 
 // collectResources reports the node's use of file descriptors, memory and disk space.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -31,6 +32,9 @@ type nodeInfo struct {
 	DiskAlarm    bool  `json:"disk_free_alarm"`
 	FilesUsed    int   `json:"fd_used"`
 	FilesLimit   int   `json:"fd_total"`
+	Own          struct {
+		ZoneData zonedata.Status `json:"zone_data"`
+	} `json:"triagemq"`
 }
 
 func listNodes(in *Invocation) error {
@@ -50,18 +54,26 @@ func listNodes(in *Invocation) error {
 	if err := json.Unmarshal(raw, &nodes); err != nil {
 		return err
 	}
-	t := output.NewTable("NODE", "STATE", "UPTIME", "MEMORY/LIMIT", "DISK FREE/LIMIT", "FILES/LIMIT")
+	t := output.NewTable("NODE", "STATE", "UPTIME", "MEMORY/LIMIT", "DISK FREE/LIMIT", "FILES/LIMIT", "ZONE DATA")
 	for _, n := range nodes {
 		if !n.Running {
-			t.Row(n.Name, "unreachable", "", "", "", "")
+			t.Row(n.Name, "unreachable", "", "", "", "", "")
 			continue
 		}
 		t.Row(n.Name, n.state(), output.Duration(time.Duration(n.UptimeMillis)*time.Millisecond),
 			fmt.Sprintf("%d/%d MiB", n.MemoryUsed>>20, n.MemoryLimit>>20), fmt.Sprintf("%d/%d MiB", n.DiskFree>>20, n.DiskLimit>>20),
-			fmt.Sprintf("%d/%d", n.FilesUsed, n.FilesLimit))
+			fmt.Sprintf("%d/%d", n.FilesUsed, n.FilesLimit), zoneDataText(n.Own.ZoneData))
 	}
 	t.Print(in.Stdout)
 	return nil
+}
+
+// zoneDataText returns a text such as "2026f (host)", or "" for a node that reports nothing.
+func zoneDataText(s zonedata.Status) string {
+	if s.Release == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s (%s)", s.Release, s.Source)
 }
 
 func (n *nodeInfo) state() string {

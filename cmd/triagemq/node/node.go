@@ -24,6 +24,7 @@ import (
 	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/cluster"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -80,6 +81,7 @@ func Open(cfg Config) (n *Node, err error) {
 	}
 	cfg.warnOfWorldReadableSecrets(n.log)
 	warnOfEstimatedMemory(machine, n.log)
+	logZoneData(zonedata.System(), n.log)
 	defer func() {
 		if err != nil {
 			n.Close(context.Background())
@@ -323,6 +325,7 @@ func (n *Node) brokerConfig() broker.Config {
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
+	c.ZoneData = zonedata.System().Status
 	return c
 }
 

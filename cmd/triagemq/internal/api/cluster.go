@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 )
 
@@ -65,6 +66,8 @@ type Member struct {
 	Boot              uint64   `json:"boot"`
 	Version           string   `json:"version"`
 	LastContactMillis *int64   `json:"last_contact_ms"`
+
+	ZoneData zonedata.Status `json:"zone_data"` // zero for older and unreachable nodes
 }
 
 // ClusterTimeout limits GetCluster. The node itself waits up to half a second for peers that are

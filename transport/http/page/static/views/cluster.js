@@ -75,7 +75,7 @@ const columns = (cluster, refresh) => [
   {
     name: 'Memory',
     kind: 'number wide',
-    cell: n => (n.mem_used ? `${formatBytes(n.mem_used)} of ${formatBytes(n.mem_limit)}` : '–'),
+    cell: n => (n.mem_used ? html`<${Memory} used=${n.mem_used} limit=${n.mem_limit} />` : '–'),
   },
   {
     name: 'Free disk',
@@ -88,6 +88,7 @@ const columns = (cluster, refresh) => [
     cell: n => (n.uptime ? formatDuration(n.uptime / 1000) : '–'),
   },
   {name: 'Version', kind: 'wide', cell: n => n.version || '–'},
+  {name: 'Zone data', kind: 'wide', cell: n => html`<${ZoneData} status=${n.zone_data} />`},
   {
     name: 'Addresses',
     kind: 'widest muted nowrap small',
@@ -124,6 +125,20 @@ function stateOf({state, voter, alarms}) {
   ]
     .filter(Boolean)
     .join(', ');
+}
+
+const Memory = ({used, limit}) => html`
+  <div>${formatBytes(used)}</div>
+  <div class="muted small">of ${formatBytes(limit)}</div>
+`;
+
+// ZoneData shows the release and the source of a node's time zone rules. Older nodes report none.
+function ZoneData({status}) {
+  if (!status) return '–';
+  return html`
+    <div>${status.release}</div>
+    <div class="muted small nowrap" title=${status.path}>${status.source}</div>
+  `;
 }
 
 function NodeActions({node, cluster, refresh}) {

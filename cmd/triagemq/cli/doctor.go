@@ -27,6 +27,7 @@ func Doctor() Command {
 			"  - postponed messages, and reindexing that an alarm has paused\n" +
 			"  - unreachable or lagging nodes, and a quorum that cannot tolerate another failure\n" +
 			"  - clock differences and mixed versions\n" +
+			"  - time zone data that is old or differs between nodes\n" +
 			"  - certificates that expire within 30 days\n" +
 			"  - jobs that failed and are waiting to be retried, with the last error\n" +
 			"  - queues that are paused, have no consumers, or have stuck or slow consumers\n" +
@@ -38,7 +39,8 @@ func Doctor() Command {
 			"  - paused keys, and key settings that have no effect\n" +
 			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +
 			"Scheduled jobs, delay queues and jobs that a limit holds back are not problems. A job that has been running for a long time while no " +
-			"others wait gets a note, which does not affect the exit code or the JSON output.\n\n" +
+			"others wait gets a note, which does not affect the exit code or the JSON output. " +
+			"Time zone data gets only a note too, unless a schedule depends on it.\n\n" +
 			"The exit code is 0 if there are no problems, 4 if there are, and 1 if a check could not be completed.",
 		Example: "triagemq doctor\ntriagemq doctor --json | jq -r '.[].code' | sort | uniq -c",
 	}
@@ -81,6 +83,7 @@ type doctorRun struct {
 	lookups      int // requests for single messages so far
 	ruleLookups  int // requests for the rules of single queues so far
 	featureLevel uint32
+	members      []api.Member
 	hasAlarm     bool // a node has a memory or disk alarm
 	queuesSeen   int  // queues that the user may list
 	// holdsDeadLetters is the set of queues that store dead letters, keyed by virtual host and
@@ -111,7 +114,8 @@ func doctor(in *Invocation) error {
 	if err := d.checkCluster(); err != nil { // no node responds, so the other checks are pointless
 		return err
 	}
-	err = joinDistinct(d.checkCertificates(), d.checkQuotas(), d.checkDeadLetters(), d.checkQueues(), d.checkSchedules())
+	err = joinDistinct(d.checkCertificates(), d.checkQuotas(), d.checkDeadLetters(), d.checkQueues(),
+		d.checkSchedules(), d.checkZoneData(time.Now()))
 	d.diagnoseSubscriptions()
 	if *asJSON {
 		err = errors.Join(err, output.PrintJSON(in.Stdout, d.findings))
@@ -167,7 +171,7 @@ func (d *doctorRun) checkCluster() error {
 	if err != nil {
 		return err
 	}
-	d.featureLevel = status.FeatureLevel
+	d.featureLevel, d.members = status.FeatureLevel, status.Nodes
 	versions := map[string][]string{}
 	for _, m := range status.Nodes {
 		versions[m.Version] = append(versions[m.Version], m.ID)

@@ -35,6 +35,7 @@ func Start(ctx context.Context, cfg broker.Config) (*Node, error) {
 	n := &Node{Node: b}
 	l := &localLog{node: b, member: replicated.Member{Node: cfg.Name + "-x", Name: cfg.Name, Voter: true, AMQP: cfg.AMQPAddr, HTTP: cfg.HTTPAddr, HTTPS: cfg.HTTPSAddr, Peer: cfg.PeerAddr}, items: make(chan []byte), changed: make(chan struct{})}
 	commits, end := context.WithCancel(context.Background())
+	l.stopped = commits.Done()
 	runs, stop := context.WithCancel(commits)
 	n.stopNode, n.stopLog = stop, end
 	n.wg.Go(func() { _ = b.Run(runs, l) })
@@ -66,8 +67,9 @@ type localLog struct {
 	node    *broker.Node
 	member  replicated.Member
 	items   chan []byte
-	changed chan struct{} // never closed, because the leader never changes
-	mu      sync.Mutex    // guards index
+	changed chan struct{}   // never closed, because the leader never changes
+	stopped <-chan struct{} // closed when items is no longer read
+	mu      sync.Mutex      // guards index
 	index   uint64
 }
 
@@ -85,6 +87,8 @@ func (s *stream) Send(item []byte) error {
 		return nil
 	case <-s.done:
 		return errors.New("closed")
+	case <-s.log.stopped: // The node closes the stream only after Send has returned.
+		return errors.New("the log has stopped")
 	}
 }
 func (s *stream) Done() <-chan struct{} { return s.done }

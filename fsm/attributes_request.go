@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // The requests in this file create, change and delete durable queues and exchanges for SQS and SNS.
@@ -60,7 +61,7 @@ func (t target) checkSame(c *command.CreateObject, given, defaults content.Table
 func (s *State) createQueueWith(ses *session, c *command.CreateObject, a attributes) *refusal {
 	declaration := command.DeclareQueue{Name: c.Name, Durable: true, Arguments: c.Arguments}
 	_, args, r := s.checkDeclareQueue(ses, &declaration)
-	if r = cmp.Or(r, ses.checkRedrive(c.Name, a.redriveQueue)); r != nil {
+	if r = cmp.Or(r, s.checkRedrive(ses, c.Name, a.redriveQueue)); r != nil {
 		return r
 	}
 	if args.stream.on {
@@ -102,7 +103,7 @@ func (s *State) setAttributes(ses *session, c *command.SetAttributes) (Effect, *
 	case next.fifo != current.fifo:
 		r = refuse(PreconditionFailed, "whether %s is FIFO is fixed when it is created", label)
 	case next.redriveQueue != current.redriveQueue || next.maxReceives != current.maxReceives:
-		r = ses.checkRedrive(t.queue.name, next.redriveQueue)
+		r = s.checkRedrive(ses, t.queue.name, next.redriveQueue)
 	}
 	if r == nil {
 		s.replaceAttributes(t, next)
@@ -142,11 +143,11 @@ func (s *State) stamp(a *attributes) {
 
 // checkRedrive checks that the user may move the messages of a queue to its dead-letter queue,
 // which need not exist. An empty name means that there is none.
-func (ses *session) checkRedrive(name, deadLetterQueue string) *refusal {
-	switch deadLetterQueue {
-	case "":
+func (s *State) checkRedrive(ses *session, name, deadLetterQueue string) *refusal {
+	switch {
+	case deadLetterQueue == "":
 		return nil
-	case name:
+	case deadLetterQueue == name && s.level < feature.Level5: // SQS allows it, and it has no effect.
 		return invalidAttribute(AttributeDeadLetterQueue, queueLabel(name, ses.vhost), "a queue cannot be its own dead-letter queue")
 	}
 	return cmp.Or(ses.checkQueueAccess(read, name), ses.checkSendAccess(deadLetterQueue))

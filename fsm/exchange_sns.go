@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
 )
 
@@ -25,6 +26,11 @@ const (
 	SubscriptionFilter  = "FilterPolicy"
 	SubscriptionScope   = "FilterPolicyScope"
 	SubscriptionRedrive = "RedrivePolicy"
+
+	// From feature level 5 on, a subscription can keep the ARNs with which it was created. They
+	// have no effect.
+	SubscriptionTopicARN = "TopicArn"
+	SubscriptionQueueARN = "Endpoint"
 )
 
 // subscriptionArguments maps each argument to its allowed values, or to nil if it can be any text.
@@ -75,13 +81,15 @@ func (s *State) checkSNSBinding(b, replaced *binding) *refusal {
 	case s.subscriptionOf(x, q) != replaced:
 		return refuse(PreconditionFailed, "queue '%s' is already subscribed to %s with different arguments", q.name, topic)
 	}
-	return cmp.Or(checkSubscriptionArguments(b.table, "a binding to "+topic), checkSubscriptionLimits(b, replaced, topic))
+	return cmp.Or(s.checkSubscriptionArguments(b.table, "a binding to "+topic), checkSubscriptionLimits(b, replaced, topic))
 }
 
-func checkSubscriptionArguments(arguments content.Table, label string) *refusal {
+func (s *State) checkSubscriptionArguments(arguments content.Table, label string) *refusal {
 	for _, f := range arguments {
 		allowed, known := subscriptionArguments[f.Name]
+		isARN := f.Name == SubscriptionTopicARN || f.Name == SubscriptionQueueARN
 		switch text, isText := f.Value.(string); {
+		case isARN && isText && s.level >= feature.Level5:
 		case !known:
 			return invalidArgument(f.Name, label, "expected "+SubscriptionRaw+", "+SubscriptionFilter+", "+SubscriptionScope+" or "+SubscriptionRedrive)
 		case allowed != nil && !slices.Contains(allowed, text):

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -67,11 +68,13 @@ type claim struct {
 	generation *generation
 	entry      store.Entry
 	receipt    store.Receipt
+	late       bool // the message has been leased again since the handle was issued
 }
 
 // findClaim looks up the message of a handle. The outcome is LeaseDone if the holder of the handle
-// may delete the message or change its deadline. In a standard queue that is so until the message
-// is delivered again. In a FIFO queue it ends with the lease.
+// may delete the message or change its deadline. In a FIFO queue, that right ends with the lease.
+// In other queues, it ends when the message is delivered to a channel, and also with the next
+// lease unless the queue accepts late handles.
 func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOutcome) {
 	if h.Queue != q.serial {
 		return c, LeaseForeign
@@ -87,10 +90,20 @@ func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOut
 		case q.attributes.fifo && (rc.Delivery != h.Delivery || rc.UntilMillis <= s.nowMillis):
 			return c, LeaseExpired
 		case rc.Delivery == h.Delivery:
-			return claim{gen, e, rc}, LeaseDone
+			return claim{generation: gen, entry: e, receipt: rc}, LeaseDone
+		case h.Delivery < rc.Delivery && s.acceptsLateHandles(q):
+			return claim{generation: gen, entry: e, receipt: rc, late: true}, LeaseDone
 		}
 	}
 	return c, LeaseGone
+}
+
+// acceptsLateHandles reports whether a handle still works after its message has been leased again.
+// Without that, a job that outlasts its lease would never end, because each worker would finish
+// after the next one had started. An ordered key cannot allow it: deleting the message would
+// release the next one while the latest worker is still running.
+func (s *State) acceptsLateHandles(q *queue) bool {
+	return s.level >= feature.Level5 && !q.isOrdered()
 }
 
 // settleLeases applies a Settle.
@@ -132,11 +145,14 @@ func (s *State) extendLeases(ses *session, c *command.Extend) (Effect, *refusal)
 }
 
 // extendLease sets the deadline of a lease. A lease that has run out is resumed without regard to
-// the queue's limits, because its worker has had the message all along.
+// the queue's limits, because its worker has had the message all along. A late handle can
+// only prolong a lease, so that a worker who gives up does not release another worker's message.
 func (s *State) extendLease(c claim, spanMillis uint32) LeaseOutcome {
 	gen, rc, leased := c.generation, c.receipt, c.receipt.UntilMillis != 0
 	rc.UntilMillis, rc.Attempt, rc.AttemptSize = s.leaseDeadline(spanMillis), 0, 0
 	switch {
+	case c.late && rc.UntilMillis <= c.receipt.UntilMillis:
+		return LeaseDone
 	case spanMillis == 0:
 		if leased {
 			s.endLease(gen, c.entry)

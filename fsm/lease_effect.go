@@ -17,6 +17,8 @@ type Lease struct {
 	// SentMillis is when the message entered its queue, or the queue that it was redriven from. It
 	// may be slightly early (see timeIndex).
 	SentMillis int64
+	// SinceLevel5 reports whether Origin was assigned at feature level 5 or later.
+	SinceLevel5 bool
 }
 
 // LeaseOutcome is the result of a Settle or an Extend for one handle.
@@ -26,7 +28,8 @@ type LeaseOutcome uint8
 const (
 	// LeaseDone means that the message was deleted, or that its deadline was changed.
 	LeaseDone LeaseOutcome = iota + 1
-	// LeaseGone means that the message no longer exists, or that it has been delivered again.
+	// LeaseGone means that the message is no longer in the queue, or that a later delivery has
+	// voided the handle (see State.findClaim).
 	LeaseGone
 	// LeaseExpired means that the lease has ended and that the message is still in its FIFO queue.
 	LeaseExpired

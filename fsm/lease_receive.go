@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -139,6 +140,7 @@ func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Re
 	e.Lease = Lease{
 		Handle: command.Handle{Queue: q.serial, Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery},
 		Origin: rc.Origin, Receives: rc.Earlier + info.Acquired + 1, FirstReceiveMillis: rc.FirstMillis, SentMillis: rc.SentMillis,
+		SinceLevel5: s.level >= feature.Level5 && rc.Origin.Index > s.level5Index,
 	}
 	if flags&fromDeadLetter != 0 {
 		e.Queue, _ = lastDeath(headersOf(m.Properties))

@@ -171,6 +171,9 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	if found.History {
 		m.Properties = s.withoutForgedHeaders(ch.session, m.Properties)
 	}
+	if found.SQSSender && plan.cause != causeSend {
+		m.Properties = s.asSQSCopy(m.Properties)
+	}
 	if plan.routed == 0 && !c.Mandatory {
 		s.removals[dropUnroutable]++
 	}

@@ -95,6 +95,9 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 	if s.level >= feature.Level3 && len(d.queues) > 1 && len(d.queues) < routed && overflowsAgain(deaths) {
 		return deadLetterPlan{removal: dropDeadLetterCycle, cost: d.cost}
 	}
+	if published.SQSSender && d.copies() > 1 {
+		d.content.Properties = s.asSQSCopy(properties)
+	}
 	switch {
 	case d.copies() > 0 || d.createsDeadQueue && d.toDeadQueue:
 		d.removal = removedForwarded

@@ -16,12 +16,21 @@ type Summary struct {
 	Sequence      bool // any header of a producer sequence
 	Deduplication bool // HeaderDeduplication
 	History       bool // HeaderMoved or HeaderImported
+	SQSSender     bool // HeaderSQSSender
 }
 
 // These headers record where a message has been. A publisher may not forge them.
 const (
 	HeaderMoved    = "x-moved"
 	HeaderImported = "x-imported"
+)
+
+// These headers belong to messages of SQS and SNS.
+const (
+	// HeaderSQSSender names the user who has sent the message.
+	HeaderSQSSender = "x-sqs-sender-id"
+	// HeaderSQSCopy is present if other messages may have the same message_id.
+	HeaderSQSCopy = "x-sqs-copy"
 )
 
 // HeaderDeduplication is the header by which exchanges and queues can deduplicate messages.
@@ -42,6 +51,7 @@ const (
 	specialSequence
 	specialDeduplication
 	specialHistory
+	specialSQSSender
 )
 
 // classifyHeader returns the group of a header name, or 0. It runs for every header. The compiler
@@ -56,6 +66,8 @@ func classifyHeader(name []byte) specialHeaders {
 		return specialDeduplication
 	case HeaderMoved, HeaderImported:
 		return specialHistory
+	case HeaderSQSSender:
+		return specialSQSSender
 	}
 	return 0
 }
@@ -105,7 +117,7 @@ func (s *Summary) scan(bit uint16, r *reader) (err error) {
 		var found specialHeaders
 		found, err = r.skipFields(1)
 		s.Copies, s.Sequence, s.Deduplication = found&specialCopies != 0, found&specialSequence != 0, found&specialDeduplication != 0
-		s.History = found&specialHistory != 0
+		s.History, s.SQSSender = found&specialHistory != 0, found&specialSQSSender != 0
 		s.Headers = table[:len(table)-len(r.rest)]
 	case HasDeliveryMode:
 		_, err = r.uint8()

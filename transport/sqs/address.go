@@ -10,7 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
-// accountID is the account in the URLs and ARNs that the server returns. A request may use any
+// accountID is the account in the URLs and ARNs that the server generates. A request may use any
 // account and region, because its access key alone selects the virtual host.
 const accountID = "000000000000"
 
@@ -43,24 +43,6 @@ func (c *call) queueName(queueURL string) (string, error) {
 		return "", errNoQueue()
 	}
 	return name, nil
-}
-
-// queueARN and topicARN return ARNs in the region of the request.
-func (c *call) queueARN(name string) string { return c.arn(serviceSQS, name) }
-func (c *call) topicARN(name string) string { return c.arn(serviceSNS, name) }
-
-func (c *call) arn(s service, resource string) string {
-	return "arn:aws:" + s.String() + ":" + c.region + ":" + accountID + ":" + resource
-}
-
-// parseARN returns the resource of an ARN of the given service, which is everything after the
-// account. The result fits in a short string.
-func parseARN(arn string, s service) (resource string, ok bool) {
-	parts := strings.SplitN(arn, ":", 6)
-	if len(parts) != 6 || parts[0] != "arn" || parts[2] != s.String() || parts[5] == "" || len(parts[5]) > command.ShortStringBytesMax {
-		return "", false
-	}
-	return parts[5], true
 }
 
 // newUUID returns a random UUID, which is the format of request and message IDs.

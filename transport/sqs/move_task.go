@@ -180,16 +180,18 @@ func (c *call) listMoveTasks(in *listMoveTasksRequest) (*listMoveTasksResult, er
 	err := c.read(func(s *fsm.State) { _, tasks, invalid = c.taskSource(s, in.SourceARN) })
 	result := new(listMoveTasksResult)
 	for i := range min(limit, len(tasks)) {
-		result.Results = append(result.Results, c.describeTask(&tasks[i]))
+		result.Results = append(result.Results, describeTask(&tasks[i], in.SourceARN))
 	}
 	return result, cmp.Or(err, invalid)
 }
 
-func (c *call) describeTask(m *fsm.MoveView) moveTask {
+// describeTask describes a task of the queue with the given ARN. On AWS, the destination is always
+// in the same region and account.
+func describeTask(m *fsm.MoveView, sourceARN string) moveTask {
 	plan, _ := browse.DecodePlan(m.Plan) // A plan from a newer version is shown without its rate.
-	task := moveTask{SourceARN: c.queueARN(m.Queue.Name), Rate: int(plan.Rate), Moved: int64(m.Moved), ToMove: int64(m.Expected), StartedMillis: m.StartedMillis}
+	task := moveTask{SourceARN: sourceARN, Rate: int(plan.Rate), Moved: int64(m.Moved), ToMove: int64(m.Expected), StartedMillis: m.StartedMillis}
 	if m.To != "" {
-		task.DestinationARN = c.queueARN(m.To)
+		task.DestinationARN = siblingARN(sourceARN, m.To)
 	}
 	switch {
 	case m.State == fsm.MoveRunning:

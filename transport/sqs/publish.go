@@ -115,7 +115,7 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 	}
 	// The first attempt saves the round trip of a read barrier, so its errors may be out of date.
 	for current := false; ; current = true {
-		send, fifo, err := c.planPublish(name, list, tooLong)
+		send, fifo, err := c.planPublish(name, arn, list, tooLong)
 		if err == nil {
 			var reply broker.Reply
 			reply, err = c.node.Send(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
@@ -135,11 +135,12 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 }
 
 // planPublish returns the command for a publish, and whether the topic is a FIFO topic.
-func (c *call) planPublish(name string, list []*notification, tooLong error) (_ *command.Send, fifo bool, _ error) {
+func (c *call) planPublish(name, arn string, list []*notification, tooLong error) (_ *command.Send, fifo bool, _ error) {
 	t, subscribers, err := c.subscribersOf(name)
 	if err != nil {
 		return nil, false, err
 	}
+	t.arn = arn
 	bytesLeft, _ := strconv.Atoi(t.Attributes[topicSizeLimit])
 	bytesLeft = min(cmp.Or(bytesLeft, topicMessageBytesDefault), topicMessageBytesMax)
 	send := &command.Send{Topic: true, Name: name, Version: t.Version}

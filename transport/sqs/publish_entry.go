@@ -38,7 +38,7 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 	addCopy := func(queues []string, sequenceOffset int, body string, attributes map[string]message.Attribute) {
 		m := message.Message{
 			ID: message.NewID().String(), Body: body, Attributes: attributes, GroupID: n.GroupID, DeduplicationID: entry.DeduplicationID,
-			TraceHeader: c.traceHeader(), SenderID: c.user, SentMillis: now.UnixMilli(),
+			TraceHeader: c.traceHeader(), SenderID: c.user, SentMillis: now.UnixMilli(), Copy: true,
 		}
 		one := command.SendCopy{Queues: queues, SequenceOffset: uint32(sequenceOffset)}
 		one.Properties, one.Body = m.Content()
@@ -60,7 +60,7 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 	}
 	if len(enveloped) > 0 {
 		e := newEnvelope(n, body, t.fifo())
-		e.MessageID, e.TopicARN, e.Timestamp = message.ID(entry.MessageID).String(), c.topicARN(t.name), now.UTC().Format("2006-01-02T15:04:05.000Z")
+		e.MessageID, e.TopicARN, e.Timestamp = message.ID(entry.MessageID).String(), t.arn, now.UTC().Format("2006-01-02T15:04:05.000Z")
 		text, sequenceOffset := e.encode()
 		addCopy(enveloped, sequenceOffset, text, nil)
 	}

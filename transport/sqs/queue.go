@@ -66,8 +66,15 @@ func (c *call) createQueue(in *createQueueRequest) (*queueURLResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	// An existing queue is not compared with the defaults, so another spelling of the ARN is no
+	// conflict.
+	defaults := newQueueDefaults(fifo)
+	if arn, _ := attributes.Get(attributeDeadLetterARN); arn != nil {
+		defaults = defaults.With(attributeDeadLetterARN, arn)
+	}
+	attributes = attributes.Without(attributeDeadLetterARN)
 	err = c.submitNewQueue(command.CreateObject{
-		Name: name, Attributes: attributes.Append(nil), Defaults: newQueueDefaults(fifo).Append(nil), Tags: tags.Append(nil),
+		Name: name, Attributes: attributes.Append(nil), Defaults: defaults.Append(nil), Tags: tags.Append(nil),
 	})
 	if refusal, ok := errors.AsType[*broker.Refusal](err); ok && refusal.Code == fsm.Conflict {
 		err = errQueueExists(refusal.Text)

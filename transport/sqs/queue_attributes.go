@@ -107,9 +107,11 @@ func (c *call) parseQueueAttributes(queue string, fifo bool, given, current map[
 		case name == fsm.AttributeFIFOQueue && !strings.EqualFold(given[name], "true"):
 			return nil, errAttributeValue(name, "Modifying queue type is not supported.")
 		case name == "RedrivePolicy":
-			if result[fsm.AttributeDeadLetterQueue], result[fsm.AttributeMaxReceives], err = c.parseRedrivePolicy(queue, fifo, given[name]); err != nil {
+			stored, err := c.parseRedrivePolicy(queue, fifo, given[name])
+			if err != nil {
 				return nil, err
 			}
+			maps.Copy(result, stored)
 		default:
 			var problem string
 			if result[name], problem = a.normalize(given[name]); problem != "" {

@@ -20,15 +20,25 @@ type redrivePolicy struct {
 	MaxReceiveCount     json.Number `json:"maxReceiveCount"`
 }
 
-// parseRedrivePolicy validates a queue's RedrivePolicy, and returns the two attributes in which the
-// state machine stores it. Both are empty for an empty policy. As on AWS, the dead-letter queue is
-// checked only now: it can be changed or deleted later.
-func (c *call) parseRedrivePolicy(queue string, fifo bool, text string) (target, maxReceives string, err error) {
-	invalid := func(reason string) (string, string, error) {
-		return "", "", errInvalidValue("RedrivePolicy", text, reason)
+// attributeDeadLetterARN stores the ARN of the dead-letter queue as it was given (see arnToStore).
+const attributeDeadLetterARN = "DeadLetterTargetArn"
+
+// storedRedrivePolicy returns the attributes in which a RedrivePolicy is stored.
+func storedRedrivePolicy(target, arn, maxReceives string) map[string]string {
+	return map[string]string{
+		fsm.AttributeDeadLetterQueue: target, attributeDeadLetterARN: arn, fsm.AttributeMaxReceives: maxReceives,
+	}
+}
+
+// parseRedrivePolicy validates a queue's RedrivePolicy, and returns the attributes in which it is
+// stored. Their values are empty for an empty policy. As on AWS, the dead-letter queue is checked
+// only now: it can be changed or deleted later.
+func (c *call) parseRedrivePolicy(queue string, fifo bool, text string) (map[string]string, error) {
+	invalid := func(reason string) (map[string]string, error) {
+		return nil, errInvalidValue("RedrivePolicy", text, reason)
 	}
 	if text == "" {
-		return "", "", nil
+		return storedRedrivePolicy("", "", ""), nil
 	}
 	var policy redrivePolicy
 	if !decodePolicyStrictly(text, &policy) {
@@ -43,8 +53,6 @@ func (c *call) parseRedrivePolicy(queue string, fifo bool, text string) (target,
 		return invalid("Redrive policy does not contain mandatory attribute: maxReceiveCount.")
 	case !isARN:
 		return invalid("Invalid value for deadLetterTargetArn.")
-	case target == queue:
-		return invalid("A queue cannot be its own dead-letter queue.")
 	case count < 1 || count > redriveReceivesMax:
 		return invalid("Invalid value for maxReceiveCount, valid values are from 1 to 1000 both inclusive.")
 	}
@@ -53,13 +61,14 @@ func (c *call) parseRedrivePolicy(queue string, fifo bool, text string) (target,
 	case err != nil && toAPIError(err, serviceSQS).code == codeQueueDoesNotExist:
 		return invalid("Dead letter target does not exist.")
 	case err != nil:
-		return "", "", err
+		return nil, err
 	case (view.Attributes[fsm.AttributeFIFOQueue] == "true") != fifo:
 		return invalid("Dead-letter queue must be same type of queue as the source.")
 	case !allowsRedrive(view.Attributes["RedriveAllowPolicy"], queue):
 		return invalid("The RedriveAllowPolicy of the dead-letter queue does not allow this queue.")
 	}
-	return target, strconv.Itoa(count), nil
+	arn := c.arnToStore(policy.DeadLetterTargetARN, serviceSQS)
+	return storedRedrivePolicy(target, arn, strconv.Itoa(count)), nil
 }
 
 // formatRedrivePolicy returns the RedrivePolicy of a queue's stored attributes, or "".
@@ -69,7 +78,8 @@ func (c *call) formatRedrivePolicy(stored map[string]string) string {
 	}
 	// The state machine has checked that the count is an integer.
 	count, _ := strconv.Atoi(stored[fsm.AttributeMaxReceives])
-	b, _ := json.Marshal(redrivePolicy{c.queueARN(stored[fsm.AttributeDeadLetterQueue]), json.Number(strconv.Itoa(count))})
+	arn := c.storedARN(stored[attributeDeadLetterARN], serviceSQS, stored[fsm.AttributeDeadLetterQueue])
+	b, _ := json.Marshal(redrivePolicy{arn, json.Number(strconv.Itoa(count))})
 	return string(b)
 }
 

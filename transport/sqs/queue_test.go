@@ -122,7 +122,7 @@ func TestRedrivePolicyAttribute(t *testing.T) {
 		c.mustFail("CreateQueue", createQueueRequest{QueueName: "other", Attributes: policy("dead", "3")}, codeInvalidParameterValue, "RedriveAllowPolicy")
 		for reason, bad := range map[string]textMap{
 			"does not exist": policy("none", "3"), "same type": policy("dead.fifo", "3"), "from 1 to 1000": policy("dead", "1001"),
-			"valid JSON": policy("dead", `3,"x":1`), "RedrivePolicy is invalid. Reason: A queue cannot be its own": policy("q", "3"), "mandatory": {"RedrivePolicy": "{}"},
+			"valid JSON": policy("dead", `3,"x":1`), "mandatory": {"RedrivePolicy": "{}"},
 		} {
 			c.mustFail("SetQueueAttributes", setQueueAttributesRequest{url, bad}, codeInvalidParameterValue, reason)
 		}

@@ -77,7 +77,7 @@ func (c *call) receiveMessage(in *receiveRequest) (*receiveResult, error) {
 	systemNames := slices.Concat(in.SystemAttributeNames, in.LegacyNames)
 	for i := range received.Messages {
 		e := &received.Messages[i]
-		m := message.FromContent(e.Properties, e.Body, e.Lease.Origin, e.Lease.SentMillis)
+		m := message.FromContent(e.Properties, e.Body, &e.Lease)
 		attributes := message.Select(m.Attributes, in.AttributeNames)
 		out.Messages[i] = receivedMessage{
 			MessageID: m.ID, ReceiptHandle: formatReceipt(e.Lease.Handle), BodyMD5: message.MD5OfBody(m.Body), Body: m.Body,
@@ -165,13 +165,26 @@ func (c *call) systemAttributes(m *message.Message, e *fsm.Effect, fifo bool, na
 	// The two times come from different clocks, but clients subtract one from the other.
 	add("ApproximateFirstReceiveTimestamp", strconv.FormatInt(max(e.Lease.FirstReceiveMillis, m.SentMillis), 10))
 	add(traceAttribute, m.TraceHeader)
-	add("MessageGroupId", m.GroupID)
+	// A FIFO topic does not pass its group on to a standard queue.
+	if fromFIFOTopic := m.Copy && m.DeduplicationID != ""; fifo || !fromFIFOTopic {
+		add("MessageGroupId", m.GroupID)
+	}
 	if e.Queue != "" {
 		add("DeadLetterQueueSourceArn", c.queueARN(e.Queue))
 	}
 	if fifo {
-		add("MessageDeduplicationId", m.DeduplicationID)
+		add("MessageDeduplicationId", deduplicationIDOf(m, e))
 		add("SequenceNumber", fsm.SequenceOfMessage(e.Lease.Origin))
 	}
 	return attributes
+}
+
+// deduplicationIDOf returns the deduplication ID of a message in a FIFO queue. As on AWS, a dead
+// letter has its MessageId instead of the original one. A worker that sent it back with the
+// original within five minutes would get a success for a message that is dropped as a duplicate.
+func deduplicationIDOf(m *message.Message, e *fsm.Effect) string {
+	if e.Queue != "" {
+		return m.ID
+	}
+	return m.DeduplicationID
 }

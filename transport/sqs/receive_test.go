@@ -204,15 +204,16 @@ func TestHandlesOfAStandardQueue(t *testing.T) {
 		pass(10)
 		wantQueued(c, "q", 1, 0)
 
-		// A handle still works after its timeout, until the message is received again.
+		// A handle still works after its timeout, and after the message has been received again.
 		change(handle, 100)
 		wantReceive(c, upToTen("q"))
 		change(handle, 0)
 		latest := take()
-		c.must("DeleteMessage", deleteMessageRequest{"q", handle}, nil)
+		change(handle, 20)
 		pass(10)
-		wantQueued(c, "q", 1, 0)
-		c.must("DeleteMessage", deleteMessageRequest{"q", latest}, nil)
+		wantReceive(c, upToTen("q"))
+		c.must("DeleteMessage", deleteMessageRequest{"q", handle}, nil)
+		pass(20)
 		wantQueued(c, "q", 0, 0)
 
 		c.must("DeleteMessage", deleteMessageRequest{"q", latest}, nil)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // A subscription is a binding from a topic to a queue, and its attributes are the arguments of the
@@ -23,8 +24,22 @@ func subscriptionID(topic, queue string) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
 }
 
+// subscriptionARN returns the generated ARN of a subscription, by which the audit log names it.
 func (c *call) subscriptionARN(topic, queue string) string {
 	return c.topicARN(topic) + ":" + subscriptionID(topic, queue)
+}
+
+// describeSubscription returns a subscription with the ARNs that were given to Subscribe.
+func (c *call) describeSubscription(topic string, sub fsm.SubscriptionView) listedSubscription {
+	stored := fsm.StringsOf(sub.Arguments)
+	topicARN := c.storedARN(stored[fsm.SubscriptionTopicARN], serviceSNS, topic)
+	return listedSubscription{
+		SubscriptionARN: topicARN + ":" + subscriptionID(topic, sub.Queue),
+		TopicARN:        topicARN,
+		Owner:           accountOf(topicARN),
+		Protocol:        "sqs",
+		Endpoint:        c.storedARN(stored[fsm.SubscriptionQueueARN], serviceSQS, sub.Queue),
+	}
 }
 
 // readSubscription returns the subscription with the given ARN, and its topic.
@@ -85,16 +100,39 @@ func (c *call) subscribe(in *subscribeRequest) (*subscriptionRef, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case sub.Serial == 0:
-			sub.Arguments = encodeStrings(attributes)
-		case !sameSubscription(attributes, fsm.StringsOf(sub.Arguments)):
+		case sub.Serial != 0 && !sameSubscription(attributes, fsm.StringsOf(sub.Arguments)):
 			return nil, errInvalidParameter("Attributes Reason: Subscription already exists with different attributes")
 		}
-		// A repetition changes nothing, but the state machine still checks the permissions.
+		// A repetition changes at most the ARNs, but the state machine still checks permissions.
+		if sub.Serial != 0 {
+			attributes = fsm.StringsOf(sub.Arguments)
+		}
+		if changed := c.keepARNs(attributes, in); changed || sub.Serial == 0 {
+			sub.Arguments = encodeStrings(attributes)
+		}
 		if err := c.putSubscription(t.name, sub, sub.Serial != 0); !isRefusal(err, fsm.Conflict) {
-			return &subscriptionRef{c.subscriptionARN(t.name, queue)}, err
+			return &subscriptionRef{c.describeSubscription(t.name, sub).SubscriptionARN}, err
 		}
 	}
+}
+
+// keepARNs stores the ARNs of a request among the attributes of its subscription, and reports
+// whether that has changed them.
+func (c *call) keepARNs(attributes map[string]string, in *subscribeRequest) (changed bool) {
+	if c.node.FeatureLevel() < feature.Level5 {
+		return false
+	}
+	for name, arn := range map[string]string{
+		fsm.SubscriptionTopicARN: c.arnToStore(in.TopicARN, serviceSNS),
+		fsm.SubscriptionQueueARN: c.arnToStore(in.Endpoint, serviceSQS),
+	} {
+		changed = changed || attributes[name] != arn
+		attributes[name] = arn
+		if arn == "" {
+			delete(attributes, name)
+		}
+	}
+	return changed
 }
 
 // putSubscription creates a subscription, or replaces the one that has the same serial.
@@ -124,9 +162,11 @@ func (c *call) getSubscriptionAttributes(in *subscriptionRef) (*snsAttributes, e
 	if all[fsm.SubscriptionFilter] == "" {
 		delete(all, fsm.SubscriptionScope)
 	}
+	listed := c.describeSubscription(t.name, sub)
 	maps.Copy(all, map[string]string{
-		"SubscriptionArn": c.subscriptionARN(t.name, sub.Queue), "TopicArn": c.topicARN(t.name), "Owner": accountID,
-		"Protocol": "sqs", "Endpoint": c.queueARN(sub.Queue), "PendingConfirmation": "false", "ConfirmationWasAuthenticated": "true",
+		"SubscriptionArn": in.SubscriptionARN, "TopicArn": listed.TopicARN, "Owner": listed.Owner,
+		"Protocol": listed.Protocol, "Endpoint": listed.Endpoint,
+		"PendingConfirmation": "false", "ConfirmationWasAuthenticated": "true",
 	})
 	return &snsAttributes{all}, nil
 }
@@ -213,7 +253,7 @@ func (c *call) pageOfSubscriptions(token string, topics func(*fsm.State) ([]stri
 					page.NextToken = pageToken(topic, sub.Queue)
 					return
 				}
-				page.Subscriptions = append(page.Subscriptions, listedSubscription{c.subscriptionARN(topic, sub.Queue), c.topicARN(topic), accountID, "sqs", c.queueARN(sub.Queue)})
+				page.Subscriptions = append(page.Subscriptions, c.describeSubscription(topic, sub))
 			}
 		}
 	})

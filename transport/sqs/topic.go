@@ -77,6 +77,7 @@ func (c *call) topicIn(s *fsm.State, name string) (fsm.AttributesView, error) {
 type topicState struct {
 	fsm.AttributesView
 	name          string
+	arn           string // as the publisher has given it; set only for a publish
 	subscriptions []fsm.SubscriptionView
 }
 
@@ -250,7 +251,7 @@ func (c *call) getTopicAttributes(in *topicRef) (*snsAttributes, error) {
 	if !t.fifo() {
 		delete(all, fsm.AttributeFIFOTopic)
 	}
-	all["TopicArn"], all["Owner"] = c.topicARN(t.name), accountID
+	all["TopicArn"], all["Owner"] = in.TopicARN, accountOf(in.TopicARN)
 	all["SubscriptionsConfirmed"], all["SubscriptionsPending"], all["SubscriptionsDeleted"] = strconv.Itoa(len(t.subscriptions)), "0", "0"
 	return &snsAttributes{all}, nil
 }

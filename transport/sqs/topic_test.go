@@ -60,7 +60,7 @@ func (c *testClient) contents(queue string) (all []message.Message) {
 	for at := (fsm.MessagePosition{}); !at.AtEnd(); {
 		var exists bool
 		at, exists = c.node.WalkMessages(c.ctx, fsm.ObjectName{VHost: "/", Name: queue}, at, func(m *fsm.MessageView) bool {
-			all = append(all, message.FromContent(m.Properties, m.Body, m.ID, 0))
+			all = append(all, message.FromContent(m.Properties, m.Body, &fsm.Lease{Origin: m.ID}))
 			return true
 		})
 		if !exists {

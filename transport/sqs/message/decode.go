@@ -9,19 +9,13 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// idLengthMax is the length limit of the ID of a batch entry. Consumers often use a MessageId as
-// such an ID, so a message_id that would be invalid there is not used as the MessageId.
-const idLengthMax = 80
-
-// FromContent returns the SQS form of any AMQP message. origin and sentMillis come from its
-// fsm.Lease, and stand in for an ID and a time that the content lacks. The result shares no memory
-// with the arguments. Its body and attributes have only valid characters, but may exceed the limits
-// on size and number.
-func FromContent(properties, body []byte, origin store.ID, sentMillis int64) Message {
-	d := decoder{Message: Message{Body: string(body), SentMillis: sentMillis}}
+// FromContent returns the SQS form of any AMQP message. The lease provides an ID and a time if the
+// content lacks them. The result shares no memory with the arguments. Its body and attributes have
+// only valid characters, but may exceed the limits on size and number.
+func FromContent(properties, body []byte, lease *fsm.Lease) Message {
+	d := decoder{Message: Message{Body: string(body), SentMillis: lease.SentMillis}}
 	if !isText(d.Body) {
 		d.Body = base64.StdEncoding.EncodeToString(body)
 		d.addText(BodyEncoding, "base64")
@@ -34,14 +28,16 @@ func FromContent(properties, body []byte, origin store.ID, sentMillis int64) Mes
 		d.addText(one.attribute, *one.value)
 	}
 	d.addText("amqp.user_id", p.UserID)
-	if d.ID = p.MessageID; d.ID == "" || len(d.ID) > idLengthMax || strings.ContainsFunc(d.ID, func(r rune) bool { return !isWordCharacter(r) }) {
-		d.ID = idOf(origin).String()
-		d.addText("amqp.message_id", p.MessageID)
-	}
 	d.addHeaders(p.Headers)
+	d.ID = p.MessageID
+	if !d.hasOwnID(&p) {
+		d.ID = idOf(lease).String()
+	}
+	if p.MessageID != "" && !d.wasSent(&p) {
+		d.replaceText("amqp.message_id", p.MessageID)
+	}
 	if len(d.omitted) > 0 {
-		delete(d.Attributes, OmittedHeaders)
-		d.addText(OmittedHeaders, strings.Join(d.omitted, ", "))
+		d.replaceText(OmittedHeaders, strings.Join(d.omitted, ", "))
 	}
 	return d.Message
 }
@@ -63,8 +59,10 @@ func (d *decoder) addHeaders(headers content.Table) {
 			d.DeduplicationID = d.systemAttribute(f)
 		case headerTrace:
 			d.TraceHeader = d.systemAttribute(f)
-		case headerSender:
+		case content.HeaderSQSSender:
 			d.SenderID = d.systemAttribute(f)
+		case content.HeaderSQSCopy:
+			d.Copy = true
 		case headerSent:
 			if millis, ok := content.Integer(f.Value); ok && millis > 0 {
 				d.SentMillis = millis
@@ -96,6 +94,12 @@ func (d *decoder) addText(name, text string) {
 	if text != "" {
 		d.add(name, text, nil)
 	}
+}
+
+// replaceText adds an attribute that takes precedence over a header of the same name.
+func (d *decoder) replaceText(name, text string) {
+	delete(d.Attributes, name)
+	d.addText(name, text)
 }
 
 // add adds an attribute, or notes that it was omitted. dataType replaces the type that the value

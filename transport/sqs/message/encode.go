@@ -14,9 +14,8 @@ import (
 
 // These headers hold the parts of an SQS message that AMQP has no place for.
 const (
-	headerSent   = "timestamp_in_ms" // as in RabbitMQ's timestamp interceptor
-	headerTrace  = "x-amzn-trace-id"
-	headerSender = "x-sqs-sender-id"
+	headerSent  = "timestamp_in_ms" // as in RabbitMQ's timestamp interceptor
+	headerTrace = "x-amzn-trace-id"
 	// headerTypes is a table with the data type of each attribute whose header does not imply it.
 	headerTypes = "x-sqs-types"
 	// headerEscaped is an array with the name, the data type and the value of each attribute that
@@ -96,7 +95,8 @@ func (m *Message) Content() (properties, body []byte) {
 	add(fsm.HeaderGroup, m.GroupID, m.GroupID != "")
 	add(content.HeaderDeduplication, m.DeduplicationID, m.DeduplicationID != "")
 	add(headerSent, m.SentMillis, m.SentMillis != 0)
-	add(headerSender, m.SenderID, m.SenderID != "")
+	add(content.HeaderSQSSender, m.SenderID, m.SenderID != "")
+	add(content.HeaderSQSCopy, true, m.Copy)
 	add(headerTrace, m.TraceHeader, m.TraceHeader != "")
 	add(headerTypes, types, types != nil)
 	add(headerEscaped, escaped, escaped != nil)

@@ -25,6 +25,9 @@ type Message struct {
 	GroupID, DeduplicationID string
 	TraceHeader, SenderID    string
 	SentMillis               int64
+
+	// Copy is set if several messages may be stored with this ID. Each is received with its own.
+	Copy bool
 }
 
 // Attribute is the value of a message attribute, in the form that requests and results have.

@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/store"
 )
 
 func text(dataType, value string) Attribute { return Attribute{DataType: dataType, StringValue: value} }
@@ -42,7 +42,7 @@ func TestValidMessagesSurviveRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		properties, body := m.Content()
-		if got := FromContent(properties, body, store.ID{}, 1); !reflect.DeepEqual(got, m) {
+		if got := FromContent(properties, body, &fsm.Lease{SentMillis: 1}); !reflect.DeepEqual(got, m) {
 			t.Fatalf("got\n%+v, want\n%+v", got, m)
 		}
 		if found, err := content.Scan(properties); err != nil || found.Copies || found.Sequence || found.History {
@@ -70,8 +70,8 @@ func TestAMQPMessagesAreConverted(t *testing.T) {
 		{Name: "x-group-id", Value: int32(4)}, {Name: "x-death", Value: content.Array{}},
 		{Name: "table", Value: content.Table{}}, {Name: "empty", Value: ""}, {Name: "a\x00", Value: "v"},
 	}}
-	got := FromContent(p.Append(nil), []byte{0xff}, store.ID{Index: 1}, 9)
-	want := Message{ID: idOf(store.ID{Index: 1}).String(), Body: "/w==", GroupID: "4", SentMillis: 9, Attributes: map[string]Attribute{
+	got := FromContent(p.Append(nil), []byte{0xff}, leaseAt(1))
+	want := Message{ID: idOf(leaseAt(1)).String(), Body: "/w==", GroupID: "4", SentMillis: 9, Attributes: map[string]Attribute{
 		"price": text("Number", "1.50"), "cents": text("Number", "0.05"), "whole": text("Number", "7"),
 		"int": text("Number", "-3"), "float": text("Number", "1.5"), "flag": text("String", "true"), "raw": {DataType: "Binary", BinaryValue: []byte{0xff}},
 		"amqp.reply_to": text("String", "r"), "amqp.message_id": text("String", "a:b"),
@@ -80,7 +80,7 @@ func TestAMQPMessagesAreConverted(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%+v, want\n%+v", got, want)
 	}
-	if bare := FromContent([]byte{0, 0}, nil, store.ID{Index: 2}, 9); bare.ID == got.ID || len(bare.ID) != 36 || bare.Body != "" || bare.Attributes != nil {
+	if bare := FromContent([]byte{0, 0}, nil, leaseAt(2)); bare.ID == got.ID || len(bare.ID) != 36 || bare.Body != "" || bare.Attributes != nil {
 		t.Errorf("a message without properties or body became %+v", bare)
 	}
 	if selected := Select(got.Attributes, []string{"fl.*", "int"}); len(selected) != 4 || selected[BodyEncoding].StringValue == "" {
@@ -118,7 +118,7 @@ func FuzzFromContent(f *testing.F) {
 	properties, body := seed.Content()
 	f.Add(properties, body)
 	f.Fuzz(func(t *testing.T, properties, body []byte) {
-		m := FromContent(properties, body, store.ID{}, 1)
+		m := FromContent(properties, body, &fsm.Lease{SentMillis: 1})
 		if m.ID == "" || !isText(m.ID+m.Body+m.GroupID+m.DeduplicationID+m.TraceHeader+m.SenderID) {
 			t.Errorf("invalid characters in %+v", m)
 		}

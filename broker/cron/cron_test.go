@@ -151,6 +151,8 @@ func TestErrorsShowAnExample(t *testing.T) {
 	for expression, want := range map[string]string{
 		"":                        "5 fields, not 0",
 		"0 0 9 * * *":             "5 fields, not 6",
+		"0 0 9 ? * 2":             "Sunday is 1 in Quartz but 0 here",
+		"0 0 9 ? * 2 *":           "Sunday is 1 in Quartz but 0 here",
 		"60 * * * *":              "minute",
 		"*/90 * * * *":            "minute (0-59) is not valid, because its step exceeds that range; use @every for a longer interval",
 		"0 24 * * *":              "hour",
@@ -204,10 +206,18 @@ func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"30 2 * * mon-fri", "*/5 1-3 L,15W jan-jun 5-7/2", "0 0 ? * 7#5", "@every 90s", "@daily", "0 0 30 2 *"} {
 		f.Add(seed, uint32(1_800_000_000))
 	}
+	f.Add("0 0 ?/1,5 * 2#1,*/2", uint32(0))
 	f.Fuzz(func(t *testing.T, expression string, seconds uint32) {
 		p, err := Parse(expression, "Australia/Lord_Howe")
 		if err != nil {
 			return
+		}
+		for _, w := range p.Warnings() {
+			for _, s := range w.Spellings {
+				if again := mustParse(t, s.Expression, "UTC").Warnings(); len(again) > 0 {
+					t.Fatalf("the spelling %q has the warnings %v", s.Expression, again)
+				}
+			}
 		}
 		after := time.Unix(int64(seconds), 0)
 		next := p.Next(after, after)

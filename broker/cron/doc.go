@@ -9,5 +9,9 @@
 //   - An expression that matches every hour follows real time instead. It runs in both passes of a
 //     repeated hour, and does not make up for a skipped one.
 //
+// Where the dialects of cron disagree, an expression means what it means in Kubernetes. This
+// package alone decides which expressions get a warning (Plan.Warnings) or are refused for a new
+// schedule (Plan.CheckNew).
+//
 // All functions are pure, except that Parse reads zone data. Start reading at Parse and Plan.Next.
 package cron

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,9 +29,24 @@ type Plan struct {
 	interval  time.Duration
 	fields    library.Schedule
 	everyHour bool
+
+	written []string // the five fields as the user wrote them
+	// needsBothDays is set if a day must match both day fields, because one of them has a wildcard.
+	needsBothDays bool
+	// keepsStepOfOne is set if "*/1" counts as a restriction, because no date would match otherwise.
+	keepsStepOfOne bool
 }
 
+// These are the positions of fields in an expression.
+const (
+	hourField = iota + 1
+	dayOfMonthField
+	monthField
+	dayOfWeekField
+)
+
 // Parse parses a cron expression and the IANA name of a time zone. Its errors are meant for users.
+// It accepts every expression that an earlier version could store. See also Plan.CheckNew.
 func Parse(expression, zone string) (*Plan, error) {
 	location, err := loadZone(zone)
 	if err != nil {
@@ -61,6 +77,9 @@ func (p *Plan) parse(words []string) error {
 	switch {
 	case len(words) > 0 && strings.Contains(words[0], "TZ="):
 		return errors.New("the time zone is a separate setting")
+	case len(words) == 6 || len(words) == 7:
+		return fmt.Errorf("it needs 5 fields, not %d, so leave out the seconds and the year, and write weekdays as "+
+			"names, because Sunday is 1 in Quartz but 0 here", len(words))
 	case len(words) != 5:
 		return fmt.Errorf("it needs 5 fields, not %d", len(words))
 	}
@@ -106,10 +125,11 @@ func inHoursHint(text string) string {
 	return fmt.Sprintf(`, so use "@every %dh"`, n*hours)
 }
 
-func (p *Plan) parseFields(fields []string) (err error) {
-	const hour, weekday = 1, 4
-	fields[weekday] = withSundayAsZero(fields[weekday])
-	if hasFifthWeekday(fields[weekday]) {
+func (p *Plan) parseFields(written []string) error {
+	p.written = written
+	fields := slices.Clone(written)
+	fields[dayOfWeekField] = withSundayAsZero(fields[dayOfWeekField])
+	if hasFifthWeekday(fields[dayOfWeekField]) {
 		return errors.New(`a fifth weekday is not supported, but "friL" is the last Friday of a month`)
 	}
 	// Each field is tried alone first, because the library's errors do not name the field.
@@ -121,13 +141,29 @@ func (p *Plan) parseFields(fields []string) (err error) {
 		case err != nil:
 			return fmt.Errorf("the %s is not valid%s", kind.name, wrapHint(i, fields[i]))
 		}
-		if i == hour {
+		if i == hourField {
 			p.everyHour = matchesEveryHour(matcher)
 		}
 	}
-	if p.fields, err = compile(fields); err != nil {
+	corrected := slices.Clone(fields)
+	corrected[dayOfMonthField] = withoutStepOfOne(fields[dayOfMonthField])
+	corrected[dayOfWeekField] = withoutStepOfOne(fields[dayOfWeekField])
+	err := p.setFields(corrected)
+	if err != nil && !slices.Equal(corrected, fields) {
+		// Earlier versions stored "0 0 30 2 */1", and such a schedule must remain valid.
+		p.keepsStepOfOne = true
+		return p.setFields(fields)
+	}
+	return err
+}
+
+// setFields compiles fields that are in the library's syntax.
+func (p *Plan) setFields(fields []string) (err error) {
+	p.fields, err = compile(fields)
+	if err != nil {
 		return err
 	}
+	p.needsBothDays = hasWildcard(fields[dayOfMonthField]) || hasWildcard(fields[dayOfWeekField])
 	if p.nextOnWall(time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
 		return errors.New("no date matches it")
 	}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -60,6 +61,7 @@ func (s *scheduler) fireDue() {
 				if s.unreadable[sc.Version] = true; !warned[sc.Version] {
 					s.node.logger.Error("cannot compute the next run of a schedule", "vhost", sc.VHost, "schedule", sc.Name, "error", err)
 				}
+			case fire == nil:
 			case fire.DueMillis != 0 && !canPublish:
 				held = true
 			default:
@@ -84,7 +86,8 @@ func (s *scheduler) noteAlarm(held, canPublish bool) {
 	s.heldByAlarm = held || s.heldByAlarm && !canPublish
 }
 
-// fireCommand returns the command for a schedule that has a due run or no stored next run.
+// fireCommand returns the command for a schedule that has a due run or no stored next run. It
+// returns nil if the stored time has come, but is not that of a run (see NextRun).
 func fireCommand(sc *fsm.ScheduleView, nowMillis int64) (*command.FireSchedule, error) {
 	plan, err := cron.Parse(sc.Cron, sc.Zone)
 	if err != nil {
@@ -99,17 +102,46 @@ func fireCommand(sc *fsm.ScheduleView, nowMillis int64) (*command.FireSchedule, 
 	if next.IsZero() {
 		return nil, errors.New("clock changes skip every time that the cron expression matches")
 	}
+	if c.DueMillis == 0 && c.StoredMillis != 0 {
+		return nil, nil
+	}
 	c.NextMillis = next.UnixMilli()
 	return c, nil
 }
 
 // NextRun returns the time of the first run that a schedule has not executed, which may be in the
 // past. plan is the schedule's parsed cron expression.
+//
+// A leader that read the expression or the zone differently may have stored another time. The state
+// machine accepts a run at or after the stored time, so the later of the two times counts.
 func NextRun(plan *cron.Plan, sc *fsm.ScheduleView) time.Time {
-	if sc.NextMillis != 0 {
+	next := plan.Next(time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.AfterMillis))
+	if sc.NextMillis != 0 && sc.NextMillis > next.UnixMilli() {
 		return time.UnixMilli(sc.NextMillis).In(plan.Zone())
 	}
-	return plan.Next(time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.AfterMillis))
+	return next
+}
+
+// EarliestRunMillis returns the earliest next run of the schedules that have a stored time, or 0 if
+// none has. It reorders the schedules.
+func EarliestRunMillis(schedules []fsm.ScheduleView) (earliest int64) {
+	// No run is before its stored time, so usually only one expression needs to be parsed.
+	slices.SortFunc(schedules, func(a, b fsm.ScheduleView) int { return cmp.Compare(a.NextMillis, b.NextMillis) })
+	for i := range schedules {
+		sc := &schedules[i]
+		if sc.NextMillis == 0 {
+			continue
+		}
+		if earliest != 0 && earliest <= sc.NextMillis {
+			break
+		}
+		next := sc.NextMillis
+		if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
+			next = NextRun(plan, sc).UnixMilli()
+		}
+		earliest = min(cmp.Or(earliest, next), next)
+	}
+	return earliest
 }
 
 // fire proposes runs, and waits until this node has applied them.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -140,4 +141,75 @@ func TestSchedulesThatAreNotDueWriteNothing(t *testing.T) {
 			t.Errorf("runs after resuming = %v with %d missed, want [200] with none", due, sc.Missed)
 		}
 	})
+}
+
+// TestRunPlannedForAWrongDayIsDropped stores the time that a leader of version 0.4 would compute,
+// which reads the expression as "every day". The simulated clock starts on 1 January.
+func TestRunPlannedForAWrongDayIsDropped(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		n := c.nodes[0].node
+		putSchedule(t, n, "s", "1 0 2 * */1", 0)
+		sc, _ := scheduleRuns(n, "s")
+		wrong := time.Now().Truncate(time.Hour).Add(time.Minute)
+		operate(t, n, func(ref command.Ref) command.Command {
+			return &command.FireSchedule{
+				Ref: ref, VHost: "/", Name: "s", Version: sc.Version, NextMillis: wrong.UnixMilli(),
+			}
+		})
+		time.Sleep(2 * time.Minute)
+		before := c.logLen()
+		time.Sleep(time.Minute)
+		if after := c.logLen(); after != before {
+			t.Errorf("the log grew from %d to %d entries, want no change", before, after)
+		}
+		sc, due := scheduleRuns(n, "s")
+		if len(due) > 0 {
+			t.Fatalf("runs on the wrong day = %v, want none", due)
+		}
+		right := wrong.Add(24 * time.Hour).UnixMilli()
+		fire, err := fireCommand(&sc, right)
+		must(t, err)
+		if fire.DueMillis != right {
+			t.Errorf("the next run is due at %d, want %d", fire.DueMillis, right)
+		}
+		if fire.Missed != 0 {
+			t.Errorf("%d runs count as missed, want none", fire.Missed)
+		}
+	})
+}
+
+// TestRunAfterADroppedOneIsPublished checks that the state machine accepts a run whose time is not
+// the stored one.
+func TestRunAfterADroppedOneIsPublished(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		n := c.nodes[0].node
+		putSchedule(t, n, "s", "@every 2m", 0)
+		sc, _ := scheduleRuns(n, "s")
+		operate(t, n, func(ref command.Ref) command.Command {
+			return &command.FireSchedule{
+				Ref: ref, VHost: "/", Name: "s", Version: sc.Version, NextMillis: sc.StartMillis + 60_000,
+			}
+		})
+		time.Sleep(5 * time.Minute)
+		if _, due := scheduleRuns(n, "s"); !slices.Equal(due, []int64{120, 240}) {
+			t.Errorf("runs = %v, want [120 240]", due)
+		}
+	})
+}
+
+func TestEarliestRunMillis(t *testing.T) {
+	const day = 24 * 60 * 60 * 1000
+	planned := func(expression string, nextMillis int64) fsm.ScheduleView {
+		definition := command.ScheduleDefinition{Cron: expression, Zone: "UTC"}
+		return fsm.ScheduleView{ScheduleDefinition: definition, NextMillis: nextMillis}
+	}
+	schedules := []fsm.ScheduleView{
+		planned("0 0 5 * *", 4*day), planned("0 0 9 * */1", day), planned("@hourly", 0), planned("0 0 3 * *", 2*day),
+	}
+	if got := EarliestRunMillis(schedules); got != 2*day {
+		t.Errorf("EarliestRunMillis() = %d, want %d", got, 2*day)
+	}
+	if got := EarliestRunMillis(nil); got != 0 {
+		t.Errorf("EarliestRunMillis() without schedules = %d, want 0", got)
+	}
 }

@@ -3,6 +3,7 @@ package metrics
 import (
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -17,6 +18,10 @@ func collectSchedules(s *scrape, state *fsm.State) {
 		sum.Paused += t.Paused
 		sum.Failing += t.Failing
 		overdue = max(overdue, ageSeconds(now, t.EarliestDueMillis))
+	}
+	if overdue > 0 {
+		// A stored time may be one at which the schedule does not run (see broker.NextRun).
+		overdue = ageSeconds(now, broker.EarliestRunMillis(state.DueSchedules(now)))
 	}
 	s.gauge("triagemq_schedules", "Schedules in the cluster.", float64(sum.Schedules))
 	s.gauge("triagemq_schedules_paused", "Schedules that are paused.", float64(sum.Paused))

@@ -81,7 +81,9 @@ func getSchedule(r *request) (response, error) {
 
 func (r *request) scheduleObject(sc *shownSchedule) object {
 	runs, zone := []time.Time(nil), time.UTC
+	var warnings []cron.Warning
 	if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
+		warnings = plan.Warnings()
 		if zone = plan.Zone(); !sc.Paused {
 			runs = nextRuns(plan, &sc.ScheduleView)
 		}
@@ -91,7 +93,7 @@ func (r *request) scheduleObject(sc *shownSchedule) object {
 	return append(scheduleSettingFields(&sc.ScheduleView), object{
 		{"payload_bytes", len(sc.Body)}, {"content_hidden", !sc.mayRead}, {"can_change", sc.mayChange && r.hasVHostAccess(sc.VHost)},
 		{"next_runs", timesJSON(runs)}, {"overdue", overdue}, {"last_run", runJSON(&sc.Last, zone)},
-		{"runs", sc.Runs}, {"failed", sc.Failed}, {"missed", sc.Missed},
+		{"runs", sc.Runs}, {"failed", sc.Failed}, {"missed", sc.Missed}, {"warnings", cronWarningsJSON(warnings)},
 	}...)
 }
 

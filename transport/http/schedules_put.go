@@ -36,14 +36,20 @@ func putSchedule(r *request) (response, error) {
 	if err != nil {
 		return response{}, inPlainWords(err)
 	}
+	// A deployment that repeats its request, or an edit of another field, must keep working.
+	old, existed := r.findSchedule()
+	if old.Cron != c.Cron {
+		if err := plan.CheckNew(); err != nil {
+			return response{}, badRequest(err.Error())
+		}
+	}
 	if dryRunParam.get(r) {
 		return r.previewSchedule(c, plan)
 	}
-	_, existed := r.findSchedule()
 	if err := r.submitSchedule(c); err != nil {
 		return response{}, err
 	}
-	return respondPut(existed)
+	return respondScheduleSaved(existed, plan.Warnings())
 }
 
 // inPlainWords replaces a reason in RabbitMQ's notation, which may not name the field. RabbitMQ has
@@ -71,7 +77,7 @@ func (r *request) previewSchedule(c *command.PutSchedule, plan *cron.Plan) (resp
 	if old, found := r.findSchedule(); found && old.Cron == c.Cron && old.Zone == c.Zone {
 		view.StartMillis = old.StartMillis
 	}
-	return ok(object{{"next_runs", timesJSON(nextRuns(plan, &view))}})
+	return ok(object{{"next_runs", timesJSON(nextRuns(plan, &view))}, {"warnings", cronWarningsJSON(plan.Warnings())}})
 }
 
 // scheduleRefusal returns the refusal that a command would get now, or nil.
@@ -228,7 +234,8 @@ func (r *request) exportSchedules(vhost string) object {
 // an error, because a schedule with a misspelled zone would run at the wrong time.
 //
 // A schedule whose owner or exchange is missing is saved with a warning. An export can contain such
-// a schedule, and refusing it would keep a node that loads the file from starting.
+// a schedule, and refusing it would keep a node that loads the file from starting. The same
+// goes for a cron expression that a PUT request would refuse as ambiguous.
 func (in *importer) importSchedule(name string, item fields) (err error) {
 	c := &command.PutSchedule{}
 	if c.VHost, err = in.vhostOf(item); err != nil {
@@ -237,7 +244,8 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 	if c.Name, err = item.shortString("name"); err != nil {
 		return err
 	}
-	if _, err := in.parseSchedule(c, item); err != nil {
+	plan, err := in.parseSchedule(c, item)
+	if err != nil {
 		return err
 	}
 	if c.Owner == Loader {
@@ -250,6 +258,9 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 	}
 	if refusal != nil {
 		in.report.warn("the %s was imported, but its runs will fail: %s", name, refusal.Text)
+	}
+	for _, w := range plan.Warnings() {
+		in.report.warn("the %s was imported, but check its cron expression: %s", name, w)
 	}
 	in.report.imported[schedulesSection]++
 	return nil

@@ -17,7 +17,7 @@ func TestSchedules(t *testing.T) {
 	s, _ := startNode(t)
 	s.fillQueue(t, "q")
 	s.runSteps(t, []step{
-		{"PUT", schedulePath + "?dry_run=true", `{"cron":"0 9 * * *","zone":"Asia/Tokyo"}`, 200, `T09:00:00+09:00"]}`},
+		{"PUT", schedulePath + "?dry_run=true", `{"cron":"0 9 * * *","zone":"Asia/Tokyo"}`, 200, `T09:00:00+09:00"],"warnings":[]}`},
 		{"PUT", schedulePath + "?dry_run=true", someSchedule, 200, `"next_runs"`},
 		{"PUT", schedulePath + "?dry_run=true", `{"cron":"@daily","exchange":"nowhere"}`, 404, "no exchange"},
 		{"GET", "schedules", "", 200, "[]"},

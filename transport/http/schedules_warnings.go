@@ -1,0 +1,39 @@
+package http
+
+import (
+	nethttp "net/http"
+	"strconv"
+
+	"github.com/triagemq/triagemq/broker/cron"
+)
+
+// This file reports the warnings that package cron has about a schedule's expression.
+
+func cronWarningsJSON(warnings []cron.Warning) []object {
+	list := []object{}
+	for _, w := range warnings {
+		spellings := []object{}
+		for _, s := range w.Spellings {
+			spellings = append(spellings, object{{"cron", s.Expression}, {"meaning", s.Meaning}})
+		}
+		list = append(list, object{{"code", w.Code}, {"text", w.Text}, {"spellings", spellings}})
+	}
+	return list
+}
+
+// respondScheduleSaved responds like respondPut, and adds the warnings. A response with status 204
+// has no body, so they are also in Warning headers, in the form that Kubernetes' API uses.
+func respondScheduleSaved(existed bool, warnings []cron.Warning) (response, error) {
+	if len(warnings) == 0 {
+		return respondPut(existed)
+	}
+	reply := response{status: nethttp.StatusNoContent, header: nethttp.Header{}}
+	if !existed {
+		body := appendJSON(nil, object{{"warnings", cronWarningsJSON(warnings)}})
+		reply = response{status: nethttp.StatusCreated, header: jsonHeader(), encoded: append(body, '\n')}
+	}
+	for _, w := range warnings {
+		reply.header.Add("Warning", "299 - "+strconv.Quote(w.String()))
+	}
+	return reply, nil
+}

@@ -13,7 +13,8 @@ import (
 // schedulesLevel is the feature level from which a cluster can have schedules.
 const schedulesLevel = 4
 
-// checkSchedules reports the schedules whose last run failed, and those whose run is being held.
+// checkSchedules reports the schedules whose last run failed, whose run is being held, or whose
+// cron expression has a warning.
 func (d *doctorRun) checkSchedules() error {
 	if d.featureLevel < schedulesLevel {
 		return nil
@@ -34,6 +35,9 @@ func (d *doctorRun) checkSchedules() error {
 			f.Code, f.What = "schedule_overdue", fmt.Sprintf("schedule %s is overdue", label)
 			f.Means, f.Do = "its run waits until the cluster accepts messages again", "clear the memory or disk alarm"
 			d.findings = append(d.findings, f)
+		}
+		for _, w := range s.Warnings {
+			d.findings = append(d.findings, d.diagnoseCron(&s, w))
 		}
 	}
 	return nil

@@ -184,11 +184,12 @@ func (cmd *scheduleCommand) preview(body map[string]any) error {
 	}
 	output.Printf(cmd.in.Stdout, "Dry run: schedule %s was not set.\n", cmd.name)
 	printNextRuns(cmd.in, s.NextRuns)
+	printCronWarnings(cmd.in, s.Warnings)
 	return nil
 }
 
-// printResult says when a schedule that has just been set will run, and warns if its queue does not
-// exist. It ignores errors, because the change itself has succeeded.
+// printResult says when a schedule that has just been set will run, and warns about its expression
+// and a missing queue. It ignores errors, because the change itself has succeeded.
 func (cmd *scheduleCommand) printResult() {
 	var s scheduleInfo
 	if cmd.Get(cmd.in.Context, cmd.path(), &s) != nil {
@@ -198,6 +199,7 @@ func (cmd *scheduleCommand) printResult() {
 		output.Println(cmd.in.Stdout, "It is paused.")
 	}
 	printNextRuns(cmd.in, s.NextRuns)
+	printCronWarnings(cmd.in, s.Warnings)
 	if s.Exchange == "" && isNotFound(cmd.Get(cmd.in.Context, api.Path("queues", cmd.vhost, s.RoutingKey)+"?columns=name", nil)) {
 		cmd.in.warn(fmt.Sprintf("The %s, so runs will fail until it is created.", doesNotExist("queue", s.RoutingKey, cmd.vhost)))
 	}

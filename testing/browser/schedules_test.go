@@ -80,3 +80,24 @@ func TestFailingSchedule(t *testing.T) {
 	p.awaitText(".empty", "Only the owner and users who may read the destination")
 	p.check("to offer no actions", "!document.querySelector('main button')")
 }
+
+func TestAmbiguousSchedule(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	api(t, n, "PUT", "schedules/%2F/first", fields{"cron": "0 0 1-7 * */7", "routing_key": "reports", "paused": true})
+	p := openSignedIn(t, n)
+	p.navigate("schedules")
+	p.awaitText("tbody tr", "check expression")
+	p.click("tbody a", "first")
+	p.awaitText(".cron-warning", "To run on the first Sunday of the month, write 0 0 * * sun#1")
+	p.click("button", "Edit…")
+	p.fill("dialog [name=cron]", "0 9 ? * 6L")
+	p.awaitText(".run-preview .failure", "0 9 * * friL")
+	p.fill("dialog [name=cron]", "0 9 ? * 2")
+	p.awaitText("dialog .cron-warning", "Quartz")
+	p.checkAccessibleNames("the schedule dialog with a warning")
+	p.click("dialog button", "Use 0 9 * * mon")
+	p.await("!document.querySelector('dialog .cron-warning')")
+	p.click("dialog button", "Save")
+	p.awaitText(".settings", "0 9 * * mon")
+	p.check("to show no warning", "!document.querySelector('.cron-warning')")
+}

@@ -6,6 +6,7 @@ import {ensureAbsent, get, request} from '../api.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {schedulePath} from '../schedules.js';
 import {currentUser, hasTag} from '../session.js';
+import {CronWarnings} from './cron_warnings.js';
 import {Form, openDialog} from './dialog.js';
 import {FieldEditor} from './field_editor.js';
 import {rowsOf, tableOf} from './field_table.js';
@@ -96,7 +97,13 @@ function ScheduleDialog({saved, close}) {
         </div>
       `}
       <${TimeFields} field=${field} />
-      <${RunPreview} vhost=${vhost} name=${saved?.name} cron=${draft.cron.trim()} zone=${draft.zone.trim()} />
+      <${RunPreview}
+        vhost=${vhost}
+        name=${saved?.name}
+        cron=${draft.cron.trim()}
+        zone=${draft.zone.trim()}
+        onChoose=${field('cron').onChange}
+      />
       <${MessageFields} field=${field} isBinary=${saved?.payload_encoding === 'base64'} />
       <label>
         Late limit <${TextInput} ...${field('late_limit')} placeholder="none" aria-describedby="late-hint" />
@@ -183,7 +190,7 @@ const previewDelayMs = 300;
 
 // RunPreview asks the node, so that it shows the times that the schedule will really have. The
 // name matters only for a saved schedule, whose intervals count from its creation.
-function RunPreview({vhost, name = 'preview', cron, zone}) {
+function RunPreview({vhost, name = 'preview', cron, zone, onChoose}) {
   const [preview, setPreview] = useState(null);
   useEffect(() => {
     if (!cron || vhost === undefined) return setPreview(null);
@@ -196,7 +203,7 @@ function RunPreview({vhost, name = 'preview', cron, zone}) {
           body: {cron, zone: zone || undefined},
           signal: controller.signal,
         }).then(
-          s => show({times: s.next_runs}),
+          s => show({times: s.next_runs, warnings: s.warnings}),
           error => show({error}),
         ),
       previewDelayMs,
@@ -207,13 +214,14 @@ function RunPreview({vhost, name = 'preview', cron, zone}) {
     };
   }, [vhost, cron, zone]);
   return html`
+    <div aria-live="polite"><${CronWarnings} warnings=${preview?.warnings} onChoose=${onChoose} /></div>
     <div class="run-preview" aria-live="polite">
       <p><b>Next runs</b></p>
       ${!preview
         ? html`<p class="muted">Enter a cron expression to see when it runs.</p>`
         : preview.error
           ? html`<p class="failure">${preview.error.message}</p>`
-          : html`<${NextRuns} ...${preview} />`}
+          : html`<${NextRuns} times=${preview.times} />`}
     </div>
   `;
 }

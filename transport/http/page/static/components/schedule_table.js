@@ -13,6 +13,7 @@ export const ScheduleBadges = ({schedule: s}) => html`
   ${s.paused && html` <${Badge} tone="warning">paused<//>`}
   ${isFailing(s) && html` <${Badge} tone="bad">failing<//>`}
   ${s.overdue && html` <${Badge} tone="bad">overdue<//>`}
+  ${s.warnings?.length > 0 && html` <${Badge} tone="warning">check expression<//>`}
 `;
 
 // Destination links to the queue if the schedule publishes to the default exchange.

@@ -3,6 +3,7 @@
 import {html} from '../vendor/preact.js';
 import {currentRoute} from '../router.js';
 import {usePolling} from '../polling.js';
+import {CronWarnings} from '../components/cron_warnings.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {FieldList} from '../components/field_list.js';
 import {NameFilter} from '../components/name_filter.js';
@@ -104,6 +105,7 @@ const Problems = ({schedule: s}) => html`
       <b>A run is overdue.</b> Schedules wait while the cluster has no leader or a resource alarm blocks publishers. <a href="#/cluster">View the cluster</a>
     </p>
   `}
+  <${CronWarnings} warnings=${s.warnings} />
 `;
 
 const Timing = ({schedule: s}) => html`

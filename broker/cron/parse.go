@@ -33,7 +33,7 @@ type Plan struct {
 	written []string // the five fields as the user wrote them
 	// needsBothDays is set if a day must match both day fields, because one of them has a wildcard.
 	needsBothDays bool
-	// keepsStepOfOne is set if "*/1" counts as a restriction, because no date would match otherwise.
+	// keepsStepOfOne is set if "*/1" counts as a restriction, because otherwise no date matches.
 	keepsStepOfOne bool
 }
 

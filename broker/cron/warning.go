@@ -97,7 +97,7 @@ func (r reading) checkStepOfOne() *Warning {
 	if wasWildcard || !r.needsBothDays || r.days().isEveryDay() {
 		return nil
 	}
-	reason := fmt.Sprintf(`Versions before 0.5.0 run it %s, because they do not read "*/1" as "*".`, r.describe(everyDay()))
+	reason := "Versions before 0.5.0 run it " + r.describe(everyDay()) + `, because they do not read "*/1" as "*".`
 	return r.warn(Corrected, reason, everyDay())
 }
 
@@ -136,13 +136,15 @@ func (r reading) checkCombination() *Warning {
 	case vixieNeedsBoth:
 		reason = `In Vixie cron, both day fields must match if one of them begins with "*".`
 	case r.days().isEveryDay():
-		reason = `One day field lists every day, so the other has no effect. Only "*" leaves the choice to the other field.`
+		reason = `One day field lists every day, so the other has no effect. ` +
+			`Only "*" leaves the choice to the other field.`
 	default:
 		return nil
 	}
 	both, ok := daysInBoth(r.ofMonth, r.ofWeek)
 	if !ok {
-		return r.warn(Ambiguous, reason+" No expression has that meaning here, so a worker would have to check the date.")
+		reason += " No expression has that meaning here, so a worker would have to check the date."
+		return r.warn(Ambiguous, reason)
 	}
 	return r.warn(Ambiguous, reason, both)
 }

@@ -26,8 +26,8 @@ func Schedule() Command {
 					"with your permissions. After an outage, it publishes one message for all the runs that it missed.\n\n" +
 					"The expression has five fields: minute, hour, day of the month, month and day of the week. It can also be " +
 					"@hourly, @daily, @weekly, @monthly, @yearly, or an interval such as \"@every 90s\". Use --dry-run to see " +
-					"when an expression would run. If other dialects of cron read it differently, the command warns and " +
-					"shows a clear spelling for each meaning.",
+					"when an expression would run. If other dialects of cron read it differently, " +
+					"the command warns and shows a clear spelling for each meaning.",
 				Example: `triagemq schedule add nightly-report --cron '30 2 * * *' --zone Europe/Berlin --queue reports --body '{"kind":"daily"}'
 triagemq schedule add poll --cron '@every 30s' --exchange jobs --key feeds.poll --late-limit 1m
 triagemq schedule add test --cron '0 9 * * MON-FRI' --zone America/New_York --dry-run`},

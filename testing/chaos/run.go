@@ -132,6 +132,7 @@ type run struct {
 	arena           *nemesis.Arena
 	nodes           []workload.Node
 	noDeduplication bool // the nodes are too old to deduplicate retried publishes
+	noLateHandles   bool // the cluster is too old for a late delete to remove its message
 	recorder        *history.Recorder
 	workloads       []workload.Workload
 }
@@ -179,6 +180,7 @@ func (r *run) detectFeatures(ctx context.Context) error {
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(k history.Kind) bool { return k == history.KindOnce || k == history.KindSingle })
 	}
 	r.dropSQS()
+	r.noLateHandles = slices.ContainsFunc(r.Workloads, workload.NeedsSQS) && r.staysBelowLevel(ctx, feature.Level5)
 	r.dropScheduling(ctx)
 	r.dropOrderedTriage(ctx)
 	return r.dropTriage(ctx)
@@ -265,7 +267,10 @@ func (r *run) dropTriage(ctx context.Context) error {
 }
 
 func (r *run) env(kind history.Kind) workload.Env {
-	return workload.Env{Name: string(kind), Nodes: r.nodes, Recorder: r.recorder, Seed: r.Seed, Rate: r.Rate, BulkBytes: r.bulkBytes(), Forgetful: r.noDeduplication}
+	return workload.Env{
+		Name: string(kind), Nodes: r.nodes, Recorder: r.recorder, Seed: r.Seed, Rate: r.Rate,
+		BulkBytes: r.bulkBytes(), Forgetful: r.noDeduplication, LatestHandleOnly: r.noLateHandles,
+	}
 }
 
 // bulkBytes returns the size of a backlog that no node can hold in memory. It is 11/8 of the memory

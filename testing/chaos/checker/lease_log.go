@@ -41,6 +41,9 @@ type lease struct {
 	end deadline
 	// extension is the end that a visibility change has asked for.
 	extension deadline
+	// unextended is what end was before the change was confirmed, at extendConfirmed.
+	unextended      deadline
+	extendConfirmed moment
 
 	deleteSent      moment // zero if the delete was refused
 	deleteConfirmed moment
@@ -87,6 +90,7 @@ func (l *lease) observe(e *history.Event) {
 			l.end = l.extension
 		}
 	case e.F == "extend" && e.Type == history.OK:
+		l.unextended, l.extendConfirmed = l.end, now
 		l.end = l.extension
 	case e.F == "extend":
 	case e.Type == history.Invoke:

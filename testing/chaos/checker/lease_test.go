@@ -27,6 +27,11 @@ const receivedAgain = `
 	3: deliver 1 a count=2 lease=2000 again
 	delete 1 a count=2`
 
+// withLateHandles moves a history to the queue "late", in which late handles work.
+func withLateHandles(text string) string {
+	return strings.NewReplacer(" a ", " late ", " a\n", " late\n").Replace(text)
+}
+
 // sqsPairs is like historyPairs, for the SQS workloads.
 var sqsPairs = []historyPair{
 	{"total", Lost, "sqs a", "an indeterminate send may be missing", received + `
@@ -105,6 +110,25 @@ var sqsPairs = []historyPair{
 		3: deliver 1 a count=2 lease=2000 again
 		delete 1 a count=1
 		+delete 1 a count=2 info`},
+	{"lease", Resurrected, "sqs late", "a late handle deletes the message", withLateHandles(received + `
+		wait 2s
+		3: consume a
+		3: deliver 1 a count=2 lease=2000 again
+		delete 1 a count=1
+		wait 2s
+		-4: consume a
+		-4: deliver 1 a count=3 lease=2000 again
+		-delete 1 a count=3`)},
+	{"lease", Lost, "sqs late", "a message leaves only through a delete", withLateHandles(received + `
+		wait 2s
+		3: consume a
+		3: deliver 1 a count=2 lease=2000 again
+		+delete 1 a count=1 info`)},
+	{"lease", Exposed, "sqs late", "a late handle may extend the next lease", withLateHandles(received + `
+		extend 1 a count=1 lease=4000 invoke/-
+		-extend 1 a count=1 lease=4000 -/ok
+		wait 2s` + receivedAgain + `
+		+extend 1 a count=1 lease=4000 -/ok`)},
 	{"lease", Lost, "sqs-fifo a", "a refused delete", received + `
 		-delete 1 a count=1 fail
 		+delete 1 a count=1 info`},

@@ -12,6 +12,8 @@ import (
 // schedules that its text mentions.
 func addSettings(w *history.Workload, text string) {
 	switch w.Kind {
+	case history.KindSQS:
+		w.LateHandles = w.Queues[0] == "late"
 	case history.KindConcurrency:
 		w.Limits = &history.Limits{Queue: history.Limit{Concurrency: 3}, Key: history.Limit{Concurrency: 1}, Rules: map[string]history.Limit{"wide": {Concurrency: 2}}}
 	case history.KindRate:

@@ -33,6 +33,9 @@ type Workload struct {
 	PeriodsMillis map[string]int64 `json:"periods_ms,omitempty"`
 	// Streams lists the streams that receive each message in addition to Queues, for KindStream.
 	Streams []Stream `json:"streams,omitempty"`
+	// LateHandles is set if a receipt handle still works after its message has been received again,
+	// for KindSQS and KindSNS.
+	LateHandles bool `json:"late_handles,omitempty"`
 }
 
 // Kind is the kind of a workload. The package comment lists the guarantee of each kind.

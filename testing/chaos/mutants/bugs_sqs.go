@@ -24,8 +24,16 @@ func sqsMutants() []Mutant {
 			Trial: trial("sqs", "lease"),
 		},
 		{
-			Name: "old-handle-deletes", About: "an outdated receipt handle deletes a message that another worker has received",
-			Bug:   []Edit{{"fsm/lease.go", "case rc.Delivery == h.Delivery:", "case rc.Delivery >= h.Delivery:"}},
+			Name: "old-handle-deletes", About: "an outdated receipt handle deletes a FIFO message that another worker has received",
+			Bug: []Edit{
+				{"fsm/lease.go", "rc.Delivery != h.Delivery || ", ""},
+				{"fsm/lease.go", " && !q.isOrdered()", ""},
+			},
+			Trial: trial("sqs-fifo", "lease"),
+		},
+		{
+			Name: "late-delete-ignored", About: "a delete succeeds but leaves a message that has been received again",
+			Bug:   []Edit{{"fsm/lease.go", "s.level >= feature.Level5 && !q.isOrdered()", "s.level < feature.Level5"}},
 			Trial: trial("sqs", "lease"),
 		},
 		{

@@ -58,6 +58,13 @@ func newSQSWorkload(env Env, kind history.Kind, suffixes ...string) *sqsWorkload
 	return w
 }
 
+// Describe implements Workload.
+func (w *sqsWorkload) Describe() history.Workload {
+	description := w.messageWorkload.Describe()
+	description.LateHandles = w.kind != history.KindFIFO && !w.LatestHandleOnly
+	return description
+}
+
 // Prepare implements Workload. It deletes nothing, because only a cluster that the run has started
 // has known SQS ports.
 func (w *sqsWorkload) Prepare(ctx context.Context) error {

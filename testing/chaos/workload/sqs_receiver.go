@@ -59,7 +59,7 @@ func (r *sqsReceiver) plan(id uint64, count int64) leasePlan {
 	case count == 1 && which == 5:
 		return leasePlan{deleteLate: true}
 	case count == 2 && which == 5:
-		return leasePlan{} // The message must come back in spite of the late delete.
+		return leasePlan{} // The late delete alone decides whether the message comes back.
 	}
 	return leasePlan{delete: true}
 }

@@ -37,6 +37,9 @@ type Env struct {
 	// Forgetful is set if the nodes do not deduplicate publishes (see Recognises). No client then
 	// retries a publish.
 	Forgetful bool
+	// LatestHandleOnly is set if a receive voids the earlier handles of its message, as it does
+	// below feature level 5.
+	LatestHandleOnly bool
 }
 
 // Workload is a group of clients that exercises one feature of the broker. The runner calls

@@ -91,7 +91,7 @@ func (ch *channel) bindQueue(m *wire.QueueBind) (*exception, error) {
 func (ch *channel) bind(cmd *command.Bind, pending pendingReply, noWait bool) (*exception, error) {
 	c := ch.conn
 	var err error
-	invalid := subscription.CheckBinding(cmd, func() (isTopic bool) {
+	invalid := subscription.CheckBinding(cmd, c.server.broker.FeatureLevel(), func() (isTopic bool) {
 		// The probe waits for the declaration of the source, which may not have been applied yet.
 		_, _, err = c.probe(cmd.Append(nil))
 		c.server.broker.View(func(s *fsm.State) { isTopic = s.IsSNSTopic(c.vhost, cmd.Source) })

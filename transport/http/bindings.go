@@ -242,7 +242,7 @@ func (h *bindingHandlers) postBinding(r *request) (response, error) {
 
 // checkSubscription refuses a binding to an SNS topic whose filter policy is invalid.
 func (r *request) checkSubscription(vhost string, bind *command.Bind) error {
-	err := subscription.CheckBinding(bind, func() (isTopic bool) {
+	err := subscription.CheckBinding(bind, r.server.broker.FeatureLevel(), func() (isTopic bool) {
 		r.view(func(s *fsm.State) { isTopic = s.IsSNSTopic(vhost, bind.Source) })
 		return isTopic
 	})

@@ -122,8 +122,14 @@ func (c *call) receiveSpec(in *receiveRequest) (spec broker.ReceiveSpec, fifo bo
 	spec.Messages, spec.AccessKey, spec.Stop = uint8(*cmp.Or(in.Messages, new(1))), c.accessKey, c.stopping()
 	spec.VisibilityMillis = uint32(setting(in.VisibilityTimeout, "VisibilityTimeout", leaseSecondsDefault, leaseSecondsMax)) * 1000
 	spec.Wait = time.Duration(setting(in.WaitTimeSeconds, "ReceiveMessageWaitTimeSeconds", 0, pollSecondsMax)) * time.Second
-	if fifo = queue.Attributes[fsm.AttributeFIFOQueue] == "true"; fifo && in.AttemptID != nil {
-		spec.AttemptID = *in.AttemptID
+	fifo = queue.Attributes[fsm.AttributeFIFOQueue] == "true"
+	if !fifo || in.AttemptID == nil { // A standard queue ignores the ID.
+		return spec, fifo, nil
+	}
+	spec.AttemptID = *in.AttemptID
+	if !message.IsToken(spec.AttemptID) {
+		const rule = "ReceiveRequestAttemptId can only include alphanumeric and punctuation characters. 1 to 128 in length."
+		return spec, fifo, errInvalidValue("ReceiveRequestAttemptId", spec.AttemptID, rule)
 	}
 	return spec, fifo, nil
 }
@@ -134,8 +140,6 @@ func (in *receiveRequest) check() error {
 		return errInvalidValue("MaxNumberOfMessages", *in.Messages, "Must be between 1 and 10, if provided.")
 	case in.WaitTimeSeconds != nil && (*in.WaitTimeSeconds < 0 || *in.WaitTimeSeconds > pollSecondsMax):
 		return errInvalidValue("WaitTimeSeconds", *in.WaitTimeSeconds, "Must be >= 0 and <= 20, if provided.")
-	case in.AttemptID != nil && !message.IsToken(*in.AttemptID):
-		return errInvalidValue("ReceiveRequestAttemptId", *in.AttemptID, "ReceiveRequestAttemptId can only include alphanumeric and punctuation characters. 1 to 128 in length.")
 	}
 	return checkVisibilityTimeout(in.VisibilityTimeout)
 }

@@ -96,11 +96,14 @@ func TestReceiveRefusesInvalidRequests(t *testing.T) {
 			"21 for parameter WaitTimeSeconds":     {WaitTimeSeconds: new(21)},
 			"-1 for parameter VisibilityTimeout":   {VisibilityTimeout: new(-1)},
 			"43201 for parameter Visibility":       {VisibilityTimeout: new(43201)},
-			"ReceiveRequestAttemptId":              {AttemptID: new(strings.Repeat("x", 300))},
 		} {
 			request.QueueURL = "q"
 			c.mustFail("ReceiveMessage", request, codeInvalidParameterValue, text)
 		}
+		c.addQueue("q.fifo")
+		invalidID := new(strings.Repeat("x", 300))
+		c.mustFail("ReceiveMessage", receiveRequest{QueueURL: "q.fifo", AttemptID: invalidID}, codeInvalidParameterValue, "ReceiveRequestAttemptId")
+		wantReceive(c, receiveRequest{QueueURL: "q", AttemptID: invalidID})
 		c.mustFail("ReceiveMessage", receiveRequest{QueueURL: "missing", WaitTimeSeconds: new(20)}, codeQueueDoesNotExist, "")
 
 		enqueue(c, "q", "m")

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/subscription"
 )
 
@@ -25,14 +24,9 @@ func changeSubscription(sub fsm.SubscriptionView, changes map[string]string, lev
 		}
 	}
 	// The policy is checked last, because its validity depends on the scope.
-	policy, err := subscription.Filter(attributes)
+	policy, err := subscription.NewFilter(attributes, level)
 	if err != nil {
 		return nil, errInvalidParameter("FilterPolicy: %v", err)
-	}
-	// A node of an earlier release would give the queue no messages.
-	if policy.HasManyKeys() && level < feature.Level5 {
-		return nil, errInvalidParameter("FilterPolicy: Below feature level %d, nested keys count toward "+
-			"the limit of 5 keys", feature.Level5)
 	}
 	if policy == nil {
 		delete(attributes, fsm.SubscriptionFilter)

@@ -12,24 +12,35 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/sqs/filter"
 )
 
 // CheckBinding returns an error if c would subscribe a queue to an SNS topic with an invalid filter
 // policy. Other exchanges give the argument no meaning, so CheckBinding calls isTopic to learn
 // about the source. It does so only for an invalid policy, which means that isTopic may be slow.
-func CheckBinding(c *command.Bind, isTopic func() bool) error {
+func CheckBinding(c *command.Bind, level uint32, isTopic func() bool) error {
 	arguments, _, _ := content.DecodeTable(c.Arguments) // The state machine refuses an invalid table.
 	// If an argument is repeated, the last one counts, as it does for a publish.
 	attributes := map[string]string{}
 	for _, f := range arguments {
 		attributes[f.Name], _ = f.Value.(string)
 	}
-	_, err := Filter(attributes)
+	_, err := NewFilter(attributes, level)
 	if err == nil || !isTopic() {
 		return nil
 	}
 	return fmt.Errorf("invalid arg '%s' for a binding to SNS topic '%s': %w", fsm.SubscriptionFilter, c.Source, err)
+}
+
+// NewFilter is like Filter, for a policy that is about to be stored in a cluster with the given
+// feature level.
+func NewFilter(attributes map[string]string, level uint32) (*filter.Policy, error) {
+	policy, err := Filter(attributes)
+	if policy.HasManyKeys() && level < feature.Level5 { // An earlier version would match no messages.
+		return nil, fmt.Errorf("below feature level %d, nested keys count toward the limit of 5 keys", feature.Level5)
+	}
+	return policy, err
 }
 
 // Filter parses the filter policy among a subscription's attributes. It is nil if there is none.

@@ -20,11 +20,14 @@ import (
 // scheduleBatchMax limits the runs that are proposed together.
 const scheduleBatchMax = 128
 
-// scheduler is the state of the leader's schedule task. It only keeps warnings from repeating.
+// scheduler is the state of the leader's schedule task. It only keeps warnings and checks from
+// repeating.
 type scheduler struct {
 	*leaderState
 	heldByAlarm bool
 	unreadable  map[uint64]bool // versions of the due schedules that this node cannot compute
+
+	replanDueMillis int64
 }
 
 // scheduleLoop executes the runs of all schedules until the term ends.
@@ -33,6 +36,7 @@ func (l *leaderState) scheduleLoop() {
 	for l.ctx.Err() == nil {
 		second := l.clock.NowMillis() / 1000
 		s.fireDue()
+		s.replan()
 		timer := time.NewTimer(time.Duration((second+1)*1000-l.clock.NowMillis()) * time.Millisecond)
 		select {
 		case <-timer.C:

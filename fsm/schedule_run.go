@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // Every message of a schedule has the first two of these headers.
@@ -59,7 +60,7 @@ func (o RunOutcome) Failed() bool { return o >= RunUnroutable }
 // second command for the same run, from this leader or another, no longer matches the stored time.
 func (s *State) fireSchedule(c *command.FireSchedule) *refusal {
 	sc := s.schedules.named(c.VHost, c.Name)
-	if sc == nil || !sc.progress.accepts(c, s.nowMillis) {
+	if sc == nil || !sc.progress.accepts(c, s.nowMillis, s.level) {
 		return refuse(PreconditionFailed, "this run of %s is not the one that is due", scheduleLabel(c.Name, c.VHost))
 	}
 	p := &sc.progress
@@ -73,12 +74,14 @@ func (s *State) fireSchedule(c *command.FireSchedule) *refusal {
 	return nil
 }
 
-func (p *scheduleProgress) accepts(c *command.FireSchedule, nowMillis int64) bool {
+func (p *scheduleProgress) accepts(c *command.FireSchedule, nowMillis int64, level uint32) bool {
 	switch {
 	case p.paused || c.Version != p.version || c.StoredMillis != p.nextMillis:
 		return false
 	case c.DueMillis == 0:
-		return p.nextMillis == 0 && c.NextMillis > p.afterMillis
+		// New zone rules can move a stored run to an earlier time.
+		isEarlier := level >= feature.Level5 && c.NextMillis < p.nextMillis
+		return (p.nextMillis == 0 || isEarlier) && c.NextMillis > p.afterMillis
 	}
 	return c.DueMillis > p.afterMillis && c.DueMillis >= p.nextMillis && c.DueMillis <= nowMillis &&
 		c.NextMillis > c.DueMillis && c.NextMillis > nowMillis-fireSlackMillis

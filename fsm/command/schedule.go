@@ -151,7 +151,7 @@ type FireSchedule struct {
 	StoredMillis int64 // the time of the next run that the leader found in the state, or 0
 
 	// DueMillis is the time of the latest run that is due. It is 0 if the command only stores the
-	// time of the first run.
+	// time of the first run or, from feature level 5 on, an earlier time for the next run.
 	DueMillis  int64
 	NextMillis int64
 	Missed     uint32 // earlier runs that are also due, and that this run replaces

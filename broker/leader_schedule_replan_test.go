@@ -1,0 +1,59 @@
+package broker
+
+import (
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// The simulated clock starts at 00:00 UTC, which is 09:00 in Tokyo.
+func TestRunPlannedTooLateIsMoved(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		n := c.nodes[0].node
+		putSchedule(t, n, "declares the queue", "@daily", 0)
+		operate(t, n, func(ref command.Ref) command.Command {
+			definition := command.ScheduleDefinition{Cron: "3 9 * * *", Zone: "Asia/Tokyo", RoutingKey: "q", Properties: []byte{0, 0}}
+			return &command.PutSchedule{Ref: ref, VHost: "/", Name: "s", Actor: "guest", Owner: "guest", ScheduleDefinition: definition}
+		})
+		sc, _ := scheduleRuns(n, "s")
+		right := time.Now().Truncate(time.Hour).Add(3 * time.Minute)
+		operate(t, n, func(ref command.Ref) command.Command {
+			late := right.Add(time.Hour).UnixMilli()
+			return &command.FireSchedule{Ref: ref, VHost: "/", Name: "s", Version: sc.Version, NextMillis: late}
+		})
+		time.Sleep(4 * time.Minute)
+		sc, due := scheduleRuns(n, "s")
+		if len(due) != 1 {
+			t.Fatalf("%d runs were published, want 1", len(due))
+		}
+		if sc.Last.DueMillis != right.UnixMilli() {
+			t.Errorf("the run was due at %d, want %d", sc.Last.DueMillis, right.UnixMilli())
+		}
+	})
+}
+
+func TestReplanKeepsEachRunOnce(t *testing.T) {
+	at := func(day, hour int) int64 { return time.Date(2001, 1, day, hour, 0, 0, 0, time.UTC).UnixMilli() }
+	for _, c := range []struct {
+		name                     string
+		after, now, stored, want int64
+	}{
+		{"an hour late", at(1, 4), at(1, 5), at(2, 4), at(2, 3)},
+		{"on time", at(1, 3), at(1, 5), at(2, 3), 0},
+		{"the right time has passed", at(1, 4), at(2, 3) + 1, at(2, 4), 0},
+		{"an hour early, and today's run is done", at(1, 2), at(1, 2) + 1, at(2, 2), 0},
+	} {
+		// The runs are at 03:00 UTC.
+		sc := &fsm.ScheduleView{AfterMillis: c.after, NextMillis: c.stored}
+		sc.Cron, sc.Zone = "0 12 * * *", "Asia/Tokyo"
+		var got int64
+		if fire := replanCommand(sc, c.now); fire != nil {
+			got = fire.NextMillis
+		}
+		if got != c.want {
+			t.Errorf("%s: the run moves to %d, want %d", c.name, got, c.want)
+		}
+	}
+}

@@ -33,11 +33,11 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 		collectDropped(s, state)
 		if own.Leader {
 			collectClusterTotals(s, state)
-			collectSchedules(s, state)
 		}
 	})
 	e.collectQuotaTotals(s, own.Leader)
 	if own.Leader {
+		e.collectSchedules(s)
 		e.collectJobs(s)
 	}
 }

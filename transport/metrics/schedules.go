@@ -9,20 +9,20 @@ import (
 
 // collectSchedules reports totals over all schedules. Only the leader calls it. The metrics have no
 // names of schedules or virtual hosts, because /metrics needs no login.
-func collectSchedules(s *scrape, state *fsm.State) {
+func (e *Exporter) collectSchedules(s *scrape) {
 	var sum fsm.ScheduleTotals
-	var overdue float64
+	var due []fsm.ScheduleView
 	now := time.Now().UnixMilli()
-	for _, t := range state.ScheduleTotals() {
-		sum.Schedules += t.Schedules
-		sum.Paused += t.Paused
-		sum.Failing += t.Failing
-		overdue = max(overdue, ageSeconds(now, t.EarliestDueMillis))
-	}
-	if overdue > 0 {
-		// A stored time may be one at which the schedule does not run (see broker.NextRun).
-		overdue = ageSeconds(now, broker.EarliestRunMillis(state.DueSchedules(now)))
-	}
+	e.node.View(func(state *fsm.State) {
+		for _, t := range state.ScheduleTotals() {
+			sum.Schedules += t.Schedules
+			sum.Paused += t.Paused
+			sum.Failing += t.Failing
+		}
+		due = state.DueSchedules(now)
+	})
+	// This can read zone files, so it does not belong inside View.
+	overdue := ageSeconds(now, broker.EarliestRunMillis(due))
 	s.gauge("triagemq_schedules", "Schedules in the cluster.", float64(sum.Schedules))
 	s.gauge("triagemq_schedules_paused", "Schedules that are paused.", float64(sum.Paused))
 	s.gauge("triagemq_schedules_failing", "Schedules that are not paused and whose last run failed.", float64(sum.Failing))

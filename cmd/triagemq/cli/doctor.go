@@ -34,7 +34,7 @@ func Doctor() Command {
 			"  - queues that are working off a spike\n" +
 			"  - consumer names of a stream that retention has overtaken\n" +
 			"  - messages that were dead-lettered in the last hour\n" +
-			"  - schedules whose last run failed\n" +
+			"  - schedules whose last run failed, or whose cron expression is ambiguous or has changed its meaning\n" +
 			"  - subscriptions of SNS topics whose filter policy is invalid\n" +
 			"  - paused keys, and key settings that have no effect\n" +
 			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +

@@ -15,6 +15,16 @@ const (
 	boto3Release     = "1.43.107"
 	awsCLIRelease    = "2.36.47"
 	celerySQSRelease = "5.6.3"
+	// kombu 5.3.4 to 5.4.2 put a parameter of the Query protocol into their JSON requests.
+	olderCeleryRelease = "5.4.0"
+	olderKombuRelease  = "5.4.1"
+)
+
+var (
+	currentPython = condaPython{"aws", []string{"awscli=" + awsCLIRelease, "celery=" + celerySQSRelease, "pycurl"}}
+	olderCelery   = condaPython{
+		"celery-5.4", []string{"celery=" + olderCeleryRelease, "kombu=" + olderKombuRelease, "pycurl"},
+	}
 )
 
 // sqsSuites returns the suites of SQS and SNS clients. RabbitMQ cannot run them, and they retry by
@@ -29,7 +39,7 @@ func sqsSuites() []Suite {
 				return w.TAP(ctx, filepath.Join(w.Cache.Dir, "sqsjs"), "node", "suite.js")
 			},
 		},
-		condaSuite("sqs-boto3", "Our tests of boto3, in the JSON protocol", boto3Release, "suite_boto3.py"),
+		currentPython.suite("sqs-boto3", "Our tests of boto3, in the JSON protocol", boto3Release, "suite_boto3.py"),
 		{
 			Name: "sqs-boto3-query", About: "The same tests in the Query protocol",
 			Debian: []string{"python3-boto3"}, Version: DebianVersion("python3-boto3"),
@@ -37,13 +47,16 @@ func sqsSuites() []Suite {
 				return runPythonSuite(ctx, w, "/usr/bin/python3", "suite_boto3.py")
 			},
 		},
-		condaSuite("sqs-cli", "Our tests of the AWS CLI", awsCLIRelease, "suite_awscli.py"),
-		condaSuite("sqs-celery", "A Celery application on the SQS transport: retries, killed workers, FIFO", celerySQSRelease, "suite_celery_sqs.py"),
+		currentPython.suite("sqs-cli", "Our tests of the AWS CLI", awsCLIRelease, "suite_awscli.py"),
+		currentPython.suite("sqs-celery", "A Celery application on the SQS transport: retries, killed workers, FIFO",
+			celerySQSRelease, "suite_celery_sqs.py"),
+		olderCelery.suite("sqs-celery-5.4", "The same application with kombu "+olderKombuRelease,
+			olderCeleryRelease, "suite_celery_sqs.py"),
 	}
 	for k := range all {
 		all[k].Alone, all[k].Reconnects, all[k].Short, all[k].Timeout = true, true, true, 8*time.Minute
 	}
-	return all
+	return append(all, suiteTerraform())
 }
 
 func suiteSQSGo() Suite {
@@ -62,25 +75,33 @@ func suiteSQSGo() Suite {
 	}.Suite("gocloud.dev's driver tests for SQS, SNS and raw SNS, and our tests of aws-sdk-go-v2", 0)
 }
 
-// condaSuite returns a suite that runs a script with the Python clients from conda-forge.
-func condaSuite(name, about, release, script string) Suite {
-	const environment = "aws"
+// condaPython is a conda environment with Python clients.
+type condaPython struct {
+	name     string
+	packages []string
+}
+
+func (p condaPython) install(ctx context.Context, c *Cache) error {
+	return c.conda(ctx, p.name, append([]string{"python=3.12", "boto3=" + boto3Release}, p.packages...)...)
+}
+
+func (p condaPython) program(c *Cache) string { return filepath.Join(c.Conda(p.name), "bin", "python") }
+
+// suite returns a suite that runs a script in the environment.
+func (p condaPython) suite(name, about, release, script string) Suite {
 	return Suite{
-		Name: name, About: about,
-		Install: func(ctx context.Context, c *Cache) error {
-			return c.conda(ctx, environment, "python=3.12", "boto3="+boto3Release, "awscli="+awsCLIRelease, "celery="+celerySQSRelease, "pycurl")
-		},
+		Name: name, About: about, Install: p.install,
 		Version: func(context.Context, *Cache) (string, error) { return release, nil },
 		Run: func(ctx context.Context, w *World) ([]Outcome, error) {
-			return runPythonSuite(ctx, w, filepath.Join(w.Cache.Conda(environment), "bin", "python"), script)
+			return runPythonSuite(ctx, w, p.program(w.Cache), script)
 		},
 	}
 }
 
-func runPythonSuite(ctx context.Context, w *World, python, script string) ([]Outcome, error) {
+func runPythonSuite(ctx context.Context, w *World, python, script string, args ...string) ([]Outcome, error) {
 	script, err := filepath.Abs(filepath.Join("python", script))
 	if err != nil {
 		return nil, err
 	}
-	return w.TAP(ctx, w.Dir, python, "-B", script)
+	return w.TAP(ctx, w.Dir, python, append([]string{"-B", script}, args...)...)
 }

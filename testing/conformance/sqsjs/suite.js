@@ -14,6 +14,15 @@ const sns = new SNS(config);
 
 async function newQueue(QueueName) { return (await sqs.createQueue({QueueName, Attributes: {VisibilityTimeout: '4'}})).QueueUrl; }
 
+async function attributes(QueueUrl) { return (await sqs.getQueueAttributes({QueueUrl, AttributeNames: ['All']})).Attributes; }
+
+// until calls condition until it returns true, for at most 20 seconds.
+async function until(what, condition) {
+  for (const end = Date.now() + 20000; !(await condition()); await sleep(50)) {
+    assert.ok(Date.now() < end, 'not in time: ' + what);
+  }
+}
+
 // consume runs a consumer until it has processed count different bodies, and returns them sorted.
 function consume(queueUrl, count, handle = async () => {}, options = {}) {
   return new Promise((resolve) => {
@@ -65,6 +74,45 @@ const tests = {
     await sns.subscribe({TopicArn, Protocol: 'sqs', Endpoint: QueueArn, Attributes: {RawMessageDelivery: 'true'}});
     await sns.publishBatch({TopicArn, PublishBatchRequestEntries: [{Id: '1', Message: 'a'}, {Id: '2', Message: 'b'}]});
     assert.deepEqual(await consume(QueueUrl, 2), ['a', 'b']);
+  },
+  // sqs-consumer uses each MessageId as the ID of a batch entry, so two equal ones fail the batch.
+  'sqs-consumer empties a dead-letter queue that several subscriptions share': async () => {
+    const dead = await newQueue('shared-dead');
+    const RedrivePolicy = JSON.stringify({deadLetterTargetArn: (await attributes(dead)).QueueArn, maxReceiveCount: 1});
+    const {TopicArn} = await sns.createTopic({Name: 'shared'});
+    const subscribers = [];
+    for (const [k, RawMessageDelivery] of ['true', 'true', 'false', 'false'].entries()) {
+      const {QueueUrl} = await sqs.createQueue({QueueName: 'shared-' + k, Attributes: {RedrivePolicy}});
+      const Endpoint = (await attributes(QueueUrl)).QueueArn;
+      await sns.subscribe({TopicArn, Protocol: 'sqs', Endpoint, Attributes: {RawMessageDelivery}});
+      subscribers.push(QueueUrl);
+    }
+    await sns.publish({TopicArn, Message: 'fails everywhere'});
+    for (const QueueUrl of subscribers) {
+      await until('a redrive', async () => !(await sqs.receiveMessage({QueueUrl, VisibilityTimeout: 0})).Messages);
+    }
+    await sqs.sendMessage({QueueUrl: dead, MessageBody: 'unrelated'});
+
+    const handled = new Set();
+    const handleMessageBatch = async (messages) => {
+      messages.forEach((m) => handled.add(m.MessageId));
+      return messages;
+    };
+    const consumer = Consumer.create({queueUrl: dead, sqs, batchSize: 10, waitTimeSeconds: 2, handleMessageBatch});
+    let lastError = 'none';
+    consumer.on('error', (e) => { lastError = e.message; });
+    consumer.start();
+    try {
+      await until('an empty queue', async () => {
+        const counts = await attributes(dead);
+        return counts.ApproximateNumberOfMessages === '0' && counts.ApproximateNumberOfMessagesNotVisible === '0';
+      });
+    } catch (e) {
+      assert.fail(`${e.message}; the consumer's last error: ${lastError}`);
+    } finally {
+      consumer.stop({abort: true});
+    }
+    assert.ok(handled.size >= subscribers.length + 1, `the consumer saw only ${handled.size} different IDs`);
   },
   'an error has its class': () => assert.rejects(sqs.getQueueUrl({QueueName: 'missing'}), QueueDoesNotExist),
 };

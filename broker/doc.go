@@ -42,6 +42,7 @@
 // # Code map
 //
 //	node.go, config.go     Node, its lifecycle, and Apply
+//	attachment.go          the link to the log, which Node shares with its components
 //	session*.go            client connections: commands in
 //	request*.go            clients without a connection: shared sessions and long polls
 //	publish_rate.go        the quota for the publish rate
@@ -57,7 +58,7 @@
 //	view*.go               reads of the replicated state
 //	status*.go, stats*.go  health reports and statistics
 //
-// Six packages under internal own their state and locks, and Node only coordinates them:
+// Seven packages under internal own their state and locks, and Node only coordinates them:
 //
 //	pipeline  batching, fairness and back-pressure   used by session.go and sender.go
 //	alarm     memory and disk alarms                 used by alarm.go
@@ -65,6 +66,7 @@
 //	auth      passwords and logins                   used by login.go
 //	clock     the virtual clock                      used by leader_clock.go
 //	reply     direct reply-to                        used by directreply.go
+//	scrub     the schedule of the two scrubbers      used by replica_scrub.go
 //
 // # Goroutines
 //

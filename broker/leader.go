@@ -95,16 +95,6 @@ func (n *Node) Follow() {
 	}
 }
 
-func (n *Node) voters() []string {
-	var out []string
-	for _, m := range n.log.Members() {
-		if m.Voter {
-			out = append(out, m.Node)
-		}
-	}
-	return out
-}
-
 // Seal encodes a log entry that contains the items and the leader's virtual time, and appends it to
 // dst. It may be called only between Lead and Follow, and from one goroutine.
 func (n *Node) Seal(dst []byte, items [][]byte) []byte {

@@ -34,9 +34,7 @@ type Node struct {
 	cfg    Config
 	logger hclog.Logger
 
-	attached chan struct{} // closed once log is set
-	log      replicated.Log
-	self     string
+	attachment // the log, which Run sets
 
 	// applyMu serializes all Handler calls and phase changes. It guards the following fields, and
 	// the Session fields that are marked accordingly.
@@ -64,9 +62,8 @@ type Node struct {
 	auth          *auth.Authenticator
 	keyring       *auth.Keyring
 	replies       *reply.Router
-
-	segmentScrubber *segment.Scrubber
-	shortage        shortageWatch
+	scrubber      *scrubber
+	shortage      shortageWatch
 
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
@@ -84,7 +81,6 @@ type Node struct {
 	dead       deadCounter
 	jobs       jobCache
 	processUse processUseCache
-	corruption corruption
 
 	backupSlots chan struct{} // semaphore for backups
 	auditSlots  chan struct{} // semaphore for Audit calls
@@ -116,7 +112,6 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg:       cfg,
 		logger:    cfg.Logger,
-		attached:  make(chan struct{}),
 		sessions:  map[uint32]*Session{},
 		started:   time.Now(),
 		live:      notify.NewGate(false),
@@ -126,6 +121,7 @@ func New(cfg Config) (*Node, error) {
 		bootEnded: make(chan struct{}, 1),
 		stopped:   make(chan struct{}),
 	}
+	n.attached = make(chan struct{})
 	n.pipeline = pipeline.New(cfg.pipelineConfig(n.watchdog.now))
 	n.alarms = alarm.NewTracker()
 	n.monitor = alarm.NewMonitor(cfg.alarmConfig(), monitoredReplica{n}, n.alarms)
@@ -148,7 +144,7 @@ func New(cfg Config) (*Node, error) {
 		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt,
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
-	n.segmentScrubber = n.replica.streams.NewScrubber()
+	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
 	n.updateFromState()
 	return n, nil
 }
@@ -165,8 +161,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	n.runMu.Lock()
 	n.cancel, n.runDone = cancel, runDone
 	n.runMu.Unlock()
-	n.log, n.self = log, log.Self()
-	close(n.attached)
+	n.attach(log)
 	n.deleteStaleSegments()
 
 	var wg sync.WaitGroup
@@ -179,8 +174,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.ratesLoop(ctx) })
 	wg.Go(func() { n.deadCountLoop(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
-	wg.Go(func() { n.scrubLoop(ctx) })
-	wg.Go(func() { n.scrubSegmentsLoop(ctx) })
+	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })
 	err := n.originLoop(ctx)
 	cancel()
@@ -188,16 +182,6 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	n.closeBoot(phaseStopped, textShutdown)
 	n.logger.Info("node stopped", "error", err)
 	return err
-}
-
-// isAttached reports whether Run has set n.log. The log can call the node before that.
-func (n *Node) isAttached() bool {
-	select {
-	case <-n.attached:
-		return true
-	default:
-		return false
-	}
 }
 
 // The following methods implement replicated.Machine.

@@ -18,9 +18,10 @@ func (n *Node) fetchCorrupt(m store.Stranded, _ store.Content) (store.Content, b
 	if !n.isAttached() {
 		return store.Content{}, false
 	}
-	n.corruption.foundInFile.Store(m.Block.File)
+	n.scrubber.foundInFile.Store(m.Block.File)
 	var content []byte
-	n.replica.whileServingContents(func() { content = (&repairer{node: n}).Fetch(context.Background(), m) })
+	source := &repairer{link: &n.attachment}
+	n.replica.whileServingContents(func() { content = source.Fetch(context.Background(), m) })
 	return m.Split(content)
 }
 
@@ -55,14 +56,15 @@ func (n *Node) answerContent(request []byte) (content []byte, err error) {
 
 // repairer implements backlog.Replica by fetching message contents from other nodes.
 type repairer struct {
-	node         *Node
+	link         *attachment
+	replica      *replica // needed only by With, as is files
 	files        *backlog.Files
 	unresponsive []string // nodes that failed to answer and are not asked again
 }
 
 func (r *repairer) With(f func(fsm.Contents)) {
-	r.node.replica.update(func(s *fsm.State) {
-		if r.node.replica.files == r.files {
+	r.replica.update(func(s *fsm.State) {
+		if r.replica.files == r.files {
 			f(s.Contents())
 		}
 	})
@@ -81,10 +83,10 @@ func (r *repairer) Fetch(ctx context.Context, m store.Stranded) []byte {
 
 // peers lists the nodes to ask. The leader is first, because it is the most likely to answer.
 func (r *repairer) peers() (nodes []string) {
-	leadership, _ := r.node.log.Leadership()
-	for _, member := range r.node.log.Members() {
+	leadership, _ := r.link.log.Leadership()
+	for _, member := range r.link.log.Members() {
 		switch {
-		case member.Node == r.node.self || slices.Contains(r.unresponsive, member.Node):
+		case member.Node == r.link.self || slices.Contains(r.unresponsive, member.Node):
 		case member.Node == leadership.Node:
 			nodes = slices.Insert(nodes, 0, member.Node)
 		default:
@@ -99,7 +101,7 @@ func (r *repairer) fetchFrom(ctx context.Context, node string, m store.Stranded)
 		// Cannot fail: the size is fixed.
 		request, _ := binary.Append([]byte(requestContent), binary.BigEndian, contentPart{m.Queue, m.ID, uint32(len(content))})
 		call, cancel := context.WithTimeout(ctx, contentTimeout)
-		part, err := r.node.log.Call(call, node, request)
+		part, err := r.link.log.Call(call, node, request)
 		cancel()
 		if len(part) == 0 {
 			return nil, err

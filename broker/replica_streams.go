@@ -33,7 +33,10 @@ func (n *Node) ReadStream(serial uint64, from stream.Position) (r *StreamReader,
 }
 
 func (n *Node) streamsConfig() segment.Config {
-	c := segment.Config{ReadBytes: n.cfg.StreamReadBytes, Peers: segmentPeers{n}, NameOf: n.streamName, Logger: n.logger, Fatal: n.cfg.Fatal}
+	c := segment.Config{
+		ReadBytes: n.cfg.StreamReadBytes, Peers: segmentPeers{&n.attachment}, NameOf: n.streamName,
+		Logger: n.logger, Fatal: n.cfg.Fatal,
+	}
 	if n.cfg.DataDir != "" {
 		c.Dir = filepath.Join(n.cfg.DataDir, "streams")
 	}
@@ -56,22 +59,6 @@ func (n *Node) streamName(serial uint64) (vhost, name string) {
 func (n *Node) deleteStaleSegments() {
 	if err := n.replica.streams.Start(); err != nil {
 		n.logger.Warn("cannot delete a stream segment that is no longer needed; the next start deletes it", "error", err)
-	}
-}
-
-// scrubSegmentsLoop verifies the segments of all streams, and repairs them.
-func (n *Node) scrubSegmentsLoop(ctx context.Context) {
-	tick := time.NewTicker(segment.ScrubInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if n.phase() == phaseLive { // Before that, the other nodes may not answer.
-			n.segmentScrubber.Step(ctx)
-		}
 	}
 }
 
@@ -105,18 +92,18 @@ func (n *Node) answerSegment(ctx context.Context, request []byte) ([]byte, error
 }
 
 // segmentPeers implements segment.Peers.
-type segmentPeers struct{ node *Node }
+type segmentPeers struct{ link *attachment }
 
 func (p segmentPeers) Nodes() []string {
-	if !p.node.isAttached() {
+	if !p.link.isAttached() {
 		return nil
 	}
-	return (&repairer{node: p.node}).peers()
+	return (&repairer{link: p.link}).peers()
 }
 
 func (p segmentPeers) ReadPart(ctx context.Context, node string, part segment.Part) ([]byte, error) {
 	request, _ := binary.Append([]byte(requestSegment), binary.BigEndian, part) // the size is fixed
 	ctx, cancel := context.WithTimeout(ctx, contentTimeout)
 	defer cancel()
-	return p.node.log.Call(ctx, node, request)
+	return p.link.log.Call(ctx, node, request)
 }

@@ -116,7 +116,7 @@ func (n *Node) status() NodeStatus {
 		Version:         n.cfg.Version,
 		ZoneData:        n.zoneData(),
 		Supported:       feature.LevelMax,
-		DamagedMessages: n.corruption.unrepaired.Load(),
+		DamagedMessages: n.scrubber.unrepairedTotal.Load(),
 		DamagedSegments: n.replica.streams.Damaged(),
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,

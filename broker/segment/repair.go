@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/internal/scrub"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -121,7 +122,7 @@ func (s *Store) recordRepair(segment stream.Segment, found error, gaps []gap, fa
 	kept := s.keepsLocked(segment.SegmentID)
 	delete(s.damage, segment.SegmentID)
 	if kept && failure != nil {
-		s.damage[segment.SegmentID] = health{retryAt: time.Now().Add(scrubPauseMin), gaps: gaps}
+		s.damage[segment.SegmentID] = health{retryAt: time.Now().Add(scrub.PauseMin), gaps: gaps}
 	} else if kept && found != nil {
 		s.links.faults++ // The snapshots may have another file, or a copy.
 	}

@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/triagemq/triagemq/broker/internal/scrub"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/testing/faketime"
 )
@@ -188,7 +189,7 @@ func TestWithoutAGoodCopy(t *testing.T) {
 		if n.scrub(t, scrubber); n.Damaged() != 1 {
 			t.Errorf("before the next attempt, Damaged = %d, want 1", n.Damaged())
 		}
-		<-time.After(scrubPauseMin)
+		<-time.After(scrub.PauseMin)
 		if n.scrub(t, scrubber); n.Damaged() != 0 {
 			t.Errorf("after the next attempt, Damaged = %d, want 0", n.Damaged())
 		}
@@ -247,7 +248,7 @@ func TestScrubberSchedule(t *testing.T) {
 		if n.scrub(t, scrubber); n.Usage().Faulty {
 			t.Error("the scrubber does not pause between passes")
 		}
-		<-time.After(scrubPauseMin)
+		<-time.After(scrub.PauseMin)
 		if n.scrub(t, scrubber); !n.Usage().Faulty {
 			t.Error("the scrubber has not noticed that the snapshot lacks a file")
 		}

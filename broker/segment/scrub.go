@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/internal/scrub"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -20,15 +21,12 @@ import (
 // background, so that damage is repaired while other nodes still have a copy.
 const (
 	// ScrubInterval is how often Scrubber.Step should be called.
-	ScrubInterval = time.Second
+	ScrubInterval = scrub.Interval
 
-	scrubStepBytes = 8 << 20
+	scrubStepBytes = scrub.BytesPerSecond
 	// urgentStepBytes replaces scrubStepBytes in a pass that looks for damage which has been seen.
 	urgentStepBytes = 128 << 20
-	scrubFileBytes  = 64 << 10         // the least that a file counts as
-	scrubPauseMin   = 30 * time.Second // between two passes, and between two repair attempts
-	// The pause is at least this many times as long as a pass.
-	scrubPauseFactor = 9
+	scrubFileBytes  = 64 << 10 // the least that a file counts as
 	// verifyBytes is the size of a read. The Go heap aligns a buffer of this size to pages, which
 	// direct I/O requires.
 	verifyBytes = 1 << 20
@@ -43,7 +41,7 @@ type Scrubber struct {
 	current   checksum           // of remaining[0], if that has been started
 	urgent    bool
 	began     time.Time
-	nextAt    time.Time // when the next pass is due
+	schedule  scrub.Schedule
 }
 
 // NewScrubber returns a Scrubber whose first pass is due at once.
@@ -63,7 +61,7 @@ func (c *Scrubber) Step(ctx context.Context) {
 	}
 	if !c.urgent && c.suspected.Swap(false) {
 		c.startPass(true)
-	} else if len(c.remaining) == 0 && !time.Now().Before(c.nextAt) {
+	} else if len(c.remaining) == 0 && c.schedule.Due() {
 		c.startPass(false)
 	}
 	if len(c.remaining) == 0 {
@@ -103,7 +101,7 @@ func (c *Scrubber) endPass() {
 		c.store.faultSnapshot()
 	}
 	c.remaining, c.urgent = nil, false
-	c.nextAt = time.Now().Add(max(scrubPauseMin, scrubPauseFactor*time.Since(c.began)))
+	c.schedule.EndPass(time.Since(c.began))
 }
 
 // checkNext verifies about budget bytes of the next segment, and returns how many it has read.

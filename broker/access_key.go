@@ -60,7 +60,7 @@ func (n *Node) AccessKeys(user string) (keys []fsm.AccessKeyView) {
 	if user == "" {
 		users = n.Users()
 	}
-	inChunks(n, users, func(s *fsm.State, u fsm.UserView) { keys = append(keys, s.AccessKeys(u.Name)...) })
+	inChunks(n.replica, users, func(s *fsm.State, u fsm.UserView) { keys = append(keys, s.AccessKeys(u.Name)...) })
 	return keys
 }
 

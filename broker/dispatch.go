@@ -49,7 +49,7 @@ func (d *dispatcher) Emit(e *fsm.Effect) {
 		n.watchdog.sawQuorum()
 		n.pipeline.BatchBegun(e.Seq, int(e.Count))
 	case fsm.BatchGap:
-		n.counters.gaps.Add(1)
+		n.stats.counters.gaps.Add(1)
 		n.pipeline.BatchGap(e.Seq)
 	default:
 		n.dispatch(e)
@@ -66,7 +66,7 @@ func (n *Node) dispatch(e *fsm.Effect) {
 		n.operatorCalls.complete(e)
 		return
 	}
-	n.counters.count(e)
+	n.stats.counters.count(e)
 	s := n.lastSession
 	if s == nil || s.conn != e.Ref.Conn {
 		if s = n.sessions[e.Ref.Conn]; s == nil {
@@ -112,7 +112,7 @@ func (n *Node) removeSession(s *Session, last *fsm.Effect) {
 	s.ended = true
 	delete(n.sessions, s.conn)
 	if s.traffic != nil {
-		n.tallies.add(s.vhostSerial, s.traffic.tally())
+		n.stats.tallies.add(s.vhostSerial, s.traffic.tally())
 	}
 	if n.lastSession == s {
 		n.lastSession = nil

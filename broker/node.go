@@ -31,8 +31,9 @@ import (
 //
 // Its methods are safe for concurrent use unless their comments say otherwise.
 type Node struct {
-	cfg    Config
-	logger hclog.Logger
+	cfg     Config
+	logger  hclog.Logger
+	started time.Time
 
 	attachment // the log, which Run sets
 
@@ -62,6 +63,9 @@ type Node struct {
 	auth          *auth.Authenticator
 	keyring       *auth.Keyring
 	replies       *reply.Router
+	walker        *walker
+	stats         *statistics
+	processUse    processUseCache
 	scrubber      *scrubber
 	shortage      shortageWatch
 
@@ -72,19 +76,8 @@ type Node struct {
 	watchdog      watchdog
 	epoch         clusterEpoch
 
-	// These fields hold statistics for status reports.
-	started    time.Time
-	counters   counters
-	rates      rateSampler
-	tallies    localTallies
-	pagedOut   pagedOutCache
-	dead       deadCounter
-	jobs       jobCache
-	processUse processUseCache
-
 	backupSlots chan struct{} // semaphore for backups
 	auditSlots  chan struct{} // semaphore for Audit calls
-	walkSlot    chan struct{} // semaphore for WalkMessages; capacity 1
 
 	currentPhase atomic.Int32
 	live         *notify.Gate  // open during phaseLive
@@ -131,8 +124,6 @@ func New(cfg Config) (*Node, error) {
 	n.replyMemory = semaphore.NewWeighted(replyBytesMax)
 	n.backupSlots = make(chan struct{}, backupsMax)
 	n.auditSlots = make(chan struct{}, auditCallsMax)
-	n.walkSlot = make(chan struct{}, 1)
-	n.dead.wake = make(chan struct{}, 1)
 	n.replies = reply.NewRouter(replyNetwork{n}, n.logger)
 	var err error
 	if n.auth, err = auth.New(n, cfg.HashIterations); err != nil {
@@ -145,6 +136,8 @@ func New(cfg Config) (*Node, error) {
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
+	n.walker = newWalker(n.replica)
+	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)
 	n.updateFromState()
 	return n, nil
 }
@@ -171,8 +164,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	if n.cfg.firstUser {
 		wg.Go(func() { n.createFirstUser(ctx) })
 	}
-	wg.Go(func() { n.ratesLoop(ctx) })
-	wg.Go(func() { n.deadCountLoop(ctx) })
+	wg.Go(func() { n.stats.run(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })

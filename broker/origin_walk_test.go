@@ -627,7 +627,7 @@ func (w *randomWalker) addToCoverage() {
 		walkCoverage.boots += int(b)
 	}
 	for _, m := range w.c.nodes {
-		walkCoverage.gaps += int(m.node.counters.gaps.Load())
+		walkCoverage.gaps += int(m.node.stats.counters.gaps.Load())
 	}
 }
 

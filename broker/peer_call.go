@@ -43,7 +43,7 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	case requestTraffic:
 		return json.Marshal(n.ownTraffic())
 	case requestTallies:
-		now, _ := n.ownTallies()
+		now, _ := n.stats.tallies.read()
 		return now.encode(), nil
 	case requestBeacon:
 		return n.Beacon(), nil
@@ -55,18 +55,21 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 
 // callEach sends a request to several nodes in parallel and returns the answers that arrive within
 // callTimeout, by node. own computes this node's answer, and decode parses those of the others.
-func callEach[T any](ctx context.Context, n *Node, nodes []string, request string, own func() T, decode func([]byte) (T, error)) map[string]T {
+func callEach[T any](
+	ctx context.Context, link *attachment, nodes []string, request string,
+	own func() T, decode func([]byte) (T, error),
+) map[string]T {
 	answers := map[string]T{}
-	if !n.isAttached() {
+	if !link.isAttached() {
 		return answers
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	call := func(node string) (answer T, err error) {
-		if node == n.self {
+		if node == link.self {
 			return own(), nil
 		}
-		b, err := n.log.Call(ctx, node, []byte(request))
+		b, err := link.log.Call(ctx, node, []byte(request))
 		if err != nil {
 			return answer, err
 		}

@@ -74,7 +74,7 @@ func (n *Node) takeTokens(b *throttle.Bucket, vhost string, messages int) error 
 	if ok {
 		return nil
 	}
-	n.counters.throttled.Add(uint64(messages))
+	n.stats.counters.throttled.Add(uint64(messages))
 	return &ThrottledError{VHost: vhost, Rate: b.Rate(), RetryAfter: delay}
 }
 
@@ -124,7 +124,7 @@ func (s *Session) AwaitToken(ctx context.Context) error {
 		if t.waitingSince.IsZero() {
 			t.waitingSince = time.Now()
 			t.reportedUntil.Store(math.MaxInt64)
-			s.node.counters.throttled.Add(1)
+			s.node.stats.counters.throttled.Add(1)
 		}
 		s.EndInput() // other sessions must not wait for a throttled publisher
 		w := b.Join(t.waitingSince)

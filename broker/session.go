@@ -301,9 +301,9 @@ func (s *Session) countEmptyGet(encoded []byte) {
 	n, one := s.node, Tally{GetsEmpty: Rated{Total: 1}}
 	var queue uint64
 	n.replica.view(func(st *fsm.State) { queue, _ = s.queueOfGet(st, encoded) })
-	n.counters.getEmpty.Add(1)
-	n.tallies.add(queue, one)
-	n.tallies.add(s.vhostSerial, one)
+	n.stats.counters.getEmpty.Add(1)
+	n.stats.tallies.add(queue, one)
+	n.stats.tallies.add(s.vhostSerial, one)
 }
 
 // AwaitApplied waits until this node has applied everything that the session has submitted. It

@@ -38,14 +38,16 @@ type DeadCount struct {
 
 // deadCounter holds the latest scans. Its maps are keyed by the serial of a queue.
 type deadCounter struct {
-	wake chan struct{} // tells deadCountLoop that backlog is not empty; capacity 1
+	replica *replica
+	walker  *walker
+	wake    chan struct{} // tells run that backlog is not empty; capacity 1
 
 	// mu guards the following fields. It is held while scanning inline, so that concurrent callers
 	// share the work, and is acquired before replica.mu.
 	mu      sync.Mutex
 	state   weak.Pointer[fsm.State] // the state that was scanned, which a restore replaces
 	scans   map[uint64]*deadScan    // of the queues that are not empty
-	backlog []fsm.QueueContents     // queues for deadCountLoop to scan, the smallest first
+	backlog []fsm.QueueContents     // queues for run to scan, the smallest first
 	counts  map[uint64]DeadCount
 	staleAt time.Time
 }
@@ -63,15 +65,16 @@ type deadScan struct {
 // DeadCounts returns the numbers of dead letters, keyed by the queue's serial (unique ID). The
 // counts of a large queue that is changing may be a minute or two old. The caller must not modify
 // the map.
-func (n *Node) DeadCounts() map[uint64]DeadCount {
-	d := &n.dead
+func (n *Node) DeadCounts() map[uint64]DeadCount { return n.stats.dead.count() }
+
+func (d *deadCounter) count() map[uint64]DeadCount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	began := time.Now()
 	if began.Before(d.staleAt) {
 		return d.counts
 	}
-	queues := n.queuesWithMessages()
+	queues := d.queuesWithMessages()
 	d.backlog = nil
 	scanned := 0
 	for _, q := range queues {
@@ -83,7 +86,7 @@ func (n *Node) DeadCounts() map[uint64]DeadCount {
 			continue
 		}
 		scanned += q.Ready + q.Others
-		d.scans[q.Serial] = n.scanDead(context.Background(), q, n.walkWithoutPause)
+		d.scans[q.Serial] = scanDead(context.Background(), q, d.walker.walkWithoutPause)
 	}
 	if len(d.backlog) > 0 {
 		select {
@@ -91,7 +94,7 @@ func (n *Node) DeadCounts() map[uint64]DeadCount {
 		default:
 		}
 	}
-	d.counts = n.sumDead(queues)
+	d.counts = d.sum(queues)
 	if len(queues)+scanned > deadUncachedMax {
 		d.staleAt = time.Now().Add(deadScanCostFactor * time.Since(began))
 	}
@@ -101,12 +104,17 @@ func (n *Node) DeadCounts() map[uint64]DeadCount {
 // QueuesToSearchForDead lists the queues that may hold dead letters now, the smallest first. It
 // leaves out fsm.DeletedQueue, and the queues that are known to hold only ordinary messages. Unless
 // diedIn is empty, it also leaves out large queues that are known to have none from that queue.
-func (n *Node) QueuesToSearchForDead(diedIn string) (names []fsm.ObjectName) {
-	n.DeadCounts()
-	n.dead.mu.Lock()
-	defer n.dead.mu.Unlock()
-	for _, q := range n.queuesWithMessages() {
-		if scan := n.dead.scans[q.Serial]; !scan.rulesOutDead(&q) && (diedIn == "" || !scan.rulesOutOrigin(&q, diedIn)) {
+func (n *Node) QueuesToSearchForDead(diedIn string) []fsm.ObjectName {
+	return n.stats.dead.queuesToSearch(diedIn)
+}
+
+func (d *deadCounter) queuesToSearch(diedIn string) (names []fsm.ObjectName) {
+	d.count()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, q := range d.queuesWithMessages() {
+		scan := d.scans[q.Serial]
+		if !scan.rulesOutDead(&q) && (diedIn == "" || !scan.rulesOutOrigin(&q, diedIn)) {
 			names = append(names, q.ObjectName)
 		}
 	}
@@ -114,18 +122,17 @@ func (n *Node) QueuesToSearchForDead(diedIn string) (names []fsm.ObjectName) {
 }
 
 // queuesWithMessages lists the queues that may have dead letters, the smallest first. It forgets
-// the scans of all other queues. The caller holds n.dead.mu.
-func (n *Node) queuesWithMessages() (queues []fsm.QueueContents) {
-	d := &n.dead
+// the scans of all other queues. The caller holds d.mu.
+func (d *deadCounter) queuesWithMessages() (queues []fsm.QueueContents) {
 	var serials []uint64
-	n.replica.view(func(s *fsm.State) {
+	d.replica.view(func(s *fsm.State) {
 		if state := weak.Make(s); state != d.state {
 			d.state, d.scans = state, nil
 		}
 		serials = s.OccupiedQueues(nil)
 	})
 	queues = make([]fsm.QueueContents, 0, len(serials))
-	inChunks(n, serials, func(s *fsm.State, serial uint64) {
+	inChunks(d.replica, serials, func(s *fsm.State, serial uint64) {
 		if q, ok := s.QueueContents(serial); ok && q.Name != fsm.DeletedQueue {
 			queues = append(queues, q)
 		}
@@ -171,7 +178,7 @@ func (scan *deadScan) rulesOutOrigin(now *fsm.QueueContents, diedIn string) bool
 // walkFunc is the type of Node.WalkMessages.
 type walkFunc func(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (fsm.MessagePosition, bool)
 
-func (n *Node) scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc) *deadScan {
+func scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc) *deadScan {
 	scan, began := &deadScan{QueueContents: q}, time.Now()
 	// The limit ends the scan of a queue that fills as fast as it is read. The queue has then
 	// changed, and the next scan must not be skipped for the lack of messages with a history.
@@ -199,11 +206,11 @@ func (n *Node) scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc)
 // deadOriginsMax limits the number of different queues in deadScan.diedIn.
 const deadOriginsMax = 100_000
 
-// sumDead adds up the latest scans. The caller holds n.dead.mu.
-func (n *Node) sumDead(queues []fsm.QueueContents) map[uint64]DeadCount {
+// sum adds up the latest scans. The caller holds d.mu.
+func (d *deadCounter) sum(queues []fsm.QueueContents) map[uint64]DeadCount {
 	counts, diedIn := map[uint64]DeadCount{}, map[fsm.ObjectName]int{}
 	for _, q := range queues {
-		scan := n.dead.scans[q.Serial]
+		scan := d.scans[q.Serial]
 		stored := scan.storedNow(&q)
 		if stored == 0 {
 			continue
@@ -215,7 +222,7 @@ func (n *Node) sumDead(queues []fsm.QueueContents) map[uint64]DeadCount {
 			}
 		}
 	}
-	inChunks(n, slices.Collect(maps.Keys(diedIn)), func(s *fsm.State, home fsm.ObjectName) {
+	inChunks(d.replica, slices.Collect(maps.Keys(diedIn)), func(s *fsm.State, home fsm.ObjectName) {
 		if serial := s.QueueSerial(home.VHost, home.Name); serial != 0 {
 			counts[serial] = DeadCount{DiedIn: diedIn[home], Stored: counts[serial].Stored}
 		}
@@ -237,9 +244,8 @@ func (scan *deadScan) storedNow(now *fsm.QueueContents) int {
 	return min(scan.stored, now.Ready)
 }
 
-// deadCountLoop scans the queues that DeadCounts has left over, until ctx ends.
-func (n *Node) deadCountLoop(ctx context.Context) {
-	d := &n.dead
+// run scans the queues that count has left over, until ctx ends.
+func (d *deadCounter) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -257,7 +263,7 @@ func (n *Node) deadCountLoop(ctx context.Context) {
 			if !stale || ctx.Err() != nil {
 				continue
 			}
-			scan := n.scanDead(ctx, q, n.WalkMessages)
+			scan := scanDead(ctx, q, d.walker.walk)
 			d.mu.Lock()
 			if d.state == state {
 				d.scans[q.Serial] = scan

@@ -16,12 +16,16 @@ const (
 	historyForgetTicks = 12
 )
 
-// historySampler fills the history. It runs on the goroutine of ratesLoop, and shares its readings
-// of the counters.
+// historySampler fills the history. It runs on the goroutine of the rateSampler, and shares its
+// readings of the counters.
 type historySampler struct {
-	store history.Store
+	replica  *replica
+	jobs     *jobCache
+	progress func() logProgress
 
-	// These fields are used only by the goroutine of ratesLoop.
+	store history.Store // has its own lock
+
+	// These fields are used only by the goroutine of the rateSampler.
 	active map[uint64]history.Sample // counts since the last tick, by serial of any kind of object
 	last   historyTick
 	ticks  int
@@ -35,8 +39,24 @@ type historyTick struct {
 	restores    uint64
 }
 
+// logProgress says how far a node has followed the log.
+type logProgress struct {
+	followsLeader             bool // the node is receiving the cluster's log entries
+	commitIndex, appliedIndex uint64
+}
+
+func (n *Node) logProgress() logProgress {
+	cutOff, _ := n.CutOff()
+	leadership, _ := n.log.Leadership()
+	return logProgress{
+		followsLeader: n.phase() == phaseLive && !cutOff && leadership.Node != "",
+		commitIndex:   n.log.CommitIndex(),
+		appliedIndex:  n.applied.get(),
+	}
+}
+
 // History returns the history of rates, depths and ages that this node has recorded.
-func (n *Node) History() *history.Store { return &n.rates.history.store }
+func (n *Node) History() *history.Store { return &n.stats.history.store }
 
 // count notes the activity of objects since the last tick.
 func (h *historySampler) count(moved []fsm.Moved) {
@@ -62,49 +82,41 @@ func (h *historySampler) count(moved []fsm.Moved) {
 	}
 }
 
-// sampleHistory ends the interval whose activity has been passed to count.
+// sample ends the interval whose activity has been passed to count.
 //
 // It records the interval only if the node followed the cluster throughout. Otherwise the counters
 // would show when this node applied the entries, and not when they happened: nothing while it was
 // cut off, and then everything at once.
-func (n *Node) sampleHistory(now time.Time) {
-	h := &n.rates.history
-	tick := historyTick{at: now, commitIndex: n.log.CommitIndex(), restores: n.replica.replaced.Load()}
+func (h *historySampler) sample(now time.Time) {
+	progress := h.progress()
+	tick := historyTick{at: now, commitIndex: progress.commitIndex, restores: h.replica.replaced.Load()}
 	elapsed := now.Sub(h.last.at)
 	// Even a healthy node is a few entries behind, so it only has to have reached the last tick.
-	tick.inSync = n.followsLeader() && n.applied.get() >= h.last.commitIndex && elapsed <= historyPauseMax
+	tick.inSync = progress.followsLeader && progress.appliedIndex >= h.last.commitIndex && elapsed <= historyPauseMax
 
 	recorded := false
 	if tick.inSync && h.last.inSync && tick.restores == h.last.restores {
-		queues, vhosts := n.readHistorySamples()
-		if recorded = n.replica.replaced.Load() == tick.restores; recorded {
+		queues, vhosts := h.readSamples()
+		if recorded = h.replica.replaced.Load() == tick.restores; recorded {
 			h.store.Record(now, elapsed, queues, vhosts)
 		}
 	}
 	if !recorded {
 		h.store.Skip(now)
 	} else if h.ticks++; h.ticks%historyForgetTicks == 0 {
-		n.forgetDeletedHistories(tick.restores)
+		h.forgetDeleted(tick.restores)
 	}
 	h.last, h.active = tick, nil
 }
 
-// followsLeader reports whether the node is receiving the cluster's log entries.
-func (n *Node) followsLeader() bool {
-	cutOff, _ := n.CutOff()
-	leadership, _ := n.log.Leadership()
-	return n.phase() == phaseLive && !cutOff && leadership.Node != ""
-}
-
-// readHistorySamples returns the samples of the queues that have jobs or had activity, and of their
+// readSamples returns the samples of the queues that have jobs or had activity, and of their
 // virtual hosts. The totals do not depend on which queues the store has room for.
-func (n *Node) readHistorySamples() (queues, vhosts []history.Entry) {
-	h := &n.rates.history
-	jobs := n.Jobs()
-	serials := n.historyCandidates(jobs.Queues)
+func (h *historySampler) readSamples() (queues, vhosts []history.Entry) {
+	jobs := h.jobs.count()
+	serials := h.candidates(jobs.Queues)
 	queues = make([]history.Entry, 0, len(serials))
 	oldest := map[string]uint32{} // by virtual host
-	inChunks(n, serials, func(s *fsm.State, serial uint64) {
+	inChunks(h.replica, serials, func(s *fsm.State, serial uint64) {
 		gauge, ok := s.QueueGauge(serial)
 		if !ok {
 			return
@@ -120,7 +132,7 @@ func (n *Node) readHistorySamples() (queues, vhosts []history.Entry) {
 		}
 		queues = append(queues, history.Entry{Serial: serial, Sample: sample})
 	})
-	inChunks(n, n.vhostNames(), func(s *fsm.State, name string) {
+	inChunks(h.replica, h.vhostNames(), func(s *fsm.State, name string) {
 		serial := s.VHostSerial(name)
 		sample := withJobs(h.active[serial], jobs.VHosts[name])
 		sample.OldestUnix = oldest[name]
@@ -129,16 +141,15 @@ func (n *Node) readHistorySamples() (queues, vhosts []history.Entry) {
 	return queues, vhosts
 }
 
-func (n *Node) vhostNames() (names []string) {
-	n.replica.view(func(s *fsm.State) { names = s.VHostNames() })
+func (h *historySampler) vhostNames() (names []string) {
+	h.replica.view(func(s *fsm.State) { names = s.VHostNames() })
 	return names
 }
 
-// historyCandidates returns serials that include those of all queues with a nonzero sample.
-func (n *Node) historyCandidates(jobs map[uint64]fsm.QueueJobs) []uint64 {
-	h := &n.rates.history
+// candidates returns serials that include those of all queues with a nonzero sample.
+func (h *historySampler) candidates(jobs map[uint64]fsm.QueueJobs) []uint64 {
 	serials := make([]uint64, 0, len(h.active)+2*len(jobs))
-	n.replica.view(func(s *fsm.State) { serials = s.OccupiedQueues(serials) })
+	h.replica.view(func(s *fsm.State) { serials = s.OccupiedQueues(serials) })
 	for serial := range h.active {
 		serials = append(serials, serial)
 	}
@@ -156,20 +167,20 @@ func withJobs(s history.Sample, jobs fsm.JobCounts) history.Sample {
 	return s
 }
 
-// forgetDeletedHistories frees the histories of the queues and virtual hosts that no longer exist.
-func (n *Node) forgetDeletedHistories(restores uint64) {
-	store := n.History()
-	queues, vhosts := store.Serials()
+// forgetDeleted frees the histories of the queues and virtual hosts that no longer exist.
+func (h *historySampler) forgetDeleted(restores uint64) {
+	queues, vhosts := h.store.Serials()
 	var deletedQueues []uint64
-	inChunks(n, queues, func(s *fsm.State, serial uint64) {
+	inChunks(h.replica, queues, func(s *fsm.State, serial uint64) {
 		if _, exists := s.QueueGauge(serial); !exists {
 			deletedQueues = append(deletedQueues, serial)
 		}
 	})
 	existing := map[uint64]bool{}
-	inChunks(n, n.vhostNames(), func(s *fsm.State, name string) { existing[s.VHostSerial(name)] = true })
+	inChunks(h.replica, h.vhostNames(), func(s *fsm.State, name string) { existing[s.VHostSerial(name)] = true })
 	// While a snapshot is being restored, the state is empty and everything looks deleted.
-	if n.replica.replaced.Load() == restores {
-		store.Forget(deletedQueues, slices.DeleteFunc(vhosts, func(serial uint64) bool { return existing[serial] }))
+	if h.replica.replaced.Load() == restores {
+		deletedVHosts := slices.DeleteFunc(vhosts, func(serial uint64) bool { return existing[serial] })
+		h.store.Forget(deletedQueues, deletedVHosts)
 	}
 }

@@ -31,17 +31,17 @@ func BenchmarkHistorySample(b *testing.B) {
 			_, accepting := n.Accepting()
 			<-accepting
 			fillQueues(b, n, 50_000, waiting)
-			// The benchmark takes the place of ratesLoop.
+			// The benchmark takes the place of rateSampler.run.
 			c.nodes[0].cancel()
 			<-c.nodes[0].done
 			began, now := processCPUTime(b), time.Now()
 			for b.Loop() {
 				now = now.Add(history.Interval)
-				n.jobs.staleAt, n.dead.staleAt = time.Time{}, time.Time{}
-				n.computeRates()
-				queues, vhosts := n.readHistorySamples()
+				n.stats.jobs.staleAt, n.stats.dead.staleAt = time.Time{}, time.Time{}
+				n.stats.rates.compute()
+				queues, vhosts := n.stats.history.readSamples()
 				n.History().Record(now, history.Interval, queues, vhosts)
-				n.rates.history.active = nil
+				n.stats.history.active = nil
 			}
 			b.ReportMetric((processCPUTime(b)-began).Seconds()*1000/float64(b.N), "CPU-ms/op")
 			if queues, _ := n.History().Serials(); len(queues) != waiting {

@@ -23,6 +23,9 @@ const (
 
 // jobCache holds the latest census of jobs.
 type jobCache struct {
+	replica *replica
+	dead    *deadCounter
+
 	// mu is held while counting, so that concurrent callers share one count. It is acquired before
 	// replica.mu.
 	mu      sync.Mutex
@@ -31,9 +34,8 @@ type jobCache struct {
 	staleAt time.Time
 }
 
-// jobTable returns the latest census, and first takes a new one if that is due.
-func (n *Node) jobTable() *fsm.JobTable {
-	c := &n.jobs
+// latest returns the latest census, and first takes a new one if that is due.
+func (c *jobCache) latest() *fsm.JobTable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	began := time.Now()
@@ -42,7 +44,7 @@ func (n *Node) jobTable() *fsm.JobTable {
 	}
 	var table *fsm.JobTable
 	for table == nil && time.Since(began) < jobsWaitMax {
-		n.replica.view(func(s *fsm.State) { table = s.CountJobs(&c.census) })
+		c.replica.view(func(s *fsm.State) { table = s.CountJobs(&c.census) })
 	}
 	switch {
 	case table == nil:
@@ -57,14 +59,17 @@ func (n *Node) jobTable() *fsm.JobTable {
 
 // Jobs returns the job counts of every queue that has any, and the totals of the virtual hosts. On
 // a large node, the counts may be several seconds old. The caller must not modify WaitingIn.
-func (n *Node) Jobs() fsm.JobTable {
-	table := *n.jobTable()
+func (n *Node) Jobs() fsm.JobTable { return n.stats.jobs.count() }
+
+// count returns a copy of the latest census, to which it adds the dead letters.
+func (c *jobCache) count() fsm.JobTable {
+	table := *c.latest()
 	table.Queues, table.VHosts = maps.Clone(table.Queues), maps.Clone(table.VHosts)
-	dead := n.DeadCounts()
+	dead := c.dead.count()
 	if table.Queues == nil { // the first census has not finished
 		return table
 	}
-	inChunks(n, slices.Collect(maps.Keys(dead)), func(s *fsm.State, serial uint64) {
+	inChunks(c.replica, slices.Collect(maps.Keys(dead)), func(s *fsm.State, serial uint64) {
 		s.AddDeadLetters(&table, serial, dead[serial].DiedIn, dead[serial].Stored)
 	})
 	return table
@@ -78,9 +83,9 @@ func (n *Node) JobTotals() (total fsm.JobCounts) {
 	return total
 }
 
-// addJobsElsewhere completes the counts of queues with the jobs that they do not hold themselves.
-func (n *Node) addJobsElsewhere(queues []fsm.QueueDetail) {
-	table, dead := n.jobTable(), n.DeadCounts()
+// addElsewhere completes the counts of queues with the jobs that they do not hold themselves.
+func (c *jobCache) addElsewhere(queues []fsm.QueueDetail) {
+	table, dead := c.latest(), c.dead.count()
 	for i := range queues {
 		q := &queues[i]
 		counted := table.Queues[q.Serial]

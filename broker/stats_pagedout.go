@@ -17,6 +17,8 @@ const (
 
 // pagedOutCache holds the latest count.
 type pagedOutCache struct {
+	replica *replica
+
 	// mu is held while counting, so that concurrent callers share one count. It is acquired before
 	// replica.mu.
 	mu      sync.Mutex
@@ -27,8 +29,9 @@ type pagedOutCache struct {
 // PagedOut returns how many messages of each queue have their body in one of this node's data
 // files. The map is keyed by the queue's serial (unique ID). The counts may be several seconds old.
 // The caller must not modify the map.
-func (n *Node) PagedOut() map[uint64]fsm.PagedOut {
-	p := &n.pagedOut
+func (n *Node) PagedOut() map[uint64]fsm.PagedOut { return n.stats.pagedOut.count() }
+
+func (p *pagedOutCache) count() map[uint64]fsm.PagedOut {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	began := time.Now()
@@ -37,7 +40,7 @@ func (n *Node) PagedOut() map[uint64]fsm.PagedOut {
 	}
 	var census store.FileCensus
 	for p.counts = nil; p.counts == nil; {
-		n.replica.view(func(s *fsm.State) { p.counts = s.CountPagedOut(&census) })
+		p.replica.view(func(s *fsm.State) { p.counts = s.CountPagedOut(&census) })
 	}
 	p.staleAt = time.Now().Add(max(pagedOutCacheTTL, pagedOutCostFactor*time.Since(began)))
 	return p.counts

@@ -49,10 +49,13 @@ func (t *RateTable) Churn(node string) ChurnRates { return t.churn[node] }
 // rateSampler computes rates on one goroutine. Each sample reads only the counters that have
 // changed, so 50,000 idle queues cost nothing.
 type rateSampler struct {
-	table   atomic.Pointer[RateTable]
-	history historySampler
+	replica *replica
+	history *historySampler
+	tallies *localTallies
 
-	// These fields are used only by the goroutine of ratesLoop.
+	table atomic.Pointer[RateTable]
+
+	// These fields are used only by the goroutine of run.
 	moved []fsm.Moved
 	churn map[string]fsm.Churn
 	at    time.Time
@@ -66,16 +69,19 @@ type rateSampler struct {
 const changedMax = 1 << 20
 
 // Rates returns the rates of the latest sample.
-func (n *Node) Rates() *RateTable {
-	if t := n.rates.table.Load(); t != nil {
+func (n *Node) Rates() *RateTable { return n.stats.rates.latest() }
+
+func (r *rateSampler) latest() *RateTable {
+	if t := r.table.Load(); t != nil {
 		return t
 	}
 	return &RateTable{}
 }
 
-func (n *Node) ratesLoop(ctx context.Context) {
-	n.computeRates() // discard what was counted before, for example during log replay
-	n.sampleHistory(n.rates.at)
+// run takes a sample of the rates, the tallies and the history every ratesInterval, until ctx ends.
+func (r *rateSampler) run(ctx context.Context) {
+	r.compute() // discard what was counted before, for example during log replay
+	r.history.sample(r.at)
 	ticks := time.NewTicker(ratesInterval)
 	defer ticks.Stop()
 	for {
@@ -83,29 +89,28 @@ func (n *Node) ratesLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticks.C:
-			n.rates.table.Store(n.computeRates())
-			n.sampleHistory(n.rates.at)
+			r.table.Store(r.compute())
+			r.history.sample(r.at)
 		}
 	}
 }
 
-// computeRates computes the rates of everything that has changed since the last call.
-func (n *Node) computeRates() *RateTable {
-	r := &n.rates
+// compute computes the rates of everything that has changed since the last call.
+func (r *rateSampler) compute() *RateTable {
 	now := time.Now()
 	seconds := max(now.Sub(r.at).Seconds(), 0.001)
 	r.at = now
 	t := &RateTable{objects: map[uint64]Rates{}, churn: map[string]ChurnRates{}}
 	for more := true; more; {
-		r.moved, more = n.replica.takeMoved(r.moved[:0], ratesChunk)
+		r.moved, more = r.replica.takeMoved(r.moved[:0], ratesChunk)
 		for i := range r.moved {
 			t.objects[r.moved[i].Serial] = perSecond(&r.moved[i], seconds)
 		}
 		r.history.count(r.moved)
 		r.recordChanged()
 	}
-	n.replica.view(func(s *fsm.State) { t.sum(s); r.sampleChurn(s, t, seconds) })
-	n.sampleTallies(seconds)
+	r.replica.view(func(s *fsm.State) { t.sum(s); r.sampleChurn(s, t, seconds) })
+	r.tallies.sample(seconds)
 	return t
 }
 
@@ -122,12 +127,13 @@ func (r *rateSampler) recordChanged() {
 // TakeMoved returns the serials of the queues, exchanges and virtual hosts whose counters have
 // changed since the last call. The list may contain duplicates. It supports only one caller.
 // The first call goes back only to the latest sample of the rates.
-func (n *Node) TakeMoved() (serials []uint64) {
-	r := &n.rates
+func (n *Node) TakeMoved() []uint64 { return n.stats.rates.takeChanged() }
+
+func (r *rateSampler) takeChanged() (serials []uint64) {
 	r.changedMu.Lock()
 	serials, r.changed, r.taken = r.changed, nil, true
 	r.changedMu.Unlock()
-	n.replica.view(func(s *fsm.State) { serials = s.MovedSerials(serials) })
+	r.replica.view(func(s *fsm.State) { serials = s.MovedSerials(serials) })
 	return serials
 }
 

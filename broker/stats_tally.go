@@ -96,41 +96,57 @@ func decodeTallies(b []byte) (Tallies, error) {
 
 // localTallies holds this node's tallies. Each sample removes deleted queues and virtual hosts.
 type localTallies struct {
-	mu      sync.Mutex
-	totals  Tallies // excludes open connections, and has no rates
-	sampled Tallies // the last sample; replaced but never modified
+	replica  *replica
+	sessions openSessions
+
+	mu      sync.Mutex // taken after sessions.mu
+	totals  Tallies    // excludes open connections, and has no rates
+	sampled Tallies    // the last sample; replaced but never modified
 
 	streamDelivered, streamAcked atomic.Uint64 // include deleted streams
 }
 
-func (t *localTallies) add(serial uint64, more Tally) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.totals == nil {
-		t.totals = Tallies{}
+func (l *localTallies) add(serial uint64, more Tally) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.totals == nil {
+		l.totals = Tallies{}
 	}
-	t.totals.add(serial, more)
+	l.totals.add(serial, more)
 }
 
 func (t *Traffic) tally() Tally {
 	return Tally{ReceivedBytes: Rated{Total: t.ReceivedBytes.Load()}, SentBytes: Rated{Total: t.SentBytes.Load()}}
 }
 
-// ownTallies returns this node's current totals with the rates of the last sample. It also returns
-// that sample.
-func (n *Node) ownTallies() (now, sampled Tallies) {
+// openSessions gives access to the traffic of the open sessions. A session that ends adds its
+// traffic to the localTallies while it holds mu.
+type openSessions struct {
+	mu      sync.Locker
+	tallies func() Tallies // called with mu held
+}
+
+// sessionTallies returns the traffic of the open sessions. It is called with applyMu held.
+func (n *Node) sessionTallies() Tallies {
 	open := Tallies{}
-	n.applyMu.Lock()
 	for _, s := range n.sessions {
 		if s.traffic != nil {
 			open.add(s.vhostSerial, s.traffic.tally())
 		}
 	}
-	n.tallies.mu.Lock() // before applyMu is released, or a session that ends now would count twice
-	n.applyMu.Unlock()
-	now, sampled = Tallies{}, n.tallies.sampled
-	maps.Copy(now, n.tallies.totals)
-	n.tallies.mu.Unlock()
+	return open
+}
+
+// read returns this node's current totals with the rates of the last sample. It also returns that
+// sample.
+func (l *localTallies) read() (now, sampled Tallies) {
+	l.sessions.mu.Lock()
+	open := l.sessions.tallies()
+	l.mu.Lock() // before sessions.mu is released, or a session that ends now would count twice
+	l.sessions.mu.Unlock()
+	now, sampled = Tallies{}, l.sampled
+	maps.Copy(now, l.totals)
+	l.mu.Unlock()
 	for serial, t := range open {
 		now.add(serial, t)
 	}
@@ -144,9 +160,9 @@ func (n *Node) ownTallies() (now, sampled Tallies) {
 	return now, sampled
 }
 
-// sampleTallies computes the rates over the seconds since the last call.
-func (n *Node) sampleTallies(seconds float64) {
-	now, before := n.ownTallies()
+// sample computes the rates over the seconds since the last call.
+func (l *localTallies) sample(seconds float64) {
+	now, before := l.read()
 	for serial, t := range now {
 		last := before[serial]
 		for i, f := range t.fields() {
@@ -155,16 +171,16 @@ func (n *Node) sampleTallies(seconds float64) {
 		now[serial] = t
 	}
 	var deleted []uint64
-	inChunks(n, slices.Collect(maps.Keys(now)), func(s *fsm.State, serial uint64) {
+	inChunks(l.replica, slices.Collect(maps.Keys(now)), func(s *fsm.State, serial uint64) {
 		if !s.HasQueueOrVHost(serial) {
 			deleted = append(deleted, serial)
 		}
 	})
-	n.tallies.mu.Lock()
-	defer n.tallies.mu.Unlock()
-	n.tallies.sampled = now
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sampled = now
 	for _, serial := range deleted {
-		delete(n.tallies.totals, serial)
+		delete(l.totals, serial)
 	}
 }
 
@@ -172,8 +188,8 @@ func (n *Node) sampleTallies(seconds float64) {
 // nodes that run an earlier version or do not answer within 500 ms.
 func (n *Node) Tallies(ctx context.Context, nodes []string) Tallies {
 	sum := Tallies{}
-	own := func() Tallies { now, _ := n.ownTallies(); return now }
-	for _, answer := range callEach(ctx, n, nodes, requestTallies, own, decodeTallies) {
+	own := func() Tallies { now, _ := n.stats.tallies.read(); return now }
+	for _, answer := range callEach(ctx, &n.attachment, nodes, requestTallies, own, decodeTallies) {
 		for serial, t := range answer {
 			sum.add(serial, t)
 		}

@@ -88,7 +88,8 @@ func (n *Node) Traffic(ctx context.Context) map[fsm.SessionKey]TrafficReading {
 		boots[s.Origin.Node] = s.Origin
 	}
 	out := map[fsm.SessionKey]TrafficReading{}
-	for node, all := range callEach(ctx, n, slices.Collect(maps.Keys(boots)), requestTraffic, n.ownTraffic, decodeTraffic) {
+	nodes := slices.Collect(maps.Keys(boots))
+	for node, all := range callEach(ctx, &n.attachment, nodes, requestTraffic, n.ownTraffic, decodeTraffic) {
 		for conn, t := range all {
 			out[fsm.SessionKey{Origin: boots[node], Conn: conn}] = t
 		}

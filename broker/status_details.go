@@ -100,11 +100,11 @@ func (n *Node) details() NodeDetails {
 		PeerAddr:        n.cfg.PeerAddr,
 		Use:             use,
 		ZoneData:        n.zoneData(),
-		GetsEmpty:       n.counters.getEmpty.Load(),
-		PublishesNacked: n.counters.nacks.Load(),
+		GetsEmpty:       n.stats.counters.getEmpty.Load(),
+		PublishesNacked: n.stats.counters.nacks.Load(),
 		RepliesDropped:  n.replies.Dropped(),
 	}
-	d.PublishesThrottled = n.counters.throttled.Load()
+	d.PublishesThrottled = n.stats.counters.throttled.Load()
 	if leadership.Self {
 		d.Voters, d.VotersReachable = n.countVoters()
 	}

@@ -16,9 +16,9 @@ import (
 const viewChunk = 200
 
 // inChunks calls f for every key, and releases the state's lock after every viewChunk keys.
-func inChunks[K any](n *Node, keys []K, f func(s *fsm.State, key K)) {
+func inChunks[K any](r *replica, keys []K, f func(s *fsm.State, key K)) {
 	for chunk := range slices.Chunk(keys, viewChunk) {
-		n.replica.view(func(s *fsm.State) {
+		r.view(func(s *fsm.State) {
 			for _, key := range chunk {
 				f(s, key)
 			}
@@ -41,14 +41,14 @@ func (n *Node) QueueNames(vhost string) (names []fsm.ObjectName) {
 // old. The caller must not modify WaitingIn.
 func (n *Node) QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail {
 	queues := n.ownQueueDetails(names)
-	n.addJobsElsewhere(queues)
+	n.stats.jobs.addElsewhere(queues)
 	return queues
 }
 
 // ownQueueDetails is like QueueDetails, but counts only the jobs that each queue holds itself.
 func (n *Node) ownQueueDetails(names []fsm.ObjectName) []fsm.QueueDetail {
 	queues := make([]fsm.QueueDetail, 0, len(names))
-	inChunks(n, names, func(s *fsm.State, name fsm.ObjectName) {
+	inChunks(n.replica, names, func(s *fsm.State, name fsm.ObjectName) {
 		if q, ok := s.QueueDetail(name); ok {
 			queues = append(queues, q)
 		}
@@ -90,7 +90,7 @@ func (n *Node) Exchanges(vhost string) (exchanges []fsm.ExchangeView) {
 // Bindings lists the bindings of a virtual host, sorted by source. It omits the implicit bindings
 // of the default exchange. An empty vhost selects all virtual hosts.
 func (n *Node) Bindings(vhost string) (bindings []fsm.BindingView) {
-	inChunks(n, n.Exchanges(vhost), func(s *fsm.State, x fsm.ExchangeView) {
+	inChunks(n.replica, n.Exchanges(vhost), func(s *fsm.State, x fsm.ExchangeView) {
 		bindings = append(bindings, s.BindingsFrom(x.VHost, x.Name)...)
 	})
 	return bindings
@@ -99,7 +99,7 @@ func (n *Node) Bindings(vhost string) (bindings []fsm.BindingView) {
 // Consumers lists the consumers of a virtual host, sorted by queue. An empty vhost selects all
 // virtual hosts.
 func (n *Node) Consumers(vhost string) (consumers []fsm.ConsumerView) {
-	inChunks(n, n.QueueNames(vhost), func(s *fsm.State, name fsm.ObjectName) {
+	inChunks(n.replica, n.QueueNames(vhost), func(s *fsm.State, name fsm.ObjectName) {
 		consumers = append(consumers, s.Consumers(name.VHost, name.Name)...)
 	})
 	return consumers
@@ -113,7 +113,7 @@ func (n *Node) Sessions() (sessions []fsm.SessionView) {
 
 // Channels lists the channels of the given sessions, in the order of the sessions.
 func (n *Node) Channels(sessions []fsm.SessionView) (channels []fsm.ChannelView) {
-	inChunks(n, sessions, func(s *fsm.State, ses fsm.SessionView) {
+	inChunks(n.replica, sessions, func(s *fsm.State, ses fsm.SessionView) {
 		channels = append(channels, s.Channels(fsm.SessionKey{Origin: ses.Origin, Conn: ses.Conn})...)
 	})
 	return channels

@@ -17,12 +17,12 @@ func (n *Node) BusiestKeys(ctx context.Context, census fsm.KeyCensus) ([]fsm.Key
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case n.walkSlot <- struct{}{}:
+		case n.walker.slot <- struct{}{}:
 		}
 		if n.replica.view(func(s *fsm.State) { done = s.CountKeys(&census) }); !done {
 			time.Sleep(walkPause)
 		}
-		<-n.walkSlot
+		<-n.walker.slot
 	}
 	keys := n.Keys(census.Queue, census.Busiest())
 	slices.SortFunc(keys, census.Compare) // The counts may have changed since the census.

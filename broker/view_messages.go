@@ -25,26 +25,43 @@ const (
 // not be visited, and all others are visited exactly once. f runs with the state locked and must be
 // fast.
 func (n *Node) WalkMessages(ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (next fsm.MessagePosition, ok bool) {
-	w := messageWalk{node: n, queue: queue, position: from, visit: f, done: from.AtEnd()}
+	return n.walker.walk(ctx, queue, from, f)
+}
+
+// walker lets the walks over messages and keys take turns.
+type walker struct {
+	replica *replica
+	slot    chan struct{} // semaphore for a time slice; capacity 1
+}
+
+func newWalker(r *replica) *walker { return &walker{replica: r, slot: make(chan struct{}, 1)} }
+
+// walk implements Node.WalkMessages.
+func (k *walker) walk(
+	ctx context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
+) (next fsm.MessagePosition, ok bool) {
+	w := messageWalk{replica: k.replica, queue: queue, position: from, visit: f, done: from.AtEnd()}
 	for !w.done && ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return w.position, true
-		case n.walkSlot <- struct{}{}:
+		case k.slot <- struct{}{}:
 		}
 		w.runSlice()
 		if !w.done {
 			time.Sleep(walkPause)
 		}
-		<-n.walkSlot
+		<-k.slot
 	}
 	return w.position, !w.noQueue
 }
 
-// walkWithoutPause is like WalkMessages, but does not wait for other walks. The caller must keep
+// walkWithoutPause is like walk, but does not wait for other walks. The caller must keep
 // the walk short.
-func (n *Node) walkWithoutPause(_ context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool) (next fsm.MessagePosition, ok bool) {
-	w := messageWalk{node: n, queue: queue, position: from, visit: f, done: from.AtEnd()}
+func (k *walker) walkWithoutPause(
+	_ context.Context, queue fsm.ObjectName, from fsm.MessagePosition, f func(m *fsm.MessageView) bool,
+) (next fsm.MessagePosition, ok bool) {
+	w := messageWalk{replica: k.replica, queue: queue, position: from, visit: f, done: from.AtEnd()}
 	for !w.done {
 		w.runSlice()
 	}
@@ -53,7 +70,7 @@ func (n *Node) walkWithoutPause(_ context.Context, queue fsm.ObjectName, from fs
 
 // messageWalk holds the state of one WalkMessages call.
 type messageWalk struct {
-	node     *Node
+	replica  *replica
 	queue    fsm.ObjectName
 	position fsm.MessagePosition
 	visit    func(m *fsm.MessageView) bool
@@ -63,7 +80,7 @@ type messageWalk struct {
 
 func (w *messageWalk) runSlice() {
 	for chunk := 0; chunk < walkChunksPerSlice && !w.done; chunk++ {
-		w.node.replica.view(w.readChunk)
+		w.replica.view(w.readChunk)
 	}
 }
 

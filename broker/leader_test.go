@@ -150,7 +150,7 @@ func TestDigestMismatch(t *testing.T) {
 	})
 }
 
-func digestOf(n *Node) DigestStatus { return n.status().Digest }
+func digestOf(n *Node) DigestStatus { return n.reporter.status().Digest }
 
 // TestTick checks that the leader proposes a Tick when a timer is due, and not before.
 func TestTick(t *testing.T) {

@@ -65,7 +65,7 @@ type Node struct {
 	replies       *reply.Router
 	walker        *walker
 	stats         *statistics
-	processUse    processUseCache
+	reporter      *statusReporter
 	scrubber      *scrubber
 	shortage      shortageWatch
 
@@ -138,6 +138,11 @@ func New(cfg Config) (*Node, error) {
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
 	n.walker = newWalker(n.replica)
 	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)
+	n.reporter = &statusReporter{
+		cfg: &n.cfg, started: n.started, link: &n.attachment, ready: n.Ready,
+		replica: n.replica, applied: &n.applied, alarms: n.alarms, monitor: n.monitor,
+		scrubber: n.scrubber, counters: &n.stats.counters, replies: n.replies,
+	}
 	n.updateFromState()
 	return n, nil
 }
@@ -264,10 +269,7 @@ func (n *Node) Close() {
 
 // LiveBytes estimates the size of a snapshot, including its data files. The segments of streams
 // count only on a file system without hard links, where each snapshot has its own copy of them.
-func (n *Node) LiveBytes() (sizeBytes int64) {
-	n.replica.view(func(s *fsm.State) { sizeBytes = s.LiveBytes() })
-	return sizeBytes + n.replica.streams.Usage().CopyBytes
-}
+func (n *Node) LiveBytes() int64 { return n.replica.liveBytes() }
 
 // View calls f with the state under a read lock. f must be fast and must not keep references into
 // the state.

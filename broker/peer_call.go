@@ -37,9 +37,9 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	}
 	switch string(request) {
 	case requestStatus:
-		return json.Marshal(n.statusReply())
+		return json.Marshal(n.reporter.statusReply())
 	case requestDetails:
-		return json.Marshal(n.details())
+		return json.Marshal(n.reporter.details())
 	case requestTraffic:
 		return json.Marshal(n.ownTraffic())
 	case requestTallies:

@@ -86,6 +86,12 @@ func (r *replica) memoryBytes() (sizeBytes int64) {
 	return sizeBytes
 }
 
+// liveBytes implements Node.LiveBytes.
+func (r *replica) liveBytes() (sizeBytes int64) {
+	r.view(func(s *fsm.State) { sizeBytes = s.LiveBytes() })
+	return sizeBytes + r.streams.Usage().CopyBytes
+}
+
 // view calls f with the state locked for reading.
 func (r *replica) view(f func(*fsm.State)) {
 	r.mu.RLock()

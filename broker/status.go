@@ -99,38 +99,38 @@ type DigestStatus struct {
 }
 
 // status returns the parts of this node's NodeStatus that it can determine alone.
-func (n *Node) status() NodeStatus {
-	trouble := n.log.Trouble()
+func (r *statusReporter) status() NodeStatus {
+	trouble := r.link.log.Trouble()
 	s := NodeStatus{
-		ID:              n.cfg.Name,
+		ID:              r.cfg.Name,
 		State:           "candidate",
-		AMQP:            n.cfg.AMQPAddr,
-		AMQPS:           n.cfg.AMQPSAddr,
-		HTTP:            n.cfg.HTTPAddr,
-		HTTPS:           n.cfg.HTTPSAddr,
-		Peer:            n.cfg.PeerAddr,
-		Server:          n.self,
-		Alarms:          n.alarms.Local().Names(),
-		AlarmDetails:    n.monitor.Details(),
-		AppliedIndex:    n.applied.get(),
-		Version:         n.cfg.Version,
-		ZoneData:        n.zoneData(),
+		AMQP:            r.cfg.AMQPAddr,
+		AMQPS:           r.cfg.AMQPSAddr,
+		HTTP:            r.cfg.HTTPAddr,
+		HTTPS:           r.cfg.HTTPSAddr,
+		Peer:            r.cfg.PeerAddr,
+		Server:          r.link.self,
+		Alarms:          r.alarms.Local().Names(),
+		AlarmDetails:    r.monitor.Details(),
+		AppliedIndex:    r.applied.get(),
+		Version:         r.cfg.Version,
+		ZoneData:        r.zoneData(),
 		Supported:       feature.LevelMax,
-		DamagedMessages: n.scrubber.unrepairedTotal.Load(),
-		DamagedSegments: n.replica.streams.Damaged(),
+		DamagedMessages: r.scrubber.unrepairedTotal.Load(),
+		DamagedSegments: r.replica.streams.Damaged(),
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
 	}
-	if n.cfg.HTTPLocal {
+	if r.cfg.HTTPLocal {
 		s.HTTP = ""
 	}
-	switch leadership, _ := n.log.Leadership(); {
+	switch leadership, _ := r.link.log.Leadership(); {
 	case leadership.Self:
 		s.State = "leader"
 	case leadership.Node != "":
 		s.State = "follower"
 	}
-	n.replica.view(func(st *fsm.State) {
+	r.replica.view(func(st *fsm.State) {
 		index, hash := st.Marked()
 		s.Digest = DigestStatus{Index: index, Hash: hex.EncodeToString(hash[:])}
 		s.FeatureLevel = st.FeatureLevel()
@@ -140,38 +140,40 @@ func (n *Node) status() NodeStatus {
 
 // zoneData describes this node's time zone data. It returns the zero value if Config.ZoneData is
 // nil.
-func (n *Node) zoneData() zonedata.Status {
-	if n.cfg.ZoneData == nil {
+func (r *statusReporter) zoneData() zonedata.Status {
+	if r.cfg.ZoneData == nil {
 		return zonedata.Status{}
 	}
-	return n.cfg.ZoneData()
+	return r.cfg.ZoneData()
 }
 
 // statusReply returns this node's answer to requestStatus.
-func (n *Node) statusReply() statusReply {
-	r := statusReply{NodeStatus: n.status(), WallMillis: n.cfg.Clock.Now().UnixMilli()}
-	if r.State != "leader" {
-		return r
+func (r *statusReporter) statusReply() statusReply {
+	reply := statusReply{NodeStatus: r.status(), WallMillis: r.cfg.Clock.Now().UnixMilli()}
+	if reply.State != "leader" {
+		return reply
 	}
-	r.HeardMillis = map[string]int64{}
-	for _, m := range n.log.Members() {
-		if at := n.log.LastHeard(m.Node); !at.IsZero() {
-			r.HeardMillis[m.Node] = time.Since(at).Milliseconds()
+	reply.HeardMillis = map[string]int64{}
+	for _, m := range r.link.log.Members() {
+		if at := r.link.log.LastHeard(m.Node); !at.IsZero() {
+			reply.HeardMillis[m.Node] = time.Since(at).Milliseconds()
 		}
 	}
-	return r
+	return reply
 }
 
 // ClusterStatus fetches the status of all members in parallel and assesses the cluster's health. A
 // member that does not answer within 500 ms is reported as unreachable.
-func (n *Node) ClusterStatus(ctx context.Context) ClusterStatus {
-	out := ClusterStatus{Asked: n.cfg.Name, Nodes: []NodeStatus{}}
-	if !n.isAttached() {
+func (n *Node) ClusterStatus(ctx context.Context) ClusterStatus { return n.reporter.clusterStatus(ctx) }
+
+func (r *statusReporter) clusterStatus(ctx context.Context) ClusterStatus {
+	out := ClusterStatus{Asked: r.cfg.Name, Nodes: []NodeStatus{}}
+	if !r.link.isAttached() {
 		out.assessHealth()
 		return out
 	}
-	leadership, _ := n.log.Leadership()
-	members := n.log.Members()
+	leadership, _ := r.link.log.Leadership()
+	members := r.link.log.Members()
 	out.Term = leadership.Term
 	replies := make([]statusReply, len(members))
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -181,10 +183,10 @@ func (n *Node) ClusterStatus(ctx context.Context) ClusterStatus {
 		if m.Node == leadership.Node {
 			out.Leader = m.Name
 		}
-		calls.Go(func() { replies[i] = n.fetchStatus(ctx, m) })
+		calls.Go(func() { replies[i] = r.fetchStatus(ctx, m) })
 	}
 	calls.Wait()
-	n.replica.view(func(s *fsm.State) {
+	r.replica.view(func(s *fsm.State) {
 		out.FeatureLevel = s.FeatureLevel()
 		if allowed := s.LevelAllowed(); allowed != fsm.LevelUnheld {
 			out.FeatureLevelMax = allowed
@@ -197,23 +199,24 @@ func (n *Node) ClusterStatus(ctx context.Context) ClusterStatus {
 }
 
 // fetchStatus gets one member's status and completes it with this node's membership information.
-func (n *Node) fetchStatus(ctx context.Context, m replicated.Member) statusReply {
-	r := statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
-	if m.Node == n.self {
-		r = n.statusReply()
-	} else if answer, err := n.log.Call(ctx, m.Node, []byte(requestStatus)); err == nil {
-		if json.Unmarshal(answer, &r) != nil {
-			r = statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
+func (r *statusReporter) fetchStatus(ctx context.Context, m replicated.Member) statusReply {
+	reply := statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
+	if m.Node == r.link.self {
+		reply = r.statusReply()
+	} else if answer, err := r.link.log.Call(ctx, m.Node, []byte(requestStatus)); err == nil {
+		if json.Unmarshal(answer, &reply) != nil {
+			reply = statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
 		}
 	}
-	r.ID, r.Server, r.Voter, r.Boot = m.Name, m.Node, m.Voter, m.Boot
-	r.Version, r.Supported = cmp.Or(r.Version, m.Version), cmp.Or(r.Supported, m.FeatureLevel)
-	r.AMQP, r.AMQPS, r.Peer = cmp.Or(m.AMQP, r.AMQP), cmp.Or(m.AMQPS, r.AMQPS), cmp.Or(m.Peer, r.Peer)
-	r.HTTP, r.HTTPS = cmp.Or(m.HTTP, r.HTTP), cmp.Or(m.HTTPS, r.HTTPS)
-	if r.Alarms == nil {
-		r.Alarms = []string{}
+	reply.ID, reply.Server, reply.Voter, reply.Boot = m.Name, m.Node, m.Voter, m.Boot
+	reply.Version, reply.Supported = cmp.Or(reply.Version, m.Version), cmp.Or(reply.Supported, m.FeatureLevel)
+	reply.AMQP, reply.AMQPS = cmp.Or(m.AMQP, reply.AMQP), cmp.Or(m.AMQPS, reply.AMQPS)
+	reply.Peer = cmp.Or(m.Peer, reply.Peer)
+	reply.HTTP, reply.HTTPS = cmp.Or(m.HTTP, reply.HTTP), cmp.Or(m.HTTPS, reply.HTTPS)
+	if reply.Alarms == nil {
+		reply.Alarms = []string{}
 	}
-	return r
+	return reply
 }
 
 // addNodes adds the members' replies to c.Nodes. It computes each member's lag behind the leader,

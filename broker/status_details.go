@@ -65,23 +65,23 @@ type NodeDetails struct {
 }
 
 // details collects this node's NodeDetails, except for Voter.
-func (n *Node) details() NodeDetails {
-	sample := n.monitor.Last()
-	active := n.alarms.Local()
-	leadership, _ := n.log.Leadership()
-	use := n.processUse.read(n.offHeapBytes())
+func (r *statusReporter) details() NodeDetails {
+	sample := r.monitor.Last()
+	active := r.alarms.Local()
+	leadership, _ := r.link.log.Leadership()
+	use := r.processUse.read(r.offHeapBytes())
 	d := NodeDetails{
-		Name:            n.cfg.Name,
-		Node:            n.self,
+		Name:            r.cfg.Name,
+		Node:            r.link.self,
 		Running:         true,
 		Leader:          leadership.Self,
-		Ready:           n.Ready() == nil,
+		Ready:           r.ready() == nil,
 		Term:            leadership.Term,
-		Committed:       n.log.CommitIndex(),
-		Applied:         n.applied.get(),
-		Version:         n.cfg.Version,
+		Committed:       r.link.log.CommitIndex(),
+		Applied:         r.applied.get(),
+		Version:         r.cfg.Version,
 		PID:             os.Getpid(),
-		UptimeMillis:    time.Since(n.started).Milliseconds(),
+		UptimeMillis:    time.Since(r.started).Milliseconds(),
 		Processors:      runtime.NumCPU(),
 		Goroutines:      runtime.NumGoroutine(),
 		FDUsed:          use.Files,
@@ -90,28 +90,28 @@ func (n *Node) details() NodeDetails {
 		MemLimit:        sample.WatermarkBytes,
 		MemAlarm:        active&alarm.Memory != 0,
 		DiskFree:        sample.DiskFreeBytes,
-		DiskLimit:       n.cfg.DiskFreeLowBytes + n.LiveBytes(),
+		DiskLimit:       r.cfg.DiskFreeLowBytes + r.replica.liveBytes(),
 		DiskAlarm:       active&alarm.Disk != 0,
-		AlarmDetails:    n.monitor.Details(),
-		AMQPAddr:        n.cfg.AMQPAddr,
-		AMQPSAddr:       n.cfg.AMQPSAddr,
-		HTTPAddr:        n.cfg.HTTPAddr,
-		HTTPSAddr:       n.cfg.HTTPSAddr,
-		PeerAddr:        n.cfg.PeerAddr,
+		AlarmDetails:    r.monitor.Details(),
+		AMQPAddr:        r.cfg.AMQPAddr,
+		AMQPSAddr:       r.cfg.AMQPSAddr,
+		HTTPAddr:        r.cfg.HTTPAddr,
+		HTTPSAddr:       r.cfg.HTTPSAddr,
+		PeerAddr:        r.cfg.PeerAddr,
 		Use:             use,
-		ZoneData:        n.zoneData(),
-		GetsEmpty:       n.stats.counters.getEmpty.Load(),
-		PublishesNacked: n.stats.counters.nacks.Load(),
-		RepliesDropped:  n.replies.Dropped(),
+		ZoneData:        r.zoneData(),
+		GetsEmpty:       r.counters.getEmpty.Load(),
+		PublishesNacked: r.counters.nacks.Load(),
+		RepliesDropped:  r.replies.Dropped(),
 	}
-	d.PublishesThrottled = n.stats.counters.throttled.Load()
+	d.PublishesThrottled = r.counters.throttled.Load()
 	if leadership.Self {
-		d.Voters, d.VotersReachable = n.countVoters()
+		d.Voters, d.VotersReachable = r.countVoters()
 	}
-	if n.cfg.Certificates != nil {
-		d.Certificates = n.cfg.Certificates()
+	if r.cfg.Certificates != nil {
+		d.Certificates = r.cfg.Certificates()
 	}
-	n.replica.view(func(s *fsm.State) { d.Sessions = s.OriginSessions(n.self) })
+	r.replica.view(func(s *fsm.State) { d.Sessions = s.OriginSessions(r.link.self) })
 	return d
 }
 
@@ -121,10 +121,10 @@ const reachableWithin = 2 * time.Second
 
 // countVoters returns the number of voters and how many of them are reachable. Only the leader has
 // that information.
-func (n *Node) countVoters() (all, reachable int) {
-	voters := n.voters()
+func (r *statusReporter) countVoters() (all, reachable int) {
+	voters := r.link.voters()
 	for _, node := range voters {
-		if node == n.self || time.Since(n.log.LastHeard(node)) < reachableWithin {
+		if node == r.link.self || time.Since(r.link.log.LastHeard(node)) < reachableWithin {
 			reachable++
 		}
 	}
@@ -132,13 +132,18 @@ func (n *Node) countVoters() (all, reachable int) {
 }
 
 // OwnDetails returns this node's details. Before Run, only the name and the addresses are set.
-func (n *Node) OwnDetails() NodeDetails {
-	if !n.isAttached() {
-		return NodeDetails{Name: n.cfg.Name, AMQPAddr: n.cfg.AMQPAddr, AMQPSAddr: n.cfg.AMQPSAddr, HTTPAddr: n.cfg.HTTPAddr, HTTPSAddr: n.cfg.HTTPSAddr, PeerAddr: n.cfg.PeerAddr}
+func (n *Node) OwnDetails() NodeDetails { return n.reporter.ownDetails() }
+
+func (r *statusReporter) ownDetails() NodeDetails {
+	if !r.link.isAttached() {
+		return NodeDetails{
+			Name: r.cfg.Name, AMQPAddr: r.cfg.AMQPAddr, AMQPSAddr: r.cfg.AMQPSAddr,
+			HTTPAddr: r.cfg.HTTPAddr, HTTPSAddr: r.cfg.HTTPSAddr, PeerAddr: r.cfg.PeerAddr,
+		}
 	}
-	d := n.details()
-	for _, m := range n.log.Members() {
-		if m.Node == n.self {
+	d := r.details()
+	for _, m := range r.link.log.Members() {
+		if m.Node == r.link.self {
 			d.Voter = m.Voter
 		}
 	}
@@ -147,29 +152,36 @@ func (n *Node) OwnDetails() NodeDetails {
 
 // Details fetches the details of all members in parallel and sorts them by name. A member that does
 // not answer within 500 ms is reported as not running.
-func (n *Node) Details(ctx context.Context) []NodeDetails {
-	if !n.isAttached() {
-		return []NodeDetails{n.OwnDetails()}
+func (n *Node) Details(ctx context.Context) []NodeDetails { return n.reporter.allDetails(ctx) }
+
+func (r *statusReporter) allDetails(ctx context.Context) []NodeDetails {
+	if !r.link.isAttached() {
+		return []NodeDetails{r.ownDetails()}
 	}
-	members := n.log.Members()
+	members := r.link.log.Members()
 	out := make([]NodeDetails, len(members))
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var calls sync.WaitGroup
 	for i, m := range members {
-		calls.Go(func() { out[i] = n.fetchDetails(ctx, m) })
+		calls.Go(func() { out[i] = r.fetchDetails(ctx, m) })
 	}
 	calls.Wait()
 	slices.SortFunc(out, func(a, b NodeDetails) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
-func (n *Node) fetchDetails(ctx context.Context, m replicated.Member) NodeDetails {
+func (r *statusReporter) fetchDetails(ctx context.Context, m replicated.Member) NodeDetails {
 	var d NodeDetails
-	if m.Node == n.self {
-		d = n.details()
-	} else if answer, err := n.log.Call(ctx, m.Node, []byte(requestDetails)); err != nil || json.Unmarshal(answer, &d) != nil {
-		d = NodeDetails{AMQPAddr: m.AMQP, AMQPSAddr: m.AMQPS, HTTPAddr: m.HTTP, HTTPSAddr: m.HTTPS, PeerAddr: m.Peer}
+	if m.Node == r.link.self {
+		d = r.details()
+	} else {
+		answer, err := r.link.log.Call(ctx, m.Node, []byte(requestDetails))
+		if err != nil || json.Unmarshal(answer, &d) != nil {
+			d = NodeDetails{
+				AMQPAddr: m.AMQP, AMQPSAddr: m.AMQPS, HTTPAddr: m.HTTP, HTTPSAddr: m.HTTPS, PeerAddr: m.Peer,
+			}
+		}
 	}
 	d.Name, d.Node, d.Voter = m.Name, m.Node, m.Voter
 	return d
@@ -177,26 +189,26 @@ func (n *Node) fetchDetails(ctx context.Context, m replicated.Member) NodeDetail
 
 // AMQPAddrs returns the advertised AMQP addresses of all members.
 func (n *Node) AMQPAddrs() []string {
-	return n.listenerAddrs(func(m replicated.Member) string { return m.AMQP })
+	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.AMQP })
 }
 
 // AMQPSAddrs returns the addresses of the members that have a listener for AMQP over TLS.
 func (n *Node) AMQPSAddrs() []string {
-	return n.listenerAddrs(func(m replicated.Member) string { return m.AMQPS })
+	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.AMQPS })
 }
 
 // HTTPAddrs returns the advertised HTTP addresses of all members.
 func (n *Node) HTTPAddrs() []string {
-	return n.listenerAddrs(func(m replicated.Member) string { return m.HTTP })
+	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.HTTP })
 }
 
 // HTTPSAddrs returns the HTTPS addresses of the members that have an HTTPS listener.
 func (n *Node) HTTPSAddrs() []string {
-	return n.listenerAddrs(func(m replicated.Member) string { return m.HTTPS })
+	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.HTTPS })
 }
 
-func (n *Node) listenerAddrs(addrOf func(replicated.Member) string) (addrs []string) {
-	for _, m := range n.log.Members() {
+func (r *statusReporter) listenerAddrs(addrOf func(replicated.Member) string) (addrs []string) {
+	for _, m := range r.link.log.Members() {
 		if addr := addrOf(m); addr != "" {
 			addrs = append(addrs, addr)
 		}

@@ -161,8 +161,8 @@ func (u *ProcessUse) readIO() {
 
 // offHeapBytes returns the memory that message bodies use outside the Go heap. Bodies in data files
 // do not count.
-func (n *Node) offHeapBytes() int64 {
-	if a, outside := n.cfg.Chunks.(interface{ Stats() arena.Stats }); outside {
+func (r *statusReporter) offHeapBytes() int64 {
+	if a, outside := r.cfg.Chunks.(interface{ Stats() arena.Stats }); outside {
 		return a.Stats().LentBytes
 	}
 	return 0

@@ -1,0 +1,27 @@
+package broker
+
+import (
+	"time"
+
+	"github.com/triagemq/triagemq/broker/internal/alarm"
+	"github.com/triagemq/triagemq/broker/internal/reply"
+)
+
+// statusReporter describes this node, and collects the descriptions of the other members. It only
+// reads its sources, each of which is safe for concurrent use.
+type statusReporter struct {
+	cfg     *Config
+	started time.Time
+	link    *attachment
+	ready   func() error // see Node.Ready
+
+	replica  *replica
+	applied  *appliedIndex
+	alarms   *alarm.Tracker
+	monitor  *alarm.Monitor
+	scrubber *scrubber
+	counters *counters
+	replies  *reply.Router
+
+	processUse processUseCache
+}

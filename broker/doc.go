@@ -68,14 +68,23 @@
 //	reply     direct reply-to                        used by directreply.go
 //	scrub     the schedule of the two scrubbers      used by replica_scrub.go
 //
+// Five more components are in this package, because they share types with its API. New gives each
+// of them the parts of the node that it needs, and the exported methods of Node delegate to them:
+//
+//	receiver        receives, long polls and their memory     request_receive.go, request_poll.go
+//	statistics      rates, history, tallies and job counts    stats*.go
+//	statusReporter  the status and details of the members     status*.go
+//	scrubber        verifying and repairing files             replica_scrub.go
+//	walker          taking turns at browsing messages         view_messages.go
+//
 // # Goroutines
 //
 // Run executes the origin loop, which opens boots, detects the loss of quorum and notifies handlers
 // of alarms. It also starts and joins the sender, the resource monitor, the propagation of alarms,
-// the rate sampler, the offloader, the two scrubbers and, in a new cluster, the creation of the
-// first user. Lead starts the leader's goroutines, and Follow joins them. Close joins the writer of
-// stream segments (package segment). Apply, Freeze and Restore run on the log's goroutine.
-// Everything else runs on its caller's goroutine.
+// the statistics (the rate sampler and the scan for dead letters), the offloader, the two scrubbers
+// and, in a new cluster, the creation of the first user. Lead starts the leader's goroutines, and
+// Follow joins them. Close joins the writer of stream segments (package segment). Apply, Freeze and
+// Restore run on the log's goroutine. Everything else runs on its caller's goroutine.
 //
 // # Lock order
 //
@@ -84,6 +93,9 @@
 //     it.
 //  3. The pipeline's mutex guards the lanes, the window and the stream position.
 //  4. The other locks (alarms, rates, inputs, tallies, digests, clocks, waiters, polls) are leaves.
+//
+// The caches of the counts of jobs, dead letters and paged-out messages each hold their lock while
+// they count, so they take it before replica.mu.
 //
 // Handlers are called with applyMu held, and during an entry also with replica.mu held. They must
 // therefore neither block nor call back into the node.

@@ -38,7 +38,7 @@ func (n *Node) updateFromState() {
 	n.replica.view(func(s *fsm.State) {
 		n.level.Store(s.FeatureLevel())
 		moves = s.MovesRunning()
-		n.polls.serveChanged(s)
+		n.receiver.polls.serveChanged(s)
 		if !n.publishRates.IsEmpty() {
 			n.publishRates.SetNodes(s.OpenOrigins())
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/clock"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // The leader maintains the virtual clock, which timestamps log entries and drives the state
@@ -36,7 +35,7 @@ const (
 // them.
 func (n *Node) termStartMillis(ctx context.Context) int64 {
 	state := n.stateMillis()
-	lag, _ := n.clockLag()
+	lag, _ := n.replica.clockLag()
 	attached := time.NewTimer(clockFetchTimeout)
 	defer attached.Stop()
 	select {
@@ -59,18 +58,11 @@ func (n *Node) termStartMillis(ctx context.Context) int64 {
 	}
 }
 
-// clockLag returns the lag that the log has recorded. ok is false if the feature level is too low
-// to record it.
-func (n *Node) clockLag() (lag command.ClockLag, ok bool) {
-	n.replica.view(func(s *fsm.State) { lag, ok = s.ClockLag(), s.FeatureLevel() >= feature.Level3 })
-	return lag, ok
-}
-
 // lagItem returns an item that records how far the virtual clock is behind wallMillis, or nil if
 // the logged lag is close enough. A logged lag that is too large can only delay timers, so it is
 // kept until the actual lag has halved.
 func (l *leaderState) lagItem(wallMillis int64) []byte {
-	lag, ok := l.node.clockLag()
+	lag, ok := l.node.replica.clockLag()
 	logged, current := int64(lag.Millis), wallMillis-l.clock.NowMillis()
 	if !ok || max(current, -current) >= clock.FarOff.Milliseconds() {
 		return nil

@@ -55,9 +55,8 @@ type Node struct {
 	operatorCalls *operatorCalls
 	shared        sharedSessions
 	blockedSends  atomic.Int32 // Send calls that have found an alarm and not returned yet
-	polls         pollTable
-	replyMemory   *semaphore.Weighted // in bytes; for the replies to receives
-	publishRates  throttle.Table      // changed with applyMu held
+	receiver      *receiver
+	publishRates  throttle.Table // changed with applyMu held
 	alarms        *alarm.Tracker
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
@@ -120,8 +119,6 @@ func New(cfg Config) (*Node, error) {
 	n.monitor = alarm.NewMonitor(cfg.alarmConfig(), monitoredReplica{n}, n.alarms)
 	n.operatorCalls = newOperatorCalls()
 	n.shared.byKey = map[sharedKey]*sharedSession{}
-	n.polls.lines = map[uint64]*pollLine{}
-	n.replyMemory = semaphore.NewWeighted(replyBytesMax)
 	n.backupSlots = make(chan struct{}, backupsMax)
 	n.auditSlots = make(chan struct{}, auditCallsMax)
 	n.replies = reply.NewRouter(replyNetwork{n}, n.logger)
@@ -130,12 +127,17 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n.keyring = auth.NewKeyring(keyDirectory{n}, n.auth)
+	polls := newPollTable(n.phase)
 	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{
-		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: &n.polls, RateMeter: (*rateMeter)(n),
+		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: polls, RateMeter: (*rateMeter)(n),
 		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt,
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
+	n.receiver = &receiver{
+		requests: n, shared: &n.shared, replica: n.replica, clock: cfg.Clock,
+		polls: polls, replyMemory: semaphore.NewWeighted(replyBytesMax),
+	}
 	n.walker = newWalker(n.replica)
 	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)
 	n.reporter = &statusReporter{

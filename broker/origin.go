@@ -53,7 +53,7 @@ func (n *Node) setPhase(p phase) {
 	n.live.Set(p == phaseLive)
 	n.updateAccepting()
 	if p != phaseLive {
-		n.polls.wakeAll()
+		n.receiver.polls.wakeAll()
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -90,6 +91,13 @@ func (r *replica) memoryBytes() (sizeBytes int64) {
 func (r *replica) liveBytes() (sizeBytes int64) {
 	r.view(func(s *fsm.State) { sizeBytes = s.LiveBytes() })
 	return sizeBytes + r.streams.Usage().CopyBytes
+}
+
+// clockLag returns the lag that the log has recorded. ok is false if the feature level is too low
+// to record it.
+func (r *replica) clockLag() (lag command.ClockLag, ok bool) {
+	r.view(func(s *fsm.State) { lag, ok = s.ClockLag(), s.FeatureLevel() >= feature.Level3 })
+	return lag, ok
 }
 
 // view calls f with the state locked for reading.

@@ -18,9 +18,15 @@ import (
 // pollTable holds this node's long polls. It implements fsm.Watcher. Its size is limited by the
 // number of concurrent requests that the front end admits.
 type pollTable struct {
+	phase func() phase // the node's
+
 	mu      sync.Mutex           // taken after replica.mu, and otherwise a leaf
 	lines   map[uint64]*pollLine // by the queue's serial; no line is empty and without claims
 	changed []*pollLine          // the lines whose queues the current entry has reported
+}
+
+func newPollTable(phase func() phase) *pollTable {
+	return &pollTable{phase: phase, lines: map[uint64]*pollLine{}}
 }
 
 // pollLine holds the polls of one queue.
@@ -42,26 +48,25 @@ type poll struct {
 	claim int
 }
 
-// joinPolls puts a receive in its queue's line. The caller must call leavePolls when it stops
-// waiting, or when it has used its turn.
-func (n *Node) joinPolls(r *receiveCall) *poll {
-	p, t := &poll{call: r, turn: make(chan struct{})}, &n.polls
-	n.replica.view(func(s *fsm.State) {
-		view := r.viewOf(s)
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		// The repetition of an earlier attempt needs no new message, so it must not wait for one.
-		if n.phase() != phaseLive || !mustWait(view) || r.spec.AttemptID != "" && hasMessages(view) {
-			p.wake(view)
-			return
-		}
-		if p.line = t.lines[view.Queue]; p.line == nil {
-			p.line = &pollLine{queue: view.Queue}
-			t.lines[view.Queue] = p.line
-		}
-		p.place = p.line.waiting.PushBack(p)
-		t.serve(s, p.line)
-	})
+// join puts a receive in its queue's line. The caller must call leave when it stops waiting, or
+// when it has used its turn.
+func (t *pollTable) join(s *fsm.State, r *receiveCall) *poll {
+	p := &poll{call: r, turn: make(chan struct{})}
+	view := r.viewOf(s)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// The repetition of an earlier attempt needs no new message, so it must not wait for one.
+	if t.phase() != phaseLive || !mustWait(view) || r.spec.AttemptID != "" && hasMessages(view) {
+		p.wake(view)
+		return p
+	}
+	p.line = t.lines[view.Queue]
+	if p.line == nil {
+		p.line = &pollLine{queue: view.Queue}
+		t.lines[view.Queue] = p.line
+	}
+	p.place = p.line.waiting.PushBack(p)
+	t.serve(s, p.line)
 	return p
 }
 
@@ -70,20 +75,17 @@ func mustWait(view fsm.ReceiveView) bool {
 	return view.Code == fsm.OK || view.Code == fsm.ResourceError
 }
 
-// leavePolls removes a poll from its line, and passes its claim on.
-func (n *Node) leavePolls(p *poll) {
-	t := &n.polls
-	n.replica.view(func(s *fsm.State) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		line := p.line
-		if line == nil {
-			return
-		}
-		line.claimed -= p.claim
-		p.remove()
-		t.serve(s, line)
-	})
+// leave removes a poll from its line, and passes its claim on.
+func (t *pollTable) leave(s *fsm.State, p *poll) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	line := p.line
+	if line == nil {
+		return
+	}
+	line.claimed -= p.claim
+	p.remove()
+	t.serve(s, line)
 }
 
 // serve wakes the polls at the front of a line that have something to do.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -30,7 +32,7 @@ type ReceiveSpec struct {
 type Received struct {
 	Messages []fsm.Effect // Leased effects
 
-	node          *Node
+	memory        *semaphore.Weighted
 	reservedBytes int64
 }
 
@@ -38,7 +40,7 @@ type Received struct {
 // to its client. The leases are not affected.
 func (r *Received) Close() {
 	if r.reservedBytes > 0 {
-		r.node.replyMemory.Release(r.reservedBytes)
+		r.memory.Release(r.reservedBytes)
 	}
 	*r = Received{}
 }
@@ -72,10 +74,34 @@ const (
 // The errors are those of Request, and ErrBusy if the memory for replies stays exhausted. If ctx
 // ends, any messages that the call has leased become ready again.
 func (n *Node) Receive(ctx context.Context, who Principal, spec ReceiveSpec) (Received, error) {
-	if accepting, _ := n.Accepting(); !accepting {
+	return n.receiver.receive(ctx, who, spec)
+}
+
+// receiver runs the calls of Receive. It owns the lines of the long polls, and the memory for
+// replies.
+type receiver struct {
+	requests requestRunner
+	shared   *sharedSessions
+	replica  *replica
+	clock    Clock
+
+	polls       *pollTable
+	replyMemory *semaphore.Weighted // in bytes
+}
+
+// requestRunner is the part of a Node through which a receiver reaches the log.
+type requestRunner interface {
+	Accepting() (bool, <-chan struct{})
+	phase() phase
+	ReadBarrier(ctx context.Context) error
+	request(context.Context, sharedKey, BuildRequest, func(*sharedSession, *Reply)) (Reply, error)
+}
+
+func (v *receiver) receive(ctx context.Context, who Principal, spec ReceiveSpec) (Received, error) {
+	if accepting, _ := v.requests.Accepting(); !accepting {
 		return Received{}, ErrNotAccepting
 	}
-	r := &receiveCall{node: n, who: who, spec: spec}
+	r := &receiveCall{receiver: v, who: who, spec: spec}
 	if spec.Wait > 0 {
 		if received, finished, err := r.longPoll(ctx); finished {
 			return received, err
@@ -86,7 +112,7 @@ func (n *Node) Receive(ctx context.Context, who Principal, spec ReceiveSpec) (Re
 
 // receiveCall is the state of one call of Receive. Its goroutine alone modifies it.
 type receiveCall struct {
-	node *Node
+	*receiver
 	who  Principal
 	spec ReceiveSpec
 
@@ -103,8 +129,17 @@ func (r *receiveCall) viewOf(s *fsm.State) fsm.ReceiveView {
 }
 
 func (r *receiveCall) view() (view fsm.ReceiveView) {
-	r.node.replica.view(func(s *fsm.State) { view = r.viewOf(s) })
+	r.replica.view(func(s *fsm.State) { view = r.viewOf(s) })
 	return view
+}
+
+func (r *receiveCall) joinPolls() (p *poll) {
+	r.replica.view(func(s *fsm.State) { p = r.polls.join(s, r) })
+	return p
+}
+
+func (r *receiveCall) leavePolls(p *poll) {
+	r.replica.view(func(s *fsm.State) { r.polls.leave(s, p) })
 }
 
 // longPoll takes turns with the queue's other polls until it has messages. finished is false if the
@@ -113,22 +148,22 @@ func (r *receiveCall) longPoll(ctx context.Context) (received Received, finished
 	timeout := time.NewTimer(r.spec.Wait)
 	defer timeout.Stop()
 	for {
-		p := r.node.joinPolls(r)
+		p := r.joinPolls()
 		select {
 		case <-p.turn:
 		case <-timeout.C:
-			r.node.leavePolls(p)
+			r.leavePolls(p)
 			r.waited = true
 			return Received{}, false, nil
 		case <-r.spec.Stop:
-			r.node.leavePolls(p)
+			r.leavePolls(p)
 			return Received{}, true, nil
 		case <-ctx.Done():
-			r.node.leavePolls(p)
+			r.leavePolls(p)
 			return Received{}, true, ctx.Err()
 		}
 		received, finished, err = r.takeTurn(ctx, p.view)
-		r.node.leavePolls(p)
+		r.leavePolls(p)
 		if finished {
 			return received, true, r.longPollError(err)
 		}
@@ -138,7 +173,7 @@ func (r *receiveCall) longPoll(ctx context.Context) (received Received, finished
 // takeTurn acts on the view that has woken a long poll.
 func (r *receiveCall) takeTurn(ctx context.Context, view fsm.ReceiveView) (received Received, finished bool, err error) {
 	switch {
-	case r.node.phase() != phaseLive:
+	case r.requests.phase() != phaseLive:
 		return Received{}, true, nil
 	case hasMessages(view):
 		received, err = r.attempt(ctx, view)
@@ -149,7 +184,7 @@ func (r *receiveCall) takeTurn(ctx context.Context, view fsm.ReceiveView) (recei
 		return Received{}, true, &Refusal{Code: view.Code, Text: view.Text}
 	}
 	// Another node may just have created the queue, or granted the permission.
-	r.caughtUp, err = true, r.node.ReadBarrier(ctx)
+	r.caughtUp, err = true, r.requests.ReadBarrier(ctx)
 	return Received{}, err != nil, err
 }
 
@@ -166,7 +201,7 @@ func (r *receiveCall) shortPoll(ctx context.Context) (received Received, err err
 		switch {
 		case view.Code != fsm.OK:
 			err = &Refusal{Code: view.Code, Text: view.Text}
-		case view.Messages == 0 && r.node.mustRecordUse(view):
+		case view.Messages == 0 && r.mustRecordUse(view):
 			return r.attempt(ctx, view)
 		case view.Messages == 0:
 			return Received{}, nil
@@ -185,12 +220,12 @@ func (r *receiveCall) shortPoll(ctx context.Context) (received Received, err err
 
 // mustRecordUse reports whether a queue with x-expires is due for a Receive, which shows that the
 // queue is still in use.
-func (n *Node) mustRecordUse(view fsm.ReceiveView) bool {
+func (v *receiver) mustRecordUse(view fsm.ReceiveView) bool {
 	if view.UseByMillis == 0 {
 		return false
 	}
-	lag, _ := n.clockLag()
-	return n.cfg.Clock.Now().UnixMilli()-int64(lag.Millis) >= view.UseByMillis
+	lag, _ := v.replica.clockLag()
+	return v.clock.Now().UnixMilli()-int64(lag.Millis) >= view.UseByMillis
 }
 
 // catchUp runs a read barrier. A long poll that has waited in vain does not fail because the
@@ -198,17 +233,17 @@ func (n *Node) mustRecordUse(view fsm.ReceiveView) bool {
 func (r *receiveCall) catchUp(ctx context.Context) error {
 	r.caughtUp = true
 	if !r.waited {
-		return r.node.ReadBarrier(ctx)
+		return r.requests.ReadBarrier(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastLookTimeout)
 	defer cancel()
-	_ = r.node.ReadBarrier(ctx)
+	_ = r.requests.ReadBarrier(ctx)
 	return nil
 }
 
 // longPollError returns nil for the errors that end a long poll with an empty result.
 func (r *receiveCall) longPollError(err error) error {
-	if isLeaseLimit(err) || errors.Is(err, ErrNotAccepting) && r.node.phase() >= phaseStopping {
+	if isLeaseLimit(err) || errors.Is(err, ErrNotAccepting) && r.requests.phase() >= phaseStopping {
 		return nil
 	}
 	return err
@@ -224,28 +259,29 @@ func isLeaseLimit(err error) bool {
 
 // attempt reserves memory for a reply and runs one Receive command, which may return nothing.
 func (r *receiveCall) attempt(ctx context.Context, view fsm.ReceiveView) (Received, error) {
-	n, reservedBytes := r.node, r.reservation(view)
-	if err := n.reserveReply(ctx, reservedBytes); err != nil {
+	reservedBytes := r.reservation(view)
+	if err := r.reserveReply(ctx, reservedBytes); err != nil {
 		return Received{}, err
 	}
 	// giveUp may run on the apply goroutine, after this call has returned.
 	giveUp := func(s *sharedSession, reply *Reply) {
-		n.replyMemory.Release(reservedBytes)
+		r.replyMemory.Release(reservedBytes)
 		if reply != nil {
 			r.returnMessages(s, reply.Items)
 		}
 	}
-	reply, err := n.request(ctx, sharedKey{Principal: r.who}, func(ref command.Ref, request uint64) command.Command {
+	build := func(ref command.Ref, request uint64) command.Command {
 		return &command.Receive{
 			Ref: ref, Request: request, Queue: r.spec.Queue, Messages: r.spec.Messages,
 			VisibilityMillis: r.spec.VisibilityMillis, BytesMax: uint32(reservedBytes), AttemptID: r.spec.AttemptID,
 		}
-	}, giveUp)
+	}
+	reply, err := r.requests.request(ctx, sharedKey{Principal: r.who}, build, giveUp)
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown):
 		return Received{}, err
 	case ctx.Err() != nil:
-		giveUp(n.shared.get(sharedKey{Principal: r.who}), &reply)
+		giveUp(r.shared.get(sharedKey{Principal: r.who}), &reply)
 		return Received{}, ctx.Err()
 	}
 	var usedBytes int64
@@ -255,8 +291,8 @@ func (r *receiveCall) attempt(ctx context.Context, view fsm.ReceiveView) (Receiv
 	if usedBytes = min(usedBytes, reservedBytes); len(reply.Items) == 0 {
 		r.neededBytes = int64(reply.Count)
 	}
-	n.replyMemory.Release(reservedBytes - usedBytes)
-	return Received{Messages: reply.Items, node: n, reservedBytes: usedBytes}, err
+	r.replyMemory.Release(reservedBytes - usedBytes)
+	return Received{Messages: reply.Items, memory: r.replyMemory, reservedBytes: usedBytes}, err
 }
 
 // reservation returns the size to reserve for a reply, which allows for messages of twice the
@@ -267,14 +303,14 @@ func (r *receiveCall) reservation(view fsm.ReceiveView) int64 {
 	return min(max(expected, r.neededBytes), replyBytesMax)
 }
 
-func (n *Node) reserveReply(ctx context.Context, sizeBytes int64) error {
-	if n.replyMemory.TryAcquire(sizeBytes) {
+func (v *receiver) reserveReply(ctx context.Context, sizeBytes int64) error {
+	if v.replyMemory.TryAcquire(sizeBytes) {
 		return nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, replyWaitMax)
 	defer cancel()
 	switch {
-	case n.replyMemory.Acquire(bounded, sizeBytes) == nil:
+	case v.replyMemory.Acquire(bounded, sizeBytes) == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -295,5 +331,5 @@ func (r *receiveCall) returnMessages(s *sharedSession, leased []fsm.Effect) {
 	for i := range leased {
 		c.Extensions = append(c.Extensions, command.Extension{Handle: leased[i].Lease.Handle})
 	}
-	r.node.pipeline.Push(&s.lane, c.Append(nil))
+	s.push(&c)
 }

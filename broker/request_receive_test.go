@@ -92,7 +92,7 @@ func withQueue(t *testing.T, f func(t *testing.T, c *memCluster, n *Node)) {
 		f(t, c, c.nodes[1].node)
 		synctest.Wait()
 		for i, m := range c.nodes {
-			if m.node.polls.Watching() || !m.node.replyMemory.TryAcquire(replyBytesMax) {
+			if m.node.receiver.polls.Watching() || !m.node.receiver.replyMemory.TryAcquire(replyBytesMax) {
 				t.Errorf("node %d still has a line of polls or a reservation", i)
 			}
 		}
@@ -223,12 +223,12 @@ func TestPollThatLeavesPassesItsTurnOn(t *testing.T) {
 	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
 		ctx, disconnect := context.WithCancel(t.Context())
 		first, second := startReceive(ctx, n, longPollOf("q")), startReceive(t.Context(), n, longPollOf("q"))
-		n.replyMemory.TryAcquire(replyBytesMax) // keeps the first poll from using its turn
+		n.receiver.replyMemory.TryAcquire(replyBytesMax) // keeps the first poll from using its turn
 		mustSend(t, n, "m")
 		wantWaiting(t, first)
 		disconnect()
 		finished(t, first)
-		n.replyMemory.Release(replyBytesMax)
+		n.receiver.replyMemory.Release(replyBytesMax)
 		wantBodies(t, second, "m")
 	})
 }
@@ -414,7 +414,7 @@ func TestReplyMemoryIsBounded(t *testing.T) {
 
 		// Other replies hold nearly all of the memory.
 		const othersBytes = replyBytesMax - 1<<19
-		n.replyMemory.TryAcquire(othersBytes)
+		n.receiver.replyMemory.TryAcquire(othersBytes)
 		if _, err := n.Receive(t.Context(), guest, spec); err != ErrBusy {
 			t.Errorf("Receive() without memory for the reply = %v, want ErrBusy", err)
 		}
@@ -423,7 +423,7 @@ func TestReplyMemoryIsBounded(t *testing.T) {
 		}
 		poll := startReceive(t.Context(), n, spec)
 		wantWaiting(t, poll)
-		n.replyMemory.Release(othersBytes)
+		n.receiver.replyMemory.Release(othersBytes)
 		if r := finished(t, poll); len(r.bodies) != 1 || r.bodies[0] != large {
 			t.Errorf("Receive() = %d messages, %v, want the large one", len(r.bodies), r.err)
 		}
@@ -436,7 +436,7 @@ func TestReplyMemoryIsBounded(t *testing.T) {
 		received, err := n.Receive(t.Context(), guest, spec)
 		must(t, err)
 		defer received.Close()
-		if n.replyMemory.TryAcquire(replyBytesMax - 1<<20 + 1) {
+		if n.receiver.replyMemory.TryAcquire(replyBytesMax - 1<<20 + 1) {
 			t.Error("a reply does not hold memory for its messages")
 		}
 	})

@@ -158,6 +158,9 @@ func (s *sharedSession) submit(ctx context.Context, c command.Command) error {
 	}
 }
 
+// push passes a command to the pipeline without blocking. Nothing waits for its reply.
+func (s *sharedSession) push(c command.Command) { s.node.pipeline.Push(&s.lane, c.Append(nil)) }
+
 // cancel removes a call whose command was not submitted, and returns the error to report.
 func (s *sharedSession) cancel(id uint64, c *requestCall, err error) error {
 	if s.leave(id, nil) {

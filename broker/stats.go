@@ -6,7 +6,7 @@ import (
 )
 
 // statistics holds the components that count and sample what happens on a node. They only observe
-// the replicated state, and each has its own lock.
+// the replicated state, and each synchronizes its own state.
 type statistics struct {
 	counters counters
 	tallies  *localTallies

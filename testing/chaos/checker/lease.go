@@ -126,8 +126,8 @@ func (c *leaseChecker) checkSuccessor(id uint64, l, next *lease) {
 	}
 }
 
-// mayBeExtendedAfter reports whether a confirmed extension may have been applied only after the next
-// lease had begun, which a late handle allows.
+// mayBeExtendedAfter reports whether a confirmed extension may have been applied only after the
+// next lease had begun, which a late handle allows.
 func (l *lease) mayBeExtendedAfter(next *lease) bool {
 	confirmed := l.extendConfirmed
 	return confirmed.index > next.requested.index && !l.unextended.isEarly(confirmed.time+int64(leaseSlack))

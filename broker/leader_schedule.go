@@ -116,14 +116,32 @@ func fireCommand(sc *fsm.ScheduleView, nowMillis int64) (*command.FireSchedule, 
 // NextRun returns the time of the first run that a schedule has not executed, which may be in the
 // past. plan is the schedule's parsed cron expression.
 //
-// A leader that read the expression or the zone differently may have stored another time. The state
-// machine accepts a run at or after the stored time, so the later of the two times counts.
+// The state machine accepts no run before the stored time, so a run that was planned too late
+// keeps that time unless scheduler.replan has moved it.
 func NextRun(plan *cron.Plan, sc *fsm.ScheduleView) time.Time {
-	next := plan.Next(time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.AfterMillis))
+	next := plannedRun(plan, sc)
 	if sc.NextMillis != 0 && sc.NextMillis > next.UnixMilli() {
 		return time.UnixMilli(sc.NextMillis).In(plan.Zone())
 	}
 	return next
+}
+
+// plannedRun returns the run that a schedule's stored time stands for. The two differ if an earlier
+// leader read the expression or the zone differently. The stored time then stands for the nearest
+// run that has not been handled. For example, if the old rules ran today's job an hour early, then
+// today's run seems to be outstanding, but the stored time is nearer to tomorrow's.
+func plannedRun(plan *cron.Plan, sc *fsm.ScheduleView) time.Time {
+	start, stored := time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.NextMillis)
+	first := plan.Next(start, time.UnixMilli(sc.AfterMillis))
+	if first.IsZero() || !first.Before(stored) {
+		return first
+	}
+	before, _ := plan.Latest(start, first, stored)
+	after := plan.Next(start, before)
+	if !after.IsZero() && after.Sub(stored) < stored.Sub(before) {
+		return after
+	}
+	return before
 }
 
 // EarliestRunMillis returns the earliest next run of the schedules that have a stored time, or 0 if

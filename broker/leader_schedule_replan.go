@@ -3,7 +3,6 @@ package broker
 import (
 	"math"
 	"slices"
-	"time"
 
 	"github.com/triagemq/triagemq/broker/cron"
 	"github.com/triagemq/triagemq/fsm"
@@ -50,14 +49,8 @@ func replanCommand(sc *fsm.ScheduleView, nowMillis int64) *command.FireSchedule 
 	if err != nil {
 		return nil // fireDue reports it.
 	}
-	start, stored := time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.NextMillis)
-	next := plan.Next(start, time.UnixMilli(sc.AfterMillis))
-	if next.UnixMilli() <= nowMillis || !next.Before(stored) {
-		return nil
-	}
-	// If the old rules ran today's job an hour early, then next is that job again, and the stored
-	// time stands for tomorrow's. The stored time belongs to the run that it is nearest to.
-	if following := plan.Next(start, next); !following.IsZero() && following.Sub(stored) < stored.Sub(next) {
+	next := plannedRun(plan, sc)
+	if next.UnixMilli() <= nowMillis || next.UnixMilli() >= sc.NextMillis {
 		return nil
 	}
 	return &command.FireSchedule{

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/cron"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -34,20 +35,24 @@ func TestRunPlannedTooLateIsMoved(t *testing.T) {
 	})
 }
 
-func TestReplanKeepsEachRunOnce(t *testing.T) {
+func TestChangedRulesKeepEachRunOnce(t *testing.T) {
 	at := func(day, hour int) int64 { return time.Date(2001, 1, day, hour, 0, 0, 0, time.UTC).UnixMilli() }
+	plan, err := cron.Parse("0 12 * * *", "Asia/Tokyo") // The runs are at 03:00 UTC.
+	must(t, err)
 	for _, c := range []struct {
-		name                     string
-		after, now, stored, want int64
+		name                           string
+		after, now, stored, next, want int64
 	}{
-		{"an hour late", at(1, 4), at(1, 5), at(2, 4), at(2, 3)},
-		{"on time", at(1, 3), at(1, 5), at(2, 3), 0},
-		{"the right time has passed", at(1, 4), at(2, 3) + 1, at(2, 4), 0},
-		{"an hour early, and today's run is done", at(1, 2), at(1, 2) + 1, at(2, 2), 0},
+		{"an hour late", at(1, 4), at(1, 5), at(2, 4), at(2, 4), at(2, 3)},
+		{"on time", at(1, 3), at(1, 5), at(2, 3), at(2, 3), 0},
+		{"the right time has passed", at(1, 4), at(2, 3) + 1, at(2, 4), at(2, 4), 0},
+		{"an hour early, and today's run is done", at(1, 2), at(1, 2) + 1, at(2, 2), at(2, 3), 0},
 	} {
-		// The runs are at 03:00 UTC.
 		sc := &fsm.ScheduleView{AfterMillis: c.after, NextMillis: c.stored}
 		sc.Cron, sc.Zone = "0 12 * * *", "Asia/Tokyo"
+		if next := NextRun(plan, sc).UnixMilli(); next != c.next {
+			t.Errorf("%s: NextRun() = %d, want %d", c.name, next, c.next)
+		}
 		var got int64
 		if fire := replanCommand(sc, c.now); fire != nil {
 			got = fire.NextMillis

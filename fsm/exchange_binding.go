@@ -91,6 +91,9 @@ func (s *State) validateBind(ch *channel, c *command.Bind) (*binding, *refusal) 
 	if b := dest.inbound().find(source, c.Key, table); b != nil {
 		return b, nil
 	}
+	if b := s.sameSubscription(source, dest, c.Key, table); b != nil {
+		return b, nil
+	}
 	if r := source.checkHashBinding(c.Key); r != nil {
 		return nil, r
 	}

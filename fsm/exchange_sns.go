@@ -127,6 +127,21 @@ func checkSubscriptionLimits(added, replaced *binding, topic string) *refusal {
 	return nil
 }
 
+// sameSubscription returns the subscription that differs from a binding at most in its ARNs, or
+// nil. Definitions must still import after an application has subscribed again with other ARNs.
+func (s *State) sameSubscription(x *exchange, dest target, key string, arguments content.Table) *binding {
+	if s.level < feature.Level5 || !x.isSNSTopic() || dest.queue == nil {
+		return nil
+	}
+	keyWithoutARNs := func(key string, t content.Table) bindingKey {
+		return keyOf(x, key, t.Without(SubscriptionTopicARN).Without(SubscriptionQueueARN))
+	}
+	if b := s.subscriptionOf(x, dest.queue); b != nil && keyWithoutARNs(b.key, b.table) == keyWithoutARNs(key, arguments) {
+		return b
+	}
+	return nil
+}
+
 // subscriptionOf returns the binding from an SNS topic to a queue, or nil.
 func (s *State) subscriptionOf(x *exchange, q *queue) *binding {
 	s.work += workObject + workDestination*len(x.outbound)

@@ -76,7 +76,8 @@ type claim struct {
 // In other queues, it ends when the message is delivered to a channel, and also with the next
 // lease unless the queue accepts late handles.
 func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOutcome) {
-	if h.Queue != q.serial {
+	tag := h.Queue ^ q.serial
+	if uint32(tag) != 0 || tag != 0 && s.level < feature.Level5 {
 		return c, LeaseForeign
 	}
 	s.work += workLease
@@ -87,15 +88,28 @@ func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOut
 		}
 		rc, _ := s.store.Receipt(e)
 		switch {
+		case tag != 0 && tag != s.handleTag(&rc):
+			return c, LeaseGone
 		case q.attributes.fifo && (rc.Delivery != h.Delivery || rc.UntilMillis <= s.nowMillis):
 			return c, LeaseExpired
 		case rc.Delivery == h.Delivery:
 			return claim{generation: gen, entry: e, receipt: rc}, LeaseDone
-		case h.Delivery < rc.Delivery && s.acceptsLateHandles(q):
+		case tag != 0 && h.Delivery < rc.Delivery && s.acceptsLateHandles(q):
 			return claim{generation: gen, entry: e, receipt: rc, late: true}, LeaseDone
 		}
 	}
 	return c, LeaseGone
+}
+
+// handleTag returns the value that a message's handles have in the upper half of their queue's
+// serial, combined with it by XOR. It is 0 below feature level 5. A restored or rebuilt cluster
+// assigns the same serials and IDs again, and a worker that has outlived the old cluster must not
+// delete another message with its handle. The time of the first receive tells the two apart.
+func (s *State) handleTag(rc *store.Receipt) uint64 {
+	if s.level < feature.Level5 {
+		return 0
+	}
+	return uint64(rc.FirstMillis|1) << 32
 }
 
 // acceptsLateHandles reports whether a handle still works after its message has been leased again.

@@ -45,7 +45,9 @@ func (g *entryGenerator) handle(q *queue) command.Handle {
 	for _, gen := range q.generations {
 		gen.messages.Walk(store.Position{}, 100, func(e store.Entry, info store.Info) bool {
 			if rc, ok := g.state.store.Receipt(e); ok {
-				handles = append(handles, command.Handle{Queue: q.serial, Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery})
+				handles = append(handles, command.Handle{
+					Queue: q.serial ^ g.state.handleTag(&rc), Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery,
+				})
 			}
 			return true
 		})

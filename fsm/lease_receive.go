@@ -138,7 +138,9 @@ func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Re
 	e.Kind, e.Ref, e.Command, e.Confirm = Leased, c.Ref, command.KindReceive, c.Request
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flags.visibleProperties(m.Properties), m.Body
 	e.Lease = Lease{
-		Handle: command.Handle{Queue: q.serial, Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery},
+		Handle: command.Handle{
+			Queue: q.serial ^ s.handleTag(rc), Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery,
+		},
 		Origin: rc.Origin, Receives: rc.Earlier + info.Acquired + 1, FirstReceiveMillis: rc.FirstMillis, SentMillis: rc.SentMillis,
 		SinceLevel5: s.level >= feature.Level5 && rc.Origin.Index > s.level5Index,
 	}

@@ -183,6 +183,25 @@ func TestHandleOfAStandardQueueWorksAfterTheDeadline(t *testing.T) {
 	}
 }
 
+// A restored or rebuilt cluster gives other messages the same serials, IDs and delivery IDs.
+func TestHandleOfAnotherClusterDeletesNothing(t *testing.T) {
+	var handles []command.Handle
+	var d *leaseDriver
+	for _, startMillis := range []int64{0, 5000} {
+		d = &leaseDriver{newReplicatedDriver(t, feature.Level5), map[string]Lease{}}
+		d.create("q", nil)
+		d.nowMillis += startMillis
+		d.send("q", "a")
+		d.receive(1, "a")
+		handles = append(handles, d.handle("a"))
+	}
+	d.settle(handles[0], LeaseGone)
+	d.advance(30_000)
+	d.receive(1, "a")
+	d.settle(handles[0], LeaseGone)
+	d.settle(handles[1], LeaseDone)
+}
+
 func TestExtendCountsFromNowForTwelveHoursInAll(t *testing.T) {
 	d := newLeaseDriver(t)
 	d.send("q", "a")

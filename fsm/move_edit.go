@@ -85,6 +85,9 @@ func (s *State) editedCopy(ses *session, c *command.ReplayEdited, from *queue, o
 		Exchange: slices.Clone(old.Exchange), RoutingKey: slices.Clone(old.RoutingKey),
 		Properties: s.withOriginalHistory(c.Properties, old.Properties), Body: c.Body,
 	}}
+	if found, _ := content.Scan(m.content.Properties); found.SQSSender {
+		m.content.Properties = s.asSQSCopy(m.content.Properties)
+	}
 	if !sameExpiration(c.Properties, old.Properties) {
 		m.expiresMillis = 0 // The new time to live starts now.
 	}

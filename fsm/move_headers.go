@@ -36,7 +36,8 @@ func (s *State) validateStartHeaderMove(ch *channel, c *command.StartHeaderMove)
 	if c.Way != command.WayTo && c.Way != command.WayHome {
 		return nil, refuse(PreconditionFailed, "only a replay or a move to a queue can change headers")
 	}
-	if _, ok := decodeHeaderChanges(c.Headers); !ok {
+	changes, ok := decodeHeaderChanges(c.Headers)
+	if !ok || s.changesSQSIdentity(changes) {
 		return nil, refuse(PreconditionFailed, "the changes to headers are empty or malformed, or name a header that the broker maintains")
 	}
 	m := ch.session.newLongMove(&c.StartMove)

@@ -95,7 +95,7 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 	if s.level >= feature.Level3 && len(d.queues) > 1 && len(d.queues) < routed && overflowsAgain(deaths) {
 		return deadLetterPlan{removal: dropDeadLetterCycle, cost: d.cost}
 	}
-	if published.SQSSender && d.copies() > 1 {
+	if published.SQSSender && (d.copies() > 1 || len(d.delay.exchanges) > 0) {
 		d.content.Properties = s.asSQSCopy(properties)
 	}
 	switch {

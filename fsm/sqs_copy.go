@@ -6,10 +6,10 @@ import (
 )
 
 // A message that an SQS client has sent has its MessageId in the property message_id, and no other
-// message in a queue may have the same MessageId. Such a message can be copied in two ways: a
-// consumer publishes it again with its headers, or a dead-letter exchange routes it to several
-// queues. From feature level 5 on, these copies get content.HeaderSQSCopy, which tells the SQS
-// front end to give each of them an ID of its own.
+// message in a queue may have the same MessageId. Such a message can be copied in three ways: a
+// consumer publishes it again with its headers, an operator edits it, or a dead-letter exchange
+// routes it to several queues, perhaps after a delay. From feature level 5 on, these copies get
+// content.HeaderSQSCopy, which tells the SQS front end to give each of them an ID of its own.
 
 // asSQSCopy returns the properties for a copy of a message that has content.HeaderSQSSender.
 func (s *State) asSQSCopy(properties []byte) []byte {
@@ -26,4 +26,11 @@ func (s *State) asSQSCopy(properties []byte) []byte {
 		p.Headers = p.Headers.Without(content.HeaderSQSCopy).Without(content.HeaderSQSSender)
 	}
 	return p.Append(nil)
+}
+
+// changesSQSIdentity reports whether a move would change a header that decides the MessageId.
+func (s *State) changesSQSIdentity(changes content.Table) bool {
+	_, sender := changes.Get(content.HeaderSQSSender)
+	_, copied := changes.Get(content.HeaderSQSCopy)
+	return s.level >= feature.Level5 && (sender || copied)
 }

@@ -21,7 +21,7 @@ const ReceiveBytesMax = 16 << 20
 
 // Handle identifies one receipt of one message. It is valid on every node.
 type Handle struct {
-	Queue    uint64 // serial of the queue
+	Queue    uint64 // serial of the queue; from feature level 5 on, with a tag of the message
 	Index    uint64 // Index and Ordinal are the ID of the message in the queue.
 	Ordinal  uint32
 	Delivery uint64

@@ -25,7 +25,7 @@ func TestBadJSONIsRejected(t *testing.T) {
 		text string
 	}{
 		{`{"Entries":[` + strings.Repeat("{},", codec.ValuesMax) + `{}]}`, codeMalformedInput, "more than 4096 values"},
-		{entry(`"MessageBody":5`), codeInvalidParameterValue, "MessageBody has the wrong type"},
+		{entry(`"MessageBody":5`), codeInvalidParameterValue, "Entries.MessageBody has the wrong type"},
 		{entry("\"MessageBody\":\"\xff\""), codeMalformedInput, "Unicode"},
 		{entry(`"MessageBody":"\ud83d!"`), codeMalformedInput, "Unicode"},
 		{`[]`, codeMalformedInput, "JSON object"},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -27,7 +28,7 @@ func (s *Schema) DecodeJSON(b []byte, target any) (ignored []string, err error) 
 		if e.Field == "" {
 			return nil, errors.New("the request must be a JSON object")
 		}
-		return nil, &ParameterError{e.Field, "has the wrong type, or is out of range"}
+		return nil, &ParameterError{parameterPath(e.Field), "has the wrong type, or is out of range"}
 	}
 	return ignored, err
 }
@@ -184,4 +185,13 @@ func (s *shape) member(name []byte) *shape {
 		}
 	}
 	return s.elem
+}
+
+// parameterPath removes the names of embedded Go types from the path of a field. They are
+// unexported, and precede the name of a parameter.
+func parameterPath(field string) string {
+	names := strings.Split(field, ".")
+	last := len(names) - 1
+	parents := slices.DeleteFunc(slices.Clone(names[:last]), func(name string) bool { return name == "" || name[0] >= 'a' })
+	return strings.Join(append(parents, names[last]), ".")
 }

@@ -2,9 +2,11 @@ package history
 
 import "math"
 
-// fastDecoder decodes the common lines that Recorder writes. It is several times faster than
-// encoding/json, which matters for a history with millions of lines. It rejects anything unusual,
-// such as escapes and faults, and the caller then falls back to encoding/json.
+// fastDecoder decodes the common lines that Recorder writes. It rejects anything unusual, such as
+// escapes and faults, and the caller then falls back to encoding/json.
+//
+// With encoding/json alone, "triagemq-chaos judge" takes four times the CPU time: 8 s instead of
+// 2 s for each million events. A long run records tens of millions.
 type fastDecoder struct {
 	rest        []byte
 	unsupported bool              // the line needs encoding/json

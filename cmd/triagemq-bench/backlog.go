@@ -15,20 +15,22 @@ import (
 
 // backlog fills the queue, reports memory use, restarts all nodes and drains the queue.
 func backlog(ctx context.Context, c *harness.Cluster, o options) error {
-	empty, err := residentBytes(c)
+	nodes := bench.Nodes(c.Nodes)
+	empty, err := nodes.ResidentBytes()
 	if err != nil {
 		return err
 	}
 	var m bench.Meter
 	p := phaseReporter{meter: &m, nodes: c.Nodes}
 	fmt.Printf("%d messages of %d bytes\n", o.messages, o.bodyBytes)
-	if err := p.measure("fill", func() error { return bench.Fill(ctx, &m, o.newCrowd(c.Nodes, queue, nil), o.messages) }); err != nil {
+	fill := func() error { return bench.Fill(ctx, &m, o.newCrowd(nodes, queue), o.messages) }
+	if err := p.measure("fill", fill); err != nil {
 		return err
 	}
 	if err := bench.Pass(ctx, bench.Rest); err != nil {
 		return err
 	}
-	full, err := residentBytes(c)
+	full, err := nodes.ResidentBytes()
 	if err != nil {
 		return err
 	}
@@ -41,10 +43,8 @@ func backlog(ctx context.Context, c *harness.Cluster, o options) error {
 		return err
 	}
 	began := time.Now()
-	for _, n := range c.Nodes {
-		if err := n.Start(); err != nil {
-			return err
-		}
+	if err := nodes.Start(); err != nil {
+		return err
 	}
 	if err := c.AwaitReady(stop); err != nil {
 		return err
@@ -56,27 +56,12 @@ func backlog(ctx context.Context, c *harness.Cluster, o options) error {
 	return reportSnapshots(c)
 }
 
-func residentBytes(c *harness.Cluster) (out []int64, err error) {
-	for _, n := range c.Nodes {
-		b, err := n.ResidentBytes()
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, b)
-	}
-	return out, nil
-}
-
-func fill(ctx context.Context, c *harness.Cluster, o options) error {
-	return bench.Fill(ctx, new(bench.Meter), o.newCrowd(c.Nodes, queue, nil), o.messages)
-}
-
 // drain consumes all messages with one consumer, and prints the rate.
 func drain(ctx context.Context, c *harness.Cluster, o options) error {
 	var m bench.Meter
 	o.consumers = 1
 	began := bench.Now()
-	if err := bench.Drain(ctx, &m, o.newCrowd(c.Nodes, queue, nil), o.messages); err != nil {
+	if err := bench.Drain(ctx, &m, o.newCrowd(c.Nodes, queue), o.messages); err != nil {
 		return err
 	}
 	took := bench.Now() - began

@@ -17,15 +17,11 @@ const besideQueues = 100
 // beside measures one client's confirm latency while a client on another node publishes empty
 // messages to besideQueues queues as fast as it can.
 func beside(ctx context.Context, c *harness.Cluster, o options) error {
-	conn, err := amqp.Dial(c.Nodes[1].URL())
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
+	return harness.OnChannel(c.Nodes[1], func(ch *amqp.Channel) error { return measureBeside(ctx, c, o, ch) })
+}
+
+// measureBeside runs the workload with ch as the channel of the busy client.
+func measureBeside(ctx context.Context, c *harness.Cluster, o options, ch *amqp.Channel) error {
 	for i := range besideQueues {
 		name := fmt.Sprint("beside-", i)
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-max-length": 100}); err != nil {
@@ -37,7 +33,7 @@ func beside(ctx context.Context, c *harness.Cluster, o options) error {
 	}
 	var m bench.Meter
 	o.publishers, o.consumers, o.window = 1, 0, 1
-	run, stop := bench.Start(ctx, &m, o.newCrowd(c.Nodes[2:], queue, nil))
+	run, stop := bench.Start(ctx, &m, o.newCrowd(c.Nodes[2:], queue))
 	defer stop()
 	busy := make(chan error, 1)
 	go func() {
@@ -52,15 +48,15 @@ func beside(ctx context.Context, c *harness.Cluster, o options) error {
 	if err := bench.Pass(run, bench.WarmUp); err != nil {
 		return err
 	}
-	m.Reset()
-	if err := bench.Pass(run, o.duration); err != nil {
+	p, err := m.MeasureFor(run, o.duration)
+	if err != nil {
 		return err
 	}
 	stop()
 	if err := <-busy; err != nil {
 		return err
 	}
-	waits := m.Figures().Confirm
+	waits := p.Confirm
 	fmt.Printf("%d messages sent one at a time, while another client published to %d queues\n", waits.Count, besideQueues)
 	fmt.Printf("publish to confirm: %v\n", waits)
 	return nil

@@ -1,12 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -20,20 +19,12 @@ const browsePairs = 10
 
 // browse measures how full-text searches of a backlog affect the confirm latency of another queue.
 func browse(ctx context.Context, c *harness.Cluster, o options) error {
-	if err := fill(ctx, c, o); err != nil {
-		return err
-	}
-	if err := harness.Declare(c.Nodes[0], steadyQueue, nil); err != nil {
-		return err
-	}
-	leader, err := c.AwaitLeader(ctx)
+	leader, err := prepareBacklog(ctx, c, o)
 	if err != nil {
 		return err
 	}
 	var m bench.Meter
-	paced, cancel := context.WithCancel(ctx)
-	defer cancel()
-	run, stop, err := bench.StartWarm(paced, &m, o.newCrowd(c.Nodes, steadyQueue, bench.Turns(paced, o.rate)))
+	run, stop, err := bench.StartWarm(ctx, &m, o.steadyCrowd(c.Nodes))
 	if err != nil {
 		return err
 	}
@@ -41,24 +32,25 @@ func browse(ctx context.Context, c *harness.Cluster, o options) error {
 	fmt.Printf("%d messages of %d bytes, %d concurrent searches; %d messages per second through another queue\n", o.messages, o.bodyBytes, o.browsers, o.rate)
 	var ratios, took []float64
 	for range browsePairs {
-		m.Reset()
-		if err := bench.Pass(run, o.duration); err != nil {
-			return err
-		}
-		without := m.Figures().Confirm
-		m.Reset()
-		searches, err := search(run, leader, o)
+		without, err := m.MeasureFor(run, o.duration)
 		if err != nil {
 			return err
 		}
-		with := m.Figures().Confirm
-		took = append(took, searches...)
-		ratios = append(ratios, with.P99.Seconds()/without.P99.Seconds())
-		fmt.Printf("publish to confirm without searches: %v; with searches: %v\n", without, with)
+		with, err := m.Measure(func() error {
+			searches, err := search(run, leader, o)
+			took = append(took, searches...)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		ratios = append(ratios, with.Confirm.P99.Seconds()/without.Confirm.P99.Seconds())
+		fmt.Printf("publish to confirm without searches: %v; with searches: %v\n", without.Confirm, with.Confirm)
 	}
-	slices.Sort(ratios)
-	slices.Sort(took)
-	fmt.Printf("ratio of p99 with searches to p99 without: median %.2f, range %.2f to %.2f; search time: median %.2f s, max %.2f s\n", ratios[len(ratios)/2], ratios[0], ratios[len(ratios)-1], took[len(took)/2], took[len(took)-1])
+	r, t := bench.Sorted(ratios), bench.Sorted(took)
+	fmt.Printf("ratio of p99 with searches to p99 without: median %.2f, range %.2f to %.2f; ",
+		r.Percentile(50), r.Min(), r.Max())
+	fmt.Printf("search time: median %.2f s, max %.2f s\n", t.Percentile(50), t.Max())
 	return nil
 }
 
@@ -86,25 +78,16 @@ func search(ctx context.Context, n *harness.Node, o options) (seconds []float64,
 
 func searchOnce(ctx context.Context, n *harness.Node) error {
 	for after, more := "", true; more; more = after != "" {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+"/api/queues/%2F/"+queue+"/messages?body=nobody-wrote-this&after="+after, nil)
-		if err != nil {
-			return err
-		}
-		req.SetBasicAuth("guest", "guest")
-		r, err := http.DefaultClient.Do(req)
-		if err != nil {
+		path := "/api/queues/%2F/" + queue + "/messages?body=nobody-wrote-this&after=" + after
+		var body bytes.Buffer
+		if err := download(ctx, n, path, &body); err != nil {
 			return errors.Join(err, context.Cause(ctx))
 		}
-		var a struct{ Next string }
-		err = json.NewDecoder(r.Body).Decode(&a)
-		r.Body.Close()
-		if r.StatusCode != http.StatusOK {
-			err = errors.New(r.Status)
+		var page struct{ Next string }
+		if err := json.Unmarshal(body.Bytes(), &page); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
 		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", req.URL, err)
-		}
-		after = a.Next
+		after = page.Next
 	}
 	return nil
 }

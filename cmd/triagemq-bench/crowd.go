@@ -26,7 +26,8 @@ const crowdPrefetch = 256
 // separate process, because Go's scheduler would otherwise give a consumer no more CPU time than
 // any one publisher.
 func crowd(ctx context.Context, c *harness.Cluster, o options) (err error) {
-	consumers := bench.Crowd{Client: clients[o.client], URLs: urls(c.Nodes), Consumers: o.consumers, Prefetch: crowdPrefetch}
+	consumers := o.newCrowd(c.Nodes, queue)
+	consumers.Publishers, consumers.Prefetch = 0, crowdPrefetch
 	if consumers.Queues, err = declareQueuesAndConnect(c, o); err != nil {
 		return err
 	}
@@ -95,7 +96,7 @@ func startPublishers(o options, urls []string) (stop func() error, err error) {
 // publishCrowd publishes until standard input is closed, which also happens if the parent process
 // exits.
 func publishCrowd(ctx context.Context, o options, urls []string) error {
-	publishers := o.newCrowd(nil, "", nil)
+	publishers := o.newCrowd(nil, "")
 	publishers.URLs, publishers.Queues, publishers.Consumers = urls, o.queueNames(), 0
 	var m bench.Meter
 	// The publishers end with the process, so they do not wait for their last confirms.

@@ -131,13 +131,13 @@ func (m stopMethod) report(o options, all []failoverRound) {
 	}
 	fmt.Printf("%s of the leader, %d rounds at %d messages per second\n", m.name, len(all), o.rate)
 	column := func(name string, of func(failoverRound) time.Duration) {
-		var d []time.Duration
+		var values []time.Duration
 		for _, r := range all {
-			d = append(d, of(r))
+			values = append(values, round(of(r)))
 		}
-		slices.Sort(d)
-		at := func(share int) time.Duration { return round(d[min(len(d)-1, len(d)*share/100)]) }
-		fmt.Printf("  %-48s min %v, median %v, p90 %v, p99 %v, max %v\n", name, round(d[0]), at(50), at(90), at(99), round(d[len(d)-1]))
+		d := bench.Sorted(values)
+		fmt.Printf("  %-48s min %v, median %v, p90 %v, p99 %v, max %v\n",
+			name, d.Min(), d.Percentile(50), d.Percentile(90), d.Percentile(99), d.Max())
 	}
 	column("publish gap, clients on surviving nodes", func(r failoverRound) time.Duration { return r.publish })
 	column("delivery gap, clients on surviving nodes", func(r failoverRound) time.Duration { return r.deliver })

@@ -13,9 +13,6 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// steadyQueue receives the steady load that runs beside the backlog.
-const steadyQueue = "bench-steady"
-
 // install measures a snapshot install under load. It fills the queue, runs a steady load through
 // another queue, and restarts a follower with an empty data directory. The clients use the other
 // two nodes.
@@ -23,13 +20,7 @@ const steadyQueue = "bench-steady"
 // The phase without the follower is the baseline. In that phase, as during the install, every
 // confirm has to wait for both remaining nodes.
 func install(ctx context.Context, c *harness.Cluster, o options) error {
-	if err := fill(ctx, c, o); err != nil {
-		return err
-	}
-	if err := harness.Declare(c.Nodes[0], steadyQueue, nil); err != nil {
-		return err
-	}
-	leader, err := c.AwaitLeader(ctx)
+	leader, err := prepareBacklog(ctx, c, o)
 	if err != nil {
 		return err
 	}
@@ -41,9 +32,7 @@ func install(ctx context.Context, c *harness.Cluster, o options) error {
 	}
 
 	var m bench.Meter
-	paced, cancel := context.WithCancel(ctx)
-	defer cancel()
-	run, stop, err := bench.StartWarm(paced, &m, o.newCrowd(staying, steadyQueue, bench.Turns(paced, o.rate)))
+	run, stop, err := bench.StartWarm(ctx, &m, o.steadyCrowd(staying))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -31,8 +30,9 @@ func keys(ctx context.Context, c *harness.Cluster, o options) error {
 		}
 		ratios = append(ratios, 100*plain.Seconds()/keyed.Seconds())
 	}
-	slices.Sort(ratios)
-	fmt.Printf("throughput with keys: %.0f %% of that without (median; from %.0f to %.0f %%)\n", ratios[pairs/2], ratios[0], ratios[pairs-1])
+	r := bench.Sorted(ratios)
+	fmt.Printf("throughput with keys: %.0f %% of that without (median; from %.0f to %.0f %%)\n",
+		r.Median(), r.Min(), r.Max())
 	return nil
 }
 
@@ -44,27 +44,19 @@ func fillAndDrain(ctx context.Context, c *harness.Cluster, o options, name strin
 	if err := harness.Poll(declaring, func() error { return harness.Declare(c.Nodes[0], name, arguments) }); err != nil {
 		return 0, err
 	}
-	crowd := o.newCrowd(c.Nodes, name, nil)
+	crowd := o.newCrowd(c.Nodes, name)
 	crowd.Load.Keys = o.keys
-	before, err := readUsage(c)
+	m := bench.Meter{CPU: bench.Nodes(c.Nodes).CPU}
+	filling, err := m.Measure(func() error { return bench.Fill(ctx, new(bench.Meter), crowd, o.messages) })
 	if err != nil {
 		return 0, err
 	}
-	start := time.Now()
-	if err := bench.Fill(ctx, new(bench.Meter), crowd, o.messages); err != nil {
-		return 0, err
-	}
-	filled := time.Since(start)
-	if err := bench.Drain(ctx, new(bench.Meter), crowd, o.messages); err != nil {
-		return 0, err
-	}
-	took := time.Since(start)
-	after, err := readUsage(c)
+	draining, err := m.Measure(func() error { return bench.Drain(ctx, new(bench.Meter), crowd, o.messages) })
 	if err != nil {
 		return 0, err
 	}
-	n := float64(o.messages)
+	n := int64(o.messages)
 	fmt.Printf("%s: confirmed %.0f/s, acknowledged %.0f/s, CPU per message on all three nodes %.1f µs\n",
-		name, n/filled.Seconds(), n/(took-filled).Seconds(), float64((after.nodes-before.nodes).Microseconds())/n)
-	return took, nil
+		name, filling.PerSecond(n), draining.PerSecond(n), bench.MicrosEach(filling.CPU+draining.CPU, n))
+	return filling.Length + draining.Length, nil
 }

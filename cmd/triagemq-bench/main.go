@@ -171,16 +171,14 @@ func withCluster(ctx context.Context, o options, f func(context.Context, *harnes
 		defer group.Close()
 		hosts = append(hosts, group.Host())
 	}
-	c, err := harness.Open(harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: 3, SQS: o.sqs, Args: append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)})
+	args := append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)
+	ready, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	c, err := bench.Open(ready, harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: 3, SQS: o.sqs, Args: args})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	ready, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	if err := c.AwaitReady(ready); err != nil {
-		return err
-	}
 	if err := harness.Declare(c.Nodes[0], queue, nil); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/bench"
@@ -17,18 +16,17 @@ type phaseReporter struct {
 }
 
 func (p *phaseReporter) measure(name string, phase func() error) error {
-	p.meter.Reset()
-	watch, cancel := context.WithCancel(context.Background())
-	var watching sync.WaitGroup
 	peaks := make([]int64, len(p.nodes))
-	watching.Go(func() { p.watchPeaks(watch, peaks) })
+	sample := func() error {
+		for k, n := range p.nodes {
+			resident, _ := n.ResidentBytes() // 0 for a node that is not running
+			peaks[k] = max(peaks[k], resident)
+		}
+		return nil
+	}
 	before := p.cpu()
-	began := time.Now()
-	err := phase()
-	took := time.Since(began)
+	period, err := p.meter.Measure(func() error { return bench.Watch(100*time.Millisecond, sample, phase) })
 	after := p.cpu()
-	cancel()
-	watching.Wait()
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -36,7 +34,7 @@ func (p *phaseReporter) measure(name string, phase func() error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	waits := p.meter.Figures().Confirm
+	waits, took := period.Confirm, period.Length
 	fmt.Printf("%-21s %5.1f s, %5.0f confirmed/s, publish to confirm p50 %v, p99 %v, max %v; term %d\n", name, took.Seconds(),
 		float64(waits.Count)/took.Seconds(), waits.P50.Round(10*time.Microsecond), waits.P99.Round(10*time.Microsecond), waits.Worst.Round(10*time.Microsecond), st.Term)
 	for k, n := range p.nodes {
@@ -59,23 +57,4 @@ func (p *phaseReporter) cpu() (used []time.Duration) {
 		used = append(used, d)
 	}
 	return used
-}
-
-// watchPeaks samples each running node's resident memory until ctx ends, and stores the maximum in
-// peaks.
-func (p *phaseReporter) watchPeaks(ctx context.Context, peaks []int64) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		for k, n := range p.nodes {
-			if b, err := n.ResidentBytes(); err == nil {
-				peaks[k] = max(peaks[k], b)
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
 }

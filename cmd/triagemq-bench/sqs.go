@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -76,24 +75,22 @@ func pollMemory(ctx context.Context, c *harness.Cluster, o options) error {
 			}
 		})
 	}
-	first, err := lastEntry(ctx, c)
 	var peak int64
-	for end := time.Now().Add(o.duration); err == nil && time.Now().Before(end); {
-		var resident int64
-		resident, err = n.ResidentBytes()
-		peak, err = max(peak, resident), cmp.Or(err, bench.Pass(run, 100*time.Millisecond))
-	}
+	used, err := usageDuring(ctx, c, func() (err error) {
+		peak, err = bench.Peak(n.ResidentBytes, func() error { return bench.Pass(run, o.duration) })
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	last, err := lastEntry(ctx, c)
-	fmt.Printf("%d waiting polls: the node grew by %.0f MB, and the cluster wrote %d log entries\n", o.polls, float64(peak-before)/1e6, last-first)
-	return err
+	fmt.Printf("%d waiting polls: the node grew by %.0f MB, and the cluster wrote %d log entries\n",
+		o.polls, float64(peak-before)/1e6, used.entries)
+	return nil
 }
 
 // sqsCrowd returns the SQS clients that correspond to o.newCrowd.
-func (o options) sqsCrowd(nodes []*harness.Node, queue string, pace <-chan time.Time) bench.Crowd {
-	crowd := o.newCrowd(nil, queue, pace)
+func (o options) sqsCrowd(nodes []*harness.Node, queue string) bench.Crowd {
+	crowd := o.newCrowd(nil, queue)
 	crowd.Client = bench.SQS{}
 	for _, n := range nodes {
 		crowd.URLs = append(crowd.URLs, n.SQS)
@@ -111,17 +108,20 @@ func pollLatency(ctx context.Context, c *harness.Cluster, o options) error {
 	}
 	const interval = 50 * time.Millisecond
 	o.publishers, o.consumers, o.window = 1, 1, 1
+	amqpCrowd, sqsCrowd := o.newCrowd(c.Others(leader), queue), o.sqsCrowd(c.Others(leader), "single")
 	var amqpMeter, sqsMeter bench.Meter
 	amqpTurns := time.NewTicker(interval)
 	defer amqpTurns.Stop()
-	run, stopAMQP := bench.Start(ctx, &amqpMeter, o.newCrowd(c.Others(leader), queue, amqpTurns.C))
+	amqpCrowd.Load.Pace = amqpTurns.C
+	run, stopAMQP := bench.Start(ctx, &amqpMeter, amqpCrowd)
 	defer stopAMQP()
 	if err := bench.Pass(run, interval/2); err != nil {
 		return err
 	}
 	sqsTurns := time.NewTicker(interval)
 	defer sqsTurns.Stop()
-	run, stopSQS, err := bench.StartWarm(run, &sqsMeter, o.sqsCrowd(c.Others(leader), "single", sqsTurns.C))
+	sqsCrowd.Load.Pace = sqsTurns.C
+	run, stopSQS, err := bench.StartWarm(run, &sqsMeter, sqsCrowd)
 	if err != nil {
 		return err
 	}
@@ -145,47 +145,34 @@ func sqsCPU(ctx context.Context, c *harness.Cluster, o options) error {
 		if err := cmp.Or(harness.Declare(c.Nodes[0], amqpQueue, nil), createSQSQueue(ctx, c, sqsQueue)); err != nil {
 			return err
 		}
-		amqpMicros, err := cpuPerMessage(ctx, c, o, o.newCrowd(c.Nodes, amqpQueue, nil))
+		amqpMicros, err := cpuPerMessage(ctx, c, o, o.newCrowd(c.Nodes, amqpQueue))
 		if err != nil {
 			return err
 		}
-		sqsMicros, err := cpuPerMessage(ctx, c, o, o.sqsCrowd(c.Nodes, sqsQueue, nil))
+		sqsMicros, err := cpuPerMessage(ctx, c, o, o.sqsCrowd(c.Nodes, sqsQueue))
 		if err != nil {
 			return err
 		}
 		ratios = append(ratios, sqsMicros/amqpMicros)
 	}
-	slices.Sort(ratios)
-	fmt.Printf("CPU per message with SQS: %.2f times that of AMQP (median; from %.2f to %.2f)\n", ratios[pairs/2], ratios[0], ratios[pairs-1])
+	r := bench.Sorted(ratios)
+	fmt.Printf("CPU per message with SQS: %.2f times that of AMQP (median; from %.2f to %.2f)\n",
+		r.Median(), r.Min(), r.Max())
 	return nil
 }
 
 // cpuPerMessage runs a crowd, and prints and returns the nodes' CPU time in microseconds for each
 // message that was consumed. Messages that were only sent are charged to those.
 func cpuPerMessage(ctx context.Context, c *harness.Cluster, o options, crowd bench.Crowd) (micros float64, err error) {
-	var m bench.Meter
-	run, stop, err := bench.StartWarm(ctx, &m, crowd)
-	if err != nil {
-		return 0, err
-	}
-	defer stop()
-	before, err := readUsage(c)
-	if err != nil {
-		return 0, err
-	}
 	if o.profiles != "" {
 		o.profiles = filepath.Join(o.profiles, crowd.Queues[0])
 	}
-	profiled := startProfiles(run, c, o)
-	defer func() { err = cmp.Or(err, profiled()) }()
-	m.Reset()
-	if err := bench.Pass(run, o.duration); err != nil {
+	p, _, err := measureCost(ctx, c, o, crowd)
+	if err != nil {
 		return 0, err
 	}
-	after, err := readUsage(c)
-	confirmed, acked := m.Counts()
-	micros = float64((after.nodes - before.nodes).Microseconds()) / float64(max(acked, 1))
+	micros = bench.MicrosEach(p.CPU, p.Acked)
 	fmt.Printf("%s: sent %.0f/s, consumed %.0f/s, CPU per message on all three nodes %.1f µs\n",
-		crowd.Queues[0], float64(confirmed)/o.duration.Seconds(), float64(acked)/o.duration.Seconds(), micros)
-	return micros, err
+		crowd.Queues[0], p.PerSecond(p.Confirmed), p.PerSecond(p.Acked), micros)
+	return micros, nil
 }

@@ -13,19 +13,29 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// usage holds the resources that the nodes and this process have used so far.
+// usage holds the resources that a load uses, apart from the nodes' CPU time.
 type usage struct {
-	nodes, client time.Duration // CPU time
-	switches      int64         // context switches in the nodes
+	client   time.Duration // CPU time of this process
+	switches int64         // context switches in the nodes
+	entries  int64         // log entries
 }
 
-func readUsage(c *harness.Cluster) (u usage, err error) {
+// usageDuring returns the resources that are used while work runs.
+func usageDuring(ctx context.Context, c *harness.Cluster, work func() error) (usage, error) {
+	before, err := readUsage(ctx, c)
+	if err != nil {
+		return usage{}, err
+	}
+	if err := work(); err != nil {
+		return usage{}, err
+	}
+	after, err := readUsage(ctx, c)
+	return usage{after.client - before.client, after.switches - before.switches, after.entries - before.entries}, err
+}
+
+// readUsage returns the totals so far.
+func readUsage(ctx context.Context, c *harness.Cluster) (u usage, err error) {
 	for _, n := range c.Nodes {
-		d, err := n.CPU()
-		if err != nil {
-			return u, err
-		}
-		u.nodes += d
 		u.switches += contextSwitches(n.PID())
 	}
 	var r syscall.Rusage
@@ -33,7 +43,11 @@ func readUsage(c *harness.Cluster) (u usage, err error) {
 		return u, err
 	}
 	u.client = time.Duration(r.Utime.Nano() + r.Stime.Nano())
-	return u, nil
+	status, err := c.Nodes[0].Status(ctx)
+	for _, n := range status.Nodes {
+		u.entries = max(u.entries, int64(n.Applied))
+	}
+	return u, err
 }
 
 // contextSwitches returns the total number of context switches of a process's live threads.
@@ -49,13 +63,4 @@ func contextSwitches(pid int) (sum int64) {
 		}
 	}
 	return sum
-}
-
-// lastEntry returns the highest applied index among the nodes.
-func lastEntry(ctx context.Context, c *harness.Cluster) (index uint64, err error) {
-	status, err := c.Nodes[0].Status(ctx)
-	for _, n := range status.Nodes {
-		index = max(index, n.Applied)
-	}
-	return index, err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -25,65 +24,53 @@ func fixedRate(ctx context.Context, c *harness.Cluster, o options) error {
 
 // measure runs publishers and consumers on all nodes, and prints the results. A rate of 0 means no
 // limit.
-func measure(ctx context.Context, c *harness.Cluster, o options, rate int) (err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	crowd := o.newCrowd(c.Nodes, queue, nil)
-	if crowd.Queues, err = declareQueuesAndConnect(c, o); err != nil {
-		return err
-	}
-	if rate > 0 {
-		crowd.Load.Pace = bench.Turns(ctx, rate)
-	}
-	var m bench.Meter
-	run, stop, err := bench.StartWarm(ctx, &m, crowd)
+func measure(ctx context.Context, c *harness.Cluster, o options, rate int) error {
+	queues, err := declareQueuesAndConnect(c, o)
 	if err != nil {
 		return err
 	}
-	defer stop()
-	first, err := lastEntry(ctx, c)
+	crowd := o.newCrowd(c.Nodes, queue)
+	crowd.Queues, crowd.Rate = queues, rate
+	p, used, err := measureCost(ctx, c, o, crowd)
 	if err != nil {
 		return err
 	}
-	before, err := readUsage(c)
-	if err != nil {
-		return err
-	}
-	profiled := startProfiles(run, c, o)
-	defer func() { err = cmp.Or(err, profiled()) }()
-	m.Reset()
-	if err := bench.Pass(run, o.duration); err != nil {
-		return err
-	}
-	after, err := readUsage(c)
-	if err != nil {
-		return err
-	}
-	f := m.Figures()
-	last, err := lastEntry(ctx, c)
-	if err != nil {
-		return err
-	}
-	fmt.Printf("confirmed %.0f/s, acknowledged %.0f/s, %d-byte bodies\n", float64(f.Confirmed)/o.duration.Seconds(), float64(f.Acked)/o.duration.Seconds(), o.bodyBytes)
-	each := func(d time.Duration) float64 {
-		return float64(d.Microseconds()) / float64(cmp.Or(f.Acked, f.Confirmed, 1))
-	}
-	fmt.Printf("CPU per message: nodes %.1f µs (all three), client %.1f µs\n", each(after.nodes-before.nodes), each(after.client-before.client))
-	fmt.Printf("per second: %.0f log entries, %.0f context switches on the nodes\n", float64(last-first)/o.duration.Seconds(), float64(after.switches-before.switches)/o.duration.Seconds())
-	f.Print(os.Stdout)
+	messages := cmp.Or(p.Acked, p.Confirmed)
+	fmt.Printf("confirmed %.0f/s, acknowledged %.0f/s, %d-byte bodies\n",
+		p.PerSecond(p.Confirmed), p.PerSecond(p.Acked), o.bodyBytes)
+	fmt.Printf("CPU per message: nodes %.1f µs (all three), client %.1f µs\n",
+		bench.MicrosEach(p.CPU, messages), bench.MicrosEach(used.client, messages))
+	fmt.Printf("per second: %.0f log entries, %.0f context switches on the nodes\n",
+		p.PerSecond(used.entries), p.PerSecond(used.switches))
+	p.Print(os.Stdout)
 	return nil
 }
 
-// newCrowd returns the publishers and consumers that the flags describe, spread over the nodes.
-func (o options) newCrowd(nodes []*harness.Node, queue string, pace <-chan time.Time) bench.Crowd {
-	return bench.Crowd{Client: clients[o.client], URLs: urls(nodes), Queues: []string{queue}, Publishers: o.publishers, Consumers: o.consumers, Prefetch: o.window, Load: bench.Load{Window: o.window, BodyBytes: o.bodyBytes, Pace: pace}}
+// measureCost runs a crowd, and returns its figures and the resources that it used. It also writes
+// the profiles of --profiles.
+func measureCost(ctx context.Context, c *harness.Cluster, o options, crowd bench.Crowd) (bench.Period, usage, error) {
+	m := bench.Meter{CPU: bench.Nodes(c.Nodes).CPU}
+	run, stop, err := bench.StartWarm(ctx, &m, crowd)
+	if err != nil {
+		return bench.Period{}, usage{}, err
+	}
+	defer stop()
+	profiled := startProfiles(run, c, o)
+	var used usage
+	p, err := m.Measure(func() (err error) {
+		used, err = usageDuring(run, c, func() error { return bench.Pass(run, o.duration) })
+		return err
+	})
+	return p, used, cmp.Or(err, profiled())
 }
 
-func urls(nodes []*harness.Node) (all []string) {
-	for _, n := range nodes {
-		all = append(all, n.URL())
+// newCrowd returns the publishers and consumers that the flags describe, spread over the nodes.
+func (o options) newCrowd(nodes bench.Nodes, queue string) bench.Crowd {
+	return bench.Crowd{
+		Client: clients[o.client], URLs: nodes.URLs(), Queues: []string{queue},
+		Publishers: o.publishers, Consumers: o.consumers, Prefetch: o.window,
+		Load: bench.Load{Window: o.window, BodyBytes: o.bodyBytes},
 	}
-	return all
 }
 
 // lone measures the latency of single messages. It publishes one every 250 ms on one follower, and
@@ -93,19 +80,13 @@ func lone(ctx context.Context, c *harness.Cluster, o options) error {
 	if err != nil {
 		return err
 	}
-	paced, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var m bench.Meter
 	o.publishers, o.consumers, o.window = 1, 1, 1
-	run, stop, err := bench.StartWarm(paced, &m, o.newCrowd(c.Others(leader), queue, bench.Turns(paced, 4)))
+	crowd := o.newCrowd(c.Others(leader), queue)
+	crowd.Rate = 4
+	f, err := bench.Run(ctx, new(bench.Meter), crowd, bench.WarmUp, o.duration)
 	if err != nil {
 		return err
 	}
-	defer stop()
-	if err := bench.Pass(run, o.duration); err != nil {
-		return err
-	}
-	f := m.Figures()
 	fmt.Printf("%d single messages of %d bytes, with the publisher and the consumer on different followers\n", f.EndToEnd.Count, o.bodyBytes)
 	f.Print(os.Stdout)
 	return nil

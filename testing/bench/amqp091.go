@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"errors"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -15,45 +14,33 @@ type AMQP091 struct{}
 
 // Publish implements [Client].
 func (AMQP091) Publish(ctx context.Context, url, queue string, l Load, m *Meter) error {
-	conn, err := amqp.Dial(url)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
-	if err := ch.Confirm(false); err != nil {
-		return err
-	}
-	confirms := ch.NotifyPublish(make(chan amqp.Confirmation, l.Window))
-	window, sent := make(chan struct{}, l.Window), make(chan time.Duration, l.Window)
-	done := make(chan error, 1)
-	go func() {
-		for c := range confirms {
-			if !c.Ack {
-				done <- errors.New("a publish was refused")
-				return
-			}
-			m.Confirmed(Now() - <-sent)
-			<-window
-		}
-		done <- errors.New("the channel was closed")
-	}()
-	body := make([]byte, l.BodyBytes)
-	for due := range l.Messages(ctx) {
-		select {
-		case window <- struct{}{}:
-		case err := <-done:
+	return OnChannel(url, func(ch *amqp.Channel) error {
+		if err := ch.Confirm(false); err != nil {
 			return err
 		}
-		sent <- due.Stamp(body)
-		if err := ch.Publish("", queue, false, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: body}); err != nil {
-			return err
+		confirms := ch.NotifyPublish(make(chan amqp.Confirmation, l.Window))
+		send := func(_ context.Context, body []byte) (<-chan amqp.Confirmation, error) {
+			message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: body}
+			return confirms, ch.Publish("", queue, false, false, message)
 		}
+		return Pipeline(ctx, l, m, send, awaitConfirm)
+	})
+}
+
+// awaitConfirm waits for the next confirm of a channel. The library delivers confirms in order.
+func awaitConfirm(ctx context.Context, confirms <-chan amqp.Confirmation) error {
+	select {
+	case c, open := <-confirms:
+		if !open {
+			return errors.New("the channel was closed")
+		}
+		if !c.Ack {
+			return errors.New("a publish was refused")
+		}
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	return nil
 }
 
 // Consume implements [Client].
@@ -71,4 +58,18 @@ func (AMQP091) Consume(ctx context.Context, url, queue string, prefetch int, m *
 		m.Acknowledged(1)
 		return nil
 	})
+}
+
+// OnChannel calls f with a channel on a new connection to any AMQP 0-9-1 broker.
+func OnChannel(url string, f func(*amqp.Channel) error) error {
+	conn, err := amqp.Dial(url)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ch, err := conn.Channel()
+	if err != nil {
+		return err
+	}
+	return f(ch)
 }

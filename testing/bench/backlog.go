@@ -17,7 +17,7 @@ const Rest = 8 * time.Second
 // confirmed.
 func Fill(ctx context.Context, m *Meter, c Crowd, messages int) error {
 	pace := make(chan time.Time, c.Load.Window)
-	c.Consumers, c.Load.Pace = 0, pace
+	c.Consumers, c.Rate, c.Load.Pace = 0, 0, pace
 	run, stop := Start(ctx, m, c)
 	defer stop()
 	for range messages {

@@ -147,10 +147,7 @@ func (Lean) Publish(ctx context.Context, url, queue string, l Load, m *Meter) er
 	err = p.publishLoop(own)
 	cancel(err)
 	<-done
-	if ctx.Err() != nil {
-		return nil
-	}
-	return context.Cause(own)
+	return UnlessDone(ctx, context.Cause(own))
 }
 
 type leanPublisher struct {
@@ -285,11 +282,7 @@ func (Lean) Consume(ctx context.Context, url, queue string, prefetch int, m *Met
 		return err
 	}
 	r := leanReceiver{meter: m, conn: c}
-	err = c.readFrames(r.frame, r.flush)
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
+	return UnlessDone(ctx, c.readFrames(r.frame, r.flush))
 }
 
 // leanReceiver assembles deliveries from frames and acks them.

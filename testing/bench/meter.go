@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +18,9 @@ func Now() time.Duration { return time.Since(epoch) }
 
 // Meter collects counts and latencies from clients. It is safe for concurrent use.
 type Meter struct {
+	// CPU returns the CPU time that the servers have used so far, for Measure. It may be nil.
+	CPU func() (time.Duration, error)
+
 	confirmed, acked atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
@@ -97,9 +99,8 @@ func latency(waits []time.Duration) Latency {
 	if len(waits) == 0 {
 		return Latency{}
 	}
-	d := slices.Clone(waits)
-	slices.Sort(d)
-	return Latency{P50: d[len(d)/2], P99: d[len(d)*99/100], Worst: d[len(d)-1], Count: len(d)}
+	d := Sorted(waits)
+	return Latency{P50: d.Percentile(50), P99: d.Percentile(99), Worst: d.Max(), Count: len(d)}
 }
 
 // Print writes the two latencies on separate lines.

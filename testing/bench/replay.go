@@ -26,15 +26,10 @@ const (
 
 // Replay implements [Replayer].
 func (AMQP091) Replay(ctx context.Context, url, stream string, messages int, m *Meter) error {
-	conn, err := amqp.Dial(url)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
+	return OnChannel(url, func(ch *amqp.Channel) error { return replayOn(ctx, ch, stream, messages, m) })
+}
+
+func replayOn(ctx context.Context, ch *amqp.Channel, stream string, messages int, m *Meter) error {
 	if err := ch.Qos(ReplayPrefetch, 0, false); err != nil {
 		return err
 	}

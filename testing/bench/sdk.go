@@ -1,9 +1,9 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
-	"time"
 
 	"github.com/triagemq/triagemq/client"
 )
@@ -26,35 +26,12 @@ func (s SDK) Publish(ctx context.Context, url, queue string, l Load, m *Meter) e
 	if err != nil {
 		return err
 	}
-	type sent struct {
-		receipt *client.Receipt
-		at      time.Duration
+	send := func(ctx context.Context, body []byte) (*client.Receipt, error) {
+		return p.Send(ctx, client.Message{Key: queue, Body: bytes.Clone(body)})
 	}
-	unconfirmed, failed := make(chan sent, l.Window), make(chan error, 1)
-	go func() {
-		for s := range unconfirmed {
-			if err := s.receipt.Wait(ctx); err != nil {
-				failed <- err
-				return
-			}
-			m.Confirmed(Now() - s.at)
-		}
-	}()
-	defer close(unconfirmed)
-	for l.Turn(ctx) {
-		body := make([]byte, l.BodyBytes)
-		now := Stamp(body)
-		r, err := p.Send(ctx, client.Message{Key: queue, Body: body})
-		if err != nil {
-			return unlessDone(ctx, err)
-		}
-		select {
-		case unconfirmed <- sent{r, now}:
-		case err := <-failed:
-			return unlessDone(ctx, err)
-		}
-	}
-	return nil
+	await := func(ctx context.Context, r *client.Receipt) error { return r.Wait(ctx) }
+	l.Window++ // The SDK enforces the window itself, so one more message waits inside Send.
+	return Pipeline(ctx, l, m, send, await)
 }
 
 // Consume implements [Client].
@@ -73,11 +50,4 @@ func (s SDK) Consume(ctx context.Context, url, queue string, prefetch int, m *Me
 		m.Acknowledged(1)
 		return nil
 	})
-}
-
-func unlessDone(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
 }

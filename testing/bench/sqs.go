@@ -100,10 +100,8 @@ func sqsWorkers(ctx context.Context, addr string, window int, work func(context.
 			}
 		})
 	}
-	if workers.Wait(); ctx.Err() != nil {
-		return nil
-	}
-	return context.Cause(run)
+	workers.Wait()
+	return UnlessDone(ctx, context.Cause(run))
 }
 
 // postBatch completes a request that ends with an entry and a comma, and sends it. It returns an

@@ -78,12 +78,19 @@ type Crowd struct {
 	Publishers, Consumers int
 	Prefetch              int  // per consumer
 	Load                  Load // per publisher
+
+	// Rate is the number of messages per second of all publishers together. If it is not 0, Start
+	// replaces Load.Pace with [Turns].
+	Rate int
 }
 
 // Start starts the clients of c. The stop function stops them and waits for them. If a client
 // fails, the returned context ends with that error as its cause.
 func Start(ctx context.Context, m *Meter, c Crowd) (run context.Context, stop func()) {
 	run, cancel := context.WithCancelCause(ctx)
+	if c.Rate > 0 {
+		c.Load.Pace = Turns(run, c.Rate)
+	}
 	var all sync.WaitGroup
 	start := func(f func() error) {
 		all.Go(func() {

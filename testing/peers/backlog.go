@@ -27,7 +27,7 @@ func runBacklog(ctx context.Context, c cluster, dir string, crowd bench.Crowd, m
 	f = figures{}
 	var m bench.Meter
 	began := bench.Now()
-	peak, err := peakResident(c, func() error { return bench.Fill(ctx, &m, crowd, messages) })
+	peak, err := bench.Peak(c.resident, func() error { return bench.Fill(ctx, &m, crowd, messages) })
 	if err != nil {
 		return f, fmt.Errorf("filling: %w", err)
 	}
@@ -70,24 +70,6 @@ func startAndDrain(ctx context.Context, c cluster, m *bench.Meter, crowd bench.C
 		err := bench.Drain(ctx, m, crowd, messages)
 		if _, acked := m.Counts(); acked > 0 || bench.Pass(starting, 50*time.Millisecond) != nil {
 			return err
-		}
-	}
-}
-
-// peakResident returns the most memory that any node uses while work runs.
-func peakResident(c cluster, work func() error) (peak int64, err error) {
-	done := make(chan error, 1)
-	go func() { done <- work() }()
-	for {
-		now, err := c.resident()
-		if err != nil {
-			return 0, errors.Join(err, <-done)
-		}
-		peak = max(peak, now)
-		select {
-		case err := <-done:
-			return peak, err
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/bench"
 )
 
 // These are the names of the disks.
@@ -112,5 +114,5 @@ func timeFsync() (millis float64, err error) {
 		}
 		times[k] = milliseconds(time.Since(began))
 	}
-	return median(times), nil
+	return bench.Sorted(times).Median(), nil
 }

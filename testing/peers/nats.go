@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -64,15 +65,9 @@ func (b *natsJetStream) open(ctx context.Context, dir string, d disk) (cluster, 
 		return nil, err
 	}
 	c := &natsNodes{config: b, dir: dir, clients: ports[:3], routes: ports[3:], processes: p}
-	if err = c.start(ctx); err == nil {
-		err = awaitListeners(ctx, loopback(c.clients[0]), loopback(c.clients[1]), loopback(c.clients[2]))
-	}
-	if err != nil {
-		err = fmt.Errorf("%w\n%s", err, p.tail())
-		c.close()
-		return nil, err
-	}
-	return c, nil
+	return p.launch(ctx, c, func(ctx context.Context) error {
+		return awaitListeners(ctx, loopback(c.clients[0]), loopback(c.clients[1]), loopback(c.clients[2]))
+	})
 }
 
 type natsNodes struct {
@@ -190,43 +185,20 @@ func (natsClient) Publish(ctx context.Context, url, queue string, l bench.Load, 
 		return err
 	}
 	defer conn.Close()
-	type sent struct {
-		confirm jetstream.PubAckFuture
-		at      time.Duration
+	send := func(_ context.Context, body []byte) (jetstream.PubAckFuture, error) {
+		return js.PublishAsync(queue, bytes.Clone(body))
 	}
-	slots, unconfirmed, failed := make(chan struct{}, l.Window), make(chan sent, l.Window), make(chan error, 1)
-	go func() {
-		for s := range unconfirmed {
-			select {
-			case <-s.confirm.Ok():
-				m.Confirmed(bench.Now() - s.at)
-				<-slots
-			case err := <-s.confirm.Err():
-				failed <- err
-				return
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	defer close(unconfirmed)
-	for due := range l.Messages(ctx) {
+	await := func(ctx context.Context, confirm jetstream.PubAckFuture) error {
 		select {
-		case slots <- struct{}{}:
-		case err := <-failed:
+		case <-confirm.Ok():
+			return nil
+		case err := <-confirm.Err():
 			return err
 		case <-ctx.Done():
-			return nil
+			return ctx.Err()
 		}
-		body := make([]byte, l.BodyBytes)
-		at := due.Stamp(body)
-		confirm, err := js.PublishAsync(queue, body)
-		if err != nil {
-			return err
-		}
-		unconfirmed <- sent{confirm, at}
 	}
-	return nil
+	return bench.Pipeline(ctx, l, m, send, await)
 }
 
 // Consume pulls messages from the shared consumer and acknowledges each one.

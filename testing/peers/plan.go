@@ -138,13 +138,11 @@ func withCluster(ctx context.Context, b broker, d disk, use func(c cluster, dir 
 // cannot disturb the next workload.
 func (p plan) runWorkload(ctx context.Context, c cluster, dir string, w workload, firstNode int) (figures, error) {
 	queue := "bench-" + w.id
-	declaring, cancel := context.WithTimeout(ctx, setupTimeout)
-	defer cancel()
-	leader, err := c.declare(declaring, queue)
+	urls, err := declareOn(ctx, c, c.declare, queue)
 	if err != nil {
-		return nil, fmt.Errorf("creating the queue: %w", err)
+		return nil, err
 	}
-	crowd := w.crowd(c.client(), rotated(c.urls(), leader+firstNode), queue)
+	crowd := w.crowd(c.client(), rotated(urls, firstNode), queue)
 	if w.backlog > 0 {
 		return runBacklog(ctx, c, dir, crowd, w.backlog)
 	}

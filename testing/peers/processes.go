@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +28,20 @@ type processes struct {
 func openProcesses(dir string, d disk) (*processes, error) {
 	log, err := os.Create(filepath.Join(dir, "output.log"))
 	return &processes{disk: d, log: log}, err
+}
+
+// launch starts c, whose servers are these processes, and calls ready to wait for them. If either
+// step fails, it closes c and adds the end of the servers' output to the error.
+func (p *processes) launch(ctx context.Context, c cluster, ready func(context.Context) error) (cluster, error) {
+	err := c.start(ctx)
+	if err == nil {
+		err = ready(ctx)
+	}
+	if err != nil {
+		defer c.close()
+		return nil, fmt.Errorf("%w\n%s", err, p.tail())
+	}
+	return c, nil
 }
 
 func (p *processes) spawn(env []string, argv ...string) error {

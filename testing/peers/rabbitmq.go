@@ -47,15 +47,7 @@ func (b *rabbitMQ) open(ctx context.Context, dir string, d disk) (cluster, error
 	for k := range 3 {
 		c.nodes = append(c.nodes, rabbitMQNode{fmt.Sprintf("n%d@localhost", k+1), ports[1+2*k], ports[2+2*k]})
 	}
-	if err = c.start(ctx); err == nil {
-		err = c.awaitAll(ctx)
-	}
-	if err != nil {
-		err = fmt.Errorf("%w\n%s", err, p.tail())
-		c.close()
-		return nil, err
-	}
-	return c, nil
+	return p.launch(ctx, c, c.awaitAll)
 }
 
 type rabbitMQNode struct {
@@ -160,7 +152,7 @@ func (c *rabbitMQNodes) declareStream(_ context.Context, name string) (leader in
 // declareType uses the first node, which the client-local locator makes the leader of the queue.
 // replicas is the name of the argument for the number of replicas.
 func (c *rabbitMQNodes) declareType(queue, queueType, replicas string) (leader int, err error) {
-	return 0, onChannel(c.urls()[0], func(ch *amqp.Channel) error {
+	return 0, bench.OnChannel(c.urls()[0], func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(queue, true, false, false, false,
 			amqp.Table{"x-queue-type": queueType, replicas: len(c.nodes), "x-queue-leader-locator": "client-local"})
 		return err
@@ -172,24 +164,10 @@ func (c *rabbitMQNodes) remove(_ context.Context, queue string) error {
 }
 
 func deleteAMQPQueue(url, queue string) error {
-	return onChannel(url, func(ch *amqp.Channel) error {
+	return bench.OnChannel(url, func(ch *amqp.Channel) error {
 		_, err := ch.QueueDelete(queue, false, false, false)
 		return err
 	})
-}
-
-// onChannel calls f with a channel on a new connection.
-func onChannel(url string, f func(*amqp.Channel) error) error {
-	conn, err := amqp.Dial(url)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	ch, err := conn.Channel()
-	if err != nil {
-		return err
-	}
-	return f(ch)
 }
 
 func (c *rabbitMQNodes) urls() (all []string) {

@@ -45,15 +45,7 @@ func (b *redisStreams) open(ctx context.Context, dir string, d disk) (cluster, e
 		return nil, err
 	}
 	c := &redisNode{dir: dir, port: ports[0], processes: p}
-	if err = c.start(ctx); err == nil {
-		err = awaitListeners(ctx, loopback(c.port))
-	}
-	if err != nil {
-		err = fmt.Errorf("%w\n%s", err, p.tail())
-		c.close()
-		return nil, err
-	}
-	return c, nil
+	return p.launch(ctx, c, func(ctx context.Context) error { return awaitListeners(ctx, loopback(c.port)) })
 }
 
 type redisNode struct {
@@ -104,7 +96,7 @@ func (redisClient) Publish(ctx context.Context, address, queue string, l bench.L
 			continue
 		}
 		if _, err := pipeline.Exec(ctx); err != nil {
-			return unlessDone(ctx, err)
+			return bench.UnlessDone(ctx, err)
 		}
 		now := bench.Now()
 		for _, at := range sent {
@@ -127,7 +119,7 @@ func (redisClient) Consume(ctx context.Context, address, queue string, prefetch 
 			continue
 		}
 		if err != nil {
-			return unlessDone(ctx, err)
+			return bench.UnlessDone(ctx, err)
 		}
 		var ids []string
 		for _, message := range streams[0].Messages {
@@ -136,17 +128,9 @@ func (redisClient) Consume(ctx context.Context, address, queue string, prefetch 
 			ids = append(ids, message.ID)
 		}
 		if err := conn.XAck(ctx, queue, workers, ids...).Err(); err != nil {
-			return unlessDone(ctx, err)
+			return bench.UnlessDone(ctx, err)
 		}
 		m.Acknowledged(int64(len(ids)))
 	}
 	return nil
-}
-
-// unlessDone drops an error that was caused by the end of the measurement.
-func unlessDone(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
 }

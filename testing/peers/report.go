@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/triagemq/triagemq/testing/bench"
 )
 
 // The generated part of a page lies between these markers.
@@ -44,7 +46,8 @@ func (r *results) method() string {
 	var fsyncs []string
 	for _, d := range r.Disks {
 		if len(d.FsyncMillis) > 0 {
-			fsyncs = append(fsyncs, fmt.Sprintf("%.2f ms on the %s", median(d.FsyncMillis), d.name()))
+			millis := bench.Sorted(d.FsyncMillis).Median()
+			fsyncs = append(fsyncs, fmt.Sprintf("%.2f ms on the %s", millis, d.name()))
 		}
 	}
 	return text + ". Writing 1 KiB and calling fdatasync took " + strings.Join(fsyncs, ", and ") + "."

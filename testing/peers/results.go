@@ -3,12 +3,15 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/bench"
 )
 
 // results are the raw figures of a run, and everything else that is needed to report them.
@@ -133,17 +136,8 @@ func (s series) over(base series) series {
 	return ratios
 }
 
-func (s series) values() (all []float64) {
-	for _, value := range s {
-		all = append(all, value)
-	}
-	return all
+func (s series) sorted() bench.Distribution[float64] {
+	return bench.Sorted(slices.Collect(maps.Values(s)))
 }
 
-func (s series) median() float64 { return median(s.values()) }
-
-// median returns the median of values, which must not be empty.
-func median(values []float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
-}
+func (s series) median() float64 { return s.sorted().Median() }

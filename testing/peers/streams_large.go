@@ -49,7 +49,7 @@ func (p streamPlan) measureLarge(ctx context.Context, c triageMQNodes) (*largeRe
 		return nil, err
 	}
 	began := time.Now()
-	peak, err := peakResident(c, func() error { return p.fillLarge(ctx, urls) })
+	peak, err := bench.Peak(c.resident, func() error { return p.fillLarge(ctx, urls) })
 	if err != nil {
 		return nil, fmt.Errorf("filling: %w", err)
 	}
@@ -172,7 +172,7 @@ func timeSeek(ctx context.Context, n *harness.Node, at time.Time) (time.Duration
 // firstDelivery consumes the large stream from a position. It returns the first message's body and
 // the time from basic.consume to its delivery.
 func firstDelivery(ctx context.Context, n *harness.Node, from any) (body []byte, took time.Duration, err error) {
-	err = onChannel(n.URL(), func(ch *amqp.Channel) error {
+	err = harness.OnChannel(n, func(ch *amqp.Channel) error {
 		if err := ch.Qos(100, 0, false); err != nil {
 			return err
 		}

@@ -2,8 +2,9 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
+
+	"github.com/triagemq/triagemq/testing/bench"
 )
 
 // streamResults are the figures of a streamPlan.
@@ -32,17 +33,9 @@ func (r *streamResults) report() string {
 }
 
 func (r *streamResults) writeComparison(b *strings.Builder) {
-	b.WriteString("| Metric |")
-	for _, c := range r.columns {
-		fmt.Fprintf(b, " %s |", c.name)
-	}
-	b.WriteString("\n|---|" + strings.Repeat("---:|", len(r.columns)) + "\n")
+	writeHeader(b, r.columns, func(c streamColumn) string { return c.name })
 	for _, m := range streamMeasures {
-		fmt.Fprintf(b, "| %s |", m.title)
-		for _, c := range r.columns {
-			fmt.Fprintf(b, " %s |", medianAndRange(c.values[m]))
-		}
-		b.WriteString("\n")
+		writeRow(b, m.title, r.columns, func(c streamColumn) string { return medianAndRange(c.values[m]) })
 	}
 }
 
@@ -74,5 +67,6 @@ func medianAndRange(values []float64) string {
 	case 1:
 		return number(values[0])
 	}
-	return fmt.Sprintf("%s (%s to %s)", number(median(values)), number(slices.Min(values)), number(slices.Max(values)))
+	d := bench.Sorted(values)
+	return fmt.Sprintf("%s (%s to %s)", number(d.Median()), number(d.Min()), number(d.Max()))
 }

@@ -57,28 +57,34 @@ type row struct {
 // table returns a Markdown table with a group of rows for each workload that was measured.
 func (c comparison) table(rows func(workload) []row) string {
 	var b strings.Builder
-	b.WriteString("| Metric |")
-	for _, k := range c.columns {
-		fmt.Fprintf(&b, " %s |", c.Brokers[k].Name)
-	}
-	b.WriteString("\n|---|" + strings.Repeat("---:|", len(c.columns)) + "\n")
+	writeHeader(&b, c.columns, func(k int) string { return c.Brokers[k].Name })
 	for _, w := range c.workloads() {
 		if !c.has(w) {
 			continue
 		}
 		fmt.Fprintf(&b, "| **%s** |%s\n", w.name, strings.Repeat(" |", len(c.columns)))
 		for _, line := range rows(w) {
-			fmt.Fprintf(&b, "| %s |", line.title)
-			for _, k := range c.columns {
-				fmt.Fprintf(&b, " %s |", line.cell(k))
-			}
-			b.WriteString("\n")
+			writeRow(&b, line.title, c.columns, line.cell)
 		}
 	}
 	if strings.Contains(b.String(), behindMark) {
 		b.WriteString("\n" + behindNote + "\n")
 	}
 	return b.String()
+}
+
+// writeHeader begins a Markdown table with one right-aligned column of figures for each column.
+func writeHeader[C any](b *strings.Builder, columns []C, name func(C) string) {
+	writeRow(b, "Metric", columns, name)
+	b.WriteString("|---|" + strings.Repeat("---:|", len(columns)) + "\n")
+}
+
+func writeRow[C any](b *strings.Builder, title string, columns []C, cell func(C) string) {
+	fmt.Fprintf(b, "| %s |", title)
+	for _, column := range columns {
+		fmt.Fprintf(b, " %s |", cell(column))
+	}
+	b.WriteString("\n")
 }
 
 func (c comparison) has(w workload) bool {
@@ -141,7 +147,8 @@ func spread(ratios series) string {
 		return number(ratio)
 	}
 	middle := text(ratios.median()) + " ×"
-	if least, greatest := text(slices.Min(ratios.values())), text(slices.Max(ratios.values())); least != greatest {
+	least, greatest := text(ratios.sorted().Min()), text(ratios.sorted().Max())
+	if least != greatest {
 		return middle + "; " + least + " to " + greatest
 	}
 	return middle

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os/exec"
 	"slices"
 	"time"
@@ -42,12 +41,8 @@ func (b triageMQ) open(ctx context.Context, dir string, d disk) (cluster, error)
 	if b.replayRate != "" {
 		args = append(args, "--stream-replay-rate", b.replayRate)
 	}
-	c, err := harness.Open(harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: args})
+	c, err := bench.Open(ctx, harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: args})
 	if err != nil {
-		return nil, err
-	}
-	if err := c.AwaitReady(ctx); err != nil {
-		c.Close()
 		return nil, err
 	}
 	return triageMQNodes{c}, nil
@@ -81,44 +76,10 @@ func (c triageMQNodes) remove(_ context.Context, queue string) error {
 	return deleteAMQPQueue(c.Nodes[0].URL(), queue)
 }
 
-func (c triageMQNodes) urls() (all []string) {
-	for _, n := range c.Nodes {
-		all = append(all, n.URL())
-	}
-	return all
-}
-
-func (triageMQNodes) client() bench.Client { return bench.AMQP091{} }
-
-func (c triageMQNodes) cpuTime() (total time.Duration, err error) {
-	for _, n := range c.Nodes {
-		d, err := n.CPU()
-		if err != nil {
-			return 0, err
-		}
-		total += d
-	}
-	return total, nil
-}
-
-func (c triageMQNodes) resident() (most int64, err error) {
-	for _, n := range c.Nodes {
-		b, err := n.ResidentBytes()
-		if err != nil {
-			return 0, err
-		}
-		most = max(most, b)
-	}
-	return most, nil
-}
-
-func (c triageMQNodes) stop(ctx context.Context) error { return c.Terminate(ctx) }
-
-func (c triageMQNodes) start(context.Context) (err error) {
-	for _, n := range c.Nodes {
-		err = errors.Join(err, n.Start())
-	}
-	return err
-}
-
-func (c triageMQNodes) close() { c.Cluster.Close() }
+func (c triageMQNodes) urls() []string                  { return bench.Nodes(c.Nodes).URLs() }
+func (c triageMQNodes) client() bench.Client            { return bench.AMQP091{} }
+func (c triageMQNodes) cpuTime() (time.Duration, error) { return bench.Nodes(c.Nodes).CPU() }
+func (c triageMQNodes) resident() (int64, error)        { return bench.Nodes(c.Nodes).ResidentBytesMax() }
+func (c triageMQNodes) stop(ctx context.Context) error  { return c.Terminate(ctx) }
+func (c triageMQNodes) start(context.Context) error     { return bench.Nodes(c.Nodes).Start() }
+func (c triageMQNodes) close()                          { c.Cluster.Close() }

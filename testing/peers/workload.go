@@ -79,23 +79,7 @@ func (w workload) run(ctx context.Context, c cluster, crowd bench.Crowd, warmUp,
 		defer stop()
 		crowd.Load.Pace, crowd.Load.Scheduled = pace, true
 	}
-	var m bench.Meter
-	working, stop := bench.Start(ctx, &m, crowd)
-	defer stop()
-	if err := bench.Pass(working, warmUp); err != nil {
-		return nil, err
-	}
-	before, err := c.cpuTime()
-	if err != nil {
-		return nil, err
-	}
-	m.Reset()
-	began := time.Now()
-	if err := bench.Pass(working, duration); err != nil {
-		return nil, err
-	}
-	seconds, seen := time.Since(began).Seconds(), m.Figures()
-	after, err := c.cpuTime()
+	seen, err := bench.Run(ctx, &bench.Meter{CPU: c.cpuTime}, crowd, warmUp, duration)
 	if err != nil {
 		return nil, err
 	}
@@ -103,13 +87,13 @@ func (w workload) run(ctx context.Context, c cluster, crowd bench.Crowd, warmUp,
 		return nil, errors.New("no message was confirmed")
 	}
 	f := figures{
-		confirmed.key: float64(seen.Confirmed) / seconds, acked.key: float64(seen.Acked) / seconds,
+		confirmed.key: seen.PerSecond(seen.Confirmed), acked.key: seen.PerSecond(seen.Acked),
 		confirm50.key: milliseconds(seen.Confirm.P50), confirm99.key: milliseconds(seen.Confirm.P99),
-		publishCPU: float64((after - before).Microseconds()) / float64(seen.Confirmed),
+		publishCPU: bench.MicrosEach(seen.CPU, seen.Confirmed),
 	}
 	if seen.Acked > 0 {
 		f[delivery50.key], f[delivery99.key] = milliseconds(seen.EndToEnd.P50), milliseconds(seen.EndToEnd.P99)
-		f[cpuTime.key] = float64((after - before).Microseconds()) / float64(seen.Acked)
+		f[cpuTime.key] = bench.MicrosEach(seen.CPU, seen.Acked)
 	}
 	return f, nil
 }

@@ -18,7 +18,7 @@ import (
 
 // TestFramingRoundTrip publishes and consumes with each framing.
 func TestFramingRoundTrip(t *testing.T) {
-	b, _ := brokerWith(t, "q")
+	b, amqpClient := brokerWith(t, "q")
 	for _, c := range []struct{ flags, in, out string }{
 		{"", "one\ntwo\r\n\nfour", "one\ntwo\n\nfour\n"},
 		{"", "\uFEFFone\n", "one\n"},
@@ -30,7 +30,13 @@ func TestFramingRoundTrip(t *testing.T) {
 			t.Errorf("publish %s with input %q: exit code %d, stderr %q; want success", c.flags, c.in, code, stderr)
 		}
 		var out strings.Builder
-		if code, stderr := runAt(t, b, nil, &out, strings.Fields("consume q --wait 500ms "+c.flags)...); code != exit.OK || out.String() != c.out {
+		count := readyCount(t, amqpClient, "q")
+		if count == 0 {
+			t.Fatalf("publish %s with input %q published nothing", c.flags, c.in)
+		}
+		args := fmt.Sprintf("consume q --count %d %s", count, c.flags)
+		code, stderr := runAt(t, b, nil, &out, strings.Fields(args)...)
+		if code != exit.OK || out.String() != c.out {
 			t.Errorf("consume %s: exit code %d, stdout %q, want success and %q\n%s", c.flags, code, out.String(), c.out, stderr)
 		}
 	}

@@ -600,13 +600,17 @@ func TestOriginProtocol(t *testing.T) {
 		}
 		return
 	}
-	for seed := range *walkRuns {
+	runs := *walkRuns
+	if testing.Short() {
+		runs /= 5
+	}
+	for seed := range runs {
 		if violation := randomWalk(t, uint64(seed)+1, ""); violation != "" {
 			t.Fatalf("-walk.seed %d: %s", seed+1, violation)
 		}
 	}
-	t.Logf("%d walks: %+v", *walkRuns, walkCoverage)
-	if walkCoverage.twice == 0 || walkCoverage.gaps == 0 || walkCoverage.boots < 5**walkRuns || walkCoverage.applied < 40**walkRuns {
+	t.Logf("%d walks: %+v", runs, walkCoverage)
+	if walkCoverage.twice == 0 || walkCoverage.gaps == 0 || walkCoverage.boots < 5*runs || walkCoverage.applied < 40*runs {
 		t.Errorf("the walks do not reach the interesting cases: %+v", walkCoverage)
 	}
 }

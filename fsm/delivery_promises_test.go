@@ -16,7 +16,7 @@ import (
 // times. It does not predict deliveries. It checks each one against the order, the concurrency and
 // the rate of its key, and finally that healthy workers can finish all jobs.
 func TestKeysKeepTheirPromisesWithFailingWorkers(t *testing.T) {
-	for seed := range *schedulerSeeds {
+	for seed := range fewerIfShort(*schedulerSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newPromiseRun(t, seed)
 			for range 120 {

@@ -20,7 +20,7 @@ var schedulerSeeds = flag.Uint64("scheduler-seeds", 30, "number of random runs i
 // and requires the same deliveries in the same order. Three more replicas must agree with the
 // first, of which two are restored from a snapshot after every entry, one from each format.
 func TestSchedulerAgainstReference(t *testing.T) {
-	for seed := range *schedulerSeeds {
+	for seed := range fewerIfShort(*schedulerSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newSchedulerRun(t, seed, feature.Level4+uint32(seed/2%2))
 			r.declare("q", deadLettersTo("dead"))

@@ -11,7 +11,7 @@ import (
 // TestReceiveAgainstReference is like TestSchedulerAgainstReference for a standard or a FIFO queue
 // whose workers take leases. A consumer that keeps crashing leaves poison candidates to them.
 func TestReceiveAgainstReference(t *testing.T) {
-	for seed := range *schedulerSeeds / 2 {
+	for seed := range fewerIfShort(*schedulerSeeds / 2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newSchedulerRun(t, seed, feature.Level5)
 			r.model.fifo = seed%3 != 0

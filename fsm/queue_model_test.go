@@ -221,10 +221,11 @@ var replicatedModelSeeds = flag.Uint64("models", 18, "seeds for which a model te
 // forModelSeeds runs a model test for some seeds at level 1 and at the newest level. Restoring
 // replicas after every entry takes much longer, so that is done for the first seeds only.
 func forModelSeeds(t *testing.T, seeds uint64, test func(d *driver, seed uint64)) {
+	replicated := fewerIfShort(*replicatedModelSeeds)
 	forLevels(t, 1, func(t *testing.T, level uint32) {
-		for seed := range max(seeds, *replicatedModelSeeds) {
+		for seed := range max(fewerIfShort(seeds), replicated) {
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-				if level == feature.LevelMax && seed < *replicatedModelSeeds {
+				if level == feature.LevelMax && seed < replicated {
 					test(newReplicatedDriver(t, level), seed)
 					return
 				}

@@ -37,12 +37,13 @@ func TestTransactionsAreTheirCommands(t *testing.T) {
 
 func testTransactionsAreTheirCommands(t *testing.T, level uint32) {
 	accepted, refused := 0, 0
-	for seed := range *transactionSeeds {
+	seeds := fewerIfShort(*transactionSeeds)
+	for seed := range seeds {
 		a, r := compareTransactions(t, seed, level)
 		accepted, refused = accepted+a, refused+r
 	}
-	if accepted < int(*transactionSeeds) || refused < int(*transactionSeeds) {
-		t.Errorf("%d transactions were accepted and %d refused, want at least %d of each", accepted, refused, *transactionSeeds)
+	if accepted < int(seeds) || refused < int(seeds) {
+		t.Errorf("%d transactions were accepted and %d refused, want at least %d of each", accepted, refused, seeds)
 	}
 }
 
@@ -246,7 +247,7 @@ func TestTransactionsWithDependentCommands(t *testing.T) {
 }
 
 func testTransactionsWithDependentCommands(t *testing.T, level uint32) {
-	for seed := range 40 * *transactionSeeds {
+	for seed := range 40 * fewerIfShort(*transactionSeeds) {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 9))
 		r := newTestReplica(g.origins[0])
 		r.limit(oneOf(g, []int{1, 2, 3, 10_000}))

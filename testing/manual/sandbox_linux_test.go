@@ -44,7 +44,8 @@ func runInSandbox() (code int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(sandbox)
-	build := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(sandbox, "bin")+"/", "./cmd/...")
+	bin := filepath.Join(sandbox, "bin") + "/"
+	build := exec.Command("go", "build", "-trimpath", "-pgo=cmd/triagemq/busy.pgo", "-o", bin, "./cmd/...")
 	build.Dir, build.Env = repository, append(os.Environ(), "CGO_ENABLED=0") // as make build does
 	if out, err := build.CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("go build: %w\n%s", err, out)

@@ -9,6 +9,8 @@ TOOL := $(GO) tool -modfile=$(CURDIR)/tools/go.mod
 # The profile is not named default.pgo, because testing a command would then recompile every package.
 PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
+# `make lint` runs go vet. The tests would run it again for every combination of build flags.
+TEST := $(GO) test -vet=off
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
 ZONE_DIR ?= /usr/share/zoneinfo
@@ -26,6 +28,15 @@ RACE := $(RACE_DIRS:%=./%/...)
 # chaos tools. `make test-extra` runs them.
 EXTRA := ./docs/... ./testing/browser/... ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
 	./testing/chaos/... ./cmd/triagemq-chaos ./cmd/triagemq-bench
+
+# except lists the packages that match the first patterns but not the second.
+except = $$($(GO) list $(1) | grep -vxF "$$($(GO) list $(2))")
+
+# The packages that `make test` leaves to other targets.
+NOT_TEST := $(EXTRA) ./testing/system ./testing/modules
+
+# The packages that `make quick` leaves out as well, because they run whole clusters.
+NOT_QUICK := $(NOT_TEST) ./cluster ./cmd/triagemq ./testing/sim
 
 # Separate Go modules, which keep their dependencies out of programs that do not import them.
 MODULES := $(patsubst %/go.mod,%,$(wildcard client/*/go.mod client/*/*/go.mod testing/*/go.mod))
@@ -59,9 +70,9 @@ package: ## build and check the Debian package for this architecture, and run sh
 	.ci/package
 
 .PHONY: release
-release: ## tag all modules with VERSION=v1.2.3 and build the release files into dist/ (does not push)
+release: ## tag all modules with VERSION=v1.2.3 and build the release files into dist/ (runs test-long first; does not push)
 	$(GO) run ./broker/zonedata/pack -check $(ZONE_DIR)
-	.ci/release "$(VERSION)"
+	.ci/release "$(VERSION)" make test-long
 	.ci/dist "$(VERSION)"
 
 .PHONY: zones
@@ -80,23 +91,33 @@ screenshot: build ## update the README's screenshot of the web UI (needs Chromiu
 
 ## testing
 
+.PHONY: quick
+quick: format ## run the rules in testing/lint and the short tests that need no server process (about a minute)
+	$(TEST) -short -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_QUICK))
+
 .PHONY: test
-test: ## run the tests of the broker, the client and the CLI, and the smoke test (under ten minutes on two cores)
-	$(GO) test -vet=off -timeout 9m -p 4 -parallel 4 $$($(GO) list ./... | grep -vxF "$$($(GO) list $(EXTRA) ./testing/system ./testing/modules)")
-	$(GO) test -vet=off -timeout 9m -run Smoke ./testing/system
+test: ## run the tests of the broker, the client and the CLI, and the smoke test (about four minutes on two cores)
+	$(TEST) -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_TEST))
+	$(TEST) -timeout 9m -run Smoke ./testing/system
 
 .PHONY: test-system
 test-system: ## test clusters of real server processes
-	$(GO) test -timeout 20m -parallel 3 ./testing/system
+	$(TEST) -timeout 20m -parallel 3 ./testing/system
 
 .PHONY: test-extra
 test-extra: ## test the documentation, the web UI and the benchmark and chaos tools; tests are skipped if a program that .ci/servers installs is missing
-	$(GO) test -timeout 20m -p 4 -parallel 4 $(EXTRA)
+	$(TEST) -timeout 20m -p 4 -parallel 4 $(EXTRA)
 
 .PHONY: test-modules
 test-modules: ## vet and test the other Go modules; database tests are skipped unless .ci/servers has installed Redis, PostgreSQL and MariaDB
-	$(GO) test -count=1 -timeout 9m ./testing/modules
-	@for m in $(MODULES); do echo "== $$m"; (cd "$$m"; $(GO) vet ./...; $(GO) test -timeout 9m ./...); done
+	$(TEST) -count=1 -timeout 9m ./testing/modules
+	@for m in $(MODULES); do echo "== $$m"; (cd "$$m"; $(GO) vet ./...; $(TEST) -timeout 9m ./...); done
+
+.PHONY: test-long
+test-long: build ## run the full repetitions that CI shortens; make release runs this (about half an hour)
+	$(MAKE) race nextlevel FULL=1
+	.ci/fuzz 10
+	bin/triagemq-chaos mutants --short
 
 .PHONY: test-ha
 test-ha: ## run the long high-availability tests: failover, membership, upgrades, corruption and random faults (about an hour)
@@ -121,42 +142,56 @@ oracle: ## compare the responses to about 1,200 operations with RabbitMQ's; ONLY
 	SUITE=oracle $(GO) test -count=1 -timeout 15m -tags conformance -run TestConformance -v ./testing/conformance
 
 .PHONY: nextlevel
-nextlevel: ## test the state machine, broker and management API with one extra feature level
-	$(GO) vet -tags nextlevel ./...
-	$(GO) test -tags nextlevel -timeout 9m ./fsm ./fsm/command ./broker ./transport/http
+nextlevel: ## test the state machine, broker and management API with one extra feature level; FULL=1 runs every seed
+	$(TEST) -tags nextlevel $(if $(FULL),,-short) -timeout 9m ./fsm ./fsm/command ./broker ./transport/http
 
+# The generators write source files, so nothing else may run beside them. The second list runs in
+# the background (see .ci/check). The documentation tests need `build`, which would otherwise compile
+# beside the browser tests.
 .PHONY: check
-check: lint macos generated manifests package test-system test-extra test-modules race nextlevel fuzz-short chaos-short ## run everything that CI runs after make test (about 40 minutes)
+check: ## run everything that CI runs after make test (about 25 minutes)
+	@.ci/stage generated $(MAKE) generated
+	@.ci/check 'test-system race test-modules build test-extra nextlevel fuzz-short chaos-short' \
+		'lint package macos manifests'
 
-.PHONY: lint
-lint: ## run gofmt, go vet, staticcheck and the rules in testing/lint
+.PHONY: format
+format:
 	@unformatted="$$(gofmt -l .)"; \
 	if [[ -n "$$unformatted" ]]; then printf 'not gofmt-ed:\n%s\n' "$$unformatted"; exit 1; fi
+
+.PHONY: lint
+lint: format ## run gofmt, go vet, staticcheck and the rules in testing/lint
 	$(GO) vet ./...
 	$(GO) vet -tags conformance ./testing/conformance
 	$(GO) vet -tags ha,root,chaos ./testing/...
+	$(GO) vet -tags nextlevel ./...
 	$(TOOL) staticcheck ./...
 	@for m in $(MODULES); do echo "staticcheck $$m"; (cd "$$m"; $(TOOL) staticcheck ./...); done
-	$(GO) test -count=1 ./testing/lint
+	$(TEST) -count=1 ./testing/lint
 
+# The binary is not used, and it compiles much faster without optimization.
 .PHONY: macos
 macos: ## check that the server compiles for macOS
-	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath -o /dev/null ./cmd/triagemq
+	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath -gcflags='all=-N -l' -o /dev/null ./cmd/triagemq
 
 .PHONY: manifests
 manifests: ## build the Kubernetes manifests with Kustomize and validate them against the API types
-	cd testing/manifests && $(GO) test -count=1 ./... # the test cache does not track files in other modules
+	cd testing/manifests && $(TEST) -count=1 ./... # the test cache does not track files in other modules
 
 .PHONY: generated
 generated: ## regenerate the generated Go files and fail if any were out of date
 	.ci/generated
 
-# In package fsm, only the TestConcurrent* tests start goroutines, so the others cannot have a data
-# race. testing/lint enforces that.
+# In fsm and fsm/store, only the TestConcurrent* tests start goroutines, so the others cannot
+# have a data race. testing/lint enforces that. Property tests try a fifth of their usual cases,
+# because `make test` has tried them all. The tests of package cluster mostly wait for elections, so
+# several run at once. They have deadlines, so no other package runs beside them.
 .PHONY: race
-race: ## test the in-process packages with the race detector
-	$(GO) test -race -run '^TestConcurrent' ./fsm
-	$(GO) test -race -timeout 40m -parallel 1 $$($(GO) list $(RACE) | grep -vxF "$$($(GO) list ./fsm)")
+race: export RAPID_CHECKS ?= $(if $(FULL),100,20)
+race: ## test the in-process packages with the race detector; FULL=1 runs every case of the property tests
+	$(TEST) -race -run '^TestConcurrent' ./fsm ./fsm/store
+	$(TEST) -race -timeout 20m -parallel 1 $(call except,$(RACE),./fsm ./fsm/store ./cluster)
+	$(TEST) -race -timeout 9m -parallel 4 ./cluster
 
 .PHONY: smoke
 smoke: ## run the smoke test against three server processes
@@ -167,17 +202,19 @@ fuzz: ## fuzz each decoder for FUZZ_SECONDS seconds (default 60)
 	.ci/fuzz $(FUZZ_SECONDS)
 
 .PHONY: fuzz-short
-fuzz-short: ## fuzz each decoder for ten seconds
-	.ci/fuzz 10
+fuzz-short: ## fuzz each decoder for two seconds
+	.ci/fuzz 2
 
 .PHONY: chaos
 chaos: build ## inject random faults under load for five minutes and check the results; pass flags with CHAOS="--network --disks strict"
 	bin/triagemq-chaos run $(CHAOS)
 
+# The first run shows that the checkers accept a correct broker. test-long also repeats the run of
+# each mutant without its bug.
 .PHONY: chaos-short
 chaos-short: build ## run a one-minute chaos test, and check that four deliberate bugs are caught
 	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
-	bin/triagemq-chaos mutants --short
+	bin/triagemq-chaos mutants --short --control=false
 
 .PHONY: chaos-memory
 chaos-memory: build ## test replay, move, delete and undo under faults; as root, with a 704 MiB backlog on nodes limited to 512 MiB

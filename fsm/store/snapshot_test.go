@@ -340,9 +340,9 @@ func FuzzRestore(f *testing.F) {
 	})
 }
 
-// TestWriteToWhileTheStoreChanges checks that a view writes the same bytes while the store changes
+// TestConcurrentWriteTo checks that a view writes the same bytes while the store changes
 // concurrently. It is most useful with the race detector.
-func TestWriteToWhileTheStoreChanges(t *testing.T) {
+func TestConcurrentWriteTo(t *testing.T) {
 	s := sampleStoreIn(newStrictChunks(t), 3000)
 	for round := range uint64(3) {
 		f := s.Freeze()

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// concurrentPrefix begins the names of the tests of package fsm that `make race` runs.
+// concurrentPrefix begins the names of the tests that `make race` runs in fsm and fsm/store.
 const concurrentPrefix = "TestConcurrent"
 
-// Goroutines reports test code in package fsm that starts a goroutine outside a test whose name
-// begins with concurrentPrefix. The race detector does not run the other tests of that package. It
-// could find nothing in them, because the state machine starts no goroutines either (see Purity).
+// Goroutines reports test code in fsm and fsm/store that starts a goroutine outside a test whose
+// name begins with concurrentPrefix. The race detector does not run their other tests. It could
+// find nothing in them, because the state machine starts no goroutines either (see Purity).
 func Goroutines(t *Tree) []Finding {
 	var found []Finding
 	for p, f := range t.files {
-		if p.Dir != "fsm" || !f.Test {
+		if (p.Dir != "fsm" && p.Dir != "fsm/store") || !f.Test {
 			continue
 		}
 		for _, decl := range f.AST.Decls {

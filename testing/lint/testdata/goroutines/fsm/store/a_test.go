@@ -1,5 +1,5 @@
 package store
 
 func helper() {
-	go helper()
+	go helper() // want "TestConcurrent"
 }

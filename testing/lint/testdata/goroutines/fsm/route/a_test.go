@@ -1,0 +1,5 @@
+package route
+
+func helper() {
+	go helper()
+}

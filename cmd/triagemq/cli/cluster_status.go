@@ -66,7 +66,7 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 	facts.Row("Leader", leader)
 	q := s.Quorum
 	facts.Row("Quorum", fmt.Sprintf("%d of %d voters reachable, %d needed; tolerates %s", q.Reachable, q.Voters, q.Needed, output.Count(q.MayFail, "node failure")))
-	facts.Row("Digests", s.Digests)
+	facts.Row("Digests", string(s.Digests))
 	if s.FeatureLevel != 0 {
 		facts.Row("Feature level", s.FeatureLevel)
 	}
@@ -75,10 +75,10 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 	t := output.NewTable("NODE", "ROLE", "STATE", "APPLIED", "BEHIND", "ALARMS", "VERSION")
 	for _, m := range s.Nodes {
 		if m.State == "unreachable" {
-			t.Row(m.ID, m.Role(), m.State, "", "", "", m.Version)
+			t.Row(m.ID, api.Role(&m), m.State, "", "", "", m.Version)
 			continue
 		}
-		t.Row(m.ID, m.Role(), m.State, m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
+		t.Row(m.ID, api.Role(&m), m.State, m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
 	}
 	t.Print(w)
 	output.Println(w)
@@ -126,7 +126,7 @@ func listMembers(in *Invocation) error {
 		if url := c.MemberURL(&m); strings.HasPrefix(url, "https://") {
 			apiAddr = url
 		}
-		t.Row(m.ID, m.Role(), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot), m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
+		t.Row(m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot), m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
 	}
 	t.Print(in.Stdout)
 	return nil

@@ -183,7 +183,7 @@ func (d *doctorRun) checkCluster() error {
 			continue
 		}
 		d.hasAlarm = d.hasAlarm || w.Code == "alarm"
-		d.findings = append(d.findings, finding{Code: w.Code, Node: w.Node, What: w.Text, Means: w.Means, Do: w.Do})
+		d.findings = append(d.findings, finding{Code: string(w.Code), Node: w.Node, What: w.Text, Means: w.Means, Do: w.Do})
 	}
 	if len(versions) > 1 {
 		var parts []string

@@ -11,49 +11,14 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
-// queueHealth holds the fields of a queue that doctor reads.
+// queueHealth is a queue with the further fields that doctor reads.
 type queueHealth struct {
-	VHost     string
-	Name      string
-	Paused    bool
-	Ready     int  `json:"messages_ready"`
-	Unacked   int  `json:"messages_unacknowledged"`
-	Delayed   int  `json:"messages_delayed"`
-	Postponed int  `json:"messages_postponed"`
-	Retrying  *int `json:"messages_retrying"` // nil if the node runs an earlier version
-	WaitingIn []struct {
-		Queue, State string
-		Messages     int
-	} `json:"waiting_in"`
-	LastError string `json:"last_error"`
-	Consumers int
-	Oldest    float64 `json:"oldest_message_age"`
-	Backlog   string
-	Why       string    `json:"backlog_reason"`
-	Growth    perSecond `json:"messages_ready_details"`
-	Stats     struct {
-		Ack          perSecond `json:"ack_details"`
-		DeliverNoAck perSecond `json:"deliver_no_ack_details"`
-		GetNoAck     perSecond `json:"get_no_ack_details"`
-	} `json:"message_stats"`
-
-	Limited        int `json:"messages_limited"` // the ready messages that order or a limit holds back
-	Scheduling     *schedulingInfo
+	queueInfo
+	Paused         bool
+	Growth         perSecond `json:"messages_ready_details"`
 	Reindexing     bool
-	KeyRules       int      `json:"key_rules"`
-	Unused         []string `json:"unused_settings"`
-	OperatorPolicy string   `json:"operator_policy"`
-
-	Stream *streamInfo // nil unless the queue is a stream
-}
-
-type perSecond struct{ Rate float64 }
-
-func (q *queueHealth) retrying() int {
-	if q.Retrying == nil {
-		return q.Delayed
-	}
-	return *q.Retrying
+	KeyRules       int    `json:"key_rules"`
+	OperatorPolicy string `json:"operator_policy"`
 }
 
 // succeeds reports whether any job has been completed in the last few seconds.

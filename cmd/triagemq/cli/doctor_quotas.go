@@ -115,29 +115,20 @@ func (d *doctorRun) diagnosePausedReindex(q *queueHealth) finding {
 // messageMemoryBytes is the memory that a message takes after its body has been written to disk.
 const messageMemoryBytes = 100
 
-// nodeResources holds the fields of a node that determine how much it can store.
-type nodeResources struct {
-	Name          string
-	Running       bool
-	MemoryLimit   int64 `json:"mem_limit"`
-	DiskFree      int64 `json:"disk_free"`
-	DiskFreeLimit int64 `json:"disk_free_limit"`
-}
-
 // capacity returns the value of a storage quota at which the node would raise an alarm, or false if
 // that is unknown. used is what all virtual hosts use of that quota now.
-func (n *nodeResources) capacity(name string, used int64) (int64, bool) {
+func (n *nodeInfo) capacity(name string, used int64) (int64, bool) {
 	if name == api.QuotaMessages {
 		return n.MemoryLimit / messageMemoryBytes, n.Running && n.MemoryLimit > 0
 	}
 	// Every queued byte also raises the threshold of the disk alarm by one byte.
-	room := (n.DiskFree - n.DiskFreeLimit) / 2
+	room := (n.DiskFree - n.DiskLimit) / 2
 	return max(used+room, 0), n.Running && n.DiskFree > 0
 }
 
 // checkCapacity reports storage quotas that add up to more than the smallest node holds.
 func (d *doctorRun) checkCapacity(all []api.VHostUsage) error {
-	var nodes []nodeResources
+	var nodes []nodeInfo
 	err := d.Get(d.ctx, api.Path("nodes")+"?columns=name,running,mem_limit,disk_free,disk_free_limit", &nodes)
 	if respErr := (*api.ResponseError)(nil); errors.As(err, &respErr) && respErr.Status == http.StatusUnauthorized {
 		return nil // This user sees neither the nodes nor all virtual hosts.
@@ -153,7 +144,7 @@ func (d *doctorRun) checkCapacity(all []api.VHostUsage) error {
 	return nil
 }
 
-func (d *doctorRun) diagnoseCapacity(name string, all []api.VHostUsage, nodes []nodeResources) finding {
+func (d *doctorRun) diagnoseCapacity(name string, all []api.VHostUsage, nodes []nodeInfo) finding {
 	var used, promised int64
 	for _, v := range all {
 		use := v.Quotas[name]

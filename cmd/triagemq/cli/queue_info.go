@@ -37,12 +37,20 @@ type queueInfo struct {
 	Stream *streamInfo `json:"stream"` // nil unless the queue is a stream
 
 	Stats messageRates `json:"message_stats"`
+
+	// queueColumns does not select the following fields.
+	WaitingIn []waitingPlace `json:"waiting_in"`
+	Unused    []string       `json:"unused_settings"`
 }
 
 type messageRates struct {
-	Publish struct{ Rate float64 } `json:"publish_details"`
-	Ack     struct{ Rate float64 } `json:"ack_details"`
+	Publish      perSecond `json:"publish_details"`
+	Ack          perSecond `json:"ack_details"`
+	DeliverNoAck perSecond `json:"deliver_no_ack_details"`
+	GetNoAck     perSecond `json:"get_no_ack_details"`
 }
+
+type perSecond struct{ Rate float64 }
 
 // These select the fields of queueInfo in an API request. The rates are separate, because a node
 // has to ask the other nodes for message_stats.

@@ -17,13 +17,8 @@ import (
 // queueDetail is the API's object for a single queue.
 type queueDetail struct {
 	queueInfo
-	WaitingIn []struct {
-		Queue, State string
-		Messages     int
-	} `json:"waiting_in"`
 	ConsumerDetails []apiObject   `json:"consumer_details"`
 	RetrySettings   retrySettings `json:"retry_settings"`
-	Unused          []string      `json:"unused_settings"`
 	all             apiObject
 }
 

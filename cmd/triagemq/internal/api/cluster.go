@@ -9,66 +9,24 @@ import (
 	"strings"
 	"time"
 
-	"github.com/triagemq/triagemq/broker/zonedata"
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 )
 
-// ClusterStatus holds the fields of GET /api/cluster that the CLI uses. The endpoint is documented
-// in docs/management-api.md. Asked is the name of the node that responded, and Digests reports
-// whether the hashes of the replicas' states agree.
+// ClusterStatus is the response of GET /api/cluster. The fields that an older node omits are zero.
 type ClusterStatus struct {
-	Asked        string    `json:"asked"`
-	Leader       string    `json:"leader"` // empty if there is no leader
-	Term         uint64    `json:"term"`
-	FeatureLevel uint32    `json:"feature_level"`
-	Digests      string    `json:"digests"`
-	Quorum       *Quorum   `json:"quorum"` // older nodes omit it; GetCluster fills it in
-	Warnings     []Warning `json:"warnings"`
-	Nodes        []Member  `json:"nodes"`
-
+	broker.ClusterStatus
+	// Quorum hides the embedded field, so that GetCluster can tell that an older node omitted it.
+	Quorum *broker.QuorumStatus `json:"quorum"`
 	// Raw is the whole response, for --json output.
 	Raw json.RawMessage `json:"-"`
 }
 
-// Quorum counts the voters of a cluster and the failures that it can tolerate.
-type Quorum struct {
-	Voters    int `json:"voters"`
-	Needed    int `json:"needed"`
-	Reachable int `json:"reachable"`
-	MayFail   int `json:"may_fail"`
-}
-
 // Warning is a problem that a node has found in the cluster.
-type Warning struct {
-	Code string `json:"code"`
-	Node string `json:"node,omitempty"`
-	Text string `json:"text"`
-	// Means is the impact on messages, and Do is the suggested action. Older nodes omit both.
-	Means string `json:"means"`
-	Do    string `json:"do"`
-}
+type Warning = broker.Warning
 
-// Member is one node of a cluster. ID is its node name, Server is its Raft server ID, and Boot is
-// the incarnation number of its process.
-type Member struct {
-	ID                string   `json:"id"`
-	Server            string   `json:"server"`
-	State             string   `json:"state"` // leader, follower, candidate or unreachable
-	Voter             bool     `json:"voter"`
-	AMQP              string   `json:"amqp"`
-	AMQPS             string   `json:"amqps"`
-	HTTP              string   `json:"http"`
-	HTTPS             string   `json:"https"`
-	Peer              string   `json:"peer"`
-	AppliedIndex      uint64   `json:"applied_index"`
-	Behind            uint64   `json:"behind"`
-	Alarms            []string `json:"alarms"`
-	Boot              uint64   `json:"boot"`
-	Version           string   `json:"version"`
-	LastContactMillis *int64   `json:"last_contact_ms"`
-
-	ZoneData zonedata.Status `json:"zone_data"` // zero for older and unreachable nodes
-}
+// Member is one node of a cluster.
+type Member = broker.NodeStatus
 
 // ClusterTimeout limits GetCluster. The node itself waits up to half a second for peers that are
 // down. The limit includes selecting a node, so the caller has a result within two seconds.
@@ -86,7 +44,7 @@ func GetCluster(ctx context.Context, c *Client) (ClusterStatus, error) {
 		return status, fmt.Errorf("%s/api/cluster: unexpected response: %w", c.baseURL, err)
 	}
 	if status.Quorum == nil {
-		status.Quorum = &Quorum{}
+		status.Quorum = &broker.QuorumStatus{}
 		status.Warnings = []Warning{{
 			Code: "old_version", Text: "the node that responded runs an earlier version, which does not report the cluster's health", Means: "it is unknown whether messages are safe", Do: "use --url to contact another node",
 		}}
@@ -103,9 +61,9 @@ func (s *ClusterStatus) CheckAvailable() error {
 	}
 	for _, w := range s.Warnings {
 		switch w.Code {
-		case "no_quorum":
+		case broker.WarnNoQuorum:
 			return &exit.Error{Code: exit.Failed, Err: &ResponseError{Name: "not_now", Reason: "no leader: " + w.Text + ". If the missing nodes are permanently lost, see \"triagemq recover --help\""}}
-		case "starting":
+		case broker.WarnStarting:
 			return &exit.Error{Code: exit.Failed, Err: &ResponseError{Name: "not_now", Reason: "no leader: " + w.Text}}
 		}
 	}
@@ -118,7 +76,7 @@ func (s *ClusterStatus) NoSuchNodeError(name string) error {
 }
 
 // Role returns the member's role in Raft: "leader", "voter" or "non-voter".
-func (m *Member) Role() string {
+func Role(m *Member) string {
 	switch {
 	case m.State == "leader":
 		return "leader"

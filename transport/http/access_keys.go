@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // accessKeyBackend is the part of the broker that accessKeyHandlers uses. Only the creation of a
@@ -35,11 +36,11 @@ func requireKeyCreator(r *request) error {
 	return requireAdminAndVHost(r)
 }
 
-func accessKeyObject(k *fsm.AccessKeyView) object {
-	return object{
-		{"access_key_id", k.ID}, {"user", k.User}, {"vhost", k.VHost}, {"description", k.Description},
-		{"created_at", k.CreatedMillis}, {"created_by", k.Creator},
-	}
+func accessKeyObject(k *fsm.AccessKeyView, secret string) object {
+	return objectOf(schema.AccessKey{
+		ID: k.ID, User: k.User, VHost: k.VHost, Description: k.Description,
+		CreatedMillis: k.CreatedMillis, Creator: k.Creator, Secret: secret,
+	})
 }
 
 func (h *accessKeyHandlers) listKeys(r *request) (response, error) {
@@ -50,7 +51,7 @@ func (h *accessKeyHandlers) listKeys(r *request) (response, error) {
 	var items []object
 	for _, k := range h.broker.AccessKeys(user) {
 		if r.vhost() == "" || k.VHost == r.vhost() {
-			items = append(items, accessKeyObject(&k))
+			items = append(items, accessKeyObject(&k, ""))
 		}
 	}
 	return r.respondList(items)
@@ -74,7 +75,7 @@ func (h *accessKeyHandlers) createKey(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	body := append(accessKeyObject(&key.AccessKeyView), object{{"secret_access_key", key.Secret}}...)
+	body := accessKeyObject(&key.AccessKeyView, key.Secret)
 	header := jsonHeader()
 	header.Set("Cache-Control", "no-store")
 	return response{status: nethttp.StatusCreated, encoded: append(appendJSON(nil, body), '\n'), header: header}, nil

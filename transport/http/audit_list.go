@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // auditRetention is how long audit entries are listed. The list has to filter by age, because the
@@ -51,22 +52,13 @@ func listAudit(r *request) (response, error) {
 		})
 	})
 	items := []object{}
-	for i := range entries {
-		items = append(items, append(auditEntryJSON(&entries[i]), field{"what", r.server.describeAuditEntry(&entries[i])}))
+	for _, a := range entries {
+		items = append(items, objectOf(schema.AuditEntry{
+			TimeMillis: a.TimeMillis, User: a.User, Address: a.Address, Node: a.Node, Action: a.Method, Path: a.Path,
+			Query: a.Query, VHost: a.VHost, Refused: int(a.Refused), What: r.server.describeAuditEntry(&a),
+		}))
 	}
 	return ok(object{{"items", items}, {"next", next}})
-}
-
-// auditEntryJSON formats an audit log entry, which package fsm calls an act. The time is in Unix
-// milliseconds.
-func auditEntryJSON(a *fsm.ActView) object {
-	var refused any
-	if a.Refused != 0 {
-		refused = int(a.Refused)
-	}
-	return object{
-		{"time", a.TimeMillis}, {"user", a.User}, {"address", a.Address}, {"node", a.Node}, {"action", a.Method}, {"path", a.Path}, {"query", a.Query}, {"vhost", a.VHost}, {"refused", refused},
-	}
 }
 
 // describeAuditEntry returns a human-readable description, such as "pause queue emails". An entry

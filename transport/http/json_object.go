@@ -9,7 +9,7 @@ import (
 
 // object is a JSON object whose fields keep their order. Resources are built as objects, not
 // structs, so that the sort and columns parameters can address fields by path, and so that a list
-// of 50,000 queues is encoded without reflection.
+// of 50,000 queues is encoded without reflection. objectOf converts the structs of package schema.
 type object []field
 
 type field struct {

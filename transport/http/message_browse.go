@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file implements browsing, which shows messages without consuming them. Browsing reads this
@@ -270,10 +271,11 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 	}
 	found := []object{}
 	for _, g := range groups.All() {
-		found = append(found, object{
-			{"vhost", g.In.VHost}, {"queue", g.In.Name}, {"died_in", g.Queue}, {"reason", g.Reason}, {"failure", g.Failure}, {"count", g.Count},
-			{"first", timeJSON(g.FirstMillis)}, {"last", timeJSON(g.LastMillis)}, {"example", g.Example.Text()},
-		})
+		found = append(found, objectOf(schema.DeadGroup{
+			VHost: g.In.VHost, Queue: g.In.Name, DiedIn: g.Queue, Reason: g.Reason, Failure: g.Failure, Count: g.Count,
+			First: time.UnixMilli(g.FirstMillis).UTC(), Last: time.UnixMilli(g.LastMillis).UTC(),
+			Example: g.Example.Text(),
+		}))
 	}
 	result := object{{"groups", found}, {"complete", len(unfinished) == 0}}
 	if len(unfinished) > 0 {

@@ -180,7 +180,7 @@ func (r *request) runMove(m *moveRequest) (response, error) {
 	}
 	result := m.result()
 	if m.Way == command.WayBack {
-		result = append(result, field{"outcome", undoOutcome(&m.from, m.undoes, r.visibleMoves())})
+		result = append(result, field{"outcome", objectOf(undoOutcome(&m.from, m.undoes, r.visibleMoves()))})
 	}
 	return ok(result)
 }

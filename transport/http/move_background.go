@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file implements background moves, which replay, move or delete the messages that match a
@@ -182,28 +183,29 @@ var moveKindNames = map[command.Way]string{
 
 var moveStateNames = map[fsm.MoveState]string{fsm.MoveRunning: "running", fsm.MoveDone: "done", fsm.MoveCancelled: "cancelled", fsm.MoveFailed: "failed"}
 
-// moveJSON formats a background move. Times are in Unix milliseconds. The outcome of an undo
-// depends on the earlier moves.
+// moveJSON formats a background move. The outcome of an undo depends on the earlier moves.
 func moveJSON(m *fsm.MoveView, earlier []fsm.MoveView) object {
 	// A plan that this version cannot decode is shown with rate 0.
 	plan, _ := browse.DecodePlan(m.Plan)
-	var expected, ended any
+	move := schema.Move{
+		Name: m.Name, VHost: m.VHost, Queue: m.Queue.Name, Way: moveKindNames[m.Way], To: m.To, Undoes: m.Undoes,
+		Rate: int(plan.Rate), State: moveStateNames[m.State], Reason: m.Reason, User: m.User,
+		Moved: m.Moved, Left: m.Left, Started: m.StartedMillis,
+	}
 	if m.Counted {
-		expected = m.Expected
+		move.Expected = &m.Expected
 	}
 	if m.State != fsm.MoveRunning {
-		ended = m.EndedMillis
-	}
-	o := object{
-		{"name", m.Name}, {"vhost", m.VHost}, {"queue", m.Queue.Name}, {"way", moveKindNames[m.Way]}, {"to", m.To}, {"undoes", m.Undoes}, {"rate", int(plan.Rate)},
-		{"state", moveStateNames[m.State]}, {"reason", m.Reason}, {"user", m.User}, {"expected", expected}, {"moved", m.Moved}, {"left", m.Left},
-		{"started", m.StartedMillis}, {"ended", ended},
-	}
-	if m.Way == command.WayBack {
-		o = append(o, field{"outcome", recordedOutcome(m, earlier)})
+		move.Ended = &m.EndedMillis
 	}
 	if m.Headers != nil {
-		o = append(o, headerChangeFields(m.Headers)...)
+		move.SetHeaders, move.RemoveHeaders = listHeaderChanges(m.Headers)
 	}
-	return o
+	if m.Way == command.WayBack {
+		move.Outcome = recordedOutcome(m, earlier)
+		if move.Outcome == nil { // An undo always has the field.
+			return append(objectOf(move), field{"outcome", nil})
+		}
+	}
+	return objectOf(move)
 }

@@ -124,11 +124,10 @@ func newMoveToken() uint64 {
 	return binary.BigEndian.Uint64(b[:]) | 1
 }
 
-// headerChangeFields returns the fields that describe a background move's changes to headers, in
-// the form of the parameters.
-func headerChangeFields(encoded []byte) object {
+// listHeaderChanges lists a background move's changes to headers, in the form of the parameters.
+func listHeaderChanges(encoded []byte) (set, remove []string) {
 	changes, _, _ := content.DecodeTable(encoded)
-	set, remove := []string{}, []string{}
+	set, remove = []string{}, []string{}
 	for _, f := range changes {
 		if forms, _ := f.Value.(content.Array); len(forms) > 0 {
 			set = append(set, fmt.Sprintf("%s=%v", f.Name, forms[0]))
@@ -136,5 +135,5 @@ func headerChangeFields(encoded []byte) object {
 			remove = append(remove, f.Name)
 		}
 	}
-	return object{{"set_headers", set}, {"remove_headers", remove}}
+	return set, remove
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // createParam lets a reset create the consumer name. Without it, a misspelled name is an error.
@@ -20,9 +21,10 @@ func listOffsets(r *request) (response, error) {
 	}
 	items := []object{}
 	for _, o := range r.storedOffsets(&s) {
-		items = append(items, object{
-			{"name", o.Name}, {"offset", o.Offset}, {"lag", o.Lag}, {"missed", o.Missed}, {"consumers", o.Consumers}, {"updated_at", exactTimeJSON(o.MovedMillis)},
-		})
+		items = append(items, objectOf(schema.StoredOffset{
+			Name: o.Name, Offset: o.Offset, Lag: o.Lag, Missed: o.Missed, Consumers: o.Consumers,
+			Updated: timeOrNil(o.MovedMillis),
+		}))
 	}
 	return ok(items)
 }

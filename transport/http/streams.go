@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // A stream is declared, listed, bound and deleted like a queue. The routes below /api/streams read
@@ -75,24 +76,32 @@ func (r *request) refuseEarlyStream() error {
 
 // streamObject returns the field "stream" of a queue's object.
 func streamObject(v *fsm.StreamView) object {
-	var oldestMillis, newestMillis int64
+	s := schema.Stream{
+		First: v.First(), Next: v.Next, Bytes: v.Bytes, Segments: v.Len(), Names: v.Names, LagMax: v.LagMax,
+		AgeMaxSeconds: v.Retention.AgeMillis / 1000, BytesMax: v.Retention.Bytes,
+	}
 	if n := v.Len(); n > 0 {
-		oldestMillis, newestMillis = v.At(0).FirstMillis, v.At(n-1).LastMillis
+		s.Oldest, s.Newest = timeOrNil(v.At(0).FirstMillis), timeOrNil(v.At(n-1).LastMillis)
 	}
-	return object{
-		{"first_offset", v.First()}, {"next_offset", v.Next}, {"bytes", v.Bytes}, {"segments", v.Len()},
-		{"oldest_at", exactTimeJSON(oldestMillis)}, {"newest_at", exactTimeJSON(newestMillis)},
-		{"max_age_seconds", zeroIsNull(v.Retention.AgeMillis / 1000)}, {"max_bytes", zeroIsNull(v.Retention.Bytes)},
-		{"consumer_names", v.Names}, {"max_lag", v.LagMax},
-	}
+	return objectOf(s)
 }
+
+const millisLayout = "2006-01-02T15:04:05.000Z07:00"
 
 // exactTimeJSON formats a time with its milliseconds, or returns nil for 0.
 func exactTimeJSON(millis int64) any {
 	if millis == 0 {
 		return nil
 	}
-	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+	return time.UnixMilli(millis).UTC().Format(millisLayout)
+}
+
+// timeOrNil converts Unix milliseconds to a time in UTC, or returns nil for 0.
+func timeOrNil(millis int64) *time.Time {
+	if millis == 0 {
+		return nil
+	}
+	return new(time.UnixMilli(millis).UTC())
 }
 
 // streamReadError converts an error from reading a stream's files.

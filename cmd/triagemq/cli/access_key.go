@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func accessKeyCommand() Command {
@@ -28,15 +29,6 @@ func accessKeyCommand() Command {
 				Help: "Revokes an access key. When the command returns, every node refuses new requests that are signed with it."},
 		},
 	}
-}
-
-// accessKeyInfo is an access key as the management API returns it. Only a new key has a secret.
-type accessKeyInfo struct {
-	ID                       string `json:"access_key_id"`
-	Secret                   string `json:"secret_access_key"`
-	User, VHost, Description string
-	CreatedMillis            int64  `json:"created_at"`
-	Creator                  string `json:"created_by"`
 }
 
 func listAccessKeys(in *Invocation) error {
@@ -58,7 +50,7 @@ func listAccessKeys(in *Invocation) error {
 	listed := []json.RawMessage{}
 	t := output.NewTable("KEY ID", "USER", "VHOST", "CREATED", "CREATED BY", "DESCRIPTION").Wrap("DESCRIPTION")
 	for _, raw := range all {
-		var k accessKeyInfo
+		var k schema.AccessKey
 		if err := json.Unmarshal(raw, &k); err != nil {
 			return fmt.Errorf("the response is not the expected JSON: %w", err)
 		}
@@ -103,7 +95,7 @@ func createAccessKey(in *Invocation) error {
 	if *asJSON {
 		return output.PrintJSON(in.Stdout, raw)
 	}
-	var k accessKeyInfo
+	var k schema.AccessKey
 	if err := json.Unmarshal(raw, &k); err != nil {
 		return fmt.Errorf("the response is not the expected JSON: %w", err)
 	}
@@ -120,12 +112,12 @@ func revokeAccessKey(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	var all []accessKeyInfo
+	var all []schema.AccessKey
 	if err := cmd.Get(in.Context, api.Path("access-keys"), &all); err != nil {
 		return nameMissing(err, missingVHostOrKeys(""))
 	}
 	// The argument is neither sent nor printed unless it is an ID, because it may be a secret.
-	i := slices.IndexFunc(all, func(k accessKeyInfo) bool { return k.ID == words[0] })
+	i := slices.IndexFunc(all, func(k schema.AccessKey) bool { return k.ID == words[0] })
 	switch {
 	case words[0] == "guest":
 		return &exit.Error{Code: exit.Refused, Err: errors.New("the key guest is built in; to turn it off, delete the user guest or change that user's password")}

@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Audit returns the audit command, which prints the audit log.
@@ -23,18 +24,6 @@ func Audit() Command {
 			"or until the log reaches its size limit. Refused requests have a separate size limit, so they never displace changes.",
 		Example: `triagemq audit --by ann --limit 20`,
 	}
-}
-
-type auditEntry struct {
-	Time    int64
-	User    string
-	Address string
-	Node    string
-	Action  string
-	Path    string
-	What    string // a description; older nodes leave it empty
-	Query   string
-	Refused int
 }
 
 func audit(in *Invocation) error {
@@ -70,7 +59,7 @@ func audit(in *Invocation) error {
 	}
 	t := output.NewTable("TIME", "USER", "ADDRESS", "NODE", "ACTION", "REFUSED").Wrap("ACTION")
 	for _, raw := range all {
-		var entry auditEntry
+		var entry schema.AuditEntry
 		if err := json.Unmarshal(raw, &entry); err != nil {
 			return err
 		}
@@ -78,7 +67,7 @@ func audit(in *Invocation) error {
 		if entry.Refused != 0 {
 			refused = fmt.Sprint(entry.Refused)
 		}
-		t.Row(time.UnixMilli(entry.Time).Format(time.DateTime), entry.User, entry.Address, entry.Node, cmp.Or(entry.What, entry.Action+" "+entry.Path), refused)
+		t.Row(time.UnixMilli(entry.TimeMillis).Format(time.DateTime), entry.User, entry.Address, entry.Node, cmp.Or(entry.What, entry.Action+" "+entry.Path), refused)
 	}
 	t.Print(in.Stdout)
 	return nil

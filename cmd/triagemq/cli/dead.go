@@ -17,6 +17,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Dead returns the dead command, which lists, shows, replays and deletes dead letters.
@@ -206,25 +207,14 @@ func isBadState(err error) bool {
 // deadQueue is the built-in dead-letter queue, for failed messages with no other destination.
 const deadQueue = "triagemq.dead"
 
-type deadGroup struct {
-	Queue   string    `json:"queue"`
-	DiedIn  string    `json:"died_in"`
-	Reason  string    `json:"reason"`
-	Failure string    `json:"failure"`
-	Count   int       `json:"count"`
-	First   time.Time `json:"first"`
-	Last    time.Time `json:"last"`
-	Example string    `json:"example"`
-}
-
 // deadList is the result of a search for dead letters.
 type deadList struct {
 	Raw        json.RawMessage `json:"groups"`
 	Complete   bool
-	Unfinished []deadGroup // the queues whose search timed out; only Queue is set
-	Unreadable []deadGroup // the queues that the user may not search; only Queue is set
+	Unfinished []schema.DeadGroup // the queues whose search timed out; only Queue is set
+	Unreadable []schema.DeadGroup // the queues that the user may not search; only Queue is set
 
-	groups []deadGroup
+	groups []schema.DeadGroup
 }
 
 func fetchDead(ctx context.Context, c *api.Client, vhost string, query url.Values) (list deadList, err error) {
@@ -316,7 +306,7 @@ func showDead(in *Invocation) error {
 	case err != nil:
 		return err
 	case len(list.groups) > 0:
-		newest := slices.MaxFunc(list.groups, func(a, b deadGroup) int { return a.Last.Compare(b.Last) })
+		newest := slices.MaxFunc(list.groups, func(a, b schema.DeadGroup) int { return a.Last.Compare(b.Last) })
 		return in.printMessage(c, api.Path("queues", filter.vhost, newest.Queue, "messages", newest.Example), *asJSON)
 	case !list.Complete:
 		return errors.New(textIncomplete)
@@ -327,8 +317,8 @@ func showDead(in *Invocation) error {
 // overflowGroup is the failure of the group into which a node merges all groups beyond its limit.
 const overflowGroup = "…"
 
-// replayCommand returns a shell command line that replays the group's messages.
-func (g *deadGroup) replayCommand(vhost string) string {
+// groupReplayCommand returns a shell command line that replays the group's messages.
+func groupReplayCommand(vhost string, g *schema.DeadGroup) string {
 	command := "triagemq dead replay " + output.ShellWord(g.Queue) + " --died-in " + output.ShellWord(g.DiedIn)
 	if g.Reason != "" {
 		command += " --reason " + output.ShellWord(g.Reason)

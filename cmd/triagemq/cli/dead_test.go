@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // deadScene runs commands against a broker with dead letters in two queues.
@@ -137,14 +138,14 @@ func TestListJobsThatWaitElsewhere(t *testing.T) {
 // TestReplayCommandOfAGroup checks that a suggested command selects exactly its group and is safe
 // to paste into a shell, whatever the queue names and failure texts are.
 func TestReplayCommandOfAGroup(t *testing.T) {
-	for want, g := range map[string]deadGroup{
+	for want, g := range map[string]schema.DeadGroup{
 		`triagemq.dead --died-in emails --reason expired --failure-is ''`:                 {Queue: "triagemq.dead", DiedIn: "emails", Reason: "expired"},
 		`parked --died-in طلبات --reason rejected --failure-is 'it'\''s gone from <url>'`: {Queue: "parked", DiedIn: "طلبات", Reason: "rejected", Failure: "it's gone from <url>"},
 		`'$(reboot)' --died-in '-x' --reason rejected`:                                    {Queue: "$(reboot)", DiedIn: "-x", Reason: "rejected", Failure: overflowGroup},
 		`q --died-in r --failure-is $'a\x0ab'`:                                            {Queue: "q", DiedIn: "r", Failure: "a\nb"},
 	} {
-		if got, want := g.replayCommand("a b"), "triagemq dead replay "+want+" --vhost 'a b'"; got != want {
-			t.Errorf("replayCommand() = %s\nwant %s", got, want)
+		if got, want := groupReplayCommand("a b", &g), "triagemq dead replay "+want+" --vhost 'a b'"; got != want {
+			t.Errorf("groupReplayCommand() = %s\nwant %s", got, want)
 		}
 	}
 }

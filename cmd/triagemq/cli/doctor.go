@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Doctor returns the doctor command, which diagnoses problems and suggests fixes.
@@ -237,7 +238,7 @@ func (d *doctorRun) checkDeadLetters() error {
 	}
 	var errs []error
 	for _, v := range vhosts {
-		var resp struct{ Groups []deadGroup }
+		var resp struct{ Groups []schema.DeadGroup }
 		if err := d.Get(d.ctx, api.Path("dead-letters", v.Name), &resp); err != nil {
 			errs = append(errs, fmt.Errorf("listing dead letters in virtual host %s: %w", v.Name, err))
 		}

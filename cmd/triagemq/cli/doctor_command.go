@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // command returns a shell command line that runs a subcommand against the cluster that doctor has
@@ -29,8 +30,8 @@ func (d *doctorRun) command(name, vhost string, args []string, flags ...string) 
 }
 
 // replayCommand returns a shell command line that replays a group of dead letters.
-func (d *doctorRun) replayCommand(vhost string, g *deadGroup) string {
-	command := g.replayCommand(vhost) + d.connection
+func (d *doctorRun) replayCommand(vhost string, g *schema.DeadGroup) string {
+	command := groupReplayCommand(vhost, g) + d.connection
 	if word := " " + output.ShellWord(g.Queue); strings.HasPrefix(g.Queue, "-") {
 		return strings.Replace(command, word, "", 1) + " --" + word
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // queueHealth is a queue with the further fields that doctor reads.
@@ -68,7 +69,7 @@ func (d *doctorRun) diagnoseStream(q *queueHealth) (findings []finding) {
 	if q.Stream.First == 0 || q.Stream.LagMax < q.Stream.Next-q.Stream.First || q.Stream.LagMax == 0 {
 		return nil
 	}
-	var offsets []storedOffset
+	var offsets []schema.StoredOffset
 	if d.lookups++; d.lookups > lookupsMax || d.Get(d.ctx, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets) != nil {
 		return nil // the user may lack the permission to read the stream
 	}
@@ -120,12 +121,6 @@ func (d *doctorRun) queuesToCheck() (queues []queueHealth, err error) {
 	return queues, err
 }
 
-// unackedMessage holds the fields of an unacked message that doctor reads.
-type unackedMessage struct {
-	HeldSeconds float64 `json:"held_for"`
-	ConsumerTag string  `json:"consumer_tag"`
-}
-
 const (
 	lookupsMax     = 100 // queues whose unacked messages one run looks at
 	unackedReadMax = 20  // unacked messages that it reads from each
@@ -134,11 +129,11 @@ const (
 // longestUnacked returns the message that has been unacked for longest, among the first few of a
 // queue. It returns nil if that is unknown, for example because the user may not read the queue.
 // That is no error, because the message only adds detail.
-func (d *doctorRun) longestUnacked(q *queueHealth) (longest *unackedMessage) {
+func (d *doctorRun) longestUnacked(q *queueHealth) (longest *messageInfo) {
 	if d.lookups++; d.lookups > lookupsMax {
 		return nil
 	}
-	var resp struct{ Messages []unackedMessage }
+	var resp struct{ Messages []messageInfo }
 	query := fmt.Sprintf("?state=unacked&truncate=0&limit=%d", unackedReadMax)
 	if err := d.Get(d.ctx, api.Path("queues", q.VHost, q.Name, "messages")+query, &resp); err != nil {
 		return nil

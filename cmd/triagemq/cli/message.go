@@ -81,6 +81,7 @@ type messageInfo struct {
 	Due         string          `json:"due"`
 	Expires     string          `json:"expires"`
 	ConsumerTag string          `json:"consumer_tag"`
+	HeldSeconds float64         `json:"held_for"`
 	Way         []struct {
 		Queue, Reason string
 		Last          time.Time

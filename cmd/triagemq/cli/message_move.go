@@ -19,6 +19,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/sleep"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // moveCommand implements the commands that move the messages that match a filter: move, delete,
@@ -48,9 +49,9 @@ type moveCommand struct {
 // movePart is one of the moves that a command starts. A move has only one source queue, so a
 // command that covers several queues has a part for each.
 type movePart struct {
-	path     string       // the API path of the operation
-	expected int          // messages, according to the dry run
-	outcome  *undoOutcome // according to the dry run
+	path     string              // the API path of the operation
+	expected int                 // messages, according to the dry run
+	outcome  *schema.UndoOutcome // according to the dry run
 }
 
 // movePlan is the result of a dry run of a move.
@@ -61,32 +62,13 @@ type movePlan struct {
 	UpTo  uint64         `json:"up_to"`
 	Next  *string        `json:"next"`
 
-	Outcome *undoOutcome `json:"outcome,omitempty"`
+	Outcome *schema.UndoOutcome `json:"outcome,omitempty"`
 }
 
-// moveInfo is a move as the management API returns it. It is also the --json output. Way is the
-// kind of operation, such as "move", and Left counts the matching messages that were skipped.
+// moveInfo is a move or the total of several. It is also the --json output.
 type moveInfo struct {
-	Name     string  `json:"name"` // identifies the move for undo and cancel
-	VHost    string  `json:"vhost"`
-	Queue    string  `json:"queue"`
-	Way      string  `json:"way"`
-	To       string  `json:"to"`
-	Undoes   string  `json:"undoes"`
-	Rate     int     `json:"rate"`
-	State    string  `json:"state"` // running, done, cancelled or failed
-	Reason   string  `json:"reason"`
-	User     string  `json:"user"`
-	Expected *uint64 `json:"expected"`
-	Moved    uint64  `json:"moved"`
-	Left     uint64  `json:"left"`
-	Started  int64   `json:"started"`
-	Ended    *int64  `json:"ended"`
-
-	Outcome       *undoOutcome `json:"outcome,omitempty"`
-	SetHeaders    []string     `json:"set_headers,omitempty"`
-	RemoveHeaders []string     `json:"remove_headers,omitempty"`
-	Moves         []moveInfo   `json:"moves,omitempty"` // the parts, if this is the total of several
+	schema.Move
+	Moves []moveInfo `json:"moves,omitempty"` // the parts of a total
 }
 
 func (in *Invocation) newMoveCommand() *moveCommand {
@@ -388,7 +370,7 @@ func (m *moveCommand) reportPlan(plan movePlan) error {
 		return output.PrintJSON(m.in.Stdout, plan)
 	}
 	if plan.Outcome != nil {
-		plan.Outcome.print(m.in.Stdout, plan.Moved, m.dryRun)
+		printOutcome(m.in.Stdout, plan.Outcome, plan.Moved, m.dryRun)
 		return nil
 	}
 	switch matches := plan.Moved + plan.Left; {
@@ -448,7 +430,7 @@ func (m *moveCommand) report(moves []moveInfo, parts []movePart, plan *movePlan)
 	switch {
 	case total.State == "running":
 	case total.Outcome != nil:
-		total.Outcome.print(m.in.Stdout, int(total.Moved), false)
+		printOutcome(m.in.Stdout, total.Outcome, int(total.Moved), false)
 	default:
 		output.Printf(m.in.Stdout, "%s %s.\n", m.pastTense, output.Messages(int(total.Moved)))
 		m.reportLeft(int(total.Left))
@@ -501,7 +483,7 @@ func listMoves(in *Invocation) error {
 	t.Wrap("OPERATION", "REASON")
 	for _, move := range moves {
 		if move.Outcome != nil && move.Reason == "" {
-			move.Reason = strings.Join(move.Outcome.notReturned(int(move.Moved), false), " ")
+			move.Reason = strings.Join(notReturned(move.Outcome, int(move.Moved), false), " ")
 		}
 		total := "?"
 		if move.Expected != nil {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func TestMoveWithHeaderChanges(t *testing.T) {
@@ -53,16 +54,17 @@ func TestUndoOfSeveralOperations(t *testing.T) {
 
 func TestFailedMessagesAreNotReportedAsReturned(t *testing.T) {
 	for _, c := range []struct {
-		outcome undoOutcome
+		outcome schema.UndoOutcome
 		moved   int
 		want    string
 	}{
-		{undoOutcome{FailedAgain: 8}, 0, "Nothing to undo.\n8 messages failed again, and stay where they are.\n"},
-		{undoOutcome{FailedAgain: 1}, 1, "1 message failed again, and was moved back with the new failure history.\n"},
-		{undoOutcome{Returned: 2, Unacked: 1}, 2, "Returned 2 messages.\n1 message is with a consumer now.\n"},
+		{schema.UndoOutcome{FailedAgain: 8}, 0, "Nothing to undo.\n8 messages failed again, and stay where they are.\n"},
+		{schema.UndoOutcome{FailedAgain: 1}, 1,
+			"1 message failed again, and was moved back with the new failure history.\n"},
+		{schema.UndoOutcome{Returned: 2, Unacked: 1}, 2, "Returned 2 messages.\n1 message is with a consumer now.\n"},
 	} {
 		var got strings.Builder
-		if c.outcome.print(&got, c.moved, false); got.String() != c.want {
+		if printOutcome(&got, &c.outcome, c.moved, false); got.String() != c.want {
 			t.Errorf("%+v is described as %q, want %q", c.outcome, got.String(), c.want)
 		}
 	}

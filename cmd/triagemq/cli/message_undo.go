@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func undo(in *Invocation) error {
@@ -29,22 +30,8 @@ func undo(in *Invocation) error {
 	})
 }
 
-// undoOutcome says what became of the messages of an operation that is undone. The counts that are
-// pointers are null if the cluster cannot know them.
-type undoOutcome struct {
-	Returned    int  `json:"returned"`
-	FailedAgain int  `json:"failed_again"`
-	Unacked     int  `json:"unacked"`
-	NoRoom      int  `json:"no_room"`
-	MovedAgain  int  `json:"moved_again"`
-	Processed   *int `json:"processed"`
-	Expired     *int `json:"expired"`
-	Undone      *int `json:"already_undone"`
-	AllQueues   bool `json:"all_queues"` // the user may read every queue
-}
-
 // addOutcome adds an outcome to a total. The total is unknown, or nil, if any outcome is.
-func addOutcome(total, o *undoOutcome, isFirst bool) *undoOutcome {
+func addOutcome(total, o *schema.UndoOutcome, isFirst bool) *schema.UndoOutcome {
 	if isFirst {
 		return o
 	}
@@ -58,16 +45,16 @@ func addOutcome(total, o *undoOutcome, isFirst bool) *undoOutcome {
 		sum := *a + *b
 		return &sum
 	}
-	return &undoOutcome{
+	return &schema.UndoOutcome{
 		Returned: total.Returned + o.Returned, FailedAgain: total.FailedAgain + o.FailedAgain, Unacked: total.Unacked + o.Unacked,
 		NoRoom: total.NoRoom + o.NoRoom, MovedAgain: total.MovedAgain + o.MovedAgain, Processed: add(total.Processed, o.Processed),
 		Expired: add(total.Expired, o.Expired), Undone: add(total.Undone, o.Undone), AllQueues: total.AllQueues && o.AllQueues,
 	}
 }
 
-// print prints the report of an undo that moved the given number of messages, or would move
+// printOutcome prints the report of an undo that moved the given number of messages, or would move
 // them. Each sentence is on its own line.
-func (o *undoOutcome) print(w io.Writer, moved int, dryRun bool) {
+func printOutcome(w io.Writer, o *schema.UndoOutcome, moved int, dryRun bool) {
 	var lines []string
 	switch {
 	case moved == 0:
@@ -77,13 +64,13 @@ func (o *undoOutcome) print(w io.Writer, moved int, dryRun bool) {
 	case o.Returned > 0:
 		lines = append(lines, fmt.Sprintf("Returned %s.", output.Messages(o.Returned)))
 	}
-	for _, line := range append(lines, o.notReturned(moved, dryRun)...) {
+	for _, line := range append(lines, notReturned(o, moved, dryRun)...) {
 		output.Println(w, line)
 	}
 }
 
 // notReturned returns a sentence for each reason why messages do not count as returned.
-func (o *undoOutcome) notReturned(moved int, dryRun bool) (sentences []string) {
+func notReturned(o *schema.UndoOutcome, moved int, dryRun bool) (sentences []string) {
 	add := func(n *int, one, many string) {
 		switch {
 		case n == nil || *n <= 0:
@@ -116,10 +103,10 @@ func (o *undoOutcome) notReturned(moved int, dryRun bool) (sentences []string) {
 }
 
 // nothingToUndo returns the error for an operation of which no message is left.
-func nothingToUndo(o *undoOutcome) error {
+func nothingToUndo(o *schema.UndoOutcome) error {
 	reason := "no queue that you can access has messages from this operation. They may have been consumed, and deleted messages are kept for only ten minutes"
 	if o != nil {
-		if known := o.notReturned(0, false); len(known) > 0 {
+		if known := notReturned(o, 0, false); len(known) > 0 {
 			reason = strings.TrimSuffix(strings.Join(known, " "), ".")
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Stream returns the stream command, which inspects and manages streams.
@@ -42,19 +43,8 @@ func Stream() Command {
 	}
 }
 
-// streamInfo is the field "stream" of a queue in the management API.
-type streamInfo struct {
-	First    uint64     `json:"first_offset"`
-	Next     uint64     `json:"next_offset"`
-	Bytes    int64      `json:"bytes"`
-	Segments int        `json:"segments"`
-	Oldest   *time.Time `json:"oldest_at"`
-	Newest   *time.Time `json:"newest_at"`
-	AgeMax   *float64   `json:"max_age_seconds"`
-	BytesMax *int64     `json:"max_bytes"`
-	Names    int        `json:"consumer_names"`
-	LagMax   uint64     `json:"max_lag"`
-}
+// streamInfo adds the CLI's descriptions to the field "stream" of a queue.
+type streamInfo schema.Stream
 
 func (s *streamInfo) messages() int { return int(s.Next - s.First) }
 
@@ -68,11 +58,11 @@ func (s *streamInfo) offsets() string {
 
 func (s *streamInfo) retention() string {
 	var limits []string
-	if s.AgeMax != nil {
-		limits = append(limits, output.Seconds(s.AgeMax))
+	if s.AgeMaxSeconds != 0 {
+		limits = append(limits, output.Seconds(new(float64(s.AgeMaxSeconds))))
 	}
-	if s.BytesMax != nil {
-		limits = append(limits, formatSize(*s.BytesMax))
+	if s.BytesMax != 0 {
+		limits = append(limits, formatSize(s.BytesMax))
 	}
 	return cmp.Or(strings.Join(limits, " or "), "unlimited")
 }
@@ -208,7 +198,7 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	addRow(t, "Policy", q.all.cell("policy"))
 	addRow(t, "Operator policy", q.all.cell("operator_policy"))
 	t.Print(w)
-	var offsets []storedOffset
+	var offsets []schema.StoredOffset
 	// A user may see a stream without the read permission that its consumer names need.
 	switch err := cmd.Get(cmd.in.Context, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets); {
 	case err != nil:
@@ -219,7 +209,7 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	return cmd.printConsumersAndBindings(q)
 }
 
-func printOffsets(w io.Writer, offsets []storedOffset) {
+func printOffsets(w io.Writer, offsets []schema.StoredOffset) {
 	t := output.NewTable("CONSUMER NAME", "OFFSET", "LAG", "MISSED", "CONSUMERS", "UPDATED")
 	for _, o := range offsets {
 		t.Row(o.Name, o.Offset, o.Lag, o.Missed, o.Consumers, localTime(o.Updated))

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/suggest"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func offsetCommand() Command {
@@ -27,23 +27,13 @@ func offsetCommand() Command {
 	}
 }
 
-// storedOffset is the position of a consumer name, as the management API returns it.
-type storedOffset struct {
-	Name      string     `json:"name"`
-	Offset    uint64     `json:"offset"`
-	Lag       uint64     `json:"lag"`
-	Missed    uint64     `json:"missed"`
-	Consumers int        `json:"consumers"`
-	Updated   *time.Time `json:"updated_at"`
-}
-
 // findOffset fetches the stored offset of a consumer name. If there is none, it returns an error,
 // or nil if the name is optional.
-func (cmd *streamCommand) findOffset(name string, optional bool) (*storedOffset, error) {
+func (cmd *streamCommand) findOffset(name string, optional bool) (*schema.StoredOffset, error) {
 	if _, err := cmd.get(); err != nil {
 		return nil, err
 	}
-	var offsets []storedOffset
+	var offsets []schema.StoredOffset
 	if err := cmd.Get(cmd.in.Context, cmd.path("offsets"), &offsets); err != nil {
 		return nil, err
 	}

@@ -128,8 +128,9 @@ func NextRun(plan *cron.Plan, sc *fsm.ScheduleView) time.Time {
 
 // plannedRun returns the run that a schedule's stored time stands for. The two differ if an earlier
 // leader read the expression or the zone differently. The stored time then stands for the nearest
-// run that has not been handled. For example, if the old rules ran today's job an hour early, then
-// today's run seems to be outstanding, but the stored time is nearer to tomorrow's.
+// run that has not been handled. For example, the old rules ran a daily 09:00 job at 08:00, and
+// stored 08:00 tomorrow. Under the new rules, today's 09:00 run looks unhandled, but the stored
+// time is nearer to 09:00 tomorrow.
 func plannedRun(plan *cron.Plan, sc *fsm.ScheduleView) time.Time {
 	start, stored := time.UnixMilli(sc.StartMillis), time.UnixMilli(sc.NextMillis)
 	first := plan.Next(start, time.UnixMilli(sc.AfterMillis))

@@ -11,8 +11,8 @@ import (
 )
 
 // A schedule's next run is stored in advance, and may follow zone rules that have changed since.
-// NextRun covers a time that is too early. This file corrects one that is too late, which the state
-// machine allows from feature level 5 on.
+// NextRun corrects a stored time that is too early, and this file corrects one that is too late.
+// The state machine accepts the second correction from feature level 5 on.
 
 // replanIntervalMillis is how often the leader compares the stored times with its zone rules.
 const replanIntervalMillis = 60_000

@@ -101,10 +101,11 @@ func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOut
 	return c, LeaseGone
 }
 
-// handleTag returns the value that a message's handles have in the upper half of their queue's
-// serial, combined with it by XOR. It is 0 below feature level 5. A restored or rebuilt cluster
-// assigns the same serials and IDs again, and a worker that has outlived the old cluster must not
-// delete another message with its handle. The time of the first receive tells the two apart.
+// handleTag returns the tag for a message's handles. Each handle has the queue's serial with this
+// tag XORed into its upper 32 bits. The tag is 0 below feature level 5. A restored or rebuilt
+// cluster assigns the same serials and IDs again, and a worker that has outlived the old cluster
+// must not delete another message with its handle. The time of the first receive tells the two
+// apart.
 func (s *State) handleTag(rc *store.Receipt) uint64 {
 	if s.level < feature.Level5 {
 		return 0

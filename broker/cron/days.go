@@ -59,7 +59,8 @@ type monthlyWeekday struct {
 
 const lastWeek = 0
 
-// days is a meaning of the two day fields: the days that match either part. A part may be empty.
+// days is the set of days that the two day fields select. It is the union of some days of the month
+// and some weekdays, and either part may be empty.
 type days struct {
 	ofMonth monthDays
 	ofWeek  weekdays

@@ -8,8 +8,9 @@ import (
 
 // Only the resource of an ARN identifies an object, because the access key selects the virtual
 // host. Tools such as Terraform compare what they read with what they wrote, so an ARN that a
-// client has given is returned as it was given. One that is part of a setting is stored next to the
-// object's name, unless the server would generate the same ARN.
+// client has given is returned as it was given. If a setting such as a redrive policy has an ARN,
+// the server stores it with the name of the queue or topic. It stores only the name if it would
+// generate the same ARN.
 
 // arnBytesMax is the length limit of an ARN, which leaves room for any region and account.
 const arnBytesMax = command.ShortStringBytesMax + 128

@@ -66,8 +66,8 @@ func (c *call) createQueue(in *createQueueRequest) (*queueURLResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An existing queue is not compared with the defaults, so another spelling of the ARN is no
-	// conflict.
+	// The ARN is passed as a default, which is not compared with an existing queue. An ARN with
+	// another region or account therefore does not cause QueueAlreadyExists.
 	defaults := newQueueDefaults(fifo)
 	if arn, _ := attributes.Get(attributeDeadLetterARN); arn != nil {
 		defaults = defaults.With(attributeDeadLetterARN, arn)

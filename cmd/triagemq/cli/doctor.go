@@ -41,7 +41,7 @@ func Doctor() Command {
 			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +
 			"Scheduled jobs, delay queues and jobs that a limit holds back are not problems. A job that has been running for a long time while no " +
 			"others wait gets a note, which does not affect the exit code or the JSON output. " +
-			"Time zone data gets only a note too, unless a schedule depends on it.\n\n" +
+			"Findings about time zone data are also only notes, unless a schedule depends on that data.\n\n" +
 			"The exit code is 0 if there are no problems, 4 if there are, and 1 if a check could not be completed.",
 		Example: "triagemq doctor\ntriagemq doctor --json | jq -r '.[].code' | sort | uniq -c",
 	}

@@ -18,7 +18,8 @@ type condition struct {
 	negated bool
 }
 
-// holdsForEither tests a value that can also be read as a text. A negation must exclude neither.
+// holdsForEither tests a value that can be read as JSON or as text. An ordinary condition must hold
+// for at least one reading, and anything-but must hold for both.
 func (c condition) holdsForEither(value any, text string) bool {
 	if c.negated {
 		return c.holds(value) && c.holds(text)

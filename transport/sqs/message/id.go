@@ -38,9 +38,9 @@ func (m *Message) wasSent(p *content.Properties) bool {
 }
 
 // idOf derives an ID from the place of a message in the log, so that every node finds the same one.
-// A cluster that is rebuilt or restored uses the same places again, and workers remember IDs in
-// order to skip duplicates. The ID therefore includes the time, unless version 0.4 may already have
-// returned it without.
+// A rebuilt or restored cluster reuses log positions, and workers remember IDs in order to skip
+// duplicates. The hash therefore includes the time. It omits the time if version 0.4 may already
+// have returned the message's ID, so that the ID does not change.
 func idOf(lease *fsm.Lease) ID {
 	place := binary.BigEndian.AppendUint64(nil, lease.Origin.Index)
 	place = binary.BigEndian.AppendUint32(place, lease.Origin.Ordinal)

@@ -53,7 +53,8 @@ type shape struct {
 	elem   *shape  // of a pointer, list or map
 	fields []field // of a struct
 	// hasNestedNil says that an element or a field, at any depth, can be a nil slice or map that is
-	// not omitted. It spares results without one, such as those of receives, a search.
+	// not omitted. If it is false, as for the result of a receive, the encoder skips the search for
+	// nil values.
 	hasNestedNil bool
 }
 

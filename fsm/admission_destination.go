@@ -80,7 +80,7 @@ func (d *queueDestination) acceptsTrace(c store.Content, level uint32) bool {
 
 func (d *queueDestination) acceptsUnder(p pressure) bool {
 	q := (*queue)(d)
-	if p.overtakes && q.args.scheduling.keyOrdered {
+	if p.overtakes && q.args.Scheduling.KeyOrdered {
 		return false
 	}
 	return p.allowsBacklog(d.usage(), q.postponed())
@@ -92,7 +92,7 @@ func (*streamDestination) hasRoomFor(store.Content) bool { return true }
 // acceptsTrace exempts a stream that has max-length-bytes from traceBytesMax. Such a stream shrinks
 // only when messages arrive, so once above traceBytesMax it would never get a trace again.
 func (d *streamDestination) acceptsTrace(c store.Content, level uint32) bool {
-	if level < feature.Level5 || d.args.stream.Bytes > 0 {
+	if level < feature.Level5 || d.args.Stream.Bytes > 0 {
 		return true
 	}
 	return d.stream.usage().Bytes+c.Usage().Bytes <= traceBytesMax

@@ -91,7 +91,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if gen.ids != nil {
 		gen.countID(a.content.Properties, 1)
 	}
-	place := store.Placement{Priority: q.args.clampPriority(a.priority), ExpiresMillis: s.expiryMillis(q, &a.enqueueOptions)}
+	place := store.Placement{Priority: q.args.ClampPriority(a.priority), ExpiresMillis: s.expiryMillis(q, &a.enqueueOptions)}
 	delayMillis := a.delayMillis(q)
 	if delayMillis > 0 {
 		place.Delay = s.nextDelay(delayMillis)

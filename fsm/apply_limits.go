@@ -68,7 +68,7 @@ func (s *State) lastRouteCost() int {
 // expires or overflows. The caller charges for the removal itself.
 func (s *State) chargeDeadLetter(q *queue) {
 	const moves = 3
-	if s.level >= feature.Level3 && q.args.deadLetter {
+	if s.level >= feature.Level3 && q.args.DeadLetter {
 		s.budget -= moves
 	}
 }

@@ -1,9 +1,14 @@
 package fsm
 
-import "math"
+import (
+	"math"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+)
 
 // maxMillis limits durations, so that sums of them cannot overflow.
-const maxMillis = math.MaxInt64 / 4
+// maxMillis is a span of time that can be added to any timestamp without overflow.
+const maxMillis = arguments.MillisMax
 
 // addMillis adds a duration to a time. It saturates instead of overflowing into the past.
 func addMillis(millis, spanMillis int64) int64 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 )
@@ -54,7 +55,9 @@ const (
 )
 
 // fifoDeduplication is how FIFO queues and topics deduplicate.
-var fifoDeduplication = deduplication{on: true, spanMillis: 5 * 60 * 1000, size: cacheSizeMax, keepsReceipts: true}
+var fifoDeduplication = arguments.Deduplication{
+	On: true, SpanMillis: 5 * 60 * 1000, Size: arguments.CacheSizeMax, KeepsReceipts: true,
+}
 
 // attributes holds the settings of a queue or an exchange that can change after its creation. The
 // zero value belongs to an object that has never had any. They exist from feature level 4 on.
@@ -189,7 +192,7 @@ func (p *attributeParser) number(name string, low, high int64) int64 {
 }
 
 // deduplication returns the deduplication settings of an object whose arguments ask for declared.
-func (a *attributeSettings) deduplication(declared deduplication) deduplication {
+func (a *attributeSettings) deduplication(declared arguments.Deduplication) arguments.Deduplication {
 	if a.fifo {
 		return fifoDeduplication
 	}
@@ -199,11 +202,11 @@ func (a *attributeSettings) deduplication(declared deduplication) deduplication 
 // withGroups adds the keys that a queue's attributes ask for to its own settings. A FIFO queue is
 // ordered by group whatever its arguments and policies say. In other queues, groups are the keys
 // only if there is no other source.
-func (a *attributeSettings) withGroups(own *schedulingSettings, hasKeys bool) {
+func (a *attributeSettings) withGroups(own *arguments.SchedulingSettings, hasKeys bool) {
 	if a.fifo || a.groups && !hasKeys {
-		own.keyFrom = keySource{kind: keyHeader, header: HeaderGroup}
+		own.KeyFrom = arguments.KeySource{Kind: arguments.KeyHeader, Header: HeaderGroup}
 	}
-	own.keyOrdered = own.keyOrdered || a.fifo
+	own.KeyOrdered = own.KeyOrdered || a.fifo
 }
 
 // encode appends the attributes to the record of their object, unless they are the zero value.

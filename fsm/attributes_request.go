@@ -64,11 +64,11 @@ func (s *State) createQueueWith(ses *session, c *command.CreateObject, a attribu
 	if r = cmp.Or(r, s.checkRedrive(ses, c.Name, a.redriveQueue)); r != nil {
 		return r
 	}
-	if args.stream.on {
+	if args.Stream.On {
 		return refuse(PreconditionFailed, "%s would be a stream, which is the default queue type there", queueLabel(c.Name, ses.vhost))
 	}
 	s.stamp(&a)
-	args.deduplication = a.deduplication(args.deduplication)
+	args.Deduplication = a.deduplication(args.Deduplication)
 	s.addQueue(&queue{vhost: ses.vhost, name: c.Name, durable: true, arguments: declaration.Arguments, args: args, attributes: a})
 	ses.origin.churn.QueuesCreated++
 	ses.origin.churn.QueuesDeclared++

@@ -129,7 +129,7 @@ func TestFIFOOverridesTheKeysOfPolicies(t *testing.T) {
 	d.expect(creation("fair", AttributeGroups, "true"), OK)
 	expect := func(name, header string, ordered bool) {
 		t.Helper()
-		if got := d.state.vhosts["/"].queues[name].args.scheduling; got.keyFrom.header != header || got.keyOrdered != ordered {
+		if got := d.state.vhosts["/"].queues[name].args.Scheduling; got.KeyFrom.Header != header || got.KeyOrdered != ordered {
 			t.Errorf("%s has the settings %+v, want keys from %s and order %t", name, got, header, ordered)
 		}
 	}

@@ -1,6 +1,10 @@
 package fsm
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+)
 
 // Code is the reason why a command was refused. Package transport/amqp maps it to a reply code and
 // scope, and transport/http maps it to a status. Tests check that both maps are complete.
@@ -39,6 +43,22 @@ func refuse(code Code, format string, args ...any) *refusal {
 
 func refuseSession(code Code, format string, args ...any) *refusal {
 	return &refusal{code: code, text: fmt.Sprintf(format, args...), session: true}
+}
+
+// refuseFault refuses a command with a fault from package arguments. It returns nil for "".
+func refuseFault(fault string) *refusal {
+	if fault == "" {
+		return nil
+	}
+	return &refusal{code: PreconditionFailed, text: fault}
+}
+
+func invalidArgument(name, label, reason string) *refusal {
+	return refuseFault(arguments.Invalid(name, label, reason))
+}
+
+func inequivalent(name, label, received, current string) *refusal {
+	return refuseFault(arguments.Inequivalent(name, label, received, current))
 }
 
 func queueLabel(name string, v *vhost) string {

@@ -1,11 +1,10 @@
 package fsm
 
 import (
-	"math"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
 
@@ -91,7 +90,8 @@ func (s *State) consume(ch *channel, c *command.Consume, plan consumePlan) {
 		serial: s.nextSerial(), channel: ch, queue: q, tag: c.Tag, noAck: c.NoAck, priority: plan.priority, prefetch: ch.prefetchEach,
 		creditMessages: int64(c.GrantMessages), creditBytes: int64(c.GrantBytes), timeoutMillis: plan.timeoutMillis,
 	}
-	if _, n.ownTimeout = tableOf(c.Arguments).Get(argConsumerTimeout); n.ownTimeout && s.level >= feature.Level3 {
+	_, n.ownTimeout = tableOf(c.Arguments).Get(arguments.ArgConsumerTimeout)
+	if n.ownTimeout && s.level >= feature.Level3 {
 		n.timeoutMillis = q.capTimeout(n.timeoutMillis)
 	}
 	n.attach()
@@ -132,18 +132,11 @@ func (ch *channel) checkConsume(c *command.Consume) (q *queue, timeoutMillis, pr
 		return nil, 0, 0, refuse(PreconditionFailed, "the consumer tag must not be empty")
 	case ch.byTag[c.Tag] != nil:
 		return nil, 0, 0, refuseSession(NotAllowed, "attempt to reuse consumer tag '%s'", c.Tag)
-	case q.exclusive != nil, c.Exclusive && (len(q.consumers) > 0 || q.args.singleActive):
+	case q.exclusive != nil, c.Exclusive && (len(q.consumers) > 0 || q.args.SingleActive):
 		return nil, 0, 0, refuse(AccessRefused, "%s in exclusive use", label)
 	}
-	timeoutMillis, priority, r = parseConsumeArguments(tableOf(c.Arguments), q, label)
-	return q, timeoutMillis, priority, r
-}
-
-func parseConsumeArguments(t content.Table, q *queue, label string) (timeoutMillis, priority int64, r *refusal) {
-	p := argumentParser{table: t, label: label}
-	timeoutMillis = p.integer(argConsumerTimeout, 0, maxMillis, q.args.consumerTimeout)
-	priority = p.integer(argPriority, math.MinInt64, math.MaxInt64, 0)
-	return timeoutMillis, priority, p.refusal
+	args, fault := arguments.ParseConsumer(tableOf(c.Arguments), label, &q.args)
+	return q, args.TimeoutMillis, args.Priority, refuseFault(fault)
 }
 
 // cancel executes a client's basic.cancel. Deliveries that were applied earlier precede the reply
@@ -198,7 +191,7 @@ func (s *State) removeConsumer(c *consumer) {
 	if len(q.consumers) == 0 {
 		s.markUsed(q)
 	}
-	if span := q.args.consumerTimeout; c.unacked > 0 && span > 0 && (c.timeoutMillis == 0 || c.timeoutMillis > span) {
+	if span := q.args.ConsumerTimeout; c.unacked > 0 && span > 0 && (c.timeoutMillis == 0 || c.timeoutMillis > span) {
 		ch.lowerMinTimeout(span)
 		// The queue's shorter timeout now applies to the consumer's unacked deliveries.
 		s.arm(ch, s.nowMillis)

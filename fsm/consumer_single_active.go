@@ -49,7 +49,7 @@ func (h *standbyHeap) Pop() any {
 
 // addStandby puts a new consumer on standby if the queue has x-single-active-consumer.
 func (q *queue) addStandby(c *consumer) {
-	if !q.args.singleActive {
+	if !q.args.SingleActive {
 		return
 	}
 	c.standby = true
@@ -76,7 +76,7 @@ func (q *queue) preferredConsumer() *consumer {
 // chooseActive updates the active consumer. Call it when the queue's consumers change, or when the
 // active consumer settles its last message.
 func (s *State) chooseActive(q *queue) {
-	if !q.args.singleActive {
+	if !q.args.SingleActive {
 		return
 	}
 	previous := q.active
@@ -139,5 +139,5 @@ func (c *consumer) isActive() bool {
 	if c.offset != nil {
 		return c.offset.consumers[0] == c
 	}
-	return !c.queue.args.singleActive || c.queue.active == c
+	return !c.queue.args.SingleActive || c.queue.active == c
 }

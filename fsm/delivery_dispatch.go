@@ -39,7 +39,7 @@ func (s *State) dispatchScheduled() {
 
 		// Dead-lettering can fan out to many queues, so the first drop stops being free once the
 		// log entry's work budget is spent (see enforceLengthLimit).
-		s.enforceLengthLimit(q, s.budget > 0 || i < direct && !(q.args.deadLetter && s.level >= feature.Level3))
+		s.enforceLengthLimit(q, s.budget > 0 || i < direct && !(q.args.DeadLetter && s.level >= feature.Level3))
 		if q.scheduler != nil {
 			s.armWakeUp(q)
 		}
@@ -146,7 +146,7 @@ func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
 	if !s.store.IsSound(info.Message) {
 		m = s.content(*info) // fetches an intact copy
 	}
-	e.Kind, e.Ref, e.Delivery, e.Quorum = Delivered, ch.ref(), s.lastDelivery, q.args.quorum
+	e.Kind, e.Ref, e.Delivery, e.Quorum = Delivered, ch.ref(), s.lastDelivery, q.args.Quorum
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flagsOf(info.ID).visibleProperties(m.Properties), m.Body
 	s.emitEffect()
@@ -177,9 +177,9 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 		s.markDirty(q)
 	}
 	s.countDelivered(ch.session, q, GetCount, GetNoAckCount, c.NoAck, &info)
-	if !c.NoAck && q.args.consumerTimeout > 0 {
-		ch.lowerMinTimeout(q.args.consumerTimeout)
-		s.arm(ch, addMillis(s.nowMillis, q.args.consumerTimeout))
+	if !c.NoAck && q.args.ConsumerTimeout > 0 {
+		ch.lowerMinTimeout(q.args.ConsumerTimeout)
+		s.arm(ch, addMillis(s.nowMillis, q.args.ConsumerTimeout))
 	}
 	left := q.ready()
 	if c.NoAck {

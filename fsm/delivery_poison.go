@@ -60,7 +60,7 @@ func (s *State) settleLostClient(ses *session, channels []*channel) {
 // requeued more often than the delivery limit, for any reason. A message that was fetched with
 // basic.get is never a candidate, because an isolated redelivery needs a consumer.
 func (q *queue) isPoisonCandidate(info *store.Info) bool {
-	return q != nil && q.args.deliveryLimit >= 0 && int64(info.Deliveries)+1 > q.args.deliveryLimit && info.Hold.Consumer != 0
+	return q != nil && q.args.DeliveryLimit >= 0 && int64(info.Deliveries)+1 > q.args.DeliveryLimit && info.Hold.Consumer != 0
 }
 
 // extraFailuresAllowed is how far a message may exceed its delivery limit through failures in which
@@ -71,15 +71,15 @@ const extraFailuresAllowed = 10
 // exceedsDeliveryLimit reports whether a settlement of the given kind takes a message over the
 // queue's delivery limit.
 func (q *queue) exceedsDeliveryLimit(info *store.Info, kind settleKind) bool {
-	if q.args.deliveryLimit < 0 {
+	if q.args.DeliveryLimit < 0 {
 		return false
 	}
 	failures := int64(info.Failures) + 1
 	switch kind {
 	case requeued, clientLostOnly:
-		return failures > q.args.deliveryLimit
+		return failures > q.args.DeliveryLimit
 	case clientLostFirst:
-		return failures-extraFailuresAllowed > q.args.deliveryLimit
+		return failures-extraFailuresAllowed > q.args.DeliveryLimit
 	}
 	return false
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -55,7 +56,7 @@ func newPromiseRun(t *testing.T, seed uint64) *promiseRun {
 		acked: map[int]bool{}, holders: map[int]promiseDelivery{}, deliveries: map[string][]int64{},
 	}
 	arguments := deadLettersTo("dead", "x-key-from", "header:k", "x-key-ordered", r.ordered, "x-key-concurrency", int64(r.concurrency),
-		argDeliveryLimit, pickFrom[int64](random, 0, 1, 3), argConsumerTimeout, int64(4000), argMessageTTL, pickFrom[int64](random, 9000, expiryMillisMax),
+		argDeliveryLimit, pickFrom[int64](random, 0, 1, 3), argConsumerTimeout, int64(4000), argMessageTTL, pickFrom[int64](random, 9000, arguments.ExpiryMillisMax),
 		argDelayedRetry, pickFrom(random, "disabled", "all"), argDelayedRetryMin, int64(130))
 	if r.stepMillis != 0 {
 		arguments = arguments.With("x-key-rate", fmt.Sprintf("10/%ds", r.stepMillis/100)).With("x-key-burst", int64(2))

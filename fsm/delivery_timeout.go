@@ -90,7 +90,7 @@ func (s *State) timeoutOf(ch *channel, consumer, genSerial uint64) int64 {
 		return c.timeoutMillis
 	}
 	if q := s.generations[genSerial].queue; q != nil { // basic.get, or a canceled consumer
-		return q.args.consumerTimeout
+		return q.args.ConsumerTimeout
 	}
 	return 0
 }
@@ -237,7 +237,7 @@ func (s *State) cancelForEviction(c *consumer) {
 // cancel to mean that their deliveries are gone. NestJS 11 ignores it and never consumes again.
 // Dramatiq consumes again but keeps the delayed jobs that it held, and then runs each copy.
 func (s *State) cancelsOnTimeout(c *consumer) bool {
-	return c.channel.session.cancelNotify && (c.queue.args.quorum || s.level < feature.Level4)
+	return c.channel.session.cancelNotify && (c.queue.args.Quorum || s.level < feature.Level4)
 }
 
 // tagsOf returns the first n deliveries of a group, or all if it has fewer.

@@ -53,9 +53,9 @@
 //	            view_forecast.go predicts where a waiting job will go, view_dead.go decides
 //	            which messages are dead, and view_jobs.go counts the jobs of all queues
 //
-// Package store holds the messages of queues, stream lays out those of streams, route matches
-// bindings, regex matches names, content encodes AMQP tables and properties, crc32c computes
-// checksums, and feature lists the feature levels.
+// Package arguments parses arguments and policy definitions, store holds the messages of queues,
+// stream lays out those of streams, route matches bindings, regex matches names, content encodes
+// AMQP tables and properties, crc32c computes checksums, and feature lists the feature levels.
 // docs/contributing.md explains how to add a command.
 //
 // # Terms

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -58,14 +59,6 @@ func isExchangeKind(kind route.Kind, level uint32) bool {
 	return kind >= route.Direct && kind <= route.Headers || (kind.Hashes() || kind == route.Subscriptions) && level >= feature.Level4
 }
 
-// argAlternate names the alternate exchange, which receives the messages that match no binding. If
-// that exchange does not exist, the messages are unroutable. As in RabbitMQ, the default exchange
-// cannot be an alternate exchange.
-const argAlternate = "alternate-exchange"
-
-// comparedExchangeArguments must be the same in every declaration.
-var comparedExchangeArguments = [...]string{argAlternate}
-
 func (s *State) addExchange(x *exchange) {
 	x.matcher = s.newMatcher(x.kind)
 	x.hashed, _ = parseHashSource(x.kind, tableOf(x.arguments), x.name)
@@ -95,8 +88,11 @@ func (s *State) addDelayed(x *exchange) {
 	s.generations[x.serial] = x.delayed
 }
 
-func alternateOf(arguments content.Table) string {
-	v, _ := arguments.Get(argAlternate)
+// alternateOf returns the name of the alternate exchange, which receives the messages that match no
+// binding. If that exchange does not exist, the messages are unroutable. As in RabbitMQ, the
+// default exchange cannot be an alternate exchange.
+func alternateOf(t content.Table) string {
+	v, _ := t.Get(arguments.ArgAlternate)
 	name, _ := v.(string)
 	return name
 }
@@ -133,8 +129,8 @@ func (s *State) createExchange(v *vhost, c *command.DeclareExchange, a attribute
 }
 
 // deduplication returns the exchange's deduplication settings.
-func (x *exchange) deduplication() deduplication {
-	declared, _ := exchangeDeduplication(tableOf(x.arguments), x.name)
+func (x *exchange) deduplication() arguments.Deduplication {
+	declared, _ := arguments.ParseExchangeDeduplication(tableOf(x.arguments), x.name)
 	return x.attributes.deduplication(declared)
 }
 
@@ -175,8 +171,8 @@ func (ses *session) checkDeclareExchange(c *command.DeclareExchange, level uint3
 		if _, r := parseHashSource(kind, tableOf(c.Arguments), label); r != nil {
 			return nil, r
 		}
-		if _, r := exchangeDeduplication(tableOf(c.Arguments), label); r != nil {
-			return nil, r
+		if _, fault := arguments.ParseExchangeDeduplication(tableOf(c.Arguments), label); fault != "" {
+			return nil, refuseFault(fault)
 		}
 		return nil, ses.checkAlternate(tableOf(c.Arguments), c.Name)
 	}
@@ -190,36 +186,21 @@ func (ses *session) checkDeclareExchange(c *command.DeclareExchange, level uint3
 	}); r != nil {
 		return nil, r
 	}
-	if r := equivalentDeduplication(tableOf(x.arguments), tableOf(c.Arguments), label); r != nil {
-		return nil, r
-	}
-	return x, equivalentArguments(comparedExchangeArguments[:], tableOf(x.arguments), tableOf(c.Arguments), label)
+	return x, refuseFault(arguments.CompareExchange(tableOf(x.arguments), tableOf(c.Arguments), label))
 }
 
 // checkAlternate validates the alternate-exchange argument of a new exchange. Unroutable messages
 // flow from the new exchange to its alternate, so the user needs read access to the former and
 // write access to the latter.
-func (ses *session) checkAlternate(arguments content.Table, name string) *refusal {
-	v, found := arguments.Get(argAlternate)
-	alternate, isText := v.(string)
-	switch {
-	case !found:
-		return nil
-	case !isText:
-		return invalidNameType(v, argAlternate, exchangeLabel(name, ses.vhost))
+func (ses *session) checkAlternate(t content.Table, name string) *refusal {
+	alternate, given, fault := arguments.ParseAlternate(t, exchangeLabel(name, ses.vhost))
+	if fault != "" || !given {
+		return refuseFault(fault)
 	}
 	if r := ses.checkExchangeAccess(read, name); r != nil {
 		return r
 	}
 	return ses.checkExchangeAccess(write, alternate)
-}
-
-func invalidArgument(name, label, reason string) *refusal {
-	return refuse(PreconditionFailed, "invalid arg '%s' for %s: %s", name, label, reason)
-}
-
-func inequivalent(name, label, received, current string) *refusal {
-	return refuse(PreconditionFailed, "inequivalent arg '%s' for %s: received %s but current is %s", name, label, received, current)
 }
 
 // boolProperty is a flag of a declaration, with its received and its current value.

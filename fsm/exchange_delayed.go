@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -33,7 +34,7 @@ func delayMillisMax(level uint32) int64 {
 	if level < feature.Level4 {
 		return math.MaxUint32
 	}
-	return expiryMillisMax
+	return arguments.ExpiryMillisMax
 }
 
 // delayedKind returns the routing type of a delayed exchange, from its x-delayed-type argument.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -22,7 +23,7 @@ func TestDelayOf(t *testing.T) {
 		{"1500", 1500, 1500, false},
 		{int64(math.MaxUint32), math.MaxUint32, math.MaxUint32, false},
 		{int64(math.MaxUint32 + 1), 0, math.MaxUint32 + 1, false},
-		{int64(expiryMillisMax), 0, expiryMillisMax, false},
+		{int64(arguments.ExpiryMillisMax), 0, arguments.ExpiryMillisMax, false},
 		{double(1500.37), 0, 1500, false},
 		{content.Float32(math.Float32bits(1500.37)), 0, 1500, false},
 		{content.Decimal{Scale: 2, Value: 150037}, 0, 1500, false},
@@ -35,9 +36,9 @@ func TestDelayOf(t *testing.T) {
 		{nil, 0, 0, false},
 		{"", 0, 0, false},
 
-		{int64(expiryMillisMax + 1), 0, expiryMillisMax, true},
-		{uint64(math.MaxUint64), 0, expiryMillisMax, true},
-		{double(math.Inf(1)), 0, expiryMillisMax, true},
+		{int64(arguments.ExpiryMillisMax + 1), 0, arguments.ExpiryMillisMax, true},
+		{uint64(math.MaxUint64), 0, arguments.ExpiryMillisMax, true},
+		{double(math.Inf(1)), 0, arguments.ExpiryMillisMax, true},
 		{double(math.NaN()), 0, 0, true},
 		{"soon", 0, 0, true},
 		{true, 0, 0, true},

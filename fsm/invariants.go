@@ -150,7 +150,7 @@ func (k *checker) checkPolicies() {
 		if !q.isSystem() {
 			want.matchPolicies(q.vhost, q.policyTarget(), q.name)
 		}
-		if args := q.effectiveArguments(k.s.level); want != q.policyState || !q.args.equal(&args) {
+		if args := q.effectiveArguments(k.s.level); want != q.policyState || !q.args.Equal(&args) {
 			k.failf("queue %d has the wrong policies, or arguments %+v instead of %+v", q.serial, q.args, q.effectiveArguments(k.s.level))
 		}
 	}
@@ -224,7 +224,7 @@ func (k *checker) countOverflowContinuations(q *queue) (continuations int) {
 // checkActive verifies a queue with x-single-active-consumer. Exactly one consumer is active, that
 // consumer is the preferred one or still has unacked deliveries, and no other consumer is served.
 func (k *checker) checkActive(q *queue) {
-	if !q.args.singleActive {
+	if !q.args.SingleActive {
 		if q.active != nil {
 			k.failf("queue %d has an active consumer without x-single-active-consumer", q.serial)
 		}
@@ -552,7 +552,7 @@ func (k *checker) checkTimers() {
 		if q.attributes.retentionMillis > 0 && q.ready() > 0 && q.deadlineMillis == 0 {
 			k.failf("queue %d has a retention period and ready messages, but no deadline", q.serial)
 		}
-		if q.args.expires >= 0 && len(q.consumers) == 0 && (q.deadlineMillis == 0 || q.deadlineMillis > max(q.expiresMillis(), 1)) {
+		if q.args.Expires >= 0 && len(q.consumers) == 0 && (q.deadlineMillis == 0 || q.deadlineMillis > max(q.expiresMillis(), 1)) {
 			k.failf("queue %d expires at %d and has the deadline %d", q.serial, q.expiresMillis(), q.deadlineMillis)
 		}
 	}

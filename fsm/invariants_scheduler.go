@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/triagemq/triagemq/fsm/arguments"
+
 // checkSchedulers verifies that exactly the queues with keys or limits have a scheduler, and that
 // something is pending that will end each wait. The store checks the key indexes themselves.
 func (k *checker) checkSchedulers() {
@@ -12,7 +14,7 @@ func (k *checker) checkSchedulers() {
 		if n := continuations[q.serial]; n > 1 || q.hasReindexContinuation != (n == 1) || q.reindexing() && n == 0 {
 			k.failf("%d continuations reindex queue %d", n, q.serial)
 		}
-		if (q.scheduler != nil) != (q.args.scheduling != scheduling{}) {
+		if (q.scheduler != nil) != (q.args.Scheduling != arguments.Scheduling{}) {
 			k.failf("the scheduler of queue %d does not match its settings", q.serial)
 		} else if q.scheduler != nil {
 			k.checkScheduler(q)
@@ -32,11 +34,12 @@ func (k *checker) checkSchedulers() {
 }
 
 func (k *checker) checkScheduler(q *queue) {
-	sc, settings := q.scheduler, &q.args.scheduling
-	if (sc.keys != nil) != (settings.keyFrom.kind != keyNone) || sc.keys != nil && (sc.keys.Ordered() != settings.keyOrdered || k.s.store.KeyIndex(sc.keys.Serial()) != sc.keys) {
+	sc, settings := q.scheduler, &q.args.Scheduling
+	if (sc.keys != nil) != (settings.KeyFrom.Kind != arguments.KeyNone) ||
+		sc.keys != nil && (sc.keys.Ordered() != settings.KeyOrdered || k.s.store.KeyIndex(sc.keys.Serial()) != sc.keys) {
 		k.failf("the key index of queue %d does not match its settings", q.serial)
 	}
-	if sc.rate != settings.queueLimits.rate.compile() || !sc.asleep && !sc.rate.Allows(sc.bucket, k.s.nowMillis) {
+	if sc.rate != compileRate(settings.QueueLimits.Rate) || !sc.asleep && !sc.rate.Allows(sc.bucket, k.s.nowMillis) {
 		k.failf("queue %d has the wrong rate, or is awake although its rate allows no delivery", q.serial)
 	}
 	if millis, ok := sc.wakeUpMillis(); ok && (q.deadlineMillis == 0 || q.deadlineMillis > millis) {

@@ -47,7 +47,7 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 	s.enqueue(&letter)
 	carried := store.Receipt{FirstMillis: rc.FirstMillis, SentMillis: rc.SentMillis, Origin: rc.Origin, Earlier: rc.Earlier + info.Acquired}
 	messages := target.newest().messages
-	messages.SetReceipt(messages.Back(target.args.clampPriority(letter.priority)), carried)
+	messages.SetReceipt(messages.Back(target.args.ClampPriority(letter.priority)), carried)
 	s.deadLettered[cause.reason]++
 	// The history describes a message at the end of its last delivery.
 	last := *info

@@ -209,7 +209,7 @@ func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool 
 // dead-lettered as if its time to live had ended, unless that would drop it or overfill a queue.
 func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bool {
 	q, cause := gen.queue, deathCause{reason: reasonExpired}
-	if s.level < feature.Level4 || q == nil || info.ExpiresMillis == 0 || !q.args.deadLetter || q.hadConsumer {
+	if s.level < feature.Level4 || q == nil || info.ExpiresMillis == 0 || !q.args.DeadLetter || q.hadConsumer {
 		return false
 	}
 	d := s.planDeadLetter(q, info, cause)

@@ -177,9 +177,9 @@ func (m *movedMessage) ownDeadline(s *State, from *queue, p *content.Properties)
 	if deadline == 0 { // It waited in an exchange, so its TTL has not started.
 		return fresh
 	}
-	if from != nil && from.args.messageTTL != noTTL && from.args.messageTTL < ttl && deadline <= addMillis(s.nowMillis, from.args.messageTTL) {
+	if from != nil && from.args.MessageTTL != noTTL && from.args.MessageTTL < ttl && deadline <= addMillis(s.nowMillis, from.args.MessageTTL) {
 		// The queue's shorter TTL had set the deadline.
-		deadline = addMillis(deadline, ttl-from.args.messageTTL)
+		deadline = addMillis(deadline, ttl-from.args.MessageTTL)
 	}
 	return min(deadline, fresh)
 }

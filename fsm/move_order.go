@@ -14,7 +14,7 @@ import (
 // isOrdered reports whether the queue delivers the messages of each key in order of arrival. That
 // includes every FIFO queue. q may be nil.
 func (q *queue) isOrdered() bool {
-	return q != nil && q.keys() != nil && q.args.scheduling.keyOrdered
+	return q != nil && q.keys() != nil && q.args.Scheduling.KeyOrdered
 }
 
 // IsOrdered reports whether the message is in an ordered queue.
@@ -72,6 +72,6 @@ func (m *movedMessage) orderKey(from *queue, routingKey, properties []byte) Orde
 	default:
 		return 0
 	}
-	id := source.args.scheduling.keyFrom.keyOf(&keyed).ID
+	id := messageKey(source.args.Scheduling.KeyFrom, &keyed).ID
 	return OrderKey(max(binary.BigEndian.Uint64(id[:])+m.to.serial, 1))
 }

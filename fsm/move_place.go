@@ -70,8 +70,8 @@ func (s *State) placeOfCopy(q *queue, e store.Entry, original, edited *movedMess
 	if s.level < feature.Level5 || edited.to != q || !q.isOrdered() {
 		return nil
 	}
-	keyFrom := q.args.scheduling.keyFrom
-	if keyFrom.keyOf(&original.content).ID != keyFrom.keyOf(&edited.content).ID {
+	keyFrom := q.args.Scheduling.KeyFrom
+	if messageKey(keyFrom, &original.content).ID != messageKey(keyFrom, &edited.content).ID {
 		return nil
 	}
 	// The flags may differ. They do not affect the order, because the other bits are unique.
@@ -86,11 +86,11 @@ func (s *State) hasRoomInstead(q *queue, c *store.Content, e store.Entry) bool {
 	if old.Delayed {
 		return q.destination().hasRoomFor(*c) // Length limits count only ready messages.
 	}
-	if q.args.limited() && q.args.exceeds(int64(q.ready()), q.bytes()+int64(len(c.Body)-old.SizeBytes)) {
+	if q.args.Limited() && q.args.Exceeds(int64(q.ready()), q.bytes()+int64(len(c.Body)-old.SizeBytes)) {
 		return false
 	}
-	settings := &q.args.scheduling
-	return settings.keyMaxLength == 0 || q.hasExactKeyCounts() && !q.keyExceeds(settings.keyFrom.keyOf(c).ID, 0)
+	settings := &q.args.Scheduling
+	return settings.KeyMaxLength == 0 || q.hasExactKeyCounts() && !q.keyExceeds(messageKey(settings.KeyFrom, c).ID, 0)
 }
 
 // isCopyOfAnotherEdit reports whether a later edit has taken over the ID of the copy that the named

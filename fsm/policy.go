@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -25,9 +26,9 @@ type policy struct {
 	priority int64
 	encoded  []byte // encoded definition
 
-	pattern    regex.Pattern      // derived
-	definition content.Table      // derived
-	scheduling schedulingSettings // derived
+	pattern    regex.Pattern                // derived
+	definition content.Table                // derived
+	scheduling arguments.SchedulingSettings // derived
 }
 
 // policyKind distinguishes user policies from operator policies. A virtual host ranks each kind
@@ -260,7 +261,7 @@ func (s *State) policyChanged(v *vhost, old, replacement *policy) {
 // reconfigureAll recomputes the effective arguments of queues, which must be sorted by serial.
 func (s *State) reconfigureAll(queues []*queue) {
 	var timeoutChanged []*queue
-	known := make(map[effectiveKey]queueArguments) // many queues have the same arguments
+	known := make(map[effectiveKey]arguments.Queue) // many queues have the same arguments
 	for _, q := range queues {
 		key := effectiveKey{string(q.arguments), q.policies, q.defaults(), q.attributes.attributeSettings}
 		args, ok := known[key]
@@ -286,10 +287,10 @@ type effectiveKey struct {
 // policyTarget returns the queue's type for the apply-to field of policies. Classic and quorum
 // queues share one implementation.
 func (q *queue) policyTarget() policyTargets {
-	if q.args.stream.on {
+	if q.args.Stream.On {
 		return targetStream
 	}
-	if q.args.quorum {
+	if q.args.Quorum {
 		return targetQuorumQueue
 	}
 	return targetClassicQueue
@@ -312,7 +313,7 @@ func (s *State) applyQueuePolicies(q *queue) {
 	if q.policyState.matchPolicies(q.vhost, q.policyTarget(), q.name) || q.attributes.groups {
 		q.args = q.effectiveArguments(s.level)
 	} else {
-		q.args.applyDefaults(q.defaults())
+		q.args.ApplyDefaults(q.defaultValues())
 	}
 }
 
@@ -325,36 +326,36 @@ func (s *State) applyExchangePolicies(x *exchange) {
 
 // reconfigure recomputes the alternate exchange after the exchange's policies have changed.
 func (x *exchange) reconfigure() {
-	arguments := tableOf(x.arguments)
-	if _, declared := arguments.Get(argAlternate); !declared {
-		arguments = x.definition(feature.Level3) // the level matters only for queues
+	t := tableOf(x.arguments)
+	if _, declared := t.Get(arguments.ArgAlternate); !declared {
+		t = x.definition(feature.Level3) // the level matters only for queues
 	}
-	x.alternate = alternateOf(arguments)
+	x.alternate = alternateOf(t)
 }
 
 // reconfigure sets a queue's effective arguments, which also apply to the messages that it already
 // contains. It reports whether a new consumer timeout requires checking the unacked deliveries.
-func (s *State) reconfigure(q *queue, args queueArguments) (timeoutChanged bool) {
+func (s *State) reconfigure(q *queue, args arguments.Queue) (timeoutChanged bool) {
 	old := q.args
 	if q.args = args; q.stream != nil {
 		s.trimStream(q)
 		return false
 	}
-	s.configureScheduler(q, &old.scheduling)
+	s.configureScheduler(q, &old.Scheduling)
 	s.scheduleDispatch(q) // the length limit may be lower
-	if q.args.expires != old.expires {
+	if q.args.Expires != old.Expires {
 		s.resetQueueExpiry(q)
 	}
-	if q.args.consumerTimeout == old.consumerTimeout {
+	if q.args.ConsumerTimeout == old.ConsumerTimeout {
 		return false
 	}
 	for _, c := range q.consumers {
 		if !c.ownTimeout {
-			c.timeoutMillis = q.args.consumerTimeout
+			c.timeoutMillis = q.args.ConsumerTimeout
 			s.markDirty(c)
 		}
 	}
-	return q.args.consumerTimeout > 0
+	return q.args.ConsumerTimeout > 0
 }
 
 // rearmTimeouts makes the next Tick check for timeouts on all channels that have unacked messages

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -43,25 +44,9 @@ func TestEffectiveArguments(t *testing.T) {
 				q.policies[f] = &policy{definition: definition}
 			}
 		}
-		want, _ := parseQueueArguments(parseTable(c.want), "q", feature.LevelMax)
+		want, _ := arguments.ParseQueue(parseTable(c.want), "q", feature.LevelMax)
 		if got := q.effectiveArguments(feature.LevelMax); got != want {
 			t.Errorf("effectiveArguments() for %+v =\n%+v, want\n%+v", c, got, want)
-		}
-	}
-}
-
-// Every policy key must either correspond to a queue argument or be listed as ignored.
-func TestPolicyKeysAreArguments(t *testing.T) {
-	ignored := "max-in-memory-length max-in-memory-bytes queue-master-locator queue-leader-locator initial-cluster-size " +
-		"target-group-size max-age stream-max-segment-size-bytes ha-mode ha-params ha-sync-mode ha-sync-batch-size ha-promote-on-shutdown " +
-		"ha-promote-on-failure alternate-exchange"
-	for _, key := range policyKeys {
-		known := false
-		for _, name := range comparedQueueArguments {
-			known = known || name == "x-"+key.name
-		}
-		if known == strings.Contains(" "+ignored+" ", " "+key.name+" ") {
-			t.Errorf("%s must be either a queue argument or listed as ignored", key.name)
 		}
 	}
 }
@@ -156,13 +141,13 @@ func TestOperatorPolicyTimeout(t *testing.T) {
 	d.apply(&command.PutPolicy{Ref: command.Ref{Incarnation: 1}, VHost: "/", Name: "limit", Operator: true, Pattern: ".*", ApplyTo: "queues",
 		Definition: content.Table{{Name: "consumer-timeout", Value: int32(60_000)}}.Append(nil)})
 	q := d.state.vhosts["/"].queues["q"]
-	if got := q.args.consumerTimeout; got != 0 {
+	if got := q.args.ConsumerTimeout; got != 0 {
 		t.Errorf("consumer timeout before the level is raised = %d, want 0", got)
 	}
 	d.applyItems(command.AppendFeatureLevel(nil, feature.Level3))
 	own := content.Table{{Name: argConsumerTimeout, Value: int32(0)}}
 	d.apply(&command.Consume{Ref: driverChannel, Queue: "q", Tag: "c", Arguments: own.Append(nil)})
-	if queue, consumer := q.args.consumerTimeout, q.consumers[0].timeoutMillis; queue != 60_000 || consumer != 60_000 {
+	if queue, consumer := q.args.ConsumerTimeout, q.consumers[0].timeoutMillis; queue != 60_000 || consumer != 60_000 {
 		t.Errorf("timeouts of the queue and the consumer = %d and %d, want 60000 for both", queue, consumer)
 	}
 	d.check()

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
@@ -24,64 +25,13 @@ import (
 // As with length limits, only publishes from clients are checked. Dead letters and delayed messages
 // that come due are always accepted.
 
-const (
-	argDeduplication = "x-message-deduplication"
-	argCacheTTL      = "x-cache-ttl"
-	argCacheSize     = "x-cache-size"
-
-	cacheSizeDefault = 100_000
-	cacheSizeMax     = 1_000_000
-)
-
-// deduplicationArguments are compared between two declarations if at least one of them has
-// x-message-deduplication. Otherwise they have no meaning.
-var deduplicationArguments = [...]string{argDeduplication, argCacheTTL, argCacheSize}
-
-// deduplication holds the deduplication settings of an exchange or a queue.
-type deduplication struct {
-	on         bool
-	spanMillis int64 // 0 means for as long as the message is in the queue
-	size       int64 // maximum number of IDs
-	// keepsReceipts is set for FIFO queues and topics (see publish_dedup_fifo.go).
-	keepsReceipts bool
-}
-
-func (p *argumentParser) deduplication() (d deduplication) {
-	if d.on = p.flag(argDeduplication); !d.on {
-		return deduplication{}
-	}
-	if _, timed := p.table.Get(argCacheTTL); timed {
-		d.spanMillis = p.integer(argCacheTTL, 1, expiryMillisMax, 1)
-	}
-	d.size = p.integer(argCacheSize, 1, cacheSizeMax, cacheSizeDefault)
-	return d
-}
-
-// exchangeDeduplication parses the deduplication arguments of an exchange. An exchange keeps no
-// messages, so it requires x-cache-ttl.
-func exchangeDeduplication(t content.Table, label string) (deduplication, *refusal) {
-	p := argumentParser{table: t, label: label}
-	d := p.deduplication()
-	if d.on && d.spanMillis == 0 {
-		p.fail(argCacheTTL, "this argument is required for deduplication on an exchange")
-	}
-	return d, p.refusal
-}
-
 // checkDeduplicationLevel refuses deduplication below the feature level that introduced it.
 func (s *State) checkDeduplicationLevel(t content.Table, label string) *refusal {
-	if _, has := t.Get(argDeduplication); !has || s.level >= feature.LevelExactlyOnce {
+	if _, has := t.Get(arguments.ArgDeduplication); !has || s.level >= feature.LevelExactlyOnce {
 		return nil
 	}
-	return refuse(NotYet, "%s", feature.NotYet(fmt.Sprintf("arg '%s' for %s", argDeduplication, label), feature.LevelExactlyOnce, s.level))
-}
-
-func equivalentDeduplication(current, received content.Table, label string) *refusal {
-	_, hasCurrent := current.Get(argDeduplication)
-	if _, hasReceived := received.Get(argDeduplication); !hasCurrent && !hasReceived {
-		return nil
-	}
-	return equivalentArguments(deduplicationArguments[:], current, received, label)
+	what := fmt.Sprintf("arg '%s' for %s", arguments.ArgDeduplication, label)
+	return refuse(NotYet, "%s", feature.NotYet(what, feature.LevelExactlyOnce, s.level))
 }
 
 // dedupID is the first half of the SHA-256 hash of a deduplication header. The hash is the same on
@@ -121,21 +71,21 @@ type expiringID struct {
 type idWindow struct {
 	digestState
 	deadline // when the oldest ID expires
-	deduplication
+	arguments.Deduplication
 
 	serial   uint64
 	owner    uint64            // serial of the exchange or queue
 	expiries map[dedupID]int64 // by ID, in virtual Unix milliseconds
 	peak     idPeak
 	order    []expiringID // sorted by expiry time
-	receipts []Receipt    // one for each element of order, if keepsReceipts is set
+	receipts []Receipt    // one for each element of order, if KeepsReceipts is set
 	total    store.Digest
 }
 
 // encodeID appends element i of the window's order.
 func (w *idWindow) encodeID(dst []byte, i int) []byte {
 	dst = putInt(append(dst, w.order[i].id[:]...), w.order[i].untilMillis)
-	if w.keepsReceipts {
+	if w.KeepsReceipts {
 		dst = w.receipts[i].encode(dst)
 	}
 	return dst
@@ -143,14 +93,14 @@ func (w *idWindow) encodeID(dst []byte, i int) []byte {
 
 func (w *idWindow) sum(i int) store.Digest { return store.Sum(w.encodeID(make([]byte, 0, 64), i)) }
 
-func newIDWindow(serial, owner uint64, d deduplication) *idWindow {
-	return &idWindow{serial: serial, owner: owner, deduplication: d, expiries: make(map[dedupID]int64)}
+func newIDWindow(serial, owner uint64, d arguments.Deduplication) *idWindow {
+	return &idWindow{serial: serial, owner: owner, Deduplication: d, expiries: make(map[dedupID]int64)}
 }
 
 // openWindow creates the idWindow of an exchange or queue. It returns nil if the settings need
 // none.
-func (s *State) openWindow(owner uint64, d deduplication) *idWindow {
-	if !d.on || d.spanMillis == 0 {
+func (s *State) openWindow(owner uint64, d arguments.Deduplication) *idWindow {
+	if !d.On || d.SpanMillis == 0 {
 		return nil
 	}
 	w := newIDWindow(s.nextSerial(), owner, d)
@@ -160,8 +110,8 @@ func (s *State) openWindow(owner uint64, d deduplication) *idWindow {
 
 // placeholderWindow returns an empty idWindow during a restore, or nil if the settings need none.
 // The window's own record comes later in the snapshot and fills it in.
-func placeholderWindow(owner uint64, d deduplication) *idWindow {
-	if !d.on || d.spanMillis == 0 {
+func placeholderWindow(owner uint64, d arguments.Deduplication) *idWindow {
+	if !d.On || d.SpanMillis == 0 {
 		return nil
 	}
 	return newIDWindow(0, owner, d)
@@ -179,7 +129,7 @@ func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id]
 // addID adds an ID that is not in the window.
 func (s *State) addID(w *idWindow, id dedupID, receipt Receipt) {
 	s.expireIDs(w)
-	w.add(expiringID{id: id, untilMillis: max(addMillis(s.nowMillis, w.spanMillis), 1)}, receipt)
+	w.add(expiringID{id: id, untilMillis: max(addMillis(s.nowMillis, w.SpanMillis), 1)}, receipt)
 	s.arm(w, w.order[0].untilMillis)
 	s.markDirty(w)
 }
@@ -188,7 +138,7 @@ func (w *idWindow) add(r expiringID, receipt Receipt) {
 	w.expiries[r.id] = r.untilMillis
 	w.peak.update(len(w.expiries))
 	w.order = append(w.order, r)
-	if w.keepsReceipts {
+	if w.KeepsReceipts {
 		w.receipts = append(w.receipts, receipt)
 	}
 	w.total.Add(w.sum(len(w.order) - 1))
@@ -202,7 +152,7 @@ func (s *State) expireIDs(w *idWindow) {
 		if w.expiries[first.id] == first.untilMillis { // otherwise the ID has been added again
 			delete(w.expiries, first.id)
 		}
-		if w.order = w.order[1:]; w.keepsReceipts {
+		if w.order = w.order[1:]; w.KeepsReceipts {
 			w.receipts = w.receipts[1:]
 		}
 	}
@@ -261,7 +211,7 @@ func (w *idWindow) encodeHead(dst []byte) []byte {
 // elements are only appended to them or sliced off their front, and never modified.
 func (w *idWindow) frozen() idWindow {
 	return idWindow{
-		serial: w.serial, owner: w.owner, deadline: deadline{deadlineMillis: w.deadlineMillis}, deduplication: w.deduplication,
+		serial: w.serial, owner: w.owner, deadline: deadline{deadlineMillis: w.deadlineMillis}, Deduplication: w.Deduplication,
 		order: w.order, receipts: w.receipts,
 	}
 }
@@ -288,7 +238,7 @@ func (r *restorer) idWindow() {
 		var one expiringID
 		var receipt Receipt
 		r.fixed(one.id[:])
-		if one.untilMillis = r.int(); w.keepsReceipts {
+		if one.untilMillis = r.int(); w.KeepsReceipts {
 			receipt = r.receipt()
 		}
 		w.add(one, receipt)
@@ -332,7 +282,7 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 
 // initIDs allocates the ID counts of a new generation, if its queue needs them.
 func (gen *generation) initIDs(q *queue) {
-	if d := &q.args.deduplication; d.on && d.spanMillis == 0 {
+	if d := &q.args.Deduplication; d.On && d.SpanMillis == 0 {
 		gen.ids = make(map[dedupID]int)
 	}
 }
@@ -388,9 +338,9 @@ func (q *queue) hasID(id dedupID, nowMillis int64) bool {
 func (w *idWindow) full(s *State) bool {
 	if s.level < feature.Level3 {
 		s.expireIDs(w)
-		return int64(len(w.expiries)) >= w.size
+		return int64(len(w.expiries)) >= w.Size
 	}
-	return int64(len(w.order)-w.countExpired(s.nowMillis)) >= w.size
+	return int64(len(w.order)-w.countExpired(s.nowMillis)) >= w.Size
 }
 
 // countExpired counts the expired IDs that have not been removed yet, which are at the front of
@@ -410,13 +360,13 @@ func (q *queue) idCacheFull(s *State) bool {
 	if q.ids != nil {
 		return q.ids.full(s)
 	}
-	return int64(len(q.newest().ids)) >= q.args.deduplication.size
+	return int64(len(q.newest().ids)) >= q.args.Deduplication.Size
 }
 
 // dedupIDFor returns the ID of a message that has a deduplication header. deduplicated is false if
 // neither its exchange nor any of its queues deduplicates.
 func dedupIDFor(x *exchange, queues []*queue, found *content.Summary) (id dedupID, deduplicated bool, r *refusal) {
-	if (x == nil || x.ids == nil) && !slices.ContainsFunc(queues, func(q *queue) bool { return q.args.deduplication.on }) {
+	if (x == nil || x.ids == nil) && !slices.ContainsFunc(queues, func(q *queue) bool { return q.args.Deduplication.On }) {
 		return id, false, nil
 	}
 	id, ok := dedupIDOf(found.Headers)
@@ -438,7 +388,7 @@ func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
 			return nil, nil
 		}
 		if x.ids.full(s) {
-			return nil, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
+			return nil, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 		}
 	}
 	a.queues, cacheFull, a.duplicateQueues = s.filterDuplicates(a.queues, a.dedup.id, a.content.Properties, false)
@@ -460,9 +410,9 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 	fresh = s.router.fresh[:0] // do not modify queues, which may be a cached route
 	for _, q := range queues {
 		switch {
-		case q.args.deduplication.on && q.hasID(q.scopedID(id, properties), s.nowMillis):
+		case q.args.Deduplication.On && q.hasID(q.scopedID(id, properties), s.nowMillis):
 			duplicates++
-		case q.args.deduplication.on && !ignoreCacheSize && q.idCacheFull(s):
+		case q.args.Deduplication.On && !ignoreCacheSize && q.idCacheFull(s):
 			cacheFull = append(cacheFull, q)
 		default:
 			fresh = append(fresh, q)
@@ -493,12 +443,12 @@ func fullQueueReason(q *queue, c *store.Content) string {
 	if q.rejectsKey(c) {
 		return keyLengthReason(q)
 	}
-	return tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication)
+	return tooManyIDs(queueLabel(q.name, q.vhost), &q.args.Deduplication)
 }
 
-func tooManyIDs(label string, d *deduplication) string {
-	if d.keepsReceipts {
-		return fmt.Sprintf("too many deduplication ids: %s has accepted %d messages within five minutes", label, d.size)
+func tooManyIDs(label string, d *arguments.Deduplication) string {
+	if d.KeepsReceipts {
+		return fmt.Sprintf("too many deduplication ids: %s has accepted %d messages within five minutes", label, d.Size)
 	}
-	return fmt.Sprintf("too many deduplication ids: %s has reached its x-cache-size of %d", label, d.size)
+	return fmt.Sprintf("too many deduplication ids: %s has reached its x-cache-size of %d", label, d.Size)
 }

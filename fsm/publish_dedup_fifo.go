@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
 )
 
 // A FIFO queue or topic deduplicates with an idWindow, as if it had x-message-deduplication. It
@@ -19,13 +21,14 @@ func (q *queue) scopedID(id dedupID, properties []byte) dedupID {
 	if !q.attributes.fifo || !q.attributes.groupScope {
 		return id
 	}
-	return id.inGroup(keySource{kind: keyHeader, header: HeaderGroup}.text(nil, properties))
+	group := arguments.KeySource{Kind: arguments.KeyHeader, Header: HeaderGroup}
+	return id.inGroup(keyText(group, nil, properties))
 }
 
 // receiptOf returns the receipt of the original of a duplicate. It returns the duplicate's own
 // receipt if the window, which may be nil, keeps none.
 func (s *State) receiptOf(w *idWindow, id dedupID, own Receipt) Receipt {
-	if w == nil || !w.keepsReceipts {
+	if w == nil || !w.KeepsReceipts {
 		return own
 	}
 	first, _ := slices.BinarySearchFunc(w.order, w.expiries[id], func(r expiringID, untilMillis int64) int { return cmp.Compare(r.untilMillis, untilMillis) })
@@ -41,7 +44,7 @@ func (s *State) receiptOf(w *idWindow, id dedupID, own Receipt) Receipt {
 func (s *State) forgetIDs(q *queue) {
 	if q.attributes.fifo && len(q.ids.order) > 0 {
 		s.closeWindow(q.ids)
-		q.ids = s.openWindow(q.serial, q.args.deduplication)
+		q.ids = s.openWindow(q.serial, q.args.Deduplication)
 	}
 }
 

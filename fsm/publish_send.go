@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/route"
@@ -163,7 +164,7 @@ func (s *State) findSubscribers(c *command.Send, plan *sendPlan) *refusal {
 func checkSendEntries(c *command.Send) *refusal {
 	for i := range c.Entries {
 		entry := &c.Entries[i]
-		if entry.DelayMillis < command.QueueDelay || entry.DelayMillis > expiryMillisMax {
+		if entry.DelayMillis < command.QueueDelay || entry.DelayMillis > arguments.ExpiryMillisMax {
 			return refuse(PreconditionFailed, "a delay must be from 0 to ten years")
 		}
 		for _, one := range entry.Copies {
@@ -211,7 +212,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		s.removals[dropDuplicate]++
 		return s.receiptOf(x.ids, id, receipt), nil
 	case x.ids.full(s):
-		return Receipt{}, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
+		return Receipt{}, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
 	copies := make([]plannedCopy, len(queues))
 	for i := range copies {

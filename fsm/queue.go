@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/route"
@@ -18,10 +19,10 @@ type queue struct {
 	vhost               *vhost
 	name                string
 	durable, autoDelete bool
-	owner               *session       // nil unless the queue is exclusive
-	arguments           []byte         // encoded table, as declared
-	args                queueArguments // effective arguments, including policies (derived)
-	ids                 *idWindow      // nil unless the queue deduplicates with x-cache-ttl
+	owner               *session        // nil unless the queue is exclusive
+	arguments           []byte          // encoded table, as declared
+	args                arguments.Queue // effective arguments, including policies (derived)
+	ids                 *idWindow       // nil unless the queue deduplicates with x-cache-ttl
 	attributes          attributes
 	policyState
 	paused    bool         // deliveries are suspended
@@ -139,7 +140,7 @@ func (ses *session) checkOwner(q *queue) *refusal {
 // declareQueuePlan is a validated queue.declare.
 type declareQueuePlan struct {
 	queue *queue // nil if the queue must be created
-	args  queueArguments
+	args  arguments.Queue
 }
 
 func (s *State) validateDeclareQueue(ch *channel, c *command.DeclareQueue) (plan declareQueuePlan, r *refusal) {
@@ -183,19 +184,19 @@ func (s *State) addQueue(q *queue) {
 	s.addGeneration(q, q.serial)
 	q.vhost.queues[q.name] = q
 	s.targets[route.Dest(q.serial)] = target{queue: q}
-	if q.args.stream.on {
+	if q.args.Stream.On {
 		s.addStream(q)
 	}
 	s.applyQueuePolicies(q)
-	s.configureScheduler(q, &scheduling{})
-	q.ids = s.openWindow(q.serial, q.args.deduplication)
+	s.configureScheduler(q, &arguments.Scheduling{})
+	q.ids = s.openWindow(q.serial, q.args.Deduplication)
 	s.markDirty(q)
 	s.markUsed(q)
 }
 
 // checkDeclareQueue validates a declaration without changing anything. q is nil if the queue would
 // be created.
-func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *queue, args queueArguments, r *refusal) {
+func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *queue, args arguments.Queue, r *refusal) {
 	q = ses.vhost.queues[c.Name]
 	if c.Passive {
 		if q == nil {
@@ -228,20 +229,22 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 	if limit := ses.vhost.queuesMax; limitReached(limit, len(ses.vhost.queues)) {
 		return nil, args, refuse(PreconditionFailed, "cannot declare queue '%s': queue limit in vhost '%s' (%d) is reached", c.Name, ses.vhost.name, limit)
 	}
-	if args, r = parseQueueArguments(tableOf(c.Arguments), label, s.level); r == nil && args.quorum {
+	args, fault := arguments.ParseQueue(tableOf(c.Arguments), label, s.level)
+	r = refuseFault(fault)
+	if r == nil && args.Quorum {
 		r = checkQuorum(c, label)
 	}
-	if r == nil && args.stream.on {
+	if r == nil && args.Stream.On {
 		r = checkStream(c, label)
 	}
 	if r == nil {
 		r = s.checkDeduplicationLevel(tableOf(c.Arguments), label)
 	}
 	if r == nil {
-		r = s.checkScheduling(ses.vhost, c, args.quorum, label)
+		r = s.checkScheduling(ses.vhost, c, args.Quorum, label)
 	}
-	if r == nil && args.deadLetter {
-		r = ses.checkDeadLetterAccess(c.Name, args.deadExchange)
+	if r == nil && args.DeadLetter {
+		r = ses.checkDeadLetterAccess(c.Name, args.DeadExchange)
 	}
 	return nil, args, r
 }
@@ -250,18 +253,19 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 // queue can have that type. It refuses arguments that have no room for another field, because they
 // could not be decoded afterward.
 func (v *vhost) fillQueueType(c *command.DeclareQueue, label string) *refusal {
-	transient := !c.Durable || c.Exclusive || c.AutoDelete || c.ServerNamed && v.defaultQueueType == queueTypeStream
-	if v.defaultQueueType == "" || transient && v.defaultQueueType != queueTypeClassic {
+	transient := !c.Durable || c.Exclusive || c.AutoDelete || c.ServerNamed && v.defaultQueueType == arguments.TypeStream
+	if v.defaultQueueType == "" || transient && v.defaultQueueType != arguments.TypeClassic {
 		return nil
 	}
-	arguments := tableOf(c.Arguments)
-	if _, has := arguments.Get(argQueueType); has {
+	declared := tableOf(c.Arguments)
+	if _, has := declared.Get(arguments.ArgQueueType); has {
 		return nil
 	}
-	if len(arguments) >= content.EntriesMax {
-		return refuse(PreconditionFailed, "%s has %d arguments, which leaves no room to add the default %s", label, len(arguments), argQueueType)
+	if len(declared) >= content.EntriesMax {
+		return refuse(PreconditionFailed, "%s has %d arguments, which leaves no room to add the default %s",
+			label, len(declared), arguments.ArgQueueType)
 	}
-	c.Arguments = arguments.With(argQueueType, v.defaultQueueType).Append(nil)
+	c.Arguments = declared.With(arguments.ArgQueueType, v.defaultQueueType).Append(nil)
 	return nil
 }
 
@@ -295,16 +299,10 @@ func (q *queue) equivalent(ses *session, c *command.DeclareQueue, label string) 
 	received := tableOf(c.Arguments)
 	// Before feature level 4, system queues had a length limit that clients had to declare. Accept
 	// declarations that still have it.
-	if q.isSystem() && !q.args.limited() {
-		received = received.Without(argMaxLength)
+	if q.isSystem() && !q.args.Limited() {
+		received = received.Without(arguments.ArgMaxLength)
 	}
-	if r := equivalentDeduplication(tableOf(q.arguments), received, label); r != nil {
-		return r
-	}
-	if r := equivalentArguments(comparedQueueArguments[:], tableOf(q.arguments), received, label); r != nil || q.stream == nil {
-		return r
-	}
-	return equivalentArguments(comparedStreamArguments[:], tableOf(q.arguments), received, label)
+	return refuseFault(arguments.CompareQueue(tableOf(q.arguments), received, label, q.stream != nil))
 }
 
 // validateDeleteQueue returns the queue to delete. It returns nil if the queue does not exist,

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -77,9 +78,9 @@ func (s *State) planDeadLetter(q *queue, info *store.Info, cause deathCause) (d 
 	}
 	d.content = store.Content{RoutingKey: m.RoutingKey, Properties: properties, Body: m.Body}
 	if deadLetters {
-		d.content.Exchange = []byte(q.args.deadExchange)
-		if q.args.deadKeySet {
-			d.content.RoutingKey = []byte(q.args.deadKey)
+		d.content.Exchange = []byte(q.args.DeadExchange)
+		if q.args.DeadKeySet {
+			d.content.RoutingKey = []byte(q.args.DeadKey)
 		}
 		d.queues, d.delay = s.routeFrom(q.vhost, x, d.content.RoutingKey, cc.keys, properties)
 		d.cost += s.lastRouteCost() + s.streamCopyCost(d.queues, &m)
@@ -119,7 +120,7 @@ func (d *deadLetterPlan) sendToDeadQueue() {
 // dropReason returns the reason for dropping a message whose queue has no dead-letter exchange.
 func (q *queue) dropReason(cause deathCause) removalReason {
 	switch {
-	case q.args.deadLetter: // The dead-letter exchange does not exist.
+	case q.args.DeadLetter: // The dead-letter exchange does not exist.
 		return dropDeadLetterUnroutable
 	case q.name == DeletedQueue:
 		return dropDeleted
@@ -196,7 +197,7 @@ func namesDeadQueue(key []byte, cc []string) bool {
 // virtual host's defaults say so. A message that is rejected in DeadQueue itself would come back
 // forever.
 func belongsInDeadQueue(q *queue, cause deathCause) bool {
-	return cause.reason == reasonDeliveryLimit || cause.reason == reasonRejected && (cause.consumerReason != "" || q.args.keepRejected) && q.name != DeadQueue
+	return cause.reason == reasonDeliveryLimit || cause.reason == reasonRejected && (cause.consumerReason != "" || q.args.KeepRejected) && q.name != DeadQueue
 }
 
 // automaticDeathsMax limits the length of x-death for a message that is dead-lettered without a
@@ -231,13 +232,13 @@ func isAutomatic(reason string) bool { return reason == reasonMaxLen || reason =
 // deadExchange returns the queue's dead-letter exchange, where nil is the default exchange. ok is
 // false if the queue has none, or if it does not exist.
 func (q *queue) deadExchange() (x *exchange, ok bool) {
-	if !q.args.deadLetter {
+	if !q.args.DeadLetter {
 		return nil, false
 	}
-	if q.args.deadExchange == "" {
+	if q.args.DeadExchange == "" {
 		return nil, true
 	}
-	x = q.vhost.exchanges[q.args.deadExchange]
+	x = q.vhost.exchanges[q.args.DeadExchange]
 	return x, x != nil
 }
 
@@ -247,11 +248,11 @@ func (s *State) systemQueue(v *vhost, name string) *queue {
 	if q := v.queues[name]; q != nil {
 		return q
 	}
-	arguments := content.Table{{Name: argMaxPriority, Value: int32(0)}}
+	t := content.Table{{Name: arguments.ArgMaxPriority, Value: int32(0)}}
 	if s.level < feature.Level4 {
-		arguments = arguments.With(argMaxLength, int64(s.limits.deadQueueMessages))
+		t = t.With(arguments.ArgMaxLength, int64(s.limits.deadQueueMessages))
 	}
-	q := &queue{vhost: v, name: name, durable: true, arguments: arguments.Append(nil)}
+	q := &queue{vhost: v, name: name, durable: true, arguments: t.Append(nil)}
 	q.args = q.effectiveArguments(s.level)
 	s.addQueue(q)
 	return q
@@ -263,7 +264,7 @@ func (s *State) unlimitSystemQueues() {
 	for _, v := range bySerial(s.vhosts) {
 		for _, name := range [...]string{DeadQueue, DeletedQueue} {
 			if q := v.queues[name]; q != nil {
-				q.arguments = tableOf(q.arguments).Without(argMaxLength).Append(nil)
+				q.arguments = tableOf(q.arguments).Without(arguments.ArgMaxLength).Append(nil)
 				s.markDirty(q)
 			}
 		}
@@ -299,7 +300,7 @@ func (s *State) withDeath(q *queue, m *store.Content, info *store.Info, cause de
 	if cause.consumerReason != "" {
 		headers = headers.With(headerFailureReason, cause.consumerReason)
 	}
-	if q.args.deadKeySet {
+	if q.args.DeadKeySet {
 		headers = headers.Without(headerCC).Without(headerBCC)
 	} else {
 		c = ccFromHeaders(headers)

@@ -32,7 +32,7 @@ func ttlOf(p *content.Summary) int64 {
 // earliest time given by the queue's TTL, the message's TTL and any deadline from a previous queue.
 func (s *State) expiryMillis(q *queue, opts *enqueueOptions) int64 {
 	ttlMillis := opts.ttlMillis
-	if queueTTL := q.args.messageTTL; queueTTL != noTTL && (ttlMillis == noTTL || queueTTL < ttlMillis) {
+	if queueTTL := q.args.MessageTTL; queueTTL != noTTL && (ttlMillis == noTTL || queueTTL < ttlMillis) {
 		ttlMillis = queueTTL
 	}
 	if ttlMillis == noTTL {
@@ -104,7 +104,7 @@ func (s *State) isExpired(e store.Entry) bool {
 
 // markUsed restarts the x-expires period of a queue.
 func (s *State) markUsed(q *queue) {
-	if q.args.expires < 0 || s.isRemoved(q) {
+	if q.args.Expires < 0 || s.isRemoved(q) {
 		return
 	}
 	q.usedMillis = s.nowMillis
@@ -124,7 +124,7 @@ func (s *State) resetQueueExpiry(q *queue) {
 	}
 }
 
-func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.expires) }
+func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.Expires) }
 
 // onDeadline implements timed.
 func (q *queue) onDeadline(s *State) {
@@ -146,7 +146,7 @@ func (q *queue) onDeadline(s *State) {
 	}
 	s.budget-- // many queues may expire at once
 	switch {
-	case q.args.expires < 0 || len(q.consumers) > 0:
+	case q.args.Expires < 0 || len(q.consumers) > 0:
 	case q.expiresMillis() > s.nowMillis:
 		s.arm(q, q.expiresMillis())
 	default:

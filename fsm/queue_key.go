@@ -3,6 +3,7 @@ package fsm
 import (
 	"strconv"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -10,18 +11,18 @@ import (
 // headerKeyWeight is the header with which a publisher sets the weight of a message's key.
 const headerKeyWeight = "x-key-weight"
 
-// text returns the key of a message as text. It is empty if the header is missing or is neither
+// keyText returns the key of a message as text. It is empty if the header is missing or is neither
 // text nor an integer. The result may alias the arguments.
-func (src keySource) text(routingKey, properties []byte) []byte {
-	return src.appendText(nil, routingKey, headersOf(properties))
+func keyText(src arguments.KeySource, routingKey, properties []byte) []byte {
+	return appendKeyText(nil, src, routingKey, headersOf(properties))
 }
 
-// appendText is like text for an encoded header table. It uses buffer only for an integer.
-func (src keySource) appendText(buffer, routingKey, headers []byte) []byte {
-	if src.kind == keyRoutingKey {
+// appendKeyText is like keyText for an encoded header table. It uses buffer only for an integer.
+func appendKeyText(buffer []byte, src arguments.KeySource, routingKey, headers []byte) []byte {
+	if src.Kind == arguments.KeyRoutingKey {
 		return routingKey
 	}
-	value, _ := content.Find(headers, src.header)
+	value, _ := content.Find(headers, src.Header)
 	if n, ok := value.Integer(); ok {
 		return strconv.AppendInt(buffer, n, 10)
 	}
@@ -29,11 +30,11 @@ func (src keySource) appendText(buffer, routingKey, headers []byte) []byte {
 	return text
 }
 
-// keyOf returns the key of a message, with the weight that the message asks for.
-func (src keySource) keyOf(c *store.Content) store.Key {
+// messageKey returns the key of a message, with the weight that the message asks for.
+func messageKey(src arguments.KeySource, c *store.Content) store.Key {
 	var digits [20]byte
 	headers := headersOf(c.Properties)
-	return store.Key{ID: store.KeyOf(src.appendText(digits[:0], c.RoutingKey, headers)), Weight: weightOf(headers)}
+	return store.Key{ID: store.KeyOf(appendKeyText(digits[:0], src, c.RoutingKey, headers)), Weight: weightOf(headers)}
 }
 
 // headersOf returns the encoded header table of a message, or nil. A message whose headers have
@@ -65,14 +66,14 @@ func weightOf(headers []byte) uint16 {
 // keyFinder finds the keys of one message in several queues. Queues on one route usually take
 // their keys from the same place, so it remembers the last result. The zero value is ready to use.
 type keyFinder struct {
-	source keySource
+	source arguments.KeySource
 	key    store.Key
 }
 
 // find returns the key of the message in a queue that has keys.
 func (f *keyFinder) find(s *State, q *queue, c *store.Content) store.Key {
-	if source := q.args.scheduling.keyFrom; source != f.source {
-		f.source, f.key = source, source.keyOf(c)
+	if source := q.args.Scheduling.KeyFrom; source != f.source {
+		f.source, f.key = source, messageKey(source, c)
 		s.work += len(c.Properties) / propertyBytesPerWork
 	}
 	return f.key

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -19,12 +20,12 @@ import (
 
 // dropsKeyHeads reports whether the queue enforces key-max-length by dropping messages.
 func (q *queue) dropsKeyHeads() bool {
-	return q.args.scheduling.keyMaxLength > 0 && q.args.overflow == dropHead
+	return q.args.Scheduling.KeyMaxLength > 0 && q.args.Overflow == arguments.DropHead
 }
 
 // rejectsByKey reports whether the queue currently enforces key-max-length by refusing messages.
 func (q *queue) rejectsByKey() bool {
-	return q.args.scheduling.keyMaxLength > 0 && q.args.overflow != dropHead && !q.draining()
+	return q.args.Scheduling.KeyMaxLength > 0 && q.args.Overflow != arguments.DropHead && !q.draining()
 }
 
 // hasExactKeyCounts reports whether the key index counts exactly the queue's ready messages.
@@ -32,12 +33,12 @@ func (q *queue) hasExactKeyCounts() bool { return !q.draining() && q.unkeyedGene
 
 // keyExceeds reports whether a key would be over key-max-length with more ready messages.
 func (q *queue) keyExceeds(id store.KeyID, more int64) bool {
-	return int64(q.scheduler.keys.Ready(id))+more > q.args.scheduling.keyMaxLength
+	return int64(q.scheduler.keys.Ready(id))+more > q.args.Scheduling.KeyMaxLength
 }
 
 // rejectsKey reports whether the queue refuses a client's message because its key is full.
 func (q *queue) rejectsKey(c *store.Content) bool {
-	return q.rejectsByKey() && q.keyExceeds(q.args.scheduling.keyFrom.keyOf(c).ID, 1)
+	return q.rejectsByKey() && q.keyExceeds(messageKey(q.args.Scheduling.KeyFrom, c).ID, 1)
 }
 
 // rejectsKeyOnRoute is like rejectsKey for one of the many queues on a message's route. It reads
@@ -52,13 +53,13 @@ func (s *State) rejectsKeyOnRoute(q *queue, c *store.Content, finder *keyFinder)
 
 // keyHasRoom reports whether a message is certain to fit within key-max-length.
 func (q *queue) keyHasRoom(c *store.Content) bool {
-	settings := &q.args.scheduling
-	return settings.keyMaxLength == 0 || q.hasExactKeyCounts() && !q.keyExceeds(settings.keyFrom.keyOf(c).ID, 1)
+	settings := &q.args.Scheduling
+	return settings.KeyMaxLength == 0 || q.hasExactKeyCounts() && !q.keyExceeds(messageKey(settings.KeyFrom, c).ID, 1)
 }
 
 // keyHasRoomForDelayed is like keyHasRoom for one of the queue's own delayed messages.
 func (s *State) keyHasRoomForDelayed(q *queue, e store.Entry) bool {
-	if q.args.scheduling.keyMaxLength == 0 {
+	if q.args.Scheduling.KeyMaxLength == 0 {
 		return true
 	}
 	id, _ := s.store.EntryKey(e)
@@ -74,7 +75,7 @@ func (s *State) noteArrival(q *queue, e store.Entry) {
 	if !known { // It was delayed when the queue got its keys, and reindexing has not reached it.
 		c := s.contentForKey(s.store.Info(e))
 		s.chargeContent(&c)
-		id = q.args.scheduling.keyFrom.keyOf(&c).ID
+		id = messageKey(q.args.Scheduling.KeyFrom, &c).ID
 	}
 	if q.keyExceeds(id, 0) || !q.hasExactKeyCounts() {
 		q.scheduler.crowdedKeys = append(q.scheduler.crowdedKeys, id)
@@ -114,5 +115,5 @@ func (s *State) takeCrowdedKey(q *queue) (gen *generation, e store.Entry, ok boo
 // keyLengthReason returns the error text for a message whose key is full. It leaves out the key,
 // which is message content and must not reach the logs.
 func keyLengthReason(q *queue) string {
-	return fmt.Sprintf("%s is full for this message's key: key-max-length is %d", queueLabel(q.name, q.vhost), q.args.scheduling.keyMaxLength)
+	return fmt.Sprintf("%s is full for this message's key: key-max-length is %d", queueLabel(q.name, q.vhost), q.args.Scheduling.KeyMaxLength)
 }

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
 func TestKeyOfAMessage(t *testing.T) {
-	source := keySource{kind: keyHeader, header: "k"}
+	source := arguments.KeySource{Kind: arguments.KeyHeader, Header: "k"}
 	for _, c := range []struct {
 		headers content.Table
 		text    string
@@ -26,10 +27,11 @@ func TestKeyOfAMessage(t *testing.T) {
 	} {
 		m := store.Content{RoutingKey: []byte("route"), Properties: publishWithHeaders("", c.headers).Properties}
 		want := store.Key{ID: store.KeyOf([]byte(c.text)), Weight: c.weight}
-		if text := source.text(m.RoutingKey, m.Properties); string(text) != c.text || source.keyOf(&m) != want {
-			t.Errorf("headers %v give the key %q with weight %d, want %q with %d", c.headers, text, source.keyOf(&m).Weight, c.text, c.weight)
+		if text := keyText(source, m.RoutingKey, m.Properties); string(text) != c.text || messageKey(source, &m) != want {
+			t.Errorf("headers %v give the key %q with weight %d, want %q with %d", c.headers, text, messageKey(source, &m).Weight, c.text, c.weight)
 		}
-		if text := (keySource{kind: keyRoutingKey}).text(m.RoutingKey, m.Properties); string(text) != "route" {
+		byRoutingKey := arguments.KeySource{Kind: arguments.KeyRoutingKey}
+		if text := keyText(byRoutingKey, m.RoutingKey, m.Properties); string(text) != "route" {
 			t.Errorf("the key from the routing key is %q", text)
 		}
 	}

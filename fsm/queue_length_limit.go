@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -16,26 +17,18 @@ import (
 // delayed messages that come due and requeued messages have no publisher to notify. They may take
 // the queue over its limit.
 
-// limited reports whether the queue has a length limit.
-func (a *queueArguments) limited() bool { return a.maxLength >= 0 || a.maxLengthBytes >= 0 }
-
 // dropsHead reports whether the queue enforces a length limit by dropping messages.
-func (q *queue) dropsHead() bool { return q.args.overflow == dropHead && q.args.limited() }
-
-// exceeds reports whether a queue with the given ready messages and bytes would be over its limit.
-func (a *queueArguments) exceeds(ready, bytes int64) bool {
-	return a.maxLength >= 0 && ready > a.maxLength || a.maxLengthBytes >= 0 && bytes > a.maxLengthBytes
-}
+func (q *queue) dropsHead() bool { return q.args.Overflow == arguments.DropHead && q.args.Limited() }
 
 // overLimit reports whether the queue must drop messages.
 func (q *queue) overLimit() bool {
-	return q.dropsHead() && q.args.exceeds(int64(q.ready()), q.bytes()) || q.hasCrowdedKeys()
+	return q.dropsHead() && q.args.Exceeds(int64(q.ready()), q.bytes()) || q.hasCrowdedKeys()
 }
 
 // rejectsPublish reports whether the queue refuses a client's message because it is full. As in
 // RabbitMQ, it does so even if a consumer is waiting.
 func (q *queue) rejectsPublish(bodyBytes int) bool {
-	return q.args.overflow != dropHead && !q.hasRoom(bodyBytes)
+	return q.args.Overflow != arguments.DropHead && !q.hasRoom(bodyBytes)
 }
 
 // enforceLengthLimit drops messages from a queue that is over its limit. When the log entry's
@@ -102,7 +95,7 @@ func (s *State) dropExcess(gen *generation, e store.Entry) {
 // hasRoom reports whether the queue stays within its limit with one more message, regardless of its
 // overflow mode.
 func (q *queue) hasRoom(bodyBytes int) bool {
-	return !q.args.limited() || !q.args.exceeds(int64(q.ready())+1, q.bytes()+int64(bodyBytes))
+	return !q.args.Limited() || !q.args.Exceeds(int64(q.ready())+1, q.bytes()+int64(bodyBytes))
 }
 
 // splitByCapacity splits queues into those that accept a client's message and those that refuse it.
@@ -135,7 +128,7 @@ func (s *State) splitByCapacity(queues []*queue, c *store.Content) (accept, refu
 func (s *State) deadLetterRefused(queues []*queue, c *store.Content, nacked bool) {
 	for _, q := range queues {
 		reason := dropMaxLen
-		if q.args.overflow == rejectPublishDLX {
+		if q.args.Overflow == arguments.RejectPublishDLX {
 			m := s.store.Put(*c)
 			if forwarded, ok := s.sendDeadLetter(q, &store.Info{Message: m}, deathCause{reason: reasonMaxLen}, false); ok {
 				reason = forwarded
@@ -152,10 +145,10 @@ func (s *State) deadLetterRefused(queues []*queue, c *store.Content, nacked bool
 func lengthLimitReason(q *queue) string {
 	label, a := queueLabel(q.name, q.vhost), &q.args
 	switch {
-	case a.maxLength < 0:
-		return fmt.Sprintf("%s is full: max-length-bytes is %d", label, a.maxLengthBytes)
-	case a.maxLengthBytes < 0:
-		return fmt.Sprintf("%s is full: max-length is %d", label, a.maxLength)
+	case a.MaxLength < 0:
+		return fmt.Sprintf("%s is full: max-length-bytes is %d", label, a.MaxLengthBytes)
+	case a.MaxLengthBytes < 0:
+		return fmt.Sprintf("%s is full: max-length is %d", label, a.MaxLength)
 	}
-	return fmt.Sprintf("%s is full: max-length is %d, max-length-bytes %d", label, a.maxLength, a.maxLengthBytes)
+	return fmt.Sprintf("%s is full: max-length is %d, max-length-bytes %d", label, a.MaxLength, a.MaxLengthBytes)
 }

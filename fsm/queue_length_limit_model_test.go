@@ -142,7 +142,8 @@ func (r *limitRun) drawLimit() modelLimit {
 		l.bytes = r.random.IntN(40)
 	}
 	if r.random.IntN(2) == 0 {
-		l.overflow = overflowNames[r.random.IntN(len(overflowNames))]
+		names := [...]string{"drop-head", "reject-publish", "reject-publish-dlx"}
+		l.overflow = names[r.random.IntN(len(names))]
 	}
 	return l
 }

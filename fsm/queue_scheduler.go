@@ -3,11 +3,12 @@ package fsm
 import (
 	"math"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // scheduler holds the state of a queue that has keys or delivery limits. Other queues have none,
-// and pay only for a comparison with nil. The settings are in queueArguments.scheduling, and
+// and pay only for a comparison with nil. The settings are in queue.args.Scheduling, and
 // State.selectNext applies them.
 //
 // The store files each key as open or closed whenever one of its messages changes. The state
@@ -42,19 +43,19 @@ func (q *queue) keys() *store.KeyIndex {
 
 // configureScheduler brings a queue's scheduler in line with its settings, which were old before.
 // The dispatch that it schedules does the work that depends on the number of messages or keys.
-func (s *State) configureScheduler(q *queue, old *scheduling) {
-	settings := &q.args.scheduling
-	if !settings.equal(old) {
+func (s *State) configureScheduler(q *queue, old *arguments.Scheduling) {
+	settings := &q.args.Scheduling
+	if !settings.Equal(old) {
 		if q.scheduler == nil {
 			q.scheduler = &scheduler{}
 		}
 		s.markDirty(q)
 		s.unblock(q)
 		s.configureKeys(q, old)
-		if settings.queueLimits.rate != old.queueLimits.rate {
-			q.scheduler.setRate(settings.queueLimits.rate, s.nowMillis)
+		if settings.QueueLimits.Rate != old.QueueLimits.Rate {
+			q.scheduler.setRate(settings.QueueLimits.Rate, s.nowMillis)
 		}
-		if *settings == (scheduling{}) {
+		if *settings == (arguments.Scheduling{}) {
 			q.scheduler = nil
 		}
 	}
@@ -65,13 +66,13 @@ func (s *State) configureScheduler(q *queue, old *scheduling) {
 
 // setRate changes the queue's rate. Earlier deliveries still count, but for no longer than a full
 // burst at the new rate would.
-func (sc *scheduler) setRate(limit rateLimit, nowMillis int64) {
-	sc.rate = limit.compile()
+func (sc *scheduler) setRate(limit arguments.Rate, nowMillis int64) {
+	sc.rate = compileRate(limit)
 	sc.bucket = sc.rate.Clamp(sc.bucket, nowMillis)
 	sc.asleep = !sc.rate.Allows(sc.bucket, nowMillis)
 }
 
-func (r rateLimit) compile() store.Rate { return store.NewRate(r.count, r.periodMillis, r.burst) }
+func compileRate(r arguments.Rate) store.Rate { return store.NewRate(r.Count, r.PeriodMillis, r.Burst) }
 
 // dropScheduler removes the scheduler of a queue that is being deleted.
 func (s *State) dropScheduler(q *queue) {
@@ -103,7 +104,7 @@ func (s *State) searchIfCandidates(q *queue) {
 
 // atConcurrencyLimit reports whether the queue has as many unacked messages as it may have.
 func (q *queue) atConcurrencyLimit() bool {
-	limit := q.args.scheduling.queueLimits.concurrency
+	limit := q.args.Scheduling.QueueLimits.Concurrency
 	return limit > 0 && int64(q.unacked()) >= limit
 }
 
@@ -124,7 +125,7 @@ func (s *State) chargeDelivery(gen *generation, e store.Entry, noAck bool) {
 			gen.messages.Charge(e)
 		}
 	}
-	if q.args.scheduling.queueLimits.rate.count > 0 {
+	if q.args.Scheduling.QueueLimits.Rate.Count > 0 {
 		sc.bucket = sc.rate.Charge(sc.bucket, s.nowMillis)
 		sc.asleep = !sc.rate.Allows(sc.bucket, s.nowMillis)
 		s.markDirty(q)

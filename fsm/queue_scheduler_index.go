@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -17,41 +18,35 @@ import (
 // or take the setting back.
 
 // configureKeys updates a queue's key index after its settings have changed.
-func (s *State) configureKeys(q *queue, old *scheduling) {
-	settings := &q.args.scheduling
+func (s *State) configureKeys(q *queue, old *arguments.Scheduling) {
+	settings := &q.args.Scheduling
 	switch {
-	case settings.keyFrom != old.keyFrom || settings.keyOrdered != old.keyOrdered:
+	case settings.KeyFrom != old.KeyFrom || settings.KeyOrdered != old.KeyOrdered:
 		s.replaceKeyIndex(q)
-	case !settings.equalKeyLimits(old):
+	case !settings.EqualKeyLimits(old):
 		q.scheduler.keys.SetRules(newKeyLimiter(settings))
 		q.scheduler.keys.StartRefile()
 	}
 }
 
-// equalKeyLimits reports whether two settings give every key the same weight and limits.
-func (c *scheduling) equalKeyLimits(other *scheduling) bool {
-	a, b := scheduling{keyLimits: c.keyLimits, keyRules: c.keyRules}, scheduling{keyLimits: other.keyLimits, keyRules: other.keyRules}
-	return a.equal(&b)
-}
-
 // replaceKeyIndex drops a queue's key index, and gives the queue an empty one if it needs one.
 func (s *State) replaceKeyIndex(q *queue) {
-	sc, settings := q.scheduler, &q.args.scheduling
+	sc, settings := q.scheduler, &q.args.Scheduling
 	if sc.keys != nil {
 		sc.keys.Drop()
 	}
 	sc.keys, sc.crowdedKeys = nil, nil
 	s.markDirty(q)
-	if settings.keyFrom.kind != keyNone {
+	if settings.KeyFrom.Kind != arguments.KeyNone {
 		s.work += workObject
-		q.useKeys(s.store.NewKeyIndex(s.nextSerial(), settings.keyOrdered))
+		q.useKeys(s.store.NewKeyIndex(s.nextSerial(), settings.KeyOrdered))
 	}
 }
 
 // useKeys links a queue, its generations and its settings to a key index.
 func (q *queue) useKeys(keys *store.KeyIndex) {
 	q.scheduler.keys = keys
-	keys.SetRules(newKeyLimiter(&q.args.scheduling))
+	keys.SetRules(newKeyLimiter(&q.args.Scheduling))
 	for _, gen := range q.generations {
 		gen.messages.UseKeys(keys)
 	}
@@ -60,21 +55,23 @@ func (q *queue) useKeys(keys *store.KeyIndex) {
 // keyLimiter implements store.KeyRules. It has its own copy of the settings, because its answers
 // may change only together with a call of StartRefile.
 type keyLimiter struct {
-	settings scheduling // only keyLimits and keyRules are set
-	rate     store.Rate // of a key without a rule
+	settings arguments.Scheduling // only KeyLimits and KeyRules are set
+	rate     store.Rate           // of a key without a rule
 }
 
-func newKeyLimiter(c *scheduling) *keyLimiter {
-	return &keyLimiter{scheduling{keyLimits: c.keyLimits, keyRules: c.keyRules}, c.keyLimits.rate.compile()}
+func newKeyLimiter(c *arguments.Scheduling) *keyLimiter {
+	return &keyLimiter{arguments.Scheduling{KeyLimits: c.KeyLimits, KeyRules: c.KeyRules}, compileRate(c.KeyLimits.Rate)}
 }
 
 // LimitsFor implements store.KeyRules.
 func (l *keyLimiter) LimitsFor(id store.KeyID) store.KeyLimits {
-	if !l.settings.hasRules() {
-		return store.KeyLimits{Concurrency: l.settings.keyLimits.concurrency, Rate: l.rate}
+	if !l.settings.HasRules() {
+		return store.KeyLimits{Concurrency: l.settings.KeyLimits.Concurrency, Rate: l.rate}
 	}
-	r := l.settings.ruleFor(id)
-	return store.KeyLimits{Concurrency: r.limits.concurrency, Rate: r.limits.rate.compile(), Weight: uint16(r.weight), Paused: r.paused}
+	r := l.settings.RuleFor(id)
+	return store.KeyLimits{
+		Concurrency: r.Limits.Concurrency, Rate: compileRate(r.Limits.Rate), Weight: uint16(r.Weight), Paused: r.Paused,
+	}
 }
 
 // reindexing reports whether the queue's key index is out of date.
@@ -131,7 +128,7 @@ func (s *State) reindexSome(q *queue) (done bool) {
 	for gen := q.unkeyedGeneration(); gen != nil && s.budget > 0 && !s.resources.Alarm(); gen = q.unkeyedGeneration() {
 		e, _ := gen.messages.NextUnkeyed()
 		c := s.contentForKey(s.store.Info(e))
-		gen.messages.SetKey(e, q.args.scheduling.keyFrom.keyOf(&c))
+		gen.messages.SetKey(e, messageKey(q.args.Scheduling.KeyFrom, &c))
 		s.chargeContent(&c)
 		s.budget -= keyCost + len(c.Properties)/propertyBytesPerUnit
 	}

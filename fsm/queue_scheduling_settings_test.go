@@ -3,11 +3,12 @@ package fsm
 import (
 	"crypto/sha256"
 	"fmt"
-	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -103,7 +104,7 @@ func TestSchedulingPolicyKeys(t *testing.T) {
 		{feature.Level3, "key-concurency=1", `[{<<"key-concurency">>,1}] are not recognised policy settings`},
 	} {
 		for _, operator := range []bool{false, true} {
-			got := strings.Join(definitionErrors(parseSettings(c.definition), operator, c.level), "")
+			got := arguments.CheckPolicy(parseSettings(c.definition), operator, c.level)
 			if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 				t.Errorf("%+v: got %q", c, got)
 			}
@@ -145,16 +146,6 @@ func TestSchedulingIsCombined(t *testing.T) {
 		unused := strings.Join(d.state.vhosts["/"].queues["q"].unusedSettings(), " ")
 		if got := d.settingsOf("q"); got != c.want || unused != c.unused {
 			t.Errorf("%+v:\ngot %s with unused settings %q", c, got, unused)
-		}
-	}
-}
-
-func TestExtremeRatesDoNotOverflow(t *testing.T) {
-	for _, rate := range []string{"1/365d", "1000000000/365d", "1000000000/ms", "1/ms"} {
-		own := parseScheduling(table("rate", rate, "burst", int64(limitCountMax)), "")
-		r := combineScheduling(&own, &schedulingSettings{}, &schedulingSettings{}).queueLimits.rate
-		if step := r.stepNanos(); step < 1 || r.burst < 1 || r.burst > math.MaxInt64/16/step {
-			t.Errorf("rate %s has a step of %d ns and a burst of %d", rate, step, r.burst)
 		}
 	}
 }
@@ -214,16 +205,19 @@ func TestQueuesShareTheRulesOfAPolicy(t *testing.T) {
 	d.declare("q", table("x-key-concurrency", int32(3)))
 	q := d.state.vhosts["/"].queues["q"]
 	sum := sha256.Sum256([]byte("tenant-41"))
-	if rule := q.args.scheduling.ruleFor([16]byte(sum[:16])); rule.weight != 42 || rule.limits.concurrency != 3 {
+	if rule := q.args.Scheduling.RuleFor([16]byte(sum[:16])); rule.Weight != 42 || rule.Limits.Concurrency != 3 {
 		t.Errorf("ruleFor() = %+v, want weight 42 and concurrency 3", rule)
 	}
-	if args := q.effectiveArguments(feature.Level4); &args.scheduling.keyRules.policy.list[0] != &q.policies[userPolicy].scheduling.keyRules.list[0] {
+	ofQueue := reflect.ValueOf(*q.effectiveArguments(feature.Level4).Scheduling.KeyRules).FieldByName("policy")
+	ofPolicy := reflect.ValueOf(q.policies[userPolicy].scheduling).FieldByName("keyRules")
+	if ofQueue.FieldByName("list").Index(0).UnsafeAddr() != ofPolicy.FieldByName("list").Index(0).UnsafeAddr() {
 		t.Error("the queue has a copy of the policy's rules")
 	}
 	if n := len(d.queue("q").Policy.Definition); n > 100 {
 		t.Errorf("the queue's view has a definition of %d bytes, want one without the rules", n)
 	}
-	if fault := settingFault(settingKeyRules, rules.With("one more", table("weight", int32(1)))); !strings.Contains(fault, "the limit is 1000") {
+	tooMany := table("key-rules", rules.With("one more", table("weight", int32(1))))
+	if fault := arguments.CheckPolicy(tooMany, false, feature.Level4); !strings.Contains(fault, "the limit is 1000") {
 		t.Errorf("1,001 rules: got %q", fault)
 	}
 }

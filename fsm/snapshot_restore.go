@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -495,14 +496,14 @@ func (r *restorer) queue() {
 	if q.attributes = r.attributes(flag(7), false); r.err != nil {
 		return
 	}
-	args, refused := parseQueueArguments(tableOf(q.arguments), q.name, r.s.level)
-	if q.owner = r.sessions[owner]; refused != nil || len(q.generations) == 0 || owner != 0 && q.owner == nil {
+	args, fault := arguments.ParseQueue(tableOf(q.arguments), q.name, r.s.level)
+	if q.owner = r.sessions[owner]; fault != "" || len(q.generations) == 0 || owner != 0 && q.owner == nil {
 		r.fail(errSnapshotReference)
 		return
 	}
-	args.deduplication = q.attributes.deduplication(args.deduplication)
+	args.Deduplication = q.attributes.deduplication(args.Deduplication)
 	q.args = args
-	q.ids = placeholderWindow(q.serial, args.deduplication)
+	q.ids = placeholderWindow(q.serial, args.Deduplication)
 	q.newest().rebuildIDs(r.s, q)
 	if q.owner != nil {
 		q.owner.exclusive = append(q.owner.exclusive, q)
@@ -514,7 +515,7 @@ func (r *restorer) queue() {
 	}
 	r.s.applyQueuePolicies(q)
 	r.scheduler(q, r.s.level >= feature.Level4 && flag(6))
-	if args.stream.on {
+	if args.Stream.On {
 		r.stream(q)
 	}
 	r.s.markDirty(q)
@@ -604,7 +605,7 @@ func (r *restorer) link(continuations []continuationRecord) {
 	//fsm:unordered queues do not affect one another
 	for q, serial := range r.active {
 		q.active = r.consumers[serial]
-		if (q.active != nil) != (q.args.singleActive && len(q.consumers) > 0) || q.active != nil && q.active.queue != q {
+		if (q.active != nil) != (q.args.SingleActive && len(q.consumers) > 0) || q.active != nil && q.active.queue != q {
 			r.fail(errSnapshotReference)
 			return
 		}

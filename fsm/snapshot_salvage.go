@@ -195,7 +195,7 @@ func (s *State) requeueOrphan(v *vhost, m store.Message, done *Salvaged) {
 		if q := to.queue; q == nil {
 			millis, _ := delayOf(p.Headers, s.level)
 			where.Delay = s.nextDelay(millis)
-		} else if where.Priority = q.args.clampPriority(found.Priority); !q.isSystem() {
+		} else if where.Priority = q.args.ClampPriority(found.Priority); !q.isSystem() {
 			where.ExpiresMillis = s.expiryMillis(q, &enqueueOptions{ttlMillis: ttlOf(&found)})
 		}
 		if to.ids != nil {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -26,8 +27,8 @@ func (sc *scheduler) encode(dst []byte) []byte {
 // scheduler reads the scheduler of a queue whose effective arguments are known. present is the
 // queue's flag that announces it.
 func (r *restorer) scheduler(q *queue, present bool) {
-	settings := &q.args.scheduling
-	if present != (*settings != scheduling{}) {
+	settings := &q.args.Scheduling
+	if present != (*settings != arguments.Scheduling{}) {
 		r.fail(errSnapshotValue)
 	}
 	if r.err == nil && present {
@@ -39,9 +40,9 @@ func (r *restorer) scheduler(q *queue, present bool) {
 }
 
 func (r *restorer) schedulerFields(q *queue) {
-	settings := &q.args.scheduling
+	settings := &q.args.Scheduling
 	index := r.uint(r.s.lastSerial)
-	sc := &scheduler{rate: settings.queueLimits.rate.compile(), bucket: store.Bucket(r.int()), asleep: r.flags()(0)}
+	sc := &scheduler{rate: compileRate(settings.QueueLimits.Rate), bucket: store.Bucket(r.int()), asleep: r.flags()(0)}
 	r.each(func() {
 		var id store.KeyID
 		for i := range id {
@@ -51,10 +52,11 @@ func (r *restorer) schedulerFields(q *queue) {
 	})
 	q.scheduler = sc
 	switch keys := r.s.store.KeyIndex(index); {
-	case sc.bucket < 0 || len(sc.crowdedKeys) > 0 && !q.dropsKeyHeads() || (index == 0) != (settings.keyFrom.kind == keyNone):
+	case sc.bucket < 0 || len(sc.crowdedKeys) > 0 && !q.dropsKeyHeads() ||
+		(index == 0) != (settings.KeyFrom.Kind == arguments.KeyNone):
 		r.fail(errSnapshotValue)
 	case index == 0:
-	case keys == nil || keys.Ordered() != settings.keyOrdered || !q.generationsUse(keys):
+	case keys == nil || keys.Ordered() != settings.KeyOrdered || !q.generationsUse(keys):
 		r.fail(errSnapshotReference)
 	default:
 		q.useKeys(keys)

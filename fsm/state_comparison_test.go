@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -66,7 +67,7 @@ func (c *stateComparison) references(a, b reflect.Value) error {
 		return fmt.Errorf("only one of the two %v values is nil, or their types differ", a.Type())
 	}
 	// Key rules are immutable, and replicas differ in which queues share them.
-	if a.Kind() == reflect.Pointer && a.Type() != reflect.TypeFor[*keyRules]() {
+	if a.Kind() == reflect.Pointer && a.Type() != reflect.TypeFor[*arguments.KeyRules]() {
 		if counterpart, met := c.paired[a.Interface()]; met {
 			if counterpart != b.Interface() {
 				return fmt.Errorf("the two %v point to different objects", a.Type())

@@ -101,7 +101,7 @@ func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
 	m := stream.Message{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: flags.visibleProperties(c.Properties), Body: c.Body}
 	s.work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
 	before := q.stream.log.View().Bytes
-	q.stream.log.Append(&s.streams.writer, &m, s.nowMillis, q.args.stream.Retention)
+	q.stream.log.Append(&s.streams.writer, &m, s.nowMillis, q.args.Stream.Retention)
 	if s.level >= feature.Level5 {
 		s.streams.writtenBytes += uint64(q.stream.log.View().Bytes - before)
 	}
@@ -112,7 +112,7 @@ func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
 
 // trimStream applies a stream's retention, and sets the deadline for its oldest segment.
 func (s *State) trimStream(q *queue) {
-	log, retention := &q.stream.log, q.args.stream.Retention
+	log, retention := &q.stream.log, q.args.Stream.Retention
 	if dropped := log.Trim(s.nowMillis, retention); dropped > 0 {
 		s.work += workCopy * (dropped + len(q.stream.offsets))
 		for _, o := range q.stream.offsets {

@@ -1,12 +1,11 @@
 package fsm
 
 import (
-	"math"
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -75,78 +74,20 @@ type streamConsumePlan struct {
 // checkStreamConsume validates a consumer of a stream. Errors that RabbitMQ also reports use its
 // texts.
 func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
-	arguments, label := tableOf(c.Arguments), queueLabel(q.name, q.vhost)
-	p := argumentParser{table: arguments, label: label}
-	for _, name := range [...]string{argPriority, argConsumerTimeout, "x-fencing-token"} {
-		if _, given := arguments.Get(name); given {
-			p.setRefusal(invalidForStreams(name, label))
-		}
-	}
-	p.refuseUnknownStreamArguments(stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
-	if _, invalid := stream.FilterOf(arguments); invalid != "" {
-		v, _ := arguments.Get(invalid)
-		p.fail(invalid, "{unacceptable_type,"+content.TypeName(v)+"}")
-	}
-	plan.start = p.streamStart(q.stream.log.View(), s.nowMillis)
-	name, named := p.text(stream.ArgConsumerName)
-	switch plan.name = name; {
-	case p.refusal != nil:
-		r = p.refusal
+	label := queueLabel(q.name, q.vhost)
+	args, fault := arguments.ParseStreamConsumer(tableOf(c.Arguments), label, q.stream.log.View(), s.nowMillis)
+	plan = streamConsumePlan{name: args.Name, start: args.Start}
+	switch {
+	case fault != "":
+		r = refuseFault(fault)
 	case ch.prefetchEach == 0:
 		r = refuse(PreconditionFailed, "consumer prefetch count is not set for stream %s", label)
 	case c.NoAck:
 		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
-	case named:
-		r = q.checkName(name)
+	case args.Named:
+		r = q.checkName(args.Name)
 	}
 	return plan, r
-}
-
-// refuseUnknownStreamArguments refuses the arguments of a consumer that are evidently meant for
-// streams but would have no effect. A consumer whose name was ignored, for example, would skip
-// messages at every restart.
-func (p *argumentParser) refuseUnknownStreamArguments(known ...string) {
-	const prefix = "x-stream-"
-	p.refuseMisspelled(known...)
-	for _, f := range p.table {
-		// Some programs pass the same arguments to queue.declare and basic.consume.
-		if slices.Contains(known, f.Name) || f.Name == argSegmentBytes || f.Name == argFilterBytes {
-			continue
-		}
-		if long := prefix + strings.TrimPrefix(f.Name, argumentPrefix); slices.Contains(known, long) {
-			p.setRefusal(misspelledArgument(f.Name, long, p.label))
-		} else if strings.HasPrefix(f.Name, prefix) {
-			p.setRefusal(invalidArgument(f.Name, p.label, "unknown argument; the supported stream arguments are "+strings.Join(known, ", ")))
-		}
-	}
-}
-
-// streamStart returns the position that a consumer's x-stream-offset selects.
-func (p *argumentParser) streamStart(v *stream.View, nowMillis int64) stream.Position {
-	value, given := p.table.Get(stream.ArgOffset)
-	if n, ok := content.Integer(value); ok {
-		return clampOffset(v, uint64(max(n, 0)))
-	}
-	if seconds, ok := value.(content.Timestamp); ok {
-		return v.Since(int64(min(seconds, math.MaxInt64/1000)) * 1000)
-	}
-	text, _ := value.(string)
-	switch ageMillis, isAge := stream.ParseAge(text); {
-	case isAge:
-		return v.Since(nowMillis - ageMillis)
-	case text == "first":
-		return clampOffset(v, 0)
-	case text == "last":
-		return clampOffset(v, max(v.Next, 1)-1)
-	case given && text != "next":
-		p.fail(stream.ArgOffset, "{invalid_stream_offset_arg,{"+content.TypeName(value)+","+erlangTerm(value)+"}}")
-	}
-	return clampOffset(v, v.Next)
-}
-
-// clampOffset returns the position within a stream that is nearest to an offset.
-func clampOffset(v *stream.View, offset uint64) stream.Position {
-	return stream.Position{Offset: min(max(offset, v.First()), v.Next)}
 }
 
 // startStreamConsumer lets a new consumer read, unless its name already has an active consumer.
@@ -249,7 +190,7 @@ func (s *State) validateResetOffset(ch *channel, c *command.ResetOffset) (*queue
 
 func (s *State) resetOffset(ch *channel, c *command.ResetOffset, q *queue) {
 	s.markDirty(q)
-	start := clampOffset(q.stream.log.View(), c.Offset)
+	start := q.stream.log.View().Nearest(c.Offset)
 	switch o, at := q.stream.findOffset(c.Name); {
 	case c.Delete:
 		q.stream.offsets = slices.Delete(q.stream.offsets, at, at+1)

@@ -119,7 +119,7 @@ func (st *streamState) offsetsValid() bool {
 
 // checkStream verifies the invariants of a queue that may be a stream.
 func (k *checker) checkStream(q *queue) {
-	if q.args.stream.on != (q.stream != nil) || slices.Contains(k.s.streams.all, q) != (q.stream != nil) {
+	if q.args.Stream.On != (q.stream != nil) || slices.Contains(k.s.streams.all, q) != (q.stream != nil) {
 		k.failf("queue %d is only partly a stream", q.serial)
 	}
 	if q.stream == nil {
@@ -131,7 +131,7 @@ func (k *checker) checkStream(q *queue) {
 	if q.ready()+q.unacked()+q.delayed() > 0 || q.waiting.first != nil || q.scheduler != nil {
 		k.failf("stream %d is used as a queue", q.serial)
 	}
-	if dueMillis, ok := q.args.stream.Due(q.stream.log.View()); ok && (q.deadlineMillis == 0 || q.deadlineMillis > dueMillis) {
+	if dueMillis, ok := q.args.Stream.Due(q.stream.log.View()); ok && (q.deadlineMillis == 0 || q.deadlineMillis > dueMillis) {
 		k.failf("stream %d has no deadline for its oldest segment", q.serial)
 	}
 	if !q.stream.offsetsValid() {

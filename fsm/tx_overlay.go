@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -134,8 +135,8 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 // admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as
 // a whole if one of its queues is full. The quota is checked at the end, by checkQuota.
 func (o *txOverlay) admit(a *arrival) *refusal {
-	if x := a.dedup.exchange; x != nil && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.size) {
-		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.deduplication))
+	if x := a.dedup.exchange; x != nil && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
+		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
 	o.copies += len(a.queues)
 	if r := o.state.checkTxCopies(o.copies); r != nil {
@@ -184,16 +185,16 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 // the queue, its ID cache or the message's key would be full.
 func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 	id, c := a.dedup.id, &a.content
-	if q.args.deduplication.on && id != (dedupID{}) {
+	if q.args.Deduplication.On && id != (dedupID{}) {
 		if id = q.scopedID(id, c.Properties); o.hasID(q, id) {
 			return nil
 		}
-		if !o.addID(q.serial, id, q.ids, len(q.newest().ids), q.args.deduplication.size) {
-			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.deduplication))
+		if !o.addID(q.serial, id, q.ids, len(q.newest().ids), q.args.Deduplication.Size) {
+			return refuse(PreconditionFailed, "%s", tooManyIDs(queueLabel(q.name, q.vhost), &q.args.Deduplication))
 		}
 	}
 	o.earlier.usage.Add(c.Usage())
-	if q.args.overflow == dropHead || !q.args.limited() && !q.rejectsByKey() || o.state.diverged {
+	if q.args.Overflow == arguments.DropHead || !q.args.Limited() && !q.rejectsByKey() || o.state.diverged {
 		return nil
 	}
 	if o.rules == txRulesExact {
@@ -207,7 +208,7 @@ func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 // checkLength mirrors State.splitByCapacity for one queue.
 func (o *txOverlay) checkLength(q *queue, c *store.Content, takesRoom bool, finder *keyFinder) *refusal {
 	d, bodyBytes := o.delta(q.serial), int64(len(c.Body))
-	if o.rules != txRulesSequencesOnly && q.args.exceeds(int64(q.ready())+d.messages+1, q.bytes()+d.bytes+bodyBytes) {
+	if o.rules != txRulesSequencesOnly && q.args.Exceeds(int64(q.ready())+d.messages+1, q.bytes()+d.bytes+bodyBytes) {
 		return refuse(PreconditionFailed, "%s", lengthLimitReason(q))
 	}
 	if takesRoom {
@@ -315,7 +316,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	q := gen.queue
 	switch f, cause := gen.dispositionOf(&info, end); f {
 	case dispositionRequeue:
-		if max(end.pauseMillis, q.args.retryDelayMillis(info.Failures, end.kind.cause())) == 0 {
+		if max(end.pauseMillis, q.retryDelayMillis(info.Failures, end.kind.cause())) == 0 {
 			o.addReady(q, nil, info.SizeBytes)
 			if key, ok := s.store.EntryKey(e); ok && q.rejectsByKey() {
 				o.addToKey(q, key)
@@ -366,7 +367,7 @@ func (o *txOverlay) addReady(q *queue, properties []byte, bodyBytes int) {
 	if properties != nil && q.newest().ids != nil {
 		o.countID(q, properties, 1)
 	}
-	if q.args.overflow != dropHead && q.args.limited() {
+	if q.args.Overflow != arguments.DropHead && q.args.Limited() {
 		c := o.delta(q.serial)
 		c.messages++
 		c.bytes += int64(bodyBytes)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
@@ -73,7 +74,8 @@ func (s *State) putVHost(c *command.PutVHost) *refusal {
 	if c.Name == "" {
 		return refuse(PreconditionFailed, "the virtual host name must not be empty")
 	}
-	if t := c.DefaultQueueType; t != "" && t != queueTypeClassic && t != queueTypeQuorum && (t != queueTypeStream || s.level < feature.Level4) {
+	if t := c.DefaultQueueType; t != "" && t != arguments.TypeClassic && t != arguments.TypeQuorum &&
+		(t != arguments.TypeStream || s.level < feature.Level4) {
 		return refuse(PreconditionFailed, "unsupported default queue type '%s'", t)
 	}
 	v := s.vhosts[c.Name]

@@ -1,12 +1,8 @@
 package fsm
 
 import (
-	"fmt"
-	"math"
-	"strings"
-
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/content"
 )
 
 // vhostDefaults holds the retry settings that the queues of a virtual host have unless an argument,
@@ -15,46 +11,8 @@ import (
 type vhostDefaults struct {
 	digestState
 	vhost   *vhost
-	encoded []byte // encoded definition, with at least one key
-
-	// values holds the parsed definition. Its ownKeys field says which keys are set (derived).
-	values queueArguments
-}
-
-// These are the keys of a virtual host's defaults. All but the last are also policy keys.
-const (
-	keyRetryType     = "delayed-retry-type"
-	keyRetryMin      = "delayed-retry-min"
-	keyRetryMax      = "delayed-retry-max"
-	keyDeliveryLimit = "delivery-limit"
-	keyKeepRejected  = "keep-rejected"
-)
-
-// retryKeys is a bit set of the queue settings for which a virtual host can have a default.
-type retryKeys uint8
-
-const (
-	hasRetryType retryKeys = 1 << iota
-	hasRetryMin
-	hasRetryMax
-	hasDeliveryLimit
-)
-
-// retryKeysIn returns the retry settings that a table of queue arguments contains.
-func retryKeysIn(arguments content.Table) (keys retryKeys) {
-	for _, field := range arguments {
-		switch field.Name {
-		case argDelayedRetry:
-			keys |= hasRetryType
-		case argDelayedRetryMin:
-			keys |= hasRetryMin
-		case argDelayedRetryMax:
-			keys |= hasRetryMax
-		case argDeliveryLimit:
-			keys |= hasDeliveryLimit
-		}
-	}
-	return keys
+	encoded []byte          // encoded definition, with at least one key
+	values  arguments.Queue // the parsed definition (derived)
 }
 
 func (s *State) putVHostDefaults(c *command.PutVHostDefaults) *refusal {
@@ -77,46 +35,11 @@ func newVHostDefaults(v *vhost, encoded []byte, level uint32) (*vhostDefaults, *
 	if len(definition) == 0 {
 		return nil, nil
 	}
-	for _, field := range definition {
-		if fault := defaultFault(field); fault != "" {
-			return nil, refuse(PreconditionFailed, "%s", fault)
-		}
+	values, fault := arguments.ParseDefaults(definition, level)
+	if fault != "" {
+		return nil, refuseFault(fault)
 	}
-	a, _ := parseQueueArguments(mergeDefinitions(nil, definition, "x-", level), "", level)
-	keep, _ := definition.Get(keyKeepRejected)
-	a.keepRejected = keep == true
-	switch {
-	case a.ownKeys&(hasRetryMin|hasRetryMax) != 0 && a.ownKeys&hasRetryType == 0:
-		return nil, refuse(PreconditionFailed, "a retry delay has no effect without %s; set it to 'failed'", keyRetryType)
-	case a.delayedRetry != retryAtOnce && a.delayedRetryMin == 0:
-		return nil, refuse(PreconditionFailed, "%s has no effect unless %s is greater than 0", keyRetryType, keyRetryMin)
-	case a.delayedRetryMax > 0 && a.delayedRetryMax < a.delayedRetryMin:
-		return nil, refuse(PreconditionFailed, "%s must not be less than %s", keyRetryMax, keyRetryMin)
-	}
-	return &vhostDefaults{vhost: v, encoded: encoded, values: a}, nil
-}
-
-// defaultFault returns the error text for an invalid field of a definition, or "".
-func defaultFault(field content.Field) string {
-	var valid bool
-	var expected string
-	switch field.Name {
-	case keyRetryType:
-		valid, expected = oneOfStrings(delayedRetryNames[:]...)(field.Value), "one of "+strings.Join(delayedRetryNames[:], ", ")
-	case keyRetryMin, keyRetryMax:
-		valid, expected = between(0, expiryMillisMax)(field.Value), "a whole number of milliseconds, from 0 to ten years"
-	case keyDeliveryLimit:
-		valid, expected = between(-1, math.MaxInt64)(field.Value), "a whole number of retries, or -1 for no limit"
-	case keyKeepRejected:
-		_, valid = field.Value.(bool)
-		expected = "true or false"
-	default:
-		return fmt.Sprintf("unknown key '%s'; the keys are %s, %s, %s, %s and %s", field.Name, keyRetryType, keyRetryMin, keyRetryMax, keyDeliveryLimit, keyKeepRejected)
-	}
-	if valid {
-		return ""
-	}
-	return field.Name + " must be " + expected
+	return &vhostDefaults{vhost: v, encoded: encoded, values: values}, nil
 }
 
 // setDefaults replaces the defaults of a virtual host, or removes them if d is nil. The settings
@@ -130,7 +53,7 @@ func (s *State) setDefaults(v *vhost, d *vhostDefaults) {
 	}
 	//fsm:unordered the queues do not affect one another
 	for _, q := range v.queues {
-		q.args.applyDefaults(q.defaults())
+		q.args.ApplyDefaults(q.defaultValues())
 	}
 }
 
@@ -143,35 +66,12 @@ func (q *queue) defaults() *vhostDefaults {
 	return q.vhost.defaults
 }
 
-// applyDefaults sets the retry settings that the queue does not have itself. Each gets its value
-// from d, which may be nil, or else its built-in value.
-func (a *queueArguments) applyDefaults(d *vhostDefaults) {
-	from := &queueArguments{}
-	if d != nil && !a.stream.on {
-		from = &d.values
+// defaultValues returns the parsed defaults that apply to a queue, or nil.
+func (q *queue) defaultValues() *arguments.Queue {
+	if d := q.defaults(); d != nil {
+		return &d.values
 	}
-	a.keepRejected = from.keepRejected
-	if a.ownKeys&hasRetryType == 0 {
-		a.delayedRetry = from.delayedRetry
-	}
-	if a.ownKeys&hasRetryMin == 0 {
-		a.delayedRetryMin = from.delayedRetryMin
-	}
-	if a.ownKeys&hasRetryMax == 0 {
-		a.delayedRetryMax = from.delayedRetryMax
-		if a.delayedRetryMax < a.delayedRetryMin { // It would override the queue's own minimum.
-			a.delayedRetryMax = 0
-		}
-	}
-	switch {
-	case a.ownKeys&hasDeliveryLimit != 0:
-	case from.ownKeys&hasDeliveryLimit != 0:
-		a.deliveryLimit = from.deliveryLimit
-	case a.quorum:
-		a.deliveryLimit = deliveryLimitQuorum
-	default:
-		a.deliveryLimit = -1
-	}
+	return nil
 }
 
 // sortedDefaults returns the defaults of all virtual hosts, sorted by the virtual host's serial.

@@ -138,7 +138,7 @@ func (s *State) ChannelConsumers(key SessionKey, number uint16) []ConsumerView {
 func (c *consumer) view() ConsumerView {
 	v := ConsumerView{
 		VHost: c.queue.vhost.name, Queue: c.queue.name, Tag: c.tag, Serial: c.serial, Session: c.channel.session.key(), Channel: c.channel.number,
-		NoAck: c.noAck, Exclusive: c.queue.exclusive == c, Active: c.isActive(), Single: c.queue.args.singleActive || c.offset != nil, Prefetch: c.prefetch, Priority: c.priority, TimeoutMillis: c.timeoutMillis,
+		NoAck: c.noAck, Exclusive: c.queue.exclusive == c, Active: c.isActive(), Single: c.queue.args.SingleActive || c.offset != nil, Prefetch: c.prefetch, Priority: c.priority, TimeoutMillis: c.timeoutMillis,
 		RenewedMillis: c.renewedMillis, Name: c.offsetName(),
 	}
 	if c.unacked > 0 {

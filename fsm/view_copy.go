@@ -22,11 +22,11 @@ func (s *State) RoomFor(queue ObjectName, messages []store.Content) int {
 	}
 	bodyBytes, added := q.bytes(), map[store.KeyID]int64{}
 	for i := range messages {
-		if bodyBytes += int64(len(messages[i].Body)); q.args.exceeds(int64(q.ready()+i+1), bodyBytes) {
+		if bodyBytes += int64(len(messages[i].Body)); q.args.Exceeds(int64(q.ready()+i+1), bodyBytes) {
 			return i
 		}
-		if q.args.scheduling.keyMaxLength > 0 {
-			key := q.args.scheduling.keyFrom.keyOf(&messages[i]).ID
+		if q.args.Scheduling.KeyMaxLength > 0 {
+			key := messageKey(q.args.Scheduling.KeyFrom, &messages[i]).ID
 			if added[key]++; !q.hasExactKeyCounts() || q.keyExceeds(key, added[key]) {
 				return i
 			}

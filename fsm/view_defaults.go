@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/content"
+import (
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/content"
+)
 
 // VHostDefaults returns the defaults of a virtual host as an encoded table, which must not be
 // modified. It returns nil if the virtual host has none or does not exist.
@@ -38,11 +41,11 @@ func (s *State) RetrySettings(name ObjectName) []Setting {
 		return nil
 	}
 	settings := []Setting{
-		{Key: keyRetryType, Value: delayedRetryNames[q.args.delayedRetry]},
-		{Key: keyRetryMin, Value: q.args.delayedRetryMin},
-		{Key: keyRetryMax, Value: q.args.delayedRetryMax},
-		{Key: keyDeliveryLimit, Value: q.args.deliveryLimit},
-		{Key: keyKeepRejected, Value: q.args.keepRejected},
+		{Key: arguments.RetryTypeKey, Value: q.args.DelayedRetry.String()},
+		{Key: arguments.RetryMinKey, Value: q.args.DelayedRetryMin},
+		{Key: arguments.RetryMaxKey, Value: q.args.DelayedRetryMax},
+		{Key: arguments.DeliveryLimitKey, Value: q.args.DeliveryLimit},
+		{Key: arguments.KeepRejectedKey, Value: q.args.KeepRejected},
 	}
 	for i, setting := range settings {
 		settings[i].Source = q.sourceOf(setting.Key, setting.Value)
@@ -62,7 +65,7 @@ func (q *queue) sourceOf(key string, effective any) SettingSource {
 	}
 	user, operator, defaults := q.policies[userPolicy], q.policies[operatorPolicy], q.defaults()
 	switch {
-	case key != keyKeepRejected && sets(tableOf(q.arguments), "x-"+key):
+	case key != arguments.KeepRejectedKey && sets(tableOf(q.arguments), "x-"+key):
 		return FromArgument
 	case operator != nil && sets(operator.definition, key):
 		return FromOperatorPolicy

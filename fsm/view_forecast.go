@@ -34,7 +34,7 @@ func (f Forecast) BoundFor(name string) bool {
 // messages.
 func (q *queue) onlyDelays() bool {
 	polled := q.counters.counts[AckCount]+q.counters.counts[GetNoAckCount] > 0
-	return q.args.deadLetter && !q.hadConsumer && !polled && !q.isSystem()
+	return q.args.DeadLetter && !q.hadConsumer && !polled && !q.isSystem()
 }
 
 // keepsDeadLetters reports whether the queue appears to be a dead-letter queue. A work queue can
@@ -128,7 +128,7 @@ type journey struct {
 
 // destinations returns the queues in which a message that waits in source will stay.
 func (j *journey) destinations(source *queue, key []byte, hasCopies bool) (queues []*queue) {
-	if source.args.deadKeySet {
+	if source.args.DeadKeySet {
 		key, hasCopies = nil, false // the message's own keys are replaced
 	}
 	if known, ok := j.routes[forecastKey{source.serial, string(key), j.failedIn}]; ok && !hasCopies {
@@ -166,8 +166,8 @@ func (j *journey) expire(q *queue, keys []string) []*queue {
 		return nil
 	}
 	j.passed[q] = true
-	if q.args.deadKeySet {
-		keys = []string{q.args.deadKey}
+	if q.args.DeadKeySet {
+		keys = []string{q.args.DeadKey}
 	}
 	return j.follow(q.vhost, x, keys, true)
 }
@@ -181,7 +181,7 @@ func (j *journey) follow(v *vhost, x *exchange, keys []string, byExpiry bool) (q
 			continue
 		}
 		var onward []*queue
-		if q.args.messageTTL != noTTL && q.onlyDelays() && q.name != j.failedIn {
+		if q.args.MessageTTL != noTTL && q.onlyDelays() && q.name != j.failedIn {
 			onward = j.expire(q, keys)
 		}
 		if len(onward) == 0 {

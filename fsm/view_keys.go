@@ -58,17 +58,17 @@ func (s *State) Key(name ObjectName, id store.KeyID) (view KeyView, ok bool) {
 	if !ok || key.Sample == 0 {
 		return view, false
 	}
-	c, rule := s.store.Unchecked(s.store.Info(key.Sample).Message), q.args.scheduling.ruleFor(id)
-	text := q.args.scheduling.keyFrom.text(c.RoutingKey, c.Properties)
+	c, rule := s.store.Unchecked(s.store.Info(key.Sample).Message), q.args.Scheduling.RuleFor(id)
+	text := keyText(q.args.Scheduling.KeyFrom, c.RoutingKey, c.Properties)
 	if store.KeyOf(text) != id { // This replica's copy of the message is corrupt.
 		return view, false
 	}
 	view = KeyView{
 		ID: id, Text: slices.Clone(text[:min(len(text), KeyTextBytesMax)]), Truncated: len(text) > KeyTextBytesMax,
 		Ready: key.Ready, Unacked: key.Held, Retrying: key.Delayed, Weight: key.Weight,
-		Concurrency: cmp.Or(rule.limits.concurrency, -1), Rate: rule.limits.rate.String(), WaitingFor: q.keyWait(&key),
+		Concurrency: cmp.Or(rule.Limits.Concurrency, -1), Rate: rule.Limits.Rate.String(), WaitingFor: q.keyWait(&key),
 	}
-	if rule.paused {
+	if rule.Paused {
 		view.Concurrency = 0
 	}
 	if view.WaitingFor == WaitsForRetry && s.level >= feature.Level5 {
@@ -204,7 +204,7 @@ func (m *MessageView) Key() (key []byte, ok bool) {
 	if m.source == nil || m.source.keys() == nil {
 		return nil, false
 	}
-	return m.source.args.scheduling.keyFrom.appendText(nil, m.RoutingKey, m.headers()), true
+	return appendKeyText(nil, m.source.args.Scheduling.KeyFrom, m.RoutingKey, m.headers()), true
 }
 
 // KeyTotals summarizes the keys of a queue.
@@ -226,5 +226,5 @@ func (q *queue) keyTotals() KeyTotals {
 	if q.keys() == nil {
 		return KeyTotals{}
 	}
-	return KeyTotals{From: q.args.scheduling.keyFrom.String(), Count: q.keys().Occupied(), Reindexing: q.reindexing()}
+	return KeyTotals{From: q.args.Scheduling.KeyFrom.String(), Count: q.keys().Occupied(), Reindexing: q.reindexing()}
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/store"
+import (
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/store"
+)
 
 // A ready message is limited if it could not be delivered now even with unlimited workers, because
 // of its key's order, a concurrency limit or a rate. More workers would not help such a message, so
@@ -14,16 +17,16 @@ func (s *State) limitedMessages(q *queue) int {
 		return 0
 	}
 	ready := int64(q.ready())
-	deliverable, limits := ready, q.args.scheduling.queueLimits
+	deliverable, limits := ready, q.args.Scheduling.QueueLimits
 	if keys := q.limitingKeys(); keys != nil {
 		deliverable = min(deliverable, int64(keys.Deliverable()))
 	}
-	if limits.concurrency > 0 {
-		deliverable = min(deliverable, max(limits.concurrency-int64(q.unacked()), 0))
+	if limits.Concurrency > 0 {
+		deliverable = min(deliverable, max(limits.Concurrency-int64(q.unacked()), 0))
 	}
 	if sc := q.scheduler; sc.asleep {
 		deliverable = 0
-	} else if limits.rate.count > 0 {
+	} else if limits.Rate.Count > 0 {
 		deliverable = min(deliverable, max(sc.rate.Available(sc.bucket, s.nowMillis), 1))
 	}
 	return int(ready - deliverable)
@@ -31,8 +34,9 @@ func (s *State) limitedMessages(q *queue) int {
 
 // limitingKeys returns the queue's key index if that can hold messages back and is up to date.
 func (q *queue) limitingKeys() *store.KeyIndex {
-	c := &q.args.scheduling
-	if q.keys() == nil || !c.keyOrdered && c.keyLimits == (deliveryLimits{}) && !c.hasRules() || q.reindexing() || q.draining() {
+	c := &q.args.Scheduling
+	if q.keys() == nil || !c.KeyOrdered && c.KeyLimits == (arguments.Limits{}) && !c.HasRules() ||
+		q.reindexing() || q.draining() {
 		return nil
 	}
 	return q.keys()

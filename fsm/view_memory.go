@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
 )
 
 // KeyPolicyView describes a policy that gives keys to queues. Keys always stay in memory.
@@ -21,7 +23,7 @@ func (s *State) KeyPolicies() (views []KeyPolicyView) {
 		positions := map[*policy]int{}
 		for _, q := range bySerial(v.queues) {
 			for _, p := range q.policies {
-				if p == nil || p.scheduling.keyFrom.kind == keyNone || q.keys() == nil {
+				if p == nil || p.scheduling.KeyFrom.Kind == arguments.KeyNone || q.keys() == nil {
 					continue
 				}
 				if _, listed := positions[p]; !listed {

@@ -11,7 +11,7 @@ func (s *State) MoveWaitsForAlarm(vhost, from, to string) bool {
 		return false
 	}
 	source, target := v.queues[from], v.queues[to]
-	if source == nil || target == nil || source.args.expires >= 0 || target.args.expires >= 0 {
+	if source == nil || target == nil || source.args.Expires >= 0 || target.args.Expires >= 0 {
 		return false
 	}
 	return !target.destination().acceptsUnder(pressure{alarm: true, diskFull: s.resources.DiskAlarm})

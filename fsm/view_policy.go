@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -91,11 +92,11 @@ func (ps *policyState) applied(level uint32) (a AppliedPolicy) {
 		a.OperatorPolicy = p.name
 	}
 	if definition := ps.definition(level); definition != nil {
-		a.Definition = definition.Without(settingKeyRules).Append(nil)
+		a.Definition = definition.Without(arguments.KeyRulesKey).Append(nil)
 	}
 	for kind, p := range ps.policies {
 		if p != nil {
-			rules, _ := p.definition.Get(settingKeyRules)
+			rules, _ := p.definition.Get(arguments.KeyRulesKey)
 			a.keyRules[kind], _ = rules.(content.Table)
 		}
 	}

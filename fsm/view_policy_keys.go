@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -26,7 +27,7 @@ type scopedBacklog struct {
 	arguments  []byte // never modified
 	attributes attributeSettings
 	policies   [policyKindCount]*policy
-	keyFrom    keySource
+	keyFrom    arguments.KeySource
 	keyOrdered bool
 }
 
@@ -41,7 +42,7 @@ func (scope *PolicyScope) addBacklog(q *queue, o policyObject) {
 	}
 	scope.backlogs = append(scope.backlogs, scopedBacklog{
 		policyObject: o, messages: messages, arguments: q.arguments, attributes: q.attributes.attributeSettings,
-		policies: q.policies, keyFrom: q.args.scheduling.keyFrom, keyOrdered: q.args.scheduling.keyOrdered,
+		policies: q.policies, keyFrom: q.args.Scheduling.KeyFrom, keyOrdered: q.args.Scheduling.KeyOrdered,
 	})
 }
 
@@ -53,13 +54,13 @@ func (scope PolicyScope) KeyCost(c *command.PutPolicy, keyFrom string, keyOrdere
 	if err != nil {
 		return cost, err
 	}
-	candidate.scheduling.keyOrdered = keyOrdered
+	candidate.scheduling.KeyOrdered = keyOrdered
 	if keyFrom != "" {
-		source, fault := parseKeySource(keyFrom)
+		source, fault := arguments.ParseKeySource(keyFrom)
 		if fault != "" {
 			return cost, fmt.Errorf("invalid key-from: %s", fault)
 		}
-		candidate.scheduling.keyFrom = source
+		candidate.scheduling.KeyFrom = source
 	}
 	for _, b := range scope.backlogs {
 		winner := scope.rivalOf(c.Name, &b.policyObject)
@@ -80,5 +81,5 @@ func (b *scopedBacklog) reindexedBy(kind policyKind, p *policy) bool {
 	state := policyState{policies: b.policies}
 	state.policies[kind] = p
 	next := state.scheduling(tableOf(b.arguments), b.attributes)
-	return next.keyFrom.kind != keyNone && (next.keyFrom != b.keyFrom || next.keyOrdered != b.keyOrdered)
+	return next.KeyFrom.Kind != arguments.KeyNone && (next.KeyFrom != b.keyFrom || next.KeyOrdered != b.keyOrdered)
 }

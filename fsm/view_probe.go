@@ -58,7 +58,7 @@ func (s *State) probeDeclareQueue(ch *channel, ref command.Ref, payload []byte) 
 	}
 	c.Name = withoutLineBreaks(c.Name)
 	q, _, r := s.checkDeclareQueue(ch.session, &c)
-	if q == nil || r != nil || q.args.expires >= 0 { // a declaration restarts x-expires
+	if q == nil || r != nil || q.args.Expires >= 0 { // a declaration restarts x-expires
 		return Effect{}, false
 	}
 	return s.declareReply(q), true
@@ -79,7 +79,7 @@ func (s *State) probeGet(ch *channel, ref command.Ref, payload []byte) bool {
 		return false
 	}
 	q, r := ch.session.accessQueue(read, c.Queue)
-	if r != nil || q.ready() > 0 || q.args.expires >= 0 {
+	if r != nil || q.ready() > 0 || q.args.Expires >= 0 {
 		return false
 	}
 	// A Get also wakes the keys whose rate has recovered, and sets the deadline for the others.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -92,7 +93,7 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 		return QueueDetail{}, false
 	}
 	d := QueueDetail{QueueView: s.viewQueue(q), Meter: q.counters.view(), Quorum: q.isQuorum(), HeadTimestamp: s.headTimestamp(q), HeldBytes: q.unackedBytes(), Takes: q.stream != nil && len(q.consumers) > 0 || slices.ContainsFunc(q.consumers, (*consumer).canReceive), Failure: q.lastFailure}
-	d.DeliveryLimit, d.Scheduling, d.RenewingUntilMillis = q.args.deliveryLimit, s.viewScheduling(q), q.renewingUntilMillis
+	d.DeliveryLimit, d.Scheduling, d.RenewingUntilMillis = q.args.DeliveryLimit, s.viewScheduling(q), q.renewingUntilMillis
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)
 	d.Jobs, d.OldestHeldMillis = s.ownJobs(q, d.DelayQueue), s.oldestHeldMillis(q)
@@ -146,8 +147,8 @@ func (s *State) stalledMillis(q *queue) (sinceMillis int64) {
 }
 
 func (q *queue) isQuorum() bool {
-	kind, _ := tableOf(q.arguments).Get(argQueueType)
-	return kind == queueTypeQuorum
+	kind, _ := tableOf(q.arguments).Get(arguments.ArgQueueType)
+	return kind == arguments.TypeQuorum
 }
 
 // VHostCounts holds the totals of one virtual host.

@@ -36,8 +36,8 @@ func (s *State) ReceiveView(vhost, user, queue, attemptID string) ReceiveView {
 		return ReceiveView{Code: r.code, Text: r.text}
 	}
 	view := ReceiveView{Queue: q.serial, Messages: s.receivable(q), Ready: q.ready(), ReadyBytes: q.bytes()}
-	if q.args.expires >= 0 {
-		view.UseByMillis = addMillis(q.usedMillis, q.args.expires/2)
+	if q.args.Expires >= 0 {
+		view.UseByMillis = addMillis(q.usedMillis, q.args.Expires/2)
 	}
 	if entries, intact := s.findAttempt(q, attemptOf(attemptID)); intact {
 		view.Messages = len(entries)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -13,7 +14,7 @@ type Rooms struct {
 
 // room holds what a queue with a length limit would contain after the messages that were taken.
 type room struct {
-	args         queueArguments
+	args         arguments.Queue
 	ready, bytes int64
 	added        map[store.KeyID]int64 // messages that were taken, by key
 }
@@ -29,7 +30,7 @@ func (s *State) Rooms(vhost string, headers []byte) *Rooms {
 	if v := s.vhosts[vhost]; v != nil {
 		//fsm:unordered the result is a map
 		for name, q := range v.queues {
-			limited := q.args.limited() || q.args.scheduling.keyMaxLength > 0
+			limited := q.args.Limited() || q.args.Scheduling.KeyMaxLength > 0
 			if limited && (len(q.consumers) == 0 || q.paused || q.scheduler != nil) {
 				r.queues[name] = &room{args: q.args, ready: int64(q.ready()), bytes: q.bytes()}
 			}
@@ -45,7 +46,7 @@ func (r *Rooms) Take(m *MessageView, c *command.MoveMessages, queue string) bool
 	if to == nil || c.Way == command.WayBack && m.takesPlaceOfCopy() {
 		return true
 	}
-	if to.args.exceeds(to.ready+1, to.bytes+int64(len(m.Body))) || to.args.scheduling.keyMaxLength > 0 && !r.takeKey(m, c, to) {
+	if to.args.Exceeds(to.ready+1, to.bytes+int64(len(m.Body))) || to.args.Scheduling.KeyMaxLength > 0 && !r.takeKey(m, c, to) {
 		return false
 	}
 	to.ready, to.bytes = to.ready+1, to.bytes+int64(len(m.Body))
@@ -60,10 +61,10 @@ func (r *Rooms) takeKey(m *MessageView, c *command.MoveMessages, to *room) bool 
 		return false
 	}
 	q := moved.to
-	if q.args.scheduling.keyMaxLength == 0 {
+	if q.args.Scheduling.KeyMaxLength == 0 {
 		return true // The limit was removed during the dry run.
 	}
-	id := q.args.scheduling.keyFrom.keyOf(&moved.content).ID
+	id := messageKey(q.args.Scheduling.KeyFrom, &moved.content).ID
 	if !q.hasExactKeyCounts() || q.keyExceeds(id, to.added[id]+1) {
 		return false
 	}

@@ -26,7 +26,7 @@ func (q *queue) viewStream() *StreamView {
 	if q.stream == nil {
 		return nil
 	}
-	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.stream.Retention, Names: len(q.stream.offsets)}
+	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.Stream.Retention, Names: len(q.stream.offsets)}
 	for _, o := range q.stream.offsets {
 		v.LagMax = max(v.LagMax, v.Next-o.position.Offset)
 	}

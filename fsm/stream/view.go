@@ -87,6 +87,11 @@ func (v *View) First() uint64 {
 // Messages returns the number of messages that the stream holds.
 func (v *View) Messages() uint64 { return v.Next - v.First() }
 
+// Nearest returns the position within the stream that is nearest to an offset.
+func (v *View) Nearest(offset uint64) Position {
+	return Position{Offset: min(max(offset, v.First()), v.Next)}
+}
+
 // Find returns the segment that holds the first message at or after p. ok is false if the stream
 // has no such message yet.
 func (v *View) Find(p Position) (s Segment, ok bool) {

@@ -107,7 +107,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "priority-inverted", About: "low-priority messages are delivered first",
-			Bug:   []Edit{{"fsm/admission_enqueue.go", "q.args.clampPriority(a.priority)", "q.args.clampPriority(255 - a.priority)"}},
+			Bug:   []Edit{{"fsm/admission_enqueue.go", "q.args.ClampPriority(a.priority)", "q.args.ClampPriority(255 - a.priority)"}},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill-all"}, Length: time.Minute, Checkers: []string{"priority"}},
 		},
 	}

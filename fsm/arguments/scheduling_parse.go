@@ -1,4 +1,4 @@
-package fsm
+package arguments
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 )
 
 // These are the policy keys for keys and limits, from feature level 4 on. The queue arguments have
-// the same names after argumentPrefix.
+// the same names after namePrefix.
 const (
 	settingKeyFrom        = "key-from"
 	settingKeyOrdered     = "key-ordered"
@@ -23,19 +23,18 @@ const (
 	settingKeyRate        = "key-rate"
 	settingKeyBurst       = "key-burst"
 	settingKeyMaxLength   = "key-max-length"
-	settingKeyRules       = "key-rules"
+	KeyRulesKey           = "key-rules"
 	settingConcurrency    = "concurrency"
 	settingRate           = "rate"
 	settingBurst          = "burst"
 
-	settingWeight  = "weight" // only in a rule
-	argumentPrefix = "x-"
-	perKeyPrefix   = "key-"
+	settingWeight = "weight" // only in a rule
+	perKeyPrefix  = "key-"
 )
 
 var schedulingNames = [...]string{
-	settingKeyFrom, settingKeyOrdered, settingKeyConcurrency, settingKeyRate, settingKeyBurst, settingKeyMaxLength, settingKeyRules,
-	settingConcurrency, settingRate, settingBurst,
+	settingKeyFrom, settingKeyOrdered, settingKeyConcurrency, settingKeyRate, settingKeyBurst,
+	settingKeyMaxLength, KeyRulesKey, settingConcurrency, settingRate, settingBurst,
 }
 
 var ruleFieldNames = [...]string{settingWeight, settingConcurrency, settingRate, settingBurst}
@@ -57,9 +56,15 @@ var rateUnits = [...]struct {
 	millis int64
 }{{"d", 24 * 60 * 60 * 1000}, {"h", 60 * 60 * 1000}, {"m", 60 * 1000}, {"s", 1000}, {"ms", 1}}
 
+// ParseScheduling reads the keys and limits from the arguments of a queue.
+func ParseScheduling(t content.Table) SchedulingSettings { return parseScheduling(t, namePrefix) }
+
+// ParsePolicyScheduling reads the keys and limits from a policy definition.
+func ParsePolicyScheduling(t content.Table) SchedulingSettings { return parseScheduling(t, "") }
+
 // parseScheduling reads the keys and limits from a table whose names start with prefix. It skips
 // invalid values, because versions before 0.4.0 stored these arguments without checking them.
-func parseScheduling(t content.Table, prefix string) (settings schedulingSettings) {
+func parseScheduling(t content.Table, prefix string) (settings SchedulingSettings) {
 	for i, field := range t {
 		if name, ok := schedulingName(field.Name, prefix); ok {
 			if _, repeated := t[:i].Get(field.Name); !repeated {
@@ -78,21 +83,21 @@ func schedulingName(field, prefix string) (name string, ok bool) {
 
 // settingFault returns the reason why a value is invalid for one of schedulingNames, or "". The
 // text shows a valid value.
-func settingFault(name string, v any) string { return new(schedulingSettings).set(name, v) }
+func settingFault(name string, v any) string { return new(SchedulingSettings).set(name, v) }
 
 // set parses one setting. If the value is invalid, it leaves the setting unset and returns why.
-func (c *schedulingSettings) set(name string, v any) (fault string) {
+func (c *SchedulingSettings) set(name string, v any) (fault string) {
 	switch name {
 	case settingKeyFrom:
-		c.keyFrom, fault = parseKeySource(v)
+		c.KeyFrom, fault = ParseKeySource(v)
 	case settingKeyOrdered:
 		var ok bool
-		if c.keyOrdered, ok = v.(bool); !ok {
+		if c.KeyOrdered, ok = v.(bool); !ok {
 			fault = expected("the boolean true or false", v)
 		}
 	case settingKeyMaxLength:
 		c.keyMaxLength, fault = parseCount(v, 1, math.MaxInt64)
-	case settingKeyRules:
+	case KeyRulesKey:
 		c.keyRules, fault = parseRules(v)
 	case settingKeyConcurrency, settingKeyRate, settingKeyBurst:
 		fault = c.keyLimits.set(strings.TrimPrefix(name, perKeyPrefix), v)
@@ -102,36 +107,37 @@ func (c *schedulingSettings) set(name string, v any) (fault string) {
 	return fault
 }
 
-func (l *deliveryLimits) set(name string, v any) (fault string) {
+func (l *Limits) set(name string, v any) (fault string) {
 	switch name {
 	case settingConcurrency:
-		l.concurrency, fault = parseCount(v, 1, limitCountMax)
+		l.Concurrency, fault = parseCount(v, 1, limitCountMax)
 	case settingBurst:
-		l.rate.burst, fault = parseCount(v, 1, limitCountMax)
+		l.Rate.Burst, fault = parseCount(v, 1, limitCountMax)
 	case settingRate:
-		l.rate.count, l.rate.periodMillis, fault = parseRate(v)
+		l.Rate.Count, l.Rate.PeriodMillis, fault = parseRate(v)
 	}
 	return fault
 }
 
-func parseKeySource(v any) (keySource, string) {
+// ParseKeySource parses a value of key-from.
+func ParseKeySource(v any) (_ KeySource, fault string) {
 	text, _ := v.(string)
 	if text == keyFromRoutingKey {
-		return keySource{kind: keyRoutingKey}, ""
+		return KeySource{Kind: KeyRoutingKey}, ""
 	}
 	name, ok := strings.CutPrefix(text, keyFromHeader)
 	if !ok || name == "" || len(name) > command.ShortStringBytesMax || strings.Trim(name, " \t\r\n") != name {
-		return keySource{}, expected("'routing-key' or 'header:NAME', such as 'header:tenant'", v)
+		return KeySource{}, expected("'routing-key' or 'header:NAME', such as 'header:tenant'", v)
 	}
-	return keySource{kind: keyHeader, header: name}, ""
+	return KeySource{Kind: KeyHeader, Header: name}, ""
 }
 
-// String returns the source in the form that parseKeySource accepts, or "" if there is none.
-func (k keySource) String() string {
-	switch k.kind {
-	case keyHeader:
-		return keyFromHeader + k.header
-	case keyRoutingKey:
+// String returns the source in the form that ParseKeySource accepts, or "" if there is none.
+func (k KeySource) String() string {
+	switch k.Kind {
+	case KeyHeader:
+		return keyFromHeader + k.Header
+	case KeyRoutingKey:
 		return keyFromRoutingKey
 	default:
 		return ""
@@ -161,7 +167,8 @@ func parseRate(v any) (count, periodMillis int64, fault string) {
 		switch {
 		case unit.name != unitName || n == 0 || units == 0:
 		case n > limitCountMax || int64(units) > ratePeriodMillisMax/unit.millis:
-			return 0, 0, expected(fmt.Sprintf("a rate such as '100/1m', with a count of at most %d and a period of at most 365d", limitCountMax), v)
+			const valid = "a rate such as '100/1m', with a count of at most %d and a period of at most 365d"
+			return 0, 0, expected(fmt.Sprintf(valid, limitCountMax), v)
 		default:
 			return int64(n), int64(units) * unit.millis, ""
 		}
@@ -170,10 +177,10 @@ func parseRate(v any) (count, periodMillis int64, fault string) {
 }
 
 // String returns the rate in the form that parseRate accepts, or "" if there is no limit.
-func (r rateLimit) String() string {
+func (r Rate) String() string {
 	for _, unit := range rateUnits {
-		if r.count > 0 && r.periodMillis%unit.millis == 0 {
-			return fmt.Sprintf("%d/%d%s", r.count, r.periodMillis/unit.millis, unit.name)
+		if r.Count > 0 && r.PeriodMillis%unit.millis == 0 {
+			return fmt.Sprintf("%d/%d%s", r.Count, r.PeriodMillis/unit.millis, unit.name)
 		}
 	}
 	return ""
@@ -185,26 +192,29 @@ func parseRules(v any) (ruleTable, string) {
 		return ruleTable{}, expected("a table from key to rule, such as "+ruleExample, v)
 	}
 	if len(table) > keyRulesMax {
-		return ruleTable{}, fmt.Sprintf("there are %d rules, but the limit is %d; set key-concurrency or key-rate for all keys, and keep rules for the exceptions", len(table), keyRulesMax)
+		return ruleTable{}, fmt.Sprintf("there are %d rules, but the limit is %d; "+
+			"set key-concurrency or key-rate for all keys, and keep rules for the exceptions",
+			len(table), keyRulesMax)
 	}
-	rules := make([]keyRule, len(table))
+	rules := make([]KeyRule, len(table))
 	for i, field := range table {
 		sum := sha256.Sum256([]byte(field.Name))
-		rules[i] = keyRule{id: [16]byte(sum[:16]), key: field.Name}
+		rules[i] = KeyRule{id: [16]byte(sum[:16]), key: field.Name}
 		if fault := rules[i].parse(field.Value); fault != "" {
 			return ruleTable{}, fmt.Sprintf("in the rule for %s, %s", shownValue(field.Name), fault)
 		}
 	}
-	slices.SortFunc(rules, func(a, b keyRule) int { return bytes.Compare(a.id[:], b.id[:]) })
+	slices.SortFunc(rules, func(a, b KeyRule) int { return bytes.Compare(a.id[:], b.id[:]) })
 	for i := 1; i < len(rules); i++ {
 		if rules[i].id == rules[i-1].id {
-			return ruleTable{}, fmt.Sprintf("there are two rules for %s; combine them, as in %s", shownValue(rules[i].key), ruleExample)
+			return ruleTable{}, fmt.Sprintf("there are two rules for %s; combine them, as in %s",
+				shownValue(rules[i].key), ruleExample)
 		}
 	}
 	return newRuleTable(rules), ""
 }
 
-func (r *keyRule) parse(v any) (fault string) {
+func (r *KeyRule) parse(v any) (fault string) {
 	fields, _ := v.(content.Table)
 	if len(fields) == 0 {
 		return expected(`a table such as {"weight": 5, "concurrency": 2, "rate": "10/1s", "burst": 3}`, v)
@@ -213,12 +223,12 @@ func (r *keyRule) parse(v any) (fault string) {
 	for _, field := range slices.Backward(fields) {
 		switch field.Name {
 		case settingWeight:
-			r.weight, fault = parseCount(field.Value, 1, ruleWeightMax)
+			r.Weight, fault = parseCount(field.Value, 1, ruleWeightMax)
 		case settingConcurrency:
-			r.limits.concurrency, fault = parseCount(field.Value, 0, limitCountMax)
-			r.paused = r.limits.concurrency == 0
+			r.Limits.Concurrency, fault = parseCount(field.Value, 0, limitCountMax)
+			r.Paused = r.Limits.Concurrency == 0
 		case settingRate, settingBurst:
-			fault = r.limits.set(field.Name, field.Value)
+			fault = r.Limits.set(field.Name, field.Value)
 		default:
 			return unknownRuleField(field.Name)
 		}
@@ -230,35 +240,11 @@ func (r *keyRule) parse(v any) (fault string) {
 }
 
 func unknownRuleField(name string) string {
-	bare := strings.TrimPrefix(strings.TrimPrefix(name, argumentPrefix), perKeyPrefix)
+	bare := strings.TrimPrefix(strings.TrimPrefix(name, namePrefix), perKeyPrefix)
 	for _, known := range ruleFieldNames {
 		if Resembles(bare, known) {
 			return fmt.Sprintf("the field %s is unknown; did you mean '%s'?", shownValue(name), known)
 		}
 	}
 	return fmt.Sprintf("the field %s is unknown; the fields are weight, concurrency, rate and burst", shownValue(name))
-}
-
-func expected(valid string, got any) string { return "expected " + valid + ", got " + shownValue(got) }
-
-// shownValue describes a value briefly, because an AMQP error text has room for only 255 bytes.
-func shownValue(v any) string {
-	const bytesMax = 40
-	if n, ok := content.Integer(v); ok {
-		return strconv.FormatInt(n, 10)
-	}
-	switch v := v.(type) {
-	case string:
-		if len(v) > bytesMax {
-			v = v[:bytesMax] + "..."
-		}
-		return "'" + strings.ToValidUTF8(v, "?") + "'"
-	case bool:
-		return strconv.FormatBool(v)
-	case content.Table:
-		if len(v) == 0 {
-			return "an empty table"
-		}
-	}
-	return "a value of type " + content.TypeName(v)
 }

@@ -1,4 +1,4 @@
-package fsm
+package arguments
 
 import (
 	"strings"
@@ -29,20 +29,4 @@ func Resembles(name, known string) bool {
 	}
 	swapped := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
 	return len(a) <= 1 && len(b) <= 1 || swapped
-}
-
-// refuseMisspelled refuses an argument whose name is almost one of the known names. Other unknown
-// arguments are allowed, as in RabbitMQ.
-func (p *argumentParser) refuseMisspelled(known ...string) {
-	for _, f := range p.table {
-		for _, name := range known {
-			if f.Name != name && Resembles(f.Name, name) {
-				p.setRefusal(misspelledArgument(f.Name, name, p.label))
-			}
-		}
-	}
-}
-
-func misspelledArgument(name, known, label string) *refusal {
-	return invalidArgument(name, label, "unknown argument; did you mean '"+known+"'?")
 }

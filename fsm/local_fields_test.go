@@ -100,7 +100,7 @@ var localFields = map[string]localField{
 	"fsm.State.work":       arbitrary,
 	"fsm.origin.work":      arbitrary,
 	"fsm.origin.workIndex": lowerBound,
-	"fsm.router.steps":     arbitrary,
+	"fsm.traversal.steps":  arbitrary,
 	"fsm.router.charged":   {},
 
 	// These are reused buffers.
@@ -109,21 +109,21 @@ var localFields = map[string]localField{
 	"fsm.State.publishPlan":   disposable,
 	"fsm.streamSet.writer":    {},
 	"fsm.digest.buffer":       disposable,
-	"fsm.router.queues":       disposable,
+	"fsm.traversal.queues":    disposable,
 	"fsm.router.accept":       disposable,
 	"fsm.router.refuse":       disposable,
 	"fsm.router.fresh":        disposable,
-	"fsm.router.exchanges":    disposable,
-	"fsm.router.keys":         disposable,
-	"fsm.router.delayed":      disposable,
-	"fsm.router.dests":        disposable,
+	"fsm.traversal.exchanges": disposable,
+	"fsm.traversal.keys":      disposable,
+	"fsm.traversal.delayed":   disposable,
+	"fsm.traversal.dests":     disposable,
 	"fsm.router.stripped":     disposable,
-	"fsm.router.headers":      {}, // a closure over the router
+	"fsm.traversal.headers":   {}, // a closure over the traversal
 
 	// These are caches and hints, which save time or memory.
 	"fsm.router.cache":             perturbedBy(func(_ *rand.Rand, r *router) { r.clearCache() }),
 	"fsm.router.cached":            arbitrary,
-	"fsm.router.traversal":         perturbedBy(func(random *rand.Rand, r *router) { r.traversal += random.Uint64N(3) }),
+	"fsm.traversal.number":         perturbedBy(func(random *rand.Rand, t *traversal) { t.number += random.Uint64N(3) }),
 	"fsm.queue.lastTraversal":      lowerBound,
 	"fsm.exchange.lastTraversal":   lowerBound,
 	"fsm.origin.lastChannel":       disposable,
@@ -208,7 +208,8 @@ var localFields = map[string]localField{
 // transientFields are empty between entries, once the invariants have been checked.
 var transientFields = []string{
 	"fsm.State.checkpointPending", "fsm.State.dispatchList", "fsm.State.current", "fsm.State.indexedChannels", "fsm.State.effect", "fsm.State.denyAll",
-	"fsm.router.properties", "fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
+	"fsm.traversal.properties", "fsm.traversal.previewed",
+	"fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
 	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.streamState.changed",
 	"fsm.channel.ended", "fsm.channel.unackedIndex",
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",

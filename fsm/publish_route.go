@@ -3,26 +3,18 @@ package fsm
 import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/route"
 )
 
-// router holds the scratch buffers and the cache that routing uses. All of it is node-local.
+// router holds the scratch buffers and the cache that routing uses. All of it is node-local. After
+// routeFrom, steps is the work of the route that it returned, even if that came from the cache.
 type router struct {
-	traversal  uint64 // number of the current traversal, which marks the visited objects
-	queues     []*queue
-	accept     []*queue // results of splitByCapacity
-	refuse     []*queue
-	fresh      []*queue // result of filterDuplicates
-	exchanges  []*exchange
-	keys       []string    // routing key and CC and BCC keys of the current message
-	delayed    []*exchange // delayed exchanges that keep the message
-	dests      []route.Dest
-	properties []byte // of the current message
-	stripped   []byte // buffer of withoutSequence
-	headers    func() content.Table
-	steps      int // work of the current traversal, or of the route that routeFrom returned last
-	cache      map[routeKey]cachedRoute
-	cached     int // total number of queues in the cached routes
+	traversal
+	accept   []*queue // results of splitByCapacity
+	refuse   []*queue
+	fresh    []*queue // result of filterDuplicates
+	stripped []byte   // buffer of withoutSequence
+	cache    map[routeKey]cachedRoute
+	cached   int // total number of queues in the cached routes
 	// charged holds the expensive routes that already count toward the work limit of the current
 	// log entry (see chargeRoute).
 	charged map[routeKey]struct{}
@@ -49,15 +41,7 @@ const (
 
 func (r *router) init() {
 	r.cache, r.charged = make(map[routeKey]cachedRoute), make(map[routeKey]struct{})
-	r.headers = func() content.Table {
-		p, err := content.DecodeProperties(r.properties)
-		if err != nil {
-			// Only dead-lettering can make properties exceed the codec's limits. Such a message has
-			// no headers to match.
-			return nil
-		}
-		return p.Headers
-	}
+	r.headers = r.decodeHeaders
 }
 
 // routeFrom routes a message from the exchange x, where nil is the default exchange. It returns the
@@ -67,7 +51,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	r := &s.router
 	if len(ccKeys) > 0 {
 		r.keys = append(append(r.keys[:0], string(key)), ccKeys...)
-		queues, delays, _ := s.traverse(v, x, properties)
+		queues, delays, _ := r.traverse(s, v, x, properties)
 		s.work += r.steps
 		return queues, delays
 	}
@@ -84,7 +68,7 @@ func (s *State) routeFrom(v *vhost, x *exchange, key []byte, ccKeys []string, pr
 	}
 	k := string(key)
 	r.keys = append(r.keys[:0], k)
-	queues, delays, byKeyAlone := s.traverse(v, x, properties)
+	queues, delays, byKeyAlone := r.traverse(s, v, x, properties)
 	switch {
 	case !byKeyAlone:
 		s.work += r.steps
@@ -104,80 +88,6 @@ func (s *State) routeDefault(v *vhost, key []byte) []*queue {
 	}
 	s.router.queues = append(s.router.queues[:0], q)
 	return s.router.queues
-}
-
-// traverse follows the bindings from an exchange. It visits each exchange only once, because
-// exchange-to-exchange bindings and alternate exchanges can form cycles. byKeyAlone reports that
-// the result depends only on the routing key, so that it can be cached.
-func (s *State) traverse(v *vhost, x *exchange, properties []byte) (queues []*queue, w delayPlan, byKeyAlone bool) {
-	r := &s.router
-	r.traversal++
-	r.steps = 0
-	r.properties = properties
-	r.queues, r.exchanges, r.delayed, byKeyAlone = r.queues[:0], r.exchanges[:0], r.delayed[:0], true
-	if x == nil {
-		s.visitDefault(v)
-		byKeyAlone = false
-	} else {
-		s.visit(target{exchange: x})
-	}
-	for i := 0; i < len(r.exchanges); i++ {
-		x := r.exchanges[i]
-		byKeyAlone = byKeyAlone && x.kind != route.Headers && x.delayed == nil && !x.hashed.readsProperties()
-		if x.delayed != nil {
-			if w.millis, w.invalid = delayOf(r.headers(), s.level); w.millis > 0 {
-				r.delayed = append(r.delayed, x)
-				continue
-			}
-		}
-		if !s.match(x) && x.alternate != "" {
-			s.visit(target{exchange: v.exchanges[x.alternate]})
-		}
-	}
-	r.properties = nil
-	w.exchanges = r.delayed
-	return r.queues, w, byKeyAlone
-}
-
-// match visits the destinations of an exchange's matching bindings, and reports whether there were
-// any.
-func (s *State) match(x *exchange) (matched bool) {
-	r := &s.router
-	for _, key := range r.keys {
-		var steps int
-		if x.hashed.readsProperties() {
-			key, steps = x.hashed.value(r.properties)
-			r.steps += steps
-		}
-		r.dests, steps = x.matcher.Match(key, r.headers, r.dests)
-		r.steps += steps + workDestination*len(r.dests)
-		for _, dest := range r.dests {
-			s.visit(s.targets[dest])
-		}
-		matched = matched || len(r.dests) > 0
-		if !x.kind.MatchesEachKey() {
-			break
-		}
-	}
-	return matched
-}
-
-func (s *State) visitDefault(v *vhost) {
-	for _, key := range s.router.keys {
-		s.visit(target{queue: v.queues[key]})
-	}
-}
-
-func (s *State) visit(t target) {
-	r := &s.router
-	switch {
-	case t.queue != nil && t.queue.lastTraversal != r.traversal:
-		t.queue.lastTraversal = r.traversal
-		r.queues = append(r.queues, t.queue)
-	case t.exchange != nil && t.exchange.lastTraversal != r.traversal:
-		t.exchange.lastTraversal = r.traversal
-		r.exchanges = append(r.exchanges, t.exchange)
-	}
 }
 
 // topologyChanged clears the route cache. It must be called whenever a route may have changed.

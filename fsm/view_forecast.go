@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -51,8 +50,9 @@ const delayQueueProbes = 8
 // used again after the state has changed. It cannot use State.router, because views run
 // concurrently.
 type forecaster struct {
-	routes map[forecastKey][]*queue
-	steps  int // work done so far, in the units of route.Matcher
+	routes  map[forecastKey][]*queue
+	preview *traversal // nil until a message is routed
+	steps   int        // work done so far, in the units of route.Matcher
 }
 
 type forecastKey struct {
@@ -192,53 +192,14 @@ func (j *journey) follow(v *vhost, x *exchange, keys []string, byExpiry bool) (q
 	return queues
 }
 
-// route is the read-only counterpart of State.traverse. It passes through delayed exchanges.
-func (j *journey) route(v *vhost, x *exchange, keys []string) (queues []*queue) {
-	if x == nil {
-		for _, key := range keys {
-			if q := v.queues[key]; q != nil {
-				queues = append(queues, q)
-			}
-		}
-		return queues
+// route returns the queues that the message reaches from x, also through delayed exchanges.
+func (j *journey) route(v *vhost, x *exchange, keys []string) []*queue {
+	if j.preview == nil {
+		j.preview = newPreview()
 	}
-	var dests []route.Dest
-	exchanges, visited := []*exchange{x}, map[*exchange]bool{x: true}
-	visit := func(x *exchange) {
-		if x != nil && !visited[x] {
-			exchanges, visited[x] = append(exchanges, x), true
-		}
-	}
-	for i := 0; i < len(exchanges); i++ {
-		x, matched := exchanges[i], false
-		for _, key := range keys {
-			var steps int
-			if x.hashed.readsProperties() {
-				key, steps = x.hashed.value(j.properties)
-				j.steps, j.readHeaders = j.steps+steps, true
-			}
-			dests, steps = route.Peek(x.matcher, key, j.headers, dests)
-			j.steps += steps + workDestination*(1+len(dests))
-			for _, dest := range dests {
-				t := j.state.targets[dest]
-				if visit(t.exchange); t.queue != nil {
-					queues = append(queues, t.queue)
-				}
-			}
-			if matched = matched || len(dests) > 0; !x.kind.MatchesEachKey() {
-				break
-			}
-		}
-		if !matched && x.alternate != "" {
-			visit(v.exchanges[x.alternate])
-		}
-	}
-	return queues
-}
-
-func (j *journey) headers() content.Table {
-	j.readHeaders = true
-	j.steps += len(j.properties)
-	p, _ := content.DecodeProperties(j.properties) // routing sees no headers after an error either
-	return p.Headers
+	j.preview.keys = keys
+	queues, _, byKeyAlone := j.preview.traverse(j.state, v, x, j.properties)
+	j.steps += j.preview.steps
+	j.readHeaders = j.readHeaders || !byKeyAlone
+	return slices.Clone(queues) // follow routes again while it reads the result
 }

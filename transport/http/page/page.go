@@ -21,6 +21,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 )
 
 //go:embed static
@@ -48,6 +49,11 @@ type Handler struct {
 	// nil.
 	httpAddrs, httpsAddrs func() []string
 
+	assets
+}
+
+// assets holds the files of the web UI as they are served. It never changes.
+type assets struct {
 	files map[string]file
 	index file
 	// version is a hash of all files. It is part of their URLs, so browsers can cache them
@@ -65,10 +71,17 @@ type Option func(*Handler)
 
 // New returns the handler of the web UI. httpAddrs lists the HTTP addresses of the cluster's nodes.
 func New(httpAddrs func() []string, options ...Option) *Handler {
-	h := &Handler{httpAddrs: httpAddrs, files: map[string]file{}}
+	h := &Handler{httpAddrs: httpAddrs, assets: loadAssets()}
 	for _, option := range options {
 		option(h)
 	}
+	return h
+}
+
+// loadAssets bundles and compresses the static files. That is slow, so all handlers of a process
+// share the result.
+var loadAssets = sync.OnceValue(func() assets {
+	a := assets{files: map[string]file{}}
 	modules := map[string]string{}
 	digest := sha256.New()
 	for name, text := range staticFiles() {
@@ -76,21 +89,21 @@ func New(httpAddrs func() []string, options ...Option) *Handler {
 		if isModule(name) {
 			modules[name] = text
 		} else {
-			h.files[name] = newFile(name, text)
+			a.files[name] = newFile(name, text)
 		}
 	}
-	h.files["page.js"] = newFile("page.js", bundle(modules, "main.js"))
+	a.files["page.js"] = newFile("page.js", bundle(modules, "main.js"))
 	var styles strings.Builder
 	for _, name := range stylesheets {
-		fmt.Fprintf(&styles, "/* %s */\n%s\n", name, h.files[name].plain)
-		delete(h.files, name)
+		fmt.Fprintf(&styles, "/* %s */\n%s\n", name, a.files[name].plain)
+		delete(a.files, name)
 	}
-	h.files["style.css"] = newFile("style.css", styles.String())
-	h.version = hex.EncodeToString(digest.Sum(nil)[:6])
-	h.index = newFile("index.html", strings.ReplaceAll(string(h.files["index.html"].plain), "VERSION", h.version))
-	delete(h.files, "index.html")
-	return h
-}
+	a.files["style.css"] = newFile("style.css", styles.String())
+	a.version = hex.EncodeToString(digest.Sum(nil)[:6])
+	a.index = newFile("index.html", strings.ReplaceAll(string(a.files["index.html"].plain), "VERSION", a.version))
+	delete(a.files, "index.html")
+	return a
+})
 
 // staticFiles yields the path below static/ and the content of each file, in lexical order.
 func staticFiles() iter.Seq2[string, string] {

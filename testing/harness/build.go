@@ -55,17 +55,32 @@ var binary = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := readSources(); err != nil {
+	source, err := rootModuleDir()
+	if err != nil {
 		return "", err
 	}
-	return Build(dir)
+	if err := readSources(source); err != nil {
+		return "", err
+	}
+	return buildIn(source, dir, nil)
 })
+
+// rootModuleDir returns the directory of the server's module. A test in another module cannot build
+// the server in its own directory, because its go.mod lacks the server's dependencies.
+func rootModuleDir() (string, error) {
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/triagemq/triagemq").Output()
+	if err != nil {
+		return "", fmt.Errorf("go list: %w", err)
+	}
+	return strings.TrimSpace(string(dir)), nil
+}
 
 // readSources reads the directories that the binary is built from. The go command reuses a cached
 // test result only if the files that the test read are unchanged. It does not track the inputs of a
 // program that a test builds.
-func readSources() error {
+func readSources(source string) error {
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.Dir}}{{end}}{{end}}", "github.com/triagemq/triagemq/cmd/triagemq")
+	list.Dir = source
 	dirs, err := list.Output()
 	if err != nil {
 		return fmt.Errorf("go list: %w", err)

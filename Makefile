@@ -96,7 +96,7 @@ quick: format ## run the rules in testing/lint and the short tests that need no 
 	$(TEST) -short -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_QUICK))
 
 .PHONY: test
-test: ## run the tests of the broker, the client and the CLI, and the smoke test (about four minutes on two cores)
+test: ## run the tests of the broker, the client and the CLI, and the smoke test (about five minutes on two cores)
 	$(TEST) -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_TEST))
 	$(TEST) -timeout 9m -run Smoke ./testing/system
 
@@ -149,7 +149,7 @@ nextlevel: ## test the state machine, broker and management API with one extra f
 # the background (see .ci/check). The documentation tests need `build`, which would otherwise compile
 # beside the browser tests.
 .PHONY: check
-check: ## run everything that CI runs after make test (about 25 minutes)
+check: ## run everything that CI runs after make test (about 30 minutes)
 	@.ci/stage generated $(MAKE) generated
 	@.ci/check 'test-system race test-modules build test-extra nextlevel fuzz-short chaos-short' \
 		'lint package macos manifests'

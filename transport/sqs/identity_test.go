@@ -114,6 +114,37 @@ func TestCopiesOfADeadLetterHaveTheirOwnIDs(t *testing.T) {
 	wantDistinctIDs(c, "dead", "m", "m")
 }
 
+// A delayed exchange routes a dead letter only when it is due, so its copies arise later.
+func TestCopiesOfADelayedDeadLetterHaveTheirOwnIDs(t *testing.T) {
+	c := startServer(t, protocolJSON)
+	expireAtOnce := content.Table{
+		{Name: "x-message-ttl", Value: int32(0)}, {Name: "x-dead-letter-exchange", Value: "later"},
+	}
+	c.addObject(command.CreateObject{Name: "q", Arguments: expireAtOnce.Append(nil)})
+	c.addQueue("a")
+	c.addQueue("b")
+	fanout := content.Table{{Name: "x-delayed-type", Value: "fanout"}}.Append(nil)
+	c.overAMQP(func(ref command.Ref) []command.Command {
+		return []command.Command{
+			&command.DeclareExchange{Ref: ref, Name: "later", Type: "x-delayed-message", Arguments: fanout},
+			&command.Bind{Ref: ref, Source: "later", Destination: "a"},
+			&command.Bind{Ref: ref, Source: "later", Destination: "b"},
+		}
+	})
+	// SendMessage cannot set x-delay, but an operator's move can add it to a message that was sent.
+	p := content.Properties{Has: content.HasHeaders | content.HasMessageID, MessageID: newUUID()}
+	p.Headers = content.Table{{Name: content.HeaderSQSSender, Value: "guest"}, {Name: "x-delay", Value: int32(1)}}
+	entry := command.SendEntry{Copies: []command.SendCopy{{Properties: p.Append(nil), Body: []byte("m")}}}
+	c.asGuest(func(ref command.Ref, request uint64) command.Command {
+		return &command.Send{Ref: ref, Request: request, Name: "q", Entries: []command.SendEntry{entry}}
+	})
+	a := wantReceive(c, receiveRequest{QueueURL: "a", WaitTimeSeconds: new(20)}, "m")[0]
+	b := wantReceive(c, receiveRequest{QueueURL: "b", WaitTimeSeconds: new(20)}, "m")[0]
+	if a.MessageID == b.MessageID {
+		t.Errorf("both copies have the MessageId %s", a.MessageID)
+	}
+}
+
 func TestFIFODeadLetterCanBeSentBack(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, c *testClient) {
 		c.addQueue("dead.fifo")

@@ -24,7 +24,7 @@ func changeSubscription(sub fsm.SubscriptionView, changes map[string]string, lev
 		}
 	}
 	// The policy is checked last, because its validity depends on the scope.
-	policy, err := subscription.NewFilter(attributes, level)
+	policy, err := subscription.FilterToStore(attributes, level)
 	if err != nil {
 		return nil, errInvalidParameter("FilterPolicy: %v", err)
 	}

@@ -26,16 +26,16 @@ func CheckBinding(c *command.Bind, level uint32, isTopic func() bool) error {
 	for _, f := range arguments {
 		attributes[f.Name], _ = f.Value.(string)
 	}
-	_, err := NewFilter(attributes, level)
+	_, err := FilterToStore(attributes, level)
 	if err == nil || !isTopic() {
 		return nil
 	}
 	return fmt.Errorf("invalid arg '%s' for a binding to SNS topic '%s': %w", fsm.SubscriptionFilter, c.Source, err)
 }
 
-// NewFilter is like Filter, for a policy that is about to be stored in a cluster with the given
+// FilterToStore is like Filter, for a policy that is about to be stored in a cluster with the given
 // feature level.
-func NewFilter(attributes map[string]string, level uint32) (*filter.Policy, error) {
+func FilterToStore(attributes map[string]string, level uint32) (*filter.Policy, error) {
 	policy, err := Filter(attributes)
 	if policy.HasManyKeys() && level < feature.Level5 { // An earlier version would match no messages.
 		return nil, fmt.Errorf("below feature level %d, nested keys count toward the limit of 5 keys", feature.Level5)

@@ -30,7 +30,7 @@ func FromContent(properties, body []byte, lease *fsm.Lease) Message {
 	d.addText("amqp.user_id", p.UserID)
 	d.addHeaders(p.Headers)
 	d.ID = p.MessageID
-	if !d.hasOwnID(&p) {
+	if !d.keepsStoredID(&p) {
 		d.ID = idOf(lease).String()
 	}
 	if p.MessageID != "" && !d.wasSent(&p) {

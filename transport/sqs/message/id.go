@@ -20,11 +20,11 @@ func NewID() (id ID) {
 	return id.asVersion4()
 }
 
-// hasOwnID reports whether the message_id of a message is its MessageId. That holds only for a
+// keepsStoredID reports whether the stored message_id is also the MessageId. That holds only for a
 // message that SendMessage has created. An AMQP publisher can repeat a message_id, and the copies
 // of a notification can meet in a dead-letter queue. Clients use the MessageId as the ID of a batch
 // entry, so two equal ones would make every delete of their batch fail.
-func (m *Message) hasOwnID(p *content.Properties) bool {
+func (m *Message) keepsStoredID(p *content.Properties) bool {
 	// Version 0.4 did not mark the copies of a notification. They are alone in their queues until
 	// they become dead letters, whose headers then name the topic.
 	header, _ := p.Headers.Get("x-first-death-exchange")

@@ -99,22 +99,6 @@ func (l *leaderState) levelLoop() {
 	}
 }
 
-// raiseFirstLevel raises the feature level of a new cluster as far as all founding members support.
-// The leader calls it before it creates the first user. No client is accepted until then, so
-// clients never see the cluster at a needlessly low level. An unresponsive or older member does not
-// block the start. The level then rises later.
-func (n *Node) raiseFirstLevel(ctx context.Context) error {
-	members := n.log.Members()
-	for next := n.level.Load() + 1; next <= feature.LevelMax && len(members) > 0 && n.allSupportLevel(ctx, members, next); next++ {
-		// The first user is proposed after this item, so any node that has the user also has the
-		// level.
-		if err := n.log.Propose(ctx, command.AppendFeatureLevel(nil, next)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // raiseLevel proposes the next feature level if all members support it and no operator has put it
 // on hold. Each level gets its own log entry.
 func (l *leaderState) raiseLevel() {
@@ -143,7 +127,10 @@ func (n *Node) allSupportLevel(ctx context.Context, members []replicated.Member,
 	known := make([]bool, len(members))
 	var calls sync.WaitGroup
 	for i, m := range members {
-		calls.Go(func() { known[i] = n.supportsLevel(ctx, m.Node, level) })
+		calls.Go(func() {
+			supported, err := n.supportedLevel(ctx, m.Node)
+			known[i] = err == nil && supported >= level
+		})
 	}
 	calls.Wait()
 	for i, m := range members {
@@ -155,11 +142,16 @@ func (n *Node) allSupportLevel(ctx context.Context, members []replicated.Member,
 	return true
 }
 
-func (n *Node) supportsLevel(ctx context.Context, node string, level uint32) bool {
+// supportedLevel asks a member for the highest feature level that its version can apply.
+func (n *Node) supportedLevel(ctx context.Context, node string) (uint32, error) {
 	if node == n.self {
-		return feature.LevelMax >= level
+		return feature.LevelMax, nil
 	}
-	var a levelReply
 	answer, err := n.log.Call(ctx, node, []byte(requestLevel))
-	return err == nil && json.Unmarshal(answer, &a) == nil && a.Supported >= level
+	if err != nil {
+		return 0, err
+	}
+	var reply levelReply
+	err = json.Unmarshal(answer, &reply)
+	return reply.Supported, err
 }

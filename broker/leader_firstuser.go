@@ -61,11 +61,11 @@ func (n *Node) initUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstUserTimeout)
-	defer cancel()
 	if err := n.raiseFirstLevel(ctx); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, firstUserTimeout)
+	defer cancel()
 	_, err = n.Operate(ctx, func(ref command.Ref) command.Command {
 		return &command.InitUsers{Ref: ref, Name: n.cfg.DefaultUser, Hash: h.Hash, Algorithm: h.Algorithm}
 	})

@@ -98,7 +98,8 @@ type memNode struct {
 	fatal           error
 	seen            time.Time
 
-	resident atomic.Int64 // the memory use that the node measures
+	resident    atomic.Int64  // the memory use that the node measures
+	answerDelay time.Duration // how long the node takes to answer a call
 }
 
 func (m *memNode) setUp(up bool) {
@@ -619,10 +620,21 @@ func (m *memNode) Call(ctx context.Context, node string, request []byte) ([]byte
 		reachable := other.id == node && other.up && !other.partitioned && !m.partitioned
 		m.c.mu.Unlock()
 		if reachable {
-			return other.node.Answer(ctx, m.id, request)
+			return other.answer(ctx, m.id, request)
 		}
 	}
 	return nil, errMemNoLeader
+}
+
+func (m *memNode) answer(ctx context.Context, from string, request []byte) ([]byte, error) {
+	if m.answerDelay > 0 {
+		select {
+		case <-time.After(m.answerDelay):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return m.node.Answer(ctx, from, request)
 }
 
 func (m *memNode) Post(_ context.Context, node string, datagram []byte) error {

@@ -55,6 +55,16 @@ func (g *Group) bootstrapSingleNode() {
 		return
 	}
 	g.gossip.Poke()
+	g.startFirstElection()
+}
+
+// startFirstElection saves a new single-node cluster the wait for Raft's heartbeat timeout. It does
+// nothing if that timeout has already started an election, because a request to start another one
+// would end the first term.
+func (g *Group) startFirstElection() {
+	if g.instance().raft.State() != raft.Follower {
+		return
+	}
 	ctx, cancel := context.WithTimeout(g.ctx, electionStartTimeout)
 	defer cancel()
 	if err := g.instance().transport.InjectTimeoutNow(ctx); err != nil {

@@ -126,3 +126,15 @@ func TestOnlyASingleNodeCanBeClaimed(t *testing.T) {
 	eventually(t, "the single node to be claimed", single.group.isClaimed)
 	c.leader()
 }
+
+// On a busy machine, Raft can elect a new node before the node asks for its first election.
+func TestLateFirstElectionKeepsTheLeader(t *testing.T) {
+	t.Parallel()
+	g := newCluster(t, 1, nil).start().leader().group
+	_, before, _ := g.instance().leadership()
+	g.startFirstElection()
+	_, term, leads := g.instance().leadership()
+	if !leads || term != before {
+		t.Errorf("the node leads = %v in term %d, want it to keep leading term %d", leads, term, before)
+	}
+}

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -30,9 +31,12 @@ func TestMetricsOfPublicDashboards(t *testing.T) {
 	})
 	s.runSteps(t, []step{publish("q", "12345"), publish("q", "123"), publish("nowhere", "")})
 	// The queue refuses this publish, so it is received but not confirmed.
-	_, _ = c.do(t.Context(), func(ref command.Ref) command.Command {
+	_, err := c.do(t.Context(), func(ref command.Ref) command.Command {
 		return &command.Publish{Ref: ref, Confirm: 1, RoutingKey: []byte("full"), Properties: []byte{0, 0}}
 	})
+	if !errors.As(err, new(*broker.Refusal)) {
+		t.Fatalf("publishing to a full queue = %v, want a refusal", err)
+	}
 	for path, series := range map[string][]string{
 		"/metrics": {
 			"rabbitmq_channel_messages_unroutable_returned_total 1", "rabbitmq_channel_messages_unroutable_dropped_total 0",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/alone"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -61,12 +62,23 @@ type testSession struct {
 func openTestSession(t testing.TB, n *broker.Node, spec broker.SessionSpec) *testSession {
 	t.Helper()
 	s := &session{outcomes: make(chan outcome, sessionWindow), ended: make(chan struct{})}
-	b, err := n.OpenSession(t.Context(), spec, s)
+	c := &testSession{session: s, t: t}
+	b, err := n.OpenSession(t.Context(), spec, c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.broker = b
-	return &testSession{session: s, t: t}
+	return c
+}
+
+// Effect implements broker.Handler. It drops deliveries to consumers. The sessions of the API never
+// consume, so a session would take a delivery for the outcome of its next command, and would return
+// before that command has been applied.
+func (c *testSession) Effect(e *fsm.Effect) {
+	if e.Kind == fsm.Delivered && !e.Get {
+		return
+	}
+	c.session.Effect(e)
 }
 
 // mustDo runs the command that build returns, and fails the test on an error.

@@ -84,6 +84,15 @@ func (l *leaderState) clockReading() clock.Reading {
 	return clock.Reading{Term: l.term, Millis: l.clock.NowMillis()}
 }
 
+// ClusterTime returns the time that the leader's clock follows. Unlike the time of the state, it
+// advances while the cluster is idle, and unlike this node's clock, one wrong clock cannot skew it.
+func (n *Node) ClusterTime() time.Time {
+	if !n.isAttached() {
+		return n.cfg.Clock.Now()
+	}
+	return time.UnixMilli(n.medianWallMillis())
+}
+
 // medianWallMillis returns the median of the voters' known wall clocks, or this node's own clock if
 // none is known.
 func (n *Node) medianWallMillis() int64 {

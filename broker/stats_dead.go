@@ -9,6 +9,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -58,6 +59,7 @@ type deadScan struct {
 	hasHistory        bool           // some message has been dead-lettered, even if it is not dead
 	stored            int            // number of dead letters
 	diedIn            map[string]int // the same by the name of the queue where they failed
+	groups            []browse.Group // the most recent groups of the same
 	ended             time.Time
 	took              time.Duration
 }
@@ -183,6 +185,7 @@ func scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc) *deadScan
 	// The limit ends the scan of a queue that fills as fast as it is read. The queue has then
 	// changed, and the next scan must not be skipped for the lack of messages with a history.
 	left := 2*(q.Ready+q.Others) + walkChunkMessages
+	var groups browse.Groups
 	walk(ctx, q.ObjectName, fsm.MessagePosition{}, func(m *fsm.MessageView) bool {
 		left--
 		scan.hasHistory = scan.hasHistory || m.IsReplayable()
@@ -191,6 +194,7 @@ func scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc) *deadScan
 				scan.diedIn = map[string]int{}
 			}
 			scan.stored++
+			groups.Add(q.ObjectName, m)
 			if home := m.Home(); scan.diedIn[home] > 0 || len(scan.diedIn) < deadOriginsMax {
 				scan.diedIn[home]++
 			}
@@ -198,9 +202,31 @@ func scanDead(ctx context.Context, q fsm.QueueContents, walk walkFunc) *deadScan
 		return left > 0
 	})
 	scan.hasHistory = scan.hasHistory || left == 0
+	scan.groups = groups.All()
+	slices.SortStableFunc(scan.groups, func(a, b browse.Group) int { return cmp.Compare(b.LastMillis, a.LastMillis) })
+	scan.groups = slices.Clone(scan.groups[:min(len(scan.groups), deadGroupsMax)])
 	scan.ended = time.Now()
 	scan.took = scan.ended.Sub(began)
 	return scan
+}
+
+// deadGroupsMax limits deadScan.groups.
+const deadGroupsMax = 100
+
+// DeadGroups returns the dead letters by cause, with up to 100 groups for each queue that stores
+// some. The groups of a large queue that is changing may be a minute or two old.
+func (n *Node) DeadGroups() []browse.Group { return n.stats.dead.groups() }
+
+func (d *deadCounter) groups() (groups []browse.Group) {
+	counts := d.count()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for serial, count := range counts {
+		if scan := d.scans[serial]; scan != nil && count.Stored > 0 {
+			groups = append(groups, scan.groups...)
+		}
+	}
+	return groups
 }
 
 // deadOriginsMax limits the number of different queues in deadScan.diedIn.

@@ -7,8 +7,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
-// This file decides when a quota needs attention. The API, the CLI, the web UI and the alert rules
-// all show that decision.
+// This file decides the state of a quota, which the API, the metrics and the findings show.
 
 // QuotaState says how close a virtual host is to a quota. A higher value is more severe.
 type QuotaState uint8
@@ -72,6 +71,21 @@ func (n *Node) Usage(vhost string) (usage VHostUsage, exists bool) {
 		serial = s.VHostSerial(vhost)
 	})
 	return usageOf(&view, n.Rates().Of(serial).Counts[fsm.PublishCount]), exists
+}
+
+// QuotaUsage returns the usage of all virtual hosts. It leaves Postponed at 0, so that its time does
+// not depend on the number of queues.
+func (n *Node) QuotaUsage() (all []VHostUsage) {
+	var names []string
+	n.View(func(s *fsm.State) { names = s.VHostNames() })
+	rates := n.Rates()
+	inChunks(n.replica, names, func(s *fsm.State, name string) {
+		view, exists := s.QuotaUsage(name)
+		if exists {
+			all = append(all, usageOf(&view, rates.Of(s.VHostSerial(name)).Counts[fsm.PublishCount]))
+		}
+	})
+	return all
 }
 
 func usageOf(q *fsm.QuotaView, publishedPerSecond float64) VHostUsage {

@@ -122,14 +122,9 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 	if d.LateLimitMillis > 0 && run.AtMillis-run.DueMillis > d.LateLimitMillis {
 		return RunSkipped, "the run was later than the late limit allows"
 	}
-	if !s.ownsSchedule(sc, sc.owner.name) {
-		return RunUserDeleted, "user '" + sc.owner.name + "' was deleted; set another user as the schedule's owner"
-	}
-	if r := s.checkScheduleCanRun(sc.vhost, sc.owner.name, d); r != nil {
-		if r.code == NotFound {
-			return RunExchangeMissing, r.text
-		}
-		return RunPermissionLost, r.text
+	outcome, reason = s.checkRun(sc)
+	if outcome.Failed() {
+		return outcome, reason
 	}
 	ch, c := &channel{session: s.detachedSession(sc.vhost, sc.owner.name)}, sc.publishCommand(run)
 	// The statistics and the trace attribute the message to the node that proposed the run.
@@ -145,6 +140,21 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 	outcome, reason = outcomeOfPlan(plan, sc)
 	s.publish(ch, c, plan)
 	return outcome, reason
+}
+
+// checkRun returns a failure if the owner of a schedule cannot publish to its exchange.
+func (s *State) checkRun(sc *schedule) (outcome RunOutcome, reason string) {
+	if !s.ownsSchedule(sc, sc.owner.name) {
+		return RunUserDeleted, "user '" + sc.owner.name + "' was deleted; set another user as the schedule's owner"
+	}
+	switch r := s.checkScheduleCanRun(sc.vhost, sc.owner.name, &sc.definition); {
+	case r == nil:
+		return RunNone, ""
+	case r.code == NotFound:
+		return RunExchangeMissing, r.text
+	default:
+		return RunPermissionLost, r.text
+	}
 }
 
 func outcomeOfPlan(plan *publishPlan, sc *schedule) (outcome RunOutcome, reason string) {

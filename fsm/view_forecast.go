@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -30,10 +31,17 @@ func (f Forecast) BoundFor(name string) bool {
 // onlyDelays reports whether the queue has a dead-letter exchange and has never had a worker. That
 // distinguishes a delay queue from a work queue that has a TTL and has lost its workers. A
 // basic.get counts only if the message was acked, because operators also use it to look at
-// messages.
+// messages. The policy setting delay-queue overrides the guess.
 func (q *queue) onlyDelays() bool {
+	if !q.args.DeadLetter {
+		return false
+	}
+	declared, given := q.policySetting(arguments.PolicyDelayQueue).(bool)
+	if given {
+		return declared
+	}
 	polled := q.counters.counts[AckCount]+q.counters.counts[GetNoAckCount] > 0
-	return q.args.DeadLetter && !q.hadConsumer && !polled && !q.isSystem()
+	return !q.hadConsumer && !polled && !q.isSystem()
 }
 
 // keepsDeadLetters reports whether the queue appears to be a dead-letter queue. A work queue can
@@ -66,8 +74,9 @@ func (f *forecaster) isDelayQueue(s *State, q *queue) (is bool) {
 	if !q.onlyDelays() {
 		return false
 	}
+	isDeclared := q.policySetting(arguments.PolicyDelayQueue) == true
 	q.newest().messages.Walk(store.Position{}, delayQueueProbes, func(_ store.Entry, info store.Info) bool {
-		is = !info.Delayed && f.of(s, q, &info).Waiting
+		is = !info.Delayed && (isDeclared && info.ExpiresMillis != 0 || f.of(s, q, &info).Waiting)
 		return !is
 	})
 	return is

@@ -132,8 +132,7 @@ func (s *State) stalledMillis(q *queue) (sinceMillis int64) {
 	probes := stalledProbes
 	for _, gen := range q.generations {
 		gen.messages.EachHeld(func(_ store.Entry, info store.Info) bool {
-			found, _ := content.Scan(s.store.Unchecked(info.Message).Properties)
-			if findText(found.Headers, "eta") == "" {
+			if !s.hasETA(&info) {
 				sinceMillis = max(info.Hold.SinceMillis, q.ackedMillis)
 			}
 			probes--

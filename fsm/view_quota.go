@@ -22,6 +22,15 @@ func (s *State) Quota(vhost string) (QuotaView, bool) {
 	return v.viewQuota(), true
 }
 
+// QuotaUsage is like Quota, but takes constant time because it leaves Postponed at 0.
+func (s *State) QuotaUsage(vhost string) (QuotaView, bool) {
+	v := s.vhosts[vhost]
+	if v == nil {
+		return QuotaView{}, false
+	}
+	return v.viewUsage(), true
+}
+
 // QuotaLimits returns the quotas of a virtual host in constant time. If vhost is "", it returns the
 // quotas with which new virtual hosts start.
 func (s *State) QuotaLimits(vhost string) (Quotas, bool) {
@@ -35,8 +44,12 @@ func (s *State) QuotaLimits(vhost string) (Quotas, bool) {
 	return v.quotas, true
 }
 
+func (v *vhost) viewUsage() QuotaView {
+	return QuotaView{VHost: v.name, Limits: v.quotas, Used: v.usage, Refused: v.quotaRefusals}
+}
+
 func (v *vhost) viewQuota() QuotaView {
-	view := QuotaView{VHost: v.name, Limits: v.quotas, Used: v.usage, Refused: v.quotaRefusals}
+	view := v.viewUsage()
 	//fsm:unordered a sum does not depend on the order
 	for _, q := range v.queues {
 		view.Postponed += q.postponed()

@@ -22,8 +22,11 @@ type Group struct {
 }
 
 // groupsMax limits the number of groups. Further dead letters are grouped only by queue and reason,
-// with the failure "…".
+// with the failure OtherFailures.
 const groupsMax = 1000
+
+// OtherFailures is the failure of a group that combines several, because there are too many groups.
+const OtherFailures = "…"
 
 // Groups sorts dead letters into groups. The zero value is ready to use.
 type Groups struct {
@@ -47,7 +50,7 @@ func (g *Groups) Add(in fsm.ObjectName, m *fsm.MessageView) {
 	key := groupKey{in.Serial, deathOf(m, headers)}
 	group := g.groups[key]
 	if group == nil && len(g.groups) >= groupsMax {
-		key.Failure = "…"
+		key.Failure = OtherFailures
 		group = g.groups[key]
 	}
 	if group == nil {

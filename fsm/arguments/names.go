@@ -48,3 +48,11 @@ const (
 
 // ArgAlternate is the exchange argument and the policy key that names an alternate exchange.
 const ArgAlternate = "alternate-exchange"
+
+// These policy keys only change what the views report. They have no queue argument.
+const (
+	// PolicyDelayQueue overrides the guess whether a queue's messages only wait for their TTL.
+	PolicyDelayQueue = "delay-queue"
+	// PolicyLateAfter is the time in milliseconds for which work may wait without being reported.
+	PolicyLateAfter = "late-after"
+)

@@ -17,7 +17,8 @@ type policyKey struct {
 	description string // for RabbitMQ's error text "... is not a valid ..."
 	valid       func(v any) bool
 	merge       policyMerge
-	operator    bool // allowed in operator policies
+	operator    bool   // allowed in operator policies
+	level       uint32 // the feature level from which it is known
 }
 
 // policyMerge is the rule for combining two values of the same key. It first combines the operator
@@ -49,6 +50,8 @@ var policyKeys = [...]policyKey{
 	{name: "delayed-retry-min", description: "minimum retry delay", valid: between(0, ExpiryMillisMax)},
 	{name: "delayed-retry-max", description: "maximum retry delay", valid: between(0, ExpiryMillisMax)},
 	{name: ArgAlternate, description: "alternate exchange name", valid: isShortText},
+	{name: PolicyDelayQueue, description: "delay-queue value; use true or false", valid: isBool, operator: true, level: feature.Level5},
+	{name: PolicyLateAfter, description: "late-after value; use milliseconds", valid: between(1, ExpiryMillisMax), operator: true, level: feature.Level5},
 
 	{name: "max-in-memory-length", description: "maximum memory in bytes", valid: between(0, math.MaxInt64), merge: mergeMin, operator: true},
 	{name: "max-in-memory-bytes", description: "maximum memory in bytes", valid: between(0, math.MaxInt64), merge: mergeMin, operator: true},
@@ -96,6 +99,11 @@ func isShortText(v any) bool {
 	return ok && len(text) <= command.ShortStringBytesMax
 }
 
+func isBool(v any) bool {
+	_, ok := v.(bool)
+	return ok
+}
+
 func anything(any) bool { return true }
 
 // CheckPolicy validates a policy definition. Like RabbitMQ, it reports at most one fault.
@@ -118,6 +126,8 @@ func CheckPolicy(definition content.Table, operator bool, level uint32) (fault s
 		}
 		key, known := policyKeyNamed(field.Name)
 		switch {
+		case known && level < key.level:
+			unknown = append(unknown, field)
 		case !known || operator && !key.operator:
 			unknown = append(unknown, field)
 		case !key.valid(field.Value):

@@ -195,6 +195,16 @@ func (c *Scheduling) rules() iter.Seq[KeyRule] {
 	}
 }
 
+// PausedKeys returns the IDs of the keys that a rule pauses.
+func (c *Scheduling) PausedKeys() (ids [][16]byte) {
+	for rule := range c.rules() {
+		if rule.Paused {
+			ids = append(ids, rule.id)
+		}
+	}
+	return ids
+}
+
 // Equal compares two settings by value.
 func (c *Scheduling) Equal(other *Scheduling) bool {
 	a, b := *c, *other

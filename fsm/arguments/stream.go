@@ -30,7 +30,7 @@ var queueOnlyArguments = [...]string{
 // streamPolicyKeys are the keys that a policy may have and still apply to streams.
 var streamPolicyKeys = [...]string{
 	"max-age", "max-length-bytes", "stream-max-segment-size-bytes", "stream-filter-size-bytes",
-	"initial-cluster-size", "queue-leader-locator", "queue-master-locator", ArgAlternate,
+	"initial-cluster-size", "queue-leader-locator", "queue-master-locator", ArgAlternate, PolicyLateAfter,
 }
 
 var locatorNames = [...]string{"client-local", "balanced", "random", "least-leaders"}

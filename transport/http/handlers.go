@@ -1,5 +1,7 @@
 package http
 
+import "github.com/triagemq/triagemq/broker/findings"
+
 // Broker is everything that the server needs from a node. *broker.Node implements it.
 //
 // It is the union of small interfaces, each declared beside the code that uses it. Only New and
@@ -8,6 +10,7 @@ type Broker interface {
 	coreBackend
 	nodeRoutesBackend
 	historyBackend
+	findings.Node
 
 	nodeBackend
 	overviewBackend
@@ -68,6 +71,7 @@ type handlers struct {
 	signIn      *signInHandlers
 	loader      *definitionsLoader
 	history     *historyHandlers
+	findings    *findingHandlers
 }
 
 func newHandlers(b Broker) *handlers {
@@ -85,7 +89,8 @@ func newHandlers(b Broker) *handlers {
 	h.limits = &limitHandlers{broker: b, vhosts: h.vhosts, users: h.users}
 	h.policies = &policyHandlers{broker: b, nodes: h.nodes}
 	h.connections = &connectionHandlers{broker: b, nodes: h.nodes}
-	h.queues = &queueHandlers{broker: b, nodes: h.nodes, connections: h.connections}
+	h.findings = &findingHandlers{monitor: newMonitor(b)}
+	h.queues = &queueHandlers{broker: b, nodes: h.nodes, connections: h.connections, monitor: h.findings.monitor}
 	h.history = &historyHandlers{broker: b}
 	h.exchanges = &exchangeHandlers{broker: b}
 	h.bindings = &bindingHandlers{broker: b, queues: h.queues}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/broker/history"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -30,6 +31,7 @@ type queueHandlers struct {
 	broker      queueBackend
 	nodes       *nodeHandlers
 	connections *connectionHandlers
+	monitor     *findings.Monitor
 }
 
 var (
@@ -76,13 +78,14 @@ func (h *queueHandlers) sortedQueues(r *request, names []fsm.ObjectName) []fsm.O
 	path := sortParam.get(r)
 	keyed := make([]sortItem, 0, len(names))
 	paths := []string{path}
+	var found *findings.List
 	if path == sortByTrouble {
-		paths = troubleColumns
+		paths, found = troubleColumns, h.monitor.Work()
 	}
 	h.eachQueue(r, names, paths, func(q *fsm.QueueDetail, o object) {
 		by, _ := o.get(path)
 		if path == sortByTrouble {
-			by = troubleScore(o)
+			by = troubleScore(o, findingsOfQueue(found, q))
 		}
 		keyed = append(keyed, sortItem{queueNameOf(q), by})
 	})
@@ -130,6 +133,11 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 	if !noStats && (paths == nil || slices.ContainsFunc(paths, needsPagedOut)) {
 		pagedOut = h.broker.PagedOut()
 	}
+	var found *findings.List
+	wantsFindings := slices.Contains(paths, findingsColumn)
+	if wantsFindings {
+		found = h.monitor.Work()
+	}
 	// All ages refer to one instant, so that they can be compared.
 	now := time.Now()
 	for chunk := range slices.Chunk(names, queueChunkSize) {
@@ -156,6 +164,9 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 			}
 			if slices.Contains(paths, "ready_history") {
 				o = append(o, field{"ready_history", readyHistory(h.broker.History(), q.Serial)})
+			}
+			if wantsFindings {
+				o = append(o, field{findingsColumn, findingLabels(findingsOfQueue(found, &q))})
 			}
 			f(&q, o)
 		}
@@ -320,6 +331,17 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 		{"oldest_unacked_age", ageSecondsAt(now, q.OldestHeldMillis)},
 		{"last_error", orNull(q.Failure)},
 	}...)
+}
+
+// backlogFields returns the fields that say when a queue will be empty and why it has a backlog.
+func backlogFields(q *fsm.QueueDetail, rates *broker.Rates) object {
+	var drainTime any
+	seconds, drains := findings.DrainSeconds(q, rates)
+	if drains {
+		drainTime = seconds
+	}
+	state, text := findings.Backlog(q, rates)
+	return object{{"drain_time", drainTime}, {"backlog", state}, {"backlog_reason", text}}
 }
 
 // consumerCapacity returns 1 if a consumer could take a message now, and otherwise 0. In RabbitMQ,

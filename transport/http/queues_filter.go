@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -27,8 +28,8 @@ func (*backlogsParam) names() []string { return []string{"backlog"} }
 
 func (*backlogsParam) parse(query url.Values) (any, error) {
 	for _, value := range query["backlog"] {
-		if !slices.Contains(backlogStates, value) {
-			return nil, invalidParam("backlog", value, errors.New("must be one of "+strings.Join(backlogStates, ", ")))
+		if !slices.Contains(findings.BacklogStates, value) {
+			return nil, invalidParam("backlog", value, errors.New("must be one of "+strings.Join(findings.BacklogStates, ", ")))
 		}
 	}
 	return query["backlog"], nil
@@ -64,9 +65,9 @@ func (h *queueHandlers) filterQueues(r *request, names []fsm.ObjectName) []fsm.O
 }
 
 func (f *queueFilter) matches(q *fsm.QueueDetail, rates *broker.Rates) bool {
-	state, _ := diagnoseBacklog(q, rates)
+	state, _ := findings.Backlog(q, rates)
 	return lateSeconds(q, state) >= float64(f.lateSeconds) &&
-		(!f.failing || q.Jobs.Retrying > 0 || state == backlogFailing) &&
+		(!f.failing || q.Jobs.Retrying > 0 || state == findings.BacklogFailing) &&
 		(len(f.backlogs) == 0 || slices.Contains(f.backlogs, state))
 }
 
@@ -76,7 +77,7 @@ func lateSeconds(q *fsm.QueueDetail, state string) float64 {
 	switch {
 	case q.DelayQueue:
 		return ageSeconds(q.NextExpiryMillis)
-	case state == backlogStuck:
+	case state == findings.BacklogStuck:
 		return max(ageSeconds(q.OldestMillis), ageSeconds(q.StalledMillis))
 	}
 	return ageSeconds(q.OldestMillis)

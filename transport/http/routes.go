@@ -98,6 +98,11 @@ func (h *handlers) routes() []route {
 		change("POST", "cluster/leave", requireAdmin, h.cluster.leaveCluster,
 			"make a node leave the cluster").withBody(clusterBody).allowUnaudited(),
 
+		get("findings", requireManagement, h.findings.listFindings).
+			withOnlyParams(findingParams...).inPool(searchPool),
+		get("findings/{vhost}", requireVHostVisible, h.findings.listFindings).
+			withOnlyParams(findingParams...).inPool(searchPool),
+
 		list("queues", requireManagement, h.queues.listQueues).
 			withParams(queueParams...).withParams(lateParam, failingParam, backlogParam).inPool(searchPool),
 		list("queues/{vhost}", requireVHostVisible, h.queues.listQueues).

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/cron"
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -21,8 +22,6 @@ import (
 
 const (
 	nextRunsListed = 5
-	// overdueAfter is how late a run must be to be reported as overdue. It covers an election.
-	overdueAfter = 10 * time.Second
 )
 
 var scheduleActions = []string{"pause", "resume", "run"}
@@ -82,14 +81,14 @@ func getSchedule(r *request) (response, error) {
 func (r *request) scheduleObject(sc *shownSchedule) object {
 	runs, zone := []time.Time(nil), time.UTC
 	var warnings []cron.Warning
-	if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
+	plan, err := cron.Parse(sc.Cron, sc.Zone)
+	if err == nil {
 		warnings = plan.Warnings()
 		if zone = plan.Zone(); !sc.Paused {
 			runs = nextRuns(plan, &sc.ScheduleView)
 		}
 	}
-	// A schedule that is not paused and has no runs is one that this node cannot compute.
-	overdue := !sc.Paused && (len(runs) == 0 || time.Since(runs[0]) > overdueAfter)
+	overdue := findings.IsOverdue(&sc.ScheduleView, plan, time.Now())
 	return append(scheduleSettingFields(&sc.ScheduleView), object{
 		{"payload_bytes", len(sc.Body)}, {"content_hidden", !sc.mayRead}, {"can_change", sc.mayChange && r.hasVHostAccess(sc.VHost)},
 		{"next_runs", timesJSON(runs)}, {"overdue", overdue}, {"last_run", runJSON(&sc.Last, zone)},

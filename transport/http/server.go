@@ -6,6 +6,7 @@ import (
 	"net"
 	nethttp "net/http"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -35,6 +36,9 @@ type Server struct {
 	rates       rateTracker
 	crossOrigin nethttp.CrossOriginProtection
 
+	startMonitor sync.Once      // The first listener starts the monitor of the findings.
+	monitoring   sync.WaitGroup // waits for that monitor
+
 	// ctx is canceled by Close, which aborts long streams.
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -60,17 +64,22 @@ func New(cfg Config, b Broker) *Server {
 }
 
 // Open binds addr and serves plain HTTP in the background.
-func (s *Server) Open(addr string) (net.Addr, error) { return s.port.Listen(addr, nil) }
+func (s *Server) Open(addr string) (net.Addr, error) { return s.OpenTLS(addr, nil) }
 
 // OpenTLS binds addr and serves HTTPS in the background.
 func (s *Server) OpenTLS(addr string, cfg *tls.Config) (net.Addr, error) {
-	return s.port.Listen(addr, cfg)
+	bound, err := s.port.Listen(addr, cfg)
+	if err == nil {
+		s.startMonitor.Do(func() { s.monitoring.Go(func() { s.handlers.findings.monitor.Run(s.ctx) }) })
+	}
+	return bound, err
 }
 
 // Close stops accepting connections, lets running requests finish until ctx ends, and waits for the
 // server's goroutines.
 func (s *Server) Close(ctx context.Context) error {
 	s.cancel()
+	defer s.monitoring.Wait()
 	return s.port.Close(ctx)
 }
 

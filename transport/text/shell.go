@@ -1,17 +1,15 @@
-package output
+package text
 
 import (
 	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/triagemq/triagemq/transport/text"
 )
 
 // ShellWord quotes a value as one word of a command that the user can paste into a shell.
 func ShellWord(value string) string {
-	if text.Escape(value) != value {
+	if Escape(value) != value {
 		return dollarQuoted(value)
 	}
 	if value != "" && !strings.ContainsFunc(value, func(r rune) bool {

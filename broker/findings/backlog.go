@@ -1,9 +1,10 @@
-package http
+package findings
 
 import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -11,25 +12,26 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
-// These are the values of a queue's "backlog" field, which says why messages are waiting.
+// These are the values of a queue's "backlog" field. It describes the last few seconds, whether or
+// not anything is wrong, so it can change at any time. A finding says whether to act.
 const (
-	backlogNone       = ""            // no backlog, or delivery is imminent
-	backlogPaused     = "paused"      // the queue is paused
-	backlogNoConsumer = "no_consumer" // the queue has no consumers
-	backlogStuck      = "stuck"       // consumers hold messages and ack nothing
-	backlogFailing    = "failing"     // most deliveries fail or are redeliveries
-	backlogRetrying   = "retrying"    // failed jobs wait for their next attempt
-	backlogKept       = "kept"        // a queue of dead or deleted messages
-	backlogScheduled  = "scheduled"   // a delay queue, whose messages wait for their TTL
-	backlogLimited    = "limited"     // order or a limit holds back all ready messages
-	backlogSlow       = "slow"        // the backlog is growing
-	backlogCatchingUp = "catching_up" // the backlog is shrinking
+	BacklogNone       = ""            // no backlog, or delivery is imminent
+	BacklogPaused     = "paused"      // the queue is paused
+	BacklogNoConsumer = "no_consumer" // the queue has no consumers
+	BacklogStuck      = "stuck"       // consumers hold messages and ack nothing
+	BacklogFailing    = "failing"     // most deliveries fail or are redeliveries
+	BacklogRetrying   = "retrying"    // failed jobs wait for their next attempt
+	BacklogKept       = "kept"        // a queue of dead or deleted messages
+	BacklogScheduled  = "scheduled"   // a delay queue, whose messages wait for their TTL
+	BacklogLimited    = "limited"     // order or a limit holds back all ready messages
+	BacklogSlow       = "slow"        // the backlog is growing
+	BacklogCatchingUp = "catching_up" // the backlog is shrinking
 )
 
-// backlogStates lists the values other than backlogNone.
-var backlogStates = []string{
-	backlogPaused, backlogNoConsumer, backlogStuck, backlogFailing, backlogRetrying,
-	backlogKept, backlogScheduled, backlogLimited, backlogSlow, backlogCatchingUp,
+// BacklogStates lists the values other than BacklogNone.
+var BacklogStates = []string{
+	BacklogPaused, BacklogNoConsumer, BacklogStuck, BacklogFailing, BacklogRetrying,
+	BacklogKept, BacklogScheduled, BacklogLimited, BacklogSlow, BacklogCatchingUp,
 }
 
 // Consumers are stuck if they hold messages and have acked none for a number of seconds. They get
@@ -39,24 +41,34 @@ const (
 	stuckSeconds         = 30
 )
 
-// backlogFields returns the fields that say when a queue will be empty and why it has a backlog.
-func backlogFields(q *fsm.QueueDetail, rates *broker.Rates) object {
-	state, text := diagnoseBacklog(q, rates)
-	return object{{"drain_time", drainSeconds(q, rates)}, {"backlog", state}, {"backlog_reason", text}}
-}
-
-// drainSeconds estimates the time until the queue has no ready messages, at the current rate. It
-// returns nil if the backlog is not shrinking.
-func drainSeconds(q *fsm.QueueDetail, rates *broker.Rates) any {
+// DrainSeconds estimates the time until the queue has no ready messages, at the current rate. ok is
+// false if the backlog is not shrinking.
+func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok bool) {
 	switch {
 	case q.Ready == 0:
-		return 0
+		return 0, true
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
 	case rates.Ready >= 0 || !hasWorkers(q, rates) || q.Paused:
-		return nil
+		return 0, false
 	}
 	// The measured rate can include a burst, which the queue's own rate does not repeat.
-	return math.Ceil(max(float64(q.Ready)/-rates.Ready, float64(q.Scheduling.MillisForDeliveries(q.Limited))/1000))
+	limitSeconds := float64(q.Scheduling.MillisForDeliveries(q.Limited)) / 1000
+	return math.Ceil(max(float64(q.Ready)/-rates.Ready, limitSeconds)), true
+}
+
+// storesDeadLetters reports whether the ready messages of a queue are dead letters. A majority is
+// enough, because the count of dead letters lags in a large queue that is growing.
+func storesDeadLetters(q *fsm.QueueDetail) bool {
+	return q.Name == fsm.DeadQueue || q.DeadStored > q.Jobs.Ready
+}
+
+// JournalPrefix begins the names of the queues in which import-from records its progress.
+const JournalPrefix = "import-from."
+
+// keepsMessages reports whether messages are meant to wait in the queue.
+func (q *queueFacts) keepsMessages() bool {
+	isOwn := fsm.IsOwnQueue(q.Name) || strings.HasPrefix(q.Name, JournalPrefix)
+	return isOwn || q.DelayQueue || q.Consumers == 0 && storesDeadLetters(&q.QueueDetail)
 }
 
 // hasWorkers reports whether the queue has consumers, or clients that poll it as Laravel's do. A
@@ -66,25 +78,23 @@ func hasWorkers(q *fsm.QueueDetail, rates *broker.Rates) bool {
 	return q.Consumers > 0 || q.Held > 0 || polled > 0
 }
 
-// diagnoseBacklog returns the queue's backlog state and a human-readable explanation.
-func diagnoseBacklog(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
+// Backlog returns the queue's backlog state and a human-readable explanation.
+func Backlog(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
 	switch {
 	case q.Paused:
-		return backlogPaused, "the queue is paused"
+		return BacklogPaused, "the queue is paused"
 	case q.DelayQueue:
-		return backlogScheduled, "this is a delay queue: its messages wait for their TTL and then move to another queue"
+		return BacklogScheduled, "this is a delay queue: its messages wait for their TTL and then move to another queue"
 	case q.Ready == 0 || q.Consumers > 0:
 		return diagnoseWorkers(q, rates)
-	// A majority is enough, because the count of dead letters lags in a large queue that is
-	// growing.
-	case q.Name == fsm.DeadQueue || q.DeadStored > q.Jobs.Ready:
-		return backlogKept, "dead letters stay here until you replay or delete them"
+	case storesDeadLetters(q):
+		return BacklogKept, "dead letters stay here until you replay or delete them"
 	case q.Name == fsm.DeletedQueue:
-		return backlogKept, "deleted messages stay here for ten minutes"
+		return BacklogKept, "deleted messages stay here for ten minutes"
 	case hasWorkers(q, rates):
 		return diagnoseWorkers(q, rates)
 	}
-	return backlogNoConsumer, "the queue has no consumers"
+	return BacklogNoConsumer, "the queue has no consumers"
 }
 
 // diagnoseWorkers diagnoses a queue that has workers or no ready messages. q.Held counts the
@@ -96,36 +106,39 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	acked := rates.Counts[fsm.AckCount] + rates.Counts[fsm.DeliverNoAckCount] + rates.Counts[fsm.GetNoAckCount]
 	delivered := rates.Counts[fsm.DeliverCount] + rates.Counts[fsm.GetCount]
 	failed := rates.Counts[fsm.FailCount]
-	stalled := ageSeconds(q.StalledMillis)
+	stalled := 0.0
+	if q.StalledMillis != 0 {
+		stalled = max(time.Since(time.UnixMilli(q.StalledMillis)).Seconds(), 0)
+	}
 	// The rates are a few seconds old, so they do not show work that has only just begun.
 	justBegun := q.StalledMillis != 0 && stalled < stuckBlockingSeconds
 	renewing := q.Held > 0 && time.Now().UnixMilli() < q.RenewingUntilMillis
 	deliverable := q.Ready - q.Limited
 	switch {
 	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0 && !renewing:
-		return backlogStuck, fmt.Sprintf("consumers hold every message (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
+		return BacklogStuck, fmt.Sprintf("consumers hold every message (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
 	case stalled >= stuckSeconds && failed == 0 && deliverable == 0 && !renewing && unackedMayBlock(q):
-		return backlogStuck, fmt.Sprintf("consumers hold every message that the limits allow (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
+		return BacklogStuck, fmt.Sprintf("consumers hold every message that the limits allow (%d unacked) and have acknowledged none for %.0f seconds", q.Held, stalled)
 	case deliverable == 0 && q.Jobs.Retrying > 0:
-		return backlogRetrying, retryingText(q)
+		return BacklogRetrying, retryingText(q)
 	case deliverable > 0 && !q.Takes && acked+delivered+failed == 0 && !justBegun && !renewing:
-		return backlogStuck, fmt.Sprintf("consumers cannot take more messages (%d unacked) and have acknowledged none in the last few seconds", q.Held)
+		return BacklogStuck, fmt.Sprintf("consumers cannot take more messages (%d unacked) and have acknowledged none in the last few seconds", q.Held)
 	case failed > acked && q.Consumers+q.Ready+q.Held > 0:
-		return backlogFailing, fmt.Sprintf("most deliveries fail: %.1f/s failed, %.1f/s acknowledged", failed, acked) + lastErrorSuffix(q)
+		return BacklogFailing, fmt.Sprintf("most deliveries fail: %.1f/s failed, %.1f/s acknowledged", failed, acked) + lastErrorSuffix(q)
 	case q.Ready == 0:
-		return backlogNone, ""
+		return BacklogNone, ""
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2 && acked <= delivered/2:
-		return backlogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
+		return BacklogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
 	case deliverable == 0:
-		return backlogLimited, "order or a limit holds back every ready message, so more consumers would not help"
+		return BacklogLimited, "order or a limit holds back every ready message, so more consumers would not help"
 	case q.Jobs.Retrying > 0 && (acked == 0 || rates.Ready == 0):
-		return backlogRetrying, retryingText(q)
+		return BacklogRetrying, retryingText(q)
 	case rates.Ready > 0:
-		return backlogSlow, fmt.Sprintf("consumers are falling behind: %.1f/s in, %.1f/s out", in, out) + retryingSuffix(q)
+		return BacklogSlow, fmt.Sprintf("consumers are falling behind: %.1f/s in, %.1f/s out", in, out) + retryingSuffix(q)
 	case rates.Ready < 0:
-		return backlogCatchingUp, fmt.Sprintf("consumers are catching up: %.1f/s in, %.1f/s out", in, out) + retryingSuffix(q)
+		return BacklogCatchingUp, fmt.Sprintf("consumers are catching up: %.1f/s in, %.1f/s out", in, out) + retryingSuffix(q)
 	}
-	return backlogNone, ""
+	return BacklogNone, ""
 }
 
 // unackedMayBlock reports whether the unacked messages can be the reason why others are limited. If

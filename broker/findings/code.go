@@ -1,0 +1,63 @@
+package findings
+
+// Code identifies the kind of a finding for scripts and alerts. Codes are only ever added. The
+// codes of broker.WarningCode are also used.
+type Code string
+
+// These are the codes of findings about queues.
+const (
+	NotAdvancing      Code = "not_advancing"
+	NoConsumer        Code = "no_consumer"
+	Stuck             Code = "stuck"
+	LongJob           Code = "long_job"
+	Slow              Code = "slow"
+	Spike             Code = "spike"
+	LimitTooLow       Code = "limit_too_low"
+	Failing           Code = "failing"
+	NeverDeleted      Code = "never_deleted"
+	KeyBlocked        Code = "key_blocked"
+	Paused            Code = "paused"
+	PausedKeys        Code = "paused_keys"
+	Postponed         Code = "postponed"
+	ReindexPaused     Code = "reindex_paused"
+	DeadLetters       Code = "dead_letters"
+	InvalidFilter     Code = "invalid_filter"
+	UnusedSettings    Code = "unused_settings"
+	UnusedCap         Code = "unused_cap"
+	AutoAck           Code = "auto_ack"
+	UnlimitedPrefetch Code = "unlimited_prefetch"
+)
+
+// These are the codes of findings about streams.
+const (
+	StreamStalled   Code = "stream_stalled"
+	StreamBehind    Code = "stream_behind"
+	StreamAtRisk    Code = "stream_at_risk"
+	StreamMissed    Code = "stream_missed"
+	StreamUnbounded Code = "stream_unbounded"
+)
+
+// These are the codes of findings about schedules.
+const (
+	ScheduleNoTarget     Code = "schedule_no_target"
+	ScheduleNotPermitted Code = "schedule_not_permitted"
+	ScheduleFailing      Code = "schedule_failing"
+	ScheduleOverdue      Code = "schedule_overdue"
+	ScheduleAmbiguous    Code = "schedule_ambiguous"
+	ScheduleCorrected    Code = "schedule_corrected"
+)
+
+// These are the codes of findings about virtual hosts and nodes.
+const (
+	QuotaFilling     Code = "quota_filling"
+	QuotaWarning     Code = "quota_warning"
+	QuotaReached     Code = "quota_reached"
+	QuotasExceedNode Code = "quotas_exceed_node"
+	DiskFilling      Code = "disk_filling"
+	Certificate      Code = "certificate"
+	Versions         Code = "versions"
+	ZoneDataDiffers  Code = "zone_data_differs"
+	ZoneDataOld      Code = "zone_data_old"
+	ZoneDataUnknown  Code = "zone_data_unknown"
+	ZoneDataUnusable Code = "zone_data_unusable"
+)

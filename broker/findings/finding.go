@@ -1,0 +1,171 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// Severity says how urgent a finding is. A higher value is more urgent.
+type Severity uint8
+
+// These are the severities.
+const (
+	Info     Severity = iota // may be normal
+	Warning                  // someone should investigate today
+	Critical                 // publishers are blocked, or messages are at risk now
+)
+
+// String returns the name of the severity in the management API and the metrics.
+func (s Severity) String() string { return [...]string{"info", "warning", "critical"}[s] }
+
+// Kind is the kind of the object that a finding is about.
+type Kind string
+
+// These are the kinds of objects.
+const (
+	KindCluster  Kind = "cluster"
+	KindNode     Kind = "node"
+	KindVHost    Kind = "vhost"
+	KindQueue    Kind = "queue"
+	KindStream   Kind = "stream"
+	KindExchange Kind = "exchange"
+	KindSchedule Kind = "schedule"
+)
+
+// Object names what a finding is about. VHost is empty for a node and the cluster, and Name is
+// empty for the cluster.
+type Object struct {
+	Kind        Kind
+	VHost, Name string
+}
+
+// Finding is one thing that is wrong. It is immutable.
+type Finding struct {
+	Code     Code
+	Severity Severity
+	Object
+	// Part distinguishes findings with the same code and object. It is a stream's consumer name, a
+	// quota, a listener, a topic or the reason of dead letters, and never comes from a message.
+	Part string
+	// Label is a few words for a badge, such as "no consumers".
+	Label string
+	// Since is when the cause began, or else when this node first noticed it.
+	Since time.Time
+
+	// ReadQueue is the queue or stream that a user must be allowed to read to get the full
+	// description. It is empty if there is only one description.
+	ReadQueue string
+	// MonitorsOnly is set if the finding reveals the resources of nodes or the use of other virtual
+	// hosts.
+	MonitorsOnly bool
+
+	variant string // distinguishes findings further, and may come from a message
+	// describe is called only for findings that are displayed, so that 50,000 findings stay small.
+	// It must not refer to anything that changes later.
+	describe func(d *Description)
+}
+
+// Description explains a finding. Its texts start in lower case and have no final period. They
+// contain names and texts from clients, which are not escaped.
+type Description struct {
+	Summary  string
+	Impact   string // on clients and messages
+	Actions  []Action
+	Evidence []Fact
+
+	mayRead bool // the texts may include keys, errors and consumer names
+}
+
+// Action is a step that the operator can take. If it has a command, Text introduces it.
+type Action struct {
+	Text    string
+	Command *Command
+}
+
+// Command is a command line of the CLI.
+type Command struct {
+	Name  string   // such as "queue resume"
+	Args  []string // positional arguments
+	Flags []string // alternating names and values
+}
+
+// Fact is one measurement or name on which a finding rests. Its value is a string, an integer or a
+// float64.
+type Fact struct {
+	Name  string
+	Value any
+}
+
+// Describe explains the finding. mayRead says whether the user may read ReadQueue.
+func (f *Finding) Describe(mayRead bool) Description {
+	d := Description{mayRead: mayRead}
+	f.describe(&d)
+	return d
+}
+
+func (d *Description) summarize(format string, args ...any) { d.Summary = fmt.Sprintf(format, args...) }
+
+func (d *Description) fact(name string, value any) {
+	d.Evidence = append(d.Evidence, Fact{Name: name, Value: value})
+}
+
+func (d *Description) advise(text string) { d.Actions = append(d.Actions, Action{Text: text}) }
+
+func (d *Description) suggest(text string, c *Command) {
+	d.Actions = append(d.Actions, Action{Text: text, Command: c})
+}
+
+// command returns a command whose first argument is the object.
+func (o Object) command(name string, moreArgs ...string) *Command {
+	c := &Command{Name: name, Args: append([]string{o.Name}, moreArgs...)}
+	if o.VHost != "/" {
+		c.Flags = []string{"vhost", o.VHost}
+	}
+	return c
+}
+
+// with puts flags in front of those that the command has.
+func (c *Command) with(flags ...string) *Command {
+	c.Flags = append(flags, c.Flags...)
+	return c
+}
+
+// String names the object in a sentence, with its virtual host unless that is the default one.
+func (o Object) String() string {
+	switch {
+	case o.Kind == KindVHost:
+		return "virtual host " + o.Name
+	case o.VHost == "/" || o.VHost == "":
+		return string(o.Kind) + " " + o.Name
+	}
+	return string(o.Kind) + " " + o.Name + " in virtual host " + o.VHost
+}
+
+// identity is what stays the same while a finding lasts.
+type identity struct {
+	code Code
+	Object
+	part, variant string
+}
+
+func (f *Finding) identity() identity { return identity{f.Code, f.Object, f.Part, f.variant} }
+
+// Compare orders findings as they are displayed: the most urgent first, then those about the whole
+// cluster, and then by name. The order does not change while the findings last.
+func Compare(a, b *Finding) int {
+	return cmp.Or(
+		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Part, b.Part),
+		cmp.Compare(a.variant, b.variant), cmp.Compare(a.Kind, b.Kind),
+	)
+}
+
+// rank puts the cause of an object's backlog before its consequences and its settings.
+func (f *Finding) rank() int {
+	switch f.Code {
+	case DeadLetters, UnusedSettings, AutoAck, UnlimitedPrefetch:
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,139 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+)
+
+// nodeFacts holds the answers of all nodes.
+type nodeFacts struct {
+	status  broker.ClusterStatus
+	details []broker.NodeDetails
+}
+
+// nodeExaminer applies the rules for the cluster and its nodes.
+type nodeExaminer struct {
+	disks  memories[string, trend] // by server ID; the level is the negative of the room
+	stored trend                   // the bytes of all virtual hosts
+}
+
+// nodesSummary holds what the rules for work need to know about the nodes.
+type nodesSummary struct {
+	hasAlarm bool
+	diskRoom int64 // the bytes that the fullest node can store before its disk alarm
+}
+
+func nodeObject(name string) Object {
+	if name == "" {
+		return Object{Kind: KindCluster}
+	}
+	return Object{Kind: KindNode, Name: name}
+}
+
+func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (summary nodesSummary) {
+	for _, w := range facts.status.Warnings {
+		addWarning(r, &facts.status, w)
+		summary.hasAlarm = summary.hasAlarm || w.Code == broker.WarnAlarm
+	}
+	checkVersions(r, facts.status.Nodes)
+	checkZoneData(r, facts.status.Nodes, work.usesTimeZones)
+	for _, n := range facts.details {
+		for _, c := range n.Certificates {
+			checkCertificate(r, n.Name, c)
+		}
+	}
+	checkCapacity(r, facts.details, work.usage)
+	summary.diskRoom = e.checkDisks(r, facts.details, work.usage)
+	return summary
+}
+
+// addWarning turns a warning of the cluster status into a finding. The status decides these itself,
+// because it must work without a login and without a quorum.
+func addWarning(r *round, status *broker.ClusterStatus, w broker.Warning) {
+	f := &Finding{Code: Code(w.Code), Severity: Critical, Object: nodeObject(w.Node)}
+	f.Label = strings.ReplaceAll(string(w.Code), "_", " ")
+	switch w.Code {
+	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
+		f.Severity = Warning
+	case broker.WarnUnreachable:
+		i := slices.IndexFunc(status.Nodes, func(n broker.NodeStatus) bool { return n.ID == w.Node })
+		if i >= 0 && status.Nodes[i].LastContactMillis != nil {
+			f.Since = r.now.Add(-time.Duration(*status.Nodes[i].LastContactMillis) * time.Millisecond)
+		}
+	}
+	quorum := status.Quorum
+	r.add(f, func(d *Description) {
+		d.Summary, d.Impact = w.Text, w.Means
+		d.advise(w.Do)
+		d.fact("voters", quorum.Voters)
+		d.fact("voters_reachable", quorum.Reachable)
+	})
+}
+
+// groupsText returns a text such as "0.4.0 on n1, n2; 0.5.0 on n3".
+func groupsText(nodes map[string][]string) string {
+	var parts []string
+	for _, value := range slices.Sorted(maps.Keys(nodes)) {
+		parts = append(parts, value+" on "+strings.Join(nodes[value], ", "))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func checkVersions(r *round, nodes []broker.NodeStatus) {
+	versions := map[string][]string{}
+	for _, n := range nodes {
+		if n.Version != "" { // It is unknown for a node that has been down since this one started.
+			versions[n.Version] = append(versions[n.Version], n.ID)
+		}
+	}
+	if len(versions) < 2 {
+		return
+	}
+	f := &Finding{Code: Versions, Severity: Warning, Object: nodeObject(""), Label: "mixed versions"}
+	r.add(f, func(d *Description) {
+		d.Summary = "nodes run different versions: " + groupsText(versions)
+		d.Impact = "messages are safe, but new features stay disabled until every node is upgraded"
+		d.advise("finish the upgrade, one node at a time")
+		d.fact("versions", groupsText(versions))
+	})
+}
+
+const (
+	certificateWarning  = 30 * 24 * time.Hour
+	certificateCritical = 24 * time.Hour
+)
+
+// checkCertificate reports a listener whose certificates expire soon or cannot be read.
+func checkCertificate(r *round, node string, c broker.Certificate) {
+	until := r.now.Add(certificateWarning)
+	for _, file := range []broker.CertificateFile{c.Own, c.Authorities} {
+		expiring := file.Before(until)
+		if len(expiring) == 0 && file.Error == "" {
+			continue
+		}
+		f := &Finding{Code: Certificate, Severity: Warning, Object: nodeObject(node), Part: c.Protocol, Label: "certificate"}
+		problem, end := "cannot be read: "+file.Error, time.Time{}
+		if len(expiring) > 0 {
+			end = slices.MinFunc(expiring, time.Time.Compare)
+			problem = fmt.Sprintf("expires within 30 days, on %s UTC", end.UTC().Format(time.DateTime))
+			f.Since = end.Add(-certificateWarning)
+		}
+		// A file of authorities often keeps an old certificate beside its successor.
+		if file.Path == c.Own.Path && len(expiring) > 0 && end.Sub(r.now) < certificateCritical {
+			f.Severity = Critical
+		}
+		r.add(f, func(d *Description) {
+			d.summarize("a certificate of node %s for %s %s", node, c.Protocol, problem)
+			d.Impact = "clients that use TLS cannot connect after the certificate expires"
+			d.advise("replace " + cmp.Or(file.Path, "the certificate") + "; the node reloads it automatically")
+			d.fact("file", file.Path)
+		})
+		return
+	}
+}

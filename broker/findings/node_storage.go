@@ -1,0 +1,124 @@
+package findings
+
+import (
+	"math"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// roomUnknown stands for the room on a disk whose free space is not known.
+const roomUnknown = math.MaxInt64
+
+// checkDisks reports the nodes whose disk alarm is near, and returns the least room that any has.
+func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []broker.VHostUsage) (leastRoom int64) {
+	defer e.disks.endRound()
+	var storedBytes int64
+	for _, u := range usage {
+		storedBytes += u.Bytes.Used
+	}
+	e.stored.record(r.now, reading{level: storedBytes}, storageHorizon)
+	leastRoom = roomUnknown
+	for _, n := range nodes {
+		disk := e.disks.of(n.Node)
+		if !n.Running || n.DiskFree <= 0 {
+			continue
+		}
+		room := n.DiskFree - n.DiskLimit
+		leastRoom = min(leastRoom, room)
+		disk.record(r.now, reading{level: -room}, storageHorizon)
+		growth, steady := e.diskGrowth(disk)
+		left, soon := forecast(growth, room, r.had(nodeObject(n.Name), "", DiskFilling))
+		if steady && soon && !n.DiskAlarm {
+			addDiskFilling(r, n.Name, room, left)
+		}
+	}
+	return leastRoom
+}
+
+// diskGrowth returns how fast a disk loses room. The Raft log, snapshots and other programs use
+// space for minutes at a time, so until the trend is complete, only what messages explain counts.
+func (e *nodeExaminer) diskGrowth(disk *trend) (_ change, steady bool) {
+	growth, steady := disk.steadyGrowth()
+	if growth.span >= storageHorizon*9/10 {
+		return growth, steady
+	}
+	stored, storedSteady := e.stored.steadyGrowth()
+	// Every queued byte also raises the threshold of the disk alarm by one byte.
+	growth.level = min(growth.level, int64(2*stored.growth()*growth.span.Seconds()))
+	return growth, steady && storedSteady
+}
+
+func addDiskFilling(r *round, node string, room int64, left time.Duration) {
+	f := &Finding{Code: DiskFilling, Severity: Warning, Object: nodeObject(node), Label: "disk filling", MonitorsOnly: true}
+	r.add(f, func(d *Description) {
+		d.summarize("at the current rate, node %s will raise a disk alarm in about %s (%s left)",
+			node, phrase.Duration(left), phrase.Size(room))
+		d.Impact = "a disk alarm blocks publishers on all nodes"
+		d.suggest("give the node more disk space, or let the consumers catch up. To find the growing queues, run",
+			&Command{Name: "top"})
+		d.suggest("if a stream is growing, lower its retention with a policy. To see the streams, run",
+			&Command{Name: "stream list"})
+		d.fact("bytes_left", room)
+		d.fact("seconds_left", seconds(left))
+	})
+}
+
+// messageMemoryBytes is the memory that a message takes after its body has been written to disk.
+const messageMemoryBytes = 100
+
+// capacity returns the value of a storage quota at which a node would raise an alarm, or false if
+// that is unknown. used is what all virtual hosts use of that quota now.
+func capacity(n *broker.NodeDetails, quota string, used int64) (int64, bool) {
+	if quota == command.QuotaMessages {
+		return n.MemLimit / messageMemoryBytes, n.Running && n.MemLimit > 0
+	}
+	room := (n.DiskFree - n.DiskLimit) / 2
+	return max(used+room, 0), n.Running && n.DiskFree > 0
+}
+
+// checkCapacity reports storage quotas that add up to more than the smallest node holds.
+func checkCapacity(r *round, nodes []broker.NodeDetails, usage []broker.VHostUsage) {
+	for i, quota := range []string{command.QuotaBytes, command.QuotaMessages} {
+		var used, promised int64
+		for _, u := range usage {
+			use := u.Quotas()[i]
+			used += use.Used
+			promised += min(max(use.Limit, 0), math.MaxInt64-promised)
+		}
+		smallest, holds := "", int64(math.MaxInt64)
+		for _, n := range nodes {
+			c, known := capacity(&n, quota, used)
+			if known && c < holds {
+				smallest, holds = n.Name, c
+			}
+		}
+		if promised > holds {
+			addQuotasExceedNode(r, smallest, quota, promised, holds)
+		}
+	}
+}
+
+func addQuotasExceedNode(r *round, node, quota string, promised, holds int64) {
+	resource := "disk space"
+	if quota == command.QuotaMessages {
+		resource = "memory"
+	}
+	// The object is the cluster, because equal nodes take turns at being the smallest.
+	f := &Finding{
+		Code: QuotasExceedNode, Severity: Warning, Object: nodeObject(""), Part: quota, Label: "quotas too high",
+		MonitorsOnly: true,
+	}
+	r.add(f, func(d *Description) {
+		d.summarize("the %s quotas add up to %s, but node %s has %s for about %s",
+			quota, FormatQuota(quota, promised), node, resource, FormatQuota(quota, holds))
+		d.Impact = "virtual hosts that stay within their quotas can still raise an alarm, which blocks all publishers"
+		d.suggest("lower the quotas, or give the nodes more "+resource+". To see the quotas, run",
+			&Command{Name: "vhost quota list"})
+		d.fact("node", node)
+		d.fact("quotas", promised)
+		d.fact("capacity", holds)
+	})
+}

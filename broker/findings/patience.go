@@ -1,0 +1,30 @@
+package findings
+
+import "time"
+
+const (
+	// lateAfterDefault is how long work may wait, unless the policy setting late-after says
+	// otherwise. It is long enough for consumers to restart, and short enough for someone who is
+	// looking into an incident.
+	lateAfterDefault = 15 * time.Second
+	// patienceMax limits how long a job may take because earlier jobs took long.
+	patienceMax = 15 * time.Minute
+)
+
+func (q *queueFacts) lateAfter() time.Duration {
+	if q.work.LateAfterMillis == 0 {
+		return lateAfterDefault
+	}
+	return time.Duration(q.work.LateAfterMillis) * time.Millisecond
+}
+
+// patience returns how long a job may take before it counts as hung. The broker cannot tell a hung
+// job from a long one, except by the jobs that have finished. Without them, a queue whose jobs all
+// take a minute would be reported anew for each job.
+func patience(lateAfter, longestFinished time.Duration) time.Duration {
+	if longestFinished == 0 {
+		return lateAfter
+	}
+	// The job may have lasted for another interval after the last round that saw it.
+	return max(lateAfter, min(2*(longestFinished+workInterval), patienceMax))
+}

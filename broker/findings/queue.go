@@ -1,0 +1,152 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// queueMemory is what the rules remember of a queue for as long as it is not idle.
+type queueMemory struct {
+	backlog trend
+
+	// These are the queue's counters in the last round, and the rounds in which they last rose.
+	finished, failed, redelivered uint64
+	finishedMillis, failedMillis  int64
+	seenMillis                    int64 // the last round
+	leasedMillis                  int64 // the last round that saw a lease
+	// deliverableMillis is the round since which some message has always waited only for a worker.
+	deliverableMillis int64
+
+	oldestJobMillis int64         // delivery of the job that had been unacked the longest
+	longestFinished time.Duration // of the jobs that were seen to end with an ack
+
+	blockers memories[store.ID, int64] // the round that first saw each failing job block its key
+}
+
+// queueCase is the examination of one queue in one round.
+type queueCase struct {
+	*round
+	*queueFacts
+	memory *queueMemory
+	object Object
+}
+
+// examineQueue applies the rules to a queue.
+func examineQueue(r *round, q *queueFacts, memory *queueMemory, hasAlarm bool) {
+	c := &queueCase{round: r, queueFacts: q, memory: memory, object: Object{KindQueue, q.VHost, q.Name}}
+	c.remember()
+	c.checkSettings()
+	c.checkConsumers()
+	if q.Postponed > 0 {
+		addPostponed(r, c.object, q.Name, q.Postponed, hasAlarm)
+	}
+	if q.Keys.Reindexing && hasAlarm {
+		c.addReindexPaused()
+		return
+	}
+	if q.Paused {
+		c.addPaused()
+	}
+	isFailing := c.checkNeverDeleted() || c.checkFailures()
+	if q.Paused || q.keepsMessages() {
+		return
+	}
+	hasPausedKeys, hasBlockedKeys := c.checkPausedKeys(), c.checkBlockedKeys()
+	c.checkProgress(isFailing, hasPausedKeys || hasBlockedKeys)
+}
+
+// remember updates the memory from this round's facts.
+func (c *queueCase) remember() {
+	m, counts, nowMillis := c.memory, &c.Meter.Counts, c.now.UnixMilli()
+	m.backlog.record(c.now, reading{level: int64(c.Ready), arrived: int64(counts[fsm.PublishCount])}, backlogHorizon)
+
+	finished := counts[fsm.AckCount] + counts[fsm.DeliverNoAckCount] + counts[fsm.GetNoAckCount]
+	failed, redelivered := counts[fsm.FailCount], counts[fsm.RedeliverCount]
+	if m.seenMillis != 0 && finished > m.finished {
+		m.finishedMillis = nowMillis
+	}
+	if m.seenMillis != 0 && failed > m.failed {
+		m.failedMillis = nowMillis
+	}
+	oldestJobMillis := int64(0)
+	if len(c.work.Unacked) > 0 {
+		oldestJobMillis = c.work.Unacked[0].HeldMillis
+	}
+	oldestJobEnded := m.oldestJobMillis != 0 && m.oldestJobMillis != oldestJobMillis
+	if oldestJobEnded && finished > m.finished && failed == m.failed && redelivered == m.redelivered {
+		m.longestFinished = max(m.longestFinished, time.Duration(m.seenMillis-m.oldestJobMillis)*time.Millisecond)
+	}
+	m.finished, m.failed, m.redelivered = finished, failed, redelivered
+	m.seenMillis, m.oldestJobMillis = nowMillis, oldestJobMillis
+
+	if c.work.Leased > 0 {
+		m.leasedMillis = nowMillis
+	}
+	if c.Ready == c.Limited {
+		m.deliverableMillis = 0
+	} else if m.deliverableMillis == 0 {
+		m.deliverableMillis = nowMillis
+	}
+}
+
+// report adds a finding about the queue.
+func (c *queueCase) report(code Code, severity Severity, label string, sinceMillis int64, describe func(*Description)) {
+	f := &Finding{Code: code, Severity: severity, Object: c.object, Label: label, ReadQueue: c.Name}
+	if sinceMillis != 0 {
+		f.Since = time.UnixMilli(sinceMillis)
+	}
+	c.add(f, describe)
+}
+
+func (c *queueCase) was(codes ...Code) bool { return c.had(c.object, "", codes...) }
+
+func (c *queueCase) patience() time.Duration {
+	return patience(c.lateAfter(), c.memory.longestFinished)
+}
+
+// finishedWithin reports whether a job has succeeded within the given time.
+func (c *queueCase) finishedWithin(d time.Duration) bool {
+	millis := max(c.work.AckedMillis, c.memory.finishedMillis)
+	return millis != 0 && c.age(millis) < d
+}
+
+// probedJobs returns the unacked and the returned messages that the view has examined.
+func (c *queueCase) probedJobs() []fsm.JobView { return slices.Concat(c.work.Unacked, c.work.Returned) }
+
+// depth holds the numbers that most descriptions mention. A description captures it instead of the
+// queue's facts, which are much larger.
+type depth struct {
+	Object
+	ready, limited, unacked, consumers int
+	oldest                             time.Duration
+}
+
+func (c *queueCase) depth() depth {
+	return depth{
+		Object: c.object, ready: c.Ready, limited: c.Limited, unacked: c.Held, consumers: c.Consumers,
+		oldest: c.age(c.work.OldestMillis),
+	}
+}
+
+func (b depth) readyText() string {
+	switch {
+	case b.ready == 0:
+		return "no ready messages"
+	case b.limited > 0:
+		return fmt.Sprintf("%s ready, %d of them held back by order or a limit", messages(b.ready), b.limited)
+	}
+	return fmt.Sprintf("%s ready, oldest %s", messages(b.ready), phrase.Duration(b.oldest))
+}
+
+func (b depth) addEvidence(d *Description) {
+	d.fact("ready", b.ready)
+	d.fact("limited", b.limited)
+	d.fact("unacked", b.unacked)
+	d.fact("consumers", b.consumers)
+	d.fact("oldest_seconds", seconds(b.oldest))
+}

@@ -1,0 +1,181 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// This file has the findings about jobs that fail.
+
+const (
+	// outageJobsMin is the number of failing jobs from which they probably have a common cause.
+	outageJobsMin = 5
+	// repeatedFailuresMin is the number of failures from which a job is unlikely to succeed soon.
+	repeatedFailuresMin = 3
+	// failuresLinger is how long a finding outlasts the last failure while the queue has jobs. A
+	// failing job is invisible to the probes for part of each attempt.
+	failuresLinger = 30 * time.Second
+	// receiversLinger is how long the SQS receivers of a queue count as present after a lease.
+	receiversLinger = time.Minute
+)
+
+// checkFailures reports jobs that fail, and whether it did.
+func (c *queueCase) checkFailures() bool {
+	failed, mostFailures := 0, 0
+	for _, job := range c.probedJobs() {
+		if job.Failures > 0 && job.ReceivedMillis == 0 {
+			failed++
+			mostFailures = max(mostFailures, job.Failures)
+		}
+	}
+	hasJobs := c.Ready+c.Held > 0 && c.work.Leased == 0
+	failsNow := hasJobs && c.memory.failedMillis != 0 && c.age(c.memory.failedMillis) < failuresLinger
+	// A job that is requeued without a back-off never counts as retrying.
+	loops := mostFailures >= repeatedFailuresMin && (failsNow || c.Held > 0)
+	continues := c.was(Failing) && (failsNow || failed > 0 && c.Held > 0)
+	if c.Jobs.Retrying == 0 && !loops && !continues || c.keepsMessages() && c.Jobs.Retrying == 0 {
+		return false
+	}
+	f := failures{
+		depth: c.depth(), retrying: c.Jobs.Retrying, jobs: max(c.Jobs.Retrying, failed, 1), lastError: c.Failure,
+		succeeds: c.finishedWithin(c.patience()), ordered: c.hasSetting("key-ordered"), place: c.retryPlace(),
+	}
+	// A busy queue nearly always has a few jobs that failed once or twice.
+	finished := c.memory.backlog.over(backlogHorizon)
+	isBackground := mostFailures < repeatedFailuresMin && f.succeeds && int64(f.jobs)*100 < finished.arrived
+	severity := Warning
+	if isBackground {
+		severity = Info
+	}
+	c.report(Failing, severity, f.label(), 0, f.describe)
+	return true
+}
+
+// retryPlace returns the queue or delayed exchange in which most of the retrying jobs wait.
+func (c *queueCase) retryPlace() string {
+	here, place, most := c.Jobs.Retrying, c.Name, 0
+	for _, p := range c.WaitingIn {
+		if !p.Retrying {
+			continue
+		}
+		here -= p.Messages
+		if p.Messages > most {
+			place, most = p.Queue, p.Messages
+		}
+	}
+	if most > here {
+		return place
+	}
+	return c.Name
+}
+
+// failures describes the failing jobs of a queue.
+type failures struct {
+	depth
+	retrying, jobs    int
+	succeeds, ordered bool
+	lastError, place  string
+}
+
+func (f failures) label() string {
+	switch {
+	case f.jobs == 1:
+		return "one job failing"
+	case f.jobs < outageJobsMin:
+		return "few jobs failing"
+	case f.succeeds:
+		return "some jobs failing"
+	}
+	return "all jobs failing"
+}
+
+func (f failures) describe(d *Description) {
+	d.summarize("%s is retrying %s", f.Object, phrase.Count(f.jobs, "failed job"))
+	d.addLastError(f.lastError)
+	switch {
+	case f.jobs < outageJobsMin:
+		d.Impact = "when only a few jobs fail, the cause is usually in the job itself (a poison message), unless " +
+			"the error names a dependency. The jobs are kept and retried"
+	case f.succeeds:
+		d.Impact = "other jobs succeed, so the cause is probably in these jobs (poison messages) or in a " +
+			"dependency that only they need. The jobs are kept and retried"
+	default:
+		d.Impact = "no job has succeeded recently, so a dependency of the consumers is probably down. The jobs " +
+			"are kept and retried"
+	}
+	if f.ordered {
+		d.Impact += ". Each of them holds back the later jobs of its key"
+	}
+	list := Object{KindQueue, f.VHost, f.place}.command("message list")
+	switch {
+	case f.retrying == 0:
+		list.with("failures", "1")
+	case f.place == f.Name:
+		list.with("state", "retrying")
+	}
+	d.suggest("look at the jobs and fix the cause", list)
+	d.fact("failing", f.jobs)
+	d.fact("retrying", f.retrying)
+	f.addEvidence(d)
+}
+
+// hasReceivers reports whether SQS clients have recently taken messages.
+func (c *queueCase) hasReceivers() bool {
+	millis := c.memory.leasedMillis
+	for _, job := range c.work.Returned {
+		millis = max(millis, job.ReceivedMillis)
+	}
+	return millis != 0 && c.age(millis) < max(receiversLinger, c.lateAfter())
+}
+
+// checkNeverDeleted reports SQS messages that are received again and again, and whether it did. One
+// message that comes back once is how SQS recovers from a lost worker, so that is no finding.
+func (c *queueCase) checkNeverDeleted() bool {
+	jobs := slices.DeleteFunc(c.probedJobs(), func(j fsm.JobView) bool {
+		return j.ReceivedMillis == 0 || j.Failures == 0
+	})
+	if len(jobs) == 0 || !c.hasReceivers() {
+		return false
+	}
+	worst := slices.MaxFunc(jobs, func(a, b fsm.JobView) int { return a.Failures - b.Failures })
+	age := c.age(worst.FirstReceivedMillis)
+	deletes := c.finishedWithin(age)
+	repeats := worst.Failures > 1 || len(jobs) > 1 && !deletes
+	if !c.was(NeverDeleted) && (!repeats || age < c.lateAfter()) {
+		return false
+	}
+	b, redrive, maxReceives, count := c.depth(), c.work.RedriveQueue, c.work.MaxReceives, len(jobs)
+	receives := worst.Failures
+	if worst.Leased {
+		receives++
+	}
+	c.report(NeverDeleted, Warning, "never deleted", worst.FirstReceivedMillis, func(d *Description) {
+		which := "messages"
+		if deletes {
+			which = "some messages"
+		}
+		d.summarize("%s of %s are received but never deleted; message %s has been received %s",
+			which, b.Object, worst.ID.Text(), phrase.Count(receives, "time"))
+		d.Impact = "the queue has no redrive policy, so the messages are processed again until they expire"
+		if redrive != "" {
+			d.Impact = fmt.Sprintf("the redrive policy moves each message to queue %s after %s",
+				redrive, phrase.Count(int(maxReceives), "receive"))
+		}
+		d.advise("make the worker call DeleteMessage after each job, and look for errors in its log. If a job takes " +
+			"longer than the visibility timeout, raise the timeout or extend it with ChangeMessageVisibility")
+		if redrive == "" {
+			d.advise("set a RedrivePolicy, so that a message that always fails leaves the queue")
+		}
+		d.suggest("to see the message, run", b.command("message show", worst.ID.Text()))
+		d.fact("message_id", worst.ID.Text())
+		d.fact("receives", receives)
+		d.fact("messages_at_least", count)
+		d.fact("redrive_queue", redrive)
+		b.addEvidence(d)
+	})
+	return true
+}

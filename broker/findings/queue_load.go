@@ -1,0 +1,127 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// This file has the findings about a late backlog whose workers are working.
+
+// A spike that drains is reported only if it is old, and its end is still far away.
+const (
+	spikeAgeMin   = 15 * time.Minute
+	spikeDrainMin = time.Hour
+)
+
+// checkLoad reports a backlog that will not go away by itself.
+func (c *queueCase) checkLoad() {
+	b := c.depth()
+	flow, overloaded := c.memory.backlog.backlogChange(b.oldest, c.was(Slow, LimitTooLow))
+	switch {
+	case c.waitsForWorkers() && overloaded:
+		c.addSlow(flow)
+	case c.waitsForWorkers():
+		c.checkSpike(flow)
+	case c.Limited > 0 && overloaded && (flow.level > 0 || c.was(LimitTooLow)):
+		c.addLimitTooLow(flow)
+	}
+}
+
+func addFlowEvidence(d *Description, flow change) {
+	d.fact("in_per_second", rounded(flow.arrivals()))
+	d.fact("out_per_second", rounded(flow.departures()))
+	d.fact("window_seconds", seconds(flow.span))
+}
+
+func flowText(flow change) string {
+	return fmt.Sprintf("%s arrive and %s leave", rate(flow.arrivals()), rate(flow.departures()))
+}
+
+func (c *queueCase) addSlow(flow change) {
+	b := c.depth()
+	c.report(Slow, Warning, "falling behind", c.work.OldestMillis, func(d *Description) {
+		state := "is growing"
+		d.Impact = "messages wait longer and longer"
+		if flow.level <= 0 {
+			state, d.Impact = "has a backlog that is not shrinking", "the consumers are too slow to catch up"
+		}
+		d.summarize("%s %s (%s): %s", b.Object, state, b.readyText(), flowText(flow))
+		d.advise("start more consumers")
+		addFlowEvidence(d, flow)
+		b.addEvidence(d)
+	})
+}
+
+func (c *queueCase) checkSpike(flow change) {
+	b, drainMin := c.depth(), spikeDrainMin
+	if c.was(Spike) {
+		drainMin /= 2
+	}
+	left := timeToCover(float64(c.Ready-c.Limited), -flow.growth())
+	if b.oldest < spikeAgeMin || left < drainMin || left == forever && !c.was(Spike) {
+		return
+	}
+	c.report(Spike, Warning, "catching up slowly", c.work.OldestMillis, func(d *Description) {
+		d.summarize("%s is working off a spike slowly (%s): %s", b.Object, b.readyText(), flowText(flow))
+		d.Impact = "the consumers are working, but new messages wait for a long time"
+		if left != forever {
+			d.Impact += ". They will catch up in about " + phrase.Duration(left)
+			d.fact("seconds_left", seconds(left))
+		}
+		d.advise("wait, or start more consumers to catch up sooner")
+		addFlowEvidence(d, flow)
+		b.addEvidence(d)
+	})
+}
+
+// bindingLimit returns the name and the value of the setting that holds the oldest message back. If
+// that message happens to be deliverable, it returns the first limit that the queue has.
+func (c *queueCase) bindingLimit() (name, value string) {
+	key := &c.work.OldestKey
+	switch c.work.OldestWait {
+	case fsm.WaitsForKeyRate:
+		return "key-rate", key.Rate
+	case fsm.WaitsForKeyConcurrency:
+		return "key-concurrency", fmt.Sprint(key.Concurrency)
+	case fsm.WaitsForQueueRate:
+		name = "rate"
+	case fsm.WaitsForQueueConcurrency:
+		name = "concurrency"
+	}
+	for _, candidate := range []string{name, "key-ordered", "rate", "key-rate", "concurrency", "key-concurrency"} {
+		setting, has := c.Scheduling.Settings.Get(candidate)
+		if has {
+			return candidate, fmt.Sprint(setting)
+		}
+	}
+	return "key-rules", cmp.Or(key.Rate, fmt.Sprint(key.Concurrency))
+}
+
+func (c *queueCase) addLimitTooLow(flow change) {
+	b, key, keyReady := c.depth(), string(c.work.OldestKey.Text), c.work.OldestKey.Ready
+	name, value := c.bindingLimit()
+	c.report(LimitTooLow, Warning, "limit too low", c.work.OldestMillis, func(d *Description) {
+		limit := "its limit " + name + " " + value
+		remedy := "raise " + name + ", or publish less. To see which argument or policy sets the limit, run"
+		if name == "key-ordered" {
+			limit = "the order of its keys"
+			remedy = "make the jobs faster, or spread them over more keys. To see the queue's settings, run"
+		}
+		d.summarize("%s gets messages faster than %s allows (%s): %s", b.Object, limit, b.readyText(), flowText(flow))
+		d.Impact = "the backlog can only grow, and more consumers would not help"
+		if name != "rate" && name != "concurrency" {
+			d.Impact += fmt.Sprintf(". The oldest message belongs to %s, which has %s waiting",
+				d.named("key", key), messages(keyReady))
+			d.privateFact("key", key)
+		}
+		d.suggest(remedy, b.command("queue show"))
+		d.fact("limit", name)
+		d.fact("limit_value", value)
+		addFlowEvidence(d, flow)
+		b.addEvidence(d)
+	})
+}

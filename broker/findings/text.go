@@ -1,0 +1,74 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/phrase"
+)
+
+// These are the lengths, in characters, at which a summary cuts texts from clients.
+const (
+	nameRunesMax  = 100
+	errorRunesMax = 300
+)
+
+func shorten(text string, runesMax int) string {
+	runes := []rune(text)
+	if len(runes) <= runesMax {
+		return text
+	}
+	return string(runes[:runesMax-1]) + "…"
+}
+
+// named returns a phrase such as "key acct-17", or "a key" for a user who may not know the name.
+func (d *Description) named(noun, name string) string {
+	switch {
+	case !d.mayRead:
+		return "a " + noun
+	case name == "":
+		return "the empty " + noun
+	}
+	return noun + " " + shorten(name, nameRunesMax)
+}
+
+// privateFact adds a fact only for a user who may read the messages.
+func (d *Description) privateFact(name string, value any) {
+	if d.mayRead {
+		d.fact(name, value)
+	}
+}
+
+// addLastError appends a queue's last failure reason to the summary, if there is one.
+func (d *Description) addLastError(reason string) {
+	if reason != "" && d.mayRead {
+		d.Summary += "; last error: " + shorten(reason, errorRunesMax)
+		d.fact("last_error", reason)
+	}
+}
+
+func messages(n int) string { return phrase.Count(n, "message") }
+
+// rate formats events per second, in a unit that does not round a slow rate to zero.
+func rate(perSecond float64) string {
+	if perSecond >= 1 {
+		return fmt.Sprintf("%.1f per second", perSecond)
+	}
+	return fmt.Sprintf("%.1f per minute", perSecond*60)
+}
+
+func rounded(perSecond float64) float64 { return math.Round(perSecond*1000) / 1000 }
+
+func seconds(d time.Duration) int64 { return int64(d / time.Second) }
+
+// forever stands for a time that is too far away to matter.
+const forever = 100 * 365 * 24 * time.Hour
+
+// timeToCover returns how long it takes to cover an amount at a rate per second.
+func timeToCover(amount, perSecond float64) time.Duration {
+	if perSecond <= 0 || amount/perSecond >= forever.Seconds() {
+		return forever
+	}
+	return time.Duration(max(amount, 0) / perSecond * float64(time.Second))
+}

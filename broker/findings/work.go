@@ -1,0 +1,135 @@
+package findings
+
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// These are the numbers of objects that are read per acquisition of the replica's lock. Each chunk
+// takes well under a millisecond, so that confirms are not delayed.
+const (
+	listChunk    = 200
+	examineChunk = 16
+)
+
+// workExaminer reads the objects of all virtual hosts from the replica, and applies their rules.
+type workExaminer struct {
+	checkFilter func(attributes map[string]string) error
+
+	queues    memories[uint64, queueMemory] // by serial, as are streams and filters
+	streams   memories[uint64, streamMemory]
+	filters   memories[uint64, filterMemory]
+	schedules memories[Object, scheduleMemory]
+	quotas    memories[quotaID, trend]
+}
+
+// workSummary holds what the rules for nodes need to know about the work.
+type workSummary struct {
+	objects       int
+	usage         []broker.VHostUsage
+	usesTimeZones bool // clock changes affect some schedule
+}
+
+func inChunks[T any](node Node, items []T, size int, f func(s *fsm.State, item T)) {
+	for chunk := range slices.Chunk(items, size) {
+		node.View(func(s *fsm.State) {
+			for _, item := range chunk {
+				f(s, item)
+			}
+		})
+	}
+}
+
+func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSummary {
+	summary := workSummary{usage: node.QuotaUsage()}
+	rooms := map[string]int64{} // the bytes that each virtual host can still store
+	for i := range summary.usage {
+		u := &summary.usage[i]
+		e.examineQuotas(r, u)
+		rooms[u.VHost] = nodes.diskRoom
+		if u.Bytes.Limit >= 0 {
+			rooms[u.VHost] = min(nodes.diskRoom, u.Bytes.Limit-u.Bytes.Used)
+		}
+	}
+	queues, exchanges, targets := listTargets(node)
+	for names := range slices.Chunk(queues, listChunk) {
+		for _, q := range readQueues(node, names) {
+			if q.Stream != nil {
+				examineStream(r, q, e.streams.of(q.Serial), rooms[q.VHost])
+			} else {
+				examineQueue(r, q, e.queues.of(q.Serial), nodes.hasAlarm)
+			}
+		}
+	}
+	for i := range exchanges {
+		e.examineExchange(r, &exchanges[i], nodes.hasAlarm)
+	}
+	for _, g := range node.DeadGroups() {
+		examineDeadLetters(r, g)
+	}
+	schedules := readSchedules(node, summary.usage)
+	for _, sc := range schedules {
+		examineSchedule(r, sc, e.schedules.of(sc.object()))
+		summary.usesTimeZones = summary.usesTimeZones || sc.usesTimeZone()
+	}
+	summary.objects = targets + len(schedules)
+
+	e.queues.endRound()
+	e.streams.endRound()
+	e.filters.endRound()
+	e.schedules.endRound()
+	e.quotas.endRound()
+	return summary
+}
+
+// listTargets returns the queues and exchanges that may have a finding, and the number of all.
+func listTargets(node Node) (queues []fsm.ObjectName, exchanges []fsm.ExchangeWork, all int) {
+	var serials []uint64
+	node.View(func(s *fsm.State) { serials = s.TargetSerials() })
+	jobs := node.Jobs().Queues
+	inChunks(node, serials, listChunk, func(s *fsm.State, serial uint64) {
+		name, idle := s.QueueOfSerial(serial)
+		// The retrying jobs of an empty queue can be in a delay queue.
+		if name.Serial != 0 && (!idle || jobs[serial].Jobs.Retrying > 0) {
+			queues = append(queues, name)
+		}
+		x, ok := s.ExchangeWork(serial)
+		if ok {
+			exchanges = append(exchanges, x)
+		}
+	})
+	return queues, exchanges, len(serials)
+}
+
+// queueFacts describes a queue or a stream.
+type queueFacts struct {
+	fsm.QueueDetail
+	work    fsm.WorkView
+	readers []fsm.StoredOffsetView
+}
+
+func readQueues(node Node, names []fsm.ObjectName) []*queueFacts {
+	var queues []*queueFacts
+	for _, detail := range node.QueueDetails(names) {
+		queues = append(queues, &queueFacts{QueueDetail: detail})
+	}
+	inChunks(node, queues, examineChunk, func(s *fsm.State, q *queueFacts) {
+		name := fsm.ObjectName{VHost: q.VHost, Name: q.Name, Serial: q.Serial}
+		q.work, q.readers = s.Work(name), s.StoredOffsets(name)
+	})
+	return queues
+}
+
+func readSchedules(node Node, vhosts []broker.VHostUsage) (schedules []*scheduleFacts) {
+	inChunks(node, vhosts, examineChunk, func(s *fsm.State, v broker.VHostUsage) {
+		for _, view := range s.Schedules(v.VHost) {
+			schedules = append(schedules, &scheduleFacts{ScheduleView: view})
+		}
+	})
+	inChunks(node, schedules, examineChunk, func(s *fsm.State, sc *scheduleFacts) {
+		sc.outlook, sc.outlookReason = s.ScheduleOutlook(sc.VHost, sc.Name)
+	})
+	return schedules
+}

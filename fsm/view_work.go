@@ -1,0 +1,308 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/route"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// These views supply the facts from which package findings decides what is wrong. They decide
+// nothing themselves, and their work does not grow with the number of messages or keys.
+
+// workProbes is the number of unacked messages, retrying messages and open keys that a WorkView
+// examines. Each list begins with what has waited longest.
+const workProbes = 64
+
+// WorkView describes the progress of a queue's work.
+type WorkView struct {
+	// LateAfterMillis is the policy setting late-after, or 0 if there is none.
+	LateAfterMillis int64
+	AckedMillis     int64 // time of the last ack that this replica has seen, or 0
+
+	// OldestMillis is the time at which the oldest ready message arrived, even if it is limited.
+	// OldestWait is what it waits for, and OldestKey is its key if the queue has keys.
+	OldestMillis int64
+	OldestWait   KeyWait
+	OldestKey    KeyView
+
+	// Unacked has the oldest deliveries. It leaves out Celery's tasks that have an ETA, because a
+	// healthy worker holds those until they are due.
+	Unacked []JobView
+	// Returned has messages that have been delivered before, and are ready or wait for a retry.
+	Returned []JobView
+	// Blockers has those messages of the two lists that keep others of their key waiting.
+	Blockers   []Blocker
+	PausedKeys []KeyView // those that have ready messages
+
+	Leased       int
+	RedriveQueue string // the dead-letter queue of the redrive policy, or ""
+	MaxReceives  int64
+
+	HasDeadLetterExchange bool
+
+	// These are the tags of a consumer that does not acknowledge, and of one that acknowledges but
+	// has no prefetch limit. They are set only if the queue has keys or limits.
+	AutoAckConsumer, UnlimitedConsumer string
+}
+
+// JobView describes a message that has been delivered at least once.
+type JobView struct {
+	ID       store.ID
+	Failures int // deliveries that ended with a failure or, for a lease, without a delete
+	// ReceivedMillis and FirstReceivedMillis are the times of its last and first leases, or 0.
+	ReceivedMillis, FirstReceivedMillis int64
+
+	// These fields are zero unless the message is unacked.
+	HeldMillis    int64  // time of the delivery
+	RenewedMillis int64  // time of its consumer's last renewal, or 0
+	Consumer      string // its tag, or "" for basic.get, a lease or a canceled consumer
+	Leased        bool
+}
+
+// Blocker is a message that keeps others of its key waiting.
+type Blocker struct {
+	Job    JobView
+	Key    KeyView
+	Behind int // the key's other ready messages
+}
+
+// TargetSerials returns the serials of all queues and exchanges, in no particular order.
+func (s *State) TargetSerials() []uint64 {
+	serials := make([]uint64, 0, len(s.targets))
+	//fsm:unordered the result is documented as unordered
+	for dest := range s.targets {
+		serials = append(serials, uint64(dest))
+	}
+	return serials
+}
+
+// QueueOfSerial returns the name of a queue. idle reports that it is empty, is not paused, and has
+// no key settings. The name is zero if the serial is not that of a queue.
+func (s *State) QueueOfSerial(serial uint64) (name ObjectName, idle bool) {
+	q := s.targets[route.Dest(serial)].queue
+	if q == nil {
+		return name, true
+	}
+	busy := q.holdsMessages() || q.paused || q.stream != nil || q.scheduler != nil || len(q.unusedSettings()) > 0
+	return ObjectName{VHost: q.vhost.name, Name: q.name, Serial: serial}, !busy
+}
+
+// ExchangeWork describes what can go wrong inside an exchange.
+type ExchangeWork struct {
+	ObjectName
+	Postponed     int                // due messages of a delayed exchange that cannot leave
+	Subscriptions []SubscriptionView // of an SNS topic
+}
+
+// ExchangeWork returns false unless the serial is that of a delayed exchange or an SNS topic.
+func (s *State) ExchangeWork(serial uint64) (ExchangeWork, bool) {
+	x := s.targets[route.Dest(serial)].exchange
+	if x == nil || x.delayed == nil && !x.isSNSTopic() {
+		return ExchangeWork{}, false
+	}
+	return ExchangeWork{
+		ObjectName:    ObjectName{VHost: x.vhost.name, Name: x.name, Serial: serial},
+		Postponed:     x.postponed(),
+		Subscriptions: s.Subscriptions(x.vhost.name, x.name),
+	}, true
+}
+
+// Work returns the WorkView of a queue. Only LateAfterMillis is set for a stream.
+func (s *State) Work(name ObjectName) (w WorkView) {
+	q := s.findQueue(name)
+	if q == nil {
+		return w
+	}
+	w.LateAfterMillis, _ = content.Integer(q.policySetting(arguments.PolicyLateAfter))
+	if q.stream != nil {
+		return w
+	}
+	w.AckedMillis, w.Leased = q.ackedMillis, q.leased()
+	w.RedriveQueue, w.MaxReceives = q.attributes.redriveQueue, q.attributes.maxReceives
+	w.HasDeadLetterExchange = q.args.DeadLetter
+	p := workProbe{state: s, queue: q, name: name, view: &w}
+	p.findOldest()
+	p.probeUnacked()
+	p.probeReturned()
+	if q.scheduler != nil {
+		p.findPausedKeys()
+		p.findUnfairConsumers()
+	}
+	return w
+}
+
+// policySetting returns a setting of the operator policy or else the policy, or nil.
+func (q *queue) policySetting(name string) any {
+	value, given := q.definitionOf(operatorPolicy).Get(name)
+	if !given {
+		value, _ = q.definitionOf(userPolicy).Get(name)
+	}
+	return value
+}
+
+// workProbe fills the WorkView of one queue. It looks only at the newest generation, because older
+// ones are being purged.
+type workProbe struct {
+	state *State
+	queue *queue
+	name  ObjectName
+	view  *WorkView
+}
+
+func (p *workProbe) findOldest() {
+	s, q, w := p.state, p.queue, p.view
+	e, ok := q.newest().messages.OldestEntry()
+	if !ok {
+		return
+	}
+	info := s.store.Info(e)
+	w.OldestMillis, w.OldestWait = s.timeIndex.timeOf(info.ID.Index), WaitsForWorker
+	if q.scheduler == nil {
+		return
+	}
+	key, hasKey := p.keyOf(&info)
+	switch {
+	case hasKey:
+		w.OldestKey, w.OldestWait = key, key.WaitingFor
+	case q.atConcurrencyLimit():
+		w.OldestWait = WaitsForQueueConcurrency
+	case q.scheduler.asleep:
+		w.OldestWait = WaitsForQueueRate
+	}
+}
+
+func (p *workProbe) keyOf(info *store.Info) (KeyView, bool) {
+	if p.queue.keys() == nil {
+		return KeyView{}, false
+	}
+	c := p.state.store.Unchecked(info.Message)
+	return p.state.Key(p.name, messageKey(p.queue.args.Scheduling.KeyFrom, &c).ID)
+}
+
+func (p *workProbe) probeUnacked() {
+	probes := workProbes
+	p.queue.newest().messages.EachHeld(func(e store.Entry, info store.Info) bool {
+		if !p.state.hasETA(&info) {
+			p.add(&p.view.Unacked, e, &info)
+		}
+		probes--
+		return probes > 0
+	})
+}
+
+// probeReturned looks where a returned message can be: in a back-off, or back at its place near the
+// front of the queue or of its key.
+func (p *workProbe) probeReturned() {
+	s, messages := p.state, p.queue.newest().messages
+	probes := 0
+	visit := func(e store.Entry, info store.Info) bool {
+		known := slices.ContainsFunc(p.view.Returned, func(j JobView) bool { return j.ID == info.ID })
+		if info.Redelivered && info.Delay.Postponed == 0 && !known {
+			p.add(&p.view.Returned, e, &info)
+		}
+		probes++
+		return probes%workProbes != 0
+	}
+	messages.EachDelayed(visit)
+	probes = 0
+	messages.Each(func(e store.Entry, info store.Info) bool { return info.Redelivered && visit(e, info) })
+	if keys := p.queue.limitingKeys(); keys != nil {
+		probes = 0
+		keys.EachOpen(func(key store.KeyInfo) bool { return visit(key.Head, s.store.Info(key.Head)) })
+		if e, ok := keys.FirstDelayed(p.view.OldestKey.ID); ok {
+			visit(e, s.store.Info(e))
+		}
+	}
+}
+
+// add appends a message to a list, and to the blockers if it is one.
+func (p *workProbe) add(list *[]JobView, e store.Entry, info *store.Info) {
+	job := p.state.viewJob(p.queue, e, info)
+	*list = append(*list, job)
+	if p.queue.limitingKeys() == nil {
+		return
+	}
+	key, ok := p.keyOf(info)
+	if !ok {
+		return
+	}
+	blocker := Blocker{Job: job, Key: key, Behind: key.Ready}
+	if !info.Held && !info.Delayed {
+		blocker.Behind--
+	}
+	blocks := p.queue.isOrdered() || info.Held && key.WaitingFor == WaitsForKeyConcurrency
+	if blocks && blocker.Behind > 0 && key.WaitingFor != WaitsForKeyResume {
+		p.view.Blockers = append(p.view.Blockers, blocker)
+	}
+}
+
+func (s *State) viewJob(q *queue, e store.Entry, info *store.Info) JobView {
+	job := JobView{ID: info.ID, Failures: int(info.Failures)}
+	receipt, _ := s.store.Receipt(e)
+	if receipt.Delivery != 0 {
+		job.Failures = int(info.Acquired)
+		job.ReceivedMillis, job.FirstReceivedMillis = receipt.ReceivedMillis, receipt.FirstMillis
+	}
+	if !info.Held {
+		return job
+	}
+	job.HeldMillis, job.Leased = info.Hold.SinceMillis, receipt.UntilMillis != 0
+	i, found := slices.BinarySearchFunc(q.consumers, info.Hold.Consumer, func(c *consumer, serial uint64) int {
+		return cmp.Compare(c.serial, serial)
+	})
+	if found {
+		job.Consumer, job.RenewedMillis = q.consumers[i].tag, q.consumers[i].renewedMillis
+	}
+	return job
+}
+
+// hasETA reports whether a message is a Celery task that its worker holds until it is due.
+func (s *State) hasETA(info *store.Info) bool {
+	found, _ := content.Scan(s.store.Unchecked(info.Message).Properties)
+	return findText(found.Headers, "eta") != ""
+}
+
+func (p *workProbe) findPausedKeys() {
+	for _, id := range p.queue.args.Scheduling.PausedKeys() {
+		key, ok := p.state.Key(p.name, id)
+		if ok && key.Ready > 0 {
+			p.view.PausedKeys = append(p.view.PausedKeys, key)
+		}
+	}
+}
+
+func (p *workProbe) findUnfairConsumers() {
+	for _, c := range p.queue.consumers {
+		switch {
+		case c.noAck:
+			p.view.AutoAckConsumer = c.tag
+		case c.prefetch == 0 && c.channel.prefetchShared == 0:
+			p.view.UnlimitedConsumer = c.tag
+		}
+	}
+}
+
+// ScheduleOutlook predicts whether a schedule's next run finds an exchange, a queue and the
+// permission to publish. It returns RunPublished if so, and otherwise the failure and its reason.
+func (s *State) ScheduleOutlook(vhost, name string) (outcome RunOutcome, reason string) {
+	sc := s.schedules.named(vhost, name)
+	if sc == nil {
+		return RunNone, ""
+	}
+	outcome, reason = s.checkRun(sc)
+	if outcome.Failed() {
+		return outcome, reason
+	}
+	d, preview := &sc.definition, newPreview()
+	x := sc.vhost.exchanges[d.Exchange]
+	preview.keys = append([]string{d.RoutingKey}, parseCC(d.Properties).keys...)
+	queues, _, _ := preview.traverse(s, sc.vhost, x, sc.publishCommand(ScheduleRun{}).Properties)
+	if len(queues) == 0 {
+		return RunUnroutable, noRoute(x, []byte(d.RoutingKey), sc.vhost).text
+	}
+	return RunPublished, ""
+}

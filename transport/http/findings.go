@@ -1,0 +1,164 @@
+package http
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/triagemq/triagemq/broker/findings"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
+	"github.com/triagemq/triagemq/transport/subscription"
+	"github.com/triagemq/triagemq/transport/text"
+)
+
+// This file serves /api/findings. Package findings has the rules.
+
+var (
+	severityParam = enumParam("severity", "info", "warning", "critical")
+	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule")
+	objectParam   = textParam("name", command.ShortStringBytesMax)
+	findingParams = []parameter{severityParam, kindParam, objectParam, columnsParam, pageParam, pageSizeParam}
+)
+
+func newMonitor(node findings.Node) *findings.Monitor {
+	return findings.New(node, func(attributes map[string]string) error {
+		_, err := subscription.Filter(attributes)
+		return err
+	})
+}
+
+// findingHandlers serves /api/findings.
+type findingHandlers struct{ monitor *findings.Monitor }
+
+func (h *findingHandlers) listFindings(r *request) (response, error) {
+	p, err := r.paging()
+	if err != nil {
+		return response{}, err
+	}
+	found := r.visibleFindings(h.monitor.Current(r.ctx()))
+	total := len(found)
+	found = slices.DeleteFunc(found, func(f *findings.Finding) bool { return !r.selectsFinding(f) })
+	if p.page == 0 {
+		return ok(findingStream{request: r, findings: found})
+	}
+	from, to, err := p.bounds(len(found))
+	if err != nil {
+		return response{}, err
+	}
+	items := []object{}
+	for _, f := range found[from:to] {
+		items = append(items, r.findingObject(f))
+	}
+	return ok(append(p.envelope(items, len(found), total), field{"counts", countFindings(found)}))
+}
+
+// visibleFindings removes the findings that the user may not see, and those outside the virtual
+// host in the path.
+func (r *request) visibleFindings(all []*findings.Finding) []*findings.Finding {
+	only, isMonitor := r.vhost(), r.isMonitor()
+	return slices.DeleteFunc(all, func(f *findings.Finding) bool {
+		switch {
+		case only != "" && f.VHost != only:
+			return true
+		case isMonitor:
+			return false
+		}
+		return f.MonitorsOnly || f.VHost != "" && !r.hasVHostAccess(f.VHost)
+	})
+}
+
+func (r *request) selectsFinding(f *findings.Finding) bool {
+	return (!severityParam.isSet(r) || severityParam.get(r) == f.Severity.String()) &&
+		(!kindParam.isSet(r) || kindParam.get(r) == string(f.Kind)) &&
+		(!objectParam.isSet(r) || objectParam.get(r) == f.Name)
+}
+
+// countFindings counts findings by code and severity, in the order in which these first appear.
+func countFindings(found []*findings.Finding) []object {
+	var counts []schema.FindingCount
+	for _, f := range found {
+		code, severity := string(f.Code), f.Severity.String()
+		i := slices.IndexFunc(counts, func(c schema.FindingCount) bool { return c.Code == code && c.Severity == severity })
+		if i < 0 {
+			i = len(counts)
+			counts = append(counts, schema.FindingCount{Code: code, Severity: severity})
+		}
+		counts[i].Count++
+	}
+	objects := []object{}
+	for _, c := range counts {
+		objects = append(objects, objectOf(c))
+	}
+	return objects
+}
+
+func (r *request) findingObject(f *findings.Finding) object {
+	mayRead := f.ReadQueue == "" || r.readDenied(fsm.ObjectName{VHost: f.VHost, Name: f.ReadQueue}) == ""
+	d := f.Describe(mayRead)
+	part := f.Part
+	if f.Kind == findings.KindStream && !mayRead {
+		part = ""
+	}
+	evidence, actions := object{}, []object{}
+	for _, fact := range d.Evidence {
+		evidence = append(evidence, field{fact.Name, fact.Value})
+	}
+	for _, a := range d.Actions {
+		actions = append(actions, objectOf(schema.Action{Text: text.Escape(a.Text), Command: commandLine(a.Command)}))
+	}
+	o := objectOf(schema.Finding{
+		Code: string(f.Code), Severity: f.Severity.String(), Kind: string(f.Kind), VHost: f.VHost, Name: f.Name,
+		Part: part, Label: f.Label, Since: f.Since.UTC(), Summary: text.Escape(d.Summary), Impact: text.Escape(d.Impact),
+	})
+	o = append(o, field{"evidence", evidence}, field{"actions", actions})
+	if paths := r.columnPaths(); paths != nil {
+		return o.pick(paths)
+	}
+	return o
+}
+
+// commandLine returns a command in a form that can be pasted into a shell, or "" for nil.
+func commandLine(c *findings.Command) string {
+	if c == nil {
+		return ""
+	}
+	var args, flags string
+	for _, arg := range c.Args {
+		args += " " + text.ShellWord(arg)
+	}
+	for pair := range slices.Chunk(c.Flags, 2) {
+		flags += " --" + pair[0] + " " + text.ShellWord(pair[1])
+	}
+	// Quotes do not stop an argument from being parsed as a flag.
+	if slices.ContainsFunc(c.Args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		return "triagemq " + c.Name + flags + " --" + args
+	}
+	return "triagemq " + c.Name + args + flags
+}
+
+// findingsColumn is a field of a queue that is returned only if the columns parameter names it.
+const findingsColumn = "findings"
+
+// findingsOfQueue returns the findings about a queue or a stream, the most urgent first.
+func findingsOfQueue(list *findings.List, q *fsm.QueueDetail) []*findings.Finding {
+	kind := findings.KindQueue
+	if q.Stream != nil {
+		kind = findings.KindStream
+	}
+	return list.About(findings.Object{Kind: kind, VHost: q.VHost, Name: q.Name})
+}
+
+// findingLabels returns a queue's findingsColumn, which has one element for each code.
+func findingLabels(found []*findings.Finding) []object {
+	labels := []object{}
+	seen := map[findings.Code]bool{}
+	for _, f := range found {
+		if !seen[f.Code] {
+			label := schema.FindingLabel{Code: string(f.Code), Severity: f.Severity.String(), Label: f.Label}
+			labels = append(labels, objectOf(label))
+		}
+		seen[f.Code] = true
+	}
+	return labels
+}

@@ -32,16 +32,19 @@ func (m *MessageView) IsDead() bool {
 	}
 	headers := m.headers()
 	queue, reason := lastDeath(headers)
+	from := m.vhost.queues[queue]
 	switch {
 	case reason != reasonExpired:
 		return queue != m.Queue
+	case from.delayQueueSetting() != nil:
+		return from.delayQueueSetting() == false
 	case m.source.keepsDeadLetters():
 		return true
 	}
 	// The message expired. The queue where it did so was a delay queue unless it had workers, and
 	// frameworks let their delay queues expire too. Operators also use basic.get to look at
 	// messages, so that counts for less than a consumer.
-	if from := m.vhost.queues[queue]; from != nil && (from.hadConsumer || from.hadGet && !m.source.hadConsumer) {
+	if from != nil && (from.hadConsumer || from.hadGet && !m.source.hadConsumer) {
 		return true
 	}
 	// A job that has failed and is now where nobody takes it has been parked.

@@ -36,12 +36,21 @@ func (q *queue) onlyDelays() bool {
 	if !q.args.DeadLetter {
 		return false
 	}
-	declared, given := q.policySetting(arguments.PolicyDelayQueue).(bool)
+	declared, given := q.delayQueueSetting().(bool)
 	if given {
 		return declared
 	}
 	polled := q.counters.counts[AckCount]+q.counters.counts[GetNoAckCount] > 0
 	return !q.hadConsumer && !polled && !q.isSystem()
+}
+
+// delayQueueSetting returns the policy setting delay-queue, which is true, false or nil. q may be
+// nil.
+func (q *queue) delayQueueSetting() any {
+	if q == nil {
+		return nil
+	}
+	return q.policySetting(arguments.PolicyDelayQueue)
 }
 
 // keepsDeadLetters reports whether the queue appears to be a dead-letter queue. A work queue can
@@ -74,9 +83,8 @@ func (f *forecaster) isDelayQueue(s *State, q *queue) (is bool) {
 	if !q.onlyDelays() {
 		return false
 	}
-	isDeclared := q.policySetting(arguments.PolicyDelayQueue) == true
 	q.newest().messages.Walk(store.Position{}, delayQueueProbes, func(_ store.Entry, info store.Info) bool {
-		is = !info.Delayed && (isDeclared && info.ExpiresMillis != 0 || f.of(s, q, &info).Waiting)
+		is = !info.Delayed && f.of(s, q, &info).Waiting
 		return !is
 	})
 	return is
@@ -178,15 +186,15 @@ func (j *journey) expire(q *queue, keys []string) []*queue {
 	if q.args.DeadKeySet {
 		keys = []string{q.args.DeadKey}
 	}
-	return j.follow(q.vhost, x, keys, true)
+	return j.follow(q.vhost, x, keys, q.delayQueueSetting() != true)
 }
 
 // follow routes the message from x, where nil is the default exchange, and through any further
 // delay queues. Those need a TTL of their own, because dead-lettering removes the message's. A
 // message that expires into a dead-letter queue is not bound for it, but has been left unprocessed.
-func (j *journey) follow(v *vhost, x *exchange, keys []string, byExpiry bool) (queues []*queue) {
+func (j *journey) follow(v *vhost, x *exchange, keys []string, mayBeUnprocessed bool) (queues []*queue) {
 	for _, q := range j.route(v, x, keys) {
-		if j.passed[q] || byExpiry && q.keepsDeadLetters() {
+		if j.passed[q] || mayBeUnprocessed && q.keepsDeadLetters() {
 			continue
 		}
 		var onward []*queue

@@ -177,7 +177,7 @@ func (c *readerCase) addStalled(sinceMillis int64) {
 		}
 		d.Impact = "its consumer is connected, but does not acknowledge the message at that offset"
 		d.advise("look for errors in the consumer's log, and restart it. If it cannot process that message, " +
-			"skip the message with triagemq stream offset set")
+			"skip the message with triagemq stream offset reset")
 	})
 }
 

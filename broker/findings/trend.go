@@ -40,7 +40,7 @@ type sample struct {
 }
 
 // trendSamples is about the number of samples that cover a trend's horizon.
-const trendSamples = 30
+const trendSamples = 60
 
 // record adds a reading, and forgets those that are older than the horizon.
 func (t *trend) record(now time.Time, r reading, horizon time.Duration) {
@@ -107,15 +107,19 @@ const (
 	forecastReach   = 60
 )
 
-// steadyGrowth returns the change over the horizon, if the level has risen in both halves of it.
-// Its growth is then the lower of the two.
+// steadyGrowth returns the change over the longest of a few windows in which the level has risen
+// throughout. Its rate is that of the recent part of that window.
 func (t *trend) steadyGrowth() (_ change, steady bool) {
-	whole := t.over(storageHorizon)
-	recent := t.over(whole.span / 2)
-	earlier := change{reading: reading{level: whole.level - recent.level}, span: whole.span - recent.span}
-	perSecond := min(earlier.growth(), recent.growth())
-	whole.level = int64(perSecond * whole.span.Seconds())
-	return whole, whole.span >= forecastSpanMin && whole.level > 0
+	for _, window := range []time.Duration{storageHorizon, 4 * forecastSpanMin, forecastSpanMin * 3 / 2} {
+		whole := t.over(window)
+		recent, last := t.over(whole.span*2/3), t.over(whole.span/3)
+		leastThird := min(whole.level-recent.level, recent.level-last.level, last.level)
+		if whole.span >= forecastSpanMin && leastThird > 0 && leastThird >= whole.level/12 {
+			whole.level = int64(recent.growth() * whole.span.Seconds())
+			return whole, true
+		}
+	}
+	return change{}, false
 }
 
 // forecast returns when growth uses up the room that is left, and whether that is soon enough to be

@@ -1,0 +1,80 @@
+package http
+
+import (
+	"strings"
+	"testing"
+)
+
+// startWithFindings starts a node with a paused queue in each of two virtual hosts, and a dead
+// letter. The user ann may list the queues of "/", but read none.
+func startWithFindings(t *testing.T) *Server {
+	s := startWithDeadLetters(t, "job")
+	s.runSteps(t, []step{
+		{"PUT", "vhosts/other", `{}`, 201, ""},
+		{"PUT", "permissions/other/guest", `{"configure":".*","write":".*","read":".*"}`, 204, ""},
+		{"PUT", "queues/other/hidden", `{}`, 201, ""},
+		{"POST", "queues/other/hidden/actions", `{"action":"pause"}`, 204, ""},
+		{"PUT", "queues/%2F/-on%20hold", `{}`, 201, ""},
+		{"POST", "queues/%2F/-on%20hold/actions", `{"action":"pause"}`, 204, ""},
+		{"PUT", "users/ann", `{"password":"secret","tags":"management"}`, 201, ""},
+		{"PUT", "permissions/%2F/ann", `{"configure":"","write":"","read":""}`, 201, ""},
+	})
+	return s
+}
+
+func TestFindings(t *testing.T) {
+	startWithFindings(t).runSteps(t, []step{
+		{"GET", "findings?columns=code,severity,vhost,name", "", 200, `[{"code":"paused","severity":"warning","vhost":"/","name":"-on hold"},` +
+			`{"code":"dead_letters","severity":"warning","vhost":"/","name":"jobs"},` +
+			`{"code":"paused","severity":"warning","vhost":"other","name":"hidden"}]`},
+		{"GET", "findings/other", "", 200, `"actions":[{"text":"resume the queue","command":"triagemq queue resume hidden --vhost other"}]}]`},
+		{"GET", "findings/%2F?kind=queue&name=-on%20hold", "", 200, `"command":"triagemq queue resume -- '-on hold'"}]}]`},
+		{"GET", "findings?severity=critical", "", 200, `[]`},
+		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"hidden"}]`},
+		{"GET", "findings?page=1&page_size=1", "", 200, `"counts":[{"code":"paused","severity":"warning","count":2},{"code":"dead_letters",`},
+		{"GET", "findings?severity=bad", "", 400, "severity"},
+		{"GET", "findings?sevrity=info", "", 400, "sevrity"},
+		{"GET", "findings/missing", "", 404, ""},
+		{"GET", "queues/other?columns=findings", "", 200, `[{"findings":[{"code":"paused","severity":"warning","label":"paused"}]}]`},
+		{"POST", "queues/other/hidden/actions", `{"action":"resume"}`, 204, ""},
+		{"GET", "findings/other", "", 200, `[]`},
+	})
+}
+
+func TestFindingsOfOtherUsersAreHidden(t *testing.T) {
+	s := startWithFindings(t)
+	s.runSteps(t, []step{
+		{"PUT", "vhost-limits/other/max-messages", `{"value":1000000000000000}`, 204, ""},
+		{"PUT", "queues/%2F/keyed", `{"arguments":{"x-key-from":"routing-key","x-key-rules":{"keyed":{"concurrency":0}}}}`, 201, ""},
+		{"POST", "exchanges/%2F/amq.default/publish", publishBody("keyed", "{}", "job", "string"), 200, ""},
+		{"GET", "findings", "", 200, `1 paused key: keyed`},
+	})
+	body := s.callAs("ann", "secret", "GET", "findings?page=1", "").Body.String()
+	for _, want := range []string{"1 paused key (1 message waiting)", `"total_count":3`} {
+		if !strings.Contains(body, want) {
+			t.Errorf("ann's findings lack %q: %s", want, body)
+		}
+	}
+	for _, secret := range []string{"hidden", "quotas_exceed_node", `"keys"`} {
+		if strings.Contains(body, secret) {
+			t.Errorf("ann's findings contain %q: %s", secret, body)
+		}
+	}
+	status := s.callAs("ann", "secret", "GET", "findings/other", "").Code
+	if status != 401 {
+		t.Errorf("ann gets status %d for another virtual host, want 401", status)
+	}
+}
+
+func TestFindingPolicyKeysAreValidated(t *testing.T) {
+	s, _ := startNode(t)
+	put := func(definition string, status int, want string) step {
+		return step{"PUT", "operator-policies/%2F/p", `{"pattern":"q","definition":` + definition + `}`, status, want}
+	}
+	s.runSteps(t, []step{
+		put(`{"late-after":"1h"}`, 400, "use milliseconds"),
+		put(`{"late-after":0}`, 400, "use milliseconds"),
+		put(`{"delay-queue":"no"}`, 400, "use true or false"),
+		put(`{"late-after":60000,"delay-queue":false}`, 201, ""),
+	})
+}

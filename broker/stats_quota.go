@@ -73,8 +73,8 @@ func (n *Node) Usage(vhost string) (usage VHostUsage, exists bool) {
 	return usageOf(&view, n.Rates().Of(serial).Counts[fsm.PublishCount]), exists
 }
 
-// QuotaUsage returns the usage of all virtual hosts. It leaves Postponed at 0, so that its time does
-// not depend on the number of queues.
+// QuotaUsage returns the usage of all virtual hosts. It leaves Postponed at 0, so that its time
+// does not depend on the number of queues.
 func (n *Node) QuotaUsage() (all []VHostUsage) {
 	var names []string
 	n.View(func(s *fsm.State) { names = s.VHostNames() })

@@ -29,8 +29,8 @@ const (
 	workInterval  = 5 * time.Second
 	nodesInterval = 15 * time.Second // a round of the nodes makes two calls to each of them
 
-	// A round over more than cheapObjectsMax objects is not repeated for every caller. Its result is
-	// reused for costFactor times as long as it took, but for at most reuseMax.
+	// A round over more than cheapObjectsMax objects is not repeated for every caller. Its result
+	// is reused for costFactor times as long as it took, but for at most reuseMax.
 	cheapObjectsMax = 1000
 	costFactor      = 25
 	reuseMax        = 30 * time.Second

@@ -13,7 +13,8 @@ import (
 // A queue gets at most one of these findings, which names the cause if that is known.
 
 const (
-	// abandonedAge is the age from which a finding mentions that an unconsumed queue can be deleted.
+	// abandonedAge is the age from which a finding mentions that an unconsumed queue can be
+	// deleted.
 	abandonedAge = 5 * time.Minute
 	// renewalGrace is how long a job may go without a renewal, as in package fsm.
 	renewalGrace = time.Minute

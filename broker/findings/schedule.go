@@ -13,8 +13,8 @@ import (
 // overdueAfter is how late a run must be to count as overdue. It covers an election.
 const overdueAfter = 10 * time.Second
 
-// IsOverdue reports whether a schedule's next run is late. plan is nil if this node cannot parse the
-// expression or does not know the zone.
+// IsOverdue reports whether a schedule's next run is late. plan is nil if this node cannot parse
+// the expression or does not know the zone.
 func IsOverdue(sc *fsm.ScheduleView, plan *cron.Plan, now time.Time) bool {
 	if sc.Paused || plan == nil {
 		return !sc.Paused

@@ -51,8 +51,8 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	memory.readers.endRound()
 }
 
-// checkRetention reports a stream without retention that grows steadily. It is only a note while the
-// room lasts for long.
+// checkRetention reports a stream without retention that grows steadily. It is only a note while
+// the room lasts for long.
 func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, room int64) {
 	growth, steady := size.steadyGrowth()
 	if s.Retention.AgeMillis != 0 || s.Retention.Bytes != 0 || !steady && !r.had(object, "", StreamUnbounded) {

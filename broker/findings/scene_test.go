@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// scene is a real node with a running monitor and simulated clients.
+// scene is a real node with a monitor and simulated clients.
 type scene struct {
 	testing.TB
 	node    *broker.Node
@@ -34,9 +34,13 @@ type scene struct {
 
 var guest = broker.Principal{VHost: "/", User: "guest"}
 
-// inScene runs a test under fake time.
+// inScene runs a test and the monitor under fake time.
 func inScene(t *testing.T, f func(s *scene)) {
-	faketime.Test(t, func(t *testing.T) { f(newScene(t)) })
+	faketime.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.actors.Go(func() { s.monitor.Run(s.ctx) })
+		f(s)
+	})
 }
 
 func newScene(t testing.TB) *scene {
@@ -49,7 +53,6 @@ func newScene(t testing.TB) *scene {
 	t.Cleanup(n.Close)
 	s := &scene{TB: t, node: n.Node, ctx: t.Context()}
 	s.monitor = New(n.Node, func(map[string]string) error { return nil })
-	s.actors.Go(func() { s.monitor.Run(s.ctx) })
 	t.Cleanup(s.actors.Wait)
 	s.admin = s.connect()
 	return s

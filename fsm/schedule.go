@@ -56,6 +56,7 @@ type scheduleProgress struct {
 	nextMillis int64
 
 	last                 ScheduleRun
+	earlier              []ScheduleRun // the runs before last, newest first (see schedule_recent.go)
 	runs, failed, missed uint64
 }
 

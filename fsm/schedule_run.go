@@ -101,7 +101,8 @@ func (s *State) executeRun(sc *schedule, run ScheduleRun) {
 	run.AtMillis = s.nowMillis
 	run.Outcome, run.Reason = s.publishRun(sc, run)
 	p := &sc.progress
-	switch p.last = run; {
+	p.recordRun(run, s.level)
+	switch {
 	case run.Outcome == RunPublished:
 		p.runs++
 	case run.Outcome.Failed():

@@ -15,7 +15,7 @@ func (s *State) encodeDefaultsAndSchedules(dst []byte, version recordVersion) []
 		dst = version.endRecord(d.encode(dst))
 	}
 	// Growing the buffer step by step would copy the payloads several times while Apply waits.
-	dst = slices.Grow(dst, s.schedules.sizeBytes+256*len(s.schedules.sorted))
+	dst = slices.Grow(dst, s.schedules.sizeBytes+512*len(s.schedules.sorted))
 	for _, sc := range s.schedules.sorted {
 		dst = version.endRecord(sc.encode(dst))
 		dst = version.endRecord(sc.progress.encode(dst))
@@ -47,7 +47,8 @@ func (p *scheduleProgress) encode(dst []byte) []byte {
 	dst = putInt(putInt(dst, p.afterMillis), p.nextMillis)
 	dst = putInt(putInt(dst, p.last.DueMillis), p.last.AtMillis)
 	dst = putText(putUint(dst, uint64(p.last.Outcome)), p.last.Reason)
-	return putUint(putUint(putUint(dst, p.runs), p.failed), p.missed)
+	dst = putUint(putUint(putUint(dst, p.runs), p.failed), p.missed)
+	return putField(dst, fieldScheduleEarlierRuns, p.encodeEarlierRuns())
 }
 
 // schedule reads a schedule and its progress.
@@ -80,6 +81,7 @@ func (r *restorer) scheduleProgress(p *scheduleProgress) {
 	p.last.DueMillis, p.last.AtMillis = r.int(), r.int()
 	p.last.Outcome, p.last.Reason = RunOutcome(r.uint(uint64(runOutcomeCount-1))), r.text()
 	p.runs, p.failed, p.missed = r.uint(math.MaxUint64), r.uint(math.MaxUint64), r.uint(math.MaxUint64)
+	r.field(fieldScheduleEarlierRuns, func() { p.earlier = r.earlierRuns() })
 }
 
 // checkSchedules verifies the list of schedules, and returns the number of objects in it.

@@ -54,6 +54,8 @@ const (
 const (
 	fieldVHostQuotas      fieldTag = 1
 	fieldExchangeDeadline fieldTag = 1
+
+	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
 )
 
 var errSnapshotField = errors.New("an object has an unknown or malformed field")

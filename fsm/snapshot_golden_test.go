@@ -105,8 +105,8 @@ var goldenStreamScript = [][]string{
 }
 
 // goldenLevelFiveScript covers every tagged field of feature level 5. It has quotas and their
-// defaults, an alarm, postponed messages in a queue and in an exchange, and an unacked message of a
-// deleted queue.
+// defaults, an alarm, postponed messages in a queue and in an exchange, an unacked message of a
+// deleted queue, and a schedule with an earlier run.
 var goldenLevelFiveScript = [][]string{
 	{"open n1 1", "level 5", "session 1", "channel 1.1", "quota 0.0#1 max-bytes value=100000", `quota 0.0#2 max-messages vhost="" value=7`},
 	{"declare-queue 1.1 s args={x-queue-type=stream}", "declare-exchange 1.1 later type=x-delayed-message args={x-delayed-type=fanout}",
@@ -115,6 +115,7 @@ var goldenLevelFiveScript = [][]string{
 	{"resources disk ceiling=5000", "get 1.1 q", "nack 1.1 tag=1 because=why"},
 	{"publish 1.1 key=gone body=orphan", "get 1.1 gone", "delete-queue 1.1 gone"},
 	{"tick +100ms"},
+	{"put-schedule 0.0#3 nightly cron=@daily key=gone", "run-schedule 0.0#4 nightly times=2"},
 }
 
 // goldenSnapshots maps the directory of each golden file to the script that produces it.

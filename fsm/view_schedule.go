@@ -17,6 +17,8 @@ type ScheduleView struct {
 	// Runs counts the published runs, and Failed those that failed. Missed counts the runs that
 	// were merged into a later one, were too late, or were duplicates.
 	Runs, Failed, Missed uint64
+
+	earlier []ScheduleRun // see RecentRuns
 }
 
 func (sc *schedule) view() ScheduleView {
@@ -24,7 +26,7 @@ func (sc *schedule) view() ScheduleView {
 	return ScheduleView{
 		VHost: sc.vhost.name, Name: sc.name, Owner: sc.owner.name, ScheduleDefinition: sc.definition,
 		Version: p.version, Paused: p.paused, StartMillis: sc.startMillis, AfterMillis: p.afterMillis, NextMillis: p.nextMillis,
-		Last: p.last, Runs: p.runs, Failed: p.failed, Missed: p.missed,
+		Last: p.last, Runs: p.runs, Failed: p.failed, Missed: p.missed, earlier: p.earlier,
 	}
 }
 

@@ -33,6 +33,7 @@ func TestScheduleLifecycle(t *testing.T) {
 	p.click("button", "Run now…")
 	p.click("dialog button", "Publish message")
 	p.awaitText(".settings", "1 published, 0 failed")
+	p.awaitText(".recent-runs tbody tr", "manual")
 	p.awaitJSON("queues/%2F/reports", "r.messages_ready === 1")
 	p.click("button", "Pause leap")
 	p.awaitText(".settings", "None, because the schedule is paused.")
@@ -69,6 +70,9 @@ func TestFailingSchedule(t *testing.T) {
 	p.awaitText(".verdict.bad h1", "1 schedule is failing.")
 
 	p.click("#schedules ~ .scroll a", "invoices")
+	api(t, n, "POST", "schedules/%2F/invoices/actions", fields{"action": "run"})
+	p.awaitText(".recent-runs tbody tr:nth-child(2)", "nowhere")
+	p.check("to fit the recent runs on a phone screen", fitsScreen)
 	p.click("button", "Edit…")
 	p.fill("dialog [name=late_limit]", "10m")
 	p.click("dialog button", "Save")

@@ -37,7 +37,7 @@ func (r *request) showSchedule(s *fsm.State, view *fsm.ScheduleView) shownSchedu
 	return shownSchedule{*view, mayRead, mayChange}
 }
 
-// listSchedules leaves out the messages, which could make the list very large.
+// listSchedules leaves out the messages and the recent runs, which could make the list very large.
 func listSchedules(r *request) (response, error) {
 	vhosts := []string{r.vhost()}
 	if r.vhost() == "" {
@@ -71,7 +71,7 @@ func getSchedule(r *request) (response, error) {
 	if !found {
 		return response{}, notFound()
 	}
-	o := r.scheduleObject(&sc)
+	o := append(r.scheduleObject(&sc), field{"recent_runs", recentRunsJSON(&sc.ScheduleView)})
 	if sc.mayRead {
 		o = append(o, scheduleMessageFields(&sc.ScheduleDefinition)...)
 	}
@@ -139,6 +139,23 @@ func timesJSON(times []time.Time) []string {
 	return texts
 }
 
+// scheduleZone returns the time zone of a schedule, or UTC if this node cannot compute its runs.
+func scheduleZone(sc *fsm.ScheduleView) *time.Location {
+	plan, err := cron.Parse(sc.Cron, sc.Zone)
+	if err != nil {
+		return time.UTC
+	}
+	return plan.Zone()
+}
+
+func recentRunsJSON(sc *fsm.ScheduleView) []any {
+	runs, zone := []any{}, scheduleZone(sc)
+	for _, run := range sc.RecentRuns() {
+		runs = append(runs, runJSON(&run, zone))
+	}
+	return runs
+}
+
 func runJSON(run *fsm.ScheduleRun, zone *time.Location) any {
 	if run.Outcome == fsm.RunNone {
 		return nil
@@ -190,11 +207,7 @@ func runSchedule(r *request) (response, error) {
 	if !found {
 		return response{}, notFound()
 	}
-	zone := time.UTC
-	if plan, err := cron.Parse(sc.Cron, sc.Zone); err == nil {
-		zone = plan.Zone()
-	}
-	return ok(runJSON(&sc.Last, zone))
+	return ok(runJSON(&sc.Last, scheduleZone(&sc.ScheduleView)))
 }
 
 func (r *request) operateSchedule(vhost, name string, build func(ref command.Ref) command.Command) error {

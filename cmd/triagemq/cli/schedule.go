@@ -19,7 +19,7 @@ func Schedule() Command {
 		Name: "schedule", Args: "COMMAND", Summary: "publish messages on a cron schedule",
 		Commands: []Command{
 			{Name: "list", Args: "[flags]", Summary: "list schedules with their next and last runs", Run: listSchedules},
-			{Name: "show", Args: "SCHEDULE [flags]", Summary: "show a schedule, its message and its next runs", Run: showSchedule,
+			{Name: "show", Args: "SCHEDULE [flags]", Summary: "show a schedule, its message, and its next and recent runs", Run: showSchedule,
 				Example: "triagemq schedule show nightly-report"},
 			{Name: "add", Args: "NAME --cron EXPRESSION [flags]", Summary: "create or replace a schedule", Run: putSchedule,
 				Help: "Creates a schedule, or replaces the one with that name. The cluster publishes the message once for each run, " +
@@ -44,14 +44,16 @@ triagemq schedule add test --cron '0 9 * * MON-FRI' --zone America/New_York --dr
 	}
 }
 
-// scheduleInfo is a schedule as the management API returns it. Lists omit the message.
+// scheduleInfo is a schedule as the management API returns it. Lists omit the message and the
+// recent runs.
 type scheduleInfo struct {
 	Name, VHost, User, Cron, Zone, Exchange string
 	RoutingKey                              string `json:"routing_key"`
 	LateLimit                               string `json:"late_limit"`
 	Paused, Overdue                         bool
-	NextRuns                                []time.Time  `json:"next_runs"`
-	LastRun                                 *scheduleRun `json:"last_run"`
+	NextRuns                                []time.Time   `json:"next_runs"`
+	LastRun                                 *scheduleRun  `json:"last_run"`
+	RecentRuns                              []scheduleRun `json:"recent_runs"`
 	Runs, Failed, Missed                    uint64
 	Warnings                                []cronWarning
 
@@ -64,7 +66,7 @@ type scheduleInfo struct {
 
 // scheduleRun is the result of one run of a schedule.
 type scheduleRun struct {
-	At              time.Time
+	Due, At         time.Time
 	Outcome, Reason string
 	Manual          bool
 }
@@ -84,6 +86,18 @@ func (r *scheduleRun) result() string {
 		result += ": " + r.Reason
 	}
 	return result
+}
+
+// trigger says why the run happened, and how late it was if that is more than an election explains.
+func (r *scheduleRun) trigger() string {
+	const lateAfter = 10 * time.Second
+	if r.Manual {
+		return "manual"
+	}
+	if delay := r.At.Sub(r.Due); delay > lateAfter {
+		return "regular, " + output.Duration(delay) + " late"
+	}
+	return "regular"
 }
 
 func (s *scheduleInfo) state() string {
@@ -136,6 +150,19 @@ func printNextRuns(in *Invocation, runs []time.Time) {
 	for _, at := range runs {
 		output.Println(in.Stdout, "  "+formatRunTime(at))
 	}
+}
+
+// printRecentRuns prints nothing for a node that is too old to report recent runs.
+func printRecentRuns(in *Invocation, runs []scheduleRun) {
+	if len(runs) == 0 {
+		return
+	}
+	t := output.NewTable("TIME", "TRIGGER", "OUTCOME").Wrap("OUTCOME")
+	for _, run := range runs {
+		t.Row(run.At.Format(runTimeLayout), run.trigger(), run.result())
+	}
+	output.Println(in.Stdout, "\nRecent runs:")
+	t.Print(in.Stdout)
 }
 
 // scheduleCommand is a command that acts on one schedule.
@@ -246,6 +273,7 @@ func showSchedule(in *Invocation) error {
 		output.Println(in.Stdout)
 	}
 	printNextRuns(in, s.NextRuns)
+	printRecentRuns(in, s.RecentRuns)
 	if s.Paused {
 		output.Printf(in.Stdout, "\nTo resume it: triagemq schedule resume %s%s\n", output.ShellWord(s.Name), vhostSuffix(s.VHost))
 	}

@@ -1,4 +1,4 @@
-// These views list the schedules and show one schedule with its next runs and its message.
+// These views list the schedules and show one schedule with its runs and its message.
 
 import {html} from '../vendor/preact.js';
 import {currentRoute} from '../router.js';
@@ -9,6 +9,7 @@ import {FieldList} from '../components/field_list.js';
 import {NameFilter} from '../components/name_filter.js';
 import {NextRuns, ZonedTime} from '../components/next_runs.js';
 import {Payload} from '../components/payload.js';
+import {RecentRuns} from '../components/recent_runs.js';
 import {ScheduleActions} from '../components/schedule_actions.js';
 import {openNewScheduleDialog} from '../components/schedule_dialog.js';
 import {Destination, LastRun, ScheduleBadges, ScheduleTable} from '../components/schedule_table.js';
@@ -86,6 +87,7 @@ export function Schedule({names: [vhost, name]}) {
     html`
       <${Problems} schedule=${s} />
       <${Timing} schedule=${s} />
+      <${RecentRuns} runs=${s.recent_runs} />
       <${ScheduledMessage} schedule=${s} />
     `}
   `;

@@ -97,8 +97,9 @@ func (h *historySampler) sample(now time.Time) {
 	recorded := false
 	if tick.inSync && h.last.inSync && tick.restores == h.last.restores {
 		queues, vhosts := h.readSamples()
+		readers := h.readLags()
 		if recorded = h.replica.replaced.Load() == tick.restores; recorded {
-			h.store.Record(now, elapsed, queues, vhosts)
+			h.store.Record(now, elapsed, queues, vhosts, readers...)
 		}
 	}
 	if !recorded {
@@ -141,6 +142,18 @@ func (h *historySampler) readSamples() (queues, vhosts []history.Entry) {
 	return queues, vhosts
 }
 
+// readLags returns the samples of the consumer names of all streams.
+func (h *historySampler) readLags() (readers []history.Reader) {
+	var streams []uint64
+	h.replica.view(func(s *fsm.State) { streams = s.StreamsWithNames() })
+	inChunks(h.replica, streams, func(s *fsm.State, serial uint64) {
+		s.VisitLags(serial, func(name string, lag uint64) {
+			readers = append(readers, history.Reader{Stream: serial, Name: name, Lag: history.Clamp(lag)})
+		})
+	})
+	return readers
+}
+
 func (h *historySampler) vhostNames() (names []string) {
 	h.replica.view(func(s *fsm.State) { names = s.VHostNames() })
 	return names
@@ -167,7 +180,7 @@ func withJobs(s history.Sample, jobs fsm.JobCounts) history.Sample {
 	return s
 }
 
-// forgetDeleted frees the histories of the queues and virtual hosts that no longer exist.
+// forgetDeleted frees the histories of the queues, readers and virtual hosts that no longer exist.
 func (h *historySampler) forgetDeleted(restores uint64) {
 	queues, vhosts := h.store.Serials()
 	var deletedQueues []uint64
@@ -178,9 +191,11 @@ func (h *historySampler) forgetDeleted(restores uint64) {
 	})
 	existing := map[uint64]bool{}
 	inChunks(h.replica, h.vhostNames(), func(s *fsm.State, name string) { existing[s.VHostSerial(name)] = true })
+	readers := h.readLags()
 	// While a snapshot is being restored, the state is empty and everything looks deleted.
 	if h.replica.replaced.Load() == restores {
 		deletedVHosts := slices.DeleteFunc(vhosts, func(serial uint64) bool { return existing[serial] })
 		h.store.Forget(deletedQueues, deletedVHosts)
+		h.store.KeepReaders(readers)
 	}
 }

@@ -18,3 +18,26 @@ func (s *State) QueueGauge(serial uint64) (QueueGauge, bool) {
 	}
 	return QueueGauge{VHost: q.vhost.name, Ready: q.ready(), OldestMillis: s.oldestReadyMillis(q)}, true
 }
+
+// VisitLags calls visit with each consumer name of the stream that has the given serial, and with
+// its lag. Unlike StoredOffsets, it allocates nothing.
+func (s *State) VisitLags(serial uint64, visit func(name string, lag uint64)) {
+	q := s.targets[route.Dest(serial)].queue
+	if q == nil || q.stream == nil {
+		return
+	}
+	next := q.stream.log.View().Next
+	for _, o := range q.stream.offsets {
+		visit(o.name, next-o.position.Offset)
+	}
+}
+
+// StreamsWithNames returns the serials of the streams that have consumer names.
+func (s *State) StreamsWithNames() (serials []uint64) {
+	for _, q := range s.streams.all {
+		if len(q.stream.offsets) > 0 {
+			serials = append(serials, q.serial)
+		}
+	}
+	return serials
+}

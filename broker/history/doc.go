@@ -1,5 +1,6 @@
 // Package history keeps a day of rates, depths and ages for each queue, each virtual host and the
-// cluster, in a bounded amount of memory. The history belongs to one node and starts with it.
+// cluster, and of the lag of each stream reader (reader.go), in a bounded amount of memory. The
+// history belongs to one node and starts with it.
 //
 // The caller passes samples to Store.Record once per Interval. Each sample is added to three tiers,
 // which divide time into slots of 5 s, 1 min and 8 min. A slot holds the sum of the counts and the

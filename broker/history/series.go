@@ -2,7 +2,7 @@ package history
 
 import "slices"
 
-// series is the history of one queue or virtual host.
+// series is the history of one queue, reader or virtual host.
 type series struct {
 	tracks  [tierCount]track
 	serial  uint64

@@ -1,14 +1,15 @@
 package history
 
 import (
+	"hash/maphash"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 )
 
-// These are the memory limits of a Store. The history of the cluster is kept apart from both, and
-// is never shortened.
+// These are the memory limits of a Store. QueueBytesMax includes the readers of streams. The history
+// of the cluster is kept apart from both, and is never shortened.
 const (
 	QueueBytesMax = 24 << 20
 	VHostBytesMax = 4 << 20
@@ -33,6 +34,7 @@ type Store struct {
 	timeline                timeline
 	queues, vhosts, cluster *table
 	expiredTick             uint32
+	seed                    maphash.Seed // for readerKey
 }
 
 // lock locks the store, and creates the tables on first use.
@@ -42,13 +44,14 @@ func (s *Store) lock() {
 		s.queues, s.vhosts = newTable(QueueBytesMax), newTable(VHostBytesMax)
 		s.cluster = newTable(reserveBytes)
 		s.cluster.watch(clusterSerial)
+		s.seed = maphash.MakeSeed()
 	}
 }
 
 // Record adds the samples that were taken at the given time. Their counts were collected during
-// elapsed. A queue or virtual host without an entry was empty and had no activity. The sample of
-// the cluster is the sum of the virtual hosts.
-func (s *Store) Record(at time.Time, elapsed time.Duration, queues, vhosts []Entry) {
+// elapsed. A queue or virtual host without an entry was empty and had no activity, and a reader
+// without one had no lag. The sample of the cluster is the sum of the virtual hosts.
+func (s *Store) Record(at time.Time, elapsed time.Duration, queues, vhosts []Entry, readers ...Reader) {
 	cluster := Entry{Serial: clusterSerial}
 	for i := range vhosts {
 		cluster.Add(&vhosts[i].Sample)
@@ -57,7 +60,7 @@ func (s *Store) Record(at time.Time, elapsed time.Duration, queues, vhosts []Ent
 	defer s.mu.Unlock()
 	s.timeline.advance(at)
 	st := s.timeline.cover(elapsed)
-	s.queues.record(&st, queues)
+	s.queues.record(&st, s.withReaders(queues, readers))
 	s.vhosts.record(&st, vhosts)
 	s.cluster.record(&st, []Entry{cluster})
 	if st.tick-s.expiredTick >= expireTicks {
@@ -78,7 +81,8 @@ func (s *Store) Skip(at time.Time) {
 func (s *Store) Serials() (queues, vhosts []uint64) {
 	s.lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Keys(s.queues.series)), slices.Collect(maps.Keys(s.vhosts.series))
+	queues = slices.DeleteFunc(slices.Collect(maps.Keys(s.queues.series)), isReaderKey)
+	return queues, slices.Collect(maps.Keys(s.vhosts.series))
 }
 
 // Forget frees the histories of queues and virtual hosts that have been deleted.

@@ -92,8 +92,12 @@ func TestStreamOffsets(t *testing.T) {
 	p := openSignedIn(t, n)
 	p.appendEvents(n, 20)
 	api(t, n, "PUT", "streams/%2F/events/offsets/search%2Findex", fields{"offset": 3, "create": true})
+	p.must(p.See(p.ctx, browser.Look{Width: 1280, Height: 900}))
 	p.navigate("streams/%2F/events/consumers")
 	p.awaitText("td.number", "17")
+	p.awaitText(".history-chart figcaption", "search/index")
+	p.awaitText(".history-legend button", "Lag 17")
+	p.await(plotHasColorOf("lag-0"))
 	p.click("button", "Reset… search/index")
 	p.setValue("dialog [name=target]", "offset")
 	p.fill("dialog [name=offset]", "21")
@@ -105,6 +109,15 @@ func TestStreamOffsets(t *testing.T) {
 	p.click("button", "Delete… search/index")
 	p.click("dialog button", "Delete name")
 	p.awaitText(".empty", "No offsets are stored.")
+
+	// Only the names with the highest lag have a chart, and the filter finds the others.
+	for i := range 7 {
+		api(t, n, "PUT", fmt.Sprint("streams/%2F/events/offsets/reader", i), fields{"offset": i, "create": true})
+	}
+	p.awaitText(".lag-filter", "the 6 of 7 names with the highest lag")
+	p.checkAccessibleNames("the lag charts")
+	p.fill(".lag-filter input", "reader6")
+	p.awaitText(".history-chart figcaption", "reader6")
 }
 
 func TestStreamReaderCannotChangeOffsets(t *testing.T) {

@@ -14,7 +14,7 @@ type historyBackend interface {
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 }
 
-// historyHandlers serves /api/history.
+// historyHandlers serves /api/history, and the lag history of streams.
 type historyHandlers struct {
 	broker historyBackend
 }
@@ -63,14 +63,10 @@ func (h *historyHandlers) getQueueHistory(r *request) (response, error) {
 
 // chartObject returns a chart as one array for each measure, with null for gaps.
 func chartObject(c history.Chart) object {
-	times := make([]int64, len(c.Points))
-	for i := range c.Points {
-		times[i] = c.Points[i].At.Unix()
-	}
 	return object{
 		{"every", int(c.Every / time.Second)},
 		{"shortened", c.Shortened},
-		{"times", times},
+		{"times", timeColumn(c)},
 		{"publish_rate", rateColumn(c, history.Published)},
 		{"ack_rate", rateColumn(c, history.Acked)},
 		{"failure_rate", rateColumn(c, history.Failed)},
@@ -81,6 +77,14 @@ func chartObject(c history.Chart) object {
 		{"dead", depthColumn(c, history.Dead)},
 		{"oldest_age", chartColumn(c, func(p *history.Point) any { return p.OldestAgeSeconds })},
 	}
+}
+
+func timeColumn(c history.Chart) []int64 {
+	times := make([]int64, len(c.Points))
+	for i := range c.Points {
+		times[i] = c.Points[i].At.Unix()
+	}
+	return times
 }
 
 // rateColumn rounds to three decimals, which still shows one event in the longest slot.

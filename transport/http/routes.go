@@ -148,6 +148,8 @@ func (h *handlers) routes() []route {
 		get("streams/{vhost}/{stream}/messages/{offset}/body", requireVHostAccess, h.streams.getMessageBody).
 			withOnlyParams().inPool(streamPool),
 		get("streams/{vhost}/{stream}/offsets", requireVHostAccess, listOffsets).withOnlyParams(),
+		get("streams/{vhost}/{stream}/lag", requireVHostAccess, h.history.getLagHistory).
+			withOnlyParams(rangeParam, lagNameParam, lagLimitParam),
 		change("PUT", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, h.streams.putOffset,
 			"set the offset of consumer name {name} in stream {stream}").
 			withOnlyParams(offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),

@@ -18,9 +18,10 @@ const ranges = [
 ];
 
 // selectedRange is shared, so that it stays the same from one queue to the next.
-const selectedRange = store(ranges[0][0]);
+export const selectedRange = store(ranges[0][0]);
 
-// Each line is [field of the response, label]. charts.css gives each field its color.
+// Each line is [field of the response, label], and optionally a heading for the table of values.
+// charts.css gives each field its color.
 const charts = [
   {
     title: 'Message rates',
@@ -65,11 +66,18 @@ export function HistoryCharts({vhost, queue}) {
   const range = useStore(selectedRange);
   const url = queue ? path`history/${vhost}/${queue}` : vhost ? path`history/${vhost}` : 'history';
   const {data, error} = usePolling(url, {range});
+  return html`<${HistorySection} title="History" charts=${chartsOf(data)} data=${data} error=${error} />`;
+}
+
+// HistorySection shows charts of the arrays in data, below the buttons that set selectedRange and
+// below its children.
+export function HistorySection({title, charts, data, error, children}) {
+  const range = useStore(selectedRange);
   const [hovered, setHovered] = useState(null);
   return html`
-    <section class="history" aria-label="History">
+    <section class="history" aria-label=${title}>
       <div class="history-head">
-        <h2>History</h2>
+        <h2>${title}</h2>
         <div class="history-ranges" role="group" aria-label="Time range">
           ${ranges.map(
             ([seconds, label]) => html`
@@ -84,9 +92,10 @@ export function HistoryCharts({vhost, queue}) {
           )}
         </div>
       </div>
+      ${children}
       ${!data && html`<${ErrorMessage} error=${error} />`}
       <div class="history-charts">
-        ${chartsOf(data).map(
+        ${charts.map(
           chart => html`
             <${Chart}
               key=${chart.lines.join()}
@@ -98,17 +107,23 @@ export function HistoryCharts({vhost, queue}) {
           `,
         )}
       </div>
-      <p class="history-note muted">${data && describeHistory(data)}</p>
-      <${HistoryTable} history=${data} />
+      ${charts.length > 0 &&
+      html`
+        <p class="history-note muted">${data && describeHistory(charts, data)}</p>
+        <${HistoryTable} charts=${charts} history=${data} />
+      `}
     </section>
   `;
 }
 
-// knownIndexes returns the positions of the points that are not gaps.
-const knownIndexes = history => history.ready.flatMap((n, i) => (n === null ? [] : [i]));
+// knownIndexes returns the positions of the points that one of the charts has values for.
+function knownIndexes(charts, history) {
+  const columns = charts.map(chart => history[chart.lines[0][0]]);
+  return history.times.flatMap((_, i) => (columns.some(values => values[i] !== null) ? [i] : []));
+}
 
-function describeHistory(history) {
-  const known = knownIndexes(history);
+function describeHistory(charts, history) {
+  const known = knownIndexes(charts, history);
   const sentences = [];
   if (history.shortened)
     sentences.push('Some points are missing because the history has reached its memory limit.');
@@ -116,10 +131,11 @@ function describeHistory(history) {
     return 'There are no samples yet. A node takes one every 5 seconds while it is in sync with its cluster.';
   else if (known.length < history.times.length)
     sentences.push('Gaps are times when this node was not running or not in sync with its cluster.');
+  const values = charts.some(chart => chart.axis === rateAxis)
+    ? 'the average rates and the peak counts and age'
+    : 'the peak value';
   if (history.every > 5)
-    sentences.push(
-      `Each point covers ${formatDuration(history.every)}, with the average rates and the peak counts and age.`,
-    );
+    sentences.push(`Each point covers ${formatDuration(history.every)}, with ${values}.`);
   return sentences.join(' ');
 }
 
@@ -135,7 +151,7 @@ function Chart({chart, history, hovered, onHover}) {
   return html`
     <figure class="card history-chart">
       <figcaption>
-        <span>${chart.title}</span>
+        <bdi>${chart.title}</bdi>
         <span class="muted">${isHovered && formatTime(1000 * history.times[index])}</span>
       </figcaption>
       <${Plot}
@@ -169,7 +185,7 @@ const formatValue = (chart, value) => ((value ?? null) === null ? '–' : chart.
 
 // summarize returns the text that a screen reader announces in place of a plot.
 function summarize(chart, history) {
-  const known = history ? knownIndexes(history) : [];
+  const known = history ? knownIndexes([chart], history) : [];
   if (known.length === 0) return `${chart.title}: no samples.`;
   const lines = chart.lines.map(([field, label]) => {
     const values = known.map(i => history[field][i]);
@@ -180,9 +196,9 @@ function summarize(chart, history) {
 }
 
 // HistoryTable has every value of the charts, for users who cannot see them or use no pointer.
-function HistoryTable({history}) {
+function HistoryTable({charts, history}) {
   const [open, setOpen] = useState(false);
-  const columns = chartsOf(history).flatMap(chart => chart.lines.map(line => [chart, ...line]));
+  const columns = charts.flatMap(chart => chart.lines.map(line => [chart, ...line]));
   return html`
     <details class="history-table" onToggle=${event => setOpen(event.target.open)}>
       <summary>Show the values as a table</summary>
@@ -194,11 +210,11 @@ function HistoryTable({history}) {
             <thead>
               <tr>
                 <th scope="col">Time</th>
-                ${columns.map(([, , label]) => html`<th scope="col">${label}</th>`)}
+                ${columns.map(([, , label, heading]) => html`<th scope="col">${heading ?? label}</th>`)}
               </tr>
             </thead>
             <tbody>
-              ${knownIndexes(history)
+              ${knownIndexes(charts, history)
                 .reverse()
                 .map(
                   i => html`

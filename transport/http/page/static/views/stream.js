@@ -13,6 +13,7 @@ import {QueueBindings} from '../components/queue_bindings.js';
 import {QueuePage, useRedirect} from '../components/queue_page.js';
 import {Settings} from '../components/queue_settings.js';
 import {StreamConsumers} from '../components/stream_consumers.js';
+import {StreamLag} from '../components/stream_lag.js';
 import {StreamMessages} from '../components/stream_messages.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
@@ -33,6 +34,7 @@ export function Stream({names: [vhost, name]}) {
     <${QueuePage} section="streams" Actions=${StreamActions} ...${{vhost, name, queue, error, tabs}}>
       <p class="lead">${queue ? describeStream(queue) : ' '}</p>
       <${StreamStats} queue=${queue} />
+      <${StreamLag} queue=${queue} />
     <//>
   `;
 }

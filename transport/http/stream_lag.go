@@ -1,0 +1,50 @@
+package http
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/history"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+var (
+	lagNameParam = textParam("name", command.ShortStringBytesMax)
+	// The highest limit is below the number of histories that a request can exempt from shortening.
+	lagLimitParam = intParam("limit", 10, 1, 20)
+)
+
+// getLagHistory responds with the lag over time of those consumer names of a stream that are
+// furthest behind now.
+func (h *historyHandlers) getLagHistory(r *request) (response, error) {
+	s, err := r.readableStream()
+	if err != nil {
+		return response{}, err
+	}
+	part := strings.ToLower(lagNameParam.get(r))
+	offsets := slices.DeleteFunc(r.storedOffsets(&s), func(o fsm.StoredOffsetView) bool {
+		return !strings.Contains(strings.ToLower(o.Name), part)
+	})
+	slices.SortStableFunc(offsets, func(a, b fsm.StoredOffsetView) int { return cmp.Compare(b.Lag, a.Lag) })
+	var names []string
+	for _, o := range offsets[:min(len(offsets), lagLimitParam.get(r))] {
+		names = append(names, o.Name)
+	}
+
+	times, lags := h.broker.History().Readers(s.name.Serial, names, r.historySpan())
+	items, shortened := []object{}, false
+	for i, chart := range lags {
+		items = append(items, object{{"name", names[i]}, {"lag", depthColumn(chart, history.Ready)}})
+		shortened = shortened || chart.Shortened
+	}
+	return ok(object{
+		{"every", int(times.Every / time.Second)},
+		{"shortened", shortened},
+		{"times", timeColumn(times)},
+		{"total", len(offsets)},
+		{"items", items},
+	})
+}

@@ -7,8 +7,8 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// TestPurge checks that the dialog has the current count even while the refresh is paused, and that
-// only a confirmation purges the queue.
+// TestPurge checks that the dialog has the current count even while the refresh is paused, that
+// only a confirmation purges the queue, and that a purge can be undone unless it is permanent.
 func TestPurge(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
@@ -24,9 +24,28 @@ func TestPurge(t *testing.T) {
 	p.click("button.danger", "Purge…")
 	p.awaitText("dialog", "currently 2 messages")
 	p.click("dialog button", "Purge queue")
-	p.awaitText(".notice", "Purged queue emails.")
+	p.awaitText(".notice", "Deleted 2 messages.")
 	p.awaitText(".lead", "No messages are waiting.")
 	p.await(jobCounts("0,0,0,0,0"))
+	p.click(".notice button", "Undo")
+	p.awaitText(".notice", "Restored 2 messages.")
+	p.awaitText(".lead", "2 messages are ready.")
+
+	p.click("button.danger", "Purge…")
+	p.click("dialog label", "Purge permanently")
+	p.awaitText("dialog", "You cannot undo this.")
+	p.click("dialog button", "Purge permanently")
+	p.awaitText(".notice", "Permanently deleted 2 messages.")
+	p.await("!document.querySelector('.notice [data-undo]')")
+	p.awaitJSON("queues/%2F/triagemq.deleted", "r.messages === 0")
+
+	publish(t, n, "emails", []byte("to bob"), nil)
+	api(t, n, "POST", "queues/%2F/emails/messages/delete", fields{})
+	p.navigate("queues/%2F/triagemq.deleted")
+	p.awaitText(".lead", "keeps deleted messages")
+	p.click("button.danger", "Purge…")
+	p.click("dialog button", "Purge permanently")
+	p.awaitText(".notice", "Permanently deleted 1 message.")
 }
 
 // TestBindAndUnbindQueue uses the Bindings tab of a queue, with a routing key that needs escaping

@@ -9,6 +9,7 @@ import {pluralize} from '../format.js';
 import {confirm} from './dialog.js';
 import {notify, notifyError} from './notice.js';
 import {openPublishDialog} from './publish.js';
+import {openPurgeDialog} from './purge_dialog.js';
 import {openCopyDialog} from './stream_copy.js';
 
 export function QueueActions({queue: q}) {
@@ -75,28 +76,7 @@ const currentCounts = ({vhost, name}) =>
     },
   });
 
-async function confirmPurge(q) {
-  const now = await currentCounts(q);
-  confirm({
-    title: `Purge queue ${q.name}?`,
-    danger: true,
-    submitLabel: 'Purge queue',
-    text: [
-      `This permanently deletes all messages that are waiting in the queue, currently ${pluralize(now.messages_ready + now.messages_delayed, 'message')}.`,
-      now.messages_unacknowledged && 'Unacked messages are not affected.',
-      now.waiting_in?.length &&
-        'Jobs that wait in a delay queue or a delayed exchange will still arrive.',
-      'A purge cannot be undone. To be able to undo it, use Delete on the Messages tab instead.',
-    ]
-      .filter(Boolean)
-      .join(' '),
-    run: async () => {
-      await request('DELETE', path`queues/${q.vhost}/${q.name}/contents`);
-      notify(`Purged queue ${q.name}.`);
-      refreshAll();
-    },
-  });
-}
+const confirmPurge = async q => openPurgeDialog(q, await currentCounts(q));
 
 async function confirmDelete(q) {
   const now = await currentCounts(q);

@@ -100,6 +100,10 @@ func (s *State) editedCopy(ses *session, c *command.ReplayEdited, from *queue, o
 	if m.to == nil {
 		return m, refuse(NotFound, "the queue where the message failed no longer exists; name a destination queue")
 	}
+	if c.To == from.name && s.ordersByRoutingKey(from) {
+		// A move may readdress a message to its queue, which here would change its key.
+		m.reroute(string(old.Exchange), string(old.RoutingKey))
+	}
 	if s.level >= feature.Level4 {
 		// The edit may have added BCC.
 		m.flags = m.flags&^hasBCC | parseCC(m.content.Properties).flags
@@ -132,6 +136,7 @@ func (ses *session) checkEditTopicAccess(m *movedMessage) *refusal {
 type EditPreview struct {
 	PropertiesBytes int    // of the copy, including the headers that the broker adds
 	TopicRefused    string // why the user's topic permissions forbid the edit, or ""
+	KeepsPlace      bool   // the copy takes the place of the original in its ordered key
 }
 
 // PreviewEdit works out the copy that an edit of original would send. It returns the zero value if
@@ -143,7 +148,8 @@ func (s *State) PreviewEdit(vhost, user string, c *command.ReplayEdited, origina
 	}
 	ses := s.sessionFor(from.vhost, user)
 	_, ses.topics = s.permissionsIn(s.users[user], from.vhost)
-	m, r := s.editedCopy(ses, c, from, &movedMessage{content: original, flags: flagsOf(store.ID{Ordinal: c.Ordinal})})
+	old := &movedMessage{content: original, flags: flagsOf(store.ID{Ordinal: c.Ordinal})}
+	m, r := s.editedCopy(ses, c, from, old)
 	if r != nil {
 		return p
 	}
@@ -151,6 +157,7 @@ func (s *State) PreviewEdit(vhost, user string, c *command.ReplayEdited, origina
 		p.TopicRefused = r.text
 	}
 	p.PropertiesBytes = len(m.content.Properties)
+	p.KeepsPlace = s.placeOfCopy(from, 0, old, &m) != nil
 	return p
 }
 

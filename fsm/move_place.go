@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -79,6 +80,12 @@ func (s *State) placeOfCopy(q *queue, e store.Entry, original, edited *movedMess
 	return &keptPlace{id: store.ID{Index: original.id.Index, Ordinal: ordinal | uint32(edited.flags)}, occupant: e}
 }
 
+// ordersByRoutingKey reports whether an edited copy needs the routing key of its original to keep
+// its place in the queue.
+func (s *State) ordersByRoutingKey(q *queue) bool {
+	return s.level >= feature.Level5 && q.isOrdered() && q.args.Scheduling.KeyFrom.Kind == arguments.KeyRoutingKey
+}
+
 // hasRoomInstead reports whether a message fits into a queue once the entry e, which has the same
 // key, has left it.
 func (s *State) hasRoomInstead(q *queue, c *store.Content, e store.Entry) bool {
@@ -116,3 +123,7 @@ func (m *MessageView) takesPlaceOfCopy() bool {
 func samePlace(a, b store.ID) bool {
 	return a.Index == b.Index && a.Ordinal>>flagBits == b.Ordinal>>flagBits
 }
+
+// CanKeepPlace reports whether an edited copy takes the place of the message, provided that it
+// stays in the same queue and key.
+func (m *MessageView) CanKeepPlace() bool { return m.state.level >= feature.Level5 && m.IsOrdered() }

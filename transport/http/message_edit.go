@@ -40,10 +40,12 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 		return response{}, r.ctx().Err()
 	}
 	var original store.Content
+	var isOrdered bool
 	_, newBody := body["payload"]
 	err = h.visitMessage(r, func(_ int64, m *fsm.MessageView) {
 		c.Index, c.Ordinal, c.Near = m.ID.Index, m.ID.Ordinal, uint32(m.Entry)
-		if c.To == "" && m.IsOrdered() && !m.IsReplayable() {
+		isOrdered = m.IsOrdered()
+		if c.To == "" && isOrdered && !m.IsReplayable() {
 			c.To = queue.Name // The job is edited in its place.
 		}
 		original = store.Content{Exchange: slices.Clone(m.Exchange), RoutingKey: slices.Clone(m.RoutingKey), Properties: slices.Clone(m.Properties)}
@@ -60,7 +62,8 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	if err := r.checkEdit(&c, original); err != nil {
+	preview, err := r.checkEdit(&c, original)
+	if err != nil {
 		return response{}, err
 	}
 	var o outcome
@@ -78,6 +81,9 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 		return response{}, err
 	}
 	resp := object{{"name", c.Name}, {"to", o.queue}}
+	if isOrdered {
+		resp = append(resp, field{"kept_place", preview.KeepsPlace})
+	}
 	if removedUserID != "" {
 		resp = append(resp, field{"removed_user_id", removedUserID})
 	}
@@ -127,13 +133,13 @@ func (r *request) applyEdit(c *command.ReplayEdited, properties []byte, given fi
 
 // checkEdit checks the copy as consumers would receive it. The state machine checks topic
 // permissions too, but only from feature level 4 on.
-func (r *request) checkEdit(c *command.ReplayEdited, original store.Content) error {
+func (r *request) checkEdit(c *command.ReplayEdited, original store.Content) (fsm.EditPreview, error) {
 	var preview fsm.EditPreview
 	r.view(func(s *fsm.State) { preview = s.PreviewEdit(r.vhost(), r.identity.User, c, original) })
 	if preview.TopicRefused != "" {
-		return accessRefused(preview.TopicRefused)
+		return preview, accessRefused(preview.TopicRefused)
 	}
-	return checkPropertiesSize(preview.PropertiesBytes)
+	return preview, checkPropertiesSize(preview.PropertiesBytes)
 }
 
 // changeProperties sets the properties in changes, and removes those whose value is null. Headers

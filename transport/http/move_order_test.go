@@ -153,3 +153,34 @@ func TestEditOfAWaitingJobNeedsNoDestination(t *testing.T) {
 	s.expectUndo(t, counts{"moved": 1, "returned": 1})
 	s.expectWork(t, "q", "a1 a2")
 }
+
+func TestEditReportsWhetherTheJobKeptItsPlace(t *testing.T) {
+	s, _ := startNode(t)
+	s.declareOrdered(t, "q", "")
+	s.publishJobs(t, "q", "a1")
+	edit := func(body, want string) {
+		t.Helper()
+		s.runSteps(t, []step{{"POST", "queues/%2F/q/messages/" + s.firstID(t, "q") + "/replay", body, 200, want}})
+	}
+	s.runSteps(t, []step{{"GET", "queues/%2F/q/messages", "", 200, `"edit_keeps_place":true`}})
+	edit(`{"payload":"a1-edited"}`, `"kept_place":true`)
+	edit(`{"properties":{"headers":{"k":"b"}}}`, `"kept_place":false`)
+}
+
+// A move gives a Celery task the name of its queue as the routing key. An edit must not do that if
+// the routing key is the ordered key.
+func TestEditedCeleryTaskKeepsItsRoutingKey(t *testing.T) {
+	s, _ := startNode(t)
+	publish := func(body string) step {
+		request := publishBody("acct-17", `{"headers":{"task":"book","id":"1","retries":0}}`, body, "string")
+		return step{"POST", "exchanges/%2F/amq.fanout/publish", request, 200, `{"routed":true}`}
+	}
+	s.runSteps(t, []step{
+		{"PUT", "queues/%2F/q", `{"arguments":{"x-key-from":"routing-key","x-key-ordered":true}}`, 201, ""},
+		{"POST", "bindings/%2F/e/amq.fanout/q/q", `{}`, 201, ""},
+		publish("opne"), publish("deposit"), publish("close"),
+	})
+	path := "queues/%2F/q/messages/" + s.firstID(t, "q") + "/replay"
+	s.runSteps(t, []step{{"POST", path, `{"payload":"open"}`, 200, `"kept_place":true`}})
+	s.expectWork(t, "q", "open deposit close")
+}

@@ -83,7 +83,11 @@ func messageKeyFields(m *fsm.MessageView) object {
 	if !ok {
 		return nil
 	}
-	return keyFields(key[:min(len(key), fsm.KeyTextBytesMax)], len(key) > fsm.KeyTextBytesMax)
+	o := keyFields(key[:min(len(key), fsm.KeyTextBytesMax)], len(key) > fsm.KeyTextBytesMax)
+	if m.IsOrdered() {
+		o = append(o, field{"edit_keeps_place", m.CanKeepPlace()})
+	}
+	return o
 }
 
 // keyFields copies the text of a key into the field "key", in base64 if it is not UTF-8.

@@ -6,8 +6,10 @@ import {navigate} from '../router.js';
 import {path, request} from '../api.js';
 import {currentFilter} from '../filters.js';
 import {refreshAll} from '../polling.js';
+import {toSentence} from '../format.js';
 import {undoAction} from '../moves.js';
 import {Form, openDialog} from './dialog.js';
+import {describePlace, EditOrder, isOrdered} from './edit_order.js';
 import {changesOf, isBrokerHeader, rowsOf} from './field_table.js';
 import {compact, indent, isJSON} from './json.js';
 import {isDead} from './message_columns.js';
@@ -26,6 +28,13 @@ function EditDialog({vhost, queue, message: m, isComplete, close}) {
     Object.entries(m.properties.headers ?? {}).filter(([name]) => !isBrokerHeader(name)),
   );
   const [headers, setHeaders] = useState(() => rowsOf(userHeaders));
+  const [destination, setDestination] = useState(queue);
+  // A worker can take a failing job again while the dialog is open.
+  const explain = error => {
+    if (error.status === 404 && isOrdered(m) && !isDead(m) && destination === queue)
+      error.message = `${toSentence(error.message)} If workers keep taking the job, pause the queue while you edit it.`;
+    throw error;
+  };
   const run = async form => {
     const change = {properties: {headers: changesOf(headers, userHeaders)}};
     const text = form.get('payload');
@@ -35,13 +44,15 @@ function EditDialog({vhost, queue, message: m, isComplete, close}) {
     const {
       name,
       to,
+      kept_place: keptPlace,
       removed_user_id: removed,
     } = await request('POST', path`queues/${vhost}/${queue}/messages/${m.id}/replay`, {
       query: {to: form.get('to')},
       body: change,
-    });
+    }).catch(explain);
     notify(
       `Sent the edited copy to ${to}.` +
+        (isDead(m) ? '' : describePlace(keptPlace)) +
         (removed ? ` Its user_id was removed because it named another user (${removed}).` : ''),
       undoAction({vhost, name, moved: 1}),
     );
@@ -78,13 +89,15 @@ function EditDialog({vhost, queue, message: m, isComplete, close}) {
         <label>
           Destination queue <input
             name="to"
-            defaultValue=${queue}
+            value=${destination}
+            onInput=${event => setDestination(event.target.value)}
             required
             autocomplete="off"
             spellcheck=${false}
           />
         </label>
       `}
+      <${EditOrder} ...${{vhost, queue, headers}} message=${m} to=${destination} />
     <//>
   `;
 }

@@ -50,4 +50,14 @@ func TestEditKeepsTheOrderOfAKey(t *testing.T) {
 	p.click("td.message a", "open")
 	p.click("button", "Edit…")
 	p.awaitText("dialog .callout.warning", "The copy joins the back of its key.")
+	p.click("dialog button", "Cancel")
+
+	// A worker takes the job while the dialog is open.
+	p.navigate("queues/%2F/acct")
+	p.click("td.message a", "deposit")
+	p.click("button", "Edit…")
+	holdMessages(t, n, "acct")
+	p.awaitJSON("queues/%2F/acct", "r.messages_unacknowledged === 1")
+	p.click("dialog button", "Send copy")
+	p.awaitText("dialog .failure", "pause the queue while you edit it")
 }

@@ -20,6 +20,7 @@ func TestPurge(t *testing.T) {
 	publish(t, n, "emails", []byte("to eve"), nil)
 	p.click("button.danger", "Purge…")
 	p.awaitText("dialog", "currently 2 messages")
+	p.awaitFocus("dialog button", "Cancel")
 	p.click("dialog button", "Cancel")
 	p.click("button.danger", "Purge…")
 	p.awaitText("dialog", "currently 2 messages")

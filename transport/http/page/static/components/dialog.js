@@ -69,8 +69,19 @@ export function useLoadingField(isLoading) {
 
 // Form is the content of a dialog, with a title, fields and a submit button. If run throws, the
 // dialog stays open and shows the error. With staysOpen, it also stays open after a success, so
-// that the caller can replace the form with a result.
-export function Form({title, submitLabel, danger, run, close, ready = true, staysOpen, children}) {
+// that the caller can replace the form with a result. With focusesCancel, the focus starts on
+// Cancel instead of the first field, where Enter would submit the form.
+export function Form({
+  title,
+  submitLabel,
+  danger,
+  run,
+  close,
+  ready = true,
+  staysOpen,
+  focusesCancel,
+  children,
+}) {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState(null);
   const canSubmit = useStore(loadingFields) === 0 && ready && !busy;
@@ -98,7 +109,7 @@ export function Form({title, submitLabel, danger, run, close, ready = true, stay
       ${children}
       ${failure && html`<p class="failure" role="alert">${failure.message}</p>`}
       <div class="buttons" ref=${buttons}>
-        <button type="button" class="quiet" onClick=${close}>Cancel</button>
+        <button type="button" class="quiet" autofocus=${focusesCancel} onClick=${close}>Cancel</button>
         <button
           class=${danger ? 'danger' : 'primary'}
           autofocus=${!danger}

@@ -23,6 +23,7 @@ function PurgeDialog({queue: q, counts, close}) {
       title="Purge queue ${q.name}?"
       submitLabel=${forever ? 'Purge permanently' : 'Purge queue'}
       danger
+      focusesCancel
       ...${{run, close}}
     >
       <p id="dialog-text" aria-live="polite">${describePurge(counts, forever)}</p>

@@ -56,7 +56,7 @@ function LagCharts({queue: q}) {
           <input
             type="search"
             aria-label="Filter the charts by consumer name"
-            placeholder="Filter by consumer name"
+            placeholder="Filter by name"
             autocomplete="off"
             spellcheck=${false}
             value=${name}

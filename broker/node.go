@@ -61,6 +61,7 @@ type Node struct {
 	monitor       *alarm.Monitor
 	auth          *auth.Authenticator
 	keyring       *auth.Keyring
+	keyUses       keyUseTable
 	replies       *reply.Router
 	walker        *walker
 	stats         *statistics
@@ -136,7 +137,7 @@ func New(cfg Config) (*Node, error) {
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
 	n.receiver = &receiver{
 		requests: n, shared: &n.shared, replica: n.replica, clock: cfg.Clock,
-		polls: polls, replyMemory: semaphore.NewWeighted(replyBytesMax),
+		polls: polls, replyMemory: semaphore.NewWeighted(replyBytesMax), recent: newReceiverTable(cfg.Clock),
 	}
 	n.walker = newWalker(n.replica)
 	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)
@@ -173,6 +174,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	}
 	wg.Go(func() { n.stats.run(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
+	wg.Go(func() { n.copyKeyUsesLoop(ctx) })
 	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })
 	err := n.originLoop(ctx)

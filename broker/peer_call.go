@@ -35,6 +35,9 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	if b, ok := bytes.CutPrefix(request, []byte(requestSegment)); ok {
 		return n.answerSegment(ctx, b)
 	}
+	if b, ok := bytes.CutPrefix(request, []byte(requestReceivers)); ok {
+		return n.answerReceivers(b)
+	}
 	switch string(request) {
 	case requestStatus:
 		return json.Marshal(n.reporter.statusReply())
@@ -45,6 +48,8 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	case requestTallies:
 		now, _ := n.stats.tallies.read()
 		return now.encode(), nil
+	case requestKeyUses:
+		return n.answerKeyUses()
 	case requestBeacon:
 		return n.Beacon(), nil
 	case requestLevel:

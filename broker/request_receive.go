@@ -21,6 +21,8 @@ type ReceiveSpec struct {
 	// AccessKey is the ID of the caller's access key, if there is one. The receive is refused once
 	// that key has been revoked, even if it was already waiting.
 	AccessKey string
+	// Host and Agent are the address and the software of the caller, for Node.Receivers.
+	Host, Agent string
 
 	// Wait is how long to wait for the first message. A call that waits is a long poll.
 	Wait time.Duration
@@ -87,6 +89,7 @@ type receiver struct {
 
 	polls       *pollTable
 	replyMemory *semaphore.Weighted // in bytes
+	recent      *receiverTable
 }
 
 // requestRunner is the part of a Node through which a receiver reaches the log.
@@ -97,11 +100,16 @@ type requestRunner interface {
 	request(context.Context, sharedKey, BuildRequest, func(*sharedSession, *Reply)) (Reply, error)
 }
 
-func (v *receiver) receive(ctx context.Context, who Principal, spec ReceiveSpec) (Received, error) {
+func (v *receiver) receive(ctx context.Context, who Principal, spec ReceiveSpec) (received Received, _ error) {
 	if accepting, _ := v.requests.Accepting(); !accepting {
 		return Received{}, ErrNotAccepting
 	}
 	r := &receiveCall{receiver: v, who: who, spec: spec}
+	defer func() {
+		if r.recorded != nil {
+			v.recent.end(r.recorded, &r.spec, len(received.Messages))
+		}
+	}()
 	if spec.Wait > 0 {
 		if received, finished, err := r.longPoll(ctx); finished {
 			return received, err
@@ -119,6 +127,8 @@ type receiveCall struct {
 	caughtUp    bool  // a read barrier has completed since the call began
 	waited      bool  // spec.Wait has passed
 	neededBytes int64 // the size of a first message that did not fit an earlier reservation
+
+	recorded *receiverEntry // nil until the call has been recorded among the recent receivers
 }
 
 func (r *receiveCall) viewOf(s *fsm.State) fsm.ReceiveView {
@@ -130,10 +140,17 @@ func (r *receiveCall) viewOf(s *fsm.State) fsm.ReceiveView {
 
 func (r *receiveCall) view() (view fsm.ReceiveView) {
 	r.replica.view(func(s *fsm.State) { view = r.viewOf(s) })
+	// The view names the queue only if the caller may read it.
+	if r.recorded == nil && view.Queue != 0 {
+		r.recorded = r.recent.begin(view.Queue, r.who.User, &r.spec)
+	}
 	return view
 }
 
 func (r *receiveCall) joinPolls() (p *poll) {
+	if r.recorded == nil {
+		r.view() // records the poll before it waits
+	}
 	r.replica.view(func(s *fsm.State) { p = r.polls.join(s, r) })
 	return p
 }

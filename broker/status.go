@@ -43,6 +43,8 @@ type NodeStatus struct {
 	AMQPS        string       `json:"amqps,omitempty"`
 	HTTP         string       `json:"http"` // empty if it is bound to loopback
 	HTTPS        string       `json:"https,omitempty"`
+	SQS          string       `json:"sqs,omitempty"` // this and SQSTLS are empty if it is unreachable
+	SQSTLS       string       `json:"sqs_tls,omitempty"`
 	Peer         string       `json:"peer"`
 	AppliedIndex uint64       `json:"applied_index"`
 	Digest       DigestStatus `json:"digest"`
@@ -108,6 +110,8 @@ func (r *statusReporter) status() NodeStatus {
 		AMQPS:           r.cfg.AMQPSAddr,
 		HTTP:            r.cfg.HTTPAddr,
 		HTTPS:           r.cfg.HTTPSAddr,
+		SQS:             r.sqsAddrs().Plain,
+		SQSTLS:          r.sqsAddrs().TLS,
 		Peer:            r.cfg.PeerAddr,
 		Server:          r.link.self,
 		Alarms:          r.alarms.Local().Names(),

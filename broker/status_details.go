@@ -53,6 +53,7 @@ type NodeDetails struct {
 	AMQPSAddr       string // empty if there is no such listener
 	HTTPAddr        string
 	HTTPSAddr       string // empty if there is no such listener
+	SQS             SQSAddrs
 	PeerAddr        string
 	GetsEmpty       uint64     // gets since the node started that found the queue empty
 	PublishesNacked uint64     // publishes since the node started that were answered with a nack
@@ -97,6 +98,7 @@ func (r *statusReporter) details() NodeDetails {
 		AMQPSAddr:       r.cfg.AMQPSAddr,
 		HTTPAddr:        r.cfg.HTTPAddr,
 		HTTPSAddr:       r.cfg.HTTPSAddr,
+		SQS:             r.sqsAddrs(),
 		PeerAddr:        r.cfg.PeerAddr,
 		Use:             use,
 		ZoneData:        r.zoneData(),
@@ -138,7 +140,7 @@ func (r *statusReporter) ownDetails() NodeDetails {
 	if !r.link.isAttached() {
 		return NodeDetails{
 			Name: r.cfg.Name, AMQPAddr: r.cfg.AMQPAddr, AMQPSAddr: r.cfg.AMQPSAddr,
-			HTTPAddr: r.cfg.HTTPAddr, HTTPSAddr: r.cfg.HTTPSAddr, PeerAddr: r.cfg.PeerAddr,
+			HTTPAddr: r.cfg.HTTPAddr, HTTPSAddr: r.cfg.HTTPSAddr, PeerAddr: r.cfg.PeerAddr, SQS: r.sqsAddrs(),
 		}
 	}
 	d := r.details()

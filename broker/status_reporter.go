@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/alarm"
@@ -24,4 +25,5 @@ type statusReporter struct {
 	replies  *reply.Router
 
 	processUse processUseCache
+	sqs        atomic.Pointer[SQSAddrs] // see Node.ServeSQS
 }

@@ -40,6 +40,7 @@ func (c *call) authenticate() (body []byte, err error) {
 	if err := c.server.verifier.Verify(signature, key.Secret, body); err != nil {
 		return nil, c.loginFailed(signatureError(err), "reason", "wrong signature", "key", key.ID)
 	}
+	c.node.RecordKeyUse(key.ID)
 	c.accessKey, c.user, c.vhost, c.region = key.ID, key.User, key.VHost, signature.Region
 	c.http = sigv4.Normalize(c.http) // The path can name the queue.
 	c.exchange.Verified()

@@ -103,7 +103,8 @@ func (c *call) publishBatch(in *publishBatchRequest) (*publishBatchResult, error
 // publishOutcome is the outcome of one message. After an error, the message is in no queue.
 type publishOutcome struct {
 	publishResult
-	err error
+	entry *command.SendEntry // what was submitted
+	err   error
 }
 
 // publishAll publishes messages to a topic. As in SNS, one invalid message makes the whole request
@@ -123,7 +124,7 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 				return send
 			})
 			if !isRefusal(err, fsm.Conflict) {
-				return publishOutcomes(reply.Items, fifo), err
+				return publishOutcomes(send, reply.Items, fifo), err
 			}
 		} else if current {
 			return nil, err
@@ -160,10 +161,11 @@ func (c *call) planPublish(name, arn string, list []*notification, tooLong error
 	return send, t.fifo(), nil
 }
 
-func publishOutcomes(effects []fsm.Effect, fifo bool) []publishOutcome {
+func publishOutcomes(send *command.Send, effects []fsm.Effect, fifo bool) []publishOutcome {
 	outcomes := make([]publishOutcome, len(effects))
 	for i := range effects {
 		e, o := &effects[i], &outcomes[i]
+		o.entry = &send.Entries[i]
 		if e.Code != fsm.OK {
 			o.err = &broker.Refusal{Code: e.Code, Text: e.Text}
 			continue

@@ -25,9 +25,8 @@ func receiveActions() []action {
 }
 
 const (
-	leaseSecondsDefault = 30
-	leaseSecondsMax     = command.LeaseMillisMax / 1000
-	pollSecondsMax      = 20
+	leaseSecondsMax = broker.VisibilitySecondsMax
+	pollSecondsMax  = broker.WaitSecondsMax
 )
 
 type receiveRequest struct {
@@ -110,18 +109,11 @@ func (c *call) receiveSpec(in *receiveRequest) (spec broker.ReceiveSpec, fifo bo
 	if !exists {
 		return spec, false, errNoQueue()
 	}
-	setting := func(given *int, attribute string, fallback, limit int) int {
-		if given != nil {
-			return *given
-		}
-		if n, err := strconv.Atoi(queue.Attributes[attribute]); err == nil {
-			return min(max(n, 0), limit) // imported definitions may have any value
-		}
-		return fallback
-	}
+	visibilitySeconds, waitSeconds := broker.ReceiveDefaults(queue.Attributes)
 	spec.Messages, spec.AccessKey, spec.Stop = uint8(*cmp.Or(in.Messages, new(1))), c.accessKey, c.stopping()
-	spec.VisibilityMillis = uint32(setting(in.VisibilityTimeout, "VisibilityTimeout", leaseSecondsDefault, leaseSecondsMax)) * 1000
-	spec.Wait = time.Duration(setting(in.WaitTimeSeconds, "ReceiveMessageWaitTimeSeconds", 0, pollSecondsMax)) * time.Second
+	spec.VisibilityMillis = uint32(*cmp.Or(in.VisibilityTimeout, &visibilitySeconds)) * 1000
+	spec.Wait = time.Duration(*cmp.Or(in.WaitTimeSeconds, &waitSeconds)) * time.Second
+	spec.Host, spec.Agent = c.host(), c.agent()
 	fifo = queue.Attributes[fsm.AttributeFIFOQueue] == "true"
 	if !fifo || in.AttemptID == nil { // A standard queue ignores the ID.
 		return spec, fifo, nil

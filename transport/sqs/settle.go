@@ -159,6 +159,9 @@ func (c *call) changeLeases(queueURL string, kind command.Kind, changes []leaseC
 	for i, change := range valid {
 		change.err = change.errorOf(kind, reply.Items[i].Outcome)
 	}
+	if kind == command.KindSettle {
+		c.countDeletes(queue, reply.Items)
+	}
 	return nil
 }
 

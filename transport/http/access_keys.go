@@ -19,12 +19,14 @@ type accessKeyBackend interface {
 	AccessKey(id string) (fsm.AccessKeyView, bool)
 	CreateAccessKey(ctx context.Context, spec broker.AccessKeySpec) (broker.AccessKey, error)
 	RevokeAccessKey(ctx context.Context, id string) error
+	KeyUses(ctx context.Context, nodes []string) broker.KeyUses
 }
 
 // accessKeyHandlers serves /api/access-keys. Administrators manage all keys, and other management
 // users manage their own.
 type accessKeyHandlers struct {
 	broker accessKeyBackend
+	nodes  *nodeHandlers
 }
 
 // requireKeyCreator admits administrators, and the user in the path if they have permissions in the
@@ -36,11 +38,11 @@ func requireKeyCreator(r *request) error {
 	return requireAdminAndVHost(r)
 }
 
-func accessKeyObject(k *fsm.AccessKeyView, secret string) object {
-	return objectOf(schema.AccessKey{
+func describeAccessKey(k *fsm.AccessKeyView) schema.AccessKey {
+	return schema.AccessKey{
 		ID: k.ID, User: k.User, VHost: k.VHost, Description: k.Description,
-		CreatedMillis: k.CreatedMillis, Creator: k.Creator, Secret: secret,
-	})
+		CreatedMillis: k.CreatedMillis, Creator: k.Creator,
+	}
 }
 
 func (h *accessKeyHandlers) listKeys(r *request) (response, error) {
@@ -48,11 +50,18 @@ func (h *accessKeyHandlers) listKeys(r *request) (response, error) {
 	if !r.isAdministrator() {
 		user = r.identity.User
 	}
+	uses := h.broker.KeyUses(r.ctx(), h.nodes.runningNodes(r.ctx()))
 	var items []object
 	for _, k := range h.broker.AccessKeys(user) {
-		if r.vhost() == "" || k.VHost == r.vhost() {
-			items = append(items, accessKeyObject(&k, ""))
+		if r.vhost() != "" && k.VHost != r.vhost() {
+			continue
 		}
+		key := describeAccessKey(&k)
+		key.LastUsedMillis = uses.LastMillis[k.ID]
+		if key.LastUsedMillis == 0 {
+			key.UnusedSinceMillis = uses.UnusedSince(&k)
+		}
+		items = append(items, objectOf(key))
 	}
 	return r.respondList(items)
 }
@@ -75,7 +84,9 @@ func (h *accessKeyHandlers) createKey(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	body := accessKeyObject(&key.AccessKeyView, key.Secret)
+	created := describeAccessKey(&key.AccessKeyView)
+	created.Secret, created.UnusedSinceMillis = key.Secret, key.CreatedMillis
+	body := objectOf(created)
 	header := jsonHeader()
 	header.Set("Cache-Control", "no-store")
 	return response{status: nethttp.StatusCreated, encoded: append(appendJSON(nil, body), '\n'), header: header}, nil

@@ -17,7 +17,9 @@ type Config struct {
 	Profiles bool
 	// Collectors provide further metrics for /metrics, such as those of the SQS port.
 	Collectors []prometheus.Collector
-	Logger     hclog.Logger
+	// Topics provides the ARNs of SNS topics, and publishes to them. It may be nil.
+	Topics Topics
+	Logger hclog.Logger
 }
 
 // Default returns the configuration of a node with plenty of memory.

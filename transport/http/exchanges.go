@@ -31,12 +31,12 @@ func (h *exchangeHandlers) listExchanges(r *request) (response, error) {
 	}
 	items := make([]object, len(exchanges))
 	for i := range exchanges {
-		items[i] = h.exchangeObject(&exchanges[i])
+		items[i] = h.exchangeObject(r, &exchanges[i])
 	}
 	return r.respondList(items)
 }
 
-func (h *exchangeHandlers) exchangeObject(x *fsm.ExchangeView) object {
+func (h *exchangeHandlers) exchangeObject(r *request, x *fsm.ExchangeView) object {
 	o := object{
 		{"name", x.Name},
 		{"vhost", x.VHost},
@@ -46,6 +46,7 @@ func (h *exchangeHandlers) exchangeObject(x *fsm.ExchangeView) object {
 		{"internal", x.Internal},
 		{"arguments", tableJSON(x.Arguments)},
 	}
+	o = append(o, r.topicFields(x)...)
 	o = append(o, attributeFields(x.Attributes, x.Tags)...)
 	// Like RabbitMQ, omit the field if there is no policy. A null makes rabbitmqadmin crash.
 	if x.Policy.Policy != "" {
@@ -83,7 +84,7 @@ func (h *exchangeHandlers) getExchange(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return r.respondObject(append(h.exchangeObject(&x), field{"incoming", []object{}}, field{"outgoing", []object{}}))
+	return r.respondObject(append(h.exchangeObject(r, &x), field{"incoming", []object{}}, field{"outgoing", []object{}}))
 }
 
 func (h *exchangeHandlers) putExchange(r *request) (response, error) {

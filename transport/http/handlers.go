@@ -84,7 +84,7 @@ func newHandlers(b Broker) *handlers {
 	h.backup = &backupHandlers{broker: b}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}
 	h.users = &userHandlers{broker: b}
-	h.accessKeys = &accessKeyHandlers{broker: b}
+	h.accessKeys = &accessKeyHandlers{broker: b, nodes: h.nodes}
 	h.permissions = &permissionHandlers{broker: b, users: h.users}
 	h.limits = &limitHandlers{broker: b, vhosts: h.vhosts, users: h.users}
 	h.policies = &policyHandlers{broker: b, nodes: h.nodes}

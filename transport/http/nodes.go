@@ -49,6 +49,17 @@ func (h *nodeHandlers) nodeDetails(ctx context.Context) []broker.NodeDetails {
 	return c.nodes
 }
 
+// runningNodes returns the server IDs of the nodes that answer. A query that skips the others saves
+// another timeout.
+func (h *nodeHandlers) runningNodes(ctx context.Context) (running []string) {
+	for _, n := range h.nodeDetails(ctx) {
+		if n.Running {
+			running = append(running, n.Node)
+		}
+	}
+	return running
+}
+
 // memberList describes the cluster's nodes. Every queue is replicated on all of them.
 type memberList struct {
 	leader          string // "" if there is no leader
@@ -205,6 +216,7 @@ func listenersOf(n *broker.NodeDetails) []listener {
 	var all []listener
 	for _, l := range []struct{ protocol, addr string }{
 		{"amqp", n.AMQPAddr}, {"amqp/ssl", n.AMQPSAddr}, {"clustering", n.PeerAddr}, {"http", n.HTTPAddr}, {"https", n.HTTPSAddr},
+		{"sqs", n.SQS.Plain}, {"sqs/ssl", n.SQS.TLS},
 	} {
 		host, port, err := net.SplitHostPort(l.addr)
 		number, portErr := strconv.Atoi(port)

@@ -17,6 +17,7 @@ import (
 
 // queueBackend is the part of the broker that queueHandlers uses.
 type queueBackend interface {
+	receiverBackend
 	QueueNames(vhost string) []fsm.ObjectName
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	Rates() *broker.RateTable
@@ -396,8 +397,12 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 	var consumers []fsm.ConsumerView
 	r.view(func(s *fsm.State) { consumers = s.Consumers(q.VHost, q.Name) })
 	o = append(o, field{"consumer_details", h.connections.consumerObjects(r, consumers)}, field{"incoming", []object{}}, field{"deliveries", []object{}})
+	sqs := h.sqsObject(r, &q)
+	if sqs != nil {
+		o = append(o, field{"sqs", sqs})
+	}
 	if q.Stream == nil {
-		o = append(o, field{"retry_settings", r.retrySettings(q.VHost, q.Name)})
+		o = append(o, field{"retry_settings", r.retrySettings(q.VHost, q.Name, sqs != nil)})
 	}
 	if q.Exclusive {
 		o = append(o, field{"owner_pid_details", h.connections.connectionByKey(r, q.OwnerSession).summary()})

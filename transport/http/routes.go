@@ -184,6 +184,8 @@ func (h *handlers) routes() []route {
 			"delete exchange {exchange}").withParams(ifUnusedParam),
 		messageRoute("exchanges/{vhost}/{exchange}/publish", requireVHostAccess, h.messages.publish).
 			withBody(messageBody),
+		messageRoute("exchanges/{vhost}/{exchange}/sns-publish", requireVHostAccess, publishToTopic).
+			withOnlyParams().withBody(objectBody),
 		list("exchanges/{vhost}/{exchange}/bindings/source", requireVHostVisible, h.bindings.listBindingsFrom).
 			inPool(reportPool),
 		list("exchanges/{vhost}/{exchange}/bindings/destination", requireVHostVisible, h.bindings.listBindingsTo).

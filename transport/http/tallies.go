@@ -22,13 +22,7 @@ func (h *nodeHandlers) clusterTallies(ctx context.Context) broker.Tallies {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.fetchedAt) > nodeCacheTTL {
-		// Skip the nodes that are down, which would cost another timeout.
-		var running []string
-		for _, n := range h.nodeDetails(ctx) {
-			if n.Running {
-				running = append(running, n.Node)
-			}
-		}
+		running := h.runningNodes(ctx)
 		c.sum, c.fetchedAt = h.broker.Tallies(context.WithoutCancel(ctx), running), time.Now()
 	}
 	return c.sum

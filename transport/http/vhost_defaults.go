@@ -113,12 +113,17 @@ func (in *importer) importDefaults(item fields) error {
 }
 
 // retrySettings returns a queue's effective retry settings, each with its value and its source.
-func (r *request) retrySettings(vhost, queue string) object {
+// None of them applies to SQS clients, so they are marked if the queue has such clients.
+func (r *request) retrySettings(vhost, queue string, hasSQS bool) object {
 	var settings []fsm.Setting
 	r.view(func(s *fsm.State) { settings = s.RetrySettings(fsm.ObjectName{VHost: vhost, Name: queue}) })
 	o := object{}
 	for _, s := range settings {
-		o = append(o, field{s.Key, object{{"value", s.Value}, {"source", string(s.Source)}}})
+		setting := object{{"value", s.Value}, {"source", string(s.Source)}}
+		if hasSQS {
+			setting = append(setting, field{"amqp_only", true})
+		}
+		o = append(o, field{s.Key, setting})
 	}
 	return o
 }

@@ -368,7 +368,7 @@ func (n *Node) httpConfig() http.Config {
 	c := http.Default()
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.BodyBytesMax, c.Profiles = n.budget.httpBytes, n.cfg.Profiles
-	c.Logger = n.log.Named("http")
+	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/transport/sqs"
 )
 
@@ -11,9 +12,13 @@ func (n *Node) newSQS() *sqs.Server {
 	if n.cfg.SQSAddr == "" && n.cfg.SQSTLSAddr == "" {
 		return nil
 	}
+	return sqs.New(n.sqsConfig(), n.broker)
+}
+
+func (n *Node) sqsConfig() sqs.Config {
 	c := sqs.Default()
 	c.BodyBytesMax, c.Ready, c.Logger = n.budget.httpBytes, n.definitions.areLoaded, n.log.Named("sqs")
-	return sqs.New(c, n.broker)
+	return c
 }
 
 // openSQS starts the listeners for SQS and SNS that the configuration asks for. Until the node
@@ -32,6 +37,10 @@ func (n *Node) openSQS() error {
 			return fmt.Errorf("--sqs-tls-addr: %w", err)
 		}
 		n.cfg.SQSTLSAddr = withPort(addr, bound.String())
+	}
+	if n.sqs != nil {
+		plain, secure := n.cfg.advertised(n.cfg.SQSAddr), n.cfg.advertised(n.cfg.SQSTLSAddr)
+		n.broker.ServeSQS(broker.SQSAddrs{Plain: plain, TLS: secure})
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func listAccessKeys(in *Invocation) error {
 		return nameMissing(err, missingVHostOrKeys(*vhost))
 	}
 	listed := []json.RawMessage{}
-	t := output.NewTable("KEY ID", "USER", "VHOST", "CREATED", "CREATED BY", "DESCRIPTION").Wrap("DESCRIPTION")
+	t := output.NewTable("KEY ID", "USER", "VHOST", "CREATED", "CREATED BY", "LAST USED", "DESCRIPTION").Wrap("DESCRIPTION")
 	for _, raw := range all {
 		var k schema.AccessKey
 		if err := json.Unmarshal(raw, &k); err != nil {
@@ -56,7 +56,7 @@ func listAccessKeys(in *Invocation) error {
 		}
 		if len(words) == 0 || k.User == words[0] {
 			listed = append(listed, raw)
-			t.Row(k.ID, k.User, k.VHost, time.UnixMilli(k.CreatedMillis).Format(time.DateTime), k.Creator, k.Description)
+			t.Row(k.ID, k.User, k.VHost, time.UnixMilli(k.CreatedMillis).Format(time.DateTime), k.Creator, lastUse(&k), k.Description)
 		}
 	}
 	if *asJSON {
@@ -64,6 +64,19 @@ func listAccessKeys(in *Invocation) error {
 	}
 	t.Print(in.Stdout)
 	return nil
+}
+
+// lastUse says when a key last signed a request, or returns "" if nothing is known.
+func lastUse(k *schema.AccessKey) string {
+	switch {
+	case k.LastUsedMillis != 0:
+		return time.UnixMilli(k.LastUsedMillis).Format(time.DateTime)
+	case k.UnusedSinceMillis == 0:
+		return ""
+	case k.UnusedSinceMillis == k.CreatedMillis:
+		return "never"
+	}
+	return "not since " + time.UnixMilli(k.UnusedSinceMillis).Format(time.DateTime)
 }
 
 // missingVHostOrKeys explains a "not found" error, which is also how an older node answers.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
@@ -72,13 +73,13 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 	}
 	facts.Print(w)
 	output.Println(w)
-	t := output.NewTable("NODE", "ROLE", "STATE", "APPLIED", "BEHIND", "ALARMS", "VERSION")
+	t := newNodeTable(s.Nodes, "NODE", "ROLE", "STATE", "APPLIED", "BEHIND", "ALARMS", "VERSION")
 	for _, m := range s.Nodes {
 		if m.State == "unreachable" {
-			t.Row(m.ID, api.Role(&m), m.State, "", "", "", m.Version)
+			t.addNode(&m, m.ID, api.Role(&m), m.State, "", "", "", m.Version)
 			continue
 		}
-		t.Row(m.ID, api.Role(&m), m.State, m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
+		t.addNode(&m, m.ID, api.Role(&m), m.State, m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
 	}
 	t.Print(w)
 	output.Println(w)
@@ -116,7 +117,7 @@ func listMembers(in *Invocation) error {
 		}
 		return output.PrintJSON(in.Stdout, whole.Nodes)
 	}
-	t := output.NewTable("NAME", "ROLE", "STATE", "APPLIED", "BEHIND", "CONTACT", "BOOT", "VERSION", "AMQP", "HTTP", "PEER", "SERVER")
+	t := newNodeTable(status.Nodes, "NAME", "ROLE", "STATE", "APPLIED", "BEHIND", "CONTACT", "BOOT", "VERSION", "AMQP", "HTTP", "PEER", "SERVER")
 	for _, m := range status.Nodes {
 		applied, behind := fmt.Sprint(m.AppliedIndex), fmt.Sprint(m.Behind)
 		if m.State == "unreachable" {
@@ -126,10 +127,42 @@ func listMembers(in *Invocation) error {
 		if url := c.MemberURL(&m); strings.HasPrefix(url, "https://") {
 			apiAddr = url
 		}
-		t.Row(m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot), m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
+		t.addNode(&m, m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot), m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
 	}
 	t.Print(in.Stdout)
 	return nil
+}
+
+// nodeTable is a table of nodes. If any of them serves SQS, the addresses are its last column.
+type nodeTable struct {
+	*output.Table
+	hasSQS bool
+}
+
+func newNodeTable(nodes []api.Member, headings ...string) nodeTable {
+	hasSQS := slices.ContainsFunc(nodes, func(m api.Member) bool { return sqsAddresses(&m) != "" })
+	if hasSQS {
+		headings = append(headings, "SQS")
+	}
+	return nodeTable{output.NewTable(headings...), hasSQS}
+}
+
+func (t nodeTable) addNode(m *api.Member, cells ...any) {
+	if t.hasSQS {
+		cells = append(cells, sqsAddresses(m))
+	}
+	t.Row(cells...)
+}
+
+func sqsAddresses(m *api.Member) string {
+	var addresses []string
+	if m.SQS != "" {
+		addresses = append(addresses, m.SQS)
+	}
+	if m.SQSTLS != "" {
+		addresses = append(addresses, "https://"+m.SQSTLS)
+	}
+	return strings.Join(addresses, ",")
 }
 
 // lastContact formats the time since the leader last had contact with a member.

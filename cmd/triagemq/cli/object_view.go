@@ -131,7 +131,7 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 
 // optionalFields lists the fields that the API leaves out for an exchange that is not an SNS topic,
 // and for a connection that is running normally.
-var optionalFields = []string{"attributes", "tags", "state_reason"}
+var optionalFields = []string{"arn", "attributes", "tags", "state_reason"}
 
 // showCommand returns the show subcommand for the objects that a placeholder stands for.
 func showCommand(noun, placeholder string, fields ...column) Command {

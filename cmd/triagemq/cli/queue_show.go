@@ -12,6 +12,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // queueDetail is the API's object for a single queue.
@@ -19,6 +20,7 @@ type queueDetail struct {
 	queueInfo
 	ConsumerDetails []apiObject   `json:"consumer_details"`
 	RetrySettings   retrySettings `json:"retry_settings"`
+	SQS             *schema.SQS   `json:"sqs"`
 	all             apiObject
 }
 
@@ -70,6 +72,7 @@ func (cmd *apiCommand) printConsumersAndBindings(q *queueDetail) error {
 	bindings = slices.DeleteFunc(bindings, func(b apiObject) bool { return b["source"] == "" })
 	w, vhost := cmd.in.Stdout, vhostSuffix(q.VHost)
 	printSome(w, q.ConsumerDetails, "triagemq consumer list"+vhost, slices.Concat([]column{{"CONSUMER TAG", "consumer_tag"}}, consumerColumns[1:])...)
+	printReceivers(w, q.SQS, "triagemq queue show "+output.ShellWord(q.Name)+" --json"+vhost)
 	printSome(w, bindings, "triagemq binding list"+vhost, column{"BOUND TO", "source"}, column{"KEY", "routing_key"}, column{"ARGUMENTS", "arguments"})
 	return nil
 }
@@ -99,6 +102,7 @@ func (q *queueDetail) addJobs(t *output.Table) {
 		t.Row("Keys", q.Keys)
 	}
 	t.Row("Consumers", q.Consumers)
+	addReceiverCount(t, q.SQS)
 	t.Row("Rates", fmt.Sprintf("%.1f published/s, %.1f acked/s", q.Stats.Publish.Rate, q.Stats.Ack.Rate))
 	addRow(t, "Wait p50/p99", waited)
 	addRow(t, "Drains in", drain)
@@ -138,6 +142,7 @@ func (q *queueDetail) addSettings(t *output.Table) {
 	if len(q.Unused) > 0 {
 		t.Row("Unused settings", strings.Join(q.Unused, ", ")+" ("+unusedAdvice(q.Unused, q.Scheduling != nil && q.Scheduling.KeyFrom != "")+")")
 	}
+	addSQSSettings(t, q.SQS)
 	q.RetrySettings.addTo(t)
 	if len(q.RetrySettings) == 0 { // an older node
 		addRow(t, "Delivery limit", q.all.cell("delivery_limit"))

@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // These are the keys of a virtual host's retry defaults.
@@ -40,7 +41,8 @@ func retriesCommand() Command {
 			},
 			{
 				Name: "show", Args: "[QUEUE] [flags]", Summary: "show the retry defaults, or a queue's effective settings", Run: showRetries,
-				Help: "Shows the retry defaults of a virtual host. With QUEUE, shows the settings that are in effect for that queue and where each comes from.",
+				Help: "Shows the retry defaults of a virtual host. With QUEUE, shows the settings that are in effect for that queue and where each comes from. " +
+					"For an SQS queue, these include its visibility timeout and its redrive policy.",
 			},
 			{
 				Name: "disable", Args: "[flags]", Summary: "remove the retry defaults", Run: disableRetries,
@@ -164,6 +166,7 @@ func showRetries(in *Invocation) error {
 func (cmd *apiCommand) showQueueRetries(vhost, name string, asJSON bool) error {
 	var q struct {
 		Settings retrySettings `json:"retry_settings"`
+		SQS      *schema.SQS   `json:"sqs"`
 	}
 	err := cmd.Get(cmd.in.Context, api.Path("queues", vhost, name), &q)
 	switch {
@@ -174,9 +177,10 @@ func (cmd *apiCommand) showQueueRetries(vhost, name string, asJSON bool) error {
 	case q.Settings == nil:
 		return tooOldTo("show retry settings")
 	case asJSON:
-		return output.PrintJSON(cmd.in.Stdout, q.Settings)
+		return output.PrintJSON(cmd.in.Stdout, q.Settings.withSQS(q.SQS))
 	}
 	t := output.NewFields()
+	addSQSSettings(t, q.SQS)
 	q.Settings.addTo(t)
 	t.Print(cmd.in.Stdout)
 	return nil
@@ -258,9 +262,24 @@ func formatMillis(millis int64) string {
 }
 
 // retrySettings holds the effective retry settings of a queue by key.
-type retrySettings map[string]struct {
-	Value  any    `json:"value"`
-	Source string `json:"source"`
+type retrySettings map[string]retrySetting
+
+type retrySetting struct {
+	Value    any    `json:"value"`
+	Source   string `json:"source"`
+	AMQPOnly bool   `json:"amqp_only,omitempty"` // set only if the queue has SQS clients
+}
+
+// withSQS returns the settings together with those of SQS, which may be nil.
+func (s retrySettings) withSQS(sqs *schema.SQS) retrySettings {
+	if sqs == nil {
+		return s
+	}
+	all := maps.Clone(s)
+	for _, setting := range sqs.Settings {
+		all[setting.Name] = retrySetting{Value: setting.Value, Source: setting.Source}
+	}
+	return all
 }
 
 // addTo adds the settings and their sources to a table of fields. An older node reports none.
@@ -284,6 +303,9 @@ func (s retrySettings) addTo(t *output.Table) {
 		}
 		if !mixed {
 			sources = []string{names[s[row.keys[0]].Source]}
+		}
+		if s[row.keys[0]].AMQPOnly {
+			row.label += " (AMQP only)"
 		}
 		t.Row(row.label, row.text+" ("+strings.Join(sources, ", ")+")")
 	}

@@ -9,7 +9,7 @@ import (
 
 // TestAccessKeys creates and revokes a key, and checks that its secret is shown only once.
 func TestAccessKeys(t *testing.T) {
-	n := harness.Start(t, 1).Nodes[0]
+	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
 	api(t, n, "PUT", "users/mailer", fields{"password": "", "tags": ""})
 	p := openSignedIn(t, n)
 	p.navigate("admin/access-keys")
@@ -33,6 +33,14 @@ func TestAccessKeys(t *testing.T) {
 	p.awaitText("td", key[1])
 	p.awaitText("td", "mail workers")
 	p.await("!(document.body.innerHTML + JSON.stringify([localStorage, sessionStorage])).includes('" + key[2] + "')")
+
+	p.awaitText("td", "never")
+	sqs := harness.NewSQSClient(n.SQS)
+	defer sqs.Close()
+	sqs.Signer.KeyID, sqs.Signer.Secret = key[1], key[2]
+	api(t, n, "PUT", "permissions/%2F/mailer", fields{"configure": "", "write": "", "read": ".*"})
+	p.must(sqs.Call(p.ctx, "ListQueues", fields{}, nil))
+	p.await("/just now| ago/.test(document.querySelector('tbody').textContent)")
 
 	p.click("td button", "Revoke…")
 	p.click("dialog button", "Revoke key")

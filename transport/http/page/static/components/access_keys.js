@@ -2,7 +2,7 @@
 
 import {html, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
-import {formatTime} from '../format.js';
+import {formatRelativeTime, formatTime} from '../format.js';
 import {usePolling} from '../polling.js';
 import {currentUser, hasTag} from '../session.js';
 import {confirm, Form, openDialog, useLoadingField} from './dialog.js';
@@ -31,17 +31,25 @@ export function AccessKeys() {
   `;
 }
 
+function lastUse(k) {
+  if (k.last_used_at) return formatRelativeTime(k.last_used_at);
+  if (!k.unused_since) return 'unknown';
+  return k.unused_since === k.created_at ? 'never' : `not since ${formatTime(k.unused_since)}`;
+}
+
 const columns = refresh => [
   {
     name: 'Key ID',
     cell: k => html`
       <code>${k.access_key_id}</code>
       <span class="narrow"><bdi>${k.user}</bdi> in <bdi>${k.vhost}</bdi></span>
+      <span class="narrow muted small">last used: ${lastUse(k)}</span>
     `,
   },
   {name: 'User', kind: 'wide', cell: k => html`<bdi>${k.user}</bdi>`},
   {name: 'Virtual host', kind: 'wide', cell: k => html`<bdi>${k.vhost}</bdi>`},
   {name: 'Description', kind: 'wide', cell: k => html`<bdi>${k.description}</bdi>`},
+  {name: 'Last used', kind: 'wide', cell: lastUse},
   {
     name: 'Created',
     kind: 'widest',

@@ -94,9 +94,12 @@ function BindDialog({vhost, exchange, queue, close}) {
   `;
 }
 
-// bindingKey returns what a binding matches, which is its routing key or else its arguments.
-export const bindingKey = b =>
-  b.routing_key || (Object.keys(b.arguments).length ? formatValue(b.arguments) : '');
+// bindingKey returns what a binding matches, which is its routing key or else its arguments. The
+// filter policy of a subscription is JSON in a string, which must not be escaped a second time.
+export function bindingKey({routing_key: key, arguments: args}) {
+  if (key) return key;
+  return Object.keys(args).length ? formatValue(args.FilterPolicy ?? args) : '';
+}
 
 export function confirmUnbind(b) {
   const key = bindingKey(b);

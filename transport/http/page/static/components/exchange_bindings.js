@@ -7,7 +7,7 @@ import {path} from '../api.js';
 import {usePolling} from '../polling.js';
 import {usePermissions} from '../permissions.js';
 import {bindingKey, confirmUnbind, openBindDialog} from './binding_dialogs.js';
-import {isSNSTopic, routingType} from './exchange_types.js';
+import {routingType} from './exchange_types.js';
 
 const rowHeight = 30;
 const shownMax = 200;
@@ -22,7 +22,7 @@ export function ExchangeBindings({exchange: x}) {
   const height = Math.max(incoming.data.length, visible.length, 1) * rowHeight;
   return html`
     <div class="head">
-      <h2>${isSNSTopic(x) ? 'Subscriptions' : 'Bindings'}</h2>
+      <h2>Bindings</h2>
       ${can('read', x.name) &&
       can('write') &&
       html`
@@ -34,9 +34,7 @@ export function ExchangeBindings({exchange: x}) {
     ${outgoing.data.length === 0 &&
     html`
       <p class="empty">
-        ${isSNSTopic(x)
-          ? 'This topic has no subscriptions, so messages published to it are dropped.'
-          : 'This exchange has no outgoing bindings. Unless it has an alternate exchange, messages published to it are dropped, or returned if they are mandatory.'}
+        This exchange has no outgoing bindings. Unless it has an alternate exchange, messages published to it are dropped, or returned if they are mandatory.
       </p>
     `}
     <div class="card routes ${incoming.data.length ? '' : 'no-sources'}">

@@ -13,7 +13,7 @@ export const typeDescriptions = {
   'x-modulus-hash':
     'A modulus-hash exchange routes each message to one destination, chosen by a hash of its routing key. All bindings get an equal share, and their keys are ignored.',
   'x-sns-topic':
-    'This exchange is an SNS topic, and accepts messages only through the SNS API. Each binding is a subscription, and its arguments hold attributes such as FilterPolicy.',
+    'This SNS topic delivers each message to the subscribed queues whose filters match it. AMQP clients cannot publish to it.',
 };
 
 // routingType returns the type by which an exchange, which may be undefined, matches its bindings.

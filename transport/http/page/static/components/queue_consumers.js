@@ -1,4 +1,4 @@
-// This component lists the consumers of a queue with their unacked messages.
+// This component lists the consumers of a queue with their unacked messages, and its SQS receivers.
 
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
@@ -8,6 +8,7 @@ import {formatCount, formatDuration, formatRelativeTime, pluralize} from '../for
 import {confirm} from './dialog.js';
 import {notify} from './notice.js';
 import {Text} from './payload.js';
+import {Receivers} from './queue_receivers.js';
 import {Table} from './table.js';
 
 const sampleSize = 1000; // unacked messages
@@ -111,7 +112,10 @@ export function Consumers({vhost, queue, details}) {
         `,
     },
   ].filter(Boolean);
+  const receivers = details?.sqs && html`<${Receivers} sqs=${details.sqs} />`;
+  if (receivers && details.consumer_details.length === 0) return receivers;
   return html`
+    ${receivers && html`${receivers}<h2>AMQP consumers</h2>`}
     <${Table}
       caption="Consumers"
       columns=${columns}

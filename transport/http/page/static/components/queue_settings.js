@@ -88,6 +88,44 @@ const SizeRow = ({queue: q}) =>
         </div>
       `;
 
+const RetryRows = ({queue: q}) => html`
+  <div><dt>Dead-lettering</dt><dd>${describeDeadLettering(q)}</dd></div>
+  <${RetrySettings} queue=${q} />
+`;
+
+// SQSSettings shows the settings for SQS clients, which the server has put into words.
+const SQSSettings = ({settings}) => html`
+  <h2>SQS clients</h2>
+  <dl class="settings">
+    ${settings.map(
+      s => html`
+        <div key=${s.name}>
+          <dt>${s.label}</dt>
+          <dd>${s.text}${s.warning && html`<p class="callout warning">${s.warning}</p>`}</dd>
+        </div>
+      `,
+    )}
+  </dl>
+`;
+
+const AMQPOnlySettings = ({queue: q}) => html`
+  <h2 id="amqp-only">AMQP consumers only</h2>
+  <p class="lead">These settings have no effect when an SQS client fails to delete a message.</p>
+  <dl class="settings"><${RetryRows} queue=${q} /></dl>
+`;
+
+const Attributes = ({of}) => html`
+  <div>
+    <dt>SQS attributes</dt>
+    <dd>
+      <details class="flush">
+        <summary>${pluralize(Object.keys(of).length, 'stored attribute')}</summary>
+        <${FieldList} of=${of} />
+      </details>
+    </dd>
+  </div>
+`;
+
 export function Settings({details: q}) {
   if (!q) return null;
   const kind = [
@@ -99,12 +137,12 @@ export function Settings({details: q}) {
     .filter(Boolean)
     .join(', ');
   return html`
+    ${q.sqs && html`<${SQSSettings} settings=${q.sqs.settings} /><h2>All clients</h2>`}
     <dl class="settings">
       <div><dt>Type and features</dt><dd>${kind}</dd></div>
       <${SizeRow} queue=${q} />
       <div><dt>Arguments</dt><dd><${FieldList} of=${q.arguments} empty="none" /></dd></div>
-      ${q.attributes &&
-      html`<div><dt>SQS attributes</dt><dd><${FieldList} of=${q.attributes} /></dd></div>`}
+      ${q.attributes && html`<${Attributes} of=${q.attributes} />`}
       ${q.tags && html`<div><dt>Tags</dt><dd><${FieldList} of=${q.tags} /></dd></div>`}
       <div><dt>Policy</dt><dd>${q.policy || 'none'}</dd></div>
       <div><dt>Operator policy</dt><dd>${q.operator_policy || 'none'}</dd></div>
@@ -112,12 +150,9 @@ export function Settings({details: q}) {
         <dt>Effective policy definition</dt>
         <dd><${FieldList} of=${q.effective_policy_definition} empty="none" /></dd>
       </div>
-      ${!q.stream &&
-      html`
-        <${SchedulingRows} queue=${q} />
-        <div><dt>Dead-lettering</dt><dd>${describeDeadLettering(q)}</dd></div>
-        <${RetrySettings} queue=${q} />
-      `}
+      ${!q.stream && html`<${SchedulingRows} queue=${q} />`}
+      ${!q.stream && !q.sqs && html`<${RetryRows} queue=${q} />`}
     </dl>
+    ${q.sqs && html`<${AMQPOnlySettings} queue=${q} />`}
   `;
 }

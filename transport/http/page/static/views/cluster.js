@@ -62,7 +62,13 @@ const replicas = ({digests, feature_level: level}) =>
   })[digests] ?? '') + ` The feature level is ${level}.`;
 
 const columns = (cluster, refresh) => [
-  {name: 'Node', cell: n => html`<b>${n.id}</b><span class="narrow muted">${n.http}</span>`},
+  {
+    name: 'Node',
+    cell: n => html`
+      <b>${n.id}</b><span class="narrow muted">${n.http}</span>
+      ${(n.sqs || n.sqs_tls) && html`<span class="narrow muted">SQS ${n.sqs ?? n.sqs_tls}</span>`}
+    `,
+  },
   {
     name: 'State',
     cell: n => html`<${Badge} tone=${toneOf(n)}>${stateOf(n)}<//>`,
@@ -95,8 +101,11 @@ const columns = (cluster, refresh) => [
     cell: n =>
       [
         ['AMQP', n.amqp],
+        ['AMQPS', n.amqps],
         ['HTTP', n.http],
         ['HTTPS', n.https],
+        ['SQS', n.sqs],
+        ['SQS (TLS)', n.sqs_tls],
       ]
         .filter(([, address]) => address)
         .map(([protocol, address]) => html`<div>${protocol} ${address}</div>`),

@@ -15,6 +15,8 @@ import {openPublishDialog} from '../components/publish.js';
 import {ExchangeBindings} from '../components/exchange_bindings.js';
 import {PostponedNote} from '../components/quotas.js';
 import {Pagination, Table} from '../components/table.js';
+import {Subscriptions, TopicARN} from '../components/topic.js';
+import {openTopicPublishDialog} from '../components/topic_publish.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {FieldList} from '../components/field_list.js';
 import {usePermissions} from '../permissions.js';
@@ -115,6 +117,8 @@ export function Exchange({names: [vhost, name]}) {
   const delayedNote = x?.messages_delayed
     ? `This exchange holds ${pluralize(x.messages_delayed, 'delayed message')}`
     : '';
+  const publish = () =>
+    isSNSTopic(x) ? openTopicPublishDialog(x) : openPublishDialog(vhost, x.name, '');
   const remove = () =>
     confirm({
       title: `Delete exchange ${name}?`,
@@ -134,13 +138,7 @@ export function Exchange({names: [vhost, name]}) {
     <div class="head">
       <h1><bdi>${name}</bdi></h1>
       <div class="actions">
-        ${can('write', name) &&
-        !isSNSTopic(x) &&
-        html`
-          <button onClick=${() => openPublishDialog(vhost, name === 'amq.default' ? '' : name, '')}>
-            Publish…
-          </button>
-        `}
+        ${x && can('write', name) && html`<button onClick=${publish}>Publish…</button>`}
         ${!isBuiltin &&
         can('configure', name) &&
         html`<button class="danger" onClick=${remove}>Delete exchange…</button>`}
@@ -157,7 +155,9 @@ export function Exchange({names: [vhost, name]}) {
       </p>
       <${PostponedNote} count=${x.messages_postponed} />
     `}
+    ${isSNSTopic(x) && html`<${TopicARN} topic=${x} /><${Subscriptions} topic=${x} />`}
     ${x &&
+    !isSNSTopic(x) &&
     (x.name === ''
       ? html`
           <p class="empty">

@@ -12,7 +12,9 @@ func TestSNSTopicAndSQSQueue(t *testing.T) {
 	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
 	redrive := fields{"VisibilityTimeout": "600", "DeadLetterQueue": "archive", "MaxReceiveCount": "2"}
 	api(t, n, "POST", "definitions", fields{
-		"queues":    []fields{{"name": "billing", "vhost": "/", "attributes": redrive}, {"name": "archive", "vhost": "/"}},
+		"queues": []fields{
+			{"name": "billing", "vhost": "/", "attributes": redrive}, {"name": "archive", "vhost": "/"},
+		},
 		"exchanges": []fields{{"name": "orders", "vhost": "/", "type": "x-sns-topic", "attributes": fields{"DisplayName": "All orders"}}},
 	})
 	p := openSignedIn(t, n)

@@ -125,7 +125,8 @@ func readTexts(from fields, destinations map[string]*string, others ...string) e
 	known := append(slices.Sorted(maps.Keys(destinations)), others...)
 	for _, name := range slices.Sorted(maps.Keys(from)) {
 		if !slices.Contains(known, name) {
-			return badRequest(fmt.Sprintf("unknown field %q; the fields are %s", excerpt(name), strings.Join(known, ", ")))
+			list := strings.Join(known, ", ")
+			return badRequest(fmt.Sprintf("unknown field %q; the fields are %s", excerpt(name), list))
 		}
 		if destinations[name] == nil {
 			continue

@@ -48,7 +48,8 @@ func listAccessKeys(in *Invocation) error {
 		return nameMissing(err, missingVHostOrKeys(*vhost))
 	}
 	listed := []json.RawMessage{}
-	t := output.NewTable("KEY ID", "USER", "VHOST", "CREATED", "CREATED BY", "LAST USED", "DESCRIPTION").Wrap("DESCRIPTION")
+	t := output.NewTable("KEY ID", "USER", "VHOST", "CREATED", "CREATED BY", "LAST USED", "DESCRIPTION")
+	t.Wrap("DESCRIPTION")
 	for _, raw := range all {
 		var k schema.AccessKey
 		if err := json.Unmarshal(raw, &k); err != nil {
@@ -56,7 +57,8 @@ func listAccessKeys(in *Invocation) error {
 		}
 		if len(words) == 0 || k.User == words[0] {
 			listed = append(listed, raw)
-			t.Row(k.ID, k.User, k.VHost, time.UnixMilli(k.CreatedMillis).Format(time.DateTime), k.Creator, lastUse(&k), k.Description)
+			created := time.UnixMilli(k.CreatedMillis).Format(time.DateTime)
+			t.Row(k.ID, k.User, k.VHost, created, k.Creator, lastUse(&k), k.Description)
 		}
 	}
 	if *asJSON {

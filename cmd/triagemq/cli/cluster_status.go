@@ -117,7 +117,8 @@ func listMembers(in *Invocation) error {
 		}
 		return output.PrintJSON(in.Stdout, whole.Nodes)
 	}
-	t := newNodeTable(status.Nodes, "NAME", "ROLE", "STATE", "APPLIED", "BEHIND", "CONTACT", "BOOT", "VERSION", "AMQP", "HTTP", "PEER", "SERVER")
+	t := newNodeTable(status.Nodes,
+		"NAME", "ROLE", "STATE", "APPLIED", "BEHIND", "CONTACT", "BOOT", "VERSION", "AMQP", "HTTP", "PEER", "SERVER")
 	for _, m := range status.Nodes {
 		applied, behind := fmt.Sprint(m.AppliedIndex), fmt.Sprint(m.Behind)
 		if m.State == "unreachable" {
@@ -127,7 +128,8 @@ func listMembers(in *Invocation) error {
 		if url := c.MemberURL(&m); strings.HasPrefix(url, "https://") {
 			apiAddr = url
 		}
-		t.addNode(&m, m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot), m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
+		t.addNode(&m, m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot),
+			m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
 	}
 	t.Print(in.Stdout)
 	return nil

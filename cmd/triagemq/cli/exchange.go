@@ -12,7 +12,8 @@ func exchangeCommand() Command {
 		Name: "exchange", Args: "COMMAND", Summary: "list, show, create and delete exchanges",
 		Commands: []Command{
 			listCommand("exchanges", "list exchanges", true, column{"NAME", "name"}, column{"VHOST", "vhost"}, column{"TYPE", "type"}, column{"DURABLE", "durable"}, column{"INTERNAL", "internal"}, column{"SCHEDULED", "messages_delayed"}, column{"ARGUMENTS", "arguments"}),
-			showCommand("exchange", "EXCHANGE", column{"Exchange", "name"}, column{"Virtual host", "vhost"}, column{"Type", "type"}, column{"ARN", "arn"},
+			showCommand("exchange", "EXCHANGE", column{"Exchange", "name"}, column{"Virtual host", "vhost"}, column{"Type", "type"},
+				column{"ARN", "arn"},
 				column{"Durable", "durable"}, column{"Auto-delete", "auto_delete"}, column{"Internal", "internal"},
 				column{"Arguments", "arguments"}, column{"SNS attributes", "attributes"}, column{"Tags", "tags"}, column{"Policy", "policy"}, column{"Scheduled", "messages_delayed"},
 				column{"Published/s", "message_stats.publish_in_details.rate"}, column{"Routed/s", "message_stats.publish_out_details.rate"}),

@@ -48,12 +48,13 @@ func TestEndOfLeadershipClosesStreamsAndDropsTheQueue(t *testing.T) {
 
 func TestFlowControl(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := startWithFixedLeader(t, nil)
 	leader, follower := c.leader(), c.follower()
 	release := leader.machine.blockApply()
 	defer release()
 	s := follower.openStream()
-	const items, size = 320, 64 << 10
+	const size = 64 << 10
+	const items = (queueBytesMax + 2*streamWindowBytes) / size // more than flow control admits
 	var sent atomic.Int64
 	done := make(chan error, 1)
 	go func() {

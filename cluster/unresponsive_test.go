@@ -82,17 +82,23 @@ func (c silentConn) Write(b []byte) (int, error) {
 func startOnSilentNets(t *testing.T) (*testCluster, map[string]*silentNet) {
 	t.Helper()
 	nets := map[string]*silentNet{}
-	return newCluster(t, 3, func(cfg *Config) {
+	return newCluster(t, 3, useSilentNet(nets)).start(), nets
+}
+
+// useSilentNet returns a function that gives a node a silentNet, and records it in nets.
+func useSilentNet(nets map[string]*silentNet) func(*Config) {
+	return func(cfg *Config) {
 		nets[cfg.NodeID] = &silentNet{writeBlocked: make(chan struct{})}
 		cfg.Network = nets[cfg.NodeID]
-	}).start(), nets
+	}
 }
 
 // TestReadsWithASilentFollower checks that reads succeed with one follower, and that the
 // unresponsive one causes only a few dials.
 func TestReadsWithASilentFollower(t *testing.T) {
 	t.Parallel()
-	c, nets := startOnSilentNets(t)
+	nets := map[string]*silentNet{}
+	c := startWithFixedLeader(t, useSilentNet(nets))
 	leader, silent := c.leader(), c.follower()
 	end := nets[silent.name].silence()
 	t.Cleanup(end)

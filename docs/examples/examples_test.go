@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/testing/harness"
 	"github.com/triagemq/triagemq/testing/ports"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -84,6 +86,7 @@ func TestPages(t *testing.T) {
 			if make := prepare[name]; make != nil {
 				make(t, dir)
 			}
+			resetEmails(t, cluster.Nodes[0], name)
 			text, err := os.ReadFile(page)
 			if err != nil {
 				t.Fatal(err)
@@ -94,6 +97,25 @@ func TestPages(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// resetEmails deletes the queue that several examples share, so that none of them receives a
+// message that an earlier one had not acknowledged when it was interrupted.
+//
+// The minimal worker prints its first line before it creates the queue. A person cannot publish in
+// between, but this test can, so that example starts with an empty queue.
+func resetEmails(t *testing.T, n *harness.Node, example string) {
+	t.Helper()
+	err := harness.OnChannel(n, func(ch *amqp.Channel) error {
+		_, err := ch.QueueDelete("emails", false, false, false)
+		return err
+	})
+	if err == nil && example == "worker" {
+		err = harness.Declare(n, "emails", nil)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -39,8 +39,8 @@ public class Worker {
         busy.unlock();
       }
     }, tag -> System.err.println("the broker canceled the consumer"));
-    System.out.println("waiting for emails");
     Runtime.getRuntime().addShutdownHook(new Thread(busy::lock)); // Finish the current job on exit.
+    System.out.println("waiting for emails");
   }
 
   private static void send(String address) {

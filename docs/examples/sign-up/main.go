@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -49,9 +50,13 @@ func main() {
 // serve runs the web server and two workers. It returns when ctx is done or one of them fails.
 // The workers keep running until the client is closed.
 func serve(ctx context.Context, c *client.Client) error {
-	web := &http.Server{Addr: addr, Handler: signUp(c), ReadHeaderTimeout: 5 * time.Second}
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
+	}
+	web := &http.Server{Handler: signUp(c), ReadHeaderTimeout: 5 * time.Second}
 	ended := make(chan error, 3)
-	go func() { ended <- web.ListenAndServe() }()
+	go func() { ended <- web.Serve(listener) }()
 	go func() { ended <- c.Consume(context.Background(), "welcome", client.Typed(welcome)) }()
 	go func() { ended <- c.Consume(context.Background(), "newsletter", client.Typed(subscribe)) }()
 	fmt.Println("http://" + addr)

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// These are the memory limits of a Store. QueueBytesMax includes the readers of streams. The history
-// of the cluster is kept apart from both, and is never shortened.
+// These are the memory limits of a Store. QueueBytesMax includes the readers of streams. The
+// history of the cluster is kept apart from both, and is never shortened.
 const (
 	QueueBytesMax = 24 << 20
 	VHostBytesMax = 4 << 20

@@ -313,18 +313,3 @@ func showDead(in *Invocation) error {
 	}
 	return api.Refusal("not_found", "no dead letter matches. A message gets a new ID when it is moved. To see the dead letters, run: triagemq dead list%s", vhostSuffix(filter.vhost))
 }
-
-// overflowGroup is the failure of the group into which a node merges all groups beyond its limit.
-const overflowGroup = "…"
-
-// groupReplayCommand returns a shell command line that replays the group's messages.
-func groupReplayCommand(vhost string, g *schema.DeadGroup) string {
-	command := "triagemq dead replay " + output.ShellWord(g.Queue) + " --died-in " + output.ShellWord(g.DiedIn)
-	if g.Reason != "" {
-		command += " --reason " + output.ShellWord(g.Reason)
-	}
-	if g.Failure != overflowGroup {
-		command += " --failure-is " + output.ShellWord(g.Failure)
-	}
-	return command + vhostSuffix(vhost)
-}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
-	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // deadScene runs commands against a broker with dead letters in two queues.
@@ -133,21 +132,6 @@ func TestListJobsThatWaitElsewhere(t *testing.T) {
 	s.publish("wait", "later")
 	s.expect("message list emails --state scheduled", 0, `STORED IN.* wait +scheduled .*later\n$`)
 	s.expect("message list emails", 0, `triagemq message list emails --state scheduled\n$`)
-}
-
-// TestReplayCommandOfAGroup checks that a suggested command selects exactly its group and is safe
-// to paste into a shell, whatever the queue names and failure texts are.
-func TestReplayCommandOfAGroup(t *testing.T) {
-	for want, g := range map[string]schema.DeadGroup{
-		`triagemq.dead --died-in emails --reason expired --failure-is ''`:                 {Queue: "triagemq.dead", DiedIn: "emails", Reason: "expired"},
-		`parked --died-in طلبات --reason rejected --failure-is 'it'\''s gone from <url>'`: {Queue: "parked", DiedIn: "طلبات", Reason: "rejected", Failure: "it's gone from <url>"},
-		`'$(reboot)' --died-in '-x' --reason rejected`:                                    {Queue: "$(reboot)", DiedIn: "-x", Reason: "rejected", Failure: overflowGroup},
-		`q --died-in r --failure-is $'a\x0ab'`:                                            {Queue: "q", DiedIn: "r", Failure: "a\nb"},
-	} {
-		if got, want := groupReplayCommand("a b", &g), "triagemq dead replay "+want+" --vhost 'a b'"; got != want {
-			t.Errorf("groupReplayCommand() = %s\nwant %s", got, want)
-		}
-	}
 }
 
 // TestDeadCommandsOnAnOlderNode checks that a deletion is refused if the node cannot limit it to

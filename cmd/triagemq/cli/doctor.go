@@ -1,272 +1,206 @@
 package cli
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// Doctor returns the doctor command, which diagnoses problems and suggests fixes.
+// Doctor returns the doctor command, which shows the cluster's findings with their remedies.
 func Doctor() Command {
 	return Command{
 		Name: "doctor", Args: "[flags]", Summary: "diagnose problems and suggest fixes", Run: doctor,
-		Help: "Checks the cluster and reports each problem with its impact on messages and a suggested action. It " +
-			"changes nothing. It looks for:\n\n" +
-			"  - memory and disk alarms\n" +
-			"  - virtual hosts that use 80% of a quota or more, and quotas that the nodes cannot hold\n" +
-			"  - postponed messages, and reindexing that an alarm has paused\n" +
-			"  - unreachable or lagging nodes, and a quorum that cannot tolerate another failure\n" +
-			"  - clock differences and mixed versions\n" +
-			"  - time zone data that is old or differs between nodes\n" +
-			"  - certificates that expire within 30 days\n" +
-			"  - jobs that failed and are waiting to be retried, with the last error\n" +
-			"  - queues that are paused, have no consumers, or have stuck or slow consumers\n" +
-			"  - queues that are working off a spike\n" +
-			"  - consumer names of a stream that retention has overtaken\n" +
-			"  - messages that were dead-lettered in the last hour\n" +
-			"  - schedules whose last run failed, or whose cron expression is ambiguous or has changed its meaning\n" +
-			"  - subscriptions of SNS topics whose filter policy is invalid\n" +
-			"  - paused keys, and key settings that have no effect\n" +
-			"  - consumers whose prefetch or acknowledgement mode defeats a queue's fairness, order or limits\n\n" +
-			"Scheduled jobs, delay queues and jobs that a limit holds back are not problems. A job that has been running for a long time while no " +
-			"others wait gets a note, which does not affect the exit code or the JSON output. " +
-			"Findings about time zone data are also only notes, unless a schedule depends on that data.\n\n" +
+		Help: "Reports each problem of the cluster and its work, with its impact on messages and a suggested action. " +
+			"It changes nothing. The nodes make the diagnosis, so the web UI and Prometheus show the same findings. " +
+			"They cover nodes, quotas, queues, keys, streams and schedules, and docs/operations/findings.md lists " +
+			"them. The command also asks each node for its view of the cluster, which works without a quorum.\n\n" +
+			"A finding that may be normal, such as a long job, is a note. Notes do not affect the exit code or the " +
+			"JSON output.\n\n" +
 			"The exit code is 0 if there are no problems, 4 if there are, and 1 if a check could not be completed.",
 		Example: "triagemq doctor\ntriagemq doctor --json | jq -r '.[].code' | sort | uniq -c",
 	}
 }
 
-// finding is one problem that doctor reports.
-type finding struct {
-	Code     string `json:"code"` // a cluster warning's code, or one of doctor's own
-	Node     string `json:"node,omitempty"`
-	VHost    string `json:"vhost,omitempty"`
-	Queue    string `json:"queue,omitempty"`
-	Schedule string `json:"schedule,omitempty"`
-	What     string `json:"what"`
-	Means    string `json:"means"` // the impact on messages
-	Do       string `json:"do"`
-	// Commands holds the shell commands that Do mentions.
-	Commands []string `json:"commands,omitempty"`
-
-	advice []string // the text that introduces each of Commands
-}
-
-// withCommand returns f with a further action, which consists of advice and a command to paste.
-func (f finding) withCommand(advice, command string) finding {
-	if f.Do != "" {
-		f.Do += "\n"
-	}
-	f.Do += advice + ": " + command
-	f.advice, f.Commands = append(slices.Clip(f.advice), advice), append(slices.Clip(f.Commands), command)
-	return f
-}
-
-// doctorRun collects the findings of one run of doctor.
-type doctorRun struct {
-	*api.Client
-	ctx      context.Context
-	findings []finding
-	notes    []finding // observations that may be normal
-	// connection holds the connection flags that suggested commands must repeat.
-	connection   string
-	lookups      int // requests for single messages so far
-	ruleLookups  int // requests for the rules of single queues so far
-	featureLevel uint32
-	members      []api.Member
-	hasAlarm     bool // a node has a memory or disk alarm
-	queuesSeen   int  // queues that the user may list
-	// holdsDeadLetters is the set of queues that store dead letters, keyed by virtual host and
-	// name. Such queues are not expected to have consumers.
-	holdsDeadLetters map[[2]string]bool
-}
-
-const (
-	certificateWarningDays = 30 // warn this long before a certificate expires
-	// deadLetterMaxAge is the age above which dead letters are not reported, because the operator
-	// has presumably seen them.
-	deadLetterMaxAge   = time.Hour
-	findingsPerCodeMax = 5 // further findings with the same code are only counted
-)
-
 func doctor(in *Invocation) error {
-	fs := in.Flags()
-	flags := in.ClientFlags(fs)
-	asJSON := fs.Bool("json", false, "print the findings as JSON")
-	if _, err := in.Parse(fs, 0, 0); err != nil {
-		return err
-	}
-	c, err := flags.Open()
+	cmd := in.newAPICommand()
+	asJSON := cmd.fs.Bool("json", false, "print the findings as JSON")
+	_, err := cmd.open(0)
 	if err != nil {
 		return err
 	}
-	d := &doctorRun{Client: c, ctx: in.Context, findings: []finding{}, connection: connectionFlags(flags, in.Getenv), holdsDeadLetters: map[[2]string]bool{}}
-	if err := d.checkCluster(); err != nil { // no node responds, so the other checks are pointless
+	warnings, err := cmd.warningsOfAllNodes()
+	if err != nil { // No node responds.
 		return err
 	}
-	err = joinDistinct(d.checkCertificates(), d.checkQuotas(), d.checkDeadLetters(), d.checkQueues(),
-		d.checkSchedules(), d.checkZoneData(time.Now()))
-	d.diagnoseSubscriptions()
-	if *asJSON {
-		err = errors.Join(err, output.PrintJSON(in.Stdout, d.findings))
-	} else {
-		allClear := err == nil && len(d.findings)+len(d.notes) == 0
-		if allClear && !d.sawAllQueues() {
-			output.Println(in.Stdout, "No problems found in the virtual hosts that you can access.")
-		} else {
-			printFindings(in.Stdout, d.findings, allClear)
-		}
-		printNotes(in.Stdout, d.notes)
+	var found []finding
+	err = askNewerNode(cmd.Client, func(node *api.Client) (err error) {
+		found, err = getFindings(in.Context, node, api.Path("findings"))
+		return err
+	})
+	if err == nil {
+		err = cmd.checkAccess()
+	}
+	found = withWarnings(found, warnings)
+	switch {
+	case *asJSON:
+		err = errors.Join(err, output.PrintJSON(in.Stdout, cmd.problemsAsJSON(found)))
+	case err == nil && len(found) == 0:
+		output.Println(in.Stdout, allClear(cmd.seesAllQueues()))
+	default:
+		cmd.printFindings(found)
 	}
 	switch {
 	case err != nil:
 		return &exit.Error{Code: exit.Failed, Err: fmt.Errorf("some checks could not be completed: %w", err)}
-	case len(d.findings) > 0:
+	case slices.ContainsFunc(found, func(f finding) bool { return isProblem(f.Severity) }):
 		return &exit.Error{Code: exit.Unhealthy}
 	}
 	return nil
 }
 
-// sawAllQueues reports whether no queue of the cluster is hidden from the user.
-func (d *doctorRun) sawAllQueues() bool {
-	totals, err := getOverview(d.ctx, d.Client)
-	return err == nil && d.queuesSeen >= totals.Objects.Queues
+// warningsOfAllNodes returns the cluster warnings of the nodes in --url and of every other member
+// that responds. During a partition, each side has its own.
+func (cmd *apiCommand) warningsOfAllNodes() ([]api.Warning, error) {
+	ctx, named := cmd.in.Context, slices.Clone(cmd.URLs)
+	known, err := api.GetCluster(ctx, cmd.Client)
+	if err != nil {
+		cmd.ResetNode()
+		known, err = api.GetCluster(ctx, cmd.Client)
+	}
+	if err != nil {
+		return nil, err
+	}
+	cmd.AddURLs(known.OtherURLs(cmd.Client, ""))
+	status, err := api.GetClusterFromAll(ctx, cmd.Client)
+	// If its peers can reach a member, its management port may just be bound to loopback.
+	return slices.DeleteFunc(status.Warnings, func(w api.Warning) bool {
+		return w.Code == api.WarnNoAnswer && !slices.Contains(named, w.Node)
+	}), err
 }
 
-// joinDistinct joins errors and omits repeated causes. For example, a failed login fails every
-// check in the same way.
-func joinDistinct(errs ...error) error {
-	var distinct []error
-	for _, err := range errs {
-		if err != nil && !slices.ContainsFunc(distinct, func(seen error) bool { return strings.HasSuffix(err.Error(), seen.Error()) }) {
-			distinct = append(distinct, err)
-		}
-	}
-	return errors.Join(distinct...)
-}
-
-// checkCluster collects the warnings of the nodes in --url and of every other member that responds.
-// It also reports mixed versions.
-func (d *doctorRun) checkCluster() error {
-	named := slices.Clone(d.URLs)
-	known, err := api.GetCluster(d.ctx, d.Client)
-	if err != nil {
-		d.ResetNode()
-		if known, err = api.GetCluster(d.ctx, d.Client); err != nil {
-			return err
-		}
-	}
-	d.AddURLs(known.OtherURLs(d.Client, ""))
-	status, err := api.GetClusterFromAll(d.ctx, d.Client)
-	if err != nil {
-		return err
-	}
-	d.featureLevel, d.members = status.FeatureLevel, status.Nodes
-	versions := map[string][]string{}
-	for _, m := range status.Nodes {
-		versions[m.Version] = append(versions[m.Version], m.ID)
-	}
-	for _, w := range status.Warnings {
-		if w.Code == "no_answer" && !slices.Contains(named, w.Node) {
-			// The member's peers can reach it, so its management port may just be bound to
-			// loopback.
+// withWarnings puts the warnings that the findings lack in front of them.
+func withWarnings(found []finding, warnings []api.Warning) []finding {
+	var added []finding
+	for _, w := range warnings {
+		if slices.ContainsFunc(found, func(f finding) bool { return f.repeats(w) }) {
 			continue
 		}
-		d.hasAlarm = d.hasAlarm || w.Code == "alarm"
-		d.findings = append(d.findings, finding{Code: string(w.Code), Node: w.Node, What: w.Text, Means: w.Means, Do: w.Do})
-	}
-	if len(versions) > 1 {
-		var parts []string
-		for version, nodes := range versions {
-			parts = append(parts, fmt.Sprintf("%s on %s", cmp.Or(version, "unknown version"), strings.Join(nodes, ", ")))
+		f := finding{Actions: []schema.Action{{Text: w.Do}}}
+		f.Finding = schema.Finding{
+			Code: string(w.Code), Severity: warningSeverity(w.Code).String(), Kind: string(findings.KindNode),
+			Name: w.Node, Summary: w.Text, Impact: w.Means,
 		}
-		slices.Sort(parts)
-		d.findings = append(d.findings, finding{
-			Code: "versions", What: "nodes run different versions: " + strings.Join(parts, "; "), Means: "messages are safe, but new features stay disabled until every node is upgraded", Do: "finish the upgrade, one node at a time",
-		})
+		added = append(added, f)
 	}
-	return nil
+	return append(added, found...)
 }
 
-// checkCertificates reports certificates that expire soon or cannot be read.
-func (d *doctorRun) checkCertificates() error {
-	var respErr *api.ResponseError
-	err := d.Get(d.ctx, fmt.Sprintf("/api/health/checks/certificate-expiration/%d/days", certificateWarningDays), nil)
-	if !errors.As(err, &respErr) || respErr.Status != http.StatusServiceUnavailable {
-		return err
+// warningSeverity returns the severity that a cluster warning has as a finding.
+func warningSeverity(code broker.WarningCode) findings.Severity {
+	switch code {
+	case api.WarnNoAnswer, api.WarnOldVersion,
+		broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
+		return findings.Warning
 	}
-	var bad struct {
-		Expired []struct {
-			Node, Protocol string
-			Own            json.RawMessage `json:"certfile_expires_on"`
-			Authorities    json.RawMessage `json:"cacertfile_expires_on"`
-			File           string          `json:"certfile"`
-		}
-	}
-	if json.Unmarshal(respErr.Body, &bad) != nil || len(bad.Expired) == 0 {
-		return err
-	}
-	for _, c := range bad.Expired {
-		d.findings = append(d.findings, finding{
-			Code: "certificate", Node: c.Node, What: fmt.Sprintf("a certificate of node %s for %s expires within %d days or cannot be read (node certificate: %s, CA certificates: %s)", c.Node, c.Protocol, certificateWarningDays, c.Own, c.Authorities),
-			Means: "clients that use TLS cannot connect after the certificate expires", Do: "replace " + cmp.Or(c.File, "the certificate") + "; the node reloads it automatically",
-		})
-	}
-	return nil
+	return findings.Critical
 }
 
-// checkDeadLetters reports recent dead letters. It fills in holdsDeadLetters, so it must run before
-// checkQueues.
-func (d *doctorRun) checkDeadLetters() error {
+// checkAccess returns an error if the cluster has queues and the user sees no virtual host. This
+// user gets no findings about work, which would pass for a healthy cluster.
+func (cmd *apiCommand) checkAccess() error {
 	var vhosts []struct{ Name string }
-	if err := d.Get(d.ctx, "/api/vhosts?columns=name", &vhosts); err != nil {
+	err := cmd.Get(cmd.in.Context, "/api/vhosts?columns=name", &vhosts)
+	if err != nil || len(vhosts) > 0 {
 		return err
 	}
-	if len(vhosts) == 0 {
-		return d.checkHiddenQueues()
-	}
-	var errs []error
-	for _, v := range vhosts {
-		var resp struct{ Groups []schema.DeadGroup }
-		if err := d.Get(d.ctx, api.Path("dead-letters", v.Name), &resp); err != nil {
-			errs = append(errs, fmt.Errorf("listing dead letters in virtual host %s: %w", v.Name, err))
-		}
-		for _, g := range resp.Groups {
-			d.holdsDeadLetters[[2]string{v.Name, g.Queue}] = true
-			if time.Since(g.Last) > deadLetterMaxAge {
-				continue
-			}
-			why := g.Reason
-			if g.Failure != "" {
-				why += ": " + output.OneLine(g.Failure, 100)
-			}
-			d.findings = append(d.findings, finding{
-				Code: "dead_letters", VHost: v.Name, Queue: g.DiedIn, What: fmt.Sprintf("queue %s dead-lettered %s (%s), most recently %s ago", queueLabel(v.Name, g.DiedIn), output.Messages(g.Count), why, output.Duration(time.Since(g.Last))),
-				Means: fmt.Sprintf("the messages are stored in %s and have not been processed", output.OneLine(g.Queue, 100)),
-			}.withCommand("look at the newest message", d.command("message show", v.Name, []string{g.Queue, g.Example})).
-				withCommand("fix the cause, then replay the messages", d.replayCommand(v.Name, &g)))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// checkHiddenQueues is for a user who sees no virtual host. It returns an error if the cluster has
-// queues, because the API gives this user empty lists, which would pass for a healthy cluster.
-func (d *doctorRun) checkHiddenQueues() error {
-	totals, err := getOverview(d.ctx, d.Client)
+	totals, err := getOverview(cmd.in.Context, cmd.Client)
 	if err != nil || totals.Objects.Queues == 0 {
 		return err
 	}
 	return errors.New("no queue was checked, because the user has no access to any virtual host")
+}
+
+// seesAllQueues reports whether no queue of the cluster is hidden from the user.
+func (cmd *apiCommand) seesAllQueues() bool {
+	var visible queuePage
+	err := cmd.Get(cmd.in.Context, api.Path("queues")+"?page=1&page_size=1&columns=name", &visible)
+	if err != nil {
+		return false
+	}
+	totals, err := getOverview(cmd.in.Context, cmd.Client)
+	return err == nil && visible.Total >= totals.Objects.Queues
+}
+
+// problemJSON is an element of the output of doctor --json.
+type problemJSON struct {
+	Code     string    `json:"code"`
+	Severity string    `json:"severity"`
+	Node     string    `json:"node,omitempty"`
+	VHost    string    `json:"vhost,omitempty"`
+	Queue    string    `json:"queue,omitempty"`
+	Schedule string    `json:"schedule,omitempty"`
+	Since    time.Time `json:"since,omitzero"`
+	What     string    `json:"what"`
+	Means    string    `json:"means"` // the impact on messages
+	Do       string    `json:"do"`
+	// Commands holds the shell commands that Do mentions.
+	Commands []string        `json:"commands,omitempty"`
+	Evidence json.RawMessage `json:"evidence,omitempty"`
+}
+
+func (cmd *apiCommand) problemsAsJSON(found []finding) []problemJSON {
+	connection := connectionFlags(cmd.client, cmd.in.Getenv)
+	problems := []problemJSON{}
+	for _, f := range found {
+		if isProblem(f.Severity) {
+			problems = append(problems, f.asJSON(connection))
+		}
+	}
+	return problems
+}
+
+func (f *finding) asJSON(connection string) problemJSON {
+	p := problemJSON{
+		Code: f.Code, Severity: f.Severity, VHost: f.VHost, Since: f.Since, What: f.Summary, Means: f.Impact,
+		Evidence: f.Evidence,
+	}
+	var evidence struct {
+		Node     string
+		StoredIn string `json:"stored_in"`
+	}
+	_ = json.Unmarshal(f.Evidence, &evidence) // A warning has no evidence.
+	switch findings.Kind(f.Kind) {
+	case findings.KindCluster:
+		p.Node = evidence.Node
+	case findings.KindNode:
+		p.Node = f.Name
+	case findings.KindQueue, findings.KindStream:
+		p.Queue = f.Name
+	case findings.KindExchange:
+		p.Queue = evidence.StoredIn
+	case findings.KindSchedule:
+		p.Schedule = f.Name
+	}
+	var steps []string
+	for _, a := range f.Actions {
+		step := a.Text
+		if a.Command != "" {
+			command := withFlags(a.Command, connection)
+			step += ": " + command
+			p.Commands = append(p.Commands, command)
+		}
+		steps = append(steps, step)
+	}
+	p.Do = strings.Join(steps, "\n")
+	return p
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // TestDoctorFindsQueues runs doctor against a real broker.
@@ -25,11 +26,14 @@ func TestDoctorFindsQueues(t *testing.T) {
 		code = Main(Command{Name: "triagemq", Commands: []Command{Doctor(), Queue()}}, Invocation{
 			Context: t.Context(), Args: []string{"doctor", "--json", "--url", b.HTTP}, Stdout: &out, Stderr: &errs, Getenv: func(string) string { return "" },
 		})
-		var found []finding
+		var found []problemJSON
 		if err := json.Unmarshal([]byte(out.String()), &found); err != nil {
 			t.Fatalf("decoding the output of doctor --json: %v\nstdout: %s\nstderr: %s", err, out.String(), errs.String())
 		}
 		for _, f := range found {
+			if f.Since.IsZero() || len(f.Evidence) == 0 {
+				t.Errorf("finding %+v has no start or no evidence", f)
+			}
 			if f.What == "" || f.Means == "" || f.Do == "" {
 				t.Errorf("finding %+v has an empty What, Means or Do", f)
 			}
@@ -58,58 +62,150 @@ func TestDoctorFindsQueues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if codes, code := examine(); code != exit.Unhealthy || !slices.Equal(codes, []string{"dead_letters jobs", "paused held"}) {
+	if codes, code := examine(); code != exit.Unhealthy || !slices.Equal(codes, []string{"paused held", "dead_letters jobs"}) {
 		t.Errorf("doctor: exit code %d, findings %v; want exit.Unhealthy, dead_letters for jobs and paused for held", code, codes)
 	}
 }
 
 func TestDoctorNeverWrapsACommand(t *testing.T) {
 	command := "triagemq dead replay --failure '" + strings.Repeat("two  spaces ", 20) + "'"
+	f := finding{Actions: []schema.Action{{Text: "replay them", Command: command}, {Text: "or run " + command}}}
 	var out strings.Builder
-	printFindings(&out, []finding{finding{}.withCommand("replay them", command), {Do: "advice of a node: " + command}}, true)
+	f.print(&out, "")
 	if !strings.Contains(out.String(), "replay them:\n            "+command+"\n") || strings.Count(out.String(), command) != 2 {
-		t.Errorf("printFindings wrote:\n%s\nwant each of the two commands on a single line", out.String())
+		t.Errorf("print wrote:\n%s\nwant each of the two commands on a single line", out.String())
 	}
 }
 
-// TestDoctorFindsNodes runs doctor against canned API responses of an earlier version.
-func TestDoctorFindsNodes(t *testing.T) {
-	answers := map[string]string{
-		"/readyz": "{}", "/api/vhosts": `[{"name":"/"}]`, "/api/dead-letters/%2F": `{"groups":[]}`,
-		"/api/queues": `[
-			{"vhost":"/","name":"new","backlog":"no_consumer","messages_ready":1,"oldest_message_age":5},
-			{"vhost":"/","name":"grows","backlog":"no_consumer","messages_ready":1,"oldest_message_age":5,"messages_ready_details":{"rate":2}},
-			{"vhost":"v","name":"left behind","backlog":"no_consumer","messages_ready":1,"oldest_message_age":500},
-			{"vhost":"/","name":"tried","backlog":"retrying","messages_delayed":37,"backlog_reason":"37 messages failed; last error: smtp down"},
-			{"vhost":"/","name":"triagemq.dead","backlog":"no_consumer","messages_ready":1,"oldest_message_age":500}]`,
-		"/api/cluster": `{"asked":"n1","leader":"n1","quorum":{"voters":2},"warnings":[{"code":"unreachable","node":"n2","text":"n2 does not answer n1","means":"others serve them","do":"look"},
-				{"code":"newer","text":"an earlier version says no more"}],
-			"nodes":[{"id":"n1","version":"2"},{"id":"n2","version":"1","state":"unreachable"}]}`,
-	}
-	url := serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/api/health") {
-			w.WriteHeader(http.StatusServiceUnavailable)
-			fmt.Fprint(w, `{"status":"failed","reason":"Certificates expiring","expired":[{"node":"n1","protocol":"amqps","certfile":"a.pem","certfile_expires_on":["2026-01-01"]}]}`)
-			return
-		}
-		if r.URL.Query().Has("page") {
-			t.Errorf("doctor requested %s, want no pagination because the node scans all queues for each page", r.URL)
-		}
-		fmt.Fprint(w, answers[r.URL.EscapedPath()])
-	})
-	var out strings.Builder
-	code := Main(Command{Name: "triagemq", Commands: []Command{Doctor()}}, Invocation{Context: t.Context(), Args: []string{"doctor", "--url", url}, Stdout: &out, Stderr: &out, Getenv: func(string) string { return "" }})
-	for _, want := range []string{
-		"Problem:  n2 does not answer n1\nImpact:   others serve them\nAction:   look\n\nProblem:  an earlier version says no more\n\n", "1 on n2; 2 on n1", "expires within 30 days", "replace a.pem",
-		"queue grows has no consumers", "2.0", "triagemq queue delete 'left behind' --vhost v",
-		"queue tried is retrying 37 failed jobs; last error: smtp down",
+func TestConnectionFlagsNeverBecomeArguments(t *testing.T) {
+	for command, want := range map[string]string{
+		"triagemq top":                                   "triagemq top --url u",
+		"triagemq queue resume q --vhost v":              "triagemq queue resume q --vhost v --url u",
+		"triagemq queue resume --vhost v -- '-q'":        "triagemq queue resume --url u --vhost v -- '-q'",
+		"triagemq dead replay q.1 --failure-is 'a -- b'": "triagemq dead replay --url u q.1 --failure-is 'a -- b'",
 	} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("the output lacks %q", want)
+		got := withFlags(command, " --url u")
+		if got != want {
+			t.Errorf("withFlags(%s) = %s, want %s", command, got, want)
 		}
 	}
-	if code != exit.Unhealthy || strings.Contains(out.String(), "queue new") || strings.Contains(out.String(), "triagemq.dead") {
-		t.Errorf("doctor: exit code %d, output:\n%s\nwant exit.Unhealthy and no mention of the queues new and triagemq.dead", code, out.String())
+}
+
+// serveFindings starts a node with the given cluster warnings and findings. If found is empty, the
+// node is too old to have findings.
+func serveFindings(t *testing.T, warnings, found string) (url string) {
+	return serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/api/vhosts":
+			fmt.Fprint(w, `[{"name":"/"}]`)
+		case r.URL.Path == "/api/queues":
+			fmt.Fprint(w, `{"items":[{"name":"idle","vhost":"/","backlog":"no_consumer","messages_retrying":0}]}`)
+		case r.URL.Path != "/api/findings":
+			fmt.Fprintf(w, `{"asked":"n1","leader":"n1","quorum":{},"nodes":[{"id":"n1"}],"warnings":[%s]}`, warnings)
+		case found == "":
+			w.WriteHeader(http.StatusNotFound)
+		case r.URL.Query().Has("page"):
+			fmt.Fprintf(w, `{"filtered_count":50000,"items":%s}`, found)
+		default:
+			fmt.Fprint(w, found)
+		}
+	})
+}
+
+func doctorProblems(t *testing.T, url string) (code int, problems []problemJSON) {
+	t.Helper()
+	code, printed := runWithoutEnv(t, "doctor", "--json", "--url", url)
+	err := json.NewDecoder(strings.NewReader(printed)).Decode(&problems)
+	if err != nil {
+		t.Fatalf("doctor printed %s: %v", printed, err)
+	}
+	return code, problems
+}
+
+func TestDoctorNamesTheObjectOfEachKind(t *testing.T) {
+	for object, want := range map[string]string{
+		`"kind":"cluster"`:                          "node= vhost= queue= schedule=",
+		`"kind":"cluster","evidence":{"node":"n2"}`: "node=n2 vhost= queue= schedule=",
+		`"kind":"node","name":"n1"`:                 "node=n1 vhost= queue= schedule=",
+		`"kind":"vhost","vhost":"v","name":"v"`:     "node= vhost=v queue= schedule=",
+		`"kind":"stream","vhost":"v","name":"s"`:    "node= vhost=v queue=s schedule=",
+		`"kind":"schedule","vhost":"v","name":"s"`:  "node= vhost=v queue= schedule=s",
+
+		`"kind":"queue","name":"q","evidence":{"stored_in":"dead"}`:             "node= vhost= queue=q schedule=",
+		`"kind":"exchange","name":"x","evidence":{"stored_in":"amq.delayed:x"}`: "node= vhost= queue=amq.delayed:x schedule=",
+	} {
+		_, problems := doctorProblems(t, serveFindings(t, "", `[{"severity":"warning",`+object+`}]`))
+		p := problems[0]
+		got := fmt.Sprintf("node=%s vhost=%s queue=%s schedule=%s", p.Node, p.VHost, p.Queue, p.Schedule)
+		if got != want {
+			t.Errorf("for %s, doctor printed %s, want %s", object, got, want)
+		}
+	}
+}
+
+func TestNotesAreNoProblems(t *testing.T) {
+	url := serveFindings(t, "", `[{"code":"long_job","severity":"info","summary":"a job is long"}]`)
+	code, problems := doctorProblems(t, url)
+	if code != exit.OK {
+		t.Errorf("the exit code is %d, want 0", code)
+	}
+	if len(problems) > 0 {
+		t.Errorf("the JSON output has %+v, want nothing", problems)
+	}
+	_, printed := runWithoutEnv(t, "doctor", "--url", url)
+	expectOutput(t, printed, "Note: a job is long")
+}
+
+func TestManyFindingsAreCounted(t *testing.T) {
+	found := strings.Repeat(`{"code":"paused","severity":"warning","summary":"it is paused"},`, 7)
+	url := serveFindings(t, "", "["+found+`{"code":"slow","severity":"warning","summary":"it is slow"}]`)
+	_, printed := runWithoutEnv(t, "doctor", "--url", url)
+	expectOutput(t, printed, "it is slow", "Not shown: 2 more findings of type paused")
+	expectOutput(t, runSized(t, url, 0, "status").stdout, "warning it is slow and 49992 more")
+}
+
+const unreachableWarning = `{"code":"unreachable","node":"n2","text":"n2 is down","means":"others serve","do":"look"}`
+
+// TestDoctorAddsWhatOnlyAClientSees has two sides of a partition and a node that is down.
+func TestDoctorAddsWhatOnlyAClientSees(t *testing.T) {
+	const found = `[{"code":"unreachable","severity":"critical","kind":"node","name":"n2"}]`
+	majority := serveFindings(t, unreachableWarning, found)
+	minority := serveFindings(t, unreachableWarning+`,{"code":"no_quorum"}`, found)
+	silent := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
+	_, problems := doctorProblems(t, majority+","+minority+","+silent)
+	var got []string
+	for _, p := range problems {
+		got = append(got, p.Code+" "+p.Severity)
+	}
+	slices.Sort(got)
+	want := []string{"no_answer warning", "no_quorum critical", "unreachable critical"}
+	if !slices.Equal(got, want) {
+		t.Errorf("doctor found %q, want %q", got, want)
+	}
+}
+
+func TestFindingsDuringAnUpgrade(t *testing.T) {
+	older := serveFindings(t, unreachableWarning, "")
+	code, printed := runWithoutEnv(t, "doctor", "--url", older)
+	expectOutput(t, printed, "Problem: n2 is down", "Impact: others serve Action: look", "version before 0.5.0")
+	if code != exit.Failed {
+		t.Errorf("the exit code of doctor is %d, want %d", code, exit.Failed)
+	}
+	status := runSized(t, older, 0, "status")
+	expectOutput(t, status.stdout, "n2 is down", "idle")
+	expectOutput(t, status.stderr, "version before 0.5.0")
+
+	// The newer node is not ready, so the client selects the older one.
+	newer := serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/api/findings" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `[{"code":"paused","severity":"warning","summary":"it is paused"}]`)
+	})
+	code, printed = runWithoutEnv(t, "doctor", "--url", older+","+newer)
+	expectOutput(t, printed, "it is paused")
+	if code != exit.Unhealthy {
+		t.Errorf("with a newer node, the exit code of doctor is %d, want %d", code, exit.Unhealthy)
 	}
 }
 
@@ -126,6 +222,7 @@ func TestDoctorWithoutLogin(t *testing.T) {
 	code := Main(Command{Name: "triagemq", Commands: []Command{Doctor()}}, Invocation{
 		Context: t.Context(), Args: []string{"doctor", "--url", url}, Stdout: &out, Stderr: &out, Getenv: func(string) string { return "" },
 	})
+	expectOutput(t, out.String(), "Problem:") // The warnings about the cluster need no login.
 	if code != exit.Failed || strings.Count(out.String(), "Set the user and password") != 1 {
 		t.Errorf("doctor: exit code %d, output:\n%s\nwant exit.Failed and the login advice exactly once", code, out.String())
 	}

@@ -18,7 +18,7 @@ func TestNoAllClearForHiddenQueues(t *testing.T) {
 	}
 
 	expectLines(t, b, "doctor"+asBob, exit.Failed, "no queue was checked")
-	expectOutput(t, status(), "No queue that you can access has a backlog")
+	expectOutput(t, status(), "No problems found in the virtual hosts that you can access.")
 
 	expectLines(t, b, "vhost add empty", exit.OK)
 	expectLines(t, b, "permission set bob --vhost empty", exit.OK)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -50,13 +51,13 @@ func (m *keyMemory) describe() []string {
 	lines := []string{fmt.Sprintf(
 		"Keys for %s in %s need up to %s of memory on each node. "+
 			"This upper bound assumes a different key in each message.",
-		output.Count(m.Messages, "message"), output.Count(m.Queues, "queue"), formatSize(m.Bytes))}
+		output.Count(m.Messages, "message"), output.Count(m.Queues, "queue"), phrase.Size(m.Bytes))}
 	if m.ExceedsFree {
 		lines = append(lines, fmt.Sprintf(
 			"Warning: node %s has only %s left below its memory watermark. If most keys differ, the memory alarm will "+
 				"block publishers, and these queues will deliver nothing "+
 				"until memory is freed or the policy is deleted.",
-			m.Node, formatSize(m.FreeBytes)))
+			m.Node, phrase.Size(m.FreeBytes)))
 	}
 	return lines
 }

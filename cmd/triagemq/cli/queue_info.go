@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // queueInfo is a queue as the management API returns it.
@@ -38,6 +39,8 @@ type queueInfo struct {
 
 	Stats messageRates `json:"message_stats"`
 
+	Findings []schema.FindingLabel `json:"findings"` // nil if the node is too old to report them
+
 	// queueColumns does not select the following fields.
 	WaitingIn []waitingPlace `json:"waiting_in"`
 	Unused    []string       `json:"unused_settings"`
@@ -57,7 +60,8 @@ type perSecond struct{ Rate float64 }
 const (
 	queueColumns = "vhost,name,type,policy,messages_ready,messages_unacknowledged,messages_delayed," +
 		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,messages_postponed,consumers," +
-		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling,stream"
+		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling,stream," +
+		"findings"
 	queueRateColumns = "message_stats.publish_details.rate,message_stats.ack_details.rate"
 )
 
@@ -69,14 +73,13 @@ func (q *queueInfo) hasJobStates() bool { return q.Retrying != nil }
 // delay queue.
 func (q *queueInfo) isHolding() bool { return q.Backlog == "kept" || q.Backlog == "scheduled" }
 
-// isInTrouble reports whether the queue needs attention.
-func (q *queueInfo) isInTrouble() bool {
-	const slowAfterSeconds = 5 // a healthy queue is often a little behind for a moment
-	switch q.Backlog {
-	case "failing", "retrying", "stuck", "paused", "no_consumer":
-		return true
+// hasProblem reports whether the node has found a problem in the queue. An older node only says
+// whether the queue has a backlog.
+func (q *queueInfo) hasProblem() bool {
+	if q.Findings == nil {
+		return q.Backlog != "" && !q.isHolding()
 	}
-	return !q.isHolding() && q.Stream == nil && (q.retrying() > 0 || q.Oldest >= slowAfterSeconds)
+	return slices.ContainsFunc(q.Findings, func(f schema.FindingLabel) bool { return isProblem(f.Severity) })
 }
 
 func (q *queueInfo) retrying() int { return *cmp.Or(q.Retrying, &q.Delayed) }
@@ -125,12 +128,20 @@ func (q *queueInfo) formatTimes() (oldest, waited, drain string) {
 	return oldest, waited, drain
 }
 
-// diagnosis explains the queue's backlog, without the last error.
+// diagnosis returns the labels of the queue's findings. If it has none, diagnosis describes its
+// backlog, without the last error.
 func (q *queueInfo) diagnosis() string {
+	var labels []string
+	for _, f := range q.Findings {
+		labels = append(labels, f.Label)
+	}
+	labeled := strings.Join(slices.Compact(labels), ", ")
 	why := strings.Replace(q.Why, "; last error: "+q.LastError, "", 1)
 	switch {
 	case q.Stream != nil:
-		return q.Stream.summary()
+		return strings.TrimPrefix(labeled+"; "+q.Stream.summary(), "; ")
+	case labeled != "":
+		return labeled
 	case q.LastError == "" && !q.isHolding():
 		return q.Why
 	case q.isHolding() && q.Ready > 0:
@@ -143,7 +154,7 @@ func (q *queueInfo) diagnosis() string {
 // still has failed jobs.
 func (q *queueInfo) why() string {
 	why := q.diagnosis()
-	if q.Postponed > 0 {
+	if q.Postponed > 0 && len(q.Findings) == 0 {
 		postponed := output.Messages(q.Postponed) + " postponed by an alarm or a quota"
 		why = strings.TrimSuffix(postponed+"; "+why, "; ")
 	}

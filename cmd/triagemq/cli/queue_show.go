@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/transport/http/schema"
@@ -51,6 +52,10 @@ func showQueue(in *Invocation) error {
 	if q.Stream != nil {
 		return cmd.printStream(&q)
 	}
+	found := cmd.findingsAbout(findings.KindQueue, q.VHost, q.Name)
+	for _, f := range found {
+		q.Findings = append(q.Findings, schema.FindingLabel{Code: f.Code, Severity: f.Severity, Label: f.Label})
+	}
 	fields := output.NewFields()
 	q.addJobs(fields)
 	q.addSettings(fields)
@@ -60,6 +65,7 @@ func showQueue(in *Invocation) error {
 		return err
 	}
 	q.printNextSteps(in.Stdout)
+	cmd.printFindingsBelow(found)
 	return nil
 }
 
@@ -140,7 +146,8 @@ func (q *queueDetail) addSettings(t *output.Table) {
 		q.Scheduling.addTo(t)
 	}
 	if len(q.Unused) > 0 {
-		t.Row("Unused settings", strings.Join(q.Unused, ", ")+" ("+unusedAdvice(q.Unused, q.Scheduling != nil && q.Scheduling.KeyFrom != "")+")")
+		advice := findings.UnusedAdvice(q.Unused, q.Scheduling != nil && q.Scheduling.KeyFrom != "")
+		t.Row("Unused settings", strings.Join(q.Unused, ", ")+" ("+advice+")")
 	}
 	addSQSSettings(t, q.SQS)
 	q.RetrySettings.addTo(t)
@@ -183,7 +190,7 @@ func printSome(w io.Writer, objects []apiObject, listAll string, columns ...colu
 	}
 }
 
-// printNextSteps suggests the commands that show or fix what is wrong with the queue.
+// printNextSteps suggests the commands that list the queue's jobs in each state.
 func (q *queueDetail) printNextSteps(w io.Writer) {
 	name, vhost := output.ShellWord(q.Name), vhostSuffix(q.VHost)
 	var steps [][2]string
@@ -192,9 +199,6 @@ func (q *queueDetail) printNextSteps(w io.Writer) {
 			steps = append(steps, [2]string{purpose, command + vhost})
 		}
 	}
-	add(q.Backlog == "paused", "To resume deliveries", "queue resume "+name)
-	add(q.Backlog == "stuck", "To see the unacked jobs", "message list "+name+" --state unacked")
-	add(q.Backlog == "stuck" && len(q.ConsumerDetails) > 0, "To requeue them", "consumer release "+name+" "+q.onlyConsumerTag())
 	retrying := "retrying"
 	if !q.hasJobStates() {
 		retrying = "delayed"
@@ -210,12 +214,4 @@ func (q *queueDetail) printNextSteps(w io.Writer) {
 	for _, step := range steps {
 		output.Printf(w, "%s: triagemq %s\n", step[0], step[1])
 	}
-}
-
-// onlyConsumerTag returns the tag of the queue's only consumer as a shell word, or a placeholder.
-func (q *queueDetail) onlyConsumerTag() string {
-	if len(q.ConsumerDetails) != 1 {
-		return "TAG"
-	}
-	return output.ShellWord(q.ConsumerDetails[0].cell("consumer_tag"))
 }

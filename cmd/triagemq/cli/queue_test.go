@@ -71,6 +71,7 @@ func awaitOutput(t *testing.T, b *clienttest.Broker, text string, args ...string
 func TestQueuesInTroubleComeFirst(t *testing.T) {
 	b, c := brokerWith(t, "emails", "idle", "unattended")
 	mustRun(t, b, 0, "queue", "add", "delay", "--arguments", `{"x-message-ttl":3600000,"x-dead-letter-exchange":"","x-dead-letter-routing-key":"emails"}`)
+	mustRun(t, b, 0, "policy", "set", "impatient", "--pattern", "^unattended$", "--definition", `{"late-after":1}`)
 	mustRun(t, b, 0, "publish", "delay")
 	mustRun(t, b, 0, "publish", "unattended")
 	down := errors.New("the mail server is down")
@@ -86,10 +87,16 @@ func TestQueuesInTroubleComeFirst(t *testing.T) {
 	}
 	awaitOutput(t, b, "emails / 0 0 1 3 1", "queue", "list")
 	awaitOutput(t, b, "3 ready, 0 unacked, 1 retrying, 3 scheduled, 1 dead", "status")
+	awaitOutput(t, b, "queue unattended has no consumers", "status")
+	awaitOutput(t, b, "queue emails dead-lettered 1 message", "status")
+	expectOutput(t, mustRun(t, b, 0, "top"), "Problems: 3, starting with: queue emails is retrying 1 failed job")
+	expectOutput(t, mustRun(t, b, 0, "queue", "list"), "one job failing, dead letters; last error", "no consumers")
+	expectOutput(t, mustRun(t, b, 0, "queue", "show", "unattended"), "Status no consumers", "Problem: queue unattended")
 	for _, command := range []string{"queue list", "top", "status", "queue show emails"} {
 		got := mustRun(t, b, 80, strings.Fields(command)...)
 		for line := range strings.SplitSeq(got, "\n") {
-			if utf8.RuneCountInString(line) > 80 {
+			isCommand := strings.HasPrefix(strings.TrimSpace(line), "triagemq ") // It must stay on one line.
+			if utf8.RuneCountInString(line) > 80 && !isCommand {
 				t.Errorf("%s: this line is wider than the terminal: %s", command, line)
 			}
 		}

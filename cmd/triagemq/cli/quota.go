@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -84,12 +85,12 @@ func usageTable(all []api.VHostUsage) *output.Table {
 	for _, v := range all {
 		for _, name := range api.QuotaNames {
 			use := v.Quotas[name]
-			used := formatQuota(name, use.Used)
+			used := findings.FormatQuota(name, use.Used)
 			if use.Limit == nil {
 				t.Row(v.VHost, name, used, "", "", "")
 				continue
 			}
-			t.Row(v.VHost, name, used, formatQuota(name, *use.Limit), fmt.Sprintf("%d%%", use.Percent), use.State)
+			t.Row(v.VHost, name, used, findings.FormatQuota(name, *use.Limit), fmt.Sprintf("%d%%", use.Percent), use.State)
 		}
 	}
 	return t
@@ -110,7 +111,7 @@ func (cmd *apiCommand) putQuota(vhost, name, text string) error {
 		return err
 	}
 	return cmd.do(http.MethodPut, api.Path("vhost-limits", vhost, name), map[string]int64{"value": n}, resultTexts{
-		done:    fmt.Sprintf("Set %s of virtual host %s to %s.", name, vhost, formatQuota(name, n)),
+		done:    fmt.Sprintf("Set %s of virtual host %s to %s.", name, vhost, findings.FormatQuota(name, n)),
 		missing: doesNotExist("virtual host", vhost, ""),
 	})
 }
@@ -149,7 +150,7 @@ func listDefaultQuotas(in *Invocation) error {
 	}
 	t := output.NewTable("QUOTA", "DEFAULT")
 	for _, d := range defaults {
-		t.Row(d.Name, formatQuota(d.Name, d.Value))
+		t.Row(d.Name, findings.FormatQuota(d.Name, d.Value))
 	}
 	t.Print(in.Stdout)
 	return nil
@@ -167,7 +168,7 @@ func setDefaultQuota(in *Invocation) error {
 		return err
 	}
 	return cmd.do(http.MethodPut, api.Path("default-quotas", name), map[string]int64{"value": n}, resultTexts{
-		done: fmt.Sprintf("Set %s of new virtual hosts to %s.", name, formatQuota(name, n)),
+		done: fmt.Sprintf("Set %s of new virtual hosts to %s.", name, findings.FormatQuota(name, n)),
 	})
 }
 
@@ -213,15 +214,4 @@ func parseQuota(name, text string) (int64, error) {
 		return 0, exit.UsageErrorf("invalid value %q for %s: expected a whole number that is not negative", text, name)
 	}
 	return int64(n), nil
-}
-
-// formatQuota formats a quota, or the usage of it, with its unit.
-func formatQuota(name string, n int64) string {
-	switch name {
-	case api.QuotaBytes:
-		return formatSize(n)
-	case api.QuotaPublishRate:
-		return fmt.Sprintf("%d/s", n)
-	}
-	return strconv.FormatInt(n, 10)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -277,7 +278,7 @@ func showSchedule(in *Invocation) error {
 	if s.Paused {
 		output.Printf(in.Stdout, "\nTo resume it: triagemq schedule resume %s%s\n", output.ShellWord(s.Name), vhostSuffix(s.VHost))
 	}
-	printCronWarnings(in, s.Warnings)
+	cmd.printFindingsBelow(cmd.findingsAbout(findings.KindSchedule, s.VHost, s.Name))
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -167,13 +168,6 @@ func (cmd *apiCommand) warnOfUnusedSettings(vhost, field, policy string, definit
 	}
 	slices.Sort(unused)
 	unused = slices.Compact(unused)
-	cmd.in.warn(fmt.Sprintf("These settings have no effect on %s: %s. %s", where, strings.Join(unused, ", "), asSentence(unusedAdvice(unused, false))))
-}
-
-// unusedAdvice says how to make unused settings take effect.
-func unusedAdvice(unused []string, hasKeys bool) string {
-	if !hasKeys && slices.ContainsFunc(unused, func(name string) bool { return name != "burst" && name != "key-burst" }) {
-		return "set key-from, for example to header:tenant"
-	}
-	return "a burst needs a rate, and a key setting needs key-from"
+	advice := asSentence(findings.UnusedAdvice(unused, false))
+	cmd.in.warn(fmt.Sprintf("These settings have no effect on %s: %s. %s", where, strings.Join(unused, ", "), advice))
 }

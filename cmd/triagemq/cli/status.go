@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -14,10 +16,10 @@ import (
 // Status returns the status command, which summarizes the cluster and its queues.
 func Status() Command {
 	return Command{
-		Name: "status", Args: "[flags]", Summary: "summarize the cluster, its jobs and the queues in trouble", Run: showStatus,
-		Help: "Shows the health of the cluster, the number of jobs in each state, and the queues that need attention. " +
-			"As for \"triagemq cluster status\", the exit code is 4 if the cluster has warnings. The state of the " +
-			"queues does not affect the exit code. For a check that includes them, use \"triagemq doctor\".",
+		Name: "status", Args: "[flags]", Summary: "summarize the cluster, its jobs and its problems", Run: showStatus,
+		Help: "Shows the health of the cluster, the number of jobs in each state, and the most severe findings. " +
+			"As for \"triagemq cluster status\", the exit code is 4 if the cluster has warnings. Other findings " +
+			"do not affect the exit code. For a check that includes them, use \"triagemq doctor\".",
 	}
 }
 
@@ -58,8 +60,8 @@ func (o *overview) rates() string {
 	return fmt.Sprintf("%.1f published/s, %.1f acked/s", o.Stats.Publish.Rate, o.Stats.Ack.Rate)
 }
 
-// statusQueuesMax is the number of queues in trouble that status shows.
-const statusQueuesMax = 10
+// statusRowsMax is the number of findings, and of queues with problems, that status shows.
+const statusRowsMax = 10
 
 func showStatus(in *Invocation) error {
 	cmd := in.newAPICommand()
@@ -79,23 +81,45 @@ func showStatus(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	page, err := queueQuery{order: troubleFirst, limit: statusQueuesMax + 1}.fetch(in.Context, cmd.Client)
+	page, err := queueQuery{order: troubleFirst, limit: statusRowsMax}.fetch(in.Context, cmd.Client)
 	if err != nil {
 		return err
 	}
 	troubled, items := []queueInfo{}, []json.RawMessage{}
 	for i, q := range page.queues {
-		if q.isInTrouble() {
+		if q.hasProblem() {
 			troubled, items = append(troubled, q), append(items, page.Items[i])
 		}
 	}
-	if !*asJSON {
-		printJobSummary(in.Stdout, &totals, troubled, page.Total)
-		if len(troubled)+len(cluster.Warnings) > 0 {
-			output.Println(in.Stdout, "For advice: triagemq doctor")
-		}
-	} else if err := output.PrintJSON(in.Stdout, map[string]any{"cluster": cluster.Raw, "overview": totals.raw, "queues": items[:min(len(items), statusQueuesMax)]}); err != nil {
+	var found findingPage
+	err = askNewerNode(cmd.Client, func(node *api.Client) (err error) {
+		found, err = getFindingPage(in.Context, node, "", statusRowsMax)
 		return err
+	})
+	isOlder := errors.Is(err, errNoFindings)
+	if isOlder {
+		in.warn(err.Error())
+	} else if err != nil {
+		return err
+	}
+	if *asJSON {
+		all := map[string]any{"cluster": cluster.Raw, "overview": totals.raw, "queues": items, "findings": found.Items}
+		return cmp.Or(output.PrintJSON(in.Stdout, all), healthError(&cluster))
+	}
+	seesAllQueues := page.Total >= totals.Objects.Queues
+	printJobSummary(in.Stdout, &totals, troubled, seesAllQueues)
+	printFindingSummary(in.Stdout, &found, cluster.Warnings)
+	switch {
+	case found.Total+len(cluster.Warnings) > 0:
+		output.Println(in.Stdout, "\nFor advice: triagemq doctor")
+	case !isOlder:
+		output.Println(in.Stdout, "\n"+allClear(seesAllQueues))
+	}
+	if totals.Jobs != nil && totals.Jobs.Limited > 0 {
+		output.Println(in.Stdout, "To see the queues with limited jobs: triagemq queue list --sort ready")
+	}
+	if totals.Jobs != nil && totals.Jobs.Dead > 0 {
+		output.Println(in.Stdout, "To see the dead letters: triagemq dead list")
 	}
 	return healthError(&cluster)
 }
@@ -110,37 +134,41 @@ func printClusterSummary(w io.Writer, s *api.ClusterStatus) {
 	t.Print(w)
 }
 
-// printJobSummary prints the totals and the queues in trouble. The totals other than the jobs cover
-// the whole cluster, and visible is the number of queues that the user can see.
-func printJobSummary(w io.Writer, o *overview, troubled []queueInfo, visible int) {
+// printJobSummary prints the totals and the queues with problems. The totals other than the jobs
+// cover the whole cluster.
+func printJobSummary(w io.Writer, o *overview, troubled []queueInfo, seesAllQueues bool) {
 	t := output.NewFields()
 	t.Row("Clients", output.Count(o.Objects.Connections, "connection")+", "+output.Count(o.Objects.Consumers, "consumer"))
 	t.Row("Queues", o.Objects.Queues)
-	if o.Jobs != nil && visible < o.Objects.Queues {
+	if o.Jobs != nil && !seesAllQueues {
 		t.Row("Jobs", o.jobs()+" (in your virtual hosts)")
 	} else {
 		t.Row("Jobs", o.jobs())
 	}
 	t.Row("Rates", o.rates())
 	t.Print(w)
-	output.Println(w)
 	if len(troubled) > 0 {
-		queueTable(troubled[:min(len(troubled), statusQueuesMax)], output.Width(w), false).Print(w)
-		if len(troubled) > statusQueuesMax {
-			output.Println(w, "and more: triagemq queue list")
+		output.Println(w)
+		queueTable(troubled, output.Width(w), false).Print(w)
+	}
+}
+
+// printFindingSummary prints the summary of each finding, except for the warnings that
+// printClusterSummary has printed.
+func printFindingSummary(w io.Writer, page *findingPage, printed []api.Warning) {
+	rows := slices.DeleteFunc(slices.Clone(page.Items), func(f finding) bool {
+		return slices.ContainsFunc(printed, f.repeats)
+	})
+	if len(rows) > 0 {
+		t := output.NewTable("SEVERITY", "FINDING").Wrap("FINDING")
+		for _, f := range rows {
+			t.Row(f.Severity, f.Summary)
 		}
-		output.Printf(w, "\nFor details: triagemq queue show %s%s\n", output.ShellWord(troubled[0].Name), vhostSuffix(troubled[0].VHost))
-		return
+		output.Println(w)
+		t.Print(w)
 	}
-	if visible < o.Objects.Queues {
-		output.Println(w, "No queue that you can access has a backlog or retrying jobs.")
-	} else {
-		output.Println(w, "No queue has a backlog or retrying jobs.")
-	}
-	if o.Jobs != nil && o.Jobs.Limited > 0 {
-		output.Println(w, "Limited jobs do not count as a backlog. To see them: triagemq queue list --sort ready")
-	}
-	if o.Jobs != nil && o.Jobs.Dead > 0 {
-		output.Println(w, "To see the dead letters: triagemq dead list")
+	rest := page.Total - len(page.Items)
+	if rest > 0 {
+		output.Printf(w, "and %d more\n", rest)
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/findings"
+	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
@@ -62,7 +64,7 @@ func (s *streamInfo) retention() string {
 		limits = append(limits, output.Seconds(new(float64(s.AgeMaxSeconds))))
 	}
 	if s.BytesMax != 0 {
-		limits = append(limits, formatSize(s.BytesMax))
+		limits = append(limits, phrase.Size(s.BytesMax))
 	}
 	return cmp.Or(strings.Join(limits, " or "), "unlimited")
 }
@@ -151,7 +153,7 @@ func listStreams(in *Invocation) error {
 		}
 		if s := q.Stream; s != nil {
 			streams = append(streams, raw)
-			t.Row(q.Name, q.VHost, s.messages(), s.offsets(), formatSize(s.Bytes), localTime(s.Oldest), s.retention(), q.Consumers, s.Names, s.LagMax)
+			t.Row(q.Name, q.VHost, s.messages(), s.offsets(), phrase.Size(s.Bytes), localTime(s.Oldest), s.retention(), q.Consumers, s.Names, s.LagMax)
 		}
 	}
 	if *asJSON {
@@ -190,7 +192,7 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	t.Row("Offsets", s.offsets())
 	addRow(t, "Oldest", localTime(s.Oldest))
 	addRow(t, "Newest", localTime(s.Newest))
-	t.Row("Size", formatSize(s.Bytes)+" in "+output.Count(s.Segments, "segment"))
+	t.Row("Size", phrase.Size(s.Bytes)+" in "+output.Count(s.Segments, "segment"))
 	t.Row("Retention", s.retention())
 	t.Row("Consumers", q.Consumers)
 	t.Row("Rate", fmt.Sprintf("%.1f published/s", q.Stats.Publish.Rate))
@@ -206,7 +208,12 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	case len(offsets) > 0:
 		printOffsets(w, offsets)
 	}
-	return cmd.printConsumersAndBindings(q)
+	err := cmd.printConsumersAndBindings(q)
+	if err != nil {
+		return err
+	}
+	cmd.printFindingsBelow(cmd.findingsAbout(findings.KindStream, q.VHost, q.Name))
+	return nil
 }
 
 func printOffsets(w io.Writer, offsets []schema.StoredOffset) {

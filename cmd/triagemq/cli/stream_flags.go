@@ -159,13 +159,3 @@ func parseSize(text string) (bytes int64, err error) {
 	}
 	return bytes * int64(unit), nil
 }
-
-func formatSize(bytes int64) string {
-	text, n := fmt.Sprint(bytes, " B"), float64(bytes)
-	for _, prefix := range sizePrefixes {
-		if n /= 1024; n >= 1 {
-			text = strings.TrimSuffix(fmt.Sprintf("%.1f", n), ".0") + " " + string(prefix) + "iB"
-		}
-	}
-	return text
-}

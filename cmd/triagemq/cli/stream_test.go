@@ -158,6 +158,7 @@ func TestQueueCommandsOnStreams(t *testing.T) {
 func TestDoctorReportsAnOvertakenConsumerName(t *testing.T) {
 	s := newStreamFixture(t)
 	s.run("stream add small --max-bytes 8KiB", exit.OK)
+	s.run(`policy set patient --pattern ^s$ --definition {"late-after":3600000}`, exit.OK)
 	for _, stream := range []string{"s", "small"} {
 		s.run("stream offset reset "+stream+" slow --to first --create", exit.OK)
 	}
@@ -168,6 +169,9 @@ func TestDoctorReportsAnOvertakenConsumerName(t *testing.T) {
 	if r := s.run("doctor", exit.Unhealthy, "slow of stream small has missed", "stream offset delete small slow"); strings.Contains(r.stdout, "stream s ") {
 		t.Errorf("doctor reports a stream whose consumer name only lags:\n%s", r.stdout)
 	}
+	s.run("stream show small", exit.OK, "slow of stream small has missed")
+	s.run("queue list", exit.OK, "reader missed messages")
+	s.run("doctor --json", exit.Unhealthy, `"queue": "small"`)
 	s.run("stream delete small --json", exit.OK, `"name": "small"`)
 }
 

@@ -23,7 +23,7 @@ import (
 func Top() Command {
 	return Command{
 		Name: "top", Args: "[flags]", Summary: "show a live view of the queues", Run: top,
-		Help: "Shows the cluster's health, the number of jobs in each state, and the queues, starting with those that " +
+		Help: "Shows the cluster's health, its most severe finding, the number of jobs in each state, and the queues, starting with those that " +
 			"need attention. The columns are those of \"triagemq queue list\", with the rates of publishes (IN/S) and acks. " +
 			"The bottom line lists the keys that change the sort order. " +
 			"If standard output is not a terminal, the command prints the view once and exits.",
@@ -178,8 +178,18 @@ func (v *topView) render(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	found, err := getFindingPage(ctx, v.Client, v.vhost, 1)
+	if err != nil && !isNotFound(err) { // An older node has no findings.
+		return nil, err
+	}
+	head := []string{healthSummary(&status)}
+	if found.problems() > 0 {
+		first := output.OneLine(found.Items[0].Summary, whyRunesMax)
+		head = append(head, fmt.Sprintf("Problems: %d, starting with: %s", found.problems(), first))
+	}
+	head = append(head, "Jobs: "+totals.jobs(), "Rates: "+totals.rates()+" at "+time.Now().Format(time.DateTime), "")
 	var lines []string
-	for _, line := range []string{healthSummary(&status), "Jobs: " + totals.jobs(), "Rates: " + totals.rates() + " at " + time.Now().Format(time.DateTime), ""} {
+	for _, line := range head {
 		lines = append(lines, strings.Split(wrapText(text.Escape(line), cmp.Or(v.width, math.MaxInt)), "\n")...)
 	}
 	rows := queueTable(page.queues, v.width, true).Format(v.width)

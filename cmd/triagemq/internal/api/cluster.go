@@ -25,6 +25,12 @@ type ClusterStatus struct {
 // Warning is a problem that a node has found in the cluster.
 type Warning = broker.Warning
 
+// These are the codes of the warnings that only a client can give.
+const (
+	WarnNoAnswer   broker.WarningCode = "no_answer"   // a node's management port does not respond
+	WarnOldVersion broker.WarningCode = "old_version" // the node does not report the cluster's health
+)
+
 // Member is one node of a cluster.
 type Member = broker.NodeStatus
 
@@ -46,7 +52,7 @@ func GetCluster(ctx context.Context, c *Client) (ClusterStatus, error) {
 	if status.Quorum == nil {
 		status.Quorum = &broker.QuorumStatus{}
 		status.Warnings = []Warning{{
-			Code: "old_version", Text: "the node that responded runs an earlier version, which does not report the cluster's health", Means: "it is unknown whether messages are safe", Do: "use --url to contact another node",
+			Code: WarnOldVersion, Text: "the node that responded runs an earlier version, which does not report the cluster's health", Means: "it is unknown whether messages are safe", Do: "use --url to contact another node",
 		}}
 	}
 	return status, nil

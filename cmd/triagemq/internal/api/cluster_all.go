@@ -75,7 +75,7 @@ func (s *ClusterStatus) warningsFor(r nodeResponse) []Warning {
 		return nil // the selected node has already warned about it
 	case r.err != nil:
 		return []Warning{{
-			Code: "no_answer", Node: r.url, Text: fmt.Sprintf("%s did not report its status: %v", r.url, r.err),
+			Code: WarnNoAnswer, Node: r.url, Text: fmt.Sprintf("%s did not report its status: %v", r.url, r.err),
 			Means: "this node may not be serving its clients, but the cluster has all messages", Do: "check that the node is running and that its management port is reachable from this machine",
 		}}
 	case len(s.Nodes) > 0 && len(r.cluster.Nodes) > 0 && !slices.ContainsFunc(r.cluster.Nodes, func(m Member) bool { return s.HasServer(m.Server) }):

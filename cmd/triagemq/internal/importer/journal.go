@@ -14,12 +14,13 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
 // journalPrefix is the name prefix of the queues that an import creates for its own use.
-const journalPrefix = "import-from."
+const journalPrefix = findings.JournalPrefix
 
 // recordType is the content type of the message that holds an importRecord, the saved progress of
 // one queue's import. Records of version 0.3 and earlier have no content type.

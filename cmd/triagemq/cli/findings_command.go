@@ -3,39 +3,24 @@ package cli
 import (
 	"cmp"
 	"net/url"
-	"slices"
+	"regexp"
 	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
-	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// command returns a shell command line that runs a subcommand against the cluster that doctor has
-// checked. The arguments are quoted. The flags are not, so they must be constants.
-func (d *doctorRun) command(name, vhost string, args []string, flags ...string) string {
-	var words, options string
-	for _, arg := range args {
-		words += " " + output.ShellWord(arg)
-	}
-	for _, flag := range flags {
-		options += " " + flag
-	}
-	options += vhostSuffix(vhost) + d.connection
-	// Quotes do not stop an argument from being parsed as a flag.
-	if slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
-		return "triagemq " + name + options + " --" + words
-	}
-	return "triagemq " + name + words + options
-}
+// commandWords matches the leading lower-case words of a command line, with the space after them.
+var commandWords = regexp.MustCompile(`^([a-z][a-z-]* )+`)
 
-// replayCommand returns a shell command line that replays a group of dead letters.
-func (d *doctorRun) replayCommand(vhost string, g *schema.DeadGroup) string {
-	command := groupReplayCommand(vhost, g) + d.connection
-	if word := " " + output.ShellWord(g.Queue); strings.HasPrefix(g.Queue, "-") {
-		return strings.Replace(command, word, "", 1) + " --" + word
+// withFlags adds flags, each of which has a space in front, to a command line that a node suggests.
+func withFlags(command, flags string) string {
+	if !strings.Contains(command, " -- ") {
+		return command + flags
 	}
-	return command
+	// After "--", they would be arguments.
+	words := strings.TrimSuffix(commandWords.FindString(command), " ")
+	return words + flags + command[len(words):]
 }
 
 // connectionFlags returns the connection flags that another command in the same shell needs to

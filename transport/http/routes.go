@@ -29,7 +29,7 @@ func (s *Server) allRoutes(b nodeRoutesBackend) []route {
 // nodeRoutes returns the routes of the probes, the metrics and the web UI. Those that need no login
 // reveal no names.
 func (h *handlers) nodeRoutes(b nodeRoutesBackend, cfg *Config) []route {
-	exporter := metrics.New(b, func() metrics.Identity {
+	exporter := metrics.New(b, h.findings.monitor.Latest, func() metrics.Identity {
 		return metrics.Identity{ClusterName: h.parameters.clusterName(), RabbitMQ: rabbitVersion}
 	}, cfg.Collectors...)
 	ui := streamed(page.New(b.HTTPAddrs, page.WithHTTPS(b.HTTPSAddrs)).ServeHTTP)

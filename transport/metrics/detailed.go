@@ -28,7 +28,7 @@ func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails,
 	if !own.Running || !own.Leader {
 		return base
 	}
-	if hasVHostFamily(requested) {
+	if hasFamily(requested, vhostFamilies) {
 		base = prometheus.Gatherers{base, registryOf(func(s *scrape) { e.collectVHosts(s, vhosts) })}
 	}
 	if len(metrics) == 0 {
@@ -47,6 +47,11 @@ func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails,
 		}
 		return all, err
 	})
+}
+
+// hasFamily reports whether one of the requested families is among the given ones.
+func hasFamily(requested, among []string) bool {
+	return slices.ContainsFunc(requested, func(family string) bool { return slices.Contains(among, family) })
 }
 
 // addQueues adds the series of the queues in the given virtual hosts, or in all if there are none.

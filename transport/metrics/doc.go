@@ -6,6 +6,6 @@
 // letters, are reported only by the leader, so that sums over all nodes are correct. Client
 // activity is reported by the node that the client is connected to.
 //
-// Exporter.Summary has a fixed number of series. Exporter.Detailed has several series per queue,
+// Exporter.Summary has a bounded number of series. Exporter.Detailed has several series per queue,
 // for the families that the scraper requests. Start reading at collectSummary in node.go.
 package metrics

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -31,14 +32,18 @@ type Identity struct {
 // Exporter serves Prometheus scrapes. It is safe for concurrent use.
 type Exporter struct {
 	node     Node
+	findings func() []*findings.Finding
 	identity func() Identity
 	process  *prometheus.Registry // the go_* and process_* metrics, and those of other front ends
 }
 
-// New returns an Exporter, which calls identity on every scrape. The metrics of the other
+// New returns an Exporter, which calls latest and identity on every scrape. latest must not block,
+// and must return a new slice with the most severe findings first. The metrics of the other
 // collectors are served with those of the process.
-func New(node Node, identity func() Identity, others ...prometheus.Collector) *Exporter {
-	e := &Exporter{node: node, identity: identity, process: prometheus.NewRegistry()}
+func New(
+	node Node, latest func() []*findings.Finding, identity func() Identity, others ...prometheus.Collector,
+) *Exporter {
+	e := &Exporter{node: node, findings: latest, identity: identity, process: prometheus.NewRegistry()}
 	e.process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	e.process.MustRegister(others...)
 	return e
@@ -55,7 +60,11 @@ func (e *Exporter) Summary(w http.ResponseWriter, r *http.Request) {
 func (e *Exporter) Detailed(w http.ResponseWriter, r *http.Request) {
 	query, own := r.URL.Query(), e.node.OwnDetails()
 	identity := registryOf(func(s *scrape) { e.collectIdentity(s, &own, "detailed") })
-	e.serve(w, r, e.withQueues(identity, &own, "rabbitmq_detailed_", query["family"], query["vhost"]))
+	all := e.withQueues(identity, &own, "rabbitmq_detailed_", query["family"], query["vhost"])
+	if hasFamily(query["family"], findingFamilies) {
+		all = e.withFindings(all, &own, query["vhost"])
+	}
+	e.serve(w, r, all)
 }
 
 // PerObject serves the metrics of Summary, but replaces the totals over all queues with all
@@ -63,7 +72,9 @@ func (e *Exporter) Detailed(w http.ResponseWriter, r *http.Request) {
 func (e *Exporter) PerObject(w http.ResponseWriter, r *http.Request) {
 	own := e.node.OwnDetails()
 	node := prometheus.Gatherers{e.process, registryOf(func(s *scrape) { e.collectNode(s, &own, "per-object") })}
-	e.serve(w, r, e.withQueues(node, &own, "rabbitmq_", familyNames(), r.URL.Query()["vhost"]))
+	vhosts := r.URL.Query()["vhost"]
+	queues := e.withQueues(node, &own, "rabbitmq_", familyNames(), vhosts)
+	e.serve(w, r, e.withFindings(queues, &own, vhosts))
 }
 
 func (e *Exporter) serve(w http.ResponseWriter, r *http.Request, gatherer prometheus.Gatherer) {

@@ -24,6 +24,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 	collectResources(s, own)
 	collectReplication(s, own)
 	collectCertificates(s, own.Certificates)
+	e.collectFindingCounts(s, own)
 	if !own.Running {
 		return
 	}

@@ -42,10 +42,6 @@ func (e *Exporter) usages() (all []broker.VHostUsage) {
 // scrapers that want no series per queue.
 var vhostFamilies = []string{"vhost_quotas", "queue_metrics"}
 
-func hasVHostFamily(requested []string) bool {
-	return slices.ContainsFunc(requested, func(family string) bool { return slices.Contains(vhostFamilies, family) })
-}
-
 // collectVHosts reports the usage of the given virtual hosts, or of all if there are none. Only the
 // leader calls it.
 func (e *Exporter) collectVHosts(s *scrape, vhosts []string) {

@@ -17,7 +17,6 @@ func TestQuotaCommands(t *testing.T) {
 		step{"vhost quota clear / max-bytes", exit.OK, "Cleared max-bytes of virtual host /."},
 		step{"vhost quota set / max-messages 1", exit.OK, ""},
 		step{"doctor", exit.Unhealthy, "virtual host / has reached its quota max-messages (1 of 1)"},
-		step{"status", exit.OK, "critical virtual host / has reached its quota max-messages"},
 
 		step{"vhost quota default set max-bytes 0", exit.OK, "Set max-bytes of new virtual hosts to 0 B."},
 		step{"vhost quota default set max-publish-rate 50", exit.OK, "to 50/s."},

@@ -24,6 +24,7 @@ func TestJobsThatWaitByDesignRaiseNoAlert(t *testing.T) {
 	})}
 	n := c.Nodes[0]
 	call(t, n, "PUT", "/api/queues/%2F/mail", `{"durable":true}`)
+	call(t, n, "PUT", "/api/policies/%2F/delays", `{"pattern":"^mail[.]delay[.]","definition":{"late-after":1}}`)
 	for _, millis := range []int{100, 3_600_000} {
 		call(t, n, "PUT", fmt.Sprint("/api/queues/%2F/mail.delay.", millis), fmt.Sprintf(
 			`{"durable":true,"arguments":{"x-message-ttl":%d,"x-expires":7200000,"x-dead-letter-exchange":"","x-dead-letter-routing-key":"mail"}}`, millis))
@@ -63,11 +64,11 @@ func TestJobsThatWaitByDesignRaiseNoAlert(t *testing.T) {
 
 	// An alert that comes and goes proves that the rules have seen the series above.
 	call(t, n, "POST", "/api/queues/%2F/mail/actions", `{"action":"pause"}`)
-	server.awaitAlerts(ctx, "TriageMQQueuePaused mail")
+	server.awaitAlerts(ctx, "paused mail")
 	call(t, n, "POST", "/api/queues/%2F/mail/actions", `{"action":"resume"}`)
 	server.awaitAlerts(ctx)
-	server.await(ctx, `count_over_time(ALERTS{queue=~"mail.delay.*"}[1h])`, func(values int) bool { return values == 0 })
+	server.await(ctx, `count_over_time(ALERTS{name=~"mail.delay.*"}[1h])`, func(values int) bool { return values == 0 })
 
 	publish(client.Message{Key: "mail", Body: []byte("bad")})
-	server.awaitAlerts(ctx, "TriageMQJobsKeepRetrying mail")
+	server.awaitAlerts(ctx, "failing mail")
 }

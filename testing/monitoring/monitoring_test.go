@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -47,16 +48,18 @@ func TestMonitoring(t *testing.T) {
 		server.await(ctx, expr, func(values int) bool { return values > 0 })
 	}
 	server.await(ctx, `up == 1`, func(values int) bool { return values == 6 })
-	server.awaitAlerts(ctx, "TriageMQNobodyWorks late")
+	server.awaitAlerts(ctx, "no_consumer late")
 
 	leader, err := c.AwaitLeader(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.Others(leader)[0].Kill()
-	server.awaitAlerts(ctx, "TriageMQNobodyWorks late", "TriageMQNodeDown", "TriageMQNoReserve")
-	c.Others(leader)[1].Kill()
-	server.awaitAlerts(ctx, "TriageMQNoLeader", "TriageMQNodeDown", "TriageMQNotReady")
+	first, second := c.Others(leader)[0], c.Others(leader)[1]
+	first.Kill()
+	server.awaitAlerts(ctx, "no_consumer late", "TriageMQNodeDown", "unreachable "+first.Name, "no_reserve")
+	second.Kill()
+	server.awaitAlerts(ctx, "TriageMQNoLeader", "TriageMQNodeDown", "TriageMQNotReady",
+		"no_quorum", "unreachable "+first.Name, "unreachable "+second.Name)
 }
 
 // TestMonitoringOverHTTPS scrapes a node with certificate verification and a monitoring user.
@@ -83,7 +86,7 @@ func TestMonitoringOverHTTPS(t *testing.T) {
 	})}
 	server.await(ctx, `up == 1`, func(values int) bool { return values == 2 })
 	// The test certificate expires in an hour, so its alert fires too.
-	server.awaitAlerts(ctx, "TriageMQNobodyWorks late", "TriageMQCertificateEnds")
+	server.awaitAlerts(ctx, "no_consumer late", "certificate "+n.Name)
 }
 
 // configuration returns an example file with the given targets and short intervals.
@@ -95,7 +98,7 @@ func configuration(t *testing.T, name string, targets ...string) []byte {
 // withoutDelays makes alert rules fire immediately, and shortens the offsets of queries.
 func withoutDelays(rules []byte) []byte {
 	rules = bytes.ReplaceAll(rules, []byte("offset 1m"), []byte("offset 2s"))
-	rules = bytes.ReplaceAll(rules, []byte("> 15\n"), []byte(">= 0\n")) // the age of a message
+	rules = regexp.MustCompile(`\[\dm:15s]\) >= \d+`).ReplaceAll(rules, []byte("[2s:500ms]) >= 1"))
 	return regexp.MustCompile(`for: .*`).ReplaceAll(rules, []byte("for: 0s"))
 }
 
@@ -132,6 +135,7 @@ func panels(t *testing.T) (exprs []string) {
 // publishUnconsumed leaves a message in the queue "late", which has no consumers.
 func publishUnconsumed(t *testing.T, n *harness.Node) {
 	t.Helper()
+	call(t, n, "PUT", "/api/policies/%2F/late", `{"pattern":"^late$","definition":{"late-after":1}}`)
 	call(t, n, "PUT", "/api/queues/%2F/late", `{"durable":true}`)
 	call(t, n, "POST", "/api/exchanges/%2F/amq.default/publish", `{"properties":{},"routing_key":"late","payload":"x","payload_encoding":"string"}`)
 }
@@ -178,8 +182,8 @@ func (p *prometheus) await(ctx context.Context, expr string, accept func(values 
 	}
 }
 
-// awaitAlerts waits until exactly these alerts fire. Each is given as its name, followed by its
-// queue label if it has one.
+// awaitAlerts waits until exactly these alerts fire. Each is given as its name, or for a finding as
+// its code, followed by the name of its object if it has one.
 func (p *prometheus) awaitAlerts(ctx context.Context, want ...string) {
 	p.t.Helper()
 	err := harness.Poll(ctx, func() error {
@@ -205,7 +209,7 @@ func (p *prometheus) awaitAlerts(ctx context.Context, want ...string) {
 					return fmt.Errorf("health of rule %s = %s, want ok: %s", r.Name, r.Health, r.LastError)
 				}
 				for _, a := range r.Alerts {
-					name := strings.TrimSpace(r.Name + " " + a.Labels["queue"])
+					name := strings.TrimSpace(cmp.Or(a.Labels["code"], r.Name) + " " + a.Labels["name"])
 					if !missing[name] && !slices.Contains(want, name) {
 						surplus = append(surplus, name)
 					}

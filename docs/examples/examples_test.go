@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"github.com/triagemq/triagemq/testing/harness"
 	"github.com/triagemq/triagemq/testing/ports"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -107,10 +105,7 @@ func TestPages(t *testing.T) {
 // between, but this test can, so that example starts with an empty queue.
 func resetEmails(t *testing.T, n *harness.Node, example string) {
 	t.Helper()
-	err := harness.OnChannel(n, func(ch *amqp.Channel) error {
-		_, err := ch.QueueDelete("emails", false, false, false)
-		return err
-	})
+	err := harness.DeleteQueue(n, "emails")
 	if err == nil && example == "worker" {
 		err = harness.Declare(n, "emails", nil)
 	}

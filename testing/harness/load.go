@@ -130,6 +130,14 @@ func Declare(n *Node, queue string, args amqp.Table) error {
 	})
 }
 
+// DeleteQueue deletes a queue through a node. The queue need not exist.
+func DeleteQueue(n *Node, queue string) error {
+	return OnChannel(n, func(ch *amqp.Channel) error {
+		_, err := ch.QueueDelete(queue, false, false, false)
+		return err
+	})
+}
+
 // QueueLength returns the number of ready messages in a queue, according to a node.
 func QueueLength(n *Node, queue string) (ready int, err error) {
 	err = OnChannel(n, func(ch *amqp.Channel) error {

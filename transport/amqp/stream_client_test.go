@@ -147,6 +147,7 @@ func (c *streamClient) consume(queue, tag string, arguments ...content.Field) {
 // read returns the next method. It adds a message to the inbox.
 func (c *streamClient) read() wire.Method {
 	c.t.Helper()
+	c.renewDeadline()
 	id, arguments, _ := wire.SplitMethod(c.payload())
 	m := wire.NewMethod(id)
 	if err := m.Decode(arguments); err != nil {
@@ -178,6 +179,15 @@ func (c *streamClient) readContent(m streamMessage) {
 	offset, _ := value.(int64)
 	m.headers, m.offset, m.body = properties.Headers, uint64(offset), string(body)
 	c.inbox = append(c.inbox, m)
+}
+
+// renewDeadline makes the connection's deadline limit one wait instead of the whole test, which may
+// transfer many large messages.
+func (c *streamClient) renewDeadline() { _ = c.conn.SetDeadline(time.Now().Add(2 * waitMax)) }
+
+func (c *streamClient) send(b []byte) {
+	c.renewDeadline()
+	c.peer.send(b)
 }
 
 func (c *streamClient) payload() []byte {

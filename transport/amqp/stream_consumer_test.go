@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -337,7 +336,6 @@ func TestNServiceBusStreamProbe(t *testing.T) {
 func BenchmarkStreamReplay(b *testing.B) {
 	const count, prefetch, ackEvery = 100_000, 5000, 500
 	c := newStreamFixture(b, testConfig()).connect()
-	_ = c.conn.SetDeadline(time.Time{})
 	c.fill("s", "stream", 0)
 	publish := c.encode(nil, "1 publish s "+strings.Repeat("x", 100))
 	c.send(bytes.Repeat(publish, count))

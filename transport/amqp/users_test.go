@@ -2,6 +2,8 @@ package amqp
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"testing"
 
@@ -11,13 +13,15 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 )
 
-// makeUser creates a user whose password equals the user name.
+// makeUser creates a user whose password equals the user name. It uses RabbitMQ's hash, because our
+// own takes seconds under the race detector.
 func makeUser(t *testing.T, n *broker.Node, name string, tags ...string) {
 	t.Helper()
-	h, err := broker.HashPassword(name)
-	if err == nil {
-		err = n.PutUser(t.Context(), broker.UserSpec{Name: name, Password: h, Tags: tags})
-	}
+	const salt = "salt"
+	sum := sha256.Sum256([]byte(salt + name))
+	hash := base64.StdEncoding.EncodeToString(append([]byte(salt), sum[:]...))
+	password := broker.PasswordHash{Hash: hash, Algorithm: broker.HashingSHA256}
+	err := n.PutUser(t.Context(), broker.UserSpec{Name: name, Password: password, Tags: tags})
 	if err != nil {
 		t.Fatal(err)
 	}

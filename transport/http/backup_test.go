@@ -7,12 +7,13 @@ import (
 	"io"
 	"net"
 	nethttp "net/http"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 func TestBackupIsForAdministrators(t *testing.T) {
@@ -44,15 +45,17 @@ func TestBackupIsForAdministrators(t *testing.T) {
 // TestAbandonedBackup checks that a client that disconnects during a backup frees its slot, and
 // that a running backup does not block Close.
 func TestAbandonedBackup(t *testing.T) {
-	s, _ := startNode(t)
+	s, n := startNode(t)
 	// The backup must be larger than the socket buffers.
-	body := strings.Repeat("x", 8<<20)
+	body := make([]byte, 8<<20)
 	s.runSteps(t, []step{{"PUT", "queues/%2F/q", `{"durable":true}`, 201, ""}})
-	for range 3 {
-		if got := s.call("POST", "exchanges/%2F/amq.default/publish", `{"properties":{},"routing_key":"q","payload":"`+body+`","payload_encoding":"string"}`); got.Code != 200 {
-			t.Fatalf("publish = %d %s, want 200", got.Code, got.Body)
-		}
+	c := openTestSession(t, n, broker.SessionSpec{VHost: "/", User: "guest"})
+	for i := range uint64(3) {
+		c.mustDo(func(ref command.Ref) command.Command {
+			return &command.Publish{Ref: ref, Confirm: i + 1, RoutingKey: []byte("q"), Properties: []byte{0, 0}, Body: body}
+		})
 	}
+	s.runSteps(t, []step{{"GET", "queues/%2F/q", "", 200, `"message_bytes":25165824,`}})
 	addr, err := s.Open("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

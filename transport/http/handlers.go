@@ -1,6 +1,9 @@
 package http
 
-import "github.com/triagemq/triagemq/broker/findings"
+import (
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/findings"
+)
 
 // Broker is everything that the server needs from a node. *broker.Node implements it.
 //
@@ -83,7 +86,7 @@ func newHandlers(b Broker) *handlers {
 	h.health = &healthHandlers{broker: b, nodes: h.nodes}
 	h.backup = &backupHandlers{broker: b}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}
-	h.users = &userHandlers{broker: b}
+	h.users = &userHandlers{broker: b, hashPassword: broker.HashPassword}
 	h.accessKeys = &accessKeyHandlers{broker: b, nodes: h.nodes}
 	h.permissions = &permissionHandlers{broker: b, users: h.users}
 	h.limits = &limitHandlers{broker: b, vhosts: h.vhosts, users: h.users}

@@ -14,6 +14,7 @@ func TestMetricsAccess(t *testing.T) {
 	cfg := Default()
 	cfg.Profiles = true
 	s := New(cfg, n)
+	s.handlers.users.hashPassword = hashCheaply
 	s.runSteps(t, []step{
 		{"PUT", "queues/%2F/q", `{"durable":true}`, 201, ``},
 		{"PUT", "users/watcher", `{"password":"p","tags":"monitoring"}`, 201, ``},

@@ -2,8 +2,14 @@ package http
 
 import (
 	"context"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha512"
+	"encoding/base64"
+	"encoding/binary"
 	"io"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +37,32 @@ func startNode(t testing.TB, configure ...func(*broker.Config)) (*Server, *broke
 		t.Fatalf("starting the node: %v", err)
 	}
 	t.Cleanup(n.Close)
-	return New(Default(), n.Node), n.Node
+	s := New(Default(), n.Node)
+	s.handlers.users.hashPassword = hashCheaply
+	return s, n.Node
+}
+
+// hashCheaply hashes a password with one iteration. With the real number, setting a password and
+// logging in with it take seconds under the race detector.
+func hashCheaply(password string) (broker.PasswordHash, error) {
+	iterations, salt := []byte{0, 0, 0, 1}, []byte(rand.Text()[:16])
+	key, err := pbkdf2.Key(sha512.New, password, salt, 1, 32)
+	hash := base64.StdEncoding.EncodeToString(slices.Concat(iterations, salt, key))
+	return broker.PasswordHash{Hash: hash, Algorithm: broker.HashingPBKDF2}, err
+}
+
+// The other tests use hashCheaply.
+func TestPasswordsAreHashedAtFullCost(t *testing.T) {
+	_, n := startNode(t)
+	New(Default(), n).runSteps(t, []step{{"PUT", "users/ada", `{"password":"secret","tags":""}`, 201, ""}})
+	user, _ := n.User("ada")
+	hash, err := base64.StdEncoding.DecodeString(user.Hash)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if iterations := binary.BigEndian.Uint32(hash); iterations < 210_000 {
+		t.Errorf("the password was hashed with %d iterations, want at least 210,000", iterations)
+	}
 }
 
 // call sends a request as guest from loopback.

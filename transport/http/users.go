@@ -20,7 +20,8 @@ type userBackend interface {
 
 // userHandlers serves /api/users.
 type userHandlers struct {
-	broker userBackend
+	broker       userBackend
+	hashPassword func(password string) (broker.PasswordHash, error)
 }
 
 func userObject(u *fsm.UserView) object {
@@ -100,7 +101,7 @@ func (h *userHandlers) saveUser(r *request, name string, body fields) error {
 	if err != nil {
 		return err
 	}
-	password, err := parsePassword(body)
+	password, err := h.parsePassword(body)
 	if err != nil {
 		return err
 	}
@@ -109,31 +110,31 @@ func (h *userHandlers) saveUser(r *request, name string, body fields) error {
 	return h.broker.PutUser(ctx, broker.UserSpec{Name: name, Password: password, Tags: tags})
 }
 
-func parsePassword(body fields) (broker.PasswordHash, error) {
+func (h *userHandlers) parsePassword(body fields) (broker.PasswordHash, error) {
 	plain, err := body.text("password")
 	if err != nil {
 		return broker.PasswordHash{}, err
 	}
 	if plain != "" {
-		return broker.HashPassword(plain)
+		return h.hashPassword(plain)
 	}
-	h := broker.PasswordHash{}
-	if h.Hash, err = body.text("password_hash"); err != nil {
-		return h, err
+	hash := broker.PasswordHash{}
+	if hash.Hash, err = body.text("password_hash"); err != nil {
+		return hash, err
 	}
-	if h.Algorithm, err = body.text("hashing_algorithm"); err != nil {
-		return h, err
+	if hash.Algorithm, err = body.text("hashing_algorithm"); err != nil {
+		return hash, err
 	}
-	if h.Algorithm == "" {
-		h.Algorithm = broker.HashingOf(h.Hash)
+	if hash.Algorithm == "" {
+		hash.Algorithm = broker.HashingOf(hash.Hash)
 	}
-	if _, err := base64.StdEncoding.DecodeString(h.Hash); err != nil {
-		return h, badRequest([]any{"not_base64", h.Hash})
+	if _, err := base64.StdEncoding.DecodeString(hash.Hash); err != nil {
+		return hash, badRequest([]any{"not_base64", hash.Hash})
 	}
-	if err := h.Validate(); err != nil {
-		return h, badRequest(err.Error())
+	if err := hash.Validate(); err != nil {
+		return hash, badRequest(err.Error())
 	}
-	return h, nil
+	return hash, nil
 }
 
 func (h *userHandlers) deleteUser(r *request) (response, error) {

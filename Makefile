@@ -24,6 +24,13 @@ export RAPID_SEED ?= 1
 RACE_DIRS := $(wildcard fsm broker cluster transport client testing/faketime)
 RACE := $(RACE_DIRS:%=./%/...)
 
+# In these packages, only the TestConcurrent* tests start goroutines, so the others cannot have a
+# data race. testing/lint enforces that.
+SEQUENTIAL := ./fsm ./fsm/store ./broker/cron
+
+# Packages with code or tests for the build tag nextlevel, apart from the level itself.
+NEXTLEVEL := ./fsm ./fsm/command ./broker ./transport/http
+
 # Tests of the documentation and the web UI, which need other programs, and of the benchmark and
 # chaos tools. `make test-extra` runs them.
 EXTRA := ./docs/... ./testing/browser/... ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
@@ -116,7 +123,7 @@ test-modules: ## vet and test the other Go modules; database tests are skipped u
 .PHONY: test-long
 test-long: build ## run the full repetitions that CI shortens; make release runs this (about half an hour)
 	$(MAKE) race nextlevel FULL=1
-	.ci/fuzz 10
+	.ci/fuzz 20
 	bin/triagemq-chaos mutants --short
 
 .PHONY: test-ha
@@ -143,7 +150,7 @@ oracle: ## compare the responses to about 1,200 operations with RabbitMQ's; ONLY
 
 .PHONY: nextlevel
 nextlevel: ## test the state machine, broker and management API with one extra feature level; FULL=1 runs every seed
-	$(TEST) -tags nextlevel $(if $(FULL),,-short) -timeout 9m ./fsm ./fsm/command ./broker ./transport/http
+	$(TEST) -tags nextlevel $(if $(FULL),,-short) -timeout 9m $(NEXTLEVEL)
 
 # The generators write source files, so nothing else may run beside them. The second list runs in
 # the background (see .ci/check). The documentation tests need `build`, which would otherwise compile
@@ -164,7 +171,7 @@ lint: format ## run gofmt, go vet, staticcheck and the rules in testing/lint
 	$(GO) vet ./...
 	$(GO) vet -tags conformance ./testing/conformance
 	$(GO) vet -tags ha,root,chaos ./testing/...
-	$(GO) vet -tags nextlevel ./...
+	$(GO) vet -tags nextlevel $(NEXTLEVEL) ./fsm/feature
 	$(TOOL) staticcheck ./...
 	@for m in $(MODULES); do echo "staticcheck $$m"; (cd "$$m"; $(TOOL) staticcheck ./...); done
 	$(TEST) -count=1 ./testing/lint
@@ -182,15 +189,15 @@ manifests: ## build the Kubernetes manifests with Kustomize and validate them ag
 generated: ## regenerate the generated Go files and fail if any were out of date
 	.ci/generated
 
-# In fsm and fsm/store, only the TestConcurrent* tests start goroutines, so the others cannot
-# have a data race. testing/lint enforces that. Property tests try a fifth of their usual cases,
-# because `make test` has tried them all. The tests of package cluster mostly wait for elections, so
-# several run at once. They have deadlines, so no other package runs beside them.
+# Property tests try a fifth of their usual cases, because `make test` has tried them all. The tests
+# of package cluster mostly wait for elections, so several run at once. They have deadlines, so no
+# other package runs beside them. By default, the race detector sleeps for a second at every exit.
 .PHONY: race
+race: export GORACE ?= atexit_sleep_ms=0
 race: export RAPID_CHECKS ?= $(if $(FULL),100,20)
 race: ## test the in-process packages with the race detector; FULL=1 runs every case of the property tests
-	$(TEST) -race -run '^TestConcurrent' ./fsm ./fsm/store
-	$(TEST) -race -timeout 20m -parallel 1 $(call except,$(RACE),./fsm ./fsm/store ./cluster)
+	$(TEST) -race -run '^TestConcurrent' $(SEQUENTIAL)
+	$(TEST) -race -timeout 20m -parallel 1 $(call except,$(RACE),$(SEQUENTIAL) ./cluster)
 	$(TEST) -race -timeout 9m -parallel 4 ./cluster
 
 .PHONY: smoke
@@ -214,7 +221,7 @@ chaos: build ## inject random faults under load for five minutes and check the r
 .PHONY: chaos-short
 chaos-short: build ## run a one-minute chaos test, and check that four deliberate bugs are caught
 	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
-	bin/triagemq-chaos mutants --short --control=false
+	bin/triagemq-chaos mutants --short --control=false --parallel 2
 
 .PHONY: chaos-memory
 chaos-memory: build ## test replay, move, delete and undo under faults; as root, with a 704 MiB backlog on nodes limited to 512 MiB

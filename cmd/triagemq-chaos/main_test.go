@@ -54,6 +54,7 @@ func TestCommandLines(t *testing.T) {
 		{"judge " + text, exit.Failed, "does not start with a chaos run header"},
 		{"judge " + filepath.Join(dir, "missing"), exit.Failed, "no such file"},
 		{"mutants nonsense", exit.Usage, "triagemq-chaos mutants --help to list them"},
+		{"mutants --parallel 0", exit.Usage, "--parallel must be at least 1"},
 		{"mutants --help", exit.OK, "confirmed-dropped"},
 	} {
 		var out bytes.Buffer

@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"text/tabwriter"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
@@ -48,22 +52,25 @@ func runMutants(in *cli.Invocation) error {
 	seed := fs.Uint64("seed", 0, "random `seed` for the fault schedule (default: the seed chosen for each mutant)")
 	short := fs.Bool("short", false, "run only the mutants that are caught within a minute and do not need root")
 	control := fs.Bool("control", true, "repeat each run without the bug and require it to pass")
+	parallel := fs.Int("parallel", 1, "`number` of mutants to check at the same time")
 	words, err := in.Parse(fs, 0, 1000)
 	if err != nil {
 		return err
+	}
+	if *parallel < 1 {
+		return exit.UsageErrorf("--parallel must be at least 1")
 	}
 	chosen, err := chooseMutants(words, *short)
 	if err != nil {
 		return err
 	}
-	escaped := 0
-	for _, m := range chosen {
-		if err := checkMutant(in, m, *seed, *control); errors.Is(err, mutants.ErrEscaped) || errors.Is(err, mutants.ErrFalseAlarm) {
-			escaped++
-			fmt.Fprintln(in.Stdout, err)
-		} else if err != nil {
-			return err
-		}
+	check := mutantCheck{
+		seed: *seed, control: *control,
+		results: log.New(in.Stdout, "", 0), progress: log.New(in.Stderr, "", 0),
+	}
+	escaped, err := check.runAll(in.Context, chosen, *parallel)
+	if err != nil {
+		return err
 	}
 	fmt.Fprintf(in.Stdout, "%d of %d mutants were caught\n", len(chosen)-escaped, len(chosen))
 	if escaped > 0 {
@@ -91,16 +98,48 @@ func chooseMutants(names []string, short bool) (chosen []mutants.Mutant, err err
 	return chosen, nil
 }
 
-// checkMutant checks one mutant in a temporary directory.
-func checkMutant(in *cli.Invocation, m mutants.Mutant, seed uint64, control bool) error {
+// mutantCheck holds the settings and the output of the mutants command.
+type mutantCheck struct {
+	seed              uint64
+	control           bool
+	results, progress *log.Logger // safe for concurrent use
+}
+
+// runAll checks up to parallel mutants at a time, and returns how many escaped or failed their
+// control run. Any other error stops all checks.
+func (c mutantCheck) runAll(ctx context.Context, chosen []mutants.Mutant, parallel int) (int, error) {
+	var escaped atomic.Int32
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(parallel)
+	for _, m := range chosen {
+		checks.Go(func() error {
+			err := c.run(ctx, m)
+			if errors.Is(err, mutants.ErrEscaped) || errors.Is(err, mutants.ErrFalseAlarm) {
+				escaped.Add(1)
+				c.results.Print(err)
+				return nil
+			}
+			return err
+		})
+	}
+	err := checks.Wait()
+	return int(escaped.Load()), err
+}
+
+var errStopped = errors.New("stopped")
+
+// run checks one mutant in a temporary directory.
+func (c mutantCheck) run(ctx context.Context, m mutants.Mutant) error {
+	if ctx.Err() != nil {
+		return errStopped
+	}
 	dir, err := os.MkdirTemp("", "triagemq-mutant-")
 	if err != nil {
 		return err
 	}
-	logf := func(format string, arguments ...any) { fmt.Fprintf(in.Stderr, format+"\n", arguments...) }
-	err = checkMutantIn(in, dir, m, trialRunner(dir, seed, logf), logf, control)
-	if in.Context.Err() != nil {
-		err = errors.New("stopped") // the result of an interrupted run is meaningless
+	err = c.runIn(ctx, dir, m)
+	if ctx.Err() != nil {
+		err = errStopped // the result of an interrupted run is meaningless
 	}
 	return keepFailed(dir, err)
 }
@@ -113,30 +152,31 @@ func keepFailed(dir string, err error) error {
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
-func checkMutantIn(in *cli.Invocation, dir string, m mutants.Mutant, try mutants.Run, logf func(string, ...any), control bool) error {
+func (c mutantCheck) runIn(ctx context.Context, dir string, m mutants.Mutant) error {
 	if test := m.Trial.Test; test != (mutants.Test{}) {
-		logf("%s: building the mutant and running %s", m.Name, test.Name)
+		c.progress.Printf("%s: building the mutant and running %s", m.Name, test.Name)
 	} else {
-		logf("%s: building the mutant", m.Name)
+		c.progress.Printf("%s: building the mutant", m.Name)
 	}
-	caught, err := mutants.Hunt(in.Context, m, dir, try)
+	try := c.trialRunner(dir, m.Name)
+	caught, err := mutants.Hunt(ctx, m, dir, try)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(in.Stdout, caught)
-	if !control || m.Trial.Test != (mutants.Test{}) {
+	c.results.Print(caught)
+	if !c.control || m.Trial.Test != (mutants.Test{}) {
 		return nil
 	}
-	logf("%s: building the control without the bug", m.Name)
-	return mutants.Clear(in.Context, m, dir, try)
+	c.progress.Printf("%s: building the control without the bug", m.Name)
+	return mutants.Clear(ctx, m, dir, try)
 }
 
-// trialRunner returns a function that runs each trial in a new subdirectory of dir.
-func trialRunner(dir string, seed uint64, logf func(string, ...any)) mutants.Run {
+// trialRunner returns a function that runs each trial of a mutant in a new subdirectory of dir.
+func (c mutantCheck) trialRunner(dir, name string) mutants.Run {
 	attempts := 0
 	return func(ctx context.Context, binary string, t mutants.Trial) (mutants.Ran, error) {
 		attempts++
-		logf("  running for %v, then draining the queues", t.Length)
-		return chaos.Try(ctx, binary, filepath.Join(dir, fmt.Sprint("run", attempts)), seed, t)
+		c.progress.Printf("%s: running for %v, then draining the queues", name, t.Length)
+		return chaos.Try(ctx, binary, filepath.Join(dir, fmt.Sprint("run", attempts)), c.seed, t)
 	}
 }

@@ -5,16 +5,19 @@ import (
 	"strings"
 )
 
-// concurrentPrefix begins the names of the tests that `make race` runs in fsm and fsm/store.
+// concurrentPrefix begins the names of the tests that `make race` runs in sequential packages.
 const concurrentPrefix = "TestConcurrent"
 
-// Goroutines reports test code in fsm and fsm/store that starts a goroutine outside a test whose
-// name begins with concurrentPrefix. The race detector does not run their other tests. It could
-// find nothing in them, because the state machine starts no goroutines either (see Purity).
+// isSequential reports whether a package is listed as SEQUENTIAL in the Makefile.
+func isSequential(dir string) bool { return dir == "fsm" || dir == "fsm/store" || dir == "broker/cron" }
+
+// Goroutines reports code in a sequential package that starts a goroutine outside a test whose name
+// begins with concurrentPrefix. The race detector does not run the other tests of these packages,
+// and could find nothing in them.
 func Goroutines(t *Tree) []Finding {
 	var found []Finding
 	for p, f := range t.files {
-		if (p.Dir != "fsm" && p.Dir != "fsm/store") || !f.Test {
+		if !isSequential(p.Dir) {
 			continue
 		}
 		for _, decl := range f.AST.Decls {

@@ -30,8 +30,9 @@ func (m Mutant) Build(ctx context.Context, dir string) (binary string, err error
 		return "", err
 	}
 	binary = filepath.Join(dir, "triagemq")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-overlay", overlay, "-o", binary, "./cmd/triagemq")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
+	// With the default flags, the unchanged packages are in the build cache from running the tests.
+	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", binary, "./cmd/triagemq")
+	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("mutants: %s does not compile: %w\n%s", m.Name, err, out)
 	}

@@ -1,0 +1,5 @@
+package cron
+
+func next() {
+	go next() // want "TestConcurrent"
+}

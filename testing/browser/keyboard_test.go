@@ -44,6 +44,7 @@ func TestKeyboardOnlyWorkflow(t *testing.T) {
 	for range 3 {
 		fail("of the afternoon")
 	}
+	lateAtOnce(t, n)
 	p.typeKeys("q")
 	p.awaitText("[aria-label=Queues] tr:has([href$=images]) .badge", "no consumers")
 

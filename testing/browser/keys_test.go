@@ -108,7 +108,9 @@ func TestKeyAndLimitFields(t *testing.T) {
 	}})
 	p := openSignedIn(t, n)
 	p.navigate("queues/%2F/calls")
-	p.awaitText(".callout.warning", "key-rules has no effect. This queue has no keys.")
+	p.awaitText(".findings .warning", "has settings without effect: key-rules")
+	p.click("button", "Next steps")
+	p.awaitText(".next-steps", "set key-from")
 
 	p.navigate("admin/policies")
 	p.click("button", "Edit… limits")

@@ -55,10 +55,22 @@ func failJobs(t *testing.T, n *harness.Node, queue string, jobs int, failure str
 	})
 }
 
+// lateAtOnce makes all work count as late as soon as it has to wait.
+func lateAtOnce(t testing.TB, n *harness.Node) {
+	t.Helper()
+	api(t, n, "PUT", "operator-policies/%2F/late", fields{"pattern": ".", "definition": fields{"late-after": 1}})
+}
+
+// finding returns a selector for the findings with a code that link to an object.
+func finding(code, name string) string {
+	return fmt.Sprintf(".findings [data-code=%s]:has(.name[href*='/%s'])", code, name)
+}
+
 // TestOverviewDiagnosesIncidents has a dependency that is down, a poison job, a stuck worker and a
 // paused queue at the same time. The overview must name each of them.
 func TestOverviewDiagnosesIncidents(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
+	lateAtOnce(t, n)
 	failJobs(t, n, "emails", 5, "smtp down")
 	failJobs(t, n, "images", 1, "<b>not a JPEG</b>")
 	api(t, n, "PUT", "queues/%2F/invoices", fields{})
@@ -77,75 +89,112 @@ func TestOverviewDiagnosesIncidents(t *testing.T) {
 	_, err = channel.Consume("exports", "worker", false, false, false, false, nil)
 	p.must(err)
 
-	p.awaitText(".verdict.bad h1", "6 jobs are retrying.")
-	p.awaitText("h1", "1 queue is paused.")
-	p.awaitText("#retrying ~ .scroll tr:has([href$=emails])", "all jobs failing")
-	p.awaitText("#retrying ~ .scroll tr:has([href$=emails])", "smtp down")
-	p.awaitText("#retrying ~ .scroll tr:has([href$=images])", "poison job")
-	p.awaitText("#retrying ~ .scroll tr:has([href$=images])", "<b>not a JPEG</b>")
-	p.awaitText("#late ~ .scroll tr:has([href$=invoices])", "paused")
-	p.awaitText("#late ~ .scroll tr:has([href$=exports])", "stuck consumers")
+	p.awaitText(".verdict.warning h1", "4 problems need attention. Failing (2), stuck consumers, paused.")
+	p.await("document.title === '4 problems – TriageMQ'")
+	p.awaitText(finding("failing", "emails"), "all jobs failing")
+	p.awaitText(finding("failing", "emails"), "smtp down")
+	p.awaitText(finding("failing", "images"), "poison message")
+	p.awaitText(finding("failing", "images"), "<b>not a JPEG</b>")
+	p.awaitText(finding("paused", "invoices"), "paused")
+	p.awaitText(finding("stuck", "exports/consumers"), "stuck consumers")
+	p.click("button", "Next steps for exports")
+	p.awaitText(".command code", "triagemq consumer release exports worker")
+	p.must(p.Run(p.ctx, "navigator.clipboard.writeText = async text => { window.copied = text; }", nil))
+	p.click("button", "Copy triagemq consumer release")
+	p.await("window.copied === 'triagemq consumer release exports worker'")
 	p.await(jobCounts("2,1,6,0,0"))
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.checkAccessibleNames("the overview")
 	p.await(fitsScreen)
 
-	p.click("td a", "View 5 retrying in emails")
-	p.awaitText(".callout", "smtp down")
+	p.click(".findings a", "emails")
+	p.await("location.hash === '#/queues/%2F/emails?state=retrying'")
+	p.awaitText(".findings.own", "smtp down")
+	p.check("to show only the findings of the queue", "document.querySelectorAll('.findings > li').length === 1")
 	p.await(jobCounts("0,0,5,0,0"))
 	p.await("document.querySelectorAll('td.message').length === 5")
 }
 
-// TestDiagnosisFollowsRates checks the diagnoses that depend on rates. A test cannot hold a rate
-// steady, so it replaces those fields in the node's response.
-func TestDiagnosisFollowsRates(t *testing.T) {
+// TestOverviewShowsAnyFinding replaces the node's response with findings that no node reports, and
+// with an error.
+func TestOverviewShowsAnyFinding(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
-	const acks = `message_stats: {ack_details: {rate: 20}}`
-	cases := []struct{ queue, fields, badge, advice string }{
-		{"spike", `backlog: 'slow', messages_ready: 900, oldest_message_age: 9, ` + acks, "falling behind", "Add workers"},
-		{"draining", `backlog: 'catching_up', messages_ready: 900, oldest_message_age: 9, drain_time: 45, ` + acks, "catching up", "cleared in 45 s"},
-		{"mixed", `backlog: 'retrying', messages_retrying: 8, ` + acks, "some jobs failing", "Other jobs succeed"},
-		{"blocked", `backlog: 'failing', messages_ready: 40, messages_unacknowledged: 1`, "all jobs failing", "may be blocking the queue"},
-		{"loop", `backlog: 'failing', messages_unacknowledged: 1`, "one job failing", "poison job"},
-	}
-	for _, c := range cases {
-		api(t, n, "PUT", "queues/%2F/"+c.queue, fields{})
-	}
+	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
-	p.must(p.Run(p.ctx, `window.patches = {}; fetch = (real => async (url, options) => {
-		const response = await real(url, options);
-		const patch = patches[url.split('?')[0]];
-		return patch ? Response.json({...await response.json(), backlog_reason: 'a reason', ...patch}) : response;
-	})(fetch)`, nil))
-	for _, c := range cases {
-		p.must(p.Run(p.ctx, fmt.Sprintf("patches['api/queues/%%2F/%s'] = {%s}", c.queue, c.fields), nil))
-		p.navigate("queues/%2F/" + c.queue)
-		p.awaitText(".title .badge", c.badge)
-		p.awaitText(".callout", c.advice)
+	p.must(p.Run(p.ctx, `window.respond = null; fetch = (real => async (url, options) =>
+		respond && url.startsWith('api/findings') ? respond() : real(url, options))(fetch)`, nil))
+	// Opening the overview again fetches the findings at once.
+	respondWith := func(response string) {
+		p.navigate("exchanges")
+		p.awaitText("h1", "Exchanges")
+		p.must(p.Run(p.ctx, "respond = () => "+response, nil))
+		p.navigate("")
 	}
+	const page = `Response.json({filtered_count: %[2]d, counts: [{code: 'new_code', severity: %[1]q, count: %[2]d}],
+		items: [{code: 'new_code', severity: %[1]q, kind: 'queue', vhost: '/', name: 'emails', part: '',
+			label: 'a label', since: new Date(Date.now() - 3 * 86_400_000), summary: 'a <i>summary</i>',
+			impact: 'an impact', evidence: {}, actions: [{text: 'a step'}]}]})`
+
+	respondWith(fmt.Sprintf(page, "critical", 50_000))
+	p.awaitText(".verdict.bad h1", "50,000 critical problems need attention. A label (50,000).")
+	for _, text := range []string{"a label", "for 3 d", "a <i>summary</i>", "An impact."} {
+		p.awaitText(finding("new_code", "emails")+".bad", text)
+	}
+	p.click("button", "Next steps for emails")
+	p.awaitText(".next-steps", "a step.")
+	p.awaitText("a[href='#/findings']", "View all 50,000 findings")
+
+	respondWith(fmt.Sprintf(page, "info", 1))
+	p.awaitText(".verdict.good h1", "No problems found. There is 1 note.")
+	p.awaitText(finding("new_code", "emails")+".info", "a label")
+
+	respondWith("Response.json({reason: 'too busy'}, {status: 503})")
+	p.awaitText(".verdict.bad h1", "The findings could not be loaded.")
+	p.awaitText(".failure", "too busy")
+	respondWith("new Promise(() => {})")
+	p.awaitText(".verdict", "")
+	p.check("not to show the tick from before the error", "!document.querySelector('.verdict.good')")
+}
+
+// TestAllFindings has more findings than fit on the overview, and on one page of the full list.
+func TestAllFindings(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	queues := make([]fields, 51)
+	for i := range queues {
+		queues[i] = fields{"name": fmt.Sprintf("q%02d", i), "vhost": "/", "durable": true}
+	}
+	api(t, n, "POST", "definitions", fields{
+		"queues":    queues,
+		"policies":  []fields{{"name": "unused", "vhost": "/", "pattern": "^q", "definition": fields{"key-rate": "1/s"}}},
+		"schedules": []fields{{"name": "nightly", "vhost": "/", "cron": leapDay, "routing_key": "nowhere"}},
+	})
+	p := openSignedIn(t, n)
+	p.awaitText(".verdict.warning h1", "52 problems need attention. No target, unused settings (51).")
+	p.click(".more a", "View all 52 findings")
+	p.click(".pages button", "Next")
+	p.awaitText(finding("unused_settings", "q50/settings"), "key-rate")
+	p.click(".choice button", "Schedules")
+	p.awaitText(finding("schedule_no_target", "nightly"), "the next run of schedule nightly will fail")
+	p.check("to list only the schedule", "document.querySelectorAll('.findings > li').length === 1")
+	p.click(".choice button", "Critical")
+	p.awaitText(".empty", "There are no such findings.")
 }
 
 // TestScheduledJobsAreHealthy checks that jobs in a delay queue and in a delayed exchange raise no
 // warning, and are shown on the queue that they are bound for.
 func TestScheduledJobsAreHealthy(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
+	lateAtOnce(t, n)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/emails.delay", fields{"arguments": fields{"x-message-ttl": 3_600_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails"}})
 	publish(t, n, "emails.delay", []byte("to ada"), nil)
 	p := openSignedIn(t, n)
 	p.must(openClient(t, n).Publish(p.ctx, client.Message{Key: "emails", Body: []byte("to eve"), Delay: time.Hour}))
-	// Any other queue would count as backlogged by now.
-	p.must(harness.Poll(p.ctx, func() error {
-		var age float64
-		p.must(p.Run(p.ctx, "fetch('api/queues/%2F/emails.delay').then(a => a.json()).then(q => q.oldest_message_age)", &age))
-		if age < 6 {
-			return errors.New("the message is too young")
-		}
-		return nil
-	}))
+	// Any other queue would count as late by now.
+	p.awaitJSON("queues/%2F/emails.delay", "r.oldest_message_age >= 1")
 	p.must(p.Go(p.ctx, "about:blank"))
 	p.navigate("")
-	p.awaitText(".verdict.good h1", "No queue has a backlog, and no job is retrying. There are no dead letters.")
+	p.awaitText(".verdict.good h1", "No problems found. There are no dead letters.")
 	p.await(jobCounts("0,0,0,2,0"))
 	p.click(".job-counts a", "scheduled")
 	p.awaitText("tr:has([href$='emails.delay']) .badge", "delay queue")
@@ -173,5 +222,5 @@ func TestEmptyClusterShowsHowToConnect(t *testing.T) {
 	p.click("dialog button", "Create queue")
 	p.awaitText("h1", "emails")
 	p.click("nav a", "Overview")
-	p.awaitText(".verdict.good h1", "No queue has a backlog")
+	p.awaitText(".verdict.good h1", "No problems found.")
 }

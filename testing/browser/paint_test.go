@@ -20,8 +20,9 @@ func BenchmarkFirstScreen(b *testing.B) {
 	for i := 0; i < len(queues); i += 10 {
 		publish(b, n, fmt.Sprintf("queue.%04d", i), []byte("job"), nil)
 	}
+	lateAtOnce(b, n)
 	p := openSignedIn(b, n)
-	p.awaitText("h1", "queues have a backlog")
+	p.awaitText("h1", "500 problems need attention.")
 	page, text := 0.0, 0.0
 	for b.Loop() {
 		text += p.measurePaint("/healthz", "paint", "startTime")

@@ -31,12 +31,16 @@ func TestQuotas(t *testing.T) {
 	p.awaitText(".lead", "limited to 1,000 published/s")
 
 	p.navigate("")
-	p.awaitText("h1", "Virtual host / is near a quota.")
+	p.awaitText(".verdict.warning h1", "Quota nearly used")
+	p.click(finding("quota_warning", "vhosts")+" a", "/")
+	p.awaitText("[aria-label=Administration] .findings", "virtual host / uses 80% of its quota max-messages")
 	p.click("td button", "Quotas…")
 	p.await("document.querySelector('dialog input[name=max-bytes]')?.value === '1536 MiB'")
 	p.fill("dialog input[name=max-messages]", "4")
 	p.click("dialog button", "Save quotas")
-	p.awaitText("h1", "Virtual host / has reached a quota.")
+	p.awaitText(".findings .bad", "virtual host / has reached its quota max-messages")
+	p.navigate("")
+	p.awaitText(".verdict.bad h1", "Quota reached")
 }
 
 // TestPostponedMessages follows a dead letter whose two copies a quota has no room for.
@@ -53,8 +57,8 @@ func TestPostponedMessages(t *testing.T) {
 	api(t, n, "POST", "queues/%2F/jobs/get", fields{"count": 1, "ackmode": "reject_requeue_false", "encoding": "auto"})
 	p := openSignedIn(t, n)
 	p.navigate("queues/%2F/jobs")
-	p.awaitText(".callout", "1 message is postponed.")
-	p.click(".callout a", "View postponed messages")
+	p.awaitText(".findings", "queue jobs has 1 postponed message")
+	p.click(".findings a", "View postponed messages")
 	p.awaitText("td .badge", "postponed")
 	p.click("td.message a", "unlucky")
 	p.awaitText("main", "This message is postponed")

@@ -62,14 +62,15 @@ func TestFailingSchedule(t *testing.T) {
 	p.click("dialog button", "Publish message")
 	p.awaitText("dialog .failure", "Nothing was published.")
 	p.click("dialog button", "Cancel")
-	p.awaitText(".callout.bad", "1 schedule is failing.")
+	p.awaitText("tbody tr:first-child:has([href$=invoices]) .badge.warning", "failing")
 	p.awaitText("tbody tr:first-child:has([href$=invoices])", "unroutable")
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.await(fitsScreen)
 	p.navigate("")
-	p.awaitText(".verdict.bad h1", "1 schedule is failing.")
+	p.awaitText(".verdict.warning h1", "1 problem needs attention. Failing.")
 
-	p.click("#schedules ~ .scroll a", "invoices")
+	p.click(".findings a", "invoices")
+	p.awaitText(".findings.own", "schedule invoices last ran")
 	api(t, n, "POST", "schedules/%2F/invoices/actions", fields{"action": "run"})
 	p.awaitText(".recent-runs tbody tr:nth-child(2)", "nowhere")
 	p.check("to fit the recent runs on a phone screen", fitsScreen)
@@ -82,7 +83,7 @@ func TestFailingSchedule(t *testing.T) {
 	p = openAsMonitor(t, n)
 	p.navigate("schedules/%2F/invoices")
 	p.awaitText(".empty", "Only the owner and users who may read the destination")
-	p.check("to offer no actions", "!document.querySelector('main button')")
+	p.check("to offer no actions", "!document.querySelector('main button:not(.findings *)')")
 }
 
 func TestAmbiguousSchedule(t *testing.T) {
@@ -90,9 +91,10 @@ func TestAmbiguousSchedule(t *testing.T) {
 	api(t, n, "PUT", "schedules/%2F/first", fields{"cron": "0 0 1-7 * */7", "routing_key": "reports", "paused": true})
 	p := openSignedIn(t, n)
 	p.navigate("schedules")
-	p.awaitText("tbody tr", "check expression")
+	p.awaitText("tbody tr", "ambiguous")
 	p.click("tbody a", "first")
-	p.awaitText(".cron-warning", "To run on the first Sunday of the month, write 0 0 * * sun#1")
+	p.click("button", "Next steps")
+	p.awaitText(".next-steps li", "on the first Sunday of the month:triagemq schedule set first --cron '0 0 * * sun#1'")
 	p.click("button", "Edit…")
 	p.fill("dialog [name=cron]", "0 9 ? * 6L")
 	p.awaitText(".run-preview .failure", "0 9 * * friL")
@@ -103,5 +105,5 @@ func TestAmbiguousSchedule(t *testing.T) {
 	p.await("!document.querySelector('dialog .cron-warning')")
 	p.click("dialog button", "Save")
 	p.awaitText(".settings", "0 9 * * mon")
-	p.check("to show no warning", "!document.querySelector('.cron-warning')")
+	p.await("!document.querySelector('.cron-warning, .findings')")
 }

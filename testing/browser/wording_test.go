@@ -13,10 +13,12 @@ func TestWording(t *testing.T) {
 	api(t, n, "PUT", "queues/%2F/invoices", fields{})
 	api(t, n, "POST", "queues/%2F/invoices/actions", fields{"action": "pause"})
 	p := openSignedIn(t, n)
-	p.awaitText(".verdict.bad h1", "All jobs in emails are failing. 5 jobs are retrying.")
+	p.awaitText(".verdict.warning h1", "2 problems need attention. All jobs failing, paused.")
 
 	p.navigate("queues")
 	p.awaitText("[aria-label=Queues] tr:has([href$=invoices]) .badge", "paused")
+	p.awaitText("[aria-label=Queues] tr:has([href$=emails]) .badge.warning", "all jobs failing")
+	p.awaitText("[aria-label=Queues] tr:has([href$=emails]) .note", "last error: smtp down")
 	p.await("!document.querySelector('[aria-label=Queues] tr:has([href$=invoices]) .note')")
 
 	p.navigate("admin/definitions")

@@ -31,7 +31,10 @@ type view struct {
 }
 
 var views = []view{
-	{name: "now", path: "", readySelector: "#failed ~ .scroll tbody tr:not(.placeholder)"},
+	{name: "now", path: "", readySelector: "main:has(.findings) #failed ~ .scroll td a"},
+	{name: "findings", path: "findings", readySelector: ".findings", prepare: func(ctx context.Context, t *browser.Tab) error {
+		return t.Click(ctx, "button", "Next steps for reports.monthly")
+	}},
 	{name: "queues", path: "queues", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "queue", path: "queues/%2F/emails", readySelector: "td.message"},
 	{name: "queue-consumers", path: "queues/%2F/emails/consumers", readySelector: "tbody tr:not(.placeholder)"},

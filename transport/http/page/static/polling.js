@@ -80,6 +80,8 @@ export function usePolling(path, query, {intervalMs = defaultIntervalMs} = {}) {
           data: previous.key === key ? previous.data : cache.get(key),
           error,
         }));
+        // A view that is opened again must not start with data that the node no longer confirms.
+        if (error.status) cache.delete(key);
       } finally {
         running = false;
       }

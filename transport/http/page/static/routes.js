@@ -5,6 +5,7 @@ import {Cluster} from './views/cluster.js';
 import {Connection, Connections} from './views/connections.js';
 import {DeadLetters} from './views/dead_letters.js';
 import {Exchange, Exchanges} from './views/exchanges.js';
+import {Findings} from './views/findings.js';
 import {Message} from './views/message.js';
 import {Overview} from './views/overview.js';
 import {Queue} from './views/queue.js';
@@ -29,14 +30,17 @@ export const sections = [
 // Streams have their own pages, but are listed with the queues.
 const streams = {segment: 'streams', name: 'Queues', list: Queues, detail: Stream, child: StreamMessage};
 
+// The list of all findings belongs to the overview.
+const findings = {segment: 'findings', name: 'Findings', list: Findings};
+
 // navigationSegment returns the entry of the main navigation that a URL's first segment belongs to.
-export const navigationSegment = first => (first === streams.segment ? 'queues' : first);
+export const navigationSegment = first => ({streams: 'queues', findings: ''})[first] ?? first;
 
 // resolveRoute returns the view for the segments of a URL. For example, ['queues', vhost, queue] is
 // one queue, and further segments select a tab or a message. The key stays the same when only the
 // tab changes. The title is for screen readers.
 export function resolveRoute([first = '', ...names]) {
-  const section = [...sections, streams].find(p => p.segment === first);
+  const section = [...sections, streams, findings].find(p => p.segment === first);
   if (!section) return {key: first, title: 'Page not found'};
   if (names.length < 2) return {view: section.list, names, key: first, title: section.name};
   const isChild = section.child && names[2] === 'messages' && names[3];

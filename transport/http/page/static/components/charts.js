@@ -1,5 +1,4 @@
-// These components show history: the charts of a queue, a virtual host or the cluster, and the
-// sparklines in lists of queues.
+// These components show the history of a queue, a virtual host or the cluster as charts.
 
 import {html, useMemo, useState} from '../vendor/preact.js';
 import {path} from '../api.js';
@@ -231,51 +230,5 @@ function HistoryTable({charts, history}) {
         </div>
       `}
     </details>
-  `;
-}
-
-// These are viewBox units. The drawing is stretched to the size of its element.
-const width = 100;
-const height = 20;
-
-function points(values, max) {
-  const step = width / Math.max(values.length - 1, 1);
-  return values
-    .map(
-      (value, i) =>
-        `${(i * step).toFixed(2)},${(height - 1 - ((height - 2) * value) / max).toFixed(2)}`,
-    )
-    .join(' ');
-}
-
-// Line draws values from the oldest to the newest.
-function Line({values, label}) {
-  const max = Math.max(...values, 1);
-  const line = points(values, max);
-  return html`
-    <svg
-      class="spark"
-      viewBox="0 0 ${width} ${height}"
-      preserveAspectRatio="none"
-      role="img"
-      aria-label=${label}
-    >
-      <polygon points="0,${height} ${line} ${width},${height}" />
-      <polyline points=${line} />
-    </svg>
-  `;
-}
-
-const valuesOf = (history, current) => [...(history?.samples ?? []), current];
-
-// ReadySparkline shows the ready messages of a queue over the last hour, or since the node started.
-export function ReadySparkline({history, current}) {
-  const values = valuesOf(history, current);
-  if (values.length < 2) return html`<span class="muted">–</span>`;
-  return html`
-    <${Line}
-      values=${values}
-      label="Ready messages: ${formatCount(values[0])} at the start (${formatDuration(history.samples.length * history.every)} ago), peak ${formatCount(Math.max(...values))}, now ${formatCount(current)}"
-    />
   `;
 }

@@ -17,7 +17,9 @@ const paths = {
   admin: 'M4 7h9M17 7h3M4 17h3M11 17h9M13 4v6h4V4zM7 14v6h4v-6z',
   good: circle + 'M8 12.5l3 3 5-6',
   warning: 'M12 3L2 20h20zM12 10v4M12 17h.01',
+  info: circle + 'M12 8h.01M12 11.5v5',
   bad: circle + 'M12 7.5v5M12 16h.01',
+  expand: 'M8 10l4 4 4-4',
 };
 
 export const Icon = ({name}) =>

@@ -1,7 +1,7 @@
 // This component shows the number of jobs in each of the five states.
 
 import {html} from '../vendor/preact.js';
-import {isParking} from '../diagnosis.js';
+import {isParking} from '../queue_fields.js';
 import {formatCount} from '../format.js';
 import {jobStates} from './badge.js';
 

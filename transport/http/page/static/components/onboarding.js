@@ -37,7 +37,7 @@ function amqpURL(node, vhost) {
   return `amqp://${user}:PASSWORD@${address}/${encodeURIComponent(vhost)}`;
 }
 
-export function Onboarding({cluster}) {
+export function Onboarding({cluster, children}) {
   const can = usePermissions();
   const {data: vhosts} = usePolling('vhosts', {columns: 'name'}, {intervalMs: 60_000});
   if (vhosts?.length === 0)
@@ -52,6 +52,7 @@ export function Onboarding({cluster}) {
     <p class="lead">
       TriageMQ works with any AMQP 0-9-1 client. Applications usually declare their queues when they start, and this page then shows how their jobs are doing.
     </p>
+    ${children}
     <ol class="steps">
       ${nodes.length > 0 &&
       html`

@@ -5,6 +5,7 @@ import {currentRoute, routeURL} from '../router.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {ErrorMessage} from './error_message.js';
+import {ObjectFindings} from './findings.js';
 import {QueueBadges} from './queue_table.js';
 import {SkipLink} from './skip_link.js';
 
@@ -39,6 +40,7 @@ export function QueuePage({section, vhost, name, queue, error, tabs, Actions, ch
       ${queue && html`<${Actions} queue=${queue} />`}
     </div>
     <${ErrorMessage} error=${error} />
+    <${ObjectFindings} kind=${section === 'streams' ? 'stream' : 'queue'} vhost=${vhost} name=${name} />
     ${children}
     <nav class="tabs" aria-label=${section === 'streams' ? 'Stream sections' : 'Queue sections'}>
       ${tabs.map(

@@ -1,10 +1,12 @@
-// This component lists queues with their jobs in each state, their rates and their diagnosis.
+// This component lists queues with their jobs in each state, their rates and their findings.
 
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
-import {ackRate, deliverableCount, diagnose, diagnoseBacklog, diagnoseFailures, isFailing, isLate, isParking, publishRate} from '../diagnosis.js';
+import {isProblem} from '../findings.js';
+import {ackRate, deliverableCount, isParking, publishRate} from '../queue_fields.js';
 import {formatBytes, formatCount, formatDuration, formatRate, pluralize} from '../format.js';
 import {Badge, jobStates} from './badge.js';
+import {FindingBadges} from './findings.js';
 import {countFields, countsOf} from './job_counts.js';
 import {Table} from './table.js';
 
@@ -25,13 +27,14 @@ export const queueColumns = [
   'drain_time',
   'backlog',
   'backlog_reason',
+  'findings',
   'message_stats.publish_details',
   'message_stats.ack_details',
   'message_stats.deliver_no_ack_details',
   'message_stats.get_no_ack_details',
 ].join();
 
-export const queueID = q => q.vhost + '\n' + q.name;
+const queueID = q => q.vhost + '\n' + q.name;
 
 // jobsURL returns the view that lists a queue's jobs in one state. Dead letters are usually kept in
 // another queue than the one in which they failed.
@@ -40,24 +43,28 @@ export const jobsURL = (q, state) =>
     ? routeURL(['dead'], {died_in: q.name})
     : routeURL(['queues', q.vhost, q.name], {state});
 
-export const QueueName = ({queue}) => html`
+const QueueName = ({queue}) => html`
   <a class="name" href=${routeURL([queue.stream ? 'streams' : 'queues', queue.vhost, queue.name])}>
     ${queue.name || '(no name)'}
   </a>
   ${queue.vhost !== '/' && html` <span class="muted">in ${queue.vhost}</span>`}
 `;
 
-// QueueBadges shows what is wrong with a queue, or else what kind of queue it is.
+const hasFinding = (q, code) => q.findings.some(f => f.code === code);
+
+// QueueBadges shows the kind and the state of a queue. Only findings say that something is wrong.
 export function QueueBadges({queue: q}) {
   if (q.stream) return html` <${Badge} tone="info">stream<//>`;
   if (q.backlog === 'scheduled') return html` <${Badge}>delay queue<//>`;
   if (q.backlog === 'kept' && q.messages_dead_stored) return html` <${Badge}>dead-letter queue<//>`;
+  // A busy queue catches up with a few new messages all the time.
+  const isCatchingUp = q.backlog === 'catching_up' && q.oldest_message_age >= 1;
   return [
-    ...diagnose(q),
-    q.reindexing && {label: 'reindexing', tone: 'info'},
-    q.messages_postponed > 0 && {label: `${formatCount(q.messages_postponed)} postponed`, tone: 'warning'},
-    q.messages_limited > 0 && {label: `${formatCount(q.messages_limited)} limited`},
-  ].map(d => d && html` <${Badge} tone=${d.tone}>${d.label}<//>`);
+    q.paused && !hasFinding(q, 'paused') && 'paused', // The findings of a large cluster lag behind.
+    q.reindexing && 'reindexing',
+    isCatchingUp && !q.findings.some(isProblem) && 'catching up',
+    q.messages_limited > 0 && `${formatCount(q.messages_limited)} limited`,
+  ].map(label => label && html` <${Badge}>${label}<//>`);
 }
 
 // On a phone, the counts that are not zero replace the five columns.
@@ -69,8 +76,7 @@ export const CountSummary = ({counts}) => html`
   </span>
 `;
 
-// noteOf returns what the badges and counts of a row do not say. A healthy queue is often a little
-// behind for a moment, which needs no explanation.
+// noteOf returns what the badges and counts of a row do not say.
 function noteOf(q) {
   if (q.stream)
     return (
@@ -79,9 +85,7 @@ function noteOf(q) {
     );
   if (isParking(q) && q.messages_ready > q.messages_dead_stored)
     return `holds ${pluralize(q.messages_ready, 'message')}`;
-  const badgeSaysAll = q.backlog === 'paused' || q.backlog === 'no_consumer';
-  if (diagnoseBacklog(q) && !isFailing(q) && !badgeSaysAll) return q.backlog_reason;
-  return diagnoseFailures(q) && q.last_error ? `last error: ${q.last_error}` : '';
+  return hasFinding(q, 'failing') && q.last_error ? `last error: ${q.last_error}` : '';
 }
 
 const dimZero = text => (text === '0' ? html`<span class="zero">0</span>` : text);
@@ -102,7 +106,7 @@ const columns = [
     sort: 'name',
     kind: 'subject',
     cell: q => html`
-      <${QueueName} queue=${q} /><${QueueBadges} queue=${q} />
+      <${QueueName} queue=${q} /><${FindingBadges} findings=${q.findings} /><${QueueBadges} queue=${q} />
       <${CountSummary} counts=${countsOf(q)} />
       ${noteOf(q) && html`<span class="note"><bdi>${noteOf(q)}</bdi></span>`}
     `,
@@ -114,11 +118,7 @@ const columns = [
     kind: 'number',
     cell: q =>
       deliverableCount(q)
-        ? html`
-            <span class=${isLate(q) ? 'warning' : 'muted'}>
-              ${formatDuration(q.oldest_message_age)}
-            </span>
-          `
+        ? formatDuration(q.oldest_message_age)
         : html`<span class="zero">–</span>`,
   },
   {

@@ -53,26 +53,6 @@ const states = {
   reached: {tone: 'bad', label: 'at quota'},
 };
 
-// quotaTone returns the tone of a virtual host's usage, or undefined if it needs no attention.
-export const quotaTone = usage => states[usage.state]?.tone;
-
-// summarizeQuotas returns the sentences about virtual hosts that are near or at a quota.
-export function summarizeQuotas(all) {
-  const sentence = (state, singular, plural) => {
-    const found = all.filter(v => v.state === state);
-    if (found.length === 0) return '';
-    return found.length === 1
-      ? `Virtual host ${found[0].vhost} ${singular}.`
-      : `${formatCount(found.length)} virtual hosts ${plural}.`;
-  };
-  const postponed = all.reduce((sum, v) => sum + v.messages_postponed, 0);
-  return [
-    sentence('reached', 'has reached a quota', 'have reached a quota'),
-    sentence('warning', 'is near a quota', 'are near a quota'),
-    postponed > 0 && `${pluralize(postponed, 'message is', 'messages are')} postponed.`,
-  ];
-}
-
 const Usage = ({quota: {label, format}, use: {used, limit, percent, state}}) => html`
   <div class="usage ${states[state]?.tone ?? ''}">
     <span class="narrow muted">${label}: </span>
@@ -93,7 +73,7 @@ const usageColumns = [
     name: 'Virtual host',
     cell: v => html`
       <b><bdi>${v.vhost}</bdi></b>
-      ${states[v.state] && html` <${Badge} tone=${quotaTone(v)}>${states[v.state].label}<//>`}
+      ${states[v.state] && html` <${Badge} tone=${states[v.state].tone}>${states[v.state].label}<//>`}
       ${v.messages_postponed > 0 &&
       html` <${Badge} tone="warning">${formatCount(v.messages_postponed)} postponed<//>`}
       <div class="narrow">${quotas.map(quota => usageOf(v, quota))}</div>
@@ -120,7 +100,7 @@ const actionColumn = {
   `,
 };
 
-export const UsageTable = ({usage}) => html`
+const UsageTable = ({usage}) => html`
   <${Table}
     caption="Usage and quotas of virtual hosts"
     columns=${hasTag() ? [...usageColumns, actionColumn] : usageColumns}
@@ -205,16 +185,3 @@ function QuotasDialog({title, text, url, limits, done, close}) {
     <//>
   `;
 }
-
-// PostponedNote explains the postponed messages of a queue or a delayed exchange. The optional
-// url lists them.
-export const PostponedNote = ({count, url}) =>
-  count > 0 &&
-  html`
-    <p class="callout warning">
-      <b>${pluralize(count, 'message is', 'messages are')} postponed.</b> An alarm or a quota keeps ${count === 1
-        ? 'it from its'
-        : 'them from their'} destination. Postponed messages stay here, are not delivered, and move on when there is room.
-      ${url && html` <a href=${url}>View postponed messages</a>`}
-    </p>
-  `;

@@ -3,17 +3,16 @@
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {formatRelativeTime, formatTimeUntil, toSentence} from '../format.js';
-import {describeOutcome, isFailing, scheduleID, scheduleURL} from '../schedules.js';
+import {describeOutcome, scheduleID, scheduleURL} from '../schedules.js';
 import {Badge} from './badge.js';
+import {FindingBadges} from './findings.js';
 import {ZonedTime} from './next_runs.js';
 import {ScheduleActions} from './schedule_actions.js';
 import {Table} from './table.js';
 
 export const ScheduleBadges = ({schedule: s}) => html`
-  ${s.paused && html` <${Badge} tone="warning">paused<//>`}
-  ${isFailing(s) && html` <${Badge} tone="bad">failing<//>`}
-  ${s.overdue && html` <${Badge} tone="bad">overdue<//>`}
-  ${s.warnings?.length > 0 && html` <${Badge} tone="warning">check expression<//>`}
+  ${s.paused && html` <${Badge}>paused<//>`}
+  <${FindingBadges} findings=${s.findings} />
 `;
 
 // Destination links to the queue if the schedule publishes to the default exchange.

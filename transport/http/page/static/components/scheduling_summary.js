@@ -70,19 +70,3 @@ export function SchedulingRows({queue: q}) {
     ['Limits for the queue', describeLimits(s, '')],
   ].map(([name, text]) => text && html`<div key=${name}><dt>${name}</dt><dd>${text}</dd></div>`);
 }
-
-// UnusedSettings warns of the settings that lack another one to have an effect.
-export function UnusedSettings({queue: q}) {
-  const names = q.unused_settings ?? [];
-  if (names.length === 0) return null;
-  const lacksKeys = !q.scheduling?.['key-from'] && names.some(name => name.startsWith('key-'));
-  const lacksRate = !lacksKeys || names.includes('burst');
-  return html`
-    <p class="callout warning">
-      <b>${formatList(names)} ${names.length === 1 ? 'has' : 'have'} no effect.</b>
-      ${lacksKeys &&
-      html` This queue has no keys. Set <code>key-from</code> in the policy, for example to <code>header:customer</code>.`}
-      ${lacksRate && ' A burst needs a rate.'}
-    </p>
-  `;
-}

@@ -3,6 +3,7 @@
 import {html, useState} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {path, request} from '../api.js';
+import {labelQuery, useFindings} from '../findings.js';
 import {usePermissions} from '../permissions.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {toAPITime} from '../streams.js';
@@ -10,20 +11,22 @@ import {formatCount, formatRelativeTime, pluralize} from '../format.js';
 import {Badge} from './badge.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {ErrorMessage} from './error_message.js';
+import {FindingBadges} from './findings.js';
 import {notify} from './notice.js';
 import {ClientLink, useClientNames} from './queue_consumers.js';
 import {Table} from './table.js';
 
 const offsetURL = (vhost, stream, o) => path`streams/${vhost}/${stream}/offsets/${o.name}`;
 
-const nameColumns = (vhost, stream) => [
+const nameColumns = (vhost, stream, findings) => [
   {
     name: 'Name',
     kind: 'subject',
     cell: o => html`
       <b><bdi>${o.name}</bdi></b>
-      ${!o.consumers && html` <${Badge} tone=${o.lag ? 'warning' : ''}>not connected<//>`}
-      ${o.missed > 0 && html` <${Badge} tone="bad">${formatCount(o.missed)} missed<//>`}
+      <${FindingBadges} findings=${findings?.filter(f => f.part === o.name)} />
+      ${!o.consumers && html` <${Badge}>not connected<//>`}
+      ${o.missed > 0 && html` <${Badge}>${formatCount(o.missed)} missed<//>`}
     `,
   },
   {
@@ -73,6 +76,7 @@ const consumerColumns = clients => [
 
 export function StreamConsumers({vhost, queue, details}) {
   const {data, error} = usePolling(path`streams/${vhost}/${queue}/offsets`);
+  const findings = useFindings({kind: 'stream', vhost, name: queue, ...labelQuery}).data?.items;
   const clients = useClientNames(vhost);
   const can = usePermissions(vhost);
   const actions = can('configure', queue) ? actionColumns(vhost, queue) : [];
@@ -83,7 +87,7 @@ export function StreamConsumers({vhost, queue, details}) {
     html`
       <${Table}
         caption="Consumer names"
-        columns=${[...nameColumns(vhost, queue), ...actions]}
+        columns=${[...nameColumns(vhost, queue, findings), ...actions]}
         rows=${data}
         id=${o => o.name}
         empty="No offsets are stored. A consumer stores its offset if it has the argument x-stream-consumer-name."

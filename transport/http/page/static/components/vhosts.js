@@ -7,6 +7,7 @@ import {hasTag} from '../session.js';
 import {formatCount, formatRate} from '../format.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {describeLimits, openLimitsDialog, vhostLimits} from './limits.js';
+import {ObjectFindings} from './findings.js';
 import {notify} from './notice.js';
 import {Quotas} from './quotas.js';
 import {describeDefaults, openRetryDefaultsDialog} from './retry_defaults.js';
@@ -90,6 +91,7 @@ export function VHosts() {
       : []),
   ];
   return html`
+    <${ObjectFindings} kind="vhost" />
     <div class="head">
       <p class="lead">
         Each virtual host has its own queues, exchanges and permissions, isolated from those of the others.

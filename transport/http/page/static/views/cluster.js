@@ -1,18 +1,19 @@
-// This view shows the nodes with their roles and replication lag, and explains the cluster's
-// warnings.
+// This view shows the nodes with their roles and replication lag, and the findings about the
+// cluster and its nodes.
 
 import {html} from '../vendor/preact.js';
 import {request} from '../api.js';
 import {usePolling} from '../polling.js';
 import {Badge} from '../components/badge.js';
 import {confirm} from '../components/dialog.js';
+import {ObjectFindings} from '../components/findings.js';
 import {notify} from '../components/notice.js';
 import {Table} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {hasTag} from '../session.js';
 import {useTitle} from '../title.js';
-import {formatBytes, formatDuration, formatList, pluralize, toSentence} from '../format.js';
-import {describeTolerance, formatWarning} from './cluster_status.js';
+import {formatBytes, formatDuration, formatList, pluralize} from '../format.js';
+import {describeTolerance} from './cluster_status.js';
 
 export function Cluster() {
   const {data, error, refresh} = usePolling('cluster');
@@ -25,19 +26,8 @@ export function Cluster() {
     ${data &&
     html`<p class="lead">${data.leader && describeTolerance(data.quorum)} ${replicas(data)}</p>`}
     <${ErrorMessage} error=${error} />
-    ${data?.warnings.length > 0 &&
-    html`
-      <dl class="warnings">
-        ${data.warnings.map(
-          w => html`
-            <div key=${w.code + w.node} class="callout bad">
-              <dt>${formatWarning(w)}</dt>
-              <dd>${toSentence(w.means)} ${toSentence(w.do)}</dd>
-            </div>
-          `,
-        )}
-      </dl>
-    `}
+    <${ObjectFindings} kind="cluster" />
+    <${ObjectFindings} kind="node" />
     <${Table}
       caption="Nodes"
       columns=${columns(data, refresh)}

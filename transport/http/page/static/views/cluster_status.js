@@ -31,7 +31,7 @@ export function ClusterStatus() {
 function State({of: data, hideWarnings}) {
   if (data.warnings.length === 0)
     return html`<p class="cluster good"><a href="#/cluster">${healthySummary(data)}</a></p>`;
-  // The cluster view shows the warnings itself, with advice.
+  // The cluster view shows the warnings as findings, with advice.
   if (hideWarnings) return null;
   return html`
     <ul class="cluster bad">
@@ -53,5 +53,5 @@ export const describeTolerance = ({may_fail: n}) =>
     : 'The cluster cannot tolerate a node failure.';
 
 // formatWarning turns a warning into a sentence, without capitalizing a node's name.
-export const formatWarning = ({node, text}) =>
+const formatWarning = ({node, text}) =>
   node && text.startsWith(node) ? text + '.' : toSentence(text);

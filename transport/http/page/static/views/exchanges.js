@@ -13,7 +13,7 @@ import {openNewExchangeDialog} from '../components/new_exchange.js';
 import {notify} from '../components/notice.js';
 import {openPublishDialog} from '../components/publish.js';
 import {ExchangeBindings} from '../components/exchange_bindings.js';
-import {PostponedNote} from '../components/quotas.js';
+import {ObjectFindings} from '../components/findings.js';
 import {Pagination, Table} from '../components/table.js';
 import {Subscriptions, TopicARN} from '../components/topic.js';
 import {openTopicPublishDialog} from '../components/topic_publish.js';
@@ -153,7 +153,7 @@ export function Exchange({names: [vhost, name]}) {
           rateIn(x),
         )}/s in, ${formatRate(rateOut(x))}/s out. ${delayedNote && delayedNote + '.'}
       </p>
-      <${PostponedNote} count=${x.messages_postponed} />
+      <${ObjectFindings} kind="exchange" vhost=${vhost} name=${name} />
     `}
     ${isSNSTopic(x) && html`<${TopicARN} topic=${x} /><${Subscriptions} topic=${x} />`}
     ${x &&

@@ -1,11 +1,10 @@
-// This view shows one queue, with its diagnosis, its jobs by state, its history and its messages.
+// This view shows one queue, with its findings, its jobs by state, its history and its messages.
 
 import {html, useState} from '../vendor/preact.js';
 import {currentRoute, delayedPrefix, routeURL} from '../router.js';
 import {path} from '../api.js';
 import {usePolling} from '../polling.js';
-import {ackRate, deliverableCount, diagnoseBacklog, diagnoseFailures, isFailing, isParking, publishRate} from '../diagnosis.js';
-import {LastError} from '../components/attention.js';
+import {ackRate, deliverableCount, isParking, publishRate} from '../queue_fields.js';
 import {StateBadge} from '../components/badge.js';
 import {HistoryCharts} from '../components/charts.js';
 import {countsOf, JobCounts} from '../components/job_counts.js';
@@ -17,8 +16,6 @@ import {Keys} from '../components/queue_keys.js';
 import {QueuePage, useRedirect} from '../components/queue_page.js';
 import {Settings} from '../components/queue_settings.js';
 import {jobsURL, queueColumns} from '../components/queue_table.js';
-import {PostponedNote} from '../components/quotas.js';
-import {UnusedSettings} from '../components/scheduling_summary.js';
 import {formatCount, formatDuration, formatRate, pluralize, toSentence} from '../format.js';
 
 const MessagesTab = properties => html`
@@ -42,7 +39,7 @@ export function Queue({names: [vhost, name]}) {
   return html`
     <${QueuePage} section="queues" Actions=${QueueActions} ...${{vhost, name, queue, error, tabs}}>
       <p class="lead">${queue ? html`${describeQueue(queue)}<${LimitedNote} queue=${queue} />` : ' '}</p>
-      ${queue && html`<${Diagnoses} queue=${queue} /><${UnusedSettings} queue=${queue} />`}
+      ${queue?.reindexing && html`<${ReindexingNote} />`}
       <${JobCounts}
         label="Jobs by state"
         counts=${queue && countsOf(queue)}
@@ -75,7 +72,6 @@ const columns = [
   'tags',
   'keys',
   'scheduling',
-  'unused_settings',
 ].join();
 
 // describeQueue summarizes the state of a queue in a few sentences.
@@ -108,32 +104,11 @@ const LimitedNote = ({queue: q}) =>
     ${` hold back ${pluralize(q.messages_limited, 'message')}, regardless of the number of workers.`}
   `;
 
-function Diagnoses({queue: q}) {
-  const backlog = !isFailing(q) && diagnoseBacklog(q);
-  const failures = diagnoseFailures(q);
-  return html`
-    ${q.reindexing &&
-    html`
-      <p class="callout">
-        <b>The queue is reindexing, because its keys or limits have changed.</b> It accepts messages and acks, but delivers nothing until it has finished. A memory or disk alarm pauses the reindexing.
-      </p>
-    `}
-    <${PostponedNote} count=${q.messages_postponed} url=${jobsURL(q, 'postponed')} />
-    ${backlog &&
-    q.backlog_reason &&
-    html`
-      <p class="callout ${backlog.tone}">
-        <b><bdi>${toSentence(q.backlog_reason)}</bdi></b> ${backlog.advice}
-      </p>
-    `}
-    ${failures &&
-    html`
-      <p class="callout ${failures.tone}">
-        <b>Last error:</b> <${LastError} queue=${q} /><span class="note">${failures.advice}</span>
-      </p>
-    `}
-  `;
-}
+const ReindexingNote = () => html`
+  <p class="callout">
+    <b>The queue is reindexing, because its keys or limits have changed.</b> It accepts messages and acks, but delivers nothing until it has finished. A memory or disk alarm pauses the reindexing.
+  </p>
+`;
 
 // drainTime shows the estimated time until the queue has no ready messages.
 function drainTime(q) {

@@ -3,9 +3,10 @@
 import {html} from '../vendor/preact.js';
 import {currentRoute} from '../router.js';
 import {usePolling} from '../polling.js';
-import {CronWarnings} from '../components/cron_warnings.js';
+import {isProblem, labelQuery, useFindings} from '../findings.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {FieldList} from '../components/field_list.js';
+import {AllFindingsLink, ObjectFindings} from '../components/findings.js';
 import {NameFilter} from '../components/name_filter.js';
 import {NextRuns, ZonedTime} from '../components/next_runs.js';
 import {Payload} from '../components/payload.js';
@@ -15,10 +16,10 @@ import {openNewScheduleDialog} from '../components/schedule_dialog.js';
 import {Destination, LastRun, ScheduleBadges, ScheduleTable} from '../components/schedule_table.js';
 import {Pagination} from '../components/table.js';
 import {usePermissions} from '../permissions.js';
-import {describeOutcome, isFailing, needsAttention, schedulePath, summarizeSchedules} from '../schedules.js';
+import {scheduleID, schedulePath} from '../schedules.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
-import {formatCount, toSentence} from '../format.js';
+import {formatCount} from '../format.js';
 
 const pageSize = 50;
 
@@ -28,17 +29,18 @@ export function Schedules() {
   const {data, error} = usePolling('schedules');
   useTitle('Schedules');
   const can = usePermissions();
-  const problems = data && summarizeSchedules(data);
-  const page = data && pageOf(data, name, Number(query.get('page')) || 1);
+  const found = useFindings({kind: 'schedule', ...labelQuery});
+  const page = data && pageOf(withFindings(data, found.data?.items), name, Number(query.get('page')) || 1);
   return html`
     <div class="head">
       <h1>Schedules</h1>
       ${can('write') &&
       html`<button class="primary" onClick=${openNewScheduleDialog}>New schedule…</button>`}
     </div>
-    ${problems && html`<p class="callout bad"><b>${problems}</b></p>`}
+    ${found.data?.page_count > 1 &&
+    html`<${AllFindingsLink} count=${found.data.filtered_count} filter=${{kind: 'schedule'}} />`}
     <${NameFilter} name=${name} noun="schedules by name" />
-    <${ErrorMessage} error=${error} />
+    <${ErrorMessage} error=${error ?? found.error} />
     ${(data || !error) &&
     html`
       <${ScheduleTable}
@@ -52,12 +54,18 @@ export function Schedules() {
   `;
 }
 
+function withFindings(schedules, findings = []) {
+  const bySchedule = new Map(schedules.map(s => [scheduleID(s), {...s, findings: []}]));
+  for (const f of findings) bySchedule.get(scheduleID(f))?.findings.push(f);
+  return [...bySchedule.values()];
+}
+
 // pageOf returns one page of the matching schedules, in the form of the API's paged lists. The API
-// cannot put the failing ones first.
+// cannot put those with problems first.
 function pageOf(schedules, name, wanted) {
   const matching = schedules
     .filter(s => s.name.toLowerCase().includes(name.toLowerCase()))
-    .sort((a, b) => needsAttention(b) - needsAttention(a));
+    .sort((a, b) => b.findings.some(isProblem) - a.findings.some(isProblem));
   const count = Math.ceil(matching.length / pageSize);
   const page = Math.max(Math.min(wanted, count), 1);
   return {
@@ -85,30 +93,13 @@ export function Schedule({names: [vhost, name]}) {
     <${ErrorMessage} error=${error} />
     ${s &&
     html`
-      <${Problems} schedule=${s} />
+      <${ObjectFindings} kind="schedule" vhost=${vhost} name=${name} />
       <${Timing} schedule=${s} />
       <${RecentRuns} runs=${s.recent_runs} />
       <${ScheduledMessage} schedule=${s} />
     `}
   `;
 }
-
-const Problems = ({schedule: s}) => html`
-  ${isFailing(s) &&
-  html`
-    <p class="callout bad">
-      <b>The last run failed. <bdi>${toSentence(s.last_run.reason)}</bdi></b>
-      ${' '}${describeOutcome(s.last_run).advice}
-    </p>
-  `}
-  ${s.overdue &&
-  html`
-    <p class="callout bad">
-      <b>A run is overdue.</b> Schedules wait while the cluster has no leader or a resource alarm blocks publishers. <a href="#/cluster">View the cluster</a>
-    </p>
-  `}
-  <${CronWarnings} warnings=${s.warnings} />
-`;
 
 const Timing = ({schedule: s}) => html`
   <h2>Runs</h2>

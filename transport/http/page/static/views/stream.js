@@ -4,7 +4,7 @@ import {html} from '../vendor/preact.js';
 import {currentRoute, routeURL} from '../router.js';
 import {path} from '../api.js';
 import {usePolling} from '../polling.js';
-import {ackRate, publishRate} from '../diagnosis.js';
+import {ackRate, publishRate} from '../queue_fields.js';
 import {describeRetention} from '../streams.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {MessageContent, shownBytes} from '../components/message_content.js';

@@ -1,0 +1,54 @@
+// This view lists all findings, page by page.
+
+import {html} from '../vendor/preact.js';
+import {currentRoute, updateQuery} from '../router.js';
+import {useFindings} from '../findings.js';
+import {ErrorMessage} from '../components/error_message.js';
+import {FindingList} from '../components/findings.js';
+import {Pagination} from '../components/table.js';
+import {useStore} from '../store.js';
+import {useTitle} from '../title.js';
+
+// These map the values of the API's parameters to the texts of their buttons.
+const severities = {'': 'Any severity', critical: 'Critical', warning: 'Warnings', info: 'Notes'};
+const kinds = {
+  '': 'Any object',
+  queue: 'Queues',
+  stream: 'Streams',
+  schedule: 'Schedules',
+  exchange: 'Exchanges',
+  vhost: 'Virtual hosts',
+  node: 'Nodes',
+  cluster: 'Cluster',
+};
+
+export function Findings() {
+  const {query} = useStore(currentRoute);
+  const {severity, kind, vhost, name, page = 1} = Object.fromEntries(query);
+  const {data, error} = useFindings({severity, kind, vhost, name, page, page_size: 50});
+  useTitle('Findings');
+  return html`
+    <p class="crumb"><a href="#/">← Overview</a></p>
+    <h1>Findings${name && html` about <bdi>${name}</bdi>`}</h1>
+    <div class="filter filters">
+      <${Choice} label="Severity" parameter="severity" texts=${severities} current=${severity} />
+      ${!name && html`<${Choice} label="Object" parameter="kind" texts=${kinds} current=${kind} />`}
+    </div>
+    <${ErrorMessage} error=${error} />
+    <${FindingList} findings=${data?.items} />
+    ${data?.items.length === 0 && !error && html`<p class="empty">There are no such findings.</p>`}
+    <${Pagination} list=${data} noun="findings" />
+  `;
+}
+
+const Choice = ({label, parameter, texts, current = ''}) => html`
+  <div class="choice" role="group" aria-label=${label}>
+    ${Object.entries(texts).map(
+      ([value, text]) => html`
+        <button aria-pressed=${value === current} onClick=${() => updateQuery({[parameter]: value, page: undefined})}>
+          ${text}
+        </button>
+      `,
+    )}
+  </div>
+`;

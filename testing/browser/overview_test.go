@@ -89,7 +89,7 @@ func TestOverviewDiagnosesIncidents(t *testing.T) {
 	_, err = channel.Consume("exports", "worker", false, false, false, false, nil)
 	p.must(err)
 
-	p.awaitText(".verdict.warning h1", "4 problems need attention. Failing (2), stuck consumers, paused.")
+	p.awaitText(".verdict.warning h1", "4 problems need attention. Failing (2), stuck consumers (exports) and paused (invoices).")
 	p.await("document.title === '4 problems – TriageMQ'")
 	p.awaitText(finding("failing", "emails"), "all jobs failing")
 	p.awaitText(finding("failing", "emails"), "smtp down")
@@ -169,7 +169,7 @@ func TestAllFindings(t *testing.T) {
 		"schedules": []fields{{"name": "nightly", "vhost": "/", "cron": leapDay, "routing_key": "nowhere"}},
 	})
 	p := openSignedIn(t, n)
-	p.awaitText(".verdict.warning h1", "52 problems need attention. No target, unused settings (51).")
+	p.awaitText(".verdict.warning h1", "52 problems need attention. No target (nightly) and unused settings (51).")
 	p.click(".more a", "View all 52 findings")
 	p.click(".pages button", "Next")
 	p.awaitText(finding("unused_settings", "q50/settings"), "key-rate")

@@ -67,7 +67,7 @@ func TestFailingSchedule(t *testing.T) {
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.await(fitsScreen)
 	p.navigate("")
-	p.awaitText(".verdict.warning h1", "1 problem needs attention. Failing.")
+	p.awaitText(".verdict.warning h1", "1 problem needs attention. Failing (invoices).")
 
 	p.click(".findings a", "invoices")
 	p.awaitText(".findings.own", "schedule invoices last ran")

@@ -13,7 +13,7 @@ func TestWording(t *testing.T) {
 	api(t, n, "PUT", "queues/%2F/invoices", fields{})
 	api(t, n, "POST", "queues/%2F/invoices/actions", fields{"action": "pause"})
 	p := openSignedIn(t, n)
-	p.awaitText(".verdict.warning h1", "2 problems need attention. All jobs failing, paused.")
+	p.awaitText(".verdict.warning h1", "2 problems need attention. All jobs failing (emails) and paused (invoices).")
 
 	p.navigate("queues")
 	p.awaitText("[aria-label=Queues] tr:has([href$=invoices]) .badge", "paused")

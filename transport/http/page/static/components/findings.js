@@ -64,11 +64,13 @@ function Finding({finding: f, onOwnPage}) {
       <div class="about">
         ${!onOwnPage &&
         html`
-          <a class="name" href=${place.url}><bdi>${name}</bdi></a>
-          ${f.kind !== 'vhost' && f.vhost && f.vhost !== '/' && html` <span class="muted">in ${f.vhost}</span>`}
+          <p>
+            <a class="name" href=${place.url}><bdi>${name}</bdi></a>
+            ${f.kind !== 'vhost' && f.vhost && f.vhost !== '/' && html` <span class="muted">in ${f.vhost}</span>`}
+          </p>
         `}
-        <${FindingBadges} findings=${[f]} />
-        <time class="note" datetime=${f.since} title="Since ${formatTime(f.since)}">
+        <${Badge} tone=${toneOf(f)}>${f.label}<//>
+        <time class="muted small" datetime=${f.since} title="Since ${formatTime(f.since)}">
           for ${formatDuration(seconds)}
         </time>
       </div>
@@ -81,7 +83,12 @@ function Finding({finding: f, onOwnPage}) {
       </div>
       ${f.actions.length > 0 &&
       html`
-        <button aria-expanded=${isOpen} aria-label="Next steps for ${name}: ${f.label}" onClick=${() => setOpen(!isOpen)}>
+        <button
+          class="quiet"
+          aria-expanded=${isOpen}
+          aria-label="Next steps for ${name}: ${f.label}"
+          onClick=${() => setOpen(!isOpen)}
+        >
           Next steps<${Icon} name="expand" />
         </button>
         <ul class="next-steps" hidden=${!isOpen}>${f.actions.map(a => html`<${Step} ...${a} />`)}</ul>

@@ -15,10 +15,11 @@ import {countFields, JobCounts} from '../components/job_counts.js';
 import {Onboarding} from '../components/onboarding.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
-import {formatCount, pluralize, toSentence} from '../format.js';
+import {formatCount, formatList, pluralize, toSentence} from '../format.js';
 
 const findingsShownMax = 25;
 const groupsShownMax = 8;
+const codesNamedMax = 4; // in the headline
 
 export const overviewRequests = [
   ['findings', {page: 1, page_size: findingsShownMax}],
@@ -81,24 +82,28 @@ function verdictOf(found, error, outage) {
   const critical = sumOf(problems.filter(c => c.severity === 'critical'));
   const title = pluralize(count, critical === count ? 'critical problem' : 'problem');
   const some = critical > 0 && critical < count ? `, ${formatCount(critical)} of them critical` : '';
+  // If the list leaves out findings, the headline is the only place that mentions their codes.
+  const named = found.page_count > 1 ? problems : problems.slice(0, codesNamedMax);
+  const others = named.length < problems.length ? [`${count - sumOf(named)} more`] : [];
   return {
     tone: toneOf(problems[0]),
     title: title + some,
     headline: `${title} ${count === 1 ? 'needs' : 'need'} attention${some}.`,
-    detail: toSentence(problems.map(c => describeCount(c, found.items)).join(', ')),
+    detail: toSentence(formatList([...named.map(c => describeCount(c, found.items)), ...others])),
   };
 }
 
-// describeCount returns a text such as "no consumers (3)". It uses the code if the findings with
-// that code have different labels, or are all on later pages.
+// describeCount returns a text such as "no consumers (3)" or "paused (emails)". It uses the code if
+// the findings with that code have different labels, or are all on later pages.
 function describeCount({code, severity, count}, findings) {
-  const labels = new Set(findings.filter(f => f.code === code && f.severity === severity).map(f => f.label));
-  const label = labels.size === 1 ? [...labels][0] : code.replaceAll('_', ' ');
-  return count > 1 ? `${label} (${formatCount(count)})` : label;
+  const [first, ...others] = findings.filter(f => f.code === code && f.severity === severity);
+  const label = first && others.every(f => f.label === first.label) ? first.label : code.replaceAll('_', ' ');
+  const which = count === 1 && first ? first.name : formatCount(count);
+  return which ? `${label} (${which})` : label;
 }
 
 // deadSummary must not claim that nothing has failed, because failed messages may have been
-// dropped. The verdict does not wait for it, because counting a million dead letters takes a second.
+// dropped. The verdict does not wait for it, because counting a million takes a second.
 function deadSummary(dead, {tone}) {
   if (!dead) return '';
   const n = sumOf(dead.groups);

@@ -150,11 +150,14 @@ var queueIncidents = []incident{
 		c := s.connect()
 		c.do(&command.Consume{Ref: c.ref(), Queue: q, Tag: "worker"})
 	}},
-	{name: "overload", codes: "slow", text: []string{"is growing", "2.0 per second arrive"}, set: func(s *scene, q string) {
-		s.declare(q)
-		s.feed(q, time.Second, "a", "a")
-		s.consume(q, 1, takes(2*time.Second))
-	}},
+	{
+		name: "overload", codes: "slow", text: []string{"is growing", "2.0 per second arrive"},
+		set: func(s *scene, q string) {
+			s.declare(q)
+			s.feed(q, time.Second, "a", "a")
+			s.consume(q, 1, takes(2*time.Second))
+		},
+	},
 	{name: "overload in batches", codes: "slow", set: func(s *scene, q string) {
 		s.declare(q)
 		s.feed(q, 20*time.Second, many(20, "a")...)
@@ -170,13 +173,17 @@ var queueIncidents = []incident{
 		s.feed(q, time.Second, "a")
 		s.consume(q, 1, takes(0))
 	}},
-	{name: "low concurrency", codes: "limit_too_low", text: []string{"limit concurrency 1"}, set: func(s *scene, q string) {
-		s.declare(q, "x-concurrency", 1)
-		s.feed(q, time.Second, "a")
-		s.consume(q, 5, takes(3*time.Second))
-	}},
 	{
-		name: "low rate of a key", codes: "limit_too_low", text: []string{"key-rate 1/5s", "key tenant-7"}, secret: "tenant-7",
+		name: "low concurrency", codes: "limit_too_low", text: []string{"limit concurrency 1"},
+		set: func(s *scene, q string) {
+			s.declare(q, "x-concurrency", 1)
+			s.feed(q, time.Second, "a")
+			s.consume(q, 5, takes(3*time.Second))
+		},
+	},
+	{
+		name: "low rate of a key", codes: "limit_too_low", text: []string{"key-rate 1/5s", "key tenant-7"},
+		secret: "tenant-7",
 		set: func(s *scene, q string) {
 			s.declare(q, "x-key-from", "header:key", "x-key-rate", "1/5s")
 			s.feed(q, time.Second, "tenant-7")
@@ -216,13 +223,17 @@ var queueIncidents = []incident{
 		s.publish(q, "bad")
 		s.consume(q, 1, failsOn("bad"))
 	}},
-	{name: "outage", codes: "failing", text: []string{"probably down", "state retrying"}, set: func(s *scene, q string) {
-		s.declare(q, backOff...)
-		s.feed(q, 5*time.Second, "bad")
-		s.consume(q, 1, failsOn("bad"))
-	}},
 	{
-		name: "dead letters", codes: "dead_letters", text: []string{"dead replay", "failure-is smtp down"}, secret: "smtp down",
+		name: "outage", codes: "failing", text: []string{"probably down", "state retrying"},
+		set: func(s *scene, q string) {
+			s.declare(q, backOff...)
+			s.feed(q, 5*time.Second, "bad")
+			s.consume(q, 1, failsOn("bad"))
+		},
+	},
+	{
+		name: "dead letters", codes: "dead_letters", text: []string{"dead replay", "failure-is smtp down"},
+		secret: "smtp down",
 		set: func(s *scene, q string) {
 			s.declare("set-aside")
 			s.declare(q, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "set-aside")
@@ -230,11 +241,14 @@ var queueIncidents = []incident{
 			s.consume(q, 1, func(c *client, d delivery) { c.fail(d, false) })
 		},
 	},
-	{name: "SQS worker that never deletes", codes: "never_deleted", text: []string{"no redrive policy"}, set: func(s *scene, q string) {
-		s.declare(q)
-		s.publish(q, many(8, "a")...)
-		s.receive(q, 30*time.Second, func(string) bool { return false })
-	}},
+	{
+		name: "SQS worker that never deletes", codes: "never_deleted", text: []string{"no redrive policy"},
+		set: func(s *scene, q string) {
+			s.declare(q)
+			s.publish(q, many(8, "a")...)
+			s.receive(q, 30*time.Second, func(string) bool { return false })
+		},
+	},
 	{
 		name: "SQS group behind a message that is never deleted", codes: "key_blocked never_deleted",
 		text: []string{"message group g1", "some messages"},
@@ -244,12 +258,15 @@ var queueIncidents = []incident{
 			s.receive(q, 20*time.Second, func(body string) bool { return body != "g1" })
 		},
 	},
-	{name: "SQS group behind a paused key", codes: "paused_keys", text: []string{"1 paused key: g1"}, secret: "g1", set: func(s *scene, q string) {
-		s.declare(q, ordered...)
-		s.setPolicy(q, "key-rules", fields("g1", fields("concurrency", 0)))
-		s.feed(q, 5*time.Second, "g1", "g2")
-		s.receive(q, 30*time.Second, func(string) bool { return true })
-	}},
+	{
+		name: "SQS group behind a paused key", codes: "paused_keys", text: []string{"1 paused key: g1"}, secret: "g1",
+		set: func(s *scene, q string) {
+			s.declare(q, ordered...)
+			s.setPolicy(q, "key-rules", fields("g1", fields("concurrency", 0)))
+			s.feed(q, 5*time.Second, "g1", "g2")
+			s.receive(q, 30*time.Second, func(string) bool { return true })
+		},
+	},
 	{name: "paused", codes: "paused", text: []string{"queue resume"}, set: func(s *scene, q string) {
 		s.declare(q)
 		s.admin.do(&command.PauseQueue{Ref: s.admin.ref(), Name: q})
@@ -308,23 +325,35 @@ var otherIncidents = []incident{
 		s.publish(q, many(3000, "a")...)
 		s.read(q, 20)
 	}},
-	{name: "stalled reader", codes: "stream_stalled", text: []string{"at offset 0"}, secret: "name reader", set: func(s *scene, q string) {
-		s.declareStream(q, "x-max-age", "7D")
-	}},
-	{name: "slow reader", codes: "stream_behind", text: []string{"5.0 per second arrive"}, set: func(s *scene, q string) {
-		s.declareStream(q, "x-max-age", "7D")
-		s.read(q, 1)
-	}},
-	{name: "reader near max-age", codes: "stream_at_risk stream_stalled", text: []string{"in about 2"}, set: func(s *scene, q string) {
-		s.declareStream(q, "x-max-age", "28m")
-	}},
+	{
+		name: "stalled reader", codes: "stream_stalled", text: []string{"at offset 0"}, secret: "name reader",
+		set: func(s *scene, q string) {
+			s.declareStream(q, "x-max-age", "7D")
+		},
+	},
+	{
+		name: "slow reader", codes: "stream_behind", text: []string{"5.0 per second arrive"},
+		set: func(s *scene, q string) {
+			s.declareStream(q, "x-max-age", "7D")
+			s.read(q, 1)
+		},
+	},
+	{
+		name: "reader near max-age", codes: "stream_at_risk stream_stalled", text: []string{"in about 2"},
+		set: func(s *scene, q string) {
+			s.declareStream(q, "x-max-age", "28m")
+		},
+	},
 	{name: "slow reader near the size limit", codes: "stream_at_risk stream_behind", set: func(s *scene, q string) {
 		s.declareStream(q, "x-max-length-bytes", 500_000)
 		s.read(q, 1)
 	}},
-	{name: "overtaken reader", codes: "stream_missed stream_stalled", text: []string{"has missed"}, set: func(s *scene, q string) {
-		s.declareStream(q, "x-max-age", "20s")
-	}},
+	{
+		name: "overtaken reader", codes: "stream_missed stream_stalled", text: []string{"has missed"},
+		set: func(s *scene, q string) {
+			s.declareStream(q, "x-max-age", "20s")
+		},
+	},
 	{name: "no retention", codes: "stream_unbounded?", set: func(s *scene, q string) {
 		s.declareStream(q)
 		s.read(q, 10)
@@ -333,9 +362,12 @@ var otherIncidents = []incident{
 		s.declare("nightly")
 		s.schedule(q, "", "nightly")
 	}},
-	{name: "schedule without a queue", codes: "schedule_no_target", text: []string{"no queue 'missing'"}, set: func(s *scene, q string) {
-		s.schedule(q, "", "missing")
-	}},
+	{
+		name: "schedule without a queue", codes: "schedule_no_target", text: []string{"no queue 'missing'"},
+		set: func(s *scene, q string) {
+			s.schedule(q, "", "missing")
+		},
+	},
 	{name: "schedule without a binding", codes: "schedule_no_target", set: func(s *scene, q string) {
 		s.schedule(q, "amq.direct", "missing")
 	}},
@@ -373,7 +405,8 @@ func watchIncidents(s *scene, incidents []incident) {
 		for _, c := range incidents {
 			got := codesAbout(list, c.name)
 			if got != c.codes && (c.codes == "" || elapsed >= settled) && !failed[c.name] {
-				s.Errorf("%s: after %v the codes are %q, want %q\n%s", c.name, elapsed, got, c.codes, textAbout(list, c.name, true))
+				s.Errorf("%s: after %v the codes are %q, want %q\n%s",
+					c.name, elapsed, got, c.codes, textAbout(list, c.name, true))
 				failed[c.name] = true
 			}
 		}

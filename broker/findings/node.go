@@ -117,7 +117,8 @@ func checkCertificate(r *round, node string, c broker.Certificate) {
 		if len(expiring) == 0 && file.Error == "" {
 			continue
 		}
-		f := &Finding{Code: Certificate, Severity: Warning, Object: nodeObject(node), Part: c.Protocol, Label: "certificate"}
+		f := &Finding{Code: Certificate, Severity: Warning, Object: nodeObject(node), Part: c.Protocol}
+		f.Label = "certificate"
 		problem, end := "cannot be read: "+file.Error, time.Time{}
 		if len(expiring) > 0 {
 			end = slices.MinFunc(expiring, time.Time.Compare)

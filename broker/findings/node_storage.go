@@ -52,7 +52,8 @@ func (e *nodeExaminer) diskGrowth(disk *trend) (_ change, steady bool) {
 }
 
 func addDiskFilling(r *round, node string, room int64, left time.Duration) {
-	f := &Finding{Code: DiskFilling, Severity: Warning, Object: nodeObject(node), Label: "disk filling", MonitorsOnly: true}
+	f := &Finding{Code: DiskFilling, Severity: Warning, Object: nodeObject(node), Label: "disk filling"}
+	f.MonitorsOnly = true
 	r.add(f, func(d *Description) {
 		d.summarize("at the current rate, node %s will raise a disk alarm in about %s (%s left)",
 			node, phrase.Duration(left), phrase.Size(room))

@@ -163,7 +163,8 @@ func (s *scene) operate(build func(ref command.Ref) command.Command) {
 
 func (s *scene) setPolicy(queue string, definition ...any) {
 	s.operate(func(ref command.Ref) command.Command {
-		return &command.PutPolicy{Ref: ref, VHost: "/", Name: queue, Pattern: "^" + queue + "$", Definition: table(definition...)}
+		pattern := "^" + queue + "$"
+		return &command.PutPolicy{Ref: ref, VHost: "/", Name: queue, Pattern: pattern, Definition: table(definition...)}
 	})
 }
 
@@ -243,7 +244,8 @@ func (s *scene) receive(queue string, visibility time.Duration, handle func(body
 
 // moveReader stores the offset of the consumer name "reader".
 func (s *scene) moveReader(stream string, offset int) {
-	s.admin.do(&command.ResetOffset{Ref: s.admin.ref(), Queue: stream, Name: "reader", Offset: uint64(offset), Create: true})
+	ref := s.admin.ref()
+	s.admin.do(&command.ResetOffset{Ref: ref, Queue: stream, Name: "reader", Offset: uint64(offset), Create: true})
 }
 
 // codesAbout returns the sorted codes of the findings about the objects with a name. A note has a

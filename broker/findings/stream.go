@@ -100,8 +100,9 @@ func (c *readerCase) examine() {
 	stalled := c.age(waitingMillis) >= patience(2*c.lateAfter, c.memory.longestStep)
 
 	behind := timeToCover(float64(c.Lag), c.memory.lag.over(backlogHorizon).arrivals())
-	flow, overloaded := c.memory.lag.backlogChange(behind, c.had(c.object, c.Name, StreamBehind))
-	fallsBehind := overloaded && behind >= c.lateAfter && (flow.departures() > 0 || c.had(c.object, c.Name, StreamBehind))
+	wasBehind := c.had(c.object, c.Name, StreamBehind)
+	flow, overloaded := c.memory.lag.backlogChange(behind, wasBehind)
+	fallsBehind := overloaded && behind >= c.lateAfter && (flow.departures() > 0 || wasBehind)
 	switch {
 	case stalled:
 		c.addStalled(waitingMillis)

@@ -24,18 +24,22 @@ func startWithFindings(t *testing.T) *Server {
 
 func TestFindings(t *testing.T) {
 	startWithFindings(t).runSteps(t, []step{
-		{"GET", "findings?columns=code,severity,vhost,name", "", 200, `[{"code":"paused","severity":"warning","vhost":"/","name":"-on hold"},` +
+		{"GET", "findings?columns=code,severity,vhost,name", "", 200, `[` +
+			`{"code":"paused","severity":"warning","vhost":"/","name":"-on hold"},` +
 			`{"code":"dead_letters","severity":"warning","vhost":"/","name":"jobs"},` +
 			`{"code":"paused","severity":"warning","vhost":"other","name":"hidden"}]`},
-		{"GET", "findings/other", "", 200, `"actions":[{"text":"resume the queue","command":"triagemq queue resume hidden --vhost other"}]}]`},
+		{"GET", "findings/other", "", 200,
+			`"actions":[{"text":"resume the queue","command":"triagemq queue resume hidden --vhost other"}]}]`},
 		{"GET", "findings/%2F?kind=queue&name=-on%20hold", "", 200, `"command":"triagemq queue resume -- '-on hold'"}]}]`},
 		{"GET", "findings?severity=critical", "", 200, `[]`},
 		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"hidden"}]`},
-		{"GET", "findings?page=1&page_size=1", "", 200, `"counts":[{"code":"paused","severity":"warning","count":2},{"code":"dead_letters",`},
+		{"GET", "findings?page=1&page_size=1", "", 200,
+			`"counts":[{"code":"paused","severity":"warning","count":2},{"code":"dead_letters",`},
 		{"GET", "findings?severity=bad", "", 400, "severity"},
 		{"GET", "findings?sevrity=info", "", 400, "sevrity"},
 		{"GET", "findings/missing", "", 404, ""},
-		{"GET", "queues/other?columns=findings", "", 200, `[{"findings":[{"code":"paused","severity":"warning","label":"paused"}]}]`},
+		{"GET", "queues/other?columns=findings", "", 200,
+			`[{"findings":[{"code":"paused","severity":"warning","label":"paused"}]}]`},
 		{"POST", "queues/other/hidden/actions", `{"action":"resume"}`, 204, ""},
 		{"GET", "findings/other", "", 200, `[]`},
 	})
@@ -45,7 +49,8 @@ func TestFindingsOfOtherUsersAreHidden(t *testing.T) {
 	s := startWithFindings(t)
 	s.runSteps(t, []step{
 		{"PUT", "vhost-limits/other/max-messages", `{"value":1000000000000000}`, 204, ""},
-		{"PUT", "queues/%2F/keyed", `{"arguments":{"x-key-from":"routing-key","x-key-rules":{"keyed":{"concurrency":0}}}}`, 201, ""},
+		{"PUT", "queues/%2F/keyed",
+			`{"arguments":{"x-key-from":"routing-key","x-key-rules":{"keyed":{"concurrency":0}}}}`, 201, ""},
 		{"POST", "exchanges/%2F/amq.default/publish", publishBody("keyed", "{}", "job", "string"), 200, ""},
 		{"GET", "findings", "", 200, `1 paused key: keyed`},
 	})

@@ -97,7 +97,10 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		},
 		{
 			Name: "redelivery-unmarked", About: "messages requeued from a lost node are delivered without the redelivered flag",
-			Bug:   []Edit{{"fsm/store/queue.go", "\tr.redelivered = true\n", "\tr.redelivered = r.redelivered || cause != ReturnNode\n"}},
+			Bug: []Edit{{
+				"fsm/store/queue.go", "\tr.redelivered = true\n",
+				"\tr.redelivered = r.redelivered || cause != ReturnNode && cause != ReturnNodeCounted\n",
+			}},
 			Trial: Trial{Workloads: []string{"queue"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"order"}},
 		},
 		{

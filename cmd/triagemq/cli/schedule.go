@@ -162,7 +162,8 @@ func printRecentRuns(in *Invocation, runs []scheduleRun) {
 	for _, run := range runs {
 		t.Row(run.At.Format(runTimeLayout), run.trigger(), run.result())
 	}
-	output.Println(in.Stdout, "\nRecent runs:")
+	output.Println(in.Stdout)
+	output.Println(in.Stdout, "Recent runs:")
 	t.Print(in.Stdout)
 }
 

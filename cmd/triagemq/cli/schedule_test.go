@@ -32,7 +32,7 @@ func TestScheduleCommands(t *testing.T) {
 		step{"schedule add s --cron @yearly --queue gone", exit.OK, `Warning: The queue "gone" does not exist`},
 		step{"schedule show s", exit.OK, "Zone UTC Destination queue gone Body - Owner"},
 		step{"schedule run s", exit.Refused, "was not published"},
-		step{"schedule show s", exit.OK, "Recent runs: TIME TRIGGER OUTCOME"},
+		step{"schedule show s", exit.OK, " missed Recent runs: TIME TRIGGER OUTCOME"},
 		step{"schedule show s", exit.OK, "+00:00 manual failed: no queue 'gone'"},
 		step{"schedule show s", exit.OK, "+00:00 manual published"},
 		step{"schedule resume s", exit.OK, ""},

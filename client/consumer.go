@@ -31,6 +31,11 @@ type ConsumerConfig struct {
 	// The maximum is 65,535.
 	Prefetch int
 
+	// Limit, if it is not 0, makes [Consumer.Run] return nil once the handler has succeeded for
+	// this many messages. TriageMQ then delivers no message beyond them, whatever Prefetch and
+	// Concurrency are. Other brokers may, and requeue it. Limit cannot be used with Transactional.
+	Limit int
+
 	// Timeout limits each call of the handler by canceling its context. The default is 25 minutes.
 	Timeout time.Duration
 
@@ -98,6 +103,8 @@ func (c ConsumerConfig) resolve() (ConsumerConfig, error) {
 		return c, errors.New("client: set exactly one of ConsumerConfig.Queue and ConsumerConfig.Subscribe")
 	case c.Concurrency < 1 || c.Prefetch < 1 || c.Prefetch > prefetchMax || c.Timeout < 0 || c.Drain < 0:
 		return c, fmt.Errorf("client: invalid ConsumerConfig: Concurrency must be positive, Prefetch must be between 1 and %d, and Timeout and Drain must not be negative", prefetchMax)
+	case c.Limit < 0 || c.Limit > 0 && c.Transactional:
+		return c, errors.New("client: ConsumerConfig.Limit must not be negative, and cannot be used with Transactional")
 	case c.TimeoutFromProgress && c.NoRenewal:
 		return c, errors.New("client: ConsumerConfig.TimeoutFromProgress cannot be used with NoRenewal, because the broker would still time out")
 	case c.Exclusive && len(c.Subscribe) > 0:
@@ -157,11 +164,16 @@ func (c *Client) Consume(ctx context.Context, queue string, handle Handler) erro
 // After an Exclusive consumer reconnects, it waits until the queue is free, because the broker can
 // take some time to notice that the old connection is gone.
 func (c *Consumer) Run(ctx context.Context, handle Handler) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	pool, finish, err := c.client.startRun(ctx, c.conf, handle)
 	if err != nil {
 		return err
 	}
 	defer finish()
+	if c.conf.Limit > 0 {
+		pool.limit = &messageLimit{stop: stop, remaining: c.conf.Limit}
+	}
 	ctx = pool.runCtx
 	consumedBefore := false
 	for failures := 0; ; {
@@ -265,7 +277,8 @@ func (cc *consumeChannel) startConsuming(ctx context.Context, h Headers) error {
 			return err
 		}
 	}
-	if err := cc.ch.Call(ctx, &wire.BasicQos{PrefetchCount: uint16(conf.Prefetch)}, &wire.BasicQosOk{}); err != nil {
+	prefetch := cc.pool.limit.prefetch(conf.Prefetch)
+	if err := cc.ch.Call(ctx, &wire.BasicQos{PrefetchCount: uint16(prefetch)}, &wire.BasicQosOk{}); err != nil {
 		return err
 	}
 	arguments, err := h.table()

@@ -35,6 +35,7 @@ type consumeChannel struct {
 	renews           bool       // the broker supports renewals, and they are not turned off
 	ended            chan error // capacity 2, for Cancelled and Ended
 	jobs             runningJobs
+	stopOnce         sync.Once // for stopDeliveries
 
 	ctx    context.Context // parent of the handlers' contexts; ends with the channel
 	cancel context.CancelCauseFunc
@@ -107,12 +108,7 @@ func (cc *consumeChannel) rebind(ctx context.Context) {
 // drain cancels the consumer, waits for the running handlers and closes the channel. The broker
 // then requeues the messages that no handler has started, without counting a failure.
 func (cc *consumeChannel) drain(ctx context.Context) {
-	closeCtx, cancel := context.WithTimeout(ctx, closeTimeout)
-	defer cancel()
-	cc.sendRenewal(cc.jobs.beginDrain(time.Now()))
-	// An error means that the channel has ended or the connection is unresponsive, so it is
-	// ignored.
-	_ = cc.ch.Call(closeCtx, &wire.BasicCancel{ConsumerTag: consumerTag}, &wire.BasicCancelOk{})
+	cc.stopDeliveries()
 	for _, nack := range cc.stopRetries() {
 		cc.sendSettlement(nack)
 	}
@@ -120,9 +116,21 @@ func (cc *consumeChannel) drain(ctx context.Context) {
 	defer drainTimer.Stop()
 	cc.pool.stopAndWait()
 	cc.retryTimers.Wait()
-	closeCtx, cancel = context.WithTimeout(ctx, closeTimeout)
+	closeCtx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	_ = cc.ch.Close(closeCtx) // ignored for the same reason
+	_ = cc.ch.Close(closeCtx) // fails only if the channel has ended or the broker is unresponsive
+}
+
+// stopDeliveries cancels the consumer. Concurrent calls wait until the first has returned.
+func (cc *consumeChannel) stopDeliveries() {
+	cc.stopOnce.Do(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(cc.ctx), closeTimeout)
+		defer cancel()
+		cc.sendRenewal(cc.jobs.beginDrain(time.Now()))
+		// An error means that the channel has ended or the connection is unresponsive, so it is
+		// ignored.
+		_ = cc.ch.Call(ctx, &wire.BasicCancel{ConsumerTag: consumerTag}, &wire.BasicCancelOk{})
+	})
 }
 
 // stopRetries stops the retry timers, prevents new ones, and returns the nacks that have not been
@@ -186,6 +194,9 @@ func (cc *consumeChannel) settle(d *Delivery, outcome error) {
 	// The broker has requeued the message, or will when the channel closes.
 	case cc.ctx.Err() != nil && (outcome != nil || !errors.Is(context.Cause(cc.ctx), errDrainTimeout)):
 		cc.pool.log.Debug("client: handler finished after its message was requeued", "queue", cc.queue, "id", d.ID, "cause", context.Cause(cc.ctx), "error", outcome)
+	case outcome == nil && cc.pool.limit != nil:
+		cc.pool.failures.remove(d)
+		cc.pool.limit.ack(cc, d)
 	case outcome == nil:
 		cc.pool.failures.remove(d)
 		if refused := cc.sendSettlement(&wire.BasicAck{DeliveryTag: d.tag}, d.txMessages...); refused != nil {
@@ -214,20 +225,39 @@ func (cc *consumeChannel) retry(d *Delivery, v *dispositionError, reason error) 
 	case queueHasBackoff:
 		pause = 0
 	}
-	logMessage := "client: handler failed" // the queue's delivery limit may be unknown
-	if limit := q.deliveryLimit(); declared && (limit < 0 || int64(d.Failures) < limit) {
-		logMessage = "client: handler failed, message will be retried"
-	} else if declared {
-		logMessage = "client: handler failed, message exceeded the delivery limit"
-	}
-	cc.pool.log.Warn(logMessage, "queue", cc.queue, "id", d.ID, "failures", d.Failures+1, "pause", pause, "error", reason)
 	// With ordered keys, the broker keeps the order and lets the other keys proceed.
 	brokerKeepsOrder := q.Keys != nil && q.Keys.Ordered
 	if cc.hasNackBecause && (queueHasBackoff || brokerKeepsOrder || cc.pool.conf.Prefetch > 1) {
+		cc.logFailure(d, min(pause, delayMax), reason)
 		cc.sendSettlement(cc.newNack(d.tag, true, pause, reason))
 		return
 	}
-	cc.nackAfter(d.tag, pause, cc.newNack(d.tag, true, 0, reason))
+	nack := cc.newNack(d.tag, true, 0, reason)
+	pause = cc.nackAfter(d.tag, pause, nack)
+	cc.logFailure(d, pause, reason)
+	if pause == 0 {
+		cc.sendSettlement(nack)
+	}
+}
+
+// logFailure logs a failed delivery. The pause is only a minimum, because the client does not know
+// the back-off that the broker has from a policy or from the retry defaults.
+func (cc *consumeChannel) logFailure(d *Delivery, pause time.Duration, reason error) {
+	q, declared := cc.client.declaredQueue(cc.queue)
+	limit := q.deliveryLimit()
+	message := "client: handler failed" // the queue's delivery limit may be unknown
+	switch {
+	case !declared:
+	case limit < 0 || int64(d.Failures) < limit:
+		message = "client: handler failed, message will be retried"
+	default:
+		message, pause = "client: handler failed, message exceeded the delivery limit", 0
+	}
+	attributes := []any{"queue", cc.queue, "id", d.ID, "failures", d.Failures + 1}
+	if pause > 0 {
+		attributes = append(attributes, "min_pause", pause.Truncate(time.Millisecond))
+	}
+	cc.pool.log.Warn(message, append(attributes, "error", reason)...)
 }
 
 // reasonBytesMax is the length of the failure reason that TriageMQ stores. An error can contain a
@@ -254,32 +284,37 @@ func (cc *consumeChannel) newNack(tag uint64, requeue bool, pause time.Duration,
 // Longer delays would starve other messages, and a zero delay would take a burst of failures to the
 // delivery limit almost immediately. The delay never exceeds Retry.Max, so that the broker's
 // consumer timeout does not expire.
-func (cc *consumeChannel) nackAfter(tag uint64, pause time.Duration, nack wire.Method) {
+//
+// It returns the delay. If that is 0, the caller must send the nack.
+func (cc *consumeChannel) nackAfter(tag uint64, pause time.Duration, nack wire.Method) time.Duration {
 	pause = min(pause, cc.pool.conf.Retry.Max)
 	cc.mu.Lock()
+	defer cc.mu.Unlock()
 	if len(cc.retries) >= max(cc.pool.conf.Prefetch/2, 1) {
 		pause = min(pause, cc.pool.conf.Retry.Min)
 	}
-	if pause > 0 && cc.retries != nil {
-		cc.retryTimers.Add(1)
-		cc.retries[tag] = pendingRetry{nack: nack, timer: time.AfterFunc(pause, func() {
-			defer cc.retryTimers.Done()
-			cc.mu.Lock()
-			delete(cc.retries, tag)
-			cc.mu.Unlock()
-			cc.sendSettlement(nack)
-		})}
-		cc.mu.Unlock()
-		return
+	if pause <= 0 || cc.retries == nil {
+		return 0
 	}
-	cc.mu.Unlock()
-	cc.sendSettlement(nack)
+	cc.retryTimers.Add(1)
+	cc.retries[tag] = pendingRetry{nack: nack, timer: time.AfterFunc(pause, func() {
+		defer cc.retryTimers.Done()
+		cc.mu.Lock()
+		delete(cc.retries, tag)
+		cc.mu.Unlock()
+		cc.sendSettlement(nack)
+	})}
+	return pause
 }
 
 // sendSettlement sends an ack or nack. For a transactional consumer, it commits the settlement
 // together with the handler's messages. If those messages are refused, it returns the error, and
 // the delivery is still unacked.
 func (cc *consumeChannel) sendSettlement(settlement wire.Method, messages ...encodedMessage) (refused error) {
+	if cc.pool.runCtx.Err() != nil {
+		// Otherwise the broker would fill the free slot with a message that no handler takes.
+		cc.stopDeliveries()
+	}
 	if !cc.pool.conf.Transactional {
 		_ = cc.ch.Send(settlementFrames(settlement, messages)) // after an error, it is redelivered
 		return nil

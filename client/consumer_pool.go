@@ -20,6 +20,7 @@ type workerPool struct {
 	handle   Handler
 	workers  sync.WaitGroup
 	failures failureCounts
+	limit    *messageLimit // nil unless conf.Limit is set
 
 	mu      sync.Mutex  // guards the fields below
 	waiting []*Delivery // bounded by the prefetch limit of the open channel

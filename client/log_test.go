@@ -61,6 +61,13 @@ func TestLogsLastFailure(t *testing.T) {
 		if strings.Contains(line, "handler failed") {
 			willRetry = append(willRetry, strings.Contains(line, "will be retried"))
 		}
+		// The broker may wait longer than the client asks, and nothing waits after the last failure.
+		if strings.Contains(line, " pause=") {
+			t.Errorf("log line %q states a pause, want only a minimum", line)
+		}
+		if strings.Contains(line, " min_pause=") != strings.Contains(line, "will be retried") {
+			t.Errorf("log line %q: want min_pause if and only if the message is retried", line)
+		}
 	}
 	if len(willRetry) != 3 || !willRetry[0] || !willRetry[1] || willRetry[2] {
 		t.Errorf("failures logged as retried = %v, want [true true false]; log:\n%s", willRetry, log.String())

@@ -99,3 +99,28 @@ func TestExec(t *testing.T) {
 		t.Errorf("the next message is %s with %d failures, want message 1 with at least one failure", again.Body, again.Failures)
 	}
 }
+
+// TestConsumeTakesExactlyCount checks that the message after the last one was never delivered.
+func TestConsumeTakesExactlyCount(t *testing.T) {
+	b, c := brokerWith(t, "q")
+	publishNumbers(t, c, "q", 40)
+	taken := 0
+	for _, run := range []struct {
+		count int
+		flags string
+	}{{1, ""}, {5, ""}, {7, "--prefetch 3"}, {3, "--prefetch 1"}, {3, "--exec cat"}} {
+		args := strings.Fields(fmt.Sprintf("consume q --count %d %s", run.count, run.flags))
+		if code, stderr := runAt(t, b, nil, io.Discard, args...); code != exit.OK {
+			t.Fatalf("%q: exit code %d, stderr %q; want success", args, code, stderr)
+		}
+		taken += run.count
+		next := clienttest.Next(t, c, "q")
+		if string(next.Body) != fmt.Sprint(taken) {
+			t.Errorf("%q: the next message is %s, want %d", args, next.Body, taken)
+		}
+		if next.Redelivered {
+			t.Errorf("%q: the next message has already been delivered", args)
+		}
+		taken++
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -63,7 +64,7 @@ type Consumer struct {
 }
 
 // config returns the configuration of the underlying consumer. It handles one message at a time,
-// which preserves the queue's order and makes Count exact.
+// which preserves the queue's order.
 func (c *Consumer) config() client.ConsumerConfig {
 	conf := client.ConsumerConfig{Queue: c.Queue, Concurrency: 1, Prefetch: WritePrefetch, Timeout: writeTimeout, Drain: pipeDrain}
 	if c.Command != "" {
@@ -73,7 +74,8 @@ func (c *Consumer) config() client.ConsumerConfig {
 		conf.Prefetch = int(c.Prefetch)
 	}
 	if c.Count > 0 {
-		conf.Prefetch = min(conf.Prefetch, int(c.Count))
+		conf.Limit = int(min(c.Count, math.MaxInt))
+		conf.Prefetch = min(conf.Prefetch, conf.Limit)
 	}
 	return conf
 }
@@ -144,8 +146,10 @@ func (c *Consumer) handle(ctx context.Context, d *client.Delivery) error {
 	c.mu.Lock()
 	c.nextOffset = d.Offset + 1
 	c.mu.Unlock()
-	if c.handled++; c.handled == c.Count {
-		c.stop() // prevents another delivery from starting
+	c.handled++
+	if c.handled == c.Count {
+		// The client's Limit does not cover streams, or a message whose channel has been lost.
+		c.stop()
 	}
 	return nil
 }

@@ -47,6 +47,13 @@ var commandAliases = map[string][]string{
 	"triagemq parameter":     {"global-parameter", "global-parameters"},
 }
 
+// commandHints maps the singular of a noun that is not a top-level command to the commands that
+// manage such objects.
+var commandHints = map[string]string{
+	"topic":        `SNS topics are exchanges of type x-sns-topic. Run "triagemq exchange list" to list them`,
+	"subscription": `SNS subscriptions are bindings. Run "triagemq binding list" to list them`,
+}
+
 // flagAliases maps the name of a flag to its one-letter form. The -p is rabbitmqctl's.
 var flagAliases = map[string]string{"vhost": "p", "yes": "y"}
 

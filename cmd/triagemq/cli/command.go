@@ -190,6 +190,9 @@ func (in *Invocation) runGroup() error {
 		name, _, _ := strings.Cut(word, "=") // the value may be a password
 		return exit.UsageErrorf("flag %s must come after the command. Usage: %s COMMAND [flags]", name, in.Path)
 	}
+	if hint := commandHints[strings.TrimSuffix(word, "s")]; hint != "" && in.Path == in.root.Name() {
+		return exit.UsageErrorf("unknown command %q. %s", word, hint)
+	}
 	suggestion := didYouMean(in.Command.similarCommands(in.Args))
 	return exit.UsageErrorf("unknown command %q%s. Run \"%s help\" to list the commands", word, suggestion, in.Path)
 }

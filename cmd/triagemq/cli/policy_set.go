@@ -21,6 +21,7 @@ import (
 func policySetCommand(resource, noun string) Command {
 	article, applyTo := "a ", "all"
 	example := `triagemq policy set limits --pattern '^jobs\.' --apply-to queues --definition '{"max-length": 100000, "overflow": "reject-publish"}'
+triagemq policy set patient --pattern '^webhooks$' --min-delay 1m --max-delay 1h --delivery-limit 50
 triagemq policy set fair --pattern '^imports$' --key-from header:tenant --key-rate 10/1s --key-rule acme:weight=5,rate=50/1s
 triagemq policy set in-order --pattern '^accounts$' --key-from routing-key --key-ordered`
 	if resource == "operator-policies" {
@@ -32,7 +33,7 @@ triagemq policy set in-order --pattern '^accounts$' --key-from routing-key --key
 		Help: "Creates or replaces " + article + noun + ". Only one " + noun + " applies to a queue: the matching one with the highest " +
 			"priority or, if the priorities are equal, the first in alphabetical order. The command reports the others that " +
 			"this one displaces, and those that outrank it. If it replaces a definition, it reports the settings that " +
-			"the new one lacks. Use --dry-run to see that report first.\n\nThe flags for keys and limits add their settings to the definition. " + schedulingHelp,
+			"the new one lacks. Use --dry-run to see that report first.\n\nThe flags for retries, keys and limits add their settings to the definition. " + schedulingHelp,
 		Run: func(in *Invocation) error { return setPolicy(in, resource, noun, applyTo) },
 	}
 }
@@ -55,21 +56,25 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	cmd.fs.IntVar(&body.Priority, "priority", 0, "priority, a `number`; if several policies match, only the one with the highest priority applies")
 	jsonFlag(cmd.fs, &body.Definition, "definition", "policy definition as a JSON `object`, such as {\"message-ttl\": 60000}")
 	body.Definition = nil // to recognize an absent flag
-	scheduling := addSchedulingFlags(cmd.fs)
+	scheduling, retries := addSchedulingFlags(cmd.fs), addRetryFlags(cmd.fs, resource == "operator-policies")
 	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace, and the memory that its keys need; the definition is not validated")
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
 	}
 	if body.Definition == nil {
-		if len(scheduling) == 0 {
-			return exit.UsageErrorf("--definition JSON is missing; give it, or a flag for keys or limits such as --key-from")
+		if len(scheduling)+len(retries) == 0 {
+			return exit.UsageErrorf("--definition JSON is missing; give it, or a flag such as --delivery-limit or --key-from")
 		}
 		body.Definition = json.RawMessage("{}")
 	}
 	if body.Definition, err = scheduling.addTo(body.Definition, "definition", ""); err != nil {
 		return err
 	}
+	if body.Definition, err = retries.addTo(body.Definition, "definition", ""); err != nil {
+		return err
+	}
+	cmd.warnOfUnusedMaxDelay(vhost, retries)
 	if len(scheduling) > 0 {
 		if err := cmd.checkSchedulingSupport(); err != nil {
 			return err

@@ -32,8 +32,10 @@ func Queue() Command {
 			queueKeysCommand(),
 			{Name: "add", Args: "NAME [--type quorum] [flags]", Summary: "create a durable queue", Run: addQueue,
 				Help: "Creates a durable queue. Classic and quorum queues are replicated in the same way, but have different " +
-					"defaults. As in RabbitMQ, a client that also declares the queue must use the same type and arguments. A policy avoids that, and can be changed later.\n\n" + schedulingHelp,
+					"defaults. As in RabbitMQ, a client that also declares the queue must use the same type and arguments. A policy avoids that, and can be changed later.\n\n" +
+					retryFlagsHelp + "\n\n" + schedulingHelp,
 				Example: "triagemq queue add emails --type quorum\ntriagemq queue add emails --arguments '{\"x-message-ttl\": 60000, \"x-max-priority\": 9}'\n" +
+					"triagemq queue add invoices --min-delay 1m --max-delay 1h --delivery-limit 50\n" +
 					"triagemq queue add imports --key-from header:tenant --key-concurrency 2 --key-rule acme:weight=5,concurrency=10"},
 			{Name: "purge", Args: "QUEUE [flags]", Summary: "delete a queue's waiting messages", Run: purgeQueue,
 				Help: "Deletes the messages that wait in a queue, including those that wait for a retry. Unacked messages " +
@@ -60,7 +62,7 @@ func addQueue(in *Invocation) error {
 	addVHostFlag(cmd.fs, &vhost)
 	kind := cmd.fs.String("type", "", "queue `type`: classic, quorum or stream; by default the virtual host's default type")
 	jsonFlag(cmd.fs, &arguments, "arguments", "queue arguments as a JSON `object`, such as {\"x-message-ttl\": 60000}")
-	scheduling := addSchedulingFlags(cmd.fs)
+	scheduling, retries := addSchedulingFlags(cmd.fs), addRetryFlags(cmd.fs, false)
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
@@ -71,6 +73,10 @@ func addQueue(in *Invocation) error {
 	if arguments, err = scheduling.addTo(arguments, "arguments", "x-"); err != nil {
 		return err
 	}
+	if arguments, err = retries.addTo(arguments, "arguments", "x-"); err != nil {
+		return err
+	}
+	cmd.warnOfUnusedMaxDelay(vhost, retries)
 	if len(scheduling) > 0 {
 		if err := cmd.checkSchedulingSupport(); err != nil {
 			return err

@@ -66,28 +66,40 @@ func (d retryDefaults) number(key string) int64 {
 	return int64(n)
 }
 
+// These describe the flags that "retries enable" shares with "queue add" and "policy set".
+const (
+	minDelayUsage = "`duration` of the delay after the first failure, which each further failure adds again; " +
+		"0 turns the back-off off"
+	maxDelayUsage      = "`duration` of the longest delay; 0 means no maximum"
+	deliveryLimitUsage = "`number` of retries before a message becomes a dead letter; -1 means no limit"
+)
+
+// delaySetter returns the function that parses and stores the delay with the given key.
+func (d retryDefaults) delaySetter(key string) func(string) error {
+	return func(value string) error {
+		delay, err := time.ParseDuration(value)
+		if err != nil || delay < 0 || delay%time.Millisecond != 0 {
+			return errors.New("expected a duration in whole milliseconds, such as 500ms, 10s or 5m")
+		}
+		d[key] = float64(delay.Milliseconds())
+		return nil
+	}
+}
+
+func (d retryDefaults) setDeliveryLimit(value string) error {
+	n, err := strconv.ParseInt(value, 10, 32)
+	if err != nil || n < -1 {
+		return errors.New("expected a number of retries, or -1 for no limit")
+	}
+	d[keyDeliveryLimit] = float64(n)
+	return nil
+}
+
 // addFlags adds the flags that store their values in d.
 func (d retryDefaults) addFlags(fs *flag.FlagSet) {
-	delay := func(key string) func(string) error {
-		return func(value string) error {
-			delay, err := time.ParseDuration(value)
-			if err != nil || delay < 0 || delay%time.Millisecond != 0 {
-				return errors.New("expected a duration in whole milliseconds, such as 500ms, 10s or 5m")
-			}
-			d[key] = float64(delay.Milliseconds())
-			return nil
-		}
-	}
-	fs.Func("min-delay", "`duration` of the delay after the first failure, which each further failure adds again; 0 turns the back-off off (initially 10s)", delay(keyRetryMin))
-	fs.Func("max-delay", "`duration` of the longest delay; 0 means no maximum (initially 5m)", delay(keyRetryMax))
-	fs.Func("delivery-limit", "`number` of retries before a message becomes a dead letter; -1 means no limit (initially 20)", func(value string) error {
-		n, err := strconv.ParseInt(value, 10, 32)
-		if err != nil || n < -1 {
-			return errors.New("expected a number of retries, or -1 for no limit")
-		}
-		d[keyDeliveryLimit] = float64(n)
-		return nil
-	})
+	fs.Func("min-delay", minDelayUsage+" (initially 10s)", d.delaySetter(keyRetryMin))
+	fs.Func("max-delay", maxDelayUsage+" (initially 5m)", d.delaySetter(keyRetryMax))
+	fs.Func("delivery-limit", deliveryLimitUsage+" (initially 20)", d.setDeliveryLimit)
 	boolFlag(fs, "keep-rejected", "keep messages that are rejected without requeue; --keep-rejected=false drops them (initially true)", func(keep bool) {
 		d[keyKeepRejected] = keep
 	})

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"encoding/json"
+	"flag"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+)
+
+const retryFlagsHelp = "--min-delay, --max-delay and --delivery-limit override the retry defaults of the virtual " +
+	"host, which \"triagemq retries enable\" sets."
+
+// retryFlags holds the retry and dead-letter settings that a command line gives to a queue or a
+// policy, under their policy names.
+type retryFlags retryDefaults
+
+// addRetryFlags adds the flags for retries. An operator policy can set only the delivery limit.
+func addRetryFlags(fs *flag.FlagSet, operatorPolicy bool) retryFlags {
+	f := retryFlags{}
+	fs.Func("delivery-limit", deliveryLimitUsage, retryDefaults(f).setDeliveryLimit)
+	if operatorPolicy {
+		return f
+	}
+	fs.Func("min-delay", minDelayUsage, retryDefaults(f).delaySetter(keyRetryMin))
+	fs.Func("max-delay", maxDelayUsage, retryDefaults(f).delaySetter(keyRetryMax))
+	const exchangeUsage = "`exchange` that receives the dead letters; \"\" is the default exchange"
+	fs.Func("dead-letter-exchange", exchangeUsage, func(name string) error {
+		f["dead-letter-exchange"] = name
+		return nil
+	})
+	const keyUsage = "routing `key` for --dead-letter-exchange; by default that of the message"
+	nonEmptyFlag(fs, "dead-letter-routing-key", keyUsage, func(key string) { f["dead-letter-routing-key"] = key })
+	return f
+}
+
+// addTo returns the JSON object of the flag jsonFlagName with the settings added. Their names get
+// the given prefix. --min-delay also turns the back-off on or off, unless the object does.
+func (f retryFlags) addTo(object json.RawMessage, jsonFlagName, prefix string) (json.RawMessage, error) {
+	var given map[string]json.RawMessage
+	_ = json.Unmarshal(object, &given) // The flag has checked it.
+	least, most := retryDefaults(f).number(keyRetryMin), retryDefaults(f).number(keyRetryMax)
+	switch {
+	case most > 0 && most < least:
+		return nil, exit.UsageErrorf("--min-delay (%s) is longer than --max-delay (%s)",
+			formatMillis(least), formatMillis(most))
+	case f[keyRetryMin] == nil || given[prefix+keyRetryType] != nil:
+	case least == 0:
+		f[keyRetryType] = "disabled"
+		delete(f, keyRetryMin)
+	default:
+		f[keyRetryType] = "failed"
+	}
+	return schedulingFlags(f).addTo(object, jsonFlagName, prefix)
+}
+
+// warnOfUnusedMaxDelay warns if --max-delay was given without a back-off that it could limit. It
+// ignores errors, because the warning is only advice.
+func (cmd *apiCommand) warnOfUnusedMaxDelay(vhost string, f retryFlags) {
+	if f[keyRetryMax] == nil || f[keyRetryMin] != nil {
+		return
+	}
+	defaults, err := cmd.retryDefaults(vhost)
+	if err == nil && defaults.number(keyRetryMin) == 0 {
+		cmd.in.warn("--max-delay alone does not turn the back-off on, and the virtual host has none by default. " +
+			"Add --min-delay.")
+	}
+}

@@ -22,6 +22,13 @@ type AlarmDetail = alarm.Detail
 // CheckMemory decides which commands that affects.
 func (n *Node) MemoryShort() bool { return n.monitor.MemoryCritical() }
 
+// MemoryBelowWatermark returns how much more memory this node can use before it raises the memory
+// alarm. known is false if its memory cannot be measured.
+func (n *Node) MemoryBelowWatermark() (freeBytes int64, known bool) {
+	s := n.monitor.Last()
+	return max(s.WatermarkBytes-s.Memory.OwnBytes, 0), s.WatermarkBytes > 0 && s.Memory.OwnBytes >= 0
+}
+
 // propagateAlarms sends changed alarms immediately: a follower's to the leader, and the leader's to
 // all nodes. Heartbeats carry the same information, but bulk publishers on other nodes would
 // continue for up to two heartbeat intervals.

@@ -181,6 +181,11 @@ func countOf(n int) uint32 { return uint32(min(n, math.MaxUint32)) }
 
 func (s *State) addQueue(q *queue) {
 	q.serial = s.nextSerial()
+	s.insertQueue(q)
+}
+
+// insertQueue adds an empty queue that already has its serial.
+func (s *State) insertQueue(q *queue) {
 	s.addGeneration(q, q.serial)
 	q.vhost.queues[q.name] = q
 	s.targets[route.Dest(q.serial)] = target{queue: q}

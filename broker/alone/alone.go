@@ -15,7 +15,10 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // Node is a broker node that forms a cluster by itself.
@@ -32,14 +35,48 @@ func Start(ctx context.Context, cfg broker.Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	return start(ctx, b, cfg, 0, func() { b.Lead(ctx, 1) })
+}
+
+// StartCopy starts a node whose state is the outline of another node's state. The copy runs none of
+// a leader's tasks, so it changes only through the commands that it is given: its clock and feature
+// level stay as they are, and its schedules do not run. It raises no alarms.
+func StartCopy(ctx context.Context, outline *fsm.Outline) (*Node, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	cfg := broker.Default()
+	cfg.Name, cfg.HashIterations, cfg.DiskFreeLowBytes = copyName, 1, 0
+	cfg.ReadMemory = func() memory.Usage { return memory.Usage{LimitBytes: 1 << 50} }
+	cfg.Fatal = fail // The default would end the process of the original node.
+	b, err := broker.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	var snapshot bytes.Buffer
+	if _, err = outline.WriteTo(&snapshot); err == nil {
+		err = b.Restore(&snapshot, datafile.Folder{}, false)
+	}
+	if err != nil {
+		b.Close()
+		return nil, err
+	}
+	return start(ctx, b, cfg, outline.Index(), func() {})
+}
+
+// copyName is the node name of a copy. It has a space, which the name of a real node cannot have.
+const copyName = "dry run"
+
+// start runs a node whose state reflects the log up to index. It calls lead before the first entry.
+func start(ctx context.Context, b *broker.Node, cfg broker.Config, index uint64, lead func()) (*Node, error) {
 	n := &Node{Node: b}
 	l := &localLog{node: b, member: replicated.Member{Node: cfg.Name + "-x", Name: cfg.Name, Voter: true, AMQP: cfg.AMQPAddr, HTTP: cfg.HTTPAddr, HTTPS: cfg.HTTPSAddr, Peer: cfg.PeerAddr}, items: make(chan []byte), changed: make(chan struct{})}
+	l.index = index
 	commits, end := context.WithCancel(context.Background())
 	l.stopped = commits.Done()
 	runs, stop := context.WithCancel(commits)
 	n.stopNode, n.stopLog = stop, end
 	n.wg.Go(func() { _ = b.Run(runs, l) })
-	b.Lead(ctx, 1)
+	lead()
 	n.wg.Go(func() { l.run(commits) })
 	_, accepting := b.Accepting()
 	select {
@@ -47,7 +84,7 @@ func Start(ctx context.Context, cfg broker.Config) (*Node, error) {
 		return n, nil
 	case <-ctx.Done():
 		n.Close()
-		return nil, ctx.Err()
+		return nil, context.Cause(ctx)
 	}
 }
 

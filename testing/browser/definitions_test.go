@@ -10,6 +10,14 @@ import (
 // importFile selects a file with the given content, and confirms its import.
 func (p *pageDriver) importFile(content string) {
 	p.t.Helper()
+	p.checkFile(content)
+	p.awaitText("dialog .import-plan", "")
+	p.click("dialog button", "Import definitions")
+}
+
+// checkFile selects a file with the given content, and opens the dialog that checks it.
+func (p *pageDriver) checkFile(content string) {
+	p.t.Helper()
 	p.awaitText("input[type=file]", "")
 	p.must(p.Run(p.ctx, fmt.Sprintf(`(input => {
 		const chosen = new DataTransfer();
@@ -17,15 +25,15 @@ func (p *pageDriver) importFile(content string) {
 		input.files = chosen.files;
 	})(document.querySelector('input[type=file]'))`, content), nil))
 	p.click("button", "Import…")
-	p.click("dialog button", "Import definitions")
 }
 
-// TestDefinitions imports a broken file, a file with a misspelt key, and the cluster's own export.
+// TestDefinitions imports a broken file, a file with a misspelt key, the cluster's own export, and
+// the valid part of a faulty file.
 func TestDefinitions(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
 	p.click("a", "Import definitions")
-	p.importFile("{\n\"queues\": [],\n}")
+	p.checkFile("{\n\"queues\": [],\n}")
 	p.awaitText("dialog .failure", "line 3, column 1")
 	p.click("dialog button", "Cancel")
 
@@ -41,4 +49,13 @@ func TestDefinitions(t *testing.T) {
 
 	p.importFile(`{"queues": [{"vhost": "/", "name": "emails", "durable": true}]}`)
 	p.awaitText(".report", "Nothing was imported. 1 queue already existed.")
+
+	p.checkFile(`{"queues": [{"vhost": "/", "name": "good"}, {"vhost": "nowhere", "name": "bad"}]}`)
+	p.awaitText("dialog .refuse", "vhost 'nowhere' not found")
+	p.awaitText("dialog .create", "1 definition would be created")
+	p.awaitText("dialog button[aria-disabled=true]", "Import definitions")
+	p.click("dialog label", "Import the valid definitions anyway")
+	p.awaitText("dialog button[aria-disabled=false]", "Import definitions")
+	p.click("dialog button", "Import definitions")
+	p.awaitText(".report", "Imported 1 queue. 1 definition was refused.")
 }

@@ -23,6 +23,7 @@ type definitionBackend interface {
 	Permissions() []fsm.PermissionView
 	TopicPermissions() []fsm.TopicPermissionView
 	VHosts() []fsm.VHostView
+	MemoryBelowWatermark() (freeBytes int64, known bool)
 }
 
 // definitionHandlers serves /api/definitions.

@@ -89,7 +89,7 @@ func (s *Server) Try(ctx context.Context, files []Definitions) error {
 	// only Load rejects them.
 	files = slices.DeleteFunc(slices.Clone(files), func(d Definitions) bool { return isBlank(d.Text) })
 	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, doc *definitionsDoc) error {
-		in := importer{request: r, handlers: s.handlers.definitions, doc: doc, grantAccess: s.handlers.loader.grantLoaderAccess, dryRun: true}
+		in := importer{request: r, handlers: s.handlers.definitions, doc: doc, grantAccess: s.handlers.loader.grantLoaderAccess, startupTrial: true}
 		return in.run()
 	}, func(context.Context) error { return nil })
 }

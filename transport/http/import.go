@@ -50,8 +50,11 @@ type importer struct {
 	// grantAccess gives the user permissions in a virtual host. If it is nil, the user's existing
 	// permissions apply.
 	grantAccess func(ctx context.Context, vhost string) error
-	// dryRun ignores references to missing objects, which the real cluster may have.
-	dryRun bool
+	// startupTrial ignores references to missing objects, which the real cluster may have. See
+	// Server.Try.
+	startupTrial bool
+	// plan is nil unless this is a check, whose request goes to a copy of the cluster.
+	plan *importPlan
 
 	report   importReport
 	entries  int
@@ -123,6 +126,14 @@ func (in *importer) bindingName(item fields) string {
 
 // run imports the whole file. Its error lists the refused entries, or says why the import stopped.
 func (in *importer) run() error {
+	if err := in.importAll(); err != nil {
+		return err
+	}
+	return in.refusalsError()
+}
+
+// importAll imports all entries that are not refused. Its error says why the import stopped.
+func (in *importer) importAll() error {
 	in.report = newImportReport()
 	defer in.logWarnings()
 	if in.vhost != "" {
@@ -133,7 +144,8 @@ func (in *importer) run() error {
 	}
 	in.report.checkTopLevelKeys(in.doc)
 	for _, part := range in.sections() {
-		if err := in.importSection(part.key, part.name, func(_ string, item fields) error { return in.countSaved(part.key, part.save(item)) }); err != nil {
+		save := func(_ string, item fields) error { return part.save(item) }
+		if err := in.importSettings(part.key, part.name, save); err != nil {
 			return err
 		}
 	}
@@ -141,14 +153,11 @@ func (in *importer) run() error {
 		return err
 	}
 	// Schedules come last, so that their first runs find their queues.
-	if err := in.importSection(schedulesSection, in.scopedNamer("schedule", "name"), in.importSchedule); err != nil {
-		return err
-	}
-	return in.refusalsError()
+	return in.importSettings(schedulesSection, in.scopedNamer("schedule", "name"), in.importSchedule)
 }
 
 func (in *importer) logWarnings() {
-	if in.dryRun {
+	if in.startupTrial {
 		return // The real import follows and logs the same warnings.
 	}
 	for _, warning := range in.report.warnings {
@@ -169,17 +178,30 @@ func (in *importer) dropGlobalSections() {
 	}
 }
 
-// countSaved counts an entry of a section as imported if err is nil. It returns err.
-func (in *importer) countSaved(section string, err error) error {
-	if err == nil {
-		in.report.imported[section]++
-	}
-	return err
+// entrySaver saves one entry. name describes the entry for the user.
+type entrySaver func(name string, item fields) error
+
+// importSettings imports a section whose entries replace existing objects, one at a time.
+func (in *importer) importSettings(key string, nameOf func(item fields) string, save entrySaver) error {
+	return in.importSection(key, nameOf, func(name string, item fields) error {
+		var before object
+		if in.plan != nil {
+			before = in.storedSettings(key, item)
+		}
+		if err := save(name, item); err != nil {
+			return err
+		}
+		in.report.imported[key]++
+		if in.plan != nil {
+			in.plan.addSaved(name, before, in.storedSettings(key, item))
+		}
+		return nil
+	})
 }
 
 // importSection saves the entries of one section. It stops early only on a server error, after
 // which no other entry could be saved either.
-func (in *importer) importSection(key string, nameOf func(item fields) string, save func(name string, item fields) error) error {
+func (in *importer) importSection(key string, nameOf func(item fields) string, save entrySaver) error {
 	i := -1
 	for item, err := range in.doc.entries(key) {
 		i++
@@ -210,10 +232,12 @@ func (in *importer) recordRefusal(name string, err error) error {
 	if apiErr.status >= nethttp.StatusInternalServerError {
 		return err
 	}
-	if in.dryRun && (apiErr.status == nethttp.StatusNotFound || apiErr.reason == vhostOrUserNotFound) {
+	if in.startupTrial && (apiErr.status == nethttp.StatusNotFound || apiErr.reason == vhostOrUserNotFound) {
 		return nil
 	}
-	if in.refusals++; len(in.refused) < refusedListedMax {
+	in.plan.add(actionRefuse, name, apiErr.text())
+	in.refusals++
+	if len(in.refused) < refusedListedMax {
 		in.refused = append(in.refused, refusedEntry{shorten(name, 1<<10), shorten(apiErr.text(), 1<<10)})
 	}
 	return nil
@@ -234,7 +258,7 @@ func (in *importer) refusalsError() error {
 		texts = append(texts, fmt.Sprintf("and %d more", unlisted))
 	}
 	note := " (the others were imported)"
-	if in.dryRun || in.refusals >= in.entries {
+	if in.startupTrial || in.refusals >= in.entries {
 		note = ""
 	}
 	apiErr := badRequest(fmt.Sprintf("%d of %d definitions were refused%s: %s", in.refusals, in.entries, note, strings.Join(texts, "; ")))
@@ -388,7 +412,7 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingD
 			return err
 		}
 	}
-	done := 0
+	actions, done := in.plannedActions(vhost, all), 0
 	err := in.withSessionContext(ctx, vhost, func(ctx context.Context, s *session) error {
 		outcomes, err := s.doAll(ctx, commands)
 		for i, o := range outcomes {
@@ -396,6 +420,7 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingD
 				in.recordRefusal(all[i].name, o.refusal)
 			} else {
 				in.report.imported[all[i].section]++
+				in.plan.add(actions[i], all[i].name, "")
 			}
 		}
 		done = len(outcomes)
@@ -411,6 +436,29 @@ func (in *importer) declareAll(ctx context.Context, vhost string, all []pendingD
 	return nil
 }
 
+// plannedActions returns what each declaration does if it succeeds. It may repeat an earlier one of
+// the batch, or an existing binding. Existing queues and exchanges are never part of a batch.
+func (in *importer) plannedActions(vhost string, all []pendingDeclaration) []planAction {
+	actions := make([]planAction, len(all))
+	if in.plan == nil {
+		return actions
+	}
+	seen := map[string]bool{}
+	for i, d := range all {
+		c := d.build(command.Ref{})
+		encoded := string(c.Append(nil))
+		exists := seen[encoded]
+		seen[encoded] = true
+		if bind, isBind := c.(*command.Bind); isBind && !exists {
+			in.view(func(s *fsm.State) { exists = s.HasBinding(vhost, bind) })
+		}
+		if exists {
+			actions[i] = actionKeep
+		}
+	}
+	return actions
+}
+
 func vhostNotFound(vhost string) *apiError {
 	return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: "vhost '" + vhost + "' not found"}
 }
@@ -421,7 +469,7 @@ func (in *importer) parseQueue(vhost string, item fields) (func(ref command.Ref)
 	if err != nil || fsm.IsOwnQueue(name) {
 		return nil, err
 	}
-	if in.shouldSkip(resource{vhost: vhost, name: name}) {
+	if in.shouldSkip(resource{vhost: vhost, name: name}, item) {
 		return nil, nil
 	}
 	build, err := in.queueParser(vhost)(name, item)
@@ -433,7 +481,7 @@ func (in *importer) parseQueue(vhost string, item fields) (func(ref command.Ref)
 
 func (in *importer) parseExchange(vhost string, item fields) (func(ref command.Ref) command.Command, error) {
 	name, err := item.shortString("name")
-	if err != nil || in.shouldSkip(resource{vhost: vhost, name: name, isExchange: true}) {
+	if err != nil || in.shouldSkip(resource{vhost: vhost, name: name, isExchange: true}, item) {
 		return nil, err
 	}
 	build, err := in.parseSupportedExchange(name, item)
@@ -467,7 +515,7 @@ func (in *importer) parseBinding(vhost string, item fields) (func(ref command.Re
 	bind := command.Bind{Source: source, Destination: destination, ToExchange: toExchange, Key: key, Arguments: table}
 	// Earlier releases accepted an invalid filter policy. A cluster that has loaded one must still
 	// start, so the trial run before each start accepts it.
-	if err := in.checkSubscription(vhost, &bind); err != nil && !in.dryRun {
+	if err := in.checkSubscription(vhost, &bind); err != nil && !in.startupTrial {
 		return nil, err
 	}
 	return func(ref command.Ref) command.Command {

@@ -68,11 +68,17 @@ func (r *importReport) warn(format string, args ...any) {
 	}
 }
 
-// checkTopLevelKeys warns about the keys of a file that are not sections.
+// checkTopLevelKeys warns about the keys of a file that are not sections, or are repeated.
 func (r *importReport) checkTopLevelKeys(doc *definitionsDoc) {
+	seen := map[string]bool{}
 	for key := range topLevelKeys(doc.text) {
-		// encoding/json ignores case when it finds the sections.
-		if lower := strings.ToLower(key); !slices.Contains(sectionKeys, lower) && !slices.Contains(exportKeys, lower) {
+		lower := strings.ToLower(key) // encoding/json ignores case when it finds the sections.
+		switch {
+		case seen[lower]:
+			r.warn("the section %q appears more than once; all but the last were ignored", lower)
+		case slices.Contains(sectionKeys, lower):
+			seen[lower] = true
+		case !slices.Contains(exportKeys, lower):
 			r.warn("ignored the unknown key %q%s", shorten(key, 256), didYouMean(key, sectionKeys))
 		}
 		if r.truncated {

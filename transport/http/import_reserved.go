@@ -20,6 +20,13 @@ type resource struct {
 	isExchange  bool
 }
 
+func (r resource) kind() string {
+	if r.isExchange {
+		return "exchange"
+	}
+	return "queue"
+}
+
 func (in *importer) exists(r resource) (exists bool) {
 	in.view(func(s *fsm.State) {
 		if r.isExchange {
@@ -33,13 +40,11 @@ func (in *importer) exists(r resource) (exists bool) {
 
 // shouldSkip reports whether a resource must not be declared, because it exists or its name is
 // reserved. An existing resource stays as it is, whatever the definitions say.
-func (in *importer) shouldSkip(r resource) bool {
-	kind := "queue"
-	if r.isExchange {
-		kind = "exchange"
-	}
+func (in *importer) shouldSkip(r resource, item fields) bool {
+	kind := r.kind()
 	if in.exists(r) {
 		in.report.existing[kind+"s"]++
+		in.planExisting(r, item)
 		return true
 	}
 	if !strings.HasPrefix(r.name, reservedPrefix) {

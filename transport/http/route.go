@@ -59,6 +59,14 @@ func change(method, path string, role roleCheck, h handler, action string) route
 	return route{method: method, path: path, role: role, handle: h, action: action, pool: changePool}
 }
 
+// checkRoute declares a route that reports what a change would do. It changes nothing, so it is not
+// audited.
+func checkRoute(path string, role roleCheck, h handler) route {
+	return route{
+		method: nethttp.MethodPost, path: path, role: role, handle: h, strict: true, unaudited: true, pool: reportPool,
+	}
+}
+
 // messageRoute declares a route that publishes or consumes messages. As over AMQP, that is not
 // audited.
 func messageRoute(path string, role roleCheck, h handler) route {

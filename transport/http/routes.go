@@ -330,6 +330,9 @@ func (h *handlers) routes() []route {
 			inPool(reportPool),
 		change("POST", "definitions/{vhost}", requireAdminAndVHost, h.definitions.importDefinitions,
 			"import definitions").withBody(definitionsBody).withParams(reportParam),
+		checkRoute("definitions-check", requireAdmin, h.definitions.checkDefinitions).withBody(definitionsBody),
+		checkRoute("definitions-check/{vhost}", requireAdminAndVHost, h.definitions.checkDefinitions).
+			withBody(definitionsBody),
 
 		list("vhosts/{vhost}/connections", requireVHostVisible, h.connections.listVHostConnections).
 			inPool(reportPool),

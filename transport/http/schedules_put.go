@@ -233,7 +233,7 @@ func (r *request) exportSchedules(vhost string) object {
 // importSchedule saves one entry of a definitions file. Unlike in other sections, an unknown key is
 // an error, because a schedule with a misspelled zone would run at the wrong time.
 //
-// A schedule whose owner or exchange is missing is saved with a warning. An export can contain such
+// A schedule whose owner or target is missing is saved with a warning. An export can contain such
 // a schedule, and refusing it would keep a node that loads the file from starting. The same
 // goes for a cron expression that a PUT request would refuse as ambiguous.
 func (in *importer) importSchedule(name string, item fields) (err error) {
@@ -256,12 +256,18 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 	if err := in.submitSchedule(c); err != nil {
 		return err
 	}
-	if refusal != nil {
-		in.report.warn("the %s was imported, but its runs will fail: %s", name, refusal.Text)
+	imported := "was imported"
+	if in.plan != nil {
+		imported = "would be imported"
+	}
+	switch {
+	case refusal != nil:
+		in.report.warn("the %s %s, but its runs will fail: %s", name, imported, refusal.Text)
+	case c.Exchange == "" && !in.exists(resource{vhost: c.VHost, name: c.RoutingKey}):
+		in.report.warn("the %s %s, but its runs will fail until queue '%s' is created", name, imported, c.RoutingKey)
 	}
 	for _, w := range plan.Warnings() {
-		in.report.warn("the %s was imported, but check its cron expression: %s", name, w)
+		in.report.warn("the %s %s, but check its cron expression: %s", name, imported, w)
 	}
-	in.report.imported[schedulesSection]++
 	return nil
 }

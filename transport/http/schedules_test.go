@@ -106,6 +106,7 @@ func TestSchedulesInDefinitions(t *testing.T) {
 	from.createUser(t, "ann", "management", ".*", ".*")
 	from.runSteps(t, []step{
 		{"PUT", "exchanges/%2F/x", "{}", 201, ""},
+		{"PUT", "queues/%2F/q", "{}", 201, ""},
 		{"PUT", schedulePath, someSchedule, 201, ""},
 		{"PUT", "schedules/%2F/binary", `{"cron":"@yearly","exchange":"x","payload":"/wA=","payload_encoding":"base64","paused":true,"user":"ann","properties":{"user_id":"ann"}}`, 201, ""},
 	})

@@ -30,13 +30,24 @@ func definitionsCommand() Command {
 				}
 				return output.PrintJSON(output.Data(in.Stdout), definitions)
 			}},
-			{Name: "import", Args: "FILE|- [flags]", Summary: "import definitions and merge them with the existing ones", Example: "triagemq definitions import definitions.json", Run: importDefinitions},
+			{
+				Name: "import", Args: "FILE|- [flags]", Run: importDefinitions,
+				Summary: "import definitions and merge them with the existing ones",
+				Help: "Imports definitions. Existing queues, exchanges and bindings stay as they are, other objects " +
+					"with the same names are replaced, and nothing is deleted.\n\n" +
+					"The whole file is checked first. If any entry would be refused, nothing is imported, " +
+					"unless you add --partial. A dry run has the same exit code as the import would have.",
+				Example: "triagemq definitions import definitions.json --dry-run\n" +
+					"triagemq definitions import definitions.json",
+			},
 		},
 	}
 }
 
 func importDefinitions(in *Invocation) error {
 	cmd := in.newAPICommand()
+	dryRun := cmd.fs.Bool("dry-run", false, "only show what would be created, changed, left unchanged or refused")
+	partial := cmd.fs.Bool("partial", false, "skip the check, and import the valid entries even if others are refused")
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
@@ -53,10 +64,24 @@ func importDefinitions(in *Invocation) error {
 	if err := explainSyntax(b, json.Unmarshal(b, &struct{}{})); err != nil {
 		return exit.UsageErrorf("%s: %w", source, err)
 	}
+	if *dryRun {
+		return cmd.previewDefinitions(b, source)
+	}
+	if !*partial {
+		if err := cmd.requireValidDefinitions(b); err != nil {
+			return err
+		}
+	}
+	return cmd.sendDefinitions(b, source)
+}
+
+// sendDefinitions imports the entries of a file that the node accepts, and reports the others.
+func (cmd *apiCommand) sendDefinitions(b []byte, source string) error {
+	in := cmd.in
 	ctx, cancel := context.WithTimeout(in.Context, api.ImportTimeout)
 	defer cancel()
 	var report importReport
-	err = cmd.Call(ctx, http.MethodPost, api.Path("definitions")+"?report=true", b, &report)
+	err := cmd.Call(ctx, http.MethodPost, api.Path("definitions")+"?report=true", b, &report)
 	if respErr := (*api.ResponseError)(nil); errors.As(err, &respErr) && json.Unmarshal(respErr.Body, &report) == nil && len(report.Refused) > 0 {
 		err = &exit.Error{Code: exit.Refused, Err: report.refusals(respErr.Reason)}
 	} else if err != nil {

@@ -66,7 +66,7 @@ func TestImportReportsWhatItDid(t *testing.T) {
 		{`{"queues":[` + strings.Repeat(`{"name":"`+strings.Repeat("x", 200)+`"},`, 1200) + `{}]}`, exit.Refused, "Imported nothing", "1201 of 1201 definitions were refused:"},
 	} {
 		var out strings.Builder
-		code, stderr := runAt(t, b, strings.NewReader(c.in), &out, "definitions", "import", "-")
+		code, stderr := runAt(t, b, strings.NewReader(c.in), &out, "definitions", "import", "-", "--partial")
 		if code != c.code || !strings.Contains(out.String(), c.stdout) || !strings.Contains(stderr, c.stderr) || c.stderr == "" && stderr != "" {
 			t.Errorf("importing %.80q: exit code %d, stdout %q, stderr %.300q; want %d, %q and %q", c.in, code, out.String(), stderr, c.code, c.stdout, c.stderr)
 		}

@@ -10,10 +10,11 @@ export const outageSince = store(0);
 export const signedOut = store(0);
 
 export class APIError extends Error {
-  constructor(status, reason, retrySeconds = 0) {
+  constructor(status, reason, retrySeconds = 0, body = '') {
     super(reason);
     this.status = status; // 0 if there was no response
     this.retrySeconds = retrySeconds; // from Retry-After
+    this.body = body; // the text of the response
   }
 }
 
@@ -108,6 +109,7 @@ export async function request(method, url, {query, body, signal} = {}) {
     response.status,
     reasonOf(text) || `${response.status} ${response.statusText}`,
     Number(response.headers.get('Retry-After')),
+    text,
   );
 }
 

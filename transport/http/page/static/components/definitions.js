@@ -3,8 +3,9 @@
 import {html, useState} from '../vendor/preact.js';
 import {request} from '../api.js';
 import {refreshAll} from '../polling.js';
-import {formatBytes, formatList, pluralize} from '../format.js';
-import {confirm} from './dialog.js';
+import {formatList, pluralize} from '../format.js';
+import {openDialog} from './dialog.js';
+import {ImportDialog} from './import_dialog.js';
 
 export function Definitions() {
   return html`
@@ -31,8 +32,9 @@ function Import() {
       // The node receives the file's bytes, so that its errors refer to the file's own lines.
       setReport(await request('POST', 'definitions', {query: {report: true}, body: file}));
     } catch (error) {
-      error.message = error.message.replace(/^not_json\b/, 'The file is not valid JSON');
-      throw error;
+      const partial = partialReport(error);
+      if (!partial) throw error;
+      setReport(partial);
     } finally {
       // An import that refuses some entries still imports the others.
       refreshAll();
@@ -42,18 +44,13 @@ function Import() {
     event.preventDefault();
     const [file] = event.target.elements.file.files;
     setReport(null);
-    confirm({
-      title: `Import ${file.name}?`,
-      text: `The file has ${formatBytes(file.size)}. Users and policies with the same names will be replaced, including their passwords. This cannot be undone.`,
-      submitLabel: 'Import definitions',
-      run: () => send(file),
-    });
+    openDialog(ImportDialog, {file, run: () => send(file)});
   };
   return html`
     <form class="card" aria-labelledby="import" onSubmit=${ask}>
       <h2 id="import">Import</h2>
       <p class="more">
-        Existing queues, exchanges and bindings stay as they are. Nothing is deleted.
+        Existing queues, exchanges and bindings stay as they are. Nothing is deleted. You see what would change before anything is imported.
       </p>
       <div class="toolbar">
         <input type="file" name="file" aria-label="Definitions file" required />
@@ -63,6 +60,20 @@ function Import() {
     </form>
   `;
 }
+
+// partialReport returns the report of an import that refused some entries, or else null.
+function partialReport(error) {
+  try {
+    const report = JSON.parse(error.body);
+    // The list of refused entries may be incomplete, but the reason begins with their number.
+    return report.refused ? {...report, refusals: parseInt(report.reason)} : null;
+  } catch {
+    return null;
+  }
+}
+
+// refusedShownMax limits the refused entries that the report shows.
+const refusedShownMax = 10;
 
 // nouns has the singular and plural of the sections for which the API's name does not do.
 const nouns = {
@@ -83,17 +94,21 @@ const listCounts = counts =>
       .map(countOf),
   );
 
-function Report({imported, existing, warnings}) {
+function Report({imported, existing, warnings, refused = [], refusals = 0}) {
   const [counts, unchanged] = [imported, existing].map(listCounts);
   return html`
-    <p class="callout ${counts ? 'good' : 'warning'}">
+    <p class="callout ${counts && !refusals ? 'good' : 'warning'}">
       ${counts
         ? `Imported ${counts}.`
-        : unchanged
+        : unchanged || refusals
           ? 'Nothing was imported.'
           : 'Nothing was imported, because the file contains no definitions.'}
       ${unchanged && ` ${unchanged} already existed.`}
+      ${refusals > 0 && ` ${pluralize(refusals, 'definition was', 'definitions were')} refused.`}
     </p>
+    ${refused
+      .slice(0, refusedShownMax)
+      .map(({definition, reason}) => html`<p class="failure">${definition}: ${reason}</p>`)}
     ${warnings?.map(text => html`<p class="callout warning sentence">${text}</p>`)}
   `;
 }

@@ -1,0 +1,137 @@
+package fsm
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// Outline is a copy of the state without messages, channels and consumers. It has everything that
+// decides whether a change to the definitions is accepted, so a dry run can try changes on it.
+// Sessions are part of it, because they own exclusive queues and count toward connection limits.
+//
+// An outline is never stored or sent to another node, so its encoding can change freely.
+type Outline struct {
+	applied, lastSerial, level5Index uint64
+	nowMillis                        int64
+	level                            uint32
+	usersInitialized                 bool
+	defaultQuotas                    Quotas
+	objects                          []byte
+}
+
+// Outline copies the state in time that does not depend on the number of messages.
+func (s *State) Outline() *Outline {
+	version := recordVersionAt(s.level)
+	all := s.collectObjects()
+	var origins []*origin
+	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
+		origins = append(origins, s.origins[node])
+	}
+	b := encodeAll(nil, version, origins)
+	b = encodeAll(b, version, bySerial(s.vhosts))
+	b = s.encodeUsers(b)
+	b = encodeAll(b, version, s.sortedPolicies())
+	b = encodeAll(b, version, s.sortedParameters())
+	b = s.encodeDefaultsAndSchedules(b, version)
+	b = encodeOutlines(b, version, all.sessions, (*session).encodeOutline)
+	b = encodeOutlines(b, version, all.exchanges, (*exchange).encodeOutline)
+	b = encodeOutlines(b, version, all.queues, (*queue).encodeOutline)
+	b = encodeAll(b, version, all.bindings)
+	return &Outline{
+		applied: s.applied, lastSerial: s.lastSerial, level5Index: s.level5Index, nowMillis: s.nowMillis,
+		level: s.level, usersInitialized: s.usersInitialized, defaultQuotas: s.defaultQuotas, objects: b,
+	}
+}
+
+func encodeOutlines[T any](dst []byte, version recordVersion, objects []T, encode func(T, []byte) []byte) []byte {
+	dst = putUint(dst, uint64(len(objects)))
+	for _, o := range objects {
+		dst = version.endRecord(encode(o, dst))
+	}
+	return dst
+}
+
+func (ses *session) encodeOutline(dst []byte) []byte {
+	idle := *ses
+	idle.isolation = isolation{}
+	return idle.encode(dst)
+}
+
+func (x *exchange) encodeOutline(dst []byte) []byte {
+	idle := *x
+	idle.deadlineMillis = 0
+	return idle.encode(dst)
+}
+
+func (q *queue) encodeOutline(dst []byte) []byte {
+	dst = putText(putText(putUint(dst, q.serial), q.vhost.name), q.name)
+	dst = append(dst, bits(q.durable, q.autoDelete, q.attributes.revision != 0))
+	dst = putText(putUint(dst, q.owner.serialOrZero()), q.arguments)
+	return q.attributes.encode(dst)
+}
+
+// Index returns the index of the last log entry that the outline reflects.
+func (o *Outline) Index() uint64 { return o.applied }
+
+// SizeBytes returns the size of the outline's encoding.
+func (o *Outline) SizeBytes() int { return len(o.objects) }
+
+// WriteTo writes the outline as a snapshot in which all queues and streams are empty.
+func (o *Outline) WriteTo(w io.Writer) (int64, error) {
+	s, err := o.restore()
+	if err != nil {
+		return 0, fmt.Errorf("fsm: cannot restore the outline of the state: %w", err)
+	}
+	return s.Freeze().WriteTo(w)
+}
+
+func (o *Outline) restore() (*State, error) {
+	s := newEmpty(Options{})
+	s.applied, s.lastSerial, s.level5Index, s.nowMillis = o.applied, o.lastSerial, o.level5Index, o.nowMillis
+	s.level, s.usersInitialized, s.defaultQuotas = o.level, o.usersInitialized, o.defaultQuotas
+	s.store = store.New(s.options.Chunks)
+	s.store.SetTime(s.nowMillis)
+	r := &restorer{
+		snapshotReader: snapshotReader{b: o.objects}, s: s, version: recordVersionAt(s.level),
+		vhosts: s.vhosts, sessions: make(map[uint64]*session),
+	}
+	r.records(r.origin)
+	r.records(r.vhost)
+	r.records(r.user)
+	r.records(r.permission)
+	r.records(r.topicPermission)
+	r.records(r.policy)
+	r.records(r.parameter)
+	r.records(r.defaultsOrSchedule)
+	r.records(r.session)
+	r.records(r.exchange)
+	for _, x := range s.collectObjects().exchanges {
+		x.ids = s.openWindow(x.serial, x.deduplication())
+	}
+	r.records(r.queueOutline)
+	r.records(r.binding)
+	return s, r.err
+}
+
+// queueOutline reads what queue.encodeOutline wrote, and adds the queue as if it were new.
+func (r *restorer) queueOutline() {
+	q := &queue{serial: r.serial(), vhost: r.vhostNamed(), name: r.text()}
+	flag := r.flags()
+	q.durable, q.autoDelete = flag(0), flag(1)
+	q.owner = r.sessions[r.uint(r.s.lastSerial)]
+	q.arguments = r.table()
+	q.attributes = r.attributes(flag(2), false)
+	args, fault := arguments.ParseQueue(tableOf(q.arguments), q.name, r.s.level)
+	if r.err != nil || fault != "" {
+		r.fail(errSnapshotValue)
+		return
+	}
+	args.Deduplication = q.attributes.deduplication(args.Deduplication)
+	q.args = args
+	r.s.insertQueue(q)
+}

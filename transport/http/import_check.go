@@ -1,0 +1,93 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/broker/alone"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// A check is the dry run of an import. It runs the real importer against a temporary node that has
+// a copy of the cluster's definitions. The rules are therefore the same, and each entry sees what
+// the entries before it have created.
+//
+// The check has a path of its own, because older nodes would import the file if the request only
+// had an additional parameter, or a path below "definitions/".
+
+// These constants estimate the memory of the temporary node, including garbage.
+const (
+	checkBaseBytes    = 1 << 20
+	checkQueueBytes   = 4 << 10 // for each queue or exchange
+	checkBindingBytes = 1 << 10
+	checkTextCopies   = 4 // of the names, arguments and other values
+	// checkAlwaysBytes is the memory that a check may take even above the watermark.
+	checkAlwaysBytes = 16 << 20
+)
+
+// checkDefinitions reports what an import of the request's definitions would do.
+func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
+	if err := r.definitions.check(); err != nil {
+		return response{}, inPlainWords(err)
+	}
+	var outline *fsm.Outline
+	var counts fsm.Counts
+	r.view(func(s *fsm.State) { outline, counts = s.Outline(), s.Counts() })
+	if err := h.reserveForCheck(r, checkBytes(outline, counts, r.definitions)); err != nil {
+		return response{}, err
+	}
+	ctx, cancel := context.WithTimeout(r.ctx(), importTimeout)
+	defer cancel()
+	node, err := alone.StartCopy(ctx, outline)
+	if err != nil {
+		return response{}, checkFailure(err)
+	}
+	defer node.Close()
+
+	cfg := r.server.cfg
+	cfg.Logger, cfg.Collectors = hclog.NewNullLogger(), nil
+	server := New(cfg, node.Node)
+	defer server.cancel()
+	trial := &request{server: server, http: r.http.WithContext(ctx), identity: r.identity}
+	in := importer{
+		request: trial, handlers: server.handlers.definitions, vhost: r.vhost(), doc: r.definitions,
+		plan: &importPlan{},
+	}
+	if err := in.importAll(); err != nil {
+		return response{}, checkFailure(err)
+	}
+	return ok(append(in.plan.object(), field{"warnings", orEmpty(in.report.warnings)}))
+}
+
+// checkFailure replaces the errors of a change, which would say that its outcome is unknown.
+func checkFailure(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return unavailable("the check took too long; check the definitions in several parts")
+	}
+	return fmt.Errorf("cannot check the definitions: %s", toAPIError(err).text())
+}
+
+// checkBytes estimates the memory that a check needs.
+func checkBytes(outline *fsm.Outline, existing fsm.Counts, doc *definitionsDoc) int {
+	queues := existing.Queues + existing.Exchanges + doc.count("queues") + doc.count("exchanges")
+	bindings := existing.Bindings + doc.count("bindings")
+	textBytes := outline.SizeBytes() + len(doc.text)
+	return checkBaseBytes + queues*checkQueueBytes + bindings*checkBindingBytes + textBytes*checkTextCopies
+}
+
+// reserveForCheck charges a check to the port's memory budget, which lets only one large request
+// run at a time. It refuses a check that could raise the memory alarm.
+func (h *definitionHandlers) reserveForCheck(r *request, sizeBytes int) error {
+	if err := r.exchange.Memory.Acquire(r.ctx(), sizeBytes); err != nil {
+		return err
+	}
+	freeBytes, known := h.broker.MemoryBelowWatermark()
+	if known && int64(sizeBytes) > max(freeBytes, checkAlwaysBytes) {
+		return unavailable(fmt.Sprintf("the check needs about %d MiB of memory for a copy of the definitions, "+
+			"but this node has only %d MiB left below its watermark", sizeBytes>>20, freeBytes>>20))
+	}
+	return nil
+}

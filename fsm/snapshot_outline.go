@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -22,12 +23,50 @@ type Outline struct {
 	usersInitialized                 bool
 	defaultQuotas                    Quotas
 	objects                          []byte
+	counts                           Counts
+}
+
+// OutlineScope says which queues a dry run refers to. An outline omits the queues that cannot
+// affect its result, with their bindings, because they take most of the memory of a large state.
+type OutlineScope struct {
+	queues, limited map[string]bool
+}
+
+// NewOutlineScope returns a scope without any queue.
+func NewOutlineScope() OutlineScope {
+	return OutlineScope{queues: make(map[string]bool), limited: make(map[string]bool)}
+}
+
+// AddQueue adds the queues that have a name, in all virtual hosts.
+func (sc OutlineScope) AddQueue(name string) { sc.queues[withoutLineBreaks(name)] = true }
+
+// AddLimit adds the queues of a virtual host whose limit on their number may be set.
+func (sc OutlineScope) AddLimit(vhost string) { sc.limited[vhost] = true }
+
+// narrow removes the queues that are neither named nor counted by a limit, and their bindings. The
+// bindings of SNS topics and hash exchanges have limits too.
+func (sc OutlineScope) narrow(all *allObjects) {
+	counted := make(map[*queue]bool)
+	for _, b := range all.bindings {
+		if b.source.kind.Hashes() || b.source.isSNSTopic() {
+			counted[b.dest.queue] = true
+		}
+	}
+	omitted := func(q *queue) bool {
+		hasLimit := q.vhost.queuesMax != command.NoLimit || sc.limited[q.vhost.name]
+		return !sc.queues[q.name] && !hasLimit && !counted[q]
+	}
+	all.queues = slices.DeleteFunc(all.queues, omitted)
+	all.bindings = slices.DeleteFunc(all.bindings, func(b *binding) bool {
+		return b.dest.queue != nil && omitted(b.dest.queue)
+	})
 }
 
 // Outline copies the state in time that does not depend on the number of messages.
-func (s *State) Outline() *Outline {
+func (s *State) Outline(scope OutlineScope) *Outline {
 	version := recordVersionAt(s.level)
 	all := s.collectObjects()
+	scope.narrow(&all)
 	var origins []*origin
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		origins = append(origins, s.origins[node])
@@ -45,6 +84,9 @@ func (s *State) Outline() *Outline {
 	return &Outline{
 		applied: s.applied, lastSerial: s.lastSerial, level5Index: s.level5Index, nowMillis: s.nowMillis,
 		level: s.level, usersInitialized: s.usersInitialized, defaultQuotas: s.defaultQuotas, objects: b,
+		counts: Counts{
+			Exchanges: len(all.exchanges), Queues: len(all.queues), Bindings: len(all.bindings), Sessions: len(all.sessions),
+		},
 	}
 }
 
@@ -77,6 +119,9 @@ func (q *queue) encodeOutline(dst []byte) []byte {
 
 // Index returns the index of the last log entry that the outline reflects.
 func (o *Outline) Index() uint64 { return o.applied }
+
+// Counts returns the numbers of exchanges, queues, bindings and sessions in the outline.
+func (o *Outline) Counts() Counts { return o.counts }
 
 // SizeBytes returns the size of the outline's encoding.
 func (o *Outline) SizeBytes() int { return len(o.objects) }

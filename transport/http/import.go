@@ -121,7 +121,8 @@ func (in *importer) bindingName(item fields) string {
 	if item["destination_type"] == "exchange" {
 		kind = "exchange"
 	}
-	return fmt.Sprintf("binding of %s '%v' to exchange '%v' with key '%v'%s", kind, item["destination"], item["source"], item["routing_key"], in.vhostSuffix(item))
+	return fmt.Sprintf("binding of %s '%s' to exchange '%s' with key '%s'%s", kind, item.textOrEmpty("destination"),
+		item.textOrEmpty("source"), item.textOrEmpty("routing_key"), in.vhostSuffix(item))
 }
 
 // run imports the whole file. Its error lists the refused entries, or says why the import stopped.
@@ -285,6 +286,7 @@ func (in *importer) importUser(item fields) error {
 	if err := in.handlers.users.saveUser(in.request, name, item); err != nil {
 		return err
 	}
+	in.report.checkUserTags(name, item)
 	limits, err := item.object("limits")
 	if err != nil || len(limits) == 0 {
 		return err
@@ -504,6 +506,7 @@ func (in *importer) parseBinding(vhost string, item fields) (func(ref command.Re
 	if err != nil {
 		return nil, err
 	}
+	in.report.checkBinding(in.bindingName, item)
 	if source == "" { // Every queue is already bound to the default exchange.
 		return nil, nil
 	}

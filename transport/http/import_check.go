@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,12 +19,12 @@ import (
 // The check has a path of its own, because older nodes would import the file if the request only
 // had an additional parameter, or a path below "definitions/".
 
-// These constants estimate the memory of the temporary node, including garbage.
+// These constants estimate the memory of the temporary node.
 const (
 	checkBaseBytes    = 1 << 20
-	checkQueueBytes   = 4 << 10 // for each queue or exchange
-	checkBindingBytes = 1 << 10
-	checkTextCopies   = 4 // of the names, arguments and other values
+	checkQueueBytes   = 2 << 10 // for each queue or exchange
+	checkBindingBytes = 1 << 10 // for each binding or session
+	checkTextCopies   = 4       // of the names, arguments and other values
 	// checkAlwaysBytes is the memory that a check may take even above the watermark.
 	checkAlwaysBytes = 16 << 20
 )
@@ -34,9 +35,11 @@ func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
 		return response{}, inPlainWords(err)
 	}
 	var outline *fsm.Outline
-	var counts fsm.Counts
-	r.view(func(s *fsm.State) { outline, counts = s.Outline(), s.Counts() })
-	if err := h.reserveForCheck(r, checkBytes(outline, counts, r.definitions)); err != nil {
+	scope, added := r.checkScope()
+	r.view(func(s *fsm.State) { outline = s.Outline(scope) })
+	sizeBytes := checkBaseBytes + objectBytes(outline.Counts()) + objectBytes(added)
+	sizeBytes += checkTextCopies * (outline.SizeBytes() + len(r.definitions.text))
+	if err := h.reserveForCheck(r, sizeBytes); err != nil {
 		return response{}, err
 	}
 	ctx, cancel := context.WithTimeout(r.ctx(), importTimeout)
@@ -70,12 +73,46 @@ func checkFailure(err error) error {
 	return fmt.Errorf("cannot check the definitions: %s", toAPIError(err).text())
 }
 
-// checkBytes estimates the memory that a check needs.
-func checkBytes(outline *fsm.Outline, existing fsm.Counts, doc *definitionsDoc) int {
-	queues := existing.Queues + existing.Exchanges + doc.count("queues") + doc.count("exchanges")
-	bindings := existing.Bindings + doc.count("bindings")
-	textBytes := outline.SizeBytes() + len(doc.text)
-	return checkBaseBytes + queues*checkQueueBytes + bindings*checkBindingBytes + textBytes*checkTextCopies
+// checkScope returns the queues that the definitions refer to, and an upper bound on the objects
+// that they add. It skips the invalid entries, which the importer refuses.
+func (r *request) checkScope() (scope fsm.OutlineScope, added fsm.Counts) {
+	scope = fsm.NewOutlineScope()
+	vhostOf := func(item fields) string { return cmp.Or(r.vhost(), item.textOrEmpty("vhost")) }
+	for item := range r.definitions.entries("parameters") {
+		if item["component"] == componentVHostLimits {
+			scope.AddLimit(vhostOf(item))
+		}
+	}
+	for item := range r.definitions.entries("queues") {
+		name := item.textOrEmpty("name")
+		scope.AddQueue(name)
+		r.view(func(s *fsm.State) {
+			if s.QueueSerial(vhostOf(item), name) == 0 {
+				added.Queues++
+			}
+		})
+	}
+	for item := range r.definitions.entries("bindings") {
+		scope.AddQueue(item.textOrEmpty("destination"))
+		added.Bindings++
+	}
+	for item := range r.definitions.entries(schedulesSection) {
+		scope.AddQueue(item.textOrEmpty("routing_key"))
+	}
+	for range r.definitions.entries("exchanges") {
+		added.Exchanges++
+	}
+	for range r.definitions.entries("vhosts") {
+		added.Exchanges += vhostExchanges
+	}
+	return scope, added
+}
+
+// vhostExchanges is the number of exchanges that a new virtual host has.
+const vhostExchanges = 6
+
+func objectBytes(n fsm.Counts) int {
+	return (n.Queues+n.Exchanges)*checkQueueBytes + (n.Bindings+n.Sessions)*checkBindingBytes
 }
 
 // reserveForCheck charges a check to the port's memory budget, which lets only one large request

@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm/command"
+	fsmroute "github.com/triagemq/triagemq/fsm/route"
 )
 
 // checkResult is the response to a check.
@@ -168,6 +169,39 @@ func TestCheckOfAnExport(t *testing.T) {
 		if len(result.Warnings) > 0 {
 			t.Errorf("%s warned of %q, want no warnings", path, result.Warnings)
 		}
+	}
+}
+
+// TestCheckSeesQueuesOutsideTheFile covers the queues that the copy must have although the file
+// does not declare them.
+func TestCheckSeesQueuesOutsideTheFile(t *testing.T) {
+	s, _ := startNode(t)
+	var queues, bindings []string
+	for i := range fsmroute.HashBindingsMax {
+		queues = append(queues, fmt.Sprintf(`{"name":"q%d"}`, i))
+		bindings = append(bindings, fmt.Sprintf(`{"source":"hash","destination":"q%d","routing_key":"1"}`, i))
+	}
+	s.runSteps(t, []step{
+		{"PUT", "exchanges/%2F/hash", `{"type":"x-consistent-hash"}`, 201, ""},
+		{"POST", "definitions/%2F",
+			`{"queues":[` + strings.Join(queues, ",") + `],"bindings":[` + strings.Join(bindings, ",") + `]}`, 204, ""},
+		{"PUT", "queues/%2F/bound", `{}`, 201, ""},
+		{"PUT", "queues/%2F/scheduled", `{}`, 201, ""},
+		{"PUT", "vhosts/full", `{}`, 201, ""},
+		{"PUT", "queues/full/only", `{}`, 201, ""},
+		{"PUT", "vhost-limits/full/max-queues", `{"value":1}`, 204, ""},
+	})
+	result := s.checkFile(t, "definitions-check", `{
+		"queues": [{"vhost": "full", "name": "second"}],
+		"bindings": [
+			{"vhost": "/", "source": "amq.fanout", "destination": "bound"},
+			{"vhost": "/", "source": "hash", "destination": "bound", "routing_key": "1"}],
+		"schedules": [{"vhost": "/", "name": "s", "cron": "@daily", "routing_key": "scheduled"}]}`)
+	result.wantEntries(t,
+		"create binding of queue 'bound' to exchange 'amq.fanout'", "create schedule 's'",
+		"refuse queue 'second'", "refuse binding of queue 'bound' to exchange 'hash'")
+	if len(result.Warnings) > 0 {
+		t.Errorf("the check warned of %q, want no warnings", result.Warnings)
 	}
 }
 

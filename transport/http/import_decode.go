@@ -131,18 +131,6 @@ func (d *definitionsDoc) entries(key string) iter.Seq2[fields, error] {
 	}
 }
 
-// count returns the number of entries in a section. The file must have passed check.
-func (d *definitionsDoc) count(key string) int {
-	for _, s := range d.sections() {
-		if s.key == key {
-			var entries []struct{}
-			_ = json.Unmarshal(s.text, &entries) // An entry of the wrong type counts too.
-			return len(entries)
-		}
-	}
-	return 0
-}
-
 func decodeEntry(entry []byte) (fields, error) {
 	switch {
 	case entry[0] != '{':

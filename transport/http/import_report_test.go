@@ -20,6 +20,10 @@ func TestImportReport(t *testing.T) {
 			`"warnings":["ignored the unknown key \"argumets\" in \"queues\", first in queue 'c' in vhost '/'; did you mean \"arguments\"?"]`},
 		{"POST", path, `{"queues":[{"name":"amq.gen-1","vhost":"/"}]}`, 200, `"warnings":["skipped the queue 'amq.gen-1'`},
 		{"POST", "definitions/%2F?report=true", `{"users":[{"name":"u"}]}`, 200, `"warnings":["ignored \"users\"`},
+		{"POST", path, `{"users":[{"name":"u","tags":["Management","own"]}]}`, 200, `grants nothing; did you mean \"management\"?"]`},
+		{"POST", path, `{"bindings":[{"vhost":"/","destination":"a"}]}`, 200, `because it has no \"source\"`},
+		{"POST", path, `{"bindings":[{"vhost":"/","source":"amq.topic","destination":"a","destination_type":"Exchange"}]}`, 200,
+			`was read as \"queue\"`},
 		// A refused entry does not count, whether the node or the state machine refuses it.
 		{"POST", path, `{"queues":[{"name":"e","vhost":"/"},{"name":"f"},{"name":"g","vhost":"/","arguments":{"x-max-length":-1}}]}`, 400, `"queues":1,"exchanges":0,"bindings":0}`},
 	})

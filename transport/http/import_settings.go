@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -15,10 +16,7 @@ import (
 // storedSettings returns the settings of the object that an entry names, or nil if there is no such
 // object. It does not cover queues, exchanges and bindings, which an import never changes.
 func (in *importer) storedSettings(section string, item fields) (o object) {
-	text := func(key string) string {
-		value, _ := item[key].(string)
-		return value
-	}
+	text := item.textOrEmpty
 	vhost, name := cmp.Or(in.vhost, text("vhost")), text("name")
 	in.view(func(s *fsm.State) {
 		switch section {
@@ -101,7 +99,7 @@ func (in *importer) planExisting(r resource, item fields) {
 	if in.plan == nil {
 		return
 	}
-	name := in.scopedNamer(r.kind(), "name")(item)
+	name := fmt.Sprintf("%s '%s' in vhost '%s'", r.kind(), r.name, r.vhost)
 	differing := strings.Join(in.differences(r, item), ", ")
 	if differing == "" {
 		in.plan.add(actionKeep, name, "")

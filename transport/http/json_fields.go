@@ -53,6 +53,12 @@ func (f fields) text(key string) (string, error) {
 	return "", wrongType("not_string", key, "a string")
 }
 
+// textOrEmpty returns a string, or "" if the key is missing or has another type.
+func (f fields) textOrEmpty(key string) string {
+	value, _ := f[key].(string)
+	return value
+}
+
 // shortString is like text, but enforces the 255-byte limit of an AMQP short string.
 func (f fields) shortString(key string) (string, error) {
 	v, err := f.text(key)

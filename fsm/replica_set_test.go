@@ -157,6 +157,9 @@ func listEffects(effects []Effect) string {
 func (set *replicaSet) compare() {
 	first := set.first()
 	set.lastSnapshot = snapshotBytes(set.t, first)
+	if first.Applied()%outlineInterval == 0 {
+		checkOutline(set.t, first)
+	}
 	want := summarize(first)
 	for _, r := range set.replicas {
 		if info, ok := r.state.Origin(r.origin.Node); ok && info.Boot == r.origin.Boot && info.Last != r.lastSeq {

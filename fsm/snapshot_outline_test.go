@@ -1,0 +1,31 @@
+package fsm
+
+import "bytes"
+
+// outlineInterval is how many entries lie between two checks of the outline.
+const outlineInterval = 16
+
+// checkOutline verifies that the outline of a state restores to a valid state with the same
+// topology and no messages.
+func checkOutline(t fataler, s *State) {
+	scope := NewOutlineScope()
+	for name := range s.vhosts {
+		scope.AddLimit(name)
+	}
+	var snapshot bytes.Buffer
+	if _, err := s.Outline(scope).WriteTo(&snapshot); err != nil {
+		t.Fatalf("writing the outline: %v", err)
+	}
+	restored, err := Restore(Options{Check: true}, &snapshot)
+	if err != nil {
+		t.Fatalf("restoring the outline: %v", err)
+	}
+	want := s.Counts()
+	want.Channels, want.Consumers, want.Ready, want.Held = 0, 0, 0, 0
+	if got := restored.Counts(); got != want {
+		t.Fatalf("the outline has %+v, want %+v", got, want)
+	}
+	if restored.level != s.level {
+		t.Fatalf("the outline has feature level %d, want %d", restored.level, s.level)
+	}
+}

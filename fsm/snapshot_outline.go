@@ -29,22 +29,22 @@ type Outline struct {
 // OutlineScope says which queues a dry run refers to. An outline omits the queues that cannot
 // affect its result, with their bindings, because they take most of the memory of a large state.
 type OutlineScope struct {
-	queues, limited map[string]bool
+	queues, vhosts map[string]bool
 }
 
 // NewOutlineScope returns a scope without any queue.
 func NewOutlineScope() OutlineScope {
-	return OutlineScope{queues: make(map[string]bool), limited: make(map[string]bool)}
+	return OutlineScope{queues: make(map[string]bool), vhosts: make(map[string]bool)}
 }
 
 // AddQueue adds the queues that have a name, in all virtual hosts.
 func (sc OutlineScope) AddQueue(name string) { sc.queues[withoutLineBreaks(name)] = true }
 
-// AddLimit adds the queues of a virtual host whose limit on their number may be set.
-func (sc OutlineScope) AddLimit(vhost string) { sc.limited[vhost] = true }
+// AddVHost adds all queues of a virtual host.
+func (sc OutlineScope) AddVHost(vhost string) { sc.vhosts[vhost] = true }
 
-// narrow removes the queues that are neither named nor counted by a limit, and their bindings. The
-// bindings of SNS topics and hash exchanges have limits too.
+// narrow removes the queues that are neither in scope nor counted by a limit, and their bindings.
+// The bindings of SNS topics and hash exchanges have limits too.
 func (sc OutlineScope) narrow(all *allObjects) {
 	counted := make(map[*queue]bool)
 	for _, b := range all.bindings {
@@ -53,8 +53,8 @@ func (sc OutlineScope) narrow(all *allObjects) {
 		}
 	}
 	omitted := func(q *queue) bool {
-		hasLimit := q.vhost.queuesMax != command.NoLimit || sc.limited[q.vhost.name]
-		return !sc.queues[q.name] && !hasLimit && !counted[q]
+		inScope := sc.queues[q.name] || sc.vhosts[q.vhost.name]
+		return !inScope && q.vhost.queuesMax == command.NoLimit && !counted[q]
 	}
 	all.queues = slices.DeleteFunc(all.queues, omitted)
 	all.bindings = slices.DeleteFunc(all.bindings, func(b *binding) bool {

@@ -10,7 +10,7 @@ const outlineInterval = 16
 func checkOutline(t fataler, s *State) {
 	scope := NewOutlineScope()
 	for name := range s.vhosts {
-		scope.AddLimit(name)
+		scope.AddVHost(name)
 	}
 	var snapshot bytes.Buffer
 	if _, err := s.Outline(scope).WriteTo(&snapshot); err != nil {

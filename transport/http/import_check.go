@@ -80,7 +80,7 @@ func (r *request) checkScope() (scope fsm.OutlineScope, added fsm.Counts) {
 	vhostOf := func(item fields) string { return cmp.Or(r.vhost(), item.textOrEmpty("vhost")) }
 	for item := range r.definitions.entries("parameters") {
 		if item["component"] == componentVHostLimits {
-			scope.AddLimit(vhostOf(item))
+			scope.AddVHost(vhostOf(item)) // The limit counts all queues.
 		}
 	}
 	for item := range r.definitions.entries("queues") {
@@ -98,6 +98,9 @@ func (r *request) checkScope() (scope fsm.OutlineScope, added fsm.Counts) {
 	}
 	for item := range r.definitions.entries(schedulesSection) {
 		scope.AddQueue(item.textOrEmpty("routing_key"))
+		if item.textOrEmpty("exchange") != "" {
+			scope.AddVHost(vhostOf(item)) // Its runs may be routed to any queue.
+		}
 	}
 	for range r.definitions.entries("exchanges") {
 		added.Exchanges++

@@ -74,7 +74,8 @@ func TestCheckAgreesWithImport(t *testing.T) {
 			{"vhost": "/", "source": "amq.topic", "destination": "private", "routing_key": "k"}],
 		"schedules": [
 			{"vhost": "shop", "name": "good", "cron": "@daily", "routing_key": "a"},
-			{"vhost": "shop", "name": "lost", "cron": "@daily", "routing_key": "b"}],
+			{"vhost": "shop", "name": "lost", "cron": "@daily", "routing_key": "b"},
+			{"vhost": "shop", "name": "unbound", "cron": "@daily", "exchange": "amq.topic", "routing_key": "other"}],
 		"exchangs": []}`
 	result := s.checkFile(t, "definitions-check", file)
 	result.wantEntries(t,
@@ -83,6 +84,7 @@ func TestCheckAgreesWithImport(t *testing.T) {
 		"create binding of queue 'a'",
 		"create schedule 'good'",
 		"create schedule 'lost'",
+		"create schedule 'unbound'",
 		"change parameter 'limits' in vhost 'shop': max-queues",
 		"change parameter 'limits' in vhost '/': max-queues",
 		"change policy 'p' in vhost '/': definition.max-length, definition.expires",
@@ -94,7 +96,10 @@ func TestCheckAgreesWithImport(t *testing.T) {
 		"refuse binding of queue 'b'",
 		"refuse binding of queue 'private'",
 	)
-	wantWarnings := []string{`did you mean "exchanges"`, "'old' in vhost '/' keeps its settings", "until queue 'b' is created"}
+	wantWarnings := []string{
+		`did you mean "exchanges"`, "'old' in vhost '/' keeps its settings", "until queue 'b' is created",
+		"'unbound' in vhost 'shop' would be imported, but its runs will fail",
+	}
 	if !slices.EqualFunc(result.Warnings, wantWarnings, strings.Contains) {
 		t.Errorf("the warnings are %q, want %q", result.Warnings, wantWarnings)
 	}
@@ -187,6 +192,9 @@ func TestCheckSeesQueuesOutsideTheFile(t *testing.T) {
 			`{"queues":[` + strings.Join(queues, ",") + `],"bindings":[` + strings.Join(bindings, ",") + `]}`, 204, ""},
 		{"PUT", "queues/%2F/bound", `{}`, 201, ""},
 		{"PUT", "queues/%2F/scheduled", `{}`, 201, ""},
+		{"PUT", "vhosts/routed", `{}`, 201, ""},
+		{"PUT", "queues/routed/target", `{}`, 201, ""},
+		{"POST", "bindings/routed/e/amq.fanout/q/target", `{}`, 201, ""},
 		{"PUT", "vhosts/full", `{}`, 201, ""},
 		{"PUT", "queues/full/only", `{}`, 201, ""},
 		{"PUT", "vhost-limits/full/max-queues", `{"value":1}`, 204, ""},
@@ -196,9 +204,11 @@ func TestCheckSeesQueuesOutsideTheFile(t *testing.T) {
 		"bindings": [
 			{"vhost": "/", "source": "amq.fanout", "destination": "bound"},
 			{"vhost": "/", "source": "hash", "destination": "bound", "routing_key": "1"}],
-		"schedules": [{"vhost": "/", "name": "s", "cron": "@daily", "routing_key": "scheduled"}]}`)
+		"schedules": [
+			{"vhost": "/", "name": "s", "cron": "@daily", "routing_key": "scheduled"},
+			{"vhost": "routed", "name": "r", "cron": "@daily", "exchange": "amq.fanout"}]}`)
 	result.wantEntries(t,
-		"create binding of queue 'bound' to exchange 'amq.fanout'", "create schedule 's'",
+		"create binding of queue 'bound' to exchange 'amq.fanout'", "create schedule 's'", "create schedule 'r'",
 		"refuse queue 'second'", "refuse binding of queue 'bound' to exchange 'hash'")
 	if len(result.Warnings) > 0 {
 		t.Errorf("the check warned of %q, want no warnings", result.Warnings)

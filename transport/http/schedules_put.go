@@ -265,6 +265,12 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 		in.report.warn("the %s %s, but its runs will fail: %s", name, imported, refusal.Text)
 	case c.Exchange == "" && !in.exists(resource{vhost: c.VHost, name: c.RoutingKey}):
 		in.report.warn("the %s %s, but its runs will fail until queue '%s' is created", name, imported, c.RoutingKey)
+	case !c.Pause:
+		in.view(func(s *fsm.State) {
+			if outcome, reason := s.ScheduleOutlook(c.VHost, c.Name); outcome.Failed() {
+				in.report.warn("the %s %s, but its runs will fail: %s", name, imported, reason)
+			}
+		})
 	}
 	for _, w := range plan.Warnings() {
 		in.report.warn("the %s %s, but check its cron expression: %s", name, imported, w)

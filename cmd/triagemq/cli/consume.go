@@ -44,7 +44,8 @@ triagemq consume signups --name archive --from first --wait 2s >>signups.txt`,
 
 func addConsumeFlags(fs *flag.FlagSet, c *pipe.Consumer) {
 	addFramingFlags(fs, &c.Framing, "write each message as one line of JSON that includes its properties; also applies to --exec", "end each message with a NUL byte instead of a line feed", "write no separator between messages")
-	fs.UintVar(&c.Count, "count", 0, "take exactly this `number` of messages, not counting failures of --exec; 0 means no limit")
+	fs.UintVar(&c.Count, "count", 0,
+		"take exactly this `number` of messages, not counting failures of --exec; 0 means no limit")
 	fs.DurationVar(&c.Wait, "wait", 0, "exit when no message has arrived for this long; 0 means never. The exit code is 4 if fewer than --count arrived")
 	fs.UintVar(&c.Prefetch, "prefetch", 0, fmt.Sprintf("maximum `number` of unacked messages; 0 means %d, or %d with --exec", pipe.WritePrefetch, pipe.ExecPrefetch))
 	fs.StringVar(&c.Command, "exec", "", "shell `command` to run for each message")

@@ -61,7 +61,7 @@ func TestLogsLastFailure(t *testing.T) {
 		if strings.Contains(line, "handler failed") {
 			willRetry = append(willRetry, strings.Contains(line, "will be retried"))
 		}
-		// The broker may wait longer than the client asks, and nothing waits after the last failure.
+		// The broker may wait longer than the client asks, and the last failure has no pause.
 		if strings.Contains(line, " pause=") {
 			t.Errorf("log line %q states a pause, want only a minimum", line)
 		}

@@ -61,10 +61,12 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		maps.Copy(all, more)
 		return all
 	}
-	scheduling := func(more map[string]string) map[string]string { // adds the flags for keys and limits
+	scheduling := func(more map[string]string) map[string]string { // adds the flags for keys, limits and retries
 		all := with(map[string]string{
 			"key-from": "tenant", "key-ordered": "maybe", "key-concurrency": "0", "key-rate": "10", "key-burst": "-1", "key-max-length": "long",
 			"key-rule": "acme:wieght=5", "concurrency": "1.5", "rate": "10/week", "burst": "0",
+			"min-delay": "soon", "max-delay": "10", "delivery-limit": "-2",
+			"dead-letter-exchange": anyText, "dead-letter-routing-key": "",
 		})
 		maps.Copy(all, more)
 		return all
@@ -130,18 +132,19 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"access-key list": with(nil), "access-key create u": with(map[string]string{"description": anyText}), "access-key revoke k": with(nil),
 		"permission list": with(nil), "permission clear u": with(nil), "permission set u": with(map[string]string{"configure": anyText, "write": anyText, "read": anyText}),
 		"vhost list": with(nil), "vhost delete v": with(nil), "vhost add v": vhost,
-		"definitions export": with(nil), "definitions import " + file: with(nil),
-		"message show q 1-1":     filter(nil),
-		"message move q --to p":  filter(map[string]string{"to": anyText}),
-		"message delete q":       filter(nil),
-		"message hurry q":        filter(nil),
-		"message undo name":      filter(nil),
-		"message moves":          with(nil),
-		"audit":                  with(map[string]string{"by": anyText, "limit": "many"}),
-		"consumer release q tag": with(map[string]string{"channel": anyText}),
-		"message edit q 1-1":     with(map[string]string{"set-header": "none", "remove-header": anyText, "body-file": anyText}),
-		"message cancel name":    with(nil),
-		"dead show":              filter(nil), "dead delete": filter(nil),
+		"definitions export":         with(nil),
+		"definitions import " + file: with(map[string]string{"dry-run": "maybe", "partial": "maybe"}),
+		"message show q 1-1":         filter(nil),
+		"message move q --to p":      filter(map[string]string{"to": anyText}),
+		"message delete q":           filter(nil),
+		"message hurry q":            filter(nil),
+		"message undo name":          filter(nil),
+		"message moves":              with(nil),
+		"audit":                      with(map[string]string{"by": anyText, "limit": "many"}),
+		"consumer release q tag":     with(map[string]string{"channel": anyText}),
+		"message edit q 1-1":         with(map[string]string{"set-header": "none", "remove-header": anyText, "body-file": anyText}),
+		"message cancel name":        with(nil),
+		"dead show":                  filter(nil), "dead delete": filter(nil),
 		"dead list":                 filter(nil),
 		"dead replay q":             filter(nil),
 		"backup --to " + dir + "/b": with(map[string]string{"to": none + "/backup", "limit-rate": "5", "replace": "maybe"}),

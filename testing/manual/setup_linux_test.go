@@ -53,6 +53,8 @@ func createFailedJobs(s *session) {
 		s.t.Fatal(err)
 	}
 	defer c.Close(context.WithoutCancel(s.t.Context()))
+	// The page shows a backlog that is old enough to be a finding.
+	s.command(`triagemq operator-policy set impatient --pattern '^emails$' --definition '{"late-after": 1}'`, nil)
 	const jobs = 312
 	messages := make([]client.Message, jobs)
 	for i := range messages {

@@ -38,7 +38,7 @@ func TestObjectCommands(t *testing.T) {
 		{0, `{"message-ttl":1000}`, "policy list"},
 		{3, "nonsense", `policy set bad --pattern ^tmp --definition {"nonsense":1}`},
 		{0, "Paused queue jobs.", "queue pause jobs --vhost eu/ü"},
-		{0, "the queue is paused", "queue list"},
+		{0, "  paused\n", "queue list"},
 		{0, "Resumed queue jobs.", "queue resume jobs --vhost eu/ü"},
 		{0, "Deleted queue jobs.", "queue delete jobs --vhost eu/ü"},
 		{3, `queue "jobs" does not exist`, "queue delete jobs --vhost eu/ü"},

@@ -286,9 +286,9 @@ func (p *workProbe) findUnfairConsumers() {
 	}
 }
 
-// ScheduleOutlook predicts whether a schedule's next run finds an exchange, a queue and the
+// PredictRun predicts whether a schedule's next run finds an exchange, a queue and the
 // permission to publish. It returns RunPublished if so, and otherwise the failure and its reason.
-func (s *State) ScheduleOutlook(vhost, name string) (outcome RunOutcome, reason string) {
+func (s *State) PredictRun(vhost, name string) (outcome RunOutcome, reason string) {
 	sc := s.schedules.named(vhost, name)
 	if sc == nil {
 		return RunNone, ""

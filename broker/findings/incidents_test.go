@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +72,13 @@ var healthyQueues = []incident{
 		s.declare(q, ordered...)
 		s.feed(q, 2*time.Second, "a", "a", "b")
 		s.consume(q, 5, takes(300*time.Millisecond))
+	}},
+	{name: "ordered keys in a large prefetch", set: func(s *scene, q string) {
+		s.declare(q, ordered...)
+		for key := range 100 {
+			s.publish(q, many(3, strconv.Itoa(key))...)
+		}
+		s.consume(q, 100, takes(time.Second))
 	}},
 	{name: "backlog behind a rate", set: func(s *scene, q string) {
 		s.declare(q, "x-rate", "1/1m")
@@ -474,6 +482,21 @@ func TestOnlyAnEndlessSpikeIsReported(t *testing.T) {
 		s.expectAfter(14*time.Minute, "endless", "")
 		s.expectAfter(2*time.Minute, "endless", "spike")
 		s.expectAfter(0, "short", "")
+	})
+}
+
+func TestOneHungWorkerAmongBusyOnes(t *testing.T) {
+	inScene(t, func(s *scene) {
+		for _, q := range []string{"hung", "prefetched"} {
+			s.declare(q)
+			s.publish(q, many(300, "a")...)
+		}
+		s.consume("hung", 5, hangs)
+		s.consume("hung", 0, takes(10*time.Second))
+		s.consume("prefetched", 0, takes(10*time.Second))
+		s.expectAfter(10*time.Minute, "hung", "")
+		s.expectAfter(6*time.Minute, "hung", "stuck")
+		s.expectAfter(0, "prefetched", "")
 	})
 }
 

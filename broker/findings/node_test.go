@@ -190,7 +190,7 @@ func TestScheduleFindings(t *testing.T) {
 		"skipped run": {change: func(sc *scheduleFacts) { sc.Last.Outcome = fsm.RunSkipped }},
 		"failed run":  {func(sc *scheduleFacts) { sc.Last.Outcome = fsm.RunUnroutable }, []string{"schedule_failing"}},
 		"paused":      {change: func(sc *scheduleFacts) { sc.Paused, sc.Last.Outcome = true, fsm.RunUnroutable }},
-		"no owner":    {func(sc *scheduleFacts) { sc.outlook = fsm.RunUserDeleted }, []string{"schedule_not_permitted"}},
+		"no owner":    {func(sc *scheduleFacts) { sc.predicted = fsm.RunUserDeleted }, []string{"schedule_not_permitted"}},
 		"unknown zone": {
 			func(sc *scheduleFacts) { sc.Zone = "Nowhere/Town" }, []string{"schedule_overdue"},
 		},

@@ -22,10 +22,19 @@ type queueMemory struct {
 	// deliverableMillis is the round since which some message has always waited only for a worker.
 	deliverableMillis int64
 
-	oldestJobMillis int64         // delivery of the job that had been unacked the longest
+	// oldestJob is the delivery that has been unacked the longest, and has been so since the round
+	// oldestJobMillis.
+	oldestJob       heldJob
+	oldestJobMillis int64
 	longestFinished time.Duration // of the jobs that were seen to end with an ack
 
 	blockers memories[store.ID, int64] // the round that first saw each failing job block its key
+}
+
+// heldJob identifies a delivery.
+type heldJob struct {
+	id     store.ID
+	millis int64
 }
 
 // queueCase is the examination of one queue in one round.
@@ -73,16 +82,8 @@ func (c *queueCase) remember() {
 	if m.seenMillis != 0 && failed > m.failed {
 		m.failedMillis = nowMillis
 	}
-	oldestJobMillis := int64(0)
-	if len(c.work.Unacked) > 0 {
-		oldestJobMillis = c.work.Unacked[0].HeldMillis
-	}
-	oldestJobEnded := m.oldestJobMillis != 0 && m.oldestJobMillis != oldestJobMillis
-	if oldestJobEnded && finished > m.finished && failed == m.failed && redelivered == m.redelivered {
-		m.longestFinished = max(m.longestFinished, time.Duration(m.seenMillis-m.oldestJobMillis)*time.Millisecond)
-	}
-	m.finished, m.failed, m.redelivered = finished, failed, redelivered
-	m.seenMillis, m.oldestJobMillis = nowMillis, oldestJobMillis
+	c.rememberOldestJob(finished > m.finished && failed == m.failed && redelivered == m.redelivered)
+	m.finished, m.failed, m.redelivered, m.seenMillis = finished, failed, redelivered, nowMillis
 
 	if c.work.Leased > 0 {
 		m.leasedMillis = nowMillis
@@ -92,6 +93,22 @@ func (c *queueCase) remember() {
 	} else if m.deliverableMillis == 0 {
 		m.deliverableMillis = nowMillis
 	}
+}
+
+// rememberOldestJob notes a change of the oldest delivery. onlySuccesses says that jobs have
+// finished since the last round, and that none has failed or been requeued.
+func (c *queueCase) rememberOldestJob(onlySuccesses bool) {
+	m, oldest := c.memory, heldJob{}
+	if len(c.work.Unacked) > 0 {
+		oldest = heldJob{c.work.Unacked[0].ID, c.work.Unacked[0].HeldMillis}
+	}
+	if oldest == m.oldestJob {
+		return
+	}
+	if onlySuccesses && m.oldestJob.millis != 0 {
+		m.longestFinished = max(m.longestFinished, time.Duration(m.seenMillis-m.oldestJob.millis)*time.Millisecond)
+	}
+	m.oldestJob, m.oldestJobMillis = oldest, c.now.UnixMilli()
 }
 
 // report adds a finding about the queue.

@@ -143,7 +143,8 @@ func (c *queueCase) checkHungJobs(isIdle, hasHeldKeys bool) bool {
 		return true
 	case hasHeldKeys, held < 2*c.lateAfter():
 		return false
-	case !isIdle && held < patienceMax: // Jobs differ in length, and the other workers are busy.
+	// Jobs differ in length, and a worker with a large prefetch holds each of them for long.
+	case !isIdle && c.age(c.memory.oldestJobMillis) < patienceMax:
 		return false
 	case hasPrefetched:
 		c.addStuck(job)

@@ -17,6 +17,12 @@ type round struct {
 type List struct {
 	all      []*Finding
 	byObject map[Object][]*Finding
+	byPart   map[objectPart][]*Finding // A stream can have a finding for each of thousands of readers.
+}
+
+type objectPart struct {
+	Object
+	part string
 }
 
 // All returns all findings. The caller must not modify the slice.
@@ -35,8 +41,17 @@ func (l *List) About(o Object) []*Finding {
 	return l.byObject[o]
 }
 
+// aboutPart returns the findings about a part of an object. If part is empty, it returns those
+// about all parts too.
+func (l *List) aboutPart(o Object, part string) []*Finding {
+	if l == nil || part == "" {
+		return l.About(o)
+	}
+	return l.byPart[objectPart{o, part}]
+}
+
 func (l *List) find(id identity) *Finding {
-	for _, f := range l.About(id.Object) {
+	for _, f := range l.aboutPart(id.Object, id.part) {
 		if f.identity() == id {
 			return f
 		}
@@ -46,7 +61,7 @@ func (l *List) find(id identity) *Finding {
 
 // had reports whether the previous round had a finding with one of the codes.
 func (r *round) had(o Object, part string, codes ...Code) bool {
-	return slices.ContainsFunc(r.previous.About(o), func(f *Finding) bool {
+	return slices.ContainsFunc(r.previous.aboutPart(o, part), func(f *Finding) bool {
 		return f.Part == part && slices.Contains(codes, f.Code)
 	})
 }
@@ -74,9 +89,13 @@ func (r *round) age(millis int64) time.Duration {
 
 func (r *round) finish() *List {
 	slices.SortFunc(r.findings, Compare)
-	l := &List{all: r.findings, byObject: map[Object][]*Finding{}}
+	l := &List{all: r.findings, byObject: map[Object][]*Finding{}, byPart: map[objectPart][]*Finding{}}
 	for _, f := range l.all {
 		l.byObject[f.Object] = append(l.byObject[f.Object], f)
+		if f.Part != "" {
+			key := objectPart{f.Object, f.Part}
+			l.byPart[key] = append(l.byPart[key], f)
+		}
 	}
 	return l
 }

@@ -28,8 +28,8 @@ func IsOverdue(sc *fsm.ScheduleView, plan *cron.Plan, now time.Time) bool {
 // scheduleFacts describes a schedule.
 type scheduleFacts struct {
 	fsm.ScheduleView
-	outlook       fsm.RunOutcome // of the next run
-	outlookReason string
+	predicted       fsm.RunOutcome // of the next run
+	predictedReason string
 }
 
 // scheduleMemory caches the parsed expression of a schedule.
@@ -62,8 +62,8 @@ func examineSchedule(r *round, sc *scheduleFacts, memory *scheduleMemory) {
 		addOverdue(r, sc)
 	case sc.Last.Outcome.Failed():
 		addFailedRun(r, sc.object(), sc.Last)
-	case sc.outlook.Failed():
-		addDoomedRun(r, sc.object(), sc.outlook, sc.outlookReason)
+	case sc.predicted.Failed():
+		addDoomedRun(r, sc.object(), sc.predicted, sc.predictedReason)
 	}
 	for _, w := range memory.warnings {
 		addCronWarning(r, sc.object(), w)

@@ -14,6 +14,9 @@ const (
 	examineChunk = 16
 )
 
+// probesPerObject is about the number of probed messages that cost as much as one queue.
+const probesPerObject = 10
+
 // workExaminer reads the objects of all virtual hosts from the replica, and applies their rules.
 type workExaminer struct {
 	checkFilter func(attributes map[string]string) error
@@ -27,7 +30,7 @@ type workExaminer struct {
 
 // workSummary holds what the rules for nodes need to know about the work.
 type workSummary struct {
-	objects       int
+	objects       int // a measure of the round's cost
 	usage         []broker.VHostUsage
 	usesTimeZones bool // clock changes affect some schedule
 }
@@ -56,6 +59,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	queues, exchanges, targets := listTargets(node)
 	for names := range slices.Chunk(queues, listChunk) {
 		for _, q := range readQueues(node, names) {
+			summary.objects += len(q.readers) + (len(q.work.Unacked)+len(q.work.Returned))/probesPerObject
 			if q.Stream != nil {
 				examineStream(r, q, e.streams.of(q.Serial), rooms[q.VHost])
 			} else {
@@ -74,7 +78,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 		examineSchedule(r, sc, e.schedules.of(sc.object()))
 		summary.usesTimeZones = summary.usesTimeZones || sc.usesTimeZone()
 	}
-	summary.objects = targets + len(schedules)
+	summary.objects += targets + len(schedules)
 
 	e.queues.endRound()
 	e.streams.endRound()
@@ -129,7 +133,7 @@ func readSchedules(node Node, vhosts []broker.VHostUsage) (schedules []*schedule
 		}
 	})
 	inChunks(node, schedules, examineChunk, func(s *fsm.State, sc *scheduleFacts) {
-		sc.outlook, sc.outlookReason = s.ScheduleOutlook(sc.VHost, sc.Name)
+		sc.predicted, sc.predictedReason = s.PredictRun(sc.VHost, sc.Name)
 	})
 	return schedules
 }

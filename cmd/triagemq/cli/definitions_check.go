@@ -93,8 +93,9 @@ func (p *importPlan) printWarnings(in *Invocation) {
 
 // refusals returns an error with one line for each entry that would be refused.
 func (p *importPlan) refusals() error {
-	errs := []error{fmt.Errorf("nothing was imported, because %d of %d definitions were refused:",
-		p.Counts.Refuse, p.total())}
+	heading := fmt.Sprintf("nothing was imported, because %d of %d definitions were refused:",
+		p.Counts.Refuse, p.total())
+	errs := []error{errors.New(heading)}
 	unlisted := p.Counts.Refuse
 	for _, e := range p.Entries {
 		if e.Action == "refuse" {

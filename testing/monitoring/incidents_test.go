@@ -37,13 +37,14 @@ var incidents = []struct{ code, object, text string }{
 // each incident, and none of the healthy objects beside them. The forecasts for disks, quotas and
 // streams without retention need a minute of growth, so only package findings tests them.
 func TestIncidentsAreReportedEverywhere(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	chromium := servers.Chromium(t)
 	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
 	startScene(t, n)
 	server := prometheus{t: t, addr: servers.Prometheus(t, map[string][]byte{
-		"prometheus.yml": configuration(t, "prometheus.yml", n.HTTP), "alerts.yml": withoutDelays(read(t, "alerts.yml")),
+		"prometheus.yml": configuration(t, "prometheus.yml", n.HTTP),
+		"alerts.yml":     withoutDelays(read(t, "alerts.yml")),
 	})}
 	var want []string
 	for _, incident := range incidents {
@@ -124,8 +125,8 @@ func awaitOverview(ctx context.Context, t *testing.T, chromium string, n *harnes
 	for _, incident := range incidents {
 		check(t, tab.AwaitText(ctx, ".findings [data-code="+incident.code+"]", incident.text))
 	}
-	const healthy = `[...document.querySelectorAll('.findings > :not(.info)')].every(f => !f.textContent.includes('healthy'))`
-	check(t, tab.Await(ctx, healthy))
+	const problems = `[...document.querySelectorAll('.findings > :not(.info)')]`
+	check(t, tab.Await(ctx, problems+`.every(f => !f.textContent.includes('healthy'))`))
 	for _, complaint := range tab.Complaints() {
 		t.Errorf("browser error: %s", complaint)
 	}

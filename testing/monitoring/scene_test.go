@@ -126,8 +126,9 @@ func (s *scene) startSQS(name, visibilitySeconds string, deletes bool) {
 	var queue struct{ QueueURL string }
 	create := fields{"QueueName": name, "Attributes": fields{"VisibilityTimeout": visibilitySeconds}}
 	check(s.t, s.sqs.Call(s.t.Context(), "CreateQueue", create, &queue))
+	message := fields{"QueueUrl": queue.QueueURL, "MessageBody": "x"}
 	for range 2 {
-		check(s.t, s.sqs.Call(s.t.Context(), "SendMessage", fields{"QueueUrl": queue.QueueURL, "MessageBody": "x"}, nil))
+		check(s.t, s.sqs.Call(s.t.Context(), "SendMessage", message, nil))
 	}
 	s.repeat(slow, func(ctx context.Context) error {
 		var received struct {

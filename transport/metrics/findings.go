@@ -55,14 +55,18 @@ func (e *Exporter) collectFindingCounts(s *scrape, own *broker.NodeDetails) {
 
 // withFindings returns a gatherer of the metrics of base, followed by the series of each finding in
 // the given virtual hosts, or of all findings if there are none.
-func (e *Exporter) withFindings(base prometheus.Gatherer, own *broker.NodeDetails, vhosts []string) prometheus.Gatherer {
+func (e *Exporter) withFindings(
+	base prometheus.Gatherer, own *broker.NodeDetails, vhosts []string,
+) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		found, reports := e.ownFindings(own)
 		if !reports {
 			return base.Gather()
 		}
 		if len(vhosts) > 0 && !slices.Contains(vhosts, "") {
-			found = slices.DeleteFunc(found, func(f *findings.Finding) bool { return !slices.Contains(vhosts, f.VHost) })
+			found = slices.DeleteFunc(found, func(f *findings.Finding) bool {
+				return !slices.Contains(vhosts, f.VHost)
+			})
 		}
 		reported := found[:min(len(found), findingsMax)]
 		all, err := base.Gather()

@@ -25,10 +25,15 @@ func scrapeFindings(found []*findings.Finding, own broker.NodeDetails, vhosts ..
 
 func TestFindingSeries(t *testing.T) {
 	queue := findings.Object{Kind: findings.KindQueue, VHost: "v", Name: "q\xff"}
+	deadSince := func(seconds int64) *findings.Finding {
+		return &findings.Finding{
+			Code: findings.DeadLetters, Severity: findings.Warning, Object: queue, Part: "rejected",
+			Since: time.Unix(seconds, 0),
+		}
+	}
 	found := []*findings.Finding{
 		{Code: "no_quorum", Severity: findings.Critical, Object: findings.Object{Kind: findings.KindCluster}},
-		{Code: findings.DeadLetters, Severity: findings.Warning, Object: queue, Part: "rejected", Since: time.Unix(9, 0)},
-		{Code: findings.DeadLetters, Severity: findings.Warning, Object: queue, Part: "rejected", Since: time.Unix(7, 0)},
+		deadSince(9), deadSince(7),
 	}
 	const (
 		dead   = `{code="dead_letters",kind="queue",name="\"q\\xff\"",part="rejected",severity="warning",vhost="v"}`
@@ -62,7 +67,8 @@ func TestFindingSeriesAreLimited(t *testing.T) {
 		found = append(found, &findings.Finding{Code: findings.Paused, Object: findings.Object{Name: fmt.Sprint(i)}})
 	}
 	series := scrapeFindings(found, broker.NodeDetails{Leader: true})
-	for _, want := range []string{`triagemq_findings{code="paused",severity="info"} 10003`, "triagemq_findings_left_out 3"} {
+	const count = `triagemq_findings{code="paused",severity="info"} 10003`
+	for _, want := range []string{count, "triagemq_findings_left_out 3"} {
 		if !slices.Contains(series, want) {
 			t.Errorf("the scrape lacks %s", want)
 		}

@@ -131,8 +131,8 @@ func TestDoctorNamesTheObjectOfEachKind(t *testing.T) {
 		`"kind":"stream","vhost":"v","name":"s"`:    "node= vhost=v queue=s schedule=",
 		`"kind":"schedule","vhost":"v","name":"s"`:  "node= vhost=v queue= schedule=s",
 
-		`"kind":"queue","name":"q","evidence":{"stored_in":"dead"}`:             "node= vhost= queue=q schedule=",
-		`"kind":"exchange","name":"x","evidence":{"stored_in":"amq.delayed:x"}`: "node= vhost= queue=amq.delayed:x schedule=",
+		`"kind":"queue","name":"q","evidence":{"stored_in":"dead"}`:     "node= vhost= queue=q schedule=",
+		`"kind":"exchange","name":"x","evidence":{"stored_in":"later"}`: "node= vhost= queue=later schedule=",
 	} {
 		_, problems := doctorProblems(t, serveFindings(t, "", `[{"severity":"warning",`+object+`}]`))
 		p := problems[0]
@@ -161,7 +161,8 @@ func TestManyFindingsAreCounted(t *testing.T) {
 	url := serveFindings(t, "", "["+found+`{"code":"slow","severity":"warning","summary":"it is slow"}]`)
 	_, printed := runWithoutEnv(t, "doctor", "--url", url)
 	expectOutput(t, printed, "it is slow", "Not shown: 2 more findings of type paused")
-	expectOutput(t, runSized(t, url, 0, "status").stdout, "warning it is slow and 49992 more")
+	status := runSized(t, url, 0, "status")
+	expectOutput(t, status.stdout, "warning it is slow and 49992 more For advice: triagemq doctor")
 }
 
 const unreachableWarning = `{"code":"unreachable","node":"n2","text":"n2 is down","means":"others serve","do":"look"}`

@@ -111,9 +111,9 @@ func showStatus(in *Invocation) error {
 	printFindingSummary(in.Stdout, &found, cluster.Warnings)
 	switch {
 	case found.Total+len(cluster.Warnings) > 0:
-		output.Println(in.Stdout, "\nFor advice: triagemq doctor")
+		output.Printf(in.Stdout, "\nFor advice: triagemq doctor\n")
 	case !isOlder:
-		output.Println(in.Stdout, "\n"+allClear(seesAllQueues))
+		output.Printf(in.Stdout, "\n%s\n", allClear(seesAllQueues))
 	}
 	if totals.Jobs != nil && totals.Jobs.Limited > 0 {
 		output.Println(in.Stdout, "To see the queues with limited jobs: triagemq queue list --sort ready")

@@ -12,7 +12,7 @@ import (
 
 func TestStatusOfAnIdleCluster(t *testing.T) {
 	b, _ := brokerWith(t, "q")
-	expectOutput(t, runSized(t, b.HTTP, 0, "status").stdout, "1 of 1 voters reachable", "Queues 1", "No problems found.")
+	expectOutput(t, runSized(t, b.HTTP, 0, "status").stdout, "1 of 1 voters reachable", "Queues 1", "acked/s No problems found.")
 	expectOutput(t, runSized(t, b.HTTP, 0, "status", "--json").stdout, `"cluster": {`, `"job_totals": {`, `"queues": []`)
 	expectOutput(t, mustRun(t, b, 0, "node", "list"), "n1 running")
 	expectOutput(t, mustRun(t, b, 0, "ping", "--user", "nobody"), b.HTTP+" is ready.")

@@ -267,7 +267,7 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 		in.report.warn("the %s %s, but its runs will fail until queue '%s' is created", name, imported, c.RoutingKey)
 	case !c.Pause:
 		in.view(func(s *fsm.State) {
-			if outcome, reason := s.ScheduleOutlook(c.VHost, c.Name); outcome.Failed() {
+			if outcome, reason := s.PredictRun(c.VHost, c.Name); outcome.Failed() {
 				in.report.warn("the %s %s, but its runs will fail: %s", name, imported, reason)
 			}
 		})

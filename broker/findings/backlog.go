@@ -68,7 +68,7 @@ const JournalPrefix = "import-from."
 // keepsMessages reports whether messages are meant to wait in the queue.
 func (q *queueFacts) keepsMessages() bool {
 	isOwn := fsm.IsOwnQueue(q.Name) || strings.HasPrefix(q.Name, JournalPrefix)
-	return isOwn || q.DelayQueue || q.Consumers == 0 && storesDeadLetters(&q.QueueDetail)
+	return isOwn || q.DelayQueue || q.Consumers == 0 && storesDeadLetters(q.QueueDetail)
 }
 
 // hasWorkers reports whether the queue has consumers, or clients that poll it as Laravel's do. A

@@ -500,6 +500,18 @@ func TestOneHungWorkerAmongBusyOnes(t *testing.T) {
 	})
 }
 
+func TestLargeClusterIsExaminedOnlyInTheBackground(t *testing.T) {
+	inScene(t, func(s *scene) {
+		for i := range cheapObjectsMax {
+			s.declare(strconv.Itoa(i))
+		}
+		s.expectAfter(time.Second, "7", "")
+		s.admin.do(&command.PauseQueue{Ref: s.admin.ref(), Name: "7"})
+		s.expectAfter(time.Second, "7", "")
+		s.expectAfter(workInterval, "7", "paused")
+	})
+}
+
 func TestQuotaForecast(t *testing.T) {
 	inScene(t, func(s *scene) {
 		s.operate(func(ref command.Ref) command.Command {

@@ -33,7 +33,7 @@ const (
 	// is reused for costFactor times as long as it took, but for at most reuseMax.
 	cheapObjectsMax = 1000
 	costFactor      = 25
-	reuseMax        = 30 * time.Second
+	reuseMax        = 25 * time.Second
 )
 
 // Monitor keeps the findings of one node. It is safe for concurrent use.
@@ -74,7 +74,7 @@ func New(node Node, checkFilter func(attributes map[string]string) error) *Monit
 // Run examines the cluster regularly until ctx ends. The rules that need a trend depend on it.
 func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	wg.Go(func() { every(ctx, workInterval, func() { m.Work() }) })
+	wg.Go(func() { every(ctx, workInterval, func() { m.examineWork() }) })
 	wg.Go(func() { every(ctx, nodesInterval, func() { m.examineNodes(ctx) }) })
 	wg.Wait()
 }
@@ -107,31 +107,34 @@ func (m *Monitor) Current(ctx context.Context) []*Finding {
 func (m *Monitor) Latest() []*Finding { return merge(m.nodesList.Load().List, m.workList.Load().List) }
 
 func merge(nodes, work *List) []*Finding {
-	all := slices.Concat(nodes.All(), work.All())
-	slices.SortStableFunc(all, Compare)
+	all := slices.Clone(work.All())
+	for _, f := range nodes.All() { // There are few of them, so this is faster than sorting.
+		i, _ := slices.BinarySearchFunc(all, f, Compare)
+		all = slices.Insert(all, i, f)
+	}
 	return all
 }
 
-// Work examines the replica, and returns the findings about the objects in virtual hosts. If there
-// are very many objects, the result may be up to 30 seconds old.
+// Work returns the findings about the objects in virtual hosts. It examines the replica first,
+// unless that is costly. The result is then that of the last regular round.
+func (m *Monitor) Work() *List {
+	last := m.workList.Load()
+	if !last.reuseEnd.IsZero() {
+		return last.List
+	}
+	return m.examineWork()
+}
+
+// examineWork runs a round of the replica, unless the last result is to be reused.
 //
 // A node that does not follow the cluster keeps its last findings. Its replica stands still, so
 // every worker would look stuck.
-func (m *Monitor) Work() *List {
-	last := m.workList.Load()
-	accepting, _ := m.node.Accepting()
-	if !accepting || time.Now().Before(last.reuseEnd) {
-		return last.List
-	}
-	if last.reuseEnd.IsZero() {
-		m.workMu.Lock()
-	} else if !m.workMu.TryLock() {
-		return last.List
-	}
+func (m *Monitor) examineWork() *List {
+	m.workMu.Lock()
 	defer m.workMu.Unlock()
-	last = m.workList.Load()
-	began := time.Now()
-	if began.Before(last.reuseEnd) {
+	last, began := m.workList.Load(), time.Now()
+	accepting, _ := m.node.Accepting()
+	if !accepting || began.Before(last.reuseEnd) {
 		return last.List
 	}
 	r := &round{now: m.node.ClusterTime(), previous: last.List}

@@ -233,7 +233,7 @@ func TestExchangeFindings(t *testing.T) {
 }
 
 func TestAlarmPausesReindexing(t *testing.T) {
-	q := &queueFacts{}
+	q := &queueFacts{QueueDetail: &fsm.QueueDetail{}}
 	q.VHost, q.Name, q.Ready, q.Keys.Reindexing = "/", "q", 5, true
 	q.work.OldestMillis = 1
 	r := &round{now: testTime}

@@ -10,7 +10,7 @@ import (
 // These are the numbers of objects that are read per acquisition of the replica's lock. Each chunk
 // takes well under a millisecond, so that confirms are not delayed.
 const (
-	listChunk    = 200
+	listChunk    = 64
 	examineChunk = 16
 )
 
@@ -109,15 +109,16 @@ func listTargets(node Node) (queues []fsm.ObjectName, exchanges []fsm.ExchangeWo
 
 // queueFacts describes a queue or a stream.
 type queueFacts struct {
-	fsm.QueueDetail
+	*fsm.QueueDetail
 	work    fsm.WorkView
 	readers []fsm.StoredOffsetView
 }
 
 func readQueues(node Node, names []fsm.ObjectName) []*queueFacts {
 	var queues []*queueFacts
-	for _, detail := range node.QueueDetails(names) {
-		queues = append(queues, &queueFacts{QueueDetail: detail})
+	details := node.QueueDetails(names)
+	for i := range details {
+		queues = append(queues, &queueFacts{QueueDetail: &details[i]})
 	}
 	inChunks(node, queues, examineChunk, func(s *fsm.State, q *queueFacts) {
 		name := fsm.ObjectName{VHost: q.VHost, Name: q.Name, Serial: q.Serial}

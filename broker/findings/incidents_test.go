@@ -284,6 +284,13 @@ var queueIncidents = []incident{
 		s.declare(q)
 		s.setPolicy(q, "key-concurrency", 1)
 	}},
+	{name: "unused cap", codes: "unused_cap?", set: func(s *scene, q string) {
+		s.declare(q)
+		s.operate(func(ref command.Ref) command.Command {
+			definition := table("key-concurrency", 1)
+			return &command.PutPolicy{Ref: ref, VHost: "/", Name: q, Operator: true, Pattern: q, Definition: definition}
+		})
+	}},
 	{name: "no prefetch limit", codes: "unlimited_prefetch", set: func(s *scene, q string) {
 		s.declare(q, "x-key-from", "header:key")
 		s.consume(q, 0, takes(0))

@@ -53,15 +53,21 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 	return summary
 }
 
+// WarningSeverity returns the severity that a warning of the cluster status has as a finding.
+func WarningSeverity(code broker.WarningCode) Severity {
+	switch code {
+	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
+		return Warning
+	}
+	return Critical
+}
+
 // addWarning turns a warning of the cluster status into a finding. The status decides these itself,
 // because it must work without a login and without a quorum.
 func addWarning(r *round, status *broker.ClusterStatus, w broker.Warning) {
-	f := &Finding{Code: Code(w.Code), Severity: Critical, Object: nodeObject(w.Node)}
+	f := &Finding{Code: Code(w.Code), Severity: WarningSeverity(w.Code), Object: nodeObject(w.Node)}
 	f.Label = strings.ReplaceAll(string(w.Code), "_", " ")
-	switch w.Code {
-	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
-		f.Severity = Warning
-	case broker.WarnUnreachable:
+	if w.Code == broker.WarnUnreachable {
 		i := slices.IndexFunc(status.Nodes, func(n broker.NodeStatus) bool { return n.ID == w.Node })
 		if i >= 0 && status.Nodes[i].LastContactMillis != nil {
 			f.Since = r.now.Add(-time.Duration(*status.Nodes[i].LastContactMillis) * time.Millisecond)

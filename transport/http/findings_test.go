@@ -3,6 +3,8 @@ package http
 import (
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/broker/findings"
 )
 
 // startWithFindings starts a node with a paused queue in each of two virtual hosts, and a dead
@@ -82,4 +84,13 @@ func TestFindingPolicyKeysAreValidated(t *testing.T) {
 		put(`{"delay-queue":"no"}`, 400, "use true or false"),
 		put(`{"late-after":60000,"delay-queue":false}`, 201, ""),
 	})
+}
+
+func TestCommandLine(t *testing.T) {
+	c := &findings.Command{Name: "dead replay", Args: []string{"a b"}, Flags: []string{"failure-is", "it's $HOME"}}
+	want := `triagemq dead replay 'a b' --failure-is 'it'\''s $HOME'`
+	got := commandLine(c)
+	if got != want {
+		t.Errorf("commandLine() = %s, want %s", got, want)
+	}
 }

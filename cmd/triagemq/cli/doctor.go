@@ -107,12 +107,10 @@ func withWarnings(found []finding, warnings []api.Warning) []finding {
 
 // warningSeverity returns the severity that a cluster warning has as a finding.
 func warningSeverity(code broker.WarningCode) findings.Severity {
-	switch code {
-	case api.WarnNoAnswer, api.WarnOldVersion,
-		broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
+	if code == api.WarnNoAnswer || code == api.WarnOldVersion { // Only the CLI raises these.
 		return findings.Warning
 	}
-	return findings.Critical
+	return findings.WarningSeverity(code)
 }
 
 // checkAccess returns an error if the cluster has queues and the user sees no virtual host. This

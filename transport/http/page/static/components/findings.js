@@ -78,7 +78,7 @@ function Finding({finding: f, onOwnPage}) {
         <p class="summary ${beginsWithName ? '' : 'sentence'}">${f.summary}</p>
         <p class="note">
           ${f.impact && toSentence(f.impact)}
-          ${onOwnPage && place.title && html` <a href=${place.url}>View ${place.title}</a>`}
+          ${onOwnPage && place.title && html` <a href=${place.url} onClick=${scrollToTabs}>View ${place.title}</a>`}
         </p>
       </div>
       ${f.actions.length > 0 &&
@@ -96,6 +96,9 @@ function Finding({finding: f, onOwnPage}) {
     </li>
   `;
 }
+
+// The charts above the tabs can fill the screen.
+const scrollToTabs = () => document.querySelector('.tabs')?.scrollIntoView();
 
 function Step({text, command}) {
   const code = useRef();

@@ -19,7 +19,7 @@ import {formatCount, formatList, pluralize, toSentence} from '../format.js';
 
 const findingsShownMax = 25;
 const groupsShownMax = 8;
-const codesNamedMax = 4; // in the headline
+const codesNamedMax = 3; // in the headline
 
 export const overviewRequests = [
   ['findings', {page: 1, page_size: findingsShownMax}],

@@ -246,7 +246,7 @@ func captureBusy(ctx context.Context, o *options, t *browser.Tab, address string
 		return err
 	}
 	if o.readme != "" {
-		return views[0].capture(ctx, t, address, browser.Look{Width: 1360, Height: 1278, Scale: 1.25}, o.readme)
+		return views[0].capture(ctx, t, address, browser.Look{Width: 1360, Height: 1560, Scale: 1.25}, o.readme)
 	}
 	return captureViews(ctx, o, t, address, views...)
 }

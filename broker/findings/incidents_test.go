@@ -159,7 +159,7 @@ var queueIncidents = []incident{
 		c.do(&command.Consume{Ref: c.ref(), Queue: q, Tag: "worker"})
 	}},
 	{
-		name: "overload", codes: "slow", text: []string{"is growing", "2.0 per second arrive"},
+		name: "overload", codes: "slow", text: []string{"is growing", "2.0 per second in"},
 		set: func(s *scene, q string) {
 			s.declare(q)
 			s.feed(q, time.Second, "a", "a")
@@ -347,7 +347,7 @@ var otherIncidents = []incident{
 		},
 	},
 	{
-		name: "slow reader", codes: "stream_behind", text: []string{"5.0 per second arrive"},
+		name: "slow reader", codes: "stream_behind", text: []string{"5.0 per second in"},
 		set: func(s *scene, q string) {
 			s.declareStream(q, "x-max-age", "7D")
 			s.read(q, 1)

@@ -56,7 +56,7 @@ func addDiskFilling(r *round, node string, room int64, left time.Duration) {
 	f.MonitorsOnly = true
 	r.add(f, func(d *Description) {
 		d.summarize("at the current rate, node %s will raise a disk alarm in about %s (%s left)",
-			node, phrase.Duration(left), phrase.Size(room))
+			node, roughly(left), phrase.Size(room))
 		d.Impact = "a disk alarm blocks publishers on all nodes"
 		d.suggest("give the node more disk space, or let the consumers catch up. To find the growing queues, run",
 			&Command{Name: "top"})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -37,10 +36,6 @@ func addFlowEvidence(d *Description, flow change) {
 	d.fact("window_seconds", seconds(flow.span))
 }
 
-func flowText(flow change) string {
-	return fmt.Sprintf("%s arrive and %s leave", rate(flow.arrivals()), rate(flow.departures()))
-}
-
 func (c *queueCase) addSlow(flow change) {
 	b := c.depth()
 	c.report(Slow, Warning, "falling behind", c.work.OldestMillis, func(d *Description) {
@@ -69,7 +64,7 @@ func (c *queueCase) checkSpike(flow change) {
 		d.summarize("%s is working off a spike slowly (%s): %s", b.Object, b.readyText(), flowText(flow))
 		d.Impact = "the consumers are working, but new messages wait for a long time"
 		if left != forever {
-			d.Impact += ". They will catch up in about " + phrase.Duration(left)
+			d.Impact += ". They will catch up in about " + roughly(left)
 			d.fact("seconds_left", seconds(left))
 		}
 		d.advise("wait, or start more consumers to catch up sooner")

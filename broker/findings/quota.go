@@ -83,7 +83,7 @@ func describeQuota(d *Description, vhost Object, use broker.QuotaUse, reached bo
 	d.summarize("%s uses %d%% of its quota %s (%s)", vhost, use.Percent(), use.Name, amount)
 	d.Impact = "at the quota, " + d.Impact
 	if left != forever {
-		d.Summary += ", and will reach it in about " + phrase.Duration(left)
+		d.Summary += ", and will reach it in about " + roughly(left)
 		d.fact("seconds_left", seconds(left))
 	}
 }

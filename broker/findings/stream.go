@@ -71,7 +71,7 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 		d.fact("bytes", bytes)
 		if steady && left != forever {
 			d.Summary += fmt.Sprintf("; at %s per second, it has room for about %s",
-				phrase.Size(int64(growth.growth())), phrase.Duration(left))
+				phrase.Size(int64(growth.growth())), roughly(left))
 			d.fact("seconds_left", seconds(left))
 		}
 		d.suggest("set max-age or max-length-bytes in a policy. To see which policy applies, run",
@@ -186,8 +186,7 @@ func (c *readerCase) addBehind(flow change) {
 	lag := int(c.Lag)
 	f := &Finding{Code: StreamBehind, Severity: Warning, Label: "reader falling behind"}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s is falling behind (%s behind): %s arrive, and it reads %s",
-			reader, messages(lag), rate(flow.arrivals()), rate(flow.departures()))
+		d.summarize("%s is falling behind (%s behind): %s", reader, messages(lag), flowText(flow))
 		d.Impact = "its messages are processed later and later"
 		d.advise("make the consumer faster, or raise its prefetch limit. Only one consumer of a name is active, " +
 			"so more consumers would not help")
@@ -240,7 +239,7 @@ func (c *readerCase) checkRisk(segment stream.Segment, bytesFromSegment int64, f
 		f.Severity = Critical
 	}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s will lose messages to retention in about %s", reader, phrase.Duration(left))
+		d.summarize("%s will lose messages to retention in about %s", reader, roughly(left))
 		d.Impact = "retention removes messages whether or not they have been processed"
 		d.advise("raise max-age or max-length-bytes in a policy to gain time, and then let the consumer catch up")
 		d.fact("seconds_left", seconds(left))

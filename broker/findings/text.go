@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/phrase"
@@ -50,12 +51,29 @@ func (d *Description) addLastError(reason string) {
 
 func messages(n int) string { return phrase.Count(n, "message") }
 
-// rate formats events per second, in a unit that does not round a slow rate to zero.
-func rate(perSecond float64) string {
-	if perSecond >= 1 {
+// rate formats events per second.
+func rate(perSecond float64) string { return rateBeside(perSecond, perSecond) }
+
+// rateBeside formats a rate in the unit that suits another one, so that the two can be compared.
+func rateBeside(perSecond, other float64) string {
+	if max(perSecond, other) >= 1.5 {
 		return fmt.Sprintf("%.1f per second", perSecond)
 	}
 	return fmt.Sprintf("%.1f per minute", perSecond*60)
+}
+
+// flowText compares the arrivals of a backlog with its departures.
+func flowText(flow change) string {
+	in, out := flow.arrivals(), flow.departures()
+	return fmt.Sprintf("%s in, %s out", rateBeside(in, out), rateBeside(out, in))
+}
+
+// roughly formats an estimate without the seconds that would suggest precision.
+func roughly(d time.Duration) string {
+	if d < 2*time.Minute {
+		return phrase.Duration(d)
+	}
+	return strings.TrimSuffix(phrase.Duration(d.Round(time.Minute)), "0s")
 }
 
 func rounded(perSecond float64) float64 { return math.Round(perSecond*1000) / 1000 }

@@ -103,7 +103,7 @@ var healthyQueues = []incident{
 	}},
 	{name: "nightly queue", set: func(s *scene, q string) {
 		s.declare(q)
-		s.setPolicy(q, "late-after", 86_400_000)
+		s.setPolicy(q, "late-after", 360_000)
 		s.feed(q, 5*time.Second, "a")
 	}},
 	{name: "SQS worker that deletes", set: func(s *scene, q string) {
@@ -176,13 +176,13 @@ var queueIncidents = []incident{
 		s.feed(q, 5*time.Second, "a")
 		s.consume(q, 1, takes(40*time.Second))
 	}},
-	{name: "low rate", codes: "limit_too_low", text: []string{"limit rate 1/5s"}, set: func(s *scene, q string) {
+	{name: "low rate", codes: "limit_too_low", text: []string{"rate limit of 1/5s"}, set: func(s *scene, q string) {
 		s.declare(q, "x-rate", "1/5s")
 		s.feed(q, time.Second, "a")
 		s.consume(q, 1, takes(0))
 	}},
 	{
-		name: "low concurrency", codes: "limit_too_low", text: []string{"limit concurrency 1"},
+		name: "low concurrency", codes: "limit_too_low", text: []string{"concurrency limit of 1"},
 		set: func(s *scene, q string) {
 			s.declare(q, "x-concurrency", 1)
 			s.feed(q, time.Second, "a")
@@ -190,7 +190,7 @@ var queueIncidents = []incident{
 		},
 	},
 	{
-		name: "low rate of a key", codes: "limit_too_low", text: []string{"key-rate 1/5s", "key tenant-7"},
+		name: "low rate of a key", codes: "limit_too_low", text: []string{"key-rate limit of 1/5s", "key tenant-7"},
 		secret: "tenant-7",
 		set: func(s *scene, q string) {
 			s.declare(q, "x-key-from", "header:key", "x-key-rate", "1/5s")

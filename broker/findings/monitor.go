@@ -96,11 +96,11 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 // 500 ms for a node that does not answer.
 func (m *Monitor) Current(ctx context.Context) []*Finding {
 	// The findings about the work depend on the alarms, and those about the nodes on the quotas and
-	// schedules. The facts about the nodes are therefore judged twice.
+	// schedules. The facts about the nodes are therefore evaluated twice.
 	facts := m.fetchNodes(ctx)
-	m.judgeNodes(ctx, facts)
+	m.evaluateNodes(ctx, facts)
 	work := m.Work()
-	return merge(m.judgeNodes(ctx, facts), work)
+	return merge(m.evaluateNodes(ctx, facts), work)
 }
 
 // Latest returns the findings of the latest rounds without waiting, in the order of Compare.
@@ -147,7 +147,7 @@ func (m *Monitor) examineWork() *List {
 	return next.List
 }
 
-func (m *Monitor) examineNodes(ctx context.Context) { m.judgeNodes(ctx, m.fetchNodes(ctx)) }
+func (m *Monitor) examineNodes(ctx context.Context) { m.evaluateNodes(ctx, m.fetchNodes(ctx)) }
 
 func (m *Monitor) fetchNodes(ctx context.Context) *nodeFacts {
 	facts := &nodeFacts{}
@@ -158,7 +158,7 @@ func (m *Monitor) fetchNodes(ctx context.Context) *nodeFacts {
 	return facts
 }
 
-func (m *Monitor) judgeNodes(ctx context.Context, facts *nodeFacts) *List {
+func (m *Monitor) evaluateNodes(ctx context.Context, facts *nodeFacts) *List {
 	m.nodesMu.Lock()
 	defer m.nodesMu.Unlock()
 	last := m.nodesList.Load()

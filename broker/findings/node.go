@@ -131,13 +131,16 @@ func checkCertificate(r *round, node string, c broker.Certificate) {
 			problem = fmt.Sprintf("expires within 30 days, on %s UTC", end.UTC().Format(time.DateTime))
 			f.Since = end.Add(-certificateWarning)
 		}
+		if len(expiring) > 0 && end.Before(r.now) {
+			problem = fmt.Sprintf("expired on %s UTC", end.UTC().Format(time.DateTime))
+		}
 		// A file of authorities often keeps an old certificate beside its successor.
 		if file.Path == c.Own.Path && len(expiring) > 0 && end.Sub(r.now) < certificateCritical {
 			f.Severity = Critical
 		}
 		r.add(f, func(d *Description) {
 			d.summarize("a certificate of node %s for %s %s", node, c.Protocol, problem)
-			d.Impact = "clients that use TLS cannot connect after the certificate expires"
+			d.Impact = "without a valid certificate, new TLS connections to this listener fail"
 			d.advise("replace " + cmp.Or(file.Path, "the certificate") + "; the node reloads it automatically")
 			d.fact("file", file.Path)
 		})

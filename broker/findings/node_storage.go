@@ -39,7 +39,8 @@ func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []
 }
 
 // diskGrowth returns how fast a disk loses room. The Raft log, snapshots and other programs use
-// space for minutes at a time, so until the trend is complete, only what messages explain counts.
+// space for minutes at a time, so until ten minutes of samples exist, it counts only the growth
+// that stored messages cause.
 func (e *nodeExaminer) diskGrowth(disk *trend) (_ change, steady bool) {
 	growth, steady := disk.steadyGrowth()
 	if growth.span >= storageHorizon*9/10 {
@@ -107,7 +108,7 @@ func addQuotasExceedNode(r *round, node, quota string, promised, holds int64) {
 	if quota == command.QuotaMessages {
 		resource = "memory"
 	}
-	// The object is the cluster, because equal nodes take turns at being the smallest.
+	// The object is the cluster, because the smallest of several equal nodes would keep changing.
 	f := &Finding{
 		Code: QuotasExceedNode, Severity: Warning, Object: nodeObject(""), Part: quota, Label: "quotas too high",
 		MonitorsOnly: true,

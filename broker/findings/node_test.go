@@ -65,7 +65,7 @@ func TestZoneData(t *testing.T) {
 		},
 		"an old override": {
 			nodes: []data{{Release: "2025c", Source: "ZONEINFO", Path: "/z", NewerRelease: "2026f"}},
-			want:  []string{"zone_data_old", "2025c from ZONEINFO, although it has 2026f", "update /z, or unset"},
+			want:  []string{"zone_data_old", "2025c from ZONEINFO, although it has the newer release 2026f", "update /z, or unset"},
 		},
 		"an unknown release": {
 			nodes: []data{{Release: "unknown", Source: "ZONEINFO", Path: "/z"}, builtIn},

@@ -88,7 +88,7 @@ func zoneOverrideFault(node string, data zonedata.Status) zoneFault {
 		f.remedy = "put a directory or a zip file with zone data at that path" + unset
 	case data.NewerRelease != "":
 		f.code = ZoneDataOld
-		f.summary = fmt.Sprintf("node %s uses the time zone data %s from ZONEINFO, although it has %s",
+		f.summary = fmt.Sprintf("node %s uses the time zone data %s from ZONEINFO, although it has the newer release %s",
 			node, data.Release, data.NewerRelease)
 		f.impact = zoneDataImpact
 		f.remedy = "update " + data.Path + unset

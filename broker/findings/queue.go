@@ -19,11 +19,11 @@ type queueMemory struct {
 	finishedMillis, failedMillis  int64
 	seenMillis                    int64 // the last round
 	leasedMillis                  int64 // the last round that saw a lease
-	// deliverableMillis is the round since which some message has always waited only for a worker.
+	// deliverableMillis is the time since which the queue has always had a deliverable message.
 	deliverableMillis int64
 
-	// oldestJob is the delivery that has been unacked the longest, and has been so since the round
-	// oldestJobMillis.
+	// oldestJob is the delivery that has been unacked the longest. oldestJobMillis is when it
+	// became the oldest.
 	oldestJob       heldJob
 	oldestJobMillis int64
 	longestFinished time.Duration // of the jobs that were seen to end with an ack
@@ -37,8 +37,8 @@ type heldJob struct {
 	millis int64
 }
 
-// queueCase is the examination of one queue in one round.
-type queueCase struct {
+// queueCheck is the examination of one queue in one round.
+type queueCheck struct {
 	*round
 	*queueFacts
 	memory *queueMemory
@@ -47,7 +47,7 @@ type queueCase struct {
 
 // examineQueue applies the rules to a queue.
 func examineQueue(r *round, q *queueFacts, memory *queueMemory, hasAlarm bool) {
-	c := &queueCase{round: r, queueFacts: q, memory: memory, object: Object{KindQueue, q.VHost, q.Name}}
+	c := &queueCheck{round: r, queueFacts: q, memory: memory, object: Object{KindQueue, q.VHost, q.Name}}
 	c.remember()
 	c.checkSettings()
 	c.checkConsumers()
@@ -70,7 +70,7 @@ func examineQueue(r *round, q *queueFacts, memory *queueMemory, hasAlarm bool) {
 }
 
 // remember updates the memory from this round's facts.
-func (c *queueCase) remember() {
+func (c *queueCheck) remember() {
 	m, counts, nowMillis := c.memory, &c.Meter.Counts, c.now.UnixMilli()
 	m.backlog.record(c.now, reading{level: int64(c.Ready), arrived: int64(counts[fsm.PublishCount])}, backlogHorizon)
 
@@ -97,7 +97,7 @@ func (c *queueCase) remember() {
 
 // rememberOldestJob notes a change of the oldest delivery. onlySuccesses says that jobs have
 // finished since the last round, and that none has failed or been requeued.
-func (c *queueCase) rememberOldestJob(onlySuccesses bool) {
+func (c *queueCheck) rememberOldestJob(onlySuccesses bool) {
 	m, oldest := c.memory, heldJob{}
 	if len(c.work.Unacked) > 0 {
 		oldest = heldJob{c.work.Unacked[0].ID, c.work.Unacked[0].HeldMillis}
@@ -112,7 +112,7 @@ func (c *queueCase) rememberOldestJob(onlySuccesses bool) {
 }
 
 // report adds a finding about the queue.
-func (c *queueCase) report(code Code, severity Severity, label string, sinceMillis int64, describe func(*Description)) {
+func (c *queueCheck) report(code Code, severity Severity, label string, sinceMillis int64, describe func(*Description)) {
 	f := &Finding{Code: code, Severity: severity, Object: c.object, Label: label, ReadQueue: c.Name}
 	if sinceMillis != 0 {
 		f.Since = time.UnixMilli(sinceMillis)
@@ -120,20 +120,22 @@ func (c *queueCase) report(code Code, severity Severity, label string, sinceMill
 	c.add(f, describe)
 }
 
-func (c *queueCase) was(codes ...Code) bool { return c.had(c.object, "", codes...) }
+func (c *queueCheck) was(codes ...Code) bool { return c.had(c.object, "", codes...) }
 
-func (c *queueCase) patience() time.Duration {
-	return patience(c.lateAfter(), c.memory.longestFinished)
+func (c *queueCheck) hungAfter() time.Duration {
+	return hungAfter(c.lateAfter(), c.memory.longestFinished)
 }
 
 // finishedWithin reports whether a job has succeeded within the given time.
-func (c *queueCase) finishedWithin(d time.Duration) bool {
+func (c *queueCheck) finishedWithin(d time.Duration) bool {
 	millis := max(c.work.AckedMillis, c.memory.finishedMillis)
 	return millis != 0 && c.age(millis) < d
 }
 
 // probedJobs returns the unacked and the returned messages that the view has examined.
-func (c *queueCase) probedJobs() []fsm.JobView { return slices.Concat(c.work.Unacked, c.work.Returned) }
+func (c *queueCheck) probedJobs() []fsm.JobView {
+	return slices.Concat(c.work.Unacked, c.work.Returned)
+}
 
 // depth holds the numbers that most descriptions mention. A description captures it instead of the
 // queue's facts, which are much larger.
@@ -143,7 +145,7 @@ type depth struct {
 	oldest                             time.Duration
 }
 
-func (c *queueCase) depth() depth {
+func (c *queueCheck) depth() depth {
 	return depth{
 		Object: c.object, ready: c.Ready, limited: c.Limited, unacked: c.Held, consumers: c.Consumers,
 		oldest: c.age(c.work.OldestMillis),

@@ -24,7 +24,7 @@ const (
 )
 
 // checkFailures reports jobs that fail, and whether it did.
-func (c *queueCase) checkFailures() bool {
+func (c *queueCheck) checkFailures() bool {
 	failed, mostFailures := 0, 0
 	for _, job := range c.probedJobs() {
 		if job.Failures > 0 && job.ReceivedMillis == 0 {
@@ -42,11 +42,11 @@ func (c *queueCase) checkFailures() bool {
 	}
 	f := failures{
 		depth: c.depth(), retrying: c.Jobs.Retrying, jobs: max(c.Jobs.Retrying, failed, 1), lastError: c.Failure,
-		succeeds: c.finishedWithin(c.patience()), ordered: c.hasSetting("key-ordered"), place: c.retryPlace(),
+		succeeds: c.finishedWithin(c.hungAfter()), ordered: c.hasSetting("key-ordered"), place: c.retryPlace(),
 	}
 	// A busy queue nearly always has a few jobs that failed once or twice.
-	finished := c.memory.backlog.over(backlogHorizon)
-	isBackground := mostFailures < repeatedFailuresMin && f.succeeds && int64(f.jobs)*100 < finished.arrived
+	flow := c.memory.backlog.over(backlogHorizon)
+	isBackground := mostFailures < repeatedFailuresMin && f.succeeds && int64(f.jobs)*100 < flow.arrived
 	severity := Warning
 	if isBackground {
 		severity = Info
@@ -56,7 +56,7 @@ func (c *queueCase) checkFailures() bool {
 }
 
 // retryPlace returns the queue or delayed exchange in which most of the retrying jobs wait.
-func (c *queueCase) retryPlace() string {
+func (c *queueCheck) retryPlace() string {
 	here, place, most := c.Jobs.Retrying, c.Name, 0
 	for _, p := range c.WaitingIn {
 		if !p.Retrying {
@@ -86,7 +86,7 @@ func (f failures) label() string {
 	case f.jobs == 1:
 		return "one job failing"
 	case f.jobs < outageJobsMin:
-		return "few jobs failing"
+		return "a few jobs failing"
 	case f.succeeds:
 		return "some jobs failing"
 	}
@@ -124,7 +124,7 @@ func (f failures) describe(d *Description) {
 }
 
 // hasReceivers reports whether SQS clients have recently taken messages.
-func (c *queueCase) hasReceivers() bool {
+func (c *queueCheck) hasReceivers() bool {
 	millis := c.memory.leasedMillis
 	for _, job := range c.work.Returned {
 		millis = max(millis, job.ReceivedMillis)
@@ -134,7 +134,7 @@ func (c *queueCase) hasReceivers() bool {
 
 // checkNeverDeleted reports SQS messages that are received again and again, and whether it did. One
 // message that comes back once is how SQS recovers from a lost worker, so that is no finding.
-func (c *queueCase) checkNeverDeleted() bool {
+func (c *queueCheck) checkNeverDeleted() bool {
 	jobs := slices.DeleteFunc(c.probedJobs(), func(j fsm.JobView) bool {
 		return j.ReceivedMillis == 0 || j.Failures == 0
 	})

@@ -13,7 +13,7 @@ import (
 // This file has the findings about single keys. A FIFO group of SQS is a key.
 
 // checkPausedKeys reports the keys that a rule pauses and that have messages, and whether it did.
-func (c *queueCase) checkPausedKeys() bool {
+func (c *queueCheck) checkPausedKeys() bool {
 	keys, b := c.work.PausedKeys, c.depth()
 	if len(keys) == 0 {
 		return false
@@ -51,7 +51,7 @@ type blockedKey struct {
 }
 
 // checkBlockedKeys reports the key that has been blocked for longest, and whether it did.
-func (c *queueCase) checkBlockedKeys() bool {
+func (c *queueCheck) checkBlockedKeys() bool {
 	defer c.memory.blockers.endRound()
 	var worst blockedKey
 	blocked, behind := map[store.KeyID]bool{}, 0
@@ -85,7 +85,7 @@ func (c *queueCase) checkBlockedKeys() bool {
 }
 
 // blockedSince returns when a job began to block its key, and whether that is too long ago.
-func (c *queueCase) blockedSince(job *fsm.JobView) (millis int64, isLate bool) {
+func (c *queueCheck) blockedSince(job *fsm.JobView) (millis int64, isLate bool) {
 	if job.Failures == 0 {
 		return job.HeldMillis, c.isHung(job)
 	}
@@ -99,7 +99,7 @@ func (c *queueCase) blockedSince(job *fsm.JobView) (millis int64, isLate bool) {
 			*first = min(*first, earlier)
 		}
 	}
-	return *first, c.age(*first) >= c.patience()
+	return *first, c.age(*first) >= c.hungAfter()
 }
 
 func (k blockedKey) describe(d *Description, queue Object, age time.Duration) {
@@ -123,7 +123,7 @@ func (k blockedKey) describe(d *Description, queue Object, age time.Duration) {
 	d.suggest("look at the message", queue.command("message show", id))
 	switch {
 	case job.Failures > 0:
-		d.advise("fix the cause of its failure. You can also edit the message, which keeps its place, or delete it")
+		d.advise("fix the cause of its failure. You can also delete the message, or edit it without changing its key")
 	case job.Consumer != "":
 		d.suggest("if the consumer is stuck, restart it, or cancel it and requeue its messages",
 			queue.command("consumer release", job.Consumer))

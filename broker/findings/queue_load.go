@@ -17,7 +17,7 @@ const (
 )
 
 // checkLoad reports a backlog that will not go away by itself.
-func (c *queueCase) checkLoad() {
+func (c *queueCheck) checkLoad() {
 	b := c.depth()
 	flow, overloaded := c.memory.backlog.backlogChange(b.oldest, c.was(Slow, LimitTooLow))
 	switch {
@@ -36,7 +36,7 @@ func addFlowEvidence(d *Description, flow change) {
 	d.fact("window_seconds", seconds(flow.span))
 }
 
-func (c *queueCase) addSlow(flow change) {
+func (c *queueCheck) addSlow(flow change) {
 	b := c.depth()
 	c.report(Slow, Warning, "falling behind", c.work.OldestMillis, func(d *Description) {
 		state := "is growing"
@@ -51,7 +51,7 @@ func (c *queueCase) addSlow(flow change) {
 	})
 }
 
-func (c *queueCase) checkSpike(flow change) {
+func (c *queueCheck) checkSpike(flow change) {
 	b, drainMin := c.depth(), spikeDrainMin
 	if c.was(Spike) {
 		drainMin /= 2
@@ -75,7 +75,7 @@ func (c *queueCase) checkSpike(flow change) {
 
 // bindingLimit returns the name and the value of the setting that holds the oldest message back. If
 // that message happens to be deliverable, it returns the first limit that the queue has.
-func (c *queueCase) bindingLimit() (name, value string) {
+func (c *queueCheck) bindingLimit() (name, value string) {
 	key := &c.work.OldestKey
 	switch c.work.OldestWait {
 	case fsm.WaitsForKeyRate:
@@ -96,11 +96,11 @@ func (c *queueCase) bindingLimit() (name, value string) {
 	return "key-rules", cmp.Or(key.Rate, fmt.Sprint(key.Concurrency))
 }
 
-func (c *queueCase) addLimitTooLow(flow change) {
+func (c *queueCheck) addLimitTooLow(flow change) {
 	b, key, keyReady := c.depth(), string(c.work.OldestKey.Text), c.work.OldestKey.Ready
 	name, value := c.bindingLimit()
 	c.report(LimitTooLow, Warning, "limit too low", c.work.OldestMillis, func(d *Description) {
-		limit := "its limit " + name + " " + value
+		limit := "its " + name + " limit of " + value
 		remedy := "raise " + name + ", or publish less. To see which argument or policy sets the limit, run"
 		if name == "key-ordered" {
 			limit = "the order of its keys"

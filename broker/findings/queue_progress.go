@@ -16,17 +16,20 @@ const (
 	// abandonedAge is the age from which a finding mentions that an unconsumed queue can be
 	// deleted.
 	abandonedAge = 5 * time.Minute
+	// growingLateAfter replaces the default for a queue without consumers that is growing. A
+	// polling worker would have fetched a message by then.
+	growingLateAfter = 5 * time.Second
 	// renewalGrace is how long a job may go without a renewal, as in package fsm.
 	renewalGrace = time.Minute
 	// hungAdvice says how to avoid a finding about jobs that are merely long.
-	hungAdvice = "if such long jobs are normal, let the worker renew them, or set late-after in a policy"
+	hungAdvice = "if such long jobs are normal, make the worker renew its timeout, or set late-after in a policy"
 )
 
 // checkProgress applies the general rule. isFailing and hasHeldKeys say that other findings already
 // explain why failed jobs, and the messages of some keys, are waiting.
-func (c *queueCase) checkProgress(isFailing, hasHeldKeys bool) {
+func (c *queueCheck) checkProgress(isFailing, hasHeldKeys bool) {
 	isLate := c.Ready > 0 && c.age(c.work.OldestMillis) >= c.lateAfter()
-	isIdle := !c.finishedWithin(c.patience())
+	isIdle := !c.finishedWithin(c.hungAfter())
 	switch {
 	case c.checkNoConsumer():
 	case c.checkHungJobs(isIdle, hasHeldKeys):
@@ -42,15 +45,16 @@ func (c *queueCase) checkProgress(isFailing, hasHeldKeys bool) {
 
 // waitsForWorkers reports whether a message that no limit holds back has waited too long. Where
 // limits apply, an old message is deliverable for a moment whenever its turn comes.
-func (c *queueCase) waitsForWorkers() bool {
+func (c *queueCheck) waitsForWorkers() bool {
 	if c.Ready == c.Limited || c.age(c.OldestMillis) < c.lateAfter() {
 		return false
 	}
 	return c.Limited == 0 || c.age(c.memory.deliverableMillis) >= c.lateAfter()
 }
 
-// waitsByDesign reports whether the oldest message waits for a time that is known to come.
-func (c *queueCase) waitsByDesign() bool {
+// waitsByDesign reports whether the oldest message waits for a rate limit, a delay or a retry, or
+// is postponed.
+func (c *queueCheck) waitsByDesign() bool {
 	switch c.work.OldestWait {
 	case fsm.WaitsForKeyRate, fsm.WaitsForQueueRate, fsm.WaitsForDelay, fsm.WaitsForRetry, fsm.WaitsForPostponed:
 		return true
@@ -59,12 +63,12 @@ func (c *queueCase) waitsByDesign() bool {
 	return c.Limited > 0 && c.memory.deliverableMillis != 0 && !c.waitsForWorkers()
 }
 
-func (c *queueCase) addNotAdvancing() {
+func (c *queueCheck) addNotAdvancing() {
 	b, wait := c.depth(), string(c.work.OldestWait)
 	c.report(NotAdvancing, Warning, "not advancing", c.work.OldestMillis, func(d *Description) {
 		d.summarize("%s is not advancing (%s), and no job has finished recently", b.Object, b.readyText())
 		d.Impact = "messages are kept but not processed. The consumers may have stopped reading from their " +
-			"connections, or their prefetch limit may be used up by other queues or by tasks with an ETA"
+			"connections, or their prefetch limit may be used up by other queues or by Celery tasks with an ETA"
 		d.suggest("look at the queue's consumers and settings", b.command("queue show"))
 		d.fact("oldest_waits_for", wait)
 		b.addEvidence(d)
@@ -73,7 +77,7 @@ func (c *queueCase) addNotAdvancing() {
 
 // checkNoConsumer reports messages that wait although nothing consumes, polls or receives from the
 // queue, and whether it did.
-func (c *queueCase) checkNoConsumer() bool {
+func (c *queueCheck) checkNoConsumer() bool {
 	hasWorkers := c.Consumers > 0 || c.Held > 0 || c.hasReceivers()
 	// A worker that polls has no consumer between two jobs.
 	if hasWorkers || c.Ready == c.Limited || c.finishedWithin(c.lateAfter()) {
@@ -81,8 +85,8 @@ func (c *queueCase) checkNoConsumer() bool {
 	}
 	b, growth := c.depth(), c.memory.backlog.over(c.lateAfter()).growth()
 	lateAfter := c.lateAfter()
-	if growth > 0 || c.was(NoConsumer) { // A worker that polls an idle queue comes back sooner.
-		lateAfter /= 3
+	if c.work.LateAfterMillis == 0 && (growth > 0 || c.was(NoConsumer)) {
+		lateAfter = growingLateAfter
 	}
 	if b.oldest < lateAfter {
 		return false
@@ -109,23 +113,23 @@ func (c *queueCase) checkNoConsumer() bool {
 }
 
 // isHung reports whether a delivery has been unacked for too long without a sign of life.
-func (c *queueCase) isHung(job *fsm.JobView) bool {
+func (c *queueCheck) isHung(job *fsm.JobView) bool {
 	renewing := c.now.UnixMilli() < c.RenewingUntilMillis
 	if job.Leased { // The worker has said how long it needs, and the lease ends by itself.
-		return !renewing && c.age(job.HeldMillis) >= max(patienceMax, c.lateAfter())
+		return !renewing && c.age(job.HeldMillis) >= max(hungAfterMax, c.lateAfter())
 	}
-	// The time of the queue covers all its workers, so another one may be the one that renews.
+	// RenewingUntilMillis is per queue, so the renewal may have come from another worker.
 	lastSignMillis := max(job.HeldMillis, job.RenewedMillis)
 	grace := max(renewalGrace, 2*time.Duration(lastSignMillis-job.HeldMillis)*time.Millisecond)
 	if renewing && (job.Consumer == "" || c.age(lastSignMillis) < grace) {
 		return false
 	}
-	return c.age(job.HeldMillis) >= c.patience()
+	return c.age(job.HeldMillis) >= c.hungAfter()
 }
 
 // checkHungJobs reports deliveries that are not acknowledged, and whether it did. A single long job
 // is a problem only if other messages have to wait for it.
-func (c *queueCase) checkHungJobs(isIdle, hasHeldKeys bool) bool {
+func (c *queueCheck) checkHungJobs(isIdle, hasHeldKeys bool) bool {
 	hung := slices.DeleteFunc(slices.Clone(c.work.Unacked), func(j fsm.JobView) bool { return !c.isHung(&j) })
 	if len(hung) == 0 {
 		return false
@@ -144,12 +148,12 @@ func (c *queueCase) checkHungJobs(isIdle, hasHeldKeys bool) bool {
 	case hasHeldKeys, held < 2*c.lateAfter():
 		return false
 	// Jobs differ in length, and a worker with a large prefetch holds each of them for long.
-	case !isIdle && c.age(c.memory.oldestJobMillis) < patienceMax:
+	case !isIdle && c.age(c.memory.oldestJobMillis) < hungAfterMax:
 		return false
 	case hasPrefetched:
 		c.addStuck(job)
 		return true
-	case c.Ready > 0: // The load of the other workers matters more.
+	case c.Ready > 0: // Let checkLoad report the backlog instead.
 		return false
 	}
 	b := c.depth()
@@ -164,7 +168,7 @@ func (c *queueCase) checkHungJobs(isIdle, hasHeldKeys bool) bool {
 	return true
 }
 
-func (c *queueCase) addStuck(job fsm.JobView) {
+func (c *queueCheck) addStuck(job fsm.JobView) {
 	b, held := c.depth(), c.age(job.HeldMillis)
 	c.report(Stuck, Warning, "stuck consumers", job.HeldMillis, func(d *Description) {
 		d.summarize("%s is stalled (%s, %d unacked)", b.Object, b.readyText(), b.unacked)

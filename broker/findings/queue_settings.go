@@ -7,7 +7,7 @@ import (
 
 // This file has the findings about how a queue and its consumers are set up.
 
-func (c *queueCase) addPaused() {
+func (c *queueCheck) addPaused() {
 	b := c.depth()
 	c.report(Paused, Warning, "paused", 0, func(d *Description) {
 		d.summarize("%s is paused (%s)", b.Object, b.readyText())
@@ -17,7 +17,7 @@ func (c *queueCase) addPaused() {
 	})
 }
 
-func (c *queueCase) addReindexPaused() {
+func (c *queueCheck) addReindexPaused() {
 	b := c.depth()
 	c.report(ReindexPaused, Warning, "reindexing paused", 0, func(d *Description) {
 		d.summarize("an alarm has paused the reindexing of %s", b.Object)
@@ -29,7 +29,7 @@ func (c *queueCase) addReindexPaused() {
 }
 
 // checkSettings reports key settings that have no effect.
-func (c *queueCase) checkSettings() {
+func (c *queueCheck) checkSettings() {
 	unused, object := c.Scheduling.Unused, c.object
 	if len(unused) == 0 {
 		return
@@ -65,7 +65,7 @@ func (q *queueFacts) hasSetting(names ...string) bool {
 }
 
 // checkConsumers reports a consumer whose settings defeat the keys or limits of its queue.
-func (c *queueCase) checkConsumers() {
+func (c *queueCheck) checkConsumers() {
 	const unfair = "the consumer receives every message at once, so a busy key delays the others in the " +
 		"consumer's own buffer"
 	needsAcks := c.hasSetting("key-ordered", "key-concurrency", "concurrency")

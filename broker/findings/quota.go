@@ -66,10 +66,10 @@ func describeQuota(d *Description, vhost Object, use broker.QuotaUse, reached bo
 	raise := "if the rate is intended, an administrator can raise the quota"
 	d.Impact = "its publishers are slowed down, while other virtual hosts are not affected"
 	if use.Name != command.QuotaPublishRate {
-		raise = "or an administrator can raise the quota"
+		raise = "to raise the quota instead, an administrator can run"
 		d.Impact = "its publishes are refused, while its consumers and other virtual hosts keep working"
 		// The command lists all virtual hosts unless it names one, even the default one.
-		d.suggest("consume or delete messages, or lower the retention of streams. To see where they are, run",
+		d.suggest("consume or delete messages, or lower the retention of streams. To see what uses the space, run",
 			&Command{Name: "queue list", Flags: []string{"vhost", vhost.Name}})
 	}
 	d.suggest(raise, &Command{Name: "vhost quota set", Args: []string{vhost.Name, use.Name, "VALUE"}})

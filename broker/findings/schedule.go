@@ -63,7 +63,7 @@ func examineSchedule(r *round, sc *scheduleFacts, memory *scheduleMemory) {
 	case sc.Last.Outcome.Failed():
 		addFailedRun(r, sc.object(), sc.Last)
 	case sc.predicted.Failed():
-		addDoomedRun(r, sc.object(), sc.predicted, sc.predictedReason)
+		addPredictedFailure(r, sc.object(), sc.predicted, sc.predictedReason)
 	}
 	for _, w := range memory.warnings {
 		addCronWarning(r, sc.object(), w)
@@ -96,7 +96,7 @@ func addFailedRun(r *round, object Object, run fsm.ScheduleRun) {
 	})
 }
 
-func addDoomedRun(r *round, object Object, outcome fsm.RunOutcome, reason string) {
+func addPredictedFailure(r *round, object Object, outcome fsm.RunOutcome, reason string) {
 	f := &Finding{Code: ScheduleNoTarget, Severity: Warning, Object: object, Label: "no target"}
 	remedy := "create the missing queue, exchange or binding, or change the schedule. To see its destination, run"
 	if outcome != fsm.RunUnroutable && outcome != fsm.RunExchangeMissing {
@@ -117,7 +117,7 @@ func addCronWarning(r *round, object Object, w cron.Warning) {
 	if w.Code == cron.Corrected {
 		f.Code, f.Label = ScheduleCorrected, "meaning corrected"
 		problem = "has a cron expression whose meaning was corrected"
-		impact = "it runs on fewer days than it does under an older leader"
+		impact = "it runs on fewer days than it did before version 0.5.0"
 	}
 	r.add(f, func(d *Description) {
 		d.summarize("%s %s: %s", object, problem, w.Text)

@@ -13,7 +13,7 @@ import (
 // meant to stay, so lag alone is not a problem.
 
 const (
-	// lossWarning is how long before retention overtakes a reader that is reported. A quarter of
+	// lossWarning is how far in advance stream_at_risk is reported. A quarter of
 	// max-age applies if that is longer.
 	lossWarning = time.Hour
 	// missedLinger is how long a finding outlasts the last missed message. A slow reader advances a
@@ -42,7 +42,7 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Next)}, storageHorizon)
 	checkRetention(r, object, q.Stream, &memory.size, room)
 	for _, reader := range q.readers {
-		c := readerCase{
+		c := readerCheck{
 			round: r, StoredOffsetView: reader, object: object, stream: q.Stream, lateAfter: q.lateAfter(),
 			memory: memory.readers.of(reader.Name),
 		}
@@ -79,8 +79,8 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 	})
 }
 
-// readerCase is the examination of one reader in one round.
-type readerCase struct {
+// readerCheck is the examination of one reader in one round.
+type readerCheck struct {
 	*round
 	fsm.StoredOffsetView
 	object    Object
@@ -89,7 +89,7 @@ type readerCase struct {
 	memory    *readerMemory
 }
 
-func (c *readerCase) examine() {
+func (c *readerCheck) examine() {
 	c.remember()
 	if c.Lag == 0 {
 		return
@@ -97,7 +97,7 @@ func (c *readerCase) examine() {
 	segment, bytesFromSegment := c.nextSegment()
 	// The next message has waited for at least as long as the last one of its segment.
 	waitingMillis := max(c.MovedMillis, min(c.memory.laggingMillis, segment.LastMillis))
-	stalled := c.age(waitingMillis) >= patience(2*c.lateAfter, c.memory.longestStep)
+	stalled := c.age(waitingMillis) >= hungAfter(2*c.lateAfter, c.memory.longestStep)
 
 	behind := timeToCover(float64(c.Lag), c.memory.lag.over(backlogHorizon).arrivals())
 	wasBehind := c.had(c.object, c.Name, StreamBehind)
@@ -114,12 +114,12 @@ func (c *readerCase) examine() {
 	}
 }
 
-func (c *readerCase) remember() {
+func (c *readerCheck) remember() {
 	m, nowMillis := c.memory, c.now.UnixMilli()
 	m.lag.record(c.now, reading{level: int64(c.Lag), arrived: int64(c.Offset + c.Lag)}, backlogHorizon)
 	moved := c.MovedMillis != m.movedMillis
 	if moved && m.laggingMillis != 0 {
-		// An outage that has ended must not make the rule patient for ever.
+		// An outage that has ended must not raise the threshold permanently.
 		step := time.Duration(m.seenMillis-m.laggingMillis) * time.Millisecond
 		m.longestStep = max(step, m.longestStep/2)
 	}
@@ -137,7 +137,7 @@ func (c *readerCase) remember() {
 
 // nextSegment returns the segment of the reader's next message, and the size of the stream from the
 // start of that segment.
-func (c *readerCase) nextSegment() (next stream.Segment, bytes int64) {
+func (c *readerCheck) nextSegment() (next stream.Segment, bytes int64) {
 	bytes = c.stream.Bytes
 	for next = range c.stream.Segments() {
 		if c.Offset < next.Next {
@@ -149,7 +149,7 @@ func (c *readerCase) nextSegment() (next stream.Segment, bytes int64) {
 }
 
 // report adds a finding about the reader. describe gets a phrase that names it.
-func (c *readerCase) report(f *Finding, describe func(d *Description, reader string)) {
+func (c *readerCheck) report(f *Finding, describe func(d *Description, reader string)) {
 	f.Object, f.Part, f.ReadQueue = c.object, c.Name, c.object.Name
 	object, view := c.object, c.StoredOffsetView
 	c.add(f, func(d *Description) {
@@ -165,7 +165,7 @@ func (c *readerCase) report(f *Finding, describe func(d *Description, reader str
 	})
 }
 
-func (c *readerCase) addStalled(sinceMillis int64) {
+func (c *readerCheck) addStalled(sinceMillis int64) {
 	view, age := c.StoredOffsetView, c.age(sinceMillis)
 	f := &Finding{Code: StreamStalled, Severity: Warning, Label: "reader stalled", Since: time.UnixMilli(sinceMillis)}
 	c.report(f, func(d *Description, reader string) {
@@ -182,7 +182,7 @@ func (c *readerCase) addStalled(sinceMillis int64) {
 	})
 }
 
-func (c *readerCase) addBehind(flow change) {
+func (c *readerCheck) addBehind(flow change) {
 	lag := int(c.Lag)
 	f := &Finding{Code: StreamBehind, Severity: Warning, Label: "reader falling behind"}
 	c.report(f, func(d *Description, reader string) {
@@ -195,7 +195,7 @@ func (c *readerCase) addBehind(flow change) {
 }
 
 // checkMissed reports a reader that retention has overtaken, and whether it did.
-func (c *readerCase) checkMissed() bool {
+func (c *readerCheck) checkMissed() bool {
 	recently := c.memory.missedMillis != 0 && c.age(c.memory.missedMillis) < missedLinger
 	missed := int(c.Missed)
 	if missed == 0 || c.Offset != c.stream.First() && !recently {
@@ -213,7 +213,7 @@ func (c *readerCase) checkMissed() bool {
 }
 
 // checkRisk reports a stalled or slow reader that retention will soon overtake.
-func (c *readerCase) checkRisk(segment stream.Segment, bytesFromSegment int64, flow change) {
+func (c *readerCheck) checkRisk(segment stream.Segment, bytesFromSegment int64, flow change) {
 	retention, left := c.stream.Retention, forever
 	maxAge := time.Duration(min(retention.AgeMillis, forever.Milliseconds())) * time.Millisecond
 	if maxAge > 0 {

@@ -79,7 +79,7 @@ func (t *trend) over(window time.Duration) change {
 	}
 }
 
-// A backlog is judged over half of the time that its oldest message has waited, within these
+// A backlog is evaluated over half of the time that its oldest message has waited, within these
 // bounds. The window thus begins after the arrival of a spike, which therefore counts as draining.
 const (
 	backlogWindowMin = 10 * time.Second
@@ -88,7 +88,7 @@ const (
 
 // backlogChange returns the change of a backlog whose oldest message has the given age, and whether
 // the backlog is overloaded: messages keep arriving, and it does not shrink. A backlog that was
-// overloaded stays so until it shrinks by more than chance explains.
+// overloaded stays so until it shrinks by more than 5% of the arrivals.
 func (t *trend) backlogChange(age time.Duration, wasOverloaded bool) (_ change, overloaded bool) {
 	window := min(max(age/2, backlogWindowMin), backlogHorizon)
 	whole, recent := t.over(window), t.over(window/2)
@@ -122,8 +122,8 @@ func (t *trend) steadyGrowth() (_ change, steady bool) {
 	return change{}, false
 }
 
-// forecast returns when growth uses up the room that is left, and whether that is soon enough to be
-// believed. The limit is wider for a forecast that was already reported.
+// forecast returns when growth uses up the room that is left, and whether that is within the
+// forecast's range. The limit is wider for a forecast that was already reported.
 func forecast(growth change, room int64, wasReported bool) (left time.Duration, soon bool) {
 	left = timeToCover(float64(room), growth.growth())
 	reach := forecastReach * growth.span

@@ -25,7 +25,7 @@ var incidents = []struct{ code, object, text string }{
 	{"key_blocked", "hung-key", "key acct-17 of queue hung-key has been blocked"},
 	{"key_blocked", "failing-key", "key acct-17 of queue failing-key has been blocked"},
 	{"failing", "failing-key", "queue failing-key is retrying 1 failed job"},
-	{"limit_too_low", "throttled", "queue throttled gets messages faster than its limit rate"},
+	{"limit_too_low", "throttled", "queue throttled gets messages faster than its rate limit"},
 	{"stream_behind", "events", "consumer name slow of stream events is falling behind"},
 	{"stream_stalled", "expiring", "consumer name hung of stream expiring has been stalled at offset 0"},
 	{"stream_at_risk", "expiring", "consumer name hung of stream expiring will lose messages"},

@@ -7,8 +7,8 @@ const (
 	// otherwise. It is long enough for consumers to restart, and short enough for someone who is
 	// looking into an incident.
 	lateAfterDefault = 15 * time.Second
-	// patienceMax limits how long a job may take because earlier jobs took long.
-	patienceMax = 15 * time.Minute
+	// hungAfterMax limits how long a job may take because earlier jobs took long.
+	hungAfterMax = 15 * time.Minute
 )
 
 func (q *queueFacts) lateAfter() time.Duration {
@@ -18,13 +18,13 @@ func (q *queueFacts) lateAfter() time.Duration {
 	return time.Duration(q.work.LateAfterMillis) * time.Millisecond
 }
 
-// patience returns how long a job may take before it counts as hung. The broker cannot tell a hung
-// job from a long one, except by the jobs that have finished. Without them, a queue whose jobs all
-// take a minute would be reported anew for each job.
-func patience(lateAfter, longestFinished time.Duration) time.Duration {
+// hungAfter returns how long a job may take before it counts as hung. The broker cannot tell a hung
+// job from a long one, except by the jobs that have finished. With a fixed threshold, a queue
+// whose jobs all take a minute would be reported for every job.
+func hungAfter(lateAfter, longestFinished time.Duration) time.Duration {
 	if longestFinished == 0 {
 		return lateAfter
 	}
 	// The job may have lasted for another interval after the last round that saw it.
-	return max(lateAfter, min(2*(longestFinished+workInterval), patienceMax))
+	return max(lateAfter, min(2*(longestFinished+workInterval), hungAfterMax))
 }

@@ -87,6 +87,7 @@ var localFields = map[string]localField{
 	"fsm.exchange.counters":         arbitrary,
 	"fsm.queue.counters":            arbitrary,
 	"fsm.queue.waitTimes":           arbitrary,
+	"fsm.queue.drops":               arbitrary,
 	"fsm.queue.ackedMillis":         arbitrary,
 	"fsm.queue.renewingUntilMillis": arbitrary,
 	"fsm.queue.lastFailure":         arbitrary,

@@ -43,6 +43,7 @@ type queue struct {
 	counters    objectCounters
 	waitTimes   *waitHistogram // nil until the first delivery (node-local)
 	lastFailure string         // reason for the last failed delivery, or "" (node-local)
+	drops       *Drops         // nil until the first drop (node-local)
 	ackedMillis int64          // time of the last ack, or 0 (node-local)
 	// renewingUntilMillis is the time until which a worker that renews counts as busy (node-local).
 	renewingUntilMillis int64

@@ -69,6 +69,7 @@ func (x removalReason) readsContent() bool {
 // remove permanently removes a message from its generation, the list that holds it.
 func (s *State) remove(gen *generation, e store.Entry, reason removalReason) {
 	s.removals[reason]++
+	s.countDrop(gen.queue, reason)
 	s.unblock(gen.queue)
 	if gen.ids != nil {
 		s.uncountID(gen, e)

@@ -32,10 +32,11 @@ func (m *MessageView) IsDead() bool {
 	}
 	headers := m.headers()
 	queue, reason := lastDeath(headers)
+	if reason != reasonExpired {
+		return queue != m.Queue
+	}
 	from := m.vhost.queues[queue]
 	switch {
-	case reason != reasonExpired:
-		return queue != m.Queue
 	case from.delayQueueSetting() != nil:
 		return from.delayQueueSetting() == false
 	case m.source.keepsDeadLetters():

@@ -18,6 +18,7 @@ type StoredOffsetView struct {
 	Lag         uint64 // number of messages from Offset to the end of the stream
 	Missed      uint64 // number of messages that retention removed before they were acked
 	MovedMillis int64  // when the offset was last committed or reset
+	Epoch       uint64 // changes when a consumer becomes active, and when the offset is reset
 	Consumers   int    // one is active, and the others wait to take over
 }
 
@@ -43,7 +44,7 @@ func (s *State) StoredOffsets(name ObjectName) (views []StoredOffsetView) {
 	for _, o := range q.stream.offsets {
 		views = append(views, StoredOffsetView{
 			Name: o.name, Offset: o.position.Offset, Lag: q.stream.log.View().Next - o.position.Offset,
-			Missed: o.missed, MovedMillis: o.movedMillis, Consumers: len(o.consumers),
+			Missed: o.missed, Epoch: o.epoch, MovedMillis: o.movedMillis, Consumers: len(o.consumers),
 		})
 	}
 	return views

@@ -21,13 +21,15 @@ const workProbes = 64
 type WorkView struct {
 	// LateAfterMillis is the policy setting late-after, or 0 if there is none.
 	LateAfterMillis int64
-	AckedMillis     int64 // time of the last ack that this replica has seen, or 0
+	Counts          Counters // as of the same moment as the other fields
+	AckedMillis     int64    // time of the last ack that this replica has seen, or 0
 
 	// OldestMillis is the time at which the oldest ready message arrived, even if it is limited.
 	// OldestWait is what it waits for, and OldestKey is its key if the queue has keys.
 	OldestMillis int64
 	OldestWait   KeyWait
 	OldestKey    KeyView
+	IsOutranked  bool // a newer message has a higher priority than the oldest
 
 	// Unacked has the oldest deliveries. It leaves out Celery's tasks that have an ETA, because a
 	// healthy worker holds those until they are due.
@@ -43,6 +45,7 @@ type WorkView struct {
 	MaxReceives  int64
 
 	HasDeadLetterExchange bool
+	Drops                 Drops
 
 	// These are the tags of a consumer that does not acknowledge, and of one that acknowledges but
 	// has no prefetch limit. They are set only if the queue has keys or limits.
@@ -80,14 +83,15 @@ func (s *State) TargetSerials() []uint64 {
 	return serials
 }
 
-// QueueOfSerial returns the name of a queue. idle reports that it is empty, is not paused, and has
-// no key settings. The name is zero if the serial is not that of a queue.
+// QueueOfSerial returns the name of a queue. idle reports that it is empty, is not paused, is not
+// dropping messages and has no key settings. The name is zero if the serial is not that of a queue.
 func (s *State) QueueOfSerial(serial uint64) (name ObjectName, idle bool) {
 	q := s.targets[route.Dest(serial)].queue
 	if q == nil {
 		return name, true
 	}
-	busy := q.holdsMessages() || q.paused || q.stream != nil || q.scheduler != nil || len(q.unusedSettings()) > 0
+	busy := q.holdsMessages() || q.paused || q.stream != nil || q.scheduler != nil ||
+		s.isDropping(q) || len(q.unusedSettings()) > 0
 	return ObjectName{VHost: q.vhost.name, Name: q.name, Serial: serial}, !busy
 }
 
@@ -121,9 +125,12 @@ func (s *State) Work(name ObjectName) (w WorkView) {
 	if q.stream != nil {
 		return w
 	}
-	w.AckedMillis, w.Leased = q.ackedMillis, q.leased()
+	w.Counts, w.AckedMillis, w.Leased = q.counters.counts, q.ackedMillis, q.leased()
 	w.RedriveQueue, w.MaxReceives = q.attributes.redriveQueue, q.attributes.maxReceives
 	w.HasDeadLetterExchange = q.args.DeadLetter
+	if q.drops != nil {
+		w.Drops = *q.drops
+	}
 	p := workProbe{state: s, queue: q, name: name, view: &w}
 	p.findOldest()
 	p.probeUnacked()
@@ -161,6 +168,8 @@ func (p *workProbe) findOldest() {
 	}
 	info := s.store.Info(e)
 	w.OldestMillis, w.OldestWait = s.timeIndex.timeOf(info.ID.Index), WaitsForWorker
+	front, _ := q.newest().messages.Front()
+	w.IsOutranked = s.store.Info(front).Priority > info.Priority
 	if q.scheduler == nil {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
@@ -84,7 +85,7 @@ func Backlog(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
 	case q.Paused:
 		return BacklogPaused, "the queue is paused"
 	case q.DelayQueue:
-		return BacklogScheduled, "this is a delay queue: its messages wait for their TTL and then move to another queue"
+		return BacklogScheduled, delayQueueText(q)
 	case q.Ready == 0 || q.Consumers > 0:
 		return diagnoseWorkers(q, rates)
 	case storesDeadLetters(q):
@@ -157,6 +158,15 @@ func unackedMayBlock(q *fsm.QueueDetail) bool {
 		limits, _ := rule.Value.(content.Table)
 		return reached(limits, "concurrency")
 	})
+}
+
+func delayQueueText(q *fsm.QueueDetail) string {
+	const text = "this is a delay queue: its messages wait for their TTL and then move to another queue"
+	_, isDeclared := content.Find(q.Policy.Definition, arguments.PolicyDelayQueue)
+	if isDeclared {
+		return text
+	}
+	return text + " (if it should have workers, set delay-queue to false in a policy)"
 }
 
 func retryingText(q *fsm.QueueDetail) string {

@@ -20,6 +20,7 @@ const (
 	PausedKeys        Code = "paused_keys"
 	Postponed         Code = "postponed"
 	ReindexPaused     Code = "reindex_paused"
+	Dropping          Code = "dropping"
 	DeadLetters       Code = "dead_letters"
 	InvalidFilter     Code = "invalid_filter"
 	UnusedSettings    Code = "unused_settings"

@@ -275,6 +275,30 @@ var queueIncidents = []incident{
 			s.receive(q, 30*time.Second, func(string) bool { return true })
 		},
 	},
+	{name: "rejects everything", codes: "dropping", text: []string{"rejects them"}, set: func(s *scene, q string) {
+		s.declare(q)
+		s.feed(q, 5*time.Second, "a")
+		s.consume(q, 1, func(c *client, d delivery) { c.do(&command.Nack{Ref: c.ref(), Tag: d.tag}) })
+	}},
+	{name: "lost dead letters", codes: "dropping", text: []string{"no queue"}, set: func(s *scene, q string) {
+		s.declare(q, "x-message-ttl", 1000, "x-dead-letter-exchange", "missing")
+		s.feed(q, 5*time.Second, "a")
+	}},
+	{name: "overflow", codes: "dropping", text: []string{"length limit"}, set: func(s *scene, q string) {
+		s.declare(q, "x-max-length", 5)
+		s.feed(q, time.Second, "a", "a")
+		s.consume(q, 1, takes(time.Second))
+	}},
+	{name: "ring buffer", codes: "dropping?", set: func(s *scene, q string) {
+		s.declare(q, "x-max-length", 5)
+		s.setPolicy(q, "late-after", 3_600_000)
+		s.feed(q, time.Second, "a")
+	}},
+	{name: "single slow consumer", codes: "slow", text: []string{"would not help"}, set: func(s *scene, q string) {
+		s.declare(q, "x-single-active-consumer", true)
+		s.feed(q, time.Second, "a")
+		s.consume(q, 1, takes(3*time.Second))
+	}},
 	{name: "paused", codes: "paused", text: []string{"queue resume"}, set: func(s *scene, q string) {
 		s.declare(q)
 		s.admin.do(&command.PauseQueue{Ref: s.admin.ref(), Name: q})
@@ -311,10 +335,16 @@ func (s *scene) declareStream(q string, arguments ...any) {
 
 // read moves the reader of a stream by some messages every two seconds.
 func (s *scene) read(q string, step int) {
+	c := s.connect()
+	c.do(
+		&command.SetQos{Ref: c.ref(), Count: 10},
+		&command.Consume{Ref: c.ref(), Queue: q, Tag: "worker", Arguments: table("x-stream-consumer-name", "reader")},
+	)
 	s.actors.Go(func() {
 		for offset := step; s.pause(2 * time.Second); offset += step {
 			stream, _ := s.node.Queue("/", q)
-			s.moveReader(q, min(offset, int(stream.Stream.Next)))
+			next := min(uint64(offset), stream.Stream.Next)
+			c.do(&command.CommitOffset{Ref: c.ref(), Queue: q, Name: "reader", Epoch: c.epoch.Load(), Offset: next})
 		}
 	})
 }
@@ -463,6 +493,35 @@ func TestFindingsEndWithTheirCause(t *testing.T) {
 		s.expectAfter(time.Minute, "q", "slow")
 		s.consume("q", 1, takes(time.Second))
 		s.expectAfter(time.Minute+15*time.Second, "q", "")
+	})
+}
+
+// A remedy must not be followed by a finding about the backlog that the incident has left.
+func TestNoFindingFollowsARemedy(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declare("keyed", ordered...)
+		s.declare("plain")
+		s.feed("keyed", time.Second, "a")
+		s.feed("plain", time.Second, "a")
+		hung := s.consume("keyed", 1, hangs)
+		s.expectAfter(5*time.Minute, "keyed", "key_blocked")
+		hung.do(&command.CloseChannel{Ref: hung.ref()})
+		s.consume("keyed", 1, takes(400*time.Millisecond))
+		s.consume("plain", 1, takes(400*time.Millisecond))
+		for range 60 {
+			s.expectAfter(time.Second, "keyed", "")
+			s.expectAfter(0, "plain", "")
+		}
+	})
+}
+
+func TestResetDoesNotHideAStalledReader(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declareStream("q", "x-max-age", "7D")
+		s.expectAfter(5*time.Minute, "q", "stream_stalled")
+		s.moveReader("q", 1)
+		s.expectAfter(20*time.Second, "q", "")
+		s.expectAfter(15*time.Second, "q", "stream_stalled")
 	})
 }
 

@@ -29,8 +29,9 @@ func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []
 		room := n.DiskFree - n.DiskLimit
 		leastRoom = min(leastRoom, room)
 		disk.record(r.now, reading{level: -room}, storageHorizon)
-		growth, steady := e.diskGrowth(disk)
-		left, soon := forecast(growth, room, r.had(nodeObject(n.Name), "", DiskFilling))
+		wasFilling := r.had(nodeObject(n.Name), "", DiskFilling)
+		growth, steady := e.diskGrowth(disk, wasFilling)
+		left, soon := forecast(growth, room, wasFilling)
 		if steady && soon && !n.DiskAlarm {
 			addDiskFilling(r, n.Name, room, left)
 		}
@@ -41,12 +42,12 @@ func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []
 // diskGrowth returns how fast a disk loses room. The Raft log, snapshots and other programs use
 // space for minutes at a time, so until ten minutes of samples exist, it counts only the growth
 // that stored messages cause.
-func (e *nodeExaminer) diskGrowth(disk *trend) (_ change, steady bool) {
-	growth, steady := disk.steadyGrowth()
+func (e *nodeExaminer) diskGrowth(disk *trend, wasFilling bool) (_ change, steady bool) {
+	growth, steady := disk.steadyGrowth(wasFilling)
 	if growth.span >= storageHorizon*9/10 {
 		return growth, steady
 	}
-	stored, storedSteady := e.stored.steadyGrowth()
+	stored, storedSteady := e.stored.steadyGrowth(wasFilling)
 	// Every queued byte also raises the threshold of the disk alarm by one byte.
 	growth.level = min(growth.level, int64(2*stored.growth()*growth.span.Seconds()))
 	return growth, steady && storedSteady

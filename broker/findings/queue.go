@@ -51,6 +51,7 @@ func examineQueue(r *round, q *queueFacts, memory *queueMemory, hasAlarm bool) {
 	c.remember()
 	c.checkSettings()
 	c.checkConsumers()
+	c.checkDrops()
 	if q.Postponed > 0 {
 		addPostponed(r, c.object, q.Name, q.Postponed, hasAlarm)
 	}
@@ -66,13 +67,18 @@ func examineQueue(r *round, q *queueFacts, memory *queueMemory, hasAlarm bool) {
 		return
 	}
 	hasPausedKeys, hasBlockedKeys := c.checkPausedKeys(), c.checkBlockedKeys()
+	// The backlog that an obstacle has built up says nothing about the load.
+	if c.was(Paused, PausedKeys, KeyBlocked) && !hasPausedKeys && !hasBlockedKeys {
+		memory.backlog.restart()
+	}
 	c.checkProgress(isFailing, hasPausedKeys || hasBlockedKeys)
 }
 
 // remember updates the memory from this round's facts.
 func (c *queueCheck) remember() {
-	m, counts, nowMillis := c.memory, &c.Meter.Counts, c.now.UnixMilli()
-	m.backlog.record(c.now, reading{level: int64(c.Ready), arrived: int64(counts[fsm.PublishCount])}, backlogHorizon)
+	m, counts, nowMillis := c.memory, &c.work.Counts, c.now.UnixMilli()
+	published := int64(c.Meter.Counts[fsm.PublishCount]) // as of the same moment as c.Ready
+	m.backlog.record(c.now, reading{level: int64(c.Ready), arrived: published}, backlogHorizon)
 
 	finished := counts[fsm.AckCount] + counts[fsm.DeliverNoAckCount] + counts[fsm.GetNoAckCount]
 	failed, redelivered := counts[fsm.FailCount], counts[fsm.RedeliverCount]

@@ -124,6 +124,11 @@ func (k blockedKey) describe(d *Description, queue Object, age time.Duration) {
 	switch {
 	case job.Failures > 0:
 		d.advise("fix the cause of its failure. You can also delete the message, or edit it without changing its key")
+		if job.ReceivedMillis != 0 || job.HeldMillis != 0 {
+			d.suggest("a message cannot be deleted or edited while a worker has it. Pause the queue, wait until the "+
+				"worker returns the message or its visibility timeout ends, and resume the queue afterward",
+				queue.command("queue pause"))
+		}
 	case job.Consumer != "":
 		d.suggest("if the consumer is stuck, restart it, or cancel it and requeue its messages",
 			queue.command("consumer release", job.Consumer))

@@ -25,6 +25,7 @@ func (c *queueCheck) checkLoad() {
 		c.addSlow(flow)
 	case c.waitsForWorkers():
 		c.checkSpike(flow)
+	case c.Ready > c.Limited && !c.hasWorkers(): // The limit is not what holds the queue back.
 	case c.Limited > 0 && overloaded && (flow.level > 0 || c.was(LimitTooLow)):
 		c.addLimitTooLow(flow)
 	}
@@ -37,7 +38,7 @@ func addFlowEvidence(d *Description, flow change) {
 }
 
 func (c *queueCheck) addSlow(flow change) {
-	b := c.depth()
+	b, isSingle, isOutranked := c.depth(), c.ActiveConsumer != "", c.work.IsOutranked
 	c.report(Slow, Warning, "falling behind", c.work.OldestMillis, func(d *Description) {
 		state := "is growing"
 		d.Impact = "messages wait longer and longer"
@@ -45,7 +46,14 @@ func (c *queueCheck) addSlow(flow change) {
 			state, d.Impact = "has a backlog that is not shrinking", "the consumers are too slow to catch up"
 		}
 		d.summarize("%s %s (%s): %s", b.Object, state, b.readyText(), flowText(flow))
-		d.advise("start more consumers")
+		if isOutranked {
+			d.Impact += ". The oldest messages wait behind newer ones that have a higher priority"
+		}
+		if isSingle {
+			d.advise("make the consumer faster. The queue has a single active consumer, so more would not help")
+		} else {
+			d.advise("start more consumers")
+		}
 		addFlowEvidence(d, flow)
 		b.addEvidence(d)
 	})

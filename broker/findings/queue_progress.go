@@ -33,6 +33,8 @@ func (c *queueCheck) checkProgress(isFailing, hasHeldKeys bool) {
 	switch {
 	case c.checkNoConsumer():
 	case c.checkHungJobs(isIdle, hasHeldKeys):
+	case c.was(NoConsumer, Stuck):
+		c.memory.backlog.restart() // The backlog that has built up says nothing about the load.
 	case !isLate:
 	case isFailing && isIdle: // More consumers would not help.
 	case hasHeldKeys && !c.waitsForWorkers():
@@ -75,12 +77,13 @@ func (c *queueCheck) addNotAdvancing() {
 	})
 }
 
+func (c *queueCheck) hasWorkers() bool { return c.Consumers > 0 || c.Held > 0 || c.hasReceivers() }
+
 // checkNoConsumer reports messages that wait although nothing consumes, polls or receives from the
 // queue, and whether it did.
 func (c *queueCheck) checkNoConsumer() bool {
-	hasWorkers := c.Consumers > 0 || c.Held > 0 || c.hasReceivers()
 	// A worker that polls has no consumer between two jobs.
-	if hasWorkers || c.Ready == c.Limited || c.finishedWithin(c.lateAfter()) {
+	if c.hasWorkers() || c.Ready == c.Limited || c.finishedWithin(c.lateAfter()) {
 		return false
 	}
 	b, growth := c.depth(), c.memory.backlog.over(c.lateAfter()).growth()
@@ -98,7 +101,7 @@ func (c *queueCheck) checkNoConsumer() bool {
 			backlog += ", growing by " + rate(growth)
 		}
 		d.summarize("%s has no consumers (%s)", b.Object, backlog)
-		d.Impact = "messages are kept but not processed"
+		d.Impact = "messages are not processed"
 		d.suggest("start its consumers, or check their queue name and virtual host. To see which messages are "+
 			"waiting, run", b.command("message list"))
 		if canExpire {

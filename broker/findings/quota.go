@@ -35,8 +35,9 @@ func (e *workExaminer) examineQuotas(r *round, usage *broker.VHostUsage) {
 func examineQuota(r *round, vhost Object, use broker.QuotaUse, used *trend) {
 	used.record(r.now, reading{level: use.Used}, storageHorizon)
 	isRate := use.Name == command.QuotaPublishRate
-	growth, steady := used.steadyGrowth()
-	left, soon := forecast(growth, use.Limit-use.Used, r.had(vhost, use.Name, QuotaFilling))
+	wasFilling := r.had(vhost, use.Name, QuotaFilling)
+	growth, steady := used.steadyGrowth(wasFilling)
+	left, soon := forecast(growth, use.Limit-use.Used, wasFilling)
 	fills := steady && soon && !isRate
 
 	f := &Finding{Severity: Warning, Object: vhost, Part: use.Name}

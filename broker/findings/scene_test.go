@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -97,12 +98,15 @@ type client struct {
 	*scene
 	session    *broker.Session
 	deliveries chan delivery
+	epoch      atomic.Uint64 // of a named consumer of a stream
 }
 
 func (c *client) Effect(e *fsm.Effect) {
 	switch {
 	case e.Kind == fsm.Delivered:
 		c.deliveries <- delivery{e.Tag, string(e.Body)}
+	case e.Start.Epoch != 0:
+		c.epoch.Store(e.Start.Epoch)
 	case e.Code != fsm.OK && e.Kind != fsm.Published:
 		c.check(errors.New(e.Text))
 	}

@@ -29,6 +29,7 @@ type streamMemory struct {
 
 type readerMemory struct {
 	lag         trend
+	epoch       uint64
 	movedMillis int64
 	// laggingMillis is the first round that saw a lag since the offset last moved, or 0.
 	laggingMillis, seenMillis int64
@@ -54,11 +55,11 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 // checkRetention reports a stream without retention that grows steadily. It is only a note while
 // the room lasts for long.
 func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, room int64) {
-	growth, steady := size.steadyGrowth()
-	if s.Retention.AgeMillis != 0 || s.Retention.Bytes != 0 || !steady && !r.had(object, "", StreamUnbounded) {
+	before := r.previous.find(identity{code: StreamUnbounded, Object: object})
+	growth, steady := size.steadyGrowth(before != nil)
+	if s.Retention.AgeMillis != 0 || s.Retention.Bytes != 0 || !steady && before == nil {
 		return
 	}
-	before := r.previous.find(identity{code: StreamUnbounded, Object: object})
 	left, soon := forecast(growth, room, before != nil && before.Severity == Warning)
 	severity, bytes := Info, s.Bytes
 	if steady && soon {
@@ -118,7 +119,10 @@ func (c *readerCheck) remember() {
 	m, nowMillis := c.memory, c.now.UnixMilli()
 	m.lag.record(c.now, reading{level: int64(c.Lag), arrived: int64(c.Offset + c.Lag)}, backlogHorizon)
 	moved := c.MovedMillis != m.movedMillis
-	if moved && m.laggingMillis != 0 {
+	if c.Epoch != m.epoch { // A reset, or a new consumer, says nothing about the speed of reading.
+		m.epoch, m.longestStep = c.Epoch, 0
+		m.lag.restart()
+	} else if moved && m.laggingMillis != 0 {
 		// An outage that has ended must not raise the threshold permanently.
 		step := time.Duration(m.seenMillis-m.laggingMillis) * time.Millisecond
 		m.longestStep = max(step, m.longestStep/2)
@@ -217,7 +221,11 @@ func (c *readerCheck) checkRisk(segment stream.Segment, bytesFromSegment int64, 
 	retention, left := c.stream.Retention, forever
 	maxAge := time.Duration(min(retention.AgeMillis, forever.Milliseconds())) * time.Millisecond
 	if maxAge > 0 {
-		left = max(maxAge-c.age(segment.LastMillis), 0)
+		lastMillis := segment.LastMillis
+		if !segment.Sealed() && flow.arrived > 0 { // It takes messages for an eighth of max-age.
+			lastMillis = max(lastMillis, segment.FirstMillis+retention.AgeMillis/8)
+		}
+		left = max(maxAge+time.UnixMilli(lastMillis).Sub(c.now), 0)
 	}
 	if retention.Bytes > 0 {
 		bytesPerMessage := float64(c.stream.Bytes) / float64(max(c.stream.Messages(), 1))

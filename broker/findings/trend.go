@@ -61,6 +61,9 @@ func (t *trend) record(now time.Time, r reading, horizon time.Duration) {
 	}
 }
 
+// restart forgets all readings but the current one.
+func (t *trend) restart() { t.samples = append(t.samples[:0], t.current) }
+
 // over returns the change during the last window. Its span is shorter if the trend has no reading
 // from the start of the window.
 func (t *trend) over(window time.Duration) change {
@@ -108,8 +111,9 @@ const (
 )
 
 // steadyGrowth returns the change over the longest of a few windows in which the level has risen
-// throughout. Its rate is that of the recent part of that window.
-func (t *trend) steadyGrowth() (_ change, steady bool) {
+// throughout. Its rate is that of the recent part of that window. Growth that was already reported
+// only has to continue on the whole.
+func (t *trend) steadyGrowth(wasReported bool) (_ change, steady bool) {
 	for _, window := range []time.Duration{storageHorizon, 4 * forecastSpanMin, forecastSpanMin * 3 / 2} {
 		whole := t.over(window)
 		recent, last := t.over(whole.span*2/3), t.over(whole.span/3)
@@ -119,7 +123,13 @@ func (t *trend) steadyGrowth() (_ change, steady bool) {
 			return whole, true
 		}
 	}
-	return change{}, false
+	lately := t.over(4 * forecastSpanMin)
+	if !wasReported || lately.level <= 0 {
+		return change{}, false
+	}
+	whole := t.over(storageHorizon)
+	whole.level = int64(lately.growth() * whole.span.Seconds())
+	return whole, true
 }
 
 // forecast returns when growth uses up the room that is left, and whether that is within the

@@ -17,8 +17,11 @@ import (
 var (
 	severityParam = enumParam("severity", "info", "warning", "critical")
 	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule")
+	codeParam     = textParam("code", command.ShortStringBytesMax)
 	objectParam   = textParam("name", command.ShortStringBytesMax)
-	findingParams = []parameter{severityParam, kindParam, objectParam, columnsParam, pageParam, pageSizeParam}
+	findingParams = []parameter{
+		codeParam, severityParam, kindParam, objectParam, columnsParam, pageParam, pageSizeParam,
+	}
 )
 
 func newMonitor(node findings.Node) *findings.Monitor {
@@ -70,6 +73,7 @@ func (r *request) visibleFindings(all []*findings.Finding) []*findings.Finding {
 
 func (r *request) selectsFinding(f *findings.Finding) bool {
 	return (!severityParam.isSet(r) || severityParam.get(r) == f.Severity.String()) &&
+		(!codeParam.isSet(r) || codeParam.get(r) == string(f.Code)) &&
 		(!kindParam.isSet(r) || kindParam.get(r) == string(f.Kind)) &&
 		(!objectParam.isSet(r) || objectParam.get(r) == f.Name)
 }

@@ -33,6 +33,7 @@ func TestFindings(t *testing.T) {
 		{"GET", "findings/other", "", 200,
 			`"actions":[{"text":"resume the queue","command":"triagemq queue resume hidden --vhost other"}]}]`},
 		{"GET", "findings/%2F?kind=queue&name=-on%20hold", "", 200, `"command":"triagemq queue resume -- '-on hold'"}]}]`},
+		{"GET", "findings?code=dead_letters&columns=name", "", 200, `[{"name":"jobs"}]`},
 		{"GET", "findings?severity=critical", "", 200, `[]`},
 		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"hidden"}]`},
 		{"GET", "findings?page=1&page_size=1", "", 200,

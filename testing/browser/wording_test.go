@@ -22,6 +22,6 @@ func TestWording(t *testing.T) {
 	p.await("!document.querySelector('[aria-label=Queues] tr:has([href$=invoices]) .note')")
 
 	p.navigate("admin/definitions")
-	p.importFile("{\n\"queues\": [],\n}")
+	p.checkFile("{\n\"queues\": [],\n}")
 	p.awaitText("dialog .failure", "The file is not valid JSON: line 3, column 1")
 }

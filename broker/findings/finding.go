@@ -155,13 +155,13 @@ func (f *Finding) identity() identity { return identity{f.Code, f.Object, f.Part
 // cluster, and then by name. The order does not change while the findings last.
 func Compare(a, b *Finding) int {
 	return cmp.Or(
-		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name),
-		cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Part, b.Part),
+		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.VHost, b.VHost),
+		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Part, b.Part),
 		cmp.Compare(a.variant, b.variant), cmp.Compare(a.Kind, b.Kind),
 	)
 }
 
-// rank puts the cause of an object's backlog before its consequences and its settings.
+// rank puts work that is held up before dead letters and settings.
 func (f *Finding) rank() int {
 	switch f.Code {
 	case DeadLetters, UnusedSettings, AutoAck, UnlimitedPrefetch:

@@ -26,7 +26,7 @@ func (c *queueCheck) checkLoad() {
 	case c.waitsForWorkers():
 		c.checkSpike(flow)
 	case c.Ready > c.Limited && !c.hasWorkers(): // The limit is not what holds the queue back.
-	case c.Limited > 0 && overloaded && (flow.level > 0 || c.was(LimitTooLow)):
+	case c.Limited > 0 && overloaded && (flow.level > max(flow.arrived/20, 1) || c.was(LimitTooLow)):
 		c.addLimitTooLow(flow)
 	}
 }

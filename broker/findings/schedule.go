@@ -120,7 +120,7 @@ func addCronWarning(r *round, object Object, w cron.Warning) {
 		impact = "it runs on fewer days than it did before version 0.5.0"
 	}
 	r.add(f, func(d *Description) {
-		d.summarize("%s %s: %s", object, problem, w.Text)
+		d.summarize("%s %s: %s", object, problem, strings.TrimSuffix(w.Text, "."))
 		d.Impact = impact + ". This finding remains until you rewrite the expression"
 		for _, spelling := range w.Spellings {
 			d.suggest("to run it "+spelling.Meaning, object.command("schedule set").with("cron", spelling.Expression))

@@ -39,7 +39,13 @@ func (h *findingHandlers) listFindings(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	found := r.visibleFindings(h.monitor.Current(r.ctx()))
+	var found []*findings.Finding
+	if r.vhost() == "" {
+		found = h.monitor.Current(r.ctx())
+	} else { // No finding about a node belongs to a virtual host, so the nodes need not be asked.
+		found = slices.Clone(h.monitor.Work().All())
+	}
+	found = r.visibleFindings(found)
 	total := len(found)
 	found = slices.DeleteFunc(found, func(f *findings.Finding) bool { return !r.selectsFinding(f) })
 	if p.page == 0 {

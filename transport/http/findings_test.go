@@ -28,14 +28,14 @@ func TestFindings(t *testing.T) {
 	startWithFindings(t).runSteps(t, []step{
 		{"GET", "findings?columns=code,severity,vhost,name", "", 200, `[` +
 			`{"code":"paused","severity":"warning","vhost":"/","name":"-on hold"},` +
-			`{"code":"dead_letters","severity":"warning","vhost":"/","name":"jobs"},` +
-			`{"code":"paused","severity":"warning","vhost":"other","name":"hidden"}]`},
+			`{"code":"paused","severity":"warning","vhost":"other","name":"hidden"},` +
+			`{"code":"dead_letters","severity":"warning","vhost":"/","name":"jobs"}]`},
 		{"GET", "findings/other", "", 200,
 			`"actions":[{"text":"resume the queue","command":"triagemq queue resume hidden --vhost other"}]}]`},
 		{"GET", "findings/%2F?kind=queue&name=-on%20hold", "", 200, `"command":"triagemq queue resume -- '-on hold'"}]}]`},
 		{"GET", "findings?code=dead_letters&columns=name", "", 200, `[{"name":"jobs"}]`},
 		{"GET", "findings?severity=critical", "", 200, `[]`},
-		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"hidden"}]`},
+		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"jobs"}]`},
 		{"GET", "findings?page=1&page_size=1", "", 200,
 			`"counts":[{"code":"paused","severity":"warning","count":2},{"code":"dead_letters",`},
 		{"GET", "findings?severity=bad", "", 400, "severity"},

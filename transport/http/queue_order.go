@@ -48,11 +48,9 @@ func troubleScore(queue object, found []*findings.Finding) float64 {
 		rank = 2
 	}
 	// Dead letters have a rank of their own, and a queue that has only those is working.
-	needsAttention := slices.ContainsFunc(found, func(f *findings.Finding) bool {
-		return f.Severity > findings.Info && f.Code != findings.DeadLetters
-	})
-	if needsAttention {
-		rank += 10
+	i := slices.IndexFunc(found, func(f *findings.Finding) bool { return f.Code != findings.DeadLetters })
+	if i >= 0 { // The first finding is the most severe.
+		rank += 10 * float64(found[i].Severity)
 	}
 	// Jobs in a back-off have no age, so each counts as a millisecond. That puts an outage above a
 	// single poison job.

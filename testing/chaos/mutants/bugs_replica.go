@@ -35,7 +35,11 @@ func replicaMutants() []Mutant {
 			Name: "sequences-not-in-snapshot", About: "snapshots omit the sequence numbers that deduplicate publishes",
 			Bug:   []Edit{{"fsm/snapshot_encode.go", "\t\tdst = s.producers.encode(dst, version)\n", "\t\tdst = putUint(dst, 0)\n"}},
 			Stage: []Edit{frequentSnapshots},
-			Trial: Trial{Workloads: []string{"once"}, Faults: []string{"kill", "kill-all"}, Length: 2 * time.Minute, Checkers: []string{"digests", "once"}},
+			// A node that notices the divergence itself exits before the digests are recorded.
+			Trial: Trial{
+				Workloads: []string{"once"}, Faults: []string{"kill", "kill-all"}, Length: 2 * time.Minute,
+				Checkers: []string{"digests", "once", "health"},
+			},
 		},
 		{
 			Name: "routes-stale", About: "cached routes are not invalidated when bindings change",

@@ -41,7 +41,12 @@ func streamMutants() []Mutant {
 		{
 			Name: "takeover-unannounced", About: "a waiting consumer is not told to take over from one whose node is lost",
 			Bug:   []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
-			Trial: Trial{Workloads: []string{"stream"}, Faults: []string{"kill"}, Length: time.Minute, Checkers: []string{"stream"}},
+			// A rolling restart loses the active consumer's node, wherever that is. Random kills
+			// can miss it, or can hit all nodes at once, which ends the stall.
+			Trial: Trial{
+				Workloads: []string{"stream"}, Faults: []string{"restart-all"}, Length: 20 * time.Second,
+				Checkers: []string{"stream"},
+			},
 		},
 		{
 			Name: "segments-unsynced", About: "a snapshot completes before the segments that it links are fsynced",

@@ -127,7 +127,7 @@ func (m *Monitor) Work() *List {
 
 // examineWork runs a round of the replica, unless the last result is to be reused.
 //
-// A node that does not follow the cluster keeps its last findings. Its replica stands still, so
+// A node that does not follow the cluster keeps its last findings. Its replica does not change, so
 // every worker would look stuck.
 func (m *Monitor) examineWork() *List {
 	m.workMu.Lock()

@@ -19,7 +19,7 @@ var dropCauses = map[string]struct{ cause, remedy string }{
 	},
 	"maxlen": {
 		"it is at its length limit",
-		"start more consumers, raise the limit, or set overflow to reject-publish so that publishers are told",
+		"start more consumers, raise the limit, or set overflow to reject-publish so that publishers get a nack",
 	},
 	"dead_letter_unroutable": {
 		"its dead-letter exchange does not exist or routes them to no queue",

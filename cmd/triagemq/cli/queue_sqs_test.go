@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/url"
@@ -26,7 +27,8 @@ func brokerWithSQS(t *testing.T) (*clienttest.Broker, *harness.SQSClient) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { n.Close(t.Context()) })
+	// The test's context has ended by then, and Close would not wait for the node's last writes.
+	t.Cleanup(func() { n.Close(context.Background()) })
 	sqs := harness.NewSQSClient(n.SQSAddr())
 	t.Cleanup(sqs.Close)
 	err = harness.Poll(t.Context(), func() error { return sqs.Call(t.Context(), "ListQueues", struct{}{}, nil) })

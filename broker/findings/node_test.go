@@ -181,6 +181,19 @@ func TestDiskForecast(t *testing.T) {
 	}
 }
 
+func TestTrendSurvivesASmallStepOfTheClock(t *testing.T) {
+	for back, want := range map[time.Duration]int64{time.Millisecond: 60, time.Minute / 2: 0} {
+		var backlog trend
+		backlog.record(testTime.Add(-time.Minute), reading{}, backlogHorizon)
+		backlog.record(testTime, reading{level: 60}, backlogHorizon)
+		backlog.record(testTime.Add(-back), reading{level: 60}, backlogHorizon)
+		got := backlog.over(backlogHorizon).level
+		if got != want {
+			t.Errorf("after a step back of %v, the change is %d, want %d", back, got, want)
+		}
+	}
+}
+
 func TestScheduleFindings(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(sc *scheduleFacts)

@@ -44,11 +44,13 @@ const trendSamples = 60
 
 // record adds a reading, and forgets those that are older than the horizon.
 func (t *trend) record(now time.Time, r reading, horizon time.Duration) {
-	// The counters restart when a snapshot is restored, and a clock can be set back.
-	if r.arrived < t.current.arrived || now.UnixMilli() < t.current.atMillis {
-		t.samples = nil
+	// The counters restart when a snapshot is restored, and a clock can be set back. The estimate
+	// of another node's clock also steps back a little whenever a heartbeat is late.
+	atMillis := max(now.UnixMilli(), t.current.atMillis)
+	if r.arrived < t.current.arrived || atMillis-now.UnixMilli() > workInterval.Milliseconds() {
+		t.samples, atMillis = nil, now.UnixMilli()
 	}
-	t.current = sample{reading: r, atMillis: now.UnixMilli()}
+	t.current = sample{reading: r, atMillis: atMillis}
 	n := len(t.samples)
 	switch {
 	case n >= 2 && t.samples[n-1].reading == r && t.samples[n-2].reading == r:

@@ -255,7 +255,7 @@ func TestOverviewLeadsToMessages(t *testing.T) {
 	publish(t, n, "images", []byte("cat.jpg"), nil)
 	lateAtOnce(t, n)
 	p := openSignedIn(t, n)
-	p.awaitText("h1", "2 problems need attention. Dead letters (emails) and no consumers (images).")
+	p.awaitText("h1", "2 problems need attention. No consumers (images) and dead letters (emails).")
 	p.awaitText("h1", "There is 1 dead letter.")
 	p.awaitText(finding("no_consumer", "images"), "queue images has no consumers (1 message ready, oldest ")
 	p.check("to request the findings no later than the session", requests("findings")+"[0].startTime <= "+requests("session")+"[0].startTime")

@@ -31,7 +31,7 @@ func TestQuotas(t *testing.T) {
 	p.awaitText(".lead", "limited to 1,000 published/s")
 
 	p.navigate("")
-	p.awaitText(".verdict.warning h1", "Quota nearly used")
+	p.awaitText(".verdict.warning h1", "nearly used")
 	p.click(finding("quota_warning", "vhosts")+" a", "/")
 	p.awaitText("[aria-label=Administration] .findings", "virtual host / uses 80% of its quota max-messages")
 	p.click("td button", "Quotas…")

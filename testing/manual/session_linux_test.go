@@ -159,7 +159,7 @@ func (x *terminal) run(text string, shown []string) result {
 		if r.code != "" {
 			return r
 		}
-		if len(shown) > 0 && r.missing == "" && !matched {
+		if len(shown) > 0 && r.missing == "" && !matched && !alwaysExits.MatchString(text) {
 			timeout, matched = time.After(time.Second), true
 		}
 		select {
@@ -170,6 +170,10 @@ func (x *terminal) run(text string, shown []string) result {
 		}
 	}
 }
+
+// alwaysExits matches the commands that call the AWS CLI through a shell function. On a busy
+// machine they need more than a second to exit, and a new terminal would lack the function.
+var alwaysExits = regexp.MustCompile(`(^|\$\(|do )(sqs|sns) `)
 
 // bell is the separator that follows a command's output, its exit code and the working directory.
 const bell = "\a"

@@ -16,9 +16,9 @@ import (
 // TestJobsThatWaitByDesignRaiseNoAlert runs delay queues, as Laravel declares them, and scheduled
 // jobs. The rules fire without their usual delay, so an alert that would be pending counts too.
 func TestJobsThatWaitByDesignRaiseNoAlert(t *testing.T) {
+	c := harness.Start(t, 3) // This may compile the server, which must not count toward the timeout.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	c := harness.Start(t, 3)
 	server := prometheus{t: t, addr: servers.Prometheus(t, map[string][]byte{
 		"prometheus.yml": configuration(t, "prometheus.yml", c.Nodes[0].HTTP, c.Nodes[1].HTTP, c.Nodes[2].HTTP), "alerts.yml": withoutDelays(read(t, "alerts.yml")),
 	})}

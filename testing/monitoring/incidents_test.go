@@ -37,10 +37,10 @@ var incidents = []struct{ code, object, text string }{
 // each incident, and none of the healthy objects beside them. The forecasts for disks, quotas and
 // streams without retention need a minute of growth, so only package findings tests them.
 func TestIncidentsAreReportedEverywhere(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
 	chromium := servers.Chromium(t)
 	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
 	startScene(t, n)
 	server := prometheus{t: t, addr: servers.Prometheus(t, map[string][]byte{
 		"prometheus.yml": configuration(t, "prometheus.yml", n.HTTP),

@@ -36,10 +36,10 @@ func TestMain(m *testing.M) {
 // TestMonitoring checks that every dashboard panel has data, that every rule evaluates, and that
 // exactly the right alerts fire as nodes are killed.
 func TestMonitoring(t *testing.T) {
+	c := harness.Start(t, 3) // This may compile the server, which must not count toward the timeout.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	server := prometheus{t: t}
-	c := harness.Start(t, 3)
 	server.addr = servers.Prometheus(t, map[string][]byte{"prometheus.yml": configuration(t, "prometheus.yml", c.Nodes[0].HTTP, c.Nodes[1].HTTP, c.Nodes[2].HTTP), "alerts.yml": withoutDelays(read(t, "alerts.yml"))})
 
 	publishUnconsumed(t, c.Nodes[0])

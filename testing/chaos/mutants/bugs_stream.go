@@ -40,7 +40,7 @@ func streamMutants() []Mutant {
 		},
 		{
 			Name: "takeover-unannounced", About: "a waiting consumer is not told to take over from one whose node is lost",
-			Bug:   []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
+			Bug: []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
 			// A rolling restart loses the active consumer's node, wherever that is. Random kills
 			// can miss it, or can hit all nodes at once, which ends the stall.
 			Trial: Trial{

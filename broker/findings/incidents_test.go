@@ -503,14 +503,20 @@ func TestNoFindingFollowsARemedy(t *testing.T) {
 		s.declare("plain")
 		s.feed("keyed", time.Second, "a")
 		s.feed("plain", time.Second, "a")
+		s.declare("resumed")
+		s.admin.do(&command.PauseQueue{Ref: s.admin.ref(), Name: "resumed"})
+		s.feed("resumed", time.Second, "a")
+		s.consume("resumed", 1, takes(400*time.Millisecond))
 		hung := s.consume("keyed", 1, hangs)
 		s.expectAfter(5*time.Minute, "keyed", "key_blocked")
 		hung.do(&command.CloseChannel{Ref: hung.ref()})
 		s.consume("keyed", 1, takes(400*time.Millisecond))
 		s.consume("plain", 1, takes(400*time.Millisecond))
+		s.admin.do(&command.PauseQueue{Ref: s.admin.ref(), Name: "resumed", Resume: true})
 		for range 60 {
 			s.expectAfter(time.Second, "keyed", "")
 			s.expectAfter(0, "plain", "")
+			s.expectAfter(0, "resumed", "")
 		}
 	})
 }

@@ -194,6 +194,18 @@ func TestTrendSurvivesASmallStepOfTheClock(t *testing.T) {
 	}
 }
 
+func TestOverloadEndsOnlyWhenTheBacklogClearlyShrinks(t *testing.T) {
+	for level, want := range map[int64]bool{1000: true, 998: true, 900: false} {
+		var backlog trend
+		backlog.record(testTime.Add(-time.Minute), reading{level: 1000}, backlogHorizon)
+		backlog.record(testTime, reading{level: level, arrived: 100}, backlogHorizon)
+		_, got := backlog.backlogChange(time.Hour, true)
+		if got != want {
+			t.Errorf("a backlog that went from 1000 to %d is still overloaded: %t, want %t", level, got, want)
+		}
+	}
+}
+
 func TestScheduleFindings(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(sc *scheduleFacts)

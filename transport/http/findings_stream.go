@@ -20,16 +20,9 @@ func (l findingStream) memoryBytes() int { return len(l.findings) * findingBytes
 
 // writeTo implements streamedBody.
 func (l findingStream) writeTo(w io.Writer) {
-	b := []byte{'['}
-	for i, f := range l.findings {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = l.request.findingObject(f).appendJSON(b)
-		if len(b) > streamFlushBytes {
-			w.Write(b)
-			b = b[:0]
-		}
+	array := newArrayWriter(w)
+	for _, f := range l.findings {
+		array.add(l.request.findingObject(f))
 	}
-	w.Write(append(b, ']', '\n'))
+	array.finish()
 }

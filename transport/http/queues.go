@@ -198,26 +198,16 @@ func (l queueStream) memoryBytes() int {
 
 // writeTo implements streamedBody.
 func (l queueStream) writeTo(w io.Writer) {
-	b := []byte{'['}
+	array := newArrayWriter(w)
 	paths := l.request.columnPaths()
 	l.handlers.eachQueue(l.request, l.names, paths, func(_ *fsm.QueueDetail, o object) {
-		if len(b) == 0 || b[len(b)-1] != '[' {
-			b = append(b, ',')
-		}
 		if paths != nil {
 			o = o.pick(paths)
 		}
-		b = o.appendJSON(b)
-		if len(b) > streamFlushBytes {
-			w.Write(b)
-			b = b[:0]
-		}
+		array.add(o)
 	})
-	w.Write(append(b, ']', '\n'))
+	array.finish()
 }
-
-// streamFlushBytes is the buffer size at which a queueStream writes to the client.
-const streamFlushBytes = 64 << 10
 
 // queueFieldsHint is the approximate number of fields in a queue object.
 const queueFieldsHint = 69

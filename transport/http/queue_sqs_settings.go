@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/http/schema"
@@ -63,7 +64,7 @@ func (a sqsAttributes) redrive() schema.SQSSetting {
 	s.Source = "attribute"
 	s.Value = map[string]any{"dead_letter_queue": target, "max_receive_count": receives}
 	s.Text = fmt.Sprintf("After %s without a delete, a message moves to queue %s.",
-		spellCount(receives, "receive"), target)
+		phrase.Count(receives, "receive"), target)
 	return s
 }
 
@@ -148,18 +149,11 @@ func spellSeconds(seconds int) string {
 	const minute, hour, day = 60, 60 * 60, 24 * 60 * 60
 	switch {
 	case seconds == 0 || seconds%minute != 0:
-		return spellCount(seconds, "second")
+		return phrase.Count(seconds, "second")
 	case seconds%hour != 0:
-		return spellCount(seconds/minute, "minute")
+		return phrase.Count(seconds/minute, "minute")
 	case seconds%day != 0:
-		return spellCount(seconds/hour, "hour")
+		return phrase.Count(seconds/hour, "hour")
 	}
-	return spellCount(seconds/day, "day")
-}
-
-func spellCount(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return phrase.Count(seconds/day, "day")
 }

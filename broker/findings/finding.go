@@ -13,7 +13,7 @@ type Severity uint8
 const (
 	Info     Severity = iota // may be normal
 	Warning                  // someone should investigate today
-	Critical                 // publishers are blocked, or messages are at risk now
+	Critical                 // someone should act now, for example because publishers are blocked
 )
 
 // String returns the name of the severity in the management API and the metrics.
@@ -151,8 +151,8 @@ type identity struct {
 
 func (f *Finding) identity() identity { return identity{f.Code, f.Object, f.Part, f.variant} }
 
-// Compare orders findings as they are displayed: the most urgent first, then those about the whole
-// cluster, and then by name. The order does not change while the findings last.
+// Compare orders findings as they are displayed: by severity, then by rank, and then by virtual
+// host and name. The order does not change while the findings last.
 func Compare(a, b *Finding) int {
 	return cmp.Or(
 		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.VHost, b.VHost),

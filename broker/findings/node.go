@@ -125,18 +125,18 @@ func checkCertificate(r *round, node string, c broker.Certificate) {
 		}
 		f := &Finding{Code: Certificate, Severity: Warning, Object: nodeObject(node), Part: c.Protocol}
 		f.Label = "certificate"
-		problem, end := "cannot be read: "+file.Error, time.Time{}
+		problem := "cannot be read: " + file.Error
 		if len(expiring) > 0 {
-			end = slices.MinFunc(expiring, time.Time.Compare)
+			end := slices.MinFunc(expiring, time.Time.Compare)
 			problem = fmt.Sprintf("expires within 30 days, on %s UTC", end.UTC().Format(time.DateTime))
+			if end.Before(r.now) {
+				problem = fmt.Sprintf("expired on %s UTC", end.UTC().Format(time.DateTime))
+			}
 			f.Since = end.Add(-certificateWarning)
-		}
-		if len(expiring) > 0 && end.Before(r.now) {
-			problem = fmt.Sprintf("expired on %s UTC", end.UTC().Format(time.DateTime))
-		}
-		// A file of authorities often keeps an old certificate beside its successor.
-		if file.Path == c.Own.Path && len(expiring) > 0 && end.Sub(r.now) < certificateCritical {
-			f.Severity = Critical
+			// A file of authorities often keeps an old certificate beside its successor.
+			if file.Path == c.Own.Path && end.Sub(r.now) < certificateCritical {
+				f.Severity = Critical
+			}
 		}
 		r.add(f, func(d *Description) {
 			d.summarize("a certificate of node %s for %s %s", node, c.Protocol, problem)

@@ -37,7 +37,8 @@ func (c *queueCheck) checkFailures() bool {
 	// A job that is requeued without a back-off never counts as retrying.
 	loops := mostFailures >= repeatedFailuresMin && (failsNow || c.Held > 0)
 	continues := c.was(Failing) && (failsNow || failed > 0 && c.Held > 0)
-	if c.Jobs.Retrying == 0 && !loops && !continues || c.keepsMessages() && c.Jobs.Retrying == 0 {
+	failsWithoutBackoff := (loops || continues) && !c.keepsMessages()
+	if c.Jobs.Retrying == 0 && !failsWithoutBackoff {
 		return false
 	}
 	f := failures{

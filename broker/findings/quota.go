@@ -10,6 +10,13 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
+// A finding about a quota remains until the usage falls below these percentages, because consumers
+// make room for a moment while publishers keep a quota full.
+const (
+	reachedClearsBelow = 95
+	warningClearsBelow = 78
+)
+
 type quotaID struct{ vhost, name string }
 
 // FormatQuota formats a quota, or the usage of it, with its unit.
@@ -42,13 +49,12 @@ func examineQuota(r *round, vhost Object, use broker.QuotaUse, used *trend) {
 
 	f := &Finding{Severity: Warning, Object: vhost, Part: use.Name}
 	switch {
-	// Consumers make room for a moment while publishers keep a quota full.
-	case use.State == broker.QuotaReached, r.had(vhost, use.Name, QuotaReached) && use.Percent() >= 95:
+	case use.State == broker.QuotaReached, r.had(vhost, use.Name, QuotaReached) && use.Percent() >= reachedClearsBelow:
 		f.Code, f.Label = QuotaReached, "quota reached"
 		if !isRate {
 			f.Severity = Critical
 		}
-	case use.State == broker.QuotaWarning, r.had(vhost, use.Name, QuotaWarning) && use.Percent() >= 78:
+	case use.State == broker.QuotaWarning, r.had(vhost, use.Name, QuotaWarning) && use.Percent() >= warningClearsBelow:
 		f.Code, f.Label = QuotaWarning, "quota nearly used"
 	case fills:
 		f.Code, f.Label = QuotaFilling, "quota filling"

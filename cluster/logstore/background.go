@@ -10,6 +10,7 @@ import "github.com/hashicorp/raft"
 // pendingWrite is a write that continues after StoreLogs has returned. It holds Store.writeMu, so
 // there is at most one, and every later write, deletion and Close waits for it.
 type pendingWrite struct {
+	logs  []*raft.Log
 	index uint64
 	done  chan struct{}
 	err   error // valid once done is closed
@@ -29,17 +30,24 @@ func (s *Store) canWriteInBackground(logs []*raft.Log) bool {
 // rereadWithLock).
 func (s *Store) storeInBackground(logs []*raft.Log) {
 	_ = AddChecksums(logs) // fails only for an entry that has a checksum already
-	w := &pendingWrite{index: logs[0].Index, done: make(chan struct{})}
+	w := &pendingWrite{logs: logs, index: logs[0].Index, done: make(chan struct{})}
 	s.pending.Store(w)
 	s.cache.add(logs)
 	s.last.Store(w.index)
-	go func() {
-		defer s.writeMu.Unlock()
-		defer close(w.done)
-		if w.err = s.watchdog.do("store log entries", func() error { return s.write(logs) }); w.err == nil {
+	s.writes <- w // does not block, because the previous write has released writeMu
+}
+
+// writeLoop performs the pending writes until the store is closed. A new goroutine for each write
+// would have to grow its stack each time.
+func (s *Store) writeLoop() {
+	for w := range s.writes {
+		w.err = s.watchdog.do("store log entries", func() error { return s.write(w.logs) })
+		if w.err == nil {
 			s.pending.Store(nil)
 		}
-	}()
+		close(w.done)
+		s.writeMu.Unlock()
+	}
 }
 
 // Durable reports whether everything that the log holds up to index is on disk.

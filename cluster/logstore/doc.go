@@ -15,7 +15,7 @@
 // Start reading at Store. Its invariants are that the log is contiguous, and that the durable index
 // is never ahead of the log on disk.
 //
-// A Store runs one goroutine that syncs the durable index, and at most one that writes an entry. A
+// A Store runs one goroutine that syncs the durable index, and one that writes pending entries. A
 // WAL frees deleted segments in the background. Close waits for these goroutines. Store.writeMu
 // serializes all writes and is held during disk I/O. The lock of the cache may be taken while
 // writeMu is held, but not the other way around. Reads take writeMu only to retry after a failure.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,7 @@ type Store struct {
 
 	needsFollower func() bool
 	pending       atomic.Pointer[pendingWrite] // stays set if that write fails
+	writes        chan *pendingWrite           // to writeLoop; capacity 1
 
 	// writeMu serializes writes, so that the fields change in the same order as the disk. It guards
 	// durable and closed.
@@ -116,8 +118,8 @@ type Store struct {
 	// empty. They are written under writeMu.
 	first, last atomic.Uint64
 
-	stop chan struct{}
-	done chan struct{}
+	stop  chan struct{}
+	loops sync.WaitGroup
 }
 
 // Open verifies the log against its checksums and the durable index, truncates a torn tail, and
@@ -134,10 +136,10 @@ func Open(cfg Config) (*Store, error) {
 
 		keepFrom:      cfg.KeepFrom,
 		needsFollower: cfg.NeedsFollower,
+		writes:        make(chan *pendingWrite, 1),
 
 		writeMu: newChanMutex(),
 		stop:    make(chan struct{}),
-		done:    make(chan struct{}),
 	}
 	if m, ok := cfg.Inner.(raft.MonotonicLogStore); ok {
 		s.monotonic = m.IsMonotonic()
@@ -145,13 +147,13 @@ func Open(cfg Config) (*Store, error) {
 	if err := s.recover(cfg.Dir, cfg.Covered); err != nil {
 		return nil, err
 	}
-	go s.syncDurableLoop()
+	s.loops.Go(s.syncDurableLoop)
+	s.loops.Go(s.writeLoop)
 	return s, nil
 }
 
 // syncDurableLoop fsyncs the durable index periodically until the store is closed or fails.
 func (s *Store) syncDurableLoop() {
-	defer close(s.done)
 	ticker := time.NewTicker(durableSyncInterval)
 	defer ticker.Stop()
 	for {
@@ -175,7 +177,8 @@ func (s *Store) Close() error {
 	}
 	s.closed = true
 	close(s.stop)
-	<-s.done
+	close(s.writes)
+	s.loops.Wait()
 	return s.durable.close()
 }
 

@@ -54,12 +54,11 @@ func (w *watchdog) do(op string, write func() error) error {
 	// The write and the timer race to set decided, so a write counts as either finished or hung,
 	// but never both.
 	var decided atomic.Bool
-	hung := fmt.Errorf("%w: %s took longer than %v", ErrHung, op, w.timeout)
-	stop := w.watch(&decided, hung)
+	stop := w.watch(&decided, op)
 	defer stop()
 	err := write()
 	if !decided.CompareAndSwap(false, true) {
-		return hung
+		return w.hungError(op)
 	}
 	if err != nil {
 		err = fmt.Errorf("cannot %s: %w", op, err)
@@ -68,12 +67,16 @@ func (w *watchdog) do(op string, write func() error) error {
 	return err
 }
 
+func (w *watchdog) hungError(op string) error {
+	return fmt.Errorf("%w: %s took longer than %v", ErrHung, op, w.timeout)
+}
+
 // timeoutSlices is the number of intervals in which the timeout is measured.
 const timeoutSlices = 20
 
-// watch starts a timer that fails the store with hung once the process has run for the timeout,
+// watch starts a timer that fails the store with ErrHung once the process has run for the timeout,
 // unless decided is set first. stop cancels the timer.
-func (w *watchdog) watch(decided *atomic.Bool, hung error) (stop func() bool) {
+func (w *watchdog) watch(decided *atomic.Bool, op string) (stop func() bool) {
 	age := runningTime{slice: w.timeout / timeoutSlices, last: time.Now()}
 	var mu sync.Mutex // makes the callback wait until timer is assigned
 	mu.Lock()
@@ -88,7 +91,7 @@ func (w *watchdog) watch(decided *atomic.Bool, hung error) (stop func() bool) {
 				timer.Reset(age.slice)
 			}
 		case decided.CompareAndSwap(false, true):
-			w.fail(hung)
+			w.fail(w.hungError(op))
 		}
 	})
 	return timer.Stop

@@ -111,7 +111,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		},
 		{
 			Name: "no-watchdog", About: "a hanging log write is not fatal, so a leader with a stalled disk stays leader",
-			Bug:   []Edit{{"cluster/logstore/watchdog.go", "\tstop := w.watch(&decided, hung)\n\tdefer stop()\n", ""}},
+			Bug:   []Edit{{"cluster/logstore/watchdog.go", "\tstop := w.watch(&decided, op)\n\tdefer stop()\n", ""}},
 			Trial: Trial{Test: Test{"./cluster/logstore", "TestWatchdogHang"}},
 		},
 		{

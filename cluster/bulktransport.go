@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,20 +14,24 @@ import (
 	"github.com/triagemq/triagemq/transport/mux"
 )
 
-// bulkTransport sends and receives large requests with the protocol of package bulk, which splits
-// them into chunks and paces them. It keeps one idle connection to each server. Raft (through
-// guard.Hooks.Large) and SendAhead use it to send, and it passes received AppendEntries requests to
-// guard.Transport.Append.
+// bulkTransport sends and receives log entries and large commands with the protocol of package
+// bulk. Raft (through guard.Hooks.Send) and SendAhead use it to send, and it passes received
+// AppendEntries requests to guard.Transport.
 //
-// A server with an older version refuses the protocol, and receives large requests through Raft's
-// normal transport.
+// A server with version 0.2 refuses the protocol, and receives all requests through Raft's normal
+// transport.
 type bulkTransport struct {
 	layer *streamLayer
 
-	mu      sync.Mutex // guards the fields below
-	idle    map[raft.ServerID]*bulkConn
-	refused map[raft.ServerID]time.Time // when each server last refused the protocol
+	mu           sync.Mutex                    // guards the fields below
+	idle         map[raft.ServerID][]*bulkConn // the most recently used connection is last
+	refused      map[raft.ServerID]time.Time   // when each server last refused the protocol
+	lacksNotices map[raft.ServerID]bool        // see takesNotices
 }
+
+// bulkIdleMax is the number of idle connections to one server that are kept. Replication needs one,
+// and each SendAhead needs another.
+const bulkIdleMax = 1 + maxConcurrentSendAheads
 
 // bulkConn is an outbound connection of a bulkTransport.
 type bulkConn struct {
@@ -40,20 +45,53 @@ type bulkConn struct {
 const bulkRetryInterval = 10 * time.Second
 
 func newBulkTransport(layer *streamLayer) *bulkTransport {
-	return &bulkTransport{layer: layer, idle: map[raft.ServerID]*bulkConn{}, refused: map[raft.ServerID]time.Time{}}
+	return &bulkTransport{
+		layer: layer, idle: map[raft.ServerID][]*bulkConn{},
+		refused: map[raft.ServerID]time.Time{}, lacksNotices: map[raft.ServerID]bool{},
+	}
 }
 
-// send sends a large AppendEntries request. It implements guard.Hooks.Large, and returns
-// guard.ErrNotLarge if Raft's normal transport must send the request instead.
-func (t *bulkTransport) send(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := t.request(context.Background(), id, func(s *bulkConn) error { return s.Append(req, resp) })
-	if errors.Is(err, bulk.ErrTooLarge) {
-		return guard.ErrNotLarge
+// send sends an AppendEntries request, and its commit notice if the server takes notices. It
+// implements guard.Hooks.Send.
+func (t *bulkTransport) send(id raft.ServerID,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice guard.Notice,
+) error {
+	if !t.takesNotices(id) {
+		notice = nil
+	}
+	err := t.request(context.Background(), id, func(s *bulkConn) error {
+		err := s.AppendWithNotice(req, resp, notice)
+		if err == nil {
+			t.setTakesNotices(id, s.TakesNotices())
+		}
+		return err
+	})
+	switch {
+	case errors.Is(err, guard.ErrUnsupported):
+		t.setTakesNotices(id, false)
+	case errors.Is(err, bulk.ErrTooLarge):
+		return guard.ErrUnsupported
 	}
 	return err
 }
 
-// request calls do with a connection to the server, and interrupts it when ctx is done.
+// takesNotices reports whether a commit notice may follow a request to the server on the same
+// connection. That is assumed until the server shows that it is too old. An old server responds to
+// the request and then closes the connection, so a wrong guess costs only a new connection.
+func (t *bulkTransport) takesNotices(id raft.ServerID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !t.lacksNotices[id]
+}
+
+func (t *bulkTransport) setTakesNotices(id raft.ServerID, takes bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lacksNotices[id] = !takes
+}
+
+// request calls do with a connection to the server, and interrupts it when ctx is done. The server
+// may have closed an idle connection, so callers use guard.PastBroken.
 func (t *bulkTransport) request(ctx context.Context, id raft.ServerID, do func(*bulkConn) error) error {
 	s, err := t.get(ctx, id)
 	if err != nil {
@@ -70,27 +108,26 @@ func (t *bulkTransport) request(ctx context.Context, id raft.ServerID, do func(*
 	return err
 }
 
-// get returns the idle connection to a server, or dials a new one.
+// get returns an idle connection to a server, or dials a new one.
 func (t *bulkTransport) get(ctx context.Context, id raft.ServerID) (*bulkConn, error) {
-	t.mu.Lock()
-	idle, refused := t.idle[id], time.Since(t.refused[id]) < bulkRetryInterval
-	delete(t.idle, id)
-	t.mu.Unlock()
-	if idle != nil {
-		if time.Since(idle.lastUsed) < bulk.IdleMax/2 && idle.c.Quiet() {
-			return idle, nil
+	for s := t.takeIdle(id); s != nil; s = t.takeIdle(id) {
+		if time.Since(s.lastUsed) < bulk.IdleMax/2 {
+			return s, nil
 		}
-		idle.c.Close()
+		s.c.Close()
 	}
+	t.mu.Lock()
+	refused := time.Since(t.refused[id]) < bulkRetryInterval
+	t.mu.Unlock()
 	if refused {
-		return nil, guard.ErrNotLarge
+		return nil, guard.ErrUnsupported
 	}
 	c, err := t.layer.dial(ctx, string(id), mux.ProtocolBulk, dialTimeout)
 	if errors.Is(err, mux.ErrProtocol) {
 		t.mu.Lock()
 		t.refused[id] = time.Now()
 		t.mu.Unlock()
-		return nil, guard.ErrNotLarge
+		return nil, guard.ErrUnsupported
 	}
 	if err != nil {
 		return nil, err
@@ -98,14 +135,30 @@ func (t *bulkTransport) get(ctx context.Context, id raft.ServerID) (*bulkConn, e
 	return &bulkConn{Sender: bulk.NewSender(c, &t.layer.g.aheadCache), c: c}, nil
 }
 
+// takeIdle returns the idle connection to a server that was used last, or nil.
+func (t *bulkTransport) takeIdle(id raft.ServerID) *bulkConn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	idle := t.idle[id]
+	if len(idle) == 0 {
+		return nil
+	}
+	last := len(idle) - 1
+	s := idle[last]
+	t.idle[id] = slices.Delete(idle, last, last+1)
+	return s
+}
+
 func (t *bulkTransport) put(id raft.ServerID, s *bulkConn) {
 	s.lastUsed = time.Now()
 	t.mu.Lock()
-	old := t.idle[id]
-	t.idle[id] = s
+	keep := len(t.idle[id]) < bulkIdleMax
+	if keep {
+		t.idle[id] = append(t.idle[id], s)
+	}
 	t.mu.Unlock()
-	if old != nil {
-		old.c.Close()
+	if !keep {
+		s.c.Close()
 	}
 }
 
@@ -124,7 +177,7 @@ func (t *bulkTransport) accept(l *mux.Listener, to *guard.Transport) {
 		g.wg.Go(func() {
 			defer tracked.Close()
 			err := bulk.Serve(tracked, to, &g.aheadCache)
-			g.log.Trace("a connection for large requests closed", "from", c.Peer.Server, "cause", err)
+			g.log.Trace("a connection for log entries closed", "from", c.Peer.Server, "cause", err)
 		})
 	}
 }

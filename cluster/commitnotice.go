@@ -21,7 +21,7 @@ import (
 // before it sends a notice.
 //
 // With up to three voters, the transport notifies the followers even earlier (see
-// guard.MajorityOfTwo).
+// guard.MajorityOfTwo), unless they run a version that does not support that.
 
 // noticeSender sends commit notices to one follower until its leaderState ends.
 type noticeSender struct {
@@ -39,8 +39,9 @@ const (
 // entry must belong to this leader's term. Only the proposer goroutine calls it.
 func (ls *leaderState) notifyCommit(index uint64) {
 	all, self := latestServers(ls.raft), raft.ServerID(ls.g.self)
+	transport := ls.g.instance().bulk
 	for _, s := range all {
-		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) {
+		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) && transport.takesNotices(s.ID) {
 			continue
 		}
 		n := ls.notices[s.ID]

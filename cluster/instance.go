@@ -85,7 +85,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 		},
 		Log:        g.stores.Logs.GetLog,
 		Durability: g.stores.Logs,
-		Large:      in.bulk.send,
+		Send:       in.bulk.send,
 	})
 	in.transport = transport
 	g.wg.Go(func() { in.bulk.accept(bulkListener, transport) })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/bulk"
+	"github.com/triagemq/triagemq/cluster/guard"
 )
 
 const (
@@ -45,7 +46,9 @@ func (g *Group) SendAhead(ctx context.Context, abort <-chan struct{}, command []
 	}
 	id, transport := bulk.NewID(), g.instance().bulk
 	a := aheadTransfer{leader: g.Leadership, slow: &g.slowPeers, send: func(ctx context.Context, to raft.ServerID) error {
-		return transport.request(ctx, to, func(s *bulkConn) error { return s.Ahead(id, command) })
+		return guard.PastBroken(func() error {
+			return transport.request(ctx, to, func(s *bulkConn) error { return s.Ahead(id, command) })
+		})
 	}}
 	a.run(ctx, abort, raft.ServerID(g.self), servers)
 	if a.leaderHasIt() {

@@ -25,6 +25,8 @@ func (h handler) Append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResp
 	return h(req)
 }
 
+func (h handler) Notify(req *raft.AppendEntriesRequest) { _, _ = h(req) }
+
 // connect returns a Sender whose peer runs Serve. served receives the result of Serve.
 func connect(t testing.TB, h handler) (s *Sender, served <-chan error) {
 	t.Helper()
@@ -100,6 +102,53 @@ func TestRequestsArriveWhole(t *testing.T) {
 	}
 }
 
+// TestNoticeFollowsItsRequest checks that a notice is sent while the receiver is still handling the
+// request, that it arrives after the request, and that it gets no response.
+func TestNoticeFollowsItsRequest(t *testing.T) {
+	noticeAsked := make(chan struct{}, 1)
+	received := make(chan *raft.AppendEntriesRequest, 2)
+	s, _ := connect(t, func(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+		if len(req.Entries) > 0 {
+			<-noticeAsked
+		}
+		received <- req
+		return &raft.AppendEntriesResponse{LastLog: uint64(len(req.Entries))}, nil
+	})
+	for _, sizes := range [][]int{{1}, {10, 3 * maxChunkBytes}, {1, 2, 3}} {
+		req, notice := request(sizes...), request()
+		var resp raft.AppendEntriesResponse
+		err := s.AppendWithNotice(req, &resp, func() *raft.AppendEntriesRequest {
+			if len(s.pacer.inFlight) > 1 {
+				t.Errorf("sizes %v: acknowledgments of chunks wait for the notice", sizes)
+			}
+			noticeAsked <- struct{}{}
+			return notice
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.LastLog != uint64(len(sizes)) {
+			t.Errorf("sizes %v: got the response to a request with %d entries", sizes, resp.LastLog)
+		}
+		if !equalRequests(<-received, req) || !equalRequests(<-received, notice) {
+			t.Errorf("sizes %v: the receiver did not get the request and then the notice", sizes)
+		}
+	}
+	if !s.TakesNotices() {
+		t.Error("TakesNotices() = false after a response of this version")
+	}
+}
+
+func TestResponseOfAnOldVersionRefusesNotices(t *testing.T) {
+	response := encodeResponse(nil, &raft.AppendEntriesResponse{Success: true})
+	response[len(response)-1] = flagSuccess
+	var resp raft.AppendEntriesResponse
+	takesNotices, err := decodeResponse(response, &resp)
+	if takesNotices || err != nil || !resp.Success {
+		t.Errorf("decodeResponse() = %v, %v with %+v; want false, nil and success", takesNotices, err, resp)
+	}
+}
+
 func TestHandlerErrorKeepsTheConnection(t *testing.T) {
 	fails := true
 	s, _ := connect(t, func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
@@ -155,6 +204,7 @@ func TestMalformedRequestClosesTheConnection(t *testing.T) {
 		"truncated header":           framed(head[:len(head)/2]),
 		"oversized entry data":       framed(huge),
 		"chunk longer than the data": append(framed(head), 0, 0, 0, 101),
+		"notice with an entry":       append([]byte{kindNotice}, framed(head)[1:]...),
 		"empty chunk":                append(framed(head), 0, 0, 0, 0),
 	} {
 		s, served := connect(t, func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {

@@ -1,6 +1,9 @@
-// Package bulk transfers large requests between nodes in chunks, mainly Raft's AppendEntries. It
-// avoids three problems of Raft's own transport:
+// Package bulk transfers Raft's AppendEntries requests and large commands between nodes, in chunks.
+// It avoids these problems of Raft's own transport:
 //
+//   - That transport encodes by reflection, which takes a tenth of the CPU time of a small entry.
+//   - That transport responds to every request, and a commit notice would need its own connection.
+//     Here, a notice follows its entry on the same connection and gets no response.
 //   - That transport decodes data into a slice that grows in steps of 256 KiB and is copied each
 //     time, so 15 MB cost a follower 0.3 s of CPU time. This package sends the lengths first and
 //     reads the data into its final buffer.

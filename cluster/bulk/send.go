@@ -36,6 +36,8 @@ type Sender struct {
 	r       *bufio.Reader
 	pacer   Pacer
 	scratch [4]byte
+
+	takesNotices bool
 }
 
 // NewSender returns a Sender for a connection whose other end runs Serve. cache is this node's
@@ -55,24 +57,39 @@ var errMissing = errors.New("the other node no longer has the data that was sent
 // Append sends an AppendEntries request and waits for the response. After any error other than
 // ErrTooLarge or a *RemoteError, the connection is unusable.
 func (s *Sender) Append(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return s.AppendWithNotice(req, resp, nil)
+}
+
+// Notice returns an AppendEntries request without entries that needs no response, or nil. It may
+// block.
+type Notice = func() *raft.AppendEntriesRequest
+
+// AppendWithNotice is like Append. Unless notice is nil, it calls notice once the request has been
+// sent, and sends the result before it reads the response. The receiver must support that (see
+// TakesNotices).
+func (s *Sender) AppendWithNotice(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice) error {
 	refs := make([]Ref, len(req.Entries))
 	for i, l := range req.Entries {
 		if len(l.Data) >= MinAheadBytes {
 			refs[i] = s.cache.Find(l.Data)
 		}
 	}
-	response, err := s.append(req, refs)
+	response, err := s.append(req, refs, notice)
 	if err == errMissing {
 		clear(refs)
-		response, err = s.append(req, refs)
+		response, err = s.append(req, refs, notice)
 	}
 	if err != nil {
 		return err
 	}
-	return decodeResponse(response, resp)
+	s.takesNotices, err = decodeResponse(response, resp)
+	return err
 }
 
-func (s *Sender) append(req *raft.AppendEntriesRequest, refs []Ref) ([]byte, error) {
+// TakesNotices reports whether the receiver's last response said that it supports notices.
+func (s *Sender) TakesNotices() bool { return s.takesNotices }
+
+func (s *Sender) append(req *raft.AppendEntriesRequest, refs []Ref, notice Notice) ([]byte, error) {
 	header, err := encodeAppend(make([]byte, 0, 256), req, refs)
 	if err != nil {
 		return nil, err
@@ -83,7 +100,26 @@ func (s *Sender) append(req *raft.AppendEntriesRequest, refs []Ref) ([]byte, err
 		data = append(data, l.Data[:ref.At], l.Data[ref.At+ref.Size:])
 	}
 	behind := len(req.Entries) > 0 && req.Entries[0].Index <= req.LeaderCommitIndex
-	return s.request(kindAppend, header, data, behind)
+	err = s.send(kindAppend, header, data, behind)
+	if err == nil && notice != nil {
+		err = s.sendNotice(notice())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.readResponse()
+}
+
+// sendNotice sends a request that gets no response. It does nothing if req is nil.
+func (s *Sender) sendNotice(req *raft.AppendEntriesRequest) error {
+	if req == nil {
+		return nil
+	}
+	header, err := encodeAppend(make([]byte, 0, 256), req, nil)
+	if err != nil {
+		return err
+	}
+	return s.send(kindNotice, header, nil, false)
 }
 
 // Ahead sends a command to the receiver's Cache, ahead of the log entry that will contain it. It
@@ -92,23 +128,33 @@ func (s *Sender) Ahead(id ID, data []byte) error {
 	if len(data) > DataMax {
 		return ErrTooLarge
 	}
-	_, err := s.request(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), buffers{data}, false)
+	err := s.send(kindAhead, binary.BigEndian.AppendUint32(id[:], uint32(len(data))), buffers{data}, false)
+	if err != nil {
+		return err
+	}
+	_, err = s.readResponse()
 	return err
 }
 
-// request sends a header and its data in paced chunks, and returns the response body. behind
-// is true if the receiver lacks entries that are already committed.
-func (s *Sender) request(kind byte, header []byte, data buffers, behind bool) ([]byte, error) {
+// send sends a header and its data in paced chunks. behind is true if the receiver lacks entries
+// that are already committed.
+//
+// It returns when every chunk except the last has been acknowledged. A caller that waits before it
+// reads the response therefore does not distort the Pacer's measurements.
+func (s *Sender) send(kind byte, header []byte, data buffers, behind bool) error {
 	if len(header) > maxHeaderBytes {
-		return nil, ErrTooLarge
+		return ErrTooLarge
 	}
 	left := data.size()
 	if err := s.extendDeadline(); err != nil {
-		return nil, err
+		return err
 	}
 	// Flush reports any error from these writes.
-	_, _ = s.w.Write(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(header))))
+	_, _ = s.w.Write(binary.BigEndian.AppendUint32(append(s.w.AvailableBuffer(), kind), uint32(len(header))))
 	_, _ = s.w.Write(header)
+	if left == 0 {
+		return s.w.Flush()
+	}
 	if left >= slowStartBytes {
 		s.pacer = Pacer{}
 	}
@@ -116,37 +162,28 @@ func (s *Sender) request(kind byte, header []byte, data buffers, behind bool) ([
 	if behind {
 		s.pacer.catchUp()
 	}
-	for left > 0 {
+	for left > 0 || len(s.pacer.inFlight) > 1 {
 		size := s.pacer.Next(left)
+		var err error
 		if size == 0 {
-			if _, done, err := s.readResponse(); err != nil {
-				return nil, err
-			} else if done {
-				return nil, errMalformed
-			}
-			continue
+			err = s.readChunkAck()
+		} else {
+			err = s.writeChunk(&data, size)
 		}
-		if err := s.extendDeadline(); err != nil {
-			return nil, err
-		}
-		s.pacer.Sent(size, time.Now())
-		if err := s.writeChunk(&data, size); err != nil {
-			return nil, err
+		if err != nil {
+			return err
 		}
 		left -= size
 	}
-	if err := s.w.Flush(); err != nil {
-		return nil, err
-	}
-	for {
-		if response, done, err := s.readResponse(); done || err != nil {
-			return response, err
-		}
-	}
+	return nil
 }
 
 // writeChunk sends the next size bytes of data.
 func (s *Sender) writeChunk(data *buffers, size int) error {
+	if err := s.extendDeadline(); err != nil {
+		return err
+	}
+	s.pacer.Sent(size, time.Now())
 	binary.BigEndian.PutUint32(s.scratch[:], uint32(size))
 	_, _ = s.w.Write(s.scratch[:])
 	for b := range data.take(size) {
@@ -155,40 +192,53 @@ func (s *Sender) writeChunk(data *buffers, size int) error {
 	return s.w.Flush()
 }
 
-// readResponse reads either a chunk acknowledgment or the final response. done reports whether it
-// was the final response.
-func (s *Sender) readResponse() (response []byte, done bool, err error) {
-	if err := s.extendDeadline(); err != nil {
-		return nil, false, err
-	}
-	status, err := s.r.ReadByte()
+// readChunkAck reads the acknowledgment of the oldest chunk in flight.
+func (s *Sender) readChunkAck() error {
+	status, err := s.readStatus()
 	if err != nil {
-		return nil, false, err
+		return err
 	}
-	if status == statusChunkAck {
-		if !s.pacer.Confirmed(time.Now()) {
-			return nil, false, errMalformed
-		}
-		return nil, false, nil
+	if status != statusChunkAck {
+		return errMalformed
+	}
+	s.pacer.Confirmed(time.Now())
+	return nil
+}
+
+// readResponse reads the response to a request that has been sent, and returns its body.
+func (s *Sender) readResponse() ([]byte, error) {
+	status, err := s.readStatus()
+	if err != nil {
+		return nil, err
+	}
+	if status == statusChunkAck || status > statusMissing {
+		return nil, errMalformed
 	}
 	if _, err := io.ReadFull(s.r, s.scratch[:]); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	size := binary.BigEndian.Uint32(s.scratch[:])
-	if size > maxResponseBytes || status > statusMissing {
-		return nil, false, errMalformed
+	if size > maxResponseBytes {
+		return nil, errMalformed
 	}
-	response = make([]byte, size)
+	response := make([]byte, size)
 	if _, err := io.ReadFull(s.r, response); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	switch status {
 	case statusFailed:
-		return nil, true, &RemoteError{string(response)}
+		return nil, &RemoteError{string(response)}
 	case statusMissing:
-		return nil, true, errMissing
+		return nil, errMissing
 	}
-	return response, true, nil
+	return response, nil
+}
+
+func (s *Sender) readStatus() (byte, error) {
+	if err := s.extendDeadline(); err != nil {
+		return 0, err
+	}
+	return s.r.ReadByte()
 }
 
 // extendDeadline allows ioTimeout for the next read or write.

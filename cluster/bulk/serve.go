@@ -18,6 +18,8 @@ const IdleMax = 2 * time.Minute
 // Handler handles received AppendEntries requests. It takes ownership of their data.
 type Handler interface {
 	Append(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error)
+	// Notify handles a request without entries, whose sender expects no response.
+	Notify(*raft.AppendEntriesRequest)
 }
 
 // Serve is the receiving end of a Sender. It handles requests from c until the connection fails or
@@ -49,17 +51,32 @@ func (s *receiver) serve(h Handler) error {
 	if err != nil {
 		return err
 	}
-	if kind != kindAppend && kind != kindAhead {
+	if kind < kindAppend || kind > kindNotice {
 		return fmt.Errorf("%w: unknown request kind %d", errMalformed, kind)
 	}
 	header, err := s.readHeader()
 	if err != nil {
 		return err
 	}
-	if kind == kindAhead {
+	switch kind {
+	case kindAhead:
 		return s.serveAhead(header)
+	case kindNotice:
+		return serveNotice(header, h)
 	}
 	return s.serveAppend(header, h)
+}
+
+func serveNotice(header []byte, h Handler) error {
+	req, _, err := decodeAppend(header)
+	if err != nil {
+		return err
+	}
+	if len(req.Entries) > 0 {
+		return fmt.Errorf("%w: a notice has entries", errMalformed)
+	}
+	h.Notify(req)
+	return nil
 }
 
 func (s *receiver) serveAhead(header []byte) error {

@@ -51,10 +51,16 @@ import (
 //	uint8  Raft protocol version
 //	string server ID, address
 //	uint64 term, last index
-//	uint8  flags: flagSuccess, flagNoRetryPause
+//	uint8  flags: flagSuccess, flagNoRetryPause, flagTakesNotices
+//
+// A kindNotice request is an AppendEntries request without entries, to which the receiver sends no
+// response. It has the same header as kindAppend, and may be sent before the response to the
+// previous request has arrived. Versions before 0.5 close the connection when they receive one, and
+// do not set flagTakesNotices.
 const (
 	kindAppend byte = 1
 	kindAhead  byte = 2
+	kindNotice byte = 3
 
 	statusChunkAck byte = 0
 	statusOK       byte = 1
@@ -63,6 +69,7 @@ const (
 
 	flagSuccess      = 1
 	flagNoRetryPause = 2
+	flagTakesNotices = 4
 
 	maxHeaderBytes   = 256 << 10
 	maxResponseBytes = 4 << 10
@@ -172,7 +179,7 @@ func encodeResponse(b []byte, resp *raft.AppendEntriesResponse) []byte {
 	b = appendString(appendString(b, resp.ID[:min(len(resp.ID), 255)]), resp.Addr[:min(len(resp.Addr), 255)])
 	b = binary.BigEndian.AppendUint64(b, resp.Term)
 	b = binary.BigEndian.AppendUint64(b, resp.LastLog)
-	var flags byte
+	var flags byte = flagTakesNotices
 	if resp.Success {
 		flags |= flagSuccess
 	}
@@ -182,7 +189,7 @@ func encodeResponse(b []byte, resp *raft.AppendEntriesResponse) []byte {
 	return append(b, flags)
 }
 
-func decodeResponse(b []byte, resp *raft.AppendEntriesResponse) error {
+func decodeResponse(b []byte, resp *raft.AppendEntriesResponse) (takesNotices bool, err error) {
 	d := decoder{rest: b}
 	resp.ProtocolVersion = raft.ProtocolVersion(d.byte())
 	resp.ID, resp.Addr = d.string(), d.string()
@@ -190,9 +197,9 @@ func decodeResponse(b []byte, resp *raft.AppendEntriesResponse) error {
 	flags := d.byte()
 	resp.Success, resp.NoRetryBackoff = flags&flagSuccess != 0, flags&flagNoRetryPause != 0
 	if d.bad {
-		return errMalformed
+		return false, errMalformed
 	}
-	return nil
+	return flags&flagTakesNotices != 0, nil
 }
 
 // decoder reads fields from a byte slice, and sets bad if the input is too short. The strings that

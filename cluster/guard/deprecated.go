@@ -100,3 +100,8 @@ func VerifyEntry(l *raft.Log) error { return logstore.VerifyEntry(l) }
 //
 // Deprecated: Use logstore.DecodeWALEntry.
 func WALEntry(payload []byte) (raft.Log, error) { return logstore.DecodeWALEntry(payload) }
+
+// ErrNotLarge is the former name of ErrUnsupported.
+//
+// Deprecated: Use ErrUnsupported.
+var ErrNotLarge = ErrUnsupported

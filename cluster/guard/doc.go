@@ -7,7 +7,7 @@
 //
 //   - It clamps the commit index to the entries that a request verifies, and rejects corrupt
 //     entries before raft sees them (transport.go).
-//   - It sizes replication requests in bytes (fill.go, transport_send.go, large.go).
+//   - It sizes replication requests in bytes (fill.go, transport_send.go, append.go).
 //   - It lets the leader write an entry while its followers do (overlap.go), and lets a follower
 //     that forms a quorum with the leader commit early (earlycommit.go).
 //   - It delivers heartbeats only to raft's main goroutine (heartbeat.go).
@@ -23,8 +23,8 @@
 // The package does not depend on queues or membership. Package cluster supplies the Hooks, and
 // restarts raft when a snapshot conflicts with the log. Start reading at Transport.
 //
-// A Transport runs two goroutines that forward requests to raft, and at most one per follower that
-// sends commit notices. Close waits for all of them. No two of its locks are ever held together.
+// A Transport runs two goroutines that forward requests to raft. Close waits for them. No two of
+// its locks are ever held together.
 //
 // Transport does not embed the transport that it wraps. Raft detects optional features by type
 // assertion, so embedding an interface would hide them. For example, pre-vote is turned off if

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -16,6 +15,20 @@ import (
 //
 // A follower may thus have applied an entry that the leader does not yet count as committed. A read
 // index must therefore cover the leader's whole log.
+//
+// The notice is an AppendEntries request without entries, which names the entry as both the
+// previous entry and the commit index. A follower accepts it only if it has stored that entry, so a
+// notice is safe whenever it arrives. It follows its entry on the same connection, and gets no
+// response. In each example, A leads B and has sent it entry 8.
+//
+//  1. B rejects 8 because it lacks 7. It then rejects the notice too, because it lacks 8.
+//  2. B has another 8, from an earlier term, and rejects the request. The notice carries A's term as
+//     the term of 8, so B rejects it as well.
+//  3. B responds while A is still writing. The response waits in A's socket. A reads it after the
+//     notice has been sent, and raft could not have used it earlier (see overlap.go).
+//  4. A's write fails, or A loses its term or its quorum during the write. No notice is sent.
+//  5. The connection breaks after B's response. The notice is lost, and raft's next request carries
+//     the commit index.
 
 // MajorityOfTwo reports whether leader and other together form a majority of the voters in servers.
 func MajorityOfTwo(servers []raft.Server, leader, other raft.ServerID) bool {
@@ -40,92 +53,20 @@ func (t *Transport) sendAndCommit(id raft.ServerID, target raft.ServerAddress, r
 	if t.hooks.Durability.Durable(index) {
 		committed := *req
 		committed.LeaderCommitIndex = max(req.LeaderCommitIndex, index)
-		return t.sendPart(id, target, &committed, resp)
+		return t.sendPart(id, target, &committed, resp, nil)
 	}
-	notice := &commitNotice{target: target, req: raft.AppendEntriesRequest{
-		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: index, PrevLogTerm: req.Term, LeaderCommitIndex: index,
-	}}
-	t.queueNotice(id, notice)
-	err := t.sendPart(id, target, req, resp)
-	if err == nil && resp.Success {
-		t.queueNotice(id, notice) // in case the first attempt overtook the entry
-	}
-	return err
-}
-
-// commitNotice is an AppendEntries request that only informs a follower of a commit. It has no
-// entries, and names one entry as both the previous entry and the commit index. A follower accepts
-// it only if it has stored that entry.
-type commitNotice struct {
-	target   raft.ServerAddress
-	req      raft.AppendEntriesRequest
-	accepted bool // guarded by noticeQueues.mu
-}
-
-// noticeQueues holds the commit notices that have not been sent yet. Notices are sent in the
-// background, so a notice that hangs does not delay replication. Each follower has at most one
-// notice in flight and one waiting, which a newer notice replaces.
-type noticeQueues struct {
-	mu      sync.Mutex
-	waiting map[raft.ServerID]*commitNotice // has a key while that follower's sender runs
-	closed  bool
-	senders sync.WaitGroup
-}
-
-func (t *Transport) queueNotice(id raft.ServerID, notice *commitNotice) {
-	q := &t.notices
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.closed || notice.accepted {
-		return
-	}
-	if _, running := q.waiting[id]; !running {
-		q.senders.Go(func() {
-			for n := q.take(id); n != nil; n = q.take(id) {
-				t.sendNotice(id, n)
-			}
-		})
-	}
-	q.waiting[id] = notice
-}
-
-// take returns a follower's waiting notice. If it returns nil, the sender must exit.
-func (q *noticeQueues) take(id raft.ServerID) *commitNotice {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	notice := q.waiting[id]
-	if notice == nil || notice.accepted || q.closed {
-		delete(q.waiting, id)
-		return nil
-	}
-	q.waiting[id] = nil
-	return notice
-}
-
-// close drops the waiting notices and waits for those in flight.
-func (q *noticeQueues) close() {
-	q.mu.Lock()
-	q.closed = true
-	q.mu.Unlock()
-	q.senders.Wait()
-}
-
-// sendNotice sends a notice as soon as the leader's copy of the entry is durable. It ignores
-// errors, because raft's next request also carries the commit index.
-func (t *Transport) sendNotice(id raft.ServerID, notice *commitNotice) {
-	index := notice.req.LeaderCommitIndex
-	if t.hooks.Durability.AwaitDurable(index) != nil {
-		return
-	}
-	if !t.hooks.Completes(id, notice.req.Term) {
-		return // the term or the quorum changed during the wait
-	}
-	var resp raft.AppendEntriesResponse
-	if t.inner.AppendEntries(id, notice.target, &notice.req, &resp) == nil && resp.Success {
-		t.notices.mu.Lock()
-		defer t.notices.mu.Unlock()
-		notice.accepted = true
-	}
+	return t.sendPart(id, target, req, resp, func() *raft.AppendEntriesRequest {
+		if t.hooks.Durability.AwaitDurable(index) != nil {
+			return nil
+		}
+		if !t.hooks.Completes(id, req.Term) {
+			return nil // the term or the quorum changed during the wait
+		}
+		return &raft.AppendEntriesRequest{
+			RPCHeader: req.RPCHeader, Term: req.Term,
+			PrevLogEntry: index, PrevLogTerm: req.Term, LeaderCommitIndex: index,
+		}
+	})
 }
 
 // lastCommandOfTerm returns the index of the request's last command from the leader's own term, or

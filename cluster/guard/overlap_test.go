@@ -83,22 +83,45 @@ func startCall(f func() error) *asyncCall {
 	return c
 }
 
-// scriptedTransport is an inner transport that records a description of each request, and lets the
-// test decide the response.
+// scriptedTransport is a connection to a follower that records a description of each request, and
+// lets the test decide the response.
 type scriptedTransport struct {
 	*recorder
-	accept func(req *raft.AppendEntriesRequest) bool
+	accept      func(req *raft.AppendEntriesRequest) bool
+	unsupported bool // Hooks.Send refuses, so requests use the inner transport
 
 	mu       sync.Mutex
 	requests []string
 }
 
-func (w *scriptedTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	w.mu.Lock()
-	w.requests = append(w.requests, fmt.Sprintf("%d entries after %d, commit %d", len(req.Entries), req.PrevLogEntry, req.LeaderCommitIndex))
-	w.mu.Unlock()
+// send implements Hooks.Send.
+func (w *scriptedTransport) send(_ raft.ServerID,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice,
+) error {
+	if w.unsupported {
+		return ErrUnsupported
+	}
+	w.record(req)
+	if notice != nil {
+		w.record(notice())
+	}
 	resp.Success = w.accept == nil || w.accept(req)
 	return nil
+}
+
+func (w *scriptedTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	w.record(req)
+	resp.Success = w.accept == nil || w.accept(req)
+	return nil
+}
+
+func (w *scriptedTransport) record(req *raft.AppendEntriesRequest) {
+	if req == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.requests = append(w.requests, fmt.Sprintf("%d entries after %d, commit %d", len(req.Entries), req.PrevLogEntry, req.LeaderCommitIndex))
 }
 
 // expect checks the descriptions of the requests that have been sent so far.
@@ -127,7 +150,8 @@ func replicate(t *testing.T, log *blockedLog, w *scriptedTransport, formsQuorum 
 // ends.
 func newLeaderTransport(t *testing.T, log *blockedLog, w *scriptedTransport, formsQuorum func() bool) *Transport {
 	w.recorder = newRecorder()
-	tr := NewTransport(w, Hooks{Durability: log, Completes: func(raft.ServerID, uint64) bool { return formsQuorum() }})
+	completes := func(raft.ServerID, uint64) bool { return formsQuorum() }
+	tr := NewTransport(w, Hooks{Durability: log, Send: w.send, Completes: completes})
 	t.Cleanup(func() { noError(t, tr.Close()) })
 	return tr
 }
@@ -177,23 +201,42 @@ func TestEarlyCommitWaitsForTheLeadersFsync(t *testing.T) {
 	})
 }
 
-func TestNoticeThatOvertakesItsEntryIsRepeated(t *testing.T) {
+// TestOldFollowerGetsNoEarlyNotice also checks that its response waits for the leader's fsync,
+// although no notice does.
+func TestOldFollowerGetsNoEarlyNotice(t *testing.T) {
 	faketime.Test(t, func(t *testing.T) {
-		arrived := make(chan struct{})
-		var stored atomic.Bool
-		log := newBlockedLog(t, true, 1<<20)
-		w := &scriptedTransport{accept: func(req *raft.AppendEntriesRequest) bool {
-			if len(req.Entries) > 0 {
-				<-arrived
-				stored.Store(true)
-			}
-			return stored.Load()
-		}}
-		replicate(t, log, w, true)
+		log, w := newBlockedLog(t, true, 1<<20), &scriptedTransport{unsupported: true}
+		send := replicate(t, log, w, true)
+		if send.returned.Load() {
+			t.Error("raft got the follower's response before the leader's copy was durable")
+		}
 		log.finish(nil)
-		close(arrived)
+		w.expect(t, entryRequest)
+		if !send.returned.Load() || send.err != nil {
+			t.Errorf("raft did not get the follower's response after the fsync (error: %v)", send.err)
+		}
+	})
+}
+
+// TestNotifyDoesNotWaitForRaft checks that a notice reaches raft with a clamped commit index, and
+// that its receiver can go on before raft has responded.
+func TestNotifyDoesNotWaitForRaft(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		tr := NewTransport(newRecorder(), Hooks{})
+		defer tr.Close()
+		notify := startCall(func() error {
+			tr.Notify(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3, LeaderCommitIndex: 9})
+			return nil
+		})
+		rpc := <-tr.Consumer()
 		synctest.Wait()
-		w.expect(t, entryRequest, noticeRequest, noticeRequest)
+		if !notify.returned.Load() {
+			t.Error("Notify waited for raft's response")
+		}
+		if got := rpc.Command.(*raft.AppendEntriesRequest).LeaderCommitIndex; got != 8 {
+			t.Errorf("raft received the commit index %d, want 8", got)
+		}
+		rpc.Respond(new(raft.AppendEntriesResponse), nil) // must not block
 	})
 }
 
@@ -225,30 +268,6 @@ func TestFormerLeaderAcknowledgesOnlyWhatIsDurable(t *testing.T) {
 	}
 }
 
-// hangingNotices returns a transport on which commit notices hang until release is closed.
-func hangingNotices(release <-chan struct{}) *scriptedTransport {
-	return &scriptedTransport{accept: func(req *raft.AppendEntriesRequest) bool {
-		if len(req.Entries) == 0 {
-			<-release
-		}
-		return true
-	}}
-}
-
-func TestNoticeThatHangsDoesNotDelayReplication(t *testing.T) {
-	faketime.Test(t, func(t *testing.T) {
-		release := make(chan struct{})
-		defer close(release)
-		log, w := newBlockedLog(t, true, 1<<20), hangingNotices(release)
-		send := replicate(t, log, w, true)
-		log.finish(nil)
-		w.expect(t, entryRequest, noticeRequest)
-		if !send.returned.Load() || send.err != nil {
-			t.Errorf("raft did not get the follower's response while the notice was in flight (error: %v)", send.err)
-		}
-	})
-}
-
 func TestNoNoticeAfterTheTermHasEnded(t *testing.T) {
 	faketime.Test(t, func(t *testing.T) {
 		var deposed atomic.Bool
@@ -257,40 +276,5 @@ func TestNoNoticeAfterTheTermHasEnded(t *testing.T) {
 		deposed.Store(true)
 		log.finish(nil)
 		w.expect(t, entryRequest)
-	})
-}
-
-func TestOnlyTheNewestNoticeWaits(t *testing.T) {
-	faketime.Test(t, func(t *testing.T) {
-		release := make(chan struct{})
-		log, w := newBlockedLog(t, true, 1<<20), hangingNotices(release)
-		tr := newLeaderTransport(t, log, w, func() bool { return true })
-		for index := uint64(8); index <= 10; index++ {
-			storeAndSend(t, log, tr, index)
-			log.finish(nil)
-		}
-		close(release)
-		synctest.Wait()
-		w.expect(t, entryRequest, noticeRequest,
-			"1 entries after 8, commit 8", "1 entries after 9, commit 9", "0 entries after 10, commit 10")
-	})
-}
-
-func TestCloseWaitsForANoticeInFlight(t *testing.T) {
-	faketime.Test(t, func(t *testing.T) {
-		release := make(chan struct{})
-		log, w := newBlockedLog(t, true, 1<<20), hangingNotices(release)
-		tr := newLeaderTransport(t, log, w, func() bool { return true })
-		storeAndSend(t, log, tr, 8)
-		log.finish(nil)
-		closing := startCall(tr.Close)
-		if closing.returned.Load() {
-			t.Error("Close returned while a notice was in flight")
-		}
-		close(release)
-		synctest.Wait()
-		if !closing.returned.Load() {
-			t.Error("Close did not return after the notice had been sent")
-		}
 	})
 }

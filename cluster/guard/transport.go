@@ -78,9 +78,16 @@ type Hooks struct {
 	Completes func(id raft.ServerID, term uint64) bool
 	// Durability is raft's log store. It is required if logstore.Config.NeedsFollower is set.
 	Durability Durability
-	// Large sends a large AppendEntries request outside the inner transport. The receiver must pass
-	// the request to Append. If Large is nil or returns ErrNotLarge, the inner transport sends the
-	// request.
+	// Send sends an AppendEntries request other than a heartbeat, outside the inner transport. The
+	// receiver must pass the request to Append. If Send is nil or returns ErrUnsupported, the inner
+	// transport sends the request.
+	//
+	// If notice is not nil, Send may call it between sending the request and reading the response.
+	// It then sends the result, which the receiver must pass to Notify.
+	Send func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice) error
+	// Large is not called.
+	//
+	// Deprecated: Use Send.
 	Large func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
 }
 
@@ -104,8 +111,8 @@ type Hooks struct {
 // Both sides clamp, so that a node that runs an older version cannot corrupt a newer one.
 //
 // Raft does not limit the size of a request, so Transport splits requests into parts of about
-// maxAppendBytes. It sends parts of largeRequestBytes or more with Hooks.Large, because the inner
-// transport is slow with them and endlessly retries those that exceed its timeout. It rejects
+// maxAppendBytes. It sends them with Hooks.Send, because the inner transport encodes slowly
+// and endlessly retries a request that exceeds its timeout. It rejects
 // entries with a wrong checksum before raft sees them. It never pipelines, for the reason given in
 // TransportLimits.
 //
@@ -116,7 +123,6 @@ type Transport struct {
 	hooks            Hooks
 	heartbeatSignals heartbeatSignals
 	preVotes         preVoteWatcher
-	notices          noticeQueues
 
 	requests           chan raft.RPC // read by raft, never closed
 	answeredHeartbeats chan raft.RPC // not yet forwarded to raft, capacity 1
@@ -134,7 +140,6 @@ func NewTransport(inner Inner, h Hooks) *Transport {
 		h.Durability = alwaysDurable{}
 	}
 	t := &Transport{inner: inner, hooks: h, requests: make(chan raft.RPC), answeredHeartbeats: make(chan raft.RPC, 1), closing: make(chan struct{})}
-	t.notices.waiting = map[raft.ServerID]*commitNotice{}
 	t.forwarders.Go(t.forwardRequests)
 	t.forwarders.Go(t.forwardHeartbeats)
 	return t
@@ -151,7 +156,6 @@ func (t *Transport) Close() error {
 			pool.CloseStreams()
 		}
 		t.forwarders.Wait()
-		t.notices.close()
 	})
 	return t.closeErr
 }

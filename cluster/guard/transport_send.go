@@ -36,14 +36,17 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if err := t.fillRequest(args); err != nil {
 		return err
 	}
-	send := t.sendPart
-	if t.hooks.Completes != nil && t.hooks.Completes(id, args.Term) {
-		send = t.sendAndCommit
-	}
+	commitsEarly := t.hooks.Completes != nil && t.hooks.Completes(id, args.Term)
 	rest := *args
 	for {
 		part := nextPart(&rest)
-		if err := send(id, target, part, resp); err != nil || !resp.Success {
+		var err error
+		if commitsEarly {
+			err = t.sendAndCommit(id, target, part, resp)
+		} else {
+			err = t.sendPart(id, target, part, resp, nil)
+		}
+		if err != nil || !resp.Success {
 			return err
 		}
 		if len(rest.Entries) == 0 {
@@ -53,9 +56,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 }
 
-// sendPart sends one request that carries or verifies entries.
-func (t *Transport) sendPart(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := t.recordContact(id, t.sendBySize(id, target, clampCommitIndex(req), resp))
+// sendPart sends one request that carries or verifies entries. notice may be nil.
+func (t *Transport) sendPart(id raft.ServerID, target raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice,
+) error {
+	err := t.recordContact(id, t.send(id, target, clampCommitIndex(req), resp, notice))
 	if err != nil {
 		t.awaitHeartbeat(id, req.Term)
 	}

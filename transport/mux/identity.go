@@ -15,7 +15,7 @@ const (
 	ProtocolGossipPackets Protocol = 6 // memberlist's one-way packets
 	ProtocolGossipStream  Protocol = 7 // one memberlist stream
 
-	ProtocolBulk Protocol = 8 // large Raft requests; see cluster/bulk
+	ProtocolBulk Protocol = 8 // log entries and large commands; see cluster/bulk
 )
 
 // Identity is how a server identifies itself in a handshake.

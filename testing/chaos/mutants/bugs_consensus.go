@@ -90,7 +90,7 @@ func (t *Transport) lastRefused(id raft.ServerID, resp *raft.AppendEntriesRespon
 			Name: "commit-unclamped", About: "a follower commits entries beyond those that the leader's request verified (unmodified raft behavior)",
 			Bug: []Edit{
 				{"cluster/guard/transport.go", "\t\trpc.Command = clampCommitIndex(req)\n", ""},
-				{"cluster/guard/transport_send.go", "t.sendBySize(id, target, clampCommitIndex(req), resp)", "t.sendBySize(id, target, req, resp)"},
+				{"cluster/guard/transport_send.go", "clampCommitIndex(req), resp, notice)", "req, resp, notice)"},
 			},
 			Trial: Trial{Test: Test{"./cluster/guard", "TestCommitBeyondVerified"}},
 		},

@@ -81,8 +81,12 @@ func (p *Pipeline) cut() {
 	}
 }
 
-// cutRing forms a batch from the lanes in the ring, using deficit round robin by bytes. It forms no
-// batch if the next command is too large to share the window with the batches already in it.
+// cutRing forms a batch from the lanes in the ring, using deficit round robin. It forms no batch if
+// the next command is too large to share the window with the batches already in it.
+//
+// A lane's turn ends when it has used its quantum of bytes or its share of the publish limit. If
+// only bytes counted, a turn would carry a hundred small messages or one large message. The lanes
+// with small messages would then take nearly all of a low publish limit.
 func (p *Pipeline) cutRing() {
 	limit, publishRoom := min(command.BatchBytesTarget, p.windowLimit-p.windowBytes), p.publishLimit.max()-p.windowPublishes
 	size, publishes := 0, 0
@@ -90,6 +94,7 @@ func (p *Pipeline) cutRing() {
 		l := p.front
 		if !l.gotQuantum {
 			l.deficit, l.gotQuantum = l.deficit+quantumBytes, true
+			l.turnPublishes = max(1, p.publishLimit.max()/p.ringLen)
 		}
 		alone := p.front == p.back
 		part, count := l.take(limit-size, publishRoom-publishes, alone, size == 0 && p.windowBytes == 0)
@@ -107,8 +112,11 @@ func (p *Pipeline) cutRing() {
 		if !ok {
 			panic("broker: a connection submitted a malformed command sequence")
 		}
-		if alone || len(encoded) <= l.deficit {
+		if alone || l.turnPublishes > 0 && len(encoded) <= l.deficit {
 			break // the lane stays at the front, but the batch or the window is full
+		}
+		if l.turnPublishes <= 0 {
+			l.deficit = min(l.deficit, len(encoded)) // it may not save up bytes that it cannot use
 		}
 		l.gotQuantum = false
 		p.rotate()

@@ -6,7 +6,7 @@
 //  1. [Pipeline.Submit] appends it to its connection's [Lane], and blocks while the lane is full.
 //     That is the back-pressure on clients (lane.go).
 //  2. The lanes with pending commands form a ring, which is served by deficit round robin so that
-//     connections share the bytes fairly (ring.go). Acks bypass the ring (acks.go).
+//     connections share the window fairly (ring.go). Acks bypass the ring (acks.go).
 //  3. When the stream can take more, pending commands are cut into a batch, which gets the next
 //     number and enters the window (batch.go).
 //  4. [Pipeline.Feed] sends the batch to the leader. Each new stream resends the window

@@ -22,10 +22,12 @@ type Lane struct {
 	inRing     bool
 	deficit    int  // bytes that the lane may still move in this round
 	gotQuantum bool // deficit already includes this round's quantum
+
+	turnPublishes int // publishes that the lane may still move in this round
 }
 
 // quantumBytes is the amount that a lane may move into batches in each round, in addition to what
-// it carried over from earlier rounds. Fairness is by bytes, not by the number of commands.
+// it carried over from earlier rounds.
 const quantumBytes = 16 << 10
 
 func (l *Lane) pendingBytes() int { return len(l.buf) - l.head }
@@ -41,9 +43,12 @@ func (l *Lane) add(commands []byte) {
 }
 
 // take removes whole commands from the lane: at most room bytes and publishRoom publishes, and no
-// more than the lane's deficit unless it is alone in the ring. If first is set, a single command
-// may exceed room. The result aliases the lane's buffer.
+// more than the lane's turn allows unless it is alone in the ring. If first is set, a single
+// command may exceed room. The result aliases the lane's buffer.
 func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publishes int) {
+	if !alone {
+		publishRoom = min(publishRoom, l.turnPublishes)
+	}
 	size := 0
 	for publishes < publishRoom {
 		encoded, _, ok := command.Next(l.buf[l.head+size:])
@@ -59,6 +64,7 @@ func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publ
 	part = l.buf[l.head : l.head+size]
 	l.head += size
 	l.deficit -= size
+	l.turnPublishes -= publishes
 	return part, publishes
 }
 

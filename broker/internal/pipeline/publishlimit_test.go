@@ -8,6 +8,31 @@ import (
 	"github.com/triagemq/triagemq/testing/faketime"
 )
 
+// TestLowPublishLimitIsSharedFairly checks that connections with small messages cannot take the
+// whole publish limit from a connection with large messages.
+func TestLowPublishLimitIsSharedFairly(t *testing.T) {
+	const lanes, rounds = 32, 20
+	p := openPipeline(defaultConfig())
+	p.attach(nopStream{})
+	for range lanes - 1 {
+		p.Push(&Lane{}, bytes.Repeat(encodePublish("", 1, 100), 500))
+	}
+	var large Lane
+	one := encodePublish("", 2, 14_000)
+	p.Push(&large, bytes.Repeat(one, 100))
+	for range rounds {
+		p.publishLimit = publishLimit{} // its minimum, as on a saturated broker
+		sendAll(t, p)
+		p.BatchApplied(p.nextSeq - 1)
+	}
+	// Its quantum of bytes allows one message per turn, where the others send two.
+	sent, want := 100-large.pendingBytes()/len(one), rounds*publishesMin/lanes/2
+	if sent < want {
+		t.Errorf("the connection with large messages sent %d of %d publishes, want at least %d",
+			sent, rounds*publishesMin, want)
+	}
+}
+
 // TestPublishLimitFollowsTheQueueingAndNotTheDisk checks that the limit on publishes in flight
 // shrinks when round trips indicate queueing, but not when the disk is merely slow.
 func TestPublishLimitFollowsTheQueueingAndNotTheDisk(t *testing.T) {

@@ -15,14 +15,15 @@ const (
 	headerJobFailed = "x-job-failed"
 )
 
-// unknownTag is the tag of a report that matches no delivery. The state machine refuses it, so the
-// client gets the refusal in order with the outcomes of its other publishes.
+// unknownTag is the tag of a report that is invalid or matches no delivery. The state machine
+// refuses it, so the client gets the refusal in order with the outcomes of its other publishes.
 const unknownTag = 0
 
 // reportProperties holds what the properties of a report say.
 type reportProperties struct {
 	byID    bool // the header x-job-id is present, even if jobID is empty
 	failed  bool
+	invalid bool // the header x-job-failed is neither true nor false
 	jobID   string
 	jobType string
 }
@@ -32,8 +33,12 @@ func parseReportProperties(properties []byte) reportProperties {
 	var found content.Identity
 	found.Scan(properties)
 	id, byID := content.Find(found.Headers, headerJobID)
-	failed, _ := content.Find(found.Headers, headerJobFailed)
-	return reportProperties{byID: byID, failed: isTrue(failed), jobID: jobIDOf(id), jobType: string(found.Type)}
+	header, _ := content.Find(found.Headers, headerJobFailed)
+	failed, valid := booleanOf(header)
+	if !valid {
+		return reportProperties{invalid: true}
+	}
+	return reportProperties{byID: byID, failed: failed, jobID: jobIDOf(id), jobType: string(found.Type)}
 }
 
 // jobIDOf returns the ID in a header, or "" if it is neither a text nor an integer. A long ID is
@@ -46,18 +51,19 @@ func jobIDOf(v content.Value) string {
 	return string(job.CutName(id))
 }
 
-// isTrue accepts a boolean, a number other than 0, and texts such as "true", "True" and "1".
-func isTrue(v content.Value) bool {
+// booleanOf accepts a boolean, a number, and texts such as "true", "False" and "1". A missing value
+// and an empty text are false. valid is false for any other text.
+func booleanOf(v content.Value) (value, valid bool) {
 	switch decoded := v.Decode().(type) {
 	case bool:
-		return decoded
+		return decoded, true
 	case string, []byte:
 		spelled, _ := v.Text()
-		parsed, _ := strconv.ParseBool(string(spelled))
-		return parsed
+		parsed, err := strconv.ParseBool(string(spelled))
+		return parsed, err == nil || len(spelled) == 0
 	default:
 		n, _ := content.Truncate(decoded)
-		return n != 0
+		return n != 0, true
 	}
 }
 
@@ -70,7 +76,7 @@ func (ch *channel) queueReport() {
 		Text:   text.Cut(string(pub.pseudo.text), command.ReportBytesMax),
 		Failed: given.failed, JobID: given.jobID, Queue: string(pub.key), Type: given.jobType,
 	}
-	if !given.byID {
+	if !given.byID && !given.invalid {
 		report.Tag = ch.reportedTag(report.Queue)
 	}
 	b := ch.conn.beginCommand()

@@ -85,6 +85,18 @@ func TestReportedFailureHasManySpellings(t *testing.T) {
 	}
 }
 
+// TestUnreadableFailureIsRefused checks that such a report does not count as a success.
+func TestUnreadableFailureIsRefused(t *testing.T) {
+	byTag := content.Table{{Name: headerJobFailed, Value: "yes"}}
+	byID := append(content.Table{{Name: headerJobID, Value: "a"}}, byTag...)
+	for _, headers := range []content.Table{byTag, byID} {
+		got := submittedReport(t, "1", headers, "")
+		if got.Tag != unknownTag || got.JobID != "" {
+			t.Errorf("the report with the headers %v names tag %d and job %q, want neither", headers, got.Tag, got.JobID)
+		}
+	}
+}
+
 func TestReportNeedsLevel5(t *testing.T) {
 	p, session := sendWhileBlocked(t, feature.Level4, appendReport(nil, "1", nil, ""))
 	ref := session.await(t, command.KindCloseChannel).ref

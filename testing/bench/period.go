@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -10,6 +11,12 @@ type Period struct {
 	Figures
 	Length time.Duration
 	CPU    time.Duration // of the servers; 0 unless [Meter.CPU] is set
+	Stolen time.Duration // CPU time that the host of this virtual machine withheld
+}
+
+// StolenPercent returns the share of the machine's CPU time that its host withheld.
+func (p Period) StolenPercent() float64 {
+	return 100 * p.Stolen.Seconds() / p.Length.Seconds() / float64(runtime.NumCPU())
 }
 
 // PerSecond returns the rate of count events within the period.
@@ -27,14 +34,16 @@ func (m *Meter) Measure(work func() error) (Period, error) {
 		return Period{}, err
 	}
 	m.Reset()
+	stolenBefore := stolenTime()
 	began := time.Now()
 	if err := work(); err != nil {
 		return Period{}, err
 	}
 	length := time.Since(began)
+	stolen := stolenTime() - stolenBefore
 	// Figures sorts all latencies, and the servers keep working meanwhile, so it comes last.
 	after, err := m.readCPU()
-	return Period{Figures: m.Figures(), Length: length, CPU: after - before}, err
+	return Period{Figures: m.Figures(), Length: length, CPU: after - before, Stolen: stolen}, err
 }
 
 // MeasureFor is like Measure, for a fixed time. If run ends first, it returns the cause.

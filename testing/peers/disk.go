@@ -24,6 +24,8 @@ type disk struct {
 	ID          string        `json:"id"`
 	Delay       time.Duration `json:"delay_ns"`
 	FsyncMillis []float64     `json:"fsync_ms"` // the result of probe in each round
+
+	library string // the preloaded library that adds the delay, or "" for strace
 }
 
 func (d disk) name() string {
@@ -46,6 +48,9 @@ func (d disk) name() string {
 func (d disk) command(argv ...string) []string {
 	if d.Delay == 0 {
 		return argv
+	}
+	if d.library != "" {
+		return append([]string{"env", "LD_PRELOAD=" + d.library}, argv...)
 	}
 	return append([]string{"strace", "-DDD", "-f", "--seccomp-bpf", "-o", os.DevNull,
 		"-e", "trace=fsync,fdatasync,set_robust_list,sigaltstack",

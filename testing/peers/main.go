@@ -8,7 +8,7 @@
 // The subcommand "streams" compares replayable streams instead (see streams.go).
 //
 // RabbitMQ is installed from conda-forge, or from Debian if micromamba is missing. NATS is built
-// from its Go module. The programs redis-server and strace must be on the PATH.
+// from its Go module. The programs redis-server, strace and cc must be on the PATH.
 //
 // Start reading at workload.go for what is measured, and at plan.go for the order.
 package main

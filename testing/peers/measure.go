@@ -20,6 +20,7 @@ var (
 	confirmed  = measure{"confirmed_per_s", "Confirmed per second", true}
 	acked      = measure{"acked_per_s", "Acknowledged per second", true}
 	cpuTime    = measure{"cpu_us", "CPU time per message (µs)", false} // of all nodes, per ack
+	stolen     = measure{"stolen_percent", "CPU time withheld by the host (%)", false}
 
 	fillRate    = measure{"fill_per_s", "Fill rate (messages per second)", true}
 	memoryPeak  = measure{"memory_peak_mb", "Memory per node, peak (MB)", false}

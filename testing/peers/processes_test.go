@@ -58,6 +58,26 @@ func slowDiskOrSkip(t *testing.T) disk {
 	return disk{ID: slowDisk, Delay: 5 * time.Millisecond}
 }
 
+// TestPreloadedLibraryDelaysFsync checks only a lower bound, which a busy machine cannot break.
+func TestPreloadedLibraryDelaysFsync(t *testing.T) {
+	_, err := exec.LookPath("cc")
+	if err != nil {
+		t.Skip("no C compiler")
+	}
+	dir, d := t.TempDir(), disk{ID: slowDisk, Delay: 300 * time.Millisecond}
+	p, err := openDynamicProcesses(t.Context(), dir, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.log.Close()
+	argv := p.disk.command("sync", "--data", p.log.Name())
+	began := time.Now()
+	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
+	if took := time.Since(began); err != nil || argv[0] == "strace" || took < d.Delay {
+		t.Errorf("%v returned %v after %v, want success after at least %v without strace\n%s", argv, err, took, d.Delay, out)
+	}
+}
+
 func TestSlowDiskDelaysFsync(t *testing.T) {
 	d := slowDiskOrSkip(t)
 	if millis, err := d.probe(t.Context()); err != nil || millis < 5 {

@@ -39,7 +39,7 @@ func (b *rabbitMQ) open(ctx context.Context, dir string, d disk) (cluster, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := openProcesses(dir, d)
+	p, err := openDynamicProcesses(ctx, dir, d)
 	if err != nil {
 		return nil, err
 	}

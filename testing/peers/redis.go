@@ -40,7 +40,7 @@ func (b *redisStreams) open(ctx context.Context, dir string, d disk) (cluster, e
 	if err != nil {
 		return nil, err
 	}
-	p, err := openProcesses(dir, d)
+	p, err := openDynamicProcesses(ctx, dir, d)
 	if err != nil {
 		return nil, err
 	}

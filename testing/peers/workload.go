@@ -31,7 +31,7 @@ type workload struct {
 // workloads are ordered from light to heavy, both in a run and in the tables.
 var workloads = []workload{
 	{id: "sync", name: "One publisher that waits for each confirm", publishers: 1, window: 1, consumers: 1, prefetch: 256, singleNode: true,
-		measures: []measure{confirm50, confirm99, delivery50, delivery99, confirmed}},
+		measures: []measure{confirm50, confirm99, delivery50, delivery99, confirmed, cpuTime, stolen}},
 	// A rate of exactly 50 would keep the same phase relative to a broker's periodic timers.
 	{id: "isolated", name: "Isolated messages, about 50 per second", publishers: 1, window: 1, consumers: 1, prefetch: 256, rate: 49,
 		measures: []measure{confirm50, confirm99, delivery50, delivery99}},
@@ -89,7 +89,7 @@ func (w workload) run(ctx context.Context, c cluster, crowd bench.Crowd, warmUp,
 	f := figures{
 		confirmed.key: seen.PerSecond(seen.Confirmed), acked.key: seen.PerSecond(seen.Acked),
 		confirm50.key: milliseconds(seen.Confirm.P50), confirm99.key: milliseconds(seen.Confirm.P99),
-		publishCPU: bench.MicrosEach(seen.CPU, seen.Confirmed),
+		publishCPU: bench.MicrosEach(seen.CPU, seen.Confirmed), stolen.key: seen.StolenPercent(),
 	}
 	if seen.Acked > 0 {
 		f[delivery50.key], f[delivery99.key] = milliseconds(seen.EndToEnd.P50), milliseconds(seen.EndToEnd.P99)

@@ -248,11 +248,11 @@ generate: ## regenerate the generated Go files
 
 .PHONY: profile
 profile: build ## record a new CPU profile for profile-guided optimization
-	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-bench throughput --duration 25s --profiles "$$dir"; \
-	$(GO) tool pprof -proto -output $(PROFILE) bin/triagemq "$$dir"/*
+	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-bench mixed --duration 8s --profiles "$$dir"; \
+	$(GO) tool pprof -proto -output $(PROFILE) bin/triagemq "$$dir"/*/*
 
 .PHONY: bench-peers
-bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes; needs strace, redis-server and network access); UPDATE=1 updates docs/performance.md
+bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes; needs strace, cc, redis-server and network access); UPDATE=1 updates docs/performance.md
 	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
 .PHONY: bench-streams
@@ -262,6 +262,7 @@ bench-streams: build ## compare streams with those of RabbitMQ and NATS, and mea
 .PHONY: bench
 bench: build ## run the microbenchmarks and the three-node benchmarks of docs/performance.md
 	$(GO) test -run '^$$' -bench . -benchmem $(RACE)
+	bin/triagemq-bench cost --duration 5s
 	bin/triagemq-bench lone
 	bin/triagemq-bench beside
 	bin/triagemq-bench crowd --publishers 256

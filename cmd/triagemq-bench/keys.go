@@ -38,10 +38,7 @@ func keys(ctx context.Context, c *harness.Cluster, o options) error {
 
 // fillAndDrain passes o.messages through a new queue, and prints and returns how long that took.
 func fillAndDrain(ctx context.Context, c *harness.Cluster, o options, name string, arguments amqp.Table) (time.Duration, error) {
-	// A new cluster refuses keys until it has raised its feature level.
-	declaring, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	if err := harness.Poll(declaring, func() error { return harness.Declare(c.Nodes[0], name, arguments) }); err != nil {
+	if err := declareWhenSupported(ctx, c, name, arguments); err != nil {
 		return 0, err
 	}
 	crowd := o.newCrowd(c.Nodes, name)

@@ -33,6 +33,8 @@ machine with the nodes, so compare figures within a run rather than between mach
 Workloads:
   throughput  publish and consume as fast as possible
   rate        measure latency at a fixed message rate
+  cost        count system calls, context switches and allocations per log entry and per message
+  mixed       run a queue, keys, a stream and SQS in turn, for the profiles of --profiles
   soak        like rate, and check whether memory use levels off
   lone        measure the latency of single messages on an idle cluster
   beside      measure confirm latency while another client publishes to 100 queues
@@ -100,7 +102,11 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	workloads := map[string]func(context.Context, *harness.Cluster, options) error{"throughput": throughput, "rate": fixedRate, "soak": soak, "lone": lone, "beside": beside, "crowd": crowd, "keys": keys, "sqs": sqs, "browse": browse, "backlog": backlog, "install": install, "failover": failover}
+	workloads := map[string]func(context.Context, *harness.Cluster, options) error{
+		"throughput": throughput, "rate": fixedRate, "cost": cost, "mixed": mixed, "soak": soak, "lone": lone,
+		"beside": beside, "crowd": crowd, "keys": keys, "sqs": sqs, "browse": browse, "backlog": backlog,
+		"install": install, "failover": failover,
+	}
 	o := options{nodes: 3}
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
 	fs.StringVar(&o.binary, "binary", "bin/triagemq", "`path` of the triagemq binary")
@@ -113,13 +119,13 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.idle, "idle", 0, "throughput, rate: `number` of additional connections that only send heartbeats")
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "message body size in `bytes`")
-	fs.IntVar(&o.rate, "rate", 3000, "rate, soak, browse, jobs, install, failover: total messages per second")
+	fs.IntVar(&o.rate, "rate", 3000, "rate, mixed, soak, browse, jobs, install, failover: total messages per second")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
 	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished", "jobs: comma-separated `names` of the parts to run")
 	fs.IntVar(&o.rounds, "rounds", 6, "jobs: `number` of times to compare the throughput with and without records")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
 	fs.StringVar(&o.baseline, "baseline", "", "jobs: `path` of another triagemq binary to compare the throughput with")
-	fs.IntVar(&o.keys, "keys", 100_000, "keys: `number` of keys")
+	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed: `number` of keys")
 	fs.IntVar(&o.polls, "polls", 5000, "sqs: `number` of waiting long polls")
 	fs.Int64Var(&o.memoryMiB, "memory", 0, "cgroup memory limit of each node in `MiB` (needs root); 0 means no limit")
 	fs.IntVar(&o.browsers, "browsers", 1, "browse, jobs: `number` of concurrent searches")
@@ -128,7 +134,7 @@ func run(ctx context.Context, args []string) error {
 	fs.BoolVar(&o.verbose, "verbose", false, "failover: print one line per round")
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "additional server `flags` for every node, as one argument")
 	fs.StringVar(&o.profiles, "profiles", "",
-		"throughput, rate, sqs, jobs: write a CPU profile of each node to this `directory`")
+		"throughput, rate, mixed, sqs, jobs: write a CPU profile of each node to this `directory`")
 	fs.Usage = func() {
 		fmt.Fprint(fs.Output(), help)
 		fs.PrintDefaults()
@@ -161,10 +167,10 @@ func run(ctx context.Context, args []string) error {
 	if o.logLevel = "warn"; name == "backlog" || name == "install" {
 		o.logLevel = "debug" // for reportSnapshots
 	}
-	if o.profiles != "" {
+	if o.profiles != "" || name == "cost" {
 		o.nodeFlags += " --pprof"
 	}
-	o.sqs = name == "sqs"
+	o.sqs = name == "sqs" || name == "mixed"
 	if name == "jobs" {
 		return jobs(ctx, o)
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,5 +32,24 @@ func TestCrowd(t *testing.T) {
 	figures := regexp.MustCompile(`acknowledged [1-9]\d*/s; ready messages, .*: \[\d+( \d+){9}\]\nconfirmed \d+/s`)
 	if err != nil || !figures.Match(out) {
 		t.Errorf("the benchmark returned %v and printed:\n%s\nwant success and output that matches %s", err, out, figures)
+	}
+}
+
+// TestCostTable checks that the counts of perf stat reach the right cells.
+func TestCostTable(t *testing.T) {
+	counts, err := parsePerfCounts("a warning\n" +
+		"30;;syscalls:sys_enter_write;1;100.00;;\n1200;;raw_syscalls:sys_enter;1;100.00;;\n" +
+		"7;;syscalls:sys_enter_read;1;100.00;;\n<not counted>;;syscalls:sys_enter_fdatasync;0;100.00;;\n")
+	if want := []int64{1200, 30, 7, 0}; err != nil || !slices.Equal(counts, want) {
+		t.Fatalf("parsePerfCounts() = %v, %v; want %v", counts, err, want)
+	}
+	_, err = parsePerfCounts("<not supported>;;raw_syscalls:sys_enter;0;100.00;;\n")
+	if err == nil {
+		t.Error("parsePerfCounts() accepted an event that is not supported")
+	}
+	column := []eventCount{{name: "Writes", count: 30, entries: 2, messages: 100}}
+	got := costTable([][]eventCount{column, column, column})
+	if want := "| Writes | 15 / 0.30 | 15 / 0.30 | 15 / 0.30 |\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("costTable() = %q, want the last row %q", got, want)
 	}
 }

@@ -43,6 +43,7 @@ func measure(ctx context.Context, c *harness.Cluster, o options, rate int) error
 	fmt.Printf("per second: %.0f log entries, %.0f context switches on the nodes\n",
 		p.PerSecond(used.entries), p.PerSecond(used.switches))
 	p.Print(os.Stdout)
+	fmt.Printf("the host of this machine withheld %.1f %% of its CPU time\n", p.StolenPercent())
 	return nil
 }
 

@@ -122,6 +122,33 @@ func TestFairByBytes(t *testing.T) {
 	}
 }
 
+// TestBusyConnectionKeepsItsShare checks that a connection is not charged for what it sent while no
+// other connection had anything to send.
+func TestBusyConnectionKeepsItsShare(t *testing.T) {
+	p := openPipeline(defaultConfig())
+	p.attach(nopStream{})
+	sendBatch := func() {
+		_, b, _ := p.nextItem(nopStream{})
+		p.sendDone(b)
+		p.BatchApplied(b.seq)
+	}
+	backlog := bytes.Repeat(encodePublish("", 1, 10<<10), 400)
+	var first, second Lane
+	p.Push(&first, backlog)
+	for first.pendingBytes() > len(backlog)/2 {
+		sendBatch()
+	}
+	p.Push(&second, backlog)
+	before := first.pendingBytes()
+	for range 4 {
+		sendBatch()
+	}
+	sentFirst, sentSecond := before-first.pendingBytes(), len(backlog)-second.pendingBytes()
+	if sentFirst < sentSecond*3/4 {
+		t.Errorf("the first connection sent %d bytes and the second %d, want about the same", sentFirst, sentSecond)
+	}
+}
+
 // TestSmallAmongLarge checks that a connection with one small command does not wait for busy
 // connections to drain.
 func TestSmallAmongLarge(t *testing.T) {

@@ -14,8 +14,9 @@ func TestLowPublishLimitIsSharedFairly(t *testing.T) {
 	const lanes, rounds = 32, 20
 	p := openPipeline(defaultConfig())
 	p.attach(nopStream{})
-	for range lanes - 1 {
-		p.Push(&Lane{}, bytes.Repeat(encodePublish("", 1, 100), 500))
+	small := make([]Lane, lanes-1)
+	for i := range small {
+		p.Push(&small[i], bytes.Repeat(encodePublish("", 1, 100), 500))
 	}
 	var large Lane
 	one := encodePublish("", 2, 14_000)
@@ -30,6 +31,9 @@ func TestLowPublishLimitIsSharedFairly(t *testing.T) {
 	if sent < want {
 		t.Errorf("the connection with large messages sent %d of %d publishes, want at least %d",
 			sent, rounds*publishesMin, want)
+	}
+	if got := small[0].deficit; got > 2*quantumBytes {
+		t.Errorf("a connection with small messages has saved up %d bytes, want at most two quanta", got)
 	}
 }
 

@@ -41,8 +41,13 @@ type bulkConn struct {
 }
 
 // bulkRetryInterval is how long the protocol is avoided after a server has refused it. The server
-// may be upgraded at any time, and a server that is still starting refuses it too.
+// may be upgraded at any time.
 const bulkRetryInterval = 10 * time.Second
+
+// bulkTrustedIdle is how long an idle connection is reused without a system call that checks it.
+// During a longer pause, a partition may have made it time out, which guard.PastBroken does not
+// retry.
+const bulkTrustedIdle = time.Second
 
 func newBulkTransport(layer *streamLayer) *bulkTransport {
 	return &bulkTransport{
@@ -111,7 +116,8 @@ func (t *bulkTransport) request(ctx context.Context, id raft.ServerID, do func(*
 // get returns an idle connection to a server, or dials a new one.
 func (t *bulkTransport) get(ctx context.Context, id raft.ServerID) (*bulkConn, error) {
 	for s := t.takeIdle(id); s != nil; s = t.takeIdle(id) {
-		if time.Since(s.lastUsed) < bulk.IdleMax/2 {
+		idle := time.Since(s.lastUsed)
+		if idle < bulkTrustedIdle || idle < bulk.IdleMax/2 && s.c.Quiet() {
 			return s, nil
 		}
 		s.c.Close()
@@ -124,15 +130,26 @@ func (t *bulkTransport) get(ctx context.Context, id raft.ServerID) (*bulkConn, e
 	}
 	c, err := t.layer.dial(ctx, string(id), mux.ProtocolBulk, dialTimeout)
 	if errors.Is(err, mux.ErrProtocol) {
-		t.mu.Lock()
-		t.refused[id] = time.Now()
-		t.mu.Unlock()
-		return nil, guard.ErrUnsupported
+		return nil, t.handleRefusal(ctx, id)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return &bulkConn{Sender: bulk.NewSender(c, &t.layer.g.aheadCache), c: c}, nil
+}
+
+// handleRefusal finds out why a server has refused the protocol, and returns guard.ErrUnsupported
+// if it is too old. A server that is starting or stopping refuses Raft's own protocol too.
+func (t *bulkTransport) handleRefusal(ctx context.Context, id raft.ServerID) error {
+	c, err := t.layer.dial(ctx, string(id), mux.ProtocolRaft, dialTimeout)
+	if err != nil {
+		return err
+	}
+	c.Close()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.refused[id] = time.Now()
+	return guard.ErrUnsupported
 }
 
 // takeIdle returns the idle connection to a server that was used last, or nil.

@@ -35,28 +35,6 @@ func TestFollowersLearnOfACommitPromptly(t *testing.T) {
 	}
 }
 
-// TestOldFollowersLearnOfACommitPromptly makes the leader treat its followers like nodes of version
-// 0.2, to which its transport cannot send notices.
-func TestOldFollowersLearnOfACommitPromptly(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.CommitTimeout = time.Hour }).start()
-	leader := c.leader()
-	transport := leader.group.instance().bulk
-	s := leader.openStream()
-	for n := uint64(1); n <= 20; n++ {
-		transport.mu.Lock()
-		clear(transport.idle)
-		for _, x := range c.nodes {
-			transport.refused[raft.ServerID(x.group.Self())] = time.Now()
-		}
-		transport.mu.Unlock()
-		sent := leader.send(s, n, n)
-		for _, x := range c.nodes {
-			x.awaitApplied(sent...)
-		}
-	}
-}
-
 // TestTwoOfFiveCommitNothing blocks the disks of three of five voters. The follower that stores an
 // entry must not treat it as committed.
 func TestTwoOfFiveCommitNothing(t *testing.T) {

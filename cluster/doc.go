@@ -58,7 +58,7 @@
 //	handover    leadership transfer
 //	failover    the decision to replace a leader whose process has exited
 //	readindex   sharing of read index requests
-//	bulk        chunked transfer of large requests
+//	bulk        transfer of log entries and large commands, in chunks
 //	inspect     offline inspection of a data directory
 //	refound     creating a new cluster from a backup or a surviving node
 //

@@ -31,13 +31,14 @@ type raftInstance struct {
 
 // openInstance starts Raft on the Group's stores.
 func (g *Group) openInstance() (*raftInstance, error) {
-	l, err := g.port.Listener(mux.ProtocolRaft)
+	// This order matters to bulkTransport.handleRefusal.
+	bulkListener, err := g.port.Listener(mux.ProtocolBulk)
 	if err != nil {
 		return nil, err
 	}
-	bulkListener, err := g.port.Listener(mux.ProtocolBulk)
+	l, err := g.port.Listener(mux.ProtocolRaft)
 	if err != nil {
-		return nil, errors.Join(err, l.Close())
+		return nil, errors.Join(err, bulkListener.Close())
 	}
 	in := &raftInstance{fsm: &instanceFSM{machine: g.fsm}, layer: newStreamLayer(g, l)}
 	in.layer.bulkListener = bulkListener

@@ -162,6 +162,9 @@ func (s *Sender) send(kind byte, header []byte, data buffers, behind bool) error
 	if behind {
 		s.pacer.catchUp()
 	}
+	if left <= windowMin {
+		return s.writeChunk(&data, left) // with one chunk, a notice waits for no acknowledgment
+	}
 	for left > 0 || len(s.pacer.inFlight) > 1 {
 		size := s.pacer.Next(left)
 		var err error

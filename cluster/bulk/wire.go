@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A connection carries one request at a time. Integers are big-endian, and a string is a uint8
-// length followed by its bytes. A request is:
+// A connection carries one request at a time, apart from notices. Integers are big-endian, and a
+// string is a uint8 length followed by its bytes. A request is:
 //
 //	uint8  kind
 //	uint32 header length, at most maxHeaderBytes

@@ -64,8 +64,8 @@ func (l *logger) Error(msg string, args ...any) {
 	l.Logger.Debug(msg, args...)
 }
 
-// previousLogWarning is raft's warning when a commit notice (see commitNotice) arrives before the
-// entry that it refers to, which is routine.
+// previousLogWarning is raft's warning when a commit notice (see earlycommit.go) arrives without
+// the entry that it refers to, which is routine.
 const previousLogWarning = "failed to get previous log"
 
 // Warn logs at the info level, or at the debug level if the message is a repeat or routine.

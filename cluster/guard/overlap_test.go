@@ -3,10 +3,12 @@ package guard
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -216,6 +218,24 @@ func TestOldFollowerGetsNoEarlyNotice(t *testing.T) {
 			t.Errorf("raft did not get the follower's response after the fsync (error: %v)", send.err)
 		}
 	})
+}
+
+// TestRequestIsRepeatedAfterABrokenConnection covers a follower that has closed the connection, as
+// an old version does when it receives a notice.
+func TestRequestIsRepeatedAfterABrokenConnection(t *testing.T) {
+	results := []error{io.EOF, syscall.ECONNRESET, nil}
+	send := func(raft.ServerID, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse, Notice) error {
+		err := results[0]
+		results = results[1:]
+		return err
+	}
+	tr := NewTransport(newRecorder(), Hooks{Send: send})
+	defer tr.Close()
+	req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 7, PrevLogTerm: 3}
+	noError(t, tr.AppendEntries("y", "y", req, new(raft.AppendEntriesResponse)))
+	if len(results) > 0 {
+		t.Errorf("%d attempts were not made", len(results))
+	}
 }
 
 // TestNotifyDoesNotWaitForRaft checks that a notice reaches raft with a clamped commit index, and

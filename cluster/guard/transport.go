@@ -85,7 +85,7 @@ type Hooks struct {
 	// If notice is not nil, Send may call it between sending the request and reading the response.
 	// It then sends the result, which the receiver must pass to Notify.
 	Send func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice) error
-	// Large is not called.
+	// Large is like Send without notices. It is used if Send is nil.
 	//
 	// Deprecated: Use Send.
 	Large func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
@@ -138,6 +138,11 @@ type Transport struct {
 func NewTransport(inner Inner, h Hooks) *Transport {
 	if h.Durability == nil {
 		h.Durability = alwaysDurable{}
+	}
+	if large := h.Large; h.Send == nil && large != nil {
+		h.Send = func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, _ Notice) error {
+			return large(id, req, resp)
+		}
 	}
 	t := &Transport{inner: inner, hooks: h, requests: make(chan raft.RPC), answeredHeartbeats: make(chan raft.RPC, 1), closing: make(chan struct{})}
 	t.forwarders.Go(t.forwardRequests)

@@ -38,7 +38,8 @@ func countSystemCalls(ctx context.Context, c *harness.Cluster, d time.Duration) 
 	return parsePerfCounts(string(out))
 }
 
-// parsePerfCounts reads the output of perf stat, whose lines start with a count, a unit and an event.
+// parsePerfCounts reads the output of perf stat, whose lines start with a count, a unit and an
+// event.
 func parsePerfCounts(out string) (counts []int64, err error) {
 	byEvent := map[string]string{}
 	for line := range strings.Lines(out) {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// stolenTime returns how long the CPUs of this virtual machine have been ready to run while its host
-// did not run them. It returns 0 if the system does not report that.
+// stolenTime returns how long the CPUs of this virtual machine have been ready to run while its
+// host did not run them. It returns 0 if the system does not report that.
 //
 // A host that enforces a CPU quota stops the whole machine for the rest of each period, which looks
 // like a broker with a high p99.

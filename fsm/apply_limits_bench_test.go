@@ -325,7 +325,6 @@ var longestEntries = []struct {
 		l.fill(func(i int) command.Command { return openOf(i+10, "u0") })
 	}},
 	{command.KindOpenSharedSession, "a full entry", func(l *entryTimer) {
-		l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
 		l.users(1)
 		l.fill(func(i int) command.Command {
 			return &command.OpenSharedSession{Ref: command.Ref{Conn: uint32(i + 10)}, VHost: "/", User: "u0"}
@@ -680,7 +679,6 @@ var longestEntries = []struct {
 		l.requireReady("q0")
 	}},
 	{command.KindRenew, "a full entry for a consumer with 100,000 unacked messages", func(l *entryTimer) {
-		l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
 		l.queues(1, table(argConsumerTimeout, int32(60_000)))
 		l.consumers(1)
 		l.publishMany("q0", 100_000)
@@ -710,7 +708,6 @@ var longestEntries = []struct {
 
 // schedules creates as many schedules as a virtual host may have. They all publish to q0.
 func (l *entryTimer) schedules() {
-	l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
 	l.queues(1, nil)
 	for i := range schedulesPerVHostMax {
 		l.driver.apply(numberedSchedule(i)) // One batch of them all would exceed an entry's work limit.
@@ -758,7 +755,7 @@ func BenchmarkLongestEntry(b *testing.B) {
 			shortest := time.Duration(never)
 			for b.Loop() {
 				d := newDriver(b)
-				level := uint32(feature.Level4)
+				level := uint32(feature.Level5)
 				if e.kind == 0 {
 					level = feature.Level3 // At level 4, a classic queue has no consumer timeout.
 				}

@@ -10,6 +10,7 @@ import (
 // exhaustibleKinds are the commands of which a full entry runs out of objects or reaches a limit.
 var exhaustibleKinds = []command.Kind{
 	command.KindDeletePolicy, command.KindDeleteParameter, command.KindDeleteTopicPermission, command.KindDeleteSchedule, command.KindStartMove,
+	command.KindCreateAccessKey, command.KindRevokeAccessKey,
 }
 
 // workSink is a Sink that fails a benchmark which measures less work than it claims to.

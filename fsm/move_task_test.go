@@ -62,7 +62,9 @@ func TestOneMoveTaskRunsForEachQueue(t *testing.T) {
 
 // startAndCancelTasks is a worst case of longestEntries.
 func (l *entryTimer) startAndCancelTasks() {
-	l.declare("dead", nil)
+	l.prepare(1, func(int) command.Command {
+		return &command.DeclareQueue{Ref: driverChannel, Name: "dead", Durable: true}
+	})
 	l.fill(func(i int) command.Command {
 		if i%2 == 0 {
 			return startTask(fmt.Sprint(i), "")

@@ -100,7 +100,7 @@ func BenchmarkLongestSchedulerEntry(b *testing.B) {
 			shortest := time.Duration(never)
 			for b.Loop() {
 				l := &entryTimer{driver: newDriver(b)}
-				l.applyItems(command.AppendFeatureLevel(nil, feature.Level4))
+				l.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
 				l.state.options.Sink = &workSink{t: b}
 				c.run(l)
 				l.tickAll()

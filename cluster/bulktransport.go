@@ -45,8 +45,8 @@ type bulkConn struct {
 const bulkRetryInterval = 10 * time.Second
 
 // bulkTrustedIdle is how long an idle connection is reused without a system call that checks it.
-// During a longer pause, a partition may have made it time out, which guard.PastBroken does not
-// retry.
+// A connection that was idle for longer may have timed out during a partition, and
+// guard.PastBroken does not retry after a timeout.
 const bulkTrustedIdle = time.Second
 
 func newBulkTransport(layer *streamLayer) *bulkTransport {

@@ -22,8 +22,8 @@ import (
 // response. In each example, A leads B and has sent it entry 8.
 //
 //  1. B rejects 8 because it lacks 7. It then rejects the notice too, because it lacks 8.
-//  2. B has another 8, from an earlier term, and rejects the request. The notice carries A's term
-//     as the term of 8, so B rejects it as well.
+//  2. B's entries 7 and 8 are from an earlier term, so B rejects the request. The notice carries
+//     A's term as the term of 8, so B rejects it as well.
 //  3. B responds while A is still writing. The response waits in A's socket. A reads it after the
 //     notice has been sent, and raft could not have used it earlier (see overlap.go).
 //  4. A's write fails, or A loses its term or its quorum during the write. No notice is sent.

@@ -64,8 +64,8 @@ func cost(ctx context.Context, c *harness.Cluster, o options) error {
 	return nil
 }
 
-// countEvents runs a crowd for one period, and for a second one if it counts system calls. Counting
-// them slows the nodes down, which would change the other counts.
+// countEvents measures one period of load. If countsCalls is set, it counts system calls in a
+// second period, because that slows the nodes down and would change the other counts.
 func countEvents(ctx context.Context, c *harness.Cluster, o options, crowd bench.Crowd, countsCalls bool,
 ) (counts []eventCount, err error) {
 	var m bench.Meter

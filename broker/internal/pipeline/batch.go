@@ -116,7 +116,8 @@ func (p *Pipeline) cutRing() {
 			break // the lane stays at the front, but the batch or the window is full
 		}
 		if l.turnPublishes <= 0 {
-			l.deficit = min(l.deficit, len(encoded)) // it may not save up bytes that it cannot use
+			// A lane that is limited by publishes must not accumulate a deficit.
+			l.deficit = min(l.deficit, len(encoded))
 		}
 		l.gotQuantum = false
 		p.rotate()

@@ -63,7 +63,7 @@ func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publ
 	}
 	part = l.buf[l.head : l.head+size]
 	l.head += size
-	l.deficit = max(0, l.deficit-size) // a lane that is alone takes more, and owes nothing for it
+	l.deficit = max(0, l.deficit-size) // the only lane in the ring may exceed it without penalty
 	l.turnPublishes -= publishes
 	return part, publishes
 }

@@ -69,6 +69,8 @@ type Config struct {
 
 	StreamReplayRate int64 // --stream-replay-rate, in bytes per second; 0 means no limit
 
+	Backups BackupConfig
+
 	Misnomers []Misnomer // unknown TRIAGEMQ_ variables, which Open logs
 
 	// CheapDefaultPass hashes DefaultPass with a single iteration, which saves a test broker most
@@ -85,7 +87,7 @@ func Default() Config {
 		LogStore: "wal", DeadServerAfter: 24 * time.Hour, OnDamage: "rejoin", DiskFreeLow: 512 << 20,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
-		SQSDrain: 5 * time.Second,
+		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault},
 	}
 }
 
@@ -185,6 +187,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.Var((*sizeFlag)(&c.StreamReplayRate), "stream-replay-rate", "maximum `size` per second that all stream replays on this node may read together; at least 1MiB, or 0 for no limit")
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")
+	c.Backups.register(fs)
 }
 
 // sizeFlag is a flag.Value for a number of bytes, such as 512MiB or 2GB.
@@ -310,7 +313,7 @@ func (c *Config) Validate() error {
 	if c.AdvertiseHost != "" {
 		errs = append(errs, flags.Host("advertise-host", c.AdvertiseHost))
 	}
-	errs = append(errs, c.validateTLS(), c.validatePeerTLS())
+	errs = append(errs, c.validateTLS(), c.validatePeerTLS(), c.Backups.validate())
 	errs = append(errs,
 		flags.OneOf("tls-login-from", c.TLSLoginFrom, string(amqp.CommonName), string(amqp.DistinguishedName), string(amqp.SubjectAlternativeName)),
 		flags.OneOf("log-level", c.LogLevel, "trace", "debug", "info", "warn", "error"),

@@ -20,6 +20,7 @@ var referenceSections = []struct{ title, flags string }{
 	{"Clustering", "peer-addr gossip-addr join bootstrap-expect dead-server-after"},
 	{"Security between nodes", "cluster-secret-file peer-tls-cert peer-tls-key peer-tls-ca peer-tls-name"},
 	{"Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate"},
+	{"Backups", "backup-to backup-every backup-keep backup-recipient"},
 	{"Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage skip-entry"},
 	{"Logging and profiling", "log-level log-format pprof"},
 }
@@ -69,7 +70,7 @@ func referenceTables(t *testing.T) string {
 }
 
 // codeInUsage matches the flags, variables, paths and identifiers in a usage text.
-var codeInUsage = regexp.MustCompile(`--[a-z-]+|\w+_\w+|/debug/pprof/|host:port`)
+var codeInUsage = regexp.MustCompile(`--[a-z-]+|\w+_\w+|/debug/pprof/|host:port|s3://[A-Z/]+`)
 
 // referenceRow returns the table row for one flag.
 func referenceRow(f *flag.Flag) string {

@@ -68,6 +68,11 @@ run: ## run a three-node cluster on loopback until Ctrl-C
 demo: build ## run a sign-up workload on a temporary cluster and kill the leader halfway through
 	$(GO) run ./testing/demo
 
+.PHONY: oidc-server
+oidc-server: ## run an OpenID Connect provider with test accounts on loopback until Ctrl-C; PORT=9400 (needs npm)
+	@.ci/servers.d/oidc
+	@node testing/servers/oidc/provider.mjs --modules "$${TRIAGEMQ_TOOLS:-$$HOME/.cache/triagemq-tools}/oidc" --port $(or $(PORT),9400)
+
 .PHONY: dist
 dist: ## build archives, Debian packages, SBOMs and checksums from the last commit into dist/
 	.ci/dist

@@ -36,9 +36,15 @@ type Config struct {
 	// VirtualHost overrides the virtual host in Endpoints. The default is "/".
 	VirtualHost string
 
+	// TokenFile names a file that holds an OAuth 2.0 access token, such as a Kubernetes
+	// service-account token. It replaces User and Password. The client reads the file before each
+	// login, and updates its open connections when the token in it changes.
+	TokenFile string
+
 	// Credentials, if set, is called before each login and replaces User and Password. Use it for
-	// tokens and rotating passwords. If the result has an expiry time, the client calls the
-	// function again before that time and updates its open connections.
+	// tokens that your program fetches, and for rotating passwords. If the result expires, the
+	// client calls the function again before that time and updates its open connections. Each
+	// connection calls it separately, so it must be safe for concurrent use.
 	Credentials func(ctx context.Context) (Credentials, error)
 
 	// TLS configures amqps connections. If it is nil, the client trusts the system's certificate
@@ -74,15 +80,6 @@ type Config struct {
 	// Reconnect is the delay before the next round of attempts, after every endpoint has failed.
 	// The default is 50 ms to 5 seconds.
 	Reconnect Backoff
-}
-
-// Credentials is the login that Config.Credentials returns.
-type Credentials struct {
-	User, Password string
-
-	// Expires is the time at which the password or token stops being valid. The zero value means
-	// that it never expires.
-	Expires time.Time
 }
 
 // These errors report an invalid Config.
@@ -158,6 +155,7 @@ func (c Config) resolve() (resolvedConfig, error) {
 	if r.uri.external && c.User == "" {
 		r.User = ""
 	}
+	errs = append(errs, c.checkTokenFile())
 	if r.User == "" && r.Credentials == nil && (r.tls == nil || len(r.tls.Certificates) == 0 && r.tls.GetClientCertificate == nil) {
 		r.User, r.Password = "guest", cmp.Or(r.Password, "guest")
 	}
@@ -174,4 +172,18 @@ func (c Config) resolve() (resolvedConfig, error) {
 		errs = append(errs, errors.New("client: Config.Heartbeat must be at least one second, and Config.DialTimeout must not be negative"))
 	}
 	return r, errors.Join(errs...)
+}
+
+// checkTokenFile reports a token file that cannot work, which Open would otherwise wait for.
+func (c Config) checkTokenFile() error {
+	if c.TokenFile == "" {
+		return nil
+	}
+	if c.Credentials != nil {
+		return errors.New("client: set either Config.TokenFile or Config.Credentials, not both")
+	}
+	if _, err := readTokenFile(c.TokenFile); err != nil {
+		return fmt.Errorf("client: Config.TokenFile: %w", err)
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/triagemq/triagemq/client/internal/link"
@@ -13,14 +12,11 @@ import (
 // connection is an open AMQP connection and the address of its node.
 type connection struct {
 	*link.Conn
-	addr    string
-	expires time.Time // when its credentials expire; zero for never
+	addr  string
+	login Credentials // with which it was opened
 }
 
-const (
-	hedgeDelay         = 250 * time.Millisecond // wait before dialing the next node in parallel
-	renewalIntervalMin = 5 * time.Second        // minimum time between credential renewals
-)
+const hedgeDelay = 250 * time.Millisecond // wait before dialing the next node in parallel
 
 // These are the capabilities that TriageMQ announces in its server properties.
 const (
@@ -49,7 +45,7 @@ type dialResult struct {
 func (c *Client) connect(ctx context.Context) (*connection, error) {
 	login, err := c.credentials(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("Config.Credentials: %w", err)
+		return nil, err
 	}
 	dialCtx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -106,37 +102,7 @@ func (c *Client) dial(ctx context.Context, addr string, login Credentials) dialR
 	if err != nil {
 		return dialResult{addr: addr, err: withHint(addr, asRefusal(err))}
 	}
-	return dialResult{addr: addr, conn: &connection{conn, addr, login.Expires}}
-}
-
-func (c *Client) credentials(ctx context.Context) (Credentials, error) {
-	if c.conf.Credentials == nil {
-		return Credentials{User: c.conf.User, Password: c.conf.Password}, nil
-	}
-	return c.conf.Credentials(ctx)
-}
-
-// renewalTimer returns a timer that fires when the credentials should be renewed, which is after
-// three quarters of their remaining lifetime.
-func (c *connection) renewalTimer() *time.Timer {
-	if c.expires.IsZero() {
-		return time.NewTimer(math.MaxInt64)
-	}
-	return time.NewTimer(max(time.Until(c.expires)*3/4, renewalIntervalMin))
-}
-
-func (c *Client) renewCredentials(ctx context.Context, conn *connection) error {
-	ctx, cancel := context.WithTimeout(ctx, c.conf.DialTimeout)
-	defer cancel()
-	login, err := c.credentials(ctx)
-	if err != nil {
-		return err
-	}
-	if err := conn.UpdateSecret(ctx, login.Password); err != nil {
-		return asRefusal(err)
-	}
-	conn.expires = login.Expires
-	return nil
+	return dialResult{addr: addr, conn: &connection{conn, addr, login}}
 }
 
 // noEvents is a link.Events that ignores all events. It is for channels that only make calls.

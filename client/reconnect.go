@@ -143,7 +143,8 @@ func (rc *reconnectingConn) open(ctx context.Context) (*connection, error) {
 
 // monitor waits for the connection to end, and renews its credentials in the meantime.
 func (rc *reconnectingConn) monitor(ctx context.Context, conn *connection) {
-	renew := conn.renewalTimer()
+	renewal := credentialRenewal{client: rc.client, conn: conn, login: conn.login}
+	renew := time.NewTimer(renewal.delay(time.Now()))
 	defer renew.Stop()
 	for {
 		select {
@@ -155,10 +156,8 @@ func (rc *reconnectingConn) monitor(ctx context.Context, conn *connection) {
 			}
 			return
 		case <-renew.C:
-			if err := rc.client.renewCredentials(ctx, conn); err != nil {
-				rc.client.conf.Logger.Warn("client: cannot renew the connection's credentials, retrying", "addr", conn.addr, "error", err)
-			}
-			renew = conn.renewalTimer()
+			renewal.run(ctx)
+			renew.Reset(renewal.delay(time.Now()))
 		case <-ctx.Done():
 			rc.set(nil, ErrClosed)
 			closeCtx, cancel := context.WithTimeout(context.Background(), closeTimeout)

@@ -1,0 +1,116 @@
+package client_test
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/client"
+	"github.com/triagemq/triagemq/client/clienttest"
+)
+
+// brokerThatAccepts returns a proxy for a broker that accepts a secret without a user name. It
+// stands in for a broker with an issuer, which testing/browser has.
+func brokerThatAccepts(t *testing.T, secret string) *proxy {
+	b := clienttest.Start(t)
+	connect(t, b) // waits until the node serves clients
+	manage(t, b, http.MethodPut, "users/token", fmt.Sprintf(`{"password": %q, "tags": ""}`, secret))
+	manage(t, b, http.MethodPut, "permissions/%2F/token", `{"configure": ".*", "write": ".*", "read": ".*"}`)
+	return newProxy(t, b)
+}
+
+func tokenThatExpires(at time.Time) string {
+	claims := fmt.Sprintf(`{"exp": %d}`, at.Unix())
+	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".c2lnbmF0dXJl"
+}
+
+func replaceFile(t *testing.T, path, content string) {
+	t.Helper()
+	if err := os.WriteFile(path+".new", []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// expectRenewal waits until the client has sent the secret that the proxy swallows.
+func expectRenewal(t *testing.T, p *proxy) {
+	t.Helper()
+	eventually(t, "the new secret to be sent", func() bool { return p.Swallowed() > 0 })
+	if n := p.Accepted(); n != 1 {
+		t.Errorf("the client opened %d connections, want 1", n)
+	}
+	p.Cut() // The swallowed connection could not be closed in order.
+}
+
+func TestTokenFileRenewsConnection(t *testing.T) {
+	t.Parallel()
+	p := brokerThatAccepts(t, "first-secret")
+	file := filepath.Join(t.TempDir(), "token")
+	replaceFile(t, file, "first-secret\r\n")
+	log := &logBuffer{}
+	open(t, client.Config{
+		Endpoints: []string{p.URL()}, TokenFile: file, Heartbeat: time.Hour,
+		Logger: slog.New(slog.NewTextHandler(log, nil)),
+	})
+
+	replaceFile(t, file, `{"access_token": "hidden"}`)
+	eventually(t, "a warning about the file", func() bool { return log.contains("one token and nothing else") })
+	if log.contains("hidden") {
+		t.Errorf("the log quotes the file:\n%s", log)
+	}
+
+	p.Swallow("second-secret")
+	replaceFile(t, file, "second-secret")
+	expectRenewal(t, p)
+}
+
+func TestCredentialsAreRenewedBeforeTokenExpires(t *testing.T) {
+	t.Parallel()
+	first := tokenThatExpires(time.Now().Add(3 * time.Second))
+	p := brokerThatAccepts(t, first)
+	p.Swallow("second-secret")
+	var calls atomic.Int64
+	fetch := func(context.Context) (client.Credentials, error) {
+		if calls.Add(1) == 1 {
+			return client.Credentials{Password: first}, nil
+		}
+		return client.Credentials{Password: "second-secret"}, nil
+	}
+	open(t, client.Config{Endpoints: []string{p.URL()}, Credentials: fetch, Heartbeat: time.Hour})
+	expectRenewal(t, p)
+}
+
+func TestUnusableTokenFile(t *testing.T) {
+	dir := t.TempDir()
+	token := tokenThatExpires(time.Now())
+	replaceFile(t, filepath.Join(dir, "empty"), "\n")
+	replaceFile(t, filepath.Join(dir, "header"), "Bearer "+token)
+	replaceFile(t, filepath.Join(dir, "large"), strings.Repeat("a", 1<<20))
+	for path, want := range map[string]string{
+		filepath.Join(dir, "missing"): "no such file",
+		filepath.Join(dir, "empty"):   "is empty",
+		filepath.Join(dir, "header"):  "one token and nothing else",
+		filepath.Join(dir, "large"):   "too large",
+		dir:                           "not a regular file",
+		token:                         "expected the name of a file",
+	} {
+		_, err := client.Open(t.Context(), client.Config{Endpoints: []string{"127.0.0.1:0"}, TokenFile: path})
+		text := fmt.Sprint(err)
+		if !strings.Contains(text, want) {
+			t.Errorf("Open() = %v, want an error with %q", err, want)
+		}
+		if strings.Contains(text, token) {
+			t.Errorf("the error quotes the token: %v", err)
+		}
+	}
+}

@@ -42,6 +42,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 	const none = "/does/not/exist"
 	cert, key, ca := certs.New(t).Files(dir, certs.Template{})
 	clientFlags := map[string]string{"url": "http://h:port", "user": anyText, "password": anyText, "password-file": none, "ca-file": file, "json": "maybe"}
+	clientFlags["token-file"] = none
 	// with returns invalid values for the flags that client commands share, and adds those in more.
 	with := func(more map[string]string) map[string]string {
 		all := map[string]string{"timeout": "soon", "vhost": anyText, "yes": "maybe", "force": "maybe", "to": anyText, "watch": "maybe"}
@@ -169,6 +170,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"message-id": anyText, "correlation-id": anyText, "type": anyText,
 		}),
 		"consume q": with(consume), "consume q --post https://127.0.0.1:1": with(posting),
+		"login": with(map[string]string{"amqp": "h:1", "issuer": anyText}), "logout": with(map[string]string{"all": "maybe"}),
 		"version": {}, "completion bash": {}, "man " + dir: {},
 		"inspect folder " + none:           {"json": "maybe", "verify": "maybe"},
 		"inspect log " + none:              {"json": "maybe", "from": "-1", "to": "x", "bodies": "maybe"},

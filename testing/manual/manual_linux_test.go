@@ -82,5 +82,7 @@ func environment(t *testing.T) []string {
 		"GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=url.file://"+root+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+address, "GIT_CONFIG_KEY_1=safe.directory", "GIT_CONFIG_VALUE_1=*",
 		"GOPRIVATE="+address, "GONOSUMDB=*", "GOPROXY=file://"+filepath.Join(strings.TrimSpace(string(cache)), "cache", "download"), "GOWORK=off",
 		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE="+os.DevNull, "AWS_SHARED_CREDENTIALS_FILE="+os.DevNull, "AWS_PAGER=",
+		// The commands must not find the developer's own sign-in for the default address.
+		"XDG_CONFIG_HOME="+filepath.Join(os.Getenv(sandboxVariable), "config"),
 	)
 }

@@ -37,6 +37,7 @@ func connectionFlags(o *api.Options, getenv func(string) string) (flags string) 
 	}
 	add("user", o.User, getenv("TRIAGEMQ_USER"))
 	add("password-file", o.PasswordFile, getenv("TRIAGEMQ_PASSWORD_FILE"))
+	add("token-file", o.TokenFile, getenv("TRIAGEMQ_TOKEN_FILE"))
 	add("ca-file", o.CAFile, getenv("TRIAGEMQ_CA_FILE"))
 	return flags
 }

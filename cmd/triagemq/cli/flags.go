@@ -12,26 +12,31 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/login"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/pipe"
 )
 
-// ClientFlags adds the flags --url, --user, --password, --password-file and --ca-file to fs. Each
-// falls back to an environment variable, such as TRIAGEMQ_URL.
+// ClientFlags adds the flags --url, --user, --password, --password-file, --token-file and
+// --ca-file to fs. Each falls back to an environment variable, such as TRIAGEMQ_URL.
 func (in *Invocation) ClientFlags(fs *flag.FlagSet) *api.Options {
-	f := &api.Options{}
+	f := &api.Options{Logins: login.UserStore(in.Getenv)}
 	in.client = f
 	for _, x := range []struct {
 		to                        *string
 		name, defaultValue, usage string
 	}{
 		{&f.URLs, "url", api.DefaultURL, "comma-separated `URLs` of management ports, http://host:port or https://host:port; the first node that is ready is used"},
-		{&f.User, "user", "", "`name` of the user; without it, guest/guest is tried if a login is required"},
+		{&f.User, "user", "", "`name` of the user; without it, the sign-in of triagemq login is used, or else guest/guest"},
 		{&f.Password, "password", "", "`password` of the user; other users of this machine can see it in the process list, so prefer --password-file"},
 		{&f.PasswordFile, "password-file", "", "`file` whose first line is the password"},
+		{&f.TokenFile, "token-file", "", "`file` with an OAuth 2.0 access token to log in with; it is read again when it changes"},
 		{&f.CAFile, "ca-file", "", "PEM `file` with the CA certificates to trust for https:// and amqps://; by default the system's"},
 	} {
 		in.envFlag(fs, x.to, x.name, x.defaultValue, x.usage)
 	}
+	env := &f.Inherited
+	env.URLs, env.User, env.TokenFile = f.URLs, f.User, f.TokenFile
+	env.Password, env.PasswordFile = f.Password, f.PasswordFile
 	return f
 }
 

@@ -22,7 +22,9 @@ func helpColumns(w io.Writer) int { return min(cmp.Or(output.Width(w), helpWidth
 
 // clientFlagNames is the set of connection flags. All commands share them, so help lists them
 // separately after the command's own flags.
-var clientFlagNames = map[string]bool{"url": true, "user": true, "password": true, "password-file": true, "ca-file": true}
+var clientFlagNames = map[string]bool{
+	"url": true, "user": true, "password": true, "password-file": true, "token-file": true, "ca-file": true,
+}
 
 // wrapForTerminal escapes a sentence, and wraps it if w is a terminal that is too narrow for it.
 func wrapForTerminal(w io.Writer, sentence string) string {

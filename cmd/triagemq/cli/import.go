@@ -43,6 +43,9 @@ func importFrom(in *Invocation) error {
 		return err
 	}
 	cfg.KeepURLLogin = dialer.OverridesLogin()
+	if dialer.UsesToken(cfg.Target) {
+		cfg.Token = cfg.Target.ConnectionToken()
+	}
 	ctx, stop := in.UntilInterrupted()
 	defer stop()
 	return importer.Run(ctx, cfg)

@@ -40,7 +40,9 @@ func (m Misnomer) String() string {
 // otherVariables lists the known variables that are not server flags. They are the cluster secret,
 // the variables of the CLI, which may share the server's environment, and the lock of "triagemq
 // dev".
-var otherVariables = []string{"cluster-secret", "url", "amqp", "user", "password", "password-file", "ca-file", "dev-lock"}
+var otherVariables = []string{
+	"cluster-secret", "url", "amqp", "user", "password", "password-file", "token-file", "ca-file", "dev-lock",
+}
 
 // injected matches the variables that Kubernetes sets in every pod for a service whose name begins
 // with triagemq, except for TRIAGEMQ_PORT (see isInjected). A test checks that no setting has such

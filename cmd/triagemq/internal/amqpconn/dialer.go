@@ -56,6 +56,9 @@ func (d *Dialer) Dial(parent context.Context, timeout time.Duration) (*client.Cl
 	if d.OverridesLogin() {
 		conf.User, conf.Password = "", ""
 	}
+	if d.UsesToken(apiClient) {
+		useToken(&conf, apiClient)
+	}
 	var level slog.LevelVar
 	level.Set(slog.LevelWarn)
 	// The node that responded may be the one that is partitioned, so the client still tries the

@@ -8,7 +8,7 @@
 //
 // It never falls back after a server's certificate has failed verification. It also never falls
 // back if the node that responded has an HTTPS listener of its own, because the URL may then lead
-// to that listener under any name and port.
+// to that listener under any name and port. A command with a token never falls back.
 //
 // The only goroutines are those of [ProbeAMQPS], which are canceled when it returns. Start reading
 // at [Dialer].

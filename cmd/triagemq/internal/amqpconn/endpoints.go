@@ -20,9 +20,18 @@ import (
 // Endpoints returns the URLs from --amqp if it is set, and otherwise those that the cluster
 // reports.
 func (d *Dialer) Endpoints(ctx context.Context, c *api.Client) ([]string, error) {
+	find := d.givenEndpoints
 	if d.URLs == "" {
-		return d.discover(ctx, c)
+		find = func(ctx context.Context) ([]string, error) { return d.discover(ctx, c) }
 	}
+	endpoints, err := find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return endpoints, d.checkToken(ctx, c, endpoints)
+}
+
+func (d *Dialer) givenEndpoints(ctx context.Context) ([]string, error) {
 	given := strings.Split(d.URLs, ",")
 	for _, address := range given {
 		u, err := url.Parse(address)
@@ -87,9 +96,9 @@ func (d *Dialer) discover(ctx context.Context, c *api.Client) ([]string, error) 
 	}
 	secure = withCAFile(secure, d.API.CAFile)
 	servesHTTPS := slices.ContainsFunc(status.Nodes, func(m api.Member) bool { return m.ID == status.Asked && m.HTTPS != "" })
-	if servesHTTPS || len(plain) == 0 {
+	if servesHTTPS || len(plain) == 0 || c.HasToken() {
 		if len(secure) == 0 {
-			return nil, errors.New("--url uses HTTPS, but the cluster has no AMQPS listener, and plain AMQP would expose the password. " +
+			return nil, errors.New("--url uses HTTPS, but the cluster has no AMQPS listener, and plain AMQP would expose the password or token. " +
 				"Start the nodes with --amqps-addr, or choose an address yourself with --amqp")
 		}
 		return secure, nil

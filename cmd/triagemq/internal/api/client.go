@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/login"
 )
 
 // These timeouts are short, because a machine that is down does not respond at all. The first
@@ -41,6 +43,10 @@ type Client struct {
 	baseURL         string // the selected node; empty until one is selected
 	responseTimeout time.Duration
 	isSource        bool // see Options.IsSource
+
+	// At most one of User, TokenFile and Session is set.
+	TokenFile *login.File
+	Session   *login.Session
 
 	// emptyPasswordFile is the --password-file if that file holds no password. The error for a
 	// failed login mentions it.
@@ -96,17 +102,13 @@ func (c *Client) Call(ctx context.Context, method, path string, body []byte, int
 // Do sends a request with an optional JSON body, and returns the response if its status is 2xx. The
 // caller must close the response body, whose length is not limited.
 //
-// Any other status results in an exit.Error that wraps a ResponseError. If no user is configured
+// Any other status results in an exit.Error that wraps a ResponseError. If no login is configured
 // and the node requires a login, Do repeats the request as guest.
 func (c *Client) Do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	if err := c.selectNode(ctx); err != nil {
 		return nil, err
 	}
-	r, err := c.send(ctx, method, path, body, c.User, c.Password)
-	if err == nil && r.StatusCode == http.StatusUnauthorized && c.User == "" {
-		r.Body.Close()
-		r, err = c.send(ctx, method, path, body, DefaultLogin, DefaultLogin)
-	}
+	r, err := c.sendWithLogin(ctx, method, path, body)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +119,38 @@ func (c *Client) Do(ctx context.Context, method, path string, body []byte) (*htt
 	return nil, c.responseError(r)
 }
 
-func (c *Client) send(ctx context.Context, method, path string, body []byte, user, password string) (*http.Response, error) {
+func (c *Client) sendWithLogin(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	if c.User != "" {
+		return c.send(ctx, method, path, body, basicAuth(c.User, c.Password))
+	}
+	var token string
+	var tokenErr error
+	if strings.HasPrefix(path, "/api/") {
+		token, tokenErr = c.token(ctx)
+	}
+	if token != "" {
+		return c.send(ctx, method, path, body, "Bearer "+token)
+	}
+	// Some requests need no login, so they work even if the provider is down.
+	r, err := c.send(ctx, method, path, body, "")
+	switch {
+	case err != nil || r.StatusCode != http.StatusUnauthorized:
+		return r, err
+	case tokenErr != nil:
+		r.Body.Close()
+		return nil, tokenErr
+	case c.HasToken():
+		return r, nil
+	}
+	r.Body.Close()
+	return c.send(ctx, method, path, body, basicAuth(DefaultLogin, DefaultLogin))
+}
+
+func basicAuth(user, password string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
+}
+
+func (c *Client) send(ctx context.Context, method, path string, body []byte, auth string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.baseURL+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -125,8 +158,8 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, use
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if user != "" {
-		req.SetBasicAuth(user, password)
+	if auth != "" {
+		req.Header.Set("Authorization", auth)
 	}
 	r, err := c.http.Do(req)
 	if err != nil {

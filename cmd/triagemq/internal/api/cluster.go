@@ -40,6 +40,10 @@ const ClusterTimeout = 1900 * time.Millisecond
 
 // GetCluster fetches the status of the cluster from the selected node.
 func GetCluster(ctx context.Context, c *Client) (ClusterStatus, error) {
+	if c.Session != nil {
+		// A refresh can take longer than ClusterTimeout. If it fails, the request reports that.
+		_, _ = c.Session.Token(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, ClusterTimeout)
 	defer cancel()
 	var status ClusterStatus
@@ -49,6 +53,7 @@ func GetCluster(ctx context.Context, c *Client) (ClusterStatus, error) {
 	if err := json.Unmarshal(status.Raw, &status); err != nil {
 		return status, fmt.Errorf("%s/api/cluster: unexpected response: %w", c.baseURL, err)
 	}
+	c.addMembers(status.Nodes)
 	if status.Quorum == nil {
 		status.Quorum = &broker.QuorumStatus{}
 		status.Warnings = []Warning{{

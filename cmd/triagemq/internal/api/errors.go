@@ -25,7 +25,8 @@ type ResponseError struct {
 	Body       []byte        // at most errorBytesMax bytes
 	RetryAfter time.Duration // from the Retry-After header, or 0
 
-	fromSource bool // the response came from the source broker of import-from
+	fromSource bool   // the response came from the source broker of import-from
+	advice     string // for a refused token
 }
 
 // errorBytesMax limits the body of an error response. The largest is that of an import, which can
@@ -59,10 +60,13 @@ func (e *ResponseError) explainUnauthorized() string {
 		return reason + ": the user lacks the tag that this command needs"
 	case !strings.HasPrefix(reason, "Login "):
 		return reason
+	case e.advice != "":
+		return fmt.Sprintf("%s: %s. %s", e.URL, reason, e.advice)
 	case e.fromSource:
 		return fmt.Sprintf("%s: %s. Check the user and password in the source URL", e.URL, reason)
 	}
-	return fmt.Sprintf("%s: %s. Set the user and password with --user and --password-file, or TRIAGEMQ_USER and TRIAGEMQ_PASSWORD", e.URL, reason)
+	return fmt.Sprintf("%s: %s. Set the user and password with --user and --password-file, or TRIAGEMQ_USER and "+
+		`TRIAGEMQ_PASSWORD. If the cluster has single sign-on, run "triagemq login"`, e.URL, reason)
 }
 
 // responseError converts a response whose status is not 2xx into an error. A 4xx status has the
@@ -88,6 +92,7 @@ func (c *Client) responseError(r *http.Response) error {
 		body.Reason = "the virtual host or the user does not exist"
 	}
 	failure := &ResponseError{URL: c.baseURL, Status: r.StatusCode, Name: body.Error, Reason: text.PlainReason(body.Reason), Body: b, fromSource: c.isSource}
+	failure.advice = c.loginAdvice()
 	if seconds, err := strconv.ParseUint(r.Header.Get("Retry-After"), 10, 31); err == nil {
 		failure.RetryAfter = time.Duration(seconds) * time.Second
 	}

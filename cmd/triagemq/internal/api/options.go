@@ -12,6 +12,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/login"
 	"github.com/triagemq/triagemq/transport/text"
 )
 
@@ -23,10 +24,14 @@ const (
 	DefaultLogin = "guest"
 )
 
-// Options holds the connection flags of a command: --url, --user, --password, --password-file and
-// --ca-file.
+// Options holds the connection flags of a command: --url, --user, --password, --password-file,
+// --token-file and --ca-file.
 type Options struct {
-	URLs, User, Password, PasswordFile, CAFile string
+	URLs, User, Password, PasswordFile, TokenFile, CAFile string
+	// Inherited has the values from the environment, which tell them apart from those of flags.
+	Inherited struct{ URLs, User, Password, PasswordFile, TokenFile string }
+	// Logins holds the logins that apply if the other options have none.
+	Logins login.Store
 	// IsSource marks the source broker of import-from. The connection flags do not apply to it, so
 	// errors give different advice.
 	IsSource bool
@@ -47,7 +52,10 @@ func (o *Options) Open() (*Client, error) {
 		u.User = nil // error messages quote the URL
 		c.URLs = append(c.URLs, u.String())
 	}
-	if o.PasswordFile != "" {
+	if err := o.chooseToken(c); err != nil {
+		return nil, err
+	}
+	if o.PasswordFile != "" && c.TokenFile == nil {
 		b, err := os.ReadFile(o.PasswordFile)
 		if err != nil {
 			return nil, exit.UsageErrorf("--password-file: cannot read the file: %w", err)

@@ -36,6 +36,10 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	if via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return errClearTextRedirect
 	}
+	// Package net/http would also send a token to another port or a subdomain of the host.
+	if next.URL.Host != via[0].URL.Host && strings.HasPrefix(next.Header.Get("Authorization"), "Bearer ") {
+		next.Header.Del("Authorization")
+	}
 	if len(via) >= 10 {
 		return errors.New("stopped after 10 redirects")
 	}

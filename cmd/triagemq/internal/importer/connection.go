@@ -32,6 +32,8 @@ type connection struct {
 	vhost  string
 	user   string
 	stop   func() bool // cancels the wait for an interrupt
+
+	endRenewal func() // nil without a token
 }
 
 // dial connects to a broker. Once ctx has ended and the grace period has passed, the socket is
@@ -73,6 +75,9 @@ func (c *connection) close() {
 		c.stop()
 		// An error means that the connection is already closed.
 		_ = c.CloseDeadline(time.Now().Add(5 * time.Second))
+		if c.endRenewal != nil {
+			c.endRenewal()
+		}
 	}
 }
 
@@ -148,14 +153,8 @@ func (imp *importer) connectTarget(ctx context.Context, vhost string) error {
 		if err != nil {
 			return err
 		}
-		if imp.targetAPI.User != "" && !imp.amqpLogin {
-			u.User = url.UserPassword(imp.targetAPI.User, imp.targetAPI.Password)
-		}
-		if u.User == nil {
-			u.User = url.UserPassword(api.DefaultLogin, api.DefaultLogin)
-		}
-		u.Path, imp.publisher = "", u.User.Username()
-		if imp.targetConn, err = dial(ctx, *u, vhost, targetGrace); err != nil {
+		imp.targetConn, err = imp.dialTarget(ctx, *u, vhost)
+		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -168,6 +167,22 @@ func (imp *importer) connectTarget(ctx context.Context, vhost string) error {
 		return err
 	}
 	return errors.Join(errs...)
+}
+
+// dialTarget logs in at one node of the target.
+func (imp *importer) dialTarget(ctx context.Context, u url.URL, vhost string) (*connection, error) {
+	u.Path = ""
+	if imp.token != nil {
+		return imp.dialWithToken(ctx, u, vhost)
+	}
+	if imp.targetAPI.User != "" && !imp.amqpLogin {
+		u.User = url.UserPassword(imp.targetAPI.User, imp.targetAPI.Password)
+	}
+	if u.User == nil {
+		u.User = url.UserPassword(api.DefaultLogin, api.DefaultLogin)
+	}
+	imp.publisher = u.User.Username()
+	return dial(ctx, u, vhost, targetGrace)
 }
 
 func (imp *importer) disconnect() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/login"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/sleep"
 )
 
@@ -24,6 +25,8 @@ type Config struct {
 
 	// KeepURLLogin makes AMQP connections use the login in TargetURLs instead of that of Target.
 	KeepURLLogin bool
+	// Token, if set, replaces any other login to the target over AMQP.
+	Token login.Source
 
 	VHost        string // empty for the one in the source's URL, or else for all
 	MessagesOnly bool   // do not import definitions
@@ -47,6 +50,7 @@ func Run(ctx context.Context, cfg Config) error {
 		targetAPI:    cfg.Target,
 		targetURLs:   cfg.TargetURLs,
 		amqpLogin:    cfg.KeepURLLogin,
+		token:        cfg.Token,
 		vhost:        cmp.Or(cfg.VHost, cfg.Source.vhost),
 		messagesOnly: cfg.MessagesOnly,
 		force:        cfg.Force,
@@ -70,7 +74,8 @@ type importer struct {
 
 	src        *Source
 	targetAPI  *api.Client
-	targetURLs []string // AMQP URLs of the target
+	targetURLs []string     // AMQP URLs of the target
+	token      login.Source // see Config.Token
 	login      struct {
 		Name string
 		Tags []string

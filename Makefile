@@ -14,6 +14,7 @@ TEST := $(GO) test -vet=off
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
 ZONE_DIR ?= /usr/share/zoneinfo
+CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 ENGINE ?= $(shell command -v docker || command -v podman)
 
 # Property tests use a fixed seed, so that a commit passes or fails in the same way every time.
@@ -33,7 +34,7 @@ NEXTLEVEL := ./fsm ./fsm/command ./broker ./transport/http
 
 # Tests of the documentation and the web UI, which need other programs, and of the benchmark and
 # chaos tools. `make test-extra` runs them.
-EXTRA := ./docs/... ./testing/browser/... ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
+EXTRA := ./docs/... ./testing/browser/... ./testing/helm ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
 	./testing/chaos/... ./cmd/triagemq-chaos ./cmd/triagemq-bench
 
 # except lists the packages that match the first patterns but not the second.
@@ -73,6 +74,11 @@ oidc-server: ## run an OpenID Connect provider with test accounts on loopback un
 	@.ci/servers.d/oidc
 	@node testing/servers/oidc/provider.mjs --modules "$${TRIAGEMQ_TOOLS:-$$HOME/.cache/triagemq-tools}/oidc" --port $(or $(PORT),9400)
 
+.PHONY: kube-server
+kube-server: ## run a Kubernetes API server without machines on loopback until Ctrl-C, to try the Helm chart (needs micromamba)
+	@.ci/servers.d/kubernetes
+	@cd testing/servers && $(TEST) -count=1 -timeout 0 -run '^TestServeKubernetes$$' -serve-kubernetes
+
 .PHONY: dist
 dist: ## build archives, Debian packages, SBOMs and checksums from the last commit into dist/
 	.ci/dist
@@ -94,6 +100,7 @@ zones: ## replace the built-in time zone data with the files in ZONE_DIR (defaul
 .PHONY: image
 image: ## build the triagemq container image with docker or podman
 	@mkdir -p -m 700 bin/image/data
+	install -m 644 "$(or $(CA_BUNDLE),$(error set CA_BUNDLE to a PEM file with the CA certificates for the image))" bin/image/ca-certificates.crt
 	GOOS=linux $(BUILD) -o bin/image/ ./cmd/triagemq
 	$(ENGINE) build --tag triagemq --file docs/operations/container/Containerfile bin/image
 
@@ -141,7 +148,7 @@ test-root: ## run the network partition and power loss tests (needs root and ipr
 	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/chaos/...
 
 .PHONY: test-install
-test-install: build ## test the package, container and Kubernetes guides (needs root, amd64, and network access the first time; see .ci/hosts)
+test-install: build ## test the package, container, Kubernetes and Helm guides (needs root, amd64, and network access the first time; see .ci/hosts)
 	PLATFORMS=linux/amd64 .ci/dist
 	.ci/hosts $(GO) test -count=1 -timeout 45m -tags root -run TestInstall -v ./testing/manual
 

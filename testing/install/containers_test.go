@@ -54,6 +54,13 @@ func TestCompose(t *testing.T) {
 	}
 }
 
+// TestImageTrustsCAs checks that the image has CA certificates where Go looks for them.
+func TestImageTrustsCAs(t *testing.T) {
+	if !strings.Contains(read(t, "container/Containerfile"), " /etc/ssl/certs/ca-certificates.crt\n") {
+		t.Error("the image has no CA certificates, so a node cannot reach S3 or a token issuer over HTTPS")
+	}
+}
+
 // imageEnvironment returns the environment variables that the Containerfile sets.
 func imageEnvironment(t *testing.T) []string {
 	for line := range strings.Lines(read(t, "container/Containerfile")) {

@@ -14,15 +14,21 @@ type pods struct {
 	page guide
 }
 
-// TestInstallKubernetes checks that one message survives the whole life cycle of a StatefulSet.
-func TestInstallKubernetes(t *testing.T) {
-	p := pods{bootHosts(t, "kubernetes")[0], readGuide(t, "docs/operations/kubernetes.md")}
+// bootKubernetes starts a host with Kubernetes, two versions of the image, and the command "admin",
+// which runs the CLI in a pod.
+func bootKubernetes(t *testing.T, page string) pods {
+	p := pods{bootHosts(t, "kubernetes")[0], readGuide(t, page)}
 	p.do("triagemq/testing/manual/testdata/kubernetes " + p.address)
 	p.makeImage(p.page.inline("make image"))
 	p.do(`for image in registry.example/triagemq:build-{1,2}; do podman tag triagemq $image; podman save $image | ctr --namespace k8s.io images import -; done`)
 	p.until("kubectl wait --for=condition=Ready node/kubernetes && kubectl apply -f /etc/kubernetes/volumes.yaml")
 	p.do(`admin() { kubectl exec -i triagemq-2 -- triagemq "$@" --user admin --password "$PASSWORD"; }`)
+	return p
+}
 
+// TestInstallKubernetes checks that one message survives the whole life cycle of a StatefulSet.
+func TestInstallKubernetes(t *testing.T) {
+	p := bootKubernetes(t, "docs/operations/kubernetes.md")
 	p.deploy()
 	p.do("admin queue add emails; echo ada | admin publish emails --amqp amqp://triagemq:5672")
 	p.do(p.page.block("user set keda"))

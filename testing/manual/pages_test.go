@@ -102,6 +102,7 @@ var testedElsewhere = map[string]string{
 	"docs/chaos.md":                       "make chaos-short and make test-install run them",
 	"docs/operations/install.md":          "make test-install follows it",
 	"docs/operations/kubernetes.md":       "make test-install follows it",
+	"docs/operations/helm/README.md":      "make test-install follows it",
 	"docs/operations/container/README.md": "make test-install follows it",
 	"docs/operations/package/README.md":   "make test-install follows it",
 }

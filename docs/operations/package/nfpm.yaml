@@ -12,6 +12,7 @@ description: |
   existing RabbitMQ clients. This package contains the server, its command-line
   tools and a systemd service.
 depends: [passwd, tzdata]
+recommends: [ca-certificates]
 suggests: [bash-completion]
 
 contents:

@@ -1,0 +1,87 @@
+# Alert rules for the scrape jobs in prometheus.yml. They read only jobs whose names start with
+# "triagemq", and the name of a job that scrapes per-queue metrics must end in "-queues". Clusters
+# are distinguished by their job names, or by a target label named "cluster".
+#
+# Severity "page" means that messages are blocked or at risk now. Severity "ticket" means that
+# someone should investigate today.
+groups:
+  # The nodes decide what is wrong, so this group covers every finding, also those of later versions.
+  - name: triagemq-findings
+    rules:
+      # This series has no instance label, so that it continues when the leader changes. If the
+      # per-queue job does not deliver the findings of a code, their count takes their place.
+      - record: triagemq:findings:current
+        expr: |
+          max by (job, cluster, code, severity, kind, vhost, name, part) (
+            label_replace(triagemq_finding{job=~"triagemq.*"}, "job", "$1", "job", "(.*)-queues")
+          )
+          or on (job, cluster, code, severity)
+          max by (job, cluster, code, severity) (triagemq_findings{job=~"triagemq.*"} > 0)
+
+      # A critical finding must last for one minute, and a warning for five. The rule counts steps of
+      # 15 seconds, because a "for" clause would start over if no leader was scraped for a moment.
+      - alert: TriageMQFinding
+        expr: |
+          count_over_time(triagemq:findings:current{severity="critical"}[2m:15s]) >= 4
+          or count_over_time(triagemq:findings:current{severity="warning"}[6m:15s]) >= 20
+        labels:
+          severity: '{{ if eq $labels.severity "critical" }}page{{ else }}ticket{{ end }}'
+        annotations:
+          summary: >-
+            TriageMQ reports {{ $labels.code }}
+            {{- with $labels.name }} for {{ $labels.kind }} {{ . }}{{ end }}
+            {{- with $labels.part }} ({{ . }}){{ end }}
+            {{- if and $labels.vhost (ne $labels.kind "vhost") }} in virtual host {{ $labels.vhost }}{{ end }}.
+          action: "Run 'triagemq doctor' or open the web UI to see the evidence and the next step."
+
+  # These rules cover what only Prometheus can see, or what a node may be unable to report.
+  - name: triagemq
+    rules:
+      - alert: TriageMQNoLeader
+        expr: |
+          count by (job, cluster) (up{job=~"triagemq.*", job!~".*-queues"})
+          unless on (job, cluster) triagemq_node_leader{job=~"triagemq.*"} == 1
+          or absent(up{job=~"triagemq.*", job!~".*-queues"})
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "The cluster has no leader, so messages cannot be published or acknowledged."
+          action: "Run 'triagemq cluster status' to see which nodes are missing. Start them or repair the network. Do not restart the nodes that are running."
+
+      - alert: TriageMQNodeDown
+        expr: up{job=~"triagemq.*", job!~".*-queues"} == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Node {{ $labels.instance }} is unreachable. Its clients can use the other nodes as long as a majority is running."
+          action: "Restart or replace this node before you restart any other node."
+
+      - alert: TriageMQNotReady
+        expr: triagemq_node_ready{job=~"triagemq.*"} == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Node {{ $labels.instance }} is running but is not serving clients."
+          action: "Check the node's log and /readyz for the reason. Usually the node cannot reach the other nodes."
+
+      # Prometheus scrapes the nodes at different moments, so their latest samples differ even if
+      # the replicas are equal. A node is therefore compared with the position of the cluster a
+      # minute ago, and with its own commit index. The offset must be at least the scrape interval.
+      - alert: TriageMQReplicaBehind
+        expr: |
+          max by (job, cluster) (rabbitmq_raft_last_applied{job=~"triagemq.*"} offset 1m)
+            - on (job, cluster) group_right () rabbitmq_raft_last_applied{job=~"triagemq.*"} > 0
+          or rabbitmq_raft_commit_index{job=~"triagemq.*"} - rabbitmq_raft_last_applied{job=~"triagemq.*"} > 5000
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Node {{ $labels.instance }} is at least {{ $value }} Raft log entries behind the other nodes."
+          action: "This is normal while a node catches up after downtime. If the number keeps growing, the node's disk or network is too slow."
+
+      - alert: TriageMQQueueMetricsMissing
+        expr: up{job=~"triagemq.*-queues"} == 0 and on (cluster, instance) triagemq_node_leader{job=~"triagemq.*"} == 1
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Prometheus cannot scrape per-queue metrics from the leader {{ $labels.instance }}, so the alerts on findings cannot name their queues."
+          action: "Look up the error on the Targets page of Prometheus. The job needs the login of a user with the monitoring tag."

@@ -1,0 +1,84 @@
+{{/* Refuses combinations of values that the schema cannot explain well. */}}
+{{- define "triagemq.checkValues" -}}
+{{- $name := include "triagemq.name" . -}}
+{{- $on := .Values.listeners -}}
+{{- $servesTLS := or $on.amqps $on.https $on.sqsTLS -}}
+{{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
+  {{- fail "set image.repository, and image.tag or image.digest; build the image with 'make image'" }}
+{{- end }}
+{{- /* A node is named after its pod, and that name can have 40 characters. */}}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,36}[a-z0-9])?$" $name) }}
+  {{- fail (printf "the name %s must begin with a letter and have at most 38 letters, digits and hyphens; set fullnameOverride" $name) }}
+{{- end }}
+{{- /* Gossip has 512 bytes for a node's name, up to five addresses and its other metadata. */}}
+{{- with include "triagemq.advertisedDomain" . }}
+  {{- $host := printf "%s-0.%s" $name . }}
+  {{- if gt (add (len $name) (mul 5 (len $host))) 388 }}
+    {{- fail (printf "the DNS name %s is too long for a node to advertise; set a shorter fullnameOverride, or advertise=ip" $host) }}
+  {{- end }}
+{{- end }}
+{{- if not (or $on.amqp $on.amqps $on.sqs $on.sqsTLS) }}
+  {{- fail "turn on a listener for clients: listeners.amqp, amqps, sqs or sqsTLS" }}
+{{- end }}
+{{- if not (or $on.http $on.https) }}
+  {{- fail "turn on listeners.http or listeners.https, because the probes need one of them" }}
+{{- end }}
+{{- if and $servesTLS (not .Values.tls.secretName) }}
+  {{- fail "listeners.amqps, https and sqsTLS need tls.secretName" }}
+{{- end }}
+{{- if and .Values.tls.secretName (not $servesTLS) }}
+  {{- fail "tls.secretName has no effect unless you turn on listeners.amqps, https or sqsTLS" }}
+{{- end }}
+{{- if and .Values.tls.clientCASecretName (not $on.amqps) }}
+  {{- fail "tls.clientCASecretName needs listeners.amqps, because only AMQPS clients are asked for a certificate" }}
+{{- end }}
+{{- if and .Values.peerTLS.name (not .Values.peerTLS.secretName) }}
+  {{- fail "peerTLS.name needs peerTLS.secretName" }}
+{{- end }}
+{{- if or .Values.podSpec.containers .Values.podSpec.volumes }}
+  {{- fail "podSpec would replace the node's container or volumes; use extraContainers and extraVolumes" }}
+{{- end }}
+{{- if and .Values.backup.recipients (not .Values.backup.to) }}
+  {{- fail "backup.recipients needs backup.to" }}
+{{- end }}
+{{- if and .Values.monitoring.rules.enabled (not .Values.monitoring.podMonitor.enabled) }}
+  {{- fail "monitoring.rules.enabled needs monitoring.podMonitor.enabled, because the rules read its jobs" }}
+{{- end }}
+{{- if and .Values.networkPolicy.egress.restricted (not .Values.networkPolicy.enabled) }}
+  {{- fail "networkPolicy.egress.restricted needs networkPolicy.enabled" }}
+{{- end }}
+{{- end }}
+
+{{/*
+Refuses changes that would harm the installed release. These checks read the Kubernetes cluster, so
+"helm template" and the tools that use it skip them.
+*/}}
+{{- define "triagemq.checkUpgrade" -}}
+{{- $name := include "triagemq.name" . -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $running := int .spec.replicas }}
+  {{- if and $.Values.restore.from $running }}
+    {{- fail "restore.from would stop the running nodes; restore into a new release instead" }}
+  {{- end }}
+  {{- if and (not $running) (not $.Values.restore.from) }}
+    {{- with lookup "batch/v1" "Job" $.Release.Namespace (print $name "-restore") }}
+      {{- if not (dig "status" "succeeded" 0 .) }}
+        {{- fail (printf "the Job %s-restore has not succeeded, so the nodes would start without the backup" $name) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- $hadPeerTLS := contains "--peer-tls-cert=" (toJson .spec.template.spec.containers) }}
+  {{- $hasPeerTLS := contains "--peer-tls-cert=" (include "triagemq.args" $) }}
+  {{- if and (gt $running 1) $.Values.replicas (ne $hadPeerTLS $hasPeerTLS) }}
+    {{- fail "nodes with and without peerTLS cannot connect to each other; upgrade with replicas=0 first, and wait until the pods are gone" }}
+  {{- end }}
+{{- end }}
+{{- /* With their old volumes, the other nodes would form the old cluster beside the restored one. */}}
+{{- if .Values.restore.from }}
+  {{- range untilStep 1 9 1 }}
+    {{- with lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
+      {{- fail (printf "the claim %s is left from another cluster; restore into a release with another name" .metadata.name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- end }}

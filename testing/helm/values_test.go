@@ -1,0 +1,100 @@
+package helm
+
+import (
+	"flag"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/node"
+)
+
+func TestLint(t *testing.T) {
+	t.Parallel()
+	offline(t).run("helm", "lint", "--strict", chart, everything)
+}
+
+// TestValuesInGuide checks that the chart accepts all examples of the guide together.
+func TestValuesInGuide(t *testing.T) {
+	t.Parallel()
+	guide := readFile(t, operations+"helm/README.md")
+	var files []string
+	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?) *```").FindAllStringSubmatch(guide, -1) {
+		files = append(files, values(t, block[1]))
+	}
+	check(t, "whether the guide has examples", len(files) > 5, true)
+	render(t, files...)
+}
+
+func TestInvalidValuesAreRefused(t *testing.T) {
+	t.Parallel()
+	const https = "listeners.https=true,tls.secretName=a,"
+	for set, want := range map[string]string{
+		"replica=5":                                   "'replica' not allowed",
+		"listeners.sqsTls=true":                       "'sqsTls' not allowed",
+		"config.log-levle=debug":                      "'log-levle' not allowed",
+		"config.default-pass=secret":                  "'default-pass' not allowed",
+		"oauth.issuers[0].audiance=a":                 "'audiance' not allowed",
+		"networkPolicy.clientsFrom[0].podSelectr.a=b": "'podSelectr' not allowed",
+		"spread.zones=require":                        "/spread/zones",
+		"backup.every=daily":                          "/backup/every",
+		"backup.recipients[0]=AGE-SECRET-KEY-1":       "/backup/recipients/0",
+		"backup.recipients[0]=age1a":                  "needs backup.to",
+		"image.tag=":                                  "set image.repository",
+		"listeners.amqps=true":                        "need tls.secretName",
+		"listeners.amqp=false":                        "a listener for clients",
+		"listeners.http=false":                        "the probes need",
+		"tls.secretName=a":                            "has no effect",
+		https + "tls.clientCASecretName=a":            "needs listeners.amqps",
+		"peerTLS.name=a":                              "needs peerTLS.secretName",
+		"podSpec.volumes[0].name=a":                   "use extraContainers",
+		"monitoring.rules.enabled=true":               "needs monitoring.podMonitor.enabled",
+
+		"fullnameOverride=" + strings.Repeat("a", 39):                      "at most 38",
+		https + "fullnameOverride=" + strings.Repeat("a", 21):              "too long for a node to advertise",
+		"networkPolicy.enabled=false,networkPolicy.egress.restricted=true": "needs networkPolicy.enabled",
+	} {
+		t.Run(set, func(t *testing.T) { offline(t).refuses(want, "template", "triagemq", chart, image, "--set="+set) })
+	}
+}
+
+// TestEverythingSetsEveryValue keeps a new value from being left out of the other tests.
+func TestEverythingSetsEveryValue(t *testing.T) {
+	passedThrough := []string{"readiness", "liveness", "startup", "podSecurityContext", "securityContext"}
+	var compare func(path string, defaults, set any)
+	compare = func(path string, defaults, set any) {
+		known, _ := defaults.(map[string]any)
+		for key, value := range known {
+			if at(set, key) == nil {
+				t.Errorf("everything.yaml does not set %s%s", path, key)
+			} else if !slices.Contains(passedThrough, key) {
+				compare(path+key+".", value, at(set, key))
+			}
+		}
+	}
+	compare("", parseYAML(t, readFile(t, chart+"/values.yaml")), parseYAML(t, readFile(t, "testdata/everything.yaml")))
+}
+
+// TestEverySettingHasOnePlace checks that each flag of the server is either set by the chart or
+// allowed in the value "config".
+func TestEverySettingHasOnePlace(t *testing.T) {
+	t.Parallel()
+	schema := parseYAML(t, readFile(t, chart+"/values.schema.json"))
+	allowed := maps.Clone(fields(schema, "properties.config.properties"))
+	args := str(render(t, everything, "--set=extraArgs=null")["StatefulSet/mq"], "spec.template.spec.containers.0.args")
+	node.Flags().VisitAll(func(f *flag.Flag) {
+		inChart := strings.Contains(args, " --"+f.Name+"=") ||
+			slices.Contains([]string{"join", "bootstrap-expect", "default-pass"}, f.Name) ||
+			strings.HasPrefix(f.Name, "oauth-") // the chart writes [[oauth]] tables instead
+		_, inConfig := allowed[f.Name]
+		if inChart == inConfig {
+			t.Errorf("--%s must be either in the chart's _config.tpl or under \"config\" in values.schema.json", f.Name)
+		}
+		delete(allowed, f.Name)
+	})
+	for name := range allowed {
+		t.Errorf("values.schema.json allows config.%s, which is not a flag of the server", name)
+	}
+}

@@ -20,8 +20,8 @@ import (
 // and carry that term, or it could depose the real leader. proposer.proposeEntry checks the term
 // before it sends a notice.
 //
-// With up to three voters, the transport notifies the followers even earlier (see
-// guard.MajorityOfTwo), unless they run a version that does not support that.
+// With up to three voters, the transport notifies the voters instead, and even earlier (see
+// guard.MajorityOfTwo).
 
 // noticeSender sends commit notices to one follower until its leaderState ends.
 type noticeSender struct {
@@ -39,9 +39,8 @@ const (
 // entry must belong to this leader's term. Only the proposer goroutine calls it.
 func (ls *leaderState) notifyCommit(index uint64) {
 	all, self := latestServers(ls.raft), raft.ServerID(ls.g.self)
-	transport := ls.g.instance().bulk
 	for _, s := range all {
-		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) && transport.takesNotices(s.ID) {
+		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) {
 			continue
 		}
 		n := ls.notices[s.ID]

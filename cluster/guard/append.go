@@ -15,6 +15,30 @@ var ErrUnsupported = errors.New("the other node does not support chunked transfe
 // the leader's copy of the request's entries is durable. earlycommit.go describes these notices.
 type Notice = func() *raft.AppendEntriesRequest
 
+// sendWithNotice sends a request and its notice, which may be nil. If the notice could not follow
+// the request on its connection, it is sent as an ordinary request after the response. That costs a
+// round trip, but only for a follower that runs an older version.
+func (t *Transport) sendWithNotice(id raft.ServerID, target raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice,
+) error {
+	if notice == nil {
+		return t.send(id, target, req, resp, nil)
+	}
+	taken := false
+	err := t.send(id, target, req, resp, func() *raft.AppendEntriesRequest {
+		taken = true
+		return notice()
+	})
+	if err != nil || taken || !resp.Success {
+		return err
+	}
+	if late := notice(); late != nil {
+		// The entries are stored, so raft must get their response even if this request fails.
+		_ = t.send(id, target, late, new(raft.AppendEntriesResponse), nil)
+	}
+	return nil
+}
+
 // send sends one request with Hooks.Send if it can, and otherwise with the inner transport, which
 // sends no notice. notice may be nil.
 func (t *Transport) send(id raft.ServerID, target raft.ServerAddress,

@@ -60,7 +60,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 func (t *Transport) sendPart(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice,
 ) error {
-	err := t.recordContact(id, t.send(id, target, clampCommitIndex(req), resp, notice))
+	err := t.recordContact(id, t.sendWithNotice(id, target, clampCommitIndex(req), resp, notice))
 	if err != nil {
 		t.awaitHeartbeat(id, req.Term)
 	}

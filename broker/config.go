@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/auth"
 	"github.com/triagemq/triagemq/broker/internal/pipeline"
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -37,6 +38,10 @@ type Config struct {
 	// cluster's first leader are used. The user "guest" may log in only from loopback addresses.
 	DefaultUser string
 	DefaultPass string
+
+	// Tokens verifies the tokens of clients. If it is nil, no token is accepted. The caller runs
+	// it.
+	Tokens *oauth.Verifier
 
 	// ReadMemory measures memory use, and is called from one goroutine. If it is nil, a
 	// memory.Source measures this process.

@@ -28,8 +28,8 @@ func (n *Node) CloseReplyAddress(address string) { n.replies.Close(address) }
 // ReplyRefused returns the reason why a user is not allowed to send replies, or "" if the user is
 // allowed to. A reply counts as a publish to the default exchange, and is checked against this
 // node's replica.
-func (n *Node) ReplyRefused(vhost, user string) (why string) {
-	n.replica.view(func(s *fsm.State) { why = s.WriteRefused(vhost, user, "") })
+func (n *Node) ReplyRefused(who Principal) (why string) {
+	n.replica.view(func(s *fsm.State) { why = s.WriteRefused(who, "") })
 	return why
 }
 

@@ -118,6 +118,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindPutTopicPermission: growsIf(growsTopicPermission),
 	command.KindPutParameter:       growsIf(growsParameter),
 	command.KindPutSchedule:        growsIf(growsSchedule),
+	command.KindChangeSchedule:     growsIf(changeGrowsSchedule),
 
 	command.KindCreateAccessKey: alwaysGrows,
 
@@ -132,6 +133,8 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 
 	command.KindOpenSession:       neededToRecover,
 	command.KindOpenSharedSession: neededToRecover,
+	command.KindOpenTokenSession:  neededToRecover,
+	command.KindRenewSession:      neededToRecover,
 	command.KindInitUsers:         neededToRecover,
 	command.KindSignOut:           neededToRecover,
 	command.KindAudit:             neededToRecover,

@@ -178,3 +178,7 @@ func textBytes(texts ...string) int {
 	}
 	return total
 }
+
+func changeGrowsSchedule(s *fsm.State, who Requester, c *command.ChangeSchedule) bool {
+	return c.Change == command.KindPutSchedule && growsSchedule(s, who, &c.PutSchedule)
+}

@@ -6,7 +6,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/auth"
 )
 
-// Identity describes an authenticated user. It has the fields User and Tags.
+// Identity describes an authenticated user. It has the fields User, Tags and Token.
 type Identity = auth.Identity
 
 // PasswordHash is a password as it is stored and replicated. Its fields Hash and Algorithm have the
@@ -37,7 +37,12 @@ func HashingOf(hash string) string { return auth.HashingOf(hash) }
 // Login checks a user name and password from a client address such as "127.0.0.1:51324". It returns
 // ErrAccess if the login is refused for any reason, or the context's error. Only a user's first
 // login on a node computes the slow password hash.
+//
+// A password that IsToken is passed to LoginToken, and the user name is then ignored.
 func (n *Node) Login(ctx context.Context, user, password, remoteAddr string) (Identity, error) {
+	if n.IsToken(password) {
+		return n.LoginToken(ctx, password, remoteAddr)
+	}
 	return n.auth.Login(ctx, user, password, remoteAddr)
 }
 

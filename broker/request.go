@@ -16,8 +16,8 @@ import (
 // a session that this node shares between all requests of one user (request_session.go). The state
 // machine answers it with any number of item effects, followed by one Replied effect.
 
-// Principal is the user and the virtual host for which a request runs.
-type Principal struct{ VHost, User string }
+// Principal says for whom a request runs.
+type Principal = fsm.Principal
 
 // BuildRequest creates a request's command from the Ref and the request number that it must carry.
 // It may be called several times, for example if the request has to move to another session. The

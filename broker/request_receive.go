@@ -135,7 +135,7 @@ func (r *receiveCall) viewOf(s *fsm.State) fsm.ReceiveView {
 	if isRevoked(s, r.spec.AccessKey) {
 		return fsm.ReceiveView{Code: fsm.AccessRefused, Text: "the access key has been revoked"}
 	}
-	return s.ReceiveView(r.who.VHost, r.who.User, r.spec.Queue, r.spec.AttemptID)
+	return s.ReceiveView(r.who, r.spec.Queue, r.spec.AttemptID)
 }
 
 func (r *receiveCall) view() (view fsm.ReceiveView) {

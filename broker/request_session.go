@@ -20,7 +20,8 @@ type sharedKey struct {
 
 // sharedSessions is the table of this node's shared sessions. A session is opened by the first
 // request that needs it, and stays open until the state machine or the node ends it. An open
-// session causes no log traffic. There are at most two for each permission that the state has.
+// session causes no log traffic. There are at most two for each permission that the state has,
+// and for each token that has not expired.
 type sharedSessions struct {
 	mu    sync.RWMutex // a leaf
 	byKey map[sharedKey]*sharedSession
@@ -66,7 +67,7 @@ func (n *Node) sharedSession(key sharedKey) (*sharedSession, error) {
 	s.Session = n.newSession(key.VHost, s)
 	s.Session.shared = s
 	err := n.registerLocked(s.Session, func(ref command.Ref) command.Command {
-		return &command.OpenSharedSession{Ref: ref, VHost: key.VHost, User: key.User}
+		return openCommand(command.OpenSession{Ref: ref}, key.Principal, true)
 	})
 	if err != nil {
 		return nil, err

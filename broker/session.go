@@ -51,11 +51,22 @@ type Handler interface {
 // SessionSpec describes a client connection that has logged in.
 type SessionSpec struct {
 	VHost, User, Name string
+	Scopes            string // see Principal
+	UntilMillis       int64  // see Principal
 	CancelNotify      bool
 	// Details is an encoded field table that describes the connection to operators. It is dropped
 	// if it is larger than command.DetailsBytesMax.
 	Details []byte
 	Traffic *Traffic // counters of the client's socket; may be nil
+}
+
+// SessionFor returns the description of a principal's session with the given name.
+func SessionFor(who Principal, name string) SessionSpec {
+	return SessionSpec{VHost: who.VHost, User: who.User, Scopes: who.Scopes, UntilMillis: who.UntilMillis, Name: name}
+}
+
+func (s *SessionSpec) principal() Principal {
+	return Principal{VHost: s.VHost, User: s.User, Scopes: s.Scopes, UntilMillis: s.UntilMillis}
 }
 
 // Refusal is the error for a command that was rejected.
@@ -144,8 +155,26 @@ func (n *Node) register(s *Session, spec SessionSpec) error {
 	n.applyMu.Lock()
 	defer n.applyMu.Unlock()
 	return n.registerLocked(s, func(ref command.Ref) command.Command {
-		return &command.OpenSession{Ref: ref, VHost: spec.VHost, User: spec.User, Name: spec.Name, CancelNotify: spec.CancelNotify, Details: boundedDetails(spec.Details)}
+		plain := command.OpenSession{
+			Ref: ref, Name: spec.Name, CancelNotify: spec.CancelNotify, Details: boundedDetails(spec.Details),
+		}
+		return openCommand(plain, spec.principal(), false)
 	})
+}
+
+// openCommand returns the command that opens a session. It is OpenTokenSession only if the session
+// needs it, because older versions cannot apply that.
+func openCommand(plain command.OpenSession, who Principal, shared bool) command.Command {
+	plain.VHost, plain.User = who.VHost, who.User
+	switch {
+	case who.Scopes != "" || who.UntilMillis != 0:
+		return &command.OpenTokenSession{
+			OpenSession: plain, Shared: shared, Scopes: who.Scopes, UntilMillis: who.UntilMillis,
+		}
+	case shared:
+		return &command.OpenSharedSession{Ref: plain.Ref, VHost: who.VHost, User: who.User}
+	}
+	return &plain
 }
 
 // registerLocked numbers a session and submits the command that opens it.

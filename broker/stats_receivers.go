@@ -115,7 +115,8 @@ func decodeReceivers(b []byte) (all []ReceiverActivity, err error) {
 // CountDeletes records that a client has deleted messages from a queue.
 func (n *Node) CountDeletes(vhost, queue string, id ReceiverID, messages int) {
 	var serial uint64
-	n.replica.view(func(s *fsm.State) { serial = s.ReceiveView(vhost, id.User, queue, "").Queue })
+	who := Principal{VHost: vhost, User: id.User}
+	n.replica.view(func(s *fsm.State) { serial = s.ReceiveView(who, queue, "").Queue })
 	if serial == 0 { // The queue has been deleted since.
 		return
 	}

@@ -132,7 +132,7 @@ func traceHeaders(ch *channel, m *store.Content, extra content.Field) []byte {
 		{Name: "vhost", Value: ses.vhost.name},
 		{Name: "connection", Value: ses.name},
 		{Name: "channel", Value: int32(ch.number)},
-		{Name: "user", Value: ses.user},
+		{Name: "user", Value: ses.User},
 		extra,
 	}
 	for _, long := range [...]string{"", "properties", "routed_queues", "routing_keys"} {

@@ -330,6 +330,18 @@ var longestEntries = []struct {
 			return &command.OpenSharedSession{Ref: command.Ref{Conn: uint32(i + 10)}, VHost: "/", User: "u0"}
 		})
 	}},
+	{command.KindOpenTokenSession, "a full entry with the largest scopes", func(l *entryTimer) {
+		l.fill(func(i int) command.Command {
+			open := command.OpenSession{Ref: command.Ref{Conn: uint32(i + 10)}, VHost: "/"}
+			return &command.OpenTokenSession{OpenSession: open, Scopes: largestScopes(), UntilMillis: 1}
+		})
+	}},
+	{command.KindRenewSession, "a full entry with the largest scopes", func(l *entryTimer) {
+		l.fill(func(int) command.Command { return &command.RenewSession{Ref: driverSession, Scopes: largestScopes()} })
+	}},
+	{command.KindChangeSchedule, "a full entry with the largest scopes", func(l *entryTimer) {
+		l.fill(func(int) command.Command { return command.WithScopes(annsSchedule(), largestScopes()) })
+	}},
 	{command.KindPurge, "a full entry for a queue with 120,000 leases", func(l *entryTimer) {
 		l.leaseAll()
 		l.fill(func(int) command.Command { return &command.Purge{Ref: driverSession, Queue: "q0"} })

@@ -16,7 +16,7 @@ func accessSession(t testing.TB, write string) *session {
 	if r != nil {
 		t.Fatal(r.text)
 	}
-	return &session{user: u.name, vhost: v, permission: p}
+	return &session{principal: principal{Principal: inRoot(u.name), vhost: v, permission: p}}
 }
 
 func TestPattern(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/regex"
+	"github.com/triagemq/triagemq/fsm/scope"
 )
 
 // permission defines a user's access to a virtual host. A user without one cannot connect to that
@@ -33,12 +34,14 @@ type topicPermission struct {
 	writePattern, readPattern pattern // with {username} and {vhost} expanded (derived)
 }
 
-// pattern is a regular expression over names. As in RabbitMQ, it may match anywhere in a name, and
-// the empty pattern matches only the empty name.
+// pattern is a regular expression over names, or the rules of a token's scopes. As in RabbitMQ, a
+// regular expression may match anywhere in a name, and the empty one matches only the empty name.
 type pattern struct {
 	source     string
 	matchesAll bool // true for nearly all permissions
 	regexp     *regex.Pattern
+	scoped     bool // rules decide
+	rules      scope.Rules
 	cache      map[string]bool // results for exchange names (node-local)
 }
 
@@ -64,6 +67,15 @@ func newPattern(source string) (pattern, *refusal) {
 	return p, nil
 }
 
+func patternOf(rules scope.Rules) pattern {
+	return pattern{scoped: true, rules: rules, matchesAll: rules.AllowsAll()}
+}
+
+// covers reports whether p is known to match every name that other matches.
+func (p *pattern) covers(other *pattern) bool {
+	return p.matchesAll || p.scoped == other.scoped && p.source == other.source && p.rules.Covers(other.rules)
+}
+
 // checkPatternComplexity refuses a new policy or permission pattern that would be slow to match,
 // from level 3 on. Patterns that do not compile are refused elsewhere.
 func (s *State) checkPatternComplexity(sources ...string) *refusal {
@@ -85,6 +97,8 @@ func (p *pattern) matches(name string) bool {
 	switch {
 	case p.matchesAll:
 		return true
+	case p.scoped:
+		return p.rules.Allows(name)
 	case p.regexp == nil:
 		return name == ""
 	}
@@ -283,13 +297,18 @@ func (s *State) permissionsIn(u *user, v *vhost) (rights *permission, topics map
 }
 
 // permissionsChanged updates the sessions of a user in a virtual host after a change of
-// permissions. It cancels the consumers of queues that the user may no longer read.
+// permissions.
 func (s *State) permissionsChanged(u *user, v *vhost) {
 	for _, ses := range s.sessionsWhere(func(ses *session) bool { return ses.account == u && ses.vhost == v }) {
-		s.attachUser(ses)
-		if !ses.permission.read.matchesAll {
-			s.cancelUnreadable(ses)
-		}
+		s.rightsChanged(ses)
+	}
+}
+
+// rightsChanged updates a session, and cancels its consumers of queues that it may no longer read.
+func (s *State) rightsChanged(ses *session) {
+	s.attachUser(ses)
+	if !ses.permission.read.matchesAll {
+		s.cancelUnreadable(ses)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // A web UI session is a signed token that the browser keeps. The replicated state has no record of
@@ -32,7 +33,7 @@ func (o *signOut) ends(user string, session uint64) bool {
 // signOut remembers that a session has ended. If the user has too many such records, they are
 // replaced by one that ends all earlier sessions, so that no ended session becomes valid again.
 func (s *State) signOut(c *command.SignOut) *refusal {
-	if s.users[c.User] == nil {
+	if s.users[c.User] == nil && s.level < feature.Level5 { // A token need not name a stored user.
 		return noUser(c.User)
 	}
 	s.dropSignOuts(func(o *signOut) bool { return o.timeMillis <= s.nowMillis-SignOutKeptMillis })

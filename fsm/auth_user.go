@@ -53,7 +53,7 @@ func (s *State) addUser(name string) *user {
 	if u == nil {
 		u = newUser(s.nextSerial(), name)
 		s.users[name] = u
-		s.reattachUsers(func(ses *session) bool { return ses.user == name })
+		s.reattachUsers(func(ses *session) bool { return ses.User == name })
 	}
 	s.markDirty(u)
 	return u
@@ -110,19 +110,19 @@ func limitReached(limit int64, have int) bool { return limit >= 0 && int64(have)
 // attachUser links a session to its user and the user's permissions. Call it after either has
 // changed.
 func (s *State) attachUser(ses *session) {
-	u := s.users[ses.user]
-	if old := ses.account; old != u {
-		if old != nil {
-			old.sessions -= ses.connections()
-			old.channels -= len(ses.channels)
-		}
-		if u != nil {
-			u.sessions += ses.connections()
-			u.channels += len(ses.channels)
-		}
-		ses.account = u
+	old := ses.account
+	s.refresh(&ses.principal)
+	if old == ses.account {
+		return
 	}
-	ses.permission, ses.topics = s.permissionsIn(u, ses.vhost)
+	if old != nil {
+		old.sessions -= ses.connections()
+		old.channels -= len(ses.channels)
+	}
+	if u := ses.account; u != nil {
+		u.sessions += ses.connections()
+		u.channels += len(ses.channels)
+	}
 }
 
 // detachUser subtracts an ending session from its user's count. Its channels are subtracted when

@@ -19,6 +19,8 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindCloseChannel: originHandler((*State).closeChannel),
 
 	command.KindOpenSharedSession: originHandler((*State).openSharedSession),
+	command.KindOpenTokenSession:  originHandler((*State).openTokenSession),
+	command.KindRenewSession:      originHandler((*State).renewSession),
 
 	command.KindDeclareExchange: channelHandler((*State).validateDeclareExchange, (*State).declareExchange),
 	command.KindDeleteExchange:  channelHandler((*State).validateDeleteExchange, (*State).deleteExchange),
@@ -104,6 +106,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindPauseSchedule:  adminHandler((*State).pauseSchedule),
 	command.KindRunSchedule:    adminHandler((*State).runSchedule),
 	command.KindFireSchedule:   adminHandler((*State).fireSchedule),
+	command.KindChangeSchedule: adminHandler((*State).changeSchedule),
 
 	math.MaxUint8: handlerOfNextLevel,
 }

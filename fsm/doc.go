@@ -56,8 +56,9 @@
 //
 // Package arguments parses arguments and policy definitions, store holds the messages of queues,
 // stream lays out those of streams, job defines the events in job records, route matches bindings,
-// regex matches names, content encodes AMQP tables and properties, crc32c computes checksums, and
-// feature lists the feature levels. docs/contributing.md explains how to add a command.
+// regex matches names, scope evaluates the scopes of tokens, content encodes AMQP tables and
+// properties, crc32c computes checksums, and feature lists the feature levels. docs/contributing.md
+// explains how to add a command.
 //
 // # Terms
 //

@@ -458,6 +458,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if c := g.openMissing(o, ref); c != nil {
 		return c
 	}
+	if g.state.level >= feature.Level5 && g.chance("token command", 2) {
+		return g.tokenCommand(ref)
+	}
 	if g.usesJobs && g.state.level >= feature.Level5 && g.chance("job command", 25) {
 		return g.jobCommand(o, ref)
 	}

@@ -179,28 +179,28 @@ func (x *exchange) asSource() *queue {
 
 // checkBrowseAccess checks the permission to see the messages of a queue or a delayed exchange.
 // Read access to the exchange is enough, because it also allows binding a queue to receive them.
-func (ses *session) checkBrowseAccess(name string) *refusal {
+func (p *principal) checkBrowseAccess(name string) *refusal {
 	if exchange, delayed := strings.CutPrefix(name, DelayedPrefix); delayed {
-		return ses.checkExchangeAccess(read, exchange)
+		return p.checkExchangeAccess(read, exchange)
 	}
-	return ses.checkQueueAccess(read, name)
+	return p.checkQueueAccess(read, name)
 }
 
 // accessMoveSource looks up a queue or a delayed exchange and checks that the session may remove
 // messages from it. An exchange also requires configure access, which would allow deleting it with
 // all its messages.
-func (ses *session) accessMoveSource(name string) (*queue, *refusal) {
+func (p *principal) accessMoveSource(name string) (*queue, *refusal) {
 	exchange, delayed := strings.CutPrefix(name, DelayedPrefix)
 	if !delayed {
-		return ses.accessQueue(read, name)
+		return p.accessQueue(read, name)
 	}
-	if r := cmp.Or(ses.checkExchangeAccess(read, exchange), ses.checkExchangeAccess(configure, exchange)); r != nil {
+	if r := cmp.Or(p.checkExchangeAccess(read, exchange), p.checkExchangeAccess(configure, exchange)); r != nil {
 		return nil, r
 	}
-	if q := ses.vhost.moveSource(name); q != nil {
+	if q := p.vhost.moveSource(name); q != nil {
 		return q, nil
 	}
-	return nil, noExchange(exchange, ses.vhost)
+	return nil, noExchange(exchange, p.vhost)
 }
 
 // Source looks up a queue, or a delayed exchange by its name with DelayedPrefix, for WalkMessages.

@@ -110,8 +110,8 @@ func TestDelayedMessagePermissions(t *testing.T) {
 		looks, takes    bool
 	}{{".*", "^amq", false, false}, {"^amq", ".*", true, false}, {"^later$", "^later$", true, true}} {
 		d.apply(&command.PutPermission{Ref: command.Ref{Incarnation: 1}, VHost: "/", User: "u", Configure: c.configure, Write: ".*", Read: c.read})
-		_, r := d.state.sessionFor(d.state.vhosts["/"], "u").validateMove(&command.MoveMessages{Queue: delayedSource, Way: command.WayGone})
-		if reason := d.state.ReadRefused("/", "u", delayedSource); (reason == "") != c.looks || (r == nil) != c.takes {
+		_, r := d.state.resolve(inRoot("u")).validateMove(&command.MoveMessages{Queue: delayedSource, Way: command.WayGone})
+		if reason := d.state.ReadRefused(inRoot("u"), delayedSource); (reason == "") != c.looks || (r == nil) != c.takes {
 			t.Errorf("case %+v: browse refusal = %q, remove refusal = %v; want allowed = %v and %v", c, reason, r, c.looks, c.takes)
 		}
 	}

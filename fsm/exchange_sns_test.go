@@ -81,7 +81,7 @@ func TestSNSTopicAsAlternateExchangeRoutesNothing(t *testing.T) {
 
 func TestReplacingSubscriptionInvalidatesEarlierReads(t *testing.T) {
 	d := newTopicDriver(t)
-	topic, _, _ := d.state.SNSTopic("/", "", "t")
+	topic, _, _ := d.state.SNSTopic(inRoot(""), "t")
 	change := subscribeTo("q", SubscriptionRaw, "true")
 	d.expectCode(change, Conflict, "has changed")
 	change.Replaces = d.state.Subscriptions("/", "t")[0].Serial

@@ -110,8 +110,9 @@ func (k *checker) checkUsers() (objects int) {
 	open := make(map[*user]int)
 	channels := make(map[*user]int)
 	for _, ses := range k.all.sessions {
-		rights, topics := s.permissionsIn(ses.account, ses.vhost)
-		if ses.account != s.users[ses.user] || ses.permission != rights || len(ses.topics) != len(topics) {
+		want := s.resolve(ses.Principal)
+		samePermission := ses.permission == want.permission || ses.hasScopes() && s.mayEnter(want)
+		if ses.account != want.account || !samePermission || len(ses.topics) != len(want.topics) {
 			k.failf("session %d has different permissions from its user", ses.serial)
 		}
 		open[ses.account] += ses.connections()
@@ -543,6 +544,14 @@ func (k *checker) checkTimers() {
 			k.failf("the timer of %T %d is at the wrong position in the heap", t, t.serialNumber())
 		}
 	}
+	for _, ses := range k.all.sessions {
+		if ses.deadlineMillis != ses.UntilMillis {
+			k.failf("session %d expires at %d, but its deadline is %d", ses.serial, ses.UntilMillis, ses.deadlineMillis)
+		}
+		if ses.deadlineMillis != 0 {
+			armed++
+		}
+	}
 	for _, ch := range k.all.channels {
 		if ch.deadlineMillis != 0 {
 			armed++
@@ -581,7 +590,7 @@ func (k *checker) checkTimers() {
 		}
 	}
 	if armed != len(k.s.timers) {
-		k.failf("%d channels, queues, producers and moves have a deadline, %d are in the heap", armed, len(k.s.timers))
+		k.failf("%d objects have a deadline, %d are in the heap", armed, len(k.s.timers))
 	}
 }
 

@@ -97,7 +97,7 @@ func (s *State) recordDeparture(gen *generation, e store.Entry, d *departure) bo
 		s.describeAttempt(&event, e, &info, d.attempt)
 	}
 	if d.by != nil {
-		event.User = []byte(d.by.user)
+		event.User = []byte(d.by.User)
 	}
 	if outcome == job.Dropped || outcome == job.DeadLettered {
 		event.Reason = []byte(cmp.Or(d.reason.dropLabel(), d.deathReason))
@@ -143,7 +143,7 @@ func (d *departure) forwardingOutcome() job.Outcome {
 }
 
 // recordBulk records that count jobs leave a queue at once. by is nil if the user is not known.
-func (s *State) recordBulk(q *queue, count int, reason removalReason, by *session) {
+func (s *State) recordBulk(q *queue, count int, reason removalReason, by *principal) {
 	forMillis := q.keeping().forMillis
 	if forMillis == 0 || count == 0 || s.diverged {
 		return
@@ -153,7 +153,7 @@ func (s *State) recordBulk(q *queue, count int, reason removalReason, by *sessio
 		event.Outcome, event.Reason = job.QueueDeleted, []byte(reason.dropLabel())
 	}
 	if by != nil {
-		event.User = []byte(by.user)
+		event.User = []byte(by.User)
 	}
 	event.KeepSeconds = wholeSeconds(forMillis)
 	s.appendJobEvent(q.vhost, &event)
@@ -182,7 +182,7 @@ func (s *State) describeAttempt(event *job.Event, e store.Entry, info *store.Inf
 	}
 	switch {
 	case a.worker != nil:
-		event.User, event.Worker = s.eventText(a.worker.user), s.eventText(a.worker.workerName())
+		event.User, event.Worker = s.eventText(a.worker.User), s.eventText(a.worker.workerName())
 	case a.report != nil:
 		event.User = []byte(a.report.user)
 	}

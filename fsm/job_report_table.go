@@ -59,7 +59,7 @@ func (r *report) place() (*reportList, *int) {
 
 // addReport stores a report that a session has sent.
 func (s *State) addReport(q *queue, key reportKey, attempt uint32, ses *session, c *command.Reported) *report {
-	r := &report{reportKey: key, owner: q, attempt: attempt, user: ses.user, text: c.Text, failed: c.Failed}
+	r := &report{reportKey: key, owner: q, attempt: attempt, user: ses.User, text: c.Text, failed: c.Failed}
 	r.counted = c.Failed && c.JobID != "" && c.Type != ""
 	s.putReport(r)
 	return r

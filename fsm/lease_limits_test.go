@@ -87,7 +87,7 @@ func TestReceiveTakesAPoisonCandidateAlone(t *testing.T) {
 func TestReceiveTakesNoPoisonCandidateAtLevel4(t *testing.T) {
 	d := newSuspectDriver(t, feature.Level4)
 	d.receive(10, "")
-	if view := d.state.ReceiveView("/", "", "q", ""); view.Messages != 0 {
+	if view := d.state.ReceiveView(inRoot(""), "q", ""); view.Messages != 0 {
 		t.Errorf("ReceiveView() has %d messages, want none", view.Messages)
 	}
 }

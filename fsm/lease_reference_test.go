@@ -51,7 +51,7 @@ func (r *schedulerRun) leaseStep() {
 func (r *schedulerRun) receive() {
 	n := pickFrom[uint8](r.random, 1, 3, 10)
 	r.logf("receive %d", n)
-	predicted := r.state.ReceiveView("/", "", "q", "").Messages > 0
+	predicted := r.state.ReceiveView(inRoot(""), "q", "").Messages > 0
 	r.model.receive(int(n))
 	if want := len(r.model.delivered) > 0; predicted != want {
 		r.failf("ReceiveView() has messages: %v, want %v", predicted, want)

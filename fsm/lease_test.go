@@ -61,7 +61,7 @@ func (d *leaseDriver) receive(n uint8, want string) {
 // receiveWith also checks that the view predicted whether there was a message.
 func (d *leaseDriver) receiveWith(c command.Receive, want string) {
 	d.t.Helper()
-	if view := d.state.ReceiveView("/", "", c.Queue, c.AttemptID); want != "" && view.Messages == 0 {
+	if view := d.state.ReceiveView(inRoot(""), c.Queue, c.AttemptID); want != "" && view.Messages == 0 {
 		d.t.Errorf("ReceiveView() = %+v, want messages", view)
 	}
 	c.Ref = driverSession
@@ -436,7 +436,7 @@ func TestManyLeases(t *testing.T) {
 	d.publishMany("q", LeasesMax+5)
 	c := &command.Receive{Ref: driverSession, Queue: "q", Messages: 10, VisibilityMillis: 1000}
 	leaseAll := func() {
-		for d.state.ReceiveView("/", "", "q", "").Code == OK {
+		for d.state.ReceiveView(inRoot(""), "q", "").Code == OK {
 			d.apply(slices.Repeat([]command.Command{c}, 500)...)
 		}
 	}

@@ -26,23 +26,23 @@ const undoMillis = 600_000
 //   - WayGone deletes messages permanently.
 //   - WayNow ends the delay of messages, or their wait in a delay queue.
 func (s *State) validateMoveMessages(ch *channel, c *command.MoveMessages) (*queue, *refusal) {
-	q, r := s.validateMoveStep(ch.session, c)
+	q, r := s.validateMoveStep(&ch.session.principal, c)
 	return q, cmp.Or(r, s.checkUndoSpace(ch.session.vhost, c.Way))
 }
 
-func (ses *session) validateMove(c *command.MoveMessages) (*queue, *refusal) {
-	q, r := ses.accessMoveSource(c.Queue)
+func (p *principal) validateMove(c *command.MoveMessages) (*queue, *refusal) {
+	q, r := p.accessMoveSource(c.Queue)
 	if r != nil {
 		return nil, r
 	}
 	switch c.Way {
 	case command.WayTo:
-		if _, r = ses.accessQueue(write, c.To); r != nil {
+		if _, r = p.accessQueue(write, c.To); r != nil {
 			return nil, r
 		}
 		fallthrough
 	case command.WayHome, command.WayBack:
-		r = ses.checkExchangeAccess(write, "") // the same as for publishing to a queue by name
+		r = p.checkExchangeAccess(write, "") // the same as for publishing to a queue by name
 	case command.WayTrash, command.WayGone, command.WayNow:
 	default:
 		r = refuse(PreconditionFailed, "messages cannot be moved the way %d", c.Way)
@@ -51,7 +51,7 @@ func (ses *session) validateMove(c *command.MoveMessages) (*queue, *refusal) {
 }
 
 func (s *State) moveMessages(ch *channel, c *command.MoveMessages, q *queue) {
-	moved := s.moveAll(ch.session, c, moveOptions{}, q)
+	moved := s.moveAll(&ch.session.principal, c, moveOptions{}, q)
 	ch.reply(s, command.KindMoveMessages, false, Effect{Count: countOf(moved)})
 }
 
@@ -66,14 +66,14 @@ type moveOptions struct {
 
 // moveAll moves the messages that c lists, skips those that cannot be moved, and returns how many
 // were moved.
-func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions, q *queue) (moved int) {
+func (s *State) moveAll(who *principal, c *command.MoveMessages, opts moveOptions, q *queue) (moved int) {
 	var sought []store.Sought
 	c.EachPlace(func(p command.Place) {
 		sought = append(sought, store.Sought{ID: store.ID{Index: p.Index, Ordinal: p.Ordinal}, Near: store.Entry(p.Near)})
 	})
 	var scope UndoScope
 	if c.Way == command.WayBack {
-		scope = s.undoScope(ses, q.name)
+		scope = s.undoScope(who, q.name)
 	}
 	if s.level >= feature.Level5 {
 		opts.stalled = map[OrderKey]bool{}
@@ -86,7 +86,7 @@ func (s *State) moveAll(ses *session, c *command.MoveMessages, opts moveOptions,
 			for i, e := range gen.messages.FindQueued(run) {
 				// A message that is listed twice has already been moved, and its slot in the store
 				// may have been reused.
-				if gen.messages.IsAt(e, run[i].ID) && s.moveOne(ses, &scope, c, opts, q, gen, e) {
+				if gen.messages.IsAt(e, run[i].ID) && s.moveOne(who, &scope, c, opts, q, gen, e) {
 					moved++
 					s.budget--
 				}
@@ -115,14 +115,14 @@ func (s *State) runsOf(q *queue, sought []store.Sought) [][]store.Sought {
 }
 
 // moveOne moves one message and reports whether that was possible.
-func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages, opts moveOptions, q *queue, gen *generation, e store.Entry) bool {
+func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages, opts moveOptions, q *queue, gen *generation, e store.Entry) bool {
 	info := s.store.Info(e)
 	if info.Held || s.isExpired(e) {
 		return false
 	}
 	switch c.Way {
 	case command.WayGone:
-		s.remove(gen, e, departure{reason: dropDeleted, by: ses})
+		s.remove(gen, e, departure{reason: dropDeleted, by: p})
 		return true
 	case command.WayNow:
 		if !info.Delayed {
@@ -130,7 +130,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 		}
 		return s.endDelay(gen, e, &info)
 	}
-	m := s.newMovedMessage(ses, &info)
+	m := s.newMovedMessage(p, &info)
 	m.moveOptions = opts
 	s.chargeContent(&m.content)
 	if scope.OwnOnly && !scope.Owns(m.content.Properties) {
@@ -143,7 +143,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if !m.prepare(s, c, q) {
 		return false
 	}
-	edited, copied := s.findCopy(ses, m.editedCopy, c.Name)
+	edited, copied := s.findCopy(p, m.editedCopy, c.Name)
 	if m.editedCopy != (copyLocation{}) && copied == 0 {
 		return false // the edited copy is unacked or gone, so the original must not return
 	}
@@ -154,7 +154,7 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	if s.level >= feature.Level5 {
 		key = m.orderKey(q, before.RoutingKey, before.Properties)
 	}
-	if opts.stalled[key] || !s.mayArrive(ses, &m) {
+	if opts.stalled[key] || !s.mayArrive(p, &m) {
 		if key != 0 {
 			opts.stalled[key] = true
 		}
@@ -162,19 +162,19 @@ func (s *State) moveOne(ses *session, scope *UndoScope, c *command.MoveMessages,
 	}
 	swaps := m.place != nil && copied != 0 // The original may need the ID of its copy.
 	if swaps {
-		s.removeCopy(ses, edited, copied)
+		s.removeCopy(p, edited, copied)
 	}
-	s.enqueueMoved(ses.vhost, &m)
-	s.remove(gen, e, departure{reason: removedForwarded, to: m.arrival.first, by: ses})
+	s.enqueueMoved(p.vhost, &m)
+	s.remove(gen, e, departure{reason: removedForwarded, to: m.arrival.first, by: p})
 	if copied != 0 && !swaps {
-		s.removeCopy(ses, edited, copied)
+		s.removeCopy(p, edited, copied)
 	}
 	return true
 }
 
 // mayArrive reports whether a prepared message may enter its destination.
-func (s *State) mayArrive(ses *session, m *movedMessage) bool {
-	if !m.deleted && (m.to == nil || !ses.canMoveTo(m.to) || !s.admitMoved(m, causeMove)) {
+func (s *State) mayArrive(p *principal, m *movedMessage) bool {
+	if !m.deleted && (m.to == nil || !p.canMoveTo(m.to) || !s.admitMoved(m, causeMove)) {
 		return false // a move never displaces messages at the destination
 	}
 	return m.editor == nil || m.editor.allows(m)
@@ -232,11 +232,11 @@ func (m *MessageView) CanHurry() bool {
 }
 
 // canMoveTo reports whether the session may move messages to a queue or a delayed exchange.
-func (ses *session) canMoveTo(q *queue) bool {
+func (p *principal) canMoveTo(q *queue) bool {
 	if x := q.newest().exchange; x != nil {
-		return ses.checkExchangeAccess(configure, x.name) == nil
+		return p.checkExchangeAccess(configure, x.name) == nil
 	}
-	return ses.checkOwner(q) == nil
+	return p.checkOwner(q) == nil
 }
 
 // admitMoved asks State.admit whether a prepared message may enter m.to.

@@ -22,77 +22,76 @@ type MoveAccess struct {
 }
 
 // MoveAccess returns a user's access to a long move, or the zero value if there is no such move.
-func (s *State) MoveAccess(vhost, user, name string) (a MoveAccess) {
-	v := s.vhosts[vhost]
-	if v == nil || v.moveNamed(name) == nil {
+func (s *State) MoveAccess(who Principal, name string) (a MoveAccess) {
+	p := s.resolve(who)
+	if p == nil || p.vhost.moveNamed(name) == nil {
 		return a
 	}
-	ses, m := s.sessionFor(v, user), v.moveNamed(name)
-	if r := s.checkMoveVisible(ses, m); r != nil {
+	m := p.vhost.moveNamed(name)
+	if r := s.checkMoveVisible(p, m); r != nil {
 		a.Hidden = r.text
 	}
-	a.Own, a.Control = s.startedMove(ses, m), s.checkMoveControl(ses, m) == nil
+	a.Own, a.Control = s.startedMove(p, m), s.checkMoveControl(p, m) == nil
 	return a
 }
 
-func (s *State) startedMove(ses *session, m *longMove) bool {
-	return s.actorOf(ses) == actor{m.user, m.account}
+func (s *State) startedMove(p *principal, m *longMove) bool {
+	return p.actor() == actor{m.user, m.account}
 }
 
 // checkMoveVisible checks that the user may read the queues that a move takes messages from.
-func (s *State) checkMoveVisible(ses *session, m *longMove) *refusal {
+func (s *State) checkMoveVisible(p *principal, m *longMove) *refusal {
 	switch {
 	case m.way != command.WayBack:
-		return ses.checkBrowseAccess(withoutLineBreaks(m.queue))
-	case s.startedMove(ses, m):
+		return p.checkBrowseAccess(withoutLineBreaks(m.queue))
+	case s.startedMove(p, m):
 		return nil
 	}
 	undone := m.vhost.moveNamed(m.undoes)
 	// A later move of that name is not the one that is undone.
 	if undone == nil || undone.serial > m.serial {
-		return cmp.Or(ses.checkQueueAccess(read, DeletedQueue), s.checkReadsAsMuch(ses, m.user))
+		return cmp.Or(p.checkQueueAccess(read, DeletedQueue), s.checkReadsAsMuch(p, m.principal()))
 	}
 	switch undone.way {
 	case command.WayTo:
-		return ses.checkQueueAccess(read, withoutLineBreaks(undone.to))
+		return p.checkQueueAccess(read, withoutLineBreaks(undone.to))
 	case command.WayTrash, command.WayEdited:
-		return ses.checkQueueAccess(read, DeletedQueue)
+		return p.checkQueueAccess(read, DeletedQueue)
 	}
-	return cmp.Or(ses.checkBrowseAccess(withoutLineBreaks(undone.queue)), s.checkReadsAsMuch(ses, m.user))
+	return cmp.Or(p.checkBrowseAccess(withoutLineBreaks(undone.queue)), s.checkReadsAsMuch(p, m.principal()))
 }
 
-// checkReadsAsMuch checks that a session may read every queue that another user may read. It is the
-// fallback when the queues of that user's undo are unknown. It compares patterns, because matching
-// them against every queue would take too long.
-func (s *State) checkReadsAsMuch(ses *session, user string) *refusal {
-	theirs, _ := s.permissionsIn(s.users[user], ses.vhost)
-	if ses.permission.read.matchesAll || ses.permission.read.source == theirs.read.source {
+// checkReadsAsMuch checks that a principal may read every queue that another one may read. It is
+// the fallback when the queues of that user's undo are unknown. It compares patterns, because
+// matching them against every queue would take too long.
+func (s *State) checkReadsAsMuch(p *principal, other Principal) *refusal {
+	if p.permission.read.covers(&s.resolve(other).permission.read) {
 		return nil
 	}
-	return ses.accessRefused(read, "the queues of the undo")
+	return p.accessRefused(read, "the queues of the undo")
 }
 
 // checkMoveControl checks that the user started a move, or has the permissions to start it.
-func (s *State) checkMoveControl(ses *session, m *longMove) *refusal {
-	if s.startedMove(ses, m) {
+func (s *State) checkMoveControl(p *principal, m *longMove) *refusal {
+	if s.startedMove(p, m) {
 		return nil
 	}
 	switch m.way {
 	case command.WayBack:
-		return cmp.Or(s.checkMoveVisible(ses, m), ses.checkExchangeAccess(write, ""))
+		return cmp.Or(s.checkMoveVisible(p, m), p.checkExchangeAccess(write, ""))
 	case command.WayTo:
-		return cmp.Or(ses.checkMoveSourceAccess(m.queue), ses.checkQueueAccess(write, withoutLineBreaks(m.to)), ses.checkExchangeAccess(write, ""))
+		return cmp.Or(p.checkMoveSourceAccess(m.queue), p.checkQueueAccess(write, withoutLineBreaks(m.to)), p.checkExchangeAccess(write, ""))
 	case command.WayHome:
-		return cmp.Or(ses.checkMoveSourceAccess(m.queue), ses.checkExchangeAccess(write, ""))
+		return cmp.Or(p.checkMoveSourceAccess(m.queue), p.checkExchangeAccess(write, ""))
 	}
-	return ses.checkMoveSourceAccess(m.queue)
+	return p.checkMoveSourceAccess(m.queue)
 }
 
 // checkMoveSourceAccess checks the permissions that accessMoveSource needs. The source need not
 // exist.
-func (ses *session) checkMoveSourceAccess(source string) *refusal {
+func (p *principal) checkMoveSourceAccess(source string) *refusal {
 	if exchange, delayed := strings.CutPrefix(source, DelayedPrefix); delayed {
-		return cmp.Or(ses.checkExchangeAccess(read, exchange), ses.checkExchangeAccess(configure, exchange))
+		return cmp.Or(p.checkExchangeAccess(read, exchange), p.checkExchangeAccess(configure, exchange))
 	}
-	return ses.checkQueueAccess(read, withoutLineBreaks(source))
+	return p.checkQueueAccess(read, withoutLineBreaks(source))
 }

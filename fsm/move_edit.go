@@ -38,8 +38,8 @@ func (s *State) validateReplayEdited(ch *channel, c *command.ReplayEdited) (plan
 		return plan, refuse(NotFound, "no message %d-%d in %s; it is unacked, has been removed, or was moved and has a new ID", c.Index, c.Ordinal, queueLabel(q.name, q.vhost))
 	}
 	info := s.store.Info(plan.entry)
-	plan.original = s.newMovedMessage(ses, &info)
-	if plan.copy, r = s.editedCopy(ses, c, q, &plan.original); r != nil {
+	plan.original = s.newMovedMessage(&ses.principal, &info)
+	if plan.copy, r = s.editedCopy(&ses.principal, c, q, &plan.original); r != nil {
 		return plan, r
 	}
 	if s.level >= feature.Level4 {
@@ -79,7 +79,7 @@ func moveForEdit(c *command.ReplayEdited) *command.MoveMessages {
 }
 
 // editedCopy prepares the copy for its destination. It changes no state.
-func (s *State) editedCopy(ses *session, c *command.ReplayEdited, from *queue, original *movedMessage) (movedMessage, *refusal) {
+func (s *State) editedCopy(p *principal, c *command.ReplayEdited, from *queue, original *movedMessage) (movedMessage, *refusal) {
 	old := &original.content
 	m := movedMessage{flags: original.flags, expiresMillis: original.expiresMillis, content: store.Content{
 		Exchange: slices.Clone(old.Exchange), RoutingKey: slices.Clone(old.RoutingKey),
@@ -107,7 +107,7 @@ func (s *State) editedCopy(ses *session, c *command.ReplayEdited, from *queue, o
 	if s.level >= feature.Level4 {
 		// The edit may have added BCC.
 		m.flags = m.flags&^hasBCC | parseCC(m.content.Properties).flags
-		m.hideForbiddenExchange(ses)
+		m.hideForbiddenExchange(p)
 	}
 	return m, nil
 }
@@ -115,8 +115,8 @@ func (s *State) editedCopy(ses *session, c *command.ReplayEdited, from *queue, o
 // hideForbiddenExchange keeps an edited copy from naming an exchange that the editor may not write
 // to. The copy then looks like a publish to the default exchange. It keeps its routing key, by
 // which consumers may choose a handler. A publisher can achieve the same with BCC.
-func (m *movedMessage) hideForbiddenExchange(ses *session) {
-	if ses.checkExchangeAccess(write, string(m.content.Exchange)) == nil {
+func (m *movedMessage) hideForbiddenExchange(who *principal) {
+	if who.checkExchangeAccess(write, string(m.content.Exchange)) == nil {
 		return
 	}
 	m.content.Exchange = nil
@@ -127,9 +127,9 @@ func (m *movedMessage) hideForbiddenExchange(ses *session) {
 
 // checkEditTopicAccess checks the editor's topic permissions for the exchange and the routing keys
 // with which an edited copy is delivered.
-func (ses *session) checkEditTopicAccess(m *movedMessage) *refusal {
-	x := ses.vhost.exchanges[string(m.content.Exchange)]
-	return ses.checkRoutingKeys(x, m.content.RoutingKey, parseCC(m.content.Properties).keys)
+func (p *principal) checkEditTopicAccess(m *movedMessage) *refusal {
+	x := p.vhost.exchanges[string(m.content.Exchange)]
+	return p.checkRoutingKeys(x, m.content.RoutingKey, parseCC(m.content.Properties).keys)
 }
 
 // EditPreview holds the facts that a front end checks before it submits an edit.
@@ -141,24 +141,23 @@ type EditPreview struct {
 
 // PreviewEdit works out the copy that an edit of original would send. It returns the zero value if
 // there would be no copy. Applying the command then reports the reason.
-func (s *State) PreviewEdit(vhost, user string, c *command.ReplayEdited, original store.Content) (p EditPreview) {
-	from := s.findQueue(ObjectName{VHost: vhost, Name: c.Queue})
+func (s *State) PreviewEdit(who Principal, c *command.ReplayEdited, original store.Content) (preview EditPreview) {
+	from := s.findQueue(ObjectName{VHost: who.VHost, Name: c.Queue})
 	if from == nil {
-		return p
+		return preview
 	}
-	ses := s.sessionFor(from.vhost, user)
-	_, ses.topics = s.permissionsIn(s.users[user], from.vhost)
+	p := s.resolve(who)
 	old := &movedMessage{content: original, flags: flagsOf(store.ID{Ordinal: c.Ordinal})}
-	m, r := s.editedCopy(ses, c, from, old)
+	m, r := s.editedCopy(p, c, from, old)
 	if r != nil {
-		return p
+		return preview
 	}
-	if r := ses.checkEditTopicAccess(&m); r != nil {
-		p.TopicRefused = r.text
+	if r := p.checkEditTopicAccess(&m); r != nil {
+		preview.TopicRefused = r.text
 	}
-	p.PropertiesBytes = len(m.content.Properties)
-	p.KeepsPlace = s.placeOfCopy(from, 0, old, &m) != nil
-	return p
+	preview.PropertiesBytes = len(m.content.Properties)
+	preview.KeepsPlace = s.placeOfCopy(from, 0, old, &m) != nil
+	return preview
 }
 
 func sameExpiration(a, b []byte) bool {
@@ -168,7 +167,7 @@ func sameExpiration(a, b []byte) bool {
 }
 
 func (s *State) replayEdited(ch *channel, _ *command.ReplayEdited, plan editPlan) {
-	edited := departure{reason: removedForwarded, edited: true, by: ch.session}
+	edited := departure{reason: removedForwarded, edited: true, by: &ch.session.principal}
 	s.enqueueMoved(ch.session.vhost, &plan.original)
 	if plan.copy.place == nil {
 		s.enqueueMoved(ch.session.vhost, &plan.copy)
@@ -227,11 +226,11 @@ func (s *State) findMessage(q *queue, id store.ID, hint store.Entry) (*generatio
 
 // findCopy finds the copy that the undo of the named edit has to remove. The returned slot is 0 if
 // the copy is not available.
-func (s *State) findCopy(ses *session, at copyLocation, name string) (*generation, store.Entry) {
+func (s *State) findCopy(p *principal, at copyLocation, name string) (*generation, store.Entry) {
 	if at == (copyLocation{}) {
 		return nil, 0
 	}
-	q, r := ses.accessQueue(read, at.queue)
+	q, r := p.accessQueue(read, at.queue)
 	if r != nil {
 		return nil, 0
 	}
@@ -247,8 +246,8 @@ func (s *State) findCopy(ses *session, at copyLocation, name string) (*generatio
 	return gen, e
 }
 
-func (s *State) removeCopy(ses *session, gen *generation, e store.Entry) {
-	s.remove(gen, e, departure{reason: dropDeleted, by: ses})
+func (s *State) removeCopy(p *principal, gen *generation, e store.Entry) {
+	s.remove(gen, e, departure{reason: dropDeleted, by: p})
 	s.scheduleDispatch(gen.queue)
 	s.dropIfEmpty(gen)
 }

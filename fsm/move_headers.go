@@ -42,7 +42,7 @@ func (s *State) validateStartHeaderMove(ch *channel, c *command.StartHeaderMove)
 	}
 	m := ch.session.newLongMove(&c.StartMove)
 	m.headers, m.token = slices.Clone(c.Headers), c.Token
-	return s.validateNewMove(ch.session, m)
+	return s.validateNewMove(&ch.session.principal, m)
 }
 
 func (s *State) startHeaderMove(ch *channel, _ *command.StartHeaderMove, m *longMove) {
@@ -69,22 +69,18 @@ func decodeHeaderChanges(encoded []byte) (changes content.Table, ok bool) {
 
 // headerEditor changes the headers of the messages of one step, on behalf of a user.
 type headerEditor struct {
-	changes      content.Table
-	token        uint64
-	session      *session
-	impersonates bool // the user may send messages with any user ID
+	changes content.Table
+	token   uint64
+	by      *principal
 }
 
 // newHeaderEditor returns the editor for a step of a move, or nil if the move changes no headers.
-// ses must be a temporary session.
-func (s *State) newHeaderEditor(ses *session, m *longMove) *headerEditor {
+func newHeaderEditor(p *principal, m *longMove) *headerEditor {
 	if m.headers == nil {
 		return nil
 	}
-	user := s.users[ses.user]
-	_, ses.topics = s.permissionsIn(user, ses.vhost)
 	changes, _ := decodeHeaderChanges(m.headers) // checked when the move was started or restored
-	return &headerEditor{changes: changes, token: m.token, session: ses, impersonates: user != nil && slices.Contains(user.tags, "impersonator")}
+	return &headerEditor{changes: changes, token: m.token, by: p}
 }
 
 // apply changes a message's properties, and returns the fields that its note needs for an undo.
@@ -106,7 +102,7 @@ func (e *headerEditor) apply(p *content.Properties) (note content.Table) {
 		}
 	}
 	note = content.Table{{Name: noteReplaced, Value: replaced}, {Name: noteAdded, Value: added}}
-	if p.Has&content.HasUserID != 0 && p.UserID != e.session.user && !e.impersonates {
+	if p.Has&content.HasUserID != 0 && p.UserID != e.by.User && !e.by.hasTag("impersonator") {
 		note = append(note, content.Field{Name: noteUserID, Value: p.UserID}, content.Field{Name: noteToken, Value: int64(e.token)})
 		p.Has, p.UserID = p.Has&^content.HasUserID, ""
 	}
@@ -136,8 +132,8 @@ func isNumber(v any) bool {
 
 // allows reports whether the user may send a changed message that has been prepared for a queue.
 func (e *headerEditor) allows(m *movedMessage) bool {
-	m.hideForbiddenExchange(e.session)
-	return len(m.content.Properties) <= changedPropertiesBytesMax && e.session.checkEditTopicAccess(m) == nil
+	m.hideForbiddenExchange(e.by)
+	return len(m.content.Properties) <= changedPropertiesBytesMax && e.by.checkEditTopicAccess(m) == nil
 }
 
 // restoreHeaders reverses the changes that a note records.

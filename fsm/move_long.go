@@ -44,7 +44,8 @@ type longMove struct {
 	vhost   *vhost
 	name    string
 	user    string
-	account uint64 // serial of the user, or 0 if there was no such user
+	account uint64 // see actor
+	scopes  string // of the token that started the move, which keeps them after the token has expired
 	queue   string // source queue; "" for an undo (WayBack)
 	from    uint64 // serial of queue
 	// way is the kind of move, such as a replay or a deletion.
@@ -66,6 +67,10 @@ type longMove struct {
 
 func (m *longMove) serialNumber() uint64 { return m.serial }
 
+func (m *longMove) principal() Principal {
+	return Principal{VHost: m.vhost.name, User: m.user, Scopes: m.scopes}
+}
+
 func (v *vhost) moveNamed(name string) *longMove {
 	i := slices.IndexFunc(v.moves, func(m *longMove) bool { return m.name == name })
 	if i < 0 {
@@ -84,12 +89,12 @@ func (m *longMove) command() *command.MoveMessages {
 }
 
 func (s *State) validateStartMove(ch *channel, c *command.StartMove) (*longMove, *refusal) {
-	return s.validateNewMove(ch.session, ch.session.newLongMove(c))
+	return s.validateNewMove(&ch.session.principal, ch.session.newLongMove(c))
 }
 
 // validateNewMove returns m, or the existing move if the request is a repetition.
-func (s *State) validateNewMove(ses *session, m *longMove) (_ *longMove, r *refusal) {
-	v := ses.vhost
+func (s *State) validateNewMove(p *principal, m *longMove) (_ *longMove, r *refusal) {
+	v := p.vhost
 	switch old, undone := v.moveNamed(m.name), v.moveNamed(m.undoes); {
 	case m.name == "" || (m.undoes != "") != (m.way == command.WayBack) || (m.queue == "") != (m.way == command.WayBack):
 		return nil, refuse(PreconditionFailed, "a move needs a name, and either a queue or the name of a move to undo")
@@ -102,16 +107,14 @@ func (s *State) validateNewMove(ses *session, m *longMove) (_ *longMove, r *refu
 	case v.movesRunning() >= s.limits.movesRunning:
 		return nil, refuse(PreconditionFailed, "%d moves are already running in vhost '%s'; cancel one or wait for one to finish", s.limits.movesRunning, v.name)
 	}
-	m.from, r = s.checkMoveAccess(ses, m)
+	m.from, r = s.checkMoveAccess(p, m)
 	return m, cmp.Or(r, s.checkUndoSpace(v, m.way))
 }
 
 // newLongMove returns the move that a StartMove command describes. It does not change the state.
-func (ses *session) newLongMove(c *command.StartMove) *longMove {
-	m := &longMove{vhost: ses.vhost, name: c.Name, user: ses.user, queue: c.Queue, way: c.Way, to: c.To, undoes: c.Undoes, plan: slices.Clone(c.Plan), expected: c.Expected}
-	if ses.account != nil {
-		m.account = ses.account.serial
-	}
+func (p *principal) newLongMove(c *command.StartMove) *longMove {
+	m := &longMove{vhost: p.vhost, name: c.Name, user: p.User, queue: c.Queue, way: c.Way, to: c.To, undoes: c.Undoes, plan: slices.Clone(c.Plan), expected: c.Expected}
+	m.account, m.scopes = p.actor().account, p.Scopes
 	return m
 }
 
@@ -131,14 +134,14 @@ func (v *vhost) movesRunning() (running int) {
 
 // checkMoveAccess checks that the user may execute a move, and returns the serial of its queue. An
 // undo has no queue of its own, so each of its steps is checked separately.
-func (s *State) checkMoveAccess(ses *session, m *longMove) (queue uint64, r *refusal) {
+func (s *State) checkMoveAccess(p *principal, m *longMove) (queue uint64, r *refusal) {
 	if m.way == command.WayBack {
 		if s.level >= feature.Level4 {
 			return 0, nil // Undoing one's own deletion does not need the default exchange.
 		}
-		return 0, ses.checkExchangeAccess(write, "")
+		return 0, p.checkExchangeAccess(write, "")
 	}
-	q, r := ses.validateMove(m.command())
+	q, r := p.validateMove(m.command())
 	if r != nil {
 		return 0, r
 	}
@@ -200,16 +203,17 @@ func (s *State) stepMove(c *command.StepMove) *refusal {
 	if m == nil || m.state != MoveRunning || m.steps != c.Step {
 		return refuse(PreconditionFailed, "move '%s' is not at step %d", c.Name, c.Step)
 	}
-	ses := s.sessionFor(v, m.user)
-	if reason := s.moveFailureReason(ses, m); reason != "" {
+	p := s.resolve(m.principal())
+	s.work += workScopeByte * len(m.scopes)
+	if reason := s.moveFailureReason(p, m); reason != "" {
 		s.endMove(m, MoveFailed, reason)
 		return nil
 	}
 	step := m.command()
 	step.Queue, step.Places = c.Queue, c.Places
 	moved := uint64(0)
-	if q, r := s.validateMoveStep(ses, step); r == nil {
-		moved = uint64(s.moveAll(ses, step, moveOptions{editor: s.newHeaderEditor(ses, m), task: m.task}, q))
+	if q, r := s.validateMoveStep(p, step); r == nil {
+		moved = uint64(s.moveAll(p, step, moveOptions{editor: newHeaderEditor(p, m), task: m.task}, q))
 	} else if r.code == AccessRefused && step.Count() > 0 && s.level >= feature.Level4 {
 		s.endMove(m, MoveFailed, r.text)
 		return nil
@@ -231,11 +235,11 @@ func (s *State) stepMove(c *command.StepMove) *refusal {
 // moveFailureReason returns why a move cannot continue, or "" if it can. The reason becomes part of
 // the replicated state, so the texts of the refusals that it passes on must not change within a
 // level.
-func (s *State) moveFailureReason(ses *session, m *longMove) string {
-	if !s.startedMove(ses, m) {
+func (s *State) moveFailureReason(p *principal, m *longMove) string {
+	if !s.startedMove(p, m) {
 		return "user '" + m.user + "' was deleted"
 	}
-	queue, r := s.checkMoveAccess(ses, m)
+	queue, r := s.checkMoveAccess(p, m)
 	r = cmp.Or(r, s.checkUndoSpace(m.vhost, m.way))
 	switch {
 	case r != nil:
@@ -252,10 +256,10 @@ func (s *State) validateCancelMove(ch *channel, c *command.CancelMove) (*longMov
 		return nil, refuse(NotFound, "no move '%s' in vhost '%s'", c.Name, ch.session.vhost.name)
 	}
 	if s.level >= feature.Level4 {
-		return m, s.checkMoveControl(ch.session, m)
+		return m, s.checkMoveControl(&ch.session.principal, m)
 	}
-	if m.user != ch.session.user {
-		if _, r := s.checkMoveAccess(ch.session, m); r != nil && r.code == AccessRefused {
+	if m.user != ch.session.User {
+		if _, r := s.checkMoveAccess(&ch.session.principal, m); r != nil && r.code == AccessRefused {
 			return nil, r
 		}
 	}
@@ -292,7 +296,8 @@ func (m *longMove) encode(dst []byte) []byte {
 	dst = putText(dst, m.reason)
 	dst = putUint(putUint(putUint(putUint(dst, m.expected), m.steps), m.moved), m.skipped)
 	dst = putText(dst, m.cursor)
-	return putInt(putInt(putInt(dst, m.startedMillis), m.endedMillis), m.deadlineMillis)
+	dst = putInt(putInt(putInt(dst, m.startedMillis), m.endedMillis), m.deadlineMillis)
+	return putField(dst, fieldMoveScopes, encodeScopes(m.scopes))
 }
 
 func (r *restorer) move() {
@@ -314,6 +319,7 @@ func (r *restorer) move() {
 	m.expected, m.steps, m.moved, m.skipped = r.uint(math.MaxUint64), r.uint(math.MaxUint64), r.uint(math.MaxUint64), r.uint(math.MaxUint64)
 	m.cursor = slices.Clone(r.bytes())
 	m.startedMillis, m.endedMillis, m.deadlineMillis = r.int(), r.int(), r.int()
+	m.scopes = r.scopesField(fieldMoveScopes)
 	if r.err != nil || m.vhost.moveNamed(m.name) != nil || m.state < MoveRunning || m.state > MoveFailed || (m.state == MoveRunning) != (m.deadlineMillis == 0) {
 		r.fail(errSnapshotReference)
 		return
@@ -336,6 +342,7 @@ func (s *State) moves() (all []*longMove) {
 // MoveView describes a long move.
 type MoveView struct {
 	VHost, Name, User string
+	Scopes            string     // see Principal
 	Queue             ObjectName // source queue; the zero ObjectName for an undo (WayBack)
 	Way               command.Way
 	To, Undoes        string // see command.StartMove
@@ -351,6 +358,11 @@ type MoveView struct {
 	Plan, Next                 []byte // the selection and the cursor; must not be modified
 	Task                       bool   // an SQS client started it
 	Headers                    []byte // see command.StartHeaderMove; nil if the move changes none
+}
+
+// Principal returns the principal with whose rights the move runs.
+func (m *MoveView) Principal() Principal {
+	return Principal{VHost: m.VHost, User: m.User, Scopes: m.Scopes}
 }
 
 // Moves returns the long moves of a virtual host, newest first.
@@ -395,6 +407,6 @@ func (m *longMove) view() MoveView {
 	return MoveView{
 		VHost: m.vhost.name, Name: m.name, User: m.user, Queue: queue, Way: m.way, To: m.to, Undoes: m.undoes, State: m.state, Reason: m.reason,
 		Expected: max(m.expected, 1) - 1, Counted: m.expected > 0, Moved: m.moved, Left: m.skipped, StartedMillis: m.startedMillis, EndedMillis: m.endedMillis,
-		Steps: m.steps, Plan: m.plan, Next: m.cursor, Headers: m.headers, Task: m.task,
+		Steps: m.steps, Plan: m.plan, Next: m.cursor, Headers: m.headers, Task: m.task, Scopes: m.scopes,
 	}
 }

@@ -45,8 +45,8 @@ type movedMessage struct {
 }
 
 // newMovedMessage reads a message that is about to be moved.
-func (s *State) newMovedMessage(ses *session, info *store.Info) movedMessage {
-	m := movedMessage{content: s.content(*info), source: info.Message, actor: s.actorOf(ses)}
+func (s *State) newMovedMessage(p *principal, info *store.Info) movedMessage {
+	m := movedMessage{content: s.content(*info), source: info.Message, actor: p.actor()}
 	m.id, m.flags = info.ID, flagsOf(info.ID)
 	if s.level >= feature.Level4 {
 		m.expiresMillis = info.ExpiresMillis

@@ -191,7 +191,7 @@ func TestEditsOfOnePlaceAreUndoneInReverse(t *testing.T) {
 	d.publish("a1 a2")
 	d.editInQ("first", "a1", "a1-first")
 	d.editInQ("second", "a1-first", "a1-second")
-	scope := d.state.UndoScope("/", "", DeletedQueue)
+	scope := d.state.UndoScope(inRoot(""), DeletedQueue)
 	if got := scope.Inspect(&d.messages(DeletedQueue)[0], "first").Obstacle; got != UndoCopyGone {
 		t.Errorf("the obstacle to undoing the first edit is %d, want UndoCopyGone", got)
 	}

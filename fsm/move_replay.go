@@ -34,8 +34,7 @@ func (s *State) withoutForgedHeaders(ses *session, properties []byte) []byte {
 		return properties // unreachable, because the properties were validated
 	}
 	p.Headers = p.Headers.Without(headerMoved)
-	administrator := ses.account != nil && slices.Contains(ses.account.tags, "administrator")
-	if _, died := p.Headers.Get(headerFirstDeathQueue); died && !administrator {
+	if _, died := p.Headers.Get(headerFirstDeathQueue); died && !ses.hasTag("administrator") {
 		p.Headers = p.Headers.Without(content.HeaderImported)
 	}
 	return p.Append(nil)

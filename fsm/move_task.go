@@ -24,7 +24,7 @@ func (s *State) startMoveTask(ses *session, c *command.StartMoveTask) (Effect, *
 	}
 	m := ses.newLongMove(&start)
 	m.task = true
-	if m, r = s.validateNewMove(ses, m); r != nil || m.serial != 0 {
+	if m, r = s.validateNewMove(&ses.principal, m); r != nil || m.serial != 0 {
 		return Effect{}, r
 	}
 	if slices.ContainsFunc(ses.vhost.moves, func(other *longMove) bool { return other.task && other.from == m.from && other.state == MoveRunning }) {
@@ -40,7 +40,7 @@ func (s *State) cancelMoveTask(ses *session, c *command.CancelMoveTask) (Effect,
 	if m == nil || !m.task {
 		return Effect{}, refuse(NotFound, "no move task '%s' in vhost '%s'", c.Name, ses.vhost.name)
 	}
-	if r := s.checkMoveControl(ses, m); r != nil {
+	if r := s.checkMoveControl(&ses.principal, m); r != nil {
 		return Effect{}, r
 	}
 	if m.state == MoveRunning {
@@ -67,12 +67,12 @@ func (s *State) taskTarget(c *command.MoveMessages, from *queue, m *movedMessage
 
 // MoveTasks returns the move tasks of a queue, newest first. denied is the reason why the user may
 // not see them, or "".
-func (s *State) MoveTasks(vhost, user, queue string) (tasks []MoveView, denied string) {
-	v := s.vhosts[vhost]
+func (s *State) MoveTasks(who Principal, queue string) (tasks []MoveView, denied string) {
+	v := s.vhosts[who.VHost]
 	if v == nil {
-		return nil, noVHost(vhost).text
+		return nil, noVHost(who.VHost).text
 	}
-	if r := s.detachedSession(v, user).checkQueueAccess(read, queue); r != nil {
+	if r := s.resolve(who).checkQueueAccess(read, queue); r != nil {
 		return nil, r.text
 	}
 	for _, m := range slices.Backward(v.moves) {

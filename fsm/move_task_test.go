@@ -55,7 +55,7 @@ func TestOneMoveTaskRunsForEachQueue(t *testing.T) {
 	d.expectCode(startTask("n", ""), Conflict, "already running")
 	d.expectCode(&command.CancelMoveTask{Ref: driverSession, Name: "m"}, OK, "")
 	d.expectCode(startTask("n", ""), OK, "")
-	if tasks, _ := d.state.MoveTasks("/", "", "dead"); len(tasks) != 2 || tasks[0].Expected != 1 || tasks[1].State != MoveCancelled {
+	if tasks, _ := d.state.MoveTasks(inRoot(""), "dead"); len(tasks) != 2 || tasks[0].Expected != 1 || tasks[1].State != MoveCancelled {
 		t.Errorf("the tasks are %+v", tasks)
 	}
 }

@@ -21,20 +21,6 @@ const (
 	noteAccount = "account" // the user's serial, which a later user of the same name does not have
 )
 
-// actor identifies the user who asked for a move.
-type actor struct {
-	name    string
-	account uint64 // 0 if there is no such user
-}
-
-func (s *State) actorOf(ses *session) actor {
-	a := actor{name: ses.user}
-	if u := s.users[ses.user]; u != nil {
-		a.account = u.serial
-	}
-	return a
-}
-
 // UndoScope describes which messages of one queue a user's undo applies to. It holds the
 // permissions that the user had when the scope was created, and remains usable after the call that
 // returned it.
@@ -43,23 +29,23 @@ type UndoScope struct {
 	Writable bool // the user may write to the default exchange
 	OwnOnly  bool // the user can take back their own deletions, but nothing else
 
-	session *session
-	actor   actor
+	by    *principal
+	actor actor
 }
 
 // UndoScope returns the scope of a user's undo in a queue.
-func (s *State) UndoScope(vhost, user, queue string) UndoScope {
-	v := s.vhosts[vhost]
-	if v == nil {
+func (s *State) UndoScope(who Principal, queue string) UndoScope {
+	p := s.resolve(who)
+	if p == nil {
 		return UndoScope{}
 	}
-	return s.undoScope(s.sessionFor(v, user), queue)
+	return s.undoScope(p, queue)
 }
 
-func (s *State) undoScope(ses *session, queue string) UndoScope {
+func (s *State) undoScope(p *principal, queue string) UndoScope {
 	u := UndoScope{
-		Readable: ses.checkBrowseAccess(queue) == nil, Writable: ses.checkExchangeAccess(write, "") == nil,
-		session: ses, actor: s.actorOf(ses),
+		Readable: p.checkBrowseAccess(queue) == nil, Writable: p.checkExchangeAccess(write, "") == nil,
+		by: p, actor: p.actor(),
 	}
 	u.OwnOnly = queue == DeletedQueue && s.level >= feature.Level4 && !(u.Readable && u.Writable)
 	return u
@@ -72,14 +58,14 @@ func (u *UndoScope) Owns(properties []byte) bool {
 	note, _ := moves.FirstTable()
 	value, _ := content.Find(note, noteAccount)
 	account, recorded := value.Integer()
-	return recorded && u.actor == actor{findText(note, noteUser), uint64(account)} && u.session.checkMoveSourceAccess(findText(note, "queue")) == nil
+	return recorded && u.actor == actor{findText(note, noteUser), uint64(account)} && u.by.checkMoveSourceAccess(findText(note, "queue")) == nil
 }
 
 // validateMoveStep is like validateMove, but also allows an undo of the user's own deletions.
 // moveAll checks who deleted each message.
-func (s *State) validateMoveStep(ses *session, c *command.MoveMessages) (*queue, *refusal) {
-	if c.Way == command.WayBack && s.undoScope(ses, c.Queue).OwnOnly {
-		return ses.queue(DeletedQueue)
+func (s *State) validateMoveStep(p *principal, c *command.MoveMessages) (*queue, *refusal) {
+	if c.Way == command.WayBack && s.undoScope(p, c.Queue).OwnOnly {
+		return p.queue(DeletedQueue)
 	}
-	return ses.validateMove(c)
+	return p.validateMove(c)
 }

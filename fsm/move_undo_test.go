@@ -141,12 +141,12 @@ func TestViewsEnforceTheRulesAtLevel3(t *testing.T) {
 	// Having the same patterns as the move's owner must not give eve access.
 	d.switchUser("ada", "", "")
 	d.switchUser("eve", ".*", "")
-	if a := d.state.MoveAccess("/", "eve", "back"); a.Control || a.Hidden == "" {
+	if a := d.state.MoveAccess(inRoot("eve"), "back"); a.Control || a.Hidden == "" {
 		t.Errorf("eve's access to ada's undo = %+v, want hidden and no control", a)
 	}
 	d.apply(&command.PutTopicPermission{VHost: "/", User: "eve", Exchange: "amq.topic", Write: "^other"})
 	m := d.messages("dead")[0]
-	if p := d.state.PreviewEdit("/", "eve", &command.ReplayEdited{Queue: "dead", Ordinal: m.ID.Ordinal, Properties: m.Properties}, m.Content); p.TopicRefused == "" {
+	if p := d.state.PreviewEdit(inRoot("eve"), &command.ReplayEdited{Queue: "dead", Ordinal: m.ID.Ordinal, Properties: m.Properties}, m.Content); p.TopicRefused == "" {
 		t.Errorf("PreviewEdit() with a forbidden topic = %+v, want TopicRefused set", p)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
-	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -100,11 +99,11 @@ func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan)
 // checkSendAccess checks the permission to send to a queue. Write access to the default exchange
 // allows an AMQP client to publish to every queue, so it does here too. Write access to the queue
 // allows sending to that queue alone.
-func (ses *session) checkSendAccess(name string) *refusal {
-	if p := &ses.permission.write; p.matchesAll || p.matchesCached([]byte(name)) || ses.checkPublishAccess(nil) == nil {
+func (who *principal) checkSendAccess(name string) *refusal {
+	if p := &who.permission.write; p.matchesAll || p.matchesCached([]byte(name)) || who.checkPublishAccess(nil) == nil {
 		return nil
 	}
-	return ses.accessRefused(write, queueLabel(name, ses.vhost))
+	return who.accessRefused(write, queueLabel(name, who.vhost))
 }
 
 func (s *State) validateTopicSend(ses *session, c *command.Send, plan *sendPlan) *refusal {
@@ -115,7 +114,7 @@ func (s *State) validateTopicSend(ses *session, c *command.Send, plan *sendPlan)
 	case x == nil || !x.durable:
 		return noExchange(c.Name, ses.vhost)
 	// A topic permission limits the routing keys, and a Send has none to check.
-	case x.kind == route.Topic && ses.topics[x.name] != nil:
+	case ses.limitsRoutingKeys(x):
 		return ses.accessRefused(write, "all routing keys of "+exchangeLabel(x.name, ses.vhost))
 	}
 	s.work += workObject * len(x.outbound)

@@ -123,17 +123,17 @@ func (q *queue) bytes() int64 {
 }
 
 // queue looks up a queue and checks that it is not exclusive to another session.
-func (ses *session) queue(name string) (*queue, *refusal) {
+func (p *principal) queue(name string) (*queue, *refusal) {
 	name = withoutLineBreaks(name)
-	q := ses.vhost.queues[name]
+	q := p.vhost.queues[name]
 	if q == nil {
-		return nil, noQueue(name, ses.vhost)
+		return nil, noQueue(name, p.vhost)
 	}
-	return q, ses.checkOwner(q)
+	return q, p.checkOwner(q)
 }
 
-func (ses *session) checkOwner(q *queue) *refusal {
-	if q.owner == nil || q.owner == ses {
+func (p *principal) checkOwner(q *queue) *refusal {
+	if q.owner == nil || &q.owner.principal == p {
 		return nil
 	}
 	return refuse(ResourceLocked, "cannot obtain exclusive access to locked %s. It could be originally declared on another connection or the exclusive "+

@@ -137,7 +137,7 @@ func (s *State) purgeDurable(ses *session, c *command.Purge) (Effect, *refusal) 
 // purge removes the messages of a queue that no channel has, and returns their number.
 func (s *State) purge(ses *session, q *queue) (count int) {
 	count = q.ready() + q.delayed() + q.leased() + q.deferredCount()
-	s.recordBulk(q, count, dropPurged, ses)
+	s.recordBulk(q, count, dropPurged, &ses.principal)
 	s.forgetCrowdedKeys(q)
 	s.forgetIDs(q)
 	if q.leased() > 0 { // their slots are free at once, even if the budget is spent

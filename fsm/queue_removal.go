@@ -69,12 +69,12 @@ func (x removalReason) readsContent() bool {
 // departure says how a message leaves. All but the reason is for the job's record.
 type departure struct {
 	reason      removalReason
-	attempt     *attempt // the delivery that ends with it, for an ack
-	deathReason string   // as in x-death, if it is forwarded as a dead letter
-	to          newPlace // where it is forwarded
-	by          *session // the operator who moves, edits or deletes it
-	edited      bool     // an edited copy replaces it
-	damaged     bool     // its content is corrupt, and must not be read
+	attempt     *attempt   // the delivery that ends with it, for an ack
+	deathReason string     // as in x-death, if it is forwarded as a dead letter
+	to          newPlace   // where it is forwarded
+	by          *principal // the operator who moves, edits or deletes it
+	edited      bool       // an edited copy replaces it
+	damaged     bool       // its content is corrupt, and must not be read
 }
 
 // remove permanently removes a message from its generation, the list that holds it.

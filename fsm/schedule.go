@@ -94,10 +94,29 @@ func scheduleLabel(name, vhost string) string {
 	return "schedule '" + name + "' in vhost '" + vhost + "'"
 }
 
-func (s *State) putSchedule(c *command.PutSchedule) *refusal {
+// changeSchedule applies one of the commands on a schedule for an actor with scopes.
+func (s *State) changeSchedule(c *command.ChangeSchedule) *refusal {
+	s.work += workScopeByte * len(c.Scopes)
+	who := Principal{VHost: c.VHost, User: c.Actor, Scopes: c.Scopes}
+	switch c.Change {
+	case command.KindPutSchedule:
+		return s.putScheduleAs(&c.PutSchedule, c.Scopes)
+	case command.KindDeleteSchedule:
+		return s.deleteScheduleAs(who, c.Name)
+	case command.KindPauseSchedule:
+		return s.pauseScheduleAs(who, c.Name, !c.Resume)
+	case command.KindRunSchedule:
+		return s.runScheduleAs(who, c.Name)
+	}
+	return refuse(NotImplemented, "command kind %d does not change a schedule", uint8(c.Change))
+}
+
+func (s *State) putSchedule(c *command.PutSchedule) *refusal { return s.putScheduleAs(c, "") }
+
+func (s *State) putScheduleAs(c *command.PutSchedule, scopes string) *refusal {
 	from, to := s.schedules.span(c.VHost)
 	s.work += workScheduleChange + to - from
-	if r := s.validatePutSchedule(c); r != nil {
+	if r := s.validatePutSchedule(c, scopes); r != nil {
 		return r
 	}
 	sc := s.schedules.named(c.VHost, c.Name)
@@ -111,7 +130,7 @@ func (s *State) putSchedule(c *command.PutSchedule) *refusal {
 		s.restartSchedule(sc)
 	}
 	s.schedules.sizeBytes += scheduleBytes(&c.ScheduleDefinition) - scheduleBytes(&sc.definition)
-	sc.owner, sc.definition = s.actorOf(s.sessionFor(sc.vhost, c.Owner)), c.ScheduleDefinition
+	sc.owner, sc.definition = s.storedUser(sc.vhost, c.Owner).actor(), c.ScheduleDefinition
 	sc.definition.Properties, sc.definition.Body = slices.Clone(c.Properties), append([]byte(nil), c.Body...)
 	s.markDirty(sc)
 	s.charge(scheduleBytes(&sc.definition) / contentBytesPerUnit)
@@ -122,23 +141,30 @@ func (s *State) putSchedule(c *command.PutSchedule) *refusal {
 }
 
 // validatePutSchedule changes nothing, not even a cache, so that views can call it.
-func (s *State) validatePutSchedule(c *command.PutSchedule) *refusal {
+func (s *State) validatePutSchedule(c *command.PutSchedule, scopes string) *refusal {
+	by := s.resolve(Principal{VHost: c.VHost, User: c.Actor, Scopes: scopes})
 	v, old := s.vhosts[c.VHost], s.schedules.named(c.VHost, c.Name)
 	switch {
 	case v == nil:
 		return noVHost(c.VHost)
 	case c.Name == "":
 		return refuse(PreconditionFailed, "the schedule name must not be empty")
-	case (c.Owner != c.Actor || c.Imported) && !s.isAdministrator(c.Actor):
+	case by.hasScopes() && !s.isAdministrator(by):
+		return refuse(AccessRefused, "a schedule outlives a token, so it must belong to a stored user; "+
+			"only an administrator can save a schedule for another user")
+	case by.hasScopes() && c.Owner == c.Actor && by.account == nil:
+		return refuse(PreconditionFailed, "a schedule outlives a token, so it must belong to a stored user; "+
+			"name one as the schedule's user")
+	case (c.Owner != c.Actor || c.Imported) && !s.isAdministrator(by):
 		return refuse(AccessRefused, "only an administrator can save a schedule for another user")
-	case old != nil && !s.mayChangeSchedule(old, c.Actor):
+	case old != nil && !s.mayChangeSchedule(old, by):
 		return old.changeRefused()
 	}
 	if r := checkScheduleDefinition(&c.ScheduleDefinition); r != nil {
 		return r
 	}
 	if !c.Imported {
-		if r := s.checkScheduleCanRun(v, c.Owner, &c.ScheduleDefinition); r != nil {
+		if r := s.checkScheduleCanRun(s.storedUser(v, c.Owner), &c.ScheduleDefinition); r != nil {
 			return r
 		}
 	}
@@ -207,9 +233,13 @@ func (s *State) restartSchedule(sc *schedule) {
 }
 
 func (s *State) pauseSchedule(c *command.PauseSchedule) *refusal {
-	sc, r := s.scheduleToChange(c.VHost, c.Name, c.Actor)
+	return s.pauseScheduleAs(Principal{VHost: c.VHost, User: c.Actor}, c.Name, !c.Resume)
+}
+
+func (s *State) pauseScheduleAs(who Principal, name string, paused bool) *refusal {
+	sc, r := s.scheduleToChange(who, name)
 	if r == nil {
-		s.setSchedulePaused(sc, !c.Resume)
+		s.setSchedulePaused(sc, paused)
 	}
 	return r
 }
@@ -222,10 +252,14 @@ func (s *State) setSchedulePaused(sc *schedule, paused bool) {
 }
 
 func (s *State) deleteSchedule(c *command.DeleteSchedule) *refusal {
-	_, r := s.scheduleToChange(c.VHost, c.Name, c.Actor)
+	return s.deleteScheduleAs(Principal{VHost: c.VHost, User: c.Actor}, c.Name)
+}
+
+func (s *State) deleteScheduleAs(who Principal, name string) *refusal {
+	_, r := s.scheduleToChange(who, name)
 	if r == nil {
 		s.work += workScheduleChange
-		i, _ := s.schedules.search(c.VHost, c.Name)
+		i, _ := s.schedules.search(who.VHost, name)
 		s.dropSchedules(i, i+1)
 	}
 	return r

@@ -89,7 +89,11 @@ func (p *scheduleProgress) accepts(c *command.FireSchedule, nowMillis int64, lev
 
 // runSchedule executes an extra run, even of a paused schedule. The regular runs stay as they are.
 func (s *State) runSchedule(c *command.RunSchedule) *refusal {
-	sc, r := s.scheduleToChange(c.VHost, c.Name, c.Actor)
+	return s.runScheduleAs(Principal{VHost: c.VHost, User: c.Actor}, c.Name)
+}
+
+func (s *State) runScheduleAs(who Principal, name string) *refusal {
+	sc, r := s.scheduleToChange(who, name)
 	if r == nil {
 		s.executeRun(sc, ScheduleRun{DueMillis: s.nowMillis, Manual: true})
 	}
@@ -127,7 +131,7 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 	if outcome.Failed() {
 		return outcome, reason
 	}
-	ch, c := &channel{session: s.detachedSession(sc.vhost, sc.owner.name)}, sc.publishCommand(run)
+	ch, c := &channel{session: &session{principal: *s.storedUser(sc.vhost, sc.owner.name)}}, sc.publishCommand(run)
 	// The statistics and the trace attribute the message to the node that proposed the run.
 	ch.session.origin, ch.session.name = s.origins[s.current.batch.Origin.Node], "schedule "+sc.name
 	plan, r := s.validatePublish(ch, c)
@@ -145,10 +149,11 @@ func (s *State) publishRun(sc *schedule, run ScheduleRun) (outcome RunOutcome, r
 
 // checkRun returns a failure if the owner of a schedule cannot publish to its exchange.
 func (s *State) checkRun(sc *schedule) (outcome RunOutcome, reason string) {
-	if !s.ownsSchedule(sc, sc.owner.name) {
+	owner := s.storedUser(sc.vhost, sc.owner.name)
+	if !s.ownsSchedule(sc, owner) {
 		return RunUserDeleted, "user '" + sc.owner.name + "' was deleted; set another user as the schedule's owner"
 	}
-	switch r := s.checkScheduleCanRun(sc.vhost, sc.owner.name, &sc.definition); {
+	switch r := s.checkScheduleCanRun(owner, &sc.definition); {
 	case r == nil:
 		return RunNone, ""
 	case r.code == NotFound:

@@ -200,7 +200,7 @@ func TestScheduleAccess(t *testing.T) {
 	d.addUser("writer", ".*", "")
 	d.expect(annsSchedule(), OK)
 	for user, want := range map[string][2]bool{"ann": {true, true}, "root": {true, true}, "reader": {true, false}, "writer": {}, "nobody": {}} {
-		if mayRead, mayChange := d.state.ScheduleAccess("/", "s", user); [2]bool{mayRead, mayChange} != want {
+		if mayRead, mayChange := d.state.ScheduleAccess(inRoot(user), "s"); [2]bool{mayRead, mayChange} != want {
 			t.Errorf("%s may read and change = %v, %v, want %v", user, mayRead, mayChange, want)
 		}
 	}

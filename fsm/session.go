@@ -11,15 +11,14 @@ import (
 // connected to.
 type session struct {
 	digestState
+	principal
+	deadline // the principal's UntilMillis
+
 	serial       uint64
 	origin       *origin
 	conn         uint32
-	vhost        *vhost
-	user, name   string
-	account      *user                       // nil if there is no such user (derived)
-	permission   *permission                 // the user's permission in the virtual host (derived)
-	topics       map[string]*topicPermission // the user's topic permissions, by exchange (derived)
-	details      []byte                      // encoded table, for views
+	name         string
+	details      []byte // encoded table, for views
 	cancelNotify bool
 	shared       bool // see command.OpenSharedSession
 	// channels holds the latest incarnation of each channel number. A failed channel stays here
@@ -38,18 +37,30 @@ func (ses *session) connections() int {
 	return 1
 }
 
-func (s *State) openSession(o *origin, c *command.OpenSession) { s.open(o, c, command.KindOpenSession) }
-
-func (s *State) openSharedSession(o *origin, c *command.OpenSharedSession) {
-	s.open(o, &command.OpenSession{Ref: c.Ref, VHost: c.VHost, User: c.User}, command.KindOpenSharedSession)
+func (s *State) openSession(o *origin, c *command.OpenSession) {
+	s.open(o, &command.OpenTokenSession{OpenSession: *c}, command.KindOpenSession)
 }
 
-// open opens a session for a command of either kind.
-func (s *State) open(o *origin, c *command.OpenSession, kind command.Kind) {
+func (s *State) openSharedSession(o *origin, c *command.OpenSharedSession) {
+	plain := command.OpenSession{Ref: c.Ref, VHost: c.VHost, User: c.User}
+	s.open(o, &command.OpenTokenSession{OpenSession: plain, Shared: true}, command.KindOpenSharedSession)
+}
+
+func (s *State) openTokenSession(o *origin, c *command.OpenTokenSession) {
+	s.work += workScopeByte * len(c.Scopes)
+	s.open(o, c, command.KindOpenTokenSession)
+}
+
+// open opens a session for any of the three kinds of command. sent is the kind that was in the log.
+func (s *State) open(o *origin, c *command.OpenTokenSession, sent command.Kind) {
+	kind := command.KindOpenSession
+	if c.Shared {
+		kind = command.KindOpenSharedSession
+	}
 	if c.Ref.Conn == 0 || o.sessions[c.Ref.Conn] != nil {
 		return // connection numbers are never reused, so this is a bug in the origin
 	}
-	v, r := s.checkOpenSession(c, kind)
+	p, r := s.checkOpenSession(c, sent)
 	if r != nil {
 		if s.localOrigin == o {
 			s.emitNode(Effect{Kind: SessionFailed, Ref: sessionRef(c.Ref.Conn), Command: kind, Code: r.code, Text: r.text})
@@ -57,19 +68,21 @@ func (s *State) open(o *origin, c *command.OpenSession, kind command.Kind) {
 		return
 	}
 	ses := &session{
-		serial: s.nextSerial(), origin: o, conn: c.Ref.Conn, vhost: v, user: c.User, name: c.Name, details: c.Details,
-		cancelNotify: c.CancelNotify, shared: kind == command.KindOpenSharedSession, channels: make(map[uint16]*channel),
+		serial: s.nextSerial(), origin: o, conn: c.Ref.Conn, name: c.Name, details: c.Details,
+		cancelNotify: c.CancelNotify, shared: c.Shared, channels: make(map[uint16]*channel),
 	}
 	o.sessions[ses.conn] = ses
-	v.sessions += ses.connections()
+	ses.Principal, ses.vhost = p.Principal, p.vhost
+	ses.vhost.sessions += ses.connections()
 	s.attachUser(ses)
+	s.setExpiry(ses, c.UntilMillis)
 	o.churn.ConnectionsCreated += uint64(ses.connections())
 	s.markDirty(ses)
 	s.emit(ses, Effect{Kind: Replied, Ref: ses.ref(), Command: kind})
 }
 
 // checkOpenSession checks whether a user may connect to a virtual host.
-func (s *State) checkOpenSession(c *command.OpenSession, kind command.Kind) (*vhost, *refusal) {
+func (s *State) checkOpenSession(c *command.OpenTokenSession, kind command.Kind) (*principal, *refusal) {
 	if r := s.checkCommandLevel(kind); r != nil {
 		return nil, r
 	}
@@ -77,16 +90,21 @@ func (s *State) checkOpenSession(c *command.OpenSession, kind command.Kind) (*vh
 	switch {
 	case v == nil:
 		return nil, refuse(NotAllowed, "vhost %s not found", c.VHost)
-	case kind == command.KindOpenSharedSession: // connection limits do not apply
+	case c.Shared: // connection limits do not apply
 	case limitReached(v.connectionsMax, v.sessions):
 		return nil, refuse(NotAllowed, "access to vhost '%s' refused for user '%s': connection limit (%d) is reached", v.name, c.User, v.connectionsMax)
 	case u != nil && limitReached(u.connectionsMax, u.sessions):
 		return nil, refuse(NotAllowed, "Connection refused for user '%s': user connection limit (%d) is reached", u.name, u.connectionsMax)
 	}
-	if rights, _ := s.permissionsIn(u, v); rights == &s.denyAll {
-		return nil, refuse(NotAllowed, "access to vhost '%s' refused for user '%s'", v.name, c.User)
+	p := s.resolve(Principal{VHost: c.VHost, User: c.User, Scopes: c.Scopes})
+	return p, s.checkMayEnter(p)
+}
+
+func (s *State) checkMayEnter(p *principal) *refusal {
+	if s.mayEnter(p) {
+		return nil
 	}
-	return v, nil
+	return refuse(NotAllowed, "access to vhost '%s' refused for user '%s'", p.VHost, p.User)
 }
 
 // closeSession ends a session whose connection has closed. It replies even if the session no longer
@@ -120,6 +138,7 @@ func (s *State) endSessions(sessions []*session, settleAs settleKind) {
 		delete(ses.origin.sessions, ses.conn)
 		ses.vhost.sessions -= ses.connections()
 		ses.detachUser()
+		s.disarm(ses)
 		ses.origin.churn.ConnectionsClosed += uint64(ses.connections())
 		s.markRemoved(ses)
 		for _, number := range slices.Sorted(maps.Keys(ses.channels)) {

@@ -377,14 +377,14 @@ func (ses *session) encode(dst []byte) []byte {
 	dst = putText(dst, ses.origin.node)
 	dst = putUint(dst, uint64(ses.conn))
 	dst = putText(dst, ses.vhost.name)
-	dst = putText(dst, ses.user)
+	dst = putText(dst, ses.User)
 	dst = putText(dst, ses.name)
 	dst = putText(dst, ses.details)
 	dst = append(dst, bits(ses.cancelNotify, ses.isolation != isolation{}, ses.shared))
 	if o := ses.isolation; o != (isolation{}) {
 		dst = putInt(putUint(dst, o.delivery), o.untilMillis)
 	}
-	return dst
+	return ses.encodeToken(dst)
 }
 
 func (ch *channel) encode(dst []byte) []byte {

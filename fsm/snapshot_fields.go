@@ -57,6 +57,10 @@ const (
 	fieldExchangeDeadline fieldTag = 1
 
 	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
+
+	fieldSessionScopes fieldTag = 1
+	fieldSessionUntil  fieldTag = 2
+	fieldMoveScopes    fieldTag = 1
 )
 
 var errSnapshotField = errors.New("an object has an unknown or malformed field")

@@ -435,12 +435,15 @@ func (r *restorer) vhostNamed() *vhost {
 
 func (r *restorer) session() {
 	r.kind(objectSession)
-	ses := &session{serial: r.serial(), origin: r.s.origins[r.text()], conn: uint32(r.uint(math.MaxUint32)), vhost: r.vhostNamed()}
-	ses.user, ses.name, ses.details = r.text(), r.text(), r.table()
+	ses := &session{serial: r.serial(), origin: r.s.origins[r.text()], conn: uint32(r.uint(math.MaxUint32))}
+	ses.vhost = r.vhostNamed()
+	ses.User, ses.name, ses.details = r.text(), r.text(), r.table()
 	flag := r.flags()
 	if ses.cancelNotify, ses.shared = flag(0), flag(2); flag(1) {
 		ses.isolation = isolation{delivery: r.uint(r.s.lastDelivery), untilMillis: r.int()}
 	}
+	ses.Scopes = r.scopesField(fieldSessionScopes)
+	untilMillis := int64(r.uintField(fieldSessionUntil))
 	ses.channels = make(map[uint16]*channel)
 	if r.err != nil || ses.origin == nil {
 		r.fail(errSnapshotReference)
@@ -448,7 +451,9 @@ func (r *restorer) session() {
 	}
 	ses.origin.sessions[ses.conn] = ses
 	ses.vhost.sessions += ses.connections()
+	ses.VHost = ses.vhost.name
 	r.s.attachUser(ses)
+	r.s.setExpiry(ses, untilMillis)
 	r.sessions[ses.serial] = ses
 	r.s.markDirty(ses)
 }

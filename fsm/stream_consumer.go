@@ -204,8 +204,8 @@ func (s *State) resetOffset(ch *channel, c *command.ResetOffset, q *queue) {
 }
 
 // accessStream looks up a stream and checks that the session may read it.
-func (ses *session) accessStream(name string) (*queue, *refusal) {
-	q, r := ses.accessQueueOrStream(read, name)
+func (p *principal) accessStream(name string) (*queue, *refusal) {
+	q, r := p.accessQueueOrStream(read, name)
 	if r == nil && q.stream == nil {
 		return nil, refuse(PreconditionFailed, "%s is not a stream", queueLabel(q.name, q.vhost))
 	}

@@ -96,7 +96,7 @@ func (s *State) Sessions() []SessionView {
 				continue
 			}
 			views = append(views, SessionView{
-				Origin: o.name(), Conn: ses.conn, VHost: ses.vhost.name, User: ses.user, Name: ses.name,
+				Origin: o.name(), Conn: ses.conn, VHost: ses.vhost.name, User: ses.User, Name: ses.name,
 				Details: slices.Clone(ses.details), Channels: len(ses.channels),
 			})
 		}

@@ -89,28 +89,20 @@ func (s *State) Permissions() []PermissionView {
 
 // WriteRefused returns the error text that a user would get for publishing to an exchange, or "" if
 // the user may publish. The exchange need not exist.
-func (s *State) WriteRefused(vhost, user, exchange string) string {
-	return s.refusalText(vhost, user, func(ses *session) *refusal { return ses.checkExchangeAccess(write, exchange) })
+func (s *State) WriteRefused(who Principal, exchange string) string {
+	return s.refusalText(who, func(p *principal) *refusal { return p.checkExchangeAccess(write, exchange) })
 }
 
-// refusalText runs a permission check for a user and returns its error text, or "".
-func (s *State) refusalText(vhost, user string, ask func(*session) *refusal) string {
-	v := s.vhosts[vhost]
-	if v == nil {
+// refusalText runs a permission check and returns its error text, or "".
+func (s *State) refusalText(who Principal, ask func(*principal) *refusal) string {
+	p := s.resolve(who)
+	if p == nil {
 		return "" // the user's session is about to end anyway
 	}
-	if r := ask(s.sessionFor(v, user)); r != nil {
+	if r := ask(p); r != nil {
 		return r.text
 	}
 	return ""
-}
-
-// sessionFor returns a temporary session for checking a user's permissions. It is not part of the
-// state.
-func (s *State) sessionFor(v *vhost, user string) *session {
-	ses := &session{user: user, vhost: v}
-	ses.permission, _ = s.permissionsIn(s.users[user], v)
-	return ses
 }
 
 // TopicPermissions returns all topic permissions, sorted by virtual host, user and exchange.

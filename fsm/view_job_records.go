@@ -70,20 +70,20 @@ type JobSource struct {
 
 // JobSource describes the target with the given serial for a user. It returns false unless that is
 // a queue or a delayed exchange of the virtual host.
-func (s *State) JobSource(vhost, user string, serial uint64) (JobSource, bool) {
+func (s *State) JobSource(who Principal, serial uint64) (JobSource, bool) {
 	t := s.targets[route.Dest(serial)]
 	q := t.queue
 	if t.exchange != nil && t.exchange.delayed != nil {
 		q = t.exchange.asSource()
 	}
-	if q == nil || q.stream != nil || q.vhost.name != vhost {
+	if q == nil || q.stream != nil || q.vhost.name != who.VHost {
 		return JobSource{}, false
 	}
 	holdsJobs := t.queue != nil && q.owner == nil && !q.autoDelete && !q.isSystem()
 	return JobSource{
-		ObjectName: ObjectName{VHost: vhost, Name: q.name, Serial: serial},
+		ObjectName: ObjectName{VHost: who.VHost, Name: q.name, Serial: serial},
 		Jobs:       q.ready() + q.delayed() + q.unacked(),
-		Readable:   s.sessionFor(q.vhost, user).checkBrowseAccess(q.name) == nil,
+		Readable:   s.resolve(who).checkBrowseAccess(q.name) == nil,
 		Unrecorded: holdsJobs && q.keeping().forMillis == 0,
 	}, true
 }
@@ -131,5 +131,5 @@ func (m *MessageView) Worker() (user, name string) {
 		return "", ""
 	}
 	ses := o.sessions[m.Session.Conn]
-	return ses.user, ses.workerName()
+	return ses.User, ses.workerName()
 }

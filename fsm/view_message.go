@@ -225,6 +225,6 @@ func (s *State) findSource(name ObjectName) *queue {
 
 // ReadRefused returns the error text that a user would get for reading from a queue, or "" if the
 // user may read it.
-func (s *State) ReadRefused(vhost, user, queue string) string {
-	return s.refusalText(vhost, user, func(ses *session) *refusal { return ses.checkBrowseAccess(queue) })
+func (s *State) ReadRefused(who Principal, queue string) string {
+	return s.refusalText(who, func(p *principal) *refusal { return p.checkBrowseAccess(queue) })
 }

@@ -24,14 +24,12 @@ type ReceiveView struct {
 // ReceiveView predicts the result of a user's Receive with the given AttemptID, which may be empty.
 // Its time does not grow with the length of the queue. The result changes only when an entry is
 // applied, because every wait that ends by itself has a deadline (see NextDeadline).
-func (s *State) ReceiveView(vhost, user, queue, attemptID string) ReceiveView {
-	v := s.vhosts[vhost]
-	if v == nil {
-		return ReceiveView{Code: NotFound, Text: "no vhost '" + vhost + "'"}
+func (s *State) ReceiveView(who Principal, queue, attemptID string) ReceiveView {
+	p := s.resolve(who)
+	if p == nil {
+		return ReceiveView{Code: NotFound, Text: "no vhost '" + who.VHost + "'"}
 	}
-	ses := session{vhost: v, user: user}
-	ses.permission, _ = s.permissionsIn(s.users[user], v)
-	q, r := ses.accessQueue(read, queue)
+	q, r := p.accessQueue(read, queue)
 	if r != nil {
 		return ReceiveView{Code: r.code, Text: r.text}
 	}

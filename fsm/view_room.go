@@ -25,7 +25,7 @@ type room struct {
 func (s *State) Rooms(vhost string, headers []byte) *Rooms {
 	r := &Rooms{queues: map[string]*room{}}
 	if changes, ok := decodeHeaderChanges(headers); ok {
-		r.editor = &headerEditor{changes: changes, session: &session{}}
+		r.editor = &headerEditor{changes: changes, by: &principal{}}
 	}
 	if v := s.vhosts[vhost]; v != nil {
 		//fsm:unordered the result is a map

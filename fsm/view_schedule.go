@@ -60,18 +60,19 @@ func (s *State) DueSchedules(nowMillis int64) (views []ScheduleView) {
 
 // ScheduleAccess reports whether a user may see the payload and the properties of a schedule, and
 // whether the user may change and run it.
-func (s *State) ScheduleAccess(vhost, name, user string) (mayRead, mayChange bool) {
-	sc := s.schedules.named(vhost, name)
+func (s *State) ScheduleAccess(who Principal, name string) (mayRead, mayChange bool) {
+	sc := s.schedules.named(who.VHost, name)
 	if sc == nil {
 		return false, false
 	}
-	return s.mayReadSchedule(sc, user), s.mayChangeSchedule(sc, user)
+	p := s.resolve(who)
+	return s.mayReadSchedule(sc, p), s.mayChangeSchedule(sc, p)
 }
 
 // PutScheduleRefused returns the error that a command would get now. The code is OK if there is
-// none.
-func (s *State) PutScheduleRefused(c *command.PutSchedule) (code Code, text string) {
-	if r := s.validatePutSchedule(c); r != nil {
+// none. scopes are those of the command's Actor.
+func (s *State) PutScheduleRefused(c *command.PutSchedule, scopes string) (code Code, text string) {
+	if r := s.validatePutSchedule(c, scopes); r != nil {
 		return r.code, r.text
 	}
 	return OK, ""

@@ -4,30 +4,30 @@ import "slices"
 
 // SNSTopic returns the attributes of an SNS topic. denied is the reason why the user may not know
 // about it, or "". Any permission for its exchange is enough.
-func (s *State) SNSTopic(vhost, user, name string) (topic AttributesView, exists bool, denied string) {
-	v := s.vhosts[vhost]
+func (s *State) SNSTopic(who Principal, name string) (topic AttributesView, exists bool, denied string) {
+	v := s.vhosts[who.VHost]
 	if v == nil {
-		return topic, false, noVHost(vhost).text
+		return topic, false, noVHost(who.VHost).text
 	}
-	if r := s.detachedSession(v, user).checkAnyExchangeAccess(name); r != nil {
+	if r := s.resolve(who).checkAnyExchangeAccess(name); r != nil {
 		return topic, false, r.text
 	}
 	if v.exchanges[name].isSNSTopic() {
-		topic, exists = s.ExchangeAttributes(vhost, name)
+		topic, exists = s.ExchangeAttributes(who.VHost, name)
 	}
 	return topic, exists, ""
 }
 
 // SNSTopics returns the sorted names of the SNS topics that a user may know about.
-func (s *State) SNSTopics(vhost, user string) (names []string) {
-	v := s.vhosts[vhost]
+func (s *State) SNSTopics(who Principal) (names []string) {
+	v := s.vhosts[who.VHost]
 	if v == nil {
 		return nil
 	}
-	ses := s.detachedSession(v, user)
+	p := s.resolve(who)
 	//fsm:unordered sorted below
 	for _, x := range v.exchanges {
-		if x.isSNSTopic() && ses.checkAnyExchangeAccess(x.name) == nil {
+		if x.isSNSTopic() && p.checkAnyExchangeAccess(x.name) == nil {
 			names = append(names, x.name)
 		}
 	}
@@ -35,11 +35,11 @@ func (s *State) SNSTopics(vhost, user string) (names []string) {
 	return names
 }
 
-func (ses *session) checkAnyExchangeAccess(name string) *refusal {
-	if ses.permission.write.matches(name) || ses.permission.configure.matches(name) {
+func (p *principal) checkAnyExchangeAccess(name string) *refusal {
+	if p.permission.write.matches(name) || p.permission.configure.matches(name) {
 		return nil
 	}
-	return ses.checkExchangeAccess(read, name)
+	return p.checkExchangeAccess(read, name)
 }
 
 // SubscriptionView describes a binding of an SNS topic.

@@ -80,7 +80,7 @@ func (u *UndoScope) inspectMoved(m *MessageView, note content.Table) UndoStatus 
 
 // copyInfo finds the copy that the named edit has made, if the user may read its queue.
 func (u *UndoScope) copyInfo(m *MessageView, at copyLocation, name string) (info store.Info, ok bool) {
-	q, r := u.session.accessQueue(read, at.queue)
+	q, r := u.by.accessQueue(read, at.queue)
 	if r != nil {
 		return info, false
 	}

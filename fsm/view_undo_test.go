@@ -36,7 +36,7 @@ func TestUndoStatus(t *testing.T) {
 			d.apply(c.work...)
 			var got []UndoStatus
 			for _, queue := range queues {
-				scope := d.state.UndoScope("/", "ada", queue)
+				scope := d.state.UndoScope(inRoot("ada"), queue)
 				for _, m := range d.messages(queue) {
 					got = append(got, scope.Inspect(&m, "m"))
 				}

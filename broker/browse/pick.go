@@ -24,7 +24,7 @@ type Source interface {
 // log.
 type Picker struct {
 	Source
-	VHost, User string
+	fsm.Principal
 	// Queue is the source queue. The zero value selects all queues that the user may read, and the
 	// messages that the user has deleted.
 	Queue fsm.ObjectName
@@ -108,7 +108,7 @@ func (p *Picker) scopeIn(queue fsm.ObjectName) (scope fsm.UndoScope) {
 	if p.Queue.Name != "" {
 		return fsm.UndoScope{Readable: true}
 	}
-	p.View(func(s *fsm.State) { scope = s.UndoScope(p.VHost, p.User, queue.Name) })
+	p.View(func(s *fsm.State) { scope = s.UndoScope(p.Principal, queue.Name) })
 	return scope
 }
 

@@ -98,7 +98,7 @@ func (p *Picker) correctTally(found *Picked, moved int) {
 	tally, queue := &found.Next.Undo, fsm.ObjectName{VHost: p.VHost, Name: found.Queue}
 	taken, i := tally.Taken-found.Count+moved, 0
 	p.View(func(s *fsm.State) {
-		scope := s.UndoScope(p.VHost, p.User, found.Queue)
+		scope := s.UndoScope(p.Principal, found.Queue)
 		(&command.MoveMessages{Places: found.Places}).EachPlace(func(at command.Place) {
 			if m, remains := s.MessageAt(queue, store.ID{Index: at.Index, Ordinal: at.Ordinal}, store.Entry(at.Near)); remains {
 				tally.take(found.failed[i], -1)

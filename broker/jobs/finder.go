@@ -31,8 +31,8 @@ type Finder struct {
 // NewFinder returns a Finder with an empty index. It starts nothing.
 func NewFinder(node Node) *Finder { return &Finder{node: node, index: newIndex()} }
 
-// Scope limits a search to the queues of a virtual host that a user may read.
-type Scope struct{ VHost, User string }
+// Scope limits a search to the queues of a virtual host that a principal may read.
+type Scope = fsm.Principal
 
 // Result is what a search has found.
 type Result struct {
@@ -236,7 +236,7 @@ func (s *search) mayRead(queue []byte) bool {
 	allowed, known := s.readable[string(queue)]
 	if !known {
 		s.node.View(func(state *fsm.State) {
-			allowed = state.VHostSerial(s.VHost) != 0 && state.ReadRefused(s.VHost, s.User, string(queue)) == ""
+			allowed = state.VHostSerial(s.VHost) != 0 && state.ReadRefused(s.Scope, string(queue)) == ""
 		})
 		s.readable[string(queue)] = allowed
 	}

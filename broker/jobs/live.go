@@ -55,7 +55,7 @@ func (s *search) sources() (sources []fsm.JobSource) {
 	for chunk := range slices.Chunk(serials, sourcesPerLock) {
 		s.node.View(func(state *fsm.State) {
 			for _, serial := range chunk {
-				source, ok := state.JobSource(s.VHost, s.User, serial)
+				source, ok := state.JobSource(s.Scope, serial)
 				if ok && s.needsWalk(&source) {
 					sources = append(sources, source)
 				}

@@ -29,6 +29,8 @@ type devFlags struct {
 	dataDir, logFormat                       string
 	amqpPort, httpPort, peerPort, gossipPort int
 	sqsPort                                  int // 0 for no SQS listeners
+	oauth                                    node.OAuthConfig
+	oauthArgs                                []string // the --oauth flags that were given, for each node
 }
 
 // devHelp is the description in "triagemq dev --help".
@@ -97,6 +99,8 @@ func (f *devFlags) flagSet() *flag.FlagSet {
 	fs.IntVar(&f.peerPort, "peer-port", 7672, "peer `port` of n1")
 	fs.IntVar(&f.gossipPort, "gossip-port", 7946, "gossip `port` of n1")
 	fs.StringVar(&f.logFormat, "log-format", "", "`format` of the nodes' log files: text or json (default text)")
+	f.oauth = node.DefaultOAuth()
+	f.oauth.Register(fs)
 	return fs
 }
 
@@ -110,7 +114,12 @@ func parseDev(args []string) (devFlags, error) {
 		return f, fmt.Errorf("unexpected argument %q", fs.Arg(0))
 	}
 	given := map[string]bool{}
-	fs.Visit(func(g *flag.Flag) { given[g.Name] = true })
+	fs.Visit(func(g *flag.Flag) {
+		given[g.Name] = true
+		if strings.HasPrefix(g.Name, "oauth-") {
+			f.oauthArgs = append(f.oauthArgs, "--"+g.Name+"="+g.Value.String())
+		}
+	})
 	if given["data-dir"] && f.dataDir == "" {
 		return f, errors.New("--data-dir is empty; omit it to use a temporary directory")
 	}
@@ -127,7 +136,7 @@ func parseDev(args []string) (devFlags, error) {
 			return f, fmt.Errorf("--%s %d: must be between 1 and %d", r.flag, r.base, 65536-f.nodes)
 		}
 	}
-	return f, errors.Join(f.checkOverlap(), flags.Folder("data-dir", f.dataDir))
+	return f, errors.Join(f.checkOverlap(), f.oauth.Validate(), flags.Folder("data-dir", f.dataDir))
 }
 
 // newDevCluster assigns names, ports and directories to the nodes. The remove function deletes the
@@ -171,6 +180,7 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 		if f.logFormat != "" {
 			n.Args = append(n.Args, "--log-format", f.logFormat)
 		}
+		n.Args = append(n.Args, f.oauthArgs...)
 		plan.Nodes = append(plan.Nodes, n)
 	}
 	return plan, remove, nil

@@ -126,7 +126,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		v.Set(reflect.ValueOf(rapid.SliceOfN(rapid.StringN(0, 8, 255), 0, 3).Draw(t, name)))
 	case int64:
 		v.SetInt(rapid.Int64().Draw(t, name))
-	case uint8, uint16, uint32, uint64, Way:
+	case uint8, uint16, uint32, uint64, Way, Kind:
 		v.SetUint(rapid.Uint64().Draw(t, name) >> (64 - v.Type().Bits()))
 	case AuditStage:
 		v.SetUint(rapid.Uint64Range(0, AuditStages-1).Draw(t, name))
@@ -144,7 +144,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		}
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
-	case NoteAct, StartMove, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping:
+	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -283,6 +283,10 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf(exampleCommand(KindNoteAct)).Elem())
 		case StartMove:
 			f.Set(reflect.ValueOf(exampleCommand(KindStartMove)).Elem())
+		case OpenSession:
+			f.Set(reflect.ValueOf(exampleCommand(KindOpenSession)).Elem())
+		case PutSchedule:
+			f.Set(reflect.ValueOf(exampleCommand(KindPutSchedule)).Elem())
 		case Reported:
 			f.Set(reflect.ValueOf(Reported{Text: "text", Failed: true, JobID: "job", Queue: "queue", Type: "type"}))
 		case JobKeeping:
@@ -308,7 +312,7 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf([]string{"one", "two"}))
 		case int64:
 			f.SetInt(0x2122232425262728)
-		case uint8, uint16, uint32, uint64, Way:
+		case uint8, uint16, uint32, uint64, Way, Kind:
 			f.SetUint(0x1112131415161718 >> (64 - f.Type().Bits()))
 		case []byte:
 			f.SetBytes([]byte(strings.ToLower(v.Type().Field(i).Name)))

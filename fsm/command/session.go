@@ -35,6 +35,10 @@ func (c *OpenSession) Decode(ref Ref, payload []byte) error {
 
 func (c *OpenSession) fields(f codec) codec {
 	f.flags(&c.CancelNotify)
+	return c.fieldsAfterFlags(f)
+}
+
+func (c *OpenSession) fieldsAfterFlags(f codec) codec {
 	f.short(&c.VHost)
 	f.long(&c.User)
 	f.long(&c.Name)

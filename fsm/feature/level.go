@@ -15,7 +15,8 @@
 //	              a separate budget for refused requests in the audit log; retry defaults
 //	              for virtual hosts; keys and limits; schedules; leases; streams
 //	5      0.5.0  quotas for virtual hosts; alarms in the log, for which the broker's own work
-//	              waits; order per key through moves; snapshot records with tagged fields
+//	              waits; order per key through moves; snapshot records with tagged fields;
+//	              sessions with the scopes and the expiry of a token
 //
 // The table of kinds in fsm/command gives the level of each command. Other behavior is gated where
 // the state machine checks its level. docs/contributing.md explains how to add a level.

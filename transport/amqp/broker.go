@@ -14,6 +14,7 @@ import (
 // which documents the methods.
 type Broker interface {
 	Login(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error)
+	LoginToken(ctx context.Context, token, remoteAddr string) (broker.Identity, error)
 	LoginExternal(ctx context.Context, user, remoteAddr string) (broker.Identity, error)
 	Accepting() (bool, <-chan struct{})
 	CutOff() (bool, <-chan struct{})
@@ -28,7 +29,7 @@ type Broker interface {
 
 	OpenReplyAddress(t broker.ReplyTaker) (address string)
 	CloseReplyAddress(address string)
-	ReplyRefused(vhost, user string) (why string)
+	ReplyRefused(who broker.Principal) (why string)
 	SendReply(ctx context.Context, r broker.DirectReply, outcome func(taken bool))
 	ReplyAddressOpen(ctx context.Context, address string) bool
 

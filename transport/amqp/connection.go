@@ -49,15 +49,15 @@ type connection struct {
 
 	traffic broker.Traffic // counters of tcp
 
-	name           string // "peer -> local"
-	tlsVersion     string // empty without TLS
-	client         clientInfo
-	user           string
-	mayImpersonate bool   // the user may publish with another user's user_id
-	mechanism      string // SASL mechanism of the login
-	vhost          string
-	connectedAt    time.Time
-	tuned          wire.ConnectionTune // negotiated limits
+	name        string // "peer -> local"
+	tlsVersion  string // empty without TLS
+	client      clientInfo
+	user        string
+	identity    broker.Identity // used only by the reader, which replaces it when a token is renewed
+	mechanism   string          // SASL mechanism of the login
+	vhost       string
+	connectedAt time.Time
+	tuned       wire.ConnectionTune // negotiated limits
 
 	// ctx is canceled when the socket is lost or aborted, which ends any wait of the reader.
 	ctx                   context.Context
@@ -238,12 +238,7 @@ func (c *connection) handleConnectionFrame(f wire.Frame) error {
 		if err := m.Decode(arguments); err != nil {
 			return malformed(id, err)
 		}
-		// Passwords do not expire, so there is nothing to renew.
-		c.mu.Lock()
-		c.output().b = (&wire.ConnectionUpdateSecretOk{}).AppendFrame(c.out.b, 0)
-		c.signalWriter()
-		c.mu.Unlock()
-		return nil
+		return c.updateSecret(string(m.NewSecret))
 	}
 	if wire.NewMethod(id) == nil {
 		return exceptionf(commandInvalid, id, "unknown method %v", id)

@@ -160,7 +160,7 @@ func (p *partialPublish) isDirectReply() bool {
 // in a separate buffer.
 func (ch *channel) beginDirectReply(header *wire.ContentHeader) (*exception, error) {
 	pub := &ch.incoming
-	if reason := ch.conn.server.broker.ReplyRefused(ch.conn.vhost, ch.conn.user); reason != "" {
+	if reason := ch.conn.server.broker.ReplyRefused(ch.conn.principal()); reason != "" {
 		return &exception{accessRefused, reason, wire.IDBasicPublish}, nil
 	}
 	pub.reply = &directReply{

@@ -128,6 +128,8 @@ func methodOf(kind command.Kind) wire.MethodID {
 	switch kind {
 	case command.KindOpenSession:
 		return wire.IDConnectionOpen
+	case command.KindRenewSession:
+		return wire.IDConnectionUpdateSecret
 	case command.KindOpenChannel:
 		return wire.IDChannelOpen
 	case command.KindDeclareExchange:

@@ -41,6 +41,10 @@ func (b *fakeBroker) Login(_ context.Context, user, password, _ string) (broker.
 	return broker.Identity{User: user}, nil
 }
 
+func (b *fakeBroker) LoginToken(context.Context, string, string) (broker.Identity, error) {
+	return broker.Identity{}, broker.ErrAccess
+}
+
 func (b *fakeBroker) LoginExternal(_ context.Context, user, _ string) (broker.Identity, error) {
 	if user != "guest" {
 		return broker.Identity{}, broker.ErrAccess
@@ -115,7 +119,7 @@ func (b *fakeBroker) AMQPAddrs() []string {
 	return []string{"10.0.0.1:5672", strings.Repeat("x", 255), "10.0.0.2:5672"}
 }
 func (b *fakeBroker) AMQPSAddrs() []string                          { return []string{"10.0.0.1:5671"} }
-func (b *fakeBroker) ReplyRefused(string, string) string            { return "" }
+func (b *fakeBroker) ReplyRefused(broker.Principal) string          { return "" }
 func (b *fakeBroker) ReplyAddressOpen(context.Context, string) bool { return false }
 
 // fakeSession is a Session that records the submitted commands. The test supplies their effects.

@@ -253,7 +253,8 @@ func (c *connection) open(vhost string) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, c.config.OpenTimeout)
 	defer cancel()
-	spec := broker.SessionSpec{VHost: vhost, User: c.user, Name: name, CancelNotify: c.client.cancelNotify, Details: c.details(), Traffic: &c.traffic}
+	spec := broker.SessionFor(c.principal(), name)
+	spec.CancelNotify, spec.Details, spec.Traffic = c.client.cancelNotify, c.details(), &c.traffic
 	session, err := c.server.broker.OpenSession(ctx, spec, c)
 	if err != nil {
 		return openException(err)

@@ -5,6 +5,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
+	"slices"
 )
 
 // A publish arrives as a method frame, a content header and body frames. Its command for the Raft
@@ -146,7 +147,7 @@ func (ch *channel) checkHeader(header *wire.ContentHeader) *exception {
 			return exc
 		}
 	}
-	if summary.UserID != nil && string(summary.UserID) != c.user && !c.mayImpersonate {
+	if summary.UserID != nil && string(summary.UserID) != c.user && !slices.Contains(c.identity.Tags, "impersonator") {
 		return exceptionf(preconditionFailed, method, "user_id property set to '%s' but authenticated user was '%s'", summary.UserID, c.user)
 	}
 	cmd := &ch.incoming.command

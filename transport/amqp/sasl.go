@@ -6,11 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -62,8 +62,7 @@ func (c *connection) login(mechanism string, response []byte) error {
 	var exc *exception
 	switch {
 	case err == nil:
-		c.user, c.mechanism = identity.User, mechanism
-		c.mayImpersonate = slices.Contains(identity.Tags, "impersonator")
+		c.user, c.identity, c.mechanism = identity.User, identity, mechanism
 		c.server.metrics.logins.Add(1)
 		return nil
 	case errors.As(err, &exc) && exc.code != accessRefused:
@@ -118,10 +117,10 @@ func (c *connection) authenticate(ctx context.Context, mechanism string, respons
 // withUser adds the user name to a login error. The name appears in the log but is not sent to the
 // client.
 func withUser(user string, err error) error {
-	if err == nil {
-		return nil
+	if _, ofToken := errors.AsType[*broker.TokenError](err); err == nil || ofToken {
+		return err
 	}
-	return fmt.Errorf("user %q: %w", user, err)
+	return fmt.Errorf("user %q: %w", oauth.Hide(user), err)
 }
 
 // certificateUser returns the selected name from a certificate, or "" if it has no such name.

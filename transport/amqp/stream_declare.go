@@ -24,7 +24,7 @@ func (ch *channel) inspectStream(m *wire.StreamInspect) (exc *exception, err err
 	}
 	var reply wire.StreamInspectOk
 	c.server.broker.View(func(s *fsm.State) {
-		v, code, text := s.InspectStream(c.vhost, c.user, stripNewlines(m.Queue))
+		v, code, text := s.InspectStream(c.principal(), stripNewlines(m.Queue))
 		if reply = (wire.StreamInspectOk{Serial: v.Serial, First: v.First(), Next: v.Next}); code != fsm.OK {
 			exc = &exception{replyCodeOf(code), text, m.ID()}
 		}

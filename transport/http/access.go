@@ -3,12 +3,12 @@ package http
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 )
 
 // accessBackend is the part of the broker that the role checks use.
 type accessBackend interface {
-	Permissions() []fsm.PermissionView
 	VHost(name string) (fsm.VHostView, bool)
 }
 
@@ -25,6 +25,15 @@ type roleCheck func(r *request) error
 
 // allowAnyUser admits every logged-in user, even one without tags.
 func allowAnyUser(*request) error { return nil }
+
+// principal returns the principal as which the request acts in a virtual host.
+func (r *request) principal(vhost string) broker.Principal { return r.identity.Principal(vhost) }
+
+// isStoredUser reports whether the request has the rights of a stored user. A token with scopes
+// does not, even if it has that user's name, so it must not reach the user's access keys.
+func (r *request) isStoredUser(name string) bool {
+	return r.identity.IsStored() && name == r.identity.User
+}
 
 func (r *request) hasTag(tags ...string) bool {
 	return slices.ContainsFunc(r.identity.Tags, func(tag string) bool { return slices.Contains(tags, tag) })
@@ -86,6 +95,14 @@ func requireSelfOrAdmin(r *request) error {
 	return requireAdmin(r)
 }
 
+// requireKeyOwner admits the stored user who is named in the path, and administrators.
+func requireKeyOwner(r *request) error {
+	if r.isStoredUser(r.pathArgs["user"]) {
+		return requireManagement(r)
+	}
+	return requireAdmin(r)
+}
+
 // requireSelfOrMonitor admits the user who is named in the path, monitors and administrators.
 func requireSelfOrMonitor(r *request) error {
 	if r.pathArgs["user"] == r.identity.User {
@@ -141,13 +158,14 @@ func (r *request) visibleVHosts() []string {
 
 // hasVHostAccess reports whether the user has permissions in a virtual host.
 func (r *request) hasVHostAccess(vhost string) bool {
+	allowed, known := r.accessibleVHosts[vhost]
+	if known {
+		return allowed
+	}
+	r.view(func(s *fsm.State) { allowed = s.MayEnter(r.principal(vhost)) })
 	if r.accessibleVHosts == nil {
 		r.accessibleVHosts = map[string]bool{}
-		for _, p := range r.server.broker.Permissions() {
-			if p.User == r.identity.User {
-				r.accessibleVHosts[p.VHost] = true
-			}
-		}
 	}
-	return r.accessibleVHosts[vhost]
+	r.accessibleVHosts[vhost] = allowed
+	return allowed
 }

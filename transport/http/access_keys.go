@@ -32,7 +32,7 @@ type accessKeyHandlers struct {
 // requireKeyCreator admits administrators, and the user in the path if they have permissions in the
 // virtual host in the path.
 func requireKeyCreator(r *request) error {
-	if r.pathArgs["user"] == r.identity.User && !r.isAdministrator() {
+	if r.isStoredUser(r.pathArgs["user"]) && !r.isAdministrator() {
 		return requireVHostAccess(r)
 	}
 	return requireAdminAndVHost(r)
@@ -48,6 +48,9 @@ func describeAccessKey(k *fsm.AccessKeyView) schema.AccessKey {
 func (h *accessKeyHandlers) listKeys(r *request) (response, error) {
 	user := r.pathArgs["user"]
 	if !r.isAdministrator() {
+		if !r.identity.IsStored() {
+			return r.respondList(nil)
+		}
 		user = r.identity.User
 	}
 	uses := h.broker.KeyUses(r.ctx(), h.nodes.runningNodes(r.ctx()))

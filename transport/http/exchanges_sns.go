@@ -74,7 +74,7 @@ func publishToTopic(r *request) (response, error) {
 	}
 	ctx, cancel := r.changeContext()
 	defer cancel()
-	result, err := topics.Publish(ctx, broker.Principal{VHost: x.VHost, User: r.identity.User}, x.Name, m)
+	result, err := topics.Publish(ctx, r.principal(x.VHost), x.Name, m)
 	switch {
 	case errors.Is(err, broker.ErrBlocked):
 		return response{}, unavailable(err.Error())

@@ -58,10 +58,6 @@ func parseRecordID(text string) (jobs.RecordID, error) {
 	return id, nil
 }
 
-func (r *request) jobScope(vhost string) jobs.Scope {
-	return jobs.Scope{VHost: vhost, User: r.identity.User}
-}
-
 // jobVHosts returns the virtual host in the path, or else all in which the user has permissions.
 func (r *request) jobVHosts() (vhosts []string) {
 	if vhost, scoped := r.pathArgs["vhost"]; scoped {
@@ -69,7 +65,7 @@ func (r *request) jobVHosts() (vhosts []string) {
 	}
 	r.view(func(s *fsm.State) {
 		for _, vhost := range s.VHostNames() {
-			if _, has := s.Permission(vhost, r.identity.User); has {
+			if s.MayEnter(r.principal(vhost)) {
 				vhosts = append(vhosts, vhost)
 			}
 		}
@@ -93,7 +89,7 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 			search.Complete = false
 			continue
 		}
-		addJobResult(&search, vhost, h.broker.JobFinder().Find(ctx, r.jobScope(vhost), id))
+		addJobResult(&search, vhost, h.broker.JobFinder().Find(ctx, r.principal(vhost), id))
 	}
 	return ok(objectOf(search))
 }
@@ -109,7 +105,7 @@ func (h *jobHandlers) listFinished(r *request) (response, error) {
 		}
 	}
 	search := newJobSearch()
-	addJobResult(&search, r.vhost(), h.broker.JobFinder().Finished(ctx, r.jobScope(r.vhost()), filter, jobLimitParam.get(r)))
+	addJobResult(&search, r.vhost(), h.broker.JobFinder().Finished(ctx, r.principal(r.vhost()), filter, jobLimitParam.get(r)))
 	return ok(objectOf(search))
 }
 
@@ -117,7 +113,7 @@ func (h *jobHandlers) listFinished(r *request) (response, error) {
 func (h *jobHandlers) listEvents(r *request) (response, error) {
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
 	defer cancel()
-	read, err := h.broker.JobFinder().Events(ctx, r.jobScope(r.vhost()), eventFromParam.get(r), eventLimitParam.get(r))
+	read, err := h.broker.JobFinder().Events(ctx, r.principal(r.vhost()), eventFromParam.get(r), eventLimitParam.get(r))
 	if errors.Is(err, jobs.ErrNoRecord) {
 		return response{}, invalidParam("from", eventFromParam.get(r).String(), errors.New("is beyond the end of the records"))
 	}

@@ -26,7 +26,7 @@ func (h *jobHandlers) keptMessage(r *request) (end jobs.Event, c store.Content, 
 	}
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
 	defer cancel()
-	end, c, err = h.broker.JobFinder().Message(ctx, r.jobScope(r.vhost()), id)
+	end, c, err = h.broker.JobFinder().Message(ctx, r.principal(r.vhost()), id)
 	missing := &apiError{status: nethttp.StatusNotFound, code: "not_found"}
 	switch {
 	case errors.Is(err, jobs.ErrNoRecord):

@@ -4,17 +4,21 @@ import (
 	"context"
 	"errors"
 	nethttp "net/http"
+	"strings"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/fsm"
 )
 
-// loginBackend is the part of the broker that checks passwords and session tokens.
+// loginBackend is the part of the broker that checks passwords, tokens and browser sessions.
 type loginBackend interface {
 	Accepting() (bool, <-chan struct{})
 	Login(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error)
 	LoginRemembered(user, password, remoteAddr string) (broker.Identity, bool)
 	LoginExternal(ctx context.Context, user, remoteAddr string) (broker.Identity, error)
+	IsToken(password string) bool
+	LoginToken(ctx context.Context, token, remoteAddr string) (broker.Identity, error)
 	FeatureLevel() uint32
 	User(name string) (fsm.UserView, bool)
 	Parameter(vhost, component, name string) (fsm.ParameterView, bool)
@@ -28,12 +32,16 @@ func hasCredentials(r *nethttp.Request) bool {
 	return r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != ""
 }
 
-// login identifies the user by HTTP basic authentication, or by the cookie of a browser session.
+// login identifies the user by HTTP basic authentication, a bearer token, or the cookie of a
+// browser session.
 func (s *Server) login(r *nethttp.Request) (identity broker.Identity, err error) {
 	user, password, given := r.BasicAuth()
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	switch {
 	case given:
 		return s.loginWithPassword(r, user, password)
+	case strings.EqualFold(scheme, "Bearer"):
+		return s.loginWithToken(r, token)
 	case r.Header.Get("Authorization") == "" && r.Header.Get("Cookie") != "":
 		return s.loginToSession(r, func() (browserSession, bool) { return s.cookieSession(r) })
 	}
@@ -41,7 +49,17 @@ func (s *Server) login(r *nethttp.Request) (identity broker.Identity, err error)
 }
 
 func (s *Server) loginWithPassword(r *nethttp.Request, user, password string) (broker.Identity, error) {
+	if s.broker.IsToken(password) {
+		return s.loginWithToken(r, password)
+	}
 	return s.attemptLogin(r, func() (broker.Identity, error) { return s.checkPassword(r.Context(), user, password, r.RemoteAddr) })
+}
+
+// loginWithToken needs no throttle, because a token cannot be guessed and is cheap to check.
+func (s *Server) loginWithToken(r *nethttp.Request, token string) (broker.Identity, error) {
+	return s.attemptLogin(r, func() (broker.Identity, error) {
+		return s.broker.LoginToken(r.Context(), token, r.RemoteAddr)
+	})
 }
 
 // loginToSession logs in the user of the browser session that find returns. A lagging replica may
@@ -65,9 +83,14 @@ func (s *Server) loginToSession(r *nethttp.Request, find func() (browserSession,
 func (s *Server) attemptLogin(r *nethttp.Request, login func() (broker.Identity, error)) (broker.Identity, error) {
 	accepting, _ := s.broker.Accepting()
 	identity, err := login()
+	tokenErr, ofToken := errors.AsType[*broker.TokenError](err)
 	switch refused := errors.Is(err, broker.ErrAccess); {
 	case !accepting && (refused || errors.Is(err, errThrottled)):
 		return identity, broker.ErrNotAccepting
+	case errors.Is(err, oauth.ErrUnavailable):
+		return identity, unavailable(err.Error())
+	case ofToken:
+		return identity, notAuthorized("Login failed: " + tokenErr.Reason)
 	case refused:
 		return identity, loginFailed(r)
 	}

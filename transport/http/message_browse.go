@@ -391,7 +391,7 @@ func queueNotFound(name fsm.ObjectName) *apiError {
 
 // readDenied returns the reason why the user may not read a queue, or "" if they may.
 func (r *request) readDenied(queue fsm.ObjectName) (reason string) {
-	r.view(func(s *fsm.State) { reason = s.ReadRefused(queue.VHost, r.identity.User, queue.Name) })
+	r.view(func(s *fsm.State) { reason = s.ReadRefused(r.principal(queue.VHost), queue.Name) })
 	return reason
 }
 

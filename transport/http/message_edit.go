@@ -135,7 +135,7 @@ func (r *request) applyEdit(c *command.ReplayEdited, properties []byte, given fi
 // permissions too, but only from feature level 4 on.
 func (r *request) checkEdit(c *command.ReplayEdited, original store.Content) (fsm.EditPreview, error) {
 	var preview fsm.EditPreview
-	r.view(func(s *fsm.State) { preview = s.PreviewEdit(r.vhost(), r.identity.User, c, original) })
+	r.view(func(s *fsm.State) { preview = s.PreviewEdit(r.principal(r.vhost()), c, original) })
 	if preview.TopicRefused != "" {
 		return preview, accessRefused(preview.TopicRefused)
 	}

@@ -66,7 +66,7 @@ func (r *request) publishAndConfirm(message *command.Publish) (routed bool, err 
 
 // writeDenied returns the reason why the user may not publish to an exchange, or "" if they may.
 func (r *request) writeDenied(exchange string) (reason string) {
-	r.view(func(s *fsm.State) { reason = s.WriteRefused(r.vhost(), r.identity.User, exchange) })
+	r.view(func(s *fsm.State) { reason = s.WriteRefused(r.principal(r.vhost()), exchange) })
 	return reason
 }
 

@@ -135,7 +135,7 @@ func (h *moveHandlers) undoMove(r *request) (response, error) {
 // newMove parses the parameters that moves and undos have in common.
 func (h *moveHandlers) newMove(r *request, way command.Way) (m *moveRequest, err error) {
 	m = &moveRequest{
-		Picker: browse.Picker{Source: h.broker, VHost: r.vhost(), User: r.identity.User, Way: way},
+		Picker: browse.Picker{Source: h.broker, Principal: r.principal(r.vhost()), Way: way},
 		name:   moveNameParam.get(r), from: moveAfterParam.get(r), limit: moveLimitParam.get(r), dryRun: dryRunParam.get(r), byDestination: map[string]int{},
 	}
 	if m.Filter, err = filterParam.read(r.startPointOf(m.name), filterParam.parsed(r).query); err != nil {

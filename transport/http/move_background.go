@@ -103,7 +103,7 @@ func (r *request) startPointOf(name string) (point browse.Filter) {
 func (r *request) findMove(name string) (m fsm.MoveView, access fsm.MoveAccess, exists bool) {
 	r.view(func(s *fsm.State) {
 		m, exists = s.Move(r.vhost(), name)
-		access = s.MoveAccess(r.vhost(), r.identity.User, name)
+		access = s.MoveAccess(r.principal(r.vhost()), name)
 	})
 	return m, access, exists
 }
@@ -134,7 +134,7 @@ func (h *moveHandlers) getMove(r *request) (response, error) {
 func (r *request) visibleMoves() (moves []fsm.MoveView) {
 	r.view(func(s *fsm.State) {
 		moves = slices.DeleteFunc(s.Moves(r.vhost()), func(m fsm.MoveView) bool {
-			return s.MoveAccess(m.VHost, r.identity.User, m.Name).Hidden != ""
+			return s.MoveAccess(r.principal(m.VHost), m.Name).Hidden != ""
 		})
 	})
 	return moves

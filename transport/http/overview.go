@@ -1,6 +1,7 @@
 package http
 
 import (
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -170,5 +171,13 @@ func (h *overviewHandlers) whoami(r *request) (response, error) {
 	if tags == nil {
 		tags = []string{}
 	}
-	return ok(object{{"name", r.identity.User}, {"tags", tags}, {"is_internal_user", true}})
+	body := object{{"name", r.identity.User}, {"tags", tags}, {"is_internal_user", r.identity.IsStored()}}
+	if t := r.identity.Token; t != nil {
+		token := object{
+			{"issuer", t.Issuer}, {"subject", t.Subject},
+			{"scopes", orEmpty(strings.Fields(t.Scopes))}, {"expires", t.Expires.UnixMilli()},
+		}
+		body = append(body, object{{"token", token}}...)
+	}
+	return ok(body)
 }

@@ -71,7 +71,7 @@ func (r *request) receiverObject(a *broker.ReceiverActivity, members *memberList
 		SinceMillis: a.SinceMillis, LastReceiveMillis: a.LastReceiveMillis, LastMessageMillis: a.LastMessageMillis,
 		Waiting: a.Waiting, Receives: a.Receives, Messages: a.Messages, Deleted: a.Deleted,
 	}
-	if r.isAdministrator() || a.User == r.identity.User { // the users who may list the key
+	if r.isAdministrator() || r.isStoredUser(a.User) { // the users who may list the key
 		out.AccessKey = a.AccessKey
 	}
 	for _, node := range a.Nodes {

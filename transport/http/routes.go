@@ -302,10 +302,10 @@ func (h *handlers) routes() []route {
 
 		list("access-keys", requireManagement, h.accessKeys.listKeys).inPool(searchPool),
 		list("access-keys/{vhost}", requireVHostVisible, h.accessKeys.listKeys).inPool(searchPool),
-		list("access-keys/{vhost}/{user}", requireSelfOrAdmin, h.accessKeys.listKeys),
+		list("access-keys/{vhost}/{user}", requireKeyOwner, h.accessKeys.listKeys),
 		change("POST", "access-keys/{vhost}/{user}", requireKeyCreator, h.accessKeys.createKey,
 			"create an access key for user {user}").withOnlyParams().withBody(objectBody),
-		change("DELETE", "access-keys/{vhost}/{user}/{id}", requireSelfOrAdmin, h.accessKeys.revokeKey,
+		change("DELETE", "access-keys/{vhost}/{user}/{id}", requireKeyOwner, h.accessKeys.revokeKey,
 			"revoke access key {id} of user {user}").withOnlyParams(),
 
 		list("policies", requirePolicymaker, h.policies.listPolicies),

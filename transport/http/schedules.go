@@ -33,7 +33,7 @@ type shownSchedule struct {
 }
 
 func (r *request) showSchedule(s *fsm.State, view *fsm.ScheduleView) shownSchedule {
-	mayRead, mayChange := s.ScheduleAccess(view.VHost, view.Name, r.identity.User)
+	mayRead, mayChange := s.ScheduleAccess(r.principal(view.VHost), view.Name)
 	return shownSchedule{*view, mayRead, mayChange}
 }
 
@@ -214,7 +214,9 @@ func (r *request) operateSchedule(vhost, name string, build func(ref command.Ref
 	if err := r.checkScheduleLevel(); err != nil {
 		return err
 	}
-	return r.operate([]string{vhost, name}, build)
+	return r.operate([]string{vhost, name}, func(ref command.Ref) command.Command {
+		return command.WithScopes(build(ref), r.principal(vhost).Scopes)
+	})
 }
 
 func (r *request) checkScheduleLevel() error {

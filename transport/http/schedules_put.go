@@ -83,7 +83,7 @@ func (r *request) previewSchedule(c *command.PutSchedule, plan *cron.Plan) (resp
 // scheduleRefusal returns the refusal that a command would get now, or nil.
 func (r *request) scheduleRefusal(c *command.PutSchedule) (refusal *broker.Refusal) {
 	r.view(func(s *fsm.State) {
-		if code, text := s.PutScheduleRefused(c); code != fsm.OK {
+		if code, text := s.PutScheduleRefused(c, r.principal(c.VHost).Scopes); code != fsm.OK {
 			refusal = &broker.Refusal{Code: code, Text: text}
 		}
 	})

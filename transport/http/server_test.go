@@ -38,6 +38,7 @@ func (f *fakeBroker) Login(_ context.Context, user, password, _ string) (broker.
 func (f *fakeBroker) LoginRemembered(_, _, _ string) (broker.Identity, bool) {
 	return broker.Identity{}, false
 }
+func (f *fakeBroker) IsToken(string) bool                { return false }
 func (f *fakeBroker) User(string) (fsm.UserView, bool)   { return fsm.UserView{}, false }
 func (f *fakeBroker) HTTPSAddrs() []string               { return nil }
 func (f *fakeBroker) Accepting() (bool, <-chan struct{}) { return !f.closed, nil }

@@ -78,10 +78,8 @@ func (r *request) withSession(vhost string, f func(ctx context.Context, s *sessi
 
 func (r *request) withSessionContext(ctx context.Context, vhost string, f func(ctx context.Context, s *session) error) error {
 	s := &session{outcomes: make(chan outcome, sessionWindow), ended: make(chan struct{})}
-	spec := broker.SessionSpec{
-		VHost: vhost, User: r.identity.User, Name: "HTTP " + r.http.RemoteAddr,
-		Details: content.Table{{Name: "protocol", Value: sessionProtocol}}.Append(nil),
-	}
+	spec := broker.SessionFor(r.principal(vhost), "HTTP "+r.http.RemoteAddr)
+	spec.Details = content.Table{{Name: "protocol", Value: sessionProtocol}}.Append(nil)
 	if err := r.server.openSession(ctx, s, spec); err != nil {
 		return err
 	}

@@ -33,6 +33,9 @@ func (h *signInHandlers) postSession(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	if identity.Token != nil {
+		return response{}, badRequest("a token cannot be exchanged for a browser session")
+	}
 	r.identity = identity
 	if err := requireManagement(r); err != nil {
 		return response{}, err

@@ -114,7 +114,10 @@ func (h *vhostHandlers) saveVHost(r *request, name string, body fields) error {
 			}
 		}
 	}
-	v := broker.VHostSpec{Name: name, Creator: r.identity.User}
+	v := broker.VHostSpec{Name: name}
+	if r.identity.IsStored() {
+		v.Creator = r.identity.User
+	}
 	var err error
 	if v.Description, err = body.text("description"); err != nil {
 		return err

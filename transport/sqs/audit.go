@@ -30,7 +30,7 @@ func (c *call) audited(arn string, change func() error) error {
 // only repeats what exists is not audited, because many programs make one whenever they start.
 func (c *call) change(arn string, repeated bool, build broker.BuildRequest) (reply broker.Reply, err error) {
 	submit := func() error {
-		reply, err = c.node.Request(c.ctx, c.principal(), build)
+		reply, err = c.node.Request(c.ctx, c.who, build)
 		return err
 	}
 	if repeated {
@@ -44,7 +44,7 @@ func (c *call) change(arn string, repeated bool, build broker.BuildRequest) (rep
 func (c *call) auditEntry(arn string) command.Audit {
 	address, _, _ := net.SplitHostPort(c.http.RemoteAddr)
 	return command.Audit{Stage: command.AuditPending, NoteAct: command.NoteAct{
-		ID: rand.Uint64(), User: c.user, Address: address, VHost: c.vhost, Method: c.action.name, Path: arn[:min(len(arn), command.ActBytesMax)],
+		ID: rand.Uint64(), User: c.who.User, Address: address, VHost: c.who.VHost, Method: c.action.name, Path: arn[:min(len(arn), command.ActBytesMax)],
 	}}
 }
 

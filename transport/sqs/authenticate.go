@@ -41,7 +41,8 @@ func (c *call) authenticate() (body []byte, err error) {
 		return nil, c.loginFailed(signatureError(err), "reason", "wrong signature", "key", key.ID)
 	}
 	c.node.RecordKeyUse(key.ID)
-	c.accessKey, c.user, c.vhost, c.region = key.ID, key.User, key.VHost, signature.Region
+	c.accessKey, c.region = key.ID, signature.Region
+	c.who = broker.Principal{VHost: key.VHost, User: key.User}
 	c.http = sigv4.Normalize(c.http) // The path can name the queue.
 	c.exchange.Verified()
 	return body, nil

@@ -22,8 +22,9 @@ type call struct {
 	node   *broker.Node
 
 	// These fields describe the caller, and are set before the handler runs.
-	accessKey, user, vhost string
-	region                 string // from the request's signature
+	who       broker.Principal
+	accessKey string
+	region    string // from the request's signature
 
 	server    *Server
 	http      *http.Request
@@ -37,8 +38,6 @@ type call struct {
 
 	finish func() // if a handler sets it, it is called once the result is no longer needed
 }
-
-func (c *call) principal() broker.Principal { return broker.Principal{VHost: c.vhost, User: c.user} }
 
 // stopping returns a channel that is closed when the server begins to shut down.
 func (c *call) stopping() <-chan struct{} { return c.server.stopping }
@@ -59,10 +58,10 @@ func (c *call) longPoll(timeout time.Duration, wait func(ctx context.Context)) e
 	if c.bodyBytes > pollBodyBytesMax {
 		return newError(codeRequestTooLarge, "The request body of a long poll may have at most %d bytes.", pollBodyBytesMax)
 	}
-	if !c.trusted || !c.server.polls.enter(c.user) {
+	if !c.trusted || !c.server.polls.enter(c.who.User) {
 		return newError(codeThrottling, "This node has too many long polls or connections. Try again, or use another node.")
 	}
-	defer c.server.polls.leave(c.user)
+	defer c.server.polls.leave(c.who.User)
 	c.cancel()
 	ctx, cancel := context.WithTimeout(c.http.Context(), timeout+outcomeTimeout)
 	defer cancel()

@@ -20,9 +20,9 @@ func (c *call) logIgnored(names []string) {
 		if isCommonParameter(name) {
 			continue
 		}
-		if c.action.ignored.allow(ignoredParameter{c.user, name}, time.Now()) {
+		if c.action.ignored.allow(ignoredParameter{c.who.User, name}, time.Now()) {
 			c.server.cfg.Logger.Info("ignored an unknown parameter",
-				"action", c.action.name, "parameter", name, "user", c.user)
+				"action", c.action.name, "parameter", name, "user", c.who.User)
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (c *call) taskQueues(s *fsm.State, in *startMoveTaskRequest) (from, to stri
 	if from, _, err = c.taskSource(s, in.SourceARN); err != nil {
 		return "", "", err
 	}
-	if len(s.DeadLetterSources(c.vhost, from)) == 0 {
+	if len(s.DeadLetterSources(c.who.VHost, from)) == 0 {
 		return "", "", newError(codeInvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
 	}
 	if in.DestinationARN == "" {
@@ -85,8 +85,8 @@ func (c *call) taskQueues(s *fsm.State, in *startMoveTaskRequest) (from, to stri
 	if to, err = parseQueueARN("DestinationArn", in.DestinationARN); err != nil {
 		return "", "", err
 	}
-	source, _ := s.QueueAttributes(c.vhost, from)
-	switch destination, exists := s.QueueAttributes(c.vhost, to); {
+	source, _ := s.QueueAttributes(c.who.VHost, from)
+	switch destination, exists := s.QueueAttributes(c.who.VHost, to); {
 	case !exists:
 		err = errNoResource("DestinationArn")
 	case to == from:
@@ -102,11 +102,11 @@ func (c *call) taskSource(s *fsm.State, arn string) (name string, tasks []fsm.Mo
 	if name, err = parseQueueARN("SourceArn", arn); err != nil {
 		return "", nil, err
 	}
-	tasks, denied := s.MoveTasks(c.vhost, c.user, name)
+	tasks, denied := s.MoveTasks(c.who, name)
 	if denied != "" {
 		return "", nil, errDenied(denied)
 	}
-	if _, exists := s.QueueAttributes(c.vhost, name); !exists {
+	if _, exists := s.QueueAttributes(c.who.VHost, name); !exists {
 		return "", nil, errNoResource("SourceArn")
 	}
 	return name, tasks, nil

@@ -119,7 +119,7 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 		send, fifo, err := c.planPublish(name, arn, list, tooLong)
 		if err == nil {
 			var reply broker.Reply
-			reply, err = c.node.Send(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+			reply, err = c.node.Send(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 				send.Ref, send.Request = ref, request
 				return send
 			})

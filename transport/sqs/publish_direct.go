@@ -40,7 +40,7 @@ type Published struct {
 func (s *Server) Publish(ctx context.Context, who broker.Principal, topic string, m Notification) (Published, error) {
 	c := &call{
 		ctx: ctx, node: s.node, server: s, http: new(http.Request),
-		user: who.User, vhost: who.VHost, region: defaultRegion, service: serviceSNS,
+		who: who, region: defaultRegion, service: serviceSNS,
 	}
 	n := &notification{
 		Message: m.Message, Attributes: m.Attributes, GroupID: m.GroupID, DeduplicationID: m.DeduplicationID,

@@ -40,7 +40,7 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 	addCopy := func(queues []string, sequenceOffset int, body string, attributes map[string]message.Attribute) {
 		m := message.Message{
 			ID: id, Body: body, Attributes: attributes, GroupID: n.GroupID, DeduplicationID: entry.DeduplicationID,
-			TraceHeader: c.traceHeader(), SenderID: c.user, SentMillis: now.UnixMilli(), Copy: true,
+			TraceHeader: c.traceHeader(), SenderID: c.who.User, SentMillis: now.UnixMilli(), Copy: true,
 		}
 		one := command.SendCopy{Queues: queues, SequenceOffset: uint32(sequenceOffset)}
 		one.Properties, one.Body = m.Content()

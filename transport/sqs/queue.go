@@ -114,13 +114,13 @@ func checkNewQueueName(name string, fifo bool) error {
 func (c *call) submitNewQueue(create command.CreateObject) error {
 	var reply broker.Reply
 	submit := func() (err error) {
-		reply, err = c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+		reply, err = c.node.Request(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 			create.Ref, create.Request = ref, request
 			return &create
 		})
 		return err
 	}
-	if _, exists := c.node.Queue(c.vhost, create.Name); !exists {
+	if _, exists := c.node.Queue(c.who.VHost, create.Name); !exists {
 		return c.audited(c.queueARN(create.Name), submit)
 	}
 	err := submit()
@@ -149,7 +149,7 @@ func (c *call) changeQueue(queueURL string, build func(ref command.Ref, request 
 		return nil, err
 	}
 	return nil, c.audited(c.queueARN(name), func() error {
-		_, err := c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command { return build(ref, request, name) })
+		_, err := c.node.Request(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command { return build(ref, request, name) })
 		return err
 	})
 }
@@ -176,14 +176,14 @@ func (c *call) getQueueURL(in *getQueueURLRequest) (*queueURLResult, error) {
 func (c *call) inspectQueue(name string) (view fsm.AttributesView, err error) {
 	var allowed, exists bool
 	err = c.read(func(s *fsm.State) {
-		if allowed = s.MayUseQueue(c.vhost, c.user, name); allowed {
-			view, exists = s.QueueAttributes(c.vhost, name)
+		if allowed = s.MayUseQueue(c.who, name); allowed {
+			view, exists = s.QueueAttributes(c.who.VHost, name)
 		}
 	})
 	switch {
 	case err != nil:
 	case !allowed:
-		err = newError(codeAccessDenied, "The user '%s' has no permission for the queue '%.255s' in the virtual host '%s'.", c.user, name, c.vhost)
+		err = newError(codeAccessDenied, "The user '%s' has no permission for the queue '%.255s' in the virtual host '%s'.", c.who.User, name, c.who.VHost)
 	case !exists:
 		err = errNoQueue()
 	}

@@ -29,7 +29,7 @@ type listQueuesResult struct {
 
 func (c *call) listQueues(in *listQueuesRequest) (*listQueuesResult, error) {
 	var names []string
-	if err := c.read(func(s *fsm.State) { names = s.DurableQueues(c.vhost) }); err != nil {
+	if err := c.read(func(s *fsm.State) { names = s.DurableQueues(c.who.VHost) }); err != nil {
 		return nil, err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, in.QueueNamePrefix) })
@@ -53,7 +53,7 @@ func (c *call) listDeadLetterSourceQueues(in *listDeadLetterSourceQueuesRequest)
 		return nil, err
 	}
 	var names []string
-	c.node.View(func(s *fsm.State) { names = s.DeadLetterSources(c.vhost, name) })
+	c.node.View(func(s *fsm.State) { names = s.DeadLetterSources(c.who.VHost, name) })
 	urls, next, err := c.pageOfQueues(names, in.queuePage)
 	return &listDeadLetterSourceQueuesResult{urls, next}, err
 }
@@ -76,7 +76,7 @@ func (c *call) pageOfQueues(names []string, page queuePage) (urls []string, next
 	for _, name := range names {
 		allowed := false
 		if name > last {
-			c.node.View(func(s *fsm.State) { allowed = s.MayUseQueue(c.vhost, c.user, name) })
+			c.node.View(func(s *fsm.State) { allowed = s.MayUseQueue(c.who, name) })
 		}
 		switch {
 		case !allowed:

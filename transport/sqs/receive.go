@@ -62,7 +62,7 @@ func (c *call) receiveMessage(in *receiveRequest) (*receiveResult, error) {
 		return nil, err
 	}
 	var received broker.Received
-	receive := func(ctx context.Context) { received, err = c.node.Receive(ctx, c.principal(), spec) }
+	receive := func(ctx context.Context) { received, err = c.node.Receive(ctx, c.who, spec) }
 	if spec.Wait == 0 {
 		receive(c.ctx)
 	} else if refused := c.longPoll(spec.Wait, receive); refused != nil {
@@ -100,7 +100,7 @@ func (c *call) receiveSpec(in *receiveRequest) (spec broker.ReceiveSpec, fifo bo
 	// a round trip. A default that was changed on another node a moment ago may thus not apply yet.
 	var queue fsm.AttributesView
 	var exists bool
-	look := func(s *fsm.State) { queue, exists = s.QueueAttributes(c.vhost, spec.Queue) }
+	look := func(s *fsm.State) { queue, exists = s.QueueAttributes(c.who.VHost, spec.Queue) }
 	if c.node.View(look); !exists {
 		if err := c.read(look); err != nil {
 			return spec, false, err

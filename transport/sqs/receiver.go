@@ -34,7 +34,7 @@ func (c *call) countDeletes(queue string, results []fsm.Effect) {
 		}
 	}
 	if deleted > 0 {
-		id := broker.ReceiverID{User: c.user, AccessKey: c.accessKey, Host: c.host()}
-		c.node.CountDeletes(c.vhost, queue, id, deleted)
+		id := broker.ReceiverID{User: c.who.User, AccessKey: c.accessKey, Host: c.host()}
+		c.node.CountDeletes(c.who.VHost, queue, id, deleted)
 	}
 }

@@ -49,7 +49,7 @@ func (c *call) sendReport(m *outgoingMessage) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+	_, err = c.node.Request(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 		report.Ref, report.Request = ref, request
 		return report
 	})
@@ -58,7 +58,7 @@ func (c *call) sendReport(m *outgoingMessage) error {
 		return err
 	}
 	// The usual text for a missing queue would seem to be about the pseudo-queue.
-	_, exists := c.node.Queue(c.vhost, report.Queue)
+	_, exists := c.node.Queue(c.who.VHost, report.Queue)
 	if exists && report.JobID == "" {
 		return &apiError{codeReceiptHandleIsInvalid, sentence(refusal.Text)}
 	}

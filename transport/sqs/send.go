@@ -160,7 +160,7 @@ type sendBatch struct {
 func (c *call) prepareSend(name string, messages []*outgoingMessage) (b sendBatch, err error) {
 	var view fsm.AttributesView
 	var exists bool
-	if c.node.View(func(s *fsm.State) { view, exists = s.QueueAttributes(c.vhost, name) }); !exists {
+	if c.node.View(func(s *fsm.State) { view, exists = s.QueueAttributes(c.who.VHost, name) }); !exists {
 		return b, errNoQueue()
 	}
 	b.settings = sendSettings{
@@ -184,7 +184,7 @@ func (c *call) prepareSend(name string, messages []*outgoingMessage) (b sendBatc
 
 // submitSend submits a batch and fills in the outcomes of the messages that it has.
 func (c *call) submitSend(b *sendBatch, messages []*outgoingMessage) error {
-	reply, err := c.node.Send(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+	reply, err := c.node.Send(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 		b.send.Ref, b.send.Request = ref, request
 		return &b.send
 	})
@@ -231,7 +231,7 @@ func (c *call) traceHeader() string {
 func (c *call) sendEntry(in *outgoingMessage, settings *sendSettings) command.SendEntry {
 	id := message.NewID()
 	m := message.Message{
-		ID: id.String(), Body: in.Body, Attributes: in.Attributes, SenderID: c.user, SentMillis: time.Now().UnixMilli(),
+		ID: id.String(), Body: in.Body, Attributes: in.Attributes, SenderID: c.who.User, SentMillis: time.Now().UnixMilli(),
 		TraceHeader: cmp.Or(in.SystemAttributes[traceAttribute].StringValue, c.traceHeader()),
 	}
 	if in.GroupID != nil {

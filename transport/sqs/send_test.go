@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -18,7 +19,7 @@ func queueForSends(c *testClient, name string, pairs ...string) string {
 	for i := 0; i < len(pairs); i += 2 {
 		attributes = attributes.With(pairs[i], pairs[i+1])
 	}
-	_, err := c.node.Request(c.ctx, (&call{vhost: "/", user: "guest"}).principal(), func(ref command.Ref, request uint64) command.Command {
+	_, err := c.node.Request(c.ctx, broker.Principal{VHost: "/", User: "guest"}, func(ref command.Ref, request uint64) command.Command {
 		return &command.CreateObject{Ref: ref, Request: request, Name: name, Attributes: attributes.Append(nil)}
 	})
 	c.check(err)

@@ -139,7 +139,7 @@ func (c *call) changeLeases(queueURL string, kind command.Kind, changes []leaseC
 			valid = append(valid, &changes[i])
 		}
 	}
-	reply, err := c.node.Request(c.ctx, c.principal(), func(ref command.Ref, request uint64) command.Command {
+	reply, err := c.node.Request(c.ctx, c.who, func(ref command.Ref, request uint64) command.Command {
 		if kind == command.KindSettle {
 			settle := &command.Settle{Ref: ref, Request: request, Queue: queue, Handles: make([]command.Handle, len(valid))}
 			for i, change := range valid {

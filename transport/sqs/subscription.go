@@ -214,7 +214,7 @@ type listedSubscription struct {
 }
 
 func (c *call) listSubscriptions(in *pageRequest) (*subscriptionPage, error) {
-	return c.pageOfSubscriptions(in.NextToken, func(s *fsm.State) ([]string, error) { return s.SNSTopics(c.vhost, c.user), nil })
+	return c.pageOfSubscriptions(in.NextToken, func(s *fsm.State) ([]string, error) { return s.SNSTopics(c.who), nil })
 }
 
 func (c *call) listSubscriptionsByTopic(in *listSubscriptionsByTopicRequest) (*subscriptionPage, error) {
@@ -243,7 +243,7 @@ func (c *call) pageOfSubscriptions(token string, topics func(*fsm.State) ([]stri
 		}
 		first, _ := slices.BinarySearch(names, fromTopic)
 		for _, topic := range names[first:] {
-			subs := s.Subscriptions(c.vhost, topic)
+			subs := s.Subscriptions(c.who.VHost, topic)
 			slices.SortFunc(subs, func(a, b fsm.SubscriptionView) int { return strings.Compare(a.Queue, b.Queue) })
 			for _, sub := range subs {
 				if topic == fromTopic && sub.Queue < fromQueue {

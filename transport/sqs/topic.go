@@ -63,7 +63,7 @@ func topicName(parameter, arn string) (string, error) {
 
 // topicIn returns a topic, if it exists and the caller may know about it.
 func (c *call) topicIn(s *fsm.State, name string) (fsm.AttributesView, error) {
-	switch topic, exists, denied := s.SNSTopic(c.vhost, c.user, name); {
+	switch topic, exists, denied := s.SNSTopic(c.who, name); {
 	case denied != "":
 		return topic, errDenied(denied)
 	case !exists:
@@ -97,7 +97,7 @@ func (c *call) readTopicNamed(name string) (*topicState, error) {
 	var missing error
 	err := c.read(func(s *fsm.State) {
 		if t.AttributesView, missing = c.topicIn(s, name); missing == nil {
-			t.subscriptions = s.Subscriptions(c.vhost, name)
+			t.subscriptions = s.Subscriptions(c.who.VHost, name)
 		}
 	})
 	return t, cmp.Or(err, missing)
@@ -223,7 +223,7 @@ func (c *call) listTopics(in *pageRequest) (*listTopicsResult, error) {
 		return nil, err
 	}
 	var names []string
-	err = c.read(func(s *fsm.State) { names = s.SNSTopics(c.vhost, c.user) })
+	err = c.read(func(s *fsm.State) { names = s.SNSTopics(c.who) })
 	names = slices.DeleteFunc(names, func(name string) bool { return name < first })
 	result := new(listTopicsResult)
 	if len(names) > snsPageSize {

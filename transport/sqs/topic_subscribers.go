@@ -96,14 +96,14 @@ func (c *subscriberCache) put(key topicKey, cached topicSubscribers) {
 
 // subscribersOf returns a topic and its subscribers from this node's state, which may lag.
 func (c *call) subscribersOf(name string) (t *topicState, subscribers []subscriber, err error) {
-	t, key, cached := &topicState{name: name}, topicKey{c.vhost, strings.Clone(name)}, false
+	t, key, cached := &topicState{name: name}, topicKey{c.who.VHost, strings.Clone(name)}, false
 	var parsed topicSubscribers
 	c.node.View(func(s *fsm.State) {
 		if t.AttributesView, err = c.topicIn(s, name); err != nil {
 			return
 		}
 		if parsed, cached = c.server.subscribers.get(key, t.Version); !cached {
-			t.subscriptions = s.Subscriptions(c.vhost, name)
+			t.subscriptions = s.Subscriptions(c.who.VHost, name)
 		}
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -21,9 +22,25 @@ var ErrAccess = errors.New("login refused")
 
 // Identity describes an authenticated user.
 type Identity struct {
-	User string
-	Tags []string // such as management, monitoring, policymaker and administrator
+	User  string
+	Tags  []string     // such as management, monitoring, policymaker and administrator
+	Token *oauth.Token // nil unless the user has logged in with a token
 }
+
+// Principal returns the principal as which the user acts in a virtual host.
+func (i *Identity) Principal(vhost string) fsm.Principal {
+	who := fsm.Principal{VHost: vhost, User: i.User}
+	if i.Token != nil {
+		who.Scopes = i.Token.Scopes
+		if !i.Token.Until.IsZero() {
+			who.UntilMillis = i.Token.Until.UnixMilli()
+		}
+	}
+	return who
+}
+
+// IsStored reports whether the user has the rights of a stored user, and not those of a token.
+func (i *Identity) IsStored() bool { return i.Token == nil || i.Token.Scopes == "" }
 
 // Directory looks up users in the local replica of the state.
 type Directory interface {

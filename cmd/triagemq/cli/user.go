@@ -21,8 +21,9 @@ func userCommand() Command {
 		Commands: []Command{
 			listCommand("users", "list users", false, column{"NAME", "name"}, column{"TAGS", "tags"}),
 			showCommand("user", "USER", column{"User", "name"}, column{"Tags", "tags"}, column{"Limits", "limits"}),
-			{Name: "set", Args: "USER [--new-password-file FILE|-] [--tags TAGS] [flags]", Summary: "create a user, or change a user's password or tags", Run: setUser,
-				Help: "Creates a user, or changes the password or the tags of an existing user. A new user needs a password. " +
+			{Name: "set", Args: "USER [--new-password-file FILE|- | --no-password] [--tags TAGS] [flags]", Summary: "create a user, or change a user's password or tags", Run: setUser,
+				Help: "Creates a user, or changes the password or the tags of an existing user. A new user needs a password, " +
+					"or --no-password if it logs in only with tokens or certificates. " +
 					"Use \"triagemq permission set\" to give the user access to a virtual host.",
 				Example: "triagemq user set ann --tags monitoring --new-password-file -\ntriagemq permission set ann --vhost /shop --configure '' --write ''"},
 			deleteCommand("delete", "user", "USER", " and close their connections"),
@@ -34,14 +35,19 @@ func userCommand() Command {
 func setUser(in *Invocation) error {
 	cmd := in.newAPICommand()
 	file := optionalFlag(cmd.fs, "new-password-file", "`FILE` whose first line is the new password, or - for standard input")
+	noPassword := cmd.fs.Bool("no-password", false, "give the user no password, so that it can log in only with a token or a certificate")
 	tags := optionalFlag(cmd.fs, "tags", "comma-separated `tags`: administrator, monitoring, policymaker, management; '' for none. By default an "+
 		"existing user keeps their tags")
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
 	}
+	if *noPassword && file.given {
+		return exit.UsageErrorf("--no-password and --new-password-file cannot be used together")
+	}
+	setsPassword := file.given || *noPassword
 	// An empty file name is usually an unset variable in a script that changes a password.
-	if file.value == "" && (file.given || !tags.given) {
+	if file.value == "" && (file.given || !tags.given && !*noPassword) {
 		return exit.UsageErrorf("--new-password-file FILE|- is missing; usage: %s %s", in.Path, in.Command.Args)
 	}
 	for tag := range strings.SplitSeq(tags.value, ",") {
@@ -58,7 +64,10 @@ func setUser(in *Invocation) error {
 			in.warn("the new password starts or ends with white space, which is part of the password")
 		}
 	}
-	if !file.given || !tags.given {
+	if *noPassword {
+		body["password_hash"] = ""
+	}
+	if !setsPassword || !tags.given {
 		if err := cmd.keepUserFields(words[0], body, tags.given); err != nil {
 			return err
 		}
@@ -79,7 +88,7 @@ func (cmd *apiCommand) keepUserFields(name string, body map[string]string, keepP
 	err := cmd.Get(cmd.in.Context, api.Path("users", name), &user)
 	if keepPassword {
 		body["password_hash"], body["hashing_algorithm"] = user.Hash, user.Algorithm
-		return nameMissing(err, doesNotExist("user", name, "")+". To create it, add --new-password-file")
+		return nameMissing(err, doesNotExist("user", name, "")+". To create it, add --new-password-file or --no-password")
 	}
 	body["tags"] = strings.Join(user.Tags, ",")
 	if isNotFound(err) {

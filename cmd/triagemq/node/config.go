@@ -70,6 +70,7 @@ type Config struct {
 	StreamReplayRate int64 // --stream-replay-rate, in bytes per second; 0 means no limit
 
 	Backups BackupConfig
+	OAuth   OAuthConfig
 
 	Misnomers []Misnomer // unknown TRIAGEMQ_ variables, which Open logs
 
@@ -87,7 +88,7 @@ func Default() Config {
 		LogStore: "wal", DeadServerAfter: 24 * time.Hour, OnDamage: "rejoin", DiskFreeLow: 512 << 20,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
-		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault},
+		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault}, OAuth: DefaultOAuth(),
 	}
 }
 
@@ -111,7 +112,7 @@ func Parse(args []string, environ []string) (Config, error) {
 	if v, ok := env["config"]; ok && !given["config"] {
 		*file = v
 	}
-	if err := applyEnvAndFile(fs, given, env, *file); err != nil {
+	if err := c.applyEnvAndFile(fs, given, env, *file); err != nil {
 		return c, err
 	}
 	var err error
@@ -188,6 +189,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")
 	c.Backups.register(fs)
+	c.OAuth.Register(fs)
 }
 
 // sizeFlag is a flag.Value for a number of bytes, such as 512MiB or 2GB.
@@ -230,14 +232,18 @@ func (a *addressListFlag) Set(s string) error {
 
 // applyEnvAndFile sets each flag that was not given on the command line from the environment, or
 // else from the configuration file.
-func applyEnvAndFile(fs *flag.FlagSet, given map[string]bool, env map[string]string, file string) error {
+func (c *Config) applyEnvAndFile(fs *flag.FlagSet, given map[string]bool, env map[string]string, file string) error {
 	// The environment applies even if the file is unreadable, because it may set the log format in
 	// which that error is reported.
-	keys, err := readConfigFile(file)
+	keys, source, err := readConfigFile(file)
 	errs := []error{}
 	if err != nil {
 		errs = append(errs, fmt.Errorf("--config %s: cannot read the TOML file: %w", file, err))
 	}
+	if c.OAuth.Listed, err = parseIssuers(source); err != nil {
+		errs = append(errs, fmt.Errorf("config file %s: %w", file, err))
+	}
+	delete(keys, issuersKey)
 	for k := range keys {
 		if fs.Lookup(k) == nil || k == "config" {
 			errs = append(errs, fmt.Errorf("config file %s: unknown key %q", file, k))
@@ -261,24 +267,27 @@ func applyEnvAndFile(fs *flag.FlagSet, given map[string]bool, env map[string]str
 	return errors.Join(errs...)
 }
 
-// readConfigFile returns the keys of a TOML file, or none if file is "".
-func readConfigFile(file string) (keys map[string]any, err error) {
+// readConfigFile returns the keys of a TOML file and its text in UTF-8, or neither if file is "".
+func readConfigFile(file string) (keys map[string]any, source []byte, err error) {
 	if file == "" {
-		return nil, nil
+		return nil, nil, nil
 	}
 	b, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if b, err = text.UTF8(b); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	err = toml.Unmarshal(b, &keys)
 	// The parser's message quotes the invalid text, which may be a secret.
 	if e, ok := errors.AsType[toml.ParseError](err); ok && (strings.Contains(e.LastKey, "pass") || strings.HasSuffix(e.LastKey, "secret")) {
-		return nil, fmt.Errorf("line %d: syntax error at or after the key %s, whose value must be in quotes", e.Position.Line, e.LastKey)
+		err = fmt.Errorf("line %d: syntax error at or after the key %s, whose value must be in quotes", e.Position.Line, e.LastKey)
 	}
-	return keys, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return keys, b, nil
 }
 
 // tomlText formats a TOML value as a flag value. An array becomes a comma-separated list.
@@ -313,7 +322,7 @@ func (c *Config) Validate() error {
 	if c.AdvertiseHost != "" {
 		errs = append(errs, flags.Host("advertise-host", c.AdvertiseHost))
 	}
-	errs = append(errs, c.validateTLS(), c.validatePeerTLS(), c.Backups.validate())
+	errs = append(errs, c.validateTLS(), c.validatePeerTLS(), c.Backups.validate(), c.OAuth.Validate())
 	errs = append(errs,
 		flags.OneOf("tls-login-from", c.TLSLoginFrom, string(amqp.CommonName), string(amqp.DistinguishedName), string(amqp.SubjectAlternativeName)),
 		flags.OneOf("log-level", c.LogLevel, "trace", "debug", "info", "warn", "error"),
@@ -350,5 +359,6 @@ func (c *Config) Settings() []any {
 	shown.register(fs)
 	var kv []any
 	fs.VisitAll(func(f *flag.Flag) { kv = append(kv, strings.ReplaceAll(f.Name, "-", "_"), f.Value.String()) })
+	kv = append(kv, "oauth_issuers", strings.Join(c.OAuth.listedNames(), ","))
 	return append(kv, "cluster_secret", map[bool]string{true: "(hidden)", false: "none"}[len(c.ClusterSecrets) > 0])
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/broker/memory"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/cluster"
 	"github.com/triagemq/triagemq/cluster/datadir"
@@ -50,6 +51,7 @@ type Node struct {
 	amqp     *amqp.Server
 	sqs      *sqs.Server // nil without an SQS listener
 	trust    *mux.Trust
+	tokens   *oauth.Verifier
 	certs    listenerCertificates
 	wg       sync.WaitGroup // the goroutines that Open starts
 	cancel   context.CancelFunc
@@ -149,6 +151,7 @@ func Open(cfg Config) (n *Node, err error) {
 			n.fatal(err)
 		}
 	})
+	n.wg.Go(func() { n.tokens.Run(ctx) }) // It saves keys in the data directory, which is now locked.
 	n.wg.Go(func() { watchMappings(ctx, machine, n.log) })
 	if cfg.ClusterSecretFile != "" || cfg.PeerTLSCert != "" {
 		n.wg.Go(func() { cfg.trustReloader(n.trust).watch(ctx, n.log.Named("trust")) })
@@ -199,6 +202,9 @@ func (n *Node) prepare() (err error) {
 		}
 	}
 	if n.trust, err = n.cfg.trust(); err != nil {
+		return configError(err)
+	}
+	if n.tokens, err = oauth.Open(n.cfg.OAuth.issuers(), n.cfg.DataDir, n.log.Named("oauth")); err != nil {
 		return configError(err)
 	}
 	if n.definitions, err = n.cfg.readDefinitions(); err != nil {
@@ -325,7 +331,7 @@ func (n *Node) brokerConfig() broker.Config {
 	c.Logger, c.Fatal = n.log.Named("broker"), n.fatal
 	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
-	c.ZoneData = zonedata.System().Status
+	c.ZoneData, c.Tokens = zonedata.System().Status, n.tokens
 	return c
 }
 

@@ -17,6 +17,7 @@ var referenceSections = []struct{ title, flags string }{
 	{"Listeners", "amqp-addr amqps-addr http-addr https-addr sqs-addr sqs-tls-addr sqs-drain advertise-host"},
 	{"TLS", "tls-cert tls-key tls-ca tls-login-from"},
 	{"Users and definitions", "default-user default-pass anonymous-user load-definitions"},
+	{"Token logins", "oauth-issuer oauth-audience oauth-user-claims oauth-client-id oauth-client-secret-file"},
 	{"Clustering", "peer-addr gossip-addr join bootstrap-expect dead-server-after"},
 	{"Security between nodes", "cluster-secret-file peer-tls-cert peer-tls-key peer-tls-ca peer-tls-name"},
 	{"Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate"},
@@ -70,7 +71,7 @@ func referenceTables(t *testing.T) string {
 }
 
 // codeInUsage matches the flags, variables, paths and identifiers in a usage text.
-var codeInUsage = regexp.MustCompile(`--[a-z-]+|\w+_\w+|/debug/pprof/|host:port|s3://[A-Z/]+`)
+var codeInUsage = regexp.MustCompile(`--[a-z-]+|\w+_\w+|/debug/pprof/|host:port|\[\[oauth]]|oauth:|triagemq login|s3://[A-Z/]+`)
 
 // referenceRow returns the table row for one flag.
 func referenceRow(f *flag.Flag) string {

@@ -12,27 +12,27 @@ func moveMutants() []Mutant {
 	return []Mutant{
 		{
 			Name: "move-loses", About: "1% of moved messages leave their queue and never arrive",
-			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(ses.vhost, &m)\n", `	if c.Way != command.WayTo || e%100 != 7 {
-		s.enqueueMoved(ses.vhost, &m)
+			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(p.vhost, &m)\n", `	if c.Way != command.WayTo || e%100 != 7 {
+		s.enqueueMoved(p.vhost, &m)
 	}
 `}},
 			Trial: trial,
 		},
 		{
 			Name: "undo-doubles", About: "undoing a move duplicates 1% of the messages",
-			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(ses.vhost, &m)\n", `	s.enqueueMoved(ses.vhost, &m)
+			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(p.vhost, &m)\n", `	s.enqueueMoved(p.vhost, &m)
 	if c.Way == command.WayBack && e%100 == 7 {
-		s.enqueueMoved(ses.vhost, &m)
+		s.enqueueMoved(p.vhost, &m)
 	}
 `}},
 			Trial: trial,
 		},
 		{
 			Name: "replay-skips", About: "a replay counts 1% of the messages as replayed without moving them",
-			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(ses.vhost, &m)\n", `	if c.Way == command.WayHome && e%100 == 7 {
+			Bug: []Edit{{"fsm/move.go", "\ts.enqueueMoved(p.vhost, &m)\n", `	if c.Way == command.WayHome && e%100 == 7 {
 		return true
 	}
-	s.enqueueMoved(ses.vhost, &m)
+	s.enqueueMoved(p.vhost, &m)
 `}},
 			Trial: trial,
 		},

@@ -1,0 +1,138 @@
+package oauth
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/fsm/scope"
+)
+
+// Config describes one issuer. Start from Default. docs/single-sign-on.md describes each setting.
+type Config struct {
+	Issuer   string `toml:"issuer"`   // the claim iss, and the base URL of discovery
+	Audience string `toml:"audience"` // must be in the claim aud
+
+	UserPrefix string   `toml:"user-prefix"` // keeps the issuer's names apart from all others
+	UserClaims []string `toml:"user-claims"` // the first that a token has names its user
+
+	ScopePrefix *string             `toml:"scope-prefix"` // nil for the audience and a dot
+	ScopeClaims []string            `toml:"scope-claims"` // claims with scopes or groups, besides scope
+	Aliases     map[string][]string `toml:"aliases"`      // from a scope or a group to scopes
+
+	ExpiryGrace     time.Duration `toml:"expiry-grace"`     // how long a connection outlives its token
+	KeepConnections bool          `toml:"keep-connections"` // connections outlive their tokens
+
+	KeysURL         string `toml:"keys-url"`          // overrides the URL that discovery announces
+	CAFile          string `toml:"ca-file"`           // replaces the system's certificate authorities
+	BearerTokenFile string `toml:"bearer-token-file"` // authenticates requests for metadata and keys
+
+	// These settings are for the sign-on of people.
+	ClientID         string   `toml:"client-id"` // of the web UI
+	ClientSecretFile string   `toml:"client-secret-file"`
+	CLIClientID      string   `toml:"cli-client-id"` // of triagemq login
+	LoginScopes      []string `toml:"login-scopes"`
+	Label            string   `toml:"label"`
+}
+
+// Default returns a configuration that lacks only the issuer and the audience.
+func Default() Config { return Config{UserPrefix: "oauth:", UserClaims: []string{"sub"}} }
+
+func (c *Config) scopePrefix() string {
+	if c.ScopePrefix == nil {
+		return c.Audience + "."
+	}
+	return *c.ScopePrefix
+}
+
+// needsDiscovery reports whether the node reads the issuer's metadata.
+func (c *Config) needsDiscovery() bool {
+	return c.KeysURL == "" || c.ClientID != "" || c.CLIClientID != ""
+}
+
+// Validate checks the configuration of all issuers, and returns all problems at once.
+func Validate(configs []Config) error {
+	var errs []error
+	for i, c := range configs {
+		problems := c.problems()
+		for _, other := range configs[:i] {
+			problems = append(problems, c.conflictWith(&other))
+		}
+		for _, err := range problems {
+			if err != nil {
+				errs = append(errs, fmt.Errorf("token issuer %q: %w", c.Issuer, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// problems returns the errors of one issuer. Some of them may be nil.
+func (c *Config) problems() (errs []error) {
+	require := func(ok bool, text string) {
+		if !ok {
+			errs = append(errs, errors.New(text))
+		}
+	}
+	require(c.Issuer != "", "issuer must be set")
+	require(c.Audience != "", "audience must be set")
+	require(len(c.UserClaims) > 0, "user-claims must name at least one claim")
+	require(c.ExpiryGrace == 0 || c.ExpiryGrace >= time.Second, `expiry-grace must be 0 or a duration such as "5m"`)
+	require(c.ExpiryGrace == 0 || !c.KeepConnections, "expiry-grace and keep-connections exclude each other")
+	require(c.ClientSecretFile == "" || c.ClientID != "", "client-secret-file needs client-id")
+	if c.Issuer != "" && c.needsDiscovery() {
+		errs = append(errs, CheckURL("issuer", c.Issuer))
+	}
+	if c.KeysURL != "" {
+		errs = append(errs, CheckURL("keys-url", c.KeysURL))
+	}
+	for _, alias := range slices.Sorted(maps.Keys(c.Aliases)) {
+		for _, text := range c.Aliases[alias] {
+			errs = append(errs, c.checkAlias(alias, text))
+		}
+	}
+	return errs
+}
+
+func (c *Config) checkAlias(alias, text string) error {
+	bare, found := strings.CutPrefix(text, c.scopePrefix())
+	if !found {
+		return fmt.Errorf("alias %q: the scope %q must begin with %q", alias, text, c.scopePrefix())
+	}
+	if _, err := scope.Parse(bare); err != nil {
+		return fmt.Errorf("alias %q: invalid scope %q: %w", alias, text, err)
+	}
+	return nil
+}
+
+// conflictWith returns an error if a token or a user name could belong to both issuers.
+func (c *Config) conflictWith(other *Config) error {
+	switch {
+	case c.Issuer == other.Issuer:
+		return errors.New("the issuer is configured twice")
+	case strings.HasPrefix(c.UserPrefix, other.UserPrefix) || strings.HasPrefix(other.UserPrefix, c.UserPrefix):
+		return fmt.Errorf("user-prefix %q overlaps with %q of issuer %q, so one issuer could name the other's users",
+			c.UserPrefix, other.UserPrefix, other.Issuer)
+	}
+	return nil
+}
+
+// CheckURL returns an error unless a URL of an issuer uses HTTPS, or HTTP on loopback. what names
+// the URL in the error.
+func CheckURL(what, text string) error {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.User != nil {
+		return fmt.Errorf("%s must be a URL without a user name, such as https://id.example.com", what)
+	}
+	addr, _ := netip.ParseAddr(u.Hostname())
+	isLocal := addr.IsLoopback() || u.Hostname() == "localhost"
+	if u.Scheme == "https" || u.Scheme == "http" && isLocal {
+		return nil
+	}
+	return fmt.Errorf("%s must use https, unless its host is a loopback address", what)
+}

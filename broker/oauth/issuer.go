@@ -1,0 +1,192 @@
+package oauth
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+const (
+	// refreshInterval is how long a key that the issuer has withdrawn may still be accepted.
+	refreshInterval = 5 * time.Minute
+	retryInterval   = 30 * time.Second
+
+	// Anyone can send a token with an unknown key, so logins cause at most demandBurst fetches at
+	// once, and then one in each demandInterval.
+	demandBurst    = 3
+	demandInterval = 10 * time.Second
+	// demandWait is how long a login waits for a fetch.
+	demandWait = 5 * time.Second
+)
+
+// Issuer holds the metadata and the keys of one issuer. It is safe for concurrent use.
+type Issuer struct {
+	config Config
+	client *http.Client
+	file   string // where the published data is saved, or ""
+	log    hclog.Logger
+	wake   chan struct{} // asks run for a fetch; capacity 1
+
+	mu           sync.Mutex // guards the fields below
+	published    *published // never nil, and never modified
+	failure      error      // of the last fetch
+	failingSince time.Time
+	demanded     chan struct{} // closed after the fetch that a login has asked for; nil if there is none
+	nextDemand   time.Time     // when a login may ask for a fetch again
+}
+
+func openIssuer(c Config, dir string, log hclog.Logger) (*Issuer, error) {
+	client, err := newClient(&c)
+	if err != nil {
+		return nil, err
+	}
+	i := &Issuer{config: c, client: client, file: savedPath(dir, &c), log: log, wake: make(chan struct{}, 1)}
+	i.published, err = load(i.file)
+	if err != nil {
+		log.Warn("ignoring the saved keys of a token issuer", "error", err)
+	}
+	return i, nil
+}
+
+// Config returns the issuer's configuration, which must not be modified.
+func (i *Issuer) Config() *Config { return &i.config }
+
+// Client returns an HTTP client that trusts the issuer's certificate authorities. It follows no
+// redirect and adds no credentials.
+func (i *Issuer) Client() *http.Client { return i.client }
+
+// Metadata returns the issuer's endpoints. The error is ErrUnavailable if discovery has never
+// succeeded, or the context's.
+func (i *Issuer) Metadata(ctx context.Context) (Metadata, error) {
+	if i.current().Metadata.Issuer == "" {
+		if err := i.awaitFetch(ctx); err != nil {
+			return Metadata{}, err
+		}
+	}
+	m := i.current().Metadata
+	if m.Issuer == "" {
+		return m, ErrUnavailable
+	}
+	return m, nil
+}
+
+// Status describes a node's contact with an issuer.
+type Status struct {
+	Issuer             string `json:"issuer"`
+	HasKeys            bool   `json:"has_keys"`
+	Error              string `json:"error,omitempty"` // why the last fetch failed
+	FailingSinceMillis int64  `json:"failing_since,omitempty"`
+}
+
+// Status returns the outcome of the latest fetches.
+func (i *Issuer) Status() Status {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	s := Status{Issuer: i.config.Issuer, HasKeys: len(i.published.Keys) > 0}
+	if i.failure != nil {
+		s.Error, s.FailingSinceMillis = i.failure.Error(), i.failingSince.UnixMilli()
+	}
+	return s
+}
+
+func (i *Issuer) current() *published {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.published
+}
+
+// awaitFetch asks for a fetch and waits for it, unless logins have caused too many. It fails only
+// if ctx ends.
+func (i *Issuer) awaitFetch(ctx context.Context) error {
+	done := i.demand(time.Now())
+	if done == nil {
+		return nil
+	}
+	timeout := time.NewTimer(demandWait)
+	defer timeout.Stop()
+	select {
+	case <-done:
+	case <-timeout.C:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (i *Issuer) demand(now time.Time) (done <-chan struct{}) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.demanded != nil || now.Before(i.nextDemand) {
+		return i.demanded
+	}
+	if full := now.Add(-(demandBurst - 1) * demandInterval); i.nextDemand.Before(full) {
+		i.nextDemand = full
+	}
+	i.nextDemand = i.nextDemand.Add(demandInterval)
+	i.demanded = make(chan struct{})
+	i.wake <- struct{}{} // There is room, because run clears demanded only after it has received.
+	return i.demanded
+}
+
+// run fetches the keys at once, then periodically and on demand.
+func (i *Issuer) run(ctx context.Context) {
+	defer i.client.CloseIdleConnections()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-i.wake:
+			i.refresh(ctx, i.current().Metadata)
+			i.mu.Lock()
+			close(i.demanded)
+			i.demanded = nil
+			i.mu.Unlock()
+		case <-timer.C:
+			timer.Reset(i.refresh(ctx, Metadata{}))
+		}
+	}
+}
+
+// refresh fetches and saves the keys, and returns the time until it should be called again. It
+// repeats discovery if known is the zero value.
+func (i *Issuer) refresh(ctx context.Context, known Metadata) (next time.Duration) {
+	fetched, err := i.fetch(ctx, known)
+	if ctx.Err() != nil {
+		return retryInterval
+	}
+	if err == nil {
+		if err := fetched.save(i.file); err != nil {
+			i.log.Warn("the keys of a token issuer could not be saved; a restart will need the issuer", "error", err)
+		}
+	}
+	wasFailing := i.record(fetched, err)
+	switch {
+	case err != nil && !wasFailing:
+		i.log.Warn("the keys of a token issuer could not be fetched; the known keys stay in use", "error", err)
+	case err == nil && wasFailing:
+		i.log.Info("the keys of a token issuer were fetched again")
+	}
+	if err != nil {
+		return retryInterval
+	}
+	return refreshInterval
+}
+
+// record stores the outcome of a fetch, and reports whether the previous one had failed.
+func (i *Issuer) record(fetched *published, err error) (wasFailing bool) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	wasFailing = i.failure != nil
+	i.failure = err
+	if err == nil {
+		i.published = fetched
+	} else if !wasFailing {
+		i.failingSince = time.Now()
+	}
+	return wasFailing
+}

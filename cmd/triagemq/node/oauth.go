@@ -1,0 +1,107 @@
+package node
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+
+	"github.com/BurntSushi/toml"
+
+	"github.com/triagemq/triagemq/broker/oauth"
+)
+
+// issuersKey names the tables of the configuration file that describe token issuers.
+const issuersKey = "oauth"
+
+// OAuthConfig holds the issuers whose tokens a node accepts.
+type OAuthConfig struct {
+	// One is the issuer that the --oauth flags describe. It is unused if its Issuer is empty.
+	One oauth.Config
+	// Listed holds the [[oauth]] tables of the configuration file.
+	Listed []oauth.Config
+}
+
+// DefaultOAuth returns a configuration without issuers.
+func DefaultOAuth() OAuthConfig { return OAuthConfig{One: oauth.Default()} }
+
+// Register defines the flags that set c.One.
+func (c *OAuthConfig) Register(fs *flag.FlagSet) {
+	one := &c.One
+	fs.StringVar(&one.Issuer, "oauth-issuer", one.Issuer, "`URL` of an OAuth 2.0 or OpenID Connect issuer "+
+		"whose tokens clients may log in with; needs --oauth-audience. "+
+		"For several issuers or more settings, use [[oauth]] tables in the configuration file")
+	fs.StringVar(&one.Audience, "oauth-audience", one.Audience, "`name` that a token's audience must contain. "+
+		"Scopes for this broker begin with the name and a dot")
+	fs.Var((*addressListFlag)(&one.UserClaims), "oauth-user-claims", "comma-separated `claims` that name "+
+		"a token's user; the first one that the token has is used, with the prefix oauth:")
+	fs.StringVar(&one.ClientID, "oauth-client-id", one.ClientID, "`ID` of the client that is registered "+
+		"with the issuer for the web UI and triagemq login; turns on single sign-on for people")
+	fs.StringVar(&one.ClientSecretFile, "oauth-client-secret-file", one.ClientSecretFile, "`file` with "+
+		"the secret for --oauth-client-id, if the issuer requires one")
+}
+
+// Validate checks the issuers and returns all problems at once.
+func (c *OAuthConfig) Validate() error {
+	one := &c.One
+	hasOthers := one.Audience != "" || one.ClientID != "" || one.ClientSecretFile != "" ||
+		!slices.Equal(one.UserClaims, oauth.Default().UserClaims)
+	switch {
+	case one.Issuer == "" && hasOthers:
+		return errors.New("--oauth-audience, --oauth-user-claims, --oauth-client-id and " +
+			"--oauth-client-secret-file need --oauth-issuer")
+	case one.Issuer == "":
+	case one.Audience == "":
+		return errors.New("--oauth-issuer needs --oauth-audience")
+	case len(one.UserClaims) == 0:
+		return errors.New("--oauth-user-claims must name at least one claim")
+	case one.ClientSecretFile != "" && one.ClientID == "":
+		return errors.New("--oauth-client-secret-file needs --oauth-client-id")
+	default:
+		if err := oauth.CheckURL("--oauth-issuer", one.Issuer); err != nil {
+			return err
+		}
+	}
+	return oauth.Validate(c.issuers())
+}
+
+func (c *OAuthConfig) issuers() []oauth.Config {
+	if c.One.Issuer == "" {
+		return c.Listed
+	}
+	return append([]oauth.Config{c.One}, c.Listed...)
+}
+
+// listedNames returns the issuers of the configuration file, for the log.
+func (c *OAuthConfig) listedNames() (names []string) {
+	for _, issuer := range c.Listed {
+		names = append(names, issuer.Issuer)
+	}
+	return names
+}
+
+// parseIssuers reads the [[oauth]] tables of a configuration file.
+func parseIssuers(text []byte) (issuers []oauth.Config, _ error) {
+	var file struct {
+		Issuers []toml.Primitive `toml:"oauth"`
+	}
+	meta, err := toml.Decode(string(text), &file)
+	if err != nil {
+		return nil, errors.New("each token issuer must be a table that begins with [[oauth]]")
+	}
+	for _, table := range file.Issuers {
+		issuer := oauth.Default()
+		if err := meta.PrimitiveDecode(table, &issuer); err != nil {
+			return nil, err
+		}
+		issuers = append(issuers, issuer)
+	}
+	var errs []error
+	for _, key := range meta.Undecoded() {
+		if key[0] == issuersKey {
+			errs = append(errs, fmt.Errorf("unknown key %q; the keys of the node itself must come before the first [[oauth]]",
+				key.String()))
+		}
+	}
+	return issuers, errors.Join(errs...)
+}

@@ -1,0 +1,72 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/command"
+
+// A session that a token opened is closed when the token expires, unless its client has renewed it.
+// The state machine does that for all protocols, so that it is ordered with the client's commands.
+
+// workScopeByte is the work of parsing one byte of a token's scopes.
+const workScopeByte = 1
+
+// setExpiry sets the time at which a session is closed. 0 means never.
+func (s *State) setExpiry(ses *session, untilMillis int64) {
+	s.disarm(ses)
+	ses.UntilMillis = max(untilMillis, 0)
+	if ses.UntilMillis != 0 {
+		s.arm(ses, ses.UntilMillis)
+	}
+}
+
+// onDeadline implements timed. The client has done nothing wrong, so its unacked messages are
+// requeued without counting a failed delivery.
+func (ses *session) onDeadline(s *State) {
+	s.charge(1 + len(ses.channels))
+	s.failSession(ses, command.KindRenewSession, refuse(Forced, "the token of user '%s' has expired", ses.User))
+}
+
+func (s *State) renewSession(o *origin, c *command.RenewSession) {
+	ses := o.sessions[c.Ref.Conn]
+	if ses == nil {
+		return
+	}
+	s.work += workScopeByte * len(c.Scopes)
+	r := s.checkCommandLevel(command.KindRenewSession)
+	if r == nil {
+		r = s.checkMayEnter(s.resolve(Principal{VHost: ses.VHost, User: ses.User, Scopes: c.Scopes}))
+	}
+	if r != nil {
+		s.emit(ses, Effect{
+			Kind: SessionFailed, Ref: ses.ref(), Command: command.KindRenewSession, Code: r.code, Text: r.text,
+		})
+		s.endSessions([]*session{ses}, requeuedWithoutFailure)
+		return
+	}
+	ses.Scopes = c.Scopes
+	s.markDirty(ses)
+	s.setExpiry(ses, c.UntilMillis)
+	s.rightsChanged(ses)
+}
+
+// encodeToken appends the optional fields of a session.
+func (ses *session) encodeToken(dst []byte) []byte {
+	dst = putField(dst, fieldSessionScopes, encodeScopes(ses.Scopes))
+	return putUintField(dst, fieldSessionUntil, uint64(ses.UntilMillis))
+}
+
+func encodeScopes(scopes string) []byte {
+	if scopes == "" {
+		return nil
+	}
+	return putText(nil, scopes)
+}
+
+// scopesField reads a field that holds the result of encodeScopes.
+func (r *restorer) scopesField(tag fieldTag) (scopes string) {
+	r.field(tag, func() {
+		scopes = r.text()
+		if scopes == "" || len(scopes) > command.ScopesBytesMax {
+			r.fail(errSnapshotField)
+		}
+	})
+	return scopes
+}

@@ -93,6 +93,9 @@ type Config struct {
 	// ZoneData, if not nil, describes the time zone data that schedules use on this node. It must
 	// be safe for concurrent use.
 	ZoneData func() zonedata.Status
+	// Backups, if not nil, describes this node's scheduled backups. It must be safe for concurrent
+	// use.
+	Backups func() *BackupStatus
 
 	// Discarded lists the streams that an operator has discarded because the disk is full. The node
 	// does not store them, and deletes them from the cluster. It calls DiscardedGone when it has a

@@ -63,6 +63,7 @@ type NodeDetails struct {
 	PublishesThrottled uint64 // messages since the node started that a publish rate delayed or refused
 
 	ZoneData zonedata.Status // zero if the node's version does not report it
+	Backups  *BackupStatus   // nil if the node has no schedule for backups
 }
 
 // details collects this node's NodeDetails, except for Voter.
@@ -112,6 +113,9 @@ func (r *statusReporter) details() NodeDetails {
 	}
 	if r.cfg.Certificates != nil {
 		d.Certificates = r.cfg.Certificates()
+	}
+	if r.cfg.Backups != nil {
+		d.Backups = r.cfg.Backups()
 	}
 	r.replica.view(func(s *fsm.State) { d.Sessions = s.OriginSessions(r.link.self) })
 	return d

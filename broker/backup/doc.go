@@ -12,6 +12,9 @@
 // returns io.EOF only after it has verified the whole file. The SHA-256 detects accidents and not
 // forgeries, because anyone who can write the file can also write its trailer.
 //
+// The package also defines the URLs and names of backups in object storage, and the interface to
+// that storage. It imports no library for storage or encryption.
+//
 // A node writes backups, and the CLI verifies and restores them. The package depends on neither,
-// starts no goroutines and buffers at most one section. Start reading at Writer.
+// and buffers at most one section. Start reading at Writer.
 package backup

@@ -67,6 +67,14 @@ const (
 	ZoneDataUnusable    Code = "zone_data_unusable"
 )
 
+// These are the codes of findings about scheduled backups.
+const (
+	BackupFailed         Code = "backup_failed"
+	BackupOverdue        Code = "backup_overdue"
+	BackupCleanupFailed  Code = "backup_cleanup_failed"
+	BackupSettingsDiffer Code = "backup_settings_differ"
+)
+
 // Codes returns all codes that a finding can have.
 func Codes() []Code {
 	codes := []Code{
@@ -76,7 +84,7 @@ func Codes() []Code {
 		StreamUnbounded, ScheduleNoTarget, ScheduleNotPermitted, ScheduleFailing, ScheduleOverdue,
 		ScheduleAmbiguous, ScheduleCorrected, QuotaFilling, QuotaWarning, QuotaReached, QuotasExceedNode,
 		JobEventsSkipped, JobRecordsShortened, DiskFilling, Certificate, Versions, ZoneDataDiffers, ZoneDataOld,
-		ZoneDataUnknown, ZoneDataUnusable,
+		ZoneDataUnknown, ZoneDataUnusable, BackupFailed, BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer,
 	}
 	for _, warning := range []broker.WarningCode{
 		broker.WarnDiverged, broker.WarnClaimed, broker.WarnStarting, broker.WarnNoQuorum, broker.WarnNoLeader,

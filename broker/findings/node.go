@@ -49,6 +49,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 			checkCertificate(r, n.Name, c)
 		}
 	}
+	checkBackups(r, facts.details)
 	checkCapacity(r, facts.details, work.usage)
 	summary.diskRoom = e.checkDisks(r, facts.details, work.usage)
 	return summary

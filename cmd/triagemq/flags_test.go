@@ -166,8 +166,9 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"job types": with(map[string]string{"queue": ""}), "job export": with(map[string]string{"from": "today"}),
 		"job find id": with(nil), "job show 1.1": with(nil), "job run-again 1.1": with(nil), "job forget": with(nil),
 		"dead replay q":             filter(nil),
-		"backup --to " + dir + "/b": with(map[string]string{"to": none + "/backup", "limit-rate": "5", "replace": "maybe"}),
-		"backup verify " + file:     {"json": "maybe"},
+		"backup --to " + dir + "/b": with(map[string]string{"to": none + "/backup", "limit-rate": "5", "replace": "maybe", "recipient": "age1x"}),
+		"backup verify " + file:     {"json": "maybe", "identity": file},
+		"backup list " + none:       {"json": "maybe"},
 		"import-from amqp://h":      with(map[string]string{"amqp": "http://h:1", "management": "ftp://h:1", "messages-only": "maybe", "dry-run": "maybe"}),
 		"top":                       with(map[string]string{"limit": "0"}), "doctor": with(nil),
 		"publish q": with(map[string]string{
@@ -180,11 +181,11 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"inspect folder " + none:           {"json": "maybe", "verify": "maybe"},
 		"inspect log " + none:              {"json": "maybe", "from": "-1", "to": "x", "bodies": "maybe"},
 		"inspect snapshot " + none:         {"json": "maybe"},
-		"inspect backup " + none:           {"json": "maybe"},
+		"inspect backup " + none:           {"json": "maybe", "identity": none},
 		"recover --data-dir " + dir:        {"data-dir": none, "node-id": "a/b", "peer-addr": "h", "advertise-host": "h:1", "yes-i-may-lose-data": "maybe", "json": "maybe", "fencing-tokens-above": "-1"},
 		"discard-stream --data-dir " + dir: {"data-dir": none, "vhost": anyText, "skip-entry": "-1", "yes-i-may-lose-data": "maybe"},
 		"restore --from " + file + " --node-id n1 --data-dir " + dir + "/r": {
-			"from": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe", "fencing-tokens-above": "-1",
+			"from": none, "identity": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe", "fencing-tokens-above": "-1",
 		},
 	}
 	listed := regexp.MustCompile(`(?m)^  --(\S+)`)

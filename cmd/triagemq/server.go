@@ -12,6 +12,8 @@ import (
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/agefile"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/s3store"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 )
 
@@ -74,6 +76,7 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	exitWithDev(os.Getenv(devLockVariable))
+	cfg.Backups.OpenStore, cfg.Backups.ParseRecipients = s3store.OpenStore, agefile.ParseRecipients
 	n, err := node.Open(cfg)
 	if errors.Is(err, datadir.ErrDeparted) {
 		return &exit.Error{Code: exitDeparted, Err: err}

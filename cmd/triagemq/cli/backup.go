@@ -1,20 +1,22 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
-	"os"
-	"path/filepath"
-	"syscall"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/flags"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/agefile"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
@@ -26,17 +28,28 @@ func Backup() Command {
 			"bindings, users, permissions and policies, including every message that was confirmed before the " +
 			"command started. The node that you contact writes a snapshot to its own disk and sends it, so the other " +
 			"nodes do no extra work.\n\n" +
-			"The file gets its final name only after it has been verified and synced to disk. It contains message " +
-			"bodies, password hashes and the secrets of access keys, so protect it as you protect the cluster. Use \"triagemq restore\" to " +
-			"create a new cluster from it.",
+			"The destination is a file, standard output, or s3://BUCKET/KEY in Amazon S3 or compatible storage, " +
+			"with the usual AWS_* variables. If the URL ends with a slash, the backup gets a name with the " +
+			"cluster's ID and the time. A file or object appears only after the whole backup has been verified.\n\n" +
+			"A backup contains message bodies, password hashes and the secrets of access keys, so encrypt it with " +
+			"--recipient or protect it as you protect the cluster. Use \"triagemq restore\" to create a new " +
+			"cluster from it. For backups on a schedule, see --backup-to of \"triagemq server\".",
 		Example: `triagemq backup --to /backups/$(date +%F).tmq
+# encrypt to a public key from age-keygen, and store in S3
+triagemq backup --to s3://backups/shop/ --recipient "$(age-keygen -y backup.key)"
 # stream to another machine, at no more than 5 MB per second
 triagemq backup --to - --limit-rate 5000000 | ssh vault 'cat >triagemq.tmq'
 triagemq backup verify /backups/2026-12-24.tmq`,
 		Run: takeBackup,
-		Commands: []Command{{Name: "verify", Args: "FILE|- [flags]", Summary: "verify a backup", Run: verifyBackup,
-			Help: "Reads the whole backup, verifies its checksums and prints which cluster it comes from. The exit code is " +
-				"4 if the backup is corrupt."}},
+		Commands: []Command{
+			{Name: "verify", Args: "FILE|- [flags]", Summary: "verify a backup", Run: verifyBackup,
+				Help: "Reads the whole backup, verifies its checksums and prints which cluster it comes from. " +
+					"The exit code is 4 if the backup is corrupt. " + BackupSourceHelp,
+				Example: "triagemq backup verify s3://backups/shop/ --identity backup.key"},
+			{Name: "list", Args: "s3://BUCKET/PREFIX [flags]", Summary: "list the backups in S3", Run: listBackups,
+				Help: "Lists the objects below a prefix whose names end in .tmq or .age, oldest first. " +
+					"The command does not contact the cluster."},
+		},
 	}
 }
 
@@ -44,12 +57,13 @@ triagemq backup verify /backups/2026-12-24.tmq`,
 type BackupReport struct {
 	File       string `json:"file"`
 	StateBytes int64  `json:"state_bytes"`
+	Encrypted  bool   `json:"encrypted"`
 	backup.Header
 }
 
 // NewBackupReport returns the report for a backup that has been read completely.
 func NewBackupReport(file string, h backup.Header, stateBytes int64) BackupReport {
-	return BackupReport{file, stateBytes, h}
+	return BackupReport{File: file, StateBytes: stateBytes, Header: h}
 }
 
 // Print writes the report as a table or as JSON.
@@ -69,10 +83,11 @@ const minRateLimit = 64 << 10
 
 func takeBackup(in *Invocation) error {
 	fs := in.Flags()
-	flags := in.ClientFlags(fs)
-	to := fs.String("to", "", "`FILE` to write, or - for standard output")
-	replace := fs.Bool("replace", false, "replace FILE if it exists, once the new backup is complete")
+	client := in.ClientFlags(fs)
+	to := fs.String("to", "", "`FILE` to write, s3://BUCKET/KEY, or - for standard output")
+	replace := fs.Bool("replace", false, "replace the file or object if it exists, once the new backup is complete")
 	limit := fs.Int64("limit-rate", 0, fmt.Sprintf("maximum transfer rate in `bytes` per second, at least %d; 0 means no limit", minRateLimit))
+	recipients := recipientFlag(fs)
 	asJSON := fs.Bool("json", false, "print the report as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
@@ -80,136 +95,124 @@ func takeBackup(in *Invocation) error {
 	if *limit != 0 && *limit < minRateLimit {
 		return exit.UsageErrorf("--limit-rate %d: must be 0 or at least %d", *limit, minRateLimit)
 	}
-	c, err := flags.Open()
+	encrypt, err := parseRecipients(*recipients)
 	if err != nil {
 		return err
 	}
-	out, err := openBackupOutput(in, *to, *replace)
+	c, err := client.Open()
 	if err != nil {
 		return err
 	}
-	defer out.discard()
 	ctx, stop := in.UntilInterrupted()
 	defer stop()
-	report, err := downloadBackup(ctx, c, out, *limit)
+	out, err := openBackupOutput(ctx, in, *to, *replace)
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	report, err := downloadBackup(ctx, c, out, encrypt, *limit)
 	if err != nil {
 		return fmt.Errorf("backup failed: %w", err)
 	}
-	report.File = *to
 	if *to == "-" {
 		return report.Print(in.Stderr, *asJSON)
 	}
 	return report.Print(in.Stdout, *asJSON)
 }
 
+// recipientFlag adds --recipient. It refuses an empty value, because an unset variable in a script
+// must not turn encryption off.
+func recipientFlag(fs *flag.FlagSet) *flags.List {
+	var keys flags.List
+	const usage = "encrypt to this age public `key` (age1...); repeat the flag for several keys"
+	fs.Func("recipient", usage, func(value string) error {
+		if strings.Trim(value, ", \t\r\n") == "" {
+			return errors.New("expected an age public key (age1...)")
+		}
+		return keys.Set(value)
+	})
+	return &keys
+}
+
+// parseRecipients returns nil if --recipient was not given.
+func parseRecipients(keys []string) (backup.Encryption, error) {
+	for _, key := range keys {
+		if err := flags.Recipient("recipient", key); err != nil {
+			return nil, exit.UsageErrorf("%w", err)
+		}
+	}
+	encrypt, err := agefile.ParseRecipients(keys)
+	if err != nil {
+		return nil, exit.UsageErrorf("--recipient: %w", err)
+	}
+	return encrypt, nil
+}
+
 // downloadBackup copies a backup from the node to out, and verifies it while copying.
-func downloadBackup(ctx context.Context, c *api.Client, out *backupOutput, limitBytes int64) (report BackupReport, err error) {
+func downloadBackup(
+	ctx context.Context, c *api.Client, out backupOutput, encrypt backup.Encryption, limitBytes int64,
+) (report BackupReport, err error) {
 	resp, err := c.Do(ctx, http.MethodGet, "/api/backup", nil)
 	if err != nil {
 		return report, err
 	}
 	defer resp.Body.Close()
-	var from io.Reader = resp.Body
+	var body io.Reader = resp.Body
 	if limitBytes > 0 {
-		from = &rateLimitedReader{ctx: ctx, r: from, bytesPerSecond: limitBytes, start: time.Now()}
+		body = &rateLimitedReader{ctx: ctx, r: body, bytesPerSecond: limitBytes, start: time.Now()}
 	}
-	h, n, err := backup.Verify(io.TeeReader(from, out))
-	if ctx.Err() != nil {
-		return report, ctx.Err()
+	explain := func(err error) error {
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil, errors.As(err, new(backup.WriteError)):
+			return err
+		}
+		return fmt.Errorf("%s: the transfer was interrupted: %w", c.BaseURL(), err)
 	}
+	// The name of an object may depend on the header, so read that twice.
+	var head bytes.Buffer
+	preview, err := backup.NewReader(io.TeeReader(body, &head))
 	if err != nil {
-		return report, fmt.Errorf("%s: the transfer was interrupted: %w", c.BaseURL(), err)
+		return report, explain(err)
 	}
-	return NewBackupReport("", h, n), out.commit()
+	coming := comingBackup{header: preview.Header, encrypted: encrypt != nil}
+	coming.aboutBytes, _ = strconv.ParseInt(resp.Header.Get("X-Triagemq-State-Bytes"), 10, 64) // or else 0
+	report.Encrypted = coming.encrypted
+	report.File, err = out.store(ctx, coming, func(w io.Writer) (err error) {
+		report.Header, report.StateBytes, err = backup.Copy(w, io.MultiReader(&head, body), encrypt)
+		return explain(err)
+	})
+	return report, err
 }
 
 func verifyBackup(in *Invocation) error {
 	fs := in.Flags()
+	identity := IdentityFlag(fs)
 	asJSON := fs.Bool("json", false, "print the report as JSON")
 	words, err := in.Parse(fs, 1, 1)
 	if err != nil {
 		return err
 	}
-	from, err := OpenSource(in, words[0])
+	from, err := OpenBackupSource(in, words[0], *identity)
 	if err != nil {
-		return err
+		return withDamageCode(err)
 	}
 	defer from.Close()
 	h, n, err := backup.Verify(from)
+	if err != nil {
+		return withDamageCode(fmt.Errorf("%s: %w", from.Name, err))
+	}
+	report := NewBackupReport(from.Name, h, n)
+	report.Encrypted = from.Encrypted
+	return report.Print(in.Stdout, *asJSON)
+}
+
+func withDamageCode(err error) error {
 	if errors.Is(err, backup.ErrDamaged) {
-		return &exit.Error{Code: exit.Unhealthy, Err: fmt.Errorf("%s: %w", words[0], err)}
+		return &exit.Error{Code: exit.Unhealthy, Err: err}
 	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", words[0], err)
-	}
-	return NewBackupReport(words[0], h, n).Print(in.Stdout, *asJSON)
-}
-
-// OpenSource opens the file at path, or standard input if path is "-".
-func OpenSource(in *Invocation, path string) (io.ReadCloser, error) {
-	if path == "-" {
-		return io.NopCloser(in.Stdin), nil
-	}
-	return os.Open(path)
-}
-
-// backupOutput is the destination of a backup. It is either standard output or a temporary file
-// that is renamed once the backup is complete.
-type backupOutput struct {
-	io.Writer
-	file *os.File // nil for standard output, and after commit
-	path string
-}
-
-func openBackupOutput(in *Invocation, path string, replace bool) (*backupOutput, error) {
-	if path == "-" && output.IsTerminal(in.Stdout) {
-		return nil, exit.UsageErrorf("--to -: a backup is binary data and is not written to a terminal. Redirect standard output, or use --to FILE")
-	}
-	if path == "-" {
-		return &backupOutput{Writer: output.Data(in.Stdout)}, nil
-	}
-	switch info, err := os.Lstat(path); {
-	case err == nil && info.IsDir():
-		return nil, exit.UsageErrorf("--to %s: expected a file, but this is a directory", path)
-	case err == nil && !replace:
-		return nil, exit.UsageErrorf("--to %s: the file exists. Choose another name, or add --replace", path)
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".partial-*") // mode 0600
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, exit.UsageErrorf("--to %s: the directory does not exist", path)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &backupOutput{Writer: f, file: f, path: path}, nil
-}
-
-// commit syncs the temporary file and renames it to its final path.
-func (o *backupOutput) commit() error {
-	if o.file == nil {
-		return nil
-	}
-	if err := o.file.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(o.file.Name(), o.path); err != nil {
-		return err
-	}
-	err := o.file.Close()
-	o.file = nil
-	dir, err2 := os.Open(filepath.Dir(o.path))
-	if err := errors.Join(err, err2); err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
-
-// discard removes the temporary file unless it was committed.
-func (o *backupOutput) discard() {
-	if o.file != nil {
-		o.file.Close()
-		os.Remove(o.file.Name())
-	}
+	return err
 }
 
 // rateLimitedReader limits the average rate of reads since start.

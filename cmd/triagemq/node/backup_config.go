@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,6 +19,12 @@ type BackupConfig struct {
 	Every      time.Duration // --backup-every
 	Keep       int           // --backup-keep; 0 keeps all backups
 	Recipients flags.List    // --backup-recipient; empty for no encryption
+
+	// OpenStore and ParseRecipients are required if To is set, and have no flags. The command
+	// provides them, because package clienttest imports this package, and its users should not have
+	// to compile the libraries for S3 and age.
+	OpenStore       func(ctx context.Context, bucket, spoolDir string) (backup.Store, error)
+	ParseRecipients func(keys []string) (backup.Encryption, error)
 }
 
 func (c *BackupConfig) register(fs *flag.FlagSet) {

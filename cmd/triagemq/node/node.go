@@ -3,8 +3,8 @@
 // imports both broker and cluster.
 //
 // Open starts the parts in numbered steps, and Close stops them in reverse order. A Node owns the
-// goroutines that run the broker, reload certificates and secrets, watch the mapping limit and load
-// definitions. Close waits for all of them. Start reading at Open.
+// goroutines that run the broker, reload certificates and secrets, watch the mapping limit, load
+// definitions and take backups. Close waits for all of them. Start reading at Open.
 package node
 
 import (
@@ -50,6 +50,7 @@ type Node struct {
 	group    *cluster.Group
 	amqp     *amqp.Server
 	sqs      *sqs.Server // nil without an SQS listener
+	backups  scheduledBackups
 	trust    *mux.Trust
 	tokens   *oauth.Verifier
 	certs    listenerCertificates
@@ -153,6 +154,7 @@ func Open(cfg Config) (n *Node, err error) {
 	})
 	n.wg.Go(func() { n.tokens.Run(ctx) }) // It saves keys in the data directory, which is now locked.
 	n.wg.Go(func() { watchMappings(ctx, machine, n.log) })
+	n.startBackups()
 	if cfg.ClusterSecretFile != "" || cfg.PeerTLSCert != "" {
 		n.wg.Go(func() { cfg.trustReloader(n.trust).watch(ctx, n.log.Named("trust")) })
 	}
@@ -210,6 +212,9 @@ func (n *Node) prepare() (err error) {
 	if n.definitions, err = n.cfg.readDefinitions(); err != nil {
 		return configError(err)
 	}
+	if err = n.prepareBackups(); err != nil {
+		return configError(err)
+	}
 	group := n.clusterConfig()
 	return configError(errors.Join(flags.Folder("data-dir", n.cfg.DataDir), group.Validate()))
 }
@@ -252,6 +257,7 @@ func (n *Node) Departure() error {
 // confirms and are then disconnected. A leader transfers leadership before it stops.
 func (n *Node) Close(ctx context.Context) error {
 	var errs []error
+	n.stopBackups()
 	n.drain(ctx)
 	// Undo the steps of Open in reverse order, starting with step 5: send the outstanding confirms
 	// and replies, and disconnect the clients.
@@ -332,6 +338,7 @@ func (n *Node) brokerConfig() broker.Config {
 	c.Discarded, c.DiscardedGone = n.discarded, n.clearDiscarded
 	c.SkipEntry, c.Certificates = n.cfg.SkipEntry, n.cfg.certificates
 	c.ZoneData, c.Tokens = zonedata.System().Status, n.tokens
+	c.Backups = n.backupStatus
 	return c
 }
 
@@ -377,6 +384,9 @@ func (n *Node) httpConfig() http.Config {
 	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
+	}
+	if n.backups.scheduler != nil {
+		c.Collectors = append(c.Collectors, n.backups.scheduler)
 	}
 	return c
 }

@@ -32,7 +32,7 @@ func Inspect() cli.Command {
 					"newest snapshot is used. The command needs enough memory to load the snapshot." + safe},
 			{Name: "backup", Args: "FILE|- [flags]", Summary: "summarize a backup and list its queues", Run: inspectBackup,
 				Help: "Verifies a whole backup and shows the same summary as \"triagemq inspect snapshot\". The command needs " +
-					"enough memory to load the backup."},
+					"enough memory to load the backup. " + cli.BackupSourceHelp},
 		},
 	}
 }

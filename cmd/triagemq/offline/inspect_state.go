@@ -85,18 +85,24 @@ func inspectSnapshot(in *cli.Invocation) error {
 }
 
 func inspectBackup(in *cli.Invocation) error {
-	asJSON, words, err := parseInspect(in)
+	fs := in.Flags()
+	identity := cli.IdentityFlag(fs)
+	asJSON := fs.Bool("json", false, "print the report as JSON")
+	words, err := in.Parse(fs, 1, 1)
 	if err != nil {
 		return err
 	}
-	from, err := cli.OpenSource(in, words[0])
+	from, err := cli.OpenBackupSource(in, words[0], *identity)
+	if errors.Is(err, backup.ErrDamaged) {
+		return &exit.Error{Code: exit.Unhealthy, Err: err}
+	}
 	if err != nil {
 		return err
 	}
 	defer from.Close()
 	r, err := backup.NewReader(from)
 	if err != nil {
-		return withCorruptionCode(words[0], err)
+		return withCorruptionCode(from.Name, err)
 	}
 	scratch, err := os.MkdirTemp("", "triagemq-inspect-")
 	if err != nil {
@@ -106,11 +112,11 @@ func inspectBackup(in *cli.Invocation) error {
 	m := newReplica("")
 	m.readOnly = true
 	if err := m.unpack(r, filepath.Join(scratch, "files")); err != nil {
-		return withCorruptionCode(words[0], err)
+		return withCorruptionCode(from.Name, err)
 	}
 	out := describeState(m.state)
 	out.Backup = &r.Header
-	return out.print(in.Stdout, asJSON)
+	return out.print(in.Stdout, *asJSON)
 }
 
 func parseInspect(in *cli.Invocation) (asJSON bool, words []string, err error) {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"path/filepath"
 
@@ -30,6 +31,7 @@ func Restore() cli.Command {
 		Help: "Restores a backup into an empty data directory, which becomes the first node of a new cluster. Start " +
 			"that node with \"triagemq server\" and the same --node-id and --data-dir. Then start the other nodes " +
 			"with empty data directories and with --join pointing to it.\n\n" +
+			cli.BackupSourceHelp + "\n\n" +
 			"The new cluster has its own ID, so it can never merge with the original cluster, even if that is still " +
 			"running. Users, permissions, policies, topology, streams and stored offsets are restored unchanged.\n\n" +
 			"All connections of the original cluster count as closed. Unacked messages return to their queues. " +
@@ -39,6 +41,9 @@ func Restore() cli.Command {
 			"Fencing tokens (the x-fencing-token header of deliveries) continue above those of the original cluster. They are derived from this machine's " +
 			"clock, so check that the clock is correct.\n\n" +
 			"The command refuses a data directory that is not empty. If the command is interrupted, run it again.",
+		Example: `triagemq restore --from orders.tmq --data-dir /var/lib/triagemq/node --node-id a
+# the newest backup below a prefix, encrypted
+triagemq restore --from s3://backups/shop/ --identity backup.key --data-dir /var/lib/triagemq/node --node-id a`,
 		Run: restore,
 	}
 }
@@ -55,7 +60,8 @@ type newClusterResult struct {
 
 func restore(in *cli.Invocation) error {
 	fs := in.Flags()
-	from := fs.String("from", "", "backup `FILE`, or - for standard input")
+	from := fs.String("from", "", "backup `FILE`, s3://BUCKET/KEY, or - for standard input")
+	identity := cli.IdentityFlag(fs)
 	dir := fs.String("data-dir", "", "empty data `directory`; it is created if necessary")
 	name := fs.String("node-id", "", "`name` of the node")
 	address := peerFlags(fs, node.Default().PeerAddr, "`host:port` of the node's peer listener, as for triagemq server")
@@ -79,7 +85,9 @@ func restore(in *cli.Invocation) error {
 	m.fence = *fence
 	done, err := refound.Restore(refound.Config{
 		DataDir: *dir, NodeID: *name, PeerAddr: peer, LogStore: storage.Kind(*logStore), Logger: logger(in),
-	}, m, func() (uint64, uint64, error) { return loadBackup(in, *from, m, filepath.Join(*dir, refound.Scratch)) })
+	}, m, func() (uint64, uint64, error) {
+		return loadBackup(in, *from, *identity, m, filepath.Join(*dir, refound.Scratch))
+	})
 	if err != nil {
 		return withRefusalCode(err)
 	}
@@ -119,18 +127,24 @@ func sizeOf(streams []stream.View) (sizeBytes int64) {
 }
 
 // loadBackup reads a whole backup into m, and returns its log index and term.
-func loadBackup(in *cli.Invocation, path string, m *replica, scratch string) (index, term uint64, err error) {
-	from, err := cli.OpenSource(in, path)
-	if err != nil {
+func loadBackup(in *cli.Invocation, path, identity string, m *replica, scratch string) (index, term uint64, err error) {
+	from, err := cli.OpenBackupSource(in, path, identity)
+	if errors.As(err, new(*fs.PathError)) {
 		return 0, 0, exit.UsageErrorf("--from: cannot read the file: %w", err)
 	}
+	if err != nil {
+		return 0, 0, err
+	}
 	defer from.Close()
+	if from.Name != path {
+		output.Printf(in.Stderr, "The newest backup is %s.\n", from.Name)
+	}
 	r, err := backup.NewReader(from)
 	if err != nil {
-		return 0, 0, fmt.Errorf("%s: %w", path, err)
+		return 0, 0, fmt.Errorf("%s: %w", from.Name, err)
 	}
 	if err := m.unpack(r, scratch); err != nil {
-		return 0, 0, fmt.Errorf("%s: %w", path, err)
+		return 0, 0, fmt.Errorf("%s: %w", from.Name, err)
 	}
 	return max(r.Header.Index, m.state.Applied()), r.Header.Term, nil
 }

@@ -35,7 +35,7 @@ NEXTLEVEL := ./fsm ./fsm/command ./broker ./transport/http
 # Tests of the documentation and the web UI, which need other programs, and of the benchmark and
 # chaos tools. `make test-extra` runs them.
 EXTRA := ./docs/... ./testing/browser/... ./testing/helm ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
-	./testing/chaos/... ./cmd/triagemq-chaos ./cmd/triagemq-bench
+	./testing/backups ./testing/chaos/... ./cmd/triagemq-chaos ./cmd/triagemq-bench
 
 # except lists the packages that match the first patterns but not the second.
 except = $$($(GO) list $(1) | grep -vxF "$$($(GO) list $(2))")
@@ -73,6 +73,11 @@ demo: build ## run a sign-up workload on a temporary cluster and kill the leader
 oidc-server: ## run an OpenID Connect provider with test accounts on loopback until Ctrl-C; PORT=9400 (needs npm)
 	@.ci/servers.d/oidc
 	@node testing/servers/oidc/provider.mjs --modules "$${TRIAGEMQ_TOOLS:-$$HOME/.cache/triagemq-tools}/oidc" --port $(or $(PORT),9400)
+
+.PHONY: s3-server
+s3-server: ## run an S3 server with one bucket on loopback until Ctrl-C, to try backups (needs micromamba)
+	@.ci/servers.d/seaweedfs
+	@cd testing/servers && $(TEST) -count=1 -timeout 0 -run '^TestServeS3$$' -serve-s3
 
 .PHONY: kube-server
 kube-server: ## run a Kubernetes API server without machines on loopback until Ctrl-C, to try the Helm chart (needs micromamba)
@@ -145,7 +150,7 @@ test-ha: ## run the long high-availability tests: failover, membership, upgrades
 .PHONY: test-root
 test-root: ## run the network partition and power loss tests (needs root and iproute2)
 	$(GO) test -count=1 -timeout 45m -tags root -run 'Partition|Root|Network' -v ./testing/system
-	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/chaos/...
+	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/backups ./testing/chaos/...
 
 .PHONY: test-install
 test-install: build ## test the package, container, Kubernetes and Helm guides (needs root, amd64, and network access the first time; see .ci/hosts)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -42,6 +43,10 @@ var pageSetups = map[string]func(y *session){
 		y.command("triagemq queue add old; triagemq queue delete old", nil)
 	},
 	"docs/operations/messages.md": createFailedJobs,
+	"docs/operations/backup.md": func(y *session) {
+		servers.Need(y.t, "age-keygen")
+		y.command("export "+strings.Join(servers.S3Environment(servers.S3(y.t)), " "), nil)
+	},
 	// On a busy machine the page's script may find a problem and call mail.
 	"docs/operations/README.md": func(y *session) { y.command("mail() { cat; }", nil) },
 	"docs/operations/cli.md": func(y *session) {

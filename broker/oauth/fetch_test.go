@@ -1,0 +1,103 @@
+package oauth
+
+import (
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/testing/issuer"
+)
+
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestKeysBehindALogin configures an issuer like that of Kubernetes.
+func TestKeysBehindALogin(t *testing.T) {
+	i, dir := issuer.Start(t), t.TempDir()
+	var wanted atomic.Value
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != wanted.Load() {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		i.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	c := configFor("kubernetes/serviceaccount")
+	c.KeysURL, c.CAFile, c.BearerTokenFile = server.URL+"/keys", filepath.Join(dir, "ca"), filepath.Join(dir, "token")
+	writeFile(t, c.CAFile, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	writeFile(t, c.BearerTokenFile, "first\r\n")
+	wanted.Store("Bearer first")
+	v := start(t, "", c)
+	mustVerify(t, v, i.Token(issuer.Claims{"iss": c.Issuer}))
+
+	writeFile(t, c.BearerTokenFile, "second")
+	wanted.Store("Bearer second")
+	i.Rotate()
+	mustVerify(t, v, i.Token(issuer.Claims{"iss": c.Issuer}))
+}
+
+func TestFetchChecksTheAnswer(t *testing.T) {
+	elsewhere := issuer.Start(t)
+	encode := func(key jose.JSONWebKey) string {
+		b, _ := json.Marshal(key)
+		return string(b)
+	}
+	private := elsewhere.Key()
+	public, secret := encode(private.Public()), encode(jose.JSONWebKey{Key: []byte("secret")})
+	const metadata = `{"issuer": "URL", "jwks_uri": "URL/keys"}`
+	for name, c := range map[string]struct{ metadata, keys, want string }{
+		"an unknown type of key": {metadata, `{"kty": "new"}, ` + public, ""},
+		"only a secret":          {metadata, secret, "has no ECDSA"},
+		"only a private key":     {metadata, encode(private), "has no ECDSA"},
+		"a short RSA key":        {metadata, `{"kty": "RSA", "n": "3w", "e": "AQAB"}`, "has no ECDSA"},
+		"another name":           {`{"issuer": "URL/", "jwks_uri": "URL/keys"}`, public, "must match that exactly"},
+		"no URL for the keys":    {`{"issuer": "URL"}`, public, "jwks_uri must be a URL"},
+		"a web page":             {"<html>", public, "expected JSON"},
+		"a redirect":             {metadata, "", "redirects are not followed"},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path != "/keys":
+				fmt.Fprint(w, strings.ReplaceAll(c.metadata, "URL", "http://"+r.Host))
+			case c.keys == "":
+				http.Redirect(w, r, elsewhere.URL+"/keys", http.StatusFound)
+			default:
+				fmt.Fprintf(w, `{"keys": [%s]}`, c.keys)
+			}
+		}))
+		i, err := openIssuer(configFor(server.URL), "", hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = i.fetch(t.Context(), Metadata{})
+		server.Close()
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: fetch() = %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestDamagedFileIsReplaced(t *testing.T) {
+	i, dir := issuer.Start(t), t.TempDir()
+	c := configFor(i.URL)
+	writeFile(t, savedPath(dir, &c), `{"keys": [`)
+	mustVerify(t, start(t, dir, c), i.Token(nil))
+	if saved, err := load(savedPath(dir, &c)); err != nil || len(saved.Keys) != 1 {
+		t.Errorf("load() = %+v, %v, want one key", saved, err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/alarm"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/zonedata"
 	"github.com/triagemq/triagemq/fsm"
@@ -63,6 +64,7 @@ type NodeDetails struct {
 	PublishesThrottled uint64 // messages since the node started that a publish rate delayed or refused
 
 	ZoneData zonedata.Status // zero if the node's version does not report it
+	Issuers  []oauth.Status  // of the tokens that the node accepts
 	Backups  *BackupStatus   // nil if the node has no schedule for backups
 }
 
@@ -113,6 +115,9 @@ func (r *statusReporter) details() NodeDetails {
 	}
 	if r.cfg.Certificates != nil {
 		d.Certificates = r.cfg.Certificates()
+	}
+	for _, issuer := range r.cfg.Tokens.Issuers() {
+		d.Issuers = append(d.Issuers, issuer.Status())
 	}
 	if r.cfg.Backups != nil {
 		d.Backups = r.cfg.Backups()

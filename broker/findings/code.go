@@ -67,6 +67,12 @@ const (
 	ZoneDataUnusable    Code = "zone_data_unusable"
 )
 
+// These are the codes of findings about the issuers of tokens.
+const (
+	IssuerUnreachable Code = "issuer_unreachable"
+	IssuersDiffer     Code = "issuers_differ"
+)
+
 // These are the codes of findings about scheduled backups.
 const (
 	BackupFailed         Code = "backup_failed"
@@ -85,6 +91,7 @@ func Codes() []Code {
 		ScheduleAmbiguous, ScheduleCorrected, QuotaFilling, QuotaWarning, QuotaReached, QuotasExceedNode,
 		JobEventsSkipped, JobRecordsShortened, DiskFilling, Certificate, Versions, ZoneDataDiffers, ZoneDataOld,
 		ZoneDataUnknown, ZoneDataUnusable, BackupFailed, BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer,
+		IssuerUnreachable, IssuersDiffer,
 	}
 	for _, warning := range []broker.WarningCode{
 		broker.WarnDiverged, broker.WarnClaimed, broker.WarnStarting, broker.WarnNoQuorum, broker.WarnNoLeader,

@@ -50,6 +50,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 		}
 	}
 	checkBackups(r, facts.details)
+	checkIssuers(r, facts.details)
 	checkCapacity(r, facts.details, work.usage)
 	summary.diskRoom = e.checkDisks(r, facts.details, work.usage)
 	return summary

@@ -1,6 +1,8 @@
 package oauth
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -48,6 +50,13 @@ func (c *Config) scopePrefix() string {
 		return c.Audience + "."
 	}
 	return *c.ScopePrefix
+}
+
+// digest identifies the settings that must be the same on all nodes.
+func (c *Config) digest() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %q %q %v %v", c.Audience, c.UserPrefix, c.UserClaims,
+		c.scopePrefix(), c.ScopeClaims, c.Aliases, c.ClientID, c.ExpiryGrace, c.KeepConnections))
+	return hex.EncodeToString(sum[:4])
 }
 
 // needsDiscovery reports whether the node reads the issuer's metadata.

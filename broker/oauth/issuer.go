@@ -75,17 +75,19 @@ func (i *Issuer) Metadata(ctx context.Context) (Metadata, error) {
 
 // Status describes a node's contact with an issuer.
 type Status struct {
-	Issuer             string `json:"issuer"`
-	HasKeys            bool   `json:"has_keys"`
-	Error              string `json:"error,omitempty"` // why the last fetch failed
-	FailingSinceMillis int64  `json:"failing_since,omitempty"`
+	Issuer string
+	// Settings is a digest of the settings that decide who may log in with which rights.
+	Settings           string
+	HasKeys            bool
+	Error              string // why the last fetch failed, or ""
+	FailingSinceMillis int64
 }
 
 // Status returns the outcome of the latest fetches.
 func (i *Issuer) Status() Status {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	s := Status{Issuer: i.config.Issuer, HasKeys: len(i.published.Keys) > 0}
+	s := Status{Issuer: i.config.Issuer, Settings: i.config.digest(), HasKeys: len(i.published.Keys) > 0}
 	if i.failure != nil {
 		s.Error, s.FailingSinceMillis = i.failure.Error(), i.failingSince.UnixMilli()
 	}

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"net/http"
@@ -85,6 +86,7 @@ func TestTokenLogins(t *testing.T) {
 	t.Run("stored users", c.testStoredUsers)
 	t.Run("scopes", c.testScopes)
 	t.Run("what outlives a token", c.testOwnership)
+	t.Run("moves and topics", c.testMovesAndTopics)
 	t.Run("renewal", c.testRenewal)
 	t.Run("expiry, outage and failover", c.testExpiry)
 	check(t, c.AwaitEqualDigests(within(t, time.Minute)))
@@ -151,6 +153,29 @@ func (c *tokenCluster) testOwnership(t *testing.T) {
 	expectBearer(t, n, admin, schedule+`, "user": "guest"}`, 201, "")
 	expectBearer(t, n, admin, "DELETE schedules/%2F/nightly", 204, "")
 	expectBearer(t, n, admin, "GET audit", 200, `"user":"oauth:root"`)
+}
+
+// testMovesAndTopics covers the requests that do not run in a session of their own.
+func (c *tokenCluster) testMovesAndTopics(t *testing.T) {
+	n := c.Nodes[0]
+	const management = " triagemq.tag:management"
+	ann := c.token(issuer.Claims{"sub": "ann", "scope": allScopes + management})
+	reader := c.token(issuer.Claims{"sub": "bob", "scope": "triagemq.read:*/topic" + management})
+	expectBearer(t, n, ann, "PUT queues/%2F/from {}", 201, "")
+	expectBearer(t, n, ann, `PUT exchanges/%2F/topic {"type": "x-sns-topic"}`, 201, "")
+	expectBearer(t, n, ann, "POST bindings/%2F/e/topic/q/from {}", 201, "")
+	expectBearer(t, n, reader, `POST exchanges/%2F/topic/sns-publish {"message": "a"}`, 401, "")
+	expectBearer(t, n, ann, `POST exchanges/%2F/topic/sns-publish {"message": "a"}`, 200, `"from"`)
+
+	expectBearer(t, n, ann, "POST queues/%2F/from/messages/move?to=secret&background=true&name=m", 202, "")
+	check(t, harness.Poll(within(t, time.Minute), func() error {
+		if move := expectBearer(t, n, ann, "GET moves/%2F/m", 200, ""); strings.Contains(move, `"running"`) {
+			return errors.New(move)
+		}
+		return nil
+	}))
+	expectBearer(t, n, ann, "GET moves/%2F/m", 200, `"moved":1`)
+	expectBearer(t, n, reader, "GET moves/%2F", 200, "[]")
 }
 
 func (c *tokenCluster) testRenewal(t *testing.T) {

@@ -203,17 +203,18 @@ func TestEarlyCommitWaitsForTheLeadersFsync(t *testing.T) {
 	})
 }
 
-// TestOldFollowerGetsNoEarlyNotice also checks that its response waits for the leader's fsync,
-// although no notice does.
-func TestOldFollowerGetsNoEarlyNotice(t *testing.T) {
+// TestOldFollowerGetsItsNoticeAsARequest also checks that both the notice and the follower's
+// response wait for the leader's fsync.
+func TestOldFollowerGetsItsNoticeAsARequest(t *testing.T) {
 	faketime.Test(t, func(t *testing.T) {
 		log, w := newBlockedLog(t, true, 1<<20), &scriptedTransport{unsupported: true}
 		send := replicate(t, log, w, true)
 		if send.returned.Load() {
 			t.Error("raft got the follower's response before the leader's copy was durable")
 		}
-		log.finish(nil)
 		w.expect(t, entryRequest)
+		log.finish(nil)
+		w.expect(t, entryRequest, noticeRequest)
 		if !send.returned.Load() || send.err != nil {
 			t.Errorf("raft did not get the follower's response after the fsync (error: %v)", send.err)
 		}

@@ -32,7 +32,8 @@ func (c *claimSet) check(issuer, audience string, now time.Time) error {
 	case c.Issuer != issuer:
 		return errors.New("the token is from another issuer")
 	case !c.Audience.Contains(audience):
-		return fmt.Errorf("the token's audience is %.200q, but this node expects %q", strings.Join(c.Audience, " "), audience)
+		return fmt.Errorf("the token's audience is %.200q, but this node expects %q",
+			strings.Join(c.Audience, " "), audience)
 	case c.Expiry == nil:
 		return errors.New("the token has no expiry")
 	case !now.Before(c.Expiry.Time()):
@@ -136,7 +137,8 @@ func (c *Config) scopesOf(claims *claimSet) (string, error) {
 	slices.Sort(valid)
 	scopes := strings.Join(slices.Compact(valid), " ")
 	if len(scopes) > command.ScopesBytesMax {
-		return "", fmt.Errorf("the token's scopes take %d bytes, but the limit is %d", len(scopes), command.ScopesBytesMax)
+		return "", fmt.Errorf("the token's scopes take %d bytes, but the limit is %d",
+			len(scopes), command.ScopesBytesMax)
 	}
 	return scopes, nil
 }

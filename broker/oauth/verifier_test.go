@@ -111,25 +111,26 @@ func TestClaims(t *testing.T) {
 	c.ScopeClaims = []string{"groups", "realm.roles", "https://example.com/roles"}
 	c.Aliases = map[string][]string{"On call": {"triagemq.tag:monitoring", "triagemq.read:*/*"}}
 	v := start(t, "", c)
+	type claims = issuer.Claims
 	const mailer = "oauth:mailer"
 	for name, c := range map[string]struct {
 		claims       issuer.Claims
 		user, scopes string
 	}{
-		"no scopes":          {issuer.Claims{"sub": "admin"}, "oauth:admin", ""},
-		"scopes of others":   {issuer.Claims{"scope": "openid rabbitmq.read:*/* read:*/* triagemq.login"}, mailer, ""},
-		"a string":           {issuer.Claims{"scope": "triagemq.write:a/b triagemq.read:a/b"}, mailer, "read:a/b write:a/b"},
-		"an array":           {issuer.Claims{"scope": []any{"triagemq.tag:x", 1, "triagemq.tag:x"}}, mailer, "tag:x"},
-		"one invalid scope":  {issuer.Claims{"scope": "triagemq.raed:a/b triagemq.tag:x"}, mailer, "tag:x"},
-		"a group":            {issuer.Claims{"groups": []string{"On call", "sales"}}, mailer, "read:*/* tag:monitoring"},
-		"a nested claim":     {issuer.Claims{"realm": issuer.Claims{"roles": "triagemq.tag:x"}}, mailer, "tag:x"},
-		"a name with dots":   {issuer.Claims{"https://example.com/roles": "triagemq.tag:x"}, mailer, "tag:x"},
-		"an unlisted claim":  {issuer.Claims{"roles": "triagemq.tag:x"}, mailer, ""},
-		"an address":         {issuer.Claims{"email": "ann@example.com"}, "oauth:ann@example.com", ""},
-		"an unverified one":  {issuer.Claims{"email": "ann@example.com", "email_verified": false}, mailer, ""},
-		"a variable":         {issuer.Claims{"scope": "triagemq.read:a/{team}", "team": "* b/"}, mailer, "read:a/%2A%20b%2f"},
-		"a missing variable": {issuer.Claims{"scope": "triagemq.read:a/{team}*"}, mailer, "read:a/{team}*"},
-		"the virtual host":   {issuer.Claims{"scope": "triagemq.read:*/{vhost}", "vhost": "b"}, mailer, "read:*/{vhost}"},
+		"no scopes":          {claims{"sub": "admin"}, "oauth:admin", ""},
+		"scopes of others":   {claims{"scope": "openid rabbitmq.read:*/* read:*/* triagemq.login"}, mailer, ""},
+		"a string":           {claims{"scope": "triagemq.write:a/b triagemq.read:a/b"}, mailer, "read:a/b write:a/b"},
+		"an array":           {claims{"scope": []any{"triagemq.tag:x", 1, "triagemq.tag:x"}}, mailer, "tag:x"},
+		"one invalid scope":  {claims{"scope": "triagemq.raed:a/b triagemq.tag:x"}, mailer, "tag:x"},
+		"a group":            {claims{"groups": []string{"On call", "sales"}}, mailer, "read:*/* tag:monitoring"},
+		"a nested claim":     {claims{"realm": issuer.Claims{"roles": "triagemq.tag:x"}}, mailer, "tag:x"},
+		"a name with dots":   {claims{"https://example.com/roles": "triagemq.tag:x"}, mailer, "tag:x"},
+		"an unlisted claim":  {claims{"roles": "triagemq.tag:x"}, mailer, ""},
+		"an address":         {claims{"email": "ann@example.com"}, "oauth:ann@example.com", ""},
+		"an unverified one":  {claims{"email": "ann@example.com", "email_verified": false}, mailer, ""},
+		"a variable":         {claims{"scope": "triagemq.read:a/{team}", "team": "* b/"}, mailer, "read:a/%2A%20b%2f"},
+		"a missing variable": {claims{"scope": "triagemq.read:a/{team}*"}, mailer, "read:a/{team}*"},
+		"the virtual host":   {claims{"scope": "triagemq.read:*/{vhost}", "vhost": "b"}, mailer, "read:*/{vhost}"},
 	} {
 		token := mustVerify(t, v, i.Token(c.claims))
 		if token.User != c.user {

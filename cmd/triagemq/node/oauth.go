@@ -99,8 +99,8 @@ func parseIssuers(text []byte) (issuers []oauth.Config, _ error) {
 	var errs []error
 	for _, key := range meta.Undecoded() {
 		if key[0] == issuersKey {
-			errs = append(errs, fmt.Errorf("unknown key %q; the keys of the node itself must come before the first [[oauth]]",
-				key.String()))
+			const hint = "the keys of the node itself must come before the first [[oauth]]"
+			errs = append(errs, fmt.Errorf("unknown key %q; %s", key.String(), hint))
 		}
 	}
 	return issuers, errors.Join(errs...)

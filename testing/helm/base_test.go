@@ -13,7 +13,7 @@ func TestChartAgreesWithBase(t *testing.T) {
 	t.Parallel()
 	base := decode(t, offline(t).run("kubectl", "kustomize", operations+"kubernetes"))
 	release := render(t, image, "--set=serviceAccount.create=false")
-	check(t, "the settings of a node", settingsOf(t, release), settingsOf(t, base))
+	compare(t, "the settings of a node", settingsOf(t, release), settingsOf(t, base))
 
 	delete(release, "ConfigMap/triagemq")
 	template := at(release["StatefulSet/triagemq"], "spec.template")
@@ -28,17 +28,30 @@ func TestChartAgreesWithBase(t *testing.T) {
 
 	check(t, "the objects", namesOf(release), namesOf(base))
 	for name := range base {
-		got := canonical(t, withBaseLabels(at(release[name], "spec")))
-		check(t, name, "\n"+got, "\n"+canonical(t, at(base[name], "spec")))
+		compare(t, name, withBaseLabels(at(release[name], "spec")), at(base[name], "spec"))
+	}
+}
+
+// compare reports the first difference between the chart and the base.
+func compare(t *testing.T, what string, inChart, inBase any) {
+	t.Helper()
+	got, want := strings.Split(canonical(t, inChart), "\n"), strings.Split(canonical(t, inBase), "\n")
+	// The last line is empty, so a longer text differs at the end of the shorter one.
+	for i := range min(len(got), len(want)) {
+		if got[i] != want[i] {
+			before := strings.Join(got[max(0, i-3):i], "\n")
+			t.Errorf("%s: after\n%s\nthe chart has %q, and the base has %q", what, before, got[i], want[i])
+			return
+		}
 	}
 }
 
 // settingsOf returns the effective settings of the first node, without their temporary directories.
-func settingsOf(t *testing.T, all objects) string {
+func settingsOf(t *testing.T, all objects) []any {
 	config := newKubelet(t, all).prepare("StatefulSet/triagemq", "triagemq-0").config(t)
 	config.DataDir = config.DataDir[strings.LastIndex(config.DataDir, "/"):]
 	config.ClusterSecretFile = ""
-	return "\n" + canonical(t, config.Settings())
+	return config.Settings()
 }
 
 func namesOf(all objects) string { return strings.Join(slices.Sorted(maps.Keys(all)), " ") }

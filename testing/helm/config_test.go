@@ -13,8 +13,7 @@ import (
 // TestServerAcceptsEverything checks that the values arrive in the server's configuration.
 func TestServerAcceptsEverything(t *testing.T) {
 	t.Parallel()
-	all := render(t, everything, "--set=oauth.issuers=null,oauth.kubernetes.enabled=false")
-	pod := newKubelet(t, all).prepare("StatefulSet/mq", "mq-4")
+	pod := newKubelet(t, render(t, everything)).prepare("StatefulSet/mq", "mq-4")
 	c := pod.config(t)
 	check(t, "NodeID", c.NodeID, "mq-4")
 	check(t, "AdvertiseHost", c.AdvertiseHost, "mq-4.mq-nodes.default.svc.cluster.example")
@@ -34,7 +33,7 @@ func TestServerAcceptsEverything(t *testing.T) {
 	check(t, "Backups.Every", c.Backups.Every, 6*time.Hour)
 	check(t, "Backups.Keep", c.Backups.Keep, 28)
 	check(t, "the number of recipients", len(c.Backups.Recipients), 1)
-	check(t, "whether the storage has a key", slices.Contains(pod.env, "AWS_SECRET_ACCESS_KEY=dummy"), true)
+	check(t, "whether the storage has a region", slices.Contains(pod.env, "AWS_REGION=eu-west-1"), true)
 	for setting, path := range map[string]string{
 		"TLSCert": c.TLSCert, "TLSKey": c.TLSKey, "TLSCA": c.TLSCA,
 		"PeerTLSCert": c.PeerTLSCert, "PeerTLSKey": c.PeerTLSKey, "PeerTLSCA": c.PeerTLSCA,
@@ -44,6 +43,24 @@ func TestServerAcceptsEverything(t *testing.T) {
 	} {
 		exists(t, setting, path)
 	}
+}
+
+func TestServerAcceptsIssuers(t *testing.T) {
+	t.Parallel()
+	issuers := newKubelet(t, render(t, everything)).prepare("StatefulSet/mq", "mq-0").config(t).OAuth.Listed
+	if len(issuers) != 3 {
+		t.Fatalf("the node has %d issuers, want 3", len(issuers))
+	}
+	staff, machines, pods := issuers[0], issuers[1], issuers[2]
+	check(t, "UserClaims", strings.Join(staff.UserClaims, " "), "email sub")
+	check(t, "an alias", strings.Join(staff.Aliases[`/R&D "ops".eu`], " "), "mq.tag:administrator mq.read:*/*")
+	check(t, "KeepConnections", staff.KeepConnections, true)
+	check(t, "the client secret", readFile(t, staff.ClientSecretFile), "secret")
+	check(t, "ExpiryGrace", machines.ExpiryGrace, 5*time.Minute)
+	exists(t, "CAFile", machines.CAFile)
+	check(t, "Issuer", pods.Issuer, "https://kubernetes.default.svc.cluster.example")
+	check(t, "Audience", pods.Audience, "mq")
+	check(t, "UserPrefix", pods.UserPrefix, "pod:")
 }
 
 // TestListeners checks that the node, its container, the services and the NetworkPolicy agree.

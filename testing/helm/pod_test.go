@@ -12,6 +12,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 	"github.com/triagemq/triagemq/testing/certs"
+	"github.com/triagemq/triagemq/testing/servers"
 )
 
 // kubelet prepares the containers of pods as the real kubelet does, but in temporary directories.
@@ -38,7 +39,7 @@ items:
   - {kind: Secret, metadata: {name: keys}, stringData: {cluster: %[1]q, password: %[2]q}}
   - {kind: Secret, metadata: {name: certificate}, stringData: {tls.crt: %[3]q, tls.key: %[4]q, ca.crt: %[5]q}}
   - {kind: Secret, metadata: {name: sign-on}, stringData: {client-secret: secret}}
-  - {kind: Secret, metadata: {name: s3}, stringData: {AWS_ACCESS_KEY_ID: dummy, AWS_SECRET_ACCESS_KEY: dummy}}
+  - {kind: Secret, metadata: {name: s3}, stringData: {AWS_ACCESS_KEY_ID: %[6]q, AWS_SECRET_ACCESS_KEY: %[7]q}}
   - {kind: Secret, metadata: {name: users}, stringData: {users.json: '{"users": []}'}}
   - {kind: ConfigMap, metadata: {name: topology}, data: {topology.json: '{"vhosts": [{"name": "billing"}]}'}}
   - {kind: ConfigMap, metadata: {name: authorities}, data: {ca.crt: %[5]q}}
@@ -48,7 +49,8 @@ items:
 func newKubelet(t *testing.T, release objects) *kubelet {
 	cert, key, ca := certs.New(t).Files(t.TempDir(), certs.Template{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	secret := strings.Repeat("s", 44)
-	all := decode(t, fmt.Sprintf(existing, secret, password, readFile(t, cert), readFile(t, key), readFile(t, ca)))
+	all := decode(t, fmt.Sprintf(existing, secret, password, readFile(t, cert), readFile(t, key), readFile(t, ca),
+		servers.S3AccessKey, servers.S3SecretKey))
 	maps.Copy(all, release)
 	return &kubelet{t, all, map[string]string{}, func(string) string { return "token" }}
 }

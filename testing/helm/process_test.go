@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -84,6 +85,7 @@ func onLoopback(t *testing.T, c container) process {
 func (c container) command(t *testing.T) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), harness.Binary(t), c.args...)
 	cmd.Env = append([]string{"AWS_EC2_METADATA_DISABLED=true"}, c.env...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
 

@@ -26,6 +26,7 @@ func TestOnAPIServer(t *testing.T) {
 		"growth":     growVolumes,
 		"peer-tls":   turnOnPeerTLS,
 		"restore":    restoreIntoNewRelease,
+		"tokens":     func(c tools) { logInWithServiceAccount(c, api.URL) },
 		"base":       applyBase,
 		"privileged": warnOfPrivileges,
 	} {

@@ -3,11 +3,13 @@ package helm
 import (
 	"flag"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 )
 
@@ -31,6 +33,7 @@ func TestValuesInGuide(t *testing.T) {
 func TestInvalidValuesAreRefused(t *testing.T) {
 	t.Parallel()
 	const https = "listeners.https=true,tls.secretName=a,"
+	const issuer = "oauth.issuers[0].issuer=https://a,oauth.issuers[0].audience=a,"
 	for set, want := range map[string]string{
 		"replica=5":                                   "'replica' not allowed",
 		"listeners.sqsTls=true":                       "'sqsTls' not allowed",
@@ -51,6 +54,8 @@ func TestInvalidValuesAreRefused(t *testing.T) {
 		"peerTLS.name=a":                              "needs peerTLS.secretName",
 		"podSpec.volumes[0].name=a":                   "use extraContainers",
 		"monitoring.rules.enabled=true":               "needs monitoring.podMonitor.enabled",
+
+		issuer + "oauth.kubernetes.enabled=true,oauth.kubernetes.userPrefix=oauth:": "its own user-prefix",
 
 		"fullnameOverride=" + strings.Repeat("a", 39):                      "at most 38",
 		https + "fullnameOverride=" + strings.Repeat("a", 21):              "too long for a node to advertise",
@@ -97,4 +102,15 @@ func TestEverySettingHasOnePlace(t *testing.T) {
 	for name := range allowed {
 		t.Errorf("values.schema.json allows config.%s, which is not a flag of the server", name)
 	}
+}
+
+func TestSchemaHasTheKeysOfAnIssuer(t *testing.T) {
+	schema := parseYAML(t, readFile(t, chart+"/values.schema.json"))
+	allowed := slices.Sorted(maps.Keys(fields(schema, "properties.oauth.properties.issuers.items.properties")))
+	want := []string{"clientSecretName"}
+	for field := range reflect.TypeFor[oauth.Config]().Fields() {
+		want = append(want, field.Tag.Get("toml"))
+	}
+	slices.Sort(want)
+	check(t, "the keys of an issuer in values.schema.json", strings.Join(allowed, " "), strings.Join(want, " "))
 }

@@ -44,8 +44,10 @@ oauth:
       cli-client-id: cli
       login-scopes: [openid, email]
       label: Staff
+      keep-connections: true
     - issuer: https://machines.example.org
       audience: triagemq
+      expiry-grace: 5m
       keys-url: https://keys.example.org:9443/keys
       ca-file: /extra/ca.crt
       bearer-token-file: /extra/ca.crt

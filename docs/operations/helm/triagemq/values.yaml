@@ -77,7 +77,7 @@ definitions:
 
 # Logins with tokens.
 oauth:
-  # Each entry has the keys of an [[oauth]] table of the configuration file. In place of
+  # Each entry has the keys of an [[oauth]] table, as in docs/single-sign-on.md. In place of
   # client-secret-file, clientSecretName can name a Secret with the key client-secret. For example:
   #   - issuer: https://login.example.org
   #     audience: triagemq
@@ -98,7 +98,8 @@ backup:
   # A location such as s3://BUCKET/PREFIX. If it is empty, the cluster takes no backups.
   to: ""
   every: 24h
-  keep: 7
+  # The number of backups to keep. 0 keeps all.
+  keep: 0
   # The age public keys to which backups are encrypted. Without any, backups are not encrypted.
   recipients: []
 
@@ -114,7 +115,7 @@ s3:
 # While "from" is set, the release runs no nodes, and a Job restores that backup into the volume of
 # the first node. Use it only to install a new release.
 restore:
-  # A backup, such as s3://BUCKET/KEY.
+  # A backup, such as s3://BUCKET/KEY. A prefix selects the newest backup below it.
   from: ""
   # For an encrypted backup, a Secret whose key "identity" has the age private key.
   identitySecretName: ""

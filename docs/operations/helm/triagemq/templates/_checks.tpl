@@ -38,6 +38,16 @@
 {{- if or .Values.podSpec.containers .Values.podSpec.volumes }}
   {{- fail "podSpec would replace the node's container or volumes; use extraContainers and extraVolumes" }}
 {{- end }}
+{{- $prefixes := list }}
+{{- range .Values.oauth.issuers }}
+  {{- $prefixes = append $prefixes (dig "user-prefix" "oauth:" .) }}
+{{- end }}
+{{- if .Values.oauth.kubernetes.enabled }}
+  {{- $prefixes = append $prefixes .Values.oauth.kubernetes.userPrefix }}
+{{- end }}
+{{- if ne (len $prefixes) (len (uniq $prefixes)) }}
+  {{- fail "give each token issuer its own user-prefix, or one issuer could name the users of another" }}
+{{- end }}
 {{- if and .Values.backup.recipients (not .Values.backup.to) }}
   {{- fail "backup.recipients needs backup.to" }}
 {{- end }}

@@ -94,6 +94,7 @@ func upgradeToEverything(c tools) {
 	check(t, "the generation after a new chart version", str(nodes, "metadata.generation"), "1")
 
 	c.run("helm", "upgrade", "orders", next, everything)
+	c.run("kubectl", "wait", "statefulset/mq", "--for=jsonpath={.status.observedGeneration}=2", "--timeout=3m")
 	// Pending pods never become ready, so the StatefulSet would not replace them all by itself.
 	c.run("kubectl", "delete", "pods", "--all", "--wait=false")
 	eventually(t, func() error {

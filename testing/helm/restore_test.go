@@ -14,7 +14,7 @@ import (
 // another release restores it, and that release's three nodes then have the queue.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

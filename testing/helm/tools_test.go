@@ -1,7 +1,6 @@
 package helm
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/triagemq/triagemq/testing/harness"
 	"github.com/triagemq/triagemq/testing/servers"
 )
 
@@ -84,13 +82,19 @@ func values(t *testing.T, text string) string {
 	return "--values=" + writeFile(t, t.TempDir(), "values.yaml", text)
 }
 
-// eventually waits until check returns nil.
+// eventually waits until check returns nil. Most checks start a process, so it polls slowly.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	if err := harness.Poll(ctx, check); err != nil {
-		t.Fatal(err)
+	again := time.NewTicker(400 * time.Millisecond)
+	defer again.Stop()
+	for end := time.Now().Add(3 * time.Minute); ; <-again.C {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -53,7 +53,8 @@ func S3(t testing.TB) (endpoint string) {
 		t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", service, grpcPort)) })
 	}
 	ws.serve(t, "Start Seaweed S3 API Server", syscall.SIGKILL, binary, args...)
-	awaitHTTPSuccess(t, http.MethodGet, urls["master"]+"/dir/assign") // succeeds once data can be stored
+	// This succeeds once the volume server has joined, and data can be stored.
+	awaitHTTPSuccess(t, http.MethodPost, urls["master"]+"/vol/grow?count=4&collection="+S3Bucket)
 	awaitHTTPSuccess(t, http.MethodPost, urls["filer"]+"/buckets/"+S3Bucket+"/")
 	awaitHTTPSuccess(t, http.MethodGet, urls["s3"]+"/healthz")
 	return urls["s3"]

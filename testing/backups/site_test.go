@@ -291,7 +291,7 @@ func (s *site) run(code int, want string, args ...string) string {
 
 // newKey returns a public key, and the file with its secret key.
 func (s *site) newKey() (recipient, identityFile string) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	s.check(err)
 	identityFile = filepath.Join(s.TempDir(), "key")
 	s.check(os.WriteFile(identityFile, []byte(key.String()+"\n"), 0o600))

@@ -31,6 +31,7 @@ func ParseRecipients(keys []string) (backup.Encryption, error) {
 	}
 	var recipients []age.Recipient
 	for _, key := range keys {
+		//lint:ignore SA1019 Debian's age-keygen cannot generate post-quantum keys.
 		parsed, err := age.ParseRecipients(strings.NewReader(key))
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a valid age public key; check that it was copied whole", quoteKey(key))

@@ -15,6 +15,7 @@ import (
 
 func newKey(t *testing.T) *age.X25519Identity {
 	t.Helper()
+	//lint:ignore SA1019 Most users have such keys. Package testing/backups uses post-quantum ones.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -44,6 +44,9 @@ func newClient(c *Config) (*http.Client, error) {
 	if _, err := c.bearerToken(); err != nil {
 		return nil, err
 	}
+	if _, err := c.clientSecret(); err != nil {
+		return nil, err
+	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)

@@ -5,11 +5,6 @@ package http
 
 func listExtensions(r *request) (response, error) { return ok([]object{}) }
 
-// getAuth reports that OAuth is disabled, so clients use basic authentication.
-func getAuth(r *request) (response, error) {
-	return ok(object{{"oauth_enabled", false}, {"enable_uaa", false}, {"uaa_client_id", ""}, {"uaa_location", ""}})
-}
-
 func getVersion(r *request) (response, error) {
 	return ok(rabbitVersion)
 }

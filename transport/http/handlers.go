@@ -107,7 +107,7 @@ func newHandlers(b Broker) *handlers {
 		broker: b, overview: h.overview, parameters: h.parameters, users: h.users, vhosts: h.vhosts,
 		permissions: h.permissions,
 	}
-	h.signIn = &signInHandlers{broker: b, parameters: h.parameters}
+	h.signIn = &signInHandlers{broker: b, parameters: h.parameters, creatingKey: make(chan struct{}, 1)}
 	h.loader = &definitionsLoader{broker: b}
 	return h
 }

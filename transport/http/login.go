@@ -19,6 +19,8 @@ type loginBackend interface {
 	LoginExternal(ctx context.Context, user, remoteAddr string) (broker.Identity, error)
 	IsToken(password string) bool
 	LoginToken(ctx context.Context, token, remoteAddr string) (broker.Identity, error)
+	LoginVerified(ctx context.Context, token *oauth.Token, remoteAddr string) (broker.Identity, error)
+	TokenIssuers() []*oauth.Issuer
 	FeatureLevel() uint32
 	User(name string) (fsm.UserView, bool)
 	Parameter(vhost, component, name string) (fsm.ParameterView, bool)
@@ -73,6 +75,9 @@ func (s *Server) loginToSession(r *nethttp.Request, find func() (browserSession,
 			if session, ok = find(); !ok {
 				return broker.Identity{}, broker.ErrAccess
 			}
+		}
+		if session.token != nil {
+			return s.broker.LoginVerified(r.Context(), session.token, r.RemoteAddr)
 		}
 		return s.broker.LoginExternal(r.Context(), session.user, r.RemoteAddr)
 	})

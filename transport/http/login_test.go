@@ -93,7 +93,8 @@ func TestSigningOutEndsEveryTokenOfTheSession(t *testing.T) {
 		browser.want(t, "POST", "session", signIn, 200, "")
 		if key := s.sessionKey(); fromOlderNode {
 			guest, _ := n.User("guest")
-			browser.cookies[key.cookieName()].Value = key.sign(purposeCookie, &guest, 0, time.Now().Add(time.Hour))
+			token := key.sign(purposeCookie, &guest, browserSession{}, time.Now().Add(time.Hour))
+			browser.cookies[key.cookieName()].Value = token
 		}
 		maps.Copy(thief.cookies, browser.cookies)
 		var renewed struct{ Ticket string }
@@ -157,7 +158,8 @@ func TestTokenExpiry(t *testing.T) {
 		life time.Duration
 		want bool
 	}{{time.Minute, true}, {-time.Second, false}} {
-		if _, ok := s.verifyToken(key, purposeCookie, key.sign(purposeCookie, &guest, 1, time.Now().Add(c.life))); ok != c.want {
+		token := key.sign(purposeCookie, &guest, browserSession{number: 1}, time.Now().Add(c.life))
+		if _, ok := s.verifyToken(key, purposeCookie, token); ok != c.want {
 			t.Errorf("verifyToken() of a token that expires in %v = %v, want %v", c.life, ok, c.want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/scope"
 )
 
 // permissionBackend is the part of the broker that permissionHandlers uses.
@@ -66,7 +67,27 @@ func (h *permissionHandlers) listTopicPermissions(r *request) (response, error) 
 	return r.respondList(items)
 }
 
+// scopePermissions describes the scopes of the request's token as permissions.
+func (r *request) scopePermissions() (items []object) {
+	var vhosts []string
+	r.view(func(s *fsm.State) { vhosts = s.VHostNames() })
+	scopes := scope.ParseSet(r.identity.Token.Scopes)
+	for _, vhost := range vhosts {
+		rules, mayEnter := scopes.In(vhost)
+		if mayEnter {
+			items = append(items, permissionObject(&fsm.PermissionView{
+				VHost: vhost, User: r.identity.User, Configure: rules[scope.Configure].Regexp(),
+				Write: rules[scope.Write].Regexp(), Read: rules[scope.Read].Regexp(),
+			}))
+		}
+	}
+	return items
+}
+
 func (h *permissionHandlers) listUserPermissions(r *request) (response, error) {
+	if !r.identity.IsStored() && r.pathArgs["user"] == r.identity.User {
+		return r.respondList(r.scopePermissions())
+	}
 	if _, err := h.users.findUser(r); err != nil {
 		return response{}, err
 	}

@@ -21,6 +21,7 @@ const (
 	messagePool                 // publishing and getting messages
 	streamPool                  // scans of streams, which read from disk
 	scrapePool                  // the metrics summary, which needs no login
+	signOnPool                  // requests that wait for an identity provider
 
 	poolKinds = iota
 )
@@ -29,7 +30,7 @@ const (
 func newPools(cfg *Config) (pools [poolKinds]*pool) {
 	for kind, size := range [poolKinds]int{
 		lookupPool: 64, searchPool: 8, changePool: 32, messagePool: 128, streamPool: 3, scrapePool: 1,
-		reportPool: min(max(cfg.BodyBytesMax/(16<<20), 2), 8),
+		signOnPool: 16, reportPool: min(max(cfg.BodyBytesMax/(16<<20), 2), 8),
 	} {
 		pools[kind] = &pool{slots: make(chan struct{}, size), users: map[string]*userShare{}}
 	}

@@ -68,9 +68,12 @@ func (h *handlers) routes() []route {
 	return []route{
 		get("overview", requireManagement, h.overview.getOverview),
 		get("whoami", requireManagement, h.overview.whoami),
-		public("GET", "auth", getAuth),
+		public("GET", "auth", h.signIn.getAuth),
 		public("POST", "session", h.signIn.postSession).withBody(loginBody),
 		public("DELETE", "session", h.signIn.deleteSession),
+		public("POST", "sign-on", h.signIn.startSignOn).withBody(loginBody),
+		public("GET", "sign-on/callback", returnFromProvider),
+		public("POST", "sign-on/finish", h.signIn.finishSignOn).withBody(loginBody),
 		get("version", requireManagement, getVersion),
 		get("extensions", requireManagement, listExtensions),
 		get("cluster-name", requireManagement, h.parameters.getClusterName),

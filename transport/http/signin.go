@@ -3,9 +3,11 @@ package http
 import (
 	"fmt"
 	nethttp "net/http"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -16,26 +18,45 @@ type signInBackend interface {
 	FeatureLevel() uint32
 	User(name string) (fsm.UserView, bool)
 	OwnDetails() broker.NodeDetails
+	TokenIssuers() []*oauth.Issuer
 }
 
-// signInHandlers serves /api/session, where browsers sign in and out.
+// signInHandlers serves /api/session, where browsers sign in and out, and /api/sign-on.
 type signInHandlers struct {
-	broker     signInBackend
-	parameters *parameterHandlers
+	broker      signInBackend
+	parameters  *parameterHandlers
+	refreshes   refreshTable
+	creatingKey chan struct{} // a semaphore; see sessionKeyForAnybody
 }
 
-// postSession starts a browser session with a password, continues one with a ticket, or renews the
-// session of the request's cookie. A ticket is a short-lived token from another node, with which
-// the web UI fails over. Scripts cannot read the cookie.
+// postSession starts a browser session with a password or a token, continues one with a ticket, or
+// renews the session of the request's cookie. A ticket is a short-lived token from another node,
+// with which the web UI fails over. Scripts cannot read the cookie.
 func (h *signInHandlers) postSession(r *request) (response, error) {
+	refresh, err := r.fields.bool("refresh", false)
+	if err != nil {
+		return response{}, err
+	}
 	r.server.catchUp(r.ctx())
 	identity, session, err := r.signIn()
 	if err != nil {
 		return response{}, err
 	}
-	if identity.Token != nil {
-		return response{}, badRequest("a token cannot be exchanged for a browser session")
+	r.identity = identity
+	if refresh && session.token != nil {
+		identity, err = h.refreshSession(r, session)
+		if err != nil {
+			return response{}, err
+		}
+		session.token = identity.Token
 	}
+	return h.respondWithSession(r, identity, session)
+}
+
+// respondWithSession sets the cookie of a session, and describes the session.
+func (h *signInHandlers) respondWithSession(r *request, identity broker.Identity, session browserSession) (
+	response, error,
+) {
 	r.identity = identity
 	if err := requireManagement(r); err != nil {
 		return response{}, err
@@ -44,19 +65,42 @@ func (h *signInHandlers) postSession(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	u, known := h.broker.User(identity.User)
+	u, known := r.server.signerOf(session)
 	if !known || key == nil {
 		return response{}, loginFailed(r.http)
 	}
-	expires := time.Now().Add(cookieTTL)
-	return response{
-		status: nethttp.StatusOK,
-		cookie: r.sessionCookie(key, key.sign(purposeCookie, &u, session.number, expires), expires),
-		body: object{
-			{"name", u.Name}, {"tags", orEmpty(u.Tags)}, {"cluster_name", h.parameters.clusterName()}, {"node", h.broker.OwnDetails().Name}, {"ends", expires.UnixMilli()},
-			{"ticket", key.sign(purposeTicket, &u, session.number, time.Now().Add(ticketTTL))},
-		},
-	}, nil
+	now := time.Now()
+	expires := session.limit(now.Add(cookieTTL))
+	value := key.sign(purposeCookie, &u, session, expires)
+	if len(value) > cookieValueBytesMax {
+		return response{}, tooManyRights(session)
+	}
+	cookie := r.sessionCookie(key, value, expires)
+	body := object{
+		{"name", u.Name}, {"tags", orEmpty(identity.Tags)}, {"is_internal_user", identity.IsStored()},
+		{"cluster_name", h.parameters.clusterName()}, {"node", h.broker.OwnDetails().Name},
+		{"ends", expires.UnixMilli()}, {"ends_in", expires.Sub(now).Milliseconds()},
+		{"ticket", key.sign(purposeTicket, &u, session, session.limit(now.Add(ticketTTL)))},
+	}
+	if session.token != nil {
+		// A browser whose clock is a few minutes ahead would drop the cookie at once.
+		cookie.MaxAge = int(expires.Sub(now) / time.Second)
+		prefix := r.server.issuerNamed(session.token.Issuer).Config().UserPrefix
+		body = append(body, object{
+			{"issuer", session.token.Issuer}, {"short_name", strings.TrimPrefix(u.Name, prefix)},
+		}...)
+	}
+	return response{status: nethttp.StatusOK, cookie: cookie, body: body}, nil
+}
+
+// cookieValueBytesMax leaves room for the cookie's name. Browsers silently drop a cookie of more
+// than 4,096 bytes.
+const cookieValueBytesMax = 4000
+
+func tooManyRights(session browserSession) error {
+	const format = "you signed in as %s, but your rights do not fit into a browser cookie (%d bytes of scopes). " +
+		"Ask an administrator to replace some scopes with wildcards, or to give the rights to a stored user"
+	return notAuthorized(fmt.Sprintf(format, session.user, len(session.token.Scopes)))
 }
 
 // signIn checks the credentials in the body, or else those in the header.
@@ -89,7 +133,7 @@ func (r *request) signIn() (identity broker.Identity, session browserSession, er
 	if err != nil {
 		return identity, session, err
 	}
-	return identity, s.newBrowserSession(identity.User), nil
+	return identity, s.newBrowserSession(identity), nil
 }
 
 // deleteSession ends the session of the request's cookie on every node, and clears the cookie.
@@ -104,6 +148,7 @@ func (h *signInHandlers) deleteSession(r *request) (response, error) {
 		return response{status: nethttp.StatusNoContent, cookie: cleared}, nil
 	}
 	for _, session := range r.server.cookieSessions(r.http) {
+		h.refreshes.remove(session)
 		err := r.operate(nil, func(ref command.Ref) command.Command {
 			return &command.SignOut{Ref: ref, User: session.user, Session: session.number}
 		})
@@ -119,7 +164,11 @@ func (h *signInHandlers) deleteSession(r *request) (response, error) {
 func (r *request) sessionCookie(key sessionKey, token string, expires time.Time) *nethttp.Cookie {
 	return &nethttp.Cookie{
 		Name: key.cookieNameFor(r.http), Value: token, Path: "/", Expires: expires, HttpOnly: true, SameSite: nethttp.SameSiteStrictMode,
-		// X-Forwarded-Proto covers the case in which a proxy terminates TLS.
-		Secure: r.http.TLS != nil || r.http.Header.Get("X-Forwarded-Proto") == "https",
+		Secure: isHTTPS(r.http),
 	}
+}
+
+// isHTTPS reports whether the browser uses HTTPS. The headers cover a proxy that terminates TLS.
+func isHTTPS(r *nethttp.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" || r.Header.Get("Origin") == "https://"+r.Host
 }

@@ -153,13 +153,15 @@ func chooseIssuer(ctx context.Context, c *api.Client, wanted string) (signOnIssu
 		return signOnIssuer{}, api.Refusal("no_sign_on", "%s does not offer single sign-on. "+
 			"Log in with --user or --token-file, or start the nodes with --oauth-client-id", c.BaseURL())
 	}
-	return signOnIssuer{}, exit.UsageErrorf("set --issuer to one of the cluster's providers: %s", strings.Join(names, ", "))
+	choices := strings.Join(names, ", ")
+	return signOnIssuer{}, exit.UsageErrorf("set --issuer to one of the cluster's providers: %s", choices)
 }
 
 // signedInPerson is the response of GET /api/whoami. It is empty without a management tag.
 type signedInPerson struct {
-	Name         string
-	Tags, Scopes []string
+	Name  string
+	Tags  []string
+	Token struct{ Scopes []string }
 }
 
 // findAcceptedLogin sets c.Session to the first of the candidates that the cluster accepts.
@@ -178,10 +180,10 @@ func findAcceptedLogin(ctx context.Context, c *api.Client, candidates []login.Lo
 		case refusal.Reason == "Not management user":
 			return person, nil
 		}
-		firstReason = cmp.Or(firstReason, refusal.Reason)
+		firstReason = cmp.Or(firstReason, strings.TrimPrefix(refusal.Reason, "Login failed: "))
 	}
-	return person, api.Refusal("not_authorized", "you signed in at the provider, but %s refused your token (%s). "+
-		"Ask an administrator for rights on this cluster. The node's log has the reason", c.BaseURL(), firstReason)
+	return person, api.Refusal("not_authorized", "you signed in at the provider, but %s refused your token: %s. "+
+		"Ask an administrator for access", c.BaseURL(), firstReason)
 }
 
 func (p *signedInPerson) print(in *Invocation, c *api.Client) error {
@@ -190,7 +192,7 @@ func (p *signedInPerson) print(in *Invocation, c *api.Client) error {
 		lines = append(lines, "Signed in to "+c.BaseURL()+".",
 			"You have no management tag, so you can use only publish and consume.")
 	} else {
-		rights := cmp.Or(strings.Join(p.Scopes, " "), "the permissions of the stored user")
+		rights := cmp.Or(strings.Join(p.Token.Scopes, " "), "the permissions of the stored user")
 		lines = append(lines, "Signed in to "+c.BaseURL()+" as "+p.Name+".",
 			"Tags: "+strings.Join(p.Tags, ", "), "Rights: "+rights)
 	}
@@ -198,6 +200,10 @@ func (p *signedInPerson) print(in *Invocation, c *api.Client) error {
 		lines = append(lines, "The provider issued no refresh token, so the sign-in ends at "+
 			l.Token.Expires.Format("15:04 on 2 January")+".")
 	}
-	_, err := output.Println(in.Stdout, strings.Join(lines, "\n"))
-	return err
+	for _, line := range lines {
+		if _, err := output.Println(in.Stdout, line); err != nil {
+			return err
+		}
+	}
+	return nil
 }

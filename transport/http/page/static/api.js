@@ -9,6 +9,10 @@ export const outageSince = store(0);
 // signedOut is incremented whenever the node rejects the login.
 export const signedOut = store(0);
 
+// sessionsStarted is incremented whenever the node starts or renews a session. The rejection of an
+// earlier request says nothing about that session.
+export const sessionsStarted = store(0);
+
 export class APIError extends Error {
   constructor(status, reason, retrySeconds = 0, body = '') {
     super(reason);
@@ -81,6 +85,7 @@ export async function request(method, url, {query, body, signal, timeoutMs} = {}
   const timeout = AbortSignal.timeout(timeoutMs ?? (method === 'GET' ? readTimeoutMs : writeTimeoutMs));
   const headers = {'X-Requested-With': 'page'};
   if (body !== undefined) headers['Content-Type'] = 'application/json';
+  const session = sessionsStarted.value;
   let response;
   let text;
   try {
@@ -104,7 +109,8 @@ export async function request(method, url, {query, body, signal, timeoutMs} = {}
   }
   outageSince.value = 0;
   if (response.ok) return text === '' ? null : parseJSON(text);
-  if (response.status === 401 && reasonOf(text) === 'Login failed') signedOut.value++;
+  const isRejected = response.status === 401 && reasonOf(text) === 'Login failed';
+  if (isRejected && session === sessionsStarted.value) signedOut.value++;
   throw new APIError(
     response.status,
     reasonOf(text) || `${response.status} ${response.statusText}`,

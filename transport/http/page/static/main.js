@@ -7,11 +7,15 @@ import {currentRoute} from './router.js';
 import {prefetch} from './polling.js';
 import {revealInvisibleEverywhere} from './plain_text.js';
 import {takeTicket} from './failover.js';
-import {resumeSession} from './session.js';
+import {finishSignOn, resumeSession} from './session.js';
+import {takeProviderAnswer} from './sign_on.js';
 import {overviewRequests} from './views/overview.js';
 
 const ticket = takeTicket();
-if (ticket) {
+const providerAnswer = takeProviderAnswer();
+if (providerAnswer) {
+  finishSignOn(providerAnswer).then(renderApp);
+} else if (ticket) {
   // Render only afterwards. Until then, the browser has no session at this node, or another user's.
   resumeSession(ticket).then(renderApp);
 } else {

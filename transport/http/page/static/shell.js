@@ -9,6 +9,7 @@ import {failOver, failoverOrigin} from './failover.js';
 import {Dialogs} from './components/dialog.js';
 import {BrandMark, Icon} from './components/icon.js';
 import {JobSearchBox} from './components/job_search_box.js';
+import {SessionExpired} from './components/session_expired.js';
 import {SkipLink} from './components/skip_link.js';
 import {Notices, notifyError} from './components/notice.js';
 import {ActiveMove} from './components/move_progress.js';
@@ -37,6 +38,7 @@ export function Shell() {
     <${ActiveMove} />
     <${Notices} />
     <div><${Dialogs} /></div>
+    <div><${SessionExpired} /></div>
   `;
 }
 
@@ -87,7 +89,7 @@ function Account({user}) {
   if (!user) return null;
   return html`
     <span class="account">
-      <span class="user">${user.name}</span> <button
+      <span class="user" title=${user.name}>${user.short_name ?? user.name}</span> <button
         class="quiet"
         onClick=${() => signOut().catch(notifyError)}
       >

@@ -4,7 +4,7 @@ import {html, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
 import {formatRelativeTime, formatTime} from '../format.js';
 import {usePolling} from '../polling.js';
-import {currentUser, hasTag} from '../session.js';
+import {currentUser, hasTag, isStoredUser} from '../session.js';
 import {confirm, Form, openDialog, useLoadingField} from './dialog.js';
 import {ErrorMessage} from './error_message.js';
 import {notify} from './notice.js';
@@ -13,12 +13,17 @@ import {VHostSelect} from './vhost_select.js';
 
 export function AccessKeys() {
   const {data, error, refresh} = usePolling('access-keys');
+  const canCreate = hasTag() || isStoredUser();
+  const ownKeys = canCreate
+    ? 'You have no access keys.'
+    : 'Access keys belong to stored users, and your rights come from single sign-on. An administrator can create a key for a stored user.';
   return html`
     <div class="head">
       <p class="lead">
         SQS and SNS clients sign their requests with an access key. A key has its user’s permissions in one virtual host.
       </p>
-      <button onClick=${() => openDialog(NewKey, {refresh})}>New access key…</button>
+      ${canCreate &&
+      html`<button onClick=${() => openDialog(NewKey, {refresh})}>New access key…</button>`}
     </div>
     <${ErrorMessage} error=${error} />
     <${Table}
@@ -26,7 +31,7 @@ export function AccessKeys() {
       columns=${columns(refresh)}
       rows=${data}
       id=${k => k.access_key_id}
-      empty=${hasTag() ? 'There are no access keys.' : 'You have no access keys.'}
+      empty=${hasTag() ? 'There are no access keys.' : ownKeys}
     />
   `;
 }

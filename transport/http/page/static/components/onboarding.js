@@ -33,7 +33,9 @@ await connection.close();`,
 // its own, so the URL uses the host that the browser has reached.
 function amqpURL(node, vhost) {
   const address = node.amqp.replace(/^(0\.0\.0\.0|\[::\])?(?=:\d+$)/, location.hostname);
-  const user = encodeURIComponent(currentUser.value?.name ?? 'USER');
+  // A person who came through single sign-on has no password.
+  const {name = 'USER', issuer} = currentUser.value ?? {};
+  const user = encodeURIComponent(issuer ? 'USER' : name);
   return `amqp://${user}:PASSWORD@${address}/${encodeURIComponent(vhost)}`;
 }
 

@@ -5,7 +5,7 @@ import {navigate} from '../router.js';
 import {ensureAbsent, get, request} from '../api.js';
 import {refreshAll, usePolling} from '../polling.js';
 import {schedulePath} from '../schedules.js';
-import {currentUser, hasTag} from '../session.js';
+import {currentUser, hasTag, isStoredUser} from '../session.js';
 import {CronWarnings} from './cron_warnings.js';
 import {Form, openDialog} from './dialog.js';
 import {FieldEditor} from './field_editor.js';
@@ -115,7 +115,11 @@ function ScheduleDialog({saved, close}) {
       html`
         <label>
           Owner <span class="muted">(the user whose permissions each run needs)</span>
-          <${TextInput} ...${field('user')} placeholder=${currentUser.value.name} />
+          <${TextInput}
+            ...${field('user')}
+            placeholder=${isStoredUser() ? currentUser.value.name : 'the name of a stored user'}
+            required=${!isStoredUser()}
+          />
         </label>
       `}
     <//>

@@ -17,6 +17,7 @@ import {Destination, LastRun, ScheduleBadges, ScheduleTable} from '../components
 import {Pagination} from '../components/table.js';
 import {usePermissions} from '../permissions.js';
 import {scheduleID, schedulePath} from '../schedules.js';
+import {hasTag, isStoredUser} from '../session.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {formatCount} from '../format.js';
@@ -29,14 +30,23 @@ export function Schedules() {
   const {data, error} = usePolling('schedules');
   useTitle('Schedules');
   const can = usePermissions();
+  const canAssignOwner = isStoredUser() || hasTag();
   const found = useFindings({kind: 'schedule', ...labelQuery});
   const page = data && pageOf(withFindings(data, found.data?.items), name, Number(query.get('page')) || 1);
   return html`
     <div class="head">
       <h1>Schedules</h1>
       ${can('write') &&
+      canAssignOwner &&
       html`<button class="primary" onClick=${openNewScheduleDialog}>New schedule…</button>`}
     </div>
+    ${can('write') &&
+    !canAssignOwner &&
+    html`
+      <p class="lead">
+        A schedule belongs to a stored user, and your rights come from single sign-on. Ask an administrator to create one.
+      </p>
+    `}
     ${found.data?.page_count > 1 &&
     html`<${AllFindingsLink} count=${found.data.filtered_count} filter=${{kind: 'schedule'}} />`}
     <${NameFilter} name=${name} noun="schedules by name" />

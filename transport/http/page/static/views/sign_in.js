@@ -1,7 +1,9 @@
-import {html, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
+import {html, useEffect, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {outageSince} from '../api.js';
 import {BrandMark} from '../components/icon.js';
-import {signIn, signOutWarning} from '../session.js';
+import {usePolling} from '../polling.js';
+import {signIn, signOnFailure, signOutWarning} from '../session.js';
+import {goToProvider} from '../sign_on.js';
 import {useStore} from '../store.js';
 import {toSentence} from '../format.js';
 
@@ -10,6 +12,7 @@ export function SignIn() {
   const [failure, setFailure] = useState('');
   const outage = useStore(outageSince);
   const warning = useStore(signOutWarning);
+  const issuers = usePolling('auth', {}, {intervalMs: 10_000}).data?.issuers?.filter(i => i.client_id) ?? [];
   const name = useRef();
   // The autofocus attribute works only once per document, and this form reappears when a session
   // ends.
@@ -33,6 +36,7 @@ export function SignIn() {
       <form class="card" onSubmit=${submit}>
         <h1 class="brand"><${BrandMark} />TriageMQ</h1>
         ${warning && html`<p class="failure" role="alert">${warning}</p>`}
+        <${Providers} issuers=${issuers} />
         <label>
           Username <input
             name="user"
@@ -52,10 +56,46 @@ export function SignIn() {
           />
         </label>
         ${failure && html`<p class="failure" role="alert">${failure}</p>`}
-        <button class="primary" aria-disabled=${busy}>${busy ? 'Signing in…' : 'Sign in'}</button>
+        <button class=${issuers.length ? '' : 'primary'} aria-disabled=${busy}>
+          ${busy ? 'Signing in…' : 'Sign in'}
+        </button>
         ${outage > 0 && html`<p class="muted">Trying to reconnect…</p>`}
       </form>
     </main>
+  `;
+}
+
+// Providers shows a button for each identity provider, and the reason for a failed sign-on.
+function Providers({issuers}) {
+  const failure = useStore(signOnFailure);
+  const [chosen, setChosen] = useState('');
+  // The Back button can restore the page as it was when it left for the provider.
+  useEffect(() => {
+    const reset = () => setChosen('');
+    addEventListener('pageshow', reset);
+    return () => removeEventListener('pageshow', reset);
+  }, []);
+  const choose = async issuer => {
+    if (chosen) return;
+    setChosen(issuer);
+    signOnFailure.value = '';
+    try {
+      await goToProvider(issuer);
+    } catch (error) {
+      signOnFailure.value = error.status === 0 ? 'The node is not responding.' : toSentence(error.message);
+      setChosen('');
+    }
+  };
+  return html`
+    ${failure && html`<p class="failure" role="alert">${failure}</p>`}
+    ${issuers.map(
+      ({issuer, label}) => html`
+        <button type="button" class="primary" aria-disabled=${Boolean(chosen)} onClick=${() => choose(issuer)}>
+          ${chosen === issuer ? 'Signing in…' : `Continue with ${label}`}
+        </button>
+      `,
+    )}
+    ${issuers.length > 0 && html`<p class="muted separator">or use a password</p>`}
   `;
 }
 

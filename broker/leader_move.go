@@ -84,7 +84,7 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 // newMover prepares a move's next step, starting at the position that the state records. It keeps
 // the schedule of the previous step if this leader made one.
 func (n *Node) newMover(m *fsm.MoveView, previous *mover) *mover {
-	picker := browse.Picker{Source: n, Principal: m.Principal(), Queue: m.Queue, Way: m.Way, To: m.To, Task: m.Task}
+	picker := browse.Picker{Source: n, Principal: m.Principal().Parsed(), Queue: m.Queue, Way: m.Way, To: m.To, Task: m.Task}
 	mv := &mover{Picker: picker, due: time.Now()}
 	if previous != nil {
 		mv.due, mv.warned = previous.due, previous.warned

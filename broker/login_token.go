@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/auth"
 	"github.com/triagemq/triagemq/broker/oauth"
@@ -47,4 +48,32 @@ func (n *Node) LoginVerified(ctx context.Context, token *oauth.Token, remoteAddr
 		return Identity{}, &TokenError{Reason: feature.NotYet("a login with a token", needed, level)}
 	}
 	return n.auth.LoginVerified(ctx, token, remoteAddr)
+}
+
+// RenewalFor returns the command that gives a connection's session the rights of a new token.
+func RenewalFor(conn uint32, who Principal) *command.RenewSession {
+	return &command.RenewSession{Ref: command.Ref{Conn: conn}, Scopes: who.Scopes, LifetimeMillis: lifetimeMillis(who)}
+}
+
+// lifetimeMillis returns the time that a principal has left, or 0 if it does not expire.
+func lifetimeMillis(who Principal) int64 {
+	if who.UntilMillis == 0 {
+		return 0
+	}
+	return max(who.UntilMillis-time.Now().UnixMilli(), 1)
+}
+
+// openCommand returns the command that opens a session. It is OpenTokenSession only if the session
+// needs it, because older versions cannot apply that.
+func openCommand(plain command.OpenSession, who Principal, shared bool) command.Command {
+	plain.VHost, plain.User = who.VHost, who.User
+	switch {
+	case who.Scopes != "" || who.UntilMillis != 0:
+		return &command.OpenTokenSession{
+			OpenSession: plain, Shared: shared, Scopes: who.Scopes, LifetimeMillis: lifetimeMillis(who),
+		}
+	case shared:
+		return &command.OpenSharedSession{Ref: plain.Ref, VHost: who.VHost, User: who.User}
+	}
+	return &plain
 }

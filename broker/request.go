@@ -49,7 +49,7 @@ func (n *Node) Request(ctx context.Context, who Principal, build BuildRequest) (
 	if err := n.checkRequestMemory(ctx, who, build); err != nil {
 		return Reply{}, err
 	}
-	return n.request(ctx, sharedKey{Principal: who}, build, nil)
+	return n.request(ctx, keyOf(who, false), build, nil)
 }
 
 // Send is like Request for a command that adds messages. It waits behind the user's other sends
@@ -64,7 +64,7 @@ func (n *Node) Send(ctx context.Context, who Principal, build BuildRequest) (Rep
 	if err != nil {
 		return Reply{}, err
 	}
-	reply, err := n.request(ctx, sharedKey{Principal: who, sends: true}, build, nil)
+	reply, err := n.request(ctx, keyOf(who, true), build, nil)
 	// A send that is refused as a whole may be repeated at once, or come from a user who must not
 	// use up the rate.
 	if err != nil && !errors.Is(err, ErrOutcomeUnknown) {

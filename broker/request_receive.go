@@ -293,12 +293,12 @@ func (r *receiveCall) attempt(ctx context.Context, view fsm.ReceiveView) (Receiv
 			VisibilityMillis: r.spec.VisibilityMillis, BytesMax: uint32(reservedBytes), AttemptID: r.spec.AttemptID,
 		}
 	}
-	reply, err := r.requests.request(ctx, sharedKey{Principal: r.who}, build, giveUp)
+	reply, err := r.requests.request(ctx, keyOf(r.who, false), build, giveUp)
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown):
 		return Received{}, err
 	case ctx.Err() != nil:
-		giveUp(r.shared.get(sharedKey{Principal: r.who}), &reply)
+		giveUp(r.shared.get(keyOf(r.who, false)), &reply)
 		return Received{}, ctx.Err()
 	}
 	var usedBytes int64

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -18,10 +19,19 @@ type sharedKey struct {
 	sends bool
 }
 
+// keyOf leaves out the principal's expiry, because the front end checks the token of each request.
+func keyOf(who Principal, sends bool) sharedKey {
+	return sharedKey{Principal{VHost: who.VHost, User: who.User, Scopes: who.Scopes}, sends}
+}
+
+// scopedSharedLifetime is how long a shared session with scopes stays open. Unlike a stored user,
+// such a principal is never deleted, so nothing else would end the session.
+const scopedSharedLifetime = 5 * time.Minute
+
 // sharedSessions is the table of this node's shared sessions. A session is opened by the first
 // request that needs it, and stays open until the state machine or the node ends it. An open
 // session causes no log traffic. There are at most two for each permission that the state has,
-// and for each token that has not expired.
+// and for each set of scopes that was used recently.
 type sharedSessions struct {
 	mu    sync.RWMutex // a leaf
 	byKey map[sharedKey]*sharedSession
@@ -67,7 +77,11 @@ func (n *Node) sharedSession(key sharedKey) (*sharedSession, error) {
 	s.Session = n.newSession(key.VHost, s)
 	s.Session.shared = s
 	err := n.registerLocked(s.Session, func(ref command.Ref) command.Command {
-		return openCommand(command.OpenSession{Ref: ref}, key.Principal, true)
+		who := key.Principal
+		if who.Scopes != "" {
+			who.UntilMillis = time.Now().Add(scopedSharedLifetime).UnixMilli()
+		}
+		return openCommand(command.OpenSession{Ref: ref}, who, true)
 	})
 	if err != nil {
 		return nil, err

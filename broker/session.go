@@ -162,21 +162,6 @@ func (n *Node) register(s *Session, spec SessionSpec) error {
 	})
 }
 
-// openCommand returns the command that opens a session. It is OpenTokenSession only if the session
-// needs it, because older versions cannot apply that.
-func openCommand(plain command.OpenSession, who Principal, shared bool) command.Command {
-	plain.VHost, plain.User = who.VHost, who.User
-	switch {
-	case who.Scopes != "" || who.UntilMillis != 0:
-		return &command.OpenTokenSession{
-			OpenSession: plain, Shared: shared, Scopes: who.Scopes, UntilMillis: who.UntilMillis,
-		}
-	case shared:
-		return &command.OpenSharedSession{Ref: plain.Ref, VHost: who.VHost, User: who.User}
-	}
-	return &plain
-}
-
 // registerLocked numbers a session and submits the command that opens it.
 func (n *Node) registerLocked(s *Session, open func(command.Ref) command.Command) error {
 	if cut, _ := n.cutOff.State(); cut || n.phase() != phaseLive {

@@ -333,7 +333,7 @@ var longestEntries = []struct {
 	{command.KindOpenTokenSession, "a full entry with the largest scopes", func(l *entryTimer) {
 		l.fill(func(i int) command.Command {
 			open := command.OpenSession{Ref: command.Ref{Conn: uint32(i + 10)}, VHost: "/"}
-			return &command.OpenTokenSession{OpenSession: open, Scopes: largestScopes(), UntilMillis: 1}
+			return &command.OpenTokenSession{OpenSession: open, Scopes: largestScopes(), LifetimeMillis: 1}
 		})
 	}},
 	{command.KindRenewSession, "a full entry with the largest scopes", func(l *entryTimer) {

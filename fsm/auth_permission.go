@@ -299,7 +299,8 @@ func (s *State) permissionsIn(u *user, v *vhost) (rights *permission, topics map
 // permissionsChanged updates the sessions of a user in a virtual host after a change of
 // permissions.
 func (s *State) permissionsChanged(u *user, v *vhost) {
-	for _, ses := range s.sessionsWhere(func(ses *session) bool { return ses.account == u && ses.vhost == v }) {
+	affected := func(ses *session) bool { return ses.account == u && ses.vhost == v && !ses.hasScopes() }
+	for _, ses := range s.sessionsWhere(affected) {
 		s.rightsChanged(ses)
 	}
 }
@@ -315,6 +316,7 @@ func (s *State) rightsChanged(ses *session) {
 func (s *State) cancelUnreadable(ses *session) {
 	for _, number := range slices.Sorted(maps.Keys(ses.channels)) {
 		for _, c := range slices.Clone(ses.channels[number].consumers) {
+			s.work += ses.checkWork()
 			if s.isRemoved(c) || ses.permission.read.matches(c.queue.name) {
 				// A consumer may already have been removed, together with an auto-delete queue.
 				continue

@@ -14,8 +14,43 @@ type Principal struct {
 	// is empty, the principal has the rights that the stored user has at the time of each check.
 	// Otherwise User need not be stored, and a stored user of that name adds only its limits.
 	Scopes string
-	// UntilMillis is the time at which the principal's sessions are closed, or 0 for never.
+	// UntilMillis is the time at which the principal's sessions are closed, or 0 for never. In the
+	// state, it is a time on the replicated clock. On a node, it is a time on the node's own clock.
 	UntilMillis int64
+
+	scoped *scopedRights // nil without scopes, and until the scopes have been parsed (derived)
+}
+
+// scopedRights are the rights that scopes give in one virtual host.
+type scopedRights struct {
+	vhost, scopes string      // from which the rest was parsed
+	permission    *permission // nil if the scopes do not allow the virtual host
+	tags          []string
+	rules         int // in permission
+}
+
+// Parsed returns the same principal with its scopes parsed. Views parse the scopes of any other
+// principal in each call, so use it before a series of them.
+func (who Principal) Parsed() Principal {
+	switch old := who.scoped; {
+	case who.Scopes == "":
+		who.scoped = nil
+	case old == nil || old.vhost != who.VHost || old.scopes != who.Scopes:
+		who.scoped = parseRights(who.VHost, who.Scopes)
+	}
+	return who
+}
+
+func parseRights(vhost, scopes string) *scopedRights {
+	set := scope.ParseSet(scopes)
+	r := &scopedRights{vhost: vhost, scopes: scopes, tags: set.Tags()}
+	if rules, ok := set.In(vhost); ok {
+		r.permission = &permission{
+			configure: patternOf(rules[configure]), write: patternOf(rules[write]), read: patternOf(rules[read]),
+		}
+		r.rules = len(rules[configure]) + len(rules[write]) + len(rules[read])
+	}
+	return r
 }
 
 // principal is a Principal with its rights in the current state. Every permission check is a method
@@ -26,7 +61,6 @@ type principal struct {
 	account    *user                       // nil if there is no such user (derived)
 	permission *permission                 // in the virtual host (derived)
 	topics     map[string]*topicPermission // of the stored user, by exchange (derived)
-	scopeTags  []string                    // the tags among the scopes (derived)
 }
 
 // resolve looks up the rights of a principal. It returns nil if the virtual host does not exist.
@@ -48,25 +82,31 @@ func (s *State) storedUser(v *vhost, user string) *principal {
 // refresh recomputes the derived fields of a principal.
 func (s *State) refresh(p *principal) {
 	p.account = s.users[p.User]
-	if !p.hasScopes() {
+	p.Principal = p.Parsed()
+	switch {
+	case !p.hasScopes():
 		p.permission, p.topics = s.permissionsIn(p.account, p.vhost)
-		p.scopeTags = nil
-		return
+	case p.scoped.permission == nil:
+		p.permission, p.topics = &s.denyAll, nil
+	default:
+		p.permission, p.topics = p.scoped.permission, nil
 	}
-	scopes := scope.ParseSet(p.Scopes)
-	p.permission, p.topics, p.scopeTags = &s.denyAll, nil, scopes.Tags()
-	if rules, ok := scopes.In(p.vhost.name); ok {
-		p.permission = &permission{
-			configure: patternOf(rules[configure]), write: patternOf(rules[write]), read: patternOf(rules[read]),
-		}
+}
+
+// checkWork returns the work of one permission check beyond what every command is charged. Unlike a
+// regular expression, scopes take longer to match the more of them there are.
+func (p *principal) checkWork() int {
+	if p.scoped == nil {
+		return 0
 	}
+	return workScopeRule * p.scoped.rules
 }
 
 func (p *principal) hasScopes() bool { return p.Scopes != "" }
 
 func (p *principal) hasTag(tag string) bool {
 	if p.hasScopes() {
-		return slices.Contains(p.scopeTags, tag)
+		return slices.Contains(p.scoped.tags, tag)
 	}
 	return p.account != nil && slices.Contains(p.account.tags, tag)
 }

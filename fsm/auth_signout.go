@@ -16,6 +16,9 @@ import (
 // SignOutKeptMillis is how long an ended browser session is remembered.
 const SignOutKeptMillis = 24 * 60 * 60 * 1000
 
+// signOutsMax limits the records for users who are not stored. Nothing else limits their number.
+const signOutsMax = 10_000
+
 // signOut is a browser session that has ended.
 type signOut struct {
 	digestState
@@ -36,9 +39,15 @@ func (s *State) signOut(c *command.SignOut) *refusal {
 	if s.users[c.User] == nil && s.level < feature.Level5 { // A token need not name a stored user.
 		return noUser(c.User)
 	}
+	if s.level >= feature.Level5 {
+		s.work += len(s.signOuts)
+	}
 	s.dropSignOuts(func(o *signOut) bool { return o.timeMillis <= s.nowMillis-SignOutKeptMillis })
 	if s.SignedOut(c.User, c.Session) {
 		return nil
+	}
+	if s.users[c.User] == nil && len(s.signOuts) >= signOutsMax {
+		return refuse(PreconditionFailed, "%d sessions have been ended within a day, which is the limit", signOutsMax)
 	}
 	added := &signOut{serial: s.nextSerial(), timeMillis: s.nowMillis, user: c.User, session: c.Session}
 	if count, last := s.signOutsOf(c.User); count >= s.limits.signOutsPerUser {

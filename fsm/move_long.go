@@ -256,6 +256,7 @@ func (s *State) validateCancelMove(ch *channel, c *command.CancelMove) (*longMov
 		return nil, refuse(NotFound, "no move '%s' in vhost '%s'", c.Name, ch.session.vhost.name)
 	}
 	if s.level >= feature.Level4 {
+		s.work += workScopeByte * len(m.scopes)
 		return m, s.checkMoveControl(&ch.session.principal, m)
 	}
 	if m.user != ch.session.User {

@@ -69,6 +69,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if found.Copies {
 		plan.cc = parseCC(c.Properties)
 	}
+	s.work += ch.session.checkWork() * (1 + len(plan.cc.keys))
 	if r := ch.session.checkRoutingKeys(plan.exchange, c.RoutingKey, plan.cc.keys); r != nil {
 		return r
 	}

@@ -24,6 +24,7 @@ func (s *State) applyRequest(o *origin, kind command.Kind, ref command.Ref, payl
 	case ses == nil:
 		r = refuse(Forced, "the session has ended")
 	default:
+		s.work += ses.checkWork()
 		reply, r = commands[kind].applyRequest(s, ses, c)
 		if r == nil {
 			s.meterRequest(ses, c)

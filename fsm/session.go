@@ -75,7 +75,7 @@ func (s *State) open(o *origin, c *command.OpenTokenSession, sent command.Kind) 
 	ses.Principal, ses.vhost = p.Principal, p.vhost
 	ses.vhost.sessions += ses.connections()
 	s.attachUser(ses)
-	s.setExpiry(ses, c.UntilMillis)
+	s.setExpiry(ses, s.expiryAfter(c.LifetimeMillis))
 	o.churn.ConnectionsCreated += uint64(ses.connections())
 	s.markDirty(ses)
 	s.emit(ses, Effect{Kind: Replied, Ref: ses.ref(), Command: kind})

@@ -5,13 +5,23 @@ import "github.com/triagemq/triagemq/fsm/command"
 // A session that a token opened is closed when the token expires, unless its client has renewed it.
 // The state machine does that for all protocols, so that it is ordered with the client's commands.
 
-// workScopeByte is the work of parsing one byte of a token's scopes.
-const workScopeByte = 1
+const (
+	workScopeByte = 5 // to parse one byte of a token's scopes
+	workScopeRule = 6 // to match a name against one scope
+)
+
+// expiryAfter returns the end of a lifetime that begins now. In both, 0 means never.
+func (s *State) expiryAfter(lifetimeMillis int64) int64 {
+	if lifetimeMillis <= 0 {
+		return 0
+	}
+	return addMillis(s.nowMillis, lifetimeMillis)
+}
 
 // setExpiry sets the time at which a session is closed. 0 means never.
 func (s *State) setExpiry(ses *session, untilMillis int64) {
 	s.disarm(ses)
-	ses.UntilMillis = max(untilMillis, 0)
+	ses.UntilMillis = untilMillis
 	if ses.UntilMillis != 0 {
 		s.arm(ses, ses.UntilMillis)
 	}
@@ -30,9 +40,10 @@ func (s *State) renewSession(o *origin, c *command.RenewSession) {
 		return
 	}
 	s.work += workScopeByte * len(c.Scopes)
+	renewed := s.resolve(Principal{VHost: ses.VHost, User: ses.User, Scopes: c.Scopes})
 	r := s.checkCommandLevel(command.KindRenewSession)
 	if r == nil {
-		r = s.checkMayEnter(s.resolve(Principal{VHost: ses.VHost, User: ses.User, Scopes: c.Scopes}))
+		r = s.checkMayEnter(renewed)
 	}
 	if r != nil {
 		s.emit(ses, Effect{
@@ -41,9 +52,9 @@ func (s *State) renewSession(o *origin, c *command.RenewSession) {
 		s.endSessions([]*session{ses}, requeuedWithoutFailure)
 		return
 	}
-	ses.Scopes = c.Scopes
+	ses.principal = *renewed
 	s.markDirty(ses)
-	s.setExpiry(ses, c.UntilMillis)
+	s.setExpiry(ses, s.expiryAfter(c.LifetimeMillis))
 	s.rightsChanged(ses)
 }
 

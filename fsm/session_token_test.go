@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,11 +26,11 @@ func newTokenDriver(t *testing.T) scheduleDriver {
 }
 
 // useToken replaces the driver's session.
-func (d *driver) useToken(user, scopes string, untilMillis int64) {
+func (d *driver) useToken(user, scopes string, lifetimeMillis int64) {
 	open := command.OpenSession{Ref: driverSession, VHost: "/", User: user, CancelNotify: true}
 	d.apply(
 		&command.CloseSession{Ref: driverSession},
-		&command.OpenTokenSession{OpenSession: open, Scopes: scopes, UntilMillis: untilMillis},
+		&command.OpenTokenSession{OpenSession: open, Scopes: scopes, LifetimeMillis: lifetimeMillis},
 		&command.OpenChannel{Ref: driverChannel},
 	)
 }
@@ -93,9 +94,9 @@ func TestTokenSessionIsRefused(t *testing.T) {
 
 func TestTokenSessionExpires(t *testing.T) {
 	d := newTokenDriver(t)
-	d.useToken("eve", allScopes, d.nowMillis+1000)
+	d.useToken("eve", allScopes, 1000)
 	d.apply(publishTo("q", 0, "job"), &command.Get{Ref: driverChannel, Queue: "q"})
-	d.apply(&command.RenewSession{Ref: driverSession, Scopes: allScopes, UntilMillis: d.nowMillis + 5000})
+	d.apply(&command.RenewSession{Ref: driverSession, Scopes: allScopes, LifetimeMillis: 5000})
 	d.nowMillis += 4999
 	d.tick()
 	if got := d.failure(); got != OK {
@@ -131,7 +132,7 @@ func TestRenewalReplacesRights(t *testing.T) {
 
 func TestLongMoveOutlivesItsToken(t *testing.T) {
 	d := newTokenDriver(t)
-	d.useToken("eve", allScopes, d.nowMillis+1000)
+	d.useToken("eve", allScopes, 1000)
 	d.apply(publishTo("q", 0, "job"))
 	d.apply(&command.StartMove{Ref: driverChannel, Name: "m", Queue: "q", Way: command.WayTo, To: "other"})
 	d.advance(1000)
@@ -172,4 +173,40 @@ func TestTokenOwnsNoSchedule(t *testing.T) {
 	d.expect(command.WithScopes(deletion, allScopes), AccessRefused)
 	d.expect(command.WithScopes(deletion, administrator), OK)
 	d.expect(deletion, NotFound)
+}
+
+// TestScopesAreChargedAsWork checks that a batch of slow permission checks is spread over entries.
+func TestScopesAreChargedAsWork(t *testing.T) {
+	d := newDriver(t)
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.declare("q", nil)
+	d.useToken("eve", strings.Repeat("read:*/x ", 800)+"read:*/q", 0)
+	d.apply(slices.Repeat([]command.Command{&command.Get{Ref: driverChannel, Queue: "q"}}, 1000)...)
+	if d.count(BatchBegun) != 1 {
+		t.Error("one entry made 1,000 checks against 800 scopes")
+	}
+}
+
+func TestParsedScopesFollowTheirPrincipal(t *testing.T) {
+	d := newTokenDriver(t)
+	who := Principal{VHost: "shop", User: "eve", Scopes: "read:shop/*"}.Parsed()
+	who.VHost = "/"
+	if d.state.MayEnter(who) {
+		t.Error("the rights in one virtual host were used in another")
+	}
+}
+
+// Views run concurrently under a read lock, so one that filled the cache could crash the node.
+func TestMayUseQueueChangesNothing(t *testing.T) {
+	d := newTokenDriver(t)
+	d.addUser("sender", "^q$", "")
+	if !d.state.MayUseQueue(inRoot("sender"), "q") {
+		t.Error("a user who may send to a queue may not use it")
+	}
+	if d.state.MayUseQueue(inRoot("sender"), "other") {
+		t.Error("a user may use a queue without any permission for it")
+	}
+	if cache := d.state.users["sender"].permissions["/"].write.cache; cache != nil {
+		t.Errorf("the view filled the permission's cache with %v", cache)
+	}
 }

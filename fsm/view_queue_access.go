@@ -4,9 +4,12 @@ package fsm
 // need not exist.
 func (s *State) MayUseQueue(who Principal, name string) bool {
 	return s.refusalText(who, func(p *principal) *refusal {
-		if p.checkQueueAccess(read, name) == nil || p.checkQueueAccess(configure, name) == nil {
-			return nil
+		for _, a := range []access{read, configure, write} {
+			if p.checkQueueAccess(a, name) == nil {
+				return nil
+			}
 		}
-		return p.checkSendAccess(name)
+		// This is the rest of checkSendAccess, which a view must not call because it fills a cache.
+		return p.checkExchangeAccess(write, "")
 	}) == ""
 }

@@ -34,6 +34,7 @@ func checkIssuers(r *round, nodes []broker.NodeDetails) {
 		return
 	}
 	f := &Finding{Code: IssuersDiffer, Severity: Warning, Object: nodeObject(""), Label: "token issuers"}
+	f.MonitorsOnly = true
 	r.add(f, func(d *Description) {
 		d.Summary = "the nodes have different token issuers or settings: " + groupsText(settings)
 		d.Impact = "a client that moves to another node may be refused, or may get other rights"
@@ -47,7 +48,7 @@ func checkIssuer(r *round, node string, issuer oauth.Status) {
 		return
 	}
 	f := &Finding{Code: IssuerUnreachable, Severity: Warning, Object: nodeObject(node), Part: issuer.Issuer}
-	f.Label, f.Since = "token issuer", since
+	f.Label, f.Since, f.MonitorsOnly = "token issuer", since, true
 	impact := "tokens with a known key still work on this node, but those with a new key are refused"
 	if !issuer.HasKeys {
 		f.Severity, impact = Critical, "this node cannot accept any token of this issuer"

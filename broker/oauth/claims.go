@@ -58,6 +58,16 @@ func (c *claimSet) get(name string) any {
 	return value
 }
 
+// text returns a claim that is a string, or "". It ignores an unverified address, because some
+// issuers let people enter any. Some also send email_verified as a string.
+func (c *claimSet) text(name string) string {
+	if name == "email" && fmt.Sprint(c.get("email_verified")) == "false" {
+		return ""
+	}
+	value, _ := c.get(name).(string)
+	return value
+}
+
 // list returns the strings of a claim that is an array, or a string that is separated by spaces.
 func (c *claimSet) list(name string) (list []string) {
 	switch value := c.get(name).(type) {
@@ -98,10 +108,8 @@ func (c *Config) tokenOf(claims *claimSet) (*Token, error) {
 
 func (c *Config) userOf(claims *claimSet) (string, error) {
 	for _, claim := range c.UserClaims {
-		name, _ := claims.get(claim).(string)
-		// Some issuers let people enter any address, and send the flag as a string.
-		unverified := claim == "email" && fmt.Sprint(claims.get("email_verified")) == "false"
-		if name == "" || unverified {
+		name := claims.text(claim)
+		if name == "" {
 			continue
 		}
 		user := c.UserPrefix + name
@@ -119,7 +127,7 @@ func (c *Config) scopesOf(claims *claimSet) (string, error) {
 	var invalid error
 	for _, text := range c.withAliases(claims) {
 		bare, isOurs := strings.CutPrefix(text, c.scopePrefix())
-		if !isOurs || !strings.Contains(bare, ":") {
+		if !isOurs || !strings.ContainsAny(bare, ":/") {
 			continue
 		}
 		bare = claims.expand(bare)
@@ -163,7 +171,7 @@ var variable = regexp.MustCompile(`\{[^{}/]+\}`)
 func (c *claimSet) expand(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(braced string) string {
 		name := braced[1 : len(braced)-1]
-		value, _ := c.get(name).(string)
+		value := c.text(name)
 		if value == "" || name == "vhost" {
 			return braced
 		}

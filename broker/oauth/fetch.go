@@ -81,18 +81,28 @@ func (c *Config) bearerToken() (string, error) {
 
 func withoutByteOrderMark(b []byte) []byte { return []byte(strings.TrimPrefix(string(b), "\uFEFF")) }
 
-// fetch reads the issuer's keys, and first its metadata unless that is known.
-func (i *Issuer) fetch(ctx context.Context, known Metadata) (_ *published, err error) {
-	p := &published{Metadata: known}
-	if known.Issuer == "" && i.config.needsDiscovery() {
-		if p.Metadata, err = i.discover(ctx); err != nil {
-			return nil, err
+// fetch reads the issuer's keys. It first reads the metadata if that is unknown, or if rediscover
+// is set. If the issuer has answered with a set of keys, the result is not nil even with an error,
+// so that withdrawn keys are forgotten.
+func (i *Issuer) fetch(ctx context.Context, rediscover bool) (_ *published, discoveryErr error) {
+	p := &published{Metadata: i.current().Metadata}
+	if i.config.needsDiscovery() && (rediscover || p.Metadata.Issuer == "") {
+		m, err := i.discover(ctx)
+		if err == nil {
+			p.Metadata = m
 		}
+		discoveryErr = err
 	}
 	url := cmp.Or(i.config.KeysURL, p.Metadata.KeysURL)
+	if url == "" {
+		return nil, discoveryErr
+	}
 	var set struct{ Keys []json.RawMessage }
 	if err := i.getJSON(ctx, url, &set); err != nil {
 		return nil, err
+	}
+	if set.Keys == nil {
+		return nil, errors.New(url + " did not answer with a set of keys")
 	}
 	// One key of an unknown type must not spoil the others.
 	for _, encoded := range set.Keys {
@@ -102,9 +112,9 @@ func (i *Issuer) fetch(ctx context.Context, known Metadata) (_ *published, err e
 		}
 	}
 	if len(p.Keys) == 0 {
-		return nil, fmt.Errorf("%s has no ECDSA, Ed25519 or RSA signing key (RSA needs %d bits)", url, rsaBitsMin)
+		return p, fmt.Errorf("%s has no ECDSA, Ed25519 or RSA signing key (RSA needs %d bits)", url, rsaBitsMin)
 	}
-	return p, nil
+	return p, discoveryErr
 }
 
 func isSigningKey(key *jose.JSONWebKey) bool {

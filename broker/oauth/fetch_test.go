@@ -3,7 +3,9 @@ package oauth
 import (
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,10 +13,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/testing/issuer"
 )
 
@@ -84,12 +89,64 @@ func TestFetchChecksTheAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = i.fetch(t.Context(), Metadata{})
+		_, err = i.fetch(t.Context(), true)
 		server.Close()
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: fetch() = %v, want %q", name, err, c.want)
 		}
 	}
+}
+
+// scriptedIssuer answers requests without a network, so that a test can use fake time.
+type scriptedIssuer struct{ metadata, keys atomic.Value } // bodies; "" fails the request
+
+func (s *scriptedIssuer) RoundTrip(r *http.Request) (*http.Response, error) {
+	body := s.metadata.Load().(string)
+	if r.URL.Path == "/keys" {
+		body = s.keys.Load().(string)
+	}
+	if body == "" {
+		return nil, errors.New("down")
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+func TestKeysAreRefreshed(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		const url = "https://issuer.invalid"
+		key := issuer.NewKey(t)
+		keys, _ := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{key.Public()}})
+		script := new(scriptedIssuer)
+		script.metadata.Store(`{"issuer": "` + url + `", "jwks_uri": "` + url + `/keys"}`)
+		script.keys.Store(string(keys))
+		i, err := openIssuer(configFor(url), "", hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		i.client.Transport = script
+		go i.run(t.Context())
+		after := func(d time.Duration) Status {
+			time.Sleep(d)
+			synctest.Wait()
+			return i.Status()
+		}
+		after(0)
+
+		script.keys.Store("")
+		if err := i.awaitFetch(t.Context()); err != nil || i.Status().Error == "" {
+			t.Fatalf("awaitFetch() = %v and status = %+v, want a failed fetch", err, i.Status())
+		}
+		script.keys.Store(string(keys))
+		if status := after(retryInterval); status.Error != "" {
+			t.Errorf("status = %+v, want the failed fetch to have been repeated", status)
+		}
+
+		script.metadata.Store("")
+		script.keys.Store(`{"keys": []}`)
+		if status := after(refreshInterval); status.HasKeys {
+			t.Errorf("status = %+v, want the withdrawn key to be forgotten", status)
+		}
+	})
 }
 
 func TestDamagedFileIsReplaced(t *testing.T) {

@@ -3,9 +3,11 @@ package oauth
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/hashicorp/go-hclog"
 )
 
@@ -94,6 +96,15 @@ func (i *Issuer) Status() Status {
 	return s
 }
 
+// mayLackKey reports whether the issuer may have a key that this node has been unable to fetch.
+func (i *Issuer) mayLackKey(id string) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	keys := i.published.Keys
+	isKnown := slices.ContainsFunc(keys, func(key jose.JSONWebKey) bool { return key.KeyID == id })
+	return len(keys) == 0 || i.failure != nil && !isKnown
+}
+
 func (i *Issuer) current() *published {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -143,25 +154,31 @@ func (i *Issuer) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-i.wake:
-			i.refresh(ctx, i.current().Metadata)
+			wasHealthy := i.Status().Error == ""
+			if !i.refresh(ctx, false) && wasHealthy {
+				timer.Reset(retryInterval)
+			}
 			i.mu.Lock()
 			close(i.demanded)
 			i.demanded = nil
 			i.mu.Unlock()
 		case <-timer.C:
-			timer.Reset(i.refresh(ctx, Metadata{}))
+			if i.refresh(ctx, true) {
+				timer.Reset(refreshInterval)
+			} else {
+				timer.Reset(retryInterval)
+			}
 		}
 	}
 }
 
-// refresh fetches and saves the keys, and returns the time until it should be called again. It
-// repeats discovery if known is the zero value.
-func (i *Issuer) refresh(ctx context.Context, known Metadata) (next time.Duration) {
-	fetched, err := i.fetch(ctx, known)
+// refresh fetches and saves the keys, and reports whether that has succeeded.
+func (i *Issuer) refresh(ctx context.Context, rediscover bool) bool {
+	fetched, err := i.fetch(ctx, rediscover)
 	if ctx.Err() != nil {
-		return retryInterval
+		return false
 	}
-	if err == nil {
+	if fetched != nil {
 		if err := fetched.save(i.file); err != nil {
 			i.log.Warn("the keys of a token issuer could not be saved; a restart will need the issuer", "error", err)
 		}
@@ -169,14 +186,11 @@ func (i *Issuer) refresh(ctx context.Context, known Metadata) (next time.Duratio
 	wasFailing := i.record(fetched, err)
 	switch {
 	case err != nil && !wasFailing:
-		i.log.Warn("the keys of a token issuer could not be fetched; the known keys stay in use", "error", err)
+		i.log.Warn("the keys of a token issuer could not be fetched", "error", err)
 	case err == nil && wasFailing:
 		i.log.Info("the keys of a token issuer were fetched again")
 	}
-	if err != nil {
-		return retryInterval
-	}
-	return refreshInterval
+	return err == nil
 }
 
 // record stores the outcome of a fetch, and reports whether the previous one had failed.
@@ -185,9 +199,10 @@ func (i *Issuer) record(fetched *published, err error) (wasFailing bool) {
 	defer i.mu.Unlock()
 	wasFailing = i.failure != nil
 	i.failure = err
-	if err == nil {
+	if fetched != nil {
 		i.published = fetched
-	} else if !wasFailing {
+	}
+	if err != nil && !wasFailing {
 		i.failingSince = time.Now()
 	}
 	return wasFailing

@@ -34,8 +34,9 @@ func (t *Token) SameHolder(other *Token) bool {
 	return t.Issuer == other.Issuer && t.Subject == other.Subject && t.User == other.User
 }
 
-// ErrUnavailable is wrapped by the error for a token that cannot be checked, because this node has
-// never obtained its issuer's keys. Any other error, except a context's, means that it is invalid.
+// ErrUnavailable is wrapped by the error for a token that cannot be checked, because this node
+// lacks its key and cannot reach its issuer. Any other error, except a context's, means that it is
+// invalid.
 var ErrUnavailable = errors.New("the keys of the token's issuer are not available")
 
 const (
@@ -154,10 +155,10 @@ func (i *Issuer) verify(ctx context.Context, parsed *jwt.JSONWebToken, audience 
 		}
 		claims = i.checkSignature(parsed)
 	}
-	switch status := i.Status(); {
+	switch {
 	case claims != nil:
 		return claims, claims.check(i.config.Issuer, audience, time.Now())
-	case !status.HasKeys:
+	case i.mayLackKey(parsed.Headers[0].KeyID):
 		return nil, ErrUnavailable
 	}
 	return nil, errors.New("the token's signature does not match any key of its issuer")

@@ -117,17 +117,20 @@ func TestClaims(t *testing.T) {
 		claims       issuer.Claims
 		user, scopes string
 	}{
-		"no scopes":          {claims{"sub": "admin"}, "oauth:admin", ""},
-		"scopes of others":   {claims{"scope": "openid rabbitmq.read:*/* read:*/* triagemq.login"}, mailer, ""},
-		"a string":           {claims{"scope": "triagemq.write:a/b triagemq.read:a/b"}, mailer, "read:a/b write:a/b"},
-		"an array":           {claims{"scope": []any{"triagemq.tag:x", 1, "triagemq.tag:x"}}, mailer, "tag:x"},
-		"one invalid scope":  {claims{"scope": "triagemq.raed:a/b triagemq.tag:x"}, mailer, "tag:x"},
-		"a group":            {claims{"groups": []string{"On call", "sales"}}, mailer, "read:*/* tag:monitoring"},
-		"a nested claim":     {claims{"realm": issuer.Claims{"roles": "triagemq.tag:x"}}, mailer, "tag:x"},
-		"a name with dots":   {claims{"https://example.com/roles": "triagemq.tag:x"}, mailer, "tag:x"},
-		"an unlisted claim":  {claims{"roles": "triagemq.tag:x"}, mailer, ""},
-		"an address":         {claims{"email": "ann@example.com"}, "oauth:ann@example.com", ""},
-		"an unverified one":  {claims{"email": "ann@example.com", "email_verified": false}, mailer, ""},
+		"no scopes":         {claims{"sub": "admin"}, "oauth:admin", ""},
+		"scopes of others":  {claims{"scope": "openid rabbitmq.read:*/* read:*/* triagemq.login"}, mailer, ""},
+		"a string":          {claims{"scope": "triagemq.write:a/b triagemq.read:a/b"}, mailer, "read:a/b write:a/b"},
+		"an array":          {claims{"scope": []any{"triagemq.tag:x", 1, "triagemq.tag:x"}}, mailer, "tag:x"},
+		"one invalid scope": {claims{"scope": "triagemq.raed:a/b triagemq.tag:x"}, mailer, "tag:x"},
+		"a group":           {claims{"groups": []string{"On call", "sales"}}, mailer, "read:*/* tag:monitoring"},
+		"a nested claim":    {claims{"realm": issuer.Claims{"roles": "triagemq.tag:x"}}, mailer, "tag:x"},
+		"a name with dots":  {claims{"https://example.com/roles": "triagemq.tag:x"}, mailer, "tag:x"},
+		"an unlisted claim": {claims{"roles": "triagemq.tag:x"}, mailer, ""},
+		"an address":        {claims{"email": "ann@example.com"}, "oauth:ann@example.com", ""},
+		"an unverified one": {claims{"email": "ann@example.com", "email_verified": false}, mailer, ""},
+		"an unverified variable": {
+			claims{"scope": "triagemq.read:a/{email}", "email": "b", "email_verified": "false"}, mailer, "read:a/{email}",
+		},
 		"a variable":         {claims{"scope": "triagemq.read:a/{team}", "team": "* b/"}, mailer, "read:a/%2A%20b%2f"},
 		"a missing variable": {claims{"scope": "triagemq.read:a/{team}*"}, mailer, "read:a/{team}*"},
 		"the virtual host":   {claims{"scope": "triagemq.read:*/{vhost}", "vhost": "b"}, mailer, "read:*/{vhost}"},
@@ -140,7 +143,7 @@ func TestClaims(t *testing.T) {
 			t.Errorf("%s: scopes = %q, want %q", name, token.Scopes, c.scopes)
 		}
 	}
-	for _, scope := range []string{"triagemq.raed:a/b", "triagemq.read:a/" + strings.Repeat("b", 8<<10)} {
+	for _, scope := range []string{"triagemq.raed:a/b", "triagemq.read/a/b", "triagemq.read:a/" + strings.Repeat("b", 8<<10)} {
 		if _, err := v.Verify(t.Context(), i.Token(issuer.Claims{"scope": scope})); err == nil {
 			t.Errorf("a token with only the scope %.30s was accepted", scope)
 		}
@@ -230,8 +233,8 @@ func TestOutageLocksNobodyOut(t *testing.T) {
 
 	i.SetDown(true)
 	restarted := start(t, dir, configFor(i.URL))
-	if _, err := restarted.Verify(t.Context(), i.TokenWith(issuer.NewKey(t), nil)); err == nil {
-		t.Error("a token with an unknown key was accepted")
+	if _, err := restarted.Verify(t.Context(), i.TokenWith(issuer.NewKey(t), nil)); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("with an unknown key, Verify() = %v, want ErrUnavailable", err)
 	}
 	if status := restarted.Issuers()[0].Status(); !strings.Contains(status.Error, "503") {
 		t.Errorf("status = %+v, want the failed fetch", status)

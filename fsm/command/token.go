@@ -17,9 +17,11 @@ const ScopesBytesMax = 8 << 10
 // name the kind of that command.
 type OpenTokenSession struct {
 	OpenSession
-	Shared      bool
-	Scopes      string // see fsm.Principal
-	UntilMillis int64  // when the session is closed with the code Forced, or 0 for never
+	Shared bool
+	Scopes string // see fsm.Principal
+	// LifetimeMillis is the time after which the session is closed with the code Forced, or 0 for
+	// never. It is not a point in time, because the replicated clock may differ from the issuer's.
+	LifetimeMillis int64
 }
 
 // Append implements Command.
@@ -36,18 +38,18 @@ func (c *OpenTokenSession) Decode(ref Ref, payload []byte) error {
 func (c *OpenTokenSession) fields(f codec) codec {
 	f.flags(&c.CancelNotify, &c.Shared)
 	f = c.fieldsAfterFlags(f)
-	f.int64(&c.UntilMillis)
+	f.int64(&c.LifetimeMillis)
 	f.scopes(&c.Scopes)
 	return f
 }
 
-// RenewSession gives a session the rights and the expiry of a new token for the same user. It
+// RenewSession gives a session the rights and the lifetime of a new token for the same user. It
 // cancels the consumers of queues that the session may no longer read. There is no reply, except
 // for SessionFailed with NotAllowed if the session may no longer use its virtual host.
 type RenewSession struct {
-	Ref         Ref
-	Scopes      string
-	UntilMillis int64
+	Ref            Ref
+	Scopes         string
+	LifetimeMillis int64
 }
 
 // Append implements Command.
@@ -62,7 +64,7 @@ func (c *RenewSession) Decode(ref Ref, payload []byte) error {
 }
 
 func (c *RenewSession) fields(f codec) codec {
-	f.int64(&c.UntilMillis)
+	f.int64(&c.LifetimeMillis)
 	f.scopes(&c.Scopes)
 	return f
 }

@@ -147,11 +147,23 @@ func (c *tokenCluster) testOwnership(t *testing.T) {
 	if keys := expectBearer(t, n, narrow, "GET access-keys", 200, ""); strings.Contains(keys, "mailer") {
 		t.Errorf("a token with scopes sees the keys of a stored user: %s", keys)
 	}
+	expectBearer(t, n, narrow, "GET users/oauth:mailer", 401, "Not administrator")
+	dialToken(t, n, c.token(nil))
+	elsewhere := c.token(issuer.Claims{"scope": "triagemq.tag:management triagemq.read:shop/*"})
+	expectBearer(t, n, narrow, "GET connections", 200, `"user":"oauth:mailer"`)
+	if list := expectBearer(t, n, elsewhere, "GET connections", 200, ""); strings.Contains(list, "mailer") {
+		t.Errorf("a token sees a connection in a virtual host for which it has no scope: %.200s", list)
+	}
 	expectBearer(t, n, narrow, schedule+"}", 401, "must belong to a stored user")
 	admin := c.token(issuer.Claims{"sub": "root", "scope": allScopes + " triagemq.tag:administrator"})
 	expectBearer(t, n, admin, schedule+"}", 400, "must belong to a stored user")
 	expectBearer(t, n, admin, schedule+`, "user": "guest"}`, 201, "")
 	expectBearer(t, n, admin, "DELETE schedules/%2F/nightly", 204, "")
+	const definitions = ` {"vhosts": [{"name": "shop"}], "queues": [{"vhost": "shop", "name": "q", "durable": true}],
+		"schedules": [{"vhost": "/", "name": "s", "cron": "@daily", "routing_key": "emails", "user": "guest"}]}`
+	expectBearer(t, n, admin, "POST definitions?dry_run=true"+definitions, 200, `"shop"`)
+	expectBearer(t, n, admin, "POST definitions"+definitions, 204, "")
+	expectBearer(t, n, admin, "GET queues/shop/q", 200, "")
 	expectBearer(t, n, admin, "GET audit", 200, `"user":"oauth:root"`)
 }
 
@@ -206,16 +218,25 @@ func (c *tokenCluster) testRenewal(t *testing.T) {
 	}
 }
 
-// testExpiry shortens a connection's token by renewing it, so that a slow login cannot fail the
-// test.
 func (c *tokenCluster) testExpiry(t *testing.T) {
 	leader := must(c.AwaitLeader(within(t, time.Minute)))(t)
 	token := c.token(issuer.Claims{"scope": allScopes})
 	dialToken(t, leader, token) // The node has now saved the keys.
-	expiring, closed := dialToken(t, c.Others(leader)[0], token)
+	var closed <-chan *amqp.Error
+	// On a busy machine, the token can expire before the login.
+	check(t, harness.Poll(within(t, time.Minute), func() error {
+		brief := c.token(issuer.Claims{"scope": allScopes, "exp": time.Now().Add(3 * time.Second).Unix()})
+		conn, err := dialWith(c.Others(leader)[0], "", brief)
+		if err != nil {
+			return err
+		}
+		closed = conn.NotifyClose(make(chan *amqp.Error, 1))
+		if conn.IsClosed() {
+			return amqp.ErrClosed
+		}
+		return nil
+	}))
 	c.issuer.SetDown(true)
-	soon := time.Now().Add(5 * time.Second).Unix()
-	check(t, expiring.UpdateSecret(c.token(issuer.Claims{"scope": allScopes, "exp": soon}), "renewal"))
 	leader.Kill()
 	check(t, leader.Start())
 	expectClose(t, closed, amqp.ConnectionForced, "has expired")

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/triagemq/triagemq/broker"
-	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -43,13 +42,11 @@ func (c *connection) renewToken(token string) error {
 		return exceptionf(notAllowed, method, "New secret was refused: the token is for another subject")
 	}
 	c.identity = identity
-	who := c.principal()
-	renew := command.RenewSession{Scopes: who.Scopes, UntilMillis: who.UntilMillis}
-	renew.Ref.Conn = c.session.Conn()
 	if err := c.submit(); err != nil { // The commands that came first have the old rights.
 		return err
 	}
-	if err := c.submitBytes(renew.Append(nil)); err != nil {
+	renewal := broker.RenewalFor(c.session.Conn(), c.principal())
+	if err := c.submitBytes(renewal.Append(nil)); err != nil {
 		return err
 	}
 	return c.awaitApplied()

@@ -26,11 +26,31 @@ type roleCheck func(r *request) error
 // allowAnyUser admits every logged-in user, even one without tags.
 func allowAnyUser(*request) error { return nil }
 
-// principal returns the principal as which the request acts in a virtual host.
-func (r *request) principal(vhost string) broker.Principal { return r.identity.Principal(vhost) }
+// principal returns the principal as which the request acts in a virtual host. It does not expire,
+// so that a request that began with a valid token is not cut off halfway.
+func (r *request) principal(vhost string) broker.Principal {
+	who := r.identity.Principal(vhost)
+	who.UntilMillis = 0
+	if who.Scopes == "" {
+		return who
+	}
+	// Lists are sorted by virtual host, so remembering the last one saves nearly all parsing.
+	if last := r.parsed.Load(); last != nil && last.VHost == vhost && last.User == who.User {
+		return *last
+	}
+	who = who.Parsed()
+	r.parsed.Store(&who)
+	return who
+}
+
+// ownsConnection reports whether a connection counts as the user's own. A token with scopes must
+// also have one for the connection's virtual host.
+func (r *request) ownsConnection(c *connection) bool {
+	return c.User == r.identity.User && (r.identity.IsStored() || r.hasVHostAccess(c.VHost))
+}
 
 // isStoredUser reports whether the request has the rights of a stored user. A token with scopes
-// does not, even if it has that user's name, so it must not reach the user's access keys.
+// does not, even if it has that user's name, so it must not reach the user's secrets.
 func (r *request) isStoredUser(name string) bool {
 	return r.identity.IsStored() && name == r.identity.User
 }
@@ -95,10 +115,10 @@ func requireSelfOrAdmin(r *request) error {
 	return requireAdmin(r)
 }
 
-// requireKeyOwner admits the stored user who is named in the path, and administrators.
-func requireKeyOwner(r *request) error {
-	if r.isStoredUser(r.pathArgs["user"]) {
-		return requireManagement(r)
+// requireStoredSelfOrAdmin is like requireSelfOrAdmin for the data of a stored user.
+func requireStoredSelfOrAdmin(r *request) error {
+	if r.identity.IsStored() {
+		return requireSelfOrAdmin(r)
 	}
 	return requireAdmin(r)
 }

@@ -173,7 +173,7 @@ func (h *connectionHandlers) visibleConnections(r *request, keep func(c *connect
 	var out []connection
 	for _, v := range h.broker.Sessions() {
 		c := newConnection(v, &nodes)
-		if !c.isHTTPSession() && (r.isMonitor() || c.User == r.identity.User) && (keep == nil || keep(&c)) {
+		if !c.isHTTPSession() && (r.isMonitor() || r.ownsConnection(&c)) && (keep == nil || keep(&c)) {
 			c.traffic = traffic[fsm.SessionKey{Origin: v.Origin, Conn: v.Conn}]
 			c.rates = [2]float64{tracker.perSecond("received/"+c.name, c.traffic.ReceivedBytes, at), tracker.perSecond("sent/"+c.name, c.traffic.SentBytes, at)}
 			out = append(out, c)
@@ -263,7 +263,7 @@ func (h *connectionHandlers) deleteConnection(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	if !r.isAdministrator() && c.User != r.identity.User {
+	if !r.isAdministrator() && !r.ownsConnection(&c) {
 		return response{}, notAuthorized("Not administrator user")
 	}
 	return h.closeConnections(r, []connection{c})

@@ -39,7 +39,7 @@ func (h *queueHandlers) sqsObject(r *request, q *fsm.QueueDetail) object {
 	visible := []object{}
 	for i := range all {
 		// The rule is the same as for connections.
-		if r.isMonitor() || all[i].User == r.identity.User {
+		if r.isMonitor() || r.isStoredUser(all[i].User) {
 			visible = append(visible, r.receiverObject(&all[i], &members))
 		}
 	}

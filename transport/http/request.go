@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	nethttp "net/http"
+	"sync/atomic"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -28,6 +29,7 @@ type request struct {
 	// accessibleVHosts caches the virtual hosts in which the user has permissions. It is nil until
 	// it is needed.
 	accessibleVHosts map[string]bool
+	parsed           atomic.Pointer[broker.Principal] // the last result of principal that had scopes
 
 	pathArgs map[string]string // values of the path's wildcards
 	query    string            // still encoded; includes the fields of a paramsBody

@@ -1,10 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
-	"slices"
 
 	"github.com/BurntSushi/toml"
 
@@ -44,25 +44,35 @@ func (c *OAuthConfig) Register(fs *flag.FlagSet) {
 // Validate checks the issuers and returns all problems at once.
 func (c *OAuthConfig) Validate() error {
 	one := &c.One
-	hasOthers := one.Audience != "" || one.ClientID != "" || one.ClientSecretFile != "" ||
-		!slices.Equal(one.UserClaims, oauth.Default().UserClaims)
+	urlErr := oauth.CheckURL("--oauth-issuer "+one.Issuer, one.Issuer)
 	switch {
-	case one.Issuer == "" && hasOthers:
-		return errors.New("--oauth-audience, --oauth-user-claims, --oauth-client-id and " +
-			"--oauth-client-secret-file need --oauth-issuer")
 	case one.Issuer == "":
+		return cmp.Or(c.checkUnused(), oauth.Validate(c.Listed))
+	case urlErr != nil:
+		return urlErr
 	case one.Audience == "":
-		return errors.New("--oauth-issuer needs --oauth-audience")
+		return fmt.Errorf("--oauth-issuer %s needs --oauth-audience", one.Issuer)
 	case len(one.UserClaims) == 0:
 		return errors.New("--oauth-user-claims must name at least one claim")
 	case one.ClientSecretFile != "" && one.ClientID == "":
 		return errors.New("--oauth-client-secret-file needs --oauth-client-id")
-	default:
-		if err := oauth.CheckURL("--oauth-issuer", one.Issuer); err != nil {
-			return err
-		}
 	}
 	return oauth.Validate(c.issuers())
+}
+
+// checkUnused returns an error if a flag is set although there is no issuer for it.
+func (c *OAuthConfig) checkUnused() error {
+	var errs []error
+	fs := flag.NewFlagSet("", flag.ContinueOnError)
+	shown := DefaultOAuth()
+	shown.Register(fs)
+	shown.One = c.One // The flags point to its fields.
+	fs.VisitAll(func(f *flag.Flag) {
+		if f.Value.String() != f.DefValue {
+			errs = append(errs, fmt.Errorf("--%s %s needs --oauth-issuer", f.Name, f.Value))
+		}
+	})
+	return errors.Join(errs...)
 }
 
 func (c *OAuthConfig) issuers() []oauth.Config {

@@ -161,7 +161,7 @@ func (c *tokenCluster) testOwnership(t *testing.T) {
 	expectBearer(t, n, admin, "DELETE schedules/%2F/nightly", 204, "")
 	const definitions = ` {"vhosts": [{"name": "shop"}], "queues": [{"vhost": "shop", "name": "q", "durable": true}],
 		"schedules": [{"vhost": "/", "name": "s", "cron": "@daily", "routing_key": "emails", "user": "guest"}]}`
-	expectBearer(t, n, admin, "POST definitions?dry_run=true"+definitions, 200, `"shop"`)
+	expectBearer(t, n, admin, "POST definitions-check"+definitions, 200, "shop")
 	expectBearer(t, n, admin, "POST definitions"+definitions, 204, "")
 	expectBearer(t, n, admin, "GET queues/shop/q", 200, "")
 	expectBearer(t, n, admin, "GET audit", 200, `"user":"oauth:root"`)

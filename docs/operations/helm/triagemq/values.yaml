@@ -2,7 +2,7 @@
 # ConfigMap that these values name must exist in the release's namespace.
 
 # The name of the StatefulSet, and the prefix of all other names. The default is the release's name,
-# followed by "-triagemq" unless it contains that word. It can have at most 38 characters.
+# plus "-triagemq" unless that name contains "triagemq". The limit is 38 characters.
 fullnameOverride: ""
 # Labels for all objects and pods. They are not used in selectors, so you can change them.
 commonLabels: {}
@@ -15,7 +15,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Use 3 or 5. Before you lower the number, make the last nodes leave the cluster.
+# Use 3 or 5. Before you lower the number, make the highest-numbered nodes leave the cluster.
 replicas: 3
 
 # The Secret with the key that the nodes share, and the password of the first administrator.
@@ -52,7 +52,7 @@ peerTLS:
   name: ""
 
 # The address that a node announces to other nodes and to the CLI: "ip" for the pod's IP address,
-# or "dns" for its DNS name. "auto" selects the name if the listener https is on, because a
+# or "dns" for its DNS name. "auto" means "dns" if the https listener is on, because a
 # certificate cannot list the IP addresses of future pods.
 advertise: auto
 clusterDomain: cluster.local
@@ -61,7 +61,7 @@ clusterDomain: cluster.local
 trustedCAs:
   configMapName: ""
 
-# Further server settings, by the names in docs/configuration.md. For example:
+# Further server settings, with the file keys from docs/configuration.md. For example:
 #   log-format: json
 #   disk-free-low: 2GiB
 config: {}
@@ -71,7 +71,7 @@ config: {}
 definitions:
   # The definitions themselves. They are stored in a ConfigMap, so keep users out of them.
   inline: {}
-  # Each key of these objects is a file with definitions.
+  # A ConfigMap and a Secret in which each key is a definitions file.
   configMapName: ""
   secretName: ""
 
@@ -87,7 +87,7 @@ oauth:
   # Accept the service-account tokens of this Kubernetes cluster.
   kubernetes:
     enabled: false
-    # It must equal the issuer in: kubectl get --raw /.well-known/openid-configuration
+    # This must equal the issuer that "kubectl get --raw /.well-known/openid-configuration" prints.
     issuer: https://kubernetes.default.svc.cluster.local
     keysURL: https://kubernetes.default.svc/openid/v1/jwks
     audience: triagemq
@@ -124,7 +124,7 @@ restore:
 # The guide explains how to grow the volumes.
 persistence:
   size: 50Gi
-  # If it is empty, the cluster's default class is used.
+  # If it is empty, the default storage class of the Kubernetes cluster is used.
   storageClass: ""
 
 # Publishers are blocked at 60% of the memory limit. Set no CPU limit, because a throttled leader
@@ -142,7 +142,7 @@ spread:
 podDisruptionBudget:
   enabled: true
 
-# "spec" adds any field of a Service, such as type or loadBalancerSourceRanges.
+# Use "spec" to set any field of a Service's spec, such as type or loadBalancerSourceRanges.
 services:
   # AMQP and SQS. The service has the name of the StatefulSet.
   clients: {annotations: {}, spec: {}}
@@ -195,7 +195,7 @@ serviceAccount:
 updateStrategy: {type: RollingUpdate}
 
 probes:
-  # Six successful probes take 10 s, so a rolling update waits that long between pods.
+  # A pod is ready after six successful probes, so a rolling update waits 10 s between pods.
   readiness: {periodSeconds: 2, timeoutSeconds: 2, successThreshold: 6, failureThreshold: 3}
   liveness: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
   startup: {periodSeconds: 2, failureThreshold: 150}
@@ -226,7 +226,8 @@ extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []
 # Any other field of the pod's spec, such as initContainers or dnsConfig. Maps are merged with those
-# of the chart, and lists replace those of the chart.
+# of the chart, and lists replace those of the chart. For containers and volumes, use
+# extraContainers and extraVolumes instead.
 podSpec: {}
 # Further objects, such as an Ingress. They can contain Helm templates.
 extraObjects: []

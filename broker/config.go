@@ -64,6 +64,9 @@ type Config struct {
 	// StreamReadBytes limits the large buffers of all readers of streams together. One message is
 	// always allowed.
 	StreamReadBytes int64
+	// StreamReplayBytesPerSecond limits the total rate at which the consumers of all protocols read
+	// the backlog that they have when they start. 0 means no limit.
+	StreamReplayBytesPerSecond int64
 
 	// Chunks allocates the memory for message bodies.
 	Chunks store.Chunks
@@ -141,6 +144,7 @@ func (c *Config) Validate() error {
 	check(c.PendingBytesPerConn >= pipeline.LaneBytesMin, "broker: pending bytes per connection is %d, but must be at least %d", c.PendingBytesPerConn, pipeline.LaneBytesMin)
 	check(c.PendingBytesTotal >= c.PendingBytesPerConn, "broker: total pending bytes %d is below the limit for one connection", c.PendingBytesTotal)
 	check(c.StreamReadBytes > 0, "broker: the memory for reading streams, %d, is not positive", c.StreamReadBytes)
+	check(c.StreamReplayBytesPerSecond >= 0, "broker: the replay rate %d is negative", c.StreamReplayBytesPerSecond)
 	check(c.Chunks != nil && c.Clock != nil && c.Logger != nil && c.Fatal != nil, "broker: Chunks, Clock, Logger and Fatal are required")
 	check(len(c.Discarded) == 0 || c.DiscardedGone != nil, "broker: Discarded requires DiscardedGone")
 	return errors.Join(errs...)

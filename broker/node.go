@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 	"github.com/triagemq/triagemq/broker/internal/auth"
@@ -21,6 +22,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/reply"
 	"github.com/triagemq/triagemq/broker/internal/throttle"
 	"github.com/triagemq/triagemq/broker/jobs"
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
@@ -70,6 +72,8 @@ type Node struct {
 	reporter      *statusReporter
 	scrubber      *scrubber
 	shortage      shortageWatch
+	streamLimits  *cursor.Limits
+	batches       *kafkabatch.Decoder // for StreamReaders
 
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
@@ -141,6 +145,8 @@ func New(cfg Config) (*Node, error) {
 		requests: n, shared: &n.shared, replica: n.replica, clock: cfg.Clock,
 		polls: polls, replyMemory: semaphore.NewWeighted(replyBytesMax), recent: newReceiverTable(cfg.Clock),
 	}
+	n.streamLimits = cursor.NewLimits(cfg.StreamReplayBytesPerSecond)
+	n.batches = kafkabatch.NewDecoder(cfg.StreamReadBytes / batchesDivisor)
 	n.walker = newWalker(n.replica)
 	n.jobs = jobs.NewFinder(n)
 	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backlog"
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
@@ -31,6 +32,12 @@ func (n *Node) ReadStream(serial uint64, from stream.Position) (r *StreamReader,
 	n.replica.view(func(*fsm.State) { r, err = n.replica.streams.Read(serial, from) })
 	return r, err
 }
+
+// StreamLimits returns the limits that the stream consumers of all front ends share.
+func (n *Node) StreamLimits() *cursor.Limits { return n.streamLimits }
+
+// Decompressed Kafka batches may use 1/batchesDivisor of Config.StreamReadBytes in addition.
+const batchesDivisor = 4
 
 func (n *Node) streamsConfig() segment.Config {
 	c := segment.Config{

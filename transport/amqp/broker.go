@@ -2,9 +2,9 @@ package amqp
 
 import (
 	"context"
-	"io"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -37,12 +37,7 @@ type Broker interface {
 }
 
 // StreamReader is the part of *broker.StreamReader that a stream consumer uses.
-type StreamReader interface {
-	TryNext(ctx context.Context) (record stream.Record, ok bool, err error)
-	OpenBody(record *stream.Record) (io.ReadCloser, error)
-	Wait(ctx context.Context) error
-	Release()
-}
+type StreamReader = cursor.Reader
 
 // Session is the part of *broker.Session that a connection uses. Only the reader goroutine calls
 // its methods, except for Close and CountStreamReads.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -74,6 +75,9 @@ type Config struct {
 	// ReplayBytesPerSecond limits the total rate at which stream consumers read the backlog that
 	// they have after a start, a takeover or a reset. The default is 0, which means no limit.
 	ReplayBytesPerSecond int64
+	// StreamLimits are the limits that stream consumers share with the node's other front ends. If
+	// it is set, it replaces ReplayBytesPerSecond.
+	StreamLimits *cursor.Limits
 	// WindowMessages is a consumer's credit window: the number of messages that may be delivered to
 	// it but not yet written to its socket. The default is 1,000.
 	WindowMessages uint32

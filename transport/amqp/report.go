@@ -96,9 +96,9 @@ func (ch *channel) reportedTag(key string) uint64 {
 	}
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
-	r := t.unacked.find(tag)
-	if r == nil || r.source != nil {
+	r := t.unacked.Find(tag)
+	if r == nil || r.Source != nil {
 		return unknownTag
 	}
-	return r.value + tag - r.first
+	return r.Value(tag)
 }

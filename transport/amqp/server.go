@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/broker/cursor"
 )
 
 // Server accepts AMQP clients for one node. Create it with New, start it with Open or with Bind and
@@ -25,7 +28,7 @@ type Server struct {
 	bodyBudget bodyBudget
 	txBytes    atomic.Int64 // bytes in the uncommitted transactions of all connections
 
-	streamLimits *streamLimits
+	streamLimits *cursor.Limits
 
 	listeners     []*listener
 	stopCtx       context.Context // canceled when Close begins
@@ -56,7 +59,7 @@ func New(config Config, b Broker) *Server {
 		connections:  make(map[*connection]struct{}),
 		handshakes:   make(map[string]int),
 		bodyBudget:   bodyBudget{maxBytes: config.IntakeBytesMax},
-		streamLimits: newStreamLimits(&config),
+		streamLimits: cmp.Or(config.StreamLimits, cursor.NewLimits(config.ReplayBytesPerSecond)),
 	}
 	s.stopCtx, s.cancelStopCtx = context.WithCancel(context.Background())
 	return s

@@ -10,23 +10,16 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-const (
-	// streamBatchBytes is the work after which a batch ends. Work is counted in bytes read, plus a
-	// fixed cost for each record and each seek.
-	streamBatchBytes  = 128 << 10
-	streamRecordBytes = 128
-	streamSeekBytes   = 16 << 10
-)
+// streamBatchBytes is the work after which a batch ends (see cursor.Cursor.WorkBytes).
+const streamBatchBytes = 128 << 10
 
 // streamBatch holds encoded deliveries that have no tags yet. They are either all new or all
 // redeliveries.
 type streamBatch struct {
-	frames       *buffer
-	deliveries   []streamDelivery
-	properties   []byte // scratch space
-	credit       int
-	workBytes    int
-	largestBytes int // of the records that were read
+	frames     *buffer
+	deliveries []streamDelivery
+	properties []byte // scratch space
+	credit     int
 
 	from      stream.Position // the feed's position after the batch
 	again     []uint64        // the feed's requeued offsets after the batch
@@ -57,8 +50,8 @@ func (b *streamBatch) free() {
 	streamBatchPool.Put(b)
 }
 
-func (b *streamBatch) hasRoom() bool {
-	return len(b.deliveries) < b.credit && b.workBytes < streamBatchBytes && b.frames.body == nil
+func (f *streamFeed) hasRoom(b *streamBatch) bool {
+	return len(b.deliveries) < b.credit && f.reader.WorkBytes() < streamBatchBytes && b.frames.body == nil
 }
 
 // fill reads and encodes the next messages.
@@ -66,8 +59,8 @@ func (f *streamFeed) fill(ctx context.Context, b *streamBatch) error {
 	if b.redeliver {
 		return f.fillAgain(ctx, b)
 	}
-	for filter := f.cursor.consumer.filter; b.hasRoom(); {
-		r, ok, err := f.read(ctx, b.from, b)
+	for filter := f.cursor.consumer.filter; f.hasRoom(b); {
+		r, ok, err := f.reader.Read(ctx, b.from, &f.replay)
 		if !ok {
 			b.atEnd = err == nil
 			return err
@@ -82,8 +75,8 @@ func (f *streamFeed) fill(ctx context.Context, b *streamBatch) error {
 
 // fillAgain reads and encodes requeued messages.
 func (f *streamFeed) fillAgain(ctx context.Context, b *streamBatch) error {
-	for len(b.again) > 0 && b.hasRoom() {
-		r, ok, err := f.read(ctx, stream.Position{Offset: b.again[0]}, b)
+	for len(b.again) > 0 && f.hasRoom(b) {
+		r, ok, err := f.reader.Read(ctx, stream.Position{Offset: b.again[0]}, nil)
 		if err != nil {
 			return err
 		}
@@ -137,15 +130,16 @@ func (f *streamFeed) send(b *streamBatch) (delivered int) {
 	for _, d := range b.deliveries {
 		ch.lastDeliveryTag++
 		binary.BigEndian.PutUint64(b.frames.b[d.tagAt:], ch.lastDeliveryTag)
-		tags.unacked.add(ch.lastDeliveryTag, d.offset, cur)
-		if cur.epoch != 0 && !b.redeliver {
-			cur.unprocessed.add(d.offset, d.offset, nil)
+		tags.unacked.Add(ch.lastDeliveryTag, d.offset, cur)
+		if !b.redeliver {
+			cur.progress.Delivered(d.offset)
 		}
 	}
 	for _, offset := range b.lost {
-		cur.unprocessed.take(offset)
+		cur.progress.Processed(offset)
 	}
-	f.from, f.again, cur.next = b.from, b.again, b.from.Offset
+	f.from, f.again = b.from, b.again
+	cur.progress.Advance(b.from.Offset)
 	cur.consumer.countUnacked(len(b.deliveries))
 	cur.commitLater()
 	if len(b.deliveries) > 0 {

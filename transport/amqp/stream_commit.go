@@ -3,13 +3,10 @@ package amqp
 import (
 	"context"
 	"time"
-
-	"github.com/triagemq/triagemq/fsm/command"
 )
 
-// The stored offset of a named consumer is the lowest one that it has not processed. Acks only
-// change a cursor. The reader then sends one CommitOffset per changed cursor before its next
-// request or submit, and so before any cancel or close.
+// Acks only change a cursor's progress. The reader then sends one CommitOffset per changed cursor
+// before its next request or submit, and so before any cancel or close.
 
 // commitDelay is how long an offset that has advanced without an ack may wait for its commit.
 // Otherwise, each message that a filter skips would cost a log entry.
@@ -26,17 +23,10 @@ func (cur *streamCursor) markChanged() {
 	}
 }
 
-// commitCommand returns the command that stores the cursor's offset, given its unprocessed
-// messages. ok is false if there is nothing new to store. The caller must hold connection.mu.
-func (cur *streamCursor) commitCommand(unprocessed *runList) (commit command.CommitOffset, ok bool) {
-	commit = command.CommitOffset{Ref: cur.consumer.channel.ref, Queue: cur.queue, Name: cur.consumer.name, Epoch: cur.epoch, Offset: unprocessed.lowest(cur.next)}
-	return commit, cur.epoch != 0 && commit.Offset > cur.committed
-}
-
 // commitLater makes the reader store an offset that the feed has advanced, even if the client sends
 // nothing. The caller must hold connection.mu.
 func (cur *streamCursor) commitLater() {
-	if _, due := cur.commitCommand(&cur.unprocessed); !due {
+	if _, due := cur.progress.Commit(); !due {
 		return
 	}
 	cur.markChanged()
@@ -68,8 +58,9 @@ func (c *connection) flushStreams() {
 	for i, cur := range changed {
 		acks[i], cur.acks, cur.listed = cur.acks, 0, false
 		ch := cur.consumer.channel
-		if commit, ok := cur.commitCommand(&cur.unprocessed); ok && !ch.closeSubmitted {
-			b.b, cur.committed = commit.Append(b.b), commit.Offset
+		if commit, ok := cur.progress.Commit(); ok && !ch.closeSubmitted {
+			b.b = commit.Append(b.b)
+			cur.progress.Committed(commit.Offset)
 			c.streams.unsubmitted = append(c.streams.unsubmitted, commit)
 		}
 		if cur.consumer.wake(); ch.prefetchShared != 0 && ch != woken {

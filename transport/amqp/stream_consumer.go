@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -15,7 +16,7 @@ import (
 )
 
 // The state machine registers a stream's consumer and says where it starts, but never delivers to
-// it. This node does the rest:
+// it. This node does the rest, with package cursor:
 //
 //   - A goroutine per active consumer reads the node's own files (stream_feed.go), and encodes
 //     batches of deliveries (stream_batch.go).
@@ -69,10 +70,7 @@ type streamCursor struct {
 	stop     context.CancelFunc
 
 	// The remaining fields are guarded by connection.mu.
-	epoch       uint64  // 0 if no offset is stored, or if the offset has been reset since
-	next        uint64  // all lower offsets have been delivered or skipped
-	unprocessed runList // the offsets below next that are unacked or requeued, if epoch is not 0
-	committed   uint64  // the last offset that was sent to the state machine
+	progress    cursor.Progress
 	requeued    []uint64
 	pausedUntil time.Time
 	interrupt   context.CancelFunc // ends the feed's wait for new messages; may be nil
@@ -100,19 +98,22 @@ func (ch *channel) startStream(e *fsm.Effect) {
 	}
 	if c.streams.ctx == nil {
 		c.streams.ctx, c.streams.cancel = context.WithCancel(c.ctx)
-		c.streams.turn, c.streams.room = newTokens(1), make(chan struct{}, 1)
+		c.streams.turn, c.streams.room = make(chan struct{}, 1), make(chan struct{}, 1)
+		notify(c.streams.turn)
 	}
 	consumer, from := found.stream, e.Start.Position
 	if old := consumer.cursor; old != nil { // An operator has reset the offset.
-		old.epoch, old.unprocessed = 0, runList{}
+		old.progress.Abandon()
 		consumer.stop()
 	}
 	ctx, stop := context.WithCancel(c.streams.ctx)
 	consumer.cursor = &streamCursor{
 		consumer: consumer, queue: e.Queue, serial: e.Start.Stream, signal: make(chan struct{}, 1), stop: stop,
-		epoch: e.Start.Epoch, next: from.Offset, committed: from.Offset,
+		progress: cursor.NewProgress(command.CommitOffset{
+			Ref: ch.ref, Queue: e.Queue, Name: consumer.name, Epoch: e.Start.Epoch, Offset: from.Offset,
+		}),
 	}
-	feed := &streamFeed{conn: c, cursor: consumer.cursor, from: from, replayEnd: e.Start.End}
+	feed := newStreamFeed(c, consumer.cursor, e.Start)
 	c.streams.feeds.Go(func() { feed.run(ctx) })
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -21,19 +23,23 @@ type streamFeed struct {
 	from   stream.Position // of the next new message
 	again  []uint64        // requeued offsets, in ascending order; they precede new messages
 
-	reader   StreamReader // may be nil
-	readerAt uint64       // the reader has returned the offsets below this one
-
-	replayEnd     uint64    // the offsets below this one count toward the replay limit
-	replayedBytes int       // read since the last call of chargeReplay
-	resumeAt      time.Time // when the replay limit allows the next batch
+	reader   *cursor.Cursor
+	replay   cursor.Replay
+	resumeAt time.Time // when the replay limit allows the next batch
 }
 
-// streamSkipMax is the number of messages that a feed skips instead of opening another reader.
-const streamSkipMax = 16
+func newStreamFeed(c *connection, cur *streamCursor, start fsm.StreamStart) *streamFeed {
+	open := func(from stream.Position) (cursor.Reader, error) {
+		return c.server.broker.ReadStream(start.Stream, from)
+	}
+	return &streamFeed{
+		conn: c, cursor: cur, from: start.Position,
+		reader: cursor.New(c.server.streamLimits, open), replay: cursor.Replay{End: start.End},
+	}
+}
 
 func (f *streamFeed) run(ctx context.Context) {
-	defer f.releaseReader()
+	defer f.reader.Release()
 	f.resumeAt = f.chargeReplay()
 	var err error
 	for err == nil {
@@ -55,7 +61,7 @@ func (f *streamFeed) step(ctx context.Context) error {
 	if err := f.awaitCredit(ctx); err != nil {
 		return err
 	}
-	if err := f.await(ctx, f.conn.streams.turn); err != nil {
+	if err := f.reader.Await(ctx, f.conn.streams.turn); err != nil {
 		return err
 	}
 	atEnd, err := f.deliver(ctx)
@@ -85,7 +91,7 @@ func (f *streamFeed) awaitCredit(ctx context.Context) error {
 		if pause > 0 {
 			timer = time.AfterFunc(pause, func() { notify(cur.signal) })
 		}
-		err := f.await(ctx, cur.signal)
+		err := f.reader.Await(ctx, cur.signal)
 		if timer != nil {
 			timer.Stop()
 		}
@@ -97,26 +103,19 @@ func (f *streamFeed) awaitCredit(ctx context.Context) error {
 
 // deliver reads a batch and adds it to the output. The feed must have the connection's turn.
 func (f *streamFeed) deliver(ctx context.Context) (atEnd bool, err error) {
-	c, limits := f.conn, f.conn.server.streamLimits
 	if err := f.awaitOutput(ctx); err != nil {
 		return false, err
 	}
-	if err := f.await(ctx, limits.encoders); err != nil {
+	if err := f.reader.AwaitTurn(ctx); err != nil {
 		return false, err
 	}
-	lease := time.AfterFunc(encoderLease, func() { notify(limits.encoders) })
 	b := f.newBatch()
 	defer b.free()
 	err = f.fill(ctx, b)
-	if lease.Stop() {
-		notify(limits.encoders)
-	}
-	if b.largestBytes > parkedRecordBytesMax {
-		f.releaseReader()
-	}
+	f.reader.EndTurn()
 	// The messages before an unreadable one are still delivered.
 	if delivered := f.send(b); delivered > 0 {
-		c.session.CountStreamReads(f.cursor.serial, delivered, 0)
+		f.conn.session.CountStreamReads(f.cursor.serial, delivered, 0)
 	}
 	return b.atEnd, err
 }
@@ -131,7 +130,7 @@ func (f *streamFeed) awaitOutput(ctx context.Context) error {
 		if ready {
 			return nil
 		}
-		if err := f.await(ctx, c.streams.room); err != nil {
+		if err := f.reader.Await(ctx, c.streams.room); err != nil {
 			return err
 		}
 	}
@@ -150,38 +149,10 @@ func (f *streamFeed) awaitMessage(ctx context.Context) error {
 		}
 		f.conn.mu.Unlock()
 	}
-	if err := f.reader.Wait(wait); wait.Err() == nil {
+	if err := f.reader.AwaitMessage(wait); wait.Err() == nil {
 		return err
 	}
 	return ctx.Err()
-}
-
-// await receives from a channel. It releases the reader's buffer if the wait is long, or if many
-// other feeds are waiting with theirs.
-func (f *streamFeed) await(ctx context.Context, signal <-chan struct{}) error {
-	if tryReceive(signal) {
-		return nil
-	}
-	if parked := f.conn.server.streamLimits.parked; f.reader != nil && tryReceive(parked) {
-		timeout, received := time.NewTimer(parkedTimeMax), false
-		select {
-		case <-signal:
-			received = true
-		case <-timeout.C:
-		case <-ctx.Done():
-		}
-		timeout.Stop()
-		if notify(parked); received {
-			return nil
-		}
-	}
-	f.releaseReader()
-	select {
-	case <-signal:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // takeRequeued moves the cursor's requeued offsets to the feed, and returns how many messages may
@@ -202,35 +173,7 @@ func (f *streamFeed) takeRequeued() (credit int) {
 	return credit
 }
 
-// read returns the first record at or after a position, and counts the work in b. ok is false at
-// the end of the stream.
-func (f *streamFeed) read(ctx context.Context, from stream.Position, b *streamBatch) (r stream.Record, ok bool, err error) {
-	if f.reader == nil || from.Offset < f.readerAt || from.Offset-f.readerAt > streamSkipMax {
-		f.releaseReader()
-		if f.reader, err = f.conn.server.broker.ReadStream(f.cursor.serial, from); err != nil {
-			return r, false, err
-		}
-		f.readerAt = from.Offset
-		b.workBytes += streamSeekBytes
-	}
-	for {
-		if r, ok, err = f.reader.TryNext(ctx); !ok || err != nil {
-			return r, false, err
-		}
-		sizeBytes := streamRecordBytes + len(r.Properties) + len(r.Body)
-		b.workBytes, b.largestBytes = b.workBytes+sizeBytes, max(b.largestBytes, sizeBytes)
-		if r.Offset < f.replayEnd && !b.redeliver {
-			f.replayedBytes += sizeBytes
-		}
-		if f.readerAt = r.Offset + 1; r.Offset >= from.Offset {
-			return r, true, nil
-		}
-	}
-}
-
-// releaseReader gives up the reader's buffer, which is the only resource that a reader holds.
-func (f *streamFeed) releaseReader() {
-	if f.reader != nil {
-		f.reader.Release()
-	}
+// chargeReplay returns the time at which the replay limit lets the feed read again.
+func (f *streamFeed) chargeReplay() time.Time {
+	return f.conn.server.streamLimits.Charge(&f.replay, f.from.Offset)
 }

@@ -4,9 +4,16 @@ import (
 	"math"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
+)
+
+// A channel's unacked deliveries are runs of tags, whose source is nil for a queue.
+type (
+	runList = cursor.RunList[*streamCursor]
+	run     = cursor.Run[*streamCursor]
 )
 
 // tagTable translates the delivery tags of a channel that has had a stream consumer. The state
@@ -51,7 +58,7 @@ func (ch *channel) clientTag(e *fsm.Effect, noAck bool) uint64 {
 		return e.Tag
 	}
 	if ch.lastDeliveryTag++; !noAck {
-		t.unacked.add(ch.lastDeliveryTag, e.Tag, nil)
+		t.unacked.Add(ch.lastDeliveryTag, e.Tag, nil)
 	}
 	return ch.lastDeliveryTag
 }
@@ -98,18 +105,21 @@ func (ch *channel) settleTranslated(s settlement) *exception {
 func (t *tagTable) take(tag uint64, multiple bool) (taken []run, known bool) {
 	switch {
 	case multiple && tag == 0:
-		return t.unacked.takeUpTo(math.MaxUint64, t.taken), true
-	case t.unacked.find(tag) == nil:
+		return t.unacked.TakeUpTo(math.MaxUint64, t.taken), true
+	case t.unacked.Find(tag) == nil:
 		return nil, false
 	case multiple:
-		return t.unacked.takeUpTo(tag, t.taken), true
+		return t.unacked.TakeUpTo(tag, t.taken), true
 	}
-	return append(t.taken, t.unacked.take(tag)), true
+	return append(t.taken, t.unacked.Take(tag)), true
 }
+
+// takenRunsMax limits the capacity of tagTable.taken.
+const takenRunsMax = 64
 
 // reuse keeps a short result of take for the next call, so that an ack does not allocate.
 func (t *tagTable) reuse(taken []run) {
-	if cap(taken) <= runLengthMax {
+	if cap(taken) <= takenRunsMax {
 		clear(taken)
 		t.taken = taken[:0]
 	}
@@ -123,8 +133,8 @@ func (t *tagTable) queueCommand(ref command.Ref, s *settlement, taken []run) com
 		tag = t.base
 	}
 	for _, r := range taken {
-		if r.source == nil {
-			tag = r.lastValue()
+		if r.Source == nil {
+			tag = r.LastValue()
 		}
 	}
 	switch {
@@ -142,8 +152,8 @@ func (t *tagTable) queueCommand(ref command.Ref, s *settlement, taken []run) com
 // connection.mu.
 func (t *tagTable) settle(taken []run, o outcome) {
 	for _, r := range taken {
-		if r.source != nil && !t.released {
-			r.source.settle(r, o)
+		if r.Source != nil && !t.released {
+			r.Source.settle(r, o)
 		}
 	}
 }
@@ -151,19 +161,19 @@ func (t *tagTable) settle(taken []run, o outcome) {
 // settle ends deliveries of the cursor. Without a stored offset, that only frees prefetch slots. A
 // requeued message stays unprocessed, so it goes to the name's next consumer if this one has ended.
 func (cur *streamCursor) settle(r run, o outcome) {
-	cur.consumer.countUnacked(-r.count())
+	cur.consumer.countUnacked(-r.Count())
 	cur.markChanged()
 	if !o.nack {
-		cur.acks += r.count()
+		cur.acks += r.Count()
 	}
 	switch {
-	case cur.epoch == 0:
+	case !cur.progress.Stored():
 	case !o.requeue:
-		for offset := range r.values() {
-			cur.unprocessed.take(offset)
+		for offset := range r.Values() {
+			cur.progress.Processed(offset)
 		}
 	case cur.consumer.cursor == cur:
-		for offset := range r.values() {
+		for offset := range r.Values() {
 			cur.requeued = append(cur.requeued, offset)
 		}
 		if until := time.Now().Add(time.Duration(o.pauseMillis) * time.Millisecond); until.After(cur.pausedUntil) {
@@ -186,7 +196,7 @@ func (ch *channel) requestRecover(pending pendingReply) error {
 // The caller must hold connection.mu.
 func (ch *channel) recoverTags() {
 	if t := ch.tags.Load(); t != nil {
-		t.settle(t.unacked.takeUpTo(math.MaxUint64, nil), outcome{nack: true, requeue: true})
+		t.settle(t.unacked.TakeUpTo(math.MaxUint64, nil), outcome{nack: true, requeue: true})
 		ch.wakeStreams()
 	}
 }

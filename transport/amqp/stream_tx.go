@@ -3,6 +3,7 @@ package amqp
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -52,27 +53,27 @@ func (ch *channel) addOffsetsToTx() (map[*streamCursor]uint64, *exception) {
 func (ch *channel) heldCommits() map[*streamCursor]command.CommitOffset {
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
-	unprocessed := make(map[*streamCursor]*runList)
+	after := make(map[*streamCursor]*cursor.Progress)
 	for _, h := range ch.tx.held {
 		for _, r := range h.taken {
-			if r.source == nil || h.requeue {
+			if r.Source == nil || h.requeue {
 				continue
 			}
-			list := unprocessed[r.source]
-			if list == nil {
-				list = r.source.unprocessed.clone()
-				unprocessed[r.source] = list
+			progress := after[r.Source]
+			if progress == nil {
+				progress = r.Source.progress.Clone()
+				after[r.Source] = progress
 			}
-			for offset := range r.values() {
-				list.take(offset)
+			for offset := range r.Values() {
+				progress.Processed(offset)
 			}
 		}
 	}
 	commits := make(map[*streamCursor]command.CommitOffset)
-	for cur, list := range unprocessed {
+	for cur, progress := range after {
 		// Even a commit that does not advance the offset lets the state machine detect a takeover.
-		if cur.epoch != 0 {
-			commits[cur], _ = cur.commitCommand(list)
+		if progress.Stored() {
+			commits[cur], _ = progress.Commit()
 		}
 	}
 	return commits
@@ -91,7 +92,7 @@ func (ch *channel) settleHeld(offsets map[*streamCursor]uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for cur, offset := range offsets {
-		cur.committed = max(cur.committed, offset)
+		cur.progress.Committed(offset)
 	}
 	for _, h := range t.held {
 		ch.tags.Load().settle(h.taken, h.outcome)
@@ -112,6 +113,6 @@ func (ch *channel) restoreHeld() {
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
 	if t := ch.tags.Load(); !t.released {
-		t.unacked.restore(taken)
+		t.unacked.Restore(taken)
 	}
 }

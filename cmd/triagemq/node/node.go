@@ -327,6 +327,7 @@ func (n *Node) brokerConfig() broker.Config {
 	}
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
 	c.PendingBytesTotal, c.StreamReadBytes = n.budget.pendingBytes, n.budget.streamReadBytes
+	c.StreamReplayBytesPerSecond = n.cfg.StreamReplayRate
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
 	c.Heap = memory.OpenHeap()
 	c.Chunks = arena.NewSpill(c.DataDir, func(err error) {
@@ -371,7 +372,7 @@ func (n *Node) amqpConfig() amqp.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.IntakeBytesMax, c.TxBytesMax = n.budget.inboundBytes, n.budget.transactionBytes
 	c.ConnectionsMax = min(c.ConnectionsMax, n.budget.connectionsMax)
-	c.ReplayBytesPerSecond = n.cfg.StreamReplayRate
+	c.StreamLimits = n.broker.StreamLimits()
 	c.CertificateName, c.AnonymousUser = amqp.CertificateName(n.cfg.TLSLoginFrom), n.cfg.AnonymousUser
 	c.Logger = n.log.Named("amqp")
 	return c

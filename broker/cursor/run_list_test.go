@@ -1,4 +1,4 @@
-package amqp
+package cursor
 
 import (
 	"maps"
@@ -8,42 +8,42 @@ import (
 	"testing"
 )
 
-// TestRunListAgainstMap compares a runList with a map, for several seeds.
+// TestRunListAgainstMap compares a RunList with a map, for several seeds.
 func TestRunListAgainstMap(t *testing.T) {
-	sources := []*streamCursor{nil, {}}
+	sources := []string{"", "other"}
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		var list runList
-		var held []run
+		var list RunList[string]
+		var held []Run[string]
 		var key, value uint64
 		model, heldModel := map[uint64]uint64{}, map[uint64]uint64{}
 		for step := range 500 {
 			some := key - min(key, random.Uint64N(150))
-			var taken []run
+			var taken []Run[string]
 			switch n := random.IntN(20); {
 			case n < 3:
 				value += random.Uint64N(2)
 				for source := sources[random.IntN(2)]; random.IntN(40) > 0; {
 					key, value = key+1, value+1
-					list.add(key, value, source)
+					list.Add(key, value, source)
 					model[key] = value
 				}
 			case n == 3:
-				list.restore(held)
+				list.Restore(held)
 				maps.Copy(model, heldModel)
 				fallthrough
 			case n == 4:
 				held, heldModel = nil, map[uint64]uint64{}
 			case n == 5:
-				taken = list.takeUpTo(some, nil)
+				taken = list.TakeUpTo(some, nil)
 				checkTaken(t, taken, model, heldModel, 0, some)
-			case list.find(some) != nil:
-				taken = []run{list.take(some)}
+			case list.Find(some) != nil:
+				taken = []Run[string]{list.Take(some)}
 				checkTaken(t, taken, model, heldModel, some, some)
 			}
 			held = append(held, taken...)
 			lowest := slices.Min(append(slices.Collect(maps.Keys(model)), math.MaxUint64))
-			if _, has := model[some]; has != (list.find(some) != nil) || list.lowest(math.MaxUint64) != lowest || len(list.runs) > 2*len(model) {
+			if _, has := model[some]; has != (list.Find(some) != nil) || list.Lowest(math.MaxUint64) != lowest || len(list.runs) > 2*len(model) {
 				t.Fatalf("seed %d, step %d: the list %+v differs from %v", seed, step, list, model)
 			}
 		}
@@ -51,11 +51,11 @@ func TestRunListAgainstMap(t *testing.T) {
 }
 
 // checkTaken checks that runs hold the model's values from first to last, and moves those to held.
-func checkTaken(t *testing.T, taken []run, model, held map[uint64]uint64, first, last uint64) {
+func checkTaken(t *testing.T, taken []Run[string], model, held map[uint64]uint64, first, last uint64) {
 	t.Helper()
 	var got, want []uint64
 	for _, r := range taken {
-		got = slices.AppendSeq(got, r.values())
+		got = slices.AppendSeq(got, r.Values())
 	}
 	for _, key := range slices.Sorted(maps.Keys(model)) {
 		if first <= key && key <= last {

@@ -1,0 +1,25 @@
+package cursor
+
+import (
+	"testing"
+	"time"
+)
+
+func TestReplayLimiter(t *testing.T) {
+	l, now := replayLimiter{bytesPerSecond: 1000}, time.Unix(1000, 0)
+	for i, step := range []struct {
+		advance   time.Duration
+		readBytes int
+		wantWait  time.Duration
+	}{
+		{0, 1000, time.Second - replayBurst},
+		{0, 2000, 3*time.Second - replayBurst},
+		{3 * time.Second, 0, -replayBurst},
+		{time.Hour, 1000, time.Second - replayBurst},
+	} {
+		now = now.Add(step.advance)
+		if got := l.charge(now, step.readBytes).Sub(now); got != step.wantWait {
+			t.Errorf("step %d: the consumer waits for %v, want %v", i, got, step.wantWait)
+		}
+	}
+}

@@ -52,6 +52,8 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 		return n.answerKeyUses()
 	case requestBeacon:
 		return n.Beacon(), nil
+	case requestKafka:
+		return json.Marshal(n.ownKafkaAddrs())
 	case requestLevel:
 		return n.answerLevel()
 	}

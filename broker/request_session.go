@@ -38,10 +38,10 @@ type sharedSessions struct {
 }
 
 // sharedSession carries the concurrent requests of one Principal, and matches the replies to them.
-// It is the Handler of its Session.
+// It is the Handler of its Session. A RequestSession has one of its own, which is not in the table.
 type sharedSession struct {
 	*Session
-	key  sharedKey
+	key  sharedKey     // zero if the session is not in the table
 	turn chan struct{} // semaphore for Submit, which allows one caller at a time; capacity 1
 
 	items []fsm.Effect // the effects since the last reply; guarded by Node.applyMu
@@ -49,10 +49,21 @@ type sharedSession struct {
 	mu     sync.Mutex // guards the following fields; a leaf
 	lastID uint64
 	calls  map[uint64]*requestCall // by request number; nil once the session has ended
+
+	blocked   string // the argument of the last call of Blocked
+	endReason string // why the state machine or the node ended the session
+}
+
+func (n *Node) newSharedSession(vhost string) *sharedSession {
+	s := &sharedSession{turn: make(chan struct{}, 1), calls: map[uint64]*requestCall{}}
+	s.Session = n.newSession(vhost, s)
+	s.Session.shared = s
+	return s
 }
 
 // requestCall is a request that is waiting for its reply.
 type requestCall struct {
+	id       uint64
 	done     chan struct{} // closed when reply or err is set
 	reply    Reply
 	err      error
@@ -73,9 +84,8 @@ func (n *Node) sharedSession(key sharedKey) (*sharedSession, error) {
 	if s := n.shared.get(key); s != nil {
 		return s, nil
 	}
-	s := &sharedSession{key: key, turn: make(chan struct{}, 1), calls: map[uint64]*requestCall{}}
-	s.Session = n.newSession(key.VHost, s)
-	s.Session.shared = s
+	s := n.newSharedSession(key.VHost)
+	s.key = key
 	err := n.registerLocked(s.Session, func(ref command.Ref) command.Command {
 		who := key.Principal
 		if who.Scopes != "" {
@@ -110,18 +120,35 @@ func (t *sharedSessions) set(key sharedKey, s *sharedSession) {
 // call submits a request and waits for its reply. orphaned, if it is not nil, is called once if and
 // only if the error wraps ErrOutcomeUnknown. Its Reply is nil if the session ended first.
 func (s *sharedSession) call(ctx context.Context, build BuildRequest, orphaned func(*sharedSession, *Reply)) (Reply, error) {
+	c, err := s.start(ctx, build)
+	if err != nil {
+		return Reply{}, err
+	}
+	return s.wait(ctx, c, orphaned)
+}
+
+// start submits a request. After an error, the request has not been submitted.
+func (s *sharedSession) start(ctx context.Context, build BuildRequest) (*requestCall, error) {
 	c := &requestCall{done: make(chan struct{})}
 	id, ok := s.begin(c)
 	if !ok {
-		return Reply{}, errSessionFailed
+		return nil, errSessionFailed
 	}
+	c.id = id
 	if err := s.submit(ctx, build(command.Ref{Conn: s.conn}, id)); err != nil {
-		return Reply{}, s.cancel(id, c, err)
+		return nil, s.cancel(id, c, err)
 	}
+	return c, nil
+}
+
+// wait waits for the reply to a request that start has submitted. See call for orphaned.
+func (s *sharedSession) wait(
+	ctx context.Context, c *requestCall, orphaned func(*sharedSession, *Reply),
+) (Reply, error) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		if s.leave(id, orphaned) {
+		if s.leave(c.id, orphaned) {
 			return Reply{}, unknownOutcome{ctx.Err()}
 		}
 		<-c.done
@@ -230,10 +257,18 @@ func (s *sharedSession) Effect(e *fsm.Effect) {
 func (s *sharedSession) Flush() {}
 
 // End implements Handler. The node also calls finish, which covers every way of ending.
-func (s *sharedSession) End(fsm.Code, string) {}
+func (s *sharedSession) End(_ fsm.Code, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endReason = text
+}
 
 // Blocked implements Handler.
-func (s *sharedSession) Blocked(string) {}
+func (s *sharedSession) Blocked(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.blocked = reason
+}
 
 // finish removes an ended session from the table and fails its calls. failure is the SessionFailed
 // effect that ended it, or nil if the node's boot has ended. It is called with applyMu held.
@@ -251,6 +286,9 @@ func (s *sharedSession) finish(failure *fsm.Effect) {
 	}
 	s.node.shared.set(s.key, nil)
 	s.mu.Lock()
+	if failure != nil {
+		s.endReason = failure.Text
+	}
 	calls := s.calls
 	s.calls = nil
 	s.mu.Unlock()

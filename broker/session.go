@@ -92,7 +92,7 @@ type Session struct {
 	closing atomic.Bool   // Close was called
 	traffic *Traffic
 	muted   atomic.Bool    // the handler must not be called any more
-	shared  *sharedSession // nil for a client connection
+	shared  *sharedSession // nil unless the session carries requests
 
 	vhost       string
 	vhostSerial uint64 // unique ID of vhost; 0 until open; set with Node.applyMu held
@@ -112,7 +112,10 @@ type Session struct {
 // a *Refusal if the state machine rejects the session, ErrNotAccepting if the node is not accepting
 // clients, or the context's error.
 func (n *Node) OpenSession(ctx context.Context, spec SessionSpec, h Handler) (*Session, error) {
-	s := n.newSession(spec.VHost, h)
+	return n.openSession(ctx, spec, n.newSession(spec.VHost, h))
+}
+
+func (n *Node) openSession(ctx context.Context, spec SessionSpec, s *Session) (*Session, error) {
 	s.traffic = spec.Traffic
 	_, cutOff := n.CutOff()
 	if err := n.register(s, spec); err != nil {

@@ -45,6 +45,8 @@ type NodeStatus struct {
 	HTTPS        string       `json:"https,omitempty"`
 	SQS          string       `json:"sqs,omitempty"` // this and SQSTLS are empty if it is unreachable
 	SQSTLS       string       `json:"sqs_tls,omitempty"`
+	Kafka        string       `json:"kafka,omitempty"` // like SQS
+	KafkaTLS     string       `json:"kafka_tls,omitempty"`
 	Peer         string       `json:"peer"`
 	AppliedIndex uint64       `json:"applied_index"`
 	Digest       DigestStatus `json:"digest"`
@@ -112,6 +114,8 @@ func (r *statusReporter) status() NodeStatus {
 		HTTPS:           r.cfg.HTTPSAddr,
 		SQS:             r.sqsAddrs().Plain,
 		SQSTLS:          r.sqsAddrs().TLS,
+		Kafka:           r.kafkaAddrs().Plain,
+		KafkaTLS:        r.kafkaAddrs().TLS,
 		Peer:            r.cfg.PeerAddr,
 		Server:          r.link.self,
 		Alarms:          r.alarms.Local().Names(),

@@ -55,6 +55,7 @@ type NodeDetails struct {
 	HTTPAddr        string
 	HTTPSAddr       string // empty if there is no such listener
 	SQS             SQSAddrs
+	Kafka           KafkaAddrs
 	PeerAddr        string
 	GetsEmpty       uint64     // gets since the node started that found the queue empty
 	PublishesNacked uint64     // publishes since the node started that were answered with a nack
@@ -102,6 +103,7 @@ func (r *statusReporter) details() NodeDetails {
 		HTTPAddr:        r.cfg.HTTPAddr,
 		HTTPSAddr:       r.cfg.HTTPSAddr,
 		SQS:             r.sqsAddrs(),
+		Kafka:           r.kafkaAddrs(),
 		PeerAddr:        r.cfg.PeerAddr,
 		Use:             use,
 		ZoneData:        r.zoneData(),
@@ -150,6 +152,7 @@ func (r *statusReporter) ownDetails() NodeDetails {
 		return NodeDetails{
 			Name: r.cfg.Name, AMQPAddr: r.cfg.AMQPAddr, AMQPSAddr: r.cfg.AMQPSAddr,
 			HTTPAddr: r.cfg.HTTPAddr, HTTPSAddr: r.cfg.HTTPSAddr, PeerAddr: r.cfg.PeerAddr, SQS: r.sqsAddrs(),
+			Kafka: r.kafkaAddrs(),
 		}
 	}
 	d := r.details()

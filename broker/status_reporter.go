@@ -25,5 +25,6 @@ type statusReporter struct {
 	replies  *reply.Router
 
 	processUse processUseCache
-	sqs        atomic.Pointer[SQSAddrs] // see Node.ServeSQS
+	sqs        atomic.Pointer[SQSAddrs]       // see Node.ServeSQS
+	kafka      atomic.Pointer[kafkaListeners] // see Node.ServeKafka
 }

@@ -29,6 +29,7 @@ type devFlags struct {
 	dataDir, logFormat                       string
 	amqpPort, httpPort, peerPort, gossipPort int
 	sqsPort                                  int // 0 for no SQS listeners
+	kafkaPort                                int // 0 for no Kafka listeners
 	oauth                                    node.OAuthConfig
 	oauthArgs                                []string // the --oauth flags that were given, for each node
 }
@@ -96,6 +97,7 @@ func (f *devFlags) flagSet() *flag.FlagSet {
 	fs.IntVar(&f.amqpPort, "amqp-port", 5672, "AMQP `port` of n1; for each kind of port, n2 uses the next number, and so on")
 	fs.IntVar(&f.httpPort, "http-port", defaultHTTPPort, "`port` of the web UI and management API of n1")
 	fs.IntVar(&f.sqsPort, "sqs-port", 0, "SQS and SNS `port` of n1, such as 9324; by default, the nodes do not serve these APIs")
+	fs.IntVar(&f.kafkaPort, "kafka-port", 0, "Kafka `port` of n1, such as 9092; by default, the nodes do not serve Kafka clients")
 	fs.IntVar(&f.peerPort, "peer-port", 7672, "peer `port` of n1")
 	fs.IntVar(&f.gossipPort, "gossip-port", 7946, "gossip `port` of n1")
 	fs.StringVar(&f.logFormat, "log-format", "", "`format` of the nodes' log files: text or json (default text)")
@@ -174,6 +176,10 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 			n.SQS = loopback(f.sqsPort + k)
 			n.Args = append(n.Args, "--sqs-addr", n.SQS, "--sqs-drain", "0")
 		}
+		if f.kafkaPort != 0 {
+			n.Kafka = loopback(f.kafkaPort + k)
+			n.Args = append(n.Args, "--kafka-addr", n.Kafka)
+		}
 		if f.nodes > 1 {
 			n.Args = append(n.Args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(f.nodes))
 		}
@@ -196,6 +202,9 @@ func (f *devFlags) portRanges() []portRange {
 	all := []portRange{{"amqp-port", f.amqpPort}, {"http-port", f.httpPort}, {"peer-port", f.peerPort}, {"gossip-port", f.gossipPort}}
 	if f.sqsPort != 0 {
 		all = append(all, portRange{"sqs-port", f.sqsPort})
+	}
+	if f.kafkaPort != 0 {
+		all = append(all, portRange{"kafka-port", f.kafkaPort})
 	}
 	return all
 }
@@ -230,7 +239,7 @@ func (c *devCluster) checkFree() (errs []error) {
 			}
 			l, err := net.Listen("tcp", n.Args[i+1])
 			if err != nil {
-				errs = append(errs, fmt.Errorf("%s cannot listen on %s: %w; choose other ports with --amqp-port, --http-port, --sqs-port, --peer-port and --gossip-port", n.Name, n.Args[i+1], err))
+				errs = append(errs, fmt.Errorf("%s cannot listen on %s: %w; choose other ports with --amqp-port, --http-port, --sqs-port, --kafka-port, --peer-port and --gossip-port", n.Name, n.Args[i+1], err))
 				continue
 			}
 			l.Close()
@@ -250,6 +259,9 @@ func (c *devCluster) print(w io.Writer) {
 	t.Flush()
 	if sqs := c.Nodes[0].SQS; sqs != "" {
 		fmt.Fprintf(w, "\nSQS and SNS endpoint: http://%s (access key guest, secret guest)\n", sqs)
+	}
+	if kafka := c.Nodes[0].Kafka; kafka != "" {
+		fmt.Fprintf(w, "\nKafka bootstrap server: %s (no login needed)\n", kafka)
 	}
 	if c.Nodes[0].HTTP != loopback(defaultHTTPPort) {
 		var urls []string

@@ -27,12 +27,13 @@ type devCluster struct {
 }
 
 type devNode struct {
-	Name string   `json:"name"`
-	Dir  string   `json:"dir"`
-	AMQP string   `json:"amqp"`
-	HTTP string   `json:"http"`
-	SQS  string   `json:"sqs,omitempty"`
-	Args []string `json:"args"`
+	Name  string   `json:"name"`
+	Dir   string   `json:"dir"`
+	AMQP  string   `json:"amqp"`
+	HTTP  string   `json:"http"`
+	SQS   string   `json:"sqs,omitempty"`
+	Kafka string   `json:"kafka,omitempty"`
+	Args  []string `json:"args"`
 }
 
 func (c *devCluster) save() error {

@@ -36,6 +36,7 @@ type Config struct {
 	Hosts []Host // one per node; the default is the loopback interface
 	Login string // user:password for clients; default guest:guest
 	SQS   bool   // the nodes that Open starts also serve SQS and SNS, on free ports
+	Kafka bool   // the nodes that Open starts also serve Kafka clients, on free ports
 }
 
 // Host describes where a node runs. Run is a command prefix that starts a program there, such as
@@ -100,6 +101,15 @@ func Open(cfg Config) (*Cluster, error) {
 			n.SQS = h.addr(port[0])
 			n.args = append(n.args, "--sqs-addr", n.SQS)
 		}
+		if cfg.Kafka {
+			port, err := c.takePorts(1)
+			if err != nil {
+				c.Close()
+				return nil, err
+			}
+			n.Kafka = h.addr(port[0])
+			n.args = append(n.args, "--kafka-addr", n.Kafka)
+		}
 		n.args = append(n.args, cfg.Args...)
 		if cfg.ArgsOf != nil {
 			n.args = append(n.args, cfg.ArgsOf(n.Name)...)
@@ -113,6 +123,16 @@ func Open(cfg Config) (*Cluster, error) {
 		}
 	}
 	return c, nil
+}
+
+// KafkaAddrs returns the addresses of the nodes that serve Kafka clients.
+func (c *Cluster) KafkaAddrs() (addrs []string) {
+	for _, n := range c.Nodes {
+		if n.Kafka != "" {
+			addrs = append(addrs, n.Kafka)
+		}
+	}
+	return addrs
 }
 
 // AddNode starts a new node that joins the cluster. The node gets the next unused number, and runs

@@ -28,6 +28,7 @@ type Node struct {
 	DataDir                  string // same as Dir, unless Host.DataDir is set
 	AMQP, HTTP, Peer, Gossip string // host:port
 	SQS                      string // host:port; empty without Config.SQS
+	Kafka                    string // host:port; empty without Config.Kafka
 	Login                    string // user:password; default guest:guest
 	VirtualHost              string // for clients; default /
 	command                  []string

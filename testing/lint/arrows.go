@@ -33,6 +33,7 @@ var arrows = []arrow{
 	{From: "transport/http", Ours: []string{"broker", "fsm", "transport/httpport", "transport/metrics", "transport/subscription", "transport/text", "transport/wire"}},
 	{From: "transport/httpport"},
 	{From: "transport/sqs", Ours: []string{"broker", "fsm", "transport/httpport", "transport/subscription", "transport/text"}},
+	{From: "transport/kafka", Ours: []string{"broker", "fsm", "transport/text"}},
 	{From: "transport/subscription", Ours: []string{"fsm", "transport/sqs/filter"}, External: []string{}},
 	{From: "client/clienttest", Ours: []string{"client", "cmd/triagemq/node"}, External: []string{}},
 	{From: "client/idempotency/redisstore", Ours: []string{"client"}, External: []string{"github.com/redis/go-redis/v9"}},

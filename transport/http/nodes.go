@@ -216,7 +216,7 @@ func listenersOf(n *broker.NodeDetails) []listener {
 	var all []listener
 	for _, l := range []struct{ protocol, addr string }{
 		{"amqp", n.AMQPAddr}, {"amqp/ssl", n.AMQPSAddr}, {"clustering", n.PeerAddr}, {"http", n.HTTPAddr}, {"https", n.HTTPSAddr},
-		{"sqs", n.SQS.Plain}, {"sqs/ssl", n.SQS.TLS},
+		{"sqs", n.SQS.Plain}, {"sqs/ssl", n.SQS.TLS}, {"kafka", n.Kafka.Plain}, {"kafka/ssl", n.Kafka.TLS},
 	} {
 		host, port, err := net.SplitHostPort(l.addr)
 		number, portErr := strconv.Atoi(port)

@@ -24,7 +24,7 @@ func (c *Config) httpIsLocal() bool {
 // guestIsLockedOut reports whether other hosts can reach this node while its default user is guest,
 // who may not log in from other hosts.
 func (c *Config) guestIsLockedOut() bool {
-	exposed := slices.ContainsFunc([]string{c.AMQPAddr, c.AMQPSAddr, c.HTTPAddr, c.HTTPSAddr, c.SQSAddr, c.SQSTLSAddr}, func(addr string) bool {
+	exposed := slices.ContainsFunc([]string{c.AMQPAddr, c.AMQPSAddr, c.HTTPAddr, c.HTTPSAddr, c.SQSAddr, c.SQSTLSAddr, c.Kafka.Addr, c.Kafka.TLSAddr}, func(addr string) bool {
 		return addr != "" && !isLoopback(addr)
 	})
 	return exposed && c.DefaultUser == "guest" && c.LoadDefinitions == ""

@@ -70,6 +70,7 @@ type Config struct {
 	StreamReplayRate int64 // --stream-replay-rate, in bytes per second; 0 means no limit
 
 	Backups BackupConfig
+	Kafka   KafkaConfig
 	OAuth   OAuthConfig
 
 	Misnomers []Misnomer // unknown TRIAGEMQ_ variables, which Open logs
@@ -89,6 +90,7 @@ func Default() Config {
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
 		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault}, OAuth: DefaultOAuth(),
+		Kafka: defaultKafka(),
 	}
 }
 
@@ -148,11 +150,12 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` in which the node stores its Raft log, snapshots, messages and identity")
 	fs.StringVar(&c.AMQPAddr, "amqp-addr", c.AMQPAddr, "`host:port` to listen on for AMQP 0-9-1 without TLS")
 	fs.StringVar(&c.AMQPSAddr, "amqps-addr", c.AMQPSAddr, "`host:port` to listen on for AMQP 0-9-1 over TLS, usually port 5671; needs --tls-cert and --tls-key")
-	fs.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "PEM `file` with the server certificate for AMQPS, HTTPS and SQS, followed by any intermediate certificates")
+	fs.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "PEM `file` with the server certificate for AMQPS, HTTPS, SQS and Kafka, followed by any intermediate certificates")
 	fs.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "PEM `file` with the private key for --tls-cert")
 	fs.StringVar(&c.TLSCA, "tls-ca", c.TLSCA, "PEM `file` with CA certificates; if set, AMQPS clients must present a certificate signed by one of these CAs (HTTPS clients are never asked for one)")
 	fs.StringVar(&c.TLSLoginFrom, "tls-login-from", c.TLSLoginFrom, "`field` of a client certificate that is the user name for SASL EXTERNAL: common_name, distinguished_name or subject_alternative_name (the first DNS name)")
-	fs.StringVar(&c.AnonymousUser, "anonymous-user", c.AnonymousUser, "`name` of the user that SASL ANONYMOUS clients log in as; if not set, anonymous logins are refused")
+	fs.StringVar(&c.AnonymousUser, "anonymous-user", c.AnonymousUser, "`name` of the user that SASL ANONYMOUS clients and Kafka clients without SASL log in as; "+
+		"if not set, they are refused, except that Kafka clients on loopback are guest")
 	fs.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "`host:port` to listen on for the management API, web UI, metrics and health probes without TLS")
 	fs.StringVar(&c.HTTPSAddr, "https-addr", c.HTTPSAddr, "`host:port` to listen on for HTTPS, with the same endpoints as --http-addr, usually port 15671; needs --tls-cert and --tls-key")
 	fs.StringVar(&c.SQSAddr, "sqs-addr", c.SQSAddr, "`host:port` to listen on for the Amazon SQS and SNS APIs without TLS, usually port 9324")
@@ -189,6 +192,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")
 	c.Backups.register(fs)
+	c.Kafka.register(fs)
 	c.OAuth.Register(fs)
 }
 
@@ -322,7 +326,7 @@ func (c *Config) Validate() error {
 	if c.AdvertiseHost != "" {
 		errs = append(errs, flags.Host("advertise-host", c.AdvertiseHost))
 	}
-	errs = append(errs, c.validateTLS(), c.validatePeerTLS(), c.Backups.validate(), c.OAuth.Validate())
+	errs = append(errs, c.validateTLS(), c.validatePeerTLS(), c.Backups.validate(), c.Kafka.validate(), c.OAuth.Validate())
 	errs = append(errs,
 		flags.OneOf("tls-login-from", c.TLSLoginFrom, string(amqp.CommonName), string(amqp.DistinguishedName), string(amqp.SubjectAlternativeName)),
 		flags.OneOf("log-level", c.LogLevel, "trace", "debug", "info", "warn", "error"),

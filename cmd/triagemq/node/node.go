@@ -35,6 +35,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/transport/amqp"
 	"github.com/triagemq/triagemq/transport/http"
+	"github.com/triagemq/triagemq/transport/kafka"
 	"github.com/triagemq/triagemq/transport/mux"
 	"github.com/triagemq/triagemq/transport/sqs"
 )
@@ -49,7 +50,8 @@ type Node struct {
 	httpAddr net.Addr
 	group    *cluster.Group
 	amqp     *amqp.Server
-	sqs      *sqs.Server // nil without an SQS listener
+	sqs      *sqs.Server   // nil without an SQS listener
+	kafka    *kafka.Server // nil without a Kafka listener
 	backups  scheduledBackups
 	trust    *mux.Trust
 	tokens   *oauth.Verifier
@@ -105,7 +107,7 @@ func Open(cfg Config) (n *Node, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	//  2. Start HTTP early, so that probes can see a node that is still replaying its log.
-	n.sqs = n.newSQS()
+	n.sqs, n.kafka = n.newSQS(), n.newKafka()
 	n.http = http.New(n.httpConfig(), gatedHTTPBroker{n.broker, n.definitions, &n.draining})
 	if n.httpAddr, err = n.http.Open(cfg.HTTPAddr); err != nil {
 		n.http = nil
@@ -130,6 +132,9 @@ func Open(cfg Config) (n *Node, err error) {
 		}
 	}
 	if err = n.openSQS(); err != nil {
+		return n, err
+	}
+	if err = n.bindKafka(); err != nil {
 		return n, err
 	}
 	// These addresses are advertised to members and clients, so resolve port 0.
@@ -170,7 +175,11 @@ func Open(cfg Config) (n *Node, err error) {
 	}
 	//  5. Serve clients. They are admitted once the definitions are loaded.
 	n.amqp.Serve()
-	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "sqs", n.cfg.SQSAddr, "sqs_tls", n.cfg.SQSTLSAddr, "node", n.group.Self())
+	if n.kafka != nil {
+		n.kafka.Serve()
+	}
+	n.log.Info("started", "amqp", n.cfg.AMQPAddr, "amqps", cfg.AMQPSAddr, "http", n.cfg.HTTPAddr, "https", n.cfg.HTTPSAddr, "sqs", n.cfg.SQSAddr, "sqs_tls", n.cfg.SQSTLSAddr,
+		"kafka", n.cfg.Kafka.Addr, "kafka_tls", n.cfg.Kafka.TLSAddr, "node", n.group.Self())
 	return n, nil
 }
 
@@ -261,6 +270,9 @@ func (n *Node) Close(ctx context.Context) error {
 	n.drain(ctx)
 	// Undo the steps of Open in reverse order, starting with step 5: send the outstanding confirms
 	// and replies, and disconnect the clients.
+	if n.kafka != nil {
+		n.kafka.Close(ctx)
+	}
 	if n.sqs != nil {
 		n.sqs.Close(ctx)
 	}
@@ -385,6 +397,9 @@ func (n *Node) httpConfig() http.Config {
 	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
+	}
+	if n.kafka != nil {
+		c.Collectors = append(c.Collectors, n.kafka)
 	}
 	if n.backups.scheduler != nil {
 		c.Collectors = append(c.Collectors, n.backups.scheduler)

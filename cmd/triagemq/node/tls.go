@@ -16,13 +16,17 @@ import (
 
 // servesTLS reports whether the node has a listener that uses --tls-cert.
 func (c *Config) servesTLS() bool {
-	return c.AMQPSAddr != "" || c.HTTPSAddr != "" || c.SQSTLSAddr != ""
+	return c.AMQPSAddr != "" || c.HTTPSAddr != "" || c.SQSTLSAddr != "" || c.Kafka.TLSAddr != ""
 }
 
 // validateTLS reports TLS listeners without a certificate, and TLS files without a listener.
 func (c *Config) validateTLS() error {
 	var errs []error
-	for _, l := range []struct{ flag, addr string }{{"amqps-addr", c.AMQPSAddr}, {"https-addr", c.HTTPSAddr}, {"sqs-tls-addr", c.SQSTLSAddr}} {
+	listeners := []struct{ flag, addr string }{
+		{"amqps-addr", c.AMQPSAddr}, {"https-addr", c.HTTPSAddr},
+		{"sqs-tls-addr", c.SQSTLSAddr}, {"kafka-tls-addr", c.Kafka.TLSAddr},
+	}
+	for _, l := range listeners {
 		if l.addr == "" {
 			continue
 		}
@@ -33,7 +37,7 @@ func (c *Config) validateTLS() error {
 	}
 	for _, f := range []struct{ flag, value string }{{"tls-cert", c.TLSCert}, {"tls-key", c.TLSKey}} {
 		if f.value != "" && !c.servesTLS() {
-			errs = append(errs, fmt.Errorf("--%s needs --amqps-addr, --https-addr or --sqs-tls-addr", f.flag))
+			errs = append(errs, fmt.Errorf("--%s needs --amqps-addr, --https-addr, --sqs-tls-addr or --kafka-tls-addr", f.flag))
 		}
 	}
 	// Ignoring --tls-ca would let an operator believe that HTTPS requires client certificates.
@@ -101,6 +105,10 @@ func (c *Config) certificates() (all []broker.Certificate) {
 	}
 	if c.SQSTLSAddr != "" {
 		all = append(all, broker.Certificate{Protocol: "sqs/ssl", Addr: c.advertised(c.SQSTLSAddr), Own: readExpiry(c.TLSCert)})
+	}
+	if c.Kafka.TLSAddr != "" {
+		addr := c.advertised(c.Kafka.TLSAddr)
+		all = append(all, broker.Certificate{Protocol: "kafka/ssl", Addr: addr, Own: readExpiry(c.TLSCert)})
 	}
 	if c.PeerTLSCert != "" {
 		all = append(all, broker.Certificate{Protocol: "clustering", Addr: c.advertised(c.PeerAddr), Own: readExpiry(c.PeerTLSCert), Authorities: readExpiry(c.PeerTLSCA)})

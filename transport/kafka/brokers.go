@@ -1,0 +1,180 @@
+package kafka
+
+import (
+	"cmp"
+	"hash/fnv"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+)
+
+// Every node serves every request. Leaders and coordinators are only nominal: they spread the
+// clients over the nodes that are serving, and all nodes compute the same ones.
+
+const (
+	// directoryInterval is how often a node asks the others whether they serve Kafka clients.
+	directoryInterval = 250 * time.Millisecond
+	// missesMax is the number of questions in a row that a node may leave unanswered.
+	missesMax = 1
+)
+
+// directory knows the nodes that serve Kafka clients.
+type directory struct {
+	own broker.KafkaAddrs // set before the server starts
+
+	members atomic.Pointer[[]member] // sorted by ID
+
+	mu sync.Mutex // lets one refresh at a time replace members
+}
+
+type member struct {
+	broker.KafkaNode
+	id     int32
+	misses int
+}
+
+func (s *Server) refreshBrokers() { s.brokers.update(s.node.KafkaNodes(s.accepting)) }
+
+// update takes the members' latest answers.
+func (d *directory) update(nodes []broker.KafkaNode) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	previous := d.load()
+	members := make([]member, len(nodes))
+	for i, n := range nodes {
+		members[i] = member{KafkaNode: n, id: nodeID(n.Name, nodes)}
+		at := slices.IndexFunc(previous, func(m member) bool { return m.Name == n.Name })
+		if !n.Answered && at >= 0 && previous[at].misses < missesMax {
+			members[i].Addrs, members[i].misses = previous[at].Addrs, previous[at].misses+1
+		}
+	}
+	slices.SortStableFunc(members, func(a, b member) int { return cmp.Compare(a.id, b.id) })
+	d.members.Store(&members)
+}
+
+func (d *directory) load() []member {
+	if members := d.members.Load(); members != nil {
+		return *members
+	}
+	return nil
+}
+
+func (d *directory) knowsSelf() bool {
+	return slices.ContainsFunc(d.load(), func(m member) bool { return m.Self })
+}
+
+// These are the bounds of node IDs that are hashes. The Java client needs the upper half of the
+// range for its connections to coordinators.
+const hashedIDMin, hashedIDMax = 1_000_000, 1_000_000_000
+
+// nodeID returns the Kafka ID of a node. It is the number at the end of the node's name, or a hash
+// of the name if there is no such number or another member's name ends with the same one.
+func nodeID(name string, all []broker.KafkaNode) int32 {
+	number, ok := trailingNumber(name)
+	isShared := slices.ContainsFunc(all, func(other broker.KafkaNode) bool {
+		otherNumber, ok := trailingNumber(other.Name)
+		return ok && otherNumber == number && other.Name != name
+	})
+	if ok && !isShared {
+		return number
+	}
+	return int32(hashedIDMin + hashOf(name)%(hashedIDMax-hashedIDMin))
+}
+
+func trailingNumber(name string) (int32, bool) {
+	digits := name[len(strings.TrimRight(name, "0123456789")):]
+	number, err := strconv.ParseInt(digits, 10, 32)
+	return int32(number), err == nil && number < hashedIDMin
+}
+
+// brokerNode is a node as the clients of one listener see it.
+type brokerNode struct {
+	id   int32
+	host string
+	port int32
+	self bool // it is the node that is answering
+}
+
+// brokerList holds the nodes that are serving, sorted by ID. It is never empty.
+type brokerList []brokerNode
+
+// brokers returns the nodes that serve the kind of listener to which the client is connected. They
+// always include this node.
+func (c *call) brokers() brokerList {
+	var list brokerList
+	for _, m := range c.server.brokers.load() {
+		if m.Self {
+			m.Addrs = c.server.brokers.own
+		}
+		addr := m.Addrs.Plain
+		if c.conn.secure {
+			addr = m.Addrs.TLS
+		}
+		if addr == "" {
+			continue
+		}
+		host, port := splitAddr(addr)
+		if host == "" || net.ParseIP(host).IsUnspecified() {
+			host = hostOf(c.conn.tcp.LocalAddr())
+		}
+		list = append(list, brokerNode{id: m.id, host: host, port: port, self: m.Self})
+	}
+	if len(list) == 0 { // This node has just been removed from its cluster.
+		host, port := splitAddr(c.conn.tcp.LocalAddr().String())
+		list = append(list, brokerNode{host: host, port: port, self: true})
+	}
+	return list
+}
+
+// leaderOf returns the node to which clients send the requests for a partition.
+func (l brokerList) leaderOf(topic string, partition int32) brokerNode {
+	return l.choose(mix(hashOf(topic) + uint64(partition)))
+}
+
+// coordinatorOf returns the node to which clients send the requests for a group.
+func (l brokerList) coordinatorOf(group string) brokerNode { return l.choose(hashOf(group)) }
+
+// controller returns the node to which clients send administrative requests.
+func (l brokerList) controller() brokerNode { return l[0] }
+
+// choose picks a node by rendezvous hashing, so the loss of a node moves only what that node had.
+func (l brokerList) choose(key uint64) brokerNode {
+	score := func(n brokerNode) uint64 { return mix(key ^ mix(uint64(n.id)+1)) }
+	return slices.MaxFunc(l, func(a, b brokerNode) int { return cmp.Compare(score(a), score(b)) })
+}
+
+func (l brokerList) ids() []int32 {
+	ids := make([]int32, len(l))
+	for i, n := range l {
+		ids[i] = n.id
+	}
+	return ids
+}
+
+func hashOf(s string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(s))
+	return mix(h.Sum64())
+}
+
+// mix is the finalizer of SplitMix64. Each bit of x affects all bits of the result.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+func splitAddr(addr string) (host string, port int32) {
+	host, digits, err := net.SplitHostPort(addr)
+	if err != nil {
+		return addr, 0
+	}
+	number, _ := strconv.ParseUint(digits, 10, 16) // 0 if the port is not a number
+	return host, int32(number)
+}

@@ -122,6 +122,14 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 
 	command.KindCreateAccessKey: alwaysGrows,
 
+	command.KindCreateTopic:    growsIf(createsNewTopic),
+	command.KindAddPartitions:  alwaysGrows,
+	command.KindConfigureTopic: neededToRecover,
+	command.KindDeleteTopic:    addsNothing,
+	command.KindDeleteRecords:  addsNothing,
+	command.KindAppendBatches:  addsMessages,
+	command.KindInitProducer:   addsNothing,
+
 	command.KindPublish:         addsMessages,
 	command.KindSend:            addsMessages,
 	command.KindTx:              addsMessages,

@@ -45,6 +45,10 @@ func createsNewObject(s *fsm.State, who Requester, c *command.CreateObject) bool
 	return declaresNewQueue(s, who, &command.DeclareQueue{Name: c.Name})
 }
 
+func createsNewTopic(s *fsm.State, who Requester, c *command.CreateTopic) bool {
+	return s.QueueSerial(who.VHost, c.Name) == 0
+}
+
 func addsBinding(s *fsm.State, who Requester, c *command.Bind) bool {
 	return !s.HasBinding(who.VHost, c)
 }

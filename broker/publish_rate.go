@@ -60,8 +60,11 @@ func (n *Node) admitSend(vhost string, build BuildRequest) (refund func(), err e
 		return func() {}, nil
 	}
 	messages := 1
-	if send, ok := build(command.Ref{}, 0).(*command.Send); ok {
-		messages = len(send.Entries)
+	switch c := build(command.Ref{}, 0).(type) {
+	case *command.Send:
+		messages = len(c.Entries)
+	case *command.AppendBatches:
+		messages = c.Records()
 	}
 	if err := n.takeTokens(b, vhost, messages); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // Every message enters its queues, streams and delayed exchanges in two steps. State.admit decides
@@ -14,6 +15,7 @@ import (
 //
 //   - A publish, a send or a transaction is refused by a quota, and by a length limit with
 //     reject-publish. During an alarm, the node blocks it before it reaches the log.
+//   - A Kafka batch is treated like a publish. Each of its records counts as a message.
 //   - A trace is skipped during an alarm, from 80% of a quota on, and where it does not fit.
 //   - An edited copy is refused unless it fits the quota, the length limits and the disk.
 //   - A moved message stays where it is unless it fits the length limits and the disk. A quota
@@ -40,6 +42,7 @@ const (
 	causeRejection                            // it is the dead letter of a failed delivery
 	causeTimer                                // it has expired, has overflowed or is due
 	causeEarlyRelease                         // an operator ends its wait in an exchange or a delay queue
+	causeAppend                               // it is a batch of a Kafka producer
 	causeCount
 )
 
@@ -69,6 +72,7 @@ type arrival struct {
 	overlay   *txOverlay       // set for causeTransaction
 	overtakes bool             // admitting it would overtake postponed messages of its source
 	place     *keptPlace       // the position that an undo or an edit reuses, or nil
+	batch     *stream.Batch    // set for causeAppend, whose only destination is a partition
 
 	// admit sets the following fields.
 	verdict         verdict
@@ -102,6 +106,8 @@ func (s *State) admit(a *arrival) bool {
 	switch a.cause {
 	case causePublish, causeSend:
 		a.decide(s.admitPublish(a))
+	case causeAppend:
+		a.decide(s.checkClientQuota(a.vhost, Usage{Messages: int64(a.batch.Count), Bytes: int64(len(a.batch.Data))}))
 	case causeTransaction:
 		a.decide(a.overlay.admit(a))
 	case causeCommit:

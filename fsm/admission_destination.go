@@ -95,7 +95,7 @@ func (d *streamDestination) acceptsTrace(c store.Content, level uint32) bool {
 	if level < feature.Level5 || d.args.Stream.Bytes > 0 {
 		return true
 	}
-	return d.stream.usage().Bytes+c.Usage().Bytes <= traceBytesMax
+	return (*queue)(d).topicUsage().Bytes+c.Usage().Bytes <= traceBytesMax
 }
 
 // acceptsUnder ignores a memory alarm, because a stream keeps its messages on disk. Consuming does

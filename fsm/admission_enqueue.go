@@ -83,6 +83,10 @@ func (s *State) enqueue(a *arrival) {
 	var m store.Message
 	var finder keyFinder
 	for _, q := range a.queues {
+		if a.batch != nil {
+			s.writeBatch(q, a.batch)
+			continue
+		}
 		if q.stream != nil {
 			s.appendToStream(q, &a.content, a.flags)
 			a.first.note(q.name, store.ID{})

@@ -35,7 +35,8 @@ var admissionTable = map[string]admissionRow{
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
 		twoQueues: "+~~~ QQQ +++++", queueAndStream: "+~~~ QQQ +++++", twoStreams: "++++ QQQ ++++R",
 	},
-	"SQS send": {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
+	"SQS send":    {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
+	"Kafka batch": {queue: "RRRR RRR RRRRR", stream: "++++ QQQ +++++"},
 	"SNS publish": {
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++",
 		twoQueues: "+RRR QQQ +++++", queueAndStream: "+RRR QQQ +++++", twoStreams: "++++ QQQ ++++R",
@@ -221,7 +222,7 @@ func TestEveryWayInHasARow(t *testing.T) {
 func TestOnlyEnqueueStoresMessages(t *testing.T) {
 	// requeueOrphan puts back what an offline recovery has found.
 	want := []string{"enqueue", "pushToExchanges", "pushToQueue", "requeueOrphan"}
-	if got := callersOf(t, "Push", "appendToStream"); !slices.Equal(got, want) {
+	if got := callersOf(t, "Push", "appendToStream", "writeBatch"); !slices.Equal(got, want) {
 		t.Errorf("these functions store messages: %v, want %v", got, want)
 	}
 }

@@ -45,6 +45,11 @@ var admissionWays = []admissionWay{
 	{name: "SNS publish", functions: []string{"sendToTopic"}, send: func(c *admissionCell) {
 		c.apply(&command.Send{Ref: driverSession, Topic: true, Name: "x", Entries: c.sendEntries(c.names()...)})
 	}},
+	{name: "Kafka batch", functions: []string{"placeBatch"}, causes: []arrivalCause{causeAppend}, send: func(c *admissionCell) {
+		b := batchOf(0, 1)
+		b.Topic = "d0"
+		c.apply(appendOf(b))
+	}},
 	{name: "trace", functions: []string{"tracePublish", "traceDelivery"}, causes: []arrivalCause{causeTrace}, send: func(c *admissionCell) {
 		c.apply(&command.Bind{Ref: driverChannel, Source: TraceExchange, Destination: "x", ToExchange: true, Key: "#"},
 			&command.PutParameter{VHost: "/", Component: TraceComponent, Name: TraceParameter, Value: []byte("true")},
@@ -276,6 +281,11 @@ func (c *admissionCell) errorCode() Code {
 	}
 	if i := slices.IndexFunc(c.effects, func(e Effect) bool { return e.Code != OK }); i >= 0 {
 		return c.effects[i].Code
+	}
+	for _, e := range c.effects {
+		if e.Topic != nil {
+			return e.Topic.Results[0].Code
+		}
 	}
 	return OK
 }

@@ -42,6 +42,7 @@ const (
 	workSendEntry   = 100 // to plan one copy of a message in a Send
 	workJobEvent    = 50  // to encode an event of a job's record and append it
 	workReport      = 30  // to store a report and to remove it again
+	workPartition   = 100 // to create or delete a partition
 	freeRouteSteps  = 256 // a cacheable route of up to this many steps is not charged
 )
 

@@ -35,6 +35,8 @@ type refusal struct {
 	text    string
 	session bool // raise a connection exception instead of a channel exception
 	reject  bool // the command was a basic.reject
+
+	topic TopicError // set by the requests for topics
 }
 
 func refuse(code Code, format string, args ...any) *refusal {

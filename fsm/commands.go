@@ -71,6 +71,14 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSend:          requestHandler((*State).send),
 	command.KindPurge:         requestHandler((*State).purgeDurable),
 
+	command.KindCreateTopic:    requestHandler((*State).createTopic),
+	command.KindAddPartitions:  requestHandler((*State).addPartitions),
+	command.KindConfigureTopic: requestHandler((*State).configureTopic),
+	command.KindDeleteTopic:    requestHandler((*State).deleteTopic),
+	command.KindDeleteRecords:  requestHandler((*State).deleteRecords),
+	command.KindAppendBatches:  requestHandler((*State).appendBatches),
+	command.KindInitProducer:   requestHandler((*State).initProducer),
+
 	command.KindSubscribe:      requestHandler((*State).subscribe),
 	command.KindStartMoveTask:  requestHandler((*State).startMoveTask),
 	command.KindCancelMoveTask: requestHandler((*State).cancelMoveTask),

@@ -74,6 +74,9 @@ type Effect struct {
 	Command command.Kind
 	Reject  bool // Command was basic.reject, not basic.nack
 	Code    Code
+	// TopicError is set if a request for a topic is refused, unless its session or the feature
+	// level is the reason.
+	TopicError TopicError
 	// Text is the error message in RabbitMQ's wording, without the name of the code. An example is
 	// "no queue 'q' in vhost '/'".
 	Text string
@@ -111,6 +114,7 @@ type Effect struct {
 	Outcome LeaseOutcome
 	Receipt Receipt
 	Start   StreamStart
+	Topic   *TopicReply
 
 	Seq       uint64
 	MarkIndex uint64

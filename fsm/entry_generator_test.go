@@ -470,6 +470,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if g.state.level >= feature.Level4 && g.chance("attributes", 10) {
 		return g.attributeCommand(ref.Conn)
 	}
+	if g.usesStreams && g.state.level >= feature.Level5 && g.chance("topic request", 30) {
+		return g.topicCommand(ref.Conn)
+	}
 	if g.usesStreams && g.state.level >= feature.Level4 && g.chance("stream command", 65) {
 		return g.streamCommand(o, ref)
 	}

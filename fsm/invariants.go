@@ -34,6 +34,8 @@ func (s *State) Check() error {
 	k.checkUsage()
 	k.checkPostponed()
 	k.checkJobRecords()
+	k.checkPartitions()
+	k.checkBatchProducers()
 	k.checkReports()
 	k.checkProducers()
 	k.checkIDs()
@@ -97,7 +99,7 @@ func (k *checker) checkObjects() {
 	}
 	objects := k.checkUsers() + len(k.all.sessions) + len(k.all.exchanges) + len(k.all.queues) + len(k.all.bindings) + len(k.all.channels) +
 		len(k.all.consumers) + len(s.vhosts) + len(s.origins) + len(s.sortedPolicies()) + len(s.parameters) + s.producers.count + len(k.all.idWindows()) + len(s.moves()) + len(s.audit.entries) + len(s.signOuts) + k.checkAccessKeys() + len(s.sortedDefaults()) + k.checkSchedules() + len(s.next.objects())
-	objects += len(s.jobStreams()) + len(s.allReports())
+	objects += len(s.unlistedStreams()) + len(s.allReports()) + len(s.allBatchProducers())
 	if objects != s.digest.objects {
 		k.failf("the digest covers %d objects of %d", s.digest.objects, objects)
 	}
@@ -557,7 +559,7 @@ func (k *checker) checkTimers() {
 			armed++
 		}
 	}
-	for _, q := range append(k.s.jobStreams(), k.all.queues...) {
+	for _, q := range append(k.s.unlistedStreams(), k.all.queues...) {
 		if q.deadlineMillis != 0 {
 			armed++
 		}
@@ -628,7 +630,8 @@ func (k *checker) checkDigest() {
 	addAll(add, k.all.sessions)
 	addAll(add, k.all.exchanges)
 	addAll(add, k.all.queues)
-	addAll(add, k.s.jobStreams())
+	addAll(add, k.s.unlistedStreams())
+	addAll(add, k.s.allBatchProducers())
 	addAll(add, k.s.allReports())
 	addAll(add, k.all.bindings)
 	addAll(add, k.all.channels)

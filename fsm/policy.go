@@ -265,7 +265,7 @@ func (s *State) reconfigureAll(queues []*queue) {
 	var timeoutChanged []*queue
 	known := make(map[effectiveKey]arguments.Queue) // many queues have the same arguments
 	for _, q := range queues {
-		key := effectiveKey{string(q.arguments), q.policies, q.defaults(), q.attributes.attributeSettings}
+		key := effectiveKey{string(q.arguments), q.policies, q.defaults(), q.attributes.attributeSettings, q.topicConfig()}
 		args, ok := known[key]
 		if !ok {
 			args = q.effectiveArguments(s.level)
@@ -284,6 +284,15 @@ type effectiveKey struct {
 	policies  [policyKindCount]*policy
 	defaults  *vhostDefaults
 	settings  attributeSettings
+	config    string
+}
+
+// topicConfig returns the encoded settings of a stream, or "" if it has none or is not a stream.
+func (q *queue) topicConfig() string {
+	if !q.args.Stream.On {
+		return ""
+	}
+	return string(q.attributes.values)
 }
 
 // policyTarget returns the queue's type for the apply-to field of policies. Classic and quorum
@@ -312,7 +321,7 @@ func (s *State) applyQueuePolicies(q *queue) {
 		return
 	}
 	s.work += workPattern * q.vhost.policyCount()
-	if q.policyState.matchPolicies(q.vhost, q.policyTarget(), q.name) || q.attributes.groups {
+	if q.policyState.matchPolicies(q.vhost, q.policyTarget(), q.name) || q.attributes.groups || q.topicConfig() != "" {
 		q.args = q.effectiveArguments(s.level)
 	} else {
 		q.args.ApplyDefaults(q.defaultValues())
@@ -341,6 +350,7 @@ func (s *State) reconfigure(q *queue, args arguments.Queue) (timeoutChanged bool
 	old := q.args
 	if q.args = args; q.stream != nil {
 		s.trimStream(q)
+		s.reconfigurePartitions(q)
 		return false
 	}
 	s.configureScheduler(q, &old.Scheduling)

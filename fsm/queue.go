@@ -107,7 +107,7 @@ func (q *queue) delayed() int {
 // consumers have received and not acked.
 func (q *queue) stored() int {
 	if q.stream != nil {
-		return int(q.stream.log.View().Messages())
+		return int(q.topicUsage().Messages)
 	}
 	return q.ready() + q.delayed() + q.leased()
 }

@@ -18,7 +18,8 @@ func Resembles(name, known string) bool { return arguments.Resembles(name, known
 func (q *queue) effectiveArguments(level uint32) arguments.Queue {
 	own := tableOf(q.arguments)
 	if q.args.Stream.On {
-		return arguments.MergeStream(own, q.definitionOf(userPolicy), q.definitionOf(operatorPolicy), level)
+		config := tableOf(q.attributes.values)
+		return arguments.MergeStream(own, config, q.definitionOf(userPolicy), q.definitionOf(operatorPolicy), level)
 	}
 	definition := q.definition(level)
 	a := arguments.MergeQueue(own, definition, level)

@@ -130,6 +130,7 @@ func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.Ex
 func (q *queue) onDeadline(s *State) {
 	if q.stream != nil {
 		s.trimStream(q)
+		s.expireBatchProducers(q)
 	}
 	if q.scheduler != nil {
 		s.wake(q)

@@ -34,7 +34,7 @@ func (s *State) applyRequest(o *origin, kind command.Kind, ref command.Ref, payl
 		return
 	}
 	if r != nil {
-		reply = Effect{Code: r.code, Text: r.text}
+		reply = Effect{Code: r.code, Text: r.text, TopicError: r.topic}
 	}
 	reply.Kind, reply.Ref, reply.Command, reply.Confirm = Replied, ref, kind, c.RequestNumber()
 	s.emitNode(reply)

@@ -41,6 +41,7 @@ const (
 	objectScheduleProgress
 	objectAccessKey
 	objectReport
+	objectBatchProducer
 )
 
 // These constants identify the kind of an encoded continuation, which is bulk work that is left for
@@ -97,7 +98,7 @@ func (s *State) encodeObjects(dst []byte) (objects []byte, ids []idWindow) {
 	all := s.collectObjects()
 	dst = encodeAll(dst, version, all.sessions)
 	dst = encodeAll(dst, version, all.exchanges)
-	dst = encodeAll(dst, version, sortBySerial(append(s.jobStreams(), all.queues...)))
+	dst = encodeAll(dst, version, sortBySerial(append(s.unlistedStreams(), all.queues...)))
 	dst = encodeAll(dst, version, all.bindings)
 	dst = encodeAll(dst, version, all.channels)
 	dst = encodeAll(dst, version, all.consumers)
@@ -130,7 +131,9 @@ func (s *State) encodeLaterLevels(dst []byte) []byte {
 	if s.level < feature.Level5 {
 		return dst
 	}
-	return encodeAll(dst, version, s.allReports())
+	dst = encodeAll(dst, version, s.allReports())
+	dst = encodeAll(dst, version, s.allBatchProducers())
+	return dst
 }
 
 func encodeAll[T object](dst []byte, version recordVersion, objects []T) []byte {

@@ -56,6 +56,9 @@ const (
 	fieldVHostJobRecords  fieldTag = 2
 	fieldExchangeDeadline fieldTag = 1
 
+	fieldQueueDeletedBefore fieldTag = 1
+	fieldQueueTimestamps    fieldTag = 2
+
 	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
 
 	fieldSessionScopes fieldTag = 1

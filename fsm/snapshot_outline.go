@@ -114,7 +114,11 @@ func (q *queue) encodeOutline(dst []byte) []byte {
 	dst = putText(putText(putUint(dst, q.serial), q.vhost.name), q.name)
 	dst = append(dst, bits(q.durable, q.autoDelete, q.attributes.revision != 0))
 	dst = putText(putUint(dst, q.owner.serialOrZero()), q.arguments)
-	return q.attributes.encode(dst)
+	dst = q.attributes.encode(dst)
+	if q.stream != nil {
+		dst = putUint(dst, uint64(q.partitionCount()))
+	}
+	return dst
 }
 
 // Index returns the index of the last log entry that the outline reflects.
@@ -158,13 +162,18 @@ func (o *Outline) restore() (*State, error) {
 	for _, x := range s.collectObjects().exchanges {
 		x.ids = s.openWindow(x.serial, x.deduplication())
 	}
-	r.records(r.queueOutline)
+	partitions := make(map[*queue]int)
+	r.records(func() { r.queueOutline(partitions) })
+	for _, q := range slices.Clone(s.streams.all) { // New serials keep this list sorted only now.
+		s.growTopic(q, partitions[q])
+	}
 	r.records(r.binding)
 	return s, r.err
 }
 
-// queueOutline reads what queue.encodeOutline wrote, and adds the queue as if it were new.
-func (r *restorer) queueOutline() {
+// queueOutline reads what queue.encodeOutline wrote, and adds the queue as if it were new. It
+// notes how many partitions a stream must get.
+func (r *restorer) queueOutline(partitions map[*queue]int) {
 	q := &queue{serial: r.serial(), vhost: r.vhostNamed(), name: r.text()}
 	flag := r.flags()
 	q.durable, q.autoDelete = flag(0), flag(1)
@@ -179,4 +188,7 @@ func (r *restorer) queueOutline() {
 	args.Deduplication = q.attributes.deduplication(args.Deduplication)
 	q.args = args
 	r.s.insertQueue(q)
+	if q.stream != nil {
+		partitions[q] = int(r.uint(PartitionsMax))
+	}
 }

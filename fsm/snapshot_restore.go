@@ -194,6 +194,7 @@ func (s *State) restoreObjects(b []byte) error {
 	}
 	if r.err == nil && s.level >= feature.Level5 {
 		r.records(r.report)
+		r.records(r.batchProducer)
 	}
 	r.next()
 	if len(r.b) > 0 {
@@ -507,6 +508,10 @@ func (r *restorer) queue() {
 	}
 	if q.isJobStream() {
 		r.jobStream(q)
+		return
+	}
+	if len(q.generations) == 0 && r.s.level >= feature.Level5 {
+		r.furtherPartition(q)
 		return
 	}
 	args, fault := arguments.ParseQueue(tableOf(q.arguments), q.name, r.s.level)

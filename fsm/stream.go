@@ -23,6 +23,11 @@ type streamState struct {
 	offsets []*storedOffset // sorted by name
 	counted Usage           // what the virtual host's usage includes for this stream (derived)
 	changed bool            // listed in streamSet.changed (node-local)
+
+	// These fields belong to Kafka topics (see topic.go).
+	owner     *queue                   // partition 0, or nil if this is partition 0
+	further   []*queue                 // the partitions from 1 on; set only in partition 0
+	producers map[int64]*batchProducer // by ID; nil if there are none
 }
 
 // streamSet lists the streams of all virtual hosts.
@@ -49,6 +54,8 @@ func (s *State) addStream(q *queue) {
 
 func (s *State) dropStream(q *queue, reason removalReason) {
 	s.removals[reason] += q.stream.log.View().Messages()
+	s.dropFurtherPartitions(q, reason)
+	s.dropBatchProducers(q)
 	s.unlistStream(q)
 }
 
@@ -105,7 +112,7 @@ func (s *State) publishStreams() {
 func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
 	m := stream.Message{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: flags.visibleProperties(c.Properties), Body: c.Body}
 	s.count(&q.counters, q.serial, PublishCount, 1)
-	s.writeToStream(q, &m)
+	s.writeToStream(s.partitionFor(q, &m), &m)
 }
 
 // writeToStream appends a message to a stream's segments, and applies its retention.
@@ -113,8 +120,13 @@ func (s *State) writeToStream(q *queue, m *stream.Message) {
 	s.work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
 	before := q.stream.log.View().Bytes
 	q.stream.log.Append(&s.streams.writer, m, s.nowMillis, q.args.Stream.Retention)
+	s.afterWrite(q, before)
+}
+
+// afterWrite accounts for an append to a stream that had beforeBytes, and applies its retention.
+func (s *State) afterWrite(q *queue, beforeBytes int64) {
 	if s.level >= feature.Level5 {
-		s.streams.writtenBytes += uint64(q.stream.log.View().Bytes - before)
+		s.streams.writtenBytes += uint64(q.stream.log.View().Bytes - beforeBytes)
 	}
 	s.streamChanged(q)
 	s.trimStream(q)
@@ -124,15 +136,20 @@ func (s *State) writeToStream(q *queue, m *stream.Message) {
 func (s *State) trimStream(q *queue) {
 	log, retention := &q.stream.log, q.args.Stream.Retention
 	if dropped := log.Trim(s.nowMillis, retention); dropped > 0 {
-		s.work += workCopy * (dropped + len(q.stream.offsets))
-		for _, o := range q.stream.offsets {
-			o.skipTo(log.View().First())
-		}
-		s.streamChanged(q)
+		s.afterTrim(q, dropped)
 	}
 	if dueMillis, ok := retention.Due(log.View()); ok {
 		s.arm(q, dueMillis)
 	}
+}
+
+// afterTrim accounts for the removal of a stream's oldest messages, and of some segments.
+func (s *State) afterTrim(q *queue, segments int) {
+	s.work += workCopy * (segments + len(q.stream.offsets))
+	for _, o := range q.stream.offsets {
+		o.skipTo(q.stream.log.View().First())
+	}
+	s.streamChanged(q)
 }
 
 // countStreams returns the number of streams among a message's destinations.

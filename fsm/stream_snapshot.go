@@ -17,7 +17,7 @@ func (st *streamState) encode(dst []byte) []byte {
 		return dst
 	}
 	v := st.log.View()
-	dst = putUint(putUint(dst, v.First()), uint64(v.Len()))
+	dst = putUint(putUint(dst, v.FirstStored()), uint64(v.Len()))
 	for s := range v.Segments() {
 		dst = putInt(putInt(putUint(dst, s.Next-s.First), s.FirstMillis), s.LastMillis)
 		dst = putUint(putUint(putUint(dst, uint64(s.RecordsEnd)), uint64(s.Bytes)), uint64(s.CRC))
@@ -32,23 +32,26 @@ func (st *streamState) encode(dst []byte) []byte {
 		dst = putInt(putUint(dst, o.position.Offset), o.position.TimeMillis)
 		dst = putUint(putInt(dst, o.movedMillis), o.missed)
 	}
-	return dst
+	return encodeTopicFields(dst, v)
 }
 
 // stream reads what streamState.encode wrote.
 func (r *restorer) stream(q *queue) {
-	log, err := stream.RestoreLog(r.streamView(q.serial))
-	if err != nil {
-		r.fail(err)
-	}
-	q.stream = &streamState{log: log}
+	view := r.streamView(q.serial)
+	q.stream = &streamState{}
 	r.s.streams.all = append(r.s.streams.all, q)
-	r.s.recountStream(q)
 	for n := r.count(); n > 0 && r.err == nil; n-- {
 		o := &storedOffset{name: r.text(), epoch: r.serial(), activeEpoch: r.serial(), position: stream.Position{Offset: r.uint(math.MaxInt64), TimeMillis: r.int()}}
 		o.movedMillis, o.missed = r.int(), r.uint(math.MaxUint64)
 		q.stream.offsets = append(q.stream.offsets, o)
 	}
+	r.topicFields(&view)
+	log, err := stream.RestoreLog(view)
+	if err != nil {
+		r.fail(err)
+	}
+	q.stream.log = log
+	r.s.recountStream(q)
 	if !q.stream.offsetsValid() {
 		r.fail(errSnapshotValue)
 	}

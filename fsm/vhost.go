@@ -26,6 +26,7 @@ type vhost struct {
 	moves                         []*longMove                // sorted by serial
 	jobs                          jobRecords
 	reports                       reportTable
+	batchProducers                batchProducerList
 
 	trace *exchange // the trace exchange, or nil while tracing is off (derived)
 

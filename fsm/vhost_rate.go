@@ -65,7 +65,13 @@ func (s *State) meterCommand(ses *session, kind command.Kind, ref command.Ref, p
 
 // meterRequest reports the messages of a request that was not refused as a whole.
 func (s *State) meterRequest(ses *session, c command.Request) {
-	if send, ok := c.(*command.Send); ok && s.isMetered(ses) {
-		s.options.RateMeter.PublishedElsewhere(ses.vhost.name, len(send.Entries))
+	if !s.isMetered(ses) {
+		return
+	}
+	switch c := c.(type) {
+	case *command.Send:
+		s.options.RateMeter.PublishedElsewhere(ses.vhost.name, len(c.Entries))
+	case *command.AppendBatches:
+		s.options.RateMeter.PublishedElsewhere(ses.vhost.name, c.Records())
 	}
 }

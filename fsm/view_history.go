@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/route"
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/route"
+)
 
 // QueueGauge holds the values of a queue that the history samples besides its job counts.
 type QueueGauge struct {
@@ -20,24 +24,22 @@ func (s *State) QueueGauge(serial uint64) (QueueGauge, bool) {
 }
 
 // VisitLags calls visit with each consumer name of the stream that has the given serial, and with
-// its lag. Unlike StoredOffsets, it allocates nothing.
+// its lag in all partitions.
 func (s *State) VisitLags(serial uint64, visit func(name string, lag uint64)) {
 	q := s.targets[route.Dest(serial)].queue
 	if q == nil || q.stream == nil {
 		return
 	}
-	next := q.stream.log.View().Next
-	for _, o := range q.stream.offsets {
-		visit(o.name, next-o.position.Offset)
-	}
+	q.visitLags(visit)
 }
 
 // StreamsWithNames returns the serials of the streams that have consumer names.
 func (s *State) StreamsWithNames() (serials []uint64) {
 	for _, q := range s.streams.all {
 		if len(q.stream.offsets) > 0 {
-			serials = append(serials, q.serial)
+			serials = append(serials, q.topic().serial)
 		}
 	}
-	return serials
+	slices.Sort(serials)
+	return slices.Compact(serials)
 }

@@ -1,14 +1,39 @@
 package fsm
 
-import "github.com/triagemq/triagemq/fsm/stream"
+import (
+	"maps"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/stream"
+)
 
 // StreamView describes a stream. Its messages do not count as ready in any other view, because they
 // are not waiting for a worker.
 type StreamView struct {
+	// View describes partition 0, except that Bytes is the size of all partitions.
 	stream.View
+	Further   []stream.View    // the partitions from 1 on
 	Retention stream.Retention // from the arguments and the policies
-	Names     int              // number of stored offsets
-	LagMax    uint64           // the highest Lag among them
+	Names     int              // number of consumer names
+	LagMax    uint64           // the highest lag of a name, added up over the partitions
+}
+
+// Messages returns the number of messages in all partitions.
+func (v *StreamView) Messages() uint64 {
+	n := v.View.Messages()
+	for i := range v.Further {
+		n += v.Further[i].Messages()
+	}
+	return n
+}
+
+// Appended returns the number of messages that have ever been appended to any partition.
+func (v *StreamView) Appended() uint64 {
+	n := v.Next
+	for i := range v.Further {
+		n += v.Further[i].Next
+	}
+	return n
 }
 
 // StoredOffsetView describes the position of a consumer name in a stream.
@@ -27,17 +52,42 @@ func (q *queue) viewStream() *StreamView {
 	if q.stream == nil {
 		return nil
 	}
-	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.Stream.Retention, Names: len(q.stream.offsets)}
-	for _, o := range q.stream.offsets {
-		v.LagMax = max(v.LagMax, v.Next-o.position.Offset)
+	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.Stream.Retention}
+	for _, p := range q.stream.further {
+		v.Further = append(v.Further, *p.stream.log.View())
+		v.Bytes += p.stream.log.View().Bytes
 	}
+	q.visitLags(func(_ string, lag uint64) {
+		v.Names++
+		v.LagMax = max(v.LagMax, lag)
+	})
 	return v
 }
 
-// StoredOffsets returns the stored offsets of a stream, sorted by name. Unless name.Serial is 0,
-// the stream must still have that serial.
+// visitLags calls visit with each consumer name of a stream in order, and with its lag in all
+// partitions. It allocates only if the stream has several partitions.
+func (q *queue) visitLags(visit func(name string, lag uint64)) {
+	if q.partitionCount() == 1 {
+		for _, o := range q.stream.offsets {
+			visit(o.name, q.stream.log.View().Next-o.position.Offset)
+		}
+		return
+	}
+	lags := make(map[string]uint64)
+	for _, p := range q.partitions {
+		for _, o := range p.stream.offsets {
+			lags[o.name] += p.stream.log.View().Next - o.position.Offset
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(lags)) {
+		visit(name, lags[name])
+	}
+}
+
+// StoredOffsets returns the stored offsets of a stream, sorted by name. name.Serial selects the
+// partition, and 0 means partition 0.
 func (s *State) StoredOffsets(name ObjectName) (views []StoredOffsetView) {
-	q := s.findQueue(name)
+	q := s.findPartition(name)
 	if q == nil || q.stream == nil {
 		return nil
 	}
@@ -50,7 +100,16 @@ func (s *State) StoredOffsets(name ObjectName) (views []StoredOffsetView) {
 	return views
 }
 
-// StreamNames returns the names of all streams, in order of serial.
+// findPartition is like findQueue, but returns the very partition that has name.Serial.
+func (s *State) findPartition(name ObjectName) *queue {
+	p := s.streamBySerial(name.Serial)
+	if p != nil && p.isFurtherPartition() && p.name == name.Name && p.vhost.name == name.VHost {
+		return p
+	}
+	return s.findQueue(name)
+}
+
+// StreamNames returns the names of all streams and partitions, in order of serial.
 func (s *State) StreamNames() (names []ObjectName) {
 	for _, q := range s.streams.all {
 		names = append(names, ObjectName{VHost: q.vhost.name, Name: q.name, Serial: q.serial})

@@ -40,7 +40,7 @@ type readerMemory struct {
 
 func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	object := Object{KindStream, q.VHost, q.Name}
-	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Next)}, storageHorizon)
+	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Appended())}, storageHorizon)
 	checkRetention(r, object, q.Stream, &memory.size, room)
 	for _, reader := range q.readers {
 		c := readerCheck{

@@ -48,7 +48,7 @@ func (s *Store) Read(serial uint64, from stream.Position) (*Reader, error) {
 // TryNext returns the next record, which it has verified. ok is false at the end of the stream,
 // which includes everything that the node had applied before the call. The record's slices are
 // valid until the next call of any method. A reader that retention has overtaken continues at the
-// first message.
+// first message. A batch is returned whole, also if the reader starts inside it.
 //
 // TryNext may block for the disk, for memory if the record is large, and for a repair. Its error is
 // that of ctx, ErrGone, or one that wraps ErrDamaged. It may be called again after an error.
@@ -79,7 +79,7 @@ func (r *Reader) locate(ctx context.Context) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	r.from.Offset = max(r.from.Offset, r.offset)
+	r.from.Offset = max(r.from.Offset, r.offset, v.DeletedBefore)
 	segment, ok := v.Find(r.from)
 	switch {
 	case !ok:

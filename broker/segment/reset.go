@@ -110,7 +110,7 @@ func (s *Store) replaceStreams(views []stream.View, folder datafile.Folder, held
 			st = new(streamState)
 		}
 		st.view, st.linked, st.synced = v, v.Next, v.Tail
-		st.first.Store(v.First())
+		st.first.Store(v.FirstStored())
 		st.wake()
 		s.streams[v.Serial], s.bytes = st, s.bytes+v.Bytes
 	}

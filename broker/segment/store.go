@@ -141,7 +141,7 @@ func (s *Store) awaitRoomLocked(full *batch) {
 func (s *Store) Publish(v stream.View) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.advanceLocked(s.streamLocked(v.Serial), v, v.First())
+	s.advanceLocked(s.streamLocked(v.Serial), v, v.FirstStored())
 }
 
 // Remove implements stream.Sink.

@@ -16,6 +16,7 @@ const segmentBytesMax = 3_000_000_000
 type Stream struct {
 	On bool // declared with x-queue-type stream
 	stream.Retention
+	Topic Topic
 }
 
 // queueOnlyArguments would have no effect on a stream, so they are refused. So are the arguments
@@ -85,9 +86,9 @@ func sizeLimit(maxLengthBytes int64) int64 {
 }
 
 // MergeStream combines the arguments of a stream with the definitions of its policy and its
-// operator policy, which may be nil. As in RabbitMQ, a policy overrides an argument. An operator
-// policy can only lower the size limit.
-func MergeStream(own, user, operator content.Table, level uint32) Queue {
+// operator policy, which may be nil. As in RabbitMQ, a policy overrides an argument. The settings
+// of a Kafka topic in config override both. An operator policy can only lower the size limit.
+func MergeStream(own, config, user, operator content.Table, level uint32) Queue {
 	a, _ := parseStream(own, "", level)
 	r := &a.Stream.Retention
 	if millis, ok := policyAge(user); ok {
@@ -99,6 +100,7 @@ func MergeStream(own, user, operator content.Table, level uint32) Queue {
 	if n, ok := policyInteger(user, argSegmentBytes); ok {
 		r.SegmentBytes = n
 	}
+	a.Stream.applyTopicConfig(config)
 	if n, ok := policyInteger(operator, argMaxLengthBytes); ok {
 		r.Bytes = lowerLimit(r.Bytes, sizeLimit(n))
 	}

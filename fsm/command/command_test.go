@@ -136,7 +136,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		for i := range n {
 			drawField(t, kind, name, v.Index(i))
 		}
-	case []SendEntry, []SendCopy:
+	case []SendEntry, []SendCopy, []TopicBatch, []RecordsBefore:
 		n := rapid.IntRange(0, 2).Draw(t, name)
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 		for i := range n {
@@ -144,7 +144,8 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		}
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
-	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping:
+	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
+		TopicBatch, RecordsBefore:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -158,7 +159,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 // drawBytes generates a valid value for the []byte field with the given name.
 func drawBytes(t *rapid.T, name string) []byte {
 	switch name {
-	case "Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags":
+	case "Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags", "Config":
 		if table := drawTable(t, 2); len(table) > 0 {
 			return table.Append(nil)
 		}
@@ -319,7 +320,7 @@ func exampleCommand(kind Kind) Command {
 		}
 	}
 	table := content.Table{{Name: "x-max-priority", Value: int32(9)}, {Name: "x-dead-letter-exchange", Value: "dlx"}}
-	for _, name := range []string{"Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags"} {
+	for _, name := range []string{"Arguments", "Details", "Definition", "Attributes", "Defaults", "Tags", "Config"} {
 		if f := v.FieldByName(name); f.IsValid() && f.Type() == reflect.TypeFor[[]byte]() {
 			f.SetBytes(table.Append(nil))
 		}

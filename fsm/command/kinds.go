@@ -105,6 +105,14 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindRenewSession:          {"session.renew", feature.Level5, newCommand[RenewSession]},
 	KindChangeSchedule:        {"schedule.change", feature.Level5, newCommand[ChangeSchedule]},
 
+	KindCreateTopic:    {"topic.create", feature.Level5, newCommand[CreateTopic]},
+	KindAddPartitions:  {"topic.add-partitions", feature.Level5, newCommand[AddPartitions]},
+	KindConfigureTopic: {"topic.configure", feature.Level5, newCommand[ConfigureTopic]},
+	KindDeleteTopic:    {"topic.delete", feature.Level5, newCommand[DeleteTopic]},
+	KindDeleteRecords:  {"topic.delete-records", feature.Level5, newCommand[DeleteRecords]},
+	KindAppendBatches:  {"topic.append", feature.Level5, newCommand[AppendBatches]},
+	KindInitProducer:   {"topic.init-producer", feature.Level5, newCommand[InitProducer]},
+
 	math.MaxUint8: kindOfNextLevel,
 }
 

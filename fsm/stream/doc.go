@@ -16,6 +16,8 @@
 //	payload  for FormatAMQP: exchange and routing key, each with a u8 length |
 //	         properties with a u32 length | body
 //	         for FormatLost: the number of lost offsets u32
+//	         for FormatBatch: the number of offsets u32 | the greatest timestamp so far i64 |
+//	         a Kafka record batch
 //	index    (offset u64 | time i64 | position u32)… | CRC-32C u32
 //
 // A record's length counts the whole record, and its checksum covers everything after the checksum.

@@ -16,8 +16,8 @@ type Sink interface {
 	// ended. Position 0 starts a new segment. data is valid only during the call.
 	Write(id SegmentID, position uint32, data []byte)
 	// Publish is called at the end of an entry for each stream that the entry has created or
-	// changed. The view covers all earlier writes. Segments before v.First are no longer needed,
-	// including any that were written and dropped since the last call.
+	// changed. The view covers all earlier writes. Segments before v.FirstStored are no longer
+	// needed, including any that were written and dropped since the last call.
 	Publish(v View)
 	// Remove is called at the end of an entry for each stream that the entry has deleted.
 	Remove(serial uint64)
@@ -54,6 +54,18 @@ const copiedBodyBytesMax = 512
 
 // Append appends a message. timeMillis must not be lower than in any earlier call.
 func (l *Log) Append(w *Writer, m *Message, timeMillis int64, r Retention) {
+	if t := &l.view.Timestamps; t.HasBatches {
+		t.MaxMillis = max(t.MaxMillis, timeMillis)
+	}
+	l.beginRecord(w, timeMillis, r)
+	record := Record{Offset: l.view.Next, TimeMillis: timeMillis, Message: *m}
+	w.buffer = record.appendHead(w.buffer)
+	l.endRecord(w, &record, m.Body)
+}
+
+// beginRecord seals the newest segment if it is full, and indexes the next record. It leaves the
+// bytes that must precede that record in w.buffer.
+func (l *Log) beginRecord(w *Writer, timeMillis int64, r Retention) {
 	v := &l.view
 	if v.Tail.Bytes > 0 && r.isFull(v, timeMillis) {
 		w.buffer = v.Index.Append(w.buffer[:0])
@@ -66,17 +78,20 @@ func (l *Log) Append(w *Writer, m *Message, timeMillis int64, r Retention) {
 		w.buffer = append(w.buffer, SegmentHead...)
 	}
 	v.Index = v.Index.with(IndexEntry{v.Next, timeMillis, v.Tail.Bytes + uint32(len(w.buffer))})
-	record := Record{Offset: v.Next, TimeMillis: timeMillis, Message: *m}
-	w.buffer = record.appendHead(w.buffer)
-	if len(m.Body) <= copiedBodyBytesMax {
-		w.buffer = append(w.buffer, m.Body...)
+}
+
+// endRecord writes w.buffer, which ends with the head of a record, and then the rest of the record.
+func (l *Log) endRecord(w *Writer, r *Record, rest []byte) {
+	if len(rest) <= copiedBodyBytesMax {
+		w.buffer = append(w.buffer, rest...)
 		l.write(w, w.buffer)
 	} else {
 		l.write(w, w.buffer)
-		l.write(w, m.Body)
+		l.write(w, rest)
 	}
-	v.Next++
-	v.Tail.Next, v.Tail.LastMillis, v.Tail.RecordsEnd = v.Next, timeMillis, v.Tail.Bytes
+	v := &l.view
+	v.Next = r.Next()
+	v.Tail.Next, v.Tail.LastMillis, v.Tail.RecordsEnd = v.Next, r.TimeMillis, v.Tail.Bytes
 }
 
 func (l *Log) write(w *Writer, data []byte) {
@@ -105,6 +120,17 @@ func (l *Log) TrimTo(sizeBytes int64) (dropped int) {
 	return dropped
 }
 
+// DeleteBefore makes offset, which must be from First to Next, the first offset of the stream. It
+// drops the segments that end before it, and returns their number.
+func (l *Log) DeleteBefore(offset uint64) (dropped int) {
+	v := &l.view
+	v.DeletedBefore = offset
+	for ; v.Len() > 0 && v.At(0).Next <= offset; dropped++ {
+		l.dropOldest()
+	}
+	return dropped
+}
+
 func (l *Log) dropOldest() {
 	v := &l.view
 	v.Bytes -= int64(v.At(0).Bytes)
@@ -121,7 +147,7 @@ func (l *Log) dropOldest() {
 // Check verifies that the segments are consecutive, and that the index fits the newest one.
 func (l *Log) Check() error {
 	v := &l.view
-	next, lastMillis, sizeBytes := v.First(), int64(0), int64(0)
+	next, lastMillis, sizeBytes := v.FirstStored(), int64(0), int64(0)
 	for i := range v.Len() {
 		s := v.At(i)
 		switch {
@@ -134,7 +160,7 @@ func (l *Log) Check() error {
 		}
 		next, lastMillis, sizeBytes = s.Next, s.LastMillis, sizeBytes+int64(s.Bytes)
 	}
-	if next != v.Next || sizeBytes != v.Bytes {
+	if next != v.Next || sizeBytes != v.Bytes || v.DeletedBefore > v.Next {
 		return errors.New("the segments do not add up to their stream")
 	}
 	return v.checkIndex()

@@ -15,6 +15,8 @@ const (
 	FormatAMQP Format = 1
 	// FormatLost stands for consecutive messages that a recovery could not read (see Salvage).
 	FormatLost Format = 2
+	// FormatBatch is a Kafka record batch, which spans one offset for each of its records.
+	FormatBatch Format = 3
 )
 
 const (
@@ -23,6 +25,7 @@ const (
 	summedFrom        = RecordPrefixBytes + crcBytes
 	recordHeadBytes   = summedFrom + 8 + 8 + 1
 	lostRecordBytes   = recordHeadBytes + 4
+	batchDataAt       = recordHeadBytes + 4 + 8
 	crcBytes          = 4
 )
 
@@ -44,30 +47,51 @@ type Record struct {
 	// Lost is 0 for a message. Otherwise, the record has no message and stands for this many lost
 	// offsets, starting at Offset. Readers skip it.
 	Lost uint32
+	// Count is 0 unless the record is a batch. It then spans this many offsets, starting at Offset,
+	// and Body is the whole Kafka record batch.
+	Count uint32
+	// MaxTimestampMillis is set for a batch. It is the greatest Kafka timestamp in the stream up to
+	// the end of the batch.
+	MaxTimestampMillis int64
 }
 
+// IsBatch reports whether the record has FormatBatch.
+func (r *Record) IsBatch() bool { return r.Count > 0 }
+
 // Next returns the offset of the record that follows.
-func (r *Record) Next() uint64 { return r.Offset + uint64(max(r.Lost, 1)) }
+func (r *Record) Next() uint64 { return r.Offset + uint64(max(r.Lost, r.Count, 1)) }
 
 // appendHead appends the encoding of a record, except for the body that must follow it.
 func (r *Record) appendHead(dst []byte) []byte {
 	start := len(dst)
+	dst = r.appendFields(dst)
+	finishHead(dst[start:], r.Body)
+	return dst
+}
+
+// appendFields is like appendHead, but leaves the length and the checksum to finishHead.
+func (r *Record) appendFields(dst []byte) []byte {
 	dst = append(dst, make([]byte, summedFrom)...)
 	dst = binary.BigEndian.AppendUint64(dst, r.Offset)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.TimeMillis))
-	if r.Lost > 0 {
-		dst = binary.BigEndian.AppendUint32(append(dst, byte(FormatLost)), r.Lost)
-	} else {
-		dst = append(dst, byte(FormatAMQP))
-		dst = append(append(dst, byte(len(r.Exchange))), r.Exchange...)
-		dst = append(append(dst, byte(len(r.RoutingKey))), r.RoutingKey...)
-		dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Properties))), r.Properties...)
+	switch {
+	case r.Lost > 0:
+		return binary.BigEndian.AppendUint32(append(dst, byte(FormatLost)), r.Lost)
+	case r.IsBatch():
+		dst = binary.BigEndian.AppendUint32(append(dst, byte(FormatBatch)), r.Count)
+		return binary.BigEndian.AppendUint64(dst, uint64(r.MaxTimestampMillis))
 	}
-	head := dst[start:]
-	binary.BigEndian.PutUint32(head, uint32(len(head)+len(r.Body)))
-	sum := crc32.Update(crc32.Checksum(head[summedFrom:], castagnoli), castagnoli, r.Body)
+	dst = append(dst, byte(FormatAMQP))
+	dst = append(append(dst, byte(len(r.Exchange))), r.Exchange...)
+	dst = append(append(dst, byte(len(r.RoutingKey))), r.RoutingKey...)
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Properties))), r.Properties...)
+}
+
+// finishHead sets the length and the checksum of the record that consists of head and rest.
+func finishHead(head, rest []byte) {
+	binary.BigEndian.PutUint32(head, uint32(len(head)+len(rest)))
+	sum := crc32.Update(crc32.Checksum(head[summedFrom:], castagnoli), castagnoli, rest)
 	binary.BigEndian.PutUint32(head[RecordPrefixBytes:], sum)
-	return dst
 }
 
 // RecordBytes returns the length of the record that starts with prefix, which must have at least
@@ -88,6 +112,10 @@ func ParseRecord(b []byte) (r Record, err error) {
 		return Record{}, fmt.Errorf("%w: a record has the unknown format %d", ErrCorrupt, b[recordHeadBytes-1])
 	case r.Lost > 0:
 		return r, nil
+	case r.IsBatch():
+		r.MaxTimestampMillis = int64(binary.BigEndian.Uint64(b[lostRecordBytes:]))
+		r.Body = b[batchDataAt:]
+		return r, nil
 	}
 	rest := b[recordHeadBytes:]
 	r.Exchange, rest, ok = cutField(rest, 1, ok)
@@ -107,7 +135,10 @@ func parseHead(b []byte) (r Record, ok bool) {
 	if format == FormatLost && len(b) >= lostRecordBytes && RecordBytes(b) == lostRecordBytes {
 		r.Lost = binary.BigEndian.Uint32(b[recordHeadBytes:])
 	}
-	return r, format == FormatAMQP || r.Lost > 0
+	if format == FormatBatch && len(b) >= lostRecordBytes && RecordBytes(b) >= batchDataAt+BatchHeadBytes {
+		r.Count = binary.BigEndian.Uint32(b[recordHeadBytes:])
+	}
+	return r, format == FormatAMQP || r.Lost > 0 || r.IsBatch()
 }
 
 // cutField splits off a field that is preceded by its length, unless an earlier field has failed.

@@ -33,6 +33,9 @@ func (r Retention) isFull(v *View, nowMillis int64) bool {
 	if r.AgeMillis > 0 && nowMillis-v.Tail.FirstMillis >= max(r.AgeMillis/segmentsPerLimit, segmentMillisMin) {
 		return true
 	}
+	if v.Next-v.Tail.First > BatchOffsetsMax { // The offsets of a segment are counted in 32 bits.
+		return true
+	}
 	sizeBytes := cmp.Or(r.SegmentBytes, SegmentBytesDefault)
 	if r.Bytes > 0 {
 		sizeBytes = min(sizeBytes, r.Bytes/segmentsPerLimit)

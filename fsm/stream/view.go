@@ -35,9 +35,10 @@ type Position struct {
 	TimeMillis int64
 }
 
-// Reached reports whether a record is at or after the position.
+// Reached reports whether a record is at or after the position. That includes a batch that
+// contains the offset.
 func (p Position) Reached(r *Record) bool {
-	return r.Offset >= p.Offset && r.TimeMillis >= p.TimeMillis
+	return r.Next() > p.Offset && r.TimeMillis >= p.TimeMillis
 }
 
 // View describes a stream at one point of the replicated log. It never changes, so any goroutine
@@ -49,6 +50,11 @@ type View struct {
 	Sealed []Segment // oldest first
 	Tail   Segment   // the segment that is being written; its Bytes is 0 if there is none
 	Index  Index     // of Tail
+
+	// DeletedBefore is the offset below which messages were deleted on request, or 0. The oldest
+	// segment may still hold some of them.
+	DeletedBefore uint64
+	Timestamps    Timestamps
 }
 
 // Len returns the number of segments.
@@ -76,8 +82,11 @@ func (v *View) Segments() iter.Seq[Segment] {
 }
 
 // First returns the offset of the oldest message, or Next if the stream is empty. It is also the
-// number of messages that retention has removed.
-func (v *View) First() uint64 {
+// number of messages that have been removed.
+func (v *View) First() uint64 { return max(v.FirstStored(), v.DeletedBefore) }
+
+// FirstStored returns the offset at which the oldest segment starts, or Next if there is none.
+func (v *View) FirstStored() uint64 {
 	if v.Len() == 0 {
 		return v.Next
 	}
@@ -112,11 +121,12 @@ func (v *View) Since(timeMillis int64) Position {
 	case !ok:
 		return Position{Offset: v.Next}
 	case s.FirstMillis >= timeMillis:
-		return Position{Offset: s.First}
+		return v.Nearest(s.First)
 	case s.Sealed():
 		p.Offset = s.First
 	default:
 		p.Offset = v.Index.Find(p).Offset
 	}
+	p.Offset = max(p.Offset, v.First())
 	return p
 }

@@ -57,7 +57,8 @@ func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publ
 			break
 		}
 		size = end
-		if kind := command.KindOf(encoded); kind == command.KindPublish || kind == command.KindSend {
+		switch command.KindOf(encoded) {
+		case command.KindPublish, command.KindSend, command.KindAppendBatches:
 			publishes++
 		}
 	}

@@ -122,7 +122,7 @@ func (f *segmentFiles) replace(id stream.SegmentID, write func(to *os.File) erro
 }
 
 // Publish implements stream.Sink.
-func (f *segmentFiles) Publish(v stream.View) { f.dropBefore(v.Serial, v.First()) }
+func (f *segmentFiles) Publish(v stream.View) { f.dropBefore(v.Serial, v.FirstStored()) }
 
 // Remove implements stream.Sink.
 func (f *segmentFiles) Remove(serial uint64) { f.dropBefore(serial, ^uint64(0)) }

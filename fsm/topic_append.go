@@ -1,0 +1,133 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// A batch goes straight to the partition that its producer has chosen. It passes no exchange, and
+// it is not traced, because the state machine does not decode its records.
+
+// appendBatches applies an AppendBatches.
+func (s *State) appendBatches(ses *session, c *command.AppendBatches) (Effect, *refusal) {
+	var reply *TopicReply
+	if s.effectFor(ses) != nil {
+		reply = &TopicReply{Results: make([]PartitionResult, len(c.Batches))}
+	}
+	for i := range c.Batches {
+		s.work += workSendEntry + ses.checkWork()
+		result := s.appendBatch(ses, &c.Batches[i])
+		if reply != nil {
+			reply.Results[i] = result
+		}
+	}
+	return Effect{Topic: reply}, nil
+}
+
+func (s *State) appendBatch(ses *session, b *command.TopicBatch) PartitionResult {
+	p, r := ses.partitionForBatch(b)
+	if r != nil {
+		return refusedPartition(r)
+	}
+	placed, duplicate, r := s.placeBatch(ses, p, b)
+	result := PartitionResult{BaseOffset: int64(placed.offset), AppendMillis: -1, Duplicate: duplicate}
+	if r != nil {
+		result = refusedPartition(r)
+	} else if p.args.Stream.Topic.AppendTime {
+		result.AppendMillis = placed.timeMillis
+	}
+	result.StartOffset = int64(p.stream.log.View().First())
+	return result
+}
+
+func (p *principal) partitionForBatch(b *command.TopicBatch) (*queue, *refusal) {
+	q, r := p.accessTopic(write, b.Topic)
+	r = checkTopicSerial(q, r, b.Serial)
+	if r != nil {
+		return nil, r
+	}
+	return q.findPartition(b.Partition)
+}
+
+// placeBatch appends a batch unless it is refused or a duplicate, and returns where it is.
+func (s *State) placeBatch(ses *session, p *queue, b *command.TopicBatch) (placed placedBatch, duplicate bool, r *refusal) {
+	if r := checkBatchFacts(b); r != nil {
+		return placed, false, r
+	}
+	// Duplicates come first, because a batch that is stored must never be reported as refused.
+	producer := p.stream.producers[b.ProducerID]
+	if original, found := producer.findDuplicate(b); found {
+		s.removals[dropDuplicate] += uint64(b.Count)
+		return original, true, nil
+	}
+	if r := s.checkBatchSettings(p, b); r != nil {
+		return placed, false, r
+	}
+	if r := s.checkBatchSequence(p, producer, b); r != nil {
+		return placed, false, r
+	}
+	batch := stream.Batch{
+		Data: b.Data, Count: b.Count, MaxTimestampMillis: b.MaxTimestampMillis, UseAppendTime: p.args.Stream.Topic.AppendTime,
+	}
+	a := arrival{cause: causeAppend, vhost: p.vhost, queues: []*queue{p}, batch: &batch}
+	if !s.admit(&a) {
+		return placed, false, a.refusal.as(TopicPolicyViolation)
+	}
+	placed = placedBatch{sequence: b.Sequence, count: b.Count, offset: p.stream.log.View().Next, timeMillis: s.nowMillis}
+	s.enqueue(&a)
+	s.countAppend(ses, int(b.Count))
+	s.recordBatch(p, producer, b, placed)
+	return placed, false, nil
+}
+
+// checkBatchFacts refuses a batch that the sender cannot have verified.
+func checkBatchFacts(b *command.TopicBatch) *refusal {
+	switch {
+	case len(b.Data) < stream.BatchHeadBytes:
+		return refuse(PreconditionFailed, "the batch is truncated").as(TopicCorruptBatch)
+	case b.Count == 0 || b.Count > stream.BatchOffsetsMax:
+		return refuse(PreconditionFailed, "the batch has an invalid number of records").as(TopicInvalidRecord)
+	case b.ProducerID >= 0 && (b.Sequence > sequenceMax || b.ProducerEpoch > math.MaxInt16):
+		return refuse(PreconditionFailed, "a batch with a producer ID needs an epoch and a sequence number").as(TopicInvalidRecord)
+	}
+	return nil
+}
+
+// checkBatchSettings checks a batch against the settings of its topic.
+func (s *State) checkBatchSettings(p *queue, b *command.TopicBatch) *refusal {
+	t := &p.args.Stream.Topic
+	switch {
+	case int64(len(b.Data)) > t.BatchBytesMax():
+		return refuse(PreconditionFailed, "the batch has %d bytes, but max.message.bytes of topic '%s' is %d",
+			len(b.Data), p.name, t.BatchBytesMax()).as(TopicBatchTooLarge)
+	case t.Compact && b.Keyless:
+		return refuse(PreconditionFailed, "topic '%s' has the cleanup.policy compact, so every record needs a key",
+			p.name).as(TopicInvalidRecord)
+	case !t.AppendTime && b.MaxTimestampMillis > addMillis(s.nowMillis, t.AheadMillisMax()):
+		return refuse(PreconditionFailed, "the timestamp %d is more than %d ms in the future",
+			b.MaxTimestampMillis, t.AheadMillisMax()).as(TopicInvalidTimestamp)
+	}
+	return nil
+}
+
+// writeBatch appends a batch to a partition's segments, and applies its retention.
+func (s *State) writeBatch(p *queue, b *stream.Batch) {
+	s.work += workPerStreamKiB * len(b.Data) >> 10
+	q, before := p.topic(), p.stream.log.View().Bytes
+	s.count(&q.counters, q.serial, PublishCount, int(b.Count))
+	p.stream.log.AppendBatch(&s.streams.writer, b, s.nowMillis, p.args.Stream.Retention)
+	s.afterWrite(p, before)
+}
+
+// countAppend counts records like confirmed publishes to the default exchange.
+func (s *State) countAppend(ses *session, records int) {
+	v := ses.vhost
+	for _, c := range [...]Counter{PublishCount, ConfirmCount} {
+		s.count(&v.counters, v.serial, c, records)
+		ses.origin.counts[c] += uint64(records)
+	}
+	s.count(&v.counters, v.serial, PublishInCount, records)
+	s.count(&v.counters, v.serial, PublishOutCount, records)
+}

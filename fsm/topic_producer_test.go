@@ -1,0 +1,91 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// sequenced returns a batch of an idempotent producer for partition 1 of "t".
+func sequenced(producer int64, epoch uint16, sequence, count uint32) command.TopicBatch {
+	b := batchOf(1, count)
+	b.ProducerID, b.ProducerEpoch, b.Sequence = producer, epoch, sequence
+	return b
+}
+
+func TestTheLastFiveBatchesAreDeduplicated(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	for i := range uint32(6) {
+		d.expectBatch(sequenced(7, 0, 2*i, 2), 0, int64(2*i))
+	}
+	d.expectBatch(sequenced(7, 0, 0, 2), TopicOutOfOrderSequence, -1)
+	for i := uint32(1); i < 6; i++ {
+		d.expectBatch(sequenced(7, 0, 2*i, 2), 0, int64(2*i))
+	}
+	d.expectBatch(sequenced(7, 0, 10, 3), TopicOutOfOrderSequence, -1)
+	d.expectRanges("[[0 0] [0 12]]")
+}
+
+func TestSequencesAndEpochs(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	d.expectBatch(sequenced(7, 1, sequenceMax-1, 3), 0, 0) // An unknown producer may start anywhere.
+	d.expectBatch(sequenced(7, 1, 2, 1), TopicOutOfOrderSequence, -1)
+	d.expectBatch(sequenced(7, 1, 1, 1), 0, 3)
+	d.expectBatch(sequenced(7, 0, 2, 1), TopicStaleProducerEpoch, -1)
+	d.expectBatch(sequenced(7, 2, 2, 1), TopicOutOfOrderSequence, -1)
+	d.expectBatch(sequenced(7, 2, 0, 1), 0, 4)
+	d.expectBatch(sequenced(7, 1, 1, 1), TopicStaleProducerEpoch, -1)
+	d.expectBatch(sequenced(7, 2, 1, 1), 0, 5) // The batches of the old epoch are forgotten.
+	d.expectBatch(sequenced(8, 0, sequenceMax+1, 1), TopicInvalidRecord, -1)
+}
+
+func TestADuplicateIsAnsweredAtAFullQuota(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	d.setQuota(command.QuotaMessages, 2)
+	d.expectBatch(sequenced(7, 0, 0, 2), 0, 0)
+	d.expectBatch(sequenced(7, 0, 0, 2), 0, 0)
+	d.expectBatch(sequenced(7, 0, 2, 1), TopicPolicyViolation, -1)
+	d.setQuota(command.QuotaMessages, 3)
+	d.expectBatch(sequenced(7, 0, 2, 1), 0, 2)
+}
+
+func TestIdleProducersExpire(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	d.expectBatch(sequenced(7, 0, 0, 1), 0, 0)
+	d.expectBatch(sequenced(8, 0, 0, 1), 0, 1)
+	d.advance(dayMillis / 2)
+	d.expectBatch(sequenced(7, 0, 1, 1), 0, 2)
+	for _, want := range []int{1, 0} {
+		d.advance(dayMillis / 2)
+		if got := d.state.vhosts["/"].batchProducers.count; got != want {
+			t.Fatalf("%d producers are left, want %d", got, want)
+		}
+	}
+}
+
+func TestAFullProducerTableForgetsOnlyIdleProducers(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.state.limits.producers = 2
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(1, 0, 0, 1), 0, 0)
+	d.expectBatch(sequenced(2, 0, 0, 1), 0, 1)
+	d.expectBatch(sequenced(3, 0, 0, 1), TopicPolicyViolation, -1)
+	d.advance(batchProducerEvictMillis)
+	d.expectBatch(sequenced(1, 0, 1, 1), 0, 2)
+	d.expectBatch(sequenced(3, 0, 0, 1), 0, 3)
+	d.expectBatch(sequenced(1, 0, 1, 1), 0, 2)
+	d.expectBatch(sequenced(4, 0, 0, 1), TopicPolicyViolation, -1)
+	d.check()
+}
+
+func TestProducerIDsSkipWithTheFencingTokens(t *testing.T) {
+	d := newLevel5Driver(t)
+	nextID := func() int64 { return d.expectTopic(&command.InitProducer{Ref: driverSession}, 0).ProducerID }
+	if first, second := nextID(), nextID(); second <= first {
+		t.Errorf("producer ID %d follows %d", second, first)
+	}
+	d.state.SkipFencingTokens(1 << 50)
+	if got := nextID(); got <= 1<<50 {
+		t.Errorf("producer ID after a restore = %d, want more than 2^50", got)
+	}
+}

@@ -1,0 +1,233 @@
+package fsm
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+// The requests in this file create, change and delete topics. They need the configure permission.
+// The settings of a topic are the attributes of its queue, under Kafka's names.
+
+// createTopic applies a CreateTopic.
+func (s *State) createTopic(ses *session, c *command.CreateTopic) (Effect, *refusal) {
+	q, r := s.planTopic(ses, c)
+	if r != nil {
+		return Effect{}, r
+	}
+	if c.ValidateOnly {
+		s.applyQueuePolicies(q)
+		view := q.describeTopic()
+		view.Partitions = make([]PartitionView, c.Partitions)
+		return Effect{Topic: &TopicReply{View: view}}, nil
+	}
+	s.stamp(&q.attributes)
+	s.addQueue(q)
+	s.growTopic(q, int(c.Partitions))
+	ses.origin.churn.QueuesCreated++
+	ses.origin.churn.QueuesDeclared++
+	return Effect{Topic: &TopicReply{View: q.viewTopic()}}, nil
+}
+
+// planTopic validates a CreateTopic, and returns the queue that it would add.
+func (s *State) planTopic(ses *session, c *command.CreateTopic) (*queue, *refusal) {
+	s.chargeTables(c.Config)
+	if r := ses.checkNewTopicName(c.Name); r != nil {
+		return nil, r
+	}
+	if r := s.checkPartitionCount(0, c.Partitions); r != nil {
+		return nil, r
+	}
+	base := content.Table{{Name: arguments.TopicDefaultRetention, Value: strconv.Itoa(arguments.TopicRetentionMillisDefault)}}
+	a, r := changeTopicConfig(attributes{values: base.Append(nil)}, c.Config, queueLabel(c.Name, ses.vhost))
+	if r != nil {
+		return nil, r
+	}
+	declared := content.Table{{Name: arguments.ArgQueueType, Value: arguments.TypeStream}}
+	declaration := command.DeclareQueue{Name: c.Name, Durable: true, Arguments: declared.Append(nil)}
+	_, args, r := s.checkDeclareQueue(ses, &declaration)
+	switch {
+	case r == nil:
+	case r.code == AccessRefused: // The permission has been checked, so the name is reserved.
+		return nil, r.as(TopicInvalidName)
+	default:
+		return nil, r.as(TopicPolicyViolation)
+	}
+	q := &queue{vhost: ses.vhost, name: c.Name, durable: true, arguments: declaration.Arguments, args: args, attributes: a}
+	return q, nil
+}
+
+func (p *principal) checkNewTopicName(name string) *refusal {
+	if r := p.checkQueueAccess(configure, name); r != nil {
+		return r.as(TopicAccessRefused)
+	}
+	switch q := p.vhost.queues[name]; {
+	case !IsTopicName(name):
+		return refuse(PreconditionFailed, "the name of a topic must have 1 to %d ASCII letters, digits, dots, "+
+			"underscores or hyphens, and must not be '.' or '..'", TopicNameBytesMax).as(TopicInvalidName)
+	case q == nil:
+		return nil
+	case q.stream == nil:
+		return refuse(Conflict, "%s already exists, and is not a stream", queueLabel(name, p.vhost)).as(TopicInvalidName)
+	}
+	return refuse(Conflict, "topic '%s' already exists", name).as(TopicExists)
+}
+
+// checkPartitionCount checks that a topic may grow from current to total partitions.
+func (s *State) checkPartitionCount(current int, total uint32) *refusal {
+	switch {
+	case total == 0 || total > PartitionsMax:
+		return refuse(PreconditionFailed, "a topic must have from 1 to %d partitions", PartitionsMax).as(TopicInvalidPartitions)
+	case int(total) <= current:
+		return refuse(PreconditionFailed, "the topic already has %d partitions, and their number can only be raised",
+			current).as(TopicInvalidPartitions)
+	case len(s.streams.all)+int(total)-current > s.limits.partitions:
+		return refuse(ResourceError, "a cluster can have at most %d partitions, and each stream counts as one",
+			s.limits.partitions).as(TopicPolicyViolation)
+	}
+	return nil
+}
+
+// changeTopicConfig returns a topic's attributes after a change of its settings.
+func changeTopicConfig(current attributes, encoded []byte, label string) (attributes, *refusal) {
+	changes := tableOf(encoded)
+	if fault := arguments.CheckTopicConfig(changes); fault != "" {
+		return current, refuseFault(fault).as(TopicInvalidConfig)
+	}
+	next, r := current.changed(changes, nil, false, label)
+	return next, r.as(TopicInvalidConfig)
+}
+
+// addPartitions applies an AddPartitions.
+func (s *State) addPartitions(ses *session, c *command.AddPartitions) (Effect, *refusal) {
+	q, r := ses.accessTopic(configure, c.Name)
+	if r == nil {
+		r = s.checkPartitionCount(q.partitionCount(), c.Total)
+	}
+	if r == nil && !c.ValidateOnly {
+		s.growTopic(q, int(c.Total))
+	}
+	return Effect{}, r
+}
+
+// configureTopic applies a ConfigureTopic.
+func (s *State) configureTopic(ses *session, c *command.ConfigureTopic) (Effect, *refusal) {
+	q, r := ses.accessTopic(configure, c.Name)
+	if r != nil {
+		return Effect{}, r
+	}
+	current := q.attributes
+	s.chargeTables(c.Config, current.values)
+	if c.Replace {
+		isSetting := func(f content.Field) bool { return f.Name != arguments.TopicDefaultRetention }
+		current.values = slices.DeleteFunc(tableOf(current.values), isSetting).Append(nil)
+	}
+	next, r := changeTopicConfig(current, c.Config, queueLabel(q.name, q.vhost))
+	if r != nil || c.ValidateOnly || slices.Equal(next.values, q.attributes.values) {
+		return Effect{}, r
+	}
+	s.stamp(&next)
+	q.attributes = next
+	s.markDirty(q)
+	s.reconfigure(q, q.effectiveArguments(s.level))
+	return Effect{}, nil
+}
+
+// deleteTopic applies a DeleteTopic.
+func (s *State) deleteTopic(ses *session, c *command.DeleteTopic) (Effect, *refusal) {
+	q, r := ses.accessTopic(configure, c.Name)
+	r = checkTopicSerial(q, r, c.Serial)
+	if r == nil {
+		s.dropQueue(q, dropQueueDeleted)
+		ses.origin.churn.QueuesDeleted++
+	}
+	return Effect{}, r
+}
+
+// deleteRecords applies a DeleteRecords.
+func (s *State) deleteRecords(ses *session, c *command.DeleteRecords) (Effect, *refusal) {
+	results := make([]PartitionResult, len(c.Partitions))
+	for i := range c.Partitions {
+		s.work += workObject + ses.checkWork()
+		p, offset, r := ses.checkDeleteRecords(&c.Partitions[i])
+		if r != nil {
+			results[i] = refusedPartition(r)
+			continue
+		}
+		s.deleteBefore(p, offset)
+		results[i] = PartitionResult{BaseOffset: -1, AppendMillis: -1, StartOffset: int64(p.stream.log.View().First())}
+	}
+	return Effect{Topic: &TopicReply{Results: results}}, nil
+}
+
+func (p *principal) checkDeleteRecords(c *command.RecordsBefore) (partition *queue, offset uint64, r *refusal) {
+	q, r := p.accessTopic(configure, c.Topic)
+	if r != nil {
+		return nil, 0, r
+	}
+	partition, r = q.findPartition(c.Partition)
+	if r != nil {
+		return nil, 0, r
+	}
+	end := partition.stream.log.View().Next
+	switch settings := &q.args.Stream.Topic; {
+	case settings.Compact && settings.KeepsAll:
+		r = refuse(PreconditionFailed, "the cleanup.policy of topic '%s' does not allow deleting records", q.name)
+		return nil, 0, r.as(TopicPolicyViolation)
+	case c.Offset == command.EndOffset:
+		return partition, end, nil
+	case c.Offset < 0 || uint64(c.Offset) > end:
+		r = refuse(PreconditionFailed, "the offset must be from 0 to %d", end)
+		return nil, 0, r.as(TopicOffsetOutOfRange)
+	}
+	return partition, uint64(c.Offset), nil
+}
+
+// deleteBefore removes the records of a partition that precede an offset.
+func (s *State) deleteBefore(p *queue, offset uint64) {
+	log := &p.stream.log
+	if offset <= log.View().First() {
+		return
+	}
+	s.removals[dropDeleted] += offset - log.View().First()
+	s.afterTrim(p, log.DeleteBefore(offset))
+}
+
+// accessTopic checks a permission for a topic, and then looks it up. A user without the permission
+// therefore cannot learn whether it exists.
+func (p *principal) accessTopic(a access, name string) (*queue, *refusal) {
+	var r *refusal
+	if a == write {
+		r = p.checkSendAccess(name)
+	} else {
+		r = p.checkQueueAccess(a, name)
+	}
+	if r != nil {
+		return nil, r.as(TopicAccessRefused)
+	}
+	q := p.vhost.topic(name)
+	if q == nil {
+		return nil, refuse(NotFound, "no topic '%s' in vhost '%s'", name, p.vhost.name).as(TopicUnknown)
+	}
+	return q, nil
+}
+
+// checkTopicSerial completes accessTopic for a request that may name the topic by its ID.
+func checkTopicSerial(q *queue, r *refusal, serial uint64) *refusal {
+	isOther := r == nil && q.serial != serial
+	isMissing := r != nil && r.topic == TopicUnknown
+	if serial != 0 && (isOther || isMissing) {
+		return refuse(NotFound, "the topic with this ID has been deleted").as(TopicUnknownID)
+	}
+	return r
+}
+
+func (q *queue) findPartition(index uint32) (*queue, *refusal) {
+	if index >= uint32(q.partitionCount()) {
+		return nil, refuse(NotFound, "topic '%s' has no partition %d", q.name, int32(index)).as(TopicUnknown)
+	}
+	return q.partition(int(index)), nil
+}

@@ -22,7 +22,6 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/reply"
 	"github.com/triagemq/triagemq/broker/internal/throttle"
 	"github.com/triagemq/triagemq/broker/jobs"
-	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
@@ -73,7 +72,6 @@ type Node struct {
 	scrubber      *scrubber
 	shortage      shortageWatch
 	streamLimits  *cursor.Limits
-	batches       *kafkabatch.Decoder // for StreamReaders
 
 	// These fields hold this node's view of the rest of the cluster.
 	wallClocks    clock.Peers
@@ -146,7 +144,6 @@ func New(cfg Config) (*Node, error) {
 		polls: polls, replyMemory: semaphore.NewWeighted(replyBytesMax), recent: newReceiverTable(cfg.Clock),
 	}
 	n.streamLimits = cursor.NewLimits(cfg.StreamReplayBytesPerSecond)
-	n.batches = kafkabatch.NewDecoder(cfg.StreamReadBytes / batchesDivisor)
 	n.walker = newWalker(n.replica)
 	n.jobs = jobs.NewFinder(n)
 	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress)

@@ -36,8 +36,11 @@ func (n *Node) ReadStream(serial uint64, from stream.Position) (r *StreamReader,
 // StreamLimits returns the limits that the stream consumers of all front ends share.
 func (n *Node) StreamLimits() *cursor.Limits { return n.streamLimits }
 
-// Decompressed Kafka batches may use 1/batchesDivisor of Config.StreamReadBytes in addition.
-const batchesDivisor = 4
+// StreamGrown returns a channel that is closed when a stream may have grown beyond the offset next,
+// or has been deleted. It returns nil if that has already happened.
+func (n *Node) StreamGrown(serial, next uint64) <-chan struct{} {
+	return n.replica.streams.Grown(serial, next)
+}
 
 func (n *Node) streamsConfig() segment.Config {
 	c := segment.Config{

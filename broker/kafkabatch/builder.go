@@ -71,11 +71,24 @@ func (b *Builder) Finish(dst []byte) {
 	if b.count == 0 {
 		return
 	}
-	batch := Batch(dst[b.start:])
+	b.writeHeader(dst[b.start:], b.count)
+	*b = Builder{}
+}
+
+// AppendGap appends a batch without records, as compaction leaves them in Kafka. It makes a
+// consumer continue after the given number of offsets.
+func AppendGap(dst []byte, baseOffset int64, offsets int32) []byte {
+	gap := make(Batch, HeaderBytes)
+	b := Builder{baseOffset: baseOffset, baseTimestamp: NoTimestamp, maxTimestamp: NoTimestamp}
+	b.writeHeader(gap, offsets)
+	return append(dst, gap...)
+}
+
+func (b *Builder) writeHeader(batch Batch, offsets int32) {
 	batch.setInt64(0, b.baseOffset)
 	batch.setInt32(lengthAt, int32(len(batch)-leaderEpochAt))
 	batch[magicAt] = magic
-	batch.setInt32(lastDeltaAt, b.count-1)
+	batch.setInt32(lastDeltaAt, offsets-1)
 	batch.setInt64(baseTimestampAt, b.baseTimestamp)
 	batch.setInt64(maxTimestampAt, b.maxTimestamp)
 	for i := producerIDAt; i < countAt; i++ {
@@ -83,7 +96,6 @@ func (b *Builder) Finish(dst []byte) {
 	}
 	batch.setInt32(countAt, b.count)
 	batch.updateChecksum()
-	*b = Builder{}
 }
 
 func appendField(dst, field []byte) []byte {

@@ -6,7 +6,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -42,18 +41,16 @@ func (e *Entry) SetMessage(m *stream.Message, timeMillis int64) {
 
 // keyOf returns the key by which the message's partition was chosen, or nil if it has none.
 func keyOf(m *stream.Message) []byte {
-	var identity content.Identity
-	identity.Scan(m.Properties)
-	for _, name := range [...]string{HeaderKey, fsm.HeaderGroup} {
-		value, _ := content.Find(identity.Headers, name)
-		if key, ok := value.Text(); ok {
-			return key
-		}
+	key := stream.PartitionKey(m.RoutingKey, m.Properties)
+	if len(key) > 0 {
+		return key
 	}
-	if len(m.RoutingKey) == 0 {
-		return nil
+	// An empty routing key means that there is no key, but an empty header is a key.
+	found, _ := content.Scan(m.Properties)
+	if _, ok := content.Find(found.Headers, HeaderKey); ok {
+		return []byte{}
 	}
-	return m.RoutingKey
+	return nil
 }
 
 func (e *Entry) add(name string, value any) {

@@ -15,7 +15,7 @@ import (
 // These AMQP headers hold the parts of a record that AMQP has no place for.
 const (
 	// HeaderKey is the record's key. It is absent if the key is null.
-	HeaderKey = "x-kafka-key"
+	HeaderKey = stream.HeaderKafkaKey
 	// HeaderKeyHashed is true if the key is too long, so that HeaderKey has its SHA-256 instead.
 	HeaderKeyHashed = "x-kafka-key-hashed"
 	// HeaderTombstone is true if the record's value is null.

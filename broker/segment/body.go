@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -16,12 +18,31 @@ import (
 // If the file no longer has the bytes that TryNext verified, the last Read returns an error and no
 // data.
 func (r *Reader) OpenBody(record *stream.Record) (io.ReadCloser, error) {
+	if r.expansion.current {
+		return r.store.spill(record.Body), nil
+	}
 	f, err := r.store.dir.open(r.segment.SegmentID, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
 	end := int64(r.position)
 	return &body{file: f, position: end - int64(len(record.Body)), end: end, wantCRC: crc32.Checksum(record.Body, castagnoli)}, nil
+}
+
+// spill copies a body from a Kafka batch, which may be compressed in its segment, to a file without
+// a name. If the disk is full, it copies the body in memory, so that consumers can still read.
+func (s *Store) spill(data []byte) io.ReadCloser {
+	f, err := os.CreateTemp(*s.dir.path.Load(), "body-")
+	if err != nil {
+		return io.NopCloser(bytes.NewReader(bytes.Clone(data)))
+	}
+	removeErr := os.Remove(f.Name())
+	_, err = f.Write(data)
+	if errors.Join(removeErr, err) != nil {
+		_ = f.Close()
+		return io.NopCloser(bytes.NewReader(bytes.Clone(data)))
+	}
+	return &body{file: f, end: int64(len(data)), wantCRC: crc32.Checksum(data, castagnoli)}
 }
 
 // body reads a range of a file and verifies its checksum.

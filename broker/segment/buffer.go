@@ -20,6 +20,8 @@ const (
 	readAheadBytes = 256 << 10
 	// readAheadDivisor is the share of the budget that goes to read-ahead buffers.
 	readAheadDivisor = 4
+	// batchesDivisor relates the budget for decompressed Kafka batches to this one.
+	batchesDivisor = 4
 	// readsMax limits the reads in progress, each of which has a file descriptor and a thread.
 	readsMax = 64
 )

@@ -12,6 +12,7 @@
 //	snapshot.go  saving to a snapshot, and the disk space that snapshots hold
 //	reset.go     restoring from a snapshot
 //	reader.go    seeking and reading; buffer.go bounds the memory of all readers
+//	             reader_batch.go expands Kafka batches; reader_position.go serves Kafka's Fetch
 //	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background

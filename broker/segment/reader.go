@@ -32,6 +32,9 @@ type Reader struct {
 	offset   uint64         // of that record
 	buffer   *buffer
 	unread   []byte // the part of buffer that starts at position
+
+	last      place
+	expansion expansion
 }
 
 // Read returns a reader that starts at a position, or ErrGone. It does no I/O.
@@ -45,20 +48,16 @@ func (s *Store) Read(serial uint64, from stream.Position) (*Reader, error) {
 	return &Reader{store: s, stream: st, from: from}, nil
 }
 
-// TryNext returns the next record, which it has verified. ok is false at the end of the stream,
-// which includes everything that the node had applied before the call. The record's slices are
-// valid until the next call of any method. A reader that retention has overtaken continues at the
-// first message. A batch is returned whole, also if the reader starts inside it.
-//
-// TryNext may block for the disk, for memory if the record is large, and for a repair. Its error is
-// that of ctx, ErrGone, or one that wraps ErrDamaged. It may be called again after an error.
-func (r *Reader) TryNext(ctx context.Context) (record stream.Record, ok bool, err error) {
+// TryNextRaw is like TryNext, but returns a Kafka batch whole, also if the reader starts inside it.
+// A reader must use only one of the two methods.
+func (r *Reader) TryNextRaw(ctx context.Context) (record stream.Record, ok bool, err error) {
 	for repaired := false; ; {
 		if r.position >= r.segment.RecordsEnd || r.segment.First < r.stream.first.Load() {
 			if ok, err = r.locate(ctx); !ok {
 				return stream.Record{}, false, err
 			}
 		}
+		r.last = place{position: r.position, offset: r.offset, wanted: r.from.Offset}
 		if err = r.read(ctx, &record); err != nil {
 			r.Release()
 			if err = r.recover(ctx, err, repaired); err != nil {
@@ -196,17 +195,12 @@ func (r *Reader) recover(ctx context.Context, cause error, repaired bool) error 
 // only the error of ctx, and leaves all others to TryNext.
 func (r *Reader) Wait(ctx context.Context) error {
 	r.Release()
-	s, st := r.store, r.stream
-	s.mu.Lock()
-	if st.view.Next > r.end || st.gone() || s.failure != nil {
-		s.mu.Unlock()
+	r.store.mu.Lock()
+	changed := r.store.grownLocked(r.stream, r.end)
+	r.store.mu.Unlock()
+	if changed == nil {
 		return ctx.Err()
 	}
-	if st.changed == nil {
-		st.changed = make(chan struct{})
-	}
-	changed := st.changed
-	s.mu.Unlock()
 	select {
 	case <-changed:
 		return nil
@@ -219,6 +213,9 @@ func (r *Reader) Wait(ctx context.Context) error {
 // A caller must release a reader before it waits for anything else, such as a consumer's acks,
 // because readers of large messages may be waiting for the memory.
 func (r *Reader) Release() {
+	if r.expansion.current {
+		r.closeBatch()
+	}
 	r.buffer.release()
 	r.buffer, r.unread = nil, nil
 }

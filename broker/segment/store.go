@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -19,7 +20,8 @@ type Config struct {
 	// Dir is the working directory. It is not touched before the first call of a method, and is
 	// created with the first segment. If it is empty, the store uses a temporary directory.
 	Dir string
-	// ReadBytes limits the memory that all readers together use for large buffers.
+	// ReadBytes limits the memory that all readers together use for large buffers. They may
+	// use another quarter of it for decompressed Kafka batches.
 	ReadBytes int64
 	Peers     Peers
 	// NameOf returns the names of a stream and its virtual host, for log messages.
@@ -40,6 +42,7 @@ var errClosed = errors.New("the node has stopped")
 type Store struct {
 	cfg     Config
 	buffers *buffers
+	batches *kafkabatch.Decoder
 	writer  sync.WaitGroup
 	spare   sync.Pool     // of *writes that have been written
 	hurry   chan struct{} // makes the writer take the pending batch now; capacity 1
@@ -84,6 +87,7 @@ func New(cfg Config) *Store {
 		streams: map[uint64]*streamState{}, damage: map[stream.SegmentID]health{},
 		failed: make(chan struct{}), discarded: map[uint64]bool{},
 	}
+	s.batches = kafkabatch.NewDecoder(max(cfg.ReadBytes/batchesDivisor, 1))
 	s.dir.init(cfg.Dir)
 	s.repairs.slot = make(chan struct{}, 1)
 	return s

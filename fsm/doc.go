@@ -41,6 +41,7 @@
 //	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages
 //	lease*      deliveries without a channel, as SQS has them: receives, deadlines, redrive
 //	stream*     streams: appends, retention, consumer names and their stored offsets
+//	topic*      Kafka topics: partitions, settings, batches and idempotent producers
 //	job_*       workers' reports, and the records of finished jobs
 //	tx*         transactions
 //	auth_*      users and permissions

@@ -39,7 +39,13 @@ type member struct {
 	misses int
 }
 
-func (s *Server) refreshBrokers() { s.brokers.update(s.node.KafkaNodes(s.accepting)) }
+func (s *Server) refreshBrokers() {
+	nodes := s.node.KafkaNodes(s.accepting)
+	// The questions of a stopping server were canceled, and its last clients need the other nodes.
+	if len(nodes) > 0 && s.accepting.Err() == nil {
+		s.brokers.update(nodes)
+	}
+}
 
 // update takes the members' latest answers.
 func (d *directory) update(nodes []broker.KafkaNode) {

@@ -30,6 +30,8 @@ type Config struct {
 
 	// ConnectionsMax limits the number of connections. Further sockets are closed immediately.
 	ConnectionsMax int
+	// OtherConnections returns the number of connections on other ports that count against it.
+	OtherConnections func() int
 	// HandshakesPerAddress limits the connections from one IP address that have not logged in.
 	HandshakesPerAddress int
 
@@ -63,6 +65,7 @@ func Default() Config {
 		ProduceBytesMax:      100 << 20,
 		BudgetBytes:          256 << 20,
 		ConnectionsMax:       10_000,
+		OtherConnections:     func() int { return 0 },
 		HandshakesPerAddress: 512,
 		HandshakeTimeout:     10 * time.Second,
 		IdleTimeout:          10 * time.Minute,

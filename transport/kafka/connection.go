@@ -24,7 +24,7 @@ const (
 	pipelinedMax = 64
 	// crowdedPause slows down a client whose request could not wait, because it will ask again.
 	crowdedPause = 250 * time.Millisecond
-	// lingerTimeout is how long a client has to read the last responses and close its socket.
+	// lingerTimeout is how long a client has to read its last response and close its socket.
 	lingerTimeout = time.Second
 )
 
@@ -54,6 +54,7 @@ type connection struct {
 	pipeline   chan *call     // from the reader to the writer
 	unanswered sync.WaitGroup // counts the calls that were sent to pipeline
 	writer     sync.WaitGroup
+	lastWrite  time.Time // belongs to the writer while a call is unanswered, and else to the reader
 
 	allowanceUsed    atomic.Int64
 	budgetUsed       [budgetKinds]atomic.Int64
@@ -108,7 +109,7 @@ func (c *connection) serve() {
 		c.session.Close(c.server.running)
 	}
 	// Closing a socket that has unread input resets it, and the client may lose the last responses.
-	_ = c.tcp.SetReadDeadline(time.Now().Add(lingerTimeout))
+	_ = c.tcp.SetReadDeadline(c.lastWrite.Add(lingerTimeout))
 	_, _ = io.Copy(io.Discard, c.tcp)
 	_ = c.tcp.Close()
 }

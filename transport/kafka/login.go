@@ -33,7 +33,7 @@ type login struct {
 	bareSASL  bool      // the exchange uses bare frames, and not SaslAuthenticate
 	refusal   error     // closes the connection after the current response
 
-	accessKey atomic.Pointer[string] // the ID of the stored key with which the client logged in
+	accessKey atomic.Pointer[string] // the ID of the stored key with which the client logged in, or ""
 	publishes atomic.Bool
 }
 
@@ -131,9 +131,7 @@ func (c *connection) openSession(cr credentials) error {
 	}
 	opened.Store(session)
 	c.session, c.who, c.identity = session, who.Parsed(), cr.identity
-	if cr.accessKey != "" {
-		c.accessKey.Store(&cr.accessKey)
-	}
+	c.accessKey.Store(&cr.accessKey)
 	c.server.endHandshake(c)
 	c.writer.Go(c.writeResponses)
 	return nil

@@ -59,7 +59,7 @@ func (s *Server) Collect(out chan<- prometheus.Metric) {
 	for _, c := range s.metrics.collectors() {
 		c.Collect(out)
 	}
-	out <- prometheus.MustNewConstMetric(s.metrics.connections, prometheus.GaugeValue, float64(len(s.allConnections())))
+	out <- prometheus.MustNewConstMetric(s.metrics.connections, prometheus.GaugeValue, float64(s.ConnectionCount()))
 	for kind, name := range budgetNames {
 		used, _ := s.budgets[kind].usage()
 		out <- prometheus.MustNewConstMetric(s.metrics.memory, prometheus.GaugeValue, float64(used), name)

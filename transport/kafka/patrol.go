@@ -47,7 +47,7 @@ func (s *Server) patrol() {
 			s.metrics.evicted.Inc()
 			c.abort(violation("the client is too slow, and other clients need the memory that it holds"))
 		}
-		if key := c.accessKey.Load(); key != nil {
+		if key := c.accessKey.Load(); key != nil && *key != "" {
 			if _, exists := s.node.AccessKey(*key); !exists {
 				c.abort(violation("the access key %s has been revoked", *key))
 			}

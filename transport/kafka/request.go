@@ -30,6 +30,8 @@ const (
 	// greetingBytesMax limits a request that needs no login, and saslBytesMax one with a token.
 	greetingBytesMax = 4 << 10
 	saslBytesMax     = 40 << 10
+	// greetingStructureBytesMax limits the same requests without their SASL message.
+	greetingStructureBytesMax = 1 << 10
 	// decodingFactor is the most memory that kmsg and a handler need for each byte of a request,
 	// not counting record batches.
 	decodingFactor = 50
@@ -107,26 +109,35 @@ func (c *call) readRequest() (kmsg.Request, error) {
 	request.SetVersion(c.version)
 	body := scanner{rest: rest, flexible: request.IsFlexible()}
 	body.skipTags()
-	structureBytes := len(body.rest)
-	if c.key == kmsg.Produce {
-		structureBytes -= batchBytes(body, c.version)
-	}
-	if limit := c.server.structureBytesMax(); structureBytes > limit {
-		return nil, violation("a %s request has more than %d bytes besides its records", c.key.Name(), limit)
-	}
-	// A client that has not logged in must not take from a budget. Its requests are small, and
-	// have no arrays.
-	if !c.api.needsNoLogin {
-		err := c.conn.reserve(c.ctx, &c.holds[forDecoding], forDecoding, decodingFactor*structureBytes)
-		if err != nil {
-			return nil, err
-		}
+	if err := c.reserveDecoding(body); err != nil {
+		return nil, err
 	}
 	if body.failed || request.ReadFrom(body.rest) != nil {
 		return nil, violation("a %s request of version %d is malformed", c.key.Name(), c.version)
 	}
 	c.request, c.requestBytes = request, len(rest)
 	return request, nil
+}
+
+// reserveDecoding reserves the memory for decoding a request's body.
+func (c *call) reserveDecoding(body scanner) error {
+	structureBytes, limit := len(body.rest), c.server.structureBytesMax()
+	switch c.key {
+	case kmsg.Produce:
+		structureBytes -= batchBytes(body, c.version)
+	case kmsg.SASLAuthenticate:
+		structureBytes -= len(body.take(body.length(4)))
+	}
+	if c.api.needsNoLogin {
+		limit = greetingStructureBytesMax
+	}
+	if structureBytes > limit {
+		return violation("a %s request has more than %d bytes besides its payload", c.key.Name(), limit)
+	}
+	if c.api.needsNoLogin { // A client that has not logged in must not take from a budget.
+		return nil
+	}
+	return c.conn.reserve(c.ctx, &c.holds[forDecoding], forDecoding, decodingFactor*structureBytes)
 }
 
 func (c *call) readRest() ([]byte, error) {

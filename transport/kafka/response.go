@@ -123,6 +123,7 @@ func (c *connection) write(pieces ...[]byte) error {
 			_ = c.socket.SetWriteDeadline(time.Now().Add(c.server.config.StallTimeout))
 		}
 		n, err := step.WriteTo(c.socket)
+		c.lastWrite = time.Now()
 		c.traffic.Writes.Add(1)
 		c.traffic.SentBytes.Add(n)
 		c.writing.advance(int(n))

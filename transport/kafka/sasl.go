@@ -138,6 +138,7 @@ func (c *connection) admit(ctx context.Context, cr credentials) error {
 		return refuseLogin("a connection cannot change its user or its virtual host")
 	}
 	if renewed == nil {
+		c.accessKey.Store(&cr.accessKey)
 		return nil
 	}
 	if err := c.session.Renew(ctx, who); err != nil {

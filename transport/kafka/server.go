@@ -129,6 +129,13 @@ func (s *Server) Close(ctx context.Context) {
 	<-aborted
 }
 
+// ConnectionCount returns the number of open sockets. Any goroutine may call it.
+func (s *Server) ConnectionCount() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.connections)
+}
+
 func (s *Server) allConnections() []*connection {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,9 +180,10 @@ func (s *Server) admit(socket net.Conn, tlsConfig *tls.Config) {
 
 func (s *Server) add(socket net.Conn, tlsConfig *tls.Config) *connection {
 	host := hostOf(socket.RemoteAddr())
+	room := s.config.ConnectionsMax - s.config.OtherConnections()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isFull := len(s.connections) >= s.config.ConnectionsMax || s.handshakes[host] >= s.config.HandshakesPerAddress
+	isFull := len(s.connections) >= room || s.handshakes[host] >= s.config.HandshakesPerAddress
 	if isFull || s.accepting.Err() != nil {
 		return nil
 	}

@@ -1,0 +1,63 @@
+package kafka
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/broker"
+)
+
+func TestNodeIDs(t *testing.T) {
+	var all []broker.KafkaNode
+	for _, name := range []string{"n1", "mq-0", "east-2", "west-2", "oslo", "host99999999999"} {
+		all = append(all, broker.KafkaNode{Name: name})
+	}
+	if id := nodeID("n1", all); id != 1 {
+		t.Errorf("n1 has the ID %d", id)
+	}
+	if id := nodeID("mq-0", all); id != 0 {
+		t.Errorf("mq-0 has the ID %d", id)
+	}
+	owners := map[int32]string{}
+	for _, n := range all {
+		id := nodeID(n.Name, all)
+		if other, taken := owners[id]; taken || id < 0 {
+			t.Errorf("%s has the ID %d, which is invalid or belongs to %q", n.Name, id, other)
+		}
+		owners[id] = n.Name
+	}
+}
+
+func TestLossOfANodeMovesOnlyItsPartitions(t *testing.T) {
+	three := brokerList{{id: 1}, {id: 2}, {id: 3}}
+	led := map[int32]int{}
+	for partition := range int32(PartitionsMax) {
+		before, after := three.leaderOf("orders", partition).id, three[:2].leaderOf("orders", partition).id
+		led[before]++
+		if before != 3 && after != before {
+			t.Errorf("partition %d moved from node %d to node %d", partition, before, after)
+		}
+	}
+	for _, n := range three {
+		if led[n.id] < PartitionsMax/4 {
+			t.Errorf("node %d leads only %d partitions", n.id, led[n.id])
+		}
+	}
+}
+
+func TestSilentNodeLeavesTheDirectoryAfterTwoQuestions(t *testing.T) {
+	serving := broker.KafkaNode{Name: "n2", Answered: true, Addrs: broker.KafkaAddrs{Plain: "n2:9092"}}
+	silent, stopping := broker.KafkaNode{Name: "n2"}, broker.KafkaNode{Name: "n2", Answered: true}
+	var d directory
+	for i, step := range []struct {
+		answer broker.KafkaNode
+		listed bool
+	}{
+		{silent, false}, {serving, true}, {silent, true}, {silent, false}, {silent, false},
+		{serving, true}, {stopping, false},
+	} {
+		d.update([]broker.KafkaNode{step.answer})
+		if listed := d.load()[0].Addrs.Plain != ""; listed != step.listed {
+			t.Errorf("step %d: listed = %v, want %v", i, listed, step.listed)
+		}
+	}
+}

@@ -1,0 +1,324 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+// These tests replace Produce and Fetch, so that they decide when a handler returns.
+
+func withAPI(a api) func(*setup) { return func(s *setup) { s.apis = append(s.apis, a) } }
+
+// gatedProduce reports each request on started, and answers it once gate is closed.
+func gatedProduce(started chan<- struct{}, gate <-chan struct{}) func(*setup) {
+	return withAPI(servePipelined(3, 13, func(c *call, request *kmsg.ProduceRequest) (finish, error) {
+		started <- struct{}{}
+		return func() (kmsg.Response, error) {
+			select {
+			case <-gate:
+			case <-c.ctx.Done():
+			}
+			if request.Acks == 0 {
+				return nil, nil
+			}
+			return kmsg.NewPtrProduceResponse(), nil
+		}, nil
+	}))
+}
+
+// waitingFetch waits for as long as it may, and counts the requests that are doing so.
+func waitingFetch(waiting *atomic.Int32) func(*setup) {
+	return withAPI(serve(4, 13, func(c *call, _ *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+		ctx, done := c.longWait(time.Hour)
+		defer done()
+		if ctx.Err() == nil {
+			waiting.Add(1)
+			defer waiting.Add(-1)
+		}
+		<-ctx.Done()
+		return kmsg.NewPtrFetchResponse(), nil
+	}))
+}
+
+// fixedFetch answers with one partition for each list of chunks.
+func fixedFetch(partitions ...[][]byte) func(*setup) {
+	return withAPI(serve(4, 13, func(c *call, _ *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+		var topic kmsg.FetchResponseTopic
+		for _, chunks := range partitions {
+			c.reserveResponse(totalBytes(chunks))
+			p := kmsg.NewFetchResponseTopicPartition()
+			p.RecordBatches = c.attach(chunks...)
+			topic.Partitions = append(topic.Partitions, p)
+		}
+		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{topic}}, nil
+	}))
+}
+
+func produceOfSize(sizeBytes int) *kmsg.ProduceRequest {
+	partitions := []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, sizeBytes)}}
+	return &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: partitions}}}
+}
+
+func (f *fixture) budgetUsed(kind budgetKind) int {
+	used, _ := f.server.budgets[kind].usage()
+	return used
+}
+
+func (c *rawClient) ping() {
+	c.t.Helper()
+	ask[*kmsg.DescribeClusterResponse](c, 0, kmsg.NewPtrDescribeClusterRequest())
+}
+
+func TestPipelinedRequestsStartAtOnceAndAreAnsweredInOrder(t *testing.T) {
+	started, gate := make(chan struct{}, 3), make(chan struct{})
+	c := start(t, gatedProduce(started, gate)).dial()
+	acked, unacked, last := &kmsg.ProduceRequest{Acks: -1}, &kmsg.ProduceRequest{}, kmsg.NewPtrApiVersionsRequest()
+	c.send(9, acked)
+	c.send(9, unacked)
+	c.send(9, acked)
+	c.send(3, last)
+	c.eventually("all requests have started", func() bool { return len(started) == 3 })
+	close(gate)
+	c.receive(acked)
+	c.skipResponse()
+	c.receive(acked)
+	c.receive(last)
+}
+
+func TestStoppingServerAnswersWhatItHasAccepted(t *testing.T) {
+	started, gate := make(chan struct{}, 1), make(chan struct{})
+	var waiting atomic.Int32
+	f := start(t, gatedProduce(started, gate), waitingFetch(&waiting), func(s *setup) { s.kafka.StopTimeout = testTimeout })
+	producer, consumer := f.dial(), f.dial()
+	produce, fetch := produceOfSize(10), kmsg.NewPtrFetchRequest()
+	producer.send(9, produce)
+	consumer.send(12, fetch)
+	f.eventually("both are waiting", func() bool { return len(started) == 1 && waiting.Load() == 1 })
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	closing.Go(func() { f.server.Close(f.ctx) })
+	consumer.receive(fetch)
+	consumer.wantClosed()
+	close(gate)
+	producer.receive(produce)
+	producer.wantClosed()
+}
+
+func TestLongWaitEndsWhenTheClientLeaves(t *testing.T) {
+	var waiting atomic.Int32
+	f := start(t, waitingFetch(&waiting))
+	c := f.dial()
+	c.send(12, kmsg.NewPtrFetchRequest())
+	c.send(3, kmsg.NewPtrApiVersionsRequest())
+	f.eventually("the fetch waits", func() bool { return waiting.Load() == 1 })
+	c.conn.Close()
+	f.eventually("the session is closed", func() bool { return len(f.node.Sessions()) == 0 })
+}
+
+func TestLargeWaitingRequestsShareABudgetAndBlockNobody(t *testing.T) {
+	var waiting atomic.Int32
+	f := start(t, waitingFetch(&waiting), func(s *setup) { s.kafka.BudgetBytes = 1 << 20 })
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: make([]kmsg.FetchRequestTopicPartition, 3000)}}
+	first, second, small := f.dial(), f.dial(), f.dial()
+	first.send(11, fetch)
+	f.eventually("the first fetch waits", func() bool { return waiting.Load() == 1 })
+	ask[*kmsg.FetchResponse](second, 11, fetch)
+	small.send(11, kmsg.NewPtrFetchRequest())
+	f.eventually("the small fetch waits too", func() bool { return waiting.Load() == 2 })
+	first.conn.Close()
+	f.eventually("the budget is free", func() bool { return f.budgetUsed(forWaiting) == 0 })
+}
+
+func TestAttachmentsArriveInPlace(t *testing.T) {
+	a, b := bytes.Repeat([]byte("ab"), stepBytes), bytes.Repeat([]byte("c"), attachedBytesMin)
+	partitions := [][][]byte{{a, nil, b}, {[]byte("small")}, {}, {b}}
+	c := start(t, fixedFetch(partitions...)).dial()
+	for _, version := range []int16{11, 12, 13} {
+		response := ask[*kmsg.FetchResponse](c, version, kmsg.NewPtrFetchRequest())
+		for i, p := range response.Topics[0].Partitions {
+			if !bytes.Equal(p.RecordBatches, bytes.Join(partitions[i], nil)) {
+				t.Errorf("version %d: partition %d has the wrong %d bytes", version, i, len(p.RecordBatches))
+			}
+		}
+	}
+}
+
+func TestSlowSenderLosesTheBudgetToOthers(t *testing.T) {
+	t.Parallel()
+	gate := make(chan struct{})
+	close(gate)
+	f := start(t, gatedProduce(make(chan struct{}, 2), gate), func(s *setup) { s.kafka.BudgetBytes = 1 << 20 })
+	slow, produce := f.dial(), produceOfSize(1<<20)
+	_, err := slow.conn.Write(encodeRequest(9, produce, 1)[:64<<10])
+	f.must(err)
+	f.eventually("the slow client holds the budget", func() bool { return f.budgetUsed(forRequests) > 0 })
+	ask[*kmsg.ProduceResponse](f.dial(), 9, produce)
+	slow.wantClosed()
+}
+
+func TestSlowReaderLosesTheBudgetToOthers(t *testing.T) {
+	t.Parallel()
+	// The response is larger than the kernel's buffers.
+	f := start(t, fixedFetch([][]byte{make([]byte, 32<<20)}), func(s *setup) { s.kafka.BudgetBytes = 40 << 20 })
+	f.dial().send(12, kmsg.NewPtrFetchRequest())
+	f.eventually("the slow client holds the budget", func() bool { return f.budgetUsed(forResponses) > 0 })
+	ask[*kmsg.FetchResponse](f.dial(), 12, kmsg.NewPtrFetchRequest())
+	f.eventually("the slow client is gone", func() bool { return f.server.ConnectionCount() == 1 })
+}
+
+func TestBadRequestsCloseTheConnection(t *testing.T) {
+	withSize := func(request []byte, size uint32) []byte {
+		binary.BigEndian.PutUint32(request, size)
+		return request
+	}
+	hugeCount := encodeRequest(8, kmsg.NewPtrMetadataRequest(), 1)
+	binary.BigEndian.PutUint32(hugeCount[fixedHeaderBytes+len("test"):], 1<<31-1)
+	tagged := kmsg.NewPtrSASLAuthenticateRequest()
+	for i := range uint32(5000) {
+		tagged.UnknownTags.Set(i, nil)
+	}
+	manyPartitions := produceOfSize(0)
+	manyPartitions.Topics[0].Partitions = make([]kmsg.ProduceRequestTopicPartition, 200_000)
+	f := start(t, gatedProduce(make(chan struct{}, 1), nil), func(s *setup) { s.kafka.BudgetBytes = 1 << 20 })
+	for name, input := range map[string][]byte{
+		"HTTP":                   []byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"),
+		"a negative size":        withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 1<<31),
+		"a large greeting":       withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 5<<10),
+		"a large Metadata":       withSize(encodeRequest(8, kmsg.NewPtrMetadataRequest(), 1), 2<<20),
+		"a large Produce":        withSize(encodeRequest(8, produceOfSize(1), 1), 1<<30),
+		"a huge array count":     hugeCount,
+		"many tags before login": encodeRequest(2, tagged, 1),
+		"many empty partitions":  encodeRequest(8, manyPartitions, 1),
+		"a version too new":      encodeRequest(99, kmsg.NewPtrMetadataRequest(), 1),
+		"a transaction":          encodeRequest(0, kmsg.NewPtrEndTxnRequest(), 1),
+	} {
+		t.Log(name)
+		c := f.dial()
+		_, err := c.conn.Write(input)
+		f.must(err)
+		c.wantClosed()
+	}
+	f.eventually("all are gone", func() bool { return f.server.ConnectionCount() == 0 })
+	f.wantFreeBudgets()
+}
+
+func (f *fixture) wantFreeBudgets() {
+	f.t.Helper()
+	for kind := range budgetKinds {
+		if used := f.budgetUsed(kind); used != 0 {
+			f.t.Errorf("%d bytes of the budget for %s are still reserved", used, budgetNames[kind])
+		}
+	}
+}
+
+func TestBatchesAreNotChargedForDecoding(t *testing.T) {
+	for version := int16(0); version <= 13; version++ {
+		request := produceOfSize(1000)
+		request.Topics = append(request.Topics, request.Topics[0])
+		request.Version = version
+		body := scanner{rest: request.AppendTo(nil), flexible: request.IsFlexible()}
+		if got := batchBytes(body, version); got != 2000 {
+			t.Errorf("version %d: found %d bytes of batches, want 2000", version, got)
+		}
+	}
+}
+
+func TestConnectionLimits(t *testing.T) {
+	f := start(t, func(s *setup) {
+		s.kafka.ConnectionsMax, s.kafka.HandshakesPerAddress = 4, 1
+		s.kafka.OtherConnections = func() int { return 2 }
+	})
+	first := f.dial()
+	f.dial().wantClosed() // The first has not logged in yet.
+	first.ping()
+	f.dial().ping()
+	f.dial().wantClosed()
+}
+
+func TestQuietConnectionsAreClosed(t *testing.T) {
+	const brief = 20 * time.Millisecond
+	start(t, func(s *setup) { s.kafka.HandshakeTimeout = brief }).dial().wantClosed()
+	c := start(t, func(s *setup) { s.kafka.IdleTimeout = brief }).dial()
+	c.ping()
+	c.wantClosed()
+}
+
+func TestConnectionIsListedAndCanBeClosed(t *testing.T) {
+	f := start(t)
+	c := f.dial()
+	c.ping()
+	sessions := f.node.Sessions()
+	if len(sessions) != 1 {
+		t.Fatalf("got %d sessions, want 1", len(sessions))
+	}
+	if name := sessions[0].Name; name != "test" {
+		t.Errorf("the session is named %q, want the client ID", name)
+	}
+	details, _, err := content.DecodeTable(sessions[0].Details)
+	f.must(err)
+	if protocol, _ := details.Get("protocol"); protocol != "Kafka" {
+		t.Errorf("the protocol is %v", protocol)
+	}
+	f.must(f.node.EndSession(f.ctx, sessions[0].Origin, sessions[0].Conn, "closed by a test"))
+	c.wantClosed()
+}
+
+func TestVirtualHostLimitsConnections(t *testing.T) {
+	f := start(t)
+	f.must(f.node.PutVHostLimits(f.ctx, "/", 1, -1))
+	f.dial().ping()
+	refused := f.dial().login(mechanismPlain, "\x00guest\x00guest")
+	wantCode(t, "the second login", refused.ErrorCode, kerr.SaslAuthenticationFailed)
+}
+
+// FuzzRequests sends arbitrary bytes to a real node. The connection must end when its input does,
+// and return all its memory.
+func FuzzRequests(f *testing.F) {
+	for _, a := range apiTable() {
+		for _, version := range []int16{a.versionMin, a.versionMax} {
+			f.Add(encodeRequest(version, kmsg.RequestForKey(int16(a.key)), 1))
+		}
+	}
+	f.Add(encodeRequest(9, produceOfSize(100), 1))
+	f.Add(encodeRequest(12, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}, 1))
+	for mechanism, message := range map[string]string{mechanismPlain: "\x00a\x00b", mechanismSCRAM256: "n,,n=guest,r=x"} {
+		handshake := encodeRequest(1, &kmsg.SASLHandshakeRequest{Mechanism: mechanism}, 1)
+		f.Add(append(handshake, encodeRequest(1, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte(message)}, 2)...))
+	}
+	shared := start(f)
+	f.Fuzz(func(t *testing.T, input []byte) {
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+		defer cancel()
+		own := &fixture{t: t, ctx: ctx, server: shared.server}
+		own.server.admit(&replayedSocket{input: bytes.NewReader(input)}, nil)
+		for own.server.ConnectionCount() > 0 {
+			own.must(ctx.Err())
+			pause(ctx, 50*time.Microsecond)
+		}
+		own.wantFreeBudgets()
+	})
+}
+
+// replayedSocket is a socket on loopback that has a fixed input, and discards its output.
+type replayedSocket struct{ input *bytes.Reader }
+
+func (s *replayedSocket) Read(p []byte) (int, error)     { return s.input.Read(p) }
+func (*replayedSocket) Write(p []byte) (int, error)      { return len(p), nil }
+func (*replayedSocket) Close() error                     { return nil }
+func (*replayedSocket) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv6loopback, Port: 9092} }
+func (*replayedSocket) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv6loopback, Port: 50000} }
+func (*replayedSocket) SetDeadline(time.Time) error      { return nil }
+func (*replayedSocket) SetReadDeadline(time.Time) error  { return nil }
+func (*replayedSocket) SetWriteDeadline(time.Time) error { return nil }

@@ -1,0 +1,103 @@
+package kafka
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+// topicsNamed asks for the metadata of some topics, or of all if there are no names.
+func (c *rawClient) topicsNamed(mayCreate bool, names ...string) []kmsg.MetadataResponseTopic {
+	c.t.Helper()
+	request := &kmsg.MetadataRequest{AllowAutoTopicCreation: mayCreate, IncludeTopicAuthorizedOperations: true}
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return ask[*kmsg.MetadataResponse](c, 12, request).Topics
+}
+
+func TestMetadataCreatesTopicsOnFirstUse(t *testing.T) {
+	c := start(t, func(s *setup) { s.kafka.Partitions = 3 }).dial()
+	wantCode(t, "without creation", c.topicsNamed(false, "orders")[0].ErrorCode, kerr.UnknownTopicOrPartition)
+	wantCode(t, "an invalid name", c.topicsNamed(true, "a b")[0].ErrorCode, kerr.InvalidTopicException)
+	topics := c.topicsNamed(true, "orders", "orders")
+	if len(topics) != 1 {
+		t.Fatalf("a repeated name got %d answers", len(topics))
+	}
+	wantCode(t, "with creation", topics[0].ErrorCode, nil)
+	if got := len(topics[0].Partitions); got != 3 {
+		t.Errorf("the topic has %d partitions, want 3", got)
+	}
+	old := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("old")}}}
+	wantCode(t, "version 3", ask[*kmsg.MetadataResponse](c, 3, old).Topics[0].ErrorCode, nil)
+}
+
+func TestMetadataCreatesManyTopicsInSteps(t *testing.T) {
+	c := start(t).dial()
+	var names []string
+	for i := range createdTopicsMax + 1 {
+		names = append(names, fmt.Sprint("t", i))
+	}
+	wantCode(t, "at first", c.topicsNamed(true, names...)[createdTopicsMax].ErrorCode, kerr.LeaderNotAvailable)
+	wantCode(t, "on the next attempt", c.topicsNamed(true, names...)[createdTopicsMax].ErrorCode, nil)
+}
+
+func TestMetadataForAllOrNoTopics(t *testing.T) {
+	c := start(t).dial()
+	c.topicsNamed(true, "orders")
+	for version := range int16(14) {
+		all := ask[*kmsg.MetadataResponse](c, version, kmsg.NewPtrMetadataRequest())
+		if len(all.Topics) != 1 {
+			t.Fatalf("version %d lists %d topics, want 1", version, len(all.Topics))
+		}
+		if leader := all.Topics[0].Partitions[0].Leader; leader != all.Brokers[0].NodeID {
+			t.Errorf("version %d names the leader %d, which is not in %+v", version, leader, all.Brokers)
+		}
+		none := ask[*kmsg.MetadataResponse](c, version, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		if meansAll := len(none.Topics) > 0; meansAll != (version == 0) {
+			t.Errorf("in version %d, an empty list got %d topics", version, len(none.Topics))
+		}
+	}
+}
+
+func TestMetadataRespectsPermissions(t *testing.T) {
+	f := start(t)
+	created := f.dial().topicsNamed(true, "orders", "salaries")
+	f.addUser("ann", "^$", "^$", "^orders")
+	c := f.dialAs("ann")
+	all := c.topicsNamed(false)
+	if len(all) != 1 || *all[0].Topic != "orders" {
+		t.Fatalf("got %+v, want only orders", all)
+	}
+	want := operations(kmsg.ACLOperationRead, kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribeConfigs)
+	if got := all[0].AuthorizedOperations; got != want {
+		t.Errorf("the operations are %b, want %b", got, want)
+	}
+	for _, topic := range c.topicsNamed(true, "salaries", "missing", "orders2") {
+		wantCode(t, *topic.Topic, topic.ErrorCode, kerr.TopicAuthorizationFailed)
+	}
+
+	byID := func(c *rawClient, id [16]byte) kmsg.MetadataResponseTopic {
+		request := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{TopicID: id}}}
+		return ask[*kmsg.MetadataResponse](c, 12, request).Topics[0]
+	}
+	if got := byID(c, created[0].TopicID); got.Topic == nil || *got.Topic != "orders" {
+		t.Errorf("the ID of orders found %+v", got)
+	}
+	forbidden := byID(c, created[1].TopicID)
+	wantCode(t, "the ID of salaries", forbidden.ErrorCode, kerr.TopicAuthorizationFailed)
+	if forbidden.Topic != nil {
+		t.Errorf("the refusal reveals the name %q", *forbidden.Topic)
+	}
+	wantCode(t, "an unknown ID", byID(c, fsm.TopicID(1<<40)).ErrorCode, kerr.UnknownTopicID)
+
+	f.must(f.node.PutVHost(f.ctx, broker.VHostSpec{Name: "shop", Creator: "ann"}))
+	elsewhere := f.dial()
+	elsewhere.login(mechanismPlain, "\x00ann@@shop\x00ann")
+	wantCode(t, "an ID of another virtual host", byID(elsewhere, created[0].TopicID).ErrorCode, kerr.UnknownTopicID)
+}

@@ -15,6 +15,14 @@ func apiTable() []api {
 		// Records
 
 		// Topics
+		serve(0, 7, createTopics),
+		serve(0, 6, deleteTopics),
+		serve(0, 3, createPartitions),
+		serve(0, 2, deleteRecords),
+		serve(0, 4, describeConfigs),
+		serve(0, 2, alterConfigs),
+		serve(0, 1, incrementalAlterConfigs),
+		serve(0, 4, describeLogDirs),
 
 		// Groups
 	}

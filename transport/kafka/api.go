@@ -13,6 +13,11 @@ func apiTable() []api {
 		serve(0, 2, describeCluster),
 
 		// Records
+		servePipelined(0, 13, produce),
+		serve(0, 5, initProducerID),
+		serve(4, 18, fetch),
+		serve(1, 10, listOffsets),
+		serve(2, 4, offsetForLeaderEpoch),
 
 		// Topics
 		serve(0, 7, createTopics),

@@ -49,6 +49,7 @@ type connection struct {
 	clientID                  string
 	software, softwareVersion string
 	greeted                   bool // the client has sent a request
+	cursors                   fetchCursors
 	login
 
 	pipeline   chan *call     // from the reader to the writer
@@ -96,6 +97,7 @@ func (c *connection) serve() {
 		close(interrupted)
 	})
 	err := c.readRequests()
+	c.cursors.close()
 	c.endInput()
 	<-interrupted
 	close(c.pipeline)

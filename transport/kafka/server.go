@@ -10,11 +10,13 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 )
 
 var errStopping = errors.New("the node is stopping")
@@ -29,6 +31,8 @@ type Server struct {
 	budgets [budgetKinds]budget
 	brokers directory
 	metrics *metrics
+	batches *kafkabatch.Decoder
+	cursors atomic.Int64 // the number of fetchCursors that connections keep
 
 	listeners  []listener
 	accepting  context.Context // ends when Close begins
@@ -59,6 +63,7 @@ func New(config Config, node *broker.Node) *Server {
 	for kind := range budgetKinds {
 		s.budgets[kind].maxBytes = config.BudgetBytes
 	}
+	s.batches = kafkabatch.NewDecoder(int64(config.BudgetBytes))
 	rand.Read(s.marker[:])
 	s.running, s.giveUp = context.WithCancel(context.Background())
 	s.accepting, s.stop = context.WithCancel(s.running)

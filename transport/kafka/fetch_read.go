@@ -1,0 +1,195 @@
+package kafka
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/triagemq/triagemq/broker/kafkabatch"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+const (
+	// misfitsMax limits the partitions of one request whose first batch is read but does not fit.
+	misfitsMax = 16
+	// wrappedBytesMax is the size at which a batch of AMQP messages ends.
+	wrappedBytesMax = 32 << 10
+)
+
+// fetchReader copies records into the response of a Fetch.
+type fetchReader struct {
+	*fetching
+	buffer  fetchBuffer
+	misfits int
+	// neededBytes is the size of the response's first record if the node had no memory for it.
+	neededBytes int
+
+	*wrapper
+}
+
+// wrapper turns AMQP messages into batches.
+type wrapper struct {
+	builder kafkabatch.Builder
+	entry   kafkabatch.Entry
+	wrapped []byte // not yet in the buffer
+}
+
+var wrappers = sync.Pool{New: func() any { return new(wrapper) }}
+
+// read adds the records to the response. The partitions that have waited longest come first, so
+// none is starved, even if its batches exceed the client's limits.
+func (f *fetching) read() error {
+	var parts []*fetchPart
+	for i := range f.parts {
+		if p := &f.parts[i]; p.hasRecords() && !p.cursor.isPaused() {
+			parts = append(parts, p)
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(parts, func(a, b *fetchPart) int { return a.cursor.servedAt.Compare(b.cursor.servedAt) })
+	r := &fetchReader{fetching: f, buffer: fetchBuffer{call: f.call}}
+	f.whenWritten(r.buffer.free)
+	for len(parts) > 0 && r.misfits < misfitsMax && (r.buffer.sizeBytes == 0 || r.buffer.sizeBytes < f.bytesMax()) {
+		if err := r.readInTurn(parts[0]); err != nil {
+			return err
+		}
+		if r.neededBytes == 0 {
+			parts = parts[1:]
+			continue
+		}
+		// The reader holds nothing now, so it can wait for the memory and then try again.
+		if !r.buffer.await(r.neededBytes) {
+			return f.ctx.Err()
+		}
+		r.neededBytes = 0
+	}
+	return nil
+}
+
+func (r *fetchReader) readInTurn(p *fetchPart) error {
+	limits, cur := r.node.StreamLimits(), p.cursor
+	turn, err := limits.AwaitTurn(r.ctx)
+	if err != nil {
+		return err
+	}
+	r.wrapper = wrappers.Get().(*wrapper)
+	err = r.readPartition(p)
+	r.flush()
+	r.entry = kafkabatch.Entry{}
+	wrappers.Put(r.wrapper)
+	cur.release()
+	turn.End()
+
+	cur.resumeAt = limits.Charge(&cur.replay, cur.next)
+	switch records := cur.next - uint64(p.in.FetchOffset); {
+	case records > 0: // The next request reports an error that follows these records.
+		p.out.RecordBatches = r.attach(r.buffer.cut()...)
+		cur.servedAt = r.started
+		r.countReads(cur.serial, int(records))
+	case err != nil:
+		p.fail(r.readFailure(cur.serial, err))
+	default:
+		r.misfits++
+	}
+	return nil
+}
+
+// readPartition adds records until the partition ends or a limit is reached.
+func (r *fetchReader) readPartition(p *fetchPart) error {
+	cur := p.cursor
+	limit := min(r.buffer.sizeBytes+int(p.in.PartitionMaxBytes), r.bytesMax())
+	for cur.next < p.end {
+		record, ok, err := cur.read(r.call)
+		if err != nil {
+			return err
+		}
+		if !ok || record.Offset > cur.next {
+			if r.isOvertaken(p) {
+				cur.forget()
+				return nil
+			}
+			if !ok || record.Offset >= p.end {
+				cur.forget()
+				r.skipLost(p)
+				return nil
+			}
+		}
+		if !r.add(&record, limit) {
+			cur.reader.Unread()
+			return nil
+		}
+		cur.replay.Count(record.Offset, len(record.Properties)+len(record.Body))
+		cur.next = record.Next()
+	}
+	return nil
+}
+
+// isOvertaken reports whether the cursor's next record has been removed since the survey. A reader
+// skips such records, but the consumer must learn of them from its next request.
+func (r *fetchReader) isOvertaken(p *fetchPart) bool {
+	var view fsm.PartitionView
+	var code int16
+	r.view(func(s *fsm.State) { view, code = r.find(s, p) })
+	return code != 0 || view.Serial != p.cursor.serial || view.First() > p.cursor.next
+}
+
+// skipLost moves the consumer past lost records at the end of a partition. Elsewhere, the next
+// record does that.
+func (r *fetchReader) skipLost(p *fetchPart) {
+	r.flush()
+	if r.hasRoom(kafkabatch.HeaderBytes, math.MaxInt) {
+		offsets := min(p.end-p.cursor.next, math.MaxInt32)
+		r.buffer.write(kafkabatch.AppendGap(nil, int64(p.cursor.next), int32(offsets)))
+		p.cursor.next += offsets
+	}
+}
+
+// add adds a stored record if it fits.
+func (r *fetchReader) add(record *stream.Record, limit int) bool {
+	if record.IsBatch() {
+		r.flush()
+		if !r.hasRoom(len(record.Body), limit) {
+			return false
+		}
+		r.buffer.write(record.Body)
+		return true
+	}
+	r.entry.SetMessage(&record.Message, record.TimeMillis)
+	if !r.hasRoom(r.entry.BytesMax(), limit) {
+		return false
+	}
+	r.wrapped = r.builder.Add(r.wrapped, int64(record.Offset), &r.entry)
+	if len(r.wrapped) >= wrappedBytesMax {
+		r.flush()
+	}
+	return true
+}
+
+// hasRoom reserves memory for a record. As in Kafka, the first one of a response may exceed the
+// client's limits, so that the client always makes progress.
+func (r *fetchReader) hasRoom(sizeBytes, limit int) bool {
+	usedBytes := r.buffer.sizeBytes + len(r.wrapped)
+	if usedBytes > 0 && usedBytes+sizeBytes > limit {
+		return false
+	}
+	if r.buffer.reserve(usedBytes + sizeBytes) {
+		return true
+	}
+	if usedBytes == 0 {
+		r.neededBytes = sizeBytes
+	}
+	return false
+}
+
+// flush moves the batch of AMQP messages to the buffer.
+func (r *fetchReader) flush() {
+	r.builder.Finish(r.wrapped)
+	r.buffer.write(r.wrapped)
+	r.wrapped = r.wrapped[:0]
+	if cap(r.wrapped) > 4*wrappedBytesMax {
+		r.wrapped = nil
+	}
+}

@@ -121,3 +121,18 @@ func (o *operatorCalls) failAll() {
 		c <- operatorReply{err: ErrOutcomeUnknown}
 	}
 }
+
+// commandBatch encodes as several commands, of which only the last has a caller that waits for its
+// reply. They stay separate commands so that the work limit of an entry can end between any two.
+type commandBatch[C command.Command] struct {
+	command.Command
+	earlier []C
+}
+
+// Append implements command.Command.
+func (b commandBatch[C]) Append(dst []byte) []byte {
+	for _, c := range b.earlier {
+		dst = c.Append(dst)
+	}
+	return b.Command.Append(dst)
+}

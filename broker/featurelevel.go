@@ -32,18 +32,22 @@ type levelReply struct {
 func (n *Node) FeatureLevel() uint32 { return n.level.Load() }
 
 // updateFromState caches the state's feature level, wakes the long polls that have messages, and
-// wakes the leader's move loop if a long move has started. It is called with applyMu held.
+// wakes the leader's loops for long moves and feeds. It is called with applyMu held.
 func (n *Node) updateFromState() {
-	moves := 0
+	moves, hasFeeds := 0, false
 	n.replica.view(func(s *fsm.State) {
 		n.level.Store(s.FeatureLevel())
-		moves = s.MovesRunning()
+		moves, hasFeeds = s.MovesRunning(), s.HasFeeds()
 		n.receiver.polls.serveChanged(s)
 		if !n.publishRates.IsEmpty() {
 			n.publishRates.SetNodes(s.OpenOrigins())
 		}
 	})
-	if leader := n.leader.Load(); leader != nil && moves > n.runningMoves {
+	leader := n.leader.Load()
+	if leader != nil && hasFeeds {
+		notify.Signal(leader.feedsChanged)
+	}
+	if leader != nil && moves > n.runningMoves {
 		notify.Signal(leader.moveStarted)
 	}
 	n.runningMoves = moves

@@ -119,6 +119,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindPutParameter:       growsIf(growsParameter),
 	command.KindPutSchedule:        growsIf(growsSchedule),
 	command.KindChangeSchedule:     growsIf(changeGrowsSchedule),
+	command.KindPutFeed:            growsIf(addsFeed),
 
 	command.KindCreateAccessKey: alwaysGrows,
 
@@ -138,6 +139,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindStartHeaderMove: addsMessages,
 	command.KindRunSchedule:     addsMessages,
 	command.KindFireSchedule:    addsMessages,
+	command.KindStepFeed:        addsMessages,
 
 	command.KindOpenSession:       neededToRecover,
 	command.KindOpenSharedSession: neededToRecover,
@@ -180,6 +182,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindCommitOffset:          addsNothing,
 	command.KindPauseQueue:            addsNothing,
 	command.KindPauseSchedule:         addsNothing,
+	command.KindChangeFeed:            addsNothing,
 	command.KindPurgeQueue:            addsNothing,
 	command.KindPurge:                 addsNothing,
 	command.KindCancelMove:            addsNothing,

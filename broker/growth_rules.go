@@ -170,6 +170,11 @@ func growsSchedule(s *fsm.State, _ Requester, c *command.PutSchedule) bool {
 	return !exists || outgrows(before, after)
 }
 
+func addsFeed(s *fsm.State, _ Requester, c *command.PutFeed) bool {
+	_, exists := s.Feed(c.VHost, c.Name)
+	return !exists
+}
+
 func outgrows(beforeBytes, afterBytes int) bool {
 	return afterBytes > max(beforeBytes, smallRecordBytes)
 }

@@ -26,9 +26,9 @@ const (
 //
 // Its main goroutine steers the virtual clock that timestamps log entries, proposes Tick items to
 // run due timers, records the alarms in the log, ends the sessions of unresponsive nodes and
-// compares the nodes' state digests. That goroutine starts and joins four more, which check for
-// exited processes, raise the feature level, move messages for operators and run schedules. Seal
-// and Apply wake the main goroutine when there is new work.
+// compares the nodes' state digests. That goroutine starts and joins five more, which check for
+// exited processes, raise the feature level, move messages for operators, and run schedules and
+// feeds. Seal and Apply wake the main goroutine when there is new work.
 type leaderState struct {
 	node           *Node
 	term           uint64
@@ -38,6 +38,7 @@ type leaderState struct {
 	wake           chan struct{} // capacity 1
 	suspectedNodes chan string   // nodes to check for an exited process
 	moveStarted    chan struct{} // signals a new long move; capacity 1
+	feedsChanged   chan struct{} // signals an entry that may give a feed work; capacity 1
 	ctx            context.Context
 
 	// firstItems are prepended to the first entry of the term. After Lead has returned, only Seal
@@ -69,6 +70,7 @@ func (n *Node) Lead(leadership context.Context, term uint64) {
 		done:           make(chan struct{}),
 		wake:           make(chan struct{}, 1),
 		moveStarted:    make(chan struct{}, 1),
+		feedsChanged:   make(chan struct{}, 1),
 		suspectedNodes: make(chan string, suspectedNodesMax),
 	}
 	leader.clock = clock.NewVirtual(n.termStartMillis(ctx))
@@ -130,6 +132,7 @@ func (l *leaderState) run() {
 	wg.Go(l.levelLoop)
 	wg.Go(l.moveLoop)
 	wg.Go(l.scheduleLoop)
+	wg.Go(l.feedLoop)
 	l.failureDetector.since = time.Now()
 	l.resources = l.node.newResourceRecorder()
 	next := time.Now()

@@ -177,27 +177,12 @@ func (s *scheduler) fire(fires []*command.FireSchedule) error {
 	_, err := s.node.Operate(ctx, func(ref command.Ref) command.Command {
 		last := fires[len(fires)-1]
 		last.Ref = ref
-		return fireBatch{last, fires[:len(fires)-1]}
+		return commandBatch[*command.FireSchedule]{last, fires[:len(fires)-1]}
 	})
 	if refusal := (*Refusal)(nil); errors.As(err, &refusal) {
 		return nil // The schedule has changed in the meantime.
 	}
 	return err
-}
-
-// fireBatch encodes as several commands, of which only the last has a caller that waits for its
-// reply. They stay separate commands so that the work limit of an entry can end between any two.
-type fireBatch struct {
-	*command.FireSchedule
-	earlier []*command.FireSchedule
-}
-
-// Append implements command.Command.
-func (b fireBatch) Append(dst []byte) []byte {
-	for _, c := range b.earlier {
-		dst = c.Append(dst)
-	}
-	return b.FireSchedule.Append(dst)
 }
 
 // logLostRuns warns about the schedules whose run has just failed or was skipped, unless the run

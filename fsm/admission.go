@@ -20,6 +20,7 @@ import (
 //   - An edited copy is refused unless it fits the quota, the length limits and the disk.
 //   - A moved message stays where it is unless it fits the length limits and the disk. A quota
 //     bounds only the headers that it gains.
+//   - The job of a feed waits in its topic for every limit, quota and alarm (admission_feed.go).
 //   - A deleted message is always admitted, but checkUndoSpace can refuse the deletion as a whole.
 //   - A dead letter or a due message is postponed under the conditions in the type pressure. One
 //     that an operator releases early must also fit the length limits.
@@ -36,6 +37,7 @@ const (
 	causeTransaction                          // a transaction that is being validated publishes it
 	causeCommit                               // that transaction is being executed
 	causeTrace                                // it is the trace of a publish or a delivery
+	causeFeed                                 // a feed makes it of a record
 	causeEdit                                 // it is the edited copy of another message
 	causeMove                                 // a move, a replay, an undo or a redrive takes it there
 	causeDeletion                             // an operator deletes it, and may undo that later
@@ -77,6 +79,7 @@ type arrival struct {
 	// admit sets the following fields.
 	verdict         verdict
 	refusal         *refusal
+	hold            FeedHold // why the job of a feed has to wait
 	full            []*queue // queues that refuse a publish, which the others may still take
 	duplicateID     bool     // the exchange already has the deduplication ID
 	duplicateQueues int      // number of queues that already have it
@@ -115,6 +118,11 @@ func (s *State) admit(a *arrival) bool {
 		a.verdict = verdictAdmitted
 	case causeTrace:
 		a.verdict = s.admitTrace(a)
+	case causeFeed:
+		a.verdict, a.hold = verdictAdmitted, s.admitFeed(a)
+		if a.hold.Cause != FeedRunning {
+			a.verdict = verdictWait
+		}
 	case causeEdit:
 		a.decide(s.admitEdit(a))
 	case causeMove:

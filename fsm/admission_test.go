@@ -37,6 +37,10 @@ var admissionTable = map[string]admissionRow{
 	},
 	"SQS send":    {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
 	"Kafka batch": {queue: "RRRR RRR RRRRR", stream: "++++ QQQ +++++"},
+	"feed": { // Two copies for queues are larger than the whole of max-bytes.
+		queue: "+RRR QQQ RRRR+", stream: "++++ QQQ RRRRR", delayed: "++++ QQQ RRRR+",
+		twoQueues: "+RRR QRQ RRRR+", queueAndStream: "+RRR QRQ RRRRR", twoStreams: "++++ QQQ RRRRR",
+	},
 	"SNS publish": {
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++",
 		twoQueues: "+RRR QQQ +++++", queueAndStream: "+RRR QQQ +++++", twoStreams: "++++ QQQ ++++R",

@@ -39,6 +39,17 @@ var admissionWays = []admissionWay{
 			&command.PutSchedule{VHost: "/", Name: "s", Actor: "ann", Owner: "ann", ScheduleDefinition: definition},
 			&command.RunSchedule{VHost: "/", Name: "s", Actor: "ann"})
 	}},
+	{
+		name: "feed", functions: []string{"enqueueJob"}, causes: []arrivalCause{causeFeed},
+		prepare: func(c *admissionCell) {
+			c.declare("t", streamTable())
+			c.publishMany("t", 1)
+		},
+		send: func(c *admissionCell) {
+			c.apply(annsFeed(feedToExchange))
+			c.apply(c.feedStep(c.message("", "").Properties))
+		},
+	},
 	{name: "SQS send", functions: []string{"sendEntry"}, causes: []arrivalCause{causeSend}, send: func(c *admissionCell) {
 		c.apply(&command.Send{Ref: driverSession, Name: "d0", Entries: c.sendEntries()})
 	}},
@@ -271,12 +282,13 @@ func (c *admissionCell) run() byte {
 	return outcomeDropped
 }
 
-// errorCode returns the error that the last entry has reported to a client or in a schedule.
+// errorCode returns the error that the last entry has reported to a client, or in a schedule or a
+// feed.
 func (c *admissionCell) errorCode() Code {
 	switch sc, _ := c.state.Schedule("/", "s"); {
-	case sc.Last.Outcome == RunQuotaExceeded:
+	case sc.Last.Outcome == RunQuotaExceeded || c.feed().Hold.Cause == FeedQuota:
 		return QuotaExceeded
-	case sc.Last.Outcome.Failed():
+	case sc.Last.Outcome.Failed() || c.feed().Hold.Cause != FeedRunning:
 		return ResourceError
 	}
 	if i := slices.IndexFunc(c.effects, func(e Effect) bool { return e.Code != OK }); i >= 0 {

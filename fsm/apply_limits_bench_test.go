@@ -690,6 +690,9 @@ var longestEntries = []struct {
 		l.apply(runs...)
 		l.requireReady("q0")
 	}},
+	{command.KindPutFeed, "a full entry for a fan-out of 2000 queues", (*entryTimer).putFeeds},
+	{command.KindChangeFeed, "a full entry", (*entryTimer).pauseFeeds},
+	{command.KindStepFeed, "the largest step to a fan-out of 2000 queues", (*entryTimer).stepFeedToManyQueues},
 	{command.KindRenew, "a full entry for a consumer with 100,000 unacked messages", func(l *entryTimer) {
 		l.queues(1, table(argConsumerTimeout, int32(60_000)))
 		l.consumers(1)

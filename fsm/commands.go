@@ -109,6 +109,10 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindPutParameter:          adminHandler((*State).putParameter),
 	command.KindDeleteParameter:       adminHandler((*State).deleteParameter),
 
+	command.KindPutFeed:    adminHandler((*State).putFeed),
+	command.KindChangeFeed: adminHandler((*State).changeFeed),
+	command.KindStepFeed:   adminHandler((*State).stepFeed),
+
 	command.KindPutSchedule:    adminHandler((*State).putSchedule),
 	command.KindDeleteSchedule: adminHandler((*State).deleteSchedule),
 	command.KindPauseSchedule:  adminHandler((*State).pauseSchedule),

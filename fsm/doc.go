@@ -36,6 +36,7 @@
 //	attributes* the attributes and tags that SQS and SNS give to queues and exchanges
 //	queue_key*, queue_schedul*
 //	            keys, fair shares, order per key, and limits on concurrency and rate
+//	feed*       feeds, which turn the records of a topic into jobs
 //	schedule*   cron schedules: the object, who may use it, and its runs
 //	publish*    routing, confirms, producer sequences, deduplication, the Send request
 //	delivery_*  dispatch, acks, consumer timeouts and their renewal, poison messages

@@ -449,6 +449,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if g.state.level >= feature.Level4 && g.chance("schedule command", 5) {
 		return g.scheduleCommand()
 	}
+	if g.state.level >= feature.Level5 && g.chance("feed command", 8) {
+		return g.feedCommand(ref)
+	}
 	if g.chance("policy command", 5) {
 		return g.policyCommand()
 	}

@@ -100,6 +100,7 @@ func (k *checker) checkObjects() {
 	objects := k.checkUsers() + len(k.all.sessions) + len(k.all.exchanges) + len(k.all.queues) + len(k.all.bindings) + len(k.all.channels) +
 		len(k.all.consumers) + len(s.vhosts) + len(s.origins) + len(s.sortedPolicies()) + len(s.parameters) + s.producers.count + len(k.all.idWindows()) + len(s.moves()) + len(s.audit.entries) + len(s.signOuts) + k.checkAccessKeys() + len(s.sortedDefaults()) + k.checkSchedules() + len(s.next.objects())
 	objects += len(s.unlistedStreams()) + len(s.allReports()) + len(s.allBatchProducers())
+	objects += k.checkFeeds()
 	if objects != s.digest.objects {
 		k.failf("the digest covers %d objects of %d", s.digest.objects, objects)
 	}
@@ -645,6 +646,7 @@ func (k *checker) checkDigest() {
 	addAll(add, k.s.signOuts)
 	addAll(add, bySerial(k.s.accessKeys))
 	addAll(add, k.s.sortedDefaults())
+	addAll(add, k.s.feeds)
 	for _, sc := range k.s.schedules.sorted {
 		add(sc)
 		add(&sc.progress)

@@ -214,7 +214,7 @@ var localFields = map[string]localField{
 // transientFields are empty between entries, once the invariants have been checked.
 var transientFields = []string{
 	"fsm.State.checkpointPending", "fsm.State.dispatchList", "fsm.State.current", "fsm.State.indexedChannels", "fsm.State.effect", "fsm.State.denyAll",
-	"fsm.traversal.properties", "fsm.traversal.previewed",
+	"fsm.traversal.properties", "fsm.traversal.previewed", "fsm.traversal.keepsDelayed",
 	"fsm.digest.dirty", "fsm.digestState.dirty", "fsm.digestState.removed",
 	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.streamState.changed",
 	"fsm.channel.ended", "fsm.channel.unackedIndex",

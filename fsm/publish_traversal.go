@@ -18,6 +18,8 @@ type traversal struct {
 	// preview must not write to the state and uses previewed, which is nil in Apply.
 	number    uint64
 	previewed map[target]uint64
+	// keepsDelayed makes a preview stop at delayed exchanges, as Apply does.
+	keepsDelayed bool
 
 	queues    []*queue
 	exchanges []*exchange
@@ -60,7 +62,7 @@ func (t *traversal) traverse(
 	for i := 0; i < len(t.exchanges); i++ {
 		x := t.exchanges[i]
 		byKeyAlone = byKeyAlone && x.kind != route.Headers && !x.hashed.readsProperties()
-		if x.delayed != nil && !t.isPreview() {
+		if x.delayed != nil && (!t.isPreview() || t.keepsDelayed) {
 			byKeyAlone = false
 			w.millis, w.invalid = delayOf(t.headers(), s.level)
 			if w.millis > 0 {

@@ -149,15 +149,11 @@ func (s *State) validatePutSchedule(c *command.PutSchedule, scopes string) *refu
 		return noVHost(c.VHost)
 	case c.Name == "":
 		return refuse(PreconditionFailed, "the schedule name must not be empty")
-	case by.hasScopes() && !s.isAdministrator(by):
-		return refuse(AccessRefused, "a schedule outlives a token, so it must belong to a stored user; "+
-			"only an administrator can save a schedule for another user")
-	case by.hasScopes() && c.Owner == c.Actor && by.account == nil:
-		return refuse(PreconditionFailed, "a schedule outlives a token, so it must belong to a stored user; "+
-			"name one as the schedule's user")
-	case (c.Owner != c.Actor || c.Imported) && !s.isAdministrator(by):
-		return refuse(AccessRefused, "only an administrator can save a schedule for another user")
-	case old != nil && !s.mayChangeSchedule(old, by):
+	}
+	if r := s.checkMayAssign("schedule", by, c.Owner, c.Imported); r != nil {
+		return r
+	}
+	if old != nil && !s.mayChangeSchedule(old, by) {
 		return old.changeRefused()
 	}
 	if r := checkScheduleDefinition(&c.ScheduleDefinition); r != nil {

@@ -18,13 +18,30 @@ func (s *State) hasTag(p *principal, tag string) bool { return !s.usersInitializ
 
 func (s *State) isAdministrator(p *principal) bool { return s.hasTag(p, "administrator") }
 
-// ownsSchedule reports whether a principal is the owner of a schedule. A later user of the same
-// name is not.
-func (s *State) ownsSchedule(sc *schedule, p *principal) bool {
-	if p.hasScopes() || p.User != sc.owner.name {
+// isOwner reports whether a principal is the owner of a schedule or a feed. A later user of the
+// same name is not.
+func (s *State) isOwner(owner actor, p *principal) bool {
+	if p.hasScopes() || p.User != owner.name {
 		return false
 	}
-	return !s.usersInitialized || p.account != nil && p.actor() == sc.owner
+	return !s.usersInitialized || p.account != nil && p.actor() == owner
+}
+
+func (s *State) ownsSchedule(sc *schedule, p *principal) bool { return s.isOwner(sc.owner, p) }
+
+// checkMayAssign checks that a principal may save a schedule or a feed with the given owner.
+func (s *State) checkMayAssign(kind string, by *principal, owner string, imported bool) *refusal {
+	switch {
+	case by.hasScopes() && !s.isAdministrator(by):
+		return refuse(AccessRefused, "a %s outlives a token, so it must belong to a stored user; "+
+			"only an administrator can save a %[1]s for another user", kind)
+	case by.hasScopes() && owner == by.User && by.account == nil:
+		return refuse(PreconditionFailed, "a %s outlives a token, so it must belong to a stored user; "+
+			"name one as the %[1]s's user", kind)
+	case (owner != by.User || imported) && !s.isAdministrator(by):
+		return refuse(AccessRefused, "only an administrator can save a %s for another user", kind)
+	}
+	return nil
 }
 
 func (s *State) mayChangeSchedule(sc *schedule, p *principal) bool {

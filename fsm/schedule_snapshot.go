@@ -3,14 +3,16 @@ package fsm
 import (
 	"math"
 	"slices"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
-// encodeDefaultsAndSchedules encodes the defaults of the virtual hosts and then the schedules, each
-// with its progress. They share one list, so that schedules add nothing to a snapshot that has
-// none.
+// encodeDefaultsAndSchedules encodes the defaults of the virtual hosts, the schedules, each with
+// its progress, and the feeds. They share one list, so that schedules and feeds add nothing to a
+// snapshot that has none.
 func (s *State) encodeDefaultsAndSchedules(dst []byte, version recordVersion) []byte {
 	defaults := s.sortedDefaults()
-	dst = putUint(dst, uint64(len(defaults)+len(s.schedules.sorted)))
+	dst = putUint(dst, uint64(len(defaults)+len(s.schedules.sorted)+len(s.feeds)))
 	for _, d := range defaults {
 		dst = version.endRecord(d.encode(dst))
 	}
@@ -20,13 +22,19 @@ func (s *State) encodeDefaultsAndSchedules(dst []byte, version recordVersion) []
 		dst = version.endRecord(sc.encode(dst))
 		dst = version.endRecord(sc.progress.encode(dst))
 	}
+	for _, f := range s.feeds {
+		dst = version.endRecord(f.encode(dst))
+	}
 	return dst
 }
 
 func (r *restorer) defaultsOrSchedule() {
-	if len(r.b) > 0 && r.b[0] == objectSchedule {
+	switch {
+	case len(r.b) > 0 && r.b[0] == objectSchedule:
 		r.schedule()
-	} else {
+	case len(r.b) > 0 && r.b[0] == objectFeed && r.s.level >= feature.Level5:
+		r.feed()
+	default:
 		r.vhostDefaults()
 	}
 }

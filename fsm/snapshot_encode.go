@@ -42,6 +42,7 @@ const (
 	objectAccessKey
 	objectReport
 	objectBatchProducer
+	objectFeed
 )
 
 // These constants identify the kind of an encoded continuation, which is bulk work that is left for

@@ -70,6 +70,7 @@ type State struct {
 	timeIndex     timeIndex
 	audit         auditLog
 	schedules     scheduleList
+	feeds         feedList
 	streams       streamSet
 	signOuts      []*signOut      // sorted by serial
 	continuations []*continuation // bulk work left for later entries, oldest first

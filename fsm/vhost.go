@@ -135,6 +135,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 	s.setDefaults(v, nil)
 	s.dropParameters(v)
 	s.dropSchedules(s.schedules.span(v.name))
+	s.dropFeeds(s.feeds.span(v.name))
 	for len(v.moves) > 0 {
 		s.dropMove(v.moves[0])
 	}

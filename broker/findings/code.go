@@ -50,6 +50,14 @@ const (
 	ScheduleCorrected    Code = "schedule_corrected"
 )
 
+// These are the codes of findings about feeds.
+const (
+	FeedFailing Code = "feed_failing"
+	FeedBlocked Code = "feed_blocked"
+	FeedBehind  Code = "feed_behind"
+	FeedMissed  Code = "feed_missed"
+)
+
 // These are the codes of findings about virtual hosts and nodes.
 const (
 	QuotaFilling        Code = "quota_filling"
@@ -91,7 +99,7 @@ func Codes() []Code {
 		ScheduleAmbiguous, ScheduleCorrected, QuotaFilling, QuotaWarning, QuotaReached, QuotasExceedNode,
 		JobEventsSkipped, JobRecordsShortened, DiskFilling, Certificate, Versions, ZoneDataDiffers, ZoneDataOld,
 		ZoneDataUnknown, ZoneDataUnusable, BackupFailed, BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer,
-		IssuerUnreachable, IssuersDiffer,
+		IssuerUnreachable, IssuersDiffer, FeedFailing, FeedBlocked, FeedBehind, FeedMissed,
 	}
 	for _, warning := range []broker.WarningCode{
 		broker.WarnDiverged, broker.WarnClaimed, broker.WarnStarting, broker.WarnNoQuorum, broker.WarnNoLeader,

@@ -31,6 +31,7 @@ const (
 	KindStream   Kind = "stream"
 	KindExchange Kind = "exchange"
 	KindSchedule Kind = "schedule"
+	KindFeed     Kind = "feed"
 )
 
 // Object names what a finding is about. VHost is empty for a node and the cluster, and Name is

@@ -455,6 +455,7 @@ var otherIncidents = []incident{
 func TestIncidents(t *testing.T) {
 	for name, incidents := range map[string][]incident{
 		"queues": append(healthyQueues, queueIncidents...), "streams and schedules": otherIncidents,
+		"feeds":       feedIncidents,
 		"job records": append(jobRecordIncidents, incident{name: fsm.JobStream, set: func(*scene, string) {}}),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,6 +25,7 @@ type workExaminer struct {
 	streams   memories[uint64, streamMemory]
 	filters   memories[uint64, filterMemory]
 	schedules memories[Object, scheduleMemory]
+	feeds     memories[Object, feedMemory]
 	quotas    memories[quotaID, trend]
 }
 
@@ -52,6 +53,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 		u := &summary.usage[i]
 		e.examineQuotas(r, u)
 		examineJobRecords(r, u)
+		summary.objects += e.examineFeeds(r, node, u.VHost, nodes.hasAlarm)
 		rooms[u.VHost] = nodes.diskRoom
 		if u.Bytes.Limit >= 0 {
 			rooms[u.VHost] = min(nodes.diskRoom, u.Bytes.Limit-u.Bytes.Used)
@@ -85,6 +87,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	e.streams.endRound()
 	e.filters.endRound()
 	e.schedules.endRound()
+	e.feeds.endRound()
 	e.quotas.endRound()
 	return summary
 }

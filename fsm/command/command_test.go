@@ -136,7 +136,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		for i := range n {
 			drawField(t, kind, name, v.Index(i))
 		}
-	case []SendEntry, []SendCopy, []TopicBatch, []RecordsBefore:
+	case []SendEntry, []SendCopy, []TopicBatch, []RecordsBefore, []FeedJob:
 		n := rapid.IntRange(0, 2).Draw(t, name)
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 		for i := range n {
@@ -145,7 +145,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
 	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
-		TopicBatch, RecordsBefore:
+		TopicBatch, RecordsBefore, FeedDefinition, FeedJob:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -288,6 +288,10 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf(exampleCommand(KindOpenSession)).Elem())
 		case PutSchedule:
 			f.Set(reflect.ValueOf(exampleCommand(KindPutSchedule)).Elem())
+		case FeedDefinition:
+			f.Set(reflect.ValueOf(FeedDefinition{"topic", "exchange", "key", true, true, 1}))
+		case []FeedJob:
+			f.Set(reflect.ValueOf([]FeedJob{{1, []byte("key"), []byte{0, 0}, []byte("body")}}))
 		case Reported:
 			f.Set(reflect.ValueOf(Reported{Text: "text", Failed: true, JobID: "job", Queue: "queue", Type: "type"}))
 		case JobKeeping:

@@ -113,6 +113,10 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindAppendBatches:  {"topic.append", feature.Level5, newCommand[AppendBatches]},
 	KindInitProducer:   {"topic.init-producer", feature.Level5, newCommand[InitProducer]},
 
+	KindPutFeed:    {"feed.put", feature.Level5, newCommand[PutFeed]},
+	KindChangeFeed: {"feed.change", feature.Level5, newCommand[ChangeFeed]},
+	KindStepFeed:   {"feed.step", feature.Level5, newCommand[StepFeed]},
+
 	math.MaxUint8: kindOfNextLevel,
 }
 

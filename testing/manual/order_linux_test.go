@@ -18,6 +18,7 @@ var guides = []string{
 	"docs/jobs.md",
 	"docs/scheduling.md",
 	"docs/schedules.md",
+	"docs/feeds.md",
 	"docs/streams.md",
 	"docs/http-worker.md",
 	"docs/client.md",

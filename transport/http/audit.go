@@ -125,6 +125,9 @@ func (r *request) auditPath() string {
 // unknown parameters, which may be misplaced passwords. If that is too long, it has only the
 // route's own parameters, each shortened, so that padding cannot push one out of the entry.
 func (r *request) auditQuery() string {
+	if query := r.feedSkipQuery(); query != "" {
+		return query
+	}
 	if action, _ := r.fields["action"].(string); slices.Contains(slices.Concat(queueActions, scheduleActions), action) && strings.Contains(r.route.action, "{action}") {
 		return "action=" + action
 	}

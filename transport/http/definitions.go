@@ -61,6 +61,7 @@ func (h *definitionHandlers) exportDefinitions(r *request) (response, error) {
 	o = append(o, r.exportQuotas("")...)
 	o = append(o, r.exportJobKeeping("")...)
 	o = append(o, h.exportTopology("")...)
+	o = append(o, r.exportFeeds("")...)
 	return ok(append(o, r.exportSchedules("")...))
 }
 
@@ -73,6 +74,7 @@ func (h *definitionHandlers) exportVHostDefinitions(r *request) (response, error
 	o = append(o, r.exportQuotas(r.vhost())...)
 	o = append(o, r.exportJobKeeping(r.vhost())...)
 	o = append(o, h.exportTopology(r.vhost())...)
+	o = append(o, r.exportFeeds(r.vhost())...)
 	o = append(o, r.exportSchedules(r.vhost())...)
 	for _, f := range o {
 		if items, isList := f.value.([]object); isList {

@@ -16,7 +16,7 @@ import (
 
 var (
 	severityParam = enumParam("severity", "info", "warning", "critical")
-	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule")
+	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule", "feed")
 	codeParam     = enumParam("code", findingCodes()...)
 	objectParam   = textParam("name", command.ShortStringBytesMax)
 	findingParams = []parameter{

@@ -154,6 +154,9 @@ func (in *importer) importAll() error {
 	if err := in.importTopology(); err != nil {
 		return err
 	}
+	if err := in.importSettings(feedsSection, in.scopedNamer("feed", "name"), in.importFeed); err != nil {
+		return err
+	}
 	// Schedules come last, so that their first runs find their queues.
 	return in.importSettings(schedulesSection, in.scopedNamer("schedule", "name"), in.importSchedule)
 }

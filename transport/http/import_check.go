@@ -102,6 +102,9 @@ func (r *request) checkScope() (scope fsm.OutlineScope, added fsm.Counts) {
 			scope.AddVHost(vhostOf(item)) // Its runs may be routed to any queue.
 		}
 	}
+	for item := range r.definitions.entries(feedsSection) {
+		scope.AddVHost(vhostOf(item)) // A loop may pass through any stream.
+	}
 	for range r.definitions.entries("exchanges") {
 		added.Exchanges++
 	}

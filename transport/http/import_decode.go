@@ -31,6 +31,7 @@ type definitionsDoc struct {
 	Exchanges        json.RawMessage `json:"exchanges"`
 	Bindings         json.RawMessage `json:"bindings"`
 	Schedules        json.RawMessage `json:"schedules"`
+	Feeds            json.RawMessage `json:"feeds"`
 
 	DryRun json.RawMessage `json:"dry_run"` // decoded only to reject it
 
@@ -95,7 +96,7 @@ func (d *definitionsDoc) sections() (present []namedSection) {
 		{"parameters", d.Parameters}, {"global_parameters", d.GlobalParameters}, {"policies", d.Policies},
 		{defaultsSection, d.VHostDefaults}, {"queues", d.Queues}, {"exchanges", d.Exchanges}, {"bindings", d.Bindings},
 		{schedulesSection, d.Schedules}, {quotasSection, d.VHostQuotas}, {defaultQuotasSection, d.DefaultQuotas},
-		{jobRecordsSection, d.JobRecords},
+		{jobRecordsSection, d.JobRecords}, {feedsSection, d.Feeds},
 	} {
 		if len(s.text) > 0 && string(s.text) != "null" {
 			present = append(present, s)

@@ -19,7 +19,7 @@ const warningsMax = 100
 var sectionKeys = []string{
 	"users", "vhosts", "permissions", "topic_permissions", defaultsSection, quotasSection, defaultQuotasSection,
 	jobRecordsSection, schedulesSection, "parameters", "global_parameters", "policies", "queues", "exchanges",
-	"bindings",
+	"bindings", feedsSection,
 }
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.
@@ -91,8 +91,8 @@ func (r *importReport) checkTopLevelKeys(doc *definitionsDoc) {
 
 // checkEntryKeys warns about the unknown keys of an entry, once for each section and key.
 func (r *importReport) checkEntryKeys(section, name string, item fields) {
-	if section == schedulesSection {
-		return // importSchedule refuses an entry that has an unknown key.
+	if section == schedulesSection || section == feedsSection {
+		return // Their importers refuse an entry that has an unknown key.
 	}
 	for _, key := range slices.Sorted(maps.Keys(item)) {
 		if r.truncated || slices.Contains(entryKeys[section], key) {

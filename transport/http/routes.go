@@ -262,6 +262,16 @@ func (h *handlers) routes() []route {
 		change("DELETE", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.deleteDefaults,
 			"clear the retry defaults of virtual host {vhost}").withOnlyParams(),
 
+		list("feeds", requireManagement, listFeeds).inPool(searchPool),
+		list("feeds/{vhost}", requireVHostVisible, listFeeds).inPool(searchPool),
+		get("feeds/{vhost}/{feed}", requireVHostVisible, getFeed),
+		change("PUT", "feeds/{vhost}/{feed}", requireVHostAccess, putFeed,
+			"save feed {feed}").withOnlyParams().withBody(objectBody),
+		change("DELETE", "feeds/{vhost}/{feed}", requireVHostAccess, deleteFeed,
+			"delete feed {feed}").withOnlyParams(),
+		change("POST", "feeds/{vhost}/{feed}/actions", requireVHostAccess, postFeedAction,
+			"{action} feed {feed}").withOnlyParams().withBody(objectBody),
+
 		list("schedules", requireManagement, listSchedules).inPool(searchPool),
 		list("schedules/{vhost}", requireVHostVisible, listSchedules).inPool(searchPool),
 		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule),

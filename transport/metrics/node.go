@@ -41,6 +41,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 		float64(e.node.JobFinder().IndexBytes()))
 	if own.Leader {
 		e.collectSchedules(s)
+		e.collectFeeds(s)
 		e.collectJobs(s)
 	}
 }

@@ -147,6 +147,7 @@ type problemJSON struct {
 	VHost    string    `json:"vhost,omitempty"`
 	Queue    string    `json:"queue,omitempty"`
 	Schedule string    `json:"schedule,omitempty"`
+	Feed     string    `json:"feed,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
 	What     string    `json:"what"`
 	Means    string    `json:"means"` // the impact on messages
@@ -188,6 +189,8 @@ func (f *finding) asJSON(connection string) problemJSON {
 		p.Queue = evidence.StoredIn
 	case findings.KindSchedule:
 		p.Schedule = f.Name
+	case findings.KindFeed:
+		p.Feed = f.Name
 	}
 	var steps []string
 	for _, a := range f.Actions {

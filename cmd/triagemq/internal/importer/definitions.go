@@ -35,6 +35,9 @@ func (imp *importer) importDefinitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if n := d.Count("feeds"); n > 0 {
+		imp.warn("The source has %s, which are copied without their offsets.", output.Count(n, "feed"))
+	}
 	if n := d.Count("schedules"); n > 0 {
 		imp.warn("The source has %s, which will run on both clusters until you shut the source down or pause them there.", output.Count(n, "schedule"))
 	}

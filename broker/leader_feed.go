@@ -1,0 +1,47 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/feed"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// feedLoop turns the records of topics into jobs until the term ends.
+func (l *leaderState) feedLoop() {
+	feed.NewRunner(feedNode{l.node}, l.node.logger).Run(l.ctx, l.feedsChanged)
+}
+
+// feedNode is the Node in its role as a feed.Node.
+type feedNode struct{ *Node }
+
+// TakeTokens implements feed.Node.
+func (n feedNode) TakeTokens(vhost string, wanted int) (taken int, retryAfter time.Duration) {
+	taken, err := n.AdmitPublishes(vhost, wanted)
+	var throttled *ThrottledError
+	if errors.As(err, &throttled) {
+		return 0, throttled.RetryAfter
+	}
+	return taken, 0
+}
+
+// MemoryLow implements feed.Node. A topic can hold more records than fit into memory as jobs, and
+// the memory alarm would block every publisher. Feeds therefore leave half of the watermark.
+func (n feedNode) MemoryLow() bool {
+	watermarkBytes := n.monitor.Last().WatermarkBytes
+	return watermarkBytes > 0 && n.replica.memoryBytes() > watermarkBytes/2
+}
+
+// Propose implements feed.Node.
+func (n feedNode) Propose(ctx context.Context, steps []*command.StepFeed) error {
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	_, err := n.Operate(ctx, func(ref command.Ref) command.Command {
+		last := steps[len(steps)-1]
+		last.Ref = ref
+		return commandBatch[*command.StepFeed]{last, steps[:len(steps)-1]}
+	})
+	return err
+}

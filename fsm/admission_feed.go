@@ -1,0 +1,99 @@
+package fsm
+
+import "github.com/triagemq/triagemq/fsm/command"
+
+// The record of a feed is safe in its topic, so its job waits for every limit and never displaces
+// another message. Except for admitFeed, the functions in this file do not change the state. The
+// leader calls them through a view, to learn without a log entry when a feed can continue.
+
+// admitFeed checks the job of a feed. It enters all of its destinations or none.
+func (s *State) admitFeed(a *arrival) FeedHold {
+	// Duplicates come first, because they need no room.
+	cacheFull, r := s.checkDuplicates(a)
+	switch {
+	case r != nil:
+		return FeedHold{FeedQueueFull, r.text}
+	case len(cacheFull) > 0:
+		q := cacheFull[0]
+		return FeedHold{FeedQueueFull, tooManyIDs(queueLabel(q.name, q.vhost), &q.args.Deduplication)}
+	case a.duplicateID:
+		return FeedHold{}
+	}
+	return s.checkFeedRoom(a, len(a.content.Body))
+}
+
+// checkFeedsMayPublish returns what holds all feeds of a virtual host.
+func (s *State) checkFeedsMayPublish(v *vhost) FeedHold {
+	switch {
+	case s.resources.MemoryAlarm:
+		return FeedHold{FeedAlarm, "a memory alarm blocks publishers"}
+	case s.resources.DiskAlarm:
+		return FeedHold{FeedAlarm, "a disk alarm blocks publishers"}
+	case v.quotas.PublishRate == 0:
+		return holdFeed(FeedQuota, "vhost '%s' may not publish; %s is 0", v.name, command.QuotaPublishRate)
+	}
+	return FeedHold{}
+}
+
+// checkFeedRoom checks a job against all limits. It does not read the body of the arrival.
+func (s *State) checkFeedRoom(a *arrival, bodyBytes int) FeedHold {
+	hold := s.checkFeedsMayPublish(a.vhost)
+	for i := 0; i < len(a.queues) && hold.Cause == FeedRunning; i++ {
+		hold = a.queues[i].checkRoomForJob(a, bodyBytes)
+	}
+	if hold.Cause != FeedRunning {
+		return hold
+	}
+	sizeBytes := a.content.Usage().Bytes + int64(bodyBytes-len(a.content.Body))
+	streams, copies := int64(s.countStreams(a.queues)), int64(a.copies())
+	switch {
+	case (streams-1)*sizeBytes > StreamCopyBytesMax:
+		return FeedHold{FeedTooLarge, tooManyStreamCopies}
+	case s.streamsLackDisk(streams * sizeBytes):
+		return FeedHold{FeedAlarm, noDiskForStreamCopies}
+	}
+	return a.vhost.checkQuotaForJob(Usage{Messages: copies, Bytes: copies * sizeBytes})
+}
+
+func (q *queue) checkRoomForJob(a *arrival, bodyBytes int) FeedHold {
+	switch {
+	case q.stream != nil:
+		return FeedHold{}
+	case q.args.Limited() && q.args.Exceeds(1, int64(bodyBytes)):
+		return holdFeed(FeedTooLarge, "the record does not fit even if the queue is empty: %s", lengthLimitReason(q))
+	case !q.hasRoom(bodyBytes) || q.couldDropHead(bodyBytes):
+		return FeedHold{FeedQueueFull, lengthLimitReason(q)}
+	case !q.keyHasRoom(&a.content):
+		return FeedHold{FeedQueueFull, keyLengthReason(q)}
+	}
+	return FeedHold{}
+}
+
+// couldDropHead reports whether one more message would exceed a length limit with drop-head once
+// the unacked and delayed messages are ready. A feed keeps its queue full, so every retry would
+// otherwise drop a job.
+func (q *queue) couldDropHead(bodyBytes int) bool {
+	if !q.dropsHead() {
+		return false
+	}
+	stored := (*queueDestination)(q).usage()
+	sizeBytes := q.bytes()
+	if stored.Messages > int64(q.ready()) {
+		sizeBytes = stored.Bytes // an upper bound, since it includes the properties
+	}
+	return q.args.Exceeds(stored.Messages+1, sizeBytes+int64(bodyBytes))
+}
+
+func (v *vhost) checkQuotaForJob(change Usage) FeedHold {
+	const reason = "vhost '%s' is at its quota; %s is %d"
+	switch {
+	case exceedsQuota(v.quotas.Bytes, 0, change.Bytes):
+		return holdFeed(FeedTooLarge, "the record is larger than the quota of vhost '%s'; %s is %d",
+			v.name, command.QuotaBytes, v.quotas.Bytes)
+	case exceedsQuota(v.quotas.Bytes, v.usage.Bytes, change.Bytes):
+		return holdFeed(FeedQuota, reason, v.name, command.QuotaBytes, v.quotas.Bytes)
+	case exceedsQuota(v.quotas.Messages, v.usage.Messages, change.Messages):
+		return holdFeed(FeedQuota, reason, v.name, command.QuotaMessages, v.quotas.Messages)
+	}
+	return FeedHold{}
+}

@@ -69,6 +69,7 @@ func TestListeners(t *testing.T) {
 	for _, test := range []struct{ listeners, clients, management string }{
 		{"{amqps: true, https: true, sqs: true, sqsTLS: true}", "5672 5671 9324 9325", "15672 15671"},
 		{"{amqps: true, https: true, amqp: false, http: false}", "5671", "15671"},
+		{"{amqp: false, kafka: true, kafkaTLS: true}", "9092 9093", "15672"},
 	} {
 		all := render(t, image, "--set=tls.secretName=certificate", values(t, "listeners: "+test.listeners))
 		pod := newKubelet(t, all).prepare("StatefulSet/triagemq", "triagemq-0")
@@ -86,7 +87,8 @@ func TestListeners(t *testing.T) {
 
 func exposedPorts(c node.Config) string {
 	var found []string
-	for _, addr := range []string{c.AMQPAddr, c.AMQPSAddr, c.SQSAddr, c.SQSTLSAddr, c.HTTPAddr, c.HTTPSAddr} {
+	clients := []string{c.AMQPAddr, c.AMQPSAddr, c.SQSAddr, c.SQSTLSAddr, c.Kafka.Addr, c.Kafka.TLSAddr}
+	for _, addr := range append(clients, c.HTTPAddr, c.HTTPSAddr) {
 		if port, ok := strings.CutPrefix(addr, "0.0.0.0:"); ok {
 			found = append(found, port)
 		}

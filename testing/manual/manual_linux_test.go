@@ -46,7 +46,7 @@ func startNodeIfNeeded(t, owner *testing.T, env []string) (started bool) {
 	}
 	s := &session{t: t, owner: owner, dir: owner.TempDir(), env: env}
 	ready := "Connect any AMQP 0-9-1 client to any node. Ctrl-C stops the cluster."
-	s.command("triagemq dev --nodes 1 --sqs-port 9324", []string{ready})
+	s.command("triagemq dev --nodes 1 --sqs-port 9324 --kafka-port 9092", []string{ready})
 	return true
 }
 

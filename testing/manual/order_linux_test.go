@@ -23,6 +23,7 @@ var guides = []string{
 	"docs/http-worker.md",
 	"docs/client.md",
 	"docs/sqs.md",
+	"docs/kafka.md",
 	"docs/quotas.md",
 }
 

@@ -226,7 +226,7 @@ func (x *terminal) run(text string, shown shownOutput) result {
 // alwaysExits matches the commands that are known to exit. On a busy machine they can need more
 // than a second for that. The next command must not overtake them, and a new terminal would lack
 // the variables and functions of this one.
-var alwaysExits = regexp.MustCompile(`(^|\$\(|do )(aws|cat|sqs|sns) |--count |` +
+var alwaysExits = regexp.MustCompile(`(^|\$\(|do )(aws|cat|sqs|sns) |--count |kcat |` +
 	`triagemq (dead|job|message|policy|publish|queue|retries|schedule|stream|vhost) `)
 
 // bell is the separator that follows a command's output, its exit code and the working directory.

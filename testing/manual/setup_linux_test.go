@@ -37,6 +37,7 @@ var pageSetups = map[string]func(y *session){
 	"docs/tutorial.md":   func(y *session) { servers.Need(y.t, pika) },
 	"docs/retries.md":    func(y *session) { servers.Need(y.t, pika, "/usr/lib/python3/dist-packages/celery") },
 	"docs/scheduling.md": func(y *session) { servers.Need(y.t, pika) },
+	"docs/kafka.md":      func(y *session) { servers.Need(y.t, "kcat") },
 	"docs/sqs.md":        func(y *session) { servers.Need(y.t, "aws") },
 	"docs/management-api.md": func(y *session) {
 		createFailedJobs(y)

@@ -59,6 +59,9 @@ type Config struct {
 	// ConnectionsMax limits the number of connections. Further sockets are closed immediately. The
 	// default is 80% of the file descriptor limit.
 	ConnectionsMax int
+	// OtherConnections, if not nil, returns the number of connections on other ports that count
+	// against ConnectionsMax.
+	OtherConnections func() int
 
 	// OutputBytesMax is the amount of unsent output above which the server stops reading from a
 	// connection. The default is 1 MiB.

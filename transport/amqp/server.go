@@ -129,6 +129,14 @@ func (s *Server) Close(ctx context.Context) {
 	}
 }
 
+// ConnectionCount returns the number of connections that have not ended. It is safe for concurrent
+// use.
+func (s *Server) ConnectionCount() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.connections)
+}
+
 // liveConnections returns the connections that are not draining.
 func (s *Server) liveConnections() []*connection {
 	s.mu.Lock()
@@ -172,8 +180,12 @@ func (s *Server) accept(l net.Listener, tlsConfig *tls.Config) {
 // server is stopping.
 func (s *Server) admit(socket net.Conn, tlsConfig *tls.Config) {
 	address := hostOf(socket.RemoteAddr())
+	room := s.config.ConnectionsMax
+	if s.config.OtherConnections != nil {
+		room -= s.config.OtherConnections()
+	}
 	s.mu.Lock()
-	refused := s.stopCtx.Err() != nil || len(s.connections) >= s.config.ConnectionsMax || s.handshakes[address] >= s.config.HandshakesPerAddress
+	refused := s.stopCtx.Err() != nil || len(s.connections) >= room || s.handshakes[address] >= s.config.HandshakesPerAddress
 	var c *connection
 	if !refused {
 		s.evictDraining()

@@ -118,7 +118,7 @@ func (h *healthHandlers) checkPort(r *request) (response, error) {
 // protocolAliases maps alternative protocol names to the names in the list of listeners.
 var protocolAliases = map[string]string{
 	"amqp091": "amqp", "amqp0.9.1": "amqp", "amqp0-9-1": "amqp", "amqps": "amqp/ssl", "amqp/tls": "amqp/ssl", "management": "http",
-	"management/ssl": "https", "management/tls": "https",
+	"management/ssl": "https", "management/tls": "https", "kafka/tls": "kafka/ssl",
 }
 
 func (h *healthHandlers) checkProtocol(r *request) (response, error) {

@@ -105,8 +105,9 @@ func (s *Server) isServing() bool {
 // every calls f at intervals until the server stops.
 func (s *Server) every(interval time.Duration, f func()) {
 	for s.accepting.Err() == nil {
+		next := time.Now().Add(interval)
 		f()
-		pause(s.accepting, interval)
+		pause(s.accepting, time.Until(next))
 	}
 }
 

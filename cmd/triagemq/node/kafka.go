@@ -68,11 +68,11 @@ func checkAdvertised(name, addr, listenerName, listenerAddr string) error {
 	if addr == "" {
 		return nil
 	}
-	if listenerAddr == "" {
-		return fmt.Errorf("--%s needs --%s", name, listenerName)
-	}
 	if err := flags.Address(name, addr); err != nil {
 		return err
+	}
+	if listenerAddr == "" {
+		return fmt.Errorf("--%s needs --%s", name, listenerName)
 	}
 	host, port, _ := net.SplitHostPort(addr)
 	if host == "" || net.ParseIP(host).IsUnspecified() || port == "0" {
@@ -91,7 +91,9 @@ func (n *Node) newKafka() *kafka.Server {
 	c.MessageBytesMax, c.ProduceBytesMax = n.budget.messageBytesMax, n.budget.kafkaProduceBytes
 	c.BudgetBytes, c.ReplayBytesPerSecond = n.budget.kafkaBytes, n.cfg.StreamReplayRate
 	c.ConnectionsMax = min(amqp.Default().ConnectionsMax, n.budget.connectionsMax)
-	c.ClusterID = func() string { return n.group.Cluster() } // The group is opened later.
+	// The AMQP server and the group are created later.
+	c.OtherConnections = func() int { return n.amqp.ConnectionCount() }
+	c.ClusterID = func() string { return n.group.Cluster() }
 	c.Ready, c.Logger = n.definitions.areLoaded, n.log.Named("kafka")
 	return kafka.New(c, n.broker)
 }

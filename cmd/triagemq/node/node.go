@@ -384,6 +384,9 @@ func (n *Node) amqpConfig() amqp.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.IntakeBytesMax, c.TxBytesMax = n.budget.inboundBytes, n.budget.transactionBytes
 	c.ConnectionsMax = min(c.ConnectionsMax, n.budget.connectionsMax)
+	if n.kafka != nil {
+		c.OtherConnections = n.kafka.ConnectionCount
+	}
 	c.StreamLimits = n.broker.StreamLimits()
 	c.CertificateName, c.AnonymousUser = amqp.CertificateName(n.cfg.TLSLoginFrom), n.cfg.AnonymousUser
 	c.Logger = n.log.Named("amqp")

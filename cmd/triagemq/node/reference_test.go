@@ -15,6 +15,7 @@ var update = flag.Bool("update", false, "regenerate the tables in docs/configura
 var referenceSections = []struct{ title, flags string }{
 	{"Node", "config node-id data-dir"},
 	{"Listeners", "amqp-addr amqps-addr http-addr https-addr sqs-addr sqs-tls-addr sqs-drain advertise-host"},
+	{"Kafka", "kafka-addr kafka-tls-addr kafka-advertise kafka-tls-advertise kafka-vhost kafka-partitions"},
 	{"TLS", "tls-cert tls-key tls-ca tls-login-from"},
 	{"Users and definitions", "default-user default-pass anonymous-user load-definitions"},
 	{"Token logins", "oauth-issuer oauth-audience oauth-user-claims oauth-client-id oauth-client-secret-file"},

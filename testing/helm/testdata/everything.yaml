@@ -10,7 +10,7 @@ imagePullSecrets: [{name: registry}]
 replicas: 5
 secret: {name: keys, clusterSecretKey: cluster, passwordKey: password}
 defaultUser: root
-listeners: {amqp: true, amqps: true, http: true, https: true, sqs: true, sqsTLS: true}
+listeners: {amqp: true, amqps: true, http: true, https: true, sqs: true, sqsTLS: true, kafka: true, kafkaTLS: true}
 tls: {secretName: certificate, clientCASecretName: certificate}
 peerTLS: {secretName: certificate, name: node}
 advertise: dns

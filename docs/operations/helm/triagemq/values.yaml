@@ -35,8 +35,10 @@ listeners:
   https: false    # 15671
   sqs: false      # 9324
   sqsTLS: false   # 9325
+  kafka: false    # 9092
+  kafkaTLS: false # 9093
 
-# The certificate of the listeners amqps, https and sqsTLS.
+# The certificate of the listeners amqps, https, sqsTLS and kafkaTLS.
 tls:
   # A Secret with the keys tls.crt and tls.key.
   secretName: ""
@@ -52,8 +54,8 @@ peerTLS:
   name: ""
 
 # The address that a node announces to other nodes and to the CLI: "ip" for the pod's IP address,
-# or "dns" for its DNS name. "auto" means "dns" if the https listener is on, because a
-# certificate cannot list the IP addresses of future pods.
+# or "dns" for its DNS name. "auto" means "dns" if the https or kafkaTLS listener is on,
+# because a certificate cannot list the IP addresses of future pods.
 advertise: auto
 clusterDomain: cluster.local
 
@@ -144,7 +146,7 @@ podDisruptionBudget:
 
 # Use "spec" to set any field of a Service's spec, such as type or loadBalancerSourceRanges.
 services:
-  # AMQP and SQS. The service has the name of the StatefulSet.
+  # AMQP, SQS and Kafka. The service has the name of the StatefulSet.
   clients: {annotations: {}, spec: {}}
   # The management API, the web UI and the metrics. The service's name ends in "-http".
   management: {annotations: {}, spec: {}}

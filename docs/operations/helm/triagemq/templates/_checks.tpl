@@ -2,7 +2,7 @@
 {{- define "triagemq.checkValues" -}}
 {{- $name := include "triagemq.name" . -}}
 {{- $on := .Values.listeners -}}
-{{- $servesTLS := or $on.amqps $on.https $on.sqsTLS -}}
+{{- $servesTLS := or $on.amqps $on.https $on.sqsTLS $on.kafkaTLS -}}
 {{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
   {{- fail "set image.repository, and image.tag or image.digest; build the image with 'make image'" }}
 {{- end }}
@@ -17,20 +17,26 @@
     {{- fail (printf "the DNS name %s is too long for a node to advertise; set a shorter fullnameOverride, or advertise=ip" $host) }}
   {{- end }}
 {{- end }}
-{{- if not (or $on.amqp $on.amqps $on.sqs $on.sqsTLS) }}
-  {{- fail "turn on a listener for clients: listeners.amqp, amqps, sqs or sqsTLS" }}
+{{- if not (or $on.amqp $on.amqps $on.sqs $on.sqsTLS $on.kafka $on.kafkaTLS) }}
+  {{- fail "turn on a listener for clients: listeners.amqp, amqps, sqs, sqsTLS, kafka or kafkaTLS" }}
 {{- end }}
 {{- if not (or $on.http $on.https) }}
   {{- fail "turn on listeners.http or listeners.https, because the probes need one of them" }}
 {{- end }}
 {{- if and $servesTLS (not .Values.tls.secretName) }}
-  {{- fail "listeners.amqps, https and sqsTLS need tls.secretName" }}
+  {{- fail "listeners.amqps, https, sqsTLS and kafkaTLS need tls.secretName" }}
 {{- end }}
 {{- if and .Values.tls.secretName (not $servesTLS) }}
-  {{- fail "tls.secretName has no effect unless you turn on listeners.amqps, https or sqsTLS" }}
+  {{- fail "tls.secretName has no effect unless you turn on listeners.amqps, https, sqsTLS or kafkaTLS" }}
 {{- end }}
 {{- if and .Values.tls.clientCASecretName (not $on.amqps) }}
   {{- fail "tls.clientCASecretName needs listeners.amqps, because only AMQPS clients are asked for a certificate" }}
+{{- end }}
+{{- if and (get .Values.config "kafka-advertise") (not $on.kafka) }}
+  {{- fail "config.kafka-advertise needs listeners.kafka" }}
+{{- end }}
+{{- if and (get .Values.config "kafka-tls-advertise") (not $on.kafkaTLS) }}
+  {{- fail "config.kafka-tls-advertise needs listeners.kafkaTLS" }}
 {{- end }}
 {{- if and .Values.peerTLS.name (not .Values.peerTLS.secretName) }}
   {{- fail "peerTLS.name needs peerTLS.secretName" }}

@@ -16,6 +16,12 @@ clients:
   {{- if $on.sqsTLS }}
   - {name: sqs-tls, port: 9325}
   {{- end }}
+  {{- if $on.kafka }}
+  - {name: kafka, port: 9092}
+  {{- end }}
+  {{- if $on.kafkaTLS }}
+  - {name: kafka-tls, port: 9093}
+  {{- end }}
 management:
   {{- if $on.http }}
   - {name: http, port: 15672}

@@ -56,7 +56,7 @@ The domain of the pods' DNS names, or nothing if the nodes advertise their IP ad
 writes a pod's full name to its hosts file, so a node can resolve its own name before DNS has it.
 */}}
 {{- define "triagemq.advertisedDomain" -}}
-{{- if or (eq .Values.advertise "dns") (and (eq .Values.advertise "auto") .Values.listeners.https) -}}
+{{- if or (eq .Values.advertise "dns") (and (eq .Values.advertise "auto") (or .Values.listeners.https .Values.listeners.kafkaTLS)) -}}
 {{ include "triagemq.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 {{- end }}

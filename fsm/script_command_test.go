@@ -507,6 +507,7 @@ func (c *scriptCluster) commandOf(l *scriptLine, ref command.Ref) command.Comman
 		c.scheduleCommandOf,
 		c.sendCommandOf,
 		c.streamCommandOf,
+		c.topicCommandOf,
 	}
 	for _, build := range builders {
 		if built := build(l, ref, name); built != nil {

@@ -87,6 +87,9 @@ var codeNames = [...]string{
 }
 
 func describeReply(e *Effect) string {
+	if e.Topic != nil {
+		return describeTopicReply(e.Topic)
+	}
 	switch e.Command {
 	case command.KindDeclareQueue:
 		return fmt.Sprintf(" %s ready=%d consumers=%d", e.Queue, e.Count, e.Consumers)

@@ -48,6 +48,7 @@ const (
 	fieldHeadStreamBytes
 	fieldHeadDefaultQuotas
 	fieldHeadOrphanVHosts
+	fieldHeadForgottenProducer
 )
 
 // These are the fields of the other objects.
@@ -143,7 +144,8 @@ func (s *State) encodeHeadFields(dst []byte, orphans []*generation) []byte {
 	dst = putField(dst, fieldHeadResources, encodeResources(s.resources))
 	dst = putUintField(dst, fieldHeadStreamBytes, s.streams.writtenBytes)
 	dst = putField(dst, fieldHeadDefaultQuotas, s.defaultQuotas.encode())
-	return putField(dst, fieldHeadOrphanVHosts, encodeOrphanVHosts(orphans))
+	dst = putField(dst, fieldHeadOrphanVHosts, encodeOrphanVHosts(orphans))
+	return putUintField(dst, fieldHeadForgottenProducer, s.forgottenProducer)
 }
 
 func (r *restorer) headFields() {
@@ -153,4 +155,5 @@ func (r *restorer) headFields() {
 	s.streams.writtenBytes = r.uintField(fieldHeadStreamBytes)
 	r.field(fieldHeadDefaultQuotas, func() { s.defaultQuotas = r.quotas() })
 	r.field(fieldHeadOrphanVHosts, r.readOrphanVHosts)
+	s.forgottenProducer = r.uintField(fieldHeadForgottenProducer)
 }

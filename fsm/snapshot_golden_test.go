@@ -125,6 +125,15 @@ var goldenJobScript = [][]string{
 	{"resources disk", "report 1.1 boom tag=2 failed", "report 1.1 done id=other queue=q"},
 }
 
+// goldenTopicScript covers Kafka topics. It has a further partition, settings, deleted records, a
+// producer with two batches, and a producer that has been forgotten.
+var goldenTopicScript = [][]string{
+	{"open n1 1", "level 5", "session 1", "channel 1.1", "init-producer 1.0", "create-topic 1.0 gone"},
+	{"append 1.0 gone producer=1", "delete-queue 1.1 gone", "create-topic 1.0 t partitions=2 config={segment.bytes=5000}"},
+	{"append 1.0 t partition=1 records=3 producer=1 epoch=2", "append 1.0 t partition=1 producer=1 epoch=2 sequence=3"},
+	{"append 1.0 t timestamp=4000000000000", "delete-records 1.0 t partition=1 offset=2"},
+}
+
 // goldenSnapshots maps the directory of each golden file to the script that produces it.
 var goldenSnapshots = map[string][][]string{
 	"testdata/golden/v1":     goldenSnapshotScript,
@@ -136,6 +145,7 @@ var goldenSnapshots = map[string][][]string{
 	"testdata/golden/level4-streams":    goldenStreamScript,
 	"testdata/golden/level5":            goldenLevelFiveScript,
 	"testdata/golden/level5-jobs":       goldenJobScript,
+	"testdata/golden/level5-topics":     goldenTopicScript,
 }
 
 // TestGoldenSnapshot checks that each script produces its golden file, and that the file of every

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // Refound turns the state of an old cluster into the initial state of a new one, as if an entry had
@@ -84,4 +85,10 @@ func (s *State) FencingToken() uint64 { return s.lastDelivery }
 
 // SkipFencingTokens makes all later tokens greater than token. Call it after Refound, because the
 // old cluster may have continued after this state was captured. It is never applied from a log.
-func (s *State) SkipFencingTokens(token uint64) { s.lastDelivery = max(s.lastDelivery, token) }
+// Kafka's producer IDs come from the same counter.
+func (s *State) SkipFencingTokens(token uint64) {
+	s.lastDelivery = max(s.lastDelivery, token)
+	if s.level >= feature.Level5 {
+		s.forgottenProducer = s.lastDelivery
+	}
+}

@@ -53,6 +53,8 @@ type State struct {
 	resources     command.Resources
 	defaultQuotas Quotas // for new virtual hosts
 
+	forgottenProducer uint64 // the highest Kafka producer ID that a partition may have forgotten
+
 	next nextState // state of the test-only feature level
 
 	usersInitialized bool // the first user has been created, so permissions are checked

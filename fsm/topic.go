@@ -164,7 +164,8 @@ func encodeTopicFields(dst []byte, v *stream.View) []byte {
 func (r *restorer) topicFields(v *stream.View) {
 	v.DeletedBefore = r.uintField(fieldQueueDeletedBefore)
 	r.field(fieldQueueTimestamps, func() {
-		v.Timestamps = stream.Timestamps{HasBatches: true, MaxMillis: r.int(), AheadMillis: int64(r.uint(math.MaxInt64))}
+		t := &v.Timestamps
+		t.HasBatches, t.MaxMillis, t.AheadMillis = true, r.int(), int64(r.uint(math.MaxInt64))
 	})
 }
 

@@ -52,7 +52,9 @@ func (p *principal) partitionForBatch(b *command.TopicBatch) (*queue, *refusal) 
 }
 
 // placeBatch appends a batch unless it is refused or a duplicate, and returns where it is.
-func (s *State) placeBatch(ses *session, p *queue, b *command.TopicBatch) (placed placedBatch, duplicate bool, r *refusal) {
+func (s *State) placeBatch(
+	ses *session, p *queue, b *command.TopicBatch,
+) (placed placedBatch, duplicate bool, r *refusal) {
 	if r := checkBatchFacts(b); r != nil {
 		return placed, false, r
 	}
@@ -69,13 +71,15 @@ func (s *State) placeBatch(ses *session, p *queue, b *command.TopicBatch) (place
 		return placed, false, r
 	}
 	batch := stream.Batch{
-		Data: b.Data, Count: b.Count, MaxTimestampMillis: b.MaxTimestampMillis, UseAppendTime: p.args.Stream.Topic.AppendTime,
+		Data: b.Data, Count: b.Count, MaxTimestampMillis: b.MaxTimestampMillis,
+		UseAppendTime: p.args.Stream.Topic.AppendTime,
 	}
 	a := arrival{cause: causeAppend, vhost: p.vhost, queues: []*queue{p}, batch: &batch}
 	if !s.admit(&a) {
 		return placed, false, a.refusal.as(TopicPolicyViolation)
 	}
-	placed = placedBatch{sequence: b.Sequence, count: b.Count, offset: p.stream.log.View().Next, timeMillis: s.nowMillis}
+	offset := p.stream.log.View().Next
+	placed = placedBatch{sequence: b.Sequence, count: b.Count, offset: offset, timeMillis: s.nowMillis}
 	s.enqueue(&a)
 	s.countAppend(ses, int(b.Count))
 	s.recordBatch(p, producer, b, placed)
@@ -90,7 +94,7 @@ func checkBatchFacts(b *command.TopicBatch) *refusal {
 	case b.Count == 0 || b.Count > stream.BatchOffsetsMax:
 		return refuse(PreconditionFailed, "the batch has an invalid number of records").as(TopicInvalidRecord)
 	case b.ProducerID >= 0 && (b.Sequence > sequenceMax || b.ProducerEpoch > math.MaxInt16):
-		return refuse(PreconditionFailed, "a batch with a producer ID needs an epoch and a sequence number").as(TopicInvalidRecord)
+		return refuse(PreconditionFailed, "the batch has an invalid epoch or sequence number").as(TopicInvalidRecord)
 	}
 	return nil
 }

@@ -12,7 +12,8 @@ import (
 // largestTopic creates the topic "t" with as many partitions as it can have.
 func (l *entryTimer) largestTopic() {
 	l.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
-	l.expectTopic(topicCreation("t", PartitionsMax), 0)
+	l.driver.apply(topicCreation("t", PartitionsMax))
+	l.topicView()
 }
 
 func (l *entryTimer) createGrowAndDeleteTopics() {

@@ -99,11 +99,13 @@ func (b *batchProducer) findDuplicate(c *command.TopicBatch) (original placedBat
 	return original, false
 }
 
-// checkBatchSequence checks a batch that is not a duplicate. As in Kafka, a producer that the
-// partition does not know may start anywhere, because it may have expired.
+// checkBatchSequence checks a batch that is not a duplicate.
 func (s *State) checkBatchSequence(p *queue, b *batchProducer, c *command.TopicBatch) *refusal {
 	if c.ProducerID < 0 {
 		return nil
+	}
+	if b == nil && c.Sequence != 0 && s.remembersAllOf(c.ProducerID) {
+		return outOfOrder(c, 0)
 	}
 	if b == nil {
 		return s.checkRoomForBatchProducer(p.vhost)
@@ -117,10 +119,21 @@ func (s *State) checkBatchSequence(p *queue, b *batchProducer, c *command.TopicB
 		expected = (b.last().sequence + b.last().count) & sequenceMax
 	}
 	if c.Sequence != expected {
-		return refuse(PreconditionFailed, "the next sequence number of producer %d is %d, but its batch starts at %d",
-			b.id, expected, c.Sequence).as(TopicOutOfOrderSequence)
+		return outOfOrder(c, expected)
 	}
 	return nil
+}
+
+// remembersAllOf reports whether this cluster has issued a producer ID, and no partition can have
+// forgotten it. Such a producer must start at 0. Otherwise, its second batch could overtake a first
+// one that was refused during an alarm. Any other producer may start anywhere, as in Kafka.
+func (s *State) remembersAllOf(id int64) bool {
+	return uint64(id) > s.forgottenProducer && uint64(id) <= s.lastDelivery
+}
+
+func outOfOrder(c *command.TopicBatch, expected uint32) *refusal {
+	return refuse(PreconditionFailed, "the next sequence number of producer %d is %d, but its batch starts at %d",
+		c.ProducerID, expected, c.Sequence).as(TopicOutOfOrderSequence)
 }
 
 // checkRoomForBatchProducer refuses a new producer if the table is full of producers that may still
@@ -130,7 +143,7 @@ func (s *State) checkRoomForBatchProducer(v *vhost) *refusal {
 	if l.count < s.limits.producers || s.isIdleFor(l.first, batchProducerEvictMillis) {
 		return nil
 	}
-	return refuse(ResourceError, "vhost '%s' already has %d active idempotent producers, counting each once per partition",
+	return refuse(ResourceError, "vhost '%s' has %d active idempotent producers, counting each once per partition",
 		v.name, l.count).as(TopicPolicyViolation)
 }
 
@@ -181,6 +194,7 @@ func (s *State) dropBatchProducer(b *batchProducer) {
 	}
 	b.partition.vhost.batchProducers.remove(b)
 	s.markRemoved(b)
+	s.forgottenProducer = max(s.forgottenProducer, min(uint64(b.id), s.lastDelivery))
 }
 
 // dropBatchProducers forgets the producers of a deleted partition.

@@ -39,6 +39,31 @@ func TestSequencesAndEpochs(t *testing.T) {
 	d.expectBatch(sequenced(8, 0, sequenceMax+1, 1), TopicInvalidRecord, -1)
 }
 
+func TestANewProducerMustStartAtZeroUnlessItMayBeForgotten(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	id := d.expectTopic(&command.InitProducer{Ref: driverSession}, 0).ProducerID
+	d.expectBatch(sequenced(id, 0, 1, 1), TopicOutOfOrderSequence, -1)
+	d.expectBatch(sequenced(id, 0, 0, 1), 0, 0)
+	d.advance(dayMillis)
+	d.expectBatch(sequenced(id, 0, 1, 1), 0, 1)
+	d.expectTopic(&command.DeleteTopic{Ref: driverSession, Name: "t"}, 0)
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(id, 0, 2, 1), 0, 0)
+}
+
+func TestAnAppendChangesTheSameNumberOfObjectsAmongManyProducers(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.expectTopic(topicCreation("t", 2), 0)
+	for id := range int64(100) {
+		d.expectBatch(sequenced(id, 0, 0, 1), 0, id)
+	}
+	d.state.Digest()
+	d.expectBatch(sequenced(50, 0, 1, 1), 0, 100)
+	if got := len(d.state.digest.dirty); got != 3 {
+		t.Errorf("%d objects must be hashed again, want only the origin, the partition and the producer", got)
+	}
+}
+
 func TestADuplicateIsAnsweredAtAFullQuota(t *testing.T) {
 	d := newKafkaDriver(t, 2)
 	d.setQuota(command.QuotaMessages, 2)
@@ -88,4 +113,6 @@ func TestProducerIDsSkipWithTheFencingTokens(t *testing.T) {
 	if got := nextID(); got <= 1<<50 {
 		t.Errorf("producer ID after a restore = %d, want more than 2^50", got)
 	}
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(1<<40, 0, 9, 1), 0, 0) // The old cluster may have known this producer.
 }

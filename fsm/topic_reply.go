@@ -55,5 +55,7 @@ type PartitionResult struct {
 }
 
 func refusedPartition(r *refusal) PartitionResult {
-	return PartitionResult{Code: r.code, Error: r.topic, Text: r.text, BaseOffset: -1, AppendMillis: -1, StartOffset: -1}
+	return PartitionResult{
+		Code: r.code, Error: r.topic, Text: r.text, BaseOffset: -1, AppendMillis: -1, StartOffset: -1,
+	}
 }

@@ -41,7 +41,8 @@ func (s *State) planTopic(ses *session, c *command.CreateTopic) (*queue, *refusa
 	if r := s.checkPartitionCount(0, c.Partitions); r != nil {
 		return nil, r
 	}
-	base := content.Table{{Name: arguments.TopicDefaultRetention, Value: strconv.Itoa(arguments.TopicRetentionMillisDefault)}}
+	retention := strconv.Itoa(arguments.TopicRetentionMillisDefault)
+	base := content.Table{{Name: arguments.TopicDefaultRetention, Value: retention}}
 	a, r := changeTopicConfig(attributes{values: base.Append(nil)}, c.Config, queueLabel(c.Name, ses.vhost))
 	if r != nil {
 		return nil, r
@@ -56,8 +57,9 @@ func (s *State) planTopic(ses *session, c *command.CreateTopic) (*queue, *refusa
 	default:
 		return nil, r.as(TopicPolicyViolation)
 	}
-	q := &queue{vhost: ses.vhost, name: c.Name, durable: true, arguments: declaration.Arguments, args: args, attributes: a}
-	return q, nil
+	return &queue{
+		vhost: ses.vhost, name: c.Name, durable: true, arguments: declaration.Arguments, args: args, attributes: a,
+	}, nil
 }
 
 func (p *principal) checkNewTopicName(name string) *refusal {
@@ -71,7 +73,7 @@ func (p *principal) checkNewTopicName(name string) *refusal {
 	case q == nil:
 		return nil
 	case q.stream == nil:
-		return refuse(Conflict, "%s already exists, and is not a stream", queueLabel(name, p.vhost)).as(TopicInvalidName)
+		return refuse(Conflict, "%s exists, and is not a stream", queueLabel(name, p.vhost)).as(TopicInvalidName)
 	}
 	return refuse(Conflict, "topic '%s' already exists", name).as(TopicExists)
 }
@@ -80,7 +82,8 @@ func (p *principal) checkNewTopicName(name string) *refusal {
 func (s *State) checkPartitionCount(current int, total uint32) *refusal {
 	switch {
 	case total == 0 || total > PartitionsMax:
-		return refuse(PreconditionFailed, "a topic must have from 1 to %d partitions", PartitionsMax).as(TopicInvalidPartitions)
+		return refuse(PreconditionFailed, "a topic must have from 1 to %d partitions",
+			PartitionsMax).as(TopicInvalidPartitions)
 	case int(total) <= current:
 		return refuse(PreconditionFailed, "the topic already has %d partitions, and their number can only be raised",
 			current).as(TopicInvalidPartitions)

@@ -312,6 +312,17 @@ func TestAppendTimeIsReported(t *testing.T) {
 	}
 }
 
+func TestSettingsOfATopicAreNotShownAsSQSAttributes(t *testing.T) {
+	d := newKafkaDriver(t, 1, "retention.ms", "5")
+	detail, _ := d.state.QueueDetail(ObjectName{VHost: "/", Name: "t"})
+	if detail.Attributes != nil {
+		t.Errorf("attributes = %v, want none", StringsOf(detail.Attributes))
+	}
+	if got := StringsOf(detail.Stream.Config)["retention.ms"]; got != "5" {
+		t.Errorf("retention.ms = %q, want 5", got)
+	}
+}
+
 func TestOutlineHasPartitionsAndSettings(t *testing.T) {
 	d := newKafkaDriver(t, 3, "retention.ms", "5")
 	d.expectTopic(topicCreation("u", 2), 0)

@@ -97,7 +97,9 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 	d.WaitHalfSeconds, d.WaitMostSeconds = q.waitTimes.percentile(50), q.waitTimes.percentile(99)
 	d.DelayQueue, d.StalledMillis = new(forecaster).isDelayQueue(s, q), s.stalledMillis(q)
 	d.Jobs, d.OldestHeldMillis = s.ownJobs(q, d.DelayQueue), s.oldestHeldMillis(q)
-	d.Attributes, d.Tags = q.attributes.values, q.attributes.tags
+	if q.stream == nil { // The attributes of a stream are StreamView.Config.
+		d.Attributes, d.Tags = q.attributes.values, q.attributes.tags
+	}
 	d.Keys, d.Limited = q.keyTotals(), s.limitedMessages(q)
 	if e, ok := q.newest().messages.Front(); ok && d.DelayQueue {
 		d.NextExpiryMillis = s.store.Info(e).ExpiresMillis

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -16,6 +17,11 @@ type StreamView struct {
 	Retention stream.Retention // from the arguments and the policies
 	Names     int              // number of consumer names
 	LagMax    uint64           // the highest lag of a name, added up over the partitions
+
+	Topic arguments.Topic
+	// Config is the encoded table of the settings that the stream has as a Kafka topic, or nil. It
+	// includes arguments.TopicDefaultRetention, and must not be modified.
+	Config []byte
 }
 
 // Messages returns the number of messages in all partitions.
@@ -53,6 +59,7 @@ func (q *queue) viewStream() *StreamView {
 		return nil
 	}
 	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.Stream.Retention}
+	v.Topic, v.Config = q.args.Stream.Topic, q.attributes.values
 	for _, p := range q.stream.further {
 		v.Further = append(v.Further, *p.stream.log.View())
 		v.Bytes += p.stream.log.View().Bytes

@@ -92,6 +92,17 @@ func (s *State) TopicName(vhost string, id [16]byte) string {
 	return q.name
 }
 
+// PartitionIndex returns the number of the partition that has a serial. ok is false unless it is
+// one of several.
+func (s *State) PartitionIndex(serial uint64) (index int, ok bool) {
+	p := s.streamBySerial(serial)
+	if p == nil {
+		return 0, false
+	}
+	q := p.topic()
+	return 1 + slices.Index(q.stream.further, p), q.partitionCount() > 1
+}
+
 // Topic describes a topic for a principal who has any right for it. The error is
 // TopicAccessRefused, TopicInvalidName or TopicUnknown.
 func (s *State) Topic(who Principal, name string) (TopicView, TopicError) {

@@ -68,7 +68,10 @@ var topicSettings = [...]TopicSetting{
 	{Name: TopicTimestampAhead, Type: TopicLong, Default: longMax},
 	{Name: "message.timestamp.before.max.ms", Type: TopicLong, Default: longMax, fixed: true},
 	{Name: "message.timestamp.difference.max.ms", Type: TopicLong, Default: longMax, fixed: true},
-	{Name: TopicTimestampType, Type: TopicString, Default: "CreateTime", choices: []string{"CreateTime", "LogAppendTime"}},
+	{
+		Name: TopicTimestampType, Type: TopicString, Default: "CreateTime",
+		choices: []string{"CreateTime", "LogAppendTime"},
+	},
 	{Name: "min.cleanable.dirty.ratio", Type: TopicDouble, Default: "0.5"},
 	{Name: "min.compaction.lag.ms", Type: TopicLong, Default: "0"},
 	{Name: "min.insync.replicas", Type: TopicInt, Default: "1", low: 1},

@@ -48,7 +48,7 @@ type configResource struct {
 func (r configResource) checkAlterable() error {
 	switch {
 	case r.kind != kmsg.ConfigResourceTypeTopic:
-		return fail(kerr.InvalidRequest, "only the settings of topics can be changed; a node is configured by its flags")
+		return fail(kerr.InvalidRequest, "only the settings of topics can be changed")
 	case !fitsCommand(r.name):
 		return kerr.UnknownTopicOrPartition
 	}
@@ -117,7 +117,8 @@ func incrementalAlterConfigs(
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for _, change := range changes {
 		r := &change.element
-		result := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+		result := kmsg.NewIncrementalAlterConfigsResponseResource()
+		result.ResourceType, result.ResourceName = r.ResourceType, r.ResourceName
 		_, err := c.awaitChange(change.pending)
 		result.ErrorCode, result.ErrorMessage = topicError(err)
 		response.Resources = append(response.Resources, result)

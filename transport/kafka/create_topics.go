@@ -73,7 +73,7 @@ func (c *call) requestedPartitions(t *kmsg.CreateTopicsRequestTopic) (int32, err
 
 func assignedPartitions(t *kmsg.CreateTopicsRequestTopic) (int32, error) {
 	if t.NumPartitions != useDefault || t.ReplicationFactor != useDefault {
-		return 0, fail(kerr.InvalidRequest, "with a replica assignment, the numbers of partitions and replicas must be -1")
+		return 0, fail(kerr.InvalidRequest, "with a replica assignment, the partitions and replicas must be -1")
 	}
 	seen := make([]bool, len(t.ReplicaAssignment))
 	for _, a := range t.ReplicaAssignment {
@@ -112,7 +112,8 @@ func createPartitions(c *call, request *kmsg.CreatePartitionsRequest) (*kmsg.Cre
 		}
 		return c.start(func(ref command.Ref, number uint64) command.Command {
 			return &command.AddPartitions{
-				Ref: ref, Request: number, ValidateOnly: request.ValidateOnly, Name: t.Topic, Total: partitionsOf(t.Count),
+				Ref: ref, Request: number, ValidateOnly: request.ValidateOnly,
+				Name: t.Topic, Total: partitionsOf(t.Count),
 			}
 		})
 	})

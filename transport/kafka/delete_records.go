@@ -22,11 +22,13 @@ func deleteRecords(c *call, request *kmsg.DeleteRecordsRequest) (*kmsg.DeleteRec
 			case len(wanted) == command.TopicPartitionsMax:
 				partitions[i].ErrorCode = kerr.PolicyViolation.Code
 			default:
-				wanted = append(wanted, command.RecordsBefore{Topic: t.Topic, Partition: uint32(p.Partition), Offset: p.Offset})
+				before := command.RecordsBefore{Topic: t.Topic, Partition: uint32(p.Partition), Offset: p.Offset}
+				wanted = append(wanted, before)
 				results = append(results, &partitions[i])
 			}
 		}
-		response.Topics = append(response.Topics, kmsg.DeleteRecordsResponseTopic{Topic: t.Topic, Partitions: partitions})
+		topic := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic, Partitions: partitions}
+		response.Topics = append(response.Topics, topic)
 	}
 	if len(wanted) == 0 {
 		return response, nil

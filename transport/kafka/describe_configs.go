@@ -67,7 +67,7 @@ func (c *call) reserveSettings(settings []setting) error {
 		sizeBytes += entryBytes + copies*(len(s.name)+len(s.value))
 	}
 	if !c.reserveResponse(sizeBytes) {
-		return fail(kerr.RequestTimedOut, "the node has no memory for so large a response; ask for fewer topics at once")
+		return fail(kerr.RequestTimedOut, "the response needs too much memory; ask for fewer topics at once")
 	}
 	return nil
 }
@@ -78,7 +78,8 @@ func (s setting) describe(withSynonyms bool) kmsg.DescribeConfigsResponseResourc
 		IsDefault: s.source == kmsg.ConfigSourceDefaultConfig,
 	}
 	if withSynonyms {
-		synonym := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: s.name, Value: entry.Value, Source: s.source}
+		synonym := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
+		synonym.Name, synonym.Value, synonym.Source = s.name, entry.Value, s.source
 		entry.ConfigSynonyms = append(entry.ConfigSynonyms, synonym)
 	}
 	return entry
@@ -98,11 +99,14 @@ func (c *call) settingsOfTopic(name string) ([]setting, error) {
 // arguments of a stream counts as one that the broker has set.
 func topicSettings(v *fsm.TopicView) (settings []setting) {
 	for _, e := range v.Config() {
-		s := setting{name: e.Name, value: e.Value, kind: kmsg.ConfigType(e.Type), source: kmsg.ConfigSourceDefaultConfig}
-		if e.HasOwn {
+		s := setting{name: e.Name, value: e.Value, kind: kmsg.ConfigType(e.Type)}
+		switch {
+		case e.HasOwn:
 			s.source = kmsg.ConfigSourceDynamicTopicConfig
-		} else if e.Value != e.Default {
+		case e.Value != e.Default:
 			s.source = kmsg.ConfigSourceStaticBrokerConfig
+		default:
+			s.source = kmsg.ConfigSourceDefaultConfig
 		}
 		settings = append(settings, s)
 	}

@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// This file defines the script commands for Kafka topics.
+//
+//	create-topic AT NAME [partitions=N] [config=TABLE]
+//	append AT TOPIC [partition=N] [records=N] [timestamp=MILLIS] [producer=ID epoch=N sequence=N]
+//	delete-records AT TOPIC [partition=N] offset=N
+//	init-producer AT
+
+func (c *scriptCluster) topicCommandOf(l *scriptLine, ref command.Ref, name string) command.Command {
+	switch l.verb {
+	case "create-topic":
+		return &command.CreateTopic{
+			Ref: ref, Name: name, Partitions: uint32(l.number("partitions", 1)), Config: l.stringTable("config"),
+		}
+	case "append":
+		b := batchOf(uint32(l.number("partition", 0)), uint32(l.number("records", 1)))
+		b.Topic, b.MaxTimestampMillis = name, int64(l.number("timestamp", 0))
+		if id := l.number("producer", 0); id != 0 {
+			b.ProducerID, b.ProducerEpoch, b.Sequence = int64(id), uint16(l.number("epoch", 0)), uint32(l.number("sequence", 0))
+		}
+		return &command.AppendBatches{Ref: ref, Batches: []command.TopicBatch{b}}
+	case "delete-records":
+		before := command.RecordsBefore{Topic: name, Partition: uint32(l.number("partition", 0)), Offset: int64(l.number("offset", 0))}
+		return &command.DeleteRecords{Ref: ref, Partitions: []command.RecordsBefore{before}}
+	case "init-producer":
+		return &command.InitProducer{Ref: ref}
+	}
+	return nil
+}
+
+func describeTopicReply(reply *TopicReply) string {
+	var text strings.Builder
+	if reply.ProducerID != 0 {
+		fmt.Fprintf(&text, " producer=%d", reply.ProducerID)
+	}
+	for _, r := range reply.Results {
+		if r.Error != 0 {
+			fmt.Fprintf(&text, " error=%d %s", r.Error, r.Text)
+		} else {
+			fmt.Fprintf(&text, " offset=%d start=%d duplicate=%t", r.BaseOffset, r.StartOffset, r.Duplicate)
+		}
+	}
+	return text.String()
+}

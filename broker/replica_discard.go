@@ -135,7 +135,8 @@ func (n *Node) remainingDiscarded() map[string][]string {
 	existing := n.StreamSizes()
 	remaining := map[string][]string{}
 	for _, s := range n.cfg.Discarded {
-		if _, exists := existing[s]; exists {
+		// The partitions of a topic have the same name.
+		if _, exists := existing[s]; exists && !slices.Contains(remaining[s.VHost], s.Name) {
 			remaining[s.VHost] = append(remaining[s.VHost], s.Name)
 		}
 	}

@@ -93,7 +93,7 @@ func lockStoppedNode(dir string) (*os.File, error) {
 }
 
 // findStreams returns the streams that have the given names. One name stands for several streams if
-// the log deletes a stream and declares it again.
+// it has partitions, or if the log deletes it and declares it again.
 func findStreams(sizes discard.Sizes, vhost string, names []string) (discard.Sizes, error) {
 	byName := map[string][]fsm.ObjectName{}
 	for _, s := range discard.Largest(sizes) {
@@ -132,7 +132,8 @@ func printStreamSizes(w io.Writer, dir string, sizes discard.Sizes) {
 		output.Println(w, "This node has no streams.")
 		return
 	}
-	stored := discard.Stored(dir, sizes)
+	stored := discard.ByName(discard.Stored(dir, sizes))
+	sizes = discard.ByName(sizes)
 	table := output.NewTable("VHOST", "STREAM", "SIZE", "STATE")
 	for _, s := range discard.Largest(sizes) {
 		state := "discarded"

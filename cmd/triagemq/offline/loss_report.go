@@ -2,6 +2,7 @@ package offline
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"slices"
 
@@ -45,6 +46,16 @@ type streamLoss struct {
 	Stream   string        `json:"stream"`
 	Messages uint64        `json:"messages"`
 	Offsets  []offsetRange `json:"offsets"`
+	// Partition is nil unless the stream has several.
+	Partition *int `json:"partition,omitempty"`
+}
+
+func (s *streamLoss) label() string {
+	label := fmt.Sprintf("stream \"%s\" in \"%s\"", s.Stream, s.VHost)
+	if s.Partition != nil {
+		return fmt.Sprintf("partition %d of %s", *s.Partition, label)
+	}
+	return label
 }
 
 // offsetRange includes both of its ends.
@@ -53,13 +64,16 @@ type offsetRange struct {
 	Last  uint64 `json:"last"`
 }
 
-// addGaps records lost offsets. The calls for one stream must be consecutive and in order.
-func (l *lossReport) addGaps(name fsm.ObjectName, gaps []stream.Gap) {
+// addGaps records all offsets that a stream or a partition has lost, which must be in order.
+func (l *lossReport) addGaps(state *fsm.State, name fsm.ObjectName, gaps []stream.Gap) {
+	if len(gaps) == 0 {
+		return
+	}
+	s := streamLoss{VHost: name.VHost, Stream: name.Name}
+	if index, ok := state.PartitionIndex(name.Serial); ok {
+		s.Partition = &index
+	}
 	for _, g := range gaps {
-		if n := len(l.Streams); n == 0 || l.Streams[n-1].VHost != name.VHost || l.Streams[n-1].Stream != name.Name {
-			l.Streams = append(l.Streams, streamLoss{VHost: name.VHost, Stream: name.Name})
-		}
-		s := &l.Streams[len(l.Streams)-1]
 		s.Messages += g.Last - g.First + 1
 		if n := len(s.Offsets); n > 0 && s.Offsets[n-1].Last+1 == g.First {
 			s.Offsets[n-1].Last = g.Last
@@ -67,6 +81,7 @@ func (l *lossReport) addGaps(name fsm.ObjectName, gaps []stream.Gap) {
 			s.Offsets = append(s.Offsets, offsetRange(g))
 		}
 	}
+	l.Streams = append(l.Streams, s)
 }
 
 func newLossReport(s fsm.Salvaged) lossReport {
@@ -109,9 +124,9 @@ func (l *lossReport) print(w io.Writer) {
 	}
 	for _, s := range l.Streams {
 		for _, r := range s.Offsets {
-			output.Printf(w, "LOST: offsets %d to %d of stream \"%s\" in \"%s\" are corrupt or missing\n", r.First, r.Last, s.Stream, s.VHost)
+			output.Printf(w, "LOST: offsets %d to %d of %s are corrupt or missing\n", r.First, r.Last, s.label())
 		}
-		output.Printf(w, "Messages lost from stream \"%s\" in \"%s\": %d. All others keep their offsets.\n", s.Stream, s.VHost, s.Messages)
+		output.Printf(w, "Messages lost from %s: %d. All others keep their offsets.\n", s.label(), s.Messages)
 	}
 	if l.RecordPages > 0 {
 		output.Printf(w, "Unreadable pages of queue records: %d. They described up to %d further messages, which are LOST unless they are listed as requeued.\n",

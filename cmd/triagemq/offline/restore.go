@@ -108,6 +108,11 @@ func restore(in *cli.Invocation) error {
 func printContents(w io.Writer, s *fsm.State) {
 	c, all, records := s.Counts(), s.Streams(), s.JobStreams()
 	streams := len(all) - len(records)
+	for _, v := range all {
+		if index, _ := s.PartitionIndex(v.Serial); index > 0 {
+			streams--
+		}
+	}
 	output.Printf(w, "It holds %s in %s and %s.\n", output.Count(c.Ready, "message"),
 		output.Count(c.Queues-streams, "queue"), output.Count(c.VHosts, "virtual host"))
 	if streams > 0 {

@@ -33,13 +33,15 @@ func (p placeholderSink) Write(id stream.SegmentID, position uint32, data []byte
 func (s *salvager) salvageStreams() error {
 	names, dirs := s.state.StreamNames(), datadir.SegmentDirs(s.dataDir)
 	for i, v := range s.state.Streams() {
+		var gaps []stream.Gap
 		for segment := range v.Segments() {
 			lost, err := s.salvageSegment(segment, dirs)
 			if err != nil {
 				return err
 			}
-			s.losses.addGaps(names[i], lost)
+			gaps = append(gaps, lost...)
 		}
+		s.losses.addGaps(s.state, names[i], gaps)
 	}
 	return nil
 }

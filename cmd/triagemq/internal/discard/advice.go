@@ -28,7 +28,7 @@ const (
 // Advice says what takes the space of a full disk, and gives the command that discards enough
 // streams for the node to start.
 func Advice(dataDir string, sizes Sizes) string {
-	sizes = Stored(dataDir, sizes)
+	sizes = ByName(Stored(dataDir, sizes))
 	usage := fmt.Sprintf("the data directory takes %s", Size(directoryBytes(dataDir)))
 	largest := Largest(sizes)
 	if len(largest) == 0 || sizes[largest[0]] == 0 {
@@ -50,10 +50,21 @@ func Stored(dataDir string, sizes Sizes) Sizes {
 	return sizes
 }
 
+// ByName adds up the sizes of the streams that are discarded together because they have the same
+// name, such as the partitions of a topic. The result has no serials.
+func ByName(sizes Sizes) Sizes {
+	merged := Sizes{}
+	for s, sizeBytes := range sizes {
+		merged[fsm.ObjectName{VHost: s.VHost, Name: s.Name}] += sizeBytes
+	}
+	return merged
+}
+
 // Largest returns the streams in order of decreasing size.
 func Largest(sizes Sizes) []fsm.ObjectName {
 	return slices.SortedFunc(maps.Keys(sizes), func(a, b fsm.ObjectName) int {
-		return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a.Serial, b.Serial))
+		return cmp.Or(cmp.Compare(sizes[b], sizes[a]), cmp.Compare(a.Serial, b.Serial),
+			cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name))
 	})
 }
 

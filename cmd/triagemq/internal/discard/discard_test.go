@@ -84,6 +84,16 @@ func TestCommandQuotesNames(t *testing.T) {
 	}
 }
 
+func TestAdviceAddsUpThePartitionsOfATopic(t *testing.T) {
+	sizes := Sizes{{VHost: "/", Name: "s", Serial: 1}: 3 << 20}
+	for serial := range uint64(2) {
+		sizes[fsm.ObjectName{VHost: "/", Name: "t", Serial: 2 + serial}] = 2 << 20
+	}
+	if got, want := Advice(t.TempDir(), sizes), ": 't' in vhost '/' (4 MiB), 's' in vhost '/' (3 MiB);"; !strings.Contains(got, want) {
+		t.Errorf("Advice() = %s\nwant it to contain %s", got, want)
+	}
+}
+
 func TestAdviceOmitsDiscardedStreams(t *testing.T) {
 	dir := t.TempDir()
 	large := fsm.ObjectName{VHost: "/", Name: "large", Serial: 1}

@@ -121,6 +121,15 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindChangeSchedule:     growsIf(changeGrowsSchedule),
 	command.KindPutFeed:            growsIf(addsFeed),
 
+	command.KindJoinGroup:          growsIf(joinsNewGroup),
+	command.KindResetOffsets:       growsIf(addsConsumerNames),
+	command.KindSyncGroup:          neededToRecover, // Groups and their offsets have a fixed limit.
+	command.KindCommitGroupOffsets: neededToRecover,
+	command.KindLeaveGroup:         addsNothing,
+	command.KindExpireGroupMembers: addsNothing,
+	command.KindDeleteGroup:        addsNothing,
+	command.KindDeleteGroupOffsets: addsNothing,
+
 	command.KindCreateAccessKey: alwaysGrows,
 
 	command.KindCreateTopic:    growsIf(createsNewTopic),

@@ -128,6 +128,14 @@ func addsConsumerName(s *fsm.State, who Requester, c *command.ResetOffset) bool 
 	return c.Create && !s.HasConsumerName(who.VHost, c.Queue, c.Name)
 }
 
+func addsConsumerNames(s *fsm.State, who Requester, c *command.ResetOffsets) bool {
+	return c.Create && !s.HasConsumerName(who.VHost, c.Queue, c.Name)
+}
+
+func joinsNewGroup(s *fsm.State, who Requester, c *command.JoinGroup) bool {
+	return !s.HasGroup(who.VHost, c.Group)
+}
+
 func growsVHost(s *fsm.State, _ Requester, c *command.PutVHost) bool {
 	old, exists := s.VHost(c.Name)
 	before := textBytes(old.Description) + textBytes(old.Tags...)

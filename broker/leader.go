@@ -51,6 +51,7 @@ type leaderState struct {
 
 	changes         changeTracker
 	failureDetector failureDetector
+	groupSessions   groupSessionTable
 	digestCheck     digestCheck      // used only by the main goroutine
 	resources       resourceRecorder // used only by the main goroutine
 }
@@ -131,6 +132,7 @@ func (l *leaderState) run() {
 	wg.Go(l.exitCheckLoop)
 	wg.Go(l.levelLoop)
 	wg.Go(l.moveLoop)
+	wg.Go(l.groupLoop)
 	wg.Go(l.scheduleLoop)
 	wg.Go(l.feedLoop)
 	l.failureDetector.since = time.Now()

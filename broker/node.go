@@ -71,6 +71,9 @@ type Node struct {
 	reporter      *statusReporter
 	scrubber      *scrubber
 	shortage      shortageWatch
+	groupWaits    groupWaitTable
+	heardMembers  heardMembers
+	groupReports  uint64 // number of the last report; used only by groupReportLoop
 	streamLimits  *cursor.Limits
 
 	// These fields hold this node's view of the rest of the cluster.
@@ -135,7 +138,7 @@ func New(cfg Config) (*Node, error) {
 	polls := newPollTable(n.phase)
 	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{
 		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: polls, RateMeter: (*rateMeter)(n),
-		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt,
+		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt, GroupWatcher: &n.groupWaits,
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
@@ -182,6 +185,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.jobs.Run(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.copyKeyUsesLoop(ctx) })
+	wg.Go(func() { n.groupReportLoop(ctx) })
 	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })
 	err := n.originLoop(ctx)

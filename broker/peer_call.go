@@ -38,6 +38,9 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	if b, ok := bytes.CutPrefix(request, []byte(requestReceivers)); ok {
 		return n.answerReceivers(b)
 	}
+	if b, ok := bytes.CutPrefix(request, []byte(requestGroupReport)); ok {
+		return nil, n.answerGroupReport(from, b)
+	}
 	switch string(request) {
 	case requestStatus:
 		return json.Marshal(n.reporter.statusReply())

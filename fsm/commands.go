@@ -58,6 +58,7 @@ var commands = [math.MaxUint8 + 1]handler{
 
 	command.KindCommitOffset: channelHandler(alwaysValid[*command.CommitOffset], (*State).commitOffset),
 	command.KindResetOffset:  channelHandler((*State).validateResetOffset, (*State).resetOffset),
+	command.KindResetOffsets: channelHandler((*State).validateResetOffsets, (*State).resetOffsets),
 
 	command.KindReceive: requestHandler((*State).receive),
 	command.KindSettle:  requestHandler((*State).settleLeases),
@@ -82,6 +83,14 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindSubscribe:      requestHandler((*State).subscribe),
 	command.KindStartMoveTask:  requestHandler((*State).startMoveTask),
 	command.KindCancelMoveTask: requestHandler((*State).cancelMoveTask),
+
+	command.KindJoinGroup:          requestHandler((*State).joinGroup),
+	command.KindSyncGroup:          requestHandler((*State).syncGroup),
+	command.KindLeaveGroup:         requestHandler((*State).leaveGroup),
+	command.KindExpireGroupMembers: adminHandler((*State).expireGroupMembers),
+	command.KindDeleteGroup:        requestHandler((*State).deleteGroup),
+	command.KindCommitGroupOffsets: requestHandler((*State).commitGroupOffsets),
+	command.KindDeleteGroupOffsets: requestHandler((*State).deleteGroupOffsets),
 
 	command.KindPutVHost:              adminHandler((*State).putVHost),
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),

@@ -43,6 +43,7 @@
 //	lease*      deliveries without a channel, as SQS has them: receives, deadlines, redrive
 //	stream*     streams: appends, retention, consumer names and their stored offsets
 //	topic*      Kafka topics: partitions, settings, batches and idempotent producers
+//	group*      Kafka's consumer groups and their offsets; package group has their protocol
 //	job_*       workers' reports, and the records of finished jobs
 //	tx*         transactions
 //	auth_*      users and permissions

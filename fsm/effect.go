@@ -114,6 +114,7 @@ type Effect struct {
 	Outcome LeaseOutcome
 	Receipt Receipt
 	Start   StreamStart
+	Group   *GroupReply // for the reply to a request about a consumer group
 	Topic   *TopicReply
 
 	Seq       uint64

@@ -461,6 +461,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if c := g.openMissing(o, ref); c != nil {
 		return c
 	}
+	if g.state.level >= feature.Level5 && g.chance("group command", 8) {
+		return g.groupCommand(ref)
+	}
 	if g.state.level >= feature.Level5 && g.chance("token command", 2) {
 		return g.tokenCommand(ref)
 	}

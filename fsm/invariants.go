@@ -101,6 +101,7 @@ func (k *checker) checkObjects() {
 		len(k.all.consumers) + len(s.vhosts) + len(s.origins) + len(s.sortedPolicies()) + len(s.parameters) + s.producers.count + len(k.all.idWindows()) + len(s.moves()) + len(s.audit.entries) + len(s.signOuts) + k.checkAccessKeys() + len(s.sortedDefaults()) + k.checkSchedules() + len(s.next.objects())
 	objects += len(s.unlistedStreams()) + len(s.allReports()) + len(s.allBatchProducers())
 	objects += k.checkFeeds()
+	objects += k.checkGroups()
 	if objects != s.digest.objects {
 		k.failf("the digest covers %d objects of %d", s.digest.objects, objects)
 	}
@@ -592,6 +593,7 @@ func (k *checker) checkTimers() {
 			armed++
 		}
 	}
+	armed += k.s.groups.armed()
 	if armed != len(k.s.timers) {
 		k.failf("%d objects have a deadline, %d are in the heap", armed, len(k.s.timers))
 	}
@@ -651,6 +653,8 @@ func (k *checker) checkDigest() {
 		add(sc)
 		add(&sc.progress)
 	}
+	addAll(add, k.s.groups.sorted)
+	addAll(add, k.s.groups.allOffsets())
 	addAll(add, k.s.next.objects())
 	if sum != k.s.digest.sum {
 		k.failf("the digest is %x, but recomputing it gives %x", k.s.digest.sum, sum)

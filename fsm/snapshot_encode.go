@@ -43,6 +43,8 @@ const (
 	objectReport
 	objectBatchProducer
 	objectFeed
+	objectGroup
+	objectGroupOffset
 )
 
 // These constants identify the kind of an encoded continuation, which is bulk work that is left for
@@ -134,6 +136,7 @@ func (s *State) encodeLaterLevels(dst []byte) []byte {
 	}
 	dst = encodeAll(dst, version, s.allReports())
 	dst = encodeAll(dst, version, s.allBatchProducers())
+	dst = s.encodeGroups(dst, version)
 	return dst
 }
 

@@ -63,6 +63,7 @@ func (s *State) Refound(index uint64) {
 			s.endMove(m, MoveFailed, "the cluster was founded anew from a backup, or recovered")
 		}
 	}
+	s.refoundGroups()
 	s.store.MarkRedelivered()
 	for _, q := range s.jobStreams() {
 		s.yieldJobRecords(q.vhost) // A salvage may have added messages.

@@ -195,6 +195,8 @@ func (s *State) restoreObjects(b []byte) error {
 	if r.err == nil && s.level >= feature.Level5 {
 		r.records(r.report)
 		r.records(r.batchProducer)
+		r.records(r.group)
+		r.records(r.groupOffset)
 	}
 	r.next()
 	if len(r.b) > 0 {

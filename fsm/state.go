@@ -19,7 +19,8 @@ type Options struct {
 	Streams stream.Sink  // stores the messages of streams; nil discards them
 	Check   bool         // run Check after every Apply, and panic if it fails
 
-	RateMeter RateMeter // may be nil
+	RateMeter    RateMeter    // may be nil
+	GroupWatcher GroupWatcher // may be nil
 
 	// Damaged is called during Apply or Load when a message is corrupt in its data file, and
 	// returns an intact copy. If it is nil or has no copy, Apply or Load panics (see
@@ -74,6 +75,7 @@ type State struct {
 	schedules     scheduleList
 	feeds         feedList
 	streams       streamSet
+	groups        groupList
 	signOuts      []*signOut      // sorted by serial
 	continuations []*continuation // bulk work left for later entries, oldest first
 	store         *store.Store
@@ -230,7 +232,8 @@ func (s *State) Discard() { s.store.Discard() }
 func (s *State) LiveBytes() int64 {
 	const perEntryBytes, perObjectBytes = 64, 128
 	st := s.store.Stats()
-	return st.ContentBytes + perEntryBytes*int64(st.Entries) + perObjectBytes*int64(s.digest.objects)
+	return st.ContentBytes + perEntryBytes*int64(st.Entries) + perObjectBytes*int64(s.digest.objects) +
+		int64(s.groups.sizeBytes)
 }
 
 // MemoryBytes returns the memory that the messages use for their records and their contents.

@@ -55,6 +55,7 @@ func (s *State) addStream(q *queue) {
 func (s *State) dropStream(q *queue, reason removalReason) {
 	s.removals[reason] += q.stream.log.View().Messages()
 	s.dropFurtherPartitions(q, reason)
+	s.releaseGroupOffsets(q)
 	s.dropBatchProducers(q)
 	s.unlistStream(q)
 }

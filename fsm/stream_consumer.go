@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,7 @@ type storedOffset struct {
 	movedMillis int64           // when it was last committed or reset
 	missed      uint64          // messages that retention removed before they were acked
 	consumers   []*consumer     // sorted by serial; the first is active (derived)
+	committed   *groupOffset    // set while the name belongs to a Kafka consumer group (derived)
 }
 
 // skipTo moves the position past the messages that retention has removed.
@@ -85,7 +87,7 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 	case c.NoAck:
 		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
 	case args.Named:
-		r = q.checkName(args.Name)
+		r = cmp.Or(q.checkName(args.Name), s.checkNoActiveGroup(q, args.Name))
 	}
 	return plan, r
 }
@@ -97,6 +99,7 @@ func (s *State) startStreamConsumer(c *consumer, plan streamConsumePlan) {
 		return
 	}
 	c.offset = s.ensureOffset(c.queue, plan.name, plan.start)
+	s.releaseFromGroup(c.offset)
 	if c.offset.consumers = append(c.offset.consumers, c); len(c.offset.consumers) == 1 {
 		s.activate(c)
 	}
@@ -169,38 +172,6 @@ func (v *vhost) offsetOf(c *command.CommitOffset) (q *queue, o *storedOffset) {
 		o, _ = q.stream.findOffset(c.Name)
 	}
 	return q, o
-}
-
-func (s *State) validateResetOffset(ch *channel, c *command.ResetOffset) (*queue, *refusal) {
-	if r := ch.session.checkQueueAccess(configure, withoutLineBreaks(c.Queue)); r != nil {
-		return nil, r
-	}
-	q, r := ch.session.accessStream(c.Queue)
-	if r != nil {
-		return nil, r
-	}
-	switch o, _ := q.stream.findOffset(c.Name); {
-	case o == nil && (c.Delete || !c.Create):
-		return nil, refuse(NotFound, "no consumer name '%s' in %s", c.Name, queueLabel(q.name, q.vhost))
-	case c.Delete && len(o.consumers) > 0:
-		return nil, refuse(PreconditionFailed, "consumer name '%s' in %s in use", c.Name, queueLabel(q.name, q.vhost))
-	}
-	return q, q.checkName(c.Name)
-}
-
-func (s *State) resetOffset(ch *channel, c *command.ResetOffset, q *queue) {
-	s.markDirty(q)
-	start := q.stream.log.View().Nearest(c.Offset)
-	switch o, at := q.stream.findOffset(c.Name); {
-	case c.Delete:
-		q.stream.offsets = slices.Delete(q.stream.offsets, at, at+1)
-	case o == nil:
-		s.ensureOffset(q, c.Name, start)
-	default:
-		o.epoch, o.position, o.movedMillis = s.nextSerial(), start, s.nowMillis
-		s.resume(o)
-	}
-	ch.reply(s, command.KindResetOffset, false, Effect{})
 }
 
 // accessStream looks up a stream and checks that the session may read it.

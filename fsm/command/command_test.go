@@ -136,7 +136,8 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 		for i := range n {
 			drawField(t, kind, name, v.Index(i))
 		}
-	case []SendEntry, []SendCopy, []TopicBatch, []RecordsBefore, []FeedJob:
+	case []SendEntry, []SendCopy, []TopicBatch, []RecordsBefore, []FeedJob,
+		[]NamedBytes, []GroupMember, []GroupOffset, []GroupPartition, []PartitionOffset:
 		n := rapid.IntRange(0, 2).Draw(t, name)
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 		for i := range n {
@@ -145,7 +146,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
 	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
-		TopicBatch, RecordsBefore, FeedDefinition, FeedJob:
+		TopicBatch, RecordsBefore, FeedDefinition, FeedJob, NamedBytes, GroupMember, GroupOffset, GroupPartition, PartitionOffset:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
 		}
@@ -302,6 +303,18 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf([]Handle{{1, 2, 3, 4}, {5, 6, 7, 8}}))
 		case []Extension:
 			f.Set(reflect.ValueOf([]Extension{{Handle{1, 2, 3, 4}, 5}, {Handle{6, 7, 8, 9}, 10}}))
+		case GroupMember:
+			f.Set(reflect.ValueOf(GroupMember{"member", "instance"}))
+		case []GroupMember:
+			f.Set(reflect.ValueOf([]GroupMember{{"member", "instance"}}))
+		case []NamedBytes:
+			f.Set(reflect.ValueOf([]NamedBytes{{"name", []byte("data")}}))
+		case []PartitionOffset:
+			f.Set(reflect.ValueOf([]PartitionOffset{{1, 2}}))
+		case []GroupPartition:
+			f.Set(reflect.ValueOf([]GroupPartition{{"topic", 1}}))
+		case []GroupOffset:
+			f.Set(reflect.ValueOf([]GroupOffset{{GroupPartition{"topic", 1}, 2, 3, "metadata"}}))
 		case AuditStage:
 			f.SetUint(uint64(AuditRefused))
 		case []SendEntry:

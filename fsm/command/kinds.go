@@ -117,6 +117,15 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindChangeFeed: {"feed.change", feature.Level5, newCommand[ChangeFeed]},
 	KindStepFeed:   {"feed.step", feature.Level5, newCommand[StepFeed]},
 
+	KindJoinGroup:          {"group.join", feature.Level5, newCommand[JoinGroup]},
+	KindSyncGroup:          {"group.sync", feature.Level5, newCommand[SyncGroup]},
+	KindLeaveGroup:         {"group.leave", feature.Level5, newCommand[LeaveGroup]},
+	KindExpireGroupMembers: {"group.expire-members", feature.Level5, newCommand[ExpireGroupMembers]},
+	KindDeleteGroup:        {"group.delete", feature.Level5, newCommand[DeleteGroup]},
+	KindCommitGroupOffsets: {"group.commit-offsets", feature.Level5, newCommand[CommitGroupOffsets]},
+	KindDeleteGroupOffsets: {"group.delete-offsets", feature.Level5, newCommand[DeleteGroupOffsets]},
+	KindResetOffsets:       {"stream.reset-offsets", feature.Level5, newCommand[ResetOffsets]},
+
 	math.MaxUint8: kindOfNextLevel,
 }
 

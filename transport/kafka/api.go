@@ -30,6 +30,17 @@ func apiTable() []api {
 		serve(0, 4, describeLogDirs),
 
 		// Groups
+		serve(0, 6, findCoordinator),
+		serve(0, 9, joinGroup),
+		serve(0, 5, syncGroup),
+		serve(0, 4, heartbeat),
+		serve(0, 5, leaveGroup),
+		serve(1, 10, offsetCommit),
+		serve(1, 10, offsetFetch),
+		serve(0, 0, offsetDelete),
+		serve(0, 6, describeGroups),
+		serve(0, 5, listGroups),
+		serve(0, 2, deleteGroups),
 	}
 }
 

@@ -1,0 +1,69 @@
+package group
+
+import (
+	"encoding/binary"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// ConsumerProtocolType is the protocol type of ordinary consumers. Rebalances never read their
+// subscriptions and assignments. Only the deletion of offsets and the views do.
+const ConsumerProtocolType = "consumer"
+
+// SubscribedTopics returns the topics to which the members subscribe. ok is false if they are not
+// consumers, or if a subscription is malformed.
+func (g *Group) SubscribedTopics() (topics map[string]bool, ok bool) {
+	if g.State != Empty && g.ProtocolType != ConsumerProtocolType {
+		return nil, false
+	}
+	topics = make(map[string]bool)
+	for _, m := range g.Members {
+		r := consumerReader{b: m.Protocols[max(m.protocolIndex(g.Protocol), 0)].Data}
+		r.take(2) // Every version begins with the topics.
+		for n := r.int32(); n > 0 && !r.failed; n-- {
+			topics[r.text()] = true
+		}
+		if r.failed {
+			return nil, false
+		}
+	}
+	return topics, true
+}
+
+// AssignedPartitions decodes the assignment of a consumer. It returns nil if that is malformed.
+func AssignedPartitions(assignment []byte) (partitions []command.GroupPartition) {
+	r := consumerReader{b: assignment}
+	r.take(2) // Every version begins with the partitions.
+	for topics := r.int32(); topics > 0 && !r.failed; topics-- {
+		topic := r.text()
+		for n := r.int32(); n > 0 && !r.failed; n-- {
+			partitions = append(partitions, command.GroupPartition{Topic: topic, Partition: uint32(r.int32())})
+		}
+	}
+	if r.failed {
+		return nil
+	}
+	return partitions
+}
+
+// consumerReader reads Kafka's encoding. Once the input is too short, every field reads as zero.
+type consumerReader struct {
+	b      []byte
+	failed bool
+}
+
+func (r *consumerReader) take(n int) []byte {
+	if r.failed || n > len(r.b) {
+		r.failed = true
+		return make([]byte, n)
+	}
+	taken := r.b[:n]
+	r.b = r.b[n:]
+	return taken
+}
+
+func (r *consumerReader) int32() int32 { return int32(binary.BigEndian.Uint32(r.take(4))) }
+
+func (r *consumerReader) text() string {
+	return string(r.take(int(binary.BigEndian.Uint16(r.take(2)))))
+}

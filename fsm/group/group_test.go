@@ -1,0 +1,316 @@
+package group
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+const testSessionMillis, testRebalanceMillis = 10_000, 60_000
+
+// subject is a group with a clock. It checks the invariants after each step.
+type subject struct {
+	Group
+	t   interface{ Fatalf(string, ...any) }
+	env Env
+}
+
+func newSubject(t interface{ Fatalf(string, ...any) }) *subject {
+	return &subject{t: t, env: Env{NowMillis: 1000, RoomBytes: math.MaxInt}}
+}
+
+// newStable returns a stable group in generation 1, which is led by its first member. A member whose
+// ID begins with "s" is static, and has that ID as its instance ID.
+func newStable(t *testing.T, ids ...string) *subject {
+	s := newSubject(t)
+	for _, id := range ids {
+		join := firstJoin(id)
+		if id[0] == 's' {
+			join.InstanceID = id
+		}
+		s.join(join, OK)
+	}
+	s.advance(InitialDelayMillis)
+	for _, id := range ids {
+		s.sync(id, OK)
+	}
+	s.expect(Stable, 1, ids...)
+	return s
+}
+
+func firstJoin(id string, protocols ...string) *command.JoinGroup {
+	c := &command.JoinGroup{
+		NewMemberID: id, SessionMillis: testSessionMillis, RebalanceMillis: testRebalanceMillis, ProtocolType: "consumer",
+	}
+	if len(protocols) == 0 {
+		protocols = []string{"range"}
+	}
+	for _, name := range protocols {
+		c.Protocols = append(c.Protocols, command.NamedBytes{Name: name, Data: []byte(name)})
+	}
+	return c
+}
+
+func rejoin(id string, protocols ...string) *command.JoinGroup {
+	c := firstJoin("", protocols...)
+	c.MemberID = id
+	return c
+}
+
+func restart(instanceID, newID string, protocols ...string) *command.JoinGroup {
+	c := firstJoin(newID, protocols...)
+	c.InstanceID = instanceID
+	return c
+}
+
+func member(id string) command.GroupMember { return command.GroupMember{MemberID: id} }
+
+func (s *subject) want(what string, got, want any) {
+	if got != want {
+		s.t.Fatalf("%s = %v, want %v", what, got, want)
+	}
+	if err := s.Check(); err != nil {
+		s.t.Fatalf("after %s: %v", what, err)
+	}
+}
+
+func (s *subject) join(c *command.JoinGroup, want Code) Admission {
+	a := s.Join(c, s.env)
+	s.want("the code of Join", a.Code, want)
+	return a
+}
+
+// sync assigns to each member its own ID.
+func (s *subject) sync(id string, want Code) {
+	c := &command.SyncGroup{GroupMember: member(id), Generation: int64(s.Generation)}
+	for _, m := range s.Members {
+		c.Assignments = append(c.Assignments, command.NamedBytes{Name: m.ID, Data: []byte(m.ID)})
+	}
+	s.want("the code of Sync", s.Sync(c, s.env), want)
+}
+
+func (s *subject) advance(millis int64) {
+	s.env.NowMillis += millis
+	if deadline, ok := s.Deadline(); ok && deadline <= s.env.NowMillis {
+		s.Advance(s.env.NowMillis)
+	}
+	deadline, ok := s.Deadline()
+	s.want("a deadline is left in the past", ok && deadline <= s.env.NowMillis, false)
+}
+
+func (s *subject) expect(state State, generation int32, ids ...string) {
+	s.want("the state", s.State, state)
+	s.want("the generation", s.Generation, generation)
+	s.want("the number of members", len(s.Members), len(ids))
+	for _, id := range ids {
+		s.want("the presence of "+id, s.Member(id) != nil, true)
+	}
+}
+
+func TestEachNewMemberExtendsTheInitialDelay(t *testing.T) {
+	s := newSubject(t)
+	s.join(firstJoin("b"), OK)
+	s.advance(InitialDelayMillis - 1)
+	s.join(firstJoin("a"), OK)
+	s.advance(InitialDelayMillis - 1)
+	s.want("the first member waits", s.JoinResult(member("b")).Wait, true)
+	s.advance(1)
+	s.expect(CompletingRebalance, 1, "a", "b")
+	s.want("the subscriptions for the leader", len(s.JoinResult(member("b")).Members), 2)
+	s.want("the subscriptions for a follower", len(s.JoinResult(member("a")).Members), 0)
+	s.sync("a", OK)
+	s.want("the follower waits", s.SyncResult(1, member("a")).Wait, true)
+	s.sync("b", OK)
+	s.want("the assignment", string(s.SyncResult(1, member("a")).Assignment), "a")
+}
+
+func TestPendingIDHoldsUpARebalanceForOneSession(t *testing.T) {
+	s := newStable(t, "a")
+	for _, id := range []string{"b", "c"} {
+		join := firstJoin(id)
+		join.RequireKnownID = true
+		s.want("the new ID", s.join(join, MemberIDRequired).MemberID, id)
+	}
+	s.expect(Stable, 1, "a")
+	s.join(rejoin("b"), OK)
+	s.join(rejoin("a"), OK)
+	s.expect(PreparingRebalance, 1, "a", "b")
+	s.advance(testSessionMillis)
+	s.expect(CompletingRebalance, 2, "a", "b")
+	s.join(rejoin("c"), UnknownMember)
+}
+
+func TestMembersVoteForACommonProtocol(t *testing.T) {
+	s := newSubject(t)
+	s.join(firstJoin("a", "own", "range", "sticky"), OK)
+	s.join(firstJoin("b", "sticky", "range"), OK)
+	s.join(firstJoin("c", "other", "sticky", "range"), OK)
+	s.join(firstJoin("d", "own", "other"), InconsistentProtocol)
+	connect := firstJoin("e")
+	connect.ProtocolType = "connect"
+	s.join(connect, InconsistentProtocol)
+	s.advance(InitialDelayMillis)
+	s.want("the protocol", s.Protocol, "sticky")
+}
+
+func TestWhichJoinsStartARebalance(t *testing.T) {
+	changed := rejoin("b")
+	changed.Protocols[0].Data = []byte("other owned partitions") // as in a cooperative rebalance
+	for name, c := range map[string]struct {
+		join *command.JoinGroup
+		want State
+	}{
+		"a follower":                        {rejoin("b"), Stable},
+		"a follower with other metadata":    {changed, PreparingRebalance},
+		"the leader":                        {rejoin("a"), PreparingRebalance},
+		"a new member":                      {firstJoin("c"), PreparingRebalance},
+		"a static member that is restarted": {restart("s", "s2"), Stable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStable(t, "a", "b", "s")
+			s.join(c.join, OK)
+			s.want("the state", s.State, c.want)
+		})
+	}
+}
+
+func TestRebalanceTimeoutRemovesOnlyDynamicMembers(t *testing.T) {
+	s := newStable(t, "s", "a", "b")
+	s.join(firstJoin("c"), OK)
+	s.join(rejoin("b"), OK)
+	s.advance(testRebalanceMillis)
+	s.expect(CompletingRebalance, 2, "b", "c", "s")
+	s.want("the leader", s.Leader, "b")
+}
+
+func TestRebalanceWaitsForAMemberThatCanLead(t *testing.T) {
+	s := newStable(t, "a", "s")
+	s.Leave([]command.GroupMember{member("a")}, s.env.NowMillis)
+	s.advance(testRebalanceMillis)
+	s.expect(PreparingRebalance, 1, "s")
+	s.Expire([]string{"s"}, s.env.NowMillis)
+	s.expect(Empty, 2)
+}
+
+func TestSyncTimeoutRemovesMembersThatDidNotAsk(t *testing.T) {
+	for _, synced := range []string{"a", "b"} {
+		s := newSubject(t)
+		s.join(firstJoin("a"), OK)
+		s.join(firstJoin("b"), OK)
+		s.advance(InitialDelayMillis)
+		s.sync(synced, OK)
+		s.advance(testRebalanceMillis)
+		s.expect(PreparingRebalance, 1, synced)
+		s.want("the answer to the SyncGroup", s.SyncResult(1, member(synced)).Code, RebalanceInProgress)
+	}
+}
+
+func TestWaitingMemberDoesNotExpire(t *testing.T) {
+	s := newStable(t, "a", "b")
+	s.join(firstJoin("c"), OK)
+	s.join(rejoin("a"), OK)
+	s.Expire([]string{"a", "b", "c"}, s.env.NowMillis)
+	s.expect(CompletingRebalance, 2, "a", "c")
+	s.sync("c", OK)
+	s.Expire([]string{"a", "c"}, s.env.NowMillis)
+	s.expect(PreparingRebalance, 2, "c")
+}
+
+func TestRestartedStaticMemberFencesItsPredecessor(t *testing.T) {
+	s := newStable(t, "s", "a")
+	s.want("the replaced ID", s.join(restart("s", "s2"), OK).ReplacedID, "s")
+	s.sync("s2", OK)
+	s.want("the assignment", string(s.SyncResult(1, member("s2")).Assignment), "s")
+	s.want("the leader", s.Leader, "s2")
+	old := command.GroupMember{MemberID: "s", InstanceID: "s"}
+	s.want("a commit", s.CheckCommit(1, old), FencedInstance)
+	s.want("a waiting join", s.JoinResult(old).Code, FencedInstance)
+	s.want("a leave", s.Leave([]command.GroupMember{old}, s.env.NowMillis)[0], FencedInstance)
+	s.want("a leave by instance", s.Leave([]command.GroupMember{{InstanceID: "s"}}, s.env.NowMillis)[0], OK)
+	s.expect(PreparingRebalance, 1, "a")
+}
+
+func TestStaticMemberRebalancesIfItsAssignmentIsInDoubt(t *testing.T) {
+	s := newStable(t, "s")
+	s.join(restart("s", "s2", "sticky"), OK)
+	s.expect(CompletingRebalance, 2, "s2")
+	s.join(restart("s", "s3", "sticky"), OK)
+	s.expect(CompletingRebalance, 3, "s3")
+}
+
+func TestCommitsAndHeartbeatsNeedTheGeneration(t *testing.T) {
+	s := newSubject(t)
+	s.want("a commit without members", s.CheckCommit(-1, member("")), OK)
+	s = newStable(t, "a")
+	s.want("a commit without a membership", s.CheckCommit(-1, member("")), UnknownMember)
+	s.want("a commit of an old generation", s.CheckCommit(0, member("a")), IllegalGeneration)
+	s.join(firstJoin("b"), OK)
+	s.want("a commit before the join", s.CheckCommit(1, member("a")), OK)
+	s.want("a heartbeat before the join", s.Heartbeat(1, member("a")), RebalanceInProgress)
+	s.join(rejoin("a"), OK)
+	s.want("a commit before the assignment", s.CheckCommit(2, member("a")), RebalanceInProgress)
+	s.want("a heartbeat before the assignment", s.Heartbeat(2, member("a")), OK)
+}
+
+func TestLimits(t *testing.T) {
+	s := newStable(t, "a")
+	huge := firstJoin("b")
+	huge.Protocols[0].Data = make([]byte, BytesMax)
+	s.join(huge, MaxSizeReached)
+	s.env.RoomBytes = 0
+	s.join(rejoin("a"), OK)
+	s.sync("a", UnknownServerError)
+	s.expect(PreparingRebalance, 2, "a")
+
+	s = newStable(t, "a")
+	s.Pending = slices.Repeat([]Pending{{ID: "p", UntilMillis: math.MaxInt64}}, command.GroupMembersMax-1)
+	s.join(firstJoin("b"), MaxSizeReached)
+	s.join(rejoin("p"), OK)
+}
+
+func TestAssignedPartitions(t *testing.T) {
+	assignment := []byte("\x00\x01\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x02\x00\x00\x00\x03\x00\x00\x00\x05")
+	want := []command.GroupPartition{{Topic: "t", Partition: 3}, {Topic: "t", Partition: 5}}
+	if got := AssignedPartitions(assignment); !slices.Equal(got, want) {
+		t.Errorf("AssignedPartitions() = %v, want %v", got, want)
+	}
+	for n := range assignment {
+		if got := AssignedPartitions(assignment[:n]); got != nil {
+			t.Errorf("AssignedPartitions(first %d bytes) = %v, want nil", n, got)
+		}
+	}
+}
+
+// TestNoMemberWaitsForever takes random steps, and then lets all clients fall silent.
+func TestNoMemberWaitsForever(t *testing.T) {
+	ids, protocols := []string{"a", "b", "c", "d"}, []string{"x", "y", "z"}
+	rapid.Check(t, func(t *rapid.T) {
+		s := newSubject(t)
+		for range rapid.IntRange(1, 60).Draw(t, "steps") {
+			id, instance := rapid.SampledFrom(ids).Draw(t, "id"), rapid.SampledFrom([]string{"", "", "i"}).Draw(t, "instance")
+			join := restart(instance, id, rapid.SliceOfN(rapid.SampledFrom(protocols), 1, 2).Draw(t, "protocols")...)
+			join.RequireKnownID = rapid.Bool().Draw(t, "known")
+			switch rapid.IntRange(0, 6).Draw(t, "step") {
+			case 0:
+				s.Join(join, s.env)
+			case 1, 2:
+				join.MemberID = id
+				s.Join(join, s.env)
+			case 3:
+				s.Sync(&command.SyncGroup{GroupMember: member(id), Generation: int64(s.Generation)}, s.env)
+			case 4:
+				s.Leave([]command.GroupMember{{MemberID: id, InstanceID: instance}}, s.env.NowMillis)
+			case 5:
+				s.Expire([]string{id}, s.env.NowMillis)
+			}
+			s.advance(rapid.SampledFrom([]int64{0, 0, InitialDelayMillis, testRebalanceMillis}).Draw(t, "time"))
+		}
+		s.advance(testRebalanceMillis)
+		s.advance(testRebalanceMillis)
+		s.want("a member still waits", slices.ContainsFunc(s.Members, s.Waits), false)
+	})
+}

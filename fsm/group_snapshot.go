@@ -1,0 +1,175 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/group"
+)
+
+// encodeGroups encodes the list of groups and then that of their offsets.
+func (s *State) encodeGroups(dst []byte, version recordVersion) []byte {
+	dst = encodeAll(dst, version, s.groups.sorted)
+	return encodeAll(dst, version, s.groups.allOffsets())
+}
+
+func (l *groupList) allOffsets() (offsets []*groupOffset) {
+	for _, g := range l.sorted {
+		offsets = append(offsets, g.offsets...)
+	}
+	return offsets
+}
+
+func (g *consumerGroup) encode(dst []byte) []byte {
+	dst = putUint(append(dst, objectGroup), g.serial)
+	dst = putText(putText(dst, g.vhost.name), g.name)
+	dst = putInt(putInt(dst, g.deadlineMillis), g.emptyMillis)
+	dst = putUint(putUint(dst, uint64(g.State)), uint64(g.Generation))
+	dst = putText(putText(putText(dst, g.ProtocolType), g.Protocol), g.Leader)
+	dst = putInt(putInt(dst, g.TimeoutMillis), g.DelayMillis)
+	dst = putUint(dst, uint64(len(g.Members)))
+	for _, m := range g.Members {
+		dst = encodeGroupMember(dst, m)
+	}
+	dst = putUint(dst, uint64(len(g.Pending)))
+	for _, p := range g.Pending {
+		dst = putInt(putText(dst, p.ID), p.UntilMillis)
+	}
+	return dst
+}
+
+func encodeGroupMember(dst []byte, m *group.Member) []byte {
+	dst = putUint(putText(putText(dst, m.ID), m.InstanceID), m.Serial)
+	dst = putText(putText(dst, m.ClientID), m.ClientHost)
+	dst = putUint(putUint(dst, uint64(m.SessionMillis)), uint64(m.RebalanceMillis))
+	dst = append(dst, bits(m.Joined, m.Synced))
+	dst = putUint(dst, uint64(len(m.Protocols)))
+	for _, p := range m.Protocols {
+		dst = putText(putText(dst, p.Name), p.Data)
+	}
+	return putText(dst, m.Assignment)
+}
+
+func (o *groupOffset) encode(dst []byte) []byte {
+	dst = putText(putText(append(dst, objectGroupOffset), o.group.vhost.name), o.group.name)
+	dst = putUint(putText(dst, o.Topic), uint64(o.Partition))
+	return putText(putInt(putInt(dst, o.Offset), o.LeaderEpoch), o.Metadata)
+}
+
+func (r *restorer) group() {
+	r.kind(objectGroup)
+	g := &consumerGroup{serial: r.serial(), vhost: r.vhostNamed(), name: r.text()}
+	g.deadlineMillis, g.emptyMillis = r.int(), r.int()
+	g.State, g.Generation = group.State(r.uint(uint64(group.Stable))), int32(r.uint(math.MaxInt32))
+	g.ProtocolType, g.Protocol, g.Leader = r.text(), r.text(), r.text()
+	g.TimeoutMillis, g.DelayMillis = r.int(), r.int()
+	r.each(func() { g.Members = append(g.Members, r.groupMember()) })
+	r.each(func() { g.Pending = append(g.Pending, group.Pending{ID: r.text(), UntilMillis: r.int()}) })
+	switch {
+	case r.err != nil:
+	case r.s.groups.named(g.vhost.name, g.name) != nil:
+		r.fail(errSnapshotReference)
+	case g.name == "" || g.Check() != nil:
+		r.fail(errSnapshotValue)
+	default:
+		r.s.addGroup(g)
+		if g.deadlineMillis != 0 {
+			r.s.pushTimer(g)
+		}
+	}
+}
+
+func (r *restorer) groupMember() *group.Member {
+	m := &group.Member{ID: r.text(), InstanceID: r.text(), Serial: r.serial(), ClientID: r.text(), ClientHost: r.text()}
+	m.SessionMillis, m.RebalanceMillis = r.uint32(), r.uint32()
+	flag := r.flags()
+	m.Joined, m.Synced = flag(0), flag(1)
+	r.each(func() {
+		m.Protocols = append(m.Protocols, command.NamedBytes{Name: r.text(), Data: append([]byte(nil), r.bytes()...)})
+	})
+	m.Assignment = append([]byte(nil), r.bytes()...)
+	return m
+}
+
+func (r *restorer) groupOffset() {
+	r.kind(objectGroupOffset)
+	o := &groupOffset{group: r.s.groups.named(r.text(), r.text())}
+	o.Topic, o.Partition = r.text(), r.uint32()
+	o.Offset, o.LeaderEpoch, o.Metadata = r.int(), r.int(), r.text()
+	if r.err == nil && o.group != nil {
+		o.partition = o.group.vhost.groupPartition(o.GroupPartition)
+	}
+	if o.partition != nil {
+		o.stored, _ = o.partition.stream.findOffset(o.group.name)
+	}
+	if o.stored == nil || o.stored.committed != nil || len(o.stored.consumers) > 0 {
+		r.fail(errSnapshotReference)
+		return
+	}
+	r.s.addGroupOffset(o)
+}
+
+// checkGroups verifies the groups and their offsets, and returns the number of these objects.
+func (k *checker) checkGroups() (objects int) {
+	l := &k.s.groups
+	sizes, total, offsets := make(map[*vhost]int), 0, 0
+	for _, g := range l.sorted {
+		k.checkGroup(g)
+		sizes[g.vhost] += g.memberBytes
+		for i, o := range g.offsets {
+			k.checkGroupOffset(g, i)
+			sizes[g.vhost] += o.sizeBytes()
+		}
+		offsets += len(g.offsets)
+	}
+	for _, v := range bySerial(k.s.vhosts) {
+		total += sizes[v]
+		if v.groupBytes != sizes[v] {
+			k.failf("the groups of virtual host %d count %d bytes, and have %d", v.serial, v.groupBytes, sizes[v])
+		}
+	}
+	if total != l.sizeBytes {
+		k.failf("the groups count %d bytes, and have %d", l.sizeBytes, total)
+	}
+	return len(l.sorted) + offsets
+}
+
+func (k *checker) checkGroup(g *consumerGroup) {
+	if err := g.Check(); err != nil {
+		k.failf("group %q: %v", g.name, err)
+	}
+	if k.s.vhosts[g.vhost.name] != g.vhost || k.s.groups.named(g.vhost.name, g.name) != g {
+		k.failf("group %q is out of order, or belongs to a deleted virtual host", g.name)
+	}
+	if g.memberBytes != g.SizeBytes() {
+		k.failf("group %q counts %d bytes, and has %d", g.name, g.memberBytes, g.SizeBytes())
+	}
+	millis, ok := g.Deadline()
+	if (ok || g.State == group.Empty) && g.deadlineMillis == 0 || ok && g.deadlineMillis > millis {
+		k.failf("group %q has no deadline, or one that is too late", g.name)
+	}
+}
+
+func (k *checker) checkGroupOffset(g *consumerGroup, i int) {
+	o := g.offsets[i]
+	if at, _ := g.searchOffset(o.GroupPartition); at != i || o.group != g {
+		k.failf("an offset of group %q is out of order", g.name)
+	}
+	if g.vhost.groupPartition(o.GroupPartition) != o.partition {
+		k.failf("group %q has an offset on a deleted partition", g.name)
+	}
+	stored, _ := o.partition.stream.findOffset(g.name)
+	if stored != o.stored || o.stored.committed != o || len(o.stored.consumers) > 0 {
+		k.failf("group %q does not own the stored offset of partition %d", g.name, o.partition.serial)
+	}
+}
+
+// armed returns the number of groups that have a deadline.
+func (l *groupList) armed() (n int) {
+	for _, g := range l.sorted {
+		if g.deadlineMillis != 0 {
+			n++
+		}
+	}
+	return n
+}

@@ -29,7 +29,9 @@ type exposedNode struct {
 
 func startExposedNode(t *testing.T) *exposedNode {
 	e := &exposedNode{group: harness.NewCgroup(t, "exposed", 512<<20)}
-	c := harness.StartConfig(t, harness.Config{Binary: harness.Binary(t), Dir: t.TempDir(), Nodes: 1, Hosts: []harness.Host{e.group.Host()}})
+	c := harness.StartConfig(t, harness.Config{
+		Binary: harness.Binary(t), Dir: t.TempDir(), Nodes: 1, Hosts: []harness.Host{e.group.Host()}, Kafka: true,
+	})
 	e.Node = c.Nodes[0]
 	conn := must(amqp.Dial(e.URL()))(t)
 	t.Cleanup(func() { conn.CloseDeadline(time.Now().Add(time.Second)) })

@@ -62,7 +62,7 @@ func TestAlarmBlocksProducers(t *testing.T) {
 	t.Parallel()
 	var usedBytes atomic.Int64
 	f := start(t, brieflyBlocked, func(s *setup) {
-		s.broker.ReadMemory = func() memory.Usage { return memory.Usage{UsedBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+		s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
 	})
 	c := f.recordTopic(1)
 	usedBytes.Store(7 << 40 / 10)

@@ -14,7 +14,6 @@ const (
 	forRequests  budgetKind = iota // requests as they were received
 	forDecoding                    // decoded requests, and what their handlers build from them
 	forWaiting                     // requests in a long wait; nothing waits for this budget
-	forScratch                     // see call.reserveScratch
 	forResponses                   // responses, until they have been written
 	budgetKinds
 )

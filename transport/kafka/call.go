@@ -121,14 +121,6 @@ func (c *call) moveToWaiting() bool {
 	return true
 }
 
-// reserveScratch waits for memory that the handler needs briefly, for example to decompress a
-// batch. The handler must call release before it reserves anything else.
-func (c *call) reserveScratch(sizeBytes int) (release func(), err error) {
-	h := &c.holds[forScratch]
-	err = c.conn.reserve(c.ctx, h, forScratch, sizeBytes)
-	return h.release, err
-}
-
 // reserveResponse reserves memory for a large response, until the response has been written. The
 // first reservation waits for room, and fails only if the connection ends. Later ones do not wait,
 // and the handler should answer with what it has if they fail.

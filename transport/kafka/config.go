@@ -25,8 +25,6 @@ type Config struct {
 	ProduceBytesMax int
 	// BudgetBytes is the size of each of the node's memory budgets (see budgetKind).
 	BudgetBytes int
-	// ReplayBytesPerSecond limits the total rate at which consumers read a backlog, unless it is 0.
-	ReplayBytesPerSecond int64
 
 	// ConnectionsMax limits the number of connections. Further sockets are closed immediately.
 	ConnectionsMax int

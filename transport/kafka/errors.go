@@ -64,15 +64,6 @@ func groupError(err error) (code int16, message *string) {
 	return codesOf(err).group.Code, messageOf(err)
 }
 
-// refusalOf returns the error for a code and text that a view or an item of a reply has reported.
-// It returns nil for fsm.OK.
-func refusalOf(code fsm.Code, text string) error {
-	if code == fsm.OK {
-		return nil
-	}
-	return &broker.Refusal{Code: code, Text: text}
-}
-
 func codesOf(err error) codePair {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return codePair{f.code, f.code}

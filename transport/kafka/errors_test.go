@@ -21,7 +21,8 @@ func TestEveryCodeHasAKafkaError(t *testing.T) {
 func TestClientsRetryAfterTemporaryErrors(t *testing.T) {
 	for _, err := range []error{
 		broker.ErrOutcomeUnknown, broker.ErrNotAccepting, broker.ErrSessionOver, broker.ErrMemoryShort,
-		fmt.Errorf("%w: low on disk", broker.ErrBlocked), &broker.ThrottledError{}, refusalOf(fsm.NotYet, "not yet"),
+		fmt.Errorf("%w: low on disk", broker.ErrBlocked), &broker.ThrottledError{},
+		&broker.Refusal{Code: fsm.NotYet},
 	} {
 		if code, _ := topicError(err); !kerr.TypedErrorForCode(code).Retriable {
 			t.Errorf("%v: the code %d for a topic is not retriable", err, code)

@@ -14,7 +14,7 @@ type metrics struct {
 }
 
 // budgetNames are the values of the label "budget".
-var budgetNames = [budgetKinds]string{"requests", "decoding", "waiting", "scratch", "responses"}
+var budgetNames = [budgetKinds]string{"requests", "decoding", "waiting", "responses"}
 
 func newMetrics() *metrics {
 	counter := func(name, help string) prometheus.Counter {

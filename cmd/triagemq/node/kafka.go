@@ -89,7 +89,7 @@ func (n *Node) newKafka() *kafka.Server {
 	c := kafka.Default()
 	c.VHost, c.Partitions, c.AnonymousUser = n.cfg.Kafka.VHost, n.cfg.Kafka.Partitions, n.cfg.AnonymousUser
 	c.MessageBytesMax, c.ProduceBytesMax = n.budget.messageBytesMax, n.budget.kafkaProduceBytes
-	c.BudgetBytes, c.ReplayBytesPerSecond = n.budget.kafkaBytes, n.cfg.StreamReplayRate
+	c.BudgetBytes = n.budget.kafkaBytes
 	c.ConnectionsMax = min(amqp.Default().ConnectionsMax, n.budget.connectionsMax)
 	// The AMQP server and the group are created later.
 	c.OtherConnections = func() int { return n.amqp.ConnectionCount() }

@@ -28,10 +28,17 @@ func (n feedNode) TakeTokens(vhost string, wanted int) (taken int, retryAfter ti
 }
 
 // MemoryLow implements feed.Node. A topic can hold more records than fit into memory as jobs, and
-// the memory alarm would block every publisher. Feeds therefore leave half of the watermark.
-func (n feedNode) MemoryLow() bool {
-	watermarkBytes := n.monitor.Last().WatermarkBytes
-	return watermarkBytes > 0 && n.replica.memoryBytes() > watermarkBytes/2
+// the memory alarm would block every publisher. Feeds therefore let messages take only half of the
+// watermark, and keep the process below it while a large job is on its way.
+func (n feedNode) MemoryLow(jobBytes int) bool {
+	// A job is copied about this often between the topic's file and the store.
+	const copies = 8
+	sample := n.monitor.Last()
+	if sample.WatermarkBytes <= 0 {
+		return false
+	}
+	peakBytes := sample.Memory.OwnBytes + copies*int64(jobBytes)
+	return peakBytes > sample.WatermarkBytes/10*9 || n.replica.memoryBytes() > sample.WatermarkBytes/2
 }
 
 // Propose implements feed.Node.

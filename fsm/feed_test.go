@@ -170,15 +170,16 @@ func TestUnroutableRecords(t *testing.T) {
 }
 
 func TestWhatStopsAFeed(t *testing.T) {
+	only := func(c command.Command) []command.Command { return []command.Command{c} }
 	for name, c := range map[string]struct {
 		change []command.Command
 		want   FeedCause
 	}{
-		"no read":  {[]command.Command{&command.PutPermission{VHost: "/", User: "ann", Write: ".*"}}, FeedPermissionLost},
-		"no write": {[]command.Command{&command.PutPermission{VHost: "/", User: "ann", Read: ".*"}}, FeedPermissionLost},
-		"no queue": {[]command.Command{&command.DeleteQueue{Ref: rootChannel, Name: "q"}}, FeedDestinationMissing},
-		"quota":    {[]command.Command{&command.PutQuota{VHost: "/", Name: command.QuotaMessages, Value: 3}}, FeedQuota},
-		"rate":     {[]command.Command{&command.PutQuota{VHost: "/", Name: command.QuotaPublishRate}}, FeedQuota},
+		"no read":  {only(&command.PutPermission{VHost: "/", User: "ann", Write: ".*"}), FeedPermissionLost},
+		"no write": {only(&command.PutPermission{VHost: "/", User: "ann", Read: ".*"}), FeedPermissionLost},
+		"no queue": {only(&command.DeleteQueue{Ref: rootChannel, Name: "q"}), FeedDestinationMissing},
+		"quota":    {only(&command.PutQuota{VHost: "/", Name: command.QuotaMessages, Value: 3}), FeedQuota},
+		"rate":     {only(&command.PutQuota{VHost: "/", Name: command.QuotaPublishRate}), FeedQuota},
 		"another user of the name": {[]command.Command{
 			&command.DeleteUser{Name: "ann"}, &command.PutUser{Name: "ann"},
 			&command.PutPermission{VHost: "/", User: "ann", Write: ".*", Read: ".*"},
@@ -205,8 +206,9 @@ func TestFeedLoops(t *testing.T) {
 	d.expect(annsFeed(feedToExchange), PreconditionFailed)
 
 	d.apply(&command.Bind{Ref: rootChannel, Source: "amq.topic", Destination: "t", Key: "event.#"})
-	d.expect(annsFeed(func(c *command.PutFeed) { c.Exchange, c.RoutingKey = "amq.topic", "job.a" }), OK)
-	d.expect(annsFeed(func(c *command.PutFeed) { c.Exchange, c.RoutingKey = "amq.topic", "event.a" }), PreconditionFailed)
+	for key, want := range map[string]Code{"job.a": OK, "event.a": PreconditionFailed} {
+		d.expect(annsFeed(func(c *command.PutFeed) { c.Exchange, c.RoutingKey = "amq.topic", key }), want)
+	}
 	byKey := func(c *command.PutFeed) { c.Exchange, c.RoutingKey, c.RouteByKey = "amq.topic", "", true }
 	d.expect(annsFeed(byKey), PreconditionFailed)
 }

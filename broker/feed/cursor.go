@@ -215,7 +215,7 @@ func (c *cursor) checkNext() (hold fsm.FeedHold) {
 	}
 	var backlogged bool
 	c.runner.node.View(func(s *fsm.State) { hold, backlogged = s.ProbeFeed(c.feed.VHost, c.feed.Name, c.probe) })
-	if hold.Cause == fsm.FeedRunning && backlogged && c.runner.node.MemoryLow() {
+	if hold.Cause == fsm.FeedRunning && backlogged && c.runner.node.MemoryLow(c.probe.BodyBytes) {
 		c.runner.wakeBy(time.Now().Add(recheckDelay))
 		hold.Cause = fsm.FeedMemory
 		hold.Reason = "memory is low, so further records stay in the topic until consumers have caught up"

@@ -12,7 +12,9 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-var byKey = &fsm.FeedView{Name: "f", FeedDefinition: command.FeedDefinition{Topic: "t", Exchange: "x", RouteByKey: true}}
+var byKey = &fsm.FeedView{
+	Name: "f", FeedDefinition: command.FeedDefinition{Topic: "t", Exchange: "x", RouteByKey: true},
+}
 
 func recordWith(headers content.Table) *stream.Record {
 	p := content.Properties{Has: content.HasHeaders | content.HasUserID, Headers: headers, UserID: "root"}

@@ -32,8 +32,8 @@ type Node interface {
 	// TakeTokens takes the publish rate's tokens for up to wanted jobs. If there are none, it
 	// returns when there should be.
 	TakeTokens(vhost string, wanted int) (taken int, retryAfter time.Duration)
-	// MemoryLow reports whether a growing backlog would soon raise the memory alarm.
-	MemoryLow() bool
+	// MemoryLow reports whether more jobs of a size would soon raise the memory alarm.
+	MemoryLow(jobBytes int) bool
 	// Propose submits steps and waits until the node has applied or refused them.
 	Propose(ctx context.Context, steps []*command.StepFeed) error
 }

@@ -120,6 +120,12 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"queue keys q":                 with(map[string]string{"sort": "name", "limit": "1001", "key": anyText}),
 		"schedule add s --cron @daily": schedule, "schedule set s": schedule, "schedule list": with(nil), "schedule show s": with(nil),
 		"schedule run s": with(nil), "schedule pause s": with(nil), "schedule resume s": with(nil), "schedule delete s": with(nil),
+		"feed list": with(nil), "feed show f": with(nil), "feed pause f": with(nil), "feed resume f": with(nil),
+		"feed delete f": with(nil), "feed skip f --offset 0": with(map[string]string{"partition": "-1", "offset": "next"}),
+		"feed add f --topic t --queue q": with(map[string]string{
+			"topic": "", "queue": "", "exchange": "", "key": anyText, "owner": "", "from": "last", "ordered": "maybe",
+			"route-by-key": "maybe", "skip-unroutable": "maybe", "paused": "maybe",
+		}),
 		"stream list": with(nil), "stream show s": with(nil), "stream delete s": with(nil), "stream offset delete s n": with(nil),
 		"stream add s":                   with(map[string]string{"max-age": "1h30m", "max-bytes": "big", "segment-bytes": "0"}),
 		"stream browse s":                with(map[string]string{"from": "start", "until": "first", "filter": "", "limit": "0"}),

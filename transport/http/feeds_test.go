@@ -17,7 +17,7 @@ func startFeedNode(t *testing.T) *Server {
 	s.runSteps(t, []step{
 		{"PUT", "queues/%2F/q", `{"durable":true,"arguments":{"x-max-length-bytes":5}}`, 201, ""},
 		{"PUT", "queues/%2F/t", `{"durable":true,"arguments":{"x-queue-type":"stream"}}`, 201, ""},
-		{"POST", publish, `{"routing_key":"t","properties":{},"payload":"too large","payload_encoding":"string"}`, 200, ""},
+		{"POST", publish, `{"routing_key":"t","properties":{},"payload":"larger","payload_encoding":"string"}`, 200, ""},
 		{"POST", publish, `{"routing_key":"t","properties":{},"payload":"fits","payload_encoding":"string"}`, 200, ""},
 	})
 	return s

@@ -193,3 +193,20 @@ func TestFeedContinuesAfterRetention(t *testing.T) {
 		}
 	})
 }
+
+func TestFeedLeavesMemoryToOtherPublishers(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		s := newFeedScene(t, c.nodes[0].node, nil)
+		c.nodes[0].resident.Store(memConfig(0).MemoryWatermark.Bytes / 100 * 95)
+		time.Sleep(5 * time.Second)
+		s.produce(3, 4<<20)
+		s.expectQuietLog()
+		s.expectJobs(0, 1)
+		if f := s.feed(); f.Hold.Cause != fsm.FeedMemory {
+			t.Errorf("hold = %+v, want low memory", f.Hold)
+		}
+		c.nodes[0].resident.Store(0)
+		time.Sleep(5 * time.Second)
+		s.expectJobs(0, 3)
+	})
+}

@@ -20,7 +20,7 @@ const (
 	TopicTimestampAhead = "message.timestamp.after.max.ms"
 
 	// TopicDefaultRetention is stored among the settings of a topic that was created as a topic. It
-	// is the retention in milliseconds if nothing else sets one. Clients can neither see nor set it.
+	// is the retention in milliseconds if nothing else sets one. Clients cannot see or set it.
 	TopicDefaultRetention = "default.retention.ms"
 )
 

@@ -15,7 +15,7 @@ import (
 const testSessionTimeout = 10 * time.Second
 
 var (
-	groupUser   = Principal{VHost: "/"}
+	groupUser   = Principal{VHost: "/", User: "guest"}
 	groupMember = command.GroupMember{MemberID: "a"}
 )
 

@@ -155,9 +155,10 @@ func (h *handlers) routes() []route {
 			withOnlyParams(rangeParam, lagNameParam, lagLimitParam),
 		change("PUT", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, h.streams.putOffset,
 			"set the offset of consumer name {name} in stream {stream}").
-			withOnlyParams(offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
+			withOnlyParams(offsetParam, sinceParam, createParam, resetPartitionParam).
+			withBody(paramsBody).inPool(streamPool),
 		change("DELETE", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, deleteOffset,
-			"delete consumer name {name} in stream {stream}").withOnlyParams(),
+			"delete consumer name {name} in stream {stream}").withOnlyParams(resetPartitionParam),
 		change("POST", "streams/{vhost}/{stream}/copy", requireVHostAccess, h.streams.copyMessages,
 			"copy messages from stream {stream}").
 			withOnlyParams(copyParams...).withBody(paramsBody).inPool(streamPool),

@@ -37,7 +37,7 @@ const (
 	groupBytesPerWork = 16  // to copy or to hash
 )
 
-// GroupWatcher is told about changes to groups, so that requests can wait for a rebalance on their
+// GroupWatcher is notified of changes to groups, so that requests can wait for a rebalance on their
 // node. Apply calls it. It must not block or call the State, and never influences a result.
 type GroupWatcher interface {
 	GroupChanged(vhost, name string)

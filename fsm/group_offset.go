@@ -8,15 +8,15 @@ import (
 	"github.com/triagemq/triagemq/fsm/group"
 )
 
-// A group's offset on a partition is a stored offset with the group's name (see stream_consumer.go),
-// so lag, findings and resets treat it like that of an AMQP consumer. One protocol owns a name at a
-// time. A commit takes a name over unless it has AMQP consumers, and an AMQP consumer takes it over
-// unless the group has members.
+// A group's offset on a partition is a stored offset with the group's name, so lag, findings and
+// resets treat it like that of an AMQP consumer (see stream_consumer.go). One protocol owns a name
+// at a time. A commit takes a name over unless it has AMQP consumers, and an AMQP consumer takes it
+// over unless the group has members.
 
 const (
 	// groupOffsetBytes estimates the memory of an offset without its name and metadata.
 	groupOffsetBytes = 256
-	// groupMetadataBytesFree is included in that, so usual commits succeed when the limit is reached.
+	// groupMetadataBytesFree is included in that, so usual commits succeed at the limit.
 	groupMetadataBytesFree = 64
 )
 
@@ -225,6 +225,7 @@ func (s *State) checkNoActiveGroup(q *queue, name string) *refusal {
 	if i == len(g.offsets) || g.offsets[i].Topic != q.name {
 		return nil
 	}
-	return refuse(PreconditionFailed, "consumer name '%s' in %s is in use by a Kafka consumer group; stop its members first",
+	return refuse(PreconditionFailed,
+		"consumer name '%s' in %s is in use by a Kafka consumer group; stop its members first",
 		name, queueLabel(q.name, q.vhost))
 }

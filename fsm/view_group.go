@@ -155,7 +155,8 @@ func (s *State) FetchGroupOffsets(
 	}
 	if partitions == nil && g != nil {
 		for _, o := range g.offsets {
-			offsets = append(offsets, FetchedOffset{GroupOffset: o.GroupOffset, TopicID: TopicID(o.partition.topic().serial)})
+			id := TopicID(o.partition.topic().serial)
+			offsets = append(offsets, FetchedOffset{GroupOffset: o.GroupOffset, TopicID: id})
 		}
 	}
 	p := s.resolve(who)

@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// SessionMillisMin and SessionMillisMax bound the session timeout, as Kafka's defaults do.
+	// SessionMillisMin is the shortest session timeout, as in Kafka's default configuration.
 	SessionMillisMin = 6_000
+	// SessionMillisMax is the longest one.
 	SessionMillisMax = 1_800_000
 
 	// InitialDelayMillis is how long an empty group waits for further members after the first one,

@@ -23,8 +23,8 @@ func newSubject(t interface{ Fatalf(string, ...any) }) *subject {
 	return &subject{t: t, env: Env{NowMillis: 1000, RoomBytes: math.MaxInt}}
 }
 
-// newStable returns a stable group in generation 1, which is led by its first member. A member whose
-// ID begins with "s" is static, and has that ID as its instance ID.
+// newStable returns a stable group in generation 1, which is led by its first member. A member
+// whose ID begins with "s" is static, and has that ID as its instance ID.
 func newStable(t *testing.T, ids ...string) *subject {
 	s := newSubject(t)
 	for _, id := range ids {

@@ -7,7 +7,8 @@ import (
 )
 
 // Sync records that a member has asked for its assignment, and stores the assignments if they come
-// from the leader. If it succeeds, SyncResult has the answer, at once or when the leader has synced.
+// from the leader. If it succeeds, SyncResult has the answer, at once or when the leader has
+// sent them.
 func (g *Group) Sync(c *command.SyncGroup, env Env) Code {
 	m, code := g.identifyIn(c.Generation, c.GroupMember)
 	switch {

@@ -115,7 +115,8 @@ func deleteGroups(c *call, request *kmsg.DeleteGroupsRequest) (*kmsg.DeleteGroup
 		reply := c.doForGroup(checkGroupName(name), func(ref command.Ref, number uint64) command.Command {
 			return &command.DeleteGroup{Ref: ref, Request: number, Group: name}
 		})
-		response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: int16(reply.Code)})
+		result := kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: int16(reply.Code)}
+		response.Groups = append(response.Groups, result)
 	}
 	return response, nil
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// offsetsWithTopicIDs is the version from which OffsetCommit and OffsetFetch name topics by ID.
 	offsetsWithTopicIDs = 10
-	// commitWithGroupNotFound is the version from which OffsetCommit reports a missing group as such.
+	// commitWithGroupNotFound is the first version that reports a missing group as such.
 	commitWithGroupNotFound = 9
 )
 
@@ -53,7 +53,8 @@ func offsetCommit(c *call, request *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommi
 
 func (c *call) commitOffsets(request *kmsg.OffsetCommitRequest, offsets []command.GroupOffset) fsm.GroupReply {
 	member := groupMemberOf(request.MemberID, request.InstanceID)
-	reply := c.doForGroup(checkGroupMember(request.Group, member), func(ref command.Ref, number uint64) command.Command {
+	check := checkGroupMember(request.Group, member)
+	reply := c.doForGroup(check, func(ref command.Ref, number uint64) command.Command {
 		return &command.CommitGroupOffsets{
 			Ref: ref, Request: number, Group: request.Group, GroupMember: member,
 			Generation: int64(request.Generation), Offsets: offsets,

@@ -26,9 +26,10 @@ const (
 //
 // Its main goroutine steers the virtual clock that timestamps log entries, proposes Tick items to
 // run due timers, records the alarms in the log, ends the sessions of unresponsive nodes and
-// compares the nodes' state digests. That goroutine starts and joins five more, which check for
-// exited processes, raise the feature level, move messages for operators, and run schedules and
-// feeds. Seal and Apply wake the main goroutine when there is new work.
+// compares the nodes' state digests. That goroutine starts and joins six more, which check for
+// exited processes, raise the feature level, move messages for operators, run schedules and feeds,
+// and expire the members of consumer groups. Seal and Apply wake the main goroutine when there is
+// new work.
 type leaderState struct {
 	node           *Node
 	term           uint64

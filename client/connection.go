@@ -20,14 +20,15 @@ const hedgeDelay = 250 * time.Millisecond // wait before dialing the next node i
 
 // These are the capabilities that TriageMQ announces in its server properties.
 const (
-	capabilitySequences = "triagemq.producer_sequences"
-	capabilityReasons   = "triagemq.nack_because"
-	capabilityInspect   = "triagemq.queue_inspect"
-	capabilityCommits   = "triagemq.commit_refused"
-	capabilityRenew     = "triagemq.renew"
-	capabilityReports   = "triagemq.report"
-	capabilityStreams   = "triagemq.streams"
-	capabilityKeys      = "triagemq.keys_and_limits"
+	capabilitySequences  = "triagemq.producer_sequences"
+	capabilityReasons    = "triagemq.nack_because"
+	capabilityInspect    = "triagemq.queue_inspect"
+	capabilityCommits    = "triagemq.commit_refused"
+	capabilityRenew      = "triagemq.renew"
+	capabilityReports    = "triagemq.report"
+	capabilityPartitions = "triagemq.partitions"
+	capabilityStreams    = "triagemq.streams"
+	capabilityKeys       = "triagemq.keys_and_limits"
 )
 
 // dialResult is the result of dialing one endpoint.

@@ -91,8 +91,18 @@ type StreamState struct {
 
 // StreamState returns the range of offsets that a stream holds. It returns a [*Refusal] with code
 // 404 if the stream does not exist, and with code 406 if it is a queue or the broker is not
-// TriageMQ.
+// TriageMQ. For a topic with several partitions, it describes partition 0.
 func (c *Client) StreamState(ctx context.Context, stream string) (StreamState, error) {
+	return c.streamState(ctx, stream, nil)
+}
+
+// PartitionState is like [Client.StreamState] for a partition of a Kafka topic. The code is also
+// 404 if the topic has no such partition.
+func (c *Client) PartitionState(ctx context.Context, stream string, partition int) (StreamState, error) {
+	return c.streamState(ctx, stream, &partition)
+}
+
+func (c *Client) streamState(ctx context.Context, stream string, partition *int) (StreamState, error) {
 	if err := checkNames(stream); err != nil {
 		return StreamState{}, err
 	}
@@ -101,9 +111,27 @@ func (c *Client) StreamState(ctx context.Context, stream string) (StreamState, e
 		if !conn.Server.Has(capabilityStreams) {
 			return errNoStreams("StreamState")
 		}
-		return callOnNewChannel(ctx, conn, describeStream(stream), &wire.StreamInspect{Queue: stream}, &found)
+		request, err := inspection(conn, stream, partition)
+		if err != nil {
+			return err
+		}
+		return callOnNewChannel(ctx, conn, describeStream(stream), request, &found)
 	})
 	return StreamState{First: found.First, Next: found.Next}, err
+}
+
+// inspection returns the method that asks for the offsets of a stream. partition may be nil.
+func inspection(conn *connection, stream string, partition *int) (wire.Method, error) {
+	switch {
+	case partition == nil:
+		return &wire.StreamInspect{Queue: stream}, nil
+	case *partition < 0 || *partition > math.MaxInt32:
+		return nil, &Refusal{Code: notFound, Reason: fmt.Sprintf("there is no partition %d", *partition), kind: ErrRefused}
+	case !conn.Server.Has(capabilityPartitions):
+		const reason = "partitions require a version of TriageMQ that has Kafka topics, on all nodes"
+		return nil, &Refusal{Code: preconditionFailed, Reason: reason, kind: ErrRefused}
+	}
+	return &wire.StreamInspectPartition{Queue: stream, Partition: uint32(*partition)}, nil
 }
 
 // errNoStreams returns the error for a feature that needs the streams of TriageMQ.

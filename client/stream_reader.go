@@ -18,6 +18,10 @@ type ReaderConfig struct {
 	// Stream is the name of the stream to read.
 	Stream string
 
+	// Partition chooses the partition of a Kafka topic, as in new(3). It is required if the topic
+	// has several. Each partition has its own offsets, and its own stored offset for Name.
+	Partition *int
+
 	// From is where to start. The default is the next message that is published. If Name already
 	// has a stored offset, the reader starts there instead.
 	From Position
@@ -210,6 +214,10 @@ func (r *streamReader) open(ctx context.Context, conn *connection) (sc *streamCh
 // locate replaces a position at the end of the stream with an offset. Otherwise, a reader that lost
 // its node before the first message would skip what was published until it had reconnected.
 func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
+	request, err := inspection(sc.conn, r.conf.Stream, r.conf.Partition)
+	if err != nil {
+		return err
+	}
 	if !sc.conn.Server.Has(capabilityStreams) {
 		if r.conf.Name != "" {
 			return errNoStreams("ReaderConfig.Name")
@@ -217,7 +225,7 @@ func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
 		return nil
 	}
 	var found wire.StreamInspectOk
-	if err := sc.ch.Call(ctx, &wire.StreamInspect{Queue: r.conf.Stream}, &found); err != nil {
+	if err := sc.ch.Call(ctx, request, &found); err != nil {
 		return err
 	}
 	if r.serial != 0 && r.serial != found.Serial {
@@ -239,6 +247,9 @@ func (r *streamReader) consume(ctx context.Context, sc *streamChannel) error {
 	h := Headers{headerStreamOffset: cmp.Or(r.from.value, "next")}
 	h.setIf("x-stream-consumer-name", r.conf.Name, r.conf.Name != "")
 	h.setIf("x-stream-filter", r.conf.Filter, len(r.conf.Filter) > 0)
+	if r.conf.Partition != nil {
+		h["x-stream-partition"] = int64(*r.conf.Partition)
+	}
 	if r.from == FromNext() { // the broker does not report offsets, so the clock must do
 		r.from = FromAge(0)
 	}

@@ -21,12 +21,13 @@ type consumer struct {
 	// creditMessages and creditBytes are flow-control credit, which limits further deliveries. The
 	// consumer's node grants more credit as the client's socket drains.
 	creditMessages int64
-	creditBytes    int64         // may be negative by up to one message
-	timeoutMillis  int64         // consumer timeout; 0 means none
-	ownTimeout     bool          // the timeout comes from the consumer's arguments, not the queue's
-	unacked        int           // derived
-	standby        bool          // not served, because the queue has a single active consumer (derived)
-	offset         *storedOffset // set for a stream's consumer that has a name
+	creditBytes    int64           // may be negative by up to one message
+	timeoutMillis  int64           // consumer timeout; 0 means none
+	ownTimeout     bool            // the timeout comes from the consumer's arguments, not the queue's
+	unacked        int             // derived
+	standby        bool            // not served, because the queue has a single active consumer (derived)
+	offset         *storedOffset   // set for a stream's consumer that has a name
+	partition      partitionChoice // of a stream's consumer
 
 	renewedMillis int64  // time of the last renewal, or 0 if there was none
 	progress      string // the text of that renewal

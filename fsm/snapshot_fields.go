@@ -62,6 +62,8 @@ const (
 
 	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
 
+	fieldConsumerPartition fieldTag = 1
+
 	fieldSessionScopes fieldTag = 1
 	fieldSessionUntil  fieldTag = 2
 	fieldMoveScopes    fieldTag = 1

@@ -69,16 +69,22 @@ func (s *State) ensureOffset(q *queue, name string, start stream.Position) *stor
 
 // streamConsumePlan is the part of a validated basic.consume that is specific to streams.
 type streamConsumePlan struct {
-	name  string // empty if no offset is stored
-	start stream.Position
+	name      string // empty if no offset is stored
+	start     stream.Position
+	partition partitionChoice
 }
 
 // checkStreamConsume validates a consumer of a stream. Errors that RabbitMQ also reports use its
 // texts.
 func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
+	partition, r := s.choosePartition(c, q)
+	if r != nil {
+		return plan, r
+	}
+	q = q.partition(partition.index)
 	label := queueLabel(q.name, q.vhost)
-	args, fault := arguments.ParseStreamConsumer(tableOf(c.Arguments), label, q.stream.log.View(), s.nowMillis)
-	plan = streamConsumePlan{name: args.Name, start: args.Start}
+	args, fault := arguments.ParseStreamConsumer(tableOf(c.Arguments), label, q.stream.log.View(), s.nowMillis, s.level)
+	plan = streamConsumePlan{name: args.Name, start: args.Start, partition: partition}
 	switch {
 	case fault != "":
 		r = refuseFault(fault)
@@ -94,11 +100,12 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 
 // startStreamConsumer lets a new consumer read, unless its name already has an active consumer.
 func (s *State) startStreamConsumer(c *consumer, plan streamConsumePlan) {
+	c.partition = plan.partition
 	if plan.name == "" {
 		s.emitStart(c, StreamStart{Position: plan.start})
 		return
 	}
-	c.offset = s.ensureOffset(c.queue, plan.name, plan.start)
+	c.offset = s.ensureOffset(c.source(), plan.name, plan.start)
 	s.releaseFromGroup(c.offset)
 	if c.offset.consumers = append(c.offset.consumers, c); len(c.offset.consumers) == 1 {
 		s.activate(c)
@@ -120,7 +127,7 @@ func (s *State) activate(c *consumer) {
 	o := c.offset
 	o.epoch = s.nextSerial()
 	o.activeEpoch = o.epoch
-	s.markDirty(c.queue)
+	s.markDirty(c.source())
 	s.resume(o)
 }
 
@@ -133,14 +140,21 @@ func (s *State) resume(o *storedOffset) {
 
 // StreamStart says where a consumer reads a stream.
 type StreamStart struct {
-	Stream   uint64 // the stream's serial
+	Stream   uint64 // the serial of the stream or its partition
+	Topic    uint64 // the serial of partition 0 if Stream is another partition, or else 0
 	Position stream.Position
 	End      uint64 // the stream's next offset at this point of the log
 	Epoch    uint64 // for command.CommitOffset; 0 if the consumer has no name
 }
 
 func (s *State) emitStart(c *consumer, start StreamStart) {
-	start.Stream, start.End = c.queue.serial, c.queue.stream.log.View().Next
+	start.Stream, start.End = c.source().serial, c.source().stream.log.View().Next
+	if c.partition.index > 0 {
+		start.Topic = c.queue.serial
+	}
+	if start.Epoch != 0 {
+		start.Epoch |= uint64(c.partition.index) << epochPartitionShift
+	}
 	s.emit(c.channel.session, Effect{Kind: StreamStarted, Ref: c.channel.ref(), Consumer: c.tag, Queue: c.queue.name, Start: start})
 }
 
@@ -149,7 +163,8 @@ func (s *State) emitStart(c *consumer, start StreamStart) {
 // one becomes active, since its acks show that the messages were processed.
 func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
 	q, o := ch.session.vhost.offsetOf(c)
-	if o == nil || o.epoch != c.Epoch || c.Offset < o.position.Offset || c.Offset > q.stream.log.View().Next {
+	_, epoch := splitEpoch(c)
+	if o == nil || o.epoch != epoch || c.Offset < o.position.Offset || c.Offset > q.stream.log.View().Next {
 		return
 	}
 	o.position, o.movedMillis = stream.Position{Offset: c.Offset}, s.nowMillis
@@ -159,18 +174,23 @@ func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
 // checkTxCommitOffset refuses a transaction that acks messages that were delivered before another
 // consumer took over. Otherwise, both consumers would publish their results for those messages.
 func (ch *channel) checkTxCommitOffset(c *command.CommitOffset) *refusal {
-	if q, o := ch.session.vhost.offsetOf(c); o != nil && c.Epoch < o.activeEpoch {
+	_, epoch := splitEpoch(c)
+	if q, o := ch.session.vhost.offsetOf(c); o != nil && epoch < o.activeEpoch {
 		return refuse(PreconditionFailed, "transaction refused: another consumer has taken over the name '%s' in %s and will receive the acknowledged messages again", c.Name, queueLabel(q.name, q.vhost))
 	}
 	return nil
 }
 
-// offsetOf returns the stream and the stored offset of a commit. The offset is nil if either of
+// offsetOf returns the partition and the stored offset of a commit. The offset is nil if either of
 // them has been deleted.
 func (v *vhost) offsetOf(c *command.CommitOffset) (q *queue, o *storedOffset) {
-	if q = v.queues[c.Queue]; q != nil && q.stream != nil {
-		o, _ = q.stream.findOffset(c.Name)
+	partition, _ := splitEpoch(c)
+	q = v.queues[c.Queue]
+	if q == nil || q.stream == nil || partition >= q.partitionCount() {
+		return nil, nil
 	}
+	q = q.partition(partition)
+	o, _ = q.stream.findOffset(c.Name)
 	return q, o
 }
 

@@ -82,7 +82,7 @@ func (c *consumer) encodeName(dst []byte) []byte {
 	if c.queue.stream == nil {
 		return dst
 	}
-	return putText(dst, c.offsetName())
+	return c.partition.encode(putText(dst, c.offsetName()))
 }
 
 // offsetName returns the consumer's x-stream-consumer-name, or "" if it has none.
@@ -98,8 +98,10 @@ func (r *restorer) consumerName(c *consumer) {
 	if c.queue.stream == nil {
 		return
 	}
-	if name := r.text(); name != "" {
-		if c.offset, _ = c.queue.stream.findOffset(name); c.offset == nil {
+	name := r.text()
+	c.partition = r.partitionChoice(c.queue)
+	if name != "" {
+		if c.offset, _ = c.source().stream.findOffset(name); c.offset == nil {
 			r.fail(errSnapshotReference)
 			return
 		}
@@ -141,7 +143,7 @@ func (k *checker) checkStream(q *queue) {
 		k.failf("stream %d has an invalid stored offset", q.serial)
 	}
 	for _, o := range q.stream.offsets {
-		named := slices.DeleteFunc(slices.Clone(q.consumers), func(c *consumer) bool { return c.offset != o })
+		named := slices.DeleteFunc(slices.Clone(q.topic().consumers), func(c *consumer) bool { return c.offset != o })
 		if !slices.Equal(named, o.consumers) {
 			k.failf("the name %q of stream %d lists the wrong consumers", o.name, q.serial)
 		}

@@ -111,6 +111,7 @@ func (s *State) addPartitions(ses *session, c *command.AddPartitions) (Effect, *
 		r = s.checkPartitionCount(q.partitionCount(), c.Total)
 	}
 	if r == nil && !c.ValidateOnly {
+		s.cancelUnpartitioned(q)
 		s.growTopic(q, int(c.Total))
 	}
 	return Effect{}, r

@@ -2,15 +2,24 @@ package fsm
 
 import "github.com/triagemq/triagemq/fsm/stream"
 
-// InspectStream describes a stream for a user who may read it. Otherwise it returns the refusal.
+// InspectStream is InspectPartition for partition 0.
 func (s *State) InspectStream(who Principal, name string) (view stream.View, code Code, text string) {
+	return s.InspectPartition(who, name, 0)
+}
+
+// InspectPartition describes a partition of a stream for a user who may read it. Otherwise it
+// returns the refusal.
+func (s *State) InspectPartition(who Principal, name string, index uint32) (view stream.View, code Code, text string) {
 	p := s.resolve(who)
 	if p == nil {
 		return view, NotFound, "no vhost '" + who.VHost + "'"
 	}
 	q, r := p.accessStream(name)
+	if r == nil && index >= uint32(q.partitionCount()) {
+		r = noSuchPartition(q, int64(index))
+	}
 	if r != nil {
 		return view, r.code, r.text
 	}
-	return *q.stream.log.View(), OK, ""
+	return *q.partition(int(index)).stream.log.View(), OK, ""
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -42,15 +43,20 @@ type StreamConsumer struct {
 
 // ParseStreamConsumer parses the arguments of a consumer of the stream v. It only validates the
 // filter, which stream.FilterOf returns.
-func ParseStreamConsumer(t content.Table, label string, v *stream.View, nowMillis int64) (StreamConsumer, string) {
+func ParseStreamConsumer(
+	t content.Table, label string, v *stream.View, nowMillis int64, level uint32,
+) (StreamConsumer, string) {
 	p := parser{table: t, label: label}
 	for _, name := range [...]string{argPriority, ArgConsumerTimeout, "x-fencing-token"} {
 		if _, given := t.Get(name); given {
 			p.setFault(invalidForStreams(name, label))
 		}
 	}
-	p.refuseUnknownStreamArguments(
-		stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered)
+	known := []string{stream.ArgOffset, stream.ArgConsumerName, stream.ArgFilter, stream.ArgMatchUnfiltered}
+	if level >= feature.Level5 {
+		known = append(known, stream.ArgPartition)
+	}
+	p.refuseUnknownStreamArguments(known...)
 	if _, invalid := stream.FilterOf(t); invalid != "" {
 		value, _ := t.Get(invalid)
 		p.fail(invalid, "{unacceptable_type,"+content.TypeName(value)+"}")
@@ -58,6 +64,13 @@ func ParseStreamConsumer(t content.Table, label string, v *stream.View, nowMilli
 	c := StreamConsumer{Start: p.streamStart(v, nowMillis)}
 	c.Name, c.Named = p.text(stream.ArgConsumerName)
 	return c, p.fault
+}
+
+// ParseStreamPartition returns the partition in the arguments of a consumer, or -1 if it has none.
+func ParseStreamPartition(t content.Table, label string) (index int64, fault string) {
+	p := parser{table: t, label: label}
+	index = p.integer(stream.ArgPartition, 0, math.MaxInt32, -1)
+	return index, p.fault
 }
 
 // refuseUnknownStreamArguments refuses the arguments of a consumer that are evidently meant for

@@ -8,6 +8,8 @@ const (
 	ArgOffset = "x-stream-offset"
 	// ArgConsumerName is the consumer argument that names a stored offset.
 	ArgConsumerName = "x-stream-consumer-name"
+	// ArgPartition is the consumer argument that chooses a partition of a topic.
+	ArgPartition = "x-stream-partition"
 	// ArgFilter is the consumer argument that lists the filter values to deliver.
 	ArgFilter = "x-stream-filter"
 	// ArgMatchUnfiltered is the consumer argument that adds the messages without a filter value.

@@ -210,7 +210,9 @@ func (ch *channel) handleMethod(m wire.Method) (*exception, error) {
 	case *wire.QueueInspect:
 		return ch.inspectQueue(m)
 	case *wire.StreamInspect:
-		return ch.inspectStream(m)
+		return ch.inspectStream(m.ID(), m.Queue, 0)
+	case *wire.StreamInspectPartition:
+		return ch.inspectStream(m.ID(), m.Queue, m.Partition)
 	case *wire.QueueBind:
 		return ch.bindQueue(m)
 	case *wire.QueueUnbind:

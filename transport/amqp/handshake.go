@@ -33,7 +33,7 @@ var levelTwoCapabilities = []string{"triagemq.commit_refused", "triagemq.nack_be
 var levelFourCapabilities = []string{"triagemq.renew", "triagemq.streams"}
 
 // levelFiveCapabilities lists the extensions that need feature level 5.
-var levelFiveCapabilities = []string{"triagemq.report"}
+var levelFiveCapabilities = []string{"triagemq.partitions", "triagemq.report"}
 
 // capabilityKeys tells clients that the server never ignores the queue arguments for keys and
 // limits, as other brokers do. It is announced at every feature level, because the server refuses

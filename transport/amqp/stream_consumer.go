@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -65,7 +66,7 @@ type streamConsumer struct {
 type streamCursor struct {
 	consumer *streamConsumer
 	queue    string
-	serial   uint64
+	serial   uint64        // of the queue, for the statistics
 	signal   chan struct{} // capacity 1; tells the feed to check its credit again
 	stop     context.CancelFunc
 
@@ -108,7 +109,8 @@ func (ch *channel) startStream(e *fsm.Effect) {
 	}
 	ctx, stop := context.WithCancel(c.streams.ctx)
 	consumer.cursor = &streamCursor{
-		consumer: consumer, queue: e.Queue, serial: e.Start.Stream, signal: make(chan struct{}, 1), stop: stop,
+		consumer: consumer, queue: e.Queue, serial: cmp.Or(e.Start.Topic, e.Start.Stream),
+		signal: make(chan struct{}, 1), stop: stop,
 		progress: cursor.NewProgress(command.CommitOffset{
 			Ref: ch.ref, Queue: e.Queue, Name: consumer.name, Epoch: e.Start.Epoch, Offset: from.Offset,
 		}),

@@ -15,18 +15,18 @@ func (c *connection) checkStreamLevel(m *wire.QueueDeclare) *exception {
 	return exceptionf(preconditionFailed, m.ID(), "%s", why)
 }
 
-// inspectStream handles stream.inspect, which is a TriageMQ extension. The reply comes from this
-// node's state, after it has applied the connection's earlier commands.
-func (ch *channel) inspectStream(m *wire.StreamInspect) (exc *exception, err error) {
+// inspectStream handles stream.inspect and stream.inspect-partition, which are TriageMQ extensions.
+// The reply comes from this node's state, after it has applied the connection's earlier commands.
+func (ch *channel) inspectStream(method wire.MethodID, name string, partition uint32) (exc *exception, err error) {
 	c := ch.conn
 	if err := c.submitAndAwait(); err != nil {
 		return nil, err
 	}
 	var reply wire.StreamInspectOk
 	c.server.broker.View(func(s *fsm.State) {
-		v, code, text := s.InspectStream(c.principal(), stripNewlines(m.Queue))
+		v, code, text := s.InspectPartition(c.principal(), stripNewlines(name), partition)
 		if reply = (wire.StreamInspectOk{Serial: v.Serial, First: v.First(), Next: v.Next}); code != fsm.OK {
-			exc = &exception{replyCodeOf(code), text, m.ID()}
+			exc = &exception{replyCodeOf(code), text, method}
 		}
 	})
 	if exc != nil {

@@ -22,6 +22,7 @@ const (
 // where the last one ended, and it tells a replay from new records. It holds no buffer.
 type fetchCursor struct {
 	serial uint64
+	topic  uint64               // the serial under which reads are counted, or 0 until it is needed
 	next   uint64               // the offset at which reader continues
 	reader *broker.StreamReader // nil until the first read
 	placed bool                 // reader has found its position in a segment

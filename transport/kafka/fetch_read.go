@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -88,13 +89,27 @@ func (r *fetchReader) readInTurn(p *fetchPart) error {
 	case records > 0: // The next request reports an error that follows these records.
 		p.out.RecordBatches = r.attach(r.buffer.cut()...)
 		cur.servedAt = r.started
-		r.countReads(cur.serial, int(records))
+		r.countReads(r.topicSerial(p), int(records))
 	case err != nil:
 		p.fail(r.readFailure(cur.serial, err))
 	default:
 		r.misfits++
 	}
 	return nil
+}
+
+// topicSerial returns the serial of the topic that a partition belongs to.
+func (r *fetchReader) topicSerial(p *fetchPart) uint64 {
+	if p.cursor.topic == 0 {
+		p.cursor.topic = fsm.TopicSerial(p.topic.TopicID)
+	}
+	if p.cursor.topic == 0 {
+		r.view(func(s *fsm.State) {
+			first, _ := s.Partition(r.who, p.topic.Topic, 0)
+			p.cursor.topic = cmp.Or(first.Serial, p.cursor.serial)
+		})
+	}
+	return p.cursor.topic
 }
 
 // readPartition adds records until the partition ends or a limit is reached.

@@ -69,6 +69,7 @@ const (
 	IDBasicNackBecause         MethodID = 60<<16 | 121
 	IDStreamInspect            MethodID = 75<<16 | 10
 	IDStreamInspectOk          MethodID = 75<<16 | 11
+	IDStreamInspectPartition   MethodID = 75<<16 | 12
 	IDConfirmSelect            MethodID = 85<<16 | 10
 	IDConfirmSelectOk          MethodID = 85<<16 | 11
 	IDTxSelect                 MethodID = 90<<16 | 10
@@ -208,6 +209,8 @@ func methodName(id MethodID) string {
 		return "stream.inspect"
 	case IDStreamInspectOk:
 		return "stream.inspect-ok"
+	case IDStreamInspectPartition:
+		return "stream.inspect-partition"
 	case IDConfirmSelect:
 		return "confirm.select"
 	case IDConfirmSelectOk:
@@ -359,6 +362,8 @@ func NewMethod(id MethodID) Method {
 		return new(StreamInspect)
 	case IDStreamInspectOk:
 		return new(StreamInspectOk)
+	case IDStreamInspectPartition:
+		return new(StreamInspectPartition)
 	case IDConfirmSelect:
 		return new(ConfirmSelect)
 	case IDConfirmSelectOk:
@@ -2471,6 +2476,37 @@ func (m *StreamInspectOk) Decode(b []byte) error {
 	m.First = a.longlong()
 	m.Next = a.longlong()
 	return a.finish(IDStreamInspectOk)
+}
+
+// StreamInspectPartition is the method stream.inspect-partition.
+type StreamInspectPartition struct {
+	Queue     string
+	Partition uint32
+}
+
+// ID implements Method.
+func (m *StreamInspectPartition) ID() MethodID { return IDStreamInspectPartition }
+
+// AppendFrame appends the method to dst as a complete frame.
+func (m *StreamInspectPartition) AppendFrame(dst []byte, channel uint16) []byte {
+	dst, at := beginFrame(dst, FrameMethod, channel)
+	return endFrame(m.Append(dst), at)
+}
+
+// Append implements Method.
+func (m *StreamInspectPartition) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(IDStreamInspectPartition))
+	dst = appendShortstr(dst, m.Queue)
+	dst = binary.BigEndian.AppendUint32(dst, m.Partition)
+	return dst
+}
+
+// Decode implements Method.
+func (m *StreamInspectPartition) Decode(b []byte) error {
+	a := arguments{b: b}
+	m.Queue = string(a.shortstr())
+	m.Partition = a.long()
+	return a.finish(IDStreamInspectPartition)
 }
 
 // ConfirmSelect is the method confirm.select.

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,28 +73,43 @@ func positiveDurationFlag(fs *flag.FlagSet, to *time.Duration, name, usage strin
 
 // readerFlags holds the flags of consume that apply only to streams.
 type readerFlags struct {
-	from   position
-	name   string
-	filter []string
+	from      position
+	name      string
+	filter    []string
+	partition *int
 }
 
 func (f *readerFlags) add(fs *flag.FlagSet) {
 	fs.Var(&f.from, "from", "`position` at which to start reading a stream, unless --name has a stored offset; by default next")
 	nonEmptyFlag(fs, "name", "`consumer-name` under which the cluster stores the offset in a stream", func(name string) { f.name = name })
 	addFilterValueFlag(fs, &f.filter)
+	fs.Func("partition", "`number` of the partition to read; required for a topic that has several", func(value string) error {
+		n, err := strconv.ParseUint(value, 10, 31)
+		if err != nil {
+			return errors.New("expected the number of a partition, counting from 0")
+		}
+		f.partition = new(int(n))
+		return nil
+	})
+}
+
+func (f *readerFlags) anySet() bool {
+	return f.from.isSet() || f.name != "" || f.filter != nil || f.partition != nil
 }
 
 // config returns the settings for reading a stream, or nil if the queue is not a stream.
 func (f *readerFlags) config(ctx context.Context, c *client.Client, queue string) (*client.ReaderConfig, error) {
-	state, err := c.StreamState(ctx, queue)
+	state, err := pipe.StreamState(ctx, c, queue, f.partition)
 	var refused *client.Refusal
 	switch {
 	case err == nil:
-		return &client.ReaderConfig{Stream: queue, From: f.from.forClient(state), Name: f.name, Filter: f.filter}, nil
-	case ctx.Err() != nil, !f.from.isSet() && f.name == "" && f.filter == nil && errors.Is(err, client.ErrRefused):
+		return &client.ReaderConfig{
+			Stream: queue, Partition: f.partition, From: f.from.forClient(state), Name: f.name, Filter: f.filter,
+		}, nil
+	case ctx.Err() != nil, !f.anySet() && errors.Is(err, client.ErrRefused):
 		return nil, nil // the consumer reports a queue that is missing or may not be read
 	case errors.As(err, &refused) && refused.Code == preconditionFailed:
-		return nil, exit.UsageErrorf("--from, --name and --filter apply only to streams: %s", strings.TrimPrefix(refused.Reason, "PRECONDITION_FAILED - "))
+		return nil, exit.UsageErrorf("--from, --name, --filter and --partition apply only to streams: %s", strings.TrimPrefix(refused.Reason, "PRECONDITION_FAILED - "))
 	}
 	return nil, amqpconn.WithExitCode(err)
 }

@@ -124,6 +124,7 @@ func spec() []class {
 		{"stream", 75, []method{
 			{"inspect", 10, []field{{"Queue", shortstr}}},
 			{"inspect-ok", 11, []field{{"Serial", longlong}, {"First", longlong}, {"Next", longlong}}},
+			{"inspect-partition", 12, []field{{"Queue", shortstr}, {"Partition", long}}},
 		}},
 		{"confirm", 85, []method{
 			{"select", 10, []field{{"NoWait", bit}}},

@@ -244,10 +244,18 @@ func (c *Consumer) isDrained(ctx context.Context, amqpClient *client.Client) boo
 		state, err := amqpClient.QueueState(ctx, c.Queue)
 		return err == nil && state.Ready == 0
 	}
-	state, err := amqpClient.StreamState(ctx, c.Queue)
+	state, err := StreamState(ctx, amqpClient, c.Queue, c.Stream.Partition)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return err == nil && state.Next == max(state.First, c.nextOffset)
+}
+
+// StreamState returns the offsets of a stream, or of one partition unless partition is nil.
+func StreamState(ctx context.Context, c *client.Client, stream string, partition *int) (client.StreamState, error) {
+	if partition == nil {
+		return c.StreamState(ctx, stream)
+	}
+	return c.PartitionState(ctx, stream, *partition)
 }
 
 // extendWait restarts the idle period and returns true, unless no message has arrived since the

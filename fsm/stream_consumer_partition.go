@@ -1,0 +1,88 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/arguments"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// An AMQP consumer of a topic reads one partition. It belongs to the topic's queue object, and only
+// its stored offset is in the partition. A consumer that names no partition expects all messages,
+// so it is refused or canceled if the topic has several.
+
+// partitionChoice is a consumer's x-stream-partition.
+type partitionChoice struct {
+	given bool
+	index int
+}
+
+// epochPartitionShift places a partition's index in the epoch that a consumer's node gets. The node
+// returns that epoch in each CommitOffset, which thereby names its partition. Serials are lower.
+const epochPartitionShift = 56
+
+// splitEpoch returns the partition and the stored offset's epoch that a commit refers to.
+func splitEpoch(c *command.CommitOffset) (partition int, epoch uint64) {
+	return int(c.Epoch >> epochPartitionShift), c.Epoch & (1<<epochPartitionShift - 1)
+}
+
+// source returns the partition that a consumer of a stream reads.
+func (c *consumer) source() *queue { return c.queue.partition(c.partition.index) }
+
+// choosePartition validates the partition in a consumer's arguments.
+func (s *State) choosePartition(c *command.Consume, q *queue) (choice partitionChoice, r *refusal) {
+	if s.level < feature.Level5 {
+		return choice, nil
+	}
+	label := queueLabel(q.name, q.vhost)
+	index, fault := arguments.ParseStreamPartition(tableOf(c.Arguments), label)
+	switch count := q.partitionCount(); {
+	case fault != "":
+		return choice, refuseFault(fault)
+	case index >= int64(count):
+		return choice, noSuchPartition(q, index)
+	case index >= 0:
+		return partitionChoice{given: true, index: int(index)}, nil
+	case count > 1:
+		return choice, refuse(PreconditionFailed,
+			"%s has %d partitions; choose one from 0 to %d with the argument '%s'",
+			label, count, count-1, stream.ArgPartition)
+	}
+	return choice, nil
+}
+
+func noSuchPartition(q *queue, index int64) *refusal {
+	return refuse(NotFound, "no partition %d in %s, whose last partition is %d",
+		index, queueLabel(q.name, q.vhost), q.partitionCount()-1)
+}
+
+// cancelUnpartitioned cancels the consumers of a topic that have not chosen a partition.
+func (s *State) cancelUnpartitioned(q *queue) {
+	// The newest comes first, so that no consumer takes over a name in between.
+	for _, c := range slices.Backward(slices.Clone(q.consumers)) {
+		s.work += workObject
+		if !c.partition.given {
+			s.serverCancel(c)
+		}
+	}
+}
+
+func (p partitionChoice) encode(dst []byte) []byte {
+	if !p.given {
+		return dst
+	}
+	return putUintField(dst, fieldConsumerPartition, uint64(p.index)+1)
+}
+
+func (r *restorer) partitionChoice(q *queue) partitionChoice {
+	n := r.uintField(fieldConsumerPartition)
+	if n > uint64(q.partitionCount()) {
+		r.fail(errSnapshotReference)
+	}
+	if n == 0 || r.err != nil {
+		return partitionChoice{}
+	}
+	return partitionChoice{given: true, index: int(n - 1)}
+}

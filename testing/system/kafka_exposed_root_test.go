@@ -20,7 +20,7 @@ func kafkaRequest(version int16, request kmsg.Request) []byte {
 	return kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)
 }
 
-// kafkaFetch returns a request that names partition 0 of a topic as often as it is told to.
+// kafkaFetch returns a request that names partition 0 of a topic the given number of times.
 func kafkaFetch(topic string, mentions int, waitMillis int32) []byte {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.PartitionMaxBytes = 50 << 20

@@ -99,7 +99,8 @@ func TestPipelinedRequestsStartAtOnceAndAreAnsweredInOrder(t *testing.T) {
 func TestStoppingServerAnswersWhatItHasAccepted(t *testing.T) {
 	started, gate := make(chan struct{}, 1), make(chan struct{})
 	var waiting atomic.Int32
-	f := start(t, gatedProduce(started, gate), waitingFetch(&waiting), func(s *setup) { s.kafka.StopTimeout = testTimeout })
+	patient := func(s *setup) { s.kafka.StopTimeout = testTimeout }
+	f := start(t, gatedProduce(started, gate), waitingFetch(&waiting), patient)
 	producer, consumer := f.dial(), f.dial()
 	produce, fetch := produceOfSize(10), kmsg.NewPtrFetchRequest()
 	producer.send(9, produce)

@@ -11,7 +11,7 @@ import (
 
 const (
 	// createdTopicsMax limits the topics that one Metadata request creates. For the others, the
-	// client is told to ask again.
+	// client gets an error that it retries.
 	createdTopicsMax = 100
 	// These estimate the memory of a Metadata response, before and after it is encoded.
 	topicMetadataBytes, partitionMetadataBytes = 512, 256

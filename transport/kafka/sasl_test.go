@@ -27,9 +27,10 @@ import (
 
 // whoAmI replaces DescribeCluster with an API whose cluster ID is the user and the virtual host.
 func whoAmI(s *setup) {
-	s.apis = append(s.apis, serve(0, 2, func(c *call, _ *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
+	answer := func(c *call, _ *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
 		return &kmsg.DescribeClusterResponse{ClusterID: c.who.User + " in " + c.who.VHost}, nil
-	}))
+	}
+	s.apis = append(s.apis, serve(0, 2, answer))
 }
 
 func (c *rawClient) wantIdentity(want string) {

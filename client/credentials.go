@@ -14,7 +14,7 @@ import (
 
 // Credentials is the login that Config.Credentials returns.
 type Credentials struct {
-	// User may be empty if Password is a token, because the token names the user.
+	// User may be empty if Password is a JSON Web Token, because the token names the user.
 	User, Password string
 
 	// Expires is the time at which the password or token stops being valid. If it is zero, the
@@ -45,11 +45,13 @@ func (c *Client) credentials(ctx context.Context) (login Credentials, err error)
 	default:
 		return Credentials{User: c.conf.User, Password: c.conf.Password}, nil
 	}
-	if login.User == "" && login.Password != "" {
+	claimed := tokenExpiry(login.Password)
+	isToken := c.conf.TokenFile != "" || !claimed.IsZero()
+	if login.User == "" && isToken {
 		login.User = tokenUser
 	}
 	if login.Expires.IsZero() {
-		login.Expires = tokenExpiry(login.Password)
+		login.Expires = claimed
 	}
 	return login, nil
 }

@@ -42,12 +42,16 @@ func replaceFile(t *testing.T, path, content string) {
 	}
 }
 
-// expectRenewal waits until the client has sent the secret that the proxy swallows.
-func expectRenewal(t *testing.T, p *proxy) {
+// expectRenewal calls change, and waits until the client has sent the secret "second-secret" on the
+// connection that it has.
+func expectRenewal(t *testing.T, p *proxy, change func()) {
 	t.Helper()
+	before := p.Accepted()
+	p.Swallow("second-secret")
+	change()
 	eventually(t, "the new secret to be sent", func() bool { return p.Swallowed() > 0 })
-	if n := p.Accepted(); n != 1 {
-		t.Errorf("the client opened %d connections, want 1", n)
+	if n := p.Accepted() - before; n != 0 {
+		t.Errorf("the client opened %d more connections, want none", n)
 	}
 	p.Cut() // The swallowed connection could not be closed in order.
 }
@@ -69,25 +73,22 @@ func TestTokenFileRenewsConnection(t *testing.T) {
 		t.Errorf("the log quotes the file:\n%s", log)
 	}
 
-	p.Swallow("second-secret")
-	replaceFile(t, file, "second-secret")
-	expectRenewal(t, p)
+	expectRenewal(t, p, func() { replaceFile(t, file, "second-secret") })
 }
 
-func TestCredentialsAreRenewedBeforeTokenExpires(t *testing.T) {
+func TestExpiryInTokenCausesRenewal(t *testing.T) {
 	t.Parallel()
 	first := tokenThatExpires(time.Now().Add(3 * time.Second))
 	p := brokerThatAccepts(t, first)
-	p.Swallow("second-secret")
-	var calls atomic.Int64
+	var replaced atomic.Bool
 	fetch := func(context.Context) (client.Credentials, error) {
-		if calls.Add(1) == 1 {
+		if !replaced.Load() {
 			return client.Credentials{Password: first}, nil
 		}
 		return client.Credentials{Password: "second-secret"}, nil
 	}
 	open(t, client.Config{Endpoints: []string{p.URL()}, Credentials: fetch, Heartbeat: time.Hour})
-	expectRenewal(t, p)
+	expectRenewal(t, p, func() { replaced.Store(true) })
 }
 
 func TestUnusableTokenFile(t *testing.T) {

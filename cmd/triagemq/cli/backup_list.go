@@ -72,7 +72,7 @@ func findBackups(ctx context.Context, bucket backup.Store, prefix backup.Locatio
 		}
 		b := listedBackup{URL: prefix.WithKey(o.Key).String(), Time: o.Modified.UTC(), SizeBytes: o.SizeBytes, key: o.Key}
 		if name, isGenerated := backup.ParseName(o.Key); isGenerated {
-			b.Time, b.Cluster, b.Scheduled = name.Time, name.Cluster, !name.Manual
+			b.Time, b.Cluster, b.Scheduled = startOf(name, o), name.Cluster, !name.Manual
 		}
 		backups = append(backups, b)
 		if len(backups) > listedBackupsMax {
@@ -89,6 +89,16 @@ func findBackups(ctx context.Context, bucket backup.Store, prefix backup.Locatio
 		return cmp.Or(a.Time.Compare(b.Time), byKind, cmp.Compare(a.key, b.key))
 	})
 	return backups, err
+}
+
+// startOf returns when a backup started. A name that is far later than its object comes from a
+// wrong clock, and must not make that backup the newest from then on.
+func startOf(name backup.Name, o backup.Object) time.Time {
+	const skewMax = 15 * time.Minute // what S3 allows between a client and itself
+	if name.Time.Sub(o.Modified) > skewMax {
+		return o.Modified.UTC()
+	}
+	return name.Time
 }
 
 // newestBackup returns the last of a list of backups. It refuses to choose between folders, because

@@ -18,7 +18,7 @@ import (
 var (
 	ErrNotFound = errors.New("the object does not exist")
 	ErrExists   = errors.New("the object exists")
-	// ErrUnconfirmed means that the server did not answer the request to complete an upload.
+	// ErrUnconfirmed means that the outcome of a request to complete an upload is unknown.
 	ErrUnconfirmed = errors.New("the backup was uploaded and verified, but may not have been stored")
 )
 

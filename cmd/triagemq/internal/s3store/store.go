@@ -49,7 +49,7 @@ func Open(ctx context.Context, bucket, spoolDir string) (*Store, error) {
 		return nil, err
 	}
 	options.Creds, options.MaxRetries = credentials.New(s.credentials), attemptsMax
-	options.Transport = conditionalTransport{s.transport}
+	options.Transport = completionTransport{s.transport}
 	if s.client, err = minio.NewCore(host, options); err != nil {
 		return nil, s.explain("use the endpoint for", "", err)
 	}

@@ -1,7 +1,6 @@
 package s3store
 
 import (
-	"bytes"
 	"context"
 	"encoding/pem"
 	"errors"
@@ -13,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/triagemq/triagemq/broker/backup"
@@ -204,12 +204,43 @@ func TestServerWithoutConditionalWrites(t *testing.T) {
 	})
 	s := open(t)
 	s.KeepExisting = true
+	if err := sendOneByte(t, s); err != nil {
+		t.Error(err)
+	}
+}
+
+func sendOneByte(t *testing.T, s *Store) error {
 	_, err := s.Send(t.Context(), backup.Upload{Key: "key", ID: "1"}, 1, func(w io.Writer) error {
-		_, err := io.Copy(w, bytes.NewReader([]byte{1}))
+		_, err := w.Write([]byte{1})
 		return err
 	})
-	if err != nil {
-		t.Error(err)
+	return err
+}
+
+// The first request may have stored the object, and so caused the refusal of the second.
+func TestRefusalAfterALostAnswerIsUnconfirmed(t *testing.T) {
+	for code, status := range map[string]int{
+		"NoSuchUpload": http.StatusNotFound, "PreconditionFailed": http.StatusPreconditionFailed,
+	} {
+		var answered atomic.Bool
+		serve(t, func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			switch {
+			case r.Method != http.MethodPost:
+			case answered.Swap(true):
+				refuse(w, status, code, "")
+			default:
+				w.WriteHeader(http.StatusGatewayTimeout)
+			}
+		})
+		s := open(t)
+		s.KeepExisting = true
+		if err := sendOneByte(t, s); !errors.Is(err, ErrUnconfirmed) {
+			t.Errorf("after %s, Send() = %v, want ErrUnconfirmed", code, err)
+		}
+		if err := sendOneByte(t, s); errors.Is(err, ErrUnconfirmed) {
+			t.Errorf("Send() = %v, although its only request got %s", err, code)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/triagemq/triagemq/transport/text"
@@ -83,15 +84,25 @@ func (c stallConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// ifAbsentKey marks the context of a request that must not replace an object.
-type ifAbsentKey struct{}
+// completion is in the context of a request that completes an upload, under completionKey.
+type completion struct {
+	ifAbsent bool         // the request must not replace an object
+	sent     atomic.Int32 // how often the library has sent it
+}
 
-// conditionalTransport adds the header If-None-Match, which the library cannot send when it
-// completes an upload.
-type conditionalTransport struct{ next http.RoundTripper }
+type completionKey struct{}
 
-func (t conditionalTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Context().Value(ifAbsentKey{}) != nil && r.URL.Query().Has("uploadId") {
+// completionTransport counts the requests of a completion. It also adds the header If-None-Match,
+// which the library cannot send with them.
+type completionTransport struct{ next http.RoundTripper }
+
+func (t completionTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	c, completes := r.Context().Value(completionKey{}).(*completion)
+	if !completes || !r.URL.Query().Has("uploadId") {
+		return t.next.RoundTrip(r)
+	}
+	c.sent.Add(1)
+	if c.ifAbsent {
 		r = r.Clone(r.Context())
 		r.Header.Set("If-None-Match", "*")
 	}

@@ -80,10 +80,8 @@ func (s *Store) Send(
 }
 
 func (s *Store) complete(ctx context.Context, u backup.Upload, parts []minio.CompletePart, ifAbsent bool) error {
-	request := ctx
-	if ifAbsent {
-		request = context.WithValue(ctx, ifAbsentKey{}, true)
-	}
+	c := &completion{ifAbsent: ifAbsent}
+	request := context.WithValue(ctx, completionKey{}, c)
 	_, err := s.client.CompleteMultipartUpload(request, s.bucket, u.Key, u.ID, parts, minio.PutObjectOptions{})
 	response, isAnswer := errors.AsType[minio.ErrorResponse](err)
 	switch {
@@ -91,10 +89,10 @@ func (s *Store) complete(ctx context.Context, u backup.Upload, parts []minio.Com
 		return nil
 	case ifAbsent && response.StatusCode == http.StatusNotImplemented:
 		return s.complete(ctx, u, parts, false)
+	case !isAnswer || c.sent.Load() > 1: // An earlier request may have stored the object.
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, s.explain("complete", u.Key, err))
 	case ifAbsent && response.StatusCode == http.StatusPreconditionFailed:
 		return ErrExists
-	case !isAnswer:
-		return fmt.Errorf("%w: %w", ErrUnconfirmed, s.explain("complete", u.Key, err))
 	}
 	return s.explain("complete", u.Key, err)
 }

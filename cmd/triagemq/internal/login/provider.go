@@ -142,7 +142,9 @@ func (l *Login) refresh(ctx context.Context) error {
 	case errorCode(err) == "invalid_grant":
 		return fmt.Errorf("%w at the provider. %s", ErrEnded, Advice)
 	case err != nil:
-		return fmt.Errorf("cannot renew your sign-in: %w", l.Provider.explain(err))
+		// Some providers repeat the token in their description of the error.
+		reason := strings.ReplaceAll(l.Provider.explain(err).Error(), l.RefreshToken, "(hidden)")
+		return fmt.Errorf("cannot renew your sign-in: %s", reason)
 	case !l.setTokens(tokens):
 		return fmt.Errorf("%w, because the provider issued no new ID token. %s", ErrEnded, Advice)
 	}

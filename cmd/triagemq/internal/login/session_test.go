@@ -96,6 +96,19 @@ func TestProviderOutage(t *testing.T) {
 	}
 }
 
+func TestRefusalDoesNotQuoteRefreshToken(t *testing.T) {
+	store := storeWith(t, -time.Minute, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusUnauthorized)
+		fmt.Fprintf(w, `{"error": "invalid_token", "error_description": "Expired: %s"}`, r.FormValue("refresh_token"))
+	})
+	_, err := find(t, store, cluster).Token(t.Context())
+	const want = "cannot renew your sign-in: the provider refused the sign-in (invalid_token): Expired: (hidden)"
+	if fmt.Sprint(err) != want {
+		t.Errorf("Token() = %v, want %q", err, want)
+	}
+}
+
 func TestAddresses(t *testing.T) {
 	session := find(t, storeWith(t, time.Hour, nil), cluster)
 	session.AddMembers(cluster, []string{"https://n2.example:15671", "amqps://n2.example", "amqps://127.0.0.1"})

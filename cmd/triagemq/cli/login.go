@@ -77,8 +77,9 @@ func signIn(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	// This adds the members' addresses to the login. Without them, it still works at --url.
-	_, _ = api.GetCluster(in.Context, c)
+	if err := c.LearnMembers(in.Context); err != nil {
+		in.warn(fmt.Sprintf("the sign-in works only at --url, because the cluster's members are unknown: %v", err))
+	}
 	if err := store.Save(in.Context, c.Session); err != nil {
 		return err
 	}

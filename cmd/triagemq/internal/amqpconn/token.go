@@ -42,7 +42,7 @@ func (d *Dialer) checkToken(ctx context.Context, c *api.Client, endpoints []stri
 	isForeign := func(address string) bool { return !c.Session.Covers(address) }
 	if d.URLs != "" && slices.ContainsFunc(endpoints, isForeign) {
 		// The endpoint may be that of a member which has joined since the sign-in.
-		_, _ = api.GetCluster(ctx, c)
+		_ = c.LearnMembers(ctx)
 	}
 	i := slices.IndexFunc(endpoints, isForeign)
 	if i < 0 {

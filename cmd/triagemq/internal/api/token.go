@@ -89,6 +89,17 @@ func (c *Client) loginAdvice() string {
 	return login.Advice
 }
 
+// LearnMembers lets a stored login be used at all members of the cluster. Unlike GetCluster, it
+// waits for a slow node.
+func (c *Client) LearnMembers(ctx context.Context) error {
+	var status ClusterStatus
+	if err := c.Get(ctx, "/api/cluster", &status); err != nil {
+		return err
+	}
+	c.addMembers(status.Nodes)
+	return nil
+}
+
 // addMembers lets a stored login be used at the members that the selected node has reported.
 func (c *Client) addMembers(members []Member) {
 	if c.Session == nil {

@@ -26,11 +26,10 @@ const (
 
 // Metadata is the part of an issuer's discovery document that a node uses.
 type Metadata struct {
-	Issuer                      string `json:"issuer"`
-	KeysURL                     string `json:"jwks_uri"`
-	AuthorizationEndpoint       string `json:"authorization_endpoint,omitempty"`
-	TokenEndpoint               string `json:"token_endpoint,omitempty"`
-	DeviceAuthorizationEndpoint string `json:"device_authorization_endpoint,omitempty"`
+	Issuer                string `json:"issuer"`
+	KeysURL               string `json:"jwks_uri"`
+	AuthorizationEndpoint string `json:"authorization_endpoint,omitempty"`
+	TokenEndpoint         string `json:"token_endpoint,omitempty"`
 }
 
 // published is what an issuer publishes. None of it is secret.
@@ -135,7 +134,7 @@ func (i *Issuer) discover(ctx context.Context) (m Metadata, err error) {
 	if i.config.KeysURL == "" {
 		err = CheckURL("the issuer's jwks_uri", m.KeysURL)
 	}
-	for _, endpoint := range []string{m.AuthorizationEndpoint, m.TokenEndpoint, m.DeviceAuthorizationEndpoint} {
+	for _, endpoint := range []string{m.AuthorizationEndpoint, m.TokenEndpoint} {
 		if endpoint != "" && (i.config.ClientID != "" || i.config.CLIClientID != "") {
 			err = cmp.Or(err, CheckURL(fmt.Sprintf("the issuer's endpoint %.200q", endpoint), endpoint))
 		}

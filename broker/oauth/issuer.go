@@ -56,10 +56,6 @@ func openIssuer(c Config, dir string, log hclog.Logger) (*Issuer, error) {
 // Config returns the issuer's configuration, which must not be modified.
 func (i *Issuer) Config() *Config { return &i.config }
 
-// Client returns an HTTP client that trusts the issuer's certificate authorities. It follows no
-// redirect and adds no credentials.
-func (i *Issuer) Client() *http.Client { return i.client }
-
 // Metadata returns the issuer's endpoints. The error is ErrUnavailable if discovery has never
 // succeeded, or the context's.
 func (i *Issuer) Metadata(ctx context.Context) (Metadata, error) {

@@ -193,7 +193,9 @@ func testSchedule(s *site) {
 	for _, n := range c.Nodes {
 		s.awaitPage(n, "/api/findings?code=backup_failed", "Access Denied", true)
 	}
-	s.run(4, "the scheduled backup failed", "doctor", "--url", "http://"+c.Nodes[0].HTTP)
+	s.eventually(func() error { // The command gives up on a slow node.
+		return s.spawn("doctor", "--url", "http://"+c.Nodes[0].HTTP).endsWith(4, "the scheduled backup failed")
+	})
 	s.eventually(func() error {
 		leader, err := c.AwaitLeader(s.Context())
 		if err == nil && !strings.Contains(s.fetch(leader, "/metrics/detailed?family=findings"), `code="backup_failed"`) {

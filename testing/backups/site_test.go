@@ -83,8 +83,17 @@ func newProxy(t *testing.T, to string) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, p := httputil.NewSingleHostReverseProxy(target), &proxy{}
-	next.ErrorLog = log.New(io.Discard, "", 0)
+	forward, p := httputil.NewSingleHostReverseProxy(target), &proxy{}
+	forward.ErrorLog = log.New(io.Discard, "", 0)
+	next := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			// A program that is stopping waits only two seconds for an abort, and S3 may be slower.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), patience)
+			defer cancel()
+			r = r.WithContext(ctx)
+		}
+		forward.ServeHTTP(w, r)
+	})
 	p.inject(nil)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f := *p.fault.Load(); f != nil {
@@ -204,13 +213,18 @@ func (s *site) objects() (keys []string) {
 	return keys
 }
 
+// expectCounts waits for the number of uploads, because an abort may outlast the program that sent
+// it. It then checks the number of objects.
 func (s *site) expectCounts(when string, objects, uploads int) {
 	s.Helper()
+	s.eventually(func() error {
+		if got := s.uploads(); got != uploads {
+			return fmt.Errorf("%s: %d uploads are unfinished, want %d", when, got, uploads)
+		}
+		return nil
+	})
 	if got := s.objects(); len(got) != objects {
 		s.Errorf("%s: the objects are %q, want %d", when, got, objects)
-	}
-	if got := s.uploads(); got != uploads {
-		s.Errorf("%s: %d uploads are unfinished, want %d", when, got, uploads)
 	}
 }
 
@@ -274,14 +288,20 @@ func (s *site) spawn(args ...string) *process { return s.spawnOn(harness.Host{},
 // expect waits for a process, and checks its exit code and a part of the output that it returns.
 func (s *site) expect(p *process, code int, want string) string {
 	s.Helper()
+	s.check(p.endsWith(code, want))
+	return p.output.String()
+}
+
+// endsWith waits for the process, and returns an error unless it has the exit code and the output.
+func (p *process) endsWith(code int, want string) error {
 	_ = p.Wait()
 	if got := p.ProcessState.ExitCode(); got != code {
-		s.Fatalf("%s: exit code %d, want %d; output:\n%s", p, got, code, &p.output)
+		return fmt.Errorf("%s: exit code %d, want %d; output:\n%s", p, got, code, &p.output)
 	}
 	if !strings.Contains(p.output.String(), want) {
-		s.Fatalf("%s: the output lacks %q:\n%s", p, want, &p.output)
+		return fmt.Errorf("%s: the output lacks %q:\n%s", p, want, &p.output)
 	}
-	return p.output.String()
+	return nil
 }
 
 func (s *site) run(code int, want string, args ...string) string {

@@ -51,6 +51,18 @@ func awaitSuccess(t *testing.T, f func() error) {
 	}
 }
 
+// awaitAudit waits until a node, which may lag, lists a change by a user in its audit log.
+func awaitAudit(t *testing.T, n *harness.Node, user, change string) {
+	t.Helper()
+	awaitSuccess(t, func() error {
+		audit := runCLI(t, nil, "audit", "--url", "http://"+n.HTTP, "--by", user)
+		if !strings.Contains(audit, change) {
+			return fmt.Errorf("the audit log has no change of %s by %s:\n%s", change, user, audit)
+		}
+		return nil
+	})
+}
+
 func expectText(t *testing.T, got string, want ...string) {
 	t.Helper()
 	for _, text := range want {
@@ -98,8 +110,7 @@ func testDeviceFlow(t *testing.T, provider *servers.OIDCProvider, c *harness.Clu
 	expectText(t, out, "as oauth:developer.\nTags: management\n", "configure:shop/dev-*")
 
 	runCLI(t, env, "queue", "add", "dev-cli", "--vhost", "shop", "--url", "http://"+c.Nodes[1].HTTP)
-	audit := runCLI(t, env, "audit", "--user", "guest", "--password", "guest", "--by", "oauth:developer")
-	expectText(t, audit, "dev-cli")
+	awaitAudit(t, c.Nodes[0], "oauth:developer", "dev-cli")
 
 	// expire makes the stored token unusable, and returns the file's content.
 	expire := func() string {

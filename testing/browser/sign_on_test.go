@@ -160,10 +160,7 @@ func testSignOnAcrossNodes(t *testing.T, c *harness.Cluster) {
 	p.expectStatus("PUT", "queues/shop/dev-mail", http.StatusCreated)
 	p.expectStatus("PUT", "queues/shop/orders", http.StatusUnauthorized)
 	p.expectStatus("PUT", "queues/%2F/dev-mail", http.StatusUnauthorized)
-	audit := runCLI(t, nil, "audit", "--url", "http://"+c.Nodes[0].HTTP, "--by", "oauth:developer")
-	if !strings.Contains(audit, "dev-mail") {
-		t.Errorf("the audit log does not name the person:\n%s", audit)
-	}
+	awaitAudit(t, c.Nodes[0], "oauth:developer", "dev-mail")
 
 	p.navigate("admin/access-keys")
 	p.awaitText("main", "Access keys belong to stored users")

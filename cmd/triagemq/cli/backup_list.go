@@ -23,7 +23,7 @@ const (
 // listedBackup is an element of the --json output of backup list.
 type listedBackup struct {
 	URL       string    `json:"url"`
-	Time      time.Time `json:"time"` // from a generated name, or else when the object was written
+	Time      time.Time `json:"time"` // from a plausible generated name, or else when the object was written
 	SizeBytes int64     `json:"size_bytes"`
 	Cluster   string    `json:"cluster,omitempty"` // only for a generated name
 	Scheduled bool      `json:"scheduled"`

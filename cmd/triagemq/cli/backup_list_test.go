@@ -33,7 +33,8 @@ func TestNewestBackup(t *testing.T) {
 		"named by a wrong clock": object(noon.AddDate(50, 0, 0), noon.Add(-time.Hour)),
 		"copied later":           object(noon.Add(-time.Hour), noon.Add(time.Hour)),
 	} {
-		backups, err := findBackups(t.Context(), listedBucket{objects: []backup.Object{newest, older}}, backup.Location{})
+		bucket := listedBucket{objects: []backup.Object{newest, older}}
+		backups, err := findBackups(t.Context(), bucket, backup.Location{})
 		if err != nil {
 			t.Fatal(err)
 		}

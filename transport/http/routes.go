@@ -291,7 +291,7 @@ func (h *handlers) routes() []route {
 		change("PUT", "users/{user}", requireAdmin, h.users.putUser,
 			"create or update user {user}").withBody(objectBody),
 		change("DELETE", "users/{user}", requireAdmin, h.users.deleteUser, "delete user {user}"),
-		list("users/{user}/permissions", requireStoredSelfOrAdmin, h.permissions.listUserPermissions),
+		list("users/{user}/permissions", requireSelfOrAdmin, h.permissions.listUserPermissions),
 		list("users/{user}/topic-permissions", requireStoredSelfOrAdmin, h.permissions.listUserTopicPermissions),
 		list("user-limits", requireMonitor, h.limits.listUserLimits),
 		list("user-limits/{user}", requireSelfOrMonitor, h.limits.listUserLimits),

@@ -64,6 +64,16 @@ func (w *world) change(f func()) {
 	f()
 }
 
+// current returns a copy of the bucket and the counters, which a test can read while nodes run.
+func (w *world) current() *world {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return &world{
+		objects: maps.Clone(w.objects), uploads: maps.Clone(w.uploads), begun: w.begun,
+		completedBy: slices.Clone(w.completedBy), openSources: w.openSources,
+	}
+}
+
 func (w *world) intercept(f func(ctx context.Context, node, request string) error) {
 	w.change(func() { w.before = f })
 }

@@ -62,8 +62,8 @@ func TestOneBackupPerIntervalAcrossElectionsAndRestarts(t *testing.T) {
 		w.pass(time.Hour)
 		w.expectObjects("000002Z.tmq", "010000Z.tmq", "020000Z.tmq")
 		w.expectCompletedBy("n2", "n1", "n1")
-		if w.begun != 3 {
-			t.Errorf("%d uploads were begun, want 3", w.begun)
+		if begun := w.current().begun; begun != 3 {
+			t.Errorf("%d uploads were begun, want 3", begun)
 		}
 		for _, name := range threeNodes {
 			if last := w.node(name).scheduler.Status().Last; !strings.HasSuffix(last.URL, "020000Z.tmq") {
@@ -120,8 +120,8 @@ func TestNodesThatCannotReachEachOtherStoreOneBackup(t *testing.T) {
 				return delaying(slow, delay)(ctx, node, request)
 			})
 			w.pass(59 * time.Minute)
-			if len(w.completedBy) != 1 {
-				t.Errorf("with a slow %s, backups were completed by %q; want one", slow, w.completedBy)
+			if nodes := w.current().completedBy; len(nodes) != 1 {
+				t.Errorf("with a slow %s, backups were completed by %q; want one", slow, nodes)
 			}
 		})
 	}
@@ -181,8 +181,8 @@ func TestKeepDeletesOnlyOwnScheduledBackupsAfterASuccess(t *testing.T) {
 		})
 		w.intercept(failing("send"))
 		w.pass(30 * time.Minute)
-		if want := 3*deletionsMax + len(strangers); len(w.objects) != want {
-			t.Errorf("after failures the bucket holds %d objects, want %d", len(w.objects), want)
+		if got, want := len(w.current().objects), 3*deletionsMax+len(strangers); got != want {
+			t.Errorf("after failures the bucket holds %d objects, want %d", got, want)
 		}
 		w.intercept(nil)
 		w.pass(4 * time.Hour)
@@ -207,7 +207,7 @@ func TestOnlyAbandonedUploadsOfThisClusterAreAborted(t *testing.T) {
 		})
 		w.pass(time.Minute)
 		for key, want := range kept {
-			if got := w.uploads[backup.Upload{Key: key}]; got != want {
+			if got := w.current().uploads[backup.Upload{Key: key}]; got != want {
 				t.Errorf("the upload of %s exists: %v, want %v", key, got, want)
 			}
 		}
@@ -247,7 +247,7 @@ func TestHungStorage(t *testing.T) {
 			if failure := w.node("n1").scheduler.Status().Failure; failure.Count != 1 {
 				t.Errorf("after a hung %s, the node reports %+v; want one failure", request, failure)
 			}
-			if w.openSources != 0 {
+			if w.current().openSources != 0 {
 				t.Errorf("after a hung %s, the snapshot is still open", request)
 			}
 			w.pass(time.Minute)

@@ -118,10 +118,11 @@ func (h *signInHandlers) sessionKeyForAnybody(r *request) (sessionKey, error) {
 	}
 	defer func() { <-h.creatingKey }()
 	// A client that hangs up must not free the slot while its command is still on its way.
-	detached := *r
-	detached.http = r.http.WithContext(context.WithoutCancel(r.ctx()))
-	r.server.catchUp(detached.ctx())
-	key, err := detached.ensureSessionKey()
+	attached := r.http
+	r.http = attached.WithContext(context.WithoutCancel(r.ctx()))
+	defer func() { r.http = attached }()
+	r.server.catchUp(r.ctx())
+	key, err := r.ensureSessionKey()
 	if err == nil && key == nil {
 		return nil, busy("the cluster's session key has just been deleted; try again")
 	}

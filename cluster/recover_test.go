@@ -261,17 +261,17 @@ func TestRestoreDataDir(t *testing.T) {
 	}
 }
 
-// TestCorruptBackupLeavesNoTrace checks that a data directory can be used again after a restore
-// from a corrupt backup has failed.
-func TestCorruptBackupLeavesNoTrace(t *testing.T) {
+// TestRestoreAfterCorruptBackup checks that a restore from a corrupt backup leaves only its lock
+// and its plan, and that another restore can use the data directory.
+func TestRestoreAfterCorruptBackup(t *testing.T) {
 	t.Parallel()
 	cfg := refound.Config{DataDir: t.TempDir(), NodeID: "n1", PeerAddr: "127.0.0.1:1", Logger: testConfig(t, "n1").Logger}
 	damaged := errors.New("damaged")
 	if _, err := refound.Restore(cfg, newTestReplica(), func() (uint64, uint64, error) { return 0, 0, damaged }); !errors.Is(err, damaged) {
 		t.Fatalf("Restore(corrupt backup) = %v, want %v", err, damaged)
 	}
-	if entries, err := os.ReadDir(cfg.DataDir); err != nil || len(entries) > 1 {
-		t.Errorf("data directory after the failed restore = %v, %v; want at most one file", entries, err)
+	if entries, err := os.ReadDir(cfg.DataDir); err != nil || len(entries) != 2 {
+		t.Errorf("data directory after the failed restore = %v, %v; want the lock and the plan", entries, err)
 	}
 	if _, err := refound.Restore(cfg, newTestReplica(), func() (uint64, uint64, error) { return 5, 2, nil }); err != nil {
 		t.Error(err)

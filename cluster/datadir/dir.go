@@ -123,8 +123,8 @@ func describeLockHolder(f *os.File) string {
 }
 
 func (d *Dir) load(name string) error {
-	if Exists(d.File(RefoundingPlan)) {
-		return fmt.Errorf("%w: %s", ErrRefounding, d.Path)
+	if err := CheckRefounding(d.Path); err != nil {
+		return err
 	}
 	raw, err := os.ReadFile(d.File("identity.json"))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,7 +16,23 @@ const RefoundingPlan = "refounding.json"
 
 // ErrRefounding is wrapped by Open's error if a restore or recovery of the data directory was
 // interrupted.
-var ErrRefounding = errors.New("a restore or recovery of the data directory was interrupted; run the same command again")
+var ErrRefounding = errors.New("a restore or recovery of the data directory failed or was interrupted; run the same command again")
+
+// CheckRefounding returns an error that wraps ErrRefounding if the directory at path has a
+// RefoundingPlan.
+func CheckRefounding(path string) error {
+	file := filepath.Join(path, RefoundingPlan)
+	if !Exists(file) {
+		return nil
+	}
+	var plan struct{ Kind string }
+	raw, _ := os.ReadFile(file) // An unreadable plan gets the general error.
+	if json.Unmarshal(raw, &plan) != nil || plan.Kind != "restore" {
+		return fmt.Errorf("%w: %s", ErrRefounding, path)
+	}
+	return fmt.Errorf("%w: \"triagemq restore\" has not finished in %s. "+
+		"To start without the backup instead, empty that directory", ErrRefounding, path)
+}
 
 // ErrDamaged reports that a data directory is corrupt. Data on which the node's confirms or votes
 // were based is missing or unreadable.

@@ -62,7 +62,11 @@ type Server struct {
 // set, it also verifies the snapshots' checksums. Problems with the contents are listed in Faults.
 // An error means that path is not a data directory or cannot be read.
 func ReadFolder(path string, verify bool) (info Folder, err error) {
+	unfinished := datadir.CheckRefounding(path)
 	id, err := datadir.ReadIdentity(path)
+	if err != nil && unfinished != nil {
+		return info, unfinished
+	}
 	if err != nil {
 		return info, fmt.Errorf("%s is not the data directory of a node: %w", path, err)
 	}
@@ -76,7 +80,7 @@ func ReadFolder(path string, verify bool) (info Folder, err error) {
 			info.Faults = append(info.Faults, fmt.Sprintf("%s: %v", part, err))
 		}
 	}
-	if datadir.Exists(d.File(datadir.RefoundingPlan)) {
+	if unfinished != nil {
 		info.Interrupted = datadir.ErrRefounding.Error()
 	}
 	raw, err := os.ReadFile(d.File("boot"))

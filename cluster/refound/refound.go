@@ -36,7 +36,10 @@ import (
 //     continues where it stopped.
 //  3. Remove the plan.
 //
-// datadir.Open rejects a directory that has a plan.
+// datadir.Open rejects a directory that has a plan. A restore writes a plan before it reads the
+// backup and keeps it after a failure, or else a node would start there as a new, empty cluster. A
+// recovery writes its plan only after it has read the old data. Until then the directory is that of
+// an ordinary stopped node, which must still be able to start if the recovery is refused.
 const stagingDir = "refounding"
 
 // Scratch is a name in the data directory under which the caller may keep temporary files while the
@@ -231,6 +234,11 @@ func (op *operation) prepare(kind string, load func() (position, error)) error {
 	if err := os.RemoveAll(op.file(Scratch)); err != nil {
 		return err
 	}
+	if kind == "restore" {
+		if err := op.claim(); err != nil {
+			return err
+		}
+	}
 	// Read the whole source before writing anything else, because a backup may be corrupt at its
 	// end.
 	last, err := load()
@@ -254,6 +262,16 @@ func (op *operation) prepare(kind string, load func() (position, error)) error {
 	}
 	op.plan.Built = true
 	return errors.Join(op.savePlan(), op.step("built"))
+}
+
+// claim keeps a node from starting in the directory until a restore has succeeded.
+func (op *operation) claim() error {
+	// A node may have used the directory before this process got the lock.
+	if err := checkEmpty(op.DataDir); err != nil {
+		return err
+	}
+	op.plan = plan{Kind: "restore", Name: op.NodeID}
+	return op.savePlan()
 }
 
 func (op *operation) savePlan() error {

@@ -105,8 +105,8 @@ func TestDamagedBackups(t *testing.T) {
 			t.Errorf("command %v: exit code %d, stdout %q, stderr %q; want a failure that reports corruption", args, code, out, errs)
 		}
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 1 { // only the lock file may remain
-		t.Errorf("restoring a corrupt backup left the files %v (error: %v), want at most the lock file", left, err)
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 2 {
+		t.Errorf("restoring a corrupt backup left the files %v (error: %v), want the lock and the plan", left, err)
 	}
 }
 

@@ -40,7 +40,8 @@ func Restore() cli.Command {
 			"has passed since the backup expire when the new cluster starts.\n\n" +
 			"Fencing tokens (the x-fencing-token header of deliveries) continue above those of the original cluster. They are derived from this machine's " +
 			"clock, so check that the clock is correct.\n\n" +
-			"The command refuses a data directory that is not empty. If the command is interrupted, run it again.",
+			"The command refuses a data directory that is not empty. If the command fails or is interrupted, " +
+			"run it again. A node refuses to start with the data directory until a restore has succeeded.",
 		Example: `triagemq restore --from orders.tmq --data-dir /var/lib/triagemq/node --node-id a
 # the newest backup below a prefix, encrypted
 triagemq restore --from s3://backups/shop/ --identity backup.key --data-dir /var/lib/triagemq/node --node-id a`,

@@ -44,15 +44,12 @@
 {{- if or .Values.podSpec.containers .Values.podSpec.volumes }}
   {{- fail "podSpec would replace the node's container or volumes; use extraContainers and extraVolumes" }}
 {{- end }}
-{{- $prefixes := list }}
-{{- range .Values.oauth.issuers }}
-  {{- $prefixes = append $prefixes (dig "user-prefix" "oauth:" .) }}
+{{- include "triagemq.checkIssuers" .Values.oauth }}
+{{- if not (regexMatch "[1-9]" .Values.backup.every) }}
+  {{- fail "backup.every must be at least 1s; to take no backups, leave backup.to empty" }}
 {{- end }}
-{{- if .Values.oauth.kubernetes.enabled }}
-  {{- $prefixes = append $prefixes .Values.oauth.kubernetes.userPrefix }}
-{{- end }}
-{{- if ne (len $prefixes) (len (uniq $prefixes)) }}
-  {{- fail "give each token issuer its own user-prefix, or one issuer could name the users of another" }}
+{{- if and (or .Values.backup.keep (ne .Values.backup.every "24h")) (not .Values.backup.to) }}
+  {{- fail "backup.every and backup.keep need backup.to" }}
 {{- end }}
 {{- if and .Values.backup.recipients (not .Values.backup.to) }}
   {{- fail "backup.recipients needs backup.to" }}
@@ -62,6 +59,43 @@
 {{- end }}
 {{- if and .Values.networkPolicy.egress.restricted (not .Values.networkPolicy.enabled) }}
   {{- fail "networkPolicy.egress.restricted needs networkPolicy.enabled" }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses token issuers with which a node would not start. The argument is the value "oauth". */}}
+{{- define "triagemq.checkIssuers" -}}
+{{- $secureURL := `^(https://[^/@]+|http://(localhost|127\.[0-9.]+|\[::1\])(:[0-9]+)?)(/.*)?$` }}
+{{- $issuers := .issuers | default list }}
+{{- with .kubernetes }}
+  {{- if .enabled }}
+    {{- $issuers = append $issuers (dict "issuer" .issuer "keys-url" .keysURL "user-prefix" .userPrefix) }}
+  {{- end }}
+{{- end }}
+{{- range $i, $issuer := $issuers }}
+  {{- $keysURL := get . "keys-url" }}
+  {{- $usesDiscovery := or (not $keysURL) (get . "client-id") (get . "cli-client-id") }}
+  {{- range compact (list $keysURL (ternary .issuer "" (not (empty $usesDiscovery)))) }}
+    {{- if not (regexMatch $secureURL .) }}
+      {{- fail (printf "the URLs of the token issuer %s must use https, unless their host is a loopback address" $issuer.issuer) }}
+    {{- end }}
+  {{- end }}
+  {{- if and (or .clientSecretName (get . "client-secret-file")) (not (get . "client-id")) }}
+    {{- fail (printf "the client secret of the token issuer %s needs client-id" .issuer) }}
+  {{- end }}
+  {{- if and (get . "keep-connections") (regexMatch "[1-9]" (toString (get . "expiry-grace"))) }}
+    {{- fail (printf "expiry-grace and keep-connections of the token issuer %s exclude each other" .issuer) }}
+  {{- end }}
+  {{- $prefix := dig "user-prefix" "oauth:" . }}
+  {{- range until $i }}
+    {{- $other := index $issuers . }}
+    {{- $otherPrefix := dig "user-prefix" "oauth:" $other }}
+    {{- if or (hasPrefix $prefix $otherPrefix) (hasPrefix $otherPrefix $prefix) }}
+      {{- fail (printf "give each token issuer its own user-prefix; %q overlaps with %q, so one issuer could name the users of another" $prefix $otherPrefix) }}
+    {{- end }}
+    {{- if eq $issuer.issuer $other.issuer }}
+      {{- fail (printf "the token issuer %s is configured twice" $other.issuer) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

@@ -34,6 +34,7 @@ func TestS3(t *testing.T) {
 	for name, test := range map[string]func(*site){
 		"interrupted-command":  testInterruptedCommand,
 		"restore":              testRestore,
+		"names":                testNames,
 		"interrupted-schedule": testInterruptedSchedule,
 		"schedule":             testSchedule,
 	} {
@@ -60,7 +61,7 @@ func testInterruptedCommand(s *site) {
 		return p
 	}
 
-	s.expect(signalAt("part 2", os.Interrupt), 1, "canceled")
+	s.expect(signalAt("part 2", os.Interrupt), 1, "a signal canceled the backup")
 	s.expectCounts("after Ctrl-C", 0, 0)
 	s.proxy.inject(at("part 2", hangUp))
 	s.expect(backup("b.tmq"), 1, "cannot write "+s.url)
@@ -90,6 +91,20 @@ func testInterruptedCommand(s *site) {
 	s.run(0, "b.tmq", "backup", "verify", s.url+"/b.tmq")
 }
 
+func testNames(s *site) {
+	n := s.start(harness.Config{Nodes: 1}).Nodes[0]
+	recipient, identity := s.newKey()
+	backup := []string{"backup", "--url", "http://" + n.HTTP, "--to"}
+	s.run(2, "would not be encrypted", append(backup, s.url+"/b.tmq.age")...)
+	s.run(0, " yes\n", append(backup, s.url+"/folder/", "--recipient", recipient)...)
+	s.run(2, "end the URL with a slash", append(backup, s.url+"/folder")...)
+
+	exact := s.url + "/exact"
+	s.run(0, " no\n", append(backup, exact)...)
+	s.run(0, exact+"\n", "backup", "list", exact)
+	s.run(0, "Warning: "+exact+" is not encrypted", "backup", "verify", exact, "--identity", identity)
+}
+
 func testRestore(s *site) {
 	n := s.start(harness.Config{Nodes: 1}).Nodes[0]
 	recipient, identity := s.newKey()
@@ -115,7 +130,8 @@ func testRestore(s *site) {
 	refused := func(code int, want string, args ...string) {
 		s.Helper()
 		s.run(code, want, append(restore, args...)...)
-		if left, _ := filepath.Glob(filepath.Join(dir, "n1", "*")); len(left) != 1 || path.Base(left[0]) != "LOCK" {
+		left, _ := filepath.Glob(filepath.Join(dir, "n1", "*"))
+		if len(left) != 2 || path.Base(left[1]) != "refounding.json" {
 			s.Fatalf("the failed restore left %q", left)
 		}
 	}

@@ -48,6 +48,7 @@ triagemq backup verify /backups/2026-12-24.tmq`,
 				Example: "triagemq backup verify s3://backups/shop/ --identity backup.key"},
 			{Name: "list", Args: "s3://BUCKET/PREFIX [flags]", Summary: "list the backups in S3", Run: listBackups,
 				Help: "Lists the objects below a prefix whose names end in .tmq or .age, oldest first. " +
+					"If the URL itself names an object, that object is listed too. " +
 					"The command does not contact the cluster."},
 		},
 	}
@@ -71,8 +72,10 @@ func (r BackupReport) Print(w io.Writer, asJSON bool) error {
 	if asJSON {
 		return output.PrintJSON(w, r)
 	}
-	t := output.NewTable("FILE", "CLUSTER", "INDEX", "TERM", "STATE BYTES", "LEVEL", "VERSION", "NODE", "CREATED")
-	t.Row(r.File, r.Cluster, r.Index, r.Term, r.StateBytes, r.FeatureLevel, r.Product, r.Node, r.Created.UTC().Format(time.RFC3339))
+	t := output.NewTable("FILE", "CLUSTER", "INDEX", "TERM", "STATE BYTES", "LEVEL", "VERSION", "NODE", "CREATED",
+		"ENCRYPTED")
+	t.Row(r.File, r.Cluster, r.Index, r.Term, r.StateBytes, r.FeatureLevel, r.Product, r.Node,
+		r.Created.UTC().Format(time.RFC3339), map[bool]string{true: "yes", false: "no"}[r.Encrypted])
 	t.Print(w)
 	return nil
 }
@@ -99,6 +102,10 @@ func takeBackup(in *Invocation) error {
 	if err != nil {
 		return err
 	}
+	if encrypt == nil && strings.HasSuffix(*to, backup.EncryptedExtension) {
+		return exit.UsageErrorf("--to: the name ends in .age, but the backup would not be encrypted. " +
+			"Add --recipient, or choose another name")
+	}
 	c, err := client.Open()
 	if err != nil {
 		return err
@@ -107,17 +114,27 @@ func takeBackup(in *Invocation) error {
 	defer stop()
 	out, err := openBackupOutput(ctx, in, *to, *replace)
 	if err != nil {
-		return err
+		return explainSignal(ctx, err)
 	}
 	defer out.close()
 	report, err := downloadBackup(ctx, c, out, encrypt, *limit)
 	if err != nil {
-		return fmt.Errorf("backup failed: %w", err)
+		return fmt.Errorf("backup failed: %w", explainSignal(ctx, err))
 	}
 	if *to == "-" {
 		return report.Print(in.Stderr, *asJSON)
 	}
 	return report.Print(in.Stdout, *asJSON)
+}
+
+// explainSignal replaces the error that Ctrl-C or SIGTERM has caused, unless the backup may have
+// been stored.
+func explainSignal(ctx context.Context, err error) error {
+	coded, hasCode := errors.AsType[*exit.Error](err)
+	if ctx.Err() == nil || hasCode && coded.Code == exit.Unknown {
+		return err
+	}
+	return errors.New("a signal canceled the backup before it was complete")
 }
 
 // recipientFlag adds --recipient. It refuses an empty value, because an unset variable in a script

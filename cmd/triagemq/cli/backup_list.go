@@ -44,9 +44,20 @@ func listBackups(in *Invocation) error {
 	}
 	defer bucket.Close()
 	backups, err := findBackups(in.Context, bucket, prefix)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	if !prefix.IsFolder() {
+		exact, _, err := bucket.Stat(in.Context, prefix.Key)
+		if err != nil {
+			return err
+		}
+		if exact.SizeBytes > 0 { // Some servers present a folder as an empty object.
+			backups = append(backups, newListedBackup(prefix, exact))
+			sortBackups(backups)
+		}
+	}
+	switch {
 	case *asJSON:
 		return output.PrintJSON(in.Stdout, backups)
 	case len(backups) == 0:
@@ -67,14 +78,10 @@ func findBackups(ctx context.Context, bucket backup.Store, prefix backup.Locatio
 	defer tooMany()
 	backups := []listedBackup{}
 	err := bucket.List(ctx, prefix.Folder().Key, func(o backup.Object) {
-		if extension := path.Ext(o.Key); extension != backup.Extension && extension != backup.EncryptedExtension {
+		if !isBackupName(o.Key) {
 			return
 		}
-		b := listedBackup{URL: prefix.WithKey(o.Key).String(), Time: o.Modified.UTC(), SizeBytes: o.SizeBytes, key: o.Key}
-		if name, isGenerated := backup.ParseName(o.Key); isGenerated {
-			b.Time, b.Cluster, b.Scheduled = startOf(name, o), name.Cluster, !name.Manual
-		}
-		backups = append(backups, b)
+		backups = append(backups, newListedBackup(prefix, o))
 		if len(backups) > listedBackupsMax {
 			tooMany()
 		}
@@ -82,13 +89,49 @@ func findBackups(ctx context.Context, bucket backup.Store, prefix backup.Locatio
 	if len(backups) > listedBackupsMax {
 		return nil, fmt.Errorf("%s has more than %d backups; give a longer prefix", prefix, listedBackupsMax)
 	}
+	sortBackups(backups)
+	return backups, err
+}
+
+// hasBackupsBelow reports whether the key of an object is also a prefix with backups. It ignores
+// errors, because credentials that may not list are enough to write or read one object.
+func hasBackupsBelow(ctx context.Context, bucket backup.Store, object backup.Location) bool {
+	if isBackupName(object.Key) {
+		return false
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	found := false
+	_ = bucket.List(ctx, object.Folder().Key, func(o backup.Object) {
+		if isBackupName(o.Key) {
+			found = true
+			stop()
+		}
+	})
+	return found
+}
+
+func isBackupName(key string) bool {
+	extension := path.Ext(key)
+	return extension == backup.Extension || extension == backup.EncryptedExtension
+}
+
+func newListedBackup(bucket backup.Location, o backup.Object) listedBackup {
+	b := listedBackup{URL: bucket.WithKey(o.Key).String(), Time: o.Modified.UTC(), SizeBytes: o.SizeBytes, key: o.Key}
+	if name, isGenerated := backup.ParseName(o.Key); isGenerated {
+		b.Time, b.Cluster, b.Scheduled = startOf(name, o), name.Cluster, !name.Manual
+	}
+	return b
+}
+
+// sortBackups puts the oldest backup first.
+func sortBackups(backups []listedBackup) {
 	slices.SortFunc(backups, func(a, b listedBackup) int {
 		// Within one second, a manual backup counts as newer, because someone waited for it.
 		rank := map[bool]int{true: 0, false: 1}
 		byKind := cmp.Compare(rank[a.Scheduled], rank[b.Scheduled])
 		return cmp.Or(a.Time.Compare(b.Time), byKind, cmp.Compare(a.key, b.key))
 	})
-	return backups, err
 }
 
 // startOf returns when a backup started. A name that is far later than its object comes from a

@@ -39,6 +39,11 @@ func openObjectOutput(ctx context.Context, url string, replace bool) (backupOutp
 		return nil, err
 	}
 	bucket.KeepExisting = !replace
+	if !to.IsFolder() && hasBackupsBelow(ctx, bucket, to) {
+		bucket.Close()
+		return nil, exit.UsageErrorf("--to %s names one object, but there are backups below that prefix. "+
+			"To add a backup to them, end the URL with a slash: --to %s", to, to.Folder())
+	}
 	if replace || to.IsFolder() {
 		return objectOutput{bucket, to}, nil
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -43,7 +42,7 @@ func OpenBackupSource(in *Invocation, name, identityPath string) (_ *BackupSourc
 	}
 	var raw io.ReadCloser
 	if backup.IsURL(name) {
-		raw, name, err = openObject(in.Context, name)
+		raw, name, err = openObject(in, name)
 	} else {
 		raw, err = OpenSource(in, name)
 	}
@@ -51,6 +50,9 @@ func OpenBackupSource(in *Invocation, name, identityPath string) (_ *BackupSourc
 		return nil, err
 	}
 	plain, encrypted, err := agefile.Decrypt(raw, identities)
+	if err == nil && !encrypted && identityPath != "" {
+		in.warn(name + " is not encrypted, so --identity was not used.")
+	}
 	if err == nil {
 		return &BackupSource{Reader: plain, Closer: raw, Name: name, Encrypted: encrypted}, nil
 	}
@@ -70,13 +72,17 @@ func OpenSource(in *Invocation, path string) (io.ReadCloser, error) {
 }
 
 // openObject opens the object at url if there is one, and otherwise the newest backup below it.
-func openObject(ctx context.Context, url string) (content io.ReadCloser, name string, err error) {
+func openObject(in *Invocation, url string) (content io.ReadCloser, name string, err error) {
+	ctx := in.Context
 	bucket, from, err := openBucket(ctx, "invalid URL", url)
 	if err != nil {
 		return nil, "", err
 	}
 	if !from.IsFolder() {
 		content, err = bucket.Read(ctx, from.Key)
+		if err == nil && hasBackupsBelow(ctx, bucket, from) {
+			in.warn("reading the object " + url + ". For the newest backup below it, add a slash to the URL.")
+		}
 		if !errors.Is(err, s3store.ErrNotFound) {
 			return content, url, err
 		}

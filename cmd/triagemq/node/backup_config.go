@@ -35,7 +35,7 @@ func (c *BackupConfig) register(fs *flag.FlagSet) {
 		"Intervals are aligned to UTC, so 24h means every midnight")
 	fs.IntVar(&c.Keep, "backup-keep", c.Keep, "`number` of this cluster's scheduled backups to keep; "+
 		"older ones are deleted after a successful backup. 0 keeps all")
-	fs.Var(&c.Recipients, "backup-recipient", "age public `keys` to which scheduled backups are encrypted, "+
+	fs.Var(&c.Recipients, "backup-recipient", "public `keys` (age1...) to which scheduled backups are encrypted, "+
 		"separated by commas; if not set, backups are not encrypted")
 }
 

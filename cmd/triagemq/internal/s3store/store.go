@@ -84,12 +84,21 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(backup.Objec
 
 // Exists reports whether an object exists. It returns false if the credentials may not read it.
 func (s *Store) Exists(ctx context.Context, key string) (bool, error) {
-	_, err := s.client.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{})
+	_, exists, err := s.Stat(ctx, key)
+	return exists, err
+}
+
+// Stat is like Exists, and also describes the object.
+func (s *Store) Stat(ctx context.Context, key string) (o backup.Object, exists bool, err error) {
+	info, err := s.client.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{})
 	status := minio.ToErrorResponse(err).StatusCode
 	if status == http.StatusNotFound || status == http.StatusForbidden {
-		return false, nil
+		return o, false, nil
 	}
-	return err == nil, s.explain("look up", key, err)
+	if err != nil {
+		return o, false, s.explain("look up", key, err)
+	}
+	return backup.Object{Key: key, SizeBytes: info.Size, Modified: info.LastModified}, true, nil
 }
 
 // Delete implements backup.Store.

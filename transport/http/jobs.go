@@ -91,7 +91,24 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 		}
 		addJobResult(&search, vhost, h.broker.JobFinder().Find(ctx, r.principal(vhost), id))
 	}
+	r.addSkippedVHosts(&search)
 	return ok(objectOf(search))
+}
+
+// addSkippedVHosts adds a gap for each virtual host that the user can see but has no permissions
+// in, unless the path names the one to search.
+func (r *request) addSkippedVHosts(search *schema.JobSearch) {
+	if _, scoped := r.pathArgs["vhost"]; scoped {
+		return
+	}
+	for _, vhost := range r.visibleVHosts() {
+		if r.hasVHostAccess(vhost) {
+			continue
+		}
+		text := fmt.Sprintf("The search skipped virtual host %s, because you have no permissions in it.", vhost)
+		search.Gaps = append(search.Gaps, schema.JobGap{VHost: vhost, Code: string(jobs.GapUnreadable), Text: text})
+		search.Complete = false
+	}
 }
 
 // listFinished responds with the newest jobs that have left their queues.

@@ -93,3 +93,14 @@ func TestJobRoutesNeedPermissions(t *testing.T) {
 		step{"GET", "jobs/%2F/finished/" + record, "", 404, "no such record"},
 		step{"POST", runAgain, "", 404, "no such record"})
 }
+
+func TestJobSearchReportsSkippedVHosts(t *testing.T) {
+	s, _ := startWithJob(t)
+	s.createUser(t, "admin", "administrator", ".*", ".*")
+	s.createUser(t, "plain", "management", ".*", ".*")
+	s.runSteps(t, []step{{"PUT", "vhosts/shop", `{}`, 201, ""}})
+	s.runStepsAs(t, "admin",
+		step{"GET", "jobs?id=none", "", 200, `"complete":false,"gaps":[{"vhost":"shop","code":"unreadable"`},
+		step{"GET", "jobs/%2F?id=none", "", 200, `"complete":true`})
+	s.runStepsAs(t, "plain", step{"GET", "jobs?id=none", "", 200, `"complete":true`})
+}

@@ -100,6 +100,10 @@ func (c *Client) dial(ctx context.Context, addr string, login Credentials) dialR
 	conn, err := link.Dial(ctx, link.Options{
 		Addr: addr, TLS: c.conf.tls, VirtualHost: c.conf.VirtualHost, User: login.User, Password: login.Password, Name: c.conf.Name, Heartbeat: c.conf.Heartbeat, ChannelMax: c.conf.uri.channelMax,
 	})
+	claimed := tokenExpiry(login.Password)
+	if err != nil && (c.conf.TokenFile != "" || !claimed.IsZero()) {
+		return dialResult{addr: addr, err: withTokenHint(addr, asRefusal(err), claimed)}
+	}
 	if err != nil {
 		return dialResult{addr: addr, err: withHint(addr, asRefusal(err))}
 	}

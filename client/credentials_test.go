@@ -115,3 +115,19 @@ func TestUnusableTokenFile(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedTokenGetsAdviceForTokens(t *testing.T) {
+	t.Parallel()
+	p := brokerThatAccepts(t, "another-secret")
+	for want, token := range map[string]string{
+		"the token expired at 2001-09-09T01:46:40Z": tokenThatExpires(time.Unix(1e9, 0)),
+		"check the token's issuer":                  tokenThatExpires(time.Now().Add(time.Hour)),
+	} {
+		file := filepath.Join(t.TempDir(), "token")
+		replaceFile(t, file, token)
+		_, err := client.Open(t.Context(), client.Config{Endpoints: []string{p.URL()}, TokenFile: file})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Open() = %v, want an error that contains %q", err, want)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/triagemq/triagemq/client/internal/link"
 )
@@ -102,6 +103,18 @@ const connectionForced = 320
 // notAllowed is the reply code for a virtual host that does not exist or that the user may not
 // access.
 const notAllowed = 530
+
+// withTokenHint is withHint for a login with a token. expires is the zero time if it is unknown.
+func withTokenHint(addr string, err error, expires time.Time) error {
+	var refused *Refusal
+	switch {
+	case !errors.As(err, &refused) || refused.Code != accessRefused:
+		return withHint(addr, err)
+	case !expires.IsZero() && !time.Now().Before(expires):
+		return fmt.Errorf("%w (the token expired at %s; get a new one)", err, expires.UTC().Format(time.RFC3339))
+	}
+	return fmt.Errorf("%w (check the token's issuer, audience and scopes; the node's log has the reason)", err)
+}
 
 // withHint adds a hint to a connection error that points to a common configuration mistake.
 func withHint(addr string, err error) error {

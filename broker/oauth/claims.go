@@ -92,11 +92,12 @@ func (c *Config) tokenOf(claims *claimSet) (*Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	scopes, err := c.scopesOf(claims)
+	scopes, invalid, err := c.scopesOf(claims)
 	if err != nil {
 		return nil, err
 	}
 	t := &Token{Issuer: c.Issuer, Subject: claims.Subject, User: user, Scopes: scopes, Expires: claims.Expiry.Time()}
+	t.InvalidScopes = invalid
 	if t.Expires.After(expiryMax) {
 		t.Expires = expiryMax
 	}
@@ -121,8 +122,12 @@ func (c *Config) userOf(claims *claimSet) (string, error) {
 	return "", fmt.Errorf("the token has none of the claims that name a user: %s", strings.Join(c.UserClaims, ", "))
 }
 
-// scopesOf returns the scopes that are meant for this broker, sorted and without their prefix.
-func (c *Config) scopesOf(claims *claimSet) (string, error) {
+// invalidScopesMax limits Token.InvalidScopes.
+const invalidScopesMax = 10
+
+// scopesOf returns the scopes that are meant for this broker, sorted and without their prefix. It
+// also returns the first of those that it dropped as invalid.
+func (c *Config) scopesOf(claims *claimSet) (scopes string, dropped []string, _ error) {
 	var valid []string
 	var invalid error
 	for _, text := range c.withAliases(claims) {
@@ -136,19 +141,22 @@ func (c *Config) scopesOf(claims *claimSet) (string, error) {
 			valid = append(valid, bare)
 		} else if c.scopePrefix() != "" {
 			invalid = fmt.Errorf("the token's scope %.200q is invalid: %w", text, err)
+			if len(dropped) < invalidScopesMax {
+				dropped = append(dropped, fmt.Sprintf("%.200s", text))
+			}
 		}
 	}
 	if len(valid) == 0 {
 		// A token with a misspelled scope must not get the rights of a stored user instead.
-		return "", invalid
+		return "", nil, invalid
 	}
 	slices.Sort(valid)
-	scopes := strings.Join(slices.Compact(valid), " ")
+	scopes = strings.Join(slices.Compact(valid), " ")
 	if len(scopes) > command.ScopesBytesMax {
-		return "", fmt.Errorf("the token's scopes take %d bytes, but the limit is %d",
+		return "", nil, fmt.Errorf("the token's scopes take %d bytes, but the limit is %d",
 			len(scopes), command.ScopesBytesMax)
 	}
-	return scopes, nil
+	return scopes, dropped, nil
 }
 
 // withAliases returns the scopes and groups of a token, with each alias replaced by its scopes.

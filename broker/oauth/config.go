@@ -116,8 +116,15 @@ func (c *Config) checkAlias(alias, text string) error {
 	if _, err := scope.Parse(bare); err != nil {
 		return fmt.Errorf("alias %q: invalid scope %q: %w", alias, text, err)
 	}
+	tag, isTag := strings.CutPrefix(bare, "tag:")
+	if isTag && !slices.Contains(knownTags, tag) && !variable.MatchString(tag) {
+		return fmt.Errorf("alias %q: unknown tag %q; the tags are %s", alias, tag, strings.Join(knownTags, ", "))
+	}
 	return nil
 }
+
+// knownTags lists the user tags that grant something.
+var knownTags = []string{"management", "policymaker", "monitoring", "administrator", "impersonator"}
 
 // conflictWith returns an error if a token or a user name could belong to both issuers.
 func (c *Config) conflictWith(other *Config) error {

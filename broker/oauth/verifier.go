@@ -23,8 +23,10 @@ type Token struct {
 	User    string // with the issuer's prefix
 	// Scopes holds the rights that the token carries, as in fsm.Principal. If it is empty, the
 	// token names a stored user.
-	Scopes  string
-	Expires time.Time
+	Scopes string
+	// InvalidScopes lists the first scopes for this broker that were dropped as invalid.
+	InvalidScopes []string
+	Expires       time.Time
 	// Until is when the connections that the token opened are closed, or the zero time for never.
 	Until time.Time
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 // testClient is an HTTP client with a cookie jar, a remote address and extra headers.
@@ -218,5 +220,17 @@ func TestNoBasicAuthChallengeForScripts(t *testing.T) {
 	v.header.Set("X-Requested-With", "page")
 	if w := v.call("GET", "whoami", ``); w.Code != 401 || w.Header().Get("WWW-Authenticate") != "" {
 		t.Errorf("GET whoami from a script = %d with headers %v, want 401 without WWW-Authenticate", w.Code, w.Header())
+	}
+}
+
+func TestSignInIsLoggedOnce(t *testing.T) {
+	s, _ := startNode(t)
+	var log strings.Builder
+	s.log = hclog.New(&hclog.LoggerOptions{Output: &log})
+	browser := newTestClient(s)
+	browser.want(t, "POST", "session", `{"user":"guest","password":"guest"}`, 200, "")
+	browser.want(t, "POST", "session", `{}`, 200, "") // renews the session
+	if got := strings.Count(log.String(), "signed in to the web UI: user=guest"); got != 1 {
+		t.Errorf("the log has %d sign-ins, want 1:\n%s", got, &log)
 	}
 }

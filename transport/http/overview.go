@@ -177,6 +177,9 @@ func (h *overviewHandlers) whoami(r *request) (response, error) {
 			{"issuer", t.Issuer}, {"subject", t.Subject},
 			{"scopes", orEmpty(strings.Fields(t.Scopes))}, {"expires", t.Expires.UnixMilli()},
 		}
+		if len(t.InvalidScopes) > 0 {
+			token = append(token, field{"invalid_scopes", t.InvalidScopes})
+		}
 		body = append(body, object{{"token", token}}...)
 	}
 	return ok(body)

@@ -38,7 +38,7 @@ func (h *signInHandlers) postSession(r *request) (response, error) {
 		return response{}, err
 	}
 	r.server.catchUp(r.ctx())
-	identity, session, err := r.signIn()
+	identity, session, isNew, err := r.signIn()
 	if err != nil {
 		return response{}, err
 	}
@@ -50,7 +50,16 @@ func (h *signInHandlers) postSession(r *request) (response, error) {
 		}
 		session.token = identity.Token
 	}
-	return h.respondWithSession(r, identity, session)
+	reply, err := h.respondWithSession(r, identity, session)
+	if err == nil && isNew {
+		r.logSignIn()
+	}
+	return reply, err
+}
+
+// logSignIn logs the start of a browser session. The audit log is only for changes.
+func (r *request) logSignIn() {
+	r.server.log.Info("signed in to the web UI", "user", r.identity.User, "from", r.http.RemoteAddr)
 }
 
 // respondWithSession sets the cookie of a session, and describes the session.
@@ -103,12 +112,13 @@ func tooManyRights(session browserSession) error {
 	return notAuthorized(fmt.Sprintf(format, session.user, len(session.token.Scopes)))
 }
 
-// signIn checks the credentials in the body, or else those in the header.
-func (r *request) signIn() (identity broker.Identity, session browserSession, err error) {
+// signIn checks the credentials in the body, or else those in the header. isNew is false if they
+// continue a session.
+func (r *request) signIn() (identity broker.Identity, session browserSession, isNew bool, err error) {
 	var ticket, user, password string
 	for name, to := range map[string]*string{"ticket": &ticket, "user": &user, "password": &password} {
 		if *to, err = r.fields.text(name); err != nil {
-			return identity, session, err
+			return identity, session, false, err
 		}
 	}
 	s := r.server
@@ -118,7 +128,7 @@ func (r *request) signIn() (identity broker.Identity, session browserSession, er
 			session, ok = s.verifyToken(s.sessionKey(), purposeTicket, ticket)
 			return session, ok
 		})
-		return identity, session, err
+		return identity, session, false, err
 	case hasUser:
 		identity, err = s.loginWithPassword(r.http, user, password)
 	case r.http.Header.Get("Authorization") != "" || !hasCredentials(r.http):
@@ -128,12 +138,12 @@ func (r *request) signIn() (identity broker.Identity, session browserSession, er
 			session, ok = s.cookieSession(r.http)
 			return session, ok
 		})
-		return identity, session, err
+		return identity, session, false, err
 	}
 	if err != nil {
-		return identity, session, err
+		return identity, session, false, err
 	}
-	return identity, s.newBrowserSession(identity), nil
+	return identity, s.newBrowserSession(identity), true, nil
 }
 
 // deleteSession ends the session of the request's cookie on every node, and clears the cookie.

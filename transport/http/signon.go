@@ -180,7 +180,7 @@ func (h *signInHandlers) finishSignOn(r *request) (response, error) {
 		return response{}, err
 	}
 	h.refreshes.add(session, grant.RefreshToken, time.Now())
-	r.server.log.Info("signed on to the web UI", "user", identity.User, "from", r.http.RemoteAddr)
+	r.logSignIn()
 	return reply, nil
 }
 

@@ -280,3 +280,10 @@ func TestOwnPermissionsFromScopes(t *testing.T) {
 	const want = `[{"user":"oauth:ann","vhost":"/","configure":"","write":"","read":"^(b|a\\..*)$"}]`
 	ann.want(t, "GET", "users/oauth:ann/permissions", "", 200, want)
 }
+
+func TestWhoamiShowsInvalidScopes(t *testing.T) {
+	s, p := startSignOnNode(t)
+	program := newTestClient(s)
+	program.header.Set("Authorization", "Bearer "+p.issue(tokenClaims{"scope": "mq.tag:management mq.raed:a/b"}))
+	program.want(t, "GET", "whoami", "", 200, `"invalid_scopes":["mq.raed:a/b"]`)
+}

@@ -162,7 +162,10 @@ func chooseIssuer(ctx context.Context, c *api.Client, wanted string) (signOnIssu
 type signedInPerson struct {
 	Name  string
 	Tags  []string
-	Token struct{ Scopes []string }
+	Token struct {
+		Scopes        []string
+		InvalidScopes []string `json:"invalid_scopes"`
+	}
 }
 
 // findAcceptedLogin sets c.Session to the first of the candidates that the cluster accepts.
@@ -196,6 +199,9 @@ func (p *signedInPerson) print(in *Invocation, c *api.Client) error {
 		rights := cmp.Or(strings.Join(p.Token.Scopes, " "), "the permissions of the stored user")
 		lines = append(lines, "Signed in to "+c.BaseURL()+" as "+p.Name+".",
 			"Tags: "+strings.Join(p.Tags, ", "), "Rights: "+rights)
+	}
+	if invalid := p.Token.InvalidScopes; len(invalid) > 0 {
+		lines = append(lines, "Invalid scopes, which grant nothing: "+strings.Join(invalid, " "))
 	}
 	if l := c.Session.Login(); l.RefreshToken == "" && !l.Token.Expires.IsZero() {
 		lines = append(lines, "The provider issued no refresh token, so the sign-in ends at "+

@@ -180,3 +180,32 @@ func TestEndedLogin(t *testing.T) {
 	expectOutput(t, runWithLogins(t, env, "logout").stdout, "Signed out of "+node.URL)
 	expectOutput(t, runWithLogins(t, env, "logout").stdout, "You are not signed in")
 }
+
+func TestLogoutWithCorruptFile(t *testing.T) {
+	env := storeLogin(t, newLoginSpy(t).URL, time.Now().Add(time.Hour))
+	store := login.UserStore(func(name string) string { return env[name] })
+	if err := os.WriteFile(store.Path(), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expectOutput(t, runWithLogins(t, env, "logout").stderr, "the file is corrupt")
+	expectOutput(t, runWithLogins(t, env, "logout", "--all").stdout, "Removed the corrupt file")
+	expectOutput(t, runWithLogins(t, env, "logout").stdout, "You are not signed in")
+}
+
+func TestAdviceForTokenUsers(t *testing.T) {
+	const noOwner = "a schedule outlives a token, so it must belong to a stored user; name one as the schedule's user"
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status, reason := http.StatusUnauthorized, "Not management user"
+		if r.Method == http.MethodPut {
+			status, reason = http.StatusBadRequest, noOwner
+		}
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"error": "refused", "reason": %q}`, reason)
+	}))
+	t.Cleanup(node.Close)
+	env := storeLogin(t, node.URL, time.Now().Add(time.Hour))
+	got := runWithLogins(t, env, "vhost", "list")
+	expectOutput(t, got.stderr, "management, policymaker, monitoring or administrator")
+	got = runWithLogins(t, env, "schedule", "add", "s", "--cron", "@daily", "--queue", "q")
+	expectOutput(t, got.stderr, "with --owner")
+}

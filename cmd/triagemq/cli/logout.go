@@ -33,11 +33,15 @@ func signOut(in *Invocation) error {
 	if *all {
 		addresses, where = nil, "any cluster"
 	}
-	removed, err := login.UserStore(in.Getenv).Remove(in.Context, addresses)
+	store := login.UserStore(in.Getenv)
+	wasCorrupt := store.IsCorrupt()
+	removed, err := store.Remove(in.Context, addresses)
 	if err != nil {
 		return err
 	}
-	if len(removed) == 0 {
+	if wasCorrupt {
+		output.Printf(in.Stdout, "Removed the corrupt file %s. Its tokens could not be revoked.\n", store.Path())
+	} else if len(removed) == 0 {
 		output.Printf(in.Stdout, "You are not signed in to %s.\n", where)
 	}
 	for _, l := range removed {

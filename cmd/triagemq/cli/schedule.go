@@ -193,6 +193,9 @@ func (cmd *scheduleCommand) path() string { return api.Path("schedules", cmd.vho
 // explain replaces the node's generic "not found" error, which can mean that the schedule or the
 // virtual host does not exist, or that the node is too old to have schedules.
 func (cmd *scheduleCommand) explain(err error) error {
+	if err != nil && strings.HasSuffix(err.Error(), "name one as the schedule's user") {
+		return fmt.Errorf("%w with --owner", err)
+	}
 	if respErr := (*api.ResponseError)(nil); !errors.As(err, &respErr) || respErr.Reason != api.NotFoundReason {
 		return err
 	}

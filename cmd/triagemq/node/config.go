@@ -244,7 +244,7 @@ func (c *Config) applyEnvAndFile(fs *flag.FlagSet, given map[string]bool, env ma
 	if err != nil {
 		errs = append(errs, fmt.Errorf("--config %s: cannot read the TOML file: %w", file, err))
 	}
-	if c.OAuth.Listed, err = parseIssuers(source); err != nil {
+	if c.OAuth.Listed, err = parseIssuers(source, fs); err != nil {
 		errs = append(errs, fmt.Errorf("config file %s: %w", file, err))
 	}
 	delete(keys, issuersKey)

@@ -6,8 +6,6 @@ import (
 	"flag"
 	"fmt"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/triagemq/triagemq/broker/oauth"
 )
 
@@ -88,30 +86,4 @@ func (c *OAuthConfig) listedNames() (names []string) {
 		names = append(names, issuer.Issuer)
 	}
 	return names
-}
-
-// parseIssuers reads the [[oauth]] tables of a configuration file.
-func parseIssuers(text []byte) (issuers []oauth.Config, _ error) {
-	var file struct {
-		Issuers []toml.Primitive `toml:"oauth"`
-	}
-	meta, err := toml.Decode(string(text), &file)
-	if err != nil {
-		return nil, errors.New("each token issuer must be a table that begins with [[oauth]]")
-	}
-	for _, table := range file.Issuers {
-		issuer := oauth.Default()
-		if err := meta.PrimitiveDecode(table, &issuer); err != nil {
-			return nil, err
-		}
-		issuers = append(issuers, issuer)
-	}
-	var errs []error
-	for _, key := range meta.Undecoded() {
-		if key[0] == issuersKey {
-			const hint = "the keys of the node itself must come before the first [[oauth]]"
-			errs = append(errs, fmt.Errorf("unknown key %q; %s", key.String(), hint))
-		}
-	}
-	return issuers, errors.Join(errs...)
 }

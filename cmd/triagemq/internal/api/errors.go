@@ -51,11 +51,21 @@ func (e *ResponseError) Error() string {
 	return fmt.Sprintf("%s: %d %s", e.URL, e.Status, http.StatusText(e.Status))
 }
 
+// sufficientTags maps the reason of a refusal to the user tags that would have been accepted.
+var sufficientTags = map[string]string{
+	"Not management user":    "management, policymaker, monitoring or administrator",
+	"Not policymaker user":   "policymaker or administrator",
+	"Not monitor user":       "monitoring or administrator",
+	"Not administrator user": "administrator",
+}
+
 // explainUnauthorized describes status 401. RabbitMQ's API also uses that status for a user who has
 // logged in but lacks a permission or a tag.
 func (e *ResponseError) explainUnauthorized() string {
 	reason := cmp.Or(e.Reason, "Login required")
 	switch {
+	case sufficientTags[reason] != "":
+		return reason + ": the user lacks the tag that this command needs (" + sufficientTags[reason] + ")"
 	case strings.HasPrefix(reason, "Not ") && strings.HasSuffix(reason, " user"):
 		return reason + ": the user lacks the tag that this command needs"
 	case !strings.HasPrefix(reason, "Login "):

@@ -122,10 +122,13 @@ func (s Store) Save(ctx context.Context, session *Session) error {
 }
 
 // Remove deletes and returns the logins that apply to any of the addresses, or all logins if
-// addresses is nil.
+// addresses is nil. Only in that case does it delete a corrupt file.
 func (s Store) Remove(ctx context.Context, addresses []string) (removed []Login, err error) {
 	if _, err := os.Stat(s.Path()); s == "" || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	}
+	if _, err := s.read(); err != nil && addresses != nil {
+		return nil, err
 	}
 	err = s.update(ctx, func(logins []Login) (kept []Login, _ error) {
 		for _, l := range logins {
@@ -141,6 +144,12 @@ func (s Store) Remove(ctx context.Context, addresses []string) (removed []Login,
 }
 
 var errCorrupt = errors.New(`the file is corrupt. Run "triagemq logout --all" to remove it`)
+
+// IsCorrupt reports whether the file exists but cannot be decoded.
+func (s Store) IsCorrupt() bool {
+	_, err := s.read()
+	return errors.Is(err, errCorrupt)
+}
 
 func (s Store) read() (logins []Login, err error) {
 	if s == "" {

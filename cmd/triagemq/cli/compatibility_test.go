@@ -131,7 +131,7 @@ func TestChoiceOfAMQPS(t *testing.T) {
 		t.Errorf("a refused client certificate must not lead to plain AMQP: %v", err)
 	}
 	f := &amqpconn.Dialer{URLs: "amqps://" + untrusted, API: &api.Options{CAFile: ca}}
-	if got, err := f.Endpoints(t.Context(), nil); err != nil || got[0] != f.URLs {
+	if got, err := f.Endpoints(t.Context(), &api.Client{}); err != nil || got[0] != f.URLs {
 		t.Errorf("--ca-file must not hide the system's CAs from --amqp: %v, %v", got, err)
 	}
 }

@@ -22,7 +22,7 @@ func TestIssuersOfTheGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	example := regexp.MustCompile("(?s)```toml\n(.*?)```").FindSubmatch(guide)[1]
+	example := regexp.MustCompile("(?s)\n## Several issuers.*?```toml\n(.*?)```").FindSubmatch(guide)[1]
 	c, err := parseFile(t, string(example), "--oauth-issuer", "http://127.0.0.1:1", "--oauth-audience", "a")
 	if err != nil {
 		t.Fatal(err)

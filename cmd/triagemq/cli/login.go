@@ -127,8 +127,8 @@ func (in *Invocation) runDeviceFlow(c *api.Client, wanted, caFile string) ([]log
 		return nil, err
 	}
 	logins, err := provider.SignIn(in.Context, issuer.Audience, issuer.Scopes, func(p login.Prompt) {
-		fmt.Fprintf(in.Stderr, "To sign in to %s, open this address in a browser:\n\n  %s\n\n", c.BaseURL(), p.URL)
-		fmt.Fprintf(in.Stderr, "Enter or confirm the code %s there. Waiting for the provider.\n", p.Code)
+		output.Printf(in.Stderr, "To sign in to %s, open this address in a browser:\n\n  %s\n\n", c.BaseURL(), p.URL)
+		output.Printf(in.Stderr, "Enter or confirm the code %s there. Waiting for the provider.\n", p.Code)
 	})
 	if errors.Is(err, login.ErrRefused) {
 		return nil, &exit.Error{Code: exit.Refused, Err: err}

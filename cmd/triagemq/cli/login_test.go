@@ -68,7 +68,7 @@ func storeLogin(t *testing.T, address string, expires time.Time) map[string]stri
 }
 
 func runWithLogins(t *testing.T, env map[string]string, args ...string) result {
-	root := Command{Name: "triagemq", Commands: append(Objects(), Cluster(), Publish(), Login(), Logout())}
+	root := Command{Name: "triagemq", Commands: append(Objects(), Cluster(), Publish(), Schedule(), Login(), Logout())}
 	var stdout, stderr strings.Builder
 	code := Main(root, Invocation{
 		Context: t.Context(), Args: args, Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr,

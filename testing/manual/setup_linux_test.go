@@ -32,7 +32,7 @@ const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
 
 // pageSetups holds the functions that create the prerequisites of individual pages.
 var pageSetups = map[string]func(y *session){
-	"README.md":          func(y *session) { servers.Need(y.t, pika, "aws"); y.command(checkout+" && cd triagemq", nil) },
+	"README.md":          func(y *session) { servers.Need(y.t, pika, "aws", "kcat"); y.command(checkout+" && cd triagemq", nil) },
 	"docs/client.md":     func(y *session) { y.command(checkout, nil) },
 	"docs/tutorial.md":   func(y *session) { servers.Need(y.t, pika) },
 	"docs/retries.md":    func(y *session) { servers.Need(y.t, pika, "/usr/lib/python3/dist-packages/celery") },

@@ -269,7 +269,8 @@ func (l *entryTimer) feeds(records, queues int) {
 	for i := range queues {
 		l.driver.apply(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: fmt.Sprint("q", i)})
 	}
-	l.declare("t", streamTable())
+	arguments := streamTable().Append(nil)
+	l.driver.apply(&command.DeclareQueue{Ref: driverChannel, Name: "t", Durable: true, Arguments: arguments})
 	l.publishMany("t", records)
 	l.driver.apply(annsFeed(func(c *command.PutFeed) { c.Exchange = "amq.fanout" }))
 }

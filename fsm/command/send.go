@@ -137,7 +137,8 @@ func (c *SendCopy) fields(f *codec) {
 }
 
 // listLength handles the 2-byte length of a list whose elements the caller handles. Decoding
-// resizes the list and reuses its memory.
+// resizes the list and reuses its memory. It clears the elements that it cuts off, because each of
+// them could keep another log entry in memory.
 func listLength[T any](f *codec, list *[]T, lengthMax int) {
 	n := uint16(len(*list))
 	f.uint16(&n)
@@ -147,6 +148,7 @@ func listLength[T any](f *codec, list *[]T, lengthMax int) {
 	if f.limit(int(n), lengthMax); f.err != nil {
 		n = 0
 	}
+	clear((*list)[min(int(n), len(*list)):])
 	*list = slices.Grow((*list)[:0], int(n))[:n]
 }
 

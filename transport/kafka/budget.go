@@ -97,11 +97,19 @@ func (b *budget) admit() {
 	}
 }
 
-// usage returns the bytes in use, and whether the budget is overdrawn or has calls waiting for it.
-func (b *budget) usage() (usedBytes int, short bool) {
+func (b *budget) usedBytes() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.used, b.waiting.Len() > 0 || b.used > b.maxBytes
+	return b.used
+}
+
+// isContested reports whether others need the part of the budget that one connection holds. A
+// connection that has the budget to itself may exceed it, or a slow consumer could never receive a
+// message that is larger than the budget.
+func (b *budget) isContested(heldBytes int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waiting.Len() > 0 || b.used > max(b.maxBytes, heldBytes)
 }
 
 // hold is the memory that one call has reserved for one purpose. The zero value holds nothing.

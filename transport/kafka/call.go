@@ -40,7 +40,7 @@ func (c *call) view(f func(s *fsm.State)) { c.node.View(f) }
 
 // barrier waits until this node's state includes everything that any node has told any client. Call
 // it before answering that something is missing or out of range. A handler can return its error.
-func (c *call) barrier() error { return c.node.ReadBarrier(c.ctx) }
+func (c *call) barrier() error { return c.server.barrier(c.ctx) }
 
 // do runs a request command on the connection's session, and waits until this node has applied it.
 // If the command was refused, the error is a *broker.Refusal and the reply is set too. Pass errors

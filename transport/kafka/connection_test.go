@@ -70,10 +70,7 @@ func produceOfSize(sizeBytes int) *kmsg.ProduceRequest {
 	return &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: partitions}}}
 }
 
-func (f *fixture) budgetUsed(kind budgetKind) int {
-	used, _ := f.server.budgets[kind].usage()
-	return used
-}
+func (f *fixture) budgetUsed(kind budgetKind) int { return f.server.budgets[kind].usedBytes() }
 
 func (c *rawClient) ping() {
 	c.t.Helper()
@@ -177,6 +174,20 @@ func TestSlowReaderLosesTheBudgetToOthers(t *testing.T) {
 	f.eventually("the slow client holds the budget", func() bool { return f.budgetUsed(forResponses) > 0 })
 	ask[*kmsg.FetchResponse](f.dial(), 12, kmsg.NewPtrFetchRequest())
 	f.eventually("the slow client is gone", func() bool { return f.server.ConnectionCount() == 1 })
+}
+
+func TestSlowClientKeepsABudgetThatNobodyElseNeeds(t *testing.T) {
+	s := new(Server)
+	s.budgets[forResponses].maxBytes = 1 << 20
+	slow, other := &connection{server: s}, &connection{server: s}
+	slow.charge(new(hold), forResponses, 2<<20)
+	if slow.holdsNeededMemory() {
+		t.Error("the only user of the budget would be disconnected")
+	}
+	other.charge(new(hold), forResponses, 1<<20)
+	if !slow.holdsNeededMemory() {
+		t.Error("one of two users of an overdrawn budget would stay connected")
+	}
 }
 
 func TestBadRequestsCloseTheConnection(t *testing.T) {

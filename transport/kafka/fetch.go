@@ -120,6 +120,10 @@ func (f *fetching) find(s *fsm.State, p *fetchPart) (view fsm.PartitionView, cod
 			return view, kerr.UnknownTopicID.Code
 		}
 	}
+	// A name can have megabytes, and the permission is checked for each of its partitions.
+	if !fitsCommand(name) {
+		return view, kerr.UnknownTopicOrPartition.Code
+	}
 	view, err := s.Partition(f.who, name, p.in.Partition)
 	code = checkLeaderEpoch(p.in.CurrentLeaderEpoch)
 	switch offset := p.in.FetchOffset; {
@@ -172,7 +176,6 @@ func (f *fetching) availableBytes(p *fetchPart, view *fsm.PartitionView) int64 {
 // false if the request must not wait again.
 func (f *fetching) await(deadline time.Time) bool {
 	wakeAt := deadline
-	cases := make([]reflect.SelectCase, 0, len(f.parts)+1)
 	watched := make(map[<-chan struct{}]bool)
 	for i := range f.parts {
 		p := &f.parts[i]
@@ -186,16 +189,25 @@ func (f *fetching) await(deadline time.Time) bool {
 		if grown == nil {
 			return f.conn.input.Err() == nil
 		}
-		// There are fewer partitions than the 65,536 cases that a select can have.
-		if !watched[grown] {
-			watched[grown] = true
-			cases = append(cases, receiveFrom(grown))
-		}
+		watched[grown] = true
 	}
 	ctx, done := f.longWait(time.Until(wakeAt))
 	defer done()
-	reflect.Select(append(cases, receiveFrom(ctx.Done())))
+	awaitAny(ctx, watched)
 	return !errors.Is(ctx.Err(), context.Canceled)
+}
+
+// selectCasesMax is the number of cases above which reflect.Select panics.
+const selectCasesMax = 65_536
+
+// awaitAny waits until ctx ends or one of the channels is closed. AMQP clients can declare more
+// streams than one select can watch. Records in the others then wait for the end of ctx.
+func awaitAny(ctx context.Context, channels map[<-chan struct{}]bool) {
+	cases := append(make([]reflect.SelectCase, 0, len(channels)+1), receiveFrom(ctx.Done()))
+	for c := range channels {
+		cases = append(cases, receiveFrom(c))
+	}
+	reflect.Select(cases[:min(len(cases), selectCasesMax)])
 }
 
 func receiveFrom(c <-chan struct{}) reflect.SelectCase {

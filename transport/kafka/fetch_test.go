@@ -2,8 +2,10 @@ package kafka
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -116,6 +118,16 @@ func TestFetchWaits(t *testing.T) {
 	wantCode(t, "after the deletion", receive(request)[0].ErrorCode, kerr.UnknownTopicOrPartition)
 }
 
+func TestFetchCanWaitForMoreStreamsThanASelectHasCases(t *testing.T) {
+	channels := make(map[<-chan struct{}]bool)
+	for range selectCasesMax {
+		channels[make(chan struct{})] = true
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	awaitAny(ctx, channels)
+}
+
 func TestFetchErrors(t *testing.T) {
 	f := start(t)
 	topic := f.recordTopic(1)
@@ -138,6 +150,11 @@ func TestFetchErrors(t *testing.T) {
 	f.addUser("writer", ".*", ".*", "")
 	topic.rawClient = f.dialAs("writer")
 	wantCode(t, "without permission", topic.fetch(topic.fetchRequest(1))[0].ErrorCode, kerr.TopicAuthorizationFailed)
+
+	request = topic.fetchRequest(1)
+	request.Topics[0].Topic = strings.Repeat("t", 1000)
+	long := ask[*kmsg.FetchResponse](topic.rawClient, 12, request).Topics[0].Partitions[0]
+	wantCode(t, "a long name, before the permission", long.ErrorCode, kerr.UnknownTopicOrPartition)
 }
 
 // TestFetchWrapsMessages includes a message that is larger than the node's budget for responses.

@@ -44,6 +44,8 @@ type setup struct {
 	kafka  Config
 	tls    *tls.Config // nil for a listener without TLS
 	apis   []api       // added to the table, or replacing its rows
+	// beforeBarrier, if it is not nil, runs at the start of each read barrier.
+	beforeBarrier func(context.Context)
 }
 
 func start(t testing.TB, configure ...func(*setup)) *fixture {
@@ -65,6 +67,12 @@ func start(t testing.TB, configure ...func(*setup)) *fixture {
 	f := &fixture{t: t, ctx: ctx, node: n.Node, server: New(s.kafka, n.Node)}
 	for _, a := range s.apis {
 		f.server.apis[a.key] = &a
+	}
+	if s.beforeBarrier != nil {
+		f.server.barrier = func(ctx context.Context) error {
+			s.beforeBarrier(ctx)
+			return n.ReadBarrier(ctx)
+		}
 	}
 	bound, err := f.server.Bind("127.0.0.1:0", s.tls)
 	f.must(err)

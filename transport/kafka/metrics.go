@@ -61,7 +61,7 @@ func (s *Server) Collect(out chan<- prometheus.Metric) {
 	}
 	out <- prometheus.MustNewConstMetric(s.metrics.connections, prometheus.GaugeValue, float64(s.ConnectionCount()))
 	for kind, name := range budgetNames {
-		used, _ := s.budgets[kind].usage()
+		used := s.budgets[kind].usedBytes()
 		out <- prometheus.MustNewConstMetric(s.metrics.memory, prometheus.GaugeValue, float64(used), name)
 	}
 }

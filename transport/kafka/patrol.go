@@ -34,16 +34,21 @@ func (p *progress) isSlow() bool {
 	return slow
 }
 
+// runPatrols patrols until the server stops. It pauses for a whole interval even after a patrol
+// that was delayed, because every transfer would look slow between two patrols in quick succession.
+func (s *Server) runPatrols() {
+	for s.accepting.Err() == nil {
+		s.patrol()
+		pause(s.accepting, patrolInterval)
+	}
+}
+
 // patrol closes the connections whose access key has been revoked, and the slow ones that hold
 // memory for which others are waiting.
 func (s *Server) patrol() {
-	var short [budgetKinds]bool
-	for kind := range budgetKinds {
-		_, short[kind] = s.budgets[kind].usage()
-	}
 	for _, c := range s.allConnections() {
 		slowReading, slowWriting := c.reading.isSlow(), c.writing.isSlow()
-		if (slowReading || slowWriting) && c.holdsAny(short) {
+		if (slowReading || slowWriting) && c.holdsNeededMemory() {
 			s.metrics.evicted.Inc()
 			c.abort(violation("the client is too slow, and other clients need the memory that it holds"))
 		}
@@ -55,9 +60,11 @@ func (s *Server) patrol() {
 	}
 }
 
-func (c *connection) holdsAny(kinds [budgetKinds]bool) bool {
-	for kind, selected := range kinds {
-		if selected && c.budgetUsed[kind].Load() > 0 {
+// holdsNeededMemory reports whether the connection holds part of a budget that others need.
+func (c *connection) holdsNeededMemory() bool {
+	for kind := range budgetKinds {
+		heldBytes := int(c.budgetUsed[kind].Load())
+		if heldBytes > 0 && c.server.budgets[kind].isContested(heldBytes) {
 			return true
 		}
 	}

@@ -26,6 +26,7 @@ var errStopping = errors.New("the node is stopping")
 type Server struct {
 	config  Config
 	node    *broker.Node
+	barrier func(context.Context) error // the node's ReadBarrier, which tests replace
 	apis    map[kmsg.Key]*api
 	marker  [markerBytes]byte // see call.attach
 	budgets [budgetKinds]budget
@@ -54,7 +55,7 @@ type listener struct {
 // New returns a server that is not listening yet.
 func New(config Config, node *broker.Node) *Server {
 	s := &Server{
-		config: config, node: node, apis: map[kmsg.Key]*api{}, metrics: newMetrics(),
+		config: config, node: node, barrier: node.ReadBarrier, apis: map[kmsg.Key]*api{}, metrics: newMetrics(),
 		connections: map[*connection]struct{}{}, handshakes: map[string]int{},
 	}
 	for _, a := range apiTable() {
@@ -92,7 +93,7 @@ func (s *Server) Serve() {
 	for _, l := range s.listeners {
 		s.goroutines.Go(func() { s.accept(l) })
 	}
-	s.goroutines.Go(func() { s.every(patrolInterval, s.patrol) })
+	s.goroutines.Go(s.runPatrols)
 	s.goroutines.Go(func() { s.every(directoryInterval, s.refreshBrokers) })
 }
 

@@ -26,6 +26,10 @@ const drainTimeout = 2 * time.Second
 // seconds, or every two in a short suite. Otherwise it calls LoseLeader at once and then every five
 // seconds, which keeps clients connected.
 func (w *World) Chaos(ctx context.Context, s Suite) (stop func() (int, error)) {
+	if s.Kills {
+		w.kills = new(int)
+		return func() (int, error) { return *w.kills, nil }
+	}
 	lose, first, every := w.LoseLeader, time.Duration(0), loseEvery
 	switch {
 	case s.Reconnects && s.Short:

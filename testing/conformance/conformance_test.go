@@ -18,7 +18,7 @@ import (
 
 // suites returns all suites in the order of the table.
 func suites() []Suite {
-	return append([]Suite{
+	return slices.Concat([]Suite{
 		suiteAMQP091(),
 		suiteStreadway(),
 		suiteWatermill(),
@@ -41,7 +41,7 @@ func suites() []Suite {
 		suitePHPLib(),
 		suitePerl(),
 		suiteC(),
-	}, sqsSuites()...)
+	}, sqsSuites(), kafkaSuites())
 }
 
 const (
@@ -101,7 +101,8 @@ func prepareAndEnterNamespace() (int, error) {
 			return 0, err
 		}
 	}
-	return EnterNamespace(context.Background(), []int{StandardPort, StandardHTTPPort, StandardSQSPort}, notPrepared+"="+string(text), "TRIAGEMQ_TEST_BINARY="+binary)
+	ports := []int{StandardPort, StandardHTTPPort, StandardSQSPort, StandardKafkaPort}
+	return EnterNamespace(context.Background(), ports, notPrepared+"="+string(text), "TRIAGEMQ_TEST_BINARY="+binary)
 }
 
 // chosenSuites returns the suites in the comma-separated variable SUITE, or all suites if it is

@@ -20,5 +20,5 @@
 // "1..COUNT" at the end. [World.Command] passes it the addresses in its environment. To add a
 // suite, write a file suite_NAME_test.go with a function that returns the Suite, list it in
 // conformance_test.go, and put its program in a subdirectory. The tests of a released Go module
-// need only a goTests value.
+// need only a goTests value, and a Kafka client needs only a driver (see kafkaClient).
 package conformance

@@ -22,6 +22,8 @@ type Suite struct {
 	// Short means that the suite takes only seconds, so Chaos kills the leader more often. It
 	// applies only with Reconnects.
 	Short bool
+	// Kills means that the suite chooses when to kill nodes, so Chaos only asks it to do so.
+	Kills bool
 	// Alone means that the suite is not also run against RabbitMQ. Such a suite starts its own
 	// RabbitMQ, kills cluster nodes, or checks guarantees that only TriageMQ gives.
 	Alone bool

@@ -15,11 +15,13 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// The default ports of AMQP clients and management API clients, and the SQS port of "make run".
+// The default ports of AMQP clients and management API clients, and the SQS and Kafka ports of
+// "make run".
 const (
-	StandardPort     = 5672
-	StandardHTTPPort = 15672
-	StandardSQSPort  = 9324
+	StandardPort      = 5672
+	StandardHTTPPort  = 15672
+	StandardSQSPort   = 9324
+	StandardKafkaPort = 9092
 )
 
 // firstPort is the first of the nodes' own ports. Each node has four.
@@ -37,6 +39,8 @@ type World struct {
 
 	http    *Balancer
 	sqs     *Balancer // nil if RabbitMQ is set
+	kafka   *Balancer // nil if RabbitMQ is set
+	kills   *int      // counts the leaders that the suite kills; nil unless Chaos has asked it to
 	chaotic bool      // Chaos is running LoseLeader
 	control *control
 }
@@ -47,7 +51,9 @@ func OpenWorld(ctx context.Context, binary, dir string, cache *Cache, logf func(
 	for k := range ports {
 		ports[k] = firstPort + k
 	}
-	c, err := harness.Open(harness.Config{Binary: binary, Dir: dir, Nodes: 3, Ports: ports, Args: args, SQS: true})
+	c, err := harness.Open(harness.Config{
+		Binary: binary, Dir: dir, Nodes: 3, Ports: ports, Args: args, SQS: true, Kafka: true,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +88,9 @@ func (w *World) open() (err error) {
 		}
 		w.sqs, err = NewBalancer(sqs, localhostAddrs(StandardSQSPort)...)
 	}
+	if err == nil && w.Cluster != nil {
+		w.kafka, err = NewBalancer(w.kafkaAddrs(), localhostAddrs(StandardKafkaPort)...)
+	}
 	if err == nil {
 		w.control, err = newControl(w)
 	}
@@ -103,6 +112,17 @@ func (w *World) addrs() (amqp, http []string) {
 	return amqp, http
 }
 
+// kafkaAddrs returns the nodes' Kafka addresses.
+func (w *World) kafkaAddrs() (addrs []string) {
+	if w.Cluster == nil {
+		return nil
+	}
+	for _, n := range w.Cluster.Nodes {
+		addrs = append(addrs, n.Kafka)
+	}
+	return addrs
+}
+
 // localhostAddrs returns the IPv4 and IPv6 loopback addresses with a port.
 func localhostAddrs(port int) []string {
 	return []string{fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("[::1]:%d", port)}
@@ -113,7 +133,7 @@ func (w *World) Close() {
 	if w.control != nil {
 		w.control.close()
 	}
-	for _, b := range []*Balancer{w.Front, w.http, w.sqs} {
+	for _, b := range []*Balancer{w.Front, w.http, w.sqs, w.kafka} {
 		if b != nil {
 			b.Close()
 		}
@@ -135,6 +155,7 @@ func (w *World) Close() {
 //   - HTTP_URL and HTTP_NODES are the same for the management API.
 //   - SQS_URL is the URL of the SQS balancer. The AWS_ variables give the AWS SDKs the key of the
 //     user guest, and keep them from looking for credentials elsewhere.
+//   - KAFKA_NODES is a comma-separated list of the nodes' Kafka addresses.
 //   - CONTROL_URL accepts POST /lose-leader, /kill?node=n1 and /start?node=n1, which respond when
 //     the action is complete. GET /leader returns the leader's name.
 func (w *World) Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
@@ -161,6 +182,7 @@ func (w *World) Env() []string {
 		"SQS_URL=http://" + net.JoinHostPort("127.0.0.1", fmt.Sprint(StandardSQSPort)),
 		"AWS_ACCESS_KEY_ID=guest", "AWS_SECRET_ACCESS_KEY=guest", "AWS_DEFAULT_REGION=us-east-1", "AWS_MAX_ATTEMPTS=10",
 		"AWS_EC2_METADATA_DISABLED=true", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull,
+		"KAFKA_NODES=" + strings.Join(w.kafkaAddrs(), ","),
 		"CONTROL_URL=http://" + w.control.addr(),
 		"LC_ALL=C.UTF-8",
 	}

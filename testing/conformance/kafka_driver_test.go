@@ -1,0 +1,148 @@
+//go:build conformance
+
+package conformance
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// kafkaClient describes a Kafka client, which kafkaScenario uses through a small program, its
+// driver. A driver keeps the client's defaults, except that it asks for acknowledgements and starts
+// at the oldest offset. It finds the nodes in KAFKA_NODES, and has these commands:
+//
+//   - "create TOPIC" creates a topic with four partitions.
+//   - "produce TOPIC CODEC" reads lines of words KEY:VALUE. It sends the records of a line with the
+//     header origin=conformance, prints "acked VALUE" for each acknowledged one, and then "done".
+//   - "consume TOPIC GROUP" prints "record PARTITION OFFSET KEY HEADER VALUE" for each record, and
+//     commits in the client's usual way. On SIGTERM it closes the consumer.
+//   - "admin TOPIC GROUP" inspects, changes and deletes the topic and the empty group.
+//   - "transact TOPIC" starts a transaction, and prints "refused ERROR".
+type kafkaClient struct {
+	codecs       []string
+	admin        bool // it has the commands create and admin
+	transactions bool // it has the command transact
+}
+
+// kafkaCodecs lists the codecs in the order of their numbers in a batch.
+var kafkaCodecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
+
+// suite completes s, so that it runs the scenario with the driver that command starts.
+func (k kafkaClient) suite(s Suite, command func(*Cache) []string) Suite {
+	s.Alone, s.Kills, s.Timeout = true, true, 15*time.Minute
+	s.NodeArgs = []string{"--kafka-partitions", fmt.Sprint(kafkaPartitions)}
+	s.Run = func(ctx context.Context, w *World) ([]Outcome, error) {
+		return runKafkaScenario(ctx, w, k, command(w.Cache))
+	}
+	return s
+}
+
+// kafkaDriver is a running driver.
+type kafkaDriver struct {
+	cmd    *exec.Cmd
+	input  io.WriteCloser
+	exited chan struct{}
+	err    error // valid once exited is closed
+
+	mu     sync.Mutex // guards output
+	output []string
+}
+
+// startKafkaDriver starts a driver, which is killed when ctx ends.
+func startKafkaDriver(ctx context.Context, w *World, command []string) (*kafkaDriver, error) {
+	d := &kafkaDriver{cmd: w.Command(ctx, "", command[0], command[1:]...), exited: make(chan struct{})}
+	d.cmd.Env = append(d.cmd.Env, "PYTHONUNBUFFERED=1", "PYTHONDONTWRITEBYTECODE=1")
+	var err error
+	d.input, err = d.cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	stdout, err := d.cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	stderr, err := d.cmd.StderrPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := d.cmd.Start(); err != nil {
+		return nil, err
+	}
+	go func() {
+		defer close(d.exited)
+		var readers sync.WaitGroup
+		readers.Go(func() { d.collect(stdout) })
+		readers.Go(func() { d.collect(stderr) })
+		readers.Wait()
+		d.err = d.cmd.Wait()
+	}()
+	return d, nil
+}
+
+func (d *kafkaDriver) collect(r io.Reader) {
+	for lines := bufio.NewScanner(r); lines.Scan(); {
+		d.mu.Lock()
+		d.output = append(d.output, lines.Text())
+		d.mu.Unlock()
+	}
+}
+
+// lines returns the rest of each line of output that starts with a word.
+func (d *kafkaDriver) lines(word string) (found []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, line := range d.output {
+		first, rest, _ := strings.Cut(line, " ")
+		if first == word {
+			found = append(found, rest)
+		}
+	}
+	return found
+}
+
+// log returns the last lines of output that are not results.
+func (d *kafkaDriver) log() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(d.output), func(line string) bool {
+		first, _, _ := strings.Cut(line, " ")
+		return first == "acked" || first == "done" || first == "record"
+	})
+	return tail(strings.Join(others, "\n"), 20)
+}
+
+func (d *kafkaDriver) running() bool {
+	select {
+	case <-d.exited:
+		return false
+	default:
+		return true
+	}
+}
+
+// wait closes the driver's input, and waits until it exits.
+func (d *kafkaDriver) wait(ctx context.Context) error {
+	d.input.Close()
+	select {
+	case <-ctx.Done():
+		return fmt.Errorf("the driver did not exit: %w", ctx.Err())
+	case <-d.exited:
+		return d.err
+	}
+}
+
+// stop asks a consumer to close, and waits until it exits.
+func (d *kafkaDriver) stop(ctx context.Context) error {
+	if err := d.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	return d.wait(ctx)
+}

@@ -1,0 +1,84 @@
+'use strict';
+// The driver of KafkaJS. See kafkaClient for its commands.
+
+const assert = require('node:assert/strict');
+const readline = require('node:readline');
+const {once} = require('node:events');
+const {Kafka, CompressionTypes, ConfigResourceTypes} = require('kafkajs');
+
+const kafka = new Kafka({brokers: process.env.KAFKA_NODES.split(',')});
+
+async function create(topic) {
+  const client = kafka.admin();
+  await client.connect();
+  const request = {topics: [{topic, numPartitions: 4, replicationFactor: 3}]};
+  assert.equal(await client.createTopics(request), true);
+  assert.equal(await client.createTopics(request), false);
+}
+
+async function produce(topic, codec) {
+  const producer = kafka.producer();
+  await producer.connect();
+  const compression = codec === 'gzip' ? CompressionTypes.GZIP : CompressionTypes.None;
+  for await (const line of readline.createInterface({input: process.stdin})) {
+    const pairs = line.split(' ').map((word) => word.split(':'));
+    const messages = pairs.map(([key, value]) => ({key, value, headers: {origin: 'conformance'}}));
+    try {
+      await producer.send({topic, compression, messages});
+      messages.forEach((m) => console.log('acked ' + m.value));
+    } catch (error) {
+      console.error(error);
+    }
+    console.log('done');
+  }
+  await producer.disconnect();
+}
+
+async function consume(topic, groupId) {
+  const stopping = once(process, 'SIGTERM');
+  const consumer = kafka.consumer({groupId});
+  await consumer.connect();
+  await consumer.subscribe({topic, fromBeginning: true});
+  await consumer.run({
+    eachMessage: async ({partition, message: m}) => {
+      console.log(`record ${partition} ${m.offset} ${m.key} origin=${m.headers.origin} ${m.value}`);
+    },
+  });
+  await stopping;
+  await consumer.disconnect();
+}
+
+async function admin(topic, groupId) {
+  const client = kafka.admin();
+  await client.connect();
+  assert.equal((await client.describeCluster()).brokers.length, 3);
+  const resource = {type: ConfigResourceTypes.TOPIC, name: topic};
+  await client.alterConfigs({resources: [{...resource, configEntries: [{name: 'retention.ms', value: '3600000'}]}]});
+  const configs = await client.describeConfigs({resources: [{...resource, configNames: ['retention.ms']}]});
+  assert.equal(configs.resources[0].configEntries[0].configValue, '3600000');
+  await client.deleteTopicRecords({topic, partitions: [{partition: 0, offset: '1'}]});
+  const first = (partitions) => partitions.find((p) => p.partition === 0);
+  assert.equal(first(await client.fetchTopicOffsets(topic)).low, '1');
+
+  assert.deepEqual((await client.listGroups()).groups.map((g) => g.groupId), [groupId]);
+  assert.equal((await client.describeGroups([groupId])).groups[0].state, 'Empty');
+  await client.setOffsets({groupId, topic, partitions: [{partition: 0, offset: '2'}]});
+  const [offsets] = await client.fetchOffsets({groupId, topics: [topic]});
+  assert.equal(first(offsets.partitions).offset, '2');
+  await client.createPartitions({topicPartitions: [{topic, count: 6}]});
+  await client.deleteGroups([groupId]);
+  await client.deleteTopics({topics: [topic]});
+}
+
+async function transact() {
+  const producer = kafka.producer({transactionalId: 'payments', idempotent: true, maxInFlightRequests: 1});
+  try {
+    await producer.connect();
+    await producer.transaction();
+  } catch (error) {
+    console.log('refused ' + error);
+  }
+}
+
+const [command, ...args] = process.argv.slice(2);
+({create, produce, consume, admin, transact})[command](...args).then(() => process.exit(0));

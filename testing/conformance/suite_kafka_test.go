@@ -1,0 +1,104 @@
+//go:build conformance
+
+package conformance
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// The releases of the Kafka clients that do not come from Debian.
+const (
+	franzGoRelease        = "v1.22.4"
+	saramaRelease         = "v1.62.0"
+	kafkaGoRelease        = "v0.4.51"
+	confluentKafkaRelease = "2.14.0"
+	kafkaPythonRelease    = "2.3.0"
+)
+
+// kafkaSuites returns the suites of Kafka clients. RabbitMQ cannot run them.
+func kafkaSuites() []Suite {
+	const scenario = "Our Kafka scenario with "
+	everything := kafkaClient{codecs: kafkaCodecs, admin: true, transactions: true}
+	noTransactions := kafkaClient{codecs: kafkaCodecs, admin: true}
+	// The other codecs of kafkajs are separate packages.
+	onlyGzip := kafkaClient{codecs: []string{"none", "gzip"}, admin: true, transactions: true}
+	noAdmin := kafkaClient{codecs: kafkaCodecs, transactions: true}
+	return []Suite{
+		suiteFranzGo(),
+		everything.goSuite("kafka-sarama", scenario+"Sarama", "github.com/IBM/sarama", saramaRelease, "sarama.go"),
+		noTransactions.goSuite("kafka-go", scenario+"segmentio's kafka-go",
+			"github.com/segmentio/kafka-go", kafkaGoRelease, "kafkago.go"),
+		noAdmin.debianSuite("kafka-kcat", scenario+"kcat, which uses librdkafka", "bash", "kcat/driver.sh", "kcat"),
+		everything.condaSuite("kafka-confluent", scenario+"confluent-kafka, which uses librdkafka",
+			confluentKafkaRelease, "python/driver_confluent.py"),
+		onlyGzip.suite(Suite{
+			Name: "kafka-js", About: scenario + "KafkaJS",
+			Install: npmInstall("kafkajs"), Version: npmVersion("kafkajs", "kafkajs"),
+		}, func(c *Cache) []string { return []string{"node", filepath.Join(c.Dir, "kafkajs", "driver.js")} }),
+		everything.condaSuite("kafka-python", scenario+"kafka-python",
+			kafkaPythonRelease, "python/driver_kafka_python.py"),
+		noTransactions.debianSuite("kafka-python-2.0", "The same with a release that guesses the broker's version",
+			"/usr/bin/python3", "python/driver_kafka_python.py",
+			"python3-kafka", "python3-snappy", "python3-lz4", "python3-zstandard"),
+	}
+}
+
+// suiteFranzGo runs the tests of franz-go's client. The tests of KIP-848 groups and share groups
+// skip themselves, because the nodes do not offer those APIs.
+func suiteFranzGo() Suite {
+	// TestTxnEtl needs transactions, and does not check whether the broker offers them.
+	const needsTransactions = "^TestTxnEtl$"
+	s := goTests{
+		suite: "kafka-franz-go", module: "github.com/twmb/franz-go", version: franzGoRelease, dir: "pkg/kgo", levels: 1,
+		args: []string{"-test.skip=" + needsTransactions, "-test.parallel=8"},
+		env:  []string{"KGO_TEST_RECORDS=2000", "KGO_LOG_LEVEL=none"},
+	}.Suite("The client's own tests, except for transactions, KIP-848 groups and share groups", 10*time.Minute)
+	s.Alone, s.Reconnects = true, true
+	return s
+}
+
+// goSuite returns a suite whose driver, a file in testdata, is compiled inside the client's module.
+func (k kafkaClient) goSuite(name, about, module, release, source string) Suite {
+	install := func(ctx context.Context, c *Cache) error {
+		dir, err := copyGoModule(ctx, c, name, module, release)
+		if err != nil {
+			return err
+		}
+		dir = filepath.Join(dir, "conformance")
+		if err := os.Mkdir(dir, 0o755); err != nil {
+			return err
+		}
+		if err := copyOver(dir, filepath.Join("testdata", "kafka")); err != nil {
+			return err
+		}
+		return c.Command(ctx, dir, "go", "build", "-mod=mod", "-o", "driver", "driver.go", source)
+	}
+	s := Suite{Name: name, About: about, Install: install, Version: fixedVersion(release)}
+	return k.suite(s, func(c *Cache) []string { return []string{filepath.Join(c.Dir, name, "conformance", "driver")} })
+}
+
+// debianSuite returns a suite whose driver is a script. The first package is the client.
+func (k kafkaClient) debianSuite(name, about, interpreter, script string, packages ...string) Suite {
+	s := Suite{Name: name, About: about, Debian: packages, Version: DebianVersion(packages[0])}
+	return k.suite(s, func(*Cache) []string { return []string{interpreter, script} })
+}
+
+// condaSuite returns a suite whose driver is a Python script that uses a client from conda-forge.
+func (k kafkaClient) condaSuite(name, about, release, script string) Suite {
+	const environment = "kafka"
+	install := func(ctx context.Context, c *Cache) error {
+		return c.conda(ctx, environment, "python=3.12", "python-confluent-kafka="+confluentKafkaRelease,
+			"kafka-python="+kafkaPythonRelease, "python-snappy", "lz4", "zstandard")
+	}
+	s := Suite{Name: name, About: about, Install: install, Version: fixedVersion(release)}
+	return k.suite(s, func(c *Cache) []string {
+		return []string{filepath.Join(c.Conda(environment), "bin", "python"), script}
+	})
+}
+
+func fixedVersion(release string) func(context.Context, *Cache) (string, error) {
+	return func(context.Context, *Cache) (string, error) { return release, nil }
+}

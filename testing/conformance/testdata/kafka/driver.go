@@ -1,0 +1,65 @@
+// This program is the driver of a Go client. See kafkaClient for its commands. It is compiled with
+// one of the other files, inside that client's module.
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+)
+
+var nodes = strings.Split(os.Getenv("KAFKA_NODES"), ",")
+
+type record struct{ key, value string }
+
+func main() {
+	log.SetFlags(log.Lshortfile)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	topic := os.Args[2]
+	switch os.Args[1] {
+	case "create":
+		create(ctx, topic)
+	case "produce":
+		produce(ctx, topic, os.Args[3])
+	case "consume":
+		consume(ctx, topic, os.Args[3])
+	case "admin":
+		admin(ctx, topic, os.Args[3])
+	case "transact":
+		fmt.Println("refused", transact())
+	}
+}
+
+// eachLine calls send with the records of each line of input.
+func eachLine(send func([]record)) {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var records []record
+		for _, word := range strings.Fields(lines.Text()) {
+			key, value, _ := strings.Cut(word, ":")
+			records = append(records, record{key, value})
+		}
+		send(records)
+		fmt.Println("done")
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Output(2, err.Error())
+		os.Exit(1)
+	}
+}
+
+// equal exits unless both values print alike.
+func equal(have, want interface{}) {
+	if fmt.Sprint(have) != fmt.Sprint(want) {
+		log.Output(2, fmt.Sprintf("have %v, want %v", have, want))
+		os.Exit(1)
+	}
+}

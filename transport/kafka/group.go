@@ -49,10 +49,14 @@ func (c *call) checkCoordinatorType(keyType int8) error {
 	const noTransactions = "TriageMQ does not support Kafka transactions; remove transactional.id"
 	software := c.conn.software
 	usesLibrdkafka := strings.Contains(software, "rdkafka") || strings.HasPrefix(software, "confluent-kafka")
+	mayBeKafkaJS := software == "" && c.version == 2
 	switch {
 	case keyType == coordinatorForTransaction && usesLibrdkafka:
 		// librdkafka retries silently after any other code. Java shows no message with this one.
 		return fail(kerr.TransactionalIDAuthorizationFailed, noTransactions)
+	case keyType == coordinatorForTransaction && mayBeKafkaJS:
+		// KafkaJS hides every error of this request, so InitProducerId must refuse it instead.
+		return nil
 	case keyType == coordinatorForTransaction:
 		return fail(kerr.UnsupportedVersion, noTransactions)
 	case keyType != coordinatorForGroup:

@@ -240,3 +240,13 @@ func TestTransactionsHaveNoCoordinator(t *testing.T) {
 	response := ask[*kmsg.FindCoordinatorResponse](start(t).dial(), 3, request)
 	wantCode(t, "FindCoordinator", response.ErrorCode, kerr.UnsupportedVersion)
 }
+
+func TestKafkaJSIsRefusedATransactionByInitProducerID(t *testing.T) {
+	c := start(t).dial()
+	find := &kmsg.FindCoordinatorRequest{CoordinatorKey: "tx", CoordinatorType: coordinatorForTransaction}
+	wantCode(t, "FindCoordinator", ask[*kmsg.FindCoordinatorResponse](c, 2, find).ErrorCode, nil)
+	request := kmsg.NewPtrInitProducerIDRequest()
+	request.TransactionalID = new("tx")
+	response := ask[*kmsg.InitProducerIDResponse](c, 1, request)
+	wantCode(t, "InitProducerId", response.ErrorCode, kerr.TransactionalIDAuthorizationFailed)
+}

@@ -65,6 +65,32 @@ func TestMetadataForAllOrNoTopics(t *testing.T) {
 	}
 }
 
+func TestKafkaJSGetsOneLeader(t *testing.T) {
+	f := start(t, func(s *setup) { s.kafka.Partitions = 20 })
+	c := f.dial()
+	c.topicsNamed(true, "orders", "refunds")
+	var members []member
+	for id := range int32(3) {
+		addrs := broker.KafkaAddrs{Plain: f.addr}
+		members = append(members, member{id: id, KafkaNode: broker.KafkaNode{Self: id == 0, Addrs: addrs}})
+	}
+	f.server.brokers.mu.Lock() // keeps the server from replacing the members
+	defer f.server.brokers.mu.Unlock()
+	f.server.brokers.members.Store(&members)
+
+	for version, want := range map[int16]int{6: 1, 12: 3} {
+		leaders := map[int32]bool{}
+		for _, topic := range ask[*kmsg.MetadataResponse](c, version, kmsg.NewPtrMetadataRequest()).Topics {
+			for _, p := range topic.Partitions {
+				leaders[p.Leader] = true
+			}
+		}
+		if len(leaders) != want {
+			t.Errorf("version %d names %d leaders, want %d", version, len(leaders), want)
+		}
+	}
+}
+
 func TestMetadataRespectsPermissions(t *testing.T) {
 	f := start(t)
 	created := f.dial().topicsNamed(true, "orders", "salaries")

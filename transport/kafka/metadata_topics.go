@@ -44,11 +44,25 @@ func (c *call) topicMetadata(
 		return nil, c.ctx.Err()
 	}
 	described := make([]kmsg.MetadataResponseTopic, len(topics))
-	replicas := brokers.ids()
+	leaders, replicas := c.possibleLeaders(brokers), brokers.ids()
 	for i, t := range topics {
-		described[i] = t.describe(request, brokers, replicas)
+		described[i] = t.describe(request, leaders, replicas)
 	}
 	return described, nil
+}
+
+// kafkaJSMetadataVersion is the version of Metadata that KafkaJS uses. Its requests have no better
+// mark, and the few other clients with this version work as well with one leader.
+const kafkaJSMetadataVersion = 6
+
+// possibleLeaders returns the nodes that may lead the client's partitions. KafkaJS gets only one.
+// When it retries a send, it skips the brokers that have already answered. If a failed node's
+// partitions moved to one of those, it would drop their records and report success.
+func (c *call) possibleLeaders(brokers brokerList) brokerList {
+	if c.version != kafkaJSMetadataVersion {
+		return brokers
+	}
+	return brokerList{brokers.choose(hashOf(c.clientID + c.clientHost()))}
 }
 
 func (c *call) summarizeAll() (topics []topicSummary) {
@@ -149,7 +163,7 @@ func (c *call) createOnFirstUse(t topicSummary, hasTurn bool) topicSummary {
 
 // describe lists every serving node as a replica that is in sync, because each can answer.
 func (t *topicSummary) describe(
-	request *kmsg.MetadataRequest, brokers brokerList, replicas []int32,
+	request *kmsg.MetadataRequest, leaders brokerList, replicas []int32,
 ) kmsg.MetadataResponseTopic {
 	topic := kmsg.NewMetadataResponseTopic()
 	topic.ErrorCode, topic.TopicID = t.code, t.id
@@ -162,7 +176,7 @@ func (t *topicSummary) describe(
 	topic.Partitions = make([]kmsg.MetadataResponseTopicPartition, t.partitions)
 	for i := range int32(t.partitions) {
 		topic.Partitions[i] = kmsg.MetadataResponseTopicPartition{
-			Partition: i, Leader: brokers.leaderOf(t.name, i).id, Replicas: replicas, ISR: replicas,
+			Partition: i, Leader: leaders.leaderOf(t.name, i).id, Replicas: replicas, ISR: replicas,
 		}
 	}
 	return topic

@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -46,16 +47,19 @@ func kafkaSuites() []Suite {
 	}
 }
 
-// suiteFranzGo runs the tests of franz-go's client. The tests of KIP-848 groups and share groups
-// skip themselves, because the nodes do not offer those APIs.
+// suiteFranzGo runs the tests of franz-go's client. Those that need a feature that the nodes do not
+// offer are listed as deviations.
 func suiteFranzGo() Suite {
 	// TestTxnEtl needs transactions, and does not check whether the broker offers them.
 	const needsTransactions = "^TestTxnEtl$"
 	s := goTests{
 		suite: "kafka-franz-go", module: "github.com/twmb/franz-go", version: franzGoRelease, dir: "pkg/kgo", levels: 1,
 		args: []string{"-test.skip=" + needsTransactions, "-test.parallel=8"},
-		env:  []string{"KGO_TEST_RECORDS=2000", "KGO_LOG_LEVEL=none"},
-	}.Suite("The client's own tests, except for transactions, KIP-848 groups and share groups", 10*time.Minute)
+		env: []string{
+			"KGO_TEST_RECORDS=2000", "KGO_LOG_LEVEL=none",
+			"KGO_TEST_SCRAM=guest:guest", fmt.Sprintf("KGO_TEST_SCRAM_SEEDS=127.0.0.1:%d", StandardKafkaPort),
+		},
+	}.Suite("The client's own tests, except for the one of transactions", 10*time.Minute)
 	s.Alone, s.Reconnects = true, true
 	return s
 }

@@ -96,7 +96,9 @@ func admin(ctx context.Context, topic, group string) {
 		Topics: map[string][]kafka.OffsetRequest{topic: {kafka.FirstOffsetOf(0), kafka.LastOffsetOf(0)}},
 	})
 	check(err)
-	offsets, err := client.OffsetFetch(ctx, &kafka.OffsetFetchRequest{GroupID: group, Topics: map[string][]int{topic: {0}}})
+	offsets, err := client.OffsetFetch(ctx, &kafka.OffsetFetchRequest{
+		GroupID: group, Topics: map[string][]int{topic: {0}},
+	})
 	check(err)
 	equal(offsets.Topics[topic][0].CommittedOffset, ends.Topics[topic][0].LastOffset)
 

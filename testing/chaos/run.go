@@ -169,7 +169,7 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 // retried publish as a new one, which is not an anomaly for that version.
 func (r *run) detectFeatures(ctx context.Context) error {
 	for _, n := range r.arena.Cluster.Nodes {
-		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP, SQS: n.SQS})
+		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP, SQS: n.SQS, Kafka: n.Kafka})
 	}
 	deduplicates, err := workload.Recognises(ctx, r.nodes)
 	if err != nil {
@@ -180,6 +180,7 @@ func (r *run) detectFeatures(ctx context.Context) error {
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), func(k history.Kind) bool { return k == history.KindOnce || k == history.KindSingle })
 	}
 	r.dropSQS()
+	r.dropKafka()
 	r.noLateHandles = slices.ContainsFunc(r.Workloads, workload.NeedsSQS) && r.staysBelowLevel(ctx, feature.Level5)
 	r.dropScheduling(ctx)
 	r.dropLevel5(ctx)
@@ -192,6 +193,16 @@ func (r *run) dropSQS() {
 	if slices.ContainsFunc(r.Workloads, workload.NeedsSQS) && slices.ContainsFunc(r.nodes, lacksPort) {
 		r.Say("this run did not start the nodes with an SQS port, so the sqs, sqs-fifo and sns workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), workload.NeedsSQS)
+	}
+}
+
+// dropKafka leaves out the Kafka workload unless every node has a known Kafka port.
+func (r *run) dropKafka() {
+	lacksPort := func(n workload.Node) bool { return n.Kafka == "" }
+	isKafka := func(k history.Kind) bool { return k == history.KindKafka }
+	if slices.ContainsFunc(r.Workloads, isKafka) && slices.ContainsFunc(r.nodes, lacksPort) {
+		r.Say("this run did not start the nodes with a Kafka port, so the kafka workload is skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), isKafka)
 	}
 }
 
@@ -211,12 +222,14 @@ func (r *run) dropScheduling(ctx context.Context) {
 	}
 }
 
-// dropLevel5 leaves out the workloads that need job records, or moves that keep a key's order, if
-// the cluster's feature level is too low for them.
+// dropLevel5 leaves out the workloads that need job records, topics, or moves that keep a key's
+// order, if the cluster's feature level is too low for them.
 func (r *run) dropLevel5(ctx context.Context) {
-	needsLevel := func(k history.Kind) bool { return k == history.KindOrderedTriage || k == history.KindRecords }
+	needsLevel := func(k history.Kind) bool {
+		return k == history.KindOrderedTriage || k == history.KindRecords || k == history.KindKafka
+	}
 	if slices.ContainsFunc(r.Workloads, needsLevel) && r.staysBelowLevel(ctx, feature.Level5) {
-		r.Say("this cluster is below feature level 5, so the ordered-triage and records workloads are skipped")
+		r.Say("this cluster is below feature level 5, so the ordered-triage, records and kafka workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), needsLevel)
 	}
 }

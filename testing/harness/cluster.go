@@ -36,7 +36,7 @@ type Config struct {
 	Hosts []Host // one per node; the default is the loopback interface
 	Login string // user:password for clients; default guest:guest
 	SQS   bool   // the nodes that Open starts also serve SQS and SNS, on free ports
-	Kafka bool   // the nodes that Open starts also serve Kafka clients, on free ports
+	Kafka bool   // all nodes also serve Kafka clients, on free ports
 }
 
 // Host describes where a node runs. Run is a command prefix that starts a program there, such as
@@ -101,14 +101,9 @@ func Open(cfg Config) (*Cluster, error) {
 			n.SQS = h.addr(port[0])
 			n.args = append(n.args, "--sqs-addr", n.SQS)
 		}
-		if cfg.Kafka {
-			port, err := c.takePorts(1)
-			if err != nil {
-				c.Close()
-				return nil, err
-			}
-			n.Kafka = h.addr(port[0])
-			n.args = append(n.args, "--kafka-addr", n.Kafka)
+		if err := c.addKafkaPort(n, h); err != nil {
+			c.Close()
+			return nil, err
 		}
 		n.args = append(n.args, cfg.Args...)
 		if cfg.ArgsOf != nil {
@@ -123,6 +118,20 @@ func Open(cfg Config) (*Cluster, error) {
 		}
 	}
 	return c, nil
+}
+
+// addKafkaPort gives a node a Kafka port if the configuration asks for one.
+func (c *Cluster) addKafkaPort(n *Node, h Host) error {
+	if !c.cfg.Kafka {
+		return nil
+	}
+	port, err := c.takePorts(1)
+	if err != nil {
+		return err
+	}
+	n.Kafka = h.addr(port[0])
+	n.args = append(n.args, "--kafka-addr", n.Kafka)
+	return nil
 }
 
 // KafkaAddrs returns the addresses of the nodes that serve Kafka clients.
@@ -163,6 +172,9 @@ func (c *Cluster) Visit() (*Node, error) {
 	n.Dir = filepath.Join(c.cfg.Dir, n.Name)
 	n.args = append([]string{"server", "--node-id", n.Name, "--data-dir", n.Dir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP, "--peer-addr", n.Peer, "--gossip-addr", n.Gossip,
 		"--join", strings.Join(join, ",")}, c.cfg.Args...)
+	if err := c.addKafkaPort(n, h); err != nil {
+		return nil, err
+	}
 	return n, n.Start()
 }
 

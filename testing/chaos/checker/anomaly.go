@@ -15,7 +15,8 @@ const (
 	Resurrected = "resurrected"
 	// Duplicate means that more than one copy of a message was enqueued in one queue.
 	Duplicate = "duplicate"
-	// Misplaced means that a message is not in the queue where the operations put it.
+	// Misplaced means that a message is not in the queue where the operations put it, or that
+	// a record is not at the offset that its producer was told.
 	Misplaced = "misplaced"
 	// Corrupt means that the body of a message differs from the published body, or that the message
 	// does not have exactly the edits that were made to it.

@@ -147,6 +147,8 @@ func forWorkload(w *history.Workload, nodes []string) []Checker {
 		return append(all, newOnceChecker(w))
 	case history.KindStream:
 		return append(all, newOnceChecker(w), newStreamChecker(w, nodes))
+	case history.KindKafka:
+		return append(all, newOnceChecker(w), newKafkaChecker(w, nodes))
 	case history.KindSingle:
 		return append(all, newOrderChecker(w), newExclusionChecker(w))
 	case history.KindMove:

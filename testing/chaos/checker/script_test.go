@@ -106,7 +106,7 @@ func (s *script) parseLine(words []string) error {
 	types := []history.Type{history.Invoke, history.OK}
 	observations := []string{
 		"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule",
-		"read", "done", "again", "end", "lag", "record", "search", "exported",
+		"read", "done", "again", "end", "lag", "record", "search", "exported", "assign", "commit",
 	}
 	if slices.Contains(observations, e.F) {
 		types = types[1:]

@@ -71,6 +71,13 @@
 //   - exported (observation): The node's events are complete, and end before Offset. The broker has
 //     skipped Count events during the run.
 //
+// In the kafka workload, the Queue of a publish is a partition, and its ok has the Offset. The
+// consumers record these observations, with the partition as Queue:
+//   - assign: Consumer. The process is about to read the partition, from the offset that the group
+//     Consumer has committed. Without a Consumer, it reads from the start.
+//   - read, end, lag: These are the same as in the stream workload.
+//   - commit: Offset. The broker has confirmed this commit.
+//
 // # Events without a workload
 //
 //   - phase (a single ok, fail or info): Phase, which is warm-up, chaos, drain or end. A fail means
@@ -117,6 +124,8 @@
 //   - stream: Like once, and the message is also appended to each of Streams, at the same offset.
 //   - records: The message is acknowledged in Queues[0] or expires there. Every node has one event
 //     for its end, and one for each earlier attempt.
+//   - kafka: The message is appended once to one of Streams, in its producer's order. A consumer
+//     group reads it there, and a feed enqueues it once in Queues[0].
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
 //   - ordered-triage: Like triage, with ordered keys and edits. All confirmed messages of a key are

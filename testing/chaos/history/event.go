@@ -32,6 +32,7 @@ type Workload struct {
 	// PeriodsMillis holds the period of each schedule by name, for KindSchedule.
 	PeriodsMillis map[string]int64 `json:"periods_ms,omitempty"`
 	// Streams lists the streams that receive each message in addition to Queues, for KindStream.
+	// For KindKafka, it lists the partitions of the topic.
 	Streams []Stream `json:"streams,omitempty"`
 	// LateHandles is set if a receipt handle still works after its message has been received again,
 	// for KindSQS and KindSNS.
@@ -67,6 +68,8 @@ const (
 	KindStream Kind = "stream"
 
 	KindRecords Kind = "records"
+
+	KindKafka Kind = "kafka"
 )
 
 // Type distinguishes the invocation of an operation from its three possible completions.

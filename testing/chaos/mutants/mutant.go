@@ -58,7 +58,7 @@ const (
 func All() []Mutant {
 	return slices.Concat(
 		outcomeMutants(), moveMutants(), schedulingMutants(), sqsMutants(), streamMutants(), recordMutants(),
-		replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(),
+		kafkaMutants(), replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(),
 	)
 }
 

@@ -61,7 +61,8 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 	if cfg.Earlier != "" {
 		c.Binary, a.upgradeBinary = cfg.Earlier, cfg.Binary
 	}
-	c.SQS = servesSQS(ctx, c.Binary) && servesSQS(ctx, cfg.Binary)
+	c.SQS = hasFlag(ctx, c.Binary, "sqs-addr") && hasFlag(ctx, cfg.Binary, "sqs-addr")
+	c.Kafka = hasFlag(ctx, c.Binary, "kafka-addr") && hasFlag(ctx, cfg.Binary, "kafka-addr")
 	for k := range cfg.Nodes {
 		c.Hosts = append(c.Hosts, harness.Host{IP: "127.0.0.1", DataDir: filepath.Join(cfg.Dir, nodeName(k), "data")})
 	}
@@ -86,11 +87,11 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 	return a.awaitReady(ctx)
 }
 
-// servesSQS reports whether a binary has the flag --sqs-addr, which earlier versions would reject.
-func servesSQS(ctx context.Context, binary string) bool {
+// hasFlag reports whether the server of a binary has a flag, which earlier versions would reject.
+func hasFlag(ctx context.Context, binary, flag string) bool {
 	// If the binary cannot run at all, starting the nodes reports that.
 	help, _ := exec.CommandContext(ctx, binary, "server", "--help").CombinedOutput()
-	return bytes.Contains(help, []byte("-sqs-addr"))
+	return bytes.Contains(help, []byte("-"+flag))
 }
 
 // nodeName returns the name that package harness gives to the node on host k.

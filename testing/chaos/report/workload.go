@@ -44,6 +44,8 @@ var guarantees = map[history.Kind]string{
 
 	history.KindStream: "every reader on every node sees the same gapless sequence, with each confirmed message once",
 
+	history.KindKafka: "each acknowledged record is stored once and in order, and reaches a group and a feed",
+
 	history.KindRecords: "each acknowledged or expired job has exactly one record, which is the same on every node",
 }
 

@@ -23,8 +23,8 @@ func LookForOthers(ctx context.Context, nodes []Node, kinds []history.Kind) erro
 	}
 	defer closeClient(c, closeTimeout)
 	for _, kind := range kinds {
-		if NeedsSQS(kind) {
-			continue // These workloads delete no queues.
+		if NeedsSQS(kind) || kind == history.KindKafka {
+			continue // These workloads do not run on a shared cluster.
 		}
 		e.Name = string(kind)
 		w, err := New(kind, e)

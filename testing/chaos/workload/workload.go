@@ -18,10 +18,11 @@ import (
 
 // Node holds the addresses of one node.
 type Node struct {
-	Name string
-	URL  string // amqp://user:password@host:port/vhost
-	HTTP string // host:port of the management API
-	SQS  string // host:port of the SQS and SNS APIs; empty if the node does not serve them
+	Name  string
+	URL   string // amqp://user:password@host:port/vhost
+	HTTP  string // host:port of the management API
+	SQS   string // host:port of the SQS and SNS APIs; empty if the node does not serve them
+	Kafka string // host:port for Kafka clients; empty if the node does not serve them
 }
 
 // Env is the configuration of a workload.

@@ -69,6 +69,8 @@ func expectations(kind history.Kind) []string {
 		return []string{"publish ok", "publish info", "deliver ok", "delete ok", "extend ok", "left ok"}
 	case history.KindStream:
 		return append(all, "publish fail", "open ok", "read ok", "done ok", "end ok", "lag ok")
+	case history.KindKafka:
+		return []string{"publish ok", "deliver ok", "ack ok", "left ok", "read ok", "commit ok", "end ok", "lag ok"}
 	case history.KindRecords:
 		return append(all, "nack ok", "record ok", "search ok", "exported ok")
 	case history.KindMove:
@@ -159,7 +161,9 @@ func newFixture(t *testing.T, create func(Env) Workload) *fixture {
 	for i := range 3 {
 		d, sqs := newProxy(t, broker.AMQPAddr()), newProxy(t, broker.SQSAddr())
 		s.proxies, sqsProxies = append(s.proxies, d), append(sqsProxies, sqs)
-		env.Nodes = append(env.Nodes, Node{fmt.Sprint("n", i+1), d.url(), broker.HTTPAddr(), sqs.listener.Addr().String()})
+		env.Nodes = append(env.Nodes, Node{
+			fmt.Sprint("n", i+1), d.url(), broker.HTTPAddr(), sqs.listener.Addr().String(), broker.KafkaAddr(),
+		})
 	}
 	s.recorder = history.NewRecorder(&s.file, history.Header{Seed: env.Seed, Nodes: []string{"n1", "n2", "n3"}, Workloads: []history.Workload{create(env).Describe()}})
 	env.Recorder = s.recorder
@@ -170,13 +174,14 @@ func newFixture(t *testing.T, create func(Env) Workload) *fixture {
 	return s
 }
 
-// startNode starts a single node that also serves SQS, and stops it when the test ends.
+// startNode starts a single node that also serves SQS and Kafka, and stops it when the test ends.
 func startNode(t *testing.T) *node.Node {
 	t.Helper()
 	const anyPort, quickly = "127.0.0.1:0", 50 * time.Millisecond
 	conf := node.Default()
 	conf.DataDir, conf.LogLevel, conf.DiskFreeLow = filepath.Join(t.TempDir(), "data"), "error", 0
 	conf.AMQPAddr, conf.HTTPAddr, conf.SQSAddr, conf.PeerAddr, conf.GossipAddr = anyPort, anyPort, anyPort, anyPort, anyPort
+	conf.Kafka.Addr = anyPort
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaseTimeout = quickly, quickly, quickly
 	n, err := node.Open(conf)
 	if err != nil {
@@ -262,7 +267,7 @@ func (f *fixture) countEvents(t *testing.T) map[string]int {
 		begins := e.Type == history.Invoke
 		standalone := slices.Contains([]string{
 			"consume", "deliver", "left", "phase", "found", "census", "schedule", "read", "done", "again", "end", "lag",
-			"record", "search", "exported",
+			"record", "search", "exported", "assign", "commit",
 		}, e.F)
 		switch {
 		case busy == (begins || standalone):

@@ -1,0 +1,96 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/triagemq/triagemq/testing/chaos/history"
+)
+
+const (
+	// producerWindow limits the unacknowledged records of a producer.
+	producerWindow = 256
+	// producerConnLifetime is the average time after which a producer's connection loses a
+	// response.
+	producerConnLifetime = 2 * time.Second
+)
+
+// produce runs an idempotent producer until ctx ends. franz-go retries a record until it is
+// acknowledged or the client is closed.
+func (w *kafkaWorkload) produce(ctx context.Context, producer int) {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}
+	client, err := w.newClient(
+		kgo.Dialer(dialLossy), kgo.DefaultProduceTopic(w.Name), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(codecs[producer%len(codecs)]),
+	)
+	if err != nil {
+		return // The checkers report a history without confirms.
+	}
+	idle := make(chan *history.Process, producerWindow) // those without an open operation
+	for range producerWindow {
+		idle <- w.Recorder.Process(w.Name, "")
+	}
+	pace, random := w.newPacer(), w.random(producer)
+	ticker := time.NewTicker(pace.tickInterval())
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		for range min(pace.due(<-ticker.C), len(idle)) {
+			w.send(client, producer, random.Int32N(kafkaPartitions), idle)
+		}
+	}
+	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), responseGrace)
+	defer cancel()
+	_ = client.Flush(grace) // Close fails the remaining records.
+	client.Close()
+	for range producerWindow {
+		<-idle
+	}
+}
+
+// send produces the next record. It borrows a process from idle until the outcome is recorded.
+func (w *kafkaWorkload) send(client *kgo.Client, producer int, partition int32, idle chan *history.Process) {
+	v := history.Value{ID: w.ids.Add(1), Producer: producer, Queue: w.partitionName(partition)}
+	w.undelivered.add(v.ID)
+	p := <-idle
+	p.Invoke("publish", v)
+	record := &kgo.Record{Partition: partition, Key: fmt.Append(nil, producer), Value: recordValue(v.ID)}
+	client.Produce(context.Background(), record, func(r *kgo.Record, err error) {
+		if err == nil {
+			v.Offset = uint64(r.Offset)
+			p.EndWith(history.OK, v, nil)
+		} else {
+			w.undelivered.remove(v.ID)
+			p.End(history.Info, err) // An earlier attempt may have succeeded.
+		}
+		idle <- p
+	})
+}
+
+// lossyConn discards the first response after a deadline and closes itself. The producer must then
+// retry batches that the broker has appended, even in a run without faults.
+type lossyConn struct {
+	net.Conn
+	deadline time.Time
+}
+
+func dialLossy(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := dialKafka(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &lossyConn{conn, time.Now().Add(producerConnLifetime/2 + rand.N(producerConnLifetime))}, nil
+}
+
+func (c *lossyConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil || time.Now().Before(c.deadline) {
+		return n, err
+	}
+	_ = c.Close() // The result is the same if it is already closed.
+	return 0, net.ErrClosed
+}

@@ -276,6 +276,10 @@ bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes
 bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (9 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/performance.md
 	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
 
+.PHONY: bench-kafka
+bench-kafka: build ## measure producing to a topic, its replay, its effect on a job queue, and its memory (2 minutes; needs network access)
+	cd testing/peers && $(GO) run . kafka $(PEERS)
+
 .PHONY: bench
 bench: build ## run the microbenchmarks and the three-node benchmarks of docs/performance.md
 	$(GO) test -run '^$$' -bench . -benchmem $(RACE)

@@ -5,7 +5,8 @@
 // order, and runs the workloads one after another. The brokers and the clients share one machine,
 // so ratios within a round are more reliable than absolute figures.
 //
-// The subcommand "streams" compares replayable streams instead (see streams.go).
+// The subcommand "streams" compares replayable streams instead (see streams.go), and "kafka"
+// measures topics (see kafka.go).
 //
 // RabbitMQ is installed from conda-forge, or from Debian if micromamba is missing. NATS is built
 // from its Go module. The programs redis-server, strace and cc must be on the PATH.
@@ -38,6 +39,10 @@ func run(ctx context.Context, args []string) error {
 	switch {
 	case len(args) > 0 && args[0] == "streams":
 		return runStreams(ctx, args[1:])
+	case len(args) > 0 && args[0] == "kafka":
+		return runKafka(ctx, args[1:])
+	case len(args) == 2 && args[0] == producersCommand:
+		return runProducers(ctx, args[1])
 	case len(args) == 2 && args[0] == readersCommand:
 		return runReaders(ctx, args[1])
 	}

@@ -29,13 +29,22 @@ const readersCommand = "stream-readers"
 
 // start starts the readers. stop ends them, and returns how many messages they read per second.
 func (j readerJob) start(ctx context.Context) (stop func() (float64, error), err error) {
+	job, err := json.Marshal(j)
+	if err != nil {
+		return nil, err
+	}
+	return startLoad(ctx, "19", readersCommand, string(job))
+}
+
+// startLoad runs a hidden subcommand with a nice value. stop ends it, and returns the rate that it
+// prints.
+func startLoad(ctx context.Context, nice, command, argument string) (stop func() (float64, error), err error) {
 	self, err1 := os.Executable()
-	job, err2 := json.Marshal(j)
-	cmd := exec.CommandContext(ctx, "nice", "-n", "19", self, readersCommand, string(job))
+	cmd := exec.CommandContext(ctx, "nice", "-n", nice, self, command, argument)
 	cmd.Stderr = os.Stderr
-	in, err3 := cmd.StdinPipe()
-	out, err4 := cmd.StdoutPipe()
-	if err := errors.Join(err1, err2, err3, err4); err != nil {
+	in, err2 := cmd.StdinPipe()
+	out, err3 := cmd.StdoutPipe()
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err
 	}
 	if err := cmd.Start(); err != nil {

@@ -16,6 +16,7 @@ import (
 type triageMQ struct {
 	label, binary string
 	single        bool   // run one node instead of three
+	kafka         bool   // also serve Kafka clients
 	replayRate    string // the value of --stream-replay-rate, or "" to omit that flag
 }
 
@@ -41,7 +42,8 @@ func (b triageMQ) open(ctx context.Context, dir string, d disk) (cluster, error)
 	if b.replayRate != "" {
 		args = append(args, "--stream-replay-rate", b.replayRate)
 	}
-	c, err := bench.Open(ctx, harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: args})
+	cfg := harness.Config{Binary: b.binary, Dir: dir, Nodes: nodes, Hosts: hosts, Args: args, Kafka: b.kafka}
+	c, err := bench.Open(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}

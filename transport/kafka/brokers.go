@@ -155,6 +155,17 @@ func (l brokerList) choose(key uint64) brokerNode {
 	return slices.MaxFunc(l, func(a, b brokerNode) int { return cmp.Compare(score(a), score(b)) })
 }
 
+// replicasByLeader returns the replicas of a partition for each leader. The leader comes first,
+// because monitoring tools otherwise report that the preferred replica does not lead.
+func (l brokerList) replicasByLeader() map[int32][]int32 {
+	ids := l.ids()
+	replicas := make(map[int32][]int32, len(ids))
+	for i, id := range ids {
+		replicas[id] = slices.Concat(ids[i:], ids[:i])
+	}
+	return replicas
+}
+
 func (l brokerList) ids() []int32 {
 	ids := make([]int32, len(l))
 	for i, n := range l {

@@ -65,7 +65,7 @@ func TestMetadataForAllOrNoTopics(t *testing.T) {
 	}
 }
 
-func TestKafkaJSGetsOneLeader(t *testing.T) {
+func TestMetadataLeadersAmongThreeNodes(t *testing.T) {
 	f := start(t, func(s *setup) { s.kafka.Partitions = 20 })
 	c := f.dial()
 	c.topicsNamed(true, "orders", "refunds")
@@ -78,11 +78,15 @@ func TestKafkaJSGetsOneLeader(t *testing.T) {
 	defer f.server.brokers.mu.Unlock()
 	f.server.brokers.members.Store(&members)
 
-	for version, want := range map[int16]int{6: 1, 12: 3} {
+	const kafkaJS, current = 6, 12
+	for version, want := range map[int16]int{kafkaJS: 1, current: 3} {
 		leaders := map[int32]bool{}
 		for _, topic := range ask[*kmsg.MetadataResponse](c, version, kmsg.NewPtrMetadataRequest()).Topics {
 			for _, p := range topic.Partitions {
 				leaders[p.Leader] = true
+				if p.Replicas[0] != p.Leader {
+					t.Errorf("the leader %d is not the preferred one of %v", p.Leader, p.Replicas)
+				}
 			}
 		}
 		if len(leaders) != want {

@@ -44,7 +44,7 @@ func (c *call) topicMetadata(
 		return nil, c.ctx.Err()
 	}
 	described := make([]kmsg.MetadataResponseTopic, len(topics))
-	leaders, replicas := c.possibleLeaders(brokers), brokers.ids()
+	leaders, replicas := c.possibleLeaders(brokers), brokers.replicasByLeader()
 	for i, t := range topics {
 		described[i] = t.describe(request, leaders, replicas)
 	}
@@ -163,7 +163,7 @@ func (c *call) createOnFirstUse(t topicSummary, hasTurn bool) topicSummary {
 
 // describe lists every serving node as a replica that is in sync, because each can answer.
 func (t *topicSummary) describe(
-	request *kmsg.MetadataRequest, leaders brokerList, replicas []int32,
+	request *kmsg.MetadataRequest, leaders brokerList, replicas map[int32][]int32,
 ) kmsg.MetadataResponseTopic {
 	topic := kmsg.NewMetadataResponseTopic()
 	topic.ErrorCode, topic.TopicID = t.code, t.id
@@ -175,8 +175,9 @@ func (t *topicSummary) describe(
 	}
 	topic.Partitions = make([]kmsg.MetadataResponseTopicPartition, t.partitions)
 	for i := range int32(t.partitions) {
+		leader := leaders.leaderOf(t.name, i).id
 		topic.Partitions[i] = kmsg.MetadataResponseTopicPartition{
-			Partition: i, Leader: leaders.leaderOf(t.name, i).id, Replicas: replicas, ISR: replicas,
+			Partition: i, Leader: leader, Replicas: replicas[leader], ISR: replicas[leader],
 		}
 	}
 	return topic

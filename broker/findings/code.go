@@ -38,6 +38,7 @@ const (
 	StreamAtRisk    Code = "stream_at_risk"
 	StreamMissed    Code = "stream_missed"
 	StreamUnbounded Code = "stream_unbounded"
+	TopicCompacted  Code = "topic_compacted"
 )
 
 // These are the codes of findings about schedules.
@@ -48,6 +49,12 @@ const (
 	ScheduleOverdue      Code = "schedule_overdue"
 	ScheduleAmbiguous    Code = "schedule_ambiguous"
 	ScheduleCorrected    Code = "schedule_corrected"
+)
+
+// These are the codes of findings about Kafka consumer groups.
+const (
+	GroupStuck       Code = "group_stuck"
+	GroupRebalancing Code = "group_rebalancing"
 )
 
 // These are the codes of findings about feeds.
@@ -100,6 +107,7 @@ func Codes() []Code {
 		JobEventsSkipped, JobRecordsShortened, DiskFilling, Certificate, Versions, ZoneDataDiffers, ZoneDataOld,
 		ZoneDataUnknown, ZoneDataUnusable, BackupFailed, BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer,
 		IssuerUnreachable, IssuersDiffer, FeedFailing, FeedBlocked, FeedBehind, FeedMissed,
+		TopicCompacted, GroupStuck, GroupRebalancing,
 	}
 	for _, warning := range []broker.WarningCode{
 		broker.WarnDiverged, broker.WarnClaimed, broker.WarnStarting, broker.WarnNoQuorum, broker.WarnNoLeader,

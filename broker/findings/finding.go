@@ -32,6 +32,7 @@ const (
 	KindExchange Kind = "exchange"
 	KindSchedule Kind = "schedule"
 	KindFeed     Kind = "feed"
+	KindGroup    Kind = "group"
 )
 
 // Object names what a finding is about. VHost is empty for a node and the cluster, and Name is

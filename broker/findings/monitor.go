@@ -19,6 +19,7 @@ type Node interface {
 	View(f func(s *fsm.State))
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	Jobs() fsm.JobTable
+	Groups(vhost string) []fsm.GroupView
 	DeadGroups() []browse.Group
 	QuotaUsage() []broker.VHostUsage
 	ClusterStatus(ctx context.Context) broker.ClusterStatus

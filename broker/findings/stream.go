@@ -2,15 +2,19 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // This file has the findings about streams. A reader is a consumer name. A stream's messages are
-// meant to stay, so lag alone is not a problem.
+// meant to stay, so lag alone is not a problem. A reader has each finding at most once, however many
+// partitions it reads.
 
 const (
 	// lossWarning is how far in advance stream_at_risk is reported. A quarter of
@@ -28,33 +32,60 @@ type streamMemory struct {
 }
 
 type readerMemory struct {
-	lag         trend
+	lag          trend
+	epoch        uint64
+	seenMillis   int64
+	missed       uint64
+	missedMillis int64            // the round that saw missed rise, or 0
+	partitions   []progressMemory // by partition
+}
+
+// progressMemory is what the rules remember of a reader in one partition.
+type progressMemory struct {
 	epoch       uint64
 	movedMillis int64
 	// laggingMillis is the first round that saw a lag since the offset last moved, or 0.
-	laggingMillis, seenMillis int64
-	longestStep               time.Duration
-	missed                    uint64
-	missedMillis              int64 // the round that saw missed rise, or 0
+	laggingMillis int64
+	longestStep   time.Duration
 }
 
 func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	object := Object{KindStream, q.VHost, q.Name}
 	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Appended())}, storageHorizon)
-	checkRetention(r, object, q.Stream, &memory.size, room)
+	text, hasPolicy := fsm.StringsOf(q.Attributes)[arguments.TopicCleanupPolicy]
+	policy := arguments.SplitTopicList(text)
+	keepsAll := hasPolicy && !slices.Contains(policy, "delete")
+	if keepsAll && slices.Contains(policy, "compact") {
+		addCompacted(r, object, q.Stream.Bytes)
+	}
+	checkRetention(r, object, q.Stream, &memory.size, room, keepsAll)
 	for _, reader := range q.readers {
 		c := readerCheck{
-			round: r, StoredOffsetView: reader, object: object, stream: q.Stream, lateAfter: q.lateAfter(),
-			memory: memory.readers.of(reader.Name),
+			round: r, ConsumerName: reader, object: object, stream: q.Stream, logs: q.partitions,
+			lateAfter: q.lateAfter(), memory: memory.readers.of(reader.Name),
 		}
 		c.examine()
 	}
 	memory.readers.endRound()
 }
 
+// adviceKeepsAll is the advice for a topic whose cleanup policy overrides any retention.
+const adviceKeepsAll = "if no client needs its old records, add delete to its cleanup.policy with triagemq stream set"
+
+func addCompacted(r *round, object Object, bytes int64) {
+	f := &Finding{Code: TopicCompacted, Severity: Info, Object: object, Label: "not compacted"}
+	r.add(f, func(d *Description) {
+		d.summarize("%s has cleanup.policy=compact, but keeps every record, and holds %s", object, phrase.Size(bytes))
+		d.Impact = "records with the same key are never removed, so it only grows, and takes ever longer to read"
+		d.advise("leave room for its growth")
+		d.advise(adviceKeepsAll)
+		d.fact("bytes", bytes)
+	})
+}
+
 // checkRetention reports a stream without retention that grows steadily. It is only a note while
 // the room lasts for long.
-func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, room int64) {
+func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, room int64, keepsAll bool) {
 	before := r.previous.find(identity{code: StreamUnbounded, Object: object})
 	growth, steady := size.steadyGrowth(before != nil)
 	if s.Retention.AgeMillis != 0 || s.Retention.Bytes != 0 || !steady && before == nil {
@@ -75,6 +106,10 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 				phrase.Size(int64(growth.growth())), roughly(left))
 			d.fact("seconds_left", seconds(left))
 		}
+		if keepsAll {
+			d.advise(adviceKeepsAll)
+			return
+		}
 		d.suggest("set max-age or max-length-bytes in a policy. To see which policy applies, run",
 			object.command("stream show"))
 	})
@@ -83,9 +118,10 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 // readerCheck is the examination of one reader in one round.
 type readerCheck struct {
 	*round
-	fsm.StoredOffsetView
+	broker.ConsumerName
 	object    Object
 	stream    *fsm.StreamView
+	logs      []stream.View // by partition
 	lateAfter time.Duration
 	memory    *readerMemory
 }
@@ -95,56 +131,90 @@ func (c *readerCheck) examine() {
 	if c.Lag == 0 {
 		return
 	}
-	segment, bytesFromSegment := c.nextSegment()
-	// The next message has waited for at least as long as the last one of its segment.
-	waitingMillis := max(c.MovedMillis, min(c.memory.laggingMillis, segment.LastMillis))
-	stalled := c.age(waitingMillis) >= hungAfter(2*c.lateAfter, c.memory.longestStep)
-
+	worst, waitingMillis, stalled := c.worstPartition()
 	behind := timeToCover(float64(c.Lag), c.memory.lag.over(backlogHorizon).arrivals())
 	wasBehind := c.had(c.object, c.Name, StreamBehind)
 	flow, overloaded := c.memory.lag.backlogChange(behind, wasBehind)
 	fallsBehind := overloaded && behind >= c.lateAfter && (flow.departures() > 0 || wasBehind)
 	switch {
 	case stalled:
-		c.addStalled(waitingMillis)
+		c.addStalled(worst, waitingMillis)
 	case fallsBehind:
 		c.addBehind(flow)
 	}
 	if !c.checkMissed() && (stalled || fallsBehind) {
-		c.checkRisk(segment, bytesFromSegment, flow)
+		// The progress in other partitions does not help one that is stalled.
+		c.checkRisk(worst, flow, stalled && len(c.Partitions) > 1)
 	}
+}
+
+// worstPartition returns the partition in which the reader has been stalled for longest, and since
+// when. If there is none, it returns the one with the highest lag.
+func (c *readerCheck) worstPartition() (worst broker.PartitionOffset, sinceMillis int64, stalled bool) {
+	for _, p := range c.Partitions {
+		if p.Lag == 0 {
+			continue
+		}
+		m := &c.memory.partitions[p.Partition]
+		segment, _ := c.nextSegment(p)
+		// The next message has waited for at least as long as the last one of its segment.
+		waitingMillis := max(p.MovedMillis, min(m.laggingMillis, segment.LastMillis))
+		isStalled := c.age(waitingMillis) >= hungAfter(2*c.lateAfter, m.longestStep)
+		switch {
+		case isStalled && (!stalled || waitingMillis < sinceMillis):
+			worst, sinceMillis, stalled = p, waitingMillis, true
+		case !stalled && p.Lag > worst.Lag:
+			worst = p
+		}
+	}
+	return worst, sinceMillis, stalled
 }
 
 func (c *readerCheck) remember() {
 	m, nowMillis := c.memory, c.now.UnixMilli()
 	m.lag.record(c.now, reading{level: int64(c.Lag), arrived: int64(c.Offset + c.Lag)}, backlogHorizon)
-	moved := c.MovedMillis != m.movedMillis
-	if c.Epoch != m.epoch { // A reset, or a new consumer, says nothing about the speed of reading.
-		m.epoch, m.longestStep = c.Epoch, 0
+	if c.Epoch != m.epoch {
+		m.epoch = c.Epoch
 		m.lag.restart()
-	} else if moved && m.laggingMillis != 0 {
-		// An outage that has ended must not raise the threshold permanently.
-		step := time.Duration(m.seenMillis-m.laggingMillis) * time.Millisecond
-		m.longestStep = max(step, m.longestStep/2)
 	}
-	switch {
-	case c.Lag == 0:
-		m.laggingMillis = 0
-	case moved || m.laggingMillis == 0:
-		m.laggingMillis = nowMillis
+	for _, p := range c.Partitions {
+		for len(m.partitions) <= p.Partition {
+			m.partitions = append(m.partitions, progressMemory{})
+		}
+		m.partitions[p.Partition].remember(&p.StoredOffsetView, m.seenMillis, nowMillis)
 	}
 	if m.seenMillis != 0 && c.Missed > m.missed {
 		m.missedMillis = nowMillis
 	}
-	m.movedMillis, m.missed, m.seenMillis = c.MovedMillis, c.Missed, nowMillis
+	m.missed, m.seenMillis = c.Missed, nowMillis
 }
 
-// nextSegment returns the segment of the reader's next message, and the size of the stream from the
-// start of that segment.
-func (c *readerCheck) nextSegment() (next stream.Segment, bytes int64) {
-	bytes = c.stream.Bytes
-	for next = range c.stream.Segments() {
-		if c.Offset < next.Next {
+// remember takes note of an offset. seenMillis is the time of the previous round.
+func (m *progressMemory) remember(o *fsm.StoredOffsetView, seenMillis, nowMillis int64) {
+	moved := o.MovedMillis != m.movedMillis
+	if o.Epoch != m.epoch { // A reset, or a new consumer, says nothing about the speed of reading.
+		m.epoch, m.longestStep = o.Epoch, 0
+	} else if moved && m.laggingMillis != 0 {
+		// An outage that has ended must not raise the threshold permanently.
+		step := time.Duration(seenMillis-m.laggingMillis) * time.Millisecond
+		m.longestStep = max(step, m.longestStep/2)
+	}
+	switch {
+	case o.Lag == 0:
+		m.laggingMillis = 0
+	case moved || m.laggingMillis == 0:
+		m.laggingMillis = nowMillis
+	}
+	m.movedMillis = o.MovedMillis
+}
+
+// nextSegment returns the segment of the reader's next message in a partition, and the size of the
+// partition from the start of that segment.
+func (c *readerCheck) nextSegment(p broker.PartitionOffset) (next stream.Segment, bytes int64) {
+	log := &c.logs[p.Partition]
+	bytes = log.Bytes
+	for next = range log.Segments() {
+		if p.Offset < next.Next {
 			break
 		}
 		bytes -= int64(next.Bytes)
@@ -155,10 +225,19 @@ func (c *readerCheck) nextSegment() (next stream.Segment, bytes int64) {
 // report adds a finding about the reader. describe gets a phrase that names it.
 func (c *readerCheck) report(f *Finding, describe func(d *Description, reader string)) {
 	f.Object, f.Part, f.ReadQueue = c.object, c.Name, c.object.Name
-	object, view := c.object, c.StoredOffsetView
+	object, view, isGroup := c.object, c.StoredOffsetView, c.IsGroup
+	noun := "consumer name"
+	if isGroup {
+		noun = "consumer group"
+	}
 	c.add(f, func(d *Description) {
-		describe(d, d.named("consumer name", view.Name)+" of "+object.String())
-		d.suggest("to see all consumer names, run", object.command("stream show"))
+		describe(d, d.named(noun, view.Name)+" of "+object.String())
+		if isGroup && d.mayRead {
+			group := Object{KindGroup, object.VHost, view.Name}
+			d.suggest("to see its members and its lag in each partition, run", group.command("group show"))
+		} else {
+			d.suggest("to see all consumer names, run", object.command("stream show"))
+		}
 		if view.Consumers == 0 && d.mayRead {
 			d.suggest("if the name is no longer used, delete it", object.command("stream offset delete", view.Name))
 		}
@@ -169,31 +248,45 @@ func (c *readerCheck) report(f *Finding, describe func(d *Description, reader st
 	})
 }
 
-func (c *readerCheck) addStalled(sinceMillis int64) {
-	view, age := c.StoredOffsetView, c.age(sinceMillis)
+func (c *readerCheck) addStalled(p broker.PartitionOffset, sinceMillis int64) {
+	lag, age, isGroup := int(c.Lag), c.age(sinceMillis), c.IsGroup
+	place := fmt.Sprint("offset ", p.Offset)
+	if len(c.logs) > 1 {
+		place += fmt.Sprint(" of partition ", p.Partition)
+	}
+	isRunning := p.Consumers > 0 || isGroup && c.Consumers > 0
 	f := &Finding{Code: StreamStalled, Severity: Warning, Label: "reader stalled", Since: time.UnixMilli(sinceMillis)}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s has been stalled at offset %d for %s (%s behind)",
-			reader, view.Offset, phrase.Duration(age), messages(int(view.Lag)))
-		if view.Consumers == 0 {
+		d.summarize("%s has been stalled at %s for %s (%s behind)", reader, place, phrase.Duration(age), messages(lag))
+		switch {
+		case !isRunning:
 			d.Impact = "no consumer is running under that name, so its messages are not processed"
 			d.advise("start the consumer. If it is meant to run only now and then, set late-after in a policy")
-			return
+		case isGroup:
+			d.Impact = "the group has members, but none of them commits that offset"
+			d.advise("look for errors in the members' logs. If they commit rarely on purpose, set late-after in a " +
+				"policy. To skip a record, stop them and use triagemq group reset")
+		default:
+			d.Impact = "its consumer is connected, but does not acknowledge the message at that offset"
+			d.advise("look for errors in the consumer's log, and restart it. If it cannot process that message, " +
+				"skip the message with triagemq stream offset reset")
 		}
-		d.Impact = "its consumer is connected, but does not acknowledge the message at that offset"
-		d.advise("look for errors in the consumer's log, and restart it. If it cannot process that message, " +
-			"skip the message with triagemq stream offset reset")
 	})
 }
 
 func (c *readerCheck) addBehind(flow change) {
 	lag := int(c.Lag)
+	advice := "make the consumer faster, or raise its prefetch limit. Only one consumer of a name is active, " +
+		"so more consumers would not help"
+	if c.IsGroup || len(c.logs) > 1 {
+		advice = "make the consumers faster, or run more of them. Each partition is read by only one, " +
+			"so the stream may need more partitions"
+	}
 	f := &Finding{Code: StreamBehind, Severity: Warning, Label: "reader falling behind"}
 	c.report(f, func(d *Description, reader string) {
 		d.summarize("%s is falling behind (%s behind): %s", reader, messages(lag), flowText(flow))
 		d.Impact = "its messages are processed later and later"
-		d.advise("make the consumer faster, or raise its prefetch limit. Only one consumer of a name is active, " +
-			"so more consumers would not help")
+		d.advise(advice)
 		addFlowEvidence(d, flow)
 	})
 }
@@ -202,7 +295,10 @@ func (c *readerCheck) addBehind(flow change) {
 func (c *readerCheck) checkMissed() bool {
 	recently := c.memory.missedMillis != 0 && c.age(c.memory.missedMillis) < missedLinger
 	missed := int(c.Missed)
-	if missed == 0 || c.Offset != c.stream.First() && !recently {
+	isOvertaken := slices.ContainsFunc(c.Partitions, func(p broker.PartitionOffset) bool {
+		return p.Missed > 0 && p.Lag > 0 && p.Offset == c.logs[p.Partition].First()
+	})
+	if missed == 0 || !isOvertaken && !recently {
 		return false
 	}
 	f := &Finding{Code: StreamMissed, Severity: Critical, Label: "reader missed messages"}
@@ -216,8 +312,9 @@ func (c *readerCheck) checkMissed() bool {
 	return true
 }
 
-// checkRisk reports a stalled or slow reader that retention will soon overtake.
-func (c *readerCheck) checkRisk(segment stream.Segment, bytesFromSegment int64, flow change) {
+// checkRisk reports a stalled or slow reader that retention will soon overtake in a partition.
+func (c *readerCheck) checkRisk(p broker.PartitionOffset, flow change, ignoreProgress bool) {
+	segment, bytesFromSegment := c.nextSegment(p)
 	retention, left := c.stream.Retention, forever
 	maxAge := time.Duration(min(retention.AgeMillis, forever.Milliseconds())) * time.Millisecond
 	if maxAge > 0 {
@@ -229,10 +326,10 @@ func (c *readerCheck) checkRisk(segment stream.Segment, bytesFromSegment int64, 
 	}
 	if retention.Bytes > 0 {
 		bytesPerMessage := float64(c.stream.Bytes) / float64(max(c.stream.Messages(), 1))
-		bytesPerSecond := c.memory.lag.over(backlogHorizon).arrivals() * bytesPerMessage
+		bytesPerSecond := c.memory.lag.over(backlogHorizon).arrivals() * bytesPerMessage / float64(len(c.Partitions))
 		left = min(left, timeToCover(float64(retention.Bytes-bytesFromSegment), bytesPerSecond))
 	}
-	if left != forever && flow.departures() > 0 { // A reader that moves loses ground more slowly.
+	if left != forever && flow.departures() > 0 && !ignoreProgress { // A reader that moves loses ground more slowly.
 		left = timeToCover(left.Seconds()*flow.arrivals(), flow.growth())
 	}
 	warning := max(lossWarning, maxAge/4)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // These are the numbers of objects that are read per acquisition of the replica's lock. Each chunk
@@ -26,6 +27,7 @@ type workExaminer struct {
 	filters   memories[uint64, filterMemory]
 	schedules memories[Object, scheduleMemory]
 	feeds     memories[Object, feedMemory]
+	groups    memories[Object, groupMemory]
 	quotas    memories[quotaID, trend]
 }
 
@@ -62,7 +64,8 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	queues, exchanges, targets := listTargets(node)
 	for names := range slices.Chunk(queues, listChunk) {
 		for _, q := range readQueues(node, names) {
-			summary.objects += len(q.readers) + (len(q.work.Unacked)+len(q.work.Returned))/probesPerObject
+			summary.objects += len(q.readers) * len(q.partitions)
+			summary.objects += (len(q.work.Unacked) + len(q.work.Returned)) / probesPerObject
 			if q.Stream != nil {
 				examineStream(r, q, e.streams.of(q.Serial), rooms[q.VHost])
 			} else {
@@ -76,6 +79,10 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	for _, g := range node.DeadGroups() {
 		examineDeadLetters(r, g)
 	}
+	for _, g := range node.Groups("") {
+		examineGroup(r, g, e.groups.of(Object{KindGroup, g.VHost, g.Name}))
+		summary.objects++
+	}
 	schedules := readSchedules(node, summary.usage)
 	for _, sc := range schedules {
 		examineSchedule(r, sc, e.schedules.of(sc.object()))
@@ -88,6 +95,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	e.filters.endRound()
 	e.schedules.endRound()
 	e.feeds.endRound()
+	e.groups.endRound()
 	e.quotas.endRound()
 	return summary
 }
@@ -114,8 +122,9 @@ func listTargets(node Node) (queues []fsm.ObjectName, exchanges []fsm.ExchangeWo
 // queueFacts describes a queue or a stream.
 type queueFacts struct {
 	*fsm.QueueDetail
-	work    fsm.WorkView
-	readers []fsm.StoredOffsetView
+	work       fsm.WorkView
+	readers    []broker.ConsumerName
+	partitions []stream.View
 	// ownUnused lists the unused settings that come from the arguments or the policy, and not only
 	// from the operator policy.
 	ownUnused []string
@@ -129,7 +138,11 @@ func readQueues(node Node, names []fsm.ObjectName) []*queueFacts {
 	}
 	inChunks(node, queues, examineChunk, func(s *fsm.State, q *queueFacts) {
 		name := fsm.ObjectName{VHost: q.VHost, Name: q.Name, Serial: q.Serial}
-		q.work, q.readers = s.Work(name), s.StoredOffsets(name)
+		q.work = s.Work(name)
+		if q.Stream != nil {
+			q.partitions = broker.Partitions(q.Stream)
+			q.readers = broker.ConsumerNames(s, q.VHost, q.Name, q.partitions)
+		}
 		q.ownUnused = ownUnusedSettings(s, q.QueueDetail)
 	})
 	return queues

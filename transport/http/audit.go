@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -125,7 +126,7 @@ func (r *request) auditPath() string {
 // unknown parameters, which may be misplaced passwords. If that is too long, it has only the
 // route's own parameters, each shortened, so that padding cannot push one out of the entry.
 func (r *request) auditQuery() string {
-	if query := r.feedSkipQuery(); query != "" {
+	if query := cmp.Or(r.feedSkipQuery(), r.topicChangeQuery()); query != "" {
 		return query
 	}
 	if action, _ := r.fields["action"].(string); slices.Contains(slices.Concat(queueActions, scheduleActions), action) && strings.Contains(r.route.action, "{action}") {

@@ -90,6 +90,7 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 	// Exclusive and built-in queues are omitted, and so are their bindings.
 	omitted := map[[2]string]bool{}
 	queues, exchanges, bindings := []object{}, []object{}, []object{}
+	var topics []object
 	streamsByDefault := map[string]bool{}
 	for _, v := range h.broker.VHosts() {
 		streamsByDefault[v.Name] = v.DefaultQueueType == queueTypeStream
@@ -97,6 +98,14 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 	for _, q := range h.broker.QueueDetails(h.broker.QueueNames(vhost)) {
 		if q.Exclusive || fsm.IsOwnQueue(q.Name) {
 			omitted[[2]string{q.VHost, q.Name}] = true
+			continue
+		}
+		topic, isTopicOnly := topicEntry(&q)
+		if topic != nil {
+			topics = append(topics, topic)
+			q.Attributes = nil // They are the topic's settings.
+		}
+		if isTopicOnly {
 			continue
 		}
 		o := object{{"name", q.Name}, {"vhost", q.VHost}, {"durable", q.Durable}, {"auto_delete", q.AutoDelete}, {"arguments", tableJSON(q.Arguments)}}
@@ -121,5 +130,9 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 			bindings = append(bindings, o[:len(o)-1]) // drop properties_key
 		}
 	}
-	return object{{"queues", queues}, {"exchanges", exchanges}, {"bindings", bindings}}
+	topology := object{{"queues", queues}, {"exchanges", exchanges}, {"bindings", bindings}}
+	if topics != nil {
+		topology = append(topology, field{topicsSection, topics})
+	}
+	return topology
 }

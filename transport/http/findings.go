@@ -16,7 +16,7 @@ import (
 
 var (
 	severityParam = enumParam("severity", "info", "warning", "critical")
-	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule", "feed")
+	kindParam     = enumParam("kind", "cluster", "node", "vhost", "queue", "stream", "exchange", "schedule", "feed", "group")
 	codeParam     = enumParam("code", findingCodes()...)
 	objectParam   = textParam("name", command.ShortStringBytesMax)
 	findingParams = []parameter{
@@ -79,6 +79,8 @@ func (r *request) visibleFindings(all []*findings.Finding) []*findings.Finding {
 			return true
 		case isMonitor:
 			return false
+		case f.Kind == findings.KindGroup:
+			return !r.mayUseGroup(f.VHost, f.Name)
 		}
 		return f.MonitorsOnly || f.VHost != "" && !r.hasVHostAccess(f.VHost)
 	})

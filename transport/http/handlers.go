@@ -34,6 +34,7 @@ type Broker interface {
 	messageBackend
 	moveBackend
 	streamBackend
+	groupBackend
 	jobBackend
 	definitionBackend
 	signInBackend
@@ -71,6 +72,7 @@ type handlers struct {
 	messages    *messageHandlers
 	moves       *moveHandlers
 	streams     *streamHandlers
+	groups      *groupHandlers
 	jobs        *jobHandlers
 	definitions *definitionHandlers
 	signIn      *signInHandlers
@@ -102,6 +104,7 @@ func newHandlers(b Broker) *handlers {
 	h.messages = &messageHandlers{broker: b}
 	h.moves = &moveHandlers{broker: b}
 	h.streams = &streamHandlers{broker: b, scanTime: streamScanTime}
+	h.groups = &groupHandlers{broker: b, streams: h.streams}
 	h.jobs = &jobHandlers{broker: b}
 	h.definitions = &definitionHandlers{
 		broker: b, overview: h.overview, parameters: h.parameters, users: h.users, vhosts: h.vhosts,

@@ -398,6 +398,12 @@ func (in *importer) importTopology() error {
 		if err := flush(); err != nil {
 			return err
 		}
+		if part.key != "queues" {
+			continue
+		}
+		if err := in.importSettings(topicsSection, in.scopedNamer("topic", "name"), in.importTopic); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -92,6 +92,11 @@ func (r *request) checkScope() (scope fsm.OutlineScope, added fsm.Counts) {
 			}
 		})
 	}
+	for item := range r.definitions.entries(topicsSection) {
+		scope.AddQueue(item.textOrEmpty("name"))
+		partitions, _ := wholeNumber(item["partitions"], fsm.PartitionsMax)
+		added.Queues += int(max(partitions, 1))
+	}
 	for item := range r.definitions.entries("bindings") {
 		scope.AddQueue(item.textOrEmpty("destination"))
 		added.Bindings++

@@ -32,6 +32,7 @@ type definitionsDoc struct {
 	Bindings         json.RawMessage `json:"bindings"`
 	Schedules        json.RawMessage `json:"schedules"`
 	Feeds            json.RawMessage `json:"feeds"`
+	Topics           json.RawMessage `json:"topics"`
 
 	DryRun json.RawMessage `json:"dry_run"` // decoded only to reject it
 
@@ -96,7 +97,7 @@ func (d *definitionsDoc) sections() (present []namedSection) {
 		{"parameters", d.Parameters}, {"global_parameters", d.GlobalParameters}, {"policies", d.Policies},
 		{defaultsSection, d.VHostDefaults}, {"queues", d.Queues}, {"exchanges", d.Exchanges}, {"bindings", d.Bindings},
 		{schedulesSection, d.Schedules}, {quotasSection, d.VHostQuotas}, {defaultQuotasSection, d.DefaultQuotas},
-		{jobRecordsSection, d.JobRecords}, {feedsSection, d.Feeds},
+		{jobRecordsSection, d.JobRecords}, {feedsSection, d.Feeds}, {topicsSection, d.Topics},
 	} {
 		if len(s.text) > 0 && string(s.text) != "null" {
 			present = append(present, s)

@@ -19,7 +19,7 @@ const warningsMax = 100
 var sectionKeys = []string{
 	"users", "vhosts", "permissions", "topic_permissions", defaultsSection, quotasSection, defaultQuotasSection,
 	jobRecordsSection, schedulesSection, feedsSection, "parameters", "global_parameters", "policies", "queues",
-	"exchanges", "bindings",
+	"exchanges", "bindings", topicsSection,
 }
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.
@@ -91,7 +91,7 @@ func (r *importReport) checkTopLevelKeys(doc *definitionsDoc) {
 
 // checkEntryKeys warns about the unknown keys of an entry, once for each section and key.
 func (r *importReport) checkEntryKeys(section, name string, item fields) {
-	if section == schedulesSection || section == feedsSection {
+	if section == schedulesSection || section == feedsSection || section == topicsSection {
 		return // Their importers refuse an entry that has an unknown key.
 	}
 	for _, key := range slices.Sorted(maps.Keys(item)) {

@@ -51,6 +51,8 @@ func (in *importer) storedSettings(section string, item fields) (o object) {
 			if value, isSet := quotasObject(quotas).get(name); isSet {
 				o = object{{"value", value}}
 			}
+		case topicsSection:
+			o = storedTopic(s, vhost, name)
 		case feedsSection:
 			o = settingsOf(feedSettings)(s.Feed(vhost, name))
 		case schedulesSection:

@@ -144,21 +144,23 @@ func (h *handlers) routes() []route {
 		change("POST", "queues/{vhost}/{queue}/messages/{id}/replay", requireVHostAccess, h.messages.replayEdited,
 			"replay an edited copy of message {id} in queue {queue}").
 			withOnlyParams(toParam, moveNameParam).withBody(messageBody),
+		get("streams/{vhost}/{stream}", requireVHostAccess, getTopic).withOnlyParams(columnsParam),
+		change("PUT", "streams/{vhost}/{stream}", requireVHostAccess, putTopic, topicAction).
+			withOnlyParams(dryRunParam).withBody(objectBody),
 		get("streams/{vhost}/{stream}/messages", requireVHostAccess, h.streams.listMessages).
 			withOnlyParams(rangeParams...).withParams(pageLimitParam, truncateParam).inPool(streamPool),
 		get("streams/{vhost}/{stream}/messages/{offset}", requireVHostAccess, h.streams.getMessage).
-			withOnlyParams(columnsParam).inPool(streamPool),
+			withOnlyParams(partitionParam, columnsParam).inPool(streamPool),
 		get("streams/{vhost}/{stream}/messages/{offset}/body", requireVHostAccess, h.streams.getMessageBody).
-			withOnlyParams().inPool(streamPool),
-		get("streams/{vhost}/{stream}/offsets", requireVHostAccess, listOffsets).withOnlyParams(),
+			withOnlyParams(partitionParam).inPool(streamPool),
+		get("streams/{vhost}/{stream}/offsets", requireVHostAccess, listOffsets).withOnlyParams(partitionParam),
 		get("streams/{vhost}/{stream}/lag", requireVHostAccess, h.history.getLagHistory).
 			withOnlyParams(rangeParam, lagNameParam, lagLimitParam),
 		change("PUT", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, h.streams.putOffset,
 			"set the offset of consumer name {name} in stream {stream}").
-			withOnlyParams(offsetParam, sinceParam, createParam, resetPartitionParam).
-			withBody(paramsBody).inPool(streamPool),
+			withOnlyParams(partitionParam, offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
 		change("DELETE", "streams/{vhost}/{stream}/offsets/{name}", requireVHostAccess, deleteOffset,
-			"delete consumer name {name} in stream {stream}").withOnlyParams(resetPartitionParam),
+			"delete consumer name {name} in stream {stream}").withOnlyParams(partitionParam),
 		change("POST", "streams/{vhost}/{stream}/copy", requireVHostAccess, h.streams.copyMessages,
 			"copy messages from stream {stream}").
 			withOnlyParams(copyParams...).withBody(paramsBody).inPool(streamPool),
@@ -262,6 +264,15 @@ func (h *handlers) routes() []route {
 			"set the retry defaults of virtual host {vhost}").withOnlyParams().withBody(objectBody),
 		change("DELETE", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.deleteDefaults,
 			"clear the retry defaults of virtual host {vhost}").withOnlyParams(),
+
+		list("groups", requireManagement, h.groups.listGroups).inPool(searchPool),
+		list("groups/{vhost}", requireVHostAccess, h.groups.listGroups).inPool(searchPool),
+		get("groups/{vhost}/{group}", requireVHostAccess, h.groups.getGroup).inPool(reportPool),
+		change("DELETE", "groups/{vhost}/{group}", requireVHostAccess, h.groups.deleteGroup,
+			"delete consumer group {group}").withOnlyParams(),
+		change("PUT", "groups/{vhost}/{group}/offsets/{stream}", requireVHostAccess, h.groups.putOffsets,
+			"set the offsets of consumer group {group} in stream {stream}").
+			withOnlyParams(partitionParam, offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
 
 		list("feeds", requireManagement, listFeeds).inPool(searchPool),
 		list("feeds/{vhost}", requireVHostVisible, listFeeds).inPool(searchPool),

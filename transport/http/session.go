@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/group"
 )
 
 // Changes to topology and messages run in a session of the requesting user, as they do for an AMQP
@@ -57,6 +58,7 @@ type outcome struct {
 	queue         string
 	returned      bool // a mandatory publish was returned
 	message       *fetchedMessage
+	groupCode     group.Code // the first error of a request about a consumer group
 }
 
 // fetchedMessage is a copy of the message that a get returned.
@@ -227,16 +229,26 @@ func (s *session) Effect(e *fsm.Effect) {
 }
 
 func (s *session) replied(e *fsm.Effect) {
-	switch isRequest := e.Command == command.KindCreateObject || e.Command == command.KindSetAttributes; {
+	switch isRequest := isSessionRequest(e.Command); {
 	case e.Command == command.KindCloseSession:
 	case isRequest && e.Ref.Incarnation == s.failedIncarnation:
 		// A request needs no channel, so it is applied even after a refusal has closed the channel.
-		// doAll sends it again like any other command, which is harmless for these two kinds.
+		// doAll sends it again like any other command, which is harmless for these kinds.
 	case (isRequest || e.Command == command.KindTryTx) && e.Code != fsm.OK:
 		s.pushOutcome(outcome{refusal: &broker.Refusal{Code: e.Code, Text: e.Text}})
 	default:
-		s.pushOutcome(outcome{empty: e.Empty, count: e.Count, queue: e.Queue})
+		s.pushOutcome(outcome{empty: e.Empty, count: e.Count, queue: e.Queue, groupCode: firstGroupCode(e.Group)})
 	}
+}
+
+// isSessionRequest reports whether a kind is one of the requests that the handlers submit.
+func isSessionRequest(kind command.Kind) bool {
+	switch kind {
+	case command.KindCreateObject, command.KindSetAttributes, command.KindCreateTopic, command.KindAddPartitions,
+		command.KindConfigureTopic, command.KindDeleteGroup, command.KindCommitGroupOffsets:
+		return true
+	}
+	return false
 }
 
 func copyMessage(e *fsm.Effect) *fetchedMessage {

@@ -11,7 +11,7 @@ import (
 
 // listMessages responds with one page of a stream's messages, oldest first.
 func (h *streamHandlers) listMessages(r *request) (response, error) {
-	s, err := r.readableStream()
+	s, err := r.readablePartition()
 	if err != nil {
 		return response{}, err
 	}
@@ -48,7 +48,7 @@ func readPage(scan *streamScan, mem *responseMemory, limit, truncate int) ([]obj
 		if !found || !mem.tryReserve(browsedRecordBytes(&record, truncate)) {
 			return messages, nil
 		}
-		messages = append(messages, browsedRecord(&record, truncate))
+		messages = append(messages, append(browsedRecord(&record, truncate), field{"partition", scan.stream.partition}))
 		if len(messages) == limit || mem.pageIsFull() || scan.late() {
 			return messages, nil
 		}
@@ -61,7 +61,7 @@ func (h *streamHandlers) getMessage(r *request) (response, error) {
 	if err := h.copyRecord(r, func(record *stream.Record) { found = browsedRecord(record, len(record.Body)) }); err != nil {
 		return response{}, err
 	}
-	return r.respondMessage(found)
+	return r.respondMessage(append(found, field{"partition", partitionParam.get(r)}))
 }
 
 // getMessageBody responds with the raw body of a message.
@@ -76,7 +76,7 @@ func (h *streamHandlers) getMessageBody(r *request) (response, error) {
 // copyRecord reserves the memory for a copy of the message that the path names, and calls f with
 // that message.
 func (h *streamHandlers) copyRecord(r *request, f func(record *stream.Record)) error {
-	s, err := r.readableStream()
+	s, err := r.readablePartition()
 	if err != nil {
 		return err
 	}

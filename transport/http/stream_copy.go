@@ -63,7 +63,7 @@ type copyProgress struct {
 }
 
 func (h *streamHandlers) copyMessages(r *request) (response, error) {
-	s, err := r.readableStream()
+	s, err := r.readablePartition()
 	if err != nil {
 		return response{}, err
 	}

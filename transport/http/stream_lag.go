@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/history"
-	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -25,10 +25,10 @@ func (h *historyHandlers) getLagHistory(r *request) (response, error) {
 		return response{}, err
 	}
 	part := strings.ToLower(lagNameParam.get(r))
-	offsets := slices.DeleteFunc(r.storedOffsets(&s), func(o fsm.StoredOffsetView) bool {
+	offsets := slices.DeleteFunc(r.consumerNames(&s), func(o broker.ConsumerName) bool {
 		return !strings.Contains(strings.ToLower(o.Name), part)
 	})
-	slices.SortStableFunc(offsets, func(a, b fsm.StoredOffsetView) int { return cmp.Compare(b.Lag, a.Lag) })
+	slices.SortStableFunc(offsets, func(a, b broker.ConsumerName) int { return cmp.Compare(b.Lag, a.Lag) })
 	var names []string
 	for _, o := range offsets[:min(len(offsets), lagLimitParam.get(r))] {
 		names = append(names, o.Name)

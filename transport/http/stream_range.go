@@ -23,7 +23,7 @@ var (
 
 	streamFilterParam = &filterValuesParam{}
 
-	rangeParams = []parameter{offsetParam, sinceParam, untilParam, endOffsetParam, streamFilterParam}
+	rangeParams = []parameter{partitionParam, offsetParam, sinceParam, untilParam, endOffsetParam, streamFilterParam}
 )
 
 func parseOffset(text string) (uint64, error) { return parseUint(text, math.MaxInt64) }

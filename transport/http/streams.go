@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,28 +30,69 @@ type streamHandlers struct {
 
 const queueTypeStream = "stream"
 
-// namedStream is a stream as it was when a request looked it up.
+// partitionParam selects one partition of a stream.
+var partitionParam = nonEmpty(intParam("partition", 0, 0, fsm.PartitionsMax-1))
+
+// namedStream is one partition of a stream as it was when a request looked it up.
 type namedStream struct {
-	name fsm.ObjectName
-	*fsm.StreamView
+	name      fsm.ObjectName // with the partition's serial
+	partition int
+	stream.View
+}
+
+// streamSelection is a stream with the partition that partitionParam selects, or with all of them.
+type streamSelection struct {
+	name       fsm.ObjectName
+	partitions []namedStream
+	total      int // the number of partitions that the stream has
 }
 
 // readableStream returns the stream in the path, or an error if it does not exist or the user may
 // not read it.
-func (r *request) readableStream() (namedStream, error) {
+func (r *request) readableStream() (s streamSelection, err error) {
 	name := fsm.ObjectName{VHost: r.vhost(), Name: r.pathArgs["stream"]}
 	q, exists := r.viewQueue(name.Name)
 	if !exists {
-		return namedStream{}, r.explainMissingQueue(name.Name)
+		return s, r.explainMissingQueue(name.Name)
 	}
 	if refused := r.readDenied(name); refused != "" {
-		return namedStream{}, notAuthorized(refused)
+		return s, notAuthorized(refused)
 	}
 	if q.Stream == nil {
-		return namedStream{}, badRequest(fmt.Sprintf("queue '%s' is not a stream; its routes are below queues/VHOST/QUEUE", name.Name))
+		return s, badRequest(fmt.Sprintf("queue '%s' is not a stream; its routes are below queues/VHOST/QUEUE", name.Name))
 	}
 	name.Serial = q.Serial
-	return namedStream{name, q.Stream}, nil
+	all := broker.Partitions(q.Stream)
+	s = streamSelection{name: name, total: len(all)}
+	for i := range all {
+		if !partitionParam.isSet(r) || partitionParam.get(r) == i {
+			name.Serial = all[i].Serial
+			s.partitions = append(s.partitions, namedStream{name, i, all[i]})
+		}
+	}
+	if len(s.partitions) == 0 {
+		return s, badRequest(fmt.Sprintf("stream '%s' has no partition %d; its last one is %d",
+			name.Name, partitionParam.get(r), s.total-1))
+	}
+	return s, nil
+}
+
+// readablePartition is like readableStream for a request that reads messages. It never chooses
+// among several partitions.
+func (r *request) readablePartition() (namedStream, error) {
+	s, err := r.readableStream()
+	if err != nil {
+		return namedStream{}, err
+	}
+	if len(s.partitions) > 1 {
+		return namedStream{}, s.partitionNeeded()
+	}
+	return s.partitions[0], nil
+}
+
+func (s *streamSelection) partitionNeeded() error {
+	return badRequest(fmt.Sprintf(`stream '%s' has %d partitions with their own offsets; choose one with "partition"`,
+		s.name.Name, s.total))
 }
 
 // These texts say what to do instead of an operation that only queues have.
@@ -74,15 +116,21 @@ func (r *request) refuseEarlyStream() error {
 	return r.refuseEarly(func(s *fsm.State) string { return fsm.StreamEarly(queueTypeStream, s.FeatureLevel()) })
 }
 
-// streamObject returns the field "stream" of a queue's object.
+// streamObject returns the field "stream" of a queue's object. It adds up the partitions.
 func streamObject(v *fsm.StreamView) object {
 	s := schema.Stream{
-		First: v.First(), Next: v.Next, Bytes: v.Bytes, Segments: v.Len(), Names: v.Names, LagMax: v.LagMax,
-		AgeMaxSeconds: v.Retention.AgeMillis / 1000, BytesMax: v.Retention.Bytes,
+		First: v.Appended() - v.Messages(), Next: v.Appended(), Bytes: v.Bytes, Names: v.Names, LagMax: v.LagMax,
+		AgeMaxSeconds: v.Retention.AgeMillis / 1000, BytesMax: v.Retention.Bytes, Partitions: 1 + len(v.Further),
 	}
-	if n := v.Len(); n > 0 {
-		s.Oldest, s.Newest = timeOrNil(v.At(0).FirstMillis), timeOrNil(v.At(n-1).LastMillis)
+	var oldest, newest int64
+	for _, p := range broker.Partitions(v) {
+		if n := p.Len(); n > 0 {
+			first := p.At(0).FirstMillis
+			s.Segments += n
+			oldest, newest = min(cmp.Or(oldest, first), first), max(newest, p.At(n-1).LastMillis)
+		}
 	}
+	s.Oldest, s.Newest = timeOrNil(oldest), timeOrNil(newest)
 	return objectOf(s)
 }
 

@@ -34,6 +34,9 @@ func (e *Exporter) withQueues(base prometheus.Gatherer, own *broker.NodeDetails,
 	if hasFamily(requested, jobTypeFamilies) {
 		base = prometheus.Gatherers{base, registryOf(func(s *scrape) { e.collectJobTypes(s, vhosts) })}
 	}
+	if hasFamily(requested, groupFamilies) {
+		base = prometheus.Gatherers{base, registryOf(func(s *scrape) { e.collectGroups(s, vhosts) })}
+	}
 	if len(metrics) == 0 {
 		return base
 	}

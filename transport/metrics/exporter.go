@@ -21,6 +21,7 @@ type Node interface {
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
 	Usage(vhost string) (broker.VHostUsage, bool)
 	JobTotals() fsm.JobCounts
+	Groups(vhost string) []fsm.GroupView
 	JobFinder() *jobs.Finder
 	StreamReads() (delivered, acked uint64)
 }

@@ -42,6 +42,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 	if own.Leader {
 		e.collectSchedules(s)
 		e.collectFeeds(s)
+		e.collectGroupTotals(s)
 		e.collectJobs(s)
 	}
 }

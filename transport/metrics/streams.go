@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -15,11 +16,16 @@ const consumerNamesMax = 10_000
 var streamMetrics = []queueMetric{
 	streamGauge("triagemq_stream_messages", "Messages that the stream keeps.", func(v *fsm.StreamView) uint64 { return v.Messages() }),
 	streamGauge("triagemq_stream_bytes", "Size of the stream's segment files on each node.", func(v *fsm.StreamView) uint64 { return uint64(v.Bytes) }),
-	streamGauge("triagemq_stream_first_offset", "Offset of the stream's oldest message.", func(v *fsm.StreamView) uint64 { return v.First() }),
-	streamGauge("triagemq_stream_next_offset", "Offset that the stream's next message will get.", func(v *fsm.StreamView) uint64 { return v.Next }),
+	streamGauge("triagemq_stream_first_offset", "Offset of the stream's oldest message, added up over its partitions.",
+		func(v *fsm.StreamView) uint64 { return v.Appended() - v.Messages() }),
+	streamGauge("triagemq_stream_next_offset", "Offset that the stream's next message will get, added up over its partitions.",
+		(*fsm.StreamView).Appended),
+	streamGauge("triagemq_stream_partitions", "Partitions of the stream.",
+		func(v *fsm.StreamView) uint64 { return uint64(1 + len(v.Further)) }),
 }
 
-// nameMetrics have one series per consumer name of a stream, and belong to the same family.
+// nameMetrics have one series per consumer name of a stream, and belong to the same family. They
+// add up the partitions.
 var nameMetrics = []queueMetric{
 	{name: "triagemq_stream_consumer_offset", help: "Offset of the next message that the consumer name will read.", kind: prometheus.GaugeValue},
 	{name: "triagemq_stream_consumer_lag", help: "Messages between the consumer name's offset and the end of the stream.", kind: prometheus.GaugeValue},
@@ -41,14 +47,14 @@ func streamGauge(name, help string, value func(v *fsm.StreamView) uint64) queueM
 // addConsumerNames adds the series of at most room consumer names of a stream, and returns their
 // number. metrics starts with nameMetrics.
 func (e *Exporter) addConsumerNames(metrics []gatheredMetric, q *fsm.QueueDetail, shared []*dto.LabelPair, room int) int {
-	var offsets []fsm.StoredOffsetView
+	var offsets []broker.ConsumerName
 	e.node.View(func(s *fsm.State) {
-		offsets = s.StoredOffsets(fsm.ObjectName{VHost: q.VHost, Name: q.Name, Serial: q.Serial})
+		offsets = broker.ConsumerNames(s, q.VHost, q.Name, broker.Partitions(q.Stream))
 	})
 	offsets = offsets[:min(len(offsets), room)]
 	for _, o := range offsets {
 		labels := append([]*dto.LabelPair{labelPair("consumer_name", o.Name)}, shared...)
-		for i, value := range nameValues(&o) {
+		for i, value := range nameValues(&o.StoredOffsetView) {
 			metrics[i].add(labels, float64(value))
 		}
 	}

@@ -25,11 +25,12 @@ var resourceByPlaceholder = map[string]string{
 	"QUEUE": "queues", "EXCHANGE": "exchanges", "POLICY": "policies", "VHOST": "vhosts", "USER": "users", "CONNECTION": "connections", "NODE": "nodes",
 	"CHANNEL": "channels", "OPERATOR-POLICY": "operator-policies", "PARAMETER": "global-parameters", "SCHEDULE": "schedules",
 	"FEED":   "feeds",
+	"GROUP":  "groups",
 	"STREAM": "queues",
 }
 
 // vhostResources lists the resources that belong to a virtual host.
-var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies", "schedules", "feeds"}
+var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies", "schedules", "feeds", "groups"}
 
 // filePlaceholders lists the placeholders that are completed with file names.
 var filePlaceholders = []string{"FILE", "FILE|-", "DIR", "DIRECTORY", "FOLDER"}

@@ -43,7 +43,7 @@ func parse(t *testing.T, least, most int, args ...string) (words []string, force
 // runAt runs a command line against a broker.
 func runAt(t *testing.T, b *clienttest.Broker, stdin io.Reader, stdout io.Writer, args ...string) (code int, stderr string) {
 	t.Helper()
-	root := Command{Name: "triagemq", Commands: append(Objects(), Publish(), Consume(), ImportFrom(), Job(), Message(), Backup(), Queue(), Stream(), Schedule(), Feed(), Doctor(), Cluster())}
+	root := Command{Name: "triagemq", Commands: append(Objects(), Publish(), Consume(), ImportFrom(), Job(), Message(), Backup(), Queue(), Stream(), Group(), Schedule(), Feed(), Doctor(), Cluster())}
 	var errs strings.Builder
 	code = Main(root, Invocation{
 		Context: t.Context(), Args: args, Stdin: stdin, Stdout: stdout, Stderr: &errs, Getenv: func(name string) string {

@@ -265,13 +265,15 @@ func showMessage(in *Invocation) error {
 	var vhost string
 	addVHostFlag(cmd.fs, &vhost)
 	asJSON := cmd.fs.Bool("json", false, "print the message as JSON")
+	var partition partitionChoice
+	cmd.fs.Var(&partition, "partition", "`number` of the partition, in a stream that has several")
 	words, err := cmd.open(2)
 	if err != nil {
 		return err
 	}
 	queue, id := words[0], words[1]
-	if isStream(in.Context, cmd.Client, vhost, queue) {
-		return in.printMessage(cmd.Client, api.Path("streams", vhost, queue, "messages", id), *asJSON)
+	if partition.given || isStream(in.Context, cmd.Client, vhost, queue) {
+		return in.printMessage(cmd.Client, api.Path("streams", vhost, queue, "messages", id)+partition.query(), *asJSON)
 	}
 	err = in.printMessage(cmd.Client, api.Path("queues", vhost, queue, "messages", id), *asJSON)
 	if !isAboutMessageID(err, id) {

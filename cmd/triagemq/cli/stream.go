@@ -23,7 +23,7 @@ import (
 // Stream returns the stream command, which inspects and manages streams.
 func Stream() Command {
 	return Command{
-		Name: "stream", Args: "COMMAND", Summary: "create, browse and copy streams, and manage their stored offsets",
+		Name: "stream", Args: "COMMAND", Summary: "create, browse and copy streams and topics, and manage their stored offsets",
 		Commands: []Command{
 			{Name: "list", Args: "[flags]", Summary: "list streams", Run: listStreams,
 				Help:    "Lists streams. NAMES counts the consumer names that have a stored offset, and MAX LAG is the number of messages that the slowest of them has yet to process.",
@@ -37,7 +37,7 @@ func Stream() Command {
 					"Without --max-age and --max-bytes, it grows until the disk is full.\n\n" +
 					"A client that also declares the stream must use the same arguments. A policy with max-age or max-length-bytes avoids that, and can be changed later.",
 				Example: "triagemq stream add signups --max-age 90D --max-bytes 20GiB\ntriagemq binding add user.signed_up signups"},
-			browseCommand(), copyCommand(), offsetCommand(),
+			setStreamCommand(), browseCommand(), copyCommand(), offsetCommand(),
 			{Name: "delete", Args: "STREAM [flags]", Summary: "delete a stream, its messages and its stored offsets", Run: deleteStream,
 				Help:    "Deletes a stream with its messages and stored offsets, and cancels its consumers. This cannot be undone.",
 				Example: "triagemq stream delete signups"},
@@ -52,6 +52,9 @@ func (s *streamInfo) messages() int { return int(s.Next - s.First) }
 
 // offsets describes the range of the stream.
 func (s *streamInfo) offsets() string {
+	if s.partitions() > 1 {
+		return "in " + output.Count(s.partitions(), "partition")
+	}
 	if s.Next == s.First {
 		return fmt.Sprint("none, next is ", s.Next)
 	}
@@ -65,6 +68,9 @@ func (s *streamInfo) retention() string {
 	}
 	if s.BytesMax != 0 {
 		limits = append(limits, phrase.Size(s.BytesMax))
+	}
+	if s.BytesMax != 0 && s.partitions() > 1 {
+		limits[len(limits)-1] += " per partition"
 	}
 	return cmp.Or(strings.Join(limits, " or "), "unlimited")
 }
@@ -91,6 +97,7 @@ type streamCommand struct {
 	*apiCommand
 	vhost, name string
 	asJSON      bool
+	partition   partitionChoice // for the commands that have the flag
 }
 
 func (in *Invocation) newStreamCommand() *streamCommand {
@@ -180,6 +187,10 @@ func showStream(in *Invocation) error {
 		return err
 	}
 	q.all["offsets"] = offsets
+	var topic json.RawMessage
+	if cmd.Get(in.Context, cmd.path(), &topic) == nil {
+		q.all["topic"] = topic
+	}
 	return output.PrintJSON(in.Stdout, q.all)
 }
 
@@ -199,14 +210,23 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	t.Row("Arguments", q.all.settings("arguments"))
 	addRow(t, "Policy", q.all.cell("policy"))
 	addRow(t, "Operator policy", q.all.cell("operator_policy"))
+	// An older node has no topics, and Kafka does not allow the names of some streams.
+	var topic schema.Topic
+	if err := cmd.Get(cmd.in.Context, api.Path("streams", q.VHost, q.Name), &topic); err != nil && s.partitions() > 1 {
+		cmd.in.warn("cannot list the partitions: " + output.OneLine(err.Error(), 500))
+	}
+	addRow(t, "Kafka settings", ownSettings(&topic))
 	t.Print(w)
+	if len(topic.Partitions) > 1 {
+		printPartitions(w, topic.Partitions)
+	}
 	var offsets []schema.StoredOffset
 	// A user may see a stream without the read permission that its consumer names need.
 	switch err := cmd.Get(cmd.in.Context, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets); {
 	case err != nil:
 		cmd.in.warn("cannot list the consumer names: " + output.OneLine(err.Error(), 500))
 	case len(offsets) > 0:
-		printOffsets(w, offsets)
+		printOffsets(w, offsets, s.partitions() > 1)
 	}
 	err := cmd.printConsumersAndBindings(q)
 	if err != nil {
@@ -216,10 +236,17 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	return nil
 }
 
-func printOffsets(w io.Writer, offsets []schema.StoredOffset) {
+func printOffsets(w io.Writer, offsets []schema.StoredOffset, partitioned bool) {
 	t := output.NewTable("CONSUMER NAME", "OFFSET", "LAG", "MISSED", "CONSUMERS", "UPDATED")
 	for _, o := range offsets {
-		t.Row(o.Name, o.Offset, o.Lag, o.Missed, o.Consumers, localTime(o.Updated))
+		name, offset := o.Name, any(o.Offset)
+		if o.IsGroup {
+			name += " (group)"
+		}
+		if partitioned { // The sum of the offsets is no position.
+			offset = "-"
+		}
+		t.Row(name, offset, o.Lag, o.Missed, o.Consumers, localTime(o.Updated))
 	}
 	output.Println(w)
 	t.Print(w)
@@ -245,14 +272,21 @@ func addStream(in *Invocation) error {
 			return err
 		})
 	}
+	topic := addTopicFlags(cmd.fs)
 	if _, err := cmd.open(1); err != nil {
+		return err
+	}
+	if err := cmd.putTopic(topic, "?dry_run=true"); err != nil {
 		return err
 	}
 	if cmd.asJSON {
 		cmd.in = in.withoutOutput()
 	}
 	body := map[string]any{"durable": true, "arguments": arguments}
-	if err := cmd.do(http.MethodPut, api.Path("queues", cmd.vhost, cmd.name), body, declareTexts("stream", cmd.name, cmd.vhost)); err != nil || !cmd.asJSON {
+	if err := cmd.do(http.MethodPut, api.Path("queues", cmd.vhost, cmd.name), body, declareTexts("stream", cmd.name, cmd.vhost)); err != nil {
+		return err
+	}
+	if err := cmd.putTopic(topic, ""); err != nil || !cmd.asJSON {
 		return err
 	}
 	q, err := cmd.get()

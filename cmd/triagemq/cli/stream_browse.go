@@ -23,8 +23,9 @@ func browseCommand() Command {
 // streamMessage is a message of a stream as the management API returns it.
 type streamMessage struct {
 	messageInfo
-	Offset   uint64     `json:"offset"`
-	Appended *time.Time `json:"appended_at"`
+	Partition int        `json:"partition"`
+	Offset    uint64     `json:"offset"`
+	Appended  *time.Time `json:"appended_at"`
 }
 
 // streamPage is one page of the messages of a stream.
@@ -37,51 +38,88 @@ type streamPage struct {
 func browseStream(in *Invocation) error {
 	cmd := in.newStreamCommand()
 	selected := addRangeFlags(cmd.fs, "start at this `position`; by default first")
-	limit := cmd.fs.Int("limit", 20, "maximum `number` of messages")
+	limit := cmd.fs.Int("limit", 20, "maximum `number` of messages from each partition")
+	addPartitionFlag(cmd.fs, &cmd.partition)
 	if _, err := cmd.open(1); err != nil {
 		return err
 	}
 	if *limit < 1 {
 		return exit.UsageErrorf("--limit %d: must be at least 1", *limit)
 	}
-	if _, err := cmd.get(); err != nil {
+	q, err := cmd.get()
+	if err != nil {
 		return err
 	}
+	partitions, err := cmd.choosePartitions(q.Stream, selected.from, selected.until)
+	if err != nil {
+		return err
+	}
+	messages := []json.RawMessage{}
+	var hints []string
+	for _, partition := range partitions {
+		page, err := cmd.readPartition(partition, selected, *limit)
+		if err != nil {
+			return err
+		}
+		messages = append(messages, page.Messages...)
+		if page.More {
+			hints = append(hints, fmt.Sprintf("There may be more messages. To see them, use %s--from %d.",
+				partition.flag(), page.Next))
+		}
+	}
+	if cmd.asJSON {
+		return output.PrintJSON(in.Stdout, messages)
+	}
+	if len(messages) == 0 && len(hints) == 0 {
+		hints = []string{"No messages found."}
+	}
+	err = printStreamMessages(in.Stdout, messages, q.Stream.partitions() > 1)
+	for _, hint := range hints {
+		output.Println(in.Stderr, hint)
+	}
+	return err
+}
+
+// readPartition fetches up to limit messages of a range.
+func (cmd *streamCommand) readPartition(p partitionChoice, selected *streamRange, limit int) (streamPage, error) {
+	fields := selected.bounds()
+	p.addTo(fields)
 	query := url.Values{"filter": selected.filter}
-	for name, value := range selected.bounds() {
+	for name, value := range fields {
 		query.Set(name, fmt.Sprint(value))
 	}
-	all := streamPage{Messages: []json.RawMessage{}, More: true}
-	for all.More && len(all.Messages) < *limit {
-		query.Set("limit", fmt.Sprint(min(*limit-len(all.Messages), pageSizeMax)))
+	all := streamPage{More: true}
+	for all.More && len(all.Messages) < limit {
+		query.Set("limit", fmt.Sprint(min(limit-len(all.Messages), pageSizeMax)))
 		var page streamPage
-		if err := cmd.Get(in.Context, cmd.path("messages")+"?"+query.Encode(), &page); err != nil {
-			return err
+		if err := cmd.Get(cmd.in.Context, cmd.path("messages")+"?"+query.Encode(), &page); err != nil {
+			return all, err
 		}
 		all = streamPage{append(all.Messages, page.Messages...), page.Next, page.More}
 		query.Set("offset", fmt.Sprint(page.Next))
 	}
-	if cmd.asJSON {
-		return output.PrintJSON(in.Stdout, all.Messages)
-	}
-	return all.print(in)
+	return all, nil
 }
 
-func (p *streamPage) print(in *Invocation) error {
-	t := output.NewTable("OFFSET", "APPENDED", "EXCHANGE", "ROUTING KEY", "BYTES", "BODY").Truncate("BODY").Optional("BYTES", "EXCHANGE", "ROUTING KEY")
-	for _, raw := range p.Messages {
+func printStreamMessages(w io.Writer, messages []json.RawMessage, partitioned bool) error {
+	head := []string{"PARTITION", "OFFSET", "APPENDED", "EXCHANGE", "ROUTING KEY", "BYTES", "BODY"}
+	first := 1
+	if partitioned {
+		first = 0
+	}
+	t := output.NewTable(head[first:]...).Truncate("BODY").Optional("BYTES", "EXCHANGE", "ROUTING KEY")
+	for _, raw := range messages {
 		var m streamMessage
 		if err := json.Unmarshal(raw, &m); err != nil {
 			return err
 		}
-		t.Row(m.Offset, localTime(m.Appended), output.OneLine(m.Exchange, 40), output.OneLine(m.RoutingKey, 40), m.Bytes, output.OneLine(m.body(), 60))
+		row := []any{
+			m.Partition, m.Offset, localTime(m.Appended), output.OneLine(m.Exchange, 40),
+			output.OneLine(m.RoutingKey, 40), m.Bytes, output.OneLine(m.body(), 60),
+		}
+		t.Row(row[first:]...)
 	}
-	t.Print(in.Stdout)
-	if p.More {
-		output.Printf(in.Stderr, "There may be more messages. To see them, use --from %d.\n", p.Next)
-	} else if len(p.Messages) == 0 {
-		output.Println(in.Stderr, "No messages found.")
-	}
+	t.Print(w)
 	return nil
 }
 

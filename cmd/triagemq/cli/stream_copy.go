@@ -48,8 +48,12 @@ type streamCopy struct {
 	ID     string `json:"id"`
 	DryRun bool   `json:"dry_run"`
 
-	cmd      *streamCommand
-	selected *streamRange
+	// Partition is set for a stream that has several.
+	Partition *int `json:"partition,omitempty"`
+
+	cmd       *streamCommand
+	selected  *streamRange
+	partition partitionChoice
 }
 
 func copyStream(in *Invocation) error {
@@ -60,41 +64,102 @@ func copyStream(in *Invocation) error {
 	nonEmptyFlag(cmd.fs, "id", "continue the copy that has this `id`", func(id string) { c.ID = id })
 	cmd.fs.BoolVar(&c.DryRun, "dry-run", false, "show how many messages match, and change nothing")
 	addYesFlag(cmd.fs, &yes)
+	addPartitionFlag(cmd.fs, &cmd.partition)
 	if _, err := cmd.open(1); err != nil {
 		return err
 	}
-	if _, err := cmd.get(); err != nil {
-		return err
-	}
-	if err := c.findRange(in.Context); err != nil {
+	copies, err := c.plan(in.Context)
+	if err != nil {
 		return err
 	}
 	if c.DryRun || !yes && output.IsTerminal(in.Stdin) {
-		if err := c.run(in.Context, true); err != nil {
+		if err := c.runAll(in.Context, copies, true); err != nil {
 			return err
 		}
 		if c.DryRun {
-			return cmd.report(c, "Dry run: %s would be copied to queue %s%s.%s", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())
+			return cmd.report(copyResult(copies), "Dry run: %s would be copied to queue %s%s.%s",
+				output.Messages(c.Copied), c.To, describeRanges(copies), c.describeSkipped())
 		}
-		if err := in.confirm(c.Copied == 0, fmt.Sprintf("This will copy %s to queue %s%s.%s Continue?", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())); err != nil {
+		question := fmt.Sprintf("This will copy %s to queue %s%s.%s Continue?",
+			output.Messages(c.Copied), c.To, describeRanges(copies), c.describeSkipped())
+		if err := in.confirm(c.Copied == 0, question); err != nil {
 			return err
 		}
 	}
-	if c.Start < c.End {
-		output.Printf(in.Stderr, "If this copy is interrupted, continue it without duplicates:\n  %s\n", c.commandLine())
+	var lines []string
+	for _, part := range copies {
+		if part.Start < part.End {
+			lines = append(lines, part.commandLine())
+		}
+	}
+	if lines != nil {
+		output.Println(in.Stderr, "If this copy is interrupted, continue it without duplicates:")
+	}
+	for _, line := range lines {
+		output.Printf(in.Stderr, "  %s\n", line)
 	}
 	ctx, stop := in.UntilInterrupted()
 	defer stop()
-	if err := c.run(ctx, false); err != nil {
+	if err := c.runAll(ctx, copies, false); err != nil {
 		return fmt.Errorf("the copy stopped after %s: %w. To continue it, run the command above", output.Messages(c.Copied), err)
 	}
-	return c.report()
+	return c.report(copies)
+}
+
+// plan returns one copy for each chosen partition. They can share an ID.
+func (c *streamCopy) plan(ctx context.Context) (copies []*streamCopy, err error) {
+	q, err := c.cmd.get()
+	if err != nil {
+		return nil, err
+	}
+	partitions, err := c.cmd.choosePartitions(q.Stream, c.selected.from, c.selected.until)
+	if err != nil {
+		return nil, err
+	}
+	for _, partition := range partitions {
+		part := *c
+		part.partition = partition
+		if partition.given {
+			part.Partition = &partition.index
+		}
+		if err := part.findRange(ctx); err != nil {
+			return nil, err
+		}
+		copies = append(copies, &part)
+	}
+	return copies, nil
+}
+
+// runAll copies or counts one partition after the other, and adds up their totals in c.
+func (c *streamCopy) runAll(ctx context.Context, copies []*streamCopy, dryRun bool) error {
+	c.copyTotals = copyTotals{}
+	for _, part := range copies {
+		err := part.run(ctx, dryRun)
+		c.add(part.copyTotals)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *copyTotals) add(more copyTotals) {
+	*t = copyTotals{t.Copied + more.Copied, t.Skipped + more.Skipped, t.Missed + more.Missed}
+}
+
+// copyResult returns the --json output, which is an array only for several partitions.
+func copyResult(copies []*streamCopy) any {
+	if len(copies) == 1 {
+		return copies[0]
+	}
+	return copies
 }
 
 // findRange converts the flags to offsets. An age or the end of the stream would select other
 // messages when the copy is continued later.
 func (c *streamCopy) findRange(ctx context.Context) error {
 	probe := c.selected.bounds()
+	c.partition.addTo(probe)
 	probe["to"], probe["dry_run"], probe["limit"] = c.To, true, 1
 	var first copyBatch
 	err := c.cmd.Post(ctx, c.cmd.path("copy"), probe, &first)
@@ -107,6 +172,7 @@ func (c *streamCopy) run(ctx context.Context, dryRun bool) error {
 	progress := output.NewProgress(c.cmd.in.Stderr)
 	defer progress.Clear()
 	request := map[string]any{"to": c.To, "end_offset": c.End, "id": c.ID, "dry_run": dryRun}
+	c.partition.addTo(request)
 	if len(c.selected.filter) > 0 {
 		request["filter"] = c.selected.filter
 	}
@@ -116,7 +182,7 @@ func (c *streamCopy) run(ctx context.Context, dryRun bool) error {
 		if err := c.post(ctx, request, &batch); err != nil {
 			return err
 		}
-		c.copyTotals = copyTotals{c.Copied + batch.Copied, c.Skipped + batch.Skipped, c.Missed + batch.Missed}
+		c.add(batch.copyTotals)
 		progress.Show(int(batch.Next-c.Start), int(c.End-c.Start))
 	}
 	return nil
@@ -138,11 +204,15 @@ func (c *streamCopy) post(ctx context.Context, request map[string]any, batch *co
 	}
 }
 
-func (c *streamCopy) describeRange() string {
-	if c.Start == c.End {
+func describeRanges(copies []*streamCopy) string {
+	c := copies[0]
+	switch {
+	case len(copies) > 1:
+		return fmt.Sprintf(" (from %d partitions)", len(copies))
+	case c.Start == c.End:
 		return ""
 	}
-	return fmt.Sprintf(" (offsets %d to %d)", c.Start, c.End-1)
+	return fmt.Sprintf(" (offsets %d to %d%s)", c.Start, c.End-1, c.partition.suffix())
 }
 
 // describeSkipped reports the skipped messages. They may never have been copied, because the
@@ -156,16 +226,17 @@ func (c *streamCopy) describeSkipped() string {
 
 // commandLine returns the command that continues the copy.
 func (c *streamCopy) commandLine() string {
-	words := []string{c.cmd.in.Path, output.ShellWord(c.cmd.name), "--to", output.ShellWord(c.To), fmt.Sprintf("--from %d --until %d", c.Start, c.End)}
+	words := []string{c.cmd.in.Path, output.ShellWord(c.cmd.name), "--to", output.ShellWord(c.To), fmt.Sprintf("%s--from %d --until %d", c.partition.flag(), c.Start, c.End)}
 	for _, value := range c.selected.filter {
 		words = append(words, "--filter", output.ShellWord(value))
 	}
 	return strings.Join(append(words, "--id", output.ShellWord(c.ID)), " ") + vhostSuffix(c.cmd.vhost)
 }
 
-func (c *streamCopy) report() error {
+func (c *streamCopy) report(copies []*streamCopy) error {
 	if c.Missed > 0 {
 		c.cmd.in.warn(fmt.Sprintf("retention had removed %s of the range", output.Messages(c.Missed)))
 	}
-	return c.cmd.report(c, "Copied %s to queue %s%s.%s", output.Messages(c.Copied), c.To, c.describeRange(), c.describeSkipped())
+	return c.cmd.report(copyResult(copies), "Copied %s to queue %s%s.%s",
+		output.Messages(c.Copied), c.To, describeRanges(copies), c.describeSkipped())
 }

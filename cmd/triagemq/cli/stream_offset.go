@@ -30,11 +30,8 @@ func offsetCommand() Command {
 // findOffset fetches the stored offset of a consumer name. If there is none, it returns an error,
 // or nil if the name is optional.
 func (cmd *streamCommand) findOffset(name string, optional bool) (*schema.StoredOffset, error) {
-	if _, err := cmd.get(); err != nil {
-		return nil, err
-	}
 	var offsets []schema.StoredOffset
-	if err := cmd.Get(cmd.in.Context, cmd.path("offsets"), &offsets); err != nil {
+	if err := cmd.Get(cmd.in.Context, cmd.path("offsets")+cmd.partition.query(), &offsets); err != nil {
 		return nil, err
 	}
 	var names []string
@@ -50,31 +47,53 @@ func (cmd *streamCommand) findOffset(name string, optional bool) (*schema.Stored
 	return nil, api.Refusal("not_found", "stream %q has no consumer name %q%s", cmd.name, name, suggest.DidYouMean(name, names))
 }
 
+// placeDescriber checks the stream and the positions, and returns a function that says where a
+// consumer name is in the chosen partitions.
+func (cmd *streamCommand) placeDescriber(positions ...position) (func(o *schema.StoredOffset) string, error) {
+	q, err := cmd.get()
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := cmd.choosePartitions(q.Stream, positions...)
+	return func(o *schema.StoredOffset) string {
+		if len(chosen) > 1 {
+			return fmt.Sprintf("a lag of %d in %d partitions", o.Lag, len(chosen))
+		}
+		return fmt.Sprint("offset ", o.Offset, cmd.partition.suffix())
+	}, err
+}
+
 func resetOffset(in *Invocation) error {
 	cmd := in.newStreamCommand()
 	var to position
 	var yes bool
 	cmd.fs.Var(&to, "to", "`position` of the next message to read")
 	create := cmd.fs.Bool("create", false, "create the consumer name if it does not exist")
+	addPartitionFlag(cmd.fs, &cmd.partition)
 	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(2)
 	if err != nil {
 		return err
 	}
 	name := words[1]
+	place, err := cmd.placeDescriber(to)
+	if err != nil {
+		return err
+	}
 	before, err := cmd.findOffset(name, *create)
 	if err != nil {
 		return err
 	}
 	was := ""
 	if before != nil {
-		was = fmt.Sprintf(" It was at offset %d.", before.Offset)
-		if err := in.confirm(yes, fmt.Sprintf("This will move consumer name %s from offset %d to %s. Continue?", name, before.Offset, &to)); err != nil {
+		was = fmt.Sprintf(" It was at %s.", place(before))
+		if err := in.confirm(yes, fmt.Sprintf("This will move consumer name %s from %s to %s. Continue?", name, place(before), &to)); err != nil {
 			return err
 		}
 	}
 	fields := map[string]any{"create": *create}
 	to.addTo(fields, "offset", "since")
+	cmd.partition.addTo(fields)
 	body, err := json.Marshal(fields)
 	if err != nil {
 		return err
@@ -86,14 +105,19 @@ func resetOffset(in *Invocation) error {
 	if err != nil {
 		return fmt.Errorf("the offset was reset, but cannot be read: %w", err)
 	}
-	return cmd.report(after, "Consumer name %s is now at offset %d, with %s to read.%s", name, after.Offset, output.Messages(int(after.Lag)), was)
+	return cmd.report(after, "Consumer name %s is now at %s, with %s to read.%s", name, place(after), output.Messages(int(after.Lag)), was)
 }
 
 func deleteOffset(in *Invocation) error {
 	cmd := in.newStreamCommand()
 	var yes bool
+	addPartitionFlag(cmd.fs, &cmd.partition)
 	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(2)
+	if err != nil {
+		return err
+	}
+	place, err := cmd.placeDescriber()
 	if err != nil {
 		return err
 	}
@@ -101,11 +125,11 @@ func deleteOffset(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	if err := in.confirm(yes, fmt.Sprintf("This will delete consumer name %s, which is at offset %d. Continue?", o.Name, o.Offset)); err != nil {
+	if err := in.confirm(yes, fmt.Sprintf("This will delete consumer name %s, which is at %s. Continue?", o.Name, place(o))); err != nil {
 		return err
 	}
-	if err := cmd.Call(in.Context, http.MethodDelete, cmd.path("offsets", o.Name), nil, nil); err != nil {
+	if err := cmd.Call(in.Context, http.MethodDelete, cmd.path("offsets", o.Name)+cmd.partition.query(), nil, nil); err != nil {
 		return err
 	}
-	return cmd.report(o, "Deleted consumer name %s. It was at offset %d.", o.Name, o.Offset)
+	return cmd.report(o, "Deleted consumer name %s. It was at %s.", o.Name, place(o))
 }

@@ -15,7 +15,7 @@ type DeadGroup struct {
 	Example string    `json:"example"` // the ID of the newest message
 }
 
-// Stream is the field "stream" of a queue.
+// Stream is the field "stream" of a queue. Its offsets are the sums over the partitions.
 type Stream struct {
 	First         uint64     `json:"first_offset"`
 	Next          uint64     `json:"next_offset"`
@@ -27,6 +27,7 @@ type Stream struct {
 	BytesMax      int64      `json:"max_bytes" api:"null"`
 	Names         int        `json:"consumer_names"`
 	LagMax        uint64     `json:"max_lag"`
+	Partitions    int        `json:"partitions"`
 }
 
 // StoredOffset is the position of a consumer name in a stream.
@@ -37,4 +38,5 @@ type StoredOffset struct {
 	Missed    uint64     `json:"missed"`
 	Consumers int        `json:"consumers"`
 	Updated   *time.Time `json:"updated_at" api:"millis"`
+	IsGroup   bool       `json:"group,omitempty"` // The name is a Kafka consumer group.
 }

@@ -43,6 +43,7 @@ type Definitions map[string]json.RawMessage
 var DefinitionKeys = []string{
 	"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings", "schedules",
 	"feeds",
+	"groups",
 	"vhost_quotas", "default_quotas", "job_records",
 }
 

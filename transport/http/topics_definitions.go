@@ -1,0 +1,73 @@
+package http
+
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/arguments"
+)
+
+// The section "topics" has the partitions and the Kafka settings of streams. It is imported after
+// the queues, so a stream that the file declares keeps its arguments. Any other entry creates a
+// topic as Kafka clients do, with their default retention.
+
+const topicsSection = "topics"
+
+// topicEntry returns the entry of a stream, or nil if the section "queues" describes it fully.
+// isTopicOnly is set if it was created as a topic, and so must not be in that section.
+func topicEntry(q *fsm.QueueDetail) (entry object, isTopicOnly bool) {
+	if q.Stream == nil {
+		return nil, false
+	}
+	stored := tableJSON(q.Attributes)
+	_, isTopicOnly = stored.get(arguments.TopicDefaultRetention)
+	config := slices.DeleteFunc(stored, func(f field) bool { return f.name == arguments.TopicDefaultRetention })
+	if !isTopicOnly && len(config) == 0 && len(q.Stream.Further) == 0 {
+		return nil, false
+	}
+	return object{
+		{"name", q.Name}, {"vhost", q.VHost}, {"partitions", 1 + len(q.Stream.Further)},
+		{"config", append(object{}, config...)},
+	}, isTopicOnly
+}
+
+// storedTopic returns the entry of an existing stream for a check, or nil.
+func storedTopic(s *fsm.State, vhost, name string) object {
+	q, _ := s.QueueDetail(fsm.ObjectName{VHost: vhost, Name: name})
+	entry, _ := topicEntry(&q)
+	if entry == nil && q.Stream != nil {
+		return object{{"name", name}, {"vhost", vhost}, {"partitions", 1}, {"config", object{}}}
+	}
+	return entry
+}
+
+// importTopic saves one entry. Its "config", if there is one, replaces the topic's settings. An
+// unknown key is an error, because a misspelled "config" would leave the default retention.
+func (in *importer) importTopic(name string, item fields) error {
+	if err := checkKeys(item, append([]string{"name", "vhost"}, topicKeys...), "field"); err != nil {
+		return err
+	}
+	vhost, err := in.vhostOf(item)
+	if err != nil {
+		return err
+	}
+	c, err := parseTopicChange(vhost, item.textOrEmpty("name"), item)
+	if err != nil {
+		return err
+	}
+	if !in.vhostExists(vhost) {
+		return vhostNotFound(vhost)
+	}
+	if in.grantAccess != nil {
+		if err := in.grantAccess(in.ctx(), vhost); err != nil {
+			return err
+		}
+	}
+	c.replace = item["config"] != nil
+	existing := in.partitionCount(vhost, c.name)
+	if c.partitions != 0 && c.partitions < existing {
+		in.report.warn("the %s keeps its %d partitions, because their number cannot be lowered", name, existing)
+		c.partitions = 0
+	}
+	return in.saveTopic(c, existing, false)
+}

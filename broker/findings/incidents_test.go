@@ -456,6 +456,7 @@ func TestIncidents(t *testing.T) {
 	for name, incidents := range map[string][]incident{
 		"queues": append(healthyQueues, queueIncidents...), "streams and schedules": otherIncidents,
 		"feeds":       feedIncidents,
+		"topics":      topicIncidents,
 		"job records": append(jobRecordIncidents, incident{name: fsm.JobStream, set: func(*scene, string) {}}),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,12 +22,14 @@ export const labelQuery = {page_size: 500, columns: 'code,severity,label,vhost,n
 export function placeOf(f) {
   const {kind, vhost, name, evidence: e} = f;
   if (kind === 'vhost') return {url: routeURL(['admin', 'vhosts'])};
-  if (kind === 'exchange' || kind === 'schedule') return {url: routeURL([kind + 's', vhost, name])};
+  if (['exchange', 'schedule', 'feed', 'group'].includes(kind))
+    return {url: routeURL([kind + 's', vhost, name])};
   if (kind !== 'queue' && kind !== 'stream') return {url: routeURL(['cluster'])};
   const page = [kind + 's', vhost, name];
   const tab = title => ({title, url: routeURL([...page, title])});
   const jobs = state => ({title: state + ' messages', url: routeURL(page, {state})});
   if (f.code === 'dead_letters') return {title: 'dead letters', url: routeURL(['dead'], {died_in: name})};
+  if (f.code === 'topic_compacted') return tab('partitions');
   if (f.code === 'postponed') return jobs('postponed');
   if (e.retrying > 0) return jobs('retrying');
   if ('key' in e || 'keys' in e) return tab('keys');

@@ -5,8 +5,10 @@ import {Cluster} from './views/cluster.js';
 import {Connection, Connections} from './views/connections.js';
 import {DeadLetters} from './views/dead_letters.js';
 import {Exchange, Exchanges} from './views/exchanges.js';
+import {Feed, Feeds} from './views/feeds.js';
 import {Findings} from './views/findings.js';
 import {FindJob} from './views/find_job.js';
+import {Group, Groups} from './views/groups.js';
 import {Jobs} from './views/jobs.js';
 import {KeptMessage} from './views/kept_message.js';
 import {Message} from './views/message.js';
@@ -34,6 +36,10 @@ export const sections = [
 // Streams have their own pages, but are listed with the queues.
 const streams = {segment: 'streams', name: 'Queues', list: Queues, detail: Stream, child: StreamMessage};
 
+// Consumer groups and feeds read streams, so they belong to the queues too.
+const groups = {segment: 'groups', name: 'Consumer groups', list: Groups, detail: Group};
+const feeds = {segment: 'feeds', name: 'Feeds', list: Feeds, detail: Feed};
+
 // The list of all findings belongs to the overview.
 const findings = {segment: 'findings', name: 'Findings', list: Findings};
 
@@ -42,13 +48,13 @@ const find = {segment: 'find', name: 'Find a job', list: FindJob};
 
 // navigationSegment returns the entry of the main navigation that a URL's first segment belongs to.
 export const navigationSegment = first =>
-  ({streams: 'queues', findings: '', find: 'jobs'})[first] ?? first;
+  ({streams: 'queues', groups: 'queues', feeds: 'queues', findings: '', find: 'jobs'})[first] ?? first;
 
 // resolveRoute returns the view for the segments of a URL. For example, ['queues', vhost, queue] is
 // one queue, and further segments select a tab or a message. The key stays the same when only the
 // tab changes. The title is for screen readers.
 export function resolveRoute([first = '', ...names]) {
-  const section = [...sections, streams, findings, find].find(p => p.segment === first);
+  const section = [...sections, streams, groups, feeds, findings, find].find(p => p.segment === first);
   if (!section) return {key: first, title: 'Page not found'};
   if (names.length < 2) return {view: section.list, names, key: first, title: section.name};
   const isChild = section.child && names[2] === 'messages' && names[3];

@@ -7,7 +7,7 @@ import {formatBytes, formatDuration} from './format.js';
 export function describeRetention(s) {
   const limits = [
     s.max_age_seconds && `for ${formatDuration(s.max_age_seconds)}`,
-    s.max_bytes && `up to ${formatBytes(s.max_bytes)}`,
+    s.max_bytes && `up to ${formatBytes(s.max_bytes)}${s.partitions > 1 ? ' per partition' : ''}`,
   ].filter(Boolean);
   return limits.length
     ? `It keeps messages ${limits.join(' and ')}.`

@@ -44,7 +44,7 @@ export function StreamActions({queue: q}) {
       ${can('write', 'amq.default') &&
       html`<button onClick=${() => openPublishDialog(q.vhost, '', q.name)}>Publish…</button>`}
       ${canMove(can, q.name) &&
-      html`<button onClick=${() => openCopyDialog(q.vhost, q.name)}>Copy to queue…</button>`}
+      html`<button onClick=${() => openCopyDialog(q.vhost, q.name, q.stream.partitions)}>Copy to queue…</button>`}
       ${can('configure', q.name) &&
       html`
         <button class="danger" onClick=${() => confirmDelete(q).catch(notifyError)}>

@@ -54,7 +54,8 @@ const hasFinding = (q, code) => q.findings.some(f => f.code === code);
 
 // QueueBadges shows the kind and the state of a queue. Only findings say that something is wrong.
 export function QueueBadges({queue: q}) {
-  if (q.stream) return html` <${Badge}>stream<//>`;
+  if (q.stream)
+    return html` <${Badge}>stream${q.stream.partitions > 1 && `, ${q.stream.partitions} partitions`}<//>`;
   if (q.backlog === 'scheduled') return html` <${Badge}>delay queue<//>`;
   if (q.backlog === 'kept' && q.messages_dead_stored) return html` <${Badge}>dead-letter queue<//>`;
   // A busy queue catches up with a few new messages all the time.

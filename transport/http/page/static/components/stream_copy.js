@@ -8,17 +8,20 @@ import {formatCount, pluralize} from '../format.js';
 import {Form, openDialog} from './dialog.js';
 import {QueuePicker} from './move_dialog.js';
 import {notify} from './notice.js';
+import {PartitionSelect} from './stream_partitions.js';
 import {TextInput} from './text_input.js';
 
-export const openCopyDialog = (vhost, stream) => openDialog(RangeDialog, {vhost, stream});
+export const openCopyDialog = (vhost, stream, partitions) =>
+  openDialog(RangeDialog, {vhost, stream, partitions});
 
-function RangeDialog({vhost, stream, close}) {
+function RangeDialog({vhost, stream, partitions, close}) {
   const {query} = currentRoute.value;
   const [to, setTo] = useState('');
   const [since, setSince] = useState(toLocalTime(query.get('since')));
   const [until, setUntil] = useState('');
   const [filter, setFilter] = useState(query.get('filter') ?? '');
-  const range = {to, since: toAPITime(since), until: toAPITime(until), filter: filter || undefined};
+  const [partition, setPartition] = useState(partitions > 1 ? (query.get('partition') ?? '0') : undefined);
+  const range = {to, partition, since: toAPITime(since), until: toAPITime(until), filter: filter || undefined};
   const key = JSON.stringify(range);
   const [counted, setCounted] = useState({});
   useEffect(() => {
@@ -44,6 +47,7 @@ function RangeDialog({vhost, stream, close}) {
       close=${close}
     >
       <${QueuePicker} vhost=${vhost} onSelect=${setTo} />
+      <${PartitionSelect} count=${partitions} value=${partition} onChange=${setPartition} />
       <label>
         From <span class="muted">(leave empty for the oldest message)</span>
         <${TextInput} name="since" ...${time} value=${since} onChange=${setSince} />
@@ -65,7 +69,8 @@ function RangeDialog({vhost, stream, close}) {
 function describePlan(plan, to) {
   if (!plan) return to ? 'Counting…' : 'Choose a destination queue.';
   if (!plan.expected) return 'This range has no matching messages.';
-  return `${pluralize(plan.expected, 'message')} will be copied to ${to}. The stream does not change. You cannot undo a copy.`;
+  const source = plan.body.partition ? ` of partition ${plan.body.partition}` : '';
+  return `${pluralize(plan.expected, 'message')}${source} will be copied to ${to}. The stream does not change. You cannot undo a copy.`;
 }
 
 const describeProgress = copy =>

@@ -10,6 +10,7 @@ import {toAPITime, toLocalTime} from '../streams.js';
 import {formatBytes, formatCount, formatTime} from '../format.js';
 import {ErrorMessage} from './error_message.js';
 import {PayloadPreview} from './payload.js';
+import {PartitionSelect} from './stream_partitions.js';
 import {Table} from './table.js';
 
 const pageSize = 50;
@@ -34,10 +35,15 @@ const columns = (link, messages = []) =>
     {name: 'Appended', kind: 'number nowrap', cell: m => formatTime(m.appended_at)},
   ].filter(Boolean);
 
-export function StreamMessages({vhost, queue}) {
+// StreamMessages waits for the stream, because a request must name one of several partitions.
+export const StreamMessages = ({vhost, queue, details}) =>
+  details && html`<${MessageList} ...${{vhost, queue}} partitions=${details.stream.partitions} />`;
+
+function MessageList({vhost, queue, partitions}) {
   const {query} = useStore(currentRoute);
   const [offset, since, filter] = ['offset', 'since', 'filter'].map(name => query.get(name));
-  const position = {offset, since, filter};
+  const partition = partitions > 1 ? (query.get('partition') ?? '0') : undefined;
+  const position = {partition, offset, since, filter};
   // Without a position, the list follows the end of the stream.
   const isFollowing = !offset && !since && !filter;
   const {data, error} = usePolling(path`streams/${vhost}/${queue}/messages`, {
@@ -48,7 +54,7 @@ export function StreamMessages({vhost, queue}) {
   });
   const link = m => routeURL(['streams', vhost, queue, 'messages', m.offset], position);
   return html`
-    <${PositionForm} key=${String(query)} ...${position} />
+    <${PositionForm} key=${String(query)} partitions=${partitions} ...${position} />
     <${ErrorMessage} error=${error} />
     ${data && data.end_offset > data.first_offset && html`<${Pages} page=${data} ...${{filter, isFollowing}} />`}
     ${(data || !error) &&
@@ -61,14 +67,14 @@ export function StreamMessages({vhost, queue}) {
         empty=${data?.more
           ? 'No match so far. Choose Next to search further.'
           : isFollowing
-            ? 'This stream has no messages.'
+            ? `This ${partition ? 'partition' : 'stream'} has no messages.`
             : 'No messages match from this position on.'}
       />
     `}
   `;
 }
 
-function PositionForm({offset, since, filter}) {
+function PositionForm({partitions, partition, offset, since, filter}) {
   const show = event => {
     event.preventDefault();
     const form = new FormData(event.target);
@@ -83,6 +89,11 @@ function PositionForm({offset, since, filter}) {
   };
   return html`
     <form class="filters position" role="search" aria-label="Position" onSubmit=${show}>
+      <${PartitionSelect}
+        count=${partitions}
+        value=${partition}
+        onChange=${partition => updateQuery({partition, offset: undefined})}
+      />
       <label>
         From offset <input name="offset" type="number" min="0" data-filter defaultValue=${offset} />
       </label>

@@ -15,6 +15,8 @@ const kinds = {
   '': 'Any object',
   queue: 'Queues',
   stream: 'Streams',
+  group: 'Groups',
+  feed: 'Feeds',
   schedule: 'Schedules',
   exchange: 'Exchanges',
   vhost: 'Virtual hosts',

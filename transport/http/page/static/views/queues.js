@@ -30,8 +30,12 @@ export function Queues() {
   return html`
     <div class="head">
       <h1>Queues</h1>
-      ${can('configure') &&
-      html`<button class="primary" onClick=${openNewQueueDialog}>New queue…</button>`}
+      <div class="actions">
+        ${data?.items.some(q => q.stream) &&
+        html`<a class="button" href="#/groups">Consumer groups</a><a class="button" href="#/feeds">Feeds</a>`}
+        ${can('configure') &&
+        html`<button class="primary" onClick=${openNewQueueDialog}>New queue…</button>`}
+      </div>
     </div>
     <${NameFilter} name=${name} noun="queues by name" />
     <${ErrorMessage} error=${error} />

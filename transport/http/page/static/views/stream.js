@@ -15,6 +15,7 @@ import {Settings} from '../components/queue_settings.js';
 import {StreamConsumers} from '../components/stream_consumers.js';
 import {StreamLag} from '../components/stream_lag.js';
 import {StreamMessages} from '../components/stream_messages.js';
+import {StreamPartitions} from '../components/stream_partitions.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {formatBytes, formatCount, formatRate, formatTime, pluralize} from '../format.js';
@@ -22,6 +23,7 @@ import {formatBytes, formatCount, formatRate, formatTime, pluralize} from '../fo
 const tabs = [
   ['', 'Messages', StreamMessages],
   ['consumers', 'Consumers', StreamConsumers],
+  ['partitions', 'Partitions', StreamPartitions],
   ['bindings', 'Bindings', QueueBindings],
   ['settings', 'Settings', Settings],
 ];
@@ -55,27 +57,40 @@ const stats = [
   ['Acked/s', q => formatRate(ackRate(q))],
 ];
 
+// A sum of offsets is no position, so a stream with several partitions shows other figures.
+const partitionedStats = stats.toSpliced(
+  1,
+  2,
+  ['Partitions', q => formatCount(q.stream.partitions)],
+  ['Ever appended', q => formatCount(q.stream.next_offset)],
+);
+
 const StreamStats = ({queue}) => html`
   <dl class="stats card">
-    ${stats.map(([name, of]) => html`<div><dt>${name}</dt><dd>${queue ? of(queue) : '–'}</dd></div>`)}
+    ${(queue?.stream.partitions > 1 ? partitionedStats : stats).map(
+      ([name, of]) => html`<div><dt>${name}</dt><dd>${queue ? of(queue) : '–'}</dd></div>`,
+    )}
   </dl>
 `;
 
 export function StreamMessage({names: [vhost, stream, , offset]}) {
+  // The URL keeps the list's position, for the link back to the list.
+  const {query} = useStore(currentRoute);
+  const partition = query.get('partition');
   const {data, error} = usePolling(
     path`streams/${vhost}/${stream}/messages`,
-    {offset, limit: 1, truncate: shownBytes},
+    {partition, offset, limit: 1, truncate: shownBytes},
     {intervalMs: 60_000},
   );
   const m = data?.messages.find(m => String(m.offset) === offset);
   useTitle(`Offset ${offset}`);
-  // The URL keeps the list's position, for the link back to the list.
-  const {query} = useStore(currentRoute);
+  const url = path`streams/${vhost}/${stream}/messages/${offset}`;
+  const bodyURL = `api/${url}/body${partition ? '?partition=' + encodeURIComponent(partition) : ''}`;
   return html`
     <p class="crumb">
       <a href=${routeURL(['streams', vhost, stream], Object.fromEntries(query))}>← <bdi>${stream}</bdi></a>
     </p>
-    <div class="head"><h1>Message at offset ${offset}</h1></div>
+    <div class="head"><h1>Message at offset ${offset}${partition && ` of partition ${partition}`}</h1></div>
     <${ErrorMessage} error=${error} />
     ${data &&
     !m &&
@@ -83,7 +98,7 @@ export function StreamMessage({names: [vhost, stream, , offset]}) {
     ${m &&
     html`
       <p class="lead">This message was appended at ${formatTime(m.appended_at)}.</p>
-      <${MessageContent} message=${m} url=${path`streams/${vhost}/${stream}/messages/${offset}`} />
+      <${MessageContent} message=${m} url=${url} bodyURL=${bodyURL} />
     `}
   `;
 }

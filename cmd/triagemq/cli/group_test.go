@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+)
+
+func TestTopicAndGroupCommands(t *testing.T) {
+	runSteps(t,
+		step{"stream add a --partitions 3 --config retention.m=1", exit.Refused, "did you mean retention.ms"},
+		step{"stream show a", exit.Refused, "does not exist"},
+		step{"stream add a --partitions 3 --config retention.ms=86400000", exit.OK, "Created stream a"},
+		step{"publish a", exit.OK, ""}, // The routing key selects partition 1.
+		step{"stream list", exit.OK, "a / 1 in 3 partitions"},
+		step{"stream show a", exit.OK, "Kafka settings retention.ms=86400000"},
+		step{"stream show a", exit.OK, "1 1 0 to 0"},
+		step{"stream browse a --json", exit.OK, `"partition": 1`},
+		step{"stream browse a --from 0", exit.Usage, "choose one with --partition"},
+		step{"message show a 0 --partition 1", exit.OK, "Offset 0"},
+		step{"queue add copies", exit.OK, ""},
+		step{"stream copy a --to copies --from first", exit.OK, "Copied 1 message to queue copies (from 3 partitions)"},
+		step{"stream offset reset a r --to first --create", exit.OK, "a lag of 1 in 3 partitions"},
+		step{"stream offset reset a r --to 1 --partition 1", exit.OK, "now at offset 1 of partition 1"},
+		step{"stream offset delete a r", exit.OK, "Deleted consumer name r"},
+		step{"stream set a", exit.Usage, "--partitions"},
+		step{"stream set a --partitions 4 --unset retention.ms", exit.OK, "Changed stream a."},
+		step{"group reset g --to first", exit.Refused, `group "g" does not exist`},
+		step{"group reset g --topic a --to first --create", exit.OK, "Group g now has 1 message to read"},
+		step{"group list", exit.OK, "g / Empty 0 1 a"},
+		step{"group show g", exit.OK, "a 1 0 1 1 0"},
+		step{"group reset g --to 1", exit.Usage, "choose one with --partition"},
+		step{"group reset g --to next", exit.OK, "Its lag was 1."},
+		step{"__complete group show g", exit.OK, "g :4"},
+		step{"group delete g", exit.OK, "Deleted group g."},
+	)
+}

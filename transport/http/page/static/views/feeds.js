@@ -1,0 +1,86 @@
+// These views list the feeds, and show one feed with its offset in each partition.
+
+import {html} from '../vendor/preact.js';
+import {currentRoute} from '../router.js';
+import {usePolling} from '../polling.js';
+import {ErrorMessage} from '../components/error_message.js';
+import {FeedDestination, feedPath, FeedState, FeedTable, FeedToggle, FeedTopic} from '../components/feed_table.js';
+import {ObjectFindings} from '../components/findings.js';
+import {NameFilter} from '../components/name_filter.js';
+import {Pagination, Table} from '../components/table.js';
+import {useStore} from '../store.js';
+import {useTitle} from '../title.js';
+import {formatCount, toSentence} from '../format.js';
+
+export function Feeds() {
+  const {query} = useStore(currentRoute);
+  const name = query.get('name') ?? '';
+  const {data, error} = usePolling('feeds', {page: query.get('page') ?? 1, page_size: 50, name});
+  useTitle('Feeds');
+  return html`
+    <p class="crumb"><a href="#/queues">← Queues</a></p>
+    <div class="head"><h1>Feeds</h1></div>
+    <${NameFilter} name=${name} noun="feeds by name" />
+    <${ErrorMessage} error=${error} />
+    ${(data || !error) &&
+    html`
+      <${FeedTable}
+        feeds=${data?.items}
+        empty=${name
+          ? `No feed name contains “${name}”.`
+          : 'There are no feeds. A feed turns each record of a stream into a job. Create one with triagemq feed add.'}
+      />
+    `}
+    <${Pagination} list=${data} noun="feeds" />
+  `;
+}
+
+const partitionColumns = [
+  {
+    name: 'Partition',
+    kind: 'subject',
+    cell: p => html`Partition ${p.partition}${p.reason && html`<div class="note">${toSentence(p.reason)}</div>`}`,
+  },
+  {name: 'Offset', kind: 'number', cell: p => formatCount(p.offset)},
+  {name: 'Lag', kind: 'number', cell: p => formatCount(p.lag)},
+];
+
+export function Feed({names: [vhost, name]}) {
+  const {data, error} = usePolling(feedPath({vhost, name}));
+  const f = error?.status === 404 ? undefined : data;
+  useTitle(name);
+  return html`
+    <p class="crumb"><a href="#/feeds">← Feeds</a></p>
+    <div class="head">
+      <div class="title">
+        <h1><bdi>${name}</bdi>${vhost !== '/' && html` <span class="muted">in ${vhost}</span>`}</h1>
+        ${f && html`<${FeedState} feed=${f} />`}
+      </div>
+      ${f && html`<div class="actions"><${FeedToggle} feed=${f} /></div>`}
+    </div>
+    <${ErrorMessage} error=${error} />
+    ${f &&
+    html`
+      <${ObjectFindings} kind="feed" vhost=${vhost} name=${name} />
+      <dl class="settings">
+        ${f.reason && html`<div><dt>Why it has stopped</dt><dd>${toSentence(f.reason)}</dd></div>`}
+        <div><dt>Topic</dt><dd><${FeedTopic} feed=${f} /></dd></div>
+        <div><dt>Destination</dt><dd><${FeedDestination} feed=${f} /></dd></div>
+        <div><dt>Owner</dt><dd><bdi>${f.user}</bdi></dd></div>
+        <div><dt>Lag</dt><dd>${formatCount(f.lag)}</dd></div>
+        <div>
+          <dt>Records</dt>
+          <dd>${formatCount(f.jobs)} became jobs, ${formatCount(f.skipped)} skipped, ${formatCount(f.missed)} missed</dd>
+        </div>
+      </dl>
+      <h2>Partitions</h2>
+      <${Table}
+        caption="Partitions"
+        columns=${partitionColumns}
+        rows=${f.partitions}
+        id=${p => p.partition}
+        empty="The topic does not exist."
+      />
+    `}
+  `;
+}

@@ -1,0 +1,143 @@
+package http
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+const (
+	eventsTopic  = "streams/%2F/events"
+	billingGroup = "groups/%2F/billing"
+)
+
+// startTopic starts a node whose topic "events" has three partitions, with 0, 2 and 1 messages.
+func startTopic(t *testing.T) (*Server, *broker.Node) {
+	s, n := startNode(t)
+	s.runSteps(t, []step{
+		{"PUT", eventsTopic, `{"partitions":3,"config":{"retention.bytes":9000000}}`, 201, ""},
+		{"PUT", "queues/%2F/mails", "", 201, ""},
+	})
+	for _, key := range []string{"a", "a", "b"} {
+		body := fmt.Sprintf(`{"routing_key":"events","properties":{"headers":{"x-kafka-key":%q}},`+
+			`"payload":%[1]q,"payload_encoding":"string"}`, key)
+		s.runSteps(t, []step{{"POST", "exchanges/%2F/amq.default/publish", body, 200, ""}})
+	}
+	return s, n
+}
+
+func (s *Server) expectMetrics(t *testing.T, path string, series ...string) {
+	t.Helper()
+	metrics := getFrom(s, path, "127.0.0.1:40000", "").Body.String()
+	for _, want := range series {
+		if !strings.Contains(metrics, "\n"+want+"\n") {
+			t.Errorf("%s lacks %s", path, want)
+		}
+	}
+}
+
+func TestStreamWithPartitions(t *testing.T) {
+	s, _ := startTopic(t)
+	s.runSteps(t, []step{
+		{"GET", eventsQueue, "", 200, `"first_offset":0,"next_offset":3`},
+		{"GET", eventsTopic, "", 200, `{"partition":1,"first_offset":0,"next_offset":2,`},
+		{"GET", eventsTopic, "", 200, `{"name":"retention.bytes","value":"9000000","own":true}`},
+		{"GET", events + "messages", "", 400, "has 3 partitions"},
+		{"GET", events + "messages/0", "", 400, "has 3 partitions"},
+		{"GET", events + "messages?partition=3", "", 400, "no partition 3"},
+		{"GET", events + "messages/0/body?partition=2", "", 200, "b"},
+		{"POST", events + "copy", `{"to":"mails","offset":"first"}`, 400, "has 3 partitions"},
+		{"POST", events + "copy", `{"to":"mails","offset":"first","id":"x","partition":1}`, 200, `"copied":2`},
+		{"POST", events + "copy", `{"to":"mails","offset":"first","id":"x","partition":2}`, 200, `"copied":1`},
+		{"PUT", events + "offsets/r", `{"offset":1,"create":true}`, 400, "has 3 partitions"},
+		{"PUT", events + "offsets/r", `{"since":"` + longAgo + `","create":true}`, 201, ""},
+		{"PUT", events + "offsets/r", `{"offset":1,"partition":1}`, 204, ""},
+		{"GET", events + "offsets", "", 200, `"offset":1,"lag":2`},
+		{"GET", events + "offsets?partition=2", "", 200, `"offset":0,"lag":1`},
+	})
+	s.expectMetrics(t, "/metrics/per-object",
+		`triagemq_stream_next_offset{queue="events",vhost="/"} 3`,
+		`triagemq_stream_consumer_lag{consumer_name="r",queue="events",vhost="/"} 2`)
+	s.runSteps(t, []step{
+		{"DELETE", events + "offsets/r?partition=0", "", 204, ""},
+		{"GET", events + "lag", "", 200, `"total":1`},
+		{"DELETE", events + "offsets/r", "", 204, ""},
+		{"GET", events + "offsets", "", 200, "[]"},
+		{"PUT", eventsTopic, `{"partitions":2}`, 400, "can only be raised"},
+		{"PUT", eventsTopic, `{"partitions":4,"config":{"retention.m":"1"}}`, 400, "did you mean retention.ms"},
+		{"PUT", eventsTopic, `{"partition":4}`, 400, "partitions"},
+		{"PUT", eventsTopic + "?dry_run=true", `{"partitions":5}`, 204, ""},
+		{"PUT", eventsTopic, `{"partitions":4,"config":{"retention.bytes":null}}`, 204, ""},
+		{"GET", eventsQueue, "", 200, `"max_bytes":null,"consumer_names":0,"max_lag":0,"partitions":4`},
+		{"GET", "audit", "", 200, "partitions=4"},
+		{"PUT", "permissions/%2F/guest", `{"configure":"","write":"","read":".*"}`, 204, ""},
+		{"PUT", eventsTopic, `{"partitions":5}`, 401, "configure access"},
+	})
+}
+
+func TestTopicsInDefinitions(t *testing.T) {
+	source, _ := startTopic(t)
+	source.runSteps(t, []step{
+		{"PUT", "queues/%2F/kept", `{"durable":true,"type":"stream"}`, 201, ""},
+		{"PUT", "streams/%2F/kept", `{"partitions":2,"config":{"segment.bytes":"2000000"}}`, 204, ""},
+		{"POST", "bindings/%2F/e/amq.direct/q/events", `{"routing_key":"k"}`, 201, ""},
+	})
+	file := source.call("GET", "definitions/%2F", "").Body.String()
+	s, _ := startNode(t)
+	if exported := s.call("GET", "definitions", "").Body.String(); strings.Contains(exported, `"topics"`) {
+		t.Errorf("an export without topics has their section: %s", exported)
+	}
+	s.runSteps(t, []step{
+		{"POST", "definitions-check/%2F", file, 200, "topic 'events'"},
+		{"GET", eventsQueue, "", 404, ""},
+		{"POST", "definitions/%2F", file, 204, ""},
+		{"POST", "definitions/%2F", file, 204, ""},
+		{"GET", "definitions/%2F", "", 200, file},
+		{"GET", eventsQueue, "", 200, `"max_age_seconds":604800,"max_bytes":9000000`},
+		{"GET", "queues/%2F/kept", "", 200, `"max_age_seconds":null`},
+		{"POST", "definitions-check/%2F", `{"topics":[{"name":"events","partitions":4}]}`, 200, "partitions"},
+		{"POST", "definitions/%2F?report=true", `{"topics":[{"name":"events","partitions":1}]}`, 200, "keeps its 3"},
+		{"POST", "definitions/%2F", `{"topics":[{"name":"events","confg":{}}]}`, 400, "confg"},
+	})
+}
+
+func TestGroups(t *testing.T) {
+	s, n := startTopic(t)
+	const offsets = billingGroup + "/offsets/events"
+	s.runSteps(t, []step{
+		{"PUT", offsets, `{"offset":"first"}`, 404, "no group 'billing'"},
+		{"PUT", offsets, `{"offset":"first","create":true}`, 204, ""},
+		{"PUT", offsets, `{"offset":1,"partition":1}`, 204, ""},
+		{"GET", "groups", "", 200, `"member_count":0,"topics":["events"],"lag":2`},
+		{"GET", billingGroup, "", 200, `"partition":1,"offset":1,"end_offset":2,"lag":1`},
+		{"GET", events + "offsets", "", 200, `"group":true`},
+		{"PUT", "permissions/%2F/guest", `{"configure":".*","write":".*","read":"other"}`, 204, ""},
+		{"GET", "groups", "", 200, "[]"},
+		{"GET", billingGroup, "", 401, "read permission"},
+		{"DELETE", billingGroup, "", 401, "read permission"},
+		{"PUT", "permissions/%2F/guest", `{"configure":".*","write":".*","read":".*"}`, 204, ""},
+		{"PUT", "groups/%2F/old/offsets/events", `{"offset":"next","create":true}`, 204, ""},
+		{"DELETE", "groups/%2F/old", "", 204, ""},
+		{"DELETE", "groups/%2F/old", "", 404, ""},
+	})
+	guest := broker.Principal{VHost: "/", User: "guest"}
+	_, err := n.Request(t.Context(), guest, func(ref command.Ref, request uint64) command.Command {
+		return &command.JoinGroup{
+			Ref: ref, Request: request, Group: "billing", NewMemberID: "m1", ClientID: "biller", ProtocolType: "consumer",
+			SessionMillis: 600_000, RebalanceMillis: 600_000, Protocols: []command.NamedBytes{{Name: "range"}},
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.runSteps(t, []step{
+		{"GET", billingGroup, "", 200, `"client_id":"biller"`},
+		{"PUT", offsets, `{"offset":"next"}`, 409, "has members"},
+		{"DELETE", billingGroup, "", 409, "has members"},
+	})
+	s.expectMetrics(t, "/metrics", "triagemq_kafka_groups_members 1")
+	s.expectMetrics(t, "/metrics/detailed?family=kafka_groups", `triagemq_kafka_group_lag{group="billing",vhost="/"} 2`)
+}

@@ -8,7 +8,6 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -52,10 +51,8 @@ type progressMemory struct {
 func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	object := Object{KindStream, q.VHost, q.Name}
 	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Appended())}, storageHorizon)
-	text, hasPolicy := fsm.StringsOf(q.Attributes)[arguments.TopicCleanupPolicy]
-	policy := arguments.SplitTopicList(text)
-	keepsAll := hasPolicy && !slices.Contains(policy, "delete")
-	if keepsAll && slices.Contains(policy, "compact") {
+	keepsAll := q.Stream.Topic.KeepsAll
+	if keepsAll && q.Stream.Topic.Compact {
 		addCompacted(r, object, q.Stream.Bytes)
 	}
 	checkRetention(r, object, q.Stream, &memory.size, room, keepsAll)

@@ -103,7 +103,6 @@ func (h *definitionHandlers) exportTopology(vhost string) object {
 		topic, isTopicOnly := topicEntry(&q)
 		if topic != nil {
 			topics = append(topics, topic)
-			q.Attributes = nil // They are the topic's settings.
 		}
 		if isTopicOnly {
 			continue

@@ -91,7 +91,7 @@ func (r *request) readablePartition() (namedStream, error) {
 }
 
 func (s *streamSelection) partitionNeeded() error {
-	return badRequest(fmt.Sprintf(`stream '%s' has %d partitions with their own offsets; choose one with "partition"`,
+	return badRequest(fmt.Sprintf(`stream '%s' has %d partitions with their own offsets, so this request needs "partition"`,
 		s.name.Name, s.total))
 }
 

@@ -19,7 +19,7 @@ func topicEntry(q *fsm.QueueDetail) (entry object, isTopicOnly bool) {
 	if q.Stream == nil {
 		return nil, false
 	}
-	stored := tableJSON(q.Attributes)
+	stored := tableJSON(q.Stream.Config)
 	_, isTopicOnly = stored.get(arguments.TopicDefaultRetention)
 	config := slices.DeleteFunc(stored, func(f field) bool { return f.name == arguments.TopicDefaultRetention })
 	if !isTopicOnly && len(config) == 0 && len(q.Stream.Further) == 0 {

@@ -48,7 +48,7 @@ func TestStreamWithPartitions(t *testing.T) {
 		{"GET", events + "messages", "", 400, "has 3 partitions"},
 		{"GET", events + "messages/0", "", 400, "has 3 partitions"},
 		{"GET", events + "messages?partition=3", "", 400, "no partition 3"},
-		{"GET", events + "messages/0/body?partition=2", "", 200, "b"},
+		{"GET", events + "messages/0?partition=2", "", 200, `"payload":"b"`},
 		{"POST", events + "copy", `{"to":"mails","offset":"first"}`, 400, "has 3 partitions"},
 		{"POST", events + "copy", `{"to":"mails","offset":"first","id":"x","partition":1}`, 200, `"copied":2`},
 		{"POST", events + "copy", `{"to":"mails","offset":"first","id":"x","partition":2}`, 200, `"copied":1`},

@@ -42,8 +42,7 @@ type Definitions map[string]json.RawMessage
 // DefinitionKeys lists the sections that are arrays, in the order in which the CLI reports them.
 var DefinitionKeys = []string{
 	"vhosts", "users", "permissions", "topic_permissions", "policies", "exchanges", "queues", "bindings", "schedules",
-	"feeds",
-	"groups",
+	"feeds", "topics",
 	"vhost_quotas", "default_quotas", "job_records",
 }
 

@@ -142,7 +142,7 @@ export function Settings({details: q}) {
       <div><dt>Type and features</dt><dd>${kind}</dd></div>
       <${SizeRow} queue=${q} />
       <div><dt>Arguments</dt><dd><${FieldList} of=${q.arguments} empty="none" /></dd></div>
-      ${q.attributes && !q.stream && html`<${Attributes} of=${q.attributes} />`}
+      ${q.attributes && html`<${Attributes} of=${q.attributes} />`}
       ${q.tags && html`<div><dt>Tags</dt><dd><${FieldList} of=${q.tags} /></dd></div>`}
       <div><dt>Policy</dt><dd>${q.policy || 'none'}</dd></div>
       <div><dt>Operator policy</dt><dd>${q.operator_policy || 'none'}</dd></div>

@@ -39,7 +39,9 @@ func (s *scene) addTopic(name string, config ...any) {
 func (s *scene) commit(topic string, partition uint32) {
 	offsets := []command.GroupOffset{{GroupPartition: command.GroupPartition{Topic: topic, Partition: partition}}}
 	_, err := s.node.Request(s.ctx, guest, func(ref command.Ref, request uint64) command.Command {
-		return &command.CommitGroupOffsets{Ref: ref, Request: request, Group: "billing", Generation: -1, Offsets: offsets}
+		return &command.CommitGroupOffsets{
+			Ref: ref, Request: request, Group: "billing", Generation: -1, Offsets: offsets,
+		}
 	})
 	s.check(err)
 }
@@ -51,7 +53,7 @@ func TestRebalances(t *testing.T) {
 	}{
 		{"deployment", "", func(minute int) (group.State, int) { return group.Stable, 10 * min(minute, 12) }},
 		{"occasional", "", func(minute int) (group.State, int) { return group.Stable, minute / 10 }},
-		{"periodic job", "", func(minute int) (group.State, int) { return group.State(minute%2) * group.Stable, minute }},
+		{"periodic job", "", func(n int) (group.State, int) { return group.State(n%2) * group.Stable, n }},
 		{"evictions", "group_rebalancing", func(minute int) (group.State, int) { return group.Stable, minute / 5 }},
 		{"stuck", "group_stuck", func(int) (group.State, int) { return group.PreparingRebalance, 1 }},
 	} {

@@ -12,8 +12,8 @@ import (
 )
 
 // This file has the findings about streams. A reader is a consumer name. A stream's messages are
-// meant to stay, so lag alone is not a problem. A reader has each finding at most once, however many
-// partitions it reads.
+// meant to stay, so lag alone is not a problem. A reader has each finding at most once, however
+// many partitions it reads.
 
 const (
 	// lossWarning is how far in advance stream_at_risk is reported. A quarter of

@@ -142,11 +142,9 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 
 	p.navigate("streams/%2F/events/partitions")
 	p.awaitText("#tab", "86400000")
-	p.shot("partitions")
 	p.click("td a", "Partition 1")
 	p.awaitOffsets(0, 7)
 	p.checkAccessibleNames("the messages of a partition")
-	p.shot("messages")
 	p.click("td.message a", "event 3")
 	p.awaitText("pre.body", "event 3")
 
@@ -155,30 +153,24 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 	p.setValue("dialog [name=target]", "offset")
 	p.setValue("dialog [name=partition]", "1")
 	p.fill("dialog [name=offset]", "2")
-	p.shot("reset")
 	p.click("dialog button", "Reset offset")
 	p.awaitText("td.number", "6")
-	p.shot("consumers")
 	p.click("td a", "billing")
 	p.awaitText(".lead", "6 records to read")
-	p.shot("group")
 	p.click("button", "Delete group…")
 	p.click("dialog button", "Delete group")
 	p.awaitText(".empty", "There are no consumer groups")
 
 	p.navigate("queues")
 	p.awaitText("a.button", "Feeds")
-	p.shot("queues")
 	p.click("a.button", "Feeds")
 	p.awaitText("td .note", "max-length is 5")
-	p.shot("feeds")
 	p.click("button", "Pause mail")
 	p.awaitText("td .badge", "paused")
 	p.click("td a.name", "mail")
 	p.awaitText(".settings", "5 became jobs")
 	p.click("button", "Resume mail")
 	p.awaitText(".title .badge", "blocked")
-	p.shot("feed")
 }
 
 func TestStreamReaderCannotChangeOffsets(t *testing.T) {

@@ -18,8 +18,8 @@ const warningsMax = 100
 // sectionKeys lists the sections of a definitions file.
 var sectionKeys = []string{
 	"users", "vhosts", "permissions", "topic_permissions", defaultsSection, quotasSection, defaultQuotasSection,
-	jobRecordsSection, schedulesSection, feedsSection, "parameters", "global_parameters", "policies", "queues",
-	"exchanges", "bindings", topicsSection,
+	jobRecordsSection, schedulesSection, feedsSection, topicsSection, "parameters", "global_parameters", "policies",
+	"queues", "exchanges", "bindings",
 }
 
 // exportKeys lists the other top-level keys that TriageMQ and RabbitMQ write into an export.

@@ -126,7 +126,7 @@ func (r *request) saveTopic(c topicChange, existing uint32, validateOnly bool) e
 				}
 			})
 		}
-		// The settings have been checked, so they cannot be refused after the partitions were added.
+		// The settings have been checked, so a mistake in them adds no partitions.
 		if c.partitions != 0 && c.partitions != existing {
 			err := run(func(ref command.Ref) command.Command {
 				return &command.AddPartitions{Ref: ref, ValidateOnly: validateOnly, Name: c.name, Total: c.partitions}

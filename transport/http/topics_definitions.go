@@ -20,8 +20,9 @@ func topicEntry(q *fsm.QueueDetail) (entry object, isTopicOnly bool) {
 		return nil, false
 	}
 	stored := tableJSON(q.Stream.Config)
-	_, isTopicOnly = stored.get(arguments.TopicDefaultRetention)
-	config := slices.DeleteFunc(stored, func(f field) bool { return f.name == arguments.TopicDefaultRetention })
+	isDefault := func(f field) bool { return f.name == arguments.TopicDefaultRetention }
+	isTopicOnly = slices.ContainsFunc(stored, isDefault)
+	config := slices.DeleteFunc(stored, isDefault)
 	if !isTopicOnly && len(config) == 0 && len(q.Stream.Further) == 0 {
 		return nil, false
 	}

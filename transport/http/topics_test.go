@@ -104,6 +104,15 @@ func TestTopicsInDefinitions(t *testing.T) {
 	})
 }
 
+func TestLoadTopics(t *testing.T) {
+	s, _ := startNode(t)
+	file := Definitions{Name: "1.json", Text: []byte(`{"topics":[{"name":"events","vhost":"/","partitions":2}]}`)}
+	if err := s.Load(t.Context(), []Definitions{file}, failCreateDefaultUser); err != nil {
+		t.Fatal(err)
+	}
+	s.runSteps(t, []step{{"GET", eventsQueue, "", 200, `"partitions":2`}})
+}
+
 func TestGroups(t *testing.T) {
 	s, n := startTopic(t)
 	const offsets = billingGroup + "/offsets/events"

@@ -219,7 +219,8 @@ func deleteGroup(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	question := fmt.Sprintf("This will delete group %s and %s. Continue?", g.Name, output.Count(len(g.Offsets), "offset"))
+	question := fmt.Sprintf("This will delete group %s and %s. Continue?",
+		g.Name, output.Count(len(g.Offsets), "offset"))
 	if err := in.confirm(yes, question); err != nil {
 		return err
 	}

@@ -226,7 +226,8 @@ func (c *streamCopy) describeSkipped() string {
 
 // commandLine returns the command that continues the copy.
 func (c *streamCopy) commandLine() string {
-	words := []string{c.cmd.in.Path, output.ShellWord(c.cmd.name), "--to", output.ShellWord(c.To), fmt.Sprintf("%s--from %d --until %d", c.partition.flag(), c.Start, c.End)}
+	words := []string{c.cmd.in.Path, output.ShellWord(c.cmd.name), "--to", output.ShellWord(c.To)}
+	words = append(words, fmt.Sprintf("%s--from %d --until %d", c.partition.flag(), c.Start, c.End))
 	for _, value := range c.selected.filter {
 		words = append(words, "--filter", output.ShellWord(value))
 	}

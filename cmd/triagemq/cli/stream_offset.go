@@ -105,7 +105,8 @@ func resetOffset(in *Invocation) error {
 	if err != nil {
 		return fmt.Errorf("the offset was reset, but cannot be read: %w", err)
 	}
-	return cmd.report(after, "Consumer name %s is now at %s, with %s to read.%s", name, place(after), output.Messages(int(after.Lag)), was)
+	return cmd.report(after, "Consumer name %s is now at %s, with %s to read.%s",
+		name, place(after), output.Messages(int(after.Lag)), was)
 }
 
 func deleteOffset(in *Invocation) error {
@@ -128,7 +129,8 @@ func deleteOffset(in *Invocation) error {
 	if err := in.confirm(yes, fmt.Sprintf("This will delete consumer name %s, which is at %s. Continue?", o.Name, place(o))); err != nil {
 		return err
 	}
-	if err := cmd.Call(in.Context, http.MethodDelete, cmd.path("offsets", o.Name)+cmd.partition.query(), nil, nil); err != nil {
+	path := cmd.path("offsets", o.Name) + cmd.partition.query()
+	if err := cmd.Call(in.Context, http.MethodDelete, path, nil, nil); err != nil {
 		return err
 	}
 	return cmd.report(o, "Deleted consumer name %s. It was at %s.", o.Name, place(o))

@@ -25,7 +25,8 @@ func setStreamCommand() Command {
 		Help: "Changes the partitions or the settings of a stream that Kafka clients use as a topic. " +
 			"Partitions cannot be removed. After their number has changed, a key may belong to another partition, " +
 			"so its new messages can be read before its old ones.",
-		Example: "triagemq stream set signups --partitions 6\ntriagemq stream set signups --config retention.ms=86400000",
+		Example: "triagemq stream set signups --partitions 6\n" +
+			"triagemq stream set signups --config retention.ms=86400000",
 	}
 }
 
@@ -194,7 +195,7 @@ func (cmd *streamCommand) choosePartitions(s *streamInfo, positions ...position)
 	}
 	for _, p := range positions {
 		if _, err := strconv.ParseUint(p.offset, 10, 64); err == nil {
-			return nil, exit.UsageErrorf("stream %q has %d partitions with their own offsets; choose one with --partition",
+			return nil, exit.UsageErrorf("stream %q has %d partitions; choose one with --partition",
 				cmd.name, s.partitions())
 		}
 	}

@@ -62,6 +62,7 @@ export function Feed({names: [vhost, name]}) {
     ${f &&
     html`
       <${ObjectFindings} kind="feed" vhost=${vhost} name=${name} />
+      <h2>Details</h2>
       <dl class="settings">
         ${f.reason && html`<div><dt>Why it has stopped</dt><dd>${toSentence(f.reason)}</dd></div>`}
         <div><dt>Topic</dt><dd><${FeedTopic} feed=${f} /></dd></div>

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/triagemq/triagemq/broker/findings"
-	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -210,16 +208,12 @@ func (cmd *feedCommand) act(body map[string]any, done string) error {
 func skipFeedRecord(in *Invocation) error {
 	cmd := in.newFeedCommand()
 	partition := cmd.fs.Uint("partition", 0, "`number` of the record's partition")
-	given := optionalFlag(cmd.fs, "offset", "`offset` of the record, which must be the next one of its partition")
+	offset := cmd.fs.Uint64("offset", 0, "`offset` of the record, which must be the next one of its partition")
 	if err := cmd.parse(); err != nil {
 		return err
 	}
-	offset, err := strconv.ParseUint(given.value, 10, 63)
-	if err != nil {
-		return exit.UsageErrorf("give the offset of the record with --offset; \"triagemq feed show\" prints it")
-	}
-	return cmd.act(map[string]any{"action": "skip", "partition": *partition, "offset": offset},
-		fmt.Sprintf("Feed %s has skipped offset %d of partition %d.", cmd.name, offset, *partition))
+	return cmd.act(map[string]any{"action": "skip", "partition": *partition, "offset": *offset},
+		fmt.Sprintf("Feed %s has skipped offset %d of partition %d.", cmd.name, *offset, *partition))
 }
 
 func deleteFeed(in *Invocation) error {

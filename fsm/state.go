@@ -142,13 +142,14 @@ type limits struct {
 	signOutsPerUser int // ended browser sessions that are remembered individually
 	reports         int // waiting reports in each list of a virtual host
 	partitions      int // streams and partitions above which no topic is created or grows
+	vhostPartitions int // the same for one virtual host
 }
 
 func defaultLimits() limits {
 	return limits{
 		bulkBudget: 10_000, work: workMax, deadQueueMessages: 100_000, producers: 100_000,
 		movesRunning: 10, movesKept: 100, auditBytes: 2 << 20, signOutsPerUser: 100, reports: 10_000,
-		partitions: 10_000,
+		partitions: 10_000, vhostPartitions: 5000,
 	}
 }
 

@@ -38,7 +38,7 @@ func (s *State) planTopic(ses *session, c *command.CreateTopic) (*queue, *refusa
 	if r := ses.checkNewTopicName(c.Name); r != nil {
 		return nil, r
 	}
-	if r := s.checkPartitionCount(0, c.Partitions); r != nil {
+	if r := s.checkPartitionCount(ses.vhost, 0, c.Partitions); r != nil {
 		return nil, r
 	}
 	retention := strconv.Itoa(arguments.TopicRetentionMillisDefault)
@@ -79,7 +79,7 @@ func (p *principal) checkNewTopicName(name string) *refusal {
 }
 
 // checkPartitionCount checks that a topic may grow from current to total partitions.
-func (s *State) checkPartitionCount(current int, total uint32) *refusal {
+func (s *State) checkPartitionCount(v *vhost, current int, total uint32) *refusal {
 	switch {
 	case total == 0 || total > PartitionsMax:
 		return refuse(PreconditionFailed, "a topic must have from 1 to %d partitions",
@@ -90,8 +90,21 @@ func (s *State) checkPartitionCount(current int, total uint32) *refusal {
 	case len(s.streams.all)+int(total)-current > s.limits.partitions:
 		return refuse(ResourceError, "a cluster can have at most %d partitions, and each stream counts as one",
 			s.limits.partitions).as(TopicPolicyViolation)
+	case s.partitionsIn(v)+int(total)-current > s.limits.vhostPartitions:
+		return refuse(ResourceError, "a virtual host can have at most %d partitions, and each stream counts as one",
+			s.limits.vhostPartitions).as(TopicPolicyViolation)
 	}
 	return nil
+}
+
+func (s *State) partitionsIn(v *vhost) (n int) {
+	s.work += len(s.streams.all)
+	for _, q := range s.streams.all {
+		if q.vhost == v {
+			n++
+		}
+	}
+	return n
 }
 
 // changeTopicConfig returns a topic's attributes after a change of its settings.
@@ -108,7 +121,7 @@ func changeTopicConfig(current attributes, encoded []byte, label string) (attrib
 func (s *State) addPartitions(ses *session, c *command.AddPartitions) (Effect, *refusal) {
 	q, r := ses.accessTopic(configure, c.Name)
 	if r == nil {
-		r = s.checkPartitionCount(q.partitionCount(), c.Total)
+		r = s.checkPartitionCount(ses.vhost, q.partitionCount(), c.Total)
 	}
 	if r == nil && !c.ValidateOnly {
 		s.cancelUnpartitioned(q)

@@ -165,6 +165,16 @@ func TestPartitionsOfAClusterAreLimited(t *testing.T) {
 	d.expectTopic(&command.AddPartitions{Ref: driverSession, Name: "t", Total: 5}, 0)
 }
 
+func TestOneVirtualHostCannotTakeAllPartitions(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.state.limits.vhostPartitions = 3
+	d.expectTopic(topicCreation("t", 3), 0)
+	d.expectTopic(topicCreation("u", 1), TopicPolicyViolation)
+	ref := command.Ref{Conn: 2}
+	d.apply(&command.PutVHost{Name: "shop"}, &command.OpenSession{Ref: ref, VHost: "shop"})
+	d.expectTopic(&command.CreateTopic{Ref: ref, Name: "u", Partitions: 3}, 0)
+}
+
 func TestTopicRequestsNeedPermissions(t *testing.T) {
 	d := newKafkaDriver(t, 1)
 	d.apply(&command.InitUsers{Name: "admin"}, &command.PutUser{Name: "ann"},

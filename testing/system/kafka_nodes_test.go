@@ -82,6 +82,6 @@ func TestKafkaMetadataListsTheNodesThatServe(t *testing.T) {
 		if ping() == nil {
 			return fmt.Errorf("%s still answers", leader.Name)
 		}
-		return nil
+		return ctx.Err() // A request also fails when the test's time is up.
 	}))
 }

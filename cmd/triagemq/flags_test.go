@@ -83,7 +83,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 	consume := map[string]string{
 		"from": "start", "name": "", "filter": "", "amqp": "h:1", "null": "maybe", "whole": "maybe", "count": "-1",
 		"wait": "-1s", "prefetch": "65536", "exec": anyText, "drain": "0", "concurrency": "0",
-		"post": "", "post-header": "", "post-ca-file": "", "webhook-secret-file": "",
+		"partition": "-1", "post": "", "post-header": "", "post-ca-file": "", "webhook-secret-file": "",
 	}
 	posting := maps.Clone(consume)
 	posting["post-header"], posting["post-ca-file"], posting["webhook-secret-file"] = "none", file, file

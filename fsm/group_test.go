@@ -129,6 +129,9 @@ func TestGroupOffsetsAreResetInAllPartitionsOrNone(t *testing.T) {
 	d.apply(reset)
 	d.expectFetched(0, 0)
 	d.expectFetched(1, 3)
+	if detail, _ := d.state.GroupDetail("/", "g"); len(detail.Offsets) != 2 {
+		t.Errorf("the group shows the offsets %+v, want the committed one and the one that the reset added", detail.Offsets)
+	}
 	reset.Offsets = []command.PartitionOffset{{Partition: 1, Offset: 5}, {Partition: 2}}
 	d.apply(reset)
 	d.expectFetched(1, 3)

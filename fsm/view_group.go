@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/group"
 )
@@ -79,9 +81,7 @@ func (s *State) GroupDetail(vhost, name string) (GroupDetail, bool) {
 	for _, m := range g.Members {
 		d.Members = append(d.Members, g.viewMember(m))
 	}
-	for _, o := range g.offsets {
-		d.Offsets = append(d.Offsets, o.view())
-	}
+	d.Offsets = slices.Collect(g.offsetViews)
 	return d, true
 }
 
@@ -107,9 +107,9 @@ func (g *consumerGroup) view() GroupView {
 	if g.State == group.Empty {
 		v.EmptyMillis = g.emptyMillis
 	}
-	for i, o := range g.offsets {
-		v.Lag += o.view().Lag
-		if i == 0 || o.Topic != g.offsets[i-1].Topic {
+	for o := range g.offsetViews {
+		v.Lag += o.Lag
+		if len(v.Topics) == 0 || o.Topic != v.Topics[len(v.Topics)-1] {
 			v.Topics = append(v.Topics, o.Topic)
 		}
 	}
@@ -128,12 +128,31 @@ func (g *consumerGroup) viewMember(m *group.Member) GroupMemberView {
 	return v
 }
 
-func (o *groupOffset) view() GroupOffsetView {
-	end := o.partition.stream.log.View().Next
-	return GroupOffsetView{
-		GroupOffset: o.GroupOffset, End: end, Lag: end - o.stored.position.Offset,
-		Missed: o.stored.missed, MovedMillis: o.stored.movedMillis,
+// offsetViews yields the offsets from which a group would continue on its topics. Like
+// FetchGroupOffsets, it includes those that an operator or an AMQP consumer has stored.
+func (g *consumerGroup) offsetViews(yield func(GroupOffsetView) bool) {
+	for i, o := range g.offsets {
+		if i > 0 && o.Topic == g.offsets[i-1].Topic {
+			continue
+		}
+		for number, q := range o.partition.topic().partitions {
+			stored, _ := q.stream.findOffset(g.name)
+			partition := command.GroupPartition{Topic: o.Topic, Partition: uint32(number)}
+			if stored != nil && !yield(stored.viewForGroup(q, partition)) {
+				return
+			}
+		}
 	}
+}
+
+func (o *storedOffset) viewForGroup(q *queue, partition command.GroupPartition) GroupOffsetView {
+	end := q.stream.log.View().Next
+	v := GroupOffsetView{End: end, Lag: end - o.position.Offset, Missed: o.missed, MovedMillis: o.movedMillis}
+	v.GroupOffset = command.GroupOffset{GroupPartition: partition, Offset: int64(o.position.Offset), LeaderEpoch: -1}
+	if o.committed != nil {
+		v.GroupOffset = o.committed.GroupOffset
+	}
+	return v
 }
 
 // FetchedOffset is the answer to an OffsetFetch for one partition. Offset is -1 if there is none.

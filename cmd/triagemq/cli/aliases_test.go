@@ -30,7 +30,7 @@ func TestSuggestions(t *testing.T) {
 		step{"list_queues", exit.Usage, "(did you mean queue list?)"},
 		step{"set_operator_policy", exit.Usage, "(did you mean operator-policy set?)"},
 		step{"declare queue x", exit.Usage, "(did you mean queue add?)"},
-		step{"pause a", exit.Usage, "(did you mean queue pause or schedule pause?)"},
+		step{"pause a", exit.Usage, "(did you mean queue pause or schedule pause or feed pause?)"},
 		step{"limits", exit.Usage, "(did you mean user limit or vhost limit?)"},
 		step{"topic list", exit.Usage, `SNS topics are exchanges of type x-sns-topic. Run "triagemq exchange list"`},
 		step{"subscriptions", exit.Usage, `"triagemq binding list"`},

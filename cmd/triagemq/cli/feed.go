@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/triagemq/triagemq/broker/findings"
+	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
@@ -208,12 +210,17 @@ func (cmd *feedCommand) act(body map[string]any, done string) error {
 func skipFeedRecord(in *Invocation) error {
 	cmd := in.newFeedCommand()
 	partition := cmd.fs.Uint("partition", 0, "`number` of the record's partition")
-	offset := cmd.fs.Uint64("offset", 0, "`offset` of the record, which must be the next one of its partition")
+	given := optionalFlag(cmd.fs, "offset", "`offset` of the record, which must be the next one of its partition")
 	if err := cmd.parse(); err != nil {
 		return err
 	}
-	return cmd.act(map[string]any{"action": "skip", "partition": *partition, "offset": *offset},
-		fmt.Sprintf("Feed %s has skipped offset %d of partition %d.", cmd.name, *offset, *partition))
+	offset, err := strconv.ParseUint(given.value, 10, 63)
+	if err != nil {
+		return exit.UsageErrorf("--offset %q: expected the offset of the record, which \"triagemq feed show\" prints",
+			given.value)
+	}
+	return cmd.act(map[string]any{"action": "skip", "partition": *partition, "offset": offset},
+		fmt.Sprintf("Feed %s has skipped offset %d of partition %d.", cmd.name, offset, *partition))
 }
 
 func deleteFeed(in *Invocation) error {

@@ -73,26 +73,34 @@ func addFeed(in *Invocation) error {
 	if err := checkFeedFlags(fields, *ordered); err != nil {
 		return err
 	}
+	topic, _ := fields["topic"].(string)
+	queue, _ := fields["queue"].(string)
+	var isNewQueue bool
+	var err error
 	if *ordered {
-		topic, _ := fields["topic"].(string)
-		queue, _ := fields["queue"].(string)
-		if err := cmd.ensureOrderedQueue(topic, queue); err != nil {
+		if isNewQueue, err = cmd.ensureOrderedQueue(topic, queue); err != nil {
 			return err
 		}
 	}
-	return cmd.explain(cmd.do(http.MethodPut, cmd.path(), fields, resultTexts{
+	err = cmd.explain(cmd.do(http.MethodPut, cmd.path(), fields, resultTexts{
 		created: "Created feed " + cmd.name + ".",
 		done:    "Changed feed " + cmd.name + ". It keeps its offsets.",
 	}))
+	if isNewQueue && exit.CodeOf(err) == exit.Refused {
+		path := api.Path("queues", cmd.vhost, queue) + "?if-empty=true&if-unused=true"
+		deleted := resultTexts{done: "Deleted queue " + queue + " again, because the feed was refused."}
+		return errors.Join(err, cmd.do(http.MethodDelete, path, nil, deleted))
+	}
+	return err
 }
 
 // ensureOrderedQueue creates a queue that orders jobs by the key of their record, or checks that an
 // existing queue does.
-func (cmd *feedCommand) ensureOrderedQueue(topic, name string) error {
+func (cmd *feedCommand) ensureOrderedQueue(topic, name string) (created bool, err error) {
 	// A misspelled topic must not leave a queue behind.
-	err := cmd.Get(cmd.in.Context, api.Path("queues", cmd.vhost, topic)+"?columns=name", nil)
+	err = cmd.Get(cmd.in.Context, api.Path("queues", cmd.vhost, topic)+"?columns=name", nil)
 	if err != nil {
-		return nameMissing(err, doesNotExist("topic", topic, cmd.vhost))
+		return false, nameMissing(err, doesNotExist("topic", topic, cmd.vhost))
 	}
 	var q struct{ Scheduling map[string]any }
 	path := api.Path("queues", cmd.vhost, name)
@@ -100,13 +108,13 @@ func (cmd *feedCommand) ensureOrderedQueue(topic, name string) error {
 	switch {
 	case isNotFound(err):
 		arguments := map[string]any{"x-key-from": feedKeySource, "x-key-ordered": true}
-		return cmd.do(http.MethodPut, path, map[string]any{"durable": true, "arguments": arguments},
+		return true, cmd.do(http.MethodPut, path, map[string]any{"durable": true, "arguments": arguments},
 			resultTexts{done: "Created queue " + name + " with ordered keys."})
 	case err != nil:
-		return err
+		return false, err
 	case q.Scheduling["key-from"] != feedKeySource || q.Scheduling["key-ordered"] != true:
-		return api.Refusal("bad_request", "queue %s does not order jobs by their record's key; "+
+		return false, api.Refusal("bad_request", "queue %s does not order jobs by their record's key; "+
 			"set a policy for it with --key-from %s --key-ordered", output.ShellWord(name), feedKeySource)
 	}
-	return nil
+	return false, nil
 }

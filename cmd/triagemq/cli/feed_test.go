@@ -17,6 +17,7 @@ func TestFeedCommands(t *testing.T) {
 		step{"feed add f --topic t --queue a --from 5", exit.Usage, "expected first, next"},
 		step{"feed add f --topic t --queue a --ordered", exit.Refused, "does not order jobs"},
 		step{"feed add f --topic none --queue o --ordered", exit.Refused, `topic "none" does not exist`},
+		step{"feed add f --topic t --queue o --ordered --owner nobody", exit.Refused, "Deleted queue o again"},
 		step{"feed add f --topic t --queue o --ordered --paused", exit.OK, "ordered keys. Created feed f."},
 		step{"feed add f --topic t --queue o --ordered --from 2h", exit.OK, "Changed feed f."},
 		step{"feed list", exit.OK, "f / t queue o paused 1 0"},

@@ -56,6 +56,8 @@ func TestKeyboardOnlyWorkflow(t *testing.T) {
 	p.activate("td.message a", "afternoon")
 	p.activate("button", "Edit…")
 	p.tabTo("[aria-label=locale] [aria-label=Value]", "")
+	// The form ignores Enter until it knows whether to warn about the order of the job's key.
+	p.awaitText("dialog button[aria-disabled=false]", "Replay copy")
 	p.typeKeys("en", "Enter")
 	p.awaitFocus(".notice button", "Undo")
 	p.await("document.querySelectorAll('td.message').length === 2")

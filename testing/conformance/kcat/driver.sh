@@ -9,7 +9,7 @@ produce)
 		if printf '%s\n' "${records[@]}" | kcat -b "$KAFKA_NODES" -P -t "$topic" -z "$3" -K : -H origin=conformance; then
 			printf 'acked %s\n' "${records[@]#*:}"
 		fi
-		echo done
+		echo 'done'
 	done
 	;;
 consume)

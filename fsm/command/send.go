@@ -117,6 +117,8 @@ func (c *Send) fields(f codec) codec {
 		f.int64(&e.DelayMillis)
 		f.short(&e.GroupID)
 		f.short(&e.DeduplicationID)
+		const copyBytesMin = 14
+		f.expectList(copyBytesMin)
 		listLength(&f, &e.Copies, copiesLeft)
 		copiesLeft -= len(e.Copies)
 		for j := range e.Copies {
@@ -150,6 +152,18 @@ func listLength[T any](f *codec, list *[]T, lengthMax int) {
 	}
 	clear((*list)[min(int(n), len(*list)):])
 	*list = slices.Grow((*list)[:0], int(n))[:n]
+}
+
+// expectList fails if the rest of the payload is too short for the list that comes next. Call it
+// before listLength for a list that may be long, so that a false length allocates nothing.
+func (f *codec) expectList(elementBytesMin int) {
+	if f.encoding || len(f.b) < 2 {
+		return
+	}
+	peek := f.fieldReader
+	if n := int(peek.readUint16()); peek.err == nil && n*elementBytesMin > len(peek.b) {
+		f.err = errTruncated
+	}
 }
 
 // fixed handles an array of bytes, which has no length prefix.

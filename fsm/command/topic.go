@@ -171,6 +171,8 @@ func (c *DeleteRecords) Decode(ref Ref, payload []byte) error {
 
 func (c *DeleteRecords) fields(f codec) codec {
 	f.uint64(&c.Request)
+	const partitionBytesMin = 13
+	f.expectList(partitionBytesMin)
 	listLength(&f, &c.Partitions, TopicPartitionsMax)
 	for i := range c.Partitions {
 		p := &c.Partitions[i]

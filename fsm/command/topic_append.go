@@ -92,6 +92,8 @@ func (c *AppendBatches) Decode(ref Ref, payload []byte) error {
 
 func (c *AppendBatches) fields(f codec) codec {
 	f.uint64(&c.Request)
+	const batchBytesMin = 44
+	f.expectList(batchBytesMin)
 	listLength(&f, &c.Batches, TopicPartitionsMax)
 	for i := range c.Batches {
 		b := &c.Batches[i]

@@ -75,6 +75,8 @@ func (s *State) applyItem(it *command.Item) {
 		s.clockLag = it.Lag
 	case command.ItemResources:
 		s.setResources(it.Resources)
+	case command.ItemLayout:
+		s.setLayout(*it.Layout)
 	}
 	s.dispatchScheduled()
 	s.processDueMessages()

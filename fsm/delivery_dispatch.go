@@ -52,7 +52,7 @@ func (s *State) dispatchScheduled() {
 // waitList, until it runs out of messages or consumers. A consumer that can receive more goes to
 // the back of its priority, which makes the order round-robin.
 func (s *State) dispatch(q *queue) {
-	if q.paused || s.diverged {
+	if s.suspends(q) {
 		return
 	}
 	drained := false

@@ -151,7 +151,7 @@ func (q *queue) firstCandidate() (gen *generation, e store.Entry, ok bool) {
 // dispatchCandidates delivers poison candidates to waiting consumers whose sessions can isolate
 // them. Ready messages with a higher priority are delivered first.
 func (s *State) dispatchCandidates(q *queue) {
-	if q.candidateSearch == noSearch || q.paused || s.diverged {
+	if q.candidateSearch == noSearch || s.suspends(q) {
 		return
 	}
 	s.setSearch(q, false)

@@ -40,7 +40,7 @@ type isolator interface {
 // The result is a poison candidate only if the receiver can take it in isolation. receiver is nil
 // if it must not get a candidate, as for basic.get and for a consumer outside a candidate search.
 func (s *State) selectNext(q *queue, receiver isolator) (next selection) {
-	if q.paused || s.diverged || q.scheduler != nil && q.holdsBackAll() {
+	if s.suspends(q) || q.scheduler != nil && q.holdsBackAll() {
 		return next
 	}
 	if keys := q.keys(); keys == nil {
@@ -61,6 +61,9 @@ func (s *State) selectNext(q *queue, receiver isolator) (next selection) {
 	}
 	return next
 }
+
+// suspends reports whether a queue delivers nothing at present, whatever it holds.
+func (s *State) suspends(q *queue) bool { return q.paused || s.diverged || s.layout.Draining }
 
 // selectLease selects the next message of a Receive. last is the message that the Receive took
 // before, or 0. In a FIFO queue, the rest of that message's key comes before other keys.

@@ -49,6 +49,7 @@ const (
 	fieldHeadDefaultQuotas
 	fieldHeadOrphanVHosts
 	fieldHeadForgottenProducer
+	fieldHeadLayout
 )
 
 // These are the fields of the other objects.
@@ -147,7 +148,8 @@ func (s *State) encodeHeadFields(dst []byte, orphans []*generation) []byte {
 	dst = putUintField(dst, fieldHeadStreamBytes, s.streams.writtenBytes)
 	dst = putField(dst, fieldHeadDefaultQuotas, s.defaultQuotas.encode())
 	dst = putField(dst, fieldHeadOrphanVHosts, encodeOrphanVHosts(orphans))
-	return putUintField(dst, fieldHeadForgottenProducer, s.forgottenProducer)
+	dst = putUintField(dst, fieldHeadForgottenProducer, s.forgottenProducer)
+	return putField(dst, fieldHeadLayout, encodeLayout(s.layout))
 }
 
 func (r *restorer) headFields() {
@@ -158,4 +160,5 @@ func (r *restorer) headFields() {
 	r.field(fieldHeadDefaultQuotas, func() { s.defaultQuotas = r.quotas() })
 	r.field(fieldHeadOrphanVHosts, r.readOrphanVHosts)
 	s.forgottenProducer = r.uintField(fieldHeadForgottenProducer)
+	r.field(fieldHeadLayout, r.layout)
 }

@@ -34,7 +34,8 @@ func (s *State) Refound(index uint64) {
 	}
 	s.index, s.ordinal, s.budget = index, 0, math.MaxInt
 	s.resources = command.Resources{} // The new cluster has other machines.
-	s.diverged = true                 // Corrupt messages may still be present; see contentForKey.
+	s.layout = command.Layout{}
+	s.diverged = true // Corrupt messages may still be present; see contentForKey.
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		if o := s.origins[node]; o.open {
 			s.closeOrigin(o)

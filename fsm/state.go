@@ -52,6 +52,7 @@ type State struct {
 	lastDelivery  uint64
 	level5Index   uint64 // the log entry that raised the feature level to 5, or 0
 	resources     command.Resources
+	layout        command.Layout
 	defaultQuotas Quotas // for new virtual hosts
 
 	forgottenProducer uint64 // the highest Kafka producer ID that a partition may have forgotten

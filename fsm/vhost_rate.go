@@ -31,7 +31,7 @@ func (s *State) PublishRates() map[string]int64 {
 func (s *State) OpenOrigins() (n int) {
 	//fsm:unordered a count does not depend on the order
 	for _, o := range s.origins {
-		if o.open {
+		if o.open && s.serves(o.node) {
 			n++
 		}
 	}

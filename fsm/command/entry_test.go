@@ -116,7 +116,7 @@ func TestItemRoundTrip(t *testing.T) {
 
 // drawItem generates a random item and returns it both encoded and decoded.
 func drawItem(t *rapid.T) ([]byte, Item) {
-	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemResources)).Draw(t, "kind"))}
+	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemLayout)).Draw(t, "kind"))}
 	switch it.Kind {
 	case ItemBatch:
 		it.Origin = drawOrigin(t)
@@ -141,6 +141,12 @@ func drawItem(t *rapid.T) ([]byte, Item) {
 		it.Resources.MemoryAlarm = rapid.Bool().Draw(t, "memory")
 		it.Resources.DiskAlarm = rapid.Bool().Draw(t, "disk")
 		it.Resources.StreamCeilingBytes = rapid.Uint64().Draw(t, "ceiling")
+	case ItemLayout:
+		it.Layout = &Layout{Version: rapid.Uint64Min(1).Draw(t, "version"), Draining: rapid.Bool().Draw(t, "draining")}
+		for range rapid.IntRange(0, 3).Draw(t, "standbys") {
+			it.Layout.Standbys = append(it.Layout.Standbys, drawOrigin(t).Node)
+		}
+		it.Layout.Record = append([]byte{}, rapid.SliceOfN(rapid.Byte(), 0, 8).Draw(t, "record")...)
 	case ItemFeatureLevel:
 		it.Level = rapid.Uint32Max(feature.LevelMax).Draw(t, "level")
 	}
@@ -166,6 +172,8 @@ func appendItem(dst []byte, it Item) []byte {
 		return AppendClockLag(dst, it.Lag)
 	case ItemResources:
 		return AppendResources(dst, it.Resources)
+	case ItemLayout:
+		return AppendLayout(dst, *it.Layout)
 	case ItemTick:
 		return AppendTick(dst)
 	case ItemMark:

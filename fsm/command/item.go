@@ -25,6 +25,7 @@ const (
 	ItemFeatureLevel
 	ItemClockLag
 	ItemResources
+	ItemLayout
 )
 
 var itemNames = [...]string{
@@ -37,6 +38,7 @@ var itemNames = [...]string{
 	ItemFeatureLevel: "feature level",
 	ItemClockLag:     "clock lag",
 	ItemResources:    "resources",
+	ItemLayout:       "layout",
 }
 
 func (k ItemKind) String() string {
@@ -53,7 +55,7 @@ func (k ItemKind) level() uint32 {
 		return 1
 	case k == ItemClockLag:
 		return feature.Level3
-	case k == ItemResources:
+	case k == ItemResources, k == ItemLayout:
 		return feature.Level5
 	}
 	return 0
@@ -72,6 +74,7 @@ type Item struct {
 	Level     uint32         // for ItemFeatureLevel
 	Lag       ClockLag       // for ItemClockLag
 	Resources Resources      // for ItemResources
+	Layout    *Layout        // for ItemLayout
 }
 
 // ClockLag is how far the virtual clock of a term's leader is behind the voters' wall clocks. The
@@ -226,6 +229,8 @@ func decodeItem(kind ItemKind, payload []byte) (Item, error) {
 		it.Lag = ClockLag{Term: r.readUint64(), Millis: r.readUint32()}
 	case ItemResources:
 		it.Resources = r.readResources()
+	case ItemLayout:
+		it.Layout = r.readLayout()
 	default:
 		r.err = errKind
 	}

@@ -106,7 +106,7 @@ func (p *Port) dialHandshake(ctx context.Context, c net.Conn, protocol Protocol,
 	if err != nil {
 		return handshakeResult{}, err
 	}
-	local := p.cfg.Local()
+	local := p.identity(protocol)
 	mine := hello{hasSecret: h.provingKey() != nil, protocol: protocol, nonce: newNonce(), from: local, expect: expect, sessionKeySum: h.offeredKeySum()}
 	h.hello = mine.encode()
 	if _, err := h.conn.Write(h.hello); err != nil {
@@ -195,7 +195,7 @@ func (p *Port) acceptHandshake(ctx context.Context, c net.Conn) (handshakeResult
 	if err != nil {
 		return handshakeResult{}, err
 	}
-	local := p.cfg.Local()
+	local := p.identity(theirs.protocol)
 	st, text := h.checkHello(local, &theirs)
 	w := welcome{status: st, hasSecret: h.provingKey() != nil, nonce: newNonce(), from: local, reason: text}
 	if theirs.sessionKeySum != nil {

@@ -16,7 +16,19 @@ const (
 	ProtocolGossipStream  Protocol = 7 // one memberlist stream
 
 	ProtocolBulk Protocol = 8 // log entries and large commands; see cluster/bulk
+	// ProtocolFence tells a cluster that another one has superseded it. It is the only protocol
+	// between clusters, so its handshake carries no cluster IDs. The credentials must still match.
+	ProtocolFence Protocol = 9
 )
+
+// identity returns how this server identifies itself on a connection for a protocol.
+func (p *Port) identity(protocol Protocol) Identity {
+	local := p.cfg.Local()
+	if protocol == ProtocolFence {
+		local.Cluster = ""
+	}
+	return local
+}
 
 // Identity is how a server identifies itself in a handshake.
 type Identity struct {

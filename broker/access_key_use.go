@@ -138,9 +138,9 @@ func (n *Node) copyKeyUsesLoop(ctx context.Context) {
 	}
 	// The first copy must not wait for the ticker, because a rolling restart stops the next node as
 	// soon as this one is ready.
-	_, accepting := n.Accepting()
+	_, connected := n.Connected()
 	select {
-	case <-accepting:
+	case <-connected:
 	case <-ctx.Done():
 		return
 	}

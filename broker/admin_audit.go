@@ -25,7 +25,7 @@ func (n *Node) NoteAct(ctx context.Context, act command.NoteAct) error {
 }
 
 // Audit records a request to this node, or its outcome, in the audit log. It returns when the entry
-// has been applied, and waits while the node is not accepting clients. After an error the entry may
+// has been applied, and waits while the node is not Connected. After an error the entry may
 // or may not exist, so the caller must not make the change.
 //
 // Feature level 3 records only pending requests. Lower levels have no audit log.
@@ -38,9 +38,9 @@ func (n *Node) Audit(ctx context.Context, entry command.Audit) error {
 	}
 	entry.Node = n.cfg.Name
 	for {
-		_, accepting := n.Accepting()
+		_, connected := n.Connected()
 		select {
-		case <-accepting:
+		case <-connected:
 		case <-ctx.Done():
 			return ErrNotAccepting
 		}

@@ -41,7 +41,7 @@ func (d *dispatcher) Emit(e *fsm.Effect) {
 	case fsm.OriginOpened:
 		n.originOpened()
 	case fsm.OriginClosed:
-		n.closeBootLocked(phaseClosed, textCutOff)
+		n.closeBootLocked(phaseClosed, n.originClosedText())
 	case fsm.BatchApplied:
 		n.watchdog.sawQuorum()
 		n.pipeline.BatchApplied(e.Seq)

@@ -52,6 +52,7 @@
 //	replica*.go            the state machine's locks, snapshots, data files and streams
 //	leader*.go             the leader's tasks: timestamps, timers, digests, dead nodes, moves
 //	epoch*.go              deletion of non-durable objects after a full cluster restart
+//	layout.go, standby.go  the roles of the members, and nodes that serve no clients
 //	featurelevel.go        checking and raising the feature level
 //	peer*.go               heartbeat payloads and requests between nodes
 //	admin*.go              changes that operators make

@@ -31,18 +31,21 @@ type levelReply struct {
 // FeatureLevel returns the feature level of the state that this node has applied.
 func (n *Node) FeatureLevel() uint32 { return n.level.Load() }
 
-// updateFromState caches the state's feature level, wakes the long polls that have messages, and
-// wakes the leader's loops for long moves and feeds. It is called with applyMu held.
+// updateFromState caches the state's feature level and layout, wakes the long polls that have
+// messages, and wakes the leader's loops for long moves and feeds. It is called with applyMu held.
 func (n *Node) updateFromState() {
 	moves, hasFeeds := 0, false
+	var layout command.Layout
 	n.replica.view(func(s *fsm.State) {
 		n.level.Store(s.FeatureLevel())
 		moves, hasFeeds = s.MovesRunning(), s.HasFeeds()
+		layout = s.Layout()
 		n.receiver.polls.serveChanged(s)
 		if !n.publishRates.IsEmpty() {
 			n.publishRates.SetNodes(s.OpenOrigins())
 		}
 	})
+	n.updateLayout(layout)
 	leader := n.leader.Load()
 	if leader != nil && hasFeeds {
 		notify.Signal(leader.feedsChanged)

@@ -61,10 +61,10 @@ func (l *leaderState) recordResources() {
 	}
 }
 
-// otherMembers returns the server IDs of all members except this node.
+// otherMembers returns the server IDs of all members except this node and the standbys.
 func (n *Node) otherMembers() (nodes []string) {
 	for _, m := range n.log.Members() {
-		if m.Node != n.self {
+		if m.Node != n.self && !n.Layout().IsStandby(m.Node) {
 			nodes = append(nodes, m.Node)
 		}
 	}

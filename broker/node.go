@@ -51,7 +51,9 @@ type Node struct {
 	// These components have their own locks, or need none.
 	replica       *replica
 	applied       appliedIndex
-	level         atomic.Uint32 // the state's feature level
+	level         atomic.Uint32                     // the state's feature level
+	layout        atomic.Pointer[replicated.Layout] // the state's layout
+	fence         atomic.Pointer[replicated.Fence]  // see updateFence
 	pipeline      *pipeline.Pipeline
 	inputs        inputTracker
 	operatorCalls *operatorCalls
@@ -89,8 +91,10 @@ type Node struct {
 	currentPhase atomic.Int32
 	live         *notify.Gate  // open during phaseLive
 	hasUsers     *notify.Gate  // open once the first user exists
-	cutOff       *notify.Gate  // open while new clients should use another node
-	accepting    *notify.Gate  // open while live and hasUsers are open and cutOff is not
+	cutOff       *notify.Gate  // open while the node has been without a leader for too long
+	connected    *notify.Gate  // open while live and hasUsers are open and cutOff is not
+	accepting    *notify.Gate  // open while connected is open and the node is not Inactive
+	refusing     *notify.Gate  // open while cutOff is open or the node is Inactive
 	bootEnded    chan struct{} // wakes originLoop when a boot ends; capacity 1
 	stopped      chan struct{} // closed when the node reaches phaseStopped
 	stoppedOnce  sync.Once
@@ -117,6 +121,8 @@ func New(cfg Config) (*Node, error) {
 		live:      notify.NewGate(false),
 		hasUsers:  notify.NewGate(!cfg.firstUser),
 		accepting: notify.NewGate(false),
+		connected: notify.NewGate(false),
+		refusing:  notify.NewGate(false),
 		cutOff:    notify.NewGate(false),
 		bootEnded: make(chan struct{}, 1),
 		stopped:   make(chan struct{}),
@@ -173,6 +179,9 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	n.runMu.Unlock()
 	n.attach(log)
 	n.deleteStaleSegments()
+	n.applyMu.Lock()
+	n.updateAccepting() // The node can now tell whether it is a standby.
+	n.applyMu.Unlock()
 
 	var wg sync.WaitGroup
 	wg.Go(func() { n.sendLoop(ctx) })
@@ -188,6 +197,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.groupReportLoop(ctx) })
 	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })
+	wg.Go(func() { n.standbySnapshotLoop(ctx) })
 	err := n.originLoop(ctx)
 	cancel()
 	wg.Wait()
@@ -309,6 +319,7 @@ var (
 	errNotRunning = errors.New("the node is starting")
 	errNotOpen    = errors.New("this node is not accepting clients: it cannot reach a quorum, or it is waiting to join its cluster")
 	errClaimed    = errors.New("this node started a new cluster although it is a member of another one; run triagemq doctor for instructions")
+	errFenced     = errors.New("this node's cluster is fenced; run triagemq standby status for instructions")
 	errNoUsers    = errors.New("the first user of the cluster has not been created yet")
 	errNoLeader   = errors.New("the cluster has no leader, or this node cannot reach it")
 )
@@ -320,19 +331,29 @@ const readyTimeout = 250 * time.Millisecond
 // Ready returns nil if the node can serve clients now, and otherwise the reason why it cannot. It
 // backs the readiness probe, and can block for up to 250 ms.
 func (n *Node) Ready() error {
+	if inactive := n.Inactive(); inactive != nil {
+		return inactive
+	}
+	return n.CaughtUp()
+}
+
+// CaughtUp is like Ready, but also returns nil on a standby that keeps up with its leader.
+func (n *Node) CaughtUp() error {
 	if !n.isAttached() {
 		return errNotRunning
 	}
 	switch trouble := n.log.Trouble(); {
 	case trouble.ClaimedBy != "":
 		return errClaimed
+	case trouble.Fence != nil:
+		return errFenced
 	case trouble.NoRoom != "":
 		return fmt.Errorf("this node cannot catch up: %s", trouble.NoRoom)
 	case n.phase() != phaseLive:
 		return errNotOpen
 	}
 	leadership, _ := n.log.Leadership()
-	if cut, _ := n.CutOff(); cut || leadership.Node == "" {
+	if cut, _ := n.cutOff.State(); cut || leadership.Node == "" {
 		return errNoLeader
 	}
 	if done, _ := n.hasUsers.State(); !done {
@@ -350,3 +371,7 @@ func (n *Node) Ready() error {
 // Accepting reports whether the node accepts clients. The channel is closed while it does. Front
 // ends wait on the channel before they serve a connection.
 func (n *Node) Accepting() (bool, <-chan struct{}) { return n.accepting.State() }
+
+// Connected reports whether the node is registered with a cluster that has a leader. Unlike
+// Accepting, it is also true on a standby. The channel is closed while it is true.
+func (n *Node) Connected() (bool, <-chan struct{}) { return n.connected.State() }

@@ -39,9 +39,10 @@ const (
 
 // These are the reasons that clients receive when the node closes their connections.
 const (
-	textCutOff   = "broker forced connection closure: this node was cut off from the cluster"
-	textRestored = "broker forced connection closure: this node fell behind and was restored from a snapshot"
-	textNoQuorum = "broker forced connection closure: this node cannot reach a majority of the cluster"
+	textForced   = "broker forced connection closure: "
+	textCutOff   = textForced + "this node was cut off from the cluster"
+	textRestored = textForced + "this node fell behind and was restored from a snapshot"
+	textNoQuorum = textForced + "this node cannot reach a majority of the cluster"
 	textShutdown = "broker forced connection closure with reason 'shutdown'"
 )
 
@@ -71,6 +72,8 @@ func (n *Node) originLoop(ctx context.Context) error {
 	defer n.pipeline.CloseStaleStream()
 	var pause time.Duration
 	for {
+		_, leaderChanged := n.log.Leadership()
+		n.updateFence()
 		n.pipeline.CloseStaleStream()
 		switch n.phase() {
 		case phaseStarting, phaseClosed:
@@ -87,7 +90,6 @@ func (n *Node) originLoop(ctx context.Context) error {
 		case phaseStopped:
 			return nil
 		}
-		_, leaderChanged := n.log.Leadership()
 		n.updateCutOff(n.watchdog.now())
 		select {
 		case <-ctx.Done():

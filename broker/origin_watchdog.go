@@ -112,9 +112,10 @@ func (n *Node) probeQuorum(ctx context.Context) {
 // nodes, so it waits for quorumLossTimeout instead.
 const cutOffAfter = 3 * time.Second
 
-// CutOff reports whether this node has been without a leader for so long that it refuses new
-// clients. The channel is closed while that is the case.
-func (n *Node) CutOff() (bool, <-chan struct{}) { return n.cutOff.State() }
+// CutOff reports whether this node refuses new clients instead of keeping them waiting. It does so
+// if it has been without a leader for too long, or if it is Inactive. The channel is closed while
+// that is the case.
+func (n *Node) CutOff() (bool, <-chan struct{}) { return n.refusing.State() }
 
 // updateCutOff decides whether the node is cut off. It is called on every watchdog tick and when
 // the leader changes.
@@ -142,5 +143,9 @@ func (n *Node) updateCutOff(now int64) {
 func (n *Node) updateAccepting() {
 	done, _ := n.hasUsers.State()
 	cut, _ := n.cutOff.State()
-	n.accepting.Set(n.phase() == phaseLive && done && !cut)
+	connected := n.phase() == phaseLive && done && !cut
+	inactive := n.Inactive() != nil
+	n.connected.Set(connected)
+	n.refusing.Set(cut || inactive)
+	n.accepting.Set(connected && !inactive)
 }

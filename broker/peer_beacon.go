@@ -72,7 +72,11 @@ func (n *Node) Heard(node string, encoded []byte) {
 		return
 	}
 	n.wallClocks.Observe(node, b.WallMillis)
-	n.alarms.ObserveNode(node, b.NodeReport)
+	if n.Layout().IsStandby(node) {
+		n.alarms.ForgetNode(node) // Its alarms block nobody.
+	} else {
+		n.alarms.ObserveNode(node, b.NodeReport)
+	}
 	if b.Epoch != nil {
 		n.epoch.observeTerm(b.Epoch.Term)
 	}

@@ -74,11 +74,11 @@ const catchUpRetry = 250 * time.Millisecond
 // clients. A timeout is not an error. Reads are then as stale as they would have been without the
 // call.
 //
-// A node that is accepting clients also waits for a leader. It has none during an election, and for
+// A node that is Connected also waits for a leader. It has none during an election, and for
 // a moment after its process was paused, which is when it is furthest behind.
 func (n *Node) CatchUp(ctx context.Context) {
 	if n.isAttached() {
-		_, _ = n.catchUpWhile(ctx, func() bool { accepting, _ := n.Accepting(); return accepting })
+		_, _ = n.catchUpWhile(ctx, func() bool { connected, _ := n.Connected(); return connected })
 	}
 }
 

@@ -167,7 +167,7 @@ func (n *Node) register(s *Session, spec SessionSpec) error {
 
 // registerLocked numbers a session and submits the command that opens it.
 func (n *Node) registerLocked(s *Session, open func(command.Ref) command.Command) error {
-	if cut, _ := n.cutOff.State(); cut || n.phase() != phaseLive {
+	if cut, _ := n.CutOff(); cut || n.phase() != phaseLive {
 		return ErrNotAccepting
 	}
 	encoded := open(command.Ref{Conn: n.lastConn + 1}).Append(nil)

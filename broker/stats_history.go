@@ -46,7 +46,7 @@ type logProgress struct {
 }
 
 func (n *Node) logProgress() logProgress {
-	cutOff, _ := n.CutOff()
+	cutOff, _ := n.cutOff.State()
 	leadership, _ := n.log.Leadership()
 	return logProgress{
 		followsLeader: n.phase() == phaseLive && !cutOff && leadership.Node != "",

@@ -84,6 +84,8 @@ type Trouble struct {
 	// NoRoom describes the free and needed disk space if this node has refused the leader's
 	// snapshot for lack of space.
 	NoRoom string
+	// Fence is set while the cluster is fenced. Leadership then reports no leader.
+	Fence *Fence
 }
 
 // Snapshot is a verified snapshot on this node's disk that is open for reading. It stays readable
@@ -123,12 +125,18 @@ type Member struct {
 	Node  string // server ID
 	Name  string // from --node-id
 	Voter bool
+	Site  string // as recorded in the Layout
+	Zone  string // as recorded in the Layout; empty if the node names none
 	Peer  string // this and the other addresses are as advertised
 	AMQP  string
 	AMQPS string // empty if none is known
 	HTTP  string // empty if other hosts cannot reach it
 	HTTPS string // empty if none is known
 	Boot  uint64 // latest boot number according to gossip; 0 if unknown
+
+	// SiteFlag is the site that the node names according to gossip. It is empty if it names none,
+	// and differs from Site if the flag was changed after the node joined.
+	SiteFlag string
 
 	Version      string // according to gossip; empty if unknown
 	FeatureLevel uint32 // highest supported level according to gossip; 0 if unknown

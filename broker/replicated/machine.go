@@ -40,6 +40,8 @@ type State interface {
 	// Known reports whether the state has a record of a server, which means that the server is or
 	// was a member.
 	Known(server string) bool
+	// Layout returns the layout that has been applied. It is cheap and never nil.
+	Layout() *Layout
 }
 
 // Frozen is a state that has been captured for a snapshot.
@@ -83,6 +85,11 @@ type Duties interface {
 	// Depart closes the sessions of a server that is about to be removed, and waits until this node
 	// has applied that. It is called only between Lead and Follow.
 	Depart(ctx context.Context, server string) error
+	// SetLayout replaces the layout whose Version it has, and waits until this node has applied
+	// that. It is called only between Lead and Follow.
+	SetLayout(ctx context.Context, layout Layout) error
+	// Drained reports whether consumers have no unacknowledged messages.
+	Drained() bool
 }
 
 // Neighbour is the part of a Machine that communicates with other nodes outside the log. Its

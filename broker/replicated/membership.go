@@ -19,6 +19,8 @@ type Membership interface {
 	MayLeave(ctx context.Context) error
 	// Leave permanently removes this node from the cluster. The process must then exit.
 	Leave(ctx context.Context) error
+
+	Sites
 }
 
 // These errors explain why a membership change was refused.

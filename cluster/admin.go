@@ -26,11 +26,11 @@ var adminErrorCodes = map[string]error{
 	"alive":             replicated.ErrServerAlive,
 	"not_voter":         replicated.ErrServerNotVoter,
 	"not_now":           replicated.ErrNotNow,
+	"refused":           replicated.ErrRefused,
 }
 
 // adminRequest is a request about membership or leadership that one node sends to another. It is
-// the JSON body of a callAdmin (see call.go). All operations except opPosition go to the leader.
-// Receivers ignore unknown fields.
+// the JSON body of a callAdmin (see call.go). Receivers ignore unknown fields.
 type adminRequest struct {
 	Op adminOp `json:"do"`
 	// Server is a Raft server ID. In opTransfer, "" means any other voter.
@@ -40,17 +40,31 @@ type adminRequest struct {
 	Force bool   `json:"force,omitempty"` // opRemove: skip the safety checks
 	Voted bool   `json:"voted,omitempty"` // opMemberStatus: Server was once a voter
 	Disk  bool   `json:"disk,omitempty"`  // opPosition: also report the disk's write time
+
+	Voters int                      `json:"voters,omitempty"` // opSetVoters
+	Switch replicated.SwitchRequest `json:"switch,omitzero"`  // opSwitch
 }
 
 type adminOp string
 
+// These operations go to the leader.
 const (
-	opTransfer     adminOp = "transfer"  // transfer leadership to Server
-	opRemove       adminOp = "remove"    // remove Server from the configuration
-	opMayLeave     adminOp = "may_leave" // check whether Server could leave
-	opLeave        adminOp = "leave"     // remove Server, which is the sender
-	opMemberStatus adminOp = "standing"  // report the status of Server, the sender
-	opPosition     adminOp = "position"  // report the receiver's applied index
+	opTransfer     adminOp = "transfer"     // transfer leadership to Server
+	opRemove       adminOp = "remove"       // remove Server from the configuration
+	opMayLeave     adminOp = "may_leave"    // check whether Server could leave
+	opLeave        adminOp = "leave"        // remove Server, which is the sender
+	opMemberStatus adminOp = "standing"     // report the status of Server, the sender
+	opSetVoters    adminOp = "set_voters"   // set the cap on voters
+	opSwitch       adminOp = "switch"       // begin a switch
+	opAbortSwitch  adminOp = "abort_switch" // undo a switch
+)
+
+// These operations are about the receiver itself.
+const (
+	opPosition    adminOp = "position"     // report the applied index
+	opLogPosition adminOp = "log_position" // report the last entry and the last contact
+	opPromote     adminOp = "promote"      // become the first node of a new cluster
+	opRejoin      adminOp = "rejoin"       // join the cluster that has superseded this one
 )
 
 // adminResponse is the JSON response to an adminRequest.
@@ -65,6 +79,8 @@ type adminResponse struct {
 
 	// DiskMicros is the duration of a disk write. Older versions do not report it and leave it 0.
 	DiskMicros int64 `json:"disk_micros,omitempty"`
+
+	Position replicated.Position `json:"position,omitzero"` // for opLogPosition
 }
 
 const (
@@ -270,11 +286,22 @@ func (g *Group) serveAdmin(ctx context.Context, from string, body []byte) ([]byt
 	if err := json.Unmarshal(body, &req); err != nil {
 		return nil, err
 	}
-	if req.Op == opPosition {
-		return g.servePosition(ctx, req)
+	var resp adminResponse
+	var err error
+	switch req.Op {
+	case opPosition:
+		if err = g.checkMayJoin(from); err == nil {
+			return g.servePosition(ctx, req)
+		}
+	case opLogPosition:
+		resp.Position = g.ownPosition()
+	case opPromote:
+		err = g.beginPromotion()
+	case opRejoin:
+		err = g.beginRejoin()
+	default:
+		resp.Status, err = g.executeAdmin(ctx, from, req)
 	}
-	status, err := g.executeAdmin(ctx, from, req)
-	resp := adminResponse{Status: status}
 	if err != nil {
 		resp.Text = err.Error()
 		for code, known := range adminErrorCodes {
@@ -325,6 +352,8 @@ func (g *Group) executeAdmin(ctx context.Context, from string, req adminRequest)
 		return "", ls.removeServer(ctx, req.Server, removeOptions{leaving: true})
 	case opMayLeave:
 		return "", ls.checkRemoval(req.Server, removeOptions{leaving: true})
+	case opSetVoters, opSwitch, opAbortSwitch:
+		return "", ls.changeLayout(ctx, req)
 	case opMemberStatus:
 		return ls.memberStatus(req.Server, req.Voted)
 	}
@@ -342,6 +371,9 @@ func (ls *leaderState) transferLeadership(ctx context.Context, server string) er
 	for _, s := range ls.servers() {
 		if string(s.ID) != server {
 			continue
+		}
+		if s.Suffrage != raft.Voter && ls.g.machine.Layout().IsStandby(server) {
+			return fmt.Errorf("%w: %s is a standby; use triagemq standby switch to make its site active", replicated.ErrServerNotVoter, server)
 		}
 		if s.Suffrage != raft.Voter && len(ls.g.voters()) == 1 {
 			return fmt.Errorf("%w: %s will become a voter when a third node joins; a cluster of two nodes has one voter, because two voters could not tolerate a failure of either", replicated.ErrServerNotVoter, server)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/gossip"
 	"github.com/triagemq/triagemq/cluster/membership"
 )
@@ -20,6 +21,25 @@ func (d autopilotDelegate) Servers() []raft.Server            { return d.ls.serv
 func (d autopilotDelegate) Alive(server string) bool          { return d.ls.isAlive(server) }
 func (d autopilotDelegate) LastHeard(server string) time.Time { return d.ls.lastContactWith(server) }
 func (d autopilotDelegate) Known(server string) bool          { return d.ls.g.machine.Known(server) }
+func (d autopilotDelegate) Self() string                      { return d.ls.g.self }
+func (d autopilotDelegate) Applied() uint64                   { return d.ls.raft.AppliedIndex() }
+func (d autopilotDelegate) Drained() bool                     { return d.ls.g.machine.Drained() }
+
+func (d autopilotDelegate) Layout() *replicated.Layout {
+	if d.ls.g.checkLayoutLevel() != nil {
+		return nil
+	}
+	return d.ls.g.machine.Layout()
+}
+
+func (d autopilotDelegate) SetLayout(ctx context.Context, layout replicated.Layout) error {
+	return d.ls.setLayout(ctx, layout)
+}
+
+func (d autopilotDelegate) Transfer(ctx context.Context, server string) error {
+	return d.ls.transferLeadership(ctx, server)
+}
+
 func (d autopilotDelegate) FitsLevel(newcomer gossip.Meta) error {
 	return d.ls.g.checkJoinerLevel(newcomer)
 }

@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/gossip"
 )
 
@@ -17,6 +19,7 @@ import (
 //     each other would create two clusters.
 //   - No server may have Raft state. Otherwise, a node that returns to a running cluster could
 //     create a second one.
+//   - All must be in one site. Servers of other sites that only wait to join are not counted.
 //   - Only the server with the lowest ID bootstraps.
 //   - That server generates the cluster ID and saves it before it gives Raft a configuration. If a
 //     member has a different cluster ID, some server has already bootstrapped. If that server is
@@ -25,13 +28,14 @@ import (
 //
 // A single-node cluster has its own rules, which are in bootstrap_single.go.
 func bootstrapServers(self gossip.Meta, others []gossip.Meta, createdID bool) []gossip.Meta {
+	others = withoutStandbys(self, others)
 	all := append([]gossip.Meta{self}, others...)
 	if self.Expect < 2 || uint64(len(all)) != self.Expect || self.HasState || self.Cluster != "" && !createdID {
 		return nil
 	}
 	for _, peer := range others {
 		switch {
-		case peer.Server < self.Server, peer.HasState, peer.Expect != self.Expect, peer.View != self.View:
+		case peer.Server < self.Server, peer.HasState, peer.Expect != self.Expect, peer.View != self.View, peer.Site != self.Site:
 			return nil
 		case peer.Cluster != "" && peer.Cluster != self.Cluster:
 			return nil
@@ -40,16 +44,27 @@ func bootstrapServers(self gossip.Meta, others []gossip.Meta, createdID bool) []
 	return all
 }
 
-// bootstrap creates a cluster in which all of the given servers are voters. This node's Raft
-// instance must have no state.
+// withoutStandbys returns the servers except those that wait to join from another site.
+func withoutStandbys(self gossip.Meta, others []gossip.Meta) []gossip.Meta {
+	return slices.DeleteFunc(slices.Clone(others), func(peer gossip.Meta) bool {
+		return peer.Site != self.Site && peer.Expect == 0 && !peer.HasState
+	})
+}
+
+// bootstrap creates a cluster of the given servers, of which the first is this node. Servers beyond
+// the default cap on voters are spares. This node's Raft instance must have no state.
 func (g *Group) bootstrap(servers []gossip.Meta) error {
 	cluster, err := g.dir.DrawCluster(len(servers))
 	if err != nil {
 		return err
 	}
 	var conf raft.Configuration
-	for _, s := range servers {
-		conf.Servers = append(conf.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(s.Server), Address: raft.ServerAddress(s.Peer)})
+	for i, s := range servers {
+		suffrage := raft.Voter
+		if i >= replicated.DefaultVotersMax {
+			suffrage = raft.Nonvoter
+		}
+		conf.Servers = append(conf.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(s.Server), Address: raft.ServerAddress(s.Peer)})
 	}
 	if err := g.instance().raft.BootstrapCluster(conf).Error(); err != nil {
 		return fmt.Errorf("creating cluster %s: %w", cluster, err)
@@ -94,7 +109,19 @@ const waitingLogInterval = 5 * time.Second
 // usual causes are a node that was not started, a wrong address and a different secret.
 func (g *Group) logWaiting(self gossip.Meta, others []gossip.Meta) {
 	discovered := []string{self.Name}
+	if self.Expect > 0 {
+		others = withoutStandbys(self, others)
+	}
 	for _, peer := range others {
+		if self.Expect > 0 && peer.Site != self.Site && !peer.HasState {
+			g.log.Warn("cannot form a cluster with a node of another site; give the first nodes the same --site, and start standbys without --bootstrap-expect",
+				"site", self.Site, "other_node", peer.Name, "other_site", peer.Site)
+			return
+		}
+		if err := g.checkMayJoin(peer.Server); err != nil && peer.HasState {
+			g.log.Warn("this node cannot join the cluster yet", "error", err, "told_by", peer.Name)
+			return
+		}
 		discovered = append(discovered, peer.Name)
 		if err := g.checkClusterLevel(peer); err != nil {
 			g.log.Error("this node cannot join the cluster", "error", err, "told_by", peer.Name)

@@ -21,6 +21,9 @@ type Config struct {
 	DataDir string
 	// NodeID is the node's name (--node-id): 1 to 40 letters, digits, dots, underscores or hyphens.
 	NodeID string
+	// Site is the node's region or data center, and Zone is its failure domain within the site.
+	// Each is empty or has the form of a NodeID. See replicated.Layout.
+	Site, Zone string
 
 	// Network carries all traffic between nodes, including gossip. If it is nil, the node uses the
 	// host's TCP and, for gossip, UDP.
@@ -131,6 +134,8 @@ func (c *Config) Validate() error {
 	}
 	fail(c.DataDir == "", "data-dir must not be empty")
 	fail(!datadir.ValidName(c.NodeID), "node-id %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.NodeID)
+	fail(c.Site != "" && !datadir.ValidName(c.Site), "site %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.Site)
+	fail(c.Zone != "" && !datadir.ValidName(c.Zone), "zone %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.Zone)
 	fail(c.BootstrapExpect < 0, "bootstrap-expect %d is negative", c.BootstrapExpect)
 	fail(c.BootstrapExpect == 0 && len(c.Join) == 0, "bootstrap-expect 0 joins an existing cluster, but join is empty")
 	fail(c.BootstrapExpect > 1 && len(c.Join) == 0, "bootstrap-expect %d needs join with the gossip addresses of the other nodes", c.BootstrapExpect)

@@ -47,6 +47,13 @@
 // which passes them to the leader (admin.go, removal.go). A node that has lost contact with the
 // leader asks whether it was removed (memberstatus.go).
 //
+// # Sites
+//
+// A replicated.Layout in the log says which site is active and how many nodes may vote. Operators
+// change it, also for a planned switch, and the autopilot follows it (layout.go). After the loss of
+// the active site, a standby founds a new cluster (promotion.go). That cluster fences the old one
+// (fence.go, fence_exchange.go), whose nodes can then join it (rejoin.go).
+//
 // # Subpackages
 //
 //	guard       safety wrappers around hashicorp/raft

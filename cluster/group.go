@@ -73,9 +73,12 @@ type Group struct {
 	// (see commitnotice.go). It has its own connections and accepts none.
 	directTransport *raft.NetworkTransport
 
-	leaving    atomic.Bool   // this node has asked to leave the cluster
-	departed   chan struct{} // see Departed
-	departOnce sync.Once
+	leaving     atomic.Bool   // this node has asked to leave the cluster
+	departed    chan struct{} // see Departed
+	departOnce  sync.Once
+	restarts    chan struct{} // see Restarts
+	restartOnce sync.Once
+	fence       fenceState
 
 	ctx          context.Context // canceled by Close
 	cancel       context.CancelFunc
@@ -141,12 +144,17 @@ func (g *Group) Leadership() (replicated.Leadership, <-chan struct{}) {
 // Members returns the servers in the Raft configuration, sorted by name.
 func (g *Group) Members() []replicated.Member {
 	var out []replicated.Member
+	layout := g.machine.Layout()
 	for _, s := range g.configuration() {
 		meta, _, known := g.gossip.Member(string(s.ID))
+		placement, _ := layout.Placement(string(s.ID))
 		m := replicated.Member{
 			Node:         string(s.ID),
 			Name:         meta.Name,
 			Voter:        s.Suffrage == raft.Voter,
+			Site:         placement.Site,
+			Zone:         placement.Zone,
+			SiteFlag:     meta.Site,
 			Peer:         meta.Peer,
 			AMQP:         meta.AMQP,
 			AMQPS:        meta.AMQPS,
@@ -208,6 +216,6 @@ func (g *Group) Trouble() (t replicated.Trouble) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	t.ClaimedBy = g.claimedBy
+	t.ClaimedBy, t.Fence = g.claimedBy, g.fence.record.Fence
 	return t
 }

@@ -226,6 +226,9 @@ func (g *Group) syncLeadership() {
 	if g.claimedBy != "" {
 		leader = ""
 	}
+	if g.fence.record.Fence != nil {
+		leader, leads = "", false
+	}
 	if ls := g.leader; ls != nil {
 		if !leads || term != ls.term {
 			ls.end("leadership lost")

@@ -255,6 +255,13 @@ func (m *testMachine) Posted(from string, datagram []byte) {
 
 func (m *testMachine) PostsLost(string) {}
 
+func (m *testMachine) Layout() *replicated.Layout { return &replicated.Layout{} }
+func (m *testMachine) Drained() bool              { return true }
+
+func (m *testMachine) SetLayout(context.Context, replicated.Layout) error {
+	return errors.New("the test machine has no layout")
+}
+
 func (m *testMachine) Depart(_ context.Context, server string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

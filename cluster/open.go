@@ -32,6 +32,9 @@ func Open(cfg Config, m replicated.Machine) (*Group, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if err := finishRejoin(&cfg); err != nil {
+		return nil, err
+	}
 	g, err := open(cfg, m)
 	if err == nil {
 		return g, nil
@@ -60,6 +63,9 @@ func open(cfg Config, m replicated.Machine) (g *Group, err error) {
 	g.releaseReserveIfFull()
 	id, _ := g.dir.Identity()
 	g.self = id.Server
+	if err := g.loadFence(); err != nil {
+		return g, err
+	}
 	if err := g.openPort(); err != nil {
 		return g, err
 	}
@@ -92,6 +98,8 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 		recheck:           make(chan struct{}, 1),
 		conflicts:         make(chan snapshotConflict, 1),
 		departed:          make(chan struct{}),
+		restarts:          make(chan struct{}),
+		fence:             fenceState{changed: make(chan struct{}, 1), saving: make(chan struct{}, 1)},
 		configLock:        make(chan struct{}, 1),
 		instanceLock:      make(chan struct{}, 1),
 		closed:            make(chan struct{}),
@@ -156,7 +164,7 @@ func (g *Group) gossipConfig() gossip.Config {
 	return gossip.Config{
 		Addr:          g.cfg.GossipAddr,
 		AdvertiseHost: g.cfg.AdvertiseHost,
-		Join:          g.cfg.Join,
+		Join:          g.joinAddresses(),
 		Network:       g.cfg.Network,
 		Trust:         g.cfg.Trust,
 		Logger:        g.cfg.Logger.Named("gossip"),
@@ -169,6 +177,7 @@ func (g *Group) initialGossipMeta() gossip.Meta {
 	return gossip.Meta{
 		Server: id.Server, Name: id.Name, Cluster: id.Cluster, Peer: g.peerAddr, AMQP: g.cfg.AMQPAddr, AMQPS: g.cfg.AMQPSAddr, HTTP: g.cfg.HTTPAddr, HTTPS: g.cfg.HTTPSAddr,
 		Version: g.cfg.Version, Boot: boot, Expect: uint64(g.effectiveExpect()), LevelKnown: g.cfg.FeatureLevel, Level: g.dir.Level(),
+		Site: g.site(), Zone: g.cfg.Zone,
 		HasState: true, // corrected once Raft is open
 	}
 }
@@ -200,7 +209,14 @@ func (g *Group) start() error {
 	if err != nil {
 		return err
 	}
+	notices, err := g.port.Listener(mux.ProtocolFence)
+	if err != nil {
+		return err
+	}
+	g.wg.Go(func() { g.acceptNotices(notices) })
+	g.askBeforeServing()
 	for _, run := range []func(){
+		g.watchFence,
 		g.bootstrapSingleNode, g.watchLeadership, g.watchLeaderExit, g.watchConflicts, g.watchGossip, g.watchMemberStatus, g.takeSnapshots, g.watchDiskSpace,
 		func() { g.acceptStreams(streams) },
 		func() { g.acceptCalls(calls) },

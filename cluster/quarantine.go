@@ -34,7 +34,7 @@ func quarantineIfCorrupt(cfg *Config, cause error) error {
 	if !errors.Is(cause, datadir.ErrDamaged) || cfg.OnDamage != DamageRejoin {
 		return cause
 	}
-	if len(cfg.Join) == 0 {
+	if len(cfg.Join) == 0 && datadir.Successor(cfg.DataDir, cfg.NodeID).Join == "" {
 		return fmt.Errorf("%w (the directory was left unchanged, because without --join there is no node to get the state from)", cause)
 	}
 	if err := awaitRemoteLeader(cfg); err != nil {

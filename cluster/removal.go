@@ -65,12 +65,17 @@ func (ls *leaderState) promoteSuccessor() error {
 			return nil
 		}
 		for _, s := range servers {
-			if s.Suffrage != raft.Voter && ls.isAlive(string(s.ID)) {
+			if s.Suffrage != raft.Voter && ls.maySucceed(string(s.ID)) {
 				return membership.SetServer(r, s.ID, s.Address, true)
 			}
 		}
 		return nil
 	})
+}
+
+// maySucceed reports whether a non-voter could take over from the only voter.
+func (ls *leaderState) maySucceed(server string) bool {
+	return ls.isAlive(server) && !ls.g.machine.Layout().IsStandby(server)
 }
 
 // checkRemoval returns the reason why server cannot be removed now, or nil.
@@ -86,7 +91,7 @@ func (ls *leaderState) checkRemoval(server string, opts removeOptions) error {
 				live++
 			}
 		default:
-			hasSuccessor = hasSuccessor || ls.isAlive(string(s.ID))
+			hasSuccessor = hasSuccessor || ls.maySucceed(string(s.ID))
 		}
 	}
 	switch {

@@ -33,6 +33,9 @@ var ErrFolderInUse = errors.New("the data directory is in use by another process
 //	snapshots/     raft's snapshots
 //	set-aside      the plan of a quarantine that is in progress (quarantine.go)
 //	damaged-TIME/  quarantined data
+//	fence.json     why the cluster must not serve (see cluster/fence.go)
+//	promotion.json a promotion that the next start must finish (see cluster/refound)
+//	superseded-TIME/  the data of a cluster that a promotion has superseded
 //	reserve        space that is released when the disk is full (reserve.go)
 //	probe          written and removed by package cluster to check that the disk responds
 //

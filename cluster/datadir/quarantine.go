@@ -27,6 +27,9 @@ import (
 const (
 	quarantinePlanFile = "set-aside"
 	SetAsidePrefix     = "damaged-"
+	// SupersededPrefix is for the intact data of a cluster that a promotion has superseded. It may
+	// hold the only copy of a message, so it is never deleted.
+	SupersededPrefix   = "superseded-"
 	maxQuarantinedDirs = 2 // the oldest are deleted first
 )
 
@@ -39,19 +42,30 @@ type SettingAside struct {
 // Successor returns the new identity for a node whose data directory is corrupt.
 func Successor(path, name string) Identity {
 	id := NewIdentity(name)
-	id.Rejoins, id.Cluster = true, (&Dir{Path: path}).clusterOnDisk()
+	old, _ := ReadIdentity(path) // An unreadable identity contributes nothing.
+	id.Rejoins, id.Cluster, id.Site, id.Join = true, old.Cluster, old.Site, old.Join
 	return id
 }
 
 // SetAside quarantines the data in a node's directory, and returns the plan that it carried out.
 func SetAside(path, name string) (SettingAside, error) {
+	return setAside(path, SetAsidePrefix, Successor(path, name))
+}
+
+// SetAsideSuperseded moves the data of a superseded cluster aside in the same way, and gives the
+// node the identity next.
+func SetAsideSuperseded(path string, next Identity) (SettingAside, error) {
+	return setAside(path, SupersededPrefix, next)
+}
+
+func setAside(path, prefix string, next Identity) (SettingAside, error) {
 	lock, err := Lock(path)
 	if err != nil {
 		return SettingAside{}, err
 	}
 	defer lock.Close()
 	d := &Dir{Path: path}
-	plan := SettingAside{Folder: SetAsidePrefix + time.Now().UTC().Format("20060102T150405.000"), Next: Successor(path, name)}
+	plan := SettingAside{Folder: prefix + time.Now().UTC().Format("20060102T150405.000"), Next: next}
 	if err = WriteJSON(d.File(quarantinePlanFile), plan); err == nil {
 		err = d.finishQuarantine()
 	}
@@ -61,15 +75,6 @@ func SetAside(path, name string) (SettingAside, error) {
 // IsBeingSetAside reports whether the directory has an interrupted quarantine, which the node's
 // next start will finish.
 func IsBeingSetAside(path string) bool { return Exists(filepath.Join(path, quarantinePlanFile)) }
-
-// clusterOnDisk returns the cluster ID in identity.json, or "" if it is unreadable.
-func (d *Dir) clusterOnDisk() string {
-	var id Identity
-	if raw, err := os.ReadFile(d.File("identity.json")); err != nil || json.Unmarshal(raw, &id) != nil {
-		return ""
-	}
-	return id.Cluster
-}
 
 // finishQuarantine carries out the remaining steps of the quarantine plan, if there is one.
 func (d *Dir) finishQuarantine() error {

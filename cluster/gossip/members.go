@@ -212,6 +212,20 @@ func (m *Members) Snapshot() (self Meta, alive []Meta) {
 	return m.self, alive
 }
 
+// Addrs returns the gossip addresses of this node and of the other live servers, sorted.
+func (m *Members) Addrs() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	addrs := []string{m.addr}
+	for _, x := range m.members {
+		if m.isLivePeerLocked(x) {
+			addrs = append(addrs, x.addr)
+		}
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
 // Member returns the last metadata of a server. known is false if the server has never been seen or
 // belongs to another cluster.
 func (m *Members) Member(server string) (meta Meta, alive, known bool) {

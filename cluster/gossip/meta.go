@@ -19,6 +19,7 @@ import (
 //	string  Name, Cluster, Peer, AMQP, HTTP, Version
 //	uvarint LevelKnown, Level   optional; 1 if absent, as in the first release
 //	string  AMQPS, HTTPS        optional
+//	string  Site, Zone          optional
 //
 // Decoders ignore trailing bytes, so new fields must be added at the end.
 type Meta struct {
@@ -42,6 +43,8 @@ type Meta struct {
 
 	AMQPS string // "" if the server has no such listener or is too old to report it
 	HTTPS string // "" if the server has no such listener or is too old to report it
+
+	Site, Zone string // "" if the server names none
 }
 
 const (
@@ -57,7 +60,7 @@ func (m *Meta) strings() []*string {
 }
 
 // optionalStrings are the fields after the feature levels. Older versions omit them.
-func (m *Meta) optionalStrings() []*string { return []*string{&m.AMQPS, &m.HTTPS} }
+func (m *Meta) optionalStrings() []*string { return []*string{&m.AMQPS, &m.HTTPS, &m.Site, &m.Zone} }
 
 func appendStrings(b []byte, all []*string) ([]byte, error) {
 	for _, s := range all {

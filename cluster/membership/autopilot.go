@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/gossip"
 	"github.com/triagemq/triagemq/transport/mux"
@@ -23,6 +24,10 @@ import (
 //	   ▼
 //	voter
 //
+// Only servers of the active site become voters, and only up to a cap (voters.go). A voter becomes
+// a non-voter again if it is silent and a spare can take its place, if the cap is lowered, or if
+// the votes move to another site (switch.go).
+//
 // An unresponsive server is removed as soon as a server with the same name has replaced it.
 // Otherwise, it is removed after DeadAfter, but a voter only if at least three remain.
 //
@@ -30,8 +35,9 @@ import (
 // that failed, or was interrupted by a leader change, is therefore repeated if it is still needed.
 //
 // Gossip can propose a server but never remove one. A server counts as dead only if it does not
-// respond to Raft while a quorum does. No step reduces the number of failures that the cluster
-// tolerates, because neither adding a live voter nor removing a dead one can do that.
+// respond to Raft while a quorum does. Neither adding a live voter nor removing a dead one reduces
+// the number of failures that the cluster tolerates. A live voter is demoted only to meet the cap,
+// or in exchange for another.
 
 const (
 	checkInterval = 500 * time.Millisecond
@@ -40,6 +46,8 @@ const (
 	// unresponsive.
 	fastCheckInterval = 100 * time.Millisecond
 	maxLagEntries     = 250 // a server within this lag counts as caught up
+	// So does a server that has applied what the leader had applied at least maxLagTime ago.
+	maxLagTime = 400 * time.Millisecond
 	// maxServers keeps a machine that loses its disk at every start from filling the configuration.
 	maxServers = 25
 	// minVoters is the number of voters that must remain after a dead voter is removed.
@@ -80,6 +88,17 @@ type Leader interface {
 	Amend(begin func(*raft.Raft, []raft.Server) raft.Future) error
 	// Remove closes a server's client sessions and removes it. It acquires the lock itself.
 	Remove(ctx context.Context, server string) error
+	// Transfer transfers leadership to a voter.
+	Transfer(ctx context.Context, server string) error
+
+	// Self returns this node's server ID, and Applied its applied index.
+	Self() string
+	Applied() uint64
+	// Layout returns the applied layout, or nil below replicated.LayoutLevel. SetLayout and Drained
+	// are described at replicated.Duties.
+	Layout() *replicated.Layout
+	SetLayout(ctx context.Context, layout replicated.Layout) error
+	Drained() bool
 }
 
 // Config configures an Autopilot.
@@ -99,11 +118,19 @@ type Autopilot struct {
 	newAddresses  map[string]observedAddress // addresses that differ from the configured ones
 	backoffs      map[string]backoff         // servers for which a step has failed
 	warnedAt      map[string]time.Time
+	stage         switchStage
+	// applied holds the applied index of the leader at two earlier times, the older one first.
+	applied [2]appliedAt
 }
 
 type observedAddress struct {
 	address string
 	since   time.Time
+}
+
+type appliedAt struct {
+	index uint64
+	at    time.Time
 }
 
 type backoff struct {
@@ -129,11 +156,15 @@ func (a *Autopilot) Run(ctx context.Context) {
 		case <-a.cfg.Gossip.Arrived():
 		}
 		s := a.Look(ctx)
+		if !a.updateLayout(ctx, s) {
+			timer.Reset(fastCheckInterval)
+			continue
+		}
 		step := s.Next()
 		err := a.Take(ctx, step)
 		a.updateBackoff(step, err)
 		// Check again soon, because this step may have enabled the next one.
-		if s.isUndecided() || step.Do != DoNothing && err == nil {
+		if s.isUndecided() || s.isSwitching() || step.Do != DoNothing && err == nil {
 			timer.Reset(fastCheckInterval)
 			continue
 		}
@@ -145,7 +176,10 @@ func (a *Autopilot) Run(ctx context.Context) {
 // Look collects the state of the cluster, from which the next step is chosen.
 func (a *Autopilot) Look(ctx context.Context) ClusterState {
 	leader, now := a.cfg.Leader, time.Now()
-	s := ClusterState{deadAfter: a.cfg.DeadAfter}
+	s := ClusterState{deadAfter: a.cfg.DeadAfter, layout: leader.Layout()}
+	if now.Sub(a.applied[1].at) >= maxLagTime {
+		a.applied = [2]appliedAt{a.applied[1], {leader.Applied(), now}}
+	}
 	members := map[string]bool{}
 	for _, c := range leader.Servers() {
 		id := string(c.ID)
@@ -161,11 +195,16 @@ func (a *Autopilot) Look(ctx context.Context) ClusterState {
 		m := Server{
 			id: id, name: meta.Name, voter: c.Suffrage == raft.Voter, address: string(c.Address), peer: meta.Peer, aliveInGossip: aliveInGossip, inBackoff: a.inBackoff(id),
 		}
+		m.site, m.zone, m.leader = meta.Site, meta.Zone, id == leader.Self()
 		m.alive = leader.Alive(id)
 		if !m.alive {
 			m.silentFor = now.Sub(lastContact)
 		}
-		m.Stable = !m.voter && a.isStable(ctx, id)
+		if m.voter || !s.mayVote(m) {
+			delete(a.caughtUpSince, id)
+		} else {
+			m.Stable = a.isStable(ctx, id)
+		}
 		if aliveInGossip {
 			m.newAddress = a.changedAddress(id, string(c.Address), meta.Peer, now)
 		}
@@ -182,7 +221,7 @@ func (a *Autopilot) isStable(ctx context.Context, id string) bool {
 		delete(a.caughtUpSince, id)
 		return false
 	}
-	if behind, _, err := a.cfg.Leader.Behind(ctx, id); err != nil || behind > maxLagEntries {
+	if !a.isCaughtUp(ctx, id) {
 		delete(a.caughtUpSince, id)
 		return false
 	}
@@ -192,6 +231,17 @@ func (a *Autopilot) isStable(ctx context.Context, id string) bool {
 		return a.cfg.StableFor == 0
 	}
 	return time.Since(since) >= a.cfg.StableFor
+}
+
+// isCaughtUp reports whether a server lags by only a few entries, or by only a short time. A busy
+// leader writes more than maxLagEntries in the round trip to a distant site.
+func (a *Autopilot) isCaughtUp(ctx context.Context, id string) bool {
+	behind, _, err := a.cfg.Leader.Behind(ctx, id)
+	allowed := uint64(maxLagEntries)
+	if earlier := a.applied[0]; time.Since(earlier.at) <= 4*maxLagTime {
+		allowed = max(allowed, a.cfg.Leader.Applied()-earlier.index)
+	}
+	return err == nil && behind <= allowed
 }
 
 // changedAddress returns the gossiped address of a live server if it differs from the configured
@@ -224,6 +274,9 @@ func (a *Autopilot) findJoiners(ctx context.Context, members map[string]bool) (o
 			continue
 		}
 		_, voted, err := a.cfg.Leader.Behind(ctx, x.Server)
+		if errors.Is(err, replicated.ErrRefused) {
+			continue // the server waits for a feature level, and says so in its own log
+		}
 		if errors.Is(err, mux.ErrProtocol) {
 			continue // the server is still starting
 		}
@@ -232,7 +285,9 @@ func (a *Autopilot) findJoiners(ctx context.Context, members map[string]bool) (o
 			continue
 		}
 		if !voted {
-			out = append(out, Server{id: x.Server, name: x.Name, address: x.Peer, peer: x.Peer, alive: true})
+			out = append(out, Server{
+				id: x.Server, name: x.Name, address: x.Peer, peer: x.Peer, site: x.Site, zone: x.Zone, alive: true, aliveInGossip: true,
+			})
 		}
 	}
 	return out
@@ -314,18 +369,25 @@ func (a *Autopilot) Take(ctx context.Context, step Step) error {
 		a.cfg.Logger.Info("removing a dead node from the cluster", "server", step.Server, "silent", step.silentFor, "replaced", step.Do == DoReplace)
 		return a.cfg.Leader.Remove(ctx, step.Server)
 	}
+	if step.Do == DoTransfer {
+		a.cfg.Logger.Info("transferring leadership to the site that should have the votes", "server", step.Server)
+		return a.cfg.Leader.Transfer(ctx, step.Server)
+	}
 	release, err := a.cfg.Leader.ClaimChanges(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
+	if a.isObsolete(step) {
+		return nil
+	}
 	if err := a.applyStep(step); err != nil || step.followUp == nil {
 		return err
 	}
 	return a.applyStep(*step.followUp)
 }
 
-// applyStep adds, promotes or moves a server if the step still applies to the latest configuration.
+// applyStep changes a server if the step still applies to the latest configuration.
 func (a *Autopilot) applyStep(step Step) error {
 	if err := a.freeAddress(step); err != nil {
 		return err
@@ -335,6 +397,9 @@ func (a *Autopilot) applyStep(step Step) error {
 			return nil
 		}
 		a.cfg.Logger.Info("changing the cluster membership", "step", step.Do, "server", step.Server, "address", step.Address)
+		if step.Do == DoDemote {
+			return r.DemoteVoter(raft.ServerID(step.Server), 0, ChangeBound)
+		}
 		return SetServer(r, raft.ServerID(step.Server), raft.ServerAddress(step.Address), step.Voter)
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // ClusterState is the view of the cluster from which the autopilot chooses its next membership
@@ -14,13 +16,18 @@ type ClusterState struct {
 	Servers   []Server // the servers in the configuration, including the leader
 	joiners   []Server
 	deadAfter time.Duration // 0 means never
+
+	// layout is nil below replicated.LayoutLevel, where every stable server gets a vote.
+	layout *replicated.Layout
 }
 
 // Server is the leader's view of one server.
 type Server struct {
 	id, name, address string
 	peer              string // last known address of its peer port
+	site, zone        string // as the server gossips them; the layout has the ones that count
 	voter             bool
+	leader            bool
 	alive             bool          // the server has responded to the leader recently
 	silentFor         time.Duration // time since its last response; 0 while alive
 	aliveInGossip     bool          // delays a removal, but does not prove that the server is alive
@@ -38,6 +45,8 @@ type Step struct {
 	Voter     bool
 	silentFor time.Duration
 	followUp  *Step // executed immediately afterward; see promote
+	// layoutVersion is that of the layout on which the step is based.
+	layoutVersion uint64
 }
 
 // Timeouts that also apply to requests from operators.
@@ -54,16 +63,18 @@ type Kind string
 
 // The values of Kind.
 const (
-	DoNothing Kind = ""
-	DoReplace Kind = "remove replaced" // another server has taken over its name
-	DoPromote Kind = "promote"
-	DoAdd     Kind = "add"
-	DoMove    Kind = "move" // update its address
-	DoClean   Kind = "remove dead"
+	DoNothing  Kind = ""
+	DoReplace  Kind = "remove replaced" // another server has taken over its name
+	DoPromote  Kind = "promote"
+	DoDemote   Kind = "demote"
+	DoTransfer Kind = "transfer leadership"
+	DoAdd      Kind = "add"
+	DoMove     Kind = "move" // update its address
+	DoClean    Kind = "remove dead"
 )
 
-// appliesTo reports whether a step that adds, promotes or moves a server is still valid for the
-// configuration.
+// appliesTo reports whether a step that adds, promotes, demotes or moves a server is still valid
+// for the configuration.
 func (st Step) appliesTo(servers []raft.Server) bool {
 	i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.ID) == st.Server })
 	switch {
@@ -71,6 +82,8 @@ func (st Step) appliesTo(servers []raft.Server) bool {
 		return i < 0
 	case i < 0:
 		return false
+	case st.Do == DoDemote:
+		return servers[i].Suffrage == raft.Voter
 	case st.Do == DoPromote:
 		return servers[i].Suffrage == raft.Nonvoter
 	}
@@ -78,13 +91,22 @@ func (st Step) appliesTo(servers []raft.Server) bool {
 }
 
 // Next returns the most urgent step. Removing a replaced server comes first, because that restores
-// the cluster's failure tolerance. Promotions and additions follow. Address updates are less
-// urgent, because they matter only when gossip is down, and removing dead servers comes last.
+// the cluster's failure tolerance. Changes of the voters and additions follow. Address updates are
+// less urgent, because they matter only when gossip is down, and removing dead servers comes last.
 func (s ClusterState) Next() Step {
-	for _, decide := range []func(Server) Step{s.removeReplaced, s.promote} {
-		if st := firstStep(s.Servers, decide); st.Do != DoNothing {
-			return st
-		}
+	st := s.mostUrgent()
+	if s.layout != nil {
+		st.layoutVersion = s.layout.Version
+	}
+	return st
+}
+
+func (s ClusterState) mostUrgent() Step {
+	if st := firstStep(s.Servers, s.removeReplaced); st.Do != DoNothing {
+		return st
+	}
+	if st := s.changeVoters(); st.Do != DoNothing {
+		return st
 	}
 	if st := firstStep(s.joiners, s.add); st.Do != DoNothing {
 		return st
@@ -138,53 +160,12 @@ func (s ClusterState) removeReplaced(x Server) Step {
 		return Step{}
 	}
 	replaced := slices.ContainsFunc(s.Servers, func(other Server) bool {
-		return other.id != x.id && other.name == x.name && other.alive && (other.voter || other.Stable || !x.voter)
+		return other.id != x.id && other.name == x.name && other.alive && (other.voter || other.Stable && s.mayVote(other) || !x.voter)
 	})
 	if !replaced {
 		return Step{}
 	}
 	return Step{Do: DoReplace, Server: x.id, silentFor: x.silentFor}
-}
-
-// promote makes a non-voter a voter if the cluster could survive losing it again. Removing a voter
-// takes a quorum, so this must not happen:
-//  1. A runs as a single node, and B joins and becomes a voter.
-//  2. B is switched off.
-//  3. A has one of two votes, so it can neither serve clients nor remove B.
-//
-// The second server is therefore promoted together with the third. The same applies when one of
-// three voters is dead and a fourth server joins.
-func (s ClusterState) promote(x Server) Step {
-	if !x.isPromotable() {
-		return Step{}
-	}
-	promotion := func(x Server) Step { return Step{Do: DoPromote, Server: x.id, Address: x.address, Voter: true} }
-	if s.toleratesFailureAfterPromoting(1) {
-		return promotion(x)
-	}
-	if i := slices.IndexFunc(s.Servers, func(other Server) bool { return other.id != x.id && other.isPromotable() }); i >= 0 && s.toleratesFailureAfterPromoting(2) {
-		first, second := promotion(x), promotion(s.Servers[i])
-		first.followUp = &second
-		return first
-	}
-	return Step{}
-}
-
-func (x Server) isPromotable() bool { return !x.voter && x.Stable && !x.inBackoff }
-
-// toleratesFailureAfterPromoting reports whether the cluster would still have a live quorum if it
-// promoted count live servers and then lost one of them.
-func (s ClusterState) toleratesFailureAfterPromoting(count int) bool {
-	voters, live := count, count-1
-	for _, x := range s.Servers {
-		if x.voter {
-			voters++
-			if x.alive {
-				live++
-			}
-		}
-	}
-	return live > voters/2
 }
 
 // add adds a joiner as a non-voter, unless the cluster is full or a live member has its name.
@@ -209,14 +190,18 @@ func (s ClusterState) move(x Server) Step {
 }
 
 // removeDead removes a server that has been unresponsive for deadAfter. Stable non-voters count
-// toward minVoters, because they are promoted after the removal.
+// toward minVoters, because they are promoted after the removal. A standby is never removed,
+// because it is probably only its link that is down.
 func (s ClusterState) removeDead(x Server) Step {
+	if s.layout != nil && s.layout.IsStandby(x.id) {
+		return Step{}
+	}
 	if s.deadAfter == 0 || x.alive || x.aliveInGossip || x.silentFor < s.deadAfter {
 		return Step{}
 	}
 	voters := 0
 	for _, other := range s.Servers {
-		if other.voter || other.Stable {
+		if other.voter || other.Stable && s.mayVote(other) {
 			voters++
 		}
 	}

@@ -1,0 +1,172 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/datadir"
+)
+
+// A fenced node does not lead and reports no leader, so its broker admits no clients and runs no
+// schedules or timers. Raft keeps running, so the node still applies what was committed, and its
+// state can be read. The fence is a file and not a log entry, because a site that has been given up
+// may have no quorum. Nodes pass it on to each other (fence_exchange.go).
+
+const fenceFile = "fence.json"
+
+// fenceRecord is the content of fenceFile. It is a value that is never modified in place.
+type fenceRecord struct {
+	Cluster string `json:"cluster"` // the record is void in a node of any other cluster
+	// Serial counts how often operators have raised or lifted the fence.
+	Serial uint64            `json:"serial"`
+	Fence  *replicated.Fence `json:"fence,omitempty"` // nil if it has been lifted
+	// RejoinAs is this node's site if its next start must join the successor. See rejoin.go.
+	RejoinAs string `json:"rejoin_as,omitempty"`
+}
+
+func (r fenceRecord) successor() *replicated.Successor {
+	if r.Fence == nil {
+		return nil
+	}
+	return r.Fence.Successor
+}
+
+// replaces reports whether r is newer than old. A promotion outranks all that operators do, and of
+// two concurrent changes by operators, the one that raises the fence wins.
+func (r fenceRecord) replaces(old fenceRecord) bool {
+	switch {
+	case r.successor() != nil && old.successor() != nil:
+		return r.Fence.AtMillis > old.Fence.AtMillis
+	case r.successor() != nil || old.successor() != nil:
+		return r.successor() != nil
+	case r.Serial == old.Serial:
+		return r.Fence != nil && old.Fence == nil
+	}
+	return r.Serial > old.Serial
+}
+
+// fenceState is a Group's fence.
+type fenceState struct {
+	changed chan struct{} // wakes watchFence; capacity 1
+	saving  chan struct{} // held while the record is replaced; capacity 1
+	record  fenceRecord   // guarded by Group.mu; only changed while saving is held
+}
+
+// readFence returns the record for a cluster in a data directory, or the zero record.
+func readFence(dataDir, cluster string) (record fenceRecord, err error) {
+	path := filepath.Join(dataDir, fenceFile)
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return record, nil
+	}
+	if err != nil {
+		return record, err
+	}
+	if err := json.Unmarshal(raw, &record); err != nil {
+		return fenceRecord{}, fmt.Errorf("cannot decode %s, so this node cannot tell whether it may serve: %w", path, err)
+	}
+	if record.Cluster != cluster {
+		return fenceRecord{}, nil
+	}
+	return record, nil
+}
+
+// loadFence runs before anything can lead.
+func (g *Group) loadFence() (err error) {
+	g.fence.record, err = readFence(g.cfg.DataDir, g.Cluster())
+	g.logFence(g.fence.record)
+	return err
+}
+
+func (g *Group) fenceRecord() fenceRecord {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.fence.record
+}
+
+// changeFence replaces the record with the one that change returns. The new record takes effect
+// even if it cannot be stored, because a node with a full disk must stop serving too.
+func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error {
+	g.fence.saving <- struct{}{}
+	defer func() { <-g.fence.saving }()
+	before := g.fenceRecord()
+	record, err := change(before)
+	if err != nil || record == before {
+		return err
+	}
+	record.Cluster = g.Cluster()
+	g.mu.Lock()
+	g.fence.record = record
+	g.mu.Unlock()
+	g.recheckLeadership()
+	signal(g.fence.changed)
+	if record.Fence != before.Fence {
+		g.logFence(record)
+	}
+	if err := datadir.WriteJSON(g.dir.File(fenceFile), record); err != nil {
+		return fmt.Errorf("cannot store the fence in the data directory: %w", err)
+	}
+	return nil
+}
+
+func (g *Group) logFence(record fenceRecord) {
+	switch successor := record.successor(); {
+	case successor != nil:
+		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no schedules; run triagemq standby status for instructions",
+			"promoted_site", successor.Site, "new_cluster", successor.Cluster, "fork_index", successor.Index)
+	case record.Fence != nil:
+		g.log.Error("an operator has fenced this node's cluster, so it serves no clients and runs no schedules")
+	case record.Serial > 0:
+		g.log.Info("the fence on this node's cluster has been lifted")
+	}
+}
+
+// SetFence implements replicated.Sites.
+func (g *Group) SetFence(ctx context.Context, fenced bool) (replicated.Reach, error) {
+	// A member that this node can reach may know of a promotion or of a later change.
+	g.exchangeWithMembers(ctx)
+	err := g.changeFence(func(record fenceRecord) (fenceRecord, error) {
+		switch {
+		case fenced == (record.Fence != nil):
+			return record, nil
+		case record.successor() != nil:
+			return record, refusal("the fence cannot be lifted, because the site %s has been promoted", record.successor().Site)
+		case !fenced:
+			return fenceRecord{Serial: record.Serial + 1}, nil
+		case len(g.machine.Layout().Standbys()) == 0:
+			return record, refusal("this cluster has no standby site that could take over; run the command against a node of the old site")
+		}
+		return fenceRecord{Serial: record.Serial + 1, Fence: &replicated.Fence{AtMillis: time.Now().UnixMilli()}}, nil
+	})
+	if err != nil {
+		return replicated.Reach{}, err
+	}
+	return g.exchangeWithMembers(ctx), nil
+}
+
+// forEachMember calls f for the members in parallel, and reports for which of them it succeeded.
+func forEachMember(members []replicated.Member, f func(replicated.Member) error) replicated.Reach {
+	errs := make([]error, len(members))
+	var calls sync.WaitGroup
+	for i, m := range members {
+		calls.Go(func() { errs[i] = f(m) })
+	}
+	calls.Wait()
+	reach := replicated.Reach{Reached: []string{}, Missed: []string{}}
+	for i, m := range members {
+		if errs[i] == nil {
+			reach.Reached = append(reach.Reached, m.Name)
+		} else {
+			reach.Missed = append(reach.Missed, m.Name)
+		}
+	}
+	return reach
+}

@@ -1,0 +1,177 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/membership"
+)
+
+// An operator changes only the layout, which says what the roles should be. The autopilot of
+// whichever node leads then changes the Raft configuration to match.
+
+// layoutTimeout is how long a change of the layout may take to be applied.
+const layoutTimeout = 5 * time.Second
+
+// SetVoters implements replicated.Sites.
+func (g *Group) SetVoters(ctx context.Context, count int) error {
+	if count != 3 && count != 5 && count != 7 {
+		return refusal("the number of voters must be 3, 5 or 7, not %d", count)
+	}
+	_, err := g.runAdmin(ctx, adminRequest{Op: opSetVoters, Voters: count})
+	return publicAdminError(err)
+}
+
+// BeginSwitch implements replicated.Sites.
+func (g *Group) BeginSwitch(ctx context.Context, request replicated.SwitchRequest) error {
+	if request.Drain < 0 || request.Timeout <= 0 {
+		return refusal("the timeout of a switch must be positive, and its drain time must not be negative")
+	}
+	_, err := g.runAdmin(ctx, adminRequest{Op: opSwitch, Switch: request})
+	return publicAdminError(err)
+}
+
+// AbortSwitch implements replicated.Sites.
+func (g *Group) AbortSwitch(ctx context.Context) error {
+	_, err := g.runAdmin(ctx, adminRequest{Op: opAbortSwitch})
+	return publicAdminError(err)
+}
+
+// refusal returns an error that matches replicated.ErrRefused.
+func refusal(format string, a ...any) error {
+	return adminError{replicated.ErrRefused, fmt.Sprintf(format, a...)}
+}
+
+func (g *Group) checkLayoutLevel() error {
+	if level := g.machine.FeatureLevel(); level < replicated.LayoutLevel {
+		return refusal("sites and the cap on voters need feature level %d, but the cluster is at level %d; upgrade all nodes first",
+			replicated.LayoutLevel, level)
+	}
+	return nil
+}
+
+// site returns the site that this node names, or "".
+func (g *Group) site() string {
+	id, _ := g.dir.Identity()
+	return cmp.Or(g.cfg.Site, id.Site)
+}
+
+// checkMayJoin keeps this node from being added by a leader that would give it a vote although it
+// is in another site. Such a leader may run an older version, so the joining node has to refuse.
+func (g *Group) checkMayJoin(leader string) error {
+	if g.site() == "" || g.hasState() {
+		return nil
+	}
+	meta, _, _ := g.gossip.Member(leader)
+	if meta.Level >= replicated.LayoutLevel || meta.Site == g.site() {
+		return nil
+	}
+	return refusal("a node of the site %s can join only when the cluster has reached feature level %d", g.site(), replicated.LayoutLevel)
+}
+
+// changeLayout executes an operator's request about the layout.
+func (ls *leaderState) changeLayout(ctx context.Context, req adminRequest) error {
+	if err := ls.g.checkLayoutLevel(); err != nil {
+		return err
+	}
+	release, err := ls.lockConfig(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	layout := *ls.g.machine.Layout()
+	switch {
+	case req.Op == opSwitch:
+		return ls.beginSwitch(ctx, layout, req.Switch)
+	case req.Op == opSetVoters && layout.Switch != nil:
+		return refusal("a switch to the site %s is in progress; wait until it has ended", layout.Switch.To)
+	case req.Op == opSetVoters:
+		layout.VotersMax = req.Voters
+	case layout.Switch == nil:
+		return nil
+	case layout.Switch.Draining:
+		return refusal("the site %s already has the votes; wait until the switch has finished, and then switch back", layout.Switch.To)
+	default:
+		layout = membership.EndSwitch(layout, time.Now(), "an operator aborted it")
+	}
+	return ls.setLayout(ctx, layout)
+}
+
+func (ls *leaderState) beginSwitch(ctx context.Context, layout replicated.Layout, request replicated.SwitchRequest) error {
+	if layout.VotingSite() == request.To {
+		return nil
+	}
+	if layout.Switch != nil {
+		return refusal("a switch to the site %s is in progress; wait for it or abort it", layout.Switch.To)
+	}
+	if err := ls.checkSwitchTarget(&layout, request); err != nil {
+		return err
+	}
+	layout.Switch = &replicated.Switch{
+		To: request.To, DrainMillis: request.Drain.Milliseconds(), TimeoutMillis: request.Timeout.Milliseconds(),
+	}
+	return ls.setLayout(ctx, layout)
+}
+
+// checkSwitchTarget returns the reason why a site cannot take over now, or nil.
+func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request replicated.SwitchRequest) error {
+	var sites, silent []string
+	members := 0
+	for _, m := range ls.g.Members() {
+		sites = append(sites, m.Site)
+		if m.Site != request.To {
+			continue
+		}
+		members++
+		if !ls.isAlive(m.Node) {
+			silent = append(silent, m.Name)
+		}
+	}
+	slices.Sort(sites)
+	wanted := membership.VotersOf(members, layout.Cap())
+	switch {
+	case members == 0:
+		return refusal("no node is in the site %q; the sites are %s", request.To, strings.Join(slices.Compact(sites), ", "))
+	case members-len(silent) < wanted:
+		return adminError{replicated.ErrNotNow, fmt.Sprintf("the site %s cannot take over, because these nodes do not respond: %s",
+			request.To, strings.Join(silent, ", "))}
+	case wanted == 1 && len(ls.g.voters()) > 1 && !request.Force:
+		return refusal("the site %s has fewer than three nodes, so it would tolerate no failure; add nodes, or use --force", request.To)
+	}
+	return nil
+}
+
+// setLayout replaces the layout, and waits until this node has applied the change.
+func (ls *leaderState) setLayout(ctx context.Context, layout replicated.Layout) error {
+	ctx, cancel := context.WithTimeout(ctx, layoutTimeout)
+	defer cancel()
+	defer context.AfterFunc(ls.ctx, cancel)()
+	before := ls.g.machine.Layout()
+	if err := ls.g.machine.SetLayout(ctx, layout); err != nil {
+		if !ls.isReady() {
+			return fmt.Errorf("%w: %v", ErrNotLeader, err)
+		}
+		return wrapNotNow(err)
+	}
+	ls.logLayout(before, &layout)
+	return nil
+}
+
+func (ls *leaderState) logLayout(before, after *replicated.Layout) {
+	log := ls.g.log
+	switch {
+	case after.Switch != nil:
+		log.Info("switching the active site", "from", after.ActiveSite(), "to", after.Switch.To, "draining", after.Switch.Draining)
+	case before.Switch == nil:
+		log.Info("recorded the roles of the nodes", "active_site", after.ActiveSite(), "standbys", after.Standbys(), "voters_max", after.Cap())
+	case after.LastSwitch.Error != "":
+		log.Warn("undoing the switch of the active site", "to", before.Switch.To, "reason", after.LastSwitch.Error)
+	default:
+		log.Info("switched the active site", "from", before.ActiveSite(), "to", after.ActiveSite())
+	}
+}

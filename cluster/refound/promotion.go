@@ -1,0 +1,80 @@
+package refound
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/datadir"
+)
+
+// promotionFile exists from the decision to promote a standby until its recovery is complete.
+const promotionFile = "promotion.json"
+
+// forksMax is how many superseded clusters a cluster remembers.
+const forksMax = 4
+
+// Promotion is the decision to recover a standby, which the running node stores for its next start.
+type Promotion struct {
+	Site     string          `json:"site"`
+	PeerAddr string          `json:"peer_addr"`
+	Fork     replicated.Fork `json:"fork"` // the old cluster, as the node knew it at the time
+}
+
+// BeginPromotion durably stores a promotion in a data directory.
+func BeginPromotion(dataDir string, p Promotion) error {
+	return datadir.WriteJSON(filepath.Join(dataDir, promotionFile), p)
+}
+
+// FinishPromotion carries out the promotion that is stored in cfg.DataDir, if there is one. It
+// calls newReplica only in that case. The replica must give its new cluster the layout from
+// Promotion.Layout. After an interruption, the next call continues.
+func FinishPromotion(cfg Config, newReplica func(Promotion) Replica) error {
+	path := filepath.Join(cfg.DataDir, promotionFile)
+	if !datadir.Exists(path) {
+		return nil
+	}
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var p Promotion
+	if err := json.Unmarshal(raw, &p); err != nil {
+		return fmt.Errorf("%s is corrupt: %w", path, err)
+	}
+	if isPending(cfg.DataDir, p) {
+		cfg.PeerAddr, cfg.EvenAlone = p.PeerAddr, true
+		result, err := Recover(cfg, newReplica(p))
+		if err != nil {
+			return fmt.Errorf("cannot promote this node: %w", err)
+		}
+		cfg.Logger.Warn("promoted this node; delete the old data when you no longer need it",
+			"site", p.Site, "cluster", result.Cluster, "index", result.Index, "old_data", result.Aside)
+	}
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return datadir.SyncFolder(cfg.DataDir)
+}
+
+// isPending reports whether the directory has yet to become a node of the new cluster.
+func isPending(dataDir string, p Promotion) bool {
+	if datadir.CheckRefounding(dataDir) != nil {
+		return true
+	}
+	id, err := datadir.ReadIdentity(dataDir)
+	return err != nil || id.Cluster == p.Fork.Cluster
+}
+
+// Layout returns the first layout of the new cluster. old is the layout after the old cluster's
+// last entry, which has the given index and term.
+func (p Promotion) Layout(old *replicated.Layout, index, term uint64) replicated.Layout {
+	fork := p.Fork
+	fork.Site, fork.Index, fork.Term = old.ActiveSite(), index, max(fork.Term, term)
+	kept := old.Forks[max(len(old.Forks)+1-forksMax, 0):]
+	return replicated.Layout{VotersMax: old.Cap(), Active: p.Site, Forks: append(kept[:len(kept):len(kept)], fork)}
+}

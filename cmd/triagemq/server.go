@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/agefile"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/s3store"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
+	"github.com/triagemq/triagemq/cmd/triagemq/offline"
 )
 
 // stopTimeout limits a clean shutdown. The process exits afterward in any case.
@@ -72,11 +73,26 @@ func server(in *cli.Invocation) error {
 	return &exit.Error{Code: code}
 }
 
+// errRestart means that the node has been closed in order to be opened again.
+var errRestart = errors.New("the node must restart")
+
 func runNode(in *cli.Invocation, cfg node.Config) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	exitWithDev(os.Getenv(devLockVariable))
 	cfg.Backups.OpenStore, cfg.Backups.ParseRecipients = s3store.OpenStore, agefile.ParseRecipients
+	for {
+		if err := offline.FinishPromotion(cfg.DataDir, cfg.Logger(in.Stderr)); err != nil {
+			return err
+		}
+		if err := runOnce(in, cfg, signals); err != errRestart {
+			return err
+		}
+	}
+}
+
+// runOnce opens the node, waits for a reason to stop, and closes it.
+func runOnce(in *cli.Invocation, cfg node.Config, signals <-chan os.Signal) error {
 	n, err := node.Open(cfg)
 	if errors.Is(err, datadir.ErrDeparted) {
 		return &exit.Error{Code: exitDeparted, Err: err}
@@ -87,17 +103,21 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 	if err != nil {
 		return err
 	}
-	departed := false
+	departed, restarts := false, false
 	select {
 	case <-signals:
 	case <-n.Failed():
 	case <-n.Departed():
 		departed = true
+	case <-n.Restarts():
+		restarts = true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
+	closed := make(chan struct{})
 	go func() {
 		select {
+		case <-closed:
 		case <-signals:
 			os.Exit(130)
 		case <-time.After(stopTimeout + time.Second):
@@ -105,6 +125,10 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 		}
 	}()
 	err = n.Close(ctx)
+	close(closed)
+	if restarts && err == nil {
+		return errRestart
+	}
 	if failure := n.Failure(); failure != nil {
 		return usageError(in, errors.Join(failure, err))
 	}

@@ -22,6 +22,7 @@ import (
 // the default value. Each field has a flag, whose help text in register gives the details.
 type Config struct {
 	NodeID            string   // --node-id; the Raft server ID adds a random suffix
+	Site, Zone        string   // --site, --zone
 	DataDir           string   // --data-dir; only one process can use it at a time
 	AMQPAddr          string   // --amqp-addr
 	AMQPSAddr         string   // --amqps-addr; empty for no AMQPS listener
@@ -147,6 +148,8 @@ func (c *Config) flagSet() (fs *flag.FlagSet, file *string) {
 
 func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "`name` of this node, unique in the cluster: 1 to 40 letters, digits, dots, underscores or hyphens")
+	fs.StringVar(&c.Site, "site", c.Site, "`name` of this node's region or data center; a node that joins from another site than the active one becomes a standby")
+	fs.StringVar(&c.Zone, "zone", c.Zone, "`name` of this node's availability zone or rack; the cluster spreads its voters over the zones")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` in which the node stores its Raft log, snapshots, messages and identity")
 	fs.StringVar(&c.AMQPAddr, "amqp-addr", c.AMQPAddr, "`host:port` to listen on for AMQP 0-9-1 without TLS")
 	fs.StringVar(&c.AMQPSAddr, "amqps-addr", c.AMQPSAddr, "`host:port` to listen on for AMQP 0-9-1 over TLS, usually port 5671; needs --tls-cert and --tls-key")

@@ -237,6 +237,10 @@ func (n *Node) HTTPAddr() string { return n.httpAddr.String() }
 // has stopped in order to leave and failed to do so. The process should then exit.
 func (n *Node) Departed() <-chan struct{} { return n.group.Departed() }
 
+// Restarts returns a channel that is closed once the node must be closed and opened again, in order
+// to be promoted or to join a promoted site.
+func (n *Node) Restarts() <-chan struct{} { return n.group.Restarts() }
+
 // Failed returns a channel that is closed if the node finds after startup that its configuration is
 // unusable. The process should then exit and report Failure.
 func (n *Node) Failed() <-chan struct{} { return n.failed }
@@ -358,6 +362,7 @@ func (n *Node) brokerConfig() broker.Config {
 func (n *Node) clusterConfig() cluster.Config {
 	c := cluster.Default()
 	c.DataDir, c.NodeID, c.Version = n.cfg.DataDir, n.cfg.NodeID, Version
+	c.Site, c.Zone = n.cfg.Site, n.cfg.Zone
 	c.PeerAddr, c.GossipAddr, c.AdvertiseHost = n.cfg.PeerAddr, n.cfg.GossipAddr, n.cfg.AdvertiseHost
 	c.AMQPAddr, c.AMQPSAddr = n.cfg.advertised(n.cfg.AMQPAddr), n.cfg.advertised(n.cfg.AMQPSAddr)
 	c.HTTPSAddr = n.cfg.advertised(n.cfg.HTTPSAddr)

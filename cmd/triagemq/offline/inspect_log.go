@@ -69,6 +69,13 @@ type itemInfo struct {
 	Reports   []reportInfo   `json:"reports,omitempty"`
 	Level     uint32         `json:"level,omitempty"`
 	Resources *resourcesInfo `json:"resources,omitempty"`
+	Layout    *layoutInfo    `json:"layout,omitempty"`
+}
+
+// layoutInfo describes a command.Layout.
+type layoutInfo struct {
+	Version uint64 `json:"version"`
+	Record  string `json:"record"`
 }
 
 // resourcesInfo is a command.Resources with names for JSON.
@@ -139,6 +146,9 @@ func (p *entryPrinter) item(it *command.Item, commands []command.Info) itemInfo 
 	if it.Kind == command.ItemResources {
 		out.Resources = &resourcesInfo{it.Resources.MemoryAlarm, it.Resources.DiskAlarm, it.Resources.StreamCeilingBytes}
 	}
+	if it.Kind == command.ItemLayout {
+		out.Layout = &layoutInfo{it.Layout.Version, string(it.Layout.Record)}
+	}
 	for _, r := range it.Reports {
 		out.Reports = append(out.Reports, reportInfo{r.Node, fmt.Sprintf("%x", r.Hash)})
 	}
@@ -186,6 +196,8 @@ func (it *itemInfo) subject() (text string) {
 		r := it.Resources
 		text = fmt.Sprintf(" MemoryAlarm=%t DiskAlarm=%t StreamCeilingBytes=%d",
 			r.MemoryAlarm, r.DiskAlarm, r.StreamCeilingBytes)
+	case it.Layout != nil:
+		text = fmt.Sprintf(" Version=%d Record=%q", it.Layout.Version, it.Layout.Record)
 	}
 	return text
 }

@@ -129,7 +129,8 @@ func StartBinary(t testing.TB, binary string, nodes int, args ...string) *Cluste
 	return StartConfig(t, Config{Binary: binary, Nodes: nodes, Args: args})
 }
 
-// StartConfig is like Start, but takes a Config. It fills in Binary and Dir if they are empty.
+// StartConfig is like Start, but takes a Config. It fills in Binary and Dir if they are empty. It
+// also waits until any standbys have caught up.
 func StartConfig(t testing.TB, cfg Config) *Cluster {
 	t.Helper()
 	if cfg.Binary == "" {
@@ -152,7 +153,12 @@ func StartConfig(t testing.TB, cfg Config) *Cluster {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	if err := c.AwaitReady(ctx); err != nil {
+	if cfg.Standbys > 0 {
+		err = c.AwaitSites(ctx, East)
+	} else {
+		err = c.AwaitReady(ctx)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -30,6 +30,8 @@ type Config struct {
 	Nodes  int                        // 1 to 9
 	Args   []string                   // additional flags for every node
 	ArgsOf func(name string) []string // additional flags for one node; may be nil
+	// Standbys is the number of further nodes in the site West. The others are then in East.
+	Standbys int
 	// Ports has four ports per node: AMQP, HTTP, peer and gossip. If it is empty, free ports are
 	// used.
 	Ports []int
@@ -62,24 +64,25 @@ type Cluster struct {
 // Open configures a cluster and starts its nodes. It does not wait until they are ready.
 func Open(cfg Config) (*Cluster, error) {
 	c := &Cluster{}
+	total := cfg.Nodes + cfg.Standbys
 	if len(cfg.Ports) == 0 {
 		var err error
-		if cfg.Ports, err = c.takePorts(4 * cfg.Nodes); err != nil {
+		if cfg.Ports, err = c.takePorts(4 * total); err != nil {
 			return nil, err
 		}
 	}
 	if cfg.Login == "" {
 		cfg.Login = "guest:guest"
 	}
-	for len(cfg.Hosts) < cfg.Nodes {
+	for len(cfg.Hosts) < total {
 		cfg.Hosts = append(cfg.Hosts, Host{IP: "127.0.0.1"})
 	}
 	c.cfg = cfg
 	var join []string
-	for k := range cfg.Nodes {
+	for k := range total {
 		join = append(join, cfg.Hosts[k].addr(cfg.Ports[4*k+3]))
 	}
-	for k := range cfg.Nodes {
+	for k := range total {
 		p, h := cfg.Ports[4*k:], cfg.Hosts[k]
 		n := &Node{Name: fmt.Sprintf("n%d", k+1), AMQP: h.addr(p[0]), HTTP: h.addr(p[1]), Peer: h.addr(p[2]), Gossip: h.addr(p[3]), Login: cfg.Login}
 		n.command, n.supervised = append(append([]string{}, h.Run...), cfg.Binary), h.Supervised
@@ -89,8 +92,14 @@ func Open(cfg Config) (*Cluster, error) {
 			n.DataDir = h.DataDir
 		}
 		n.args = []string{"server", "--node-id", n.Name, "--data-dir", n.DataDir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP, "--peer-addr", n.Peer, "--gossip-addr", n.Gossip}
-		if cfg.Nodes > 1 {
-			n.args = append(n.args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(cfg.Nodes))
+		n.Site = cfg.siteOf(k)
+		if n.Site != "" {
+			n.args = append(n.args, "--site", n.Site)
+		}
+		if n.Site == West {
+			n.args = append(n.args, "--join", strings.Join(join, ","))
+		} else if cfg.Nodes > 1 {
+			n.args = append(n.args, "--join", strings.Join(join[:cfg.Nodes], ","), "--bootstrap-expect", fmt.Sprint(cfg.Nodes))
 		}
 		if cfg.SQS {
 			port, err := c.takePorts(1)
@@ -145,7 +154,7 @@ func (c *Cluster) KafkaAddrs() (addrs []string) {
 }
 
 // AddNode starts a new node that joins the cluster. The node gets the next unused number, and runs
-// on the same host as n1.
+// on the same host and in the same site as n1.
 func (c *Cluster) AddNode() (*Node, error) {
 	n, err := c.Visit()
 	if err == nil {
@@ -167,11 +176,15 @@ func (c *Cluster) Visit() (*Node, error) {
 	}
 	c.added++
 	h := c.cfg.Hosts[0]
-	n := &Node{Name: fmt.Sprintf("n%d", c.cfg.Nodes+c.added), AMQP: h.addr(p[0]), HTTP: h.addr(p[1]), Peer: h.addr(p[2]), Gossip: h.addr(p[3]), Login: c.cfg.Login}
+	n := &Node{Name: fmt.Sprintf("n%d", c.cfg.Nodes+c.cfg.Standbys+c.added), AMQP: h.addr(p[0]), HTTP: h.addr(p[1]), Peer: h.addr(p[2]), Gossip: h.addr(p[3]), Login: c.cfg.Login}
 	n.command, n.supervised = slices.Concat(h.Run, []string{c.cfg.Binary}), h.Supervised
 	n.Dir = filepath.Join(c.cfg.Dir, n.Name)
 	n.args = append([]string{"server", "--node-id", n.Name, "--data-dir", n.Dir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP, "--peer-addr", n.Peer, "--gossip-addr", n.Gossip,
 		"--join", strings.Join(join, ",")}, c.cfg.Args...)
+	n.Site = c.cfg.siteOf(0)
+	if n.Site != "" {
+		n.args = append(n.args, "--site", n.Site)
+	}
 	if err := c.addKafkaPort(n, h); err != nil {
 		return nil, err
 	}

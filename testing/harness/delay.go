@@ -9,9 +9,14 @@ import (
 // because TCP would treat that as a loss.
 type Latency struct{ Least, Jitter time.Duration }
 
-// delayRule sends packets to the netfilter queue that a packetDelayer reads. Packets pass unchanged
+// hostQueue is the netfilter queue for all packets to a host.
+const hostQueue = 1
+
+// queueRule sends packets to a netfilter queue that a packetDelayer reads. Packets pass unchanged
 // while there is no reader.
-const delayRule Rule = "-j NFQUEUE --queue-num 1 --queue-bypass"
+func queueRule(queue uint8) Rule {
+	return Rule(fmt.Sprintf("-j NFQUEUE --queue-num %d --queue-bypass", queue))
+}
 
 // Delay delays all packets to host k, including those of clients, until Undelay is called. Hosts
 // are numbered from 0. It has the same requirements as Filter.
@@ -21,11 +26,11 @@ func (w *Network) Delay(k int, latency Latency) error {
 	if w.delays[k] != nil {
 		return fmt.Errorf("packets to host %d are delayed already", k)
 	}
-	d, err := openPacketDelayer(w.namespace(k), latency)
+	d, err := openPacketDelayer(w.namespace(k), hostQueue, latency)
 	if err != nil {
 		return err
 	}
-	if err := w.Filter(k, delayRule); err != nil {
+	if err := w.Filter(k, queueRule(hostQueue)); err != nil {
 		d.close()
 		return err
 	}
@@ -42,7 +47,7 @@ func (w *Network) Undelay(k int) error {
 		return nil
 	}
 	delete(w.delays, k)
-	err := w.Unfilter(k, delayRule)
+	err := w.Unfilter(k, queueRule(hostQueue))
 	d.close()
 	return err
 }

@@ -15,11 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// packetDelayer delays the packets in netfilter queue 1 of a host (see
+// packetDelayer delays the packets in a netfilter queue of a host (see
 // <linux/netfilter/nfnetlink_queue.h>). The packets stay in the kernel. It receives their IDs, and
 // sends an accept verdict for each when it is due.
 type packetDelayer struct {
 	latency Latency
+	number  uint8    // of the queue
 	queue   *os.File // a netlink socket
 	held    chan packet
 	wg      sync.WaitGroup
@@ -47,12 +48,13 @@ const (
 	packetHeader, verdictHeader = 1, 2
 )
 
-func openPacketDelayer(namespace string, latency Latency) (*packetDelayer, error) {
+func openPacketDelayer(namespace string, number uint8, latency Latency) (*packetDelayer, error) {
 	socket, err := socketIn(namespace)
 	if err != nil {
 		return nil, err
 	}
-	d := &packetDelayer{latency: latency, queue: os.NewFile(uintptr(socket), "nfnetlink_queue"), held: make(chan packet, queueMax)}
+	queue := os.NewFile(uintptr(socket), "nfnetlink_queue")
+	d := &packetDelayer{latency: latency, number: number, queue: queue, held: make(chan packet, queueMax)}
 	if err := d.bind(); err != nil {
 		d.queue.Close()
 		return nil, fmt.Errorf("opening the netfilter queue: %w", err)
@@ -128,7 +130,7 @@ func (d *packetDelayer) bind() error {
 // number and sender), a struct nfgenmsg (family, version and queue number), and the attributes.
 func (d *packetDelayer) send(kind, flags uint16, attributes ...[]byte) error {
 	m := make([]byte, unix.SizeofNlMsghdr, 128)
-	m = append(m, unix.AF_UNSPEC, 0, 0, 1)
+	m = append(m, unix.AF_UNSPEC, 0, 0, d.number)
 	for _, a := range attributes {
 		m = append(m, a...)
 	}

@@ -6,7 +6,7 @@ import "errors"
 
 type packetDelayer struct{}
 
-func openPacketDelayer(string, Latency) (*packetDelayer, error) {
+func openPacketDelayer(string, uint8, Latency) (*packetDelayer, error) {
 	return nil, errors.New("only Linux delays packets")
 }
 

@@ -25,6 +25,8 @@ type Network struct {
 	mu     sync.Mutex
 	muted  map[Way]int            // number of active Mute calls for each link
 	delays map[int]*packetDelayer // by host
+	// linkDelays has one element per host while the link between the sites is delayed.
+	linkDelays []*packetDelayer
 }
 
 // NewNetwork is like OpenNetwork, but removes the network when the test ends. It skips the test
@@ -98,6 +100,9 @@ func (w *Network) Close() error {
 	for k := range w.delays {
 		errs = append(errs, w.Undelay(k))
 	}
+	for _, d := range w.linkDelays {
+		d.close()
+	}
 	for k := range w.Hosts {
 		errs = append(errs, ip("link del "+w.veth(k)), ip("netns del "+w.namespace(k)))
 	}
@@ -155,7 +160,8 @@ func freeSubnet() (string, error) {
 }
 
 // Place changes cfg to run one node on each host of the network. It also adds what nodes need
-// outside the loopback interface: a cluster secret, and a user other than guest.
+// outside the loopback interface: a cluster secret, and a user other than guest. The last
+// cfg.Standbys hosts are those of the standbys.
 func (w *Network) Place(cfg *Config) error {
 	for k, h := range w.Hosts {
 		if k < len(cfg.Hosts) {
@@ -166,7 +172,7 @@ func (w *Network) Place(cfg *Config) error {
 		}
 	}
 	secret := filepath.Join(cfg.Dir, "secret")
-	cfg.Nodes, cfg.Login = len(w.Hosts), "app:app"
+	cfg.Nodes, cfg.Login = len(w.Hosts)-cfg.Standbys, "app:app"
 	cfg.Args = slices.Concat(cfg.Args, []string{"--cluster-secret-file", secret, "--default-user", "app", "--default-pass", "app"})
 	return os.WriteFile(secret, []byte("a secret of this network\n"), 0o600)
 }

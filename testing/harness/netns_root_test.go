@@ -67,6 +67,42 @@ func TestRootNetwork(t *testing.T) {
 	}
 }
 
+// TestRootLink checks that faults of the link affect only the traffic between the sites.
+func TestRootLink(t *testing.T) {
+	if _, err := exec.LookPath("iptables"); err != nil {
+		t.Skip(err)
+	}
+	w := NewNetwork(t, 3)
+	link := w.Link(&Cluster{cfg: Config{Nodes: 2, Standbys: 1}})
+	for _, fault := range []struct {
+		name       string
+		begin, end func() error
+	}{
+		{"cut", link.Cut, link.Heal},
+		// A probe gives up after a second, which is less than this round trip.
+		{"delay", func() error { return link.Delay(Latency{Least: 600 * time.Millisecond}) }, link.Undelay},
+	} {
+		if err := fault.begin(); err != nil {
+			t.Fatalf("injecting fault %q failed: %v", fault.name, err)
+		}
+		if reachable(w, 0, 2) {
+			t.Errorf("fault %q does not affect the link", fault.name)
+		}
+		if !reachable(w, 0, 1) {
+			t.Errorf("fault %q affects the traffic within a site", fault.name)
+		}
+		if _, ok := probe(w, 2); !ok {
+			t.Errorf("fault %q affects clients", fault.name)
+		}
+		if err := fault.end(); err != nil {
+			t.Fatalf("healing fault %q failed: %v", fault.name, err)
+		}
+		if !reachable(w, 2, 0) {
+			t.Errorf("the link is still broken after fault %q was healed", fault.name)
+		}
+	}
+}
+
 // TestRootMuteTwice checks that a link that was muted twice opens only with the second Unmute.
 func TestRootMuteTwice(t *testing.T) {
 	w := NewNetwork(t, 2)

@@ -25,6 +25,7 @@ import (
 // Node is one node of a Cluster, which runs as a process. Its methods are safe for concurrent use.
 type Node struct {
 	Name, Dir                string
+	Site                     string // East or West; empty without Config.Standbys
 	DataDir                  string // same as Dir, unless Host.DataDir is set
 	AMQP, HTTP, Peer, Gossip string // host:port
 	SQS                      string // host:port; empty without Config.SQS

@@ -680,6 +680,9 @@ func (m *memNode) Gone(_ context.Context, node string) bool {
 	return m.c.exited[node]
 }
 
+func (m *memNode) Lags() map[string]replicated.Lag { return nil }
+func (m *memNode) LeaderContact() time.Time        { return time.Now() }
+
 func (m *memNode) QuorumGone(context.Context) bool {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()

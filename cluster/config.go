@@ -96,6 +96,9 @@ type Config struct {
 	SnapshotBytes int64
 	TrailingBytes int64
 	TrailingTime  time.Duration
+	// StandbyLogBytes is how much of the last day's log a node of the active site keeps while the
+	// cluster has standbys. It keeps less if the disk has too little room.
+	StandbyLogBytes int64
 
 	Logger hclog.Logger
 	// Fatal is called when this node's disk or memory can no longer be trusted. It may be called
@@ -115,7 +118,7 @@ func Default() Config {
 		LogStore: storage.WAL, LogSegmentBytes: 64 << 20, LogCacheBytes: 32 << 20, AppendEntriesMax: guard.AppendEntriesMax,
 		StableFor: 3 * time.Second, DeadServerAfter: 24 * time.Hour,
 		OnDamage: DamageRejoin, DiskFreeLowBytes: 512 << 20,
-		SnapshotBytes: 64 << 20, TrailingBytes: 1 << 30, TrailingTime: time.Minute,
+		SnapshotBytes: 64 << 20, TrailingBytes: 1 << 30, TrailingTime: time.Minute, StandbyLogBytes: 4 << 30,
 		Logger: hclog.Default(),
 		Fatal: func(err error) {
 			fmt.Fprintln(os.Stderr, "triagemq: fatal:", err)
@@ -153,6 +156,7 @@ func (c *Config) Validate() error {
 	fail(c.SnapshotBytes <= 0, "snapshot threshold %d is not positive", c.SnapshotBytes)
 	fail(c.StableFor < 0 || c.DeadServerAfter < 0, "stable-for %v and dead-server-after %v must not be negative", c.StableFor, c.DeadServerAfter)
 	fail(c.TrailingBytes < 0 || c.TrailingTime < 0, "trailing log size %d and time %v must not be negative", c.TrailingBytes, c.TrailingTime)
+	fail(c.StandbyLogBytes < 0, "standby-log-size %d is negative", c.StandbyLogBytes)
 	fail(c.FeatureLevel < 1, "feature level %d is below 1", c.FeatureLevel)
 	fail(c.Logger == nil, "a logger is required")
 	fail(c.Fatal == nil, "a Fatal function is required")

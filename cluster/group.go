@@ -58,6 +58,7 @@ type Group struct {
 	aheadCache     bulk.Cache    // large commands; see SendAhead
 	sendAheadSlots chan struct{} // semaphore for SendAhead calls
 	slowPeers      slowPeers
+	progress       progressTracker
 
 	failover   failoverState
 	nonce      uint64      // random identifier of this process; see failover.Reply

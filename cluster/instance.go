@@ -51,13 +51,15 @@ func (g *Group) openInstance() (*raftInstance, error) {
 	}
 	transport := guard.NewTransport(network, guard.Hooks{
 		BeforeInstall: g.beforeInstall,
-		Installing:    func(id raft.ServerID, index uint64) func(bool) { return g.fsm.usage.Installs.Begin(string(id), index) },
+		Installing:    g.beginInstall,
 		Install:       (&installer{g: g, layer: in.layer, plain: network, replicates: replicates}).install,
 		InstallStalled: func(id raft.ServerID) {
 			g.log.Warn("closing the connections from the leader because its snapshot transfer has stalled", "leader", string(id))
 			in.layer.closeInboundFrom(string(id))
 		},
-		Heard: func(id raft.ServerID) { g.recordContact(string(id)) },
+		Heard:   func(id raft.ServerID) { g.recordContact(string(id)) },
+		Stored:  g.progress.recordStored,
+		Distant: g.isPassiveStandby,
 		Campaigns: func(term uint64) bool {
 			r := started.Load()
 			return r != nil && r.State() == raft.Candidate && r.CurrentTerm() < term

@@ -30,7 +30,7 @@ type leaderState struct {
 	proposerDone chan struct{} // closed when the proposer has stopped
 	finished     chan struct{} // closed when Machine.Follow has returned
 
-	tasks sync.WaitGroup // the autopilot and the disk watcher
+	tasks sync.WaitGroup // the autopilot and the watchers of the disk and the standbys
 
 	wake chan struct{} // wakes the proposer; capacity 1
 
@@ -73,6 +73,7 @@ func newLeaderState(g *Group, r *raft.Raft, term uint64) *leaderState {
 		notices:      map[raft.ServerID]*noticeSender{},
 		startedAt:    time.Now(),
 	}
+	g.progress.begin(term, r.LastIndex())
 	ls.followers = readindex.Followers{Follows: ls.isFollowedBy, Over: ls.done, Go: g.spawn}
 	return ls
 }
@@ -114,6 +115,7 @@ func (ls *leaderState) lead(ctx context.Context) (led bool, err error) {
 	ls.g.recheckLeadership()
 	ls.g.log.Info("this node is now the leader", "term", ls.term)
 	ls.tasks.Go(func() { ls.newAutopilot().Run(ctx) })
+	ls.tasks.Go(func() { ls.watchStandbys(ctx) })
 	return true, ls.runProposer()
 }
 

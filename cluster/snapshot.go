@@ -149,3 +149,13 @@ func (g *Group) newestSnapshot() (s replicated.Snapshot, lastCommand uint64, err
 	source.Reader, s.SizeBytes = source.Files.Pack(state, source.StateBytes())
 	return s, lastCommand, nil
 }
+
+// standbyLogBytes returns how much of the log this node keeps for standbys. Any node of the active
+// site may become their leader.
+func (g *Group) standbyLogBytes() int64 {
+	layout := g.machine.Layout()
+	if len(layout.Standbys()) == 0 || layout.IsStandby(g.self) {
+		return 0
+	}
+	return g.cfg.StandbyLogBytes
+}

@@ -159,6 +159,8 @@ func (l *localLog) Members() []replicated.Member                       { return 
 func (*localLog) Gone(context.Context, string) bool                    { return false }
 func (*localLog) QuorumGone(context.Context) bool                      { return false }
 func (*localLog) LastHeard(string) time.Time                           { return time.Now() }
+func (*localLog) Lags() map[string]replicated.Lag                      { return nil }
+func (*localLog) LeaderContact() time.Time                             { return time.Now() }
 func (*localLog) Trouble() replicated.Trouble                          { return replicated.Trouble{} }
 func (*localLog) AskSnapshot()                                         {}
 func (*localLog) NextBoot() (uint64, error)                            { return 1, nil }

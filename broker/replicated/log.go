@@ -104,6 +104,12 @@ type Peers interface {
 	// LastHeard returns when this node, as the leader, last had contact with another node. It
 	// returns the zero time if there has been no contact in this term.
 	LastHeard(node string) time.Time
+	// Lags returns the lag of every other member by server ID. It is empty unless this node leads.
+	// It waits for no other node, but may read an entry from the disk.
+	Lags() map[string]Lag
+	// LeaderContact returns when this node last had contact with a leader, which is now if it
+	// leads. It returns the zero time if it has had none since it started.
+	LeaderContact() time.Time
 	// Gone reports whether a majority of the voters confirms, after the call has begun, that a
 	// node's process has exited. The proof is that its host refuses connections. A timeout proves
 	// nothing. Gone takes a few milliseconds, or until ctx ends if hosts do not respond.

@@ -10,6 +10,10 @@ import (
 const (
 	maxFillBytes   = 1 << 20
 	maxFillEntries = 1024
+	// Only one request is in flight, so its size limits the throughput of a link with a long round
+	// trip. It stays below the 2 MiB from which package bulk restarts its congestion control.
+	maxDistantFillBytes   = 1920 << 10
+	maxDistantFillEntries = 2048
 )
 
 // fillRequest appends further entries from the log to req, up to about maxFillBytes.
@@ -33,13 +37,13 @@ const (
 //
 // A leader's log only grows, and raft steps down before it lets another leader change the log. So
 // if the node still leads the term after all reads, the entries come from a single log.
-func (t *Transport) fillRequest(req *raft.AppendEntriesRequest) error {
+func (t *Transport) fillRequest(id raft.ServerID, req *raft.AppendEntriesRequest) error {
 	if t.hooks.Leads == nil || t.hooks.Log == nil {
 		return nil
 	}
 	last, _ := t.hooks.Leads(req.Term)
 	original := req.Entries
-	req.Entries = t.appendFollowing(original, last)
+	req.Entries = t.appendFollowing(id, original, last)
 	if _, leads := t.hooks.Leads(req.Term); !leads {
 		req.Entries = original
 		return fmt.Errorf("term %d has ended on this node", req.Term)
@@ -50,17 +54,21 @@ func (t *Transport) fillRequest(req *raft.AppendEntriesRequest) error {
 // appendFollowing appends to entries their successors in the log, up to the index last and the fill
 // limits. It assumes that the next entry is as large as the previous one, so at most one entry per
 // call is read and then found to be too large.
-func (t *Transport) appendFollowing(entries []*raft.Log, last uint64) []*raft.Log {
-	if len(entries) == 0 {
+func (t *Transport) appendFollowing(id raft.ServerID, entries []*raft.Log, last uint64) []*raft.Log {
+	if len(entries) == 0 || entries[len(entries)-1].Index >= last {
 		return entries
+	}
+	maxBytes, maxEntries := maxFillBytes, maxFillEntries
+	if t.isDistant(id) {
+		maxBytes, maxEntries = maxDistantFillBytes, maxDistantFillEntries
 	}
 	bytes := 0
 	for _, l := range entries {
 		bytes += len(l.Data)
 	}
-	for newest := entries[len(entries)-1]; newest.Index < last && len(entries) < maxFillEntries && bytes+len(newest.Data) <= maxFillBytes; {
+	for newest := entries[len(entries)-1]; newest.Index < last && len(entries) < maxEntries && bytes+len(newest.Data) <= maxBytes; {
 		next := new(raft.Log)
-		if err := t.hooks.Log(newest.Index+1, next); err != nil || bytes+len(next.Data) > maxFillBytes {
+		if err := t.hooks.Log(newest.Index+1, next); err != nil || bytes+len(next.Data) > maxBytes {
 			break // compacted or too large, so left to raft's next request
 		}
 		entries, newest, bytes = append(entries, next), next, bytes+len(next.Data)

@@ -62,6 +62,13 @@ type Hooks struct {
 	// Heard is called when a server has responded to a request. It runs on any of raft's goroutines
 	// and must be fast.
 	Heard func(id raft.ServerID)
+	// Stored is called when a response in term shows that a server's log ends at index. If the
+	// server has rejected the request, its last entries may still conflict with the leader's. Like
+	// Heard, it must be fast.
+	Stored func(id raft.ServerID, term, index uint64)
+	// Distant reports whether a server is behind a slow link, and no client waits for it. It gets
+	// larger requests, and failed snapshot transfers to it are retried less often.
+	Distant func(id raft.ServerID) bool
 	// Replicates reports whether the local raft still leads term and has the server in its
 	// configuration. While it does, replication errors are withheld (see heartbeatSignal). If
 	// Replicates is nil, they are returned immediately.
@@ -123,6 +130,7 @@ type Transport struct {
 	hooks            Hooks
 	heartbeatSignals heartbeatSignals
 	preVotes         preVoteWatcher
+	installFailures  installFailures
 
 	requests           chan raft.RPC // read by raft, never closed
 	answeredHeartbeats chan raft.RPC // not yet forwarded to raft, capacity 1

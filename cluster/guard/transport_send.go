@@ -33,7 +33,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		}
 		return err
 	}
-	if err := t.fillRequest(args); err != nil {
+	if err := t.fillRequest(id, args); err != nil {
 		return err
 	}
 	commitsEarly := t.hooks.Completes != nil && t.hooks.Completes(id, args.Term)
@@ -63,8 +63,24 @@ func (t *Transport) sendPart(id raft.ServerID, target raft.ServerAddress,
 	err := t.recordContact(id, t.sendWithNotice(id, target, clampCommitIndex(req), resp, notice))
 	if err != nil {
 		t.awaitHeartbeat(id, req.Term)
+		return err
 	}
-	return err
+	if resp.Success {
+		t.recordStored(id, req.Term, lastVerified(req))
+	} else if resp.Term == req.Term && resp.LastLog < req.PrevLogEntry {
+		t.recordStored(id, req.Term, resp.LastLog)
+	}
+	return nil
+}
+
+func (t *Transport) recordStored(id raft.ServerID, term, index uint64) {
+	if t.hooks.Stored != nil {
+		t.hooks.Stored(id, term, index)
+	}
+}
+
+func (t *Transport) isDistant(id raft.ServerID) bool {
+	return t.hooks.Distant != nil && t.hooks.Distant(id)
 }
 
 // isHeartbeat reports whether raft treats req as a heartbeat.
@@ -93,7 +109,8 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 }
 
 // InstallSnapshot sends a snapshot. An error is withheld until the server answers a heartbeat (see
-// heartbeatSignal), or for noSpaceRetryDelay if the server is out of disk space.
+// heartbeatSignal), or for noSpaceRetryDelay if the server is out of disk space. After repeated
+// failures, a distant server waits longer (see installFailures).
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	end := func(bool) {}
 	if t.hooks.Installing != nil {
@@ -104,12 +121,27 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		send = t.inner.InstallSnapshot
 	}
 	err := t.recordContact(id, send(id, target, args, resp, data))
-	end(err == nil && resp.Success)
-	switch {
-	case err == nil:
-	case strings.Contains(err.Error(), ErrInstallNoRoom.Error()):
-		waitWhileReplicating(t, id, args.Term, time.After(noSpaceRetryDelay))
-	default:
+	installed := err == nil && resp.Success
+	if installed {
+		t.recordStored(id, args.Term, args.LastLogIndex)
+	}
+	end(installed)
+	if err == nil {
+		t.installFailures.reset(id)
+		return nil
+	}
+	var delay time.Duration
+	if t.isDistant(id) {
+		delay = t.installFailures.add(id, time.Now())
+	}
+	noSpace := strings.Contains(err.Error(), ErrInstallNoRoom.Error())
+	if noSpace {
+		delay = max(delay, noSpaceRetryDelay)
+	}
+	if delay > 0 {
+		waitWhileReplicating(t, id, args.Term, time.After(delay))
+	}
+	if !noSpace {
 		t.awaitHeartbeat(id, args.Term)
 	}
 	return err

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -14,7 +15,8 @@ import (
 // repeats.
 //
 // The additional log is limited to what is written during the install and for installGrace
-// afterward. Nothing is kept while the disk is nearly full.
+// afterward. Nothing is kept while the disk is nearly full. usage_standby.go has the rules for
+// standbys.
 type installTracker struct {
 	mu       sync.Mutex // guards byServer
 	byServer map[string]install
@@ -24,6 +26,8 @@ type installTracker struct {
 type install struct {
 	index   uint64
 	expires time.Time // zero while the install is in progress
+	standby bool
+	offset  int64 // Usage.Offset of index, for a standby
 }
 
 // installGrace is how long a follower has to start replicating the log after it has installed a
@@ -33,24 +37,46 @@ const installGrace = time.Minute
 // Begin records that a snapshot that ends at index is being sent to server. The caller must call
 // end with the outcome.
 func (t *installTracker) Begin(server string, index uint64) (end func(installed bool)) {
+	return t.begin(server, install{index: index})
+}
+
+func (t *installTracker) begin(server string, in install) (end func(installed bool)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byServer == nil {
 		t.byServer = map[string]install{}
 	}
-	t.byServer[server] = install{index: index}
+	t.byServer[server] = in
 	return func(installed bool) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.byServer[server].index != index {
-			return // a newer install has started
+		if t.byServer[server].index != in.index {
+			return // a newer install has started, or this one was dropped
 		}
 		if !installed {
 			delete(t.byServer, server)
 			return
 		}
-		t.byServer[server] = install{index: index, expires: time.Now().Add(installGrace)}
+		in.expires = time.Now().Add(installGrace)
+		t.byServer[server] = in
 	}
+}
+
+// advance moves a standby's finished install forward to index, and restarts its grace period.
+func (t *installTracker) advance(server string, index uint64, offset int64, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	in := t.byServer[server]
+	if in.standby && now.Before(in.expires) && index > in.index {
+		t.byServer[server] = install{index: index, expires: now.Add(installGrace), standby: true, offset: offset}
+	}
+}
+
+// dropStandbysBefore stops keeping the log for the standbys that need it from before offset.
+func (t *installTracker) dropStandbysBefore(offset int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.byServer, func(_ string, in install) bool { return in.standby && in.offset < offset })
 }
 
 // minIndex returns the lowest snapshot index from which a follower still has to continue. ok is

@@ -89,6 +89,7 @@ func (s *Stores) openAll(cfg *Config) error {
 		return fmt.Errorf("checking the raft log: %w", err)
 	}
 	s.closers = append(s.closers, s.Logs.Close)
+	cfg.Usage.countSegments(cfg.Dir.File("log"), s.Snapshots.newestIndex())
 	vote, err := s.openStable(cfg)
 	if err != nil {
 		return fmt.Errorf("opening the stored raft vote: %w", err)

@@ -27,14 +27,16 @@ type Usage struct {
 	Installs      installTracker // snapshots that this node is sending
 	Tight         atomic.Bool    // the disk is nearly full, so keep the minimum of the log
 
-	mu                sync.Mutex // guards the fields below
-	roomBytes         int64      // see SetRoom
-	sinceSnapshot     int64      // bytes applied, plus entryCost for each entry
-	forced            bool       // Ask was called
-	estimatedAt       int64      // sinceSnapshot when estimatedBytes was updated
-	estimatedBytes    int64      // estimated size of the next snapshot
-	lastSnapshotBytes int64      // size of the state at the last snapshot
-	total             int64      // bytes applied by this process
+	mu                sync.Mutex   // guards the fields below
+	roomBytes         int64        // see SetRoom
+	sinceSnapshot     int64        // bytes applied, plus entryCost for each entry
+	forced            bool         // Ask was called
+	estimatedAt       int64        // sinceSnapshot when estimatedBytes was updated
+	estimatedBytes    int64        // estimated size of the next snapshot
+	lastSnapshotBytes int64        // size of the state at the last snapshot
+	total             int64        // bytes applied by this process, after those of countSegments
+	lastIndex         uint64       // of the last entry in total
+	standbyBytes      func() int64 // see KeepForStandbys; may be nil
 	samples           []usageSample
 	cooldownUntil     time.Time // see coolingDownLocked
 }
@@ -91,6 +93,7 @@ func (u *Usage) Add(index uint64, size int, now time.Time, liveBytes func() int6
 	defer u.mu.Unlock()
 	u.sinceSnapshot += int64(size) + entryCost
 	u.total += int64(size)
+	u.lastIndex = index
 	if n := len(u.samples); n == 0 || u.total-u.samples[n-1].total >= sampleBytes || now.Sub(u.samples[n-1].at) >= sampleInterval {
 		u.samples = append(u.samples, usageSample{index, u.total, now})
 		u.pruneSamplesLocked(now)
@@ -132,18 +135,20 @@ func (u *Usage) Ask() {
 // pruneSamplesLocked drops the expired samples except for the newest one, which marks where the
 // retained log starts.
 func (u *Usage) pruneSamplesLocked(now time.Time) {
-	old := 0
-	for old+1 < len(u.samples) && u.expiredLocked(u.samples[old+1], now) {
-		old++
+	standbyBytes := u.standbyBytesLocked()
+	for len(u.samples) > 1 && u.expiredLocked(u.samples[1], standbyBytes, now) {
+		u.samples = u.samples[1:]
 	}
-	u.samples = append(u.samples[:0], u.samples[old:]...)
 }
 
 // expiredLocked reports whether the log up to s no longer needs to be kept. If the state is large,
 // as with a backlog of messages, the log is kept for longer, as long as it is less data to send
 // than a snapshot.
-func (u *Usage) expiredLocked(s usageSample, now time.Time) bool {
+func (u *Usage) expiredLocked(s usageSample, standbyBytes int64, now time.Time) bool {
 	missed := u.total - s.total
+	if missed < standbyBytes && now.Sub(s.at) <= standbyTime {
+		return false
+	}
 	backlog := u.lastSnapshotBytes > u.threshold && missed < u.lastSnapshotBytes && now.Sub(s.at) <= backlogTimeFactor*u.trailingTime
 	return missed > u.keepBytesLocked() || now.Sub(s.at) > u.trailingTime && !backlog
 }
@@ -195,7 +200,9 @@ func (u *Usage) keepFrom(now time.Time) uint64 {
 	if len(u.samples) > 0 {
 		from = u.samples[0].index + 1
 	}
+	oldestOffset := u.total - u.roomBytes/2
 	u.mu.Unlock()
+	u.Installs.dropStandbysBefore(oldestOffset)
 	if last, ok := u.Installs.minIndex(now); ok {
 		// Keep the snapshot's last entry too. If raft has a newer snapshot by then, it needs that
 		// entry to check the follower's log.

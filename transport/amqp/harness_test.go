@@ -59,6 +59,9 @@ func (l *memoryLog) FreshSnapshot(context.Context, uint64) (replicated.Snapshot,
 }
 func (l *memoryLog) TransferLeadership(context.Context) error { return nil }
 
+func (*memoryLog) Lags() map[string]replicated.Lag { return nil }
+func (*memoryLog) LeaderContact() time.Time        { return time.Now() }
+
 func (*memoryLog) Gone(context.Context, string) bool { return false }
 func (*memoryLog) QuorumGone(context.Context) bool   { return false }
 

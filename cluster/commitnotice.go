@@ -21,7 +21,8 @@ import (
 // before it sends a notice.
 //
 // With up to three voters, the transport notifies the voters instead, and even earlier (see
-// guard.MajorityOfTwo).
+// guard.MajorityOfTwo). Passive standbys get no notices. No client waits for them, and a notice
+// would double the requests on their link.
 
 // noticeSender sends commit notices to one follower until its leaderState ends.
 type noticeSender struct {
@@ -39,8 +40,9 @@ const (
 // entry must belong to this leader's term. Only the proposer goroutine calls it.
 func (ls *leaderState) notifyCommit(index uint64) {
 	all, self := latestServers(ls.raft), raft.ServerID(ls.g.self)
+	layout := ls.g.machine.Layout()
 	for _, s := range all {
-		if s.ID == self || guard.MajorityOfTwo(all, self, s.ID) {
+		if s.ID == self || isPassive(layout, s) || guard.MajorityOfTwo(all, self, s.ID) {
 			continue
 		}
 		n := ls.notices[s.ID]

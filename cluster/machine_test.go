@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -22,6 +23,8 @@ import (
 // testMachine is a replicated.Machine that records the payloads of numbered proposals. It applies a
 // proposal only if it has the next number for its origin.
 type testMachine struct {
+	layout atomic.Pointer[replicated.Layout] // nil for the zero Layout
+
 	mu         sync.Mutex // guards the fields below
 	changed    chan struct{}
 	beforeSave func() error // called before a snapshot is written
@@ -255,8 +258,10 @@ func (m *testMachine) Posted(from string, datagram []byte) {
 
 func (m *testMachine) PostsLost(string) {}
 
-func (m *testMachine) Layout() *replicated.Layout { return &replicated.Layout{} }
-func (m *testMachine) Drained() bool              { return true }
+func (m *testMachine) Layout() *replicated.Layout {
+	return cmp.Or(m.layout.Load(), &replicated.Layout{})
+}
+func (m *testMachine) Drained() bool { return true }
 
 func (m *testMachine) SetLayout(context.Context, replicated.Layout) error {
 	return errors.New("the test machine has no layout")

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,9 +31,11 @@ const (
 //
 // SendAhead returns once the leader and a majority have the command and the other servers have had
 // their grace period. It also returns when all transfers have ended, when ctx is done, and when
-// abort is closed. A server that lacks the command receives it with the entry.
+// abort is closed. A server that lacks the command receives it with the entry. Passive standbys
+// always do, because no publisher may wait for their link.
 func (g *Group) SendAhead(ctx context.Context, abort <-chan struct{}, command []byte) {
-	servers := g.configuration()
+	layout := g.machine.Layout()
+	servers := slices.DeleteFunc(slices.Clone(g.configuration()), func(s raft.Server) bool { return isPassive(layout, s) })
 	if len(servers) < 2 {
 		return
 	}

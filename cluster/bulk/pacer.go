@@ -71,6 +71,17 @@ func (p *Pacer) Begin(now time.Time) {
 	p.inFlight, p.inFlightBytes, p.extraDelay = p.inFlight[:0], 0, 0
 }
 
+// beginDistant is like Begin, but keeps half of the window when only the round trip has to be
+// measured again. From the minimum, a link with 80 ms would need more than half a second to reach
+// its speed, and would do so every pacerMaxAge.
+func (p *Pacer) beginDistant(now time.Time) {
+	window, isBusy := p.window, now.Sub(p.lastUsed) <= pacerIdleReset
+	p.Begin(now)
+	if isBusy {
+		p.window = max(p.window, window/2)
+	}
+}
+
 // catchUp marks the current transfer as one to a follower that is behind.
 func (p *Pacer) catchUp() { p.extraDelay = catchUpDelay }
 

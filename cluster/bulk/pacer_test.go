@@ -148,3 +148,17 @@ func TestBusyMachineIsNotASlowLink(t *testing.T) {
 		t.Errorf("sending 16 MiB took %v, want at most 2s", took)
 	}
 }
+
+func TestBusyDistantLinkKeepsItsWindow(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	p := Pacer{window: windowMax, began: now.Add(-2 * pacerMaxAge), lastUsed: now}
+	p.beginDistant(now)
+	if p.window != windowMax/2 {
+		t.Errorf("window of a busy link = %d, want %d", p.window, windowMax/2)
+	}
+	p.lastUsed = now
+	p.beginDistant(now.Add(2 * pacerIdleReset))
+	if p.window != windowMin {
+		t.Errorf("window of an idle link = %d, want %d", p.window, windowMin)
+	}
+}

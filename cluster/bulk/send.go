@@ -38,6 +38,7 @@ type Sender struct {
 	scratch [4]byte
 
 	takesNotices bool
+	distant      bool // see SetDistant
 }
 
 // NewSender returns a Sender for a connection whose other end runs Serve. cache is this node's
@@ -45,6 +46,11 @@ type Sender struct {
 func NewSender(c net.Conn, cache *Cache) *Sender {
 	return &Sender{c: c, cache: cache, w: bufio.NewWriterSize(c, bufferBytes), r: bufio.NewReaderSize(c, maxResponseBytes)}
 }
+
+// SetDistant says whether the receiver is a standby behind a link with a long round trip. Such a
+// receiver has no commands that were sent ahead. The congestion window is also kept for as long as
+// possible, because each doubling costs a round trip, and no quorum depends on that link.
+func (s *Sender) SetDistant(distant bool) { s.distant = distant }
 
 // RemoteError is the receiver's error for a request that it could not handle. The connection
 // remains usable.
@@ -70,7 +76,7 @@ type Notice = func() *raft.AppendEntriesRequest
 func (s *Sender) AppendWithNotice(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice Notice) error {
 	refs := make([]Ref, len(req.Entries))
 	for i, l := range req.Entries {
-		if len(l.Data) >= MinAheadBytes {
+		if len(l.Data) >= MinAheadBytes && !s.distant {
 			refs[i] = s.cache.Find(l.Data)
 		}
 	}
@@ -155,10 +161,15 @@ func (s *Sender) send(kind byte, header []byte, data buffers, behind bool) error
 	if left == 0 {
 		return s.w.Flush()
 	}
-	if left >= slowStartBytes {
+	switch {
+	case s.distant:
+		s.pacer.beginDistant(time.Now())
+	case left >= slowStartBytes:
 		s.pacer = Pacer{}
+		fallthrough
+	default:
+		s.pacer.Begin(time.Now())
 	}
-	s.pacer.Begin(time.Now())
 	if behind {
 		s.pacer.catchUp()
 	}

@@ -11,8 +11,8 @@ const (
 	maxFillBytes   = 1 << 20
 	maxFillEntries = 1024
 	// Only one request is in flight, so its size limits the throughput of a link with a long round
-	// trip. It stays below the 2 MiB from which package bulk restarts its congestion control.
-	maxDistantFillBytes   = 1920 << 10
+	// trip. These allow 50 MB/s at 80 ms.
+	maxDistantFillBytes   = maxAppendBytes
 	maxDistantFillEntries = 2048
 )
 

@@ -111,8 +111,12 @@ func (n *Node) RecordKeyUse(id string) {
 }
 
 // KeyUses fetches the uses that the given nodes know of, by server ID, and merges them. It leaves
-// out nodes that run an earlier version or do not answer within 500 ms.
-func (n *Node) KeyUses(ctx context.Context, nodes []string) (all KeyUses) {
+// out standbys, and nodes that run an earlier version or do not answer within 500 ms.
+func (n *Node) KeyUses(ctx context.Context, nodes []string) KeyUses {
+	return n.fetchKeyUses(ctx, n.withoutStandbys(nodes))
+}
+
+func (n *Node) fetchKeyUses(ctx context.Context, nodes []string) (all KeyUses) {
 	for _, answer := range callEach(ctx, &n.attachment, nodes, requestKeyUses, n.keyUses.read, decodeKeyUses) {
 		all.add(&answer)
 	}
@@ -161,7 +165,7 @@ func (n *Node) copyKeyUses(ctx context.Context) {
 	for _, m := range n.log.Members() {
 		nodes = append(nodes, m.Node)
 	}
-	all := n.KeyUses(ctx, nodes)
+	all := n.fetchKeyUses(ctx, nodes) // A standby has the last uses before a switch.
 	n.keyUses.add(&all)
 	// A key that is only too new for this replica comes back with the next copy.
 	var revoked []string

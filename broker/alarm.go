@@ -50,6 +50,7 @@ func (n *Node) propagateAlarms(ctx context.Context) {
 			for _, m := range n.log.Members() {
 				to = append(to, m.Node)
 			}
+			to = n.withoutStandbys(to) // A silent one would delay the next change.
 		} else if leadership.Node != "" {
 			to = append(to, leadership.Node)
 		}

@@ -1,6 +1,10 @@
 package broker
 
-import "github.com/triagemq/triagemq/broker/replicated"
+import (
+	"sync/atomic"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+)
 
 // attachment is a node's link to its log, and through the log to the other nodes. The node's
 // components are created before the log exists, so they share the attachment, which Run completes.
@@ -8,6 +12,9 @@ type attachment struct {
 	attached chan struct{} // closed once the following fields are set
 	log      replicated.Log
 	self     string // this node's server ID
+
+	layout  atomic.Pointer[replicated.Layout] // the state's layout
+	distant distantMembers
 }
 
 func (a *attachment) attach(log replicated.Log) {

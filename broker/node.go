@@ -51,9 +51,8 @@ type Node struct {
 	// These components have their own locks, or need none.
 	replica       *replica
 	applied       appliedIndex
-	level         atomic.Uint32                     // the state's feature level
-	layout        atomic.Pointer[replicated.Layout] // the state's layout
-	fence         atomic.Pointer[replicated.Fence]  // see updateFence
+	level         atomic.Uint32                    // the state's feature level
+	fence         atomic.Pointer[replicated.Fence] // see updateFence
 	pipeline      *pipeline.Pipeline
 	inputs        inputTracker
 	operatorCalls *operatorCalls
@@ -194,6 +193,7 @@ func (n *Node) Run(ctx context.Context, log replicated.Log) error {
 	wg.Go(func() { n.jobs.Run(ctx) })
 	wg.Go(func() { n.offloadLoop(ctx) })
 	wg.Go(func() { n.copyKeyUsesLoop(ctx) })
+	wg.Go(func() { n.pollDistantLoop(ctx) })
 	wg.Go(func() { n.groupReportLoop(ctx) })
 	wg.Go(func() { n.scrubber.run(ctx, n.phase) })
 	wg.Go(func() { n.deleteDiscardedLoop(ctx) })

@@ -79,7 +79,7 @@ func callEach[T any](
 		if node == link.self {
 			return own(), nil
 		}
-		b, err := link.log.Call(ctx, node, []byte(request))
+		b, err := link.callMember(ctx, node, []byte(request))
 		if err != nil {
 			return answer, err
 		}

@@ -81,19 +81,25 @@ func (r *repairer) Fetch(ctx context.Context, m store.Stranded) []byte {
 	return nil
 }
 
-// peers lists the nodes to ask. The leader is first, because it is the most likely to answer.
-func (r *repairer) peers() (nodes []string) {
+// peers lists the nodes to ask. The leader is first, because it is the most likely to answer. The
+// nodes of other sites are last, and are skipped while they are silent.
+func (r *repairer) peers() []string {
+	var nodes, distant []string
 	leadership, _ := r.link.log.Leadership()
 	for _, member := range r.link.log.Members() {
 		switch {
 		case member.Node == r.link.self || slices.Contains(r.unresponsive, member.Node):
+		case r.link.isDistant(member.Node):
+			if !r.link.distant.get(member.Node).isSilent() {
+				distant = append(distant, member.Node)
+			}
 		case member.Node == leadership.Node:
 			nodes = slices.Insert(nodes, 0, member.Node)
 		default:
 			nodes = append(nodes, member.Node)
 		}
 	}
-	return nodes
+	return append(nodes, distant...)
 }
 
 func (r *repairer) fetchFrom(ctx context.Context, node string, m store.Stranded) (content []byte, err error) {

@@ -73,12 +73,13 @@ func (a *ReceiverActivity) add(more *ReceiverActivity) {
 func (n *Node) Receivers(ctx context.Context, nodes []string, queue uint64) (_ []ReceiverActivity, answered []string) {
 	own := func() []ReceiverActivity { return n.receiver.recent.of(queue) }
 	request := requestReceivers + strconv.FormatUint(queue, 10)
-	answers := callEach(ctx, &n.attachment, nodes, request, own, decodeReceivers)
+	asked := n.withoutStandbys(nodes)
+	answers := callEach(ctx, &n.attachment, asked, request, own, decodeReceivers)
 	var all []ReceiverActivity
 	positions := map[ReceiverID]int{}
 	for _, node := range nodes {
 		answer, ok := answers[node]
-		if ok {
+		if ok || !slices.Contains(asked, node) { // A standby is known to have no receivers.
 			answered = append(answered, node)
 		}
 		for _, a := range answer {

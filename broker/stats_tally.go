@@ -185,11 +185,11 @@ func (l *localTallies) sample(seconds float64) {
 }
 
 // Tallies fetches the tallies of the given nodes, by server ID, and adds them up. It leaves out
-// nodes that run an earlier version or do not answer within 500 ms.
+// standbys, and nodes that run an earlier version or do not answer within 500 ms.
 func (n *Node) Tallies(ctx context.Context, nodes []string) Tallies {
 	sum := Tallies{}
 	own := func() Tallies { now, _ := n.stats.tallies.read(); return now }
-	for _, answer := range callEach(ctx, &n.attachment, nodes, requestTallies, own, decodeTallies) {
+	for _, answer := range callEach(ctx, &n.attachment, n.withoutStandbys(nodes), requestTallies, own, decodeTallies) {
 		for serial, t := range answer {
 			sum.add(serial, t)
 		}

@@ -211,7 +211,7 @@ func (r *statusReporter) fetchStatus(ctx context.Context, m replicated.Member) s
 	reply := statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
 	if m.Node == r.link.self {
 		reply = r.statusReply()
-	} else if answer, err := r.link.log.Call(ctx, m.Node, []byte(requestStatus)); err == nil {
+	} else if answer, err := r.link.callMember(ctx, m.Node, []byte(requestStatus)); err == nil {
 		if json.Unmarshal(answer, &reply) != nil {
 			reply = statusReply{NodeStatus: NodeStatus{State: "unreachable"}}
 		}

@@ -165,7 +165,8 @@ func (r *statusReporter) ownDetails() NodeDetails {
 }
 
 // Details fetches the details of all members in parallel and sorts them by name. A member that does
-// not answer within 500 ms is reported as not running.
+// not answer within 500 ms is reported as not running. The details of a member in another site
+// can be up to three seconds old.
 func (n *Node) Details(ctx context.Context) []NodeDetails { return n.reporter.allDetails(ctx) }
 
 func (r *statusReporter) allDetails(ctx context.Context) []NodeDetails {
@@ -190,7 +191,7 @@ func (r *statusReporter) fetchDetails(ctx context.Context, m replicated.Member) 
 	if m.Node == r.link.self {
 		d = r.details()
 	} else {
-		answer, err := r.link.log.Call(ctx, m.Node, []byte(requestDetails))
+		answer, err := r.link.callDetails(ctx, m.Node)
 		if err != nil || json.Unmarshal(answer, &d) != nil {
 			d = NodeDetails{
 				AMQPAddr: m.AMQP, AMQPSAddr: m.AMQPS, HTTPAddr: m.HTTP, HTTPSAddr: m.HTTPS, PeerAddr: m.Peer,
@@ -221,13 +222,21 @@ func (n *Node) HTTPSAddrs() []string {
 	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.HTTPS })
 }
 
-func (r *statusReporter) listenerAddrs(addrOf func(replicated.Member) string) (addrs []string) {
+// listenerAddrs lists the standbys last, because clients try the addresses in order, and may get
+// only the first few.
+func (r *statusReporter) listenerAddrs(addrOf func(replicated.Member) string) []string {
+	var active, standby []string
 	for _, m := range r.link.log.Members() {
-		if addr := addrOf(m); addr != "" {
-			addrs = append(addrs, addr)
+		addr := addrOf(m)
+		switch {
+		case addr == "":
+		case r.link.layout.Load().IsStandby(m.Node):
+			standby = append(standby, addr)
+		default:
+			active = append(active, addr)
 		}
 	}
-	return addrs
+	return append(active, standby...)
 }
 
 // Certificate describes the TLS certificate of one of a node's listeners, and the authorities

@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+)
+
+// makeStandby records that a node is in another site, and waits until the nodes have polled each
+// other.
+func (c *memCluster) makeStandby(t *testing.T, standby *memNode, answerDelay time.Duration) {
+	synctest.Wait()
+	standby.answerDelay = answerDelay
+	layout := replicated.Layout{Members: []replicated.Placement{{Server: standby.id, Site: "west"}}}
+	must(t, c.nodes[0].node.SetLayout(t.Context(), layout))
+	time.Sleep(distantPollInterval + callTimeout)
+}
+
+// TestRequestsDoNotWaitForAStandby runs in fake time, in which only a wait takes any time.
+func TestRequestsDoNotWaitForAStandby(t *testing.T) {
+	const roundTrip = 80 * time.Millisecond
+	for name, answerDelay := range map[string]time.Duration{"frozen": time.Hour, "distant": roundTrip} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, 3, func(t *testing.T, c *memCluster) {
+				n, standby := c.nodes[0].node, c.nodes[2]
+				c.makeStandby(t, standby, answerDelay)
+				all := []string{c.nodes[0].id, c.nodes[1].id, standby.id}
+				requests := map[string]func(){
+					"Details":   func() { n.Details(t.Context()) },
+					"Tallies":   func() { n.Tallies(t.Context(), all) },
+					"Receivers": func() { n.Receivers(t.Context(), all, 1) },
+					"KeyUses":   func() { n.KeyUses(t.Context(), all) },
+				}
+				if answerDelay != roundTrip {
+					requests["ClusterStatus"] = func() { n.ClusterStatus(t.Context()) }
+				}
+				for request, run := range requests {
+					began := time.Now()
+					run()
+					if waited := time.Since(began); waited > 0 {
+						t.Errorf("%s waited %v", request, waited)
+					}
+				}
+				if running := n.Details(t.Context())[2].Running; running != (answerDelay == roundTrip) {
+					t.Errorf("Running = %v for the standby", running)
+				}
+			})
+		})
+	}
+}
+
+func TestRepairAsksTheOwnSiteFirst(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		c.makeStandby(t, c.nodes[1], 0)
+		got := (&repairer{link: &c.nodes[0].node.attachment}).peers()
+		if want := []string{c.nodes[2].id, c.nodes[1].id}; !slices.Equal(got, want) {
+			t.Errorf("peers() = %v, want %v", got, want)
+		}
+	})
+}

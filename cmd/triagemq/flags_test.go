@@ -93,7 +93,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"config": none, "node-id": "a/b", "data-dir": file, "amqp-addr": "127.0.0.1:99999", "http-addr": "127.0.0.1:amqq", "peer-addr": "0.0.0.0:7672", "gossip-addr": "7946",
 			"amqps-addr": "h:-1", "https-addr": "h:-1", "sqs-addr": "h:-1", "sqs-tls-addr": "h:-1", "sqs-drain": "13s", "tls-cert": none, "tls-key": none, "tls-ca": none, "tls-login-from": "heart", "anonymous-user": anyText, "advertise-host": "h:7672",
 			"kafka-addr": "h:-1", "kafka-tls-addr": "h:-1", "kafka-advertise": "h:-1", "kafka-tls-advertise": "h:-1",
-			"kafka-vhost": "", "kafka-partitions": "257",
+			"kafka-vhost": "", "kafka-partitions": "257", "site": "a/b", "zone": "a/b", "standby-log-size": "-1",
 			"join": "n1:99999", "skip-entry": "-1", "bootstrap-expect": "ten", "cluster-secret-file": file, "peer-tls-cert": none, "peer-tls-key": none, "peer-tls-ca": none, "peer-tls-name": "other",
 			"default-user": strings.Repeat("u", 256), "default-pass": anyText, "load-definitions": none, "log-level": "loud", "log-format": "xml", "log-store": "paper", "dead-server-after": "1s", "offload-after": "-1s", "stream-replay-rate": "5000", "disk-free-low": "-1",
 			"on-damage": "cry", "heartbeat-timeout": "1ms", "election-timeout": "1ms", "pprof": "maybe", "lease-timeout": "1h", "log-write-bound": "5", "memory-watermark": "60%",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -63,7 +64,12 @@ func (n *Node) backupStatus() *broker.BackupStatus {
 	if n.backups.scheduler == nil {
 		return nil
 	}
-	return new(n.backups.scheduler.Status())
+	status := n.backups.scheduler.Status()
+	if n.isStandby() {
+		// What the node knew before a switch would be reported as failed or overdue forever.
+		status.Since, status.Last, status.Failure = time.Time{}, broker.BackupResult{}, broker.BackupFailure{}
+	}
+	return &status
 }
 
 // backupNode implements autobackup.Node.
@@ -72,7 +78,13 @@ type backupNode struct{ n *Node }
 func (b backupNode) Cluster() string        { return b.n.group.Cluster() }
 func (b backupNode) ClusterTime() time.Time { return b.n.broker.ClusterTime() }
 
-func (b backupNode) Details(ctx context.Context) []broker.NodeDetails { return b.n.broker.Details(ctx) }
+// Details leaves out the standbys that do not answer, for which the schedule would otherwise wait.
+func (b backupNode) Details(ctx context.Context) []broker.NodeDetails {
+	layout := b.n.broker.Layout()
+	return slices.DeleteFunc(b.n.broker.Details(ctx), func(m broker.NodeDetails) bool {
+		return !m.Running && layout.IsStandby(m.Node)
+	})
+}
 
 // IsReady waits for the definitions, without which the first backup would be useless.
 func (b backupNode) IsReady() bool {

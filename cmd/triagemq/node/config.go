@@ -57,6 +57,7 @@ type Config struct {
 	SkipEntry        uint64        // --skip-entry; the index of a log entry that no node can apply
 	LogStore         string        // --log-store
 	DeadServerAfter  time.Duration // --dead-server-after; 0 means never
+	StandbyLogSize   int64         // --standby-log-size, in bytes
 	DiskFreeLow      int64         // --disk-free-low, in bytes; 0 disables the alarm
 	OnDamage         string        // --on-damage
 	HeartbeatTimeout time.Duration // --heartbeat-timeout
@@ -88,6 +89,7 @@ func Default() Config {
 		AMQPAddr: "127.0.0.1:5672", HTTPAddr: "127.0.0.1:15672", PeerAddr: "127.0.0.1:7672", GossipAddr: "127.0.0.1:7946",
 		TLSLoginFrom: string(amqp.CommonName), BootstrapExpect: 1, DefaultUser: "guest", DefaultPass: "guest", LogLevel: "info", LogFormat: LogText,
 		LogStore: "wal", DeadServerAfter: 24 * time.Hour, OnDamage: "rejoin", DiskFreeLow: 512 << 20,
+		StandbyLogSize:   4 << 30,
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
 		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault}, OAuth: DefaultOAuth(),
@@ -150,6 +152,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "`name` of this node, unique in the cluster: 1 to 40 letters, digits, dots, underscores or hyphens")
 	fs.StringVar(&c.Site, "site", c.Site, "`name` of this node's region or data center; a node that joins from another site than the active one becomes a standby")
 	fs.StringVar(&c.Zone, "zone", c.Zone, "`name` of this node's availability zone or rack; the cluster spreads its voters over the zones")
+	fs.Var((*sizeFlag)(&c.StandbyLogSize), "standby-log-size", "`size` of the last day's log that each node of the active site keeps while the cluster has standbys, so that a standby can catch up without a snapshot; a node keeps less if its disk is too small")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` in which the node stores its Raft log, snapshots, messages and identity")
 	fs.StringVar(&c.AMQPAddr, "amqp-addr", c.AMQPAddr, "`host:port` to listen on for AMQP 0-9-1 without TLS")
 	fs.StringVar(&c.AMQPSAddr, "amqps-addr", c.AMQPSAddr, "`host:port` to listen on for AMQP 0-9-1 over TLS, usually port 5671; needs --tls-cert and --tls-key")

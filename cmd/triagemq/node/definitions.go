@@ -27,6 +27,7 @@ type definitions struct {
 const (
 	loadRetryInterval = 100 * time.Millisecond
 	validateTimeout   = time.Minute
+	promotionGrace    = time.Hour
 )
 
 // readDefinitions reads and validates --load-definitions, so that an error is found before anything
@@ -77,16 +78,25 @@ func (d *definitions) validate() error {
 
 // loadDefinitions imports the definitions once the node can accept writes, and then admits clients.
 // It retries until ctx ends, and returns an error only if the definitions are invalid.
+//
+// A standby accepts no writes, so it imports them when its site becomes active. It then serves
+// clients even if the cluster refuses the files, because the other site no longer does.
 func (n *Node) loadDefinitions(ctx context.Context) error {
 	ticker := time.NewTicker(loadRetryInterval)
 	defer ticker.Stop()
-	lastError := ""
+	lastError, wasStandby := "", false
 	for {
+		wasStandby = wasStandby || n.isStandby()
 		if accepting, _ := n.broker.Accepting(); accepting {
 			err := n.http.Load(ctx, n.definitions.files, n.createDefaultUser)
 			switch {
 			case err == nil:
 				n.log.Info("the definitions are loaded", "files", len(n.definitions.files))
+				close(n.definitions.loaded)
+				return nil
+			case errors.Is(err, http.ErrDefinitions) && (wasStandby || n.wasJustPromoted()):
+				n.log.Error("serving clients without the definitions that the cluster has refused; correct them before this node restarts",
+					"path", n.cfg.LoadDefinitions, "error", err)
 				close(n.definitions.loaded)
 				return nil
 			case errors.Is(err, http.ErrDefinitions):
@@ -102,6 +112,18 @@ func (n *Node) loadDefinitions(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+func (n *Node) isStandby() bool {
+	inactive := n.broker.Inactive()
+	return inactive != nil && inactive.Fence == nil
+}
+
+// wasJustPromoted reports whether a promotion founded this node's cluster within promotionGrace.
+// The nodes of a promoted site restart, so they do not remember that they were standbys.
+func (n *Node) wasJustPromoted() bool {
+	forks := n.broker.Layout().Forks
+	return len(forks) > 0 && time.Since(time.UnixMilli(forks[len(forks)-1].AtMillis)) < promotionGrace
 }
 
 // createDefaultUser creates the administrator of a new cluster whose definitions have no users.

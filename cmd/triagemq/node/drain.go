@@ -3,7 +3,10 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
+
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // sqsDrainMax limits --sqs-drain. The drain counts against the time limit of a shutdown, and must
@@ -42,5 +45,7 @@ func (n *Node) needsDrain() bool {
 	default:
 	}
 	accepting, _ := n.broker.Accepting()
-	return accepting && len(n.group.Members()) > 1
+	layout := n.broker.Layout()
+	canTakeOver := func(m replicated.Member) bool { return m.Node != n.group.Self() && !layout.IsStandby(m.Node) }
+	return accepting && slices.ContainsFunc(n.group.Members(), canTakeOver)
 }

@@ -362,7 +362,7 @@ func (n *Node) brokerConfig() broker.Config {
 func (n *Node) clusterConfig() cluster.Config {
 	c := cluster.Default()
 	c.DataDir, c.NodeID, c.Version = n.cfg.DataDir, n.cfg.NodeID, Version
-	c.Site, c.Zone = n.cfg.Site, n.cfg.Zone
+	c.Site, c.Zone, c.StandbyLogBytes = n.cfg.Site, n.cfg.Zone, n.cfg.StandbyLogSize
 	c.PeerAddr, c.GossipAddr, c.AdvertiseHost = n.cfg.PeerAddr, n.cfg.GossipAddr, n.cfg.AdvertiseHost
 	c.AMQPAddr, c.AMQPSAddr = n.cfg.advertised(n.cfg.AMQPAddr), n.cfg.advertised(n.cfg.AMQPSAddr)
 	c.HTTPSAddr = n.cfg.advertised(n.cfg.HTTPSAddr)

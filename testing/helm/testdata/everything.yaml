@@ -8,6 +8,7 @@ image:
   pullPolicy: Always
 imagePullSecrets: [{name: registry}]
 replicas: 5
+site: {name: east, standby: false, join: ["mq-west.example:7946"]}
 secret: {name: keys, clusterSecretKey: cluster, passwordKey: password}
 defaultUser: root
 listeners: {amqp: true, amqps: true, http: true, https: true, sqs: true, sqsTLS: true, kafka: true, kafkaTLS: true}
@@ -78,6 +79,7 @@ services:
     annotations: {example.org/internal: "true"}
     spec: {sessionAffinity: ClientIP}
 networkPolicy:
+  otherSite: [{ipBlock: {cidr: 10.2.0.0/16}}]
   enabled: true
   clientsFrom: [{namespaceSelector: {matchLabels: {team: shop}}}]
   managementFrom: [{namespaceSelector: {matchLabels: {team: platform}}}]

@@ -18,6 +18,15 @@ imagePullSecrets: []
 # Use 3 or 5. Before you lower the number, make the highest-numbered nodes leave the cluster.
 replicas: 3
 
+# For a cluster that spans two regions, with one release in each.
+site:
+  # The name of this release's site. Set it in both releases.
+  name: ""
+  # If it is true, the nodes join the cluster of the other site, and never form one of their own.
+  standby: false
+  # Gossip addresses (HOST:7946) of the other site's nodes. A name can resolve to several nodes.
+  join: []
+
 # The Secret with the key that the nodes share, and the password of the first administrator.
 secret:
   # The default is the name of the StatefulSet.
@@ -159,6 +168,8 @@ networkPolicy:
     - podSelector: {}
     - namespaceSelector:
         matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [keda, monitoring]}]
+  # The pods of the other site, which may use the ports between nodes. An empty list allows none.
+  otherSite: []
   egress:
     # Allow only connections to the other nodes, to DNS, and to the ports of the issuers and the
     # storage that these values name.

@@ -44,6 +44,7 @@
 {{- if or .Values.podSpec.containers .Values.podSpec.volumes }}
   {{- fail "podSpec would replace the node's container or volumes; use extraContainers and extraVolumes" }}
 {{- end }}
+{{- include "triagemq.checkSite" . }}
 {{- include "triagemq.checkIssuers" .Values.oauth }}
 {{- if not (regexMatch "[1-9]" .Values.backup.every) }}
   {{- fail "backup.every must be at least 1s; to take no backups, leave backup.to empty" }}
@@ -59,6 +60,23 @@
 {{- end }}
 {{- if and .Values.networkPolicy.egress.restricted (not .Values.networkPolicy.enabled) }}
   {{- fail "networkPolicy.egress.restricted needs networkPolicy.enabled" }}
+{{- end }}
+{{- end }}
+
+{{/* Refuses values with which the nodes could not join the other site. */}}
+{{- define "triagemq.checkSite" -}}
+{{- $site := .Values.site }}
+{{- if and (or $site.standby $site.join) (not $site.name) }}
+  {{- fail "site.standby and site.join need site.name" }}
+{{- end }}
+{{- if and $site.standby (not $site.join) }}
+  {{- fail "site.standby needs site.join, with the gossip addresses of the other site" }}
+{{- end }}
+{{- if and $site.standby .Values.restore.from }}
+  {{- fail "restore.from creates a new cluster, but a standby copies its data from the other site" }}
+{{- end }}
+{{- if and $site.join .Values.networkPolicy.enabled (not .Values.networkPolicy.otherSite) }}
+  {{- fail "site.join needs networkPolicy.otherSite, or the NetworkPolicy would block the other site" }}
 {{- end }}
 {{- end }}
 

@@ -9,6 +9,9 @@ the image sets them with environment variables, which override the file.
 - --config=/config/triagemq.toml
 - --node-id=$(POD)
 - --data-dir=/data/node
+{{- with .Values.site.name }}
+- --site={{ . }}
+{{- end }}
 - --advertise-host={{ if $domain }}$(POD).{{ $domain }}{{ else }}$(POD_IP){{ end }}
 {{- range concat $listeners.clients $listeners.management $listeners.nodes }}
 - --{{ .name }}-addr=0.0.0.0:{{ .port }}
@@ -59,11 +62,14 @@ the image sets them with environment variables, which override the file.
 {{/*
 The settings that depend on the number of nodes. A running node does not need to reread them, so
 they are not part of the checksum, and scaling restarts no pod. A single node must not have "join",
-or it would wait for an existing cluster.
+or it would wait for an existing cluster, as a standby does.
 */}}
 {{- define "triagemq.membership" -}}
-{{- if ne (int .Values.replicas) 1 -}}
-join = ["{{ include "triagemq.name" . }}-nodes:7946"]
+{{- $join := prepend .Values.site.join (print (include "triagemq.name" .) "-nodes:7946") -}}
+{{- if .Values.site.standby -}}
+join = {{ toRawJson $join }}
+{{- else if ne (int .Values.replicas) 1 -}}
+join = {{ toRawJson $join }}
 bootstrap-expect = {{ max 1 .Values.replicas }}
 {{- end -}}
 {{- end }}

@@ -38,6 +38,7 @@
 {{- if $policy.enabled }}
 {{- $listeners := include "triagemq.listeners" . | fromYaml }}
 {{- $nodes := dict "matchLabels" (include "triagemq.selector" . | fromYaml) | toJson }}
+{{- $peers := prepend $policy.otherSite (dict "podSelector" (fromJson $nodes)) | toJson }}
 {{- $management := list }}
 {{- range $listeners.management }}
 {{- $management = append $management (pick . "port") }}
@@ -60,7 +61,7 @@ spec:
       {{- end }}
     # The other nodes.
     - ports: {{ toJson $peerPorts }}
-      from: [{podSelector: {{ $nodes }}}]
+      from: {{ $peers }}
     # Management. The kubelet and kubectl port-forward are not affected.
     - ports: {{ toJson $management }}
       {{- with $policy.managementFrom }}
@@ -70,7 +71,7 @@ spec:
   egress:
     # The other nodes.
     - ports: {{ toJson $peerPorts }}
-      to: [{podSelector: {{ $nodes }}}]
+      to: {{ $peers }}
     {{- with .Values.oauth.issuers }}
     {{- $urls := list }}
     {{- range . }}

@@ -39,9 +39,11 @@ ports:
   {{- range concat $listeners.clients $listeners.management $listeners.nodes }}
   - {name: {{ .name }}, containerPort: {{ .port }}}
   {{- end }}
-{{- range $probe, $path := dict "readiness" "/readyz" "liveness" "/healthz" "startup" "/healthz" }}
+{{- /* Either site can be the standby, and a pod that is never ready would stall an update. */}}
+{{- $ready := ternary "/readyz" "/readyz?standby=ok" (empty .Values.site.name) }}
+{{- range $probe, $path := dict "readiness" $ready "liveness" "/healthz" "startup" "/healthz" }}
 {{ $probe }}Probe:
-  httpGet: {path: {{ $path }}, {{ ternary "port: http" "port: https, scheme: HTTPS" $.Values.listeners.http }}}
+  httpGet: {path: {{ quote $path }}, {{ ternary "port: http" "port: https, scheme: HTTPS" $.Values.listeners.http }}}
   {{- range $key, $value := get $.Values.probes $probe }}
   {{ $key }}: {{ int $value }}
   {{- end }}

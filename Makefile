@@ -280,6 +280,10 @@ bench-streams: build ## compare streams with those of RabbitMQ and NATS, and mea
 bench-kafka: build ## measure producing to a topic, its replay, its effect on a job queue, and its memory (2 minutes; needs network access)
 	cd testing/peers && $(GO) run . kafka $(PEERS)
 
+.PHONY: bench-standby
+bench-standby: build ## measure what a standby site costs the active one, its lag and a planned switch (4 minutes; needs root, iproute2 and iptables)
+	bin/triagemq-bench standby
+
 .PHONY: bench
 bench: build ## run the microbenchmarks and the three-node benchmarks of docs/performance.md
 	$(GO) test -run '^$$' -bench . -benchmem $(RACE)

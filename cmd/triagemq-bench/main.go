@@ -46,6 +46,7 @@ Workloads:
   backlog     fill a queue, restart all nodes and drain the queue
   install     restore a follower that lost its data, under load
   failover    stop the leader repeatedly and measure how long clients wait
+  standby     measure what a standby site costs, its lag and a planned switch (needs root)
 
 Flags:
 `
@@ -119,10 +120,11 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.idle, "idle", 0, "throughput, rate: `number` of additional connections that only send heartbeats")
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "message body size in `bytes`")
-	fs.IntVar(&o.rate, "rate", 3000, "rate, mixed, soak, browse, jobs, install, failover: total messages per second")
+	fs.IntVar(&o.rate, "rate", 3000, "rate, mixed, soak, browse, jobs, install, failover, standby: total messages per second")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
-	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished", "jobs: comma-separated `names` of the parts to run")
-	fs.IntVar(&o.rounds, "rounds", 6, "jobs: `number` of times to compare the throughput with and without records")
+	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished",
+		"jobs: comma-separated `names` of the parts to run; standby: the same, out of latency,lag,switch")
+	fs.IntVar(&o.rounds, "rounds", 6, "jobs: `number` of times to compare the throughput with and without records; standby: the latencies")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
 	fs.StringVar(&o.baseline, "baseline", "", "jobs: `path` of another triagemq binary to compare the throughput with")
 	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed: `number` of keys")
@@ -144,6 +146,9 @@ func run(ctx context.Context, args []string) error {
 		return flag.ErrHelp
 	}
 	name := args[0]
+	if name == "standby" {
+		o.parts, o.rate, o.rounds = "latency,lag,switch", 5000, 5
+	}
 	if err := fs.Parse(args[1:]); err != nil {
 		return err
 	}
@@ -152,7 +157,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	o.flags = args[1 : len(args)-fs.NArg()]
 	f, ok := workloads[name]
-	if !ok && name != "jobs" {
+	if !ok && name != "jobs" && name != "standby" {
 		return fmt.Errorf("unknown workload %q; run triagemq-bench help to list them", name)
 	}
 	if _, ok := clients[o.client]; !ok {
@@ -173,6 +178,9 @@ func run(ctx context.Context, args []string) error {
 	o.sqs = name == "sqs" || name == "mixed"
 	if name == "jobs" {
 		return jobs(ctx, o)
+	}
+	if name == "standby" {
+		return standby(ctx, o)
 	}
 	return withCluster(ctx, o, f)
 }

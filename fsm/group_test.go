@@ -132,6 +132,9 @@ func TestGroupOffsetsAreResetInAllPartitionsOrNone(t *testing.T) {
 	if detail, _ := d.state.GroupDetail("/", "g"); len(detail.Offsets) != 2 {
 		t.Errorf("the group shows the offsets %+v, want the committed one and the one that the reset added", detail.Offsets)
 	}
+	if all, _ := d.state.FetchGroupOffsets(Principal{VHost: "/"}, "g", nil); len(all) != 2 {
+		t.Errorf("a fetch of all offsets returns %+v, want the same two", all)
+	}
 	reset.Offsets = []command.PartitionOffset{{Partition: 1, Offset: 5}, {Partition: 2}}
 	d.apply(reset)
 	d.expectFetched(1, 3)

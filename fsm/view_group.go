@@ -173,8 +173,8 @@ func (s *State) FetchGroupOffsets(
 		return nil, code
 	}
 	if partitions == nil && g != nil {
-		for _, o := range g.offsets {
-			id := TopicID(o.partition.topic().serial)
+		for o := range g.offsetViews {
+			id := TopicID(g.vhost.topic(o.Topic).serial)
 			offsets = append(offsets, FetchedOffset{GroupOffset: o.GroupOffset, TopicID: id})
 		}
 	}
@@ -197,12 +197,8 @@ func (p *principal) fetchOffset(name string, partition command.GroupPartition) F
 	if q == nil {
 		return f // As in Kafka, a partition that does not exist only has no offset.
 	}
-	switch stored, _ := q.stream.findOffset(name); {
-	case stored == nil:
-	case stored.committed != nil:
-		f.GroupOffset = stored.committed.GroupOffset
-	default:
-		f.Offset = int64(stored.position.Offset)
+	if stored, _ := q.stream.findOffset(name); stored != nil {
+		f.GroupOffset = stored.viewForGroup(q, partition).GroupOffset
 	}
 	return f
 }

@@ -287,6 +287,13 @@ func (g *entryGenerator) item() (item []byte, text string) {
 		r := g.resources()
 		return command.AppendResources(nil, r), fmt.Sprintf("resources %+v", r)
 	}
+	if g.usesPressure && g.chance("layout", 3) {
+		l := command.Layout{Version: g.state.layout.Version + 1, Draining: g.chance("draining", 40), Record: []byte("sites")}
+		if g.chance("standby", 30) {
+			l.Standbys = []string{o.Node}
+		}
+		return command.AppendLayout(nil, l), fmt.Sprintf("layout %+v", l)
+	}
 	switch roll := g.n("item", 1, 100); {
 	case roll <= 5:
 		return command.AppendOriginOpen(nil, o), fmt.Sprintf("open %v", o)

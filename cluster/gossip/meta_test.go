@@ -40,7 +40,7 @@ func TestGossipOfTheFirstRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for cut := range 5 {
+	for cut := range 7 {
 		if got, err := decodeMeta("", b[:len(b)-cut]); err != nil || got != m {
 			t.Errorf("decodeMeta() without the last %d bytes = %+v, %v; want %+v", cut, got, err, m)
 		}
@@ -50,25 +50,25 @@ func TestGossipOfTheFirstRelease(t *testing.T) {
 	}
 	m.Level = 200
 	if b, _ = m.encode(); len(b) > 0 {
-		b = b[:len(b)-3] // cuts the level in half; the two empty addresses follow it
+		b = b[:len(b)-5] // cuts the level in half; the four empty strings follow it
 	}
 	if _, err := decodeMeta("", b); err == nil {
 		t.Error("decodeMeta() accepted a truncated feature level")
 	}
 }
 
-// TestHTTPSAddressIsAppended checks that the HTTPS address is encoded last, because older versions
-// stop reading after the AMQPS address.
+// TestHTTPSAddressIsAppended checks that the HTTPS address follows the AMQPS address, after which
+// older versions stop reading. The site and the zone follow it.
 func TestHTTPSAddressIsAppended(t *testing.T) {
 	t.Parallel()
 	m := Meta{Name: "n1", Peer: "p:1", AMQPS: "a:2", LevelKnown: 3, Level: 3}
 	without, _ := m.encode()
-	older := without[:len(without)-1]
+	older := without[:len(without)-3]
 	if got, err := decodeMeta("", older); err != nil || got != m {
 		t.Errorf("decodeMeta(encoding of an older version) = %+v, %v; want %+v", got, err, m)
 	}
-	m.HTTPS = "h:2"
-	if with, err := m.encode(); err != nil || !bytes.Equal(with, append(older, "\x03h:2"...)) {
+	m.HTTPS, m.Site, m.Zone = "h:2", "s", "z"
+	if with, err := m.encode(); err != nil || !bytes.Equal(with, append(older, "\x03h:2\x01s\x01z"...)) {
 		t.Errorf("encode() = %q, %v; want the older encoding followed by the HTTPS address", with, err)
 	}
 }

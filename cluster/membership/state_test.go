@@ -167,6 +167,11 @@ func (s ClusterState) after(st Step) ClusterState {
 			continue
 		case st.Do == DoPromote:
 			x.voter, x.Stable = true, false
+		case st.Do == DoDemote:
+			x.voter, x.Stable = false, x.alive
+		}
+		if st.Do == DoTransfer {
+			x.leader = x.id == st.Server
 		}
 		servers = append(servers, x)
 	}

@@ -46,7 +46,10 @@ func exampleItems() (encoded [][]byte, decoded []Item) {
 // of later levels.
 func itemsOfAllLevels() [][]byte {
 	encoded, _ := exampleItems()
-	return append(encoded, AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}), AppendResources(nil, Resources{DiskAlarm: true}))
+	return append(encoded,
+		AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}), AppendResources(nil, Resources{DiskAlarm: true}),
+		AppendLayout(nil, Layout{Version: 1, Standbys: []string{"n4"}, Draining: true}),
+	)
 }
 
 // readItems returns the remaining items, up to the first error.

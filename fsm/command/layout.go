@@ -34,6 +34,7 @@ func AppendLayout(dst []byte, l Layout) []byte {
 	for _, node := range l.Standbys {
 		item = appendShort(item, node)
 	}
+	item = binary.BigEndian.AppendUint32(item, uint32(len(l.Record)))
 	return endItem(append(item, l.Record...), len(dst))
 }
 
@@ -43,6 +44,6 @@ func (r *fieldReader) readLayout() *Layout {
 	for count := r.readUint8(); count > 0 && r.err == nil; count-- {
 		l.Standbys = append(l.Standbys, string(r.readShort()))
 	}
-	l.Record = r.readRest()
+	l.Record = r.readLong()
 	return l
 }

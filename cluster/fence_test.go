@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/datadir"
+)
+
+func TestFenceRecordsHaveOneOrder(t *testing.T) {
+	t.Parallel()
+	oldestFirst := []fenceRecord{
+		{},
+		{Serial: 1, Fence: &replicated.Fence{}},
+		{Serial: 2},
+		{Serial: 2, Fence: &replicated.Fence{}},
+		{Serial: 9},
+		{Fence: &replicated.Fence{AtMillis: 1, Successor: &replicated.Successor{}}},
+		{Fence: &replicated.Fence{AtMillis: 2, Successor: &replicated.Successor{}}},
+	}
+	for i, a := range oldestFirst {
+		for k, b := range oldestFirst {
+			if got := a.replaces(b); got != (i > k) {
+				t.Errorf("record %d replaces record %d: %t", i, k, got)
+			}
+		}
+	}
+}
+
+func TestRejoinMovesTheDataAsideOnce(t *testing.T) {
+	cfg := Default()
+	cfg.DataDir = t.TempDir()
+	old := datadir.Identity{Name: cfg.NodeID, Server: "n1-old", Cluster: "old"}
+	successor := &replicated.Successor{Cluster: "new", Site: "west", Join: []string{"a:1", "b:2"}}
+	record := fenceRecord{Cluster: "old", Fence: &replicated.Fence{Successor: successor}}
+	startWith := func(record fenceRecord) datadir.Identity {
+		t.Helper()
+		mustSucceed(t, datadir.WriteJSON(filepath.Join(cfg.DataDir, fenceFile), record))
+		mustSucceed(t, finishRejoin(&cfg))
+		id, err := datadir.ReadIdentity(cfg.DataDir)
+		mustSucceed(t, err)
+		return id
+	}
+	mustSucceed(t, datadir.WriteJSON(filepath.Join(cfg.DataDir, "identity.json"), old))
+	mustSucceed(t, os.Mkdir(filepath.Join(cfg.DataDir, "log"), 0o700))
+	if id := startWith(record); id != old {
+		t.Fatalf("a fenced node became %+v without a request to rejoin", id)
+	}
+
+	record.RejoinAs = "east"
+	id := startWith(record)
+	want := datadir.Identity{Name: cfg.NodeID, Server: id.Server, Cluster: "new", Rejoins: true, Site: "east", Join: "a:1,b:2"}
+	if id != want || id.Server == old.Server {
+		t.Errorf("the identity is %+v, want %+v with a new server ID", id, want)
+	}
+	if again := startWith(record); again != id {
+		t.Errorf("the next start changed the identity to %+v", again)
+	}
+	if kept, _ := filepath.Glob(filepath.Join(cfg.DataDir, datadir.SupersededPrefix+"*", "log")); len(kept) != 1 {
+		t.Errorf("the old log is in %q, want one subdirectory", kept)
+	}
+}
+
+func mustSucceed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

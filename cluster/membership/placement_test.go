@@ -1,0 +1,70 @@
+package membership
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+)
+
+// TestPlace gives each server as a word "ID=RECORDED/FLAG". An ID that begins with v is a voter, one
+// with j is a joiner, and any other is a non-voter. The result lists the active site, and then the
+// site of each server.
+func TestPlace(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ name, active, servers, want string }{
+		{"an ordinary cluster records nothing", "", "v1=/ v2=/ j1=/", "unchanged"},
+		{"a named cluster", "", "v1=/e v2=/e j1=/w", "e: j1=w v1=e v2=e"},
+		{"a standby of an unnamed cluster", "", "v1=/ j1=/w", "default: j1=w v1=default"},
+		{"one voter names the default site", "", "v1=default/e v2=default/ n1=w/w", "e: n1=w v1=e v2=e"},
+		{"a voter takes the name of a standby site", "", "v1=default/w v2=default/ n1=w/w", "default: n1=w v1=default v2=default"},
+		{"a spare was named first", "", "v1=default/e v2=default/e n1=e/e", "e: n1=e v1=e v2=e"},
+		{"an unnamed non-voter becomes a standby", "", "v1=default/ n1=default/w", "default: n1=w v1=default"},
+		{"a voter with a mistyped flag", "e", "v1=e/x v2=e/e", "e: v1=e v2=e"},
+		{"a standby without its flag", "e", "v1=e/e n1=w/", "e: n1=w v1=e"},
+		{"a standby with the flag of the active site", "e", "v1=e/e n1=w/e", "e: n1=w v1=e"},
+		{"an unnamed joiner of a single site", "e", "v1=e/e j1=/", "e: j1=e v1=e"},
+		{"an unnamed joiner of two sites", "e", "v1=e/e n1=w/w j1=/", "e: j1=default n1=w v1=e"},
+		{"the default site has become the standby", "w", "v1=w/w n1=default/e n2=default/", "w: n1=e n2=default v1=w"},
+	} {
+		s := ClusterState{layout: &replicated.Layout{Active: test.active}}
+		for word := range strings.FieldsSeq(test.servers) {
+			id, sites, _ := strings.Cut(word, "=")
+			recorded, flag, _ := strings.Cut(sites, "/")
+			x := voter(id, 0)
+			x.voter, x.site = id[0] == 'v', flag
+			if recorded != "" {
+				s.layout.Version = 1
+				s.layout.Members = append(s.layout.Members, replicated.Placement{Server: id, Site: recorded})
+			}
+			if id[0] == 'j' {
+				s.joiners = append(s.joiners, x)
+			} else {
+				s.Servers = append(s.Servers, x)
+			}
+		}
+		if got := describeSites(s.place()); got != test.want {
+			t.Errorf("%s: the sites are %q, want %q", test.name, got, test.want)
+		}
+	}
+}
+
+func describeSites(l replicated.Layout) string {
+	if len(l.Members) == 0 {
+		return "unchanged"
+	}
+	text := l.ActiveSite() + ":"
+	for _, p := range l.Members {
+		text += " " + p.Server + "=" + p.Site
+	}
+	return text
+}
+
+func TestUpgradedClusterRecordsItsVotersAsTheCap(t *testing.T) {
+	t.Parallel()
+	s := describe(0, "E1* E2 E3 E4 E5 E6 E7")
+	s.layout = &replicated.Layout{}
+	if got := s.place().VotersMax; got != 7 {
+		t.Errorf("the cap is %d, want 7", got)
+	}
+}

@@ -141,6 +141,7 @@ test-modules: ## vet and test the other Go modules; database tests are skipped u
 test-long: build ## run the full repetitions that CI shortens; make release runs this (about half an hour)
 	$(MAKE) race nextlevel FULL=1
 	.ci/fuzz 20
+	TRIAGEMQ_SIM_SWITCHES=all $(GO) test -count=1 -run TestFaultsDuringSwitch ./testing/sim
 	bin/triagemq-chaos mutants --short
 
 .PHONY: test-ha

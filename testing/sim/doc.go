@@ -20,6 +20,10 @@
 //   - no client waits too long for a response;
 //   - the cluster recovers after the faults, and its queues drain.
 //
+// With a second site, a run can consist of planned switches with a fault at a chosen step
+// (switch.go). The sites must then never both accept publishes, and no run of a schedule may repeat
+// (site_checker.go).
+//
 // The simulation does not cover a process that is stopped with SIGSTOP, corruption of durable data,
 // or full disks. Files other than the log and the vote are real, and survive every crash.
 // testing/chaos covers these cases in real time.

@@ -58,12 +58,19 @@ func (w *World) injectOne() {
 	if heal == nil {
 		return
 	}
-	w.faultsByName[f.name]++
+	active := w.beginFault(history.Fault{Kind: f.name, Role: role, HoldMillis: hold.Milliseconds()}, m.name, heal)
+	w.after(hold, func() { w.heal(active) })
+}
+
+// beginFault numbers and records a fault that has just been injected.
+func (w *World) beginFault(info history.Fault, node string, heal func()) *activeFault {
+	w.faultsByName[info.Kind]++
 	w.faultCount++
-	active := &activeFault{info: history.Fault{Number: w.faultCount, Kind: f.name, Role: role, HoldMillis: hold.Milliseconds()}, node: m.name, heal: heal}
+	info.Number = w.faultCount
+	active := &activeFault{info: info, node: node, heal: heal}
 	w.activeFaults = append(w.activeFaults, active)
 	w.recordFault("strike", active)
-	w.after(hold, func() { w.heal(active) })
+	return active
 }
 
 func (w *World) heal(active *activeFault) {

@@ -38,9 +38,20 @@ type link struct{ from, to *host }
 
 func (l link) reverse() link { return link{l.to, l.from} }
 
+// siteDistance is the extra one-way latency between two sites.
+const siteDistance = 40 * time.Millisecond
+
+func (l link) distance() time.Duration {
+	if l.from.site == l.to.site {
+		return 0
+	}
+	return siteDistance
+}
+
 // host is the network side of a machine. Each process on it has its own endpoint.
 type host struct {
 	ip         string
+	site       string
 	endpoint   *endpoint // of the running process; if nil, connections are refused
 	poweredOff bool      // the host does not respond at all
 	frozen     bool      // the process neither sends nor receives
@@ -209,7 +220,7 @@ func (n *network) randomDurationLocked(limit time.Duration) time.Duration {
 // arrivalLocked returns the arrival time of a segment of the given size that is sent now.
 func (n *network) arrivalLocked(l link, bytes int) time.Time {
 	at := l.from.transmit(&l.from.sendIdle, time.Now(), bytes)
-	at = at.Add(n.latency + n.randomDurationLocked(n.slow[l.from]) + n.randomDurationLocked(n.slow[l.to]))
+	at = at.Add(n.latency + l.distance() + n.randomDurationLocked(n.slow[l.from]) + n.randomDurationLocked(n.slow[l.to]))
 	return l.to.transmit(&l.to.receiveIdle, at, bytes)
 }
 

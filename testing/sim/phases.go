@@ -24,7 +24,14 @@ func (w *World) run() {
 	}
 	publishers := w.startClients(publishing, consuming)
 	w.phase(history.PhaseChaos)
-	w.injectFor(w.options.Chaos)
+	switch {
+	case w.options.scenario != nil:
+		w.options.scenario(w)
+	case len(w.options.Switches) > 0:
+		w.runSwitches()
+	default:
+		w.injectFor(w.options.Chaos)
+	}
 	w.phase(history.PhaseDrain)
 	w.healAll()
 	stopPublishers()
@@ -112,11 +119,11 @@ const (
 	healAllOneIn    = 15
 )
 
-// awaitService waits until all nodes are ready and there is a leader.
+// awaitService waits until all nodes have caught up and there is a leader.
 func (w *World) awaitService() bool {
 	working := func() bool {
 		for _, m := range w.machines {
-			if b, _ := m.components(); b == nil || b.Ready() != nil {
+			if b, _ := m.components(); b == nil || b.CaughtUp() != nil {
 				return false
 			}
 		}
@@ -135,7 +142,7 @@ func (w *World) describeUnready() (text string) {
 		b, _ := m.components()
 		if b == nil {
 			text += m.name + " is not started; "
-		} else if err := b.Ready(); err != nil {
+		} else if err := b.CaughtUp(); err != nil {
 			text += m.name + ": " + err.Error() + "; "
 		}
 	}

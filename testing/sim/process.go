@@ -241,7 +241,10 @@ func (p *process) clusterConfig() cluster.Config {
 	for _, other := range m.world.machines {
 		c.Join = append(c.Join, other.host.ip+":7946")
 	}
-	c.BootstrapExpect = len(m.world.machines)
+	c.Site, c.BootstrapExpect = m.host.site, m.world.options.Nodes
+	if m.host.site == secondSite {
+		c.BootstrapExpect = 0
+	}
 	// A long timeout avoids needless AppendEntries requests. Followers learn the commit index
 	// sooner from the leader's separate commit notices.
 	c.CommitTimeout = 300 * time.Millisecond

@@ -24,11 +24,19 @@ type Options struct {
 	Gap      time.Duration // maximum time between two messages of a publisher
 	LogLevel string        // level of Report.Log
 
+	// Standbys is the number of nodes in a second site. If Switches is not empty, the fault phase
+	// consists of these switches between the sites, and Chaos is ignored.
+	Standbys int
+	Switches []Switch
+
 	Faults []string // names of the faults to inject; empty for all
 
 	// Mutate, if not nil, injects the same bug into every node's state machine. It returns the
 	// entry to apply instead, and must not modify its argument.
 	Mutate func(entry []byte) []byte
+
+	// scenario, if not nil, is the fault phase.
+	scenario func(*World)
 }
 
 // Default returns options for 15 minutes of faults in a cluster of three nodes.
@@ -40,10 +48,11 @@ func Default() Options {
 type Report struct {
 	Options   Options
 	Simulated time.Duration
-	Took      time.Duration  // in real time
-	Faults    map[string]int // number of injections by kind
-	Violation *Violation     // first failure during the run; nil if none
-	History   []byte         // for testing/chaos/checker
+	Took      time.Duration   // in real time
+	Faults    map[string]int  // number of injections by kind
+	Pauses    []time.Duration // longest time without a confirm during each of Options.Switches
+	Violation *Violation      // first failure during the run; nil if none
+	History   []byte          // for testing/chaos/checker
 	Trace     *Trace
 	Log       []byte // the last part of the nodes' logs
 }
@@ -66,6 +75,7 @@ func Run(t *testing.T, o Options) *Report {
 		w.recorder = history.NewRecorder(&recorded, w.header())
 		w.run()
 		r.Simulated, r.Faults, r.Violation, r.Trace = time.Since(w.began), w.faultsByName, w.violation, &w.trace
+		r.Pauses = w.sites.pauses
 		if err := w.recorder.Flush(); err != nil {
 			t.Error(err)
 		}

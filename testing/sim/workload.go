@@ -226,6 +226,7 @@ func (c *client) publishOne(conn *clientConn, producer int) (connOpen bool) {
 	}
 	p := command.Publish{Exchange: []byte(c.exchange), RoutingKey: []byte(c.info.Queues[0]), Properties: properties.Append(nil), Body: body[:8+c.rng.IntN(bodyMax)]}
 	c.process.Invoke("publish", v)
+	confirmed := c.world.beginPublish(conn.process.machine)
 	switch refused, err := conn.publish(&p); {
 	case err != nil:
 		c.process.End(history.Info, err)
@@ -234,6 +235,7 @@ func (c *client) publishOne(conn *clientConn, producer int) (connOpen bool) {
 		c.process.End(history.Fail, nil)
 	default:
 		c.process.End(history.OK, nil)
+		confirmed()
 	}
 	return true
 }

@@ -46,6 +46,8 @@ type World struct {
 	digestsRecorded time.Time // when digests were last added to the history
 	leadership      replicated.Leadership
 
+	sites siteChecker
+
 	skewedMachine *machine  // last machine whose clock was shifted, or nil
 	clockHealed   time.Time // when that clock was corrected
 
@@ -88,9 +90,10 @@ func newWorld(o Options, dir string, logger hclog.Logger, progress *atomic.Int64
 	latencies := []time.Duration{0, 200 * time.Microsecond, 2 * time.Millisecond}
 	w.network = newNetwork(rand.New(rand.NewPCG(o.Seed, 2)), latencies[w.rng.IntN(len(latencies))])
 	writes := latencies[w.rng.IntN(len(latencies))]
-	for i := range o.Nodes {
+	for i := range o.Nodes + o.Standbys {
 		m := &machine{world: w, name: fmt.Sprintf("n%d", i+1), host: w.network.addHost(fmt.Sprintf("127.0.0.%d", i+1)), dir: w.newDataDir()}
 		m.disk = newDisk(rand.New(rand.NewPCG(o.Seed, uint64(10+i))), writes)
+		m.host.site = o.siteOf(i)
 		m.votes = voteChecker{machine: m, voted: map[uint64][]byte{}}
 		w.machines = append(w.machines, m)
 	}

@@ -33,6 +33,11 @@ func (s *State) setLayout(next command.Layout) {
 			s.closeOrigin(o)
 		}
 	}
+	if endsDrain && s.watch.on {
+		for _, q := range s.collectObjects().queues {
+			s.watch.noteChange(q)
+		}
+	}
 	next.Record = slices.Clone(next.Record)
 	s.layout = next
 }

@@ -60,9 +60,7 @@ func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 }
 
 func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
-	bounded, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
-	index, err := n.catchUpWhile(bounded, func() bool { return true })
-	cancel()
+	index, err := n.backupIndex(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +81,20 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 		}
 	}
 	return nil, errors.Join(err, s.Close())
+}
+
+// backupIndex catches up with the leader, and returns the log index that a backup must include. A
+// standby or a fenced node that cannot catch up offers what it has, which may be all that is left.
+func (n *Node) backupIndex(ctx context.Context) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
+	defer cancel()
+	index, err := n.catchUpWhile(ctx, func() bool { return n.Inactive() == nil })
+	if err == nil || n.Inactive() == nil {
+		return index, err
+	}
+	index = n.applied.get()
+	n.logger.Warn("the backup has only what this node has applied, which may be out of date", "index", index, "error", err)
+	return index, nil
 }
 
 // WriteTo writes the whole backup to w, using a bounded amount of memory. It can be called only

@@ -42,7 +42,7 @@ func (n *Node) LoginToken(ctx context.Context, encoded, remoteAddr string) (Iden
 func (n *Node) LoginVerified(ctx context.Context, token *oauth.Token, remoteAddr string) (Identity, error) {
 	needed := command.KindOpenTokenSession.Level()
 	if level := n.FeatureLevel(); level < needed {
-		if accepting, _ := n.Accepting(); !accepting {
+		if !n.KnowsUsers() {
 			return Identity{}, ErrNotAccepting // The replica may not have reached its level yet.
 		}
 		return Identity{}, &TokenError{Reason: feature.NotYet("a login with a token", needed, level)}

@@ -52,6 +52,14 @@ func (n *Node) Inactive() *InactiveError {
 	return e
 }
 
+// KnowsUsers reports whether this node's state can be trusted to refuse a login. A node that is
+// starting or cut off may lack users, and its clients should try another node. A standby or a
+// fenced node may stay without a leader, so it decides by the state that it has.
+func (n *Node) KnowsUsers() bool {
+	connected, _ := n.Connected()
+	return connected || n.Inactive() != nil && n.Layout().Version > 0
+}
+
 // updateFence closes all client connections when the log reports a new fence. Only originLoop
 // calls it.
 func (n *Node) updateFence() {

@@ -32,6 +32,10 @@ type ClusterStatus struct {
 	// FeatureLevelMax is the highest level that operators allow (fsm.LevelHoldParameter), or 0 if
 	// there is no hold.
 	FeatureLevelMax uint32 `json:"feature_level_max,omitempty"`
+
+	SiteState
+	// Notices lists conditions of the sites that need attention, but leave the cluster healthy.
+	Notices []Warning `json:"notices,omitempty"`
 }
 
 // NodeStatus describes one member in a ClusterStatus.
@@ -66,7 +70,7 @@ type NodeStatus struct {
 	// either of them did not answer.
 	Behind uint64 `json:"behind"`
 	// Alarms lists the node's active alarms ("memory", "disk"), which block publishers on all
-	// nodes.
+	// nodes unless it is a standby.
 	Alarms []string `json:"alarms"`
 	// AlarmDetails explains the alarms. Earlier versions do not report it.
 	AlarmDetails []AlarmDetail `json:"alarm_details,omitempty"`
@@ -84,6 +88,17 @@ type NodeStatus struct {
 	// LastContactMillis is the time since the leader last had contact with the node. It is nil for
 	// the leader itself and if there is no leader.
 	LastContactMillis *int64 `json:"last_contact_ms,omitempty"`
+
+	Site string `json:"site"`
+	Zone string `json:"zone,omitempty"`
+	Role Role   `json:"role"`
+	// SiteFlag is the node's --site flag if that differs from Site.
+	SiteFlag string `json:"site_flag,omitempty"`
+	// Lag is nil unless the node is a standby and the leader has answered.
+	Lag *StandbyLag `json:"lag,omitempty"`
+	// LeaderContactMillis is the time since a standby last heard from a leader, by its own account.
+	// It is nil if that is unknown.
+	LeaderContactMillis *int64 `json:"leader_contact_ms,omitempty"`
 }
 
 // statusReply is the answer to requestStatus. It adds the inputs that the caller needs to compare
@@ -93,6 +108,8 @@ type statusReply struct {
 	WallMillis int64 `json:"wall_ms,omitempty"`
 	// HeardMillis is the time since the last contact with each server. Only the leader sets it.
 	HeardMillis map[string]int64 `json:"heard_ms,omitempty"`
+	// Lags holds the lag of each standby. Only the leader sets it.
+	Lags map[string]StandbyLag `json:"lags,omitempty"`
 }
 
 // DigestStatus is the digest of a replica's state at the last Mark that it applied. A Mark is the
@@ -129,6 +146,7 @@ func (r *statusReporter) status() NodeStatus {
 		ClaimedBy:       trouble.ClaimedBy,
 		NoRoom:          trouble.NoRoom,
 	}
+	s.LeaderContactMillis = r.leaderContactMillis()
 	if r.cfg.HTTPLocal {
 		s.HTTP = ""
 	}
@@ -161,6 +179,7 @@ func (r *statusReporter) statusReply() statusReply {
 	if reply.State != "leader" {
 		return reply
 	}
+	reply.Lags = r.standbyLags()
 	reply.HeardMillis = map[string]int64{}
 	for _, m := range r.link.log.Members() {
 		if at := r.link.log.LastHeard(m.Node); !at.IsZero() {
@@ -182,7 +201,7 @@ func (r *statusReporter) clusterStatus(ctx context.Context) ClusterStatus {
 	}
 	leadership, _ := r.link.log.Leadership()
 	members := r.link.log.Members()
-	out.Term = leadership.Term
+	out.Term, out.SiteState = leadership.Term, r.siteState()
 	replies := make([]statusReply, len(members))
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -203,6 +222,7 @@ func (r *statusReporter) clusterStatus(ctx context.Context) ClusterStatus {
 	out.addNodes(replies, leadership.Node)
 	slices.SortFunc(out.Nodes, func(a, b NodeStatus) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Server, b.Server)) })
 	out.assessHealth()
+	out.addNotices(r.cfg.Clock.Now())
 	return out
 }
 
@@ -221,6 +241,11 @@ func (r *statusReporter) fetchStatus(ctx context.Context, m replicated.Member) s
 	reply.AMQP, reply.AMQPS = cmp.Or(m.AMQP, reply.AMQP), cmp.Or(m.AMQPS, reply.AMQPS)
 	reply.Peer = cmp.Or(m.Peer, reply.Peer)
 	reply.HTTP, reply.HTTPS = cmp.Or(m.HTTP, reply.HTTP), cmp.Or(m.HTTPS, reply.HTTPS)
+	layout := r.link.layout.Load()
+	reply.Site, reply.Zone, reply.Role = layout.SiteOf(m.Node), m.Zone, roleOf(layout, m)
+	if _, recorded := layout.Placement(m.Node); recorded && m.SiteFlag != reply.Site {
+		reply.SiteFlag = m.SiteFlag
+	}
 	if reply.Alarms == nil {
 		reply.Alarms = []string{}
 	}
@@ -250,6 +275,9 @@ func (c *ClusterStatus) addNodes(replies []statusReply, leader string) {
 		}
 		if millis, heard := leaderReply.HeardMillis[s.Server]; heard && s.Server != leader {
 			s.LastContactMillis = &millis
+		}
+		if lag, isKnown := leaderReply.Lags[s.Server]; isKnown {
+			s.Lag = &lag
 		}
 		c.Nodes = append(c.Nodes, s)
 	}

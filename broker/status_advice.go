@@ -63,4 +63,70 @@ var adviceFor = map[WarningCode]advice{
 		impact: "messages are not affected, but the old member still counts toward the size of the quorum",
 		remedy: "wait a few seconds for the new member to replace the old one. If the warning persists, find the unreachable member's server ID with triagemq cluster members, and run triagemq cluster remove SERVER_ID",
 	},
+	WarnSuperseded: {
+		impact: "this cluster serves no clients and runs no schedules. Messages that had not reached the promoted " +
+			"site exist only here",
+		remedy: "send clients to the promoted site. Copy the messages that only this site has with triagemq " +
+			"standby copy, and then run triagemq standby rejoin to make this site its standby",
+	},
+	WarnFenced: {
+		impact: "the cluster serves no clients and runs no schedules. Its messages are safe",
+		remedy: "to continue in the standby site, run triagemq standby promote. To continue in the active site, " +
+			"run triagemq standby fence --lift",
+	},
+	WarnStandbyNoContact: {
+		impact: "either the link between the sites is broken or the active site is down. The standby lacks " +
+			"everything that the active site has written since",
+		remedy: "check the active site and the link to its peer ports. If that site is lost, run triagemq standby " +
+			"promote, which first shows what may be lost",
+	},
+	WarnStandbyUnreachable: {
+		impact: "the active site is not affected. If it is lost now, this standby lacks everything since their " +
+			"last contact",
+		remedy: "check that the standby's process is running, and that its peer port is reachable in both " +
+			"directions. If it is lost permanently, run triagemq cluster remove",
+	},
+	WarnStandbyLag: {
+		impact: "the active site is not affected. If it is lost now, a promotion of this standby loses what it " +
+			"has not received",
+		remedy: "wait if the standby has just started. Otherwise, check the bandwidth between the sites, and the " +
+			"speed and free space of the standby's disk",
+	},
+	WarnStandbyAlarm: {
+		impact: "no publisher is blocked now, but the alarm would block all of them after a switch or a promotion",
+		remedy: "give the standby as much memory and disk space as the nodes of the active site have",
+	},
+	WarnVotesDivided: {
+		impact: "messages are safe, but confirms and elections may depend on the link between the sites",
+		remedy: "wait a few seconds, because the last votes move after a switch has ended. If the warning " +
+			"persists, start the missing nodes of the active site",
+	},
+	NoticeSwitching: {
+		impact: "the old site serves clients until the switch has finished. Confirms are slower meanwhile",
+		remedy: "wait for it to finish. While the votes are moving, triagemq standby switch --abort undoes it",
+	},
+	NoticeSwitchUndone: {
+		impact: "no messages were lost, and the active site has not changed",
+		remedy: "check that the standbys are reachable and have caught up, and run triagemq standby switch again. " +
+			"This notice ends an hour after the switch",
+	},
+	NoticeSiteFlag: {
+		impact: "the flag is ignored, because the recorded site of a node does not change",
+		remedy: "correct the flag. To move the node to another site, run triagemq cluster leave, empty its data " +
+			"directory and start it with the new site",
+	},
+	NoticeStandbyLevel: {
+		impact: "messages are safe, but new features stay disabled in both sites",
+		remedy: "upgrade the standby. If it is lost permanently, run triagemq cluster remove",
+	},
+	NoticeSnapshots: {
+		impact: "each snapshot sends the whole state over the link, and the standby is out of date meanwhile",
+		remedy: "check that the link and the standby's disk are faster than the publishers, and that the standby " +
+			"does not keep restarting",
+	},
+	NoticeNoStandby: {
+		impact: "if this site is lost, only a backup can bring its messages back",
+		remedy: "start one or three nodes in another site with triagemq server --site NAME --join ADDRESSES. See " +
+			"docs/operations/standby.md",
+	},
 }

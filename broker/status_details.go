@@ -67,9 +67,15 @@ type NodeDetails struct {
 	ZoneData zonedata.Status // zero if the node's version does not report it
 	Issuers  []oauth.Status  // of the tokens that the node accepts
 	Backups  *BackupStatus   // nil if the node has no schedule for backups
+
+	Site                string
+	Role                Role
+	Fenced              bool
+	LeaderContactMillis *int64                // see NodeStatus
+	Lags                map[string]StandbyLag // of the standbys by name; nil unless this node is the leader
 }
 
-// details collects this node's NodeDetails, except for Voter.
+// details collects this node's NodeDetails, except for those that setMember sets.
 func (r *statusReporter) details() NodeDetails {
 	sample := r.monitor.Last()
 	active := r.alarms.Local()
@@ -112,7 +118,10 @@ func (r *statusReporter) details() NodeDetails {
 		RepliesDropped:  r.replies.Dropped(),
 	}
 	d.PublishesThrottled = r.counters.throttled.Load()
+	d.Fenced = r.link.log.Trouble().Fence != nil
+	d.LeaderContactMillis = r.leaderContactMillis()
 	if leadership.Self {
+		d.Lags = r.standbyLagsByName()
 		d.Voters, d.VotersReachable = r.countVoters()
 	}
 	if r.cfg.Certificates != nil {
@@ -158,7 +167,7 @@ func (r *statusReporter) ownDetails() NodeDetails {
 	d := r.details()
 	for _, m := range r.link.log.Members() {
 		if m.Node == r.link.self {
-			d.Voter = m.Voter
+			d.setMember(r.link.layout.Load(), m)
 		}
 	}
 	return d
@@ -198,8 +207,21 @@ func (r *statusReporter) fetchDetails(ctx context.Context, m replicated.Member) 
 			}
 		}
 	}
-	d.Name, d.Node, d.Voter = m.Name, m.Node, m.Voter
+	d.Name, d.Node = m.Name, m.Node
+	d.setMember(r.link.layout.Load(), m)
 	return d
+}
+
+func (d *NodeDetails) setMember(layout *replicated.Layout, m replicated.Member) {
+	d.Voter, d.Site, d.Role = m.Voter, layout.SiteOf(m.Node), roleOf(layout, m)
+}
+
+// IsStandby reports whether the node is outside the active site.
+func (d NodeDetails) IsStandby() bool { return d.Role == RoleStandby }
+
+// IsFollowingStandby reports whether the node is a standby that has recently heard from a leader.
+func (d NodeDetails) IsFollowingStandby() bool {
+	return d.IsStandby() && !d.Fenced && isRecent(d.LeaderContactMillis)
 }
 
 // AMQPAddrs returns the advertised AMQP addresses of all members.

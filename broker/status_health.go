@@ -70,6 +70,7 @@ func (c *ClusterStatus) assessHealth() {
 	c.Digests = digestVerdict(c.Nodes)
 	c.Warnings = []Warning{}
 	c.addClusterWarnings()
+	c.checkVotesDivided()
 	for i := range c.Nodes {
 		c.addNodeWarnings(&c.Nodes[i])
 	}
@@ -111,8 +112,7 @@ func digestVerdict(nodes []NodeStatus) DigestVerdict {
 }
 
 func (c *ClusterStatus) warn(code WarningCode, node, format string, args ...any) {
-	a := adviceFor[code]
-	c.Warnings = append(c.Warnings, Warning{Code: code, Node: node, Text: fmt.Sprintf(format, args...), Means: a.impact, Do: a.remedy})
+	c.Warnings = append(c.Warnings, newWarning(code, node, format, args...))
 }
 
 func (c *ClusterStatus) addClusterWarnings() {
@@ -125,9 +125,12 @@ func (c *ClusterStatus) addClusterWarnings() {
 		c.warn(WarnStarting, "", "node %s does not know the members of its cluster yet: it is starting or waiting for other nodes", c.Asked)
 	case c.Nodes[0].ClaimedBy != "": // such a node is the only member of its cluster
 		c.warn(WarnClaimed, c.Asked, "%s is not serving clients: it started a new cluster with an empty data directory, but its name and address belong to a member of cluster %s", c.Asked, c.Nodes[0].ClaimedBy)
+	case c.Fence != nil:
+		c.addFenceWarning()
+	case c.isStrandedStandby(): // addStandbyWarnings reports it.
 	case q.Reachable < q.Needed:
 		c.warn(WarnNoQuorum, "", "only %d of %d voters are reachable from %s, but a quorum needs %d", q.Reachable, q.Voters, c.Asked, q.Needed)
-	case c.Leader == "":
+	case c.Leader == "" && !c.Own().IsStandby():
 		c.warn(WarnNoLeader, "", "node %s sees no leader: an election is in progress, or the node is cut off from the others", c.Asked)
 	case q.Voters > 1 && q.MayFail == 0:
 		c.warn(WarnNoReserve, "", "the cluster cannot tolerate another node failure: %d of %d voters are reachable, and a quorum needs %d", q.Reachable, q.Voters, q.Needed)
@@ -141,16 +144,13 @@ func (c *ClusterStatus) addClusterWarnings() {
 }
 
 func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
-	if s.State == "unreachable" {
+	switch {
+	case s.IsStandby():
+		c.addStandbyWarnings(s)
+	case s.State == "unreachable" && !c.isStrandedStandby():
 		c.warn(WarnUnreachable, s.ID, "%s is unreachable from %s", s.ID, c.Asked)
-		return
-	}
-	if len(s.Alarms) > 0 {
-		why := strings.Join(s.Alarms, ", ")
-		if len(s.AlarmDetails) > 0 {
-			why = alarmText(s.AlarmDetails)
-		}
-		c.warn(WarnAlarm, s.ID, "an alarm on %s is blocking publishers on all nodes: %s", s.ID, why)
+	case len(s.Alarms) > 0:
+		c.warn(WarnAlarm, s.ID, "an alarm on %s is blocking publishers on all nodes: %s", s.ID, s.alarmReason())
 	}
 	if s.DamagedMessages > 0 {
 		c.warn(WarnDamaged, s.ID, "%s has corrupt messages on disk (%d), and no reachable node has a copy of them", s.ID, s.DamagedMessages)
@@ -158,14 +158,23 @@ func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 	if s.DamagedSegments > 0 {
 		c.warn(WarnDamagedStream, s.ID, "%s has corrupt stream segments on disk (%d), and no reachable node has a copy of them", s.ID, s.DamagedSegments)
 	}
-	if s.NoRoom != "" {
+	switch {
+	case s.IsStandby(): // Its lag is measured in time.
+	case s.NoRoom != "":
 		c.warn(WarnNoRoom, s.ID, "%s cannot catch up: %s", s.ID, s.NoRoom)
-	} else if s.Behind > lagWarningEntries {
+	case s.Behind > lagWarningEntries:
 		c.warn(WarnBehind, s.ID, "%s is %d log entries behind the leader", s.ID, s.Behind)
 	}
 	if off := time.Duration(s.ClockAheadMillis) * time.Millisecond; off > clockWarningOffset || off < -clockWarningOffset {
 		c.warn(WarnClock, s.ID, "the clock of %s is off by %v", s.ID, off.Round(100*time.Millisecond))
 	}
+}
+
+func (s *NodeStatus) alarmReason() string {
+	if len(s.AlarmDetails) > 0 {
+		return alarmText(s.AlarmDetails)
+	}
+	return strings.Join(s.Alarms, ", ")
 }
 
 // alarmText formats alarm details like "disk: 1200 MB free, 3000 MB needed".

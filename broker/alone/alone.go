@@ -131,7 +131,8 @@ func (s *stream) Send(item []byte) error {
 func (s *stream) Done() <-chan struct{} { return s.done }
 func (s *stream) Close()                { s.once.Do(func() { close(s.done) }) }
 
-func (l *localLog) Self() string { return l.member.Node }
+func (*localLog) Cluster() string { return "c" }
+func (l *localLog) Self() string  { return l.member.Node }
 func (l *localLog) Leadership() (replicated.Leadership, <-chan struct{}) {
 	return replicated.Leadership{Node: l.member.Node, Term: 1, Self: true}, l.changed
 }

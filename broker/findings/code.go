@@ -82,6 +82,12 @@ const (
 	ZoneDataUnusable    Code = "zone_data_unusable"
 )
 
+// These are the codes of findings about sites and zones.
+const (
+	SwitchStuck     Code = "switch_stuck"
+	VotersInOneZone Code = "voters_in_one_zone"
+)
+
 // These are the codes of findings about the issuers of tokens.
 const (
 	IssuerUnreachable Code = "issuer_unreachable"
@@ -107,12 +113,15 @@ func Codes() []Code {
 		JobEventsSkipped, JobRecordsShortened, DiskFilling, Certificate, Versions, ZoneDataDiffers, ZoneDataOld,
 		ZoneDataUnknown, ZoneDataUnusable, BackupFailed, BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer,
 		IssuerUnreachable, IssuersDiffer, FeedFailing, FeedBlocked, FeedBehind, FeedMissed,
-		TopicCompacted, GroupStuck, GroupRebalancing,
+		TopicCompacted, GroupStuck, GroupRebalancing, SwitchStuck, VotersInOneZone,
 	}
 	for _, warning := range []broker.WarningCode{
 		broker.WarnDiverged, broker.WarnClaimed, broker.WarnStarting, broker.WarnNoQuorum, broker.WarnNoLeader,
 		broker.WarnUnreachable, broker.WarnNoReserve, broker.WarnAlarm, broker.WarnDamaged,
 		broker.WarnDamagedStream, broker.WarnNoRoom, broker.WarnBehind, broker.WarnClock, broker.WarnName,
+		broker.WarnSuperseded, broker.WarnFenced, broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable,
+		broker.WarnStandbyLag, broker.WarnStandbyAlarm, broker.WarnVotesDivided, broker.NoticeSwitching,
+		broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel, broker.NoticeSnapshots,
 	} {
 		codes = append(codes, Code(warning))
 	}

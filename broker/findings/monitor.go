@@ -15,6 +15,7 @@ import (
 // Node is the source of the facts. *broker.Node implements it.
 type Node interface {
 	Accepting() (bool, <-chan struct{})
+	Inactive() *broker.InactiveError
 	ClusterTime() time.Time
 	View(f func(s *fsm.State))
 	QueueDetails(names []fsm.ObjectName) []fsm.QueueDetail
@@ -129,10 +130,14 @@ func (m *Monitor) Work() *List {
 // examineWork runs a round of the replica, unless the last result is to be reused.
 //
 // A node that does not follow the cluster keeps its last findings. Its replica does not change, so
-// every worker would look stuck.
+// every worker would look stuck. A standby or a fenced node has no findings, because it has no work.
 func (m *Monitor) examineWork() *List {
 	m.workMu.Lock()
 	defer m.workMu.Unlock()
+	if m.node.Inactive() != nil {
+		m.workList.Store(&workResult{})
+		return nil
+	}
 	last, began := m.workList.Load(), time.Now()
 	accepting, _ := m.node.Accepting()
 	if !accepting || began.Before(last.reuseEnd) {

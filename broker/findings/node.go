@@ -38,10 +38,12 @@ func nodeObject(name string) Object {
 }
 
 func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (summary nodesSummary) {
-	for _, w := range facts.status.Warnings {
+	for _, w := range slices.Concat(facts.status.Warnings, facts.status.Notices) {
 		addWarning(r, &facts.status, w)
 		summary.hasAlarm = summary.hasAlarm || w.Code == broker.WarnAlarm
 	}
+	checkSwitch(r, &facts.status)
+	checkZones(r, &facts.status)
 	checkVersions(r, facts.status.Nodes)
 	checkZoneData(r, facts.status.Nodes, work.usesTimeZones)
 	for _, n := range facts.details {
@@ -49,9 +51,13 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 			checkCertificate(r, n.Name, c)
 		}
 	}
-	checkBackups(r, facts.details)
+	// Only the active site takes backups, so a standby can judge them only while it reaches that site.
+	isStranded := facts.status.Own().IsStandby() && facts.status.Leader == ""
+	if facts.status.Fence == nil && !isStranded {
+		checkBackups(r, facts.details)
+	}
 	checkIssuers(r, facts.details)
-	checkCapacity(r, facts.details, work.usage)
+	checkCapacity(r, slices.DeleteFunc(slices.Clone(facts.details), broker.NodeDetails.IsStandby), work.usage)
 	summary.diskRoom = e.checkDisks(r, facts.details, work.usage)
 	return summary
 }
@@ -59,8 +65,13 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 // WarningSeverity returns the severity that a warning of the cluster status has as a finding.
 func WarningSeverity(code broker.WarningCode) Severity {
 	switch code {
-	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName:
+	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName,
+		broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable, broker.WarnStandbyLag, broker.WarnStandbyAlarm,
+		broker.WarnVotesDivided, broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel,
+		broker.NoticeSnapshots:
 		return Warning
+	case broker.NoticeSwitching:
+		return Info
 	}
 	return Critical
 }
@@ -70,7 +81,7 @@ func WarningSeverity(code broker.WarningCode) Severity {
 func addWarning(r *round, status *broker.ClusterStatus, w broker.Warning) {
 	f := &Finding{Code: Code(w.Code), Severity: WarningSeverity(w.Code), Object: nodeObject(w.Node)}
 	f.Label = strings.ReplaceAll(string(w.Code), "_", " ")
-	if w.Code == broker.WarnUnreachable {
+	if w.Code == broker.WarnUnreachable || w.Code == broker.WarnStandbyUnreachable {
 		i := slices.IndexFunc(status.Nodes, func(n broker.NodeStatus) bool { return n.ID == w.Node })
 		if i >= 0 && status.Nodes[i].LastContactMillis != nil {
 			f.Since = r.now.Add(-time.Duration(*status.Nodes[i].LastContactMillis) * time.Millisecond)

@@ -12,12 +12,13 @@ import (
 // roomUnknown stands for the room on a disk whose free space is not known.
 const roomUnknown = math.MaxInt64
 
-// checkDisks reports the nodes whose disk alarm is near, and returns the least room that any has.
+// checkDisks reports the nodes whose disk alarm is near, and returns the least room that any node
+// of the active site has.
 func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []broker.VHostUsage) (leastRoom int64) {
 	defer e.disks.endRound()
 	leastRoom = roomUnknown
 	for _, n := range nodes {
-		if n.Running && n.DiskFree > 0 {
+		if n.Running && n.DiskFree > 0 && !n.IsStandby() {
 			leastRoom = min(leastRoom, n.DiskFree-n.DiskLimit)
 		}
 	}
@@ -38,7 +39,7 @@ func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []
 		growth, steady := e.diskGrowth(disk, wasFilling)
 		left, soon := forecast(growth, room, wasFilling)
 		if steady && soon && !n.DiskAlarm {
-			addDiskFilling(r, n.Name, room, left, e.records.bytes)
+			addDiskFilling(r, &n, room, left, e.records.bytes)
 		}
 	}
 	return leastRoom
@@ -80,13 +81,17 @@ func (e *nodeExaminer) diskGrowth(disk *trend, wasFilling bool) (_ change, stead
 	return growth, steady && storedSteady
 }
 
-func addDiskFilling(r *round, node string, room int64, left time.Duration, recordBytes int64) {
+func addDiskFilling(r *round, n *broker.NodeDetails, room int64, left time.Duration, recordBytes int64) {
+	node, isStandby := n.Name, n.IsStandby()
 	f := &Finding{Code: DiskFilling, Severity: Warning, Object: nodeObject(node), Label: "disk filling"}
 	f.MonitorsOnly = true
 	r.add(f, func(d *Description) {
 		d.summarize("at the current rate, node %s will raise a disk alarm in about %s (%s left)",
 			node, roughly(left), phrase.Size(room))
 		d.Impact = "a disk alarm blocks publishers on all nodes"
+		if isStandby {
+			d.Impact = "a standby's alarm blocks no publishers, but the standby falls behind once its disk is full"
+		}
 		d.suggest("give the node more disk space, or let the consumers catch up. To find the growing queues, run",
 			&Command{Name: "top"})
 		d.suggest("if a stream is growing, lower its retention with a policy. To see the streams, run",

@@ -9,6 +9,8 @@ import (
 // Sites changes the roles of nodes and sites, and can be used on any node. Errors wrap ErrRefused
 // or ErrNotNow. After a context error, the change may still take effect.
 type Sites interface {
+	// Cluster returns the cluster's ID, or "" if this node has not joined a cluster yet.
+	Cluster() string
 	// SetVoters sets the cap on voters. The leader then promotes or demotes nodes to meet it.
 	SetVoters(ctx context.Context, count int) error
 	// BeginSwitch starts a planned switch, and returns once it is in the log. Layout.Switch and

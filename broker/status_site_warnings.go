@@ -1,0 +1,178 @@
+package broker
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/phrase"
+)
+
+// These are the codes of the warnings about sites.
+const (
+	WarnSuperseded         WarningCode = "superseded" // another site was promoted
+	WarnFenced             WarningCode = "fenced"     // an operator has raised a fence
+	WarnStandbyNoContact   WarningCode = "standby_no_contact"
+	WarnStandbyUnreachable WarningCode = "standby_unreachable"
+	WarnStandbyLag         WarningCode = "standby_lag"
+	WarnStandbyAlarm       WarningCode = "standby_alarm"
+	WarnVotesDivided       WarningCode = "votes_divided"
+)
+
+// These are the codes of ClusterStatus.Notices.
+const (
+	NoticeSwitching    WarningCode = "switching"
+	NoticeSwitchUndone WarningCode = "switch_undone"
+	NoticeSiteFlag     WarningCode = "site_flag"
+	NoticeStandbyLevel WarningCode = "standby_holds_level"
+	NoticeSnapshots    WarningCode = "standby_snapshots"
+	// NoticeNoStandby appears only in a StandbyStatus, because most clusters want no standby.
+	NoticeNoStandby WarningCode = "no_standby"
+)
+
+const (
+	// standbyLagWarning is the lag, or the time without contact, from which a standby is reported.
+	// It is longer than an election.
+	standbyLagWarning = 10 * time.Second
+	// switchUndoneNotice is how long a switch that was undone is reported.
+	switchUndoneNotice = time.Hour
+	// snapshotsNotice is the number of snapshots per hour from which a standby is reported. One is
+	// normal when it joins or returns.
+	snapshotsNotice = 3
+)
+
+func newWarning(code WarningCode, node, format string, args ...any) Warning {
+	a := adviceFor[code]
+	return Warning{Code: code, Node: node, Text: fmt.Sprintf(format, args...), Means: a.impact, Do: a.remedy}
+}
+
+// isStrandedStandby reports whether the node that was asked is a standby that cannot reach the
+// active site. It cannot tell a broken link from a lost site, so it does not judge the voters.
+func (c *ClusterStatus) isStrandedStandby() bool {
+	return c.Own().IsStandby() && c.Leader == "" && c.Quorum.Reachable < c.Quorum.Needed
+}
+
+func (c *ClusterStatus) addFenceWarning() {
+	raised := time.UnixMilli(c.Fence.AtMillis).UTC().Format(time.DateTime)
+	if successor := c.Successor(); successor != nil {
+		c.warn(WarnSuperseded, "", "the cluster of the site %s is fenced, because the site %s was promoted at %s UTC",
+			c.ActiveSite, successor.Site, raised)
+		return
+	}
+	c.warn(WarnFenced, "", "an operator fenced the cluster at %s UTC", raised)
+}
+
+// addStandbyWarnings reports what keeps a standby from following the active site. None of it
+// affects that site's clients.
+func (c *ClusterStatus) addStandbyWarnings(s *NodeStatus) {
+	switch {
+	case c.Fence != nil: // There is no leader to follow.
+	case s.State == "unreachable":
+		c.warn(WarnStandbyUnreachable, s.ID, "the standby %s is unreachable from %s%s", s.ID, c.Asked, lagText(s.Lag))
+	case s.State == "candidate" && (c.isStrandedStandby() || !isRecent(s.LeaderContactMillis)):
+		c.warn(WarnStandbyNoContact, s.ID, "the standby %s has had no contact with a leader in the site %s %s",
+			s.ID, c.ActiveSite, silenceText(s.LeaderContactMillis))
+	case s.NoRoom != "":
+		c.warn(WarnStandbyLag, s.ID, "the standby %s cannot catch up: %s", s.ID, s.NoRoom)
+	case s.Lag != nil && s.Lag.NeedsSnapshot:
+		c.warn(WarnStandbyLag, s.ID, "the standby %s is catching up from a snapshot%s", s.ID, lagText(s.Lag))
+	case s.Lag != nil && s.Lag.Millis >= standbyLagWarning.Milliseconds():
+		c.warn(WarnStandbyLag, s.ID, "the standby %s is not keeping up%s", s.ID, lagText(s.Lag))
+	}
+	if len(s.Alarms) > 0 {
+		c.warn(WarnStandbyAlarm, s.ID, "the standby %s has an alarm: %s", s.ID, s.alarmReason())
+	}
+}
+
+func isRecent(ageMillis *int64) bool {
+	return ageMillis != nil && *ageMillis < standbyLagWarning.Milliseconds()
+}
+
+func silenceText(ageMillis *int64) string {
+	if ageMillis == nil {
+		return "since it started"
+	}
+	return "for " + phrase.Duration(time.Duration(*ageMillis)*time.Millisecond)
+}
+
+func lagText(lag *StandbyLag) string {
+	if lag == nil || lag.Millis < time.Second.Milliseconds() {
+		return ""
+	}
+	age := time.Duration(lag.Millis) * time.Millisecond
+	return fmt.Sprintf("; it is %s and %s behind", phrase.Duration(age), phrase.Size(lag.Bytes))
+}
+
+func (c *ClusterStatus) checkVotesDivided() {
+	sites := VotingSites(c.Nodes)
+	if len(sites) > 1 && c.Switch == nil && c.Fence == nil {
+		c.warn(WarnVotesDivided, "", "the votes are divided between the sites %s, although only %s is active",
+			strings.Join(sites, " and "), c.ActiveSite)
+	}
+}
+
+// addNotices derives Notices from Nodes and the SiteState.
+func (c *ClusterStatus) addNotices(now time.Time) {
+	if c.Fence != nil {
+		return
+	}
+	last := c.LastSwitch
+	switch {
+	case c.Switch != nil && c.Switch.Draining:
+		c.notice(NoticeSwitching, "", "a switch to the site %s is waiting for consumers to finish their messages",
+			c.Switch.To)
+	case c.Switch != nil:
+		c.notice(NoticeSwitching, "", "a switch to the site %s is moving the votes", c.Switch.To)
+	case last != nil && last.Error != "" && now.Sub(time.UnixMilli(last.AtMillis)) < switchUndoneNotice:
+		c.notice(NoticeSwitchUndone, "", "the switch to the site %s was undone: %s", last.To, last.Error)
+	}
+	level := c.levelWithoutStandbys()
+	for _, s := range c.Nodes {
+		if s.SiteFlag != "" {
+			c.notice(NoticeSiteFlag, s.ID, "%s was started with --site %s, but it is recorded in the site %s",
+				s.ID, s.SiteFlag, s.Site)
+		}
+		if s.Lag != nil && s.Lag.RecentSnapshots >= snapshotsNotice {
+			c.notice(NoticeSnapshots, s.ID, "the standby %s has needed %d snapshots in the last hour",
+				s.ID, s.Lag.RecentSnapshots)
+		}
+		if s.IsStandby() && s.Supported != 0 && s.Supported < level && c.FeatureLevel < level {
+			c.notice(NoticeStandbyLevel, s.ID, "the standby %s supports feature level %d, but the active site supports %d",
+				s.ID, s.Supported, level)
+		}
+	}
+}
+
+func (c *ClusterStatus) notice(code WarningCode, node, format string, args ...any) {
+	c.Notices = append(c.Notices, newWarning(code, node, format, args...))
+}
+
+// levelWithoutStandbys returns the feature level that the active site could reach by itself.
+func (c *ClusterStatus) levelWithoutStandbys() uint32 {
+	level := uint32(math.MaxUint32)
+	if c.FeatureLevelMax != 0 {
+		level = c.FeatureLevelMax
+	}
+	for _, s := range c.Nodes {
+		if !s.IsStandby() {
+			level = min(level, s.Supported)
+		}
+	}
+	return level
+}
+
+// missingStandby returns a notice if the cluster has no standby.
+func (c *ClusterStatus) missingStandby() []Warning {
+	if len(c.Nodes) == 0 || c.Fence != nil || slices.ContainsFunc(c.Nodes, NodeStatus.IsStandby) {
+		return nil
+	}
+	w := newWarning(NoticeNoStandby, "", "the cluster has no standby site")
+	if len(c.Forks) > 0 {
+		w.Do = fmt.Sprintf("when the site %s is back, copy the messages that only it has with triagemq standby copy, "+
+			"and then run triagemq standby rejoin against one of its nodes. If it is lost permanently, %s",
+			c.Forks[len(c.Forks)-1].Site, w.Do)
+	}
+	return []Warning{w}
+}

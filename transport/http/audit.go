@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -78,6 +79,12 @@ func (r *request) auditRejection(rejection error) {
 }
 
 func (r *request) audit(entry command.Audit, timeout time.Duration) error {
+	if connected, _ := r.server.broker.Connected(); r.route.leaderless && !connected {
+		return broker.ErrNotAccepting
+	}
+	if err := r.server.checkStranded(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx()), timeout)
 	defer cancel()
 	return r.server.broker.Audit(ctx, entry)

@@ -84,6 +84,7 @@ var clusterErrors = []struct {
 	{replicated.ErrLastVoter, nethttp.StatusConflict, "last_voter"},
 	{replicated.ErrServerAlive, nethttp.StatusConflict, "node_alive"},
 	{replicated.ErrServerNotVoter, nethttp.StatusConflict, "not_a_voter"},
+	{replicated.ErrRefused, nethttp.StatusConflict, "refused"},
 	{replicated.ErrNotNow, nethttp.StatusServiceUnavailable, "not_now"},
 }
 

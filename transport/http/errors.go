@@ -79,6 +79,7 @@ func toAPIError(err error) *apiError {
 	var apiErr *apiError
 	var refusal *broker.Refusal
 	var throttled *broker.ThrottledError
+	var inactive *broker.InactiveError
 	switch {
 	case errors.As(err, &apiErr):
 		return apiErr
@@ -86,6 +87,8 @@ func toAPIError(err error) *apiError {
 		return refusalError(refusal)
 	case errors.As(err, &throttled):
 		return quotaExceeded(throttled.Error(), throttled.RetryAfter)
+	case errors.As(err, &inactive):
+		return inactiveError(inactive)
 	case errors.Is(err, broker.ErrInvalid):
 		return badRequest(err.Error())
 	case errors.Is(err, httpport.ErrNoMemory):

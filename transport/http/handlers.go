@@ -18,6 +18,7 @@ type Broker interface {
 	nodeBackend
 	overviewBackend
 	clusterBackend
+	standbyBackend
 	healthBackend
 	backupBackend
 	vhostBackend
@@ -48,6 +49,7 @@ type coreBackend interface {
 	accessBackend
 	auditBackend
 	sessionBackend
+	siteBackend
 }
 
 // handlers has one set of handlers for each resource of the management API. A set sees only its own
@@ -57,6 +59,7 @@ type handlers struct {
 	parameters  *parameterHandlers
 	overview    *overviewHandlers
 	cluster     *clusterHandlers
+	standby     *standbyHandlers
 	health      *healthHandlers
 	backup      *backupHandlers
 	vhosts      *vhostHandlers
@@ -87,6 +90,7 @@ func newHandlers(b Broker) *handlers {
 	h.parameters = &parameterHandlers{broker: b}
 	h.overview = &overviewHandlers{broker: b, parameters: h.parameters, nodes: h.nodes}
 	h.cluster = &clusterHandlers{broker: b}
+	h.standby = &standbyHandlers{broker: b}
 	h.health = &healthHandlers{broker: b, nodes: h.nodes}
 	h.backup = &backupHandlers{broker: b}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	nethttp "net/http"
 	"slices"
@@ -16,6 +17,7 @@ import (
 // healthBackend is the part of the broker that healthHandlers uses.
 type healthBackend interface {
 	Ready() error
+	CaughtUp() error
 	OwnDetails() broker.NodeDetails
 }
 
@@ -34,8 +36,10 @@ func unhealthy(reason string, extra ...field) (response, error) {
 	return response{status: nethttp.StatusServiceUnavailable, body: o}, nil
 }
 
+// checkAlarms ignores the alarms of standbys, which block nobody.
 func (h *healthHandlers) checkAlarms(r *request) (response, error) {
-	return checkNodeAlarms(h.nodes.nodeDetails(r.ctx()), "There are alarms in effect in the cluster")
+	active := slices.DeleteFunc(slices.Clone(h.nodes.nodeDetails(r.ctx())), broker.NodeDetails.IsStandby)
+	return checkNodeAlarms(active, "There are alarms in effect in the cluster")
 }
 
 func (h *healthHandlers) checkLocalAlarms(r *request) (response, error) {
@@ -171,10 +175,22 @@ func (h *healthHandlers) checkAliveness(r *request) (response, error) {
 // healthz reports that the process is alive. It does not depend on the cluster.
 func (h *healthHandlers) healthz(r *request) (response, error) { return ok(object{{"status", "ok"}}) }
 
+// standbyParam makes a standby that keeps up count as ready, as a rolling restart needs.
+var standbyParam = enumParam("standby", "fail", "ok")
+
 // readyz responds with 200 if the node can serve clients, and otherwise with 503 and the reason.
 func (h *healthHandlers) readyz(r *request) (response, error) {
-	if err := h.broker.Ready(); err != nil {
-		return response{status: nethttp.StatusServiceUnavailable, body: object{{"reason", err.Error()}, {"status", "not ready"}}}, nil
+	check := h.broker.Ready
+	if standbyParam.get(r) == "ok" {
+		check = h.broker.CaughtUp
 	}
-	return ok(object{{"status", "ready"}})
+	err := check()
+	if err == nil {
+		return ok(object{{"status", "ready"}})
+	}
+	body := object{{"reason", err.Error()}, {"status", "not ready"}}
+	if inactive, isInactive := errors.AsType[*broker.InactiveError](err); isInactive {
+		body = append(body, field{"inactive", inactiveState(inactive)})
+	}
+	return response{status: nethttp.StatusServiceUnavailable, body: body}, nil
 }

@@ -13,7 +13,7 @@ import (
 
 // loginBackend is the part of the broker that checks passwords, tokens and browser sessions.
 type loginBackend interface {
-	Accepting() (bool, <-chan struct{})
+	KnowsUsers() bool
 	Login(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error)
 	LoginRemembered(user, password, remoteAddr string) (broker.Identity, bool)
 	LoginExternal(ctx context.Context, user, remoteAddr string) (broker.Identity, error)
@@ -86,11 +86,11 @@ func (s *Server) loginToSession(r *nethttp.Request, find func() (browserSession,
 // attemptLogin calls login and converts a refusal to a response. A node that is starting may not
 // have its users yet, so it returns broker.ErrNotAccepting instead of rejecting the password.
 func (s *Server) attemptLogin(r *nethttp.Request, login func() (broker.Identity, error)) (broker.Identity, error) {
-	accepting, _ := s.broker.Accepting()
+	knowsUsers := s.broker.KnowsUsers()
 	identity, err := login()
 	tokenErr, ofToken := errors.AsType[*broker.TokenError](err)
 	switch refused := errors.Is(err, broker.ErrAccess); {
-	case !accepting && (refused || errors.Is(err, errThrottled)):
+	case !knowsUsers && (refused || errors.Is(err, errThrottled)):
 		return identity, broker.ErrNotAccepting
 	case errors.Is(err, oauth.ErrUnavailable):
 		return identity, unavailable(err.Error())

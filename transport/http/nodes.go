@@ -71,6 +71,9 @@ func (h *nodeHandlers) members(r *request) memberList {
 	out := memberList{members: []string{}, online: []string{}, names: map[string]string{}}
 	for _, n := range h.nodeDetails(r.ctx()) {
 		out.names[n.Node] = n.Name
+		if n.IsStandby() { // Monitors expect every member to be online and to count toward the quorum.
+			continue
+		}
 		out.members = append(out.members, n.Name)
 		if n.Running {
 			out.online = append(out.online, n.Name)

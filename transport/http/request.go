@@ -60,6 +60,9 @@ func (r *request) operate(names []string, build func(ref command.Ref) command.Co
 			return badRequest("a name is longer than 255 bytes")
 		}
 	}
+	if err := r.server.checkStranded(); err != nil {
+		return err
+	}
 	ctx, cancel := r.changeContext()
 	defer cancel()
 	_, err := r.server.broker.Operate(ctx, build)

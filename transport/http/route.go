@@ -30,6 +30,10 @@ type route struct {
 	unaudited bool
 	// auditOptional lets the request run even if the audit log is unavailable.
 	auditOptional bool
+	// inactiveAllowed lets a request other than GET run on a standby or a fenced node.
+	inactiveAllowed bool
+	// leaderless keeps the request from waiting for a leader.
+	leaderless bool
 }
 
 // loginRule says which clients of a route must log in.
@@ -64,6 +68,7 @@ func change(method, path string, role roleCheck, h handler, action string) route
 func checkRoute(path string, role roleCheck, h handler) route {
 	return route{
 		method: nethttp.MethodPost, path: path, role: role, handle: h, strict: true, unaudited: true, pool: reportPool,
+		inactiveAllowed: true,
 	}
 }
 
@@ -75,7 +80,7 @@ func messageRoute(path string, role roleCheck, h handler) route {
 
 // public declares a route that needs no login. It cannot be audited, because it has no user.
 func public(method, path string, h handler) route {
-	return route{method: method, path: path, login: noLogin, handle: h, unaudited: true}
+	return route{method: method, path: path, login: noLogin, handle: h, unaudited: true, inactiveAllowed: true}
 }
 
 // withParams adds query parameters. Unknown parameters are ignored.
@@ -90,6 +95,9 @@ func (rt route) withOnlyParams(params ...parameter) route {
 	rt.params, rt.strict = params, true
 	return rt
 }
+
+// rejectUnknownParams is like withOnlyParams, but keeps the parameters that the route has.
+func (rt route) rejectUnknownParams() route { return rt.withOnlyParams(rt.params...) }
 
 // rejectParams rejects parameters that a client could expect to narrow the change.
 func (rt route) rejectParams(params ...parameter) route {
@@ -117,6 +125,20 @@ func (rt route) allowLoopback() route {
 func (rt route) allowUnaudited() route {
 	rt.auditOptional = true
 	return rt
+}
+
+// allowInactive lets a change run on a standby or a fenced node, which refuse all other changes.
+func (rt route) allowInactive() route {
+	rt.inactiveAllowed = true
+	return rt
+}
+
+// withoutLeader is for requests that must work when a site is lost. They run on any node, do not
+// catch up with the log, and are audited only if the node is connected to a leader. They also avoid
+// changePool, which may be full of changes that wait for one.
+func (rt route) withoutLeader() route {
+	rt.leaderless = true
+	return rt.allowInactive().allowUnaudited().inPool(lookupPool)
 }
 
 // audited reports whether requests for the route are recorded in the audit log.

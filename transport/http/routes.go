@@ -35,7 +35,7 @@ func (h *handlers) nodeRoutes(b nodeRoutesBackend, cfg *Config) []route {
 	ui := streamed(page.New(b.HTTPAddrs, page.WithHTTPS(b.HTTPSAddrs)).ServeHTTP)
 	return []route{
 		public("GET", "/healthz", h.health.healthz),
-		public("GET", "/readyz", h.health.readyz),
+		public("GET", "/readyz", h.health.readyz).withParams(standbyParam),
 
 		public("GET", "/metrics", buffered(exporter.Summary)).inPool(scrapePool),
 		get("/metrics/detailed", requireMonitor, buffered(exporter.Detailed)).
@@ -57,7 +57,7 @@ func profileRoutes() []route {
 		get("/debug/pprof/cmdline", requireAdmin, streamed(pprof.Cmdline)),
 		get("/debug/pprof/profile", requireAdmin, streamed(pprof.Profile)),
 		get("/debug/pprof/symbol", requireAdmin, streamed(pprof.Symbol)),
-		messageRoute("/debug/pprof/symbol", requireAdmin, lookUpSymbols).withBody(textBody),
+		messageRoute("/debug/pprof/symbol", requireAdmin, lookUpSymbols).withBody(textBody).allowInactive(),
 		get("/debug/pprof/trace", requireAdmin, streamed(pprof.Trace)),
 	}
 }
@@ -95,11 +95,28 @@ func (h *handlers) routes() []route {
 		change("POST", "rebalance/queues", requireAdmin, rebalanceQueues, "rebalance queues"),
 		get("cluster", allowAnyUser, h.cluster.getClusterStatus).allowLoopback(),
 		change("POST", "cluster/transfer-leader", requireAdmin, h.cluster.transferLeader,
-			"transfer leadership").withBody(clusterBody).allowUnaudited(),
+			"transfer leadership").withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("POST", "cluster/remove", requireAdmin, h.cluster.removeServer,
-			"remove a node from the cluster").withBody(clusterBody).allowUnaudited(),
+			"remove a node from the cluster").withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("POST", "cluster/leave", requireAdmin, h.cluster.leaveCluster,
-			"make a node leave the cluster").withBody(clusterBody).allowUnaudited(),
+			"make a node leave the cluster").withBody(clusterBody).allowUnaudited().allowInactive(),
+		change("PUT", "cluster/voters", requireAdmin, h.standby.putVoters, "set the number of voters").
+			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
+
+		get("standby", allowAnyUser, h.standby.getStatus).withOnlyParams(columnsParam).allowLoopback(),
+		change("POST", "standby/switch", requireAdmin, h.standby.beginSwitch, "switch the active site").
+			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
+		change("DELETE", "standby/switch", requireAdmin, h.standby.abortSwitch, "abort the switch of the active site").
+			withOnlyParams().allowUnaudited().allowInactive(),
+		get("standby/promotion", requireMonitor, h.standby.planPromotion).withOnlyParams(forceParam).withoutLeader(),
+		change("POST", "standby/promotion", requireAdmin, h.standby.promote, "promote the standby site").
+			withOnlyParams().withBody(clusterBody).withoutLeader(),
+		change("PUT", "standby/fence", requireAdmin, h.standby.raiseFence, "fence the cluster").
+			withOnlyParams().withoutLeader(),
+		change("DELETE", "standby/fence", requireAdmin, h.standby.liftFence, "lift the fence of the cluster").
+			withOnlyParams().withoutLeader(),
+		change("POST", "standby/rejoin", requireAdmin, h.standby.rejoin, "make the old site rejoin as a standby").
+			withOnlyParams().withBody(clusterBody).withoutLeader(),
 
 		get("findings", requireManagement, h.findings.listFindings).
 			withOnlyParams(findingParams...).inPool(searchPool),
@@ -265,18 +282,18 @@ func (h *handlers) routes() []route {
 		change("DELETE", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.deleteDefaults,
 			"clear the retry defaults of virtual host {vhost}").withOnlyParams(),
 
-		list("groups", requireManagement, h.groups.listGroups).inPool(searchPool),
-		list("groups/{vhost}", requireVHostAccess, h.groups.listGroups).inPool(searchPool),
-		get("groups/{vhost}/{group}", requireVHostAccess, h.groups.getGroup).inPool(reportPool),
+		list("groups", requireManagement, h.groups.listGroups).rejectUnknownParams().inPool(searchPool),
+		list("groups/{vhost}", requireVHostAccess, h.groups.listGroups).rejectUnknownParams().inPool(searchPool),
+		get("groups/{vhost}/{group}", requireVHostAccess, h.groups.getGroup).rejectUnknownParams().inPool(reportPool),
 		change("DELETE", "groups/{vhost}/{group}", requireVHostAccess, h.groups.deleteGroup,
 			"delete consumer group {group}").withOnlyParams(),
 		change("PUT", "groups/{vhost}/{group}/offsets/{stream}", requireVHostAccess, h.groups.putOffsets,
 			"set the offsets of consumer group {group} in stream {stream}").
 			withOnlyParams(partitionParam, offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
 
-		list("feeds", requireManagement, listFeeds).inPool(searchPool),
-		list("feeds/{vhost}", requireVHostVisible, listFeeds).inPool(searchPool),
-		get("feeds/{vhost}/{feed}", requireVHostVisible, getFeed),
+		list("feeds", requireManagement, listFeeds).rejectUnknownParams().inPool(searchPool),
+		list("feeds/{vhost}", requireVHostVisible, listFeeds).rejectUnknownParams().inPool(searchPool),
+		get("feeds/{vhost}/{feed}", requireVHostVisible, getFeed).rejectUnknownParams(),
 		change("PUT", "feeds/{vhost}/{feed}", requireVHostAccess, putFeed,
 			"save feed {feed}").withOnlyParams().withBody(objectBody),
 		change("DELETE", "feeds/{vhost}/{feed}", requireVHostAccess, deleteFeed,
@@ -284,9 +301,9 @@ func (h *handlers) routes() []route {
 		change("POST", "feeds/{vhost}/{feed}/actions", requireVHostAccess, postFeedAction,
 			"{action} feed {feed}").withOnlyParams().withBody(objectBody),
 
-		list("schedules", requireManagement, listSchedules).inPool(searchPool),
-		list("schedules/{vhost}", requireVHostVisible, listSchedules).inPool(searchPool),
-		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule),
+		list("schedules", requireManagement, listSchedules).rejectUnknownParams().inPool(searchPool),
+		list("schedules/{vhost}", requireVHostVisible, listSchedules).rejectUnknownParams().inPool(searchPool),
+		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule).rejectUnknownParams(),
 		change("PUT", "schedules/{vhost}/{schedule}", requireVHostAccess, putSchedule,
 			"save schedule {schedule}").withOnlyParams(dryRunParam).withBody(scheduleBody),
 		change("DELETE", "schedules/{vhost}/{schedule}", requireVHostAccess, deleteSchedule,

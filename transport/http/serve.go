@@ -37,6 +37,10 @@ func (r *request) process() (response, error) {
 		r.auditRejection(err)
 		return response{}, err
 	}
+	if err := r.checkActive(); err != nil {
+		r.logChange(nethttp.StatusServiceUnavailable, false)
+		return response{}, err
+	}
 	leave, err := r.enterPool(r.route.pool)
 	if err != nil {
 		r.logChange(toAPIError(err).status, false)
@@ -65,7 +69,7 @@ func (r *request) authenticate() error {
 	if r.route.login == noLogin || local && r.http.Header.Get("Authorization") == "" {
 		return nil
 	}
-	if r.route.login == loginAlways && hasCredentials(r.http) {
+	if r.route.login == loginAlways && !r.route.leaderless && hasCredentials(r.http) {
 		// Catch up first, so that the login sees recent changes to its user.
 		r.server.catchUp(r.ctx())
 	}

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"net"
 	nethttp "net/http"
@@ -30,6 +31,7 @@ type Server struct {
 	mux      *nethttp.ServeMux // the routes outside /api/
 	pools    [poolKinds]*pool
 	throttle *loginThrottle
+	localKey sessionKey // see sessionKey
 	// editSlot is a semaphore that admits one message edit at a time, because an edit holds several
 	// copies of its message in memory.
 	editSlot    chan struct{}
@@ -49,7 +51,7 @@ func New(cfg Config, b Broker) *Server {
 	log := cfg.Logger
 	s := &Server{
 		cfg: cfg, broker: b, log: log, mux: nethttp.NewServeMux(),
-		pools: newPools(&cfg), throttle: newLoginThrottle(),
+		pools: newPools(&cfg), throttle: newLoginThrottle(), localKey: sessionKey(rand.Text()),
 		editSlot: make(chan struct{}, 1), handlers: newHandlers(b),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

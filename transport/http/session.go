@@ -93,6 +93,9 @@ func (r *request) withSessionContext(ctx context.Context, vhost string, f func(c
 // for example while the node registers a new incarnation of itself with the cluster.
 func (s *Server) openSession(ctx context.Context, sess *session, spec broker.SessionSpec) error {
 	for {
+		if inactive := s.broker.Inactive(); inactive != nil {
+			return inactive
+		}
 		accepting, opened := s.broker.Accepting()
 		if !accepting {
 			select {

@@ -108,7 +108,7 @@ func (h *signInHandlers) sessionKeyForAnybody(r *request) (sessionKey, error) {
 	if key := r.server.sessionKey(); key != nil {
 		return key, nil
 	}
-	if accepting, _ := r.server.broker.Accepting(); !accepting {
+	if !r.server.broker.KnowsUsers() {
 		return nil, broker.ErrNotAccepting
 	}
 	wait, cancel := context.WithTimeout(r.ctx(), loginWaitTimeout)
@@ -218,7 +218,7 @@ var errSignOnThrottled = &apiError{
 
 // loginWithGrant logs in the person whom the provider has identified, if they may use the web UI.
 func (r *request) loginWithGrant(grant *oauth.Grant) (broker.Identity, error) {
-	if accepting, _ := r.server.broker.Accepting(); !accepting {
+	if !r.server.broker.KnowsUsers() {
 		return broker.Identity{}, broker.ErrNotAccepting
 	}
 	identity, err := r.server.broker.LoginVerified(r.ctx(), grant.Token, r.http.RemoteAddr)

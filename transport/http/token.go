@@ -40,14 +40,22 @@ func isInternalParameter(parameter string) bool {
 // sessionKey is the cluster's key for signing session tokens.
 type sessionKey []byte
 
-// sessionKey returns the cluster's key, or nil if nobody has signed in yet.
+// sessionKey returns the cluster's key, or nil if nobody has signed in yet. A standby or a fenced
+// node without a leader cannot create that key, so it then returns one that only this process knows.
 func (s *Server) sessionKey() sessionKey {
 	p, exists := s.broker.Parameter("", "", sessionKeyParameter)
 	var text string
 	if !exists || json.Unmarshal(p.Value, &text) != nil || text == "" {
-		return nil
+		return s.fallbackKey()
 	}
 	return sessionKey(text)
+}
+
+func (s *Server) fallbackKey() sessionKey {
+	if s.checkStranded() == nil {
+		return nil
+	}
+	return s.localKey
 }
 
 // ensureSessionKey returns the cluster's key, and creates it if necessary. If two nodes create it

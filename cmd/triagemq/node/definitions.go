@@ -182,3 +182,11 @@ func (b gatedHTTPBroker) Ready() error {
 	}
 	return errNotLoaded
 }
+
+// CaughtUp does not wait for the definitions on a standby, which loads none.
+func (b gatedHTTPBroker) CaughtUp() error {
+	if b.draining.Load() || b.Inactive() == nil {
+		return b.Ready()
+	}
+	return b.Node.CaughtUp()
+}

@@ -25,7 +25,7 @@ func (e *Exporter) ownFindings(own *broker.NodeDetails) (_ []*findings.Finding, 
 	switch {
 	case own.Leader:
 		return e.findings(), true
-	case own.Ready:
+	case own.Ready || own.IsFollowingStandby():
 		return nil, false
 	}
 	return slices.DeleteFunc(e.findings(), func(f *findings.Finding) bool { return f.VHost != "" }), true

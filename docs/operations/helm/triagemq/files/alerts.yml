@@ -41,6 +41,7 @@ groups:
         expr: |
           count by (job, cluster) (up{job=~"triagemq.*", job!~".*-queues"})
           unless on (job, cluster) triagemq_node_leader{job=~"triagemq.*"} == 1
+          unless on (job, cluster) triagemq_standby_last_contact_seconds{job=~"triagemq.*"} < 10
           or absent(up{job=~"triagemq.*", job!~".*-queues"})
         for: 30s
         labels: {severity: page}
@@ -48,16 +49,47 @@ groups:
           summary: "The cluster has no leader, so messages cannot be published or acknowledged."
           action: "Run 'triagemq cluster status' to see which nodes are missing. Start them or repair the network. Do not restart the nodes that are running."
 
+      # A node that is down reports nothing, so its last known role counts.
       - alert: TriageMQNodeDown
-        expr: up{job=~"triagemq.*", job!~".*-queues"} == 0
+        expr: |
+          up{job=~"triagemq.*", job!~".*-queues"} == 0
+          unless on (job, cluster, instance) last_over_time(triagemq_node_standby{job=~"triagemq.*"}[7d]) == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "Node {{ $labels.instance }} is unreachable. Its clients can use the other nodes as long as a majority is running."
           action: "Restart or replace this node before you restart any other node."
 
+      - alert: TriageMQStandbyDown
+        expr: |
+          up{job=~"triagemq.*", job!~".*-queues"} == 0
+          and on (job, cluster, instance) last_over_time(triagemq_node_standby{job=~"triagemq.*"}[7d]) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The standby {{ $labels.instance }} is unreachable. The active site is not affected."
+          action: "Run 'triagemq standby status' to see whether the standby site can still take over."
+
+      - alert: TriageMQTwoActiveSites
+        expr: |
+          count by (job, cluster) (
+            count by (job, cluster, site) (
+              triagemq_node_info{job=~"triagemq.*"}
+              and on (job, cluster, instance) triagemq_node_ready{job=~"triagemq.*"} == 1
+            )
+          ) > 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Two sites are serving clients and running schedules, because the old site has not heard of a promotion."
+          action: "Restore the link between the sites, or run 'triagemq standby fence' against the old site."
+
+      # Standbys and fenced nodes are never ready. Findings report their problems.
       - alert: TriageMQNotReady
-        expr: triagemq_node_ready{job=~"triagemq.*"} == 0
+        expr: |
+          triagemq_node_ready{job=~"triagemq.*"} == 0
+          unless on (job, cluster, instance) triagemq_node_standby{job=~"triagemq.*"} == 1
+          unless on (job, cluster, instance) triagemq_node_fenced{job=~"triagemq.*"} == 1
         for: 2m
         labels: {severity: page}
         annotations:
@@ -69,9 +101,15 @@ groups:
       # minute ago, and with its own commit index. The offset must be at least the scrape interval.
       - alert: TriageMQReplicaBehind
         expr: |
-          max by (job, cluster) (rabbitmq_raft_last_applied{job=~"triagemq.*"} offset 1m)
-            - on (job, cluster) group_right () rabbitmq_raft_last_applied{job=~"triagemq.*"} > 0
-          or rabbitmq_raft_commit_index{job=~"triagemq.*"} - rabbitmq_raft_last_applied{job=~"triagemq.*"} > 5000
+          (
+            max by (job, cluster) (
+              rabbitmq_raft_last_applied{job=~"triagemq.*"} offset 1m
+              unless on (job, cluster, instance) triagemq_node_fenced{job=~"triagemq.*"} == 1
+            ) - on (job, cluster) group_right () rabbitmq_raft_last_applied{job=~"triagemq.*"} > 0
+            or rabbitmq_raft_commit_index{job=~"triagemq.*"} - rabbitmq_raft_last_applied{job=~"triagemq.*"} > 5000
+          )
+          unless on (job, cluster, instance) triagemq_node_standby{job=~"triagemq.*"} == 1
+          unless on (job, cluster, instance) triagemq_node_fenced{job=~"triagemq.*"} == 1
         for: 5m
         labels: {severity: ticket}
         annotations:

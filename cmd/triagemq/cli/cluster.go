@@ -14,6 +14,11 @@ func Cluster() Command {
 					"response.",
 				Example: "triagemq cluster status\ntriagemq cluster status --url http://mq-1:15672,http://mq-2:15672,http://mq-3:15672 --watch"},
 			{Name: "members", Args: "[flags]", Summary: "list the nodes with their addresses, versions and replication progress", Run: listMembers},
+			{Name: "set", Args: "--voters N [flags]", Summary: "set the highest number of voters", Run: setCluster,
+				Help: "Sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
+					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
+					"tolerate more simultaneous failures, but each confirm waits for more disks.",
+				Example: "triagemq cluster set --voters 3"},
 			{Name: "transfer-leader", Args: "[--to NODE] [flags]", Summary: "transfer leadership to another node", Run: transferLeader,
 				Help: "Transfers leadership to the node named by --to, or to any other node. Clients stay connected, and " +
 					"publishes pause for a few milliseconds. You can send the command to any node.",

@@ -67,19 +67,23 @@ func printStatus(w io.Writer, s *api.ClusterStatus) {
 	facts.Row("Leader", leader)
 	q := s.Quorum
 	facts.Row("Quorum", fmt.Sprintf("%d of %d voters reachable, %d needed; tolerates %s", q.Reachable, q.Voters, q.Needed, output.Count(q.MayFail, "node failure")))
+	if slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return s.Role(&m) == "spare" }) {
+		facts.Row("Voters", fmt.Sprintf("at most %d; the other nodes are spares", s.VotersMax))
+	}
+	addSiteRows(facts, s)
 	facts.Row("Digests", string(s.Digests))
 	if s.FeatureLevel != 0 {
 		facts.Row("Feature level", s.FeatureLevel)
 	}
 	facts.Print(w)
 	output.Println(w)
-	t := newNodeTable(s.Nodes, "NODE", "ROLE", "STATE", "APPLIED", "BEHIND", "ALARMS", "VERSION")
+	t := newNodeTable(s, "NODE", "ROLE", "STATE", "APPLIED", "BEHIND", "ALARMS", "VERSION")
 	for _, m := range s.Nodes {
 		if m.State == "unreachable" {
-			t.addNode(&m, m.ID, api.Role(&m), m.State, "", "", "", m.Version)
+			t.addNode(&m, m.ID, s.Role(&m), api.State(&m), "", "", "", m.Version)
 			continue
 		}
-		t.addNode(&m, m.ID, api.Role(&m), m.State, m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
+		t.addNode(&m, m.ID, s.Role(&m), api.State(&m), m.AppliedIndex, m.Behind, strings.Join(m.Alarms, ","), m.Version)
 	}
 	t.Print(w)
 	output.Println(w)
@@ -117,7 +121,7 @@ func listMembers(in *Invocation) error {
 		}
 		return output.PrintJSON(in.Stdout, whole.Nodes)
 	}
-	t := newNodeTable(status.Nodes,
+	t := newNodeTable(&status,
 		"NAME", "ROLE", "STATE", "APPLIED", "BEHIND", "CONTACT", "BOOT", "VERSION", "AMQP", "HTTP", "PEER", "SERVER")
 	for _, m := range status.Nodes {
 		applied, behind := fmt.Sprint(m.AppliedIndex), fmt.Sprint(m.Behind)
@@ -128,28 +132,44 @@ func listMembers(in *Invocation) error {
 		if url := c.MemberURL(&m); strings.HasPrefix(url, "https://") {
 			apiAddr = url
 		}
-		t.addNode(&m, m.ID, api.Role(&m), m.State, applied, behind, lastContact(&m), formatNonZero(m.Boot),
+		t.addNode(&m, m.ID, status.Role(&m), api.State(&m), applied, behind, lastContact(&m), formatNonZero(m.Boot),
 			m.Version, m.AMQP, apiAddr, m.Peer, m.Server)
 	}
 	t.Print(in.Stdout)
 	return nil
 }
 
-// nodeTable is a table of nodes. If any of them serves SQS, the addresses are its last column.
+// nodeTable is a table of nodes. It has columns for sites, zones and SQS addresses only if some
+// node has one.
 type nodeTable struct {
 	*output.Table
-	hasSQS bool
+	hasSites, hasZones, hasSQS bool
 }
 
-func newNodeTable(nodes []api.Member, headings ...string) nodeTable {
-	hasSQS := slices.ContainsFunc(nodes, func(m api.Member) bool { return sqsAddresses(&m) != "" })
-	if hasSQS {
+func newNodeTable(s *api.ClusterStatus, headings ...string) nodeTable {
+	t := nodeTable{hasSites: s.HasSites()}
+	t.hasZones = slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return m.Zone != "" })
+	t.hasSQS = slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return sqsAddresses(&m) != "" })
+	if t.hasZones {
+		headings = slices.Insert(headings, 1, "ZONE")
+	}
+	if t.hasSites {
+		headings = slices.Insert(headings, 1, "SITE")
+	}
+	if t.hasSQS {
 		headings = append(headings, "SQS")
 	}
-	return nodeTable{output.NewTable(headings...), hasSQS}
+	t.Table = output.NewTable(headings...)
+	return t
 }
 
 func (t nodeTable) addNode(m *api.Member, cells ...any) {
+	if t.hasZones {
+		cells = slices.Insert(cells, 1, any(m.Zone))
+	}
+	if t.hasSites {
+		cells = slices.Insert(cells, 1, any(m.Site))
+	}
 	if t.hasSQS {
 		cells = append(cells, sqsAddresses(m))
 	}

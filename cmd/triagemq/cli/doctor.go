@@ -38,7 +38,7 @@ func doctor(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	warnings, err := cmd.warningsOfAllNodes()
+	cluster, err := cmd.statusOfAllNodes()
 	if err != nil { // No node responds.
 		return err
 	}
@@ -50,10 +50,16 @@ func doctor(in *Invocation) error {
 	if err == nil {
 		err = cmd.checkAccess()
 	}
-	found = withWarnings(found, warnings)
+	found = withWarnings(found, cluster.Warnings)
+	note := standbyNote(&cluster)
+	if note != "" && !*asJSON {
+		output.Printf(in.Stdout, "Node %s. The active site is %s.\n\n", note, activeSiteText(&cluster.SiteState))
+	}
 	switch {
 	case *asJSON:
 		err = errors.Join(err, output.PrintJSON(in.Stdout, cmd.problemsAsJSON(found)))
+	case err == nil && len(found) == 0 && note != "":
+		output.Println(in.Stdout, standbyAllClear)
 	case err == nil && len(found) == 0:
 		output.Println(in.Stdout, allClear(cmd.seesAllQueues()))
 	default:
@@ -68,9 +74,9 @@ func doctor(in *Invocation) error {
 	return nil
 }
 
-// warningsOfAllNodes returns the cluster warnings of the nodes in --url and of every other member
-// that responds. During a partition, each side has its own.
-func (cmd *apiCommand) warningsOfAllNodes() ([]api.Warning, error) {
+// statusOfAllNodes returns the cluster's status with the warnings of the nodes in --url and of every
+// other member that responds. During a partition, each side has its own.
+func (cmd *apiCommand) statusOfAllNodes() (api.ClusterStatus, error) {
 	ctx, named := cmd.in.Context, slices.Clone(cmd.URLs)
 	known, err := api.GetCluster(ctx, cmd.Client)
 	if err != nil {
@@ -78,14 +84,15 @@ func (cmd *apiCommand) warningsOfAllNodes() ([]api.Warning, error) {
 		known, err = api.GetCluster(ctx, cmd.Client)
 	}
 	if err != nil {
-		return nil, err
+		return known, err
 	}
 	cmd.AddURLs(known.OtherURLs(cmd.Client, ""))
 	status, err := api.GetClusterFromAll(ctx, cmd.Client)
 	// If its peers can reach a member, its management port may just be bound to loopback.
-	return slices.DeleteFunc(status.Warnings, func(w api.Warning) bool {
+	status.Warnings = slices.DeleteFunc(status.Warnings, func(w api.Warning) bool {
 		return w.Code == api.WarnNoAnswer && !slices.Contains(named, w.Node)
-	}), err
+	})
+	return status, err
 }
 
 // withWarnings puts the warnings that the findings lack in front of them.

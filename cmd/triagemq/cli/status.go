@@ -60,6 +60,9 @@ func (o *overview) rates() string {
 	return fmt.Sprintf("%.1f published/s, %.1f acked/s", o.Stats.Publish.Rate, o.Stats.Ack.Rate)
 }
 
+// standbyAllClear replaces allClear on a standby, which has no findings about work.
+const standbyAllClear = "No problems found with the nodes. A standby does not check queues, so ask the active site too."
+
 // statusRowsMax is the number of findings, and of queues with problems, that status shows.
 const statusRowsMax = 10
 
@@ -112,6 +115,8 @@ func showStatus(in *Invocation) error {
 	switch {
 	case found.Total+len(cluster.Warnings) > 0:
 		output.Printf(in.Stdout, "\nFor advice: triagemq doctor\n")
+	case cluster.Own().IsStandby():
+		output.Printf(in.Stdout, "\n%s\n", standbyAllClear)
 	case !isOlder:
 		output.Printf(in.Stdout, "\n%s\n", allClear(seesAllQueues))
 	}
@@ -128,6 +133,7 @@ func printClusterSummary(w io.Writer, s *api.ClusterStatus) {
 	t := output.NewFields()
 	t.Row("Cluster", fmt.Sprintf("%d of %d voters reachable, leader %s; tolerates %s",
 		s.Quorum.Reachable, s.Quorum.Voters, cmp.Or(s.Leader, "none"), output.Count(s.Quorum.MayFail, "node failure")))
+	addSiteRows(t, s)
 	for _, warning := range s.Warnings {
 		t.Row("WARNING", warning.Text)
 	}

@@ -191,7 +191,7 @@ func (c *Client) explain(base string, err error) error {
 }
 
 // selectNode selects the node to use, unless one is selected already. With several URLs it probes
-// all of them, and takes the first node that is ready, or else any node that responds.
+// all of them, and takes the first node that is ready, or else the best one that responds.
 func (c *Client) selectNode(ctx context.Context) error {
 	if c.baseURL != "" {
 		return nil
@@ -202,7 +202,7 @@ func (c *Client) selectNode(ctx context.Context) error {
 	}
 	type reply struct {
 		base  string
-		ready bool
+		state nodeState
 		err   error
 	}
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
@@ -212,28 +212,28 @@ func (c *Client) selectNode(ctx context.Context) error {
 	defer cancel()
 	for _, base := range c.URLs {
 		probes.Go(func() {
-			ready, err := c.probe(ctx, base)
-			replies <- reply{base, ready, err}
+			state, err := c.probe(ctx, base)
+			replies <- reply{base, state, err}
 		})
 	}
 	var errs []error
-	alive := ""
+	var alive reply
 	for range c.URLs {
 		r := <-replies
 		switch {
 		case r.err != nil:
 			errs = append(errs, r.err)
-		case r.ready:
+		case r.state == nodeReady:
 			c.baseURL = r.base
 			return nil
-		default:
-			alive = r.base
+		case r.state >= alive.state:
+			alive = r
 		}
 	}
-	if alive == "" {
+	if alive.base == "" {
 		return &exit.Error{Code: exit.Failed, Err: fmt.Errorf("no node is reachable:\n%w", errors.Join(errs...))}
 	}
-	c.baseURL = alive
+	c.baseURL = alive.base
 	return nil
 }
 
@@ -241,7 +241,10 @@ func (c *Client) selectNode(ctx context.Context) error {
 func (c *Client) BaseURL() string { return c.baseURL }
 
 // Ready reports whether the selected node is ready to serve clients. It must follow a request.
-func (c *Client) Ready(ctx context.Context) (bool, error) { return c.probe(ctx, c.baseURL) }
+func (c *Client) Ready(ctx context.Context) (bool, error) {
+	state, err := c.probe(ctx, c.baseURL)
+	return state == nodeReady, err
+}
 
 // ResetNode clears the selected node, so that the next request selects one again.
 func (c *Client) ResetNode() { c.baseURL = "" }
@@ -271,16 +274,37 @@ func IsDialError(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// probe reports whether the node at base is ready to serve clients.
-func (c *Client) probe(ctx context.Context, base string) (ready bool, err error) {
+// nodeState ranks the nodes that respond, from the least to the most useful.
+type nodeState int
+
+const (
+	nodeFenced nodeState = iota
+	nodeStandby
+	nodeNotReady // for example during an election, after which it accepts changes
+	nodeReady
+)
+
+// probe asks the node at base whether it is ready to serve clients.
+func (c *Client) probe(ctx context.Context, base string) (nodeState, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/readyz", nil)
 	if err != nil {
-		return false, err
+		return nodeNotReady, err
 	}
 	r, err := c.http.Do(req)
 	if err != nil {
-		return false, c.explain(base, err)
+		return nodeNotReady, c.explain(base, err)
 	}
-	r.Body.Close()
-	return r.StatusCode == http.StatusOK, nil
+	defer r.Body.Close()
+	if r.StatusCode == http.StatusOK {
+		return nodeReady, nil
+	}
+	var body struct{ Inactive string }
+	_ = json.NewDecoder(io.LimitReader(r.Body, 4<<10)).Decode(&body) // A proxy's response may not be JSON.
+	switch body.Inactive {
+	case "fenced":
+		return nodeFenced, nil
+	case "standby":
+		return nodeStandby, nil
+	}
+	return nodeNotReady, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 )
 
@@ -29,6 +30,7 @@ type Warning = broker.Warning
 const (
 	WarnNoAnswer   broker.WarningCode = "no_answer"   // a node's management port does not respond
 	WarnOldVersion broker.WarningCode = "old_version" // the node does not report the cluster's health
+	WarnNotFenced  broker.WarningCode = "not_fenced"  // a superseded node has not heard of the promotion
 )
 
 // Member is one node of a cluster.
@@ -74,7 +76,7 @@ func (s *ClusterStatus) CheckAvailable() error {
 		switch w.Code {
 		case broker.WarnNoQuorum:
 			return &exit.Error{Code: exit.Failed, Err: &ResponseError{Name: "not_now", Reason: "no leader: " + w.Text + ". If the missing nodes are permanently lost, see \"triagemq recover --help\""}}
-		case broker.WarnStarting:
+		case broker.WarnStarting, broker.WarnFenced, broker.WarnSuperseded, broker.WarnStandbyNoContact:
 			return &exit.Error{Code: exit.Failed, Err: &ResponseError{Name: "not_now", Reason: "no leader: " + w.Text}}
 		}
 	}
@@ -86,15 +88,33 @@ func (s *ClusterStatus) NoSuchNodeError(name string) error {
 	return Refusal("no_such_node", "node %q does not exist; the members are %s", name, s.Names())
 }
 
-// Role returns the member's role in Raft: "leader", "voter" or "non-voter".
-func Role(m *Member) string {
+// Role returns a member's role: "leader", "voter", "standby", "spare", or "non-voter" for a node
+// that is about to get a vote.
+func (s *ClusterStatus) Role(m *Member) string {
 	switch {
 	case m.State == "leader":
 		return "leader"
+	case m.IsStandby():
+		return "standby"
+	case m.Role == broker.RoleSpare && s.Quorum.Voters >= s.VotersMax:
+		return "spare"
 	case m.Voter:
 		return "voter"
 	}
 	return "non-voter"
+}
+
+// State returns a member's state. A standby never stands for election, so it is not a candidate.
+func State(m *Member) string {
+	if m.IsStandby() && m.State == "candidate" {
+		return "no leader"
+	}
+	return m.State
+}
+
+// HasSites reports whether any member names a site.
+func (s *ClusterStatus) HasSites() bool {
+	return slices.ContainsFunc(s.Nodes, func(m Member) bool { return m.Site != "" && m.Site != replicated.DefaultSite })
 }
 
 // Find returns the members whose node name or server ID is name.

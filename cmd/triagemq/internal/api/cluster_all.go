@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/triagemq/triagemq/broker"
 )
 
 // nodeResponse is the result of GetCluster on one of the nodes that were not selected.
@@ -78,6 +80,8 @@ func (s *ClusterStatus) warningsFor(r nodeResponse) []Warning {
 			Code: WarnNoAnswer, Node: r.url, Text: fmt.Sprintf("%s did not report its status: %v", r.url, r.err),
 			Means: "this node may not be serving its clients, but the cluster has all messages", Do: "check that the node is running and that its management port is reachable from this machine",
 		}}
+	case r.cluster.Successor() != nil:
+		return slices.DeleteFunc(r.cluster.Warnings, func(w Warning) bool { return w.Code != broker.WarnSuperseded })
 	case len(s.Nodes) > 0 && len(r.cluster.Nodes) > 0 && !slices.ContainsFunc(r.cluster.Nodes, func(m Member) bool { return s.HasServer(m.Server) }):
 		return []Warning{{
 			Code: "other_cluster", Node: r.url, Text: fmt.Sprintf("%s (node %s) belongs to a different cluster than node %s", r.url, r.cluster.Asked, s.Asked),

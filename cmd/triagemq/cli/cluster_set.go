@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/internal/output"
+)
+
+func setCluster(in *Invocation) error {
+	cmd := in.newAPICommand()
+	voters := cmd.fs.Int("voters", 0, "highest `number` of voters: 3, 5 or 7")
+	asJSON := cmd.fs.Bool("json", false, "print the result as JSON")
+	if _, err := cmd.open(0); err != nil {
+		return err
+	}
+	if *voters != 3 && *voters != 5 && *voters != 7 {
+		return exit.UsageErrorf("--voters must be 3, 5 or 7")
+	}
+	ctx, cancel := context.WithTimeout(in.Context, siteChangeTimeout)
+	defer cancel()
+	err := cmd.Call(ctx, http.MethodPut, "/api/cluster/voters", fmt.Appendf(nil, `{"voters":%d}`, *voters), nil)
+	switch {
+	case isInterrupted(err) && cmd.BaseURL() != "":
+		return &exit.Error{Code: exit.Unknown, Err: fmt.Errorf("the outcome is unknown. Run the command again: %w", err)}
+	case err != nil:
+		return err
+	case *asJSON:
+		return output.PrintJSON(in.Stdout, map[string]int{"voters_max": *voters})
+	}
+	_, err = output.Printf(in.Stdout, "Set the highest number of voters to %d. The leader adjusts the votes within seconds.\n", *voters)
+	return err
+}

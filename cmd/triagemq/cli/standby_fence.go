@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+)
+
+// oldSiteCommand is a command that acts on the site that a promotion replaces.
+type oldSiteCommand struct {
+	*apiCommand
+	yes, asJSON bool
+}
+
+func (in *Invocation) newOldSiteCommand() *oldSiteCommand {
+	cmd := &oldSiteCommand{apiCommand: in.newAPICommand()}
+	addYesFlag(cmd.fs, &cmd.yes)
+	cmd.fs.BoolVar(&cmd.asJSON, "json", false, "print the nodes that were reached and missed as JSON")
+	return cmd
+}
+
+func isInOwnActiveSite(v *api.SiteView) bool { return v.Role != broker.RoleStandby && len(v.Nodes) > 0 }
+
+func fenceSite(in *Invocation) error {
+	cmd := in.newOldSiteCommand()
+	lift := cmd.fs.Bool("lift", false, "remove the fence, so that the site serves clients again")
+	views, err := cmd.openSites()
+	if err != nil {
+		return err
+	}
+	if *lift {
+		return cmd.liftFence(views)
+	}
+	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite)
+	err = in.confirm(cmd.yes, fmt.Sprintf("Close all client connections of the site %s, and stop its schedules?", target.ActiveSite))
+	if err != nil {
+		return err
+	}
+	reach, err := cmd.send(target, http.MethodPut, "fence")
+	if err != nil {
+		return err
+	}
+	return cmd.report(target, reach, "Fenced these nodes: %s.",
+		"These nodes did not answer, and may serve clients until they reach a fenced node: %s.")
+}
+
+func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {
+	target := views.Prefer(func(v *api.SiteView) bool { return v.Fence != nil }, isInOwnActiveSite)
+	if views.IsSuperseded(target) { // The node itself may not know that yet.
+		return api.Refusal("refused", "the fence cannot be lifted, because another site has been promoted")
+	}
+	reach, err := cmd.send(target, http.MethodDelete, "fence")
+	if err != nil {
+		return err
+	}
+	return cmd.report(target, reach, "Lifted the fence on these nodes: %s.",
+		"These nodes did not answer, and stay fenced until they reach one of the others: %s.")
+}
+
+func rejoinSite(in *Invocation) error {
+	cmd := in.newOldSiteCommand()
+	views, err := cmd.openSites()
+	if err != nil {
+		return err
+	}
+	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, func(v *api.SiteView) bool { return v.Successor() != nil })
+	if views.IsSuperseded(target) {
+		const question = `Move the data of the site %s aside? Afterwards, "triagemq standby copy" can no longer read its messages.`
+		if err := in.confirm(cmd.yes, fmt.Sprintf(question, target.Site)); err != nil {
+			return err
+		}
+	}
+	reach, err := cmd.send(target, http.MethodPost, "rejoin")
+	if err != nil {
+		return err
+	}
+	return cmd.report(target, reach,
+		"These nodes are moving their data aside and joining as standbys: %s.\nTo follow them, run \"triagemq standby status\".",
+		"These nodes did not answer. Run the command again when they are back: %s.")
+}
+
+func (cmd *oldSiteCommand) send(target *api.SiteView, method, resource string) (reach replicated.Reach, err error) {
+	ctx, cancel := context.WithTimeout(cmd.in.Context, siteChangeTimeout)
+	defer cancel()
+	err = cmd.at(target).Call(ctx, method, api.Path("standby", resource), []byte("{}"), &reach)
+	if isInterrupted(err) {
+		err = unknownOutcome(err)
+	}
+	return reach, err
+}
+
+// report prints which nodes were reached. Its error has the exit code exit.Unhealthy if a node of
+// the target's active site was missed. Standbys serve no clients either way.
+func (cmd *oldSiteCommand) report(target *api.SiteView, reach replicated.Reach, reachedFormat, missedFormat string) error {
+	missed := slices.DeleteFunc(slices.Clone(reach.Missed), func(name string) bool {
+		return slices.ContainsFunc(target.Nodes, func(m api.Member) bool { return m.ID == name && m.IsStandby() })
+	})
+	var err error
+	if cmd.asJSON {
+		err = output.PrintJSON(cmd.in.Stdout, reach)
+	} else {
+		_, err = output.Printf(cmd.in.Stdout, reachedFormat+"\n", strings.Join(reach.Reached, ", "))
+	}
+	if err != nil || len(missed) == 0 {
+		return err
+	}
+	output.Printf(cmd.in.Stderr, missedFormat+"\n", strings.Join(missed, ", "))
+	return &exit.Error{Code: exit.Unhealthy}
+}

@@ -110,7 +110,7 @@ func (p *promotion) print(w io.Writer, oldSite string) {
 	chosen := p.chosen()
 	losses := []string{
 		fmt.Sprintf("Everything that the site %s wrote after log entry %d is lost, including confirmed messages. "+
-			"That entry's time is %s.", oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
+			"That entry's time is %s. An idle cluster writes no entries.", oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
 		"Acknowledgements after that entry are lost too, so consumers get those messages again.",
 		"All messages are marked as redelivered.",
 		fmt.Sprintf("The site %s may still be serving clients and running schedules. It stops when the sites can reach "+

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -44,6 +45,9 @@ func combineViews(views api.SiteViews) api.SiteView {
 				status.Problems = append(status.Problems, p)
 			}
 		}
+	}
+	if len(problemsWithCode(&status, broker.WarnSuperseded)) > 0 { // It gives the same advice.
+		status.Problems = slices.DeleteFunc(status.Problems, func(p api.Warning) bool { return p.Code == broker.NoticeNoStandby })
 	}
 	return status
 }
@@ -147,7 +151,7 @@ func siteTable(nodes []api.Member) *output.Table {
 		if millis := cmp.Or(m.LeaderContactMillis, m.LastContactMillis); millis != nil {
 			contact = ageText(*millis) + " ago"
 		}
-		t.Row(m.ID, m.Site, role, api.State(&m), lag, behind, contact)
+		t.Row(m.ID, m.Site, role, strings.Replace(m.State, "candidate", "no leader", 1), lag, behind, contact)
 	}
 	return t
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,29 +35,40 @@ const (
 // versions expect.
 func (i *installer) install(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, snapshot io.Reader) error {
 	source, ok := snapshot.(*storage.Source)
-	if !ok || len(source.Files.Segments) == 0 {
+	isStandby := i.g.isPassiveStandby(id)
+	if !ok || len(source.Files.Segments) == 0 && !isStandby {
 		return i.plain.InstallSnapshot(id, target, req, resp, snapshot)
 	}
-	data, sizeBytes, err := i.negotiate(id, req, source)
-	if err != nil {
-		return err
+	shorter, segments := *req, len(source.Files.Segments)
+	if segments > 0 {
+		var err error
+		if snapshot, shorter.Size, err = i.negotiate(id, req, source); err != nil {
+			return err
+		}
+		i.g.log.Info("sending a snapshot without the stream data that the follower has", "follower", string(id), "index", req.LastLogIndex,
+			"segments", segments, "sent_bytes", shorter.Size, "reused_bytes", req.Size-shorter.Size)
 	}
-	segments := len(source.Files.Segments)
-	i.g.log.Info("sending a snapshot without the stream data that the follower has", "follower", string(id), "index", req.LastLogIndex,
-		"segments", segments, "sent_bytes", sizeBytes, "reused_bytes", req.Size-sizeBytes)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	network := i.g.networkTransport(&installLayer{
 		streamLayer: i.layer, ctx: ctx, cancel: cancel,
 		pauseMax: installPauseMax + time.Duration(segments)*installPausePerSegment + time.Duration((req.Size-source.Files.SegmentBytes())/snapshotTimeoutScale)*installPausePerScale,
 	}, 0, dialTimeout)
 	defer network.Close()
-	shorter := *req
-	shorter.Size = sizeBytes
-	return network.InstallSnapshot(id, target, &shorter, resp, data)
+	if isStandby {
+		watcher.Go(func() {
+			if reason := i.g.newTransferWatch(id, req.LastLogIndex).await(ctx); reason != "" {
+				i.g.log.Warn("abandoning the transfer of a snapshot to a standby", "standby", string(id), "reason", reason)
+				network.Close()
+			}
+		})
+	}
+	return network.InstallSnapshot(id, target, &shorter, resp, snapshot)
 }
 
 // installLayer is the raft.StreamLayer of one transfer. It dials through the instance's layer, and
-// accepts nothing.
+// accepts nothing. Close also closes its connection.
 type installLayer struct {
 	*streamLayer
 	ctx      context.Context
@@ -69,6 +81,7 @@ func (l *installLayer) Dial(address raft.ServerAddress, timeout time.Duration) (
 	if err != nil {
 		return nil, err
 	}
+	context.AfterFunc(l.ctx, func() { c.Close() })
 	return progressConn{c, l.pauseMax}, nil
 }
 

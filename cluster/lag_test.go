@@ -13,7 +13,7 @@ import (
 
 // startWithStandby starts a cluster with one voter and one standby.
 func startWithStandby(t *testing.T) (c *testCluster, leader, standby *testNode) {
-	c = newCluster(t, 1, func(cfg *Config) { cfg.StableFor = time.Hour }).start()
+	c = newCluster(t, 1, func(cfg *Config) { cfg.StableFor, cfg.DiskFreeLowBytes = time.Hour, 0 }).start()
 	leader = c.leader()
 	standby = c.add("west")
 	c.eventually("the standby to join", func() bool { return len(leader.group.Members()) == 2 })

@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
+)
+
+func TestTransferToAStandbyIsAbandoned(t *testing.T) {
+	t.Parallel()
+	never := func() time.Time { return time.Time{} }
+	for name, c := range map[string]struct {
+		lastHeard   func() time.Time
+		wastesSpace bool
+		after       time.Duration
+	}{
+		"healthy":   {time.Now, false, time.Hour},
+		"silent":    {never, false, standbySilenceMax},
+		"full disk": {time.Now, true, transferWatchInterval},
+	} {
+		faketime.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			began := time.Now()
+			transferWatch{c.lastHeard, func() bool { return c.wastesSpace }}.await(ctx)
+			if took := time.Since(began); took != c.after {
+				t.Errorf("%s: the transfer ended after %v, want %v", name, took, c.after)
+			}
+		})
+	}
+}
+
+func TestStandbyInstallsASnapshot(t *testing.T) {
+	t.Parallel()
+	c, leader, standby := startWithStandby(t)
+	id := standby.group.self
+	standby.stop()
+	leader.group.fsm.usage.Tight.Store(true) // The leader keeps only the minimum of the log.
+	s, payload := leader.openStream(), ""
+	for number := uint64(1); number <= 40; number++ {
+		payload = strings.Repeat("x", int(number))
+		leader.sendProposal(s, number, payload)
+		leader.awaitApplied(payload)
+	}
+	if err := leader.group.takeSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	if !leader.group.Lags()[id].NeedsSnapshot {
+		t.Error("the lag does not show that the standby needs a snapshot")
+	}
+	standby.start()
+	standby.awaitApplied(payload)
+	c.eventually("the transfer to be counted", func() bool {
+		got := leader.group.Lags()[id]
+		return got.RecentSnapshots > 0 && !got.Installing && got.Entries == 0
+	})
+}

@@ -54,9 +54,15 @@ func (n *Node) Stop(ctx context.Context) error {
 // beginStop starts refusing new clients and commands. It reports whether the node has an open
 // origin (a registration as a source of commands) that must be closed in the log.
 func (n *Node) beginStop() bool {
+	// A standby has no sessions, so it need not wait for a leader. Its promotion would wait too.
+	isLoneStandby := false
+	if n.Inactive() != nil {
+		leadership, _ := n.log.Leadership()
+		isLoneStandby = leadership.Node == ""
+	}
 	n.applyMu.Lock()
 	defer n.applyMu.Unlock()
-	if n.phase() != phaseLive {
+	if n.phase() != phaseLive || isLoneStandby {
 		n.closeBootLocked(phaseStopped, textShutdown)
 		return false
 	}

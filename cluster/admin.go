@@ -37,7 +37,7 @@ type adminRequest struct {
 	Server string `json:"server"`
 	// Name replaces Server if the requesting node cannot resolve the name itself.
 	Name  string `json:"name,omitempty"`
-	Force bool   `json:"force,omitempty"` // opRemove: skip the safety checks
+	Force bool   `json:"force,omitempty"` // opRemove and opPledge: skip the safety checks
 	Voted bool   `json:"voted,omitempty"` // opMemberStatus: Server was once a voter
 	Disk  bool   `json:"disk,omitempty"`  // opPosition: also report the disk's write time
 
@@ -63,6 +63,7 @@ const (
 const (
 	opPosition    adminOp = "position"     // report the applied index
 	opLogPosition adminOp = "log_position" // report the last entry and the last contact
+	opPledge      adminOp = "pledge"       // agree to the promotion of Server
 	opPromote     adminOp = "promote"      // become the first node of a new cluster
 	opRejoin      adminOp = "rejoin"       // join the cluster that has superseded this one
 )
@@ -295,6 +296,8 @@ func (g *Group) serveAdmin(ctx context.Context, from string, body []byte) ([]byt
 		}
 	case opLogPosition:
 		resp.Position = g.ownPosition()
+	case opPledge:
+		err = g.storePledge(req.Server, req.Force)
 	case opPromote:
 		err = g.beginPromotion()
 	case opRejoin:

@@ -30,6 +30,13 @@ type fenceRecord struct {
 	Fence  *replicated.Fence `json:"fence,omitempty"` // nil if it has been lifted
 	// RejoinAs is this node's site if its next start must join the successor. See rejoin.go.
 	RejoinAs string `json:"rejoin_as,omitempty"`
+	// Pledge is the promotion that this node has agreed to. Like RejoinAs, it is not passed on.
+	Pledge pledge `json:"pledge,omitzero"`
+}
+
+// shared returns the part of the record that nodes pass on.
+func (r fenceRecord) shared() fenceRecord {
+	return fenceRecord{Cluster: r.Cluster, Serial: r.Serial, Fence: r.Fence}
 }
 
 func (r fenceRecord) successor() *replicated.Successor {

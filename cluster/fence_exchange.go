@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -71,7 +72,7 @@ func (g *Group) watchFence() {
 	var record fenceRecord
 	informed := map[string]bool{} // the addresses that have answered since record was current
 	for {
-		if now := g.fenceRecord(); now != record {
+		if now := g.fenceRecord().shared(); now != record {
 			record = now
 			clear(informed)
 		}
@@ -97,13 +98,14 @@ func (g *Group) watchFence() {
 // noticeAddresses returns the peer addresses to dial now.
 func (g *Group) noticeAddresses(record fenceRecord, informed map[string]bool) (addrs []string) {
 	layout := g.machine.Layout()
-	if layout.Version == 0 && record == (fenceRecord{}) {
+	hasRecord := record.Serial > 0 || record.Fence != nil
+	if layout.Version == 0 && !hasRecord {
 		return nil
 	}
 	for _, m := range g.Members() {
 		_, alive, _ := g.gossip.Member(m.Node)
 		mayBePromoted := !alive && m.Site != layout.SiteOf(g.self) && record.successor() == nil
-		lacksRecord := record != (fenceRecord{}) && !informed[m.Peer]
+		lacksRecord := hasRecord && !informed[m.Peer]
 		if m.Node != g.self && (mayBePromoted || lacksRecord) {
 			addrs = append(addrs, m.Peer)
 		}
@@ -154,8 +156,8 @@ func (g *Group) acceptNotices(l *mux.Listener) {
 }
 
 func (g *Group) ownNotice() fenceNotice {
-	notice := fenceNotice{Own: g.fenceRecord()}
-	notice.Own.Cluster, notice.Own.RejoinAs = g.Cluster(), ""
+	notice := fenceNotice{Own: g.fenceRecord().shared()}
+	notice.Own.Cluster = g.Cluster()
 	layout := g.machine.Layout()
 	for _, fork := range layout.Forks {
 		notice.Supersedes = append(notice.Supersedes, fenceRecord{Cluster: fork.Cluster, Fence: &replicated.Fence{
@@ -172,9 +174,25 @@ func (g *Group) receiveNotice(c net.Conn) (notice fenceNotice, err error) {
 		return notice, err
 	}
 	for _, record := range notice.Supersedes {
+		if losesTo(record, g.Cluster(), g.machine.Layout().Forks) {
+			record.Cluster = g.Cluster()
+		}
 		err = errors.Join(err, g.adoptFence(record, true))
 	}
 	return notice, errors.Join(err, g.adoptFence(notice.Own, false))
+}
+
+// losesTo reports whether a record shows that the predecessor of a cluster was promoted a second
+// time, and later. An operator can force that. Only one of the two may go on serving.
+func losesTo(record fenceRecord, cluster string, forks []replicated.Fork) bool {
+	if len(forks) == 0 || record.successor() == nil {
+		return false
+	}
+	own, rival := forks[len(forks)-1], record.successor().Cluster
+	if record.Cluster != own.Cluster || rival == cluster {
+		return false
+	}
+	return cmp.Or(cmp.Compare(record.Fence.AtMillis, own.AtMillis), cmp.Compare(rival, cluster)) > 0
 }
 
 // adoptFence stores a record from another node if it is about this node's cluster and is newer than
@@ -189,7 +207,7 @@ func (g *Group) adoptFence(theirs fenceRecord, fromSuccessor bool) error {
 		if !theirs.replaces(own) && !hasMoved {
 			return own, nil
 		}
-		theirs.RejoinAs = own.RejoinAs
+		theirs.RejoinAs, theirs.Pledge = own.RejoinAs, own.Pledge
 		return theirs, nil
 	})
 	if err != nil {

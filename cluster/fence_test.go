@@ -29,6 +29,28 @@ func TestFenceRecordsHaveOneOrder(t *testing.T) {
 	}
 }
 
+func TestLaterOfTwoPromotionsWins(t *testing.T) {
+	t.Parallel()
+	forks := []replicated.Fork{{Cluster: "old", AtMillis: 5}}
+	for _, test := range []struct {
+		of, by   string
+		atMillis int64
+		want     bool
+	}{
+		{"old", "rival", 6, true},
+		{"old", "rival", 4, false},
+		{"old", "rival", 5, true},
+		{"old", "another", 5, false},
+		{"old", "own", 6, false},
+		{"unrelated", "rival", 6, false},
+	} {
+		fence := &replicated.Fence{AtMillis: test.atMillis, Successor: &replicated.Successor{Cluster: test.by}}
+		if got := losesTo(fenceRecord{Cluster: test.of, Fence: fence}, "own", forks); got != test.want {
+			t.Errorf("losesTo(%+v) = %t", test, got)
+		}
+	}
+}
+
 func TestRejoinMovesTheDataAsideOnce(t *testing.T) {
 	cfg := Default()
 	cfg.DataDir = t.TempDir()

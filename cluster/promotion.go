@@ -33,6 +33,9 @@ func (g *Group) PlanPromotion(ctx context.Context, force bool) (replicated.Promo
 		}
 	}
 	plan.Chosen = best.Server
+	if pledged := pledgedIn(&plan); pledged.Reachable && !force {
+		plan.Chosen = pledged.Server
+	}
 	return plan, checkPromotion(&plan, g.fenceRecord(), force)
 }
 
@@ -58,6 +61,7 @@ func checkPromotion(plan *replicated.Promotion, fence fenceRecord, force bool) e
 			silent = append(silent, p.Name)
 		}
 	}
+	pledged := pledgedIn(plan)
 	switch {
 	case fence.successor() != nil:
 		return refusal("the site %s has already been promoted", fence.successor().Site)
@@ -67,6 +71,9 @@ func checkPromotion(plan *replicated.Promotion, fence fenceRecord, force bool) e
 	case len(connected) > 0 && fence.Fence == nil:
 		return refusal("the cluster still has a leader, which %s can reach; use triagemq standby switch, which loses nothing",
 			strings.Join(connected, ", "))
+	case pledged.Server != "" && !pledged.Reachable && !force:
+		return refusal("%s is already being promoted, and answers again when it has loaded its data; "+
+			"wait for it or start it, or use --force if it is lost", pledged.Name)
 	case len(silent) >= (members+1)/2 && !force:
 		return refusal("too few nodes of the site %s answer, and the others (%s) may have more data or be promoted too; "+
 			"start them, or use --force", plan.Site, strings.Join(silent, ", "))
@@ -110,6 +117,7 @@ func (g *Group) ownPosition() replicated.Position {
 	if !contact.IsZero() {
 		p.ContactAtMillis = contact.UnixMilli()
 	}
+	p.Pledged = g.fenceRecord().Pledge.serverAt(p.Index)
 	p.HearsLeader = time.Since(contact) < leaderSilenceLimit
 	return p
 }
@@ -118,6 +126,9 @@ func (g *Group) ownPosition() replicated.Position {
 func (g *Group) Promote(ctx context.Context, force bool) (replicated.Promotion, error) {
 	plan, err := g.PlanPromotion(ctx, force)
 	if err != nil {
+		return plan, err
+	}
+	if err := g.collectPledges(ctx, &plan, force); err != nil {
 		return plan, err
 	}
 	if plan.Chosen == g.self {

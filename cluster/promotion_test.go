@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // TestCheckPromotion describes each member by its site, which is a capital for a voter. The suffix
-// ! marks a member that does not answer, and * one that hears a leader. The site w is promoted.
+// ! marks a member that does not answer, and * one that hears a leader. The site w is promoted,
+// and the suffix p marks a member that is pledged to the last one.
 func TestCheckPromotion(t *testing.T) {
 	t.Parallel()
 	byHand := fenceRecord{Serial: 1, Fence: &replicated.Fence{}}
@@ -29,15 +31,23 @@ func TestCheckPromotion(t *testing.T) {
 		{members: "E! E! E! w w w*", force: true, refusal: "still has a leader"},
 		{members: "E* E* E! w w w", refusal: "still has a leader"},
 		{members: "E* E* E* w* w* w*", fence: byHand},
+		{members: "E! wp wp w!", refusal: "already being promoted"},
+		{members: "E! wp wp w!", force: true},
+		{members: "E! wp w wp"},
 		{members: "E! W W! w", force: true, refusal: "already has the majority"},
 		{members: "E! E! E! w w w", fence: superseded, force: true, refusal: "already been promoted"},
 	} {
 		plan := replicated.Promotion{Site: "w"}
-		for word := range strings.FieldsSeq(test.members) {
+		words := strings.Fields(test.members)
+		for i, word := range words {
 			site := strings.ToLower(word[:1])
 			plan.Nodes = append(plan.Nodes, replicated.Position{
 				Site: site, Voter: site != word[:1], Reachable: word[1:] != "!", HearsLeader: word[1:] == "*",
+				Server: strconv.Itoa(i),
 			})
+			if word[1:] == "p" {
+				plan.Nodes[i].Pledged = strconv.Itoa(len(words) - 1)
+			}
 		}
 		err := checkPromotion(&plan, test.fence, test.force)
 		if test.refusal == "" && err != nil {

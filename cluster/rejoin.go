@@ -104,8 +104,9 @@ func finishRejoin(cfg *Config) error {
 	return nil
 }
 
-// joinAddresses returns the configured gossip addresses, and those that a rejoin has added.
+// joinAddresses returns the gossip addresses that a rejoin has added, and then the configured ones.
+// Those are probably in the site that was lost, where each attempt takes seconds.
 func (g *Group) joinAddresses() []string {
 	id, _ := g.dir.Identity()
-	return slices.Concat(g.cfg.Join, strings.FieldsFunc(id.Join, func(r rune) bool { return r == ',' }))
+	return slices.Concat(strings.FieldsFunc(id.Join, func(r rune) bool { return r == ',' }), g.cfg.Join)
 }

@@ -25,7 +25,7 @@ type Sites interface {
 	PlanPromotion(ctx context.Context, force bool) (Promotion, error)
 	// Promote makes this node's site the active site of a new cluster. It returns when the chosen
 	// node has stored the decision. That node then restarts itself, and the others rejoin it.
-	// Without force, a majority of the site's nodes must answer.
+	// Without force, a majority of the site's nodes must agree, and they agree to only one node.
 	Promote(ctx context.Context, force bool) (Promotion, error)
 	// SetFence raises or lifts a fence on this node, and on all members that it can reach. It needs
 	// no quorum. The other members get it when they can be reached.
@@ -72,6 +72,8 @@ type Position struct {
 	// since it started.
 	ContactAtMillis int64 `json:"last_contact_at_ms"`
 	HearsLeader     bool  `json:"hears_leader"`
+	// Pledged is the server ID of the node whose promotion it has already agreed to, if any.
+	Pledged string `json:"pledged,omitempty"`
 }
 
 // Reach lists the names of the nodes that have stored a change, and of those that did not answer.

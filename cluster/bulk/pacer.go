@@ -30,6 +30,10 @@ const (
 	windowMax     = 4 << 20
 	maxQueueDelay = 30 * time.Millisecond
 	catchUpDelay  = 15 * time.Millisecond
+	// distantDelay takes the place of catchUpDelay for a standby. On a long route, jitter and TCP's
+	// own slow start exceed maxQueueDelay although the link is not full, and a halved window takes
+	// long to recover. Heartbeats still return well within their timeout.
+	distantDelay = 150 * time.Millisecond
 	// pacerIdleReset is how long an unused window is trusted to describe the link.
 	pacerIdleReset = time.Second
 	// pacerMaxAge is how long the fastest round trip is trusted, because the route may change.
@@ -45,7 +49,7 @@ type Pacer struct {
 	inFlightBytes int
 	inFlight      []chunk // unacknowledged chunks, oldest first
 	minRTT        time.Duration
-	extraDelay    time.Duration // catchUpDelay or 0
+	extraDelay    time.Duration // catchUpDelay, distantDelay or 0
 	nextSeq       int
 	// recoverySeq is the first chunk that was sent after the window was last halved. Delays of
 	// earlier chunks do not halve it again.
@@ -77,13 +81,14 @@ func (p *Pacer) Begin(now time.Time) {
 func (p *Pacer) beginDistant(now time.Time) {
 	window, isBusy := p.window, now.Sub(p.lastUsed) <= pacerIdleReset
 	p.Begin(now)
+	p.extraDelay = distantDelay
 	if isBusy {
 		p.window = max(p.window, window/2)
 	}
 }
 
 // catchUp marks the current transfer as one to a follower that is behind.
-func (p *Pacer) catchUp() { p.extraDelay = catchUpDelay }
+func (p *Pacer) catchUp() { p.extraDelay = max(p.extraDelay, catchUpDelay) }
 
 // Next returns the size of the chunk that may be sent now, or 0 if an acknowledgment must arrive
 // first. left is the number of bytes that remain to be sent.

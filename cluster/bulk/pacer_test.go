@@ -9,10 +9,11 @@ import (
 // transfer is one of the requests that share a simulated link.
 type transfer struct {
 	Pacer
-	left   int
-	acks   []time.Time // when the outstanding acknowledgments arrive
-	behind bool        // the receiver is a follower that is behind
-	took   time.Duration
+	left    int
+	acks    []time.Time // when the outstanding acknowledgments arrive
+	behind  bool        // the receiver is a follower that is behind
+	distant bool        // the receiver is a standby
+	took    time.Duration
 }
 
 // link is a simulated network link with an unlimited queue.
@@ -38,7 +39,12 @@ func simulateTransfers(l link, transfers ...*transfer) (took, queued time.Durati
 	now, idle := start, start // idle is when the link's queue will be empty, ignoring the burst
 	burst := l.transmitTime(l.burst)
 	for _, f := range transfers {
-		if f.Begin(now); f.behind {
+		if f.distant {
+			f.beginDistant(now)
+		} else {
+			f.Begin(now)
+		}
+		if f.behind {
 			f.catchUp()
 		}
 	}
@@ -160,5 +166,21 @@ func TestBusyDistantLinkKeepsItsWindow(t *testing.T) {
 	p.beginDistant(now.Add(2 * pacerIdleReset))
 	if p.window != windowMin {
 		t.Errorf("window of an idle link = %d, want %d", p.window, windowMin)
+	}
+}
+
+// TestJitterDoesNotSlowADistantLink uses simulated time.
+func TestJitterDoesNotSlowADistantLink(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	jitter := func() time.Duration { return time.Duration(random.Int64N(int64(80 * time.Millisecond))) }
+	wide := link{rate: 100e6, roundTrip: 80 * time.Millisecond, schedulingDelay: jitter}
+	took, _ := simulateTransfers(wide, &transfer{left: 100e6, behind: true, distant: true})
+	if took > 10*time.Second {
+		t.Errorf("100 MB took %v, want at least 10 MB/s", took)
+	}
+	thin := link{rate: 10e6 / 8, roundTrip: 80 * time.Millisecond}
+	_, queued := simulateTransfers(thin, &transfer{left: 16 << 20, behind: true, distant: true})
+	if queued > 400*time.Millisecond {
+		t.Errorf("data waited for %v on a thin link, which would make the standby's heartbeats time out", queued)
 	}
 }

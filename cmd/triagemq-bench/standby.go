@@ -44,6 +44,10 @@ func standby(ctx context.Context, o options) error {
 		if err := s.delay(); err != nil {
 			return err
 		}
+		// TCP would size the windows of the existing connections for their former round trip.
+		if err := s.restart(ctx, s.Site(harness.West)...); err != nil {
+			return err
+		}
 		if slices.Contains(parts, "lag") {
 			if err := standbyLag(ctx, s, o); err != nil {
 				return err
@@ -111,6 +115,17 @@ func withSites(ctx context.Context, o options, standbys int, f func(context.Cont
 }
 
 func (s *sites) delay() error { return s.link.Delay(harness.Latency{Least: standbyRoundTrip / 2}) }
+
+// restart restarts standbys of the site West, and waits until they have caught up.
+func (s *sites) restart(ctx context.Context, standbys ...*harness.Node) error {
+	for _, n := range standbys {
+		n.Kill()
+		if err := n.Start(); err != nil {
+			return err
+		}
+	}
+	return s.awaitSites(ctx, harness.East)
+}
 
 func (s *sites) awaitSites(ctx context.Context, active string) error {
 	ctx, cancel := context.WithTimeout(ctx, standbyPatience)

@@ -56,11 +56,7 @@ func (s *sites) setDiskAlarm(ctx context.Context, on bool) error {
 	if err := os.WriteFile(s.standbyConfig, []byte(settings), 0o600); err != nil {
 		return err
 	}
-	node.Kill()
-	if err := node.Start(); err != nil {
-		return err
-	}
-	if err := s.awaitSites(ctx, harness.East); err != nil {
+	if err := s.restart(ctx, node); err != nil {
 		return err
 	}
 	return harness.Poll(ctx, func() error {

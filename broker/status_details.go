@@ -224,16 +224,6 @@ func (d NodeDetails) IsFollowingStandby() bool {
 	return d.IsStandby() && !d.Fenced && isRecent(d.LeaderContactMillis)
 }
 
-// AMQPAddrs returns the advertised AMQP addresses of all members.
-func (n *Node) AMQPAddrs() []string {
-	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.AMQP })
-}
-
-// AMQPSAddrs returns the addresses of the members that have a listener for AMQP over TLS.
-func (n *Node) AMQPSAddrs() []string {
-	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.AMQPS })
-}
-
 // HTTPAddrs returns the advertised HTTP addresses of all members.
 func (n *Node) HTTPAddrs() []string {
 	return n.reporter.listenerAddrs(func(m replicated.Member) string { return m.HTTP })

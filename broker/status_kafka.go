@@ -43,21 +43,25 @@ func (n *Node) ownKafkaAddrs() KafkaAddrs {
 // KafkaNode describes a member of the cluster for Kafka clients.
 type KafkaNode struct {
 	Name     string // from --node-id
+	Server   string // its server ID
 	Self     bool
 	Answered bool
 	Addrs    KafkaAddrs // zero unless the node has answered that it serves Kafka clients
 }
 
-// KafkaNodes asks all members whether they serve Kafka clients. It waits for 500 ms at most.
+// KafkaNodes asks the members of the active site whether they serve Kafka clients. It waits for
+// 500 ms at most. Standbys are listed too, as if they had answered that they do not.
 func (n *Node) KafkaNodes(ctx context.Context) []KafkaNode {
 	link := n.reporter.link
 	if !link.isAttached() {
 		return nil
 	}
-	members := link.log.Members()
-	servers := make([]string, len(members))
-	for i, m := range members {
-		servers[i] = m.Node
+	members, layout := link.log.Members(), n.Layout()
+	var servers []string
+	for _, m := range members {
+		if !layout.IsStandby(m.Node) {
+			servers = append(servers, m.Node)
+		}
 	}
 	answers := callEach(ctx, link, servers, requestKafka, n.ownKafkaAddrs, func(b []byte) (KafkaAddrs, error) {
 		var addrs KafkaAddrs
@@ -67,7 +71,8 @@ func (n *Node) KafkaNodes(ctx context.Context) []KafkaNode {
 	nodes := make([]KafkaNode, len(members))
 	for i, m := range members {
 		addrs, answered := answers[m.Node]
-		nodes[i] = KafkaNode{Name: m.Name, Self: m.Node == link.self, Answered: answered, Addrs: addrs}
+		answered = answered || layout.IsStandby(m.Node)
+		nodes[i] = KafkaNode{Name: m.Name, Server: m.Node, Self: m.Node == link.self, Answered: answered, Addrs: addrs}
 	}
 	return nodes
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -18,6 +19,8 @@ type Broker interface {
 	LoginExternal(ctx context.Context, user, remoteAddr string) (broker.Identity, error)
 	Accepting() (bool, <-chan struct{})
 	CutOff() (bool, <-chan struct{})
+	Inactive() *broker.InactiveError
+	Layout() *replicated.Layout
 	MemoryShort() bool
 	CheckMemory(ctx context.Context, who broker.Requester, c command.Command) error
 	FeatureLevel() uint32

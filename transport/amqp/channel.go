@@ -211,6 +211,8 @@ func (ch *channel) handleMethod(m wire.Method) (*exception, error) {
 		return ch.inspectQueue(m)
 	case *wire.StreamInspect:
 		return ch.inspectStream(m.ID(), m.Queue, 0)
+	case *wire.StreamInspectFork:
+		return ch.inspectFork(m)
 	case *wire.StreamInspectPartition:
 		return ch.inspectStream(m.ID(), m.Queue, m.Partition)
 	case *wire.QueueBind:

@@ -17,6 +17,8 @@ import (
 type Config struct {
 	Version     string // reported in the server properties
 	ClusterName string // reported in the server properties
+	// ClusterID returns the ID for the server properties. It may be nil.
+	ClusterID func() string
 
 	// FrameMaxBytes is the frame_max offered in connection.tune, from 4 KiB to 1 MiB. The default
 	// is 128 KiB.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -24,6 +25,8 @@ type fakeBroker struct {
 	sessions  chan *fakeSession
 	refusal   error // returned by OpenSession
 	lowMemory atomic.Bool
+	inactive  *broker.InactiveError
+	layout    replicated.Layout
 	level     atomic.Uint32 // the cluster's feature level
 }
 
@@ -71,6 +74,9 @@ func (b *fakeBroker) CutOff() (bool, <-chan struct{}) {
 		return false, b.cutOff
 	}
 }
+
+func (b *fakeBroker) Inactive() *broker.InactiveError { return b.inactive }
+func (b *fakeBroker) Layout() *replicated.Layout      { return &b.layout }
 
 func (b *fakeBroker) OpenSession(_ context.Context, spec broker.SessionSpec, h broker.Handler) (Session, error) {
 	if b.refusal != nil {

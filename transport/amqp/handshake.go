@@ -51,17 +51,23 @@ const capabilityKeys = "triagemq.keys_and_limits"
 //	tune-ok, open ──────────────────────────▶ open the session
 //	              ◀────────────────────────── open-ok
 func (c *connection) handshake() error {
-	if err := c.awaitNode(); err != nil {
+	err := c.awaitNode()
+	inactive, isInactive := errors.AsType[*broker.InactiveError](err)
+	if err != nil && !isInactive {
 		return err
 	}
 	if err := c.handshakeTLS(c.ctx); err != nil {
 		return err
 	}
+	if isInactive {
+		return c.refuseInactive(inactive)
+	}
 	return c.negotiate()
 }
 
 // awaitNode waits until the node accepts clients, for at most the handshake timeout. It fails
-// immediately if the node is cut off from the cluster, so that the client can try another node.
+// immediately if the node is cut off from the cluster, so that the client can try another node. On
+// a standby or a fenced node, the error is a *broker.InactiveError.
 func (c *connection) awaitNode() error {
 	_ = c.socket.SetDeadline(time.Now().Add(c.config.HandshakeTimeout))
 	timeout := time.NewTimer(c.config.HandshakeTimeout)
@@ -72,6 +78,9 @@ func (c *connection) awaitNode() error {
 			return nil
 		}
 		cut, cutOff := c.server.broker.CutOff()
+		if inactive := c.server.broker.Inactive(); inactive != nil {
+			return inactive
+		}
 		if cut {
 			return broker.ErrNotAccepting
 		}
@@ -87,31 +96,48 @@ func (c *connection) awaitNode() error {
 }
 
 func (c *connection) negotiate() error {
-	if err := c.readProtocolHeader(); err != nil {
+	startOk, err := c.greet(nil)
+	if err != nil {
 		return err
 	}
-	start := wire.ConnectionStart{
-		VersionMajor: 0, VersionMinor: 9, ServerProperties: c.serverProperties(), Mechanisms: []byte(c.mechanisms()), Locales: []byte(locales),
-	}
-	if err := c.writeNow(&start); err != nil {
-		return err
-	}
-	var startOk wire.ConnectionStartOk
-	if err := c.readMethod(&startOk); err != nil {
-		return err
-	}
-	c.client = parseClientProperties(startOk.ClientProperties)
 	if err := c.login(startOk.Mechanism, startOk.Response); err != nil {
 		return err
 	}
-	if err := c.tune(); err != nil {
+	vhost, err := c.awaitOpen()
+	if err != nil {
 		return err
+	}
+	return c.open(vhost)
+}
+
+// greet performs the handshake up to start-ok. extra holds further server properties.
+func (c *connection) greet(extra content.Table) (startOk wire.ConnectionStartOk, err error) {
+	if err := c.readProtocolHeader(); err != nil {
+		return startOk, err
+	}
+	properties := slices.Concat(c.serverProperties(), c.clusterProperties(), extra)
+	start := wire.ConnectionStart{
+		VersionMajor: 0, VersionMinor: 9, ServerProperties: properties.Append(nil),
+		Mechanisms: []byte(c.mechanisms()), Locales: []byte(locales),
+	}
+	if err := c.writeNow(&start); err != nil {
+		return startOk, err
+	}
+	if err := c.readMethod(&startOk); err != nil {
+		return startOk, err
+	}
+	c.client = parseClientProperties(startOk.ClientProperties)
+	return startOk, nil
+}
+
+// awaitOpen performs the handshake from tune to open.
+func (c *connection) awaitOpen() (vhost string, err error) {
+	if err := c.tune(); err != nil {
+		return "", err
 	}
 	var open wire.ConnectionOpen
-	if err := c.readMethod(&open); err != nil {
-		return err
-	}
-	return c.open(open.VirtualHost)
+	err = c.readMethod(&open)
+	return open.VirtualHost, err
 }
 
 // protocolHeaders lists the headers that RabbitMQ accepts for AMQP 0-9-1: the proper one, the one
@@ -144,7 +170,7 @@ func (c *connection) readProtocolHeader() error {
 	}
 }
 
-func (c *connection) serverProperties() []byte {
+func (c *connection) serverProperties() content.Table {
 	names, level := slices.Concat(capabilities, []string{capabilityKeys}), c.server.broker.FeatureLevel()
 	if level >= feature.LevelExactlyOnce {
 		names = slices.Concat(names, levelTwoCapabilities)
@@ -167,7 +193,7 @@ func (c *connection) serverProperties() []byte {
 		{Name: "platform", Value: "Go " + strings.TrimPrefix(runtime.Version(), "go")},
 		{Name: "product", Value: "TriageMQ"},
 		{Name: "version", Value: c.config.Version},
-	}.Append(nil)
+	}
 }
 
 // parseClientProperties extracts the connection name and the capabilities from the encoded client

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -16,21 +17,29 @@ func (c *connection) checkStreamLevel(m *wire.QueueDeclare) *exception {
 }
 
 // inspectStream handles stream.inspect and stream.inspect-partition, which are TriageMQ extensions.
-// The reply comes from this node's state, after it has applied the connection's earlier commands.
-func (ch *channel) inspectStream(method wire.MethodID, name string, partition uint32) (exc *exception, err error) {
+func (ch *channel) inspectStream(method wire.MethodID, name string, partition uint32) (*exception, error) {
+	view, exc, err := ch.viewStream(method, name, partition)
+	if exc != nil || err != nil {
+		return exc, err
+	}
+	return nil, ch.replyLocally(&wire.StreamInspectOk{Serial: view.Serial, First: view.First(), Next: view.Next})
+}
+
+// viewStream describes a partition from this node's state, after it has applied the connection's
+// earlier commands.
+func (ch *channel) viewStream(
+	method wire.MethodID, name string, partition uint32,
+) (view stream.View, exc *exception, err error) {
 	c := ch.conn
 	if err := c.submitAndAwait(); err != nil {
-		return nil, err
+		return view, nil, err
 	}
-	var reply wire.StreamInspectOk
 	c.server.broker.View(func(s *fsm.State) {
-		v, code, text := s.InspectPartition(c.principal(), stripNewlines(name), partition)
-		if reply = (wire.StreamInspectOk{Serial: v.Serial, First: v.First(), Next: v.Next}); code != fsm.OK {
+		found, code, text := s.InspectPartition(c.principal(), stripNewlines(name), partition)
+		view = found
+		if code != fsm.OK {
 			exc = &exception{replyCodeOf(code), text, method}
 		}
 	})
-	if exc != nil {
-		return exc, nil
-	}
-	return nil, ch.replyLocally(&reply)
+	return view, exc, nil
 }

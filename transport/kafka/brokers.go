@@ -114,7 +114,11 @@ type brokerList []brokerNode
 // always include this node.
 func (c *call) brokers() brokerList {
 	var list brokerList
+	layout := c.server.node.Layout()
 	for _, m := range c.server.brokers.load() {
+		if layout.IsStandby(m.Server) { // The directory may be older than a switch.
+			continue
+		}
 		if m.Self {
 			m.Addrs = c.server.brokers.own
 		}

@@ -50,6 +50,9 @@ func (c *call) authenticate() (body []byte, err error) {
 
 // lookUpKey returns the access key with the given ID, if the node can serve requests.
 func (c *call) lookUpKey(id string) (broker.AccessKey, error) {
+	if inactive := c.node.Inactive(); inactive != nil {
+		return broker.AccessKey{}, inactive
+	}
 	if !c.server.cfg.Ready() {
 		return broker.AccessKey{}, broker.ErrNotAccepting
 	}

@@ -168,6 +168,7 @@ func toAPIError(err error, s service) *apiError {
 	e := new(apiError)
 	var given *apiError
 	var refusal *broker.Refusal
+	var inactive *broker.InactiveError
 	switch {
 	case errors.As(err, &given):
 		*e = *given
@@ -188,6 +189,8 @@ func toAPIError(err error, s service) *apiError {
 		e.message = "This node is low on memory, so nothing can be created or enlarged until memory is freed."
 	case errors.Is(err, broker.ErrBusy):
 		e.code, e.message = codeServiceUnavailable, "This node is handling too many requests. Try again shortly."
+	case errors.As(err, &inactive):
+		e.code, e.message = codeServiceUnavailable, sentence(inactive.Brief())
 	case errors.Is(err, broker.ErrNotAccepting):
 		e.code, e.message = codeServiceUnavailable, "This node is not serving clients at the moment. Try again, or use another node."
 	case errors.Is(err, broker.ErrSessionOver), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

@@ -40,11 +40,11 @@ func (c *call) admit() (body []byte, err error) {
 }
 
 // awaitNode reports whether the node accepts clients before the deadline, and before the server
-// closes.
+// closes. It does not wait for a standby or a fenced node.
 func (c *call) awaitNode(deadline time.Time) bool {
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
-	for time.Now().Before(deadline) {
+	for time.Now().Before(deadline) && c.node.Inactive() == nil {
 		accepting, opened := c.node.Accepting()
 		if accepting && c.server.cfg.Ready() {
 			return true

@@ -43,8 +43,8 @@ func fill(m Method) {
 
 func TestMethodsDecodeWhatTheyEncode(t *testing.T) {
 	all := allMethods()
-	if len(all) != 73 {
-		t.Fatalf("found %d methods, want 73", len(all))
+	if len(all) != 74 {
+		t.Fatalf("found %d methods, want 74", len(all))
 	}
 	for _, m := range all {
 		for _, full := range []bool{false, true} {

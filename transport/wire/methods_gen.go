@@ -70,6 +70,7 @@ const (
 	IDStreamInspect            MethodID = 75<<16 | 10
 	IDStreamInspectOk          MethodID = 75<<16 | 11
 	IDStreamInspectPartition   MethodID = 75<<16 | 12
+	IDStreamInspectFork        MethodID = 75<<16 | 13
 	IDConfirmSelect            MethodID = 85<<16 | 10
 	IDConfirmSelectOk          MethodID = 85<<16 | 11
 	IDTxSelect                 MethodID = 90<<16 | 10
@@ -211,6 +212,8 @@ func methodName(id MethodID) string {
 		return "stream.inspect-ok"
 	case IDStreamInspectPartition:
 		return "stream.inspect-partition"
+	case IDStreamInspectFork:
+		return "stream.inspect-fork"
 	case IDConfirmSelect:
 		return "confirm.select"
 	case IDConfirmSelectOk:
@@ -364,6 +367,8 @@ func NewMethod(id MethodID) Method {
 		return new(StreamInspectOk)
 	case IDStreamInspectPartition:
 		return new(StreamInspectPartition)
+	case IDStreamInspectFork:
+		return new(StreamInspectFork)
 	case IDConfirmSelect:
 		return new(ConfirmSelect)
 	case IDConfirmSelectOk:
@@ -2507,6 +2512,40 @@ func (m *StreamInspectPartition) Decode(b []byte) error {
 	m.Queue = string(a.shortstr())
 	m.Partition = a.long()
 	return a.finish(IDStreamInspectPartition)
+}
+
+// StreamInspectFork is the method stream.inspect-fork.
+type StreamInspectFork struct {
+	Queue     string
+	Partition uint32
+	Cluster   string
+}
+
+// ID implements Method.
+func (m *StreamInspectFork) ID() MethodID { return IDStreamInspectFork }
+
+// AppendFrame appends the method to dst as a complete frame.
+func (m *StreamInspectFork) AppendFrame(dst []byte, channel uint16) []byte {
+	dst, at := beginFrame(dst, FrameMethod, channel)
+	return endFrame(m.Append(dst), at)
+}
+
+// Append implements Method.
+func (m *StreamInspectFork) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(IDStreamInspectFork))
+	dst = appendShortstr(dst, m.Queue)
+	dst = binary.BigEndian.AppendUint32(dst, m.Partition)
+	dst = appendShortstr(dst, m.Cluster)
+	return dst
+}
+
+// Decode implements Method.
+func (m *StreamInspectFork) Decode(b []byte) error {
+	a := arguments{b: b}
+	m.Queue = string(a.shortstr())
+	m.Partition = a.long()
+	m.Cluster = string(a.shortstr())
+	return a.finish(IDStreamInspectFork)
 }
 
 // ConfirmSelect is the method confirm.select.

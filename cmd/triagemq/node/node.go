@@ -393,6 +393,7 @@ func (n *Node) amqpConfig() amqp.Config {
 		c.OtherConnections = n.kafka.ConnectionCount
 	}
 	c.StreamLimits = n.broker.StreamLimits()
+	c.ClusterID = func() string { return n.group.Cluster() } // The group is open before clients are served.
 	c.CertificateName, c.AnonymousUser = amqp.CertificateName(n.cfg.TLSLoginFrom), n.cfg.AnonymousUser
 	c.Logger = n.log.Named("amqp")
 	return c

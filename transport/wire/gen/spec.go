@@ -125,6 +125,7 @@ func spec() []class {
 			{"inspect", 10, []field{{"Queue", shortstr}}},
 			{"inspect-ok", 11, []field{{"Serial", longlong}, {"First", longlong}, {"Next", longlong}}},
 			{"inspect-partition", 12, []field{{"Queue", shortstr}, {"Partition", long}}},
+			{"inspect-fork", 13, []field{{"Queue", shortstr}, {"Partition", long}, {"Cluster", shortstr}}},
 		}},
 		{"confirm", 85, []method{
 			{"select", 10, []field{{"NoWait", bit}}},

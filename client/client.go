@@ -30,6 +30,7 @@ import (
 type Client struct {
 	conf        resolvedConfig
 	endpoints   *endpoints
+	superseded  *supersededSet
 	publishConn *reconnectingConn
 	consumeConn *reconnectingConn // for consumers and topology
 	requestConn *reconnectingConn // for requests and their replies
@@ -74,6 +75,7 @@ func Open(ctx context.Context, conf Config) (*Client, error) {
 		r.Logger.Warn("client: endpoint is invalid and can never be reached", "error", err)
 	}
 	c := &Client{conf: r, endpoints: newEndpoints(r.addrs), topology: map[string]declaration{}, publishers: map[*Publisher]bool{}, consumers: map[*consumerRun]bool{}}
+	c.superseded = newSupersededSet()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.publishConn, c.consumeConn, c.requestConn = newReconnectingConn(c), newReconnectingConn(c), newReconnectingConn(c)
 	c.existence = existenceCache{client: c, entries: map[string]*cacheEntry{}}

@@ -21,7 +21,8 @@ type Config struct {
 	// virtual host "/", omit the path or write "/%2F".
 	//
 	// The client connects to any node that responds, and learns the addresses of the other nodes
-	// from it. List several nodes so that the client can start while one is down.
+	// from it. List several nodes so that the client can start while one is down. If the cluster
+	// has a standby site, list nodes of both sites.
 	//
 	// A URL can have these RabbitMQ query parameters: heartbeat, connection_timeout, channel_max,
 	// auth_mechanism, cacertfile, certfile, keyfile, verify and server_name_indication. Other
@@ -78,7 +79,7 @@ type Config struct {
 	DialTimeout time.Duration
 
 	// Reconnect is the delay before the next round of attempts, after every endpoint has failed.
-	// The default is 50 ms to 5 seconds.
+	// The default is 50 ms to 5 seconds. While standbys answer, the delay grows to at most 1 second.
 	Reconnect Backoff
 }
 

@@ -46,6 +46,9 @@
 // only once. While no node is reachable, calls block until their context is done, so give each
 // context a deadline.
 //
+// If Config.Endpoints lists both sites of a cluster that has a standby site, the client also
+// follows a planned switch or a promotion.
+//
 // # Testing
 //
 // Package [github.com/triagemq/triagemq/client/clienttest] runs a real broker inside a test.

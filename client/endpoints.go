@@ -15,6 +15,8 @@ type endpoints struct {
 	mu      sync.Mutex // guards the fields below
 	list    []endpoint
 	dialing map[*pendingDial]bool // dials that have not completed
+
+	inactiveAt time.Time // when a standby or a fenced node last answered
 }
 
 // pendingDial is a dial in progress.
@@ -32,6 +34,8 @@ type endpoint struct {
 const (
 	endpointsMax        = 64
 	recentFailureWindow = 10 * time.Second
+	// inactiveWindow covers the restart of a standby that is being promoted.
+	inactiveWindow = 5 * time.Minute
 )
 
 func newEndpoints(addrs []string) *endpoints {
@@ -107,6 +111,20 @@ func (e *endpoints) record(addr string, failed bool, now time.Time) {
 			e.list[i].failedAt = now
 		}
 	}
+}
+
+// sawInactive notes that a standby or a fenced node has answered.
+func (e *endpoints) sawInactive(now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.inactiveAt = now
+}
+
+// hasInactive reports whether a standby or a fenced node has answered recently.
+func (e *endpoints) hasInactive(now time.Time) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return now.Sub(e.inactiveAt) < inactiveWindow
 }
 
 // learn replaces the learned addresses with addrs. Configured addresses are always kept.

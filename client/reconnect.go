@@ -106,14 +106,14 @@ func (rc *reconnectingConn) run(ctx context.Context) {
 	// not logged.
 	opening := rc == rc.client.consumeConn
 	for failures := 0; ctx.Err() == nil; {
-		conn, err := rc.open(ctx)
+		conn, err := rc.open(ctx, failures)
 		if err != nil {
 			failures++
 			rc.set(nil, err)
 			if ctx.Err() == nil && !(opening && errors.Is(err, ErrRefused)) {
 				rc.client.conf.Logger.Warn("client: cannot connect to the cluster, retrying", "attempts", failures, "error", err)
 			}
-			sleep(ctx, rc.client.conf.Reconnect.delay(failures))
+			sleep(ctx, rc.client.reconnectDelay(failures))
 			continue
 		}
 		failures, opening = 0, false
@@ -127,8 +127,8 @@ func (rc *reconnectingConn) run(ctx context.Context) {
 	}
 }
 
-func (rc *reconnectingConn) open(ctx context.Context) (*connection, error) {
-	conn, err := rc.client.connect(ctx)
+func (rc *reconnectingConn) open(ctx context.Context, failures int) (*connection, error) {
+	conn, err := rc.client.connect(ctx, failures)
 	if err != nil {
 		return nil, err
 	}
@@ -141,13 +141,19 @@ func (rc *reconnectingConn) open(ctx context.Context) (*connection, error) {
 	return conn, nil
 }
 
-// monitor waits for the connection to end, and renews its credentials in the meantime.
+// monitor waits for the connection to end, and renews its credentials in the meantime. It ends the
+// connection if its cluster is superseded.
 func (rc *reconnectingConn) monitor(ctx context.Context, conn *connection) {
 	renewal := credentialRenewal{client: rc.client, conn: conn, login: conn.login}
 	renew := time.NewTimer(renewal.delay(time.Now()))
 	defer renew.Stop()
 	for {
+		superseded, changed := rc.client.superseded.has(conn.Server.ClusterID)
+		if superseded {
+			conn.Abort(errSuperseded)
+		}
 		select {
+		case <-changed:
 		case <-conn.Done():
 			rc.set(nil, conn.Err())
 			if ctx.Err() == nil {

@@ -78,7 +78,8 @@ func (c ReaderConfig) resolve() (ConsumerConfig, error) {
 //
 // If its node fails, the reader continues on another one. A reader without a name continues after
 // the last message that it handled. A reader with a name continues at the stored offset, so it may
-// receive the last few messages again.
+// receive the last few messages again. After a standby site is promoted, the reader continues with
+// the first message that it has not seen, whose offset may be lower than that of the previous one.
 //
 // ReadStream returns a [*Refusal] if the stream does not exist, has been deleted, is a queue, or
 // the user may not read it. It returns [ErrClosed] if the client is closed.
@@ -105,8 +106,9 @@ type streamReader struct {
 	conf   ReaderConfig
 	pool   *workerPool // calls the handler; it starts no workers
 
-	from   Position // where the next channel starts, unless the name has a stored offset
-	serial uint64   // identifies the stream among those that have had its name; 0 if unknown
+	from    Position // where the next channel starts, unless the name has a stored offset
+	serial  uint64   // identifies the stream among those that have had its name; 0 if unknown
+	cluster string   // ID of the cluster to which from and serial refer
 
 	failedOffset uint64
 	failures     int // how many times in a row the message at failedOffset has failed
@@ -224,6 +226,9 @@ func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
 		}
 		return nil
 	}
+	if err := r.crossFork(ctx, sc); err != nil {
+		return err
+	}
 	var found wire.StreamInspectOk
 	if err := sc.ch.Call(ctx, request, &found); err != nil {
 		return err
@@ -231,7 +236,7 @@ func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
 	if r.serial != 0 && r.serial != found.Serial {
 		return &Refusal{Code: notFound, Reason: "the stream was deleted, and the offsets of its replacement start again at 0", kind: ErrRefused}
 	}
-	r.serial = found.Serial
+	r.serial, r.cluster = found.Serial, sc.conn.Server.ClusterID
 	switch offset, isOffset := r.from.value.(int64); {
 	case r.from == FromNext(), isOffset && uint64(offset) > found.Next:
 		r.from = FromOffset(found.Next)
@@ -240,6 +245,31 @@ func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
 	case isOffset && uint64(offset) < found.First && r.conf.Name == "" && len(r.conf.Filter) == 0:
 		r.pool.log.Warn("client: retention has removed messages that the reader has not read", "stream", r.conf.Stream, "offset", offset, "first", found.First)
 	}
+	return nil
+}
+
+// crossFork moves the reader to a cluster that has superseded its previous one. The new cluster
+// reuses the offsets of the messages that were lost, so a reader that has read those must go back.
+func (r *streamReader) crossFork(ctx context.Context, sc *streamChannel) error {
+	if !slices.Contains(sc.conn.Server.Supersedes, r.cluster) {
+		return nil
+	}
+	request := &wire.StreamInspectFork{Queue: r.conf.Stream, Cluster: r.cluster}
+	if r.conf.Partition != nil {
+		request.Partition = uint32(*r.conf.Partition)
+	}
+	var fork wire.StreamInspectOk
+	if err := sc.ch.Call(ctx, request, &fork); err != nil {
+		return err
+	}
+	// The serial differs if the stream was declared after the fork, and has been declared again.
+	offset, isOffset := r.from.value.(int64)
+	if isOffset && (uint64(offset) > fork.Next || r.serial != fork.Serial) {
+		r.pool.log.Warn("client: a promotion has lost the end of the stream, and its offsets are reused",
+			"stream", r.conf.Stream, "offset", offset, "continuing_at", fork.Next)
+		r.from = FromOffset(fork.Next)
+	}
+	r.serial, r.cluster, r.failures = fork.Serial, sc.conn.Server.ClusterID, 0
 	return nil
 }
 

@@ -88,6 +88,12 @@ func (c *Conn) Close(ctx context.Context) error {
 	return err
 }
 
+// Abort closes the socket without waiting for the broker. Err then returns cause.
+func (c *Conn) Abort(cause error) {
+	c.fail(cause)
+	<-c.done
+}
+
 // UpdateSecret sends the broker a new password or token, to replace one that is about to expire.
 func (c *Conn) UpdateSecret(ctx context.Context, secret string) error {
 	return c.call(ctx, nil, nil, &wire.ConnectionUpdateSecret{NewSecret: []byte(secret), Reason: "refresh"}, &wire.ConnectionUpdateSecretOk{})

@@ -30,12 +30,17 @@ type Options struct {
 	// Heartbeat is the requested interval in whole seconds, at least one. The broker may negotiate
 	// a shorter one. After two intervals of silence, the broker is considered dead.
 	Heartbeat time.Duration
+	// Greeted, if set, is called before the login. An error ends the handshake.
+	Greeted func(Server) error
 }
 
 // Server describes the broker, as it reported itself in the handshake.
 type Server struct {
 	Product, Version string
-	Nodes            []string // host:port of all nodes; nil if the broker does not report them
+	Nodes            []string // host:port of the active nodes; nil if the broker does not report them
+	ClusterID        string   // empty if the broker does not report one
+	Supersedes       []string // IDs of the clusters that a promotion has replaced with this one
+	Inactive         bool     // the node is a standby or is fenced, so it will refuse the client
 	capabilities     content.Table
 }
 
@@ -115,6 +120,11 @@ func (c *Conn) handshake(ctx context.Context, o Options) error {
 	if err := c.parseServerProperties(start.ServerProperties); err != nil {
 		return err
 	}
+	if o.Greeted != nil {
+		if err := o.Greeted(c.Server); err != nil {
+			return err
+		}
+	}
 	login, err := newStartOk(o, string(start.Mechanisms))
 	if err != nil {
 		return err
@@ -156,7 +166,17 @@ func (c *Conn) parseServerProperties(properties []byte) error {
 		return s
 	}
 	capabilities, _ := t.Get("capabilities")
-	c.Server = Server{Product: text("product"), Version: text("version")}
+	inactive, _ := t.Get("inactive")
+	c.Server = Server{
+		Product: text("product"), Version: text("version"), ClusterID: text("cluster_id"), Inactive: inactive == true,
+	}
+	supersedes, _ := t.Get("supersedes")
+	ids, _ := supersedes.(content.Array)
+	for _, value := range ids {
+		if id, _ := value.(string); id != "" {
+			c.Server.Supersedes = append(c.Server.Supersedes, id)
+		}
+	}
 	c.Server.capabilities, _ = capabilities.(content.Table)
 	return nil
 }

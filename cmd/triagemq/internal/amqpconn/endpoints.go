@@ -120,18 +120,21 @@ func (d *Dialer) discover(ctx context.Context, c *api.Client) ([]string, error) 
 }
 
 // listenerURLs returns one URL for each member that has the address, with reachable members first.
+// Standbys come last. They refuse clients, but a long-running command needs them after a switch.
 func listenerURLs(s *api.ClusterStatus, scheme string, address func(*api.Member) string) (urls []string) {
-	var unreachable []string
+	var unreachable, standbys []string
 	for _, m := range s.Nodes {
 		switch {
 		case address(&m) == "":
+		case m.IsStandby():
+			standbys = append(standbys, scheme+address(&m))
 		case m.State == "unreachable":
 			unreachable = append(unreachable, scheme+address(&m))
 		default:
 			urls = append(urls, scheme+address(&m))
 		}
 	}
-	return append(urls, unreachable...)
+	return slices.Concat(urls, unreachable, standbys)
 }
 
 // amqpsListeners returns the AMQPS URLs from /api/overview, for nodes that do not report them in

@@ -1,15 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
@@ -26,6 +25,8 @@ const defaultHTTPPort = 15672
 
 type devFlags struct {
 	nodes                                    int
+	standby                                  int  // nodes of the second site
+	standbyGiven                             bool // --standby was on the command line
 	dataDir, logFormat                       string
 	amqpPort, httpPort, peerPort, gossipPort int
 	sqsPort                                  int // 0 for no SQS listeners
@@ -39,11 +40,20 @@ const devHelp = `Runs a local cluster for development and testing. Each node is 
 
 Each node writes its log to DIR/NAME/triagemq.log and its process ID to DIR/NAME/triagemq.pid, where DIR is the data directory that this command prints. A node that you kill is not restarted automatically. To restart it with the same ports and data, run:
 
-  triagemq dev start-node NAME --data-dir DIR`
+  triagemq dev start-node NAME --data-dir DIR
+
+With --standby, the usual nodes form the site east, and further nodes form the standby site west. Use it to rehearse a planned switch or the loss of a site. To take a site down and to bring it back, run:
+
+  triagemq dev kill-site east --data-dir DIR
+  triagemq dev start-site east --data-dir DIR
+
+You can add --standby to an existing data directory. The directory then keeps its second site, even if you omit the flag later.`
 
 const devExample = `triagemq dev
 # a single node that keeps its data between runs
-triagemq dev --nodes 1 --data-dir ~/triagemq`
+triagemq dev --nodes 1 --data-dir ~/triagemq
+# two sites of three nodes each, for a disaster drill
+triagemq dev --standby 3`
 
 // dev runs a cluster of node processes on loopback until it receives SIGINT or SIGTERM.
 func dev(in *cli.Invocation) error {
@@ -93,6 +103,8 @@ func dev(in *cli.Invocation) error {
 func (f *devFlags) flagSet() *flag.FlagSet {
 	fs := flag.NewFlagSet("triagemq dev", flag.ContinueOnError)
 	fs.IntVar(&f.nodes, "nodes", 3, "`number` of nodes, 1 to 9; they are named n1, n2 and so on")
+	fs.IntVar(&f.standby, "standby", 0,
+		"`number` of further nodes that form a standby site, usually 1 or 3; they get the next names and ports")
 	fs.StringVar(&f.dataDir, "data-dir", "", "`directory` in which to keep data between runs; by default, the data is deleted on exit")
 	fs.IntVar(&f.amqpPort, "amqp-port", 5672, "AMQP `port` of n1; for each kind of port, n2 uses the next number, and so on")
 	fs.IntVar(&f.httpPort, "http-port", defaultHTTPPort, "`port` of the web UI and management API of n1")
@@ -133,12 +145,36 @@ func parseDev(args []string) (devFlags, error) {
 	if f.nodes < 1 || f.nodes > 9 {
 		return f, fmt.Errorf("--nodes %d: must be between 1 and 9", f.nodes)
 	}
-	for _, r := range f.portRanges() {
-		if r.base < 1 || r.base+f.nodes-1 > 65535 {
-			return f, fmt.Errorf("--%s %d: must be between 1 and %d", r.flag, r.base, 65536-f.nodes)
-		}
+	if f.standby < 0 || f.standby > 9 {
+		return f, fmt.Errorf("--standby %d: must be between 0 and 9", f.standby)
 	}
-	return f, errors.Join(f.checkOverlap(), f.oauth.Validate(), flags.Folder("data-dir", f.dataDir))
+	f.standbyGiven = given["standby"]
+	return f, errors.Join(f.checkPorts(), f.oauth.Validate(), flags.Folder("data-dir", f.dataDir))
+}
+
+// total returns the number of nodes in both sites.
+func (f *devFlags) total() int { return f.nodes + f.standby }
+
+// adopt checks the flags against the cluster that the data directory already has, and takes over
+// its standby site.
+func (f *devFlags) adopt(old *devCluster) error {
+	standby := len(old.site(devWest))
+	nodes := len(old.Nodes) - standby
+	switch {
+	case nodes != f.nodes:
+		return exit.UsageErrorf("--nodes %d: %s contains a %d-node cluster, and dev cannot resize it; "+
+			"use --nodes %d or another directory", f.nodes, f.dataDir, nodes, nodes)
+	case standby == 0:
+		return nil
+	case f.standbyGiven && f.standby != standby:
+		return exit.UsageErrorf("--standby %d: %s contains a %d-node site %s, and dev cannot resize it; "+
+			"use --standby %d or another directory", f.standby, f.dataDir, standby, devWest, standby)
+	}
+	f.standby = standby
+	if err := f.checkPorts(); err != nil {
+		return exit.UsageErrorf("%s has two sites: %w", f.dataDir, err)
+	}
+	return nil
 }
 
 // newDevCluster assigns names, ports and directories to the nodes. The remove function deletes the
@@ -159,15 +195,17 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if old, err := loadDevCluster(dir); err == nil && len(old.Nodes) != f.nodes {
-		return nil, nil, exit.UsageErrorf("--nodes %d: %s contains a %d-node cluster, and dev cannot resize it; use --nodes %d or another directory", f.nodes, dir, len(old.Nodes), len(old.Nodes))
+	if old, err := loadDevCluster(dir); err == nil {
+		if err := f.adopt(old); err != nil {
+			return nil, nil, err
+		}
 	}
 	plan = &devCluster{Dir: dir, Binary: binary}
 	var join []string
-	for k := range f.nodes {
+	for k := range f.total() {
 		join = append(join, loopback(f.gossipPort+k))
 	}
-	for k := range f.nodes {
+	for k := range f.total() {
 		n := devNode{Name: fmt.Sprintf("n%d", k+1), AMQP: loopback(f.amqpPort + k), HTTP: loopback(f.httpPort + k)}
 		n.Dir = filepath.Join(dir, n.Name)
 		n.Args = []string{"server", "--node-id", n.Name, "--data-dir", n.Dir, "--amqp-addr", n.AMQP, "--http-addr", n.HTTP,
@@ -180,8 +218,16 @@ func newDevCluster(f devFlags) (plan *devCluster, remove func(), err error) {
 			n.Kafka = loopback(f.kafkaPort + k)
 			n.Args = append(n.Args, "--kafka-addr", n.Kafka)
 		}
-		if f.nodes > 1 {
+		switch {
+		case k >= f.nodes:
+			n.Site = devWest
+			n.Args = append(n.Args, "--join", strings.Join(join, ","))
+		case f.nodes > 1:
 			n.Args = append(n.Args, "--join", strings.Join(join, ","), "--bootstrap-expect", fmt.Sprint(f.nodes))
+		}
+		if f.standby > 0 {
+			n.Site = cmp.Or(n.Site, devEast)
+			n.Args = append(n.Args, "--site", n.Site)
 		}
 		if f.logFormat != "" {
 			n.Args = append(n.Args, "--log-format", f.logFormat)
@@ -209,13 +255,16 @@ func (f *devFlags) portRanges() []portRange {
 	return all
 }
 
-// checkOverlap returns an error if two of the port ranges overlap.
-func (f *devFlags) checkOverlap() error {
+// checkPorts returns an error if a port range is invalid or overlaps another.
+func (f *devFlags) checkPorts() error {
 	taken := map[int]string{}
 	for _, r := range f.portRanges() {
-		for k := range f.nodes {
+		if r.base < 1 || r.base+f.total()-1 > 65535 {
+			return fmt.Errorf("--%s %d: must be between 1 and %d", r.flag, r.base, 65536-f.total())
+		}
+		for k := range f.total() {
 			if other := taken[r.base+k]; other != "" {
-				return fmt.Errorf("--%s %d and --%s overlap: each needs %d consecutive ports", r.flag, r.base, other, f.nodes)
+				return fmt.Errorf("--%s %d and --%s overlap: each needs %d consecutive ports", r.flag, r.base, other, f.total())
 			}
 			taken[r.base+k] = r.flag
 		}
@@ -246,74 +295,4 @@ func (c *devCluster) checkFree() (errs []error) {
 		}
 	}
 	return errs
-}
-
-func (c *devCluster) print(w io.Writer) {
-	fmt.Fprintf(w, "Started a %d-node TriageMQ cluster with its data in %s\n\n", len(c.Nodes), c.Dir)
-	t := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(t, "NODE\tAMQP\tWEB UI\tPID")
-	for _, n := range c.Nodes {
-		pid, _ := n.running()
-		fmt.Fprintf(t, "%s\tamqp://guest:guest@%s\thttp://%s\t%d\n", n.Name, n.AMQP, n.HTTP, pid)
-	}
-	t.Flush()
-	if sqs := c.Nodes[0].SQS; sqs != "" {
-		fmt.Fprintf(w, "\nSQS and SNS endpoint: http://%s (access key guest, secret guest)\n", sqs)
-	}
-	if kafka := c.Nodes[0].Kafka; kafka != "" {
-		fmt.Fprintf(w, "\nKafka bootstrap server: %s (no login needed)\n", kafka)
-	}
-	if c.Nodes[0].HTTP != loopback(defaultHTTPPort) {
-		var urls []string
-		for _, n := range c.Nodes {
-			urls = append(urls, "http://"+n.HTTP)
-		}
-		fmt.Fprintf(w, "\nTo use other triagemq commands with this cluster, run:\n\n  export TRIAGEMQ_URL=%s\n", strings.Join(urls, ","))
-	}
-	fmt.Fprintf(w, "\nConnect any AMQP 0-9-1 client to any node. Ctrl-C stops the cluster.\n")
-}
-
-// startNodeCommand returns the command that restarts a node of a dev cluster.
-func startNodeCommand() cli.Command {
-	return cli.Command{
-		Name: "start-node", Args: "NAME --data-dir DIR", Summary: "restart a stopped node of a dev cluster in the background", Run: devStartNode,
-		Example: "triagemq dev start-node n2 --data-dir ~/triagemq",
-	}
-}
-
-func devStartNode(in *cli.Invocation) error {
-	fs := in.Flags()
-	dir := fs.String("data-dir", "", "the data `directory` that triagemq dev printed")
-	words, err := in.Parse(fs, 1, 1)
-	if err != nil {
-		return err
-	}
-	name := words[0]
-	p, err := loadDevCluster(*dir)
-	if err != nil {
-		return exit.UsageErrorf("--data-dir: %w", err)
-	}
-	for i := range p.Nodes {
-		n := &p.Nodes[i]
-		if n.Name != name {
-			continue
-		}
-		if pid, ok := n.running(); ok {
-			return fmt.Errorf("node %s is already running (PID %d)", name, pid)
-		}
-		lockFile := ""
-		if p.locked() {
-			lockFile = p.lockFile()
-		}
-		if err := n.start(p.Binary, lockFile); err != nil {
-			return err
-		}
-		if err := n.awaitAlive(10 * time.Second); err != nil {
-			return err
-		}
-		pid, _ := n.running()
-		fmt.Printf("Restarted node %s (PID %d). Its log is %s\n", name, pid, n.logFile())
-		return nil
-	}
-	return exit.UsageErrorf("there is no node %q in %s", name, *dir)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -33,7 +34,28 @@ type devNode struct {
 	HTTP  string   `json:"http"`
 	SQS   string   `json:"sqs,omitempty"`
 	Kafka string   `json:"kafka,omitempty"`
+	Site  string   `json:"site,omitempty"` // empty in a cluster without standbys
 	Args  []string `json:"args"`
+
+	role devRole // set by awaitReady
+}
+
+// These are the sites of a dev cluster that has standbys.
+const devEast, devWest = "east", "west"
+
+// devRole is what a node does once it has started.
+type devRole string
+
+const (
+	devStarting devRole = ""
+	devActive   devRole = "active"
+	devStandby  devRole = "standby"
+	devFenced   devRole = "fenced"
+)
+
+// site returns the nodes of a site.
+func (c *devCluster) site(name string) []devNode {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n devNode) bool { return n.Site != name })
 }
 
 func (c *devCluster) save() error {
@@ -107,7 +129,7 @@ func (n *devNode) running() (int, bool) {
 	return pid, bytes.Contains(args, []byte("\x00"+n.Dir+"\x00"))
 }
 
-// awaitReady waits until every node serves clients.
+// awaitReady waits until every node serves clients, is a standby that has caught up, or is fenced.
 func (c *devCluster) awaitReady(timeout time.Duration, interrupted <-chan struct{}) error {
 	deadline := time.After(timeout)
 	poll := time.NewTicker(50 * time.Millisecond)
@@ -130,31 +152,52 @@ func (c *devCluster) awaitReady(timeout time.Duration, interrupted <-chan struct
 	}
 }
 
-// notReady returns the first node that does not respond with 200 on /readyz, or nil.
+// notReady updates the roles, and returns the first node that is still starting, or nil.
 func (c *devCluster) notReady() *devNode {
 	for i := range c.Nodes {
-		if !c.Nodes[i].respondsOK("/readyz") {
-			return &c.Nodes[i]
+		n := &c.Nodes[i]
+		n.role = n.probeRole()
+		if n.role == devStarting {
+			return n
 		}
 	}
 	return nil
 }
 
-func (n *devNode) respondsOK(path string) bool {
+// probeRole uses only the readiness probe, because it needs no login.
+func (n *devNode) probeRole() devRole {
+	ready, inactive := n.probe("/readyz")
+	switch {
+	case ready:
+		return devActive
+	case inactive != devStandby:
+		return inactive
+	}
+	if caughtUp, _ := n.probe("/readyz?standby=ok"); caughtUp {
+		return devStandby
+	}
+	return devStarting
+}
+
+// probe reports whether a path responds with 200, and returns the role that an inactive node gives
+// as its reason.
+func (n *devNode) probe(path string) (ok bool, inactive devRole) {
 	c := http.Client{Timeout: 2 * time.Second}
 	r, err := c.Get("http://" + n.HTTP + path)
 	if err != nil {
-		return false
+		return false, devStarting
 	}
-	r.Body.Close()
-	return r.StatusCode == http.StatusOK
+	defer r.Body.Close()
+	var body struct{ Inactive devRole }
+	_ = json.NewDecoder(r.Body).Decode(&body) // Any other response leaves the field empty.
+	return r.StatusCode == http.StatusOK, body.Inactive
 }
 
 // awaitAlive waits until a newly started node responds on /healthz.
 func (n *devNode) awaitAlive(timeout time.Duration) error {
 	deadline := time.Now().Add(timeout)
 	for time.Now().Before(deadline) {
-		if n.respondsOK("/healthz") {
+		if alive, _ := n.probe("/healthz"); alive {
 			return nil
 		}
 		if _, ok := n.running(); !ok {
@@ -170,16 +213,19 @@ func (n *devNode) logTail() string {
 	return crash.Tail(string(b), 15)
 }
 
-// stop sends SIGTERM to all running nodes, including those from start-node, and waits for them to
-// exit. It sends SIGKILL to a node that takes too long.
-func (c *devCluster) stop() {
-	for _, n := range c.Nodes {
+// stop shuts down all running nodes, including those from start-node.
+func (c *devCluster) stop() { stopNodes(c.Nodes, syscall.SIGTERM) }
+
+// stopNodes sends a signal to the nodes that are running, and waits for them to exit. It sends
+// SIGKILL to a node that takes too long.
+func stopNodes(nodes []devNode, signal syscall.Signal) {
+	for _, n := range nodes {
 		if pid, ok := n.running(); ok {
-			syscall.Kill(pid, syscall.SIGTERM)
+			syscall.Kill(pid, signal)
 		}
 	}
 	deadline := time.Now().Add(stopTimeout + 2*time.Second)
-	for _, n := range c.Nodes {
+	for _, n := range nodes {
 		for {
 			pid, ok := n.running()
 			if !ok {

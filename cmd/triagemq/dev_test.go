@@ -11,7 +11,9 @@ import (
 
 func TestDevRefusals(t *testing.T) {
 	for args, want := range map[string]string{
-		"--nodes 0":                           "--nodes 0: must be between 1 and 9",
+		"--nodes 0":    "--nodes 0: must be between 1 and 9",
+		"--standby -1": "--standby -1: must be between 0 and 9",
+		"--standby 1 --http-port 20001 --peer-port 20004": "each needs 4 consecutive ports",
 		"--data-dir=":                         "--data-dir is empty",
 		"--amqp-port 70000":                   "--amqp-port 70000",
 		"--http-port 20001 --peer-port 20003": "--peer-port 20003 and --http-port overlap",
@@ -60,6 +62,39 @@ func TestDevClusterCannotBeResized(t *testing.T) {
 	}
 	if _, _, err := newDevCluster(f); err == nil || !strings.Contains(err.Error(), "--nodes 3") {
 		t.Errorf("newDevCluster with --nodes 5 on the data directory of three nodes returned %v, want an error that suggests --nodes 3", err)
+	}
+}
+
+func TestDevKeepsItsStandbySite(t *testing.T) {
+	dir := t.TempDir()
+	plan := func(args ...string) (*devCluster, error) {
+		f, err := parseDev(append(args, "--data-dir", dir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, _, err := newDevCluster(f)
+		if err != nil {
+			return nil, err
+		}
+		return c, c.save()
+	}
+	for _, step := range []struct {
+		args     string
+		standbys int
+	}{{"", 0}, {"--standby 3", 3}, {"", 3}, {"--standby 3", 3}} {
+		c, err := plan(strings.Fields(step.args)...)
+		if err != nil {
+			t.Fatalf("dev %s: %v", step.args, err)
+		}
+		if got := len(c.site(devWest)); got != step.standbys {
+			t.Errorf("dev %s has %d standbys, want %d", step.args, got, step.standbys)
+		}
+	}
+	for _, count := range []string{"0", "1"} {
+		_, err := plan("--standby", count)
+		if err == nil || !strings.Contains(err.Error(), "use --standby 3") {
+			t.Errorf("dev --standby %s returned %v, want an error that suggests --standby 3", count, err)
+		}
 	}
 }
 

@@ -44,18 +44,26 @@ triagemq job find ID          # show what happened to a job
 triagemq doctor               # find problems and suggest fixes`,
 		Commands: slices.Concat(
 			section("Queues and messages", cli.Top(), cli.Queue(), cli.Stream(), cli.Group(), cli.Job(), cli.Message(), cli.Dead(), cli.Schedule(), cli.Feed(), cli.Publish(), cli.Consume()),
-			section("Cluster operations", cli.Status(), cli.Doctor(), cli.Ping(), cli.Cluster(), cli.Standby(), cli.Node(), cli.Audit(), cli.Backup(), offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect()),
+			section("Cluster operations", cli.Status(), cli.Doctor(), cli.Ping(), cli.Cluster(), standby(), cli.Node(), cli.Audit(), cli.Backup(), offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect()),
 			section("Topology, users and permissions", append(cli.Objects(), cli.ImportFrom())...),
 			section("Single sign-on", cli.Login(), cli.Logout()),
 			section("Server and tools",
 				cli.Command{Name: "server", Args: "[flags]", Summary: "run a broker node", Help: serverHelp, Example: serverExample, Run: server},
-				cli.Command{Name: "dev", Args: "[flags]", Summary: "run a local cluster for development", Help: devHelp, Example: devExample, Run: dev, Commands: []cli.Command{startNodeCommand()}},
+				cli.Command{Name: "dev", Args: "[flags]", Summary: "run a local cluster for development", Help: devHelp, Example: devExample, Run: dev, Commands: devCommands()},
 				cli.CompletionCommand(),
 				cli.ManCommand(),
 				cli.Command{Name: "version", Summary: "print the version", Run: version},
 			),
 		),
 	}
+}
+
+// standby returns the standby command. Its subcommand copy reads a data directory, which package
+// cli cannot do.
+func standby() cli.Command {
+	c := cli.Standby()
+	c.Commands = append(c.Commands, offline.StandbyCopy())
+	return c
 }
 
 // section sets the heading under which help lists the commands.

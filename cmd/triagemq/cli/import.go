@@ -1,6 +1,11 @@
 package cli
 
-import "github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
+import (
+	"flag"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
+)
 
 // ImportFrom returns the import-from command, which moves definitions and messages from another
 // broker to this cluster.
@@ -36,6 +41,27 @@ func importFrom(in *Invocation) error {
 	if cfg.Source, err = importer.ParseSource(words[0], *management); err != nil {
 		return err
 	}
+	if err := in.openImportTarget(dialer, &cfg); err != nil {
+		return err
+	}
+	ctx, stop := in.UntilInterrupted()
+	defer stop()
+	return importer.Run(ctx, cfg)
+}
+
+// ImportTargetFlags adds the flags that say how to reach the cluster that receives messages. The
+// result may be called once the flags are parsed.
+func (in *Invocation) ImportTargetFlags(fs *flag.FlagSet) (open func() (importer.Config, error)) {
+	dialer := in.amqpFlags(fs)
+	return func() (importer.Config, error) {
+		cfg := importer.Config{Stdout: in.Stdout, Stderr: in.Stderr}
+		err := in.openImportTarget(dialer, &cfg)
+		return cfg, err
+	}
+}
+
+// openImportTarget sets the fields of cfg that describe the target.
+func (in *Invocation) openImportTarget(dialer *amqpconn.Dialer, cfg *importer.Config) (err error) {
 	if cfg.Target, err = dialer.API.Open(); err != nil {
 		return err
 	}
@@ -46,7 +72,5 @@ func importFrom(in *Invocation) error {
 	if dialer.UsesToken(cfg.Target) {
 		cfg.Token = cfg.Target.ConnectionToken()
 	}
-	ctx, stop := in.UntilInterrupted()
-	defer stop()
-	return importer.Run(ctx, cfg)
+	return nil
 }

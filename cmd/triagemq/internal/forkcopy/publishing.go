@@ -1,0 +1,105 @@
+package forkcopy
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+const (
+	// headerCopy marks a copy. Its value is the ID of the old cluster.
+	headerCopy  = "x-standby-copy"
+	headerDelay = "x-delay"
+	// delayExchange holds the copies of messages that were waiting in their queue, such as retries.
+	// AMQP has no other way to delay a message.
+	delayExchange = "standby-copy.delayed"
+)
+
+// publication is a copy and its route.
+type publication struct {
+	amqp.Publishing
+	exchange, key string
+	position      position
+	mayRepeat     bool // it may have existed before the fork
+}
+
+// publicationOf returns the copy of a message that is published at the time now.
+func (c *copier) publicationOf(src *source, m *message, now time.Time) publication {
+	original := deliveryOf(m)
+	p := publication{key: src.object.Name, position: m.position}
+	p.Publishing = c.destination.CopyOf(p.key, original)
+	p.Headers[headerCopy] = c.fork.Cluster
+	delayMillis := max(m.dueMillis-now.UnixMilli(), 0)
+	if name, ok := src.delayedExchange(); ok {
+		p.exchange, p.key, p.Headers[headerDelay] = name, m.routingKey, delayMillis
+		for _, header := range []string{"CC", "BCC"} { // The message has not been routed yet.
+			if keys, has := original.Headers[header]; has {
+				p.Headers[header] = keys
+			}
+		}
+		return p
+	}
+	if delayMillis > 0 {
+		p.exchange, p.Headers[headerDelay] = delayExchange, delayMillis
+	}
+	if m.expiresMillis != 0 {
+		entersMillis := now.UnixMilli() + delayMillis
+		p.Expiration = strconv.FormatInt(max(m.expiresMillis-entersMillis, 0), 10)
+	}
+	return p
+}
+
+// deliveryOf converts a message. The result has a table of headers, and its own copy of the body.
+func deliveryOf(m *message) *amqp.Delivery {
+	p := &m.properties
+	d := &amqp.Delivery{
+		Exchange: m.exchange, RoutingKey: m.routingKey, Headers: tableOf(p.Headers), Body: bytes.Clone(m.body),
+		ContentType: p.ContentType, ContentEncoding: p.ContentEncoding, DeliveryMode: p.DeliveryMode,
+		Priority: p.Priority, CorrelationId: p.CorrelationID, ReplyTo: p.ReplyTo, Expiration: p.Expiration,
+		MessageId: p.MessageID, Type: p.Type, UserId: p.UserID, AppId: p.AppID,
+	}
+	if p.Has&content.HasTimestamp != 0 {
+		d.Timestamp = time.Unix(int64(p.Timestamp), 0)
+	}
+	return d
+}
+
+func tableOf(t content.Table) amqp.Table {
+	table := make(amqp.Table, len(t))
+	for _, f := range t {
+		table[f.Name] = valueOf(f.Value)
+	}
+	return table
+}
+
+// valueOf converts a header's value to the type that amqp091-go encodes in the same way.
+func valueOf(value any) any {
+	switch v := value.(type) {
+	case content.Table:
+		return tableOf(v)
+	case content.Array:
+		values := make([]any, len(v))
+		for i := range v {
+			values[i] = valueOf(v[i])
+		}
+		return values
+	case content.Float32:
+		return math.Float32frombits(uint32(v))
+	case content.Float64:
+		return math.Float64frombits(uint64(v))
+	case content.Timestamp:
+		return time.Unix(int64(v), 0)
+	case content.Decimal:
+		return amqp.Decimal{Scale: v.Scale, Value: int32(v.Value)}
+	case uint64: // The library has no such type.
+		return int64(v)
+	case []byte:
+		return bytes.Clone(v)
+	}
+	return value
+}

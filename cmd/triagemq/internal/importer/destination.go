@@ -1,0 +1,81 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/sleep"
+)
+
+// ErrNoQueue means that the target does not have a queue.
+var ErrNoQueue error = errNoQueue
+
+// Destination is the target of an import, for commands whose messages come from elsewhere.
+type Destination struct{ imp importer }
+
+// OpenDestination checks the login at the target. It uses only the target's fields of cfg.
+func OpenDestination(ctx context.Context, cfg Config) (*Destination, error) {
+	d := &Destination{importer{
+		targetAPI: cfg.Target, targetURLs: cfg.TargetURLs, amqpLogin: cfg.KeepURLLogin, token: cfg.Token,
+	}}
+	return d, cfg.Target.Get(ctx, "/api/whoami", &d.imp.login)
+}
+
+// Connect closes the previous connection, and opens one that excludes all other imports and copies
+// from the virtual host. No transaction of an earlier run can take effect after it has returned.
+func (d *Destination) Connect(ctx context.Context, vhost string) (*amqp.Connection, error) {
+	d.Close()
+	var errs []error
+	for _, address := range d.imp.targetURLs {
+		u, err := url.Parse(address)
+		if err != nil {
+			return nil, err
+		}
+		d.imp.targetConn, err = d.imp.dialTarget(ctx, *u, vhost)
+		if err == nil {
+			return d.imp.targetConn.Connection, d.awaitLock(ctx)
+		}
+		errs = append(errs, err)
+	}
+	return nil, errors.Join(errs...)
+}
+
+// awaitLock gives the target a moment to clean up after a run that has just been killed.
+func (d *Destination) awaitLock(ctx context.Context) error {
+	const timeout, interval = 3 * time.Second, 100 * time.Millisecond
+	deadline := time.Now().Add(timeout)
+	for {
+		err := d.imp.targetConn.lock()
+		if replyCode(err) != amqp.ResourceLocked || time.Now().After(deadline) || ctx.Err() != nil {
+			return err
+		}
+		sleep.For(ctx, interval)
+	}
+}
+
+// Close closes the connection, if there is one.
+func (d *Destination) Close() {
+	d.imp.targetConn.close()
+	d.imp.targetConn = nil
+}
+
+// Room returns how many more messages and body bytes fit within the length limits of a queue.
+func (d *Destination) Room(ctx context.Context, vhost, queue string) (messages, bytes int, err error) {
+	q, err := d.imp.targetQueue(ctx, vhost, queue)
+	if err != nil || q.Stream != nil {
+		return unlimited, unlimited, err
+	}
+	messages, bytes = q.capacity()
+	return messages, bytes, nil
+}
+
+// CopyOf returns a copy of a message to publish to one queue through the default exchange. It must
+// follow Connect.
+func (d *Destination) CopyOf(queue string, m *amqp.Delivery) amqp.Publishing {
+	impersonates := d.imp.hasTag("impersonator")
+	return copyOf(queue, m, copyOptions{user: d.imp.publisher, impersonates: impersonates})
+}

@@ -45,7 +45,8 @@ func (i *installer) install(id raft.ServerID, target raft.ServerAddress, req *ra
 		if snapshot, shorter.Size, err = i.negotiate(id, req, source); err != nil {
 			return err
 		}
-		i.g.log.Info("sending a snapshot without the stream data that the follower has", "follower", string(id), "index", req.LastLogIndex,
+		i.g.log.Info("sending a snapshot without the stream data that the follower has",
+			"follower", string(id), "index", req.LastLogIndex,
 			"segments", segments, "sent_bytes", shorter.Size, "reused_bytes", req.Size-shorter.Size)
 	}
 	var watcher sync.WaitGroup

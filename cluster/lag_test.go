@@ -17,7 +17,8 @@ func startWithStandby(t *testing.T) (c *testCluster, leader, standby *testNode) 
 	leader = c.leader()
 	standby = c.add("west")
 	c.eventually("the standby to join", func() bool { return len(leader.group.Members()) == 2 })
-	leader.machine.layout.Store(&replicated.Layout{Members: []replicated.Placement{{Server: standby.group.self, Site: "west"}}})
+	placements := []replicated.Placement{{Server: standby.group.self, Site: "west"}}
+	leader.machine.layout.Store(&replicated.Layout{Members: placements})
 	return c, leader, standby
 }
 

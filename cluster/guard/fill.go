@@ -66,7 +66,8 @@ func (t *Transport) appendFollowing(id raft.ServerID, entries []*raft.Log, last 
 	for _, l := range entries {
 		bytes += len(l.Data)
 	}
-	for newest := entries[len(entries)-1]; newest.Index < last && len(entries) < maxEntries && bytes+len(newest.Data) <= maxBytes; {
+	newest := entries[len(entries)-1]
+	for newest.Index < last && len(entries) < maxEntries && bytes+len(newest.Data) <= maxBytes {
 		next := new(raft.Log)
 		if err := t.hooks.Log(newest.Index+1, next); err != nil || bytes+len(next.Data) > maxBytes {
 			break // compacted or too large, so left to raft's next request

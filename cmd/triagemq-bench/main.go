@@ -120,11 +120,13 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.idle, "idle", 0, "throughput, rate: `number` of additional connections that only send heartbeats")
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "message body size in `bytes`")
-	fs.IntVar(&o.rate, "rate", 3000, "rate, mixed, soak, browse, jobs, install, failover, standby: total messages per second")
+	fs.IntVar(&o.rate, "rate", 3000,
+		"rate, mixed, soak, browse, jobs, install, failover, standby: total messages per second")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
 	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished",
 		"jobs: comma-separated `names` of the parts to run; standby: the same, out of latency,lag,switch")
-	fs.IntVar(&o.rounds, "rounds", 6, "jobs: `number` of times to compare the throughput with and without records; standby: the latencies")
+	fs.IntVar(&o.rounds, "rounds", 6,
+		"jobs: `number` of times to compare the throughput with and without records; standby: the latencies")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
 	fs.StringVar(&o.baseline, "baseline", "", "jobs: `path` of another triagemq binary to compare the throughput with")
 	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed: `number` of keys")

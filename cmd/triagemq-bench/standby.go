@@ -69,7 +69,9 @@ type sites struct {
 }
 
 // withSites calls f with a cluster of three active nodes and some standbys.
-func withSites(ctx context.Context, o options, standbys int, f func(context.Context, *sites, options) error) (err error) {
+func withSites(ctx context.Context, o options, standbys int,
+	f func(context.Context, *sites, options) error,
+) (err error) {
 	binary, err := filepath.Abs(o.binary)
 	if err != nil {
 		return err
@@ -204,7 +206,8 @@ func standbyLag(ctx context.Context, s *sites, o options) error {
 		return err
 	}
 	lag := bench.Sorted(millis)
-	fmt.Printf("\nLag of the slowest of three standbys, with a round trip of %v and %.0f confirmed messages of %d bytes per second\n",
+	fmt.Printf("\nLag of the slowest of three standbys, with a round trip of %v "+
+		"and %.0f confirmed messages of %d bytes per second\n",
 		standbyRoundTrip, p.PerSecond(p.Confirmed), o.bodyBytes)
 	fmt.Printf("median %d ms, maximum %d ms and %.1f MB, in %d samples\n",
 		lag.Median(), lag.Max(), float64(slices.Max(bytes))/1e6, len(lag))

@@ -107,7 +107,8 @@ func standbyLatency(ctx context.Context, s *sites, o options) error {
 		}
 	}
 	for _, load := range loads {
-		fmt.Printf("\nConfirm latency at %d messages of %d bytes per second (medians of %d rounds)\n\n", load.rate, load.bodyBytes, o.rounds)
+		fmt.Printf("\nConfirm latency at %d messages of %d bytes per second (medians of %d rounds)\n\n",
+			load.rate, load.bodyBytes, o.rounds)
 		printLatencies(conditions, load, results)
 	}
 	return nil

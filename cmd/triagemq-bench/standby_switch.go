@@ -26,8 +26,9 @@ func standbySwitches(ctx context.Context, s *sites, _ options) error {
 	if err := harness.Declare(s.Nodes[0], switchQueue, nil); err != nil {
 		return err
 	}
-	fmt.Printf("\nPlanned switches between two sites of three nodes, with a round trip of %v and no drain time\n\n", standbyRoundTrip)
-	fmt.Println("| Switch to | Until all votes had moved | Publisher's pause | Consumer's pause | Confirmed, and all delivered |")
+	fmt.Printf("\nPlanned switches between two sites of three nodes, with a round trip of %v and no drain time\n\n",
+		standbyRoundTrip)
+	fmt.Println("| Switch to | Until all votes had moved | Publisher's pause | Consumer's pause | Messages |")
 	fmt.Println("|---|---:|---:|---:|---:|")
 	active := harness.East
 	for range switchCount {

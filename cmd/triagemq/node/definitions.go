@@ -95,7 +95,8 @@ func (n *Node) loadDefinitions(ctx context.Context) error {
 				close(n.definitions.loaded)
 				return nil
 			case errors.Is(err, http.ErrDefinitions) && (wasStandby || n.wasJustPromoted()):
-				n.log.Error("serving clients without the definitions that the cluster has refused; correct them before this node restarts",
+				n.log.Error("serving clients without the definitions that the cluster has refused; "+
+					"correct them before this node restarts",
 					"path", n.cfg.LoadDefinitions, "error", err)
 				close(n.definitions.loaded)
 				return nil

@@ -149,7 +149,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	name := args[0]
 	if name == "standby" {
-		o.parts, o.rate, o.rounds = "latency,lag,switch", 5000, 5
+		o.parts, o.rate, o.rounds = "latency,lag,switch", 5000, 4
 	}
 	if err := fs.Parse(args[1:]); err != nil {
 		return err

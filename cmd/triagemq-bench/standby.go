@@ -41,11 +41,7 @@ func standby(ctx context.Context, o options) error {
 		return nil
 	}
 	return withSites(ctx, o, 3, func(ctx context.Context, s *sites, o options) error {
-		if err := s.delay(); err != nil {
-			return err
-		}
-		// TCP would size the windows of the existing connections for their former round trip.
-		if err := s.restart(ctx, s.Site(harness.West)...); err != nil {
+		if err := s.delay(ctx); err != nil {
 			return err
 		}
 		if slices.Contains(parts, "lag") {
@@ -116,7 +112,14 @@ func withSites(ctx context.Context, o options, standbys int,
 	return f(ctx, s, o)
 }
 
-func (s *sites) delay() error { return s.link.Delay(harness.Latency{Least: standbyRoundTrip / 2}) }
+// delay delays the link and restarts the standbys, because TCP would size the windows of their
+// connections for the former round trip.
+func (s *sites) delay(ctx context.Context) error {
+	if err := s.link.Delay(harness.Latency{Least: standbyRoundTrip / 2}); err != nil {
+		return err
+	}
+	return s.restart(ctx, s.Site(harness.West)...)
+}
 
 // restart restarts standbys of the site West, and waits until they have caught up.
 func (s *sites) restart(ctx context.Context, standbys ...*harness.Node) error {

@@ -29,6 +29,7 @@ type standbyCondition struct {
 func (s *sites) conditions(ctx context.Context) []standbyCondition {
 	node := s.Nodes[len(s.Nodes)-1]
 	nothing := func() error { return nil }
+	delay := func() error { return s.delay(ctx) }
 	pause := func() error {
 		node.Pause()
 		return nil
@@ -39,7 +40,7 @@ func (s *sites) conditions(ctx context.Context) []standbyCondition {
 	}
 	return []standbyCondition{
 		{"Local and healthy", nothing, nothing},
-		{fmt.Sprintf("Round trip of %d ms", standbyRoundTrip.Milliseconds()), s.delay, s.link.Undelay},
+		{fmt.Sprintf("Round trip of %d ms", standbyRoundTrip.Milliseconds()), delay, s.link.Undelay},
 		{"Frozen", pause, resume},
 		{"Disk alarm", func() error { return s.setDiskAlarm(ctx, true) }, func() error { return s.setDiskAlarm(ctx, false) }},
 	}

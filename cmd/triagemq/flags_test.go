@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/testing/certs"
@@ -87,6 +88,10 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 	}
 	posting := maps.Clone(consume)
 	posting["post-header"], posting["post-ca-file"], posting["webhook-secret-file"] = "none", file, file
+	oldNode := t.TempDir()
+	if err := datadir.WriteJSON(filepath.Join(oldNode, "identity.json"), datadir.NewIdentity("n1")); err != nil {
+		t.Fatal(err)
+	}
 	// Each key is a valid command line, and maps each of its flags to an invalid value.
 	tables := map[string]map[string]string{
 		"server --data-dir " + dir + "/n --gossip-addr 127.0.0.1:0 --peer-addr 127.0.0.1:0 --amqp-addr 127.0.0.1:0 --http-addr " + taken.Addr().String(): {
@@ -198,13 +203,13 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"consume q": with(consume), "consume q --post https://127.0.0.1:1": with(posting),
 		"login": with(map[string]string{"amqp": "h:1", "issuer": anyText}), "logout": with(map[string]string{"all": "maybe"}),
 		"version": {}, "completion bash": {}, "man " + dir: {},
-		"inspect folder " + none:           {"json": "maybe", "verify": "maybe"},
-		"inspect log " + none:              {"json": "maybe", "from": "-1", "to": "x", "bodies": "maybe"},
-		"inspect snapshot " + none:         {"json": "maybe"},
-		"inspect backup " + none:           {"json": "maybe", "identity": none},
-		"standby copy":              with(map[string]string{"data-dir": none, "amqp": "http://h:1", "dry-run": "maybe"}),
-		"recover --data-dir " + dir:        {"data-dir": none, "node-id": "a/b", "peer-addr": "h", "advertise-host": "h:1", "yes-i-may-lose-data": "maybe", "json": "maybe", "fencing-tokens-above": "-1"},
-		"discard-stream --data-dir " + dir: {"data-dir": none, "vhost": anyText, "skip-entry": "-1", "yes-i-may-lose-data": "maybe"},
+		"inspect folder " + none:             {"json": "maybe", "verify": "maybe"},
+		"inspect log " + none:                {"json": "maybe", "from": "-1", "to": "x", "bodies": "maybe"},
+		"inspect snapshot " + none:           {"json": "maybe"},
+		"inspect backup " + none:             {"json": "maybe", "identity": none},
+		"standby copy --data-dir " + oldNode: with(map[string]string{"data-dir": none, "amqp": "http://h:1", "dry-run": "maybe"}),
+		"recover --data-dir " + dir:          {"data-dir": none, "node-id": "a/b", "peer-addr": "h", "advertise-host": "h:1", "yes-i-may-lose-data": "maybe", "json": "maybe", "fencing-tokens-above": "-1"},
+		"discard-stream --data-dir " + dir:   {"data-dir": none, "vhost": anyText, "skip-entry": "-1", "yes-i-may-lose-data": "maybe"},
 		"restore --from " + file + " --node-id n1 --data-dir " + dir + "/r": {
 			"from": none, "identity": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe", "fencing-tokens-above": "-1",
 		},

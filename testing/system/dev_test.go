@@ -86,3 +86,51 @@ func awaitGone(t *testing.T, pid int) {
 		return nil
 	}))
 }
+
+// TestDevWithStandby restarts dev after a promotion, and without the flag.
+func TestDevWithStandby(t *testing.T) {
+	bin, dir, base := harness.Binary(t), t.TempDir(), basePorts(t)
+	dev := func(roles string, args ...string) (stop func()) {
+		args = append([]string{"dev", "--nodes", "1", "--data-dir", dir}, args...)
+		for i, kind := range []string{"amqp", "http", "peer", "gossip"} {
+			args = append(args, fmt.Sprintf("--%s-port=%d", kind, base+2*i))
+		}
+		cmd := exec.Command(bin, args...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		out := must(cmd.StdoutPipe())(t)
+		cmd.Stderr = os.Stderr
+		check(t, cmd.Start())
+		stop = func() {
+			cmd.Process.Signal(syscall.SIGTERM)
+			cmd.Wait()
+		}
+		t.Cleanup(stop)
+		var got []string
+		for lines := bufio.NewScanner(out); lines.Scan() && !strings.Contains(lines.Text(), "Ctrl-C"); {
+			if strings.Contains(lines.Text(), "amqp://") {
+				got = append(got, strings.Fields(lines.Text())[1:3]...)
+			}
+		}
+		if strings.Join(got, " ") != roles {
+			t.Fatalf("dev printed the sites and roles %q, want %q", got, roles)
+		}
+		return stop
+	}
+	ctx := within(t, 2*time.Minute)
+	east := &harness.Node{Name: "n1", HTTP: loopback(base + 2), Login: "guest:guest"}
+	west := &harness.Node{Name: "n2", HTTP: loopback(base + 3), Login: "guest:guest"}
+	stop := dev("east active west standby", "--standby", "1")
+	triagemq(t, 0, "Killing node n1", "dev", "kill-site", "east", "--data-dir", dir)
+	check(t, harness.Poll(ctx, func() error { return west.Promote(ctx, false) }))
+	check(t, harness.Poll(ctx, func() error { return west.Ready(ctx) }))
+	triagemq(t, 0, "Restarted node n1", "dev", "start-site", "east", "--data-dir", dir)
+	check(t, harness.Poll(ctx, func() error {
+		err := east.Ready(ctx)
+		if err != nil && strings.Contains(err.Error(), "fenced") {
+			return nil
+		}
+		return fmt.Errorf("the old site is not fenced: %v", err)
+	}))
+	stop()
+	dev("east fenced west active")
+}

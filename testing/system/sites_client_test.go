@@ -186,10 +186,16 @@ func TestStandbyCopy(t *testing.T) {
 		check(t, ch.Confirm(false))
 		declare("work", amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"})
 		declare("failed", nil)
+		declare("routed", nil)
+		check(t, ch.QueueBind("routed", "#", "amq.topic", false, nil))
+		declare("retrying", amqp.Table{
+			"x-delayed-retry-type": "all", "x-delayed-retry-min": 3_600_000, "x-delayed-retry-max": 3_600_000,
+		})
 		declare("fragile", amqp.Table{"x-delivery-limit": 0})
 		declare("small", amqp.Table{"x-max-length": 2})
 		declare("events", amqp.Table{"x-queue-type": "stream"})
-		check(t, ch.ExchangeDeclare("later", "x-delayed-message", true, false, false, false, amqp.Table{"x-delayed-type": "direct"}))
+		direct := amqp.Table{"x-delayed-type": "direct"}
+		check(t, ch.ExchangeDeclare("later", "x-delayed-message", true, false, false, false, direct))
 		publish("", "work", nil, "shared")
 		publish("", "events", nil, "shared")
 		publish("", "small", nil, "shared")
@@ -205,6 +211,9 @@ func TestStandbyCopy(t *testing.T) {
 		publish("", "small", nil, "fits", "waits")
 		publish("", "events", nil, "lost")
 		publish("later", "work", amqp.Table{"x-delay": 3_600_000}, "delayed")
+		publish("amq.topic", "eu.orders", nil, "routed")
+		publish("", "retrying", nil, "retry")
+		check(t, take("retrying").Reject(true))
 		declare("late", nil)
 		publish("", "late", nil, "orphan")
 	})
@@ -228,10 +237,14 @@ func TestStandbyCopy(t *testing.T) {
 			t.Errorf("the queue %s has %q, want %q", queue, got, want)
 		}
 	}
-	triagemq(t, 4, "Dry run: 7 messages", append(command, "--dry-run")...)
-	triagemq(t, 4, "Copied 7 messages", command...)
+	triagemq(t, 4, "Dry run: 9 messages", append(command, "--dry-run")...)
+	triagemq(t, 4, "Copied 9 messages", command...)
 	expect("work", "shared", "unacked", "ready")
 	expect("failed", "rejected")
+	expect("retrying")
+	if key := take("routed").RoutingKey; key != "eu.orders" {
+		t.Errorf("the copy has the routing key %q, want eu.orders", key)
+	}
 	expect("triagemq.dead", "dead")
 	expect("small", "shared", "fits")
 	declare("late", nil)
@@ -242,5 +255,5 @@ func TestStandbyCopy(t *testing.T) {
 	if got := must(ch.QueueDeclarePassive("events", true, false, false, false, nil))(t).Messages; got != 2 {
 		t.Errorf("the stream has %d messages, want 2", got)
 	}
-	triagemq(t, 2, "has no data of a cluster that was superseded", "standby", "copy", "--data-dir", c.Nodes[1].DataDir, "--url", "http://"+west.HTTP)
+	triagemq(t, 2, "has no data of a cluster that was superseded", append(command, "--data-dir", west.DataDir)...)
 }

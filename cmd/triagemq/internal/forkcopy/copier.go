@@ -118,7 +118,7 @@ func (c *copier) copySource(ctx context.Context, src *source, messages iter.Seq2
 			return err
 		}
 	}
-	t := transfer{copier: c, src: src, row: c.report.add(src)}
+	t := transfer{copier: c, src: src, row: c.report.add(src), bound: map[string]bool{}}
 	return t.run(ctx, messages, total)
 }
 

@@ -153,15 +153,3 @@ func (j *journal) begin() error {
 	j.tx, j.exists = ch, true
 	return ch.Tx()
 }
-
-// bindDelayed routes the messages of delayExchange to a queue.
-func (j *journal) bindDelayed(queue string) error {
-	return j.withChannel(func(ch *amqp.Channel) error {
-		arguments := amqp.Table{"x-delayed-type": "direct"}
-		err := ch.ExchangeDeclare(delayExchange, "x-delayed-message", true, false, false, false, arguments)
-		if err != nil {
-			return err
-		}
-		return ch.QueueBind(queue, queue, delayExchange, false, nil)
-	})
-}

@@ -15,9 +15,6 @@ const (
 	// headerCopy marks a copy. Its value is the ID of the old cluster.
 	headerCopy  = "x-standby-copy"
 	headerDelay = "x-delay"
-	// delayExchange holds the copies of messages that were waiting in their queue, such as retries.
-	// AMQP has no other way to delay a message.
-	delayExchange = "standby-copy.delayed"
 )
 
 // publication is a copy and its route.
@@ -31,12 +28,12 @@ type publication struct {
 // publicationOf returns the copy of a message that is published at the time now.
 func (c *copier) publicationOf(src *source, m *message, now time.Time) publication {
 	original := deliveryOf(m)
-	p := publication{key: src.object.Name, position: m.position}
+	p := publication{key: m.routingKey, position: m.position}
 	p.Publishing = c.destination.CopyOf(p.key, original)
 	p.Headers[headerCopy] = c.fork.Cluster
 	delayMillis := max(m.dueMillis-now.UnixMilli(), 0)
 	if name, ok := src.delayedExchange(); ok {
-		p.exchange, p.key, p.Headers[headerDelay] = name, m.routingKey, delayMillis
+		p.exchange, p.Headers[headerDelay] = name, delayMillis
 		for _, header := range []string{"CC", "BCC"} { // The message has not been routed yet.
 			if keys, has := original.Headers[header]; has {
 				p.Headers[header] = keys
@@ -44,8 +41,11 @@ func (c *copier) publicationOf(src *source, m *message, now time.Time) publicati
 		}
 		return p
 	}
-	if delayMillis > 0 {
-		p.exchange, p.Headers[headerDelay] = delayExchange, delayMillis
+	switch {
+	case delayMillis > 0:
+		p.exchange, p.Headers[headerDelay] = delayExchangeOf(src.object.Name), delayMillis
+	case p.key != src.object.Name:
+		p.exchange = passExchange
 	}
 	if m.expiresMillis != 0 {
 		entersMillis := now.UnixMilli() + delayMillis

@@ -8,6 +8,8 @@ import (
 	"math"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
 	"github.com/triagemq/triagemq/fsm"
@@ -36,8 +38,8 @@ type transfer struct {
 
 	batch                   []publication
 	batchBytes              int
-	roomMessages, roomBytes int  // what the queue's length limits allow after the batch
-	isBound                 bool // to delayExchange
+	roomMessages, roomBytes int             // what the queue's length limits allow after the batch
+	bound                   map[string]bool // the exchanges that bindExchange has set up
 }
 
 func (t *transfer) run(ctx context.Context, messages iter.Seq2[*message, error], total int) error {
@@ -68,7 +70,23 @@ func (t *transfer) run(ctx context.Context, messages iter.Seq2[*message, error],
 			return err
 		}
 	}
-	return t.row.note(t.flush())
+	err := t.row.note(t.flush())
+	if err == nil && t.bound[passExchange] {
+		err = t.row.note(t.vhost.journal.withChannel(deletePassExchange))
+	}
+	return err
+}
+
+// bind makes sure that an exchange leads to the queue.
+func (t *transfer) bind(exchange string) error {
+	_, isOriginal := t.src.delayedExchange()
+	if exchange == "" || isOriginal || t.dryRun || t.bound[exchange] {
+		return nil
+	}
+	t.bound[exchange] = true
+	return t.vhost.journal.withChannel(func(ch *amqp.Channel) error {
+		return bindExchange(ch, exchange, t.src.object.Name)
+	})
 }
 
 func (t *transfer) add(ctx context.Context, m *message) error {
@@ -77,11 +95,8 @@ func (t *transfer) add(ctx context.Context, m *message) error {
 	}
 	p := t.publicationOf(t.src, m, time.Now())
 	p.mayRepeat = t.departed == nil && hasMoved(m)
-	if p.exchange == delayExchange && !t.isBound && !t.dryRun {
-		if err := t.vhost.journal.bindDelayed(p.key); err != nil {
-			return err
-		}
-		t.isBound = true
+	if err := t.bind(p.exchange); err != nil {
+		return err
 	}
 	t.batch = append(t.batch, p)
 	t.batchBytes += len(m.body) + len(m.properties.Headers.Append(nil))

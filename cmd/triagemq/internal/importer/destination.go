@@ -73,9 +73,9 @@ func (d *Destination) Room(ctx context.Context, vhost, queue string) (messages, 
 	return messages, bytes, nil
 }
 
-// CopyOf returns a copy of a message to publish to one queue through the default exchange. It must
+// CopyOf returns a copy of a message to publish to one queue with the given routing key. It must
 // follow Connect.
-func (d *Destination) CopyOf(queue string, m *amqp.Delivery) amqp.Publishing {
+func (d *Destination) CopyOf(key string, m *amqp.Delivery) amqp.Publishing {
 	impersonates := d.imp.hasTag("impersonator")
-	return copyOf(queue, m, copyOptions{user: d.imp.publisher, impersonates: impersonates})
+	return copyOf(key, m, copyOptions{user: d.imp.publisher, impersonates: impersonates})
 }

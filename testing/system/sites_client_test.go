@@ -2,8 +2,11 @@ package system
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,11 +55,27 @@ func loseEast(t *testing.T, shared, lost func(*harness.Cluster)) *harness.Cluste
 	return c
 }
 
+// checkFrontEnds checks that Kafka metadata omits a standby, and that SQS explains its refusal.
+func checkFrontEnds(t *testing.T, active, standby *harness.Node) {
+	awaitKafkaBrokers(t, active)
+	sqs := harness.NewSQSClient(standby.SQS)
+	defer sqs.Close()
+	err := sqs.Call(within(t, time.Minute), "ListQueues", struct{}{}, nil)
+	refusal, ok := errors.AsType[*harness.SQSError](err)
+	if !ok || refusal.Status != http.StatusServiceUnavailable {
+		t.Fatalf("ListQueues on a standby returned %v, want status 503", err)
+	}
+	if !strings.Contains(refusal.Body, "is a standby") {
+		t.Errorf("the refusal does not give its reason: %s", refusal.Body)
+	}
+}
+
 // TestSwitchConfirmsAllThatItApplied publishes during a switch with the Go client, which follows
 // it, and with a client that does not.
 func TestSwitchConfirmsAllThatItApplied(t *testing.T) {
-	c := harness.StartConfig(t, harness.Config{Nodes: 1, Standbys: 1})
+	c := harness.StartConfig(t, harness.Config{Nodes: 1, Standbys: 1, SQS: true, Kafka: true})
 	east, west, ctx := c.Nodes[0], c.Nodes[1], within(t, 2*time.Minute)
+	checkFrontEnds(t, east, west)
 	sdk := openBothSites(t, c)
 	check(t, sdk.Declare(ctx, client.Topology{Queues: []client.Queue{{Name: "go"}, {Name: "plain"}}}))
 	plain := channelAt(t, east)
@@ -99,6 +118,7 @@ func TestSwitchConfirmsAllThatItApplied(t *testing.T) {
 	check(t, c.AwaitSites(ctx, harness.West))
 	close(switched)
 	publishers.Wait()
+	checkFrontEnds(t, west, east)
 	ch := channelAt(t, west)
 	for queue, want := range map[string]int{"go": followed, "plain": confirmed} {
 		if got := must(ch.QueueDeclarePassive(queue, true, false, false, false, nil))(t).Messages; got != want {

@@ -3,6 +3,7 @@
 import {outageSince} from './api.js';
 import {currentRoute} from './router.js';
 import {currentUser} from './session.js';
+import {isStandby, ownNode} from './sites.js';
 import {store} from './store.js';
 
 // clusterStatus is the latest response from /api/cluster.
@@ -15,6 +16,8 @@ const retryIntervalMs = 1_000;
 // If the node failed before the prober had loaded, the UI waits this long and then picks a node
 // from the last known cluster status.
 const guessAfterMs = 2_500;
+// A standby is read-only, so the UI looks this long for a node of the active site first.
+const standbyAfterMs = 6_000;
 
 let prober = null;
 let proberOrigins = '';
@@ -24,6 +27,10 @@ let proberOrigins = '';
 const scheme = location.protocol.slice(0, -1);
 const originOf = node => `${scheme}://${node[scheme]}`;
 const listening = nodes => nodes.filter(n => n[scheme]);
+
+// nodeURL returns the address of a node's web UI, or "" if this web UI must not link to it.
+export const nodeURL = node =>
+  node[scheme] && mayGuess(clusterStatus.value.nodes) ? originOf(node) + '/' : '';
 
 // mayGuess reports whether the web UI may pick a node without the worker. Over HTTPS, only a node's
 // own address rules out a TLS proxy, which the web UI must not leave.
@@ -73,7 +80,9 @@ async function probe() {
     // The node is down or hangs.
   }
   const {nodes = [], asked} = clusterStatus.value ?? {};
-  const others = listening(nodes).filter(n => n.id !== asked);
+  const takesStandby =
+    isStandby(ownNode(clusterStatus.value)) || Date.now() - outageSince.value > standbyAfterMs;
+  const others = listening(nodes).filter(n => n.id !== asked && (takesStandby || !isStandby(n)));
   if (prober) prober.postMessage(others.map(originOf));
   else if (mayGuess(nodes) && Date.now() - outageSince.value > guessAfterMs)
     failoverOrigin.value = others.filter(n => n.state !== 'unreachable').map(originOf)[0] ?? '';

@@ -10,6 +10,7 @@ import {Dialogs} from './components/dialog.js';
 import {BrandMark, Icon} from './components/icon.js';
 import {JobSearchBox} from './components/job_search_box.js';
 import {SessionExpired} from './components/session_expired.js';
+import {SiteBanner} from './components/site_banner.js';
 import {SkipLink} from './components/skip_link.js';
 import {Notices, notifyError} from './components/notice.js';
 import {ActiveMove} from './components/move_progress.js';
@@ -33,6 +34,7 @@ export function Shell() {
       <${Account} user=${user} />
     </header>
     <${OutageBanner} />
+    <${SiteBanner} />
     <div class="status-bar"><${ClusterStatus} /><${PauseRefreshButton} /></div>
     <${CurrentView} />
     <${ActiveMove} />

@@ -4,6 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {usePolling} from '../polling.js';
 import {usePermissions} from '../permissions.js';
 import {currentUser, hasTag} from '../session.js';
+import {isStandby} from '../sites.js';
 import {openNewQueueDialog} from './new_queue.js';
 import {notify, notifyError} from './notice.js';
 
@@ -47,7 +48,7 @@ export function Onboarding({cluster, children}) {
       <h1>You have no access to any virtual host</h1>
       <p class="lead">You cannot see any queues until an administrator gives you permissions.</p>
     `;
-  const nodes = cluster?.nodes.filter(n => n.amqp) ?? [];
+  const nodes = cluster?.nodes.filter(n => n.amqp && !isStandby(n)) ?? [];
   const vhost = vhosts?.[0].name ?? '/';
   return html`
     <h1>There are no queues yet</h1>

@@ -11,8 +11,9 @@ import {notify} from '../components/notice.js';
 import {Table} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {hasTag} from '../session.js';
+import {hasSites, isSpare, isStandby, ownNode} from '../sites.js';
 import {useTitle} from '../title.js';
-import {formatBytes, formatDuration, formatList, pluralize} from '../format.js';
+import {formatBytes, formatDuration, formatList, formatMillis, formatTime, pluralize} from '../format.js';
 import {describeTolerance} from './cluster_status.js';
 
 export function Cluster() {
@@ -25,6 +26,7 @@ export function Cluster() {
     <h1>${data ? headline(data) : 'Cluster'}</h1>
     ${data &&
     html`<p class="lead">${data.leader && describeTolerance(data.quorum)} ${replicas(data)}</p>`}
+    ${hasSites(data) && html`<p class="lead">${describeSites(data)}</p>`}
     <${ErrorMessage} error=${error} />
     <${ObjectFindings} kind="cluster" />
     <${ObjectFindings} kind="node" />
@@ -37,10 +39,26 @@ export function Cluster() {
   `;
 }
 
-function headline({leader, quorum: q}) {
+function headline(cluster) {
+  const {leader, quorum: q} = cluster;
+  if (cluster.fence) return 'The cluster is fenced';
+  if (!leader && isStandby(ownNode(cluster))) return 'This standby cannot reach a leader';
   if (!leader) return 'The cluster has no leader';
   if (q.voters === 1) return `${leader} is the only voting node`;
   return `${leader} is the leader. ${q.reachable} of ${pluralize(q.voters, 'voting node')} ${q.reachable === 1 ? 'is' : 'are'} reachable.`;
+}
+
+function describeSites({active_site: active, switch: running, last_switch: last, fence, nodes}) {
+  if (fence?.successor) return `The site ${fence.successor.site} has replaced the site ${active}.`;
+  const standbySites = [...new Set(nodes.filter(isStandby).map(n => n.site))];
+  return [
+    `The active site is ${active}.`,
+    standbySites.length > 0 ? `There are standbys in ${formatList(standbySites)}.` : 'It has no standby.',
+    running && `A switch to ${running.to} is in progress.`,
+    !running && last && !last.error && `The last switch finished at ${formatTime(last.at_ms)}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 const replicas = ({digests, feature_level: level}) =>
@@ -56,18 +74,19 @@ const columns = (cluster, refresh) => [
     name: 'Node',
     cell: n => html`
       <b>${n.id}</b><span class="narrow muted">${n.http}</span>
+      <div class="muted small">${placeOf(n, cluster)}</div>
       ${(n.sqs || n.sqs_tls) && html`<span class="narrow muted">SQS ${n.sqs ?? n.sqs_tls}</span>`}
     `,
   },
   {
     name: 'State',
-    cell: n => html`<${Badge} tone=${toneOf(n)}>${stateOf(n)}<//>`,
+    cell: n => html`
+      <${Badge} tone=${toneOf(n)}>${stateOf(n, cluster)}<//>
+      ${isStandby(n) && html`<div class="muted small">standby</div>`}
+      ${n.lag && html`<span class="narrow muted">${formatMillis(n.lag.ms)} behind</span>`}
+    `,
   },
-  {
-    name: 'Lag',
-    kind: 'number wide',
-    cell: n => (n.behind ? pluralize(n.behind, 'entry', 'entries') : '–'),
-  },
+  {name: 'Lag', kind: 'number wide', cell: n => html`<${Lag} node=${n} />`},
   {
     name: 'Memory',
     kind: 'number wide',
@@ -111,15 +130,34 @@ const columns = (cluster, refresh) => [
     : []),
 ];
 
-function toneOf({state, alarms}) {
-  if (state === 'unreachable' || alarms?.length) return 'bad';
+const placeOf = ({site, zone}, cluster) => [hasSites(cluster) && site, zone].filter(Boolean).join(', ');
+
+function Lag({node: {lag, behind}}) {
+  if (!lag) return behind ? pluralize(behind, 'entry', 'entries') : '–';
+  return html`
+    <div>${formatMillis(lag.ms)}</div>
+    <div class="muted small">${formatBytes(lag.bytes)}</div>
+  `;
+}
+
+function toneOf(node) {
+  const {state, alarms} = node;
+  if (state === 'unreachable' || alarms?.length) return isStandby(node) ? 'warning' : 'bad';
   return {leader: 'info', follower: 'good'}[state] ?? 'warning';
 }
 
-function stateOf({state, voter, alarms}) {
+function roleOf(node, cluster) {
+  if (isStandby(node)) return ''; // It has a line of its own.
+  return isSpare(node, cluster) ? 'spare' : !node.voter && 'non-voter';
+}
+
+function stateOf(node, cluster) {
+  const {state, alarms} = node;
+  // Standbys and fenced nodes do not stand for election.
+  const isWaiting = state === 'candidate' && (isStandby(node) || cluster.fence);
   return [
-    state,
-    !voter && 'non-voter',
+    isWaiting ? 'no leader' : state,
+    roleOf(node, cluster),
     alarms?.length && `${formatList(alarms)} ${alarms.length > 1 ? 'alarms' : 'alarm'}`,
   ]
     .filter(Boolean)
@@ -161,7 +199,9 @@ function NodeActions({node, cluster, refresh}) {
       submitLabel: 'Remove node',
       text: unreachable
         ? 'The node is unreachable. After it is removed, it can rejoin only with an empty data directory.'
-        : `The node is running. Its clients will have to reconnect to other nodes, and it can rejoin only with an empty data directory. ${pluralize(cluster.nodes.length - 1, 'node')} will remain.`,
+        : isStandby(node)
+          ? 'The standby is running. It will stop receiving the log, and it can rejoin only with an empty data directory.'
+          : `The node is running. Its clients will have to reconnect to other nodes, and it can rejoin only with an empty data directory. ${pluralize(cluster.nodes.length - 1, 'node')} will remain.`,
       run: () =>
         change(
           'remove',
@@ -172,6 +212,7 @@ function NodeActions({node, cluster, refresh}) {
   return html`
     ${node.state === 'follower' &&
     node.voter &&
+    !isStandby(node) &&
     html`
       <button aria-label="Make leader… ${node.id}" onClick=${transferLeadership}>
         Make leader…

@@ -34,13 +34,16 @@ function State({of: data, hideWarnings}) {
   // The cluster view shows the warnings as findings, with advice.
   if (hideWarnings) return null;
   return html`
-    <ul class="cluster bad">
+    <ul class="cluster ${data.warnings.every(isAboutStandby) ? 'warning' : 'bad'}">
       ${data.warnings.map(
         w => html`<li key=${w.code + w.node}><a href="#/cluster">${formatWarning(w)}</a></li>`,
       )}
     </ul>
   `;
 }
+
+// These warnings do not affect the clients of the active site.
+const isAboutStandby = ({code}) => code.startsWith('standby_');
 
 function healthySummary({leader, nodes, quorum}) {
   if (nodes.length === 1) return `The cluster is healthy. ${leader} is its only node.`;

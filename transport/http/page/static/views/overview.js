@@ -13,6 +13,7 @@ import {AllFindingsLink, FindingList} from '../components/findings.js';
 import {Icon} from '../components/icon.js';
 import {countFields, JobCounts} from '../components/job_counts.js';
 import {Onboarding} from '../components/onboarding.js';
+import {isInactive} from '../sites.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {formatCount, formatList, pluralize, toSentence} from '../format.js';
@@ -32,7 +33,7 @@ export function Overview() {
   const requests = overviewRequests.map(request => usePolling(...request));
   const [found, queues, dead, totals] = requests.map(r => r.data);
   const cluster = useStore(clusterStatus);
-  const verdict = verdictOf(found, requests[0].error, useStore(outageSince));
+  const verdict = verdictOf(found, requests[0].error, useStore(outageSince), isInactive(cluster));
   useTitle(verdict?.title ?? 'Overview');
   // The mark is for measurements in the browser's developer tools.
   useEffect(() => {
@@ -63,7 +64,7 @@ const sumOf = counts => counts.reduce((sum, c) => sum + c.count, 0);
 
 // verdictOf sums up a page of findings, whose counts also cover the later pages. It returns
 // undefined while the page is loading.
-function verdictOf(found, error, outage) {
+function verdictOf(found, error, outage, inactive) {
   if (error || outage)
     return {
       tone: 'bad',
@@ -73,6 +74,12 @@ function verdictOf(found, error, outage) {
     };
   if (!found) return undefined;
   const problems = found.counts.filter(isProblem);
+  if (problems.length === 0 && inactive)
+    return {
+      tone: 'good',
+      headline: 'No problems found with the nodes.',
+      detail: 'Only the active site checks queues.',
+    };
   if (problems.length === 0) {
     const notes = sumOf(found.counts);
     const detail = notes ? `There ${notes === 1 ? 'is' : 'are'} ${pluralize(notes, 'note')}.` : '';

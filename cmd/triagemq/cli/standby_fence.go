@@ -40,6 +40,10 @@ func fenceSite(in *Invocation) error {
 		return cmd.liftFence(views)
 	}
 	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite)
+	if site := missingOldSite(target); site != "" && !views.IsSuperseded(target) && len(views) < len(cmd.URLs) {
+		return fmt.Errorf("no node of the old site %s answered, so nothing was changed. To fence the promoted site %s "+
+			"instead, give --url only one of its nodes", site, target.ActiveSite)
+	}
 	err = in.confirm(cmd.yes, fmt.Sprintf("Close all client connections of the site %s, and stop its schedules?", target.ActiveSite))
 	if err != nil {
 		return err
@@ -50,6 +54,18 @@ func fenceSite(in *Invocation) error {
 	}
 	return cmd.report(target, reach, "Fenced these nodes: %s.",
 		"These nodes did not answer, and may serve clients until they reach a fenced node: %s.")
+}
+
+// missingOldSite returns the site that the last promotion replaced, or "" if it has rejoined.
+func missingOldSite(v *api.SiteView) string {
+	if len(v.Forks) == 0 {
+		return ""
+	}
+	site := v.Forks[len(v.Forks)-1].Site
+	if slices.ContainsFunc(v.Nodes, func(m api.Member) bool { return m.Site == site }) {
+		return ""
+	}
+	return site
 }
 
 func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {

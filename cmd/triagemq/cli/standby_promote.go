@@ -67,6 +67,7 @@ func promoteSite(in *Invocation) error {
 	case !*confirmed:
 		err = exit.UsageErrorf("nothing was changed. To promote the site %s, run the command again with --%s", plan.Site, dataLossFlag)
 	default:
+		cmd.URLs = urlsOfSite(views, standby.Site) // The old site may be slow to fail.
 		err = cmd.promote(standby, &plan, *force, *timeout, progress)
 	}
 	if *asJSON {
@@ -88,6 +89,15 @@ func standbyToPromote(views api.SiteViews) (*api.SiteView, error) {
 		}
 	}
 	return chosen, nil
+}
+
+func urlsOfSite(views api.SiteViews, site string) (urls []string) {
+	for _, v := range views {
+		if v.Site == site {
+			urls = append(urls, v.URL)
+		}
+	}
+	return urls
 }
 
 func (p *promotion) print(w io.Writer, oldSite string) {

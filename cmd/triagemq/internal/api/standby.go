@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -21,8 +22,12 @@ type SiteView struct {
 	URL string `json:"-"` // of the node
 }
 
-// siteViewTimeout limits the wait for one node, which may have to check a password first.
-const siteViewTimeout = 5 * time.Second
+const (
+	// siteViewTimeout limits the wait for the first node, which may have to check a password.
+	siteViewTimeout = 10 * time.Second
+	// stragglerTimeout limits the wait for the other nodes, because a whole site may be frozen.
+	stragglerTimeout = 2 * time.Second
+)
 
 // SiteViews holds the views of the nodes that responded, in the order of their URLs. After a
 // promotion, they describe different clusters.
@@ -37,9 +42,17 @@ func GetSiteViews(ctx context.Context, c *Client) (SiteViews, error) {
 	ctx, cancel := context.WithTimeout(ctx, siteViewTimeout)
 	defer cancel()
 	views, errs := make(SiteViews, len(c.URLs)), make([]error, len(c.URLs))
+	timer := time.AfterFunc(math.MaxInt64, cancel) // It starts with the first response.
+	defer timer.Stop()
+	hurry := sync.OnceFunc(func() { timer.Reset(stragglerTimeout) })
 	var wg sync.WaitGroup
 	for i, url := range c.URLs {
-		wg.Go(func() { views[i], errs[i] = getSiteView(ctx, c.WithURLs([]string{url})) })
+		wg.Go(func() {
+			views[i], errs[i] = getSiteView(ctx, c.WithURLs([]string{url}))
+			if errs[i] == nil {
+				hurry()
+			}
+		})
 	}
 	wg.Wait()
 	views = slices.DeleteFunc(views, func(v SiteView) bool { return v.URL == "" })

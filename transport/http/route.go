@@ -96,8 +96,11 @@ func (rt route) withOnlyParams(params ...parameter) route {
 	return rt
 }
 
-// rejectUnknownParams is like withOnlyParams, but keeps the parameters that the route has.
-func (rt route) rejectUnknownParams() route { return rt.withOnlyParams(rt.params...) }
+// rejectUnknownParams is like withOnlyParams, but keeps the parameters that the route has. It also
+// allows disable_stats, which the CLI's shell completion sends with every listing.
+func (rt route) rejectUnknownParams() route {
+	return rt.withOnlyParams(rt.params...).withParams(disableStatsParam)
+}
 
 // rejectParams rejects parameters that a client could expect to narrow the change.
 func (rt route) rejectParams(params ...parameter) route {

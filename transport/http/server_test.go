@@ -42,6 +42,10 @@ func (f *fakeBroker) IsToken(string) bool                { return false }
 func (f *fakeBroker) User(string) (fsm.UserView, bool)   { return fsm.UserView{}, false }
 func (f *fakeBroker) HTTPSAddrs() []string               { return nil }
 func (f *fakeBroker) Accepting() (bool, <-chan struct{}) { return !f.closed, nil }
+func (f *fakeBroker) Connected() (bool, <-chan struct{}) { return !f.closed, nil }
+func (f *fakeBroker) KnowsUsers() bool                   { return !f.closed }
+func (f *fakeBroker) Inactive() *broker.InactiveError    { return nil }
+func (f *fakeBroker) CaughtUp() error                    { return f.Ready() }
 func (f *fakeBroker) HTTPAddrs() []string                { return []string{"10.0.0.2:15672"} }
 func (f *fakeBroker) ClusterStatus(context.Context) broker.ClusterStatus {
 	return broker.ClusterStatus{Leader: "n2", Term: 7}

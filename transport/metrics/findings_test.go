@@ -40,6 +40,7 @@ func TestFindingSeries(t *testing.T) {
 		quorum = `triagemq_finding{code="no_quorum",kind="cluster",name="",part="",severity="critical",vhost=""} 1`
 	)
 	leader := broker.NodeDetails{Leader: true, Ready: true}
+	standby := broker.NodeDetails{Role: broker.RoleStandby, LeaderContactMillis: new(int64(50))}
 	for _, c := range []struct {
 		name, prefix string
 		series       []string
@@ -51,6 +52,8 @@ func TestFindingSeries(t *testing.T) {
 		{"no findings", `triagemq_findings{code="",severity="critical"} 0`, scrapeFindings(nil, leader), 1},
 		{"one virtual host", "triagemq_finding{", scrapeFindings(found, leader, "v"), 1},
 		{"follower", "triagemq_", scrapeFindings(found, broker.NodeDetails{Ready: true}), 0},
+		{"standby", "triagemq_", scrapeFindings(found, standby), 0},
+		{"standby without a leader", quorum, scrapeFindings(found, broker.NodeDetails{Role: broker.RoleStandby}), 1},
 		{"cluster without a leader", quorum, scrapeFindings(found, broker.NodeDetails{}), 1},
 		{"work without a leader", "triagemq_finding" + dead, scrapeFindings(found, broker.NodeDetails{}), 0},
 	} {

@@ -150,3 +150,40 @@ tests:
           - {labels: '{job="triagemq", cluster="a", code="stuck", name="q"}', value: 1}
           - {labels: '{job="triagemq", cluster="b", code="stuck"}', value: 1}
           - {labels: '{job="triagemq-eu", cluster="a", code="stuck"}', value: 1}
+
+  - name: a standby that lags or is down pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq", instance="e1"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq", instance="e1"}', values: 1x20}
+      - {series: 'rabbitmq_raft_last_applied{job="triagemq", instance="e1"}', values: 10000+60000x20}
+      - {series: 'up{job="triagemq", instance="w1"}', values: 1x20}
+      - {series: 'triagemq_node_standby{job="triagemq", instance="w1"}', values: 1x20}
+      - {series: 'triagemq_node_ready{job="triagemq", instance="w1"}', values: 0x20}
+      - {series: 'rabbitmq_raft_last_applied{job="triagemq", instance="w1"}', values: 10000x20}
+      - {series: 'up{job="triagemq", instance="w2"}', values: 1x2 0x18}
+      - {series: 'triagemq_node_standby{job="triagemq", instance="w2"}', values: 1x2 stale}
+      - {series: 'up{job="triagemq-west", instance="w3"}', values: 1x20}
+      - {series: 'triagemq_standby_last_contact_seconds{job="triagemq-west", instance="w3"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS)
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TriageMQStandbyDown", instance="w2"}', value: 1}
+
+  - name: two sites serve clients until the old one is fenced
+    interval: 1m
+    input_series:
+      - {series: 'up{job="triagemq", instance="w1"}', values: 1x20}
+      - {series: 'triagemq_node_leader{job="triagemq", instance="w1"}', values: 1x20}
+      - {series: 'triagemq_node_info{job="triagemq", instance="w1", site="west"}', values: 1x20}
+      - {series: 'triagemq_node_ready{job="triagemq", instance="w1"}', values: 1x20}
+      - {series: 'triagemq_node_info{job="triagemq", instance="e1", site="east"}', values: 1x20}
+      - {series: 'triagemq_node_ready{job="triagemq", instance="e1"}', values: 1x10 0x9}
+      - {series: 'triagemq_node_fenced{job="triagemq", instance="e1"}', values: 0x10 1x9}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="TriageMQTwoActiveSites"}', value: 1}
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}

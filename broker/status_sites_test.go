@@ -1,0 +1,108 @@
+package broker
+
+import (
+	"io"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+)
+
+// twoSites adds the standby w1, which is Nodes[3], to a healthy cluster in the site east.
+func twoSites() *ClusterStatus {
+	c := healthyCluster()
+	c.ActiveSite, c.FeatureLevel = "east", 5
+	for i := range c.Nodes {
+		c.Nodes[i].Site, c.Nodes[i].Role, c.Nodes[i].Supported = "east", RoleVoter, 6
+	}
+	c.FeatureLevelMax = 5
+	c.Nodes = append(c.Nodes, NodeStatus{
+		ID: "w1", Server: "w1-x", State: "follower", Site: "west", Role: RoleStandby, Supported: 5, Lag: &StandbyLag{},
+	})
+	return c
+}
+
+func TestSiteProblems(t *testing.T) {
+	now := time.UnixMilli(1e12)
+	strand := func(c *ClusterStatus, w *NodeStatus) {
+		c.Asked, c.Leader, w.State = "w1", "", "candidate"
+		for i := range 3 {
+			c.Nodes[i].State = "unreachable"
+		}
+	}
+	undo := func(age time.Duration) func(*ClusterStatus, *NodeStatus) {
+		return func(c *ClusterStatus, _ *NodeStatus) {
+			c.LastSwitch = &replicated.SwitchResult{To: "west", AtMillis: now.Add(-age).UnixMilli(), Error: "timeout"}
+		}
+	}
+	for name, test := range map[string]struct {
+		change func(c *ClusterStatus, w *NodeStatus)
+		want   WarningCode
+	}{
+		"healthy":     {func(*ClusterStatus, *NodeStatus) {}, ""},
+		"unreachable": {func(_ *ClusterStatus, w *NodeStatus) { w.State = "unreachable" }, WarnStandbyUnreachable},
+		"alarm":       {func(_ *ClusterStatus, w *NodeStatus) { w.Alarms = []string{"disk"} }, WarnStandbyAlarm},
+		"lag":         {func(_ *ClusterStatus, w *NodeStatus) { w.Lag.Millis = 10_000 }, WarnStandbyLag},
+		"no room":     {func(_ *ClusterStatus, w *NodeStatus) { w.NoRoom = "3 MiB are free" }, WarnStandbyLag},
+		"many entries on their way": {
+			func(_ *ClusterStatus, w *NodeStatus) { w.Behind = 2 * lagWarningEntries }, "",
+		},
+		"snapshots":        {func(_ *ClusterStatus, w *NodeStatus) { w.Lag.RecentSnapshots = 3 }, NoticeSnapshots},
+		"active site lost": {strand, WarnStandbyNoContact},
+		"election": {func(c *ClusterStatus, w *NodeStatus) {
+			c.Asked, c.Leader, w.State, w.LeaderContactMillis = "w1", "", "candidate", new(int64(900))
+		}, ""},
+		"fenced": {func(c *ClusterStatus, _ *NodeStatus) { c.Leader, c.Fence = "", &replicated.Fence{} }, WarnFenced},
+		"superseded": {func(c *ClusterStatus, w *NodeStatus) {
+			c.Leader, w.State = "", "unreachable"
+			c.Fence = &replicated.Fence{Successor: &replicated.Successor{Site: "west"}}
+		}, WarnSuperseded},
+		"votes divided": {func(_ *ClusterStatus, w *NodeStatus) { w.Voter = true }, WarnVotesDivided},
+		"switch": {func(c *ClusterStatus, w *NodeStatus) {
+			w.Voter, c.Switch = true, &replicated.Switch{To: "west"}
+		}, NoticeSwitching},
+		"switch undone":          {undo(time.Minute), NoticeSwitchUndone},
+		"switch undone long ago": {undo(2 * time.Hour), ""},
+		"other flag":             {func(_ *ClusterStatus, w *NodeStatus) { w.SiteFlag = "north" }, NoticeSiteFlag},
+		"old version":            {func(c *ClusterStatus, _ *NodeStatus) { c.FeatureLevelMax = 0 }, NoticeStandbyLevel},
+		"no standby":             {func(c *ClusterStatus, _ *NodeStatus) { c.Nodes = c.Nodes[:3] }, NoticeNoStandby},
+	} {
+		c := twoSites()
+		test.change(c, &c.Nodes[3])
+		c.assessHealth()
+		c.addNotices(now)
+		var got, want []WarningCode
+		for _, p := range c.standbyStatus().Problems {
+			got = append(got, p.Code)
+			if p.Do == "" {
+				t.Errorf("%s: %s has no remedy", name, p.Code)
+			}
+		}
+		if test.want != "" {
+			want = append(want, test.want)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: the problems are %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestStandbyWithoutALeader(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		standby := makeStandby(t, c)
+		standby.setPartitioned(true)
+		time.Sleep(2 * cutOffAfter)
+		if connected, _ := standby.node.Connected(); connected {
+			t.Fatal("the standby is still connected")
+		}
+		if !standby.node.KnowsUsers() {
+			t.Error("the standby does not decide logins")
+		}
+		b, err := standby.node.OpenBackup(t.Context())
+		must(t, err)
+		defer b.Close()
+		_, err = b.WriteTo(io.Discard)
+		must(t, err)
+	})
+}

@@ -63,7 +63,7 @@ func (g *Group) call(ctx context.Context, server string, kind byte, request []by
 	defer cancel()
 	c, err := g.calls.get(server)
 	if c == nil && err == nil {
-		c, err = g.dial(ctx, server, mux.ProtocolCall)
+		c, err = g.dialForCall(ctx, server)
 	}
 	if err != nil {
 		return nil, err
@@ -75,6 +75,36 @@ func (g *Group) call(ctx context.Context, server string, kind byte, request []by
 	}
 	g.calls.put(server, c)
 	return response, err
+}
+
+// dialForCall opens a connection for calls. If ctx ends first, the handshake continues, and a later
+// call uses the connection. The handshake takes several round trips, so a call with a short timeout
+// could otherwise never reach a distant site.
+func (g *Group) dialForCall(ctx context.Context, server string) (*mux.Conn, error) {
+	type result struct {
+		conn *mux.Conn
+		err  error
+	}
+	dialed := make(chan result)
+	err := g.spawn(func() {
+		c, err := g.dial(g.ctx, server, mux.ProtocolCall)
+		select {
+		case dialed <- result{c, err}:
+		case <-ctx.Done():
+			if err == nil {
+				g.calls.put(server, c)
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case r := <-dialed:
+		return r.conn, r.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // roundTrip makes one call on c. reusable reports whether c can be used for another call.

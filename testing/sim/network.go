@@ -290,6 +290,9 @@ func (e *endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		n.mu.Lock()
 		c, err := e.connectLocked(ip, port)
 		opened, delay := n.reachable, 2*n.latency
+		if c != nil {
+			delay += 2 * link{e.host, c.remote}.distance()
+		}
 		if c == nil && err == nil {
 			delay = n.randomDurationLocked(retransmission)
 		}

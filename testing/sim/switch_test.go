@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -41,6 +43,39 @@ func TestSwitchAndBack(t *testing.T) {
 	}
 	if pause := slices.Max(r.Pauses); pause > 3*time.Second {
 		t.Errorf("publishers were paused for %v of simulated time, want at most 3s", pause)
+	}
+}
+
+// TestShortCallsReachTheOtherSite uses a timeout that allows one round trip between the sites, but
+// not the handshake of a new connection.
+func TestShortCallsReachTheOtherSite(t *testing.T) {
+	t.Parallel()
+	o := twoSites(1)
+	o.scenario = func(w *World) {
+		w.awaitSettled()
+		_, from := w.machines[0].components()
+		_, to := w.machines[o.Nodes].components()
+		const callers = 3 // This is more than the connections that may be idle already.
+		var failures atomic.Int64
+		for range 2 {
+			failures.Store(0)
+			for range callers {
+				w.clients.Go(func() {
+					ctx, cancel := context.WithTimeout(context.Background(), 3*siteDistance)
+					defer cancel()
+					if _, err := from.Call(ctx, to.Self(), []byte("level")); err != nil {
+						failures.Add(1)
+					}
+				})
+			}
+			w.advance(time.Second)
+		}
+		if failures.Load() > 1 {
+			w.fail("calls", "%d of %d calls fail in the second round", failures.Load(), callers)
+		}
+	}
+	if r := Run(t, o); r.Violation != nil {
+		t.Error(r.Violation)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -282,8 +283,10 @@ func (p *Port) logRefusal(c net.Conn, err error) {
 		return
 	}
 	remote := c.RemoteAddr().String()
-	misconfigured := errors.Is(err, ErrSecret) || errors.Is(err, ErrCluster) || errors.Is(err, ErrVersion) || errors.Is(err, ErrTLS)
-	if misconfigured && p.warned.Over(err.Error()+hostOf(c).String()) {
+	// The key of the cooldown leaves out the error's text, which may include the remote port.
+	causes := []error{ErrSecret, ErrCluster, ErrVersion, ErrTLS}
+	cause := slices.IndexFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	if cause >= 0 && p.warned.Over(causes[cause].Error()+hostOf(c).String()) {
 		p.cfg.Logger.Warn("refused a peer connection; repeats are not logged for one minute", "remote", remote, "error", err)
 		return
 	}

@@ -37,6 +37,10 @@ func TestPages(t *testing.T) {
 	}
 }
 
+func TestStandbyDrill(t *testing.T) {
+	follow(&session{t: t, dir: t.TempDir(), env: environment(t), exact: true}, drillPage, pages(t)[drillPage])
+}
+
 // startNodeIfNeeded starts a single node that runs until owner ends, unless a node is running.
 func startNodeIfNeeded(t, owner *testing.T, env []string) (started bool) {
 	conn, err := net.Dial("tcp", "127.0.0.1:5672")

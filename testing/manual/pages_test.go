@@ -11,6 +11,9 @@ import (
 
 const repository = "../.."
 
+// drillPage starts a cluster of its own.
+const drillPage = "docs/operations/standby.md"
+
 // block is a fenced code block of a page.
 type block struct {
 	line     int
@@ -100,6 +103,7 @@ func blocks(text string) []block {
 // have their own test.
 var testedElsewhere = map[string]string{
 	"docs/chaos.md":                       "make chaos-short and make test-install run them",
+	drillPage:                             "TestStandbyDrill follows it",
 	"docs/operations/install.md":          "make test-install follows it",
 	"docs/operations/kubernetes.md":       "make test-install follows it",
 	"docs/operations/helm/README.md":      "make test-install follows it",

@@ -3,9 +3,7 @@ package harness
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
-	"time"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 )
@@ -131,37 +129,4 @@ func (st Status) Voters() (names []string) {
 		}
 	}
 	return names
-}
-
-// BeginSwitch starts a planned switch to a site, even if that site has only one node. It does not
-// wait until the switch has ended.
-func (n *Node) BeginSwitch(ctx context.Context, to string, drain, timeout time.Duration) error {
-	return n.Post(ctx, "/api/standby/switch", map[string]any{
-		"to": to, "drain_ms": drain.Milliseconds(), "timeout_ms": timeout.Milliseconds(), "force": true,
-	})
-}
-
-// AbortSwitch undoes the switch that is in progress.
-func (n *Node) AbortSwitch(ctx context.Context) error {
-	return n.Send(ctx, http.MethodDelete, "/api/standby/switch", struct{}{})
-}
-
-// Promote asks a standby to promote its site. It does not wait until the site serves clients.
-func (n *Node) Promote(ctx context.Context, force bool) error {
-	return n.Post(ctx, "/api/standby/promotion", map[string]bool{"force": force})
-}
-
-// Fence raises a fence on the node's cluster.
-func (n *Node) Fence(ctx context.Context) error {
-	return n.Send(ctx, http.MethodPut, "/api/standby/fence", struct{}{})
-}
-
-// LiftFence lifts the fence that Fence has raised.
-func (n *Node) LiftFence(ctx context.Context) error {
-	return n.Send(ctx, http.MethodDelete, "/api/standby/fence", struct{}{})
-}
-
-// Rejoin asks a node of a superseded cluster to make its site the standby of the promoted one.
-func (n *Node) Rejoin(ctx context.Context) error {
-	return n.Post(ctx, "/api/standby/rejoin", struct{}{})
 }

@@ -143,6 +143,7 @@ test-long: build ## run the full repetitions that CI shortens; make release runs
 	.ci/fuzz 20
 	TRIAGEMQ_SIM_SWITCHES=all $(GO) test -count=1 -run TestFaultsDuringSwitch ./testing/sim
 	bin/triagemq-chaos mutants --short
+	bin/triagemq-chaos mutants standby-votes fence-missing
 
 .PHONY: test-ha
 test-ha: ## run the long high-availability tests: failover, membership, upgrades, corruption and random faults (about an hour)
@@ -245,6 +246,12 @@ chaos-short: build ## run a one-minute chaos test, and check that four deliberat
 chaos-memory: build ## test replay, move, delete and undo under faults; as root, with a 704 MiB backlog on nodes limited to 512 MiB
 	@limit=512; if ((EUID != 0)); then limit=0; echo 'Not root: running without a memory limit, and with 32 MiB of large messages.'; fi; \
 	bin/triagemq-chaos run --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
+
+.PHONY: chaos-sites
+chaos-sites: build ## test two sites with a delayed link: faults, planned switches and two promotions (about ten minutes; needs root and iptables)
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms $(CHAOS)
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster cut --duration 10s
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster kill --duration 10s
 
 .PHONY: chaos-mutants
 chaos-mutants: build ## check that every deliberate bug is caught (about an hour; some need root)

@@ -46,7 +46,11 @@ func (o *runFlags) parseRemote(fs *flag.FlagSet) (err error) {
 	if o.url == "" {
 		return nil
 	}
-	for _, name := range []string{"nodes", "binary", "earlier", "network", "disks", "clocks", "memory", "memory-max", "memory-limit"} {
+	localOnly := []string{
+		"nodes", "binary", "earlier", "network", "disks", "clocks", "memory", "memory-max", "memory-limit",
+		"standby", "site-delay", "disaster",
+	}
+	for _, name := range localOnly {
 		if f := fs.Lookup(name); f.Value.String() != f.DefValue {
 			return exit.UsageErrorf("--%s cannot be used with --url: it applies only to nodes that triagemq-chaos starts", name)
 		}

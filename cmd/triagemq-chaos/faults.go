@@ -46,7 +46,10 @@ func (o *runFlags) selectFaults() ([]nemesis.Fault, error) {
 // isEnabled reports whether the flag is set that enables faults of a part of the nodes, such as
 // "network".
 func (o *runFlags) isEnabled(part string) bool {
-	return map[string]bool{"network": o.network, "disks": o.disks != "", "clocks": o.clocks, "memory": o.memory || o.memoryLimit > 0, "earlier": o.earlier != ""}[part]
+	return map[string]bool{
+		"network": o.network, "disks": o.disks != "", "clocks": o.clocks, "memory": o.memory || o.memoryLimit > 0,
+		"earlier": o.earlier != "", "standby": o.standbys > 0,
+	}[part]
 }
 
 // availableFaults returns the faults that can be injected into the cluster. It is an error if a

@@ -34,6 +34,10 @@ see which faults need which flag.
 --memory-limit 512 limits each node to 512 MiB and gives the bulk workload a backlog that is larger
 than the limit. The run fails if the kernel's OOM killer kills a node.
 
+--standby 3 adds a standby site, with faults of its nodes and planned switches. --site-delay 40ms
+gives the link between the sites a round trip of 80 ms, which needs root. With --disaster, the run
+instead loses the active site once, promotes the other one, and checks what was lost.
+
 To test an existing cluster, pass the management API address of one node with --url. Use --strike
 and --heal to supply the commands that break and repair a node:
 
@@ -64,6 +68,7 @@ type runFlags struct {
 	url                     string
 	remote                  remoteCluster // parsed from url
 	strikes, heals          hooks
+	siteFlags
 }
 
 func (o *runFlags) addWorkloadFlags(fs *flag.FlagSet) {
@@ -95,10 +100,14 @@ func run(in *cli.Invocation) error {
 	fs := in.Flags()
 	o.addWorkloadFlags(fs)
 	o.addClusterFlags(fs)
+	o.addSiteFlags(fs)
 	if _, err := in.Parse(fs, 0, 0); err != nil {
 		return err
 	}
 	if err := o.parseRemote(fs); err != nil {
+		return err
+	}
+	if err := o.checkSites(); err != nil {
 		return err
 	}
 	cfg, err := o.config()
@@ -120,7 +129,7 @@ func run(in *cli.Invocation) error {
 	}
 	cfg.Command = o.repeatCommand(in, cfg.Faults)
 	cfg.Say("%d nodes are ready; to repeat this run: %s", len(a.Cluster.Nodes), cfg.Command)
-	if len(cfg.Faults) == 0 {
+	if len(cfg.Faults) == 0 && cfg.Disaster == "" {
 		cfg.Say("no faults will be injected")
 	}
 	outcome, err := chaos.Run(in.Context, a, cfg)
@@ -161,6 +170,9 @@ func (o *runFlags) config() (cfg chaos.Config, err error) {
 	}
 	if cfg.Workloads, err = selectWorkloads(o.workloads); err != nil {
 		return cfg, err
+	}
+	if o.disaster != "" {
+		cfg.Disaster, cfg.Workloads = nemesis.Disaster(o.disaster), []history.Kind{history.KindDisaster}
 	}
 	if o.dir == "" {
 		o.dir = fmt.Sprintf("chaos-%d", o.seed)
@@ -233,7 +245,7 @@ func (o *runFlags) openCluster(ctx context.Context, cfg *chaos.Config) (*nemesis
 	cfg.Version = strings.TrimSpace(string(version))
 	return nemesis.OpenArena(ctx, nemesis.ArenaConfig{
 		Binary: o.binary, Earlier: o.earlier, Dir: cfg.Dir, Nodes: o.nodes, Network: o.network, Disks: disk.Kind(o.disks), Clocks: o.clocks, Memory: o.memory,
-		MemoryLimitBytes: o.memoryLimit << 20,
+		MemoryLimitBytes: o.memoryLimit << 20, Standbys: o.standbys, SiteDelay: o.siteDelay,
 	})
 }
 

@@ -46,6 +46,9 @@ type Config struct {
 
 	// Script, if set, runs in place of Faults and Length, on the goroutine that called Run.
 	Script func()
+	// Disaster, if set, happens after Length and replaces Faults. It needs an arena with standbys,
+	// and history.KindDisaster as the only workload.
+	Disaster nemesis.Disaster
 
 	Version string                                // of the nodes, for the report
 	Command string                                // repeats the run, for the report
@@ -147,6 +150,9 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 	for _, n := range a.Cluster.Nodes {
 		header.Nodes = append(header.Nodes, n.Name)
 	}
+	for _, n := range a.Standbys() {
+		header.Standbys = append(header.Standbys, n.Name)
+	}
 	for _, kind := range r.Workloads {
 		w, err := workload.New(kind, r.env(kind))
 		if err != nil {
@@ -156,6 +162,9 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 	}
 	for _, f := range a.Usable(cfg.Faults) {
 		header.Faults = append(header.Faults, f.Name)
+	}
+	if cfg.Disaster != "" {
+		header.Faults = []string{cfg.Disaster.FaultName()}
 	}
 	r.recorder = history.NewRecorder(to, header)
 	if err := r.prepare(ctx); err != nil {
@@ -169,9 +178,11 @@ func (cfg Config) record(ctx context.Context, a *nemesis.Arena, to io.Writer) er
 // retried publish as a new one, which is not an anomaly for that version.
 func (r *run) detectFeatures(ctx context.Context) error {
 	for _, n := range r.arena.Cluster.Nodes {
-		r.nodes = append(r.nodes, workload.Node{Name: n.Name, URL: n.URL(), HTTP: n.HTTP, SQS: n.SQS, Kafka: n.Kafka})
+		r.nodes = append(r.nodes, workload.Node{
+			Name: n.Name, URL: n.URL(), HTTP: n.HTTP, SQS: n.SQS, Kafka: n.Kafka, Standby: n.Site == harness.West,
+		})
 	}
-	deduplicates, err := workload.Recognises(ctx, r.nodes)
+	deduplicates, err := workload.Recognises(ctx, workload.Active(r.nodes))
 	if err != nil {
 		return err
 	}
@@ -272,7 +283,7 @@ func (r *run) dropTriage(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	can, err := workload.CanMove(ctx, r.nodes)
+	can, err := workload.CanMove(ctx, workload.Active(r.nodes))
 	if err == nil && !can {
 		r.Say("these nodes cannot move messages, so the triage and bulk workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), moves)
@@ -376,6 +387,9 @@ func (r *run) injectFaults(ctx context.Context) error {
 		r.Script()
 		return nil
 	}
+	if r.Disaster != "" {
+		return r.runDisaster(ctx)
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, r.Length, errFaultsOver)
 	defer cancel()
 	faults := r.arena.Usable(r.Faults)
@@ -391,6 +405,15 @@ func (r *run) injectFaults(ctx context.Context) error {
 	err := nemesis.Draw(r.Seed, faults, 2*r.Length).Run(ctx, r.arena, r.recorder)
 	if ctx.Err() != nil {
 		return nil // Any failed heal is in the history.
+	}
+	return err
+}
+
+func (r *run) runDisaster(ctx context.Context) error {
+	r.Say("%s in %v, followed by a promotion, a restart of the old site and its rejoin", r.Disaster.FaultName(), r.Length)
+	err := r.Disaster.Run(ctx, r.arena, r.recorder, r.Length)
+	if ctx.Err() != nil {
+		return nil // The history is left incomplete.
 	}
 	return err
 }

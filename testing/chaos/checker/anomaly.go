@@ -79,6 +79,13 @@ const (
 	Nonlinear = "nonlinear"
 	// Diverged means that two nodes had different states at the same log index.
 	Diverged = "diverged"
+	// Misvoted means that a standby had a vote outside a switch.
+	Misvoted = "misvoted"
+	// Misrouted means that a standby confirmed a publish.
+	Misrouted = "misrouted"
+	// Split means that a superseded site confirmed a publish or ran a schedule, long after it could
+	// reach the promoted site again.
+	Split = "split"
 	// Hang means that an operation stayed open for longer than operationMax.
 	Hang = "hang"
 	// Slow means that throughput had not recovered long after all faults were healed.

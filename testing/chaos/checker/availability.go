@@ -34,7 +34,7 @@ import (
 //     of the outage.
 type availabilityChecker struct {
 	findings
-	nodes           int // cluster size
+	nodes           int // size of the active site
 	operations      openOperations
 	now             int64
 	throughput      throughput
@@ -170,7 +170,10 @@ func (a *availabilityChecker) beginOutage(node string, f *history.Fault, at time
 		o.name += " leader"
 	}
 	a.recovering = append(a.recovering, o)
-	a.faultyNodes[node], a.outageAllowed = true, a.outageAllowed || !f.Spares
+	a.outageAllowed = a.outageAllowed || !f.Spares
+	if !f.Standby {
+		a.faultyNodes[node] = true
+	}
 	a.outages[o.name] = append(a.outages[o.name], o)
 }
 

@@ -112,12 +112,19 @@ func worse(a, b Verdict) Verdict {
 func For(h *history.Header) []Checker {
 	var all []Checker
 	for i := range h.Workloads {
-		all = append(all, forWorkload(&h.Workloads[i], h.Nodes)...)
+		all = append(all, forWorkload(&h.Workloads[i], h)...)
 	}
-	return append(all, newDigestChecker(), newAvailabilityChecker(len(h.Nodes)), newMemoryChecker(h), newHealthChecker(h))
+	if len(h.Standbys) > 0 {
+		all = append(all, newRoleChecker(h))
+	}
+	return append(all, newDigestChecker(), newAvailabilityChecker(len(h.ActiveNodes())), newMemoryChecker(h), newHealthChecker(h))
 }
 
-func forWorkload(w *history.Workload, nodes []string) []Checker {
+func forWorkload(w *history.Workload, h *history.Header) []Checker {
+	nodes := h.ActiveNodes()
+	if w.Kind == history.KindDisaster {
+		return []Checker{newSuffixChecker(w, h), newTokenChecker(w, h), newFenceChecker(w, h)}
+	}
 	if w.Kind == history.KindTopology {
 		return []Checker{newTopologyChecker(w)}
 	}

@@ -7,6 +7,8 @@ type digestChecker struct {
 	findings
 	first    map[int64]digest // first reported digest, by log index
 	compared int
+	// forked is set from a promotion until the old site has rejoined. There are two logs meanwhile.
+	forked bool
 }
 
 type digest struct{ node, hash string }
@@ -17,7 +19,10 @@ func newDigestChecker() *digestChecker {
 
 // Observe implements Checker.
 func (d *digestChecker) Observe(e *history.Event) {
-	if e.F != "digest" || e.Value.Digest == "" {
+	if e.F == "promote" || e.F == "settled" {
+		d.forked = e.F == "promote"
+	}
+	if d.forked || e.F != "digest" || e.Value.Digest == "" {
 		return
 	}
 	first, ok := d.first[e.Value.Count]

@@ -107,11 +107,16 @@ func (s *script) parseLine(words []string) error {
 	observations := []string{
 		"consume", "deliver", "left", "phase", "digest", "memory", "late", "found", "census", "oom", "schedule",
 		"read", "done", "again", "end", "lag", "record", "search", "exported", "assign", "commit",
+		"settled", "reconnected",
 	}
 	if slices.Contains(observations, e.F) {
 		types = types[1:]
 	}
-	if slices.Contains([]string{"phase", "strike", "heal", "digest", "memory", "late"}, e.F) {
+	ofHarness := []string{
+		"phase", "strike", "heal", "digest", "memory", "late",
+		"switch", "settled", "sync", "promote", "reconnected", "restart", "rejoin",
+	}
+	if slices.Contains(ofHarness, e.F) {
 		e.Process, e.Workload = 0, ""
 	}
 	if e.F == "schedule" {
@@ -234,6 +239,8 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		addFoundJob(v, value)
 	case "spares":
 		v.Fault.Spares = true
+	case "standby":
+		v.Fault.Standby = true
 	case "node":
 		e.Node = value
 	case "hold":

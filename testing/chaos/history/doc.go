@@ -94,6 +94,16 @@
 //   - installs (observation): Event.Node has installed Count snapshots during the run.
 //   - late (observation): the machine stalled the harness itself for Count milliseconds.
 //
+// A run with standbys also has these events. Key is the site, and only votes has a Process.
+//   - votes (ok, fail): Event.Node is the leader, and Text lists its voters, separated by commas.
+//   - switch (ok, fail, info): Key becomes the active site. A fail means that it was undone.
+//   - settled (observation): Key is active and has all votes, and the other site has caught up.
+//   - sync (ok, info): Key has all that was confirmed before the invocation.
+//   - promote (ok, info): Key becomes a new cluster. After an ok, all its nodes serve clients.
+//   - reconnected (observation): The superseded site Key can reach the promoted one again.
+//   - restart (ok, info): All nodes of Key are killed and started again.
+//   - rejoin (ok, info): The superseded site Key is told to become the standby site.
+//
 // # Kinds of workloads
 //
 // The kind of a workload determines what must happen to each published message.
@@ -126,6 +136,8 @@
 //     for its end, and one for each earlier attempt.
 //   - kafka: The message is appended once to one of Streams, in its producer's order. A consumer
 //     group reads it there, and a feed enqueues it once in Queues[0].
+//   - disaster: The message is routed to both Queues, unless the promotion loses it. Only the
+//     promoted site consumes Queues[0]. Deliveries have a Token, and nodes report one schedule.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put
 //     it.
 //   - ordered-triage: Like triage, with ordered keys and edits. All confirmed messages of a key are

@@ -15,6 +15,8 @@ type Header struct {
 	Nodes     []string   `json:"nodes"`
 	Workloads []Workload `json:"workloads"`
 	Faults    []string   `json:"faults,omitempty"` // planned kinds of faults; may be empty
+	// Standbys lists those of Nodes that are in the site West. It is empty in a run with one site.
+	Standbys []string `json:"standbys,omitempty"`
 
 	// MemoryBytesMax is the most resident memory that a node may use, or 0 for no check.
 	MemoryBytesMax int64 `json:"memory_bytes_max,omitempty"`
@@ -70,6 +72,8 @@ const (
 	KindRecords Kind = "records"
 
 	KindKafka Kind = "kafka"
+
+	KindDisaster Kind = "disaster"
 )
 
 // Type distinguishes the invocation of an operation from its three possible completions.
@@ -172,4 +176,6 @@ type Fault struct {
 	// Spares is set if the fault must not cause an outage: the other nodes must keep confirming
 	// publishes, provided that they are a majority.
 	Spares bool `json:"spares,omitempty"`
+	// Standby is set if the target is a standby, which the active site must not need.
+	Standby bool `json:"standby,omitempty"`
 }

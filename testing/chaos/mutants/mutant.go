@@ -38,6 +38,9 @@ type Trial struct {
 	Needs     Needs
 	Short     bool // part of make check
 
+	Standbys int    // number of nodes in a standby site; may be 0
+	Disaster string // replaces Faults; see nemesis.Disaster
+
 	Test Test // replaces the run if that would rarely trigger the bug
 }
 
@@ -58,7 +61,7 @@ const (
 func All() []Mutant {
 	return slices.Concat(
 		outcomeMutants(), moveMutants(), schedulingMutants(), sqsMutants(), streamMutants(), recordMutants(),
-		kafkaMutants(), replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(),
+		kafkaMutants(), replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(), siteMutants(),
 	)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/disk"
+	"github.com/triagemq/triagemq/testing/chaos/history"
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
@@ -23,6 +24,8 @@ type Arena struct {
 
 	groups           map[string]*memoryGroup // by node; nil without cgroups
 	memoryLimitBytes int64                   // per cgroup; 0 for no limit
+
+	recorder *history.Recorder // of the schedule or the disaster that is running
 
 	external      bool           // this program did not start the nodes
 	relays        *relays        // nil if nodes are reached directly
@@ -69,7 +72,19 @@ func (a *Arena) nodeWithRole(role string, leader *harness.Node) *harness.Node {
 	} else if k, ok := strings.CutPrefix(role, "n"); ok {
 		at = ordinal(k) - 1
 	}
-	return a.Cluster.Nodes[at%len(a.Cluster.Nodes)]
+	active := a.activeNodes()
+	return active[at%len(active)]
+}
+
+// targetOf returns the node that a strike hits. A role selects the standby that has the same
+// position in its site as the active node with that role.
+func (a *Arena) targetOf(s Strike, leader *harness.Node) *harness.Node {
+	n := a.nodeWithRole(s.Role, leader)
+	if !s.Fault.Standby {
+		return n
+	}
+	standbys := a.Standbys()
+	return standbys[a.hostIndex(n)%len(standbys)]
 }
 
 // ordinal parses the number at the end of a role. It panics for a role that Draw does not generate.
@@ -81,10 +96,16 @@ func ordinal(digits string) int {
 	return k
 }
 
-// awaitReady waits until all nodes serve clients.
+// awaitReady waits until all active nodes serve clients, and any standbys have caught up.
 func (a *Arena) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
+	if a.hasStandbys() {
+		if err := a.Cluster.AwaitReady(ctx, a.activeNodes()...); err != nil {
+			return err
+		}
+		return a.Cluster.AwaitCaughtUp(ctx, harness.East)
+	}
 	if !a.external {
 		return a.Cluster.AwaitReady(ctx)
 	}
@@ -101,7 +122,7 @@ func (a *Arena) awaitLeader(ctx context.Context) (leader *harness.Node, err erro
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	err = harness.Poll(ctx, func() error {
-		for _, n := range a.Cluster.Nodes {
+		for _, n := range a.activeNodes() {
 			if st, err := n.Status(ctx); err == nil && st.Leader != "" {
 				if leader = a.Cluster.Node(st.Leader); leader == nil {
 					return fmt.Errorf("the leader %s is not one of the nodes in this run", st.Leader)

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/disk"
 	"github.com/triagemq/triagemq/testing/harness"
@@ -21,6 +22,11 @@ type ArenaConfig struct {
 	Dir    string   // directory for data, logs and helper files
 	Nodes  int      // 1 to 9
 	Args   []string // additional flags for every node
+
+	// Standbys is the number of further nodes in a standby site. SiteDelay delays the link to that
+	// site in each direction, and needs Network.
+	Standbys  int
+	SiteDelay time.Duration
 
 	// Earlier is the path of an earlier version of triagemq. All nodes start with it, and the fault
 	// "upgrade" replaces it with Binary. If it is empty, that fault is not available.
@@ -57,13 +63,13 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return err
 	}
-	c := harness.Config{Binary: cfg.Binary, Dir: cfg.Dir, Nodes: cfg.Nodes, Args: cfg.Args}
+	c := harness.Config{Binary: cfg.Binary, Dir: cfg.Dir, Nodes: cfg.Nodes, Standbys: cfg.Standbys, Args: cfg.Args}
 	if cfg.Earlier != "" {
 		c.Binary, a.upgradeBinary = cfg.Earlier, cfg.Binary
 	}
 	c.SQS = hasFlag(ctx, c.Binary, "sqs-addr") && hasFlag(ctx, cfg.Binary, "sqs-addr")
 	c.Kafka = hasFlag(ctx, c.Binary, "kafka-addr") && hasFlag(ctx, cfg.Binary, "kafka-addr")
-	for k := range cfg.Nodes {
+	for k := range cfg.Nodes + cfg.Standbys {
 		c.Hosts = append(c.Hosts, harness.Host{IP: "127.0.0.1", DataDir: filepath.Join(cfg.Dir, nodeName(k), "data")})
 	}
 	for _, part := range []struct {
@@ -84,6 +90,11 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 		return err
 	}
 	a.onClose(func() error { a.Cluster.Close(); return nil })
+	if cfg.SiteDelay > 0 {
+		if err := a.link().Delay(harness.Latency{Least: cfg.SiteDelay}); err != nil {
+			return err
+		}
+	}
 	return a.awaitReady(ctx)
 }
 
@@ -118,7 +129,7 @@ func (a *Arena) openDisks(cfg ArenaConfig, c *harness.Config) error {
 }
 
 func (a *Arena) openNetwork(_ ArenaConfig, c *harness.Config) (err error) {
-	if a.Network, err = harness.OpenNetwork(c.Nodes); err != nil {
+	if a.Network, err = harness.OpenNetwork(len(c.Hosts)); err != nil {
 		return err
 	}
 	a.onClose(a.Network.Close)

@@ -26,7 +26,7 @@ type Fault struct {
 	About string // one-line description
 	Needs string // requirements for users to read, such as "root"
 	// Part names the optional part of ArenaConfig that the fault needs: network, disks, clocks,
-	// memory or earlier. It is empty if the fault needs none.
+	// memory, earlier or standby. It is empty if the fault needs none.
 	Part   string
 	Weight int   // relative frequency in schedules; 0 for never
 	Scope  Scope // determines which faults may run at the same time
@@ -34,6 +34,8 @@ type Fault struct {
 	// are blocked.
 	Holds bool
 	Brief bool // the fault is over when Strike returns, and has no heal
+	// Standby is set if the target is a standby. All other faults target the active site.
+	Standby bool
 
 	// Available returns an error if the fault cannot be injected in the arena. If the field is nil,
 	// the fault is always available.
@@ -62,7 +64,10 @@ const (
 // Faults returns all built-in faults. The process, membership and client faults, which need no
 // privileges, come first.
 func Faults() []Fault {
-	return slices.Concat(processFaults(), memberFaults(), snapshotFaults(), clientFaults(), networkFaults(), limitFaults(), diskFaults(), clockFaults())
+	return slices.Concat(
+		processFaults(), memberFaults(), snapshotFaults(), clientFaults(), networkFaults(), limitFaults(), diskFaults(),
+		clockFaults(), siteFaults(), switchFaults(),
+	)
 }
 
 // Usable returns those of the faults that are available in the arena.
@@ -83,10 +88,10 @@ func requireManaged(a *Arena) error {
 	return nil
 }
 
-// requireManagedNodes is like requireManaged, but also requires a minimum number of nodes.
+// requireManagedNodes is like requireManaged, but also requires a minimum number of active nodes.
 func requireManagedNodes(nodes int) func(*Arena) error {
 	return func(a *Arena) error {
-		if len(a.Cluster.Nodes) < nodes {
+		if len(a.activeNodes()) < nodes {
 			return fmt.Errorf("at least %d nodes are needed", nodes)
 		}
 		return requireManaged(a)

@@ -28,7 +28,7 @@ const clocksPart = "clocks"
 
 // wrongClocksMax returns how many clocks may be wrong at once. The cluster follows the median
 // clock, so a wrong majority would rightly end delays and leases early.
-func wrongClocksMax(a *Arena) int { return (len(a.Cluster.Nodes) - 1) / 2 }
+func wrongClocksMax(a *Arena) int { return (len(a.activeNodes()) - 1) / 2 }
 
 func requireClocks(a *Arena) error {
 	if a.Clocks == nil {

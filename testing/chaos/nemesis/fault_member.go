@@ -27,7 +27,7 @@ func memberFaults() []Fault {
 }
 
 func requireMultipleNodes(a *Arena) error {
-	if len(a.Cluster.Nodes) < 2 {
+	if len(a.activeNodes()) < 2 {
 		return errors.New("the cluster has only one node")
 	}
 	return nil

@@ -57,12 +57,16 @@ func stutter(ctx context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
 }
 
 func killAll(_ context.Context, a *Arena, _ *harness.Node) (healFunc, error) {
+	killTogether(a.Cluster.Nodes)
+	return restart(a.Cluster.Nodes...), nil
+}
+
+func killTogether(nodes []*harness.Node) {
 	var all sync.WaitGroup
-	for _, n := range a.Cluster.Nodes {
+	for _, n := range nodes {
 		all.Go(n.Kill)
 	}
 	all.Wait()
-	return restart(a.Cluster.Nodes...), nil
 }
 
 func restartAll(ctx context.Context, a *Arena, _ *harness.Node) (healFunc, error) {

@@ -33,7 +33,7 @@ func TestFaults(t *testing.T) {
 // TestFaultsNameTheirParts checks that, in an arena without optional parts, exactly the faults that
 // name a Part are unavailable.
 func TestFaultsNameTheirParts(t *testing.T) {
-	a := &Arena{Cluster: &harness.Cluster{Nodes: make([]*harness.Node, 9)}}
+	a := &Arena{Cluster: &harness.Cluster{Nodes: slices.Repeat([]*harness.Node{{}}, 9)}}
 	for _, f := range Faults() {
 		if f.Name == "storm" || f.Name == "descriptors" {
 			continue // Their availability depends on the machine.

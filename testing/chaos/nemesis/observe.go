@@ -2,6 +2,8 @@ package nemesis
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,9 +13,13 @@ import (
 
 // Observe polls the nodes about once per second until ctx ends. It records leader changes, the
 // newest digest (state hash) of each replica, and the resident memory of each process that this
-// program started. It also records when the machine stalls this program.
+// program started. It also records when the machine stalls this program, and the voters of a
+// cluster with standbys.
 func Observe(ctx context.Context, a *Arena, r *history.Recorder) {
 	o := &observer{nodes: a.Cluster.Nodes, recorder: r, digests: map[string]digest{}}
+	if a.hasStandbys() {
+		o.votes = r.Process("", "")
+	}
 	var machine sync.WaitGroup
 	machine.Go(func() { recordStalls(ctx, r) })
 	defer machine.Wait()
@@ -56,6 +62,7 @@ type observer struct {
 	recorder   *history.Recorder
 	leadership leadership        // last recorded
 	digests    map[string]digest // last recorded, by node
+	votes      *history.Process  // nil without standbys
 }
 
 type leadership struct {
@@ -72,6 +79,10 @@ func (o *observer) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	statuses := make([]harness.Status, len(o.nodes))
+	if o.votes != nil {
+		o.votes.Invoke("votes", history.Value{})
+		defer o.recordVotes(statuses)
+	}
 	var requests sync.WaitGroup
 	for i, n := range o.nodes {
 		// A node with an active fault may not respond, and its status then stays empty.
@@ -98,6 +109,20 @@ func (o *observer) recordLeader(statuses []harness.Status) {
 		o.leadership = now
 		o.recorder.Record(history.Event{Type: history.OK, F: "leader", Node: now.leader, Value: history.Value{Count: int64(now.term)}})
 	}
+}
+
+// recordVotes records the voters that a leader reports. A follower that catches up may report those
+// of an earlier switch.
+func (o *observer) recordVotes(statuses []harness.Status) {
+	for i, n := range o.nodes {
+		if statuses[i].Leader == n.Name {
+			o.votes.On(n.Name)
+			o.votes.EndWith(history.OK, history.Value{Text: strings.Join(statuses[i].Voters(), ",")}, nil)
+			return
+		}
+	}
+	o.votes.On("")
+	o.votes.End(history.Fail, errors.New("no leader responded"))
 }
 
 // recordDigest records the digest that a node reports for itself, if it has changed.

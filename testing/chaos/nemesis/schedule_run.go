@@ -27,6 +27,7 @@ const (
 // It returns an error if an injection or heal fails, if the cluster does not recover in time, or if
 // ctx ends. It heals all injected faults before it returns.
 func (s Schedule) Run(ctx context.Context, a *Arena, r *history.Recorder) error {
+	a.recorder = r
 	rn := &runner{arena: a, recorder: r}
 	for i, round := range s.Rounds {
 		if err := rn.round(ctx, round); err != nil {
@@ -80,7 +81,7 @@ func (rn *runner) injectAll(ctx context.Context, strikes []Strike, leader *harne
 	errs := make([]error, len(strikes))
 	var all sync.WaitGroup
 	for i, s := range strikes {
-		n := rn.arena.nodeWithRole(s.Role, leader)
+		n := rn.arena.targetOf(s, leader)
 		if targeted[n] || s.Fault.Part == clocksPart && clocksLeft == 0 {
 			continue
 		}
@@ -103,7 +104,11 @@ func (rn *runner) inject(ctx context.Context, s Strike, n *harness.Node, number 
 	}
 	event := history.Event{F: "strike", Node: n.Name, Value: history.Value{Fault: &history.Fault{
 		Number: number, Kind: s.Fault.Name, Role: s.Role, HoldMillis: s.Hold.Milliseconds(), Spares: s.Fault.Scope != AllNodes && !s.Fault.Holds,
+		Standby: s.Fault.Standby,
 	}}}
+	if s.Fault.Standby {
+		event.Value.Fault.Role = "" // It is that of an active node.
+	}
 	if s.Fault.Scope == AllNodes {
 		event.Node = ""
 	}
@@ -137,7 +142,8 @@ func (rn *runner) record(e history.Event, do func() error) error {
 	return err
 }
 
-// awaitRecovery waits until all nodes are ready voters and clients work again.
+// awaitRecovery waits until all active nodes are ready voters, any standbys have caught up, and
+// clients work again.
 func (rn *runner) awaitRecovery(ctx context.Context) error {
 	if err := rn.arena.awaitReady(ctx); err != nil {
 		return err
@@ -151,7 +157,13 @@ func (rn *runner) awaitRecovery(ctx context.Context) error {
 func (rn *runner) awaitVoters(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, votersTimeout)
 	defer cancel()
-	if err := rn.arena.Cluster.AwaitVoters(ctx); err != nil {
+	var err error
+	if rn.arena.hasStandbys() {
+		err = rn.arena.Cluster.AwaitSites(ctx, harness.East)
+	} else {
+		err = rn.arena.Cluster.AwaitVoters(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("the cluster did not recover: %w", err)
 	}
 	return nil

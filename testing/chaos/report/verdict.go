@@ -3,8 +3,10 @@ package report
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/triagemq/triagemq/testing/chaos/checker"
+	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
 // anomalyPhrase describes a kind of anomaly in a headline.
@@ -17,6 +19,9 @@ var anomalyPhrases = []anomalyPhrase{
 	{checker.Corrupt, "message has a corrupt body", "messages have corrupt bodies"},
 	{checker.Killed, "node was killed by the OOM killer", "nodes were killed by the OOM killer"},
 	{checker.Diverged, "state digest differed between nodes", "state digests differed between nodes"},
+	{checker.Split, "publish or scheduled run happened in a superseded site", "publishes or scheduled runs happened in a superseded site"},
+	{checker.Misrouted, "message was confirmed by a standby", "messages were confirmed by a standby"},
+	{checker.Misvoted, "list of voters included a standby", "lists of voters included a standby"},
 	{checker.Forked, "message was read at an offset where another reader got a different one", "messages were read at offsets where other readers got different ones"},
 	{checker.Gap, "message was left out by a reader of a stream", "messages were left out by readers of a stream"},
 	{checker.Phantom, "message was delivered but never published", "messages were delivered but never published"},
@@ -67,6 +72,10 @@ func (r *run) verdict(j checker.Judgement) checker.Verdict {
 func (r *run) headline(j checker.Judgement) string {
 	switch r.verdict(j) {
 	case checker.Valid:
+		isDisaster := func(w history.Workload) bool { return w.Kind == history.KindDisaster }
+		if slices.ContainsFunc(r.header.Workloads, isDisaster) {
+			return "The promotion lost at most the end of the old log, and the old site was fenced"
+		}
 		if confirmed := r.confirmed(); confirmed > 0 {
 			return "Nothing was lost: " + pluralize(confirmed, "message") + " confirmed, and every one accounted for"
 		}

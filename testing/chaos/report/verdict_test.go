@@ -38,6 +38,16 @@ func TestHeadline(t *testing.T) {
 	}
 }
 
+// TestDisasterHeadline checks that a valid run with a promotion does not deny every loss.
+func TestDisasterHeadline(t *testing.T) {
+	j := checker.Judgement{Verdict: checker.Valid, Results: []checker.Result{{}}}
+	r := newRun(history.Header{Workloads: []history.Workload{{Kind: history.KindDisaster}}}, j)
+	const want = "The promotion lost at most the end of the old log, and the old site was fenced"
+	if got := r.headline(j); got != want {
+		t.Errorf("headline() = %q, want %q", got, want)
+	}
+}
+
 func TestVerdict(t *testing.T) {
 	some := []checker.Result{{}}
 	for _, c := range []struct {

@@ -143,7 +143,7 @@ func dialKafka(_ context.Context, network, address string) (net.Conn, error) {
 // Publish implements Workload.
 func (w *kafkaWorkload) Publish(ctx context.Context) {
 	var all sync.WaitGroup
-	for i := range len(w.Nodes) + 1 {
+	for i := range len(Active(w.Nodes)) + 1 {
 		all.Go(func() { w.produce(ctx, i+1) })
 	}
 	all.Wait()
@@ -169,7 +169,7 @@ func (w *kafkaWorkload) Drain(ctx context.Context) error {
 		return err
 	}
 	var ends [kafkaPartitions]int64
-	for _, n := range w.Nodes {
+	for _, n := range Active(w.Nodes) {
 		err := harness.Poll(ctx, func() (err error) {
 			ends, err = w.readAll(ctx, n)
 			return err

@@ -142,7 +142,7 @@ func (w *messageWorkload) Publish(ctx context.Context) {
 }
 
 // newPacer returns a pacer for one publisher's share of the rate.
-func (w *messageWorkload) newPacer() pacer { return newPacer(w.Rate, len(w.Nodes)+1) }
+func (w *messageWorkload) newPacer() pacer { return newPacer(w.Rate, len(Active(w.Nodes))+1) }
 
 // random returns the seeded random source of a publisher.
 func (w *messageWorkload) random(producer int) *rand.Rand {

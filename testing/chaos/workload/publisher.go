@@ -51,6 +51,12 @@ func (p *publisher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		p.withConnection(ctx, work)
 	}
+	if p.node.Standby { // It will not serve again, so these outcomes stay unknown.
+		for _, m := range p.retries {
+			p.undelivered.remove(m.value.ID)
+		}
+		return
+	}
 	retryCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
 	defer cancel()
 	for len(p.retries) > 0 && retryCtx.Err() == nil {

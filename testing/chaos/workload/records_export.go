@@ -26,11 +26,11 @@ func (w *recordsWorkload) Drain(ctx context.Context) error {
 	}
 	errs := make([]error, len(w.Nodes))
 	var all sync.WaitGroup
-	for i, n := range w.Nodes {
+	for i, n := range Active(w.Nodes) {
 		x := &recordExport{recordsWorkload: w, observer: w.Recorder.Process(w.Name, n.Name), next: w.start}
 		x.sample = w.drawSample(w.random(-1 - i))
 		all.Go(func() {
-			errs[i] = w.retryOn(ctx, w.Nodes[i:i+1], func(c *operatorConn) error { return x.run(ctx, c) })
+			errs[i] = w.retryOn(ctx, []Node{n}, func(c *operatorConn) error { return x.run(ctx, c) })
 		})
 	}
 	all.Wait()

@@ -73,7 +73,7 @@ func (w *scheduleWorkload) Prepare(ctx context.Context) error {
 		return err
 	}
 	return w.forEachSchedule(ctx, func(ctx context.Context, api managementClient, name string) error {
-		body := fmt.Sprintf(`{"cron": "@every %ds", "exchange": "", "routing_key": %q, "payload": "run"}`, w.periodsMillis[name]/1000, w.Name)
+		body := fmt.Sprintf(`{"cron": "@every %ds", "exchange": "", "routing_key": %q, "payload": "run"}`, w.periodsMillis[name]/1000, w.queues[0].name)
 		return api.send(ctx, http.MethodPut, api.schedulePath(name), body, nil)
 	})
 }

@@ -145,7 +145,7 @@ func (w *streamWorkload) Drain(ctx context.Context) error {
 	w.readsOver.Store(true)
 	errs := make([]error, len(w.Nodes))
 	var all sync.WaitGroup
-	for i, n := range w.Nodes {
+	for i, n := range Active(w.Nodes) {
 		all.Go(func() {
 			for _, s := range w.streams {
 				errs[i] = errors.Join(errs[i], newStreamReader(w, n, s.Name, "").readAll(ctx))

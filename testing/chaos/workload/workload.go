@@ -12,6 +12,7 @@ package workload
 
 import (
 	"context"
+	"slices"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -23,6 +24,14 @@ type Node struct {
 	HTTP  string // host:port of the management API
 	SQS   string // host:port of the SQS and SNS APIs; empty if the node does not serve them
 	Kafka string // host:port for Kafka clients; empty if the node does not serve them
+	// Standby is set if the node serves clients only during faults that make its site the active
+	// one. Clients keep trying it like any other node.
+	Standby bool
+}
+
+// Active returns the nodes that serve clients when a run begins and when it is drained.
+func Active(nodes []Node) []Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Standby })
 }
 
 // Env is the configuration of a workload.

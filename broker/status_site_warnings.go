@@ -139,7 +139,8 @@ func (c *ClusterStatus) addNotices(now time.Time) {
 				s.ID, s.Lag.RecentSnapshots)
 		}
 		if s.IsStandby() && s.Supported != 0 && s.Supported < level && c.FeatureLevel < level {
-			c.notice(NoticeStandbyLevel, s.ID, "the standby %s supports feature level %d, but the active site supports %d",
+			c.notice(NoticeStandbyLevel, s.ID,
+				"the standby %s supports feature level %d, but the active site supports %d",
 				s.ID, s.Supported, level)
 		}
 	}

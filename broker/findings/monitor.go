@@ -130,7 +130,7 @@ func (m *Monitor) Work() *List {
 // examineWork runs a round of the replica, unless the last result is to be reused.
 //
 // A node that does not follow the cluster keeps its last findings. Its replica does not change, so
-// every worker would look stuck. A standby or a fenced node has no findings, because it has no work.
+// every worker would look stuck. A standby or a fenced node has no work, and so no findings.
 func (m *Monitor) examineWork() *List {
 	m.workMu.Lock()
 	defer m.workMu.Unlock()

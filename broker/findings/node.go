@@ -51,7 +51,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 			checkCertificate(r, n.Name, c)
 		}
 	}
-	// Only the active site takes backups, so a standby can judge them only while it reaches that site.
+	// Only the active site takes backups, so a standby cannot judge them without that site.
 	isStranded := facts.status.Own().IsStandby() && facts.status.Leader == ""
 	if facts.status.Fence == nil && !isStranded {
 		checkBackups(r, facts.details)

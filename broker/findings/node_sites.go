@@ -56,10 +56,12 @@ func checkZones(r *round, status *broker.ClusterStatus) {
 		if quorum.Voters-len(names) >= quorum.Needed {
 			continue
 		}
-		f := &Finding{Code: VotersInOneZone, Severity: Warning, Object: nodeObject(""), Part: zone, Label: "voters in one zone"}
+		f := &Finding{Code: VotersInOneZone, Severity: Warning, Object: nodeObject(""), Part: zone}
+		f.Label = "voters in one zone"
 		remedy := "check that the nodes of the other zones are running, and that each zone has about as many nodes"
 		if len(zones) < zonesNeeded {
-			f.Severity, remedy = Info, "run nodes in a third zone, because one of two zones always has half of the voters"
+			f.Severity = Info
+			remedy = "run nodes in a third zone, because one of two zones always has half of the voters"
 		}
 		r.add(f, func(d *Description) {
 			d.summarize("%d of %d voters are in the zone %s", len(names), quorum.Voters, zone)

@@ -41,7 +41,7 @@ func isInternalParameter(parameter string) bool {
 type sessionKey []byte
 
 // sessionKey returns the cluster's key, or nil if nobody has signed in yet. A standby or a fenced
-// node without a leader cannot create that key, so it then returns one that only this process knows.
+// node without a leader cannot create that key, so it then uses a key of its own.
 func (s *Server) sessionKey() sessionKey {
 	p, exists := s.broker.Parameter("", "", sessionKeyParameter)
 	var text string

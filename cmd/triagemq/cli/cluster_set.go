@@ -24,12 +24,14 @@ func setCluster(in *Invocation) error {
 	err := cmd.Call(ctx, http.MethodPut, "/api/cluster/voters", fmt.Appendf(nil, `{"voters":%d}`, *voters), nil)
 	switch {
 	case isInterrupted(err) && cmd.BaseURL() != "":
-		return &exit.Error{Code: exit.Unknown, Err: fmt.Errorf("the outcome is unknown. Run the command again: %w", err)}
+		err = fmt.Errorf("the outcome is unknown. Run the command again: %w", err)
+		return &exit.Error{Code: exit.Unknown, Err: err}
 	case err != nil:
 		return err
 	case *asJSON:
 		return output.PrintJSON(in.Stdout, map[string]int{"voters_max": *voters})
 	}
-	_, err = output.Printf(in.Stdout, "Set the highest number of voters to %d. The leader adjusts the votes within seconds.\n", *voters)
+	_, err = output.Printf(in.Stdout,
+		"Set the highest number of voters to %d. The leader adjusts the votes within seconds.\n", *voters)
 	return err
 }

@@ -74,8 +74,8 @@ func doctor(in *Invocation) error {
 	return nil
 }
 
-// statusOfAllNodes returns the cluster's status with the warnings of the nodes in --url and of every
-// other member that responds. During a partition, each side has its own.
+// statusOfAllNodes returns the cluster's status with the warnings of the nodes in --url and of
+// every other member that responds. During a partition, each side has its own.
 func (cmd *apiCommand) statusOfAllNodes() (api.ClusterStatus, error) {
 	ctx, named := cmd.in.Context, slices.Clone(cmd.URLs)
 	known, err := api.GetCluster(ctx, cmd.Client)

@@ -8,44 +8,61 @@ import (
 func Standby() Command {
 	return Command{
 		Name: "standby", Args: "COMMAND", Summary: "show a standby site, switch to it, or promote it after a disaster",
-		Help: "A standby site receives the cluster's log and serves no clients. Start its nodes with \"triagemq server " +
-			"--site NAME --join ADDRESSES\". Give --url the nodes of both sites, and each command finds the node " +
-			"that it needs. docs/operations/standby.md has a runbook and a drill.",
+		Help: "A standby site receives the cluster's log and serves no clients. Start its nodes with " +
+			"\"triagemq server --site NAME --join ADDRESSES\". Give --url the nodes of both sites, and " +
+			"each command finds the node that it needs. docs/operations/standby.md has a runbook and a " +
+			"drill.",
 		Commands: []Command{
-			{Name: "status", Args: "[flags]", Summary: "show the sites, the lag of the standbys and what to do next", Run: standbyStatus,
-				Help: "Shows the active site, and each node's role, lag and last contact. The command asks every node in " +
-					"--url, and works without a leader.\n\n" +
-					"The exit code is 0 if a standby site is ready to take over, and 4 if something needs attention.",
-				Example: "triagemq standby status\ntriagemq standby status --url http://east-1:15672,http://west-1:15672 --json"},
-			{Name: "switch", Args: "[--to SITE | --abort] [flags]", Summary: "make the standby site active without losing anything", Run: switchSite,
-				Help: "Makes a standby site active while both sites are running. The old site becomes the standby. " +
-					"No confirmed message is lost.\n\n" +
-					"First the votes move to the new site. If that takes longer than --timeout, the switch is undone. " +
-					"Then deliveries stop for up to --drain, so that consumers can finish their messages. Finally, the " +
-					"old site closes its connections, and clients must connect to the new site.\n\n" +
-					"The command waits for the result, and the exit code is 1 if the switch was undone. The cluster " +
-					"continues if you interrupt the command. --abort undoes a switch until the drain begins.",
-				Example: "triagemq standby switch --to west\ntriagemq standby switch --to west --drain 1m\ntriagemq standby switch --abort"},
-			{Name: "promote", Args: "[--" + dataLossFlag + "] [flags]", Summary: "make the standby site active after the active site is lost", Run: promoteSite,
-				Help: "Use this command when the active site is lost. If that site still works, use \"triagemq standby " +
-					"switch\", which loses nothing.\n\n" +
-					"The command first shows what may be lost. Without --" + dataLossFlag + ", it changes nothing. With " +
-					"the flag, the standby with the most data restarts as the first node of a new cluster, and the " +
-					"other nodes of its site join it. The command waits until the site serves clients.\n\n" +
-					"The old site is fenced as soon as the sites can reach each other. Until then, both may serve.",
-				Example: "triagemq standby promote --url http://west-1:15672\ntriagemq standby promote --url http://west-1:15672 --" + dataLossFlag},
-			{Name: "fence", Args: "[--lift] [flags]", Summary: "stop the old site from serving clients", Run: fenceSite,
-				Help: "Makes a cluster close its client connections and stop its schedules. Use it before a promotion if " +
-					"you can still reach the old site, or afterwards if the sites cannot reach each other. It needs no " +
-					"quorum, and the fence survives restarts. The nodes still answer reads and write backups.\n\n" +
-					"--lift removes the fence, unless another site has been promoted. The exit code is 4 if a node of " +
-					"the active site did not answer.",
-				Example: "triagemq standby fence --url http://east-1:15672\ntriagemq standby fence --url http://east-1:15672 --lift"},
-			{Name: "rejoin", Args: "[flags]", Summary: "make the old site a standby of the promoted site", Run: rejoinSite,
-				Help: "Makes the nodes of a superseded site restart and join the promoted site as standbys. Each node " +
-					"moves its data to a subdirectory named superseded-TIME, which you can delete later.\n\n" +
-					"Run \"triagemq standby copy\" first if you need the messages that only the old site has. The exit " +
-					"code is 4 if a node did not answer. Run the command again when that node is back.",
+			{Name: "status", Args: "[flags]", Run: standbyStatus,
+				Summary: "show the sites, the lag of the standbys and what to do next",
+				Help: "Shows the active site, and each node's role, lag and last contact. The command asks every " +
+					"node in --url, and works without a leader.\n\n" +
+					"The exit code is 0 if a standby site is ready to take over, and 4 if something needs " +
+					"attention.",
+				Example: "triagemq standby status\n" +
+					"triagemq standby status --url http://east-1:15672,http://west-1:15672 --json"},
+			{Name: "switch", Args: "[--to SITE | --abort] [flags]", Run: switchSite,
+				Summary: "make the standby site active without losing anything",
+				Help: "Makes a standby site active while both sites are running. The old site becomes the " +
+					"standby. No confirmed message is lost.\n\n" +
+					"First the votes move to the new site. If that takes longer than --timeout, the switch is " +
+					"undone. Then deliveries stop for up to --drain, so that consumers can finish their " +
+					"messages. Finally, the old site closes its connections, and clients must connect to the " +
+					"new site.\n\n" +
+					"The command waits for the result, and the exit code is 1 if the switch was undone. The " +
+					"cluster continues if you interrupt the command. --abort undoes a switch until the drain " +
+					"begins.",
+				Example: "triagemq standby switch --to west\n" +
+					"triagemq standby switch --to west --drain 1m\n" +
+					"triagemq standby switch --abort"},
+			{Name: "promote", Args: "[--" + dataLossFlag + "] [flags]", Run: promoteSite,
+				Summary: "make the standby site active after the active site is lost",
+				Help: "Use this command when the active site is lost. If that site still works, use \"triagemq " +
+					"standby switch\", which loses nothing.\n\n" +
+					"The command first shows what may be lost. Without --yes-i-may-lose-data, it changes " +
+					"nothing. With the flag, the standby with the most data restarts as the first node of a new " +
+					"cluster, and the other nodes of its site join it. The command waits until the site serves " +
+					"clients.\n\n" +
+					"The old site is fenced as soon as the sites can reach each other. Until then, both may " +
+					"serve.",
+				Example: "triagemq standby promote --url http://west-1:15672\n" +
+					"triagemq standby promote --url http://west-1:15672 --yes-i-may-lose-data"},
+			{Name: "fence", Args: "[--lift] [flags]", Run: fenceSite,
+				Summary: "stop the old site from serving clients",
+				Help: "Makes a cluster close its client connections and stop its schedules. Use it before a " +
+					"promotion if you can still reach the old site, or afterwards if the sites cannot reach " +
+					"each other. It needs no quorum, and the fence survives restarts. The nodes still answer " +
+					"reads and write backups.\n\n" +
+					"--lift removes the fence, unless another site has been promoted. The exit code is 4 if a " +
+					"node of the active site did not answer.",
+				Example: "triagemq standby fence --url http://east-1:15672\n" +
+					"triagemq standby fence --url http://east-1:15672 --lift"},
+			{Name: "rejoin", Args: "[flags]", Run: rejoinSite,
+				Summary: "make the old site a standby of the promoted site",
+				Help: "Makes the nodes of a superseded site restart and join the promoted site as standbys. Each " +
+					"node moves its data to a subdirectory named superseded-TIME, which you can delete later.\n\n" +
+					"Run \"triagemq standby copy\" first if you need the messages that only the old site has. " +
+					"The exit code is 4 if a node did not answer. Run the command again when that node is back.",
 				Example: "triagemq standby rejoin --url http://east-1:15672"},
 		},
 	}

@@ -44,7 +44,8 @@ func fenceSite(in *Invocation) error {
 		return fmt.Errorf("no node of the old site %s answered, so nothing was changed. To fence the promoted site %s "+
 			"instead, give --url only one of its nodes", site, target.ActiveSite)
 	}
-	err = in.confirm(cmd.yes, fmt.Sprintf("Close all client connections of the site %s, and stop its schedules?", target.ActiveSite))
+	const question = "Close all client connections of the site %s, and stop its schedules?"
+	err = in.confirm(cmd.yes, fmt.Sprintf(question, target.ActiveSite))
 	if err != nil {
 		return err
 	}
@@ -87,9 +88,10 @@ func rejoinSite(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, func(v *api.SiteView) bool { return v.Successor() != nil })
+	knowsSuccessor := func(v *api.SiteView) bool { return v.Successor() != nil }
+	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, knowsSuccessor)
 	if views.IsSuperseded(target) {
-		const question = `Move the data of the site %s aside? Afterwards, "triagemq standby copy" can no longer read its messages.`
+		const question = `Move the data of the site %s aside? "triagemq standby copy" can then no longer read it.`
 		if err := in.confirm(cmd.yes, fmt.Sprintf(question, target.Site)); err != nil {
 			return err
 		}
@@ -99,7 +101,8 @@ func rejoinSite(in *Invocation) error {
 		return err
 	}
 	return cmd.report(target, reach,
-		"These nodes are moving their data aside and joining as standbys: %s.\nTo follow them, run \"triagemq standby status\".",
+		"These nodes are moving their data aside and joining as standbys: %s.\n"+
+			"To follow them, run \"triagemq standby status\".",
 		"These nodes did not answer. Run the command again when they are back: %s.")
 }
 
@@ -115,7 +118,9 @@ func (cmd *oldSiteCommand) send(target *api.SiteView, method, resource string) (
 
 // report prints which nodes were reached. Its error has the exit code exit.Unhealthy if a node of
 // the target's active site was missed. Standbys serve no clients either way.
-func (cmd *oldSiteCommand) report(target *api.SiteView, reach replicated.Reach, reachedFormat, missedFormat string) error {
+func (cmd *oldSiteCommand) report(
+	target *api.SiteView, reach replicated.Reach, reachedFormat, missedFormat string,
+) error {
 	missed := slices.DeleteFunc(slices.Clone(reach.Missed), func(name string) bool {
 		return slices.ContainsFunc(target.Nodes, func(m api.Member) bool { return m.ID == name && m.IsStandby() })
 	})

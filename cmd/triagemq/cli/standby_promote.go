@@ -20,6 +20,9 @@ import (
 
 const dataLossFlag = "yes-i-may-lose-data"
 
+// unconfirmedTimeout limits the wait for a promotion that may never have begun.
+const unconfirmedTimeout = time.Minute
+
 // promotion is the response of /api/standby/promotion, and the --json output of "standby promote".
 type promotion struct {
 	replicated.Promotion
@@ -65,7 +68,8 @@ func promoteSite(in *Invocation) error {
 	case plan.Refused != "":
 		err = api.Refusal("refused", "nothing was changed: %s", plan.Refused)
 	case !*confirmed:
-		err = exit.UsageErrorf("nothing was changed. To promote the site %s, run the command again with --%s", plan.Site, dataLossFlag)
+		err = exit.UsageErrorf("nothing was changed. To promote the site %s, run the command again with --%s",
+			plan.Site, dataLossFlag)
 	default:
 		cmd.URLs = urlsOfSite(views, standby.Site) // The old site may be slow to fail.
 		err = cmd.promote(standby, &plan, *force, *timeout, progress)
@@ -84,7 +88,7 @@ func standbyToPromote(views api.SiteViews) (*api.SiteView, error) {
 	chosen := views.Prefer(isCandidate, func(v *api.SiteView) bool { return v.Cluster == best.Cluster })
 	for _, v := range views {
 		if isCandidate(&v) && v.Site != chosen.Site {
-			return nil, exit.UsageErrorf("--url has standbys of the sites %s and %s; give only those of the site to promote",
+			return nil, exit.UsageErrorf("--url has standbys of the sites %s and %s; give only those of one site",
 				chosen.Site, v.Site)
 		}
 	}
@@ -111,7 +115,8 @@ func (p *promotion) print(w io.Writer, oldSite string) {
 			}
 			continue
 		}
-		t.Row(n.Name, n.Site, n.Index, p.timeText(n.EntryAtMillis, "unknown"), p.timeText(n.ContactAtMillis, "none since it started"))
+		t.Row(n.Name, n.Site, n.Index, p.timeText(n.EntryAtMillis, "unknown"),
+			p.timeText(n.ContactAtMillis, "none since it started"))
 	}
 	t.Print(w)
 	if p.Refused != "" {
@@ -120,14 +125,17 @@ func (p *promotion) print(w io.Writer, oldSite string) {
 	chosen := p.chosen()
 	losses := []string{
 		fmt.Sprintf("Everything that the site %s wrote after log entry %d is lost, including confirmed messages. "+
-			"That entry's time is %s. An idle cluster writes no entries.", oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
+			"That entry's time is %s. An idle cluster writes no entries.",
+			oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
 		"Acknowledgements after that entry are lost too, so consumers get those messages again.",
 		"All messages are marked as redelivered.",
-		fmt.Sprintf("The site %s may still be serving clients and running schedules. It stops when the sites can reach "+
-			"each other again. If you can reach it, stop it first with \"triagemq standby fence\".", oldSite),
+		fmt.Sprintf("The site %s may still be serving clients and running schedules. "+
+			"It stops when the sites can reach each other again. "+
+			"If you can reach it, stop it first with \"triagemq standby fence\".", oldSite),
 	}
 	if len(silent) > 0 {
-		losses = append(losses, "These standbys did not answer, and may have more data: "+strings.Join(silent, ", ")+".")
+		names := strings.Join(silent, ", ")
+		losses = append(losses, "These standbys did not answer, and may have more data: "+names+".")
 	}
 	output.Printf(w, "\nA promotion makes the site %s active with the data of %s.\n\nWARNING:\n", p.Site, chosen.Name)
 	for _, loss := range losses {
@@ -155,7 +163,9 @@ func (p *promotion) timeText(unixMillis int64, ifUnknown string) string {
 }
 
 // promote makes the promotion, and waits through the restarts of the site's nodes.
-func (cmd *apiCommand) promote(standby *api.SiteView, plan *promotion, force bool, timeout time.Duration, progress io.Writer) error {
+func (cmd *apiCommand) promote(
+	standby *api.SiteView, plan *promotion, force bool, timeout time.Duration, progress io.Writer,
+) error {
 	ctx, cancel := context.WithTimeout(cmd.in.Context, siteChangeTimeout)
 	defer cancel()
 	postErr := cmd.at(standby).Post(ctx, "/api/standby/promotion", map[string]bool{"force": force}, plan)
@@ -165,8 +175,10 @@ func (cmd *apiCommand) promote(standby *api.SiteView, plan *promotion, force boo
 	}
 	if postErr != nil {
 		cmd.in.warn("the promotion was not confirmed: " + postErr.Error())
+		timeout = min(timeout, unconfirmedTimeout)
 	}
-	output.Printf(progress, "\nWaiting for %s to restart and for the site %s to serve clients.\n", plan.chosen().Name, plan.Site)
+	output.Printf(progress, "\nWaiting for %s to restart and for the site %s to serve clients.\n",
+		plan.chosen().Name, plan.Site)
 	ctx, cancel = context.WithTimeout(cmd.in.Context, timeout)
 	defer cancel()
 	for ctx.Err() == nil {
@@ -175,13 +187,14 @@ func (cmd *apiCommand) promote(standby *api.SiteView, plan *promotion, force boo
 			if v.Serving && v.Site == plan.Site && v.Cluster != plan.Cluster {
 				plan.NewCluster = v.Cluster
 				output.Printf(progress, "The site %s is active. Clients must connect to it.\n", plan.Site)
-				output.Println(progress, `Its other nodes join by themselves. To see what to do next, run "triagemq standby status".`)
+				output.Println(progress, `Its other nodes join by themselves. Next, run "triagemq standby status".`)
 				return nil
 			}
 		}
 		sleep.For(ctx, sitePollInterval)
 	}
-	return unknownOutcome(fmt.Errorf("the site %s did not serve clients within --timeout; see the log of %s", plan.Site, plan.chosen().Name))
+	return unknownOutcome(fmt.Errorf("the site %s did not serve clients within %v; see the log of %s",
+		plan.Site, timeout, plan.chosen().Name))
 }
 
 func isNotNow(err error) bool {

@@ -40,14 +40,15 @@ func combineViews(views api.SiteViews) api.SiteView {
 	status.Problems = slices.Clone(status.Problems)
 	for i := range views {
 		for _, p := range problemsSeenBy(&views[i], &status, views) {
-			isKnown := slices.ContainsFunc(status.Problems, func(x api.Warning) bool { return x.Code == p.Code && x.Node == p.Node })
-			if !isKnown {
+			isSame := func(x api.Warning) bool { return x.Code == p.Code && x.Node == p.Node }
+			if !slices.ContainsFunc(status.Problems, isSame) {
 				status.Problems = append(status.Problems, p)
 			}
 		}
 	}
 	if len(problemsWithCode(&status, broker.WarnSuperseded)) > 0 { // It gives the same advice.
-		status.Problems = slices.DeleteFunc(status.Problems, func(p api.Warning) bool { return p.Code == broker.NoticeNoStandby })
+		isNoStandby := func(p api.Warning) bool { return p.Code == broker.NoticeNoStandby }
+		status.Problems = slices.DeleteFunc(status.Problems, isNoStandby)
 	}
 	return status
 }
@@ -72,7 +73,8 @@ func problemsSeenBy(v, best *api.SiteView, views api.SiteViews) []api.Warning {
 	}
 	return []api.Warning{{
 		Code: api.WarnNotFenced, Node: v.Asked,
-		Text:  fmt.Sprintf("%s in the site %s has not heard that the site %s was promoted", v.Asked, v.Site, best.ActiveSite),
+		Text: fmt.Sprintf("%s in the site %s has not heard that the site %s was promoted",
+			v.Asked, v.Site, best.ActiveSite),
 		Means: "both sites may serve clients and run schedules",
 		Do:    "restore the link between the sites, or run triagemq standby fence --url " + v.URL,
 	}}
@@ -103,7 +105,8 @@ func printSites(w io.Writer, s *api.SiteView) {
 		if last.Error != "" {
 			outcome = "undone"
 		}
-		facts.Row("Last switch", fmt.Sprintf("from %s to %s, %s at %s", last.From, last.To, outcome, millisText(last.AtMillis)))
+		facts.Row("Last switch", fmt.Sprintf("from %s to %s, %s at %s",
+			last.From, last.To, outcome, millisText(last.AtMillis)))
 	}
 	if len(s.Forks) > 0 {
 		fork := s.Forks[len(s.Forks)-1]

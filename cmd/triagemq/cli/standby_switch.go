@@ -45,7 +45,8 @@ func switchSite(in *Invocation) error {
 	s := &siteSwitch{apiCommand: in.newAPICommand(), progress: in.Stdout}
 	s.fs.StringVar(&s.to, "to", "", "`site` that becomes active")
 	s.fs.DurationVar(&s.drain, "drain", 10*time.Second, "how long consumers may take to finish their messages")
-	s.fs.DurationVar(&s.timeout, "timeout", time.Minute, "how long the votes may take to move before the switch is undone")
+	s.fs.DurationVar(&s.timeout, "timeout", time.Minute,
+		"how long the votes may take to move before the switch is undone")
 	s.fs.BoolVar(&s.force, "force", false, "switch even if the new site has an alarm or tolerates no failure")
 	abort := s.fs.Bool("abort", false, "undo the switch that is in progress")
 	asJSON := s.fs.Bool("json", false, "print the final status as JSON, and the stages on standard error")
@@ -102,7 +103,8 @@ func (s *siteSwitch) run() error {
 	if s.view.ActiveSite != s.to {
 		return fmt.Errorf("the switch was undone, and the site %s is still active: %s", from, s.view.LastSwitch.Error)
 	}
-	output.Printf(s.progress, "The site %s is active, and %s is its standby. Clients must connect to %s.\n", s.to, from, s.to)
+	output.Printf(s.progress, "The site %s is active, and %s is its standby. Clients must connect to %s.\n",
+		s.to, from, s.to)
 	s.awaitVotes()
 	return nil
 }
@@ -117,7 +119,8 @@ func (s *siteSwitch) checkLeader() error {
 		return api.Refusal("refused", `the cluster is fenced. Run "triagemq standby status" for instructions`)
 	}
 	if s.view.Leader == "" && !s.await(5*time.Second, func() bool { return s.view.Leader != "" }) {
-		return fmt.Errorf(`a switch needs a leader, but %s sees none. If the active site is lost, see "triagemq standby promote --help"`,
+		return fmt.Errorf(`a switch needs a leader, but %s sees none. `+
+			`If the active site is lost, see "triagemq standby promote --help"`,
 			s.view.Asked)
 	}
 	return nil
@@ -217,7 +220,8 @@ func (s *siteSwitch) printStage() {
 	if running == nil || s.to == "" {
 		return
 	}
-	stage := fmt.Sprintf("Moving the votes to the site %s. The site %s keeps serving clients.", running.To, s.view.ActiveSite)
+	stage := fmt.Sprintf("Moving the votes to the site %s. The site %s keeps serving clients.",
+		running.To, s.view.ActiveSite)
 	if running.Draining {
 		stage = fmt.Sprintf("Deliveries have stopped. Waiting up to %v for consumers to finish their messages.",
 			time.Duration(running.DrainMillis)*time.Millisecond)

@@ -155,13 +155,15 @@ func TestCommandsFindTheOldSite(t *testing.T) {
 	})
 	west := newFakeSiteNode(t, "w1", func(n *fakeSiteNode) { promoteFake(&n.status) })
 	urls := west.url + "," + east.url
-	expectRun(t, urls, "standby status", exit.Unhealthy, "Active site west", "has not heard that the site west was promoted")
+	expectRun(t, urls, "standby status", exit.Unhealthy, "Active site west",
+		"has not heard that the site west was promoted")
 	expectRun(t, urls, "standby fence", exit.OK, "Fenced these nodes: e1")
 	expectRun(t, urls, "standby fence --lift", exit.Refused)
 	expectRun(t, urls, "standby rejoin", exit.OK)
 	east.expectChanges(t, "PUT /api/standby/fence", "POST /api/standby/rejoin")
 
-	down := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+	down := httptest.NewServer(http.HandlerFunc(hangUp))
 	defer down.Close()
 	expectRun(t, west.url+","+down.URL, "standby fence", exit.Failed, "no node of the old site east answered")
 	west.expectChanges(t)

@@ -79,7 +79,7 @@ type Config struct {
 	DialTimeout time.Duration
 
 	// Reconnect is the delay before the next round of attempts, after every endpoint has failed.
-	// The default is 50 ms to 5 seconds. While standbys answer, the delay grows to at most 1 second.
+	// The default is 50 ms to 5 seconds. While standbys answer, the delay is at most 1 second.
 	Reconnect Backoff
 }
 

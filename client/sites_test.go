@@ -62,7 +62,7 @@ func forward(conn net.Conn, addr string) {
 // greet sends connection.start with the given server properties, and waits for the answer.
 func greet(conn net.Conn, properties content.Table) {
 	_, _ = io.ReadFull(conn, make([]byte, len(wire.ProtocolHeader)))
-	start := &wire.ConnectionStart{VersionMinor: 9, ServerProperties: properties.Append(nil), Mechanisms: []byte("PLAIN")}
+	start := &wire.ConnectionStart{ServerProperties: properties.Append(nil), Mechanisms: []byte("PLAIN")}
 	_, _ = conn.Write(wire.AppendMethod(nil, 0, start))
 	_, _ = conn.Read(make([]byte, 4096))
 }

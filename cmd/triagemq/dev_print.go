@@ -38,7 +38,8 @@ func (c *devCluster) printSites(w io.Writer) {
 	fmt.Fprintln(t, "NODE\tSITE\tROLE\tAMQP\tWEB UI\tPID")
 	for _, n := range c.Nodes {
 		pid, _ := n.running()
-		fmt.Fprintf(t, "%s\t%s\t%s\tamqp://guest:guest@%s\thttp://%s\t%d\n", n.Name, n.Site, n.role, n.AMQP, n.HTTP, pid)
+		fmt.Fprintf(t, "%s\t%s\t%s\tamqp://guest:guest@%s\thttp://%s\t%d\n",
+			n.Name, n.Site, n.role, n.AMQP, n.HTTP, pid)
 		if n.role == devActive && n.Site == devWest {
 			active, other = devWest, devEast
 		}

@@ -24,7 +24,8 @@ func (ch *channel) inspectFork(m *wire.StreamInspectFork) (*exception, error) {
 	}
 	offset, err := c.firstOffsetSince(&view, forks[i].AtMillis)
 	if err != nil {
-		return exceptionf(internalError, m.ID(), "cannot read stream '%s' in vhost '%s': %v", m.Queue, c.vhost, err), nil
+		const format = "cannot read stream '%s' in vhost '%s': %v"
+		return exceptionf(internalError, m.ID(), format, m.Queue, c.vhost, err), nil
 	}
 	return nil, ch.replyLocally(&wire.StreamInspectOk{Serial: view.Serial, First: view.First(), Next: offset})
 }

@@ -43,7 +43,8 @@ func loadOldSite(ctx context.Context, dir string, fork replicated.Fork, warnings
 	chunks.SetHeadroom(contentBytesMax)
 	segments := newSegmentFiles(scratch)
 	options := fsm.Options{Chunks: chunks, Streams: segments}
-	o := &oldSite{scratch: scratch, replica: &replica{state: fsm.New(options), files: new(backlog.Files), segments: segments}}
+	o := &oldSite{scratch: scratch}
+	o.replica = &replica{state: fsm.New(options), files: new(backlog.Files), segments: segments}
 	o.Shared, o.SegmentPath = lastSharedIndex(&folder, fork), segments.path
 	err = o.restore(&folder, options)
 	if err == nil {
@@ -148,7 +149,7 @@ func (o *oldSite) replay(ctx context.Context, dir string, fork replicated.Fork) 
 	case err != nil:
 		o.endsEarly = fmt.Errorf("the log ends early, after entry %d: %w", o.last, err)
 	case o.last < o.Shared:
-		o.endsEarly = fmt.Errorf("the log ends early, at entry %d, so this node has less than the promoted site", o.last)
+		o.endsEarly = fmt.Errorf("the log ends early, at entry %d, which is before the promotion", o.last)
 	}
 	if o.AtFork == nil && o.last <= o.Shared {
 		o.AtFork = forkcopy.NewBaseline(o.replica.state)

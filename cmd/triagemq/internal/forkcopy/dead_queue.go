@@ -13,7 +13,9 @@ import (
 // message of its own exceed a delivery limit, and then removes that message again.
 func createDeadQueue(ch *amqp.Channel) error {
 	id := journalPrefix + rand.Text()
-	arguments := amqp.Table{"x-delivery-limit": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": id + ".none"}
+	arguments := amqp.Table{ // The route overrides that of a policy, and leads nowhere.
+		"x-delivery-limit": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": id + ".none",
+	}
 	if _, err := ch.QueueDeclare(id, false, false, true, false, arguments); err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (j *journal) read(ch *amqp.Channel, records int) error {
 		}
 		var r journalRecord
 		if d.Headers["x-stream-offset"] != offset || json.Unmarshal(d.Body, &r) != nil {
-			return &refusal{fmt.Sprintf("the stream %s, which records what earlier runs have copied, has been changed; "+
+			return &refusal{fmt.Sprintf("the stream %s, which records what has been copied, was changed; "+
 				"delete it to copy everything again", j.name)}
 		}
 		j.copied[r.Serial] = r.Position

@@ -97,6 +97,6 @@ func (r *report) leftError() error {
 	if left == 0 {
 		return nil
 	}
-	err := fmt.Errorf("%s cannot be copied; fix the causes in the table and run the command again", output.Messages(left))
+	err := fmt.Errorf("%s cannot be copied; fix the causes above and run the command again", output.Messages(left))
 	return &exit.Error{Code: exit.Unhealthy, Err: err}
 }

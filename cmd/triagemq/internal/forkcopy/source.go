@@ -50,7 +50,8 @@ func listSources(s *fsm.State) (sources []source) {
 		case q.Stream != nil:
 			views := append([]stream.View{q.Stream.View}, q.Stream.Further...)
 			for i := range views {
-				src.serial, src.partition, src.partitionIndex, src.partitions = views[i].Serial, &views[i], i, len(views)
+				src.serial, src.partition = views[i].Serial, &views[i]
+				src.partitionIndex, src.partitions = i, len(views)
 				sources = append(sources, src)
 			}
 		case q.Ready+q.Held+q.Delayed > 0:

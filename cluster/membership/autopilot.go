@@ -119,6 +119,7 @@ type Autopilot struct {
 	backoffs      map[string]backoff         // servers for which a step has failed
 	warnedAt      map[string]time.Time
 	stage         switchStage
+	readyAt       map[string]time.Time // see isReadyForSwitch
 	// applied holds the applied index of the leader at two earlier times, the older one first.
 	applied [2]appliedAt
 }
@@ -140,7 +141,10 @@ type backoff struct {
 
 // New returns an Autopilot whose timers start now.
 func New(cfg Config) *Autopilot {
-	return &Autopilot{cfg: cfg, caughtUpSince: map[string]time.Time{}, newAddresses: map[string]observedAddress{}, backoffs: map[string]backoff{}, warnedAt: map[string]time.Time{}}
+	return &Autopilot{
+		cfg: cfg, caughtUpSince: map[string]time.Time{}, newAddresses: map[string]observedAddress{},
+		backoffs: map[string]backoff{}, warnedAt: map[string]time.Time{}, readyAt: map[string]time.Time{},
+	}
 }
 
 // Run checks the cluster and makes changes until ctx is done. The caller must cancel ctx when the
@@ -164,7 +168,7 @@ func (a *Autopilot) Run(ctx context.Context) {
 		err := a.Take(ctx, step)
 		a.updateBackoff(step, err)
 		// Check again soon, because this step may have enabled the next one.
-		if s.isUndecided() || s.isSwitching() || step.Do != DoNothing && err == nil {
+		if s.isUndecided() || s.movesVotes || step.Do != DoNothing && err == nil {
 			timer.Reset(fastCheckInterval)
 			continue
 		}
@@ -181,7 +185,12 @@ func (a *Autopilot) Look(ctx context.Context) ClusterState {
 		a.applied = [2]appliedAt{a.applied[1], {leader.Applied(), now}}
 	}
 	members := map[string]bool{}
-	for _, c := range leader.Servers() {
+	servers := leader.Servers()
+	movesVotes := isMovingVotes(s.layout, servers)
+	if !movesVotes {
+		clear(a.readyAt)
+	}
+	for _, c := range servers {
 		id := string(c.ID)
 		members[id] = true
 		meta, aliveInGossip, known := a.cfg.Gossip.Member(id)
@@ -200,9 +209,12 @@ func (a *Autopilot) Look(ctx context.Context) ClusterState {
 		if !m.alive {
 			m.silentFor = now.Sub(lastContact)
 		}
-		if m.voter || !s.mayVote(m) {
+		switch {
+		case m.voter || !s.mayVote(m):
 			delete(a.caughtUpSince, id)
-		} else {
+		case movesVotes:
+			m.Stable = a.isReadyForSwitch(ctx, id)
+		default:
 			m.Stable = a.isStable(ctx, id)
 		}
 		if aliveInGossip {
@@ -211,6 +223,7 @@ func (a *Autopilot) Look(ctx context.Context) ClusterState {
 		s.Servers = append(s.Servers, m)
 	}
 	a.prune(members)
+	s.movesVotes = movesVotes
 	s.joiners = a.findJoiners(ctx, members)
 	return s
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 )
@@ -48,9 +51,26 @@ func (a *Autopilot) switchProgress(layout *replicated.Layout) switchProgress {
 	return switchProgress{now: now, elapsed: now.Sub(a.stage.since), drained: a.cfg.Leader.Drained()}
 }
 
-// isSwitching reports whether votes are to be moved between sites.
-func (s ClusterState) isSwitching() bool {
-	return s.layout != nil && (s.layout.Switch != nil || len(s.misplacedVoters()) > 0)
+// isMovingVotes reports whether votes are to be moved between sites.
+func isMovingVotes(layout *replicated.Layout, servers []raft.Server) bool {
+	isMisplaced := func(s raft.Server) bool { return s.Suffrage == raft.Voter && layout.IsStandby(string(s.ID)) }
+	return layout != nil && (layout.Switch != nil || slices.ContainsFunc(servers, isMisplaced))
+}
+
+// readyFor is how long a server that was found caught up counts as ready for a switch.
+const readyFor = 2 * time.Second
+
+// isReadyForSwitch takes the place of isStable while votes move between sites. These servers have
+// long been members, so there is no need to watch them first. A switch needs all of them at once,
+// so one slow answer over the link must not count against a server either.
+func (a *Autopilot) isReadyForSwitch(ctx context.Context, id string) bool {
+	if !a.cfg.Leader.Alive(id) {
+		return false
+	}
+	if time.Since(a.readyAt[id]) >= readyFor/2 && a.isCaughtUp(ctx, id) {
+		a.readyAt[id] = time.Now()
+	}
+	return time.Since(a.readyAt[id]) < readyFor
 }
 
 // isObsolete reports whether the layout has changed since a step was chosen.

@@ -7,9 +7,9 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 )
 
-// TestPlace gives each server as a word "ID=RECORDED/FLAG". An ID that begins with v is a voter, one
-// with j is a joiner, and any other is a non-voter. The result lists the active site, and then the
-// site of each server.
+// TestPlace gives each server as a word "ID=RECORDED/FLAG". An ID that begins with v is a voter,
+// one with j is a joiner, and any other is a non-voter. The result lists the active site, and then
+// the site of each server.
 func TestPlace(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ name, active, servers, want string }{

@@ -18,7 +18,8 @@ type ClusterState struct {
 	deadAfter time.Duration // 0 means never
 
 	// layout is nil below replicated.LayoutLevel, where every stable server gets a vote.
-	layout *replicated.Layout
+	layout     *replicated.Layout
+	movesVotes bool // see isMovingVotes
 }
 
 // Server is the leader's view of one server.

@@ -10,7 +10,8 @@ import (
 
 // A switch changes only which site should have the votes (replicated.Layout.VotingSite). The same
 // rule then moves them there, or back after an abort, so any leader continues in either direction
-// from whatever configuration it finds. Between sites E and W of three nodes, with the leader first:
+// from whatever configuration it finds. Between sites E and W of three nodes, with the leader
+// first:
 //
 //	E1 E2 E3
 //	E1 E2 E3 W1

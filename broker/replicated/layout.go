@@ -66,9 +66,11 @@ type Fork struct {
 	Site     string `json:"site"`    // its active site
 	AtMillis int64  `json:"at_ms"`   // Unix time of the promotion
 	// Index and Term identify the last log entry that the new cluster took over.
-	Index uint64   `json:"index"`
-	Term  uint64   `json:"term"`
-	Peers []string `json:"peers"` // the peer addresses of its other members
+	Index uint64 `json:"index"`
+	Term  uint64 `json:"term"`
+	// ClockMillis is the replicated clock at that entry. Stream records with a later time are new.
+	ClockMillis int64    `json:"clock_ms"`
+	Peers       []string `json:"peers"` // the peer addresses of its other members
 }
 
 // Cap returns the highest number of voters.

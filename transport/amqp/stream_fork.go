@@ -22,7 +22,7 @@ func (ch *channel) inspectFork(m *wire.StreamInspectFork) (*exception, error) {
 	if i < 0 {
 		return exceptionf(notFound, m.ID(), "this cluster has not superseded the cluster '%s'", m.Cluster), nil
 	}
-	offset, err := c.firstOffsetSince(&view, forks[i].AtMillis)
+	offset, err := c.firstOffsetSince(&view, forks[i].ClockMillis+1)
 	if err != nil {
 		const format = "cannot read stream '%s' in vhost '%s': %v"
 		return exceptionf(internalError, m.ID(), format, m.Queue, c.vhost, err), nil

@@ -45,6 +45,7 @@ func (r *promotedReplica) Refound(index uint64) error {
 	if err != nil {
 		return err
 	}
+	r.promotion.Fork.ClockMillis = r.state.NowMillis()
 	record, err := json.Marshal(r.promotion.Layout(old, index-1, r.lastTerm))
 	if err != nil {
 		return err

@@ -26,8 +26,9 @@ func (c *copier) forkOffset(ctx context.Context, src *source) (uint64, error) {
 		return c.old.AtFork.ends[src.serial], nil
 	}
 	// The new cluster has appended all its own messages after the promotion.
+	since := time.UnixMilli(c.fork.ClockMillis + 1)
 	query := url.Values{
-		"since": {time.UnixMilli(c.fork.AtMillis).UTC().Format(time.RFC3339Nano)}, "limit": {"1"}, "truncate": {"1"},
+		"since": {since.UTC().Format(time.RFC3339Nano)}, "limit": {"1"}, "truncate": {"1"},
 		"partition": {strconv.Itoa(src.partitionIndex)},
 	}
 	var page struct {

@@ -41,7 +41,7 @@ type Backup struct {
 // means that this node cannot provide a backup at the moment.
 func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 	if !n.isAttached() {
-		return nil, errNotRunning
+		return nil, ErrStarting
 	}
 	select {
 	case n.backupSlots <- struct{}{}:

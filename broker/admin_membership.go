@@ -16,7 +16,7 @@ import (
 // voters are reachable to elect a leader.
 func (n *Node) checkCanChangeMembership(ctx context.Context) error {
 	if !n.isAttached() {
-		return fmt.Errorf("%w: %w", replicated.ErrNotNow, errNotRunning)
+		return fmt.Errorf("%w: %w", replicated.ErrNotNow, ErrStarting)
 	}
 	s := n.ClusterStatus(ctx)
 	// Try a leader that answers even if this node reaches no one else, because the two may see
@@ -84,7 +84,7 @@ const departRetry = 2 * time.Second
 // waits until this node has applied the item. It may be called only between Lead and Follow.
 func (n *Node) Depart(ctx context.Context, server string) error {
 	if !n.isAttached() {
-		return errNotRunning
+		return ErrStarting
 	}
 	for {
 		seen := n.applied.get()

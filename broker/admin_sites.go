@@ -10,7 +10,7 @@ import (
 
 // The methods in this file are described at replicated.Sites.
 
-var errStarting = fmt.Errorf("%w: %w", replicated.ErrNotNow, errNotRunning)
+var errTooEarly = fmt.Errorf("%w: %w", replicated.ErrNotNow, ErrStarting)
 
 // SetVoters sets the cap on voters.
 func (n *Node) SetVoters(ctx context.Context, count int) error {
@@ -47,7 +47,7 @@ func (n *Node) AbortSwitch(ctx context.Context) error {
 // PlanPromotion describes what Promote would do.
 func (n *Node) PlanPromotion(ctx context.Context, force bool) (replicated.Promotion, error) {
 	if !n.isAttached() {
-		return replicated.Promotion{}, errStarting
+		return replicated.Promotion{}, errTooEarly
 	}
 	return n.log.PlanPromotion(ctx, force)
 }
@@ -55,7 +55,7 @@ func (n *Node) PlanPromotion(ctx context.Context, force bool) (replicated.Promot
 // Promote makes this node's site the active site of a new cluster.
 func (n *Node) Promote(ctx context.Context, force bool) (replicated.Promotion, error) {
 	if !n.isAttached() {
-		return replicated.Promotion{}, errStarting
+		return replicated.Promotion{}, errTooEarly
 	}
 	return n.log.Promote(ctx, force)
 }
@@ -63,7 +63,7 @@ func (n *Node) Promote(ctx context.Context, force bool) (replicated.Promotion, e
 // SetFence raises or lifts a fence on this node's cluster.
 func (n *Node) SetFence(ctx context.Context, fenced bool) (replicated.Reach, error) {
 	if !n.isAttached() {
-		return replicated.Reach{}, errStarting
+		return replicated.Reach{}, errTooEarly
 	}
 	return n.log.SetFence(ctx, fenced)
 }
@@ -71,7 +71,7 @@ func (n *Node) SetFence(ctx context.Context, fenced bool) (replicated.Reach, err
 // Rejoin makes this node's site a standby of the cluster that has superseded it.
 func (n *Node) Rejoin(ctx context.Context) (replicated.Reach, error) {
 	if !n.isAttached() {
-		return replicated.Reach{}, errStarting
+		return replicated.Reach{}, errTooEarly
 	}
 	return n.log.Rejoin(ctx)
 }

@@ -44,7 +44,7 @@ func (n *Node) updateLayout(stored command.Layout) {
 // change. It may be called only between Lead and Follow.
 func (n *Node) SetLayout(ctx context.Context, layout replicated.Layout) error {
 	if !n.isAttached() {
-		return errNotRunning
+		return ErrStarting
 	}
 	record, err := json.Marshal(layout)
 	if err != nil {

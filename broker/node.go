@@ -314,14 +314,16 @@ func (n *Node) ClusterMillis() (millis int64) {
 // JobFinder returns the search for jobs in this node's replica.
 func (n *Node) JobFinder() *jobs.Finder { return n.jobs }
 
+// ErrStarting is the error of a node that is still loading its data.
+var ErrStarting = errors.New("the node is starting")
+
 // These errors explain why a node is not ready.
 var (
-	errNotRunning = errors.New("the node is starting")
-	errNotOpen    = errors.New("this node is not accepting clients: it cannot reach a quorum, or it is waiting to join its cluster")
-	errClaimed    = errors.New("this node started a new cluster although it is a member of another one; run triagemq doctor for instructions")
-	errFenced     = errors.New("this node's cluster is fenced; run triagemq standby status for instructions")
-	errNoUsers    = errors.New("the first user of the cluster has not been created yet")
-	errNoLeader   = errors.New("the cluster has no leader, or this node cannot reach it")
+	errNotOpen  = errors.New("this node is not accepting clients: it cannot reach a quorum, or it is waiting to join its cluster")
+	errClaimed  = errors.New("this node started a new cluster although it is a member of another one; run triagemq doctor for instructions")
+	errFenced   = errors.New("this node's cluster is fenced; run triagemq standby status for instructions")
+	errNoUsers  = errors.New("the first user of the cluster has not been created yet")
+	errNoLeader = errors.New("the cluster has no leader, or this node cannot reach it")
 )
 
 // readyTimeout is how long Ready waits for committed entries to be applied. Under load, even a
@@ -340,7 +342,7 @@ func (n *Node) Ready() error {
 // CaughtUp is like Ready, but also returns nil on a standby that keeps up with its leader.
 func (n *Node) CaughtUp() error {
 	if !n.isAttached() {
-		return errNotRunning
+		return ErrStarting
 	}
 	switch trouble := n.log.Trouble(); {
 	case trouble.ClaimedBy != "":

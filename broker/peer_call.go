@@ -23,7 +23,7 @@ const callTimeout = 500 * time.Millisecond
 // Answer handles a request that another node has sent with Log.Call.
 func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte, error) {
 	if !n.isAttached() {
-		return nil, errNotRunning
+		return nil, ErrStarting
 	}
 	if b, ok := bytes.CutPrefix(request, []byte(requestPushBeacon)); ok {
 		n.Heard(from, b)

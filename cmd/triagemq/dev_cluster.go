@@ -166,44 +166,54 @@ func (c *devCluster) notReady() *devNode {
 
 // probeRole uses only the readiness probe, because it needs no login.
 func (n *devNode) probeRole() devRole {
-	ready, inactive := n.probe("/readyz")
-	switch {
-	case ready:
+	switch r := n.probe("/readyz"); {
+	case r.ready:
 		return devActive
-	case inactive != devStandby:
-		return inactive
-	}
-	if caughtUp, _ := n.probe("/readyz?standby=ok"); caughtUp {
+	case r.Inactive != devStandby:
+		return r.Inactive
+	case n.probe("/readyz?standby=ok").ready:
 		return devStandby
 	}
 	return devStarting
 }
 
-// probe reports whether a path responds with 200, and returns the role that an inactive node gives
-// as its reason.
-func (n *devNode) probe(path string) (ok bool, inactive devRole) {
-	c := http.Client{Timeout: 2 * time.Second}
-	r, err := c.Get("http://" + n.HTTP + path)
-	if err != nil {
-		return false, devStarting
-	}
-	defer r.Body.Close()
-	var body struct{ Inactive devRole }
-	_ = json.NewDecoder(r.Body).Decode(&body) // Any other response leaves the field empty.
-	return r.StatusCode == http.StatusOK, body.Inactive
+// readiness is a node's response to a readiness probe.
+type readiness struct {
+	responded, ready bool
+
+	Inactive devRole // the role that keeps it from serving, if any
+	Starting bool    // it is still loading its data
 }
 
-// awaitAlive waits until a newly started node responds on /healthz.
+func (n *devNode) probe(path string) (r readiness) {
+	c := http.Client{Timeout: 2 * time.Second}
+	response, err := c.Get("http://" + n.HTTP + path)
+	if err != nil {
+		return r
+	}
+	defer response.Body.Close()
+	_ = json.NewDecoder(response.Body).Decode(&r) // Any other response leaves the fields empty.
+	r.responded, r.ready = true, response.StatusCode == http.StatusOK
+	return r
+}
+
+// awaitAlive waits until a newly started node has loaded its data. After the timeout, it is enough
+// that the node responds.
 func (n *devNode) awaitAlive(timeout time.Duration) error {
+	var last readiness
 	deadline := time.Now().Add(timeout)
 	for time.Now().Before(deadline) {
-		if alive, _ := n.probe("/healthz"); alive {
+		last = n.probe("/readyz")
+		if last.responded && !last.Starting {
 			return nil
 		}
 		if _, ok := n.running(); !ok {
 			return fmt.Errorf("node %s exited during startup; its log ends with:\n%w", n.Name, output.Lines(n.logTail()))
 		}
 		time.Sleep(20 * time.Millisecond)
+	}
+	if last.responded {
+		return nil
 	}
 	return fmt.Errorf("node %s is not responding after %v; see %s", n.Name, timeout, n.logFile())
 }

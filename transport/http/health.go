@@ -192,5 +192,8 @@ func (h *healthHandlers) readyz(r *request) (response, error) {
 	if inactive, isInactive := errors.AsType[*broker.InactiveError](err); isInactive {
 		body = append(body, field{"inactive", inactiveState(inactive)})
 	}
+	if errors.Is(err, broker.ErrStarting) {
+		body = append(body, field{"starting", true})
+	}
 	return response{status: nethttp.StatusServiceUnavailable, body: body}, nil
 }

@@ -61,7 +61,7 @@ func Standby() Command {
 				Summary: "make the old site a standby of the promoted site",
 				Help: "Makes the nodes of a superseded site restart and join the promoted site as standbys. Each " +
 					"node moves its data to a subdirectory named superseded-TIME, which you can delete later.\n\n" +
-					"Run \"triagemq standby copy\" first if you need the messages that only the old site has. " +
+					"Use \"triagemq standby copy\" if you need the messages that only the old site has. " +
 					"The exit code is 4 if a node did not answer. Run the command again when that node is back.",
 				Example: "triagemq standby rejoin --url http://east-1:15672"},
 		},

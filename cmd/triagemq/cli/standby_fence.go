@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/sleep"
 )
 
 // oldSiteCommand is a command that acts on the site that a promotion replaces.
@@ -84,6 +86,7 @@ func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {
 
 func rejoinSite(in *Invocation) error {
 	cmd := in.newOldSiteCommand()
+	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they continue afterward")
 	views, err := cmd.openSites()
 	if err != nil {
 		return err
@@ -91,7 +94,7 @@ func rejoinSite(in *Invocation) error {
 	knowsSuccessor := func(v *api.SiteView) bool { return v.Successor() != nil }
 	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, knowsSuccessor)
 	if views.IsSuperseded(target) {
-		const question = `Move the data of the site %s aside? "triagemq standby copy" can then no longer read it.`
+		const question = `Move the data of the site %s aside, and replace it with a copy of the promoted site?`
 		if err := in.confirm(cmd.yes, fmt.Sprintf(question, target.Site)); err != nil {
 			return err
 		}
@@ -100,10 +103,34 @@ func rejoinSite(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	return cmd.report(target, reach,
-		"These nodes are moving their data aside and joining as standbys: %s.\n"+
-			"To follow them, run \"triagemq standby status\".",
-		"These nodes did not answer. Run the command again when they are back: %s.")
+	outcome := "These nodes are moving their data aside and joining as standbys: %s.\n" +
+		"To follow them, run \"triagemq standby status\"."
+	if cmd.awaitRejoined(target.Cluster, reach.Reached, *wait) {
+		outcome = "These nodes have moved their data aside and are standbys: %s."
+	}
+	return cmd.report(target, reach, outcome, "These nodes did not answer. Run the command again when they are back: %s.")
+}
+
+// awaitRejoined reports whether the nodes follow the leader of another cluster within the limit.
+func (cmd *oldSiteCommand) awaitRejoined(oldCluster string, names []string, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(cmd.in.Context, limit)
+	defer cancel()
+	for ctx.Err() == nil {
+		views, _ := api.GetSiteViews(ctx, cmd.Client) // The nodes do not respond while they restart.
+		for _, v := range views {
+			joined := 0
+			for _, m := range v.Nodes {
+				if m.State == "follower" && slices.Contains(names, m.ID) {
+					joined++
+				}
+			}
+			if v.Cluster != oldCluster && joined == len(names) {
+				return true
+			}
+		}
+		sleep.For(ctx, sitePollInterval)
+	}
+	return false
 }
 
 func (cmd *oldSiteCommand) send(target *api.SiteView, method, resource string) (reach replicated.Reach, err error) {

@@ -159,7 +159,7 @@ func TestCommandsFindTheOldSite(t *testing.T) {
 		"has not heard that the site west was promoted")
 	expectRun(t, urls, "standby fence", exit.OK, "Fenced these nodes: e1")
 	expectRun(t, urls, "standby fence --lift", exit.Refused)
-	expectRun(t, urls, "standby rejoin", exit.OK)
+	expectRun(t, urls, "standby rejoin --wait 0", exit.OK)
 	east.expectChanges(t, "PUT /api/standby/fence", "POST /api/standby/rejoin")
 
 	hangUp := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }

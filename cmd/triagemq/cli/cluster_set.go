@@ -17,7 +17,7 @@ func setCluster(in *Invocation) error {
 		return err
 	}
 	if *voters != 3 && *voters != 5 && *voters != 7 {
-		return exit.UsageErrorf("--voters must be 3, 5 or 7")
+		return exit.UsageErrorf("--voters %d: must be 3, 5 or 7", *voters)
 	}
 	ctx, cancel := context.WithTimeout(in.Context, siteChangeTimeout)
 	defer cancel()

@@ -238,8 +238,9 @@ chaos: build ## inject random faults under load for five minutes and check the r
 # The first run shows that the checkers accept a correct broker. test-long also repeats the run of
 # each mutant without its bug.
 .PHONY: chaos-short
-chaos-short: build ## run a one-minute chaos test, and check that four deliberate bugs are caught
+chaos-short: build ## run a one-minute chaos test and a promotion, and check that four deliberate bugs are caught
 	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
+	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --standby 3 --disaster kill --duration 1s --dir "$$dir"
 	bin/triagemq-chaos mutants --short --control=false --parallel 2
 
 .PHONY: chaos-memory

@@ -52,11 +52,10 @@ const (
 	// switchEndTimeout is how long a switch may take to finish or to be undone.
 	switchEndTimeout = 2 * time.Minute
 
-	// The votes begin to move once the standbys have been stable for three seconds. A disturbance
-	// starts at a random time around the steps that follow, and lasts for up to disturbanceMax.
-	disturbanceEarliest = 2500 * time.Millisecond
-	disturbanceWindow   = 3 * time.Second
-	disturbanceMax      = 4 * time.Second
+	// A disturbance starts within disturbanceWindow, which is about as long as a switch takes. It
+	// lasts for up to disturbanceMax.
+	disturbanceWindow = 4 * time.Second
+	disturbanceMax    = 4 * time.Second
 )
 
 // switchWith returns an injector that switches to the standby site. If disturb is not nil, it is
@@ -117,7 +116,7 @@ func disturbSwitch(ctx context.Context, a *Arena, n *harness.Node, disturb injec
 	if disturb == nil {
 		return nil
 	}
-	_ = Wait(ctx, disturbanceEarliest+rand.N(disturbanceWindow)) // ctx never ends.
+	_ = Wait(ctx, rand.N(disturbanceWindow)) // ctx never ends.
 	heal, err := disturb(ctx, a, n)
 	if heal == nil {
 		return err

@@ -148,8 +148,22 @@ func (r *sqsReceiver) change(ctx context.Context, f, action string, held []heldM
 			entries[i]["VisibilityTimeout"] = m.extendSeconds
 		}
 	}
-	node := (r.node + 1 + rand.IntN(max(1, len(r.Nodes)-1))) % len(r.Nodes)
+	node := r.otherNode()
 	r.recordBatch(ctx, node, f, values, func(ctx context.Context, result *batchResult) error {
 		return r.clients[node].Call(ctx, action, map[string]any{"QueueUrl": r.queue, "Entries": entries}, result)
 	})
+}
+
+// otherNode returns a random other node of the receiver's site, or its own node if there is none.
+func (r *sqsReceiver) otherNode() int {
+	var others []int
+	for i, n := range r.Nodes {
+		if i != r.node && n.Standby == r.Nodes[r.node].Standby {
+			others = append(others, i)
+		}
+	}
+	if len(others) == 0 {
+		return r.node
+	}
+	return others[rand.IntN(len(others))]
 }

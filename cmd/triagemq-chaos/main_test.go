@@ -53,7 +53,7 @@ func TestCommandLines(t *testing.T) {
 		{"run --standby 6", exit.Usage, "--standby 6: must be between 0 and 5"},
 		{"run --standby 3 --url http://127.0.0.1:1", exit.Usage, "--standby cannot be used with --url"},
 		{"run --site-delay 40ms", exit.Usage, "need --standby"},
-		{"run --standby 3 --disaster flood", exit.Usage, "must be cut or kill"},
+		{"run --standby 3 --disaster fire", exit.Usage, "must be cut or kill"},
 		{"run --standby 3 --disaster kill --workloads queue", exit.Usage, "cannot be used with --workloads"},
 		{"judge", exit.Usage, "missing argument"},
 		{"judge " + dir, exit.Failed, "history.jsonl: no such file"},

@@ -16,8 +16,10 @@ type siteFlags struct {
 }
 
 func (o *runFlags) addSiteFlags(fs *flag.FlagSet) {
-	fs.IntVar(&o.standbys, "standby", 0, "`number` of nodes in a standby site, 0 to 5; enables faults of standbys and switches")
-	fs.DurationVar(&o.siteDelay, "site-delay", 0, "delay of the link between the sites in each direction; implies --network")
+	fs.IntVar(&o.standbys, "standby", 0,
+		"`number` of nodes in a standby site, 0 to 5; enables faults of standbys and switches")
+	fs.DurationVar(&o.siteDelay, "site-delay", 0,
+		"delay of the link between the sites in each direction; implies --network")
 	fs.StringVar(&o.disaster, "disaster", "",
 		"lose the active site after --duration and promote the standbys; `how` is cut (implies --network) or kill")
 }

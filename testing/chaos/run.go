@@ -410,7 +410,8 @@ func (r *run) injectFaults(ctx context.Context) error {
 }
 
 func (r *run) runDisaster(ctx context.Context) error {
-	r.Say("%s in %v, followed by a promotion, a restart of the old site and its rejoin", r.Disaster.FaultName(), r.Length)
+	r.Say("%s in %v, followed by a promotion, a restart of the old site and its rejoin",
+		r.Disaster.FaultName(), r.Length)
 	err := r.Disaster.Run(ctx, r.arena, r.recorder, r.Length)
 	if ctx.Err() != nil {
 		return nil // The history is left incomplete.

@@ -23,7 +23,9 @@ func Try(ctx context.Context, binary, dir string, seed uint64, t mutants.Trial) 
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return ran, err
 	}
-	arena := nemesis.ArenaConfig{Binary: binary, Dir: dir, Nodes: 3, Standbys: t.Standbys, Network: t.Needs == mutants.Networks}
+	arena := nemesis.ArenaConfig{
+		Binary: binary, Dir: dir, Nodes: 3, Standbys: t.Standbys, Network: t.Needs == mutants.Networks,
+	}
 	if t.Needs == mutants.Disks {
 		arena.Disks = disk.Strict
 	}

@@ -99,7 +99,8 @@ func Open(cfg Config) (*Cluster, error) {
 		if n.Site == West {
 			n.args = append(n.args, "--join", strings.Join(join, ","))
 		} else if cfg.Nodes > 1 {
-			n.args = append(n.args, "--join", strings.Join(join[:cfg.Nodes], ","), "--bootstrap-expect", fmt.Sprint(cfg.Nodes))
+			n.args = append(n.args, "--join", strings.Join(join[:cfg.Nodes], ","))
+			n.args = append(n.args, "--bootstrap-expect", fmt.Sprint(cfg.Nodes))
 		}
 		if cfg.SQS {
 			port, err := c.takePorts(1)

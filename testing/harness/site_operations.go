@@ -72,7 +72,7 @@ func (c *Cluster) Switch(ctx context.Context, to string, drain time.Duration) er
 }
 
 // Promote promotes the site of a standby, and waits until all nodes of that site serve clients. It
-// repeats the request while it is refused, because a standby needs a few seconds to miss its leader.
+// repeats the request while it is refused, which it is until the standbys miss their leader.
 func (c *Cluster) Promote(ctx context.Context, standby *Node) error {
 	err := Poll(ctx, func() error { return standby.Promote(ctx, false) })
 	if err != nil {

@@ -117,7 +117,8 @@ func For(h *history.Header) []Checker {
 	if len(h.Standbys) > 0 {
 		all = append(all, newRoleChecker(h))
 	}
-	return append(all, newDigestChecker(), newAvailabilityChecker(len(h.ActiveNodes())), newMemoryChecker(h), newHealthChecker(h))
+	availability := newAvailabilityChecker(len(h.ActiveNodes()))
+	return append(all, newDigestChecker(), availability, newMemoryChecker(h), newHealthChecker(h))
 }
 
 func forWorkload(w *history.Workload, h *history.Header) []Checker {

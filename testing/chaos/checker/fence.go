@@ -90,6 +90,7 @@ func (c *fenceChecker) Finish() Result {
 	case c.statusesRestored == 0:
 		c.markUnknown("the old site did not report its schedule after a restart")
 	}
-	return c.result("the old site confirmed publishes for %v after it was reconnected; %d later reports of its schedule checked",
+	return c.result(
+		"the old site confirmed publishes for %v after it was reconnected; %d later reports of its schedule checked",
 		c.servedFor(), c.statuses)
 }

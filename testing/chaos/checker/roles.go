@@ -80,7 +80,8 @@ func (c *roleChecker) observeVotes(e *history.Event, invoked uint64) {
 	for voter := range strings.SplitSeq(e.Value.Text, ",") {
 		if c.header.SiteOf(voter) == otherSite(c.votingSite) {
 			c.addAnomaly(Anomaly{Kind: Misvoted, Index: e.Index},
-				"the standby %s has a vote outside a switch; the leader %s lists the voters %s", voter, e.Node, e.Value.Text)
+				"the standby %s has a vote outside a switch; the leader %s lists the voters %s",
+				voter, e.Node, e.Value.Text)
 			return
 		}
 	}

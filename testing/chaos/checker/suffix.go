@@ -113,8 +113,10 @@ func (c *suffixChecker) checkMissing(id uint64, m *forkedMessage, last, lastOfPr
 	case m.confirmed < c.synced:
 		c.addAnomaly(lost, "is missing, although the standbys caught up after its confirm")
 	case id < lastOfProducer:
-		c.addAnomaly(lost, "is missing, although the promoted cluster has its producer's later message %d", lastOfProducer)
+		c.addAnomaly(lost, "is missing, although the promoted cluster has its producer's later message %d",
+			lastOfProducer)
 	case last != 0 && m.confirmed < c.messages.at(last).invoked:
-		c.addAnomaly(lost, "is missing, although the promoted cluster has message %d, which was published after its confirm", last)
+		c.addAnomaly(lost, "is missing, although the promoted cluster has message %d, which was published after its confirm",
+			last)
 	}
 }

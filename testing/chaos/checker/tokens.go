@@ -60,7 +60,8 @@ func (c *tokenChecker) Finish() Result {
 		c.markUnknown("both clusters must issue tokens, and the promotion must complete")
 	case first <= c.inherited:
 		c.addAnomaly(Anomaly{Kind: Unfenced, ID: c.lowest.Value.ID, Index: c.lowest.Index},
-			"has the fencing token %d in the promoted cluster, but the old one had already issued %d", first, c.inherited)
+			"has the fencing token %d in the promoted cluster, but the old one had already issued %d",
+			first, c.inherited)
 	}
 	return c.result("%d fencing tokens checked; the promotion went from %d to %d", c.checked, c.inherited, first)
 }

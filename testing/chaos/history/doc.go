@@ -102,7 +102,7 @@
 //   - promote (ok, info): Key becomes a new cluster. After an ok, all its nodes serve clients.
 //   - reconnected (observation): The superseded site Key can reach the promoted one again.
 //   - restart (ok, info): All nodes of Key are killed and started again.
-//   - rejoin (ok, info): The superseded site Key is told to become the standby site.
+//   - rejoin (ok, info): The superseded site Key begins to become the standby site.
 //
 // # Kinds of workloads
 //

@@ -11,7 +11,9 @@ func siteMutants() []Mutant {
 				"cluster/membership/voters.go",
 				"s.layout.SiteOf(x.id) == s.layout.VotingSite()", `s.layout.SiteOf(x.id) != ""`,
 			}},
-			Trial: Trial{Workloads: []string{"queue"}, Standbys: 3, Length: 15 * time.Second, Checkers: []string{"roles"}},
+			Trial: Trial{
+				Workloads: []string{"queue"}, Standbys: 3, Length: 15 * time.Second, Checkers: []string{"roles"},
+			},
 		},
 		{
 			Name: "fence-missing", About: "a node that knows of a promotion keeps serving clients and running schedules",

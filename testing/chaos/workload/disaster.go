@@ -23,7 +23,8 @@ type disasterWorkload struct {
 func newDisaster(env Env) Workload {
 	queues := []queue{{name: env.Name + ".kept"}, {name: env.Name + ".live"}}
 	w := &disasterWorkload{messageWorkload: &messageWorkload{
-		Env: env, kind: history.KindDisaster, queues: queues, exchange: exchange{name: env.Name, kind: amqp.ExchangeFanout},
+		Env: env, kind: history.KindDisaster, queues: queues,
+		exchange:      exchange{name: env.Name, kind: amqp.ExchangeFanout},
 		subscriptions: []subscription{{queue: queues[1].name}}, fenced: true,
 	}}
 	w.Forgetful = true // The Go client would carry its unconfirmed publishes to the other cluster.

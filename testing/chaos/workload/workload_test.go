@@ -162,7 +162,8 @@ func newFixture(t *testing.T, create func(Env) Workload) *fixture {
 		d, sqs := newProxy(t, broker.AMQPAddr()), newProxy(t, broker.SQSAddr())
 		s.proxies, sqsProxies = append(s.proxies, d), append(sqsProxies, sqs)
 		env.Nodes = append(env.Nodes, Node{
-			fmt.Sprint("n", i+1), d.url(), broker.HTTPAddr(), sqs.listener.Addr().String(), broker.KafkaAddr(),
+			Name: fmt.Sprint("n", i+1), URL: d.url(), HTTP: broker.HTTPAddr(),
+			SQS: sqs.listener.Addr().String(), Kafka: broker.KafkaAddr(),
 		})
 	}
 	s.recorder = history.NewRecorder(&s.file, history.Header{Seed: env.Seed, Nodes: []string{"n1", "n2", "n3"}, Workloads: []history.Workload{create(env).Describe()}})

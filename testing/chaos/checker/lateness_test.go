@@ -40,7 +40,7 @@ func (r timedRun) check(kind history.Kind) Result {
 		add(span[1], 0, "heal", history.OK, v)
 	}
 	slices.SortStableFunc(events, func(a, b history.Event) int { return cmp.Compare(a.Time, b.Time) })
-	c := forWorkload(&history.Workload{Name: "work", Kind: kind, Queues: []string{"a"}}, nil)[1]
+	c := forWorkload(&history.Workload{Name: "work", Kind: kind, Queues: []string{"a"}}, &history.Header{})[1]
 	for i := range events {
 		c.Observe(&events[i])
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
@@ -14,6 +15,10 @@ import (
 
 // promotionFile exists from the decision to promote a standby until its recovery is complete.
 const promotionFile = "promotion.json"
+
+// promotionAgeMax is for how long a promotion may still begin to replace the node's data. A node
+// that was down for longer would fence a cluster that has probably recovered in the meantime.
+const promotionAgeMax = time.Hour
 
 // forksMax is how many superseded clusters a cluster remembers.
 const forksMax = 4
@@ -46,7 +51,18 @@ func FinishPromotion(cfg Config, newReplica func(Promotion) Replica) error {
 	if err := json.Unmarshal(raw, &p); err != nil {
 		return fmt.Errorf("%s is corrupt: %w", path, err)
 	}
-	if isPending(cfg.DataDir, p) {
+	pending := isPending(cfg.DataDir, p)
+	if pending && time.Since(time.UnixMilli(p.Fork.AtMillis)) > promotionAgeMax {
+		abandoned, err := abandonRecovery(cfg.DataDir)
+		if err != nil {
+			return fmt.Errorf("cannot abandon an outdated promotion: %w", err)
+		}
+		if abandoned {
+			pending = false
+			cfg.Logger.Warn("abandoned a promotion that did not finish within an hour; this node starts as a standby")
+		}
+	}
+	if pending {
 		cfg.PeerAddr, cfg.EvenAlone = p.PeerAddr, true
 		result, err := Recover(cfg, newReplica(p))
 		if err != nil {
@@ -59,6 +75,20 @@ func FinishPromotion(cfg Config, newReplica func(Promotion) Replica) error {
 		return err
 	}
 	return datadir.SyncFolder(cfg.DataDir)
+}
+
+// abandonRecovery deletes the files of an interrupted recovery, unless it has to be finished.
+func abandonRecovery(dataDir string) (abandoned bool, err error) {
+	lock, err := datadir.Lock(dataDir)
+	if err != nil {
+		return false, err
+	}
+	defer lock.Close()
+	op := &operation{Config: &Config{DataDir: dataDir}}
+	if err := op.resume("recover"); err != nil || op.plan.Built {
+		return false, err
+	}
+	return true, os.RemoveAll(op.file(datadir.RefoundingPlan))
 }
 
 // isPending reports whether the directory has yet to become a node of the new cluster.
@@ -74,7 +104,8 @@ func isPending(dataDir string, p Promotion) bool {
 // last entry, which has the given index and term.
 func (p Promotion) Layout(old *replicated.Layout, index, term uint64) replicated.Layout {
 	fork := p.Fork
-	fork.Site, fork.Index, fork.Term = old.ActiveSite(), index, max(fork.Term, term)
+	fork.Site, fork.PromotedSite = old.ActiveSite(), p.Site
+	fork.Index, fork.Term = index, max(fork.Term, term)
 	kept := old.Forks[max(len(old.Forks)+1-forksMax, 0):]
 	return replicated.Layout{VotersMax: old.Cap(), Active: p.Site, Forks: append(kept[:len(kept):len(kept)], fork)}
 }

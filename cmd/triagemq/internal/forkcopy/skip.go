@@ -1,6 +1,7 @@
 package forkcopy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -40,10 +41,10 @@ func (s *skipper) reason(m *message) skipReason {
 	switch {
 	case s.src.exclusive:
 		return skipExclusive
-	case manual != true && namesOneOf(headers, "x-schedule", s.makers.schedules):
-		// The new cluster makes up for the runs that it has missed, as after any outage.
+	case manual != true && isMadeBy(m, "x-schedule", s.makers.schedules):
+		// The new cluster has made this run too, or treats it as missed, as after any outage.
 		return skipSchedule
-	case s.src.partition == nil && namesOneOf(headers, feed.HeaderFeed, s.makers.feeds):
+	case s.src.partition == nil && isMadeBy(m, feed.HeaderFeed, s.makers.feeds):
 		// The new cluster's feed continues at the fork, and also reads the records that are copied.
 		return skipFeed
 	case s.departed == nil || !hasMoved(m):
@@ -65,30 +66,40 @@ func hasMoved(m *message) bool {
 	})
 }
 
-func namesOneOf(headers content.Table, header string, names map[string]bool) bool {
-	value, _ := headers.Get(header)
+// isMadeBy reports whether a message comes from the schedule or feed that a header names. A worker
+// may pass that header on to a job of its own, so the message must also have the maker's address.
+func isMadeBy(m *message, header string, makers map[string]maker) bool {
+	value, _ := m.properties.Headers.Get(header)
 	name, _ := value.(string)
-	return names[name]
+	made, exists := makers[name]
+	return exists && m.exchange == made.Exchange && (made.RouteByKey || m.routingKey == cmp.Or(made.Queue, made.RoutingKey))
 }
 
-// makers holds the names of the schedules and feeds of a virtual host in the new cluster.
-type makers struct{ schedules, feeds map[string]bool }
+// maker is the part of a schedule or a feed in the management API that says where it publishes.
+type maker struct {
+	Name, Exchange, Queue string
+	RoutingKey            string `json:"routing_key"`
+	RouteByKey            bool   `json:"route_by_key"`
+}
+
+// makers holds the schedules and feeds of a virtual host in the new cluster, by name.
+type makers struct{ schedules, feeds map[string]maker }
 
 func (c *copier) readMakers(ctx context.Context, vhost string) (m *makers, err error) {
 	m = &makers{}
-	m.schedules, err = c.readNames(ctx, "schedules", vhost)
+	m.schedules, err = c.readMakersOf(ctx, "schedules", vhost)
 	if err == nil {
-		m.feeds, err = c.readNames(ctx, "feeds", vhost)
+		m.feeds, err = c.readMakersOf(ctx, "feeds", vhost)
 	}
 	return m, err
 }
 
-func (c *copier) readNames(ctx context.Context, kind, vhost string) (map[string]bool, error) {
-	var list []struct{ Name string }
+func (c *copier) readMakersOf(ctx context.Context, kind, vhost string) (map[string]maker, error) {
+	var list []maker
 	err := c.api.Get(ctx, api.Path(kind, vhost), &list)
-	names := map[string]bool{}
+	byName := map[string]maker{}
 	for _, item := range list {
-		names[item.Name] = true
+		byName[item.Name] = item
 	}
-	return names, err
+	return byName, err
 }

@@ -14,7 +14,8 @@ func TestSkipReasons(t *testing.T) {
 	death := field("x-death", content.Array{})
 	shared := with("shared")
 	s := skipper{
-		src: &source{}, makers: &makers{schedules: map[string]bool{"s": true}, feeds: map[string]bool{"f": true}},
+		src:      &source{},
+		makers:   &makers{schedules: map[string]maker{"s": {}}, feeds: map[string]maker{"f": {}, "elsewhere": {Queue: "q"}}},
 		departed: map[fingerprint]int32{fingerprintOf(&shared.properties, shared.body): 1},
 		matched:  map[fingerprint]int32{},
 	}
@@ -31,6 +32,7 @@ func TestSkipReasons(t *testing.T) {
 		{"a manual run", with("", field("x-schedule", "s"), field("x-schedule-manual", true)), notSkipped},
 		{"a run of a lost schedule", with("", field("x-schedule", "lost")), notSkipped},
 		{"a job of a feed", with("", field("x-feed", "f")), skipFeed},
+		{"a follow-up job with the header of a feed", with("", field("x-feed", "elsewhere")), notSkipped},
 		{"a job of a lost feed", with("", field("x-feed", "lost")), notSkipped},
 	} {
 		if got := s.reason(step.m); got != step.want {

@@ -301,9 +301,9 @@ func (h *handlers) routes() []route {
 		change("POST", "feeds/{vhost}/{feed}/actions", requireVHostAccess, postFeedAction,
 			"{action} feed {feed}").withOnlyParams().withBody(objectBody),
 
-		list("schedules", requireManagement, listSchedules).rejectUnknownParams().inPool(searchPool),
-		list("schedules/{vhost}", requireVHostVisible, listSchedules).rejectUnknownParams().inPool(searchPool),
-		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule).rejectUnknownParams(),
+		list("schedules", requireManagement, listSchedules).inPool(searchPool),
+		list("schedules/{vhost}", requireVHostVisible, listSchedules).inPool(searchPool),
+		get("schedules/{vhost}/{schedule}", requireVHostVisible, getSchedule),
 		change("PUT", "schedules/{vhost}/{schedule}", requireVHostAccess, putSchedule,
 			"save schedule {schedule}").withOnlyParams(dryRunParam).withBody(scheduleBody),
 		change("DELETE", "schedules/{vhost}/{schedule}", requireVHostAccess, deleteSchedule,

@@ -134,7 +134,7 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 
 func TestMisspelledListParameters(t *testing.T) {
 	s, _ := startNode(t)
-	for _, resource := range []string{"groups", "feeds", "schedules"} {
+	for _, resource := range []string{"groups", "feeds"} {
 		s.runSteps(t, []step{{"GET", resource + "?page=1&name=x", "", 200, ""}})
 		for _, path := range []string{"", "/%2F", "/%2F/x"} {
 			if w := s.call("GET", resource+path+"?nmae=x", ""); w.Code != 400 {

@@ -84,7 +84,12 @@ func (n *Node) originClosedText() string {
 	return textCutOff
 }
 
-const standbySnapshotInterval = 2 * time.Second
+// These are the shortest times between two snapshots for changed users. An active node needs them
+// only to be read after it has been fenced, and its clients would pay for frequent ones.
+const (
+	standbySnapshotInterval = 2 * time.Second
+	activeSnapshotInterval  = 10 * time.Minute
+)
 
 // standbySnapshotLoop requests a snapshot whenever the users or the sites change in a cluster that
 // has standbys.
@@ -96,6 +101,7 @@ func (n *Node) standbySnapshotLoop(ctx context.Context) {
 	ticker := time.NewTicker(standbySnapshotInterval)
 	defer ticker.Stop()
 	var saved [sha256.Size]byte
+	var savedAt time.Time
 	for {
 		select {
 		case <-ticker.C:
@@ -105,8 +111,11 @@ func (n *Node) standbySnapshotLoop(ctx context.Context) {
 		if n.phase() != phaseLive || len(n.Layout().Standbys()) == 0 {
 			continue
 		}
+		if n.Inactive() == nil && time.Since(savedAt) < activeSnapshotInterval {
+			continue
+		}
 		if now := n.loginFingerprint(); now != saved {
-			saved = now
+			saved, savedAt = now, time.Now()
 			n.log.AskSnapshot()
 		}
 	}

@@ -61,8 +61,28 @@ func (d autopilotDelegate) Behind(ctx context.Context, server string) (entries u
 	return applied - min(applied, position.Applied), position.Voted, err
 }
 
-func (ls *leaderState) newAutopilot() *membership.Autopilot {
-	return membership.New(membership.Config{Leader: autopilotDelegate{ls}, Gossip: ls.g.gossip, StableFor: ls.g.cfg.StableFor, DeadAfter: ls.g.cfg.DeadServerAfter, Logger: ls.g.log})
+// termAutopilot is the latest autopilot of a term. Only the goroutine of the current leaderState
+// uses it.
+type termAutopilot struct {
+	term      uint64
+	autopilot *membership.Autopilot
+}
+
+// continueAutopilot returns an autopilot that keeps the timers of its predecessor in the same term.
+func (ls *leaderState) continueAutopilot() *membership.Autopilot {
+	cfg := ls.autopilotConfig()
+	if last := ls.g.lastAutopilot; last.term == ls.term {
+		cfg.Previous = last.autopilot
+	}
+	ls.g.lastAutopilot = termAutopilot{ls.term, membership.New(cfg)}
+	return ls.g.lastAutopilot.autopilot
+}
+
+func (ls *leaderState) autopilotConfig() membership.Config {
+	g := ls.g
+	return membership.Config{
+		Leader: autopilotDelegate{ls}, Gossip: g.gossip, StableFor: g.cfg.StableFor, DeadAfter: g.cfg.DeadServerAfter, Logger: g.log,
+	}
 }
 
 // positionTimeout is how long a server may take to respond to opPosition.

@@ -106,7 +106,7 @@ func TestStaleAutopilotStepIsSkipped(t *testing.T) {
 	if ls == nil {
 		t.Skip("the node lost its leadership")
 	}
-	p := ls.newAutopilot()
+	p := membership.New(ls.autopilotConfig())
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	gone.stop()

@@ -65,7 +65,7 @@ func (t *bulkTransport) send(id raft.ServerID,
 		notice = nil
 	}
 	err := t.request(context.Background(), id, func(s *bulkConn) error {
-		s.SetDistant(t.layer.g.isPassiveStandby(id))
+		s.SetDistant(t.layer.g.isInOtherSite(id))
 		err := s.AppendWithNotice(req, resp, notice)
 		if err == nil {
 			t.setTakesNotices(id, s.TakesNotices())

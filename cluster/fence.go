@@ -65,6 +65,7 @@ type fenceState struct {
 	changed chan struct{} // wakes watchFence; capacity 1
 	saving  chan struct{} // held while the record is replaced; capacity 1
 	record  fenceRecord   // guarded by Group.mu; only changed while saving is held
+	unsaved bool          // the record could not be stored; guarded by saving
 }
 
 // readFence returns the record for a cluster in a data directory, or the zero record.
@@ -100,13 +101,14 @@ func (g *Group) fenceRecord() fenceRecord {
 }
 
 // changeFence replaces the record with the one that change returns. The new record takes effect
-// even if it cannot be stored, because a node with a full disk must stop serving too.
+// even if it cannot be stored, because a node with a full disk must stop serving too. Every
+// later call then tries to store it.
 func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error {
 	g.fence.saving <- struct{}{}
 	defer func() { <-g.fence.saving }()
 	before := g.fenceRecord()
 	record, err := change(before)
-	if err != nil || record == before {
+	if err != nil || record == before && !g.fence.unsaved {
 		return err
 	}
 	record.Cluster = g.Cluster()
@@ -114,11 +116,13 @@ func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error
 	g.fence.record = record
 	g.mu.Unlock()
 	g.recheckLeadership()
-	signal(g.fence.changed)
 	if record.Fence != before.Fence {
+		signal(g.fence.changed)
 		g.logFence(record)
 	}
-	if err := datadir.WriteJSON(g.dir.File(fenceFile), record); err != nil {
+	err = datadir.WriteJSON(g.dir.File(fenceFile), record)
+	g.fence.unsaved = err != nil
+	if err != nil {
 		return fmt.Errorf("cannot store the fence in the data directory: %w", err)
 	}
 	return nil
@@ -147,11 +151,14 @@ func (g *Group) SetFence(ctx context.Context, fenced bool) (replicated.Reach, er
 		case record.successor() != nil:
 			return record, refusal("the fence cannot be lifted, because the site %s has been promoted", record.successor().Site)
 		case !fenced:
-			return fenceRecord{Serial: record.Serial + 1}, nil
+			record.Fence = nil
 		case len(g.machine.Layout().Standbys()) == 0:
 			return record, refusal("this cluster has no standby site that could take over; run the command against a node of the old site")
+		default:
+			record.Fence = &replicated.Fence{AtMillis: time.Now().UnixMilli()}
 		}
-		return fenceRecord{Serial: record.Serial + 1, Fence: &replicated.Fence{AtMillis: time.Now().UnixMilli()}}, nil
+		record.Serial++
+		return record, nil
 	})
 	if err != nil {
 		return replicated.Reach{}, err

@@ -160,10 +160,9 @@ func (g *Group) ownNotice() fenceNotice {
 	notice.Own.Cluster = g.Cluster()
 	layout := g.machine.Layout()
 	for _, fork := range layout.Forks {
-		notice.Supersedes = append(notice.Supersedes, fenceRecord{Cluster: fork.Cluster, Fence: &replicated.Fence{
-			AtMillis:  layout.Forks[len(layout.Forks)-1].AtMillis,
-			Successor: &replicated.Successor{Cluster: g.Cluster(), Site: layout.ActiveSite(), Index: fork.Index, Join: g.gossip.Addrs()},
-		}})
+		successor := &replicated.Successor{Cluster: g.Cluster(), Site: fork.PromotedSite, Index: fork.Index, Join: g.gossip.Addrs()}
+		fence := &replicated.Fence{AtMillis: layout.Forks[len(layout.Forks)-1].AtMillis, Successor: successor}
+		notice.Supersedes = append(notice.Supersedes, fenceRecord{Cluster: fork.Cluster, Fence: fence})
 	}
 	return notice
 }

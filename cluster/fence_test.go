@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
 )
@@ -48,6 +50,29 @@ func TestLaterOfTwoPromotionsWins(t *testing.T) {
 		if got := losesTo(fenceRecord{Cluster: test.of, Fence: fence}, "own", forks); got != test.want {
 			t.Errorf("losesTo(%+v) = %t", test, got)
 		}
+	}
+}
+
+func TestFenceIsStoredOnceTheDiskAllows(t *testing.T) {
+	dataDir := filepath.Join(t.TempDir(), "missing")
+	cfg := Default()
+	cfg.Logger = hclog.NewNullLogger()
+	g := newGroup(cfg, nil)
+	defer g.cancel()
+	g.dir = datadir.StandIn(dataDir, datadir.Identity{Cluster: "c"})
+	record := fenceRecord{Cluster: "c", Serial: 1, Fence: &replicated.Fence{}}
+	for attempt := range 2 {
+		if g.adoptFence(record, false) == nil {
+			t.Errorf("attempt %d: the node reports a fence that it has not stored", attempt)
+		}
+	}
+	if g.Trouble().Fence == nil {
+		t.Error("a node that cannot store its fence still serves")
+	}
+	mustSucceed(t, os.Mkdir(dataDir, 0o700))
+	mustSucceed(t, g.adoptFence(record, false))
+	if stored, err := readFence(dataDir, "c"); err != nil || stored.Fence == nil {
+		t.Errorf("readFence() = %+v, %v; want the fence", stored, err)
 	}
 }
 

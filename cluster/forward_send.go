@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/bulk"
 	"github.com/triagemq/triagemq/transport/mux"
@@ -174,6 +176,7 @@ func (s *Stream) handshake(c net.Conn, frames *frameReader) error {
 		return errMalformedFrame
 	case len(payload) > 0:
 		s.pacer = newConnPacer(len(hello))
+		s.pacer.distant = s.g.isInOtherSite(raft.ServerID(s.leader))
 	}
 	return c.SetWriteDeadline(time.Time{})
 }

@@ -60,6 +60,8 @@ type Group struct {
 	slowPeers      slowPeers
 	progress       progressTracker
 
+	lastAutopilot termAutopilot
+
 	failover   failoverState
 	nonce      uint64      // random identifier of this process; see failover.Reply
 	suspicions chan string // servers whose process may have exited

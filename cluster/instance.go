@@ -59,7 +59,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 		},
 		Heard:   func(id raft.ServerID) { g.recordContact(string(id)) },
 		Stored:  g.progress.recordStored,
-		Distant: g.isPassiveStandby,
+		Distant: g.isInOtherSite,
 		Campaigns: func(term uint64) bool {
 			r := started.Load()
 			return r != nil && r.State() == raft.Candidate && r.CurrentTerm() < term

@@ -243,6 +243,13 @@ func (g *Group) beginInstall(id raft.ServerID, index uint64) (end func(installed
 	}
 }
 
+// isInOtherSite reports whether the link to a member leads to another site, whatever the roles are.
+// A switch depends on that link most of all.
+func (g *Group) isInOtherSite(id raft.ServerID) bool {
+	layout := g.machine.Layout()
+	return layout.SiteOf(string(id)) != layout.SiteOf(g.self)
+}
+
 // isPassiveStandby reports whether isPassive holds for a member.
 func (g *Group) isPassiveStandby(id raft.ServerID) bool {
 	layout := g.machine.Layout()

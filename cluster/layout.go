@@ -55,9 +55,13 @@ func (g *Group) checkLayoutLevel() error {
 	return nil
 }
 
-// site returns the site that this node names, or "".
+// site returns the site that this node names, or "". A node that has rejoined stays in the site
+// that its old cluster had recorded, and only the default site can be given a name.
 func (g *Group) site() string {
 	id, _ := g.dir.Identity()
+	if id.Site != "" && id.Site != replicated.DefaultSite {
+		return id.Site
+	}
 	return cmp.Or(g.cfg.Site, id.Site)
 }
 

@@ -114,7 +114,8 @@ func (ls *leaderState) lead(ctx context.Context) (led bool, err error) {
 	ls.markReady()
 	ls.g.recheckLeadership()
 	ls.g.log.Info("this node is now the leader", "term", ls.term)
-	ls.tasks.Go(func() { ls.newAutopilot().Run(ctx) })
+	autopilot := ls.continueAutopilot()
+	ls.tasks.Go(func() { autopilot.Run(ctx) })
 	ls.tasks.Go(func() { ls.watchStandbys(ctx) })
 	return true, ls.runProposer()
 }

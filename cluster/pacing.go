@@ -18,7 +18,8 @@ import (
 // Without pacing, each follower had half a second of data in flight to the leader. The leader's
 // lease expired and it stepped down, and so did its successor.
 type connPacer struct {
-	wake chan struct{} // signaled when bytes have arrived; capacity 1
+	distant bool          // the connection leads to another site
+	wake    chan struct{} // signaled when bytes have arrived; capacity 1
 
 	mu      sync.Mutex // guards the fields below
 	pacer   bulk.Pacer
@@ -26,6 +27,15 @@ type connPacer struct {
 	// chunkEnds holds the end offset of each chunk in flight. All of them are multiples of
 	// bulk.MinChunkBytes, because the leader reports its progress at those offsets.
 	chunkEnds []uint64
+}
+
+// begin starts a transfer. It is called with mu held.
+func (p *connPacer) begin(now time.Time) {
+	if p.distant {
+		p.pacer.BeginDistant(now)
+	} else {
+		p.pacer.Begin(now)
+	}
 }
 
 // newConnPacer returns a pacer for a connection. written is the number of bytes that have already
@@ -72,7 +82,7 @@ func (p *connPacer) nextChunk(left int) int {
 	}
 	now := time.Now()
 	if len(p.chunkEnds) == 0 {
-		p.pacer.Begin(now)
+		p.begin(now)
 	}
 	size := p.pacer.Next(left)
 	if size == 0 {

@@ -51,6 +51,7 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		return nil, err // avoid returning a typed nil
 	}
 	c.pacer = newConnPacer(0)
+	c.pacer.distant = s.g.isInOtherSite(raft.ServerID(address))
 	return c, nil
 }
 

@@ -16,7 +16,7 @@ func twoNodeCluster(t *testing.T) (c *testCluster, first, second *testNode) {
 	c = newCluster(t, 1, fastPromotion).start()
 	first = c.leader()
 	second = c.add("n2")
-	p := first.group.readyLeader().newAutopilot()
+	p := membership.New(first.group.readyLeader().autopilotConfig())
 	c.eventually("the second node to become a stable non-voter", func() bool {
 		s := p.Look(t.Context())
 		return len(s.Servers) == 2 && s.Servers[1].Stable && s.Next().Do == membership.DoNothing

@@ -62,9 +62,10 @@ type SwitchResult struct {
 
 // Fork describes a cluster that a promotion has superseded.
 type Fork struct {
-	Cluster  string `json:"cluster"` // its ID
-	Site     string `json:"site"`    // its active site
-	AtMillis int64  `json:"at_ms"`   // Unix time of the promotion
+	Cluster      string `json:"cluster"`       // its ID
+	Site         string `json:"site"`          // its active site
+	PromotedSite string `json:"promoted_site"` // the site that replaced that one
+	AtMillis     int64  `json:"at_ms"`         // Unix time of the promotion
 	// Index and Term identify the last log entry that the new cluster took over.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -114,7 +115,8 @@ func (l *Layout) SiteOf(server string) string {
 }
 
 // IsStandby reports whether a server is outside the active site. Such a server serves no clients,
-// and its alarms block nobody. It has a vote only while a switch is made or undone.
+// and its alarms block nobody. It has a vote only during a switch, and afterward until a node of
+// the active site can take that vote.
 func (l *Layout) IsStandby(server string) bool { return l.SiteOf(server) != l.ActiveSite() }
 
 // Standbys returns the server IDs of all standbys.

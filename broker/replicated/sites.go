@@ -94,7 +94,7 @@ type Fence struct {
 // Successor describes a promoted cluster to a cluster that it has superseded.
 type Successor struct {
 	Cluster string   `json:"cluster"` // its ID
-	Site    string   `json:"site"`    // its active site
+	Site    string   `json:"site"`    // the site that was promoted
 	Index   uint64   `json:"index"`   // see Fork.Index
 	Join    []string `json:"join"`    // the gossip addresses of its nodes
 }

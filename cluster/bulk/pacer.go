@@ -30,7 +30,7 @@ const (
 	windowMax     = 4 << 20
 	maxQueueDelay = 30 * time.Millisecond
 	catchUpDelay  = 15 * time.Millisecond
-	// distantDelay takes the place of catchUpDelay for a standby. On a long route, jitter and TCP's
+	// distantDelay takes the place of catchUpDelay between sites. On a long route, jitter and TCP's
 	// own slow start exceed maxQueueDelay although the link is not full, and a halved window takes
 	// long to recover. Heartbeats still return well within their timeout.
 	distantDelay = 150 * time.Millisecond
@@ -75,10 +75,10 @@ func (p *Pacer) Begin(now time.Time) {
 	p.inFlight, p.inFlightBytes, p.extraDelay = p.inFlight[:0], 0, 0
 }
 
-// beginDistant is like Begin, but keeps half of the window when only the round trip has to be
+// BeginDistant is like Begin, but keeps half of the window when only the round trip has to be
 // measured again. From the minimum, a link with 80 ms would need more than half a second to reach
 // its speed, and would do so every pacerMaxAge.
-func (p *Pacer) beginDistant(now time.Time) {
+func (p *Pacer) BeginDistant(now time.Time) {
 	window, isBusy := p.window, now.Sub(p.lastUsed) <= pacerIdleReset
 	p.Begin(now)
 	p.extraDelay = distantDelay

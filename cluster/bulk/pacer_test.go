@@ -40,7 +40,7 @@ func simulateTransfers(l link, transfers ...*transfer) (took, queued time.Durati
 	burst := l.transmitTime(l.burst)
 	for _, f := range transfers {
 		if f.distant {
-			f.beginDistant(now)
+			f.BeginDistant(now)
 		} else {
 			f.Begin(now)
 		}
@@ -158,12 +158,12 @@ func TestBusyMachineIsNotASlowLink(t *testing.T) {
 func TestBusyDistantLinkKeepsItsWindow(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	p := Pacer{window: windowMax, began: now.Add(-2 * pacerMaxAge), lastUsed: now}
-	p.beginDistant(now)
+	p.BeginDistant(now)
 	if p.window != windowMax/2 {
 		t.Errorf("window of a busy link = %d, want %d", p.window, windowMax/2)
 	}
 	p.lastUsed = now
-	p.beginDistant(now.Add(2 * pacerIdleReset))
+	p.BeginDistant(now.Add(2 * pacerIdleReset))
 	if p.window != windowMin {
 		t.Errorf("window of an idle link = %d, want %d", p.window, windowMin)
 	}

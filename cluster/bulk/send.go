@@ -47,9 +47,9 @@ func NewSender(c net.Conn, cache *Cache) *Sender {
 	return &Sender{c: c, cache: cache, w: bufio.NewWriterSize(c, bufferBytes), r: bufio.NewReaderSize(c, maxResponseBytes)}
 }
 
-// SetDistant says whether the receiver is a standby behind a link with a long round trip. Such a
-// receiver has no commands that were sent ahead. The congestion window is also kept for as long as
-// possible, because each doubling costs a round trip, and no quorum depends on that link.
+// SetDistant says whether the receiver is behind a link with a long round trip. Commands are
+// rarely sent ahead to such a receiver, so they are not referred to. The congestion window is also
+// kept for as long as possible, because each doubling costs a round trip.
 func (s *Sender) SetDistant(distant bool) { s.distant = distant }
 
 // RemoteError is the receiver's error for a request that it could not handle. The connection
@@ -163,7 +163,7 @@ func (s *Sender) send(kind byte, header []byte, data buffers, behind bool) error
 	}
 	switch {
 	case s.distant:
-		s.pacer.beginDistant(time.Now())
+		s.pacer.BeginDistant(time.Now())
 	case left >= slowStartBytes:
 		s.pacer = Pacer{}
 		fallthrough

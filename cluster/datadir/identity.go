@@ -37,7 +37,7 @@ type Identity struct {
 	// only joins a cluster, and never bootstraps one.
 	Rejoins bool `json:"rejoins,omitempty"`
 	// Site and Join are set if the node has left a superseded cluster for its successor, of which
-	// its flags know nothing. Site applies if the node names none. Join adds gossip addresses,
+	// its flags know nothing. Site takes the place of --site. Join adds gossip addresses,
 	// which are separated by commas.
 	Site string `json:"site,omitempty"`
 	Join string `json:"join,omitempty"`

@@ -66,8 +66,8 @@ type Hooks struct {
 	// server has rejected the request, its last entries may still conflict with the leader's. Like
 	// Heard, it must be fast.
 	Stored func(id raft.ServerID, term, index uint64)
-	// Distant reports whether a server is behind a slow link, and no client waits for it. It gets
-	// larger requests, and failed snapshot transfers to it are retried less often.
+	// Distant reports whether a server is behind a link with a long round trip. It gets larger
+	// requests, and failed snapshot transfers to it are retried less often.
 	Distant func(id raft.ServerID) bool
 	// Replicates reports whether the local raft still leads term and has the server in its
 	// configuration. While it does, replication errors are withheld (see heartbeatSignal). If

@@ -108,6 +108,10 @@ type Config struct {
 	StableFor time.Duration // how long a non-voter must be caught up to be promoted
 	DeadAfter time.Duration // when an unresponsive server is removed; 0 means never
 	Logger    hclog.Logger
+	// Previous is the Autopilot that ran before in the same term, or nil. A transfer of leadership
+	// that fails ends an Autopilot, and must reset neither its backoffs nor the timeout of a
+	// switch.
+	Previous *Autopilot
 }
 
 // Autopilot manages the cluster's membership on the leader. It keeps only timers and backoffs,
@@ -141,10 +145,15 @@ type backoff struct {
 
 // New returns an Autopilot whose timers start now.
 func New(cfg Config) *Autopilot {
-	return &Autopilot{
+	a := &Autopilot{
 		cfg: cfg, caughtUpSince: map[string]time.Time{}, newAddresses: map[string]observedAddress{},
 		backoffs: map[string]backoff{}, warnedAt: map[string]time.Time{}, readyAt: map[string]time.Time{},
 	}
+	if cfg.Previous != nil {
+		a.stage, a.backoffs = cfg.Previous.stage, cfg.Previous.backoffs
+		a.cfg.Previous = nil
+	}
+	return a
 }
 
 // Run checks the cluster and makes changes until ctx is done. The caller must cancel ctx when the
@@ -384,6 +393,8 @@ func (a *Autopilot) Take(ctx context.Context, step Step) error {
 	}
 	if step.Do == DoTransfer {
 		a.cfg.Logger.Info("transferring leadership to the site that should have the votes", "server", step.Server)
+		// This Autopilot ends with the attempt, so updateBackoff cannot tell whether it failed.
+		a.backoffs[step.Server] = backoff{time.Now().Add(initialBackoff), initialBackoff}
 		return a.cfg.Leader.Transfer(ctx, step.Server)
 	}
 	release, err := a.cfg.Leader.ClaimChanges(ctx)

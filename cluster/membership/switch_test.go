@@ -37,6 +37,20 @@ func TestAdvanceSwitch(t *testing.T) {
 	}
 }
 
+func TestFailedTransferKeepsTheTimeoutOfASwitch(t *testing.T) {
+	t.Parallel()
+	first := New(Config{})
+	first.stage.since = time.Unix(1, 0)
+	first.backoffs["w1"] = backoff{until: time.Now().Add(time.Hour)}
+	next := New(Config{Previous: first})
+	if !next.stage.since.Equal(first.stage.since) {
+		t.Error("the timeout began again")
+	}
+	if !next.inBackoff("w1") {
+		t.Error("the transfer would be repeated at once")
+	}
+}
+
 func stageOf(l replicated.Layout) string {
 	switch {
 	case l.Switch == nil && l.Active == "w" && l.LastSwitch.Error == "":

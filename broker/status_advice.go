@@ -67,7 +67,7 @@ var adviceFor = map[WarningCode]advice{
 		impact: "this cluster serves no clients and runs no schedules. Messages that had not reached the promoted " +
 			"site exist only here",
 		remedy: "send clients to the promoted site. Copy the messages that only this site has with triagemq " +
-			"standby copy, and then run triagemq standby rejoin to make this site its standby",
+			"standby copy, and then run triagemq standby rejoin to make this site the standby",
 	},
 	WarnFenced: {
 		impact: "the cluster serves no clients and runs no schedules. Its messages are safe",
@@ -76,19 +76,19 @@ var adviceFor = map[WarningCode]advice{
 	},
 	WarnStandbyNoContact: {
 		impact: "either the link between the sites is broken or the active site is down. The standby lacks " +
-			"everything that the active site has written since",
+			"everything that the active site has written since their last contact",
 		remedy: "check the active site and the link to its peer ports. If that site is lost, run triagemq standby " +
 			"promote, which first shows what may be lost",
 	},
 	WarnStandbyUnreachable: {
-		impact: "the active site is not affected. If it is lost now, this standby lacks everything since their " +
-			"last contact",
+		impact: "the active site is not affected, but a promotion of this standby would lose everything since " +
+			"its last contact",
 		remedy: "check that the standby's process is running, and that its peer port is reachable in both " +
-			"directions. If it is lost permanently, run triagemq cluster remove",
+			"directions. If the standby is lost permanently, run triagemq cluster remove",
 	},
 	WarnStandbyLag: {
-		impact: "the active site is not affected. If it is lost now, a promotion of this standby loses what it " +
-			"has not received",
+		impact: "the active site is not affected, but a promotion would lose what this standby has not " +
+			"received",
 		remedy: "wait if the standby has just started. Otherwise, check the bandwidth between the sites, and the " +
 			"speed and free space of the standby's disk",
 	},
@@ -108,10 +108,10 @@ var adviceFor = map[WarningCode]advice{
 	NoticeSwitchUndone: {
 		impact: "no messages were lost, and the active site has not changed",
 		remedy: "check that the standbys are reachable and have caught up, and run triagemq standby switch again. " +
-			"This notice ends an hour after the switch",
+			"This notice disappears an hour after the switch",
 	},
 	NoticeSiteFlag: {
-		impact: "the flag is ignored, because the recorded site of a node does not change",
+		impact: "the flag is ignored, because a node stays in the site that was recorded when it joined",
 		remedy: "correct the flag. To move the node to another site, run triagemq cluster leave, empty its data " +
 			"directory and start it with the new site",
 	},

@@ -25,12 +25,12 @@ func Standby() Command {
 				Summary: "make the standby site active without losing anything",
 				Help: "Makes a standby site active while both sites are running. The old site becomes the " +
 					"standby. No confirmed message is lost.\n\n" +
-					"First the votes move to the new site. If that takes longer than --timeout, the switch is " +
+					"First, the new site takes over the Raft votes. If that takes longer than --timeout, the switch is " +
 					"undone. Then deliveries stop for up to --drain, so that consumers can finish their " +
 					"messages. Finally, the old site closes its connections, and clients must connect to the " +
 					"new site.\n\n" +
 					"The command waits for the result, and the exit code is 1 if the switch was undone. The " +
-					"cluster continues if you interrupt the command. --abort undoes a switch until the drain " +
+					"switch continues if you interrupt the command. --abort undoes a switch before the drain " +
 					"begins.",
 				Example: "triagemq standby switch --to west\n" +
 					"triagemq standby switch --to west --drain 1m\n" +
@@ -43,7 +43,7 @@ func Standby() Command {
 					"nothing. With the flag, the standby with the most data restarts as the first node of a new " +
 					"cluster, and the other nodes of its site join it. The command waits until the site serves " +
 					"clients.\n\n" +
-					"The old site is fenced as soon as the sites can reach each other. Until then, both may " +
+					"The old site stops serving as soon as the sites can reach each other. Until then, both may " +
 					"serve.",
 				Example: "triagemq standby promote --url http://west-1:15672\n" +
 					"triagemq standby promote --url http://west-1:15672 --yes-i-may-lose-data"},
@@ -54,12 +54,12 @@ func Standby() Command {
 					"each other. It needs no quorum, and the fence survives restarts. The nodes still answer " +
 					"reads and write backups.\n\n" +
 					"--lift removes the fence, unless another site has been promoted. The exit code is 4 if a " +
-					"node of the active site did not answer.",
+					"node of the old site did not answer.",
 				Example: "triagemq standby fence --url http://east-1:15672\n" +
 					"triagemq standby fence --url http://east-1:15672 --lift"},
 			{Name: "rejoin", Args: "[flags]", Run: rejoinSite,
 				Summary: "make the old site a standby of the promoted site",
-				Help: "Makes the nodes of a superseded site restart and join the promoted site as standbys. Each " +
+				Help: "Makes the nodes of the old site restart and join the promoted site as standbys. Each " +
 					"node moves its data to a subdirectory named superseded-TIME, which you can delete later.\n\n" +
 					"Use \"triagemq standby copy\" if you need the messages that only the old site has. " +
 					"The exit code is 4 if a node did not answer. Run the command again when that node is back.",

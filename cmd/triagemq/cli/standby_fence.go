@@ -86,7 +86,7 @@ func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {
 
 func rejoinSite(in *Invocation) error {
 	cmd := in.newOldSiteCommand()
-	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they continue afterward")
+	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they keep joining after the command exits")
 	views, err := cmd.openSites()
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func rejoinSite(in *Invocation) error {
 	knowsSuccessor := func(v *api.SiteView) bool { return v.Successor() != nil }
 	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, knowsSuccessor)
 	if views.IsSuperseded(target) {
-		const question = `Move the data of the site %s aside, and replace it with a copy of the promoted site?`
+		const question = `Move the data of the site %s aside, and replace it with a copy of the promoted site's data?`
 		if err := in.confirm(cmd.yes, fmt.Sprintf(question, target.Site)); err != nil {
 			return err
 		}
@@ -104,7 +104,7 @@ func rejoinSite(in *Invocation) error {
 		return err
 	}
 	outcome := "These nodes are moving their data aside and joining as standbys: %s.\n" +
-		"To follow them, run \"triagemq standby status\"."
+		"To watch their progress, run \"triagemq standby status\"."
 	if cmd.awaitRejoined(target.Cluster, reach.Reached, *wait) {
 		outcome = "These nodes have moved their data aside and are standbys: %s."
 	}

@@ -61,7 +61,7 @@ func promoteSite(in *Invocation) error {
 	if *asJSON {
 		progress = in.Stderr
 	}
-	if standby.Role == broker.RoleStandby {
+	if standby.Role == broker.RoleStandby || plan.Refused == "" { // Halfway through a switch, either site will do.
 		plan.print(progress, standby.ActiveSite)
 	}
 	switch {
@@ -124,11 +124,11 @@ func (p *promotion) print(w io.Writer, oldSite string) {
 	}
 	chosen := p.chosen()
 	losses := []string{
-		fmt.Sprintf("Everything that the site %s wrote after log entry %d is lost, including confirmed messages. "+
-			"That entry's time is %s. An idle cluster writes no entries.",
+		fmt.Sprintf("Everything that the site %s wrote after log entry %d would be lost, including confirmed messages. "+
+			"That entry's time is %s. If the cluster was idle since then, nothing is lost.",
 			oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
-		"Acknowledgements after that entry are lost too, so consumers get those messages again.",
-		"All messages are marked as redelivered.",
+		"Acknowledgements after that entry would be lost too, so consumers would get those messages again.",
+		"All messages are marked as redelivered. Queues that are not durable are deleted.",
 		fmt.Sprintf("The site %s may still be serving clients and running schedules. "+
 			"It stops when the sites can reach each other again. "+
 			"If you can reach it, stop it first with \"triagemq standby fence\".", oldSite),
@@ -174,7 +174,7 @@ func (cmd *apiCommand) promote(
 		return postErr
 	}
 	if postErr != nil {
-		cmd.in.warn("the promotion was not confirmed: " + postErr.Error())
+		cmd.in.warn("the node did not report whether the promotion began: " + postErr.Error())
 		timeout = min(timeout, unconfirmedTimeout)
 	}
 	output.Printf(progress, "\nWaiting for %s to restart and for the site %s to serve clients.\n",

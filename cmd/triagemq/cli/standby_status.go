@@ -132,7 +132,7 @@ func printSites(w io.Writer, s *api.SiteView) {
 func activeSiteText(s *broker.SiteState) string {
 	switch {
 	case s.Successor() != nil:
-		return fmt.Sprintf("%s (this cluster, in %s, is fenced)", s.Successor().Site, s.ActiveSite)
+		return fmt.Sprintf("%s; this cluster in the site %s is fenced", s.Successor().Site, s.ActiveSite)
 	case s.Fence != nil:
 		return s.ActiveSite + " (fenced)"
 	case s.Switch != nil:
@@ -142,7 +142,7 @@ func activeSiteText(s *broker.SiteState) string {
 }
 
 func siteTable(nodes []api.Member) *output.Table {
-	t := output.NewTable("NODE", "SITE", "ROLE", "STATE", "LAG", "BEHIND", "LAST CONTACT")
+	t := output.NewTable("NODE", "SITE", "ROLE", "STATE", "LAG", "LAG IN BYTES", "LAST CONTACT")
 	for _, m := range nodes {
 		role, lag, behind, contact := string(m.Role), "", "", ""
 		if m.IsStandby() && m.Voter {

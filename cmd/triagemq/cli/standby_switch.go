@@ -47,7 +47,7 @@ func switchSite(in *Invocation) error {
 	s.fs.DurationVar(&s.drain, "drain", 10*time.Second, "how long consumers may take to finish their messages")
 	s.fs.DurationVar(&s.timeout, "timeout", time.Minute,
 		"how long the votes may take to move before the switch is undone")
-	s.fs.BoolVar(&s.force, "force", false, "switch even if the new site has an alarm or tolerates no failure")
+	s.fs.BoolVar(&s.force, "force", false, "switch even if the new site has an alarm or fewer than three nodes")
 	abort := s.fs.Bool("abort", false, "undo the switch that is in progress")
 	asJSON := s.fs.Bool("json", false, "print the final status as JSON, and the stages on standard error")
 	if _, err := s.open(0); err != nil {

@@ -78,7 +78,7 @@ func TestFenceIsStoredOnceTheDiskAllows(t *testing.T) {
 
 func TestRejoinMovesTheDataAsideOnce(t *testing.T) {
 	cfg := Default()
-	cfg.DataDir = t.TempDir()
+	cfg.DataDir, cfg.Logger = t.TempDir(), hclog.NewNullLogger()
 	old := datadir.Identity{Name: cfg.NodeID, Server: "n1-old", Cluster: "old"}
 	successor := &replicated.Successor{Cluster: "new", Site: "west", Join: []string{"a:1", "b:2"}}
 	record := fenceRecord{Cluster: "old", Fence: &replicated.Fence{Successor: successor}}

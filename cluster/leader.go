@@ -73,7 +73,6 @@ func newLeaderState(g *Group, r *raft.Raft, term uint64) *leaderState {
 		notices:      map[raft.ServerID]*noticeSender{},
 		startedAt:    time.Now(),
 	}
-	g.progress.begin(term, r.LastIndex())
 	ls.followers = readindex.Followers{Follows: ls.isFollowedBy, Over: ls.done, Go: g.spawn}
 	return ls
 }
@@ -241,6 +240,7 @@ func (g *Group) syncLeadership() {
 		}
 	}
 	if g.leader == nil && leads && g.pauses == 0 && g.ctx.Err() == nil {
+		g.progress.begin(term, in.raft.LastIndex())
 		g.leader = newLeaderState(g, in.raft, term)
 		g.wg.Go(g.leader.run)
 	}

@@ -70,7 +70,7 @@ func (s *State) partitionFor(q *queue, m *stream.Message) *queue {
 		return q
 	}
 	s.work += workKey + len(m.Properties)/propertyBytesPerWork
-	return q.partition(stream.PartitionOf(stream.PartitionKey(m.RoutingKey, m.Properties), q.partitionCount()))
+	return q.partition(stream.PartitionFor(m, q.name, q.partitionCount()))
 }
 
 // topicUsage adds up the usage of the partitions of a stream that is partition 0.

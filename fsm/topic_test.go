@@ -311,6 +311,19 @@ func TestRoutedMessagesGoToThePartitionOfTheirKey(t *testing.T) {
 	}
 }
 
+func TestHeaderChoosesThePartition(t *testing.T) {
+	const partitions = 16
+	d := newKafkaDriver(t, partitions)
+	ofKey := stream.PartitionOf([]byte("t"), partitions)
+	for header, want := range map[string]int{"t:3": 3, "t:15": 15, "t:16": ofKey, "t:-1": ofKey, "other:3": ofKey, "t:": ofKey} {
+		before := d.topicView().Partitions[want].Next
+		d.apply(publishWithHeaders("t", table(stream.HeaderPartition, header)))
+		if d.topicView().Partitions[want].Next != before+1 {
+			t.Errorf("a message with the header %q is not in partition %d", header, want)
+		}
+	}
+}
+
 func TestAppendTimeIsReported(t *testing.T) {
 	d := newKafkaDriver(t, 1)
 	if got := d.expectBatch(batchOf(0, 1), 0, 0).AppendMillis; got != -1 {

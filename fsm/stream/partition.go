@@ -3,6 +3,8 @@ package stream
 import (
 	"encoding/binary"
 	"math"
+	"strconv"
+	"strings"
 
 	"github.com/triagemq/triagemq/fsm/content"
 )
@@ -10,9 +12,26 @@ import (
 const (
 	// HeaderKafkaKey is the header that holds a message's Kafka key.
 	HeaderKafkaKey = "x-kafka-key"
+	// HeaderPartition holds "TOPIC:NUMBER", and puts a message into that partition if it is routed
+	// to that topic. It names the topic, because workers often pass their headers on.
+	HeaderPartition = "x-kafka-partition"
 	// headerGroup holds the message group of SQS and SNS.
 	headerGroup = "x-group-id"
 )
+
+// PartitionFor returns the partition of a topic that takes a routed message.
+func PartitionFor(m *Message, topic string, partitions int) int {
+	found, _ := content.Scan(m.Properties) // Invalid properties have no headers.
+	value, _ := content.Find(found.Headers, HeaderPartition)
+	text, _ := value.Text()
+	if digits, isNamed := strings.CutPrefix(string(text), topic+":"); isNamed {
+		number, err := strconv.Atoi(digits)
+		if err == nil && number >= 0 && number < partitions {
+			return number
+		}
+	}
+	return PartitionOf(PartitionKey(m.RoutingKey, m.Properties), partitions)
+}
 
 // PartitionKey returns the key that selects the partition of a message with these encoded
 // properties. It is HeaderKafkaKey, or else the message group, or else the routing key.

@@ -101,23 +101,16 @@ func findOldData(dir string) (found []oldData, err error) {
 	return found, err
 }
 
-// chooseOldData returns the only directory whose cluster has a fork.
+// chooseOldData returns the directory of the cluster that was superseded last.
 func chooseOldData(candidates []oldData, forks []replicated.Fork) (dir string, fork replicated.Fork, err error) {
-	var matches []string
-	for _, c := range candidates {
-		i := slices.IndexFunc(forks, func(f replicated.Fork) bool { return f.Cluster == c.cluster })
+	if len(forks) == 0 {
+		return "", fork, exit.UsageErrorf("that cluster has not been promoted; set --url to the promoted site")
+	}
+	for _, fork := range slices.Backward(forks) {
+		i := slices.IndexFunc(candidates, func(c oldData) bool { return c.cluster == fork.Cluster })
 		if i >= 0 {
-			matches, fork = append(matches, c.path), forks[i]
+			return candidates[i].path, fork, nil
 		}
 	}
-	switch {
-	case len(forks) == 0:
-		return "", fork, exit.UsageErrorf("that cluster has not been promoted; set --url to the promoted site")
-	case len(matches) == 0:
-		return "", fork, exit.UsageErrorf("the directory has no data of a cluster that was superseded by that one")
-	case len(matches) > 1:
-		return "", fork, exit.UsageErrorf("there is data of several superseded clusters; set --data-dir to one of %s",
-			strings.Join(matches, ", "))
-	}
-	return matches[0], fork, nil
+	return "", fork, exit.UsageErrorf("the directory has no data of a cluster that was superseded by that one")
 }

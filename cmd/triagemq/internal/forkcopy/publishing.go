@@ -2,6 +2,7 @@ package forkcopy
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"strconv"
 	"time"
@@ -9,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 const (
@@ -31,6 +33,9 @@ func (c *copier) publicationOf(src *source, m *message, now time.Time) publicati
 	p := publication{key: m.routingKey, position: m.position}
 	p.Publishing = c.destination.CopyOf(p.key, original)
 	p.Headers[headerCopy] = c.fork.Cluster
+	if src.partitions > 1 { // Kafka's clients do not all hash keys in the same way.
+		p.Headers[stream.HeaderPartition] = fmt.Sprint(src.object.Name, ":", src.partitionIndex)
+	}
 	delayMillis := max(m.dueMillis-now.UnixMilli(), 0)
 	if name, ok := src.delayedExchange(); ok {
 		p.exchange, p.Headers[headerDelay] = name, delayMillis

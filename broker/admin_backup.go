@@ -26,6 +26,8 @@ const (
 type Backup struct {
 	Header    backup.Header
 	SizeBytes int64 // size of the state; the backup file is slightly larger
+	// MayBeStale is set if a standby or a fenced node could not catch up with a leader first.
+	MayBeStale bool
 
 	snapshot replicated.Snapshot
 	in       *bufio.Reader
@@ -60,7 +62,7 @@ func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 }
 
 func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
-	index, err := n.backupIndex(ctx)
+	index, mayBeStale, err := n.backupIndex(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +70,7 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot take a snapshot for the backup: %w", err)
 	}
-	b := &Backup{snapshot: s, SizeBytes: s.SizeBytes, in: bufio.NewReaderSize(s, backupBufferBytes)}
+	b := &Backup{snapshot: s, SizeBytes: s.SizeBytes, MayBeStale: mayBeStale, in: bufio.NewReaderSize(s, backupBufferBytes)}
 	head, err := b.in.Peek(snapshotHeadBytes)
 	if err == nil || errors.Is(err, io.EOF) {
 		head, _ = datafile.StateOf(head)
@@ -85,16 +87,16 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 
 // backupIndex catches up with the leader, and returns the log index that a backup must include. A
 // standby or a fenced node that cannot catch up offers what it has, which may be all that is left.
-func (n *Node) backupIndex(ctx context.Context) (uint64, error) {
+func (n *Node) backupIndex(ctx context.Context) (index uint64, mayBeStale bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
 	defer cancel()
-	index, err := n.catchUpWhile(ctx, func() bool { return n.Inactive() == nil })
+	index, err = n.catchUpWhile(ctx, func() bool { return n.Inactive() == nil })
 	if err == nil || n.Inactive() == nil {
-		return index, err
+		return index, false, err
 	}
 	index = n.applied.get()
 	n.logger.Warn("the backup has only what this node has applied, which may be out of date", "index", index, "error", err)
-	return index, nil
+	return index, true, nil
 }
 
 // WriteTo writes the whole backup to w, using a bounded amount of memory. It can be called only

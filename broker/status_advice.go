@@ -64,10 +64,10 @@ var adviceFor = map[WarningCode]advice{
 		remedy: "wait a few seconds for the new member to replace the old one. If the warning persists, find the unreachable member's server ID with triagemq cluster members, and run triagemq cluster remove SERVER_ID",
 	},
 	WarnSuperseded: {
-		impact: "this cluster serves no clients and runs no schedules. Messages that had not reached the promoted " +
-			"site exist only here",
-		remedy: "send clients to the promoted site. Copy the messages that only this site has with triagemq " +
-			"standby copy, and then run triagemq standby rejoin to make this site the standby",
+		impact: "the fenced site serves no clients and runs no schedules. Messages that had not reached the " +
+			"promoted site exist only there",
+		remedy: "send clients to the promoted site. Copy the messages that only the old site has with triagemq " +
+			"standby copy, and then run triagemq standby rejoin to make it the standby",
 	},
 	WarnFenced: {
 		impact: "the cluster serves no clients and runs no schedules. Its messages are safe",

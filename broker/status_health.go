@@ -127,6 +127,8 @@ func (c *ClusterStatus) addClusterWarnings() {
 		c.warn(WarnClaimed, c.Asked, "%s is not serving clients: it started a new cluster with an empty data directory, but its name and address belong to a member of cluster %s", c.Asked, c.Nodes[0].ClaimedBy)
 	case c.Fence != nil:
 		c.addFenceWarning()
+	case c.isStuckBetweenSites():
+		c.addStuckWarning()
 	case c.isStrandedStandby(): // addStandbyWarnings reports it.
 	case q.Reachable < q.Needed:
 		c.warn(WarnNoQuorum, "", "only %d of %d voters are reachable from %s, but a quorum needs %d", q.Reachable, q.Voters, c.Asked, q.Needed)

@@ -54,11 +54,36 @@ func (c *ClusterStatus) isStrandedStandby() bool {
 	return c.Own().IsStandby() && c.Leader == "" && c.Quorum.Reachable < c.Quorum.Needed
 }
 
+// isStuckBetweenSites reports whether a switch has left the votes in two sites, and too few of them
+// can be reached. Neither site serves then, so the usual advice about standbys does not hold.
+func (c *ClusterStatus) isStuckBetweenSites() bool {
+	sites := VotingSites(c.Nodes)
+	if len(sites) < 2 || c.Quorum.Reachable >= c.Quorum.Needed || c.Fence != nil {
+		return false
+	}
+	for _, site := range sites {
+		others := slices.DeleteFunc(slices.Clone(c.Nodes), func(s NodeStatus) bool { return !s.Voter || s.Site == site })
+		if c.Quorum.Voters-len(others) >= c.Quorum.Needed {
+			return false // That site may be serving.
+		}
+	}
+	return true
+}
+
+func (c *ClusterStatus) addStuckWarning() {
+	w := newWarning(WarnNoQuorum, "", "a switch has divided the votes between the sites %s, and only %d of %d voters are reachable from %s",
+		strings.Join(VotingSites(c.Nodes), " and "), c.Quorum.Reachable, c.Quorum.Voters, c.Asked)
+	w.Means = "neither site can serve clients without the other. Confirmed messages are safe"
+	w.Do = "restore the link between the sites, or start the missing voters, and the switch then finishes or is " +
+		"undone. If the other site is lost, run triagemq standby promote against this one"
+	c.Warnings = append(c.Warnings, w)
+}
+
 func (c *ClusterStatus) addFenceWarning() {
 	raised := time.UnixMilli(c.Fence.AtMillis).UTC().Format(time.DateTime)
 	if successor := c.Successor(); successor != nil {
-		c.warn(WarnSuperseded, "", "the cluster of the site %s is fenced, because the site %s was promoted at %s UTC",
-			c.ActiveSite, successor.Site, raised)
+		c.warn(WarnSuperseded, "", "the cluster in the site %s is fenced, because the site %s was promoted at %s UTC",
+			c.Own().Site, successor.Site, raised)
 		return
 	}
 	c.warn(WarnFenced, "", "an operator fenced the cluster at %s UTC", raised)
@@ -68,7 +93,7 @@ func (c *ClusterStatus) addFenceWarning() {
 // affects that site's clients.
 func (c *ClusterStatus) addStandbyWarnings(s *NodeStatus) {
 	switch {
-	case c.Fence != nil: // There is no leader to follow.
+	case c.Fence != nil, c.isStuckBetweenSites(): // There is no leader to follow.
 	case s.State == "unreachable":
 		c.warn(WarnStandbyUnreachable, s.ID, "the standby %s is unreachable from %s%s", s.ID, c.Asked, lagText(s.Lag))
 	case s.State == "candidate" && (c.isStrandedStandby() || !isRecent(s.LeaderContactMillis)):
@@ -107,7 +132,7 @@ func lagText(lag *StandbyLag) string {
 
 func (c *ClusterStatus) checkVotesDivided() {
 	sites := VotingSites(c.Nodes)
-	if len(sites) > 1 && c.Switch == nil && c.Fence == nil {
+	if len(sites) > 1 && c.Switch == nil && c.Fence == nil && !c.isStuckBetweenSites() {
 		c.warn(WarnVotesDivided, "", "the votes are divided between the sites %s, although only %s is active",
 			strings.Join(sites, " and "), c.ActiveSite)
 	}
@@ -115,7 +140,7 @@ func (c *ClusterStatus) checkVotesDivided() {
 
 // addNotices derives Notices from Nodes and the SiteState.
 func (c *ClusterStatus) addNotices(now time.Time) {
-	if c.Fence != nil {
+	if c.Fence != nil || c.isStuckBetweenSites() {
 		return
 	}
 	last := c.LastSwitch

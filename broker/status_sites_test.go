@@ -3,6 +3,7 @@ package broker
 import (
 	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -88,6 +89,21 @@ func TestSiteProblems(t *testing.T) {
 	}
 }
 
+func TestSwitchThatHasLostItsLink(t *testing.T) {
+	c := twoSites()
+	c.Leader, c.Switch = "", &replicated.Switch{To: "west"}
+	c.Nodes[2].Voter, c.Nodes[2].Role = false, RoleSpare
+	c.Nodes[3].Voter, c.Nodes[3].State = true, "unreachable"
+	c.Nodes = append(c.Nodes, c.Nodes[3])
+	c.Nodes[4].ID = "w2"
+	c.assessHealth()
+	c.addNotices(time.Now())
+	problems := append(c.Warnings, c.Notices...)
+	if len(problems) != 1 || !strings.Contains(problems[0].Do, "standby promote") {
+		t.Errorf("the problems are %+v, want only one, which names the promotion", problems)
+	}
+}
+
 func TestStandbyWithoutALeader(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *memCluster) {
 		standby := makeStandby(t, c)
@@ -102,6 +118,9 @@ func TestStandbyWithoutALeader(t *testing.T) {
 		b, err := standby.node.OpenBackup(t.Context())
 		must(t, err)
 		defer b.Close()
+		if !b.MayBeStale {
+			t.Error("the backup is not marked as possibly out of date")
+		}
 		_, err = b.WriteTo(io.Discard)
 		must(t, err)
 	})

@@ -132,7 +132,7 @@ func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request repl
 			continue
 		}
 		members++
-		if !ls.isAlive(m.Node) {
+		if m.Node != ls.g.self && time.Since(ls.lastContactWith(m.Node)) >= membership.GoneAfter {
 			silent = append(silent, m.Name)
 		}
 	}
@@ -141,9 +141,10 @@ func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request repl
 	switch {
 	case members == 0:
 		return refusal("no node is in the site %q; the sites are %s", request.To, strings.Join(slices.Compact(sites), ", "))
-	case members-len(silent) < wanted:
-		return adminError{replicated.ErrNotNow, fmt.Sprintf("the site %s cannot take over, because these nodes do not respond: %s",
-			request.To, strings.Join(silent, ", "))}
+	case members-len(silent) < wanted && time.Since(ls.startedAt) < membership.GoneAfter:
+		return fmt.Errorf("%w: the leader was just elected and has not heard from all nodes yet", replicated.ErrNotNow)
+	case members-len(silent) < wanted: // A request that waited for them could not be aborted.
+		return refusal("the site %s cannot take over, because these nodes do not respond: %s", request.To, strings.Join(silent, ", "))
 	case wanted == 1 && len(ls.g.voters()) > 1 && !request.Force:
 		return refusal("the site %s has fewer than three nodes, so it would tolerate no failure; add nodes, or use --force", request.To)
 	}

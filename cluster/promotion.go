@@ -66,7 +66,8 @@ func checkPromotion(plan *replicated.Promotion, fence fenceRecord, force bool) e
 	case fence.successor() != nil:
 		return refusal("the site %s has already been promoted", fence.successor().Site)
 	case ownVoters > voters/2:
-		return refusal("the site %s already has the majority of the votes; run the command against a standby. "+
+		return refusal("the site %s already has the majority of the votes, so it is active or has been promoted already; "+
+			"to promote another site, run the command against one of its standbys. "+
 			"If this site has no leader, start its other nodes or use triagemq recover", plan.Site)
 	case len(connected) > 0 && fence.Fence == nil:
 		return refusal("the cluster still has a leader, which %s can reach; use triagemq standby switch, which loses nothing",

@@ -105,6 +105,9 @@ func isPending(dataDir string, p Promotion) bool {
 func (p Promotion) Layout(old *replicated.Layout, index, term uint64) replicated.Layout {
 	fork := p.Fork
 	fork.Site, fork.PromotedSite = old.ActiveSite(), p.Site
+	if fork.Site == p.Site && old.Switch != nil { // The site was lost while it was taking over.
+		fork.Site = old.Switch.To
+	}
 	fork.Index, fork.Term = index, max(fork.Term, term)
 	kept := old.Forks[max(len(old.Forks)+1-forksMax, 0):]
 	return replicated.Layout{VotersMax: old.Cap(), Active: p.Site, Forks: append(kept[:len(kept):len(kept)], fork)}

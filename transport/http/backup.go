@@ -40,6 +40,9 @@ func (h *backupHandlers) getBackup(r *request) (response, error) {
 		header.Set("Cache-Control", "no-store")
 		// Clients use the size to show their progress.
 		header.Set("X-Triagemq-State-Bytes", strconv.FormatInt(b.SizeBytes, 10))
+		if b.MayBeStale {
+			header.Set("X-Triagemq-May-Be-Stale", "true")
+		}
 		start := time.Now()
 		out, stop := r.newStallWriter(w)
 		defer stop()

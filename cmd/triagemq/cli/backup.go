@@ -59,6 +59,7 @@ type BackupReport struct {
 	File       string `json:"file"`
 	StateBytes int64  `json:"state_bytes"`
 	Encrypted  bool   `json:"encrypted"`
+	MayBeStale bool   `json:"may_be_stale,omitempty"` // see broker.Backup
 	backup.Header
 }
 
@@ -77,6 +78,9 @@ func (r BackupReport) Print(w io.Writer, asJSON bool) error {
 	t.Row(r.File, r.Cluster, r.Index, r.Term, r.StateBytes, r.FeatureLevel, r.Product, r.Node,
 		r.Created.UTC().Format(time.RFC3339), map[bool]string{true: "yes", false: "no"}[r.Encrypted])
 	t.Print(w)
+	if r.MayBeStale {
+		output.Println(w, "This backup may be out of date, because the node has no leader. After a restart, such a node has only its last snapshot.")
+	}
 	return nil
 }
 
@@ -196,6 +200,7 @@ func downloadBackup(
 	coming := comingBackup{header: preview.Header, encrypted: encrypt != nil}
 	coming.aboutBytes, _ = strconv.ParseInt(resp.Header.Get("X-Triagemq-State-Bytes"), 10, 64) // or else 0
 	report.Encrypted = coming.encrypted
+	report.MayBeStale = resp.Header.Get("X-Triagemq-May-Be-Stale") == "true"
 	report.File, err = out.store(ctx, coming, func(w io.Writer) (err error) {
 		report.Header, report.StateBytes, err = backup.Copy(w, io.MultiReader(&head, body), encrypt)
 		return explain(err)

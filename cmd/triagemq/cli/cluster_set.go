@@ -16,6 +16,9 @@ func setCluster(in *Invocation) error {
 	if _, err := cmd.open(0); err != nil {
 		return err
 	}
+	if *voters == 0 {
+		return exit.UsageErrorf("give --voters 3, 5 or 7")
+	}
 	if *voters != 3 && *voters != 5 && *voters != 7 {
 		return exit.UsageErrorf("--voters %d: must be 3, 5 or 7", *voters)
 	}

@@ -103,6 +103,9 @@ func rejoinSite(in *Invocation) error {
 	if err != nil {
 		return err
 	}
+	reach.Missed = slices.DeleteFunc(reach.Missed, func(name string) bool { // It may have rejoined earlier.
+		return slices.ContainsFunc(views, func(v api.SiteView) bool { return v.Asked == name && v.Cluster != target.Cluster })
+	})
 	outcome := "These nodes are moving their data aside and joining as standbys: %s.\n" +
 		"To watch their progress, run \"triagemq standby status\"."
 	if cmd.awaitRejoined(target.Cluster, reach.Reached, *wait) {

@@ -62,7 +62,7 @@ func promoteSite(in *Invocation) error {
 		progress = in.Stderr
 	}
 	if standby.Role == broker.RoleStandby || plan.Refused == "" { // Halfway through a switch, either site will do.
-		plan.print(progress, standby.ActiveSite)
+		plan.print(progress, standby.Fence != nil)
 	}
 	switch {
 	case plan.Refused != "":
@@ -104,10 +104,14 @@ func urlsOfSite(views api.SiteViews, site string) (urls []string) {
 	return urls
 }
 
-func (p *promotion) print(w io.Writer, oldSite string) {
+func (p *promotion) print(w io.Writer, isFenced bool) {
 	t := output.NewTable("NODE", "SITE", "LAST ENTRY", "WRITTEN", "LAST CONTACT WITH A LEADER")
 	var silent []string
+	var oldSite string
 	for _, n := range p.Nodes {
+		if n.Voter && n.Site != p.Site {
+			oldSite = n.Site
+		}
 		if !n.Reachable {
 			t.Row(n.Name, n.Site, "no answer", "", "")
 			if n.Site == p.Site {
@@ -129,9 +133,11 @@ func (p *promotion) print(w io.Writer, oldSite string) {
 			oldSite, chosen.Index, p.timeText(chosen.EntryAtMillis, "unknown")),
 		"Acknowledgements after that entry would be lost too, so consumers would get those messages again.",
 		"All messages are marked as redelivered. Queues that are not durable are deleted.",
-		fmt.Sprintf("The site %s may still be serving clients and running schedules. "+
+	}
+	if !isFenced {
+		losses = append(losses, fmt.Sprintf("The site %s may still be serving clients and running schedules. "+
 			"It stops when the sites can reach each other again. "+
-			"If you can reach it, stop it first with \"triagemq standby fence\".", oldSite),
+			"If you can reach it, stop it first with \"triagemq standby fence\".", oldSite))
 	}
 	if len(silent) > 0 {
 		names := strings.Join(silent, ", ")

@@ -71,7 +71,8 @@ func (c *ClusterStatus) isStuckBetweenSites() bool {
 }
 
 func (c *ClusterStatus) addStuckWarning() {
-	w := newWarning(WarnNoQuorum, "", "a switch has divided the votes between the sites %s, and only %d of %d voters are reachable from %s",
+	w := newWarning(WarnNoQuorum, "", "a switch has divided the votes between the sites %s, and only %d of %d "+
+		"voters are reachable from %s",
 		strings.Join(VotingSites(c.Nodes), " and "), c.Quorum.Reachable, c.Quorum.Voters, c.Asked)
 	w.Means = "neither site can serve clients without the other. Confirmed messages are safe"
 	w.Do = "restore the link between the sites, or start the missing voters, and the switch then finishes or is " +

@@ -376,7 +376,8 @@ func (ls *leaderState) transferLeadership(ctx context.Context, server string) er
 			continue
 		}
 		if s.Suffrage != raft.Voter && ls.g.machine.Layout().IsStandby(server) {
-			return fmt.Errorf("%w: %s is a standby; use triagemq standby switch to make its site active", replicated.ErrServerNotVoter, server)
+			return fmt.Errorf("%w: %s is a standby; use triagemq standby switch to make its site active",
+				replicated.ErrServerNotVoter, server)
 		}
 		if s.Suffrage != raft.Voter && len(ls.g.voters()) == 1 {
 			return fmt.Errorf("%w: %s will become a voter when a third node joins; a cluster of two nodes has one voter, because two voters could not tolerate a failure of either", replicated.ErrServerNotVoter, server)

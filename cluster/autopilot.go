@@ -81,7 +81,8 @@ func (ls *leaderState) continueAutopilot() *membership.Autopilot {
 func (ls *leaderState) autopilotConfig() membership.Config {
 	g := ls.g
 	return membership.Config{
-		Leader: autopilotDelegate{ls}, Gossip: g.gossip, StableFor: g.cfg.StableFor, DeadAfter: g.cfg.DeadServerAfter, Logger: g.log,
+		Leader: autopilotDelegate{ls}, Gossip: g.gossip, Logger: g.log,
+		StableFor: g.cfg.StableFor, DeadAfter: g.cfg.DeadServerAfter,
 	}
 }
 

@@ -35,9 +35,9 @@ func bootstrapServers(self gossip.Meta, others []gossip.Meta, createdID bool) []
 	}
 	for _, peer := range others {
 		switch {
-		case peer.Server < self.Server, peer.HasState, peer.Expect != self.Expect, peer.View != self.View, peer.Site != self.Site:
+		case peer.Server < self.Server, peer.HasState, peer.Expect != self.Expect, peer.View != self.View:
 			return nil
-		case peer.Cluster != "" && peer.Cluster != self.Cluster:
+		case peer.Site != self.Site, peer.Cluster != "" && peer.Cluster != self.Cluster:
 			return nil
 		}
 	}
@@ -64,7 +64,8 @@ func (g *Group) bootstrap(servers []gossip.Meta) error {
 		if i >= replicated.DefaultVotersMax {
 			suffrage = raft.Nonvoter
 		}
-		conf.Servers = append(conf.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(s.Server), Address: raft.ServerAddress(s.Peer)})
+		server := raft.Server{Suffrage: suffrage, ID: raft.ServerID(s.Server), Address: raft.ServerAddress(s.Peer)}
+		conf.Servers = append(conf.Servers, server)
 	}
 	if err := g.instance().raft.BootstrapCluster(conf).Error(); err != nil {
 		return fmt.Errorf("creating cluster %s: %w", cluster, err)
@@ -114,7 +115,8 @@ func (g *Group) logWaiting(self gossip.Meta, others []gossip.Meta) {
 	}
 	for _, peer := range others {
 		if self.Expect > 0 && peer.Site != self.Site && !peer.HasState {
-			g.log.Warn("cannot form a cluster with a node of another site; give the first nodes the same --site, and start standbys without --bootstrap-expect",
+			g.log.Warn("cannot form a cluster with a node of another site; give the first nodes the same --site, "+
+				"and start standbys without --bootstrap-expect",
 				"site", self.Site, "other_node", peer.Name, "other_site", peer.Site)
 			return
 		}

@@ -137,8 +137,10 @@ func (c *Config) Validate() error {
 	}
 	fail(c.DataDir == "", "data-dir must not be empty")
 	fail(!datadir.ValidName(c.NodeID), "node-id %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.NodeID)
-	fail(c.Site != "" && !datadir.ValidName(c.Site), "site %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.Site)
-	fail(c.Zone != "" && !datadir.ValidName(c.Zone), "zone %q: must be 1 to 40 letters, digits, dots, underscores or hyphens", c.Zone)
+	fail(c.Site != "" && !datadir.ValidName(c.Site), "site %q: must be 1 to 40 letters, digits, dots, underscores "+
+		"or hyphens", c.Site)
+	fail(c.Zone != "" && !datadir.ValidName(c.Zone), "zone %q: must be 1 to 40 letters, digits, dots, underscores "+
+		"or hyphens", c.Zone)
 	fail(c.BootstrapExpect < 0, "bootstrap-expect %d is negative", c.BootstrapExpect)
 	fail(c.BootstrapExpect == 0 && len(c.Join) == 0, "bootstrap-expect 0 joins an existing cluster, but join is empty")
 	fail(c.BootstrapExpect > 1 && len(c.Join) == 0, "bootstrap-expect %d needs join with the gossip addresses of the other nodes", c.BootstrapExpect)

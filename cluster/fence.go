@@ -131,7 +131,8 @@ func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error
 func (g *Group) logFence(record fenceRecord) {
 	switch successor := record.successor(); {
 	case successor != nil:
-		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no schedules; run triagemq standby status for instructions",
+		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no "+
+			"schedules; run triagemq standby status for instructions",
 			"promoted_site", successor.Site, "new_cluster", successor.Cluster, "fork_index", successor.Index)
 	case record.Fence != nil:
 		g.log.Error("an operator has fenced this node's cluster, so it serves no clients and runs no schedules")
@@ -149,11 +150,13 @@ func (g *Group) SetFence(ctx context.Context, fenced bool) (replicated.Reach, er
 		case fenced == (record.Fence != nil):
 			return record, nil
 		case record.successor() != nil:
-			return record, refusal("the fence cannot be lifted, because the site %s has been promoted", record.successor().Site)
+			return record, refusal("the fence cannot be lifted, because the site %s has been promoted",
+				record.successor().Site)
 		case !fenced:
 			record.Fence = nil
 		case len(g.machine.Layout().Standbys()) == 0:
-			return record, refusal("this cluster has no standby site that could take over; run the command against a node of the old site")
+			return record, refusal("this cluster has no standby site that could take over; run the command against " +
+				"a node of the old site")
 		default:
 			record.Fence = &replicated.Fence{AtMillis: time.Now().UnixMilli()}
 		}

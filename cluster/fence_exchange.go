@@ -112,7 +112,8 @@ func (g *Group) noticeAddresses(record fenceRecord, informed map[string]bool) (a
 	}
 	for _, fork := range layout.Forks {
 		if time.Since(time.UnixMilli(fork.AtMillis)) < forkDialTime {
-			addrs = append(addrs, slices.DeleteFunc(slices.Clone(fork.Peers), func(addr string) bool { return informed[addr] })...)
+			uninformed := slices.DeleteFunc(slices.Clone(fork.Peers), func(addr string) bool { return informed[addr] })
+			addrs = append(addrs, uninformed...)
 		}
 	}
 	slices.Sort(addrs)
@@ -160,7 +161,9 @@ func (g *Group) ownNotice() fenceNotice {
 	notice.Own.Cluster = g.Cluster()
 	layout := g.machine.Layout()
 	for _, fork := range layout.Forks {
-		successor := &replicated.Successor{Cluster: g.Cluster(), Site: fork.PromotedSite, Index: fork.Index, Join: g.gossip.Addrs()}
+		successor := &replicated.Successor{
+			Cluster: g.Cluster(), Site: fork.PromotedSite, Index: fork.Index, Join: g.gossip.Addrs(),
+		}
 		fence := &replicated.Fence{AtMillis: layout.Forks[len(layout.Forks)-1].AtMillis, Successor: successor}
 		notice.Supersedes = append(notice.Supersedes, fenceRecord{Cluster: fork.Cluster, Fence: fence})
 	}
@@ -201,8 +204,9 @@ func (g *Group) adoptFence(theirs fenceRecord, fromSuccessor bool) error {
 		return nil
 	}
 	err := g.changeFence(func(own fenceRecord) (fenceRecord, error) {
-		hasMoved := fromSuccessor && own.successor() != nil && theirs.successor() != nil &&
-			own.successor().Cluster == theirs.successor().Cluster && !slices.Equal(own.successor().Join, theirs.successor().Join)
+		known, reported := own.successor(), theirs.successor()
+		isSame := known != nil && reported != nil && known.Cluster == reported.Cluster
+		hasMoved := fromSuccessor && isSame && !slices.Equal(known.Join, reported.Join)
 		if !theirs.replaces(own) && !hasMoved {
 			return own, nil
 		}

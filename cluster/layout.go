@@ -49,7 +49,8 @@ func refusal(format string, a ...any) error {
 
 func (g *Group) checkLayoutLevel() error {
 	if level := g.machine.FeatureLevel(); level < replicated.LayoutLevel {
-		return refusal("sites and the cap on voters need feature level %d, but the cluster is at level %d; upgrade all nodes first",
+		return refusal("sites and the cap on voters need feature level %d, but the cluster is at level %d; upgrade "+
+			"all nodes first",
 			replicated.LayoutLevel, level)
 	}
 	return nil
@@ -75,7 +76,8 @@ func (g *Group) checkMayJoin(leader string) error {
 	if meta.Level >= replicated.LayoutLevel || meta.Site == g.site() {
 		return nil
 	}
-	return refusal("a node of the site %s can join only when the cluster has reached feature level %d", g.site(), replicated.LayoutLevel)
+	return refusal("a node of the site %s can join only when the cluster has reached feature level %d",
+		g.site(), replicated.LayoutLevel)
 }
 
 // changeLayout executes an operator's request about the layout.
@@ -99,7 +101,8 @@ func (ls *leaderState) changeLayout(ctx context.Context, req adminRequest) error
 	case layout.Switch == nil:
 		return nil
 	case layout.Switch.Draining:
-		return refusal("the site %s already has the votes; wait until the switch has finished, and then switch back", layout.Switch.To)
+		return refusal("the site %s already has the votes; wait until the switch has finished, and then switch back",
+			layout.Switch.To)
 	default:
 		layout = membership.EndSwitch(layout, time.Now(), "an operator aborted it")
 	}
@@ -144,9 +147,11 @@ func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request repl
 	case members-len(silent) < wanted && time.Since(ls.startedAt) < membership.GoneAfter:
 		return fmt.Errorf("%w: the leader was just elected and has not heard from all nodes yet", replicated.ErrNotNow)
 	case members-len(silent) < wanted: // A request that waited for them could not be aborted.
-		return refusal("the site %s cannot take over, because these nodes do not respond: %s", request.To, strings.Join(silent, ", "))
+		return refusal("the site %s cannot take over, because these nodes do not respond: %s",
+			request.To, strings.Join(silent, ", "))
 	case wanted == 1 && len(ls.g.voters()) > 1 && !request.Force:
-		return refusal("the site %s has fewer than three nodes, so it would tolerate no failure; add nodes, or use --force", request.To)
+		return refusal("the site %s has fewer than three nodes, so it would tolerate no failure; add nodes, or use "+
+			"--force", request.To)
 	}
 	return nil
 }
@@ -171,9 +176,11 @@ func (ls *leaderState) logLayout(before, after *replicated.Layout) {
 	log := ls.g.log
 	switch {
 	case after.Switch != nil:
-		log.Info("switching the active site", "from", after.ActiveSite(), "to", after.Switch.To, "draining", after.Switch.Draining)
+		log.Info("switching the active site",
+			"from", after.ActiveSite(), "to", after.Switch.To, "draining", after.Switch.Draining)
 	case before.Switch == nil:
-		log.Info("recorded the roles of the nodes", "active_site", after.ActiveSite(), "standbys", after.Standbys(), "voters_max", after.Cap())
+		log.Info("recorded the roles of the nodes",
+			"active_site", after.ActiveSite(), "standbys", after.Standbys(), "voters_max", after.Cap())
 	case after.LastSwitch.Error != "":
 		log.Warn("undoing the switch of the active site", "to", before.Switch.To, "reason", after.LastSwitch.Error)
 	default:

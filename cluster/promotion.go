@@ -70,7 +70,8 @@ func checkPromotion(plan *replicated.Promotion, fence fenceRecord, force bool) e
 			"to promote another site, run the command against one of its standbys. "+
 			"If this site has no leader, start its other nodes or use triagemq recover", plan.Site)
 	case len(connected) > 0 && fence.Fence == nil:
-		return refusal("the cluster still has a leader, which %s can reach; use triagemq standby switch, which loses nothing",
+		return refusal("the cluster still has a leader, which %s can reach; use triagemq standby switch, which "+
+			"loses nothing",
 			strings.Join(connected, ", "))
 	case pledged.Server != "" && !pledged.Reachable && !force:
 		return refusal("%s is already being promoted, and answers again when it has loaded its data; "+
@@ -157,7 +158,8 @@ func (g *Group) beginPromotion() error {
 	if err := refound.BeginPromotion(g.cfg.DataDir, promotion); err != nil {
 		return fmt.Errorf("cannot store the promotion in the data directory: %w", err)
 	}
-	g.log.Warn("promoting this node's site; the node restarts as the first member of a new cluster", "site", promotion.Site, "last_index", fork.Index)
+	g.log.Warn("promoting this node's site; the node restarts as the first member of a new cluster",
+		"site", promotion.Site, "last_index", fork.Index)
 	g.requestRestart()
 	return nil
 }

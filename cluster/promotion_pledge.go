@@ -51,7 +51,9 @@ func (g *Group) collectPledges(ctx context.Context, plan *replicated.Promotion, 
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	inSite := func(m replicated.Member) bool {
-		return slices.ContainsFunc(plan.Nodes, func(p replicated.Position) bool { return p.Server == m.Node && p.Site == plan.Site })
+		return slices.ContainsFunc(plan.Nodes, func(p replicated.Position) bool {
+			return p.Server == m.Node && p.Site == plan.Site
+		})
 	}
 	members := slices.DeleteFunc(g.Members(), func(m replicated.Member) bool { return !inSite(m) })
 	reach := forEachMember(members, func(m replicated.Member) error {
@@ -65,7 +67,8 @@ func (g *Group) collectPledges(ctx context.Context, plan *replicated.Promotion, 
 		return nil
 	}
 	return refusal("only %d of the %d nodes of the site %s agreed to the promotion; "+
-		"run the command again, and use --force only if no other promotion is in progress", len(reach.Reached), len(members), plan.Site)
+		"run the command again, and use --force only if no other promotion is in progress",
+		len(reach.Reached), len(members), plan.Site)
 }
 
 func (g *Group) storePledge(server string, force bool) error {

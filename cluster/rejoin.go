@@ -31,7 +31,9 @@ func (g *Group) Rejoin(ctx context.Context) (replicated.Reach, error) {
 	if g.fenceRecord().successor() == nil {
 		return replicated.Reach{}, errNotSuperseded
 	}
-	others := slices.DeleteFunc(g.Members(), func(m replicated.Member) bool { return m.Site != g.ownSite() || m.Node == g.self })
+	others := slices.DeleteFunc(g.Members(), func(m replicated.Member) bool {
+		return m.Site != g.ownSite() || m.Node == g.self
+	})
 	reach := forEachMember(others, func(m replicated.Member) error {
 		ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 		defer cancel()
@@ -99,7 +101,8 @@ func finishRejoin(cfg *Config) error {
 	if err != nil {
 		return fmt.Errorf("cannot move the data of the superseded cluster aside: %w", err)
 	}
-	cfg.Logger.Warn("moved the data of the superseded cluster aside, and joining its successor; delete that data when you no longer need it",
+	cfg.Logger.Warn("moved the data of the superseded cluster aside, and joining its successor; delete that data "+
+		"when you no longer need it",
 		"set_aside", filepath.Join(cfg.DataDir, plan.Folder), "new_cluster", successor.Cluster)
 	return nil
 }

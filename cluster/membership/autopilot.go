@@ -308,7 +308,8 @@ func (a *Autopilot) findJoiners(ctx context.Context, members map[string]bool) (o
 		}
 		if !voted {
 			out = append(out, Server{
-				id: x.Server, name: x.Name, address: x.Peer, peer: x.Peer, site: x.Site, zone: x.Zone, alive: true, aliveInGossip: true,
+				id: x.Server, name: x.Name, address: x.Peer, peer: x.Peer,
+				site: x.Site, zone: x.Zone, alive: true, aliveInGossip: true,
 			})
 		}
 	}

@@ -161,7 +161,8 @@ func (s ClusterState) removeReplaced(x Server) Step {
 		return Step{}
 	}
 	replaced := slices.ContainsFunc(s.Servers, func(other Server) bool {
-		return other.id != x.id && other.name == x.name && other.alive && (other.voter || other.Stable && s.mayVote(other) || !x.voter)
+		takesOver := other.voter || other.Stable && s.mayVote(other) || !x.voter
+		return other.id != x.id && other.name == x.name && other.alive && takesOver
 	})
 	if !replaced {
 		return Step{}

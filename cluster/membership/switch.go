@@ -88,7 +88,8 @@ func (s ClusterState) advanceSwitch(p switchProgress) replicated.Layout {
 		layout.Switch = &current
 	case p.elapsed >= timeout:
 		return EndSwitch(layout, p.now, fmt.Sprintf(
-			"the site %s did not take over within %v, because its nodes were unreachable or had not caught up", current.To, timeout))
+			"the site %s did not take over within %v, because its nodes were unreachable or had not caught up",
+			current.To, timeout))
 	}
 	return layout
 }

@@ -64,8 +64,12 @@ func (w *World) startSchedule() bool {
 	w.clients.Go(func() {
 		declarer.prepare(context.Background())
 		_, err := b.Operate(context.Background(), func(ref command.Ref) command.Command {
-			definition := command.ScheduleDefinition{Cron: "@every 1s", Zone: "UTC", RoutingKey: scheduleQueue, Properties: []byte{0, 0}}
-			return &command.PutSchedule{Ref: ref, VHost: "/", Name: scheduleQueue, Actor: "guest", Owner: "guest", ScheduleDefinition: definition}
+			definition := command.ScheduleDefinition{
+				Cron: "@every 1s", Zone: "UTC", RoutingKey: scheduleQueue, Properties: []byte{0, 0},
+			}
+			return &command.PutSchedule{
+				Ref: ref, VHost: "/", Name: scheduleQueue, Actor: "guest", Owner: "guest", ScheduleDefinition: definition,
+			}
 		})
 		if err != nil {
 			w.fail("schedule", "cannot create the schedule: %v", err)
@@ -99,7 +103,8 @@ func (w *World) scheduleRuns() (dueMillis []int64) {
 	}
 	b, _ := leader.components()
 	b.View(func(s *fsm.State) {
-		s.WalkMessages(fsm.ObjectName{VHost: "/", Name: scheduleQueue}, fsm.MessagePosition{}, 1<<20, func(m *fsm.MessageView) bool {
+		queue := fsm.ObjectName{VHost: "/", Name: scheduleQueue}
+		s.WalkMessages(queue, fsm.MessagePosition{}, 1<<20, func(m *fsm.MessageView) bool {
 			properties, _ := content.DecodeProperties(m.Properties)
 			header, _ := properties.Headers.Get("x-schedule-due")
 			due, _ := header.(int64)

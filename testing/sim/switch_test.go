@@ -103,7 +103,8 @@ func switchRuns(all bool) (runs [][]Switch) {
 	for i, step := range SwitchSteps() {
 		var switches []Switch
 		for _, target := range SwitchTargets {
-			switches = append(switches, Switch{step, target, 2 * time.Second}, Switch{step, target, switchTimeout + 5*time.Second})
+			switches = append(switches, Switch{step, target, 2 * time.Second})
+			switches = append(switches, Switch{step, target, switchTimeout + 5*time.Second})
 		}
 		runs = append(runs, switches)
 		sample = append(sample, switches[(5*i+7)%len(switches)])

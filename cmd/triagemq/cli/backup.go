@@ -79,7 +79,8 @@ func (r BackupReport) Print(w io.Writer, asJSON bool) error {
 		r.Created.UTC().Format(time.RFC3339), map[bool]string{true: "yes", false: "no"}[r.Encrypted])
 	t.Print(w)
 	if r.MayBeStale {
-		output.Println(w, "This backup may be out of date, because the node has no leader. After a restart, such a node has only its last snapshot.")
+		output.Println(w, "This backup may be out of date, because the node has no leader. After a restart, such a "+
+			"node has only its last snapshot.")
 	}
 	return nil
 }

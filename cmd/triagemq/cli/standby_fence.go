@@ -86,7 +86,8 @@ func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {
 
 func rejoinSite(in *Invocation) error {
 	cmd := in.newOldSiteCommand()
-	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they keep joining after the command exits")
+	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they keep joining "+
+		"after the command exits")
 	views, err := cmd.openSites()
 	if err != nil {
 		return err
@@ -104,7 +105,9 @@ func rejoinSite(in *Invocation) error {
 		return err
 	}
 	reach.Missed = slices.DeleteFunc(reach.Missed, func(name string) bool { // It may have rejoined earlier.
-		return slices.ContainsFunc(views, func(v api.SiteView) bool { return v.Asked == name && v.Cluster != target.Cluster })
+		return slices.ContainsFunc(views, func(v api.SiteView) bool {
+			return v.Asked == name && v.Cluster != target.Cluster
+		})
 	})
 	outcome := "These nodes are moving their data aside and joining as standbys: %s.\n" +
 		"To watch their progress, run \"triagemq standby status\"."

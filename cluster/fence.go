@@ -131,8 +131,8 @@ func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error
 func (g *Group) logFence(record fenceRecord) {
 	switch successor := record.successor(); {
 	case successor != nil:
-		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no "+
-			"schedules; run triagemq standby status for instructions",
+		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no schedules; "+
+			"run triagemq standby status for instructions",
 			"promoted_site", successor.Site, "new_cluster", successor.Cluster, "fork_index", successor.Index)
 	case record.Fence != nil:
 		g.log.Error("an operator has fenced this node's cluster, so it serves no clients and runs no schedules")

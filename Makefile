@@ -250,7 +250,7 @@ chaos-memory: build ## test replay, move, delete and undo under faults; as root,
 
 .PHONY: chaos-sites
 chaos-sites: build ## test two sites with a delayed link: faults, planned switches and two promotions (about ten minutes; needs root and iptables)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms $(CHAOS)
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --rate 40 $(CHAOS)
 	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster cut --duration 10s
 	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster kill --duration 10s
 

@@ -34,6 +34,9 @@ const (
 	// own slow start exceed maxQueueDelay although the link is not full, and a halved window takes
 	// long to recover. Heartbeats still return well within their timeout.
 	distantDelay = 150 * time.Millisecond
+	// distantWindowMin is the least to which delay reduces a window between sites, where windowMin
+	// would allow only 200 kB/s at 80 ms. It is 21 ms at 100 Mbit/s.
+	distantWindowMin = 256 << 10
 	// pacerIdleReset is how long an unused window is trusted to describe the link.
 	pacerIdleReset = time.Second
 	// pacerMaxAge is how long the fastest round trip is trusted, because the route may change.
@@ -128,12 +131,19 @@ func (p *Pacer) Arrived(after, by time.Time) bool {
 	switch queued := after.Sub(c.sentAt) - p.minRTT - p.extraDelay; {
 	case queued > maxQueueDelay:
 		if c.seq >= p.recoverySeq {
-			p.window, p.recoverySeq = max(windowMin, slices.Max(p.samples[:]), p.window/2), p.nextSeq
+			p.window, p.recoverySeq = max(p.windowFloor(), slices.Max(p.samples[:]), p.window/2), p.nextSeq
 		}
 	case queued <= maxQueueDelay/2:
 		p.window = min(windowMax, p.window+c.size)
 	}
 	return true
+}
+
+func (p *Pacer) windowFloor() int {
+	if p.extraDelay == distantDelay {
+		return distantWindowMin
+	}
+	return windowMin
 }
 
 func (p *Pacer) sampleBandwidth(c chunk, by time.Time) {

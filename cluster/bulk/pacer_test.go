@@ -169,6 +169,17 @@ func TestBusyDistantLinkKeepsItsWindow(t *testing.T) {
 	}
 }
 
+// TestHeavyJitterDoesNotStallADistantLink uses simulated time, and more jitter than the Pacer can
+// tell from a queue.
+func TestHeavyJitterDoesNotStallADistantLink(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	jitter := func() time.Duration { return time.Duration(random.Int64N(int64(400 * time.Millisecond))) }
+	l := link{rate: 1_000_000_000 / 8, roundTrip: 80 * time.Millisecond, schedulingDelay: jitter}
+	if took, _ := simulateTransfers(l, &transfer{left: 10 << 20, distant: true}); took > 20*time.Second {
+		t.Errorf("sending 10 MiB took %v, want at most 20s", took)
+	}
+}
+
 // TestJitterDoesNotSlowADistantLink uses simulated time.
 func TestJitterDoesNotSlowADistantLink(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))

@@ -36,6 +36,19 @@ func (l Link) Heal() error { return l.network.Unmute(l.ways...) }
 // table, so that a delayed packet still passes the rules of Filter and Delay afterward.
 const linkQueue = 2
 
+// UseReno makes new TCP connections on all hosts use loss-based congestion control, whatever the
+// machine's default is. On a busy machine, Link.Delay adds several times its latency as jitter.
+// BBR allows only two of its shortest round trips in flight, so a connection would then starve.
+func (w *Network) UseReno() error {
+	for k := range w.Hosts {
+		out, err := w.Inside(k, "sh", "-c", "echo reno >/proc/sys/net/ipv4/tcp_congestion_control").CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("choosing TCP's congestion control: %w: %s", err, out)
+		}
+	}
+	return nil
+}
+
 // Delay delays the packets between the sites until Undelay is called. The latency applies to each
 // direction, so a round trip takes twice as long. It has the same requirements as Filter.
 func (l Link) Delay(latency Latency) error {

@@ -85,6 +85,11 @@ func (a *Arena) open(ctx context.Context, cfg ArenaConfig) error {
 			}
 		}
 	}
+	if cfg.SiteDelay > 0 {
+		if err := a.Network.UseReno(); err != nil {
+			return err
+		}
+	}
 	var err error
 	if a.Cluster, err = harness.Open(c); err != nil {
 		return err

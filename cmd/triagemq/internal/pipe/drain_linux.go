@@ -24,12 +24,15 @@ func waitUntilRead(ctx context.Context, w io.Writer) error {
 	fd := int(f.Fd())
 	// Poll, because the kernel has no event for an empty pipe.
 	for wait := 10 * time.Microsecond; ; wait = min(2*wait, 10*time.Millisecond) {
+		// This order matters, because the reader may read the rest and exit between the two calls.
+		state := []unix.PollFd{{Fd: int32(fd)}}
+		_, pollErr := unix.Poll(state, 0)
+		readerExited := pollErr == nil && state[0].Revents&unix.POLLERR != 0
 		unread, err := unix.IoctlGetInt(fd, unix.TIOCINQ)
 		if err != nil || unread == 0 {
 			return err
 		}
-		state := []unix.PollFd{{Fd: int32(fd)}}
-		if _, err := unix.Poll(state, 0); err == nil && state[0].Revents&unix.POLLERR != 0 {
+		if readerExited {
 			return syscall.EPIPE
 		}
 		t := syscall.NsecToTimespec(wait.Nanoseconds())

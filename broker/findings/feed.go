@@ -26,6 +26,7 @@ type feedMemory struct {
 	laggingSince time.Time // zero while there is no lag
 	held         fsm.FeedPartitionView
 	heldSince    time.Time // since when held has not moved; zero unless the feed is blocked
+	hold         fsm.FeedHold
 	missed       uint64
 	missedAt     time.Time
 }
@@ -51,7 +52,7 @@ func (m *feedMemory) remember(now time.Time, f *fsm.FeedView, held fsm.FeedParti
 	if m.seen && f.Missed > m.missed {
 		m.missedAt = now
 	}
-	m.seen, m.held, m.missed = true, held, f.Missed
+	m.seen, m.held, m.hold, m.missed = true, held, f.Hold, f.Missed
 }
 
 // feedCheck is the examination of one feed in one round.
@@ -83,7 +84,14 @@ func (e *workExaminer) examineFeeds(r *round, node Node, vhost string, hasAlarm 
 
 func (c *feedCheck) examine() {
 	m := c.memory
+	// A hold ends when retention removes its record, and returns a moment later with the next one.
+	// So it is over only when a second round does not see it.
+	earlier := m.hold
 	m.remember(c.now, c.feed, c.held)
+	isLosingRecords := !m.missedAt.IsZero() && c.now.Sub(m.missedAt) < missedLinger
+	if isLosingRecords && c.feed.Hold.Cause == fsm.FeedRunning && earlier.Cause.NeedsOperator() {
+		c.feed.Hold = earlier
+	}
 	switch {
 	case c.feed.Paused || c.isExplained():
 	case c.feed.Hold.Cause.NeedsOperator():
@@ -93,7 +101,7 @@ func (c *feedCheck) examine() {
 	case !m.laggingSince.IsZero() && c.now.Sub(m.laggingSince) >= feedPatience:
 		c.checkBehind()
 	}
-	if !m.missedAt.IsZero() && c.now.Sub(m.missedAt) < missedLinger {
+	if isLosingRecords {
 		c.addMissed()
 	}
 }

@@ -166,6 +166,11 @@ func (w *World) awaitSettled() bool {
 		if leader == nil {
 			return false
 		}
+		for _, m := range w.machines { // A node that was cut off may not have heard of the switch yet.
+			if b, _ := m.components(); b == nil || b.Layout().ActiveSite() != leader.host.site {
+				return false
+			}
+		}
 		view, _ := w.viewSwitch(leader.host.site)
 		return view == switchView{newVoters: 3, newLeads: true, active: true}
 	}

@@ -105,17 +105,13 @@ func (g *Group) fetchPositions(ctx context.Context) []replicated.Position {
 
 // ownPosition returns the fields of this node's Position that only this node knows.
 func (g *Group) ownPosition() replicated.Position {
-	r := g.instance().raft
 	p := replicated.Position{Site: g.ownSite(), Reachable: true}
-	p.Term, p.Index = g.lastEntry(r)
+	p.Term, p.Index = g.lastEntry(g.instance().raft)
 	var last raft.Log
 	if g.stores.Logs.GetLog(p.Index, &last) == nil && !last.AppendedAt.IsZero() {
 		p.EntryAtMillis = last.AppendedAt.UnixMilli()
 	}
-	contact := r.LastContact()
-	if r.State() == raft.Leader {
-		contact = time.Now()
-	}
+	contact := g.LeaderContact()
 	if !contact.IsZero() {
 		p.ContactAtMillis = contact.UnixMilli()
 	}

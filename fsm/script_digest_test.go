@@ -28,7 +28,7 @@ func (d *scriptDigests) record(s *State) {
 			work += o.work
 		}
 	}
-	d.unreleased = s.level > feature.Level4
+	d.unreleased = s.level > feature.Level5
 	d.last = fmt.Sprintf("work=%d spent=%d", work, s.limits.bulkBudget-s.budget)
 	d.chain = sha256.Sum256(fmt.Appendf(d.chain[:], "%x %s", s.Digest(), d.last))
 }

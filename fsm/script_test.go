@@ -31,7 +31,12 @@ type scriptRun struct {
 // newestRun starts at the newest level. Its behavior may still change, so it prints no digests.
 var newestRun = scriptRun{level: feature.LevelMax, name: "at the newest level"}
 
-var scriptRuns = [...]scriptRun{{level: 1}, {level: feature.Level4, name: "at level 4"}, newestRun}
+var scriptRuns = [...]scriptRun{
+	{level: 1},
+	{level: feature.Level4, name: "at level 4"},
+	{level: feature.Level5, name: "at level 5"},
+	newestRun,
+}
 
 // separator returns the line that precedes the run's output.
 func (r scriptRun) separator() string { return strings.TrimSpace("---- " + r.name) }

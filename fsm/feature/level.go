@@ -17,6 +17,8 @@
 //	5      0.5.0  quotas for virtual hosts; alarms in the log, for which the broker's own work
 //	              waits; order per key through moves; snapshot records with tagged fields;
 //	              sessions with the scopes and the expiry of a token
+//	6      0.6.0  identifiers that no other cluster issues; job records that keep their period;
+//	              sites that can be renamed
 //
 // The table of kinds in fsm/command gives the level of each command. Other behavior is gated where
 // the state machine checks its level. docs/contributing.md explains how to add a level.
@@ -39,11 +41,14 @@ const (
 	// Level5 is the feature level of version 0.5.0.
 	Level5 = 5
 
+	// Level6 is the feature level of version 0.6.0.
+	Level6 = 6
+
 	// LevelMax is the highest feature level that this program can apply. Builds with the tag
 	// nextlevel support one more level, with a command and an object of its own, so that upgrades
 	// can be tested before a release needs them. See next_on.go in this package, in fsm/command and
 	// in fsm.
-	LevelMax = Level5 + levelsAhead
+	LevelMax = Level6 + levelsAhead
 )
 
 // versionOf returns the first release that supports a level, or "" if the level is above LevelMax.
@@ -59,6 +64,8 @@ func versionOf(level uint32) string {
 		return "0.4.0"
 	case level == Level5:
 		return "0.5.0"
+	case level == Level6:
+		return "0.6.0"
 	case level <= LevelMax:
 		return "nextlevel"
 	}

@@ -25,6 +25,7 @@ var earlierVersions = []earlierVersion{
 	{commit: "b05b7efe7b483fa08f2578574069cc710bd29115", level: 2, tooOld: "knows levels up to 2"},
 	{commit: "18d4f6fbd5cc5436d2c7cbc59955c3a5ec39c8ea", level: 3, tooOld: "knows levels up to 3"},
 	{commit: "1326220c980f1582bf05591ff0365757d6dd4f78", level: 4, tooOld: "supports levels only up to 4"},
+	{commit: "b76bb9eaa3b5d81d1674c96f2241fa1318e8d501", level: 5, tooOld: "supports levels only up to 5"},
 }
 
 // earlierVersion is a past version of the broker, which the tests build from its commit.

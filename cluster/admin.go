@@ -354,7 +354,7 @@ func (g *Group) executeAdmin(ctx context.Context, from string, req adminRequest)
 	case opLeave:
 		return "", ls.removeServer(ctx, req.Server, removeOptions{leaving: true})
 	case opMayLeave:
-		return "", ls.checkRemoval(req.Server, removeOptions{leaving: true})
+		return "", ls.verifyRemoval(ctx, req.Server, removeOptions{leaving: true})
 	case opSetVoters, opSwitch, opAbortSwitch:
 		return "", ls.changeLayout(ctx, req)
 	case opMemberStatus:

@@ -82,8 +82,17 @@ func (ls *leaderState) autopilotConfig() membership.Config {
 	g := ls.g
 	return membership.Config{
 		Leader: autopilotDelegate{ls}, Gossip: g.gossip, Logger: g.log,
-		StableFor: g.cfg.StableFor, DeadAfter: g.cfg.DeadServerAfter,
+		StableFor: g.cfg.StableFor, DeadAfter: g.cfg.DeadServerAfter, Stored: ls.storedBy,
 	}
+}
+
+// changer returns the only means by which this leader may change the Raft configuration.
+func (ls *leaderState) changer() membership.Changer {
+	return membership.Changer{Leader: autopilotDelegate{ls}, Stored: ls.storedBy}
+}
+
+func (ls *leaderState) storedBy(server string) uint64 {
+	return ls.g.progress.storedBy(raft.ServerID(server), ls.term)
 }
 
 // positionTimeout is how long a server may take to respond to opPosition.

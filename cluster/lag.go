@@ -78,6 +78,12 @@ func (t *progressTracker) recordStored(id raft.ServerID, term, index uint64) {
 	t.update(id, term, func(p *progress) { p.known, p.stored = true, index })
 }
 
+// storedBy returns the last index that a follower has reported in term, or 0.
+func (t *progressTracker) storedBy(id raft.ServerID, term uint64) (index uint64) {
+	t.update(id, term, func(p *progress) { index = p.stored })
+	return index
+}
+
 // beginInstall records that a snapshot is being sent, until end is called.
 func (t *progressTracker) beginInstall(id raft.ServerID, now time.Time) (end func()) {
 	t.mu.Lock()

@@ -31,7 +31,7 @@ func (ls *leaderState) removeServer(ctx context.Context, server string, opts rem
 		return err
 	}
 	defer release()
-	if err := ls.checkRemoval(server, opts); err != nil {
+	if err := ls.verifyRemoval(ctx, server, opts); err != nil {
 		return err
 	}
 	if !ls.isMember(server) {
@@ -40,16 +40,21 @@ func (ls *leaderState) removeServer(ctx context.Context, server string, opts rem
 	if server == ls.g.self {
 		// A leader that removed itself would step down without a successor. Transfer leadership
 		// instead, so that the request is retried at the new leader.
-		return errors.Join(ls.promoteSuccessor(), ls.transferLeadership(ctx, ""), ErrNotLeader)
+		return errors.Join(ls.promoteSuccessor(ctx), ls.transferLeadership(ctx, ""), ErrNotLeader)
 	}
 	ls.setRemoving(server, true)
 	if err := ls.g.machine.Depart(ctx, server); err != nil {
 		ls.setRemoving(server, false)
 		return fmt.Errorf("%w: cannot close the client sessions of %s: %v", replicated.ErrNotNow, server, err)
 	}
-	if err := ls.runAsLeader(func(r *raft.Raft) raft.Future {
-		return r.RemoveServer(raft.ServerID(server), 0, membership.ChangeBound)
-	}); err != nil {
+	// Closing the sessions can take long, so Apply checks the remaining voters again.
+	step := membership.Step{Do: membership.DoRemove, Server: server}
+	if opts.force {
+		err = ls.changer().Force(step)
+	} else {
+		err = ls.changer().Apply(ctx, step)
+	}
+	if err != nil {
 		ls.setRemoving(server, false)
 		return err
 	}
@@ -59,18 +64,22 @@ func (ls *leaderState) removeServer(ctx context.Context, server string, opts rem
 
 // promoteSuccessor makes a live non-voter a voter if this node is the only voter, so that this node
 // can leave.
-func (ls *leaderState) promoteSuccessor() error {
-	return ls.updateConfig(func(r *raft.Raft, servers []raft.Server) raft.Future {
-		if len(ls.g.voters()) > 1 {
-			return nil
-		}
-		for _, s := range servers {
-			if s.Suffrage != raft.Voter && ls.maySucceed(string(s.ID)) {
-				return membership.SetServer(r, s.ID, s.Address, true)
-			}
-		}
+func (ls *leaderState) promoteSuccessor(ctx context.Context) error {
+	if len(ls.g.voters()) > 1 {
 		return nil
-	})
+	}
+	return ls.changer().Apply(ctx, ls.successorPromotion())
+}
+
+// successorPromotion returns the step that gives a vote to a successor of the only voter. If there
+// is no successor, it returns a step that applies to no configuration.
+func (ls *leaderState) successorPromotion() membership.Step {
+	for _, s := range ls.servers() {
+		if s.Suffrage != raft.Voter && ls.maySucceed(string(s.ID)) {
+			return membership.Step{Do: membership.DoPromote, Server: string(s.ID), Address: string(s.Address), Voter: true}
+		}
+	}
+	return membership.Step{}
 }
 
 // maySucceed reports whether a non-voter could take over from the only voter.
@@ -78,7 +87,21 @@ func (ls *leaderState) maySucceed(server string) bool {
 	return ls.isAlive(server) && !ls.g.machine.Layout().IsStandby(server)
 }
 
-// checkRemoval returns the reason why server cannot be removed now, or nil.
+// verifyRemoval returns the reason why server cannot be removed now, or nil. It adds a roll call to
+// checkRemoval, so that no session is closed for a removal that is then refused.
+func (ls *leaderState) verifyRemoval(ctx context.Context, server string, opts removeOptions) error {
+	if err := ls.checkRemoval(server, opts); err != nil || opts.force {
+		return err
+	}
+	step := membership.Step{Do: membership.DoRemove, Server: server}
+	if server == ls.g.self && len(ls.g.voters()) == 1 {
+		step = ls.successorPromotion()
+	}
+	return ls.changer().Check(ctx, step)
+}
+
+// checkRemoval returns the reason why server cannot be removed, as far as this leader already
+// knows, or nil.
 func (ls *leaderState) checkRemoval(server string, opts removeOptions) error {
 	isVoter, remaining, live, member, hasSuccessor := false, 0, 0, false, false
 	for _, s := range ls.servers() {
@@ -145,11 +168,10 @@ func (ls *leaderState) lockConfig(ctx context.Context) (release func(), err erro
 	}
 }
 
-// updateConfig calls start with the latest configuration and waits for the change that it starts.
-// start returns nil if no change is needed.
+// updateConfig implements membership.Leader.Amend.
 //
-// The caller must hold the lock from lockConfig. Raft can make a change conditional on the index of
-// the previous configuration, but it does not expose that index.
+// A caller that changes the configuration must hold the lock from lockConfig. Raft can make a
+// change conditional on the index of the previous configuration, but it does not expose that index.
 func (ls *leaderState) updateConfig(start func(r *raft.Raft, servers []raft.Server) raft.Future) error {
 	return ls.runAsLeader(func(r *raft.Raft) raft.Future {
 		f := r.GetConfiguration()

@@ -37,7 +37,8 @@ import (
 // Gossip can propose a server but never remove one. A server counts as dead only if it does not
 // respond to Raft while a quorum does. Neither adding a live voter nor removing a dead one reduces
 // the number of failures that the cluster tolerates. A live voter is demoted only to meet the cap,
-// or in exchange for another.
+// or in exchange for another. Every change of the voters needs fresh proof that a quorum of the new
+// voters is working (change.go).
 
 const (
 	checkInterval = 500 * time.Millisecond
@@ -82,9 +83,8 @@ type Leader interface {
 	FitsLevel(newcomer gossip.Meta) error
 	// ClaimChanges acquires the lock for configuration changes.
 	ClaimChanges(ctx context.Context) (release func(), err error)
-	// Amend changes the Raft configuration. It calls begin with the latest configuration, and waits
-	// until the change that begin starts is committed. begin returns nil if no change is needed.
-	// The caller must hold the lock from ClaimChanges.
+	// Amend calls begin with the latest configuration, and waits until the Raft operation that it
+	// starts is committed. begin returns nil if there is nothing to do. Only Changer calls Amend.
 	Amend(begin func(*raft.Raft, []raft.Server) raft.Future) error
 	// Remove closes a server's client sessions and removes it. It acquires the lock itself.
 	Remove(ctx context.Context, server string) error
@@ -108,6 +108,8 @@ type Config struct {
 	StableFor time.Duration // how long a non-voter must be caught up to be promoted
 	DeadAfter time.Duration // when an unresponsive server is removed; 0 means never
 	Logger    hclog.Logger
+	// Stored is described at Changer.
+	Stored func(server string) uint64
 	// Previous is the Autopilot that ran before in the same term, or nil. A transfer of leadership
 	// that fails ends an Autopilot, and must reset neither its backoffs nor the timeout of a
 	// switch.
@@ -173,8 +175,10 @@ func (a *Autopilot) Run(ctx context.Context) {
 			timer.Reset(fastCheckInterval)
 			continue
 		}
-		step := s.Next()
-		err := a.Take(ctx, step)
+		step, err := a.choose(ctx, s)
+		if err == nil {
+			err = a.Take(ctx, step)
+		}
 		a.updateBackoff(step, err)
 		// Check again soon, because this step may have enabled the next one.
 		if s.isUndecided() || s.movesVotes || step.Do != DoNothing && err == nil {
@@ -184,6 +188,28 @@ func (a *Autopilot) Run(ctx context.Context) {
 		a.warnOfRejectedJoiners(s)
 		timer.Reset(checkInterval)
 	}
+}
+
+// stragglerTimeout is how long the choice of a voter to demote waits for the slowest voter.
+const stragglerTimeout = time.Second
+
+// choose returns the next step. Before it takes the vote of a server that seems to be alive, it
+// holds a roll call, because a voter that has just failed should lose its vote instead.
+func (a *Autopilot) choose(ctx context.Context, s ClusterState) (Step, error) {
+	step := s.Next()
+	if step.Do != DoDemote || !a.cfg.Leader.Alive(step.Server) {
+		return step, nil
+	}
+	var voters []string
+	for _, x := range s.voters() {
+		voters = append(voters, x.id)
+	}
+	isComplete := func(absent []string) bool { return len(absent) == 0 }
+	absent, err := a.changer().rollCall(ctx, voters, stragglerTimeout, isComplete)
+	if err != nil {
+		return step, err
+	}
+	return s.withAbsent(absent).Next(), nil
 }
 
 // Look collects the state of the cluster, from which the next step is chosen.
@@ -406,49 +432,35 @@ func (a *Autopilot) Take(ctx context.Context, step Step) error {
 	if a.isObsolete(step) {
 		return nil
 	}
-	if err := a.applyStep(step); err != nil || step.followUp == nil {
+	if err := a.applyStep(ctx, step); err != nil || step.followUp == nil {
 		return err
 	}
-	return a.applyStep(*step.followUp)
+	return a.applyStep(ctx, *step.followUp)
 }
 
 // applyStep changes a server if the step still applies to the latest configuration.
-func (a *Autopilot) applyStep(step Step) error {
-	if err := a.freeAddress(step); err != nil {
+func (a *Autopilot) applyStep(ctx context.Context, step Step) error {
+	if !step.appliesTo(a.cfg.Leader.Servers()) {
+		return nil
+	}
+	if err := a.freeAddress(ctx, step); err != nil {
 		return err
 	}
-	return a.cfg.Leader.Amend(func(r *raft.Raft, servers []raft.Server) raft.Future {
-		if !step.appliesTo(servers) {
-			return nil
-		}
-		a.cfg.Logger.Info("changing the cluster membership", "step", step.Do, "server", step.Server, "address", step.Address)
-		if step.Do == DoDemote {
-			return r.DemoteVoter(raft.ServerID(step.Server), 0, ChangeBound)
-		}
-		return SetServer(r, raft.ServerID(step.Server), raft.ServerAddress(step.Address), step.Voter)
-	})
+	a.cfg.Logger.Info("changing the cluster membership", "step", step.Do, "server", step.Server, "address", step.Address)
+	return a.changer().Apply(ctx, step)
 }
 
 // freeAddress takes the step's address away from any other server that has it in the configuration,
 // because Raft rejects duplicate addresses. That server is listed with its ID as a placeholder
 // address until it is moved or removed. If it is still running, gossip provides its real address.
-func (a *Autopilot) freeAddress(step Step) error {
-	return a.cfg.Leader.Amend(func(r *raft.Raft, servers []raft.Server) raft.Future {
-		for _, s := range servers {
-			if step.appliesTo(servers) && string(s.Address) == step.Address && string(s.ID) != step.Server {
-				a.cfg.Logger.Info("reassigning an address that belonged to another member", "server", s.ID, "address", s.Address, "for", step.Server)
-				return SetServer(r, s.ID, raft.ServerAddress(s.ID), s.Suffrage == raft.Voter)
-			}
+func (a *Autopilot) freeAddress(ctx context.Context, step Step) error {
+	for _, s := range a.cfg.Leader.Servers() {
+		if id := string(s.ID); string(s.Address) == step.Address && id != step.Server {
+			a.cfg.Logger.Info("reassigning an address that belonged to another member", "server", id, "address", s.Address, "for", step.Server)
+			return a.changer().Apply(ctx, Step{Do: DoMove, Server: id, Address: id, Voter: s.Suffrage == raft.Voter})
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
-// SetServer adds a server to the Raft configuration as a voter or a non-voter, or updates an
-// existing one.
-func SetServer(r *raft.Raft, id raft.ServerID, address raft.ServerAddress, voter bool) raft.Future {
-	if voter {
-		return r.AddVoter(id, address, 0, ChangeBound)
-	}
-	return r.AddNonvoter(id, address, 0, ChangeBound)
-}
+func (a *Autopilot) changer() Changer { return Changer{Leader: a.cfg.Leader, Stored: a.cfg.Stored} }

@@ -7,5 +7,5 @@
 // other servers only through the Leader interface.
 //
 // Package cluster handles requests from operators and from servers that ask to leave, and uses the
-// same timeouts for them. This package has no goroutines and no locks.
+// same timeouts and the same Changer for them. This package has no goroutines and no locks.
 package membership

@@ -31,6 +31,7 @@ type Server struct {
 	leader            bool
 	alive             bool          // the server has responded to the leader recently
 	silentFor         time.Duration // time since its last response; 0 while alive
+	absent            bool          // the server has just missed a roll call
 	aliveInGossip     bool          // delays a removal, but does not prove that the server is alive
 	// The server is a non-voter that has been caught up for StableFor.
 	Stable     bool
@@ -72,10 +73,11 @@ const (
 	DoAdd      Kind = "add"
 	DoMove     Kind = "move" // update its address
 	DoClean    Kind = "remove dead"
+	DoRemove   Kind = "remove" // the change of the configuration with which any removal ends
 )
 
-// appliesTo reports whether a step that adds, promotes, demotes or moves a server is still valid
-// for the configuration.
+// appliesTo reports whether a step that adds, promotes, demotes, moves or removes a server is still
+// valid for the configuration.
 func (st Step) appliesTo(servers []raft.Server) bool {
 	i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.ID) == st.Server })
 	switch {
@@ -83,6 +85,8 @@ func (st Step) appliesTo(servers []raft.Server) bool {
 		return i < 0
 	case i < 0:
 		return false
+	case st.Do == DoRemove:
+		return true
 	case st.Do == DoDemote:
 		return servers[i].Suffrage == raft.Voter
 	case st.Do == DoPromote:
@@ -100,6 +104,15 @@ func (s ClusterState) Next() Step {
 		st.layoutVersion = s.layout.Version
 	}
 	return st
+}
+
+// withAbsent returns the state after a roll call that the given servers have missed.
+func (s ClusterState) withAbsent(absent []string) ClusterState {
+	s.Servers = slices.Clone(s.Servers)
+	for i, x := range s.Servers {
+		s.Servers[i].absent = slices.Contains(absent, x.id)
+	}
+	return s
 }
 
 func (s ClusterState) mostUrgent() Step {

@@ -104,17 +104,21 @@ func (s ClusterState) spreadZones() Step {
 	})
 }
 
-// demoteOneOf demotes the candidate that the cluster needs least: a dead one, or else one from the
-// zone with the most voters. It never demotes the leader, and always leaves a live quorum.
+// demoteOneOf demotes the candidate that the cluster needs least: a dead one, one that has missed
+// a roll call, or else one from the zone with the most voters. It never demotes the leader, and
+// always leaves a live quorum.
 func (s ClusterState) demoteOneOf(candidates []Server) Step {
 	candidates = where(candidates, func(x Server) bool { return !x.leader })
 	slices.SortStableFunc(candidates, func(a, b Server) int {
 		return cmp.Or(cmp.Compare(b.silentFor, a.silentFor), cmp.Compare(s.votersNear(b), s.votersNear(a)))
 	})
+	isSuspect := func(x Server) bool { return !x.alive || x.absent }
+	healthy := where(candidates, func(x Server) bool { return !isSuspect(x) })
+	candidates = slices.Concat(where(candidates, isSuspect), healthy)
 	voters := s.voters()
 	canSpareLive := countAlive(voters)-1 > (len(voters)-1)/2
 	return firstStep(candidates, func(x Server) Step {
-		if x.alive && !canSpareLive {
+		if !isSuspect(x) && !canSpareLive {
 			return Step{}
 		}
 		return demotion(x)

@@ -92,6 +92,21 @@ func TestVoters(t *testing.T) {
 	}
 }
 
+func TestAbsentVoterIsDemotedFirst(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ servers, absent, want string }{
+		{"E1* E2 E3 E4 E5", "", "e2"},
+		{"E1* E2 E3 E4 E5", "e4 e5", "e4"},
+		{"E1* E2 E3 E4 E5?", "e4 e5", "e5"},
+		{"E1*@a E2@a E3@a E4@b", "e4", "e4"},
+	} {
+		st := describe(3, test.servers).withAbsent(strings.Fields(test.absent)).Next()
+		if st.Do != DoDemote || st.Server != test.want {
+			t.Errorf("%s without %q: the step is %+v, want the demotion of %s", test.servers, test.absent, st, test.want)
+		}
+	}
+}
+
 func TestSwitchNeedsTheLinkForOnlyOneConfiguration(t *testing.T) {
 	t.Parallel()
 	s := describe(5, "E1* E2 E3 w1 w2 w3")

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
@@ -16,44 +15,22 @@ func TestSpareReplacesASilentVoter(t *testing.T) {
 	o := Default()
 	o.Seed, o.Nodes = 1, 4
 	o.scenario = func(w *World) {
-		leader := w.leader()
-		b, g := leader.components()
-		voters := func() (names []string) {
-			for _, m := range g.Members() {
-				if m.Voter {
-					names = append(names, m.Name)
-				}
-			}
-			return names
-		}
-		w.clients.Go(func() {
-			if err := b.SetVoters(context.Background(), 3); err != nil {
-				w.fail("voters", "%v", err)
-			}
-		})
-		if !w.advanceUntil(readyTimeout, func() bool { return len(voters()) == 3 }) {
-			w.fail("voters", "the voters are %v, want three", voters())
+		if !w.setVoters(3) {
 			return
 		}
-		term, ranked := w.leadership.Term, w.rankedMachines(func(string) bool { return true })
+		term, ranked := w.leadership.Term, w.leaderFirst()
 		silent, spare := ranked[1], ranked[3]
 		isolation := w.beginFault(history.Fault{Kind: "isolation"}, silent.name, isolate(w, silent))
 		w.advance(50 * time.Second)
-		if !slices.Contains(voters(), silent.name) {
+		if !slices.Contains(w.voterNames(), silent.name) {
 			w.fail("voters", "%s lost its vote in less than a minute", silent.name)
 		}
 		w.advance(15 * time.Second)
 		w.heal(isolation)
 		w.awaitService()
 		w.advance(10 * time.Second)
-		want := []string{leader.name, ranked[2].name, spare.name}
-		slices.Sort(want)
-		if !slices.Equal(voters(), want) {
-			w.fail("voters", "the voters are %v, want %v", voters(), want)
-		}
-		if w.leadership.Term != term {
-			w.fail("voters", "the term rose from %d to %d", term, w.leadership.Term)
-		}
+		w.expectVoters(ranked[0], ranked[2], spare)
+		w.expectLeaderOf(term)
 	}
 	mustBeValid(t, o)
 }

@@ -15,6 +15,7 @@
 //     (backoff.go).
 //   - It keeps a broken connection or a premature pre-vote from delaying an election (redial.go,
 //     prevote.go).
+//   - It lets a live majority elect a leader during a change of the voters (configuration.go).
 //   - It keeps redundant and conflicting snapshots away from raft (install.go).
 //
 // Configure, TransportLimits and the Validate functions set and check the raft settings on which

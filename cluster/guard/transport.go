@@ -59,6 +59,9 @@ type Hooks struct {
 	// rejections are withheld (see RequestPreVote). If Campaigns is nil, they are returned
 	// immediately.
 	Campaigns func(term uint64) bool
+	// Ballot may replace a request for a vote or a pre-vote before raft receives it. It runs on the
+	// same goroutine as BeforeInstall.
+	Ballot func(request any) any
 	// Heard is called when a server has responded to a request. It runs on any of raft's goroutines
 	// and must be fast.
 	Heard func(id raft.ServerID)
@@ -252,6 +255,9 @@ func (t *Transport) admit(rpc *raft.RPC) bool {
 		rpc.Command = clampCommitIndex(req)
 	case *raft.RequestPreVoteRequest:
 		t.preVotes.notify(req)
+		t.admitBallot(rpc)
+	case *raft.RequestVoteRequest:
+		t.admitBallot(rpc)
 	case *raft.InstallSnapshotRequest:
 		// Wait first, because BeforeInstall may acknowledge the snapshot based on the log.
 		err := t.hooks.Durability.AwaitDurable(req.LastLogIndex)
@@ -265,6 +271,12 @@ func (t *Transport) admit(rpc *raft.RPC) bool {
 		}
 	}
 	return true
+}
+
+func (t *Transport) admitBallot(rpc *raft.RPC) {
+	if t.hooks.Ballot != nil {
+		rpc.Command = t.hooks.Ballot(rpc.Command)
+	}
 }
 
 // respondToInstall responds to an InstallSnapshot request that raft will not see. It reports

@@ -57,6 +57,13 @@ func (g *Group) openInstance() (*raftInstance, error) {
 			g.log.Warn("closing the connections from the leader because its snapshot transfer has stalled", "leader", string(id))
 			in.layer.closeInboundFrom(string(id))
 		},
+		Ballot: func(request any) any {
+			r := started.Load()
+			if r == nil {
+				return request
+			}
+			return guard.VouchForCandidate(request, latestServers(r), func() (term, index uint64) { return g.lastEntry(r) })
+		},
 		Heard:   func(id raft.ServerID) { g.recordContact(string(id)) },
 		Stored:  g.progress.recordStored,
 		Distant: g.isInOtherSite,
@@ -88,7 +95,14 @@ func (g *Group) openInstance() (*raftInstance, error) {
 		},
 		Log:        g.stores.Logs.GetLog,
 		Durability: g.stores.Logs,
-		Send:       in.bulk.send,
+		Send: func(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, notice guard.Notice) error {
+			if r := started.Load(); r != nil {
+				if err := guard.AwaitDemotion(r, id, req); err != nil {
+					return err
+				}
+			}
+			return in.bulk.send(id, req, resp, notice)
+		},
 	})
 	in.transport = transport
 	g.wg.Go(func() { in.bulk.accept(bulkListener, transport) })

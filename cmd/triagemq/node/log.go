@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"math"
+	"os"
 	"strconv"
 	"strings"
 	"unicode"
@@ -22,8 +23,20 @@ const (
 )
 
 // Logger returns a logger that writes each entry to w as exactly one line of printable
-// characters, whatever text clients have put into the entry.
+// characters, whatever text clients have put into the entry. If w is a file, a pipe or a socket
+// that blocks, the logger does not wait for it (see logOutput).
 func (c *Config) Logger(w io.Writer) hclog.Logger {
+	direct := c.directLogger(w)
+	if _, canBlock := w.(*os.File); !canBlock {
+		return direct
+	}
+	return c.directLogger(&logOutput{w: w, reportDropped: func(lines int) {
+		direct.Warn("dropped log lines because the log output was blocked", "lines", lines)
+	}})
+}
+
+// directLogger is like Logger, but always waits for w.
+func (c *Config) directLogger(w io.Writer) hclog.Logger {
 	json := c.LogFormat == LogJSON
 	return lineLogger{json: json, Logger: hclog.New(&hclog.LoggerOptions{
 		Name: "triagemq", Level: hclog.LevelFromString(c.LogLevel), Output: lineWriter{w, json},

@@ -317,7 +317,7 @@ func (n *Node) exit(err error) {
 	}
 	// The log may be on the disk that is stuck, so exit even if the line cannot be written.
 	time.AfterFunc(fatalLogTimeout, func() { os.Exit(fatalExitCode) })
-	n.log.Error("exiting after a fatal error", "error", err)
+	n.cfg.directLogger(os.Stderr).Error("exiting after a fatal error", "error", err)
 	os.Exit(fatalExitCode)
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/segment"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -245,6 +246,12 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 
 var _ replicated.Machine = (*Node)(nil)
 
+// Tasks returns the work on the files of streams.
+func (n *Node) Tasks() []*stall.Task { return n.replica.streams.Tasks() }
+
+// Serving reports whether the node's boot is open, so that it can have sessions.
+func (n *Node) Serving() bool { return n.phase() == phaseLive }
+
 // Freeze captures the state for a snapshot.
 func (n *Node) Freeze() (replicated.Frozen, error) { return n.replica.freeze(), nil }
 
@@ -351,6 +358,8 @@ func (n *Node) CaughtUp() error {
 		return errFenced
 	case trouble.NoRoom != "":
 		return fmt.Errorf("this node cannot catch up: %s", trouble.NoRoom)
+	case trouble.Stalled != "":
+		return fmt.Errorf("this node is making no progress with %s; check its disk and its memory", trouble.Stalled)
 	case n.phase() != phaseLive:
 		return errNotOpen
 	}

@@ -78,7 +78,8 @@ type adminResponse struct {
 	// Voted reports whether the server has ever seen itself as a voter.
 	Voted bool `json:"voted,omitempty"`
 
-	// DiskMicros is the duration of a disk write. Older versions do not report it and leave it 0.
+	// DiskMicros is the duration of a disk write, or the delay of the server's tasks if that is
+	// longer (stall.Report.Delay). Older versions do not report it and leave it 0.
 	DiskMicros int64 `json:"disk_micros,omitempty"`
 
 	Position replicated.Position `json:"position,omitzero"` // for opLogPosition
@@ -325,7 +326,7 @@ func (g *Group) servePosition(ctx context.Context, req adminRequest) ([]byte, er
 		if err != nil {
 			return nil, err
 		}
-		resp.DiskMicros = max(1, took.Microseconds())
+		resp.DiskMicros = max(1, took.Microseconds(), g.stallReport().Delay.Microseconds())
 	}
 	return json.Marshal(resp)
 }

@@ -38,7 +38,8 @@
 // never proposed by another. Origins resend their unapplied proposals on a new stream.
 //
 // A leader whose process has exited is replaced without an election timeout (failover.go). A
-// running leader can transfer its leadership (transfer.go).
+// running leader can transfer its leadership (transfer.go), and does so if it makes no progress
+// (stall.go).
 //
 // # Membership
 //

@@ -15,7 +15,7 @@ func TestEndOfLeadershipClosesStreamsAndDropsTheQueue(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil).start()
 	leader, follower := c.leader(), c.follower()
-	release := leader.machine.blockApply()
+	release := leader.holdApply()
 	defer release()
 	own, remote := leader.openStream(), follower.openStream()
 	leader.send(own, 1, 1) // stays in flight, because Apply is blocked
@@ -50,7 +50,7 @@ func TestFlowControl(t *testing.T) {
 	t.Parallel()
 	c := startWithFixedLeader(t, nil)
 	leader, follower := c.leader(), c.follower()
-	release := leader.machine.blockApply()
+	release := leader.holdApply()
 	defer release()
 	s := follower.openStream()
 	const size = 64 << 10

@@ -13,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/cluster/bulk"
 	"github.com/triagemq/triagemq/cluster/logstore"
 	"github.com/triagemq/triagemq/cluster/storage"
@@ -30,6 +31,9 @@ type machineFSM struct {
 	aheadCache *bulk.Cache
 	fatal      func(error)
 	ctx        context.Context // done when the Group closes, which aborts a snapshot
+
+	applying  stall.Task // Apply and Snapshot
+	restoring atomic.Bool
 
 	applied atomic.Uint64
 	// started is set once Raft has started. After that, every restore installs a snapshot from a
@@ -58,6 +62,8 @@ func (f *machineFSM) Apply(l *raft.Log) any {
 	if l.Type != raft.LogCommand || l.Index <= f.applied.Load() || f.failed {
 		return l.Term
 	}
+	f.applying.BeginSized(len(l.Data))
+	defer f.applying.End()
 	if err := logstore.VerifyEntry(l); err != nil {
 		f.failed = true // if fatal returns, later entries must not be applied
 		f.fatal(fmt.Errorf("cannot apply the log: %w", err))
@@ -87,6 +93,8 @@ func (f *machineFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.failed {
 		return nil, errors.New("the state is incomplete because a log entry is corrupt")
 	}
+	f.applying.BeginSized(0)
+	defer f.applying.End()
 	began := time.Now()
 	frozen, err := f.machine.Freeze()
 	if err != nil {
@@ -101,6 +109,8 @@ func (f *machineFSM) Snapshot() (raft.FSMSnapshot, error) {
 // snapshot.
 func (f *machineFSM) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
+	f.restoring.Store(true)
+	defer f.restoring.Store(false)
 	source := storage.SourceOf(rc)
 	r, index, err := source.State()
 	if err != nil {

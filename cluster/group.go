@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/cluster/bulk"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/gossip"
@@ -28,6 +29,7 @@ var (
 	ErrNotLeader  = errors.New("this node is not the leader")
 	ErrClosed     = errors.New("this node is shutting down")
 	ErrStreamOver = errors.New("the stream to the leader closed")
+	ErrStuck      = errors.New("this node is stuck")
 )
 
 // Group is this node's part of a Raft group: the Raft instance with its data directory, transport,
@@ -61,6 +63,10 @@ type Group struct {
 	progress       progressTracker
 
 	lastAutopilot termAutopilot
+
+	proposing  stall.Task                   // the proposer's calls of the Machine
+	lastSample atomic.Pointer[stall.Report] // see stall.go
+	stalls     chan struct{}                // wakes respondToStalls; capacity 1
 
 	failover   failoverState
 	nonce      uint64      // random identifier of this process; see failover.Reply
@@ -211,12 +217,13 @@ func (g *Group) CommitIndex() uint64 { return g.lastCommandIndex(g.instance().ra
 // AppliedIndex returns the index of the last command that the Machine has applied.
 func (g *Group) AppliedIndex() uint64 { return g.fsm.applied.Load() }
 
-// Trouble reports the conditions that keep this node from serving until an operator acts. It
-// implements replicated.Log.
+// Trouble reports the conditions that keep this node from serving, and that may need an operator.
+// It implements replicated.Log.
 func (g *Group) Trouble() (t replicated.Trouble) {
 	if r := g.refusedInstall.Load(); r != nil && r.applied == g.fsm.applied.Load() {
 		t.NoRoom = r.err.Error()
 	}
+	t.Stalled = g.stallReport().Stalled
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t.ClaimedBy, t.Fence = g.claimedBy, g.fence.record.Fence

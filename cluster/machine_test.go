@@ -17,6 +17,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/cluster/datadir"
 )
 
@@ -40,6 +41,10 @@ type testMachine struct {
 	gaps       map[string]uint64 // by origin, the number that was expected at the last gap
 	departed   []string          // the argument of each Depart call
 
+	task    stall.Task // stands for work on files
+	serving atomic.Bool
+	sealMu  sync.Mutex // a test can hold it to block Seal
+
 	maxLevel   uint32                             // highest supported feature level; 0 means all
 	level      atomic.Uint32                      // current feature level; 0 stands for 1
 	onDatagram func(from string, datagram []byte) // called by Posted if not nil
@@ -54,7 +59,7 @@ type testState struct {
 }
 
 func newTestMachine() *testMachine {
-	return &testMachine{changed: make(chan struct{}), state: testState{Last: map[string]uint64{}}, heartbeats: map[string]int{}, gaps: map[string]uint64{}}
+	return &testMachine{task: stall.Task{Name: "working on files"}, changed: make(chan struct{}), state: testState{Last: map[string]uint64{}}, heartbeats: map[string]int{}, gaps: map[string]uint64{}}
 }
 
 // testProposal encodes a proposal as 'I', the uint8 length of the origin, the origin, the uint64
@@ -72,6 +77,8 @@ func (m *testMachine) CheckItem(item []byte) error {
 }
 
 func (m *testMachine) Seal(dst []byte, items [][]byte) []byte {
+	m.sealMu.Lock()
+	defer m.sealMu.Unlock()
 	for _, it := range items {
 		dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(it))), it...)
 	}
@@ -261,6 +268,9 @@ func (m *testMachine) PostsLost(string) {}
 func (m *testMachine) Layout() *replicated.Layout {
 	return cmp.Or(m.layout.Load(), &replicated.Layout{})
 }
+func (m *testMachine) Tasks() []*stall.Task { return []*stall.Task{&m.task} }
+func (m *testMachine) Serving() bool        { return m.serving.Load() }
+
 func (m *testMachine) Drained() bool { return true }
 
 func (m *testMachine) SetLayout(context.Context, replicated.Layout) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/failover"
 	"github.com/triagemq/triagemq/cluster/gossip"
@@ -103,6 +104,8 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 		configLock:        make(chan struct{}, 1),
 		instanceLock:      make(chan struct{}, 1),
 		closed:            make(chan struct{}),
+		stalls:            make(chan struct{}, 1),
+		proposing:         stall.Task{Name: "proposing a log entry", Urgent: true},
 		sendAheadSlots:    make(chan struct{}, maxConcurrentSendAheads),
 	}
 	g.cfg.Fatal = func(err error) { cfg.Fatal(g.explainDiskFull(err)) }
@@ -120,6 +123,8 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 	g.suspicions, g.nonce = make(chan string, 64), 1+rand.Uint64N(math.MaxUint64)
 	g.failover.nonces, g.failover.backoff = map[string]uint64{}, failover.Backoff{}
 	g.fsm = &machineFSM{machine: m, aheadCache: &g.aheadCache, fatal: g.fatal, ctx: g.ctx, usage: storage.NewUsage(cfg.SnapshotBytes, cfg.TrailingBytes, cfg.TrailingTime)}
+	g.fsm.applying = stall.Task{Name: "applying a log entry", Urgent: true}
+	g.lastSample.Store(new(stall.Report))
 	g.fsm.usage.KeepForStandbys(g.standbyLogBytes)
 	return g
 }
@@ -217,7 +222,7 @@ func (g *Group) start() error {
 	g.wg.Go(func() { g.acceptNotices(notices) })
 	g.askBeforeServing()
 	for _, run := range []func(){
-		g.watchFence,
+		g.watchFence, g.watchStalls, g.respondToStalls,
 		g.bootstrapSingleNode, g.watchLeadership, g.watchLeaderExit, g.watchConflicts, g.watchGossip, g.watchMemberStatus, g.takeSnapshots, g.watchDiskSpace,
 		func() { g.acceptStreams(streams) },
 		func() { g.acceptCalls(calls) },

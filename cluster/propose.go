@@ -148,7 +148,7 @@ func (p *proposer) linger() {
 	defer p.timer.Stop()
 	for checked := 0; ; {
 		data, ok := p.peek(checked)
-		if ok && p.g.machine.CanWait(data) {
+		if ok && p.canWait(data) {
 			if checked++; checked == 1 {
 				p.timer.Reset(lingerMax)
 			}
@@ -156,6 +156,12 @@ func (p *proposer) linger() {
 			return
 		}
 	}
+}
+
+func (p *proposer) canWait(data []byte) bool {
+	p.g.proposing.BeginSized(0)
+	defer p.g.proposing.End()
+	return p.g.machine.CanWait(data)
 }
 
 // awaitExpectedBytes waits until the clients of the last entry have sent again, but at most for
@@ -199,7 +205,9 @@ func (p *proposer) proposeEntry() error {
 		p.data = append(p.data, prop.data)
 		bytes += len(prop.data)
 	}
+	p.g.proposing.BeginSized(bytes)
 	entry := p.g.machine.Seal(make([]byte, 0, bytes+64+16*len(p.proposals)), p.data)
+	p.g.proposing.End()
 	for _, prop := range p.proposals {
 		prop.free(p.g)
 	}

@@ -29,6 +29,7 @@ func (g *Group) handoverNode() handover.Node {
 		},
 		Election: g.cfg.ElectionTimeout,
 		Others:   g.otherVoters,
+		Stalled:  g.isStalled,
 		Last: func() handover.Entry {
 			term, index := g.lastEntry(g.instance().raft)
 			return handover.Entry{Index: index, Term: term}

@@ -100,6 +100,7 @@ func Copies(name string, dirs []string) (paths []string) {
 // caller must have fsynced the file, and must never change its first s.Bytes. If the file is
 // missing or too short, the error wraps ErrDamaged, and the Writer remains usable.
 func (w *Writer) LinkSegment(path string, s Segment) error {
+	defer w.Step()
 	if err := cmp.Or(s.Check(), s.checkLength(path)); err != nil {
 		return err
 	}

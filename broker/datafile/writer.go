@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+
+	"github.com/triagemq/triagemq/broker/stall"
 )
 
 const (
@@ -18,6 +20,9 @@ const (
 // Writer creates the data files of one directory in ascending order of number, linked files first
 // and then new ones. After an error from any method other than Link, only Close may be called.
 type Writer struct {
+	// Task, if it is not nil, gets a step for each file that is linked.
+	Task *stall.Task
+
 	folder     Folder
 	create     func(path string) (io.WriteCloser, error)
 	lastNumber uint32         // the highest file number used so far
@@ -33,8 +38,17 @@ func NewWriter(path string, create func(path string) (io.WriteCloser, error)) *W
 	return &Writer{folder: Folder{Path: path}, create: create, out: bufio.NewWriterSize(nil, bufferBytes)}
 }
 
+// Step reports that work for this directory has advanced. It is safe for concurrent use, and w may
+// be nil.
+func (w *Writer) Step() {
+	if w != nil && w.Task != nil {
+		w.Task.Step()
+	}
+}
+
 // Link hard-links a file from another directory into this one.
 func (w *Writer) Link(from Folder, f File) error {
+	defer w.Step()
 	if err := os.Link(from.PathOf(f), w.folder.PathOf(f)); err != nil {
 		return err
 	}

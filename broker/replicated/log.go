@@ -84,6 +84,8 @@ type Trouble struct {
 	// NoRoom describes the free and needed disk space if this node has refused the leader's
 	// snapshot for lack of space.
 	NoRoom string
+	// Stalled names the work on which this node is making no progress (stall.Task.Name).
+	Stalled string
 	// Fence is set while the cluster is fenced. Leadership then reports no leader.
 	Fence *Fence
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/broker/stall"
 )
 
 // Machine is the replicated state machine that the log drives on every node.
@@ -42,6 +43,11 @@ type State interface {
 	Known(server string) bool
 	// Layout returns the layout that has been applied. It is cheap and never nil.
 	Layout() *Layout
+	// Tasks returns the Machine's own work that can hang on a disk, which the log watches together
+	// with its own. The result never changes.
+	Tasks() []*stall.Task
+	// Serving reports whether the node may have clients. It must not block, even if Apply does.
+	Serving() bool
 }
 
 // Frozen is a state that has been captured for a snapshot.

@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // directory is the working directory. Its entries are never synced, because every start rebuilds
-// them from a snapshot. All methods except pathOf and open need Store.filesMu.
+// them from a snapshot. All methods except pathOf, open and readAt need Store.filesMu.
 type directory struct {
 	path      atomic.Pointer[string] // to "" until a temporary directory has been created
 	temporary bool
+	reading   stall.Task
 	// claimed means that the files which an earlier process left behind have been dealt with.
 	claimed bool
 	closed  bool
@@ -27,6 +29,7 @@ type directory struct {
 func (d *directory) init(path string) {
 	d.path.Store(&path)
 	d.temporary = path == ""
+	d.reading.Name = "reading a stream"
 }
 
 func (d *directory) pathOf(id stream.SegmentID) string {
@@ -112,6 +115,8 @@ func outOfDescriptors(err error) bool {
 
 // readAt reads from a segment's file until b is full or the file ends.
 func (d *directory) readAt(id stream.SegmentID, b []byte, position uint32) (int, error) {
+	d.reading.Begin()
+	defer d.reading.End()
 	f, err := d.open(id, os.O_RDONLY)
 	if err != nil {
 		return 0, err
@@ -207,5 +212,6 @@ func (s *Store) unlink(dropped []stream.SegmentID) {
 		if err := removeIfExists(s.dir.pathOf(id)); err != nil {
 			s.cfg.Logger.Warn("cannot delete a stream segment that is no longer needed; the next start deletes it", "error", err)
 		}
+		s.writingTask.Step()
 	}
 }

@@ -95,7 +95,7 @@ const syncsMax = 8
 
 // Save makes the segments durable and links them into a snapshot. It runs concurrently with apply.
 func (f *Frozen) Save(to *datafile.Writer) error {
-	if err := f.sync(); err != nil {
+	if err := f.sync(to); err != nil {
 		return err
 	}
 	for i := range f.views {
@@ -110,7 +110,7 @@ func (f *Frozen) Save(to *datafile.Writer) error {
 }
 
 // sync syncs the files that have grown since the last snapshot.
-func (f *Frozen) sync() error {
+func (f *Frozen) sync(to *datafile.Writer) error {
 	s := f.store
 	if err := s.flush(); err != nil {
 		return err
@@ -120,7 +120,10 @@ func (f *Frozen) sync() error {
 	for i, synced := range f.synced {
 		for segment := range f.views[i].Segments() {
 			if segment.First > synced.First || segment.First == synced.First && segment.Bytes > synced.Bytes {
-				syncs.Go(func() error { return s.complete(segment) })
+				syncs.Go(func() error {
+					defer to.Step()
+					return s.complete(segment)
+				})
 			}
 		}
 	}

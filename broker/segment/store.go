@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/triagemq/triagemq/broker/kafkabatch"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -47,6 +48,8 @@ type Store struct {
 	spare   sync.Pool     // of *writes that have been written
 	hurry   chan struct{} // makes the writer take the pending batch now; capacity 1
 	failed  chan struct{} // closed when a write has failed
+
+	writingTask stall.Task
 
 	filesMu sync.Mutex // serializes changes to the files
 	dir     directory
@@ -86,12 +89,16 @@ func New(cfg Config) *Store {
 		cfg: cfg, buffers: newBuffers(cfg.ReadBytes), hurry: make(chan struct{}, 1),
 		streams: map[uint64]*streamState{}, damage: map[stream.SegmentID]health{},
 		failed: make(chan struct{}), discarded: map[uint64]bool{},
+		writingTask: stall.Task{Name: "writing a stream"},
 	}
 	s.batches = kafkabatch.NewDecoder(max(cfg.ReadBytes/batchesDivisor, 1))
 	s.dir.init(cfg.Dir)
 	s.repairs.slot = make(chan struct{}, 1)
 	return s
 }
+
+// Tasks returns the store's work on its files, for a stall.Watch.
+func (s *Store) Tasks() []*stall.Task { return []*stall.Task{&s.writingTask, &s.dir.reading} }
 
 // Close writes what is pending, ends all readers and removes a temporary directory.
 func (s *Store) Close() {

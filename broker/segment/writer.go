@@ -168,6 +168,8 @@ func (s *Store) finishBatch(b *batch) {
 }
 
 func (s *Store) writeBatch(b *batch, gathered *[]byte) error {
+	s.writingTask.Begin()
+	defer s.writingTask.End()
 	s.filesMu.Lock()
 	defer s.filesMu.Unlock()
 	if err := s.dir.claim(); err != nil {
@@ -208,6 +210,7 @@ func (s *Store) writeSegment(data []byte, spans []span, gathered *[]byte) error 
 		chunk, spans = gather(data, spans, gathered)
 		_, err = f.WriteAt(chunk, end)
 		end += int64(len(chunk))
+		s.writingTask.Step()
 	}
 	if from, to := start&^(writebackBytes-1), end&^(writebackBytes-1); to > from {
 		startWriteback(f, from, to-from)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/stall"
 )
 
 // Disk measures how long this node's recent log writes took, because the leader needs a responsive
@@ -41,14 +43,14 @@ func NewDisk(probePath string, spawn func(func()) error) *Disk {
 	return &Disk{probePath: probePath, spawn: spawn, probing: make(chan struct{}, 1)}
 }
 
-// sizeAllowance returns how long the entries may take to write on a healthy but shared disk, at 12
-// MiB/s. It keeps a leader that stores a very large message from counting as slow.
+// sizeAllowance returns how long the entries may take to write on a healthy but shared disk. It
+// keeps a leader that stores a very large message from counting as slow.
 func sizeAllowance(logs []*raft.Log) time.Duration {
 	bytes := 0
 	for _, l := range logs {
 		bytes += len(l.Data)
 	}
-	return time.Duration(bytes>>20) * 80 * time.Millisecond
+	return stall.SizeAllowance(bytes)
 }
 
 // timeWrite runs a write and records its duration minus the allowance. Raft makes only one write at

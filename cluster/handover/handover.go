@@ -1,5 +1,5 @@
 // Package handover implements leadership transfer. A leader transfers its leadership when it stops
-// or leaves, when an operator asks it to, and when its disk is slow.
+// or leaves, when an operator asks it to, when its disk is slow, and when it makes no progress.
 //
 // It does not use raft.LeadershipTransfer. That call rejects new entries until the chosen voter
 // responds, which takes ten seconds if the voter hangs. A second call in that time blocks forever
@@ -56,6 +56,8 @@ type Node struct {
 	Election time.Duration
 	// Others returns the other voters.
 	Others func() []string
+	// Stalled reports whether this node is making no progress.
+	Stalled func() bool
 
 	// Last returns the last entry in this node's log.
 	Last func() Entry
@@ -64,8 +66,8 @@ type Node struct {
 	// goroutine is free, which is the goroutine that writes the log, restores snapshots and runs
 	// elections.
 	Has func(voter string, term uint64, e Entry) bool
-	// WriteTime asks a voter how long its disk takes for a write. Older versions do not report it,
-	// and the result is then 0.
+	// WriteTime asks a voter how long its disk takes for a write, or how long it has made no
+	// progress if that is longer. Older versions do not report it, and the result is then 0.
 	WriteTime func(ctx context.Context, voter string) (time.Duration, error)
 	// Elect sends Raft's TimeoutNow request to a voter.
 	Elect func(voter string) error
@@ -179,24 +181,25 @@ func (t transfer) transferTo(voter string) error {
 }
 
 // stopProposing halts the proposer and waits for the entry in flight. It stops waiting if the write
-// of that entry hangs (see slowdisk.go).
+// of that entry hangs (see slowdisk.go), or if the node makes no progress.
 func (t transfer) stopProposing() (hung bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), HaltBound)
+	var stalled bool
 	var watch sync.WaitGroup
 	watch.Go(func() {
 		defer cancel()
-		for ctx.Err() == nil {
-			if hung = t.disk.isHung(time.Now(), hungWrite); hung {
-				return
-			}
-			_ = wait(ctx, hungWrite/10) // the loop condition checks ctx
+		// The first wait lets a node that is stalled elsewhere finish the entry, which the next
+		// leader needs in order to get all votes.
+		for !hung && !stalled && wait(ctx, hungWrite/10) == nil {
+			hung, stalled = t.disk.isHung(time.Now(), hungWrite), t.node.Stalled()
 		}
 	})
 	err = t.node.Halt(ctx)
 	cancel()
 	watch.Wait()
-	if hung || t.disk.isHung(time.Now(), hungWrite) {
-		return true, nil
+	hung = hung || t.disk.isHung(time.Now(), hungWrite)
+	if hung || stalled {
+		return hung, nil
 	}
 	return false, err
 }

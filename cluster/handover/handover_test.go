@@ -43,8 +43,8 @@ func newFakeLeader() *fakeLeader {
 		WriteTime: func(ctx context.Context, voter string) (time.Duration, error) {
 			return f.disks[voter], wait(ctx, f.disks[voter])
 		},
-		Elect: f.elect,
-		Halt:  func(context.Context) error { f.mu.Lock(); defer f.mu.Unlock(); f.halted++; return nil }, Resume: func() {}, Go: run,
+		Elect: f.elect, Stalled: func() bool { return false },
+		Halt: func(context.Context) error { f.mu.Lock(); defer f.mu.Unlock(); f.halted++; return nil }, Resume: func() {}, Go: run,
 	}, NewDisk("", run), hclog.NewNullLogger())
 	return f
 }

@@ -40,7 +40,7 @@ func (h *Handover) WatchDisk(ctx context.Context) {
 			continue
 		}
 		h.cooldownUntil = now.Add(cooldownAfterAttempt)
-		faster := h.fasterVoters(ctx, took)
+		faster := h.FasterVoters(ctx, took)
 		if len(faster) == 0 {
 			continue
 		}
@@ -53,8 +53,21 @@ func (h *Handover) WatchDisk(ctx context.Context) {
 	}
 }
 
-// fasterVoters returns the voters whose disks are at least minSpeedup times faster than took.
-func (h *Handover) fasterVoters(ctx context.Context, took time.Duration) (faster []string) {
+// StepAside transfers the leadership of a node that has made no progress for the given time. It
+// does nothing if this node is not the leader, or if no voter is much faster. That is the case if
+// all nodes are applying the same slow entry.
+func (h *Handover) StepAside(ctx context.Context, delay time.Duration) {
+	if _, leads := h.node.Leads(); !leads {
+		return
+	}
+	if err := h.To(ctx, h.FasterVoters(ctx, delay)); err != nil {
+		h.log.Debug("cannot transfer leadership yet", "error", err)
+	}
+}
+
+// FasterVoters returns the other voters whose WriteTime is at least minSpeedup times shorter than
+// took.
+func (h *Handover) FasterVoters(ctx context.Context, took time.Duration) (faster []string) {
 	others := h.node.Others()
 	results := make(chan string, len(others))
 	for _, voter := range others {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/stall"
 )
 
 var (
@@ -98,6 +100,9 @@ func (cfg Config) validate() error {
 // Raft appends after a gap only if the snapshot covers the earlier entries, so Store deletes those
 // entries at that point.
 type Store struct {
+	// Reading is the work on entries that are not in the cache.
+	Reading stall.Task
+
 	inner        raft.LogStore
 	monotonic    bool
 	watchdog     *watchdog
@@ -130,6 +135,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
+		Reading:  stall.Task{Name: "reading the log"},
 		inner:    cfg.Inner,
 		watchdog: newWatchdog(cfg.WriteBound, cfg.Fatal),
 		cache:    newEntryCache(cfg.CacheBytes),
@@ -211,7 +217,9 @@ func (s *Store) GetLog(index uint64, out *raft.Log) error {
 		return s.failOnReadError(checkEntry(index, out))
 	}
 	*out = raft.Log{} // the inner store may decode into out's slices
+	s.Reading.Begin()
 	err := s.read(index, out)
+	s.Reading.End()
 	if err != nil {
 		err = s.rereadWithLock(index, out)
 	}

@@ -35,6 +35,8 @@ type Saver interface {
 // does not delay shutdown.
 func WriteState(ctx context.Context, to raft.SnapshotSink, index uint64, state Saver) (*datafile.Folder, error) {
 	s := to.(*sink)
+	s.store.Writing.Begin()
+	defer s.store.Writing.End()
 	s.canceled, s.syncBytes = ctx.Err, localSyncBytes
 	w := bufio.NewWriterSize(s, 256<<10)
 	head := append([]byte(snapshotMagic), snapshotVersion)

@@ -58,11 +58,22 @@ func (s *Snapshots) delete(id string) error {
 	if os.Rename(path, path+tmpSuffix) == nil { // It can fail on a full disk.
 		path += tmpSuffix
 	}
-	err := os.RemoveAll(path)
+	err := s.removeAll(path)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.obsolete, id)
 	return err
+}
+
+// removeAll deletes a snapshot's directory. Each file is a step, because a large backlog can take
+// minutes to delete.
+func (s *Snapshots) removeAll(path string) error {
+	entries, _ := os.ReadDir(path) // RemoveAll reports whatever cannot be deleted.
+	for _, e := range entries {
+		_ = os.Remove(filepath.Join(path, e.Name()))
+		s.Writing.Step()
+	}
+	return os.RemoveAll(path)
 }
 
 // hold keeps a snapshot from being deleted until release is called.

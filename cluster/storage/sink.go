@@ -53,12 +53,15 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	if version != raft.SnapshotVersionMax {
 		return nil, fmt.Errorf("unsupported snapshot version %d", version)
 	}
+	s.Writing.Begin()
+	defer s.Writing.End()
 	id := fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixMilli())
 	out := &sink{
 		store: s, syncBytes: localSyncBytes, dir: filepath.Join(s.Path, id+tmpSuffix), state: checksummedFile{crc64: crc64.New(crc64.MakeTable(crc64.ECMA))}, canceled: func() error { return nil },
 		meta: Description{SnapshotMeta: raft.SnapshotMeta{Version: version, ID: id, Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex}},
 	}
 	out.files = datafile.NewWriter(out.dir, out.create)
+	out.files.Task = &s.Writing
 	out.unpacker = datafile.NewUnpacker(&out.state, out.files)
 	out.segments.sink, out.unpacker.Segments = out, &out.segments
 	err := os.Mkdir(out.dir, 0o755)
@@ -155,7 +158,10 @@ func (s *sink) create(path string) (io.WriteCloser, error) {
 
 // syncing adds the syncs of create to an open file.
 func (s *sink) syncing(f File) io.WriteCloser {
-	sync := func() error { return errors.Join(f.Sync(), s.store.checkSpace(), s.canceled()) }
+	sync := func() error {
+		defer s.store.Writing.Step()
+		return errors.Join(f.Sync(), s.store.checkSpace(), s.canceled())
+	}
 	var w io.Writer = f
 	// Start writeback between the syncs, so that the disk works while more data arrives.
 	if file, ok := f.(*os.File); ok && s.syncBytes > localSyncBytes {
@@ -172,6 +178,7 @@ type sinkFile struct {
 }
 
 func (f *sinkFile) Close() error {
+	defer f.sink.store.Writing.Step()
 	if f.sink.closed {
 		return f.file.Close()
 	}
@@ -203,7 +210,7 @@ func (s *sink) abort(cause error) error {
 	if s.state.file != nil {
 		s.state.file.Close()
 	}
-	return errors.Join(cause, os.RemoveAll(s.dir))
+	return errors.Join(cause, s.store.removeAll(s.dir))
 }
 
 // recordIfFull sets Full if err means that the disk is full. Callers of raft cannot check that

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/datafile"
+	"github.com/triagemq/triagemq/broker/stall"
 	"github.com/triagemq/triagemq/cluster/guard"
 	"github.com/triagemq/triagemq/cluster/logstore"
 )
@@ -48,6 +49,10 @@ type Snapshots struct {
 	// needs.
 	checkSpace func() error
 
+	// Writing is the work on a snapshot that this node takes. A snapshot that it receives also
+	// waits for the network, and has its own timeouts.
+	Writing stall.Task
+
 	Full atomic.Bool // set when a snapshot fails for lack of space
 
 	// Incoming collects the segments of the next snapshot that this node receives.
@@ -71,6 +76,7 @@ func openSnapshots(dir string, log hclog.Logger) (*Snapshots, error) {
 		FileSnapshotStore: inner, Path: path, log: log, unreadable: map[string]error{}, readers: map[string]int{}, obsolete: map[string]bool{},
 		firstLogIndex: func() (uint64, error) { return 0, nil }, onUnreadable: func() {}, NewFile: NewFile, checkSpace: func() error { return nil },
 	}
+	s.Writing.Name = "writing a snapshot"
 	s.Incoming = newIncoming(s, dir)
 	return s, err
 }

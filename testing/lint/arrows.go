@@ -21,9 +21,10 @@ type arrow struct {
 // package applies.
 var arrows = []arrow{
 	{From: "fsm", External: []string{}},
-	{From: "broker/datafile", External: []string{}},
-	{From: "broker/replicated", Ours: []string{"broker/datafile"}, External: []string{}},
-	{From: "cluster", Ours: []string{"broker/datafile", "broker/replicated", "fsm/crc32c", "transport/mux"}},
+	{From: "broker/stall", External: []string{}},
+	{From: "broker/datafile", Ours: []string{"broker/stall"}, External: []string{}},
+	{From: "broker/replicated", Ours: []string{"broker/datafile", "broker/stall"}, External: []string{}},
+	{From: "cluster", Ours: []string{"broker/datafile", "broker/stall", "broker/replicated", "fsm/crc32c", "transport/mux"}},
 	{From: "broker", Ours: []string{"fsm"}},
 	{From: "transport/mux"},
 	{From: "transport/wire", Ours: []string{"broker", "fsm"}},

@@ -193,7 +193,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.DurationVar(&c.HeartbeatTimeout, "heartbeat-timeout", c.HeartbeatTimeout, "time without contact from the leader after which a follower starts an election, 50ms to 10s; unrelated to AMQP heartbeats")
 	fs.DurationVar(&c.ElectionTimeout, "election-timeout", c.ElectionTimeout, "time that a node waits for votes in a leader election; at least --heartbeat-timeout and at most 30s")
 	fs.DurationVar(&c.LeaseTimeout, "lease-timeout", c.LeaseTimeout, "time without contact from a quorum after which the leader steps down; at least 25ms and at most --heartbeat-timeout")
-	fs.DurationVar(&c.LogWriteBound, "log-write-bound", c.LogWriteBound, "exit if a write or fsync of the Raft log takes longer than this, 500ms to 5m")
+	fs.DurationVar(&c.LogWriteBound, "log-write-bound", c.LogWriteBound, "exit if a write or fsync of the Raft log takes longer than this, or other work on the disk makes no progress for three times as long, 500ms to 5m")
 	fs.Var((*sizeFlag)(&c.StreamReplayRate), "stream-replay-rate", "maximum `size` per second that all stream replays on this node may read together; at least 1MiB, or 0 for no limit")
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package stall
+
+func majorPageFaults() uint64 { return 0 }

@@ -92,6 +92,10 @@ const (
 	Slow = "slow"
 	// Silent is an outage: no publish was confirmed for too long despite a healthy majority.
 	Silent = "silent"
+	// Unnoticed means that a node whose files were frozen kept leading, or stayed ready.
+	Unnoticed = "unnoticed"
+	// Dropped means that a fault on one node disconnected a client of a healthy node.
+	Dropped = "dropped"
 	// Unhealed means that the cluster or its clients did not work after all faults were healed.
 	Unhealed = "unhealed"
 	// Swollen means that a node's resident memory exceeded the configured maximum.

@@ -9,7 +9,7 @@ import (
 
 // healthChecker checks that the history has enough evidence for the other checkers' results to mean
 // something. A run with few confirms, without an injected fault or without its end proves nothing,
-// and must not pass.
+// and must not pass. It also reports the failed checks that the nemesis has recorded.
 type healthChecker struct {
 	findings
 	operations    openOperations
@@ -49,6 +49,14 @@ func (h *healthChecker) Observe(e *history.Event) {
 			h.addAnomaly(Anomaly{Kind: Unhealed, Index: e.Index}, "%s", e.Error)
 		case history.Info: // A user's fault command failed, not the cluster.
 			h.markUnknown("%s", e.Error)
+		}
+	case "frozen":
+		if e.Type == history.Fail {
+			h.addAnomaly(Anomaly{Kind: Unnoticed, Index: e.Index}, "files of %s were frozen, but %s", e.Node, e.Error)
+		}
+	case "bystander":
+		if e.Type == history.Fail {
+			h.addAnomaly(Anomaly{Kind: Dropped, Index: e.Index}, "a client of the healthy node %s was disconnected: %s", e.Node, e.Error)
 		}
 	case "strike", "heal":
 		h.observeFault(e)

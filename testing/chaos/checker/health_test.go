@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
 // TestHealth removes one piece of evidence at a time from a complete history. Each case replaces
@@ -55,5 +57,16 @@ func TestHealthOfAClusterThatStaysBroken(t *testing.T) {
 func TestHealthAfterACommandFailed(t *testing.T) {
 	if r := parseScript(t, "queue a", "phase drain info", 0).check()["health"]; r.Verdict != Unknown || r.Found > 0 {
 		t.Errorf("health = %s (%s) with %d anomalies, want unknown with none", r.Verdict, r.Summary, r.Found)
+	}
+}
+
+func TestHealthReportsTheChecksOfTheNemesis(t *testing.T) {
+	for f, want := range map[string]string{"frozen": Unnoticed, "bystander": Dropped} {
+		h := newHealthChecker(&history.Header{})
+		h.Observe(&history.Event{F: f, Type: history.OK, Node: "n1"})
+		h.Observe(&history.Event{F: f, Type: history.Fail, Node: "n2"})
+		if r := h.Finish(); r.Found != 1 || r.Anomalies[0].Kind != want || !strings.Contains(r.Anomalies[0].Text, "n2") {
+			t.Errorf("%s: the anomalies are %v, want only %s for n2", f, r.Anomalies, want)
+		}
 	}
 }

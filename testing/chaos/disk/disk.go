@@ -51,7 +51,8 @@ type faultSet struct {
 	writeError, syncError syscall.Errno
 	syncDelay             time.Duration
 	stalled               bool
-	frozen                bool // like stalled, but reads block too
+	frozen                bool         // like stalled, but reads block too
+	frozenFiles           *FrozenFiles // nil if there are none
 	full                  bool
 	leaveBytes            int64 // free space to leave if full is set
 }
@@ -125,9 +126,9 @@ func (d *Disk) Freeze() error {
 	return d.updateFaults(func(f *faultSet) { f.stalled, f.frozen = true, true })
 }
 
-// Resume ends a Stall or a Freeze.
+// Resume ends a Stall, a Freeze or a FreezeFiles.
 func (d *Disk) Resume() error {
-	return d.updateFaults(func(f *faultSet) { f.stalled, f.frozen = false, false })
+	return d.updateFaults(func(f *faultSet) { f.stalled, f.frozen, f.frozenFiles = false, false, nil })
 }
 
 // Fill occupies all free space except leaveBytes, as another user of the disk would. Space that the

@@ -67,7 +67,7 @@ func run(name string, args ...string) error {
 }
 
 func (e *ext4) setFaults(faults faultSet) error {
-	if faults.writeError != 0 || faults.syncError != 0 || faults.syncDelay != 0 || faults.frozen {
+	if faults.writeError != 0 || faults.syncError != 0 || faults.syncDelay != 0 || faults.frozen || faults.frozenFiles != nil {
 		return fmt.Errorf("%w: an ext4 disk cannot inject errors or delays, or block reads", ErrUnsupported)
 	}
 	if faults.full && !e.faults.full {

@@ -66,6 +66,7 @@ func (s *strictFS) setFaults(faults faultSet) {
 			defer s.readGate.Unlock()
 		}
 	}
+	s.replaceFrozenFiles(s.faults.Load().frozenFiles, faults.frozenFiles)
 	before := s.faults.Swap(&faults)
 	switch {
 	case faults.full && (!before.full || faults.leaveBytes != before.leaveBytes):
@@ -160,6 +161,7 @@ func (s *strictFS) resize(number uint64, size int64) fuse.Status {
 // changeFile applies a change that extends a file to at least end. It fails with ENOSPC if there is
 // not enough free space.
 func (s *strictFS) changeFile(number uint64, end int64, apply func(*file) error) fuse.Status {
+	s.awaitFile(number, "")
 	return s.change(func() syscall.Errno {
 		n := s.volume.find(number)
 		if n == nil || n.content == nil {
@@ -182,6 +184,7 @@ func (s *strictFS) Mkdir(_ <-chan struct{}, in *fuse.MkdirIn, name string, out *
 }
 
 func (s *strictFS) createInode(parent uint64, name string, mode uint32, out *fuse.EntryOut) fuse.Status {
+	s.awaitFile(parent, name)
 	return s.change(func() syscall.Errno {
 		n, errno := s.volume.create(parent, name, mode)
 		if errno == 0 {
@@ -192,6 +195,7 @@ func (s *strictFS) createInode(parent uint64, name string, mode uint32, out *fus
 }
 
 func (s *strictFS) Link(_ <-chan struct{}, in *fuse.LinkIn, name string, out *fuse.EntryOut) fuse.Status {
+	s.awaitFile(in.NodeId, name)
 	return s.change(func() syscall.Errno {
 		n, errno := s.volume.link(in.Oldnodeid, in.NodeId, name)
 		if errno == 0 {
@@ -202,6 +206,7 @@ func (s *strictFS) Link(_ <-chan struct{}, in *fuse.LinkIn, name string, out *fu
 }
 
 func (s *strictFS) Unlink(_ <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
+	s.awaitFile(in.NodeId, name)
 	return s.change(func() syscall.Errno { return s.volume.remove(in.NodeId, name) })
 }
 
@@ -237,6 +242,7 @@ func (s *strictFS) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
 
 func (s *strictFS) Read(_ <-chan struct{}, in *fuse.ReadIn, buf []byte) (fuse.ReadResult, fuse.Status) {
 	s.awaitThaw()
+	s.awaitFile(in.NodeId, "")
 	n := s.volume.find(in.NodeId)
 	if n == nil || n.content == nil {
 		return nil, fuse.Status(syscall.ESTALE)
@@ -272,6 +278,7 @@ func (s *strictFS) Fallocate(_ <-chan struct{}, in *fuse.FallocateIn) fuse.Statu
 }
 
 func (s *strictFS) Fsync(_ <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	s.awaitFile(in.NodeId, "")
 	n := s.volume.find(in.NodeId)
 	if n == nil || n.content == nil {
 		return fuse.Status(syscall.ESTALE)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -31,6 +32,7 @@ type volume struct {
 type inode struct {
 	number    uint64
 	mode      uint32 // type and permissions
+	firstPath string // where it was created, relative to the root
 	content   *file  // nil for a directory
 	entries   *directory
 	openCount int // number of open handles of a file; guarded by volume.mu
@@ -48,6 +50,18 @@ func (v *volume) find(number uint64) *inode {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.inodes[number]
+}
+
+// numbersOf returns the numbers of the files whose first paths match.
+func (v *volume) numbersOf(matches func(path string) bool) (numbers []uint64) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for number, n := range v.inodes {
+		if n.content != nil && matches(n.firstPath) {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
 }
 
 // dirLocked returns a directory by inode number, or nil if there is none.
@@ -94,7 +108,7 @@ func (v *volume) create(parent uint64, name string, mode uint32) (*inode, syscal
 		return nil, syscall.EEXIST
 	}
 	v.lastNumber++
-	n := &inode{number: v.lastNumber, mode: mode}
+	n := &inode{number: v.lastNumber, mode: mode, firstPath: path.Join(v.inodes[parent].firstPath, name)}
 	if mode&syscall.S_IFMT == syscall.S_IFDIR {
 		n.entries = newDirectory()
 	} else {
@@ -296,7 +310,7 @@ func (v *volume) rebuild(old *inode, s survival, after map[*inode]*inode) (*inod
 		// The file has a hard link, or a rename between directories left it in both.
 		return n, nil
 	}
-	n := &inode{number: rootInode, mode: old.mode, content: old.content}
+	n := &inode{number: rootInode, mode: old.mode, firstPath: old.firstPath, content: old.content}
 	if old.number != rootInode {
 		v.lastNumber++
 		n.number = v.lastNumber

@@ -86,6 +86,10 @@
 //   - strike (ok, info): Fault. The nemesis injects a fault into Event.Node, which is empty if the
 //     fault affects all nodes or no particular one.
 //   - heal (ok, info): Fault. The nemesis ends the fault.
+//   - frozen (a single ok or fail): Event.Node is blocked on a frozen file. A fail means that it
+//     kept leading, or stayed ready.
+//   - bystander (a single ok or fail): A fault that spares Event.Node has been healed. A fail means
+//     that an idle client of that node was disconnected meanwhile.
 //   - leader (observation): Event.Node is the leader in term Count. An empty Node means that there
 //     is no leader.
 //   - digest (observation): Event.Node has the state Digest at log index Count.

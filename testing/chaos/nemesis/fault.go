@@ -66,7 +66,7 @@ const (
 func Faults() []Fault {
 	return slices.Concat(
 		processFaults(), memberFaults(), snapshotFaults(), clientFaults(), networkFaults(), limitFaults(), diskFaults(),
-		clockFaults(), siteFaults(), switchFaults(), voterFaults(),
+		clockFaults(), siteFaults(), switchFaults(), voterFaults(), freezeFaults(),
 	)
 }
 

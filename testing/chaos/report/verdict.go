@@ -53,6 +53,8 @@ var anomalyPhrases = []anomalyPhrase{
 	{checker.Early, "message arrived too early", "messages arrived too early"},
 	{checker.Late, "message arrived too late", "messages arrived too late"},
 	{checker.Misreasoned, "dead letter has the wrong reason", "dead letters have the wrong reason"},
+	{checker.Unnoticed, "node with frozen files kept leading or stayed ready", "nodes with frozen files kept leading or stayed ready"},
+	{checker.Dropped, "client of a healthy node was disconnected", "clients of healthy nodes were disconnected"},
 	{checker.Unhealed, "recovery check failed after the faults were healed", "recovery checks failed after the faults were healed"},
 	{checker.Hang, "operation hung", "operations hung"},
 	{checker.Silent, "outage occurred while a majority of nodes was healthy", "outages occurred while a majority of nodes was healthy"},

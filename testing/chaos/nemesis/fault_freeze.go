@@ -1,0 +1,176 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/testing/chaos/disk"
+	"github.com/triagemq/triagemq/testing/chaos/history"
+	"github.com/triagemq/triagemq/testing/harness"
+)
+
+// freezeFaults returns faults that block one kind of file, while the rest of the disk works. Each
+// makes the node use such a file. The node must then stop reporting that it is ready, and must give
+// up its leadership. Clients of the other nodes must stay connected.
+func freezeFaults() []Fault {
+	var faults []Fault
+	for _, kind := range []fileKind{
+		{name: "log", about: "the Raft log", pattern: "log", use: appendToStream},
+		{name: "streams", about: "the segments of streams", pattern: "streams", use: appendToStream},
+		{name: "snapshots", about: "snapshots", pattern: "snapshots", use: takeSnapshot},
+		{name: "data", about: "the mapped data files of a backlog", pattern: "snapshots/*/data-*", prepare: offloadBacklog, use: getFromBacklog},
+	} {
+		faults = append(faults, Fault{
+			Name: "freeze-" + kind.name, About: "block all access to " + kind.about + "; the node must stop leading and stop being ready",
+			Needs: "root", Part: "disks", Weight: 1, Scope: Alone, Available: requireFreezable, Strike: withBystanders(kind.freeze),
+		})
+	}
+	return faults
+}
+
+func requireFreezable(a *Arena) error {
+	if a.upgradeBinary != "" {
+		return errors.New("an earlier version may not notice frozen files")
+	}
+	return errors.Join(requireManagedNodes(3)(a), requireStrictDisks(a))
+}
+
+// fileKind is a kind of file in a data directory.
+type fileKind struct {
+	name, about string
+	pattern     string // for Disk.FreezeFiles
+	// prepare, which may be nil, creates such files. use makes the target node access one, and may
+	// block. other is a node that the fault does not target.
+	prepare, use func(ctx context.Context, target, other *harness.Node) error
+}
+
+const (
+	// freezeObject is the name of the stream or the queue that a fault uses.
+	freezeObject = "chaos-freeze"
+	// freezeMessages is how many messages of 1 MiB a fault publishes. They are more than a node
+	// buffers for its streams, and enough to count as a backlog.
+	freezeMessages = 10
+	// noticeTimeout is how long a node may take to respond to a blocked call. It needs up to 5 s.
+	noticeTimeout = 15 * time.Second
+)
+
+func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFunc, error) {
+	other := a.activeNodes()[0]
+	if other == n {
+		other = a.activeNodes()[1]
+	}
+	d := a.Disks[n.Name]
+	var user sync.WaitGroup
+	heal := func(ctx context.Context) error {
+		err := d.Resume()
+		awaitExit(ctx, n, exitTimeout)
+		user.Wait()
+		return errors.Join(err, restart(n)(ctx), harness.DeleteQueue(other, freezeObject))
+	}
+	if k.prepare != nil {
+		if err := k.prepare(ctx, n, other); err != nil {
+			return heal, err
+		}
+	}
+	files, err := d.FreezeFiles(k.pattern)
+	if err != nil {
+		return heal, err
+	}
+	user.Go(func() { _ = k.use(ctx, n, other) }) // It fails if the node exits.
+	return heal, a.recordResponse(ctx, files, n, other)
+}
+
+// recordResponse waits until a call on the files has blocked, and records how the node responds.
+func (a *Arena) recordResponse(ctx context.Context, files *disk.FrozenFiles, n, other *harness.Node) error {
+	err := pollFor(ctx, noticeTimeout, func(context.Context) error {
+		if files.Blocked() == 0 {
+			return fmt.Errorf("%s has not used the frozen files", n.Name)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	e := history.Event{Type: history.OK, F: "frozen", Node: n.Name}
+	if err := pollFor(ctx, noticeTimeout, func(ctx context.Context) error { return checkStoodDown(ctx, n, other) }); err != nil {
+		e.Type, e.Error = history.Fail, err.Error()
+	}
+	if ctx.Err() == nil {
+		a.recorder.Record(e)
+	}
+	return ctx.Err()
+}
+
+func pollFor(ctx context.Context, timeout time.Duration, check func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return harness.Poll(ctx, func() error { return check(ctx) })
+}
+
+// checkStoodDown returns nil if another node leads, and n does not report that it is ready.
+func checkStoodDown(ctx context.Context, n, other *harness.Node) error {
+	status, err := other.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if status.Leader == n.Name || status.Leader == "" {
+		return errors.New("no other node has become the leader")
+	}
+	// A page fault can stop the whole process, which then does not answer.
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if n.Ready(ctx) == nil {
+		return errors.New("it still reports that it is ready")
+	}
+	return nil
+}
+
+func appendToStream(ctx context.Context, _, other *harness.Node) error {
+	return fillFreezeObject(ctx, other, amqp.Table{"x-queue-type": "stream"})
+}
+
+func takeSnapshot(ctx context.Context, target, other *harness.Node) error {
+	// The declaration makes the last snapshot out of date, also in an idle cluster.
+	return errors.Join(harness.Declare(other, freezeObject, nil), target.TakeSnapshot(ctx))
+}
+
+func offloadBacklog(ctx context.Context, target, other *harness.Node) error {
+	return errors.Join(fillFreezeObject(ctx, other, nil), target.TakeSnapshot(ctx))
+}
+
+// getFromBacklog gets all messages, because the newest ones may still be in memory.
+func getFromBacklog(_ context.Context, target, _ *harness.Node) error {
+	return harness.OnChannel(target, func(ch *amqp.Channel) error {
+		for {
+			if _, found, err := ch.Get(freezeObject, true); !found {
+				return err
+			}
+		}
+	})
+}
+
+func fillFreezeObject(ctx context.Context, n *harness.Node, args amqp.Table) error {
+	if err := harness.Declare(n, freezeObject, args); err != nil {
+		return err
+	}
+	return harness.OnChannel(n, func(ch *amqp.Channel) error {
+		if err := ch.Confirm(false); err != nil {
+			return err
+		}
+		for range freezeMessages {
+			confirm, err := ch.PublishWithDeferredConfirmWithContext(ctx, "", freezeObject, false, false, amqp.Publishing{Body: make([]byte, 1<<20)})
+			if err != nil {
+				return err
+			}
+			if _, err := confirm.WaitContext(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

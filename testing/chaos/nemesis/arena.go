@@ -63,6 +63,11 @@ func (a *Arena) Close() error {
 // hostIndex returns the index of a node in the cluster, which is also its host number.
 func (a *Arena) hostIndex(n *harness.Node) int { return slices.Index(a.Cluster.Nodes, n) }
 
+// otherActiveNodes returns the nodes of the active site except n, in a new slice.
+func (a *Arena) otherActiveNodes(n *harness.Node) []*harness.Node {
+	return slices.DeleteFunc(slices.Clone(a.activeNodes()), func(other *harness.Node) bool { return other == n })
+}
+
 // nodeWithRole returns the node that a role selects, given the current leader. A role is a
 // schedule's name for a target, such as "leader", "follower1" or "n2".
 func (a *Arena) nodeWithRole(role string, leader *harness.Node) *harness.Node {

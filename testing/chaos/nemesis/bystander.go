@@ -10,52 +10,39 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// bystander is an idle client of a node that a fault does not target.
-type bystander struct {
-	node *harness.Node
-	conn *amqp.Connection
-}
+// bystanders are idle clients of the nodes that a fault spares. They must stay connected until the
+// fault is healed. That fault needs the scope Alone, because another one could disconnect them.
+type bystanders map[*harness.Node]*amqp.Connection
 
-// withBystanders extends a fault that must not disconnect the clients of healthy nodes. It keeps a
-// connection to every other active node until the fault is healed, and records whether it survived.
-// The fault must have the scope Alone, because another fault could break these connections.
-func withBystanders(inject injector) injector {
-	return func(ctx context.Context, a *Arena, target *harness.Node) (healFunc, error) {
-		bystanders, err := a.connectBystanders(target)
-		var heal healFunc
-		if err == nil {
-			heal, err = inject(ctx, a, target)
-		}
-		return func(ctx context.Context) (err error) {
-			if heal != nil {
-				err = heal(ctx)
-			}
-			for _, b := range bystanders {
-				b.recordAndClose(a)
+// connectBystanders opens a connection to each of the nodes.
+func connectBystanders(ctx context.Context, nodes []*harness.Node) (bystanders, error) {
+	all := bystanders{}
+	for _, n := range nodes {
+		// The first login on a node that has just started can time out on a busy machine.
+		err := pollFor(ctx, readyTimeout, func(context.Context) error {
+			conn, err := amqp.DialConfig(n.URL(), amqp.Config{Dial: harness.Dial})
+			if err == nil {
+				all[n] = conn
 			}
 			return err
-		}, err
-	}
-}
-
-func (a *Arena) connectBystanders(target *harness.Node) (bystanders []bystander, err error) {
-	for _, n := range a.activeNodes() {
-		if n == target {
-			continue
-		}
-		conn, err := amqp.DialConfig(n.URL(), amqp.Config{Dial: harness.Dial})
+		})
 		if err != nil {
-			return bystanders, fmt.Errorf("connecting to %s: %w", n.Name, err)
+			for _, conn := range all {
+				_ = conn.Close() // The run ends with err in any case.
+			}
+			return nil, fmt.Errorf("connecting to %s: %w", n.Name, err)
 		}
-		bystanders = append(bystanders, bystander{n, conn})
 	}
-	return bystanders, nil
+	return all, nil
 }
 
-func (b bystander) recordAndClose(a *Arena) {
-	e := history.Event{Type: history.OK, F: "bystander", Node: b.node.Name}
-	if err := b.conn.Close(); err != nil {
-		e.Type, e.Error = history.Fail, err.Error()
+// recordAndClose closes the connections, and records for each whether it was still open.
+func (b bystanders) recordAndClose(r *history.Recorder) {
+	for n, conn := range b {
+		e := history.Event{Type: history.OK, F: "bystander", Node: n.Name}
+		if err := conn.Close(); err != nil {
+			e.Type, e.Error = history.Fail, err.Error()
+		}
+		r.Record(e)
 	}
-	a.recorder.Record(e)
 }

@@ -27,7 +27,7 @@ func freezeFaults() []Fault {
 	} {
 		faults = append(faults, Fault{
 			Name: "freeze-" + kind.name, About: "block all access to " + kind.about + "; the node must stop leading and stop being ready",
-			Needs: "root", Part: "disks", Weight: 1, Scope: Alone, Available: requireFreezable, Strike: withBystanders(kind.freeze),
+			Needs: "root", Part: "disks", Weight: 1, Scope: Alone, Available: requireFreezable, Strike: kind.freeze,
 		})
 	}
 	return faults
@@ -60,13 +60,15 @@ const (
 )
 
 func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFunc, error) {
-	other := a.activeNodes()[0]
-	if other == n {
-		other = a.activeNodes()[1]
+	others := a.otherActiveNodes(n)
+	clients, err := connectBystanders(ctx, others)
+	if err != nil {
+		return nil, err
 	}
-	d := a.Disks[n.Name]
+	other, d := others[0], a.Disks[n.Name]
 	var user sync.WaitGroup
 	heal := func(ctx context.Context) error {
+		defer clients.recordAndClose(a.recorder)
 		err := d.Resume()
 		awaitExit(ctx, n, exitTimeout)
 		user.Wait()

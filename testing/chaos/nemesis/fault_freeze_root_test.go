@@ -16,9 +16,11 @@ func TestRootFrozenFiles(t *testing.T) {
 	a := openArena(t, ArenaConfig{Nodes: 3, Disks: disk.Strict})
 	var schedule Schedule
 	for _, f := range freezeFaults() {
-		for _, role := range []string{"leader", "follower1"} {
-			schedule.Rounds = append(schedule.Rounds, Round{Strikes: []Strike{{Fault: f, Role: role, Hold: 12 * time.Second}}})
-		}
+		// The leader has time to exit, and the follower has to recover without a restart.
+		schedule.Rounds = append(schedule.Rounds,
+			Round{Strikes: []Strike{{Fault: f, Role: "leader", Hold: 12 * time.Second}}},
+			Round{Strikes: []Strike{{Fault: f, Role: "follower1", Hold: time.Second}}},
+		)
 	}
 	var text bytes.Buffer
 	recorder := history.NewRecorder(&text, history.Header{})

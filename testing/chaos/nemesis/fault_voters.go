@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/triagemq/triagemq/testing/harness"
 )
@@ -35,23 +32,23 @@ func requireFiveVoters(a *Arena) error {
 }
 
 // killAndLowerCap kills n, and half of the time another node too. It lowers the cap before the
-// leader can have noticed. It fails unless three of the surviving nodes get the votes, and all of
-// them keep their clients.
+// leader can have noticed. It fails unless three of the surviving nodes get the votes.
 func killAndLowerCap(ctx context.Context, a *Arena, n *harness.Node) (healFunc, error) {
 	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
 	defer cancel()
-	others := slices.DeleteFunc(slices.Clone(a.activeNodes()), func(other *harness.Node) bool { return other == n })
+	others := a.otherActiveNodes(n)
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	extra := rand.IntN(2)
 	victims, survivors := append([]*harness.Node{n}, others[:extra]...), others[extra:]
 
-	disconnect, err := connectToEach(survivors)
+	clients, err := connectBystanders(ctx, survivors)
 	if err != nil {
 		return nil, err
 	}
 	killTogether(victims)
 	heal := func(ctx context.Context) error {
-		return errors.Join(restart(victims...)(ctx), setVoters(ctx, survivors[0], votersUsual), disconnect())
+		defer clients.recordAndClose(a.recorder)
+		return errors.Join(restart(victims...)(ctx), setVoters(ctx, survivors[0], votersUsual))
 	}
 	if err := setVoters(ctx, survivors[0], votersLowered); err != nil {
 		return heal, err
@@ -85,27 +82,4 @@ func checkLoweredVoters(ctx context.Context, n *harness.Node) error {
 		return fmt.Errorf("%s reports %d voters and the leader %q", n.Name, voters, st.Leader)
 	}
 	return nil
-}
-
-// connectToEach opens a client connection to each node. disconnect closes them, and reports those
-// that had already been closed.
-func connectToEach(nodes []*harness.Node) (disconnect func() error, err error) {
-	var conns []*amqp.Connection
-	disconnect = func() error {
-		var errs []error
-		for i, conn := range conns {
-			if err := conn.Close(); err != nil {
-				errs = append(errs, fmt.Errorf("the healthy node %s disconnected a client: %w", nodes[i].Name, err))
-			}
-		}
-		return errors.Join(errs...)
-	}
-	for _, n := range nodes {
-		conn, err := amqp.DialConfig(n.URL(), amqp.Config{Dial: harness.Dial})
-		if err != nil {
-			return nil, errors.Join(err, disconnect())
-		}
-		conns = append(conns, conn)
-	}
-	return disconnect, nil
 }

@@ -57,7 +57,8 @@ type Config struct {
 	HeartbeatTimeout time.Duration
 	// ElectionTimeout is Raft's election timeout. It must be at least HeartbeatTimeout.
 	ElectionTimeout time.Duration
-	// LeaseTimeout is how long a leader can be without a quorum before it steps down.
+	// LeaseTimeout is how long a leader can run without a quorum before it steps down. Pauses of
+	// its own process count only toward HeartbeatTimeout (see guard.Lease).
 	LeaseTimeout time.Duration
 	// CommitTimeout is Raft's commit timeout. Commit notices usually reach followers sooner.
 	CommitTimeout time.Duration

@@ -72,6 +72,7 @@ func (g *Group) openInstance() (*raftInstance, error) {
 			return r != nil && r.State() == raft.Candidate && r.CurrentTerm() < term
 		},
 		Replicates: replicates,
+		Lease:      g.lease(&started),
 		Follows: func(leader raft.ServerID, term uint64) (uint64, bool) {
 			r := started.Load()
 			if r == nil {
@@ -142,7 +143,8 @@ func (g *Group) raftConfig() (*raft.Config, error) {
 	conf := raft.DefaultConfig()
 	guard.Configure(conf)
 	conf.LocalID = raft.ServerID(g.self)
-	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = g.cfg.HeartbeatTimeout, g.cfg.ElectionTimeout, g.cfg.LeaseTimeout
+	conf.HeartbeatTimeout, conf.ElectionTimeout = g.cfg.HeartbeatTimeout, g.cfg.ElectionTimeout
+	conf.LeaderLeaseTimeout = g.cfg.HeartbeatTimeout // guard.Lease enforces LeaseTimeout
 	conf.CommitTimeout = g.cfg.CommitTimeout
 	// Disable Raft's own snapshot trigger. takeSnapshots triggers snapshots by size.
 	conf.SnapshotThreshold, conf.SnapshotInterval = 1<<62, 24*time.Hour

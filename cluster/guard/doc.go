@@ -11,6 +11,7 @@
 //   - It lets the leader write an entry while its followers do (overlap.go), and lets a follower
 //     that forms a quorum with the leader commit early (earlycommit.go).
 //   - It delivers heartbeats only to raft's main goroutine (heartbeat.go).
+//   - It keeps a leader from blaming its followers for a pause of its own process (lease.go).
 //   - It resumes replication to a follower as soon as that follower answers a heartbeat
 //     (backoff.go).
 //   - It keeps a broken connection or a premature pre-vote from delaying an election (redial.go,
@@ -24,8 +25,8 @@
 // The package does not depend on queues or membership. Package cluster supplies the Hooks, and
 // restarts raft when a snapshot conflicts with the log. Start reading at Transport.
 //
-// A Transport runs two goroutines that forward requests to raft. Close waits for them. No two of
-// its locks are ever held together.
+// A Transport runs two goroutines that forward requests to raft, and one that watches the lease.
+// Close waits for them. No two of its locks are ever held together.
 //
 // Transport does not embed the transport that it wraps. Raft detects optional features by type
 // assertion, so embedding an interface would hide them. For example, pre-vote is turned off if

@@ -86,6 +86,9 @@ type Hooks struct {
 	// MajorityOfTwo). Such a server commits entries early, as described in earlycommit.go. If
 	// Completes is nil, no server does.
 	Completes func(id raft.ServerID, term uint64) bool
+	// Lease, which requires Leads, makes a leader without a quorum step down. If it is nil, only
+	// raft's own lease does.
+	Lease *Lease
 	// Durability is raft's log store. It is required if logstore.Config.NeedsFollower is set.
 	Durability Durability
 	// Send sends an AppendEntries request other than a heartbeat, outside the inner transport. The
@@ -134,9 +137,11 @@ type Transport struct {
 	heartbeatSignals heartbeatSignals
 	preVotes         preVoteWatcher
 	installFailures  installFailures
+	silence          silence
 
 	requests           chan raft.RPC // read by raft, never closed
 	answeredHeartbeats chan raft.RPC // not yet forwarded to raft, capacity 1
+	leaseTerms         chan uint64   // read by watchLeases; nil without a Lease
 	closing            chan struct{}
 	closeOnce          sync.Once
 	forwarders         sync.WaitGroup
@@ -158,6 +163,10 @@ func NewTransport(inner Inner, h Hooks) *Transport {
 	t := &Transport{inner: inner, hooks: h, requests: make(chan raft.RPC), answeredHeartbeats: make(chan raft.RPC, 1), closing: make(chan struct{})}
 	t.forwarders.Go(t.forwardRequests)
 	t.forwarders.Go(t.forwardHeartbeats)
+	if h.Lease != nil {
+		t.leaseTerms = make(chan uint64)
+		t.forwarders.Go(t.watchLeases)
+	}
 	return t
 }
 

@@ -25,6 +25,7 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 // follower ignores the duplicates. Errors are withheld until the follower answers a heartbeat (see
 // heartbeatSignal), unless the request itself is a heartbeat.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t.startLease(args.Term)
 	if isHeartbeat(args) {
 		*resp = raft.AppendEntriesResponse{}
 		err := t.recordContact(id, PastBroken(func() error { return t.inner.AppendEntries(id, target, args, resp) }))
@@ -152,11 +153,15 @@ func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 	return t.recordContact(id, t.inner.TimeoutNow(id, target, args, resp))
 }
 
-// recordContact calls Hooks.Heard if err is nil, and returns err. An error does not count as
-// contact, because it may come from the network.
+// recordContact renews the lease and calls Hooks.Heard if err is nil, and returns err. An error
+// does not count as contact, because it may come from the network.
 func (t *Transport) recordContact(id raft.ServerID, err error) error {
-	if err == nil && t.hooks.Heard != nil {
+	if err != nil {
+		return err
+	}
+	t.silence.heard(id)
+	if t.hooks.Heard != nil {
 		t.hooks.Heard(id)
 	}
-	return err
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/backlog"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -112,7 +113,7 @@ func (r *repairer) fetchFrom(ctx context.Context, node string, m store.Stranded)
 		if len(part) == 0 {
 			return nil, err
 		}
-		content = append(content, part...)
+		content = piecewise.Append(content, part)
 	}
 	return content, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // A request is a command from a client that has no connection, such as an SQS client. It travels on
@@ -135,7 +136,7 @@ func (n *Node) ReadBarrier(ctx context.Context) error {
 func ownEffect(e *fsm.Effect) fsm.Effect {
 	own := *e
 	own.Exchange, own.RoutingKey = bytes.Clone(e.Exchange), bytes.Clone(e.RoutingKey)
-	own.Properties, own.Body = bytes.Clone(e.Properties), bytes.Clone(e.Body)
+	own.Properties, own.Body = bytes.Clone(e.Properties), piecewise.Clone(e.Body)
 	return own
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/transport/mux"
 )
 
@@ -239,7 +240,7 @@ func (q *sendQueue) reset() {
 func writeDatagram(c net.Conn, datagram []byte) error {
 	header := binary.BigEndian.AppendUint32(make([]byte, 0, 4), uint32(len(datagram)))
 	if len(datagram) <= datagramChunkBytes { // one write, because a separate 4-byte packet is slow
-		return writeWithTimeout(c, writeTimeout, append(header, datagram...))
+		return writeWithTimeout(c, writeTimeout, piecewise.Append(header, datagram))
 	}
 	if err := writeWithTimeout(c, writeTimeout, header); err != nil {
 		return err

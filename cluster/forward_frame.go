@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/cluster/bulk"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // A follower, called the origin, forwards proposals (data for the log) to the leader over a
@@ -68,7 +69,7 @@ const (
 var errMalformedFrame = errors.New("malformed frame")
 
 func appendFrame(b []byte, kind byte, payload []byte) []byte {
-	return append(appendFrameHeader(b, kind, len(payload)), payload...)
+	return piecewise.Append(appendFrameHeader(b, kind, len(payload)), payload)
 }
 
 func appendFrameHeader(b []byte, kind byte, size int) []byte {

@@ -9,6 +9,7 @@ import (
 	"math"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -66,7 +67,7 @@ func (sn *Snapshot) encodedRest() (b []byte) {
 	for i := range sn.ids {
 		b = sn.version.endRecord(sn.ids[i].encodeWithIDs(b))
 	}
-	return append(b, sn.tail...)
+	return piecewise.Append(b, sn.tail)
 }
 
 // Thaw releases a Snapshot. It needs exclusive access to the State, like Apply.
@@ -208,6 +209,6 @@ func readSections(r io.Reader) (b []byte, err error) {
 		if size == 0 {
 			return b, nil
 		}
-		b = append(b, section[sectionHeadBytes:end]...)
+		b = piecewise.Append(b, section[sectionHeadBytes:end])
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -72,7 +73,7 @@ func makeJob(f *fsm.FeedView, partition int, record *stream.Record) (command.Fee
 	if p.Validate() != nil {
 		return job, errors.New("the record has too many headers to take those of a job")
 	}
-	job.Properties, job.Body = p.Append(nil), bytes.Clone(record.Body)
+	job.Properties, job.Body = p.Append(nil), piecewise.Clone(record.Body)
 	return job, nil
 }
 

@@ -3,6 +3,8 @@ package kafkabatch
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // Builder appends an uncompressed batch without a producer to a buffer. Its records have
@@ -102,7 +104,7 @@ func appendField(dst, field []byte) []byte {
 	if field == nil {
 		return binary.AppendVarint(dst, -1)
 	}
-	return append(binary.AppendVarint(dst, int64(len(field))), field...)
+	return piecewise.Append(binary.AppendVarint(dst, int64(len(field))), field)
 }
 
 func fieldBytes(field []byte) int { return varintBytes(int64(len(field))) + len(field) }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -34,13 +35,13 @@ func (r *Reader) OpenBody(record *stream.Record) (io.ReadCloser, error) {
 func (s *Store) spill(data []byte) io.ReadCloser {
 	f, err := os.CreateTemp(*s.dir.path.Load(), "body-")
 	if err != nil {
-		return io.NopCloser(bytes.NewReader(bytes.Clone(data)))
+		return io.NopCloser(bytes.NewReader(piecewise.Clone(data)))
 	}
 	removeErr := os.Remove(f.Name())
 	_, err = f.Write(data)
 	if errors.Join(removeErr, err) != nil {
 		_ = f.Close()
-		return io.NopCloser(bytes.NewReader(bytes.Clone(data)))
+		return io.NopCloser(bytes.NewReader(piecewise.Clone(data)))
 	}
 	return &body{file: f, end: int64(len(data)), wantCRC: crc32.Checksum(data, castagnoli)}
 }

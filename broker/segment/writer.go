@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/notify"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -58,9 +59,9 @@ func (w *writes) add(id stream.SegmentID, position uint32, data []byte) int {
 		w.spans = append(w.spans, span{id: id, position: position, start: uint32(len(w.data))})
 	}
 	if len(w.data)+n > cap(w.data) { // Doubling makes less garbage than append, which adds a quarter.
-		w.data = slices.Grow(w.data, min(len(w.data)+n, batchBytes-len(w.data)))
+		w.data = piecewise.Grow(w.data, min(len(w.data)+n, batchBytes-len(w.data)))
 	}
-	w.data = append(w.data, data[:n]...)
+	w.data = piecewise.Append(w.data, data[:n])
 	w.spans[len(w.spans)-1].end = uint32(len(w.data))
 	return n
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // ID is the random identifier of a command that was sent ahead, which means that it was copied to
@@ -72,7 +74,7 @@ func NewID() (id ID) {
 // Describe adds to the cache a copy of a command that this node has sent to other nodes.
 func (c *Cache) Describe(id ID, data []byte) {
 	buf := newPaddedBuffer(len(data))
-	copy(buf[margin:], data)
+	piecewise.Copy(buf[margin:], data)
 	c.add(id, buf)
 }
 
@@ -199,7 +201,7 @@ func (c *Cache) Applied(entry []byte) {
 		if cmd.buf == nil || match != nil && (match.borrowed || !cmd.borrowed) {
 			continue
 		}
-		if ref := cmd.locateIn(entry); ref.Size > 0 && bytes.Equal(entry[ref.At:ref.At+ref.Size], unpad(cmd.buf)) {
+		if ref := cmd.locateIn(entry); ref.Size > 0 && piecewise.Equal(entry[ref.At:ref.At+ref.Size], unpad(cmd.buf)) {
 			match = &cmd
 		}
 	}
@@ -233,7 +235,7 @@ func (c *Cache) Join(ref Ref, rest []byte) []byte {
 	case buf == nil:
 		return nil
 	case !first:
-		return slices.Concat(rest[:ref.At], unpad(buf), rest[ref.At:])
+		return piecewise.Concat(rest[:ref.At], unpad(buf), rest[ref.At:])
 	}
 	copy(buf[margin-ref.At:], rest[:ref.At])
 	copy(buf[margin+ref.Size:], rest[ref.At:])

@@ -44,6 +44,8 @@ func openWAL(dir string, segmentBytes int, disk types.VFS, log hclog.Logger) (*W
 		if err != nil {
 			return nil, err
 		}
+		// Open would reject a codec that has the ID of the built-in format.
+		wal.WithCodec(new(piecewiseCodec))(w)
 		return &WAL{w, filer}, nil
 	})
 }

@@ -27,6 +27,7 @@ type segmentWriter struct {
 var _ types.SegmentWriter = (*segmentWriter)(nil)
 
 func (w *segmentWriter) Append(entries []types.LogEntry) error {
+	reserveBatch(w.inner, w.info.BaseIndex, entries)
 	if err := w.inner.Append(entries); err != nil {
 		return err
 	}

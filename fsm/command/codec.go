@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // Integers are big-endian, every value has exactly one encoding, and every length is checked
@@ -178,7 +179,7 @@ func (f *codec) long(s *string) {
 // longBytes is like long, for a byte slice that aliases the payload.
 func (f *codec) longBytes(b *[]byte) {
 	if f.encoding {
-		f.out = append(binary.BigEndian.AppendUint32(f.out, uint32(len(*b))), *b...)
+		f.out = piecewise.Append(binary.BigEndian.AppendUint32(f.out, uint32(len(*b))), *b)
 		return
 	}
 	*b = f.readLong()
@@ -201,7 +202,7 @@ func (f *codec) table(table *[]byte) {
 // rest handles all remaining bytes. The decoded slice aliases the payload.
 func (f *codec) rest(b *[]byte) {
 	if f.encoding {
-		f.out = append(f.out, *b...)
+		f.out = piecewise.Append(f.out, *b)
 		return
 	}
 	*b = f.readRest()

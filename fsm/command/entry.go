@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // A log entry consists of a version byte, the leader's timestamp and a list of items. An item is
@@ -27,7 +28,7 @@ func AppendEntry(dst []byte, timeMillis int64, items [][]byte) []byte {
 	dst = append(dst, entryVersion)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(timeMillis))
 	for _, encoded := range items {
-		dst = append(dst, encoded...)
+		dst = piecewise.Append(dst, encoded)
 	}
 	return dst
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // ItemKind is the type of an item, which is one element of a log entry. The numbers are part of the
@@ -105,7 +106,7 @@ func AppendBatch(dst []byte, o Origin, seq uint64, commands ...[]byte) []byte {
 	dst = appendOrigin(dst, o)
 	dst = binary.BigEndian.AppendUint64(dst, seq)
 	for _, c := range commands {
-		dst = append(dst, c...)
+		dst = piecewise.Append(dst, c)
 	}
 	return endItem(dst, start)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // KindPublish is the kind of Publish.
@@ -40,7 +41,7 @@ func AppendPublishHead(dst []byte, p *Publish, bodySizeBytes int) []byte {
 
 // Append implements Command.
 func (c *Publish) Append(dst []byte) []byte {
-	return append(AppendPublishHead(dst, c, len(c.Body)), c.Body...)
+	return piecewise.Append(AppendPublishHead(dst, c, len(c.Body)), c.Body)
 }
 
 // Decode implements Command. It does not allocate. It validates the properties, so later readers

@@ -2,7 +2,8 @@ package command
 
 import (
 	"fmt"
-	"slices"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // These are the kinds of the requests of Kafka producers. They need feature level 5.
@@ -80,7 +81,7 @@ func (c *AppendBatches) Check() error {
 
 // Append implements Command.
 func (c *AppendBatches) Append(dst []byte) []byte {
-	dst = slices.Grow(dst, c.SizeBytes()) // Growing it step by step would copy the batches again.
+	dst = piecewise.Grow(dst, c.SizeBytes()) // Growing it step by step would copy the batches again.
 	return c.fields(newEncoder(dst, KindAppendBatches, c.Ref)).finishEncode()
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/crc32c"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // Message contents in data files can be corrupted on disk. They are stored in chunks, each of which
@@ -198,7 +199,7 @@ func (s *Store) Rewrite(m Stranded, data []byte) bool {
 	if _, ok := m.Split(data); !ok && m.part != m.message && len(data) == int(m.Block.Bytes) {
 		// The corruption may be in the base's old head, which this message does not need.
 		_, head, _ := s.content(m.message)
-		data = slices.Concat(head, data[len(data)-int(m.record.bodyBytes):])
+		data = piecewise.Concat(head, data[len(data)-int(m.record.bodyBytes):])
 	}
 	if _, ok := m.Split(data); !ok {
 		return false

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/triagemq/triagemq/fsm/crc32c"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // A snapshot stream is split into sections with checksums:
@@ -199,7 +200,7 @@ func (s *sectionReader) appendTo(dst []byte, n int) []byte {
 			return dst
 		}
 		k := min(n, len(s.payload))
-		dst = append(dst, s.payload[:k]...)
+		dst = piecewise.Append(dst, s.payload[:k])
 		s.payload = s.payload[k:]
 		n -= k
 	}

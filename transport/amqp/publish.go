@@ -4,6 +4,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/transport/wire"
 	"slices"
 )
@@ -276,7 +277,7 @@ func (ch *channel) handleBody(payload []byte) (*exception, error) {
 		return partialBytesException(c, wire.IDBasicPublish), nil
 	}
 	c.partialBytes += len(payload)
-	pub.buf.b = append(pub.buf.b, payload...)
+	pub.buf.b = piecewise.Append(pub.buf.b, payload)
 	if pub.remainingBytes > 0 {
 		return nil, nil
 	}

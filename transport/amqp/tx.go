@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -213,7 +214,7 @@ func (ch *channel) addToTx(method wire.MethodID, encoded []byte) *exception {
 	if t.commands == nil {
 		t.commands = getBuffer()
 	}
-	t.commands.b = append(t.commands.b, encoded...)
+	t.commands.b = piecewise.Append(t.commands.b, encoded)
 	t.count++
 	if method == wire.IDBasicPublish {
 		ch.txStats.publishes.Add(1)

@@ -12,6 +12,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
@@ -169,7 +170,7 @@ func (r *request) respondMessage(found object) (response, error) {
 // getMessageBody responds with the raw body of a message.
 func (h *messageHandlers) getMessageBody(r *request) (response, error) {
 	var body []byte
-	err := h.copyMessage(r, func(_ int64, m *fsm.MessageView) { body = slices.Clone(m.Body) })
+	err := h.copyMessage(r, func(_ int64, m *fsm.MessageView) { body = piecewise.Clone(m.Body) })
 	if err != nil {
 		return response{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -50,7 +51,7 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 		}
 		original = store.Content{Exchange: slices.Clone(m.Exchange), RoutingKey: slices.Clone(m.RoutingKey), Properties: slices.Clone(m.Properties)}
 		if !newBody {
-			c.Body = slices.Clone(m.Body)
+			c.Body = piecewise.Clone(m.Body)
 		}
 		// Only one edit runs at a time, so it can take memory without waiting for the budget.
 		r.exchange.Memory.Add(len(c.Body) + len(m.Properties))

@@ -4,8 +4,9 @@ import (
 	"bufio"
 	"encoding/base64"
 	"io"
-	"slices"
 	"unicode/utf8"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // messageStream is a response body that contains messages. It is encoded while it is written,
@@ -82,7 +83,7 @@ func textPrefix(text []byte, bytesMax int) []byte {
 	return text[:end]
 }
 
-func (p payload) clone() payload { return payload{slices.Clone(p.body), p.base64} }
+func (p payload) clone() payload { return payload{piecewise.Clone(p.body), p.base64} }
 
 func (p payload) encoding() string {
 	if p.base64 {

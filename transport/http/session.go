@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/group"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // Changes to topology and messages run in a session of the requesting user, as they do for an AMQP
@@ -256,7 +257,7 @@ func isSessionRequest(kind command.Kind) bool {
 
 func copyMessage(e *fsm.Effect) *fetchedMessage {
 	m := &fetchedMessage{
-		exchange: string(e.Exchange), key: string(e.RoutingKey), properties: append([]byte(nil), e.Properties...), body: append([]byte(nil), e.Body...),
+		exchange: string(e.Exchange), key: string(e.RoutingKey), properties: append([]byte(nil), e.Properties...), body: piecewise.Append(nil, e.Body),
 		redelivered: e.Redelivered, remaining: e.Count, tag: e.Tag,
 	}
 	if e.Quorum { // As in RabbitMQ, only quorum queues report a delivery count.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -67,7 +68,7 @@ func (h *streamHandlers) getMessage(r *request) (response, error) {
 // getMessageBody responds with the raw body of a message.
 func (h *streamHandlers) getMessageBody(r *request) (response, error) {
 	var body []byte
-	if err := h.copyRecord(r, func(record *stream.Record) { body = slices.Clone(record.Body) }); err != nil {
+	if err := h.copyRecord(r, func(record *stream.Record) { body = piecewise.Clone(record.Body) }); err != nil {
 		return response{}, err
 	}
 	return downloadBody(r.pathArgs["offset"], body)

@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -202,7 +203,7 @@ func (c *streamCopy) readBatch(ctx context.Context) (b copyBatch, err error) {
 			if err := c.exchange.Memory.Acquire(ctx, sizeBytes*copyMemoryFactor); err != nil {
 				return b, err
 			}
-			m.Body = slices.Clone(m.Body)
+			m.Body = piecewise.Clone(m.Body)
 			b.messages, b.progress, b.sizeBytes = append(b.messages, m), append(b.progress, progress), b.sizeBytes+sizeBytes
 		}
 		b.end = progress

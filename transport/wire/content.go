@@ -3,7 +3,8 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // ClassBasic is the ID of the class basic, the only one whose methods carry content.
@@ -54,7 +55,7 @@ func AppendContentHeader(dst []byte, channel uint16, properties []byte, bodySize
 func AppendContent(dst []byte, channel uint16, frameMax uint32, properties, body []byte) []byte {
 	// Grow once. Growing frame by frame would produce more than 16 MiB of garbage for a 16 MiB
 	// body.
-	dst = slices.Grow(dst, ContentSize(frameMax, properties, body))
+	dst = piecewise.Grow(dst, ContentSize(frameMax, properties, body))
 	dst = AppendContentHeader(dst, channel, properties, uint64(len(body)))
 	payloadMax := int(frameMax) - FrameOverhead
 	for len(body) > 0 {
@@ -69,7 +70,7 @@ func AppendContent(dst []byte, channel uint16, frameMax uint32, properties, body
 func AppendBodyFrame(dst []byte, channel uint16, part []byte) []byte {
 	dst = append(dst, byte(FrameBody), byte(channel>>8), byte(channel))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(part)))
-	return append(append(dst, part...), frameEnd)
+	return append(piecewise.Append(dst, part), frameEnd)
 }
 
 // ContentSize returns the number of bytes that AppendContent appends.

@@ -1,6 +1,9 @@
 package pipeline
 
-import "github.com/triagemq/triagemq/fsm/command"
+import (
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/piecewise"
+)
 
 // Lane queues the commands of one connection, or of the node's operator calls, until they are put
 // into a batch. The zero value is ready to use. All fields are guarded by Pipeline.mu.
@@ -36,10 +39,10 @@ func (l *Lane) pendingBytes() int { return len(l.buf) - l.head }
 // the buffer.
 func (l *Lane) add(commands []byte) {
 	if l.head > 0 && len(l.buf)+len(commands) > cap(l.buf) {
-		l.buf = l.buf[:copy(l.buf, l.buf[l.head:])]
+		l.buf = l.buf[:piecewise.Copy(l.buf, l.buf[l.head:])]
 		l.head = 0
 	}
-	l.buf = append(l.buf, commands...)
+	l.buf = piecewise.Append(l.buf, commands)
 }
 
 // take removes whole commands from the lane: at most room bytes and publishRoom publishes, and no

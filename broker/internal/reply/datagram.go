@@ -3,6 +3,8 @@ package reply
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/triagemq/triagemq/fsm/piecewise"
 )
 
 // datagram is a message between two Routers. Its encoding, with big-endian integers, is specified
@@ -35,7 +37,7 @@ func (d datagram) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, d.kind), d.requestID)
 	b = append(append(b, byte(len(d.key))), d.key...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(d.properties)))
-	return append(append(b, d.properties...), d.body...)
+	return piecewise.Append(append(b, d.properties...), d.body)
 }
 
 // decodeDatagram decodes a datagram. Its properties and body alias b.

@@ -143,6 +143,9 @@ var localFields = map[string]localField{
 	"store.Queue.last":         disposable,
 	"store.Queue.pushed":       disposable,
 
+	// Only an offline tool sets it.
+	"store.Store.observer": {},
+
 	// Only the newest generation of a queue is asked for deduplication IDs.
 	"fsm.generation.ids": disposableWhen(func(p *generation) bool { return p.queue == nil || p.queue.newest() != p }),
 

@@ -82,7 +82,13 @@ const maxContentBytes = 1<<32 - 1 - contentHeaderBytes
 
 // Put copies a content into the Store. c may point into this Store's own chunks. The caller holds
 // one reference to the result, and must drop it with Release.
-func (s *Store) Put(c Content) Message {
+func (s *Store) Put(c Content) Message { return s.Share(0, c) }
+
+// Observe makes Put and Share call f with each new message, and with the one that it was made from.
+// from is 0 for Put.
+func (s *Store) Observe(f func(m, from Message)) { s.observer = f }
+
+func (s *Store) put(c Content) Message {
 	r := recordOf(c)
 	m, b := s.reserve(&r)
 	copy(b[c.copyHead(b):], c.Body)

@@ -34,8 +34,16 @@ const (
 // returned. If from is 0, Share always copies. A Store with shared bodies is saved as stream
 // version 3.
 func (s *Store) Share(from Message, c Content) Message {
+	m := s.share(from, c)
+	if s.observer != nil {
+		s.observer(m, from)
+	}
+	return m
+}
+
+func (s *Store) share(from Message, c Content) Message {
 	if from == 0 || len(c.Body) < minSharedBodyBytes {
-		return s.Put(c)
+		return s.put(c)
 	}
 	base := from
 	if r := s.messages.at(uint32(from)); r.base != 0 {
@@ -43,11 +51,11 @@ func (s *Store) Share(from Message, c Content) Message {
 	}
 	stored := s.Unchecked(base)
 	if len(stored.Body) != len(c.Body) || &stored.Body[0] != &c.Body[0] {
-		return s.Put(c)
+		return s.put(c)
 	}
 	// Keeping the old head would waste more than sharing saves.
 	if len(stored.Properties) > len(stored.Body) {
-		return s.Put(c)
+		return s.put(c)
 	}
 	s.messages.mut(uint32(base)).refs++
 	s.sharing++

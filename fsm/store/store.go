@@ -29,6 +29,8 @@ type Store struct {
 	suspects     int    // delayed poison candidates in all queues (derived)
 	frozen       *Frozen
 	discarded    bool
+
+	observer func(m, from Message) // see Observe; may be nil
 }
 
 // New returns an empty Store.

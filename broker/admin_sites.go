@@ -75,3 +75,11 @@ func (n *Node) Rejoin(ctx context.Context) (replicated.Reach, error) {
 	}
 	return n.log.Rejoin(ctx)
 }
+
+// AbandonAndRejoin is like Rejoin, but gives up the messages that have not been copied.
+func (n *Node) AbandonAndRejoin(ctx context.Context) (replicated.Reach, error) {
+	if !n.isAttached() {
+		return replicated.Reach{}, errTooEarly
+	}
+	return n.log.AbandonAndRejoin(ctx)
+}

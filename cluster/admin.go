@@ -43,6 +43,7 @@ type adminRequest struct {
 
 	Voters int                      `json:"voters,omitempty"` // opSetVoters
 	Switch replicated.SwitchRequest `json:"switch,omitzero"`  // opSwitch
+	Rejoin rejoinRequest            `json:"rejoin,omitzero"`  // opCheckRejoin and opRejoin
 }
 
 type adminOp string
@@ -66,6 +67,8 @@ const (
 	opPledge      adminOp = "pledge"       // agree to the promotion of Server
 	opPromote     adminOp = "promote"      // become the first node of a new cluster
 	opRejoin      adminOp = "rejoin"       // join the cluster that has superseded this one
+	opCopyReceipt adminOp = "copy_receipt" // report the receipt of standby copy
+	opCheckRejoin adminOp = "check_rejoin" // check whether opRejoin would be refused
 )
 
 // adminResponse is the JSON response to an adminRequest.
@@ -83,6 +86,7 @@ type adminResponse struct {
 	DiskMicros int64 `json:"disk_micros,omitempty"`
 
 	Position replicated.Position `json:"position,omitzero"` // for opLogPosition
+	Receipt  datadir.CopyReceipt `json:"receipt,omitzero"`  // for opCopyReceipt
 }
 
 const (
@@ -302,7 +306,11 @@ func (g *Group) serveAdmin(ctx context.Context, from string, body []byte) ([]byt
 	case opPromote:
 		err = g.beginPromotion()
 	case opRejoin:
-		err = g.beginRejoin()
+		err = g.rejoinIfCopied(ctx, req.Rejoin)
+	case opCopyReceipt:
+		resp.Receipt = g.copyReceipt()
+	case opCheckRejoin:
+		err = g.checkCopied(ctx, req.Rejoin)
 	default:
 		resp.Status, err = g.executeAdmin(ctx, from, req)
 	}

@@ -163,6 +163,7 @@ func (g *Group) ownNotice() fenceNotice {
 	for _, fork := range layout.Forks {
 		successor := &replicated.Successor{
 			Cluster: g.Cluster(), Site: fork.PromotedSite, Index: fork.Index, Join: g.gossip.Addrs(),
+			Inherited: replicated.LogPrefix{Cluster: fork.Cluster, Term: fork.Term, Index: fork.Index},
 		}
 		fence := &replicated.Fence{AtMillis: layout.Forks[len(layout.Forks)-1].AtMillis, Successor: successor}
 		notice.Supersedes = append(notice.Supersedes, fenceRecord{Cluster: fork.Cluster, Fence: fence})

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
@@ -16,7 +17,7 @@ import (
 // A node of a superseded cluster joins the successor as a new server without data. It records that
 // decision in its fence and asks to be restarted. The next Open moves the old data aside, so a kill
 // at any point loses nothing. The other nodes of a promoted site rejoin by themselves. The old site
-// waits for an operator, who may first want to read its messages.
+// waits for an operator, who must first copy its messages or give them up (rejoin_check.go).
 
 // Restarts returns a channel that is closed when this node has stored a decision that takes effect
 // at its next start, which is a promotion or a rejoin. The caller should then close the Group, call
@@ -27,22 +28,67 @@ func (g *Group) requestRestart() { g.restartOnce.Do(func() { close(g.restarts) }
 
 // Rejoin implements replicated.Sites.
 func (g *Group) Rejoin(ctx context.Context) (replicated.Reach, error) {
+	others, err := g.othersToRejoin(ctx)
+	if err != nil {
+		return replicated.Reach{}, err
+	}
+	req, passed, err := g.checkSiteCopied(ctx, others)
+	if err != nil {
+		return replicated.Reach{}, err
+	}
+	return g.rejoinSite(ctx, others, passed, req)
+}
+
+// AbandonAndRejoin implements replicated.Sites.
+func (g *Group) AbandonAndRejoin(ctx context.Context) (replicated.Reach, error) {
+	others, err := g.othersToRejoin(ctx)
+	if err != nil {
+		return replicated.Reach{}, err
+	}
+	return g.rejoinSite(ctx, others, others, rejoinRequest{Abandon: true})
+}
+
+// othersToRejoin returns the other members of this node's site.
+func (g *Group) othersToRejoin(ctx context.Context) ([]replicated.Member, error) {
 	g.exchangeWithMembers(ctx) // This passes the fence on, and refreshes the successor's addresses.
 	if g.fenceRecord().successor() == nil {
-		return replicated.Reach{}, errNotSuperseded
+		return nil, errNotSuperseded
 	}
-	others := slices.DeleteFunc(g.Members(), func(m replicated.Member) bool {
+	return slices.DeleteFunc(g.Members(), func(m replicated.Member) bool {
 		return m.Site != g.ownSite() || m.Node == g.self
-	})
+	}), nil
+}
+
+// rejoinSite makes this node and the allowed ones of the others rejoin. The rest count as missed.
+// They are not asked, because a node of version 0.5 would rejoin without checking its log.
+func (g *Group) rejoinSite(
+	ctx context.Context, others, allowed []replicated.Member, req rejoinRequest,
+) (replicated.Reach, error) {
 	reach := forEachMember(others, func(m replicated.Member) error {
-		ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
-		defer cancel()
-		_, err := g.sendAdmin(ctx, m.Node, adminRequest{Op: opRejoin})
+		if !slices.Contains(allowed, m) {
+			return replicated.ErrNotNow
+		}
+		_, err := g.askMember(ctx, m, rejoinCheckTimeout, adminRequest{Op: opRejoin, Rejoin: req})
 		return err
 	})
 	reach.Reached = append(reach.Reached, g.cfg.NodeID)
 	slices.Sort(reach.Reached)
-	return reach, g.beginRejoin()
+	return reach, g.rejoinIfCopied(ctx, req)
+}
+
+func (g *Group) askMember(
+	ctx context.Context, m replicated.Member, timeout time.Duration, req adminRequest,
+) (adminResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return g.sendAdmin(ctx, m.Node, req)
+}
+
+func (g *Group) rejoinIfCopied(ctx context.Context, req rejoinRequest) error {
+	if err := g.checkCopied(ctx, req); err != nil {
+		return err
+	}
+	return g.beginRejoin()
 }
 
 var errNotSuperseded = refusal("this node has not heard of a promotion, so there is no cluster to rejoin; " +

@@ -31,8 +31,26 @@ type Sites interface {
 	// no quorum. The other members get it when they can be reached.
 	SetFence(ctx context.Context, fenced bool) (Reach, error)
 	// Rejoin makes this node, and the nodes of its site that it can reach, move their data aside
-	// and join the cluster that has superseded theirs. They restart themselves to do so.
+	// and join the cluster that has superseded theirs. They restart themselves to do so. It is
+	// refused if one of them may have messages that have not been copied to that cluster.
 	Rejoin(ctx context.Context) (Reach, error)
+	// AbandonAndRejoin is like Rejoin, but gives up such messages.
+	AbandonAndRejoin(ctx context.Context) (Reach, error)
+}
+
+// MessageFinder is a Machine that can tell which log entries matter to Sites.Rejoin. For any other
+// Machine, all its entries do.
+type MessageFinder interface {
+	// MayAddMessages reports whether an entry may publish a message or put one in another place.
+	// Any goroutine may call it.
+	MayAddMessages(entry []byte) bool
+}
+
+// LogPrefix identifies the log of a cluster up to an entry.
+type LogPrefix struct {
+	Cluster string `json:"cluster"`
+	Term    uint64 `json:"term"`
+	Index   uint64 `json:"index"`
 }
 
 // ErrRefused is wrapped by the errors of Sites that waiting does not fix.
@@ -97,4 +115,6 @@ type Successor struct {
 	Site    string   `json:"site"`    // the site that was promoted
 	Index   uint64   `json:"index"`   // see Fork.Index
 	Join    []string `json:"join"`    // the gossip addresses of its nodes
+	// Inherited is the part of its predecessor's log that it took over. Version 0.5 omits it.
+	Inherited LogPrefix `json:"inherited,omitzero"`
 }

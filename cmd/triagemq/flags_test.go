@@ -123,7 +123,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"standby switch --to w":   with(map[string]string{"to": anyText, "abort": "maybe", "drain": "-1s", "timeout": "-1s"}),
 		"standby promote":         with(map[string]string{"yes-i-may-lose-data": "maybe", "timeout": "-1s"}),
 		"standby fence":           with(map[string]string{"lift": "maybe"}),
-		"standby rejoin":          with(map[string]string{"wait": "soon"}),
+		"standby rejoin":          with(map[string]string{"wait": "soon", "abandon-messages": "maybe"}),
 		"message list q":          filter(map[string]string{"newest": "maybe"}),
 		"queue list":              with(map[string]string{"vhost": anyText, "limit": "-1", "sort": "colour"}),
 		"queue pause q":           with(map[string]string{"vhost": anyText}),

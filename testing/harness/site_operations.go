@@ -124,3 +124,8 @@ func (n *Node) LiftFence(ctx context.Context) error {
 func (n *Node) Rejoin(ctx context.Context) error {
 	return n.Post(ctx, "/api/standby/rejoin", struct{}{})
 }
+
+// AbandonAndRejoin is like Rejoin, but gives up the messages that only the node's site has.
+func (n *Node) AbandonAndRejoin(ctx context.Context) error {
+	return n.Post(ctx, "/api/standby/rejoin", map[string]bool{"abandon_messages": true})
+}

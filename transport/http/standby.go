@@ -20,6 +20,7 @@ type standbyBackend interface {
 	Promote(ctx context.Context, force bool) (replicated.Promotion, error)
 	SetFence(ctx context.Context, fenced bool) (replicated.Reach, error)
 	Rejoin(ctx context.Context) (replicated.Reach, error)
+	AbandonAndRejoin(ctx context.Context) (replicated.Reach, error)
 }
 
 // standbyHandlers serves /api/standby and the cap on voters.
@@ -151,10 +152,18 @@ func (h *standbyHandlers) liftFence(r *request) (response, error) {
 }
 
 func (h *standbyHandlers) rejoin(r *request) (response, error) {
-	if len(r.fields) > 0 {
-		return response{}, badRequest("the body of this request must be empty or {}")
+	if err := readTexts(r.fields, nil, "abandon_messages"); err != nil {
+		return response{}, err
 	}
-	return r.askSites(func(ctx context.Context) (any, error) { return h.broker.Rejoin(ctx) })
+	abandon, err := r.fields.bool("abandon_messages", false)
+	if err != nil {
+		return response{}, err
+	}
+	rejoin := h.broker.Rejoin
+	if abandon {
+		rejoin = h.broker.AbandonAndRejoin
+	}
+	return r.askSites(func(ctx context.Context) (any, error) { return rejoin(ctx) })
 }
 
 // askSites responds with the result of a call that involves other nodes. The call continues if the

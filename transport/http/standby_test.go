@@ -50,6 +50,14 @@ func (n *strandedStandby) Promote(ctx context.Context, force bool) (replicated.P
 	return n.PlanPromotion(ctx, force)
 }
 
+func (*strandedStandby) Rejoin(context.Context) (replicated.Reach, error) {
+	return replicated.Reach{}, fmt.Errorf("w1 may have messages: %w", replicated.ErrRefused)
+}
+
+func (*strandedStandby) AbandonAndRejoin(context.Context) (replicated.Reach, error) {
+	return replicated.Reach{Reached: []string{"w1"}}, nil
+}
+
 func startStandby(t *testing.T) (*Server, *strandedStandby) {
 	_, node := startNode(t)
 	standby := &strandedStandby{Node: node, t: t}
@@ -113,7 +121,11 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 		{"POST /api/standby/promotion", `{}`, 409, "too few nodes"},
 		{"POST /api/standby/promotion", `{"forse":true}`, 400, "unknown field"},
 		{"POST /api/standby/promotion", `{"force":true}`, 200, `"site":"west"`},
-		{"POST /api/standby/rejoin", `{"site":"east"}`, 400, "must be empty"},
+		{"POST /api/standby/rejoin", `{"site":"east"}`, 400, "unknown field"},
+		{"POST /api/standby/rejoin", `{}`, 409, "may have messages"},
+		{"POST /api/standby/rejoin", `{"abandon_messages":false}`, 409, "may have messages"},
+		{"POST /api/standby/rejoin", `{"abandon_messages":"maybe"}`, 400, "abandon_messages"},
+		{"POST /api/standby/rejoin", `{"abandon_messages":true}`, 200, `"reached":["w1"]`},
 		{"PUT /api/standby/fence", `{"lift":true}`, 400, "not in the body"},
 		{"PUT /api/cluster/voters", `{"voters":4}`, 400, "3, 5 or 7"},
 		{"POST /api/standby/switch", `{}`, 400, "must name the site"},

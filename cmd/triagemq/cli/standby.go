@@ -61,7 +61,8 @@ func Standby() Command {
 				Summary: "make the old site a standby of the promoted site",
 				Help: "Makes the nodes of the old site restart and join the promoted site as standbys. Each " +
 					"node moves its data to a subdirectory named superseded-TIME, which you can delete later.\n\n" +
-					"Use \"triagemq standby copy\" if you need the messages that only the old site has. " +
+					"The command is refused if a node may have messages that the promoted site lacks. Copy them " +
+					"with \"triagemq standby copy\" first, or give them up with --abandon-messages. " +
 					"The exit code is 4 if a node did not answer. Run the command again when that node is back.",
 				Example: "triagemq standby rejoin --url http://east-1:15672"},
 		},

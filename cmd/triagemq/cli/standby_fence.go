@@ -51,7 +51,7 @@ func fenceSite(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	reach, err := cmd.send(target, http.MethodPut, "fence")
+	reach, err := cmd.send(target, http.MethodPut, "fence", "{}")
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (cmd *oldSiteCommand) liftFence(views api.SiteViews) error {
 	if views.IsSuperseded(target) { // The node itself may not know that yet.
 		return api.Refusal("refused", "the fence cannot be lifted, because another site has been promoted")
 	}
-	reach, err := cmd.send(target, http.MethodDelete, "fence")
+	reach, err := cmd.send(target, http.MethodDelete, "fence", "{}")
 	if err != nil {
 		return err
 	}
@@ -88,19 +88,25 @@ func rejoinSite(in *Invocation) error {
 	cmd := in.newOldSiteCommand()
 	wait := cmd.fs.Duration("wait", 30*time.Second, "how long to wait for the nodes to join; they keep joining "+
 		"after the command exits")
+	abandon := cmd.fs.Bool("abandon-messages", false, "give up the messages that only the old site has, "+
+		"instead of copying them first")
 	views, err := cmd.openSites()
 	if err != nil {
 		return err
 	}
 	knowsSuccessor := func(v *api.SiteView) bool { return v.Successor() != nil }
 	target := views.Prefer(views.IsSuperseded, isInOwnActiveSite, knowsSuccessor)
+	body, question := "{}", `Move the data of the site %s aside, and replace it with a copy of the promoted site's data?`
+	if *abandon {
+		body = `{"abandon_messages": true}`
+		question = `Give up the messages that only the site %s has, and replace its data with the promoted site's?`
+	}
 	if views.IsSuperseded(target) {
-		const question = `Move the data of the site %s aside, and replace it with a copy of the promoted site's data?`
 		if err := in.confirm(cmd.yes, fmt.Sprintf(question, target.Site)); err != nil {
 			return err
 		}
 	}
-	reach, err := cmd.send(target, http.MethodPost, "rejoin")
+	reach, err := cmd.send(target, http.MethodPost, "rejoin", body)
 	if err != nil {
 		return err
 	}
@@ -139,10 +145,12 @@ func (cmd *oldSiteCommand) awaitRejoined(oldCluster string, names []string, limi
 	return false
 }
 
-func (cmd *oldSiteCommand) send(target *api.SiteView, method, resource string) (reach replicated.Reach, err error) {
+func (cmd *oldSiteCommand) send(
+	target *api.SiteView, method, resource, body string,
+) (reach replicated.Reach, err error) {
 	ctx, cancel := context.WithTimeout(cmd.in.Context, siteChangeTimeout)
 	defer cancel()
-	err = cmd.at(target).Call(ctx, method, api.Path("standby", resource), []byte("{}"), &reach)
+	err = cmd.at(target).Call(ctx, method, api.Path("standby", resource), []byte(body), &reach)
 	if isInterrupted(err) {
 		err = unknownOutcome(err)
 	}

@@ -128,7 +128,7 @@ func rejoinOldSite(ctx context.Context, a *Arena) error {
 	err := a.operateOnSite("rejoin", harness.East, func() error {
 		ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 		defer cancel()
-		return harness.Poll(ctx, func() error { return a.activeNodes()[0].Rejoin(ctx) })
+		return harness.Poll(ctx, func() error { return a.activeNodes()[0].AbandonAndRejoin(ctx) })
 	})
 	if err != nil {
 		return fmt.Errorf("the old site did not rejoin: %w", err)

@@ -33,3 +33,22 @@ func TestALaterTermIsNotShared(t *testing.T) {
 		t.Errorf("the last shared entry is %d, want 89", got)
 	}
 }
+
+func TestTheForkIsDisputedWithoutAnEntryOfItsTerm(t *testing.T) {
+	for _, c := range []struct {
+		snapshot inspect.Snapshot
+		lastTerm uint64
+		want     bool
+	}{
+		{inspect.Snapshot{Index: 200, Term: 3}, 3, true},
+		{inspect.Snapshot{Index: 99, Term: 2}, 3, true},
+		{inspect.Snapshot{Index: 100, Term: 2}, 3, false},
+		{inspect.Snapshot{Index: 99, Term: 2}, 2, false},
+	} {
+		folder := &inspect.Folder{Path: t.TempDir(), Snapshots: []inspect.Snapshot{c.snapshot}}
+		folder.Last.Term = c.lastTerm
+		if got := isDisputed(folder, replicated.Fork{Index: 100, Term: 2}, 100); got != c.want {
+			t.Errorf("%+v: isDisputed() = %t", c, got)
+		}
+	}
+}

@@ -16,13 +16,15 @@ import (
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/forkcopy"
 )
 
-const standbyCopyHelp = `Copies the messages that the old site accepted and the promoted site never received. Run it on a machine of the old site, with --url set to the promoted site and an administrator's login. The old node can be fenced or stopped, or it can have rejoined. The command only reads its data directory, and needs enough memory to load it.
+const standbyCopyHelp = `Copies the messages that the old site accepted and the promoted site never received. Run it on a machine of the old site, with --url set to the promoted site and an administrator's login. The old node can be fenced or stopped, or it can have rejoined. The command needs enough memory to load its data directory.
 
-Each message goes to the queue or stream that it was in, in order, with its properties and its remaining delay and TTL. The header x-standby-copy marks it. Messages that were acknowledged in the old site are not copied, and neither are the messages of schedules and feeds that the new cluster has too.
+A message is skipped only if the old log shows that the promoted site got that very message. All others are copied, including the jobs of feeds and schedules, and the report counts those that may be duplicates. Messages that were acknowledged in the old site are not copied.
+
+Each message goes to the queue or stream that it was in, in order, with its properties and its remaining delay and TTL. In a queue with ordered keys, it loses its delay, so that no later message overtakes it. The header x-standby-copy marks it.
 
 You can interrupt the command and run it again, also with the directory of another old node. A stream named standby-copy.ID in each virtual host records what has been copied. Delete it when you have deleted the old data.
 
-The exit code is 4 if messages are left, for example because their queue is missing or full, or if the directory's log is incomplete.`
+If no message is left, the command writes the file copied.json to the data directory, which allows "triagemq standby rejoin". It changes nothing else there. The exit code is 4 if messages are left, for example because their queue is missing or full, or if the directory's log is incomplete.`
 
 // StandbyCopy returns the copy subcommand of the standby command.
 func StandbyCopy() cli.Command {
@@ -70,13 +72,21 @@ func standbyCopy(in *cli.Invocation) error {
 	}
 	defer old.close()
 	output.Printf(in.Stdout, "The site %s was superseded after log entry %d. The log in %s ends at entry %d.\n\n",
-		fork.Site, old.Shared, dir, old.last)
+		fork.Site, old.Shared, dir, old.last.Index)
 	err = forkcopy.Run(ctx, forkcopy.Config{Old: &old.Old, Fork: fork, Cluster: status.Cluster, Target: target})
 	if old.endsEarly != nil {
 		early := fmt.Errorf("%w; run the command with the directory of another old node too", old.endsEarly)
 		return errors.Join(err, &exit.Error{Code: exit.Unhealthy, Err: early})
 	}
-	return err
+	hasRejoined := dir != *dataDir
+	if err != nil || *dryRun || hasRejoined {
+		return err
+	}
+	copied := replicated.LogPrefix{Cluster: fork.Cluster, Term: old.last.Term, Index: old.last.Index}
+	if err := datadir.WriteCopyReceipt(dir, datadir.CopyReceipt{Log: copied, To: status.Cluster}); err != nil {
+		output.Printf(in.Stderr, "WARNING: standby rejoin will not know of this copy: %v\n", err)
+	}
+	return nil
 }
 
 // oldData is a directory with the data of a node.

@@ -36,24 +36,25 @@ type copier struct {
 	destination *importer.Destination
 	batches     *kafkabatch.Decoder
 	progress    *output.Progress
-	departed    map[fingerprint]int32 // see skipper
-	vhost       *vhost                // of the current source
+	vhost       *vhost // of the current source
 	report      report
 }
 
 // vhost is a virtual host of the new cluster.
 type vhost struct {
 	name    string
-	makers  *makers
 	journal *journal
 	refusal *refusal // why nothing can be copied to it, or nil
+	// heldTopics are the topics of which a feed has made jobs that could not be copied.
+	heldTopics map[string]bool
 }
 
-func (v *vhost) copiedUpTo(src *source) position {
+// earlierRecords returns what the journal says about a source.
+func (v *vhost) earlierRecords(src *source) []journalRecord {
 	if v.journal == nil {
-		return position{}
+		return nil
 	}
-	return v.journal.copied[src.serial]
+	return v.journal.earlier[src.serial]
 }
 
 // Run copies the messages and prints a report. If some are left, it returns an error with the exit
@@ -68,10 +69,6 @@ func Run(ctx context.Context, cfg Config) error {
 		old: cfg.Old, fork: cfg.Fork, cluster: cfg.Cluster, dryRun: cfg.Target.DryRun, api: cfg.Target.Target,
 		destination: destination, batches: kafkabatch.NewDecoder(batchBudgetBytes),
 	}
-	if at := c.old.AtFork; at != nil {
-		at.count(c.old.State, c.old.Shared, -1)
-		c.departed = at.messages
-	}
 	err = c.copyAll(ctx, cfg.Target.Stderr)
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
@@ -85,12 +82,13 @@ func Run(ctx context.Context, cfg Config) error {
 
 func (c *copier) copyAll(ctx context.Context, stderr io.Writer) error {
 	for _, src := range listSources(c.old.State) {
-		messages, total, err := c.messagesOf(ctx, &src)
-		if err == nil && total > 0 {
-			c.progress = output.NewProgress(stderr)
-			err = c.copySource(ctx, &src, messages, total)
-			c.progress.Clear()
+		messages, total := c.messagesOf(ctx, &src)
+		if total == 0 {
+			continue
 		}
+		c.progress = output.NewProgress(stderr)
+		err := c.copySource(ctx, &src, messages, total)
+		c.progress.Clear()
 		if err != nil {
 			return fmt.Errorf("%s in the virtual host %s: %w", src.label(), src.object.VHost, err)
 		}
@@ -98,28 +96,31 @@ func (c *copier) copyAll(ctx context.Context, stderr io.Writer) error {
 	return nil
 }
 
-// messagesOf returns the messages that have entered a source after the fork, and their number.
-func (c *copier) messagesOf(ctx context.Context, src *source) (iter.Seq2[*message, error], int, error) {
-	if src.partition == nil {
-		messages, total := c.old.queued(src)
-		return messages, total, nil
+// messagesOf returns the messages that may have entered a source after the fork, and their number,
+// which can be too high for a stream.
+func (c *copier) messagesOf(ctx context.Context, src *source) (iter.Seq2[*message, error], int) {
+	if src.partition != nil {
+		from := src.partition.Nearest(c.old.forkOffset(src)).Offset
+		return c.appended(ctx, src.partition, from), int(src.partition.Next - from)
 	}
-	offset, err := c.forkOffset(ctx, src)
-	from := src.partition.Nearest(offset).Offset
-	return c.appended(ctx, src.partition, from), int(src.partition.Next - from), err
+	messages, total, hidden := c.old.queued(src)
+	if hidden > 0 && !src.exclusive {
+		row := c.report.add(src)
+		row.wanted, row.refusal = hidden, errHidden
+	}
+	return messages, total
 }
 
 func (c *copier) copySource(ctx context.Context, src *source, messages iter.Seq2[*message, error], total int) error {
 	if c.vhost == nil || c.vhost.name != src.object.VHost {
-		c.vhost = &vhost{name: src.object.VHost, makers: &makers{}}
+		c.vhost = &vhost{name: src.object.VHost, heldTopics: map[string]bool{}}
 		err := c.openVHost(ctx)
 		c.vhost.refusal, _ = errors.AsType[*refusal](err)
 		if err != nil && c.vhost.refusal == nil {
 			return err
 		}
 	}
-	t := transfer{copier: c, src: src, row: c.report.add(src), bound: map[string]bool{}}
-	return t.run(ctx, messages, total)
+	return newTransfer(c, src).run(ctx, messages, total)
 }
 
 func (c *copier) openVHost(ctx context.Context) error {
@@ -141,11 +142,7 @@ func (c *copier) openVHost(ctx context.Context) error {
 	if id := conn.Properties["cluster_id"]; id != c.cluster {
 		return fmt.Errorf("the AMQP listener at %s does not belong to the cluster at --url", conn.RemoteAddr())
 	}
-	v.makers, err = c.readMakers(ctx, v.name)
-	if err != nil {
-		return err
-	}
-	v.journal = &journal{conn: conn, name: journalPrefix + c.fork.Cluster, copied: map[uint64]position{}}
+	v.journal = &journal{conn: conn, name: journalPrefix + c.fork.Cluster, earlier: map[uint64][]journalRecord{}}
 	return v.journal.load()
 }
 

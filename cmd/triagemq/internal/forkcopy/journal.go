@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -19,18 +20,24 @@ const journalPrefix = "standby-copy."
 type journal struct {
 	conn   *amqp.Connection
 	name   string
-	copied map[uint64]position // by the serial of the source
 	exists bool
+	// earlier has the last record for each log that a run has read, by the serial of the source.
+	earlier map[uint64][]journalRecord
 
 	tx     *amqp.Channel // nil until it is needed, and after a failure
 	closed chan *amqp.Error
 }
 
-// journalRecord says that all messages of a source up to a position have been dealt with.
+// journalRecord says that all messages of a source up to a position have been dealt with, as the
+// source was after a log entry.
 type journalRecord struct {
 	Name     string   `json:"name"` // only for operators
 	Serial   uint64   `json:"serial"`
 	Position position `json:"position"`
+	// Term and Index identify that entry. They are 0 in the records of version 0.5, which prove
+	// nothing, because that version skipped messages that the new cluster did not have.
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
 }
 
 // refusal is the error with which the new cluster has declined to do something.
@@ -91,7 +98,7 @@ func (j *journal) read(ch *amqp.Channel, records int) error {
 			return &refusal{fmt.Sprintf("the stream %s, which records what has been copied, was changed; "+
 				"delete it to copy everything again", j.name)}
 		}
-		j.copied[r.Serial] = r.Position
+		j.remember(r)
 		if err := d.Ack(false); err != nil {
 			return err
 		}
@@ -99,13 +106,21 @@ func (j *journal) read(ch *amqp.Channel, records int) error {
 	return nil
 }
 
-// commit publishes copies and records their position, atomically. Nothing has been published if the
-// error is a *refusal. After any other error, only load can tell.
-func (j *journal) commit(src *source, batch []publication) error {
+// remember keeps a record in place of those that it extends.
+func (j *journal) remember(r journalRecord) {
+	others := slices.DeleteFunc(j.earlier[r.Serial], func(old journalRecord) bool {
+		return old.Term == r.Term && old.Index == r.Index && r.Position.after(old.Position)
+	})
+	j.earlier[r.Serial] = append(others, r)
+}
+
+// commit publishes copies and their record, atomically. Nothing has been published if the error is
+// a *refusal. After any other error, only load can tell.
+func (j *journal) commit(batch []publication, r journalRecord) error {
 	if err := j.begin(); err != nil {
 		return err
 	}
-	err := j.send(src, batch)
+	err := j.send(batch, r)
 	if err == nil {
 		return nil
 	}
@@ -117,13 +132,13 @@ func (j *journal) commit(src *source, batch []publication) error {
 	return err
 }
 
-func (j *journal) send(src *source, batch []publication) error {
+func (j *journal) send(batch []publication, r journalRecord) error {
 	for _, p := range batch {
 		if err := j.tx.Publish(p.exchange, p.key, false, false, p.Publishing); err != nil {
 			return err
 		}
 	}
-	body, err := json.Marshal(journalRecord{src.object.Name, src.serial, batch[len(batch)-1].position})
+	body, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}

@@ -24,14 +24,16 @@ type publication struct {
 	amqp.Publishing
 	exchange, key string
 	position      position
-	mayRepeat     bool // it may have existed before the fork
+	mayRepeat     bool // the new cluster may already have it
+	hurried       bool // it has lost the rest of its delay
 }
 
-// publicationOf returns the copy of a message that is published at the time now.
-func (c *copier) publicationOf(src *source, m *message, now time.Time) publication {
+// publicationOf returns the copy of a message that is published at the time now. repeatsID is set
+// if an earlier message of the source has the same deduplication ID.
+func (c *copier) publicationOf(src *source, m *message, repeatsID bool, now time.Time) publication {
 	original := deliveryOf(m)
 	p := publication{key: m.routingKey, position: m.position}
-	p.Publishing = c.destination.CopyOf(p.key, original)
+	p.Publishing = c.destination.CopyOf(p.key, original, repeatsID)
 	p.Headers[headerCopy] = c.fork.Cluster
 	if src.partitions > 1 { // Kafka's clients do not all hash keys in the same way.
 		p.Headers[stream.HeaderPartition] = fmt.Sprint(src.object.Name, ":", src.partitionIndex)
@@ -45,6 +47,10 @@ func (c *copier) publicationOf(src *source, m *message, now time.Time) publicati
 			}
 		}
 		return p
+	}
+	if m.ordered && delayMillis > 0 {
+		// While it waited in an exchange, it would not hold back the later messages of its key.
+		p.hurried, delayMillis = true, 0
 	}
 	switch {
 	case delayMillis > 0:

@@ -19,7 +19,8 @@ type row struct {
 	vhost, label string
 	wanted       int // messages that should be copied
 	copied       int
-	mayRepeat    int // copied messages that may have existed before the fork
+	mayRepeat    int // copied messages that the new cluster may already have
+	hurried      int // copied messages that have lost the rest of their delay
 	skipped      map[skipReason]int
 	refusal      *refusal // why the rest of wanted is left, or nil
 }
@@ -48,6 +49,9 @@ func (r *row) countCopied(batch []publication) {
 		if p.mayRepeat {
 			r.mayRepeat++
 		}
+		if p.hurried {
+			r.hurried++
+		}
 	}
 }
 
@@ -61,7 +65,10 @@ func (r *row) details() (skipped int, text string) {
 		notes = append(notes, fmt.Sprintf("%d %s", r.skipped[reason], reason))
 	}
 	if r.mayRepeat > 0 {
-		notes = append(notes, fmt.Sprintf("%d came from another queue or a delay, and may be duplicates", r.mayRepeat))
+		notes = append(notes, fmt.Sprintf("%d may be duplicates", r.mayRepeat))
+	}
+	if r.hurried > 0 {
+		notes = append(notes, fmt.Sprintf("%d will not wait for a retry or a delay, so that keys stay in order", r.hurried))
 	}
 	if r.refusal != nil && r.left() > 0 {
 		notes = append(notes, r.refusal.reason)
@@ -75,17 +82,21 @@ func (r *report) print(w io.Writer, dryRun bool) {
 		heading, summary = "TO COPY", "Dry run: %s would be copied.\n"
 	}
 	t := output.NewTable("VHOST", "QUEUE", heading, "SKIPPED", "LEFT", "NOTES").Wrap("NOTES")
-	copied := 0
+	copied, mayRepeat := 0, 0
 	for _, row := range r.rows {
 		skipped, notes := row.details()
 		t.Row(row.vhost, row.label, row.copied, skipped, row.left(), notes)
 		copied += row.copied
+		mayRepeat += row.mayRepeat
 	}
 	if len(r.rows) > 0 {
 		t.Print(w)
 		output.Println(w)
 	}
 	output.Printf(w, summary, output.Messages(copied))
+	if mayRepeat > 0 {
+		output.Printf(w, "Possible duplicates: %d. The new cluster may have these messages too.\n", mayRepeat)
+	}
 }
 
 // leftError returns an error if some messages could not be copied.

@@ -18,6 +18,7 @@ type source struct {
 	object    fsm.ObjectName // a delayed exchange has fsm.DelayedPrefix
 	serial    uint64
 	exclusive bool
+	length    int // the number of messages, unless it is a stream
 
 	partition      *stream.View // nil unless it is a stream
 	partitionIndex int
@@ -42,28 +43,35 @@ func (src *source) label() string {
 
 // listSources returns the sources that have messages, sorted by virtual host. It omits job records
 // and deleted messages.
+//
+// Streams come last. A feed makes jobs of the records that are copied, and these must not overtake
+// the copies of older jobs.
 func listSources(s *fsm.State) (sources []source) {
+	var partitions []source
 	for _, q := range s.Queues("") {
 		src := source{object: fsm.ObjectName{VHost: q.VHost, Name: q.Name}, serial: q.Serial, exclusive: q.Exclusive}
+		src.length = q.Ready + q.Held + q.Delayed
 		switch {
-		case fsm.IsOwnQueue(q.Name) && q.Name != fsm.DeadQueue, strings.HasPrefix(q.Name, journalPrefix):
+		case fsm.IsOwnQueue(q.Name) && q.Name != fsm.DeadQueue:
+		case q.Stream != nil && strings.HasPrefix(q.Name, journalPrefix):
 		case q.Stream != nil:
 			views := append([]stream.View{q.Stream.View}, q.Stream.Further...)
 			for i := range views {
 				src.serial, src.partition = views[i].Serial, &views[i]
 				src.partitionIndex, src.partitions = i, len(views)
-				sources = append(sources, src)
+				partitions = append(partitions, src)
 			}
-		case q.Ready+q.Held+q.Delayed > 0:
+		case src.length > 0:
 			sources = append(sources, src)
 		}
 	}
 	for _, x := range s.Exchanges("") {
 		if x.Delayed > 0 {
 			object := fsm.ObjectName{VHost: x.VHost, Name: fsm.DelayedPrefix + x.Name}
-			sources = append(sources, source{object: object, serial: x.Serial})
+			sources = append(sources, source{object: object, serial: x.Serial, length: x.Delayed})
 		}
 	}
+	sources = append(sources, partitions...)
 	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.object.VHost, b.object.VHost) })
 	return sources
 }
@@ -85,47 +93,63 @@ type position [2]uint64
 
 func (p position) after(other position) bool { return slices.Compare(p[:], other[:]) > 0 }
 
-// message is a message that has entered its source after the fork.
+// message is a message that may have entered its source after the fork.
 type message struct {
 	position             position
 	exchange, routingKey string
 	properties           content.Properties
 	body                 []byte // valid until the next message is read
+
+	mayBeShared bool // in a stream: it may have been appended before the fork
+
+	// The other fields are set only in a queue or a delayed exchange.
+	provenance fsm.Provenance
+	key        string
+	ordered    bool // its key is ordered
 	// These are Unix times in milliseconds, or 0.
 	dueMillis, expiresMillis int64
 }
 
+// slot locates a message in 16 bytes.
+type slot struct {
+	index   uint64
+	ordinal uint32
+	entry   store.Entry
+}
+
 // queued returns the messages of a queue or a delayed exchange in order of arrival, and their
-// number.
-func (old *Old) queued(src *source) (iter.Seq2[*message, error], int) {
-	type slot struct {
-		id    store.ID
-		entry store.Entry
-	}
+// number. It omits those that have been in their place since before the fork. hidden is the number
+// of messages that the state does not show.
+func (old *Old) queued(src *source) (messages iter.Seq2[*message, error], total, hidden int) {
 	var slots []slot
+	hidden = src.length
 	walk(old.State, src.object, func(m *fsm.MessageView) {
-		if m.ID.Index > old.Shared {
-			slots = append(slots, slot{m.ID, m.Entry})
+		hidden--
+		if max(m.ID.Index, old.lineage.Of(m.Message).Placed) > old.Shared {
+			slots = append(slots, slot{m.ID.Index, m.ID.Ordinal, m.Entry})
 		}
 	})
 	slices.SortFunc(slots, func(a, b slot) int {
-		return cmp.Or(cmp.Compare(a.id.Index, b.id.Index), cmp.Compare(a.id.Ordinal, b.id.Ordinal))
+		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.ordinal, b.ordinal))
 	})
 	return func(yield func(*message, error) bool) {
 		for _, s := range slots {
-			view, _ := old.State.MessageAt(src.object, s.id, s.entry) // The state does not change.
-			if !yield(messageOf(&view)) {
+			id := store.ID{Index: s.index, Ordinal: s.ordinal}
+			view, _ := old.State.MessageAt(src.object, id, s.entry) // The state does not change.
+			if !yield(old.messageOf(&view)) {
 				return
 			}
 		}
-	}, len(slots)
+	}, len(slots), hidden
 }
 
-func messageOf(view *fsm.MessageView) (*message, error) {
+func (old *Old) messageOf(view *fsm.MessageView) (*message, error) {
 	properties, err := content.DecodeProperties(view.Properties)
+	key, _ := view.Key()
 	m := &message{
 		position: position{view.ID.Index, uint64(view.ID.Ordinal)},
 		exchange: string(view.Exchange), routingKey: string(view.RoutingKey), properties: properties, body: view.Body,
+		provenance: old.lineage.Of(view.Message), key: string(key), ordered: view.IsOrdered(),
 		expiresMillis: view.ExpiresMillis,
 	}
 	if view.Delayed {

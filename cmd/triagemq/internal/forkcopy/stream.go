@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"net/url"
 	"os"
-	"strconv"
-	"time"
 
 	"github.com/triagemq/triagemq/broker/kafkabatch"
-	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -20,32 +16,21 @@ import (
 // batchBudgetBytes limits the memory for decompressing Kafka record batches.
 const batchBudgetBytes = 64 << 20
 
-// forkOffset returns the first offset of a partition that the new cluster lacks.
-func (c *copier) forkOffset(ctx context.Context, src *source) (uint64, error) {
-	if c.old.AtFork != nil {
-		return c.old.AtFork.ends[src.serial], nil
+// forkOffset returns an offset of a partition below which the new cluster has all records.
+func (old *Old) forkOffset(src *source) uint64 {
+	if old.atFork != nil {
+		return old.atFork.offsets[src.serial]
 	}
-	// The new cluster has appended all its own messages after the promotion.
-	since := time.UnixMilli(c.fork.ClockMillis + 1)
-	query := url.Values{
-		"since": {since.UTC().Format(time.RFC3339Nano)}, "limit": {"1"}, "truncate": {"1"},
-		"partition": {strconv.Itoa(src.partitionIndex)},
+	for segment := range src.partition.Segments() {
+		if segment.LastMillis >= old.sharedMillis {
+			return segment.First
+		}
 	}
-	var page struct {
-		Messages []struct{ Offset uint64 }
-		Next     uint64 `json:"next_offset"`
-	}
-	err := c.api.Get(ctx, api.Path("streams", src.object.VHost, src.object.Name, "messages")+"?"+query.Encode(), &page)
-	switch {
-	case isNotFound(err):
-		return 0, nil
-	case len(page.Messages) > 0:
-		return page.Messages[0].Offset, err
-	}
-	return page.Next, err
+	return src.partition.Next
 }
 
-// appended returns the messages of a partition from an offset on.
+// appended returns the messages of a partition from an offset on, except those whose time shows
+// that they were appended before the fork.
 func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) iter.Seq2[*message, error] {
 	return func(yield func(*message, error) bool) {
 		for segment := range view.Segments() {
@@ -56,6 +41,9 @@ func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) i
 				if err != nil {
 					yield(nil, fmt.Errorf("cannot read the segment %s: %w", segment.Name(), err))
 					return
+				}
+				if c.old.atFork == nil && record.TimeMillis < c.old.sharedMillis {
+					continue
 				}
 				if record.Lost == 0 && record.Next() > from && !c.expand(ctx, &record, from, yield) {
 					return
@@ -69,7 +57,7 @@ func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) i
 // stop.
 func (c *copier) expand(ctx context.Context, r *stream.Record, from uint64, yield func(*message, error) bool) bool {
 	if !r.IsBatch() {
-		return yield(streamMessage(r.Offset, r.Message))
+		return yield(c.streamMessage(r.Offset, r.TimeMillis, r.Message))
 	}
 	records, err := c.batches.Open(ctx, r.Body)
 	if err != nil {
@@ -84,18 +72,18 @@ func (c *copier) expand(ctx context.Context, r *stream.Record, from uint64, yiel
 			return false
 		}
 		m := stream.Message{Properties: record.AppendProperties(nil), Body: record.Value}
-		if offset >= from && !yield(streamMessage(offset, m)) {
+		if offset >= from && !yield(c.streamMessage(offset, r.TimeMillis, m)) {
 			return false
 		}
 	}
 	return true
 }
 
-func streamMessage(offset uint64, m stream.Message) (*message, error) {
+func (c *copier) streamMessage(offset uint64, timeMillis int64, m stream.Message) (*message, error) {
 	properties, err := content.DecodeProperties(m.Properties)
 	return &message{
 		position: position{offset + 1}, exchange: string(m.Exchange), routingKey: string(m.RoutingKey),
-		properties: properties, body: m.Body,
+		properties: properties, body: m.Body, mayBeShared: c.old.atFork == nil && timeMillis <= c.fork.ClockMillis,
 	}, err
 }
 

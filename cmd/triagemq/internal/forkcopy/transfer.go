@@ -3,16 +3,16 @@ package forkcopy
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"iter"
-	"math"
+	"maps"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
-	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
-	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/broker/feed"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 // A transaction ends once it has reached one of these limits. With one more message of the largest
@@ -25,8 +25,8 @@ const (
 var (
 	errNoVHost  = &refusal{"the new cluster has no such virtual host; create it, or import the old site's definitions"}
 	errNoAccess = &refusal{"cannot open the virtual host in the new cluster; check this user's permissions"}
-	errMissing  = &refusal{"it does not exist in the new cluster; declare it, or import the old site's definitions"}
-	errFull     = &refusal{"the queue is at its length limit; consume from it or raise the limit"}
+	errHidden   = &refusal{"these messages cannot be read, because a purge is unfinished or the name is too long"}
+	errJobsLeft = &refusal{"older jobs of a feed that reads it are left, and must be copied first"}
 )
 
 // transfer copies the messages of one source. It stops at the first message that is refused, which
@@ -36,16 +36,27 @@ type transfer struct {
 	src *source
 	row *row
 
-	batch                   []publication
-	batchBytes              int
-	roomMessages, roomBytes int             // what the queue's length limits allow after the batch
-	bound                   map[string]bool // the exchanges that bindExchange has set up
+	batch      []publication
+	batchBytes int
+	room       room
+	bound      map[string]bool   // the exchanges that bindExchange has set up
+	ids        map[[16]byte]bool // the hashes of the deduplication IDs so far
+	topics     map[string]bool   // the topics from which feeds have made the messages to copy
+}
+
+func newTransfer(c *copier, src *source) *transfer {
+	t := &transfer{
+		copier: c, src: src, row: c.report.add(src),
+		bound: map[string]bool{}, ids: map[[16]byte]bool{}, topics: map[string]bool{},
+	}
+	t.row.refusal = c.vhost.refusal
+	if t.row.refusal == nil && src.partition != nil && c.vhost.heldTopics[src.object.Name] {
+		t.row.refusal = errJobsLeft
+	}
+	return t
 }
 
 func (t *transfer) run(ctx context.Context, messages iter.Seq2[*message, error], total int) error {
-	skipper := skipper{src: t.src, makers: t.vhost.makers, departed: t.departed, matched: map[fingerprint]int32{}}
-	copied := t.vhost.copiedUpTo(t.src)
-	t.row.refusal = t.vhost.refusal
 	seen := 0
 	for m, err := range messages {
 		err = cmp.Or(err, ctx.Err())
@@ -54,19 +65,7 @@ func (t *transfer) run(ctx context.Context, messages iter.Seq2[*message, error],
 		}
 		seen++
 		t.progress.Show(seen, total)
-		reason := skipper.reason(m)
-		if reason == notSkipped && !m.position.after(copied) {
-			reason = skipCopied
-		}
-		if reason != notSkipped {
-			t.row.skipped[reason]++
-			continue
-		}
-		t.row.wanted++
-		if t.row.refusal != nil {
-			continue
-		}
-		if err := t.row.note(t.add(ctx, m)); err != nil {
+		if err := t.row.note(t.visit(ctx, m)); err != nil {
 			return err
 		}
 	}
@@ -74,7 +73,54 @@ func (t *transfer) run(ctx context.Context, messages iter.Seq2[*message, error],
 	if err == nil && t.bound[passExchange] {
 		err = t.row.note(t.vhost.journal.withChannel(deletePassExchange))
 	}
+	if t.row.left() > 0 && t.src.partition == nil {
+		maps.Copy(t.vhost.heldTopics, t.topics)
+	}
 	return err
+}
+
+// visit skips a message, copies it, or counts it as left.
+func (t *transfer) visit(ctx context.Context, m *message) error {
+	earlier, repeatsID := t.vhost.earlierRecords(t.src), t.noteID(m)
+	if reason := t.old.skipReason(t.src, m, earlier); reason != notSkipped {
+		t.row.skipped[reason]++
+		return nil
+	}
+	t.row.wanted++
+	if topic, ok := textHeader(m, feed.HeaderTopic); ok {
+		t.topics[topic] = true
+	}
+	if t.row.refusal != nil {
+		return nil
+	}
+	if err := t.reserve(ctx, m); err != nil {
+		return err
+	}
+	p := t.publicationOf(t.src, m, repeatsID, time.Now())
+	p.mayRepeat = t.old.mayRepeat(t.src, m, earlier)
+	return t.add(p, len(m.body)+len(m.properties.Headers.Append(nil)))
+}
+
+// noteID reports whether an earlier message of the source has the same deduplication ID. The old
+// cluster has kept both, but the new one gets them at once, and would drop the second.
+func (t *transfer) noteID(m *message) (repeats bool) {
+	id, ok := textHeader(m, content.HeaderDeduplication)
+	if !ok {
+		return false
+	}
+	sum := sha256.Sum256([]byte(id))
+	hash := [16]byte(sum[:16])
+	repeats, t.ids[hash] = t.ids[hash], true
+	return repeats
+}
+
+func textHeader(m *message, name string) (text string, ok bool) {
+	value, _ := m.properties.Headers.Get(name)
+	if raw, isBytes := value.([]byte); isBytes {
+		return string(raw), true
+	}
+	text, ok = value.(string)
+	return text, ok
 }
 
 // bind makes sure that an exchange leads to the queue.
@@ -89,61 +135,16 @@ func (t *transfer) bind(exchange string) error {
 	})
 }
 
-func (t *transfer) add(ctx context.Context, m *message) error {
-	if err := t.reserve(ctx, len(m.body)); err != nil {
-		return err
-	}
-	p := t.publicationOf(t.src, m, time.Now())
-	p.mayRepeat = t.departed == nil && hasMoved(m)
+func (t *transfer) add(p publication, sizeBytes int) error {
 	if err := t.bind(p.exchange); err != nil {
 		return err
 	}
 	t.batch = append(t.batch, p)
-	t.batchBytes += len(m.body) + len(m.properties.Headers.Append(nil))
+	t.batchBytes += sizeBytes
 	if len(t.batch) < batchMessages && t.batchBytes < batchBytes {
 		return nil
 	}
 	return t.flush()
-}
-
-// reserve makes sure that the destination exists and has room for one more message. A full queue
-// would otherwise drop its oldest messages.
-func (t *transfer) reserve(ctx context.Context, bodyBytes int) error {
-	fits := func() bool { return t.roomMessages > 0 && t.roomBytes >= bodyBytes }
-	// In a dry run, the room does not shrink, so it is measured only once.
-	if !fits() && (!t.dryRun || t.row.wanted == 1) {
-		if err := t.flush(); err != nil {
-			return err
-		}
-		if err := t.measureRoom(ctx); err != nil {
-			return err
-		}
-	}
-	if !fits() {
-		return errFull
-	}
-	t.roomMessages--
-	t.roomBytes -= bodyBytes
-	return nil
-}
-
-func (t *transfer) measureRoom(ctx context.Context) (err error) {
-	vhost, name := t.src.object.VHost, t.src.object.Name
-	t.roomMessages, t.roomBytes = math.MaxInt, math.MaxInt
-	if exchange, ok := t.src.delayedExchange(); ok {
-		err = t.api.Get(ctx, api.Path("exchanges", vhost, exchange), new(struct{}))
-	} else {
-		t.roomMessages, t.roomBytes, err = t.destination.Room(ctx, vhost, name)
-	}
-	switch {
-	case !isNotFound(err) && !errors.Is(err, importer.ErrNoQueue):
-		return err
-	case name != fsm.DeadQueue:
-		return errMissing
-	case t.dryRun:
-		return nil
-	}
-	return t.vhost.journal.withChannel(createDeadQueue)
 }
 
 // flush publishes the batch. After a refusal, it finds the first message that is refused, by
@@ -155,7 +156,7 @@ func (t *transfer) flush() error {
 		size = min(size, len(rest))
 		var err error
 		if !t.dryRun {
-			err = t.vhost.journal.commit(t.src, rest[:size])
+			err = t.vhost.journal.commit(rest[:size], t.recordUpTo(rest[size-1].position))
 		}
 		_, refused := errors.AsType[*refusal](err)
 		switch {
@@ -169,4 +170,11 @@ func (t *transfer) flush() error {
 		}
 	}
 	return nil
+}
+
+func (t *transfer) recordUpTo(last position) journalRecord {
+	term := t.old.lastTerm
+	return journalRecord{
+		Name: t.src.object.Name, Serial: t.src.serial, Position: last, Term: term, Index: t.old.terms[term].index,
+	}
 }

@@ -63,19 +63,29 @@ func (d *Destination) Close() {
 	d.imp.targetConn = nil
 }
 
-// Room returns how many more messages and body bytes fit within the length limits of a queue.
-func (d *Destination) Room(ctx context.Context, vhost, queue string) (messages, bytes int, err error) {
-	q, err := d.imp.targetQueue(ctx, vhost, queue)
-	if err != nil || q.Stream != nil {
-		return unlimited, unlimited, err
-	}
-	messages, bytes = q.capacity()
-	return messages, bytes, nil
+// Room is what the length limits of a queue allow.
+type Room struct {
+	Messages, Bytes int // how many more messages and body bytes fit
+	KeyLimit        int // the most ready messages of each key, or 0 if there is no such limit
 }
 
-// CopyOf returns a copy of a message to publish to one queue with the given routing key. It must
-// follow Connect.
-func (d *Destination) CopyOf(key string, m *amqp.Delivery) amqp.Publishing {
+// Room returns the room in a queue.
+func (d *Destination) Room(ctx context.Context, vhost, queue string) (Room, error) {
+	room := Room{Messages: unlimited, Bytes: unlimited}
+	q, err := d.imp.targetQueue(ctx, vhost, queue)
+	if err != nil || q.Stream != nil {
+		return room, err
+	}
+	room.Messages, room.Bytes = q.capacity()
+	if limit := q.limit("key-max-length"); limit != unlimited && len(q.values("key-from")) > 0 {
+		room.KeyLimit = limit
+	}
+	return room, nil
+}
+
+// CopyOf returns a copy of a message to publish to one queue with the given routing key. If hideID
+// is set, deduplication does not apply to the copy. CopyOf must follow Connect.
+func (d *Destination) CopyOf(key string, m *amqp.Delivery, hideID bool) amqp.Publishing {
 	impersonates := d.imp.hasTag("impersonator")
-	return copyOf(key, m, copyOptions{user: d.imp.publisher, impersonates: impersonates})
+	return copyOf(key, m, copyOptions{user: d.imp.publisher, impersonates: impersonates, deduplicates: hideID})
 }

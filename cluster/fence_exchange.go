@@ -177,7 +177,7 @@ func (g *Group) receiveNotice(c net.Conn) (notice fenceNotice, err error) {
 		return notice, err
 	}
 	for _, record := range notice.Supersedes {
-		if losesTo(record, g.Cluster(), g.machine.Layout().Forks) {
+		if !notice.descendsFrom(g.Cluster()) && losesTo(record, g.Cluster(), g.machine.Layout().Forks) {
 			record.Cluster = g.Cluster()
 		}
 		err = errors.Join(err, g.adoptFence(record, true))
@@ -196,6 +196,13 @@ func losesTo(record fenceRecord, cluster string, forks []replicated.Fork) bool {
 		return false
 	}
 	return cmp.Or(cmp.Compare(record.Fence.AtMillis, own.AtMillis), cmp.Compare(rival, cluster)) > 0
+}
+
+// descendsFrom reports whether the sender's cluster was promoted from the given one. It then
+// supersedes that cluster's predecessors too, but is no rival. Taking the record of an earlier
+// promotion for its own, the old site would see itself as promoted, and rejoin without an operator.
+func (n *fenceNotice) descendsFrom(cluster string) bool {
+	return slices.ContainsFunc(n.Supersedes, func(r fenceRecord) bool { return r.Cluster == cluster })
 }
 
 // adoptFence stores a record from another node if it is about this node's cluster and is newer than

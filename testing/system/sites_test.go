@@ -124,6 +124,10 @@ func TestPromotionOfSeededStandby(t *testing.T) {
 	checkTexts(t, east, "in the first cluster", "in the second cluster")
 	startNodes(t, c.Site(harness.West))
 	awaitFence(t, west)
+	// A node that took its own site for the promoted one would move its data aside by itself.
+	if site := must(west.StandbyStatus(t.Context()))(t).Fence.Successor.Site; site != harness.East {
+		t.Errorf("the old site has heard of a promotion of %s, want %s", site, harness.East)
+	}
 }
 
 // snapshotInstalled matches what a node logs when it has installed a snapshot from the leader.

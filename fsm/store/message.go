@@ -1,6 +1,9 @@
 package store
 
-import "github.com/triagemq/triagemq/fsm/crc32c"
+import (
+	"github.com/triagemq/triagemq/fsm/crc32c"
+	"github.com/triagemq/triagemq/fsm/piecewise"
+)
 
 // Content holds the four parts of a message. The slices that a Store returns point into its chunks
 // (the blocks of memory that store contents), and are valid until the Store next changes.
@@ -91,7 +94,7 @@ func (s *Store) Observe(f func(m, from Message)) { s.observer = f }
 func (s *Store) put(c Content) Message {
 	r := recordOf(c)
 	m, b := s.reserve(&r)
-	copy(b[c.copyHead(b):], c.Body)
+	piecewise.Copy(b[c.copyHead(b):], c.Body)
 	r.crc = crc32c.Sum(b)
 	*s.messages.mut(uint32(m)) = r
 	return m
@@ -224,7 +227,7 @@ func (s *Store) residesAt(m Message, chunk, offset uint32) bool {
 func (s *Store) relocate(m Message, b []byte) {
 	r := s.messages.mut(uint32(m))
 	chunk, offset, to := s.contents.reserve(&s.contents.moved, m, len(b))
-	copy(to, b)
+	piecewise.Copy(to, b)
 	old := r.chunk
 	r.chunk, r.offset = chunk, offset
 	s.contents.release(old, r.sizeBytes())

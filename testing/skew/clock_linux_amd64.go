@@ -12,6 +12,7 @@ import (
 // Clock holds the offset of a process's wall clock from the machine's. It is safe for concurrent
 // use, even by several processes.
 type Clock struct {
+	path   string
 	memory []byte
 	nanos  *atomic.Int64 // points into memory
 }
@@ -33,7 +34,7 @@ func OpenClock(path string) (*Clock, error) {
 	if err != nil {
 		return nil, os.NewSyscallError("mmap", err)
 	}
-	return &Clock{memory: memory, nanos: (*atomic.Int64)(unsafe.Pointer(&memory[0]))}, nil
+	return &Clock{path: path, memory: memory, nanos: (*atomic.Int64)(unsafe.Pointer(&memory[0]))}, nil
 }
 
 // Ahead returns the offset, which is negative if the clock is behind.

@@ -8,21 +8,16 @@
 //
 // The clock file has eight bytes, which hold the offset of the program's clock. Any process can map
 // the file as a Clock and change the offset at any time. The offset outlives the process, like the
-// clock of a real machine. The mechanism has three parts:
-//  1. skewed installs a seccomp filter on one of its threads, and starts the program from that
-//     thread so that it inherits the filter. The filter sends clock_gettime(CLOCK_REALTIME) to a
-//     listener instead of the kernel. All other calls, including those for the monotonic clock, are
-//     unaffected.
-//  2. Programs normally read the clock through the vDSO, without a system call. skewed therefore
-//     stops the program at its exec with ptrace, and marks the AT_SYSINFO_EHDR entry of its
-//     auxiliary vector as ignored. The Go runtime then falls back to the system call. skewed
-//     detaches immediately.
-//  3. skewed answers each call by writing the machine's time plus the offset into the caller's
-//     memory.
+// clock of a real machine. Programs read the clock through the vDSO, a library that the kernel maps
+// into every process. skewed stops the program at its exec with ptrace, and takes three steps:
+//  1. It maps the clock file into the program.
+//  2. It maps a wrapper of clock_gettime into the program. The wrapper adds the offset to
+//     CLOCK_REALTIME, and leaves all other clocks, including the monotonic one, unchanged.
+//  3. It points the symbol in the program's own copy of the vDSO to the wrapper, and detaches.
 //
-// Reading the clock takes about 10 µs instead of 50 ns, so do not benchmark a skewed node. File
-// times and kernel timers on the wall clock are not shifted, but TriageMQ uses neither. If skewed
-// is stopped by a signal, the program blocks as soon as it reads the clock.
+// Reading the clock is therefore about as fast as usual. Answering each call from another process,
+// for example through a seccomp listener, would take a third of the CPU time of a chaos run. File
+// times and kernel timers on the wall clock are not shifted, but TriageMQ uses neither.
 //
 // Start reading at Run.
 package skew

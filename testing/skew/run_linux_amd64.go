@@ -12,44 +12,39 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrRefused means that the kernel or a sandbox does not allow seccomp listeners or the tracing of
-// child processes.
+// ErrRefused means that the kernel or a sandbox does not allow the tracing of child processes.
 var ErrRefused = errors.New("skew: refused by the kernel")
 
 // Run runs the program at the given path under the clock, and returns its exit status. The program
 // inherits the standard streams and the environment. SIGTERM and SIGINT are forwarded to it, and it
 // dies with this process.
 func Run(clock *Clock, program string, args []string) (status int, err error) {
-	// The thread is never unlocked, so it exits with the calling goroutine. The filter cannot be
-	// removed from it, and the kernel treats its exit as the death of the program's parent.
+	// Only the thread that started the program may trace it, and the kernel treats the exit of that
+	// thread as the death of the program's parent.
 	runtime.LockOSThread()
-	listener, err := listen()
-	if err != nil {
-		return 0, err
-	}
-	defer listener.close()
-	var serving sync.WaitGroup
-	// The listener must run on another thread, because this thread's own calls would wait for it.
-	serving.Go(func() { listener.serve(clock) })
-	defer serving.Wait()
-	defer listener.stop()
-	pid, err := start(program, args)
+	defer runtime.UnlockOSThread()
+	pid, err := start(clock, program, args)
 	if err != nil {
 		return 0, err
 	}
 	return supervise(pid)
 }
 
-// start forks from this thread, hides the vDSO from the new program, and lets it run.
-func start(program string, args []string) (pid int, err error) {
+// start forks from this thread, installs the clock in the new program, and lets it run.
+func start(clock *Clock, program string, args []string) (pid int, err error) {
+	file, err := os.Open(clock.path)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
 	pid, err = syscall.ForkExec(program, append([]string{program}, args...), &syscall.ProcAttr{
-		Env: os.Environ(), Files: []uintptr{0, 1, 2},
+		Env: os.Environ(), Files: []uintptr{0, 1, 2, clockFD: file.Fd()},
 		Sys: &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL},
 	})
 	if err != nil {
 		return 0, fmt.Errorf("%w: starting %s: %w", ErrRefused, program, err)
 	}
-	if err = prepareAtExec(pid); err != nil {
+	if err = prepareAtExec(tracee(pid)); err != nil {
 		// The child is stopped or gone, and nothing else would reap it.
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 		_, _ = wait(pid)
@@ -57,20 +52,16 @@ func start(program string, args []string) (pid int, err error) {
 	return pid, err
 }
 
-// prepareAtExec waits until the program stops at its first instruction, changes its auxiliary
-// vector, and detaches.
-func prepareAtExec(pid int) error {
-	w, err := wait(pid)
-	if err != nil {
+// prepareAtExec waits until the program stops at its first instruction, installs the clock, and
+// detaches.
+func prepareAtExec(t tracee) error {
+	if err := t.awaitTrap(); err != nil {
 		return err
 	}
-	if !w.Stopped() || w.StopSignal() != unix.SIGTRAP {
-		return fmt.Errorf("%w: the program did not stop at its exec: status %#x", ErrRefused, w)
-	}
-	if err := hideVDSO(pid); err != nil {
+	if err := installClock(t); err != nil {
 		return err
 	}
-	return os.NewSyscallError("ptrace detach", unix.PtraceDetach(pid))
+	return os.NewSyscallError("ptrace detach", unix.PtraceDetach(int(t)))
 }
 
 func wait(pid int) (w unix.WaitStatus, err error) {

@@ -39,6 +39,7 @@ type Node struct {
 	mu     sync.Mutex // guards the fields below
 	cmd    *exec.Cmd
 	exited chan struct{} // closed when cmd has been waited for
+	child  int           // PID of the program if cmd is its supervisor; 0 until it is known
 	paused bool
 
 	exitCode int // of the process that exited last
@@ -84,7 +85,7 @@ func (n *Node) Start() error {
 		return err
 	}
 	exited := make(chan struct{})
-	n.cmd, n.exited, n.paused = cmd, exited, false
+	n.cmd, n.exited, n.child, n.paused = cmd, exited, 0, false
 	go func() {
 		cmd.Wait()
 		n.mu.Lock()
@@ -134,14 +135,14 @@ func (n *Node) pidLocked() int {
 		return 0
 	}
 	pid := n.cmd.Process.Pid
-	if n.supervised {
-		// The supervisor has no child before the program starts or after it exits.
-		pid = cmp.Or(childOf(pid), pid)
+	if n.supervised && n.child == 0 {
+		n.child = childOf(pid) // The supervisor has no child before the program starts.
 	}
-	return pid
+	return cmp.Or(n.child, pid)
 }
 
-// childOf returns the PID of a child of a process, or 0 if there is none.
+// childOf returns the PID of a child of a process, or 0 if there is none. It reads the status of
+// every process on the machine, which is slow.
 func childOf(parent int) int {
 	processes, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, path := range processes {

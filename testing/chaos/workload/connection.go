@@ -41,16 +41,16 @@ type connection struct {
 	stopWatching func() bool // detaches the connection from its context
 }
 
-// withConnection calls use with a new connection, if it can open one. It then waits for retryEvery.
+// withConnection calls use with a new connection, if it can open one. It then waits for at least
+// retryEvery.
 func (d dialer) withConnection(ctx context.Context, use func(*connection)) {
 	if conn, err := d.connect(ctx); err == nil {
 		use(conn)
 		conn.close()
+	} else {
+		rest(ctx, d.node.extraPause)
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(retryEvery):
-	}
+	rest(ctx, retryEvery)
 }
 
 func (d dialer) connect(ctx context.Context) (*connection, error) {

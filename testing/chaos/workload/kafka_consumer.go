@@ -18,7 +18,9 @@ import (
 const (
 	// memberLifetime is the average time after which a member leaves the group.
 	memberLifetime = time.Second
-	pollRecordsMax = 500
+	// memberLifetimeMax applies at low rates, and gives a short run many rebalances all the same.
+	memberLifetimeMax = 3 * time.Second
+	pollRecordsMax    = 500
 	// memberTimeout is the shortest session timeout that the broker accepts.
 	memberTimeout = 6 * time.Second
 	// groupTimeout is how long the group may take to reach the end of the topic after the drain.
@@ -50,7 +52,8 @@ func (w *kafkaWorkload) runMember(ctx context.Context) error {
 		w.process(ctx, client, p, records)
 		client.AllowRebalance()
 		if leaveAt.IsZero() && len(records) > 0 {
-			leaveAt = time.Now().Add(memberLifetime/4 + rand.N(memberLifetime*3/2))
+			lifetime := min(w.stretch(memberLifetime), memberLifetimeMax)
+			leaveAt = time.Now().Add(lifetime/4 + rand.N(lifetime*3/2))
 		}
 	}
 	return nil

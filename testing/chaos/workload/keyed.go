@@ -18,6 +18,9 @@ const (
 	keyRun = 5
 	// ruledKey is the key that has a rule of its own.
 	ruledKey = "k0"
+	// keyedRateMin is the lowest rate for which the keys and rate limits are sized. Fewer keys or a
+	// lower limit would leave too little capacity to catch up after a fault.
+	keyedRateMin = 20
 )
 
 func newOrdered(env Env) Workload {
@@ -41,7 +44,7 @@ func newConcurrency(env Env) Workload {
 // the checker then knows that the backlog was dispatched after they came back.
 func newRate(env Env) Workload {
 	limits := &history.Limits{
-		Queue: history.Limit{PerSecond: int64(max(10, 2*env.Rate)), Burst: 1},
+		Queue: history.Limit{PerSecond: int64(2 * max(keyedRateMin, env.Rate)), Burst: 1},
 		Key:   history.Limit{PerSecond: 5, Burst: 2},
 		Rules: map[string]history.Limit{ruledKey: {PerSecond: 8, Burst: 1}},
 	}
@@ -59,7 +62,7 @@ func newKeyedWorkload(env Env, kind history.Kind, args amqp.Table) *messageWorkl
 	args["x-delivery-limit"] = int64(-1) // The checkers rely on messages leaving only through acks.
 	w := &messageWorkload{Env: env, kind: kind, queues: []queue{{env.Name, args}}, fenced: true, connLifetime: 4 * time.Second, pace: &workPace{began: time.Now()}}
 	w.subscriptions = []subscription{{env.Name, w.requeueSome}}
-	keys := uint64(max(4, (env.Rate+1)/2))
+	keys := uint64((max(keyedRateMin, env.Rate) + 1) / 2)
 	w.customize = func(r *rand.Rand, m *message) {
 		m.Priority = uint8(r.IntN(priorityLevels))
 		m.value.Priority, m.value.Key = m.Priority, fmt.Sprint("k", m.value.ID/keyRun%keys)

@@ -60,6 +60,7 @@ func New(kind history.Kind, env Env) (Workload, error) {
 	if env.Name == "" || len(env.Nodes) == 0 || env.Rate < 1 {
 		return nil, errors.New("workload: Env needs a Name, Nodes and a Rate of at least 1")
 	}
+	env.Nodes = env.pacedNodes()
 	if kind == history.KindDisaster { // It is not a Choice, because it needs a run of its own.
 		return newDisaster(env), nil
 	}

@@ -100,7 +100,11 @@ func (r *sqsReceiver) receive(ctx context.Context, p *history.Process) (held []h
 		"QueueUrl": r.queue, "MaxNumberOfMessages": sqsBatchMax, "VisibilityTimeout": leaseSeconds, "WaitTimeSeconds": rand.IntN(2),
 		"MessageSystemAttributeNames": []string{"ApproximateReceiveCount"},
 	}, &result)
-	if err != nil || r.drained.Load() {
+	if err != nil {
+		rest(ctx, r.Nodes[r.node].extraPause)
+		return nil
+	}
+	if r.drained.Load() {
 		return nil
 	}
 	for _, m := range result.Messages {

@@ -31,7 +31,7 @@ const (
 	refusedKey = "refused"
 
 	// The segments are small, so that even a short run seals, removes and transfers many of them.
-	// At the default rate, the limited stream keeps less than two seconds of messages.
+	// At FullRate, the limited stream keeps less than two seconds of messages.
 	unlimitedSegmentBytes = 256 << 10
 	limitedSegmentBytes   = 12 << 10
 	limitedBytes          = 128 << 10

@@ -17,6 +17,8 @@ const (
 	sessionTime = 1500 * time.Millisecond
 	// sessionReadsMax ends the session of a reader without a name, which bounds the history.
 	sessionReadsMax = 200
+	// sessionReadsMin lets a reader that has stalled get beyond its prefetched messages.
+	sessionReadsMin = streamPrefetch + 10
 	// streamPrefetch is low, so that retention can overtake a reader that stalls.
 	streamPrefetch = 50
 	// lateAckEvery is how often a named reader sends the acks that it has held back.
@@ -147,7 +149,7 @@ func (r *streamReader) browse(ctx context.Context, conn *connection) {
 			case <-time.After(sessionTime / 2):
 			}
 		}
-		return reads < sessionReadsMax
+		return reads < max(sessionReadsMax/r.slowdown(), sessionReadsMin)
 	})
 }
 

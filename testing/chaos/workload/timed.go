@@ -18,8 +18,12 @@ func newDelay(env Env) Workload { return newDelayWorkload(env, 50, 5000) }
 const backlogBytesPerSecond = 2 << 20
 
 func newBacklog(env Env) Workload {
-	w := newDelayWorkload(env, 4000, 12000)
-	w.padBytes = uint64(backlogBytesPerSecond / env.Rate)
+	minMillis, bytesPerSecond := 4000.0, backlogBytesPerSecond
+	if env.slowdown() > 1 { // Half the data is enough with an average delay of 11 s.
+		minMillis, bytesPerSecond = 10000, backlogBytesPerSecond/2
+	}
+	w := newDelayWorkload(env, minMillis, 12000)
+	w.padBytes = uint64(bytesPerSecond / env.Rate)
 	return w
 }
 

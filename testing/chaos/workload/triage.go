@@ -53,8 +53,9 @@ const (
 	// triagePause separates two operations, so that the other workloads get their share of the CPU.
 	triagePause = 200 * time.Millisecond
 
-	// triageBatchMax limits the messages in a batch, which keeps listings short at any publish
-	// rate. A full batch is still too large for the broker to move in one step.
+	// triageBatchMin is too many messages for the broker to move in one step.
+	triageBatchMin = 600
+	// triageBatchMax limits the messages in a batch, which keeps listings short at any rate.
 	triageBatchMax = 1200
 
 	// bulkBytesDefault is enough for the nodes to move the backlog into data files.
@@ -66,9 +67,10 @@ func newTriage(env Env) Workload {
 	return newTriageWorkload(env, 200, fullByCount(env))
 }
 
-// fullByCount returns a test for a batch that has four seconds' worth of messages.
+// fullByCount returns a test for a batch that has four seconds' worth of messages, within limits.
 func fullByCount(env Env) func(int, int64) bool {
-	return func(messages int, _ int64) bool { return messages >= min(4*env.Rate, triageBatchMax) }
+	size := min(max(4*env.Rate, triageBatchMin), triageBatchMax)
+	return func(messages int, _ int64) bool { return messages >= size }
 }
 
 // newBulk returns a workload in whose batches every second message is large.
@@ -213,16 +215,23 @@ func (w *triageWorkload) anyGroup() string { return groupOf(w.random.Uint64()) }
 
 func (w *triageWorkload) operateAll(ctx context.Context, ops []history.Operation) error {
 	for i := range ops {
-		if err := w.operate(ctx, &ops[i]); err != nil {
-			return fmt.Errorf("%v: %w", &ops[i], err)
-		}
-		if err := w.recordListing(ctx); err != nil {
-			return fmt.Errorf("listing the messages after %v: %w", &ops[i], err)
+		if err := w.operateAndList(ctx, &ops[i]); err != nil {
+			return err
 		}
 		select {
 		case <-w.stop:
-		case <-time.After(triagePause):
+		case <-time.After(w.stretch(triagePause)):
 		}
+	}
+	return nil
+}
+
+func (w *triageWorkload) operateAndList(ctx context.Context, op *history.Operation) error {
+	if err := w.operate(ctx, op); err != nil {
+		return fmt.Errorf("%v: %w", op, err)
+	}
+	if err := w.recordListing(ctx); err != nil {
+		return fmt.Errorf("listing the messages after %v: %w", op, err)
 	}
 	return nil
 }

@@ -31,6 +31,8 @@ const (
 	// orderedRetryMillis outlasts the listing between a failure and the next operation. It is short
 	// enough that some retries become due during an operation.
 	orderedRetryMillis = 1500
+	// blockAttemptsMax limits how often jobs fail before one detour.
+	blockAttemptsMax = 3
 
 	// revisionHeader holds the number of edits of a job, in decimal.
 	revisionHeader = "chaos-revision"
@@ -105,7 +107,7 @@ func (w *triageWorkload) planEdits(queue string) (ops []history.Operation) {
 		op.ID, op.Background = jobs[i].ID, false
 		return op
 	}
-	if i := slices.IndexFunc(jobs, func(v history.Value) bool { return v.Retrying }); i >= 0 {
+	if i := slices.IndexFunc(jobs, isRetrying); i >= 0 {
 		ops = append(ops, edit(i))
 	}
 	ops = append(ops, edit(w.random.IntN(len(jobs))))
@@ -120,7 +122,7 @@ func (w *triageWorkload) finishOrderedRound(ctx context.Context, first bool) err
 		if !first && w.stopped() {
 			break
 		}
-		if err := w.operateAll(ctx, []history.Operation{{Action: history.Retry, From: here, To: here}}); err != nil {
+		if err := w.blockKeys(ctx, here); err != nil {
 			return err
 		}
 		ops, end := plan(here, other)
@@ -142,9 +144,25 @@ func (w *triageWorkload) finishOrderedRound(ctx context.Context, first bool) err
 	))
 }
 
-// failHeads gets the first jobs of some keys and requeues them, so that they wait for a retry. It
-// returns once no job is unacked, not even one that an earlier attempt has left with a lost node.
+// blockKeys makes the first jobs of some keys wait for a retry. It does so again if a fault or a
+// busy machine has delayed the listing until their wait was over. It does not pause afterward.
+func (w *triageWorkload) blockKeys(ctx context.Context, queue string) error {
+	for range blockAttemptsMax {
+		err := w.operateAndList(ctx, &history.Operation{Action: history.Retry, From: queue, To: queue})
+		if err != nil || slices.ContainsFunc(w.listed, isRetrying) {
+			return err
+		}
+	}
+	return nil // The checker reports a run in which this never succeeds.
+}
+
+func isRetrying(job history.Value) bool { return job.Retrying }
+
+// failHeads gets the first jobs of some keys and requeues them together, so that all of them wait
+// for a retry for as long as possible. It returns once no job is unacked, not even one that an
+// earlier attempt has left with a lost node.
 func (w *triageWorkload) failHeads(ctx context.Context, c *operatorConn, op *history.Operation) error {
+	var heads []amqp.Delivery
 	for range failedHeads {
 		d, ok, err := c.channel.Get(op.From, false)
 		if err != nil {
@@ -154,6 +172,9 @@ func (w *triageWorkload) failHeads(ctx context.Context, c *operatorConn, op *his
 			break
 		}
 		w.recordDelivery(&d, op.From)
+		heads = append(heads, d)
+	}
+	for _, d := range heads {
 		if err := d.Nack(false, true); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ package workload
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -27,6 +28,8 @@ type Node struct {
 	// Standby is set if the node serves clients only during faults that make its site the active
 	// one. Clients keep trying it like any other node.
 	Standby bool
+
+	extraPause time.Duration // after the node has turned a client away (see Env.pacedNodes)
 }
 
 // Active returns the nodes that serve clients when a run begins and when it is drained.

@@ -38,6 +38,9 @@ func TestCommandLines(t *testing.T) {
 		{"run --heal thaw=true", exit.Usage, "there is no --strike with that name"},
 		{"run --strike freeze", exit.Usage, "want NAME=COMMAND"},
 		{"run --duration 0", exit.Usage, "--duration 0s: must be greater"},
+		{"run --rate fast", exit.Usage, "want a whole number"},
+		{"run --help", exit.OK, "--rate"},
+		{"run --rate 0", exit.Usage, "--rate 0: must be at least 1"},
 		{"run --faults kill,cut", exit.Usage, "--faults: cut needs --network"},
 		{"run --faults clock-2099 --network", exit.Usage, "--faults: clock-2099 needs --clocks"},
 		{"run --faults cut --url http://127.0.0.1:1", exit.Usage, "cut cannot be used with --url"},
@@ -191,10 +194,10 @@ func TestRepeatHidesThePassword(t *testing.T) {
 }
 
 func TestRepeat(t *testing.T) {
-	o := runFlags{seed: 42}
+	o := runFlags{seed: 42, rate: 15}
 	in := &cli.Invocation{Path: "triagemq-chaos run", Args: []string{"--strike", "lose=kubectl delete pod $TRIAGEMQ_NODE"}}
 	got := o.repeatCommand(in, []nemesis.Fault{{Name: "kill"}, {Name: "pause"}})
-	if want := "triagemq-chaos run --strike 'lose=kubectl delete pod $TRIAGEMQ_NODE' --faults=kill,pause --seed=42"; got != want {
+	if want := "triagemq-chaos run --strike 'lose=kubectl delete pod $TRIAGEMQ_NODE' --faults=kill,pause --rate=15 --seed=42"; got != want {
 		t.Errorf("repeatCommand() =\n%s\nwant\n%s", got, want)
 	}
 }

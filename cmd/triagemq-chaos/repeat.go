@@ -9,8 +9,8 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/nemesis"
 )
 
-// repeatCommand returns a command line that repeats this run, with its seed and its faults made
-// explicit.
+// repeatCommand returns a command line that repeats this run, with its seed, its rate and its
+// faults made explicit.
 func (o *runFlags) repeatCommand(in *cli.Invocation, faults []nemesis.Fault) string {
 	words := []string{in.Path}
 	for _, a := range in.Args {
@@ -26,6 +26,9 @@ func (o *runFlags) repeatCommand(in *cli.Invocation, faults []nemesis.Fault) str
 	}
 	if o.faults == "" && len(names) > 0 {
 		words = append(words, "--faults="+strings.Join(names, ","))
+	}
+	if !o.hasRate {
+		words = append(words, fmt.Sprintf("--rate=%d", o.rate))
 	}
 	if !strings.Contains(strings.Join(in.Args, " "), "-seed") {
 		words = append(words, fmt.Sprintf("--seed=%d", o.seed))

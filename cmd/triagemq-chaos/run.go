@@ -27,6 +27,9 @@ const runHelp = `Starts a cluster on loopback, runs client workloads against it,
 generated from the seed. It then drains the queues, checks the history of client operations and
 writes an HTML report. By default, a run takes five minutes and does not need root.
 
+The nodes and their clients share this machine, so the default --rate is 540 times the number of
+CPUs, divided by the number of nodes and the number of workloads. It is at least 10 and at most 150.
+
 --network, --disks, --clocks and --memory enable more faults by giving each node its own network
 namespace, disk, wall clock or cgroup. All except --clocks need root. Run triagemq-chaos faults to
 see which faults need which flag.
@@ -59,6 +62,7 @@ type runFlags struct {
 	length                  time.Duration
 	faults, workloads       string
 	rate                    int
+	hasRate                 bool // the command line has --rate
 	memoryMax, memoryLimit  int64
 	dir                     string
 	nodes                   int
@@ -76,7 +80,7 @@ func (o *runFlags) addWorkloadFlags(fs *flag.FlagSet) {
 	fs.DurationVar(&o.length, "duration", 5*time.Minute, "how long to inject faults")
 	fs.StringVar(&o.faults, "faults", "", "comma-separated `names` of the faults to inject, or none (default: all available faults; with --url, only the --strike commands)")
 	fs.StringVar(&o.workloads, "workloads", "", "comma-separated `names` of the workloads to run (default: all)")
-	fs.IntVar(&o.rate, "rate", 150, "publishes per second for each workload")
+	fs.Func("rate", "`number` of publishes per second for each workload (default: 10 to 150, depending on the CPUs, nodes and workloads)", o.setRate)
 	fs.Int64Var(&o.memoryMax, "memory-max", 2<<30, "fail the run if a node's resident memory exceeds this many `bytes`; 0 disables the check, as does --url")
 	fs.StringVar(&o.dir, "dir", "", "`directory` for the history, the report and the node logs (default: chaos-SEED)")
 }
@@ -158,7 +162,7 @@ func (o *runFlags) config() (cfg chaos.Config, err error) {
 	switch {
 	case o.length <= 0:
 		return cfg, exit.UsageErrorf("--duration %v: must be greater than zero", o.length)
-	case o.rate < 1:
+	case o.hasRate && o.rate < 1:
 		return cfg, exit.UsageErrorf("--rate %d: must be at least 1", o.rate)
 	case o.memoryLimit != 0 && (o.memoryLimit < 256 || o.memoryLimit > 1<<20):
 		return cfg, exit.UsageErrorf("--memory-limit %d: must be between 256 and 1048576 MiB", o.memoryLimit)
@@ -174,6 +178,7 @@ func (o *runFlags) config() (cfg chaos.Config, err error) {
 	if o.disaster != "" {
 		cfg.Disaster, cfg.Workloads = nemesis.Disaster(o.disaster), []history.Kind{history.KindDisaster}
 	}
+	o.sizeLoad(len(cfg.Workloads))
 	if o.dir == "" {
 		o.dir = fmt.Sprintf("chaos-%d", o.seed)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/chaos/disk"
@@ -26,6 +27,7 @@ type Arena struct {
 	memoryLimitBytes int64                   // per cgroup; 0 for no limit
 
 	recorder *history.Recorder // of the schedule or the disaster that is running
+	mayExit  sync.Map          // has a *harness.Node as a key; see restartAfterFailure
 
 	external      bool           // this program did not start the nodes
 	relays        *relays        // nil if nodes are reached directly
@@ -38,7 +40,7 @@ type Arena struct {
 type Clock interface{ SetAhead(time.Duration) }
 
 // readyTimeout is how long all nodes may take to serve clients again after a fault has ended. On a
-// busy machine, a node with its own clock and disk takes half a minute to start.
+// busy machine, a node with its own disk can take half a minute to catch up.
 const readyTimeout = 2 * time.Minute
 
 // Attach returns an arena for nodes that this program did not start. This package can observe them,
@@ -106,13 +108,13 @@ func (a *Arena) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	if a.hasStandbys() {
-		if err := a.Cluster.AwaitReady(ctx, a.activeNodes()...); err != nil {
+		if err := a.awaitServing(ctx, a.activeNodes()); err != nil {
 			return err
 		}
 		return a.Cluster.AwaitCaughtUp(ctx, harness.East)
 	}
 	if !a.external {
-		return a.Cluster.AwaitReady(ctx)
+		return a.awaitServing(ctx, a.Cluster.Nodes)
 	}
 	for _, n := range a.Cluster.Nodes {
 		if err := harness.Poll(ctx, func() error { return n.Ready(ctx) }); err != nil {

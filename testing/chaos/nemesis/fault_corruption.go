@@ -47,7 +47,7 @@ func flipSnapshot(dataDir string) error {
 // flipData flips a bit in a data file of a running node. Data files hold the messages that have
 // been moved out of memory, and are part of snapshots. The fault ends when no snapshot contains the
 // file anymore, or when the node has exited because it needed the corrupt message first.
-func flipData(_ context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
+func flipData(_ context.Context, a *Arena, n *harness.Node) (healFunc, error) {
 	snapshots := filepath.Join(n.DataDir, "snapshots", "*[0-9]")
 	path, used, err := newestFile(filepath.Join(snapshots, "data-*"))
 	if err == nil {
@@ -66,7 +66,7 @@ func flipData(_ context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
 			}
 			return err
 		})
-		return errors.Join(err, restart(n)(ctx))
+		return errors.Join(err, a.restartAfterFailure(n))
 	}, err
 }
 

@@ -95,7 +95,7 @@ func failDisk(fail func(*disk.Disk, syscall.Errno) error) injector {
 		return func(ctx context.Context) error {
 			// The node keeps running only if it wrote nothing during the fault.
 			awaitExit(ctx, n, firstWriteTimeout)
-			return errors.Join(fail(d, 0), restart(n)(ctx))
+			return errors.Join(fail(d, 0), a.restartAfterFailure(n))
 		}, fail(d, syscall.EIO)
 	}
 }
@@ -118,7 +118,7 @@ func hangDisk(begin func(*disk.Disk) error) injector {
 		return func(ctx context.Context) error {
 			err := d.Resume()
 			awaitExit(ctx, n, exitTimeout)
-			return errors.Join(err, restart(n)(ctx))
+			return errors.Join(err, a.restartAfterFailure(n))
 		}, begin(d)
 	}
 }
@@ -157,6 +157,6 @@ func fillDisk(_ context.Context, a *Arena, n *harness.Node) (healFunc, error) {
 	return func(ctx context.Context) error {
 		err := d.Empty()
 		awaitExit(ctx, n, exitTimeout)
-		return errors.Join(err, restart(n)(ctx))
+		return errors.Join(err, a.restartAfterFailure(n))
 	}, d.Fill(0)
 }

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"syscall"
 
 	"github.com/triagemq/triagemq/testing/harness"
 )
@@ -24,16 +25,19 @@ func requireDescriptorLimit(a *Arena) error {
 
 // exhaustDescriptors lowers a node's file descriptor limit to 16. The process may exit as a result,
 // because it must not confirm what it cannot write to its log.
-func exhaustDescriptors(_ context.Context, _ *Arena, n *harness.Node) (healFunc, error) {
+func exhaustDescriptors(_ context.Context, a *Arena, n *harness.Node) (healFunc, error) {
 	raise, err := limitDescriptors(n.PID(), 16)
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error {
+	return func(context.Context) error {
 		if n.Running() {
-			return raise()
+			// The process may exit at any moment.
+			if err := raise(); err != nil && !errors.Is(err, syscall.ESRCH) {
+				return err
+			}
 		}
-		return n.Start()
+		return a.restartAfterFailure(n)
 	}, nil
 }
 

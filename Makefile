@@ -249,10 +249,10 @@ chaos-memory: build ## test replay, move, delete and undo under faults; as root,
 	bin/triagemq-chaos run --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
 
 .PHONY: chaos-sites
-chaos-sites: build ## test two sites with a delayed link: faults, planned switches and two promotions (about ten minutes; needs root and iptables)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --rate 40 $(CHAOS)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster cut --duration 10s
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disaster kill --duration 10s
+chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about ten minutes; needs root and iptables)
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s
 
 .PHONY: chaos-mutants
 chaos-mutants: build ## check that every deliberate bug is caught (about an hour; some need root)

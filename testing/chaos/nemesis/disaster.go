@@ -19,7 +19,7 @@ type Disaster string
 const (
 	// DisasterCut cuts the link between the sites, so that both serve after the promotion.
 	DisasterCut Disaster = "cut"
-	// DisasterKill kills all nodes of the active site.
+	// DisasterKill kills all nodes of the active site, whose disks lose power.
 	DisasterKill Disaster = "kill"
 )
 
@@ -86,8 +86,19 @@ func (d Disaster) loseActiveSite(ctx context.Context, a *Arena) (healFunc, error
 		return cutLink(ctx, a, nil)
 	}
 	old := a.activeNodes()
-	killTogether(old)
-	return func(ctx context.Context) error { return startAndAwait(ctx, old) }, nil
+	return func(ctx context.Context) error { return startAndAwait(ctx, old) }, a.cutPower(old)
+}
+
+// cutPower kills nodes. Those that have their own disks also lose the writes that were not fsynced.
+func (a *Arena) cutPower(nodes []*harness.Node) error {
+	killTogether(nodes)
+	var errs []error
+	for _, n := range nodes {
+		if d := a.Disks[n.Name]; d != nil {
+			errs = append(errs, d.LosePower(discardUnsynced()))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // promote promotes the standby site through any of its nodes, and waits until all of them serve.
@@ -104,7 +115,9 @@ func probeOldSite(ctx context.Context, a *Arena) error {
 	}
 	old := a.activeNodes()
 	err := a.operateOnSite("restart", harness.East, func() error {
-		killTogether(old)
+		if err := a.cutPower(old); err != nil {
+			return err
+		}
 		return startAndAwait(ctx, old)
 	})
 	if err != nil {

@@ -123,7 +123,27 @@ func probeOldSite(ctx context.Context, a *Arena) error {
 	if err != nil {
 		return err
 	}
+	if err := awaitLogin(ctx, old); err != nil {
+		return err
+	}
 	return Wait(ctx, probeTime)
+}
+
+// awaitLogin waits until the management API of each node has accepted a login. After a restart on a
+// busy machine, the first one can take longer than probeTime.
+func awaitLogin(ctx context.Context, nodes []*harness.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	for _, n := range nodes {
+		err := harness.Poll(ctx, func() error {
+			_, err := n.Status(ctx)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%s of the old site accepts no login: %w", n.Name, err)
+		}
+	}
+	return nil
 }
 
 // startAndAwait starts nodes, and waits until they answer. They need not serve clients.

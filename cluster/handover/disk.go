@@ -71,9 +71,8 @@ func (d *Disk) timeWrite(allowance time.Duration, do func() error) error {
 	return err
 }
 
-// typicalWriteTime returns the median duration of the recent writes, or the age of the write in
-// progress if that is greater. writes is the number of samples behind the result.
-func (d *Disk) typicalWriteTime(now time.Time) (took time.Duration, writes int) {
+// medianWriteTime returns the median duration of the recent writes, and their number.
+func (d *Disk) medianWriteTime(now time.Time) (took time.Duration, writes int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var all []time.Duration
@@ -82,14 +81,23 @@ func (d *Disk) typicalWriteTime(now time.Time) (took time.Duration, writes int) 
 			all = append(all, w.took)
 		}
 	}
-	if len(all) > 0 {
-		slices.Sort(all)
-		took = all[len(all)/2]
+	if len(all) == 0 {
+		return 0, 0
 	}
+	slices.Sort(all)
+	return all[len(all)/2], len(all)
+}
+
+// typicalWriteTime is like medianWriteTime, but returns the age of the write in progress if that is
+// greater.
+func (d *Disk) typicalWriteTime(now time.Time) (took time.Duration, writes int) {
+	took, writes = d.medianWriteTime(now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if !d.writeStart.IsZero() && now.Sub(d.writeStart) > took {
-		return now.Sub(d.writeStart), len(all) + 1
+		return now.Sub(d.writeStart), writes + 1
 	}
-	return took, len(all)
+	return took, writes
 }
 
 // isHung reports whether the write in progress has taken at least threshold.

@@ -175,3 +175,42 @@ func TestWriteHangsDuringTransfer(t *testing.T) {
 		f.wg.Wait()
 	})
 }
+
+func TestOneLateWriteIsNoSlowDisk(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := newFakeLeader()
+		f.disks["b"], f.disks["c"] = time.Millisecond, time.Millisecond
+		ctx, cancel := context.WithTimeout(t.Context(), 2*diskCheckInterval)
+		defer cancel()
+		f.wg.Go(func() {
+			for range minSlowWrites {
+				_ = f.disk.timeWrite(0, func() error { return wait(ctx, 20*time.Millisecond) })
+			}
+			_ = f.disk.timeWrite(0, func() error { return wait(ctx, hungWrite-time.Millisecond) })
+		})
+		f.WatchDisk(ctx)
+		f.wg.Wait()
+		if !f.leads {
+			t.Error("one late write caused a transfer")
+		}
+	})
+}
+
+// TestStepAside has a leader that has been stalled for a second, and whose proposer never stops.
+// Each case gives the delay of the other voters, and whether one of them must take over.
+func TestStepAside(t *testing.T) {
+	for others, handsOn := range map[time.Duration]bool{time.Millisecond: true, 900 * time.Millisecond: false} {
+		faketime.Test(t, func(t *testing.T) {
+			f := newFakeLeader()
+			f.disks["b"], f.disks["c"] = others, others
+			f.node.Stalled = func() bool { return true }
+			f.node.Halt = func(ctx context.Context) error { return wait(ctx, time.Hour) }
+			began := time.Now()
+			f.StepAside(t.Context(), time.Second)
+			f.wg.Wait()
+			if took := time.Since(began); f.leads == handsOn || took >= HaltBound {
+				t.Errorf("with voters that are delayed by %v: leads = %t after %v, want %t at once", others, f.leads, took, !handsOn)
+			}
+		})
+	}
+}

@@ -34,12 +34,13 @@ const (
 func (h *Handover) WatchDisk(ctx context.Context) {
 	for wait(ctx, diskCheckInterval) == nil {
 		now := time.Now()
-		took, writes := h.disk.typicalWriteTime(now)
-		isSlow := took >= slowWrite && writes >= minSlowWrites || h.disk.isHung(now, hungWrite)
+		median, writes := h.disk.medianWriteTime(now)
+		isSlow := median >= slowWrite && writes >= minSlowWrites || h.disk.isHung(now, hungWrite)
 		if (!isSlow || now.Before(h.cooldownUntil)) && !h.disk.isHung(now, longHungWrite) {
 			continue
 		}
 		h.cooldownUntil = now.Add(cooldownAfterAttempt)
+		took, _ := h.disk.typicalWriteTime(now)
 		faster := h.FasterVoters(ctx, took)
 		if len(faster) == 0 {
 			continue

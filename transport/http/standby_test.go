@@ -124,7 +124,7 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 		{"POST /api/standby/rejoin", `{"site":"east"}`, 400, "unknown field"},
 		{"POST /api/standby/rejoin", `{}`, 409, "may have messages"},
 		{"POST /api/standby/rejoin", `{"abandon_messages":false}`, 409, "may have messages"},
-		{"POST /api/standby/rejoin", `{"abandon_messages":"maybe"}`, 400, "abandon_messages"},
+		{"POST /api/standby/rejoin", `{"abandon_messages":"maybe"}`, 400, "not_boolean"},
 		{"POST /api/standby/rejoin", `{"abandon_messages":true}`, 200, `"reached":["w1"]`},
 		{"PUT /api/standby/fence", `{"lift":true}`, 400, "not in the body"},
 		{"PUT /api/cluster/voters", `{"voters":4}`, 400, "3, 5 or 7"},

@@ -72,7 +72,7 @@ func (k fileKind) freeze(ctx context.Context, a *Arena, n *harness.Node) (healFu
 		err := d.Resume()
 		awaitExit(ctx, n, exitTimeout)
 		user.Wait()
-		return errors.Join(err, restart(n)(ctx), harness.DeleteQueue(other, freezeObject))
+		return errors.Join(err, a.restartAfterFailure(n), harness.DeleteQueue(other, freezeObject))
 	}
 	if k.prepare != nil {
 		if err := k.prepare(ctx, n, other); err != nil {

@@ -54,10 +54,13 @@ func (n *Node) Inactive() *InactiveError {
 
 // KnowsUsers reports whether this node's state can be trusted to refuse a login. A node that is
 // starting or cut off may lack users, and its clients should try another node. A standby or a
-// fenced node may stay without a leader, so it decides by the state that it has.
+// fenced node may stay without a leader, so it decides by the state that it has, once it has
+// replayed its log.
 func (n *Node) KnowsUsers() bool {
-	connected, _ := n.Connected()
-	return connected || n.Inactive() != nil && n.Layout().Version > 0
+	if connected, _ := n.Connected(); connected {
+		return true
+	}
+	return n.Inactive() != nil && n.Layout().Version > 0 && n.applied.get() >= n.log.CommitIndex()
 }
 
 // updateFence closes all client connections when the log reports a new fence. Only originLoop
@@ -94,9 +97,9 @@ const (
 // standbySnapshotLoop requests a snapshot whenever the users or the sites change in a cluster that
 // has standbys.
 //
-// A node that starts without a leader applies only its snapshot, because it cannot know which log
-// entries are committed. If a standby restarts after the active site is lost, the operator must
-// still be able to log in and promote it.
+// If a standby restarts after the active site is lost, the operator must be able to log in and
+// promote it. With the users in its snapshot, that does not have to wait until the standby has
+// replayed its log, which the promotion then replays again.
 func (n *Node) standbySnapshotLoop(ctx context.Context) {
 	ticker := time.NewTicker(standbySnapshotInterval)
 	defer ticker.Stop()

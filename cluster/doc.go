@@ -53,7 +53,8 @@
 // A replicated.Layout in the log says which site is active and how many nodes may vote. Operators
 // change it, also for a planned switch, and the autopilot follows it (layout.go). After the loss of
 // the active site, a standby founds a new cluster (promotion.go). That cluster fences the old one
-// (fence.go, fence_exchange.go), whose nodes can then join it (rejoin.go).
+// (fence.go, fence_exchange.go), whose nodes can then join it (rejoin.go). A node that starts
+// without a leader applies its log as far as it knows it to be committed (committed.go).
 //
 // # Subpackages
 //

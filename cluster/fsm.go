@@ -54,6 +54,9 @@ type machineFSM struct {
 	// saveLevel durably records a feature level. It is set once the data directory is open.
 	saveLevel func(level uint32) error
 	usage     *storage.Usage
+
+	// beforeApply, unless it is nil, is called with each entry that the Machine is about to apply.
+	beforeApply func(*raft.Log)
 }
 
 // Apply applies a committed entry to the Machine. It returns the entry's term, so that the proposer
@@ -68,6 +71,9 @@ func (f *machineFSM) Apply(l *raft.Log) any {
 		f.failed = true // if fatal returns, later entries must not be applied
 		f.fatal(fmt.Errorf("cannot apply the log: %w", err))
 		return l.Term
+	}
+	if f.beforeApply != nil {
+		f.beforeApply(l)
 	}
 	if err := f.machine.Apply(l.Index, l.Term, l.Data); err != nil {
 		f.failed = true

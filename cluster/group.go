@@ -88,6 +88,7 @@ type Group struct {
 	restarts    chan struct{} // see Restarts
 	restartOnce sync.Once
 	fence       fenceState
+	commit      commitState
 
 	ctx          context.Context // canceled by Close
 	cancel       context.CancelFunc
@@ -211,8 +212,10 @@ func (g *Group) NextBoot() (uint64, error) {
 
 // CommitIndex returns the index of the last command that this node knows to be committed. The
 // Machine will eventually apply that command or restore a snapshot that includes it. After a start,
-// the index lags until a leader reports how far the cluster has committed.
-func (g *Group) CommitIndex() uint64 { return g.lastCommandIndex(g.instance().raft.CommitIndex()) }
+// the index is the recorded one (see committed.go) until a leader reports a later one.
+func (g *Group) CommitIndex() uint64 {
+	return g.lastCommandIndex(max(g.instance().raft.CommitIndex(), g.commit.atStart.index))
+}
 
 // AppliedIndex returns the index of the last command that the Machine has applied.
 func (g *Group) AppliedIndex() uint64 { return g.fsm.applied.Load() }

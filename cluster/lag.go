@@ -205,7 +205,11 @@ func (g *Group) LeaderContact() time.Time {
 	if in.raft.State() == raft.Leader {
 		return time.Now()
 	}
-	return in.raft.LastContact()
+	contact := in.raft.LastContact()
+	if g.isOwnContact(in.raft, contact) {
+		return time.Time{}
+	}
+	return contact
 }
 
 const standbyWatchInterval = time.Second

@@ -107,7 +107,7 @@ func (g *Group) mayBeRemoved() bool {
 	if !g.hasState() || in.raft.State() == raft.Leader {
 		return false
 	}
-	return !g.inOwnConfiguration() || time.Since(in.raft.LastContact()) > leaderSilenceLimit
+	return !g.inOwnConfiguration() || time.Since(g.LeaderContact()) > leaderSilenceLimit
 }
 
 func (g *Group) inOwnConfiguration() bool {

@@ -73,6 +73,7 @@ func open(cfg Config, m replicated.Machine) (g *Group, err error) {
 	if g.stores, err = storage.Open(g.storesConfig()); err != nil {
 		return g, err
 	}
+	g.loadCommitRecord()
 	// Gossip starts before Raft, which needs it to find addresses. The initial metadata claims to
 	// have Raft state, so that no server bootstraps with this one before Raft is open.
 	if g.gossip, err = gossip.Open(g.gossipConfig(), g.initialGossipMeta()); err != nil {
@@ -219,6 +220,8 @@ func (g *Group) start() error {
 	if err != nil {
 		return err
 	}
+	g.wg.Go(g.replayCommitted)
+	g.wg.Go(g.recordCommits)
 	g.wg.Go(func() { g.acceptNotices(notices) })
 	g.askBeforeServing()
 	for _, run := range []func(){

@@ -33,6 +33,7 @@ var ErrFolderInUse = errors.New("the data directory is in use by another process
 //	snapshots/     raft's snapshots
 //	set-aside      the plan of a quarantine that is in progress (quarantine.go)
 //	damaged-TIME/  quarantined data
+//	committed      a log entry that is known to be committed (see cluster/committed.go)
 //	fence.json     why the cluster must not serve (see cluster/fence.go)
 //	promotion.json a promotion that the next start must finish (see cluster/refound)
 //	superseded-TIME/  the data of a cluster that a promotion has superseded

@@ -216,11 +216,13 @@ func (t *Transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 // It returns ErrBusy if ctx ends before raft receives the request, in which case no election
 // starts. After any other error, an election may still start.
 func (t *Transport) InjectTimeoutNow(ctx context.Context) error {
+	return t.inject(ctx, &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion}})
+}
+
+// inject passes a request to the local raft, and waits for the response.
+func (t *Transport) inject(ctx context.Context, request any) error {
 	response := make(chan raft.RPCResponse, 1)
-	rpc := raft.RPC{
-		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion}},
-		RespChan: response,
-	}
+	rpc := raft.RPC{Command: request, RespChan: response}
 	select {
 	case t.requests <- rpc:
 	case <-ctx.Done():

@@ -1,15 +1,11 @@
 package system
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -134,7 +130,7 @@ func TestPromotionOfSeededStandby(t *testing.T) {
 var snapshotInstalled = regexp.MustCompile(`state restored from a snapshot: index=\d+ live=true`)
 
 // useNewOperator creates an administrator, and makes it the login of all nodes. It waits until the
-// standbys have a snapshot with that user, because they apply nothing else without a leader.
+// standbys have applied that change.
 func useNewOperator(t *testing.T, c *harness.Cluster, active, name string) {
 	t.Helper()
 	ctx, n := within(t, time.Minute), c.Site(active)[0]
@@ -142,25 +138,10 @@ func useNewOperator(t *testing.T, c *harness.Cluster, active, name string) {
 	check(t, n.Send(ctx, http.MethodPut, "/api/users/"+name, user))
 	permissions := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
 	check(t, n.Send(ctx, http.MethodPut, "/api/permissions/%2F/"+name, permissions))
-	for _, standby := range c.Site(harness.OtherSite(active)) {
-		check(t, harness.Poll(ctx, func() error { return findInSnapshots(standby, name) }))
-	}
 	check(t, c.AwaitCaughtUp(ctx, active))
 	for _, n := range c.Nodes {
 		n.Login = name + ":secret"
 	}
-}
-
-// findInSnapshots returns nil if a complete snapshot of the node contains the text.
-func findInSnapshots(n *harness.Node, text string) error {
-	files, err := filepath.Glob(filepath.Join(n.DataDir, "snapshots", "*", "*"))
-	for _, file := range files {
-		content, _ := os.ReadFile(file) // The node may have deleted the snapshot.
-		if !strings.HasSuffix(filepath.Dir(file), ".tmp") && bytes.Contains(content, []byte(text)) {
-			return nil
-		}
-	}
-	return errors.Join(err, fmt.Errorf("no snapshot of %s contains %q", n.Name, text))
 }
 
 // awaitFence waits until a node reports that its cluster was superseded. It must refuse clients

@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// TestRestartWithoutALeader starts one node of three. It must apply what it had applied before,
+// and none of the uncommitted entries that follow.
+func TestRestartWithoutALeader(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil).start()
+	c.leader()
+	x := c.follower()
+	payloads := x.send(x.openStream(), 1, 3)
+	x.awaitApplied(payloads...)
+	eventually(t, "the record", func() bool { return x.group.commit.record.written.Load() >= x.group.AppliedIndex() })
+	c.stop()
+	x.appendStale(2)
+
+	x.start()
+	committed := x.group.CommitIndex()
+	eventually(t, "the replay", func() bool {
+		return x.group.commit.replayedAt.Load() != nil && x.group.AppliedIndex() >= committed
+	})
+	if got := x.machine.copyState().Payloads; !slices.Equal(got, payloads) {
+		t.Errorf("the node has applied %q, want %q", got, payloads)
+	}
+	if contact := x.group.LeaderContact(); !contact.IsZero() {
+		t.Errorf("the node reports contact with a leader at %v", contact)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	s, err := x.group.FreshSnapshot(ctx, committed)
+	mustSucceed(t, err)
+	defer s.Close()
+	if last := x.group.instance().raft.LastIndex(); s.Index < committed || s.LastLogIndex != last {
+		t.Errorf("the snapshot ends at %d of %d, want at least %d of %d", s.Index, s.LastLogIndex, committed, last)
+	}
+}
+
+func TestCommitRecord(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), committedFile)
+	record, want := &commitRecord{path: path, server: "n1-a"}, logPosition{index: 7, term: 2}
+	mustSucceed(t, record.write(want))
+	mustSucceed(t, record.write(logPosition{index: 6, term: 2}))
+	mustSucceed(t, record.sync())
+	if got := record.read(); got != want {
+		t.Errorf("read() = %+v, want %+v", got, want)
+	}
+	if got := (&commitRecord{path: path, server: "n1-b"}).read(); got != (logPosition{}) {
+		t.Errorf("another server reads %+v", got)
+	}
+	valid := record.encode(want)
+	flipped := slices.Clone(valid)
+	flipped[7]++
+	for _, content := range [][]byte{nil, valid[:15], valid[:19], flipped} {
+		mustSucceed(t, os.WriteFile(path, content, 0o600))
+		if got := record.read(); got != (logPosition{}) {
+			t.Errorf("read() of %x = %+v", content, got)
+		}
+	}
+}
+
+func TestLastKnownCommit(t *testing.T) {
+	t.Parallel()
+	logs := raft.NewInmemStore()
+	for i, kind := range []raft.LogType{raft.LogCommand, raft.LogConfiguration, raft.LogCommand, raft.LogConfiguration, raft.LogCommand} {
+		mustSucceed(t, logs.StoreLog(&raft.Log{Index: uint64(i) + 1, Term: 3, Type: kind}))
+	}
+	for recorded, want := range map[logPosition]logPosition{
+		{}:     {},
+		{1, 3}: {2, 3}, // The second configuration proves that the first is committed.
+		{3, 3}: {3, 3},
+		{5, 3}: {5, 3},
+		{5, 4}: {},
+		{6, 3}: {},
+	} {
+		if got := lastKnownCommit(logs, recorded); got != want {
+			t.Errorf("lastKnownCommit(%v) = %v, want %v", recorded, got, want)
+		}
+	}
+}

@@ -22,11 +22,15 @@ const (
 	backupBufferBytes    = 256 << 10
 )
 
+// ErrBackupMayBeStale means that a node has refused a backup, because it could not catch up with a
+// leader.
+var ErrBackupMayBeStale = errors.New("a backup from this node may lack confirmed messages")
+
 // Backup is an open backup that is ready to be written. The caller must close it.
 type Backup struct {
 	Header    backup.Header
 	SizeBytes int64 // size of the state; the backup file is slightly larger
-	// MayBeStale is set if a standby or a fenced node could not catch up with a leader first.
+	// MayBeStale is set if the node could not catch up with a leader first.
 	MayBeStale bool
 
 	snapshot replicated.Snapshot
@@ -39,9 +43,18 @@ type Backup struct {
 // backup therefore puts no load on the leader, needs no second copy of the state in memory, and is
 // not affected by later entries.
 //
-// OpenBackup returns ErrBusy if two backups are already in progress on this node. Any other error
-// means that this node cannot provide a backup at the moment.
-func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
+// OpenBackup returns ErrBusy if two backups are already in progress on this node, and wraps
+// ErrBackupMayBeStale if the node cannot catch up with a leader. Any other error means that this
+// node cannot provide a backup at the moment.
+func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) { return n.startBackup(ctx, false) }
+
+// OpenBackupAllowingStale is like OpenBackup, but a node that cannot catch up with a leader offers
+// everything that it knows to be committed, which may be all that is left of its cluster.
+func (n *Node) OpenBackupAllowingStale(ctx context.Context) (*Backup, error) {
+	return n.startBackup(ctx, true)
+}
+
+func (n *Node) startBackup(ctx context.Context, allowStale bool) (*Backup, error) {
 	if !n.isAttached() {
 		return nil, ErrStarting
 	}
@@ -51,7 +64,7 @@ func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 		return nil, ErrBusy
 	}
 	release := sync.OnceFunc(func() { <-n.backupSlots })
-	b, err := n.openBackup(ctx)
+	b, err := n.openBackup(ctx, allowStale)
 	if err != nil {
 		release()
 		return nil, err
@@ -61,10 +74,14 @@ func (n *Node) OpenBackup(ctx context.Context) (*Backup, error) {
 	return b, nil
 }
 
-func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
-	index, mayBeStale, err := n.backupIndex(ctx)
+func (n *Node) openBackup(ctx context.Context, allowStale bool) (*Backup, error) {
+	index, mayBeStale, err := n.backupIndex(ctx, allowStale)
 	if err != nil {
 		return nil, err
+	}
+	var stateMillis int64
+	if mayBeStale {
+		n.replica.view(func(s *fsm.State) { index, stateMillis = max(index, s.Applied()), s.NowMillis() })
 	}
 	s, err := n.log.FreshSnapshot(ctx, index)
 	if err != nil {
@@ -79,24 +96,38 @@ func (n *Node) openBackup(ctx context.Context) (*Backup, error) {
 			b.Header = backup.Header{
 				Cluster: s.Cluster, Node: n.cfg.Name, Index: s.Index, Term: s.Term, FeatureLevel: level, Product: n.cfg.Version, Created: time.Now().UTC(),
 			}
+			if mayBeStale {
+				b.Header.MayBeStale, b.Header.LastLogIndex = true, s.LastLogIndex
+				b.Header.StateTime = time.UnixMilli(stateMillis).UTC()
+			}
 			return b, nil
 		}
 	}
 	return nil, errors.Join(err, s.Close())
 }
 
-// backupIndex catches up with the leader, and returns the log index that a backup must include. A
-// standby or a fenced node that cannot catch up offers what it has, which may be all that is left.
-func (n *Node) backupIndex(ctx context.Context) (index uint64, mayBeStale bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
+// backupIndex catches up with the leader, and returns the log index that a backup must include. If
+// that fails and allowStale is set, it returns the last index that this node knows to be committed.
+func (n *Node) backupIndex(ctx context.Context, allowStale bool) (index uint64, mayBeStale bool, err error) {
+	bounded, cancel := context.WithTimeout(ctx, backupCatchUpTimeout)
 	defer cancel()
-	index, err = n.catchUpWhile(ctx, func() bool { return n.Inactive() == nil })
-	if err == nil || n.Inactive() == nil {
-		return index, false, err
+	index, err = n.catchUpWhile(bounded, func() bool {
+		// A standby or a fenced node may stay without a leader for days.
+		connected, _ := n.Connected()
+		return connected || n.Inactive() == nil
+	})
+	if err == nil {
+		return index, false, nil
 	}
-	index = n.applied.get()
+	if !allowStale {
+		return 0, false, fmt.Errorf("%w: %w", ErrBackupMayBeStale, err)
+	}
+	index = n.log.CommitIndex()
+	if index == 0 {
+		return 0, false, errors.New("this node has no data to back up")
+	}
 	n.logger.Warn("the backup has only what this node has applied, which may be out of date", "index", index, "error", err)
-	return index, true, nil
+	return index, true, n.applied.wait(ctx, index, nil) // The node may still be replaying its log.
 }
 
 // WriteTo writes the whole backup to w, using a bounded amount of memory. It can be called only

@@ -82,9 +82,15 @@ func TestNoBackupWithoutALeader(t *testing.T) {
 		c.depose(0)
 		c.step.Unlock()
 		for range backupsMax + 1 {
-			if _, err := n.OpenBackup(context.Background()); err == nil || errors.Is(err, ErrBusy) {
-				t.Errorf("OpenBackup() without a leader = %v, want an error other than ErrBusy", err)
+			if _, err := n.OpenBackup(context.Background()); !errors.Is(err, ErrBackupMayBeStale) {
+				t.Errorf("OpenBackup() without a leader = %v, want ErrBackupMayBeStale", err)
 			}
+		}
+		b, err := n.OpenBackupAllowingStale(t.Context())
+		must(t, err)
+		defer b.Close()
+		if !b.Header.MayBeStale {
+			t.Error("the backup that was asked for is not marked as possibly out of date")
 		}
 	})
 }

@@ -699,6 +699,9 @@ func (m *memNode) NextBoot() (uint64, error) {
 func (m *memNode) CommitIndex() uint64 {
 	m.c.mu.Lock()
 	defer m.c.mu.Unlock()
+	if m.partitioned { // The node hears of no further commits.
+		return uint64(m.applied)
+	}
 	return uint64(len(m.c.log))
 }
 

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -115,10 +116,13 @@ func TestStandbyWithoutALeader(t *testing.T) {
 		if !standby.node.KnowsUsers() {
 			t.Error("the standby does not decide logins")
 		}
-		b, err := standby.node.OpenBackup(t.Context())
+		if _, err := standby.node.OpenBackup(t.Context()); !errors.Is(err, ErrBackupMayBeStale) {
+			t.Errorf("OpenBackup() = %v, want ErrBackupMayBeStale", err)
+		}
+		b, err := standby.node.OpenBackupAllowingStale(t.Context())
 		must(t, err)
 		defer b.Close()
-		if !b.MayBeStale {
+		if !b.MayBeStale || !b.Header.MayBeStale || b.Header.StateTime.IsZero() {
 			t.Error("the backup is not marked as possibly out of date")
 		}
 		_, err = b.WriteTo(io.Discard)

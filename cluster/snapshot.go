@@ -146,6 +146,9 @@ func (g *Group) newestSnapshot() (s replicated.Snapshot, lastCommand uint64, err
 		return s, 0, errors.Join(err, source.Close())
 	}
 	s = replicated.Snapshot{ReadCloser: source, Cluster: g.Cluster(), Index: meta.Index, Term: meta.Term}
+	if last := g.lastCommandIndex(g.instance().raft.LastIndex()); last > meta.Index {
+		s.LastLogIndex = last
+	}
 	source.Reader, s.SizeBytes = source.Files.Pack(state, source.StateBytes())
 	return s, lastCommand, nil
 }

@@ -33,6 +33,15 @@ type Header struct {
 	Product      string `json:"product"`       // version that wrote the backup
 	// Created is the time on the node's clock. The state may be slightly newer.
 	Created time.Time `json:"created"`
+
+	// MayBeStale is set if the node could not catch up with a leader, so that the backup may lack
+	// confirmed messages. The fields below are set only in that case.
+	MayBeStale bool `json:"may_be_stale,omitempty"`
+	// StateTime is the time on the cluster's clock up to which the backup is complete.
+	StateTime time.Time `json:"state_time,omitzero"`
+	// LastLogIndex is set if the node's log has changes after Index. The backup lacks them, because
+	// the node could not tell whether they were committed.
+	LastLogIndex uint64 `json:"last_log_index,omitempty"`
 }
 
 func corruptf(format string, args ...any) error {

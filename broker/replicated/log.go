@@ -97,6 +97,9 @@ type Snapshot struct {
 	Cluster       string // cluster ID
 	Index, Term   uint64 // of the last entry included
 	SizeBytes     int64
+	// LastLogIndex is the last entry for Machine.Apply in this node's log, committed or not. It is
+	// 0 if the snapshot includes all such entries.
+	LastLogIndex uint64
 }
 
 // Peers gives access to the other servers of the cluster. Its methods are safe for concurrent use.

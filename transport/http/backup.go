@@ -13,6 +13,7 @@ import (
 // backupBackend is the part of the broker that backupHandlers uses.
 type backupBackend interface {
 	OpenBackup(ctx context.Context) (*broker.Backup, error)
+	OpenBackupAllowingStale(ctx context.Context) (*broker.Backup, error)
 }
 
 // backupHandlers serves /api/backup.
@@ -23,10 +24,23 @@ type backupHandlers struct {
 // stallTimeout is how long one write of a streamed response may block.
 const stallTimeout = 2 * time.Minute
 
+// allowStaleParam accepts a backup that may lack confirmed messages.
+var allowStaleParam = boolParam("allow_stale")
+
 // getBackup streams a backup of the whole broker. The response has no Content-Length. A truncated
 // stream is recognizable because it lacks the backup's trailer.
 func (h *backupHandlers) getBackup(r *request) (response, error) {
-	b, err := h.broker.OpenBackup(r.ctx())
+	open := h.broker.OpenBackup
+	if allowStaleParam.get(r) {
+		open = h.broker.OpenBackupAllowingStale
+	}
+	b, err := open(r.ctx())
+	if errors.Is(err, broker.ErrBackupMayBeStale) {
+		return response{}, &apiError{
+			status: nethttp.StatusServiceUnavailable, code: "may_be_stale",
+			reason: err.Error() + "; use another node, or accept that with --allow-stale (allow_stale=true in the API)",
+		}
+	}
 	if errors.Is(err, broker.ErrBusy) {
 		return response{}, unavailable("this node is already writing as many backups as it allows; wait, or use another node")
 	}

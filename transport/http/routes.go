@@ -383,7 +383,7 @@ func (h *handlers) routes() []route {
 		change("DELETE", "global-parameters/{name}", requireAdmin, h.parameters.deleteParameter,
 			"delete global parameter {name}"),
 
-		get("backup", requireAdmin, h.backup.getBackup),
+		get("backup", requireAdmin, h.backup.getBackup).withParams(allowStaleParam),
 		get("definitions", requireAdmin, h.definitions.exportDefinitions).inPool(reportPool),
 		change("POST", "definitions", requireAdmin, h.definitions.importDefinitions,
 			"import definitions").withBody(definitionsBody).withParams(reportParam),

@@ -27,7 +27,8 @@ func Backup() Command {
 		Help: "Backs up the whole cluster while it runs. The backup contains all queues, messages, exchanges, " +
 			"bindings, users, permissions and policies, including every message that was confirmed before the " +
 			"command started. The node that you contact writes a snapshot to its own disk and sends it, so the other " +
-			"nodes do no extra work.\n\n" +
+			"nodes do no extra work. If that node cannot catch up with a leader, the command fails, unless you " +
+			"accept an incomplete backup with --allow-stale.\n\n" +
 			"The destination is a file, standard output, or s3://BUCKET/KEY in Amazon S3 or compatible storage, " +
 			"with the usual AWS_* variables. If the URL ends with a slash, the backup gets a name with the " +
 			"cluster's ID and the time. A file or object appears only after the whole backup has been verified.\n\n" +
@@ -65,7 +66,7 @@ type BackupReport struct {
 
 // NewBackupReport returns the report for a backup that has been read completely.
 func NewBackupReport(file string, h backup.Header, stateBytes int64) BackupReport {
-	return BackupReport{File: file, StateBytes: stateBytes, Header: h}
+	return BackupReport{File: file, StateBytes: stateBytes, MayBeStale: h.MayBeStale, Header: h}
 }
 
 // Print writes the report as a table or as JSON.
@@ -79,10 +80,26 @@ func (r BackupReport) Print(w io.Writer, asJSON bool) error {
 		r.Created.UTC().Format(time.RFC3339), map[bool]string{true: "yes", false: "no"}[r.Encrypted])
 	t.Print(w)
 	if r.MayBeStale {
-		output.Println(w, "This backup may be out of date, because the node has no leader. After a restart, such a "+
-			"node has only its last snapshot.")
+		r.printGaps(w)
 	}
 	return nil
+}
+
+// printGaps says what a backup lacks that was made without a leader.
+func (r BackupReport) printGaps(w io.Writer) {
+	output.Println(w, "This backup may be out of date, because the node could not catch up with a leader.")
+	if r.StateTime.IsZero() {
+		output.Println(w, "The node runs an earlier version. After a restart, such a node has only its last snapshot.")
+		return
+	}
+	output.Printf(w, "It lacks everything after log entry %d. It is complete up to %s.\n",
+		r.Index, r.StateTime.UTC().Format(time.RFC3339))
+	if r.LastLogIndex == 0 {
+		output.Println(w, "The node itself has nothing more.")
+		return
+	}
+	output.Printf(w, "The node also has the entries up to %d, but cannot tell whether they were committed. "+
+		"A promotion or a recovery of the node would keep them.\n", r.LastLogIndex)
 }
 
 // minRateLimit is the lowest --limit-rate, in bytes per second. A slower client would look stuck to
@@ -95,6 +112,7 @@ func takeBackup(in *Invocation) error {
 	to := fs.String("to", "", "`FILE` to write, s3://BUCKET/KEY, or - for standard output")
 	replace := fs.Bool("replace", false, "replace the file or object if it exists, once the new backup is complete")
 	limit := fs.Int64("limit-rate", 0, fmt.Sprintf("maximum transfer rate in `bytes` per second, at least %d; 0 means no limit", minRateLimit))
+	allowStale := fs.Bool("allow-stale", false, "accept a backup that may lack confirmed messages, from a node without a leader")
 	recipients := recipientFlag(fs)
 	asJSON := fs.Bool("json", false, "print the report as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
@@ -122,7 +140,7 @@ func takeBackup(in *Invocation) error {
 		return explainSignal(ctx, err)
 	}
 	defer out.close()
-	report, err := downloadBackup(ctx, c, out, encrypt, *limit)
+	report, err := downloadBackup(ctx, c, out, encrypt, *limit, *allowStale)
 	if err != nil {
 		return fmt.Errorf("backup failed: %w", explainSignal(ctx, err))
 	}
@@ -172,13 +190,22 @@ func parseRecipients(keys []string) (backup.Encryption, error) {
 
 // downloadBackup copies a backup from the node to out, and verifies it while copying.
 func downloadBackup(
-	ctx context.Context, c *api.Client, out backupOutput, encrypt backup.Encryption, limitBytes int64,
+	ctx context.Context, c *api.Client, out backupOutput, encrypt backup.Encryption, limitBytes int64, allowStale bool,
 ) (report BackupReport, err error) {
-	resp, err := c.Do(ctx, http.MethodGet, "/api/backup", nil)
+	path := "/api/backup"
+	if allowStale {
+		path += "?allow_stale=true"
+	}
+	resp, err := c.Do(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return report, err
 	}
 	defer resp.Body.Close()
+	report.MayBeStale = resp.Header.Get("X-Triagemq-May-Be-Stale") == "true"
+	if report.MayBeStale && !allowStale { // An earlier version sends such a backup unasked.
+		return report, fmt.Errorf("%s has no leader, so its backup may lack confirmed messages; "+
+			"use another node, or accept that with --allow-stale", c.BaseURL())
+	}
 	var body io.Reader = resp.Body
 	if limitBytes > 0 {
 		body = &rateLimitedReader{ctx: ctx, r: body, bytesPerSecond: limitBytes, start: time.Now()}
@@ -201,7 +228,6 @@ func downloadBackup(
 	coming := comingBackup{header: preview.Header, encrypted: encrypt != nil}
 	coming.aboutBytes, _ = strconv.ParseInt(resp.Header.Get("X-Triagemq-State-Bytes"), 10, 64) // or else 0
 	report.Encrypted = coming.encrypted
-	report.MayBeStale = resp.Header.Get("X-Triagemq-May-Be-Stale") == "true"
 	report.File, err = out.store(ctx, coming, func(w io.Writer) (err error) {
 		report.Header, report.StateBytes, err = backup.Copy(w, io.MultiReader(&head, body), encrypt)
 		return explain(err)

@@ -24,7 +24,7 @@ type result struct {
 // run runs a cluster command with the given environment.
 func run(t *testing.T, env map[string]string, args ...string) result {
 	t.Helper()
-	root := Command{Name: "triagemq", Help: "A broker.", Commands: []Command{Cluster(), Standby()}}
+	root := Command{Name: "triagemq", Help: "A broker.", Commands: []Command{Cluster(), Standby(), Backup()}}
 	var out, err bytes.Buffer
 	code := Main(root, Invocation{Context: t.Context(), Args: args, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &err, Getenv: func(k string) string { return env[k] }})
 	return result{code, out.String(), err.String()}

@@ -35,14 +35,17 @@ func BeginPromotion(dataDir string, p Promotion) error {
 	return datadir.WriteJSON(filepath.Join(dataDir, promotionFile), p)
 }
 
+// HasPromotion reports whether a data directory holds a promotion that has not been finished.
+func HasPromotion(dataDir string) bool { return datadir.Exists(filepath.Join(dataDir, promotionFile)) }
+
 // FinishPromotion carries out the promotion that is stored in cfg.DataDir, if there is one. It
 // calls newReplica only in that case. The replica must give its new cluster the layout from
 // Promotion.Layout. After an interruption, the next call continues.
 func FinishPromotion(cfg Config, newReplica func(Promotion) Replica) error {
-	path := filepath.Join(cfg.DataDir, promotionFile)
-	if !datadir.Exists(path) {
+	if !HasPromotion(cfg.DataDir) {
 		return nil
 	}
+	path := filepath.Join(cfg.DataDir, promotionFile)
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		return err

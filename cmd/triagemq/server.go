@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/refound"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/agefile"
@@ -81,8 +82,14 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	exitWithDev(os.Getenv(devLockVariable))
 	cfg.Backups.OpenStore, cfg.Backups.ParseRecipients = s3store.OpenStore, agefile.ParseRecipients
+	log := cfg.Logger(in.Stderr)
+	cfg.Probes = new(node.Probes)
+	defer cfg.Probes.Close()
+	if refound.HasPromotion(cfg.DataDir) {
+		cfg.Probes.Answer(cfg, log)
+	}
 	for {
-		if err := offline.FinishPromotion(cfg.DataDir, cfg.Logger(in.Stderr)); err != nil {
+		if err := offline.FinishPromotion(cfg.DataDir, log); err != nil {
 			return err
 		}
 		if err := runOnce(in, cfg, signals); err != errRestart {
@@ -111,6 +118,7 @@ func runOnce(in *cli.Invocation, cfg node.Config, signals <-chan os.Signal) erro
 		departed = true
 	case <-n.Restarts():
 		restarts = true
+		cfg.Probes.Answer(cfg, cfg.Logger(in.Stderr))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()

@@ -65,6 +65,9 @@ func New(cfg Config, b Broker) *Server {
 	return s
 }
 
+// UseSockets makes Open and OpenTLS share their sockets through sockets, which may be nil.
+func (s *Server) UseSockets(sockets *httpport.Sockets) { s.port.UseSockets(sockets) }
+
 // Open binds addr and serves plain HTTP in the background.
 func (s *Server) Open(addr string) (net.Addr, error) { return s.OpenTLS(addr, nil) }
 

@@ -43,6 +43,8 @@ type Port struct {
 	wg     sync.WaitGroup
 	conns  *connSet
 	memory *memoryBudget
+
+	sockets *Sockets // may be nil
 }
 
 // New returns a port that does nothing until Listen.
@@ -64,9 +66,12 @@ func New(handler http.Handler, limits Limits, log hclog.Logger) *Port {
 	return p
 }
 
+// UseSockets makes later calls of Listen share their sockets through s, which may be nil.
+func (p *Port) UseSockets(s *Sockets) { p.sockets = s }
+
 // Listen binds addr and serves it in the background, with TLS unless secure is nil.
 func (p *Port) Listen(addr string, secure *tls.Config) (net.Addr, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := p.sockets.listen(socketKey{addr: addr, secure: secure != nil})
 	if err != nil {
 		return nil, err
 	}

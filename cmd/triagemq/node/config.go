@@ -77,6 +77,9 @@ type Config struct {
 
 	Misnomers []Misnomer // unknown TRIAGEMQ_ variables, which Open logs
 
+	// Probes is set by a process that opens its node again after Restarts. No flag sets it.
+	Probes *Probes
+
 	// CheapDefaultPass hashes DefaultPass with a single iteration, which saves a test broker most
 	// of its startup time. No flag sets it.
 	CheapDefaultPass bool

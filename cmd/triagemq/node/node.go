@@ -109,6 +109,7 @@ func Open(cfg Config) (n *Node, err error) {
 	//  2. Start HTTP early, so that probes can see a node that is still replaying its log.
 	n.sqs, n.kafka = n.newSQS(), n.newKafka()
 	n.http = http.New(n.httpConfig(), gatedHTTPBroker{n.broker, n.definitions, &n.draining})
+	n.http.UseSockets(cfg.Probes.sharedSockets())
 	if n.httpAddr, err = n.http.Open(cfg.HTTPAddr); err != nil {
 		n.http = nil
 		return n, fmt.Errorf("--http-addr: %w", err)
@@ -120,6 +121,7 @@ func Open(cfg Config) (n *Node, err error) {
 		}
 		n.cfg.HTTPSAddr = withPort(cfg.HTTPSAddr, bound.String())
 	}
+	cfg.Probes.stop()
 	// Bind the AMQP addresses without serving yet. If one is in use, the node fails before it
 	// touches its data.
 	n.amqp = amqp.New(n.amqpConfig(), gatedAMQPBroker{amqp.ForNode(n.broker), n.definitions})

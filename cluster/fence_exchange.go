@@ -20,7 +20,8 @@ import (
 //   - the members of the clusters that its own has superseded, until each has the fence;
 //   - its own members after its fence has changed, until each has the change;
 //   - the members of another site that have vanished from gossip, in case they were promoted;
-//   - all members when it starts, if any of them could be a standby.
+//   - all members when it starts, if any of them could be a standby;
+//   - all nodes that it has met in gossip, while it has no data (see fence_empty.go).
 //
 // The old site thus learns of a promotion as soon as any of its nodes and any node of the new site
 // can reach each other, in either direction.
@@ -72,19 +73,24 @@ func (g *Group) watchFence() {
 	var record fenceRecord
 	informed := map[string]bool{} // the addresses that have answered since record was current
 	for {
+		g.followIfEmpty()
 		if now := g.fenceRecord().shared(); now != record {
 			record = now
 			clear(informed)
 		}
 		addrs := g.noticeAddresses(record, informed)
-		errs := make([]error, len(addrs))
+		understood := make([]bool, len(addrs))
 		var calls sync.WaitGroup
 		for i, addr := range addrs {
-			calls.Go(func() { _, errs[i] = g.exchangeNotices(g.ctx, addr) })
+			calls.Go(func() {
+				theirs, err := g.exchangeNotices(g.ctx, addr)
+				// A node without a cluster may yet take the ID of a superseded one.
+				understood[i] = err == nil && theirs.Own.Cluster != ""
+			})
 		}
 		calls.Wait()
 		for i, addr := range addrs {
-			informed[addr] = errs[i] == nil
+			informed[addr] = understood[i]
 		}
 		select {
 		case <-tick.C:
@@ -97,6 +103,9 @@ func (g *Group) watchFence() {
 
 // noticeAddresses returns the peer addresses to dial now.
 func (g *Group) noticeAddresses(record fenceRecord, informed map[string]bool) (addrs []string) {
+	if g.isEmpty() {
+		return g.gossip.PeerAddrs()
+	}
 	layout := g.machine.Layout()
 	hasRecord := record.Serial > 0 || record.Fence != nil
 	if layout.Version == 0 && !hasRecord {
@@ -180,7 +189,7 @@ func (g *Group) receiveNotice(c net.Conn) (notice fenceNotice, err error) {
 		if !notice.descendsFrom(g.Cluster()) && losesTo(record, g.Cluster(), g.machine.Layout().Forks) {
 			record.Cluster = g.Cluster()
 		}
-		err = errors.Join(err, g.adoptFence(record, true))
+		err = errors.Join(err, g.adoptSuperseded(record), g.adoptFence(record, true))
 	}
 	return notice, errors.Join(err, g.adoptFence(notice.Own, false))
 }

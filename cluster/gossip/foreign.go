@@ -3,6 +3,7 @@ package gossip
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"github.com/hashicorp/memberlist"
@@ -44,11 +45,29 @@ func (m *Members) checkCluster(n *memberlist.Node) error {
 		x.Cluster = meta.Cluster // it had no cluster when it was accepted
 		m.Poke()
 	}
+	if !slices.Contains(m.foreignPeers, meta.Peer) {
+		m.foreignPeers = append(m.foreignPeers[max(len(m.foreignPeers)+1-foreignPeersMax, 0):], meta.Peer)
+	}
 	if m.warnCooldown.Over("cluster " + meta.Cluster) {
 		m.log.Warn("a node of another cluster appeared in the gossip and is kept out; check for overlapping --join lists or a reused address, and give each cluster its own secret",
 			"cluster", m.self.Cluster, "other_cluster", meta.Cluster, "other_server", n.Name, "other_address", addressOf(n))
 	}
 	return fmt.Errorf("%s belongs to cluster %s, not %s", n.Name, meta.Cluster, m.self.Cluster)
+}
+
+const foreignPeersMax = 16
+
+// PeerAddrs returns the peer addresses of all other servers that this node has met, sorted. They
+// may be dead or belong to other clusters.
+func (m *Members) PeerAddrs() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	addrs := slices.Clone(m.foreignPeers)
+	for _, x := range m.members {
+		addrs = append(addrs, x.Peer)
+	}
+	slices.Sort(addrs)
+	return slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" || addr == m.self.Peer })
 }
 
 func addressOf(n *memberlist.Node) string {

@@ -39,6 +39,8 @@ type Members struct {
 	mu      sync.Mutex
 	self    Meta
 	members map[string]*member // all servers except this one
+	// foreignPeers holds the peer addresses of the latest servers that checkCluster has kept out.
+	foreignPeers []string
 }
 
 // member is another server. A dead server is remembered for its name and its last address.

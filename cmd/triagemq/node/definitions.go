@@ -67,7 +67,7 @@ func (d *definitions) validate() error {
 	ctx, cancel := context.WithTimeout(context.Background(), validateTimeout)
 	defer cancel()
 	cfg := broker.Default()
-	cfg.DefaultUser = http.Loader
+	cfg.DefaultUser, cfg.HashIterations = http.Loader, 1 // Nobody logs in to this node.
 	n, err := alone.Start(ctx, cfg)
 	if err != nil {
 		return err

@@ -20,6 +20,14 @@ func (n *Node) SetVoters(ctx context.Context, count int) error {
 	return n.log.SetVoters(ctx, count)
 }
 
+// RenameSite gives a site another name.
+func (n *Node) RenameSite(ctx context.Context, from, to string) error {
+	if err := n.checkCanChangeMembership(ctx); err != nil {
+		return err
+	}
+	return n.log.RenameSite(ctx, from, to)
+}
+
 // BeginSwitch starts a planned switch. It refuses a site in which an alarm would block publishers.
 func (n *Node) BeginSwitch(ctx context.Context, request replicated.SwitchRequest) error {
 	if err := n.checkCanChangeMembership(ctx); err != nil {

@@ -40,6 +40,9 @@ func (n *Node) updateLayout(stored command.Layout) {
 	n.updateAccepting()
 }
 
+// standbysMax is the highest number of standbys that command.AppendLayout can encode.
+const standbysMax = 255
+
 // SetLayout replaces the layout whose Version it has, and waits until this node has applied the
 // change. It may be called only between Lead and Follow.
 func (n *Node) SetLayout(ctx context.Context, layout replicated.Layout) error {
@@ -53,6 +56,10 @@ func (n *Node) SetLayout(ctx context.Context, layout replicated.Layout) error {
 	next := command.Layout{
 		Version: layout.Version + 1, Standbys: layout.Standbys(), Record: record,
 		Draining: layout.Switch != nil && layout.Switch.Draining,
+	}
+	if len(next.Standbys) > standbysMax {
+		return fmt.Errorf("%w: a layout can have at most %d standbys, not %d",
+			replicated.ErrRefused, standbysMax, len(next.Standbys))
 	}
 	if err := n.log.Propose(ctx, command.AppendLayout(nil, next)); err != nil {
 		return err

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -49,6 +50,21 @@ func TestAlarmOfAStandbyBlocksNobody(t *testing.T) {
 			if allowed, _ := m.node.alarms.CanPublish(); !allowed {
 				t.Errorf("the standby blocks the publishers of %s: %s", m.id, m.node.alarms.Reason())
 			}
+		}
+	})
+}
+
+func TestLayoutWithTooManyStandbysIsRefused(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		var layout replicated.Layout
+		for i := range standbysMax {
+			layout.Members = append(layout.Members, replicated.Placement{Server: fmt.Sprint("w", i), Site: "west"})
+		}
+		must(t, c.nodes[0].node.SetLayout(t.Context(), layout))
+		layout.Version++
+		layout.Members = append(layout.Members, replicated.Placement{Server: "last", Site: "west"})
+		if err := c.nodes[0].node.SetLayout(t.Context(), layout); !errors.Is(err, replicated.ErrRefused) {
+			t.Errorf("SetLayout() = %v, want ErrRefused", err)
 		}
 	})
 }

@@ -101,6 +101,11 @@ var adviceFor = map[WarningCode]advice{
 		remedy: "wait a few seconds, because the last votes move after a switch has ended. If the warning " +
 			"persists, start the missing nodes of the active site",
 	},
+	WarnSiteMismatch: {
+		impact: "messages are safe, but a node that joins with this flag can become a standby, which serves no " +
+			"clients and replaces no voter",
+		remedy: "correct the flag and restart the node. If the flag is right, run triagemq cluster rename-site",
+	},
 	NoticeSwitching: {
 		impact: "the old site serves clients until the switch has finished. Confirms are slower meanwhile",
 		remedy: "wait for it to finish. While the votes are moving, triagemq standby switch --abort undoes it",
@@ -112,8 +117,8 @@ var adviceFor = map[WarningCode]advice{
 	},
 	NoticeSiteFlag: {
 		impact: "the flag is ignored, because a node stays in the site that was recorded when it joined",
-		remedy: "correct the flag. To move the node to another site, run triagemq cluster leave, empty its data " +
-			"directory and start it with the new site",
+		remedy: "correct the flag, or run triagemq cluster rename-site. To move the node to another site, run " +
+			"triagemq cluster leave, empty its data directory and start it with the new site",
 	},
 	NoticeStandbyLevel: {
 		impact: "messages are safe, but new features stay disabled in both sites",

@@ -71,6 +71,7 @@ func (c *ClusterStatus) assessHealth() {
 	c.Warnings = []Warning{}
 	c.addClusterWarnings()
 	c.checkVotesDivided()
+	c.checkSiteFlags()
 	for i := range c.Nodes {
 		c.addNodeWarnings(&c.Nodes[i])
 	}

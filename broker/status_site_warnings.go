@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker/phrase"
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // These are the codes of the warnings about sites.
@@ -19,6 +20,7 @@ const (
 	WarnStandbyLag         WarningCode = "standby_lag"
 	WarnStandbyAlarm       WarningCode = "standby_alarm"
 	WarnVotesDivided       WarningCode = "votes_divided"
+	WarnSiteMismatch       WarningCode = "site_mismatch"
 )
 
 // These are the codes of ClusterStatus.Notices.
@@ -139,6 +141,27 @@ func (c *ClusterStatus) checkVotesDivided() {
 	}
 }
 
+func (c *ClusterStatus) checkSiteFlags() {
+	for i := range c.Nodes {
+		if s := &c.Nodes[i]; c.hasSiteMismatch(s) {
+			c.warn(WarnSiteMismatch, s.ID, "%s was started with --site %s, but it is recorded in the active site %s",
+				s.ID, s.SiteFlag, s.Site)
+		}
+	}
+}
+
+// hasSiteMismatch reports whether s serves clients, but a new node with its flags would not. That
+// is not the case while the voters of the default site are being given a new name one at a time.
+func (c *ClusterStatus) hasSiteMismatch(s *NodeStatus) bool {
+	if s.SiteFlag == "" || s.IsStandby() || c.Fence != nil {
+		return false
+	}
+	contradicts := func(other NodeStatus) bool {
+		return other.Site == s.SiteFlag || other.Site == s.Site && other.SiteFlag != "" && other.SiteFlag != s.SiteFlag
+	}
+	return s.Site != replicated.DefaultSite || slices.ContainsFunc(c.Nodes, contradicts)
+}
+
 // addNotices derives Notices from Nodes and the SiteState.
 func (c *ClusterStatus) addNotices(now time.Time) {
 	if c.Fence != nil || c.isStuckBetweenSites() {
@@ -156,7 +179,7 @@ func (c *ClusterStatus) addNotices(now time.Time) {
 	}
 	level := c.levelWithoutStandbys()
 	for _, s := range c.Nodes {
-		if s.SiteFlag != "" {
+		if s.SiteFlag != "" && !c.hasSiteMismatch(&s) {
 			c.notice(NoticeSiteFlag, s.ID, "%s was started with --site %s, but it is recorded in the site %s",
 				s.ID, s.SiteFlag, s.Site)
 		}

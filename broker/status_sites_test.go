@@ -38,6 +38,14 @@ func TestSiteProblems(t *testing.T) {
 			c.LastSwitch = &replicated.SwitchResult{To: "west", AtMillis: now.Add(-age).UnixMilli(), Error: "timeout"}
 		}
 	}
+	unnamed := func(flags ...string) func(*ClusterStatus, *NodeStatus) {
+		return func(c *ClusterStatus, _ *NodeStatus) {
+			c.ActiveSite = replicated.DefaultSite
+			for i, flag := range flags {
+				c.Nodes[i].Site, c.Nodes[i].SiteFlag = replicated.DefaultSite, flag
+			}
+		}
+	}
 	for name, test := range map[string]struct {
 		change func(c *ClusterStatus, w *NodeStatus)
 		want   WarningCode
@@ -67,6 +75,9 @@ func TestSiteProblems(t *testing.T) {
 		"switch undone":          {undo(time.Minute), NoticeSwitchUndone},
 		"switch undone long ago": {undo(2 * time.Hour), ""},
 		"other flag":             {func(_ *ClusterStatus, w *NodeStatus) { w.SiteFlag = "north" }, NoticeSiteFlag},
+		"a voter's flag":         {func(c *ClusterStatus, _ *NodeStatus) { c.Nodes[0].SiteFlag = "esat" }, WarnSiteMismatch},
+		"first named voter":      {unnamed("east", "", ""), NoticeSiteFlag},
+		"flag of the standbys":   {unnamed("west", "", ""), WarnSiteMismatch},
 		"old version":            {func(c *ClusterStatus, _ *NodeStatus) { c.FeatureLevelMax = 0 }, NoticeStandbyLevel},
 		"no standby":             {func(c *ClusterStatus, _ *NodeStatus) { c.Nodes = c.Nodes[:3] }, NoticeNoStandby},
 	} {
@@ -87,6 +98,17 @@ func TestSiteProblems(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: the problems are %v, want %v", name, got, want)
 		}
+	}
+}
+
+func TestVotersDisagreeOnTheNameOfTheDefaultSite(t *testing.T) {
+	c := twoSites()
+	for i, flag := range []string{"esat", "east", ""} {
+		c.Nodes[i].Site, c.Nodes[i].SiteFlag = replicated.DefaultSite, flag
+	}
+	c.assessHealth()
+	if len(c.Warnings) != 2 || c.Warnings[0].Code != WarnSiteMismatch {
+		t.Errorf("the warnings are %v, want site_mismatch for both named voters", c.Warnings)
 	}
 }
 

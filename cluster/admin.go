@@ -44,6 +44,7 @@ type adminRequest struct {
 	Voters int                      `json:"voters,omitempty"` // opSetVoters
 	Switch replicated.SwitchRequest `json:"switch,omitzero"`  // opSwitch
 	Rejoin rejoinRequest            `json:"rejoin,omitzero"`  // opCheckRejoin and opRejoin
+	Rename siteRename               `json:"rename,omitzero"`  // opRenameSite
 }
 
 type adminOp string
@@ -58,6 +59,7 @@ const (
 	opSetVoters    adminOp = "set_voters"   // set the cap on voters
 	opSwitch       adminOp = "switch"       // begin a switch
 	opAbortSwitch  adminOp = "abort_switch" // undo a switch
+	opRenameSite   adminOp = "rename_site"  // give a site another name
 )
 
 // These operations are about the receiver itself.
@@ -364,7 +366,7 @@ func (g *Group) executeAdmin(ctx context.Context, from string, req adminRequest)
 		return "", ls.removeServer(ctx, req.Server, removeOptions{leaving: true})
 	case opMayLeave:
 		return "", ls.verifyRemoval(ctx, req.Server, removeOptions{leaving: true})
-	case opSetVoters, opSwitch, opAbortSwitch:
+	case opSetVoters, opSwitch, opAbortSwitch, opRenameSite:
 		return "", ls.changeLayout(ctx, req)
 	case opMemberStatus:
 		return ls.memberStatus(req.Server, req.Voted)

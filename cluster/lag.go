@@ -252,28 +252,3 @@ func (g *Group) beginInstall(id raft.ServerID, index uint64) (end func(installed
 		endProgress()
 	}
 }
-
-// isInOtherSite reports whether the link to a member leads to another site, whatever the roles are.
-// A switch depends on that link most of all.
-func (g *Group) isInOtherSite(id raft.ServerID) bool {
-	layout := g.machine.Layout()
-	return layout.SiteOf(string(id)) != layout.SiteOf(g.self)
-}
-
-// isPassiveStandby reports whether isPassive holds for a member.
-func (g *Group) isPassiveStandby(id raft.ServerID) bool {
-	layout := g.machine.Layout()
-	return layout.IsStandby(string(id)) &&
-		slices.ContainsFunc(g.configuration(), func(s raft.Server) bool { return s.ID == id && isPassive(layout, s) })
-}
-
-// isPassive reports whether a server is a standby on which nothing in the active site depends.
-// That excludes the nodes of a site that a switch is about to make active, and a standby that still
-// has a vote after a switch.
-func isPassive(layout *replicated.Layout, s raft.Server) bool {
-	if s.Suffrage == raft.Voter {
-		return false
-	}
-	site := layout.SiteOf(string(s.ID))
-	return site != layout.ActiveSite() && site != layout.VotingSite()
-}

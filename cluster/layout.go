@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/membership"
 )
@@ -20,8 +22,8 @@ const layoutTimeout = 5 * time.Second
 
 // SetVoters implements replicated.Sites.
 func (g *Group) SetVoters(ctx context.Context, count int) error {
-	if count != 3 && count != 5 && count != 7 {
-		return refusal("the number of voters must be 3, 5 or 7, not %d", count)
+	if err := replicated.CheckVotersMax(count); err != nil {
+		return refusal("%v", err)
 	}
 	_, err := g.runAdmin(ctx, adminRequest{Op: opSetVoters, Voters: count})
 	return publicAdminError(err)
@@ -56,14 +58,41 @@ func (g *Group) checkLayoutLevel() error {
 	return nil
 }
 
-// site returns the site that this node names, or "". A node that has rejoined stays in the site
-// that its old cluster had recorded, and only the default site can be given a name.
+// site returns the site that this node names, or "". A node that rejoins stays in the site that its
+// old cluster had recorded, and only the default site can be given a name. Once the node has the
+// new cluster's state, its flag counts again, because the site may have been renamed.
 func (g *Group) site() string {
 	id, _ := g.dir.Identity()
-	if id.Site != "" && id.Site != replicated.DefaultSite {
+	isJoining := g.dir.Level() < replicated.LayoutLevel
+	if isJoining && id.Site != "" && id.Site != replicated.DefaultSite {
 		return id.Site
 	}
 	return cmp.Or(g.cfg.Site, id.Site)
+}
+
+// isInOtherSite reports whether the link to a member leads to another site, whatever the roles are.
+// A switch depends on that link most of all.
+func (g *Group) isInOtherSite(id raft.ServerID) bool {
+	layout := g.machine.Layout()
+	return layout.SiteOf(string(id)) != layout.SiteOf(g.self)
+}
+
+// isPassiveStandby reports whether isPassive holds for a member.
+func (g *Group) isPassiveStandby(id raft.ServerID) bool {
+	layout := g.machine.Layout()
+	return layout.IsStandby(string(id)) &&
+		slices.ContainsFunc(g.configuration(), func(s raft.Server) bool { return s.ID == id && isPassive(layout, s) })
+}
+
+// isPassive reports whether a server is a standby on which nothing in the active site depends.
+// That excludes the nodes of a site that a switch is about to make active, and a standby that still
+// has a vote after a switch.
+func isPassive(layout *replicated.Layout, s raft.Server) bool {
+	if s.Suffrage == raft.Voter {
+		return false
+	}
+	site := layout.SiteOf(string(s.ID))
+	return site != layout.ActiveSite() && site != layout.VotingSite()
 }
 
 // checkMayJoin keeps this node from being added by a leader that would give it a vote although it
@@ -94,6 +123,8 @@ func (ls *leaderState) changeLayout(ctx context.Context, req adminRequest) error
 	switch {
 	case req.Op == opSwitch:
 		return ls.beginSwitch(ctx, layout, req.Switch)
+	case req.Op == opRenameSite:
+		return ls.renameSite(ctx, layout, req.Rename)
 	case req.Op == opSetVoters && layout.Switch != nil:
 		return refusal("a switch to the site %s is in progress; wait until it has ended", layout.Switch.To)
 	case req.Op == opSetVoters:
@@ -127,10 +158,12 @@ func (ls *leaderState) beginSwitch(ctx context.Context, layout replicated.Layout
 
 // checkSwitchTarget returns the reason why a site cannot take over now, or nil.
 func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request replicated.SwitchRequest) error {
-	var sites, silent []string
+	if err := ls.g.checkSiteExists(request.To); err != nil {
+		return err
+	}
+	var silent []string
 	members := 0
 	for _, m := range ls.g.Members() {
-		sites = append(sites, m.Site)
 		if m.Site != request.To {
 			continue
 		}
@@ -139,11 +172,8 @@ func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request repl
 			silent = append(silent, m.Name)
 		}
 	}
-	slices.Sort(sites)
 	wanted := membership.VotersOf(members, layout.Cap())
 	switch {
-	case members == 0:
-		return refusal("no node is in the site %q; the sites are %s", request.To, strings.Join(slices.Compact(sites), ", "))
 	case members-len(silent) < wanted && time.Since(ls.startedAt) < membership.GoneAfter:
 		return fmt.Errorf("%w: the leader was just elected and has not heard from all nodes yet", replicated.ErrNotNow)
 	case members-len(silent) < wanted: // A request that waited for them could not be aborted.
@@ -154,6 +184,19 @@ func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request repl
 			"--force", request.To)
 	}
 	return nil
+}
+
+// checkSiteExists returns a refusal unless a member is in the site.
+func (g *Group) checkSiteExists(site string) error {
+	var sites []string
+	for _, m := range g.Members() {
+		sites = append(sites, m.Site)
+	}
+	if slices.Contains(sites, site) {
+		return nil
+	}
+	slices.Sort(sites)
+	return refusal("no node is in the site %q; the sites are %s", site, strings.Join(slices.Compact(sites), ", "))
 }
 
 // setLayout replaces the layout, and waits until this node has applied the change.

@@ -122,6 +122,7 @@ func Codes() []Code {
 		broker.WarnSuperseded, broker.WarnFenced, broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable,
 		broker.WarnStandbyLag, broker.WarnStandbyAlarm, broker.WarnVotesDivided, broker.NoticeSwitching,
 		broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel, broker.NoticeSnapshots,
+		broker.WarnSiteMismatch,
 	} {
 		codes = append(codes, Code(warning))
 	}

@@ -68,7 +68,7 @@ func WarningSeverity(code broker.WarningCode) Severity {
 	case broker.WarnStarting, broker.WarnNoReserve, broker.WarnBehind, broker.WarnClock, broker.WarnName,
 		broker.WarnStandbyNoContact, broker.WarnStandbyUnreachable, broker.WarnStandbyLag, broker.WarnStandbyAlarm,
 		broker.WarnVotesDivided, broker.NoticeSwitchUndone, broker.NoticeSiteFlag, broker.NoticeStandbyLevel,
-		broker.NoticeSnapshots:
+		broker.NoticeSnapshots, broker.WarnSiteMismatch:
 		return Warning
 	case broker.NoticeSwitching:
 		return Info

@@ -1,10 +1,16 @@
 package replicated
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 const (
 	// LayoutLevel is the feature level from which a cluster has a Layout.
 	LayoutLevel = 5
+	// RenameLevel is the feature level from which a site can be renamed. An older leader would
+	// make a standby of a replaced node whose flag still has the old name.
+	RenameLevel = 6
 	// DefaultSite is the site of nodes that name none.
 	DefaultSite = "default"
 	// DefaultVotersMax is the cap on voters of a cluster that has not recorded one.
@@ -72,6 +78,14 @@ type Fork struct {
 	// ClockMillis is the replicated clock at that entry. Stream records with a later time are new.
 	ClockMillis int64    `json:"clock_ms"`
 	Peers       []string `json:"peers"` // the peer addresses of its other members
+}
+
+// CheckVotersMax returns an error unless an operator may set the cap on voters to count.
+func CheckVotersMax(count int) error {
+	if count != 3 && count != 5 && count != 7 {
+		return fmt.Errorf("the number of voters must be 3, 5 or 7, not %d", count)
+	}
+	return nil
 }
 
 // Cap returns the highest number of voters.

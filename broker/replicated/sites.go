@@ -13,6 +13,8 @@ type Sites interface {
 	Cluster() string
 	// SetVoters sets the cap on voters. The leader then promotes or demotes nodes to meet it.
 	SetVoters(ctx context.Context, count int) error
+	// RenameSite gives a site another name. If a site has that name already, the two become one.
+	RenameSite(ctx context.Context, from, to string) error
 	// BeginSwitch starts a planned switch, and returns once it is in the log. Layout.Switch and
 	// Layout.LastSwitch show its progress. It does nothing if the site is already active, or if the
 	// same switch is in progress.

@@ -10,7 +10,8 @@ import (
 // A server's site is recorded in the layout before the server is added, because a later leader may
 // have no gossip about it. The record outlasts a flag that is lost or mistyped, which could
 // otherwise give a standby a vote or take one from a voter. Only the default site can be left, so
-// that a running cluster can be given a name.
+// that a running cluster can be given a name. Any other name changes only if an operator renames
+// the site (rename.go).
 
 // place returns the layout with a record of every member and joiner, and of no other server. It
 // leaves the zero layout alone for as long as that describes the cluster.
@@ -30,7 +31,7 @@ func (s ClusterState) place() replicated.Layout {
 	}
 	slices.SortFunc(layout.Members, func(a, b replicated.Placement) int { return cmp.Compare(a.Server, b.Server) })
 	if name := s.nameForDefaultSite(); name != "" {
-		renameDefaultSite(&layout, name)
+		return withSiteRenamed(layout, replicated.DefaultSite, name)
 	}
 	return layout
 }
@@ -41,8 +42,12 @@ func (s ClusterState) placementOf(x Server) replicated.Placement {
 		p.Zone = x.zone
 	}
 	isMember := slices.ContainsFunc(s.Servers, func(other Server) bool { return other.id == x.id })
+	inherited := s.siteOfPredecessor(x)
 	switch {
 	case x.voter || s.layout.Switch != nil && isMember:
+	case !isMember && inherited != "" && !s.isRecordedSite(x.site):
+		p.Site = inherited
+	case s.isProposedName(x.site): // The server stays in the site that is about to get this name.
 	case x.site != "" && (!isMember || p.Site == replicated.DefaultSite):
 		p.Site = x.site
 	case !isMember && !recorded && s.hasHadOtherSite():
@@ -51,12 +56,38 @@ func (s ClusterState) placementOf(x Server) replicated.Placement {
 	return p
 }
 
+// siteOfPredecessor returns the site of the member that a joiner replaces, or "". The replacement
+// of a voter must not become the only standby of a new site because of its flag.
+func (s ClusterState) siteOfPredecessor(x Server) string {
+	for _, other := range s.Servers {
+		if other.name == x.name && other.id != x.id {
+			return s.layout.SiteOf(other.id)
+		}
+	}
+	return ""
+}
+
+// isRecordedSite reports whether a member is recorded in the site.
+func (s ClusterState) isRecordedSite(site string) bool {
+	return slices.ContainsFunc(s.Servers, func(x Server) bool { return s.layout.SiteOf(x.id) == site })
+}
+
+// isProposedName reports whether a voter of the active default site names a site that does not
+// exist yet.
+func (s ClusterState) isProposedName(site string) bool {
+	if site == "" || s.layout.ActiveSite() != replicated.DefaultSite || s.isRecordedSite(site) {
+		return false
+	}
+	return slices.ContainsFunc(s.voters(), func(x Server) bool { return x.site == site })
+}
+
 func (s ClusterState) hasHadOtherSite() bool {
 	return len(s.layout.Standbys()) > 0 || len(s.layout.Forks) > 0
 }
 
-// nameForDefaultSite returns the site that a voter of the default site names, or "". The name of a
-// standby site is ignored unless all voters name it, because the two sites would become one.
+// nameForDefaultSite returns the site that a majority of the voters of the default site names, or
+// "". The name of a standby site is ignored unless all voters name it, because the two sites would
+// become one.
 func (s ClusterState) nameForDefaultSite() string {
 	if s.layout.Switch != nil || s.layout.ActiveSite() != replicated.DefaultSite {
 		return ""
@@ -66,21 +97,13 @@ func (s ClusterState) nameForDefaultSite() string {
 		if x.site == "" || x.site == replicated.DefaultSite || s.layout.IsStandby(x.id) {
 			continue
 		}
-		isTaken := slices.ContainsFunc(s.layout.Members, func(p replicated.Placement) bool { return p.Site == x.site })
-		isAgreed := !slices.ContainsFunc(voters, func(other Server) bool { return other.site != x.site })
-		if !isTaken || isAgreed {
+		needed := len(voters)/2 + 1
+		if s.isRecordedSite(x.site) {
+			needed = len(voters)
+		}
+		if len(where(voters, func(other Server) bool { return other.site == x.site })) >= needed {
 			return x.site
 		}
 	}
 	return ""
-}
-
-// renameDefaultSite renames the active default site in a layout that owns its Members.
-func renameDefaultSite(layout *replicated.Layout, name string) {
-	layout.Active = name
-	for i := range layout.Members {
-		if layout.Members[i].Site == replicated.DefaultSite {
-			layout.Members[i].Site = name
-		}
-	}
 }

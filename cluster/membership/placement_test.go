@@ -8,15 +8,25 @@ import (
 )
 
 // TestPlace gives each server as a word "ID=RECORDED/FLAG". An ID that begins with v is a voter,
-// one with j is a joiner, and any other is a non-voter. The result lists the active site, and then
-// the site of each server.
+// one with j is a joiner, and any other is a non-voter. An ID that ends in ! is dead, and has the
+// name of the joiner with its number. The result lists the active site, and then the site of each
+// server.
 func TestPlace(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ name, active, servers, want string }{
 		{"an ordinary cluster records nothing", "", "v1=/ v2=/ j1=/", "unchanged"},
 		{"a named cluster", "", "v1=/e v2=/e j1=/w", "e: j1=w v1=e v2=e"},
 		{"a standby of an unnamed cluster", "", "v1=/ j1=/w", "default: j1=w v1=default"},
-		{"one voter names the default site", "", "v1=default/e v2=default/ n1=w/w", "e: n1=w v1=e v2=e"},
+		{"one voter names nothing", "", "v1=default/x v2=default/ v3=default/", "default: v1=default v2=default v3=default"},
+		{"nor do half of the voters", "", "v1=default/x v2=default/", "default: v1=default v2=default"},
+		{"a majority names the default site", "", "v1=default/x v2=default/e v3=default/e n1=w/w", "e: n1=w v1=e v2=e v3=e"},
+		{"a majority takes the name of a standby site", "", "v1=default/w v2=default/w v3=default/ n1=w/w", "default: n1=w v1=default v2=default v3=default"},
+		{"nodes with a name that is not decided yet", "", "v1=default/e v2=default/ n1=default/e j1=/e", "default: j1=default n1=default v1=default v2=default"},
+		{"a joiner with the flag of a standby site and a voter", "", "v1=default/w v2=default/ n1=w/w j1=/w", "default: j1=w n1=w v1=default v2=default"},
+		{"a joiner with the mistyped flag of a voter", "e", "v1=e/x v2=e/e j1=/x", "e: j1=x v1=e v2=e"},
+		{"a replacement with another flag", "e", "v1=e/x v2!=e/x j2=/x", "e: j2=e v1=e v2=e"},
+		{"a replacement without a flag", "e", "v1=e/e n2!=w/w j2=/", "e: j2=w n2=w v1=e"},
+		{"a replacement in another site", "e", "v1=e/e v2!=e/e n1=w/w j2=/w", "e: j2=w n1=w v1=e v2=e"},
 		{"a voter takes the name of a standby site", "", "v1=default/w v2=default/ n1=w/w", "default: n1=w v1=default v2=default"},
 		{"a spare was named first", "", "v1=default/e v2=default/e n1=e/e", "e: n1=e v1=e v2=e"},
 		{"an unnamed non-voter becomes a standby", "", "v1=default/ n1=default/w", "default: n1=w v1=default"},
@@ -31,7 +41,12 @@ func TestPlace(t *testing.T) {
 		for word := range strings.FieldsSeq(test.servers) {
 			id, sites, _ := strings.Cut(word, "=")
 			recorded, flag, _ := strings.Cut(sites, "/")
+			id, isReplaced := strings.CutSuffix(id, "!")
 			x := voter(id, 0)
+			if isReplaced {
+				x = voter(id, replaceAfter)
+				x.name, x.aliveInGossip = voter("j"+id[1:], 0).name, false
+			}
 			x.voter, x.site = id[0] == 'v', flag
 			if recorded != "" {
 				s.layout.Version = 1

@@ -119,6 +119,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"cluster remove n1":       with(nil),
 		"cluster leave":           with(map[string]string{"timeout": "-1s"}),
 		"cluster set --voters 3":  with(map[string]string{"voters": "4"}),
+		"cluster rename-site a b": with(nil),
 		"standby status":          with(nil),
 		"standby switch --to w":   with(map[string]string{"to": anyText, "abort": "maybe", "drain": "-1s", "timeout": "-1s"}),
 		"standby promote":         with(map[string]string{"yes-i-may-lose-data": "maybe", "timeout": "-1s"}),

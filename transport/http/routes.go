@@ -102,6 +102,8 @@ func (h *handlers) routes() []route {
 			"make a node leave the cluster").withBody(clusterBody).allowUnaudited().allowInactive(),
 		change("PUT", "cluster/voters", requireAdmin, h.standby.putVoters, "set the number of voters").
 			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
+		change("POST", "cluster/rename-site", requireAdmin, h.standby.renameSite, "rename a site").
+			withOnlyParams().withBody(clusterBody).allowUnaudited().allowInactive(),
 
 		get("standby", allowAnyUser, h.standby.getStatus).withOnlyParams(columnsParam).allowLoopback(),
 		change("POST", "standby/switch", requireAdmin, h.standby.beginSwitch, "switch the active site").

@@ -14,6 +14,7 @@ import (
 type standbyBackend interface {
 	StandbyStatus(ctx context.Context) broker.StandbyStatus
 	SetVoters(ctx context.Context, count int) error
+	RenameSite(ctx context.Context, from, to string) error
 	BeginSwitch(ctx context.Context, request replicated.SwitchRequest) error
 	AbortSwitch(ctx context.Context) error
 	PlanPromotion(ctx context.Context, force bool) (replicated.Promotion, error)
@@ -23,7 +24,7 @@ type standbyBackend interface {
 	AbandonAndRejoin(ctx context.Context) (replicated.Reach, error)
 }
 
-// standbyHandlers serves /api/standby and the cap on voters.
+// standbyHandlers serves /api/standby, the cap on voters and the names of sites.
 type standbyHandlers struct {
 	broker standbyBackend
 }
@@ -48,10 +49,21 @@ func (h *standbyHandlers) putVoters(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	if count != 3 && count != 5 && count != 7 {
-		return response{}, badRequest(`"voters" must be 3, 5 or 7`)
+	if err := replicated.CheckVotersMax(int(count)); err != nil {
+		return response{}, badRequest(err.Error())
 	}
 	return r.changeLayout(func(ctx context.Context) error { return h.broker.SetVoters(ctx, int(count)) })
+}
+
+func (h *standbyHandlers) renameSite(r *request) (response, error) {
+	var from, to string
+	if err := readTexts(r.fields, map[string]*string{"from": &from, "to": &to}); err != nil {
+		return response{}, err
+	}
+	if from == "" || to == "" {
+		return response{}, badRequest(`"from" must name a site, and "to" must be its new name`)
+	}
+	return r.changeLayout(func(ctx context.Context) error { return h.broker.RenameSite(ctx, from, to) })
 }
 
 // beginSwitch responds as soon as the switch is in the log.

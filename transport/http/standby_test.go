@@ -93,7 +93,7 @@ func TestStandbyIsReadOnly(t *testing.T) {
 	}
 	want := []string{
 		"session", "sign-on", "sign-on/finish", "cluster/transfer-leader", "cluster/remove", "cluster/leave",
-		"cluster/voters", "standby/switch", "standby/promotion", "standby/fence", "standby/rejoin",
+		"cluster/voters", "cluster/rename-site", "standby/switch", "standby/promotion", "standby/fence", "standby/rejoin",
 		"definitions-check", "definitions-check/{vhost}",
 	}
 	if got := slices.Compact(allowed); !slices.Equal(got, want) {
@@ -128,6 +128,9 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 		{"POST /api/standby/rejoin", `{"abandon_messages":true}`, 200, `"reached":["w1"]`},
 		{"PUT /api/standby/fence", `{"lift":true}`, 400, "not in the body"},
 		{"PUT /api/cluster/voters", `{"voters":4}`, 400, "3, 5 or 7"},
+		{"POST /api/cluster/rename-site", `{"from":"east"}`, 400, "its new name"},
+		{"POST /api/cluster/rename-site", `{"to":"east"}`, 400, "must name a site"},
+		{"POST /api/cluster/rename-site", `{"form":"west","to":"east"}`, 400, "unknown field"},
 		{"POST /api/standby/switch", `{}`, 400, "must name the site"},
 		{"POST /api/standby/switch", `{"to":"west","drain":5}`, 400, "unknown field"},
 		{"POST /api/standby/switch", `{"to":"west","timeout_ms":9223372036854775807}`, 400, "timeout_ms"},

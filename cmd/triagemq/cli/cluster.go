@@ -19,6 +19,13 @@ func Cluster() Command {
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
 					"tolerate more simultaneous failures, but each confirm waits for more disks.",
 				Example: "triagemq cluster set --voters 3"},
+			{Name: "rename-site", Args: "OLD NEW [flags]", Summary: "give a site another name", Run: renameSite,
+				Help: "Changes the name that the cluster has recorded for a site. Clients stay connected. Give the site's " +
+					"nodes --site NEW before or afterward, because a node that is added with another name becomes a " +
+					"standby.\n\n" +
+					"If a site called NEW exists, the two sites become one. This is refused unless all running nodes of " +
+					"OLD already have --site NEW.",
+				Example: "triagemq cluster rename-site esat east"},
 			{Name: "transfer-leader", Args: "[--to NODE] [flags]", Summary: "transfer leadership to another node", Run: transferLeader,
 				Help: "Transfers leadership to the node named by --to, or to any other node. Clients stay connected, and " +
 					"publishes pause for a few milliseconds. You can send the command to any node.",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 )
@@ -19,8 +20,8 @@ func setCluster(in *Invocation) error {
 	if *voters == 0 {
 		return exit.UsageErrorf("give --voters 3, 5 or 7")
 	}
-	if *voters != 3 && *voters != 5 && *voters != 7 {
-		return exit.UsageErrorf("--voters %d: must be 3, 5 or 7", *voters)
+	if err := replicated.CheckVotersMax(*voters); err != nil {
+		return exit.UsageErrorf("--voters %d: %w", *voters, err)
 	}
 	ctx, cancel := context.WithTimeout(in.Context, siteChangeTimeout)
 	defer cancel()

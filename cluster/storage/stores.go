@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/triagemq/triagemq/cluster/datadir"
 	"github.com/triagemq/triagemq/cluster/guard"
@@ -146,14 +145,6 @@ func (s *Stores) openStable(cfg *Config) (raft.StableStore, error) {
 		return cfg.Elsewhere.Vote, nil
 	}
 	return s.openBolt(cfg.Dir.File("stable.bolt"))
-}
-
-func (s *Stores) openBolt(path string) (*raftboltdb.BoltStore, error) {
-	b, err := logstore.SafeOpen(func() (*raftboltdb.BoltStore, error) { return raftboltdb.NewBoltStore(path) })
-	if err == nil {
-		s.closers = append(s.closers, b.Close)
-	}
-	return b, err
 }
 
 // checkSpaceForLog returns ENOSPC if the log has no space for its next segment. This aborts a

@@ -208,6 +208,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindDeleteParameter:       addsNothing,
 	command.KindDeleteSchedule:        addsNothing,
 	command.KindForgetJobs:            addsNothing,
+	command.KindShortenJobs:           addsNothing,
 	command.KindRevokeAccessKey:       addsNothing,
 
 	math.MaxUint8: alwaysGrows, // a command that exists only in test builds

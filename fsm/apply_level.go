@@ -53,6 +53,9 @@ func (s *State) raiseLevel(level uint32) {
 		s.level5Index = s.index
 		s.store.LimitOrderedKeys()
 	}
+	if before < feature.Level6 && level >= feature.Level6 {
+		s.adoptJobRecords()
+	}
 }
 
 // LevelAllowed returns the highest level that LevelHoldParameter allows. The result is never below

@@ -703,6 +703,7 @@ var longestEntries = []struct {
 	{command.KindReport, "a full entry, and then 100,000 acks with records", (*entryTimer).reportOnMany},
 	{command.KindReportRequest, "a full entry of reports by ID", (*entryTimer).reportByManyIDs},
 	{command.KindKeepJobs, "a full entry, beside 50,000 queues", (*entryTimer).keepAndForgetJobs},
+	{command.KindShortenJobs, "a full entry, beside 50,000 queues", (*entryTimer).keepAndForgetJobs},
 	{command.KindForgetJobs, "a full entry, beside 50,000 queues", (*entryTimer).keepAndForgetJobs},
 	{command.KindCommitOffset, "a full entry for 1000 names", (*entryTimer).commitOffsets},
 	{command.KindResetOffset, "a full entry for 1000 names", (*entryTimer).resetOffsets},

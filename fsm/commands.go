@@ -99,6 +99,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindPutQuota:              adminHandler((*State).putQuota),
 	command.KindKeepJobs:              adminHandler((*State).keepJobs),
 	command.KindForgetJobs:            adminHandler((*State).forgetJobs),
+	command.KindShortenJobs:           adminHandler((*State).shortenJobs),
 	command.KindEndSession:            adminHandler((*State).endSession),
 	command.KindInitUsers:             adminHandler((*State).initUsers),
 	command.KindPutUser:               adminHandler((*State).putUser),

@@ -37,8 +37,11 @@ func (l *entryTimer) keepAndForgetJobs() {
 	l.keepJobs()
 	l.queues(50_000, nil)
 	l.fill(func(i int) command.Command {
-		if i%2 == 0 {
+		switch i % 3 {
+		case 0:
 			return &command.ForgetJobs{VHost: "/"}
+		case 1:
+			return &command.ShortenJobs{VHost: "/"}
 		}
 		return &command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{ForMillis: int64(i)}}
 	})

@@ -155,8 +155,7 @@ func (s *State) recordBulk(q *queue, count int, reason removalReason, by *princi
 	if by != nil {
 		event.User = []byte(by.User)
 	}
-	event.KeepSeconds = wholeSeconds(forMillis)
-	s.appendJobEvent(q.vhost, &event)
+	s.appendJobEvent(q.vhost, &event, forMillis)
 }
 
 // eventText converts a text for the next event without allocating.
@@ -215,7 +214,7 @@ func (s *State) recordJobEvent(gen *generation, e store.Entry, info *store.Info,
 	k, c := q.keeping(), s.content(*info)
 	s.chargeContent(&c)
 	s.work += len(c.Properties) / propertyBytesPerWork
-	event.Queue, event.KeepSeconds = s.eventText(q.name), wholeSeconds(k.forMillis)
+	event.Queue = s.eventText(q.name)
 	event.PlaceIndex, event.PlaceOrdinal = info.ID.Index, uint64(info.ID.Ordinal)
 	event.Count = uint64(len(c.Body))
 	s.identify(&event.Identity, e, c.Properties)
@@ -229,7 +228,7 @@ func (s *State) recordJobEvent(gen *generation, e store.Entry, info *store.Info,
 	if k.bodies && event.Kind == job.KindEnd && len(event.To) == 0 && event.Outcome != job.Deleted {
 		addMessage(event, &c, flagsOf(info.ID), q.vhost)
 	}
-	s.appendJobEvent(q.vhost, event)
+	s.appendJobEvent(q.vhost, event, k.forMillis)
 }
 
 // addMessage adds a job's message to its last event. One message must not displace many records.

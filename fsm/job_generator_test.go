@@ -16,6 +16,8 @@ func (g *entryGenerator) jobCommand(o command.Origin, ref command.Ref) command.C
 		return &command.KeepJobs{VHost: "/", JobKeeping: k}
 	case roll <= 6:
 		return &command.ForgetJobs{VHost: "/"}
+	case roll <= 7:
+		return &command.ShortenJobs{VHost: "/"}
 	case roll <= 10:
 		forMillis := oneOf(g, []int64{0, 1000, 90_000})
 		definition := table(arguments.PolicyKeepJobsFor, forMillis, arguments.PolicyKeepJobBodies, g.flag("bodies")).Append(nil)

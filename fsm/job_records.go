@@ -35,12 +35,12 @@ const jobStreamStartBytes = 64 << 10
 // jobRecords is the state of a virtual host's job records.
 type jobRecords struct {
 	settings command.JobKeeping
-	// ageMillis is the longest time that the settings or a policy ask for. It keeps its value when
-	// the last of them is removed, so that replacing a policy does not delete the records.
+	// ageMillis is the age limit of the stream. See vhost.jobRecordAge.
 	ageMillis     int64
-	skipped       uint64 // events for which there was no room
-	skippedMillis int64  // the time of the last of them
-	stream        *queue // nil until the first event
+	skipped       uint64     // events for which there was no room
+	skippedMillis int64      // the time of the last of them
+	stream        *queue     // nil until the first event
+	periods       jobPeriods // of the records in the stream
 }
 
 // keeping is the effective setting of one queue. The zero value keeps no records.
@@ -109,16 +109,11 @@ func (s *State) forgetJobs(c *command.ForgetJobs) *refusal {
 	return nil
 }
 
-// configureJobRecords applies a change of the settings, the policies or the quota.
+// configureJobRecords applies a change of the settings, the policies, the quota or the periods.
 func (s *State) configureJobRecords(v *vhost) {
-	longest := v.jobs.settings.ForMillis
-	for _, ranked := range v.policies {
-		for _, p := range ranked {
-			longest = max(longest, p.jobs.ForMillis)
-		}
-	}
-	if longest > 0 && longest != v.jobs.ageMillis {
-		v.jobs.ageMillis = longest
+	ageMillis := v.jobRecordAge()
+	if ageMillis != v.jobs.ageMillis {
+		v.jobs.ageMillis = ageMillis
 		s.markDirty(v)
 	}
 	if q := v.jobs.stream; q != nil {
@@ -169,8 +164,10 @@ func (s *State) yieldJobRecords(v *vhost) {
 	s.streamChanged(q)
 }
 
-// appendJobEvent appends an event to the records of a virtual host, if there is room for it.
-func (s *State) appendJobEvent(v *vhost, e *job.Event) {
+// appendJobEvent appends an event to the records of a virtual host, if there is room for it. The
+// event is kept for forMillis.
+func (s *State) appendJobEvent(v *vhost, e *job.Event, forMillis int64) {
+	e.KeepSeconds = wholeSeconds(forMillis)
 	s.jobBuffer, s.jobTexts = e.Append(append(s.jobBuffer[:0], noProperties...)), s.jobTexts[:0]
 	m := stream.Message{Properties: s.jobBuffer[:len(noProperties)], Body: s.jobBuffer[len(noProperties):]}
 	s.work += workJobEvent
@@ -185,6 +182,7 @@ func (s *State) appendJobEvent(v *vhost, e *job.Event) {
 		s.addStream(v.jobs.stream)
 	}
 	s.writeToStream(v.jobs.stream, &m)
+	s.noteJobPeriod(v.jobs.stream, forMillis)
 	s.yieldJobRecords(v)
 }
 
@@ -203,7 +201,7 @@ func (s *State) dropJobStream(v *vhost) {
 	if q == nil {
 		return
 	}
-	v.jobs.stream = nil
+	v.jobs.stream, v.jobs.periods = nil, nil
 	s.disarm(q)
 	s.markRemoved(q)
 	s.unlistStream(q)
@@ -222,7 +220,7 @@ func (s *State) jobStreams() (streams []*queue) {
 }
 
 // encode returns the value of a snapshot field, which is empty if jobs have never been kept. The
-// stream is encoded among the queues.
+// stream is encoded among the queues, with the periods.
 func (j *jobRecords) encode() []byte {
 	if j.settings == (command.JobKeeping{}) && j.ageMillis == 0 {
 		return nil
@@ -253,6 +251,7 @@ func (r *restorer) jobStream(q *queue) {
 		r.s.pushTimer(q)
 	}
 	r.stream(q)
+	r.field(fieldQueueJobPeriods, func() { r.jobPeriods(q) })
 	r.s.markDirty(q)
 }
 
@@ -266,6 +265,9 @@ func (k *checker) checkJobRecords() {
 		}
 		if want := v.jobStreamArguments(); !q.args.Equal(&want) {
 			k.failf("stream %d has the retention %+v instead of %+v", q.serial, q.args.Stream, want.Stream)
+		}
+		if !k.s.jobPeriodsValid(q) {
+			k.failf("stream %d has the invalid periods %v", q.serial, q.vhost.jobs.periods)
 		}
 		if v.jobRecordBytes() > v.freeQuotaBytes() {
 			k.failf("virtual host %d has job records that do not fit into its quota", v.serial)

@@ -25,7 +25,11 @@ type jobDriver struct {
 
 // newJobDriver returns a driver that keeps jobs for a day, and has a queue "q" with the arguments.
 func newJobDriver(t *testing.T, arguments content.Table) *jobDriver {
-	d := &jobDriver{leaseDriver: &leaseDriver{newReplicatedDriver(t, feature.Level5), map[string]Lease{}}}
+	return newJobDriverAt(t, feature.Level5, arguments)
+}
+
+func newJobDriverAt(t *testing.T, level uint32, arguments content.Table) *jobDriver {
+	d := &jobDriver{leaseDriver: &leaseDriver{newReplicatedDriver(t, level), map[string]Lease{}}}
 	d.segments = &streamDriver{files: map[stream.SegmentID][]byte{}, views: map[uint64]stream.View{}}
 	d.state.options.Streams, d.state.streams.writer.Sink = d.segments, d.segments
 	d.keep(command.JobKeeping{ForMillis: dayMillis})

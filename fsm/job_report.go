@@ -86,8 +86,8 @@ func (s *State) reportByID(ses *session, c *command.Reported) *refusal {
 	}
 	if forMillis := q.keeping().forMillis; forMillis > 0 {
 		event := added.event()
-		event.Queue, event.KeepSeconds, event.MessageID = []byte(q.name), wholeSeconds(forMillis), []byte(c.JobID)
-		s.appendJobEvent(q.vhost, &event)
+		event.Queue, event.MessageID = []byte(q.name), []byte(c.JobID)
+		s.appendJobEvent(q.vhost, &event, forMillis)
 	}
 	if q.unacked() == 0 {
 		s.dropReport(added)

@@ -159,13 +159,7 @@ func (s *State) putPolicy(c *command.PutPolicy) *refusal {
 	if v == nil {
 		return noVHost(c.VHost)
 	}
-	if r := s.checkPatternComplexity(c.Pattern); r != nil {
-		return r
-	}
-	p, r := newPolicy(v, c, s.level)
-	if r == nil {
-		r = s.checkPolicyAge(p)
-	}
+	p, r := s.checkPolicy(v, c)
 	if r != nil {
 		return r
 	}
@@ -176,6 +170,18 @@ func (s *State) putPolicy(c *command.PutPolicy) *refusal {
 	s.addPolicy(p)
 	s.policyChanged(v, old, p)
 	return nil
+}
+
+// checkPolicy returns the policy that a command would set, and changes nothing.
+func (s *State) checkPolicy(v *vhost, c *command.PutPolicy) (*policy, *refusal) {
+	if r := s.checkPatternComplexity(c.Pattern); r != nil {
+		return nil, r
+	}
+	p, r := newPolicy(v, c, s.level)
+	if r != nil {
+		return nil, r
+	}
+	return p, s.checkPolicyAge(p)
 }
 
 func (s *State) deletePolicy(c *command.DeletePolicy) *refusal {

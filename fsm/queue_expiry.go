@@ -129,6 +129,7 @@ func (q *queue) expiresMillis() int64 { return addMillis(q.usedMillis, q.args.Ex
 // onDeadline implements timed.
 func (q *queue) onDeadline(s *State) {
 	if q.stream != nil {
+		s.endJobPeriods(q)
 		s.trimStream(q)
 		s.expireBatchProducers(q)
 	}

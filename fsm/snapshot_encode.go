@@ -361,7 +361,8 @@ func (q *queue) encode(dst []byte) []byte {
 		dst = putUint(dst, c.serial)
 	}
 	dst = putUint(dst, 0) // 0 ends the wait list, because no serial is 0
-	return q.stream.encode(q.scheduler.encode(q.attributes.encode(dst)))
+	dst = q.stream.encode(q.scheduler.encode(q.attributes.encode(dst)))
+	return q.encodeJobPeriods(dst)
 }
 
 func (ses *session) serialOrZero() uint64 {

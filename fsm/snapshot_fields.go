@@ -63,6 +63,8 @@ const (
 
 	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
 
+	fieldQueueJobPeriods fieldTag = 8 // of a stream of job records
+
 	fieldConsumerPartition fieldTag = 1
 
 	fieldSessionScopes fieldTag = 1

@@ -12,8 +12,12 @@ type JobRecordsView struct {
 	VHost string
 	command.JobKeeping
 	LimitBytes int64       // the effective size limit, which a quota can lower
-	AgeMillis  int64       // the longest time that the virtual host or a policy keeps a record
+	AgeMillis  int64       // no record is kept for longer than this
 	Stream     stream.View // its Serial is 0 if there has been no record
+
+	// Some records were written for EarlierMillis, which is longer than any current setting. The
+	// last of them expires at EarlierUntilMillis. Both are 0 if there are no such records.
+	EarlierMillis, EarlierUntilMillis int64
 
 	// Skipped counts the events that were not recorded, for lack of disk space or quota.
 	Skipped       uint64
@@ -30,7 +34,7 @@ func (view *JobRecordsView) SinceMillis() int64 {
 	return view.Stream.At(0).FirstMillis
 }
 
-// JobRecords describes the job records of a virtual host, in constant time.
+// JobRecords describes the job records of a virtual host. It reads no record.
 func (s *State) JobRecords(vhost string) (JobRecordsView, bool) {
 	v := s.vhosts[vhost]
 	if v == nil {
@@ -45,6 +49,9 @@ func (s *State) JobRecords(vhost string) (JobRecordsView, bool) {
 		return view, true
 	}
 	view.Stream = *j.stream.stream.log.View()
+	if p := j.periods.longest(); view.Stream.Len() > 0 && p.forMillis > v.longestJobSetting() {
+		view.EarlierMillis, view.EarlierUntilMillis = p.forMillis, p.untilMillis
+	}
 	isFull := view.Stream.Bytes >= min(view.LimitBytes, v.freeQuotaBytes())/2
 	isYoung := s.nowMillis-view.SinceMillis() < j.ageMillis-j.ageMillis/4
 	view.Shortened = view.Stream.First() > 0 && isFull && isYoung

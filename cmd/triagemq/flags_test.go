@@ -194,7 +194,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"dead show":                  filter(nil), "dead delete": filter(nil),
 		"dead list": filter(nil),
 		"job list":  with(map[string]string{"queue": "", "type": "", "failed": "maybe", "limit": "501"}),
-		"job keep":  with(map[string]string{"for": "7", "bodies": "maybe", "max-size": "big", "off": "maybe"}),
+		"job keep":  with(map[string]string{"for": "7", "bodies": "maybe", "max-size": "big", "off": "maybe", "shorten-existing": "maybe", "dry-run": "maybe"}),
 		"job types": with(map[string]string{"queue": ""}), "job export": with(map[string]string{"from": "today"}),
 		"job find id": with(nil), "job show 1.1": with(nil), "job run-again 1.1": with(nil), "job forget": with(nil),
 		"dead replay q":             filter(nil),

@@ -1,10 +1,11 @@
 package command
 
-// Kinds of the commands below. They require feature level 5, and fail with NotFound if the virtual
-// host does not exist.
+// Kinds of the commands below. They require feature level 5, or level 6 for ShortenJobs, and fail
+// with NotFound if the virtual host does not exist.
 const (
-	KindKeepJobs   Kind = 84
-	KindForgetJobs Kind = 85
+	KindKeepJobs    Kind = 84
+	KindForgetJobs  Kind = 85
+	KindShortenJobs Kind = 120
 )
 
 // JobKeeping says which records of its jobs a virtual host keeps. Policies can override ForMillis
@@ -60,6 +61,29 @@ func (c *ForgetJobs) Decode(ref Ref, payload []byte) error {
 }
 
 func (c *ForgetJobs) fields(f codec) codec {
+	f.short(&c.VHost)
+	return f
+}
+
+// ShortenJobs limits the existing job records of a virtual host to the longest period that its
+// JobKeeping or one of its policies sets now. It fails with PreconditionFailed if none sets one.
+type ShortenJobs struct {
+	Ref   Ref
+	VHost string
+}
+
+// Append implements Command.
+func (c *ShortenJobs) Append(dst []byte) []byte {
+	return c.fields(newEncoder(dst, KindShortenJobs, c.Ref)).finishEncode()
+}
+
+// Decode implements Command.
+func (c *ShortenJobs) Decode(ref Ref, payload []byte) error {
+	c.Ref = ref
+	return c.fields(newDecoder(payload)).finishDecode(KindShortenJobs)
+}
+
+func (c *ShortenJobs) fields(f codec) codec {
 	f.short(&c.VHost)
 	return f
 }

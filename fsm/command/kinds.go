@@ -101,6 +101,7 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindReportRequest:         {"job.report-request", feature.Level5, newCommand[ReportRequest]},
 	KindKeepJobs:              {"jobs.keep", feature.Level5, newCommand[KeepJobs]},
 	KindForgetJobs:            {"jobs.forget", feature.Level5, newCommand[ForgetJobs]},
+	KindShortenJobs:           {"jobs.shorten", feature.Level6, newCommand[ShortenJobs]},
 	KindOpenTokenSession:      {"session.open-token", feature.Level5, newCommand[OpenTokenSession]},
 	KindRenewSession:          {"session.renew", feature.Level5, newCommand[RenewSession]},
 	KindChangeSchedule:        {"schedule.change", feature.Level5, newCommand[ChangeSchedule]},

@@ -22,6 +22,21 @@ const (
 // isPlain is a JavaScript expression that is true if none of those texts has taken effect.
 const isPlain = `!document.querySelector('main img') && !document.body.textContent.includes('\u202e')`
 
+// checkShorteningOfRecords lowers the period of the records that checkJobSearch has left.
+func checkShorteningOfRecords(p *pageDriver) {
+	p.navigate("jobs/records")
+	p.click("button", "Settings…")
+	p.fill("dialog input[name=time]", "1")
+	p.click("dialog button", "Save settings")
+	p.awaitText(".usage", "Earlier records are kept for up to")
+	p.click("button", "Settings…")
+	p.click("dialog input[name=shorten]", "")
+	p.click("dialog button", "Save settings")
+	p.awaitText("#dialog-text", "from up to 7 days to 1 day")
+	p.click("dialog button", "Save and delete records")
+	p.await("!document.querySelector('dialog, .usage .note')")
+}
+
 // checkJobSearch turns records on, and follows one job that dies, is replayed, succeeds, is run
 // again and is canceled.
 func checkJobSearch(t *testing.T, n *harness.Node, p *pageDriver) {

@@ -145,6 +145,7 @@ func (in *importer) importAll() error {
 		return err
 	}
 	in.report.checkTopLevelKeys(in.doc)
+	in.warnOfJobRecordLoss(in.request)
 	for _, part := range in.sections() {
 		save := func(_ string, item fields) error { return part.save(item) }
 		if err := in.importSettings(part.key, part.name, save); err != nil {

@@ -62,6 +62,7 @@ func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
 	if err := in.importAll(); err != nil {
 		return response{}, checkFailure(err)
 	}
+	in.warnOfJobRecordLoss(r) // The temporary node has no records.
 	return ok(append(in.plan.object(), field{"warnings", orEmpty(in.report.warnings)}))
 }
 

@@ -1,6 +1,9 @@
 package http
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 )
@@ -64,5 +67,49 @@ func (in *importer) importJobKeeping(item fields) error {
 	if err != nil {
 		return err
 	}
-	return in.saveJobKeeping(vhost, item)
+	keep, err := in.parseJobKeeping(vhost, item)
+	if err != nil {
+		return err
+	}
+	return in.submitJobKeeping(keep)
+}
+
+// warnOfJobRecordLoss reports the job records that the import would delete on the node of r.
+func (in *importer) warnOfJobRecordLoss(r *request) {
+	changes := in.jobRecordChanges(r)
+	for _, vhost := range slices.Sorted(maps.Keys(changes)) {
+		loss, _ := r.jobRecordLoss(vhost, changes[vhost]) // The import reports the refusals.
+		if loss != (fsm.JobRecordLoss{}) {
+			in.report.warn("job records in vhost '%s': %s", vhost, describeJobRecordLoss(loss))
+		}
+	}
+}
+
+// jobRecordChanges returns the commands of the import that can affect job records, in the order of
+// the import, for each virtual host that has records. It skips invalid entries.
+func (in *importer) jobRecordChanges(r *request) map[string][]command.Command {
+	changes := map[string][]command.Command{}
+	add := func(section string, parse func(vhost string, item fields) (command.Command, error)) {
+		for item := range in.doc.entries(section) {
+			vhost, _ := in.vhostOf(item)
+			if r.jobRecordsOf(vhost).Events == 0 {
+				continue
+			}
+			if c, err := parse(vhost, item); err == nil {
+				changes[vhost] = append(changes[vhost], c)
+			}
+		}
+	}
+	add("policies", func(vhost string, item fields) (command.Command, error) {
+		return r.parsePolicy(vhost, item.textOrEmpty("name"), false, item)
+	})
+	add(jobRecordsSection, func(vhost string, item fields) (command.Command, error) {
+		return r.parseJobKeeping(vhost, item)
+	})
+	add(quotasSection, func(vhost string, item fields) (command.Command, error) {
+		value, _ := item.object("value")
+		n, err := parseQuota(command.QuotaBytes, value, command.QuotaBytes)
+		return &command.PutQuota{VHost: vhost, Name: command.QuotaBytes, Value: n}, err
+	})
+	return changes
 }

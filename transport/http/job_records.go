@@ -22,6 +22,7 @@ func (r *request) jobRecordsOf(vhost string) schema.JobRecords {
 		LimitBytes: view.LimitBytes, Bytes: view.Stream.Bytes, Events: view.Stream.Messages(),
 		Since: timeOrZero(view.SinceMillis()), Shortened: view.Shortened,
 		Skipped: view.Skipped, LastSkippedAt: timeOrZero(view.SkippedMillis),
+		EarlierKeepMillis: view.EarlierMillis, EarlierUntil: timeOrZero(view.EarlierUntilMillis),
 	}
 }
 
@@ -37,15 +38,48 @@ func getJobRecords(r *request) (response, error) {
 	return r.respondObject(objectOf(r.jobRecordsOf(r.vhost())))
 }
 
+// shortenExistingParam makes new settings apply to the records that exist, too.
+var shortenExistingParam = nonEmpty(boolParam("shorten_existing"))
+
 func putJobRecords(r *request) (response, error) {
-	if err := r.saveJobKeeping(r.vhost(), r.fields); err != nil {
+	keep, err := r.parseJobKeeping(r.vhost(), r.fields)
+	if err != nil {
+		return response{}, err
+	}
+	commands := []command.Command{keep}
+	if shortenExistingParam.get(r) {
+		commands = append(commands, &command.ShortenJobs{VHost: r.vhost()})
+	}
+	// A real request is checked too, so that the settings are not saved if the rest is refused.
+	preview, err := r.previewJobRecords(commands...)
+	if err != nil || dryRunParam.get(r) {
+		return preview, err
+	}
+	err = r.submitJobKeeping(keep)
+	if err == nil && shortenExistingParam.get(r) {
+		err = r.shortenJobRecords()
+	}
+	if err != nil {
 		return response{}, err
 	}
 	return noContent()
 }
 
+func (r *request) shortenJobRecords() error {
+	if r.levelNow() < command.KindShortenJobs.Level() {
+		return nil // At this level, the settings have shortened the records already.
+	}
+	return r.operate(nil, func(ref command.Ref) command.Command {
+		return &command.ShortenJobs{Ref: ref, VHost: r.vhost()}
+	})
+}
+
 func deleteJobRecords(r *request) (response, error) {
-	err := r.operateOnJobRecords(r.vhost(), func(ref command.Ref) command.Command {
+	err := r.checkJobRecordsLevel()
+	if err != nil {
+		return response{}, err
+	}
+	err = r.operate([]string{r.vhost()}, func(ref command.Ref) command.Command {
 		return &command.ForgetJobs{Ref: ref, VHost: r.vhost()}
 	})
 	if err != nil {
@@ -54,40 +88,49 @@ func deleteJobRecords(r *request) (response, error) {
 	return noContent()
 }
 
-// saveJobKeeping replaces the settings of a virtual host with those in body.
-func (r *request) saveJobKeeping(vhost string, body fields) error {
+// parseJobKeeping returns the command that gives a virtual host the settings in body.
+func (r *request) parseJobKeeping(vhost string, body fields) (*command.KeepJobs, error) {
 	for _, key := range slices.Sorted(maps.Keys(body)) {
 		if !slices.Contains(jobKeepingKeys, key) {
-			return badRequest(fmt.Sprintf("unknown field %q; the fields are keep_millis, bodies and max_bytes", excerpt(key)))
+			return nil, badRequest(fmt.Sprintf("unknown field %q; the fields are keep_millis, bodies and max_bytes", excerpt(key)))
 		}
 	}
 	err := body.require("keep_millis")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var k command.JobKeeping
-	k.ForMillis, err = body.integer("keep_millis", 0)
+	c := &command.KeepJobs{VHost: vhost}
+	c.ForMillis, err = body.integer("keep_millis", 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	k.Bytes, err = body.integer("max_bytes", 0)
+	c.Bytes, err = body.integer("max_bytes", 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	k.Bodies, err = body.bool("bodies", false)
+	c.Bodies, err = body.bool("bodies", false)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return r.operateOnJobRecords(vhost, func(ref command.Ref) command.Command {
-		return &command.KeepJobs{Ref: ref, VHost: vhost, JobKeeping: k}
+	return c, r.checkJobRecordsLevel()
+}
+
+func (r *request) submitJobKeeping(c *command.KeepJobs) error {
+	return r.operate([]string{c.VHost}, func(ref command.Ref) command.Command {
+		c.Ref = ref
+		return c
 	})
 }
 
-func (r *request) operateOnJobRecords(vhost string, build func(ref command.Ref) command.Command) error {
-	var level uint32
-	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
-	if needed := command.KindKeepJobs.Level(); level < needed {
+func (r *request) checkJobRecordsLevel() error {
+	needed, level := command.KindKeepJobs.Level(), r.levelNow()
+	if level < needed {
 		return &broker.Refusal{Code: fsm.NotYet, Text: feature.NotYet("keeping finished jobs", needed, level)}
 	}
-	return r.operate([]string{vhost}, build)
+	return nil
+}
+
+func (r *request) levelNow() (level uint32) {
+	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
+	return level
 }

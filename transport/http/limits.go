@@ -150,6 +150,9 @@ func (r *request) replaceLimit(names [2]string, pair [2]int64, n int64) [2]int64
 }
 
 func (h *limitHandlers) putVHostLimit(r *request) (response, error) {
+	if dryRunParam.get(r) {
+		return previewQuota(r)
+	}
 	if isQuota(r.pathArgs["limit"]) {
 		return putQuota(r)
 	}

@@ -65,42 +65,56 @@ func (h *policyHandlers) putOperatorPolicy(r *request) (response, error) {
 }
 
 func (h *policyHandlers) putPolicyOf(r *request, operator bool) (response, error) {
-	body := r.fields
+	if dryRunParam.get(r) {
+		p, err := r.parsePolicy(r.vhost(), r.pathArgs["policy"], operator, r.fields)
+		if err != nil {
+			return response{}, err
+		}
+		return r.previewJobRecords(p)
+	}
 	_, existed := h.broker.Policy(r.vhost(), r.pathArgs["policy"], operator)
-	if err := r.savePolicy(r.vhost(), r.pathArgs["policy"], operator, body); err != nil {
+	if err := r.savePolicy(r.vhost(), r.pathArgs["policy"], operator, r.fields); err != nil {
 		return response{}, err
 	}
 	return respondPut(existed)
 }
 
 func (r *request) savePolicy(vhost, name string, operator bool, body fields) error {
-	if err := body.require("pattern", "definition"); err != nil {
-		return err
-	}
-	p := command.PutPolicy{VHost: vhost, Name: name, Operator: operator}
-	var err error
-	if p.Pattern, err = body.text("pattern"); err != nil {
-		return err
-	}
-	if p.ApplyTo, err = body.shortString("apply-to"); err != nil {
-		return err
-	}
-	if p.Priority, err = body.integer("priority", 0); err != nil {
-		return err
-	}
-	if p.Definition, err = body.table("definition"); err != nil {
-		return err
-	}
-	if len(p.Pattern) > command.PatternBytesMax {
-		return badRequest("the pattern is too long")
-	}
-	if err := r.refuseEarly(func(s *fsm.State) string { return fsm.PolicyEarly(p.Definition, s.FeatureLevel()) }); err != nil {
+	p, err := r.parsePolicy(vhost, name, operator, body)
+	if err != nil {
 		return err
 	}
 	return r.operate([]string{vhost, name}, func(ref command.Ref) command.Command {
 		p.Ref = ref
-		return &p
+		return p
 	})
+}
+
+func (r *request) parsePolicy(vhost, name string, operator bool, body fields) (*command.PutPolicy, error) {
+	if err := body.require("pattern", "definition"); err != nil {
+		return nil, err
+	}
+	p := &command.PutPolicy{VHost: vhost, Name: name, Operator: operator}
+	var err error
+	if p.Pattern, err = body.text("pattern"); err != nil {
+		return nil, err
+	}
+	if p.ApplyTo, err = body.shortString("apply-to"); err != nil {
+		return nil, err
+	}
+	if p.Priority, err = body.integer("priority", 0); err != nil {
+		return nil, err
+	}
+	if p.Definition, err = body.table("definition"); err != nil {
+		return nil, err
+	}
+	if len(p.Pattern) > command.PatternBytesMax {
+		return nil, badRequest("the pattern is too long")
+	}
+	if err := r.refuseEarly(func(s *fsm.State) string { return fsm.PolicyEarly(p.Definition, s.FeatureLevel()) }); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 func (h *policyHandlers) deletePolicy(r *request) (response, error) {
@@ -114,8 +128,13 @@ func (h *policyHandlers) deletePolicyOf(r *request, operator bool) (response, er
 	if _, exists := h.broker.Policy(r.vhost(), r.pathArgs["policy"], operator); !exists {
 		return response{}, notFound()
 	}
+	c := &command.DeletePolicy{VHost: r.vhost(), Name: r.pathArgs["policy"], Operator: operator}
+	if dryRunParam.get(r) {
+		return r.previewJobRecords(c)
+	}
 	err := r.operate(nil, func(ref command.Ref) command.Command {
-		return &command.DeletePolicy{Ref: ref, VHost: r.vhost(), Name: r.pathArgs["policy"], Operator: operator}
+		c.Ref = ref
+		return c
 	})
 	if err != nil {
 		return response{}, err

@@ -99,6 +99,18 @@ func putQuota(r *request) (response, error) {
 	return noContent()
 }
 
+// previewQuota answers the dry run of putQuota. Only max-bytes can delete job records.
+func previewQuota(r *request) (response, error) {
+	if r.pathArgs["limit"] != command.QuotaBytes {
+		return response{}, badRequest(textNoDryRun)
+	}
+	n, err := parseQuota(command.QuotaBytes, r.fields, "value")
+	if err != nil {
+		return response{}, err
+	}
+	return r.previewJobRecords(&command.PutQuota{VHost: r.vhost(), Name: command.QuotaBytes, Value: n})
+}
+
 // deleteQuota removes the quota or the default that the path names.
 func deleteQuota(r *request) (response, error) {
 	if err := checkQuotaName(r.pathArgs["limit"]); err != nil {

@@ -16,6 +16,7 @@ type stateBackend interface {
 	CatchUp(ctx context.Context)
 	Operate(ctx context.Context, build func(ref command.Ref) command.Command) (fsm.Effect, error)
 	View(f func(s *fsm.State))
+	ClusterMillis() int64
 }
 
 // request is one call of the management API. Its handler sees only what its route declares.

@@ -42,11 +42,14 @@ func Job() Command {
 				Help: "Sets how long a virtual host keeps the records of finished jobs. Settings that you do not " +
 					"give stay as they are. Without any, the command shows the settings and the state of the " +
 					"records.\n\n" +
+					"A new period applies to new records. The existing ones stay for the period under which they " +
+					"were written, unless you give --shorten-existing. If a change would delete records, the " +
+					"command says so, and on a terminal it asks first.\n\n" +
 					"At the size limit, the oldest records are deleted. A policy with --keep-jobs-for or " +
 					"--keep-job-bodies overrides the settings for its queues. Exclusive and auto-delete queues are " +
 					"recorded only through a policy.",
 				Example: "triagemq job keep --for 7d\ntriagemq job keep --bodies --max-size 10GiB\n" +
-					"triagemq job keep --off"},
+					"triagemq job keep --for 1d --shorten-existing --dry-run\ntriagemq job keep --off"},
 			{Name: "export", Args: "[flags]", Summary: "print the records as JSON lines", Run: exportJobs,
 				Help: "Prints the events from which the records are put together, oldest first, as one JSON object " +
 					"for each line. It then prints a position on standard error. Pass that to --from to get only " +

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -23,6 +24,8 @@ type keepFlags struct {
 	bodies   *bool
 	maxBytes *int64
 	off, yes bool
+
+	shortenExisting, dryRun bool
 }
 
 func (f *keepFlags) add(fs *flag.FlagSet) {
@@ -35,6 +38,9 @@ func (f *keepFlags) add(fs *flag.FlagSet) {
 		func(keep bool) { f.bodies = &keep })
 	fs.Func("max-size", "`size` limit of the records, such as 500MiB; 0 means the default of 2GiB", f.setSize)
 	fs.BoolVar(&f.off, "off", false, "keep no new records; the existing ones stay until their time is up")
+	fs.BoolVar(&f.shortenExisting, "shorten-existing", false,
+		"also limit the existing records to the longest period that the virtual host or a policy now sets")
+	fs.BoolVar(&f.dryRun, "dry-run", false, "only report which existing records the change would delete")
 	addYesFlag(fs, &f.yes)
 }
 
@@ -47,7 +53,7 @@ func (f *keepFlags) setSize(value string) (err error) {
 }
 
 func (f *keepFlags) changesAnything() bool {
-	return f.off || f.age != nil || f.bodies != nil || f.maxBytes != nil
+	return f.off || f.shortenExisting || f.age != nil || f.bodies != nil || f.maxBytes != nil
 }
 
 // applyTo returns the settings with the given ones replaced.
@@ -96,7 +102,13 @@ func keepJobs(in *Invocation) error {
 	if flags.off && flags.age != nil {
 		return exit.UsageErrorf("--off and --for cannot be used together")
 	}
+	if flags.dryRun && !flags.changesAnything() {
+		return exit.UsageErrorf("--dry-run needs a change, such as --for, --off or --max-size")
+	}
 	k, err := cmd.fetchKeeping()
+	if err == nil && flags.dryRun {
+		return cmd.previewKeeping(k, &flags)
+	}
 	if err == nil && flags.changesAnything() {
 		k, err = cmd.changeKeeping(k, &flags)
 	}
@@ -146,21 +158,43 @@ func (cmd *jobCommand) fetchJobPolicies() ([]jobPolicy, error) {
 	return found, nil
 }
 
+// request returns the request that changes the given settings as the flags say.
+func (f *keepFlags) request(current schema.JobRecords) recordChange {
+	next := f.applyTo(current)
+	change := recordChange{
+		vhost: current.VHost, method: http.MethodPut, path: api.Path("job-records", current.VHost),
+		body: map[string]any{"keep_millis": next.KeepMillis, "bodies": next.Bodies, "max_bytes": next.MaxBytes},
+	}
+	if f.shortenExisting {
+		change.path += "?shorten_existing=true"
+	}
+	return change
+}
+
+func (cmd *jobCommand) previewKeeping(k *jobKeeping, flags *keepFlags) error {
+	loss, err := cmd.previewRecordLoss(flags.request(k.records))
+	if err != nil {
+		return err
+	}
+	if cmd.asJSON {
+		return output.PrintJSON(cmd.in.Stdout, loss)
+	}
+	return printLines(cmd.in, []string{
+		"Dry run: the settings were not changed.", cmp.Or(loss.Warning, "The change deletes no existing job records."),
+	})
+}
+
 // changeKeeping saves the settings, and returns the new state.
 func (cmd *jobCommand) changeKeeping(k *jobKeeping, flags *keepFlags) (*jobKeeping, error) {
-	next := flags.applyTo(k.records)
-	if loss := k.describeLoss(&next, time.Now()); loss != "" {
-		err := cmd.in.confirm(flags.yes, "This will delete "+loss+". Continue?")
-		if err != nil {
-			return nil, err
-		}
-	}
-	settings := map[string]any{"keep_millis": next.KeepMillis, "bodies": next.Bodies, "max_bytes": next.MaxBytes}
-	body, err := json.Marshal(settings)
+	change := flags.request(k.records)
+	err := cmd.confirmRecordLoss(change, flags.yes)
 	if err != nil {
 		return nil, err
 	}
-	err = cmd.Call(cmd.in.Context, http.MethodPut, api.Path("job-records", *cmd.vhost), body, nil)
+	err = cmd.sendRecordChange(change, nil)
+	if flags.shortenExisting && rejectsParameter(err) {
+		return nil, fmt.Errorf("the node runs an older version, which does not support --shorten-existing: %w", err)
+	}
 	if err != nil {
 		return nil, cmd.explainMissing(err)
 	}
@@ -168,25 +202,6 @@ func (cmd *jobCommand) changeKeeping(k *jobKeeping, flags *keepFlags) (*jobKeepi
 		output.Printf(cmd.in.Stdout, "Set the job records of virtual host %s.\n", *cmd.vhost)
 	}
 	return cmd.fetchKeeping()
-}
-
-// describeLoss names the existing records that new settings would delete, or returns "".
-func (k *jobKeeping) describeLoss(next *schema.JobRecords, now time.Time) string {
-	longest := next.KeepMillis
-	for _, p := range k.policies {
-		if p.Definition.KeepMillis != nil {
-			longest = max(longest, *p.Definition.KeepMillis)
-		}
-	}
-	old := &k.records
-	isShorter := next.KeepMillis > 0 && (old.KeepMillis == 0 || next.KeepMillis < old.KeepMillis)
-	switch {
-	case isShorter && !old.Since.IsZero() && now.Sub(old.Since).Milliseconds() > longest:
-		return "the records that are older than " + formatKeepAge(longest)
-	case next.MaxBytes != old.MaxBytes && next.MaxBytes > 0 && next.MaxBytes < old.Bytes:
-		return "about " + phrase.Size(old.Bytes-next.MaxBytes) + " of the oldest records"
-	}
-	return ""
 }
 
 func (k *jobKeeping) printJSON(in *Invocation) (err error) {
@@ -206,6 +221,10 @@ func (cmd *jobCommand) printKeeping(k *jobKeeping) {
 	if !r.Since.IsZero() {
 		t.Row("Oldest record", timeWithAge(r.Since))
 	}
+	if r.EarlierKeepMillis > 0 {
+		t.Row("Earlier records", fmt.Sprintf("kept for up to %s, the last until %s",
+			formatKeepAge(r.EarlierKeepMillis), r.EarlierUntil.Local().Format(time.DateTime)))
+	}
 	if r.Shortened {
 		t.Row("Shortened", "the size limit or the quota deletes records long before their time is up")
 	}
@@ -219,6 +238,10 @@ func (cmd *jobCommand) printKeeping(k *jobKeeping) {
 	t.Print(w)
 	if k.policies == nil {
 		output.Println(w, "Policies may override these settings, but you may not list them.")
+	}
+	if r.KeepMillis > 0 && r.EarlierKeepMillis > 0 {
+		output.Printf(w, "To shorten the period of the earlier records too, run: %s\n",
+			cmd.suggest(r.VHost, "job keep", "", " --shorten-existing"))
 	}
 	if r.KeepMillis > 0 {
 		return

@@ -12,7 +12,6 @@ import (
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
-	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // jobScene runs commands against a broker with the queue emails.
@@ -76,24 +75,6 @@ func TestJobKeep(t *testing.T) {
 	s.expect("job keep --off", exit.OK, `not kept\nBodies +kept\n.*Oldest record .*run: triagemq job forget\n$`)
 	s.expect("job forget", exit.OK, `^Deleted the job records of virtual host / \(\d+ B\)\.\n$`)
 	s.expect("job find one", exit.Unhealthy, `There are no records.*not kept for queue emails.*run: triagemq job keep --for 7d\n$`)
-}
-
-func TestJobKeepAsksBeforeItDeletesRecords(t *testing.T) {
-	const hour = 3_600_000
-	now := time.Now()
-	k := jobKeeping{records: schema.JobRecords{KeepMillis: 48 * hour, Bytes: 3 << 20, Since: now.Add(-5 * time.Hour)}}
-	for next, want := range map[schema.JobRecords]string{
-		{KeepMillis: 48 * hour}: "",
-		{KeepMillis: 6 * hour}:  "",
-		{}:                      "",
-		{KeepMillis: hour}:      "the records that are older than 1h",
-		{MaxBytes: 4 << 20}:     "",
-		{MaxBytes: 1 << 20}:     "about 2 MiB of the oldest records",
-	} {
-		if got := k.describeLoss(&next, now); got != want {
-			t.Errorf("the settings %+v would delete %q, want %q", next, got, want)
-		}
-	}
 }
 
 func TestJobFindSuggestsCommandsThatWork(t *testing.T) {

@@ -61,12 +61,16 @@ func (l limitKind) open(cmd *apiCommand, argCount int) ([]string, error) {
 
 func (l limitKind) set(in *Invocation) error {
 	cmd := in.newAPICommand()
+	var yes bool
+	if len(l.quotas) > 0 {
+		addYesFlag(cmd.fs, &yes)
+	}
 	words, err := l.open(cmd, 3)
 	if err != nil {
 		return err
 	}
 	if slices.Contains(l.quotas, words[1]) {
-		return cmd.putQuota(words[0], words[1], words[2])
+		return cmd.putQuota(words[0], words[1], words[2], yes)
 	}
 	n, err := strconv.ParseUint(words[2], 10, 31)
 	if err != nil {

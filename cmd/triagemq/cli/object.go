@@ -131,6 +131,12 @@ func deleteCommand(name, noun, placeholder, effects string) Command {
 		if err != nil {
 			return err
 		}
+		if path == "policies" || path == "operator-policies" {
+			change := recordChange{vhost: vhost, method: http.MethodDelete, path: objectPath(path, vhost, words[0])}
+			if _, err := cmd.warnOfRecordLoss(change); err != nil {
+				return err
+			}
+		}
 		if err := in.confirm(yes, fmt.Sprintf("This will %s %s %s%s. Continue?", name, noun, words[0], effects)); err != nil {
 			return err
 		}

@@ -61,6 +61,8 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	records := jobRecordFlags{}
 	records.add(cmd.fs)
 	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace, and the memory that its keys need; the definition is not validated")
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
@@ -85,6 +87,10 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 		if err := cmd.checkSchedulingSupport(); err != nil {
 			return err
 		}
+	}
+	change := recordChange{vhost: vhost, method: http.MethodPut, path: api.Path(resource, vhost, words[0]), body: body}
+	if err := cmd.confirmRecordLoss(change, yes || *dryRun); err != nil {
+		return err
 	}
 	return cmd.putPolicy(resource, noun, vhost, words[0], body, *dryRun)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 const quotaHelp = "  max-bytes         the size of all stored messages, such as 500MiB or 10GB\n" +
@@ -118,19 +119,29 @@ func usageTable(all []api.VHostUsage) *output.Table {
 
 func setQuota(in *Invocation) error {
 	cmd := in.newAPICommand()
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(3)
 	if err != nil {
 		return err
 	}
-	return cmd.putQuota(words[0], words[1], words[2])
+	return cmd.putQuota(words[0], words[1], words[2], yes)
 }
 
-func (cmd *apiCommand) putQuota(vhost, name, text string) error {
+func (cmd *apiCommand) putQuota(vhost, name, text string, yes bool) error {
 	n, err := parseQuota(name, text)
 	if err != nil {
 		return err
 	}
-	return cmd.do(http.MethodPut, api.Path("vhost-limits", vhost, name), map[string]int64{"value": n}, resultTexts{
+	change := recordChange{
+		vhost: vhost, method: http.MethodPut, path: api.Path("vhost-limits", vhost, name), body: map[string]int64{"value": n},
+	}
+	if name == command.QuotaBytes {
+		if err := cmd.confirmRecordLoss(change, yes); err != nil {
+			return err
+		}
+	}
+	return cmd.do(change.method, change.path, change.body, resultTexts{
 		done:    fmt.Sprintf("Set %s of virtual host %s to %s.", name, vhost, findings.FormatQuota(name, n)),
 		missing: doesNotExist("virtual host", vhost, ""),
 	})

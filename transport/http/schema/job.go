@@ -131,6 +131,25 @@ type JobRecords struct {
 	Shortened     bool      `json:"shortened"`
 	Skipped       uint64    `json:"skipped"`
 	LastSkippedAt time.Time `json:"last_skipped_at" api:"null"`
+
+	// Some records were written for EarlierKeepMillis, which is longer than any current setting.
+	// The last of them expires at EarlierUntil. The fields are zero if there are no such records.
+	EarlierKeepMillis int64     `json:"earlier_keep_millis"`
+	EarlierUntil      time.Time `json:"earlier_until" api:"null"`
+}
+
+// JobRecordLoss is the part of a dry run that says what a change would do to existing job records.
+type JobRecordLoss struct {
+	Deletes bool   `json:"deletes"` // false if all records stay for their periods
+	Warning string `json:"warning"` // the other fields in words; empty unless Deletes is set
+
+	Events      uint64 `json:"events"`       // removed from disk at once
+	Bytes       int64  `json:"bytes"`        // removed from disk at once
+	ExcessBytes int64  `json:"excess_bytes"` // above a lower size limit, and removed as records arrive
+
+	// These fields are 0 unless the period of the records would be shortened.
+	ShortenedFromMillis int64 `json:"shortened_from_millis"`
+	ShortenedToMillis   int64 `json:"shortened_to_millis"`
 }
 
 // JobType has the statistics of one type of job in one queue, for about the last hour.

@@ -10,6 +10,7 @@ import {formatBytes, formatDuration, formatTime, pluralize} from '../format.js';
 import {Badge} from './badge.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {ErrorMessage} from './error_message.js';
+import {recordLossWarning, saveUnlessWarned} from './job_record_loss.js';
 import {notify} from './notice.js';
 import {Table} from './table.js';
 
@@ -43,6 +44,12 @@ const Size = ({records: r}) => html`
   <div class="usage">
     ${formatBytes(r.bytes)} of ${formatBytes(r.limit_bytes)}
     <meter max=${r.limit_bytes} value=${r.bytes} aria-label="Size of the records"></meter>
+    ${r.earlier_keep_millis > 0 &&
+    html`
+      <span class="note">
+        Earlier records are kept for up to ${formatDuration(r.earlier_keep_millis / 1000)}, the last until ${formatTime(r.earlier_until)}.
+      </span>
+    `}
     ${r.shortened && html`<span class="note">The size limit removes records before their time.</span>`}
     ${r.skipped > 0 &&
     html`
@@ -129,12 +136,17 @@ function SettingsDialog({records: r, close}) {
   const millis = r.keep_millis || suggestedMillis;
   const unit = Object.keys(unitMillis).find(name => millis % unitMillis[name] === 0) ?? 'seconds';
   const run = async form => {
-    await request('PUT', path`job-records/${r.vhost}`, {body: readForm(form)});
-    notify(`Virtual host ${r.vhost} ${enabled ? 'keeps' : 'does not keep'} the jobs that finish from now on.`);
-    refreshAll();
+    const url = path`job-records/${r.vhost}`;
+    const change = {body: readForm(form), query: form.has('shorten') ? {shorten_existing: true} : {}};
+    const save = async () => {
+      await request('PUT', url, change);
+      notify(`Virtual host ${r.vhost} ${enabled ? 'keeps' : 'does not keep'} the jobs that finish from now on.`);
+      refreshAll();
+    };
+    await saveUnlessWarned(await recordLossWarning('PUT', url, change), save, close);
   };
   return html`
-    <${Form} title="Job records of ${r.vhost}" submitLabel="Save settings" ...${{run, close}}>
+    <${Form} title="Job records of ${r.vhost}" submitLabel="Save settings" staysOpen ...${{run, close}}>
       <p id="dialog-text">
         Records are stored on every node, and count toward the quota of the virtual host. Users see the records of the queues that they may read.
       </p>
@@ -168,6 +180,13 @@ function SettingsDialog({records: r, close}) {
           </select>
         </label>
       </div>
+      ${r.events > 0 &&
+      html`
+        <label class="check">
+          <input type="checkbox" name="shorten" disabled=${!enabled} />
+          Also shorten the period of the existing records
+        </label>
+      `}
       <label class="check">
         <input type="checkbox" name="bodies" defaultChecked=${r.bodies} />
         Also keep messages of up to 1 MiB, so that jobs can be viewed and run again

@@ -7,6 +7,7 @@ import {formatBytes, formatList, pluralize} from '../format.js';
 import {hasTag} from '../session.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {rowsOf, tableOf} from './field_table.js';
+import {recordLossWarning, saveUnlessWarned} from './job_record_loss.js';
 import {notify} from './notice.js';
 import {mergeScheduling, SchedulingFields, splitScheduling} from './scheduling_fields.js';
 import {FieldEditor} from './field_editor.js';
@@ -67,18 +68,23 @@ export const Policies = () =>
 function PolicyList({kind}) {
   const {data, error, refresh} = usePolling(kind.apiPath);
   const canChange = hasTag(kind.tag);
-  const remove = p =>
+  const remove = async p => {
+    const url = kind.apiPath + path`/${p.vhost}/${p.name}`;
+    const warning = await recordLossWarning('DELETE', url).catch(
+      error => `Could not check whether this deletes job records: ${error.message}`,
+    );
     confirm({
       title: `Delete ${kind.name} ${p.name}?`,
       danger: true,
       submitLabel: `Delete ${kind.name}`,
-      text: 'Its settings will stop applying immediately. A matching policy with a lower priority may take its place.',
+      text: `Its settings will stop applying immediately. A matching policy with a lower priority may take its place. ${warning}`,
       run: async () => {
-        await request('DELETE', kind.apiPath + path`/${p.vhost}/${p.name}`);
+        await request('DELETE', url);
         notify(`Deleted ${kind.name} ${p.name}.`);
         refresh();
       },
     });
+  };
   const columns = [
     {
       name: 'Name',
@@ -260,23 +266,27 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
     if (!p) await ensureAbsent(kind.apiPath + path`/${vhost}/${name}`);
     // The user may have saved before the dialog showed a preview. The PUT reports any error.
     const preview = await get(...previewRequest(kind, form, p)).catch(() => null);
-    await request('PUT', kind.apiPath + path`/${vhost}/${name}`, {
-      body: {
-        pattern: form.get('pattern'),
-        'apply-to': form.get('apply'),
-        priority: Number(form.get('priority')),
-        definition: mergeScheduling(scheduling, tableOf(settings)),
-      },
-    });
-    const conflicts = preview ? describeConflicts(kind, preview, keys) : [];
-    const memory = preview?.key_memory?.exceeds_free ? describeKeyMemory(preview.key_memory) : [];
-    notify([`Saved ${kind.name} ${name}.`, ...conflicts, ...memory].join(' '));
-    refresh();
+    const url = kind.apiPath + path`/${vhost}/${name}`;
+    const body = {
+      pattern: form.get('pattern'),
+      'apply-to': form.get('apply'),
+      priority: Number(form.get('priority')),
+      definition: mergeScheduling(scheduling, tableOf(settings)),
+    };
+    const save = async () => {
+      await request('PUT', url, {body});
+      const conflicts = preview ? describeConflicts(kind, preview, keys) : [];
+      const memory = preview?.key_memory?.exceeds_free ? describeKeyMemory(preview.key_memory) : [];
+      notify([`Saved ${kind.name} ${name}.`, ...conflicts, ...memory].join(' '));
+      refresh();
+    };
+    await saveUnlessWarned(await recordLossWarning('PUT', url, {body}), save, close);
   };
   return html`
     <${Form}
       title=${p ? `Edit ${kind.name} ${p.name}` : `New ${kind.name}`}
       submitLabel=${p ? 'Save' : `Create ${kind.name}`}
+      staysOpen
       ...${{run, close}}
     >
       ${!p &&

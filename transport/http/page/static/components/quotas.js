@@ -9,6 +9,7 @@ import {exactSize, parseSize} from '../sizes.js';
 import {Badge} from './badge.js';
 import {Form, openDialog} from './dialog.js';
 import {ErrorMessage} from './error_message.js';
+import {recordLossWarning, saveUnlessWarned} from './job_record_loss.js';
 import {notify} from './notice.js';
 import {Table} from './table.js';
 
@@ -152,16 +153,23 @@ function QuotasDialog({title, text, url, limits, done, close}) {
   const run = async form => {
     // All fields are checked before the first one is saved.
     const values = quotas.map(quota => [quota.name, parseField(form, quota)]);
-    for (const [name, value] of values) {
-      if (value === current(name)) continue;
-      if (value === null) await request('DELETE', `${url}/${name}`);
-      else await request('PUT', `${url}/${name}`, {body: {value}});
-    }
-    notify(done);
-    refreshAll();
+    const changed = new Map(values.filter(([name, value]) => value !== current(name)));
+    const save = async () => {
+      for (const [name, value] of changed) {
+        if (value === null) await request('DELETE', `${url}/${name}`);
+        else await request('PUT', `${url}/${name}`, {body: {value}});
+      }
+      notify(done);
+      refreshAll();
+    };
+    // The default quotas apply only to new virtual hosts, which have no job records.
+    const maxBytes = url.startsWith('vhost-limits/') ? (changed.get('max-bytes') ?? null) : null;
+    const warning =
+      maxBytes === null ? '' : await recordLossWarning('PUT', `${url}/max-bytes`, {body: {value: maxBytes}});
+    await saveUnlessWarned(warning, save, close);
   };
   return html`
-    <${Form} submitLabel="Save quotas" ...${{title, run, close}}>
+    <${Form} submitLabel="Save quotas" staysOpen ...${{title, run, close}}>
       <p>${text}</p>
       ${quotas.map(
         ({name, label, edit, expected}, i) => html`

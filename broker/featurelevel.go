@@ -91,17 +91,22 @@ func (n *Node) answerLevel() ([]byte, error) {
 // levelInterval is how often the leader checks whether it can raise the feature level.
 const levelInterval = time.Second
 
-// levelLoop raises the feature level whenever possible. It has its own goroutine, so that waiting
-// for an unresponsive member does not delay Ticks.
+// levelLoop raises the feature level whenever possible, and then gives the cluster a seed if it has
+// none. It has its own goroutine, so that waiting for an unresponsive member does not delay Ticks.
 func (l *leaderState) levelLoop() {
 	tick := time.NewTicker(levelInterval)
 	defer tick.Stop()
-	for l.node.level.Load() < feature.LevelMax {
+	for l.node.level.Load() < feature.LevelMax || l.node.needsSeed() {
 		select {
 		case <-tick.C:
-			l.raiseLevel()
 		case <-l.ctx.Done():
 			return
+		}
+		if l.node.needsSeed() {
+			l.propose(newSeedItem(), "seed")
+		}
+		if l.node.level.Load() < feature.LevelMax {
+			l.raiseLevel()
 		}
 	}
 }

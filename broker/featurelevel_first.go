@@ -20,9 +20,10 @@ const founderTimeout = 10 * time.Second
 var errLeadershipChanged = errors.New("the leadership changed while the feature level was being raised")
 
 // raiseFirstLevel raises the feature level of a new cluster as far as all founding members support,
-// and waits until this node has applied it. The leader calls it before it creates the first user.
-// No client is accepted until then, so clients never see the cluster at a needlessly low level. A
-// member that does not answer leaves the level unchanged, and levelLoop raises it later.
+// adds the seed, and waits until this node has applied both. The leader calls it before it creates
+// the first user. No client is accepted until then, so clients never see the cluster at a
+// needlessly low level. A member that does not answer leaves the level unchanged, and levelLoop
+// raises it later.
 //
 // Proposing the level before the user would not be enough:
 //  1. The leader queues the level, and then submits the user through its pipeline.
@@ -48,7 +49,10 @@ func (n *Node) raiseFirstLevel(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.awaitLevel(ctx, target, changed)
+	if err := n.awaitProposal(ctx, func() bool { return n.level.Load() >= target }, changed); err != nil {
+		return err
+	}
+	return n.seedNewCluster(ctx, changed)
 }
 
 // foundersLevel returns the highest feature level that all members report to support, or 0 if one
@@ -85,12 +89,12 @@ func (n *Node) founderLevel(ctx context.Context, m replicated.Member) uint32 {
 	}
 }
 
-// awaitLevel waits until this node has applied a feature level. It fails if leadershipChanged is
-// closed first, because the proposal may then be lost.
-func (n *Node) awaitLevel(ctx context.Context, level uint32, leadershipChanged <-chan struct{}) error {
+// awaitProposal waits until isApplied reports true. It fails if leadershipChanged is closed first,
+// because the proposal may then be lost.
+func (n *Node) awaitProposal(ctx context.Context, isApplied func() bool, leadershipChanged <-chan struct{}) error {
 	for {
-		applied := n.applied.get() // Apply stores the level before it advances this index.
-		if n.level.Load() >= level {
+		applied := n.applied.get() // Apply changes the state before it advances this index.
+		if isApplied() {
 			return nil
 		}
 		err := n.applied.wait(ctx, applied+1, leadershipChanged)

@@ -89,6 +89,9 @@ func TestUnreachableFounderDoesNotDelayClients(t *testing.T) {
 		if got := settledLevel(c.nodes[1].node); got != feature.LevelMax {
 			t.Errorf("feature level = %d with all nodes reachable, want LevelMax", got)
 		}
+		if c.nodes[1].node.needsSeed() {
+			t.Error("the cluster has no seed at the newest level")
+		}
 	})
 }
 

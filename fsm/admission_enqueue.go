@@ -164,9 +164,3 @@ func (s *State) becameReady(q *queue, e store.Entry, isNew bool) {
 	}
 	s.scheduleDispatch(q)
 }
-
-// nextID returns the ID for a newly enqueued message.
-func (s *State) nextID(flags messageFlags) store.ID {
-	s.ordinal++
-	return store.ID{Index: s.index, Ordinal: s.ordinal<<flagBits | uint32(flags)}
-}

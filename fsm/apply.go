@@ -77,6 +77,8 @@ func (s *State) applyItem(it *command.Item) {
 		s.setResources(it.Resources)
 	case command.ItemLayout:
 		s.setLayout(*it.Layout)
+	case command.ItemSeed:
+		s.setSeed(it.Seed)
 	}
 	s.dispatchScheduled()
 	s.processDueMessages()

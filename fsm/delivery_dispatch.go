@@ -131,13 +131,13 @@ func (s *State) removeAutoAcked(gen *generation, e store.Entry, ch *channel) {
 // the message stays in place, and the caller removes it after emitting its content.
 func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer uint64, noAck bool) (tag uint64) {
 	ch.lastTag++
-	s.lastDelivery++
+	delivery := s.nextDelivery()
 	s.markDirty(ch)
 	if gen.queue.scheduler != nil {
 		s.chargeDelivery(gen, e, noAck)
 	}
 	if !noAck {
-		hold := store.Hold{Channel: ch.serial, Consumer: consumer, Tag: ch.lastTag, Delivery: s.lastDelivery, SinceMillis: s.nowMillis}
+		hold := store.Hold{Channel: ch.serial, Consumer: consumer, Tag: ch.lastTag, Delivery: delivery, SinceMillis: s.nowMillis}
 		gen.messages.TakeEntry(e, hold)
 		ch.unacked.Add(ch.lastTag, e)
 	}

@@ -29,6 +29,7 @@
 //	apply*      log entries, the work limit of an entry, continuations, timers, feature levels
 //	admission*  the only way into a queue, a stream or a delayed exchange; postponed messages
 //	resources   the alarms that the leader puts into the log
+//	identifier  everything that a client can hold on to, and how it differs between clusters
 //	layout      the nodes that are standbys and serve no clients
 //	origin, session, channel, consumer*
 //	            the sources of commands and the receivers of deliveries

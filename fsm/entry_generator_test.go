@@ -294,6 +294,10 @@ func (g *entryGenerator) item() (item []byte, text string) {
 		}
 		return command.AppendLayout(nil, l), fmt.Sprintf("layout %+v", l)
 	}
+	if g.state.NeedsSeed() && g.chance("seed", 20) {
+		seed := testSeed(g.n("seed", 1, 1000))
+		return command.AppendSeed(nil, seed), fmt.Sprintf("seed %x", seed)
+	}
 	switch roll := g.n("item", 1, 100); {
 	case roll <= 5:
 		return command.AppendOriginOpen(nil, o), fmt.Sprintf("open %v", o)

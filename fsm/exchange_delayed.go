@@ -96,9 +96,8 @@ func integerDelay(v any, longestMillis int64) int64 {
 // nextDelay returns a delay that starts now. Delays take their IDs from the same counter as
 // deliveries.
 func (s *State) nextDelay(spanMillis int64) store.Delay {
-	s.lastDelivery++
 	// 0 would mean no delay.
-	return store.Delay{DueMillis: max(addMillis(s.nowMillis, spanMillis), 1), Delivery: s.lastDelivery}
+	return store.Delay{DueMillis: max(addMillis(s.nowMillis, spanMillis), 1), Delivery: s.nextDelivery()}
 }
 
 // planDelayedRelease routes a message whose delay has ended. It negates the x-delay header, so that

@@ -70,8 +70,7 @@ func (s *State) putReport(r *report) {
 	if old := r.owner.vhost.reports.byKey[r.reportKey]; old != nil {
 		s.dropReport(old)
 	}
-	s.lastDelivery++
-	r.number = s.lastDelivery
+	r.number = s.nextDelivery()
 	s.insertReport(r)
 	list, _ := r.place()
 	for len(list.reports) > s.limits.reports || list.textBytes > reportListBytesMax {

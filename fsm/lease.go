@@ -109,18 +109,6 @@ func (s *State) findClaim(q *queue, h command.Handle) (c claim, outcome LeaseOut
 	return c, LeaseGone
 }
 
-// handleTag returns the tag for a message's handles. Each handle has the queue's serial with this
-// tag XORed into its upper 32 bits. The tag is 0 below feature level 5. A restored or rebuilt
-// cluster assigns the same serials and IDs again, and a worker that has outlived the old cluster
-// must not delete another message with its handle. The time of the first receive tells the two
-// apart.
-func (s *State) handleTag(rc *store.Receipt) uint64 {
-	if s.level < feature.Level5 {
-		return 0
-	}
-	return uint64(rc.FirstMillis|1) << 32
-}
-
 // acceptsLateHandles reports whether a handle still works after its message has been leased again.
 // Without that, a job that outlasts its lease would never end, because each worker would finish
 // after the next one had started. An ordered key cannot allow it: deleting the message would
@@ -197,8 +185,7 @@ func (s *State) extendLease(c claim, spanMillis uint32) LeaseOutcome {
 	case s.isExpired(c.entry):
 		return LeaseGone
 	default:
-		s.lastDelivery++
-		gen.messages.ResumeLease(c.entry, s.lastDelivery, rc)
+		gen.messages.ResumeLease(c.entry, s.nextDelivery(), rc)
 		s.unblock(gen.queue)
 		s.scheduleDispatch(gen.queue)
 	}

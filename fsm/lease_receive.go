@@ -108,8 +108,7 @@ func (s *State) storedReceipt(e store.Entry, info *store.Info) store.Receipt {
 // lease delivers a selected message to a Receive.
 func (s *State) lease(ses *session, next selection, info *store.Info, rc store.Receipt, c *command.Receive) {
 	gen, q := next.generation, next.generation.queue
-	s.lastDelivery++
-	rc.Delivery, rc.ReceivedMillis, rc.UntilMillis = s.lastDelivery, s.nowMillis, s.leaseDeadline(c.VisibilityMillis)
+	rc.Delivery, rc.ReceivedMillis, rc.UntilMillis = s.nextDelivery(), s.nowMillis, s.leaseDeadline(c.VisibilityMillis)
 	if q.scheduler != nil {
 		s.chargeDelivery(gen, next.entry, false)
 	}
@@ -137,9 +136,7 @@ func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Re
 	e.Kind, e.Ref, e.Command, e.Confirm = Leased, c.Ref, command.KindReceive, c.Request
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flags.visibleProperties(m.Properties), m.Body
 	e.Lease = Lease{
-		Handle: command.Handle{
-			Queue: q.serial ^ s.handleTag(rc), Index: info.ID.Index, Ordinal: info.ID.Ordinal, Delivery: rc.Delivery,
-		},
+		Handle: s.handleOf(q, info.ID, rc),
 		Origin: rc.Origin, Receives: rc.Earlier + info.Acquired + 1, FirstReceiveMillis: rc.FirstMillis, SentMillis: rc.SentMillis,
 		SinceLevel5: s.isSinceLevel5(rc.Origin),
 	}

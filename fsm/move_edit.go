@@ -59,7 +59,7 @@ func (s *State) validateReplayEdited(ch *channel, c *command.ReplayEdited) (plan
 	plan.record = ses.newLongMove(&command.StartMove{Name: c.Name, Queue: q.name, Way: command.WayEdited, To: plan.copy.to.name, Expected: 2})
 	plan.record.from, plan.record.moved = q.serial, 1
 	const copyOffset = 2 // the original gets its new ID before the copy
-	plan.original.editedCopy = copyLocation{plan.copy.to.name, store.ID{Index: s.index, Ordinal: (s.ordinal+copyOffset)<<flagBits | uint32(plan.copy.flags)}}
+	plan.original.editedCopy = copyLocation{plan.copy.to.name, s.messageID(s.ordinal+copyOffset, plan.copy.flags)}
 	if plan.copy.place != nil {
 		plan.original.editedCopy.id = plan.copy.place.id
 	}

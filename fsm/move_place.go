@@ -48,7 +48,7 @@ func (m *movedMessage) needsPlace(s *State, from *queue, p *content.Properties) 
 // placeFields returns the fields that record the place of a message, which must be the next one
 // that gets an ID.
 func (m *movedMessage) placeFields(s *State) content.Table {
-	next := store.ID{Index: s.index, Ordinal: (s.ordinal+1)<<flagBits | uint32(m.flags)}
+	next := s.messageID(s.ordinal+1, m.flags)
 	return content.Table{{Name: noteID, Value: m.id.Text()}, {Name: noteNewID, Value: next.Text()}}
 }
 

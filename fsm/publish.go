@@ -180,7 +180,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	}
 	s.removals[dropDuplicate] += uint64(plan.duplicateQueues)
 	plan.priority, plan.ttlMillis, plan.flags, plan.imported = c.Priority, ttlOf(found), plan.cc.flags, found.History
-	plan.receipt.Sequence = store.ID{Index: s.index, Ordinal: (s.ordinal + 1) << flagBits}
+	plan.receipt.Sequence = s.messageID(s.ordinal+1, 0)
 	s.enqueue(&plan.arrival)
 	s.deadLetterRefused(plan.full, m, plan.nackReason != "")
 	s.confirmPublish(ch, c, plan)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
@@ -21,16 +20,6 @@ type Receipt struct {
 	MessageID [16]byte
 	// Sequence grows with every message. SequenceOfMessage formats it.
 	Sequence store.ID
-}
-
-// SequenceDigits is the length of every result of SequenceOfMessage.
-const SequenceDigits = 24
-
-// SequenceOfMessage returns the sequence number of a message in a queue, or of a Receipt. Later
-// messages have higher numbers. The leading 1 keeps the length fixed without leading zeros.
-func SequenceOfMessage(id store.ID) string {
-	const indexEnd = 10_000_000_000_000 // 30 years of 10,000 log entries per second
-	return fmt.Sprintf("1%013d%010d", id.Index%indexEnd, id.Ordinal>>flagBits)
 }
 
 // sendMessagesMax is the maximum number of messages that one Send may enqueue, counting each

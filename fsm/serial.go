@@ -36,12 +36,6 @@ func (p *producer) serialNumber() uint64 { return p.serial }
 func (w *idWindow) serialNumber() uint64  { return w.serial }
 func (k *accessKey) serialNumber() uint64 { return k.serial }
 
-// nextSerial returns the serial for a new object.
-func (s *State) nextSerial() uint64 {
-	s.lastSerial++
-	return s.lastSerial
-}
-
 func compareSerial[T hasSerial](object T, serial uint64) int {
 	switch n := object.serialNumber(); {
 	case n < serial:

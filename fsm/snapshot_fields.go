@@ -50,6 +50,7 @@ const (
 	fieldHeadOrphanVHosts
 	fieldHeadForgottenProducer
 	fieldHeadLayout
+	fieldHeadSeed
 )
 
 // These are the fields of the other objects.
@@ -60,6 +61,9 @@ const (
 
 	fieldQueueDeletedBefore fieldTag = 1
 	fieldQueueTimestamps    fieldTag = 2
+	fieldQueueIDPrefix      fieldTag = 3
+
+	fieldBatchProducerMaySkip fieldTag = 1
 
 	fieldScheduleEarlierRuns fieldTag = 1 // of a schedule's progress
 
@@ -151,7 +155,8 @@ func (s *State) encodeHeadFields(dst []byte, orphans []*generation) []byte {
 	dst = putField(dst, fieldHeadDefaultQuotas, s.defaultQuotas.encode())
 	dst = putField(dst, fieldHeadOrphanVHosts, encodeOrphanVHosts(orphans))
 	dst = putUintField(dst, fieldHeadForgottenProducer, s.forgottenProducer)
-	return putField(dst, fieldHeadLayout, encodeLayout(s.layout))
+	dst = putField(dst, fieldHeadLayout, encodeLayout(s.layout))
+	return putField(dst, fieldHeadSeed, s.seed.encode())
 }
 
 func (r *restorer) headFields() {
@@ -163,4 +168,5 @@ func (r *restorer) headFields() {
 	r.field(fieldHeadOrphanVHosts, r.readOrphanVHosts)
 	s.forgottenProducer = r.uintField(fieldHeadForgottenProducer)
 	r.field(fieldHeadLayout, r.layout)
+	r.field(fieldHeadSeed, r.seed)
 }

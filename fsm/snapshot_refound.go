@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // Refound turns the state of an old cluster into the initial state of a new one, as if an entry had
@@ -27,7 +26,7 @@ import (
 // any later time. Messages that expire in the meantime are removed by that entry.
 //
 // Refound finishes all bulk work, regardless of its size. index must be greater than Applied, so
-// that dead letters that are created now get new IDs.
+// that dead letters that are created now get new IDs. It should come from RenewIdentifiers.
 func (s *State) Refound(index uint64) {
 	if index <= s.applied {
 		panic(fmt.Sprintf("fsm: refounding at %d, applied is %d", index, s.applied))
@@ -65,6 +64,7 @@ func (s *State) Refound(index uint64) {
 		}
 	}
 	s.refoundGroups()
+	s.refoundBatchProducers()
 	s.store.MarkRedelivered()
 	for _, q := range s.jobStreams() {
 		s.yieldJobRecords(q.vhost) // A salvage may have added messages.
@@ -78,19 +78,5 @@ func (s *State) Refound(index uint64) {
 		if err := s.Check(); err != nil {
 			panic(fmt.Sprintf("fsm: after refounding at %d: %v", index, err))
 		}
-	}
-}
-
-// FencingToken returns the highest fencing token that may have been issued. Fencing tokens are
-// delivery IDs, which increase with every delivery.
-func (s *State) FencingToken() uint64 { return s.lastDelivery }
-
-// SkipFencingTokens makes all later tokens greater than token. Call it after Refound, because the
-// old cluster may have continued after this state was captured. It is never applied from a log.
-// Kafka's producer IDs come from the same counter.
-func (s *State) SkipFencingTokens(token uint64) {
-	s.lastDelivery = max(s.lastDelivery, token)
-	if s.level >= feature.Level5 {
-		s.forgottenProducer = s.lastDelivery
 	}
 }

@@ -55,7 +55,10 @@ type State struct {
 	layout        command.Layout
 	defaultQuotas Quotas // for new virtual hosts
 
-	forgottenProducer uint64 // the highest Kafka producer ID that a partition may have forgotten
+	seed seedParts
+	// forgottenProducer is the highest Kafka producer ID that a partition may have forgotten, less
+	// seed.producerBase.
+	forgottenProducer uint64
 
 	next nextState // state of the test-only feature level
 

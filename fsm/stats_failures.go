@@ -82,7 +82,7 @@ func (s *State) passOnFailures(q *queue, info *store.Info, cause deathCause, ord
 	r.attempts, r.failures = r.attempts+int(info.Acquired), r.failures+int(info.Failures)
 	s.failures.remove(info.ID)
 	for i := range min(s.ordinal-ordinal, failureCopiesMax) {
-		s.failures.put(store.ID{Index: s.index, Ordinal: (ordinal+1+i)<<flagBits | uint32(flags)}, r)
+		s.failures.put(s.messageID(ordinal+1+i, flags), r)
 	}
 }
 

@@ -25,6 +25,7 @@ type streamState struct {
 	changed bool            // listed in streamSet.changed (node-local)
 
 	// These fields belong to Kafka topics (see topic.go).
+	idPrefix  uint64                   // see queue.topicID
 	owner     *queue                   // partition 0, or nil if this is partition 0
 	further   []*queue                 // the partitions from 1 on; set only in partition 0
 	producers map[int64]*batchProducer // by ID; nil if there are none
@@ -47,7 +48,7 @@ const StreamCopyBytesMax = 256 << 20
 const workPerStreamKiB = 50
 
 func (s *State) addStream(q *queue) {
-	q.stream = &streamState{log: stream.NewLog(q.serial)}
+	q.stream = &streamState{log: stream.NewLog(q.serial), idPrefix: s.seed.topicPrefix}
 	s.streams.all = append(s.streams.all, q)
 	s.streamChanged(q)
 }

@@ -32,7 +32,7 @@ func (st *streamState) encode(dst []byte) []byte {
 		dst = putInt(putUint(dst, o.position.Offset), o.position.TimeMillis)
 		dst = putUint(putInt(dst, o.movedMillis), o.missed)
 	}
-	return encodeTopicFields(dst, v)
+	return putUintField(encodeTopicFields(dst, v), fieldQueueIDPrefix, st.idPrefix)
 }
 
 // stream reads what streamState.encode wrote.
@@ -46,6 +46,7 @@ func (r *restorer) stream(q *queue) {
 		q.stream.offsets = append(q.stream.offsets, o)
 	}
 	r.topicFields(&view)
+	q.stream.idPrefix = r.uintField(fieldQueueIDPrefix)
 	log, err := stream.RestoreLog(view)
 	if err != nil {
 		r.fail(err)

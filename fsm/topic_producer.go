@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // An idempotent Kafka producer numbers its records in each partition. The partition remembers the
@@ -34,6 +35,7 @@ type batchProducer struct {
 	id        int64
 	epoch     uint16
 	batches   []placedBatch // of the epoch, oldest first; from 1 to producerBatches
+	maySkip   bool          // the next batch may leave a gap; see refoundBatchProducers
 
 	prev, next *batchProducer // in vhost.batchProducers
 }
@@ -79,11 +81,9 @@ func (l *batchProducerList) remove(b *batchProducer) {
 	l.count--
 }
 
-// initProducer applies an InitProducer. Producer IDs come from the counter of the fencing tokens,
-// which a restored or recovered cluster continues beyond everything that may have been issued.
+// initProducer applies an InitProducer.
 func (s *State) initProducer(*session, *command.InitProducer) (Effect, *refusal) {
-	s.lastDelivery++
-	return Effect{Topic: &TopicReply{ProducerID: int64(s.lastDelivery)}}, nil
+	return Effect{Topic: &TopicReply{ProducerID: s.nextProducerID()}}, nil
 }
 
 // findDuplicate returns the remembered batch that c repeats. The producer may be nil.
@@ -118,17 +118,33 @@ func (s *State) checkBatchSequence(p *queue, b *batchProducer, c *command.TopicB
 	if c.ProducerEpoch == b.epoch {
 		expected = (b.last().sequence + b.last().count) & sequenceMax
 	}
-	if c.Sequence != expected {
-		return outOfOrder(c, expected)
+	// Sequence numbers wrap around, so half of them count as ahead and half as behind.
+	isAhead := c.ProducerEpoch > b.epoch || (c.Sequence-expected)&sequenceMax <= sequenceMax/2
+	if c.Sequence == expected || b.maySkip && isAhead {
+		return nil
 	}
-	return nil
+	return outOfOrder(c, expected)
+}
+
+// refoundBatchProducers lets each producer leave one gap in each partition, because the old cluster
+// may have confirmed batches that this state lacks. A producer cannot send those again, and some
+// clients stop permanently if the gap is refused. The remembered batches still detect duplicates.
+func (s *State) refoundBatchProducers() {
+	if s.level < feature.Level6 {
+		return
+	}
+	for _, b := range s.allBatchProducers() {
+		b.maySkip = true
+		s.markDirty(b)
+	}
 }
 
 // remembersAllOf reports whether this cluster has issued a producer ID, and no partition can have
 // forgotten it. Such a producer must start at 0. Otherwise, its second batch could overtake a first
 // one that was refused during an alarm. Any other producer may start anywhere, as in Kafka.
 func (s *State) remembersAllOf(id int64) bool {
-	return uint64(id) > s.forgottenProducer && uint64(id) <= s.lastDelivery
+	delivery := s.deliveryOfProducer(id)
+	return delivery > s.forgottenProducer && delivery <= s.lastDelivery
 }
 
 func outOfOrder(c *command.TopicBatch, expected uint32) *refusal {
@@ -171,7 +187,7 @@ func (s *State) recordBatch(p *queue, b *batchProducer, c *command.TopicBatch, p
 		l.remove(b)
 		b.batches = slices.Delete(b.batches, 0, max(len(b.batches)+1-producerBatches, 0))
 	}
-	b.epoch, b.batches = c.ProducerEpoch, append(b.batches, placed)
+	b.epoch, b.batches, b.maySkip = c.ProducerEpoch, append(b.batches, placed), false
 	s.insertBatchProducer(b)
 }
 
@@ -194,7 +210,10 @@ func (s *State) dropBatchProducer(b *batchProducer) {
 	}
 	b.partition.vhost.batchProducers.remove(b)
 	s.markRemoved(b)
-	s.forgottenProducer = max(s.forgottenProducer, min(uint64(b.id), s.lastDelivery))
+	// With a seed, this cluster will never issue an ID that came from another one.
+	if delivery := s.deliveryOfProducer(b.id); delivery <= s.lastDelivery || s.seed == (seedParts{}) {
+		s.forgottenProducer = max(s.forgottenProducer, min(delivery, s.lastDelivery))
+	}
 }
 
 // dropBatchProducers forgets the producers of a deleted partition.
@@ -245,7 +264,7 @@ func (b *batchProducer) encode(dst []byte) []byte {
 		dst = putUint(putUint(dst, uint64(placed.sequence)), uint64(placed.count))
 		dst = putInt(putUint(dst, placed.offset), placed.timeMillis)
 	}
-	return dst
+	return putUintField(dst, fieldBatchProducerMaySkip, uint64(bits(b.maySkip)))
 }
 
 func (r *restorer) batchProducer() {
@@ -257,6 +276,7 @@ func (r *restorer) batchProducer() {
 		placed.offset, placed.timeMillis = r.uint(math.MaxInt64), r.int()
 		b.batches = append(b.batches, placed)
 	}
+	b.maySkip = r.uintField(fieldBatchProducerMaySkip) != 0
 	if r.err != nil || b.partition == nil || len(b.batches) == 0 || b.partition.stream.producers[b.id] != nil {
 		r.fail(errSnapshotReference)
 		return

@@ -174,7 +174,7 @@ func (s *State) FetchGroupOffsets(
 	}
 	if partitions == nil && g != nil {
 		for o := range g.offsetViews {
-			id := TopicID(g.vhost.topic(o.Topic).serial)
+			id := g.vhost.topic(o.Topic).topicID()
 			offsets = append(offsets, FetchedOffset{GroupOffset: o.GroupOffset, TopicID: id})
 		}
 	}
@@ -188,7 +188,7 @@ func (s *State) FetchGroupOffsets(
 func (p *principal) fetchOffset(name string, partition command.GroupPartition) FetchedOffset {
 	f := FetchedOffset{GroupOffset: command.GroupOffset{GroupPartition: partition, Offset: -1, LeaderEpoch: -1}}
 	if topic := p.vhost.topic(partition.Topic); topic != nil {
-		f.TopicID = TopicID(topic.serial)
+		f.TopicID = topic.topicID()
 	}
 	q, code := p.readablePartition(partition)
 	if code == group.TopicAccessRefused {

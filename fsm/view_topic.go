@@ -2,30 +2,12 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"strconv"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
-
-// topicIDPrefix is the first half of every topic ID.
-const topicIDPrefix = "TriageMQ"
-
-// TopicID returns the Kafka ID of the topic that has a serial.
-func TopicID(serial uint64) (id [16]byte) {
-	binary.BigEndian.PutUint64(id[copy(id[:], topicIDPrefix):], serial)
-	return id
-}
-
-// TopicSerial returns the serial in a topic ID, or 0 if no topic can have the ID.
-func TopicSerial(id [16]byte) uint64 {
-	if string(id[:len(topicIDPrefix)]) != topicIDPrefix {
-		return 0
-	}
-	return binary.BigEndian.Uint64(id[len(topicIDPrefix):])
-}
 
 // TopicView describes a topic. It never changes, so any goroutine may keep it.
 type TopicView struct {
@@ -86,10 +68,19 @@ func (s *State) TopicNames(who Principal) (names []string) {
 // permission.
 func (s *State) TopicName(vhost string, id [16]byte) string {
 	q := s.streamBySerial(TopicSerial(id))
-	if q == nil || q.vhost.name != vhost || q.vhost.topic(q.name) != q {
+	if q == nil || q.vhost.name != vhost || q.vhost.topic(q.name) != q || q.topicID() != id {
 		return ""
 	}
 	return q.name
+}
+
+// TopicIDOf returns the ID of the topic that has a name in a virtual host, or the zero ID. It
+// checks no permission.
+func (s *State) TopicIDOf(vhost, name string) (id [16]byte) {
+	if v := s.vhosts[vhost]; v != nil && v.topic(name) != nil {
+		return v.topic(name).topicID()
+	}
+	return id
 }
 
 // PartitionIndex returns the number of the partition that has a serial. ok is false unless it is
@@ -145,7 +136,7 @@ func (s *State) findTopic(who Principal, name string, allowed bool) (*queue, Top
 
 func (q *queue) viewTopic() TopicView {
 	v := q.describeTopic()
-	v.Serial, v.ID = q.serial, TopicID(q.serial)
+	v.Serial, v.ID = q.serial, q.topicID()
 	v.Partitions = make([]PartitionView, q.partitionCount())
 	for i, p := range q.partitions {
 		v.Partitions[i] = *p.stream.log.View()

@@ -62,6 +62,7 @@ type search struct {
 	ctx       context.Context
 	nowMillis int64
 	records   fsm.JobRecordsView
+	series    uint64          // the RecordID.Stream of the records
 	readable  map[string]bool // caches mayRead
 	gaps      gapSet
 }
@@ -73,7 +74,10 @@ func (f *Finder) newSearch(ctx context.Context, scope Scope) *search {
 }
 
 func (s *search) loadRecords() {
-	s.node.View(func(state *fsm.State) { s.records, _ = state.JobRecords(s.VHost) })
+	s.node.View(func(state *fsm.State) {
+		s.records, _ = state.JobRecords(s.VHost)
+		s.series = state.JobRecordSeries(s.VHost)
+	})
 }
 
 // Find returns the jobs that have an ID, in the order in which they entered their queues. id must
@@ -207,7 +211,7 @@ func (s *search) read(one span, match func(*job.Event) bool) (events []Event, ok
 	serial := s.records.Stream.Serial
 	err := s.scan(s.ctx, serial, one, func(r *stream.Record, e *job.Event) bool {
 		if match(e) && s.isVisible(r, e) {
-			events = append(events, copyEvent(serial, r, e))
+			events = append(events, copyEvent(s.series, r, e))
 		}
 		return true
 	})

@@ -64,20 +64,20 @@ func (f *Finder) Events(ctx context.Context, scope Scope, from RecordID, limit i
 	s := f.newSearch(ctx, scope)
 	v := &s.records.Stream
 	start := v.First()
-	if from.Stream == v.Serial {
+	if from.Stream == s.series {
 		start = max(from.Offset, start)
 	}
 	if start > v.Next {
 		return page, ErrNoRecord
 	}
-	page.Next = RecordID{v.Serial, start}
+	page.Next = RecordID{s.series, start}
 	page.Missed = from != RecordID{} && from != page.Next
 	if start >= v.Next {
 		return page, nil
 	}
 	err = f.scan(ctx, v.Serial, span{start, v.Next}, func(r *stream.Record, e *job.Event) bool {
 		if s.isVisible(r, e) {
-			page.Events = append(page.Events, copyEvent(v.Serial, r, e))
+			page.Events = append(page.Events, copyEvent(s.series, r, e))
 		}
 		page.Next.Offset = r.Next()
 		return len(page.Events) < limit
@@ -99,10 +99,10 @@ var ErrNoRecord = errors.New("there is no such record of a job; it may be too ol
 // kept.
 func (f *Finder) Message(ctx context.Context, scope Scope, id RecordID) (end Event, c store.Content, err error) {
 	s := f.newSearch(ctx, scope)
-	if id.Stream == 0 || id.Stream != s.records.Stream.Serial || id.Offset >= s.records.Stream.Next {
+	if id.Stream == 0 || id.Stream != s.series || id.Offset >= s.records.Stream.Next {
 		return end, c, ErrNoRecord
 	}
-	err = f.scan(ctx, id.Stream, span{id.Offset, id.Offset + 1}, func(r *stream.Record, e *job.Event) bool {
+	err = f.scan(ctx, s.records.Stream.Serial, span{id.Offset, id.Offset + 1}, func(r *stream.Record, e *job.Event) bool {
 		if e.Kind == job.KindEnd && s.isVisible(r, e) {
 			end = copyEvent(id.Stream, r, e)
 			c.Exchange, c.RoutingKey = slices.Clone(e.Exchange), slices.Clone(e.RoutingKey)

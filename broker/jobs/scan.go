@@ -79,18 +79,19 @@ func subjectOf(queue string, place store.ID, id *job.Identity) Subject {
 
 func (s *Subject) ids() []string { return []string{s.MessageID, s.CorrelationID, s.TaskID, s.SQSID} }
 
-func copyEvent(serial uint64, r *stream.Record, e *job.Event) Event {
+func copyEvent(series uint64, r *stream.Record, e *job.Event) Event {
 	subject := subjectOf(string(e.Queue), e.Place(), &e.Identity)
 	subject.Key, subject.EnqueuedMillis = string(e.Key), r.TimeMillis-int64(e.AgeMillis)
 	return Event{
-		Record: RecordID{serial, r.Offset}, AtMillis: r.TimeMillis, Kind: e.Kind, Outcome: e.Outcome, Flags: e.Flags,
+		Record: RecordID{series, r.Offset}, AtMillis: r.TimeMillis, Kind: e.Kind, Outcome: e.Outcome, Flags: e.Flags,
 		Subject: subject, Attempt: int(e.Attempt), RunMillis: int64(e.RunMillis), Count: int(e.Count),
 		User: string(e.User), Worker: string(e.Worker), Text: string(e.Text), Reason: string(e.Reason), To: string(e.To),
 		NextPlace: e.NextPlace(),
 	}
 }
 
-// RecordID identifies an event on every node. It is never reused.
+// RecordID identifies an event on every node. It is never reused. Stream comes from
+// fsm.State.JobRecordSeries.
 type RecordID struct{ Stream, Offset uint64 }
 
 // String returns the form that ParseRecordID reads.

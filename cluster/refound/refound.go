@@ -63,10 +63,17 @@ type Replica interface {
 	// Apply applies a log entry. After an error, the state is unusable.
 	Apply(index, term uint64, entry []byte) error
 	// Refound turns the state into the initial state of a new cluster, as if an entry at index had
-	// done so.
+	// done so. See also indexSkipper.
 	Refound(index uint64) error
 	// Saver writes a snapshot of the state.
 	storage.Saver
+}
+
+// indexSkipper is a Replica whose Refound may choose a higher index than it was given. The new
+// cluster's log then starts there.
+type indexSkipper interface {
+	// Applied returns the index of the state.
+	Applied() uint64
 }
 
 // Config describes the node that becomes the first member of the new cluster.
@@ -253,6 +260,9 @@ func (op *operation) prepare(kind string, load func() (position, error)) error {
 	}
 	if err := op.replica.Refound(op.plan.Index); err != nil {
 		return err
+	}
+	if skipper, ok := op.replica.(indexSkipper); ok {
+		op.plan.Index = skipper.Applied()
 	}
 	if err := op.savePlan(); err != nil {
 		return err

@@ -48,7 +48,7 @@ func itemsOfAllLevels() [][]byte {
 	encoded, _ := exampleItems()
 	return append(encoded,
 		AppendClockLag(nil, ClockLag{Term: 2, Millis: 30}), AppendResources(nil, Resources{DiskAlarm: true}),
-		AppendLayout(nil, Layout{Version: 1, Standbys: []string{"n4"}, Draining: true}),
+		AppendLayout(nil, Layout{Version: 1, Standbys: []string{"n4"}, Draining: true}), AppendSeed(nil, Seed{1}),
 	)
 }
 
@@ -119,7 +119,7 @@ func TestItemRoundTrip(t *testing.T) {
 
 // drawItem generates a random item and returns it both encoded and decoded.
 func drawItem(t *rapid.T) ([]byte, Item) {
-	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemLayout)).Draw(t, "kind"))}
+	it := Item{Kind: ItemKind(rapid.IntRange(int(ItemBatch), int(ItemSeed)).Draw(t, "kind"))}
 	switch it.Kind {
 	case ItemBatch:
 		it.Origin = drawOrigin(t)
@@ -150,6 +150,8 @@ func drawItem(t *rapid.T) ([]byte, Item) {
 			it.Layout.Standbys = append(it.Layout.Standbys, drawOrigin(t).Node)
 		}
 		it.Layout.Record = append([]byte{}, rapid.SliceOfN(rapid.Byte(), 0, 8).Draw(t, "record")...)
+	case ItemSeed:
+		it.Seed = (*Seed)(rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "seed"))
 	case ItemFeatureLevel:
 		it.Level = rapid.Uint32Max(feature.LevelMax).Draw(t, "level")
 	}
@@ -177,6 +179,8 @@ func appendItem(dst []byte, it Item) []byte {
 		return AppendResources(dst, it.Resources)
 	case ItemLayout:
 		return AppendLayout(dst, *it.Layout)
+	case ItemSeed:
+		return AppendSeed(dst, *it.Seed)
 	case ItemTick:
 		return AppendTick(dst)
 	case ItemMark:
@@ -322,6 +326,16 @@ func TestCheckEntry(t *testing.T) {
 		if errors.As(err, &level) == test.fits || !test.fits && level.NeedsLevel() != feature.LevelMax+1 {
 			t.Errorf("%s: CheckEntry() = %v, want accepted = %t (otherwise a LevelError for LevelMax+1)", name, err, test.fits)
 		}
+	}
+}
+
+func TestASeedNeedsLevel6(t *testing.T) {
+	item := AppendSeed(nil, Seed{0: 1, 31: 2})
+	if want := []byte{11, 0, 0, 0, 32, 1, 36: 2}; !bytes.Equal(item, want) {
+		t.Errorf("AppendSeed() = %x, want %x", item, want)
+	}
+	if err := CheckItemAt(item, feature.Level5); !errors.Is(err, errLevelTooLow) {
+		t.Errorf("CheckItemAt(level 5) = %v, want errLevelTooLow", err)
 	}
 }
 

@@ -27,6 +27,7 @@ const (
 	ItemClockLag
 	ItemResources
 	ItemLayout
+	ItemSeed
 )
 
 var itemNames = [...]string{
@@ -40,6 +41,7 @@ var itemNames = [...]string{
 	ItemClockLag:     "clock lag",
 	ItemResources:    "resources",
 	ItemLayout:       "layout",
+	ItemSeed:         "seed",
 }
 
 func (k ItemKind) String() string {
@@ -58,6 +60,8 @@ func (k ItemKind) level() uint32 {
 		return feature.Level3
 	case k == ItemResources, k == ItemLayout:
 		return feature.Level5
+	case k == ItemSeed:
+		return feature.Level6
 	}
 	return 0
 }
@@ -76,6 +80,7 @@ type Item struct {
 	Lag       ClockLag       // for ItemClockLag
 	Resources Resources      // for ItemResources
 	Layout    *Layout        // for ItemLayout
+	Seed      *Seed          // for ItemSeed
 }
 
 // ClockLag is how far the virtual clock of a term's leader is behind the voters' wall clocks. The
@@ -232,6 +237,8 @@ func decodeItem(kind ItemKind, payload []byte) (Item, error) {
 		it.Resources = r.readResources()
 	case ItemLayout:
 		it.Layout = r.readLayout()
+	case ItemSeed:
+		it.Seed = r.readSeed()
 	default:
 		r.err = errKind
 	}

@@ -75,7 +75,7 @@ func (c *call) startDeletion(t doomedTopic) (doomedTopic, pending) {
 		if t.hasID() {
 			t.name = s.TopicName(c.who.VHost, t.id)
 		} else {
-			t.id = fsm.TopicID(s.QueueSerial(c.who.VHost, t.name))
+			t.id = s.TopicIDOf(c.who.VHost, t.name)
 		}
 		allowed = s.TopicRights(c.who, t.name).Configure
 	})

@@ -52,6 +52,31 @@ func TestRestoresNeverRepeatFencingTokens(t *testing.T) {
 	}
 }
 
+func TestRestoresStartAtDifferentIndexesAndSerials(t *testing.T) {
+	file := testBackup(t)
+	// restored returns a restored cluster's first index, and the serial of its first new object.
+	restored := func() (index, serial uint64) {
+		dir := filepath.Join(t.TempDir(), "n1")
+		if code, out, errs := run(t, file, "restore", "--from", "-", "--data-dir", dir, "--node-id", "n1"); code != 0 {
+			t.Fatalf("restore: exit code %d, stdout %q, stderr %q; want success", code, out, errs)
+		}
+		state, origin := loadState(t, dir), command.Origin{Node: "n1", Boot: 1}
+		index = state.Applied()
+		batch := command.AppendBatch(nil, origin, 1, (&command.PutVHost{Name: "new"}).Append(nil))
+		state.Apply(index+1, command.AppendEntry(nil, 0, [][]byte{command.AppendOriginOpen(nil, origin), batch}))
+		return index, state.VHostSerial("new")
+	}
+	const oldCluster = 5 * 365 * 86400 * 10_000 // five years of 10,000 log entries per second
+	firstIndex, firstSerial := restored()
+	secondIndex, secondSerial := restored()
+	if firstIndex <= oldCluster || secondIndex <= firstIndex {
+		t.Errorf("two restores start at the indexes %d and %d, want increasing ones above the old cluster's", firstIndex, secondIndex)
+	}
+	if firstSerial == secondSerial {
+		t.Errorf("two restores both issued the serial %d", firstSerial)
+	}
+}
+
 func TestFencingTokensWithAWrongClock(t *testing.T) {
 	saved := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	token := uint64(saved.UnixMicro())

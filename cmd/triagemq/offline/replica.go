@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/cluster/refound"
 	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // replica runs the state machine outside a node. It implements refound.Replica.
@@ -124,11 +126,19 @@ func (r *replica) Apply(index, _ uint64, entry []byte) (err error) {
 }
 
 // Refound implements refound.Replica. It turns the state into the initial state of a new cluster,
-// and advances the fencing tokens past those of the old cluster.
+// which repeats none of the old cluster's identifiers.
 func (r *replica) Refound(index uint64) error {
-	r.state.Refound(index)
-	return cmp.Or(r.segments.closeAll(), r.fence.apply(r.state, time.Now()))
+	if err := r.fence.apply(r.state, time.Now()); err != nil {
+		return errors.Join(err, r.segments.closeAll())
+	}
+	var seed command.Seed
+	_, _ = rand.Read(seed[:]) // rand.Read never fails.
+	r.state.Refound(r.state.RenewIdentifiers(index, seed))
+	return r.segments.closeAll()
 }
+
+// Applied tells package refound at which index Refound has started the new cluster.
+func (r *replica) Applied() uint64 { return r.state.Applied() }
 
 // Save implements refound.Replica. A state that was loaded with data files is saved with data
 // files.

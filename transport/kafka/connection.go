@@ -50,6 +50,7 @@ type connection struct {
 	software, softwareVersion string
 	greeted                   bool // the client has sent a request
 	cursors                   fetchCursors
+	blockedBatches            blockedBatches
 	login
 
 	pipeline   chan *call     // from the reader to the writer

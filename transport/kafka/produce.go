@@ -109,7 +109,7 @@ func (p *producing) findTarget(s *fsm.State, in *kmsg.ProduceRequestTopic) (comm
 	return target, nil
 }
 
-// checkRequest returns the reason why no batch of the request can be accepted, or nil.
+// checkRequest returns the reason why the request as a whole is invalid, or nil.
 func (p *producing) checkRequest() error {
 	switch acks := p.request.Acks; {
 	case p.version < produceVersionMin:
@@ -119,7 +119,7 @@ func (p *producing) checkRequest() error {
 	case p.request.TransactionID != nil && *p.request.TransactionID != "":
 		return errNoTransactions
 	}
-	return p.blocked
+	return nil
 }
 
 // addBatch verifies a batch and adds it to the next command.
@@ -127,9 +127,16 @@ func (p *producing) addBatch(b command.TopicBatch, data []byte, result *kmsg.Pro
 	if err := p.checkRequest(); err != nil {
 		return err
 	}
+	if p.blocked != nil {
+		p.conn.blockedBatches.add(&b, data)
+		return p.blocked
+	}
 	batch, summary, err := p.verify(data)
 	if err != nil {
 		return batchFailure(err)
+	}
+	if p.conn.blockedBatches.holdsBack(&b, batch) {
+		return errBehindBlockedBatch
 	}
 	b.Data, b.Count, b.MaxTimestampMillis = batch, uint32(batch.Count()), batch.MaxTimestamp()
 	b.Keyless, b.ProducerID = summary.Keyless >= 0, command.NoProducer

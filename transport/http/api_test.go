@@ -233,7 +233,7 @@ func TestGolden(t *testing.T) {
 }
 
 // volatile matches the fields whose values differ from run to run.
-var volatile = regexp.MustCompile(`"(uptime|os_pid|mem_limit|mem_used|fd_used|fd_total|sockets_total|proc_used|processors|disk_free|disk_free_limit|idle_since|run_queue|sockets_used|gc_num|gc_bytes_reclaimed|io_\w+)": ("[^"]*"|\d+)`)
+var volatile = regexp.MustCompile(`"(uptime|os_pid|consumer_id|mem_limit|mem_used|fd_used|fd_total|sockets_total|proc_used|processors|disk_free|disk_free_limit|idle_since|run_queue|sockets_used|gc_num|gc_bytes_reclaimed|io_\w+)": ("[^"]*"|\d+)`)
 
 // compareGolden compares a JSON response with a golden file, ignoring volatile fields. With -update
 // it rewrites the file.

@@ -58,6 +58,9 @@ func (w *watchdog) do(op string, write func() error) error {
 	defer stop()
 	err := write()
 	if !decided.CompareAndSwap(false, true) {
+		// This waits for the timer's call of fatal. Raft panics if it cannot store a term, so an
+		// error must not reach it while the process exits.
+		w.fail(w.hungError(op))
 		return w.hungError(op)
 	}
 	if err != nil {

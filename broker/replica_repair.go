@@ -16,7 +16,7 @@ import (
 // from the other nodes. They still have the message, either in its queue or among the contents that
 // they keep for this purpose after applying the same entry.
 func (n *Node) fetchCorrupt(m store.Stranded, _ store.Content) (store.Content, bool) {
-	if !n.isAttached() {
+	if !n.canAskPeers() {
 		return store.Content{}, false
 	}
 	n.scrubber.foundInFile.Store(m.Block.File)
@@ -24,6 +24,23 @@ func (n *Node) fetchCorrupt(m store.Stranded, _ store.Content) (store.Content, b
 	source := &repairer{link: &n.attachment}
 	n.replica.whileServingContents(func() { content = source.Fetch(context.Background(), m) })
 	return m.Split(content)
+}
+
+// attachTimeout is how long Apply waits for Run. Opening the log takes up to two seconds longer
+// than it takes to apply the first entry.
+const attachTimeout = 5 * time.Second
+
+// canAskPeers reports whether the log is attached. A node begins to replay its log just before
+// that, so an entry waits for it. A restore at startup cannot, because the log waits for the
+// restore.
+func (n *Node) canAskPeers() bool {
+	if n.replica.applying {
+		select {
+		case <-n.attached:
+		case <-time.After(attachTimeout):
+		}
+	}
+	return n.isAttached()
 }
 
 // requestContent, followed by an encoded contentPart, asks a node for part of a message's content.

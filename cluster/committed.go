@@ -141,13 +141,32 @@ func lastKnownCommit(logs raft.LogStore, recorded logPosition) logPosition {
 	return committed
 }
 
-// replayCommitted makes Raft apply the entries that were known to be committed at the start.
+// replaySliceEntries is how many entries are replayed at once. Raft answers no heartbeat while it
+// is busy with them.
+const replaySliceEntries = 256
+
+// replayCommitted makes Raft apply the entries that were known to be committed at the start. It
+// waits while there is a leader, which has the same effect.
 func (g *Group) replayCommitted() {
-	in, last := g.instance(), g.commit.atStart
-	for max(in.raft.CommitIndex(), in.raft.AppliedIndex()) < last.index {
-		term := in.raft.CurrentTerm()
-		err := in.transport.InjectCommit(g.ctx, term, last.index, last.term)
-		if err != nil || in.raft.CurrentTerm() == term { // Raft ignores a request of an old term.
+	last := g.commit.atStart
+	for g.ctx.Err() == nil {
+		in := g.instance()
+		reached := func() uint64 { return max(in.raft.CommitIndex(), in.raft.AppliedIndex()) }
+		from := reached()
+		if from >= last.index {
+			break
+		}
+		leader, term, leads := in.leadership()
+		if leader != "" || leads {
+			select {
+			case <-time.After(leadershipPollInterval):
+			case <-g.ctx.Done():
+			}
+			continue
+		}
+		err := in.transport.InjectCommit(g.ctx, term, last.index, last.term, min(from+replaySliceEntries, last.index))
+		// Raft ignores a request of an old term, which is worth repeating.
+		if err != nil || reached() == from && in.raft.CurrentTerm() == term {
 			break
 		}
 	}

@@ -116,3 +116,24 @@ func mustSucceed(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestOnlyThePromotedSiteRejoinsByItself(t *testing.T) {
+	from := func(cluster string) *replicated.Successor {
+		return &replicated.Successor{Site: "west", Inherited: replicated.LogPrefix{Cluster: cluster}}
+	}
+	for name, test := range map[string]struct {
+		successor *replicated.Successor
+		site      string
+		want      bool
+	}{
+		"no promotion":                {nil, "west", false},
+		"the promoted site":           {from("own"), "west", true},
+		"a successor of version 0.5":  {from(""), "west", true},
+		"the old site":                {from("own"), "east", false},
+		"the loser of two promotions": {from("predecessor"), "west", false},
+	} {
+		if got := isPromotionOf(test.successor, "own", test.site); got != test.want {
+			t.Errorf("%s: isPromotionOf() = %t, want %t", name, got, test.want)
+		}
+	}
+}

@@ -96,11 +96,17 @@ var errNotSuperseded = refusal("this node has not heard of a promotion, so there
 
 // followOwnSite rejoins if the promoted site is this node's.
 func (g *Group) followOwnSite() error {
-	successor := g.fenceRecord().successor()
-	if successor == nil || successor.Site != g.ownSite() {
+	if !isPromotionOf(g.fenceRecord().successor(), g.Cluster(), g.ownSite()) {
 		return nil
 	}
 	return g.beginRejoin()
+}
+
+// isPromotionOf reports whether a successor, which may be nil, is a site of the cluster that was
+// promoted. The rival from a second, forced promotion of the same site is not. It lacks what this
+// cluster has confirmed, so only an operator may give that up.
+func isPromotionOf(s *replicated.Successor, cluster, site string) bool {
+	return s != nil && s.Site == site && cmp.Or(s.Inherited.Cluster, cluster) == cluster
 }
 
 func (g *Group) beginRejoin() error {

@@ -38,7 +38,8 @@ func (h *backupHandlers) getBackup(r *request) (response, error) {
 	if errors.Is(err, broker.ErrBackupMayBeStale) {
 		return response{}, &apiError{
 			status: nethttp.StatusServiceUnavailable, code: "may_be_stale",
-			reason: err.Error() + "; use another node, or accept that with --allow-stale (allow_stale=true in the API)",
+			reason: err.Error() + "; use another node, or add --allow-stale (allow_stale=true in the API) " +
+				"to accept an incomplete backup",
 		}
 	}
 	if errors.Is(err, broker.ErrBusy) {

@@ -95,7 +95,7 @@ func (r BackupReport) printGaps(w io.Writer) {
 	output.Printf(w, "It lacks everything after log entry %d. It is complete up to %s.\n",
 		r.Index, r.StateTime.UTC().Format(time.RFC3339))
 	if r.LastLogIndex == 0 {
-		output.Println(w, "The node itself has nothing more.")
+		output.Println(w, "The node's log has no later entries.")
 		return
 	}
 	output.Printf(w, "The node also has the entries up to %d, but cannot tell whether they were committed. "+
@@ -204,7 +204,7 @@ func downloadBackup(
 	report.MayBeStale = resp.Header.Get("X-Triagemq-May-Be-Stale") == "true"
 	if report.MayBeStale && !allowStale { // An earlier version sends such a backup unasked.
 		return report, fmt.Errorf("%s has no leader, so its backup may lack confirmed messages; "+
-			"use another node, or accept that with --allow-stale", c.BaseURL())
+			"use another node, or add --allow-stale to accept an incomplete backup", c.BaseURL())
 	}
 	var body io.Reader = resp.Body
 	if limitBytes > 0 {

@@ -21,7 +21,7 @@ func Cluster() Command {
 				Example: "triagemq cluster set --voters 3"},
 			{Name: "rename-site", Args: "OLD NEW [flags]", Summary: "give a site another name", Run: renameSite,
 				Help: "Changes the name that the cluster has recorded for a site. Clients stay connected. Give the site's " +
-					"nodes --site NEW before or afterward, because a node that is added with another name becomes a " +
+					"nodes --site NEW before or afterward, because a node that joins with another --site becomes a " +
 					"standby.\n\n" +
 					"If a site called NEW exists, the two sites become one. This is refused unless all running nodes of " +
 					"OLD already have --site NEW.",

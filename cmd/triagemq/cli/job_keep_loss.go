@@ -43,7 +43,7 @@ func (cmd *apiCommand) warnOfRecordLoss(change recordChange) (warned bool, err e
 	switch {
 	case errors.Is(err, errNoRecordPreview):
 		loss.Warning = "The node runs an older version, which cannot say whether this change deletes job records. " +
-			"It does if it shortens the longest period or lowers the size limit."
+			"The change deletes records if it shortens the longest period or lowers the size limit."
 	case err != nil || !loss.Deletes:
 		return false, unlessRejected(err)
 	}

@@ -79,6 +79,9 @@ func (n *Node) dispatch(e *fsm.Effect) {
 		return
 	}
 	if !s.muted.Load() {
+		if len(e.Body) > 0 { // The handler copies it.
+			n.applying.Extend(len(e.Body))
+		}
 		s.handler.Effect(e)
 		if !s.needsFlush {
 			s.needsFlush = true

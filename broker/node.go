@@ -51,6 +51,7 @@ type Node struct {
 
 	// These components have their own locks, or need none.
 	replica       *replica
+	applying      stall.Task
 	applied       appliedIndex
 	level         atomic.Uint32                    // the state's feature level
 	fence         atomic.Pointer[replicated.Fence] // see updateFence
@@ -126,6 +127,7 @@ func New(cfg Config) (*Node, error) {
 		cutOff:    notify.NewGate(false),
 		bootEnded: make(chan struct{}, 1),
 		stopped:   make(chan struct{}),
+		applying:  stall.Task{Name: "applying a log entry", Urgent: true},
 	}
 	n.attached = make(chan struct{})
 	n.pipeline = pipeline.New(cfg.pipelineConfig(n.watchdog.now))
@@ -245,6 +247,9 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 }
 
 var _ replicated.Machine = (*Node)(nil)
+
+// Applying returns the task of Apply, which each delivery extends.
+func (n *Node) Applying() *stall.Task { return &n.applying }
 
 // Tasks returns the work on the files of streams.
 func (n *Node) Tasks() []*stall.Task { return n.replica.streams.Tasks() }

@@ -32,7 +32,7 @@ type machineFSM struct {
 	fatal      func(error)
 	ctx        context.Context // done when the Group closes, which aborts a snapshot
 
-	applying  stall.Task // Apply and Snapshot
+	applying  *stall.Task // Apply and Snapshot
 	restoring atomic.Bool
 
 	applied atomic.Uint64

@@ -41,9 +41,10 @@ type testMachine struct {
 	gaps       map[string]uint64 // by origin, the number that was expected at the last gap
 	departed   []string          // the argument of each Depart call
 
-	task    stall.Task // stands for work on files
-	serving atomic.Bool
-	sealMu  sync.Mutex // a test can hold it to block Seal
+	task     stall.Task // stands for work on files
+	applying stall.Task
+	serving  atomic.Bool
+	sealMu   sync.Mutex // a test can hold it to block Seal
 
 	maxLevel   uint32                             // highest supported feature level; 0 means all
 	level      atomic.Uint32                      // current feature level; 0 stands for 1
@@ -59,7 +60,7 @@ type testState struct {
 }
 
 func newTestMachine() *testMachine {
-	return &testMachine{task: stall.Task{Name: "working on files"}, changed: make(chan struct{}), state: testState{Last: map[string]uint64{}}, heartbeats: map[string]int{}, gaps: map[string]uint64{}}
+	return &testMachine{applying: stall.Task{Name: "applying a log entry", Urgent: true}, task: stall.Task{Name: "working on files"}, changed: make(chan struct{}), state: testState{Last: map[string]uint64{}}, heartbeats: map[string]int{}, gaps: map[string]uint64{}}
 }
 
 // testProposal encodes a proposal as 'I', the uint8 length of the origin, the origin, the uint64
@@ -268,8 +269,9 @@ func (m *testMachine) PostsLost(string) {}
 func (m *testMachine) Layout() *replicated.Layout {
 	return cmp.Or(m.layout.Load(), &replicated.Layout{})
 }
-func (m *testMachine) Tasks() []*stall.Task { return []*stall.Task{&m.task} }
-func (m *testMachine) Serving() bool        { return m.serving.Load() }
+func (m *testMachine) Applying() *stall.Task { return &m.applying }
+func (m *testMachine) Tasks() []*stall.Task  { return []*stall.Task{&m.task} }
+func (m *testMachine) Serving() bool         { return m.serving.Load() }
 
 func (m *testMachine) Drained() bool { return true }
 

@@ -26,7 +26,7 @@ const stallRetryInterval = 250 * time.Millisecond
 // watchStalls samples the node's tasks and publishes the result. It never blocks, so it leaves the
 // response to respondToStalls.
 func (g *Group) watchStalls() {
-	own := []*stall.Task{&g.fsm.applying, &g.proposing, &g.stores.Logs.Reading, &g.stores.Snapshots.Writing}
+	own := []*stall.Task{g.fsm.applying, &g.proposing, &g.stores.Logs.Reading, &g.stores.Snapshots.Writing}
 	watch := stall.NewWatch(g.cfg.LogWriteBound, slices.Concat(own, g.machine.Tasks())...)
 	tick := time.NewTicker(stall.Interval)
 	defer tick.Stop()

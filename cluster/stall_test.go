@@ -59,7 +59,7 @@ func (c stallCluster) expectNoExit() {
 
 // holdApply blocks the node's next Apply, but keeps the node from counting as stalled.
 func (x *testNode) holdApply() (release func()) {
-	unblock, task := x.machine.blockApply(), &x.group.fsm.applying
+	unblock, task := x.machine.blockApply(), x.machine.Applying()
 	done := make(chan struct{})
 	var stepper sync.WaitGroup
 	stepper.Go(func() {

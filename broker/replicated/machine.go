@@ -43,8 +43,11 @@ type State interface {
 	Known(server string) bool
 	// Layout returns the layout that has been applied. It is cheap and never nil.
 	Layout() *Layout
-	// Tasks returns the Machine's own work that can hang on a disk, which the log watches together
-	// with its own. The result never changes.
+	// Applying returns the task that the log runs around each Apply and Freeze. The Machine extends
+	// it if an entry handles more data than it contains.
+	Applying() *stall.Task
+	// Tasks returns the Machine's other work that can hang on a disk, which the log watches
+	// together with its own. The result never changes.
 	Tasks() []*stall.Task
 	// Serving reports whether the node may have clients. It must not block, even if Apply does.
 	Serving() bool

@@ -105,6 +105,9 @@ func (d *directory) open(id stream.SegmentID, flags int) (*os.File, error) {
 		if !outOfDescriptors(err) || attempt == openAttempts {
 			return f, err
 		}
+		if flags == os.O_RDONLY {
+			d.reading.Step() // The disk does not hang, and only this read will fail.
+		}
 		time.Sleep(openPause)
 	}
 }

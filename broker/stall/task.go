@@ -32,6 +32,9 @@ func (t *Task) BeginSized(sizeBytes int) {
 	t.Begin()
 }
 
+// Extend allows more time for the work that BeginSized has begun, because it handles more data.
+func (t *Task) Extend(sizeBytes int) { t.sizeBytes.Add(int64(sizeBytes)) }
+
 // Step reports that the work has advanced.
 func (t *Task) Step() { t.steps.Add(1) }
 

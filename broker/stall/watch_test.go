@@ -58,6 +58,9 @@ func TestWatch(t *testing.T) {
 		"a late write":   {func(n *node) { n.write.Begin(); n.run(5 * second) }, Report{"write", false, 5 * second}},
 		"a hung write":   {func(n *node) { n.write.Begin(); n.run(15 * second) }, Report{"write", true, 15 * second}},
 		"a 16 MiB entry": {func(n *node) { n.apply.BeginSized(16 << 20); n.run(2 * second) }, Report{Delay: 720 * ms}},
+		"a small entry that delivers 16 MiB": {
+			func(n *node) { n.apply.BeginSized(50); n.apply.Extend(16 << 20); n.run(2 * second) }, Report{Delay: 720 * ms},
+		},
 		"a large entry that is almost stuck": {
 			func(n *node) { n.apply.BeginSized(16 << 20); n.run(12 * second) }, Report{"apply", false, 10720 * ms},
 		},

@@ -22,7 +22,7 @@ A message is skipped only if the old log shows that the promoted site got that v
 
 Each message goes to the queue or stream that it was in, in order, with its properties and its remaining delay and TTL. In a queue with ordered keys, it loses its delay, so that no later message overtakes it. The header x-standby-copy marks it.
 
-You can interrupt the command and run it again, also with the directory of another old node. A stream named standby-copy.ID in each virtual host records what has been copied. Delete it when you have deleted the old data.
+You can interrupt the command and run it again, also with the directory of another old node. A stream named standby-copy.ID in each virtual host records what has been copied. Delete it when you have deleted the old data. If the old node has compacted its log since the earlier run, the command may copy that run's messages again, so check with --dry-run first.
 
 If no message is left, the command writes the file copied.json to the data directory, which allows "triagemq standby rejoin". It changes nothing else there. The exit code is 4 if messages are left, for example because their queue is missing or full, or if the directory's log is incomplete.`
 

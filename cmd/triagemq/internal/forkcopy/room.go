@@ -17,7 +17,7 @@ import (
 // one, and an exchange drops a message that has no route. A transfer checks for these cases first.
 
 var (
-	errMissing = &refusal{"it does not exist in the new cluster; declare it, or import the old site's definitions"}
+	errMissing = &refusal{"it does not exist in the new cluster; declare it there"}
 	errFull    = &refusal{"the queue is at its length limit; consume from it or raise the limit"}
 	errKeyFull = &refusal{"a key is at its length limit; consume from the queue or raise key-max-length"}
 )
@@ -127,8 +127,8 @@ func (t *transfer) checkBindings(ctx context.Context, exchange string) error {
 	}
 	for _, b := range t.old.State.BindingsFrom(vhost, exchange) {
 		if !slices.Contains(bindings, binding{b.Destination, b.Key}) {
-			return &refusal{fmt.Sprintf("the new cluster lacks its binding to %s with the key %q; add that binding, "+
-				"or import the old site's definitions", b.Destination, b.Key)}
+			return &refusal{fmt.Sprintf("the new cluster lacks its binding to %s with the key %q; add that binding",
+				b.Destination, b.Key)}
 		}
 	}
 	return nil

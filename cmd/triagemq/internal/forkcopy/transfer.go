@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	errNoVHost  = &refusal{"the new cluster has no such virtual host; create it, or import the old site's definitions"}
+	errNoVHost  = &refusal{"the new cluster has no such virtual host; create it there"}
 	errNoAccess = &refusal{"cannot open the virtual host in the new cluster; check this user's permissions"}
 	errHidden   = &refusal{"these messages cannot be read, because a purge is unfinished or the name is too long"}
 	errJobsLeft = &refusal{"older jobs of a feed that reads it are left, and must be copied first"}

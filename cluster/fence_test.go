@@ -57,7 +57,7 @@ func TestFenceIsStoredOnceTheDiskAllows(t *testing.T) {
 	dataDir := filepath.Join(t.TempDir(), "missing")
 	cfg := Default()
 	cfg.Logger = hclog.NewNullLogger()
-	g := newGroup(cfg, nil)
+	g := newGroup(cfg, newTestMachine())
 	defer g.cancel()
 	g.dir = datadir.StandIn(dataDir, datadir.Identity{Cluster: "c"})
 	record := fenceRecord{Cluster: "c", Serial: 1, Fence: &replicated.Fence{}}

@@ -48,6 +48,7 @@ func Open(cfg Config, m replicated.Machine) (*Group, error) {
 
 func open(cfg Config, m replicated.Machine) (g *Group, err error) {
 	g = newGroup(cfg, m)
+	g.fsm.applying = m.Applying()
 	defer func() {
 		if err != nil {
 			err = errors.Join(g.explainDiskFull(err), g.Close(context.Background()))
@@ -124,7 +125,6 @@ func newGroup(cfg Config, m replicated.Machine) *Group {
 	g.suspicions, g.nonce = make(chan string, 64), 1+rand.Uint64N(math.MaxUint64)
 	g.failover.nonces, g.failover.backoff = map[string]uint64{}, failover.Backoff{}
 	g.fsm = &machineFSM{machine: m, aheadCache: &g.aheadCache, fatal: g.fatal, ctx: g.ctx, usage: storage.NewUsage(cfg.SnapshotBytes, cfg.TrailingBytes, cfg.TrailingTime)}
-	g.fsm.applying = m.Applying()
 	g.lastSample.Store(new(stall.Report))
 	g.fsm.usage.KeepForStandbys(g.standbyLogBytes)
 	return g

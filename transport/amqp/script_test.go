@@ -330,6 +330,9 @@ func fields(m any) string {
 		case []byte:
 			fmt.Fprintf(&b, " %s=%s", name, quote(generated.ReplaceAllString(string(x), "$1*")))
 		default:
+			if name == "Serial" { // It depends on the cluster's random seed.
+				x = "*"
+			}
 			fmt.Fprintf(&b, " %s=%v", name, x)
 		}
 	}

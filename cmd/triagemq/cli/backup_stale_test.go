@@ -18,7 +18,7 @@ func TestStaleBackupMustBeAskedFor(t *testing.T) {
 	noon := time.Date(2020, 1, 1, 12, 0, 0, 0, time.UTC)
 	for gaps, header := range map[string]backup.Header{
 		"only its last snapshot":        {Index: 7},
-		"itself has nothing more":       {Index: 7, MayBeStale: true, StateTime: noon},
+		"log has no later entries":      {Index: 7, MayBeStale: true, StateTime: noon},
 		"also has the entries up to 9,": {Index: 7, MayBeStale: true, StateTime: noon, LastLogIndex: 9},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -198,7 +198,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"job types": with(map[string]string{"queue": ""}), "job export": with(map[string]string{"from": "today"}),
 		"job find id": with(nil), "job show 1.1": with(nil), "job run-again 1.1": with(nil), "job forget": with(nil),
 		"dead replay q":             filter(nil),
-		"backup --to " + dir + "/b": with(map[string]string{"to": none + "/backup", "limit-rate": "5", "replace": "maybe", "recipient": "age1x"}),
+		"backup --to " + dir + "/b": with(map[string]string{"to": none + "/backup", "limit-rate": "5", "replace": "maybe", "recipient": "age1x", "allow-stale": "maybe"}),
 		"backup verify " + file:     {"json": "maybe", "identity": file},
 		"backup list " + none:       {"json": "maybe"},
 		"import-from amqp://h":      with(map[string]string{"amqp": "http://h:1", "management": "ftp://h:1", "messages-only": "maybe", "dry-run": "maybe"}),

@@ -230,6 +230,12 @@ var transientFields = []string{
 // always empty. Random histories have to fill every field that is in neither list.
 func TestEveryFieldIsClassified(t *testing.T) {
 	filled := map[string]bool{}
+	noteFilled := func(s *State) {
+		s.Digest()
+		walkState(s, func(name string, _ any, field reflect.Value) {
+			filled[name] = filled[name] || !isEmpty(field)
+		})
+	}
 	var empty []string
 	for seed := range uint64(1000) {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 3))
@@ -238,14 +244,13 @@ func TestEveryFieldIsClassified(t *testing.T) {
 		for g.state = s; s.applied < 60; {
 			entry, _ := g.entry()
 			s.Apply(s.applied+1, entry)
-			if s.applied%3 != 0 {
-				continue
+			if s.applied%3 == 0 {
+				noteFilled(s)
 			}
-			s.Digest()
-			walkState(s, func(name string, _ any, field reflect.Value) {
-				filled[name] = filled[name] || !isEmpty(field)
-			})
 		}
+		// Some fields are set only in a successor. TestRefound compares those after a restore.
+		s.Refound(s.RenewIdentifiers(s.applied+1, testSeed(1)))
+		noteFilled(s)
 		empty = slices.DeleteFunc(slices.Sorted(maps.Keys(filled)), func(name string) bool {
 			_, local := localFields[name]
 			return filled[name] || local || slices.Contains(transientFields, name) || isOfNextLevel(name)

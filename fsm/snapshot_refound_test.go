@@ -36,7 +36,24 @@ func TestRefound(t *testing.T) {
 			t.Fatalf("Refound changed the clock or the users, lowered the last serial, or set the wrong applied index")
 		}
 		serveNewCluster(t, refounded)
+		checkSuccessorSurvivesRestore(t, r.state)
 	})
+}
+
+// checkSuccessorSurvivesRestore refounds s with new identifiers, and compares the result field by
+// field with its restored snapshot.
+func checkSuccessorSurvivesRestore(t fataler, s *State) {
+	s.Refound(s.RenewIdentifiers(s.applied+1, testSeed(1)))
+	restored, err := Restore(Options{Check: true}, bytes.NewReader(snapshotBytes(t, s)))
+	if err != nil {
+		t.Fatalf("restore: %v", err)
+	}
+	restored.limits = s.limits
+	s.Digest()
+	restored.Digest()
+	if err := compareStates(s, restored); err != nil {
+		t.Fatalf("a successor differs from its snapshot: %v", err)
+	}
 }
 
 // refound restores a snapshot and calls Refound on the result.

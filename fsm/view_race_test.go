@@ -38,6 +38,10 @@ func TestConcurrentViewsWriteNothing(t *testing.T) {
 			(&command.DeclareExchange{Ref: ref, Name: "amq.topic", Passive: true}).Append(nil), (&command.Bind{Ref: ref, Source: "amq.topic", Destination: "q", Key: "q.#"}).Append(nil))
 	}
 	samples := append(probes, "/", "q", "s", "amq.topic", driverOrigin.Node, true, 100, uint16(2), driverOrigin, ObjectName{VHost: "/", Name: "q"}, ObjectName{VHost: "/", Name: "s"}, SessionKey{Origin: driverOrigin, Conn: 1})
+	samples = append(samples, []command.Command{
+		&command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{ForMillis: dayMillis}},
+		&command.DeletePolicy{VHost: "/", Name: "q"},
+	})
 
 	state := reflect.ValueOf(d.state)
 	for method, call := range state.Methods() {
@@ -59,7 +63,11 @@ func TestConcurrentViewsWriteNothing(t *testing.T) {
 // gets a pointer to a new zero value.
 func callWithAll(f reflect.Value, samples []any, given []reflect.Value) {
 	if len(given) == f.Type().NumIn() {
-		f.Call(given)
+		call := f.Call
+		if f.Type().IsVariadic() {
+			call = f.CallSlice
+		}
+		call(given)
 		return
 	}
 	next := f.Type().In(len(given))

@@ -232,8 +232,10 @@ func TestEveryFieldIsClassified(t *testing.T) {
 	filled := map[string]bool{}
 	noteFilled := func(s *State) {
 		s.Digest()
-		walkState(s, func(name string, _ any, field reflect.Value) {
-			filled[name] = filled[name] || !isEmpty(field)
+		walkState(s, func(f *structField, _, field reflect.Value) {
+			if !filled[f.name] {
+				filled[f.name] = !isEmpty(field)
+			}
 		})
 	}
 	var empty []string
@@ -276,17 +278,11 @@ func isOfNextLevel(name string) bool {
 
 // perturb changes the local fields of a state.
 func perturb(s *State, random *rand.Rand) {
-	walkState(s, func(name string, owner any, field reflect.Value) {
-		if local := localFields[name]; local.perturb != nil && isLocal(s, name, owner) && random.IntN(4) > 0 {
-			local.perturb(random, owner, field)
+	walkState(s, func(f *structField, owner, field reflect.Value) {
+		if f.isLocal(s, owner) && f.local.perturb != nil && random.IntN(4) > 0 {
+			f.local.perturb(random, addressOfValue(owner), exposed(field))
 		}
 	})
-}
-
-// isLocal reports whether a field may differ between replicas in the current state.
-func isLocal(s *State, name string, owner any) bool {
-	local, listed := localFields[name]
-	return listed && (local.when == nil || local.when(s, owner))
 }
 
 // scramble fills a value with small random numbers, which are likely to collide with real ones.

@@ -5,28 +5,46 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"unsafe"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // stateComparison compares two states field by field, except for the localFields. It follows
-// pointers, and it follows slots of the store to the records that they name.
+// pointers, and it follows slots of the store to the records that they name. It runs after every
+// entry of most tests, so it avoids the costly operations of package reflect where it can.
 type stateComparison struct {
-	a, b   *State
-	paired map[any]any // pointers into a, and their counterparts in b
-	visit  func(name string, owner any, field reflect.Value)
+	a, b           *State
+	aSlabs, bSlabs storeSlabs
+	paired         map[typedPointer]unsafe.Pointer // pointers into a, and their counterparts in b
+	visit          fieldVisitor
+}
+
+// typedPointer tells a struct apart from its first field, which has the same address.
+type typedPointer struct {
+	typ     reflect.Type
+	address unsafe.Pointer
+}
+
+// fieldVisitor is called with a field's description, the struct that has it, and its value.
+type fieldVisitor func(f *structField, owner, field reflect.Value)
+
+func newStateComparison(a, b *State, visit fieldVisitor) *stateComparison {
+	return &stateComparison{
+		a: a, b: b, aSlabs: slabsOf(a.store), bSlabs: slabsOf(b.store),
+		paired: map[typedPointer]unsafe.Pointer{}, visit: visit,
+	}
 }
 
 // compareStates describes the first difference between two states, or returns nil.
 func compareStates(a, b *State) error {
-	c := stateComparison{a: a, b: b, paired: map[any]any{}}
-	return c.values(reflect.ValueOf(a), reflect.ValueOf(b))
+	return newStateComparison(a, b, nil).values(reflect.ValueOf(a), reflect.ValueOf(b))
 }
 
 // walkState calls visit for every field that a comparison reaches, including the local ones.
-func walkState(s *State, visit func(name string, owner any, field reflect.Value)) {
-	c := stateComparison{a: s, b: s, paired: map[any]any{}, visit: visit}
+func walkState(s *State, visit fieldVisitor) {
+	c := newStateComparison(s, s, visit)
 	if err := c.values(reflect.ValueOf(s), reflect.ValueOf(s)); err != nil {
 		panic(err)
 	}
@@ -44,14 +62,19 @@ func (c *stateComparison) values(a, b reflect.Value) error {
 		return same(string(a.Bytes()), string(b.Bytes()))
 	}
 	switch a.Kind() {
-	case reflect.Pointer, reflect.Interface:
+	case reflect.Pointer:
 		return c.references(a, b)
+	case reflect.Interface:
+		return c.references(exposed(a), exposed(b))
 	case reflect.Struct:
 		return c.structs(addressable(a), addressable(b))
 	case reflect.Slice, reflect.Array:
 		return c.lists(a, b)
 	case reflect.Map:
-		return c.maps(a, b)
+		if a.Len() == 0 && b.Len() == 0 {
+			return nil
+		}
+		return c.maps(exposed(a), exposed(b))
 	}
 	if !a.Equal(b) {
 		return fmt.Errorf("values differ: %v and %v", a, b)
@@ -68,53 +91,54 @@ func (c *stateComparison) references(a, b reflect.Value) error {
 	}
 	// Key rules are immutable, and replicas differ in which queues share them.
 	if a.Kind() == reflect.Pointer && a.Type() != reflect.TypeFor[*arguments.KeyRules]() {
-		if counterpart, met := c.paired[a.Interface()]; met {
-			if counterpart != b.Interface() {
+		pointer := typedPointer{a.Type(), a.UnsafePointer()}
+		if counterpart, met := c.paired[pointer]; met {
+			if counterpart != b.UnsafePointer() {
 				return fmt.Errorf("the two %v point to different objects", a.Type())
 			}
 			return nil
 		}
-		c.paired[a.Interface()] = b.Interface()
+		c.paired[pointer] = b.UnsafePointer()
 	}
 	return c.values(a.Elem(), b.Elem())
 }
 
 func (c *stateComparison) structs(a, b reflect.Value) error {
-	owner := a.Addr().Interface()
-	for _, f := range fieldsOf(a.Type()) {
-		if err := c.field(f, owner, a.Field(f.index), b.Field(f.index)); err != nil {
+	fields := fieldsOf(a.Type())
+	for i := range fields {
+		f := &fields[i]
+		if err := c.field(f, a, a.Field(f.index), b.Field(f.index)); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
 	}
-	if list, ok := entriesOf(owner); ok {
-		other, _ := entriesOf(b.Addr().Interface())
+	if list, ok := entriesOf(a); ok {
+		other, _ := entriesOf(b)
 		return c.lists(reflect.ValueOf(list), reflect.ValueOf(other))
 	}
 	return nil
 }
 
-func (c *stateComparison) field(f structField, owner any, a, b reflect.Value) error {
+func (c *stateComparison) field(f *structField, owner, a, b reflect.Value) error {
 	if c.visit != nil {
-		c.visit(f.name, owner, exposed(a))
+		c.visit(f, owner, a)
 	}
 	switch {
-	case f.local && isLocal(c.a, f.name, owner):
+	case f.isLocal(c.a, owner):
 		return nil
 	case f.transient:
 		if c.visit == nil && !(isEmpty(a) && isEmpty(b)) {
 			return fmt.Errorf("the field is in transientFields and must be empty between entries, but its values are %v and %v", a, b)
 		}
 		return nil
-	case a.CanInt() || a.CanUint() || a.Kind() == reflect.Bool || a.Kind() == reflect.String:
-		return c.values(a, b) // scalars are readable without the cost of exposed
 	}
-	return c.values(exposed(a), exposed(b))
+	return c.values(a, b)
 }
 
 // entriesOf lists the elements of one of the store's containers, in order.
-func entriesOf(container any) (list []any, ok bool) {
-	switch container := container.(type) {
-	case *store.Queue:
+func entriesOf(v reflect.Value) (list []any, ok bool) {
+	switch v.Type() {
+	case reflect.TypeFor[store.Queue]():
+		container := addressOfValue(v).(*store.Queue)
 		add := func(e store.Entry, _ store.Info) bool {
 			list = append(list, e)
 			return true
@@ -123,7 +147,8 @@ func entriesOf(container any) (list []any, ok bool) {
 		container.EachHeld(add)
 		container.EachDelayed(add)
 		return list, true
-	case *store.Unacked:
+	case reflect.TypeFor[store.Unacked]():
+		container := addressOfValue(v).(*store.Unacked)
 		container.Each(func(tag uint64, e store.Entry) bool {
 			list = append(list, tag, e)
 			return true
@@ -175,20 +200,28 @@ func (c *stateComparison) entries(a, b store.Entry) error {
 	if err := same(xReceipt, yReceipt); err != nil {
 		return err
 	}
-	return c.values(recordIn(c.a.store, "entries", int(a)), recordIn(c.b.store, "entries", int(b)))
+	return c.values(recordIn(c.aSlabs.entries, int(a)), recordIn(c.bSlabs.entries, int(b)))
 }
 
 func (c *stateComparison) messages(a, b store.Message) error {
 	if x, y := c.a.store.Content(a), c.b.store.Content(b); !reflect.DeepEqual(x, y) {
 		return fmt.Errorf("message contents differ: %q and %q", x, y)
 	}
-	return c.values(recordIn(c.a.store, "messages", int(a)), recordIn(c.b.store, "messages", int(b)))
+	return c.values(recordIn(c.aSlabs.messages, int(a)), recordIn(c.bSlabs.messages, int(b)))
 }
 
-// recordIn returns a pointer to the record at a slot (index) of one of the store's slabs (arrays of
-// records).
-func recordIn(s *store.Store, slab string, slot int) reflect.Value {
-	pages := exposed(reflect.ValueOf(s).Elem().FieldByName(slab).FieldByName("pages"))
+// storeSlabs has the pages of two of the store's slabs (arrays of records).
+type storeSlabs struct{ entries, messages reflect.Value }
+
+func slabsOf(s *store.Store) storeSlabs {
+	pagesOf := func(slab string) reflect.Value {
+		return reflect.ValueOf(s).Elem().FieldByName(slab).FieldByName("pages")
+	}
+	return storeSlabs{entries: pagesOf("entries"), messages: pagesOf("messages")}
+}
+
+// recordIn returns a pointer to the record at a slot (index) of a slab.
+func recordIn(pages reflect.Value, slot int) reflect.Value {
 	records := pages.Type().Elem().Elem().Len()
 	return pages.Index(slot / records).Elem().Index(slot % records).Addr()
 }
@@ -202,9 +235,15 @@ func same[T comparable](a, b T) error {
 
 // structField describes a field of a struct, and whether it is in localFields or transientFields.
 type structField struct {
-	index            int
-	name             string // package.type.field
-	local, transient bool
+	index     int
+	name      string      // package.type.field
+	local     *localField // nil if it is not in localFields
+	transient bool
+}
+
+// isLocal reports whether the field may differ between replicas in the current state.
+func (f *structField) isLocal(s *State, owner reflect.Value) bool {
+	return f.local != nil && (f.local.when == nil || f.local.when(s, addressOfValue(owner)))
 }
 
 // fieldsByType caches the results of fieldsOf.
@@ -218,17 +257,29 @@ func fieldsOf(t reflect.Type) (fields []structField) {
 	for i := range t.NumField() {
 		if t.Field(i).Name != "_" {
 			name := t.String() + "." + t.Field(i).Name
-			_, local := localFields[name]
-			fields = append(fields, structField{i, name, local, slices.Contains(transientFields, name)})
+			f := structField{index: i, name: name, transient: slices.Contains(transientFields, name)}
+			if local, listed := localFields[name]; listed {
+				f.local = &local
+			}
+			fields = append(fields, f)
 		}
 	}
 	fieldsByType.Store(t, fields)
 	return fields
 }
 
-// exposed makes an unexported field readable and writable.
+// exposed makes an unexported field readable and writable. A value that has no address came out of
+// a map or an interface, which was exposed before.
 func exposed(field reflect.Value) reflect.Value {
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+	if !field.CanAddr() {
+		return field
+	}
+	return reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem()
+}
+
+// addressOfValue returns the address of a value, which may be an unexported field.
+func addressOfValue(v reflect.Value) any {
+	return reflect.NewAt(v.Type(), unsafe.Pointer(v.UnsafeAddr())).Interface()
 }
 
 // addressable copies a value that came out of a map or an interface.

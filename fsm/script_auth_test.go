@@ -8,6 +8,25 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
+// This file defines the script commands for virtual hosts, users, permissions and tokens. Without
+// scopes, a token has the rights of its stored user, and without a lifetime it never expires.
+//
+//	token-session AT user=U [vhost=V] [scopes=TEXT] [lifetime=MILLIS] [shared]
+//	renew-token AT [scopes=TEXT] [lifetime=MILLIS]
+
+func tokenCommandOf(l *scriptLine, ref command.Ref, _ string) command.Command {
+	switch l.verb {
+	case "token-session":
+		open := command.OpenSession{Ref: ref, VHost: l.text("vhost", "/"), User: l.text("user", ""), Name: "client", CancelNotify: true}
+		return &command.OpenTokenSession{
+			OpenSession: open, Shared: l.has("shared"), Scopes: l.text("scopes", ""), LifetimeMillis: l.integer("lifetime"),
+		}
+	case "renew-token":
+		return &command.RenewSession{Ref: ref, Scopes: l.text("scopes", ""), LifetimeMillis: l.integer("lifetime")}
+	}
+	return nil
+}
+
 // operatorCommandOf builds a command on virtual hosts, users or permissions.
 func operatorCommandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 	vhost := l.text("vhost", "/")

@@ -26,9 +26,12 @@ import (
 //	quiet                                print only the number of effects
 //	digests                              end this block and every later entry with a digest
 //
+// An entry has one time, so a tick or a wait also applies to the earlier commands of its block.
+//
 // A command of an origin has an address AT of the form [NODE[/BOOT]:]CONN[.CHANNEL[#INCARNATION]].
 // The defaults are the first node, its newest boot and the channel's newest incarnation. commandOf
-// lists the commands. Those for leases, moves, schedules, sends and streams have their own files.
+// lists the commands. Those for users, tokens, feeds, groups, job records, leases, moves,
+// schedules, sends, streams and topics have their own files.
 //
 //	session AT vhost=/ ..., channel AT, publish AT key=q body=x ...
 //	tx, commit [try]   enclose the commands of a transaction
@@ -39,9 +42,10 @@ import (
 //	show queues|delayed|users|permissions|vhosts|consumers|sessions|origins
 //	show counts|time|deadline|level|policies|applied|parameters
 //	show messages QUEUE, show keys QUEUE, show stream NAME, show streams|moves|schedules|drops
-//	show quotas
+//	show quotas|feeds|groups|producers, show jobs [from=OFFSET]
 //	probe COMMAND, check, snapshot-restore
 //	limits [moves=N] [dead=N]   set the budget of an entry and the length of triagemq.dead
+//	limits producers=N          set how many Kafka producers a virtual host remembers
 
 // scriptLine is a parsed line.
 type scriptLine struct {
@@ -502,6 +506,10 @@ func (c *scriptCluster) commandOf(l *scriptLine, ref command.Ref) command.Comman
 	}
 	builders := []func(*scriptLine, command.Ref, string) command.Command{
 		commandOf,
+		tokenCommandOf,
+		c.feedCommandOf,
+		c.groupCommandOf,
+		c.jobCommandOf,
 		c.leaseCommandOf,
 		c.moveCommandOf,
 		c.scheduleCommandOf,
@@ -535,12 +543,6 @@ func commandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 		return &command.PutVHostDefaults{Ref: ref, VHost: name, Definition: l.table("definition")}
 	case "renew":
 		return &command.Renew{Ref: ref, Tag: name, Progress: l.text("progress", "")}
-	case "report":
-		reported := command.Reported{Text: name, Failed: l.has("failed"), JobID: l.text("id", ""), Queue: l.text("queue", "")}
-		return &command.Report{Ref: ref, Tag: l.number("tag", 0), Reported: reported}
-	case "keep-jobs":
-		keeping := command.JobKeeping{ForMillis: l.integer("for"), Bytes: l.integer("bytes"), Bodies: l.has("bodies")}
-		return &command.KeepJobs{Ref: ref, VHost: name, JobKeeping: keeping}
 	case "delete-policy":
 		return &command.DeletePolicy{Ref: ref, VHost: l.text("vhost", "/"), Name: name, Operator: l.has("operator")}
 	case "put-parameter":

@@ -90,6 +90,9 @@ func describeReply(e *Effect) string {
 	if e.Topic != nil {
 		return describeTopicReply(e.Topic)
 	}
+	if e.Group != nil {
+		return describeGroupReply(e.Group)
+	}
 	switch e.Command {
 	case command.KindDeclareQueue:
 		return fmt.Sprintf(" %s ready=%d consumers=%d", e.Queue, e.Count, e.Consumers)
@@ -197,6 +200,7 @@ func (c *scriptCluster) inspect(l *scriptLine, line string) (output string, ok b
 	case "limits":
 		c.limits.bulkBudget = int(l.number("moves", uint64(c.limits.bulkBudget)))
 		c.limits.deadQueueMessages = int(l.number("dead", uint64(c.limits.deadQueueMessages)))
+		c.limits.producers = int(l.number("producers", uint64(c.limits.producers)))
 		for _, r := range c.replicas {
 			r.state.limits = c.limits
 		}
@@ -289,6 +293,14 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 			quota, _ := s.Quota(vhost)
 			fmt.Fprintf(&text, "%s limits=%v used=%v postponed=%d\n", quota.VHost, quota.Limits, quota.Used, quota.Postponed)
 		}
+	case "feeds":
+		showFeeds(&text, s)
+	case "groups":
+		showGroups(&text, s)
+	case "producers":
+		showProducers(&text, s)
+	case "jobs":
+		c.showJobs(&text, l)
 	case "drops":
 		showDrops(&text, s)
 	case "moves":

@@ -13,8 +13,18 @@ import (
 //	put-schedule AT NAME cron=TEXT [exchange=X] key=K body=B [late=MILLIS] [user=U] ...
 //	run-schedule AT NAME, pause-schedule AT NAME [resume], delete-schedule AT NAME
 //	fire AT NAME [due=TIME] next=TIME [missed=N]
+//
+// With scopes=TEXT, the user acts through a token. owner=U saves a schedule for another user.
 
 func (c *scriptCluster) scheduleCommandOf(l *scriptLine, ref command.Ref, name string) command.Command {
+	built := c.scheduleCommandOfStoredUser(l, ref, name)
+	if built == nil {
+		return nil
+	}
+	return command.WithScopes(built, l.text("scopes", ""))
+}
+
+func (c *scriptCluster) scheduleCommandOfStoredUser(l *scriptLine, ref command.Ref, name string) command.Command {
 	switch l.verb {
 	case "put-schedule":
 		user, p := l.text("user", ""), l.properties()
@@ -24,7 +34,7 @@ func (c *scriptCluster) scheduleCommandOf(l *scriptLine, ref command.Ref, name s
 			Properties: p.Append(nil), Body: l.padded(l.text("body", "")),
 		}
 		return &command.PutSchedule{
-			Ref: ref, VHost: "/", Name: name, Actor: user, Owner: user, ScheduleDefinition: definition,
+			Ref: ref, VHost: "/", Name: name, Actor: user, Owner: l.text("owner", user), ScheduleDefinition: definition,
 		}
 	case "run-schedule":
 		return &command.RunSchedule{Ref: ref, VHost: "/", Name: name, Actor: l.text("user", "")}

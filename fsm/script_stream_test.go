@@ -56,9 +56,20 @@ func (c *scriptCluster) showStream(text *strings.Builder, name string) {
 	if q.Stream == nil {
 		c.Fatalf("%s is not a stream", name)
 	}
-	for segment := range q.Stream.Segments() {
+	for _, r := range c.recordsOf(&q.Stream.View) {
+		e := Effect{Exchange: r.Exchange, RoutingKey: r.RoutingKey, Properties: r.Properties, Body: r.Body}
+		fmt.Fprintf(text, "%d %s%s\n", r.Offset, scriptTime(r.TimeMillis), describeContent(&e))
+	}
+	for _, o := range c.first().StoredOffsets(ObjectName{VHost: "/", Name: name}) {
+		fmt.Fprintf(text, "consumer %s offset=%d lag=%d missed=%d\n", o.Name, o.Offset, o.Lag, o.Missed)
+	}
+}
+
+// recordsOf reads the records of a stream from the segments that the first replica has written.
+func (c *scriptCluster) recordsOf(v *stream.View) (records []stream.Record) {
+	for segment := range v.Segments() {
 		if segment.RecordsEnd > scriptSegmentBytesMax {
-			c.Fatalf("%s is too large to show", name)
+			c.Fatalf("the stream is too large to show")
 		}
 		rest := c.segments[segment.SegmentID][len(stream.SegmentHead):segment.RecordsEnd]
 		for ; len(rest) > 0; rest = rest[stream.RecordBytes(rest):] {
@@ -66,13 +77,10 @@ func (c *scriptCluster) showStream(text *strings.Builder, name string) {
 			if err != nil {
 				c.Fatalf("%v", err)
 			}
-			e := Effect{Exchange: r.Exchange, RoutingKey: r.RoutingKey, Properties: r.Properties, Body: r.Body}
-			fmt.Fprintf(text, "%d %s%s\n", r.Offset, scriptTime(r.TimeMillis), describeContent(&e))
+			records = append(records, r)
 		}
 	}
-	for _, o := range c.first().StoredOffsets(ObjectName{VHost: "/", Name: name}) {
-		fmt.Fprintf(text, "consumer %s offset=%d lag=%d missed=%d\n", o.Name, o.Offset, o.Lag, o.Missed)
-	}
+	return records
 }
 
 func showStreams(text *strings.Builder, s *State) {

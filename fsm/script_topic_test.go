@@ -10,6 +10,7 @@ import (
 // This file defines the script commands for Kafka topics.
 //
 //	create-topic AT NAME [partitions=N] [config=TABLE]
+//	add-partitions AT TOPIC total=N, configure-topic AT TOPIC config=TABLE, delete-topic AT TOPIC
 //	append AT TOPIC [partition=N] [records=N] [timestamp=MILLIS] [producer=ID epoch=N sequence=N]
 //	delete-records AT TOPIC [partition=N] offset=N
 //	init-producer AT
@@ -20,6 +21,12 @@ func (c *scriptCluster) topicCommandOf(l *scriptLine, ref command.Ref, name stri
 		return &command.CreateTopic{
 			Ref: ref, Name: name, Partitions: uint32(l.number("partitions", 1)), Config: l.stringTable("config"),
 		}
+	case "add-partitions":
+		return &command.AddPartitions{Ref: ref, Name: name, Total: uint32(l.number("total", 0))}
+	case "configure-topic":
+		return &command.ConfigureTopic{Ref: ref, Name: name, Config: l.stringTable("config")}
+	case "delete-topic":
+		return &command.DeleteTopic{Ref: ref, Name: name}
 	case "append":
 		b := batchOf(uint32(l.number("partition", 0)), uint32(l.number("records", 1)))
 		b.Topic, b.MaxTimestampMillis = name, int64(l.number("timestamp", 0))
@@ -49,4 +56,17 @@ func describeTopicReply(reply *TopicReply) string {
 		}
 	}
 	return text.String()
+}
+
+// showProducers prints the idempotent producers, least recently used first. Each remembered batch
+// is SEQUENCE+RECORDS@OFFSET.
+func showProducers(text *strings.Builder, s *State) {
+	for _, b := range s.allBatchProducers() {
+		partition, _ := s.PartitionIndex(b.partition.serial)
+		fmt.Fprintf(text, "producer %d in %s-%d epoch=%d", b.id, b.partition.name, partition, b.epoch)
+		for _, placed := range b.batches {
+			fmt.Fprintf(text, " %d+%d@%d", placed.sequence, placed.count, placed.offset)
+		}
+		text.WriteString("\n")
+	}
 }

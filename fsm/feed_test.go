@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"fmt"
+	"math"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -38,6 +40,8 @@ func annsFeed(changes ...func(c *command.PutFeed)) *command.PutFeed {
 }
 
 func feedToExchange(c *command.PutFeed) { c.Exchange, c.RoutingKey = "x", "" }
+
+func feedByKey(c *command.PutFeed) { c.Exchange, c.RoutingKey, c.RouteByKey = "amq.topic", "", true }
 
 func annChanges(action uint8) *command.ChangeFeed {
 	return &command.ChangeFeed{VHost: "/", Name: "f", Actor: "ann", Action: action}
@@ -100,6 +104,8 @@ func TestFeedStepAppliesOnce(t *testing.T) {
 }
 
 func TestStaleFeedStepsAreRefused(t *testing.T) {
+	record := publishTo("t", 0, "")
+	record.Ref = rootChannel
 	for name, meanwhile := range map[string][]command.Command{
 		"paused":    {annChanges(command.FeedPause)},
 		"changed":   {annsFeed(feedToExchange)},
@@ -108,6 +114,7 @@ func TestStaleFeedStepsAreRefused(t *testing.T) {
 		"new topic": {
 			&command.DeleteQueue{Ref: rootChannel, Name: "t"},
 			&command.DeclareQueue{Ref: rootChannel, Name: "t", Durable: true, Arguments: streamTable().Append(nil)},
+			record, record, record, // The step would fit the new topic's offsets.
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,10 +122,23 @@ func TestStaleFeedStepsAreRefused(t *testing.T) {
 			d.expect(annsFeed(), OK)
 			step := d.step()
 			d.apply(meanwhile...)
+			if got := d.feed().Partitions[0].End; got != step.To {
+				t.Fatalf("the topic ends at %d, want %d like the step", got, step.To)
+			}
 			d.expect(step, PreconditionFailed)
 			d.expectJobs("")
 		})
 	}
+}
+
+// The offset after this job would wrap around to the start of the topic.
+func TestFeedStepWithTheHighestOffsetIsRefused(t *testing.T) {
+	d := newFeedDriver(t)
+	d.expect(annsFeed(), OK)
+	step := d.step()
+	step.Jobs[2].Offset = math.MaxUint64
+	d.expect(step, PreconditionFailed)
+	d.expectJobs("")
 }
 
 func TestFeedNeverDisplacesAJob(t *testing.T) {
@@ -149,6 +169,23 @@ func TestFeedLeavesRoomForARequeue(t *testing.T) {
 	d.expectJobs("0 1")
 }
 
+func TestUnackedJobsLeaveRoomInAQueueThatRejectsPublishes(t *testing.T) {
+	d := newFeedDriver(t, "x-max-length", int32(2), "x-overflow", "reject-publish")
+	d.expect(annsFeed(), OK)
+	d.expectStop(2, FeedQueueFull)
+	d.apply(&command.Get{Ref: rootChannel, Queue: "q"})
+	d.expectStop(3, FeedRunning)
+}
+
+func TestFeedStepStopsAtTheWorkLimit(t *testing.T) {
+	d := newFeedDriver(t)
+	d.expect(annsFeed(), OK)
+	d.state.limits.work = workFeedJob
+	d.expectStop(1, FeedRunning)
+	d.expectStop(2, FeedRunning)
+	d.expectJobs("0 1")
+}
+
 func TestFeedWaitsAtARecordThatCannotFit(t *testing.T) {
 	d := newFeedDriver(t, "x-max-length-bytes", int32(0))
 	d.expect(annsFeed(), OK)
@@ -166,6 +203,26 @@ func TestUnroutableRecords(t *testing.T) {
 	d.expectStop(3, FeedRunning)
 	if got := d.feed().FeedCounts; got != (FeedCounts{Skipped: 3}) {
 		t.Errorf("counts = %+v, want 3 skipped", got)
+	}
+}
+
+func TestTopicPermissionsApplyToTheKeyOfEachRecord(t *testing.T) {
+	d := newFeedDriver(t)
+	d.apply(&command.Bind{Ref: rootChannel, Source: "amq.topic", Destination: "q", Key: "#"})
+	d.expect(&command.PutTopicPermission{VHost: "/", User: "ann", Exchange: "amq.topic", Write: "^public$"}, OK)
+	d.expect(annsFeed(feedByKey), OK)
+	step := d.step()
+	for i, key := range []string{"public", "secret", "public"} {
+		step.Jobs[i].RoutingKey = []byte(key)
+	}
+	d.expect(step, OK)
+	d.expectJobs("0")
+	hold := d.feed().Hold
+	if hold.Cause != FeedPermissionLost {
+		t.Errorf("hold = %+v, want the cause %v", hold, FeedPermissionLost)
+	}
+	if strings.Contains(hold.Reason, "secret") {
+		t.Errorf("the reason %q shows the record's key to users who may not read the topic", hold.Reason)
 	}
 }
 
@@ -209,8 +266,26 @@ func TestFeedLoops(t *testing.T) {
 	for key, want := range map[string]Code{"job.a": OK, "event.a": PreconditionFailed} {
 		d.expect(annsFeed(func(c *command.PutFeed) { c.Exchange, c.RoutingKey = "amq.topic", key }), want)
 	}
-	byKey := func(c *command.PutFeed) { c.Exchange, c.RoutingKey, c.RouteByKey = "amq.topic", "", true }
-	d.expect(annsFeed(byKey), PreconditionFailed)
+	d.expect(annsFeed(feedByKey), PreconditionFailed)
+}
+
+func TestCycleThatAvoidsTheTopicIsNoFeedLoop(t *testing.T) {
+	d := newFeedDriver(t)
+	d.apply(
+		&command.Bind{Ref: rootChannel, Source: "x", Destination: "amq.fanout", ToExchange: true},
+		&command.Bind{Ref: rootChannel, Source: "amq.fanout", Destination: "x", ToExchange: true},
+		&command.Bind{Ref: rootChannel, Source: "amq.fanout", Destination: "q"},
+	)
+	// A feed reads only streams, so this one returns no job from the queue.
+	fromQueue := func(c *command.PutFeed) { c.Name, c.Topic, c.RoutingKey = "back", "q", "t" }
+	imported := func(c *command.PutFeed) { c.Actor, c.Imported = "root", true }
+	d.expect(annsFeed(fromQueue, imported), OK)
+	if back, _ := d.state.Feed("/", "back"); back.Hold.Cause != FeedTopicMissing {
+		t.Errorf("hold of the feed from a queue = %+v, want the cause %v", back.Hold, FeedTopicMissing)
+	}
+	d.expect(annsFeed(feedToExchange), OK)
+	d.expectStop(3, FeedRunning)
+	d.expectJobs("0 1 2")
 }
 
 func TestWhoMayChangeAFeed(t *testing.T) {
@@ -236,12 +311,42 @@ func TestWhoMayChangeAFeed(t *testing.T) {
 func TestFeedCountsMissedRecordsAndDuplicates(t *testing.T) {
 	d := newFeedDriver(t, argDeduplication, true)
 	d.expect(annsFeed(), OK)
-	p := content.Properties{Has: content.HasHeaders, Headers: table(content.HeaderDeduplication, "same")}
-	step := d.feedStep(p.Append(nil))
+	step := d.feedStep(deduplicatedBy("same"))
 	step.Jobs = step.Jobs[1:]
 	d.expect(step, OK)
 	if got := d.feed().FeedCounts; got != (FeedCounts{Jobs: 1, Skipped: 1, Missed: 1}) {
 		t.Errorf("counts = %+v, want one of each", got)
+	}
+}
+
+// deduplicatedBy returns properties with a deduplication header.
+func deduplicatedBy(id any) []byte {
+	p := content.Properties{Has: content.HasHeaders, Headers: table(content.HeaderDeduplication, id)}
+	return p.Append(nil)
+}
+
+func TestExchangeDeduplicatesTheJobsOfAFeed(t *testing.T) {
+	d := newFeedDriver(t)
+	arguments := table(argDeduplication, true, "x-cache-ttl", int32(60_000)).Append(nil)
+	d.apply(
+		&command.DeclareExchange{Ref: rootChannel, Name: "once", Type: "fanout", Durable: true, Arguments: arguments},
+		&command.Bind{Ref: rootChannel, Source: "once", Destination: "q"},
+	)
+	d.expect(annsFeed(func(c *command.PutFeed) { c.Exchange = "once" }), OK)
+	d.expect(d.feedStep(deduplicatedBy("same")), OK)
+	d.expectJobs("0")
+	if got := d.feed().FeedCounts; got != (FeedCounts{Jobs: 1, Skipped: 2}) {
+		t.Errorf("counts = %+v, want 1 job and 2 skipped", got)
+	}
+}
+
+func TestFeedWaitsAtAnInvalidDeduplicationHeader(t *testing.T) {
+	d := newFeedDriver(t, argDeduplication, true)
+	d.expect(annsFeed(), OK)
+	d.expect(d.feedStep(deduplicatedBy(table("not", "a string"))), OK)
+	d.expectJobs("")
+	if got := d.feed().Hold; got.Cause != FeedInvalid {
+		t.Errorf("hold = %+v, want the cause %v", got, FeedInvalid)
 	}
 }
 

@@ -39,6 +39,14 @@ func TestSequencesAndEpochs(t *testing.T) {
 	d.expectBatch(sequenced(8, 0, sequenceMax+1, 1), TopicInvalidRecord, -1)
 }
 
+func TestABatchOfAnotherEpochIsNoDuplicate(t *testing.T) {
+	d := newKafkaDriver(t, 2)
+	d.expectBatch(sequenced(7, 0, 0, 2), 0, 0)
+	d.expectBatch(sequenced(7, 1, 0, 2), 0, 2)
+	d.expectBatch(sequenced(7, 0, 0, 2), TopicStaleProducerEpoch, -1)
+	d.expectRanges("[[0 0] [0 4]]")
+}
+
 func TestANewProducerMustStartAtZeroUnlessItMayBeForgotten(t *testing.T) {
 	d := newKafkaDriver(t, 2)
 	id := d.expectTopic(&command.InitProducer{Ref: driverSession}, 0).ProducerID
@@ -95,6 +103,7 @@ func TestAFullProducerTableForgetsOnlyIdleProducers(t *testing.T) {
 	d.expectBatch(sequenced(1, 0, 0, 1), 0, 0)
 	d.expectBatch(sequenced(2, 0, 0, 1), 0, 1)
 	d.expectBatch(sequenced(3, 0, 0, 1), TopicPolicyViolation, -1)
+	d.expectBatch(batchOf(0, 1), 0, 0) // A producer that is not idempotent needs no room.
 	d.advance(batchProducerEvictMillis)
 	d.expectBatch(sequenced(1, 0, 1, 1), 0, 2)
 	d.expectBatch(sequenced(3, 0, 0, 1), 0, 3)
@@ -115,4 +124,34 @@ func TestProducerIDsSkipWithTheFencingTokens(t *testing.T) {
 	}
 	d.expectTopic(topicCreation("t", 2), 0)
 	d.expectBatch(sequenced(1<<40, 0, 9, 1), 0, 0) // The old cluster may have known this producer.
+}
+
+// Version 0.5.0 must be able to read the state, and it does not know of the allowed gap.
+func TestAProducerMayLeaveNoGapInASuccessorAtLevel5(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(7, 0, 0, 2), 0, 0)
+	d.index++
+	d.state.Refound(d.index)
+	d.seq = 0
+	d.state.SetLocal(driverOrigin)
+	d.applyItems(command.AppendOriginOpen(nil, driverOrigin))
+	d.apply(&command.OpenSession{Ref: driverSession, VHost: "/"})
+	d.expectBatch(sequenced(7, 0, 10, 2), TopicOutOfOrderSequence, -1)
+}
+
+func TestRestoreRefusesInvalidBatchProducers(t *testing.T) {
+	for name, damage := range map[string]func(b *batchProducer){
+		"unknown partition": func(b *batchProducer) { b.partition = &queue{serial: b.partition.vhost.serial} },
+		"no batches":        func(b *batchProducer) { b.batches = nil },
+		"listed twice":      func(b *batchProducer) { b.id = b.next.id },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel5Driver(t)
+			d.expectTopic(topicCreation("t", 2), 0)
+			d.expectTopic(appendOf(sequenced(7, 0, 0, 1), sequenced(8, 0, 0, 1)), 0)
+			damage(d.state.vhosts["/"].batchProducers.first)
+			d.expectInvalidReference()
+		})
+	}
 }

@@ -1,9 +1,12 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -82,6 +85,27 @@ func (d *driver) expectRanges(want string) {
 	}
 }
 
+// expectInvalidReference checks that the snapshot of a state that a test has damaged is refused.
+func (d *driver) expectInvalidReference() {
+	d.t.Helper()
+	_, err := Restore(Options{}, bytes.NewReader(snapshotBytes(d.t, d.state)))
+	if !errors.Is(err, errSnapshotReference) {
+		d.t.Errorf("Restore() error = %v, want %v", err, errSnapshotReference)
+	}
+}
+
+func TestTopicNamesFollowKafkasRules(t *testing.T) {
+	longest := strings.Repeat("a", 249)
+	for name, want := range map[string]bool{
+		"a.B_c-1": true, "...": true, longest: true,
+		"": false, ".": false, "..": false, "a b": false, "é": false, longest + "a": false,
+	} {
+		if got := IsTopicName(name); got != want {
+			t.Errorf("IsTopicName(%q) = %v, want %v", name, got, want)
+		}
+	}
+}
+
 func TestEachBatchHasItsOwnResult(t *testing.T) {
 	d := newKafkaDriver(t, 3, "max.message.bytes", "100", "cleanup.policy", "compact", "message.timestamp.after.max.ms", "10")
 	cases := []struct {
@@ -95,6 +119,7 @@ func TestEachBatchHasItsOwnResult(t *testing.T) {
 		{func(b *command.TopicBatch) { b.Partition = 3 }, TopicUnknown, -1},
 		{func(b *command.TopicBatch) { b.Topic = "other" }, TopicUnknown, -1},
 		{func(b *command.TopicBatch) { b.Serial = 1 }, TopicUnknownID, -1},
+		{func(b *command.TopicBatch) { b.Topic, b.Serial = "other", 1 }, TopicUnknownID, -1},
 		{func(b *command.TopicBatch) { b.Data = make([]byte, 101) }, TopicBatchTooLarge, -1},
 		{func(b *command.TopicBatch) { b.Data = nil }, TopicCorruptBatch, -1},
 		{func(b *command.TopicBatch) { b.Count = 0 }, TopicInvalidRecord, -1},
@@ -139,6 +164,12 @@ func TestTopicRequestsAreValidated(t *testing.T) {
 	d.expectTopic(&command.AddPartitions{Ref: driverSession, Name: "queue", Total: 2}, TopicUnknown)
 	d.expectTopic(&command.DeleteTopic{Ref: driverSession, Name: "queue"}, TopicUnknown)
 	d.expectTopic(&command.DeleteTopic{Ref: driverSession, Name: "t", Serial: 1}, TopicUnknownID)
+	d.declare("a stream", streamTable())
+	d.expectTopic(&command.DeleteTopic{Ref: driverSession, Name: "a stream"}, TopicUnknown)
+	deletion := &command.DeleteRecords{Ref: driverSession, Partitions: []command.RecordsBefore{{Topic: "t", Partition: 2}}}
+	if got := d.expectTopic(deletion, 0).Results[0].Error; got != TopicUnknown {
+		t.Errorf("deleting the records of a missing partition fails with %d, want %d", got, TopicUnknown)
+	}
 }
 
 func TestValidatingTopicRequestsChangesNothing(t *testing.T) {
@@ -153,6 +184,26 @@ func TestValidatingTopicRequestsChangesNothing(t *testing.T) {
 	d.expectTopic(&command.AddPartitions{Ref: driverSession, Name: "t", Total: 3, ValidateOnly: true}, 0)
 	if d.state.lastSerial != before {
 		t.Error("a validation has created or changed an object")
+	}
+}
+
+// Tools that reconcile topics send the same settings again and again.
+func TestRepeatingTheSettingsOfATopicChangesNothing(t *testing.T) {
+	d := newKafkaDriver(t, 1, "retention.ms", "5000")
+	before := d.state.lastSerial
+	d.expectTopic(topicChange("retention.ms", "5000"), 0)
+	if d.state.lastSerial != before {
+		t.Error("the topic's settings have a new version")
+	}
+}
+
+func TestRefusedSettingsDoNotReplaceThoseOfATopic(t *testing.T) {
+	d := newKafkaDriver(t, 1, "retention.ms", "-1")
+	replacement := topicChange("retention.m", "-1")
+	replacement.Replace = true
+	d.expectTopic(replacement, TopicInvalidConfig)
+	if got := d.topicView().Retention; got != (stream.Retention{}) {
+		t.Errorf("retention = %+v, want none as before", got)
 	}
 }
 
@@ -273,6 +324,9 @@ func TestDeleteRecords(t *testing.T) {
 			t.Errorf("deleting before %d leaves %d segments, want %d", step.offset, got, step.segments)
 		}
 	}
+	if got := d.state.removals[dropDeleted]; got != 30 {
+		t.Errorf("%d records count as deleted, want 30", got)
+	}
 	d.expectBatch(batchOf(1, 1), 0, 30)
 }
 
@@ -362,5 +416,20 @@ func TestOutlineHasPartitionsAndSettings(t *testing.T) {
 	d.expectRanges("[[0 0] [0 0] [0 0]]")
 	if got := d.topicView().Retention.AgeMillis; got != 5 {
 		t.Errorf("retention = %d ms, want 5", got)
+	}
+}
+
+func TestRestoreRefusesInvalidPartitions(t *testing.T) {
+	for name, damage := range map[string]func(s *State, topic *queue){
+		"unknown topic": func(_ *State, topic *queue) { topic.partition(1).name = "other" },
+		"listed twice":  func(_ *State, topic *queue) { topic.partition(2).serial = topic.partition(1).serial },
+		"too many":      func(s *State, topic *queue) { s.growTopic(topic, PartitionsMax+1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel5Driver(t)
+			d.expectTopic(topicCreation("t", 3), 0)
+			damage(d.state, d.state.vhosts["/"].topic("t"))
+			d.expectInvalidReference()
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -219,4 +220,45 @@ func TestCommitsGoOnWhenGroupsHaveNoRoom(t *testing.T) {
 	d.expectGroup(commit, group.InvalidCommitSize)
 	d.expectGroup(groupCommitOf(1, 0), group.InvalidCommitSize)
 	d.expectGroup(joinOf("a"), group.MaxSizeReached)
+}
+
+func TestGroupsAreLimited(t *testing.T) {
+	for name, c := range map[string]struct {
+		existing     map[string]int // by virtual host
+		join, commit group.Code
+	}{
+		"one short in the virtual host": {map[string]int{"/": groupsPerVHostMax - 1}, group.OK, group.OK},
+		"another virtual host is full":  {map[string]int{"a": groupsPerVHostMax}, group.OK, group.OK},
+		"the virtual host is full": {
+			map[string]int{"/": groupsPerVHostMax}, group.MaxSizeReached, group.InvalidCommitSize,
+		},
+		"the cluster is full": {
+			map[string]int{"a": groupsMax / 2, "b": groupsMax / 2}, group.MaxSizeReached, group.InvalidCommitSize,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel5Driver(t)
+			d.expectTopic(topicCreation("t", 1), 0)
+			for _, vhost := range []string{"/", "a", "b"} {
+				d.apply(&command.PutVHost{Name: vhost})
+				for i := range c.existing[vhost] {
+					d.state.createGroup(d.state.vhosts[vhost], fmt.Sprintf("%05d", i))
+				}
+			}
+			d.expectGroup(groupCommitOf(0, 0), c.commit)
+			d.expectGroup(joinOf("a"), c.join)
+			d.expectGroupExists(c.join == group.OK)
+		})
+	}
+}
+
+func TestOffsetsOfAGroupWithAMalformedSubscriptionAreNotDeleted(t *testing.T) {
+	d := newKafkaDriver(t, 1)
+	d.expectGroup(groupCommitOf(0, 5), group.OK)
+	join := joinOf("a")
+	join.Protocols[0].Data = nil
+	d.expectGroup(join, group.OK)
+	deletion := &command.DeleteGroupOffsets{Ref: driverSession, Group: "g", Partitions: []command.GroupPartition{{Topic: "t"}}}
+	d.expectGroup(deletion, group.SubscribedToTopic)
+	d.expectFetched(0, 5)
 }

@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // TestEndedSessionsStayEnded checks the records of web UI sessions that have signed out. When a
@@ -40,5 +42,37 @@ func TestEndedSessionsStayEnded(t *testing.T) {
 	s.nowMillis += SignOutKeptMillis
 	if s.signOut(&command.SignOut{User: "ann", Session: 9}); len(s.signOuts) != 1 {
 		t.Errorf("sign-out records after the others expired = %d, want 1", len(s.signOuts))
+	}
+}
+
+// The user of a token need not be stored, but only stored users have a limit of their own.
+func TestSignOutOfAUserWhoIsNotStored(t *testing.T) {
+	for name, c := range map[string]struct {
+		level   uint32
+		records int
+		user    string
+		refusal string
+	}{
+		"before tokens exist":         {feature.Level4, 0, "eve", "user 'eve' not found"},
+		"below the limit":             {feature.Level5, signOutsMax - 1, "eve", ""},
+		"at the limit":                {feature.Level5, signOutsMax, "eve", "which is the limit"},
+		"a stored user at that limit": {feature.Level5, signOutsMax, "ann", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t)
+			d.applyItems(command.AppendFeatureLevel(nil, c.level))
+			d.apply(&command.PutUser{Name: "ann"})
+			for range c.records {
+				d.state.addSignOut(&signOut{serial: d.state.nextSerial(), timeMillis: d.nowMillis, user: "other"})
+			}
+			d.apply(&command.SignOut{User: c.user, Session: 1})
+			reply := d.effects[slices.IndexFunc(d.effects, func(e Effect) bool { return e.Kind == Replied })]
+			if !strings.Contains(reply.Text, c.refusal) {
+				t.Errorf("the reply has the text %q, want %q in it", reply.Text, c.refusal)
+			}
+			if got := d.state.SignedOut(c.user, 1); got != (c.refusal == "") {
+				t.Errorf("SignedOut() = %v after the reply %q", got, reply.Text)
+			}
+		})
 	}
 }

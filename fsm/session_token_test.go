@@ -148,6 +148,20 @@ func TestLongMoveOutlivesItsToken(t *testing.T) {
 	}
 }
 
+func TestTokenAndStoredUserDoNotOwnEachOthersMoves(t *testing.T) {
+	token := Principal{VHost: "/", User: "ann", Scopes: allScopes}
+	for _, starter := range []Principal{token, inRoot("ann")} {
+		d := newTokenDriver(t)
+		d.useToken("ann", starter.Scopes, 0)
+		d.apply(&command.StartMove{Ref: driverChannel, Name: "m", Queue: "q", Way: command.WayTo, To: "other"})
+		for _, who := range []Principal{token, inRoot("ann")} {
+			if got := d.state.MoveAccess(who, "m").Own; got != (who == starter) {
+				t.Errorf("%+v owns the move of %+v = %v", who, starter, got)
+			}
+		}
+	}
+}
+
 func TestTokenOwnsNoSchedule(t *testing.T) {
 	const administrator = "tag:administrator"
 	d := newTokenDriver(t)

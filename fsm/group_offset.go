@@ -45,7 +45,7 @@ func (g *consumerGroup) searchOffset(p command.GroupPartition) (i int, found boo
 // groupPartition returns a partition, or nil.
 func (v *vhost) groupPartition(p command.GroupPartition) *queue {
 	q := v.topic(p.Topic)
-	if q == nil || p.Partition >= PartitionsMax {
+	if q == nil {
 		return nil
 	}
 	return q.partition(int(p.Partition))

@@ -61,8 +61,8 @@ func (q *queue) partitions(yield func(int, *queue) bool) {
 // topic returns partition 0 of the stream that q is a partition of.
 func (q *queue) topic() *queue { return cmp.Or(q.stream.owner, q) }
 
-// isFurtherPartition reports whether q is a partition other than 0.
-func (q *queue) isFurtherPartition() bool { return q.stream != nil && q.stream.owner != nil }
+// isFurtherPartition reports whether the stream q is a partition other than 0.
+func (q *queue) isFurtherPartition() bool { return q.stream.owner != nil }
 
 // partitionFor returns the partition that takes a message that was routed to a stream.
 func (s *State) partitionFor(q *queue, m *stream.Message) *queue {

@@ -106,6 +106,9 @@ func (s *State) forgetJobs(c *command.ForgetJobs) *refusal {
 	s.dropJobStream(v)
 	v.jobs.skipped, v.jobs.skippedMillis = 0, 0
 	s.markDirty(v)
+	if s.level >= feature.Level6 { // The periods of the deleted records no longer count.
+		s.configureJobRecords(v)
+	}
 	return nil
 }
 

@@ -90,6 +90,21 @@ func TestAgeLimitFallsAsPeriodsEnd(t *testing.T) {
 	d.wantEvents()
 }
 
+// Steady traffic keeps the short period running, so only the deletion itself can lower the limit.
+func TestForgottenRecordsDoNotProlongLaterOnes(t *testing.T) {
+	d := newJobDriverAt(t, feature.Level6, nil)
+	d.run("q", "day")
+	d.apply(keepFor(2000), &command.ForgetJobs{VHost: "/"})
+	for _, id := range []string{"a", "b", "c"} {
+		d.advance(1500)
+		d.run("q", id)
+	}
+	if got := d.records().AgeMillis; got != 2000 {
+		t.Errorf("the age limit is %d ms, want 2000", got)
+	}
+	d.wantEvents("q b acked", "q c acked")
+}
+
 func TestExpiredRecordsGoAlthoughTheAgeLimitIsLonger(t *testing.T) {
 	d := newJobDriverAt(t, feature.Level6, nil)
 	d.apply(keepPolicy("short", "^q$", 2000))

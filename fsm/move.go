@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -209,7 +210,7 @@ func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool 
 // dead-lettered as if its time to live had ended, unless that would drop it or overfill a queue.
 func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bool {
 	q, cause := gen.queue, deathCause{reason: reasonExpired}
-	if s.level < feature.Level4 || q == nil || info.ExpiresMillis == 0 || !q.args.DeadLetter || q.hadConsumer {
+	if s.level < feature.Level4 || q == nil || info.ExpiresMillis == 0 || !q.args.DeadLetter || s.isWorkQueue(q) {
 		return false
 	}
 	d := s.planDeadLetter(q, info, cause)
@@ -221,6 +222,13 @@ func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bo
 	s.chargeDeadLetter(q)
 	s.deadLetter(gen, e, info, cause)
 	return true
+}
+
+// isWorkQueue reports whether the messages of a queue wait for a consumer, and not for their time
+// to live. From feature level 6 on, a policy can declare a delay queue that has had a consumer.
+func (s *State) isWorkQueue(q *queue) bool {
+	isDeclaredDelayQueue := s.level >= feature.Level6 && q.policySetting(arguments.PolicyDelayQueue) == true
+	return q.hadConsumer && !isDeclaredDelayQueue
 }
 
 // CanHurry reports whether a message is waiting in a way that command.WayNow can end.

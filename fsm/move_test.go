@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -169,12 +170,16 @@ func TestHurryInADelayQueue(t *testing.T) {
 		level    uint32
 		key      string
 		consumed bool
+		declared bool // a policy says that it is a delay queue
 		want     string
 	}{
-		"only as many as fit": {feature.Level4, "to", false, "a"},
-		"unroutable":          {feature.Level4, "nowhere", false, ""},
-		"a work queue":        {feature.Level4, "to", true, ""},
-		"level 3":             {feature.Level3, "to", false, ""},
+		"only as many as fit":       {feature.Level4, "to", false, false, "a"},
+		"unroutable":                {feature.Level4, "nowhere", false, false, ""},
+		"a work queue":              {feature.Level4, "to", true, false, ""},
+		"level 3":                   {feature.Level3, "to", false, false, ""},
+		"a work queue at level 6":   {feature.Level6, "to", true, false, ""},
+		"declared after a consumer": {feature.Level6, "to", true, true, "a"},
+		"the same at level 5":       {feature.Level5, "to", true, true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDriver(t)
@@ -183,6 +188,9 @@ func TestHurryInADelayQueue(t *testing.T) {
 			d.declare("delay", table("x-message-ttl", int64(3_600_000), "x-dead-letter-exchange", "", "x-dead-letter-routing-key", c.key))
 			if c.consumed {
 				d.apply(&command.Consume{Ref: driverChannel, Queue: "delay", Tag: "c"}, &command.Cancel{Ref: driverChannel, Tag: "c"})
+			}
+			if c.declared {
+				d.putSettings("p", true, table(arguments.PolicyDelayQueue, true))
 			}
 			d.apply(publishTo("delay", 0, "a"), publishTo("delay", 0, "b"))
 			n := d.move(command.MoveMessages{Queue: "delay", Way: command.WayNow})

@@ -78,3 +78,12 @@ func (p *policy) setTargets(applyToName string) (ok bool) {
 	}
 	return false
 }
+
+// policySetting returns a setting of the operator policy or else the policy, or nil.
+func (q *queue) policySetting(name string) any {
+	value, given := q.definitionOf(operatorPolicy).Get(name)
+	if !given {
+		value, _ = q.definitionOf(userPolicy).Get(name)
+	}
+	return value
+}

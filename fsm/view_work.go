@@ -142,15 +142,6 @@ func (s *State) Work(name ObjectName) (w WorkView) {
 	return w
 }
 
-// policySetting returns a setting of the operator policy or else the policy, or nil.
-func (q *queue) policySetting(name string) any {
-	value, given := q.definitionOf(operatorPolicy).Get(name)
-	if !given {
-		value, _ = q.definitionOf(userPolicy).Get(name)
-	}
-	return value
-}
-
 // workProbe fills the WorkView of one queue. It looks only at the newest generation, because older
 // ones are being purged.
 type workProbe struct {

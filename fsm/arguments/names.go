@@ -49,9 +49,10 @@ const (
 // ArgAlternate is the exchange argument and the policy key that names an alternate exchange.
 const ArgAlternate = "alternate-exchange"
 
-// These policy keys only change what the views report. They have no queue argument.
+// These policy keys change what the views report. They have no queue argument.
 const (
 	// PolicyDelayQueue overrides the guess whether a queue's messages only wait for their TTL.
+	// It also lets an operator end that wait in a queue that has had a consumer.
 	PolicyDelayQueue = "delay-queue"
 	// PolicyLateAfter is the time in milliseconds for which work may wait without being reported.
 	PolicyLateAfter = "late-after"

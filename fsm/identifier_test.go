@@ -254,6 +254,16 @@ func TestATopicIDMustMatchAsAWhole(t *testing.T) {
 	}
 }
 
+func TestOnlyExistingJobRecordsHaveASeries(t *testing.T) {
+	d := foundCluster(t, feature.Level6, 0, 1).successor(t, 1000, 2)
+	d.apply(&command.PutVHost{Name: "empty"})
+	for _, vhost := range []string{"empty", "nowhere"} {
+		if got := d.state.JobRecordSeries(vhost); got != 0 {
+			t.Errorf("JobRecordSeries(%q) = %d, want 0", vhost, got)
+		}
+	}
+}
+
 func TestOnlyTheFirstSeedAtLevel6Counts(t *testing.T) {
 	d := foundCluster(t, feature.Level5, 0, 1)
 	d.leaseNew()

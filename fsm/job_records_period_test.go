@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
@@ -105,6 +106,33 @@ func TestForgottenRecordsDoNotProlongLaterOnes(t *testing.T) {
 	d.wantEvents("q b acked", "q c acked")
 }
 
+func TestUpgradeAdoptsNoPeriodWithoutRecords(t *testing.T) {
+	d := newJobDriver(t, nil)
+	d.run("q", "a")
+	d.setQuota(command.QuotaBytes, 1)
+	d.wantEvents()
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+	d.apply(keepFor(2000))
+	if got := d.records().AgeMillis; got != 2000 {
+		t.Errorf("the age limit is %d ms, want 2000", got)
+	}
+}
+
+// Both streams are due in one entry, and the client's stream comes first.
+func TestEndOfAPeriodLeavesOtherStreamsAlone(t *testing.T) {
+	d := newJobDriverAt(t, feature.Level6, nil)
+	d.declare("s", streamTable("x-max-age", "10s"))
+	d.apply(keepFor(5000), publishTo("s", 0, "old"))
+	d.advance(9000)
+	d.apply(publishTo("s", 0, "new"))
+	d.run("q", "a")
+	d.advance(6000)
+	d.wantEvents()
+	if s := d.segments.views[d.state.QueueSerial("/", "s")]; s.Messages() != 1 {
+		t.Errorf("the stream has %d messages, want only the new one", s.Messages())
+	}
+}
+
 func TestExpiredRecordsGoAlthoughTheAgeLimitIsLonger(t *testing.T) {
 	d := newJobDriverAt(t, feature.Level6, nil)
 	d.apply(keepPolicy("short", "^q$", 2000))
@@ -206,5 +234,36 @@ func TestPreviewFollowsEachCommand(t *testing.T) {
 	loss, code, _ := d.state.PreviewJobRecords("/", d.nowMillis, keepFor(-1), keepFor(2000), keepFor(2*dayMillis))
 	if want := (JobRecordLoss{FromMillis: dayMillis, ToMillis: 2000}); loss != want || code != PreconditionFailed {
 		t.Errorf("loss = %+v with the code %d, want %+v and a refusal", loss, code, want)
+	}
+}
+
+func TestPreviewReportsRefusals(t *testing.T) {
+	d := newJobDriverAt(t, feature.Level6, nil)
+	for reason, c := range map[string]struct {
+		vhost    string
+		commands []command.Command
+		want     Code
+	}{
+		"nowhere":   {"nowhere", []command.Command{keepFor(1000)}, NotFound},
+		"no period": {"/", []command.Command{keepFor(0), &command.ShortenJobs{VHost: "/"}}, PreconditionFailed},
+		"pattern":   {"/", []command.Command{keepPolicy("p", "(", 1000)}, PreconditionFailed},
+	} {
+		_, code, text := d.state.PreviewJobRecords(c.vhost, d.nowMillis, c.commands...)
+		if code != c.want || !strings.Contains(text, reason) {
+			t.Errorf("the preview has the code %d and the text %q, want %d and %q", code, text, c.want, reason)
+		}
+	}
+}
+
+// The replicated clock stands still in an idle cluster, so the preview's own time decides.
+func TestPreviewIgnoresExpiredRecords(t *testing.T) {
+	for _, level := range []uint32{feature.Level5, feature.Level6} {
+		d := newJobDriverAt(t, level, nil)
+		d.run("q", "a")
+		d.nowMillis += dayMillis
+		quota := &command.PutQuota{VHost: "/", Name: command.QuotaBytes, Value: 1}
+		if got := d.preview(keepFor(1000), quota); got != (JobRecordLoss{}) {
+			t.Errorf("level %d: loss = %+v, want none", level, got)
+		}
 	}
 }

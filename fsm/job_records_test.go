@@ -185,6 +185,12 @@ func TestEveryWayOutIsRecorded(t *testing.T) {
 			[]string{"amq.delayed:later dropped delayed_unroutable"},
 		},
 		{
+			"deletion from a delayed exchange", nil,
+			func(d *jobDriver) { d.delayOne(); d.moveFirst(DelayedPrefix+"later", command.WayGone, "") },
+			[]string{"amq.delayed:later deleted"},
+		},
+		{"purge of an empty queue", nil, do(&command.PurgeQueue{Ref: driverChannel, Name: "other"}), nil},
+		{
 			"deletion of a delayed exchange", nil,
 			func(d *jobDriver) { d.delayOne(); d.apply(&command.DeleteExchange{Ref: driverChannel, Name: "later"}) },
 			[]string{"amq.delayed:later queue_deleted exchange_deleted 1"},
@@ -234,6 +240,20 @@ func TestEventDescribesTheJob(t *testing.T) {
 	}
 }
 
+// Version 0.4 may already have returned the ID of an older message, which has no time in its hash.
+func TestSQSIDSurvivesTheUpgradeToLevel5(t *testing.T) {
+	d := &leaseDriver{newLevel4Driver(t), map[string]Lease{}}
+	d.declare("q", nil)
+	lease := d.leaseNew()
+	want := string(job.SQSIDOf(lease.Origin, lease.SentMillis, false).AppendTo(nil))
+	for _, level := range []uint32{feature.Level4, feature.Level5} {
+		d.applyItems(command.AppendFeatureLevel(nil, level))
+		if got := string(d.onlyMessage(t, "q").Identity().SQSID); got != want {
+			t.Errorf("the SQS ID at level %d is %s, want %s", level, got, want)
+		}
+	}
+}
+
 func TestBodiesAreASeparateChoice(t *testing.T) {
 	d := newJobDriver(t, nil)
 	d.run("q", "without")
@@ -249,6 +269,32 @@ func TestBodiesAreASeparateChoice(t *testing.T) {
 		if e.Flags != want || (len(e.Body) > 0) != (want == job.HasMessage) {
 			t.Errorf("event of %s has the flags %b and %d bytes of body, want the flags %b", e.MessageID, e.Flags, len(e.Body), want)
 		}
+	}
+}
+
+func TestPolicyDecidesWhetherBodiesAreKept(t *testing.T) {
+	for name, c := range map[string]struct {
+		vhostKeeps bool
+		policy     content.Table
+		want       string
+	}{
+		"policy forbids them":         {true, table(arguments.PolicyKeepJobBodies, false), ""},
+		"policy asks for them":        {false, table(arguments.PolicyKeepJobBodies, true), "a"},
+		"policy sets only the period": {true, table(arguments.PolicyKeepJobsFor, int64(1000)), "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newJobDriver(t, nil)
+			d.keep(command.JobKeeping{ForMillis: dayMillis, Bodies: c.vhostKeeps})
+			d.expectCode(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^q$", Definition: c.policy.Append(nil)}, OK, "")
+			d.run("q", "a")
+			e := d.events()[0]
+			if string(e.Body) != c.want {
+				t.Errorf("the record has the body %q, want %q", e.Body, c.want)
+			}
+			if c.want == "" && len(e.Properties) > 0 {
+				t.Errorf("the record has the properties %q, want none", e.Properties)
+			}
+		})
 	}
 }
 
@@ -271,6 +317,16 @@ func TestPolicyOverridesTheVirtualHost(t *testing.T) {
 	d.wantEvents("events on acked")
 }
 
+func TestSettingsWithoutAPeriodAreInSnapshots(t *testing.T) {
+	d := newLevel5Driver(t)
+	want := command.JobKeeping{Bytes: JobRecordBytesMin, Bodies: true}
+	d.apply(&command.KeepJobs{VHost: "/", JobKeeping: want})
+	restoreDriver(t, d)
+	if view, _ := d.state.JobRecords("/"); view.JobKeeping != want {
+		t.Errorf("the restored settings are %+v, want %+v", view.JobKeeping, want)
+	}
+}
+
 func TestRecordsOutliveTheirSettingUntilTheyAreOld(t *testing.T) {
 	d := newJobDriver(t, nil)
 	d.run("q", "a")
@@ -280,6 +336,9 @@ func TestRecordsOutliveTheirSettingUntilTheyAreOld(t *testing.T) {
 	d.wantEvents("q a acked")
 	d.advance(1)
 	d.wantEvents()
+	if view := d.records(); view.SinceMillis() != 0 {
+		t.Errorf("the oldest record is from %d, want 0 for none", view.SinceMillis())
+	}
 }
 
 func TestRecordsAreDeletedOnRequestAndWithTheirVirtualHost(t *testing.T) {
@@ -363,10 +422,52 @@ func TestRecordsAreSkippedWithoutDiskSpace(t *testing.T) {
 	}
 }
 
+// Only a record makes a large message expensive to requeue. Without records, the entry's budget
+// covers both messages, so they fill the queue before the publish arrives.
+func TestTransactionForeseesNoCostOfRecordsThatAreOff(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", table(argMaxLength, int32(2), argOverflow, "reject-publish"))
+	large := publishTo("q", 0, strings.Repeat("x", 20*contentBytesPerUnit))
+	d.apply(large, large, getFrom("q"), getFrom("q"))
+	d.state.limits.bulkBudget = 10
+	tx := &command.Tx{Ref: driverChannel, Commands: jobFor("q", "new").Append(nackAll(true).Append(nil))}
+	d.expectCode(tx, PreconditionFailed, lengthLimitReason(d.state.vhosts["/"].queues["q"]))
+}
+
+// A record needs the content of its message, which may be corrupt during a recovery.
+func TestRecoveryWritesNoRecords(t *testing.T) {
+	diverged := func(c command.Command) func(*driver) {
+		return func(d *driver) {
+			d.state.Diverge()
+			d.apply(c)
+		}
+	}
+	for name, act := range map[string]func(*driver){
+		"ack":     diverged(ackAll()),
+		"requeue": diverged(nackAll(true)),
+		"purge":   diverged(&command.PurgeQueue{Ref: driverChannel, Name: "q"}),
+		"removal of a damaged message": func(d *driver) {
+			d.state.DropDamaged([]byte("damaged"), func(LostMessage, []byte) {})
+			d.wantBodies("q", "running")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel5Driver(t)
+			d.declare("q", nil)
+			d.apply(keepFor(dayMillis), jobFor("q", "running"), jobFor("q", "damaged"), getFrom("q"))
+			act(d)
+			if streams := d.state.JobStreams(); len(streams) > 0 {
+				t.Errorf("JobStreams() = %+v, want none", streams)
+			}
+		})
+	}
+}
+
 func TestKeepJobsRefusesBadSettings(t *testing.T) {
 	d := newJobDriver(t, nil)
 	d.expectCode(&command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{ForMillis: -1}}, PreconditionFailed, "negative")
 	d.expectCode(&command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{Bytes: 5}}, PreconditionFailed, "1 MiB")
 	d.expectCode(&command.KeepJobs{VHost: "nowhere"}, NotFound, "nowhere")
+	d.expectCode(&command.ForgetJobs{VHost: "nowhere"}, NotFound, "nowhere")
 	newLevel4Driver(t).expectCode(&command.KeepJobs{VHost: "/"}, NotYet, "version 0.5.0")
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -78,6 +79,18 @@ func TestTransactionForeseesTheEffectOfAReport(t *testing.T) {
 	d.wantBodies(DeadQueue, "a b")
 }
 
+// Two running jobs have the same ID. Only the first takes the report, whose text routes it to the
+// queue "broken". The publish therefore still fits into that queue.
+func TestTransactionGivesAReportToOneJob(t *testing.T) {
+	d := newJobDriver(t, table("x-dead-letter-exchange", "amq.headers"))
+	d.declare("broken", table(argMaxLength, int32(2), argOverflow, "reject-publish"))
+	match := table("x-match", "all-with-x", headerFailureReason, "broken").Append(nil)
+	d.apply(&command.Bind{Ref: driverChannel, Source: "amq.headers", Destination: "broken", Arguments: match})
+	d.apply(jobFor("q", "a"), jobFor("q", "a"), getFrom("q"), getFrom("q"), failureOf("a", "broken"), failureOf("other", "broken"))
+	d.apply(&command.TryTx{Ref: driverChannel, Commands: jobFor("broken", "b").Append(nackAll(false).Append(nil))})
+	d.wantBodies("broken", "a b")
+}
+
 func TestAcknowledgedFailureCountsOnce(t *testing.T) {
 	t.Run("by tag", func(t *testing.T) {
 		d := newJobDriver(t, nil)
@@ -111,6 +124,50 @@ func TestReportByIDIgnoresLaterDeliveries(t *testing.T) {
 	d.apply(jobFor("q", "other"), getFrom("q"), failureOf("a", "boom"))
 	d.apply(jobFor("q", "a"), getFrom("q"), ackAll())
 	d.wantEvents("q a report failed: boom", "q other acked", "q a acked")
+}
+
+func TestLateDeleteIgnoresAReportFromBeforeItsDelivery(t *testing.T) {
+	d := newJobDriver(t, nil)
+	d.apply(jobFor("q", "other"), getFrom("q"), failureOf("a", "boom"), jobFor("q", "a"))
+	d.receive(1, "a")
+	d.advance(31_000)
+	d.settle(d.handle("a"), LeaseDone)
+	d.wantEvents("q a report failed: boom", "q a not_deleted failed", "q a acked")
+	if got := d.events()[2].RunMillis; got != 31_000 {
+		t.Errorf("the run time is %d ms, want the 31,000 since the receive", got)
+	}
+}
+
+// Matching a report by ID means reading the message, which may be corrupt during a recovery.
+func TestRecoveryMatchesNoReportByID(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.apply(jobFor("q", "a"), getFrom("q"), failureOf("a", "boom"))
+	d.state.Diverge()
+	d.apply(nackAll(true))
+	if got := d.onlyMessage(t, "q").Failure; got != "" {
+		t.Errorf("the message shows the failure %q, want none", got)
+	}
+}
+
+// The work of an entry decides where it stops, so a released level must always charge the same.
+func TestOtherReportsCostNothing(t *testing.T) {
+	for name, c := range map[string]command.Command{
+		"ack of another job":        &command.Ack{Ref: driverChannel, Tag: 2},
+		"deletion of another queue": &command.DeleteQueue{Ref: driverChannel, Name: "other"},
+	} {
+		workWith := func(reports ...command.Command) int {
+			d := newLevel5Driver(t)
+			d.declare("q", nil)
+			d.declare("other", nil)
+			d.apply(jobFor("q", "a"), publishTo("q", 0, strings.Repeat("x", 10_000)), getFrom("q"), getFrom("q"))
+			d.apply(reports...)
+			return d.workOf(c)
+		}
+		if with, without := workWith(reportOn(1, "done")), workWith(); with != without {
+			t.Errorf("%s: the work is %d with a waiting report, and %d without", name, with, without)
+		}
+	}
 }
 
 func (d *jobDriver) reportOnLease(h command.Handle, text string, want Code) {
@@ -165,6 +222,28 @@ func TestRefusedReportIsReturnedAndKeepsTheChannel(t *testing.T) {
 	if slices.ContainsFunc(d.events(), func(e job.Event) bool { return len(e.Text) > 0 }) {
 		t.Error("a refused report was recorded")
 	}
+}
+
+func TestReportNeedsARunningAttempt(t *testing.T) {
+	t.Run("timed out", func(t *testing.T) {
+		d := newJobDriver(t, table(argQueueType, queueTypeQuorum, "x-consumer-timeout", int32(1000)))
+		d.apply(jobFor("q", "a"), consumeAll("q"))
+		d.advance(1000)
+		d.apply(getFrom("q"))
+		report := reportOn(1, "too late")
+		report.Mandatory = true
+		d.expectCode(report, NotFound, "no unacked delivery")
+		d.apply(ackAll())
+		d.wantEvents("q a timed_out failed", "q a acked")
+	})
+	t.Run("queue deleted", func(t *testing.T) {
+		d := newJobDriver(t, nil)
+		d.apply(jobFor("q", "a"), getFrom("q"))
+		d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+		report := reportOn(1, "too late")
+		report.Mandatory = true
+		d.expectCode(report, NotFound, "has been deleted")
+	})
 }
 
 func TestWaitingReportsAreBounded(t *testing.T) {

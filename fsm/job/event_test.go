@@ -3,6 +3,8 @@ package job
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/content"
@@ -35,6 +37,19 @@ func TestEventEncoding(t *testing.T) {
 	for size := range len(encoded) - len(exampleEvent.Body) {
 		if decoded.Decode(encoded[:size]) == nil {
 			t.Errorf("the first %d bytes decode without an error", size)
+		}
+	}
+}
+
+func TestDecodeRefusesMalformedEvents(t *testing.T) {
+	valid := exampleEvent.Append(nil)
+	const headBytes = 4
+	for name, encoded := range map[string][]byte{
+		"later version":            slices.Concat([]byte{eventVersion + 1}, valid[1:]),
+		"number that is too large": slices.Concat(valid[:headBytes], bytes.Repeat([]byte{0xff}, 10), valid[headBytes:]),
+	} {
+		if err := new(Event).Decode(encoded); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%s: Decode() = %v, want ErrMalformed", name, err)
 		}
 	}
 }

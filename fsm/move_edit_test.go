@@ -84,3 +84,56 @@ func TestEditedCopyHasARouteThatTheEditorMayUse(t *testing.T) {
 		})
 	}
 }
+
+// A copy that was made at feature level 3 does not name its edit.
+func TestEditIsUndoneAfterAnUpgrade(t *testing.T) {
+	d := newMoveDriver(t, "wrong")
+	m := d.onlyMessage(t, "dead")
+	d.apply(&command.ReplayEdited{
+		Ref: driverChannel, Queue: "dead", Index: m.ID.Index, Ordinal: m.ID.Ordinal, Name: "e", Properties: m.Properties, Body: []byte("fixed"),
+	})
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.move(undoIn("e", DeletedQueue))
+	d.wantBodies("dead", "wrong")
+	d.wantBodies("q", "")
+}
+
+// expireWithoutRemoving leaves the queue "q" with messages whose time to live has ended, because
+// one entry may remove only a few of them.
+func (d *driver) expireWithoutRemoving() {
+	d.publishMany("q", 20)
+	d.state.limits.bulkBudget = 2
+	d.nowMillis += 1000
+	d.tick()
+}
+
+func TestEditDoesNotReviveAnExpiredMessage(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", table("x-message-ttl", int32(500)))
+	d.declare("to", nil)
+	d.expireWithoutRemoving()
+	id := d.messages("q")[0].ID // It has the highest priority, and expires last.
+	d.expectCode(&command.ReplayEdited{
+		Ref: driverChannel, Queue: "q", To: "to", Index: id.Index, Ordinal: id.Ordinal, Name: "e", Properties: []byte{0, 0},
+	}, NotFound, "no message")
+}
+
+// From feature level 5 on, an undo reads the copy in order to see which edit has made it. Nodes of
+// version 0.4 do not, and all nodes must charge the same work.
+func TestUndoOfAnEditReadsTheCopyFromLevel5(t *testing.T) {
+	for level, want := range map[uint32]bool{feature.Level4: false, feature.Level5: true} {
+		workWith := func(bodyBytes int) int {
+			d := newMoveDriver(t, "wrong")
+			d.applyItems(command.AppendFeatureLevel(nil, level))
+			m := d.onlyMessage(t, "dead")
+			d.apply(&command.ReplayEdited{
+				Ref: driverChannel, Queue: "dead", Index: m.ID.Index, Ordinal: m.ID.Ordinal, Name: "e",
+				Properties: m.Properties, Body: make([]byte, bodyBytes),
+			})
+			return d.workOf(d.listing(undoIn("e", DeletedQueue)))
+		}
+		if got := workWith(10_000) > workWith(1); got != want {
+			t.Errorf("at level %d, a large copy costs more: %t, want %t", level, got, want)
+		}
+	}
+}

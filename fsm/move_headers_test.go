@@ -161,3 +161,14 @@ func TestHeaderMoveRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestHeaderMoveCannotForgeAnSQSSender(t *testing.T) {
+	for _, header := range []string{content.HeaderSQSSender, content.HeaderSQSCopy} {
+		d := newHeaderDriver(t, content.Properties{})
+		d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+		d.startHeaderMove("q", "to", table(header, content.Array{"v"}))
+		if e := d.effects[0]; e.Code != PreconditionFailed || !strings.Contains(e.Text, "the broker maintains") {
+			t.Errorf("%s: the answer is %+v, want a refusal of the header", header, e)
+		}
+	}
+}

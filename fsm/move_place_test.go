@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -120,19 +121,24 @@ func TestCopiesOfADeadLetterDoNotShareAPlace(t *testing.T) {
 }
 
 func TestForgedNoteGivesNoPlace(t *testing.T) {
-	d := &keyDriver{driver: newReplicatedDriver(t, feature.Level3), unacked: map[string]Effect{}}
-	d.declare("q", nil)
-	d.declare("plain", nil)
-	d.publish("a1")
-	own := store.ID{Index: d.index + 1, Ordinal: 1 << flagBits}
-	note := table("name", "m", "queue", "q", noteID, d.idOfBody("q", "a1").Text(), noteNewID, own.Text())
-	d.do(keyedPublish("plain", "a2", headerMoved, content.Array{note}))
-	if got := d.idOfBody("plain", "a2"); got != own {
-		t.Fatalf("the forged message has the ID %v, want %v", got, own)
+	for _, level := range []uint32{feature.Level4, feature.Level5} {
+		d := &keyDriver{driver: newReplicatedDriver(t, feature.Level3), unacked: map[string]Effect{}}
+		d.declare("q", nil)
+		d.declare("plain", nil)
+		d.publish("a1")
+		own := store.ID{Index: d.index + 1, Ordinal: 1 << flagBits}
+		note := table("name", "m", "queue", "q", noteID, d.idOfBody("q", "a1").Text(), noteNewID, own.Text())
+		d.do(keyedPublish("plain", "a2", headerMoved, content.Array{note}))
+		if got := d.idOfBody("plain", "a2"); got != own {
+			t.Fatalf("the forged message has the ID %v, want %v", got, own)
+		}
+		d.applyItems(command.AppendFeatureLevel(nil, level))
+		d.moveBodies(undoIn("m", "plain"), 1, "a2")
+		d.wantQueued("q", "a1 a2")
+		if got := d.idOfBody("q", "a2"); got.Index != d.index {
+			t.Errorf("at level %d, the undo gave the message the old ID %v", level, got)
+		}
 	}
-	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
-	d.moveBodies(undoIn("m", "plain"), 1, "a2")
-	d.wantQueued("q", "a1 a2")
 }
 
 func TestEditKeepsThePlaceOfAJob(t *testing.T) {
@@ -177,6 +183,61 @@ func TestEditOfTheKeyJoinsTheBackOfTheNewKey(t *testing.T) {
 	d.wantQueued("q", "a1 a2 b1")
 }
 
+func TestEditIntoAnotherQueueJoinsItsBack(t *testing.T) {
+	d := newOrderedDriver(t)
+	d.declare("other", byKey("x-key-ordered", true))
+	d.do(keyedPublish("q", "a1"), keyedPublish("other", "a2"))
+	m := d.onlyMessage(t, "q")
+	d.do(&command.ReplayEdited{
+		Ref: driverChannel, Name: "e", Queue: "q", To: "other", Index: m.ID.Index, Ordinal: m.ID.Ordinal,
+		Properties: m.Properties, Body: []byte("a1-edited"),
+	})
+	d.wantQueued("other", "a2 a1-edited")
+}
+
+// An edit readdresses a Celery task to its queue, unless the task's place depends on its route.
+func TestEditKeepsARoutingKeyThatOrdersTheQueue(t *testing.T) {
+	for name, c := range map[string]struct {
+		level   uint32
+		keyFrom string
+		ordered bool
+		want    string
+	}{
+		"ordered by routing key": {feature.Level5, "routing-key", true, "tenant"},
+		"ordered by a header":    {feature.Level5, "header:k", true, "q"},
+		"not ordered":            {feature.Level5, "routing-key", false, "q"},
+		"at level 4":             {feature.Level4, "routing-key", true, "q"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newKeyDriver(t, table("x-key-from", c.keyFrom, "x-key-ordered", c.ordered))
+			d.applyItems(command.AppendFeatureLevel(nil, c.level))
+			d.bindToFanout("q")
+			celery := []any{"task", "mail.send", "id", "t1", "retries", int32(0)}
+			task := keyedPublish("tenant", "a1", celery...)
+			task.Exchange = []byte("amq.fanout")
+			d.do(task)
+			d.editInQ("e", "a1", "a1-edited", celery...)
+			d.wantQueued("q", "a1-edited")
+			if got := string(d.onlyMessage(t, "q").RoutingKey); got != c.want {
+				t.Errorf("the copy has the routing key %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+// A length limit does not count the retrying original, but it counts the copy, which is ready.
+func TestEditOfARetryingJobNeedsRoom(t *testing.T) {
+	d := newOrderedDriver(t, argMaxLength, int32(1))
+	d.publish("a1")
+	d.get(1, false)
+	d.publish("a2")
+	d.do(&command.NackBecause{Ref: driverChannel, Tag: 1, Requeue: true, PauseMillis: 1000})
+	if refusal := d.editInQ("e", "a1", "a1-edited"); !strings.Contains(refusal, "is full") {
+		t.Errorf("the refusal is %q, want one for a full queue", refusal)
+	}
+	d.wantQueued("q", "a2 a1")
+}
+
 func TestEditInPlaceMustFitInBytes(t *testing.T) {
 	d := newOrderedDriver(t, "x-max-length-bytes", int32(4))
 	d.publish("a1 a2")
@@ -184,6 +245,92 @@ func TestEditInPlaceMustFitInBytes(t *testing.T) {
 		t.Error("an edit that exceeds the length limit was accepted")
 	}
 	d.wantQueued("q", "a1 a2")
+}
+
+func TestEditInPlaceMustFitIntoItsKey(t *testing.T) {
+	for name, prepare := range map[string]func(d *keyDriver){
+		"key above its limit": func(d *keyDriver) { d.policy("key-from", "header:k", "key-ordered", true, "key-max-length", int32(2)) },
+		"keys not counted yet": func(d *keyDriver) {
+			d.removePolicy()
+			d.state.limits.bulkBudget = keyCost
+			d.policy("key-from", "header:k", "key-ordered", true, "key-max-length", int32(4))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := &keyDriver{driver: newLevel5Driver(t)}
+			d.declare("q", nil)
+			d.policy("key-from", "header:k", "key-ordered", true)
+			d.publish("a1 a2 a3 a4 a5 a6 a7 a8")
+			prepare(d)
+			if refusal := d.editInQ("e", "a1", "a1-edited"); !strings.Contains(refusal, "is full") {
+				t.Errorf("the refusal is %q, want one for a full queue", refusal)
+			}
+			d.wantQueued("q", "a1 a2 a3 a4 a5 a6 a7 a8")
+		})
+	}
+}
+
+// Only the undo of an edit in place needs no room, and a dry run must predict that. Each row takes
+// a2 out of a queue that then becomes full.
+func TestUndoIntoAFullQueue(t *testing.T) {
+	for name, c := range map[string]struct {
+		act  func(d *keyDriver)
+		fits bool
+	}{
+		"edit in place":   {func(d *keyDriver) { d.publish("a1 a2"); d.editInQ("m", "a2", "a2-edited") }, true},
+		"edit of the key": {func(d *keyDriver) { d.publish("a1 a2"); d.editInQ("m", "a2", "b1") }, false},
+		"edit of the key in the entry of the publish": {func(d *keyDriver) {
+			edited := keyedPublish("q", "b1")
+			d.do(keyedPublish("q", "a1"), keyedPublish("q", "a2"), &command.ReplayEdited{
+				Ref: driverChannel, Name: "m", Queue: "q", To: "q", Index: d.index + 1, Ordinal: 2 << flagBits,
+				Properties: edited.Properties, Body: edited.Body,
+			})
+		}, false},
+		"deletion from an unordered queue": {func(d *keyDriver) {
+			d.removePolicy()
+			d.publish("a1 a2 a3")
+			d.moveBodies(command.MoveMessages{Name: "m", Queue: "q", Way: command.WayTrash}, 1, "a2")
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := &keyDriver{driver: newLevel5Driver(t)}
+			d.declare("q", nil)
+			d.policy("key-from", "header:k", "key-ordered", true)
+			c.act(d)
+			d.policy("key-from", "header:k", "key-ordered", true, "max-length", int32(2))
+			undo := undoIn("m", DeletedQueue)
+			if got := d.state.Rooms("/", nil).Take(d.onlyMessage(t, DeletedQueue), &undo, "q"); got != c.fits {
+				t.Errorf("the dry run finds room: %t, want %t", got, c.fits)
+			}
+			if got := d.move(undo) == 1; got != c.fits {
+				t.Errorf("the undo finds room: %t, want %t", got, c.fits)
+			}
+		})
+	}
+}
+
+func TestCanKeepPlacePredictsAnEdit(t *testing.T) {
+	for name, c := range map[string]struct {
+		level   uint32
+		ordered bool
+		want    string
+	}{
+		"ordered":    {feature.Level5, true, "a1-edited a2"},
+		"unordered":  {feature.Level5, false, "a2 a1-edited"},
+		"at level 4": {feature.Level4, true, "a2 a1-edited"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newKeyDriver(t, byKey("x-key-ordered", c.ordered))
+			d.applyItems(command.AppendFeatureLevel(nil, c.level))
+			d.publish("a1 a2")
+			predicted := d.messages("q")[0].CanKeepPlace()
+			d.editInQ("e", "a1", "a1-edited")
+			d.wantQueued("q", c.want)
+			if predicted != strings.HasPrefix(c.want, "a1") {
+				t.Errorf("CanKeepPlace() = %t, but the queue has %q", predicted, c.want)
+			}
+		})
+	}
 }
 
 func TestEditsOfOnePlaceAreUndoneInReverse(t *testing.T) {
@@ -226,6 +373,24 @@ func TestMoveKeepsTheOrderAcrossGenerations(t *testing.T) {
 		t.Errorf("a walk by arrival visited %q, want a1 a2", got)
 	}
 	d.moveBodies(move, 2)
+	d.wantQueued("plain", "a1 a2")
+}
+
+// Nodes of version 0.4 move the messages of the older generation first, whatever the list says.
+func TestMoveAtLevel4TakesOneGenerationAtATime(t *testing.T) {
+	d := &keyDriver{driver: newLevel4Driver(t), unacked: map[string]Effect{}}
+	d.declare("q", nil)
+	d.declare("plain", nil)
+	d.publish("a1 b1 b2 b3")
+	d.get(1, false)
+	d.state.limits.bulkBudget = 1
+	d.do(&command.PurgeQueue{Ref: driverChannel, Name: "q"})
+	d.tickAll()
+	d.do(nackAll(true))
+	d.publish("a2")
+	move := moveNamedTo("m", "q", "plain")
+	move.Places = command.AppendPlace(nil, command.Place{Index: d.index, Ordinal: 1 << flagBits}) // a2
+	d.moveBodies(move, 2, "a1")
 	d.wantQueued("plain", "a1 a2")
 }
 

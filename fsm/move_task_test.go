@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -57,6 +58,22 @@ func TestOneMoveTaskRunsForEachQueue(t *testing.T) {
 	d.expectCode(startTask("n", ""), OK, "")
 	if tasks, _ := d.state.MoveTasks(inRoot(""), "dead"); len(tasks) != 2 || tasks[0].Expected != 1 || tasks[1].State != MoveCancelled {
 		t.Errorf("the tasks are %+v", tasks)
+	}
+}
+
+func TestMoveTasksNeedPermissions(t *testing.T) {
+	d := newTaskDriver(t)
+	d.switchUser("ada", ".*", ".*")
+	d.expectCode(startTask("m", "other"), OK, "")
+	d.switchUser("eve", "", "^dead$")
+	d.expectCode(&command.CancelMoveTask{Ref: driverSession, Name: "m"}, AccessRefused, "write access")
+	if m, _ := d.state.Move("/", "m"); m.State != MoveRunning {
+		t.Errorf("the task is in state %d, want MoveRunning", m.State)
+	}
+	d.expectCode(startTask("n", "other"), AccessRefused, "write access")
+	d.switchUser("eve", ".*", "")
+	if tasks, denied := d.state.MoveTasks(inRoot("eve"), "dead"); len(tasks) > 0 || !strings.Contains(denied, "read access") {
+		t.Errorf("MoveTasks() = %+v, %q, want only a refusal", tasks, denied)
 	}
 }
 

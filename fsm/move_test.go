@@ -30,15 +30,20 @@ func newMoveDriver(t *testing.T, bodies ...string) *driver {
 	return d
 }
 
-// move moves all messages of a queue and returns how many were moved. It gives wrong hints for
-// their slots in the store, so they must be found by ID.
-func (d *driver) move(c command.MoveMessages) uint32 {
-	d.t.Helper()
+// listing returns the move with all messages of its queue. It gives wrong hints for their slots in
+// the store, so they must be found by ID.
+func (d *driver) listing(c command.MoveMessages) *command.MoveMessages {
 	c.Ref = driverChannel
 	for _, m := range d.messages(c.Queue) {
 		c.Places = command.AppendPlace(c.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: 1})
 	}
-	d.apply(&c)
+	return &c
+}
+
+// move moves all messages of a queue and returns how many were moved.
+func (d *driver) move(c command.MoveMessages) uint32 {
+	d.t.Helper()
+	d.apply(d.listing(c))
 	d.check()
 	i := slices.IndexFunc(d.effects, func(e Effect) bool { return e.Command == command.KindMoveMessages })
 	if i < 0 || d.effects[i].Kind != Replied {
@@ -137,6 +142,58 @@ func TestMoveOfAMessageListedTwice(t *testing.T) {
 	}
 }
 
+// TestUndoLeavesWhatCannotReturn moves a message, and then takes away its way back.
+func TestUndoLeavesWhatCannotReturn(t *testing.T) {
+	deleteQueue := &command.DeleteQueue{Ref: driverChannel, Name: "q"}
+	for name, c := range map[string]struct {
+		from   string
+		change []command.Command
+		want   uint32
+	}{
+		"queue":         {"q", nil, 1},
+		"deleted queue": {"q", []command.Command{deleteQueue}, 0},
+		"exclusive queue of another connection": {"q", []command.Command{
+			deleteQueue, &command.OpenSession{Ref: command.Ref{Conn: 2}, VHost: "/", User: "ada"}, &command.OpenChannel{Ref: rootChannel},
+			&command.DeclareQueue{Ref: rootChannel, Name: "q", Exclusive: true},
+		}, 0},
+		"delayed exchange": {DelayedPrefix + "later", nil, 1},
+		"delayed exchange that the user may not configure": {DelayedPrefix + "later", []command.Command{
+			&command.PutPermission{VHost: "/", User: "ada", Write: ".*", Read: ".*"},
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel5Driver(t)
+			d.switchUser("ada", ".*", ".*")
+			d.declare("q", nil)
+			d.declare("to", nil)
+			d.apply(publishTo("q", 0, "job"))
+			d.delayOne()
+			d.move(moveNamedTo("m", c.from, "to"))
+			d.apply(c.change...)
+			if got := d.move(undoIn("m", "to")); got != c.want {
+				t.Errorf("the undo moved %d messages, want %d", got, c.want)
+			}
+			if got := len(d.messages("to")); got != 1-int(c.want) {
+				t.Errorf("the undo left %d messages, want %d", got, 1-c.want)
+			}
+		})
+	}
+}
+
+func TestMoveDoesNotRevivePurgedMessages(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.declare("to", nil)
+	d.publishMany("q", 20)
+	move := d.listing(moveNamedTo("m", "q", "to"))
+	d.state.limits.bulkBudget = 2
+	d.apply(&command.PurgeQueue{Ref: driverChannel, Name: "q"})
+	d.expectCode(move, OK, "")
+	if got := d.queue("to").Ready; got != 0 {
+		t.Errorf("the move took %d purged messages, want 0", got)
+	}
+}
+
 // TestMoveSkipsUnackedMessages checks that a move leaves unacked messages alone, and that it can
 // end the delay of a delayed one.
 func TestMoveSkipsUnackedMessages(t *testing.T) {
@@ -197,6 +254,40 @@ func TestHurryInADelayQueue(t *testing.T) {
 			if got := d.bodies("to"); got != c.want || int(n) != len(c.want) || len(d.messages("delay")) != 2-int(n) {
 				t.Errorf("released %d messages, to has %q and delay has %q; want %q in to and the rest in delay", n, got, d.bodies("delay"), c.want)
 			}
+		})
+	}
+}
+
+func TestHurryLeavesAMessageThatIsNotWaiting(t *testing.T) {
+	for name, prepare := range map[string]func(t *testing.T) *driver{
+		"no time to live": func(t *testing.T) *driver {
+			d := newMoveDriver(t)
+			d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+			d.apply(publishTo("q", 0, "job"))
+			return d
+		},
+		"no dead-letter exchange": func(t *testing.T) *driver {
+			d := newLevel5Driver(t)
+			d.declare("q", table("x-message-ttl", int32(1000)))
+			d.apply(publishTo("q", 0, "job"))
+			return d
+		},
+		"postponed dead letter": func(t *testing.T) *driver {
+			d := newPostponingDriver(t)
+			d.apply(publishTo("q", 0, "job"))
+			d.reject("q")
+			return d
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := prepare(t)
+			if d.onlyMessage(t, "q").CanHurry() {
+				t.Error("CanHurry() = true, want false")
+			}
+			if n := d.move(command.MoveMessages{Queue: "q", Way: command.WayNow}); n != 0 {
+				t.Errorf("the move released %d messages, want 0", n)
+			}
+			d.wantBodies("q", "job")
 		})
 	}
 }

@@ -78,6 +78,18 @@ func TestOwnDeletionOpensOnlyTheUndo(t *testing.T) {
 	}
 }
 
+// A deletion at feature level 3 records no user, so it is not even that of a token without a name.
+func TestNobodyOwnsADeletionWithoutAUser(t *testing.T) {
+	d := newDeletionsDriver(t, feature.Level3)
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	for _, who := range []Principal{inRoot("ada"), {VHost: "/", Scopes: "read:%2F/q"}} {
+		scope := d.state.UndoScope(who, DeletedQueue)
+		if scope.Owns(d.messages(DeletedQueue)[0].Properties) {
+			t.Errorf("%+v owns the deletion", who)
+		}
+	}
+}
+
 func TestLongUndoOfOwnDeletion(t *testing.T) {
 	d := newDeletionsDriver(t, feature.Level4)
 	d.switchUser("ada", "", "^q$")
@@ -128,6 +140,53 @@ func TestCancelNeedsThePermissionsToStart(t *testing.T) {
 				t.Errorf("the move is in state %d, want %d", m.State, c.want)
 			}
 		})
+	}
+}
+
+func TestCancelAtLevel3(t *testing.T) {
+	for name, c := range map[string]struct {
+		read        string
+		deleteQueue bool
+		want        MoveState
+	}{
+		"reader":                {"^q$", false, MoveCancelled},
+		"no reader":             {"", false, MoveRunning},
+		"reader, queue is gone": {"^q$", true, MoveCancelled},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel3Driver(t)
+			d.switchUser("root", ".*", ".*")
+			d.declare("q", nil)
+			d.apply(&command.StartMove{Ref: driverChannel, Name: "m", Queue: "q", Way: command.WayTrash})
+			if c.deleteQueue {
+				d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+			}
+			d.switchUser("eve", "", c.read)
+			d.apply(&command.CancelMove{Ref: driverChannel, Name: "m"})
+			if m, _ := d.state.Move("/", "m"); m.State != c.want {
+				t.Errorf("the move is in state %d, want %d", m.State, c.want)
+			}
+		})
+	}
+}
+
+func TestUserMayCancelTheirMoveWithoutPermissions(t *testing.T) {
+	d := newDeletionsDriver(t, feature.Level4)
+	d.apply(&command.StartMove{Ref: driverChannel, Name: "own", Queue: "q", Way: command.WayTrash})
+	d.switchUser("bob", "", "")
+	d.expectCode(&command.CancelMove{Ref: driverChannel, Name: "own"}, OK, "")
+}
+
+func TestNobodyHasAccessToWhatDoesNotExist(t *testing.T) {
+	d := newLevel4Driver(t)
+	elsewhere := Principal{VHost: "nowhere"}
+	for _, who := range []Principal{inRoot(""), elsewhere} {
+		if got := d.state.MoveAccess(who, "m"); got != (MoveAccess{}) {
+			t.Errorf("access to an unknown move in %s = %+v, want none", who.VHost, got)
+		}
+	}
+	if got := d.state.UndoScope(elsewhere, DeletedQueue); got != (UndoScope{}) {
+		t.Errorf("scope of an undo in an unknown virtual host = %+v, want none", got)
 	}
 }
 

@@ -48,6 +48,11 @@ func scheduleTo(exchange string) func(c *command.PutSchedule) {
 	return func(c *command.PutSchedule) { c.Exchange = exchange }
 }
 
+// importedFor returns the schedule "s" as root imports it for a user, who need not exist.
+func importedFor(owner string) *command.PutSchedule {
+	return annsSchedule(func(c *command.PutSchedule) { c.Actor, c.Owner, c.Imported = "root", owner, true })
+}
+
 // expect applies an administrative command and checks the code of its reply.
 func (d scheduleDriver) expect(c command.Command, want Code) {
 	d.t.Helper()
@@ -152,6 +157,7 @@ func TestRunOutcomes(t *testing.T) {
 			RunPermissionLost, annsSchedule(scheduleTo("amq.topic"), headers(headerBCC, content.Array{"secret"})),
 			nil, []command.Command{&command.PutTopicPermission{VHost: "/", User: "ann", Exchange: "amq.topic", Write: "^q$"}},
 		},
+		{RunUserDeleted, importedFor("nobody"), nil, nil},
 		{RunUserDeleted, annsSchedule(), nil, []command.Command{
 			&command.DeleteUser{Name: "ann"}, &command.PutUser{Name: "ann"}, &command.PutPermission{VHost: "/", User: "ann", Write: ".*"},
 		}},
@@ -212,6 +218,54 @@ func TestScheduleAccess(t *testing.T) {
 	d.expect(&command.PauseSchedule{VHost: "/", Name: "s", Actor: "reader"}, AccessRefused)
 	d.expect(&command.DeleteSchedule{VHost: "/", Name: "s", Actor: "reader"}, AccessRefused)
 	d.expect(&command.DeleteSchedule{VHost: "/", Name: "s", Actor: "root"}, OK)
+}
+
+func TestScheduleOfAnExchangeIsVisibleToItsReaders(t *testing.T) {
+	d := newScheduleDriver(t)
+	d.apply(&command.DeclareExchange{Ref: rootChannel, Name: "x", Type: "topic"})
+	d.expect(annsSchedule(scheduleTo("x")), OK)
+	d.addUser("stranger", ".*", "^q$")
+	for user, topics := range map[string]string{"reader": "^q$", "reader of other topics": "^other$"} {
+		d.addUser(user, "", "^x$")
+		d.apply(&command.PutTopicPermission{VHost: "/", User: user, Exchange: "x", Read: topics})
+	}
+	wantReaders := func(want map[string]bool) {
+		t.Helper()
+		for user, want := range want {
+			if got, _ := d.state.ScheduleAccess(inRoot(user), "s"); got != want {
+				t.Errorf("%s may read the payload: %t, want %t", user, got, want)
+			}
+		}
+	}
+	wantReaders(map[string]bool{"reader": true, "reader of other topics": false, "stranger": false})
+	d.apply(&command.DeleteExchange{Ref: rootChannel, Name: "x"})
+	wantReaders(map[string]bool{"reader": true, "stranger": false})
+}
+
+func TestTokenDoesNotOwnAnImportedSchedule(t *testing.T) {
+	d := newTokenDriver(t)
+	d.expect(importedFor("later"), OK)
+	d.addUser("later", ".*", ".*")
+	who := Principal{VHost: "/", User: "later", Scopes: "write:%2F/q"}
+	if mayRead, mayChange := d.state.ScheduleAccess(who, "s"); mayRead || mayChange {
+		t.Errorf("a token with the owner's name may read and change = %t, %t, want neither", mayRead, mayChange)
+	}
+}
+
+func TestAnyoneMayChangeSchedulesUntilThereAreUsers(t *testing.T) {
+	d := scheduleDriver{newLevel4Driver(t)}
+	d.expect(annsSchedule(), OK)
+	d.expect(importedFor("bob"), OK)
+}
+
+func TestScheduleRefusalNamesItsRoutingKey(t *testing.T) {
+	d := newScheduleDriver(t)
+	d.apply(&command.PutTopicPermission{VHost: "/", User: "ann", Exchange: "amq.topic", Write: "^other$"})
+	put := annsSchedule(scheduleTo("amq.topic"))
+	if code, text := d.state.PutScheduleRefused(put, ""); code != AccessRefused || !strings.Contains(text, "topic 'q'") {
+		t.Errorf("PutScheduleRefused() = %d, %q, want a refusal of the topic q", code, text)
+	}
+	d.expectCode(put, AccessRefused, "topic 'q'")
 }
 
 func TestScheduleLimits(t *testing.T) {

@@ -1,6 +1,10 @@
 package fsm
 
-import "bytes"
+import (
+	"bytes"
+	"errors"
+	"testing"
+)
 
 // outlineInterval is how many entries lie between two checks of the outline.
 const outlineInterval = 16
@@ -27,5 +31,16 @@ func checkOutline(t fataler, s *State) {
 	}
 	if restored.level != s.level {
 		t.Fatalf("the outline has feature level %d, want %d", restored.level, s.level)
+	}
+}
+
+func TestOutlineOfAnInvalidQueueIsAnError(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.state.vhosts["/"].queues["q"].arguments = table(argMaxLength, "many").Append(nil)
+	scope := NewOutlineScope()
+	scope.AddQueue("q")
+	if _, err := d.state.Outline(scope).WriteTo(new(bytes.Buffer)); !errors.Is(err, errSnapshotValue) {
+		t.Errorf("WriteTo() error = %v, want %v", err, errSnapshotValue)
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/job"
 )
 
 // snapshotExample returns the encoded objects and the whole snapshot of a state built from random
@@ -64,6 +66,84 @@ func TestRestoreOfInvalidObjects(t *testing.T) {
 			}
 			restoreCorrupt(t, writeSnapshot(t, sn))
 			s.Thaw(sn)
+		}
+	}
+}
+
+// Each row breaks one relation between the objects of a valid state.
+func TestRestoreOfContradictoryObjects(t *testing.T) {
+	for name, c := range map[string]struct {
+		corrupt func(s *State, v *vhost)
+		want    error
+	}{
+		"nothing": {func(*State, *vhost) {}, nil},
+		"two streams of job records": {func(s *State, v *vhost) {
+			v.jobs.stream = nil
+			s.appendJobEvent(v, &job.Event{}, dayMillis)
+		}, errSnapshotReference},
+		"job records without an age limit": {func(_ *State, v *vhost) {
+			v.jobs = jobRecords{stream: v.jobs.stream}
+		}, errSnapshotReference},
+		"job records with a list of messages": {func(s *State, v *vhost) {
+			s.addGeneration(v.jobs.stream, s.nextSerial())
+		}, errSnapshotReference},
+		"period above the age limit": {func(_ *State, v *vhost) { v.jobs.periods[0].forMillis++ }, errSnapshotValue},
+		"period without a deadline":  {func(_ *State, v *vhost) { v.jobs.stream.deadlineMillis = 0 }, errSnapshotValue},
+		"period at level 5":          {func(s *State, _ *vhost) { s.level = feature.Level5 }, errSnapshotValue},
+		"report without a queue":     {func(_ *State, v *vhost) { v.reports.byID.reports[0].queue = v.serial }, errSnapshotReference},
+		"two reports for one job":    {func(_ *State, v *vhost) { v.reports.byID.reports[0].jobID = "y" }, errSnapshotReference},
+		"reports out of order":       {func(_ *State, v *vhost) { slices.Reverse(v.reports.byID.reports) }, errSnapshotValue},
+		"invalid queue argument": {func(_ *State, v *vhost) {
+			v.queues["q"].arguments = table(argMaxLength, "many").Append(nil)
+		}, errSnapshotReference},
+		"queue of an unknown session": {func(_ *State, v *vhost) {
+			v.queues["q"].owner = &session{serial: v.serial}
+		}, errSnapshotReference},
+		"no active consumer": {func(_ *State, v *vhost) { v.queues["first"].active = nil }, errSnapshotReference},
+		"active consumer of another queue": {func(_ *State, v *vhost) {
+			v.queues["first"].active = v.queues["second"].active
+		}, errSnapshotReference},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDriver(t)
+			d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+			d.declare("q", nil)
+			for _, queue := range []string{"first", "second"} {
+				d.declare(queue, table("x-single-active-consumer", true))
+				d.apply(&command.Consume{Ref: driverChannel, Queue: queue, Tag: queue})
+			}
+			d.apply(keepFor(dayMillis), jobFor("q", "a"), getFrom("q"), failureOf("x", "boom"), failureOf("y", "boom"))
+			c.corrupt(d.state, d.state.vhosts["/"])
+			if _, err := Restore(Options{}, bytes.NewReader(snapshotBytes(t, d.state))); !errors.Is(err, c.want) {
+				t.Errorf("Restore() error = %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+// A further partition has the name of its stream, and no list of messages.
+func TestRestoreOfAPartitionBelowLevel5(t *testing.T) {
+	d := newLevel4Driver(t)
+	d.declare("s", streamTable())
+	d.declare("partition", streamTable())
+	partition := d.state.vhosts["/"].queues["partition"]
+	partition.name, partition.generations = "s", nil
+	if _, err := Restore(Options{}, bytes.NewReader(snapshotBytes(t, d.state))); !errors.Is(err, errSnapshotReference) {
+		t.Errorf("Restore() error = %v, want %v", err, errSnapshotReference)
+	}
+}
+
+func TestRestoreOfTruncatedObjects(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	sn := d.state.Freeze()
+	defer d.state.Thaw(sn)
+	whole := sn.objects
+	sn.tail = nil
+	for size := range whole {
+		sn.objects = whole[:size]
+		if _, err := Restore(Options{}, bytes.NewReader(writeSnapshot(t, sn))); !errors.Is(err, ErrSnapshot) {
+			t.Fatalf("Restore(%d of %d bytes of objects) = %v, want ErrSnapshot", size, len(whole), err)
 		}
 	}
 }

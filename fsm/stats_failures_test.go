@@ -87,3 +87,18 @@ func TestFailuresAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestRedriveListsEachFailureOnce(t *testing.T) {
+	d := newJobDriver(t, nil)
+	d.declare("dlq", nil)
+	redrive := table(AttributeDeadLetterQueue, "dlq", AttributeMaxReceives, "1").Append(nil)
+	d.request(&command.SetAttributes{Ref: driverSession, Name: "q", Attributes: redrive}, OK)
+	d.apply(jobFor("q", "a"))
+	d.receive(1, "a")
+	d.reportOnLease(d.handle("a"), "boom", OK)
+	d.advance(30_000)
+	d.receive(1, "")
+	if got := d.onlyMessage(t, "dlq").Attempts().Failures; len(got) != 1 || got[0].Reason != "boom" {
+		t.Errorf("failures = %+v, want the one report", got)
+	}
+}

@@ -38,7 +38,13 @@ func TestRunTimesOfAJobType(t *testing.T) {
 	if longest := c.PercentileMillis(100); longest != 7000 {
 		t.Errorf("100th percentile = %d ms, want 7000", longest)
 	}
+	if other := d.state.JobTypes("other", d.nowMillis); len(other) > 0 {
+		t.Errorf("another virtual host has the rows %+v, want none", other)
+	}
 	later := d.state.JobTypes("/", d.nowMillis+3600_000)[0]
+	if median := later.Recent.PercentileMillis(50); median != 0 {
+		t.Errorf("median of no attempts = %d ms, want 0", median)
+	}
 	if later.Recent.Attempts != 0 || later.Total.Attempts != 20 {
 		t.Errorf("an hour later, the row is %+v, want only the total", later)
 	}

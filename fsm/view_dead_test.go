@@ -50,6 +50,36 @@ func TestExpiryIsADeathOnlyOutsideDelayQueues(t *testing.T) {
 	}
 }
 
+// TestExpiryDependsOnWhoHasReadTheQueues lets a job expire from "first" into "second".
+func TestExpiryDependsOnWhoHasReadTheQueues(t *testing.T) {
+	type commands = []command.Command
+	consumerOf := func(queue string) commands {
+		return commands{consumeAll(queue), &command.Cancel{Ref: driverChannel, Tag: "c"}}
+	}
+	lookAtFirst := commands{publishTo("first", 0, "other"), &command.Get{Ref: driverChannel, Queue: "first", NoAck: true}}
+	for name, c := range map[string]struct {
+		before, after commands
+		dead          bool
+	}{
+		"first had a consumer":             {before: consumerOf("first"), dead: true},
+		"both had a consumer":              {before: append(consumerOf("first"), consumerOf("second")...), dead: true},
+		"a get against a consumer":         {before: append(consumerOf("second"), lookAtFirst...)},
+		"the delay queue no longer exists": {after: commands{&command.DeleteQueue{Ref: driverChannel, Name: "first"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newLevel4Driver(t)
+			d.declare("second", nil)
+			d.declare("first", deadLettersTo("second", "x-message-ttl", int32(100)))
+			d.apply(append(c.before, publishTo("first", 0, "job"))...)
+			d.advance(100)
+			d.apply(c.after...)
+			if got := d.onlyMessage(t, "second").IsDead(); got != c.dead {
+				t.Errorf("IsDead() = %t, want %t", got, c.dead)
+			}
+		})
+	}
+}
+
 func TestRetryLoop(t *testing.T) {
 	d := newLevel4Driver(t)
 	d.declare("parking", nil)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -208,6 +209,16 @@ func TestWorkQueueNamedLikeDeadLetterQueue(t *testing.T) {
 	d.apply(publishTo("wait", 0, "job"))
 	d.expect(JobCounts{Ready: 1}, "")
 	d.apply(consumeAll("expired-carts"))
+	d.expect(JobCounts{Scheduled: 1}, "expired-carts<-wait:1")
+}
+
+func TestDeclaredDelayQueueMayFeedAnyQueue(t *testing.T) {
+	d := newJobsDriver(t)
+	d.declare("expired-carts", nil)
+	d.declare("wait", deadLettersTo("expired-carts", "x-message-ttl", int32(oneHourMillis)))
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.expectCode(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^wait$", Definition: table(arguments.PolicyDelayQueue, true).Append(nil)}, OK, "")
+	d.apply(publishTo("wait", 0, "job"))
 	d.expect(JobCounts{Scheduled: 1}, "expired-carts<-wait:1")
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -60,6 +61,36 @@ func TestLimitedMessagesAndTheirReasons(t *testing.T) {
 		if table, _ := d.countJobs(); table.VHosts["/"].Limited != c.limited {
 			t.Errorf("%+v: the census counts %+v", c, table.VHosts["/"])
 		}
+	}
+}
+
+func TestPurgeIsNotALimit(t *testing.T) {
+	d := newKeyViewDriver(t, "x-key-ordered=true", "aaaaaaaa")
+	d.state.limits.bulkBudget = 1
+	d.apply(&command.PurgeQueue{Ref: driverChannel, Name: "q"}, keyedPublish("q", "b1"), keyedPublish("q", "b2"), keyedPublish("q", "b3"))
+	if got := d.detail("q").Limited; got != 0 {
+		t.Errorf("%d messages are limited during the purge, want 0", got)
+	}
+}
+
+func TestReindexingIsNotALimit(t *testing.T) {
+	d := newReindexingDriver(t)
+	if q, _ := d.state.QueueDetail(keyedQueue); q.Limited != 0 {
+		t.Errorf("%d messages are limited, want 0", q.Limited)
+	}
+	if blockers := d.state.Work(keyedQueue).Blockers; len(blockers) > 0 {
+		t.Errorf("the blockers are %+v, want none", blockers)
+	}
+}
+
+func TestKeyWaitsForARetryBehindManyUnackedJobs(t *testing.T) {
+	const jobs = 1100 // more than the view examines
+	d := newKeyViewDriver(t, "", "")
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	d.apply(slices.Repeat([]command.Command{keyedPublish("q", "a"), getFrom("q")}, jobs)...)
+	d.apply(&command.NackBecause{Ref: driverChannel, Tag: jobs, Requeue: true, PauseMillis: 1000})
+	if key, _ := d.state.Key(keyedQueue, store.KeyOf([]byte("a"))); key.WaitingFor != WaitsForRetry {
+		t.Errorf("the key waits for %q, want %q", key.WaitingFor, WaitsForRetry)
 	}
 }
 

@@ -480,6 +480,7 @@ func TestOversizedFieldsPanic(t *testing.T) {
 		"node":               func() { AppendOriginOpen(nil, Origin{long, 1}) },
 		"body":               func() { AppendPublishHead(nil, &Publish{}, BytesMax-publishFixedBytes+1) },
 		"negative body size": func() { AppendPublishHead(nil, &Publish{}, -1) },
+		"standbys":           func() { AppendLayout(nil, Layout{Version: 1, Standbys: make([]string, 256)}) },
 		"voters":             func() { AppendVerify(nil, 1, 1<<16, nil) },
 	} {
 		func() {

@@ -410,9 +410,9 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 	fresh = s.router.fresh[:0] // do not modify queues, which may be a cached route
 	for _, q := range queues {
 		switch {
-		case q.args.Deduplication.On && q.hasID(q.scopedID(id, properties), s.nowMillis):
+		case s.checksIDsOf(q) && q.hasID(q.scopedID(id, properties), s.nowMillis):
 			duplicates++
-		case q.args.Deduplication.On && !ignoreCacheSize && q.idCacheFull(s):
+		case s.checksIDsOf(q) && !ignoreCacheSize && q.idCacheFull(s):
 			cacheFull = append(cacheFull, q)
 		default:
 			fresh = append(fresh, q)
@@ -420,6 +420,13 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 	}
 	s.router.fresh = fresh
 	return fresh, cacheFull, duplicates
+}
+
+// checksIDsOf reports whether a queue drops duplicates and enforces x-cache-size now. Without
+// x-cache-ttl, it knows the IDs of the messages that it has. An offline recovery (State.diverged)
+// keeps messages that were already consumed, and their IDs must not keep out a confirmed message.
+func (s *State) checksIDsOf(q *queue) bool {
+	return q.args.Deduplication.On && (q.ids != nil || !s.diverged)
 }
 
 // recordID adds the ID of an enqueued message to the windows of its exchange and its queues. Queues

@@ -327,6 +327,10 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 		return nil, r
 	case c.IfUnused && len(q.consumers) > 0:
 		return nil, refuse(PreconditionFailed, "%s in use", queueLabel(q.name, q.vhost))
+	case c.IfEmpty && q.stored() > 0 && s.diverged:
+		// An offline recovery cannot know whether the messages were consumed, so it keeps them.
+		// A refusal would close the channel, and lose the publishes that follow on it.
+		return nil, nil
 	case c.IfEmpty && q.stored() > 0:
 		return nil, refuse(PreconditionFailed, "%s not empty", queueLabel(q.name, q.vhost))
 	}

@@ -186,7 +186,7 @@ func (o *txOverlay) reachesDeadQueue(v *vhost, c *command.Publish, plan *publish
 // the queue, its ID cache or the message's key would be full.
 func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 	id, c := a.dedup.id, &a.content
-	if q.args.Deduplication.On && id != (dedupID{}) {
+	if o.state.checksIDsOf(q) && id != (dedupID{}) {
 		if id = q.scopedID(id, c.Properties); o.hasID(q, id) {
 			return nil
 		}

@@ -70,6 +70,9 @@ func TestCompact(t *testing.T) {
 		t.Fatal("Compact changed Stats() while a frozen view pinned all chunks")
 	}
 	s.Thaw(f)
+	if s.Compact(0) {
+		t.Fatal("Compact without a budget asks for another call, which could do nothing")
+	}
 	calls := 0
 	for s.contents.tooSparse() {
 		copied := s.copiedBy(func() { s.Compact(100_000) })

@@ -120,6 +120,31 @@ func TestDeliverableCountsWhatTheLimitsAdmit(t *testing.T) {
 	}
 }
 
+func TestFollowerObeysTheLimitsOfItsKey(t *testing.T) {
+	for name, c := range map[string]struct {
+		rule    modelRule
+		follows bool
+	}{
+		"no limit":         {modelRule{}, true},
+		"a free slot":      {modelRule{concurrency: 2}, true},
+		"no free slot":     {modelRule{concurrency: 1}, false},
+		"an exceeded rate": {oncePerSecond[KeyID{}], false},
+		"paused":           {modelRule{paused: true}, false},
+	} {
+		s := New(HeapChunks{})
+		s.LimitOrderedKeys()
+		q, k, m := s.Queue(1), s.NewKeyIndex(7, true), s.Put(Content{})
+		k.SetRules(modelRules{{}: c.rule})
+		q.UseKeys(k)
+		first := q.Push(m, ID{Index: 1}, Placement{Key: numberedKey(0)})
+		q.Push(m, ID{Index: 2}, Placement{Key: numberedKey(0)})
+		q.Lease(first, Receipt{Delivery: 1, UntilMillis: 5})
+		if _, follows := k.Follower(first); follows != c.follows {
+			t.Errorf("%s: Follower() finds an entry: %t, want %t", name, follows, c.follows)
+		}
+	}
+}
+
 // TestDroppedKeysAreFreed drops an index that has both sleeping keys and keys with entries.
 func TestDroppedKeysAreFreed(t *testing.T) {
 	const keys = 3 * sweepSteps

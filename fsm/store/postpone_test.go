@@ -7,11 +7,14 @@ import (
 	"testing"
 )
 
+// walked returns the entries of a queue. It resumes the walk after each of them.
 func walked(q *Queue) (entries []Entry) {
-	q.Walk(Position{}, 100, func(e Entry, _ Info) bool {
-		entries = append(entries, e)
-		return true
-	})
+	for at := (Position{}); at.Section != SectionNone; {
+		at = q.Walk(at, 100, func(e Entry, _ Info) bool {
+			entries = append(entries, e)
+			return false
+		})
+	}
 	return entries
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -247,6 +248,41 @@ func TestMisuse(t *testing.T) {
 		{"Return without a cause", func() { e, _ := q.Take(Hold{Delivery: 1}); q.Return(e, 0) }},
 	} {
 		mustPanic(t, c.desc, c.f)
+	}
+}
+
+// TestMisuseOfDelays checks that each invalid call panics for its own reason.
+func TestMisuseOfDelays(t *testing.T) {
+	postponed := Delay{DueMillis: 1, Delivery: 2, Postponed: 1}
+	for want, misuse := range map[string]func(q *Queue, e Entry, m Message){
+		"Postpone with the delay": func(q *Queue, e Entry, _ Message) { q.Postpone(e, Delay{DueMillis: 1, Delivery: 2}) },
+		"that is not postponed": func(q *Queue, e Entry, _ Message) {
+			suspect := postponed
+			suspect.AloneMillis = 1
+			q.Postpone(e, suspect)
+		},
+		"Postpone of a leased entry": func(q *Queue, e Entry, _ Message) {
+			q.Lease(e, Receipt{Delivery: 1, UntilMillis: 5})
+			q.Postpone(e, postponed)
+		},
+		"Insert with a delay": func(q *Queue, _ Entry, m Message) {
+			q.Insert(m, ID{Index: 1}, Placement{Delay: Delay{DueMillis: 1, Delivery: 1}})
+		},
+		"Replace of an entry that is held": func(q *Queue, e Entry, m Message) {
+			q.Take(Hold{Channel: 1, Tag: 1, Delivery: 1})
+			q.Replace(e, m, 0, 0)
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			s := New(HeapChunks{})
+			e := push(s, s.Queue(1), 2, 0)
+			defer func() {
+				if got := fmt.Sprint(recover()); !strings.Contains(got, want) {
+					t.Errorf("the panic is %q, want %q", got, want)
+				}
+			}()
+			misuse(s.Queue(1), e, s.Put(Content{}))
+		})
 	}
 }
 

@@ -105,6 +105,19 @@ func TestSharedBodiesStayInTheirFiles(t *testing.T) {
 	}
 }
 
+func TestSharedBodyIsInAFileOnlyOnceItIsSaved(t *testing.T) {
+	s := New(HeapChunks{})
+	entries := pushNumbered(s, 1, 600)
+	if moved := forward(s, entries[0], 600, true); s.InFile(s.Info(moved).Message) {
+		t.Error("InFile() = true before anything was saved")
+	}
+	var disk memoryFiles
+	disk.offload(t, s)
+	if moved := forward(s, entries[1], 601, true); !s.InFile(s.Info(moved).Message) {
+		t.Error("InFile() = false for a message whose body was saved")
+	}
+}
+
 // TestDepartedContentsCanStillBeCopied checks that Copy finds the content of an entry that
 // RemoveKeepingContent removed, until the second call of ForgetDeparted.
 func TestDepartedContentsCanStillBeCopied(t *testing.T) {

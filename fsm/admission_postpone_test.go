@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -65,6 +66,33 @@ func TestPostponedDeadLetterKeepsItsCauseAndReason(t *testing.T) {
 	if got := findText(headers, headerFirstDeathReason); got != reasonRejected {
 		t.Errorf("%s = %q, want %q", headerFirstDeathReason, got, reasonRejected)
 	}
+}
+
+func TestPostponedDeadLetterWithoutRoomForAReasonStaysReadable(t *testing.T) {
+	var headers content.Table
+	for i := range content.EntriesMax {
+		headers = append(headers, content.Field{Name: fmt.Sprint("h", i), Value: true})
+	}
+	d := newPostponingDriver(t)
+	job := publishWithHeaders("q", headers)
+	d.apply(job, &command.Get{Ref: driverChannel, Queue: "q"})
+	d.apply(&command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "no such user"})
+	d.wantPostponed("q", 1)
+	if !bytes.Equal(d.messages("q")[0].Properties, job.Properties) {
+		t.Error("the properties of the postponed message have changed")
+	}
+	d.endAlarm()
+	d.wantBodies("dead", "job")
+}
+
+func TestPostponedDeadLetterTakesNoRoomFromATransaction(t *testing.T) {
+	d := newPostponingDriver(t)
+	limit := table("max-length", int32(1), "overflow", "reject-publish")
+	d.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^dead$", Definition: limit.Append(nil)})
+	d.apply(publishTo("q", 0, "rejected"), &command.Get{Ref: driverChannel, Queue: "q"})
+	d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(&command.Nack{Ref: driverChannel, Tag: 1}, publishTo("dead", 0, "published"))})
+	d.wantPostponed("q", 1)
+	d.wantBodies("dead", "published")
 }
 
 func TestPostponedMessagesDoNotBlockTheirQueue(t *testing.T) {
@@ -156,6 +184,29 @@ func TestRetryLoopDrainsDuringAnAlarm(t *testing.T) {
 	}
 }
 
+func TestPostponedMessagesLeaveInBoundedSteps(t *testing.T) {
+	d := newPostponingDriver(t, "x-message-ttl", int32(0))
+	d.publishMany("q", 5)
+	d.wantPostponed("q", 5)
+	d.state.limits.bulkBudget = 1
+	d.setResources(command.Resources{})
+	d.nowMillis += postponedRetryMillis
+	d.tick()
+	d.wantPostponed("q", 4)
+	d.tickAll()
+	d.wantPostponed("q", 0)
+}
+
+func TestDeletingAQueueRemovesItsPostponedMessages(t *testing.T) {
+	d := newPostponingDriver(t, "x-message-ttl", int32(0))
+	d.publishMany("q", 5)
+	d.state.limits.bulkBudget = 1
+	d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	d.check()
+	d.endAlarm()
+	d.wantUsage("after the deletion", 0)
+}
+
 func TestWaitingWritesOneTickPerSecond(t *testing.T) {
 	d := newPostponingDriver(t, "x-message-ttl", int32(0))
 	d.publishMany("q", 20)
@@ -180,8 +231,8 @@ func TestStreamCeilingStopsABacklogOfDeadLetters(t *testing.T) {
 }
 
 // newManyStreamsDriver returns a driver whose amq.fanout routes to 300 streams.
-func newManyStreamsDriver(t *testing.T) (d *driver, streams []string) {
-	d = newLevel5Driver(t)
+func newManyStreamsDriver(t *testing.T, level uint32) (d *driver, streams []string) {
+	d = newDriverAtLevel(t, level)
 	for i := range 300 {
 		streams = append(streams, fmt.Sprint("s", i))
 		d.declare(streams[i], streamTable())
@@ -206,7 +257,7 @@ func TestTooManyStreamCopiesGoToTheDeadQueue(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d, _ := newManyStreamsDriver(t)
+			d, _ := newManyStreamsDriver(t, feature.Level5)
 			send(d)
 			d.advance(100)
 			d.check()
@@ -221,8 +272,27 @@ func TestTooManyStreamCopiesGoToTheDeadQueue(t *testing.T) {
 	}
 }
 
+// Version 0.4.0 has no limit for the copies of a dead letter, and applies the same log.
+func TestDeadLetterReachesAnyNumberOfStreamsAtLevel4(t *testing.T) {
+	d, streams := newManyStreamsDriver(t, feature.Level4)
+	d.declare("source", table("x-dead-letter-exchange", "amq.fanout"))
+	d.apply(publishTo("source", 0, strings.Repeat("x", 900<<10)))
+	d.reject("source")
+	d.wantUsage("after the rejection", int64(len(streams)))
+}
+
+func TestTraceWithTooManyStreamCopiesIsSkipped(t *testing.T) {
+	d, streams := newManyStreamsDriver(t, feature.Level5)
+	d.apply(&command.Bind{Ref: driverChannel, Source: TraceExchange, Destination: "amq.fanout", ToExchange: true, Key: "#"})
+	d.trace(true)
+	d.apply(publishTo("nowhere", 0, strings.Repeat("x", 1<<20)))
+	d.wantUsage("after a large publish", 0)
+	d.apply(publishTo("nowhere", 0, "small"))
+	d.wantUsage("after a small publish", int64(len(streams)))
+}
+
 func TestStreamCopiesOfASendAddUp(t *testing.T) {
-	d, streams := newManyStreamsDriver(t)
+	d, streams := newManyStreamsDriver(t, feature.Level5)
 	entry := func(sizeBytes int) command.SendEntry {
 		one := command.SendCopy{Queues: streams, Properties: []byte{0, 0}, Body: make([]byte, sizeBytes)}
 		return command.SendEntry{DelayMillis: command.QueueDelay, Copies: []command.SendCopy{one}}

@@ -184,6 +184,42 @@ func checkAdmissionRow(t *testing.T, way admissionWay, places []placeKind, outco
 	}
 }
 
+func TestExchangeDecidesAboutDuplicatesBeforeAnyLimit(t *testing.T) {
+	d := newLevel5Driver(t)
+	cache := table(argDeduplication, true, argCacheTTL, int32(1000), argCacheSize, int32(1))
+	d.declare("q", nil)
+	d.apply(&command.DeclareExchange{Ref: driverChannel, Name: "x", Type: "fanout", Arguments: cache.Append(nil)},
+		&command.Bind{Ref: driverChannel, Source: "x", Destination: "q"})
+	d.setQuota(command.QuotaMessages, 1)
+	for _, step := range []struct {
+		body, id string
+		code     Code
+		text     string
+	}{{"first", "1", OK, ""}, {"duplicate", "1", OK, ""}, {"new", "2", ResourceError, "x-cache-size of 1"}} {
+		p := publishWithID(step.body, step.id)
+		p.Exchange = []byte("x")
+		if got := d.publishCode(p); got != step.code {
+			t.Errorf("the %s message has the code %d, want %d", step.body, got, step.code)
+		}
+		if got := d.effects[0].Text; !strings.Contains(got, step.text) {
+			t.Errorf("the %s message has the text %q, want %q", step.body, got, step.text)
+		}
+	}
+	d.wantBodies("q", "first")
+}
+
+func TestRefusedEditNamesWhatItsDestinationLacks(t *testing.T) {
+	for place, want := range map[placeKind]string{placeQueue: "is full", placeStream: "not have enough disk space"} {
+		c := newAdmissionCell(t, admissionWay{prepare: failedInDestination}, []placeKind{place}, admissionCondition{
+			arguments: []any{argMaxLength, int32(0)}, impose: raise(command.Resources{DiskAlarm: true}),
+		})
+		m := c.messages("source")[0]
+		c.expectCode(&command.ReplayEdited{
+			Ref: driverChannel, Queue: "source", Index: m.ID.Index, Ordinal: m.ID.Ordinal, Name: "e", Properties: m.Properties,
+		}, PreconditionFailed, want)
+	}
+}
+
 // admissionSteps are the functions on the way to State.admit. Every function that calls one of
 // them is either another step or a way in.
 var admissionSteps = []string{

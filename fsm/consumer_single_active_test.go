@@ -28,3 +28,14 @@ func TestStandbyHeapDropsRemovedConsumers(t *testing.T) {
 	}
 	d.check()
 }
+
+func TestOnlyTheFirstOfSingleActiveConsumersIsShownAsActive(t *testing.T) {
+	d := newDriver(t)
+	d.declare("q", table(argSingleActive, true))
+	d.apply(consumeWith("q", "first", nil), consumeWith("q", "second", nil))
+	for i, want := range []bool{true, false} {
+		if got := d.state.Consumers("/", "q")[i].Active; got != want {
+			t.Errorf("consumer %d is active: %t, want %t", i, got, want)
+		}
+	}
+}

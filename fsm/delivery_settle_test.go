@@ -118,3 +118,28 @@ func TestEveryPriorityKeepsItsPlaceAfterRequeue(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryDelayDependsOnWhyAMessageIsRequeued(t *testing.T) {
+	nack := func(d *driver) { d.apply(&command.Nack{Ref: driverChannel, Tag: 1, Requeue: true}) }
+	recoverAll := func(d *driver) { d.apply(&command.Recover{Ref: driverChannel}) }
+	loseNode := func(d *driver) { d.applyItems(command.AppendOriginDown(nil, driverOrigin)) }
+	for name, c := range map[string]struct {
+		level   uint32
+		retry   string
+		requeue func(d *driver)
+		delayed int
+	}{
+		"disabled, after a nack":          {feature.Level5, "disabled", nack, 0},
+		"failed, after a nack":            {feature.Level5, "failed", nack, 1},
+		"failed, after basic.recover":     {feature.Level5, "failed", recoverAll, 0},
+		"all, after basic.recover":        {feature.Level5, "all", recoverAll, 1},
+		"all, after the loss of a node":   {feature.Level5, "all", loseNode, 0},
+		"all, after that loss at level 2": {feature.LevelExactlyOnce, "all", loseNode, 0},
+	} {
+		d := newTxDriver(t, c.level, table("x-delayed-retry-type", c.retry, "x-delayed-retry-min", int32(1000)))
+		c.requeue(d)
+		if q := d.queue("q"); q.Delayed != c.delayed || q.Ready != 1-c.delayed {
+			t.Errorf("%s: %d messages are delayed and %d ready, want %d and %d", name, q.Delayed, q.Ready, c.delayed, 1-c.delayed)
+		}
+	}
+}

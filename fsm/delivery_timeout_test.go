@@ -190,3 +190,29 @@ func TestBigTimeout(t *testing.T) {
 		t.Fatal("a deadline is left although nothing is unacked")
 	}
 }
+
+// A client that does not understand basic.cancel would never learn that its consumer is gone.
+func TestTimeoutCancelsOnlyAConsumerThatCanBeNotified(t *testing.T) {
+	for cancelNotify, want := range map[bool]EffectKind{true: ConsumerCancelled, false: ChannelFailed} {
+		d := newLevel5Driver(t)
+		d.declare("q", timeoutArgument(60_000).With(argQueueType, queueTypeQuorum))
+		d.apply(&command.CloseSession{Ref: driverSession},
+			&command.OpenSession{Ref: driverSession, VHost: "/", CancelNotify: cancelNotify}, &command.OpenChannel{Ref: driverChannel})
+		d.apply(consumeAll("q"), publishTo("q", 0, "job"))
+		d.nowMillis += 60_000
+		d.tick()
+		if d.count(want) != 1 {
+			t.Errorf("with CancelNotify %t, the effects are %+v, want one of the kind %d", cancelNotify, d.effects, want)
+		}
+	}
+}
+
+func TestPolicyThatKeepsTheTimeoutNeedsNoTick(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", timeoutArgument(60_000))
+	d.apply(consumeAll("q"), publishTo("q", 0, "job"))
+	d.putSettings("p", false, table("max-length", int32(10)))
+	if due, _ := d.state.NextDeadline(); due != d.nowMillis+60_000 {
+		t.Errorf("the next Tick is due in %d ms, want 60000", due-d.nowMillis)
+	}
+}

@@ -116,3 +116,11 @@ func TestDelayedMessagePermissions(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidDelayIsRefused(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declareDelayed("later")
+	job := publishWithHeaders("", table(headerDelay, "soon"))
+	job.Exchange = []byte("later")
+	d.expectCode(job, PreconditionFailed, headerDelay)
+}

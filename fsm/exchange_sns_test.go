@@ -53,6 +53,7 @@ func TestSNSTopicRefusesWhatItCannotHonor(t *testing.T) {
 		{publish, AccessRefused, "only through the SNS API"},
 		{&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: "t", ToExchange: true}, AccessRefused, "only through the SNS API"},
 		{&command.Bind{Ref: driverChannel, Source: "t", Destination: "amq.fanout", ToExchange: true}, PreconditionFailed, "only queues"},
+		{bind("q", "", SubscriptionFilter, `{"a":[1]}`, SubscriptionTopicARN, "arn"), PreconditionFailed, "already subscribed"},
 		{bind("q", ""), PreconditionFailed, "already subscribed"},
 		{bind("q", "", SubscriptionFilter, `{"a":[1]}`), OK, ""},
 		{bind("other", "orders.*"), PreconditionFailed, "empty key"},
@@ -67,6 +68,34 @@ func TestSNSTopicRefusesWhatItCannotHonor(t *testing.T) {
 		newTopicDriver(t).expectCode(c.command, c.code, c.text)
 	}
 	newReplicatedDriver(t, feature.Level3).expectCode(&command.DeclareExchange{Ref: driverChannel, Name: "u", Type: SNSExchangeType, Durable: true}, PreconditionFailed, "unknown exchange type")
+}
+
+// Definitions must still import after an application has subscribed again with other ARNs.
+func TestBindingThatDiffersOnlyInARNsIsTheSameSubscription(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.expectCode(createTopic, OK, "")
+	bind := func(arguments ...string) *command.Bind {
+		return &command.Bind{Ref: driverChannel, Source: "t", Destination: "q", Arguments: stringTable(arguments...)}
+	}
+	d.expectCode(bind(SubscriptionRaw, "true", SubscriptionTopicARN, "old"), OK, "")
+	d.expectCode(bind(SubscriptionRaw, "true", SubscriptionTopicARN, "new", SubscriptionQueueARN, "new"), OK, "")
+	if subs := d.state.Subscriptions("/", "t"); len(subs) != 1 {
+		t.Errorf("the topic has %d subscriptions, want 1", len(subs))
+	}
+	d.expectCode(bind(SubscriptionRaw, "false", SubscriptionTopicARN, "old"), PreconditionFailed, "already subscribed")
+}
+
+func TestARNsDistinguishBindingsOfOtherExchanges(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	for _, arn := range []string{"a", "b"} {
+		d.apply(&command.Bind{Ref: driverChannel, Source: "amq.headers", Destination: "q", Arguments: stringTable(SubscriptionQueueARN, arn)})
+	}
+	job := publishWithHeaders("", table(SubscriptionQueueARN, "b"))
+	job.Exchange = []byte("amq.headers")
+	d.apply(job)
+	d.wantBodies("q", "job")
 }
 
 func TestSNSTopicAsAlternateExchangeRoutesNothing(t *testing.T) {

@@ -110,14 +110,30 @@ func TestPoisonCandidateWakesALongPoll(t *testing.T) {
 // TestExpiredPoisonCandidateIsNotDelivered loses a client whose messages have expired while it had
 // them. An idle consumer is served before they are removed.
 func TestExpiredPoisonCandidateIsNotDelivered(t *testing.T) {
-	d := newLeaseDriverAt(t, feature.Level5, table(argDeliveryLimit, int32(0), "x-message-ttl", int32(1000)))
-	d.send("q", "a b")
-	crash := crashingConsumer(10)
-	d.apply(crash[:len(crash)-1]...)
-	d.advance(2000)
-	d.apply(consumeAll("q"), crash[len(crash)-1])
-	if n := d.count(Delivered); n != 0 {
-		t.Errorf("%d expired messages were delivered, want none", n)
+	// The versions of level 4 deliver one, and apply the same log.
+	for level, want := range map[uint32]int{feature.Level4: 1, feature.Level5: 0} {
+		d := newLeaseDriverAt(t, level, table(argDeliveryLimit, int32(0), "x-message-ttl", int32(1000)))
+		d.send("q", "a b")
+		crash := crashingConsumer(10)
+		d.apply(crash[:len(crash)-1]...)
+		d.advance(2000)
+		d.apply(consumeAll("q"), crash[len(crash)-1])
+		if n := d.count(Delivered); n != want {
+			t.Errorf("%d expired messages were delivered at level %d, want %d", n, level, want)
+		}
+	}
+}
+
+// Deleting the message would release the next one of its key while the latest worker still runs.
+func TestOrderedQueueRefusesALateHandle(t *testing.T) {
+	for ordered, want := range map[bool]LeaseOutcome{false: LeaseDone, true: LeaseGone} {
+		d := newLeaseDriverAt(t, feature.Level5, table("x-key-from", "routing-key", "x-key-ordered", ordered))
+		d.send("q", "a")
+		d.receive(1, "a")
+		late := d.handle("a")
+		d.advance(30_000)
+		d.receive(1, "a")
+		d.settle(late, want)
 	}
 }
 

@@ -443,6 +443,9 @@ func TestManyLeases(t *testing.T) {
 	leaseAll()
 	d.request(c, ResourceError)
 	d.requireCounts("q", 5, LeasesMax)
+	if view := d.state.ReceiveView(inRoot(""), "q", ""); view.Messages != 0 {
+		t.Errorf("ReceiveView() has %d messages at the limit of leases, want none", view.Messages)
+	}
 	d.nowMillis += 1000
 	d.tick()
 	d.requireCounts("q", 5+d.state.limits.bulkBudget, LeasesMax-d.state.limits.bulkBudget)

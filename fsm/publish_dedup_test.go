@@ -110,3 +110,32 @@ func TestExpiredIDsFreeTheirMemory(t *testing.T) {
 		})
 	}
 }
+
+// An SQS client has never set x-cache-size, so the refusal must not name it.
+func TestFullWindowOfAFIFOQueueNamesItsSpan(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.expectCode(creation("q.fifo", AttributeFIFOQueue, "true"), OK, "")
+	d.state.vhosts["/"].queues["q.fifo"].ids.Size = 1 // It would take too long to fill.
+	d.expectCode(sendOf("q.fifo", "1/g"), OK, "")
+	d.expectCode(sendOf("q.fifo", "2/g"), ResourceError, "within five minutes")
+}
+
+func TestFullCacheAcceptsOnlyMessagesWithoutAnID(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", table(argDeduplication, true, argCacheSize, int32(1)))
+	d.apply(publishWithID("a", "1"), publishWithID("refused", "2"), publishTo("q", 0, "b"))
+	d.wantBodies("q", "a b")
+}
+
+func TestDeduplicationHeaderIsCheckedOnlyWhereItIsUsed(t *testing.T) {
+	for deduplicates, want := range map[bool]Code{false: OK, true: PreconditionFailed} {
+		d := newLevel5Driver(t)
+		d.declare("q", table(argDeduplication, deduplicates))
+		d.bindToFanout("q")
+		job := publishWithHeaders("", table(content.HeaderDeduplication, table("not", "a string")))
+		job.Exchange = []byte("amq.fanout")
+		if got := d.publishCode(job); got != want {
+			t.Errorf("with deduplication %t, the code is %d, want %d", deduplicates, got, want)
+		}
+	}
+}

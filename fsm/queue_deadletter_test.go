@@ -137,3 +137,24 @@ func TestOnlyTheBrokersDeathsCount(t *testing.T) {
 		t.Fatalf("a cycle without a reject was not dropped: %+v", q)
 	}
 }
+
+func TestKeepRejectedKeepsOnlyTheFirstRejection(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.apply(&command.PutVHostDefaults{VHost: "/", Definition: table("keep-rejected", true).Append(nil)})
+	d.declare("q", table("x-message-ttl", int32(100)))
+	d.apply(publishTo("q", 0, "rejected"), publishTo("q", 0, "expired"))
+	d.reject("q")
+	d.advance(100)
+	d.wantBodies(DeadQueue, "rejected")
+	d.apply(&command.Get{Ref: driverChannel, Queue: DeadQueue}, &command.NackBecause{Ref: driverChannel, Multiple: true, Reason: "again"})
+	d.wantBodies(DeadQueue, "")
+}
+
+func TestQueueThatRefusesPublishesDropsNoDeadLetter(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", deadLettersTo("dead"))
+	d.declare("dead", table(argMaxLength, int32(1), argOverflow, "reject-publish"))
+	d.apply(publishTo("dead", 0, "a"), publishTo("q", 0, "b"))
+	d.reject("q")
+	d.wantBodies("dead", "a b")
+}

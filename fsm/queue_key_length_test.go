@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // oneReadyPerKey returns the arguments of a queue with a key-max-length of 1.
@@ -119,4 +120,23 @@ func TestPurgedMessagesDoNotFillAKey(t *testing.T) {
 			d.wantQueued("q", want)
 		})
 	}
+}
+
+func TestTraceIsSkippedOnlyIfItsKeyIsFull(t *testing.T) {
+	d := newTraceDriver(t)
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
+	limit := table("key-from", "header:exchange_name", "key-max-length", int32(1), "overflow", "reject-publish")
+	d.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: "^trace$", Definition: limit.Append(nil)})
+	d.apply(publishTo("q", 0, "a"), publishTo("q", 0, "b"))
+	d.wantBodies("trace", "a")
+}
+
+// The count of a key is too low until reindexing has reached all of its messages.
+func TestMoveDoesNotOverfillAKeyDuringReindexing(t *testing.T) {
+	d := newKeyDriver(t, nil)
+	d.publish("b1 c1 d1 e1 f1 g1 a1")
+	d.do(keyedPublish("dead", "a2"))
+	d.state.limits.bulkBudget = keyCost
+	d.policy("key-from", "header:k", "key-max-length", int32(1), "overflow", "reject-publish")
+	d.moveBodies(moveNamedTo("m", "dead", "q"), 0, "a2")
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"maps"
 	"strings"
 	"testing"
@@ -160,5 +161,30 @@ func TestBulkWorkIsBoundedInBytes(t *testing.T) {
 				t.Errorf("%d messages arrived and the store holds %d bytes, want all messages and no copied bodies", n, chunkBytes)
 			}
 		})
+	}
+}
+
+// Every replica reads a message to match it with a report. One whose copy is corrupt asks the
+// others, which may have applied the ack by then.
+func TestAckedContentIsKeptOnlyIfAReportNeededIt(t *testing.T) {
+	for _, reported := range []bool{false, true} {
+		d := newLevel5Driver(t)
+		d.declare("q", nil)
+		d.apply(jobFor("q", "j1"), getFrom("q"))
+		m := d.messages("q")[0]
+		files, snapshot := d.saveToFiles()
+		var err error
+		d.state, err = Load(Options{Sink: d}, files, bytes.NewReader(snapshot))
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.state.SetLocal(driverOrigin)
+		if reported {
+			d.apply(failureOf("j1", "broken"))
+		}
+		d.apply(ackAll())
+		if kept := d.state.store.Copy(m.Info.Queue, m.ID, 0, 1000) != nil; kept != reported {
+			t.Errorf("with a report: %t, the content is kept: %t", reported, kept)
+		}
 	}
 }

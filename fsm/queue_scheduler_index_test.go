@@ -228,3 +228,20 @@ func TestSalvagedMessagesHaveKeys(t *testing.T) {
 		t.Error("no damage hit a page of records")
 	}
 }
+
+// New limits for existing keys take no memory, and the queue delivers nothing until it has them.
+func TestChangedLimitsTakeEffectDuringAnAlarm(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", byKey())
+	for _, body := range strings.Fields("a1 b1 c1 d1 e1 f1 g1 h1") {
+		d.apply(keyedPublish("q", body))
+	}
+	d.setResources(command.Resources{MemoryAlarm: true})
+	d.state.limits.bulkBudget = keyCost
+	d.putSettings("p", false, table("key-concurrency", int32(1)))
+	d.tickAll()
+	d.apply(&command.Get{Ref: driverChannel, Queue: "q"})
+	if d.count(Delivered) != 1 {
+		t.Error("the queue delivers nothing")
+	}
+}

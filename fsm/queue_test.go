@@ -50,3 +50,13 @@ func TestDefaultTypeOfFullArguments(t *testing.T) {
 		d.check()
 	}
 }
+
+func TestTransientQueueGetsOnlyTheDefaultTypeClassic(t *testing.T) {
+	for defaultType, want := range map[string]any{"classic": "classic", queueTypeQuorum: nil} {
+		d := newDriver(t)
+		d.apply(&command.PutVHost{Name: "/", DefaultQueueType: defaultType}, &command.DeclareQueue{Ref: driverChannel, Name: "q"})
+		if got, _ := tableOf(d.queue("q").Arguments).Get(argQueueType); got != want {
+			t.Errorf("with the default %s, %s is %v, want %v", defaultType, argQueueType, got, want)
+		}
+	}
+}

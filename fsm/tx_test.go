@@ -61,6 +61,21 @@ func TestTxSeesTheDeadQueueItCreates(t *testing.T) {
 	}
 }
 
+// TestTxIgnoresItsRequeuesAtLevel2 checks that a transaction whose validation depends on
+// triagemq.dead gets the same answer as from the versions of level 2, which ignore its requeues.
+func TestTxIgnoresItsRequeuesAtLevel2(t *testing.T) {
+	for level, want := range map[uint32]string{feature.LevelExactlyOnce: "y z", feature.Level3: "x y"} {
+		d := newTxDriver(t, level, table(argMaxLength, int32(1), argOverflow, "reject-publish"))
+		d.apply(publishTo("q", 0, "y"), &command.Get{Ref: driverChannel, Queue: "q"})
+		d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(
+			&command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "broken"},
+			&command.Nack{Ref: driverChannel, Tag: 2, Requeue: true},
+			mandatoryPublish(DeadQueue, 1), publishTo("q", 0, "z"),
+		)})
+		d.wantBodies("q", want)
+	}
+}
+
 // TestTxFillsAQueue checks that messages that a transaction requeues count toward the length limit
 // for its publishes.
 func TestTxFillsAQueue(t *testing.T) {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,6 +76,11 @@ func TestQuotaAffectsOnlyItsVirtualHost(t *testing.T) {
 	if got := d.publishCode(publishTo("q", 0, "job")); got != OK {
 		t.Errorf("a publish after draining has the code %d, want OK", got)
 	}
+	for vhost, want := range map[string]uint64{"/": 1, "other": 0} {
+		if quota, _ := d.state.Quota(vhost); quota.Refused != want {
+			t.Errorf("virtual host %s counts %d refusals, want %d", vhost, quota.Refused, want)
+		}
+	}
 }
 
 func TestTransactionAtTheQuotaCanReplaceAJob(t *testing.T) {
@@ -91,6 +97,25 @@ func TestTransactionAtTheQuotaCanReplaceAJob(t *testing.T) {
 	if got := d.queue("q").Ready; got != 1 {
 		t.Errorf("%d messages are ready after a publish and an ack, want 1", got)
 	}
+}
+
+func TestTransactionAtTheQuotaCanAckAJobOfADeletedQueue(t *testing.T) {
+	d := newTxDriver(t, feature.Level5, nil)
+	d.declare("next", nil)
+	d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	d.setQuota(command.QuotaMessages, 1)
+	d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(publishTo("next", 0, "job"), &command.Ack{Ref: driverChannel, Tag: 1})})
+	d.wantBodies("next", "job")
+}
+
+func TestQuotaForMessagesDoesNotLimitTheBytesOfDeadLetters(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", deadLettersTo("dead"))
+	d.declare("dead", nil)
+	d.setQuota(command.QuotaMessages, 100)
+	d.apply(publishTo("dead", 0, strings.Repeat("x", allowanceBytesMin)), publishTo("q", 0, "job"))
+	d.reject("q")
+	d.wantPostponed("q", 0)
 }
 
 func TestNewHeadersCannotOutgrowTheQuota(t *testing.T) {
@@ -221,6 +246,8 @@ func TestDiskAlarmBoundsDeletionsThatCanBeUndone(t *testing.T) {
 	if got := d.queue("q").Ready; got != 0 {
 		t.Errorf("%d messages are left after a permanent deletion, want none", got)
 	}
+	d.setResources(command.Resources{})
+	d.expectCode(start, OK, "")
 }
 
 func TestEditAtAQuotaNamesTheQuota(t *testing.T) {
@@ -253,4 +280,28 @@ func TestPutQuotaRefusals(t *testing.T) {
 	d.applyItems(command.AppendFeatureLevel(nil, feature.Level5))
 	d.expectCode(&command.PutQuota{VHost: "/", Name: "max-byte"}, PreconditionFailed, "the quotas are max-bytes")
 	d.expectCode(&command.PutQuota{VHost: "nowhere", Name: command.QuotaBytes}, NotFound, "nowhere")
+}
+
+func TestRestoreChecksTheVirtualHostOfAnOrphan(t *testing.T) {
+	d := newTxDriver(t, feature.Level5, nil)
+	v := d.state.vhosts["/"]
+	gen := v.queues["q"].newest()
+	d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	valid := orphanVHost{gen.serial, "/"}
+	for name, c := range map[string]struct {
+		orphans []orphanVHost
+		want    error
+	}{
+		"valid":                {[]orphanVHost{valid}, nil},
+		"listed twice":         {[]orphanVHost{valid, valid}, errSnapshotReference},
+		"unknown generation":   {[]orphanVHost{{gen.serial + 1000, "/"}}, errSnapshotReference},
+		"unknown virtual host": {[]orphanVHost{{gen.serial, "nowhere"}}, errSnapshotReference},
+	} {
+		gen.countFor(nil) // as a restore reads it
+		r := restorer{s: d.state, vhosts: d.state.vhosts, orphanVHosts: c.orphans}
+		r.linkOrphanVHosts()
+		if !errors.Is(r.err, c.want) {
+			t.Errorf("%s: the error is %v, want %v", name, r.err, c.want)
+		}
+	}
 }

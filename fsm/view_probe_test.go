@@ -65,3 +65,16 @@ func TestAcksCanWaitUnlessAMessageNeedsTheirCredit(t *testing.T) {
 		t.Error("AcksCanWait() = true although a ready message needs the consumer's credit, want false")
 	}
 }
+
+// A declaration restarts x-expires, so it must reach the log.
+func TestProbeAnswersNoDeclarationOfAQueueThatExpires(t *testing.T) {
+	d := newDriver(t)
+	d.declare("lasting", nil)
+	d.declare("expiring", table("x-expires", int32(1000)))
+	for name, want := range map[string]bool{"lasting": true, "expiring": false} {
+		declare := &command.DeclareQueue{Ref: driverChannel, Name: name, Passive: true}
+		if _, ok := d.state.Probe(driverOrigin, declare.Append(nil)); ok != want {
+			t.Errorf("Probe answers for the queue %s: %t, want %t", name, ok, want)
+		}
+	}
+}

@@ -108,3 +108,16 @@ func TestRecoveryKeepsPublishesAfterDeletingAnEmptyQueue(t *testing.T) {
 	d.wantBodies("q", "confirmed")
 	d.wantBodies("done", "consumed") // The recovery cannot know that it was.
 }
+
+func TestRecoveryDeletesAQueueThatIsCertainlyGone(t *testing.T) {
+	for ifEmpty, messages := range map[bool]int{true: 0, false: 1} {
+		d := newLevel5Driver(t)
+		d.declare("q", nil)
+		d.publishMany("q", messages)
+		d.state.Diverge()
+		d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q", IfEmpty: ifEmpty})
+		if _, exists := d.state.Queue("/", "q"); exists {
+			t.Errorf("a queue with %d messages exists after a deletion with if-empty %t", messages, ifEmpty)
+		}
+	}
+}

@@ -71,3 +71,12 @@ func TestOneEntryExpiresABoundedNumber(t *testing.T) {
 	}
 	d.check()
 }
+
+func TestUsingAQueueThatNeverExpiresNeedsNoTick(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.apply(&command.Get{Ref: driverChannel, Queue: "q"})
+	if due, ok := d.state.NextDeadline(); ok {
+		t.Errorf("a Tick is due at %d, want none", due)
+	}
+}

@@ -1,6 +1,8 @@
 package oauth
 
 import (
+	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -11,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -64,16 +67,24 @@ func TestFetchChecksTheAnswer(t *testing.T) {
 	}
 	private := elsewhere.Key()
 	public, secret := encode(private.Public()), encode(jose.JSONWebKey{Key: []byte("secret")})
+	forEncryption := private.Public()
+	forEncryption.Use = "enc"
+	rsaKey := func(bits int) string {
+		modulus := base64.RawURLEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, bits/8))
+		return `{"kty": "RSA", "n": "` + modulus + `", "e": "AQAB"}`
+	}
 	const metadata = `{"issuer": "URL", "jwks_uri": "URL/keys"}`
 	for name, c := range map[string]struct{ metadata, keys, want string }{
-		"an unknown type of key": {metadata, `{"kty": "new"}, ` + public, ""},
-		"only a secret":          {metadata, secret, "has no ECDSA"},
-		"only a private key":     {metadata, encode(private), "has no ECDSA"},
-		"a short RSA key":        {metadata, `{"kty": "RSA", "n": "3w", "e": "AQAB"}`, "has no ECDSA"},
-		"another name":           {`{"issuer": "URL/", "jwks_uri": "URL/keys"}`, public, "must match that exactly"},
-		"no URL for the keys":    {`{"issuer": "URL"}`, public, "jwks_uri must be a URL"},
-		"a web page":             {"<html>", public, "expected JSON"},
-		"a redirect":             {metadata, "", "redirects are not followed"},
+		"an unknown type of key":    {metadata, `{"kty": "new"}, ` + public, ""},
+		"only a secret":             {metadata, secret, "has no ECDSA"},
+		"only a private key":        {metadata, encode(private), "has no ECDSA"},
+		"a short RSA key":           {metadata, rsaKey(2040), "has no ECDSA"},
+		"an RSA key":                {metadata, rsaKey(2048), ""},
+		"only a key for encryption": {metadata, encode(forEncryption), "has no ECDSA"},
+		"another name":              {`{"issuer": "URL/", "jwks_uri": "URL/keys"}`, public, "must match that exactly"},
+		"no URL for the keys":       {`{"issuer": "URL"}`, public, "jwks_uri must be a URL"},
+		"a web page":                {"<html>", public, "expected JSON"},
+		"a redirect":                {metadata, "", "redirects are not followed"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
@@ -97,18 +108,61 @@ func TestFetchChecksTheAnswer(t *testing.T) {
 	}
 }
 
+// scriptedURL is the name of an issuer to which no request goes over the network.
+const scriptedURL = "https://issuer.invalid"
+
 // scriptedIssuer answers requests without a network, so that a test can use fake time.
-type scriptedIssuer struct{ metadata, keys atomic.Value } // bodies; "" fails the request
+type scriptedIssuer struct{ metadata, keys, tokens atomic.Value } // bodies; "" fails the request
 
 func (s *scriptedIssuer) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := s.metadata.Load().(string)
-	if r.URL.Path == "/keys" {
+	switch r.URL.Path {
+	case "/keys":
 		body = s.keys.Load().(string)
+	case "/token":
+		body = s.tokens.Load().(string)
 	}
 	if body == "" {
 		return nil, errors.New("down")
 	}
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
+}
+
+// startScripted runs a Verifier whose only issuer publishes the public part of key. The given
+// endpoints, such as "token_endpoint", are added to its metadata.
+func startScripted(t *testing.T, c Config, key jose.JSONWebKey, endpoints ...string) (*Verifier, *scriptedIssuer) {
+	t.Helper()
+	metadata := map[string]string{"issuer": c.Issuer, "jwks_uri": c.Issuer + "/keys"}
+	for _, name := range endpoints {
+		metadata[name] = c.Issuer + "/" + strings.TrimSuffix(name, "_endpoint")
+	}
+	script := new(scriptedIssuer)
+	script.metadata.Store(encodeJSON(t, metadata))
+	script.keys.Store(encodeJSON(t, jose.JSONWebKeySet{Keys: []jose.JSONWebKey{key.Public()}}))
+	return script.start(t, c), script
+}
+
+// start runs a Verifier that gets all its answers from s, until the test ends.
+func (s *scriptedIssuer) start(t *testing.T, c Config) *Verifier {
+	t.Helper()
+	v, err := Open([]Config{c}, "", hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.Issuers()[0].client.Transport = s
+	var wg sync.WaitGroup
+	wg.Go(func() { v.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	return v
+}
+
+func encodeJSON(t *testing.T, value any) string {
+	t.Helper()
+	b, err := json.Marshal(value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
 }
 
 func TestKeysAreRefreshed(t *testing.T) {
@@ -141,12 +195,61 @@ func TestKeysAreRefreshed(t *testing.T) {
 			t.Errorf("status = %+v, want the failed fetch to have been repeated", status)
 		}
 
+		script.keys.Store(`{"error": "try again"}`)
+		if status := after(refreshInterval); !status.HasKeys {
+			t.Errorf("status = %+v, want the key to be kept after an answer without a set of keys", status)
+		}
+
 		script.metadata.Store("")
 		script.keys.Store(`{"keys": []}`)
 		if status := after(refreshInterval); status.HasKeys {
 			t.Errorf("status = %+v, want the withdrawn key to be forgotten", status)
 		}
 	})
+}
+
+func TestFilesAreCheckedAtStart(t *testing.T) {
+	const notAToken = "must contain one token in ASCII"
+	path := filepath.Join(t.TempDir(), "file")
+	ca, bearer, secret := configFor(scriptedURL), configFor(scriptedURL), configFor(scriptedURL)
+	ca.CAFile, bearer.BearerTokenFile = path, path
+	secret.ClientID, secret.ClientSecretFile = "ui", path
+	for name, c := range map[string]struct {
+		config        Config
+		content, want string
+	}{
+		"no certificate":                  {ca, "text", "has no certificate"},
+		"a token after a byte order mark": {bearer, "\uFEFFtoken\r\n", ""},
+		"no token":                        {bearer, "\n", notAToken},
+		"a token with its scheme":         {bearer, "Bearer token", notAToken},
+		"a token in typographic quotes":   {bearer, "“token”", notAToken},
+		"a secret":                        {secret, "secret\n", ""},
+		"no secret":                       {secret, "\n", "is empty"},
+	} {
+		writeFile(t, path, c.content)
+		_, err := Open([]Config{c.config}, "", hclog.NewNullLogger())
+		wantError(t, name, err, c.want)
+	}
+}
+
+func TestMissingFileIsNoCauseForAWarning(t *testing.T) {
+	var log strings.Builder
+	_, err := Open([]Config{configFor(scriptedURL)}, t.TempDir(), hclog.New(&hclog.LoggerOptions{Output: &log}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if log.Len() > 0 {
+		t.Errorf("the first start has logged %q", &log)
+	}
+}
+
+func TestKeysAreNotSavedWithoutADirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	i := issuer.Start(t)
+	mustVerify(t, start(t, "", configFor(i.URL)), i.Token(nil))
+	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
+		t.Errorf("the working directory has the files %v (error: %v), want none", files, err)
+	}
 }
 
 func TestDamagedFileIsReplaced(t *testing.T) {

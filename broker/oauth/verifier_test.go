@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/testing/issuer"
 )
 
@@ -48,6 +50,17 @@ func mustVerify(t *testing.T, v *Verifier, encoded string) *Token {
 	return token
 }
 
+// wantError checks that err contains a text, or that it is nil if the text is empty.
+func wantError(t *testing.T, what string, err error, text string) {
+	t.Helper()
+	switch {
+	case text == "" && err != nil:
+		t.Errorf("%s: error = %v, want nil", what, err)
+	case text != "" && !strings.Contains(fmt.Sprint(err), text):
+		t.Errorf("%s: error = %v, want one that contains %q", what, err, text)
+	}
+}
+
 func TestInvalidTokensAreRefused(t *testing.T) {
 	ours, second, foreign := issuer.Start(t), issuer.Start(t), issuer.Start(t)
 	secondConfig := configFor(second.URL)
@@ -66,6 +79,9 @@ func TestInvalidTokensAreRefused(t *testing.T) {
 	symmetric := jose.JSONWebKey{Key: public, KeyID: ours.Key().KeyID, Algorithm: string(jose.HS256)}
 	forged := issuer.NewKey(t)
 	forged.KeyID = ours.Key().KeyID
+	renamed, unnamed := ours.Key(), ours.Key()
+	renamed.KeyID, unnamed.KeyID = "other", ""
+	mustVerify(t, v, ours.TokenWith(unnamed, nil))
 	in := func(d time.Duration) int64 { return time.Now().Add(d).Unix() }
 	for name, c := range map[string]struct{ token, want string }{
 		"no signature":          {unsigned, "not signed with RSA"},
@@ -87,6 +103,8 @@ func TestInvalidTokensAreRefused(t *testing.T) {
 		"a line break":          {ours.Token(issuer.Claims{"sub": "a\nb"}), "control character"},
 		"too large":             {ours.Token(issuer.Claims{"pad": strings.Repeat("a", 64<<10)}), "larger than"},
 		"opaque":                {"an-opaque-access-token", "not a valid JSON Web Token"},
+		"an expiry in words":    {ours.Token(issuer.Claims{"exp": "tomorrow"}), "not a valid JSON Web Token"},
+		"another key ID":        {ours.TokenWith(renamed, nil), "signature does not match"},
 	} {
 		_, err := v.Verify(t.Context(), c.token)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -128,6 +146,7 @@ func TestClaims(t *testing.T) {
 		"an unlisted claim": {claims{"roles": "triagemq.tag:x"}, mailer, ""},
 		"an address":        {claims{"email": "ann@example.com"}, "oauth:ann@example.com", ""},
 		"an unverified one": {claims{"email": "ann@example.com", "email_verified": false}, mailer, ""},
+		"a verified one":    {claims{"email": "ann@example.com", "email_verified": true}, "oauth:ann@example.com", ""},
 		"an unverified variable": {
 			claims{"scope": "triagemq.read:a/{email}", "email": "b", "email_verified": "false"}, mailer, "read:a/{email}",
 		},
@@ -146,6 +165,55 @@ func TestClaims(t *testing.T) {
 	for _, scope := range []string{"triagemq.raed:a/b", "triagemq.read/a/b", "triagemq.read:a/" + strings.Repeat("b", 8<<10)} {
 		if _, err := v.Verify(t.Context(), i.Token(issuer.Claims{"scope": scope})); err == nil {
 			t.Errorf("a token with only the scope %.30s was accepted", scope)
+		}
+	}
+}
+
+// The user's name may come from a claim such as email, which the issuer can give to another person.
+func TestOnlyTheSameSubjectHoldsAToken(t *testing.T) {
+	old := Token{Issuer: "first", Subject: "17", User: "ann", Scopes: "read:*/*", Expires: time.Unix(1, 0)}
+	for name, c := range map[string]struct {
+		next Token
+		want bool
+	}{
+		"other scopes and another expiry":    {Token{Issuer: "first", Subject: "17", User: "ann"}, true},
+		"another subject with the same name": {Token{Issuer: "first", Subject: "18", User: "ann"}, false},
+		"the same subject with another name": {Token{Issuer: "first", Subject: "17", User: "bob"}, false},
+		"another issuer":                     {Token{Issuer: "second", Subject: "17", User: "ann"}, false},
+	} {
+		if got := c.next.SameHolder(&old); got != c.want {
+			t.Errorf("%s: SameHolder() = %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestTokensAreToldFromPasswords(t *testing.T) {
+	encode := func(header string) string { return base64.RawURLEncoding.EncodeToString([]byte(header)) }
+	for text, want := range map[string]bool{
+		encode(`{"alg":"ES256"}`) + ".e30.c2ln\n":       true,
+		encode(`{"alg":"ES256"}`) + ".e30":              false,
+		encode(`{"typ":"JWT"}`) + ".e30.c2ln":           false,
+		encode(`{"alg":"ES256","alg":1}`) + ".e30.c2ln": false,
+		"ann.b.smith": false,
+	} {
+		if got := IsToken(text); got != want {
+			t.Errorf("IsToken(%q) = %v, want %v", text, got, want)
+		}
+		if hidden := Hide(text) != text; hidden != want {
+			t.Errorf("%q is hidden in the log = %v, want %v", text, hidden, want)
+		}
+	}
+}
+
+func TestKeyIsUsedOnlyWithItsAlgorithm(t *testing.T) {
+	signer := issuer.Start(t)
+	for algorithm, want := range map[string]bool{"": true, "ES256": true, "ES384": false} {
+		key := signer.Key()
+		key.Algorithm = algorithm
+		v, _ := startScripted(t, configFor(signer.URL), key)
+		_, err := v.Verify(t.Context(), signer.Token(nil))
+		if accepted := err == nil; accepted != want {
+			t.Errorf("with a key for %q, Verify() of an ES256 token = %v, want accepted = %v", algorithm, err, want)
 		}
 	}
 }
@@ -239,7 +307,25 @@ func TestOutageLocksNobodyOut(t *testing.T) {
 	if status := restarted.Issuers()[0].Status(); !strings.Contains(status.Error, "503") {
 		t.Errorf("status = %+v, want the failed fetch", status)
 	}
+	forged := issuer.NewKey(t)
+	forged.KeyID = i.Key().KeyID
+	_, err := restarted.Verify(t.Context(), i.TokenWith(forged, nil))
+	wantError(t, "Verify() with a wrong signature for a known key", err, "signature does not match")
 	mustVerify(t, restarted, token)
+}
+
+func TestTokenIsNotRefusedBeforeTheFirstFetch(t *testing.T) {
+	i := issuer.Start(t)
+	token := i.Token(nil)
+	faketime.Test(t, func(t *testing.T) {
+		v, err := Open([]Config{configFor(i.URL)}, "", hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := v.Verify(t.Context(), token); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("Verify() = %v, want ErrUnavailable", err)
+		}
+	})
 }
 
 func FuzzVerify(f *testing.F) {

@@ -17,6 +17,7 @@ func TestMemoryIsTakenFromUnverifiedUploads(t *testing.T) {
 		holder, request *upload // nil if verified
 		sizeBytes       int
 		calm            bool // no upload has failed
+		overdrawn       bool // a verified request holds the overdraft
 		wantEvicted     int
 	}{
 		{name: "verified request", holder: stalled, sizeBytes: 800_000, wantEvicted: 1},
@@ -27,6 +28,8 @@ func TestMemoryIsTakenFromUnverifiedUploads(t *testing.T) {
 		{name: "recent upload", holder: recent, request: &upload{}},
 		{name: "upload on a known connection", holder: trusted, request: &upload{}},
 		{name: "verified holders"},
+		{name: "request beside a verified overdraft", holder: stalled, overdrawn: true, wantEvicted: 1},
+		{name: "request that needs a verified overdraft", holder: stalled, overdrawn: true, sizeBytes: maxBytes},
 		{name: "burst of valid requests", holder: stalled, calm: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -41,6 +44,10 @@ func TestMemoryIsTakenFromUnverifiedUploads(t *testing.T) {
 				failed.Close()
 			}
 			var holders []*Account
+			if c.overdrawn {
+				holders = append(holders, open(nil))
+				holders[0].TryAcquire(maxBytes)
+			}
 			for a := open(c.holder); a.TryAcquire(maxBytes / 4); a = open(c.holder) {
 				holders = append(holders, a)
 			}

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -32,7 +33,15 @@ func startListener(t *testing.T, s *Server) (dial func(text string) rawClient) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { s.Close(canceledContext()) })
+	// This runs after the clients have hung up. A forced close would not wait for a connection that
+	// net/http keeps for 500 ms after it has rejected an upload.
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if err := s.Close(ctx); err != nil {
+			t.Errorf("closing the server: %v", err)
+		}
+	})
 	return func(text string) rawClient {
 		conn, err := net.Dial("tcp", addr.String())
 		if err != nil {

@@ -58,6 +58,18 @@ func TestAccessKeys(t *testing.T) {
 	}
 }
 
+func TestAccessKeysBelongToAVHost(t *testing.T) {
+	s, _ := startNode(t)
+	s.createUser(t, "root", "administrator", "", "")
+	s.runSteps(t, []step{{"PUT", "vhosts/other", "{}", 201, ""}})
+	s.runStepsAs(t, "root",
+		step{"POST", "access-keys/other/root", "", 201, ""}, // An administrator needs no permissions there.
+		step{"GET", "access-keys", "", 200, `"vhost":"other"`},
+		step{"GET", "access-keys/other", "", 200, `"vhost":"other"`},
+		step{"GET", "access-keys/%2F", "", 200, "[]"},
+	)
+}
+
 func TestUsersManageOnlyTheirOwnAccessKeys(t *testing.T) {
 	s, _ := startNode(t)
 	s.createUser(t, "ann", "monitoring", ".*", ".*")

@@ -39,6 +39,14 @@ func (s *Server) runSteps(t *testing.T, steps []step) {
 	}
 }
 
+// expectAbsent checks that a GET of path succeeds, and that the response does not contain text.
+func (s *Server) expectAbsent(t *testing.T, path, text string) {
+	t.Helper()
+	if got := s.call("GET", path, ""); got.Code != 200 || strings.Contains(got.Body.String(), text) {
+		t.Errorf("GET %s = %d %s, want 200 without %s", path, got.Code, got.Body, text)
+	}
+}
+
 // TestTopologyAndMessages expects the statuses and reasons that were observed on RabbitMQ 3.10,
 // except for the wording of access errors.
 func TestTopologyAndMessages(t *testing.T) {

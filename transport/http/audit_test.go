@@ -127,3 +127,14 @@ func TestOnlyRequestsWithoutAnEffectCountAsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAuditDescribesPartitionsOnlyForFeedsAndTopics(t *testing.T) {
+	s, _ := startNode(t)
+	s.runSteps(t, []step{
+		{"PUT", eventsQueue, streamType, 201, ""},
+		{"POST", eventsQueue + "/actions", `{"action":"skip"}`, 400, "unknown"},
+		{"POST", events + "copy", `{"partitions":2}`, 400, "partitions"},
+	})
+	s.expectAbsent(t, "audit", "partition=0")
+	s.expectAbsent(t, "audit", "partitions=2")
+}

@@ -42,6 +42,22 @@ func TestBackupIsForAdministrators(t *testing.T) {
 	}
 }
 
+// laggingBackupBroker is a node that cannot catch up with a leader.
+type laggingBackupBroker struct{ *broker.Node }
+
+func (laggingBackupBroker) OpenBackup(context.Context) (*broker.Backup, error) {
+	return nil, broker.ErrBackupMayBeStale
+}
+
+func TestStaleBackupMustBeAllowed(t *testing.T) {
+	_, n := startNode(t)
+	s := New(Default(), laggingBackupBroker{n})
+	s.runSteps(t, []step{{"GET", "backup", "", 503, `"error":"may_be_stale"`}})
+	if got := s.call("GET", "backup?allow_stale=true", ""); got.Code != nethttp.StatusOK {
+		t.Errorf("GET backup?allow_stale=true = %d %s, want 200", got.Code, got.Body)
+	}
+}
+
 // TestAbandonedBackup checks that a client that disconnects during a backup frees its slot, and
 // that a running backup does not block Close.
 func TestAbandonedBackup(t *testing.T) {

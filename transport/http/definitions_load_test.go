@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/testing/logged"
 )
 
 // failCreateDefaultUser is the callback for loads that must not create the default user.
@@ -59,6 +60,32 @@ func TestLoadRefusedDefinitions(t *testing.T) {
 	other, _ := startNode(t)
 	if err := other.Try(t.Context(), []Definitions{bad}); err != nil {
 		t.Errorf("Try() = %v, want nil because the real cluster may already have the exchange", err)
+	}
+}
+
+func TestTryIgnoresUsersOfTheRealCluster(t *testing.T) {
+	s, _ := startNode(t)
+	const text = `{"permissions":[{"user":"ann","vhost":"/","configure":"","write":"","read":""}]}`
+	if err := s.Try(t.Context(), []Definitions{{Name: "1.json", Text: []byte(text)}}); err != nil {
+		t.Errorf("Try() = %v, want nil because the real cluster may have the user", err)
+	}
+}
+
+func TestWarningsOfAFileAreLoggedOnce(t *testing.T) {
+	var log logged.Lines
+	s, _ := startNode(t)
+	s.log = log.Logger("http")
+	text := []byte(`{"exchanges":[{"name":"amq.mine","vhost":"/","type":"direct"}]}`)
+	if err := s.Try(t.Context(), []Definitions{{Name: "1.json", Text: text}}); err != nil {
+		t.Fatal(err)
+	}
+	s, _ = startNode(t)
+	s.log = log.Logger("http")
+	if err := s.Load(t.Context(), []Definitions{{Name: "1.json", Text: text}}, failCreateDefaultUser); err != nil {
+		t.Fatal(err)
+	}
+	if got := log.Count("skipped the exchange 'amq.mine'"); got != 1 {
+		t.Errorf("a trial and a load have logged the warning %d times, want once", got)
 	}
 }
 

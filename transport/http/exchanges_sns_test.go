@@ -1,6 +1,39 @@
 package http
 
-import "testing"
+import (
+	"context"
+	"testing"
+
+	"github.com/triagemq/triagemq/broker"
+)
+
+// echoTopics stands in for the SNS front end. The ID of a message is its text.
+type echoTopics struct{}
+
+func (echoTopics) ARN(topic string) string { return "arn:" + topic }
+
+func (echoTopics) Publish(_ context.Context, _ broker.Principal, _ string, m TopicMessage) (TopicResult, error) {
+	return TopicResult{MessageID: m.Message}, nil
+}
+
+func TestSNSTopicRoutes(t *testing.T) {
+	withoutSNS, n := startNode(t)
+	const topic, publish = "exchanges/%2F/t", "exchanges/%2F/t/sns-publish"
+	withoutSNS.runSteps(t, []step{
+		{"POST", "definitions", `{"exchanges":[{"name":"t","vhost":"/","type":"x-sns-topic"}]}`, 204, ""},
+		{"GET", topic + "?columns=name,arn", "", 200, `{"name":"t"}`},
+		{"POST", publish, `{"message":"m"}`, 503, "cannot publish to SNS topics"},
+	})
+	cfg := Default()
+	cfg.Topics = echoTopics{}
+	New(cfg, n).runSteps(t, []step{
+		{"GET", topic, "", 200, `"arn":"arn:t"`},
+		{"GET", "exchanges/%2F/amq.topic?columns=name,arn", "", 200, `{"name":"amq.topic"}`},
+		{"POST", publish, `{"message":"m","subject":null}`, 200, `"message_id":"m"`},
+		{"POST", publish, `{"message":7}`, 400, "must be a string"},
+		{"POST", publish, `{"message":"m","attributes":{"region":"eu"}}`, 400, "must be an object such as"},
+	})
+}
 
 func TestSNSTopicsAreImportedAndExported(t *testing.T) {
 	s, _ := startNode(t)

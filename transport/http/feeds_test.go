@@ -1,6 +1,7 @@
 package http
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -41,11 +42,13 @@ func TestFeeds(t *testing.T) {
 	s.expectPayloads(t, "q", "fits")
 	s.runSteps(t, []step{
 		{"GET", "jobs/%2F?id=t-0@1", "", 200, `"queue":"q"`},
+		{"GET", feedPath, "", 200, `"cause":null,"reason":null`},
 		{"POST", feedPath + "/actions", `{"action":"pause"}`, 204, ""},
-		{"PUT", feedPath, someFeed, 204, ""},
+		{"PUT", feedPath, `{"name":"f","vhost":"/","topic":"t","queue":"q"}`, 204, ""},
 		{"GET", "feeds", "", 200, `"state":"paused"`},
 		{"GET", "audit", "", 200, "pause feed f"},
 		{"GET", "audit", "", 200, "skip feed f"},
+		{"GET", "audit", "", 200, "offset=1"},
 		{"DELETE", feedPath, "", 204, ""},
 		{"DELETE", feedPath, "", 404, ""},
 		{"GET", "feeds/%2F", "", 200, "[]"},
@@ -68,6 +71,10 @@ func TestInvalidFeeds(t *testing.T) {
 		{"PUT", feedPath, with(`"route_by_key":true`), 400, "only a feed to an exchange"},
 		{"PUT", feedPath, with(`"user":"nobody"`), 404, "nobody"},
 		{"POST", feedPath + "/actions", `{"action":"skip"}`, 400, "the body must be"},
+		{"POST", feedPath + "/actions", `{"action":"skip","partition":65536,"offset":0}`, 400, "the body must be"},
+		{"PUT", feedPath, with(`"name":"other"`), 400, `\"name\" differs from the path`},
+		{"PUT", feedPath, with(`"vhost":"other"`), 400, `\"vhost\" differs from the path`},
+		{"GET", feedPath, "", 404, ""},
 		{"GET", "feeds", "", 200, "[]"},
 	})
 }
@@ -78,6 +85,7 @@ func TestFeedsInDefinitions(t *testing.T) {
 		exported = `{"name":"f","vhost":"/","user":"guest","topic":"t","queue":"q","from":"next","paused":true}`
 		file     = `{"feeds":[` + exported + `,{"name":"g","vhost":"/","topic":"none","queue":"q"}]}`
 	)
+	s.expectAbsent(t, "definitions", `"feeds"`)
 	s.runSteps(t, []step{
 		{"POST", "definitions-check", file, 200, "would be imported, but cannot run: no topic"},
 		{"GET", "feeds", "", 200, "[]"},
@@ -88,5 +96,24 @@ func TestFeedsInDefinitions(t *testing.T) {
 		{"GET", feedPath, "", 200, `"offset":2`},
 		{"GET", "feeds/%2F/g", "", 200, `"cause":"topic_missing"`},
 		{"POST", "definitions-check", file, 200, `"unchanged":2`},
+		{"POST", "definitions-check", `{"feeds":[` + exported + `]}`, 200, `"warnings":[]`},
+	})
+}
+
+func TestLoadedFeedNeedsAnOwner(t *testing.T) {
+	s := startFeedNode(t)
+	file := Definitions{Name: "1.json", Text: []byte(`{"feeds":[{"name":"f","vhost":"/","topic":"t","queue":"q"}]}`)}
+	err := s.Load(t.Context(), []Definitions{file}, failCreateDefaultUser)
+	if !strings.Contains(fmt.Sprint(err), `needs the field "user"`) {
+		t.Errorf("Load() = %v, want a refusal of the feed without an owner", err)
+	}
+}
+
+func TestFeedsNeedLevel5(t *testing.T) {
+	_, n := startNode(t)
+	const refusal = "until all nodes of the cluster run version 0.5.0"
+	New(Default(), firstLevelBroker{n}).runSteps(t, []step{
+		{"PUT", feedPath, someFeed, 409, refusal},
+		{"DELETE", feedPath, "", 409, refusal},
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/broker/findings"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // startWithFindings starts a node with a paused queue in each of two virtual hosts, and a dead
@@ -35,6 +36,7 @@ func TestFindings(t *testing.T) {
 		{"GET", "findings/%2F?kind=queue&name=-on%20hold", "", 200, `"command":"triagemq queue resume -- '-on hold'"}]}]`},
 		{"GET", "findings?code=dead_letters&columns=name", "", 200, `[{"name":"jobs"}]`},
 		{"GET", "findings?severity=critical", "", 200, `[]`},
+		{"GET", "findings?severity=warning&name=jobs&columns=name", "", 200, `[{"name":"jobs"}]`},
 		{"GET", "findings?page=2&page_size=2&columns=name", "", 200, `"items":[{"name":"jobs"}]`},
 		{"GET", "findings?page=1&page_size=1", "", 200,
 			`"counts":[{"code":"paused","severity":"warning","count":2},{"code":"dead_letters",`},
@@ -87,6 +89,25 @@ func TestFindingPolicyKeysAreValidated(t *testing.T) {
 		put(`{"delay-queue":"no"}`, 400, "use true or false"),
 		put(`{"late-after":60000,"delay-queue":false}`, 201, ""),
 	})
+}
+
+func TestEveryUserSeesAnAlarm(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		s, exhaust := startExhaustible(t)
+		s.createUser(t, "ann", "management", "", "")
+		exhaust()
+		s.runStepsAs(t, "ann", step{"GET", "findings?columns=code", "", 200, "alarm"})
+	})
+}
+
+func TestFindingsAreCountedBySeverity(t *testing.T) {
+	warning := &findings.Finding{Code: "paused", Severity: findings.Warning}
+	critical := &findings.Finding{Code: "paused", Severity: findings.Critical}
+	got := string(appendJSON(nil, countFindings([]*findings.Finding{critical, warning, warning})))
+	const want = `[{"code":"paused","severity":"critical","count":1},{"code":"paused","severity":"warning","count":2}]`
+	if got != want {
+		t.Errorf("counts = %s, want %s", got, want)
+	}
 }
 
 func TestCommandLine(t *testing.T) {

@@ -237,3 +237,14 @@ func TestCheckNeedsMemory(t *testing.T) {
 		{"POST", "definitions-check", `{"queues":[],"Queues":[]}`, 200, "appears more than once"},
 	})
 }
+
+// unmeasuredBroker is a node that cannot measure its memory.
+type unmeasuredBroker struct{ *broker.Node }
+
+func (unmeasuredBroker) MemoryBelowWatermark() (int64, bool) { return 0, false }
+
+func TestLargeCheckRunsIfMemoryIsUnknown(t *testing.T) {
+	_, n := startNode(t)
+	file := `{"queues":[` + strings.Repeat(`{},`, checkAlwaysBytes/checkQueueBytes) + `{}]}`
+	New(Default(), unmeasuredBroker{n}).runSteps(t, []step{{"POST", "definitions-check", file, 200, `"create":0`}})
+}

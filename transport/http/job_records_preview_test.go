@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestDryRunsOfJobRecords(t *testing.T) {
@@ -41,6 +42,13 @@ func TestDryRunsOfJobRecords(t *testing.T) {
 		{"GET", "job-records/%2F", "", 200, `"earlier_keep_millis":0,"earlier_until":null`},
 		{"POST", "definitions?report=true", quota, 200, "job records in vhost '/': The oldest"},
 	})
+}
+
+// At level 5, existing records do not keep their period.
+func TestShorterPeriodsAtLevel5(t *testing.T) {
+	s := startAtLevel(t, feature.Level5)
+	s.finishFirstJob(t)
+	s.runSteps(t, []step{{"PUT", "job-records/%2F?shorten_existing=true", `{"keep_millis":60000}`, 204, ""}})
 }
 
 func TestJobRecordLossInWords(t *testing.T) {

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"maps"
 	nethttp "net/http"
@@ -18,6 +19,9 @@ type testClient struct {
 	from    string
 	header  nethttp.Header
 	cookies map[string]*nethttp.Cookie
+
+	usesTLS   bool
+	impatient bool // hangs up instead of waiting
 }
 
 func newTestClient(s *Server) *testClient {
@@ -28,6 +32,12 @@ func newTestClient(s *Server) *testClient {
 func (v *testClient) call(method, path, body string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, "/api/"+path, strings.NewReader(body))
 	r.RemoteAddr = v.from
+	if v.usesTLS {
+		r.TLS = &tls.ConnectionState{}
+	}
+	if v.impatient {
+		r = r.WithContext(canceledContext())
+	}
 	maps.Copy(r.Header, v.header)
 	for _, c := range v.cookies {
 		r.AddCookie(c)
@@ -84,6 +94,27 @@ func TestSessions(t *testing.T) {
 	other.want(t, "POST", "session", `{"user":"ann","password":"right"}`, 200, "")
 	s.runSteps(t, []step{{"DELETE", "users/ann", ``, 204, ""}})
 	other.want(t, "GET", "whoami", ``, 401, "Login failed")
+}
+
+func TestCookieIsSecureOverHTTPS(t *testing.T) {
+	s, _ := startNode(t)
+	for name, c := range map[string]struct {
+		usesTLS bool
+		header  nethttp.Header
+		want    bool
+	}{
+		"TLS":                           {usesTLS: true, want: true},
+		"a proxy that names the scheme": {header: nethttp.Header{"X-Forwarded-Proto": {"https"}}, want: true},
+		"a proxy that does not":         {header: nethttp.Header{"Origin": {"https://example.com"}}, want: true},
+		"plain HTTP":                    {header: nethttp.Header{"Origin": {"http://example.com"}}},
+	} {
+		browser := newTestClient(s)
+		browser.usesTLS, browser.header = c.usesTLS, c.header
+		cookies := browser.call("POST", "session", `{"user":"guest","password":"guest"}`).Result().Cookies()
+		if len(cookies) != 1 || cookies[0].Secure != c.want {
+			t.Errorf("%s: cookies = %v, want one with Secure = %v", name, cookies, c.want)
+		}
+	}
 }
 
 func TestSigningOutEndsEveryTokenOfTheSession(t *testing.T) {

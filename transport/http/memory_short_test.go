@@ -75,6 +75,8 @@ func TestMemoryShort(t *testing.T) {
 	}
 
 	s.runSteps(t, []step{
+		{"POST", "definitions", `{"vhosts":[{"name":"new"}]}`, 503, "part of it may have been imported"},
+
 		// Redeclarations and changes that do not grow an object
 		{"PUT", "queues/%2F/q", "{}", 204, ""},
 		{"PUT", "exchanges/%2F/x", `{"type":"topic"}`, 204, ""},

@@ -80,4 +80,7 @@ func TestKeyMemoryIsComparedWithTheTightestNode(t *testing.T) {
 			t.Errorf("the estimate is %s, want %s in it", got, want)
 		}
 	}
+	if got := string(appendJSON(nil, keyMemoryFields(fsm.KeyCost{}, nodes[2:]))); strings.Contains(got, "free") {
+		t.Errorf("the estimate is %s, want no comparison because no node has reported its memory", got)
+	}
 }

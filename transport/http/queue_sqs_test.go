@@ -11,6 +11,7 @@ func TestSQSSettings(t *testing.T) {
 	s, _ := startNode(t)
 	const definitions = `{"queues":[
 		{"name":"plain","vhost":"/"},
+		{"name":"forever","vhost":"/","attributes":{"VisibilityTimeout":"1"}},
 		{"name":"mail","vhost":"/","attributes":{"VisibilityTimeout":"120","MessageRetentionPeriod":"345600",
 			"DelaySeconds":"90","DeadLetterQueue":"failed","MaxReceiveCount":"2"}},
 		{"name":"jobs.fifo","vhost":"/","arguments":{"x-dead-letter-exchange":"amq.fanout"},"attributes":{
@@ -23,6 +24,8 @@ func TestSQSSettings(t *testing.T) {
 		{"GET", mail, "", 200, `"value":120,"source":"attribute","label":"Visibility timeout","text":"2 minutes,`},
 		{"GET", mail, "", 200, "4 days. Older messages are deleted."},
 		{"GET", mail, "", 200, "90 seconds. A new message"},
+		{"GET", mail + "?columns=sqs", "", 200, "No. This is a standard queue."},
+		{"GET", "queues/%2F/forever", "", 200, "None. Messages expire only if they have a TTL."},
 		{"GET", mail + "?columns=retry_settings", "", 200, `"source":"built_in","amqp_only":true`},
 		{"GET", mail, "", 200, `a message moves to queue failed.","warning":"There is no durable queue`},
 		{"PUT", "queues/%2F/failed", "{}", 201, ""},
@@ -32,6 +35,8 @@ func TestSQSSettings(t *testing.T) {
 		{"GET", fifo, "", 200, "It blocks its message group"},
 		{"GET", fifo, "", 200, "1 minute. Older messages go to the dead-letter exchange."},
 		{"GET", fifo, "", 200, "was used in its message group"},
+		{"PUT", "policies/%2F/p", `{"pattern":"mail","definition":{"dead-letter-exchange":"amq.fanout"}}`, 201, ""},
+		{"GET", mail, "", 200, "4 days. Older messages go to the dead-letter exchange."},
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestQuotasAreLimitsOfAVHost(t *testing.T) {
@@ -55,6 +57,7 @@ func TestMistakesChangeNoQuota(t *testing.T) {
 		{"POST", "definitions", `{"vhost_quotas":[{"vhost":"/","value":{"max-byte":1}}]}`, 400, suggestion},
 		{"POST", "definitions", `{"vhost_quotas":[{"vhost":"/","value":{"max-messages":"x"}}]}`, 400, "quotas in vhost '/'"},
 		{"POST", "definitions", `{"vhost_quotas":[{"vhost":"","value":{"max-bytes":1}}]}`, 400, "not found"},
+		{"POST", "definitions", `{"vhost_quotas":[{"vhost":"nowhere","value":{}}]}`, 400, "vhost 'nowhere' not found"},
 		{"POST", "definitions?report=true",
 			`{"parameters":[{"vhost":"/","component":"vhost-limits","name":"limits","value":{"max-byte":1}}]}`, 200, suggestion},
 		{"GET", "vhost-limits", "", 200, `[{"vhost":"/","value":{"max-bytes":7}}]`},
@@ -161,6 +164,12 @@ func TestQuotasNeedLevel5(t *testing.T) {
 		{"DELETE", "vhost-limits/%2F/max-bytes", "", 409, refusal},
 		{"PUT", "default-quotas/max-bytes", `{"value":1}`, 409, refusal},
 		{"PUT", "vhost-limits/%2F/max-queues", `{"value":1}`, 204, ""},
+	})
+}
+
+func TestEmptyQuotasImportAtLevel4(t *testing.T) {
+	startAtLevel(t, feature.Level4).runSteps(t, []step{
+		{"POST", "definitions", `{"vhost_quotas":[{"vhost":"/","value":{}}]}`, 204, ""},
 	})
 }
 

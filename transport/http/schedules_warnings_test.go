@@ -28,6 +28,9 @@ func TestScheduleWarnings(t *testing.T) {
 	if want := `299 - "\"0 9 ? * 1\" runs every Monday.`; !strings.HasPrefix(header, want) {
 		t.Errorf("Warning header = %s, want it to begin with %s", header, want)
 	}
+	if got := s.call("PUT", "schedules/%2F/plain", pausedSchedule("0 9 * * mon")); got.Code != 201 || got.Body.Len() > 0 {
+		t.Errorf("PUT of a schedule without warnings = %d %s, want 201 without a body", got.Code, got.Body)
+	}
 }
 
 // TestQuartzWeekdayIsRefusedOnlyIfNew uses an import to store what an earlier version accepted.

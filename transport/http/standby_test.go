@@ -134,6 +134,11 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 		{"POST /api/standby/switch", `{}`, 400, "must name the site"},
 		{"POST /api/standby/switch", `{"to":"west","drain":5}`, 400, "unknown field"},
 		{"POST /api/standby/switch", `{"to":"west","timeout_ms":9223372036854775807}`, 400, "timeout_ms"},
+		{"POST /api/standby/switch", `{"to":"west","timeout_ms":0}`, 400, "must be from 1 to"},
+		{"POST /api/standby/switch", `{"to":"west","drain_ms":-1}`, 400, "must be from 0 to"},
+		{"POST /api/standby/switch", `{"to":7}`, 400, "must be a string"},
+		{"POST /api/standby/switch", `{"to":null}`, 400, "must name the site"},
+		{"PUT /api/job-records/%2F?dry_run=true", `{"keep_millis":1}`, 200, `"dry_run":true`},
 		{"POST /api/standby/switch", `{"to":"west","drain_ms":0}`, 204, ""},
 	} {
 		method, path, _ := strings.Cut(c.request, " ")
@@ -145,6 +150,73 @@ func TestRequestsToAStandbyWithoutALeader(t *testing.T) {
 	if want := (replicated.SwitchRequest{To: "west", Timeout: time.Minute}); standby.switched != want {
 		t.Errorf("the switch is %+v, want %+v", standby.switched, want)
 	}
+}
+
+// siteBroker is a node whose place in its cluster a test chooses. It counts its audit entries.
+type siteBroker struct {
+	*broker.Node
+	inactive  *broker.InactiveError
+	hasLeader bool
+	audits    int
+}
+
+func (b *siteBroker) Inactive() *broker.InactiveError    { return b.inactive }
+func (b *siteBroker) Connected() (bool, <-chan struct{}) { return b.hasLeader, nil }
+
+func (b *siteBroker) Audit(context.Context, command.Audit) error {
+	b.audits++
+	return nil
+}
+
+func (*siteBroker) AbortSwitch(context.Context) error { return nil }
+
+func (*siteBroker) SetFence(context.Context, bool) (replicated.Reach, error) {
+	return replicated.Reach{}, nil
+}
+
+func TestChangesOfSitesAreAuditedIfPossible(t *testing.T) {
+	_, n := startNode(t)
+	standby := &broker.InactiveError{Site: "west", ActiveSite: "east"}
+	fence, abort := step{"PUT", "standby/fence", "", 200, ""}, step{"DELETE", "standby/switch", "", 204, ""}
+	for name, c := range map[string]struct {
+		node    siteBroker
+		request step
+		want    bool
+	}{
+		"a fence with a leader":                  {siteBroker{hasLeader: true}, fence, true},
+		"a fence without a leader does not wait": {siteBroker{}, fence, false},
+		"another change waits for an election":   {siteBroker{}, abort, true},
+		"a standby with a leader":                {siteBroker{inactive: standby, hasLeader: true}, abort, true},
+		"a standby without a leader":             {siteBroker{inactive: standby}, abort, false},
+	} {
+		c.node.Node = n
+		New(Default(), &c.node).runSteps(t, []step{c.request})
+		if got := c.node.audits > 0; got != c.want {
+			t.Errorf("%s: audited = %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestFencedNodeSaysSo(t *testing.T) {
+	_, n := startNode(t)
+	fenced := &siteBroker{Node: n, inactive: &broker.InactiveError{Fence: &replicated.Fence{}}}
+	New(Default(), fenced).runSteps(t, []step{{"PUT", "queues/%2F/q", "{}", 503, `"error":"fenced"`}})
+}
+
+// brokerWithStandby is a node whose cluster also has a standby.
+type brokerWithStandby struct{ *broker.Node }
+
+func (b brokerWithStandby) Details(ctx context.Context) []broker.NodeDetails {
+	standby := broker.NodeDetails{Node: "w1-x", Name: "w1", Role: broker.RoleStandby}
+	return append(slices.Clone(b.Node.Details(ctx)), standby)
+}
+
+func TestStandbyIsNoMemberOfAQueue(t *testing.T) {
+	_, n := startNode(t)
+	New(Default(), brokerWithStandby{n}).runSteps(t, []step{
+		{"PUT", "queues/%2F/q", "{}", 201, ""},
+		{"GET", "queues/%2F/q", "", 200, `"members":["n1"],"online":["n1"]`},
+	})
 }
 
 func TestMisspelledListParameters(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestResetOffsetsOfAGroup(t *testing.T) {
@@ -60,4 +61,12 @@ func TestResetOffsetsOfAGroup(t *testing.T) {
 	})
 	expect(step{"PUT", path, `{"offset":"next"}`, 400, "Kafka consumer group"}, "1:0 ")
 	expect(step{"DELETE", path, "", 400, "Kafka consumer group"}, "1:0 ")
+}
+
+func TestResetOffsetAtLevel4(t *testing.T) {
+	startAtLevel(t, feature.Level4).runSteps(t, []step{
+		{"PUT", eventsQueue, streamType, 201, ""},
+		{"PUT", events + "offsets/r", `{"offset":0,"create":true}`, 201, ""},
+		{"DELETE", events + "offsets/r", "", 204, ""},
+	})
 }

@@ -42,6 +42,34 @@ func startNode(t testing.TB, configure ...func(*broker.Config)) (*Server, *broke
 	return s, n.Node
 }
 
+// startAtLevel is like startNode for a cluster that stays at an older feature level. Its clock
+// stands still.
+func startAtLevel(t *testing.T, level uint32) *Server {
+	t.Helper()
+	password, err := hashCheaply("guest")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A node without users would found a cluster at the newest level.
+	guest := &command.InitUsers{Name: "guest", Hash: password.Hash, Algorithm: password.Algorithm}
+	founder := command.Origin{Node: "founder", Boot: 1}
+	state := fsm.New(fsm.Options{})
+	state.Apply(1, command.AppendEntry(nil, time.Now().UnixMilli(), [][]byte{
+		command.AppendFeatureLevel(nil, level),
+		command.AppendOriginOpen(nil, founder),
+		command.AppendBatch(nil, founder, 1, guest.Append(nil)),
+	}))
+	n, err := alone.StartCopy(t.Context(), state.Outline(fsm.NewOutlineScope()))
+	if err != nil {
+		t.Fatalf("starting the node: %v", err)
+	}
+	t.Cleanup(n.Close)
+	if got := n.FeatureLevel(); got != level {
+		t.Fatalf("the feature level is %d, want %d", got, level)
+	}
+	return New(Default(), n.Node)
+}
+
 // hashCheaply hashes a password with one iteration. With the real number, setting a password and
 // logging in with it take seconds under the race detector.
 func hashCheaply(password string) (broker.PasswordHash, error) {

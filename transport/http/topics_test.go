@@ -2,11 +2,14 @@ package http
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 const (
@@ -66,8 +69,16 @@ func TestStreamWithPartitions(t *testing.T) {
 		{"GET", events + "lag", "", 200, `"total":1`},
 		{"DELETE", events + "offsets/r", "", 204, ""},
 		{"GET", events + "offsets", "", 200, "[]"},
+		{"GET", "streams/%2F/none", "", 404, ""},
+		{"PUT", "queues/%2F/a%20b", streamType, 201, ""},
+		{"GET", "queues/%2F/a%20b", "", 200, `"oldest_at":null`},
+		{"GET", "streams/%2F/a%20b", "", 400, "is not a topic"},
+		{"PUT", "streams/%2F/a%20b", `{"partitions":2}`, 400, "the name of a topic must have"},
+		{"PUT", eventsTopic, `{"partitions":0}`, 400, "must be a number from 1 to"},
+		{"PUT", eventsTopic, `{"partitions":4294967300}`, 400, "must be a number from 1 to"},
 		{"PUT", eventsTopic, `{"partitions":2}`, 400, "can only be raised"},
 		{"PUT", eventsTopic, `{"partitions":4,"config":{"retention.m":"1"}}`, 400, "did you mean retention.ms"},
+		{"GET", eventsQueue, "", 200, `"partitions":3`},
 		{"PUT", eventsTopic, `{"partition":4}`, 400, "partitions"},
 		{"PUT", eventsTopic + "?dry_run=true", `{"partitions":5}`, 204, ""},
 		{"PUT", eventsTopic, `{"partitions":4,"config":{"retention.bytes":null}}`, 204, ""},
@@ -75,6 +86,8 @@ func TestStreamWithPartitions(t *testing.T) {
 		{"GET", "audit", "", 200, "partitions=4"},
 		{"PUT", "permissions/%2F/guest", `{"configure":"","write":"","read":".*"}`, 204, ""},
 		{"PUT", eventsTopic, `{"partitions":5}`, 401, "configure access"},
+		{"PUT", "permissions/%2F/guest", `{"configure":"","write":"","read":""}`, 204, ""},
+		{"GET", eventsTopic, "", 401, "read access"},
 	})
 }
 
@@ -83,21 +96,32 @@ func TestTopicsInDefinitions(t *testing.T) {
 	source.runSteps(t, []step{
 		{"PUT", "queues/%2F/kept", `{"durable":true,"type":"stream"}`, 201, ""},
 		{"PUT", "streams/%2F/kept", `{"partitions":2,"config":{"segment.bytes":"2000000"}}`, 204, ""},
+		{"PUT", "queues/%2F/split", `{"durable":true,"type":"stream"}`, 201, ""},
+		{"PUT", "streams/%2F/split", `{"partitions":2}`, 204, ""},
+		{"PUT", "queues/%2F/tuned", `{"durable":true,"type":"stream"}`, 201, ""},
+		{"PUT", "streams/%2F/tuned", `{"config":{"retention.bytes":"7000000"}}`, 204, ""},
+		{"PUT", "queues/%2F/plain", `{"durable":true,"type":"stream"}`, 201, ""},
+		{"PUT", "streams/%2F/bare", `{}`, 201, ""},
 		{"POST", "bindings/%2F/e/amq.direct/q/events", `{"routing_key":"k"}`, 201, ""},
 	})
 	file := source.call("GET", "definitions/%2F", "").Body.String()
 	s, _ := startNode(t)
-	if exported := s.call("GET", "definitions", "").Body.String(); strings.Contains(exported, `"topics"`) {
-		t.Errorf("an export without topics has their section: %s", exported)
-	}
+	s.runSteps(t, []step{{"PUT", "queues/%2F/plain", `{"durable":true,"type":"stream"}`, 201, ""}})
+	s.expectAbsent(t, "definitions", `"topics"`)
 	s.runSteps(t, []step{
 		{"POST", "definitions-check/%2F", file, 200, "topic 'events'"},
 		{"GET", eventsQueue, "", 404, ""},
-		{"POST", "definitions/%2F", file, 204, ""},
-		{"POST", "definitions/%2F", file, 204, ""},
+		{"POST", "definitions/%2F?report=true", file, 200, `"topics":5,`},
+		{"POST", "definitions/%2F?report=true", file, 200, `"warnings":[]`},
 		{"GET", "definitions/%2F", "", 200, file},
 		{"GET", eventsQueue, "", 200, `"max_age_seconds":604800,"max_bytes":9000000`},
 		{"GET", "queues/%2F/kept", "", 200, `"max_age_seconds":null`},
+		{"GET", "queues/%2F/split", "", 200, `"partitions":2`},
+		{"GET", "queues/%2F/tuned", "", 200, `"max_bytes":7000000`},
+		{"GET", "queues/%2F/bare", "", 200, `"max_age_seconds":604800`},
+		{"POST", "definitions-check/%2F", `{"topics":[{"name":"plain","partitions":2}]}`, 200, `"change":1`},
+		{"POST", "definitions-check/%2F", `{"topics":[{"name":"new"}]}`, 200, `"create":1`},
+		{"POST", "definitions", `{"topics":[{"name":"events","vhost":"none"}]}`, 400, "vhost 'none' not found"},
 		{"POST", "definitions-check/%2F", `{"topics":[{"name":"events","partitions":4}]}`, 200, "partitions"},
 		{"POST", "definitions/%2F?report=true", `{"topics":[{"name":"events","partitions":1}]}`, 200, "keeps its 3"},
 		{"POST", "definitions/%2F", `{"topics":[{"name":"events","confg":{}}]}`, 400, "confg"},
@@ -123,10 +147,13 @@ func TestGroups(t *testing.T) {
 		{"GET", "groups", "", 200, `"member_count":0,"topics":["events"],"lag":2`},
 		{"GET", billingGroup, "", 200, `"partition":1,"offset":1,"end_offset":2,"lag":1`},
 		{"GET", events + "offsets", "", 200, `"group":true`},
+		{"PUT", "groups/%2F/" + strings.Repeat("g", 256) + "/offsets/events", `{"offset":"first","create":true}`, 400, "longer than 255"},
+		{"PUT", "streams/%2F/other", `{}`, 201, ""},
 		{"PUT", "permissions/%2F/guest", `{"configure":".*","write":".*","read":"other"}`, 204, ""},
 		{"GET", "groups", "", 200, "[]"},
 		{"GET", billingGroup, "", 401, "read permission"},
 		{"DELETE", billingGroup, "", 401, "read permission"},
+		{"PUT", billingGroup + "/offsets/other", `{"offset":"first","create":true}`, 401, "read permission"},
 		{"PUT", "permissions/%2F/guest", `{"configure":".*","write":".*","read":".*"}`, 204, ""},
 		{"PUT", "groups/%2F/old/offsets/events", `{"offset":"next","create":true}`, 204, ""},
 		{"DELETE", "groups/%2F/old", "", 204, ""},
@@ -149,4 +176,17 @@ func TestGroups(t *testing.T) {
 	})
 	s.expectMetrics(t, "/metrics", "triagemq_kafka_groups_members 1")
 	s.expectMetrics(t, "/metrics/detailed?family=kafka_groups", `triagemq_kafka_group_lag{group="billing",vhost="/"} 2`)
+}
+
+func TestOnlyAssignmentsOfConsumersAreDecoded(t *testing.T) {
+	var member fsm.GroupMemberView
+	member.Assignment = []byte{0, 0, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, 1, 0, 0, 0, 7} // partition 7 of t
+	for protocolType, want := range map[string][]schema.Assignment{
+		"consumer": {{Topic: "t", Partition: 7}},
+		"connect":  nil,
+	} {
+		if got := groupMember(&member, protocolType).Assignments; !slices.Equal(got, want) {
+			t.Errorf("the assignments in a group of type %s = %v, want %v", protocolType, got, want)
+		}
+	}
 }

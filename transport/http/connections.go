@@ -263,15 +263,19 @@ func (h *connectionHandlers) deleteConnection(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	if !r.isAdministrator() && !r.ownsConnection(&c) {
+	if !r.mayClose(&c) {
 		return response{}, notAuthorized("Not administrator user")
 	}
 	return h.closeConnections(r, []connection{c})
 }
 
 func (h *connectionHandlers) deleteUserConnections(r *request) (response, error) {
-	return h.closeConnections(r, h.visibleConnections(r, func(c *connection) bool { return c.User == r.pathArgs["user"] }))
+	isSelected := func(c *connection) bool { return c.User == r.pathArgs["user"] && r.mayClose(c) }
+	return h.closeConnections(r, h.visibleConnections(r, isSelected))
 }
+
+// mayClose reports whether the user may close a connection. Monitors see more than they may close.
+func (r *request) mayClose(c *connection) bool { return r.isAdministrator() || r.ownsConnection(c) }
 
 func (h *connectionHandlers) getConnection(r *request) (response, error) {
 	c, err := h.findConnection(r)

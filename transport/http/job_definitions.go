@@ -95,21 +95,52 @@ func (in *importer) jobRecordChanges(r *request) map[string][]command.Command {
 			if r.jobRecordsOf(vhost).Events == 0 {
 				continue
 			}
-			if c, err := parse(vhost, item); err == nil {
-				changes[vhost] = append(changes[vhost], c)
+			c, err := parse(vhost, item)
+			if err != nil || c == nil || raisesEarlierQuota(c, changes[vhost]) {
+				continue
 			}
+			changes[vhost] = append(changes[vhost], c)
 		}
 	}
+	add("parameters", func(vhost string, item fields) (command.Command, error) {
+		value, _ := item.object("value")
+		switch item["component"] {
+		case componentOperatorPolicy:
+			return r.parsePolicy(vhost, item.textOrEmpty("name"), true, value)
+		case componentVHostLimits:
+			return parseBytesQuota(vhost, item)
+		}
+		return nil, nil
+	})
 	add("policies", func(vhost string, item fields) (command.Command, error) {
 		return r.parsePolicy(vhost, item.textOrEmpty("name"), false, item)
 	})
 	add(jobRecordsSection, func(vhost string, item fields) (command.Command, error) {
 		return r.parseJobKeeping(vhost, item)
 	})
-	add(quotasSection, func(vhost string, item fields) (command.Command, error) {
-		value, _ := item.object("value")
-		n, err := parseQuota(command.QuotaBytes, value, command.QuotaBytes)
-		return &command.PutQuota{VHost: vhost, Name: command.QuotaBytes, Value: n}, err
-	})
+	add(quotasSection, parseBytesQuota)
 	return changes
+}
+
+// parseBytesQuota returns the command that sets the max-bytes in the "value" field of an entry.
+func parseBytesQuota(vhost string, item fields) (command.Command, error) {
+	value, _ := item.object("value")
+	n, err := parseQuota(command.QuotaBytes, value, command.QuotaBytes)
+	return &command.PutQuota{VHost: vhost, Name: command.QuotaBytes, Value: n}, err
+}
+
+// raisesEarlierQuota reports whether c raises or removes a quota that an earlier command sets. A
+// preview sees only the last quota, but the earlier one has deleted its records by then.
+func raisesEarlierQuota(c command.Command, earlier []command.Command) bool {
+	quota, ok := c.(*command.PutQuota)
+	if !ok {
+		return false
+	}
+	return slices.ContainsFunc(earlier, func(c command.Command) bool {
+		before, ok := c.(*command.PutQuota)
+		if !ok || before.Value == command.NoLimit {
+			return false
+		}
+		return quota.Value == command.NoLimit || quota.Value > before.Value
+	})
 }

@@ -3,6 +3,8 @@ package http
 import (
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 func TestJobRecordsInDefinitions(t *testing.T) {
@@ -49,5 +51,57 @@ func TestCheckOfJobRecords(t *testing.T) {
 		check(`"keep_millis":1,"max_bytes":5`, `at least 1 MiB`),
 		{"GET", "job-records/%2F", "", 200, `"keep_millis":86400000,"bodies":true`},
 		{"GET", "jobs/%2F/finished", "", 200, `"message_id":"a"`},
+	})
+}
+
+func TestImportWarnsOfEveryQuotaThatDeletesRecords(t *testing.T) {
+	limits := func(component, value string) string {
+		return `"parameters":[{"vhost":"/","component":"` + component + `","name":"limits","value":` + value + `}]`
+	}
+	quotas := func(value string) string { return `"vhost_quotas":[{"vhost":"/","value":` + value + `}]` }
+	const small, large, none = `{"max-bytes":10}`, `{"max-bytes":1000000000}`, `{"max-bytes":-1}`
+	const settings = `"job_records":[{"vhost":"/","keep_millis":86400000}]`
+	for name, c := range map[string]struct {
+		sections string
+		deletes  bool
+	}{
+		"a small quota in the parameter": {limits("vhost-limits", small), true},
+		"a large quota in the parameter": {limits("vhost-limits", large), false},
+		"another limit in the parameter": {limits("vhost-limits", `{"max-queues":10}`), false},
+		"a parameter of a plugin":        {limits("shovel", `{"max-bytes":10,"max-byte":1}`), false},
+		"a quota that is raised later":   {limits("vhost-limits", small) + "," + quotas(large), true},
+		"a quota that is removed later":  {limits("vhost-limits", small) + "," + quotas(none), true},
+		"a quota that is lowered later":  {limits("vhost-limits", large) + "," + quotas(small), true},
+		"a quota that is set later":      {limits("vhost-limits", none) + "," + quotas(small), true},
+		"a quota after other settings":   {settings + "," + quotas(small), true},
+		"a quota before other settings":  {limits("vhost-limits", small) + "," + settings, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := startWithJob(t)
+			warning, finished := `"warnings":[]`, `"message_id":"a"`
+			if c.deletes {
+				warning, finished = "job records in vhost '/': The oldest", `"jobs":[]`
+			}
+			s.runSteps(t, []step{
+				{"POST", "definitions-check", "{" + c.sections + "}", 200, warning},
+				{"POST", "definitions?report=true", "{" + c.sections + "}", 200, warning},
+				{"GET", "jobs/%2F/finished", "", 200, finished},
+			})
+		})
+	}
+}
+
+// At level 5, existing records do not keep their period.
+func TestImportWarnsOfAnOperatorPolicyThatDeletesRecords(t *testing.T) {
+	policy := func(millis string) string {
+		return `{"parameters":[{"vhost":"/","component":"operator_policy","name":"p",` +
+			`"value":{"pattern":"mail","definition":{"keep-jobs-for":` + millis + `}}}]}`
+	}
+	s := startAtLevel(t, feature.Level5)
+	s.finishFirstJob(t)
+	s.runSteps(t, []step{
+		{"POST", "definitions?report=true", policy("604800000"), 200, `"warnings":[]`},
+		{"POST", "definitions?report=true", policy("172800000"), 200, "from up to 7 days to 2 days"},
+		{"GET", "job-records/%2F", "", 200, `"keep_millis":86400000`},
 	})
 }

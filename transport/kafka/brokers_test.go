@@ -8,7 +8,7 @@ import (
 
 func TestNodeIDs(t *testing.T) {
 	var all []broker.KafkaNode
-	for _, name := range []string{"n1", "mq-0", "east-2", "west-2", "oslo", "host99999999999"} {
+	for _, name := range []string{"n1", "mq-0", "east-2", "west-2", "oslo", "host2000000000", "host99999999999"} {
 		all = append(all, broker.KafkaNode{Name: name})
 	}
 	if id := nodeID("n1", all); id != 1 {
@@ -20,7 +20,7 @@ func TestNodeIDs(t *testing.T) {
 	owners := map[int32]string{}
 	for _, n := range all {
 		id := nodeID(n.Name, all)
-		if other, taken := owners[id]; taken || id < 0 {
+		if other, taken := owners[id]; taken || id < 0 || id >= hashedIDMax {
 			t.Errorf("%s has the ID %d, which is invalid or belongs to %q", n.Name, id, other)
 		}
 		owners[id] = n.Name

@@ -5,15 +5,19 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // These tests replace Produce and Fetch, so that they decide when a handler returns.
@@ -139,6 +143,23 @@ func TestLargeWaitingRequestsShareABudgetAndBlockNobody(t *testing.T) {
 	f.eventually("the budget is free", func() bool { return f.budgetUsed(forWaiting) == 0 })
 }
 
+func TestFetchThatWaitsAgainIsChargedOnce(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated)
+		topic := f.recordTopic(1)
+		request := topic.fetchRequest(0)
+		request.MinBytes, request.Rack = 1<<20, strings.Repeat("r", allowanceBytes/2)
+		f.dial().send(18, request)
+		synctest.Wait()
+		charged := f.budgetUsed(forWaiting)
+		topic.produce(0, batchAt(1, 1))
+		synctest.Wait()
+		if got := f.budgetUsed(forWaiting); got != charged || got == 0 {
+			t.Errorf("the first wait has reserved %d bytes, and the second %d", charged, got)
+		}
+	})
+}
+
 func TestAttachmentsArriveInPlace(t *testing.T) {
 	a, b := bytes.Repeat([]byte("ab"), stepBytes), bytes.Repeat([]byte("c"), attachedBytesMin)
 	partitions := [][][]byte{{a, nil, b}, {[]byte("small")}, {}, {b}}
@@ -188,6 +209,9 @@ func TestSlowClientKeepsABudgetThatNobodyElseNeeds(t *testing.T) {
 	if !slow.holdsNeededMemory() {
 		t.Error("one of two users of an overdrawn budget would stay connected")
 	}
+	if bystander := (&connection{server: s}); bystander.holdsNeededMemory() {
+		t.Error("a client that holds nothing would be disconnected")
+	}
 }
 
 func TestBadRequestsCloseTheConnection(t *testing.T) {
@@ -204,23 +228,29 @@ func TestBadRequestsCloseTheConnection(t *testing.T) {
 	manyPartitions := produceOfSize(0)
 	manyPartitions.Topics[0].Partitions = make([]kmsg.ProduceRequestTopicPartition, 200_000)
 	f := start(t, gatedProduce(make(chan struct{}, 1), nil), func(s *setup) { s.kafka.BudgetBytes = 1 << 20 })
-	for name, input := range map[string][]byte{
-		"HTTP":                   []byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"),
-		"a negative size":        withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 1<<31),
-		"a large greeting":       withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 5<<10),
-		"a large Metadata":       withSize(encodeRequest(8, kmsg.NewPtrMetadataRequest(), 1), 2<<20),
-		"a large Produce":        withSize(encodeRequest(8, produceOfSize(1), 1), 1<<30),
-		"a huge array count":     hugeCount,
-		"many tags before login": encodeRequest(2, tagged, 1),
-		"many empty partitions":  encodeRequest(8, manyPartitions, 1),
-		"a version too new":      encodeRequest(99, kmsg.NewPtrMetadataRequest(), 1),
-		"a transaction":          encodeRequest(0, kmsg.NewPtrEndTxnRequest(), 1),
+	const tooLarge, tooComplex = "exceeds the limit", "besides its payload"
+	for _, test := range []struct {
+		name   string
+		input  []byte
+		reason string
+	}{
+		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), "does not use the Kafka protocol"},
+		{"a negative size", withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 1<<31), "shorter than its header"},
+		{"a large greeting", withSize(encodeRequest(3, kmsg.NewPtrApiVersionsRequest(), 1), 5<<10), tooLarge},
+		{"a large Metadata", withSize(encodeRequest(8, kmsg.NewPtrMetadataRequest(), 1), 2<<20), tooLarge},
+		{"a large Produce", withSize(encodeRequest(8, produceOfSize(1), 1), 1<<30), tooLarge},
+		{"a huge array count", hugeCount, "is malformed"},
+		{"many tags before login", encodeRequest(2, tagged, 1), tooComplex},
+		{"many empty partitions", encodeRequest(8, manyPartitions, 1), tooComplex},
+		{"a version too new", encodeRequest(99, kmsg.NewPtrMetadataRequest(), 1), "version 99 of Metadata is not supported"},
+		{"a version too old", encodeRequest(3, kmsg.NewPtrFetchRequest(), 1), "version 3 of Fetch is not supported"},
+		{"a transaction", encodeRequest(0, kmsg.NewPtrEndTxnRequest(), 1), "EndTxn request, which is not supported"},
 	} {
-		t.Log(name)
+		t.Log(test.name)
 		c := f.dial()
-		_, err := c.conn.Write(input)
+		_, err := c.conn.Write(test.input)
 		f.must(err)
-		c.wantClosed()
+		c.wantClosedBecause(test.reason)
 	}
 	f.eventually("all are gone", func() bool { return f.server.ConnectionCount() == 0 })
 	f.wantFreeBudgets()
@@ -244,6 +274,36 @@ func TestBatchesAreNotChargedForDecoding(t *testing.T) {
 		if got := batchBytes(body, version); got != 2000 {
 			t.Errorf("version %d: found %d bytes of batches, want 2000", version, got)
 		}
+		body.rest = body.rest[:len(body.rest)-100]
+		if got := batchBytes(body, version); got != 0 {
+			t.Errorf("version %d: %d bytes of a truncated request are not charged", version, got)
+		}
+	}
+}
+
+func TestScannerRefusesMalformedLengths(t *testing.T) {
+	for name, input := range map[string]string{
+		"no length":         "",
+		"a truncated one":   "\x80",
+		"too many bytes":    "\x81\x80\x80\x80\x80\x00",
+		"more than 31 bits": "\x80\x80\x80\x80\x08",
+	} {
+		s := scanner{rest: []byte(input), flexible: true}
+		s.length(4)
+		if !s.failed {
+			t.Errorf("%s is accepted", name)
+		}
+	}
+}
+
+func TestDecodedSizeOfARequest(t *testing.T) {
+	plain, tagged, padded := produceOfSize(0), produceOfSize(0), produceOfSize(1000)
+	tagged.UnknownTags.Set(1, nil)
+	if decodedBytes(tagged) <= decodedBytes(plain) {
+		t.Error("unknown tags are not counted")
+	}
+	if decodedBytes(padded) != decodedBytes(plain) {
+		t.Error("a batch is counted, although decoding does not copy it")
 	}
 }
 
@@ -265,6 +325,45 @@ func TestQuietConnectionsAreClosed(t *testing.T) {
 	c := start(t, func(s *setup) { s.kafka.IdleTimeout = brief }).dial()
 	c.ping()
 	c.wantClosed()
+}
+
+func TestOnlyAClientThatHasSpokenOutlastsTheHandshakeTimeout(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated, func(s *setup) { s.kafka.HandshakeTimeout = time.Second })
+		greeted, silent, halfway := f.dial(), f.dial(), f.dial()
+		ask[*kmsg.ApiVersionsResponse](greeted, 3, kmsg.NewPtrApiVersionsRequest())
+		halfway.login(mechanismSCRAM256, "n,,n=ann,r=x")
+		silent.wantClosed()
+		halfway.wantClosedBecause("has not completed its SASL login")
+		greeted.ping()
+	})
+}
+
+func TestClientsWaitUntilTheNodeIsReady(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		var ready atomic.Bool
+		f := start(t, simulated, func(s *setup) { s.kafka.Ready, s.kafka.HandshakeTimeout = ready.Load, time.Second })
+		addrs := broker.KafkaAddrs{Plain: "n1:9092"}
+		f.server.Advertise(addrs)
+		isAdvertised := func() bool { return f.node.KafkaNodes(f.ctx)[0].Addrs == addrs }
+		f.dial().wantClosed()
+		if isAdvertised() {
+			t.Error("a node that is not ready is advertised")
+		}
+
+		c := f.dial()
+		synctest.Wait()
+		ready.Store(true)
+		c.ping()
+		if !isAdvertised() {
+			t.Error("a node that is ready is not advertised")
+		}
+
+		f.stopNode()
+		if isAdvertised() {
+			t.Error("a node whose broker accepts no clients is advertised")
+		}
+	})
 }
 
 func TestConnectionIsListedAndCanBeClosed(t *testing.T) {

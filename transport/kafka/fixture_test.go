@@ -10,9 +10,12 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +38,11 @@ type fixture struct {
 	ctx    context.Context
 	node   *broker.Node
 	server *Server
-	addr   string
+	addr   string // empty under simulated time
+
+	stopNode func()
+	dataDir  string
+	log      *serverLog
 }
 
 // setup holds what a test can change before its fixture starts.
@@ -46,11 +53,22 @@ type setup struct {
 	apis   []api       // added to the table, or replacing its rows
 	// beforeBarrier, if it is not nil, runs at the start of each read barrier.
 	beforeBarrier func(context.Context)
+	// barrierErr, if it is not nil, is the result of each read barrier.
+	barrierErr error
+	// startNode is alone.Start, unless a test needs a node with another state.
+	startNode func(context.Context, broker.Config) (*alone.Node, error)
+	simulated bool
 }
+
+// simulated is for a fixture under faketime.Test. It has no listener, and its clients are connected
+// through pipes, so synctest.Wait returns once the server has done all that it can.
+func simulated(s *setup) { s.simulated = true }
 
 func start(t testing.TB, configure ...func(*setup)) *fixture {
 	t.Helper()
-	s := setup{broker: broker.Default(), kafka: Default()}
+	s := setup{broker: broker.Default(), kafka: Default(), startNode: alone.Start}
+	log := new(serverLog)
+	s.kafka.Logger = hclog.New(&hclog.LoggerOptions{Output: log})
 	s.broker.HashIterations, s.broker.DataDir, s.broker.DiskFreeLowBytes = 1, t.TempDir(), 0
 	s.broker.ReadMemory = func() memory.Usage { return memory.Usage{LimitBytes: 1 << 40} }
 	s.kafka.LoginDelay, s.kafka.HandshakeTimeout = 0, testTimeout
@@ -59,12 +77,15 @@ func start(t testing.TB, configure ...func(*setup)) *fixture {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
-	n, err := alone.Start(ctx, s.broker)
+	n, err := s.startNode(ctx, s.broker)
 	if err != nil {
 		t.Fatalf("starting the node: %v", err)
 	}
-	t.Cleanup(n.Close)
-	f := &fixture{t: t, ctx: ctx, node: n.Node, server: New(s.kafka, n.Node)}
+	f := &fixture{
+		t: t, ctx: ctx, node: n.Node, server: New(s.kafka, n.Node),
+		stopNode: sync.OnceFunc(n.Close), dataDir: s.broker.DataDir, log: log,
+	}
+	t.Cleanup(f.stopNode)
 	for _, a := range s.apis {
 		f.server.apis[a.key] = &a
 	}
@@ -74,9 +95,14 @@ func start(t testing.TB, configure ...func(*setup)) *fixture {
 			return n.ReadBarrier(ctx)
 		}
 	}
-	bound, err := f.server.Bind("127.0.0.1:0", s.tls)
-	f.must(err)
-	f.addr = bound.String()
+	if s.barrierErr != nil {
+		f.server.barrier = func(context.Context) error { return s.barrierErr }
+	}
+	if !s.simulated {
+		bound, err := f.server.Bind("127.0.0.1:0", s.tls)
+		f.must(err)
+		f.addr = bound.String()
+	}
 	if s.tls == nil {
 		f.server.Advertise(broker.KafkaAddrs{Plain: f.addr})
 	} else {
@@ -85,6 +111,26 @@ func start(t testing.TB, configure ...func(*setup)) *fixture {
 	f.server.Serve()
 	t.Cleanup(func() { f.server.Close(ctx) })
 	return f
+}
+
+// serverLog collects what the server logs for operators.
+type serverLog struct {
+	mu   sync.Mutex // guards text
+	text strings.Builder
+}
+
+func (l *serverLog) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+// take returns what has been logged since the last call.
+func (l *serverLog) take() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	defer l.text.Reset()
+	return l.text.String()
 }
 
 func (f *fixture) must(err error) {
@@ -141,11 +187,31 @@ type rawClient struct {
 // dial returns a client that becomes guest with its first request.
 func (f *fixture) dial() *rawClient {
 	f.t.Helper()
+	if f.addr == "" {
+		return f.dialFrom(net.IPv6loopback)
+	}
 	conn, err := net.Dial("tcp", f.addr)
 	f.must(err)
 	f.t.Cleanup(func() { conn.Close() })
 	f.must(conn.SetDeadline(time.Now().Add(testTimeout)))
 	return &rawClient{fixture: f, conn: conn}
+}
+
+// pipedSocket is the server's end of a pipe, which claims to come from an IP address.
+type pipedSocket struct {
+	net.Conn
+	peer net.IP
+}
+
+func (s pipedSocket) RemoteAddr() net.Addr { return &net.TCPAddr{IP: s.peer, Port: 50000} }
+
+// dialFrom returns a client that is connected through a pipe, and so can have any address.
+func (f *fixture) dialFrom(peer net.IP) *rawClient {
+	near, far := net.Pipe()
+	f.t.Cleanup(func() { near.Close() })
+	f.must(near.SetDeadline(time.Now().Add(testTimeout)))
+	f.server.admit(pipedSocket{far, peer}, nil)
+	return &rawClient{fixture: f, conn: near}
 }
 
 // dialAs returns a client that has logged in as a user from addUser.
@@ -161,6 +227,12 @@ func (c *rawClient) login(mechanism, message string) *kmsg.SASLAuthenticateRespo
 	c.t.Helper()
 	handshake := ask[*kmsg.SASLHandshakeResponse](c, 1, &kmsg.SASLHandshakeRequest{Mechanism: mechanism})
 	wantCode(c.t, "SaslHandshake", handshake.ErrorCode, nil)
+	return c.authenticate(message)
+}
+
+// authenticate sends one SASL message.
+func (c *rawClient) authenticate(message string) *kmsg.SASLAuthenticateResponse {
+	c.t.Helper()
 	return ask[*kmsg.SASLAuthenticateResponse](c, 2, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte(message)})
 }
 
@@ -222,6 +294,15 @@ func (c *rawClient) wantClosed() {
 		c.t.Fatalf("the connection is still open: read %d bytes, error %v", n, err)
 	}
 	c.conn.Close()
+}
+
+// wantClosedBecause is like wantClosed, and also checks the reason that the server logs.
+func (c *rawClient) wantClosedBecause(reason string) {
+	c.t.Helper()
+	c.wantClosed()
+	if logged := c.log.take(); !strings.Contains(logged, reason) {
+		c.t.Errorf("the server logged %q, want the reason %q", logged, reason)
+	}
 }
 
 // wantCode checks an error code. A nil want means no error.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -8,13 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/alone"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/group"
 )
 
 // startWithGroupTopic returns a fixture with the topic "events", which has two partitions.
-func startWithGroupTopic(t *testing.T) *fixture {
-	f := start(t)
+func startWithGroupTopic(t *testing.T, configure ...func(*setup)) *fixture {
+	f := start(t, configure...)
 	f.asGuest(func(ref command.Ref, number uint64) command.Command {
 		return &command.CreateTopic{Ref: ref, Request: number, Name: "events", Partitions: 2}
 	})
@@ -169,11 +174,84 @@ func TestOffsetsInEveryVersion(t *testing.T) {
 	}
 }
 
+func TestOffsetsOfTopicsThatCannotExist(t *testing.T) {
+	c := startWithGroupTopic(t).dial()
+	name, id := strings.Repeat("t", 300), fsm.TopicID(1<<40)
+	for version, want := range map[int16]*kerr.Error{9: kerr.UnknownTopicOrPartition, 10: kerr.UnknownTopicID} {
+		commit := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: name, TopicID: id, Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
+		}}
+		committed := ask[*kmsg.OffsetCommitResponse](c, version, commit)
+		wantCode(t, "OffsetCommit", committed.Topics[0].Partitions[0].ErrorCode, want)
+		fetch := &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{
+			Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: name, TopicID: id, Partitions: []int32{0}}},
+		}}}
+		fetched := ask[*kmsg.OffsetFetchResponse](c, version, fetch)
+		wantCode(t, "OffsetFetch", fetched.Groups[0].Topics[0].Partitions[0].ErrorCode, want)
+	}
+}
+
+func TestNodeThatCannotCatchUpReportsNothingAboutGroups(t *testing.T) {
+	c := startWithGroupTopic(t, func(s *setup) { s.barrierErr = broker.ErrNotAccepting }).dial()
+	retry := kerr.CoordinatorNotAvailable
+	wantCode(t, "OffsetCommit", c.commitAlone(8, "g", 1, ""), nil)
+
+	fetch := &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g"}}}
+	fetched := ask[*kmsg.OffsetFetchResponse](c, 8, fetch).Groups[0]
+	wantCode(t, "OffsetFetch", fetched.ErrorCode, retry)
+	if len(fetched.Topics) != 0 {
+		t.Errorf("OffsetFetch returns %+v, which may be out of date", fetched.Topics)
+	}
+	fetch = &kmsg.OffsetFetchRequest{
+		Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "events", Partitions: []int32{1}}},
+	}
+	oldest := ask[*kmsg.OffsetFetchResponse](c, 1, fetch).Topics[0].Partitions[0]
+	wantCode(t, "the oldest OffsetFetch", oldest.ErrorCode, retry)
+
+	listed := ask[*kmsg.ListGroupsResponse](c, 5, &kmsg.ListGroupsRequest{})
+	wantCode(t, "ListGroups", listed.ErrorCode, retry)
+	if len(listed.Groups) != 0 {
+		t.Errorf("ListGroups returns %+v, which may be out of date", listed.Groups)
+	}
+
+	commit := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+		{TopicID: fsm.TopicID(1 << 40), Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
+	}}
+	committed := ask[*kmsg.OffsetCommitResponse](c, 10, commit).Topics[0].Partitions[0]
+	wantCode(t, "a commit for a topic that may be new", committed.ErrorCode, retry)
+}
+
+// atLevel4 gives a fixture a cluster whose rolling upgrade is not complete.
+func atLevel4(s *setup) {
+	origin, state := command.Origin{Node: "n1", Boot: 1}, fsm.New(fsm.Options{})
+	state.Apply(1, command.AppendEntry(nil, 1, [][]byte{
+		command.AppendFeatureLevel(nil, feature.Level4), command.AppendOriginOpen(nil, origin),
+		command.AppendBatch(nil, origin, 1, (&command.InitUsers{Name: "guest"}).Append(nil)),
+	}))
+	s.startNode = func(ctx context.Context, _ broker.Config) (*alone.Node, error) {
+		return alone.StartCopy(ctx, state.Outline(fsm.OutlineScope{}))
+	}
+}
+
+func TestClientsRetryUntilTheClusterIsUpgraded(t *testing.T) {
+	c := start(t, atLevel4).dial()
+	found := ask[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+	wantCode(t, "FindCoordinator", found.ErrorCode, kerr.CoordinatorNotAvailable)
+	if found.NodeID != -1 {
+		t.Errorf("the refusal names the coordinator %d", found.NodeID)
+	}
+	wantCode(t, "Metadata", c.topicsNamed(false, "events")[0].ErrorCode, kerr.LeaderNotAvailable)
+}
+
 func TestOversizedGroupRequests(t *testing.T) {
 	c, long := startWithGroupTopic(t).dial(), strings.Repeat("x", 5000)
 	wantCode(t, "metadata", c.commitAlone(8, "g", 0, long), kerr.OffsetMetadataTooLarge)
 	wantCode(t, "a group ID", c.commitAlone(8, long, 0, ""), kerr.InvalidGroupID)
-	wantCode(t, "a member ID", ask[*kmsg.JoinGroupResponse](c, 9, joinRequest(long, "")).ErrorCode, kerr.UnknownMemberID)
+	refused := ask[*kmsg.JoinGroupResponse](c, 9, joinRequest(long, ""))
+	wantCode(t, "a member ID", refused.ErrorCode, kerr.UnknownMemberID)
+	if refused.Generation != -1 {
+		t.Errorf("a refused join has the generation %d, want -1", refused.Generation)
+	}
 	wantCode(t, "an instance ID", ask[*kmsg.JoinGroupResponse](c, 9, joinRequest("", long)).ErrorCode, kerr.InvalidRequest)
 	leave := &kmsg.LeaveGroupRequest{Group: "g", MemberID: long}
 	wantCode(t, "a leaving member", ask[*kmsg.LeaveGroupResponse](c, 0, leave).ErrorCode, kerr.UnknownMemberID)
@@ -204,6 +282,15 @@ func TestGroupAdministration(t *testing.T) {
 			t.Errorf("%d groups are %s, want %d", len(listed.Groups), state, want)
 		}
 	}
+	for groupType, want := range map[string]int{"Classic": 1, "consumer": 0} {
+		listed := ask[*kmsg.ListGroupsResponse](c, 5, &kmsg.ListGroupsRequest{TypesFilter: []string{groupType}})
+		if len(listed.Groups) != want {
+			t.Errorf("%d groups have the type %s, want %d", len(listed.Groups), groupType, want)
+		}
+	}
+	if got := describe(5).Members[0].InstanceID; got != nil {
+		t.Errorf("a dynamic member has the instance ID %q, want null", *got)
+	}
 	wantCode(t, "deleting an active group", deleteGroup(), kerr.NonEmptyGroup)
 	wantCode(t, "deleting an offset in use", deleteOffset(), kerr.GroupSubscribedToTopic)
 	leave := &kmsg.LeaveGroupRequest{Group: "g", MemberID: joined.MemberID}
@@ -211,6 +298,8 @@ func TestGroupAdministration(t *testing.T) {
 	wantCode(t, "deleting an offset", deleteOffset(), nil)
 	wantCode(t, "deleting the group", deleteGroup(), nil)
 	wantCode(t, "deleting it again", deleteGroup(), kerr.GroupIDNotFound)
+	deleted := ask[*kmsg.OffsetDeleteResponse](c, 0, &kmsg.OffsetDeleteRequest{Group: "g"})
+	wantCode(t, "deleting its offsets", deleted.ErrorCode, kerr.GroupIDNotFound)
 	wantCode(t, "describing it", describe(6).ErrorCode, kerr.GroupIDNotFound)
 	if got := describe(5).State; got != "Dead" {
 		t.Errorf("the deleted group is %s", got)

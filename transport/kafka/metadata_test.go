@@ -74,7 +74,8 @@ func TestMetadataLeadersAmongThreeNodes(t *testing.T) {
 		addrs := broker.KafkaAddrs{Plain: f.addr}
 		members = append(members, member{id: id, KafkaNode: broker.KafkaNode{Self: id == 0, Addrs: addrs}})
 	}
-	f.server.brokers.mu.Lock() // keeps the server from replacing the members
+	members = append(members, member{id: 3}) // This node does not serve Kafka clients.
+	f.server.brokers.mu.Lock()               // keeps the server from replacing the members
 	defer f.server.brokers.mu.Unlock()
 	f.server.brokers.members.Store(&members)
 
@@ -124,10 +125,20 @@ func TestMetadataRespectsPermissions(t *testing.T) {
 	if forbidden.Topic != nil {
 		t.Errorf("the refusal reveals the name %q", *forbidden.Topic)
 	}
+	early := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{TopicID: created[0].TopicID}}}
+	wantCode(t, "an ID in version 11", ask[*kmsg.MetadataResponse](c, 11, early).Topics[0].ErrorCode, kerr.InvalidRequest)
 	wantCode(t, "an unknown ID", byID(c, fsm.TopicID(1<<40)).ErrorCode, kerr.UnknownTopicID)
 
 	f.must(f.node.PutVHost(f.ctx, broker.VHostSpec{Name: "shop", Creator: "ann"}))
 	elsewhere := f.dial()
 	elsewhere.login(mechanismPlain, "\x00ann@@shop\x00ann")
 	wantCode(t, "an ID of another virtual host", byID(elsewhere, created[0].TopicID).ErrorCode, kerr.UnknownTopicID)
+}
+
+func TestDescribeClusterListsOnlyBrokers(t *testing.T) {
+	c := start(t).dial()
+	for endpoints, want := range map[int8]*kerr.Error{1: nil, 2: kerr.MismatchedEndpointType, 3: kerr.UnsupportedEndpointType} {
+		response := ask[*kmsg.DescribeClusterResponse](c, 1, &kmsg.DescribeClusterRequest{EndpointType: endpoints})
+		wantCode(t, fmt.Sprint("the type ", endpoints), response.ErrorCode, want)
+	}
 }

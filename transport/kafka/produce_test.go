@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -169,6 +170,8 @@ func TestProduceErrors(t *testing.T) {
 		{"old version", 2, func(*kmsg.ProduceRequest) {}, kerr.UnsupportedVersion},
 		{"acks", 8, func(r *kmsg.ProduceRequest) { r.Acks = 2 }, kerr.InvalidRequiredAcks},
 		{"topic", 8, func(r *kmsg.ProduceRequest) { r.Topics[0].Topic = "other" }, kerr.UnknownTopicOrPartition},
+		{"invalid topic name", 8, func(r *kmsg.ProduceRequest) { r.Topics[0].Topic = strings.Repeat("t", 300) },
+			kerr.UnknownTopicOrPartition},
 		{"topic ID", 13, func(r *kmsg.ProduceRequest) { r.Topics[0].TopicID[15]++ }, kerr.UnknownTopicID},
 		{"partition", 8, func(r *kmsg.ProduceRequest) { r.Topics[0].Partitions[0].Partition = -1 },
 			kerr.UnknownTopicOrPartition},
@@ -193,6 +196,14 @@ func TestProduceErrors(t *testing.T) {
 	if got := mixed.Topics[0].Partitions[1].BaseOffset; got != 0 {
 		t.Errorf("the first valid batch has the offset %d, want 0", got)
 	}
+}
+
+func TestNodeLimitsTheSizeOfABatch(t *testing.T) {
+	largest := batchAt(100, 1)
+	topic := start(t, func(s *setup) { s.kafka.MessageBytesMax = len(largest) }).recordTopic(1)
+	topic.produce(0, largest)
+	response := ask[*kmsg.ProduceResponse](topic.rawClient, 13, topic.produceRequest(0, batchAt(101, 1)))
+	wantCode(t, "a larger batch", response.Topics[0].Partitions[0].ErrorCode, kerr.MessageTooLarge)
 }
 
 func TestProduceIsPipelinedInOrder(t *testing.T) {
@@ -238,4 +249,15 @@ func TestIdempotentProducer(t *testing.T) {
 	request.TransactionalID = new("id")
 	id = ask[*kmsg.InitProducerIDResponse](topic.rawClient, 5, request)
 	wantCode(t, "a transactional ID", id.ErrorCode, kerr.TransactionalIDAuthorizationFailed)
+}
+
+func TestNewEpochFencesTheOldOne(t *testing.T) {
+	topic := start(t).recordTopic(1)
+	id := ask[*kmsg.InitProducerIDResponse](topic.rawClient, 5, kmsg.NewPtrInitProducerIDRequest()).ProducerID
+	topic.produce(0, sequencedBatch(id, 0, 0))
+	if got := topic.produce(0, sequencedBatch(id, 1, 0))[0].BaseOffset; got != 1 {
+		t.Errorf("the first batch of the new epoch has the offset %d, want 1", got)
+	}
+	stale := ask[*kmsg.ProduceResponse](topic.rawClient, 13, topic.produceRequest(0, sequencedBatch(id, 0, 1)))
+	wantCode(t, "a batch of the old epoch", stale.Topics[0].Partitions[0].ErrorCode, kerr.InvalidProducerEpoch)
 }

@@ -1,8 +1,12 @@
 package kafka
 
 import (
-	"context"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"crypto/subtle"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"net"
@@ -22,6 +26,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/oauth"
 	"github.com/triagemq/triagemq/testing/certs"
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/testing/issuer"
 )
 
@@ -97,36 +102,127 @@ func TestLogins(t *testing.T) {
 	}
 }
 
-// remoteSocket is a socket that claims to come from another host.
-type remoteSocket struct{ net.Conn }
-
-func (remoteSocket) RemoteAddr() net.Addr {
-	return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 50000}
+// wantRefusal checks that a SASL message is refused for a reason, and that the connection ends.
+func (c *rawClient) wantRefusal(response *kmsg.SASLAuthenticateResponse, reason string) {
+	c.t.Helper()
+	wantCode(c.t, reason, response.ErrorCode, kerr.SaslAuthenticationFailed)
+	if !strings.Contains(*response.ErrorMessage, reason) {
+		c.t.Errorf("the refusal is %q, want one with %q", *response.ErrorMessage, reason)
+	}
+	c.wantClosed()
 }
 
-// dialRemotely returns a client that is connected through a pipe, and so is not on loopback.
-func (f *fixture) dialRemotely() *rawClient {
-	near, far := net.Pipe()
-	f.t.Cleanup(func() { near.Close() })
-	f.must(near.SetDeadline(time.Now().Add(testTimeout)))
-	f.server.admit(remoteSocket{far}, nil)
-	return &rawClient{fixture: f, conn: near}
+func TestFirstSASLMessage(t *testing.T) {
+	const accepted, malformed = "", "is malformed"
+	f := start(t)
+	key := f.addShop()
+	for _, test := range []struct{ name, mechanism, message, refusal string }{
+		{"acting as oneself", mechanismPlain, "ann\x00ann\x00ann", accepted},
+		{"a key with its own virtual host", mechanismPlain, "\x00" + key.ID + "@@shop\x00" + key.Secret, accepted},
+		{"no password", mechanismPlain, "\x00ann", malformed},
+		{"a field after the password", mechanismPlain, "\x00ann\x00ann\x00", malformed},
+		{"a client that could bind channels", mechanismSCRAM256, "y,,n=k,r=x", accepted},
+		{"acting as one's own key", mechanismSCRAM256, "n,a=k,n=k,r=x", accepted},
+		{"acting as another user", mechanismSCRAM256, "n,a=guest,n=k,r=x", "authorization ID"},
+		{"required channel binding", mechanismSCRAM256, "p=tls-unique,,n=k,r=x", malformed},
+		{"no nonce", mechanismSCRAM256, "n,,n=k", malformed},
+		{"an empty nonce", mechanismSCRAM256, "n,,n=k,r=", malformed},
+		{"another attribute for the nonce", mechanismSCRAM256, "n,,n=k,s=x", malformed},
+		{"another attribute for the name", mechanismSCRAM256, "n,,m=k,r=x", malformed},
+		{"a huge nonce", mechanismSCRAM256, "n,,n=k,r=" + strings.Repeat("x", greetingBytesMax), malformed},
+	} {
+		t.Log(test.name)
+		c := f.dial()
+		response := c.login(test.mechanism, test.message)
+		if test.refusal == accepted {
+			wantCode(t, test.name, response.ErrorCode, nil)
+		} else {
+			c.wantRefusal(response, test.refusal)
+		}
+	}
 }
+
+// scramProof returns the proof of RFC 5802 for the messages of an exchange with SHA-256.
+func (f *fixture) scramProof(secret, first, challenge, final string) []byte {
+	sign := func(key []byte, text string) []byte {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(text))
+		return mac.Sum(nil)
+	}
+	salt, err := base64.StdEncoding.DecodeString(strings.Split(challenge, ",")[1][len("s="):])
+	f.must(err)
+	salted, err := pbkdf2.Key(sha256.New, secret, salt, scramIterations, sha256.Size)
+	f.must(err)
+	clientKey := sign(salted, "Client Key")
+	storedKey := sha256.Sum256(clientKey)
+	proof := sign(storedKey[:], first+","+challenge+","+final)
+	subtle.XORBytes(proof, proof, clientKey)
+	return proof
+}
+
+// TestFinalSCRAMMessage signs each message with the right secret.
+func TestFinalSCRAMMessage(t *testing.T) {
+	f := start(t)
+	key := f.addShop()
+	first := "n=" + key.ID + ",r=client"
+	for _, test := range []struct {
+		name, final string
+		proofBytes  int
+		accepted    bool
+	}{
+		{"the nonce of the challenge", "c=biws,r=NONCE", sha256.Size, true},
+		{"the doubled nonce of an old librdkafka", "c=biws,r=clientNONCE", sha256.Size, true},
+		{"only the client's nonce", "c=biws,r=client", sha256.Size, false},
+		{"no nonce", "c=biws", sha256.Size, false},
+		{"the header of another first message", "c=eSws,r=NONCE", sha256.Size, false},
+		{"a short proof", "c=biws,r=NONCE", sha256.Size - 1, false},
+	} {
+		t.Log(test.name)
+		c := f.dial()
+		challenge := string(c.login(mechanismSCRAM256, "n,,"+first).SASLAuthBytes)
+		nonce, _, _ := strings.Cut(challenge[len("r="):], ",")
+		final := strings.Replace(test.final, "NONCE", nonce, 1)
+		proof := f.scramProof(key.Secret, first, challenge, final)[:test.proofBytes]
+		response := c.authenticate(final + ",p=" + base64.StdEncoding.EncodeToString(proof))
+		if test.accepted {
+			wantCode(t, test.name, response.ErrorCode, nil)
+		} else {
+			c.wantRefusal(response, "is malformed")
+		}
+	}
+}
+
+// Clients give up after a refused login, but try another node after a closed connection.
+func TestLoginThatCannotBeCheckedIsNotRefused(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated)
+		key := f.addShop()
+		c := f.dial()
+		ask[*kmsg.SASLHandshakeResponse](c, 1, &kmsg.SASLHandshakeRequest{Mechanism: mechanismPlain})
+		f.stopNode()
+		c.send(2, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + key.ID + "\x00" + key.Secret)})
+		c.wantClosed()
+	})
+}
+
+func (f *fixture) dialRemotely() *rawClient { return f.dialFrom(net.IPv4(192, 0, 2, 1)) }
 
 func TestClientsWithoutLogin(t *testing.T) {
 	f := start(t, whoAmI)
 	f.dial().wantIdentity("guest in /")
-	wantRefused := func(c *rawClient) {
+	wantRefused := func(c *rawClient, reason string) {
 		t.Helper()
 		c.send(0, kmsg.NewPtrDescribeClusterRequest())
-		c.wantClosed()
+		c.wantClosedBecause(reason)
 	}
-	wantRefused(f.dialRemotely())
+	wantRefused(f.dialRemotely(), "must log in with SASL")
 	halfway := f.dial()
 	halfway.login(mechanismSCRAM256, "n,,n=ann,r=x")
-	wantRefused(halfway)
+	wantRefused(halfway, "has not completed its SASL login")
+	f.must(f.node.PutVHostLimits(f.ctx, "/", 0, -1))
+	wantRefused(f.dial(), "login refused")
 	f.must(f.node.DeleteUser(f.ctx, "guest"))
-	wantRefused(f.dial())
+	wantRefused(f.dial(), "must log in with SASL")
 
 	f = start(t, whoAmI, func(s *setup) { s.kafka.AnonymousUser, s.kafka.VHost = "ann", "shop" })
 	f.addShop()
@@ -161,7 +257,8 @@ func TestLoginWithBareFrames(t *testing.T) {
 	c := login("\x00ann\x00ann")
 	c.readFrame()
 	c.wantIdentity("ann in /")
-	login("\x00ann\x00x").wantClosed()
+	login("\x00ann\x00x").wantClosedBecause("invalid user name or password")
+	login("\x00ann\x00" + strings.Repeat("x", saslBytesMax)).wantClosedBecause("exceeds the limit")
 }
 
 func TestRevokingAKeyClosesItsConnections(t *testing.T) {
@@ -174,27 +271,68 @@ func TestRevokingAKeyClosesItsConnections(t *testing.T) {
 	c.wantClosed()
 }
 
-func TestTokensLogInAndRenew(t *testing.T) {
+func TestReauthenticationKeepsTheUserAndTheVirtualHost(t *testing.T) {
+	f := start(t, whoAmI)
+	key := f.addShop()
+	c := f.dialAs("ann")
+	wantCode(t, "the same password", c.login(mechanismPlain, "\x00ann\x00ann").ErrorCode, nil)
+	c.wantIdentity("ann in /")
+	for _, other := range []string{"\x00guest\x00guest", "\x00ann@@shop\x00ann", "\x00" + key.ID + "\x00" + key.Secret} {
+		c := f.dialAs("ann")
+		c.wantRefusal(c.login(mechanismPlain, other), "cannot change its user or its virtual host")
+	}
+
+	c = f.dialAs("ann")
+	ask[*kmsg.SASLHandshakeResponse](c, 1, &kmsg.SASLHandshakeRequest{Mechanism: mechanismPlain})
+	c.send(0, kmsg.NewPtrDescribeClusterRequest())
+	c.wantClosedBecause("has not completed its SASL login")
+}
+
+func TestConnectionDependsOnItsNewestKey(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated)
+		old := f.addShop()
+		rotated, err := f.node.CreateAccessKey(f.ctx, broker.AccessKeySpec{User: "ann", VHost: "shop"})
+		f.must(err)
+		c := f.dial()
+		for _, key := range []broker.AccessKey{old, rotated} {
+			wantCode(t, "the login", c.login(mechanismPlain, "\x00"+key.ID+"\x00"+key.Secret).ErrorCode, nil)
+		}
+		f.must(f.node.RevokeAccessKey(f.ctx, old.ID))
+		<-time.After(2 * patrolInterval)
+		c.ping()
+		f.must(f.node.RevokeAccessKey(f.ctx, rotated.ID))
+		c.wantClosed()
+	})
+}
+
+// startWithTokens returns a fixture that accepts the tokens of an issuer. The user of a token is its
+// claim "name", or else its subject.
+func startWithTokens(t *testing.T) (*fixture, *issuer.Issuer) {
 	tokens := issuer.Start(t)
 	config := oauth.Default()
-	config.Issuer, config.Audience = tokens.URL, issuer.Audience
+	config.Issuer, config.Audience, config.UserClaims = tokens.URL, issuer.Audience, []string{"name", "sub"}
 	verifier, err := oauth.Open([]oauth.Config{config}, t.TempDir(), hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { verifier.Run(ctx) })
-	defer running.Wait()
-	defer cancel()
+	running.Go(func() { verifier.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 	f := start(t, whoAmI, func(s *setup) { s.broker.Tokens = verifier })
 	f.addShop()
+	return f, tokens
+}
+
+func bearer(token string) string { return "n,,\x01auth=Bearer " + token + "\x01vhost=shop\x01\x01" }
+
+func TestTokensLogInAndRenew(t *testing.T) {
+	f, tokens := startWithTokens(t)
 	scope := "triagemq.read:*/*"
 	token := func(subject string, lifetime time.Duration) string {
 		expiry := time.Now().Add(lifetime).Unix()
 		return tokens.Token(issuer.Claims{"sub": subject, "exp": expiry, "scope": scope})
 	}
-	bearer := func(token string) string { return "n,,\x01auth=Bearer " + token + "\x01vhost=shop\x01\x01" }
 
 	c := f.dial()
 	first := c.login(mechanismOAuth, bearer(token("mailer", time.Hour)))
@@ -208,15 +346,46 @@ func TestTokensLogInAndRenew(t *testing.T) {
 		t.Errorf("the lifetimes are %d and %d ms", first.SessionLifetimeMillis, second.SessionLifetimeMillis)
 	}
 	wantCode(t, "creating a topic with the new rights", c.topicsNamed(true, "orders")[0].ErrorCode, nil)
-	other := c.login(mechanismOAuth, bearer(token("other", time.Hour)))
-	wantCode(t, "another subject", other.ErrorCode, kerr.SaslAuthenticationFailed)
-	c.wantClosed()
+	c.wantRefusal(c.login(mechanismOAuth, bearer(token("other", time.Hour))), "cannot change its user")
 
-	expired := f.dial().login(mechanismOAuth, bearer(token("mailer", -time.Hour)))
-	wantCode(t, "an expired token", expired.ErrorCode, kerr.SaslAuthenticationFailed)
+	valid, expired := token("mailer", time.Hour), token("mailer", -time.Hour)
+	for _, test := range []struct{ name, mechanism, message, refusal string }{
+		{"an expired token", mechanismOAuth, bearer(expired), "expired"},
+		{"an expired token as a password", mechanismPlain, "\x00x\x00" + expired, "expired"},
+		{"no token", mechanismOAuth, bearer(""), "is malformed"},
+		{"required channel binding", mechanismOAuth, "p=tls-unique" + bearer(valid)[len("n"):], "is malformed"},
+	} {
+		t.Log(test.name)
+		c := f.dial()
+		c.wantRefusal(c.login(test.mechanism, test.message), test.refusal)
+	}
 	c = f.dial()
-	wantCode(t, "a token as a password", c.login(mechanismPlain, "\x00x\x00"+token("mailer", time.Hour)).ErrorCode, nil)
+	wantCode(t, "a token as a password", c.login(mechanismPlain, "\x00x\x00"+valid).ErrorCode, nil)
 	c.wantIdentity("oauth:mailer in /")
+}
+
+// All of these logins have the user name oauth:mailer.
+func TestOnlyTheHolderOfATokenRenewsItsSession(t *testing.T) {
+	f, tokens := startWithTokens(t)
+	f.addUser("oauth:mailer", ".*", ".*", ".*")
+	withToken := func(subject string) string {
+		claims := issuer.Claims{"sub": subject, "name": "mailer", "scope": "triagemq.read:*/*"}
+		claims["exp"] = time.Now().Add(time.Hour).Unix()
+		return "\x00x\x00" + tokens.Token(claims)
+	}
+	const withPassword = "\x00oauth:mailer\x00oauth:mailer"
+	for _, test := range []struct{ name, first, second string }{
+		{"a token of another subject", withToken("1"), withToken("2")},
+		{"a password after a token", withToken("1"), withPassword},
+		{"a token after a password", withPassword, withToken("1")},
+	} {
+		t.Log(test.name)
+		c := f.dial()
+		wantCode(t, "the login", c.login(mechanismPlain, test.first).ErrorCode, nil)
+		wantCode(t, "the same login again", c.login(mechanismPlain, test.first).ErrorCode, nil)
+		c.wantIdentity("oauth:mailer in /")
+		c.wantRefusal(c.login(mechanismPlain, test.second), "cannot change its user")
+	}
 }
 
 func TestTLS(t *testing.T) {

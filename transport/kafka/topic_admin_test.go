@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // topicToCreate describes a topic with settings, which are pairs of a name and a value.
@@ -54,6 +56,8 @@ func TestCreateTopicsReportsKafkasErrors(t *testing.T) {
 		}
 		return topic
 	}
+	withPartitions, withReplicas, withoutValue := assigned(0), assigned(0), topicToCreate("u", 1, "retention.ms", "1")
+	withPartitions.NumPartitions, withReplicas.ReplicationFactor, withoutValue.Configs[0].Value = 1, 1, nil
 	for _, test := range []struct {
 		name  string
 		topic kmsg.CreateTopicsRequestTopic
@@ -69,6 +73,11 @@ func TestCreateTopicsReportsKafkasErrors(t *testing.T) {
 		{"a long setting", topicToCreate("u", 1, strings.Repeat("n", 300), "1"), kerr.InvalidConfig},
 		{"tiered storage", topicToCreate("u", 1, "remote.storage.enable", "true"), kerr.InvalidConfig},
 		{"an assignment with a gap", assigned(0, 2), kerr.InvalidReplicaAssignment},
+		{"an assignment with a negative partition", assigned(0, -1), kerr.InvalidReplicaAssignment},
+		{"an assignment with a repeated partition", assigned(0, 0), kerr.InvalidReplicaAssignment},
+		{"an assignment and a number of partitions", withPartitions, kerr.InvalidRequest},
+		{"an assignment and a number of replicas", withReplicas, kerr.InvalidRequest},
+		{"a setting without a value", withoutValue, kerr.InvalidConfig},
 		{"an assignment", assigned(1, 0), nil},
 		{"a changelog of Kafka Streams", topicToCreate("changelog", 1, "cleanup.policy", "compact,delete",
 			"message.timestamp.type", "CreateTime", "min.compaction.lag.ms", "86400000", "segment.bytes", "52428800"), nil},
@@ -129,6 +138,8 @@ func TestPartitionsGrowAndLoseRecords(t *testing.T) {
 		request := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t", Count: 2}}}
 		wantCode(t, "CreatePartitions", ask[*kmsg.CreatePartitionsResponse](c, 3, request).Topics[0].ErrorCode, want)
 	}
+	long := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: strings.Repeat("t", 300), Count: 3}}}
+	wantCode(t, "a long name", ask[*kmsg.CreatePartitionsResponse](c, 3, long).Topics[0].ErrorCode, kerr.UnknownTopicOrPartition)
 	batch := command.TopicBatch{Topic: "t", Partition: 1, Count: 10, ProducerID: command.NoProducer, Data: make([]byte, 100)}
 	_, err := f.node.Send(f.ctx, broker.Principal{VHost: "/", User: "guest"}, func(ref command.Ref, n uint64) command.Command {
 		return &command.AppendBatches{Ref: ref, Request: n, Batches: []command.TopicBatch{batch}}
@@ -172,6 +183,7 @@ func TestAlterConfigs(t *testing.T) {
 	change(kmsg.IncrementalAlterConfigOpDelete, "cleanup.policy", "", nil)
 	c.wantSetting("cleanup.policy", "delete", byDefault)
 	change(kmsg.IncrementalAlterConfigOpAppend, "retention.ms", "1", kerr.InvalidConfig)
+	change(kmsg.IncrementalAlterConfigOpAppend, "cleanup.polic", "compact", kerr.InvalidConfig)
 	change(kmsg.IncrementalAlterConfigOpSet, "retention.ms", "soon", kerr.InvalidConfig)
 	c.wantSetting("retention.ms", "5000", own)
 
@@ -187,6 +199,11 @@ func TestAlterConfigs(t *testing.T) {
 	wantCode(t, "AlterConfigs for a broker", got[1].ErrorCode, kerr.InvalidRequest)
 	c.wantSetting("retention.bytes", "900", own)
 	c.wantSetting("retention.ms", "604800000", byDefault)
+
+	settings := &replacement.Resources[0].Configs
+	*settings = append(*settings, kmsg.AlterConfigsRequestResourceConfig{Name: "retention.bytes", Value: new("1")})
+	got = ask[*kmsg.AlterConfigsResponse](c, 2, replacement).Resources
+	wantCode(t, "two values for a setting", got[0].ErrorCode, kerr.InvalidRequest)
 }
 
 func TestDescribeConfigsOfBrokersAndForeignTopics(t *testing.T) {
@@ -202,4 +219,19 @@ func TestDescribeConfigsOfBrokersAndForeignTopics(t *testing.T) {
 	if len(got) != 1 || *got[0].Value != "1" {
 		t.Errorf("default.replication.factor = %+v, want 1", got)
 	}
+	shared := c.askForSettings(kmsg.ConfigResourceTypeBroker, "")
+	wantCode(t, "the settings of all brokers", shared.ErrorCode, nil)
+}
+
+func TestDescribeConfigsAnswersWithWhatFitsIntoMemory(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated)
+		c := f.recordTopic(1)
+		f.server.budgets[forResponses].add(f.server.config.BudgetBytes)
+		resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t"}
+		request := &kmsg.DescribeConfigsRequest{Resources: slices.Repeat([]kmsg.DescribeConfigsRequestResource{resource}, 20)}
+		got := ask[*kmsg.DescribeConfigsResponse](c.rawClient, 4, request).Resources
+		wantCode(t, "the first topic", got[0].ErrorCode, nil)
+		wantCode(t, "the last topic", got[19].ErrorCode, kerr.RequestTimedOut)
+	})
 }

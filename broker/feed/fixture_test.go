@@ -1,0 +1,170 @@
+package feed
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/triagemq/triagemq/broker/segment"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
+)
+
+// leader is a Node with a real state and real files, which applies commands at once. It has the
+// topic "t" with two partitions, and the queue "q", which is bound to amq.fanout.
+type leader struct {
+	t       *testing.T
+	streams *segment.Store
+	applied chan struct{}
+
+	mu        sync.Mutex // guards the following fields
+	state     *fsm.State
+	index     uint64
+	readErr   error // replaces the result of ReadStream
+	throttled bool  // the publish rate has no tokens
+	reads     int
+	steps     int
+}
+
+var (
+	origin  = command.Origin{Node: "n1", Boot: 1}
+	channel = command.Ref{Conn: 1, Channel: 1, Incarnation: 1}
+)
+
+// onLeader runs a test under simulated time.
+func onLeader(t *testing.T, queueArguments content.Table, test func(*testing.T, *leader)) {
+	faketime.Test(t, func(t *testing.T) {
+		l := &leader{t: t, applied: make(chan struct{}, 1), index: 1}
+		l.streams = segment.New(segment.Config{Dir: t.TempDir(), ReadBytes: 64 << 20, Logger: hclog.NewNullLogger()})
+		t.Cleanup(l.streams.Close)
+		l.state = fsm.New(fsm.Options{Streams: l.streams})
+		l.state.Apply(l.index, command.AppendEntry(nil, 1, [][]byte{
+			command.AppendFeatureLevel(nil, feature.Level5), command.AppendOriginOpen(nil, origin),
+		}))
+		session := command.Ref{Conn: channel.Conn}
+		l.apply(
+			&command.InitUsers{Name: "root"},
+			&command.OpenSession{Ref: session, VHost: "/", User: "root"},
+			&command.OpenChannel{Ref: channel},
+			&command.CreateTopic{Ref: session, Name: "t", Partitions: 2},
+			&command.DeclareQueue{Ref: channel, Name: "q", Durable: true, Arguments: queueArguments.Append(nil)},
+			&command.Bind{Ref: channel, Source: "amq.fanout", Destination: "q"},
+		)
+		test(t, l)
+	})
+}
+
+// apply applies commands as one entry.
+func (l *leader) apply(commands ...command.Command) {
+	var encoded []byte
+	for _, c := range commands {
+		encoded = c.Append(encoded)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	batch := command.AppendBatch(nil, origin, l.index, encoded)
+	l.index++
+	l.state.Apply(l.index, command.AppendEntry(nil, time.Now().UnixMilli(), [][]byte{batch}))
+	select {
+	case l.applied <- struct{}{}:
+	default:
+	}
+}
+
+// change changes the leader's fields.
+func (l *leader) change(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f()
+}
+
+// View implements Node.
+func (l *leader) View(f func(*fsm.State)) { l.change(func() { f(l.state) }) }
+
+// ReadStream implements Node.
+func (l *leader) ReadStream(serial uint64, from stream.Position) (*segment.Reader, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reads++
+	if l.readErr != nil {
+		return nil, l.readErr
+	}
+	return l.streams.Read(serial, from)
+}
+
+// TakeTokens implements Node.
+func (l *leader) TakeTokens(_ string, wanted int) (taken int, retryAfter time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.throttled {
+		return 0, time.Hour
+	}
+	return wanted, 0
+}
+
+// MemoryLow implements Node.
+func (*leader) MemoryLow(int) bool { return false }
+
+// Propose implements Node.
+func (l *leader) Propose(_ context.Context, steps []*command.StepFeed) error {
+	for _, step := range steps {
+		l.apply(step)
+	}
+	l.change(func() { l.steps += len(steps) })
+	return nil
+}
+
+// run starts a Runner, and returns when it has nothing to do without time passing.
+func (l *leader) run() {
+	var running sync.WaitGroup
+	running.Go(func() { NewRunner(l, hclog.NewNullLogger()).Run(l.t.Context(), l.applied) })
+	l.t.Cleanup(running.Wait)
+	synctest.Wait()
+}
+
+// addFeed adds a feed from the start of the topic to the queue, which routes by key.
+func (l *leader) addFeed(name string) {
+	definition := command.FeedDefinition{Topic: "t", Exchange: "amq.fanout", RouteByKey: true}
+	l.apply(&command.PutFeed{VHost: "/", Name: name, Actor: "root", Owner: "root", FeedDefinition: definition})
+}
+
+// produce appends a record to a partition.
+func (l *leader) produce(partition int, key string, bodyBytes int) {
+	p := content.Properties{Has: content.HasHeaders, Headers: content.Table{
+		{Name: stream.HeaderPartition, Value: fmt.Sprint("t:", partition)}, {Name: HeaderKey, Value: key},
+	}}
+	body := make([]byte, bodyBytes)
+	l.apply(&command.Publish{Ref: channel, RoutingKey: []byte("t"), Properties: p.Append(nil), Body: body})
+}
+
+// expect checks the jobs that a feed has made and what holds it, once the Runner is idle.
+func (l *leader) expect(name string, jobs uint64, cause fsm.FeedCause) (f fsm.FeedView) {
+	l.t.Helper()
+	synctest.Wait()
+	l.View(func(s *fsm.State) { f, _ = s.Feed("/", name) })
+	if f.Jobs != jobs || f.Hold.Cause != cause {
+		l.t.Fatalf("feed %s has made %d jobs and has the hold %+v, want %d and %v", name, f.Jobs, f.Hold, jobs, cause)
+	}
+	return f
+}
+
+// busyMinute applies an unrelated entry ten times per second, and returns the number of reads and
+// steps that the Runner has made meanwhile.
+func (l *leader) busyMinute() (reads, steps int) {
+	l.change(func() { l.reads, l.steps = 0, 0 })
+	for range 600 {
+		l.apply(&command.SetQos{Ref: channel})
+		time.Sleep(100 * time.Millisecond)
+	}
+	l.change(func() { reads, steps = l.reads, l.steps })
+	return reads, steps
+}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/klauspost/compress/gzip"
@@ -177,6 +178,91 @@ func TestVerifyRefuses(t *testing.T) {
 		if _, err := verify(NewDecoder(1), c.change(sample())); !errors.Is(err, c.want) {
 			t.Errorf("%s: the error is %v, want %v", c.name, err, c.want)
 		}
+	}
+}
+
+// withPayload returns a batch for one record, with arbitrary bytes after its header.
+func withPayload(codec Codec, payload []byte) Batch {
+	return compressor{codec: codec, compress: func([]byte) []byte { return payload }}.apply(build(Entry{}))
+}
+
+func TestVerifyRefusesMalformedRecords(t *testing.T) {
+	// A record has attributes, a timestamp delta, an offset delta, a key, a value and headers.
+	const zero, null = "\x00", "\x01"
+	verifyRecord := func(fields ...string) error {
+		record := strings.Join(fields, "")
+		payload := append(binary.AppendVarint(nil, int64(len(record))), record...)
+		_, err := verify(NewDecoder(1), withPayload(Uncompressed, payload))
+		return err
+	}
+	if err := verifyRecord(zero, zero, zero, null, null, zero); err != nil {
+		t.Fatalf("a valid record: %v", err)
+	}
+	for name, fields := range map[string][]string{
+		"no fields":                  {},
+		"no header count":            {zero, zero, zero, null, null},
+		"a negative header count":    {zero, zero, zero, null, null, null},
+		"a header without a name":    {zero, zero, zero, null, null, "\x02", null, null},
+		"a byte after the headers":   {zero, zero, zero, null, null, zero, zero},
+		"a key of length -2":         {zero, zero, zero, "\x03", null, zero},
+		"an offset delta of 6 bytes": {zero, zero, "\x80\x80\x80\x80\x80\x00", null, null, zero},
+		"an offset delta of 1<<32":   {zero, zero, "\x80\x80\x80\x80\x20", null, null, zero},
+		"an offset delta of -1<<32":  {zero, zero, "\xff\xff\xff\xff\x1f", null, null, zero},
+	} {
+		if err := verifyRecord(fields...); !errors.Is(err, errMalformedRecord) {
+			t.Errorf("%s: the error is %v, want %v", name, err, errMalformedRecord)
+		}
+	}
+}
+
+// A batch that a consumer cannot decompress would stop it at that offset.
+func TestVerifyAcceptsOnlyFramingThatConsumersCanRead(t *testing.T) {
+	const accepted, badFraming = "", "the framing is invalid"
+	records := build(Entry{})[HeaderBytes:]
+	framedSnappy := xerial.Encode(nil, records)
+	lz4With := func(options ...lz4.Option) []byte {
+		return streamed(func(w io.Writer) io.WriteCloser {
+			writer := lz4.NewWriter(w)
+			_ = writer.Apply(append(options, lz4.BlockSizeOption(lz4.Block64Kb))...)
+			return writer
+		})(records)
+	}
+	lz4Flipped := func(at int, bit byte) []byte {
+		frame := lz4With()
+		frame[at] ^= bit
+		return frame
+	}
+	for _, c := range []struct {
+		name    string
+		codec   Codec
+		payload []byte
+		reason  string
+	}{
+		{"Snappy without its versions", Snappy, framedSnappy[:len(snappyFramingMagic)], "cannot decompress"},
+		{"Snappy with part of a length", Snappy, framedSnappy[:snappyFramingBytes+3], badFraming},
+		{"Snappy with part of a block", Snappy, framedSnappy[:len(framedSnappy)-1], badFraming},
+		{"LZ4 without checksums", LZ4, lz4With(lz4.ChecksumOption(false)), accepted},
+		{"LZ4 with block checksums", LZ4, lz4With(lz4.BlockChecksumOption(true)), accepted},
+		{"LZ4 with its size", LZ4, lz4With(lz4.SizeOption(uint64(len(records)))), accepted},
+		{"LZ4 with only its magic number", LZ4, lz4With()[:4], badFraming},
+		{"LZ4 with another magic number", LZ4, lz4Flipped(0, 1), badFraming},
+		{"LZ4 with dependent blocks", LZ4, lz4Flipped(4, 1<<5), badFraming},
+		{"LZ4 with a dictionary", LZ4, lz4Flipped(4, 1<<0), badFraming},
+	} {
+		_, err := verify(NewDecoder(1), withPayload(c.codec, c.payload))
+		switch {
+		case c.reason == accepted && err != nil:
+			t.Errorf("%s: %v", c.name, err)
+		case c.reason != accepted && !(errors.Is(err, ErrInvalid) && strings.Contains(err.Error(), c.reason)):
+			t.Errorf("%s: the error is %v, want %q", c.name, err, c.reason)
+		}
+	}
+}
+
+func TestVerifyReportsMissingRecords(t *testing.T) {
+	_, err := verify(NewDecoder(1), withPayload(Uncompressed, nil))
+	if want := "it has 0 records, but its header says 1"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("the error is %v, want %q", err, want)
 	}
 }
 

@@ -76,6 +76,58 @@ func TestRecordAsMessageAndBack(t *testing.T) {
 	}
 }
 
+func TestHeadersThatNoPropertyCanHoldAreKept(t *testing.T) {
+	long := strings.Repeat("v", 256)
+	for name, c := range map[string]struct {
+		headers []Header
+		want    content.Field
+	}{
+		"a long content type": {[]Header{header("content-type", long)}, content.Field{Name: "content-type", Value: long}},
+		"a binary content type": {
+			[]Header{header("content-type", "\xff")}, content.Field{Name: "content-type", Value: []byte{0xff}},
+		},
+		"a second content type": {
+			[]Header{header("content-type", "a"), header("content-type", "b")}, content.Field{Name: "content-type", Value: "b"},
+		},
+		"a second priority": {
+			[]Header{header("amqp.priority", "1"), header("amqp.priority", "2")}, content.Field{Name: "amqp.priority", Value: "2"},
+		},
+		"a name that is not UTF-8": {
+			[]Header{header("\xff", "v")}, content.Field{Name: HeaderEscaped, Value: content.Array{[]byte{0xff}, "v"}},
+		},
+	} {
+		_, p := toMessage(t, Entry{Headers: c.headers})
+		if got := p.Headers[0]; !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: the first header is %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestEmptyKeyDiffersFromNone(t *testing.T) {
+	for _, key := range [][]byte{nil, {}} {
+		m, _ := toMessage(t, Entry{Key: key})
+		var back Entry
+		back.SetMessage(&m, 1)
+		if !reflect.DeepEqual(back.Key, key) {
+			t.Errorf("the key %#v has become %#v", key, back.Key)
+		}
+	}
+}
+
+func TestIterationOverHeadersCanStop(t *testing.T) {
+	records, _ := NewDecoder(1).Open(t.Context(), build(Entry{Headers: []Header{header("a", "1"), header("b", "2")}}))
+	var r Record
+	if err := records.Next(&r); err != nil {
+		t.Fatal(err)
+	}
+	for h := range r.Headers() {
+		if string(h.Name) == "a" {
+			break
+		}
+		t.Errorf("the header %s precedes the first", h.Name)
+	}
+}
+
 func TestHugeRecordFitsInAFrame(t *testing.T) {
 	e := Entry{TimestampMillis: math.MaxInt64, Key: make([]byte, 200<<10)}
 	e.Headers = append(e.Headers, Header{[]byte("huge"), make([]byte, 200<<10)})
@@ -101,7 +153,8 @@ func TestMessageAsRecord(t *testing.T) {
 	p := content.Properties{Has: content.HasHeaders | content.HasMessageID, MessageID: "id", Headers: content.Table{
 		{Name: "x-group-id", Value: "group"}, {Name: "n", Value: int8(-3)}, {Name: "b", Value: true},
 		{Name: "f", Value: content.Float64(math.Float64bits(1.5))},
-		{Name: "d", Value: content.Decimal{Scale: 3, Value: 25}},
+		{Name: "d", Value: content.Decimal{Scale: 3, Value: 25}}, {Name: "whole", Value: content.Decimal{Value: 25}},
+		{Name: "texts", Value: content.Array{"x", nil}}, {Name: "mixed", Value: content.Array{"x", int8(1)}},
 		{Name: "t", Value: content.Table{{Name: "list", Value: content.Array{
 			int32(1), "x", content.Float64(math.Float64bits(math.NaN())),
 		}}}},
@@ -109,7 +162,8 @@ func TestMessageAsRecord(t *testing.T) {
 	var e Entry
 	e.SetMessage(&stream.Message{Exchange: []byte("x"), RoutingKey: []byte("rk"), Properties: p.Append(nil)}, 1)
 	want := []string{
-		"x-group-id=group", "n=-3", "b=true", "f=1.5", "d=0.025", `t={"list":[1,"x","NaN"]}`,
+		"x-group-id=group", "n=-3", "b=true", "f=1.5", "d=0.025", "whole=25",
+		"texts=x", "texts", `mixed=["x",1]`, `t={"list":[1,"x","NaN"]}`,
 		"amqp.message_id=id", "amqp.exchange=x", "amqp.routing_key=rk",
 	}
 	if got := describe(e.Headers); !slices.Equal(got, want) {

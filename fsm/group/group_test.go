@@ -1,8 +1,10 @@
 package group
 
 import (
+	"maps"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -178,6 +180,71 @@ func TestWhichJoinsStartARebalance(t *testing.T) {
 	}
 }
 
+func TestFollowerThatReordersItsProtocolsStartsARebalance(t *testing.T) {
+	// A consumer sends the same subscription for each of its protocols.
+	same := func(join *command.JoinGroup) *command.JoinGroup {
+		for i := range join.Protocols {
+			join.Protocols[i].Data = []byte("subscription")
+		}
+		return join
+	}
+	s := newSubject(t)
+	s.join(same(firstJoin("a", "range", "sticky")), OK)
+	s.join(same(firstJoin("b", "range", "sticky")), OK)
+	s.advance(InitialDelayMillis)
+	s.join(same(rejoin("b", "sticky", "range")), OK)
+	s.expect(PreparingRebalance, 1, "a", "b")
+}
+
+func TestRefusedJoinsLeaveTheGroupStable(t *testing.T) {
+	for name, c := range map[string]struct {
+		join *command.JoinGroup
+		want Code
+	}{
+		"a new ID that a member has":                   {firstJoin("a"), UnknownMember},
+		"a new ID that is pending":                     {firstJoin("pending"), UnknownMember},
+		"a member without a common protocol":           {rejoin("a", "sticky"), InconsistentProtocol},
+		"a restarted member without a common protocol": {restart("s", "s2", "sticky"), InconsistentProtocol},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStable(t, "a", "s")
+			s.addPending("pending")
+			s.join(c.join, c.want)
+			s.expect(Stable, 1, "a", "s")
+		})
+	}
+}
+
+func (s *subject) addPending(id string) {
+	join := firstJoin(id)
+	join.RequireKnownID = true
+	s.join(join, MemberIDRequired)
+}
+
+func TestPendingIDThatLeavesNoLongerHoldsUpARebalance(t *testing.T) {
+	s := newStable(t, "a")
+	s.addPending("b")
+	s.join(rejoin("a"), OK)
+	s.expect(PreparingRebalance, 1, "a")
+	s.want("the leave", s.Leave([]command.GroupMember{member("b")}, s.env.NowMillis)[0], OK)
+	s.expect(CompletingRebalance, 2, "a")
+}
+
+func TestOnlyTheNamedMembersExpire(t *testing.T) {
+	s := newStable(t, "a", "b")
+	s.Expire([]string{"b"}, s.env.NowMillis)
+	s.expect(PreparingRebalance, 1, "a")
+}
+
+func TestLeaderCannotChangeTheAssignmentsOfAStableGroup(t *testing.T) {
+	s := newStable(t, "a", "b")
+	again := &command.SyncGroup{
+		GroupMember: member("a"), Generation: 1, Assignments: []command.NamedBytes{{Name: "b", Data: []byte("other")}},
+	}
+	s.want("the code of Sync", s.Sync(again, s.env), OK)
+	s.want("the assignment", string(s.SyncResult(1, member("b")).Assignment), "b")
+}
+
 func TestRebalanceTimeoutRemovesOnlyDynamicMembers(t *testing.T) {
 	s := newStable(t, "s", "a", "b")
 	s.join(firstJoin("c"), OK)
@@ -245,13 +312,16 @@ func TestStaticMemberRebalancesIfItsAssignmentIsInDoubt(t *testing.T) {
 func TestCommitsAndHeartbeatsNeedTheGeneration(t *testing.T) {
 	s := newSubject(t)
 	s.want("a commit without members", s.CheckCommit(-1, member("")), OK)
+	s.want("a commit of a former member", s.CheckCommit(1, member("a")), UnknownMember)
 	s = newStable(t, "a")
 	s.want("a commit without a membership", s.CheckCommit(-1, member("")), UnknownMember)
 	s.want("a commit of an old generation", s.CheckCommit(0, member("a")), IllegalGeneration)
 	s.join(firstJoin("b"), OK)
 	s.want("a commit before the join", s.CheckCommit(1, member("a")), OK)
 	s.want("a heartbeat before the join", s.Heartbeat(1, member("a")), RebalanceInProgress)
+	s.want("a heartbeat of a stranger", s.Heartbeat(1, member("x")), UnknownMember)
 	s.join(rejoin("a"), OK)
+	s.want("a commit of the last generation", s.CheckCommit(1, member("a")), IllegalGeneration)
 	s.want("a commit before the assignment", s.CheckCommit(2, member("a")), RebalanceInProgress)
 	s.want("a heartbeat before the assignment", s.Heartbeat(2, member("a")), OK)
 }
@@ -270,6 +340,54 @@ func TestLimits(t *testing.T) {
 	s.Pending = slices.Repeat([]Pending{{ID: "p", UntilMillis: math.MaxInt64}}, command.GroupMembersMax-1)
 	s.join(firstJoin("b"), MaxSizeReached)
 	s.join(rejoin("p"), OK)
+}
+
+func TestSubscribedTopics(t *testing.T) {
+	const subscription = "\x00\x01\x00\x00\x00\x01\x00\x01t"
+	for name, c := range map[string]struct {
+		protocolType, metadata string
+		left                   bool
+		want                   map[string]bool // nil if the topics are not known
+	}{
+		"a consumer":               {"consumer", subscription, false, map[string]bool{"t": true}},
+		"a truncated subscription": {"consumer", subscription[:len(subscription)-1], false, nil},
+		"a worker of Connect":      {"connect", subscription, false, nil},
+		"a worker that has left":   {"connect", subscription, true, map[string]bool{}},
+	} {
+		s, join := newSubject(t), firstJoin("a")
+		join.ProtocolType, join.Protocols[0].Data = c.protocolType, []byte(c.metadata)
+		s.join(join, OK)
+		if c.left {
+			s.Clear(s.env.NowMillis)
+		}
+		if got, ok := s.SubscribedTopics(); ok != (c.want != nil) || !maps.Equal(got, c.want) {
+			t.Errorf("%s: SubscribedTopics() = %v, %v; want %v", name, got, ok, c.want)
+		}
+	}
+}
+
+func TestLeaderGetsEachSubscriptionForTheChosenProtocol(t *testing.T) {
+	s := newSubject(t)
+	s.join(firstJoin("a", "own", "range"), OK)
+	s.join(firstJoin("b"), OK)
+	s.advance(InitialDelayMillis)
+	for _, m := range s.JoinResult(member("a")).Members {
+		s.want("the subscription of "+m.MemberID, string(m.Metadata), "range")
+	}
+}
+
+// A snapshot is restored only if its groups pass Check.
+func TestCheckRefusesInconsistentMembers(t *testing.T) {
+	for want, corrupt := range map[string]func(*subject){
+		"out of order":             func(s *subject) { s.Members[2].ID = "b" },
+		"rebalance that has ended": func(s *subject) { s.Members[1].Joined = true },
+	} {
+		s := newStable(t, "a", "b", "c")
+		corrupt(s)
+		if err := s.Check(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Check() = %v, want an error with %q", err, want)
+		}
+	}
 }
 
 func TestAssignedPartitions(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/content"
@@ -120,6 +121,21 @@ func TestLogStateStaysSmall(t *testing.T) {
 		}
 		if v := log.View(); v.Len() > 1300 || len(v.Index) > indexEntriesMax || log.Check() != nil {
 			t.Errorf("%d bytes take %d segments and %d index entries (check: %v)", v.Bytes, v.Len(), len(v.Index), log.Check())
+		}
+	}
+}
+
+func TestRestoreRefusesAViewThatDoesNotAddUp(t *testing.T) {
+	for name, corrupt := range map[string]func(*View){
+		"an end beyond the segments": func(v *View) { v.Next++ },
+		"a start beyond the end":     func(v *View) { v.DeletedBefore = v.Next + 1 },
+	} {
+		log := NewLog(1)
+		log.Append(new(Writer), &Message{}, 1, Retention{})
+		v := *log.View()
+		corrupt(&v)
+		if _, err := RestoreLog(v); err == nil || !strings.Contains(err.Error(), "do not add up") {
+			t.Errorf("%s: RestoreLog() = %v, want a refusal", name, err)
 		}
 	}
 }

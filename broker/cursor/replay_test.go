@@ -23,3 +23,21 @@ func TestReplayLimiter(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReplayWithALimitWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		bytesPerSecond int64
+		next           uint64
+		waits          bool
+	}{
+		"during a replay": {1, 9, true},
+		"at its end":      {1, 10, false},
+		"without a limit": {0, 9, false},
+	} {
+		replay := Replay{End: 10}
+		replay.Count(c.next-1, 1000)
+		if waits := NewLimits(c.bytesPerSecond).Charge(&replay, c.next).After(time.Now()); waits != c.waits {
+			t.Errorf("%s: the consumer waits = %v, want %v", name, waits, c.waits)
+		}
+	}
+}

@@ -67,3 +67,18 @@ func checkTaken(t *testing.T, taken []Run[string], model, held map[uint64]uint64
 		t.Fatalf("took the values %v for the keys %d to %d, want %v", got, first, last, want)
 	}
 }
+
+func TestRunListKeepsTheSourceOfEachKey(t *testing.T) {
+	var list RunList[string]
+	list.Add(1, 11, "a")
+	list.Add(2, 12, "b")
+	list.Add(4, 13, "b")
+	if got := list.Take(3); got.Count() != 0 {
+		t.Errorf("took %+v for a key that was never added", got)
+	}
+	for key, want := range map[uint64]string{1: "a", 2: "b", 4: "b"} {
+		if got := list.Take(key); got.Source != want {
+			t.Errorf("key %d has the source %q, want %q", key, got.Source, want)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package cursor
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
+)
+
+// shortStream is a Reader of the offsets 0 to 9.
+type shortStream struct {
+	Reader
+	next      uint64
+	hasBuffer atomic.Bool
+}
+
+func (r *shortStream) TryNext(context.Context) (stream.Record, bool, error) {
+	if r.next >= 10 {
+		return stream.Record{}, false, nil
+	}
+	r.next++
+	r.hasBuffer.Store(true)
+	return stream.Record{Offset: r.next - 1}, true, nil
+}
+
+func (r *shortStream) Release() { r.hasBuffer.Store(false) }
+
+func newShortCursor(limits *Limits) (*Cursor, *shortStream) {
+	r := new(shortStream)
+	return New(limits, func(from stream.Position) (Reader, error) {
+		r.next = from.Offset
+		return r, nil
+	}), r
+}
+
+func TestCursorReadsAtAnyOffset(t *testing.T) {
+	c, _ := newShortCursor(NewLimits(0))
+	for _, offset := range []uint64{0, 1, 5, 2, 9} {
+		if r, _, _ := c.Read(t.Context(), stream.Position{Offset: offset}, nil); r.Offset != offset {
+			t.Errorf("a read at offset %d returns offset %d", offset, r.Offset)
+		}
+	}
+	if _, ok, _ := c.Read(t.Context(), stream.Position{Offset: 10}, nil); ok {
+		t.Error("there is a record after the end")
+	}
+}
+
+func TestOnlyAFewCursorsKeepTheirBuffersAndOnlyBriefly(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		limits, signal := NewLimits(0), make(chan struct{})
+		var readers []*shortStream
+		startWaiting := func(cursors int) {
+			for range cursors {
+				c, r := newShortCursor(limits)
+				c.Read(t.Context(), stream.Position{}, nil)
+				readers = append(readers, r)
+				go c.Await(t.Context(), signal)
+			}
+		}
+		wantBuffers := func(when string, want int) {
+			t.Helper()
+			synctest.Wait()
+			got := 0
+			for _, r := range readers {
+				if r.hasBuffer.Load() {
+					got++
+				}
+			}
+			if got != want {
+				t.Errorf("%s, %d cursors have a buffer, want %d", when, got, want)
+			}
+		}
+		unused, _ := newShortCursor(limits)
+		go unused.Await(t.Context(), signal)
+		synctest.Wait()
+		startWaiting(parkedMax + 1)
+		wantBuffers("at first", parkedMax)
+		time.Sleep(parkedTimeMax)
+		wantBuffers("after a long wait", 0)
+
+		startWaiting(1)
+		synctest.Wait()
+		close(signal)
+		wantBuffers("after a short wait", 1)
+		startWaiting(1)
+		wantBuffers("without a wait", 2)
+	})
+}

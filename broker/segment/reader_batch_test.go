@@ -2,6 +2,7 @@ package segment
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"io"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // applyBatch appends a compressed batch to stream 1. Its values are the bodies of message.
@@ -79,4 +81,34 @@ func TestBodyOfABatchOutlivesItsReader(t *testing.T) {
 	if !bytes.Equal(got, message(1, 0, 1<<20).Body) {
 		t.Error("the body has changed")
 	}
+}
+
+func TestSlowReaderLetsAnotherDecompressItsBatch(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		n := newNode(t, stream.Retention{})
+		n.batches = kafkabatch.NewDecoder(1) // one batch at a time
+		n.applyBatch(3, 10)
+		slow, other := n.reader(1, stream.Position{}), n.reader(1, stream.Position{})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		next := func(r *Reader) error {
+			_, _, err := r.TryNext(ctx)
+			return err
+		}
+		check(t, next(slow))
+		served := make(chan error, 1)
+		go func() {
+			err := next(other)
+			other.Release()
+			served <- err
+		}()
+		time.Sleep(batchHoldTime / 2)
+		check(t, next(slow))
+		if len(served) > 0 {
+			t.Error("the first reader has lost its batch early")
+		}
+		time.Sleep(batchHoldTime)
+		check(t, next(slow))
+		check(t, <-served)
+	})
 }

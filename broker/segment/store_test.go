@@ -78,6 +78,18 @@ func TestWait(t *testing.T) {
 	}
 }
 
+func TestStreamThatDoesNotExist(t *testing.T) {
+	n := newNode(t, stream.Retention{})
+	if _, err := n.Read(1, stream.Position{}); !errors.Is(err, ErrGone) {
+		t.Errorf("Read() = %v, want ErrGone", err)
+	}
+	part, err := n.ReadPart(t.Context(), Part{SegmentID: stream.SegmentID{Stream: 1}})
+	check(t, err)
+	if len(part) > 0 {
+		t.Errorf("ReadPart() returned %d bytes, want none", len(part))
+	}
+}
+
 func TestEntryLargerThanABatch(t *testing.T) {
 	n := newNode(t, stream.Retention{})
 	n.apply(2, batchBytes+12345, 1, 2)

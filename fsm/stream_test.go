@@ -312,6 +312,26 @@ func TestStoredOffset(t *testing.T) {
 	}
 }
 
+// A consumer's commit can be on its way while its stream is deleted or replaced.
+func TestCommitForADeletedStreamChangesNothing(t *testing.T) {
+	for name, replace := range map[string]func(*driver){
+		"nothing":                        func(*driver) {},
+		"a queue":                        func(d *driver) { d.declare("t", nil) },
+		"a stream with fewer partitions": func(d *driver) { d.declare("t", streamTable()) },
+		"a topic without the name":       func(d *driver) { d.expectTopic(topicCreation("t", 2), 0) },
+	} {
+		d := newKafkaDriver(t, 2)
+		epoch := d.consumeTopic("c", stream.ArgPartition, int64(1), stream.ArgConsumerName, "n").Start.Epoch
+		d.expectTopic(&command.DeleteTopic{Ref: driverSession, Name: "t"}, 0)
+		replace(d)
+		commit := &command.CommitOffset{Ref: driverChannel, Queue: "t", Name: "n", Epoch: epoch}
+		d.apply(commit, &command.Tx{Ref: driverChannel, Commands: commit.Append(nil)})
+		if d.count(ChannelFailed) > 0 {
+			t.Errorf("with %s in its place, the commit has failed: %+v", name, d.effects)
+		}
+	}
+}
+
 // TestStandbyTakesOverFromAnotherNode ends the active consumer of a name, which is on another node,
 // in each way that a node can lose a consumer.
 func TestStandbyTakesOverFromAnotherNode(t *testing.T) {
@@ -505,5 +525,30 @@ func TestStreamsNeedLevel4(t *testing.T) {
 	d.apply(&command.PutVHost{Name: "v", DefaultQueueType: queueTypeStream}, &command.DeclareQueue{Ref: driverChannel, Name: "s", Durable: true, Arguments: streamTable().Append(nil)})
 	if d.effects[0].Code != PreconditionFailed || d.count(ChannelFailed) != 1 {
 		t.Errorf("the effects are %+v, want two refusals", d.effects)
+	}
+}
+
+func TestStreamEarlyRefusesOnlyStreamsBeforeLevel4(t *testing.T) {
+	for _, c := range []struct {
+		queueType string
+		level     uint32
+		refused   bool
+	}{
+		{queueTypeStream, feature.Level3, true}, {queueTypeStream, feature.Level4, false}, {"quorum", feature.Level3, false},
+	} {
+		if why := StreamEarly(c.queueType, c.level); (why != "") != c.refused {
+			t.Errorf("StreamEarly(%s, %d) = %q, want a refusal = %v", c.queueType, c.level, why, c.refused)
+		}
+	}
+}
+
+// Nodes of the release before streams accept such a policy, so newer ones must accept it too.
+func TestPolicyMayHaveAnInvalidAgeBeforeLevel4(t *testing.T) {
+	for level, want := range map[uint32]Code{feature.Level3: OK, feature.Level4: PreconditionFailed} {
+		d := newReplicatedDriver(t, level)
+		d.apply(&command.PutPolicy{VHost: "/", Name: "p", Pattern: ".*", ApplyTo: "all", Definition: table("max-age", "7d").Append(nil)})
+		if got := d.effects[0]; got.Code != want {
+			t.Errorf("at level %d, the code is %v (%s), want %v", level, got.Code, got.Text, want)
+		}
 	}
 }

@@ -148,7 +148,8 @@ func (r *fetchReader) isOvertaken(p *fetchPart) bool {
 	var view fsm.PartitionView
 	var code int16
 	r.view(func(s *fsm.State) { view, code = r.find(s, p) })
-	return code != 0 || view.Serial != p.cursor.serial || view.First() > p.cursor.next
+	// The cursor is never before the requested offset, which is out of range once it is removed.
+	return code != 0 || view.Serial != p.cursor.serial
 }
 
 // skipLost moves the consumer past lost records at the end of a partition. Elsewhere, the next

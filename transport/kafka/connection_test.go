@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -172,6 +173,21 @@ func TestAttachmentsArriveInPlace(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestResponseThatExceedsAFrameClosesTheConnection(t *testing.T) {
+	c := start(t, fixedFetch(slices.Repeat([][]byte{make([]byte, 1<<20)}, 2<<10))).dial()
+	c.send(12, kmsg.NewPtrFetchRequest())
+	c.wantClosed()
+}
+
+func TestClientTakesNothingFromABudgetBeforeItsLogin(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated)
+		f.server.budgets[forDecoding].add(f.server.config.BudgetBytes)
+		greeting := &kmsg.ApiVersionsRequest{ClientSoftwareName: strings.Repeat("n", greetingStructureBytesMax-10)}
+		wantCode(t, "the largest greeting", ask[*kmsg.ApiVersionsResponse](f.dial(), 3, greeting).ErrorCode, nil)
+	})
 }
 
 func TestSlowSenderLosesTheBudgetToOthers(t *testing.T) {

@@ -130,7 +130,8 @@ func (f *fixture) deleteRecordTopic() {
 }
 
 // fetchDuring fetches from partition 0 of a topic with two partitions. It calls change after the
-// server has looked up that partition, and before the server reads it or waits for it.
+// server has looked up that partition, and before the server reads it or waits for it. It needs
+// simulated time.
 func (c recordTopic) fetchDuring(
 	lagging laggingNode, offset int64, minBytes int32, change func(),
 ) kmsg.FetchResponseTopicPartition {
@@ -141,6 +142,7 @@ func (c recordTopic) fetchDuring(
 	response := lagging.ask(c.dial(), 18, request, func() {
 		c.produce(1, batchAt(1, 1))
 		change()
+		<-time.After(time.Second) // The node writes its files, which would wake a waiting request.
 	})
 	if time.Since(began) >= testTimeout/2 {
 		c.t.Error("the request has waited until its deadline")

@@ -25,6 +25,7 @@ import (
 	"github.com/triagemq/triagemq/broker/alone"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -63,6 +64,20 @@ type setup struct {
 // simulated is for a fixture under faketime.Test. It has no listener, and its clients are connected
 // through pipes, so synctest.Wait returns once the server has done all that it can.
 func simulated(s *setup) { s.simulated = true }
+
+// atLevel starts a node that stays at a feature level, as during a rolling upgrade.
+func atLevel(level uint32) func(*setup) {
+	origin, state := command.Origin{Node: "n1", Boot: 1}, fsm.New(fsm.Options{})
+	state.Apply(1, command.AppendEntry(nil, 1, [][]byte{
+		command.AppendFeatureLevel(nil, level), command.AppendOriginOpen(nil, origin),
+		command.AppendBatch(nil, origin, 1, (&command.InitUsers{Name: "guest"}).Append(nil)),
+	}))
+	return func(s *setup) {
+		s.startNode = func(ctx context.Context, _ broker.Config) (*alone.Node, error) {
+			return alone.StartCopy(ctx, state.Outline(fsm.NewOutlineScope()))
+		}
+	}
+}
 
 func start(t testing.TB, configure ...func(*setup)) *fixture {
 	t.Helper()

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"context"
 	"strings"
 	"testing"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/broker"
-	"github.com/triagemq/triagemq/broker/alone"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -221,20 +219,8 @@ func TestNodeThatCannotCatchUpReportsNothingAboutGroups(t *testing.T) {
 	wantCode(t, "a commit for a topic that may be new", committed.ErrorCode, retry)
 }
 
-// atLevel4 gives a fixture a cluster whose rolling upgrade is not complete.
-func atLevel4(s *setup) {
-	origin, state := command.Origin{Node: "n1", Boot: 1}, fsm.New(fsm.Options{})
-	state.Apply(1, command.AppendEntry(nil, 1, [][]byte{
-		command.AppendFeatureLevel(nil, feature.Level4), command.AppendOriginOpen(nil, origin),
-		command.AppendBatch(nil, origin, 1, (&command.InitUsers{Name: "guest"}).Append(nil)),
-	}))
-	s.startNode = func(ctx context.Context, _ broker.Config) (*alone.Node, error) {
-		return alone.StartCopy(ctx, state.Outline(fsm.OutlineScope{}))
-	}
-}
-
 func TestClientsRetryUntilTheClusterIsUpgraded(t *testing.T) {
-	c := start(t, atLevel4).dial()
+	c := start(t, atLevel(feature.Level4)).dial()
 	found := ask[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
 	wantCode(t, "FindCoordinator", found.ErrorCode, kerr.CoordinatorNotAvailable)
 	if found.NodeID != -1 {

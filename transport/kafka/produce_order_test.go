@@ -58,6 +58,14 @@ func TestWhichBatchesWaitForABlockedOne(t *testing.T) {
 	}
 }
 
+func TestBatchIsNotHeldBackByAnotherPartition(t *testing.T) {
+	var blocked blockedBatches
+	blocked.add(&command.TopicBatch{Topic: "t", Partition: 1}, sequencedBatch(0, 0, 0))
+	if blocked.holdsBack(&command.TopicBatch{Topic: "t"}, sequencedBatch(0, 0, 1)) {
+		t.Error("a batch for partition 0 waits for one for partition 1")
+	}
+}
+
 func TestBlockedBatchesAreBounded(t *testing.T) {
 	var blocked blockedBatches
 	blocked.add(&command.TopicBatch{}, []byte("truncated"))

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +19,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // asGuest runs a request without going through the Kafka port.
@@ -196,6 +198,24 @@ func TestProduceErrors(t *testing.T) {
 	if got := mixed.Topics[0].Partitions[1].BaseOffset; got != 0 {
 		t.Errorf("the first valid batch has the offset %d, want 0", got)
 	}
+}
+
+func TestRequestWithoutAValidPartitionWritesNothingToTheLog(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		topic := start(t, simulated).recordTopic(1)
+		applied := func() (index uint64) {
+			synctest.Wait()
+			topic.node.View(func(s *fsm.State) { index = s.Applied() })
+			return index
+		}
+		topic.ping()
+		before := applied()
+		ask[*kmsg.ProduceResponse](topic.rawClient, 13, topic.produceRequest(0, []byte("no batch")))
+		ask[*kmsg.DeleteRecordsResponse](topic.rawClient, 2, &kmsg.DeleteRecordsRequest{})
+		if entries := applied() - before; entries > 0 {
+			t.Errorf("the log has grown by %d entries", entries)
+		}
+	})
 }
 
 func TestNodeLimitsTheSizeOfABatch(t *testing.T) {

@@ -306,8 +306,8 @@ func TestConnectionDependsOnItsNewestKey(t *testing.T) {
 	})
 }
 
-// startWithTokens returns a fixture that accepts the tokens of an issuer. The user of a token is its
-// claim "name", or else its subject.
+// startWithTokens returns a fixture that accepts the tokens of an issuer. The user of a token is
+// its claim "name", or else its subject.
 func startWithTokens(t *testing.T) (*fixture, *issuer.Issuer) {
 	tokens := issuer.Start(t)
 	config := oauth.Default()

@@ -183,6 +183,7 @@ func TestAlterConfigs(t *testing.T) {
 	change(kmsg.IncrementalAlterConfigOpDelete, "cleanup.policy", "", nil)
 	c.wantSetting("cleanup.policy", "delete", byDefault)
 	change(kmsg.IncrementalAlterConfigOpAppend, "retention.ms", "1", kerr.InvalidConfig)
+	change(kmsg.IncrementalAlterConfigOpSubtract, "retention.ms", "1", kerr.InvalidConfig)
 	change(kmsg.IncrementalAlterConfigOpAppend, "cleanup.polic", "compact", kerr.InvalidConfig)
 	change(kmsg.IncrementalAlterConfigOpSet, "retention.ms", "soon", kerr.InvalidConfig)
 	c.wantSetting("retention.ms", "5000", own)

@@ -5,7 +5,10 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"os"
+	"os/exec"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -79,6 +82,36 @@ func TestBodyOfABatchOutlivesItsReader(t *testing.T) {
 	got, err := io.ReadAll(body)
 	check(t, err)
 	if !bytes.Equal(got, message(1, 0, 1<<20).Body) {
+		t.Error("the body has changed")
+	}
+}
+
+// This test runs in a child process, because its limit applies to all files of a process.
+func TestBodyOfABatchIsReadableOnAFullDisk(t *testing.T) {
+	const childVariable, sizeBytes = "TEST_WITH_FILE_SIZE_LIMIT", 1 << 20
+	if os.Getenv(childVariable) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), childVariable+"=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
+	n := newNode(t, stream.Retention{})
+	n.applyBatch(1, sizeBytes)
+	r := n.reader(1, stream.Position{})
+	record, _, err := r.TryNext(t.Context())
+	check(t, err)
+	var usual syscall.Rlimit
+	check(t, syscall.Getrlimit(syscall.RLIMIT_FSIZE, &usual))
+	check(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: sizeBytes / 2, Max: usual.Max}))
+	body, err := r.OpenBody(&record)
+	check(t, syscall.Setrlimit(syscall.RLIMIT_FSIZE, &usual))
+	check(t, err)
+	defer body.Close()
+	got, err := io.ReadAll(body)
+	check(t, err)
+	if !bytes.Equal(got, message(1, 0, sizeBytes).Body) {
 		t.Error("the body has changed")
 	}
 }

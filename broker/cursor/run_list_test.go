@@ -82,3 +82,13 @@ func TestRunListKeepsTheSourceOfEachKey(t *testing.T) {
 		}
 	}
 }
+
+func TestConsecutiveKeysShareRuns(t *testing.T) {
+	var list RunList[string]
+	for key := range uint64(2 * runLengthMax) {
+		list.Add(key, key, "")
+	}
+	if runs := list.TakeUpTo(math.MaxUint64, nil); len(runs) != 2 {
+		t.Errorf("the keys take %d runs, want 2", len(runs))
+	}
+}

@@ -230,6 +230,12 @@ func TestPendingIDThatLeavesNoLongerHoldsUpARebalance(t *testing.T) {
 	s.expect(CompletingRebalance, 2, "a")
 }
 
+func TestLeaveOfAStrangerStartsNoGeneration(t *testing.T) {
+	s := newSubject(t)
+	s.want("the leave", s.Leave([]command.GroupMember{member("a")}, s.env.NowMillis)[0], UnknownMember)
+	s.expect(Empty, 0)
+}
+
 func TestOnlyTheNamedMembersExpire(t *testing.T) {
 	s := newStable(t, "a", "b")
 	s.Expire([]string{"b"}, s.env.NowMillis)

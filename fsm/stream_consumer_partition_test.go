@@ -2,9 +2,11 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -23,6 +25,7 @@ func TestConsumerMustChooseAPartition(t *testing.T) {
 		want      Code
 	}{
 		{nil, PreconditionFailed},
+		{[]any{stream.ArgConsumerName, "n"}, PreconditionFailed},
 		{[]any{stream.ArgPartition, int64(2)}, NotFound},
 		{[]any{stream.ArgPartition, int64(-1)}, PreconditionFailed},
 		{[]any{stream.ArgPartition, "1"}, PreconditionFailed},
@@ -31,6 +34,15 @@ func TestConsumerMustChooseAPartition(t *testing.T) {
 		if got := newKafkaDriver(t, 2).consumeTopic("c", c.arguments...); got.Code != c.want {
 			t.Errorf("%v: the code is %d (%s), want %d", c.arguments, got.Code, got.Text, c.want)
 		}
+	}
+}
+
+// The refusal must be that of the release before partitions, whose nodes apply the same entry.
+func TestPartitionIsAnUnknownArgumentAtLevel4(t *testing.T) {
+	d := newReplicatedDriver(t, feature.Level4)
+	d.declare("t", streamTable())
+	if got := d.consumeTopic("c", stream.ArgPartition, int64(1)); !strings.Contains(got.Text, "unknown argument") {
+		t.Errorf("the answer is %v (%s), want a refusal of an unknown argument", got.Code, got.Text)
 	}
 }
 

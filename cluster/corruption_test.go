@@ -46,6 +46,7 @@ func populatedDataDir(t *testing.T, trailingBytes int64) (cfg Config, payloads [
 	t.Helper()
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.LogSegmentBytes, cfg.TrailingBytes, cfg.OnDamage = 256<<10, trailingBytes, DamageRefuse
+		cfg.DiskFreeLowBytes = 0 // The reserve file would make each copy of the directory slow.
 		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaseTimeout = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
 	}).start()
 	x := c.leader()

@@ -111,7 +111,14 @@ func (a *Arena) recordResponse(ctx context.Context, files *disk.FrozenFiles, n, 
 func pollFor(ctx context.Context, timeout time.Duration, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return harness.Poll(ctx, func() error { return check(ctx) })
+	var last error
+	return harness.Poll(ctx, func() error {
+		// The attempt that the timeout interrupts would hide why the earlier ones failed.
+		if err := check(ctx); err == nil || last == nil || ctx.Err() == nil {
+			last = err
+		}
+		return last
+	})
 }
 
 // checkStoodDown returns nil if another node leads, and n does not report that it is ready.

@@ -95,6 +95,20 @@ func (w *World) checkSchedule() {
 	}
 }
 
+// stopSchedule lets the log become idle. While the schedule writes entries, a standby can stay one
+// entry behind, and the nodes would never be at the same index.
+func (w *World) stopSchedule() {
+	b, _ := w.leader().components()
+	w.clients.Go(func() {
+		_, err := b.Operate(context.Background(), func(ref command.Ref) command.Command {
+			return &command.DeleteSchedule{Ref: ref, VHost: "/", Name: scheduleQueue, Actor: "guest"}
+		})
+		if err != nil {
+			w.fail("schedule", "cannot delete the schedule: %v", err)
+		}
+	})
+}
+
 // scheduleRuns returns the due times of the messages in scheduleQueue, according to the leader.
 func (w *World) scheduleRuns() (dueMillis []int64) {
 	leader := w.leader()

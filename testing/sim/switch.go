@@ -94,6 +94,7 @@ func (w *World) runSwitches() {
 		}
 	}
 	w.checkSchedule()
+	w.stopSchedule()
 }
 
 func (w *World) runSwitch(s Switch) bool {

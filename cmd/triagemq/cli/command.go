@@ -71,6 +71,7 @@ type Invocation struct {
 	Stderr  io.Writer
 	Getenv  func(string) string
 
+	commands *Command // the root of the command table
 	root     *cobra.Command
 	client   *api.Options        // the command's connection flags, or nil
 	describe func(*flag.FlagSet) // if set, PrintHelp calls it instead of printing
@@ -79,9 +80,13 @@ type Invocation struct {
 // Main runs the subcommand of root that in.Args names. It prints any error and returns the exit
 // code for the process.
 func Main(root Command, in Invocation) int {
-	in.Path = root.Name
+	in.Path, in.commands = root.Name, &root
 	in.Stdout, in.Stderr = text.Writer{Raw: in.Stdout}, text.Writer{Raw: in.Stderr}
-	top := in.cobraCommand(&root, isCompletion(in.Args))
+	use := forRunning
+	if isCompletion(in.Args) {
+		use = forCompleting
+	}
+	top := in.cobraCommand(&root, use)
 	top.SetArgs(prepareArgs(top, &root, resolveAliases(&root, in.Args)))
 	top.SetIn(in.Stdin)
 	top.SetOut(in.Stdout)
@@ -97,14 +102,24 @@ func Main(root Command, in Invocation) int {
 	return exit.CodeOf(err)
 }
 
+// treeUse says what a cobra command tree is built for. Discovering the flags of every command takes
+// longer than the rest of most runs, so a tree for running a command has no flags.
+type treeUse int
+
+const (
+	forRunning treeUse = iota
+	forCompleting
+	forManPages
+)
+
 // cobraCommand builds the cobra command tree for c. Cobra parses flags only during shell
 // completion. Otherwise Parse does, because package flag accepts long flags with one dash, which
 // cobra would read as a group of single-letter flags.
-func (in Invocation) cobraCommand(c *Command, completing bool) *cobra.Command {
+func (in Invocation) cobraCommand(c *Command, use treeUse) *cobra.Command {
 	in.Command = c
 	cmd := &cobra.Command{
 		Use: strings.TrimSpace(c.Name + " " + c.Args), Short: c.Summary, Long: c.helpText(), Example: c.Example,
-		Args: cobra.ArbitraryArgs, DisableFlagParsing: !completing, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
+		Args: cobra.ArbitraryArgs, DisableFlagParsing: use != forCompleting, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
 	}
 	if in.root == nil {
 		in.root = cmd
@@ -117,27 +132,32 @@ func (in Invocation) cobraCommand(c *Command, completing bool) *cobra.Command {
 		}
 		return c.Run(&call)
 	}
-	if c.Run != nil {
-		given, client := in.declaredFlags()
-		given.VisitAll(func(declared *flag.Flag) {
-			f := pflag.PFlagFromGoFlag(declared)
-			f.Shorthand = flagAliases[f.Name]
-			// Backquotes mark the name of the value, which only PrintHelp uses.
-			f.Usage = strings.ReplaceAll(f.Usage, "`", "")
-			// Package pflag takes the current value as the default, and that may be a password.
-			f.DefValue = declared.DefValue
-			cmd.Flags().AddFlag(f)
-		})
-		if completing { // Cobra stores completion functions globally, which leaks the tree.
-			in.registerCompletions(cmd, given, client)
-		}
+	if c.Run != nil && use != forRunning {
+		in.addFlags(cmd, use)
 	}
 	for i := range c.Commands {
 		sub := in
 		sub.Path += " " + c.Commands[i].Name
-		cmd.AddCommand(sub.cobraCommand(&c.Commands[i], completing))
+		cmd.AddCommand(sub.cobraCommand(&c.Commands[i], use))
 	}
 	return cmd
+}
+
+// addFlags declares the flags of in.Command to cobra.
+func (in Invocation) addFlags(cmd *cobra.Command, use treeUse) {
+	given, client := in.declaredFlags()
+	given.VisitAll(func(declared *flag.Flag) {
+		f := pflag.PFlagFromGoFlag(declared)
+		f.Shorthand = flagAliases[f.Name]
+		// Backquotes mark the name of the value, which only PrintHelp uses.
+		f.Usage = strings.ReplaceAll(f.Usage, "`", "")
+		// Package pflag takes the current value as the default, and that may be a password.
+		f.DefValue = declared.DefValue
+		cmd.Flags().AddFlag(f)
+	})
+	if use == forCompleting { // Cobra stores completion functions globally, which leaks the tree.
+		in.registerCompletions(cmd, given, client)
+	}
 }
 
 // declaredFlags returns the flags of a command, which it discovers by running it with --help.

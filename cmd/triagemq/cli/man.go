@@ -33,8 +33,11 @@ func writeManPages(in *Invocation) error {
 		}
 		return exit.UsageErrorf("cannot create the directory %s: %w", words[0], err)
 	}
-	formatForMan(in.root)
-	return doc.GenManTree(in.root, &doc.GenManHeader{Section: "1", Source: "TriageMQ", Manual: "TriageMQ"}, words[0])
+	top := *in
+	top.Path, top.root = in.commands.Name, nil
+	tree := top.cobraCommand(in.commands, forManPages)
+	formatForMan(tree)
+	return doc.GenManTree(tree, &doc.GenManHeader{Section: "1", Source: "TriageMQ", Manual: "TriageMQ"}, words[0])
 }
 
 // formatForMan converts the help texts to the Markdown from which cobra generates man pages.

@@ -33,24 +33,28 @@ func generatedExpressions(t *testing.T) []string {
 // nextFunc returns the first run after a time.
 type nextFunc func(after time.Time) time.Time
 
-// sameRuns compares the first 30 runs, and then the first run on each of 70 days that have one.
-func sameRuns(a, b nextFunc) bool {
+// sampleRuns returns the first 30 runs, and then the first run on each of 70 days that have one.
+func sampleRuns(next nextFunc) (runs []time.Time) {
 	after := time.Date(2027, 12, 20, 22, 0, 0, 0, time.UTC)
-	for i := 0; i < 100 && after.Year() < 2040; i++ {
-		run := a(after)
-		if !run.Equal(b(after)) {
-			return false
-		}
+	for len(runs) < 100 && after.Year() < 2040 {
+		run := next(after)
 		if run.IsZero() {
 			break
 		}
+		runs = append(runs, run)
 		after = run
-		if i >= 30 {
+		if len(runs) > 30 {
 			after = run.Truncate(24 * time.Hour).Add(24*time.Hour - time.Second)
 		}
 	}
-	return true
+	return runs
 }
+
+func hasRuns(next nextFunc, sample []time.Time) bool {
+	return slices.EqualFunc(sampleRuns(next), sample, time.Time.Equal)
+}
+
+func sameRuns(a, b nextFunc) bool { return hasRuns(a, sampleRuns(b)) }
 
 func runsOf(p *Plan) nextFunc {
 	return func(after time.Time) time.Time { return p.Next(after, after) }
@@ -161,21 +165,69 @@ func TestClockChangesDifferFromKubernetes(t *testing.T) {
 	}
 }
 
-// dayFieldsOnly returns a function for the runs of an expression in which one day field is "*".
-func dayFieldsOnly(t *testing.T, fields []string, ofMonth, ofWeek string) nextFunc {
+// otherReadings computes the runs that other dialects give to the fields of an expression. They
+// differ only in their dates, so they share the search for the times of day, which is the slow part.
+type otherReadings struct {
+	t      *testing.T
+	fields []string
+	clock  nextFunc                        // the runs if every day matches
+	waits  map[time.Duration]time.Duration // the time until the clock's next run, by time of day
+}
+
+func otherReadingsOf(t *testing.T, fields []string) *otherReadings {
+	clock := libraryRuns(t, fields[0], fields[hourField], "*", "*", "*")
+	return &otherReadings{t, fields, clock, map[time.Duration]time.Duration{}}
+}
+
+func libraryRuns(t *testing.T, fields ...string) nextFunc {
 	t.Helper()
-	matcher, err := compile([]string{fields[0], fields[1], ofMonth, fields[3], withSundayAsZero(ofWeek)})
+	matcher, err := compile(fields)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return (&Plan{fields: matcher}).nextOnWall
 }
 
-// combinedRuns returns the runs on the days that match both day fields, or either of them.
-func combinedRuns(t *testing.T, fields []string, needsBoth bool) nextFunc {
-	byDate := dayFieldsOnly(t, fields, fields[dayOfMonthField], "*")
-	byWeekday := dayFieldsOnly(t, fields, "*", fields[dayOfWeekField])
+func (o *otherReadings) nextOnAnyDay(after time.Time) time.Time {
+	timeOfDay := after.Sub(after.Truncate(24 * time.Hour))
+	if o.waits[timeOfDay] == 0 {
+		o.waits[timeOfDay] = o.clock(after).Sub(after)
+	}
+	return after.Add(o.waits[timeOfDay])
+}
+
+// dates returns the midnights of the days that the library selects with the given day fields.
+func (o *otherReadings) dates(ofMonth, ofWeek string) nextFunc {
+	next := libraryRuns(o.t, "0", "0", ofMonth, o.fields[monthField], withSundayAsZero(ofWeek))
+	var lastAfter, lastDate time.Time
 	return func(after time.Time) time.Time {
+		if after.Before(lastAfter) || !after.Before(lastDate) {
+			lastAfter, lastDate = after, next(after)
+		}
+		return lastDate
+	}
+}
+
+// runsOn returns the runs at the expression's times of day on the given dates.
+func (o *otherReadings) runsOn(dates nextFunc) nextFunc {
+	return func(after time.Time) time.Time {
+		run := o.nextOnAnyDay(after)
+		date := dates(run.Truncate(24 * time.Hour).Add(-time.Second))
+		switch {
+		case date.IsZero():
+			return date
+		case date.After(run):
+			return o.nextOnAnyDay(date.Add(-time.Second))
+		}
+		return run
+	}
+}
+
+// combined returns the runs on the days that match both day fields, or either of them.
+func (o *otherReadings) combined(needsBoth bool) nextFunc {
+	byDate := o.dates(o.fields[dayOfMonthField], "*")
+	byWeekday := o.dates("*", o.fields[dayOfWeekField])
+	return o.runsOn(func(after time.Time) time.Time {
 		for after.Year() < 2080 {
 			a, b := byDate(after), byWeekday(after)
 			if a.After(b) {
@@ -190,16 +242,16 @@ func combinedRuns(t *testing.T, fields []string, needsBoth bool) nextFunc {
 			after = b.Add(-time.Second)
 		}
 		return time.Time{}
-	}
+	})
 }
 
-func vixieRuns(t *testing.T, fields []string) nextFunc {
-	return combinedRuns(t, fields, strings.ContainsAny(fields[dayOfMonthField][:1]+fields[dayOfWeekField][:1], "*?"))
+func (o *otherReadings) vixie() nextFunc {
+	return o.combined(strings.ContainsAny(o.fields[dayOfMonthField][:1]+o.fields[dayOfWeekField][:1], "*?"))
 }
 
-// earlierRuns returns the runs in version 0.4.
-func earlierRuns(t *testing.T, fields []string) nextFunc {
-	return dayFieldsOnly(t, fields, fields[dayOfMonthField], fields[dayOfWeekField])
+// earlier returns the runs in version 0.4.
+func (o *otherReadings) earlier() nextFunc {
+	return o.runsOn(o.dates(o.fields[dayOfMonthField], o.fields[dayOfWeekField]))
 }
 
 var weekdayDigit = regexp.MustCompile(`(^|[,-])[0-9]`)
@@ -228,45 +280,56 @@ func TestWarningsAgainstOtherReadings(t *testing.T) {
 			continue
 		}
 		fields, warnings := p.written, p.Warnings()
+		runs, others := sampleRuns(runsOf(p)), otherReadingsOf(t, fields)
 		expectWarning := func(other nextFunc, words ...string) {
 			warned := slices.ContainsFunc(warnings, func(w Warning) bool {
 				return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(w.Text, word) })
 			})
-			if !warned && other != nil && !sameRuns(runsOf(p), other) {
+			if !warned && other != nil && !hasRuns(other, runs) {
 				t.Errorf("%q has no warning that mentions one of %q", expression, words)
 			}
 		}
-		expectWarning(earlierRuns(t, fields), "before 0.5.0")
-		expectWarning(vixieRuns(t, fields), "Vixie", "no date matches")
+		expectWarning(others.earlier(), "before 0.5.0")
+		expectWarning(others.vixie(), "Vixie", "no date matches")
 		if fields[dayOfMonthField] == "?" || strings.Contains(fields[dayOfWeekField], "#") {
 			expectWarning(quartzRuns(fields), "Quartz")
 		}
 		for _, w := range warnings {
-			checkSpellings(t, p, w)
+			checkSpellings(t, w, runs, others)
 		}
 	}
 }
 
-func checkSpellings(t *testing.T, p *Plan, w Warning) {
+// checkSpellings checks a warning about an expression that has the given sample of runs.
+func checkSpellings(t *testing.T, w Warning, runs []time.Time, others *otherReadings) {
 	t.Helper()
 	if len(w.Spellings) == 0 {
 		t.Errorf("no spelling in: %s", w)
 	}
-	meanings := []nextFunc{runsOf(p), combinedRuns(t, p.written, true)}
+	var other nextFunc
 	switch {
 	case w.Code == Corrected:
-		meanings[1] = earlierRuns(t, p.written)
+		other = others.earlier()
 	case strings.Contains(w.Text, "Vixie"):
-		meanings[1] = vixieRuns(t, p.written)
+		other = others.vixie()
 	case strings.Contains(w.Text, "Quartz"):
-		meanings[1] = quartzRuns(p.written)
+		other = quartzRuns(others.fields)
+	default:
+		other = others.combined(true)
 	}
 	for i, s := range w.Spellings {
 		spelled := mustParse(t, s.Expression, "UTC")
 		if again := spelled.Warnings(); len(again) > 0 {
 			t.Errorf("the spelling %q has the warnings %v", s.Expression, again)
 		}
-		if meanings[i] == nil || !sameRuns(runsOf(spelled), meanings[i]) {
+		promised := runs
+		if i > 0 {
+			if other == nil {
+				t.Fatalf("%q spells a meaning that is not valid in: %s", s.Expression, w)
+			}
+			promised = sampleRuns(other)
+		}
+		if !hasRuns(runsOf(spelled), promised) {
 			t.Errorf("%q has other runs than promised in: %s", s.Expression, w)
 		}
 	}

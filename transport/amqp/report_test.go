@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -78,8 +79,12 @@ func TestReportedFailureHasManySpellings(t *testing.T) {
 	} {
 		for _, value := range values {
 			headers := content.Table{{Name: headerJobFailed, Value: value}}
-			if got := submittedReport(t, "1", headers, "").Failed; got != want {
-				t.Errorf("x-job-failed %#v means %v, want %v", value, got, want)
+			got := submittedReport(t, "1", headers, "")
+			if got.Failed != want {
+				t.Errorf("x-job-failed %#v means %v, want %v", value, got.Failed, want)
+			}
+			if got.Tag == unknownTag {
+				t.Errorf("x-job-failed %#v makes the report invalid", value)
 			}
 		}
 	}
@@ -107,13 +112,29 @@ func TestReportNeedsLevel5(t *testing.T) {
 	}
 }
 
+// A node of the previous version would create the exchange, so all nodes must.
+func TestReportExchangeIsOrdinaryBelowLevel5(t *testing.T) {
+	declare := wire.ExchangeDeclare{Exchange: command.ReportExchange, Type: "direct"}
+	_, session := sendWhileBlocked(t, feature.Level4, declare.AppendFrame(nil, 1))
+	session.await(t, command.KindDeclareExchange)
+}
+
+func TestReportAbove2GiBIsRefused(t *testing.T) {
+	c := newStreamFixture(t, testConfig()).connect()
+	got := fields(c.call("basic.publish Exchange=triagemq.report RoutingKey=1", "header 2147483648", "channel.flow Active"))
+	if !strings.Contains(got, "message size 2147483648 is larger than 2 GiB") {
+		t.Errorf("got%s, want channel.close because of the size", got)
+	}
+}
+
 func TestReportOnAChannelThatTranslatesTags(t *testing.T) {
 	c := newStreamFixture(t, testConfig()).connect("triagemq.nack_reason")
 	c.fill("jobs", "quorum", 3)
-	c.fill("history", "stream", 1)
+	c.fill("history", "stream", 2)
 	c.do("basic.get Queue=jobs")
 	c.do("basic.qos PrefetchCount=1")
-	c.consume("history", "reader")
+	// The offset of this delivery equals the tag of the first job.
+	c.consume("history", "reader", content.Field{Name: stream.ArgOffset, Value: int64(1)})
 	c.take()
 	c.take()
 	c.do("basic.get Queue=jobs")
@@ -123,6 +144,10 @@ func TestReportOnAChannelThatTranslatesTags(t *testing.T) {
 	c.send(appendReport(nil, "2", nil, "about the stream"))
 	if m := c.call(); m.ID() != wire.IDBasicNack {
 		t.Fatalf("a report on a stream's delivery was answered with %v, want basic.nack", m.ID())
+	}
+	c.send(appendReport(nil, "5", nil, "about no delivery"))
+	if m := c.call(); m.ID() != wire.IDBasicNack {
+		t.Fatalf("a report on an unknown tag was answered with %v, want basic.nack", m.ID())
 	}
 	for _, tag := range []string{"1", "3", "4"} {
 		c.send(c.encode(appendReport(nil, tag, nil, "error "+tag), "1 basic.reject DeliveryTag="+tag))

@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -139,6 +141,34 @@ func TestRefusedLoginNamesItsUser(t *testing.T) {
 	}
 	if !strings.Contains(log.String(), "visitor") {
 		t.Errorf("the log does not name the user: %s", log.String())
+	}
+}
+
+// tokenRefuser is a node that takes every password for an expired token.
+type tokenRefuser struct{ Broker }
+
+func (tokenRefuser) Login(context.Context, string, string, string) (broker.Identity, error) {
+	return broker.Identity{}, &broker.TokenError{Reason: "the token has expired"}
+}
+
+// The name beside a token is ignored, so logging it could blame the wrong user.
+func TestRefusedTokenIsLoggedWithoutTheUserName(t *testing.T) {
+	var log lockedBuffer
+	config := testConfig()
+	config.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
+	p := &peer{t: t, conn: dial(t, serve(t, tokenRefuser{newFakeBroker()}, config)), in: wire.NewReader()}
+	p.readStart()
+	client := content.Table{{Name: "capabilities", Value: content.Table{{Name: "authentication_failure_close", Value: true}}}}
+	login := wire.ConnectionStartOk{
+		Mechanism: "PLAIN", Response: []byte("\x00bystander\x00token"), ClientProperties: client.Append(nil),
+	}
+	p.send(login.AppendFrame(nil, 0))
+	p.await(wire.IDConnectionClose)
+	if !strings.Contains(log.String(), "the token has expired") {
+		t.Errorf("the log lacks the reason: %s", log.String())
+	}
+	if strings.Contains(log.String(), "bystander") {
+		t.Errorf("the log has the user name: %s", log.String())
 	}
 }
 

@@ -80,6 +80,15 @@ func TestUsers(t *testing.T) {
 	}
 }
 
+func TestPublishWithOwnUserIDNeedsNoTag(t *testing.T) {
+	c := newStreamFixture(t, testConfig()).connect()
+	c.do("queue.declare Queue=q")
+	c.do("publish q mine UserID=guest", "basic.get Queue=q")
+	if got := c.take().body; got != "mine" {
+		t.Errorf("got the body %q, want mine", got)
+	}
+}
+
 // TestReplyPermission checks that a direct reply needs write permission on the default exchange,
 // both inside and outside a transaction.
 func TestReplyPermission(t *testing.T) {

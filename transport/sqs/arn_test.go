@@ -1,9 +1,12 @@
 package sqs
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/sqs/sigv4"
 )
 
 // These prefixes have another partition, region and account than the ARNs that are generated.
@@ -37,6 +40,45 @@ func TestRedrivePolicyKeepsItsARN(t *testing.T) {
 		c.addQueue("stale", fsm.AttributeDeadLetterQueue, "dead", fsm.AttributeMaxReceives, "3", attributeDeadLetterARN, givenQueue+"other")
 		wantPolicy("stale", generated)
 	})
+}
+
+func TestGeneratedARNFollowsTheRegionOfEachRequest(t *testing.T) {
+	c := startServer(t, protocolJSON)
+	c.createQueue("dead", nil)
+	c.createQueue("q", redriveTo(c.arn("dead"), "3"))
+	const request = `{"QueueUrl":"q","AttributeNames":["RedrivePolicy"]}`
+	r := c.jsonRequest("GetQueueAttributes", request)
+	sigv4.Signer{KeyID: "guest", Secret: "guest", Region: "eu-west-1", Service: "sqs"}.Sign(r, []byte(request), time.Now())
+	if body := c.mustAccept(r); !strings.Contains(body, "arn:aws:sqs:eu-west-1:000000000000:dead") {
+		t.Errorf("a request for eu-west-1 was answered with %s", body)
+	}
+}
+
+func TestInvalidARNsAreRefused(t *testing.T) {
+	c := startServer(t, protocolJSON)
+	c.createQueue("dead", nil)
+	for name, arn := range map[string]string{
+		"another scheme":  "urn:aws:sqs:us-east-1:000000000000:dead",
+		"another service": givenTopic + "dead",
+		"no account":      "arn:aws:sqs:us-east-1:dead",
+		"no name":         givenQueue,
+		"a long name":     givenQueue + strings.Repeat("n", 256),
+		"a long region":   "arn:aws:sqs:" + strings.Repeat("r", arnBytesMax) + ":000000000000:dead",
+	} {
+		e := c.do("ListMessageMoveTasks", listMoveTasksRequest{SourceARN: arn}, nil)
+		if e == nil || e.code != codeInvalidParameterValue {
+			t.Errorf("an ARN with %s causes the error %v, want InvalidParameterValue", name, e)
+		}
+	}
+}
+
+func TestSubscriptionKeepsNoARNsBelowLevel5(t *testing.T) {
+	c, _ := startBesideOlderNode(t)
+	c = c.sns()
+	c.addSubscriber(c.addTopic("t"), "q")
+	var sub subscriptionRef
+	c.must("Subscribe", subscribeRequest{TopicARN: givenTopic + "t", Protocol: "sqs", Endpoint: givenQueue + "q"}, &sub)
+	c.expectSNSAttributes("GetSubscriptionAttributes", sub, "Endpoint", c.arn("q"))
 }
 
 func TestSubscriptionKeepsItsARNs(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/transport/sqs/sigv4"
 )
 
@@ -64,4 +66,18 @@ func TestTheKeyGuestWorksOnlyFromLoopbackWhileItsUserExists(t *testing.T) {
 	c.check(c.node.PutUser(t.Context(), broker.UserSpec{Name: "admin", Tags: []string{"administrator"}}))
 	c.check(c.node.DeleteUser(t.Context(), "guest"))
 	c.mustFail("ListQueues", struct{}{}, codeInvalidClientTokenID, "")
+}
+
+func TestAFencedNodeSendsClientsToTheActiveSite(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		c, log := startBesideOlderNode(t)
+		c.createQueue("jobs", nil)
+		log.fence.Store(&replicated.Fence{})
+		c.await("the fence", func() bool { return c.node.Inactive() != nil })
+		start := time.Now()
+		c.mustFail("ListQueues", struct{}{}, codeServiceUnavailable, "is fenced and serves no clients")
+		if waited := time.Since(start); waited != 0 {
+			t.Errorf("the request waited for %v of simulated time", waited)
+		}
+	})
 }

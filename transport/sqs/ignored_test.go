@@ -68,6 +68,11 @@ func TestUnknownParametersAreIgnoredAndLogged(t *testing.T) {
 	if log.Len() > 0 {
 		t.Errorf("a parameter was logged twice: %s", &log)
 	}
+	log.Reset()
+	c.mustAccept(send(`"Action":"SendMessage","Version":"2012-11-05","X-Amz-Security-Token":"secret"`))
+	if log.Len() > 0 {
+		t.Errorf("a parameter that every action has was logged: %s", &log)
+	}
 }
 
 func TestIgnoredParametersAreLoggedAtALimitedRate(t *testing.T) {

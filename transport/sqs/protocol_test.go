@@ -29,6 +29,7 @@ func TestBadJSONIsRejected(t *testing.T) {
 		{entry("\"MessageBody\":\"\xff\""), codeMalformedInput, "Unicode"},
 		{entry(`"MessageBody":"\ud83d!"`), codeMalformedInput, "Unicode"},
 		{`[]`, codeMalformedInput, "JSON object"},
+		{`"QueueUrl":"jobs"`, codeMalformedInput, "after top-level value"},
 		{`{"QueueUrl":"jobs`, codeMalformedInput, "end of JSON"},
 	} {
 		c.mustReject(c.jsonRequest("SendMessageBatch", test.body), 400, test.code, test.text)

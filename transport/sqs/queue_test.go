@@ -165,3 +165,21 @@ func TestQueueTags(t *testing.T) {
 		c.mustFail("TagQueue", tagQueueRequest{QueueURL: "q"}, codeMissingParameter, "Tags")
 	})
 }
+
+func TestRefusedCreationIsAudited(t *testing.T) {
+	c := startServer(t, protocolJSON)
+	c.check(c.node.PutPermission(c.ctx, fsm.PermissionView{VHost: "/", User: "guest", Configure: "^other$"}))
+	c.mustFail("CreateQueue", createQueueRequest{QueueName: "jobs"}, codeAccessDenied, "")
+	var refused []string
+	c.node.View(func(s *fsm.State) {
+		s.Acts(0, func(a *fsm.ActView) bool {
+			if a.Refused != 0 {
+				refused = append(refused, a.Method+" "+a.Path)
+			}
+			return true
+		})
+	})
+	if want := []string{"CreateQueue " + c.arn("jobs")}; !slices.Equal(refused, want) {
+		t.Errorf("the audit log has the refusals %q, want %q", refused, want)
+	}
+}

@@ -91,6 +91,7 @@ func TestInvalidReportsAreRefused(t *testing.T) {
 		{[]string{"QueueUrl", "q", "ReceiptHandle", "x"}, codeReceiptHandleIsInvalid, "not a valid"},
 		{[]string{"QueueUrl", "q", "JobId", "a", "Failed", "maybe"}, codeInvalidParameterValue, "true or false"},
 		{[]string{"QueueUrl", "gone", "ReceiptHandle", receipt}, codeQueueDoesNotExist, "'gone'"},
+		{[]string{"ReceiptHandle", receipt}, codeMissingParameter, "A report must have the message attribute QueueUrl"},
 	} {
 		c.mustFail("SendMessage", reportWith("boom", test.attributes...), test.code, test.text)
 	}
@@ -107,4 +108,10 @@ func TestReportNeedsOnlyReadPermission(t *testing.T) {
 	allowReading("^q$")
 	c.must("GetQueueUrl", getQueueURLRequest{QueueName: reportQueue}, nil)
 	c.must("SendMessage", report, nil)
+}
+
+func TestReportNeedsLevel5(t *testing.T) {
+	c, _ := startBesideOlderNode(t)
+	report := reportWith("boom", "QueueUrl", "q", "ReceiptHandle", leaseJob(c).ReceiptHandle)
+	c.mustFail("SendMessage", report, codeUnsupportedOperation, "A report is refused until all nodes")
 }

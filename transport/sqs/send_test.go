@@ -48,6 +48,8 @@ func TestSendMessage(t *testing.T) {
 		c.must("SendMessage", sendMessageRequest{"q", outgoingMessage{Body: strings.Repeat("x", message.BytesMax), DelaySeconds: new(0), GroupID: new("tenant")}}, nil)
 		wantQueued(c, "q", 1, 1)
 		c.mustFail("SendMessage", sendMessageRequest{"missing", outgoingMessage{Body: "b"}}, codeQueueDoesNotExist, "")
+		forFIFO := outgoingMessage{Body: "b", GroupID: new("g"), DeduplicationID: new("d")}
+		c.mustFail("SendMessage", sendMessageRequest{"missing.fifo", forFIFO}, codeQueueDoesNotExist, "")
 	})
 }
 

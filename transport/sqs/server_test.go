@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,6 +89,39 @@ func TestIdleConnectionsDoNotKeepLongPollsOut(t *testing.T) {
 		c.withOwnConnections().must("ListQueues", struct{}{}, nil)
 	}
 	c.must("ReceiveMessage", receiveRequest{QueueURL: "jobs", WaitTimeSeconds: new(20)}, nil)
+}
+
+// A connection for which there is no room among those that have logged in can be evicted at any
+// time, so it must not wait for messages.
+func TestLongPollNeedsRoomForItsConnection(t *testing.T) {
+	const trustedMax = 8
+	c := startServer(t, protocolJSON)
+	c.createQueue("jobs", nil)
+	c.must("SendMessage", struct{ QueueUrl, MessageBody string }{"jobs", "x"}, nil)
+
+	var holdNext atomic.Bool
+	held, release := make(chan struct{}), make(chan struct{})
+	cfg := withTrustedMax(trustedMax)
+	cfg.Ready = func() bool {
+		if holdNext.Swap(false) {
+			held <- struct{}{}
+			<-release
+		}
+		return true
+	}
+	c = c.listening(cfg)
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	defer close(release)
+	for range trustedMax {
+		busy := c.withOwnConnections()
+		busy.must("ListQueues", struct{}{}, nil)
+		holdNext.Store(true)
+		requests.Go(func() { busy.do("ListQueues", struct{}{}, nil) })
+		<-held
+	}
+	c.mustFail("ReceiveMessage", receiveRequest{QueueURL: "jobs", WaitTimeSeconds: new(20)}, codeThrottling, "connections")
+	wantReceive(c, upToTen("jobs"), "x")
 }
 
 func TestRequestSizesAreLimited(t *testing.T) {

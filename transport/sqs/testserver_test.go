@@ -42,9 +42,13 @@ func startServer(t testing.TB, p protocol, configure ...func(*broker.Config)) *t
 	if level := n.FeatureLevel(); level < feature.Level4 {
 		t.Fatalf("the node started at feature level %d", level)
 	}
-	s := New(Default(), n.Node)
+	return clientOfNewServer(t, p, n.Node)
+}
+
+func clientOfNewServer(t testing.TB, p protocol, node *broker.Node) *testClient {
+	s := New(Default(), node)
 	return &testClient{
-		t: t, ctx: t.Context(), server: s, node: n.Node, protocol: p, endpoint: "http://sqs.test:9324",
+		t: t, ctx: t.Context(), server: s, node: node, protocol: p, endpoint: "http://sqs.test:9324",
 		accessKey: "guest", secret: "guest", transport: handlerTransport{s.serve, "127.0.0.1:40000"},
 	}
 }

@@ -46,6 +46,13 @@ func TestAFormMayRepeatAValue(t *testing.T) {
 	c.mustReject(c.formRequest("/", tag+"w"), 400, codeInvalidParameterValue, "different values")
 }
 
+func TestAFormValueMustHaveItsType(t *testing.T) {
+	c := startServer(t, protocolQuery)
+	c.createQueue("q", nil)
+	r := c.formRequest("/", "Action=SendMessage&QueueUrl=q&MessageBody=m&DelaySeconds=soon")
+	c.mustReject(r, 400, codeInvalidParameterValue, "DelaySeconds must be an integer")
+}
+
 func TestTheNormalizedPathSelectsTheQueue(t *testing.T) {
 	c := startServer(t, protocolQuery)
 	c.createQueue("jobs", nil)

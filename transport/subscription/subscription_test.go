@@ -23,3 +23,9 @@ func TestManyNestedKeysNeedLevel5(t *testing.T) {
 		t.Errorf("the policy was refused at level 5: %v", err)
 	}
 }
+
+func TestPolicyWithFewKeysIsAcceptedAtLevel4(t *testing.T) {
+	if _, err := FilterToStore(map[string]string{fsm.SubscriptionFilter: `{"a":[1]}`}, feature.Level4); err != nil {
+		t.Errorf("the policy was refused: %v", err)
+	}
+}

@@ -107,12 +107,13 @@ func TestAttributes(t *testing.T) {
 	m := Message{Body: `{"body":1}`, Attributes: []Attribute{
 		{"text", "String", `<"5">`}, {"digits", "String", "5"}, {"n", "Number.int", "+05"}, {"a.b", "String.custom", "dotted"},
 		{"list", "String.Array", `["x", 7, true]`}, {"broken", "String.Array", `["x"], "injected": [1]`}, {"data", "Binary", "x"},
+		{"count", "Number", "6"},
 	}}
 	for policy, want := range map[string]bool{
 		`{"text":["<\"5\">"]}`: true, `{"digits":["5"]}`: true, `{"digits":[5]}`: false, `{"n":[5]}`: true, `{"n":["+05"]}`: false,
 		`{"a.b":["dotted"]}`: true, `{"list":["x"]}`: true, `{"list":[{"numeric":[">",6]}]}`: true, `{"list":["y"]}`: false,
 		`{"broken":["x"]}`: false, `{"injected":[1]}`: false, `{"data":["x"]}`: false, `{"data":[{"exists":true}]}`: false,
-		`{"body":[1]}`: false, `{"body":[{"exists":false}]}`: true,
+		`{"body":[1]}`: false, `{"body":[{"exists":false}]}`: true, `{"count":["6"]}`: false,
 	} {
 		expectMatch(t, policy, MessageAttributes, m, want)
 	}
@@ -148,6 +149,7 @@ func TestLimitsAreInclusive(t *testing.T) {
 		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1]}`,
 		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":{"f":[1],"g":[1]}}`,
 		`{"a":[1],"b":[1],"c":[1],"d":[1],"$or":[{"e":[1]},{"f":[1]}]}`,
+		`{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1],"$or":[{"a":[2]},{"b":[2]}]}`,
 		`{"s":` + numbers(3) + `,"$or":[{"a":` + numbers(20) + `},{"b":` + numbers(5) + `,"c":` + numbers(6) + `}]}`,
 		`{"a":[{"anything-but":` + numbers(1000) + `}]}`,
 	} {

@@ -29,6 +29,7 @@ func TestOnlyASentMessageKeepsItsStoredID(t *testing.T) {
 		{"AMQP with another ID", "order-17", nil, false, "order-17"},
 		{"AMQP with a sender", "order-17", sent, false, "order-17"},
 		{"AMQP with misplaced hyphens", "-6f1c7c0e52a4-4e0b-9d57-0a3f6c1f2b11", sent, false, "-6f1c7c0e52a4-4e0b-9d57-0a3f6c1f2b11"},
+		{"AMQP with too many digits", stored + "00", sent, false, stored + "00"},
 		{"AMQP without an ID", "", nil, false, ""},
 	} {
 		p := content.Properties{Has: content.HasHeaders | content.HasMessageID, MessageID: c.id, Headers: c.headers}

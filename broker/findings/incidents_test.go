@@ -335,6 +335,12 @@ var queueIncidents = []incident{
 		s.setPolicy(q, "key-concurrency", 1)
 		s.setOperatorPolicy(q, "max-length", 1000)
 	}},
+	{name: "unused argument beside an operator policy", codes: "unused_settings", set: func(s *scene, q string) {
+		s.setPolicy(q, "key-from", "header:key")
+		s.declare(q, "x-key-concurrency", 1)
+		s.setPolicy(q, "max-length", 1000)
+		s.setOperatorPolicy(q, "max-length", 1000)
+	}},
 	{
 		name: "unused policy beside a cap", codes: "unused_settings", text: []string{"effect: key-ordered messages"},
 		set: func(s *scene, q string) {

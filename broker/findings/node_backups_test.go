@@ -39,6 +39,9 @@ func TestBackupFindings(t *testing.T) {
 			nodes: []*status{{Since: midnight.Add(time.Hour)}, {Since: midnight}}, after: 61 * time.Minute,
 			want: []string{"backup_overdue", "no complete backup is known"},
 		},
+		"never, and other nodes have restarted": {
+			nodes: []*status{{Since: midnight}, {}, {Since: midnight.Add(time.Hour)}}, after: 61 * time.Minute, want: []string{"backup_overdue"},
+		},
 		"failures on two nodes": {
 			nodes: []*status{{Failure: failure(time.Second, "first")}, {Failure: failure(time.Minute, "second")}},
 			after: time.Minute, want: []string{"backup_failed warning", "on node n2: second"},
@@ -68,10 +71,24 @@ func TestBackupFindings(t *testing.T) {
 			list := r.finish()
 			expectOne(t, list, c.want...)
 			for _, f := range list.All() {
+				if f.Kind != KindCluster {
+					t.Errorf("%s is about a %s, want the cluster", f.Code, f.Kind)
+				}
 				if !f.MonitorsOnly {
 					t.Errorf("%s names the bucket, but every user sees it", f.Code)
 				}
 			}
 		})
+	}
+}
+
+func TestBackupStaysOverdueWhileTheNextAttemptRuns(t *testing.T) {
+	status := &broker.BackupStatus{To: "s3://b/p/", Every: 24 * time.Hour, Since: testTime.Add(-2 * time.Hour)}
+	var list *List
+	for _, status.Running = range []bool{false, true} {
+		r := &round{now: testTime, previous: list}
+		checkBackups(r, []broker.NodeDetails{{Name: "n1", Running: true, Backups: status}})
+		list = r.finish()
+		expectOne(t, list, "backup_overdue")
 	}
 }

@@ -26,6 +26,23 @@ func TestVotersInOneZone(t *testing.T) {
 	}
 }
 
+func TestZonesThatOfferNoChoiceAreNotReported(t *testing.T) {
+	for name, change := range map[string]func(s *broker.ClusterStatus){
+		"the other zone has only a standby": func(s *broker.ClusterStatus) { s.Nodes[3].Role = broker.RoleStandby },
+		"the other node names no zone":      func(s *broker.ClusterStatus) { s.Nodes[3].Zone = "" },
+		"a switch is moving the votes":      func(s *broker.ClusterStatus) { s.Switch = &replicated.Switch{} },
+		"there is only one voter": func(s *broker.ClusterStatus) {
+			s.Nodes, s.Quorum = s.Nodes[2:], broker.QuorumStatus{Voters: 1, Needed: 1}
+		},
+	} {
+		voter := broker.NodeStatus{Zone: "a", Voter: true}
+		status := broker.ClusterStatus{Quorum: broker.QuorumStatus{Voters: 3, Needed: 2}}
+		status.Nodes = []broker.NodeStatus{voter, voter, voter, {Zone: "b"}}
+		change(&status)
+		t.Run(name, func(t *testing.T) { expectOne(t, examineNodesAt(testTime, nodeFacts{status: status}, workSummary{})) })
+	}
+}
+
 func TestStuckSwitch(t *testing.T) {
 	var facts nodeFacts
 	facts.status.Switch = &replicated.Switch{To: "west", TimeoutMillis: 60_000, DrainMillis: 10_000}

@@ -140,7 +140,8 @@ func TestQuotasThatNodesCannotHold(t *testing.T) {
 	facts := nodeFacts{details: []broker.NodeDetails{
 		{Name: "large", Running: true, DiskFree: 9 << 30, MemLimit: 1 << 30},
 		{Name: "small", Running: true, DiskFree: 3 << 30, DiskLimit: 1 << 30, MemLimit: 100_000},
-		{Name: "down"},
+		{Name: "down", DiskFree: 1, MemLimit: 1},
+		{Name: "unmeasured", Running: true},
 	}}
 	examine := func(bytes, messages int64) *List {
 		usage := broker.VHostUsage{Bytes: broker.QuotaUse{Limit: bytes}, Messages: broker.QuotaUse{Limit: messages}}
@@ -178,6 +179,31 @@ func TestDiskForecast(t *testing.T) {
 	expectOne(t, run(10*time.Minute, true, func(seconds int64) int64 { return seconds }))
 	for length := time.Minute; length < 12*time.Minute; length += nodesInterval {
 		expectOne(t, run(length, true, func(seconds int64) int64 { return min(seconds, 20) * 20 * mebibyte }))
+	}
+}
+
+func TestDiskThatCannotBeMeasuredHasNoForecast(t *testing.T) {
+	for name, last := range map[string]broker.NodeDetails{
+		"the node is down":          {Name: "n1", DiskFree: 300},
+		"its free space is unknown": {Name: "n1", Running: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var e nodeExaminer
+			var list *List
+			now := testTime
+			examine := func(node broker.NodeDetails) {
+				now = now.Add(time.Minute)
+				r := &round{now: now, previous: list}
+				e.examine(r, &nodeFacts{details: []broker.NodeDetails{node}}, &workSummary{})
+				list = r.finish()
+			}
+			for free := int64(1500); free > 300; free -= 100 {
+				examine(broker.NodeDetails{Name: "n1", Running: true, DiskFree: free})
+			}
+			expectOne(t, list, "disk_filling")
+			examine(last)
+			expectOne(t, list)
+		})
 	}
 }
 
@@ -264,6 +290,11 @@ func TestAlarmPausesReindexing(t *testing.T) {
 	r := &round{now: testTime}
 	examineQueue(r, q, &queueMemory{}, true)
 	expectOne(t, r.finish(), "reindex_paused")
+
+	q.Keys.Reindexing = false
+	r = &round{now: testTime}
+	examineQueue(r, q, &queueMemory{}, true)
+	expectOne(t, r.finish(), "no_consumer")
 }
 
 // A node of the previous version refuses a policy with an unknown key, so all nodes must.

@@ -1,0 +1,66 @@
+package findings
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+)
+
+func TestBacklogStates(t *testing.T) {
+	// stalledBehind makes two unacked messages stall a queue whose ready ones are all limited.
+	stalledBehind := func(settings ...any) func(*fsm.QueueDetail) {
+		return func(q *fsm.QueueDetail) {
+			q.Consumers, q.Held, q.Limited = 1, 2, q.Ready
+			q.StalledMillis = time.Now().Add(-time.Hour).UnixMilli()
+			q.Scheduling.Settings = fields(settings...)
+		}
+	}
+	retrying := func(n int, failure string) func(*fsm.QueueDetail) {
+		return func(q *fsm.QueueDetail) { q.Ready, q.Jobs.Retrying, q.Failure = 0, n, failure }
+	}
+	for _, c := range []struct {
+		name          string
+		set           func(q *fsm.QueueDetail)
+		state, suffix string
+	}{
+		{"no workers", func(*fsm.QueueDetail) {}, BacklogNoConsumer, ""},
+		{"a polling worker has a job", func(q *fsm.QueueDetail) { q.Held = 1 }, BacklogStuck, ""},
+		{"the broker's dead letters", func(q *fsm.QueueDetail) { q.Name, q.Jobs.Ready = fsm.DeadQueue, 5 }, BacklogKept, ""},
+		{"a guessed delay queue", func(q *fsm.QueueDetail) { q.DelayQueue = true }, BacklogScheduled, "in a policy)"},
+		{
+			"a declared delay queue",
+			func(q *fsm.QueueDetail) { q.DelayQueue, q.Policy.Definition = true, table("delay-queue", true) },
+			BacklogScheduled, "move to another queue",
+		},
+		{"one retry", retrying(1, ""), BacklogRetrying, "1 message failed and is waiting to be retried"},
+		{"retries with an error", retrying(2, "boom"), BacklogRetrying, "are waiting to be retried; last error: boom"},
+		{"order", stalledBehind("key-ordered", true), BacklogStuck, ""},
+		{"a concurrency that is reached", stalledBehind("concurrency", 2), BacklogStuck, ""},
+		{"a key's concurrency that is reached", stalledBehind("key-concurrency", 2), BacklogStuck, ""},
+		{"a rate beside a higher concurrency", stalledBehind("rate", "1/h", "concurrency", 3), BacklogLimited, ""},
+	} {
+		q := &fsm.QueueDetail{}
+		q.Name, q.Ready = "q", 5
+		c.set(q)
+		state, text := Backlog(q, &broker.Rates{})
+		if state != c.state {
+			t.Errorf("%s: the state is %q, want %q", c.name, state, c.state)
+		}
+		if !strings.HasSuffix(text, c.suffix) {
+			t.Errorf("%s: the text is %q, want it to end with %q", c.name, text, c.suffix)
+		}
+	}
+}
+
+func TestOnlyAQueueWithWorkersHasADrainTime(t *testing.T) {
+	for consumers, want := range []float64{0, 5} {
+		q := &fsm.QueueDetail{}
+		q.Ready, q.Consumers = 10, consumers
+		if got, _ := DrainSeconds(q, &broker.Rates{Ready: -2}); got != want {
+			t.Errorf("with %d consumers, the estimate is %g seconds, want %g", consumers, got, want)
+		}
+	}
+}

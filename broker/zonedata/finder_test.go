@@ -134,11 +134,16 @@ func TestOverrideComesFirst(t *testing.T) {
 }
 
 func TestUnusableOverrideIsReported(t *testing.T) {
+	huge := asFile(t, nil)
+	if err := os.Truncate(huge, archiveBytesMax+1); err != nil {
+		t.Fatal(err)
+	}
 	for path, want := range map[string]string{
 		filepath.Join(t.TempDir(), "missing"): "no such file",
 		t.TempDir():                           "is not zone data",
 		asZip(t, fstest.MapFS{"other": {}}):   "is not zone data",
 		asFile(t, []byte("text")):             "not a valid zip file",
+		huge:                                  "at most 16 MiB",
 		os.DevNull:                            "neither a directory nor a zip file",
 	} {
 		f := New(path)
@@ -178,6 +183,67 @@ func TestReplacedZipTakesEffectAtOnce(t *testing.T) {
 	}
 	expectHour(t, f, "America/Vancouver", 0)
 	expectStatus(t, f, Status{Release: future, Source: SourceOverride, Path: path})
+}
+
+// Any one sign of a change is enough, because tools that copy files can preserve the others.
+func TestChangedZipIsReadAgain(t *testing.T) {
+	stamp := time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		name, release string
+		isNewFile     bool
+		modified      time.Time
+	}{
+		{"another file", "2025d", true, stamp},
+		{"another size", "2025dd", false, stamp},
+		{"another time", "2025d", false, stamp.Add(time.Hour)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			path := asFile(t, nil)
+			write := func(path, release string, modified time.Time) error {
+				return errors.Join(os.WriteFile(path, storedZip(t, release), 0o644), os.Chtimes(path, modified, modified))
+			}
+			if err := write(path, "2025c", stamp); err != nil {
+				t.Fatal(err)
+			}
+			f := New(path)
+			expectRelease := func(want string) {
+				t.Helper()
+				if got := f.Status().Release; got != want {
+					t.Errorf("the release is %s, want %s", got, want)
+				}
+			}
+			expectRelease("2025c")
+			written := path
+			if c.isNewFile {
+				written += ".new"
+			}
+			if err := errors.Join(write(written, c.release, c.modified), os.Rename(written, path)); err != nil {
+				t.Fatal(err)
+			}
+			expectRelease(c.release)
+		})
+	}
+}
+
+// storedZip returns zone data that is not compressed, so that only the length of the release
+// affects its size.
+func storedZip(t *testing.T, release string) []byte {
+	t.Helper()
+	var out bytes.Buffer
+	archive := zip.NewWriter(&out)
+	for name, file := range tree(t, release, "Asia/Tokyo") {
+		w, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
+		if err == nil {
+			_, err = w.Write(file.Data)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := archive.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
 }
 
 func TestMissingLinkFollowsItsZoneInTheSameSource(t *testing.T) {

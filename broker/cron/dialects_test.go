@@ -166,7 +166,7 @@ func TestClockChangesDifferFromKubernetes(t *testing.T) {
 }
 
 // otherReadings computes the runs that other dialects give to the fields of an expression. They
-// differ only in their dates, so they share the search for the times of day, which is the slow part.
+// differ only in their dates, so they share the slow search for the times of day.
 type otherReadings struct {
 	t      *testing.T
 	fields []string

@@ -54,6 +54,10 @@ func TestWarnings(t *testing.T) {
 			`To run every Monday to Friday, write "0 9 * * mon-fri".`, false},
 		{"0 9 ? * 1,7", Ambiguous, `To run every Sunday and Monday, write "0 9 * * sun,mon". ` +
 			`To run every Sunday and Saturday, write "0 9 * * sun,sat".`, false},
+		{"0 9 ? * 1-6,sun", Ambiguous, quartz + `every Sunday to Friday. To run every day, write "0 9 * * *". ` +
+			`To run every Sunday to Friday, write "0 9 * * sun-fri".`, false},
+		{"0 9 ? * 1-6,sat", Ambiguous, quartz + `every day. To run every Monday to Saturday, write "0 9 * * mon-sat". ` +
+			`To run every day, write "0 9 * * *".`, false},
 		{"0 9 ? * 2#1", Ambiguous, `To run on the first Tuesday of the month, write "0 9 * * tue#1". ` +
 			`To run on the first Monday of the month, write "0 9 * * mon#1".`, true},
 		{"0 9 ? * 6L", Ambiguous, `To run on the last Saturday of the month, write "0 9 * * satL". ` +
@@ -69,10 +73,14 @@ func TestWarnings(t *testing.T) {
 		{"0 0 1,L,L-2,LW,15W * */3", Ambiguous, `To run on day 1, the last day, the last day but 2, the last ` +
 			`working day and the working day nearest to day 15 of the month and also every Sunday, Wednesday and ` +
 			`Saturday, write "0 0 1,L,L-2,LW,15W * sun,wed,sat".`, false},
+		{"0 0 1,3,5,7,9,20 * */7", Ambiguous,
+			`To run on days 1, 3, 5, 7, 9 and 20 of the month and also every Sunday, write "0 0 1,3,5,7,9,20 * sun".`, false},
 		{"0 0 5,* * mon", Ambiguous, `unless a day field begins with "*". ` +
 			`To run every Monday, write "0 0 * * mon". To run every day, write "0 0 * * *".`, false},
 		{"0 0 1,15 * 0-6", Ambiguous, full + `To run every day, write "0 0 * * *". ` +
 			`To run on days 1 and 15 of the month, write "0 0 1,15 * *".`, false},
+		{"0 0 1-31 * mon", Ambiguous, full + `To run every day, write "0 0 * * *". ` +
+			`To run every Monday, write "0 0 * * mon".`, false},
 		{"0 0 30 2 */1", Ambiguous, `no date matches it. ` +
 			`To run every day in the given months, write "0 0 * 2 *".`, true},
 		{"0 0 30 2 0-6", Ambiguous, full + `To run every day in the given months, write "0 0 * 2 *".`, false},
@@ -101,6 +109,7 @@ func TestClearExpressionsHaveNoWarning(t *testing.T) {
 		"0 9 * * 1-5", "0 9 1,15 * 5", "0 9 *,5 * mon", "0 9 1-31 * *", "0 9 1-31 * 0-6", "0 9 1/1 * ?", "0 9 L * 2",
 		"0 9 ? * mon-fri", "0 9 ? * mon#1", "0 9 ? * friL", "0 9 ? * L", "0 9 ? * */2", "0 9 ? * 1-7",
 		"0 9 ? * 0", "0 9 ? * 0-4", "0 9 ? * 0#1", // Quartz has no weekday 0.
+		"0 9 ? * mon-1", // In Quartz, this range would run backward.
 	} {
 		if warnings := mustParse(t, expression, "UTC").Warnings(); len(warnings) > 0 {
 			t.Errorf("warnings for %q = %v, want none", expression, warnings)

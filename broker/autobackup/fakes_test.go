@@ -21,7 +21,10 @@ import (
 	"github.com/triagemq/triagemq/testing/faketime"
 )
 
-const clusterID = "0123456789abcdef0123456789abcdef"
+const (
+	clusterID    = "0123456789abcdef0123456789abcdef"
+	snapshotText = "the messages and the users of the cluster" // the state in every backup
+)
 
 // world is a cluster and a bucket in simulated time, which starts at midnight.
 type world struct {
@@ -39,6 +42,9 @@ type world struct {
 	before      func(ctx context.Context, node, request string) error
 	partitioned bool // nodes cannot reach each other
 	corrupt     bool // sources lack their end
+	starting    bool // no node serves clients
+	// ignoresPrefix makes the bucket list every upload, whatever prefix the request has.
+	ignoresPrefix bool
 }
 
 // simulate runs a test with one node for each name. The first is the leader.
@@ -132,6 +138,14 @@ func (w *world) expectCompletedBy(want ...string) {
 	})
 }
 
+// expectLast checks the end of the URL of the newest backup that a node reports.
+func (w *world) expectLast(node, want string) {
+	w.t.Helper()
+	if last := w.node(node).scheduler.Status().Last; !strings.HasSuffix(last.URL, want) {
+		w.t.Errorf("the last backup that %s knows is %q, want %s", node, last.URL, want)
+	}
+}
+
 func (w *world) expectUploads(want int) {
 	w.t.Helper()
 	w.change(func() {
@@ -149,11 +163,23 @@ type fakeNode struct {
 	ctx       context.Context
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
+
+	clockAhead time.Duration // guarded by world.mu
 }
 
-func (n *fakeNode) IsReady() bool          { return true }
-func (n *fakeNode) Cluster() string        { return clusterID }
-func (n *fakeNode) ClusterTime() time.Time { return time.Now().UTC() }
+func (n *fakeNode) Cluster() string { return clusterID }
+
+func (n *fakeNode) IsReady() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.starting
+}
+
+func (n *fakeNode) ClusterTime() time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Now().Add(n.clockAhead).UTC()
+}
 
 func (n *fakeNode) Details(context.Context) (all []broker.NodeDetails) {
 	n.mu.Lock()
@@ -161,7 +187,7 @@ func (n *fakeNode) Details(context.Context) (all []broker.NodeDetails) {
 	for _, peer := range n.nodes {
 		d := broker.NodeDetails{Name: peer.name, Node: peer.name}
 		if peer == n || peer.ctx.Err() == nil && !n.partitioned {
-			d.Running, d.Ready, d.Leader = true, true, peer.name == n.leader
+			d.Running, d.Ready, d.Leader = true, !n.starting, peer.name == n.leader
 			d.Backups = new(peer.scheduler.Status())
 		}
 		all = append(all, d)
@@ -185,7 +211,8 @@ func (n *fakeNode) OpenBackup(context.Context) (Source, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	err = w.Close()
+	_, err = io.WriteString(w, snapshotText)
+	err = errors.Join(err, w.Close())
 	n.change(func() {
 		n.openSources++
 		if n.corrupt {
@@ -257,7 +284,7 @@ func (n *fakeNode) Abort(ctx context.Context, u backup.Upload) error {
 func (n *fakeNode) Uploads(ctx context.Context, prefix string) (found []backup.Upload, err error) {
 	err = n.request(ctx, "uploads", func() {
 		for u := range n.uploads {
-			if strings.HasPrefix(u.Key, prefix) {
+			if n.ignoresPrefix || strings.HasPrefix(u.Key, prefix) {
 				found = append(found, u)
 			}
 		}

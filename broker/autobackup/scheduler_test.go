@@ -66,9 +66,7 @@ func TestOneBackupPerIntervalAcrossElectionsAndRestarts(t *testing.T) {
 			t.Errorf("%d uploads were begun, want 3", begun)
 		}
 		for _, name := range threeNodes {
-			if last := w.node(name).scheduler.Status().Last; !strings.HasSuffix(last.URL, "020000Z.tmq") {
-				t.Errorf("the last backup that %s knows is %+v", name, last)
-			}
+			w.expectLast(name, "020000Z.tmq")
 		}
 	})
 }
@@ -81,6 +79,36 @@ func TestDowntimeIsMadeUpWithOneBackup(t *testing.T) {
 		w.start("n1", hourly)
 		w.pass(time.Minute)
 		w.expectObjects("000002Z.tmq", "050102Z.tmq")
+	})
+}
+
+func TestScheduleBeginsWhenTheNodeIsReady(t *testing.T) {
+	simulate(t, hourly, oneNode, func(w *world) {
+		w.change(func() { w.starting = true })
+		w.pass(time.Minute)
+		w.expectObjects()
+		if since := w.node("n1").scheduler.Status().Since; !since.IsZero() {
+			t.Errorf("a starting node reports that it could have taken a backup since %v", since)
+		}
+		w.change(func() { w.starting = false })
+		w.pass(time.Minute)
+		w.expectObjects("000102Z.tmq")
+	})
+}
+
+func TestBackupFromTheFutureNeitherCountsAsTheNewestNorStopsTheSchedule(t *testing.T) {
+	simulate(t, Config{Every: time.Minute}, []string{"n1", "n2"}, func(w *world) {
+		wrong := w.node("n2")
+		w.pass(30 * time.Second)
+		w.change(func() { wrong.clockAhead = 24 * time.Hour })
+		w.pass(41 * time.Second)
+		w.expectLast("n2", "20000102T000100Z.tmq")
+		w.expectLast("n1", "20000101T000002Z.tmq")
+
+		w.change(func() { wrong.clockAhead = 0 })
+		w.pass(10 * time.Second)
+		w.expectLast("n2", "20000101T000112Z.tmq")
+		w.expectLast("n1", "20000101T000112Z.tmq")
 	})
 }
 
@@ -160,6 +188,9 @@ func TestBackupThatFailsVerificationIsNotStored(t *testing.T) {
 		w.pass(time.Minute)
 		w.expectObjects()
 		w.expectUploads(0)
+		if reason := w.node("n1").scheduler.Status().Failure.Error; !strings.Contains(reason, "truncated") {
+			t.Errorf("the reported failure is %q, want the result of the verification", reason)
+		}
 	})
 }
 
@@ -201,6 +232,7 @@ func TestOnlyAbandonedUploadsOfThisClusterAreAborted(t *testing.T) {
 	}
 	simulate(t, hourly, oneNode, func(w *world) {
 		w.change(func() {
+			w.ignoresPrefix = true
 			for key := range kept {
 				w.uploads[backup.Upload{Key: key}] = true
 			}
@@ -238,6 +270,20 @@ func TestNodesWithDifferentSettings(t *testing.T) {
 	})
 }
 
+// Nodes compare what they report about their keys, to warn of different settings.
+func TestStatusIdentifiesTheSetOfKeys(t *testing.T) {
+	reported := func(keys ...string) string { return New(Config{Recipients: keys}, nil).Status().Recipients }
+	if got := reported(); got != "" {
+		t.Errorf("without encryption, the status has the keys %q", got)
+	}
+	if reported("a", "b") != reported("b", "a", "b") {
+		t.Error("the order or a repetition of the keys changes the status")
+	}
+	if reported("a", "b") == reported("a") {
+		t.Error("a further key does not change the status")
+	}
+}
+
 func TestHungStorage(t *testing.T) {
 	const forever = 1000 * time.Hour
 	for _, request := range []string{"list", "begin", "send"} {
@@ -246,6 +292,10 @@ func TestHungStorage(t *testing.T) {
 			w.pass(stepTimeout + 3*time.Second)
 			if failure := w.node("n1").scheduler.Status().Failure; failure.Count != 1 {
 				t.Errorf("after a hung %s, the node reports %+v; want one failure", request, failure)
+			}
+			reason := w.node("n1").scheduler.Status().Failure.Error
+			if request == "send" && !strings.Contains(reason, "took longer than") {
+				t.Errorf("after a hung upload, the reported failure is %q, want its time limit", reason)
 			}
 			if w.current().openSources != 0 {
 				t.Errorf("after a hung %s, the snapshot is still open", request)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ func TestParseLocation(t *testing.T) {
 	}
 	for _, text := range []string{
 		"", "/backups", "gs://bucket", "s3:/bucket", "s3://", "s3:///key", "s3://b", "s3://host:9000/bucket",
-		"s3://bucket//", "s3://bucket/a//b", "s3://bucket/../b", "s3://bucket/a\n",
+		"s3://bucket//", "s3://bucket/a//b", "s3://bucket/../b", "s3://bucket/./b", "s3://bucket/a\n",
 		"s3://id:hunter2@bucket/a", "s3://id:hunter2/x@bucket/a", "s3://bucket/a?secret=hunter2",
 		"s3://bucket/" + strings.Repeat("k", 1000),
 	} {
@@ -28,6 +29,16 @@ func TestParseLocation(t *testing.T) {
 			t.Errorf("ParseLocation(%q) succeeded", text)
 		} else if strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("the error reveals a secret: %v", err)
+		} else if !strings.Contains(text, "hunter2") && !strings.Contains(err.Error(), strconv.Quote(text)) {
+			t.Errorf("the error does not quote %q: %v", text, err)
+		}
+	}
+}
+
+func TestFolderHasOneFinalSlash(t *testing.T) {
+	for key, want := range map[string]string{"": "s3://bucket/", "shop": "s3://bucket/shop/", "shop/": "s3://bucket/shop/"} {
+		if got := (Location{Bucket: "bucket", Key: key}).Folder().String(); got != want {
+			t.Errorf("the folder for the key %q is %s, want %s", key, got, want)
 		}
 	}
 }

@@ -36,6 +36,7 @@ type world struct {
 	objects     map[string][]byte
 	uploads     map[backup.Upload]bool
 	begun       int
+	surveys     int // calls of Details
 	completedBy []string
 	openSources int
 	// before is called before each request to the bucket, and may fail or delay it.
@@ -75,7 +76,7 @@ func (w *world) current() *world {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return &world{
-		objects: maps.Clone(w.objects), uploads: maps.Clone(w.uploads), begun: w.begun,
+		objects: maps.Clone(w.objects), uploads: maps.Clone(w.uploads), begun: w.begun, surveys: w.surveys,
 		completedBy: slices.Clone(w.completedBy), openSources: w.openSources,
 	}
 }
@@ -184,6 +185,7 @@ func (n *fakeNode) ClusterTime() time.Time {
 func (n *fakeNode) Details(context.Context) (all []broker.NodeDetails) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.surveys++
 	for _, peer := range n.nodes {
 		d := broker.NodeDetails{Name: peer.name, Node: peer.name}
 		if peer == n || peer.ctx.Err() == nil && !n.partitioned {

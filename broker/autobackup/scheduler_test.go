@@ -71,6 +71,31 @@ func TestOneBackupPerIntervalAcrossElectionsAndRestarts(t *testing.T) {
 	})
 }
 
+func TestNodesDoNotAskEachOtherBetweenBackups(t *testing.T) {
+	simulate(t, hourly, threeNodes, func(w *world) {
+		w.pass(time.Minute)
+		before := w.current().surveys
+		w.pass(time.Minute)
+		if surveys := w.current().surveys - before; surveys > 0 {
+			t.Errorf("the nodes fetched each other's details %d times while no backup was due", surveys)
+		}
+	})
+}
+
+func TestRestartedNodeLearnsTheLastBackupFromItsPeers(t *testing.T) {
+	simulate(t, hourly, threeNodes, func(w *world) {
+		w.pass(time.Minute)
+		w.intercept(failing("list"))
+		w.stop("n2")
+		w.start("n2", hourly)
+		w.pass(time.Minute)
+		w.expectLast("n2", "000002Z.tmq")
+		if failure := w.node("n2").scheduler.Status().Failure; failure.Count > 0 {
+			t.Errorf("although no backup is due, the node reports %+v", failure)
+		}
+	})
+}
+
 func TestDowntimeIsMadeUpWithOneBackup(t *testing.T) {
 	simulate(t, hourly, oneNode, func(w *world) {
 		w.pass(time.Minute)

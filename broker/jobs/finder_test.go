@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -129,6 +130,10 @@ func TestReportsByID(t *testing.T) {
 			[]command.Command{get, reportByID("t", "first", true), reportByID("t", "last", true), ack},
 			[]string{"q failed 1 last"},
 		},
+		"after a run in another queue": {
+			[]command.Command{get, reject, &command.Get{Ref: channel, Queue: "dlq"}, ack, reportByID("t", "boom", true)},
+			[]string{"q dead_lettered 1 boom", "dlq succeeded 1"},
+		},
 		"two runs": {
 			[]command.Command{get, ack, reportByID("t", "boom", true), publishTask("t"), get, reportByID("t", "42", false), ack},
 			[]string{"q failed 1 boom", "q succeeded 1 42"},
@@ -149,6 +154,31 @@ func TestReportsByID(t *testing.T) {
 	wantJobs(t, r.find("unknown"), "q unknown 1 boom")
 }
 
+func TestJobsOfOneCorrelationIDKeepTheirOwnReports(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishOrder("a"), get, ack, publishOrder("b"), get, reportByID("a", "boom", true), reportByID("b", "42", false), ack)
+	wantJobs(t, r.find("order"), "q failed 1 boom", "q succeeded 1 42")
+}
+
+func TestLateReportDoesNotAddAJobWithAnotherCorrelationID(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishOrder("a"), get, ack, publishID("a"))
+	r.loseLease()
+	r.reportOnLease("boom")
+	wantJobs(t, r.find("order"), "q succeeded 1")
+	wantJobs(t, r.find("a"), "q succeeded 1", "q ready 1 boom")
+}
+
+func TestFindListsEveryQueuedJobWithTheID(t *testing.T) {
+	r := newReplica(t)
+	copied := publishID("copied")
+	copied.Exchange = []byte("amq.fanout")
+	r.each(publishID("twice"), publishID("twice"), &command.Bind{Ref: channel, Source: "amq.fanout", Destination: "q"},
+		&command.Bind{Ref: channel, Source: "amq.fanout", Destination: "dlq"}, copied, get)
+	wantJobs(t, r.find("twice"), "q unacked 1", "q ready 0")
+	wantJobs(t, r.find("copied"), "q ready 0", "dlq ready 0")
+}
+
 func TestFindWithoutRecords(t *testing.T) {
 	r := newReplica(t)
 	r.each(&command.KeepJobs{VHost: "/"}, publishID("done"), get, ack, publishID("dead"), get, retry("SMTP down", 0), get, reject)
@@ -160,7 +190,7 @@ func TestFindWithoutRecords(t *testing.T) {
 
 func TestPurgeExplainsAMissingJob(t *testing.T) {
 	r := newReplica(t)
-	r.each(publishID("tried"), get, retry("SMTP down", 0), publishID("waiting"), &command.PurgeQueue{Ref: channel, Name: "q"})
+	r.each(publishID("tried"), get, retry("SMTP down", 0), publishID("waiting"), purge)
 	r.runMany(0, blockEventsMin)
 	r.updateIndex(t.Context())
 	wantJobs(t, r.find("tried"), "q purged 1 SMTP down")
@@ -171,11 +201,24 @@ func TestPurgeExplainsAMissingJob(t *testing.T) {
 	}
 }
 
+func TestPurgeIsNotBlamedWithoutAnUnfinishedAttempt(t *testing.T) {
+	r := newReplica(t)
+	r.each(&command.KeepJobs{VHost: "/"}, publishID("reported"))
+	r.loseLease() // This attempt is not recorded.
+	r.apply(keepBodies)
+	r.reportOnLease("boom")
+	r.each(reportByID("never seen", "boom", true), purge)
+	r.each(publishID("done"), get, ack, publishID("waiting"), purge)
+	wantJobs(t, r.find("reported"), "q unknown 0")
+	wantJobs(t, r.find("never seen"), "q unknown 1 boom")
+	wantJobs(t, r.find("done"), "q succeeded 1")
+}
+
 func TestSearchShowsOnlyReadableQueues(t *testing.T) {
 	r := newReplica(t)
-	r.each(&command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{ForMillis: dayMillis, Bodies: true}},
+	r.each(keepBodies,
 		&command.PutUser{Name: "support"}, &command.PutPermission{VHost: "/", User: "support", Read: "^dlq$"},
-		publishID("a"), get, reject, publishID("a"), get, ack, publishID("a"), &command.PurgeQueue{Ref: channel, Name: "q"}, publishID("a"))
+		publishID("a"), get, reject, publishID("a"), get, ack, publishID("a"), purge, publishID("a"))
 	support := Scope{VHost: "/", User: "support"}
 	result := r.Find(t.Context(), support, "a")
 	wantJobs(t, result, "dlq dead 1 no such user")
@@ -228,6 +271,29 @@ func TestFindSeesAJobThatChangesDuringTheWalk(t *testing.T) {
 	}
 }
 
+func TestQueueThatIsDeletedDuringTheWalkIsNoGap(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishID("a"), publishID("b"), publishID("c"), get, get)
+	r.inWalk = sync.OnceFunc(func() { r.apply(&command.DeleteQueue{Ref: channel, Name: "q"}) })
+	wantGaps(t, r.find("c"))
+}
+
+func TestRecordsThatAreDeletedDuringTheSearchAreNotCorrupt(t *testing.T) {
+	r := newReplica(t)
+	r.runMany(0, 3)
+	r.inRead = sync.OnceFunc(func() { r.apply(&command.ForgetJobs{VHost: "/"}) })
+	wantGaps(t, r.find(jobID(0)))
+}
+
+func TestReportsAboutOtherJobsDoNotFillTheResult(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishTask("t"), get, ack, reportByID("t", "boom", true))
+	r.apply(slices.Repeat([]command.Command{reportByID("other", "", false)}, eventsMax+1)...)
+	result := r.find("message-t")
+	wantJobs(t, result, "q failed 1 boom")
+	wantGaps(t, result)
+}
+
 func TestIncompleteSearchesSaySo(t *testing.T) {
 	t.Run("time", func(t *testing.T) {
 		r := newReplica(t)
@@ -244,6 +310,11 @@ func TestIncompleteSearchesSaySo(t *testing.T) {
 		if len(result.Jobs) != JobsMax || result.Jobs[JobsMax-1].End.Record.Offset != eventsMax {
 			t.Errorf("found %d jobs, want the newest %d", len(result.Jobs), JobsMax)
 		}
+	})
+	t.Run("queued matches", func(t *testing.T) {
+		r := newReplica(t)
+		r.apply(slices.Repeat([]command.Command{publishID("a")}, JobsMax+5)...)
+		wantGaps(t, r.find("a"), GapTooMany)
 	})
 	t.Run("disk alarm", func(t *testing.T) {
 		r := newReplica(t)
@@ -264,6 +335,9 @@ func TestIncompleteSearchesSaySo(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.updateIndex(t.Context())
+		if r.IndexBytes() == 0 {
+			t.Error("the corrupt records keep the later ones from being indexed")
+		}
 		result := r.find(jobID(2*blockEventsMax - 1))
 		wantJobs(t, result, "q succeeded 1")
 		wantGaps(t, result, GapDamaged)
@@ -282,6 +356,7 @@ func TestFinishedListsTheNewestFirst(t *testing.T) {
 	}
 	wantJobs(t, r.Finished(t.Context(), asAdmin, Filter{Failed: true}, 5), "q failed 1 boom", "q dead_lettered 1 no such user")
 	wantJobs(t, r.Finished(t.Context(), asAdmin, Filter{Type: "mail.send"}, 5), "q failed 1 boom")
+	wantJobs(t, r.Finished(t.Context(), asAdmin, Filter{Queue: "q"}, 1), "q succeeded 1")
 	wantJobs(t, r.Finished(t.Context(), asAdmin, Filter{Queue: "dlq"}, 5))
 }
 
@@ -315,6 +390,10 @@ func TestEventsContinueWhereTheyStopped(t *testing.T) {
 	want := []string{jobID(0), jobID(1), jobID(2), jobID(3), jobID(4), "missed", jobID(5)}
 	if !slices.Equal(ids, want) {
 		t.Errorf("events of %v, want %v", ids, want)
+	}
+	from.Offset++
+	if _, err := r.Events(t.Context(), asAdmin, from, 2); !errors.Is(err, ErrNoRecord) {
+		t.Errorf("Events() from beyond the end: error = %v, want ErrNoRecord", err)
 	}
 }
 

@@ -1,7 +1,10 @@
 package jobs
 
 import (
+	"context"
+	"errors"
 	"flag"
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -63,12 +66,28 @@ func TestIndexFollowsTheRetention(t *testing.T) {
 	oldest := r.find(jobID(0))
 	wantJobs(t, oldest)
 	wantGaps(t, oldest, GapShortened)
+	series := r.state.JobRecordSeries("/")
+	for _, id := range []RecordID{{}, {series, 0}, {series, jobs}, {series, math.MaxUint64}} {
+		if end, _, err := r.Message(t.Context(), asAdmin, id); !errors.Is(err, ErrNoRecord) {
+			t.Errorf("Message(%v) = the job %q, %v; want ErrNoRecord", id, end.MessageID, err)
+		}
+	}
 
 	r.apply(&command.ForgetJobs{VHost: "/"})
 	r.updateIndex(t.Context())
 	if size := r.IndexBytes(); size != 0 {
 		t.Errorf("the index of deleted records has %d bytes", size)
 	}
+}
+
+func TestInterruptedIndexingHidesNoPurge(t *testing.T) {
+	r := newReplica(t)
+	r.each(publishID("tried"), get, retry("SMTP down", 0), purge)
+	r.runMany(0, blockEventsMin)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	r.updateIndex(ctx)
+	wantJobs(t, r.find("tried"), "q purged 1 SMTP down")
 }
 
 var benchmarkJobs = flag.Int("jobs", 1_000_000, "the number of finished jobs in BenchmarkFind")

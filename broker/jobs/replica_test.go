@@ -43,6 +43,7 @@ type replica struct {
 	handle    command.Handle // of the last lease
 	reads     int            // calls of ReadStream
 	inWalk    func()         // called after each message of a walk, or nil
+	inRead    func()         // called after a reader has been opened, or nil
 }
 
 // newReplica returns a replica whose clock is an hour behind. It keeps jobs for a day, and has the
@@ -103,6 +104,9 @@ func (r *replica) WalkMessages(
 
 func (r *replica) ReadStream(serial uint64, from stream.Position) (*segment.Reader, error) {
 	r.reads++
+	if r.inRead != nil {
+		defer r.inRead()
+	}
 	return r.segments.Read(serial, from)
 }
 
@@ -141,7 +145,15 @@ func publishTask(id string) *command.Publish {
 	return publish(content.Properties{Has: content.HasHeaders | content.HasMessageID, Headers: headers, MessageID: "message-" + id})
 }
 
+// publishOrder publishes a job with the correlation ID "order".
+func publishOrder(id string) *command.Publish {
+	return publish(content.Properties{Has: content.HasMessageID | content.HasCorrelationID, MessageID: id, CorrelationID: "order"})
+}
+
+var keepBodies = &command.KeepJobs{VHost: "/", JobKeeping: command.JobKeeping{ForMillis: dayMillis, Bodies: true}}
+
 var (
+	purge  = &command.PurgeQueue{Ref: channel, Name: "q"}
 	get    = &command.Get{Ref: channel, Queue: "q"}
 	ack    = &command.Ack{Ref: channel, Multiple: true}
 	reject = &command.NackBecause{Ref: channel, Multiple: true, Reason: "no such user"}
@@ -153,6 +165,18 @@ func retry(reason string, pauseMillis uint32) command.Command {
 
 func reportByID(id, text string, failed bool) command.Command {
 	return &command.Report{Ref: channel, Reported: command.Reported{JobID: id, Queue: "q", Text: text, Failed: failed}}
+}
+
+// loseLease receives the next job of "q", and lets its lease run out.
+func (r *replica) loseLease() {
+	r.apply(&command.Receive{Ref: session, Queue: "q", Messages: 1, VisibilityMillis: 1000})
+	r.nowMillis += 2000
+	r.applyItems(command.AppendTick(nil))
+}
+
+// reportOnLease reports a failure with the handle of the last lease.
+func (r *replica) reportOnLease(text string) {
+	r.apply(&command.ReportRequest{Ref: session, Handle: r.handle, Reported: command.Reported{Queue: "q", Text: text, Failed: true}})
 }
 
 func jobID(number int) string { return fmt.Sprintf("3f2b8c1e-7d4a-4e6f-9a0b-%012d", number) }
@@ -175,6 +199,9 @@ func wantJobs(t testing.TB, result Result, want ...string) {
 	t.Helper()
 	var got []string
 	for _, j := range result.Jobs {
+		if j.State == Failed && j.Result != "" {
+			t.Errorf("a failed job has the result %q", j.Result)
+		}
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %d %s", j.Queue, j.State, len(j.Attempts), j.Error+j.Result)))
 	}
 	if !slices.Equal(got, want) {

@@ -127,5 +127,8 @@ func TestNextResources(t *testing.T) {
 		check(Resources{Memory, 10 * mib}, true, Resources{Disk, 70 * mib})
 		time.Sleep(reportAgeMax + 1)
 		check(Resources{Disk, 70 * mib}, true, Resources{0, 700 * mib})
+		tracker.setLocal(Condition{}) // No node has a ceiling now.
+		check(Resources{0, 70 * mib}, false, Resources{0, 70 * mib})
+		check(Resources{0, 70 * mib}, true, Resources{})
 	})
 }

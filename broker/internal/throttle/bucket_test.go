@@ -251,3 +251,20 @@ func TestLookupFollowsTheTable(t *testing.T) {
 		}
 	}
 }
+
+// Waiters are served in rounds, so tokens accumulate while a connection is waiting.
+func TestNewcomerDoesNotPassAWaiter(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		b := newBucket(1000, 1)
+		b.Spend(1000)
+		w := b.Join(time.Now())
+		time.Sleep(delayMin / 2)
+		if b.TryTake() {
+			t.Error("a connection took a token while another one was waiting")
+		}
+		<-w.Served()
+		if !b.TryTake() {
+			t.Error("no token is left after the waiter has been served")
+		}
+	})
+}

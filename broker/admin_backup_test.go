@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestBackup checks that a backup contains the publishes that another node confirmed before the
@@ -91,6 +94,41 @@ func TestNoBackupWithoutALeader(t *testing.T) {
 		defer b.Close()
 		if !b.Header.MayBeStale {
 			t.Error("the backup that was asked for is not marked as possibly out of date")
+		}
+	})
+}
+
+func TestBackupWaitsForAnElection(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		standby := makeStandby(t, c)
+		for _, row := range []struct {
+			name     string
+			node     *Node
+			election time.Duration
+		}{
+			{"a standby during a short election", standby.node, cutOffAfter / 2},
+			{"an active node during a long election", c.nodes[1].node, 2 * cutOffAfter},
+		} {
+			c.loseLeader()
+			c.electAfter(row.election)
+			b, err := row.node.OpenBackup(t.Context())
+			time.Sleep(row.election)
+			if err != nil {
+				t.Fatalf("on %s, OpenBackup() = %v", row.name, err)
+			}
+			must(t, b.Close())
+		}
+	})
+}
+
+func TestNodeWithoutDataOffersNoStaleBackup(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		c := newMemCluster(t, 1, memConfig)
+		defer c.close()
+		synctest.Wait()
+		_, err := c.nodes[0].node.OpenBackupAllowingStale(t.Context())
+		if err == nil || !strings.Contains(err.Error(), "no data to back up") {
+			t.Errorf("OpenBackupAllowingStale() = %v, want an error that says that there is no data", err)
 		}
 	})
 }

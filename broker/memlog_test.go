@@ -100,6 +100,11 @@ type memNode struct {
 
 	resident    atomic.Int64  // the memory use that the node measures
 	answerDelay time.Duration // how long the node takes to answer a call
+
+	fence          atomic.Pointer[replicated.Fence]
+	snapshotsAsked atomic.Int32 // calls of AskSnapshot
+	calls          atomic.Int32 // requests that the node has sent with Call
+	hadNoLeader    atomic.Bool  // the node has had no contact with a leader since it started
 }
 
 func (m *memNode) setUp(up bool) {
@@ -615,6 +620,7 @@ func (m *memNode) ReadIndex(context.Context) (uint64, error) {
 }
 
 func (m *memNode) Call(ctx context.Context, node string, request []byte) ([]byte, error) {
+	m.calls.Add(1)
 	for _, other := range m.c.nodes {
 		m.c.mu.Lock()
 		reachable := other.id == node && other.up && !other.partitioned && !m.partitioned
@@ -655,7 +661,10 @@ func (m *memNode) Members() []replicated.Member {
 	defer m.c.mu.Unlock()
 	var out []replicated.Member
 	for _, x := range m.c.nodes {
-		out = append(out, replicated.Member{Node: x.id, Name: fmt.Sprintf("n%d", x.i+1), Voter: true, Boot: m.c.boots[x.id], FeatureLevel: m.c.gossiped[x.i]})
+		out = append(out, replicated.Member{
+			Node: x.id, Name: fmt.Sprintf("n%d", x.i+1), Voter: true, AMQP: x.node.cfg.AMQPAddr,
+			Boot: m.c.boots[x.id], FeatureLevel: m.c.gossiped[x.i],
+		})
 	}
 	return out
 }
@@ -680,8 +689,28 @@ func (m *memNode) Gone(_ context.Context, node string) bool {
 	return m.c.exited[node]
 }
 
-func (m *memNode) Lags() map[string]replicated.Lag { return nil }
-func (m *memNode) LeaderContact() time.Time        { return time.Now() }
+// Lags reports, on the leader, that no other member lacks anything.
+func (m *memNode) Lags() map[string]replicated.Lag {
+	m.c.mu.Lock()
+	defer m.c.mu.Unlock()
+	if m.c.leader != m.i {
+		return nil
+	}
+	lags := map[string]replicated.Lag{}
+	for _, x := range m.c.nodes {
+		if x != m {
+			lags[x.id] = replicated.Lag{Known: true}
+		}
+	}
+	return lags
+}
+
+func (m *memNode) LeaderContact() time.Time {
+	if m.hadNoLeader.Load() {
+		return time.Time{}
+	}
+	return time.Now()
+}
 
 func (m *memNode) QuorumGone(context.Context) bool {
 	m.c.mu.Lock()
@@ -705,9 +734,9 @@ func (m *memNode) CommitIndex() uint64 {
 	return uint64(len(m.c.log))
 }
 
-func (m *memNode) AskSnapshot() {}
+func (m *memNode) AskSnapshot() { m.snapshotsAsked.Add(1) }
 
-func (m *memNode) Trouble() replicated.Trouble { return replicated.Trouble{} }
+func (m *memNode) Trouble() replicated.Trouble { return replicated.Trouble{Fence: m.fence.Load()} }
 
 // FreshSnapshot takes a snapshot in memory.
 func (m *memNode) FreshSnapshot(_ context.Context, index uint64) (replicated.Snapshot, error) {

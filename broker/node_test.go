@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/testing/faketime"
@@ -131,6 +132,76 @@ func (c *memCluster) logLen() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.log)
+}
+
+// loseLeader deposes the leader of a cluster whose log advances automatically.
+func (c *memCluster) loseLeader() {
+	c.step.Lock()
+	defer c.step.Unlock()
+	c.depose(0)
+}
+
+// electAfter makes the first node the leader after a delay.
+func (c *memCluster) electAfter(delay time.Duration) {
+	time.AfterFunc(delay, func() {
+		c.step.Lock()
+		defer c.step.Unlock()
+		c.elect(0, 0)
+	})
+}
+
+// TestNodeAnswersBeforeItRuns covers the time in which a node loads its data. Its management port
+// is already open then.
+func TestNodeAnswersBeforeItRuns(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		n, err := New(memConfig(0))
+		must(t, err)
+		defer n.Close()
+		ctx := t.Context()
+		errorOf := func(_ any, err error) error { return err }
+		for name, err := range map[string]error{
+			"PlanPromotion":    errorOf(n.PlanPromotion(ctx, false)),
+			"Promote":          errorOf(n.Promote(ctx, true)),
+			"SetFence":         errorOf(n.SetFence(ctx, true)),
+			"Rejoin":           errorOf(n.Rejoin(ctx)),
+			"AbandonAndRejoin": errorOf(n.AbandonAndRejoin(ctx)),
+			"SetLayout":        n.SetLayout(ctx, replicated.Layout{}),
+			"Ready":            n.Ready(),
+		} {
+			if !errors.Is(err, ErrStarting) {
+				t.Errorf("%s() = %v, want ErrStarting", name, err)
+			}
+		}
+		if problems := n.StandbyStatus(ctx).Problems; len(problems) != 1 || problems[0].Code != WarnStarting {
+			t.Errorf("the problems are %+v, want only that the node is starting", problems)
+		}
+		if all := n.Details(ctx); len(all) != 1 || all[0].Name != "n1" {
+			t.Errorf("Details() = %+v, want only this node", all)
+		}
+		_, answered := n.Receivers(ctx, threeNodes, 1)
+		for fact, holds := range map[string]bool{
+			"knows no lags":              len(n.Lags()) == 0,
+			"has heard no leader":        n.LeaderContact().IsZero(),
+			"uses its own clock":         n.ClusterTime().Equal(time.Now()),
+			"has the time of its state":  n.ClusterMillis() == 0,
+			"lists no Kafka brokers":     len(n.KafkaNodes(ctx)) == 0,
+			"asks no node for receivers": len(answered) == 0,
+			"asks no node for segments":  len(segmentPeers{&n.attachment}.Nodes()) == 0,
+		} {
+			if !holds {
+				t.Errorf("want a node that %s", fact)
+			}
+		}
+	})
+}
+
+func TestNodeIsNotReadyDuringAnElection(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		c.loseLeader()
+		if err := c.nodes[0].node.Ready(); !errors.Is(err, errNoLeader) {
+			t.Errorf("Ready() = %v, want errNoLeader", err)
+		}
+	})
 }
 
 func TestOperate(t *testing.T) {

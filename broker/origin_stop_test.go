@@ -147,3 +147,20 @@ func TestStopIsBounded(t *testing.T) {
 		})
 	})
 }
+
+func TestNodeWithoutClientsDoesNotWaitForALeaderToStop(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		standby := makeStandby(t, c)
+		c.loseLeader()
+		stopAtOnce := func(name string, n *Node) {
+			began := time.Now()
+			must(t, n.Stop(t.Context()))
+			if took := time.Since(began); took > 0 {
+				t.Errorf("stopping %s took %v of simulated time", name, took)
+			}
+		}
+		stopAtOnce("a standby", standby.node)
+		time.Sleep(2 * quorumLossTimeout)
+		stopAtOnce("a node that has closed its clients", c.nodes[1].node)
+	})
+}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -63,6 +64,13 @@ func TestSiteProblems(t *testing.T) {
 		"election": {func(c *ClusterStatus, w *NodeStatus) {
 			c.Asked, c.Leader, w.State, w.LeaderContactMillis = "w1", "", "candidate", new(int64(900))
 		}, ""},
+		"the standby has lost the leader": {func(_ *ClusterStatus, w *NodeStatus) {
+			w.State, w.LeaderContactMillis = "candidate", new(int64(10_000))
+		}, WarnStandbyNoContact},
+		"fenced during a switch, with a voter's flag and no standby": {func(c *ClusterStatus, _ *NodeStatus) {
+			c.Leader, c.Fence, c.Switch = "", &replicated.Fence{}, &replicated.Switch{To: "west"}
+			c.Nodes[0].SiteFlag, c.Nodes = "esat", c.Nodes[:3]
+		}, WarnFenced},
 		"fenced": {func(c *ClusterStatus, _ *NodeStatus) { c.Leader, c.Fence = "", &replicated.Fence{} }, WarnFenced},
 		"superseded": {func(c *ClusterStatus, w *NodeStatus) {
 			c.Leader, w.State = "", "unreachable"
@@ -112,6 +120,16 @@ func TestVotersDisagreeOnTheNameOfTheDefaultSite(t *testing.T) {
 	}
 }
 
+func TestFlagOfAStandbyDoesNotContradictTheVoters(t *testing.T) {
+	c := twoSites()
+	c.Nodes[0].Site, c.Nodes[0].SiteFlag = replicated.DefaultSite, "main"
+	c.Nodes[3].SiteFlag = "north"
+	c.checkSiteFlags()
+	if len(c.Warnings) > 0 {
+		t.Errorf("the warnings are %v, want none", c.Warnings)
+	}
+}
+
 func TestSwitchThatHasLostItsLink(t *testing.T) {
 	c := twoSites()
 	c.Leader, c.Switch = "", &replicated.Switch{To: "west"}
@@ -124,6 +142,108 @@ func TestSwitchThatHasLostItsLink(t *testing.T) {
 	problems := append(c.Warnings, c.Notices...)
 	if len(problems) != 1 || !strings.Contains(problems[0].Do, "standby promote") {
 		t.Errorf("the problems are %+v, want only one, which names the promotion", problems)
+	}
+}
+
+// Each row lists the members as site/role/state. The first one is asked.
+func TestWhichLossOfTheQuorumIsReported(t *testing.T) {
+	const stuck, noQuorum, divided = "a switch has divided the votes", "but a quorum needs", "the votes are divided"
+	for name, row := range map[string]struct{ members, leader, want string }{
+		"one site":                  {"east/voter/up east/voter/down east/voter/down", "", noQuorum},
+		"neither site has a quorum": {"east/voter/up east/voter/up west/voter/down west/voter/down", "", stuck},
+		"a spare does not count": {
+			"east/voter/up east/voter/up east/voter/down west/voter/down west/spare/down", "", noQuorum,
+		},
+		"the other site may be serving": {"west/voter/up east/voter/down east/voter/down", "", divided},
+		"the sites reach each other": {
+			"east/voter/up east/voter/up west/voter/up west/voter/up", "n0", divided,
+		},
+		"a standby hears a leader that does not answer": {"west/spare/up east/voter/down", "n1", noQuorum},
+	} {
+		c := &ClusterStatus{Asked: "n0", Leader: row.leader, SiteState: SiteState{ActiveSite: "east"}}
+		for i, member := range strings.Fields(row.members) {
+			parts := strings.Split(member, "/")
+			s := NodeStatus{ID: fmt.Sprint("n", i), Site: parts[0], Role: Role(parts[1]), Voter: parts[1] == "voter"}
+			s.State = map[string]string{"up": "candidate", "down": "unreachable"}[parts[2]]
+			if s.Site != c.ActiveSite {
+				s.Role = RoleStandby
+			}
+			c.Nodes = append(c.Nodes, s)
+		}
+		c.assessHealth()
+		if len(c.Warnings) == 0 || !strings.Contains(c.Warnings[0].Text, row.want) {
+			t.Errorf("%s: the warnings are %+v, want the first to contain %q", name, c.Warnings, row.want)
+		}
+	}
+}
+
+func TestTextsOfStandbyWarnings(t *testing.T) {
+	for want, change := range map[string]func(w *NodeStatus){
+		"is unreachable from n1":    func(w *NodeStatus) { w.State, w.Lag.Millis = "unreachable", 999 },
+		"w1 is unreachable from n1": func(w *NodeStatus) { w.State, w.Lag = "unreachable", nil },
+		"behind":                    func(w *NodeStatus) { w.State, w.Lag.Millis = "unreachable", 5000 },
+		"east since it started":     func(w *NodeStatus) { w.State = "candidate" },
+	} {
+		c := twoSites()
+		change(&c.Nodes[3])
+		c.assessHealth()
+		if len(c.Warnings) != 1 || !strings.HasSuffix(c.Warnings[0].Text, want) {
+			t.Errorf("the warnings are %+v, want one that ends with %q", c.Warnings, want)
+		}
+	}
+}
+
+func TestOwnStatusIsNotThatOfAReplacedNodeWithTheSameName(t *testing.T) {
+	c := twoSites()
+	c.Asked = "w1"
+	c.Nodes[2].ID, c.Nodes[2].State = "w1", "unreachable"
+	if got := c.Own().Server; got != "w1-x" {
+		t.Errorf("Own() is the server %s, want w1-x", got)
+	}
+}
+
+func TestOnlyAFencedClusterHasASuccessor(t *testing.T) {
+	if got := twoSites().Successor(); got != nil {
+		t.Errorf("Successor() = %+v, want nil", got)
+	}
+}
+
+func TestOnlyStandbysHaveALagAndALeaderContact(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		leader := c.nodes[0].node
+		if lags := leader.OwnDetails().Lags; lags != nil {
+			t.Errorf("without standbys, the lags are %v, want nil", lags)
+		}
+		standby := makeStandby(t, c)
+		for _, s := range leader.ClusterStatus(t.Context()).Nodes {
+			if (s.Lag != nil) != s.IsStandby() {
+				t.Errorf("the %s %s has the lag %v", s.Role, s.ID, s.Lag)
+			}
+			if (s.LeaderContactMillis != nil) != s.IsStandby() {
+				t.Errorf("the %s %s has the leader contact %v", s.Role, s.ID, s.LeaderContactMillis)
+			}
+		}
+		standby.hadNoLeader.Store(true)
+		if got := standby.node.OwnDetails().LeaderContactMillis; got != nil {
+			t.Errorf("a standby that has heard no leader reports a contact %d ms ago", *got)
+		}
+	})
+}
+
+func TestWhichNodesAreFollowingStandbys(t *testing.T) {
+	recent, old := new(int64(100)), new(int64(60_000))
+	for name, c := range map[string]struct {
+		details NodeDetails
+		want    bool
+	}{
+		"a standby in contact":     {NodeDetails{Role: RoleStandby, LeaderContactMillis: recent}, true},
+		"a standby out of contact": {NodeDetails{Role: RoleStandby, LeaderContactMillis: old}, false},
+		"a fenced standby":         {NodeDetails{Role: RoleStandby, LeaderContactMillis: recent, Fenced: true}, false},
+		"a voter":                  {NodeDetails{Role: RoleVoter, LeaderContactMillis: recent}, false},
+	} {
+		if got := c.details.IsFollowingStandby(); got != c.want {
+			t.Errorf("%s: IsFollowingStandby() = %v, want %v", name, got, c.want)
+		}
 	}
 }
 

@@ -3,12 +3,14 @@ package broker
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 var (
@@ -59,5 +61,30 @@ func TestDiscardedStreamMustMatchByName(t *testing.T) {
 		if _, err := n.ReadStream(serial, stream.Position{}); !errors.Is(err, want) {
 			t.Errorf("with %q discarded, ReadStream() = %v, want %v", name, err, want)
 		}
+	}
+}
+
+// If the node reported the streams as gone too early, its next start would store them again.
+func TestDiscardedStreamsAreGoneOnlyAfterTheClusterHasDeletedThem(t *testing.T) {
+	for _, hasLeader := range []bool{false, true} {
+		faketime.Test(t, func(t *testing.T) {
+			isGone := false
+			c := newMemCluster(t, 1, func(i int) Config {
+				cfg := memConfig(i)
+				cfg.Discarded = []fsm.ObjectName{{VHost: "/", Name: "events", Serial: 100}}
+				cfg.DiscardedGone = func() { isGone = true }
+				return cfg
+			})
+			stop := c.runInBackground()
+			if hasLeader {
+				c.electAfter(time.Second)
+			}
+			time.Sleep(5 * time.Second)
+			stop()
+			c.close()
+			if isGone != hasLeader {
+				t.Errorf("the node had a leader: %v, but reports the streams as gone: %v", hasLeader, isGone)
+			}
+		})
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/arena"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // keyPolicyEntries returns an entry that fills a queue with messages that have different routing
@@ -60,4 +63,46 @@ func TestReplayWithoutMemoryNamesThePolicy(t *testing.T) {
 	if got := reports[0].Policy; !reflect.DeepEqual(got, want) {
 		t.Errorf("the reported policy = %+v, want %+v", got, want)
 	}
+}
+
+// shortChunks is an allocator whose count of shortages a test sets.
+type shortChunks struct {
+	store.HeapChunks
+	shortages uint64
+}
+
+func (c *shortChunks) PageShortages() uint64 { return c.shortages }
+
+func TestShortageIsReportedAtMostOnceAMinute(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		chunks, reports := &shortChunks{}, 0
+		cfg := Default()
+		cfg.Chunks = chunks
+		unobserved, err := New(cfg)
+		must(t, err)
+		defer unobserved.Close()
+		cfg.MemoryShortage = func(MemoryShortage) { reports++ }
+		n, err := New(cfg)
+		must(t, err)
+		defer n.Close()
+		cfg.Chunks = store.HeapChunks{}
+		uncounted, err := New(cfg)
+		must(t, err)
+		defer uncounted.Close()
+		tick := command.AppendEntry(nil, 1000, [][]byte{command.AppendTick(nil)})
+		for i, step := range []struct {
+			after       time.Duration
+			shortages   uint64
+			wantReports int
+		}{{0, 0, 0}, {0, 1, 1}, {59 * time.Second, 2, 1}, {time.Second, 3, 2}, {time.Hour, 3, 2}} {
+			time.Sleep(step.after)
+			chunks.shortages = step.shortages
+			for _, node := range []*Node{n, unobserved, uncounted} {
+				must(t, node.Apply(uint64(i+1), 1, tick))
+			}
+			if reports != step.wantReports {
+				t.Errorf("there are %d reports after the step %+v", reports, step)
+			}
+		}
+	})
 }

@@ -63,3 +63,19 @@ func TestDroppedKeyIsNotReportedAsNeverUsed(t *testing.T) {
 		t.Errorf("a dropped key is unused since %d, want 101", got)
 	}
 }
+
+func TestKeyIsNotReportedAsUnusedIfNoNodeRecordsUses(t *testing.T) {
+	if got := new(KeyUses).UnusedSince(&fsm.AccessKeyView{CreatedMillis: 50}); got != 0 {
+		t.Errorf("the key is unused since %d, want 0 for unknown", got)
+	}
+}
+
+func TestStandbyReportsTheKeyUsesThatItKnows(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		n := makeStandby(t, c).node
+		n.RecordKeyUse("key")
+		if got := n.KeyUses(t.Context(), threeNodes).LastMillis; got["key"] == 0 {
+			t.Errorf("the standby reports the uses %v, want its own among them", got)
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
@@ -102,4 +103,36 @@ func TestAlarmOfASilentNode(t *testing.T) {
 			t.Errorf("an unreachable node's alarm blocked publishers for %v, want at most 7s", held)
 		}
 	})
+}
+
+func TestMemoryBelowWatermark(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		const usedBytes, unmeasured = 1000, -1
+		m := c.nodes[0]
+		m.resident.Store(usedBytes)
+		time.Sleep(3 * time.Second)
+		want := memConfig(0).MemoryWatermark.Bytes - usedBytes
+		if got, known := m.node.MemoryBelowWatermark(); got != want || !known {
+			t.Errorf("MemoryBelowWatermark() = %d, %v; want %d", got, known, want)
+		}
+		m.resident.Store(unmeasured)
+		time.Sleep(3 * time.Second)
+		if got, known := m.node.MemoryBelowWatermark(); known {
+			t.Errorf("without a measurement, MemoryBelowWatermark() = %d, want it to be unknown", got)
+		}
+	})
+}
+
+func TestNodeThatKnowsNoMemoryLimitHoldsNothingBack(t *testing.T) {
+	cfg := memConfig(0)
+	cfg.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: 1 << 20} }
+	n, err := New(cfg)
+	must(t, err)
+	defer n.Close()
+	if got, known := n.MemoryBelowWatermark(); known {
+		t.Errorf("MemoryBelowWatermark() = %d, want it to be unknown", got)
+	}
+	if (feedNode{n}).MemoryLow(10) {
+		t.Error("memory is low for feeds")
+	}
 }

@@ -81,6 +81,16 @@ func TestGroupMemberLivesByHeartbeatsOutsideTheLog(t *testing.T) {
 	})
 }
 
+func TestNodeSendsNoReportsWithoutGroups(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *memCluster) {
+		before := c.nodes[1].calls.Load()
+		time.Sleep(5 * groupReportInterval)
+		if sent := c.nodes[1].calls.Load() - before; sent > 0 {
+			t.Errorf("an idle follower sent %d requests", sent)
+		}
+	})
+}
+
 func TestGroupSurvivesTheLossOfANode(t *testing.T) {
 	for name, lost := range map[string]int{"the leader": 0, "a follower": 2} {
 		t.Run(name, func(t *testing.T) {
@@ -98,6 +108,16 @@ func TestGroupSurvivesTheLossOfANode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGroupMemberHasTimeToLeaveANodeThatStopsServing(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *memCluster) {
+		formGroup(t, c.nodes[1].node)
+		heartbeatFor(t, c.nodes[1].node, 3*time.Second, group.OK)
+		makeStandby(t, c)
+		time.Sleep(2 * testSessionTimeout)
+		wantMembers(t, c.nodes[0].node, "soon after its node has become a standby", 1)
+	})
 }
 
 func TestGroupMemberOfALostNodeExpiresInTheEnd(t *testing.T) {

@@ -210,3 +210,23 @@ func TestFeedLeavesMemoryToOtherPublishers(t *testing.T) {
 		s.expectJobs(0, 3)
 	})
 }
+
+func TestFeedsLetMessagesTakeHalfOfTheWatermark(t *testing.T) {
+	const watermarkBytes = 8 << 20
+	cfg := func(i int) Config {
+		cfg := memConfig(i)
+		cfg.MemoryWatermark.Bytes = watermarkBytes
+		return cfg
+	}
+	inClusterOf(t, 1, cfg, func(t *testing.T, c *memCluster) {
+		n := feedNode{c.nodes[0].node}
+		mustRequest(t, n.Node, createQueue("q"))
+		if n.MemoryLow(10) {
+			t.Error("memory is low for feeds although the queue is empty")
+		}
+		mustSend(t, n.Node, string(make([]byte, watermarkBytes/2+1)))
+		if !n.MemoryLow(10) {
+			t.Error("memory is not low for feeds although messages take half of the watermark")
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func loggedResources(n *Node) (r command.Resources) {
@@ -140,5 +141,30 @@ func TestMovesDuringAlarm(t *testing.T) {
 		c.nodes[0].setMemoryAlarm(false)
 		time.Sleep(time.Second)
 		wantReady("after the alarm", "q", 0)
+	})
+}
+
+// The level stays at 1, because the version of the third node is unknown. That version may be
+// unable to apply an alarm or a seed.
+func TestLeaderLogsNothingAboveTheFeatureLevel(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		c := newMemCluster(t, 3, memConfig)
+		defer c.close()
+		defer c.runInBackground()()
+		c.nodes[2].setPartitioned(true)
+		c.electAfter(time.Second)
+		time.Sleep(5 * time.Second)
+		c.nodes[0].setMemoryAlarm(true)
+		must(t, c.nodes[0].node.Ready())
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, e := range c.log {
+			_, items, _ := command.OpenEntry(e.data)
+			for item, ok, _ := items.Next(); ok; item, ok, _ = items.Next() {
+				if item.Kind == command.ItemResources || item.Kind == command.ItemSeed {
+					t.Errorf("the log has an item of the kind %v", item.Kind)
+				}
+			}
+		}
 	})
 }

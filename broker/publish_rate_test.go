@@ -132,6 +132,11 @@ func TestLongWaitForTheRateIsAnnounced(t *testing.T) {
 		if got := n.OwnDetails().PublishesThrottled; got != 2 {
 			t.Errorf("PublishesThrottled = %d, want 2", got)
 		}
+		must(t, s.AwaitToken(t.Context()))
+		setRate(t, n, "/", -1)
+		if got := n.ownTraffic()[s.Conn()].Throttled; got != "" {
+			t.Errorf("after the rate was removed, the session is throttled by %q", got)
+		}
 	})
 }
 
@@ -144,7 +149,7 @@ func TestEndOfAnAlarmDoesNotUnblockAThrottledSession(t *testing.T) {
 			c.nodes[0].resident.Store(resident)
 			time.Sleep(10 * time.Second)
 		}
-		quota := throttledText("/", 0)
+		const quota = "quota exceeded: vhost '/' may not publish; max-publish-rate is 0"
 		if got, want := d.blockedReasons(), []string{quota, "low on memory", quota}; !slices.Equal(got, want) {
 			t.Errorf("blocked reasons = %q, want %q", got, want)
 		}
@@ -178,6 +183,25 @@ func TestWhatEndsAWaitForTheRate(t *testing.T) {
 			}
 		})
 	}
+}
+
+// If a token arrives when the wait is canceled, the caller must get it, or it would be paid twice.
+func TestCanceledWaitKeepsATokenThatHasArrived(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		const rate = 100
+		setRate(t, c.nodes[0].node, "/", rate)
+		s, _ := openSession(t, c.nodes[0].node)
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		for i := range rate {
+			if err := s.AwaitToken(canceled); err != nil {
+				t.Fatalf("with %d tokens left, AwaitToken() = %v", rate-i, err)
+			}
+		}
+		if err := s.AwaitToken(canceled); !errors.Is(err, context.Canceled) {
+			t.Errorf("without a token, AwaitToken() = %v, want the context's error", err)
+		}
+	})
 }
 
 func TestRatesFollowTheVirtualHosts(t *testing.T) {

@@ -100,14 +100,17 @@ func withQueue(t *testing.T, f func(t *testing.T, c *memCluster, n *Node)) {
 }
 
 // receivesInLog returns the number of Receive commands that have been committed.
-func (c *memCluster) receivesInLog() (count int) {
+func (c *memCluster) receivesInLog() int { return c.commandsInLog(command.KindReceive) }
+
+// commandsInLog returns the number of committed commands of a kind.
+func (c *memCluster) commandsInLog(kind command.Kind) (count int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range c.log {
 		_, items, _ := command.OpenEntry(e.data)
 		for item, ok, _ := items.Next(); ok; item, ok, _ = items.Next() {
 			for one, rest, ok := command.Next(item.Commands); ok; one, rest, ok = command.Next(rest) {
-				if command.KindOf(one) == command.KindReceive {
+				if command.KindOf(one) == kind {
 					count++
 				}
 			}
@@ -174,6 +177,21 @@ func TestOneMessageWakesOnePoll(t *testing.T) {
 		}
 		if got := c.receivesInLog(); got != 4 {
 			t.Errorf("50 polls wrote %d receives for 4 messages, want 4", got)
+		}
+	})
+}
+
+func TestNewPollDoesNotCompeteForAClaimedMessage(t *testing.T) {
+	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
+		mustSend(t, n, "a")
+		resume := c.stall()
+		first, second := startReceive(t.Context(), n, longPollOf("q")), startReceive(t.Context(), n, longPollOf("q"))
+		resume()
+		wantBodies(t, first, "a")
+		mustSend(t, n, "b")
+		wantBodies(t, second, "b")
+		if got := c.receivesInLog(); got != 2 {
+			t.Errorf("two polls wrote %d receives for two messages", got)
 		}
 	})
 }
@@ -310,6 +328,61 @@ func TestWhatWakesAPoll(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestPollWithANewAttemptIDWaitsInLine(t *testing.T) {
+	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
+		spec := longPollOf("q")
+		spec.AttemptID = "new"
+		first, second := startReceive(t.Context(), n, spec), startReceive(t.Context(), n, longPollOf("q"))
+		mustSend(t, n, "a")
+		wantBodies(t, first, "a")
+		mustSend(t, n, "b")
+		wantBodies(t, second, "b")
+	})
+}
+
+// An empty result would keep the client on this node, while an error sends it to another one.
+func TestPollFailsOnANodeThatIsCutOff(t *testing.T) {
+	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
+		c.loseLeader()
+		for _, queue := range []string{"created elsewhere", "q"} {
+			if _, err := n.Receive(t.Context(), guest, longPollOf(queue)); !errors.Is(err, ErrNotAccepting) {
+				t.Errorf("Receive(%q) = %v, want ErrNotAccepting", queue, err)
+			}
+		}
+	})
+}
+
+// The node can stop after it has admitted a poll, and before that poll has begun to wait.
+func TestPollDoesNotBeginToWaitOnAStoppedNode(t *testing.T) {
+	withQueue(t, func(t *testing.T, c *memCluster, n *Node) {
+		admitted := &receiveCall{receiver: n.receiver, who: guest, spec: longPollOf("q")}
+		must(t, n.Stop(t.Context()))
+		if _, isFinished, err := admitted.longPoll(t.Context()); !isFinished || err != nil {
+			t.Errorf("the poll has finished: %v, with the error %v; want an empty result at once", isFinished, err)
+		}
+	})
+}
+
+func TestWhichErrorsEndAPollEmptyOnAStoppedNode(t *testing.T) {
+	n, err := New(memConfig(0))
+	must(t, err)
+	defer n.Close()
+	must(t, n.Stop(t.Context()))
+	for name, c := range map[string]struct {
+		err     error
+		isEmpty bool
+	}{
+		"the stop itself":                  {ErrNotAccepting, true},
+		"the queue's limit of leases":      {&Refusal{Code: fsm.ResourceError}, true},
+		"a missing permission":             {&Refusal{Code: fsm.AccessRefused}, false},
+		"a lease that may have been taken": {ErrOutcomeUnknown, false},
+	} {
+		if got := (&receiveCall{receiver: n.receiver}).longPollError(c.err); (got == nil) != c.isEmpty {
+			t.Errorf("%s: the poll returns the error %v", name, got)
+		}
 	}
 }
 

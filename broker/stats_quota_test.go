@@ -34,3 +34,11 @@ func TestQuotaStates(t *testing.T) {
 		}
 	}
 }
+
+func TestUsedPercentOfAQuota(t *testing.T) {
+	for use, want := range map[QuotaUse]int64{{Used: 2, Limit: 3}: 66, {Used: 6, Limit: 3}: 200, {Limit: 0}: 100} {
+		if got := use.Percent(); got != want {
+			t.Errorf("%d of %d is %d%%, want %d%%", use.Used, use.Limit, got, want)
+		}
+	}
+}

@@ -54,6 +54,11 @@ func TestReceiversOfAllNodesAreReported(t *testing.T) {
 			t.Errorf("the idle client has %d waiting polls, want 1", all[1].Waiting)
 		}
 
+		other.CountDeletes("/", "deleted", ReceiverID{User: "guest"}, 1)
+		if stray, _ := asked.Receivers(ctx, threeNodes, 0); len(stray) > 0 {
+			t.Errorf("deletes from a missing queue are recorded as %+v", stray)
+		}
+
 		cancel()
 		finished(t, results)
 		if all, _ = receiversOfQ(t, asked); all[1].Waiting != 0 {
@@ -68,6 +73,11 @@ func TestReceiverTableIsBounded(t *testing.T) {
 		poll := func(queue, host int) {
 			spec := &ReceiveSpec{Host: strconv.Itoa(host)}
 			table.end(table.begin(uint64(queue), "u", spec), spec, 0)
+		}
+		poll(1, 0)
+		poll(1, 0)
+		if all := table.of(1); len(all) != 1 {
+			t.Errorf("two polls of one client are recorded as %+v", all)
 		}
 		waiting := &ReceiveSpec{Host: "waiting", Wait: time.Second}
 		entry := table.begin(0, "u", waiting)

@@ -114,6 +114,21 @@ func TestAddNodes(t *testing.T) {
 	}
 }
 
+// A node that still takes a deposed leader for the leader must not show its outdated contacts.
+func TestOnlyTheLeaderReportsItsContacts(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *memCluster) {
+		for i, m := range c.nodes {
+			answer, err := m.node.Answer(t.Context(), "other", []byte(requestStatus))
+			must(t, err)
+			var reply statusReply
+			must(t, json.Unmarshal(answer, &reply))
+			if (len(reply.HeardMillis) > 0) != (i == c.leaderIndex()) {
+				t.Errorf("the %s reports the contacts %v", reply.State, reply.HeardMillis)
+			}
+		}
+	})
+}
+
 // TestStatusJSON checks the JSON fields that scripts rely on.
 func TestStatusJSON(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *memCluster) {

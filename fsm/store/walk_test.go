@@ -44,8 +44,9 @@ func (m *modelTest) checkWalkByID(r *replica, want *model, queue uint64) {
 	left := slices.Concat(want.ready(queue), want.delayedOf(queue))
 	slices.SortFunc(left, func(a, b *modelEntry) int { return compareIDs(a.ID, b.ID) })
 	var at ID
+	longest := max(5, len(left)/20) // Each call may scan the queue to find its start.
 	for atEnd, steps := false, 0; !atEnd; steps++ {
-		at, atEnd = r.s.WalkByID([]*Queue{r.s.Queue(queue)}, at, 1+steps%5, func(e Entry, i Info) bool {
+		at, atEnd = r.s.WalkByID([]*Queue{r.s.Queue(queue)}, at, 1+steps%longest, func(e Entry, i Info) bool {
 			if len(left) == 0 {
 				m.t.Fatalf("WalkByID() of queue %d visits %+v after the last entry", queue, i)
 			}
@@ -77,8 +78,10 @@ func (m *modelTest) checkFind(r *replica, want *model, queue uint64) {
 		}
 		sought, entries = append(sought, s), append(entries, have)
 	}
-	for from := 0; from < len(sought); from += 3 {
-		to := min(from+3, len(sought))
+	// Each call may scan the queue, so a long list is looked up in larger groups.
+	size := max(3, len(sought)/40)
+	for from := 0; from < len(sought); from += size {
+		to := min(from+size, len(sought))
 		if found := r.s.Queue(queue).Find(sought[from:to]); !slices.Equal(found, entries[from:to]) {
 			m.t.Fatalf("queue %d: Find(%v) = %v, want %v", queue, sought[from:to], found, entries[from:to])
 		}

@@ -53,8 +53,9 @@
 // A replicated.Layout in the log says which site is active and how many nodes may vote. Operators
 // change it, also for a planned switch, and the autopilot follows it (layout.go). After the loss of
 // the active site, a standby founds a new cluster (promotion.go). That cluster fences the old one
-// (fence.go, fence_exchange.go), whose nodes can then join it (rejoin.go). A node that starts
-// without a leader applies its log as far as it knows it to be committed (committed.go).
+// (fence.go, fence_exchange.go), whose nodes can then join it (rejoin.go). These files gather facts
+// and act, and package sites makes the decisions. A node that starts without a leader applies its
+// log as far as it knows it to be committed (committed.go).
 //
 // # Subpackages
 //
@@ -64,6 +65,7 @@
 //	datadir     the data directory: identity, boot numbers and quarantine
 //	gossip      discovery of servers and their metadata
 //	membership  the autopilot
+//	sites       the decisions about promotions, fences and the layout
 //	handover    leadership transfer
 //	failover    the decision to replace a leader whose process has exited
 //	readindex   sharing of read index requests

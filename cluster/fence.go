@@ -13,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
 
 // A fenced node does not lead and reports no leader, so its broker admits no clients and runs no
@@ -20,56 +21,19 @@ import (
 // state can be read. The fence is a file and not a log entry, because a site that has been given up
 // may have no quorum. Nodes pass it on to each other (fence_exchange.go).
 
+// fenceFile holds a sites.Record.
 const fenceFile = "fence.json"
-
-// fenceRecord is the content of fenceFile. It is a value that is never modified in place.
-type fenceRecord struct {
-	Cluster string `json:"cluster"` // the record is void in a node of any other cluster
-	// Serial counts how often operators have raised or lifted the fence.
-	Serial uint64            `json:"serial"`
-	Fence  *replicated.Fence `json:"fence,omitempty"` // nil if it has been lifted
-	// RejoinAs is this node's site if its next start must join the successor. See rejoin.go.
-	RejoinAs string `json:"rejoin_as,omitempty"`
-	// Pledge is the promotion that this node has agreed to. Like RejoinAs, it is not passed on.
-	Pledge pledge `json:"pledge,omitzero"`
-}
-
-// shared returns the part of the record that nodes pass on.
-func (r fenceRecord) shared() fenceRecord {
-	return fenceRecord{Cluster: r.Cluster, Serial: r.Serial, Fence: r.Fence}
-}
-
-func (r fenceRecord) successor() *replicated.Successor {
-	if r.Fence == nil {
-		return nil
-	}
-	return r.Fence.Successor
-}
-
-// replaces reports whether r is newer than old. A promotion outranks all that operators do, and of
-// two concurrent changes by operators, the one that raises the fence wins.
-func (r fenceRecord) replaces(old fenceRecord) bool {
-	switch {
-	case r.successor() != nil && old.successor() != nil:
-		return r.Fence.AtMillis > old.Fence.AtMillis
-	case r.successor() != nil || old.successor() != nil:
-		return r.successor() != nil
-	case r.Serial == old.Serial:
-		return r.Fence != nil && old.Fence == nil
-	}
-	return r.Serial > old.Serial
-}
 
 // fenceState is a Group's fence.
 type fenceState struct {
 	changed chan struct{} // wakes watchFence; capacity 1
 	saving  chan struct{} // held while the record is replaced; capacity 1
-	record  fenceRecord   // guarded by Group.mu; only changed while saving is held
+	record  sites.Record  // guarded by Group.mu; only changed while saving is held
 	unsaved bool          // the record could not be stored; guarded by saving
 }
 
 // readFence returns the record for a cluster in a data directory, or the zero record.
-func readFence(dataDir, cluster string) (record fenceRecord, err error) {
+func readFence(dataDir, cluster string) (record sites.Record, err error) {
 	path := filepath.Join(dataDir, fenceFile)
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -79,10 +43,10 @@ func readFence(dataDir, cluster string) (record fenceRecord, err error) {
 		return record, err
 	}
 	if err := json.Unmarshal(raw, &record); err != nil {
-		return fenceRecord{}, fmt.Errorf("cannot decode %s, so this node cannot tell whether it may serve: %w", path, err)
+		return sites.Record{}, fmt.Errorf("cannot decode %s, so this node cannot tell whether it may serve: %w", path, err)
 	}
 	if record.Cluster != cluster {
-		return fenceRecord{}, nil
+		return sites.Record{}, nil
 	}
 	return record, nil
 }
@@ -94,7 +58,7 @@ func (g *Group) loadFence() (err error) {
 	return err
 }
 
-func (g *Group) fenceRecord() fenceRecord {
+func (g *Group) fenceRecord() sites.Record {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.fence.record
@@ -103,7 +67,7 @@ func (g *Group) fenceRecord() fenceRecord {
 // changeFence replaces the record with the one that change returns. The new record takes effect
 // even if it cannot be stored, because a node with a full disk must stop serving too. Every
 // later call then tries to store it.
-func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error {
+func (g *Group) changeFence(change func(sites.Record) (sites.Record, error)) error {
 	g.fence.saving <- struct{}{}
 	defer func() { <-g.fence.saving }()
 	before := g.fenceRecord()
@@ -128,8 +92,8 @@ func (g *Group) changeFence(change func(fenceRecord) (fenceRecord, error)) error
 	return nil
 }
 
-func (g *Group) logFence(record fenceRecord) {
-	switch successor := record.successor(); {
+func (g *Group) logFence(record sites.Record) {
+	switch successor := record.Successor(); {
 	case successor != nil:
 		g.log.Error("this node's cluster was superseded by a promotion, so it serves no clients and runs no schedules; "+
 			"run triagemq standby status for instructions",
@@ -145,23 +109,8 @@ func (g *Group) logFence(record fenceRecord) {
 func (g *Group) SetFence(ctx context.Context, fenced bool) (replicated.Reach, error) {
 	// A member that this node can reach may know of a promotion or of a later change.
 	g.exchangeWithMembers(ctx)
-	err := g.changeFence(func(record fenceRecord) (fenceRecord, error) {
-		switch {
-		case fenced == (record.Fence != nil):
-			return record, nil
-		case record.successor() != nil:
-			return record, refusal("the fence cannot be lifted, because the site %s has been promoted",
-				record.successor().Site)
-		case !fenced:
-			record.Fence = nil
-		case len(g.machine.Layout().Standbys()) == 0:
-			return record, refusal("this cluster has no standby site that could take over; run the command against " +
-				"a node of the old site")
-		default:
-			record.Fence = &replicated.Fence{AtMillis: time.Now().UnixMilli()}
-		}
-		record.Serial++
-		return record, nil
+	err := g.changeFence(func(record sites.Record) (sites.Record, error) {
+		return record.WithFence(fenced, g.machine.Layout(), time.Now().UnixMilli())
 	})
 	if err != nil {
 		return replicated.Reach{}, err

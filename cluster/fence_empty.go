@@ -1,6 +1,10 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/triagemq/triagemq/cluster/sites"
+)
 
 // A node that has lost its disk takes the cluster ID from whichever node it meets first. If that
 // cluster has no leader and is then superseded, nobody ever adds the node, and the node has no
@@ -15,7 +19,7 @@ func (g *Group) isEmpty() bool {
 
 // followIfEmpty makes an empty node rejoin once it knows that its cluster was superseded.
 func (g *Group) followIfEmpty() {
-	if g.fenceRecord().successor() == nil || !g.isEmpty() {
+	if g.fenceRecord().Successor() == nil || !g.isEmpty() {
 		return
 	}
 	if err := g.beginRejoin(); err != nil && g.warnCooldown.Over("follow") {
@@ -26,8 +30,8 @@ func (g *Group) followIfEmpty() {
 // adoptSuperseded resolves the choice of a node that has no cluster ID, and sees both a superseded
 // cluster and its successor. The node takes the old ID, so that the record applies to it and leads
 // it to the successor.
-func (g *Group) adoptSuperseded(record fenceRecord) error {
-	if record.successor() == nil || g.Cluster() != "" {
+func (g *Group) adoptSuperseded(record sites.Record) error {
+	if record.Successor() == nil || g.Cluster() != "" {
 		return nil
 	}
 	_, others := g.gossip.Snapshot()

@@ -9,49 +9,8 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
-
-func TestFenceRecordsHaveOneOrder(t *testing.T) {
-	t.Parallel()
-	oldestFirst := []fenceRecord{
-		{},
-		{Serial: 1, Fence: &replicated.Fence{}},
-		{Serial: 2},
-		{Serial: 2, Fence: &replicated.Fence{}},
-		{Serial: 9},
-		{Fence: &replicated.Fence{AtMillis: 1, Successor: &replicated.Successor{}}},
-		{Fence: &replicated.Fence{AtMillis: 2, Successor: &replicated.Successor{}}},
-	}
-	for i, a := range oldestFirst {
-		for k, b := range oldestFirst {
-			if got := a.replaces(b); got != (i > k) {
-				t.Errorf("record %d replaces record %d: %t", i, k, got)
-			}
-		}
-	}
-}
-
-func TestLaterOfTwoPromotionsWins(t *testing.T) {
-	t.Parallel()
-	forks := []replicated.Fork{{Cluster: "old", AtMillis: 5}}
-	for _, test := range []struct {
-		of, by   string
-		atMillis int64
-		want     bool
-	}{
-		{"old", "rival", 6, true},
-		{"old", "rival", 4, false},
-		{"old", "rival", 5, true},
-		{"old", "another", 5, false},
-		{"old", "own", 6, false},
-		{"unrelated", "rival", 6, false},
-	} {
-		fence := &replicated.Fence{AtMillis: test.atMillis, Successor: &replicated.Successor{Cluster: test.by}}
-		if got := losesTo(fenceRecord{Cluster: test.of, Fence: fence}, "own", forks); got != test.want {
-			t.Errorf("losesTo(%+v) = %t", test, got)
-		}
-	}
-}
 
 func TestFenceIsStoredOnceTheDiskAllows(t *testing.T) {
 	dataDir := filepath.Join(t.TempDir(), "missing")
@@ -60,7 +19,7 @@ func TestFenceIsStoredOnceTheDiskAllows(t *testing.T) {
 	g := newGroup(cfg, newTestMachine())
 	defer g.cancel()
 	g.dir = datadir.StandIn(dataDir, datadir.Identity{Cluster: "c"})
-	record := fenceRecord{Cluster: "c", Serial: 1, Fence: &replicated.Fence{}}
+	record := sites.Record{Cluster: "c", Serial: 1, Fence: &replicated.Fence{}}
 	for attempt := range 2 {
 		if g.adoptFence(record, false) == nil {
 			t.Errorf("attempt %d: the node reports a fence that it has not stored", attempt)
@@ -81,8 +40,8 @@ func TestRejoinMovesTheDataAsideOnce(t *testing.T) {
 	cfg.DataDir, cfg.Logger = t.TempDir(), hclog.NewNullLogger()
 	old := datadir.Identity{Name: cfg.NodeID, Server: "n1-old", Cluster: "old"}
 	successor := &replicated.Successor{Cluster: "new", Site: "west", Join: []string{"a:1", "b:2"}}
-	record := fenceRecord{Cluster: "old", Fence: &replicated.Fence{Successor: successor}}
-	startWith := func(record fenceRecord) datadir.Identity {
+	record := sites.Record{Cluster: "old", Fence: &replicated.Fence{Successor: successor}}
+	startWith := func(record sites.Record) datadir.Identity {
 		t.Helper()
 		mustSucceed(t, datadir.WriteJSON(filepath.Join(cfg.DataDir, fenceFile), record))
 		mustSucceed(t, finishRejoin(&cfg))
@@ -114,26 +73,5 @@ func mustSucceed(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestOnlyThePromotedSiteRejoinsByItself(t *testing.T) {
-	from := func(cluster string) *replicated.Successor {
-		return &replicated.Successor{Site: "west", Inherited: replicated.LogPrefix{Cluster: cluster}}
-	}
-	for name, test := range map[string]struct {
-		successor *replicated.Successor
-		site      string
-		want      bool
-	}{
-		"no promotion":                {nil, "west", false},
-		"the promoted site":           {from("own"), "west", true},
-		"a successor of version 0.5":  {from(""), "west", true},
-		"the old site":                {from("own"), "east", false},
-		"the loser of two promotions": {from("predecessor"), "west", false},
-	} {
-		if got := isPromotionOf(test.successor, "own", test.site); got != test.want {
-			t.Errorf("%s: isPromotionOf() = %t, want %t", name, got, test.want)
-		}
 	}
 }

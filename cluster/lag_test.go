@@ -69,27 +69,6 @@ func TestNothingIsSentAheadToAStandby(t *testing.T) {
 	standby.awaitApplied(command)
 }
 
-func TestPassiveStandbys(t *testing.T) {
-	members := []replicated.Placement{{Server: "e", Site: "east"}, {Server: "w", Site: "west"}}
-	steady := &replicated.Layout{Active: "east", Members: members}
-	switching := &replicated.Layout{Active: "east", Members: members, Switch: &replicated.Switch{To: "west"}}
-	for name, c := range map[string]struct {
-		layout *replicated.Layout
-		server raft.Server
-		want   bool
-	}{
-		"standby":                         {steady, raft.Server{ID: "w", Suffrage: raft.Nonvoter}, true},
-		"spare":                           {steady, raft.Server{ID: "e", Suffrage: raft.Nonvoter}, false},
-		"standby that still votes":        {steady, raft.Server{ID: "w", Suffrage: raft.Voter}, false},
-		"target of a switch":              {switching, raft.Server{ID: "w", Suffrage: raft.Nonvoter}, false},
-		"serving node that lost its vote": {switching, raft.Server{ID: "e", Suffrage: raft.Nonvoter}, false},
-	} {
-		if got := isPassive(c.layout, c.server); got != c.want {
-			t.Errorf("%s: isPassive() = %v, want %v", name, got, c.want)
-		}
-	}
-}
-
 // TestLagSurvivesCompaction uses a log of 100 entries of 1 MiB, one per second.
 func TestLagSurvivesCompaction(t *testing.T) {
 	start := time.Unix(1e9, 0)

@@ -1,17 +1,16 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/membership"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
 
 // An operator changes only the layout, which says what the roles should be. The autopilot of
@@ -23,7 +22,7 @@ const layoutTimeout = 5 * time.Second
 // SetVoters implements replicated.Sites.
 func (g *Group) SetVoters(ctx context.Context, count int) error {
 	if err := replicated.CheckVotersMax(count); err != nil {
-		return refusal("%v", err)
+		return sites.Refusal("%v", err)
 	}
 	_, err := g.runAdmin(ctx, adminRequest{Op: opSetVoters, Voters: count})
 	return publicAdminError(err)
@@ -32,7 +31,7 @@ func (g *Group) SetVoters(ctx context.Context, count int) error {
 // BeginSwitch implements replicated.Sites.
 func (g *Group) BeginSwitch(ctx context.Context, request replicated.SwitchRequest) error {
 	if request.Drain < 0 || request.Timeout <= 0 {
-		return refusal("the timeout of a switch must be positive, and its drain time must not be negative")
+		return sites.Refusal("the timeout of a switch must be positive, and its drain time must not be negative")
 	}
 	_, err := g.runAdmin(ctx, adminRequest{Op: opSwitch, Switch: request})
 	return publicAdminError(err)
@@ -44,31 +43,23 @@ func (g *Group) AbortSwitch(ctx context.Context) error {
 	return publicAdminError(err)
 }
 
-// refusal returns an error that matches replicated.ErrRefused.
-func refusal(format string, a ...any) error {
-	return adminError{replicated.ErrRefused, fmt.Sprintf(format, a...)}
-}
-
 func (g *Group) checkLayoutLevel() error {
 	if level := g.machine.FeatureLevel(); level < replicated.LayoutLevel {
-		return refusal("sites and the cap on voters need feature level %d, but the cluster is at level %d; upgrade "+
+		return sites.Refusal("sites and the cap on voters need feature level %d, but the cluster is at level %d; upgrade "+
 			"all nodes first",
 			replicated.LayoutLevel, level)
 	}
 	return nil
 }
 
-// site returns the site that this node names, or "". A node that rejoins stays in the site that its
-// old cluster had recorded, and only the default site can be given a name. Once the node has the
-// new cluster's state, its flag counts again, because the site may have been renamed.
+// site returns the site that this node names, or "".
 func (g *Group) site() string {
 	id, _ := g.dir.Identity()
-	isJoining := g.dir.Level() < replicated.LayoutLevel
-	if isJoining && id.Site != "" && id.Site != replicated.DefaultSite {
-		return id.Site
-	}
-	return cmp.Or(g.cfg.Site, id.Site)
+	return sites.NamedSite(g.cfg.Site, id.Site, g.dir.Level())
 }
+
+// ownSite returns the site that this node is in.
+func (g *Group) ownSite() string { return sites.OwnSite(g.machine.Layout(), g.self, g.site()) }
 
 // isInOtherSite reports whether the link to a member leads to another site, whatever the roles are.
 // A switch depends on that link most of all.
@@ -85,28 +76,17 @@ func (g *Group) isPassiveStandby(id raft.ServerID) bool {
 }
 
 // isPassive reports whether a server is a standby on which nothing in the active site depends.
-// That excludes the nodes of a site that a switch is about to make active, and a standby that still
-// has a vote after a switch.
 func isPassive(layout *replicated.Layout, s raft.Server) bool {
-	if s.Suffrage == raft.Voter {
-		return false
-	}
-	site := layout.SiteOf(string(s.ID))
-	return site != layout.ActiveSite() && site != layout.VotingSite()
+	return sites.IsPassive(layout, string(s.ID), s.Suffrage == raft.Voter)
 }
 
-// checkMayJoin keeps this node from being added by a leader that would give it a vote although it
-// is in another site. Such a leader may run an older version, so the joining node has to refuse.
+// checkMayJoin returns a refusal if this node is new, and the leader must not add it.
 func (g *Group) checkMayJoin(leader string) error {
-	if g.site() == "" || g.hasState() {
+	if g.hasState() {
 		return nil
 	}
 	meta, _, _ := g.gossip.Member(leader)
-	if meta.Level >= replicated.LayoutLevel || meta.Site == g.site() {
-		return nil
-	}
-	return refusal("a node of the site %s can join only when the cluster has reached feature level %d",
-		g.site(), replicated.LayoutLevel)
+	return sites.CheckJoin(g.site(), meta.Site, meta.Level)
 }
 
 // changeLayout executes an operator's request about the layout.
@@ -119,84 +99,42 @@ func (ls *leaderState) changeLayout(ctx context.Context, req adminRequest) error
 		return err
 	}
 	defer release()
-	layout := *ls.g.machine.Layout()
-	switch {
-	case req.Op == opSwitch:
-		return ls.beginSwitch(ctx, layout, req.Switch)
-	case req.Op == opRenameSite:
-		return ls.renameSite(ctx, layout, req.Rename)
-	case req.Op == opSetVoters && layout.Switch != nil:
-		return refusal("a switch to the site %s is in progress; wait until it has ended", layout.Switch.To)
-	case req.Op == opSetVoters:
-		layout.VotersMax = req.Voters
-	case layout.Switch == nil:
-		return nil
-	case layout.Switch.Draining:
-		return refusal("the site %s already has the votes; wait until the switch has finished, and then switch back",
-			layout.Switch.To)
-	default:
-		layout = membership.EndSwitch(layout, time.Now(), "an operator aborted it")
+	var next *replicated.Layout
+	switch view := ls.layoutView(); req.Op {
+	case opSetVoters:
+		next, err = view.SetVoters(req.Voters)
+	case opSwitch:
+		next, err = view.BeginSwitch(req.Switch)
+	case opAbortSwitch:
+		next, err = view.AbortSwitch(time.Now())
+	case opRenameSite:
+		next, err = view.RenameSite(req.Rename.From, req.Rename.To)
 	}
-	return ls.setLayout(ctx, layout)
-}
-
-func (ls *leaderState) beginSwitch(ctx context.Context, layout replicated.Layout, request replicated.SwitchRequest) error {
-	if layout.VotingSite() == request.To {
-		return nil
-	}
-	if layout.Switch != nil {
-		return refusal("a switch to the site %s is in progress; wait for it or abort it", layout.Switch.To)
-	}
-	if err := ls.checkSwitchTarget(&layout, request); err != nil {
+	if next == nil {
 		return err
 	}
-	layout.Switch = &replicated.Switch{
-		To: request.To, DrainMillis: request.Drain.Milliseconds(), TimeoutMillis: request.Timeout.Milliseconds(),
-	}
-	return ls.setLayout(ctx, layout)
-}
-
-// checkSwitchTarget returns the reason why a site cannot take over now, or nil.
-func (ls *leaderState) checkSwitchTarget(layout *replicated.Layout, request replicated.SwitchRequest) error {
-	if err := ls.g.checkSiteExists(request.To); err != nil {
+	if err := ls.setLayout(ctx, *next); err != nil {
 		return err
 	}
-	var silent []string
-	members := 0
-	for _, m := range ls.g.Members() {
-		if m.Site != request.To {
-			continue
-		}
-		members++
-		if m.Node != ls.g.self && time.Since(ls.lastContactWith(m.Node)) >= membership.GoneAfter {
-			silent = append(silent, m.Name)
-		}
-	}
-	wanted := membership.VotersOf(members, layout.Cap())
-	switch {
-	case members-len(silent) < wanted && time.Since(ls.startedAt) < membership.GoneAfter:
-		return fmt.Errorf("%w: the leader was just elected and has not heard from all nodes yet", replicated.ErrNotNow)
-	case members-len(silent) < wanted: // A request that waited for them could not be aborted.
-		return refusal("the site %s cannot take over, because these nodes do not respond: %s",
-			request.To, strings.Join(silent, ", "))
-	case wanted == 1 && len(ls.g.voters()) > 1 && !request.Force:
-		return refusal("the site %s has fewer than three nodes, so it would tolerate no failure; add nodes, or use "+
-			"--force", request.To)
+	if req.Op == opRenameSite {
+		ls.g.log.Info("renamed a site", "from", req.Rename.From, "to", req.Rename.To)
 	}
 	return nil
 }
 
-// checkSiteExists returns a refusal unless a member is in the site.
-func (g *Group) checkSiteExists(site string) error {
-	var sites []string
-	for _, m := range g.Members() {
-		sites = append(sites, m.Site)
+// layoutView gathers the facts for a change of the layout. The caller must hold the lock from
+// lockConfig.
+func (ls *leaderState) layoutView() sites.LeaderView {
+	view := sites.LeaderView{
+		Layout:      *ls.g.machine.Layout(),
+		Members:     ls.g.Members(),
+		Silent:      map[string]bool{},
+		JustElected: time.Since(ls.startedAt) < membership.GoneAfter,
 	}
-	if slices.Contains(sites, site) {
-		return nil
+	for _, m := range view.Members {
+		view.Silent[m.Node] = m.Node != ls.g.self && time.Since(ls.lastContactWith(m.Node)) >= membership.GoneAfter
 	}
-	slices.Sort(sites)
-	return refusal("no node is in the site %q; the sites are %s", site, strings.Join(slices.Compact(sites), ", "))
+	return view
 }
 
 // setLayout replaces the layout, and waits until this node has applied the change.

@@ -5,82 +5,30 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/refound"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
 
 // A promotion recovers the standby with the best log as the first node of a new cluster (see
 // package refound). The new cluster then fences the old one, whose nodes in the promoted site
-// rejoin it (fence_exchange.go, rejoin.go).
+// rejoin it (fence_exchange.go, rejoin.go). Package sites makes the decisions.
 
 // PlanPromotion implements replicated.Sites.
 func (g *Group) PlanPromotion(ctx context.Context, force bool) (replicated.Promotion, error) {
 	if !g.hasState() {
-		return replicated.Promotion{}, refusal("this node has not joined a cluster, so it has no data to promote")
+		return replicated.Promotion{}, sites.Refusal("this node has not joined a cluster, so it has no data to promote")
 	}
 	g.exchangeWithMembers(ctx) // Another node may have been promoted already.
 	plan := replicated.Promotion{Cluster: g.Cluster(), Site: g.ownSite(), Nodes: g.fetchPositions(ctx)}
 	own := g.ownPosition()
-	best := replicated.Position{Server: g.self, Term: own.Term, Index: own.Index}
-	for _, p := range plan.Nodes {
-		if p.Site == plan.Site && cmp.Or(cmp.Compare(p.Term, best.Term), cmp.Compare(p.Index, best.Index)) > 0 {
-			best = p
-		}
-	}
-	plan.Chosen = best.Server
-	if pledged := pledgedIn(&plan); pledged.Reachable && !force {
-		plan.Chosen = pledged.Server
-	}
-	return plan, checkPromotion(&plan, g.fenceRecord(), force)
-}
-
-// checkPromotion returns the reason why a promotion must not be made, or nil.
-func checkPromotion(plan *replicated.Promotion, fence fenceRecord, force bool) error {
-	var voters, ownVoters, members int
-	var silent, connected []string
-	for _, p := range plan.Nodes {
-		if p.Voter {
-			voters++
-		}
-		if p.HearsLeader {
-			connected = append(connected, p.Name)
-		}
-		if p.Site != plan.Site {
-			continue
-		}
-		members++
-		if p.Voter {
-			ownVoters++
-		}
-		if !p.Reachable {
-			silent = append(silent, p.Name)
-		}
-	}
-	pledged := pledgedIn(plan)
-	switch {
-	case fence.successor() != nil:
-		return refusal("the site %s has already been promoted", fence.successor().Site)
-	case ownVoters > voters/2:
-		return refusal("the site %s already has the majority of the votes, so it is active or has been promoted already; "+
-			"to promote another site, run the command against one of its standbys. "+
-			"If this site has no leader, start its other nodes or use triagemq recover", plan.Site)
-	case len(connected) > 0 && fence.Fence == nil:
-		return refusal("the cluster still has a leader, which %s can reach; use triagemq standby switch, which "+
-			"loses nothing",
-			strings.Join(connected, ", "))
-	case pledged.Server != "" && !pledged.Reachable && !force:
-		return refusal("%s is already being promoted, and answers again when it has loaded its data; "+
-			"wait for it or start it, or use --force if it is lost", pledged.Name)
-	case len(silent) >= (members+1)/2 && !force:
-		return refusal("too few nodes of the site %s answer, and the others (%s) may have more data or be promoted too; "+
-			"start them, or use --force", plan.Site, strings.Join(silent, ", "))
-	}
-	return nil
+	own.Server = g.self
+	plan.Chosen = sites.ChooseNode(&plan, own, force)
+	return plan, sites.CheckPromotion(&plan, g.fenceRecord(), force)
 }
 
 // fetchPositions asks all members in parallel how much of the log they have.
@@ -115,7 +63,7 @@ func (g *Group) ownPosition() replicated.Position {
 	if !contact.IsZero() {
 		p.ContactAtMillis = contact.UnixMilli()
 	}
-	p.Pledged = g.fenceRecord().Pledge.serverAt(p.Index)
+	p.Pledged = g.fenceRecord().Pledge.ServerAt(p.Index)
 	p.HearsLeader = time.Since(contact) < leaderSilenceLimit
 	return p
 }
@@ -138,10 +86,32 @@ func (g *Group) Promote(ctx context.Context, force bool) (replicated.Promotion, 
 	return plan, nil
 }
 
+// collectPledges returns an error unless force is set or a majority of the site has agreed.
+func (g *Group) collectPledges(ctx context.Context, plan *replicated.Promotion, force bool) error {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	members := sites.Pledgers(plan, g.Members())
+	reach := forEachMember(members, func(m replicated.Member) error {
+		if m.Node == g.self {
+			return g.storePledge(plan.Chosen, force)
+		}
+		_, err := g.sendAdmin(ctx, m.Node, adminRequest{Op: opPledge, Server: plan.Chosen, Force: force})
+		return err
+	})
+	return sites.CheckPledges(plan.Site, len(reach.Reached), len(members), force)
+}
+
+func (g *Group) storePledge(server string, force bool) error {
+	lastIndex := g.instance().raft.LastIndex()
+	return g.changeFence(func(record sites.Record) (sites.Record, error) {
+		return record.WithPledge(server, lastIndex, force)
+	})
+}
+
 // beginPromotion stores the decision to promote this node, and asks for the restart that does it.
 func (g *Group) beginPromotion() error {
 	if g.dir.Level() < replicated.LayoutLevel {
-		return refusal("a promotion needs feature level %d; use triagemq recover instead", replicated.LayoutLevel)
+		return sites.Refusal("a promotion needs feature level %d; use triagemq recover instead", replicated.LayoutLevel)
 	}
 	fork := replicated.Fork{Cluster: g.Cluster(), AtMillis: time.Now().UnixMilli()}
 	fork.Term, fork.Index = g.lastEntry(g.instance().raft)

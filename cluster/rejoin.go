@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
 
 // A node of a superseded cluster joins the successor as a new server without data. It records that
@@ -51,8 +51,8 @@ func (g *Group) AbandonAndRejoin(ctx context.Context) (replicated.Reach, error) 
 // othersToRejoin returns the other members of this node's site.
 func (g *Group) othersToRejoin(ctx context.Context) ([]replicated.Member, error) {
 	g.exchangeWithMembers(ctx) // This passes the fence on, and refreshes the successor's addresses.
-	if g.fenceRecord().successor() == nil {
-		return nil, errNotSuperseded
+	if g.fenceRecord().Successor() == nil {
+		return nil, sites.ErrNotSuperseded
 	}
 	return slices.DeleteFunc(g.Members(), func(m replicated.Member) bool {
 		return m.Site != g.ownSite() || m.Node == g.self
@@ -91,45 +91,22 @@ func (g *Group) rejoinIfCopied(ctx context.Context, req rejoinRequest) error {
 	return g.beginRejoin()
 }
 
-var errNotSuperseded = refusal("this node has not heard of a promotion, so there is no cluster to rejoin; " +
-	"run the command against a node of the old site, once it can reach the promoted site")
-
 // followOwnSite rejoins if the promoted site is this node's.
 func (g *Group) followOwnSite() error {
-	if !isPromotionOf(g.fenceRecord().successor(), g.Cluster(), g.ownSite()) {
+	if !sites.IsPromotionOf(g.fenceRecord().Successor(), g.Cluster(), g.ownSite()) {
 		return nil
 	}
 	return g.beginRejoin()
 }
 
-// isPromotionOf reports whether a successor, which may be nil, is a site of the cluster that was
-// promoted. The rival from a second, forced promotion of the same site is not. It lacks what this
-// cluster has confirmed, so only an operator may give that up.
-func isPromotionOf(s *replicated.Successor, cluster, site string) bool {
-	return s != nil && s.Site == site && cmp.Or(s.Inherited.Cluster, cluster) == cluster
-}
-
 func (g *Group) beginRejoin() error {
-	err := g.changeFence(func(record fenceRecord) (fenceRecord, error) {
-		if record.successor() == nil {
-			return record, errNotSuperseded
-		}
-		record.RejoinAs = g.ownSite()
-		return record, nil
+	err := g.changeFence(func(record sites.Record) (sites.Record, error) {
+		return record.WithRejoin(g.ownSite())
 	})
 	if err == nil {
 		g.requestRestart()
 	}
 	return err
-}
-
-// ownSite returns this node's site. The flag counts only if the node's state has no record of it.
-func (g *Group) ownSite() string {
-	p, recorded := g.machine.Layout().Placement(g.self)
-	if recorded {
-		return p.Site
-	}
-	return cmp.Or(g.site(), p.Site)
 }
 
 // finishRejoin moves the data aside if the node has decided to join its cluster's successor.
@@ -139,7 +116,7 @@ func finishRejoin(cfg *Config) error {
 		return nil // Opening the directory deals with these cases.
 	}
 	record, err := readFence(cfg.DataDir, id.Cluster)
-	successor := record.successor()
+	successor := record.Successor()
 	if err != nil || successor == nil || record.RejoinAs == "" {
 		return err
 	}

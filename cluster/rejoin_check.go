@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/datadir"
+	"github.com/triagemq/triagemq/cluster/sites"
 )
 
 // A node rejoins only if the successor has the messages of its whole log. The successor has those
@@ -71,7 +73,7 @@ func (g *Group) checkSiteCopied(
 
 func errUncopied(names ...string) error {
 	slices.Sort(names)
-	return refusal("these nodes may have messages that the promoted site lacks: %s. Run triagemq standby copy with "+
+	return sites.Refusal("these nodes may have messages that the promoted site lacks: %s. Run triagemq standby copy with "+
 		"the data directory of one of them until its exit code is 0, and then try again. To give up the messages "+
 		"instead, use --abandon-messages, or abandon_messages in the API", strings.Join(names, ", "))
 }
@@ -87,71 +89,42 @@ func (g *Group) copyReceipt() datadir.CopyReceipt {
 
 // checkCopied returns a refusal if this node may have messages that the successor lacks.
 func (g *Group) checkCopied(ctx context.Context, req rejoinRequest) error {
-	successor := g.fenceRecord().successor()
+	successor := g.fenceRecord().Successor()
 	switch {
 	case successor == nil:
-		return adminError{replicated.ErrNotNow, errNotSuperseded.Error()}
+		return adminError{replicated.ErrNotNow, sites.ErrNotSuperseded.Error()}
 	case req.Abandon:
 		return nil
 	}
-	log := checkedLog{entries: g.stores.Logs, mayAddMessages: func([]byte) bool { return true }}
-	log.lastTerm, log.lastIndex = g.lastEntry(g.instance().raft)
+	var log sites.Log
+	log.LastTerm, log.LastIndex = g.lastEntry(g.instance().raft)
+	log.Backward = g.entriesBackward(ctx, log.LastIndex)
+	receipts := append(slices.Clone(req.Receipts), g.copyReceipt())
+	if log.IsCoveredBy(sites.SavedPrefixes(g.Cluster(), successor, receipts)) {
+		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return err // The rest of the log has not been read.
+	}
+	return errUncopied(g.cfg.NodeID)
+}
+
+// entriesBackward yields the entries from index last down, until one cannot be read or ctx is done.
+func (g *Group) entriesBackward(ctx context.Context, last uint64) iter.Seq[sites.Entry] {
+	mayAddMessages := func([]byte) bool { return true }
 	if finder, ok := g.machine.(replicated.MessageFinder); ok {
-		log.mayAddMessages = finder.MayAddMessages
+		mayAddMessages = finder.MayAddMessages
 	}
-	saved := savedPrefixes(g.Cluster(), successor, append(slices.Clone(req.Receipts), g.copyReceipt()))
-	covered, err := log.isCoveredBy(ctx, saved)
-	if err == nil && !covered {
-		return errUncopied(g.cfg.NodeID)
-	}
-	return err
-}
-
-// savedPrefixes returns the prefixes of a cluster's log whose messages its successor has.
-func savedPrefixes(cluster string, s *replicated.Successor, receipts []datadir.CopyReceipt) []replicated.LogPrefix {
-	prefixes := []replicated.LogPrefix{s.Inherited}
-	for _, r := range receipts {
-		if r.To == s.Cluster {
-			prefixes = append(prefixes, r.Log)
+	return func(yield func(sites.Entry) bool) {
+		for index := last; index > 0; index-- {
+			var e raft.Log
+			if ctx.Err() != nil || g.stores.Logs.GetLog(index, &e) != nil {
+				return
+			}
+			mayAdd := e.Type == raft.LogCommand && mayAddMessages(e.Data)
+			if !yield(sites.Entry{Term: e.Term, Index: index, MayAddMessages: mayAdd}) {
+				return
+			}
 		}
 	}
-	return slices.DeleteFunc(prefixes, func(p replicated.LogPrefix) bool { return p.Cluster != cluster })
-}
-
-// checkedLog is the log of a node that is asked to rejoin.
-type checkedLog struct {
-	entries             raft.LogStore
-	lastTerm, lastIndex uint64 // possibly those of a snapshot; lastTerm is 0 if it is unknown
-	mayAddMessages      func(entry []byte) bool
-}
-
-// isCoveredBy reports whether the prefixes have all messages of the log that can have been
-// confirmed. It reads the log backward, so it is false if it reaches a compacted entry.
-func (l *checkedLog) isCoveredBy(ctx context.Context, prefixes []replicated.LogPrefix) (bool, error) {
-	// The leader of a later term had all entries that were committed before that term.
-	isLater := func(p replicated.LogPrefix) bool { return l.lastTerm > 0 && p.Term > l.lastTerm }
-	// A prefix that has an entry also has all earlier ones.
-	isSaved := func(term, index uint64) bool {
-		return slices.ContainsFunc(prefixes, func(p replicated.LogPrefix) bool {
-			return p.Term == term && p.Index >= index
-		})
-	}
-	if slices.ContainsFunc(prefixes, isLater) || isSaved(l.lastTerm, l.lastIndex) {
-		return true, nil
-	}
-	for index := l.lastIndex; index > 0; index-- {
-		if err := ctx.Err(); err != nil {
-			return false, err
-		}
-		var e raft.Log
-		switch err := l.entries.GetLog(index, &e); {
-		case err != nil:
-			return false, nil
-		case isSaved(e.Term, index):
-			return true, nil
-		case e.Type == raft.LogCommand && l.mayAddMessages(e.Data):
-			return false, nil
-		}
-	}
-	return true, nil
 }

@@ -24,6 +24,7 @@ var arrows = []arrow{
 	{From: "broker/stall", External: []string{}},
 	{From: "broker/datafile", Ours: []string{"broker/stall"}, External: []string{}},
 	{From: "broker/replicated", Ours: []string{"broker/datafile", "broker/stall"}, External: []string{}},
+	{From: "cluster/sites", Ours: []string{"broker/replicated", "cluster/datadir", "cluster/membership"}, External: []string{}},
 	{From: "cluster", Ours: []string{"broker/datafile", "broker/stall", "broker/replicated", "fsm/crc32c", "fsm/piecewise", "transport/mux"}},
 	{From: "broker", Ours: []string{"fsm"}},
 	{From: "transport/mux"},

@@ -1,0 +1,82 @@
+package sites
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cluster/datadir"
+)
+
+// ErrNotSuperseded refuses a rejoin on a node that knows of no successor.
+var ErrNotSuperseded = Refusal("this node has not heard of a promotion, so there is no cluster to rejoin; " +
+	"run the command against a node of the old site, once it can reach the promoted site")
+
+// WithRejoin returns the record after a node of the given site has decided to join the successor.
+func (r Record) WithRejoin(site string) (Record, error) {
+	if r.Successor() == nil {
+		return r, ErrNotSuperseded
+	}
+	r.RejoinAs = site
+	return r, nil
+}
+
+// IsPromotionOf reports whether a successor, which may be nil, is a site of the cluster that was
+// promoted. The nodes of that site rejoin by themselves. The rival from a second, forced promotion
+// of the same site does not count. It lacks what this cluster has confirmed, so only an operator
+// may give that up.
+func IsPromotionOf(s *replicated.Successor, cluster, site string) bool {
+	return s != nil && s.Site == site && cmp.Or(s.Inherited.Cluster, cluster) == cluster
+}
+
+// SavedPrefixes returns the prefixes of a cluster's log whose messages its successor has.
+func SavedPrefixes(cluster string, s *replicated.Successor, receipts []datadir.CopyReceipt) []replicated.LogPrefix {
+	prefixes := []replicated.LogPrefix{s.Inherited}
+	for _, r := range receipts {
+		if r.To == s.Cluster {
+			prefixes = append(prefixes, r.Log)
+		}
+	}
+	return slices.DeleteFunc(prefixes, func(p replicated.LogPrefix) bool { return p.Cluster != cluster })
+}
+
+// Log describes the log of a node that is asked to rejoin.
+type Log struct {
+	LastTerm, LastIndex uint64 // possibly those of a snapshot; LastTerm is 0 if it is unknown
+	// Backward yields the entries from LastIndex down. It ends at an entry that cannot be read.
+	Backward iter.Seq[Entry]
+}
+
+// Entry is what IsCoveredBy needs to know about a log entry.
+type Entry struct {
+	Term, Index    uint64
+	MayAddMessages bool
+}
+
+// IsCoveredBy reports whether the prefixes have all messages of the log that can have been
+// confirmed. It is false if that depends on an entry that has been compacted.
+func (l Log) IsCoveredBy(prefixes []replicated.LogPrefix) bool {
+	// The leader of a later term had all entries that were committed before that term.
+	isLater := func(p replicated.LogPrefix) bool { return l.LastTerm > 0 && p.Term > l.LastTerm }
+	// A prefix that has an entry also has all earlier ones.
+	isSaved := func(term, index uint64) bool {
+		return slices.ContainsFunc(prefixes, func(p replicated.LogPrefix) bool {
+			return p.Term == term && p.Index >= index
+		})
+	}
+	if slices.ContainsFunc(prefixes, isLater) || isSaved(l.LastTerm, l.LastIndex) {
+		return true
+	}
+	unread := l.LastIndex
+	for e := range l.Backward {
+		if isSaved(e.Term, e.Index) {
+			return true
+		}
+		if e.MayAddMessages {
+			return false
+		}
+		unread--
+	}
+	return unread == 0
+}

@@ -2,11 +2,7 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -33,17 +29,10 @@ type fenceState struct {
 }
 
 // readFence returns the record for a cluster in a data directory, or the zero record.
-func readFence(dataDir, cluster string) (record sites.Record, err error) {
-	path := filepath.Join(dataDir, fenceFile)
-	raw, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return record, nil
-	}
+func readFence(dataDir, cluster string) (sites.Record, error) {
+	record, err := datadir.ReadJSON[sites.Record](filepath.Join(dataDir, fenceFile))
 	if err != nil {
-		return record, err
-	}
-	if err := json.Unmarshal(raw, &record); err != nil {
-		return sites.Record{}, fmt.Errorf("cannot decode %s, so this node cannot tell whether it may serve: %w", path, err)
+		return record, fmt.Errorf("this node cannot tell whether it may serve: %w", err)
 	}
 	if record.Cluster != cluster {
 		return sites.Record{}, nil

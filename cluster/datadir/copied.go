@@ -1,10 +1,6 @@
 package datadir
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -29,17 +25,6 @@ func WriteCopyReceipt(dataDir string, r CopyReceipt) error {
 }
 
 // ReadCopyReceipt returns the receipt in a data directory, or the zero value if there is none.
-func ReadCopyReceipt(dataDir string) (r CopyReceipt, err error) {
-	path := filepath.Join(dataDir, copyReceiptFile)
-	raw, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err != nil {
-		return r, err
-	}
-	if err := json.Unmarshal(raw, &r); err != nil {
-		return CopyReceipt{}, fmt.Errorf("cannot decode %s: %w", path, err)
-	}
-	return r, nil
+func ReadCopyReceipt(dataDir string) (CopyReceipt, error) {
+	return ReadJSON[CopyReceipt](filepath.Join(dataDir, copyReceiptFile))
 }

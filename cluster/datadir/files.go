@@ -3,6 +3,8 @@ package datadir
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -33,6 +35,23 @@ func WriteJSON(path string, v any) error {
 		return err
 	}
 	return ReplaceFile(path, append(raw, '\n'))
+}
+
+// ReadJSON returns the value in a file that WriteJSON has written, or the zero value if the file
+// does not exist.
+func ReadJSON[T any](path string) (T, error) {
+	var v, zero T
+	raw, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return zero, nil
+	}
+	if err != nil {
+		return zero, err
+	}
+	if err := json.Unmarshal(raw, &v); err != nil {
+		return zero, fmt.Errorf("cannot decode %s: %w", path, err)
+	}
+	return v, nil
 }
 
 // SyncFolder fsyncs a directory, which makes its list of files durable.

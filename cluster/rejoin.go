@@ -51,8 +51,9 @@ func (g *Group) AbandonAndRejoin(ctx context.Context) (replicated.Reach, error) 
 // othersToRejoin returns the other members of this node's site.
 func (g *Group) othersToRejoin(ctx context.Context) ([]replicated.Member, error) {
 	g.exchangeWithMembers(ctx) // This passes the fence on, and refreshes the successor's addresses.
-	if g.fenceRecord().Successor() == nil {
-		return nil, sites.ErrNotSuperseded
+	id, _ := g.dir.Identity()
+	if err := g.fenceRecord().CheckRejoin(id.Site != ""); err != nil {
+		return nil, err
 	}
 	return slices.DeleteFunc(g.Members(), func(m replicated.Member) bool {
 		return m.Site != g.ownSite() || m.Node == g.self

@@ -13,6 +13,19 @@ import (
 var ErrNotSuperseded = Refusal("this node has not heard of a promotion, so there is no cluster to rejoin; " +
 	"run the command against a node of the old site, once it can reach the promoted site")
 
+// CheckRejoin refuses an operator's request to rejoin unless the node knows of a successor.
+// hasRejoined reports whether the node came into its present cluster by a rejoin.
+func (r Record) CheckRejoin(hasRejoined bool) error {
+	switch {
+	case r.Successor() != nil:
+		return nil
+	case hasRejoined:
+		return Refusal("this node has already rejoined, and has not heard of a later promotion; if a node of the " +
+			"old site has yet to rejoin, run the command against it, once it can reach the promoted site")
+	}
+	return ErrNotSuperseded
+}
+
 // WithRejoin returns the record after a node of the given site has decided to join the successor.
 func (r Record) WithRejoin(site string) (Record, error) {
 	if r.Successor() == nil {

@@ -18,6 +18,7 @@ func TestRejoinNeedsASuccessor(t *testing.T) {
 		"a promotion":         {supersededBy("new", 1), "e", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
+			checkRefusal(t, test.record.CheckRejoin(false), test.refusal)
 			record, err := test.record.WithRejoin("e")
 			checkRefusal(t, err, test.refusal)
 			if record.RejoinAs != test.want {
@@ -25,6 +26,11 @@ func TestRejoinNeedsASuccessor(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNodeThatHasRejoinedSaysSo(t *testing.T) {
+	checkRefusal(t, Record{}.CheckRejoin(true), "has already rejoined")
+	checkRefusal(t, supersededBy("new", 1).CheckRejoin(true), "")
 }
 
 func TestOnlyThePromotedSiteRejoinsByItself(t *testing.T) {

@@ -34,6 +34,8 @@ func TestPlace(t *testing.T) {
 		{"a standby without its flag", "e", "v1=e/e n1=w/", "e: n1=w v1=e"},
 		{"a standby with the flag of the active site", "e", "v1=e/e n1=w/e", "e: n1=w v1=e"},
 		{"an unnamed joiner of a single site", "e", "v1=e/e j1=/", "e: j1=e v1=e"},
+		{"an unnamed joiner of a recorded cluster", "", "v1=default/ j1=/", "default: j1=default v1=default"},
+		{"a standby that still votes names no site", "", "v1=w/w n1=default/", "default: n1=default v1=w"},
 		{"an unnamed joiner of two sites", "e", "v1=e/e n1=w/w j1=/", "e: j1=default n1=w v1=e"},
 		{"the default site has become the standby", "w", "v1=w/w n1=default/e n2=default/", "w: n1=e n2=default v1=w"},
 	} {
@@ -61,6 +63,36 @@ func TestPlace(t *testing.T) {
 		if got := describeSites(s.place()); got != test.want {
 			t.Errorf("%s: the sites are %q, want %q", test.name, got, test.want)
 		}
+	}
+}
+
+func TestZoneAloneIsRecorded(t *testing.T) {
+	t.Parallel()
+	s := ClusterState{layout: &replicated.Layout{}, Servers: []Server{voter("v1", 0)}}
+	s.Servers[0].zone = "a"
+	layout := s.place()
+	if p, _ := layout.Placement("v1"); p.Zone != "a" {
+		t.Errorf("the zone is %q, want a", p.Zone)
+	}
+}
+
+// TestUnnamedJoinerAfterAPromotion has a joiner that may be in the site that was lost.
+func TestUnnamedJoinerAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	s := describe(3, "E1*")
+	s.layout.Forks, s.joiners = []replicated.Fork{{Site: "w"}}, []Server{nonVoter("j1", 0, false)}
+	if got, want := describeSites(s.place()), "e: e1=e j1=default"; got != want {
+		t.Errorf("the sites are %q, want %q", got, want)
+	}
+}
+
+func TestDefaultSiteIsNotNamedDuringASwitch(t *testing.T) {
+	t.Parallel()
+	s := describe(3, "E1* w1")
+	s.layout.Active, s.layout.Members[0].Site, s.Servers[0].site = "", replicated.DefaultSite, "e"
+	s.layout.Switch = &replicated.Switch{To: "w"}
+	if got, want := describeSites(s.place()), "default: e1=default w1=w"; got != want {
+		t.Errorf("the sites are %q, want %q", got, want)
 	}
 }
 

@@ -49,6 +49,14 @@ func TestRenameSite(t *testing.T) {
 	}
 }
 
+func TestRenameWithoutAPromotion(t *testing.T) {
+	t.Parallel()
+	renamed, err := RenameSite(*describe(3, "E1* w1").layout, nil, "w", "x")
+	if got, want := describeSites(renamed), "e: e1=e w1=x"; err != nil || got != want {
+		t.Errorf("RenameSite() = %q, %v; want %q", got, err, want)
+	}
+}
+
 func TestNoRenameDuringASwitch(t *testing.T) {
 	t.Parallel()
 	layout := replicated.Layout{Active: "e", Switch: &replicated.Switch{To: "w"}}

@@ -67,6 +67,7 @@ func TestNextStep(t *testing.T) {
 		{"replaced by a non-voter", []Server{voter("n1-a", 0), voter("n2-a", 0), old, fresh}, nil, DoNothing, ""},
 		{"replaced by a non-voter that keeps up", []Server{voter("n1-a", 0), voter("n2-a", 0), old, stable}, nil, DoReplace, "n3-a"},
 		{"replaced by a voter", []Server{voter("n1-a", 0), voter("n2-a", 0), old, voter("n3-b", 0)}, nil, DoReplace, "n3-a"},
+		{"replaced by a dead voter", []Server{voter("n1-a", 0), voter("n2-a", 0), old, voter("n3-b", time.Second)}, nil, DoNothing, ""},
 		{"replaced, but still alive in gossip", []Server{voter("n1-a", 0), voter("n2-a", 0), gossiping, voter("n3-b", 0)}, nil, DoNothing, ""},
 		{"replaced at the same address", []Server{voter("n1-a", 0), voter("n2-a", 0), longer, atAddressOf(voter("n3-b", 0), longer)}, nil, DoReplace, "n3-a"},
 		{"replaced at the same address, but in contact recently", []Server{voter("n1-a", 0), voter("n2-a", 0), killed, atAddressOf(voter("n3-b", 0), killed)}, nil, DoNothing, ""},

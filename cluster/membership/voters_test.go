@@ -61,6 +61,7 @@ func TestVoters(t *testing.T) {
 		{"the default cap", 0, "", "E1* E2 E3 e4 e5 e6 e7", "E1* E2 E3 E4 E5"},
 		{"an upgrade demotes nobody", 0, "", "E1* E2 E3 E4 E5 E6 E7", "E1* E2 E3 E4 E5 E6 E7"},
 		{"a lower cap demotes the dead first", 3, "", "E1* E2 E3 E4? E5", "E1* E3 E5"},
+		{"a lower cap without a live voter to spare", 3, "", "E1* E2 E3 E4? E5?", "E1* E2 E3"},
 		{"a spare waits for a restart", 3, "", "E1* E2 E3? e4", "E1* E2 E3"},
 		{"a spare replaces a silent voter", 3, "", "E1* E2 E3! e4", "E1* E2 E4"},
 		{"no spare", 3, "", "E1* E2 E3! e4?", "E1* E2 E3"},
@@ -68,6 +69,8 @@ func TestVoters(t *testing.T) {
 		{"voters spread over zones", 3, "", "E1*@a E2@a E3@a e4@b e5@b e6@c", "E1* E4 E6"},
 		{"spread zones stay", 3, "", "E1*@a E2@a E3@b e4@b", "E1* E2 E3"},
 		{"no spreading while a voter is down", 3, "", "E1*@a E2@a E3?@a e4@b", "E1* E2 E3"},
+		{"a spare without a zone spreads nothing", 3, "", "E1*@a E2@a E3@a e4", "E1* E2 E3"},
+		{"no spreading without a recorded cap", 0, "", "E1*@a E2@a E3@a E4@a E5@a e6@b", "E1* E2 E3 E4 E5"},
 		{"standbys fill no vacancy", 5, "", "E1* w1 w2 w3", "E1*"},
 		{"a standby replaces no voter", 3, "", "E1* E2 E3! w1", "E1* E2 E3"},
 		{"a switch", 5, "w", "E1* E2 E3 w1 w2 w3", "W1* W2 W3"},
@@ -76,6 +79,8 @@ func TestVoters(t *testing.T) {
 		{"a switch to one", 5, "w", "E1* E2 E3 w1", "W1*"},
 		{"a switch with a dead voter", 5, "w", "E1* E2! E3 w1 w2 w3", "W1* W2 W3"},
 		{"a switch waits for a complete site", 5, "w", "E1* E2 E3 w1 w2 w3?", "E1* E2 E3"},
+		{"a dead voter does not complete a site", 5, "w", "E1* E2 E3 W1? w2 w3", "E1* E2 E3 W1"},
+		{"an undo keeps a vote that the quorum needs", 3, "", "E1* E2 E3? E4? W1", "E1* E2 E3 E4 W1"},
 		{"a switch continues with a majority", 5, "w", "E1 E2 e3 W1* W2 w3?", "E2 W1* W2"},
 		{"an undo", 5, "", "E1* E2 e3 W1 W2 w3", "E1* E2 E3"},
 		{"an undo by a leader in the new site", 5, "", "E1 E2 e3 W1* W2 w3", "E1* E2 E3"},
@@ -107,6 +112,16 @@ func TestAbsentVoterIsDemotedFirst(t *testing.T) {
 	}
 }
 
+// TestZonesOfTheOldSiteDoNotCount has two sites that both call a zone a.
+func TestZonesOfTheOldSiteDoNotCount(t *testing.T) {
+	t.Parallel()
+	s := describe(3, "E1*@a E2@a W1@b w2@b w3@a")
+	s.layout.Switch = &replicated.Switch{To: "w"}
+	if st := s.Next(); st.Do != DoPromote || st.Server != "w3" {
+		t.Errorf("Next() = %+v, want the promotion of w3", st)
+	}
+}
+
 func TestSwitchNeedsTheLinkForOnlyOneConfiguration(t *testing.T) {
 	t.Parallel()
 	s := describe(5, "E1* E2 E3 w1 w2 w3")
@@ -125,10 +140,12 @@ func TestSwitchNeedsTheLinkForOnlyOneConfiguration(t *testing.T) {
 
 func TestDeadStandbyIsNeverRemoved(t *testing.T) {
 	t.Parallel()
-	s := describe(5, "E1* E2 E3 w1!")
-	s.deadAfter = silentVoterAfter
-	if st := s.Next(); st.Do != DoNothing {
-		t.Errorf("Next() = %+v, want no step", st)
+	for servers, want := range map[string]Kind{"E1* E2 E3 w1!": DoNothing, "E1* E2 E3 e4! w1": DoClean} {
+		s := describe(5, servers)
+		s.deadAfter = silentVoterAfter
+		if st := s.Next(); st.Do != want {
+			t.Errorf("%s: Next() = %+v, want %q", servers, st, want)
+		}
 	}
 }
 

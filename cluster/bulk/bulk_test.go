@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -146,6 +147,66 @@ func TestResponseOfAnOldVersionRefusesNotices(t *testing.T) {
 	takesNotices, err := decodeResponse(response, &resp)
 	if takesNotices || err != nil || !resp.Success {
 		t.Errorf("decodeResponse() = %v, %v with %+v; want false, nil and success", takesNotices, err, resp)
+	}
+}
+
+func TestNoticeMayBeWithheld(t *testing.T) {
+	s, _ := connect(t, func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+		return &raft.AppendEntriesResponse{Success: true}, nil
+	})
+	var resp raft.AppendEntriesResponse
+	err := s.AppendWithNotice(request(1), &resp, func() *raft.AppendEntriesRequest { return nil })
+	if err != nil || !resp.Success {
+		t.Errorf("AppendWithNotice() = %v with the response %+v, want a success", err, resp)
+	}
+}
+
+// replayConn is a connection that discards what is written, and whose peer has sent fixed bytes.
+type replayConn struct {
+	net.Conn
+	received io.Reader
+}
+
+func (c replayConn) Read(b []byte) (int, error) { return c.received.Read(b) }
+func (replayConn) Write(b []byte) (int, error)  { return len(b), nil }
+func (replayConn) SetDeadline(time.Time) error  { return nil }
+
+func TestMalformedResponseIsRejected(t *testing.T) {
+	response := func(status byte, size uint32) []byte {
+		return append(binary.BigEndian.AppendUint32([]byte{status}, size), make([]byte, size)...)
+	}
+	for name, test := range map[string]struct {
+		sentBytes int
+		received  []byte
+		want      error
+	}{
+		"the largest response":           {1, response(statusOK, maxResponseBytes), nil},
+		"a larger response":              {1, response(statusOK, maxResponseBytes+1), errMalformed},
+		"an unknown status":              {1, response(statusMissing+1, 0), errMalformed},
+		"an extra acknowledgment":        {1, response(statusChunkAck, 0), errMalformed},
+		"a response before the last ack": {3 * maxChunkBytes, []byte{statusOK}, errMalformed},
+	} {
+		s := NewSender(replayConn{received: bytes.NewReader(test.received)}, new(Cache))
+		if err := s.Ahead(ID{}, make([]byte, test.sentBytes)); !errors.Is(err, test.want) {
+			t.Errorf("%s: Ahead() = %v, want %v", name, err, test.want)
+		}
+	}
+}
+
+// TestUnknownKindIsNotTakenForAnAppend sends the header of a valid append with other kinds.
+func TestUnknownKindIsNotTakenForAnAppend(t *testing.T) {
+	header, err := encodeAppend(nil, request(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := handler(func(*raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+		return &raft.AppendEntriesResponse{}, nil
+	})
+	for kind, want := range map[byte]error{kindAppend: io.EOF, 0: errMalformed, kindNotice + 1: errMalformed} {
+		sent := append(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(header))), header...)
+		if err := Serve(replayConn{received: bytes.NewReader(sent)}, h, new(Cache)); !errors.Is(err, want) {
+			t.Errorf("kind %d: Serve() = %v, want %v", kind, err, want)
+		}
 	}
 }
 

@@ -73,3 +73,16 @@ func TestOtherClustersAreExcluded(t *testing.T) {
 		t.Errorf("the warning about a copied data directory was logged %d times, want 1", n)
 	}
 }
+
+// TestPeerAddrs includes this node's predecessor, which had the same address.
+func TestPeerAddrs(t *testing.T) {
+	t.Parallel()
+	m := &Members{self: Meta{Peer: "self:1"}, foreignPeers: []string{"foreign:1"}, members: map[string]*member{
+		"dead":        {Meta: Meta{Peer: "dead:1"}},
+		"predecessor": {Meta: Meta{Peer: "self:1"}},
+		"unreadable":  {},
+	}}
+	if got, want := strings.Join(m.PeerAddrs(), ","), "dead:1,foreign:1"; got != want {
+		t.Errorf("PeerAddrs() = %q, want %q", got, want)
+	}
+}

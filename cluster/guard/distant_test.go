@@ -9,13 +9,16 @@ import (
 )
 
 func TestDistantServersGetLargerRequests(t *testing.T) {
-	f := &fillFixture{recorder: newRecorder(), log: entries("e", 3, 6, 5+2*maxDistantFillEntries), last: 1 << 20}
-	tr := f.transport(t)
-	tr.hooks.Distant = func(raft.ServerID) bool { return true }
-	req := f.request(1)
-	noError(t, tr.AppendEntries("y", "y", req, &raft.AppendEntriesResponse{}))
-	if len(req.Entries) != maxDistantFillEntries {
-		t.Errorf("the request has %d entries, want %d", len(req.Entries), maxDistantFillEntries)
+	log := entries("e", 3, 6, 5+2*maxDistantFillEntries)
+	for id, want := range map[raft.ServerID]int{"distant": maxDistantFillEntries, "near": maxFillEntries} {
+		f := &fillFixture{recorder: newRecorder(), log: log, last: 1 << 20}
+		tr := f.transport(t)
+		tr.hooks.Distant = func(id raft.ServerID) bool { return id == "distant" }
+		req := f.request(1)
+		noError(t, tr.AppendEntries(id, "y", req, &raft.AppendEntriesResponse{}))
+		if len(req.Entries) != want {
+			t.Errorf("the request to the %s server has %d entries, want %d", id, len(req.Entries), want)
+		}
 	}
 }
 

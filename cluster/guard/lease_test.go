@@ -190,3 +190,22 @@ func TestLeaseQuorum(t *testing.T) {
 		}
 	}
 }
+
+// TestLeaseEndsWithItsTerm has a former leader, to which no server responds any more.
+func TestLeaseEndsWithItsTerm(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		lease := &Lease{
+			Timeout: testLease, Self: "x", Expired: func(uint64) {},
+			Servers: func() []raft.Server { return threeServers().Servers },
+		}
+		tr := NewTransport(newRecorder(), Hooks{Lease: lease, Leads: func(uint64) (uint64, bool) { return 0, false }})
+		defer tr.Close()
+		synctest.Wait() // A lease starts only if its watcher is waiting.
+		noError(t, tr.AppendEntries("y", "y", &raft.AppendEntriesRequest{Term: 3}, new(raft.AppendEntriesResponse)))
+		select {
+		case <-tr.Consumer():
+			t.Error("a node that no longer leads was told to step down")
+		case <-time.After(2 * testLease):
+		}
+	})
+}

@@ -221,6 +221,26 @@ func TestOldFollowerGetsItsNoticeAsARequest(t *testing.T) {
 	})
 }
 
+func TestNoNoticeIsSentNeedlessly(t *testing.T) {
+	reject := func(*raft.AppendEntriesRequest) bool { return false }
+	for name, test := range map[string]struct {
+		w    *scriptedTransport
+		want []string
+	}{
+		"the notice has followed its request": {&scriptedTransport{}, []string{entryRequest, noticeRequest}},
+		"an old follower rejects the entry":   {&scriptedTransport{unsupported: true, accept: reject}, []string{entryRequest}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
+				log := newBlockedLog(t, true, 1<<20)
+				replicate(t, log, test.w, true)
+				log.finish(nil)
+				test.w.expect(t, test.want...)
+			})
+		})
+	}
+}
+
 // TestRequestIsRepeatedAfterABrokenConnection covers a follower that has closed the connection, as
 // an old version does when it receives a notice.
 func TestRequestIsRepeatedAfterABrokenConnection(t *testing.T) {
@@ -236,6 +256,30 @@ func TestRequestIsRepeatedAfterABrokenConnection(t *testing.T) {
 	noError(t, tr.AppendEntries("y", "y", req, new(raft.AppendEntriesResponse)))
 	if len(results) > 0 {
 		t.Errorf("%d attempts were not made", len(results))
+	}
+}
+
+func TestAppendReturnsAResponseOrAnError(t *testing.T) {
+	accepted, failure := &raft.AppendEntriesResponse{Success: true}, errors.New("I/O error")
+	for name, test := range map[string]struct {
+		fromRaft raft.RPCResponse
+		resp     *raft.AppendEntriesResponse
+		err      error
+	}{
+		"a response": {raft.RPCResponse{Response: accepted}, accepted, nil},
+		"an error":   {raft.RPCResponse{Error: failure}, nil, failure},
+		"neither":    {raft.RPCResponse{}, nil, raft.ErrTransportShutdown},
+	} {
+		tr := NewTransport(newRecorder(), Hooks{})
+		go func() {
+			rpc := <-tr.Consumer()
+			rpc.RespChan <- test.fromRaft
+		}()
+		resp, err := tr.Append(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3})
+		if resp != test.resp || !errors.Is(err, test.err) {
+			t.Errorf("%s: Append() = %+v, %v; want %+v, %v", name, resp, err, test.resp, test.err)
+		}
+		noError(t, tr.Close())
 	}
 }
 

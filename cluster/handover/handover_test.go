@@ -214,3 +214,13 @@ func TestStepAside(t *testing.T) {
 		})
 	}
 }
+
+func TestStalledFollowerProbesNoDisk(t *testing.T) {
+	f := newFakeLeader()
+	f.leads = false
+	f.node.WriteTime = func(_ context.Context, voter string) (time.Duration, error) {
+		t.Errorf("a follower has asked %s to write to its disk", voter)
+		return 0, nil
+	}
+	f.StepAside(t.Context(), time.Second)
+}

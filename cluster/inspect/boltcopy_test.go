@@ -1,8 +1,10 @@
 package inspect
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -43,5 +45,39 @@ func TestLibraryCommitsByAMetaPage(t *testing.T) {
 			t.Fatalf("commit %d changed neither meta page (read error: %v)", i, err)
 		}
 		before = after
+	}
+}
+
+// TestOriginalIsUsedOnlyIfNoCopyFits makes the use of the copy fail with various errors.
+func TestOriginalIsUsedOnlyIfNoCopyFits(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "x.db")
+	noSpace := errors.Join(errTempCopy, syscall.ENOSPC)
+	for name, test := range map[string]struct {
+		err                    error
+		running, readsOriginal bool
+	}{
+		"no space for the copy":     {noSpace, false, true},
+		"the node is running":       {noSpace, true, false},
+		"the copy fails otherwise":  {errors.Join(errTempCopy, syscall.EACCES), false, false},
+		"no space for other output": {syscall.ENOSPC, false, false},
+	} {
+		db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !test.running {
+			db.Close()
+		}
+		err = withBoltCopy(path, func(used string) error {
+			if used == path {
+				return nil
+			}
+			return test.err
+		})
+		db.Close()
+		if (err == nil) != test.readsOriginal {
+			t.Errorf("%s: withBoltCopy() = %v", name, err)
+		}
 	}
 }

@@ -49,6 +49,17 @@ func TestLargeEntriesAreCopiedInPieces(t *testing.T) {
 	})
 }
 
+func TestLargeEntryIsEncodedToAnyWriter(t *testing.T) {
+	entry := &raft.Log{Index: 1, Term: 1, Data: make([]byte, piecewise.PieceBytes+1)}
+	var want bytes.Buffer
+	noError(t, new(wal.BinaryCodec).Encode(entry, &want))
+	var got strings.Builder
+	noError(t, new(piecewiseCodec).Encode(entry, &got))
+	if got.String() != want.String() {
+		t.Error("the encoding differs from that of raft-wal")
+	}
+}
+
 func TestSplitEncodedEntry(t *testing.T) {
 	var buffer bytes.Buffer
 	want := make([]byte, piecewise.PieceBytes+1)

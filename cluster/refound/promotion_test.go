@@ -3,6 +3,7 @@ package refound
 import (
 	"errors"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -33,6 +34,66 @@ func TestOutdatedPromotionIsAbandoned(t *testing.T) {
 			if exists := datadir.Exists(filepath.Join(dir, file)); exists != (want != nil) {
 				t.Errorf("after %v: %s exists: %t", age, file, exists)
 			}
+		}
+	}
+}
+
+// TestPromotionRecoversOnlyUntilItHasFinished starts a node at each stage of a promotion.
+func TestPromotionRecoversOnlyUntilItHasFinished(t *testing.T) {
+	for name, test := range map[string]struct {
+		decidedAgo time.Duration // 0 if there is no promotion
+		cluster    string        // in the identity
+		built      bool          // the new data is being swapped in
+		recovers   bool
+	}{
+		"no promotion":                {0, "old", false, false},
+		"before the recovery":         {time.Minute, "old", false, true},
+		"during the swap":             {time.Minute, "new", true, true},
+		"during the swap, much later": {2 * promotionAgeMax, "old", true, true},
+		"after the recovery":          {time.Minute, "new", false, false},
+	} {
+		dir := t.TempDir()
+		id := datadir.Identity{Name: "w1", Server: "w1-a", Cluster: test.cluster}
+		err := datadir.WriteJSON(filepath.Join(dir, "identity.json"), id)
+		if test.built {
+			err = errors.Join(err, datadir.WriteJSON(filepath.Join(dir, datadir.RefoundingPlan), plan{Kind: "recover", Built: true}))
+		}
+		if test.decidedAgo > 0 {
+			fork := replicated.Fork{Cluster: "old", AtMillis: time.Now().Add(-test.decidedAgo).UnixMilli()}
+			err = errors.Join(err, BeginPromotion(dir, Promotion{Fork: fork}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		recovers := false
+		err = FinishPromotion(Config{DataDir: dir, Logger: hclog.NewNullLogger()}, func(Promotion) Replica {
+			recovers = true
+			return nil // The directory has no log to replay.
+		})
+		if recovers != test.recovers {
+			t.Errorf("%s: the node has begun a recovery: %t", name, recovers)
+		}
+		if !recovers && (err != nil || HasPromotion(dir)) {
+			t.Errorf("%s: FinishPromotion() = %v, want that no promotion is left", name, err)
+		}
+	}
+}
+
+// TestLayoutAfterAPromotion promotes the site w.
+func TestLayoutAfterAPromotion(t *testing.T) {
+	for name, old := range map[string]replicated.Layout{
+		"the active site was lost":             {Active: "e"},
+		"it was lost during a switch":          {Active: "e", Switch: &replicated.Switch{To: "w"}},
+		"the target of a switch was lost":      {Active: "w", Switch: &replicated.Switch{To: "e"}},
+		"the oldest of many forks is left out": {Active: "e", Forks: make([]replicated.Fork, forksMax)},
+	} {
+		got := Promotion{Site: "w", Fork: replicated.Fork{Cluster: "old"}}.Layout(&old, 7, 2)
+		if want := min(len(old.Forks)+1, forksMax); got.Active != "w" || got.Switch != nil || len(got.Forks) != want {
+			t.Fatalf("%s: the layout is %+v, want the active site w and %d forks", name, got, want)
+		}
+		want := replicated.Fork{Cluster: "old", Site: "e", PromotedSite: "w", Index: 7, Term: 2}
+		if last := got.Forks[len(got.Forks)-1]; !reflect.DeepEqual(last, want) {
+			t.Errorf("%s: the fork is %+v, want %+v", name, last, want)
 		}
 	}
 }

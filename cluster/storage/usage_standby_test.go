@@ -55,6 +55,46 @@ func TestInstallOnAStandbyCannotFillTheDisk(t *testing.T) {
 	})
 }
 
+func TestInstallOnAFollowerKeepsItsLog(t *testing.T) {
+	t.Parallel()
+	u := NewUsage(1<<40, 10<<20, time.Minute)
+	u.SetRoom(200 << 20)
+	u.Installs.Begin("follower", 10)
+	addMiB(u, 1, 120)
+	wantKept(t, "beyond half of the room", u, 120, 111)
+}
+
+func TestKeepBytes(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		standbyBytes int64
+		tight        bool
+		want         int64
+	}{
+		"without standbys":      {0, false, 10},
+		"with standbys":         {100, false, 100},
+		"on a nearly full disk": {100, true, 0},
+	} {
+		u := NewUsage(1<<40, 10, time.Minute)
+		u.KeepForStandbys(func() int64 { return test.standbyBytes })
+		u.Tight.Store(test.tight)
+		if got := u.KeepBytes(); got != test.want {
+			t.Errorf("%s: KeepBytes() = %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestOffsetOutsideTheLogIsItsNearerEnd(t *testing.T) {
+	t.Parallel()
+	u := NewUsage(1<<40, 1<<30, time.Hour)
+	addMiB(u, 11, 20)
+	for index, want := range map[uint64]int64{5: 0, 11: 0, 15: 4 << 20, 20: 9 << 20, 30: 9 << 20} {
+		if got := u.Offset(index) - u.Offset(11); got != want {
+			t.Errorf("entry %d is %d bytes after the first one, want %d", index, got, want)
+		}
+	}
+}
+
 func TestLogIsKeptWhileAStandbyCatchesUpAfterAnInstall(t *testing.T) {
 	t.Parallel()
 	faketime.Test(t, func(t *testing.T) {
@@ -82,8 +122,17 @@ func TestLogIsKeptForStandbysAfterARestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for _, name := range []string{fmt.Sprintf("%020d-0.wal", 0), fmt.Sprintf("%020d-0.tmp", 250)} {
+		if err := os.WriteFile(filepath.Join(dir, name), make([]byte, 1000), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
 	u := NewUsage(1<<40, 0, 0)
 	u.KeepForStandbys(func() int64 { return 2000 })
 	u.countSegments(dir, 350)
+	u.countSegments(dir, 350) // The stores may be opened again.
+	if got := u.Offset(300); got != 3000 {
+		t.Errorf("three segments count as %d bytes, want 3000", got)
+	}
 	wantKept(t, "two full segments before that of the snapshot", u, 350, 250)
 }

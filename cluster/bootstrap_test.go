@@ -20,6 +20,7 @@ import (
 	"github.com/triagemq/triagemq/cluster/gossip"
 	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/testing/credentials"
+	"github.com/triagemq/triagemq/testing/logged"
 	"github.com/triagemq/triagemq/transport/mux"
 )
 
@@ -37,6 +38,7 @@ func TestBootstrapServers(t *testing.T) {
 		return m
 	}
 	a, b, c := at("a", nil), at("b", nil), at("c", nil)
+	standby := gossip.Meta{Server: "d", Site: "west"}
 	for _, tt := range []struct {
 		name   string
 		self   gossip.Meta
@@ -52,6 +54,10 @@ func TestBootstrapServers(t *testing.T) {
 		{"a peer expects a different number of servers", a, []gossip.Meta{b, at("c", func(m *gossip.Meta) { m.Expect = 5 })}, false, false},
 		{"a peer has Raft state", a, []gossip.Meta{b, at("c", func(m *gossip.Meta) { m.HasState = true })}, false, false},
 		{"this server has Raft state", at("a", func(m *gossip.Meta) { m.HasState = true }), []gossip.Meta{b, c}, false, false},
+		{"a standby waits to join", a, []gossip.Meta{b, c, standby}, false, true},
+		{"a server of this site waits to join", a, []gossip.Meta{b, c, {Server: "d"}}, false, false},
+		{"a server of another site wants to bootstrap", a, []gossip.Meta{b, c, {Server: "d", Site: "west", Expect: 3}}, false, false},
+		{"a server of another site has Raft state", a, []gossip.Meta{b, c, {Server: "d", Site: "west", HasState: true}}, false, false},
 		{"this server only wants to join", at("a", func(m *gossip.Meta) { m.Expect = 0 }), nil, false, false},
 		{"another server has bootstrapped", a, []gossip.Meta{b, at("c", func(m *gossip.Meta) { m.Cluster = "x" })}, false, false},
 		{"this server adopted another server's cluster ID", at("a", func(m *gossip.Meta) { m.Cluster = "x" }), []gossip.Meta{b, c}, false, false},
@@ -61,6 +67,32 @@ func TestBootstrapServers(t *testing.T) {
 			t.Errorf("%s: bootstrapServers() returned servers = %t, want %t", tt.name, got, tt.want)
 		}
 	}
+}
+
+// TestWaitingNodeLogsWhy has a new node of the site e, which has discovered one other node.
+func TestWaitingNodeLogsWhy(t *testing.T) {
+	withPipeCluster(t, "", func(t *testing.T, c *pipeCluster) {
+		var log logged.Lines
+		x := c.prepare("e1")
+		x.entries, x.cfg.Logger = nil, log.Logger("e1")
+		g := x.open().group
+		for name, test := range map[string]struct {
+			expect uint64
+			peer   gossip.Meta
+			want   string
+		}{
+			"a founder of this site":    {3, gossip.Meta{Site: "e", Expect: 3}, "waiting for more nodes"},
+			"a founder of another site": {3, gossip.Meta{Site: "w", Expect: 3}, "cannot form a cluster with a node of another site"},
+			"a cluster of an old level": {3, gossip.Meta{Site: "w", HasState: true}, "cannot join the cluster yet"},
+			"a joiner of another site":  {0, gossip.Meta{Site: "w"}, "waiting to join an existing cluster"},
+		} {
+			before := log.Count(test.want)
+			g.logWaiting(gossip.Meta{Site: "e", Expect: test.expect}, []gossip.Meta{test.peer})
+			if log.Count(test.want) == before {
+				t.Errorf("%s: the node has not logged %q", name, test.want)
+			}
+		}
+	})
 }
 
 func TestThreeNodesBootstrapInAnyOrder(t *testing.T) {

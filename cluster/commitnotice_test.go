@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -112,4 +114,18 @@ func TestSoleVoterCommitsAfterItsFsync(t *testing.T) {
 	}
 	logs[x.name].unblock()
 	x.awaitApplied("alone")
+}
+
+// TestWhoGetsSeparateCommitNotices leaves out the voters, which form a majority with the leader and
+// so get a notice with each entry, and the standby, whose link is slow.
+func TestWhoGetsSeparateCommitNotices(t *testing.T) {
+	withPipeCluster(t, "E1 E2 E3 e4 w1", func(t *testing.T, c *pipeCluster) {
+		g := c.prepare("e1").open().group
+		ls := newLeaderState(g, g.instance().raft, 2)
+		defer ls.end("the test has ended")
+		ls.notifyCommit(2)
+		if got := slices.Sorted(maps.Keys(ls.notices)); !slices.Equal(got, []raft.ServerID{"e4-id"}) {
+			t.Errorf("the notices go to %q, want only the spare", got)
+		}
+	})
 }

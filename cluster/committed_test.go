@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -42,6 +43,48 @@ func TestRestartWithoutALeader(t *testing.T) {
 	if last := x.group.instance().raft.LastIndex(); s.Index < committed || s.LastLogIndex != last {
 		t.Errorf("the snapshot ends at %d of %d, want at least %d of %d", s.Index, s.LastLogIndex, committed, last)
 	}
+}
+
+// slowReads is a log in which reading an entry takes a millisecond.
+type slowReads struct{ raft.LogStore }
+
+func (s slowReads) GetLog(index uint64, l *raft.Log) error {
+	<-time.After(time.Millisecond)
+	return s.LogStore.GetLog(index, l)
+}
+
+// TestLongLogIsReplayedInSlices watches Raft's commit index. Raft can answer a leader only between
+// two steps of that index.
+func TestLongLogIsReplayedInSlices(t *testing.T) {
+	const committed = 2*replaySliceEntries + 10
+	withPipeCluster(t, "E1 w1", func(t *testing.T, c *pipeCluster) {
+		x := c.prepare("w1")
+		for len(x.entries) < committed+5 {
+			x.append(2, "tick")
+		}
+		x.cfg.Stores.Log, x.cfg.LogCacheBytes = slowReads{x.cfg.Stores.Log}, 0
+		mustSucceed(t, os.Mkdir(x.cfg.DataDir, 0o700))
+		record := &commitRecord{path: x.file(committedFile), server: x.identity.Server}
+		mustSucceed(t, record.write(logPosition{index: committed, term: 2}))
+		g := x.open().group
+		var steps []uint64
+		eventually(t, "the replay", func() bool {
+			if index := g.instance().raft.CommitIndex(); index > 0 {
+				steps = slices.Compact(append(steps, index))
+			}
+			if contact := g.LeaderContact(); !contact.IsZero() {
+				t.Fatalf("the node reports contact with a leader at %v", contact)
+			}
+			return g.commit.replayedAt.Load() != nil
+		})
+		if want := []uint64{replaySliceEntries, 2 * replaySliceEntries, committed}; !slices.Equal(steps, want) {
+			t.Errorf("the commit index went through %d, want %d", steps, want)
+		}
+		<-time.After(time.Second)
+		if got := g.AppliedIndex(); got != committed {
+			t.Errorf("the node has applied its log up to %d, want %d", got, committed)
+		}
+	})
 }
 
 func TestCommitRecord(t *testing.T) {

@@ -230,3 +230,26 @@ func TestMissingFilesAreDetected(t *testing.T) {
 		})
 	}
 }
+
+// TestCorruptNodeLooksForALeaderOnlyIfItKnowsAnAddress has no other node running.
+func TestCorruptNodeLooksForALeaderOnlyIfItKnowsAnAddress(t *testing.T) {
+	addr := pipeAddr("e2", 2)
+	for name, test := range map[string]struct {
+		flag             []string
+		fromRejoin, want string
+	}{
+		"no address":               {nil, "", "without --join there is no node"},
+		"an address in --join":     {[]string{addr}, "", "no leader is reachable"},
+		"an address from a rejoin": {nil, addr, "no leader is reachable"},
+	} {
+		withPipeCluster(t, "E1 E2", func(t *testing.T, c *pipeCluster) {
+			x := c.prepare("e1")
+			x.cfg.DataDir, x.cfg.Join, x.identity.Join = t.TempDir(), test.flag, test.fromRejoin
+			mustSucceed(t, datadir.WriteJSON(x.file("identity.json"), x.identity))
+			err := quarantineIfCorrupt(&x.cfg, datadir.ErrDamaged)
+			if err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("%s: quarantineIfCorrupt() = %v, want %q", name, err, test.want)
+			}
+		})
+	}
+}

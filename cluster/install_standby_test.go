@@ -33,6 +33,26 @@ func TestTransferToAStandbyIsAbandoned(t *testing.T) {
 	}
 }
 
+func TestOnlyAnOutdatedSnapshotOnAFullDiskWastesSpace(t *testing.T) {
+	withPipeCluster(t, "E1 w1", func(t *testing.T, c *pipeCluster) {
+		g := c.openCompacted(c.prepare("e1"))
+		newest := g.instance().raft.LastIndex()
+		for name, test := range map[string]struct {
+			index       uint64
+			tight, want bool
+		}{
+			"an outdated snapshot": {1, true, true},
+			"the newest snapshot":  {newest, true, false},
+			"a disk with room":     {1, false, false},
+		} {
+			g.fsm.usage.Tight.Store(test.tight)
+			if got := g.newTransferWatch("w1-id", test.index).wastesSpace(); got != test.want {
+				t.Errorf("%s: wastesSpace() = %t", name, got)
+			}
+		}
+	})
+}
+
 func TestStandbyInstallsASnapshot(t *testing.T) {
 	t.Parallel()
 	c, leader, standby := startWithStandby(t)

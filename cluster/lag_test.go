@@ -69,6 +69,33 @@ func TestNothingIsSentAheadToAStandby(t *testing.T) {
 	standby.awaitApplied(command)
 }
 
+func TestLeaderIsInContactWithItself(t *testing.T) {
+	withPipeCluster(t, "E1", func(t *testing.T, c *pipeCluster) {
+		if contact := c.openAndLead().group.LeaderContact(); !contact.Equal(time.Now()) {
+			t.Errorf("the leader's last contact with a leader was at %v", contact)
+		}
+	})
+}
+
+func TestProgressBelongsToOneTerm(t *testing.T) {
+	t.Parallel()
+	var tracker progressTracker
+	followers := []raft.ServerID{"a"}
+	tracker.beginInstall("a", time.Now())() // Nothing is recorded before the first term.
+	tracker.recordStored("a", 3, 7)
+	if list := tracker.list(3, followers); list != nil {
+		t.Errorf("before the leader has begun, the progress is %+v", list)
+	}
+	tracker.begin(3, 10)
+	tracker.recordStored("a", 2, 9)
+	if got := tracker.list(3, followers)["a"].stored; got != 7 {
+		t.Errorf("after a late response of term 2, the follower is at %d, want 7", got)
+	}
+	if list := tracker.list(2, followers); list != nil {
+		t.Errorf("the progress of an earlier term is %+v", list)
+	}
+}
+
 // TestLagSurvivesCompaction uses a log of 100 entries of 1 MiB, one per second.
 func TestLagSurvivesCompaction(t *testing.T) {
 	start := time.Unix(1e9, 0)

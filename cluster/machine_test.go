@@ -37,6 +37,7 @@ type testMachine struct {
 	restores   []bool // the live argument of each Restore call
 	gate       chan struct{}
 	onLead     func()            // called by Lead if not nil
+	onRestore  func()            // called by Restore if not nil; set before the Group opens
 	onFollow   func()            // called by Follow if not nil
 	gaps       map[string]uint64 // by origin, the number that was expected at the last gap
 	departed   []string          // the argument of each Depart call
@@ -183,6 +184,9 @@ func (m *testMachine) Freeze() (replicated.Frozen, error) {
 }
 
 func (m *testMachine) Restore(r io.Reader, files datafile.Folder, live bool) error {
+	if m.onRestore != nil {
+		m.onRestore()
+	}
 	var s testState
 	if err := json.NewDecoder(r).Decode(&s); err != nil {
 		return err
@@ -275,8 +279,13 @@ func (m *testMachine) Serving() bool         { return m.serving.Load() }
 
 func (m *testMachine) Drained() bool { return true }
 
-func (m *testMachine) SetLayout(context.Context, replicated.Layout) error {
-	return errors.New("the test machine has no layout")
+func (m *testMachine) SetLayout(ctx context.Context, layout replicated.Layout) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	layout.Version++
+	m.layout.Store(&layout) // Only this node learns of it.
+	return nil
 }
 
 func (m *testMachine) Depart(_ context.Context, server string) error {

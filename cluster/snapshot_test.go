@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/storage"
 	"github.com/triagemq/triagemq/testing/logged"
 )
@@ -93,5 +94,28 @@ func TestSnapshotKeepsTheLogThatAFollowerNeeds(t *testing.T) {
 	<-written
 	if first, err := x.group.stores.Logs.FirstIndex(); first > needed || first == 1 || err != nil {
 		t.Errorf("FirstIndex() = %d, %v; want a compacted log that still has entry %d, which a follower needs", first, err, needed)
+	}
+}
+
+func TestOnlyTheActiveSiteKeepsItsLogForStandbys(t *testing.T) {
+	t.Parallel()
+	twoSites := &replicated.Layout{Members: []replicated.Placement{{Server: "standby", Site: "west"}}}
+	for name, test := range map[string]struct {
+		self   string
+		layout *replicated.Layout
+		want   int64
+	}{
+		"a single site":   {"voter", &replicated.Layout{}, Default().TrailingBytes},
+		"the active site": {"voter", twoSites, Default().StandbyLogBytes},
+		"a standby":       {"standby", twoSites, Default().TrailingBytes},
+	} {
+		machine := newTestMachine()
+		machine.layout.Store(test.layout)
+		g := newGroup(Default(), machine)
+		g.cancel()
+		g.self = test.self
+		if got := g.fsm.usage.KeepBytes(); got != test.want {
+			t.Errorf("%s: the node keeps %d bytes of its log, want %d", name, got, test.want)
+		}
 	}
 }

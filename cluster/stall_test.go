@@ -222,19 +222,29 @@ func TestEntryThatIsSlowEverywhereStopsNoNode(t *testing.T) {
 	}
 }
 
+// TestRestoreIsNoStall has a task that waits while the node restores its leader's snapshot.
 func TestRestoreIsNoStall(t *testing.T) {
-	t.Parallel()
-	x := newCluster(t, 1, shortWriteBound).start().leader()
-	x.group.fsm.restoring.Store(true)
-	x.machine.task.Begin()
-	samples, last := 0, x.group.lastSample.Load()
-	eventually(t, "ten samples", func() bool {
-		if report := x.group.lastSample.Load(); report != last {
-			samples, last = samples+1, report
+	withPipeCluster(t, "E1 w1", func(t *testing.T, c *pipeCluster) {
+		c.openCompacted(c.prepare("e1"))
+		x := c.prepare("w1")
+		shortWriteBound(&x.cfg)
+		restoring, restored := make(chan struct{}), make(chan struct{})
+		x.machine.onRestore = func() {
+			close(restoring)
+			<-restored
 		}
-		return samples == 10
+		x.open()
+		eventually(t, "the restore", func() bool { return isClosed(restoring) })
+		x.machine.task.Begin()
+		defer x.machine.task.End()
+		<-time.After(2 * x.cfg.LogWriteBound)
+		if stalled := x.group.Trouble().Stalled; stalled != "" {
+			t.Errorf("a node that restores a snapshot reports that it is stalled %s", stalled)
+		}
+		close(restored)
+		<-time.After(2 * x.cfg.LogWriteBound)
+		if !x.group.isStalled() {
+			t.Error("the task does not count as stalled after the restore either")
+		}
 	})
-	if last.Stalled != "" {
-		t.Errorf("a node that restores a snapshot reports %+v", *last)
-	}
 }

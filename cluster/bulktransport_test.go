@@ -67,3 +67,23 @@ func TestStoppingServerIsNotTakenForAnOldOne(t *testing.T) {
 		t.Errorf("get() = %v, want an error other than ErrUnsupported", err)
 	}
 }
+
+// TestIdleConnectionIsReusedOnlyIfItIsLikelyOpen uses connections whose state cannot be checked.
+func TestIdleConnectionIsReusedOnlyIfItIsLikelyOpen(t *testing.T) {
+	withPipeCluster(t, "E1 w1 w2", func(t *testing.T, c *pipeCluster) {
+		c.prepare("w2").open()
+		transport := c.prepare("w1").open().group.instance().bulk
+		for idle, want := range map[time.Duration]bool{0: true, bulkTrustedIdle: false} {
+			first, err := transport.get(t.Context(), "w2-id")
+			mustSucceed(t, err)
+			transport.put("w2-id", first)
+			<-time.After(idle)
+			second, err := transport.get(t.Context(), "w2-id")
+			mustSucceed(t, err)
+			second.c.Close()
+			if reused := second == first; reused != want {
+				t.Errorf("after %v, the connection was reused: %t", idle, reused)
+			}
+		}
+	})
+}

@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/triagemq/triagemq/broker/replicated"
 )
 
 // TestRestartWithoutALeader starts one node of three. It must apply what it had applied before,
@@ -85,6 +88,60 @@ func TestLongLogIsReplayedInSlices(t *testing.T) {
 			t.Errorf("the node has applied its log up to %d, want %d", got, committed)
 		}
 	})
+}
+
+// TestReplayWaitsWhileThereIsALeader has a leader that has sent only a heartbeat. A replay would
+// make Raft forget that leader.
+func TestReplayWaitsWhileThereIsALeader(t *testing.T) {
+	withPipeCluster(t, "E1 w1", func(t *testing.T, c *pipeCluster) {
+		x := c.prepare("w1").open()
+		x.hearLeader("e1")
+		g := newGroup(x.cfg, x.machine) // It stands for the node just before its replay begins.
+		defer g.cancel()
+		g.current.Store(x.group.instance())
+		g.commit.atStart = logPosition{index: 2, term: 2}
+		go g.replayCommitted()
+		synctest.Wait()
+		if leader, _, _ := g.instance().leadership(); leader != "e1-id" {
+			t.Errorf("the leader is %q, want e1-id", leader)
+		}
+		if g.LeaderContact().IsZero() {
+			t.Error("the node reports no contact with its leader")
+		}
+		eventually(t, "the replay after the leader has gone", func() bool { return x.group.AppliedIndex() == 2 })
+	})
+}
+
+// TestOnlyAStandbyRecordsAnEntryBeforeApplyingIt checks that no client waits for the record.
+func TestOnlyAStandbyRecordsAnEntryBeforeApplyingIt(t *testing.T) {
+	t.Parallel()
+	machine := newTestMachine()
+	machine.layout.Store(&replicated.Layout{Members: []replicated.Placement{{Server: "standby", Site: "west"}}})
+	for self, want := range map[string]logPosition{"voter": {}, "standby": {index: 7, term: 2}} {
+		g := newGroup(Default(), machine)
+		g.cancel()
+		g.self, g.commit.record.path = self, filepath.Join(t.TempDir(), committedFile)
+		g.recordAsStandby(&raft.Log{Index: 7, Term: 2})
+		if got := g.commit.record.read(); got != want {
+			t.Errorf("the %s has recorded %+v, want %+v", self, got, want)
+		}
+	}
+}
+
+// TestCommitRecordIsNotSyncedNeedlessly removes the file, so that any access to it fails.
+func TestCommitRecordIsNotSyncedNeedlessly(t *testing.T) {
+	t.Parallel()
+	for name, skipSync := range map[string]bool{"an unchanged record": false, "a log that is elsewhere": true} {
+		record := &commitRecord{path: filepath.Join(t.TempDir(), committedFile), skipSync: skipSync}
+		mustSucceed(t, record.write(logPosition{index: 7, term: 2}))
+		if !skipSync {
+			mustSucceed(t, record.sync())
+		}
+		mustSucceed(t, os.Remove(record.path))
+		if err := record.sync(); err != nil {
+			t.Errorf("%s: sync() = %v", name, err)
+		}
+	}
 }
 
 func TestCommitRecord(t *testing.T) {

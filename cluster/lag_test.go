@@ -77,6 +77,18 @@ func TestLeaderIsInContactWithItself(t *testing.T) {
 	})
 }
 
+func TestFormerLeaderReportsNoLags(t *testing.T) {
+	withPipeCluster(t, "E1 E2", func(t *testing.T, c *pipeCluster) {
+		c.openAndLead("e2")
+		g := c.leader().group
+		c.follower().stop()
+		eventually(t, "the leader to step down", func() bool { return g.instance().raft.State() != raft.Leader })
+		if lags := g.Lags(); len(lags) > 0 {
+			t.Errorf("a former leader reports the lags %+v", lags)
+		}
+	})
+}
+
 func TestProgressBelongsToOneTerm(t *testing.T) {
 	t.Parallel()
 	var tracker progressTracker

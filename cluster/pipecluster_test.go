@@ -139,6 +139,14 @@ func (x *pipeNode) storeEntries() {
 	mustSucceed(t, x.cfg.Stores.Vote.SetUint64([]byte("CurrentTerm"), x.entries[len(x.entries)-1].Term))
 }
 
+// hearLeader gives the node a heartbeat from a leader of term 2.
+func (x *pipeNode) hearLeader(name string) {
+	x.t.Helper()
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(name + "-id"), Addr: []byte(pipeAddr(name, 1))}
+	_, err := x.group.instance().transport.Append(&raft.AppendEntriesRequest{RPCHeader: header, Term: 2})
+	mustSucceed(x.t, err)
+}
+
 func (x *pipeNode) file(name string) string { return filepath.Join(x.cfg.DataDir, name) }
 
 // openAndLead starts e1 and the other nodes, and returns e1 once a leader has heard from them all.

@@ -3,11 +3,13 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
 func renameSite(in *Invocation) error {
@@ -30,6 +32,8 @@ func renameSite(in *Invocation) error {
 	case isInterrupted(err) && cmd.BaseURL() != "":
 		err = fmt.Errorf("the outcome is unknown. Run triagemq cluster members to see the sites: %w", err)
 		return &exit.Error{Code: exit.Unknown, Err: err}
+	case lacksRoute(err):
+		return needsVersion("0.6.0", "rename a site")
 	case err != nil:
 		return err
 	case *asJSON:
@@ -37,4 +41,10 @@ func renameSite(in *Invocation) error {
 	}
 	_, err = output.Printf(in.Stdout, "Renamed the site %s to %s. Make sure that its nodes have --site %s.\n", from, to, to)
 	return err
+}
+
+// lacksRoute reports whether a node does not know the route of a request whose path names no object.
+func lacksRoute(err error) bool {
+	response, ok := errors.AsType[*api.ResponseError](err)
+	return ok && response.Reason == api.NotFoundReason
 }

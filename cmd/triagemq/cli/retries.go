@@ -220,8 +220,11 @@ func (cmd *apiCommand) explainNotFound(err error, vhost, action string) error {
 	return tooOldTo(action)
 }
 
-func tooOldTo(action string) error {
-	return api.Refusal("not_found", "the node is too old to %s; upgrade the cluster to version 0.4.0 or newer", action)
+func tooOldTo(action string) error { return needsVersion("0.4.0", action) }
+
+// needsVersion returns the error for an action that the node's version does not support.
+func needsVersion(version, action string) error {
+	return api.Refusal("not_found", "the node is too old to %s; upgrade the cluster to version %s or newer", action, version)
 }
 
 func isNotFound(err error) bool {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -107,6 +108,9 @@ func rejoinSite(in *Invocation) error {
 		}
 	}
 	reach, err := cmd.send(target, http.MethodPost, "rejoin", body)
+	if rejectsRejoinFields(err) {
+		return needsVersion("0.6.0", "support --abandon-messages")
+	}
 	if err != nil {
 		return err
 	}
@@ -121,6 +125,13 @@ func rejoinSite(in *Invocation) error {
 		outcome = "These nodes have moved their data aside and are standbys: %s."
 	}
 	return cmd.report(target, reach, outcome, "These nodes did not answer. Run the command again when they are back: %s.")
+}
+
+// rejectsRejoinFields reports whether a node has refused a rejoin because the request has a field,
+// as version 0.5 does.
+func rejectsRejoinFields(err error) bool {
+	response, ok := errors.AsType[*api.ResponseError](err)
+	return ok && response.Reason == "the body of this request must be empty or {}"
 }
 
 // awaitRejoined reports whether the nodes follow the leader of another cluster within the limit.

@@ -168,3 +168,32 @@ func TestCommandsFindTheOldSite(t *testing.T) {
 	expectRun(t, west.url+","+down.URL, "standby fence", exit.Failed, "no node of the old site east answered")
 	west.expectChanges(t)
 }
+
+func TestSiteCommandsOnAnOlderNode(t *testing.T) {
+	const (
+		rename  = "cluster rename-site esat east"
+		abandon = "standby rejoin --wait 0 --abandon-messages"
+	)
+	for _, c := range []struct {
+		line         string
+		status       int
+		reason, want string
+	}{
+		{rename, http.StatusNotFound, "Not Found", "the node is too old to rename a site; upgrade the cluster to version 0.6.0"},
+		{rename, http.StatusNotFound, "no such node: e2", "no such node: e2"},
+		{abandon, http.StatusBadRequest, "the body of this request must be empty or {}",
+			"the node is too old to support --abandon-messages; upgrade the cluster to version 0.6.0"},
+		{abandon, http.StatusConflict, "the site has not been superseded", "the site has not been superseded"},
+	} {
+		node := newFakeSiteNode(t, "e1")
+		url := serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet {
+				node.ServeHTTP(w, r)
+				return
+			}
+			w.WriteHeader(c.status)
+			_ = json.NewEncoder(w).Encode(map[string]string{"reason": c.reason})
+		})
+		expectRun(t, url, c.line, exit.Refused, c.want)
+	}
+}

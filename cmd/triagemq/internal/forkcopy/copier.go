@@ -12,6 +12,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/importer"
@@ -133,8 +134,8 @@ func (c *copier) openVHost(ctx context.Context) error {
 		return err
 	}
 	conn, err := c.destination.Connect(ctx, v.name)
-	if errors.Is(err, amqp.ErrVhost) {
-		return errNoAccess
+	if conn == nil {
+		return explainDialError(err)
 	}
 	if err != nil {
 		return asRefusal(err)
@@ -144,6 +145,23 @@ func (c *copier) openVHost(ctx context.Context) error {
 	}
 	v.journal = &journal{conn: conn, name: journalPrefix + c.fork.Cluster, earlier: map[uint64][]journalRecord{}}
 	return v.journal.load()
+}
+
+// explainDialError converts the error of an AMQP handshake. A refused virtual host does not keep the
+// others from being copied, but a refused login ends the run.
+func explainDialError(err error) error {
+	e, ok := errors.AsType[*amqp.Error](err)
+	switch {
+	case !ok:
+		return err
+	case errors.Is(e, amqp.ErrVhost): // The library has not received the broker's reason.
+		return errNoAccess
+	case e.Code == amqp.NotAllowed:
+		return &refusal{"cannot open the virtual host in the new cluster: " + e.Reason}
+	case e.Code == amqp.AccessRefused:
+		return &exit.Error{Code: exit.Refused, Err: err}
+	}
+	return err
 }
 
 func isNotFound(err error) bool {

@@ -53,6 +53,7 @@ func TestSkipRule(t *testing.T) {
 
 		{"a new record", partition, record(150), nil, copied},
 		{"a record of the fork's time", partition, &message{position: position{5}, mayBeShared: true}, nil, repeated},
+		{"a dead letter in a stream", partition, queued(151, 0, 0, "x-death"), nil, repeated},
 		{"the last common record", partition, record(199), run(position{250}, 2, 25), skipCopied},
 		{"a record that replaced a copied one", partition, record(200), run(position{250}, 2, 25), repeated},
 	} {

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/forkcopy"
 )
 
@@ -66,6 +68,9 @@ func standbyCopy(in *cli.Invocation) error {
 	if err != nil {
 		return fmt.Errorf("cannot copy from %s to %s: %w", *dataDir, target.Target.BaseURL(), err)
 	}
+	if err := checkAdministrator(ctx, target.Target); err != nil {
+		return err
+	}
 	old, err := loadOldSite(ctx, dir, fork, in.Stderr)
 	if err != nil {
 		return withCorruptionCode(dir, err)
@@ -85,6 +90,23 @@ func standbyCopy(in *cli.Invocation) error {
 	copied := replicated.LogPrefix{Cluster: fork.Cluster, Term: old.last.Term, Index: old.last.Index}
 	if err := datadir.WriteCopyReceipt(dir, datadir.CopyReceipt{Log: copied, To: status.Cluster}); err != nil {
 		output.Printf(in.Stderr, "WARNING: standby rejoin will not know of this copy: %v\n", err)
+	}
+	return nil
+}
+
+// checkAdministrator returns an error unless the user is an administrator. Replay would ignore the
+// x-death header of a dead letter that another user has copied.
+func checkAdministrator(ctx context.Context, c *api.Client) error {
+	var user struct {
+		Name string
+		Tags []string
+	}
+	if err := c.Get(ctx, "/api/whoami", &user); err != nil {
+		return err
+	}
+	if !slices.Contains(user.Tags, "administrator") {
+		return api.Refusal("not_authorised", "the user %s lacks the tag administrator, which this command needs; "+
+			"nothing was copied", user.Name)
 	}
 	return nil
 }

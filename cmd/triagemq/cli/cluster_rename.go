@@ -43,7 +43,7 @@ func renameSite(in *Invocation) error {
 	return err
 }
 
-// lacksRoute reports whether a node does not know the route of a request whose path names no object.
+// lacksRoute reports whether a node lacks the route of a request whose path names no object.
 func lacksRoute(err error) bool {
 	response, ok := errors.AsType[*api.ResponseError](err)
 	return ok && response.Reason == api.NotFoundReason

@@ -147,8 +147,8 @@ func (c *copier) openVHost(ctx context.Context) error {
 	return v.journal.load()
 }
 
-// explainDialError converts the error of an AMQP handshake. A refused virtual host does not keep the
-// others from being copied, but a refused login ends the run.
+// explainDialError converts the error of an AMQP handshake. A refused virtual host does not keep
+// the others from being copied, but a refused login ends the run.
 func explainDialError(err error) error {
 	e, ok := errors.AsType[*amqp.Error](err)
 	switch {

@@ -199,14 +199,17 @@ func TestCopyLeavesWhatTheNewSiteCannotTakeAndContinuesLater(t *testing.T) {
 		"/ bytes 1 0 2 the queue is at its length limit",
 		"/ count 2 0 1 the queue is at its length limit",
 		"/ keyed 2 0 1 a key is at its length limit",
-		"/ new 0 0 1 it does not exist in the new cluster",
+		// The queue shared, which has nothing new, would come between these two.
+		"/ new 0 0 1 it does not exist in the new cluster; declare it there / " + fsm.DeadQueue + " 1 0 0",
 		"/ later (delayed exchange) 0 0 1 it does not exist in the new cluster",
-		"/ " + fsm.DeadQueue + " 1 0 0",
 	}
+	// A run that was killed has left its exchange, which leads to another queue.
+	check(t, west.channel().ExchangeDeclare("standby-copy", amqp.ExchangeFanout, true, false, false, false, nil))
+	check(t, west.channel().QueueBind("shared", "", "standby-copy", false, nil))
 	r.expect("--dry-run", exit.Unhealthy, append(left, "/ mixed 6 0 0")...)
 	west.expectAbsent("queues/%2F/" + fsm.DeadQueue)
 	west.expectAbsent("queues/%2F/standby-copy." + west.fork.Cluster)
-	west.expectAbsent("exchanges/%2F/standby-copy")
+	check(t, west.channel().ExchangeDeclarePassive("standby-copy", amqp.ExchangeFanout, true, false, false, false, nil))
 
 	// The user may not publish to the exchange that the routed messages need.
 	west.permit("%2F", `^(amq\.default|mixed)$`)
@@ -225,7 +228,8 @@ func TestCopyLeavesWhatTheNewSiteCannotTakeAndContinuesLater(t *testing.T) {
 	}
 	west.declare("new", nil)
 	west.declareDelayed("later")
-	r.expect("", exit.OK, "added jobs 1 0 0", "closed jobs 1 0 0", "Copied 11 messages.")
+	// The number of channels must not grow with the number of transactions.
+	r.expect("--amqp "+west.broker.URL+"?channel_max=3", exit.OK, "added jobs 1 0 0", "closed jobs 1 0 0", "Copied 11 messages.")
 	west.expectQueue("bytes", "bcd", "e")
 	west.expectQueue("mixed", "1", "2", "3", "4", "5", "6")
 	west.expectQueue("shared", "shared")

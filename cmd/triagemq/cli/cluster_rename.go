@@ -38,6 +38,9 @@ func renameSite(in *Invocation) error {
 		return err
 	case *asJSON:
 		return output.PrintJSON(in.Stdout, rename)
+	case from == to:
+		_, err = output.Printf(in.Stdout, "The site is already named %s.\n", to)
+		return err
 	}
 	_, err = output.Printf(in.Stdout, "Renamed the site %s to %s. Make sure that its nodes have --site %s.\n", from, to, to)
 	return err

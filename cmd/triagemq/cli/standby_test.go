@@ -197,3 +197,9 @@ func TestSiteCommandsOnAnOlderNode(t *testing.T) {
 		expectRun(t, url, c.line, exit.Refused, c.want)
 	}
 }
+
+func TestRenameSiteReportsWhetherTheNameChanged(t *testing.T) {
+	node := newFakeSiteNode(t, "e1")
+	expectRun(t, node.url, "cluster rename-site east north", exit.OK, "Renamed the site east to north.")
+	expectRun(t, node.url, "cluster rename-site east east", exit.OK, "The site is already named east.")
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,7 +69,7 @@ func standbyCopy(in *cli.Invocation) error {
 	if err != nil {
 		return fmt.Errorf("cannot copy from %s to %s: %w", *dataDir, target.Target.BaseURL(), err)
 	}
-	if err := checkAdministrator(ctx, target.Target); err != nil {
+	if err := warnUnlessAdministrator(ctx, target.Target, in.Stderr); err != nil {
 		return err
 	}
 	old, err := loadOldSite(ctx, dir, fork, in.Stderr)
@@ -94,9 +95,9 @@ func standbyCopy(in *cli.Invocation) error {
 	return nil
 }
 
-// checkAdministrator returns an error unless the user is an administrator. Replay would ignore the
-// x-death header of a dead letter that another user has copied.
-func checkAdministrator(ctx context.Context, c *api.Client) error {
+// warnUnlessAdministrator warns if the user lacks the administrator tag. A replay ignores the
+// x-death header of a dead letter that such a user has copied.
+func warnUnlessAdministrator(ctx context.Context, c *api.Client, warnings io.Writer) error {
 	var user struct {
 		Name string
 		Tags []string
@@ -105,8 +106,8 @@ func checkAdministrator(ctx context.Context, c *api.Client) error {
 		return err
 	}
 	if !slices.Contains(user.Tags, "administrator") {
-		return api.Refusal("not_authorised", "the user %s lacks the tag administrator, which this command needs; "+
-			"nothing was copied", user.Name)
+		output.Printf(warnings, "WARNING: the user %s lacks the administrator tag, so the dead letters that are "+
+			"copied can be moved but not replayed.\n", user.Name)
 	}
 	return nil
 }

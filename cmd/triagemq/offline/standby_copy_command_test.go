@@ -147,8 +147,8 @@ func TestCopyCommandChecksItsTargetAndWritesAReceiptWhenDone(t *testing.T) {
 	hash := base64.StdEncoding.EncodeToString(append([]byte("salt"), digest[:]...))
 	west.call(http.MethodPut, "users/ann", `{"tags": "monitoring", "password_hash": "`+hash+`"}`, nil)
 	west.call(http.MethodPut, "permissions/%2F/ann", `{"configure": ".*", "read": ".*", "write": ".*"}`, nil)
-	good.expect("--user ann --password secret", exit.Refused, "the user ann lacks the tag administrator")
-	west.expectQueue("jobs")
+	good.expect("--user ann --password secret", exit.OK, "WARNING: the user ann lacks the administrator tag")
+	west.expectQueue("jobs", "new")
 }
 
 func TestCopyLeavesWhatTheNewSiteCannotTakeAndContinuesLater(t *testing.T) {

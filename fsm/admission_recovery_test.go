@@ -85,16 +85,6 @@ func TestRecoveryKeepsKafkaRecordsAboveTheQuota(t *testing.T) {
 	d.expectBatch(batchOf(0, 1), 0, 0)
 }
 
-// An ID with a TTL does not depend on what was consumed, so a recovery knows the duplicates.
-func TestRecoveryDropsDuplicatesWithinTheirTTL(t *testing.T) {
-	d := newLevel5Driver(t)
-	d.declare("q", table(argDeduplication, true, argCacheTTL, int32(1000)))
-	d.state.Diverge()
-	d.apply(publishWithID("a", "1"), publishWithID("b", "1"))
-	d.apply(&command.Tx{Ref: driverChannel, Commands: txOf(publishWithID("c", "1"))})
-	d.wantBodies("q", "a")
-}
-
 // In the cluster, the queue "done" was empty when it was deleted, so the channel stayed open.
 func TestRecoveryKeepsPublishesAfterDeletingAnEmptyQueue(t *testing.T) {
 	d := newLevel5Driver(t)
@@ -110,14 +100,12 @@ func TestRecoveryKeepsPublishesAfterDeletingAnEmptyQueue(t *testing.T) {
 }
 
 func TestRecoveryDeletesAQueueThatIsCertainlyGone(t *testing.T) {
-	for ifEmpty, messages := range map[bool]int{true: 0, false: 1} {
-		d := newLevel5Driver(t)
-		d.declare("q", nil)
-		d.publishMany("q", messages)
-		d.state.Diverge()
-		d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q", IfEmpty: ifEmpty})
-		if _, exists := d.state.Queue("/", "q"); exists {
-			t.Errorf("a queue with %d messages exists after a deletion with if-empty %t", messages, ifEmpty)
-		}
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.publishMany("q", 1)
+	d.state.Diverge()
+	d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	if _, exists := d.state.Queue("/", "q"); exists {
+		t.Error("the queue exists after its deletion")
 	}
 }

@@ -125,6 +125,7 @@ func (s *State) closeChannel(o *origin, c *command.CloseChannel) {
 func (s *State) raiseException(ch *channel, kind command.Kind, r *refusal) {
 	switch {
 	case r == nil:
+	case s.diverged && !s.sharesRefusal(kind, r): // The cluster may have accepted the command.
 	case r.session:
 		s.failSession(ch.session, kind, r)
 	default:

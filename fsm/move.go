@@ -121,6 +121,9 @@ func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages,
 	if info.Held || s.isExpired(e) {
 		return false
 	}
+	if s.diverged && (c.Way == command.WayGone || c.Way == command.WayTrash) {
+		return false // In the cluster, another message may have had this ID.
+	}
 	switch c.Way {
 	case command.WayGone:
 		s.remove(gen, e, departure{reason: dropDeleted, by: p})

@@ -78,7 +78,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 		return refuse(PreconditionFailed, "%s", plan.delay.invalid)
 	}
 	if found.Deduplication {
-		if plan.id, plan.deduplicated, r = dedupIDFor(plan.exchange, plan.queues, found); r != nil {
+		if plan.id, plan.deduplicated, r = dedupIDFor(plan.exchange, plan.queues, found); r != nil && !s.diverged {
 			return r
 		}
 	}

@@ -126,8 +126,12 @@ func (s *State) closeWindow(w *idWindow) {
 
 func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id] > nowMillis }
 
-// addID adds an ID that is not in the window.
+// addID adds an ID that is not in the window. A diverged state has not checked that, nor that the
+// window has room.
 func (s *State) addID(w *idWindow, id dedupID, receipt Receipt) {
+	if s.diverged && (w.has(id, s.nowMillis) || w.full(s)) {
+		return
+	}
 	s.expireIDs(w)
 	w.add(expiringID{id: id, untilMillis: max(addMillis(s.nowMillis, w.SpanMillis), 1)}, receipt)
 	s.arm(w, w.order[0].untilMillis)
@@ -382,7 +386,7 @@ func (s *State) checkDuplicates(a *arrival) (cacheFull []*queue, r *refusal) {
 	if !a.dedup.on {
 		return nil, nil
 	}
-	if x := a.dedup.exchange; x != nil {
+	if x := a.dedup.exchange; s.checksIDsAt(x) {
 		a.duplicateID = x.ids.has(a.dedup.id, s.nowMillis)
 		if a.duplicateID {
 			return nil, nil
@@ -422,12 +426,13 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 	return fresh, cacheFull, duplicates
 }
 
-// checksIDsOf reports whether a queue drops duplicates and enforces x-cache-size now. Without
-// x-cache-ttl, it knows the IDs of the messages that it has. An offline recovery (State.diverged)
-// keeps messages that were already consumed, and their IDs must not keep out a confirmed message.
-func (s *State) checksIDsOf(q *queue) bool {
-	return q.args.Deduplication.On && (q.ids != nil || !s.diverged)
-}
+// checksIDsOf reports whether a queue drops duplicates and enforces x-cache-size now. An offline
+// recovery (State.diverged) has messages that the cluster consumed or refused, and their IDs must
+// not keep out a confirmed message.
+func (s *State) checksIDsOf(q *queue) bool { return q.args.Deduplication.On && !s.diverged }
+
+// checksIDsAt is like checksIDsOf for the exchange of a dedupRequest, which may be nil.
+func (s *State) checksIDsAt(x *exchange) bool { return x != nil && !s.diverged }
 
 // recordID adds the ID of an enqueued message to the windows of its exchange and its queues. Queues
 // without a window count the ID when they enqueue the message.

@@ -94,7 +94,9 @@ func (s *State) recordSequence(v *vhost, seq *Sequence) {
 	if p == nil {
 		p = s.addProducer(&producer{serial: s.nextSerial(), vhost: v, id: string(seq.Producer)})
 	}
-	p.record(seq)
+	if !s.diverged || p.status(seq) == sequenceNew { // see checkSequence
+		p.record(seq)
+	}
 	s.markProducerUsed(p)
 }
 
@@ -110,6 +112,9 @@ func (p *producer) window() *sequenceWindow {
 // of its producer, or nil for a new producer, and producers is the number of producers in the
 // virtual host. Each reason starts with a fixed phrase, on which clients may rely.
 func (s *State) checkSequence(v *vhost, known *sequenceWindow, seq *Sequence, producers int) (duplicate bool, reason string) {
+	if s.diverged { // It may have recorded epochs, numbers and producers that the cluster refused.
+		return false, ""
+	}
 	if known == nil {
 		if producers >= s.limits.producers {
 			return false, fmt.Sprintf("too many producers: vhost '%s' already tracks %d, and forgets a producer %d minutes after its last message", v.name, producers, producerIdleCrowdedMillis/60_000)

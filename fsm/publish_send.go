@@ -38,6 +38,9 @@ type sendPlan struct {
 // send applies a Send.
 func (s *State) send(ses *session, c *command.Send) (Effect, *refusal) {
 	plan := sendPlan{channel: &channel{session: ses}, name: []byte(c.Name)}
+	if s.diverged {
+		c.Version = 0 // Versions are made of serials, which may differ from those in the cluster.
+	}
 	validate := s.validateQueueSend
 	if c.Topic {
 		validate = s.validateTopicSend
@@ -195,7 +198,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		id = id.inGroup([]byte(entry.GroupID))
 	}
 	switch {
-	case !deduplicated:
+	case !deduplicated || s.diverged:
 	case x.ids.has(id, s.nowMillis):
 		s.removals[dropDuplicate]++
 		return s.receiptOf(x.ids, id, receipt), nil

@@ -234,7 +234,7 @@ func (s *State) checkDeclareQueue(ses *session, c *command.DeclareQueue) (q *que
 		}
 		return q, args, r
 	}
-	if limit := ses.vhost.queuesMax; limitReached(limit, len(ses.vhost.queues)) {
+	if limit := ses.vhost.queuesMax; limitReached(limit, len(ses.vhost.queues)) && !s.diverged {
 		return nil, args, refuse(PreconditionFailed, "cannot declare queue '%s': queue limit in vhost '%s' (%d) is reached", c.Name, ses.vhost.name, limit)
 	}
 	args, fault := arguments.ParseQueue(tableOf(c.Arguments), label, s.level)
@@ -327,9 +327,9 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 		return nil, r
 	case c.IfUnused && len(q.consumers) > 0:
 		return nil, refuse(PreconditionFailed, "%s in use", queueLabel(q.name, q.vhost))
-	case c.IfEmpty && q.stored() > 0 && s.diverged:
-		// An offline recovery cannot know whether the messages were consumed, so it keeps them.
-		// A refusal would close the channel, and lose the publishes that follow on it.
+	case c.IfEmpty && s.diverged:
+		// An offline recovery cannot know whether the queue was empty. It keeps consumed messages,
+		// and lacks the dead letters of rejected ones.
 		return nil, nil
 	case c.IfEmpty && q.stored() > 0:
 		return nil, refuse(PreconditionFailed, "%s not empty", queueLabel(q.name, q.vhost))
@@ -351,6 +351,12 @@ func (s *State) deleteQueue(ch *channel, c *command.DeleteQueue, q *queue) {
 // continuations. Unacked messages keep their delivery tags, so a later ack succeeds and has no
 // effect.
 func (s *State) dropQueue(q *queue, reason removalReason) {
+	if s.doubtsDrops() && s.current.kind != command.KindDeleteVHost {
+		if q.name == DeadQueue {
+			return
+		}
+		s.setAllAside(q, reason)
+	}
 	if q.stream == nil {
 		s.recordBulk(q, q.ready()+q.delayed()+q.unacked(), reason, nil)
 	}

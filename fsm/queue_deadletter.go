@@ -177,6 +177,9 @@ func (s *State) sendDeadLetter(q *queue, info *store.Info, cause deathCause, ove
 		}
 	}
 	if d.removal != removedForwarded {
+		if s.doubtsDrops() && isAutomatic(cause.reason) && q.name != DeadQueue {
+			s.setAside(q, info, cause.reason, d.removal)
+		}
 		return departure{reason: d.removal}, true
 	}
 	s.deadLettered[cause.reason]++

@@ -151,6 +151,8 @@ func (q *queue) onDeadline(s *State) {
 	case q.args.Expires < 0 || len(q.consumers) > 0:
 	case q.expiresMillis() > s.nowMillis:
 		s.arm(q, q.expiresMillis())
+	case s.diverged: // The cluster may have replaced the queue with one that does not expire.
+		s.markUsed(q)
 	default:
 		s.chargeDeletion()
 		s.dropQueue(q, dropQueueExpired)

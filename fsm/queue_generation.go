@@ -136,6 +136,12 @@ func (s *State) purgeDurable(ses *session, c *command.Purge) (Effect, *refusal) 
 
 // purge removes the messages of a queue that no channel has, and returns their number.
 func (s *State) purge(ses *session, q *queue) (count int) {
+	if s.doubtsDrops() {
+		if q.name == DeadQueue {
+			return 0
+		}
+		s.setAllAside(q, dropPurged)
+	}
 	count = q.ready() + q.delayed() + q.leased() + q.deferredCount()
 	s.recordBulk(q, count, dropPurged, &ses.principal)
 	s.forgetCrowdedKeys(q)

@@ -34,6 +34,7 @@ func (s *State) Refound(index uint64) {
 	s.index, s.ordinal, s.budget = index, 0, math.MaxInt
 	s.resources = command.Resources{} // The new cluster has other machines.
 	s.layout = command.Layout{}
+	s.exact = !s.diverged
 	s.diverged = true // Corrupt messages may still be present; see contentForKey.
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
 		if o := s.origins[node]; o.open {
@@ -73,7 +74,7 @@ func (s *State) Refound(index uint64) {
 	// Requeued messages may be due. The first entry of the new cluster processes them, together
 	// with those that come due until then.
 	s.budget = 0
-	s.applied, s.checkpoint, s.diverged = index, checkpoint{}, false
+	s.applied, s.checkpoint, s.diverged, s.exact = index, checkpoint{}, false, false
 	if s.options.Check || invariants {
 		if err := s.Check(); err != nil {
 			panic(fmt.Sprintf("fsm: after refounding at %d: %v", index, err))

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -95,13 +96,67 @@ func loadCorrupt(o Options, files store.Files, snapshot []byte, split store.Spli
 // lasts until Refound.
 //
 // Delivery tags would now go to other messages, and the acks in the log would remove messages that
-// no consumer has processed. A diverged state therefore delivers nothing, ignores unknown tags, and
-// rejects no publish because of a length limit. Messages that were consumed in the rest of the log
-// stay in their queues.
+// no consumer has processed. A diverged state therefore delivers nothing and ignores unknown tags.
+// Messages that were consumed in the rest of the log stay in their queues.
+//
+// It then cannot tell what the cluster refused or dropped, and follows three rules so that it loses
+// no confirmed message:
+//
+//   - It accepts every message that its sender may publish. Limits, quotas, deduplication IDs and
+//     sequences keep none out, and neither do serials, which may differ from the cluster's.
+//   - A refused command does not close its channel or session (see sharesRefusal).
+//   - A message that would be dropped goes to DeadQueue (see setAside). Queues do not expire, and
+//     no message is deleted by its ID.
 func (s *State) Diverge() { s.diverged = true }
 
 // Diverged reports whether Diverge was called, or Salvage had to change the state.
 func (s *State) Diverged() bool { return s.diverged }
+
+// sharesRefusal reports whether the cluster must have refused a command that a diverged state
+// refuses. It then ignored the rest of the channel's commands, which may remove bindings. A
+// publish with a sequence may have been answered there before its exchange was checked.
+func (s *State) sharesRefusal(kind command.Kind, r *refusal) bool {
+	if kind != command.KindPublish || s.publishPlan.sequence.Number != 0 {
+		return false
+	}
+	return r.code == AccessRefused || r.code == NotFound
+}
+
+// doubtsDrops reports whether a message that is dropped now may still exist in the cluster. There
+// it may have been unacked, or have left its queue as a dead letter or in a move.
+func (s *State) doubtsDrops() bool { return s.diverged && !s.exact }
+
+// setAside copies a message that a diverged state is about to drop to DeadQueue.
+func (s *State) setAside(q *queue, info *store.Info, reason string, drop removalReason) {
+	m := s.content(*info)
+	cause := deathCause{reason, "kept by a recovery instead of being dropped as " + drop.dropLabel()}
+	properties, _, cc := s.withDeath(q, &m, info, cause)
+	published, _ := content.Scan(m.Properties) // validated when it was published
+	a := arrival{cause: causeDeletion, vhost: q.vhost, queues: []*queue{s.systemQueue(q.vhost, DeadQueue)}}
+	a.content = store.Content{RoutingKey: []byte(DeadQueue), Properties: properties, Body: m.Body}
+	a.enqueueOptions = enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message}
+	s.admit(&a)
+	s.enqueue(&a)
+}
+
+// setAllAside calls setAside for the ready and delayed messages of a queue.
+func (s *State) setAllAside(q *queue, drop removalReason) {
+	var entries []store.Entry
+	collect := func(e store.Entry, _ store.Info) bool {
+		entries = append(entries, e)
+		return true
+	}
+	for _, gen := range q.generations {
+		if !gen.draining {
+			gen.messages.Each(collect)
+			gen.messages.EachDelayed(collect)
+		}
+	}
+	for _, e := range entries {
+		info := s.store.Info(e)
+		s.setAside(q, &info, reasonRejected, drop)
+	}
+}
 
 // splitContent is a store.Splitter. It divides the stored bytes of a message whose record is lost
 // into exchange, routing key, properties and body. It tries every known exchange and every length

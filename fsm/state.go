@@ -97,6 +97,7 @@ type State struct {
 	movesRunning int // running long moves in all virtual hosts
 
 	diverged bool // set only during an offline recovery; see Diverge
+	exact    bool // diverged is set only because Refound is running
 
 	// These fields are node-local.
 	changedCounters []*objectCounters          // changed since the last TakeMoved

@@ -27,6 +27,9 @@ func (s *State) appendBatches(ses *session, c *command.AppendBatches) (Effect, *
 }
 
 func (s *State) appendBatch(ses *session, b *command.TopicBatch) PartitionResult {
+	if s.diverged {
+		b.Serial = 0 // The topic may have had another serial in the cluster.
+	}
 	p, r := ses.partitionForBatch(b)
 	if r != nil {
 		return refusedPartition(r)

@@ -150,11 +150,11 @@ func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []vali
 // as a whole.
 func (s *State) rerouteTxPublish(ch *channel, c *command.Publish, plan *publishPlan) {
 	v := ch.session.vhost
-	if p := v.producers[string(plan.sequence.Producer)]; p != nil && plan.sequence.Number != 0 {
+	if p := v.producers[string(plan.sequence.Producer)]; p != nil && plan.sequence.Number != 0 && !s.diverged {
 		plan.duplicateSequence = plan.duplicateSequence || p.status(&plan.sequence) == sequenceApplied
 	}
 	plan.describe(causeCommit, v, c)
-	if x := plan.dedup.exchange; x != nil {
+	if x := plan.dedup.exchange; s.checksIDsAt(x) {
 		plan.duplicateID = x.ids.has(plan.id, s.nowMillis)
 	}
 	if plan.duplicateSequence || plan.duplicateID {

@@ -117,7 +117,7 @@ func (o *txOverlay) settle(req *settleRequest) {
 func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishPlan) *refusal {
 	plan.describe(causeTransaction, v, c)
 	x := plan.dedup.exchange
-	plan.duplicateID = x != nil && (x.ids.has(plan.id, o.state.nowMillis) || o.delta(x.serial).ids[plan.id] > 0)
+	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.has(plan.id, o.state.nowMillis) || o.delta(x.serial).ids[plan.id] > 0)
 	taken := plan.duplicateID || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
 		return noRoute(plan.exchange, c.RoutingKey, v)
@@ -136,7 +136,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 // admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as
 // a whole if one of its queues is full. The quota is checked at the end, by checkQuota.
 func (o *txOverlay) admit(a *arrival) *refusal {
-	if x := a.dedup.exchange; x != nil && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
+	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
 	o.copies += len(a.queues)
@@ -426,5 +426,7 @@ func (o *txOverlay) recordSequence(seq *Sequence) {
 		o.producers[string(seq.Producer)] = known
 		o.newProducers++
 	}
-	known.record(seq)
+	if !o.state.diverged || known.status(seq) == sequenceNew {
+		known.record(seq)
+	}
 }

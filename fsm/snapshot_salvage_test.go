@@ -14,9 +14,6 @@ import (
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
-// Only Refound sets this field, and it clears it again.
-func init() { transientFields = append(transientFields, "fsm.State.exact") }
-
 // shadowedCluster is a cluster whose log a recovery replays too.
 type shadowedCluster struct {
 	*driver

@@ -17,7 +17,7 @@ import (
 // state can be read. The fence is a file and not a log entry, because a site that has been given up
 // may have no quorum. Nodes pass it on to each other (fence_exchange.go).
 
-// fenceFile holds a sites.Record.
+// fenceFile is the name of the file that stores the node's sites.Record.
 const fenceFile = "fence.json"
 
 // fenceState is a Group's fence.

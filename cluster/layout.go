@@ -52,7 +52,7 @@ func (g *Group) checkLayoutLevel() error {
 	return nil
 }
 
-// site returns the site that this node names, or "".
+// site returns the site that this node claims to be in, or "". The layout may record another one.
 func (g *Group) site() string {
 	id, _ := g.dir.Identity()
 	return sites.NamedSite(g.cfg.Site, id.Site, g.dir.Level())
@@ -80,7 +80,7 @@ func isPassive(layout *replicated.Layout, s raft.Server) bool {
 	return sites.IsPassive(layout, string(s.ID), s.Suffrage == raft.Voter)
 }
 
-// checkMayJoin returns a refusal if this node is new, and the leader must not add it.
+// checkMayJoin returns a refusal if this node is new and must not join through the given leader.
 func (g *Group) checkMayJoin(leader string) error {
 	if g.hasState() {
 		return nil

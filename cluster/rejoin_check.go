@@ -109,7 +109,8 @@ func (g *Group) checkCopied(ctx context.Context, req rejoinRequest) error {
 	return errUncopied(g.cfg.NodeID)
 }
 
-// entriesBackward yields the entries from index last down, until one cannot be read or ctx is done.
+// entriesBackward yields the log entries in reverse order, starting at the index last. It stops
+// when an entry cannot be read or ctx is done.
 func (g *Group) entriesBackward(ctx context.Context, last uint64) iter.Seq[sites.Entry] {
 	mayAddMessages := func([]byte) bool { return true }
 	if finder, ok := g.machine.(replicated.MessageFinder); ok {

@@ -122,7 +122,7 @@ func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages,
 		return false
 	}
 	if s.diverged && (c.Way == command.WayGone || c.Way == command.WayTrash) {
-		return false // In the cluster, another message may have had this ID.
+		return false // In the original cluster, this ID may have named another message.
 	}
 	switch c.Way {
 	case command.WayGone:
@@ -228,7 +228,8 @@ func (s *State) expireEarly(gen *generation, e store.Entry, info *store.Info) bo
 }
 
 // isWorkQueue reports whether the messages of a queue wait for a consumer, and not for their time
-// to live. From feature level 6 on, a policy can declare a delay queue that has had a consumer.
+// to live. That is assumed once the queue has had a consumer. From feature level 6 on, a policy
+// overrides the assumption if it sets delay-queue to true.
 func (s *State) isWorkQueue(q *queue) bool {
 	isDeclaredDelayQueue := s.level >= feature.Level6 && q.policySetting(arguments.PolicyDelayQueue) == true
 	return q.hadConsumer && !isDeclaredDelayQueue

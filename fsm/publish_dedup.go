@@ -126,8 +126,8 @@ func (s *State) closeWindow(w *idWindow) {
 
 func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id] > nowMillis }
 
-// addID adds an ID that is not in the window. A diverged state has not checked that, nor that the
-// window has room.
+// addID adds an ID to a window. The caller must have checked that the ID is new and that the window
+// has room. A diverged state skips those checks, so addID then ignores an ID that fails them.
 func (s *State) addID(w *idWindow, id dedupID, receipt Receipt) {
 	if s.diverged && (w.has(id, s.nowMillis) || w.full(s)) {
 		return
@@ -427,8 +427,8 @@ func (s *State) filterDuplicates(queues []*queue, id dedupID, properties []byte,
 }
 
 // checksIDsOf reports whether a queue drops duplicates and enforces x-cache-size now. An offline
-// recovery (State.diverged) has messages that the cluster consumed or refused, and their IDs must
-// not keep out a confirmed message.
+// recovery (State.diverged) does neither. It keeps messages that the cluster consumed or refused,
+// and their IDs must not cause a confirmed message to be dropped.
 func (s *State) checksIDsOf(q *queue) bool { return q.args.Deduplication.On && !s.diverged }
 
 // checksIDsAt is like checksIDsOf for the exchange of a dedupRequest, which may be nil.

@@ -112,7 +112,9 @@ func (p *producer) window() *sequenceWindow {
 // of its producer, or nil for a new producer, and producers is the number of producers in the
 // virtual host. Each reason starts with a fixed phrase, on which clients may rely.
 func (s *State) checkSequence(v *vhost, known *sequenceWindow, seq *Sequence, producers int) (duplicate bool, reason string) {
-	if s.diverged { // It may have recorded epochs, numbers and producers that the cluster refused.
+	if s.diverged {
+		// A recovery may have recorded producers, epochs and sequence numbers from publishes that
+		// the original cluster refused.
 		return false, ""
 	}
 	if known == nil {

@@ -328,8 +328,8 @@ func (s *State) validateDeleteQueue(ch *channel, c *command.DeleteQueue) (*queue
 	case c.IfUnused && len(q.consumers) > 0:
 		return nil, refuse(PreconditionFailed, "%s in use", queueLabel(q.name, q.vhost))
 	case c.IfEmpty && s.diverged:
-		// An offline recovery cannot know whether the queue was empty. It keeps consumed messages,
-		// and lacks the dead letters of rejected ones.
+		// An offline recovery cannot know whether the queue was empty, so it keeps the queue. It
+		// still has consumed messages, and it has not dead-lettered the rejected ones.
 		return nil, nil
 	case c.IfEmpty && q.stored() > 0:
 		return nil, refuse(PreconditionFailed, "%s not empty", queueLabel(q.name, q.vhost))

@@ -99,12 +99,14 @@ func loadCorrupt(o Options, files store.Files, snapshot []byte, split store.Spli
 // no consumer has processed. A diverged state therefore delivers nothing and ignores unknown tags.
 // Messages that were consumed in the rest of the log stay in their queues.
 //
-// It then cannot tell what the cluster refused or dropped, and follows three rules so that it loses
-// no confirmed message:
+// A diverged state also cannot tell what the original cluster refused or dropped. It follows three
+// rules to avoid losing confirmed messages:
 //
-//   - It accepts every message that its sender may publish. Limits, quotas, deduplication IDs and
-//     sequences keep none out, and neither do serials, which may differ from the cluster's.
-//   - A refused command does not close its channel or session (see sharesRefusal).
+//   - It accepts a message if the sender has permission to publish it. It ignores length limits,
+//     quotas, deduplication IDs and sequence numbers, except those of Kafka batches. It also
+//     ignores the serials in a command, because its own may differ from the cluster's.
+//   - A refused command closes its channel or session only if the cluster must have refused it too
+//     (see sharesRefusal).
 //   - A message that would be dropped goes to DeadQueue (see setAside). Queues do not expire, and
 //     no message is deleted by its ID.
 func (s *State) Diverge() { s.diverged = true }
@@ -112,9 +114,12 @@ func (s *State) Diverge() { s.diverged = true }
 // Diverged reports whether Diverge was called, or Salvage had to change the state.
 func (s *State) Diverged() bool { return s.diverged }
 
-// sharesRefusal reports whether the cluster must have refused a command that a diverged state
-// refuses. It then ignored the rest of the channel's commands, which may remove bindings. A
-// publish with a sequence may have been answered there before its exchange was checked.
+// sharesRefusal reports whether the original cluster must also have refused a command that a
+// diverged state refuses. If so, the cluster closed the channel and ignored its later commands. The
+// recovery must do the same, because those commands may remove bindings.
+//
+// The result is false for a publish with a sequence number. The cluster checks that number first,
+// so it may have answered the publish without checking the exchange.
 func (s *State) sharesRefusal(kind command.Kind, r *refusal) bool {
 	if kind != command.KindPublish || s.publishPlan.sequence.Number != 0 {
 		return false
@@ -122,11 +127,11 @@ func (s *State) sharesRefusal(kind command.Kind, r *refusal) bool {
 	return r.code == AccessRefused || r.code == NotFound
 }
 
-// doubtsDrops reports whether a message that is dropped now may still exist in the cluster. There
-// it may have been unacked, or have left its queue as a dead letter or in a move.
+// doubtsDrops reports whether the original cluster may have kept a message that this state drops.
+// In that cluster, the message may have been unacked, dead-lettered or moved to another queue.
 func (s *State) doubtsDrops() bool { return s.diverged && !s.exact }
 
-// setAside copies a message that a diverged state is about to drop to DeadQueue.
+// setAside copies a message to DeadQueue before a diverged state drops it.
 func (s *State) setAside(q *queue, info *store.Info, reason string, drop removalReason) {
 	m := s.content(*info)
 	cause := deathCause{reason, "kept by a recovery instead of being dropped as " + drop.dropLabel()}

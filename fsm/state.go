@@ -97,7 +97,7 @@ type State struct {
 	movesRunning int // running long moves in all virtual hosts
 
 	diverged bool // set only during an offline recovery; see Diverge
-	exact    bool // diverged is set only because Refound is running
+	exact    bool // true while Refound runs on a state that had not diverged before
 
 	// These fields are node-local.
 	changedCounters []*objectCounters          // changed since the last TakeMoved

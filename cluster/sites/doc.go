@@ -6,7 +6,8 @@
 // Raft. A function that refuses returns an error that matches replicated.ErrRefused.
 //
 // The decisions keep these invariants:
-//   - Without force, a site becomes at most one new cluster (promotion.go, pledge.go).
+//   - Promoting a site creates at most one new cluster, unless an operator forces a second
+//     promotion (promotion.go, pledge.go).
 //   - All nodes of a cluster converge on the same fence, in whatever order they hear of changes.
 //     The fence of a promotion is never lifted (record.go, notice.go).
 //   - A node outside the promoted site gives up its log only if the new cluster has its messages,

@@ -15,7 +15,7 @@ import (
 type LeaderView struct {
 	Layout  replicated.Layout
 	Members []replicated.Member
-	Silent  map[string]bool // by server ID, whether the leader has not heard from a member lately
+	Silent  map[string]bool // true for the server IDs that the leader has not heard from lately
 	// JustElected is set while a member may be silent only because the leader is new.
 	JustElected bool
 }
@@ -74,7 +74,7 @@ func (v LeaderView) checkSwitchTarget(request replicated.SwitchRequest) error {
 	switch {
 	case members-len(silent) < wanted && v.JustElected:
 		return errJustElected
-	case members-len(silent) < wanted: // A request that waited for them could not be aborted.
+	case members-len(silent) < wanted: // Refuse now, because a waiting request cannot be aborted.
 		return Refusal("the site %s cannot take over, because these nodes do not respond: %s",
 			request.To, strings.Join(silent, ", "))
 	case wanted == 1 && voters > 1 && !request.Force:

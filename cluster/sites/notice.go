@@ -29,9 +29,9 @@ func NewNotice(cluster string, own Record, forks []replicated.Fork, join []strin
 	return notice
 }
 
-// Superseded returns the records of the clusters that the sender has superseded, for a receiver
-// with the given cluster ID and forks. If the sender is a rival that wins, one of the records is
-// about the receiver's cluster.
+// Superseded returns the records of the clusters that the sender has superseded. cluster and forks
+// describe the receiver. If both clusters were promoted from the same predecessor and the sender's
+// promotion was later, the predecessor's record is changed to name the receiver's cluster.
 func (n Notice) Superseded(cluster string, forks []replicated.Fork) []Record {
 	records := slices.Clone(n.Supersedes)
 	for i, record := range records {
@@ -42,15 +42,17 @@ func (n Notice) Superseded(cluster string, forks []replicated.Fork) []Record {
 	return records
 }
 
-// descendsFrom reports whether the sender's cluster was promoted from the given one. It then
-// supersedes that cluster's predecessors too, but is no rival. Taking the record of an earlier
-// promotion for its own, the old site would see itself as promoted, and rejoin without an operator.
+// descendsFrom reports whether the sender's cluster was promoted from the given one. Such a sender
+// also supersedes that cluster's predecessors, but does not compete with it. If the old site
+// adopted a predecessor's record, it would conclude that it is the promoted site, and would rejoin
+// without waiting for an operator.
 func (n Notice) descendsFrom(cluster string) bool {
 	return slices.ContainsFunc(n.Supersedes, func(r Record) bool { return r.Cluster == cluster })
 }
 
-// losesTo reports whether a record shows that the predecessor of a cluster was promoted a second
-// time, and later. An operator can force that. Only one of the two may go on serving.
+// losesTo reports whether a record shows that another cluster was promoted from the same
+// predecessor as the given cluster, and at a later time. An operator can force such a second
+// promotion. Only the later of the two clusters may continue to serve clients.
 func losesTo(record Record, cluster string, forks []replicated.Fork) bool {
 	if len(forks) == 0 || record.Successor() == nil {
 		return false
@@ -62,8 +64,8 @@ func losesTo(record Record, cluster string, forks []replicated.Fork) bool {
 	return cmp.Or(cmp.Compare(record.Fence.AtMillis, own.AtMillis), cmp.Compare(rival, cluster)) > 0
 }
 
-// forkDialTime is for how long after a promotion the old addresses are dialed. They may belong to
-// other machines by then, and an old node that starts later still asks for itself.
+// forkDialTime limits how long a promoted cluster dials the nodes of the old one, because their
+// addresses may be reassigned. An old node that starts later dials the other members itself.
 const forkDialTime = 30 * 24 * time.Hour
 
 // Peers is what a node knows about the nodes with which it may have to exchange notices.
@@ -76,9 +78,9 @@ type Peers struct {
 }
 
 // ToNotify returns the peer addresses that a node with the given record must dial now. These are:
-//   - its own members after its fence has changed, until each has the change;
+//   - the members of its cluster after its fence has changed, until each has the change;
 //   - the members of another site that have vanished from gossip, in case they were promoted;
-//   - the members of the clusters that its own has superseded, until each has the fence.
+//   - the members of the clusters that its cluster has superseded, until each has the fence.
 func (p Peers) ToNotify(record Record, now time.Time) (addrs []string) {
 	hasRecord := record.Serial > 0 || record.Fence != nil
 	for _, m := range p.Members {

@@ -6,11 +6,11 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 )
 
-// NamedSite returns the site that a node names, or "". flag is its --site, rejoinedAs is the site
-// that it had in a superseded cluster, and level is the feature level of its data directory.
+// NamedSite returns the site that a node claims to be in, or "". flag is its --site, rejoinedAs is
+// its site in a superseded cluster, and level is the feature level of its data directory.
 //
-// A node that rejoins stays in the site that its old cluster had recorded, and only the default
-// site can be given a name. Once the node has the new cluster's state, its flag counts again,
+// While a node rejoins, the site that its old cluster recorded overrides the flag, unless that was
+// the default site. Once the node has the new cluster's state, the flag takes precedence again,
 // because the site may have been renamed.
 func NamedSite(flag, rejoinedAs string, level uint32) string {
 	isJoining := level < replicated.LayoutLevel
@@ -20,8 +20,8 @@ func NamedSite(flag, rejoinedAs string, level uint32) string {
 	return cmp.Or(flag, rejoinedAs)
 }
 
-// OwnSite returns the site of a server. The site that it names counts only if the layout has no
-// record of it.
+// OwnSite returns the site of a server. named is the result of NamedSite, and is used only if the
+// layout has no record of the server.
 func OwnSite(layout *replicated.Layout, server, named string) string {
 	p, recorded := layout.Placement(server)
 	if recorded {
@@ -30,8 +30,9 @@ func OwnSite(layout *replicated.Layout, server, named string) string {
 	return cmp.Or(named, p.Site)
 }
 
-// CheckJoin keeps a new node from being added by a leader that would give it a vote although it is
-// in another site. Such a leader may run an older version, so the joining node has to refuse.
+// CheckJoin returns a refusal if a new node is in another site than the leader, and the leader's
+// feature level does not support sites. That leader would give the node a vote. It may run an older
+// version, so the joining node has to make this check.
 func CheckJoin(site, leaderSite string, leaderLevel uint32) error {
 	if site == "" || site == leaderSite || leaderLevel >= replicated.LayoutLevel {
 		return nil

@@ -7,9 +7,9 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 )
 
-// ChooseNode returns the server ID of the node to promote. That is the node of the site with the
-// best log, and the asking node, whose position is own, if none is better. Unless force is set, a
-// node that already has pledges and answers takes precedence.
+// ChooseNode returns the server ID of the node to promote. Unless force is set, it chooses the node
+// that has the most pledges, if that node is reachable. Otherwise it chooses the node in the site
+// whose log is the most up to date. own is the position of the calling node, which wins a tie.
 func ChooseNode(plan *replicated.Promotion, own replicated.Position, force bool) string {
 	if pledged := pledgedIn(plan); pledged.Reachable && !force {
 		return pledged.Server

@@ -52,7 +52,7 @@ func (r Record) WithFence(fenced bool, layout *replicated.Layout, nowMillis int6
 }
 
 // Merge returns the record after the node has received another node's record about the same
-// cluster. The newer of the two counts. A record from the successor itself also refreshes that
+// cluster. The newer record wins. A record from the successor itself also refreshes that
 // cluster's addresses.
 func (r Record) Merge(theirs Record, fromSuccessor bool) Record {
 	known, reported := r.Successor(), theirs.Successor()
@@ -65,8 +65,8 @@ func (r Record) Merge(theirs Record, fromSuccessor bool) Record {
 	return theirs
 }
 
-// replaces reports whether r is newer than old. A promotion outranks all that operators do, and of
-// two concurrent changes by operators, the one that raises the fence wins.
+// replaces reports whether r is newer than old. The fence of a promotion overrides any fence that
+// an operator has raised or lifted. If two operators act concurrently, raising the fence wins.
 func (r Record) replaces(old Record) bool {
 	switch {
 	case r.Successor() != nil && old.Successor() != nil:

@@ -35,10 +35,10 @@ func (r Record) WithRejoin(site string) (Record, error) {
 	return r, nil
 }
 
-// IsPromotionOf reports whether a successor, which may be nil, is a site of the cluster that was
-// promoted. The nodes of that site rejoin by themselves. The rival from a second, forced promotion
-// of the same site does not count. It lacks what this cluster has confirmed, so only an operator
-// may give that up.
+// IsPromotionOf reports whether s, which may be nil, was created by promoting the given site of the
+// given cluster. The nodes of that site then rejoin automatically. The result is false if s comes
+// from a second, forced promotion of the same site. Such a successor lacks the messages that this
+// cluster has confirmed, and only an operator may abandon them.
 func IsPromotionOf(s *replicated.Successor, cluster, site string) bool {
 	return s != nil && s.Site == site && cmp.Or(s.Inherited.Cluster, cluster) == cluster
 }
@@ -67,8 +67,8 @@ type Entry struct {
 	MayAddMessages bool
 }
 
-// IsCoveredBy reports whether the prefixes have all messages of the log that can have been
-// confirmed. It is false if that depends on an entry that has been compacted.
+// IsCoveredBy reports whether the prefixes contain every message in the log that may have been
+// confirmed. It returns false if it would have to read a compacted entry to find out.
 func (l Log) IsCoveredBy(prefixes []replicated.LogPrefix) bool {
 	// The leader of a later term had all entries that were committed before that term.
 	isLater := func(p replicated.LogPrefix) bool { return l.LastTerm > 0 && p.Term > l.LastTerm }

@@ -52,7 +52,7 @@ const ArgAlternate = "alternate-exchange"
 // These policy keys change what the views report. They have no queue argument.
 const (
 	// PolicyDelayQueue overrides the guess whether a queue's messages only wait for their TTL.
-	// It also lets an operator end that wait in a queue that has had a consumer.
+	// If it is true, an operator can expire them early even if the queue has had a consumer.
 	PolicyDelayQueue = "delay-queue"
 	// PolicyLateAfter is the time in milliseconds for which work may wait without being reported.
 	PolicyLateAfter = "late-after"

@@ -274,7 +274,8 @@ func (h *connectionHandlers) deleteUserConnections(r *request) (response, error)
 	return h.closeConnections(r, h.visibleConnections(r, isSelected))
 }
 
-// mayClose reports whether the user may close a connection. Monitors see more than they may close.
+// mayClose reports whether the user may close a connection. The monitoring tag lets a user see
+// other users' connections, but not close them.
 func (r *request) mayClose(c *connection) bool { return r.isAdministrator() || r.ownsConnection(c) }
 
 func (h *connectionHandlers) getConnection(r *request) (response, error) {

@@ -130,7 +130,8 @@ func parseBytesQuota(vhost string, item fields) (command.Command, error) {
 }
 
 // raisesEarlierQuota reports whether c raises or removes a quota that an earlier command sets. A
-// preview sees only the last quota, but the earlier one has deleted its records by then.
+// preview applies only the last quota, so it must skip c. In the real import, the lower quota has
+// already deleted job records when c is applied.
 func raisesEarlierQuota(c command.Command, earlier []command.Command) bool {
 	quota, ok := c.(*command.PutQuota)
 	if !ok {

@@ -148,7 +148,8 @@ func (r *fetchReader) isOvertaken(p *fetchPart) bool {
 	var view fsm.PartitionView
 	var code int16
 	r.view(func(s *fsm.State) { view, code = r.find(s, p) })
-	// The cursor is never before the requested offset, which is out of range once it is removed.
+	// The cursor is never before the requested offset. If the cursor's record has been removed, the
+	// requested one is gone too, so find reports that the offset is out of range.
 	return code != 0 || view.Serial != p.cursor.serial
 }
 

@@ -46,7 +46,8 @@ func renameSite(in *Invocation) error {
 	return err
 }
 
-// lacksRoute reports whether a node lacks the route of a request whose path names no object.
+// lacksRoute reports whether err means that the node does not have the API endpoint. Use it only
+// for a path that names no object, because a missing object causes the same error.
 func lacksRoute(err error) bool {
 	response, ok := errors.AsType[*api.ResponseError](err)
 	return ok && response.Reason == api.NotFoundReason

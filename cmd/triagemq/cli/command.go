@@ -102,8 +102,8 @@ func Main(root Command, in Invocation) int {
 	return exit.CodeOf(err)
 }
 
-// treeUse says what a cobra command tree is built for. Discovering the flags of every command takes
-// longer than the rest of most runs, so a tree for running a command has no flags.
+// treeUse says what a cobra command tree is built for. A tree for running a command has no flags,
+// because discovering the flags of all commands takes longer than running most commands.
 type treeUse int
 
 const (

@@ -127,8 +127,8 @@ func rejoinSite(in *Invocation) error {
 	return cmd.report(target, reach, outcome, "These nodes did not answer. Run the command again when they are back: %s.")
 }
 
-// rejectsRejoinFields reports whether a node has refused a rejoin because the request has a field,
-// as version 0.5 does.
+// rejectsRejoinFields reports whether a node has refused a rejoin because the request body is not
+// empty. Version 0.5 accepts no fields in that body.
 func rejectsRejoinFields(err error) bool {
 	response, ok := errors.AsType[*api.ResponseError](err)
 	return ok && response.Reason == "the body of this request must be empty or {}"

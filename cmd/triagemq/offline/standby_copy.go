@@ -106,8 +106,8 @@ func warnUnlessAdministrator(ctx context.Context, c *api.Client, warnings io.Wri
 		return err
 	}
 	if !slices.Contains(user.Tags, "administrator") {
-		output.Printf(warnings, "WARNING: the user %s lacks the administrator tag, so the dead letters that are "+
-			"copied can be moved but not replayed.\n", user.Name)
+		output.Printf(warnings, "WARNING: the user %s lacks the administrator tag, so you will be able to move "+
+			"the copied dead letters, but not to replay them.\n", user.Name)
 	}
 	return nil
 }

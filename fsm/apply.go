@@ -132,7 +132,9 @@ func (s *State) applyCommands(o *origin, it *command.Item) (sizeBytes int, done 
 		s.applyCommand(o, kind, ref, payload)
 		s.dispatchScheduled()
 		s.processDueMessages()
-		if s.work >= s.limits.work && s.level >= feature.Level3 {
+		// A diverged state does other work than the cluster did, so the log may lack the resend
+		// that would continue the batch.
+		if s.work >= s.limits.work && s.level >= feature.Level3 && !s.diverged {
 			o.partialCommands = number + 1
 			break
 		}

@@ -133,11 +133,14 @@ func (s *State) doubtsDrops() bool { return s.diverged && !s.exact }
 
 // setAside copies a message to DeadQueue before a diverged state drops it.
 func (s *State) setAside(q *queue, info *store.Info, reason string, drop removalReason) {
-	m := s.content(*info)
+	m, dead := s.content(*info), s.systemQueue(q.vhost, DeadQueue)
+	if !dead.hasRoom(len(m.Body)) {
+		return // Below feature level 4, the copy would displace a real dead letter.
+	}
 	cause := deathCause{reason, "kept by a recovery instead of being dropped as " + drop.dropLabel()}
 	properties, _, cc := s.withDeath(q, &m, info, cause)
 	published, _ := content.Scan(m.Properties) // validated when it was published
-	a := arrival{cause: causeDeletion, vhost: q.vhost, queues: []*queue{s.systemQueue(q.vhost, DeadQueue)}}
+	a := arrival{cause: causeDeletion, vhost: q.vhost, queues: []*queue{dead}}
 	a.content = store.Content{RoutingKey: []byte(DeadQueue), Properties: properties, Body: m.Body}
 	a.enqueueOptions = enqueueOptions{priority: published.Priority, ttlMillis: noTTL, flags: fromDeadLetter | cc.flags, source: info.Message}
 	s.admit(&a)

@@ -165,7 +165,8 @@ func TestRecoveryKeepsWhatTheClusterHas(t *testing.T) {
 			waitMillis: 2000, in: DeadQueue,
 		},
 		"the queue of dead letters is purged and deleted": {log: commands{
-			plain, kept, take, &command.PurgeQueue{Ref: ref, Name: "q"}, &command.DeleteQueue{Ref: ref, Name: DeadQueue},
+			plain, kept, take, &command.PurgeQueue{Ref: ref, Name: "q"},
+			&command.PurgeQueue{Ref: ref, Name: DeadQueue}, &command.DeleteQueue{Ref: ref, Name: DeadQueue},
 		}, in: DeadQueue},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -201,6 +202,29 @@ func TestRecoveryKeepsMessagesForObjectsWithOtherSerials(t *testing.T) {
 	c.log(toQueue, toTopic)
 	c.recovery.wantBodies("q", "sqs sns")
 	c.recovery.expectBatch(batch, 0, 0)
+}
+
+// The purge costs the recovery more work than the cluster, which finished the batch in one entry.
+func TestRecoveryFinishesABatchThatTheClusterFinished(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.publishMany("q", 100)
+	d.state.Diverge()
+	d.state.limits.work = 100 * workCopy
+	d.apply(&command.PurgeQueue{Ref: driverChannel, Name: "q"}, confirmedWith("same-batch"))
+	d.apply(confirmedWith("next-batch"))
+	d.wantBodies("q", "same-batch next-batch")
+}
+
+// Below feature level 4, DeadQueue drops its oldest messages when it is full.
+func TestRecoveryDisplacesNoDeadLetter(t *testing.T) {
+	d := newLevel3Driver(t)
+	d.state.limits.deadQueueMessages = 1
+	d.apply(durableQueue("q", nil), confirmedWith("failed"), &command.Get{Ref: driverChannel, Queue: "q"})
+	d.apply(&command.NackBecause{Ref: driverChannel, Tag: 1, Reason: "broken"})
+	d.state.Diverge()
+	d.apply(confirmedWith("purged"), &command.PurgeQueue{Ref: driverChannel, Name: "q"})
+	d.wantBodies(DeadQueue, "failed")
 }
 
 // The ID of a message depends on the messages that its entry has enqueued before, so a deletion

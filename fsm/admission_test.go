@@ -76,6 +76,8 @@ var admissionTable = map[string]admissionRow{
 	"undo":     {queue: "+SS+ +++ +++++", stream: "++++ +++ ++SSS", delayed: "++++ +++ +++++"},
 	"edit":     {queue: "+RR+ QQQ +++++", stream: "RRRR RRR RRRRR"},
 	"deletion": {queue: "dddd ddd ddddd"},
+
+	"purge in a recovery": {queue: "kkkk kkk kkkkk"},
 }
 
 var (
@@ -102,6 +104,7 @@ const (
 	outcomePostponed = 'P' // it waits in its source, and arrives once the condition has ended
 	outcomeStays     = 'S' // it is still in its source, unchanged
 	outcomeDeleted   = 'd' // it is in DeletedQueue
+	outcomeSetAside  = 'k' // it is kept in DeadQueue
 	outcomeDropped   = 'x' // it is dropped without an error
 )
 

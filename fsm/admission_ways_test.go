@@ -127,6 +127,10 @@ var admissionWays = []admissionWay{
 		name: "deletion", causes: []arrivalCause{causeDeletion},
 		prepare: storedWith(), send: func(c *admissionCell) { c.moveFirst("source", command.WayTrash, "") },
 	},
+	{name: "purge in a recovery", functions: []string{"setAside"}, prepare: storedWith(), send: func(c *admissionCell) {
+		c.state.Diverge()
+		c.apply(&command.PurgeQueue{Ref: driverChannel, Name: "source"})
+	}},
 }
 
 // storedWith puts a message into a queue that dead-letters to "x" and has further arguments.
@@ -278,6 +282,8 @@ func (c *admissionCell) run() byte {
 		return outcomeStays
 	case len(c.messages(DeletedQueue)) > 0:
 		return outcomeDeleted
+	case len(c.messages(DeadQueue)) > 0:
+		return outcomeSetAside
 	}
 	return outcomeDropped
 }

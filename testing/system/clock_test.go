@@ -57,7 +57,7 @@ func startSkewed(t *testing.T) (*harness.Cluster, map[string]*skew.Clock) {
 		clock := must(skew.OpenClock(path))(t)
 		t.Cleanup(func() { clock.Close() })
 		clocks[name] = clock
-		hosts = append(hosts, harness.Host{IP: "127.0.0.1", Run: []string{skewed, path}})
+		hosts = append(hosts, harness.Host{IP: "127.0.0.1", Run: []string{skewed, path}, Supervised: true})
 	}
 	c := must(harness.Open(harness.Config{Binary: harness.Binary(t), Dir: dir, Nodes: 3, Hosts: hosts}))(t)
 	t.Cleanup(func() {

@@ -211,9 +211,11 @@ generated: ## regenerate the generated Go files and fail if any were out of date
 # Property tests try a fifth of their usual cases, because `make test` has tried them all. The tests
 # of package cluster mostly wait for elections, so several run at once. They have deadlines, so no
 # other package runs beside them. By default, the race detector sleeps for a second at every exit.
+# The test cache does not notice RAPID_CHECKS, so a full run must not use it.
 .PHONY: race
 race: export GORACE ?= atexit_sleep_ms=0
 race: export RAPID_CHECKS ?= $(if $(FULL),100,20)
+race: TEST += $(if $(FULL),-count=1)
 race: ## test the in-process packages with the race detector; FULL=1 runs every case of the property tests
 	$(TEST) -race -run '^TestConcurrent' $(SEQUENTIAL)
 	$(TEST) -race -timeout 20m -parallel 1 $(call except,$(RACE),$(SEQUENTIAL) ./cluster)

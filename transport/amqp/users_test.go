@@ -105,6 +105,10 @@ func TestReplyPermission(t *testing.T) {
 	if err := asker.Publish("", "work", true, false, amqp091.Publishing{ReplyTo: directReplyTo}); err != nil {
 		t.Fatal(err)
 	}
+	// The reply to this shows that the publish has been applied.
+	if _, err := asker.QueueDeclarePassive("work", false, false, false, false, nil); err != nil {
+		t.Fatal(err)
+	}
 	makeUser(t, n, "ann")
 	allow := func(write string) {
 		t.Helper()

@@ -60,7 +60,8 @@ func TestReplicasAgreeAcrossLevels(t *testing.T) {
 			if step == raiseAt {
 				apply(command.AppendEntry(nil, 0, [][]byte{command.AppendFeatureLevel(nil, feature.LevelMax)}))
 			}
-			if g.chance("note", 30) {
+			// The end of a drain in the random history closes every origin.
+			if g.chance("note", 30) && g.isOpen(noteOrigin) {
 				notes++
 				apply(noteEntry(notes, oneOf(g, []string{"a", "b", "c", ""}), fmt.Sprint(notes)))
 				early := strings.Contains(replicas[0].effects[0], "until all nodes of the cluster run version nextlevel")

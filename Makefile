@@ -175,7 +175,7 @@ nextlevel: ## test the state machine, broker and management API with one extra f
 # the background (see .ci/check). The documentation tests need `build`, which would otherwise compile
 # beside the browser tests.
 .PHONY: check
-check: ## run everything that CI runs after make test (about 30 minutes)
+check: ## run everything that CI runs after make test (about 40 minutes)
 	@.ci/stage generated $(MAKE) generated
 	@.ci/check 'test-system race test-modules build test-extra nextlevel fuzz-short chaos-short' \
 		'lint package macos manifests'

@@ -38,7 +38,7 @@ func TestStandbyAdmitsNoClients(t *testing.T) {
 		}
 		must(t, n.CaughtUp())
 		if brief := n.Inactive().Brief(); !strings.Contains(brief, "is a standby") {
-			t.Errorf("a client that has not logged in is told %q", brief)
+			t.Errorf("the message for a client that has not logged in is %q", brief)
 		}
 	})
 }
@@ -74,7 +74,7 @@ func TestFenceClosesClientsAndAdmitsNoneUntilItIsLifted(t *testing.T) {
 				t.Errorf("OpenSession() = %v, want ErrNotAccepting", err)
 			}
 			if brief := m.node.Inactive().Brief(); !strings.Contains(brief, "is fenced") {
-				t.Errorf("a client that has not logged in is told %q", brief)
+				t.Errorf("the message for a client that has not logged in is %q", brief)
 			}
 			time.Sleep(5 * time.Second)
 			if written := c.logLen() - before; written > 0 {

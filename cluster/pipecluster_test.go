@@ -29,7 +29,7 @@ import (
 
 // pipeCluster is an existing cluster with the ID "old", whose nodes a test prepares and starts one
 // by one. It runs under simulated time, with its network and its logs in memory. No election
-// happens until the test waits, and the nodes do not meet in gossip unless they are told to.
+// happens until the test waits, and the nodes meet in gossip only if the test joins them.
 type pipeCluster struct {
 	testCluster
 	network *pipeNetwork

@@ -255,7 +255,7 @@ func TestPreviewReportsRefusals(t *testing.T) {
 	}
 }
 
-// The replicated clock stands still in an idle cluster, so the preview's own time decides.
+// The replicated clock does not advance in an idle cluster, so the preview uses its own time.
 func TestPreviewIgnoresExpiredRecords(t *testing.T) {
 	for _, level := range []uint32{feature.Level5, feature.Level6} {
 		d := newJobDriverAt(t, level, nil)

@@ -56,6 +56,7 @@ func startNodeIfNeeded(t, owner *testing.T, env []string) (started bool) {
 
 // follow creates the prerequisites of a page, and runs its code blocks.
 func follow(s *session, page string, blocks []block) {
+	needPrograms(s.t, blocks)
 	setup := pageSetups[page]
 	if setup != nil {
 		setup(s)

@@ -14,17 +14,33 @@ import (
 var guides = []string{
 	"README.md",
 	"docs/tutorial.md",
-	"docs/retries.md",
-	"docs/jobs.md",
-	"docs/scheduling.md",
-	"docs/schedules.md",
-	"docs/feeds.md",
-	"docs/streams.md",
-	"docs/http-worker.md",
-	"docs/client.md",
-	"docs/sqs.md",
-	"docs/kafka.md",
-	"docs/quotas.md",
+	"docs/jobs/enqueue.md",
+	"docs/jobs/worker.md",
+	"docs/jobs/retries.md",
+	"docs/jobs/dead-letters.md",
+	"docs/jobs/find.md",
+	"docs/jobs/run-later.md",
+	"docs/jobs/cron.md",
+	"docs/jobs/priorities.md",
+	"docs/jobs/pub-sub.md",
+	"docs/jobs/unique.md",
+	"docs/jobs/batches.md",
+	"docs/jobs/progress.md",
+	"docs/jobs/cancel.md",
+	"docs/jobs/fair-share.md",
+	"docs/jobs/order.md",
+	"docs/jobs/rate-limits.md",
+	"docs/jobs/http-worker.md",
+	"docs/jobs/idempotency.md",
+	"docs/jobs/manage.md",
+	"docs/jobs/queue-settings.md",
+	"docs/events/streams.md",
+	"docs/events/kafka.md",
+	"docs/events/feeds.md",
+	"docs/clients/go.md",
+	"docs/clients/celery.md",
+	"docs/clients/sqs.md",
+	"docs/operations/quotas.md",
 }
 
 // TestPagesInOrder follows the guides on one cluster, and checks that they are independent.
@@ -85,7 +101,7 @@ const (
 	// setFirstRunSettings gives any cluster those settings.
 	setFirstRunSettings = "triagemq retries disable; triagemq retries enable; triagemq job keep --for 7d"
 	// retriesGuide shows how to set and remove the retry defaults, so it starts without them.
-	retriesGuide = "docs/retries.md"
+	retriesGuide = "docs/jobs/retries.md"
 )
 
 // sharedSettings describes the settings of the default virtual host that apply to the queues of

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"testing"
 
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/testing/servers"
@@ -24,7 +25,28 @@ triagemq vhost delete / --yes
 triagemq vhost add /
 for user in guest admin monitor; do triagemq permission set $user; done`
 
-const pika = "/usr/lib/python3/dist-packages/pika"
+// programs maps a word in a code block to the program or the Python package that the block needs.
+var programs = map[string]string{
+	"pika":       "/usr/lib/python3/dist-packages/pika",
+	"celery":     "/usr/lib/python3/dist-packages/celery",
+	"aws":        "aws",
+	"kcat":       "kcat",
+	"age-keygen": "age-keygen",
+}
+
+// needPrograms skips the test if a program that the blocks use is not installed.
+func needPrograms(t *testing.T, blocks []block) {
+	for _, b := range blocks {
+		if !b.runnable() {
+			continue
+		}
+		for _, name := range strings.Fields(b.text) {
+			if programs[name] != "" {
+				servers.Need(t, programs[name])
+			}
+		}
+	}
+}
 
 // checkout clones this repository into ./triagemq. The test's environment maps the module path to
 // it.
@@ -32,31 +54,33 @@ const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
 
 // pageSetups holds the functions that create the prerequisites of individual pages.
 var pageSetups = map[string]func(y *session){
-	"README.md":          func(y *session) { servers.Need(y.t, pika, "aws", "kcat"); y.command(checkout+" && cd triagemq", nil) },
-	"docs/client.md":     func(y *session) { y.command(checkout, nil) },
-	"docs/tutorial.md":   func(y *session) { servers.Need(y.t, pika) },
-	"docs/retries.md":    func(y *session) { servers.Need(y.t, pika, "/usr/lib/python3/dist-packages/celery") },
-	"docs/scheduling.md": func(y *session) { servers.Need(y.t, pika) },
-	"docs/kafka.md":      func(y *session) { servers.Need(y.t, "kcat") },
-	"docs/sqs.md":        func(y *session) { servers.Need(y.t, "aws") },
-	"docs/management-api.md": func(y *session) {
+	"README.md":                func(y *session) { y.command(checkout+" && cd triagemq", nil) },
+	"docs/clients/go.md":       func(y *session) { y.command(checkout, nil) },
+	"docs/clients/rabbitmq.md": startOtherBroker,
+	"docs/reference/http-api.md": func(y *session) {
 		createFailedJobs(y)
 		y.command("triagemq queue add old; triagemq queue delete old", nil)
 	},
-	"docs/operations/messages.md": createFailedJobs,
-	"docs/operations/backup.md": func(y *session) {
-		servers.Need(y.t, "age-keygen")
-		y.command("export "+strings.Join(servers.S3Environment(servers.S3(y.t)), " "), nil)
-	},
+	"docs/operations/backup.md":  startS3,
+	"docs/operations/restore.md": startS3,
 	// On a busy machine the page's script may find a problem and call mail.
-	"docs/operations/README.md": func(y *session) { y.command("mail() { cat; }", nil) },
-	"docs/operations/cli.md": func(y *session) {
+	"docs/operations/troubleshooting.md": func(y *session) { y.command("mail() { cat; }", nil) },
+	"docs/reference/cli.md": func(y *session) {
 		// The page runs doctor, which must no longer report the queues of earlier pages.
 		y.command("until triagemq doctor; do :; done", nil)
 		y.command("triagemq queue add emails; printf 'ada@example.org\\nbob@example.org\\n' >addresses.txt", nil)
-		y.command(`triagemq server --node-id other --data-dir other --default-user admin --default-pass secret --amqp-addr 127.0.0.9:5672 --http-addr 127.0.0.9:15672 \
-			--peer-addr 127.0.0.9:7672 --gossip-addr 127.0.0.9:7946 2>&1`, []string{"2026-12-24T17:27:59.837Z [INFO]  triagemq.broker: created the first user: user=admin"})
 	},
+}
+
+// startOtherBroker starts the broker from which a page imports.
+func startOtherBroker(y *session) {
+	y.command(`triagemq server --node-id other --data-dir other --default-user admin --default-pass secret --amqp-addr 127.0.0.9:5672 --http-addr 127.0.0.9:15672 \
+			--peer-addr 127.0.0.9:7672 --gossip-addr 127.0.0.9:7946 2>&1`, []string{"2026-12-24T17:27:59.837Z [INFO]  triagemq.broker: created the first user: user=admin"})
+}
+
+// startS3 starts an S3 server, and points the session at it.
+func startS3(y *session) {
+	y.command("export "+strings.Join(servers.S3Environment(servers.S3(y.t)), " "), nil)
 }
 
 // createFailedJobs creates a queue with waiting jobs, and the same number of dead letters.

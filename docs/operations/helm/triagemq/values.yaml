@@ -1,5 +1,7 @@
 # The guide is docs/operations/helm/README.md. The chart creates no Secrets. Every Secret and
 # ConfigMap that these values name must exist in the release's namespace.
+# The defaults describe the same cluster as the Kustomize base: a StatefulSet, three services, a
+# PodDisruptionBudget and a NetworkPolicy.
 
 # The name of the StatefulSet, and the prefix of all other names. The default is the release's name,
 # plus "-triagemq" unless that name contains "triagemq". The limit is 38 characters.
@@ -25,6 +27,7 @@ site:
   # If it is true, the nodes join the cluster of the other site, and never form one of their own.
   standby: false
   # Gossip addresses (HOST:7946) of the other site's nodes. A name can resolve to several nodes.
+  # Replication needs no other DNS names, and "triagemq standby" uses only the addresses in --url.
   join: []
 
 # The Secret with the key that the nodes share, and the password of the first administrator.
@@ -37,6 +40,7 @@ secret:
 defaultUser: admin
 
 # If amqp or http is false, that listener accepts connections only from inside the pod.
+# http and https are ports of the management service, and the others of the service for clients.
 listeners:
   amqp: true      # 5672
   amqps: false    # 5671
@@ -55,7 +59,9 @@ tls:
   clientCASecretName: ""
 
 # Certificates between the nodes, in addition to the cluster secret, which already encrypts their
-# traffic. To turn them on or off later, you must stop all nodes.
+# traffic. A node that has them cannot connect to a node that has none. To turn them on or off
+# later, upgrade with "replicas: 0", wait until the pods are gone, and upgrade again with the
+# original number of replicas.
 peerTLS:
   # A Secret with the keys tls.crt, tls.key and ca.crt.
   secretName: ""
@@ -66,18 +72,20 @@ peerTLS:
 # name. "auto" means "dns" if the https or kafkaTLS listener is on, because a certificate cannot
 # list the IP addresses of future pods. Otherwise, "auto" gives names only to Kafka clients, and
 # only if site.name is empty. The nodes reach each other at their IP addresses, unless extraArgs
-# sets --advertise-host or the image is older than 0.6.0.
+# sets --advertise-host or the image is older than 0.6.0. An advertised name can have at most about
+# 75 characters, and the chart refuses a longer one.
 advertise: auto
 # If it is set, a node gives clients the name POD.DOMAIN instead of its name in Kubernetes' DNS. You
 # must publish these names yourself. The image's server must have --peer-advertise-host.
 advertiseDomain: ""
+# The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
 # A ConfigMap with further CA certificates that the nodes trust for token issuers and S3.
 trustedCAs:
   configMapName: ""
 
-# Further server settings, with the file keys from docs/configuration.md. For example:
+# Further server settings, with the file keys from docs/reference/configuration.md, such as:
 #   log-format: json
 #   disk-free-low: 2GiB
 config: {}
@@ -93,15 +101,17 @@ definitions:
 
 # Logins with tokens.
 oauth:
-  # Each entry has the keys of an [[oauth]] table, as in docs/single-sign-on.md. In place of
-  # client-secret-file, clientSecretName can name a Secret with the key client-secret. For example:
+  # Each entry has the keys of an [[oauth]] table, as in docs/operations/single-sign-on.md. In place
+  # of client-secret-file, clientSecretName can name a Secret with the key client-secret:
   #   - issuer: https://login.example.org
   #     audience: triagemq
   #     client-id: triagemq-ui
   #     clientSecretName: triagemq-sign-on
   issuers: []
   # Accept the service-account tokens of this Kubernetes cluster, with keys from its API server. On
-  # Amazon EKS, leave this off, and add the cluster's public issuer to "issuers" instead.
+  # Amazon EKS, leave this off, and add the cluster's public issuer to "issuers" instead. It has
+  # the form https://oidc.eks.REGION.amazonaws.com/id/ID, and is the only source of keys that AWS
+  # documents.
   kubernetes:
     enabled: false
     # This must equal the issuer that "kubectl get --raw /.well-known/openid-configuration" prints.
@@ -126,7 +136,8 @@ s3:
   endpoint: ""
   region: ""
   # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Leave it empty to use the
-  # role of the service account.
+  # role of the service account, and name the role in serviceAccount.annotations, as in
+  # eks.amazonaws.com/role-arn.
   secretName: ""
 
 # While "from" is set, the release runs no nodes, and a Job restores that backup into the volume of
@@ -151,7 +162,10 @@ resources:
   limits: {memory: 4Gi}
 
 # Each value is "required", "preferred" or "none". With "required", a pod stays pending if it cannot
-# have a machine of its own, or if there are fewer than three zones for the pods.
+# have a machine of its own, or if there are fewer than three zones for the pods. "none"
+# removes the chart's rule. If your own topology spread constraint has the same topologyKey and
+# whenUnsatisfiable as the chart's, it replaces the chart's with "zones: preferred", and the chart
+# fails with "zones: required".
 spread:
   machines: required
   zones: preferred
@@ -189,7 +203,8 @@ networkPolicy:
     # Further egress rules, for example for a proxy or for the agent that provides S3 credentials.
     extraRules: []
 
-# Objects for the Prometheus Operator.
+# Objects for the Prometheus Operator. The Prometheus job is named triagemq/NAMESPACE/NAME/metrics.
+# The alert rules read only the metrics of their own release, so several releases can enable them.
 monitoring:
   # The labels by which your Prometheus selects its PodMonitors and PrometheusRules.
   labels: {}

@@ -33,6 +33,9 @@ var ErrJobNotFound = fmt.Errorf("%w: job not found", ErrRefused)
 // support it. It also wraps [ErrJobNotFound] if there is no such job. If the connection is lost,
 // CancelJob repeats the request on another node. [ErrUnknownOutcome] means that the job may have
 // been canceled, and it is safe to call CancelJob again. After any other error, nothing was sent.
+//
+// The search includes every job whose publish was confirmed before the call. CancelJob uses a
+// connection of its own.
 func (c *Client) CancelJob(ctx context.Context, queue, id string) error {
 	if queue == "" || id == "" {
 		return errors.New("client: CancelJob needs a queue and a job ID")

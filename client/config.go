@@ -28,6 +28,9 @@ type Config struct {
 	// auth_mechanism, cacertfile, certfile, keyfile, verify and server_name_indication. Other
 	// parameters are an error. The login, virtual host and parameters of one URL apply to all
 	// endpoints. The other fields of Config take precedence over the URL.
+	//
+	// A standby refuses a connection at once. The client then tries again without waiting for its
+	// connection attempts to a lost site to time out.
 	Endpoints []string
 
 	// User and Password override the login in Endpoints. If neither place has a login, the client
@@ -40,12 +43,20 @@ type Config struct {
 	// TokenFile names a file that holds an OAuth 2.0 access token, such as a Kubernetes
 	// service-account token. It replaces User and Password. The client reads the file before each
 	// login, and updates its open connections when the token in it changes.
+	//
+	// The client checks the file every second, and sends a new token with connection.update-secret.
+	// The token must be for the same user as the old one. [Open] fails immediately if the file
+	// holds no token.
 	TokenFile string
 
 	// Credentials, if set, is called before each login and replaces User and Password. Use it for
 	// tokens that your program fetches, and for rotating passwords. If the result expires, the
 	// client calls the function again before that time and updates its open connections. Each
 	// connection calls it separately, so it must be safe for concurrent use.
+	//
+	// Return a token as the Password. The next call comes when three quarters of the token's
+	// lifetime have passed. If the function fails or returns the same token, the client tries again
+	// at shorter intervals.
 	Credentials func(ctx context.Context) (Credentials, error)
 
 	// TLS configures amqps connections. If it is nil, the client trusts the system's certificate

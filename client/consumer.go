@@ -43,10 +43,25 @@ type ConsumerConfig struct {
 	// run for as long as it makes progress. The handler's context then has no deadline.
 	TimeoutFromProgress bool
 
-	// NoRenewal turns off renewals and progress reports. By default, the client renews the broker's
-	// consumer timeout while handlers run, unless one of them has exceeded Timeout. The broker does
-	// not report a queue as stuck while its consumers renew. Without progress reports, a handler
-	// does not learn that its job has been canceled.
+	// NoRenewal turns off renewals and progress reports. Without progress reports, a handler does
+	// not learn that its job has been canceled.
+	//
+	// By default, the client sends a progress report after a handler has run for a second or two,
+	// and then every three seconds. A consumer normally sends at most 200 of these reports per
+	// second, so with 1,000 running jobs, each job gets one every five seconds. Each report
+	// restarts the job's consumer timeout. The client also renews the prefetched jobs. The broker
+	// does not report a queue as stuck while its consumers renew.
+	//
+	// If a handler keeps running after its context is canceled, the client stops renewing its job.
+	// The broker takes that job away when its consumer timeout expires, and the consumer's other
+	// jobs continue. If all handlers hang, the broker takes the prefetched jobs away too. When the
+	// broker times out a job, the handler's context is canceled with [ErrTakenAway]. During a
+	// shutdown, the handler may instead keep running until Drain ends.
+	//
+	// The consumer-timeout of an operator policy limits the total time of a job in spite of
+	// renewals. When a job reaches that limit, the broker takes all jobs of its consumer away, and
+	// only the oldest counts as failed. The limit includes the time in the prefetch buffer, so set
+	// Prefetch to the same value as Concurrency for such a queue.
 	NoRenewal bool
 
 	// Drain is how long running handlers may continue after the context of [Consumer.Run] is done.

@@ -22,6 +22,11 @@ import (
 
 // ErrJobCanceled is the [context.Cause] of a handler's context if the job has been canceled, for
 // example with [Client.CancelJob]. The job is not retried, whatever the handler returns.
+//
+// No failure is logged, the messages that the handler has passed to [Delivery.Publish] are dropped,
+// and the job does not count toward ConsumerConfig.Limit. If a prefetched job has waited for a
+// second or more, the client checks with the broker before it calls the handler, and skips a job
+// that has been canceled or has timed out.
 var ErrJobCanceled = errors.New("client: the job has been canceled")
 
 // errJobTakenBack is the cause for a job that the broker has taken from a channel that stays open.

@@ -1,8 +1,8 @@
 // Package client is the Go client for TriageMQ, a message broker for background jobs.
 //
 // The client publishes with confirms, runs handlers with retries and back-off, and reconnects
-// automatically. It also works with RabbitMQ, with weaker guarantees. The guide is docs/client.md
-// in the TriageMQ repository.
+// automatically. It also works with RabbitMQ, with weaker guarantees. The guide is
+// docs/clients/go.md in the TriageMQ repository.
 //
 // # Getting started
 //

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestSnippets checks that every Go snippet in the guides also appears in a compiled example or
+// TestDocSnippets checks that every Go snippet in the manual also appears in a compiled example or
 // test.
-func TestSnippets(t *testing.T) {
+func TestDocSnippets(t *testing.T) {
 	var programs strings.Builder
 	for _, pattern := range []string{"*_test.go", "clienttest/*_test.go", "idempotency/*_test.go", "idempotency/*/*_test.go", "otel/*_test.go", "../docs/examples/*/*.go"} {
 		files, err := filepath.Glob(pattern)
@@ -20,11 +20,15 @@ func TestSnippets(t *testing.T) {
 			programs.WriteString(trimmed(read(t, f)))
 		}
 	}
-	pages, err := filepath.Glob("../docs/client*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("documentation pages = %v, %v, want at least one", pages, err)
+	pages := []string{"../README.md"}
+	for _, pattern := range []string{"../docs/*.md", "../docs/*/*.md"} {
+		files, err := filepath.Glob(pattern)
+		if err != nil || len(files) == 0 {
+			t.Fatalf("pages that match %s = %v, %v, want at least one", pattern, files, err)
+		}
+		pages = append(pages, files...)
 	}
-	for _, page := range append(pages, "../README.md", "../docs/batches.md", "../docs/cancel.md", "../docs/debounce.md", "../docs/retries.md", "../docs/streams.md") {
+	for _, page := range pages {
 		for i, part := range strings.Split(read(t, page), "```") {
 			code, isGo := strings.CutPrefix(part, "go\n")
 			if i%2 == 1 && isGo && !strings.Contains(programs.String(), trimmed(code)) {

@@ -43,8 +43,16 @@ type Message struct {
 	// dead-lettered. Zero means no limit.
 	Expiry time.Duration
 
-	// Delay postpones the routing of the message by up to 49 days. The client declares exchanges
-	// and a queue for this purpose; see docs/client.md#delayed-messages.
+	// Delay postpones the routing of the message by up to 49 days, so Expiry starts only when the
+	// message is due. The client declares exchanges and a queue for this purpose. Their names start
+	// with "delayed", and the user needs permissions for them.
+	//
+	// If the destination queue no longer exists when the message is due, the message waits in the
+	// queue "delayed.undelivered". When the destination exists again, any running Go client that
+	// has published a delayed message forwards it.
+	//
+	// Delay and At are refused for the members and the completion job of a batch. Use RunIn or
+	// RunAt for those.
 	Delay time.Duration
 
 	// At postpones the routing of the message until the given time. A time in the past has no
@@ -53,7 +61,7 @@ type Message struct {
 
 	// RunIn makes the message wait in its queue for this long, up to ten years. Unlike Delay, it
 	// needs no exchange and no further permission, and Expiry runs while the message waits. If the
-	// broker does not support it, publishing fails. See docs/run-later.md.
+	// broker does not support it, publishing fails. See docs/jobs/run-later.md.
 	RunIn time.Duration
 
 	// RunAt is like RunIn, but takes an absolute time. A time in the past has no effect. If RunIn
@@ -63,12 +71,24 @@ type Message struct {
 
 	// Batch makes the message a member of the batch with this name. The first member creates the
 	// batch. Use a new name for each batch. If the broker does not support batches, publishing
-	// fails. See docs/batches.md.
+	// fails. See docs/jobs/batches.md.
 	Batch string
 
 	// AfterBatch makes the message the completion job of the batch with this name. It waits in its
 	// queue until no member is pending, and its handler can read [Delivery.BatchResult]. Publish it
 	// after the members. The client first waits for the members that it has in flight.
+	//
+	// That wait covers the unconfirmed members of all the client's publishers. It includes a member
+	// that waits for room within the in-flight limits, and one whose Publish has timed out after
+	// sending it. Members that are resent after a failover are counted once.
+	//
+	// Two kinds of members can still arrive after the completion job. One is a member that another
+	// goroutine is only starting to publish. The other is a member that has failed with
+	// [ErrUnknownOutcome], if its channel or its publisher closes before the broker responds.
+	//
+	// All of this also applies to messages that have the header x-batch or x-after-batch, from
+	// Headers or from an OnPublish hook. The client checks the broker's support only for the
+	// fields.
 	AfterBatch string
 
 	// BatchTimeout is how long a completion job waits for the members at most. The default is 7
@@ -81,7 +101,7 @@ type Message struct {
 
 	// DebounceID makes the message wait for a quiet period, and replace a waiting message with the
 	// same DebounceID. It has an effect only in a queue with the policy debounce. If the broker
-	// does not support that, publishing fails. See docs/debounce.md.
+	// does not support that, publishing fails. See docs/jobs/unique.md.
 	DebounceID string
 
 	// Optional allows the message to reach no queue, which suits events that may have no

@@ -29,7 +29,7 @@ type PublisherConfig struct {
 	//
 	// If Producer is empty, the Publisher generates a name and numbers the messages itself. That
 	// prevents duplicates only for the lifetime of the Publisher. See
-	// docs/client.md#exactly-once-publishing.
+	// docs/clients/go.md#publish-exactly-once-with-an-outbox.
 	Producer string
 
 	// Epoch fences off older processes that use the same Producer. After the broker has seen an

@@ -83,6 +83,10 @@ func (c ReaderConfig) resolve() (ConsumerConfig, error) {
 //
 // ReadStream returns a [*Refusal] if the stream does not exist, has been deleted, is a queue, or
 // the user may not read it. It returns [ErrClosed] if the client is closed.
+//
+// After a failover, a reader without a name that has not handled any message starts at its original
+// position. After an error from [Reject], the stored offset stays at that message. Deleting the
+// stream ends the reader even if the stream is created again.
 func (c *Client) ReadStream(ctx context.Context, conf ReaderConfig, handle Handler) error {
 	shared, err := conf.resolve()
 	if err != nil {

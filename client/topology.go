@@ -137,6 +137,8 @@ type Deduplication struct {
 // If an object already exists with different settings, or the broker refuses it for another reason,
 // Declare returns a [*Refusal] that names the object. Other objects in t may already have been
 // created.
+//
+// Declare also returns an error if a queue has keys or limits that the broker does not support.
 func (c *Client) Declare(ctx context.Context, t Topology) error {
 	list, err := t.declarations()
 	if err != nil {

@@ -15,5 +15,5 @@
 // Once cannot prevent every duplicate. If a worker dies after it has done the work but before
 // [Store.Finish] records that, the work is done again. If the work is a change to an SQL database,
 // sqlstore closes this gap by recording the message in the same transaction. See
-// docs/client-idempotency.md for how to choose.
+// docs/jobs/idempotency.md for how to choose.
 package idempotency

@@ -293,12 +293,12 @@ profile: build ## record a new CPU profile for profile-guided optimization
 	$(GO) tool pprof -proto -output $(PROFILE) bin/triagemq "$$dir"/*/*
 
 .PHONY: bench-peers
-bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes; needs strace, cc, redis-server and network access); UPDATE=1 updates docs/performance.md
-	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
+bench-peers: build ## compare TriageMQ with RabbitMQ, NATS and Redis (22 minutes; needs strace, cc, redis-server and network access); UPDATE=1 updates docs/benchmarks.md
+	cd testing/peers && $(GO) run . $(if $(UPDATE),-update ../../docs/benchmarks.md) $(PEERS)
 
 .PHONY: bench-streams
-bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (9 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/performance.md
-	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/performance.md) $(PEERS)
+bench-streams: build ## compare streams with those of RabbitMQ and NATS, and measure one with 20 million messages (9 minutes; needs 15 GB of disk space and network access); UPDATE=1 updates docs/benchmarks.md
+	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/benchmarks.md) $(PEERS)
 
 .PHONY: bench-kafka
 bench-kafka: build ## measure producing to a topic, its replay, its effect on a job queue, and its memory (2 minutes; needs network access)
@@ -309,7 +309,7 @@ bench-standby: build ## measure what a standby site costs the active one, its la
 	bin/triagemq-bench standby
 
 .PHONY: bench
-bench: build ## run the microbenchmarks and the three-node benchmarks of docs/performance.md
+bench: build ## run the microbenchmarks and the three-node benchmarks of docs/benchmarks.md
 	$(GO) test -run '^$$' -bench . -benchmem $(RACE)
 	bin/triagemq-bench cost --duration 5s
 	bin/triagemq-bench lone

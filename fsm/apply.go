@@ -259,5 +259,5 @@ func (s *State) annotatePanic(index uint64) {
 		at = fmt.Sprintf(" at command %d (%v) of batch %d of %s, boot %d", d.number, d.kind, d.batch.Seq, d.batch.Origin.Node, d.batch.Origin.Boot)
 	}
 	panic(fmt.Sprintf("%v\n\nEntry %d of the log cannot be applied%s. No data has been lost. To see the entry, run `triagemq inspect log DIR --from %d --to %d`. "+
-		"Start a newer version on the same data directories, or see docs/operations/failover.md for --skip-entry.", recovered, index, at, index, index))
+		"Start a newer version on the same data directories, or see docs/operations/repair.md#skip-a-log-entry-that-cannot-be-applied for --skip-entry.", recovered, index, at, index, index))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // This file decides how a member of a batch is counted when it enters or leaves a queue.
-// docs/batches.md has the same rules as a table.
+// docs/reference/batches.md has the same rules as a table.
 
 // countMember counts the copy that a destination is about to store, and returns its link.
 func countMember(s *State, links *arrivalLinks, destination uint64, name string) link {

@@ -4,7 +4,7 @@ import "github.com/triagemq/triagemq/fsm/internal/kernel"
 
 // LimitView describes how much of one of the broker's fixed limits is in use.
 type LimitView struct {
-	Name string // such as "partitions"; docs/quotas.md lists them
+	Name string // such as "partitions"; docs/reference/limits.md lists them
 	// VHost is "" for the limit of the cluster. Above that limit, only virtual hosts that use less
 	// than a twentieth of it can grow.
 	VHost       string

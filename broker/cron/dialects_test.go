@@ -114,7 +114,7 @@ func compareWithKubernetes(expression string) (class string, needsGuide bool) {
 
 func readGuide(t *testing.T) string {
 	t.Helper()
-	guide, err := os.ReadFile("../../docs/schedules.md")
+	guide, err := os.ReadFile("../../docs/reference/schedules.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,11 +10,13 @@ import (
 
 // TestGuideShowsTestedCode checks that each snippet in the guides is part of an example.
 func TestGuideShowsTestedCode(t *testing.T) {
-	checkSnippets(t, "reports.md", 4, "reports", "celery")
-	checkSnippets(t, "retries.md", 3, "reports", "celery")
-	checkSnippets(t, "cancel.md", 5, "reports", "celery")
-	checkSnippets(t, "batches.md", 5, "batches")
-	checkSnippets(t, "run-later.md", 3, "run-later")
+	checkSnippets(t, "jobs/worker.md", 3, "reports")
+	checkSnippets(t, "jobs/retries.md", 1, "reports")
+	checkSnippets(t, "jobs/progress.md", 1, "reports")
+	checkSnippets(t, "jobs/cancel.md", 1, "reports")
+	checkSnippets(t, "jobs/batches.md", 2, "batches")
+	checkSnippets(t, "jobs/run-later.md", 3, "run-later")
+	checkSnippets(t, "clients/celery.md", 2, "celery")
 }
 
 // checkSnippets checks that a guide has the given number of Python and JavaScript snippets, and

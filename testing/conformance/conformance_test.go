@@ -154,7 +154,7 @@ func TestConformance(t *testing.T) {
 				check(t, err)
 				reference, err := cache.Reference()
 				check(t, err)
-				check(t, UpdateTable(filepath.Join("..", "..", "docs", "protocol.md"), []Row{row}, names(suites()), reference.Version))
+				check(t, UpdateTable(filepath.Join("..", "..", "docs", "reference", "tested-clients.md"), []Row{row}, names(suites()), reference.Version))
 			}
 		})
 	}

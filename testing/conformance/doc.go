@@ -4,7 +4,7 @@
 // A [Suite] declares its dependencies, and produces one [Outcome] for each test. [Judge] compares
 // TriageMQ's outcomes with RabbitMQ's. A test that passes with RabbitMQ must pass with TriageMQ, or
 // be listed with a reason in deviations/SUITE.txt. That file may list no other tests. A run ends
-// with the table that docs/protocol.md shows.
+// with the table that docs/reference/tested-clients.md shows.
 //
 // The tests have the build tag conformance, and "make conformance" runs them. The process first
 // installs the dependencies of the selected suites. It then re-executes itself in a network

@@ -93,7 +93,7 @@ func updateTable(text string, rows []Row, order []string, reference string) (str
 func (r Row) cells(old []string) []string {
 	deviations := "none"
 	if r.Deviations > 0 {
-		deviations = fmt.Sprintf("[%d](../testing/conformance/deviations/%s.txt)", r.Deviations, r.Suite)
+		deviations = fmt.Sprintf("[%d](../../testing/conformance/deviations/%s.txt)", r.Deviations, r.Suite)
 	}
 	cells := []string{r.Suite, r.About, r.Version, "", "", "", deviations}
 	if len(old) == len(cells) {

@@ -25,7 +25,7 @@ var historyPages = []string{
 	"docs/design",
 	"docs/formats.md",
 	"docs/glossary.md",
-	"docs/performance.md", // It names the version on which a figure was measured.
+	"docs/benchmarks.md", // It names the version on which a figure was measured.
 }
 
 // History reports feature levels and past versions in the pages for users, which describe only the

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// indexPages are the pages that list the documentation. The second lists the examples.
-var indexPages = []string{"docs/README.md", "docs/examples/README.md"}
+// indexPages are the pages that list the documentation. The others list the pages for
+// contributors and the examples.
+var indexPages = []string{"docs/README.md", "docs/for-contributors.md", "docs/examples/README.md"}
 
 // Index reports the pages below docs to which no index links. The names are relative to root.
 func Index(root string, names []string) ([]Finding, error) {
@@ -32,7 +33,7 @@ func Index(root string, names []string) ([]Finding, error) {
 		if err != nil {
 			continue // deleted, but not yet committed
 		}
-		found = append(found, Finding{token.Position{Filename: name, Line: 1}, "add this page to " + indexPages[0]})
+		found = append(found, Finding{token.Position{Filename: name, Line: 1}, "add this page to " + indexPages[0] + " or " + indexPages[1]})
 	}
 	return found, nil
 }

@@ -48,6 +48,12 @@ func needPrograms(t *testing.T, blocks []block) {
 	}
 }
 
+// takeBackups creates the backups that the page about restoring uses.
+const takeBackups = `
+age-keygen -o backup.key
+triagemq backup --to orders.tmq
+triagemq backup --to s3://backups/shop/ --recipient "$(age-keygen -y backup.key)"`
+
 // checkout clones this repository into ./triagemq. The test's environment maps the module path to
 // it.
 const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
@@ -62,7 +68,11 @@ var pageSetups = map[string]func(y *session){
 		y.command("triagemq queue add old; triagemq queue delete old", nil)
 	},
 	"docs/operations/backup.md":  startS3,
-	"docs/operations/restore.md": startS3,
+	"docs/operations/restore.md": func(y *session) {
+		servers.Need(y.t, "age-keygen")
+		startS3(y)
+		y.command(takeBackups, nil)
+	},
 	// On a busy machine the page's script may find a problem and call mail.
 	"docs/operations/troubleshooting.md": func(y *session) { y.command("mail() { cat; }", nil) },
 	"docs/reference/cli.md": func(y *session) {

@@ -27,7 +27,7 @@ func TestStreamReport(t *testing.T) {
 }
 
 func TestPageHasStreamMarker(t *testing.T) {
-	if text, err := os.ReadFile("../../docs/performance.md"); err != nil || !strings.Contains(string(text), beginStreams) {
-		t.Errorf("docs/performance.md does not contain %q (error: %v)", beginStreams, err)
+	if text, err := os.ReadFile("../../docs/benchmarks.md"); err != nil || !strings.Contains(string(text), beginStreams) {
+		t.Errorf("docs/benchmarks.md does not contain %q (error: %v)", beginStreams, err)
 	}
 }

@@ -184,7 +184,7 @@ func wantBacklog(t *testing.T, n *harness.Node) {
 }
 
 // TestCorruptMessagesOnASingleNode checks that only the corrupt messages are lost, with both
-// remedies that docs/operations/storage.md describes.
+// remedies that docs/operations/repair.md describes.
 func TestCorruptMessagesOnASingleNode(t *testing.T) {
 	t.Parallel()
 	c := harness.Start(t, 1, "--offload-after", "200ms")

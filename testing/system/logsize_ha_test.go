@@ -17,7 +17,7 @@ import (
 )
 
 // TestHALogStaysShort sends 2.5 GiB through a node while a consumer keeps an older message unacked.
-// The data directory must stay within the bound in docs/operations/storage.md, and the old message
+// The data directory must stay within the bound in docs/design/log.md, and the old message
 // must survive.
 func TestHALogStaysShort(t *testing.T) {
 	const through, bodyBytes = 2560 << 20, 64 << 10

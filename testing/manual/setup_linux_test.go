@@ -67,7 +67,7 @@ var pageSetups = map[string]func(y *session){
 		createFailedJobs(y)
 		y.command("triagemq queue add old; triagemq queue delete old", nil)
 	},
-	"docs/operations/backup.md":  startS3,
+	"docs/operations/backup.md": startS3,
 	"docs/operations/restore.md": func(y *session) {
 		servers.Need(y.t, "age-keygen")
 		startS3(y)

@@ -16,9 +16,10 @@ type backupBackend interface {
 	OpenBackupAllowingStale(ctx context.Context) (*broker.Backup, error)
 }
 
-// backupHandlers serves /api/backup.
+// backupHandlers serves /api/backup and /api/backups.
 type backupHandlers struct {
 	broker backupBackend
+	nodes  *nodeHandlers
 }
 
 // stallTimeout is how long one write of a streamed response may block.

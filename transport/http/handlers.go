@@ -94,7 +94,7 @@ func newHandlers(b Broker) *handlers {
 	h.cluster = &clusterHandlers{broker: b}
 	h.standby = &standbyHandlers{broker: b}
 	h.health = &healthHandlers{broker: b, nodes: h.nodes}
-	h.backup = &backupHandlers{broker: b}
+	h.backup = &backupHandlers{broker: b, nodes: h.nodes}
 	h.vhosts = &vhostHandlers{broker: b, nodes: h.nodes}
 	h.users = &userHandlers{broker: b, hashPassword: broker.HashPassword}
 	h.accessKeys = &accessKeyHandlers{broker: b, nodes: h.nodes}

@@ -408,6 +408,7 @@ func (h *handlers) routes() []route {
 			"delete global parameter {name}"),
 
 		get("backup", requireAdmin, h.backup.getBackup).withParams(allowStaleParam),
+		get("backups", requireMonitor, h.backup.getStatus).withOnlyParams(columnsParam),
 		get("definitions", requireAdmin, h.definitions.exportDefinitions).inPool(reportPool),
 		change("POST", "definitions", requireAdmin, h.definitions.importDefinitions,
 			"import definitions").withBody(definitionsBody).withParams(reportParam),

@@ -20,6 +20,7 @@ type arrow struct {
 // arrows are the import rules of docs/design/architecture.md. The first rule that matches a
 // package applies.
 var arrows = []arrow{
+	{From: ".", External: []string{}}, // only the root itself, which embeds the manual
 	{From: "fsm", External: []string{}},
 	{From: "broker/stall", External: []string{}},
 	{From: "broker/datafile", Ours: []string{"broker/stall"}, External: []string{}},
@@ -31,6 +32,7 @@ var arrows = []arrow{
 	{From: "transport/wire", Ours: []string{"broker", "fsm"}},
 	{From: "transport/amqp", Ours: []string{"broker", "fsm", "transport/subscription", "transport/text", "transport/wire"}},
 	{From: "transport/metrics", Ours: []string{"broker", "fsm"}},
+	{From: "transport/manual"},
 	{From: "transport/text", External: []string{}},
 	{From: "transport/http", Ours: []string{"broker", "fsm", "transport/httpport", "transport/metrics", "transport/subscription", "transport/text", "transport/wire"}},
 	{From: "transport/httpport"},
@@ -44,8 +46,8 @@ var arrows = []arrow{
 	{From: "client/idempotency", Ours: []string{"client"}, External: []string{}},
 	{From: "client", Ours: []string{"transport/wire", "fsm/content"}, External: []string{}},
 	{From: "docs/examples", Ours: []string{"client"}, External: []string{}, Tests: []string{"github.com/rabbitmq/amqp091-go"}},
-	{From: "cmd", Ours: []string{"fsm", "cluster", "broker", "transport", "client", "testing"}},
-	{From: "testing", Ours: []string{"fsm", "cluster", "broker", "transport", "client", "cmd"}},
+	{From: "cmd", Ours: []string{".", "fsm", "cluster", "broker", "transport", "client", "testing"}},
+	{From: "testing", Ours: []string{".", "fsm", "cluster", "broker", "transport", "client", "cmd"}},
 }
 
 // testLibraries may be imported by any test.

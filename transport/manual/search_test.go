@@ -1,0 +1,113 @@
+package manual
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func references(results []Result) []string {
+	var all []string
+	for _, r := range results {
+		all = append(all, r.Reference())
+	}
+	return all
+}
+
+func TestSearch(t *testing.T) {
+	m := open(t, sample())
+	for _, c := range []struct {
+		why, query string
+		want       []string
+	}{
+		{"another form of a word matches", "Letters", []string{"jobs/retries#details"}},
+		{"a question needs only some of its words", "how do I postpone my unicorn?", []string{"jobs/later"}},
+		{"the index describes a page", "exponential", []string{"jobs/retries"}},
+		{"a guide precedes a reference and a design page", "zebra",
+			[]string{"jobs/later#set-x-run-in", "reference/headers#other", "design/animals#other"}},
+		{"hyphens and underscores are the same", "--no-consumers", []string{"reference/headers"}},
+		{"a part of an identifier matches", "consumer", []string{"reference/headers"}},
+		{"the beginning of a word matches", "kube", []string{"helm"}},
+		{"two letters are too few for that", "ku", nil},
+		{"code is searched", "enable", []string{"jobs/retries#details"}},
+		{"a table is searched", "20", []string{"jobs/retries#limit"}},
+		{"a page without a heading is searched", "precedes", []string{"changelog"}},
+		{"common words match nothing", "what is the", nil},
+		{"an empty query matches nothing", "", nil},
+		{"the end of a long query is ignored", strings.Repeat(" ", queryBytesMax) + "zebra", nil},
+		{"so are too many words", strings.Repeat("qq ", termsMax) + "zebra", nil},
+	} {
+		got := references(m.Search(c.query))
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.why, got, c.want)
+		}
+	}
+}
+
+func TestBestResult(t *testing.T) {
+	m := open(t, sample())
+	for query, want := range map[string]string{
+		"retrying":                     "jobs/retries",
+		"x-run-in":                     "jobs/later#set-x-run-in",
+		"run on kubernetes":            "helm",
+		"zebra zebra zebra kubernetes": "helm",
+	} {
+		got := references(m.Search(query))
+		if len(got) == 0 || got[0] != want {
+			t.Errorf("%q finds %q, want %s first", query, got, want)
+		}
+	}
+}
+
+func TestResultsAreLimited(t *testing.T) {
+	files := sample()
+	for i := range 2 * resultsMax {
+		files[fmt.Sprintf("docs/%02d.md", i)] = &fstest.MapFile{Data: []byte("# Giraffe\n")}
+	}
+	got := references(open(t, files).Search("giraffe"))
+	if len(got) != resultsMax || !slices.IsSorted(got) {
+		t.Errorf("got %q, want %d pages in the order of their names", got, resultsMax)
+	}
+}
+
+func TestPrefixFindsTheMostCommonWord(t *testing.T) {
+	files := sample()
+	files["docs/a.md"] = &fstest.MapFile{Data: []byte("# A\n\nquota quorum yak1 yak2\n")}
+	files["docs/b.md"] = &fstest.MapFile{Data: []byte("# B\n\nquota quo\n")}
+	index := open(t, files).index
+	for prefix, want := range map[string]string{"quot": "quota", "quo": "quo", "yak": "yak1", "yam": ""} {
+		got := index.complete(prefix)
+		if got != want {
+			t.Errorf("%s is completed to %q, want %q", prefix, got, want)
+		}
+	}
+}
+
+func TestExcerpt(t *testing.T) {
+	words := func(n int) string { return strings.Repeat("word ", n) }
+	for _, c := range []struct{ text, want string }{
+		{"Nothing here.\n\n(One *giraffe*, and `giraffes`.)", "(One [giraffe], and [giraffes].)"},
+		{"```\ngiraffe --tall\n```\n\nA giraffe\nis tall.", "A [giraffe] is tall."},
+		{"| A | B |\n|---|---|\n| a | b |\n| giraffe | a\\_b &amp; `c\\d` |", `[giraffe] · a_b & c\d`},
+		{"See <https://giraffe.example>.", "See https://[giraffe.example]."},
+		{words(50) + "giraffe " + words(50), "… " + words(8) + "[giraffe] " + words(31) + "…"},
+		{words(50) + "giraffe.", "… " + words(39) + "[giraffe]."},
+		{"## Giraffe\n\nThe first passage.\n\nThe second.", "The first passage."},
+		{"## Giraffe", ""},
+	} {
+		files := sample()
+		files["docs/zoo.md"] = &fstest.MapFile{Data: []byte("# Zoo\n\n" + c.text + "\n")}
+		got := ""
+		for _, span := range open(t, files).Search("giraffe")[0].Excerpt {
+			if span.Matches {
+				span.Text = "[" + span.Text + "]"
+			}
+			got += span.Text
+		}
+		if got != c.want {
+			t.Errorf("the excerpt of %q is %q, want %q", c.text, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package manual
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/english"
+)
+
+// wordPattern matches a word or an identifier, such as x-run-in, no_consumers or cleanup.policy.
+var wordPattern = regexp.MustCompile(`[\pL\pN]+(?:[-_.'][\pL\pN]+)*`)
+
+// stopWords say nothing about what a question is about.
+var stopWords = strings.Fields(`a about am an and any are as at be been but by can could did do does for
+	from had has have how i i'm if in into is it it's its me my of on or our should so than that the their them
+	then there these they this to us was we were what when where which who why will with would you your`)
+
+// termsOf returns the terms under which a word is indexed and searched. The term of an English word
+// is its stem, so "retries" finds "retry". An identifier is a term of its own, and so is each of
+// its parts.
+func termsOf(word string) []string {
+	word = strings.ToLower(word)
+	parts := strings.FieldsFunc(word, func(r rune) bool { return r == '-' || r == '_' || r == '.' })
+	var terms []string
+	if len(parts) > 1 {
+		// A setting has hyphens as a flag, and underscores in a file or the environment.
+		terms = append(terms, strings.Join(parts, "-"))
+	}
+	for _, part := range parts {
+		if !slices.Contains(stopWords, part) {
+			terms = append(terms, stem(part))
+		}
+	}
+	return terms
+}
+
+func stem(word string) string {
+	env := snowballstem.NewEnv(word)
+	english.Stem(env)
+	return env.Current()
+}

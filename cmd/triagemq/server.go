@@ -83,6 +83,7 @@ func runNode(in *cli.Invocation, cfg node.Config) error {
 	exitWithDev(os.Getenv(devLockVariable))
 	cfg.Backups.OpenStore, cfg.Backups.ParseRecipients = s3store.OpenStore, agefile.ParseRecipients
 	log := cfg.Logger(in.Stderr)
+	cfg.Manual = manualHandler()
 	cfg.Probes = new(node.Probes)
 	defer cfg.Probes.Close()
 	if refound.HasPromotion(cfg.DataDir) {

@@ -1,6 +1,8 @@
 package http
 
 import (
+	nethttp "net/http"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -19,6 +21,8 @@ type Config struct {
 	Collectors []prometheus.Collector
 	// Topics provides the ARNs of SNS topics, and publishes to them. It may be nil.
 	Topics Topics
+	// Manual serves the paths below /docs. It may be nil.
+	Manual nethttp.Handler
 	Logger hclog.Logger
 }
 

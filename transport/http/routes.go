@@ -19,7 +19,7 @@ type nodeRoutesBackend interface {
 
 // allRoutes returns the route table, which has everything that the management port serves.
 func (s *Server) allRoutes(b nodeRoutesBackend) []route {
-	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b, &s.cfg))
+	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b, &s.cfg), manualRoutes(s.cfg.Manual))
 	if s.cfg.Profiles {
 		all = append(all, profileRoutes()...)
 	}

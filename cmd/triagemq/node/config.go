@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -80,6 +81,9 @@ type Config struct {
 
 	// Probes is set by a process that opens its node again after Restarts. No flag sets it.
 	Probes *Probes
+
+	// Manual serves /docs on the management port. It may be nil. No flag sets it.
+	Manual http.Handler
 
 	// CheapDefaultPass hashes DefaultPass with a single iteration, which saves a test broker most
 	// of its startup time. No flag sets it.

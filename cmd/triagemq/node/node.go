@@ -406,6 +406,7 @@ func (n *Node) httpConfig() http.Config {
 	c.MessageBytesMax = min(c.MessageBytesMax, n.budget.messageBytesMax)
 	c.BodyBytesMax, c.Profiles = n.budget.httpBytes, n.cfg.Profiles
 	c.Logger, c.Topics = n.log.Named("http"), n.newTopics()
+	c.Manual = n.cfg.Manual
 	if n.sqs != nil {
 		c.Collectors = append(c.Collectors, n.sqs)
 	}

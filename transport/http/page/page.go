@@ -78,6 +78,10 @@ func New(httpAddrs func() []string, options ...Option) *Handler {
 	return h
 }
 
+// FilesPath returns the path of the stylesheet and the icon below the port's root, with a final
+// slash.
+func FilesPath() string { return "page/" + loadAssets().version + "/" }
+
 // loadAssets bundles and compresses the static files. That is slow, so all handlers of a process
 // share the result.
 var loadAssets = sync.OnceValue(func() assets {
@@ -168,7 +172,7 @@ func (h *Handler) serveIndex(w http.ResponseWriter, r *http.Request) {
 	w.Header().Add("Vary", "Accept")
 	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		fmt.Fprintln(w, "TriageMQ. Open this address in a browser for the web UI. Programs can use /api/overview, /healthz, /readyz and /metrics.")
+		fmt.Fprintln(w, "TriageMQ. Open this address in a browser for the web UI, or /docs/ for the manual. Programs can use /api/overview, /healthz, /readyz and /metrics.")
 		return
 	}
 	h.index.serve(w, r)

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"html"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq"
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+)
+
+// TestEveryPageIsEmbedded checks the patterns of the embedded files. They must include every page,
+// and every file below docs to which a page links.
+func TestEveryPageIsEmbedded(t *testing.T) {
+	repository := os.DirFS("../..")
+	link := regexp.MustCompile(`\]\(([^):#\s]+)`)
+	pages := []string{"README.md", "CHANGELOG.md"}
+	err := fs.WalkDir(repository, "docs", func(name string, _ fs.DirEntry, err error) error {
+		if path.Base(name) == "node_modules" {
+			return fs.SkipDir
+		}
+		if path.Ext(name) == ".md" {
+			pages = append(pages, name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range pages {
+		text, err := fs.ReadFile(triagemq.Manual(), page)
+		if err != nil {
+			t.Errorf("add a pattern to manual.go: %v", err)
+		}
+		for _, m := range link.FindAllSubmatch(text, -1) {
+			target := path.Join(path.Dir(page), string(m[1]))
+			info, err := fs.Stat(repository, target)
+			if err != nil || info.IsDir() || !strings.HasPrefix(target, "docs/") {
+				continue // testing/lint reports a missing file.
+			}
+			_, err = fs.Stat(triagemq.Manual(), target)
+			if err != nil {
+				t.Errorf("add a pattern to manual.go for %s, to which %s links", target, page)
+			}
+		}
+	}
+}
+
+// TestServedManualHasNoBrokenLinks follows every link from the contents, and checks that it reaches
+// every page.
+func TestServedManualHasNoBrokenLinks(t *testing.T) {
+	handler := manualHandler()
+	bodies := map[string]string{} // by path
+	pending := []string{}
+	fetch := func(from string, target *url.URL) string {
+		body, fetched := bodies[target.Path]
+		if fetched {
+			return body
+		}
+		w := httptest.NewRecorder()
+		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, target.Path, nil))
+		if w.Code != http.StatusOK {
+			t.Errorf("%s links to %s, which has the status %d", from, target, w.Code)
+		}
+		bodies[target.Path] = w.Body.String()
+		if strings.HasPrefix(w.Header().Get("Content-Type"), "text/html") {
+			pending = append(pending, target.Path)
+		}
+		return w.Body.String()
+	}
+	link := regexp.MustCompile(` (?:href|src)="([^"]*)"`)
+	fetch("the web UI", &url.URL{Path: "/docs/"})
+	for i := 0; i < len(pending); i++ {
+		page := &url.URL{Path: pending[i]}
+		for _, m := range link.FindAllStringSubmatch(bodies[page.Path], -1) {
+			target, err := page.Parse(html.UnescapeString(m[1]))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if target.Scheme != "" || !strings.HasPrefix(target.Path, "/docs/") {
+				continue // The browser tests load the web UI and its stylesheet.
+			}
+			body := fetch(page.Path, target)
+			if target.Fragment != "" && !strings.Contains(body, ` id="`+target.Fragment+`"`) {
+				t.Errorf("%s links to %s, which has no such heading", page, target)
+			}
+		}
+	}
+	err := fs.WalkDir(triagemq.Manual(), "docs", func(name string, _ fs.DirEntry, err error) error {
+		if path.Ext(name) == ".md" && name != "docs/README.md" && bodies["/"+name] == "" {
+			t.Errorf("no link leads to %s", name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestPagesHaveNoRawHTML checks that no page loses text when it is served, for example a
+// placeholder in angle brackets. Comments are omitted on purpose.
+func TestPagesHaveNoRawHTML(t *testing.T) {
+	harmless := regexp.MustCompile("(?s)```.*?```|``.*?``|`[^`]*`|<!--.*?-->|<https?://[^>]*>|\\\\<")
+	tag := regexp.MustCompile(`</?[A-Za-z][\w-]*(\s[^<>\n]*)?/?>`)
+	err := fs.WalkDir(triagemq.Manual(), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" {
+			return err
+		}
+		text, err := fs.ReadFile(triagemq.Manual(), name)
+		for _, found := range tag.FindAll(harmless.ReplaceAll(text, nil), -1) {
+			t.Errorf("%s has the HTML %s", name, found)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestDocsCommand(t *testing.T) {
+	for _, c := range []struct {
+		line           string
+		code           int
+		stdout, stderr string
+	}{
+		{"docs", exit.OK, "(tutorial.md)", ""},
+		{"docs tutorial", exit.OK, "# Tutorial", ""},
+		{"docs docs/contributing.md#writing-tests", exit.OK, "### Writing tests\n", ""},
+		{"docs how do I write tests with fuzzing?", exit.OK, "  $ triagemq docs ", ""},
+		{"docs tutorial#qqq", exit.Failed, "", `the page tutorial has no section "qqq"`},
+		{"docs qqq", exit.Failed, "", `nothing in the manual matches "qqq"`},
+	} {
+		code, stdout, stderr := runLine(t, c.line)
+		if code != c.code || !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) {
+			t.Errorf("%s exited with %d and printed %q and %q", c.line, code, stdout, stderr)
+		}
+	}
+}

@@ -74,6 +74,8 @@ type QueueDetail struct {
 	Keys       KeyTotals
 	// Limited counts the ready messages that order, a concurrency limit or a rate holds back.
 	Limited int
+	// OldestReadyMillis is like OldestMillis, but includes the limited messages.
+	OldestReadyMillis int64
 
 	// Jobs is described at QueueJobs. State.QueueDetail does not look at other queues or for dead
 	// letters. Package broker adds those, and sets the two fields that follow.
@@ -98,6 +100,10 @@ func (s *State) QueueDetail(name ObjectName) (QueueDetail, bool) {
 		d.Attributes, d.Tags = q.attributes.Values, q.attributes.Tags
 	}
 	d.Keys, d.Limited = q.keyTotals(), s.limitedMessages(q)
+	d.OldestReadyMillis = d.OldestMillis
+	if id, ok := q.newest().messages.Oldest(); ok && d.Limited > 0 {
+		d.OldestReadyMillis = s.timeIndex.timeOf(id.Index)
+	}
 	if e, ok := q.newest().messages.Front(); ok && d.DelayQueue {
 		d.NextExpiryMillis = s.store.Info(e).ExpiresMillis
 	}

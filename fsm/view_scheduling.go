@@ -38,6 +38,15 @@ func (v *SchedulingView) MillisForDeliveries(n int) int64 {
 	return min(int64(n), math.MaxInt64/r.PeriodMillis) * r.PeriodMillis / r.Count
 }
 
+// Rates returns the rate of the whole queue, and the rate that every key has. A rate is zero if it
+// is not set. The second one is also zero if rules give some keys other limits.
+func (v *SchedulingView) Rates() (queue, key arguments.Rate) {
+	if !v.effective.HasRules() {
+		key = v.effective.KeyLimits.Rate
+	}
+	return v.effective.QueueLimits.Rate, key
+}
+
 // RuleCount returns the number of rules in the queue's argument and policies together.
 func (v *SchedulingView) RuleCount() int { return v.effective.RuleCount() }
 

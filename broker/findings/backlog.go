@@ -27,12 +27,13 @@ const (
 	BacklogLimited    = "limited"     // order or a limit holds back all ready messages
 	BacklogSlow       = "slow"        // the backlog is growing
 	BacklogCatchingUp = "catching_up" // the backlog is shrinking
+	BacklogRefusing   = "refusing"    // the queue is full, and has just refused publishes
 )
 
 // BacklogStates lists the values other than BacklogNone.
 var BacklogStates = []string{
 	BacklogPaused, BacklogNoConsumer, BacklogStuck, BacklogFailing, BacklogRetrying,
-	BacklogKept, BacklogScheduled, BacklogLimited, BacklogSlow, BacklogCatchingUp,
+	BacklogKept, BacklogScheduled, BacklogLimited, BacklogSlow, BacklogCatchingUp, BacklogRefusing,
 }
 
 // Consumers are stuck if they hold messages and have acked none for a number of seconds. They get
@@ -49,13 +50,39 @@ func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok 
 	case q.Ready == 0:
 		return 0, true
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
-	case rates.Ready >= 0 || !hasWorkers(q, rates) || q.Paused:
+	case !hasWorkers(q, rates) || q.Paused:
 		return 0, false
+	case rates.Ready >= 0:
+		return drainSecondsAtLimit(q, rates)
 	}
 	// The measured rate can include a burst, which the queue's own rate does not repeat.
 	limitSeconds := float64(q.Scheduling.MillisForDeliveries(q.Limited)) / 1000
-	return math.Ceil(max(float64(q.Ready)/-rates.Ready, limitSeconds)), true
+	atLimit, _ := drainSecondsAtLimit(q, rates)
+	return math.Ceil(max(float64(q.Ready)/-rates.Ready, limitSeconds, atLimit)), true
 }
+
+// drainSecondsAtLimit estimates the drain time of a backlog that only a rate holds back. The
+// measured rates cover a few seconds, in which a low limit may allow no delivery at all.
+func drainSecondsAtLimit(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok bool) {
+	if q.Limited < q.Ready || unackedMayBlock(q) && q.Held > 0 {
+		return 0, false
+	}
+	queueRate, keyRate := q.Scheduling.Rates()
+	allowed := math.Inf(1)
+	if queueRate.Count > 0 {
+		allowed = perSecond(queueRate)
+	}
+	if keyRate.Count > 0 {
+		allowed = min(allowed, perSecond(keyRate)*float64(q.Keys.Count))
+	}
+	shrinkage := allowed - rates.Counts[fsm.PublishCount]
+	if shrinkage <= 0 || math.IsInf(allowed, 1) {
+		return 0, false
+	}
+	return math.Ceil(float64(q.Ready) / shrinkage), true
+}
+
+func perSecond(r arguments.Rate) float64 { return float64(r.Count) * 1000 / float64(r.PeriodMillis) }
 
 // storesDeadLetters reports whether the ready messages of a queue are dead letters. A majority is
 // enough, because the count of dead letters lags in a large queue that is growing.

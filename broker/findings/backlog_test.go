@@ -64,3 +64,31 @@ func TestOnlyAQueueWithWorkersHasADrainTime(t *testing.T) {
 		}
 	}
 }
+
+func TestBacklogBehindARateHasAnAgeAndADrainTime(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declare("queue", "x-rate", "1/10s")
+		s.declare("keys", "x-key-from", "header:key", "x-key-rate", "1/10s")
+		for _, q := range []string{"queue", "keys"} {
+			s.consume(q, 1, takes(0))
+			s.publish(q, append(many(100, "a"), many(100, "b")...)...)
+		}
+		s.pause(65 * time.Second)
+		for name, perJobSeconds := range map[string]float64{"queue": 10, "keys": 5} {
+			q := &s.node.QueueDetails([]fsm.ObjectName{{VHost: "/", Name: name}})[0]
+			age := time.Since(time.UnixMilli(q.OldestReadyMillis))
+			if age < time.Minute || age > 70*time.Second {
+				s.Errorf("%s: the oldest job is %v old, want 65 seconds", name, age)
+			}
+			want := float64(q.Ready) * perJobSeconds
+			if got, _ := DrainSeconds(q, &broker.Rates{}); got != want {
+				s.Errorf("%s drains in %g seconds, want %g", name, got, want)
+			}
+			var overloaded broker.Rates
+			overloaded.Counts[fsm.PublishCount] = 1
+			if got, drains := DrainSeconds(q, &overloaded); drains {
+				s.Errorf("%s drains in %g seconds, although jobs arrive faster than the limit", name, got)
+			}
+		}
+	})
+}

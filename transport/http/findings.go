@@ -147,23 +147,34 @@ func (r *request) findingObject(f *findings.Finding) object {
 	if kind.PartNeedsRead && !mayRead {
 		part = ""
 	}
-	evidence, actions := object{}, []object{}
-	for _, fact := range d.Evidence {
-		evidence = append(evidence, field{fact.Name, fact.Value})
-	}
-	for _, a := range d.Actions {
-		actions = append(actions, objectOf(schema.Action{Text: text.Escape(a.Text), Command: commandLine(a.Command)}))
-	}
 	o := objectOf(schema.Finding{
 		Code: string(f.Code), Severity: f.Severity.String(), Kind: string(f.Kind), VHost: f.VHost, Name: f.Name,
 		Part: part, Label: f.Label, Since: f.Since.UTC(), Summary: text.Escape(d.Summary), Impact: text.Escape(d.Impact),
-		KindLabel: kind.Label, Path: f.Path(),
+		KindLabel: kind.Label, Path: f.Path(), Actions: actionsJSON(d.Actions),
 	})
-	o = append(o, field{"evidence", evidence}, field{"actions", actions})
+	setEvidence(o, d.Evidence)
 	if paths := r.columnPaths(); paths != nil {
 		return o.pick(paths)
 	}
 	return o
+}
+
+// setEvidence fills in the evidence of a finding. A map would lose the order of the facts.
+func setEvidence(finding object, facts []findings.Fact) {
+	evidence := object{}
+	for _, fact := range facts {
+		evidence = append(evidence, field{fact.Name, fact.Value})
+	}
+	i := slices.IndexFunc(finding, func(f field) bool { return f.name == "evidence" })
+	finding[i].value = evidence
+}
+
+func actionsJSON(actions []findings.Action) []schema.Action {
+	out := []schema.Action{}
+	for _, a := range actions {
+		out = append(out, schema.Action{Text: text.Escape(a.Text), Command: commandLine(a.Command)})
+	}
+	return out
 }
 
 // commandLine returns a command in a form that can be pasted into a shell, or "" for nil.

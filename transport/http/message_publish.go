@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // publishAdmitter is the part of the broker that enforces publish rates.
@@ -51,7 +52,7 @@ func (h *messageHandlers) publish(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return ok(object{{"routed", routed}})
+	return ok(objectOf(schema.PublishResult{Routed: routed}))
 }
 
 // publishAndConfirm publishes a mandatory message as the request's user, and waits for its confirm.

@@ -12,7 +12,7 @@ import (
 const sortByTrouble = "trouble"
 
 // troubleColumns are the fields that troubleScore reads.
-var troubleColumns = []string{"backlog", "oldest_message_age", "messages_retrying", "messages_dead"}
+var troubleColumns = []string{"backlog", "oldest_ready_age", "messages_retrying", "messages_dead"}
 
 // troubleScore returns the sort key for sortByTrouble. Queues with a finding come first. Queues
 // with the same kind of backlog are ordered by the age of their oldest message, and then by their
@@ -27,11 +27,13 @@ func troubleScore(queue object, found []*findings.Finding) float64 {
 		return n
 	}
 	backlog, _ := queue.get("backlog")
-	age := number("oldest_message_age")
+	age := number("oldest_ready_age")
 	rank := 1.0
 	switch {
 	case backlog == findings.BacklogKept, backlog == findings.BacklogScheduled:
 		rank = 0 // messages are supposed to wait in these queues
+	case backlog == findings.BacklogRefusing:
+		rank = 9
 	case backlog == findings.BacklogFailing, backlog == findings.BacklogRetrying, number("messages_retrying") > 0:
 		rank = 8
 	case backlog == findings.BacklogStuck:

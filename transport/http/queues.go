@@ -322,6 +322,7 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 		{"messages_dead", q.Jobs.Dead},
 		{"messages_dead_stored", q.DeadStored},
 		{"waiting_in", places},
+		{"oldest_ready_age", ageSecondsAt(now, q.OldestReadyMillis)},
 		{"oldest_unacked_age", ageSecondsAt(now, q.OldestHeldMillis)},
 		{"last_error", orNull(q.Failure)},
 	}...)

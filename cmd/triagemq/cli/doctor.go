@@ -107,10 +107,10 @@ func withWarnings(found []finding, warnings []api.Warning) []finding {
 		if w.Node == "" {
 			kind = findings.KindCluster
 		}
-		f := finding{Actions: []schema.Action{{Text: w.Do}}}
+		var f finding
 		f.Finding = schema.Finding{
 			Code: string(w.Code), Severity: warningSeverity(w.Code).String(), Kind: string(kind),
-			Name: w.Node, Summary: w.Text, Impact: w.Means,
+			Name: w.Node, Summary: w.Text, Impact: w.Means, Actions: []schema.Action{{Text: w.Do}},
 		}
 		added = append(added, f)
 	}

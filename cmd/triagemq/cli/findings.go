@@ -20,8 +20,7 @@ import (
 // finding is an element of GET /api/findings.
 type finding struct {
 	schema.Finding
-	Evidence json.RawMessage `json:"evidence"`
-	Actions  []schema.Action `json:"actions"`
+	Evidence json.RawMessage `json:"evidence"` // keeps the order of the facts, and large numbers
 }
 
 // isProblem reports whether a severity asks for action. A finding that does not is a note.

@@ -31,9 +31,10 @@ type queueInfo struct {
 	Why        string   `json:"backlog_reason"`
 	LastError  string   `json:"last_error"`
 
-	Limited    int             `json:"messages_limited"` // the ready jobs that order or a limit holds back
-	Keys       int             `json:"keys"`
-	Scheduling *schedulingInfo `json:"scheduling"` // nil without keys and limits
+	Limited     int             `json:"messages_limited"` // the ready jobs that order or a limit holds back
+	OldestReady float64         `json:"oldest_ready_age"` // includes limited jobs; 0 from an older node
+	Keys        int             `json:"keys"`
+	Scheduling  *schedulingInfo `json:"scheduling"` // nil without keys and limits
 
 	Stream *streamInfo `json:"stream"` // nil unless the queue is a stream
 
@@ -61,7 +62,7 @@ const (
 	queueColumns = "vhost,name,type,policy,messages_ready,messages_unacknowledged,messages_delayed," +
 		"messages_retrying,messages_scheduled,messages_dead,messages_dead_stored,messages_postponed,consumers," +
 		"oldest_message_age,waited_p50,waited_p99,drain_time,backlog,backlog_reason,last_error,messages_limited,keys,scheduling,stream," +
-		"findings"
+		"findings,oldest_ready_age"
 	queueRateColumns = "message_stats.publish_details.rate,message_stats.ack_details.rate"
 )
 
@@ -119,11 +120,15 @@ func (q *queueInfo) formatTimes() (oldest, waited, drain string) {
 	if q.WaitedP50 != nil && q.WaitedP99 != nil {
 		waited = output.Seconds(q.WaitedP50) + "/" + output.Seconds(q.WaitedP99)
 	}
-	if q.Ready > q.Limited && !q.isHolding() && q.Stream == nil {
-		oldest, drain = output.Seconds(&q.Oldest), "never"
-		if q.Drain != nil {
-			drain = output.Seconds(q.Drain)
-		}
+	age, isDeliverable := max(q.Oldest, q.OldestReady), q.Ready > q.Limited
+	if q.isHolding() || q.Stream != nil || !isDeliverable && age == 0 {
+		return "", waited, ""
+	}
+	oldest = output.Seconds(&age)
+	if q.Drain != nil {
+		drain = output.Seconds(q.Drain)
+	} else if isDeliverable {
+		drain = "never"
 	}
 	return oldest, waited, drain
 }

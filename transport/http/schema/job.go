@@ -11,6 +11,20 @@ type JobSearch struct {
 	Gaps        []JobGap        `json:"gaps"`
 	// RecordsSince is the time of the oldest record.
 	RecordsSince time.Time `json:"records_since" api:"null"`
+	// Losses lists recent publishes that reached no queue. If a job was found, it has only those
+	// that had the ID.
+	Losses []JobLoss `json:"losses,omitempty"`
+}
+
+// JobLoss describes recent publishes that were refused or unroutable for the same reason.
+type JobLoss struct {
+	VHost    string    `json:"vhost"`    // in which they were published
+	Code     string    `json:"code"`     // of the finding: "refusing" or "unroutable"
+	Messages int64     `json:"messages"` // the number of publishes
+	LastAt   time.Time `json:"last_at"`  // of the last one, or of the one that had the ID
+	Matches  bool      `json:"matches"`  // one of them had the ID that was searched for
+	Text     string    `json:"text"`     // the other fields and the reason, as a sentence
+	Docs     string    `json:"docs"`     // the section of the manual about the code
 }
 
 // Job is a job in one queue. A job that was dead-lettered or moved appears once for each queue.

@@ -69,7 +69,8 @@ func TestDoctorFindsQueues(t *testing.T) {
 
 func TestDoctorNeverWrapsACommand(t *testing.T) {
 	command := "triagemq dead replay --failure '" + strings.Repeat("two  spaces ", 20) + "'"
-	f := finding{Actions: []schema.Action{{Text: "replay them", Command: command}, {Text: "or run " + command}}}
+	var f finding
+	f.Actions = []schema.Action{{Text: "replay them", Command: command}, {Text: "or run " + command}}
 	var out strings.Builder
 	f.print(&out, "")
 	if !strings.Contains(out.String(), "replay them:\n            "+command+"\n") || strings.Count(out.String(), command) != 2 {

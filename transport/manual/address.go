@@ -5,12 +5,14 @@ import (
 	"strings"
 )
 
+const changelogName = "CHANGELOG.md"
+
 // An address is the part of a URL that follows /docs/. It equals the path below docs in the
 // repository, except for the index and the two pages that are outside that directory.
 var specialAddresses = map[string]string{
-	IndexName:      "",
-	"README.md":    "introduction.md",
-	"CHANGELOG.md": "changelog.md",
+	IndexName:     "",
+	"README.md":   "introduction.md",
+	changelogName: "changelog.md",
 }
 
 // searchAddress is the address of the search results.

@@ -76,18 +76,26 @@ func truncateQuery(query string) string {
 	return strings.ToValidUTF8(query[:min(len(query), queryBytesMax)], "")
 }
 
+// subjectWeight is what a term adds to every section of a page whose title or description has it.
+// Without it, an incidental word of a question, such as "emails", would outweigh its subject.
+const subjectWeight = 0.6
+
 // rank returns the sections that have any of the terms, best first.
 func (x *searchIndex) rank(terms []string) []match {
 	scores := map[*section]float64{}
+	pageScores := map[*page]float64{}
 	for _, term := range terms {
 		rarity := x.rarity(term)
 		for _, p := range x.postings[term] {
 			scores[p.section] += rarity * p.strength
 		}
+		for _, p := range x.subjects[term] {
+			pageScores[p] += rarity * subjectWeight
+		}
 	}
 	matches := make([]match, 0, len(scores))
 	for s, score := range scores {
-		matches = append(matches, match{s, score * s.page.importance()})
+		matches = append(matches, match{s, (score + pageScores[s.page]) * s.page.importance()})
 	}
 	slices.SortFunc(matches, func(a, b match) int {
 		if a.score != b.score {
@@ -98,10 +106,11 @@ func (x *searchIndex) rank(terms []string) []match {
 	return matches
 }
 
-// importance puts a guide before a reference, and both before a page for contributors.
+// importance puts a guide before a reference, and both before the changelog and the pages for
+// contributors.
 func (p *page) importance() float64 {
 	switch {
-	case !p.listed:
+	case !p.listed || p.name == changelogName:
 		return 0.5
 	case strings.HasPrefix(p.name, "docs/reference/"):
 		return 0.85

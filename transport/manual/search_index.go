@@ -2,6 +2,7 @@ package manual
 
 import (
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -9,8 +10,7 @@ import (
 // where it stands, and further occurrences add less and less.
 const (
 	headingWeight = 4.0
-	summaryWeight = 3.0 // the page's description in the index, which counts for its first section
-	titleWeight   = 1.5 // the page's title, which counts for its other sections too
+	summaryWeight = 2.0 // the page's description in the index, which counts for its first section
 	codeWeight    = 0.5 // ordinary text has the weight 1
 
 	// These are BM25's parameters k1 and b.
@@ -22,6 +22,8 @@ const (
 type searchIndex struct {
 	sections int
 	postings map[string][]posting // by term
+	// subjects has, for each term, the pages whose title or description contains it.
+	subjects map[string][]*page
 	// words holds termsOf for every word of the manual, because stemming is slow.
 	words map[string][]string
 }
@@ -33,7 +35,7 @@ type posting struct {
 }
 
 func newSearchIndex(pages []*page) *searchIndex {
-	x := &searchIndex{postings: map[string][]posting{}, words: map[string][]string{}}
+	x := &searchIndex{postings: map[string][]posting{}, subjects: map[string][]*page{}, words: map[string][]string{}}
 	var sections []*section
 	totalBytes := 0
 	for _, p := range pages {
@@ -41,6 +43,7 @@ func newSearchIndex(pages []*page) *searchIndex {
 		if p.name == IndexName {
 			continue
 		}
+		x.addSubject(p)
 		for _, s := range p.sections {
 			sections = append(sections, s)
 			totalBytes += s.textBytes()
@@ -81,12 +84,21 @@ func (x *searchIndex) add(s *section, relativeLength float64) {
 		}
 	}
 	count(s.heading, headingWeight)
-	count(s.page.title(), titleWeight)
 	if s.isTop() {
 		count(s.page.summary, summaryWeight)
 	}
 	for term, frequency := range frequencies {
 		x.postings[term] = append(x.postings[term], posting{s, frequency / (frequency + saturation)})
+	}
+}
+
+func (x *searchIndex) addSubject(p *page) {
+	for _, word := range wordPattern.FindAllString(p.title()+" "+p.summary, -1) {
+		for _, term := range x.learn(word) {
+			if !slices.Contains(x.subjects[term], p) {
+				x.subjects[term] = append(x.subjects[term], p)
+			}
+		}
 	}
 }
 

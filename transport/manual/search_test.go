@@ -28,6 +28,7 @@ func TestSearch(t *testing.T) {
 		{"a guide precedes a reference and a design page", "zebra",
 			[]string{"jobs/later#set-x-run-in", "reference/headers#other", "design/animals#other"}},
 		{"hyphens and underscores are the same", "--no-consumers", []string{"reference/headers"}},
+		{"a hyphen is optional", "backoff", []string{"jobs/retries"}},
 		{"a part of an identifier matches", "consumer", []string{"reference/headers"}},
 		{"the beginning of a word matches", "kube", []string{"helm"}},
 		{"two letters are too few for that", "ku", nil},
@@ -58,6 +59,26 @@ func TestBestResult(t *testing.T) {
 		if len(got) == 0 || got[0] != want {
 			t.Errorf("%q finds %q, want %s first", query, got, want)
 		}
+	}
+}
+
+func TestSubjectOutweighsAnIncidentalWord(t *testing.T) {
+	files := sample()
+	files["docs/jobs/later.md"] = &fstest.MapFile{Data: []byte("# Later\n\n## Giraffes\n\nGiraffes.\n")}
+	files["docs/jobs/retries.md"] = &fstest.MapFile{Data: []byte("# Retries\n\nIt works.\n")}
+	got := references(open(t, files).Search("exponential giraffes"))
+	if !slices.Equal(got, []string{"jobs/retries", "jobs/later#giraffes"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestChangelogRanksLow(t *testing.T) {
+	files := sample()
+	files[IndexName].Data = append(files[IndexName].Data, "| [Changes](../CHANGELOG.md) | Versions |\n"...)
+	files[changelogName] = files["docs/design/animals.md"]
+	got := references(open(t, files).Search("zebra"))
+	if slices.Index(got, "changelog#other") != 2 {
+		t.Errorf("got %q, want the changelog after the guide and the reference", got)
 	}
 }
 

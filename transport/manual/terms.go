@@ -13,9 +13,11 @@ import (
 var wordPattern = regexp.MustCompile(`[\pL\pN]+(?:[-_.'][\pL\pN]+)*`)
 
 // stopWords say nothing about what a question is about.
-var stopWords = strings.Fields(`a about am an and any are as at be been but by can could did do does for
-	from had has have how i i'm if in into is it it's its me my of on or our should so than that the their them
-	then there these they this to us was we were what when where which who why will with would you your`)
+var stopWords = strings.Fields(`a about actually already also am an and any anything are as at be been but by
+	can can't could did do does doesn't don't for from had has have how i i'm if in into is isn't it it's its
+	just me my of on or our please possible really should so some something still than that the their them then
+	there these they this to us very want was way we were what what's when where which who why will with would
+	you your`)
 
 // termsOf returns the terms under which a word is indexed and searched. The term of an English word
 // is its stem, so "retries" finds "retry". An identifier is a term of its own, and so is each of
@@ -25,8 +27,8 @@ func termsOf(word string) []string {
 	parts := strings.FieldsFunc(word, func(r rune) bool { return r == '-' || r == '_' || r == '.' })
 	var terms []string
 	if len(parts) > 1 {
-		// A setting has hyphens as a flag, and underscores in a file or the environment.
-		terms = append(terms, strings.Join(parts, "-"))
+		// Users write back-off or backoff, and a setting has hyphens or underscores.
+		terms = append(terms, stem(strings.Join(parts, "")))
 	}
 	for _, part := range parts {
 		if !slices.Contains(stopWords, part) {

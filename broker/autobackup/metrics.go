@@ -4,11 +4,11 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	lastSuccessMetric = prometheus.NewDesc("triagemq_backup_last_success_timestamp_seconds",
-		"Unix time at which the newest complete scheduled backup started, or 0 if none is known.", nil, nil)
+		"Unix time at which the cluster's newest complete scheduled backup started, or 0 until this node knows of one.", nil, nil)
 	lastSizeMetric = prometheus.NewDesc("triagemq_backup_last_size_bytes",
-		"Size of the newest complete scheduled backup.", nil, nil)
+		"Size of the cluster's newest complete scheduled backup.", nil, nil)
 	lastDurationMetric = prometheus.NewDesc("triagemq_backup_last_duration_seconds",
-		"Time that the newest complete scheduled backup took.", nil, nil)
+		"Time that the cluster's newest complete scheduled backup took.", nil, nil)
 	failuresMetric = prometheus.NewDesc("triagemq_backup_failures_total",
 		"Attempts of this node to take a scheduled backup that failed.", nil, nil)
 )

@@ -28,7 +28,8 @@ var parts = []struct {
 	{"triagemq_", "Metrics of TriageMQ", "", []section{
 		{"Findings", `finding`, "The [findings reference](findings.md) explains each code. A node that is not ready, " +
 			"or a standby without a leader, also reports the findings about the cluster and its nodes."},
-		{"Nodes, leader and quorum", `node_|voters|feature_level`, ""},
+		{"Nodes, leader and quorum", `node_|voters|feature_level`,
+			"[Upgrade a cluster](../operations/upgrades.md#feature-levels) explains the level of the replicated state."},
 		{"Jobs, backlog and waiting time",
 			`jobs|keys|oldest_|queues_|queue_(jobs|keys|oldest|waited|paused|failures|messages_(delayed|limited))`,
 			"[Concepts](../concepts.md#job-states) explains the states of a job."},
@@ -43,8 +44,8 @@ var parts = []struct {
 		{"Feeds", `feeds`, ""},
 		{"Kafka consumer groups", `kafka_group`, ""},
 		{"Kafka connections and requests", `kafka_`,
-			"The [Kafka reference](kafka.md) has the limits of the port."},
-		{"SQS and SNS requests", `sqs_`, "The [SQS reference](sqs.md) has the limits of the port."},
+			"The [Kafka reference](kafka.md#limits-of-the-port) has the limits of the port."},
+		{"SQS and SNS requests", `sqs_`, "The [SQS reference](sqs.md#limits-of-the-port) has the limits of the port."},
 		{"Quotas and limits of virtual hosts", `vhost|quota_|fixed_limit|publishes_throttled|(queue_)?messages_postponed`,
 			"[Limits](limits.md) explains quotas, postponed messages, the categories of metadata and the fixed limits."},
 		{"Backups", `backup_`, "Only nodes with '--backup-to' report these metrics. " +

@@ -22,8 +22,9 @@ func newMetrics() *metrics {
 	}
 	return &metrics{
 		requests: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "triagemq_kafka_request_duration_seconds",
-			Help:    "Time from the start of a Kafka request until its response is ready, including long waits.",
+			Name: "triagemq_kafka_request_duration_seconds",
+			Help: "Time from the start of a Kafka request until its response is ready. " +
+				"It includes the time for which a fetch waits for records.",
 			Buckets: []float64{0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 30},
 		}, []string{"api"}),
 		refused: counter("triagemq_kafka_connections_refused_total",
@@ -33,7 +34,8 @@ func newMetrics() *metrics {
 		loginsRefused: counter("triagemq_kafka_logins_refused_total", "Kafka logins that were refused."),
 		connections:   prometheus.NewDesc("triagemq_kafka_connections", "Open Kafka connections.", nil, nil),
 		memory: prometheus.NewDesc("triagemq_kafka_reserved_bytes",
-			"Memory that Kafka requests have reserved from each budget.", []string{"budget"}, nil),
+			"Memory that Kafka requests have reserved from each budget: requests, decoding, waiting or responses.",
+			[]string{"budget"}, nil),
 	}
 }
 

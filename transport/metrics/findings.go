@@ -48,7 +48,8 @@ func (e *Exporter) collectFindingCounts(s *scrape, own *broker.NodeDetails) {
 		counts[group{f.Code, f.Severity}]++
 	}
 	for g, count := range counts {
-		s.gauge("triagemq_findings", "Findings by code and severity. The series without a code are always 0.",
+		s.gauge("triagemq_findings", "Findings by code and severity. Each severity also has a series without a code, "+
+			"which is always 0, so that a sum is 0 if nothing is wrong.",
 			float64(count), "code", string(g.code), "severity", g.severity.String())
 	}
 }

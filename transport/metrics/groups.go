@@ -20,7 +20,9 @@ func (e *Exporter) collectGroupTotals(s *scrape) {
 		lagMax = max(lagMax, float64(g.Lag))
 	}
 	for state, count := range states {
-		s.gauge("triagemq_kafka_groups", "Consumer groups in each state.", count, "state", group.State(state).String())
+		s.gauge("triagemq_kafka_groups",
+			"Consumer groups by state: Stable, Empty, PreparingRebalance or CompletingRebalance.",
+			count, "state", group.State(state).String())
 	}
 	s.gauge("triagemq_kafka_groups_members", "Members of all consumer groups.", members)
 	s.gauge("triagemq_kafka_groups_max_lag", "The highest lag of any consumer group, in records.", lagMax)

@@ -19,7 +19,8 @@ func countsByState(c fsm.JobCounts) [len(stateLabels)]int {
 // queueJobs has one series per queue and job state, so it has no value function.
 var queueJobs = queueMetric{
 	name: "triagemq_queue_jobs", kind: prometheus.GaugeValue,
-	help: "Jobs of the queue by state. Retrying, scheduled and dead jobs count toward the queue that processes them, wherever they are stored.",
+	help: "Jobs of the queue by state: ready, unacked, retrying, scheduled or dead. " +
+		"Retrying, scheduled and dead jobs count toward the queue that processes them, wherever they are stored.",
 }
 
 // collectJobs reports the cluster's jobs by state, its streams, and a summary of the queues that
@@ -27,7 +28,8 @@ var queueJobs = queueMetric{
 func (e *Exporter) collectJobs(s *scrape) {
 	totals := e.node.JobTotals()
 	for i, count := range countsByState(totals) {
-		s.gauge("triagemq_jobs", "Jobs in the cluster by state. Each message is counted once.", float64(count), "state", stateLabels[i].GetValue())
+		s.gauge("triagemq_jobs", "Jobs in the cluster by state: ready, unacked, retrying, scheduled or dead. "+
+			"Each message is counted once.", float64(count), "state", stateLabels[i].GetValue())
 	}
 	s.gauge("triagemq_jobs_limited", "Ready jobs in the cluster that order, a concurrency limit or a rate holds back.", float64(totals.Limited))
 	var oldest, unconsumed, paused, retrying, keys float64
@@ -49,7 +51,7 @@ func (e *Exporter) collectJobs(s *scrape) {
 	streams.collect(s)
 	s.gauge("triagemq_oldest_message_age_seconds", "Age of the oldest ready job that no limit holds back, or 0 if there is none.", oldest)
 	s.gauge("triagemq_queues_without_consumer", "Queues with ready jobs and no consumer.", unconsumed)
-	s.gauge("triagemq_keys", "Keys that have messages, summed over all queues.", keys)
+	s.gauge("triagemq_keys", "Keys that have messages, summed over all queues. Keys are never labels.", keys)
 	s.gauge("triagemq_queues_paused", "Queues that are paused.", paused)
 	s.gauge("triagemq_queues_retrying", "Queues with jobs that failed and are waiting to be retried.", retrying)
 }

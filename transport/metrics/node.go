@@ -85,8 +85,10 @@ func collectResources(s *scrape, own *broker.NodeDetails) {
 			s.gauge(f.name, f.help, float64(f.value))
 		}
 	}
-	s.gauge("rabbitmq_alarms_memory_used_watermark", "1 if the memory alarm is in effect on this node, otherwise 0.", boolValue(own.MemAlarm))
-	s.gauge("rabbitmq_alarms_free_disk_space_watermark", "1 if the disk alarm is in effect on this node, otherwise 0.", boolValue(own.DiskAlarm))
+	s.gauge("rabbitmq_alarms_memory_used_watermark", "1 if the memory alarm is in effect on this node, otherwise 0. "+
+		"It blocks publishers unless the node is a standby.", boolValue(own.MemAlarm))
+	s.gauge("rabbitmq_alarms_free_disk_space_watermark", "1 if the disk alarm is in effect on this node, otherwise 0. "+
+		"It blocks publishers unless the node is a standby.", boolValue(own.DiskAlarm))
 	s.gauge("rabbitmq_alarms_file_descriptor_limit", "1 if this node has run out of file descriptors, otherwise 0.", boolValue(own.FDTotal > 0 && own.FDUsed >= own.FDTotal))
 }
 
@@ -96,7 +98,7 @@ func collectReplication(s *scrape, own *broker.NodeDetails) {
 	s.gauge("triagemq_node_leader", "1 if this node is the leader, otherwise 0.", boolValue(own.Leader))
 	s.gauge("triagemq_node_voter", "1 if this node is a voter and counts toward the quorum, otherwise 0.", boolValue(own.Voter))
 	if own.Leader {
-		s.gauge("triagemq_voters", "Number of voters in the cluster. Only the leader reports it.", float64(own.Voters))
+		s.gauge("triagemq_voters", "Number of nodes that count toward the quorum. Only the leader reports it.", float64(own.Voters))
 		s.gauge("triagemq_voters_reachable", "Number of voters that the leader has heard from in the last two seconds, including itself.", float64(own.VotersReachable))
 		s.gauge("rabbitmq_unreachable_cluster_peers_count", "Number of voters that the leader has not heard from in the last two seconds. Only the leader reports it.", float64(own.Voters-own.VotersReachable))
 	}
@@ -114,7 +116,10 @@ func collectCertificates(s *scrape, all []broker.Certificate) {
 			}
 		}
 		if !earliest.IsZero() {
-			s.gauge("triagemq_certificate_expiry_timestamp_seconds", "Earliest expiry, as Unix time, of the certificates that a listener presents or trusts.", float64(earliest.Unix()), "protocol", c.Protocol)
+			s.gauge("triagemq_certificate_expiry_timestamp_seconds",
+				"Earliest expiry, as Unix time, of the certificates that a listener presents or trusts. "+
+					"The protocol is amqp/ssl, https, sqs/ssl, kafka/ssl or clustering.",
+				float64(earliest.Unix()), "protocol", c.Protocol)
 		}
 	}
 }

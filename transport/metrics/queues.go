@@ -20,9 +20,11 @@ func collectClusterTotals(s *scrape, state *fsm.State) {
 	s.gauge("rabbitmq_consumers", "Consumers of all queues.", float64(c.Consumers))
 	dead := state.DeadLettered()
 	for _, reason := range deathReasons {
-		s.counter("rabbitmq_global_messages_dead_lettered_"+reason+"_total", "Messages dead-lettered for this reason.", float64(dead[reason]), "protocol", protocol)
+		s.counter("rabbitmq_global_messages_dead_lettered_"+reason+"_total",
+			"Messages dead-lettered with the reason "+reason+".", float64(dead[reason]), "protocol", protocol)
 	}
-	s.gauge("triagemq_feature_level", "Feature level of the replicated state.", float64(state.FeatureLevel()))
+	s.gauge("triagemq_feature_level", "Level of the replicated state, which can rise once all nodes are upgraded.",
+		float64(state.FeatureLevel()))
 }
 
 // collectQueueTotals reports sums over all queues, under the names that the per-object endpoint
@@ -41,7 +43,9 @@ func collectQueueTotals(s *scrape, state *fsm.State) {
 func collectDeadLetters(s *scrape, state *fsm.State) {
 	dead := state.DeadLettered()
 	for _, reason := range deathReasons {
-		s.counter("triagemq_dead_letters_total", "Messages that the cluster dead-lettered since this node started, by reason. All nodes count the same messages, so take the maximum.", float64(dead[reason]), "reason", reason)
+		s.counter("triagemq_dead_letters_total", "Messages that the cluster dead-lettered since this node started, "+
+			"by reason: rejected, delivery_limit, expired or maxlen. "+
+			"All nodes count the same messages, so take the maximum.", float64(dead[reason]), "reason", reason)
 	}
 }
 
@@ -49,7 +53,8 @@ func collectDeadLetters(s *scrape, state *fsm.State) {
 func collectDropped(s *scrape, state *fsm.State) {
 	counts := state.Dropped()
 	for _, reason := range slices.Sorted(maps.Keys(counts)) {
-		s.counter("triagemq_messages_dropped_total", "Messages that the cluster dropped since this node started, by reason. All nodes count the same messages, so take the maximum.", float64(counts[reason]), "reason", reason)
+		s.counter("triagemq_messages_dropped_total", "Messages that left the cluster without an ack since this node started, "+
+			"by reason. All nodes count the same messages, so take the maximum.", float64(counts[reason]), "reason", reason)
 	}
 }
 
@@ -109,7 +114,7 @@ var families = map[string][]queueMetric{
 		gaugeOf("triagemq_queue_messages_postponed", "Messages that an alarm or a quota keeps from their destination.",
 			func(q *fsm.QueueDetail) int { return q.Postponed }),
 		gaugeOf("triagemq_queue_messages_limited", "Ready messages that order, a concurrency limit or a rate holds back.", func(q *fsm.QueueDetail) int { return q.Limited }),
-		gaugeOf("triagemq_queue_keys", "Keys that have messages in the queue.", func(q *fsm.QueueDetail) int { return q.Keys.Count }),
+		gaugeOf("triagemq_queue_keys", "Keys that have messages in the queue. Keys are never labels.", func(q *fsm.QueueDetail) int { return q.Keys.Count }),
 		queueJobs,
 		gaugeOf("triagemq_queue_paused", "1 if the queue is paused, otherwise 0.", func(q *fsm.QueueDetail) int { return int(boolValue(q.Paused)) }),
 	}, streamMetrics, nameMetrics),

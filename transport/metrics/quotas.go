@@ -22,10 +22,11 @@ func (e *Exporter) collectQuotaTotals(s *scrape, isLeader bool) {
 	s.counter("triagemq_quota_refusals_total", "Requests that a storage quota refused since this node started. "+
 		"All nodes count the same requests, so take the maximum.", refused)
 	if isLeader {
-		s.gauge("triagemq_vhosts_near_quota", "Virtual hosts that use 80% of a quota or more, and have reached none.", near)
-		s.gauge("triagemq_vhosts_at_quota", "Virtual hosts that have reached a quota.", reached)
+		s.gauge("triagemq_vhosts_near_quota", "Virtual hosts in the state warning, which use 80% of a quota or more "+
+			"and have reached none.", near)
+		s.gauge("triagemq_vhosts_at_quota", "Virtual hosts in the state reached, which have reached a quota.", reached)
 		s.gauge("triagemq_messages_postponed", "Messages that an alarm or a quota keeps from their destination.", postponed)
-		s.gauge("triagemq_job_records_bytes", "Size of the job records of all virtual hosts on each node.", recordBytes)
+		s.gauge("triagemq_job_records_bytes", "Size of the job records of all virtual hosts on each node's disk.", recordBytes)
 		// The sum is not a counter, because it falls when one virtual host's records are deleted.
 		s.gauge("triagemq_job_events_skipped", "Job events that the existing records lack, because a disk or a quota "+
 			"was full.", skipped)
@@ -60,7 +61,7 @@ func (e *Exporter) collectVHosts(s *scrape, vhosts []string) {
 	}
 	for _, l := range e.fixedLimits() {
 		if l.VHost != "" && (all || slices.Contains(vhosts, l.VHost)) {
-			s.gauge("triagemq_vhost_fixed_limit_used_ratio", "Used part of a fixed limit of a virtual host.",
+			s.gauge("triagemq_vhost_fixed_limit_used_ratio", "Used fraction of a fixed limit of a virtual host.",
 				float64(l.Used)/float64(l.Limit), "vhost", labelValue(l.VHost), "limit", l.Name)
 		}
 	}
@@ -73,7 +74,7 @@ func (e *Exporter) collectBatches(s *scrape, vhost string) {
 	if active+ended == 0 {
 		return
 	}
-	const name, help = "triagemq_vhost_batches", "Batches that are active, or have ended and are still remembered."
+	const name, help = "triagemq_vhost_batches", "Batches by state: active, or ended and still remembered."
 	s.gauge(name, help, float64(active), "vhost", labelValue(vhost), "state", "active")
 	s.gauge(name, help, float64(ended), "vhost", labelValue(vhost), "state", "ended")
 }
@@ -82,7 +83,7 @@ func (e *Exporter) collectBatches(s *scrape, vhost string) {
 func (e *Exporter) collectClusterLimits(s *scrape) {
 	for _, l := range e.fixedLimits() {
 		if l.VHost == "" {
-			s.gauge("triagemq_fixed_limit_used_ratio", "Used part of a fixed limit of the cluster.",
+			s.gauge("triagemq_fixed_limit_used_ratio", "Used fraction of a fixed limit of the cluster.",
 				float64(l.Used)/float64(l.Limit), "limit", l.Name)
 		}
 	}
@@ -101,8 +102,8 @@ func collectVHost(s *scrape, u *broker.VHostUsage) {
 		}
 	}
 	gauge("triagemq_vhost_stored_bytes", "Size of the messages that count toward max-bytes.", u.Bytes.Used)
-	gauge("triagemq_vhost_job_records_bytes", "Size of the job records, which use the part of max-bytes that "+
-		"messages leave free.", u.JobRecords.Bytes)
+	gauge("triagemq_vhost_job_records_bytes", "Size of the job records on each node's disk. They use the part of "+
+		"max-bytes that messages leave free.", u.JobRecords.Bytes)
 	gauge("triagemq_vhost_total_bytes", "Size of the messages and the job records together.", u.TotalBytes())
 	gauge("triagemq_vhost_stored_messages", "Messages that count toward max-messages.", u.Messages.Used)
 	gauge("triagemq_vhost_publish_rate", "Messages published per second, over five seconds.", u.PublishRate.Used)
@@ -125,8 +126,10 @@ func collectVHost(s *scrape, u *broker.VHostUsage) {
 			continue
 		}
 		l := labels{"vhost", vhost, "quota", use.Name}
-		s.gauge("triagemq_vhost_quota_used_ratio", "Used part of a quota.", float64(use.Percent())/100, l...)
-		s.gauge("triagemq_vhost_quota_state", "0 below 80% of a quota, 1 from 80%, and 2 if the quota is reached.",
+		s.gauge("triagemq_vhost_quota_used_ratio", "Used fraction of each quota that is set: max-bytes, max-messages, "+
+			"max-publish-rate or max-metadata-bytes.", float64(use.Percent())/100, l...)
+		s.gauge("triagemq_vhost_quota_state", "State of each quota that is set: 0 (ok) below 80%, 1 (warning) from 80%, "+
+			"or 2 (reached).",
 			float64(use.State), l...)
 	}
 }

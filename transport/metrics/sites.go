@@ -20,7 +20,8 @@ func collectSites(s *scrape, own *broker.NodeDetails) {
 		boolValue(own.Fenced))
 	if own.IsStandby() {
 		s.gauge("triagemq_standby_last_contact_seconds",
-			"Time since this standby last heard from a leader, or since it started if it has heard from none.",
+			"Time since this standby last heard from a leader, or since it started if it has heard from none. "+
+				"Each standby reports its own, so it is still available if the active site is lost.",
 			float64(silenceMillis(own))/1000)
 	}
 	for _, name := range slices.Sorted(maps.Keys(own.Lags)) {

@@ -14,8 +14,10 @@ const consumerNamesMax = 10_000
 // streamMetrics belong to the family queue_metrics. A stream's messages are not waiting for a
 // worker, so they count as 0 in the metrics of ready messages.
 var streamMetrics = []queueMetric{
-	streamGauge("triagemq_stream_messages", "Messages that the stream keeps.", func(v *fsm.StreamView) uint64 { return v.Messages() }),
-	streamGauge("triagemq_stream_bytes", "Size of the stream's segment files on each node.", func(v *fsm.StreamView) uint64 { return uint64(v.Bytes) }),
+	streamGauge("triagemq_stream_messages", "Messages that the stream keeps in all its partitions.",
+		func(v *fsm.StreamView) uint64 { return v.Messages() }),
+	streamGauge("triagemq_stream_bytes", "Size of all partitions of the stream on each node's disk.",
+		func(v *fsm.StreamView) uint64 { return uint64(v.Bytes) }),
 	streamGauge("triagemq_stream_first_offset", "Offset of the stream's oldest message, added up over its partitions.",
 		func(v *fsm.StreamView) uint64 { return v.Appended() - v.Messages() }),
 	streamGauge("triagemq_stream_next_offset", "Offset that the stream's next message will get, added up over its partitions.",
@@ -27,9 +29,9 @@ var streamMetrics = []queueMetric{
 // nameMetrics have one series per consumer name of a stream, and belong to the same family. They
 // add up the partitions.
 var nameMetrics = []queueMetric{
-	{name: "triagemq_stream_consumer_offset", help: "Offset of the next message that the consumer name will read.", kind: prometheus.GaugeValue},
-	{name: "triagemq_stream_consumer_lag", help: "Messages between the consumer name's offset and the end of the stream.", kind: prometheus.GaugeValue},
-	{name: "triagemq_stream_consumer_missed_total", help: "Messages that retention removed before the consumer name had acknowledged them.", kind: prometheus.CounterValue},
+	{name: "triagemq_stream_consumer_offset", help: "Offset of the next message that the consumer name will read, added up over the partitions.", kind: prometheus.GaugeValue},
+	{name: "triagemq_stream_consumer_lag", help: "Messages between the consumer name's offset and the end of the stream, added up over the partitions.", kind: prometheus.GaugeValue},
+	{name: "triagemq_stream_consumer_missed_total", help: "Messages that retention removed before the consumer name had acknowledged them, added up over the partitions.", kind: prometheus.CounterValue},
 }
 
 // nameValues returns the values of nameMetrics, in their order.
@@ -74,6 +76,6 @@ func (t *streamTotals) add(v *fsm.StreamView) {
 func (t *streamTotals) collect(s *scrape) {
 	s.gauge("triagemq_streams", "Streams in the cluster.", t.streams)
 	s.gauge("triagemq_streams_messages", "Messages that all streams keep.", t.messages)
-	s.gauge("triagemq_streams_bytes", "Size of the segment files of all streams on each node.", t.bytes)
+	s.gauge("triagemq_streams_bytes", "Size of the segment files of all streams on each node's disk.", t.bytes)
 	s.gauge("triagemq_streams_max_lag", "The highest lag of any consumer name, in messages.", t.lagMax)
 }

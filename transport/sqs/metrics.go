@@ -7,7 +7,9 @@ const resultSuccess = "Success"
 
 func newRequestCounter() *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "triagemq_sqs_requests_total", Help: "Requests on the SQS port, by service, action and result, which is Success or an error code.",
+		Name: "triagemq_sqs_requests_total",
+		Help: "Requests on the SQS port, by service (sqs or sns), action and result. " +
+			"The result is Success or an error code, such as NonExistentQueue.",
 	}, []string{"service", "action", "result"})
 }
 

@@ -23,8 +23,9 @@ type row struct {
 	hurried      int // copied messages that have lost the rest of their delay
 	skipped      map[skipReason]int
 	refusal      *refusal // why the rest of wanted is left, or nil
-	// awaitedBatches has the batch of each waiting completion job. These jobs are never copied.
-	awaitedBatches []string
+
+	completionJobs int      // waiting completion jobs, which are never copied
+	awaitedBatches []string // the batches of the first namedBatchesMax of them
 }
 
 func (r *report) add(src *source) *row {
@@ -72,10 +73,10 @@ func (r *row) details() (skipped int, text string) {
 	if r.hurried > 0 {
 		notes = append(notes, fmt.Sprintf("%d will not wait for a retry or a delay, so that keys stay in order", r.hurried))
 	}
-	if len(r.awaitedBatches) > 0 {
-		notes = append(notes, describeCompletionJobs(r.awaitedBatches))
+	if r.completionJobs > 0 {
+		notes = append(notes, r.describeCompletionJobs())
 	}
-	if r.refusal != nil && r.left() > len(r.awaitedBatches) {
+	if r.refusal != nil && r.left() > r.completionJobs {
 		notes = append(notes, r.refusal.reason)
 	}
 	return skipped, strings.Join(notes, "; ")
@@ -84,9 +85,16 @@ func (r *row) details() (skipped int, text string) {
 // namedBatchesMax limits the number of batch names in a row.
 const namedBatchesMax = 100
 
-func describeCompletionJobs(batches []string) string {
-	names := strings.Join(batches[:min(len(batches), namedBatchesMax)], ", ")
-	if rest := len(batches) - namedBatchesMax; rest > 0 {
+func (r *row) countCompletionJob(batch string) {
+	r.completionJobs++
+	if len(r.awaitedBatches) < namedBatchesMax {
+		r.awaitedBatches = append(r.awaitedBatches, batch)
+	}
+}
+
+func (r *row) describeCompletionJobs() string {
+	names := strings.Join(r.awaitedBatches, ", ")
+	if rest := r.completionJobs - len(r.awaitedBatches); rest > 0 {
 		names += fmt.Sprintf(" and %d more", rest)
 	}
 	return "completion jobs are not copied, because they could run too early; " +
@@ -121,7 +129,7 @@ func (r *report) leftError() error {
 	left, completionJobs := 0, 0
 	for _, row := range r.rows {
 		left += row.left()
-		completionJobs += len(row.awaitedBatches)
+		completionJobs += row.completionJobs
 	}
 	if left == 0 {
 		return nil

@@ -62,3 +62,20 @@ func TestARowKeepsItsFirstRefusalAndPassesOnFailures(t *testing.T) {
 		t.Errorf("note(EOF) = %v, want EOF", err)
 	}
 }
+
+func TestARowKeepsFewBatchNames(t *testing.T) {
+	const jobs = namedBatchesMax + 3
+	r := report{rows: []*row{{wanted: jobs, refusal: &refusal{reason: "the queue is full"}}}}
+	for range jobs {
+		r.rows[0].countCompletionJob("import")
+	}
+	if kept := len(r.rows[0].awaitedBatches); kept != namedBatchesMax {
+		t.Errorf("the row keeps %d names, want %d", kept, namedBatchesMax)
+	}
+	if _, notes := r.rows[0].details(); !strings.HasSuffix(notes, "import, import and 3 more") {
+		t.Errorf("the notes are %q, want them to end with the number of omitted names", notes)
+	}
+	if err := r.leftError(); err == nil || !strings.HasPrefix(err.Error(), "103 completion jobs cannot be copied") {
+		t.Errorf("leftError() = %v, want it to count all completion jobs", err)
+	}
+}

@@ -91,7 +91,7 @@ func (t *transfer) visit(ctx context.Context, m *message) error {
 		// The new cluster lacks the counts of its batch, so a copy could run too early, or with the
 		// wrong outcome. It cannot be published to an ordered queue, so the later messages do not
 		// wait for it.
-		t.row.awaitedBatches = append(t.row.awaitedBatches, m.awaitedBatch)
+		t.row.countCompletionJob(m.awaitedBatch)
 		return nil
 	}
 	if topic, ok := textHeader(m, feed.HeaderTopic); ok {

@@ -154,8 +154,11 @@ func (f *Framing) encode(d *client.Delivery, fromStream bool) ([]byte, error) {
 }
 
 // headersOf returns the headers of a delivery, including those that the client has moved to the
-// fields Batch and DebounceID.
+// fields Batch and DebounceID. The caller must not modify the result.
 func headersOf(d *client.Delivery) client.Headers {
+	if d.Batch == "" && d.DebounceID == "" {
+		return d.Headers
+	}
 	headers := client.Headers{}
 	maps.Copy(headers, d.Headers)
 	if d.Batch != "" {

@@ -10,7 +10,9 @@ import (
 func TestJSONShowsBatchAndDebounceHeaders(t *testing.T) {
 	f := Framing{JSON: true}
 	for want, d := range map[string]*client.Delivery{
-		`"properties":{}`: {},
+		`"properties":{}`:                    {},
+		`"headers":{"x-batch":"import"}`:     {Batch: "import"},
+		`"headers":{"x-debounce-id":"page"}`: {DebounceID: "page"},
 		`"headers":{"a":1,"x-batch":"import","x-debounce-id":"page"}`: {
 			Message: client.Message{Headers: client.Headers{"a": 1}}, Batch: "import", DebounceID: "page",
 		},

@@ -106,7 +106,9 @@ func describeJob(h http.Header, d *client.Delivery) {
 
 // describeBatches sets the headers of a member of a batch, and those of a completion job.
 func describeBatches(h http.Header, d *client.Delivery) {
-	if len(d.Batch) <= textHeaderBytesMax { // Other brokers do not limit it.
+	// The broker limits the name of a batch, but not an x-batch header in the job of a schedule
+	// or a feed, which is an ordinary header there.
+	if len(d.Batch) <= textHeaderBytesMax {
 		setText(h, "Triagemq-Batch", d.Batch)
 	}
 	r := d.BatchResult()

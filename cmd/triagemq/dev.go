@@ -58,6 +58,18 @@ triagemq dev --nodes 1 --data-dir ~/triagemq
 # two sites of three nodes each, for a disaster drill
 triagemq dev --standby 3`
 
+func devCommand() cli.Command {
+	return cli.Command{
+		Name: "dev", Args: "[flags]", Summary: "run a local cluster for development", Run: dev,
+		Help: devHelp, Example: devExample, Commands: devCommands(),
+		FlagGroups: []flags.Group{
+			flags.NewGroup("Cluster", "nodes standby safe-jobs data-dir log-format"),
+			flags.NewGroup("Ports", "amqp-port http-port sqs-port kafka-port peer-port gossip-port"),
+			node.OAuthFlagGroup(),
+		},
+	}
+}
+
 // dev runs a cluster of node processes on loopback until it receives SIGINT or SIGTERM.
 func dev(in *cli.Invocation) error {
 	f, err := parseDev(in.Args)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
 	_ "time/tzdata" // for TZ in the container image; schedules use package zonedata instead
 
 	"github.com/triagemq/triagemq/cmd/triagemq/cli"
@@ -32,30 +31,27 @@ func main() {
 	}))
 }
 
-// commands returns the root of the command tree.
+// commands returns the root of the command tree. A new command also needs a place in helpSections.
 func commands() cli.Command {
+	all := []cli.Command{
+		cli.Job(), cli.Queue(), cli.Dead(), cli.Message(), cli.Schedule(), cli.Batch(), cli.Publish(), cli.Consume(),
+		cli.Stream(), cli.Group(), cli.Feed(),
+		cli.Status(), cli.Doctor(), cli.Top(), cli.Ping(), cli.Cluster(), cli.Node(), standby(), cli.Audit(), cli.Backup(),
+		offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect(),
+		serverCommand(), devCommand(), docsCommand(), cli.ImportFrom(), cli.Login(), cli.Logout(),
+		cli.CompletionCommand(), cli.ManCommand(),
+		{Name: "version", Summary: "print the version", Run: version},
+	}
 	return cli.Command{
 		Name: "triagemq",
-		Help: "TriageMQ is a replicated message broker for AMQP 0-9-1 clients.",
-		Example: `triagemq dev                  # start a local three-node cluster
+		Help: "TriageMQ is a replicated message broker for background jobs.",
+		Example: `triagemq dev --safe-jobs      # start a local cluster that retries failed jobs
 triagemq queue list --watch   # show which queues have a backlog, and why
 triagemq dead list            # show which jobs failed, and why
 triagemq job find ID          # show what happened to a job
 triagemq doctor               # find problems and suggest fixes`,
-		Commands: slices.Concat(
-			section("Queues and messages", cli.Top(), cli.Queue(), cli.Stream(), cli.Group(), cli.Job(), cli.Batch(), cli.Message(), cli.Dead(), cli.Schedule(), cli.Feed(), cli.Publish(), cli.Consume()),
-			section("Cluster operations", cli.Status(), cli.Doctor(), cli.Ping(), cli.Cluster(), standby(), cli.Node(), cli.Audit(), cli.Backup(), offline.Restore(), offline.Recover(), offline.DiscardStream(), offline.Inspect()),
-			section("Topology, users and permissions", append(cli.Objects(), cli.ImportFrom())...),
-			section("Single sign-on", cli.Login(), cli.Logout()),
-			section("Server and tools",
-				cli.Command{Name: "server", Args: "[flags]", Summary: "run a broker node", Help: serverHelp, Example: serverExample, Run: server},
-				cli.Command{Name: "dev", Args: "[flags]", Summary: "run a local cluster for development", Help: devHelp, Example: devExample, Run: dev, Commands: devCommands()},
-				docsCommand(),
-				cli.CompletionCommand(),
-				cli.ManCommand(),
-				cli.Command{Name: "version", Summary: "print the version", Run: version},
-			),
-		),
+		Footer:   `Run "triagemq docs WORDS" to search the manual. Every node also serves it at /docs/.`,
+		Commands: inSections(append(all, cli.Objects()...)),
 	}
 }
 
@@ -65,14 +61,6 @@ func standby() cli.Command {
 	c := cli.Standby()
 	c.Commands = append(c.Commands, offline.StandbyCopy())
 	return c
-}
-
-// section sets the heading under which help lists the commands.
-func section(heading string, commands ...cli.Command) []cli.Command {
-	for i := range commands {
-		commands[i].Section = heading
-	}
-	return commands
 }
 
 func version(in *cli.Invocation) error {

@@ -30,22 +30,33 @@ const exitDeparted = 6
 // serverHelp is the description in "triagemq server --help".
 const serverHelp = `Runs one broker node until it receives SIGTERM or SIGINT.
 
-You can also set each flag with an environment variable (TRIAGEMQ_NODE_ID for --node-id) or with a key in the TOML file given by --config. Flags override the environment, and the environment overrides the file. The node reloads its certificate and secret files when they change. All other changes need a restart. See docs/configuration.md.
+You can also set each flag with an environment variable (TRIAGEMQ_NODE_ID for --node-id) or with a key in the TOML file given by --config. Flags override the environment, and the environment overrides the file. The node reloads its certificate and secret files when they change. All other changes need a restart. See docs/reference/configuration.md.
 
-Without --join, the node runs as a standalone broker. To form a new cluster of three nodes, start each of them with the same --join list and --bootstrap-expect 3. To add a node to an existing cluster, start it with --join and without --bootstrap-expect.
+Without --join, the node runs as a standalone broker. To form a new cluster of three nodes, start each of them with the same --join list and --bootstrap-expect 3. To add a node to an existing cluster, start it with --join and without --bootstrap-expect.`
 
-Exit codes:
-  0  The node shut down cleanly.
-  1  The node could not start or could not shut down.
-  2  The configuration is invalid.
-  3  The node's disk failed or is full, or its state can no longer be trusted.
-  6  The node is no longer a member of its cluster.
+const serverDetails = `The exit code says whether a supervisor should restart the node:
 
-A node that crashes prints a stack trace and exits with SIGABRT. Because a core file would contain messages, it writes one only if GOTRACEBACK=crash is set.`
+  0    The node shut down cleanly, or left the cluster. Restart it only if it is still a member.
+  1    The node could not start or stop, for example because a port is in use or the data
+       directory is corrupt. Restart it.
+  2    The configuration is invalid. Fix it before you restart the node.
+  3    The node's disk failed or is full, or its state can no longer be trusted. The log gives
+       the reason. Restart it.
+  6    The node is no longer a member of its cluster. Restart it only with an empty data directory.
+  130  A second signal interrupted the shutdown.
+
+A node that crashes with a panic or a fatal runtime error, such as running out of memory, prints its stack traces to standard error and exits with SIGABRT, which is 134 in a shell. Restart it. Unlike other Go programs, it does not exit with 2. Because a core file would contain messages, it writes one only if GOTRACEBACK=crash is set.`
 
 const serverExample = `triagemq server --data-dir /var/lib/triagemq
 # one of three nodes; the file has the settings that they share
 triagemq server --config /etc/triagemq.toml --node-id n1 --advertise-host mq-1`
+
+func serverCommand() cli.Command {
+	return cli.Command{
+		Name: "server", Args: "[flags]", Summary: "run a broker node", Run: server,
+		Help: serverHelp, Example: serverExample, Details: serverDetails, FlagGroups: node.FlagGroups(),
+	}
+}
 
 // usageError wraps an invalid configuration in a usage error that points to --help.
 func usageError(in *cli.Invocation, err error) error {

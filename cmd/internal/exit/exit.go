@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// The exit codes of all commands. They are documented in docs/operations/cli.md.
+// The exit codes of all commands. They are documented in docs/reference/cli.md.
 const (
 	OK = 0
 	// Failed means that the command had no effect. For example, no node responded, a file could not

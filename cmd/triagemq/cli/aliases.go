@@ -53,7 +53,8 @@ var commandAliases = map[string][]string{
 // commandHints maps the singular of a noun that is not a top-level command to the commands that
 // manage such objects.
 var commandHints = map[string]string{
-	"topic":        `SNS topics are exchanges of type x-sns-topic. Run "triagemq exchange list" to list them`,
+	"topic": `Kafka topics are streams. Run "triagemq stream list" to list them. ` +
+		`SNS topics are exchanges of type x-sns-topic. Run "triagemq exchange list" to list those`,
 	"subscription": `SNS subscriptions are bindings. Run "triagemq binding list" to list them`,
 }
 

@@ -34,6 +34,7 @@ func TestSuggestions(t *testing.T) {
 		step{"pause a", exit.Usage, "(did you mean queue pause or schedule pause or feed pause?)"},
 		step{"limits", exit.Usage, "(did you mean user limit or vhost limit?)"},
 		step{"topic list", exit.Usage, `SNS topics are exchanges of type x-sns-topic. Run "triagemq exchange list"`},
+		step{"topics", exit.Usage, `Kafka topics are streams. Run "triagemq stream list"`},
 		step{"subscriptions", exit.Usage, `"triagemq binding list"`},
 		step{"queue topic", exit.Usage, `Run "triagemq queue help"`},
 		step{"queue list --jsno", exit.Usage, "unknown flag --jsno (did you mean --json?)"},

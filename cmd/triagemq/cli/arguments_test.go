@@ -2,8 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,27 +30,25 @@ func TestPolicyKeysAsArgumentsCauseAWarning(t *testing.T) {
 }
 
 // TestDocumentedArgumentsAreKnown checks that no documented argument can be rejected as a
-// misspelling of another.
+// misspelling of another, and that the catalogue has every argument that the commands know.
 func TestDocumentedArgumentsAreKnown(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/protocol.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(text), "## Queue and exchange arguments")
-	table, _, _ = strings.Cut(table, "\n## ")
-	found := 0
-	for _, row := range regexp.MustCompile(`(?m)^\| (exchange: )?(.*?) \|`).FindAllStringSubmatch(table, -1) {
-		known := queueArguments
-		if row[1] != "" {
-			known = exchangeArguments
+	documented := slices.Clone(ignoredArguments)
+	for _, e := range catalogueEntries() {
+		if e.isArgument() {
+			documented = append(documented, "x-"+e.key)
 		}
-		for _, name := range regexp.MustCompile("`([a-z][a-z-]+)`").FindAllStringSubmatch(row[2], -1) {
-			if found++; !slices.Contains(known, name[1]) {
-				t.Errorf("the documented argument %s is missing from the list of known arguments", name[1])
-			}
+		if isPolicyOnly := e.isAllowed(inPolicy) && !e.isArgument(); isPolicyOnly != slices.Contains(policyOnlyKeys, e.key) {
+			t.Errorf("policyOnlyKeys is wrong about %s", e.key)
 		}
 	}
-	if found < 25 {
-		t.Errorf("found %d arguments in docs/protocol.md, want at least 25", found)
+	slices.Sort(documented)
+	if known := slices.Sorted(slices.Values(queueArguments)); !slices.Equal(known, documented) {
+		t.Errorf("the known queue arguments are\n%v\nwant those of the catalogue\n%v", known, documented)
+	}
+	for name := range strings.FieldsSeq("alternate-exchange x-delayed-type hash-header hash-property " +
+		"x-message-deduplication x-cache-ttl x-cache-size") {
+		if !slices.Contains(exchangeArguments, name) {
+			t.Errorf("the documented argument %s is missing from the list of known exchange arguments", name)
+		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 // Backup returns the backup command, which creates and verifies backups.
 func Backup() Command {
 	return Command{
-		Name: "backup", Args: "--to FILE|- [flags]", Summary: "back up the running cluster, or verify a backup",
+		Name: "backup", Args: "--to FILE|- [flags]", Summary: "back up the running cluster, and check scheduled or stored backups",
 		Help: "Backs up the whole cluster while it runs. The backup contains all queues, messages, exchanges, " +
 			"bindings, users, permissions and policies, including every message that was confirmed before the " +
 			"command started. The node that you contact writes a snapshot to its own disk and sends it, so the other " +
@@ -34,7 +34,8 @@ func Backup() Command {
 			"cluster's ID and the time. A file or object appears only after the whole backup has been verified.\n\n" +
 			"A backup contains message bodies, password hashes and the secrets of access keys, so encrypt it with " +
 			"--recipient or protect it as you protect the cluster. Use \"triagemq restore\" to create a new " +
-			"cluster from it. For backups on a schedule, see --backup-to of \"triagemq server\".",
+			"cluster from it. For backups on a schedule, see --backup-to of \"triagemq server\", and " +
+			"\"triagemq backup status\".",
 		Example: `triagemq backup --to /backups/$(date +%F).tmq
 # encrypt to a public key from age-keygen, and store in S3
 triagemq backup --to s3://backups/shop/ --recipient "$(age-keygen -y backup.key)"
@@ -43,6 +44,7 @@ triagemq backup --to - --limit-rate 5000000 | ssh vault 'cat >triagemq.tmq'
 triagemq backup verify /backups/2026-12-24.tmq`,
 		Run: takeBackup,
 		Commands: []Command{
+			backupStatusCommand(),
 			{Name: "verify", Args: "FILE|- [flags]", Summary: "verify a backup", Run: verifyBackup,
 				Help: "Reads the whole backup, verifies its checksums and prints which cluster it comes from. " +
 					"The exit code is 4 if the backup is corrupt. " + BackupSourceHelp,
@@ -52,6 +54,9 @@ triagemq backup verify /backups/2026-12-24.tmq`,
 					"If the URL itself names an object, that object is listed too. " +
 					"The command does not contact the cluster."},
 		},
+		Details: "The exit code is 1 if the node cannot catch up with a leader. It is 5 if the storage did " +
+			"not answer the request that completes the upload. The object is then either complete or " +
+			"absent.",
 	}
 }
 

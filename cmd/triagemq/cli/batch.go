@@ -23,21 +23,29 @@ func Batch() Command {
 				Help: "Lists the active batches, newest first, and then those that have ended in the last day. A " +
 					"job joins a batch with the header x-batch. The batch is open until its completion job is " +
 					"published with x-after-batch, and is then sealed until no member is pending.",
-				Example: "triagemq batch list --state active"},
+				Example: "triagemq batch list --state active",
+				Details: "The command lists at most 1,000 batches, and only those that you may see."},
 			{Name: "show", Args: "BATCH [flags]", Summary: "show a batch's progress and its failed members", Run: showBatch,
 				Help: "Shows the progress of a batch, what it is waiting for, and the errors of its dead letters in " +
 					"the queues that you may read.",
-				Example: "triagemq batch show import-17"},
+				Example: "triagemq batch show import-17",
+				Details: "The command also reports members that arrived after the batch ended, and extra " +
+					"completion jobs. Either can mean that the name was reused. With --json, it prints an " +
+					"object that has the API's batch in the field batch, and the failed members in the field " +
+					"failed."},
 			{Name: "cancel", Args: "BATCH [flags]", Summary: "cancel the pending members of a batch", Run: cancelBatch,
 				Help: "Cancels the waiting and running members of a batch in the queues that you may read, as " +
 					"\"triagemq job cancel\" does. The dead letters stay, and the completion job still runs. This " +
 					"cannot be undone, so on a terminal the command asks first." + repeatHelp,
-				Example: "triagemq batch cancel import-17 --yes"},
+				Example: "triagemq batch cancel import-17 --yes",
+				Details: batchChangeDetails},
 			{Name: "replay", Args: "BATCH [flags]", Summary: "send the dead letters of a batch back to their queues", Run: replayBatch,
 				Help: "Sends the dead letters of a batch back to the queues in which they failed. If the batch has " +
 					"ended, its counts do not change and its completion job does not run again. The exit code is 4 " +
 					"if some dead letters could not be replayed." + repeatHelp,
-				Example: "triagemq batch replay import-17"},
+				Example: "triagemq batch replay import-17",
+				Details: "The command prints the command that undoes the replay. It skips dead letters that are " +
+					"unacked, or whose queue is missing or full.\n\n" + batchChangeDetails},
 		},
 	}
 }
@@ -115,3 +123,7 @@ func listBatches(in *Invocation) error {
 	}
 	return nil
 }
+
+// batchChangeDetails explains an interrupted cancellation or replay.
+const batchChangeDetails = "If the command loses its connection or needs more than 90 seconds, it exits with 5. Run it again " +
+	"to continue with the members that are left."

@@ -12,8 +12,11 @@ func Cluster() Command {
 					"An unresponsive node is detected within half a second. The command contacts every node in --url, " +
 					"because a node that is partitioned or belongs to another cluster can only be detected from its own " +
 					"response.",
-				Example: "triagemq cluster status\ntriagemq cluster status --url http://mq-1:15672,http://mq-2:15672,http://mq-3:15672 --watch"},
-			{Name: "members", Args: "[flags]", Summary: "list the nodes with their addresses, versions and replication progress", Run: listMembers},
+				Example: "triagemq cluster status\ntriagemq cluster status --url http://mq-1:15672,http://mq-2:15672,http://mq-3:15672 --watch",
+				Details: "The command needs no login on the node's own machine."},
+			{Name: "members", Args: "[flags]", Summary: "list the nodes with their addresses, versions and replication progress", Run: listMembers,
+				Details: "The columns SQS and KAFKA appear if a node serves such clients. The command needs no " +
+					"login on the node's own machine."},
 			{Name: "set", Args: "--voters N [flags]", Summary: "set the highest number of voters", Run: setCluster,
 				Help: "Sets how many nodes of the active site vote, which is at most 5 by default. The other nodes are spares. " +
 					"They serve clients, and take the vote of a voter that has been silent for a minute. More voters " +
@@ -29,20 +32,23 @@ func Cluster() Command {
 			{Name: "transfer-leader", Args: "[--to NODE] [flags]", Summary: "transfer leadership to another node", Run: transferLeader,
 				Help: "Transfers leadership to the node named by --to, or to any other node. Clients stay connected, and " +
 					"publishes pause for a few milliseconds. You can send the command to any node.",
-				Example: "triagemq cluster transfer-leader --to n2"},
+				Example: "triagemq cluster transfer-leader --to n2",
+				Details: "You need the administrator tag.\n\n" + changeJSONDetails},
 			{Name: "remove", Args: "NODE [--force] [flags]", Summary: "remove a permanently lost node from the cluster", Run: removeNode,
 				Help: "Removes a node that will not come back, so that it no longer counts toward the quorum. NODE is a node " +
 					"name, or a server ID if two servers have the same name. You can send the command to any other node.\n\n" +
 					"For a node that is still running, use \"triagemq cluster leave\" instead. --force removes a node even " +
 					"if it is running, or if the remaining voters would have no running majority.\n\n" +
 					"A removed node cannot rejoin with its old data. Empty its data directory before you start it again.",
-				Example: "triagemq cluster remove n3"},
+				Example: "triagemq cluster remove n3",
+				Details: "You need the administrator tag.\n\n" + changeJSONDetails},
 			{Name: "leave", Args: "--url http://NODE [flags]", Summary: "make a running node leave the cluster and exit", Run: leaveCluster,
 				Help: "Makes the node at --url leave the cluster. The node finishes the work that its clients have sent, " +
 					"transfers leadership, closes its client connections and exits. Clients can reconnect to other nodes. " +
 					"The node refuses if the remaining nodes would have no quorum.\n\n" +
 					"The node cannot rejoin with its old data. Empty its data directory before you start it again.",
-				Example: "triagemq cluster leave --url http://mq-3:15672"},
+				Example: "triagemq cluster leave --url http://mq-3:15672",
+				Details: "You need the administrator tag.\n\n" + changeJSONDetails},
 		},
 	}
 }

@@ -27,7 +27,7 @@ type clusterChange struct {
 }
 
 // changeReport is the --json output of a clusterChange, for success and failure alike. Every field
-// is always present. The fields are documented in docs/operations/cli.md.
+// is always present. The fields are documented in changeJSONDetails.
 type changeReport struct {
 	Command  string `json:"command"` // transfer-leader, remove or leave
 	ExitCode int    `json:"exit_code"`
@@ -184,3 +184,15 @@ func awaitCluster(ctx context.Context, c *api.Client, timeout time.Duration, obs
 		}
 	}
 }
+
+// changeJSONDetails documents the --json output of transfer-leader, remove and leave.
+const changeJSONDetails = "With --json, the command prints one object, even if it fails. Every field is always present.\n\n" +
+	"  command, exit_code      the name of the command and its exit code\n" +
+	"  error                   empty on success, and otherwise an error name of the API, or failed,\n" +
+	"                          usage, refused or outcome_unknown\n" +
+	"  reason                  the error message\n" +
+	"  asked                   the node that received the request\n" +
+	"  node, server            the name and the unique server ID, such as n1-211aaaad, of the node\n" +
+	"                          that becomes the leader or is removed\n" +
+	"  leader_before           the leader before the change\n" +
+	"  leader, term, members   the leader, its term and the members when the command last checked"

@@ -139,17 +139,18 @@ func listMembers(in *Invocation) error {
 	return nil
 }
 
-// nodeTable is a table of nodes. It has columns for sites, zones and SQS addresses only if some
-// node has one.
+// nodeTable is a table of nodes. It has columns for sites, zones, and SQS and Kafka addresses only
+// if some node has one.
 type nodeTable struct {
 	*output.Table
-	hasSites, hasZones, hasSQS bool
+	hasSites, hasZones, hasSQS, hasKafka bool
 }
 
 func newNodeTable(s *api.ClusterStatus, headings ...string) nodeTable {
 	t := nodeTable{hasSites: s.HasSites()}
 	t.hasZones = slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return m.Zone != "" })
 	t.hasSQS = slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return sqsAddresses(&m) != "" })
+	t.hasKafka = slices.ContainsFunc(s.Nodes, func(m api.Member) bool { return kafkaAddresses(&m) != "" })
 	if t.hasZones {
 		headings = slices.Insert(headings, 1, "ZONE")
 	}
@@ -158,6 +159,9 @@ func newNodeTable(s *api.ClusterStatus, headings ...string) nodeTable {
 	}
 	if t.hasSQS {
 		headings = append(headings, "SQS")
+	}
+	if t.hasKafka {
+		headings = append(headings, "KAFKA")
 	}
 	t.Table = output.NewTable(headings...)
 	return t
@@ -173,16 +177,24 @@ func (t nodeTable) addNode(m *api.Member, cells ...any) {
 	if t.hasSQS {
 		cells = append(cells, sqsAddresses(m))
 	}
+	if t.hasKafka {
+		cells = append(cells, kafkaAddresses(m))
+	}
 	t.Row(cells...)
 }
 
-func sqsAddresses(m *api.Member) string {
+func sqsAddresses(m *api.Member) string { return joinAddresses(m.SQS, "https://", m.SQSTLS) }
+
+func kafkaAddresses(m *api.Member) string { return joinAddresses(m.Kafka, "tls://", m.KafkaTLS) }
+
+// joinAddresses lists the addresses of a protocol without and with TLS. Either may be empty.
+func joinAddresses(plain, tlsScheme, withTLS string) string {
 	var addresses []string
-	if m.SQS != "" {
-		addresses = append(addresses, m.SQS)
+	if plain != "" {
+		addresses = append(addresses, plain)
 	}
-	if m.SQSTLS != "" {
-		addresses = append(addresses, "https://"+m.SQSTLS)
+	if withTLS != "" {
+		addresses = append(addresses, tlsScheme+withTLS)
 	}
 	return strings.Join(addresses, ",")
 }

@@ -293,7 +293,7 @@ func TestNoChangeWithoutMajority(t *testing.T) {
 	})
 }
 
-// TestChangesAsJSON checks the --json output against docs/operations/cli.md. Every field is present
+// TestChangesAsJSON checks the --json output against changeJSONDetails. Every field is present
 // even on errors, and the exit codes are the same as without --json.
 func TestChangesAsJSON(t *testing.T) {
 	inFakeCluster(t, func(t *testing.T, f *fakeCluster) {

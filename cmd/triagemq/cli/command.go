@@ -3,9 +3,9 @@
 //
 // Each top-level command, such as Queue or Cluster, is a function that returns a Command for the
 // table in package main. The framework is in command.go (dispatch and flag parsing), aliases.go,
-// help.go, completion.go and man.go. The larger parts of the commands are in packages under
-// cmd/triagemq/internal: api is the management API client, amqpconn connects over AMQP, pipe
-// implements publish and consume, and importer implements import-from.
+// help.go, description.go, completion.go and man.go. The larger parts of the commands are in
+// packages under cmd/triagemq/internal: api is the management API client, amqpconn connects over
+// AMQP, pipe implements publish and consume, and importer implements import-from.
 //
 // Commands use the management API and AMQP like any other client. The only part of the broker that
 // they import is the backup format. A command writes its result to Stdout, either as a table or,
@@ -52,9 +52,16 @@ type Command struct {
 	Summary string // one line
 	// Help is the text for --help, and defaults to Summary. It is wrapped for display, except for
 	// lines that begin with a space.
-	Help     string
-	Example  string // shell command lines, which may have # comments
+	Help    string
+	Example string // shell command lines, which may have # comments
+	// Details has the edge cases and the JSON fields. Help prints it after the examples.
+	Details string
+	// FlagGroups divides a long list of flags under headings. It is optional.
+	FlagGroups []flags.Group
+
 	Section  string // heading in the list of commands
+	Rare     bool   // only "help --all" lists the command
+	Footer   string // printed below the list of a group's commands
 	Commands []Command
 	Run      func(in *Invocation) error // nil for a group
 }
@@ -121,7 +128,7 @@ const (
 func (in Invocation) cobraCommand(c *Command, use treeUse) *cobra.Command {
 	in.Command = c
 	cmd := &cobra.Command{
-		Use: strings.TrimSpace(c.Name + " " + c.Args), Short: c.Summary, Long: c.helpText(), Example: c.Example,
+		Use: strings.TrimSpace(c.Name + " " + c.Args), Short: c.Summary, Long: c.fullText(), Example: c.Example,
 		Args: cobra.ArbitraryArgs, DisableFlagParsing: use != forCompleting, SilenceErrors: true, SilenceUsage: true, DisableAutoGenTag: true,
 	}
 	if in.root == nil {
@@ -201,12 +208,12 @@ func prepareArgs(top *cobra.Command, c *Command, args []string) []string {
 // usage error.
 func (in *Invocation) runGroup() error {
 	if len(in.Args) == 0 {
-		in.printGroup(in.Stderr)
+		in.printGroup(in.Stderr, false)
 		return &exit.Error{Code: exit.Usage}
 	}
 	word := in.Args[0]
-	if isHelp(word) {
-		in.printGroup(in.Stdout)
+	if isHelp(word) || isAll(word) && slices.ContainsFunc(in.Args, isHelp) {
+		in.printGroup(in.Stdout, slices.ContainsFunc(in.Args, isAll))
 		return nil
 	}
 	if strings.HasPrefix(word, "-") {
@@ -217,10 +224,12 @@ func (in *Invocation) runGroup() error {
 		return exit.UsageErrorf("unknown command %q. %s", word, hint)
 	}
 	suggestion := didYouMean(in.Command.similarCommands(in.Args))
-	return exit.UsageErrorf("unknown command %q%s. Run \"%s help\" to list the commands", word, suggestion, in.Path)
+	return exit.UsageErrorf("unknown command %q%s. Run \"%s\" to list the commands", word, suggestion, in.fullListCommand())
 }
 
 func isHelp(word string) bool { return word == "--help" || word == "-help" || word == "-h" }
+
+func isAll(word string) bool { return word == "--all" || word == "-all" || word == "-a" }
 
 // Flags returns an empty flag set for the command, to be passed to Parse.
 func (in *Invocation) Flags() *flag.FlagSet {

@@ -46,6 +46,11 @@ triagemq consume orders --post https://shop.example.org/jobs --concurrency 20 --
 # print the last two hours of a stream, and then follow it
 triagemq consume signups --from 2h --json
 triagemq consume signups --name archive --from first --wait 2s >>signups.txt`,
+		Details: "On Linux, if the output is a pipe, the command acknowledges a message only after the " +
+			"next program has read it. The exit code is 4 if the command received fewer messages than " +
+			"--count.\n\n" +
+			"--from, --name, --filter and --partition are an error for a queue. The command rounds " +
+			"the time or the age in --from down to whole seconds.",
 	}
 }
 

@@ -39,6 +39,10 @@ func definitionsCommand() Command {
 					"unless you add --partial. A dry run has the same exit code as the import would have.",
 				Example: "triagemq definitions import definitions.json --dry-run\n" +
 					"triagemq definitions import definitions.json",
+				Details: "If the check fails, the command lists the entries that would be refused. It warns if the " +
+					"overrides in the file would remove messages from a queue, if the file has unknown keys " +
+					"such as a misspelled section, and if the runs of a schedule would reach no queue. " +
+					"Warnings do not stop an import.",
 			},
 		},
 	}

@@ -29,7 +29,7 @@ func addFeedFlags(fs *flag.FlagSet) map[string]any {
 	text("topic", "topic", "`topic` or stream to read")
 	text("queue", "queue", "`queue` for the jobs")
 	text("exchange", "exchange", "`exchange` for the jobs, instead of --queue")
-	text("key", "routing_key", "routing `key` of all jobs; requires --exchange")
+	text("key", "routing_key", "routing `key` of all jobs, not the key of a record; requires --exchange")
 	text("owner", "user", "`user` whose permissions the feed has (default: you); only administrators may name another")
 	toggle("route-by-key", "route_by_key", "use each record's key as the routing key; requires --exchange")
 	toggle("skip-unroutable", "skip_unroutable", "skip a record that the exchange cannot route, instead of waiting")

@@ -30,7 +30,8 @@ func Group() Command {
 					"choose some. The group must have no members. A time is that at which records were appended.\n\n" +
 					positionHelp,
 				Example: "triagemq group reset billing --to 2h\n" +
-					"triagemq group reset billing --topic orders --partition 2 --to 1500"},
+					"triagemq group reset billing --topic orders --partition 2 --to 1500",
+				Details: partitionDetails},
 			{Name: "delete", Args: "GROUP [flags]", Summary: "delete a group and its offsets", Run: deleteGroup,
 				Help: "Deletes a group that has no members. A consumer that joins it later starts where it asks to."},
 		},

@@ -42,32 +42,61 @@ func (c *Command) helpText() string {
 	return c.Summary
 }
 
-// printGroup lists the subcommands of a group by section.
-func (in *Invocation) printGroup(w io.Writer) {
+// fullText returns the help text with the details.
+func (c *Command) fullText() string {
+	if c.Details == "" {
+		return c.helpText()
+	}
+	return asSentence(c.helpText()) + "\n\n" + c.Details
+}
+
+// printGroup lists the subcommands of a group by section, and the rare ones only if all is set.
+func (in *Invocation) printGroup(w io.Writer, all bool) {
 	c := in.Command
 	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND\n", wrapText(asSentence(c.helpText()), helpColumns(w)), in.Path)
-	sections := []string{}
+	listed := slices.DeleteFunc(slices.Clone(c.Commands), func(sub Command) bool { return sub.Rare && !all })
+	in.printSections(w, listed)
+	c.printExample(w)
+	c.printDetails(w)
+	fmt.Fprintf(w, "\nRun \"%s help COMMAND\" for details.\n", in.Path)
+	if omitted := len(c.Commands) - len(listed); omitted > 0 {
+		fmt.Fprintf(w, "Run \"%s\" to see %s.\n", in.fullListCommand(), output.Count(omitted, "more command"))
+	}
+	if c.Footer != "" {
+		fmt.Fprintln(w, wrapText(c.Footer, helpColumns(w)))
+	}
+}
+
+// fullListCommand returns the command line that lists all subcommands of a group.
+func (in *Invocation) fullListCommand() string {
+	if slices.ContainsFunc(in.Command.Commands, func(sub Command) bool { return sub.Rare }) {
+		return in.Path + " help --all"
+	}
+	return in.Path + " help"
+}
+
+// printSections prints commands under their headings. The summaries of all sections are aligned.
+func (in *Invocation) printSections(w io.Writer, commands []Command) {
+	nameWidth := 0
+	for _, sub := range commands {
+		nameWidth = max(nameWidth, len(sub.Name))
+	}
+	var sections []string
 	rows := map[string][][2]string{}
-	for _, sub := range c.Commands {
+	for _, sub := range commands {
 		if rows[sub.Section] == nil {
 			sections = append(sections, sub.Section)
 		}
-		name := sub.Name
+		name := fmt.Sprintf("%-*s", nameWidth, sub.Name)
 		if sub.Section == "" { // a list without sections is short enough to show arguments
 			name = strings.TrimSpace(in.Path + " " + sub.Name + " " + sub.Args)
 		}
 		rows[sub.Section] = append(rows[sub.Section], [2]string{name, sub.Summary})
 	}
 	for _, section := range sections {
-		heading := section
-		if section == "" {
-			heading = "Commands"
-		}
-		fmt.Fprintf(w, "\n%s:\n", heading)
+		fmt.Fprintf(w, "\n%s:\n", cmp.Or(section, "Commands"))
 		printRows(w, rows[section])
 	}
-	c.printExample(w)
-	fmt.Fprintf(w, "\nRun \"%s help COMMAND\" for details.\n", in.Path)
 }
 
 // PrintHelp writes the command's description, usage line, examples and flags to Stdout.
@@ -82,29 +111,36 @@ func (in *Invocation) PrintHelp(fs *flag.FlagSet) {
 		fmt.Fprintf(w, "       %s\n", strings.TrimSpace(in.Path+" "+sub.Name+" "+sub.Args))
 	}
 	c.printExample(w)
-	var own, client [][2]string
-	fs.VisitAll(func(f *flag.Flag) {
-		name, usage := flag.UnquoteUsage(f)
-		if letter := flagAliases[f.Name]; letter != "" {
-			usage += "; -" + letter + " for short"
-		}
-		if !slices.Contains([]string{"", "0", "false"}, f.DefValue) {
-			usage += fmt.Sprintf(" (default %s)", f.DefValue)
-		}
-		row := [2]string{"--" + strings.TrimSpace(f.Name+" "+name), usage}
-		if clientFlagNames[f.Name] && in.client != nil {
-			client = append(client, row)
-		} else {
-			own = append(own, row)
-		}
-	})
-	if len(own) > 0 {
-		fmt.Fprintln(w, "\nFlags:")
-		printRows(w, own)
+	c.printDetails(w)
+	own, connection := describeFlags(fs, in.client != nil)
+	for _, group := range c.groupFlags(own) {
+		printFlags(w, cmp.Or(group.Title, "Flags"), group.Flags)
 	}
-	if len(client) > 0 {
-		fmt.Fprintln(w, "\nConnection flags (also set by TRIAGEMQ_URL, TRIAGEMQ_CA_FILE and so on):")
-		printRows(w, client)
+	printFlags(w, "Connection flags (also set by TRIAGEMQ_URL, TRIAGEMQ_CA_FILE and so on)", connection)
+}
+
+func printFlags(w io.Writer, heading string, list []FlagDescription) {
+	if len(list) == 0 {
+		return
+	}
+	var rows [][2]string
+	for _, f := range list {
+		usage := f.Usage
+		if f.Letter != "" {
+			usage += "; -" + f.Letter + " for short"
+		}
+		if f.Default != "" {
+			usage += " (default " + f.Default + ")"
+		}
+		rows = append(rows, [2]string{"--" + strings.TrimSpace(f.Name+" "+f.Value), usage})
+	}
+	fmt.Fprintf(w, "\n%s:\n", heading)
+	printRows(w, rows)
+}
+
+func (c *Command) printDetails(w io.Writer) {
+	if c.Details != "" {
+		fmt.Fprintf(w, "\n%s\n", wrapText(c.Details, helpColumns(w)))
 	}
 }
 

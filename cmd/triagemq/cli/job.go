@@ -24,12 +24,15 @@ func Job() Command {
 					"state. A finished job is found only if \"triagemq job keep\" or a policy has kept its " +
 					"record.\n\n" +
 					"If no job is found, the exit code is 3. It is 4 if the search also could not cover everything.",
-				Example: "triagemq job find welcome-17"},
+				Example: "triagemq job find welcome-17",
+				Details: "The command covers every virtual host unless you pass --vhost. It shows times in the " +
+					"local time zone, and names anything that the search could not cover."},
 			{Name: "list", Args: "[flags]", Summary: "list finished, running, retrying or scheduled jobs", Run: listJobs,
 				Help: "Lists finished jobs, newest first. With --state, it lists the running, retrying or scheduled " +
 					"jobs of all queues that you may read. To list the ready jobs of a queue, run " +
 					"\"triagemq message list\".",
-				Example: "triagemq job list --queue emails --failed\ntriagemq job list --state running"},
+				Example: "triagemq job list --queue emails --failed\ntriagemq job list --state running",
+				Details: "The command lists at most 500 jobs."},
 			{Name: "cancel", Args: "ID [flags]", Summary: "cancel a job, whether it is waiting or running", Run: cancelJob,
 				Help: "Cancels every job that has this ID. A waiting job or a dead letter is removed at once. A running " +
 					"job is not retried and does not become a dead letter, and its worker learns of the " +
@@ -38,15 +41,20 @@ func Job() Command {
 				Example: "triagemq job cancel export-17 --yes"},
 			{Name: "run-now", Args: "ID [flags]", Summary: "end the wait of a scheduled or retrying job", Run: runNowAction.run,
 				Help:    "Makes a scheduled or retrying job ready for a worker now." + idHelp + severalHelp,
-				Example: "triagemq job run-now reminder-17"},
+				Example: "triagemq job run-now reminder-17",
+				Details: jobActionDetails},
 			{Name: "replay", Args: "ID [flags]", Summary: "send a dead letter back to its queue", Run: replayAction.run,
 				Help:    "Sends a dead letter back to the queue in which it failed." + idHelp + severalHelp,
-				Example: "triagemq job replay welcome-17"},
+				Example: "triagemq job replay welcome-17",
+				Details: jobActionDetails + " A replayed job also has the field move, which is the name to " +
+					"pass to \"triagemq message undo\"."},
 			{Name: "types", Args: "[flags]", Summary: "show the run time and failure rate of each type of job",
 				Run: listJobTypes,
 				Help: "Shows the attempts of the last hour for each queue and type of job. The type is a message's " +
 					"type property or its Celery task name. P50 and P95 are estimates. This command needs no records.",
-				Example: "triagemq job types --queue emails"},
+				Example: "triagemq job types --queue emails",
+				Details: "The types with the most failures come first. The command covers every virtual host " +
+					"unless you pass --vhost."},
 			{Name: "show", Args: "RECORD [flags]", Summary: "show the properties and body of a finished job",
 				Run: showJob, Help: "Shows the message of a finished job. " + recordHelp},
 			{Name: "run-again", Args: "RECORD [flags]", Summary: "publish a finished job to its queue again",
@@ -64,15 +72,23 @@ func Job() Command {
 					"--keep-job-bodies overrides the settings for its queues. Exclusive and auto-delete queues are " +
 					"recorded only through a policy.",
 				Example: "triagemq job keep --for 7d\ntriagemq job keep --bodies --max-size 10GiB\n" +
-					"triagemq job keep --for 1d --shorten-existing --dry-run\ntriagemq job keep --off"},
+					"triagemq job keep --for 1d --shorten-existing --dry-run\ntriagemq job keep --off",
+				Details: "Without a setting, the command also shows the size and the age of the records, skipped " +
+					"events, and the policies that override the settings. With --json, it prints the API's " +
+					"object with the added field policies, which is null if you may not list policies. With " +
+					"--dry-run and --json, it prints the field job_records of the API's dry run."},
 			{Name: "export", Args: "[flags]", Summary: "print the records as JSON lines", Run: exportJobs,
 				Help: "Prints the events from which the records are put together, oldest first, as one JSON object " +
 					"for each line. It then prints a position on standard error. Pass that to --from to get only " +
 					"the later events. Bodies are not exported.",
-				Example: "triagemq job export >jobs.jsonl\ntriagemq job export --from 12.3456 >>jobs.jsonl"},
+				Example: "triagemq job export >jobs.jsonl\ntriagemq job export --from 12.3456 >>jobs.jsonl",
+				Details: "If the event at --from has been deleted in the meantime, the command prints a warning " +
+					"and continues at the oldest event."},
 			{Name: "forget", Args: "[flags]", Summary: "delete all records of finished jobs", Run: forgetJobs,
 				Help: "Deletes all job records of a virtual host, including the bodies that they have kept. This " +
-					"cannot be undone. The settings and the jobs that are still in queues do not change."},
+					"cannot be undone. The settings and the jobs that are still in queues do not change.",
+				Details: "With --json, the command prints an object with the field vhost, and with the size of the " +
+					"deleted records in the fields bytes and events."},
 		},
 	}
 }
@@ -153,3 +169,8 @@ func pasteable(command, argument, flags string) string {
 	}
 	return "triagemq " + command + " " + output.ShellWord(argument) + flags
 }
+
+// jobActionDetails explains the result of run-now and replay.
+const jobActionDetails = "The exit code is 4 if the command skipped some of the jobs, or if the search may have missed " +
+	"some. With --json, the command prints an array with an object for each job. It has the fields " +
+	"queue, id and done, and the field reason if the job was skipped."

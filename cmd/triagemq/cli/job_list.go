@@ -23,7 +23,7 @@ func listJobs(in *Invocation) error {
 	cmd.addJSONFlag()
 	query := url.Values{}
 	nonEmptyFlag(cmd.fs, "queue", "list only the jobs of this `queue`", func(name string) { query.Set("queue", name) })
-	nonEmptyFlag(cmd.fs, "type", "list only the jobs of this `type`", func(name string) { query.Set("type", name) })
+	nonEmptyFlag(cmd.fs, "type", "list only the jobs of this job `type`, as \"triagemq job types\" shows it", func(name string) { query.Set("type", name) })
 	failed := cmd.fs.Bool("failed", false, "list only the jobs that ended with a failure")
 	cmd.fs.Func("state", "list the jobs in this `state` instead of finished ones: running, retrying or scheduled", func(state string) error {
 		query.Set("state", state)

@@ -36,7 +36,9 @@ func Message() Command {
 					"queue or a delayed exchange. STORED IN then shows the name to use with the other commands." + filtered,
 				Example: "triagemq message list emails --header customer=17 --older 10m"},
 			{Name: "show", Args: "QUEUE ID [flags]", Summary: "show a message's state, attempts, errors, properties and body", Run: showMessage,
-				Help: "Shows a message's state, attempts, errors, properties and body. For a stream, ID is the message's offset."},
+				Help: "Shows a message's state, attempts, errors, properties and body. For a stream, ID is the message's offset.",
+				Details: "This is the only message command that accepts a stream. The others refuse one with exit " +
+					"code 3."},
 			{Name: "move", Args: "QUEUE --to QUEUE [flags]", Summary: "move messages to another queue", Run: moveTo,
 				Help:    "Moves messages to the tail of another queue. Unacked messages are skipped." + filtered + undoHelp,
 				Example: "triagemq message move emails --to emails.slow --body newsletter"},

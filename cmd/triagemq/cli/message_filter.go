@@ -107,7 +107,7 @@ func addFilterFlags(fs *flag.FlagSet) *filterFlags {
 
 // addKeyFlag adds --key, for the commands that read one queue. They must call checkKeyFlag.
 func (f *filterFlags) addKeyFlag(fs *flag.FlagSet) {
-	fs.Func("key", "match messages with this `key`, as shown by queue keys", func(value string) error {
+	fs.Func("key", "match messages with this fair-share `key`, as \"triagemq queue keys\" shows it; see also --routing-key", func(value string) error {
 		if value == "" {
 			return errors.New("must not be empty")
 		}

@@ -80,7 +80,7 @@ func (in *Invocation) newMoveCommand() *moveCommand {
 	fs.BoolVar(&m.dryRun, "dry-run", false, "show how many messages match, and change nothing")
 	fs.BoolVar(&m.asJSON, "json", false, "print the result as JSON")
 	fs.BoolVar(&m.detach, "detach", false, "exit once the operation has started; to see its progress, run \"triagemq message moves\"")
-	fs.UintVar(&m.rate, "rate", 0, "maximum `number` of messages per second; 0 means no limit")
+	fs.UintVar(&m.rate, "rate", 0, "maximum `number` of messages that this operation handles per second, such as 100; 0 means no limit")
 	fs.Func("limit", "maximum `number` of messages; by default all that match", func(value string) (err error) {
 		if m.limit, err = strconv.ParseUint(value, 10, 31); err != nil || m.limit == 0 {
 			return errors.New("expected a number of at least 1")

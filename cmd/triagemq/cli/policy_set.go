@@ -36,6 +36,12 @@ triagemq policy set history --pattern '^payments$' --keep-jobs-for 30d --keep-jo
 			"this one displaces, and those that outrank it. If it replaces a definition, it reports the settings that " +
 			"the new one lacks. Use --dry-run to see that report first.\n\nFlags such as --delivery-limit and --key-from add their settings to the definition. " + schedulingHelp,
 		Run: func(in *Invocation) error { return setPolicy(in, resource, noun, applyTo) },
+		Details: "The command warns about settings that have no effect, for example because nothing sets " +
+			"key-from. If the policy changes key-from or key-ordered on queues that hold messages, " +
+			"the report shows the most memory that indexing those messages could need. It warns if a " +
+			"node has less than that left below its watermark.\n\n" +
+			"If setting or deleting a policy would delete job records, the command prints a warning, " +
+			"and on a terminal it asks first. docs/reference/queue-settings.md lists all settings.",
 	}
 }
 

@@ -39,6 +39,12 @@ echo ada@example.org | triagemq publish emails --run-in 10m
 triagemq publish images --whole --header name=logo.png <logo.png
 # publish file names, which may contain line feeds
 find . -name '*.pdf' -print0 | triagemq publish scans --null`,
+		Details: "If a message fails, the exit code is 3 if it was refused, and 5 if the outcome is " +
+			"unknown. At an invalid JSON message, the command reports the line and the column, and " +
+			"exits with 2 after it has published the earlier messages.\n\n" +
+			"A blank line becomes an empty message, with a warning. Input whose lines end with only " +
+			"CR is refused. For a binary body in JSON, set payload_encoding to base64. The output of " +
+			"\"triagemq message list --json\" is refused if the list has truncated a body.",
 	}
 }
 
@@ -46,7 +52,7 @@ func addPublishFlags(fs *flag.FlagSet, p *pipe.Publisher) {
 	addFramingFlags(fs, &p.Framing, "read JSON objects with the fields payload, properties, exchange and routing_key", "split the input at NUL bytes instead of line feeds", "publish the whole input as one message")
 	m := &p.Message
 	fs.StringVar(&m.Exchange, "exchange", "", "`exchange` to publish to, instead of QUEUE")
-	fs.StringVar(&m.Key, "key", "", "routing `key`; requires --exchange")
+	fs.StringVar(&m.Key, "key", "", "routing `key`; requires --exchange. To give the job a fair-share key in a header, use --header")
 	fs.StringVar(&m.ContentType, "content-type", "", "content `type`, such as application/json")
 	fs.StringVar(&m.ID, "message-id", "", "message `ID` of every message; by default, each gets a random one")
 	fs.StringVar(&m.CorrelationID, "correlation-id", "", "correlation `ID` of every message")

@@ -15,7 +15,7 @@ func Queue() Command {
 			{Name: "list", Args: "[NAME] [flags]", Summary: "list queues, those in trouble first", Run: listQueues,
 				Help: "Lists queues, starting with those that need attention. With NAME, it lists only queues whose name " +
 					"contains NAME.\n\n" +
-					"Every job is in one of five states:\n" +
+					"The columns count the jobs by their state:\n" +
 					"  READY       waits for a consumer\n" +
 					"  UNACKED     is with a consumer\n" +
 					"  RETRYING    has failed, and waits for its next attempt\n" +
@@ -26,9 +26,17 @@ func Queue() Command {
 					"OLDEST is the age of the oldest ready message that is not limited. WAIT P50/P99 is the median and the 99th " +
 					"percentile of the time that recently delivered messages waited, rounded up to at least a second. " +
 					"DRAINS IN estimates when the queue will be empty at the current rates. WHY explains the backlog and gives the last error.",
-				Example: "triagemq queue list --watch\ntriagemq queue list --sort dead --limit 5\n# the names of queues without consumers\ntriagemq queue list --limit 0 --json | jq -r '.[] | select(.consumers == 0).name'"},
+				Example: "triagemq queue list --watch\ntriagemq queue list --sort dead --limit 5\n# the names of queues without consumers\ntriagemq queue list --limit 0 --json | jq -r '.[] | select(.consumers == 0).name'",
+				Details: "A queue needs attention if it has a warning or a critical finding other than " +
+					"dead_letters. Delay queues and dead-letter queues come last. They show no ready jobs, " +
+					"and WHY says how many messages they hold. With --json, the field messages_ready includes " +
+					"those messages, as it does in RabbitMQ."},
 			{Name: "show", Args: "QUEUE [flags]", Summary: "show a queue's jobs, settings, consumers and bindings", Run: showQueue,
-				Example: "triagemq queue show emails"},
+				Example: "triagemq queue show emails",
+				Details: "The command says where each setting comes from, and shows the queue's findings. If the " +
+					"queue has keys, it shows the five busiest, for which you need read permission. It also " +
+					"shows when each consumer last renewed its timeout, and the progress that it reported. " +
+					"QUEUE can be a stream."},
 			queueKeysCommand(),
 			{Name: "add", Args: "NAME [--type quorum] [flags]", Summary: "create a durable queue", Run: addQueue,
 				Help: "Creates a durable queue. Classic and quorum queues are replicated in the same way, but have different " +
@@ -37,17 +45,23 @@ func Queue() Command {
 					retryFlagsHelp + "\n\n" + schedulingHelp,
 				Example: "triagemq queue add emails --type quorum\ntriagemq queue add emails --message-ttl 1d --arguments '{\"x-max-priority\": 9}'\n" +
 					"triagemq queue add invoices --min-delay 1m --max-delay 1h --delivery-limit 50\n" +
-					"triagemq queue add imports --key-from header:tenant --key-concurrency 2 --key-rule acme:weight=5,concurrency=10"},
+					"triagemq queue add imports --key-from header:tenant --key-concurrency 2 --key-rule acme:weight=5,concurrency=10",
+				Details: "The flags for settings add queue arguments to those in --arguments. " +
+					"docs/reference/queue-settings.md lists all settings."},
 			queueSetCommand(),
 			{Name: "purge", Args: "QUEUE [flags]", Summary: "delete a queue's waiting messages", Run: purgeQueue,
 				Help: "Deletes the messages that wait in a queue, including those that wait for a retry. Unacked messages " +
 					"stay, and so do jobs that wait in a delayed exchange or in another queue.\n\n" +
 					"You can undo a purge for ten minutes, unless you add --forever. To delete only some messages, use " +
 					"\"triagemq message delete\".",
-				Example: "triagemq queue purge emails"},
+				Example: "triagemq queue purge emails",
+				Details: "The command says how many messages it deletes, and prints the undo command. Until the " +
+					"ten minutes have passed, the messages still use memory or disk space. A stream is " +
+					"refused with exit code 3."},
 			{Name: "delete", Args: "QUEUE [flags]", Summary: "delete a queue and all its messages", Run: deleteQueue,
 				Help:    "Deletes a queue and all its messages, and cancels its consumers. This cannot be undone.",
-				Example: "triagemq queue delete emails --if-empty"},
+				Example: "triagemq queue delete emails --if-empty",
+				Details: "The command says how many messages it deletes. QUEUE can be a stream."},
 			{Name: "pause", Args: "QUEUE [flags]", Summary: "pause deliveries from a queue", Run: pauseQueue,
 				Help: "Stops deliveries from a queue until you resume it. The queue still accepts messages. Consumers stay " +
 					"connected and keep their unacked messages. The queue stays paused across restarts and leader changes.",
@@ -62,7 +76,7 @@ func addQueue(in *Invocation) error {
 	var vhost string
 	var arguments json.RawMessage
 	addVHostFlag(cmd.fs, &vhost)
-	kind := cmd.fs.String("type", "", "queue `type`: classic, quorum or stream; by default the virtual host's default type")
+	kind := cmd.fs.String("type", "", "`type` of the queue, not of its jobs: classic, quorum or stream; by default the virtual host's default type")
 	jsonFlag(cmd.fs, &arguments, "arguments", "queue arguments as a JSON `object`, such as {\"x-message-ttl\": 60000}")
 	scheduling, retries := addSchedulingFlags(cmd.fs), addRetryFlags(cmd.fs, false)
 	settings := addQueueSettingFlags(cmd.fs)

@@ -108,7 +108,7 @@ func listKeys(in *Invocation) error {
 	addVHostFlag(cmd.fs, &vhost)
 	order := cmd.fs.String("sort", "ready", "sort the keys by their number of messages in this state, highest first: `ready|unacked`")
 	limit := cmd.fs.Int("limit", 20, fmt.Sprint("maximum `number` of keys, up to ", keysPerRequestMax))
-	key := optionalFlag(cmd.fs, "key", "show only this `key`; '' selects the messages without a key")
+	key := optionalFlag(cmd.fs, "key", "show only this fair-share `key`; '' selects the messages without a key")
 	asJSON := cmd.fs.Bool("json", false, "print the keys as JSON")
 	words, err := cmd.open(1)
 	if err != nil {

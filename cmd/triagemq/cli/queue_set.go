@@ -28,6 +28,15 @@ func queueSetCommand() Command {
 		Example: "triagemq queue set invoices --min-delay 1m --delivery-limit 50\n" +
 			"triagemq queue set reports --late-after 1d\n" +
 			"triagemq queue set invoices --unset delivery-limit",
+		Details: "The command also asks if --expires would remove messages, or if the dead-letter exchange " +
+			"does not exist. To set a dead-letter exchange or routing key, you also need read " +
+			"permission on the queue and write permission on that exchange. The command warns if an " +
+			"operator policy limits a value, or if a setting has no effect, for example because " +
+			"nothing sets key-from.\n\n" +
+			"--unset removes an override, so that the argument or the policy applies again. If the " +
+			"argument or the policy sets a length limit or a TTL, an override can raise that limit " +
+			"but cannot turn it off. Overrides are part of backups and exported definitions, and are " +
+			"deleted with their queue. docs/reference/queue-settings.md lists all settings.",
 	}
 }
 

@@ -38,7 +38,10 @@ func quotaCommand() Command {
 			{Name: "set", Args: "VHOST " + names + " VALUE [flags]", Summary: "set a quota of a virtual host", Run: setQuota,
 				Help: "Sets a quota of a virtual host. Stored messages count in every state, and also in streams. " +
 					"Setting a quota deletes nothing, and 0 allows nothing. The quotas are:\n\n" + quotaHelp,
-				Example: "triagemq vhost quota set shop max-bytes 10GiB\ntriagemq vhost quota set shop max-messages 1000000"},
+				Example: "triagemq vhost quota set shop max-bytes 10GiB\ntriagemq vhost quota set shop max-messages 1000000",
+				Details: "Job records are an exception, because they may take at most half of max-bytes. If a " +
+					"lower quota would delete records, the command prints a warning, and on a terminal it " +
+					"asks first."},
 			{Name: "clear", Args: "VHOST " + names + " [flags]", Summary: "remove a quota of a virtual host", Run: clearQuota},
 			defaultQuotaCommand(names),
 		},

@@ -21,7 +21,10 @@ func Schedule() Command {
 		Commands: []Command{
 			{Name: "list", Args: "[flags]", Summary: "list schedules with their next and last runs", Run: listSchedules},
 			{Name: "show", Args: "SCHEDULE [flags]", Summary: "show a schedule, its message, and its next and recent runs", Run: showSchedule,
-				Example: "triagemq schedule show nightly-report"},
+				Example: "triagemq schedule show nightly-report",
+				Details: "The command lists the last ten runs with their outcomes, and shows the schedule's " +
+					"findings. It warns if other dialects of cron read the expression differently, and shows " +
+					"a clear spelling for each meaning."},
 			{Name: "add", Args: "NAME --cron EXPRESSION [flags]", Summary: "create or replace a schedule", Run: putSchedule,
 				Help: "Creates a schedule, or replaces the one with that name. The cluster publishes the message once for each run, " +
 					"with your permissions. After an outage, it publishes one message for all the runs that it missed.\n\n" +
@@ -31,7 +34,9 @@ func Schedule() Command {
 					"the command warns and shows a clear spelling for each meaning.",
 				Example: `triagemq schedule add nightly-report --cron '30 2 * * *' --zone Europe/Berlin --queue reports --body '{"kind":"daily"}'
 triagemq schedule add poll --cron '@every 30s' --exchange jobs --key feeds.poll --late-limit 1m
-triagemq schedule add test --cron '0 9 * * MON-FRI' --zone America/New_York --dry-run`},
+triagemq schedule add test --cron '0 9 * * MON-FRI' --zone America/New_York --dry-run`,
+				Details: "The command prints the next five runs in the schedule's time zone. The units of an " +
+					"interval are s, m, h and d, as in \"@every 3d\". A day is always 24 hours."},
 			{Name: "set", Args: "SCHEDULE [flags]", Summary: "change some settings of a schedule", Run: putSchedule,
 				Help:    "Changes the settings that you give, and keeps the others. If the schedule does not exist, the command creates it.",
 				Example: "triagemq schedule set nightly-report --cron '0 4 * * *'"},

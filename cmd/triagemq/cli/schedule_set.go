@@ -38,10 +38,10 @@ func addScheduleFlags(fs *flag.FlagSet) *scheduleFlags {
 			return nil
 		})
 	}
-	text("cron", "cron", "cron `expression`, such as '30 2 * * *' or '@every 90s'")
+	text("cron", "cron", "cron `expression`, such as '30 2 * * *' or '@every 90s'; an interval can also be in days, as in '@every 3d'")
 	text("zone", "zone", "time `zone` of the expression, such as Europe/Berlin (initially UTC)")
 	text("exchange", "exchange", "`exchange` to publish to, instead of --queue")
-	text("key", "routing_key", "routing `key`; requires --exchange")
+	text("key", "routing_key", "routing `key`; requires --exchange. To give the job a fair-share key in a header, use --header")
 	text("owner", "user", "`user` whose permissions apply to the runs (initially the user who creates the schedule); only administrators may name another user")
 	f.queue = optionalFlag(fs, "queue", "`queue` to publish to")
 	f.body = optionalFlag(fs, "body", "`text` of the message (initially empty)")
@@ -60,9 +60,10 @@ func addScheduleFlags(fs *flag.FlagSet) *scheduleFlags {
 	fs.Func("late-limit", "skip a run that is late by more than this `duration`; 0 means no limit (initially 0)", func(value string) error {
 		limit, err := phrase.ParseDuration(value)
 		if err != nil || limit < 0 {
-			return errors.New("expected a duration such as 90s, 10m or 2h")
+			return errors.New("expected a duration such as 90s, 2h or 1d")
 		}
-		if f.fields["late_limit"] = value; limit == 0 {
+		f.fields["late_limit"] = limit.String() // Older nodes do not accept days.
+		if limit == 0 {
 			f.fields["late_limit"] = nil
 		}
 		return nil

@@ -40,7 +40,7 @@ func addSchedulingFlags(fs *flag.FlagSet) schedulingFlags {
 	add("key-burst", countFrom(1), "`number` of deliveries that --key-rate allows at once; by default 1")
 	add("key-max-length", countFrom(1), "maximum `number` of ready messages for each key")
 	add("concurrency", countFrom(1), "maximum `number` of unacked messages in the queue")
-	add("rate", parseRate, "maximum `rate` of deliveries from the queue, such as 10/1s or 100/5m")
+	add("rate", parseRate, "maximum `rate` of deliveries from the queue, as a count and a period, such as 10/1s or 100/5m")
 	add("burst", countFrom(1), "`number` of deliveries that --rate allows at once; by default 1")
 	boolFlag(fs, "key-ordered", "deliver the messages of each key one at a time, in order", func(ordered bool) { f["key-ordered"] = ordered })
 	fs.Func("key-rule", "`rule` for one key, such as acme:weight=5,concurrency=2,rate=10/1s,burst=3; concurrency=0 pauses the key; can be repeated", f.addRule)

@@ -12,6 +12,9 @@ func Standby() Command {
 			"\"triagemq server --site NAME --join ADDRESSES\". Give --url the nodes of both sites, and " +
 			"each command finds the node that it needs. docs/operations/standby.md has a runbook and a " +
 			"drill.",
+		Details: "The commands that change something need the administrator tag. Other commands, such as \"triagemq " +
+			"queue list\", use a node of the active site, and use a standby only if no other node in --url " +
+			"responds.",
 		Commands: []Command{
 			{Name: "status", Args: "[flags]", Run: standbyStatus,
 				Summary: "show the sites, the lag of the standbys and what to do next",
@@ -20,7 +23,10 @@ func Standby() Command {
 					"The exit code is 0 if a standby site is ready to take over, and 4 if something needs " +
 					"attention.",
 				Example: "triagemq standby status\n" +
-					"triagemq standby status --url http://east-1:15672,http://west-1:15672 --json"},
+					"triagemq standby status --url http://east-1:15672,http://west-1:15672 --json",
+				Details: "The lack of a standby needs attention too. The command needs no login on a node's own " +
+					"machine. With --json, it prints the API's status of the sites. It adds the problem " +
+					"not_fenced if a node in --url has not heard of a promotion."},
 			{Name: "switch", Args: "[--to SITE | --abort] [flags]", Run: switchSite,
 				Summary: "make the standby site active without losing anything",
 				Help: "Makes a standby site active while both sites are running. The old site becomes the " +
@@ -34,7 +40,9 @@ func Standby() Command {
 					"begins.",
 				Example: "triagemq standby switch --to west\n" +
 					"triagemq standby switch --to west --drain 1m\n" +
-					"triagemq standby switch --abort"},
+					"triagemq standby switch --abort",
+				Details: "The exit code of --abort is 3 if it is too late. With --json, the command prints the " +
+					"API's status of the sites."},
 			{Name: "promote", Args: "[--" + dataLossFlag + "] [flags]", Run: promoteSite,
 				Summary: "make the standby site active after the active site is lost",
 				Help: "Use this command when the active site is lost. If that site still works, use \"triagemq " +
@@ -46,7 +54,9 @@ func Standby() Command {
 					"The old site stops serving as soon as the sites can reach each other. Until then, both may " +
 					"serve.",
 				Example: "triagemq standby promote --url http://west-1:15672\n" +
-					"triagemq standby promote --url http://west-1:15672 --yes-i-may-lose-data"},
+					"triagemq standby promote --url http://west-1:15672 --yes-i-may-lose-data",
+				Details: "Without --yes-i-may-lose-data, the exit code is 2. With --json, the command prints the " +
+					"plan. If it has promoted the site, the field new_cluster has the ID of the new cluster."},
 			{Name: "fence", Args: "[--lift] [flags]", Run: fenceSite,
 				Summary: "stop the old site from serving clients",
 				Help: "Makes a cluster close its client connections and stop its schedules. Use it before a " +
@@ -56,7 +66,8 @@ func Standby() Command {
 					"--lift removes the fence, unless another site has been promoted. The exit code is 4 if a " +
 					"node of the old site did not answer.",
 				Example: "triagemq standby fence --url http://east-1:15672\n" +
-					"triagemq standby fence --url http://east-1:15672 --lift"},
+					"triagemq standby fence --url http://east-1:15672 --lift",
+				Details: "With --json, the command lists the nodes in the fields reached and missed."},
 			{Name: "rejoin", Args: "[flags]", Run: rejoinSite,
 				Summary: "make the old site a standby of the promoted site",
 				Help: "Makes the nodes of the old site restart and join the promoted site as standbys. Each " +
@@ -64,7 +75,9 @@ func Standby() Command {
 					"The command is refused if a node may have messages that the promoted site lacks. Copy them " +
 					"with \"triagemq standby copy\" first, or give them up with --abandon-messages. " +
 					"The exit code is 4 if a node did not answer. Run the command again when that node is back.",
-				Example: "triagemq standby rejoin --url http://east-1:15672"},
+				Example: "triagemq standby rejoin --url http://east-1:15672",
+				Details: "The exit code is 3 if a node may have messages that have not been copied. With --json, " +
+					"the command lists the nodes in the fields reached and missed."},
 		},
 	}
 }

@@ -29,7 +29,9 @@ func Stream() Command {
 			{Name: "show", Args: "STREAM [flags]", Summary: "show a stream's range, size, retention and consumer names", Run: showStream,
 				Help: "Shows a stream and its consumer names. OFFSET is the next message that a name will read, and LAG counts the messages from there to the end. " +
 					"MISSED counts the messages that retention removed before they were processed.",
-				Example: "triagemq stream show signups"},
+				Example: "triagemq stream show signups",
+				Details: "The command also shows the stream's findings. With --json, it prints the API's object " +
+					"for the stream, with the stored offsets in the field offsets."},
 			{Name: "add", Args: "NAME [flags]", Summary: "create a stream", Run: addStream,
 				Help: "Creates a stream, which keeps its messages after they have been read. Bind it and publish to it like a queue. " +
 					"Without --max-age and --max-bytes, it grows until the disk is full.\n\n" +

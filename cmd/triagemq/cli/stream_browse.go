@@ -17,6 +17,7 @@ func browseCommand() Command {
 		Help: "Lists the messages of a stream in order. Browsing changes no stored offset. Long bodies are truncated. " +
 			"To see a whole message, run \"triagemq message show STREAM OFFSET\". To follow a stream, use \"triagemq consume\".\n\n" + positionHelp,
 		Example: "triagemq stream browse signups --from -10\ntriagemq stream browse signups --from 2h --until 1h --filter eu --limit 100 --json",
+		Details: rangeDetails,
 	}
 }
 

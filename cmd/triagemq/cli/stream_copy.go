@@ -21,6 +21,11 @@ func copyCommand() Command {
 			"run that line as the same user within 24 hours. It skips every message up to the last one that was copied with that ID, so do not widen its range. Without --id, every run is a new copy.\n\n" + positionHelp,
 		Example: "triagemq stream copy signups --to welcome --from 2h --dry-run\n" +
 			"triagemq stream copy signups --to welcome --from 2026-12-24T09:00:00Z --until 2026-12-24T11:30:00Z",
+		Details: "With --json, the command prints an object with the fields to, id and dry_run, the range " +
+			"from offset up to end_offset, and three counts. The field copied counts the copies, " +
+			"skipped counts the messages at or below the last offset that was already copied with " +
+			"this ID, and missed counts those that retention has removed. A copy of several " +
+			"partitions prints an array.\n\n" + rangeDetails,
 	}
 }
 

@@ -156,3 +156,13 @@ func parseSize(text string) (bytes int64, err error) {
 	}
 	return bytes * int64(unit), nil
 }
+
+// rangeDetails explains the edge cases of addRangeFlags.
+const rangeDetails = "An age or a time selects the first message that was appended from then on. An age is measured " +
+	"with this machine's clock. --until excludes the message at its position. If the stream has " +
+	"several partitions, the command covers all of them unless you pass --partition. A numbered " +
+	"offset then needs that flag."
+
+// partitionDetails explains --partition for the commands that change stored offsets.
+const partitionDetails = "If a stream has several partitions, the command covers all of them unless you pass --partition. " +
+	"A numbered offset then needs that flag."

@@ -19,10 +19,13 @@ func offsetCommand() Command {
 			{Name: "reset", Args: "STREAM CONSUMER-NAME --to POSITION [flags]", Summary: "move a consumer name to another position", Run: resetOffset,
 				Help: "Sets the offset at which a consumer name continues. A running consumer finishes the messages that it has already received, " +
 					"and then continues there. \"triagemq stream show\" lists the names.\n\n" + positionHelp,
-				Example: "# process everything again\ntriagemq stream offset reset signups search --to first\ntriagemq stream offset reset signups search --to 2h"},
+				Example: "# process everything again\ntriagemq stream offset reset signups search --to first\ntriagemq stream offset reset signups search --to 2h",
+				Details: partitionDetails},
 			{Name: "delete", Args: "STREAM CONSUMER-NAME [flags]", Summary: "delete the stored offset of a consumer name", Run: deleteOffset,
 				Help:    "Deletes a consumer name that has no consumers. A consumer that uses the name later starts where it asks to.",
-				Example: "triagemq stream offset delete signups search"},
+				Example: "triagemq stream offset delete signups search",
+				Details: "If a stream has several partitions, the command covers all of them unless you pass " +
+					"--partition."},
 		},
 	}
 }

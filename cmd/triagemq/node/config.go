@@ -159,7 +159,7 @@ func (c *Config) flagSet() (fs *flag.FlagSet, file *string) {
 func (c *Config) register(fs *flag.FlagSet) {
 	fs.StringVar(&c.NodeID, "node-id", c.NodeID, "`name` of this node, unique in the cluster: 1 to 40 letters, digits, dots, underscores or hyphens")
 	fs.StringVar(&c.Site, "site", c.Site, "`name` of this node's region or data center; a node that joins from a site other than the active one becomes a standby")
-	fs.StringVar(&c.Zone, "zone", c.Zone, "`name` of this node's availability zone or rack; the cluster spreads its voters over the zones")
+	fs.StringVar(&c.Zone, "zone", c.Zone, "`name` of this node's availability zone or rack, not a time zone; the cluster spreads its voters over the zones")
 	fs.Var((*sizeFlag)(&c.StandbyLogSize), "standby-log-size", "maximum `size` of the last day's log that each node of the active site keeps while the cluster has standbys, so that a standby can catch up without a snapshot; a node keeps less if its disk is too small")
 	fs.StringVar(&c.DataDir, "data-dir", c.DataDir, "`directory` in which the node stores its Raft log, snapshots, messages and identity")
 	fs.StringVar(&c.AMQPAddr, "amqp-addr", c.AMQPAddr, "`host:port` to listen on for AMQP 0-9-1 without TLS")

@@ -9,33 +9,16 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "regenerate the tables in docs/configuration.md")
+var update = flag.Bool("update", false, "regenerate the tables in docs/reference/configuration.md")
 
-// referenceSections assigns every flag to a section of the configuration reference.
-var referenceSections = []struct{ title, flags string }{
-	{"Node", "config node-id data-dir"},
-	{"Listeners", "amqp-addr amqps-addr http-addr https-addr sqs-addr sqs-tls-addr sqs-drain advertise-host"},
-	{"Kafka", "kafka-addr kafka-tls-addr kafka-advertise kafka-tls-advertise kafka-vhost kafka-partitions"},
-	{"TLS", "tls-cert tls-key tls-ca tls-login-from"},
-	{"Users and definitions", "default-user default-pass anonymous-user load-definitions"},
-	{"Token logins", "oauth-issuer oauth-audience oauth-audience-claim oauth-ignore-scope oauth-user-claims oauth-client-id oauth-client-secret-file oauth-login-scopes"},
-	{"Clustering", "peer-addr gossip-addr peer-advertise-host join bootstrap-expect dead-server-after"},
-	{"Sites and standbys", "site zone standby-log-size"},
-	{"Security between nodes", "cluster-secret-file peer-tls-cert peer-tls-key peer-tls-ca peer-tls-name"},
-	{"Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate"},
-	{"Backups", "backup-to backup-every backup-keep backup-recipient"},
-	{"Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage skip-entry"},
-	{"Logging and profiling", "log-level log-format pprof"},
-}
-
-// TestReferenceIsCurrent fails if docs/configuration.md does not match the flags.
+// TestReferenceIsCurrent fails if docs/reference/configuration.md does not match the flags.
 func TestReferenceIsCurrent(t *testing.T) {
-	const page = "../../../docs/configuration.md"
+	const page = "../../../docs/reference/configuration.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts := regexp.MustCompile(`(?s)^(.*-update -->\n)(.*)(<!-- End of the generated.*)$`).FindStringSubmatch(string(text))
+	parts := regexp.MustCompile(`(?s)^(.*<!-- Start of the generated tables. -->\n)(.*)(<!-- End of the generated.*)$`).FindStringSubmatch(string(text))
 	if parts == nil {
 		t.Fatalf("%s lacks the comments around the generated tables", page)
 	}
@@ -45,20 +28,23 @@ func TestReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	case parts[2] != tables:
-		t.Error("docs/configuration.md is out of date; run: go test ./cmd/triagemq/node -run Reference -update")
+		t.Error("docs/reference/configuration.md is out of date; run: go test ./cmd/triagemq/node -run Reference -update")
 	}
 }
 
-// referenceTables generates the Markdown tables of docs/configuration.md from the flags.
+// referenceTables generates the Markdown tables of the page from the flags.
 func referenceTables(t *testing.T) string {
 	var b strings.Builder
 	fs, listed := Flags(), map[string]bool{}
-	for _, section := range referenceSections {
-		fmt.Fprintf(&b, "\n### %s\n\n| Flag | Environment variable | File key | Default | Description |\n|---|---|---|---|---|\n", section.title)
-		for name := range strings.FieldsSeq(section.flags) {
+	for _, section := range FlagGroups() {
+		fmt.Fprintf(&b, "\n### %s\n\n| Flag | Environment variable | File key | Default | Description |\n|---|---|---|---|---|\n", section.Title)
+		for _, name := range section.Names {
 			f := fs.Lookup(name)
 			if f == nil {
-				t.Fatalf("referenceSections lists --%s, which does not exist", name)
+				t.Fatalf("FlagGroups lists --%s, which does not exist", name)
+			}
+			if listed[name] {
+				t.Errorf("FlagGroups lists --%s twice", name)
 			}
 			listed[name] = true
 			b.WriteString(referenceRow(f))
@@ -66,7 +52,7 @@ func referenceTables(t *testing.T) string {
 	}
 	fs.VisitAll(func(f *flag.Flag) {
 		if !listed[f.Name] {
-			t.Errorf("add --%s to referenceSections", f.Name)
+			t.Errorf("add --%s to FlagGroups", f.Name)
 		}
 	})
 	return b.String() + "\n"

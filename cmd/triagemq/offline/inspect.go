@@ -27,7 +27,7 @@ func Inspect() cli.Command {
 					"also prints the cluster time, the batches from each node, and each command with its arguments. Message " +
 					"bodies are printed only with --bodies. Password hashes are never printed." + safe},
 			{Name: "snapshot", Args: "DIR [flags]", Summary: "summarize a snapshot and list its queues", Run: inspectSnapshot,
-				Help: "Loads a snapshot and shows its feature level, cluster time, digest, origins (the nodes that submit " +
+				Help: "Loads a snapshot and shows a summary with its cluster time, digest, origins (the nodes that submit " +
 					"commands), queues with their message counts, and streams with their stored offsets. DIR is a snapshot directory, or a data directory whose " +
 					"newest snapshot is used. The command needs enough memory to load the snapshot." + safe},
 			{Name: "backup", Args: "FILE|- [flags]", Summary: "summarize a backup and list its queues", Run: inspectBackup,

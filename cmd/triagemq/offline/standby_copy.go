@@ -35,6 +35,7 @@ func StandbyCopy() cli.Command {
 		Summary: "copy the messages that only the old site has into the promoted site",
 		Example: "triagemq standby copy --data-dir /var/lib/triagemq --url http://west-1:15672 --dry-run\n" +
 			"triagemq standby copy --data-dir /var/lib/triagemq --url http://west-1:15672",
+		Details: standbyCopyDetails,
 	}
 }
 

@@ -56,15 +56,12 @@ func pathToRoot(address string) string {
 }
 
 // linkTarget returns the name and the anchor to which a link on a page leads. It returns false for
-// a link to another site.
-func linkTarget(pageName, destination string) (name, anchor string, local bool) {
-	if strings.Contains(destination, ":") {
+// a link to another site or within the page.
+func linkTarget(pageName, destination string) (name, anchor string, isFile bool) {
+	if strings.Contains(destination, ":") || strings.HasPrefix(destination, "#") {
 		return "", "", false
 	}
 	relative, anchor, _ := strings.Cut(destination, "#")
-	if relative == "" {
-		return pageName, anchor, true
-	}
 	return path.Join(path.Dir(pageName), relative), anchor, true
 }
 

@@ -122,6 +122,10 @@ func TestMarkdown(t *testing.T) {
 	if err == nil || err.Error() != `the page jobs/retries has no section "not-a-heading"` {
 		t.Errorf("the error for an unknown section is %v", err)
 	}
+	_, _, err = m.Markdown("#nothing")
+	if err == nil || err.Error() != `the page README has no section "nothing"` {
+		t.Errorf("the error for an unknown section of the index is %v", err)
+	}
 }
 
 func TestShortNameIsAReference(t *testing.T) {

@@ -30,6 +30,8 @@ func TestSearch(t *testing.T) {
 		{"hyphens and underscores are the same", "--no-consumers", []string{"reference/headers"}},
 		{"a hyphen is optional", "backoff", []string{"jobs/retries"}},
 		{"a part of an identifier matches", "consumer", []string{"reference/headers"}},
+		{"so does a part of a setting with dots", "letter.policy", []string{"jobs/retries#details"}},
+		{"a page appears once", "limit", []string{"jobs/retries#limit"}},
 		{"the beginning of a word matches", "kube", []string{"helm"}},
 		{"two letters are too few for that", "ku", nil},
 		{"code is searched", "enable", []string{"jobs/retries#details"}},
@@ -111,7 +113,7 @@ func TestExcerpt(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"Nothing here.\n\n(One *giraffe*, and `giraffes`.)", "(One [giraffe], and [giraffes].)"},
 		{"```\ngiraffe --tall\n```\n\nA giraffe\nis tall.", "A [giraffe] is tall."},
-		{"| A | B |\n|---|---|\n| a | b |\n| giraffe | a\\_b &amp; `c\\d` |", `[giraffe] · a_b & c\d`},
+		{"| A | B |\n|---|---|\n| a | b |\n| giraffe | a\\_b &amp; `c\\_d` |", `[giraffe] · a_b & c\_d`},
 		{"See <https://giraffe.example>.", "See https://[giraffe.example]."},
 		{words(50) + "giraffe " + words(50), "… " + words(8) + "[giraffe] " + words(31) + "…"},
 		{words(50) + "giraffe.", "… " + words(39) + "[giraffe]."},

@@ -29,6 +29,9 @@ func Links(root string, names []string) ([]Finding, error) {
 	var found []Finding
 	anchors := map[string]map[string]bool{} // by document
 	for _, name := range names {
+		if isSampleManual(name) {
+			continue
+		}
 		text, err := os.ReadFile(filepath.Join(root, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // deleted, but not yet committed
@@ -48,6 +51,11 @@ func Links(root string, names []string) ([]Finding, error) {
 		}
 	}
 	return found, nil
+}
+
+// isSampleManual reports whether a file is a test of package manual, whose pages are invented.
+func isSampleManual(name string) bool {
+	return path.Dir(name) == "transport/manual" && strings.HasSuffix(name, "_test.go")
 }
 
 // targets yields each reference in a file with its line number. A target is a path from the root,

@@ -1,1 +1,0 @@
-package triagemq // want "no place in the architecture"

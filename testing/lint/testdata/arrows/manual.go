@@ -1,0 +1,7 @@
+package triagemq
+
+import (
+	_ "embed"
+
+	_ "github.com/triagemq/triagemq/fsm" // want "must not import"
+)

@@ -136,7 +136,7 @@ func (s *backupStatus) addSuccess(t *output.Table, last *schema.BackupSuccess) {
 		return
 	}
 	text := s.describeTime(last.StartedAt) + ", " + phrase.Size(last.SizeBytes)
-	if last.DurationMillis > 0 {
+	if last.DurationMillis >= 1000 {
 		text += ", took " + output.Duration(time.Duration(last.DurationMillis)*time.Millisecond)
 	}
 	t.Row("Last success", text)

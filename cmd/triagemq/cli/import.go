@@ -22,7 +22,7 @@ func ImportFrom() Command {
 			"Stop the source's consumers and publishers before the last run, and keep the source until a run exits with 0.",
 		Example: "triagemq import-from amqp://admin:secret@rabbit.example.org --dry-run\ntriagemq import-from amqp://admin:secret@rabbit.example.org\n" +
 			"# move the messages of one virtual host, without definitions\ntriagemq import-from http://admin:secret@rabbit.example.org:15672 --vhost shop --messages-only",
-		Details: "docs/clients/rabbitmq.md describes what changes in a message, what stays on the source, " +
+		Details: "docs/reference/rabbitmq.md describes what changes in a message, what stays on the source, " +
 			"and what an interruption can cause.",
 	}
 }

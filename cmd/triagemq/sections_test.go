@@ -46,15 +46,16 @@ func TestHelpAllListsEveryCommand(t *testing.T) {
 			t.Errorf("add %s to helpSections", c.Name)
 		}
 	}
-	for _, line := range []string{"help --all", "--help --all", "--all -h", "help -a"} {
+	for _, line := range []string{"help --all", "--help --all", "--all -h", "help -a", "help -all"} {
 		help, names := listedCommands(t, line)
 		if !slices.Equal(names, want) || strings.Contains(help, "more command") {
 			t.Errorf("triagemq %s lists %v, want %v and no hint at more:\n%s", line, names, want, help)
 		}
 	}
 	for line, want := range map[string]string{
-		"nonsense": `Run "triagemq help --all" to list the commands`,
-		"--all":    "flag --all must come after the command",
+		"nonsense":    `Run "triagemq help --all" to list the commands`,
+		"qeue --help": "(did you mean queue?)",
+		"--all":       "flag --all must come after the command",
 	} {
 		if code, _, stderr := runLine(t, line); code != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("triagemq %s: exit code %d, stderr %q; want a usage error with %q", line, code, stderr, want)
@@ -87,6 +88,24 @@ func TestHelpHasTheDetails(t *testing.T) {
 	for line, want := range map[string]string{"cluster remove --help": "leader_before", "standby --help": "administrator tag"} {
 		if _, help, _ := runLine(t, line); !strings.Contains(strings.Join(strings.Fields(help), " "), want) {
 			t.Errorf("triagemq %s lacks %q:\n%s", line, want, help)
+		}
+	}
+}
+
+func TestACommandWithoutASectionIsKept(t *testing.T) {
+	got := inSections([]cli.Command{{Name: "new"}, {Name: "job"}})
+	if len(got) != 2 || got[0].Section != "Jobs" || got[1].Name != "new" || got[1].Rare {
+		t.Errorf("inSections() = %+v, want job in its section, and then the new command", got)
+	}
+}
+
+func TestHelpHasNoEmptyParts(t *testing.T) {
+	if _, help, _ := runLine(t, "version --help"); help != "Print the version.\n\nUsage: triagemq version\n" {
+		t.Errorf("triagemq version --help prints %q, want only the summary and the usage line", help)
+	}
+	for _, d := range cli.Describe(commands()) {
+		if strings.HasSuffix(d.Text, "\n") {
+			t.Errorf("the text of %s ends with an empty paragraph", d.Path)
 		}
 	}
 }

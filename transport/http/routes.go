@@ -19,7 +19,7 @@ type nodeRoutesBackend interface {
 
 // allRoutes returns the route table, which has everything that the management port serves.
 func (s *Server) allRoutes(b nodeRoutesBackend) []route {
-	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b, &s.cfg))
+	all := slices.Concat(s.handlers.routes(), nextRoutes(), s.handlers.nodeRoutes(b, &s.cfg), manualRoutes(s.cfg.Manual))
 	if s.cfg.Profiles {
 		all = append(all, profileRoutes()...)
 	}
@@ -408,6 +408,7 @@ func (h *handlers) routes() []route {
 			"delete global parameter {name}"),
 
 		get("backup", requireAdmin, h.backup.getBackup).withParams(allowStaleParam),
+		get("backups", requireMonitor, h.backup.getStatus).withOnlyParams(columnsParam),
 		get("definitions", requireAdmin, h.definitions.exportDefinitions).inPool(reportPool),
 		change("POST", "definitions", requireAdmin, h.definitions.importDefinitions,
 			"import definitions").withBody(definitionsBody).withParams(reportParam),

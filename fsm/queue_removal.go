@@ -9,7 +9,7 @@ import (
 
 // removalReason is the reason why a message leaves a queue or a delayed exchange. State.remove is
 // the only way to remove a message and requires a reason, so every drop is counted.
-// docs/guarantees.md lists the reasons for users.
+// docs/reference/guarantees.md lists the reasons for users.
 type removalReason uint8
 
 const (

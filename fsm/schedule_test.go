@@ -330,7 +330,7 @@ func TestSchedulesNeedLevel4(t *testing.T) {
 	scheduleDriver{newLevel3Driver(t)}.expect(annsSchedule(), NotYet)
 }
 
-// TestRunsDoNotOverlap checks the settings that docs/schedules.md recommends.
+// TestRunsDoNotOverlap checks the settings that docs/jobs/cron.md recommends.
 func TestRunsDoNotOverlap(t *testing.T) {
 	d := newScheduleDriver(t)
 	policy := table("key-from", "header:"+schedule.HeaderName, "key-concurrency", int32(1), "key-max-length", int32(1))

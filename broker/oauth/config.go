@@ -15,7 +15,8 @@ import (
 	"github.com/triagemq/triagemq/fsm/scope"
 )
 
-// Config describes one issuer. Start from Default. docs/single-sign-on.md describes each setting.
+// Config describes one issuer. Start from Default. docs/operations/single-sign-on.md describes each
+// setting.
 type Config struct {
 	Issuer        string `toml:"issuer"`         // the claim iss, and the base URL of discovery
 	Audience      string `toml:"audience"`       // must be in the claim that AudienceClaim names

@@ -9,11 +9,13 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
+	"github.com/triagemq/triagemq/transport/manual"
 )
 
 // TestEveryPageIsEmbedded checks the patterns of the embedded files. They must include every page,
@@ -140,6 +142,68 @@ func TestDocsCommand(t *testing.T) {
 		code, stdout, stderr := runLine(t, c.line)
 		if code != c.code || !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) {
 			t.Errorf("%s exited with %d and printed %q and %q", c.line, code, stdout, stderr)
+		}
+	}
+}
+
+// TestQuestionsFindTheirPage checks that a new user's question leads to the page that answers it.
+// If a change to a page breaks this, improve that page's title, first sentence or description in
+// the index.
+func TestQuestionsFindTheirPage(t *testing.T) {
+	m, err := manual.Open(triagemq.Manual())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const rankMax = 3
+	for question, want := range map[string]string{
+		"how do I run a job in ten minutes?":                    "jobs/run-later",
+		"how do I retry a failed job with exponential backoff?": "jobs/retries",
+		"where did my job go?":                                  "jobs/find",
+		"how do I stop a job that is already running?":          "jobs/cancel",
+		"run something every night at 3am":                      "jobs/cron",
+		"send at most 10 emails per second":                     "jobs/rate-limits",
+		"how do I avoid enqueueing the same job twice?":         "jobs/unique",
+		"how do I replay failed jobs?":                          "jobs/dead-letters",
+		"what is the maximum message size?":                     "reference/limits",
+		"how do I add a fourth node?":                           "operations/nodes",
+		"can I lose messages if a server crashes?":              "reference/guarantees",
+		"how do I back up to S3?":                               "operations/backup",
+		"how do I use it with celery?":                          "clients/celery",
+		"how do I create a user with a password?":               "operations/users",
+		"the disk is full, what now?":                           "operations/troubleshooting",
+		"give some jobs higher priority":                        "jobs/priorities",
+		"one customer floods the queue":                         "jobs/fair-share",
+		"process jobs for the same user in order":               "jobs/order",
+		"do something after all jobs finish":                    "jobs/batches",
+		"worker takes too long timeout":                         "jobs/progress",
+		"call a webhook for each job":                           "jobs/http-worker",
+		"limit queue length":                                    "jobs/queue-settings",
+		"empty a queue":                                         "jobs/manage",
+		"pause a queue":                                         "jobs/manage",
+		"enable ssl":                                            "operations/tls",
+		"login with okta":                                       "operations/identity-providers",
+		"how much ram do I need":                                "operations/sizing",
+		"prometheus metrics":                                    "operations/monitoring",
+		"rolling upgrade":                                       "operations/upgrades",
+		"restore from backup":                                   "operations/restore",
+		"move from rabbitmq":                                    "clients/rabbitmq",
+		"use boto3":                                             "clients/sqs",
+		"kafka consumer":                                        "events/kafka",
+		"replay old events":                                     "events/streams",
+		"publish over http with curl":                           "jobs/enqueue",
+		"x-delay":                                               "reference/amqp",
+		"run with docker compose":                               "operations/container",
+		"exactly once":                                          "jobs/idempotency",
+		"forgot admin password":                                 "operations/users",
+		"publishers are blocked":                                "operations/troubleshooting",
+	} {
+		var found []string
+		for _, r := range m.Search(question) {
+			found = append(found, manual.ShortName(r.Page))
+		}
+		rank := slices.Index(found, want) + 1
+		if rank == 0 || rank > rankMax {
+			t.Errorf("%q finds %q, want %s among the first %d", question, found, want, rankMax)
 		}
 	}
 }

@@ -19,8 +19,8 @@ func discovery(issuer, base, fields string) Discovery {
 	return Discovery{issuer, `{"issuer": "` + issuer + `",` + strings.ReplaceAll(fields, "BASE", base) + "}"}
 }
 
-// Discoveries returns a document for each provider of docs/identity-providers.md, by its heading.
-// Only Dex has been run. The comment on each document says how it was checked.
+// Discoveries returns a document for each provider of docs/operations/identity-providers.md, by its
+// heading. Only Dex has been run. The comment on each document says how it was checked.
 func Discoveries() map[string]Discovery {
 	const entraTenant = "https://login.microsoftonline.com/11111111-2222-3333-4444-555555555555"
 	const cognitoPool = "https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Example"

@@ -24,7 +24,7 @@
 //
 // To test one page on a new cluster, run:
 //
-//	go test ./testing/manual -run 'TestPages/docs/client.md'
+//	go test ./testing/manual -run 'TestPages.*/docs/clients/go.md'
 //
 // The installation pages need whole machines. With the build tag root, the TestInstall tests boot
 // hosts in the sandbox's network (host_linux_test.go) and pick commands from the pages

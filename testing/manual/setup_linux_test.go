@@ -75,11 +75,6 @@ var pageSetups = map[string]func(y *session){
 	},
 	// On a busy machine the page's script may find a problem and call mail.
 	"docs/operations/troubleshooting.md": func(y *session) { y.command("mail() { cat; }", nil) },
-	"docs/reference/cli.md": func(y *session) {
-		// The page runs doctor, which must no longer report the queues of earlier pages.
-		y.command("until triagemq doctor; do :; done", nil)
-		y.command("triagemq queue add emails; printf 'ada@example.org\\nbob@example.org\\n' >addresses.txt", nil)
-	},
 }
 
 // startOtherBroker starts the broker from which a page imports.

@@ -42,8 +42,8 @@ func countLines(t *testing.T, n *harness.Node, words ...string) (count int) {
 const reloadedMessage = "reloaded the cluster secret and the peer certificates"
 
 // TestHASecretRotation replaces the cluster secret node by node, under load and without restarts,
-// as docs/operations/tls.md describes. No client may be disconnected, and the old secret must be rejected
-// afterward.
+// as docs/operations/tls.md describes. No client may be disconnected, and the old secret must be
+// rejected afterward.
 func TestHASecretRotation(t *testing.T) {
 	files := nodeFiles{t.TempDir()}
 	names := []string{"n1", "n2", "n3"}

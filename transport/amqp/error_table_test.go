@@ -9,9 +9,9 @@ import (
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-// errorCase is a row of the error table in docs/protocol.md. lines is the input, in the syntax of
-// script_test.go, for a new connection with channel 1 open. code, level and method describe the
-// expected error.
+// errorCase is a row of the error table in docs/reference/amqp.md. lines is the input, in the
+// syntax of script_test.go, for a new connection with channel 1 open. code, level and method
+// describe the expected error.
 type errorCase struct {
 	name   string
 	lines  string

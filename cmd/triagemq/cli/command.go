@@ -108,9 +108,15 @@ func Main(root Command, in Invocation) int {
 	}
 	if message := output.ErrorText(err); message != "" {
 		fmt.Fprintf(in.Stderr, "%s: %s\n", root.Name, in.redact(message))
+		if page := manualReference.FindString(message); page != "" {
+			fmt.Fprintf(in.Stderr, "To read that part of the manual, run: %s docs %s\n", root.Name, output.ShellWord(page))
+		}
 	}
 	return exit.CodeOf(err)
 }
+
+// manualReference matches the form in which an error names a page of the manual.
+var manualReference = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 
 // treeUse says what a cobra command tree is built for. A tree for running a command has no flags,
 // because discovering the flags of all commands takes longer than running most commands.

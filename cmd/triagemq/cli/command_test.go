@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -87,6 +88,20 @@ func TestFlagValueIsNotASubcommand(t *testing.T) {
 		code := Main(root, Invocation{Context: t.Context(), Args: strings.Fields(args), Stderr: io.Discard})
 		if code != exit.OK || ran != want {
 			t.Errorf("%s: exit code %d after running %q, want exit.OK and %q", args, code, ran, want)
+		}
+	}
+}
+
+func TestErrorSaysHowToReadTheManual(t *testing.T) {
+	for message, hint := range map[string]string{
+		"it failed":                        "",
+		"see docs/tutorial.md#next-steps.": "To read that part of the manual, run: tool docs 'docs/tutorial.md#next-steps'\n",
+	} {
+		var stderr strings.Builder
+		failing := Command{Name: "tool", Run: func(*Invocation) error { return errors.New(message) }}
+		Main(failing, Invocation{Stdout: io.Discard, Stderr: &stderr, Getenv: func(string) string { return "" }})
+		if want := "tool: " + message + "\n" + hint; stderr.String() != want {
+			t.Errorf("got %q, want %q", stderr.String(), want)
 		}
 	}
 }

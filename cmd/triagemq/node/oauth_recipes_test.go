@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecipesForIdentityProviders(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/identity-providers.md")
+	page, err := os.ReadFile("../../../docs/operations/identity-providers.md")
 	if err != nil {
 		t.Fatal(err)
 	}

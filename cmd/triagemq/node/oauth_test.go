@@ -18,7 +18,7 @@ func parseFile(t *testing.T, text string, args ...string) (Config, error) {
 }
 
 func TestIssuersOfTheGuide(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/single-sign-on.md")
+	guide, err := os.ReadFile("../../../docs/operations/single-sign-on.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	shortageProcedure = "docs/operations/storage.md#if-replaying-the-log-exhausts-the-memory"
+	shortageProcedure = "docs/operations/repair.md#replaying-the-log-exhausts-the-memory"
 	namedQueuesMax    = 5
 )
 

@@ -7,8 +7,8 @@ priority: optional
 maintainer: TriageMQ <triagemq@users.noreply.github.com>
 license: Apache-2.0
 description: |
-  clustered message broker for AMQP 0-9-1 clients
-  TriageMQ provides replicated work queues for background jobs and works with
+  clustered message broker for background jobs
+  TriageMQ provides replicated work queues with retries, and works with
   existing RabbitMQ clients. This package contains the server, its command-line
   tools and a systemd service.
 depends: [passwd, tzdata]

@@ -13,7 +13,7 @@ import (
 )
 
 // diskFaults returns faults of disks and of files at rest. None of them may lose a confirmed
-// message (see docs/operations/storage.md). A node must react as follows:
+// message (see docs/operations/repair.md). A node must react as follows:
 //   - After a power loss, it continues as after a SIGKILL and quarantines nothing, because all its
 //     confirms, votes and responses were preceded by an fsync.
 //   - If an fsync or a write fails, the process exits with code 3, because the content of the disk
@@ -136,7 +136,7 @@ func slowDisk(latency time.Duration) injector {
 }
 
 // nearlyFullFreeBytes is below a node's disk alarm threshold, but above the size of its reserve, a
-// file that the node releases when the disk is nearly full (see docs/operations/storage.md).
+// file that the node releases when the disk is nearly full (see docs/operations/sizing.md).
 const nearlyFullFreeBytes = 300 << 20
 
 // nearlyFillDisk fills the disk almost completely. The node must keep running, so that freeing the

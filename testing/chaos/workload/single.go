@@ -9,7 +9,7 @@ import (
 )
 
 // fencingToken is the name of the consumer argument that requests fencing tokens, and of the header
-// that carries them (see docs/protocol.md).
+// that carries them (see docs/reference/amqp.md).
 const fencingToken = "x-fencing-token"
 
 // newSingle returns the single-active-consumer workload. It cuts its own connections, so that the

@@ -22,7 +22,7 @@ const (
 
 	describedStreamsMax = 5
 
-	procedure = "docs/operations/storage.md#discarding-a-stream"
+	procedure = "docs/operations/repair.md#discard-a-stream"
 )
 
 // Advice says what takes the space of a full disk, and gives the command that discards enough

@@ -44,8 +44,9 @@ func Batch() Command {
 					"ended, its counts do not change and its completion job does not run again. The exit code is 4 " +
 					"if some dead letters could not be replayed." + repeatHelp,
 				Example: "triagemq batch replay import-17",
-				Details: "The command prints the command that undoes the replay. It skips dead letters that are " +
-					"unacked, or whose queue is missing or full.\n\n" + batchChangeDetails},
+				Details: "The command prints the command that undoes the replay. It covers only the queues that " +
+					"you may read. It skips dead letters that are unacked, or whose queue is missing or " +
+					"full.\n\n" + batchChangeDetails},
 		},
 	}
 }

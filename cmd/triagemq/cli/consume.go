@@ -50,7 +50,8 @@ triagemq consume signups --name archive --from first --wait 2s >>signups.txt`,
 			"next program has read it. The exit code is 4 if the command received fewer messages than " +
 			"--count.\n\n" +
 			"--from, --name, --filter and --partition are an error for a queue. The command rounds " +
-			"the time or the age in --from down to whole seconds.",
+			"the time or the age in --from down to whole seconds, and measures an age " +
+			"with this machine's clock.",
 	}
 }
 

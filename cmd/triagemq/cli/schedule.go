@@ -39,7 +39,9 @@ triagemq schedule add test --cron '0 9 * * MON-FRI' --zone America/New_York --dr
 					"interval are s, m, h and d, as in \"@every 3d\". A day is always 24 hours."},
 			{Name: "set", Args: "SCHEDULE [flags]", Summary: "change some settings of a schedule", Run: putSchedule,
 				Help:    "Changes the settings that you give, and keeps the others. If the schedule does not exist, the command creates it.",
-				Example: "triagemq schedule set nightly-report --cron '0 4 * * *'"},
+				Example: "triagemq schedule set nightly-report --cron '0 4 * * *'",
+				Details: "The command prints the next five runs in the schedule's time zone. It warns if other " +
+					"dialects of cron read the expression differently."},
 			{Name: "run", Args: "SCHEDULE [flags]", Summary: "publish a schedule's message now", Run: runSchedule,
 				Help: "Publishes the message of a schedule now, even if the schedule is paused. The regular runs do not change. " +
 					"The exit code is 3 if the message was not published."},

@@ -165,4 +165,4 @@ const rangeDetails = "An age or a time selects the first message that was append
 
 // partitionDetails explains --partition for the commands that change stored offsets.
 const partitionDetails = "If a stream has several partitions, the command covers all of them unless you pass --partition. " +
-	"A numbered offset then needs that flag."
+	"A numbered offset then needs that flag. An age is measured with this machine's clock."

@@ -45,6 +45,7 @@ var commandAliases = map[string][]string{
 	"schedule run":           {"trigger"},
 	"stream browse":          {"messages"},
 	"offset reset":           {"set"},
+	"triagemq batch":         {"batches"},
 	"triagemq schedule":      {"cron"},
 	"triagemq dead":          {"dlq", "dead-letter", "dead-letters"},
 	"triagemq parameter":     {"global-parameter", "global-parameters"},
@@ -88,7 +89,7 @@ func (c *Command) subcommand(word string) *Command {
 
 // aliasesOf returns the other words that run a subcommand of c.
 func (c *Command) aliasesOf(sub *Command) []string {
-	aliases := slices.Concat(commandAliases[sub.Name], commandAliases[c.Name+" "+sub.Name])
+	aliases := c.listedAliasesOf(sub)
 	if len(sub.Commands) == 0 {
 		return aliases
 	}
@@ -96,6 +97,11 @@ func (c *Command) aliasesOf(sub *Command) []string {
 		return append(aliases, stem+"ies")
 	}
 	return append(aliases, sub.Name+"s")
+}
+
+// listedAliasesOf is aliasesOf without the plural of a group, which is not always a word.
+func (c *Command) listedAliasesOf(sub *Command) []string {
+	return slices.Concat(commandAliases[sub.Name], commandAliases[c.Name+" "+sub.Name])
 }
 
 // resolveAliases returns the arguments with each alias replaced by the name of its command.

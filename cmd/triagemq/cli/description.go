@@ -10,7 +10,7 @@ type Description struct {
 	Path    string // such as "triagemq job find"
 	Command *Command
 	Text    string   // the help text and the details
-	Aliases []string // the other words for the last word of Path
+	Aliases []string // the other words for the last word of Path, apart from a group's plural
 	// Flags has the command's own flags. There is one group without a title, unless the command has
 	// FlagGroups.
 	Flags           []FlagGroup
@@ -61,7 +61,7 @@ func (in Invocation) describeSubcommands() (all []Description) {
 
 // workingAliases returns the aliases of a subcommand that no other subcommand of c takes.
 func (c *Command) workingAliases(sub *Command) []string {
-	return slices.DeleteFunc(c.aliasesOf(sub), func(word string) bool { return c.subcommand(word) != sub })
+	return slices.DeleteFunc(c.listedAliasesOf(sub), func(word string) bool { return c.subcommand(word) != sub })
 }
 
 // describeFlags returns the flags of fs by name. The connection flags are separate if the command

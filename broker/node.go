@@ -22,6 +22,7 @@ import (
 	"github.com/triagemq/triagemq/broker/internal/reply"
 	"github.com/triagemq/triagemq/broker/internal/throttle"
 	"github.com/triagemq/triagemq/broker/jobs"
+	"github.com/triagemq/triagemq/broker/loss"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/broker/stall"
@@ -70,6 +71,8 @@ type Node struct {
 	walker        *walker
 	jobs          *jobs.Finder
 	stats         *statistics
+	losses        loss.Table
+	peerLosses    peerLosses
 	reporter      *statusReporter
 	scrubber      *scrubber
 	shortage      shortageWatch
@@ -146,6 +149,7 @@ func New(cfg Config) (*Node, error) {
 	n.replica = newReplica(&cfg, segment.New(n.streamsConfig()), fsm.Options{
 		Chunks: cfg.Chunks, Sink: (*dispatcher)(n), Watcher: polls, RateMeter: (*rateMeter)(n),
 		Check: cfg.CheckState, SkipEntry: cfg.SkipEntry, Damaged: n.fetchCorrupt, GroupWatcher: &n.groupWaits,
+		Losses: &n.losses,
 	})
 	n.shortage.counter, _ = cfg.Chunks.(pageShortageCounter)
 	n.scrubber = newScrubber(n.replica, &n.attachment, n.logger)
@@ -160,7 +164,7 @@ func New(cfg Config) (*Node, error) {
 	n.reporter = &statusReporter{
 		cfg: &n.cfg, started: n.started, link: &n.attachment, ready: n.Ready,
 		replica: n.replica, applied: &n.applied, alarms: n.alarms, monitor: n.monitor,
-		scrubber: n.scrubber, counters: &n.stats.counters, replies: n.replies,
+		scrubber: n.scrubber, counters: &n.stats.counters, replies: n.replies, losses: &n.losses,
 	}
 	n.updateFromState()
 	return n, nil

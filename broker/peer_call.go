@@ -51,6 +51,8 @@ func (n *Node) Answer(ctx context.Context, from string, request []byte) ([]byte,
 	case requestTallies:
 		now, _ := n.stats.tallies.read()
 		return now.encode(), nil
+	case requestLosses:
+		return n.answerLosses()
 	case requestKeyUses:
 		return n.answerKeyUses()
 	case requestBeacon:

@@ -61,7 +61,9 @@ func (n *Node) CheckPublishRate(vhost string, messages int) error {
 		return nil
 	}
 	if delay, ok := b.Peek(); !ok {
-		return n.refuseAtRate(b, vhost, messages, delay)
+		err := n.refuseAtRate(b, vhost, messages, delay)
+		n.ReportThrottled(err, messages)
+		return err
 	}
 	return nil
 }
@@ -80,6 +82,7 @@ func (n *Node) admitSend(vhost string, build BuildRequest) (refund func(), err e
 		messages = c.Records()
 	}
 	if err := n.takeTokens(b, vhost, messages); err != nil {
+		n.ReportThrottled(err, messages)
 		return nil, err
 	}
 	return func() { b.Refund(messages) }, nil

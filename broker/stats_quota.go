@@ -15,7 +15,7 @@ type QuotaState uint8
 // The states of a quota.
 const (
 	QuotaOK      QuotaState = iota // also the state of a quota that is not set
-	QuotaWarning                   // at least quotaWarningPercent is used
+	QuotaWarning                   // at least QuotaWarningPercent is used
 	QuotaReached                   // the quota holds back publishers, or refuses new objects
 )
 
@@ -23,7 +23,8 @@ const (
 func (s QuotaState) String() string { return [...]string{"ok", "warning", "reached"}[s] }
 
 const (
-	quotaWarningPercent = 80
+	// QuotaWarningPercent is the usage from which a quota has the state QuotaWarning.
+	QuotaWarningPercent = 80
 	// rateReachedPercent is below 100, because the rate of throttled publishers varies around the
 	// quota.
 	rateReachedPercent = 95
@@ -142,7 +143,7 @@ func usageOf(q *fsm.QuotaView, records JobRecordUse, publishedPerSecond float64)
 	u.Messages.assess(u.Messages.Used >= u.Messages.Limit)
 	u.PublishRate.assess(u.PublishRate.Percent() >= rateReachedPercent)
 	lacksRoom := u.Metadata.Limit-u.Metadata.Used < metadataMarginBytes
-	u.Metadata.assess(lacksRoom && u.Metadata.Percent() >= quotaWarningPercent)
+	u.Metadata.assess(lacksRoom && u.Metadata.Percent() >= QuotaWarningPercent)
 	return u
 }
 
@@ -152,7 +153,7 @@ func (u *QuotaUse) assess(reached bool) {
 		u.State = QuotaOK
 	case reached:
 		u.State = QuotaReached
-	case u.Percent() >= quotaWarningPercent:
+	case u.Percent() >= QuotaWarningPercent:
 		u.State = QuotaWarning
 	}
 }

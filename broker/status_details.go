@@ -64,6 +64,9 @@ type NodeDetails struct {
 	Use             ProcessUse // zero if the node's version does not report it
 
 	PublishesThrottled uint64 // messages since the node started that a publish rate delayed or refused
+	// PublishesLost counts the messages of the node's clients that were refused or unroutable since
+	// it started.
+	PublishesLost map[fsm.LossCause]uint64 `json:",omitempty"`
 
 	ZoneData zonedata.Status // zero if the node's version does not report it
 	Issuers  []oauth.Status  // of the tokens that the node accepts
@@ -119,6 +122,7 @@ func (r *statusReporter) details() NodeDetails {
 		RepliesDropped:  r.replies.Dropped(),
 	}
 	d.PublishesThrottled = r.counters.throttled.Load()
+	d.PublishesLost = r.losses.OwnTotals()
 	d.Fenced = r.link.log.Trouble().Fence != nil
 	d.LeaderContactMillis = r.leaderContactMillis()
 	if leadership.Self {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 	"github.com/triagemq/triagemq/broker/internal/reply"
+	"github.com/triagemq/triagemq/broker/loss"
 )
 
 // statusReporter describes this node, and collects the descriptions of the other members. It only
@@ -23,6 +24,7 @@ type statusReporter struct {
 	scrubber *scrubber
 	counters *counters
 	replies  *reply.Router
+	losses   *loss.Table
 
 	processUse processUseCache
 	sqs        atomic.Pointer[SQSAddrs]       // see Node.ServeSQS

@@ -55,6 +55,7 @@ func (n *Node) ownQueueDetails(names []fsm.ObjectName) []fsm.QueueDetail {
 	queues := make([]fsm.QueueDetail, 0, len(names))
 	inChunks(n.replica, names, func(s *fsm.State, name fsm.ObjectName) {
 		if q, ok := s.QueueDetail(name); ok {
+			q.RefusedMillis = n.losses.LastRefusalMillis(s.VHostSerial(q.VHost), q.Name)
 			queues = append(queues, q)
 		}
 	})

@@ -135,6 +135,7 @@ func (s *State) releaseDelayed(gen *generation, e store.Entry, info *store.Info,
 		sent, _ = s.sendDeadLetter(x.asSource(), e, info, deathCause{reasonRejected, routeTooCostly}, false)
 	case len(due.queues) == 0:
 		s.countUnroutableDelayed(x.vhost)
+		s.reportUnroutableLater(x, &due.content)
 		sent.reason = dropDelayedUnroutable
 		if s.doubtsDrops() {
 			s.setAside(x.asSource(), info, reasonRejected, sent.reason)

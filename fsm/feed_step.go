@@ -52,6 +52,9 @@ func (step *feedStep) Enqueue(job *command.FeedJob) (stored bool, hold FeedHold)
 	if !s.admit(&plan.arrival) {
 		return false, plan.hold
 	}
+	if plan.routed == 0 && step.exchange != nil {
+		s.reportUnroutableLater(step.exchange, &plan.content)
+	}
 	if plan.duplicateID || plan.copies() == 0 {
 		return false, FeedHold{}
 	}

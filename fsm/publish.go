@@ -61,10 +61,12 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return plan.refuse(&c.Publish, ResourceError, reason)
 		}
 		if r := v.checkRoomForProducer(plan.sequence.Producer, o); r != nil {
+			s.reportLimit(v, addressOf(&c.Publish), 1, r)
 			return plan.refuse(&c.Publish, r.Code, r.Text)
 		}
 	}
 	if plan.exchange, r = ch.session.exchangeForPublish(c.Exchange); r != nil {
+		s.reportMissing(v, LossNoExchange, addressOf(&c.Publish), 1, r)
 		return r
 	}
 	if plan.exchange.isSNSTopic() {
@@ -90,6 +92,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return invalid
 		}
 		if full != nil {
+			s.reportLimit(v, addressOf(&c.Publish), 1, full)
 			return plan.refuse(&c.Publish, full.Code, full.Text)
 		}
 	}
@@ -108,9 +111,14 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	}
 	plan.describe(causePublish, v, &c.Publish)
 	if !s.admit(&plan.arrival) {
+		s.reportLimit(v, &plan.content, 1, plan.refusal)
 		return plan.refuse(&c.Publish, plan.refusal.Code, plan.refusal.Text)
 	}
-	if len(plan.full) > 0 && c.Confirm != 0 {
+	if len(plan.full) == 0 {
+		return nil
+	}
+	s.reportFull(plan.full, &plan.content)
+	if c.Confirm != 0 {
 		plan.nackCode, plan.nackReason = ResourceError, fullQueueReason(plan.full[0], &plan.content)
 		// A nack means that the message is in none of its queues.
 		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
@@ -186,6 +194,9 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	s.countPublish(ch.session, plan.exchange, c.Mandatory, plan.routed)
 	ch.session.origin.sizes.count(len(c.Body))
 	ch.hasPublished = true
+	if plan.routed == 0 {
+		s.reportUnroutable(ch.session.vhost, plan.exchange, m)
+	}
 	if plan.routed == 0 && c.Mandatory {
 		s.emit(ch.session, ch.contentEffect(Returned, c))
 	}

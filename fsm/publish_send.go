@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
@@ -48,6 +47,7 @@ func (s *State) send(ses *session, c *command.Send) (Effect, *refusal) {
 		validate = s.validateTopicSend
 	}
 	if r := validate(ses, c, &plan); r != nil {
+		s.reportRefusedSend(ses.vhost, c, r)
 		return Effect{}, r
 	}
 	if r := checkSendEntries(c); r != nil {
@@ -207,9 +207,12 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		recordTopicDuplicate(s, entry, queues, original)
 		return original, nil
 	case x.ids.full(s):
-		return Receipt{}, refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
+		r := refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
+		s.reportLimit(x.vhost, &store.Content{Exchange: plan.name}, 1, r)
+		return Receipt{}, r
 	default:
 		if r := x.vhost.checkRoomForIDs(1); r != nil {
+			s.reportLimit(x.vhost, &store.Content{Exchange: plan.name}, 1, r)
 			return Receipt{}, r
 		}
 	}
@@ -234,6 +237,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 	if len(copies) == 0 {
 		s.countPublish(plan.channel.session, x, false, 0)
 		s.removals[dropUnroutable]++
+		s.reportUnroutable(x.vhost, x, &store.Content{})
 	}
 	if deduplicated {
 		s.addID(x.ids, id, receipt)
@@ -267,12 +271,14 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	}
 	p.describe(causeSend, plan.channel.session.vhost, &into.Publish)
 	if !s.admit(&p.arrival) {
+		s.reportLimit(p.vhost, &p.content, 1, p.refusal)
 		return p.refusal
 	}
 	if len(p.full) == 0 {
 		return nil
 	}
 	r = refuse(ResourceError, "%s", fullQueueReason(p.full[0], &p.content))
+	s.reportFull(p.full, &p.content)
 	s.deadLetterRefused(p.full, &p.content, true)
 	return r
 }
@@ -280,8 +286,13 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 // checkSentJob validates the headers for batches and debouncing of one copy of an entry.
 func checkSentJob(s *State, v *vhost, entry *command.SendEntry, c *plannedCopy) *refusal {
 	if c.found.Batch {
-		if r := cmp.Or(planBatches(s, v, &c.plan, &c.found, nil)); r != nil {
-			return r
+		invalid, full := planBatches(s, v, &c.plan, &c.found, nil)
+		if invalid != nil {
+			return invalid
+		}
+		if full != nil {
+			s.reportLimit(v, addressOf(&c.Publish), 1, full)
+			return full
 		}
 	}
 	if c.plan.links.link&linkCompletes != 0 && len(entry.Copies) > 1 {

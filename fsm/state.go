@@ -30,6 +30,7 @@ type Options struct {
 
 	RateMeter    RateMeter    // may be nil
 	GroupWatcher GroupWatcher // may be nil
+	Losses       LossWatcher  // may be nil
 
 	// Damaged is called during Apply or Load when a message is corrupt in its data file, and
 	// returns an intact copy. If it is nil or has no copy, Apply or Load panics (see

@@ -7,6 +7,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -35,6 +36,7 @@ func (s *State) appendBatch(ses *session, b *command.TopicBatch) PartitionResult
 	}
 	p, r := ses.partitionForBatch(b)
 	if r != nil {
+		s.reportMissing(ses.vhost, LossNoTopic, &store.Content{RoutingKey: []byte(b.Topic)}, int(b.Count), r)
 		return refusedPartition(r)
 	}
 	placed, duplicate, r := s.placeBatch(ses, p, b)
@@ -75,6 +77,7 @@ func (s *State) placeBatch(
 		return original, true, nil
 	}
 	if r := s.checkBatchSettings(p, b); r != nil {
+		s.reportInvalidBatch(p, b, r)
 		return placed, false, r
 	}
 	if r := s.batchProducers.CheckSequence(p, producer, b); r != nil {
@@ -86,6 +89,7 @@ func (s *State) placeBatch(
 	}
 	a := arrival{cause: causeAppend, vhost: p.vhost, queues: []*queue{p}, batch: &batch}
 	if !s.admit(&a) {
+		s.reportLimit(p.vhost, &store.Content{RoutingKey: []byte(b.Topic)}, int(b.Count), a.refusal)
 		return placed, false, a.refusal.As(TopicPolicyViolation)
 	}
 	if b.ValidateOnly {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // A transaction is a single command, and is therefore applied in a single log entry. All its
@@ -89,7 +90,11 @@ func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *
 		}
 		publishes = append(publishes, plan.validatedPublish)
 	}
-	return publishes, o.checkQuota()
+	r = o.checkQuota()
+	if r != nil {
+		s.reportLimit(o.channel.session.vhost, &store.Content{}, len(publishes), r)
+	}
+	return publishes, r
 }
 
 // checkAckIsInTime refuses a TryTx that publishes and acknowledges a delivery that has been taken

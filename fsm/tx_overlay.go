@@ -126,6 +126,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.has(plan.id, o.state.env.NowMillis) || o.delta(x.serial).ids[plan.id] > 0)
 	taken := plan.duplicateID || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
+		o.state.reportUnroutable(v, plan.exchange, &plan.content)
 		return noRoute(plan.exchange, c.RoutingKey, v)
 	}
 	if taken && plan.sequence.Number != 0 {
@@ -142,6 +143,23 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 // admit is State.admit for a publish of the transaction. Unlike a single publish, it is refused as
 // a whole if one of its queues is full. The quota is checked at the end, by checkQuota.
 func (o *txOverlay) admit(a *arrival) *refusal {
+	if r := o.checkLimits(a); r != nil {
+		o.state.reportLimit(a.vhost, &a.content, 1, r)
+		return r
+	}
+	o.earlier.usage.Add(a.usageOf(len(a.delay.exchanges)))
+	var finder keyFinder
+	for _, q := range a.queues {
+		if r := o.enqueue(q, a, &finder); r != nil {
+			o.state.reportRefusalBy(q, &a.content, r.Text)
+			return r
+		}
+	}
+	return nil
+}
+
+// checkLimits checks a publish against the limits that do not belong to one of its queues.
+func (o *txOverlay) checkLimits(a *arrival) *refusal {
 	if x := a.dedup.exchange; o.state.checksIDsAt(x) && !o.addID(x.serial, a.dedup.id, x.ids, 0, x.ids.Size) {
 		return refuse(PreconditionFailed, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
 	}
@@ -151,13 +169,6 @@ func (o *txOverlay) admit(a *arrival) *refusal {
 	}
 	if reason := o.state.checkStreamCopies(a); reason != "" {
 		return refuse(PreconditionFailed, "%s", reason)
-	}
-	o.earlier.usage.Add(a.usageOf(len(a.delay.exchanges)))
-	var finder keyFinder
-	for _, q := range a.queues {
-		if r := o.enqueue(q, a, &finder); r != nil {
-			return r
-		}
 	}
 	return nil
 }

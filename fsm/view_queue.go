@@ -82,6 +82,10 @@ type QueueDetail struct {
 	Jobs       JobCounts
 	WaitingIn  []WaitingPlace
 	DeadStored int // dead letters that are kept in this queue
+
+	// RefusedMillis is when the queue last refused a publish because it was full, or 0. Package
+	// broker sets it.
+	RefusedMillis int64
 }
 
 // QueueDetail returns the details of a queue. Unless name.Serial is 0, the queue must still have

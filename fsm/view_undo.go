@@ -121,3 +121,10 @@ func hasFailure(deaths content.Array) bool {
 	}
 	return false
 }
+
+// LastMove returns the name of the last move of a message, which an undo takes, or "".
+func (m *MessageView) LastMove() string {
+	moves, _ := content.Find(m.headers(), headerMoved)
+	note, _ := moves.FirstTable()
+	return findText(note, "name")
+}

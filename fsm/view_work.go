@@ -45,6 +45,7 @@ type WorkView struct {
 
 	HasDeadLetterExchange bool
 	Drops                 Drops
+	Usage                 Usage // what the queue adds to the usage of its virtual host
 
 	// These are the tags of a consumer that does not acknowledge, and of one that acknowledges but
 	// has no prefetch limit. They are set only if the queue has keys or limits.
@@ -127,6 +128,7 @@ func (s *State) Work(name ObjectName) (w WorkView) {
 	w.Counts, w.AckedMillis, w.Leased = q.counters.counts, q.ackedMillis, q.leased()
 	w.RedriveQueue, w.MaxReceives = q.attributes.RedriveQueue, q.attributes.MaxReceives
 	w.HasDeadLetterExchange = q.args.DeadLetter
+	w.Usage = (*queueDestination)(q).usage()
 	if q.drops != nil {
 		w.Drops = *q.drops
 	}

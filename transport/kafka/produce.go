@@ -90,6 +90,7 @@ func (p *producing) addTopic(in *kmsg.ProduceRequestTopic, out *kmsg.ProduceResp
 			err = p.addBatch(target, partition.Records, result)
 		}
 		p.report(result, err)
+		p.reportLoss(target.Topic, partition.Records, err)
 	}
 	return nil
 }

@@ -40,7 +40,9 @@ func (p *producing) validateOverQuota() {
 	p.awaitSubmitted()
 	for _, u := range p.overQuota {
 		if fits := u.result.ErrorCode == 0 && u.result.BaseOffset < 0; fits {
-			p.report(u.result, p.verifyAndAdd(u.batch, u.result))
+			err := p.verifyAndAdd(u.batch, u.result)
+			p.report(u.result, err)
+			p.reportLoss(u.batch.Topic, u.batch.Data, err)
 		}
 	}
 	p.overQuota = nil

@@ -37,6 +37,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 			collectClusterTotals(s, state)
 		}
 	})
+	collectLosses(s, own.PublishesLost)
 	e.collectQuotaTotals(s, own.Leader)
 	s.gauge("triagemq_job_index_bytes", "Memory that this node's search index of job records uses.",
 		float64(e.node.JobFinder().IndexBytes()))

@@ -131,6 +131,7 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 				return publishOutcomes(send, reply.Items, fifo), err
 			}
 		} else if current {
+			c.reportNoTopic(name, len(list), err)
 			return nil, err
 		}
 		if err := c.node.ReadBarrier(c.ctx); err != nil {

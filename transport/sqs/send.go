@@ -143,6 +143,7 @@ func (c *call) sendToQueue(queueURL string, messages []*outgoingMessage) ([]send
 			if attempt == 0 {
 				continue
 			}
+			c.reportNoQueue(name, len(messages), err)
 			return batch.outcomes, err
 		}
 		var refusal *broker.Refusal

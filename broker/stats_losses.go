@@ -1,0 +1,126 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/triagemq/triagemq/broker/loss"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+)
+
+// requestLosses asks a node for its series of lost publishes, as a JSON array.
+const requestLosses = "losses"
+
+// lossesSentMax is about the largest number of series in an answer to requestLosses.
+const lossesSentMax = 2000
+
+// peerLosses holds the last answer of each other node to requestLosses. A node that misses one call
+// keeps its answer, so that its findings do not flicker. The zero value is ready to use.
+type peerLosses struct {
+	mu     sync.Mutex // guards byNode
+	byNode map[string][]loss.Series
+}
+
+func (p *peerLosses) update(members []string, answers map[string][]loss.Series) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, node := range members {
+		if _, answered := answers[node]; !answered {
+			answers[node] = p.byNode[node]
+		}
+	}
+	p.byNode = answers
+}
+
+func (p *peerLosses) all() []loss.Series {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Concat(slices.Collect(maps.Values(p.byNode))...)
+}
+
+// ReportLoss counts publishes that a front end has refused before they reached the log. It sets the
+// time of l and the serial of its virtual host. The caller must not be inside View.
+func (n *Node) ReportLoss(l fsm.Loss) {
+	l.VHostSerial, l.AtMillis = n.vhostSerial(l.VHost), n.ClusterTime().UnixMilli()
+	if l.VHostSerial != 0 {
+		n.losses.LostLocally(l)
+	}
+}
+
+// ReportThrottled is ReportLoss for the messages of a request that has failed with err. It does
+// nothing unless that is a *ThrottledError.
+func (n *Node) ReportThrottled(err error, messages int) {
+	if throttled, ok := err.(*ThrottledError); ok {
+		n.ReportLoss(fsm.Loss{
+			Cause: fsm.LossQuota, VHost: throttled.VHost, Target: command.QuotaPublishRate, Messages: messages,
+			Reason: throttled.Error(),
+		})
+	}
+}
+
+func (n *Node) vhostSerial(vhost string) (serial uint64) {
+	n.replica.view(func(s *fsm.State) { serial = s.VHostSerial(vhost) })
+	return serial
+}
+
+// FetchLosses asks the other nodes for their lost publishes, which Losses then includes. It waits
+// up to 500 ms for a node that does not answer.
+func (n *Node) FetchLosses(ctx context.Context) {
+	if !n.isAttached() {
+		return
+	}
+	var members []string
+	for _, m := range n.log.Members() {
+		members = append(members, m.Node)
+	}
+	members = n.withoutStandbys(members)
+	own := func() []loss.Series { return nil } // Losses reads the table itself.
+	n.peerLosses.update(members, callEach(ctx, &n.attachment, members, requestLosses, own, decodeLosses))
+}
+
+func decodeLosses(b []byte) (all []loss.Series, err error) {
+	err = json.Unmarshal(b, &all)
+	return all, err
+}
+
+// answerLosses answers requestLosses. If there are too many series, each virtual host gets the same
+// number, and its latest ones are sent.
+func (n *Node) answerLosses() ([]byte, error) {
+	all := n.losses.Series(n.ClusterTime().UnixMilli())
+	if len(all) <= lossesSentMax {
+		return json.Marshal(all)
+	}
+	byVHost := map[uint64][]loss.Series{}
+	for _, s := range all {
+		byVHost[s.VHostSerial] = append(byVHost[s.VHostSerial], s)
+	}
+	all, each := all[:0], max(lossesSentMax/len(byVHost), 1)
+	for _, series := range byVHost {
+		slices.SortFunc(series, func(a, b loss.Series) int { return cmp.Compare(b.LastMillis, a.LastMillis) })
+		all = append(all, series[:min(len(series), each)]...)
+	}
+	return json.Marshal(all)
+}
+
+// Losses returns the series of publishes that were refused or unroutable within loss.Retention,
+// sorted by virtual host. It includes what the other nodes had at the last FetchLosses.
+func (n *Node) Losses() []loss.Series {
+	nowMillis := n.ClusterTime().UnixMilli()
+	all := append(n.losses.Series(nowMillis), n.peerLosses.all()...)
+	n.replica.view(func(state *fsm.State) {
+		all = slices.DeleteFunc(all, func(s loss.Series) bool {
+			return state.VHostSerial(s.VHost) != s.VHostSerial || nowMillis-s.LastMillis >= loss.Retention.Milliseconds()
+		})
+	})
+	return loss.Merge(all)
+}
+
+// LossesOfJob returns the recent losses of the jobs that have an ID. See loss.Table.Find.
+func (n *Node) LossesOfJob(vhost, id string) []loss.Series {
+	return n.losses.Find(n.vhostSerial(vhost), id, n.ClusterTime().UnixMilli())
+}

@@ -1,0 +1,180 @@
+package fsm
+
+import (
+	"strings"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A publish that is refused or unroutable leaves nothing in the state. Apply only reports it to the
+// node, which counts it for the findings (see package broker/loss).
+
+// LossWatcher receives the publishes that did not get in. Apply calls Lost, which must not block or
+// call the State. A LossWatcher never influences a result.
+type LossWatcher interface {
+	Lost(l Loss)
+}
+
+// LossCause is the reason why a publish did not get in. Nodes exchange its values, so they are only
+// ever added.
+type LossCause string
+
+// These are the causes for which a publish is refused. Each comment says what Loss.Target is.
+const (
+	LossQueueFull    LossCause = "queue_full"    // the queue
+	LossQuota        LossCause = "quota"         // the name of the quota
+	LossLimit        LossCause = "limit"         // empty; another limit of the virtual host
+	LossInvalidBatch LossCause = "invalid_batch" // the Kafka topic
+)
+
+// These are the causes for which a publish is unroutable. Only LossNoBinding has a Loss.Target,
+// because a client can make up any number of names that do not exist.
+const (
+	LossNoQueue    LossCause = "no_queue"    // Loss.RoutingKey names no queue
+	LossNoTopic    LossCause = "no_topic"    // Loss.RoutingKey names no Kafka topic
+	LossNoExchange LossCause = "no_exchange" // Loss.Exchange does not exist
+	LossNoBinding  LossCause = "no_binding"  // the exchange, which routed it to no queue
+	// LossNoReplyQueue replaces LossNoQueue for a generated name, as that of a reply queue is.
+	LossNoReplyQueue LossCause = "no_reply_queue"
+)
+
+// Loss describes publishes that did not get in. Its slices are valid only during the call.
+type Loss struct {
+	Cause       LossCause
+	VHost       string
+	VHostSerial uint64
+	Target      string // see LossCause
+	Messages    int
+	AtMillis    int64
+	Reason      string // the text of the refusal, or ""
+
+	Exchange, RoutingKey []byte
+	Properties           []byte // nil unless the loss is that of one message
+
+	// Published is a counter of the messages that have gone the same way. The difference between
+	// two losses gives the share of those that were lost. It includes lost messages only for
+	// LossNoBinding. It is valid if HasPublished is set.
+	Published    uint64
+	HasPublished bool
+
+	// IsOwn is set if the command came from this node since it last registered with the cluster.
+	IsOwn bool
+}
+
+func lossOf(cause LossCause, c *store.Content) Loss {
+	return Loss{Cause: cause, Messages: 1, Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties}
+}
+
+// addressOf returns the parts of a publish that a Loss needs.
+func addressOf(c *command.Publish) *store.Content {
+	return &store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties}
+}
+
+func (s *State) reportLoss(v *vhost, l Loss) {
+	if s.options.Losses == nil {
+		return
+	}
+	l.VHost, l.VHostSerial, l.AtMillis = v.name, v.serial, s.env.NowMillis
+	l.IsOwn = s.current.batch != nil && s.current.batch.Origin == s.localName
+	s.options.Losses.Lost(l)
+}
+
+// reportFull reports a message that queues have refused.
+func (s *State) reportFull(queues []*queue, c *store.Content) {
+	for _, q := range queues {
+		s.reportRefusalBy(q, c, fullQueueReason(q, c))
+	}
+}
+
+func (s *State) reportRefusalBy(q *queue, c *store.Content, reason string) {
+	l := lossOf(LossQueueFull, c)
+	l.Target, l.Reason = q.name, reason
+	l.Published, l.HasPublished = q.counters.counts[PublishCount], true
+	s.reportLoss(q.vhost, l)
+}
+
+// reportLimit reports messages that a quota or another limit of their virtual host has refused.
+func (s *State) reportLimit(v *vhost, c *store.Content, messages int, r *refusal) {
+	l := lossOf(LossLimit, c)
+	l.Messages, l.Reason = messages, r.Text
+	l.Published, l.HasPublished = v.counters.counts[PublishCount], true
+	for _, quota := range [...]string{command.QuotaMessages, command.QuotaBytes, command.QuotaMetadataBytes} {
+		if r.Code == QuotaExceeded && strings.Contains(r.Text, "; "+quota+" is ") {
+			l.Cause, l.Target = LossQuota, quota
+		}
+	}
+	s.reportLoss(v, l)
+}
+
+// reportUnroutable reports a message for which an exchange has no queue. A nil x is the default
+// exchange.
+func (s *State) reportUnroutable(v *vhost, x *exchange, c *store.Content) {
+	l := lossOf(LossNoQueue, c)
+	l.Published, l.HasPublished = v.counters.counts[PublishOutCount], true
+	switch {
+	case x != nil:
+		l.Cause, l.Target, l.Exchange = LossNoBinding, x.name, []byte(x.name)
+		l.Published = x.counters.counts[PublishInCount]
+	case isGeneratedName(c.RoutingKey):
+		l.Cause, l.HasPublished = LossNoReplyQueue, false
+	}
+	s.reportLoss(v, l)
+}
+
+// reportUnroutableLater is reportUnroutable for a message that the exchange does not count now: one
+// that has come due, or the job of a feed.
+func (s *State) reportUnroutableLater(x *exchange, c *store.Content) {
+	l := lossOf(LossNoBinding, c)
+	l.Target, l.Exchange = x.name, []byte(x.name)
+	s.reportLoss(x.vhost, l)
+}
+
+// reportMissing reports messages whose exchange, queue or topic does not exist, if that is why they
+// were refused.
+func (s *State) reportMissing(v *vhost, cause LossCause, c *store.Content, messages int, r *refusal) {
+	if r.Code == NotFound {
+		l := lossOf(cause, c)
+		l.Messages = messages
+		s.reportLoss(v, l)
+	}
+}
+
+// reportRefusedSend reports a Send that was refused as a whole.
+func (s *State) reportRefusedSend(v *vhost, c *command.Send, r *refusal) {
+	if c.Topic {
+		s.reportMissing(v, LossNoExchange, &store.Content{Exchange: []byte(c.Name)}, len(c.Entries), r)
+		return
+	}
+	s.reportMissing(v, LossNoQueue, &store.Content{RoutingKey: []byte(c.Name)}, len(c.Entries), r)
+}
+
+// reportInvalidBatch reports a Kafka batch that the settings of its topic do not allow.
+func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, r *refusal) {
+	s.reportLoss(p.vhost, Loss{
+		Cause: LossInvalidBatch, Target: b.Topic, Messages: int(b.Count), Reason: r.Text,
+		Published: p.topic().counters.counts[PublishCount], HasPublished: true,
+	})
+}
+
+// isGeneratedName reports whether a queue's name was chosen by the broker, or is a UUID as the
+// names of Celery's reply queues are.
+func isGeneratedName(name []byte) bool {
+	const uuid = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
+	if strings.HasPrefix(string(name), "amq.") {
+		return true
+	}
+	if len(name) != len(uuid) {
+		return false
+	}
+	for i, b := range name {
+		allowed := "0123456789abcdefABCDEF"
+		if uuid[i] == '-' {
+			allowed = "-"
+		}
+		if strings.IndexByte(allowed, b) < 0 {
+			return false
+		}
+	}
+	return true
+}

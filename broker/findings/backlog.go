@@ -50,7 +50,7 @@ func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok 
 	case q.Ready == 0:
 		return 0, true
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
-	case !hasWorkers(q, rates) || q.Paused:
+	case !hasWorkers(q, rates) || q.Paused || isRefusing(q, time.Now()):
 		return 0, false
 	case rates.Ready >= 0:
 		return drainSecondsAtLimit(q, rates)
@@ -157,6 +157,8 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 		return BacklogNone, ""
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2 && acked <= delivered/2:
 		return BacklogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
+	case isRefusing(q, time.Now()):
+		return BacklogRefusing, fmt.Sprintf("the queue is at a limit, and refuses publishes: %.1f/s accepted, %.1f/s out", in, out)
 	case deliverable == 0:
 		return BacklogLimited, "order or a limit holds back every ready message, so more consumers would not help"
 	case q.Jobs.Retrying > 0 && (acked == 0 || rates.Ready == 0):

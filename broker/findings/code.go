@@ -10,6 +10,12 @@ import (
 // codes of health.WarningCode are also used.
 type Code string
 
+// These are the codes of findings about publishes that did not get in.
+const (
+	Refusing   Code = "refusing"
+	Unroutable Code = "unroutable"
+)
+
 // These are the codes of findings about queues.
 const (
 	NotAdvancing      Code = "not_advancing"

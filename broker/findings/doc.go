@@ -15,11 +15,13 @@
 // too.
 //
 // To add a finding, declare its code, list it in its kind's row in kind.go, add a rule to the file
-// of its object, and add a row to docs/operations/findings.md. A new kind of object needs a file
-// with its examiner and its rules, and one row in kind.go. The management API, the web UI and the
-// CLI take everything else from that row.
+// of its object, and add an entry to the catalog (catalog.go), from which a test generates
+// docs/reference/findings.md. A new kind of object needs a file with its examiner and its rules,
+// and one row in kind.go. The management API, the web UI and the CLI take everything else from that
+// row. The order, the folds and the causes are decided here too, in catalog.go, row.go and
+// cause.go.
 //
-// Monitor.Run has two goroutines, one for the replica and one for the nodes. Each kind of round has
-// its own mutex, which is acquired before the replica's lock. Start reading at monitor.go, and then
-// queue.go.
+// Monitor.Run has three goroutines: for the replica, for the nodes, and for the publishes that
+// other nodes have refused. Each kind of round has its own mutex, which is acquired before the
+// replica's lock. Start reading at monitor.go, and then queue.go.
 package findings

@@ -158,6 +158,7 @@ func (c *feedCheck) addBlocked() {
 	object, f, since := c.object, c.feed, c.memory.heldSince
 	waited := c.now.Sub(since)
 	finding := &Finding{Code: FeedBlocked, Severity: Warning, Object: object, Label: "blocked", Since: since}
+	finding.blames = queueNamedIn(f.Hold.Reason)
 	c.add(finding, func(d *Description) {
 		d.summarize("%s has been waiting for %s: %s", object, phrase.Duration(waited), f.Hold.Reason)
 		d.Impact = feedWaitImpact
@@ -182,7 +183,9 @@ func (c *feedCheck) checkBehind() {
 	if float64(f.Lag) < flow.departures()*threshold.Seconds() {
 		return
 	}
-	c.add(&Finding{Code: FeedBehind, Severity: Warning, Object: object, Label: "behind"}, func(d *Description) {
+	finding := &Finding{Code: FeedBehind, Severity: Warning, Object: object, Label: "behind"}
+	finding.blames = queueNamedIn(f.Hold.Reason)
+	c.add(finding, func(d *Description) {
 		d.summarize("%s is far behind: its lag is %d, and it makes %.1f jobs per second",
 			object, f.Lag, flow.departures())
 		d.Impact = "new records become jobs late, and retention may remove them first"

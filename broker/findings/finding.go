@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/triagemq/triagemq/fsm"
 )
 
 // Severity says how urgent a finding is. A higher value is more urgent.
@@ -44,6 +46,9 @@ type Finding struct {
 	// ReadQueue is the queue or stream that a user must be allowed to read to get the full
 	// description. It is empty if there is only one description.
 	ReadQueue string
+	// ReadRoute takes the place of ReadQueue if it has an exchange. The user must be allowed to
+	// bind a queue to that exchange with that routing key.
+	ReadRoute Route
 	// Batch is the batch that the finding gives as an example, or "". A user who may not see that
 	// batch gets the short description if they have the monitoring tag, and otherwise no finding.
 	Batch string
@@ -51,11 +56,21 @@ type Finding struct {
 	// hosts.
 	MonitorsOnly bool
 
+	// Cause is the finding that explains this one, or nil.
+	Cause *Finding
+
+	rank   int       // see rankOf
+	blames string    // the queue whose backlog may be the cause, or ""
+	usage  fsm.Usage // of a queue, or of the virtual host in a finding about a storage quota
+
 	variant string // distinguishes findings further, and may come from a message
 	// describe is called only for findings that are displayed, so that 50,000 findings stay small.
 	// It must not refer to anything that changes later.
 	describe func(d *Description)
 }
+
+// Route is the address of a message.
+type Route struct{ Exchange, RoutingKey string }
 
 // Description explains a finding. Its texts start in lower case and have no final period. They
 // contain names and texts from clients, which are not escaped.
@@ -88,7 +103,8 @@ type Fact struct {
 	Value any
 }
 
-// Describe explains the finding. mayRead says whether the user may read ReadQueue and see Batch.
+// Describe explains the finding. mayRead says whether the user may read ReadQueue and see Batch and
+// ReadRoute.
 func (f *Finding) Describe(mayRead bool) Description {
 	d := Description{mayRead: mayRead}
 	f.describe(&d)
@@ -150,21 +166,12 @@ type identity struct {
 
 func (f *Finding) identity() identity { return identity{f.Code, f.Object, f.Part, f.variant} }
 
-// Compare orders findings as they are displayed: by severity, then by rank, and then by virtual
+// Compare orders findings as they are displayed: by severity, then by harm, and then by virtual
 // host and name. The order does not change while the findings last.
 func Compare(a, b *Finding) int {
 	return cmp.Or(
-		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.VHost, b.VHost),
-		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Part, b.Part),
-		cmp.Compare(a.variant, b.variant), cmp.Compare(a.Kind, b.Kind),
+		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.rank, b.rank), cmp.Compare(a.Code, b.Code),
+		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name),
+		cmp.Compare(a.Part, b.Part), cmp.Compare(a.variant, b.variant),
 	)
-}
-
-// rank puts work that is held up before dead letters and settings.
-func (f *Finding) rank() int {
-	switch f.Code {
-	case DeadLetters, UnusedSettings, AutoAck, UnlimitedPrefetch:
-		return 1
-	}
-	return 0
 }

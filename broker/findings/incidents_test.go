@@ -476,6 +476,7 @@ func TestIncidents(t *testing.T) {
 		"queues": append(healthyQueues, queueIncidents...), "streams and schedules": otherIncidents,
 		"feeds":       feedIncidents,
 		"topics":      topicIncidents,
+		"losses":      lossIncidents,
 		"batches":     batchIncidents,
 		"job records": append(jobRecordIncidents, incident{name: fsm.JobStream, set: func(*scene, string) {}}),
 	} {

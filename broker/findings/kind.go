@@ -53,14 +53,14 @@ var kinds = []KindTraits{
 		codes: []Code{
 			NotAdvancing, NoConsumer, Stuck, LongJob, Slow, Spike, LimitTooLow, Failing, NeverDeleted, KeyBlocked,
 			Paused, PausedKeys, Postponed, ReindexPaused, Dropping, DeadLetters, InvalidFilter, UnusedSettings,
-			UnusedCap, AutoAck, UnlimitedPrefetch,
+			UnusedCap, AutoAck, UnlimitedPrefetch, Refusing,
 		},
 		newExaminer: func() examiner { return &queueExaminer{} },
 	},
 	{
 		Kind: KindStream, Label: "stream", Title: "Streams", Audience: VHostUsers, PartNeedsRead: true,
 		path:        "streams/{vhost}/{name}",
-		codes:       []Code{StreamStalled, StreamBehind, StreamAtRisk, StreamMissed, StreamUnbounded, TopicCompacted},
+		codes:       []Code{StreamStalled, StreamBehind, StreamAtRisk, StreamMissed, StreamUnbounded, TopicCompacted, Refusing},
 		newExaminer: examinedElsewhere, // by queueExaminer
 	},
 	{
@@ -87,7 +87,7 @@ var kinds = []KindTraits{
 	{
 		Kind: KindExchange, Label: "exchange", Title: "Exchanges", Audience: VHostUsers,
 		path:        "exchanges/{vhost}/{name}",
-		codes:       []Code{Postponed},
+		codes:       []Code{Postponed, Unroutable},
 		newExaminer: func() examiner { return &exchangeExaminer{} },
 	},
 	{
@@ -95,7 +95,7 @@ var kinds = []KindTraits{
 		path: "admin/vhosts",
 		codes: []Code{
 			QuotaFilling, QuotaWarning, QuotaReached, FixedLimit, LargestVHost, JobEventsSkipped, JobRecordsShortened,
-			BatchUnsealed, BatchStalled,
+			BatchUnsealed, BatchStalled, Refusing, Unroutable,
 		},
 		newExaminer: func() examiner { return &vhostExaminer{} },
 	},

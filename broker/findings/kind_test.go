@@ -96,10 +96,10 @@ func TestCodesListsEveryCode(t *testing.T) {
 }
 
 func TestEveryCodeIsDocumented(t *testing.T) {
-	manual := readFile(t, "../../docs/operations/findings.md")
+	manual := readFile(t, "../../docs/reference/findings.md")
 	for _, code := range declaredConstants(t, ".", "Code") {
 		if !strings.Contains(manual, "`"+code+"`") {
-			t.Errorf("docs/operations/findings.md lacks the code %s", code)
+			t.Errorf("docs/reference/findings.md lacks the code %s", code)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/browse"
+	"github.com/triagemq/triagemq/broker/loss"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -25,6 +26,8 @@ type Node interface {
 	QuotaUsage() []broker.VHostUsage
 	ClusterStatus(ctx context.Context) broker.ClusterStatus
 	Details(ctx context.Context) []broker.NodeDetails
+	FetchLosses(ctx context.Context)
+	Losses() []loss.Series
 }
 
 const (
@@ -77,6 +80,7 @@ func New(node Node, checkFilter func(attributes map[string]string) error) *Monit
 func (m *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { every(ctx, workInterval, func() { m.examineWork() }) })
+	wg.Go(func() { every(ctx, workInterval, func() { m.node.FetchLosses(ctx) }) })
 	wg.Go(func() { every(ctx, nodesInterval, func() { m.examineNodes(ctx) }) })
 	wg.Wait()
 }
@@ -159,6 +163,7 @@ func (m *Monitor) fetchNodes(ctx context.Context) *nodeFacts {
 	facts := &nodeFacts{}
 	var calls sync.WaitGroup
 	calls.Go(func() { facts.status = m.node.ClusterStatus(ctx) })
+	calls.Go(func() { m.node.FetchLosses(ctx) })
 	facts.details = m.node.Details(ctx)
 	calls.Wait()
 	return facts

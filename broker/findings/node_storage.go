@@ -38,7 +38,7 @@ func (e *nodeExaminer) checkDisks(r *round, nodes []broker.NodeDetails, usage []
 		growth, steady := e.diskGrowth(disk, wasFilling)
 		left, soon := forecast(growth, room, wasFilling)
 		if steady && soon && !n.DiskAlarm {
-			addDiskFilling(r, &n, room, left, e.records.bytes)
+			addDiskFilling(r, &n, room, left, e.records.bytes, e.isForeign(disk))
 		}
 	}
 	return leastRoom
@@ -80,7 +80,17 @@ func (e *nodeExaminer) diskGrowth(disk *trend, wasFilling bool) (_ change, stead
 	return growth, steady && storedSteady
 }
 
-func addDiskFilling(r *round, n *broker.NodeDetails, room int64, left time.Duration, recordBytes int64) {
+// foreignGrowthFactor is how much faster than the stored messages a disk must fill for them not to
+// be the cause. A message takes room in the log and in a snapshot, and raises the alarm's
+// threshold.
+const foreignGrowthFactor = 8
+
+// isForeign reports whether stored messages explain only a small part of a disk's growth.
+func (e *nodeExaminer) isForeign(disk *trend) bool {
+	return foreignGrowthFactor*max(e.stored.over(storageHorizon).level, 0) < disk.over(storageHorizon).level
+}
+
+func addDiskFilling(r *round, n *broker.NodeDetails, room int64, left time.Duration, recordBytes int64, isForeign bool) {
 	node, isStandby := n.Name, n.IsStandby()
 	f := &Finding{Code: DiskFilling, Severity: Warning, Object: nodeObject(node), Label: "disk filling"}
 	f.MonitorsOnly = true
@@ -91,6 +101,14 @@ func addDiskFilling(r *round, n *broker.NodeDetails, room int64, left time.Durat
 		if isStandby {
 			d.Impact = "a standby's alarm blocks no publishers, but the standby falls behind once its disk is full"
 		}
+		d.fact("bytes_left", room)
+		d.fact("seconds_left", seconds(left))
+		if isForeign {
+			d.Summary += "; stored messages do not explain the growth, so another program is probably filling the disk"
+			d.advise("find what else writes to the file system of the data directory, or give the node a disk of its own")
+			d.fact("growth", "not_messages")
+			return
+		}
 		d.suggest("give the node more disk space, or let the consumers catch up. To find the growing queues, run",
 			&Command{Name: "top"})
 		d.suggest("if a stream is growing, lower its retention with a policy. To see the streams, run",
@@ -99,7 +117,5 @@ func addDiskFilling(r *round, n *broker.NodeDetails, room int64, left time.Durat
 			d.suggest("job records take "+phrase.Size(recordBytes)+", which triagemq job keep --max-size can limit. "+
 				"To see their size in each virtual host, run", &Command{Name: "vhost quota list"})
 		}
-		d.fact("bytes_left", room)
-		d.fact("seconds_left", seconds(left))
 	})
 }

@@ -176,7 +176,10 @@ func TestDiskForecast(t *testing.T) {
 	expectOne(t, run(2*time.Minute, true, steady), "disk_filling", "in about 15m")
 	// Another program gets the benefit of the doubt for ten minutes.
 	expectOne(t, run(5*time.Minute, false, steady))
-	expectOne(t, run(10*time.Minute, false, steady), "in about 7m")
+	expectOne(t, run(10*time.Minute, false, steady), "in about 7m", "another program")
+	if text := textAbout(run(10*time.Minute, true, steady), "n1", true); strings.Contains(text, "another program") {
+		t.Errorf("the finding blames another program for stored messages: %s", text)
+	}
 	expectOne(t, run(10*time.Minute, true, func(seconds int64) int64 { return seconds }))
 	for length := time.Minute; length < 12*time.Minute; length += nodesInterval {
 		expectOne(t, run(length, true, func(seconds int64) int64 { return min(seconds, 20) * 20 * mebibyte }))

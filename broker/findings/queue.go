@@ -120,6 +120,7 @@ func (c *queueCheck) rememberOldestJob(onlySuccesses bool) {
 // report adds a finding about the queue.
 func (c *queueCheck) report(code Code, severity Severity, label string, sinceMillis int64, describe func(*Description)) {
 	f := &Finding{Code: code, Severity: severity, Object: c.object, Label: label, ReadQueue: c.Name}
+	f.usage = c.work.Usage
 	if sinceMillis != 0 {
 		f.Since = time.UnixMilli(sinceMillis)
 	}

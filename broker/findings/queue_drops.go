@@ -47,7 +47,12 @@ func (c *queueCheck) checkDrops() {
 		severity = Info
 	}
 	age, why := c.age(drops.FirstMillis), dropCauses[drops.Reason]
-	c.report(Dropping, severity, "dropping messages", drops.FirstMillis, func(d *Description) {
+	f := &Finding{Code: Dropping, Severity: severity, Object: object, Label: "dropping messages", ReadQueue: c.Name}
+	f.Since = time.UnixMilli(drops.FirstMillis)
+	if isByLimit && severity == Warning {
+		f.blames = c.Name
+	}
+	c.add(f, func(d *Description) {
 		d.summarize("%s has dropped %s in the last %s, because %s",
 			object, messages(drops.Count), phrase.Duration(age), why.cause)
 		d.Impact = "these messages were not processed, and cannot be recovered"

@@ -20,6 +20,7 @@ const (
 func (c *queueCheck) checkLoad() {
 	b := c.depth()
 	flow, overloaded := c.memory.backlog.backlogChange(b.oldest, c.was(Slow, LimitTooLow))
+	overloaded = overloaded || isRefusing(c.QueueDetail, c.now)
 	switch {
 	case c.waitsForWorkers() && overloaded:
 		c.addSlow(flow)
@@ -39,6 +40,7 @@ func addFlowEvidence(d *Description, flow change) {
 
 func (c *queueCheck) addSlow(flow change) {
 	b, isSingle, isOutranked := c.depth(), c.ActiveConsumer != "", c.work.IsOutranked
+	refuses := isRefusing(c.QueueDetail, c.now)
 	c.report(Slow, Warning, "falling behind", c.work.OldestMillis, func(d *Description) {
 		state := "is growing"
 		d.Impact = "messages wait longer and longer"
@@ -46,6 +48,11 @@ func (c *queueCheck) addSlow(flow change) {
 			state, d.Impact = "has a backlog that is not shrinking", "the consumers are too slow to catch up"
 		}
 		d.summarize("%s %s (%s): %s", b.Object, state, b.readyText(), flowText(flow))
+		if refuses {
+			d.summarize("the consumers of %s are too slow for its publishers (%s): they finish %s",
+				b.Object, b.readyText(), rate(flow.departures()))
+			d.Impact = "the queue stays full"
+		}
 		if isOutranked {
 			d.Impact += ". The oldest messages wait behind newer ones that have a higher priority"
 		}

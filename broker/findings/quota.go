@@ -39,7 +39,7 @@ type vhostExaminer struct {
 func (e *vhostExaminer) examine(w *workRound) {
 	for i := range w.summary.usage {
 		usage := &w.summary.usage[i]
-		e.examineQuotas(w.round, usage)
+		e.examineQuotas(w, usage)
 		examineJobRecords(w.round, usage)
 		examineBatches(w, usage.VHost)
 	}
@@ -48,16 +48,32 @@ func (e *vhostExaminer) examine(w *workRound) {
 	examineMemory(w)
 }
 
-func (e *vhostExaminer) examineQuotas(r *round, usage *broker.VHostUsage) {
+func (e *vhostExaminer) examineQuotas(w *workRound, usage *broker.VHostUsage) {
 	for _, use := range usage.Quotas() {
 		if use.Limit >= 0 {
-			examineQuota(r, usage, use, e.quotas.of(quotaID{usage.VHost, use.Name}))
+			f := examineQuota(w.round, usage, use, e.quotas.of(quotaID{usage.VHost, use.Name}))
+			countRefusals(w, f)
 		}
 	}
 }
 
-// examineQuota reports a quota that is reached, is nearly used, or will soon be used up.
-func examineQuota(r *round, usage *broker.VHostUsage, use broker.QuotaUse, used *trend) {
+// countRefusals adds the publishes that a quota has refused to its finding, which may be nil.
+func countRefusals(w *workRound, f *Finding) {
+	if f == nil {
+		return
+	}
+	refusals, describe := w.takeRefusals(f.VHost, f.Part), f.describe
+	if refusals != nil {
+		f.describe = func(d *Description) {
+			describe(d)
+			refusals.addToQuotaFinding(d)
+		}
+	}
+}
+
+// examineQuota reports a quota that is reached, is nearly used, or will soon be used up. It returns
+// the finding, or nil.
+func examineQuota(r *round, usage *broker.VHostUsage, use broker.QuotaUse, used *trend) *Finding {
 	vhost := vhostObject(usage.VHost)
 	used.record(r.now, reading{level: use.Used}, storageHorizon)
 	isRate := use.Name == command.QuotaPublishRate
@@ -78,7 +94,10 @@ func examineQuota(r *round, usage *broker.VHostUsage, use broker.QuotaUse, used 
 	case fills:
 		f.Code, f.Label = QuotaFilling, "quota filling"
 	default:
-		return
+		return nil
+	}
+	if use.Name == command.QuotaBytes || use.Name == command.QuotaMessages {
+		f.usage = fsm.Usage{Messages: usage.Messages.Used, Bytes: usage.Bytes.Used}
 	}
 	if !fills {
 		left = forever
@@ -92,6 +111,7 @@ func examineQuota(r *round, usage *broker.VHostUsage, use broker.QuotaUse, used 
 			d.addLargestMetadata(&metadata)
 		}
 	})
+	return f
 }
 
 // holdsBackPublishers reports whether a finding is about a reached quota for storage or the rate.

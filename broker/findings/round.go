@@ -68,7 +68,7 @@ func (r *round) had(o Object, part string, codes ...Code) bool {
 
 // add records a finding. A finding that continues keeps the time at which it began.
 func (r *round) add(f *Finding, describe func(d *Description)) {
-	f.describe = describe
+	f.describe, f.rank = describe, rankOf(f.Code)
 	before := r.previous.find(f.identity())
 	switch {
 	case before != nil:
@@ -97,6 +97,7 @@ func (r *round) finish() *List {
 			l.byPart[key] = append(l.byPart[key], f)
 		}
 	}
+	l.linkCauses()
 	return l
 }
 

@@ -113,6 +113,9 @@ func addFailedRun(r *round, object Object, run fsm.ScheduleRun) {
 	age := r.age(run.AtMillis)
 	f := &Finding{Code: ScheduleFailing, Severity: Warning, Object: object, Label: "failing"}
 	f.Since = time.UnixMilli(run.AtMillis)
+	if run.Outcome == fsm.RunQueueFull {
+		f.blames = queueNamedIn(run.Reason)
+	}
 	r.add(f, func(d *Description) {
 		d.summarize("%s last ran %s ago, and failed: %s", object, phrase.Duration(age), run.Reason)
 		d.Impact = "that run published no message, and it is not repeated"

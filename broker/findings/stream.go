@@ -24,6 +24,9 @@ const (
 	// missedLinger is how long a finding outlasts the last missed message. A slow reader advances a
 	// little between two removals of a segment.
 	missedLinger = 10 * time.Minute
+	// roomShownMax is the longest time for which stream_unbounded says how long the room lasts. A
+	// few minutes of growth say nothing about later years.
+	roomShownMax = 90 * 24 * time.Hour
 )
 
 // streamMemory is what the rules remember of a stream.
@@ -100,7 +103,7 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 		d.summarize("%s has no retention limit, and holds %s", object, phrase.Size(bytes))
 		d.Impact = "it grows until it fills its virtual host's quota or a node's disk, and publishes are then refused"
 		d.fact("bytes", bytes)
-		if steady && left != forever {
+		if steady && left <= roomShownMax {
 			d.Summary += fmt.Sprintf("; at %s per second, it has room for about %s",
 				phrase.Size(int64(growth.growth())), roughly(left))
 			d.fact("seconds_left", seconds(left))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/loss"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -41,6 +42,9 @@ type workRound struct {
 	queues    []fsm.ObjectName
 	exchanges []fsm.ExchangeWork
 
+	losses         []loss.Series         // those that have not ended
+	countedByQuota map[loss.Subject]bool // see takeRefusals
+
 	memberSteps int // taken so far in the search for members of batches
 
 	summary workSummary // Each examiner adds its cost.
@@ -64,9 +68,12 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	w := &workRound{round: r, node: node, nodes: nodes, checkFilter: e.checkFilter}
 	w.summary.usage = node.QuotaUsage()
 	w.queues, w.exchanges, w.summary.objects = listTargets(node)
+	w.losses = slices.DeleteFunc(node.Losses(), func(s loss.Series) bool { return s.HasEnded(r.now.UnixMilli()) })
+	w.countedByQuota = map[loss.Subject]bool{}
 	for _, ofKind := range e.examiners {
 		ofKind.examine(w)
 	}
+	examineLosses(w) // after the quotas
 	return w.summary
 }
 

@@ -60,6 +60,8 @@ type Job struct {
 	DiedIn    string      // the queue to which a replay sends a dead job
 	Reason    string      // why it is dead, or was dead-lettered or dropped
 
+	// Deletion is the name of the move that has deleted a job in the state Trashed.
+	Deletion string
 	// CanceledBy is the user who has canceled a job that is still running.
 	CanceledBy string
 

@@ -94,7 +94,7 @@ func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 		j.Failed, j.Reason, j.DiedIn = true, m.DeathReason(), m.Home()
 	}
 	if m.Queue == fsm.DeletedQueue {
-		j.State, j.CanRunNow = Trashed, false
+		j.State, j.CanRunNow, j.Deletion = Trashed, false, m.LastMove()
 	}
 	if b, _ := m.Batch(); b != nil {
 		j.Batch = b.Name

@@ -13,28 +13,30 @@ import (
 	"testing"
 )
 
-const warningsPage = "docs/operations/warnings.md"
+const warningsPage = "docs/reference/findings.md"
 
 var (
 	documentedCode    = regexp.MustCompile("(?m)^### `([a-z_]+)`$")
-	documentedMessage = regexp.MustCompile("(?m)^\\| `([^`]+)` \\| (WARN|ERROR) \\|")
+	documentedMessage = regexp.MustCompile("(?m)^- (WARN|ERROR) `([^`]+)`: ")
 	endOfFirstClause  = regexp.MustCompile(`[;:.] `)
 )
 
 // TestWarningsAreDocumented checks that the page lists exactly the warning codes of a cluster and
 // the messages that a node logs at the levels WARN and ERROR. The page quotes the first clause of
-// each message.
+// each message. It is generated, and the messages are in broker/findings/testdata/reference.tmpl.
 func TestWarningsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(repository, warningsPage))
 	if err != nil {
 		t.Fatal(err)
 	}
 	documented := map[string]bool{}
-	for _, m := range documentedCode.FindAllStringSubmatch(string(page), -1) {
+	_, warnings, _ := strings.Cut(string(page), "\n## Cluster warnings\n")
+	warnings, _, _ = strings.Cut(warnings, "\n## Warnings of the command line\n")
+	for _, m := range documentedCode.FindAllStringSubmatch(warnings, -1) {
 		documented["code "+m[1]] = true
 	}
 	for _, m := range documentedMessage.FindAllStringSubmatch(string(page), -1) {
-		documented[m[2]+" "+m[1]] = true
+		documented[m[1]+" "+m[2]] = true
 	}
 
 	tree, err := Load(repository)

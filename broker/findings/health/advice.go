@@ -14,8 +14,16 @@ func Codes() []WarningCode {
 
 // advice explains a warning: its effect on clients and messages, and what the operator should do.
 // Both texts start in lower case and have no final period. The doctor command and the web UI get
-// them from /api/cluster, and docs/operations/warnings.md has a section for each warning.
+// them from /api/cluster, and they are part of docs/reference/findings.md.
 type advice struct{ impact, remedy string }
+
+// Advice returns the impact and the remedy of a warning.
+func Advice(code WarningCode) (impact, remedy string) {
+	return adviceFor[code].impact, adviceFor[code].remedy
+}
+
+// Docs returns the section of the manual about a warning or another finding.
+func Docs(code string) string { return "docs/reference/findings.md#" + code }
 
 // adviceFor has an entry for every WarningCode.
 var adviceFor = map[WarningCode]advice{

@@ -6,7 +6,7 @@
 // without a login, a quorum or an earlier round. Package broker collects the facts, and has aliases
 // for the types and codes.
 //
-// To add a warning, add its code and its rule to warnings.go or site_warnings.go, an entry to
-// advice.go, and a section to docs/operations/warnings.md. It is critical unless
-// findings.WarningSeverity says otherwise. Start reading at Assess.
+// To add a warning, add its code and its rule to warnings.go or site_warnings.go, and an entry to
+// advice.go and to the catalog of package findings. It is critical unless findings.WarningSeverity
+// says otherwise. Start reading at Assess.
 package health

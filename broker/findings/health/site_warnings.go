@@ -35,19 +35,22 @@ const (
 )
 
 const (
-	// standbyLagWarning is the lag, or the time without contact, from which a standby is reported.
+	// StandbyLagWarning is the lag, or the time without contact, from which a standby is reported.
 	// It is longer than an election.
-	standbyLagWarning = 10 * time.Second
-	// switchUndoneNotice is how long a switch that was undone is reported.
-	switchUndoneNotice = time.Hour
-	// snapshotsNotice is the number of snapshots per hour from which a standby is reported. One is
+	StandbyLagWarning = 10 * time.Second
+	// SwitchUndoneNotice is how long a switch that was undone is reported.
+	SwitchUndoneNotice = time.Hour
+	// SnapshotsNotice is the number of snapshots per hour from which a standby is reported. One is
 	// normal when it joins or returns.
-	snapshotsNotice = 3
+	SnapshotsNotice = 3
 )
 
 func newWarning(code WarningCode, node, format string, args ...any) Warning {
 	a := adviceFor[code]
-	return Warning{Code: code, Node: node, Text: fmt.Sprintf(format, args...), Means: a.impact, Do: a.remedy}
+	return Warning{
+		Code: code, Node: node, Text: fmt.Sprintf(format, args...), Means: a.impact, Do: a.remedy,
+		Docs: Docs(string(code)),
+	}
 }
 
 // isStrandedStandby reports whether the node that was asked is a standby that cannot reach the
@@ -106,7 +109,7 @@ func (c *ClusterStatus) addStandbyWarnings(s *NodeStatus) {
 		c.warn(WarnStandbyLag, s.ID, "the standby %s cannot catch up: %s", s.ID, s.NoRoom)
 	case s.Lag != nil && s.Lag.NeedsSnapshot:
 		c.warn(WarnStandbyLag, s.ID, "the standby %s is catching up from a snapshot%s", s.ID, lagText(s.Lag))
-	case s.Lag != nil && s.Lag.Millis >= standbyLagWarning.Milliseconds():
+	case s.Lag != nil && s.Lag.Millis >= StandbyLagWarning.Milliseconds():
 		c.warn(WarnStandbyLag, s.ID, "the standby %s is not keeping up%s", s.ID, lagText(s.Lag))
 	}
 	if len(s.Alarms) > 0 {
@@ -117,7 +120,7 @@ func (c *ClusterStatus) addStandbyWarnings(s *NodeStatus) {
 // IsRecent reports whether a standby's last contact with a leader is too recent for a warning. The
 // age is nil if there has been no contact.
 func IsRecent(ageMillis *int64) bool {
-	return ageMillis != nil && *ageMillis < standbyLagWarning.Milliseconds()
+	return ageMillis != nil && *ageMillis < StandbyLagWarning.Milliseconds()
 }
 
 func silenceText(ageMillis *int64) string {
@@ -176,7 +179,7 @@ func (c *ClusterStatus) addNotices(now time.Time) {
 			c.Switch.To)
 	case c.Switch != nil:
 		c.notice(NoticeSwitching, "", "a switch to the site %s is moving the votes", c.Switch.To)
-	case last != nil && last.Error != "" && now.Sub(time.UnixMilli(last.AtMillis)) < switchUndoneNotice:
+	case last != nil && last.Error != "" && now.Sub(time.UnixMilli(last.AtMillis)) < SwitchUndoneNotice:
 		c.notice(NoticeSwitchUndone, "", "the switch to the site %s was undone: %s", last.To, last.Error)
 	}
 	level := c.levelWithoutStandbys()
@@ -185,7 +188,7 @@ func (c *ClusterStatus) addNotices(now time.Time) {
 			c.notice(NoticeSiteFlag, s.ID, "%s was started with --site %s, but it is recorded in the site %s",
 				s.ID, s.SiteFlag, s.Site)
 		}
-		if s.Lag != nil && s.Lag.RecentSnapshots >= snapshotsNotice {
+		if s.Lag != nil && s.Lag.RecentSnapshots >= SnapshotsNotice {
 			c.notice(NoticeSnapshots, s.ID, "the standby %s has needed %d snapshots in the last hour",
 				s.ID, s.Lag.RecentSnapshots)
 		}

@@ -55,7 +55,7 @@ func TestSiteProblems(t *testing.T) {
 		"lag":         {func(_ *ClusterStatus, w *NodeStatus) { w.Lag.Millis = 10_000 }, WarnStandbyLag},
 		"no room":     {func(_ *ClusterStatus, w *NodeStatus) { w.NoRoom = "3 MiB are free" }, WarnStandbyLag},
 		"many entries on their way": {
-			func(_ *ClusterStatus, w *NodeStatus) { w.Behind = 2 * lagWarningEntries }, "",
+			func(_ *ClusterStatus, w *NodeStatus) { w.Behind = 2 * LagWarningEntries }, "",
 		},
 		"snapshots":        {func(_ *ClusterStatus, w *NodeStatus) { w.Lag.RecentSnapshots = 3 }, NoticeSnapshots},
 		"active site lost": {strand, WarnStandbyNoContact},

@@ -57,13 +57,17 @@ type Warning struct {
 	Means string      `json:"means"` // the impact on clients and messages
 	// Do is the action that the operator should take.
 	Do string `json:"do"`
+	// Docs is the section of the manual about the code. Nodes before version 0.6.0 do not send it.
+	Docs string `json:"docs,omitempty"`
 }
 
 const (
-	lagWarningEntries = 5000 // behind the leader; several seconds at full load
-	// clockWarningOffset is the largest tolerated distance from the median clock. It allows for a
+	// LagWarningEntries is the largest tolerated distance from the leader, which is several seconds
+	// at full load.
+	LagWarningEntries = 5000
+	// ClockWarningOffset is the largest tolerated distance from the median clock. It allows for a
 	// request that takes 500 ms. A leader that is off by 10 s transfers leadership.
-	clockWarningOffset = 2 * time.Second
+	ClockWarningOffset = 2 * time.Second
 )
 
 // Assess derives the status's Quorum, Digests, Warnings and Notices from its other fields.
@@ -173,10 +177,10 @@ func (c *ClusterStatus) addNodeWarnings(s *NodeStatus) {
 	case s.IsStandby(): // Its lag is measured in time.
 	case s.NoRoom != "":
 		c.warn(WarnNoRoom, s.ID, "%s cannot catch up: %s", s.ID, s.NoRoom)
-	case s.Behind > lagWarningEntries:
+	case s.Behind > LagWarningEntries:
 		c.warn(WarnBehind, s.ID, "%s is %d log entries behind the leader", s.ID, s.Behind)
 	}
-	if off := time.Duration(s.ClockAheadMillis) * time.Millisecond; off > clockWarningOffset || off < -clockWarningOffset {
+	if off := time.Duration(s.ClockAheadMillis) * time.Millisecond; off > ClockWarningOffset || off < -ClockWarningOffset {
 		c.warn(WarnClock, s.ID, "the clock of %s is off by %v", s.ID, off.Round(100*time.Millisecond))
 	}
 }

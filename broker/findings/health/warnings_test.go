@@ -33,7 +33,7 @@ func TestWarnings(t *testing.T) {
 		"one node unreachable":         {func(c *ClusterStatus) { c.Nodes[2].State = "unreachable" }, []WarningCode{WarnNoReserve, WarnUnreachable}, DigestsEqual, 0},
 		"no leader":                    {func(c *ClusterStatus) { c.Leader = "" }, []WarningCode{WarnNoLeader}, DigestsEqual, 1},
 		"memory alarm":                 {func(c *ClusterStatus) { c.Nodes[1].Alarms = []string{"memory"} }, []WarningCode{WarnAlarm}, DigestsEqual, 1},
-		"far behind":                   {func(c *ClusterStatus) { c.Nodes[1].Behind = lagWarningEntries + 1 }, []WarningCode{WarnBehind}, DigestsEqual, 1},
+		"far behind":                   {func(c *ClusterStatus) { c.Nodes[1].Behind = LagWarningEntries + 1 }, []WarningCode{WarnBehind}, DigestsEqual, 1},
 		"no disk space for a snapshot": {func(c *ClusterStatus) { c.Nodes[1].NoRoom = "3 MiB are free" }, []WarningCode{WarnNoRoom}, DigestsEqual, 1},
 		"member of another cluster":    {func(c *ClusterStatus) { c.Nodes[0].ClaimedBy, c.Nodes, c.Leader = "c", c.Nodes[:1], "" }, []WarningCode{WarnClaimed}, DigestsEqual, 0},
 		"slightly behind":              {func(c *ClusterStatus) { c.Nodes[1].Behind = 200 }, nil, DigestsEqual, 1},

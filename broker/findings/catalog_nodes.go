@@ -1,0 +1,202 @@
+package findings
+
+import (
+	"strconv"
+
+	"github.com/triagemq/triagemq/broker"
+)
+
+// nodeSections describe the findings about resources and nodes.
+var nodeSections = []section{vhostSection, nodeSection, issuerSection, backupSection, zoneDataSection}
+
+var vhostSection = section{
+	title: "Virtual hosts",
+	introduction: "The nodes extrapolate steady growth of [quotas](../operations/quotas.md) and disks. After " +
+		inWords(forecastSpanMin) + " of growth, they warn if the space will run out within " +
+		inWords(forecastReach*forecastSpanMin) + ". After " + inWords(storageHorizon) + ", they warn if it will run " +
+		"out within " + inWords(forecastReach*storageHorizon) + ". The growth of job records counts only if a " +
+		"disk has no room for them to reach their size limits.",
+	entries: []entry{
+		{
+			code: QuotaReached, harm: harmLoss, severity: Warning,
+			meaning: "A quota holds back the publishers of a virtual host, or refuses its new objects. " +
+				"Its consumers and other virtual hosts keep working. This is critical for `max-bytes` and " +
+				"`max-messages`, and ends below " + strconv.Itoa(reachedClearsBelow) + "% of the quota.",
+			remedy: "Consume or delete messages, lower the retention of streams, or raise the quota. For " +
+				"metadata, delete unused objects of the kind that the finding names.",
+		},
+		{
+			code: QuotaWarning, harm: harmRisk, severity: Warning, folded: "have nearly used a quota",
+			meaning: "A virtual host uses at least " + strconv.Itoa(broker.QuotaWarningPercent) + "% of a quota. The " +
+				"finding ends below " + strconv.Itoa(warningClearsBelow) + "%.",
+			remedy: "See [`quota_reached`](#quota_reached).",
+		},
+		{
+			code: QuotaFilling, harm: harmRisk, severity: Warning, folded: "will soon reach a quota",
+			meaning: "A virtual host will soon reach a quota for storage or metadata. The finding gives " +
+				"the time left.",
+			remedy: "See [`quota_reached`](#quota_reached).",
+		},
+		{
+			code: QuotasExceedNode, harm: harmSettings, severity: Warning,
+			meaning: "The quotas add up to more than the smallest node can hold, so they do not prevent " +
+				"an alarm. Only users with the `monitoring` or `administrator` tag see this.",
+			remedy: "Lower the quotas, or give the nodes more disk space or memory.",
+		},
+		{
+			code: FixedLimit, harm: harmRisk, severity: Warning,
+			meaning: "A virtual host or the cluster uses at least " + strconv.Itoa(fixedLimitWarningPercent) + "% of " +
+				"a [fixed limit](limits.md), such as that for partitions, groups or producers. Reaching a " +
+				"limit for producers is critical. For the cluster, the finding names the virtual host that " +
+				"uses the most, and needs the `monitoring` or `administrator` tag.",
+			remedy: "Delete unused objects, or let clients reuse their producers. Set " +
+				"`max-metadata-bytes` to keep a tenant from taking more.",
+		},
+		{
+			code: LargestVHost, harm: harmCluster, severity: Warning,
+			meaning: "A node has a memory alarm. The finding names the virtual host that takes the most " +
+				"memory, and whether messages or a category of metadata take most of it. It is a note if " +
+				"that is less than " + strconv.Itoa(100/minorShareDivisor) + "% of the node's memory use. Only users " +
+				"with the `monitoring` or `administrator` tag see it.",
+			remedy: "[Clear the alarm](../operations/troubleshooting.md), and set quotas for the virtual " +
+				"host.",
+		},
+		{
+			code: JobEventsSkipped, harm: harmRisk, severity: Warning, folded: "do not record all jobs",
+			meaning: "Jobs have not been [recorded](../jobs/find.md) in the last " + inWords(skippedLinger) + ", " +
+				"because a disk or the quota `max-bytes` is full. The jobs themselves are not affected.",
+			remedy: "Free disk space, consume or delete messages, or raise the quota.",
+		},
+		{
+			code: JobRecordsShortened, harm: harmSettings, severity: Info, folded: "delete job records early",
+			meaning: "The size limit or the quota deletes job records long before their time is up.",
+			remedy: "Raise the limit with `triagemq job keep --max-size`, raise the quota, or keep fewer " +
+				"jobs or no bodies.",
+		},
+	},
+}
+
+var nodeSection = section{
+	title: "Nodes and sites",
+	entries: []entry{
+		{
+			code: DiskFilling, harm: harmRisk, severity: Warning,
+			meaning: "A node is [forecast](#virtual-hosts) to raise a disk alarm. The finding gives the " +
+				"time left, and says so if stored messages do not explain the growth. Only users with the " +
+				"`monitoring` or `administrator` tag see it.",
+			remedy: "Add disk space, let the consumers catch up, lower the retention of streams, or stop " +
+				"the other program that fills the disk.",
+		},
+		{
+			code: Certificate, harm: harmRisk, severity: Warning,
+			meaning: "A certificate cannot be read, or expires within " + inWords(certificateWarning) + ". A " +
+				"node's own certificate is critical from " + inWords(certificateCritical) + " before its end.",
+			remedy: "Replace the file. The node reloads it.",
+		},
+		{
+			code: Versions, harm: harmRisk, severity: Warning,
+			meaning: "The nodes run different versions.",
+			remedy:  "Finish the [upgrade](../operations/upgrades.md).",
+		},
+		{
+			code: SwitchStuck, harm: harmCluster, severity: Warning,
+			meaning: "A switch of sites has lasted " + inWords(switchGrace) + " longer than its timeout and its " +
+				"drain time together.",
+			remedy: "Start the missing nodes and restore the link. Any leader then finishes or undoes " +
+				"the switch.",
+		},
+		{
+			code: VotersInOneZone, harm: harmRisk, severity: Warning,
+			meaning: "The nodes name several zones, but the cluster would lose its quorum if one zone " +
+				"failed. With only two zones, this is a note.",
+			remedy: "Spread the nodes evenly over " + strconv.Itoa(zonesNeeded) + " zones.",
+		},
+	},
+}
+
+var issuerSection = section{
+	title: "Token issuers",
+	introduction: "Only users with the `monitoring` or `administrator` tag see these findings about [single " +
+		"sign-on](../operations/single-sign-on.md).",
+	entries: []entry{
+		{
+			code: IssuerUnreachable, harm: harmCluster, severity: Warning,
+			meaning: "A node has failed to fetch the keys of a token issuer for " + inWords(issuerOutageMin) + ". " +
+				"If it has no keys at all, the finding appears at once and is critical.",
+			remedy: "Fix the cause that the finding gives. The node tries again every 30 seconds.",
+		},
+		{
+			code: IssuersDiffer, harm: harmSettings, severity: Warning,
+			meaning: "The nodes have different issuers, or different settings for one. This is normal " +
+				"while you change them.",
+			remedy: "Give all nodes the same settings.",
+		},
+	},
+}
+
+var backupSection = section{
+	title: "Backups",
+	introduction: "Only users with the `monitoring` or `administrator` tag see these findings about " +
+		"[scheduled backups](../operations/backup.md).",
+	entries: []entry{
+		{
+			code: BackupFailed, harm: harmRisk, severity: Warning,
+			meaning: "The latest attempt failed. The finding gives the node and the error, and lasts " +
+				"until a backup succeeds.",
+			remedy: "Fix the cause, such as the credentials or permissions. The cluster keeps trying.",
+		},
+		{
+			code: BackupOverdue, harm: harmRisk, severity: Warning,
+			meaning: "A backup has been due for one backup interval, but at least for " +
+				inWords(backupGraceMin) + ". If the interval is longer than " + inWords(backupGraceMax) + ", the " +
+				"finding appears after that time, unless the first attempt is still running.",
+			remedy: "Fix `backup_failed` if it is reported too. Otherwise, check that a node with " +
+				"`--backup-to` is ready, and that the storage is fast enough.",
+		},
+		{
+			code: BackupCleanupFailed, harm: harmLeftover, severity: Warning,
+			meaning: "The last backup succeeded, but old backups or abandoned uploads could not be " +
+				"deleted.",
+			remedy: "Grant the missing permission. If a lifecycle rule or an object lock manages old " +
+				"backups, set `--backup-keep 0`.",
+		},
+		{
+			code: BackupSettingsDiffer, harm: harmSettings, severity: Warning,
+			meaning: "The nodes have different backup settings, or some have none. This is normal while " +
+				"you change them.",
+			remedy: "Give all nodes the same settings.",
+		},
+	},
+}
+
+var zoneDataSection = section{
+	title: "Time zone data",
+	introduction: "These findings about [time zone data](schedules.md) are warnings only if a schedule " +
+		"depends on a time zone. Otherwise they are notes, and a release that is merely old is not " +
+		"reported.",
+	entries: []entry{
+		{
+			code: ZoneDataDiffers, harm: harmSettings, severity: Warning,
+			meaning: "The nodes use different releases, so the time of a run can depend on which node is " +
+				"the leader.",
+			remedy: "Update the nodes that have the older release.",
+		},
+		{
+			code: ZoneDataOld, harm: harmSettings, severity: Warning, folded: "have old time zone data",
+			meaning: "A node's release is from before last year, so `2026f` is old from 1 January 2028. " +
+				"Or `ZONEINFO` has an older release than the host or the built-in copy.",
+			remedy: "Update the data, or unset `ZONEINFO` and restart the node.",
+		},
+		{
+			code: ZoneDataUnknown, harm: harmSettings, severity: Warning, folded: "have time zone data of an unknown release",
+			meaning: "The files in `ZONEINFO` do not name their release, so they cannot be checked.",
+			remedy:  "Add the release's `tzdata.zi` or `+VERSION` file.",
+		},
+		{
+			code: ZoneDataUnusable, harm: harmSettings, severity: Warning, folded: "cannot use ZONEINFO",
+			meaning: "`ZONEINFO` does not name a readable directory or zip file of zone data. The node " +
+				"uses the host's files or the built-in copy instead.",
+			remedy: "Correct the files, or change `ZONEINFO` and restart the node.",
+		},
+	},
+}

@@ -19,8 +19,9 @@ var (
 	kindParam     = enumParam("kind", findingKinds()...)
 	codeParam     = enumParam("code", findingCodes()...)
 	objectParam   = textParam("name", command.ShortStringBytesMax)
+	foldedParam   = boolParam("folded")
 	findingParams = []parameter{
-		codeParam, severityParam, kindParam, objectParam, columnsParam, pageParam, pageSizeParam,
+		codeParam, severityParam, kindParam, objectParam, foldedParam, columnsParam, pageParam, pageSizeParam,
 	}
 )
 
@@ -62,18 +63,22 @@ func (h *findingHandlers) listFindings(r *request) (response, error) {
 	found = r.visibleFindings(found)
 	total := len(found)
 	found = slices.DeleteFunc(found, func(f *findings.Finding) bool { return !r.selectsFinding(f) })
-	if p.page == 0 {
-		return ok(findingStream{request: r, findings: found})
+	rows := findings.Arrange(found, r.maySeeFinding)
+	if foldedParam.get(r) {
+		rows = slices.DeleteFunc(rows, func(row findings.Row) bool { return row.IsShownElsewhere() })
 	}
-	from, to, err := p.bounds(len(found))
+	if p.page == 0 {
+		return ok(findingStream{request: r, rows: rows})
+	}
+	from, to, err := p.bounds(len(rows))
 	if err != nil {
 		return response{}, err
 	}
 	items := []object{}
-	for _, f := range found[from:to] {
-		items = append(items, r.findingObject(f))
+	for _, row := range rows[from:to] {
+		items = append(items, r.findingObject(row))
 	}
-	page := p.envelope(items, len(found), total)
+	page := p.envelope(items, len(rows), total)
 	return ok(append(page, field{"counts", countFindings(found)}, field{"kinds", kindObjects()}))
 }
 
@@ -90,16 +95,18 @@ func kindObjects() (objects []object) {
 func (r *request) visibleFindings(all []*findings.Finding) []*findings.Finding {
 	only, isMonitor := r.vhost(), r.isMonitor()
 	return slices.DeleteFunc(all, func(f *findings.Finding) bool {
-		switch {
-		case only != "" && f.VHost != only:
-			return true
-		case isMonitor:
-			return false
-		case f.Kind.Traits().Audience == findings.GroupUsers:
-			return !r.mayUseGroup(f.VHost, f.Name) || !r.mayReadQueueOf(f)
-		}
-		return f.MonitorsOnly || f.VHost != "" && !r.hasVHostAccess(f.VHost) || !r.maySeeBatchOf(f)
+		return only != "" && f.VHost != only || !isMonitor && !r.maySeeFinding(f)
 	})
+}
+
+func (r *request) maySeeFinding(f *findings.Finding) bool {
+	switch {
+	case r.isMonitor():
+		return true
+	case f.Kind.Traits().Audience == findings.GroupUsers:
+		return r.mayUseGroup(f.VHost, f.Name) && r.mayReadQueueOf(f)
+	}
+	return !f.MonitorsOnly && (f.VHost == "" || r.hasVHostAccess(f.VHost)) && r.maySeeBatchOf(f)
 }
 
 func (r *request) selectsFinding(f *findings.Finding) bool {
@@ -140,8 +147,23 @@ func (r *request) maySeeBatchOf(f *findings.Finding) bool {
 	return found
 }
 
-func (r *request) findingObject(f *findings.Finding) object {
-	mayRead := r.mayReadQueueOf(f) && r.maySeeBatchOf(f)
+func (r *request) maySeeRouteOf(f *findings.Finding) (allowed bool) {
+	route := f.ReadRoute
+	if route.Exchange == "" {
+		return true
+	}
+	r.view(func(s *fsm.State) { allowed = s.MaySeeRoute(r.principal(f.VHost), route.Exchange, route.RoutingKey) })
+	return allowed
+}
+
+// mayReadAllOf reports whether the user gets the full description of a finding.
+func (r *request) mayReadAllOf(f *findings.Finding) bool {
+	return r.mayReadQueueOf(f) && r.maySeeBatchOf(f) && r.maySeeRouteOf(f)
+}
+
+func (r *request) findingObject(row findings.Row) object {
+	f := row.Finding
+	mayRead := r.mayReadAllOf(f)
 	d := f.Describe(mayRead)
 	kind, part := f.Kind.Traits(), f.Part
 	if kind.PartNeedsRead && !mayRead {
@@ -150,13 +172,37 @@ func (r *request) findingObject(f *findings.Finding) object {
 	o := objectOf(schema.Finding{
 		Code: string(f.Code), Severity: f.Severity.String(), Kind: string(f.Kind), VHost: f.VHost, Name: f.Name,
 		Part: part, Label: f.Label, Since: f.Since.UTC(), Summary: text.Escape(d.Summary), Impact: text.Escape(d.Impact),
-		KindLabel: kind.Label, Path: f.Path(), Actions: actionsJSON(d.Actions),
+		KindLabel: kind.Label, Path: f.Path(), Actions: actionsJSON(d.Actions), Docs: f.Code.Docs(),
+		Cause: r.causeJSON(row.VisibleCause), IsCause: row.IsCause, Fold: foldJSON(row),
 	})
 	setEvidence(o, d.Evidence)
 	if paths := r.columnPaths(); paths != nil {
 		return o.pick(paths)
 	}
 	return o
+}
+
+func (r *request) causeJSON(f *findings.Finding) *schema.FindingCause {
+	if f == nil {
+		return nil
+	}
+	d := f.Describe(r.mayReadAllOf(f))
+	return &schema.FindingCause{
+		Code: string(f.Code), Severity: f.Severity.String(), Kind: string(f.Kind), KindLabel: f.Kind.Traits().Label,
+		VHost: f.VHost, Name: f.Name, Path: f.Path(), Label: f.Label, Summary: text.Escape(d.Summary),
+		Actions: actionsJSON(d.Actions), Docs: f.Code.Docs(),
+	}
+}
+
+func foldJSON(row findings.Row) *schema.FindingFold {
+	if row.Fold == nil {
+		return nil
+	}
+	fold := &schema.FindingFold{Key: row.Fold.Key, Summary: row.Fold.Summary, Count: row.Fold.Count, Index: row.Index}
+	if row.Index == 0 {
+		fold.Names = row.Fold.Names
+	}
+	return fold
 }
 
 // setEvidence fills in the evidence of a finding. A map would lose the order of the facts.

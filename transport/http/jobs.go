@@ -19,6 +19,7 @@ import (
 // jobBackend is the part of the broker that jobHandlers uses.
 type jobBackend interface {
 	publishAdmitter
+	lossFinder
 	JobFinder() *jobs.Finder
 	CancelJobs(ctx context.Context, who broker.Principal, queue, id string) (broker.Cancellation, error)
 	ReportProgress(ctx context.Context, who broker.Principal, queue, id, progress string) error
@@ -84,8 +85,8 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx(), jobSearchTimeout)
 	defer cancel()
-	search := newJobSearch()
-	for _, vhost := range r.jobVHosts() {
+	search, vhosts := newJobSearch(), r.jobVHosts()
+	for _, vhost := range vhosts {
 		if len(search.Jobs) >= jobs.JobsMax {
 			text := fmt.Sprintf("There are too many matches, so virtual host %s was not searched.", vhost)
 			search.Gaps = append(search.Gaps, schema.JobGap{VHost: vhost, Code: string(jobs.GapTooMany), Text: text})
@@ -95,6 +96,10 @@ func (h *jobHandlers) findJobs(r *request) (response, error) {
 		addJobResult(&search, vhost, h.broker.JobFinder().Find(ctx, r.principal(vhost), id))
 	}
 	r.addSkippedVHosts(&search)
+	search.Losses = h.lossesOfJob(r, vhosts, id)
+	if len(search.Jobs)+len(search.Losses) == 0 {
+		search.Losses = h.recentLosses(ctx, r, vhosts)
+	}
 	return ok(objectOf(search))
 }
 

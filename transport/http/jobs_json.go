@@ -56,6 +56,7 @@ func jobJSON(vhost string, j *jobs.Job) schema.Job {
 		Reason: j.Reason, Error: j.Error, Result: j.Result, AttemptCount: j.AttemptCount,
 		Attempts: []schema.JobAttempt{}, PayloadBytes: j.BodyBytes, Payload: payloadState(j), Actions: []string{},
 		BoundFor: j.BoundFor, DiedIn: j.DiedIn, CanceledBy: j.CanceledBy, Batch: j.Batch, Debounced: j.Debounced,
+		Deletion: j.Deletion,
 	}
 	if j.AwaitedBatch != nil {
 		out.AwaitedBatch = j.AwaitedBatch.Name

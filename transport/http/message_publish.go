@@ -13,9 +13,12 @@ import (
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// publishAdmitter is the part of the broker that enforces publish rates.
+// publishAdmitter is the part of the broker that enforces publish rates, and counts the publishes
+// that a node refuses itself.
 type publishAdmitter interface {
 	AdmitPublishes(vhost string, wanted int) (admitted int, err error)
+	ReportLoss(l fsm.Loss)
+	ReportThrottled(err error, messages int)
 }
 
 // publish publishes one message and responds after the publish has been confirmed.
@@ -31,6 +34,7 @@ func (h *messageHandlers) publish(r *request) (response, error) {
 	}
 	x, err := r.findExchange()
 	if err != nil {
+		h.reportNoExchange(r)
 		// RabbitMQ reports a missing exchange as a channel error, with status 400.
 		return response{}, badRequest("404 NOT_FOUND - no exchange '" + r.exchangeName() + "' in vhost '" + r.vhost() + "'")
 	}
@@ -45,6 +49,7 @@ func (h *messageHandlers) publish(r *request) (response, error) {
 	// refused below, and must not use up the rate.
 	if r.writeDenied(x.Name) == "" {
 		if _, err := h.broker.AdmitPublishes(r.vhost(), 1); err != nil {
+			h.broker.ReportThrottled(err, 1)
 			return response{}, err
 		}
 	}
@@ -53,6 +58,20 @@ func (h *messageHandlers) publish(r *request) (response, error) {
 		return response{}, err
 	}
 	return ok(objectOf(schema.PublishResult{Routed: routed}))
+}
+
+// reportNoExchange counts a publish to an exchange that does not exist. A user who could not have
+// published there anyway raises no finding.
+func (h *messageHandlers) reportNoExchange(r *request) {
+	name := r.exchangeName()
+	if r.writeDenied(name) != "" {
+		return
+	}
+	l := fsm.Loss{Cause: fsm.LossNoExchange, VHost: r.vhost(), Exchange: []byte(name), Messages: 1}
+	if message, err := r.parsePublish(name, r.fields); err == nil {
+		l.RoutingKey, l.Properties = message.RoutingKey, message.Properties
+	}
+	h.broker.ReportLoss(l)
 }
 
 // publishAndConfirm publishes a mandatory message as the request's user, and waits for its confirm.

@@ -23,8 +23,9 @@ func Doctor() Command {
 		Name: "doctor", Args: "[flags]", Summary: "diagnose problems and suggest fixes", Run: doctor,
 		Help: "Reports each problem of the cluster and its work, with its impact on messages and a suggested action. " +
 			"It changes nothing. The nodes make the diagnosis, so the web UI and Prometheus show the same findings. " +
-			"They cover nodes, quotas, queues, keys, streams and schedules, and docs/operations/findings.md lists " +
-			"them. The command also asks each node for its view of the cluster, which works without a quorum.\n\n" +
+			"They cover nodes, quotas, lost publishes, queues, keys, streams and schedules, and " +
+			"docs/reference/findings.md lists them. The most harmful come first. Repeats are folded, and a cause is " +
+			"shown with its effect. The command also asks each node for its view of the cluster, which works without a quorum.\n\n" +
 			"A finding that may be normal, such as a long job, is a note. Notes do not affect the exit code or the " +
 			"JSON output.\n\n" +
 			"The exit code is 0 if there are no problems, 4 if there are, and 1 if a check could not be completed.",
@@ -111,6 +112,7 @@ func withWarnings(found []finding, warnings []api.Warning) []finding {
 		f.Finding = schema.Finding{
 			Code: string(w.Code), Severity: warningSeverity(w.Code).String(), Kind: string(kind),
 			Name: w.Node, Summary: w.Text, Impact: w.Means, Actions: []schema.Action{{Text: w.Do}},
+			Docs: w.Docs,
 		}
 		added = append(added, f)
 	}
@@ -174,6 +176,11 @@ type problemJSON struct {
 	// Commands holds the shell commands that Do mentions.
 	Commands []string        `json:"commands,omitempty"`
 	Evidence json.RawMessage `json:"evidence,omitempty"`
+	Docs     string          `json:"docs,omitempty"` // the section of the manual about the code
+
+	Cause   *schema.FindingCause `json:"cause,omitempty"`
+	IsCause bool                 `json:"is_cause,omitempty"`
+	Fold    *schema.FindingFold  `json:"fold,omitempty"`
 }
 
 func (cmd *apiCommand) problemsAsJSON(found []finding) []problemJSON {
@@ -191,6 +198,7 @@ func (f *finding) asJSON(connection string) problemJSON {
 	p := problemJSON{
 		Code: f.Code, Severity: f.Severity, VHost: f.VHost, Since: f.Since, What: f.Summary, Means: f.Impact,
 		Evidence: f.Evidence, Kind: f.Kind, Name: f.Name,
+		Docs: findings.Code(f.Code).Docs(), Cause: f.Cause, IsCause: f.IsCause, Fold: f.Fold,
 	}
 	// A warning has no label and no path, and neither has the finding of a node before 0.6.0.
 	object := findings.Object{Kind: findings.Kind(f.Kind), VHost: f.VHost, Name: f.Name}

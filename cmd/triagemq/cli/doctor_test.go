@@ -258,3 +258,36 @@ func TestDoctorWithoutLogin(t *testing.T) {
 		t.Errorf("doctor: exit code %d, output:\n%s\nwant exit.Failed and the login advice exactly once", code, out.String())
 	}
 }
+
+func TestDoctorShowsFoldsAndCauses(t *testing.T) {
+	const fold = `{"code":"paused","severity":"warning","docs":"docs/reference/findings.md#paused","summary":"%s is paused",` +
+		`"fold":{"key":"k","summary":"3 queues are paused","count":3,"index":%d}}`
+	url := serveFindings(t, "", `[{"code":"refusing","severity":"warning","summary":"q refuses",`+
+		`"cause":{"summary":"q has no consumers","actions":[{"text":"start them"}]}},`+
+		`{"code":"no_consumer","severity":"warning","summary":"q has no consumers","is_cause":true},`+
+		fmt.Sprintf(fold+","+fold+","+fold+"]", "a", 0, "b", 1, "c", 2))
+	_, printed := runWithoutEnv(t, "doctor", "--url", url)
+	expectOutput(t, printed, "Problem: q refuses Cause: q has no consumers Action: start them",
+		"Problem: 3 queues are paused - a is paused - b is paused - c is paused",
+		"Manual: "+url+"/docs/reference/findings.md#paused")
+	if n := strings.Count(printed, "Problem:"); n != 2 {
+		t.Errorf("doctor printed %d problems, want 2:\n%s", n, printed)
+	}
+	if _, problems := doctorProblems(t, url); len(problems) != 5 {
+		t.Errorf("the JSON output has %d findings, want all 5", len(problems))
+	}
+}
+
+func TestStatusAsksAnOlderNodeForAllFindings(t *testing.T) {
+	url := serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Query().Has("folded"):
+			w.WriteHeader(http.StatusBadRequest)
+		case r.URL.Path == "/api/findings":
+			fmt.Fprint(w, `{"filtered_count":1,"items":[{"severity":"warning","summary":"it is paused"}]}`)
+		default:
+			fmt.Fprint(w, `{"asked":"n1","leader":"n1","quorum":{},"nodes":[{"id":"n1"}]}`)
+		}
+	})
+	expectOutput(t, runSized(t, url, 0, "status").stdout, "warning it is paused")
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/findings"
@@ -83,6 +84,35 @@ func getFindingPage(ctx context.Context, c *api.Client, vhost string, size int) 
 	err = c.Get(ctx, api.ListPath("findings", vhost)+"?page=1&page_size="+strconv.Itoa(size), &page)
 	return page, err
 }
+
+// getFindingRows is like getFindingPage for all virtual hosts, but leaves out the findings that
+// others stand for. An older node refuses that parameter, and is asked for all findings.
+func getFindingRows(ctx context.Context, c *api.Client, size int) (page findingPage, err error) {
+	err = c.Get(ctx, api.Path("findings")+"?folded=true&page=1&page_size="+strconv.Itoa(size), &page)
+	if refusal, ok := errors.AsType[*api.ResponseError](err); ok && refusal.Status == http.StatusBadRequest {
+		return getFindingPage(ctx, c, "", size)
+	}
+	return page, err
+}
+
+// isShownElsewhere reports whether the node has put the finding into the row of another one.
+func (f *finding) isShownElsewhere() bool { return f.IsCause || f.Fold != nil && f.Fold.Index > 0 }
+
+// headline returns the row of a finding as one line.
+func (f *finding) headline() string {
+	switch {
+	case f.Fold != nil && f.Fold.Count > len(f.Fold.Names) && len(f.Fold.Names) >= foldNamesShown:
+		return f.Fold.Summary + ": " + strings.Join(f.Fold.Names[:foldNamesShown], ", ") + " and others"
+	case f.Fold != nil:
+		return f.Fold.Summary + ": " + strings.Join(f.Fold.Names, ", ")
+	case f.Cause != nil:
+		return f.Summary + ". Cause: " + f.Cause.Summary
+	}
+	return f.Summary
+}
+
+// foldNamesShown is the number of names that a node sends for a fold of many objects.
+const foldNamesShown = 10
 
 func (p *findingPage) problems() (n int) {
 	for _, c := range p.Counts {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/transport/http/schema"
 	"github.com/triagemq/triagemq/transport/text"
 )
 
@@ -33,16 +35,23 @@ func (cmd *apiCommand) printFindingsBelow(found []finding) {
 	}
 }
 
-// printFindings prints the first few problems of each code, and the first few notes.
+// printFindings prints the first few problems of each code, and the first few notes. Each code
+// links to the manual once.
 func (cmd *apiCommand) printFindings(found []finding) {
 	w, connection := cmd.in.Stdout, connectionFlags(cmd.client, cmd.in.Getenv)
 	const notes = "" // All notes count as one group.
 	var groups []string
-	seen := map[string]int{}
+	seen, linked := map[string]int{}, map[string]bool{}
 	for i, f := range found {
+		if f.isShownElsewhere() {
+			continue
+		}
 		group := notes
 		if isProblem(f.Severity) {
 			group = f.Code
+		}
+		if len(seen) > 0 && seen[group] < findingsPerCodeMax {
+			output.Println(w)
 		}
 		seen[group]++
 		if seen[group] == findingsPerCodeMax+1 {
@@ -51,10 +60,15 @@ func (cmd *apiCommand) printFindings(found []finding) {
 		if seen[group] > findingsPerCodeMax {
 			continue
 		}
-		if i > 0 {
-			output.Println(w)
+		if f.Fold != nil {
+			printFold(w, found[i:], connection)
+		} else {
+			f.print(w, connection)
 		}
-		f.print(w, connection)
+		if f.Docs != "" && !linked[f.Docs] { // An older node serves no manual.
+			linked[f.Docs] = true
+			output.Printf(w, "%-*s%s/%s\n", labelWidth, "Manual:", cmd.BaseURL(), text.Escape(f.Docs))
+		}
 	}
 	for _, group := range groups {
 		more := seen[group] - findingsPerCodeMax
@@ -66,22 +80,53 @@ func (cmd *apiCommand) printFindings(found []finding) {
 	}
 }
 
-// print prints a finding. Each command is on a line of its own, however long it is.
+// print prints a finding with its cause, whose actions come first.
 func (f *finding) print(w io.Writer, connection string) {
-	label := "Note:"
-	if isProblem(f.Severity) {
-		label = "Problem:"
-	}
-	printLabeled(w, label, f.Summary)
-	if f.Severity == findings.Critical.String() {
-		printLabeled(w, "Severity:", f.Severity)
-	}
+	f.printHeading(w, f.Summary)
 	if !f.Since.IsZero() {
 		age := output.Duration(max(time.Since(f.Since), 0))
 		printLabeled(w, "Since:", localTime(&f.Since)+" ("+age+" ago)")
 	}
 	printLabeled(w, "Impact:", f.Impact)
-	for _, a := range f.Actions {
+	if f.Cause != nil {
+		printLabeled(w, "Cause:", f.Cause.Summary)
+		printActions(w, f.Cause.Actions, connection)
+	}
+	printActions(w, f.Actions, connection)
+}
+
+func (f *finding) printHeading(w io.Writer, summary string) {
+	label := "Note:"
+	if isProblem(f.Severity) {
+		label = "Problem:"
+	}
+	printLabeled(w, label, summary)
+	if f.Severity == findings.Critical.String() {
+		printLabeled(w, "Severity:", f.Severity)
+	}
+}
+
+// printFold prints the fold that begins with the first of the findings. It gives the summaries of a
+// few, and the actions for the first.
+func printFold(w io.Writer, found []finding, connection string) {
+	first, shown := &found[0], 0
+	first.printHeading(w, first.Fold.Summary)
+	for _, f := range found {
+		if f.Fold != nil && f.Fold.Key == first.Fold.Key && shown < findingsPerCodeMax {
+			printLabeled(w, fmt.Sprintf("%*s", labelWidth, "- "), f.Summary)
+			shown++
+		}
+	}
+	if rest := first.Fold.Count - shown; rest > 0 {
+		printLabeled(w, "", fmt.Sprintf("and %d more, which doctor --json lists", rest))
+	}
+	printLabeled(w, "Impact:", first.Impact)
+	printActions(w, first.Actions, connection)
+}
+
+// printActions prints each command on a line of its own, however long it is.
+func printActions(w io.Writer, actions []schema.Action, connection string) {
+	for _, a := range actions {
 		if a.Command == "" {
 			printLabeled(w, "Action:", a.Text)
 			continue

@@ -43,14 +43,18 @@ func findJob(in *Invocation) error {
 
 func (cmd *jobCommand) printSearch(id string, search *schema.JobSearch) {
 	w := cmd.in.Stdout
-	for i := range search.Jobs {
+	jobs := joinStays(search.Jobs)
+	for i := range jobs {
 		if i > 0 {
 			output.Println(w)
 		}
-		cmd.printJob(&search.Jobs[i], idForActions(id, search, &search.Jobs[i]))
+		cmd.printJob(&jobs[i], idForActions(id, search, &jobs[i]))
 	}
-	if len(search.Jobs) == 0 {
+	if len(jobs) == 0 {
 		printSentence(w, "Found no job with the ID "+output.ShellWord(id)+".")
+	}
+	isLost := len(search.Losses) > 0 && search.Losses[0].Matches
+	if len(jobs) == 0 && !isLost {
 		cmd.printReach(w, search)
 		// Without queues there is no gap, but the job may have been in a deleted queue.
 		if search.RecordsSince.IsZero() && !slices.ContainsFunc(search.Gaps, isNotKept) {
@@ -58,7 +62,33 @@ func (cmd *jobCommand) printSearch(id string, search *schema.JobSearch) {
 		}
 		printBulkActions(w, search.BulkActions)
 	}
+	printLosses(w, search.Losses, isLost)
+	if len(jobs) > 0 || isLost {
+		search.Gaps = gapsBesideHits(search)
+	}
 	cmd.printGaps(w, search)
+}
+
+// printLosses prints recent publishes that did not get in. If isLost is set, they had the ID.
+func printLosses(w io.Writer, losses []schema.JobLoss, isLost bool) {
+	switch {
+	case isLost:
+		output.Printf(w, "\nA message with this ID was published, but did not get in:\n")
+	case len(losses) > 0:
+		output.Printf(w, "\nIt may be among these publishes, which did not get in:\n")
+	}
+	for _, l := range losses {
+		output.PrintIndented(w, "  - ", "    ", l.Text)
+	}
+}
+
+// gapsBesideHits returns the gaps that matter although the ID was found. That another virtual host
+// keeps no records is not one of them, because a job never leaves its virtual host.
+func gapsBesideHits(search *schema.JobSearch) []schema.JobGap {
+	return slices.DeleteFunc(slices.Clone(search.Gaps), func(gap schema.JobGap) bool {
+		hasJob := slices.ContainsFunc(search.Jobs, func(j schema.Job) bool { return j.VHost == gap.VHost })
+		return isNotKept(gap) && !hasJob
+	})
 }
 
 // idForActions returns the ID that selects only one job of a search. That is the ID that the user
@@ -182,6 +212,9 @@ func (cmd *jobCommand) nextSteps(j *schema.Job, actionID string) (steps []jobSte
 	}
 	if j.ReplacedBy != "" {
 		add("To find the job that replaced it", "job find", j.ReplacedBy, "")
+	}
+	if j.Deletion != "" {
+		add("To undo the deletion, with all messages that it removed", "message undo", j.Deletion, "")
 	}
 	inQueue := " --queue " + output.ShellWord(j.Queue)
 	for _, action := range j.Actions {

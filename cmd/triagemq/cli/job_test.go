@@ -32,9 +32,15 @@ func (s *jobScene) attempt(id string, outcome error) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.work(outcome)
+}
+
+// work lets a worker end the attempt of the next job with the given outcome.
+func (s *jobScene) work(outcome error) {
+	s.t.Helper()
 	ctx, stop := context.WithCancel(s.t.Context())
 	defer stop()
-	err = s.client.Consume(ctx, "emails", func(context.Context, *client.Delivery) error {
+	err := s.client.Consume(ctx, "emails", func(context.Context, *client.Delivery) error {
 		stop()
 		return outcome
 	})

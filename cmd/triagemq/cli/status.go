@@ -96,7 +96,11 @@ func showStatus(in *Invocation) error {
 	}
 	var found findingPage
 	err = askNewerNode(cmd.Client, func(node *api.Client) (err error) {
-		found, err = getFindingPage(in.Context, node, "", statusRowsMax)
+		if *asJSON {
+			found, err = getFindingPage(in.Context, node, "", statusRowsMax)
+		} else {
+			found, err = getFindingRows(in.Context, node, statusRowsMax)
+		}
 		return err
 	})
 	isOlder := errors.Is(err, errNoFindings)
@@ -110,7 +114,7 @@ func showStatus(in *Invocation) error {
 		return cmp.Or(output.PrintJSON(in.Stdout, all), healthError(&cluster))
 	}
 	seesAllQueues := page.Total >= totals.Objects.Queues
-	printJobSummary(in.Stdout, &totals, troubled, seesAllQueues)
+	printJobSummary(in.Stdout, labelWidthOf(&cluster), &totals, troubled, seesAllQueues)
 	printFindingSummary(in.Stdout, &found, cluster.Warnings)
 	switch {
 	case found.Total+len(cluster.Warnings) > 0:
@@ -140,11 +144,19 @@ func printClusterSummary(w io.Writer, s *api.ClusterStatus) {
 	t.Print(w)
 }
 
+// labelWidthOf returns the length of the longest label that printClusterSummary prints.
+func labelWidthOf(s *api.ClusterStatus) int {
+	if s.HasSites() {
+		return len("Active site")
+	}
+	return len("Cluster")
+}
+
 // printJobSummary prints the totals and the queues with problems. The totals other than the jobs
-// cover the whole cluster.
-func printJobSummary(w io.Writer, o *overview, troubled []queueInfo, seesAllQueues bool) {
+// cover the whole cluster. They line up with the cluster's summary, which has been printed.
+func printJobSummary(w io.Writer, labelWidth int, o *overview, troubled []queueInfo, seesAllQueues bool) {
 	t := output.NewFields()
-	t.Row("Clients", output.Count(o.Objects.Connections, "connection")+", "+output.Count(o.Objects.Consumers, "consumer"))
+	t.Row(fmt.Sprintf("%-*s", labelWidth, "Clients"), output.Count(o.Objects.Connections, "connection")+", "+output.Count(o.Objects.Consumers, "consumer"))
 	t.Row("Queues", o.Objects.Queues)
 	if o.Jobs != nil && !seesAllQueues {
 		t.Row("Jobs", o.jobs()+" (in your virtual hosts)")
@@ -168,7 +180,7 @@ func printFindingSummary(w io.Writer, page *findingPage, printed []api.Warning) 
 	if len(rows) > 0 {
 		t := output.NewTable("SEVERITY", "FINDING").Wrap("FINDING")
 		for _, f := range rows {
-			t.Row(f.Severity, f.Summary)
+			t.Row(f.Severity, f.headline())
 		}
 		output.Println(w)
 		t.Print(w)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -40,5 +41,18 @@ func TestPing(t *testing.T) {
 	requests.Store(0)
 	if got := runSized(t, starting.URL+","+other.URL, 0, "ping"); got.code != exit.Failed {
 		t.Errorf("ping of a node that is not ready and of another server = %+v, want exit.Failed", got)
+	}
+}
+
+func TestStatusWithAStandbyIsIndentedEvenly(t *testing.T) {
+	url := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"asked":"n1","leader":"n1","quorum":{},"active_site":"east",`+
+			`"nodes":[{"id":"n1","site":"east","role":"voter"},{"id":"s1","site":"west","role":"standby"}]}`)
+	})
+	printed := runSized(t, url, 0, "status").stdout
+	for _, want := range []string{"Cluster       0 of", "Active site   east", "Clients       0 conn"} {
+		if !strings.Contains(printed, want) {
+			t.Errorf("the status lacks %q:\n%s", want, printed)
+		}
 	}
 }

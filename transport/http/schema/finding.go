@@ -21,11 +21,6 @@ type Finding struct {
 	// Path is that of the object's page in the web UI. Nodes before version 0.6.0 do not send it.
 	Path string `json:"path"`
 
-	// Evidence has the measurements and names on which the finding rests. Its keys depend on the
-	// code, and each value is a string or a number.
-	Evidence map[string]any `json:"evidence"`
-	// Actions lists the steps that help, the best one first.
-	Actions []Action `json:"actions"`
 	// Docs is the section of the manual about the code, such as
 	// "docs/reference/findings.md#refusing".
 	Docs string `json:"docs,omitempty"`
@@ -36,6 +31,12 @@ type Finding struct {
 	IsCause bool `json:"is_cause,omitempty"`
 	// Fold is set if the list has several findings like this one, which are shown as one row.
 	Fold *FindingFold `json:"fold,omitempty"`
+
+	// Evidence has the measurements and names on which the finding rests. Its keys depend on the
+	// code, and each value is a string or a number.
+	Evidence map[string]any `json:"evidence"`
+	// Actions lists the steps that help, the best one first.
+	Actions []Action `json:"actions"`
 }
 
 // FindingCause is a finding that explains another one. Its fields are those of a Finding.

@@ -56,6 +56,8 @@ type Job struct {
 	BoundFor []string `json:"bound_for,omitempty"`
 	// DiedIn is the queue to which a replay sends a dead letter.
 	DiedIn string `json:"died_in,omitempty"`
+	// Deletion names the operation that has deleted the job, while that can be undone.
+	Deletion string `json:"deletion,omitempty"`
 
 	// Batch, AwaitedBatch and Debounced are set only while the job is in its queue.
 	Batch string `json:"batch,omitempty"` // the batch of which it is a member

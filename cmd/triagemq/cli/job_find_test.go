@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/triagemq/triagemq/client"
+	"github.com/triagemq/triagemq/cmd/internal/exit"
+)
+
+func TestJobFindMentionsLostPublishes(t *testing.T) {
+	s := newJobScene(t)
+	s.expect("job keep --for 1d", exit.OK, ``)
+	s.call("POST", "exchanges/%2F/amq.default/publish",
+		`{"routing_key":"emials","payload":"","payload_encoding":"string","properties":{"message_id":"typo-1"}}`)
+	s.expect("job find typo-1", exit.Refused,
+		`^Found no job with the ID typo-1\.\n\nA message with this ID was published, but did not get in:\n.*did you mean emails\?\)\.\n$`)
+	s.expect("job find other", exit.Refused, `It may be among these publishes.*queue emials did not exist`)
+}
+
+func TestJobFindTellsOneStory(t *testing.T) {
+	s := newJobScene(t)
+	s.call("PUT", "vhosts/other", `{}`)
+	s.call("PUT", "permissions/other/guest", `{"configure":".*","write":".*","read":".*"}`)
+	s.call("PUT", "queues/other/q", `{}`)
+	s.expect("job keep --for 1d", exit.OK, ``)
+	s.attempt("twice", client.Reject(errors.New("first error")))
+	s.expect("job replay twice", exit.OK, ``)
+	s.work(client.Reject(errors.New("second error")))
+	printed := s.expect("job find twice", exit.OK, `^Job twice in queue triagemq.dead: dead\n.*first error.*second error.*$`)[0]
+	if strings.Count(printed, "Job twice") != 1 || strings.Count(printed, "Entered") != 1 {
+		t.Errorf("the job is printed as several:\n%s", printed)
+	}
+	if strings.Contains(printed, "did not cover") {
+		t.Errorf("an exact hit mentions another virtual host:\n%s", printed)
+	}
+}
+
+func TestJobFindSuggestsAnUndo(t *testing.T) {
+	s := newJobScene(t)
+	s.call("POST", "exchanges/%2F/amq.default/publish",
+		`{"routing_key":"emails","payload":"","payload_encoding":"string","properties":{"message_id":"one"}}`)
+	s.expect("message delete emails --yes", exit.OK, ``)
+	s.follow("one", "To undo the deletion, with all messages that it removed", `Returned 1 message`)
+}

@@ -300,7 +300,7 @@ var scheduleSection = section{
 		},
 		{
 			code: ScheduleCorrected, harm: harmSettings, severity: Warning,
-			meaning: "The schedule runs on fewer days than it did before version 0.5.0.",
+			meaning: "The schedule runs on fewer days than it did in an earlier version.",
 			remedy:  "Use one of the spellings that the finding shows.",
 		},
 	},

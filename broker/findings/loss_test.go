@@ -264,3 +264,41 @@ func TestBlockedFeedHasItsQueueAsTheCause(t *testing.T) {
 		}
 	})
 }
+
+func TestQuotaCountsOnlyItsOwnRefusals(t *testing.T) {
+	series := func(vhost string, cause fsm.LossCause, target string, messages int64) loss.Series {
+		return loss.Series{Subject: loss.Subject{VHost: vhost, Cause: cause, Target: target}, Messages: messages}
+	}
+	w := &workRound{round: &round{}, countedByQuota: map[loss.Subject]bool{}, losses: []loss.Series{
+		series("other", fsm.LossQuota, command.QuotaBytes, 1), series("v", fsm.LossQueueFull, command.QuotaBytes, 2),
+		series("v", fsm.LossQuota, command.QuotaMessages, 3), series("v", fsm.LossQuota, command.QuotaBytes, 4),
+	}}
+	if got := w.takeRefusals("v", command.QuotaBytes).Messages; got != 4 {
+		t.Errorf("the quota counts %d refusals, want 4", got)
+	}
+}
+
+func TestSummaryOfOneLoss(t *testing.T) {
+	for vhost, place := range map[string]string{"/": "", "v": " in virtual host v"} {
+		c := &lossCheck{now: time.UnixMilli(5000), Series: loss.Series{
+			Subject: loss.Subject{VHost: vhost, Cause: fsm.LossNoQueue}, Messages: 1, RoutingKey: "q",
+		}}
+		want := "1 message" + place + " reached no queue 5s ago, because queue q did not exist"
+		if got := c.finding().Describe(true).Summary; got != want {
+			t.Errorf("the summary is %q, want %q", got, want)
+		}
+	}
+}
+
+func TestFoldCountsObjectsOfOneKind(t *testing.T) {
+	var found []*Finding
+	for _, o := range []Object{
+		{KindExchange, "/", "x"}, {KindQueue, "/", "a"}, {KindQueue, "/", "a"}, {KindQueue, "/", "b"}, {KindQueue, "/", "c"},
+	} {
+		found = append(found, &Finding{Code: Postponed, Object: o})
+	}
+	want := []string{"postponed x", "3 queues have postponed messages[a b c]"}
+	if got := rowsText(Arrange(found, nil)); !slices.Equal(got, want) {
+		t.Errorf("the rows are %q, want %q", got, want)
+	}
+}

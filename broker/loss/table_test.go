@@ -145,3 +145,12 @@ func TestMerge(t *testing.T) {
 		t.Errorf("got %+v, want %+v", s, want)
 	}
 }
+
+// A transaction that only acknowledges can be refused too.
+func TestLossWithoutMessagesIsIgnored(t *testing.T) {
+	var table Table
+	table.Lost(fsm.Loss{Cause: fsm.LossQuota})
+	if all := table.Series(0); len(all) > 0 {
+		t.Errorf("got the series %+v, want none", all)
+	}
+}

@@ -3,18 +3,27 @@ package http
 import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// attributeFields returns the fields for the SQS or SNS attributes and tags of a queue or an
-// exchange. They are TriageMQ extensions, and each is left out if it would be empty.
-func attributeFields(attributes, tags []byte) (o object) {
+// attributesOf returns the SQS or SNS attributes and tags of a queue or an exchange. They are
+// TriageMQ extensions, and each is left out if it would be empty.
+func attributesOf(attributes, tags []byte) (a schema.Attributes) {
 	if len(attributes) > 0 {
-		o = append(o, field{"attributes", tableJSON(attributes)})
+		a.Attributes = tableJSON(attributes)
 	}
 	if len(tags) > 0 {
-		o = append(o, field{"tags", tableJSON(tags)})
+		a.Tags = tableJSON(tags)
 	}
-	return o
+	return a
+}
+
+// attributeFields is like attributesOf for an object that is built field by field.
+func attributeFields(attributes, tags []byte) object {
+	if len(attributes) == 0 && len(tags) == 0 {
+		return nil // This saves reflection for most queues of a long list.
+	}
+	return objectOf(attributesOf(attributes, tags))
 }
 
 // withAttributes changes the declaration of an imported queue or exchange, so that it also sets the

@@ -34,7 +34,7 @@ var (
 func listAudit(r *request) (response, error) {
 	limit, before := auditLimitParam.get(r), auditAfterParam.get(r)
 	user, vhost, oldest := auditUserParam.get(r), auditVHostParam.get(r), time.Now().Add(-auditRetention).UnixMilli()
-	entries, next := []fsm.ActView{}, any(nil)
+	entries, page := []fsm.ActView{}, schema.AuditPage{Items: []schema.AuditEntry{}}
 	r.view(func(s *fsm.State) {
 		s.Acts(before, func(a *fsm.ActView) bool {
 			if a.TimeMillis < oldest {
@@ -44,21 +44,20 @@ func listAudit(r *request) (response, error) {
 				return true
 			}
 			if len(entries) == max(limit, 1) {
-				next = strconv.FormatUint(before, 10)
+				page.Next = strconv.FormatUint(before, 10)
 				return false
 			}
 			entries, before = append(entries, *a), a.Serial
 			return true
 		})
 	})
-	items := []object{}
 	for _, a := range entries {
-		items = append(items, objectOf(schema.AuditEntry{
+		page.Items = append(page.Items, schema.AuditEntry{
 			TimeMillis: a.TimeMillis, User: a.User, Address: a.Address, Node: a.Node, Action: a.Method, Path: a.Path,
 			Query: a.Query, VHost: a.VHost, Refused: int(a.Refused), What: r.server.describeAuditEntry(&a),
-		}))
+		})
 	}
-	return ok(object{{"items", items}, {"next", next}})
+	return ok(objectOf(page))
 }
 
 // describeAuditEntry returns a human-readable description, such as "pause queue emails". An entry

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/transport/http/schema"
 	"github.com/triagemq/triagemq/transport/subscription"
 )
 
@@ -58,15 +59,10 @@ func bindingObject(b *fsm.BindingView) object {
 	if b.ToExchange {
 		kind = "exchange"
 	}
-	return object{
-		{"source", b.Source},
-		{"vhost", b.VHost},
-		{"destination", b.Destination},
-		{"destination_type", kind},
-		{"routing_key", b.Key},
-		{"arguments", tableJSON(b.Arguments)},
-		{"properties_key", propertiesKey(b.Key, b.Arguments)},
-	}
+	return objectOf(schema.Binding{
+		Source: b.Source, VHost: b.VHost, Destination: b.Destination, DestinationType: kind, RoutingKey: b.Key,
+		Arguments: tableJSON(b.Arguments), PropertiesKey: propertiesKey(b.Key, b.Arguments),
+	})
 }
 
 func (r *request) respondBindings(bindings []fsm.BindingView) (response, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // certificateUnits are the time units that the certificate expiration check accepts.
@@ -23,32 +24,31 @@ func (h *healthHandlers) checkCertificates(r *request) (response, error) {
 		return response{}, badRequest("Invalid expiration: expected a number of days, weeks, months or years, such as 2/months")
 	}
 	until := time.Now().Add(time.Duration(min(within, certificateUnitsMax*int(certificateUnits["years"]/unit))) * unit)
-	var expired []object
+	var expired []schema.ExpiringCertificate
 	for _, n := range h.nodes.nodeDetails(r.ctx()) {
 		for _, c := range n.Certificates {
 			if o := expiringCertificates(n.Name, &c, until); o != nil {
-				expired = append(expired, o)
+				expired = append(expired, *o)
 			}
 		}
 	}
 	if len(expired) > 0 {
-		return unhealthy("Certificates expiring", field{"expired", expired})
+		return unhealthy("Certificates expiring", schema.HealthCheck{Expired: expired})
 	}
-	return healthy()
+	return healthy(schema.HealthCheck{})
 }
 
 // expiringCertificates describes the certificates of a listener that are unreadable or expire
 // before until. It returns nil if there are none.
-func expiringCertificates(node string, c *broker.Certificate, until time.Time) object {
+func expiringCertificates(node string, c *broker.Certificate, until time.Time) *schema.ExpiringCertificate {
 	if len(c.Own.Before(until))+len(c.Authorities.Before(until)) == 0 && c.Own.Error+c.Authorities.Error == "" {
 		return nil
 	}
 	host, text, _ := net.SplitHostPort(c.Addr)
 	port, _ := strconv.Atoi(text)
-	return object{
-		{"node", node}, {"protocol", c.Protocol}, {"interface", host}, {"port", port},
-		{"certfile", c.Own.Path}, {"cacertfile", c.Authorities.Path},
-		{"certfile_expires_on", expiresOn(&c.Own, until)}, {"cacertfile_expires_on", expiresOn(&c.Authorities, until)},
+	return &schema.ExpiringCertificate{
+		Node: node, Protocol: c.Protocol, Interface: host, Port: port, Certfile: c.Own.Path, Cacertfile: c.Authorities.Path,
+		CertfileExpiresOn: expiresOn(&c.Own, until), CacertfileExpiresOn: expiresOn(&c.Authorities, until),
 	}
 }
 

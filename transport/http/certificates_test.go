@@ -16,7 +16,7 @@ func TestExpiringCertificates(t *testing.T) {
 		until       time.Time
 		want        string
 	}{
-		"good": {later, end, `{}`},
+		"good": {later, end, `null`},
 		"soon": {later, end.Add(time.Second), `{"node":"n1","protocol":"amqp/ssl","interface":"10.0.0.1","port":5671,"certfile":"/cert.pem","cacertfile":"/ca.pem",` +
 			`"certfile_expires_on":["2026-04-01 19:31:01"],"cacertfile_expires_on":[]}`},
 		"unreadable": {broker.CertificateFile{Path: "/ca.pem", Error: "it is not there"}, end, `{"node":"n1","protocol":"amqp/ssl","interface":"10.0.0.1","port":5671,` +

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // channelObjects returns the channels of the given connections.
@@ -18,7 +19,7 @@ func (h *connectionHandlers) channelObjects(connections []connection) []object {
 	items := []object{}
 	for _, ch := range h.broker.Channels(sessions) {
 		if c := byKey[ch.Session]; c != nil {
-			items = append(items, channelObject(&ch, c))
+			items = append(items, objectOf(channelOf(&ch, c)))
 		}
 	}
 	return items
@@ -26,31 +27,19 @@ func (h *connectionHandlers) channelObjects(connections []connection) []object {
 
 func channelName(c *connection, number uint16) string { return fmt.Sprintf("%s (%d)", c.name, number) }
 
-func channelObject(ch *fsm.ChannelView, c *connection) object {
+func channelOf(ch *fsm.ChannelView, c *connection) schema.Channel {
 	state := "running"
 	if ch.Failed {
 		state = "closing"
 	}
 	pending := c.traffic.Pending.Channels[ch.Number]
-	return object{
-		{"name", channelName(c, ch.Number)},
-		{"number", int(ch.Number)},
-		{"node", c.node},
-		{"vhost", c.VHost},
-		{"user", c.User},
-		{"user_who_performed_action", c.User},
-		{"state", state},
-		{"connection_details", c.summary()},
-		{"confirm", ch.Confirm},
-		{"prefetch_count", int(ch.Prefetch)},
-		{"global_prefetch_count", int(ch.PrefetchShared)},
-		{"consumer_count", ch.Consumers},
-		{"messages_unacknowledged", ch.Unacked},
-		{"messages_unconfirmed", pending.Unconfirmed},
-		{"transactional", pending.Transactional},
-		{"messages_uncommitted", pending.UncommittedPublishes},
-		{"acks_uncommitted", pending.UncommittedAcks},
-		{"pending_raft_commands", pending.Unconfirmed + pending.Unanswered},
+	return schema.Channel{
+		Name: channelName(c, ch.Number), Number: int(ch.Number), Node: c.node, VHost: c.VHost,
+		User: c.User, UserWhoPerformedAction: c.User, State: state, ConnectionDetails: c.summary(),
+		Confirm: ch.Confirm, PrefetchCount: int(ch.Prefetch), GlobalPrefetchCount: int(ch.PrefetchShared),
+		ConsumerCount: ch.Consumers, MessagesUnacknowledged: ch.Unacked, MessagesUnconfirmed: pending.Unconfirmed,
+		Transactional: pending.Transactional, MessagesUncommitted: pending.UncommittedPublishes,
+		AcksUncommitted: pending.UncommittedAcks, PendingRaftCommands: pending.Unconfirmed + pending.Unanswered,
 	}
 }
 
@@ -78,8 +67,10 @@ func (h *connectionHandlers) getChannel(r *request) (response, error) {
 			}
 			var consumers []fsm.ConsumerView
 			r.view(func(s *fsm.State) { consumers = s.ChannelConsumers(ch.Session, ch.Number) })
-			o := append(channelObject(&ch, &c), field{"consumer_details", h.consumerObjects(r, consumers)})
-			return r.respondObject(append(o, field{"publishes", []object{}}, field{"deliveries", []object{}}))
+			channel := channelOf(&ch, &c)
+			channel.ConsumerDetails = h.consumersOf(r, consumers)
+			channel.Publishes, channel.Deliveries = []schema.Table{}, []schema.Table{}
+			return r.respondObject(objectOf(channel))
 		}
 	}
 	return response{}, notFound()

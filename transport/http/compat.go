@@ -1,5 +1,7 @@
 package http
 
+import "github.com/triagemq/triagemq/transport/http/schema"
+
 // This file has the routes of RabbitMQ whose responses are constant in TriageMQ. They exist so that
 // RabbitMQ's clients and tools keep working.
 
@@ -23,10 +25,10 @@ func listFeatureFlags(r *request) (response, error) {
 		{"user_limits", "Configure connection and channel limits for a user"},
 		{"virtual_host_metadata", "Virtual host metadata (description, tags, etc)"},
 	} {
-		items = append(items, object{
-			{"name", f.name}, {"desc", f.description}, {"doc_url", ""}, {"state", "enabled"}, {"stability", "required"}, {"require_level", "hard"},
-			{"provided_by", "triagemq"},
-		})
+		items = append(items, objectOf(schema.FeatureFlag{
+			Name: f.name, Desc: f.description, State: "enabled", Stability: "required", RequireLevel: "hard",
+			ProvidedBy: "triagemq",
+		}))
 	}
 	return r.respondList(items)
 }
@@ -37,10 +39,10 @@ func enableFeatureFlag(r *request) (response, error) { return noContent() }
 // listDeprecatedFeatures lists the features that RabbitMQ has deprecated and TriageMQ continues to
 // support.
 func listDeprecatedFeatures(r *request) (response, error) {
-	return r.respondList([]object{{
-		{"name", "transient_nonexcl_queues"}, {"desc", "Queues that are neither durable nor exclusive"}, {"deprecation_phase", "permitted_by_default"},
-		{"doc_url", ""}, {"state", "permitted"}, {"provided_by", "triagemq"},
-	}})
+	return r.respondList([]object{objectOf(schema.DeprecatedFeature{
+		Name: "transient_nonexcl_queues", Desc: "Queues that are neither durable nor exclusive",
+		DeprecationPhase: "permitted_by_default", State: "permitted", ProvidedBy: "triagemq",
+	})})
 }
 
 // emptyList serves the lists of plugins that TriageMQ does not have. Metrics collectors request

@@ -16,6 +16,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // connectionBackend is the part of the broker that connectionHandlers uses.
@@ -123,45 +124,35 @@ func (c *connection) object() object {
 	ssl, _ := c.details.Get("ssl")
 	secure, _ := ssl.(bool)
 	state, stateReason := c.state()
-	o := object{
-		{"name", c.name},
-		{"user_provided_name", c.userProvidedName()},
-		{"node", c.node},
-		{"vhost", c.VHost},
-		{"user", c.User},
-		{"user_who_performed_action", c.User},
-		{"type", "network"},
-		{"state", state},
-		{"protocol", cmp.Or(c.detailString("protocol"), "AMQP 0-9-1")},
-		{"channels", c.Channels},
-		{"channel_max", c.detailInt("channel_max")},
-		{"frame_max", c.detailInt("frame_max")},
-		{"timeout", c.detailInt("timeout")},
-		{"connected_at", c.detailInt("connected_at")},
-		{"client_properties", c.clientProperties()},
-		{"auth_mechanism", c.detailString("auth_mechanism")},
-		{"host", c.detailString("host")},
-		{"port", c.detailInt("port")},
-		{"peer_host", c.detailString("peer_host")},
-		{"peer_port", c.detailInt("peer_port")},
-		{"ssl", secure},
-	}
-	for _, name := range []string{"ssl_protocol", "ssl_cipher", "ssl_hash", "ssl_key_exchange", "peer_cert_subject", "peer_cert_issuer", "peer_cert_validity"} {
-		v, _ := c.details.Get(name)
-		o = append(o, field{name, valueJSON(v)})
-	}
-	if stateReason != "" {
-		o = append(o, field{"state_reason", stateReason})
-	}
-	o = append(o, field{"recv_cnt", c.traffic.Reads}, field{"send_cnt", c.traffic.Writes})
-	o = append(o, withRate("recv_oct", c.traffic.ReceivedBytes, c.rates[0])...)
-	o = append(o, withRate("send_oct", c.traffic.SentBytes, c.rates[1])...)
-	return append(o, field{"send_pend", c.traffic.Pending.UnsentBytes})
+	return objectOf(schema.Connection{
+		Name: c.name, UserProvidedName: c.userProvidedName(), Node: c.node, VHost: c.VHost,
+		User: c.User, UserWhoPerformedAction: c.User, Type: "network", State: state, StateReason: stateReason,
+		Protocol: cmp.Or(c.detailString("protocol"), "AMQP 0-9-1"), Channels: c.Channels,
+		ChannelMax: c.detailInt("channel_max"), FrameMax: c.detailInt("frame_max"), Timeout: c.detailInt("timeout"),
+		ConnectedAt: c.detailInt("connected_at"), ClientProperties: c.clientProperties(),
+		AuthMechanism: c.detailString("auth_mechanism"), Host: c.detailString("host"), Port: c.detailInt("port"),
+		PeerHost: c.detailString("peer_host"), PeerPort: c.detailInt("peer_port"),
+
+		SSL: secure, SSLProtocol: c.detail("ssl_protocol"), SSLCipher: c.detail("ssl_cipher"),
+		SSLHash: c.detail("ssl_hash"), SSLKeyExchange: c.detail("ssl_key_exchange"),
+		PeerCertSubject: c.detail("peer_cert_subject"), PeerCertIssuer: c.detail("peer_cert_issuer"),
+		PeerCertValidity: c.detail("peer_cert_validity"),
+
+		RecvCnt: c.traffic.Reads, SendCnt: c.traffic.Writes, SendPend: c.traffic.Pending.UnsentBytes,
+		RecvOct: c.traffic.ReceivedBytes, RecvOctDetails: schema.Rate{Rate: c.rates[0]},
+		SendOct: c.traffic.SentBytes, SendOctDetails: schema.Rate{Rate: c.rates[1]},
+	})
+}
+
+// detail returns a detail of any type, or nil.
+func (c *connection) detail(name string) any {
+	v, _ := c.details.Get(name)
+	return valueJSON(v)
 }
 
 // summary returns the fields with which other resources refer to a connection.
-func (c *connection) summary() object {
-	return object{{"name", c.name}, {"peer_host", c.detailString("peer_host")}, {"peer_port", c.detailInt("peer_port")}}
+func (c *connection) summary() schema.ConnectionSummary {
+	return schema.ConnectionSummary{Name: c.name, PeerHost: c.detailString("peer_host"), PeerPort: c.detailInt("peer_port")}
 }
 
 // visibleConnections returns the connections that the user may see and that keep accepts, sorted by
@@ -215,7 +206,7 @@ func (h *connectionHandlers) listVHostConnections(r *request) (response, error) 
 func (h *connectionHandlers) listUserConnections(r *request) (response, error) {
 	var items []object
 	for _, c := range h.visibleConnections(r, func(c *connection) bool { return c.User == r.pathArgs["user"] }) {
-		items = append(items, object{{"name", c.name}, {"vhost", c.VHost}, {"user", c.User}, {"node", c.node}})
+		items = append(items, objectOf(schema.UserConnection{Name: c.name, VHost: c.VHost, User: c.User, Node: c.node}))
 	}
 	return r.respondList(items)
 }

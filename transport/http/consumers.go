@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func (h *connectionHandlers) listConsumers(r *request) (response, error) {
@@ -16,22 +17,22 @@ func (h *connectionHandlers) listConsumers(r *request) (response, error) {
 		visible := r.visibleVHosts()
 		consumers = slices.DeleteFunc(consumers, func(c fsm.ConsumerView) bool { return !slices.Contains(visible, c.VHost) })
 	}
-	return r.respondList(h.consumerObjects(r, consumers))
+	return r.respondList(objectsOf(h.consumersOf(r, consumers)))
 }
 
-func (h *connectionHandlers) consumerObjects(r *request, views []fsm.ConsumerView) []object {
+func (h *connectionHandlers) consumersOf(r *request, views []fsm.ConsumerView) []schema.Consumer {
 	if len(views) == 0 {
-		return []object{}
+		return []schema.Consumer{}
 	}
 	sessions := h.connectionsByKey(r)
-	items := make([]object, len(views))
+	items := make([]schema.Consumer, len(views))
 	for i := range views {
 		v, c := &views[i], sessions[views[i].Session]
 		// Progress can reveal message contents.
 		if v.Progress != "" && r.readDenied(fsm.ObjectName{VHost: v.VHost, Name: v.Queue}) != "" {
 			v.Progress = ""
 		}
-		items[i] = consumerObject(v, &c)
+		items[i] = consumerOf(v, &c)
 	}
 	return items
 }
@@ -45,7 +46,7 @@ func (h *connectionHandlers) connectionsByKey(r *request) map[fsm.SessionKey]con
 	return sessions
 }
 
-func consumerObject(v *fsm.ConsumerView, c *connection) object {
+func consumerOf(v *fsm.ConsumerView, c *connection) schema.Consumer {
 	arguments := object{}
 	if v.Priority != 0 {
 		arguments = object{{"x-priority", v.Priority}}
@@ -59,36 +60,23 @@ func consumerObject(v *fsm.ConsumerView, c *connection) object {
 	} else if !v.Active {
 		status = "waiting"
 	}
-	var renewedAt any
-	if v.RenewedMillis != 0 {
-		renewedAt = v.RenewedMillis
-	}
-	return object{
-		{"consumer_tag", v.Tag},
-		{"consumer_id", consumerID(v.Serial)},
-		{"queue", object{{"name", v.Queue}, {"vhost", v.VHost}}},
-		{"channel_details", object{
-			{"name", channelName(c, v.Channel)}, {"number", int(v.Channel)}, {"connection_name", c.name}, {"node", c.node},
-			{"user", c.User}, {"peer_host", c.detailString("peer_host")}, {"peer_port", c.detailInt("peer_port")},
-		}},
-		{"ack_required", !v.NoAck},
-		{"exclusive", v.Exclusive},
-		{"active", v.Active},
-		{"activity_status", status},
-		{"stream_consumer_name", orNull(v.Name)},
-		{"prefetch_count", int(v.Prefetch)},
-		{"consumer_timeout", v.TimeoutMillis},
-		{"renewed_at", renewedAt},
-		{"progress", orNull(v.Progress)},
-		{"arguments", arguments},
+	return schema.Consumer{
+		ConsumerTag: v.Tag, ConsumerID: consumerID(v.Serial), Queue: schema.QueueName{Name: v.Queue, VHost: v.VHost},
+		ChannelDetails: schema.ChannelSummary{
+			Name: channelName(c, v.Channel), Number: int(v.Channel), ConnectionName: c.name, Node: c.node,
+			User: c.User, PeerHost: c.detailString("peer_host"), PeerPort: c.detailInt("peer_port"),
+		},
+		AckRequired: !v.NoAck, Exclusive: v.Exclusive, Active: v.Active, ActivityStatus: status,
+		StreamConsumerName: v.Name, PrefetchCount: int(v.Prefetch), ConsumerTimeout: v.TimeoutMillis,
+		RenewedAt: v.RenewedMillis, Progress: v.Progress, Arguments: arguments,
 	}
 }
 
-// consumerID returns a consumer's cluster-wide ID, or nil for a basic.get. A consumer tag is unique
+// consumerID returns a consumer's cluster-wide ID, or "" for a basic.get. A consumer tag is unique
 // only within its channel.
-func consumerID(serial uint64) any {
+func consumerID(serial uint64) string {
 	if serial == 0 {
-		return nil
+		return ""
 	}
 	return strconv.FormatUint(serial, 10)
 }
@@ -118,7 +106,7 @@ func (h *connectionHandlers) releaseConsumer(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return ok(object{{"released", int(o.count)}})
+	return ok(objectOf(schema.Release{Released: int(o.count)}))
 }
 
 // findConsumer returns the consumer that the query names. The channel parameter is needed only if

@@ -42,7 +42,7 @@ type definitionHandlers struct {
 func (h *definitionHandlers) exportDefinitions(r *request) (response, error) {
 	e := &exporter{request: r, handlers: h, vhost: r.vhost()}
 	e.queues = sync.OnceValue(func() []fsm.QueueDetail { return h.broker.QueueDetails(h.broker.QueueNames(e.vhost)) })
-	o := append(object{{"rabbit_version", rabbitVersion}}, h.overview.productFields()...)
+	o := append(object{{"rabbit_version", rabbitVersion}}, objectOf(h.overview.product())...)
 	for _, s := range sectionsBy(exportOrder) {
 		if e.vhost != "" && s.scope == clusterScope {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 	"github.com/triagemq/triagemq/transport/httpport"
 	"github.com/triagemq/triagemq/transport/text"
 )
@@ -28,6 +29,11 @@ type apiError struct {
 
 // Error implements error.
 func (e *apiError) Error() string { return e.code }
+
+// object returns the body of the response. Package schema lists the fields that extra can have.
+func (e *apiError) object() object {
+	return append(objectOf(schema.Error{Code: e.code, Reason: e.reason}), e.extra...)
+}
 
 func badRequest(reason any) *apiError {
 	return &apiError{status: nethttp.StatusBadRequest, code: "bad_request", reason: reason}

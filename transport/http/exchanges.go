@@ -7,6 +7,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // exchangeBackend is the part of the broker that exchangeHandlers uses.
@@ -31,35 +32,26 @@ func (h *exchangeHandlers) listExchanges(r *request) (response, error) {
 	}
 	items := make([]object, len(exchanges))
 	for i := range exchanges {
-		items[i] = h.exchangeObject(r, &exchanges[i])
+		items[i] = objectOf(h.exchangeOf(r, &exchanges[i]))
 	}
 	return r.respondList(items)
 }
 
-func (h *exchangeHandlers) exchangeObject(r *request, x *fsm.ExchangeView) object {
-	o := object{
-		{"name", x.Name},
-		{"vhost", x.VHost},
-		{"type", x.Type},
-		{"durable", x.Durable},
-		{"auto_delete", x.AutoDelete},
-		{"internal", x.Internal},
-		{"arguments", tableJSON(x.Arguments)},
-	}
-	o = append(o, r.topicFields(x)...)
-	o = append(o, attributeFields(x.Attributes, x.Tags)...)
-	// Like RabbitMQ, omit the field if there is no policy. A null makes rabbitmqadmin crash.
-	if x.Policy.Policy != "" {
-		o = append(o, field{"policy", x.Policy.Policy})
+func (h *exchangeHandlers) exchangeOf(r *request, x *fsm.ExchangeView) schema.Exchange {
+	out := schema.Exchange{
+		Name: x.Name, VHost: x.VHost, Type: x.Type, Durable: x.Durable, AutoDelete: x.AutoDelete, Internal: x.Internal,
+		Arguments: tableJSON(x.Arguments), ARN: r.topicARN(x), Attributes: attributesOf(x.Attributes, x.Tags),
+		// Like RabbitMQ, omit the field if there is no policy. A null makes rabbitmqadmin crash.
+		Policy: x.Policy.Policy,
 	}
 	if x.Type == fsm.DelayedExchangeType {
-		o = append(o, field{"messages_delayed", x.Delayed}, field{"messages_postponed", x.Postponed})
+		out.MessagesDelayed, out.MessagesPostponed = &x.Delayed, &x.Postponed
 	}
 	if x.Meter.LastMillis != 0 {
 		rates := h.broker.Rates().Of(x.Serial)
-		o = append(o, field{"message_stats", messageStats(exchangeCounters, &x.Meter.Counts, &rates)})
+		out.MessageStats = messageStats(exchangeCounters, &x.Meter.Counts, &rates)
 	}
-	return o
+	return out
 }
 
 // exchangeName returns the name of the exchange in the path.
@@ -84,7 +76,9 @@ func (h *exchangeHandlers) getExchange(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return r.respondObject(append(h.exchangeObject(r, &x), field{"incoming", []object{}}, field{"outgoing", []object{}}))
+	exchange := h.exchangeOf(r, &x)
+	exchange.Incoming, exchange.Outgoing = []schema.Table{}, []schema.Table{}
+	return r.respondObject(objectOf(exchange))
 }
 
 func (h *exchangeHandlers) putExchange(r *request) (response, error) {

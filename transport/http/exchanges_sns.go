@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Topics gives the management API access to SNS, which another front end implements.
@@ -39,13 +40,13 @@ type TopicResult struct {
 	Duplicate      bool     // a FIFO topic has dropped the message
 }
 
-// topicFields returns the fields that an exchange has if it is an SNS topic.
-func (r *request) topicFields(x *fsm.ExchangeView) object {
+// topicARN returns the ARN of an exchange that is an SNS topic, and otherwise "".
+func (r *request) topicARN(x *fsm.ExchangeView) string {
 	topics := r.server.cfg.Topics
 	if x.Type != fsm.SNSExchangeType || topics == nil {
-		return nil
+		return ""
 	}
-	return object{{"arn", topics.ARN(x.Name)}}
+	return topics.ARN(x.Name)
 }
 
 // topicMessageCopies is how often a publish may copy its message: twice for the subscribers, and
@@ -81,12 +82,10 @@ func publishToTopic(r *request) (response, error) {
 	case err != nil:
 		return response{}, err
 	}
-	return ok(object{
-		{"message_id", result.MessageID},
-		{"sequence_number", orNull(result.SequenceNumber)},
-		{"queues", append([]string{}, result.Queues...)},
-		{"duplicate", result.Duplicate},
-	})
+	return ok(objectOf(schema.SNSResult{
+		MessageID: result.MessageID, SequenceNumber: result.SequenceNumber, Queues: orEmpty(result.Queues),
+		Duplicate: result.Duplicate,
+	}))
 }
 
 func parseTopicMessage(body fields) (m TopicMessage, err error) {

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
+
 	"strconv"
 	"time"
 
@@ -12,6 +12,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves /api/feeds. The state machine decides who may change a feed (see
@@ -41,7 +42,7 @@ func listFeeds(r *request) (response, error) {
 			}
 		})
 		for i := range shown {
-			items = append(items, r.feedObject(&shown[i]))
+			items = append(items, objectOf(r.feedOf(&shown[i])))
 		}
 	}
 	return r.respondList(items)
@@ -61,41 +62,46 @@ func getFeed(r *request) (response, error) {
 	if !found {
 		return response{}, notFound()
 	}
-	partitions := []object{}
+	feed := r.feedOf(&f)
+	feed.Partitions = []schema.FeedPartition{}
 	for _, p := range f.Partitions {
-		o := object{{"partition", p.Partition}, {"offset", p.Offset}, {"end_offset", p.End}, {"lag", p.End - p.Offset}}
-		partitions = append(partitions, append(o, feedHoldFields(p.Hold)...))
+		feed.Partitions = append(feed.Partitions, schema.FeedPartition{
+			Partition: int(p.Partition), Offset: p.Offset, EndOffset: p.End, Lag: p.End - p.Offset, FeedHold: feedHoldOf(p.Hold),
+		})
 	}
-	return r.respondObject(append(r.feedObject(&f), field{"partitions", partitions}))
+	return r.respondObject(objectOf(feed))
 }
 
-func (r *request) feedObject(f *shownFeed) object {
-	return slices.Concat(feedSettings(&f.FeedView), object{{"state", f.State()}}, feedHoldFields(f.Hold), object{
-		{"lag", f.Lag}, {"jobs", f.Jobs}, {"skipped", f.Skipped}, {"missed", f.Missed},
-		{"partition_count", len(f.Partitions)}, {"can_change", f.mayChange && r.hasVHostAccess(f.VHost)},
-	})
+func (r *request) feedOf(f *shownFeed) schema.Feed {
+	return schema.Feed{
+		FeedSettings: feedSettingsOf(&f.FeedView), State: f.State(), FeedHold: feedHoldOf(f.Hold),
+		Lag: f.Lag, Jobs: f.Jobs, Skipped: f.Skipped, Missed: f.Missed,
+		PartitionCount: len(f.Partitions), CanChange: f.mayChange && r.hasVHostAccess(f.VHost),
+	}
 }
 
-func feedHoldFields(hold fsm.FeedHold) object {
+func feedHoldOf(hold fsm.FeedHold) schema.FeedHold {
 	if hold.Cause == fsm.FeedRunning {
-		return object{{"cause", nil}, {"reason", nil}}
+		return schema.FeedHold{}
 	}
-	return object{{"cause", hold.Cause.String()}, {"reason", hold.Reason}}
+	return schema.FeedHold{Cause: hold.Cause.String(), Reason: &hold.Reason}
 }
 
 // feedSettings returns the fields that define a feed.
-func feedSettings(f *fsm.FeedView) object {
-	destination := object{{"queue", f.RoutingKey}}
-	if f.Exchange != "" {
-		destination = object{
-			{"exchange", f.Exchange}, {"routing_key", f.RoutingKey},
-			{"route_by_key", f.RouteByKey}, {"skip_unroutable", f.SkipUnroutable},
-		}
+func feedSettings(f *fsm.FeedView) object { return objectOf(feedSettingsOf(f)) }
+
+func feedSettingsOf(f *fsm.FeedView) schema.FeedSettings {
+	s := schema.FeedSettings{
+		Name: f.Name, VHost: f.VHost, User: f.Owner, Topic: f.Topic, From: feedStartText(f.FromMillis), Paused: f.Paused,
 	}
-	return slices.Concat(
-		object{{"name", f.Name}, {"vhost", f.VHost}, {"user", f.Owner}, {"topic", f.Topic}},
-		destination,
-		object{{"from", feedStartText(f.FromMillis)}, {"paused", f.Paused}})
+	if f.Exchange == "" {
+		s.Queue = &f.RoutingKey
+		return s
+	}
+	s.FeedExchange = &schema.FeedExchange{
+		Exchange: f.Exchange, RoutingKey: f.RoutingKey, RouteByKey: f.RouteByKey, SkipUnroutable: f.SkipUnroutable,
+	}
+	return s
 }
 
 func feedStartText(fromMillis int64) string {

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Health checks respond with 200 {"status":"ok"} or with 503 {"status":"failed","reason":…}.
@@ -28,13 +29,14 @@ type healthHandlers struct {
 	nodes  *nodeHandlers
 }
 
-func healthy(extra ...field) (response, error) {
-	return ok(append(object{{"status", "ok"}}, extra...))
+func healthy(details schema.HealthCheck) (response, error) {
+	details.Status = "ok"
+	return ok(objectOf(details))
 }
 
-func unhealthy(reason string, extra ...field) (response, error) {
-	o := append(object{{"status", "failed"}, {"reason", reason}}, extra...)
-	return response{status: nethttp.StatusServiceUnavailable, body: o}, nil
+func unhealthy(reason string, details schema.HealthCheck) (response, error) {
+	details.Status, details.Reason = "failed", reason
+	return response{status: nethttp.StatusServiceUnavailable, body: objectOf(details)}, nil
 }
 
 // checkAlarms ignores the alarms of standbys, which block nobody.
@@ -48,32 +50,33 @@ func (h *healthHandlers) checkLocalAlarms(r *request) (response, error) {
 }
 
 func checkNodeAlarms(nodes []broker.NodeDetails, reason string) (response, error) {
-	var alarms []object
+	var alarms []schema.Alarm
 	for _, n := range nodes {
 		for _, a := range []struct {
 			resource string
 			stands   bool
 		}{{"memory", n.MemAlarm}, {"disk", n.DiskAlarm}} {
 			if a.stands {
-				alarms = append(alarms, append(object{{"node", n.Name}, {"resource", a.resource}}, alarmDetails(&n, a.resource)...))
+				alarms = append(alarms, alarmOf(&n, a.resource))
 			}
 		}
 	}
 	if len(alarms) > 0 {
-		return unhealthy(reason, field{"alarms", alarms})
+		return unhealthy(reason, schema.HealthCheck{Alarms: alarms})
 	}
-	return healthy()
+	return healthy(schema.HealthCheck{})
 }
 
-// alarmDetails returns how many bytes of a resource are free, and how many must be free for
-// publishers to resume.
-func alarmDetails(n *broker.NodeDetails, resource string) object {
+// alarmOf says how many bytes of a resource are free, and how many must be free for publishers to
+// resume. Older nodes do not report that.
+func alarmOf(n *broker.NodeDetails, resource string) schema.Alarm {
+	alarm := schema.Alarm{Node: n.Name, Resource: resource}
 	for _, d := range n.AlarmDetails {
 		if d.Resource == resource {
-			return object{{"free_bytes", d.FreeBytes}, {"needed_bytes", d.NeededBytes}}
+			alarm.FreeBytes, alarm.NeededBytes = &d.FreeBytes, &d.NeededBytes
 		}
 	}
-	return nil // Older nodes do not report details.
+	return alarm
 }
 
 // checkQuorumCritical fails if the cluster would lose its quorum without this node.
@@ -89,19 +92,19 @@ func (h *healthHandlers) checkQuorumCritical(r *request) (response, error) {
 		}
 	}
 	if voters <= 1 {
-		return healthy(field{"reason", "single node cluster"})
+		return healthy(schema.HealthCheck{Reason: "single node cluster"})
 	}
 	if own.Voter && running-1 <= voters/2 {
-		return unhealthy(fmt.Sprintf("Only %d of %d voters are running, so the cluster would lose its quorum without this node", running, voters), field{"queues", []object{}})
+		return unhealthy(fmt.Sprintf("Only %d of %d voters are running, so the cluster would lose its quorum without this node", running, voters), schema.HealthCheck{Queues: []schema.Table{}})
 	}
-	return healthy()
+	return healthy(schema.HealthCheck{})
 }
 
 func (h *healthHandlers) checkReady(r *request) (response, error) {
 	if err := h.broker.Ready(); err != nil {
-		return unhealthy(err.Error())
+		return unhealthy(err.Error(), schema.HealthCheck{})
 	}
-	return healthy()
+	return healthy(schema.HealthCheck{})
 }
 
 func (h *healthHandlers) checkPort(r *request) (response, error) {
@@ -112,12 +115,12 @@ func (h *healthHandlers) checkPort(r *request) (response, error) {
 	own := h.broker.OwnDetails()
 	ports := []int{}
 	for _, l := range listenersOf(&own) {
-		ports = append(ports, l.port)
+		ports = append(ports, l.Port)
 	}
 	if !slices.Contains(ports, port) {
-		return unhealthy("No active listener", field{"missing", port}, field{"ports", ports})
+		return unhealthy("No active listener", schema.HealthCheck{Missing: port, Ports: ports})
 	}
-	return healthy(field{"port", port})
+	return healthy(schema.HealthCheck{Port: &port})
 }
 
 // protocolAliases maps alternative protocol names to the names in the list of listeners.
@@ -131,15 +134,17 @@ func (h *healthHandlers) checkProtocol(r *request) (response, error) {
 	own := h.broker.OwnDetails()
 	protocols := []string{}
 	for _, l := range listenersOf(&own) {
-		protocols = append(protocols, l.protocol)
+		protocols = append(protocols, l.Protocol)
 	}
 	if !slices.Contains(protocols, protocol) && !slices.Contains(protocols, protocolAliases[protocol]) {
-		return unhealthy("No active listener", field{"missing", protocol}, field{"protocols", protocols})
+		return unhealthy("No active listener", schema.HealthCheck{Missing: protocol, Protocols: protocols})
 	}
-	return healthy(field{"protocol", protocol})
+	return healthy(schema.HealthCheck{Protocol: protocol})
 }
 
-func (h *healthHandlers) checkVHosts(r *request) (response, error) { return healthy() }
+func (h *healthHandlers) checkVHosts(r *request) (response, error) {
+	return healthy(schema.HealthCheck{})
+}
 
 // alivenessQueue is the name of the queue that RabbitMQ uses for its aliveness test.
 const alivenessQueue = fsm.AlivenessQueue
@@ -170,11 +175,11 @@ func (h *healthHandlers) checkAliveness(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return healthy()
+	return healthy(schema.HealthCheck{})
 }
 
 // healthz reports that the process is alive. It does not depend on the cluster.
-func (h *healthHandlers) healthz(r *request) (response, error) { return ok(object{{"status", "ok"}}) }
+func (h *healthHandlers) healthz(r *request) (response, error) { return healthy(schema.HealthCheck{}) }
 
 // standbyParam makes a standby that keeps up count as ready, as a rolling restart needs.
 var standbyParam = enumParam("standby", "fail", "ok")
@@ -187,14 +192,11 @@ func (h *healthHandlers) readyz(r *request) (response, error) {
 	}
 	err := check()
 	if err == nil {
-		return ok(object{{"status", "ready"}})
+		return ok(objectOf(schema.Readiness{Status: "ready"}))
 	}
-	body := object{{"reason", err.Error()}, {"status", "not ready"}}
+	body := schema.Readiness{Reason: err.Error(), Status: "not ready", Starting: errors.Is(err, broker.ErrStarting)}
 	if inactive, isInactive := errors.AsType[*broker.InactiveError](err); isInactive {
-		body = append(body, field{"inactive", inactiveState(inactive)})
+		body.Inactive = inactiveState(inactive)
 	}
-	if errors.Is(err, broker.ErrStarting) {
-		body = append(body, field{"starting", true})
-	}
-	return response{status: nethttp.StatusServiceUnavailable, body: body}, nil
+	return response{status: nethttp.StatusServiceUnavailable, body: objectOf(body)}, nil
 }

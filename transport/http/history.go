@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/history"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // historyBackend is the part of the broker that historyHandlers uses.
@@ -53,38 +54,38 @@ func (h *historyHandlers) getQueueHistory(r *request) (response, error) {
 	}
 	q := &found[0]
 	chart := h.broker.History().Queue(q.Serial, r.historySpan())
-	o := chartObject(chart)
+	out := historyOf(chart)
 	// The messages of these queues count as jobs of other queues, or of none.
 	if q.DelayQueue || q.DeadStored > 0 || q.Name == fsm.DeadQueue || q.Name == fsm.DeletedQueue {
-		o = append(o, field{"stored", depthColumn(chart, history.Deliverable)})
+		out.Stored = depthColumn(chart, history.Deliverable)
 	}
-	return ok(o)
+	return ok(objectOf(out))
 }
 
-// chartObject returns a chart as one array for each measure, with null for gaps.
-func chartObject(c history.Chart) object {
-	return object{
-		{"every", int(c.Every / time.Second)},
-		{"shortened", c.Shortened},
-		{"times", timeColumn(c)},
-		{"publish_rate", rateColumn(c, history.Published)},
-		{"ack_rate", rateColumn(c, history.Acked)},
-		{"failure_rate", rateColumn(c, history.Failed)},
-		{"ready", depthColumn(c, history.Ready)},
-		{"unacked", depthColumn(c, history.Unacked)},
-		{"retrying", depthColumn(c, history.Retrying)},
-		{"scheduled", depthColumn(c, history.Scheduled)},
-		{"dead", depthColumn(c, history.Dead)},
-		{"oldest_age", chartColumn(c, func(p *history.Point) any { return p.OldestAgeSeconds })},
+func chartObject(c history.Chart) object { return objectOf(historyOf(c)) }
+
+// historyOf returns a chart as one array for each measure, with null for gaps.
+func historyOf(c history.Chart) schema.History {
+	return schema.History{
+		Timeline:    timelineOf(c),
+		PublishRate: rateColumn(c, history.Published),
+		AckRate:     rateColumn(c, history.Acked),
+		FailureRate: rateColumn(c, history.Failed),
+		Ready:       depthColumn(c, history.Ready),
+		Unacked:     depthColumn(c, history.Unacked),
+		Retrying:    depthColumn(c, history.Retrying),
+		Scheduled:   depthColumn(c, history.Scheduled),
+		Dead:        depthColumn(c, history.Dead),
+		OldestAge:   chartColumn(c, func(p *history.Point) any { return p.OldestAgeSeconds }),
 	}
 }
 
-func timeColumn(c history.Chart) []int64 {
+func timelineOf(c history.Chart) schema.Timeline {
 	times := make([]int64, len(c.Points))
 	for i := range c.Points {
 		times[i] = c.Points[i].At.Unix()
 	}
-	return times
+	return schema.Timeline{Every: int(c.Every / time.Second), Shortened: c.Shortened, Times: times}
 }
 
 // rateColumn rounds to three decimals, which still shows one event in the longest slot.

@@ -64,7 +64,7 @@ func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
 	}
 	in.warnOfJobRecordLoss(r) // The temporary node has no records.
 	in.warnOfOverrideLoss(r)
-	return ok(append(in.plan.object(), field{"warnings", orEmpty(in.report.warnings)}))
+	return ok(in.plan.object(in.report.warnings))
 }
 
 // checkFailure replaces the errors of a change, which would say that its outcome is unknown.

@@ -3,6 +3,8 @@ package http
 import (
 	"bytes"
 	"strings"
+
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // planAction is what an import would do with one entry of a definitions file.
@@ -25,7 +27,7 @@ const planListedMax = 1000
 // importPlan is the result of a check. A nil plan, which a real import has, records nothing.
 type importPlan struct {
 	counts  [planActions]int
-	entries [planActions][]object
+	entries [planActions][]schema.PlanEntry
 
 	overrides []plannedOverrides
 }
@@ -39,8 +41,8 @@ func (p *importPlan) add(action planAction, name, detail string) {
 	if p.counts[action] > planListedMax {
 		return
 	}
-	p.entries[action] = append(p.entries[action], object{
-		{"action", planActionNames[action]}, {"definition", shorten(name, 1<<10)}, {"detail", shorten(detail, 1<<10)},
+	p.entries[action] = append(p.entries[action], schema.PlanEntry{
+		Action: planActionNames[action], Definition: shorten(name, 1<<10), Detail: shorten(detail, 1<<10),
 	})
 }
 
@@ -58,13 +60,16 @@ func (p *importPlan) addSaved(name string, before, after object) {
 	}
 }
 
-func (p *importPlan) object() object {
-	counts, entries := object{}, []object{}
-	for action, name := range planActionNames {
-		counts = append(counts, field{name, p.counts[action]})
-		entries = append(entries, p.entries[action]...)
+func (p *importPlan) object(warnings []string) object {
+	counts := schema.PlanCounts{
+		Create: p.counts[actionCreate], Change: p.counts[actionChange],
+		Unchanged: p.counts[actionKeep], Refuse: p.counts[actionRefuse],
 	}
-	return object{{"counts", counts}, {"entries", entries}}
+	plan := schema.ImportPlan{Counts: counts, Entries: []schema.PlanEntry{}, Warnings: orEmpty(warnings)}
+	for _, entries := range p.entries {
+		plan.Entries = append(plan.Entries, entries...)
+	}
+	return objectOf(plan)
 }
 
 // changedFields returns the dotted paths of the fields that differ between two objects. It returns

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // reportParam makes an import answer with its report. RabbitMQ's clients expect an empty response.
@@ -101,8 +103,8 @@ func (r *importReport) object() object {
 	for _, key := range sectionKeys() {
 		imported = append(imported, field{key, r.imported[key]})
 	}
-	existing := object{{"queues", r.existing["queues"]}, {"exchanges", r.existing["exchanges"]}}
-	return object{{"imported", imported}, {"existing", existing}, {"warnings", orEmpty(r.warnings)}}
+	existing := schema.ExistingCounts{Queues: r.existing["queues"], Exchanges: r.existing["exchanges"]}
+	return objectOf(schema.ImportReport{Imported: imported, Existing: existing, Warnings: orEmpty(r.warnings)})
 }
 
 // topLevelKeys yields the keys of a valid JSON object. Unlike encoding/json, it copies no values.

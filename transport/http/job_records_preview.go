@@ -18,10 +18,10 @@ func (r *request) previewJobRecords(commands ...command.Command) (response, erro
 	if err != nil {
 		return response{}, err
 	}
-	return ok(object{{"dry_run", true}, {"job_records", objectOf(schema.JobRecordLoss{
+	return ok(objectOf(schema.JobRecordsPreview{DryRun: true, JobRecords: schema.JobRecordLoss{
 		Deletes: loss != fsm.JobRecordLoss{}, Events: loss.Events, Bytes: loss.Bytes, ExcessBytes: loss.ExcessBytes,
 		ShortenedFromMillis: loss.FromMillis, ShortenedToMillis: loss.ToMillis, Warning: describeJobRecordLoss(loss),
-	})}})
+	}}))
 }
 
 // jobRecordLoss returns what the commands would delete, and the first of their refusals.

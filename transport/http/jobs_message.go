@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves the messages that the records of finished jobs have kept.
@@ -92,7 +93,7 @@ func (h *jobHandlers) runAgain(r *request) (response, error) {
 		reason := fmt.Sprintf("the job's queue '%s' no longer exists", end.Queue)
 		return response{}, &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: reason}
 	}
-	return ok(object{{"queue", end.Queue}})
+	return ok(objectOf(schema.RunAgainResult{Queue: end.Queue}))
 }
 
 // publishAgain returns the command that runs a job again. The job keeps its IDs, so that one search

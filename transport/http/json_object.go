@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// object is a JSON object whose fields keep their order. Resources are built as objects, not
+// object is a JSON object whose fields keep their order. Resources are encoded as objects, not
 // structs, so that the sort and columns parameters can address fields by path, and so that a list
 // of 50,000 queues is encoded without reflection. objectOf converts the structs of package schema.
 type object []field

@@ -2,6 +2,7 @@ package http
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -9,10 +10,26 @@ import (
 // objectOf converts a struct of package schema, which documents the tags, to an object. Unlike the
 // output of encoding/json, the result supports the sort and columns parameters, and its strings are
 // escaped like those of every other response.
-func objectOf(v any) (o object) {
-	for f, value := range reflect.ValueOf(v).Fields() {
+func objectOf(v any) object { return appendFields(nil, reflect.ValueOf(v)) }
+
+// objectsOf is like objectOf for a list.
+func objectsOf[T any](items []T) []object {
+	objects := make([]object, len(items))
+	for i := range items {
+		objects[i] = objectOf(items[i])
+	}
+	return objects
+}
+
+func appendFields(o object, v reflect.Value) object {
+	o = slices.Grow(o, v.NumField())
+	for f, value := range v.Fields() {
 		name, omitEmpty := strings.CutSuffix(f.Tag.Get("json"), ",omitempty")
-		if !omitEmpty || !value.IsZero() {
+		switch {
+		case f.Anonymous && value.Kind() == reflect.Pointer && value.IsNil():
+		case f.Anonymous:
+			o = appendFields(o, reflect.Indirect(value))
+		case !omitEmpty || !value.IsZero():
 			o = append(o, field{name, fieldValue(value, f.Tag.Get("api"))})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // limitBackend is the part of the broker that limitHandlers uses.
@@ -85,7 +86,7 @@ func (h *limitHandlers) listVHostLimits(r *request) (response, error) {
 			continue
 		}
 		if limits := r.limitsAndQuotas(&v); len(limits) > 0 {
-			items = append(items, object{{"vhost", v.Name}, {"value", limits}})
+			items = append(items, objectOf(schema.VHostLimits{VHost: v.Name, Value: limits}))
 		}
 	}
 	return r.respondList(items)
@@ -113,7 +114,7 @@ func (h *limitHandlers) getVHostLimit(r *request) (response, error) {
 	if !isSet {
 		return response{}, notFound()
 	}
-	return r.respondObject(object{{"vhost", v.Name}, {"name", name}, {"value", value}})
+	return r.respondObject(objectOf(schema.VHostLimit{VHost: v.Name, Name: name, Value: value}))
 }
 
 func (h *limitHandlers) listUserLimits(r *request) (response, error) {
@@ -121,7 +122,7 @@ func (h *limitHandlers) listUserLimits(r *request) (response, error) {
 	for _, u := range h.broker.Users() {
 		wanted, scoped := r.pathArgs["user"]
 		if limits := userLimits(&u); len(limits) > 0 && (!scoped || u.Name == wanted) {
-			items = append(items, object{{"user", u.Name}, {"value", limits}})
+			items = append(items, objectOf(schema.UserLimits{User: u.Name, Value: limits}))
 		}
 	}
 	return r.respondList(items)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/regex"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 const (
@@ -99,15 +100,10 @@ func (p paging) bounds(length int) (from, to int, err error) {
 
 // envelope wraps a page of items in RabbitMQ's paging format.
 func (p paging) envelope(items []object, filtered, total int) object {
-	return object{
-		{"filtered_count", filtered},
-		{"item_count", len(items)},
-		{"items", items},
-		{"page", p.page},
-		{"page_count", max(1, (filtered+p.size-1)/p.size)},
-		{"page_size", p.size},
-		{"total_count", total},
-	}
+	return objectOf(schema.Page[object]{
+		FilteredCount: filtered, ItemCount: len(items), Items: items, TotalCount: total,
+		Page: p.page, PageCount: max(1, (filtered+p.size-1)/p.size), PageSize: p.size,
+	})
 }
 
 // respondList responds with a list, after applying the request's name filter, sort order, paging

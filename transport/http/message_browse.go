@@ -250,13 +250,13 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 	}
 	filter := filterParam.get(r)
 	var groups browse.Groups
-	var unfinished, unreadable []object
+	var unfinished, unreadable []schema.SkippedQueue
 	ctx, cancel := context.WithTimeout(r.ctx(), browseTimeout)
 	defer cancel()
 	for _, queue := range h.queuesToSearch(r) {
 		if r.readDenied(queue) != "" {
 			if len(unreadable) < unreadableListedMax {
-				unreadable = append(unreadable, object{{"vhost", queue.VHost}, {"queue", queue.Name}})
+				unreadable = append(unreadable, schema.SkippedQueue{VHost: queue.VHost, Queue: queue.Name})
 			}
 			continue
 		}
@@ -267,25 +267,20 @@ func (h *messageHandlers) listDeadLetters(r *request) (response, error) {
 			return true
 		})
 		if exists && !next.AtEnd() {
-			unfinished = append(unfinished, object{{"vhost", queue.VHost}, {"queue", queue.Name}})
+			unfinished = append(unfinished, schema.SkippedQueue{VHost: queue.VHost, Queue: queue.Name})
 		}
 	}
-	found := []object{}
+	found := []schema.DeadGroup{}
 	for _, g := range groups.All() {
-		found = append(found, objectOf(schema.DeadGroup{
+		found = append(found, schema.DeadGroup{
 			VHost: g.In.VHost, Queue: g.In.Name, DiedIn: g.Queue, Reason: g.Reason, Failure: g.Failure, Count: g.Count,
 			First: time.UnixMilli(g.FirstMillis).UTC(), Last: time.UnixMilli(g.LastMillis).UTC(),
 			Example: g.Example.Text(),
-		}))
+		})
 	}
-	result := object{{"groups", found}, {"complete", len(unfinished) == 0}}
-	if len(unfinished) > 0 {
-		result = append(result, field{"unfinished", unfinished})
-	}
-	if len(unreadable) > 0 {
-		result = append(result, field{"unreadable", unreadable})
-	}
-	return ok(result)
+	return ok(objectOf(schema.DeadLetters{
+		Groups: found, Complete: len(unfinished) == 0, Unfinished: unfinished, Unreadable: unreadable,
+	}))
 }
 
 // unreadableListedMax limits the queues that a search names as skipped for lack of read permission.
@@ -428,7 +423,7 @@ func browsedMessage(m *fsm.MessageView, nowMillis int64, truncate int) object {
 		o = append(o, field{"due", timeJSON(m.Delay.DueMillis)})
 	}
 	if m.Held {
-		o = append(o, field{"held_for", ageOrNil(nowMillis, m.Hold.SinceMillis)}, field{"consumer_tag", m.Consumer}, field{"consumer_id", consumerID(m.Hold.Consumer)})
+		o = append(o, field{"held_for", ageOrNil(nowMillis, m.Hold.SinceMillis)}, field{"consumer_tag", m.Consumer}, field{"consumer_id", orNull(consumerID(m.Hold.Consumer))})
 	}
 	if m.IsReplayable() {
 		o = append(o, field{"way", lazyValue(func() any { return deathHistoryJSON(properties) })})

@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // replayEdited enqueues an edited copy of a message. The original is kept in fsm.DeletedQueue for
@@ -82,14 +83,11 @@ func (h *messageHandlers) replayEdited(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	resp := object{{"name", c.Name}, {"to", o.queue}}
+	result := schema.EditResult{Name: c.Name, To: o.queue, RemovedUserID: removedUserID}
 	if isOrdered {
-		resp = append(resp, field{"kept_place", preview.KeepsPlace})
+		result.KeptPlace = &preview.KeepsPlace
 	}
-	if removedUserID != "" {
-		resp = append(resp, field{"removed_user_id", removedUserID})
-	}
-	return ok(resp)
+	return ok(objectOf(result))
 }
 
 // applyEdit sets the body and properties of the edited copy in c, from the original properties and

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file moves the messages that match a filter. A request moves as many as its time and its
@@ -180,9 +182,9 @@ func (r *request) runMove(m *moveRequest) (response, error) {
 	}
 	result := m.result()
 	if m.Way == command.WayBack {
-		result = append(result, field{"outcome", objectOf(undoOutcome(&m.from, m.undoes, r.visibleMoves()))})
+		result.Outcome = new(undoOutcome(&m.from, m.undoes, r.visibleMoves()))
 	}
-	return ok(result)
+	return ok(objectOf(result))
 }
 
 // countMove counts the messages that would be moved. Messages whose destination is missing or full
@@ -249,18 +251,13 @@ func (m *moveRequest) eachBatch(ctx context.Context, batchSize int, f func(p *br
 }
 
 // result returns the response body, which says what was moved or would be moved.
-func (m *moveRequest) result() object {
-	var next any
+func (m *moveRequest) result() schema.MoveResult {
+	result := schema.MoveResult{Name: cmp.Or(m.undoes, m.name), Moved: m.moved, Left: m.skipped, UpTo: m.Filter.UpToIndex}
 	if !m.from.AtEnd {
-		next = encodeCursor(m.from)
+		result.Next = encodeCursor(m.from)
 	}
-	name := m.name
-	if m.undoes != "" {
-		name = m.undoes
-	}
-	o := object{{"name", name}, {"moved", m.moved}, {"left", m.skipped}, {"up_to", m.Filter.UpToIndex}, {"next", next}}
 	if m.dryRun {
-		o = append(o, field{"to", m.byDestination})
+		result.To = m.byDestination
 	}
-	return o
+	return result
 }

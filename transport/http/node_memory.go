@@ -1,6 +1,9 @@
 package http
 
-import "github.com/triagemq/triagemq/broker"
+import (
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/transport/http/schema"
+)
 
 // memoryParts breaks down a node's memory, under the closest of RabbitMQ's category names.
 func memoryParts(m *broker.MemoryUse) []struct {
@@ -26,14 +29,14 @@ func (h *nodeHandlers) getNodeMemory(r *request) (response, error) {
 	}
 	m := &n.Use.Memory
 	if m.Resident == 0 { // The node did not respond.
-		return r.respondObject(object{{"memory", "not_available"}})
+		return r.respondObject(objectOf(schema.NodeMemory{Memory: "not_available"}))
 	}
 	o := object{}
 	for _, part := range memoryParts(m) {
 		o = append(o, field{part.name, part.bytes})
 	}
 	total := object{{"erlang", m.Resident - m.Program - m.Free}, {"rss", m.Resident}, {"allocated", m.Resident - m.Program}}
-	return r.respondObject(object{{"memory", append(o, field{"strategy", "rss"}, field{"total", total})}})
+	return r.respondObject(objectOf(schema.NodeMemory{Memory: append(o, field{"strategy", "rss"}, field{"total", total})}))
 }
 
 // getNodeMemoryRelative is like getNodeMemory, but reports percentages.
@@ -44,11 +47,11 @@ func (h *nodeHandlers) getNodeMemoryRelative(r *request) (response, error) {
 	}
 	m := &n.Use.Memory
 	if m.Resident == 0 {
-		return r.respondObject(object{{"memory", "not_available"}})
+		return r.respondObject(objectOf(schema.NodeMemory{Memory: "not_available"}))
 	}
 	o := object{{"total", 100}}
 	for _, part := range memoryParts(m) {
 		o = append(o, field{part.name, (part.bytes*100 + m.Resident/2) / m.Resident})
 	}
-	return r.respondObject(object{{"memory", o}})
+	return r.respondObject(objectOf(schema.NodeMemory{Memory: o}))
 }

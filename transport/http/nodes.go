@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // nodeBackend is the part of the broker that nodeHandlers uses.
@@ -132,91 +133,61 @@ func (h *nodeHandlers) getNode(r *request) (response, error) {
 }
 
 func (h *nodeHandlers) nodeObject(r *request, n *broker.NodeDetails) object {
-	o := object{
-		{"name", n.Name},
-		{"type", "disc"},
-		{"running", n.Running},
-		{"being_drained", false},
-		{"partitions", []string{}},
-		{"rates_mode", "basic"},
-		{"os_pid", strconv.Itoa(n.PID)},
-		{"uptime", n.UptimeMillis},
-		{"run_queue", n.Use.Runnable},
-		{"processors", n.Processors},
-		{"fd_total", max(n.FDTotal, 0)},
-		{"sockets_total", max(n.FDTotal, 0)},
-		{"proc_total", 1 << 20},
-		{"mem_limit", n.MemLimit},
-		{"mem_alarm", n.MemAlarm},
-		{"disk_free_limit", n.DiskLimit},
-		{"disk_free_alarm", n.DiskAlarm},
-		{"exchange_types", exchangeTypes()},
-		{"auth_mechanisms", authMechanisms()},
-		{"applications", []object{{{"name", "triagemq"}, {"description", "TriageMQ"}, {"version", n.Version}}}},
-		{"contexts", r.contexts(n)},
-		{"listeners", listenerObjects(n)},
-		{"log_files", []string{}},
-		{"db_dir", ""},
-		{"config_files", []string{}},
-		{"enabled_plugins", []string{"rabbitmq_management"}},
-		{"net_ticktime", 60},
-		{"mem_calculation_strategy", "rss"},
-		{"cluster_links", []object{}},
-		{"metrics_gc_queue_length", object{}},
-		{"triagemq", ownNodeFields(n)},
-	}
-	for _, figure := range []struct {
-		name string
-		n    int64
-	}{
-		{"mem_used", max(n.MemUsed, 0)}, {"fd_used", int64(max(n.FDUsed, 0))}, {"sockets_used", int64(n.Use.Sockets)}, {"proc_used", int64(n.Goroutines)},
-		{"disk_free", max(n.DiskFree, 0)}, {"gc_num", n.Use.Collections}, {"gc_bytes_reclaimed", n.Use.CollectedBytes},
-		{"io_read_count", n.Use.Reads}, {"io_read_bytes", n.Use.ReadBytes}, {"io_write_count", n.Use.Writes}, {"io_write_bytes", n.Use.WrittenBytes},
-	} {
-		o = append(o, withRate(figure.name, figure.n, r.server.rates.perSecond(n.Node+"/"+figure.name, figure.n, time.Now()))...)
-	}
-	return append(o, h.nodeChurn(r, n.Node)...)
-}
+	out := schema.Node{
+		Name: n.Name, Running: n.Running, OSPID: strconv.Itoa(n.PID), Uptime: n.UptimeMillis,
+		RunQueue: int(n.Use.Runnable), Processors: n.Processors, FDTotal: max(n.FDTotal, 0), SocketsTotal: max(n.FDTotal, 0),
+		MemLimit: n.MemLimit, MemAlarm: n.MemAlarm, DiskFreeLimit: n.DiskLimit, DiskFreeAlarm: n.DiskAlarm,
+		Applications: []schema.Application{{Name: "triagemq", Description: productName, Version: n.Version}},
+		Contexts:     contextsOf(n), Listeners: listenersOf(n),
+		TriageMQ: schema.NodeExtras{Leader: n.Leader, Voter: n.Voter}, Churn: h.nodeChurn(r, n.Node),
 
-// ownNodeFields returns the fields of a node that RabbitMQ does not have.
-func ownNodeFields(n *broker.NodeDetails) object {
-	o := object{{"leader", n.Leader}, {"voter", n.Voter}}
+		// These fields are constant, and exist for RabbitMQ's tools.
+		Type: "disc", RatesMode: "basic", ProcTotal: 1 << 20, NetTicktime: 60, MemCalculationStrategy: "rss",
+		ExchangeTypes: exchangeTypes(), AuthMechanisms: authMechanisms(), EnabledPlugins: []string{"rabbitmq_management"},
+		Partitions: []string{}, LogFiles: []string{}, ConfigFiles: []string{}, ClusterLinks: []schema.Table{},
+		MetricsGCQueueLength: object{},
+	}
 	if n.ZoneData.Release != "" {
-		o = append(o, object{{"zone_data", n.ZoneData}}...)
+		out.TriageMQ.ZoneData = n.ZoneData
 	}
-	return o
+	r.addNodeFigures(&out, n)
+	return objectOf(out)
 }
 
-// contexts lists the node's management listeners in RabbitMQ's format.
-func (r *request) contexts(n *broker.NodeDetails) []object {
-	all := []object{}
+// addNodeFigures fills in the figures of a node that have a rate.
+func (r *request) addNodeFigures(out *schema.Node, n *broker.NodeDetails) {
+	rated := func(name string, value int64) (int64, schema.Rate) {
+		return value, schema.Rate{Rate: r.server.rates.perSecond(n.Node+"/"+name, value, time.Now())}
+	}
+	out.MemUsed, out.MemUsedDetails = rated("mem_used", max(n.MemUsed, 0))
+	out.FDUsed, out.FDUsedDetails = rated("fd_used", int64(max(n.FDUsed, 0)))
+	out.SocketsUsed, out.SocketsUsedDetails = rated("sockets_used", int64(n.Use.Sockets))
+	out.ProcUsed, out.ProcUsedDetails = rated("proc_used", int64(n.Goroutines))
+	out.DiskFree, out.DiskFreeDetails = rated("disk_free", max(n.DiskFree, 0))
+	out.GCNum, out.GCNumDetails = rated("gc_num", n.Use.Collections)
+	out.GCBytesReclaimed, out.GCBytesReclaimedDetails = rated("gc_bytes_reclaimed", n.Use.CollectedBytes)
+	out.IOReadCount, out.IOReadCountDetails = rated("io_read_count", n.Use.Reads)
+	out.IOReadBytes, out.IOReadBytesDetails = rated("io_read_bytes", n.Use.ReadBytes)
+	out.IOWriteCount, out.IOWriteCountDetails = rated("io_write_count", n.Use.Writes)
+	out.IOWriteBytes, out.IOWriteBytesDetails = rated("io_write_bytes", n.Use.WrittenBytes)
+}
+
+// contextsOf lists a node's management listeners in RabbitMQ's format.
+func contextsOf(n *broker.NodeDetails) []schema.WebContext {
+	all := []schema.WebContext{}
 	for _, l := range listenersOf(n) {
-		if l.protocol == "http" || l.protocol == "https" {
-			all = append(all, object{
-				{"node", n.Name}, {"description", "TriageMQ management API"}, {"path", "/"}, {"port", strconv.Itoa(l.port)},
-				{"protocol", l.protocol}, {"ssl_opts", []string{}}, {"cowboy_opts", ""},
+		if l.Protocol == "http" || l.Protocol == "https" {
+			all = append(all, schema.WebContext{
+				Node: n.Name, Description: "TriageMQ management API", Path: "/", Port: strconv.Itoa(l.Port),
+				Protocol: l.Protocol, SSLOpts: []string{},
 			})
 		}
 	}
 	return all
 }
 
-func listenerObjects(n *broker.NodeDetails) []object {
-	all := []object{}
-	for _, l := range listenersOf(n) {
-		all = append(all, l.object())
-	}
-	return all
-}
-
-// listener is a port on which a node accepts connections for one protocol.
-type listener struct {
-	node, protocol, host string
-	port                 int
-}
-
-func listenersOf(n *broker.NodeDetails) []listener {
-	var all []listener
+func listenersOf(n *broker.NodeDetails) []schema.Listener {
+	all := []schema.Listener{}
 	for _, l := range []struct{ protocol, addr string }{
 		{"amqp", n.AMQPAddr}, {"amqp/ssl", n.AMQPSAddr}, {"clustering", n.PeerAddr}, {"http", n.HTTPAddr}, {"https", n.HTTPSAddr},
 		{"sqs", n.SQS.Plain}, {"sqs/ssl", n.SQS.TLS}, {"kafka", n.Kafka.Plain}, {"kafka/ssl", n.Kafka.TLS},
@@ -224,40 +195,36 @@ func listenersOf(n *broker.NodeDetails) []listener {
 		host, port, err := net.SplitHostPort(l.addr)
 		number, portErr := strconv.Atoi(port)
 		if err == nil && portErr == nil {
-			all = append(all, listener{node: n.Name, protocol: l.protocol, host: host, port: number})
+			all = append(all, schema.Listener{Node: n.Name, Protocol: l.protocol, Host: host, Port: number, SocketOpts: object{}})
 		}
 	}
 	return all
 }
 
-func (l listener) object() object {
-	return object{{"node", l.node}, {"protocol", l.protocol}, {"ip_address", l.host}, {"port", l.port}, {"socket_opts", object{}}}
-}
-
-func exchangeTypes() []object {
-	var types []object
+func exchangeTypes() []schema.Capability {
+	var types []schema.Capability
 	for _, name := range []string{"direct", "fanout", "headers", "topic"} {
-		types = append(types, object{{"name", name}, {"description", "AMQP " + name + " exchange, as per the AMQP specification"}, {"enabled", true}})
+		types = append(types, schema.Capability{Name: name, Description: "AMQP " + name + " exchange, as per the AMQP specification", Enabled: true})
 	}
 	return append(types,
-		object{{"name", fsm.DelayedExchangeType}, {"description", "Delayed Message Exchange."}, {"enabled", true}},
-		object{{"name", fsm.ConsistentHashExchangeType}, {"description", "Routes each message to one destination by a consistent hash. Binding keys are weights."}, {"enabled", true}},
-		object{{"name", fsm.ModulusHashExchangeType}, {"description", "Routes each message to one destination by the hash of its routing key."}, {"enabled", true}})
+		schema.Capability{Name: fsm.DelayedExchangeType, Description: "Delayed Message Exchange.", Enabled: true},
+		schema.Capability{Name: fsm.ConsistentHashExchangeType, Description: "Routes each message to one destination by a consistent hash. Binding keys are weights.", Enabled: true},
+		schema.Capability{Name: fsm.ModulusHashExchangeType, Description: "Routes each message to one destination by the hash of its routing key.", Enabled: true})
 }
 
-func authMechanisms() []object {
-	var mechanisms []object
+func authMechanisms() []schema.Capability {
+	var mechanisms []schema.Capability
 	for _, m := range []struct{ name, description string }{
 		{"PLAIN", "SASL PLAIN authentication mechanism"}, {"AMQPLAIN", "QPid AMQPLAIN mechanism"},
 	} {
-		mechanisms = append(mechanisms, object{{"name", m.name}, {"description", m.description}, {"enabled", true}})
+		mechanisms = append(mechanisms, schema.Capability{Name: m.name, Description: m.description, Enabled: true})
 	}
 	return mechanisms
 }
 
 // nodeChurn returns how many connections, channels and queues the clients of one node have created
 // and closed.
-func (h *nodeHandlers) nodeChurn(r *request, node string) object {
+func (h *nodeHandlers) nodeChurn(r *request, node string) schema.Churn {
 	var churn fsm.Churn
 	r.view(func(s *fsm.State) {
 		for _, o := range s.Churn() {
@@ -266,5 +233,5 @@ func (h *nodeHandlers) nodeChurn(r *request, node string) object {
 			}
 		}
 	})
-	return churnObject(churn, h.broker.Rates().Churn(node))
+	return churnOf(churn, h.broker.Rates().Churn(node))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // overviewBackend is the part of the broker that overviewHandlers uses.
@@ -53,36 +54,25 @@ func (h *overviewHandlers) getOverview(r *request) (response, error) {
 	for serial := range streamVHosts {
 		addStreamReads(&totals, &rates, h.nodes.clusterTallies(r.ctx())[serial])
 	}
-	o := h.productFields()
-	o = append(o, object{
-		{"management_version", rabbitVersion},
-		{"rates_mode", "basic"},
-		{"sample_retention_policies", object{{"global", []int{5}}, {"basic", []int{5}}, {"detailed", []int{5}}}},
-		{"exchange_types", exchangeTypes()},
-		{"cluster_name", h.parameters.clusterName()},
-		{"cluster_tags", object{}},
-		{"node_tags", object{}},
-		{"erlang_version", erlangVersion},
-		{"erlang_full_version", "none: " + productName + " is written in Go"},
-		{"release_series_support_status", "supported"},
-		{"disable_stats", false},
-		{"is_op_policy_updating_enabled", true},
-		{"enable_queue_totals", false},
-		{"message_stats", append(messageStats(vhostCounters, &totals, &rates), h.clusterEmptyGets(r)...)},
-		{"churn_rates", h.totalChurn(r)},
-		{"queue_totals", messageCounts(counts.Ready, counts.Held, &rates)},
-		{"job_totals", jobCountsObject(h.visibleJobs(r))},
-		{"object_totals", object{
-			{"channels", counts.Channels}, {"connections", counts.Sessions}, {"consumers", counts.Consumers},
-			{"exchanges", counts.Exchanges}, {"queues", counts.Queues},
-		}},
-		{"statistics_db_event_queue", 0},
-		{"statistics_level", "fine"},
-		{"node", own.Name},
-		{"listeners", h.clusterListeners(r)},
-		{"contexts", r.contexts(&own)},
-	}...)
-	return r.respondObject(o)
+	every5Seconds := []int{5}
+	return r.respondObject(objectOf(schema.Overview{
+		Product: h.product(), ClusterName: h.parameters.clusterName(), Node: own.Name,
+		MessageStats: append(messageStats(vhostCounters, &totals, &rates), h.clusterEmptyGets(r)...),
+		ChurnRates:   h.totalChurn(r), QueueTotals: messageCountsOf(counts.Ready, counts.Held, &rates),
+		JobTotals: jobTotalsOf(h.visibleJobs(r)),
+		ObjectTotals: schema.ObjectTotals{
+			Channels: counts.Channels, Connections: counts.Sessions, Consumers: counts.Consumers,
+			Exchanges: counts.Exchanges, Queues: counts.Queues,
+		},
+		Listeners: h.clusterListeners(r), Contexts: contextsOf(&own),
+
+		// These fields are constant, and exist for RabbitMQ's tools.
+		ManagementVersion: rabbitVersion, RatesMode: "basic", ExchangeTypes: exchangeTypes(),
+		SampleRetentionPolicies: schema.SampleRetention{Global: every5Seconds, Basic: every5Seconds, Detailed: every5Seconds},
+		ClusterTags:             object{}, NodeTags: object{}, IsOpPolicyUpdatingEnabled: true, StatisticsLevel: "fine",
+		ErlangVersion: erlangVersion, ErlangFullVersion: "none: " + productName + " is written in Go",
+		ReleaseSeriesSupportStatus: "supported",
+	}))
 }
 
 // visibleJobs adds up the jobs of the virtual hosts that the user may see.
@@ -95,8 +85,10 @@ func (h *overviewHandlers) visibleJobs(r *request) (total fsm.JobCounts) {
 	return total
 }
 
-func jobCountsObject(c fsm.JobCounts) object {
-	return object{{"ready", c.Ready}, {"unacked", c.Unacked}, {"retrying", c.Retrying}, {"scheduled", c.Scheduled}, {"dead", c.Dead}, {"limited", c.Limited}}
+func jobTotalsOf(c fsm.JobCounts) schema.JobTotals {
+	return schema.JobTotals{
+		Ready: c.Ready, Unacked: c.Unacked, Retrying: c.Retrying, Scheduled: c.Scheduled, Dead: c.Dead, Limited: c.Limited,
+	}
 }
 
 // clusterEmptyGets returns the number of gets that found no message. Nodes answer such gets without
@@ -109,21 +101,19 @@ func (h *overviewHandlers) clusterEmptyGets(r *request) object {
 	return withRate("get_empty", sum, max(0, r.server.rates.perSecond("get_empty", sum, time.Now())))
 }
 
-func (h *overviewHandlers) productFields() object {
-	return object{{"product_name", productName}, {"product_version", h.broker.OwnDetails().Version}, {"rabbitmq_version", rabbitVersion}}
+func (h *overviewHandlers) product() schema.Product {
+	return schema.Product{ProductName: productName, ProductVersion: h.broker.OwnDetails().Version, RabbitMQVersion: rabbitVersion}
 }
 
-func (h *overviewHandlers) clusterListeners(r *request) []object {
-	list := []object{}
+func (h *overviewHandlers) clusterListeners(r *request) []schema.Listener {
+	list := []schema.Listener{}
 	for _, n := range h.nodes.nodeDetails(r.ctx()) {
-		for _, l := range listenersOf(&n) {
-			list = append(list, l.object())
-		}
+		list = append(list, listenersOf(&n)...)
 	}
 	return list
 }
 
-func (h *overviewHandlers) totalChurn(r *request) object {
+func (h *overviewHandlers) totalChurn(r *request) schema.Churn {
 	var total fsm.Churn
 	var rates broker.ChurnRates
 	table := h.broker.Rates()
@@ -146,41 +136,28 @@ func (h *overviewHandlers) totalChurn(r *request) object {
 			rates.QueuesDeleted += rate.QueuesDeleted
 		}
 	})
-	return churnObject(total, rates)
+	return churnOf(total, rates)
 }
 
-func churnObject(n fsm.Churn, rates broker.ChurnRates) object {
-	var o object
-	for _, c := range []struct {
-		name      string
-		n         uint64
-		perSecond float64
-	}{
-		{"connection_created", n.ConnectionsCreated, rates.ConnectionsCreated}, {"connection_closed", n.ConnectionsClosed, rates.ConnectionsClosed},
-		{"channel_created", n.ChannelsCreated, rates.ChannelsCreated}, {"channel_closed", n.ChannelsClosed, rates.ChannelsClosed},
-		{"queue_declared", n.QueuesDeclared, rates.QueuesDeclared}, {"queue_created", n.QueuesCreated, rates.QueuesCreated},
-		{"queue_deleted", n.QueuesDeleted, rates.QueuesDeleted},
-	} {
-		o = append(o, withRate(c.name, c.n, c.perSecond)...)
+func churnOf(n fsm.Churn, rates broker.ChurnRates) schema.Churn {
+	return schema.Churn{
+		ConnectionCreated: n.ConnectionsCreated, ConnectionCreatedDetails: schema.Rate{Rate: rates.ConnectionsCreated},
+		ConnectionClosed: n.ConnectionsClosed, ConnectionClosedDetails: schema.Rate{Rate: rates.ConnectionsClosed},
+		ChannelCreated: n.ChannelsCreated, ChannelCreatedDetails: schema.Rate{Rate: rates.ChannelsCreated},
+		ChannelClosed: n.ChannelsClosed, ChannelClosedDetails: schema.Rate{Rate: rates.ChannelsClosed},
+		QueueDeclared: n.QueuesDeclared, QueueDeclaredDetails: schema.Rate{Rate: rates.QueuesDeclared},
+		QueueCreated: n.QueuesCreated, QueueCreatedDetails: schema.Rate{Rate: rates.QueuesCreated},
+		QueueDeleted: n.QueuesDeleted, QueueDeletedDetails: schema.Rate{Rate: rates.QueuesDeleted},
 	}
-	return o
 }
 
 func (h *overviewHandlers) whoami(r *request) (response, error) {
-	tags := r.identity.Tags
-	if tags == nil {
-		tags = []string{}
-	}
-	body := object{{"name", r.identity.User}, {"tags", tags}, {"is_internal_user", r.identity.IsStored()}}
+	body := schema.Identity{Name: r.identity.User, Tags: orEmpty(r.identity.Tags), IsInternalUser: r.identity.IsStored()}
 	if t := r.identity.Token; t != nil {
-		token := object{
-			{"issuer", t.Issuer}, {"subject", t.Subject},
-			{"scopes", orEmpty(strings.Fields(t.Scopes))}, {"expires", t.Expires.UnixMilli()},
+		body.Token = &schema.Token{
+			Issuer: t.Issuer, Subject: t.Subject, Scopes: orEmpty(strings.Fields(t.Scopes)), Expires: t.Expires.UnixMilli(),
+			InvalidScopes: append([]string(nil), t.InvalidScopes...), // An empty list is omitted.
 		}
-		if len(t.InvalidScopes) > 0 {
-			token = append(token, field{"invalid_scopes", t.InvalidScopes})
-		}
-		body = append(body, object{{"token", token}}...)
 	}
-	return ok(body)
+	return ok(objectOf(body))
 }

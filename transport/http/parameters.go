@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // parameterBackend is the part of the broker that parameterHandlers uses.
@@ -35,7 +36,7 @@ const (
 )
 
 func parameterObject(p *fsm.ParameterView) object {
-	return object{{"value", json.RawMessage(p.Value)}, {"vhost", p.VHost}, {"component", p.Component}, {"name", p.Name}}
+	return objectOf(schema.Parameter{Value: json.RawMessage(p.Value), VHost: p.VHost, Component: p.Component, Name: p.Name})
 }
 
 // parameterList returns the stored parameters, followed by the virtual host limits in the form of
@@ -50,7 +51,7 @@ func (h *parameterHandlers) parameterList(vhost, component string) []object {
 	}
 	for _, v := range h.broker.VHosts() {
 		if limits := vhostLimits(&v); len(limits) > 0 && (vhost == "" || v.Name == vhost) {
-			items = append(items, object{{"value", limits}, {"vhost", v.Name}, {"component", componentVHostLimits}, {"name", vhostLimitsName}})
+			items = append(items, objectOf(schema.Parameter{Value: limits, VHost: v.Name, Component: componentVHostLimits, Name: vhostLimitsName}))
 		}
 	}
 	return items
@@ -159,13 +160,13 @@ func (h *parameterHandlers) globalParameterList() []object {
 		items = append(items, globalParameterObject(&p))
 	}
 	if !tagged {
-		items = append(items, object{{"name", clusterTags}, {"value", object{}}})
+		items = append(items, objectOf(schema.GlobalParameter{Name: clusterTags, Value: object{}}))
 	}
 	return items
 }
 
 func globalParameterObject(p *fsm.ParameterView) object {
-	return object{{"name", p.Name}, {"value", json.RawMessage(p.Value)}}
+	return objectOf(schema.GlobalParameter{Name: p.Name, Value: json.RawMessage(p.Value)})
 }
 
 func (h *parameterHandlers) listGlobalParameters(r *request) (response, error) {
@@ -196,7 +197,7 @@ func (h *parameterHandlers) clusterName() string {
 }
 
 func (h *parameterHandlers) getClusterName(r *request) (response, error) {
-	return ok(object{{"name", h.clusterName()}})
+	return ok(objectOf(schema.ClusterName{Name: h.clusterName()}))
 }
 
 func (h *parameterHandlers) putClusterName(r *request) (response, error) {

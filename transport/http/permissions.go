@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/scope"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // permissionBackend is the part of the broker that permissionHandlers uses.
@@ -28,11 +29,13 @@ type permissionHandlers struct {
 }
 
 func permissionObject(p *fsm.PermissionView) object {
-	return object{{"user", p.User}, {"vhost", p.VHost}, {"configure", p.Configure}, {"write", p.Write}, {"read", p.Read}}
+	rights := schema.Rights{Configure: p.Configure, Write: p.Write, Read: p.Read}
+	return objectOf(schema.Permission{User: p.User, VHost: p.VHost, Rights: rights})
 }
 
 func topicPermissionObject(p *fsm.TopicPermissionView) object {
-	return object{{"user", p.User}, {"vhost", p.VHost}, {"exchange", p.Exchange}, {"write", p.Write}, {"read", p.Read}}
+	rights := schema.TopicRights{Exchange: p.Exchange, Write: p.Write, Read: p.Read}
+	return objectOf(schema.TopicPermission{User: p.User, VHost: p.VHost, TopicRights: rights})
 }
 
 // matchingPermissions returns the permissions that match the user and the virtual host in the path.

@@ -3,6 +3,7 @@ package http
 import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Policies and operator policies have parallel routes, which share their implementation.
@@ -19,9 +20,12 @@ type policyHandlers struct {
 	nodes  *nodeHandlers
 }
 
-func policyObject(p *fsm.PolicyView) object {
-	return object{
-		{"vhost", p.VHost}, {"name", p.Name}, {"pattern", p.Pattern}, {"apply-to", p.ApplyTo}, {"definition", tableJSON(p.Definition)}, {"priority", p.Priority},
+func policyObject(p *fsm.PolicyView) object { return objectOf(policyOf(p)) }
+
+func policyOf(p *fsm.PolicyView) schema.Policy {
+	return schema.Policy{
+		VHost: p.VHost, Name: p.Name, Pattern: p.Pattern, ApplyTo: p.ApplyTo, Definition: tableJSON(p.Definition),
+		Priority: p.Priority,
 	}
 }
 
@@ -84,7 +88,11 @@ func (r *request) savePolicy(vhost, name string, operator bool, body fields) err
 	if err != nil {
 		return err
 	}
-	return r.operate([]string{vhost, name}, func(ref command.Ref) command.Command {
+	return r.submitPolicy(p)
+}
+
+func (r *request) submitPolicy(p *command.PutPolicy) error {
+	return r.operate([]string{p.VHost, p.Name}, func(ref command.Ref) command.Command {
 		p.Ref = ref
 		return p
 	})

@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // A preview says which other policies a policy would displace. It is a request of its own, because
@@ -46,21 +47,16 @@ func (h *policyHandlers) previewPolicyOf(r *request, operator bool) (response, e
 	if err != nil {
 		return response{}, badRequest(err.Error())
 	}
-	return ok(object{
-		{"applies_to", policyCountFields(p.Applies)},
-		{"displaces", rivalObjects(p.Displaces)},
-		{"loses_to", rivalObjects(p.LosesTo)},
-		{"leaves", policyCountFields(p.Leaves)},
-		{"key_memory", keyMemoryFields(cost, h.nodes.nodeDetails(r.ctx()))},
-	})
+	return ok(objectOf(schema.PolicyPreview{
+		AppliesTo: policyCountsOf(p.Applies), Displaces: rivalsOf(p.Displaces), LosesTo: rivalsOf(p.LosesTo),
+		Leaves: policyCountsOf(p.Leaves), KeyMemory: keyMemoryOf(cost, h.nodes.nodeDetails(r.ctx())),
+	}))
 }
 
-// keyMemoryFields compares the cost of a policy's keys with the memory that the tightest node has
+// keyMemoryOf compares the cost of a policy's keys with the memory that the tightest node has
 // left below its watermark. Every node builds the same indexes.
-func keyMemoryFields(cost fsm.KeyCost, nodes []broker.NodeDetails) object {
-	fields := object{
-		{"estimate", "upper_bound"}, {"queues", cost.Queues}, {"messages", cost.Messages}, {"bytes", cost.BytesMax},
-	}
+func keyMemoryOf(cost fsm.KeyCost, nodes []broker.NodeDetails) schema.KeyMemory {
+	out := schema.KeyMemory{Estimate: "upper_bound", Queues: cost.Queues, Messages: int(cost.Messages), Bytes: cost.BytesMax}
 	tightest, freeBytes := "", int64(math.MaxInt64)
 	for _, n := range nodes {
 		free := max(n.MemLimit-n.MemUsed, 0)
@@ -68,22 +64,20 @@ func keyMemoryFields(cost fsm.KeyCost, nodes []broker.NodeDetails) object {
 			tightest, freeBytes = n.Name, free
 		}
 	}
-	if tightest == "" {
-		return fields
+	if tightest != "" {
+		out.Node, out.FreeBytes, out.ExceedsFree = tightest, &freeBytes, new(cost.BytesMax > freeBytes)
 	}
-	return append(fields, object{
-		{"node", tightest}, {"free_bytes", freeBytes}, {"exceeds_free", cost.BytesMax > freeBytes},
-	}...)
+	return out
 }
 
-func policyCountFields(c fsm.PolicyCounts) object {
-	return object{{"queues", c.Queues}, {"exchanges", c.Exchanges}}
+func policyCountsOf(c fsm.PolicyCounts) schema.PolicyCounts {
+	return schema.PolicyCounts{Queues: c.Queues, Exchanges: c.Exchanges}
 }
 
-func rivalObjects(rivals []fsm.PolicyRival) []object {
-	items := []object{}
+func rivalsOf(rivals []fsm.PolicyRival) []schema.PolicyRival {
+	items := []schema.PolicyRival{}
 	for _, rival := range rivals {
-		items = append(items, append(policyObject(&rival.Policy), policyCountFields(rival.PolicyCounts)...))
+		items = append(items, schema.PolicyRival{Policy: policyOf(&rival.Policy), PolicyCounts: policyCountsOf(rival.PolicyCounts)})
 	}
 	return items
 }

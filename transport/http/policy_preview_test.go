@@ -75,12 +75,12 @@ func TestKeyMemoryIsComparedWithTheTightestNode(t *testing.T) {
 		1000: `"node":"tight","free_bytes":1000,"exceeds_free":false`,
 		1001: `"node":"tight","free_bytes":1000,"exceeds_free":true`,
 	} {
-		got := string(appendJSON(nil, keyMemoryFields(fsm.KeyCost{BytesMax: sizeBytes}, nodes)))
+		got := string(appendJSON(nil, objectOf(keyMemoryOf(fsm.KeyCost{BytesMax: sizeBytes}, nodes))))
 		if !strings.Contains(got, want) {
 			t.Errorf("the estimate is %s, want %s in it", got, want)
 		}
 	}
-	if got := string(appendJSON(nil, keyMemoryFields(fsm.KeyCost{}, nodes[2:]))); strings.Contains(got, "free") {
+	if got := string(appendJSON(nil, objectOf(keyMemoryOf(fsm.KeyCost{}, nodes[2:])))); strings.Contains(got, "free") {
 		t.Errorf("the estimate is %s, want no comparison because no node has reported its memory", got)
 	}
 }

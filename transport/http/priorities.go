@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // listPriorities responds with the number of ready messages and the age of the oldest one for each
@@ -34,9 +35,10 @@ func (h *messageHandlers) listPriorities(r *request) (response, error) {
 	if !exists {
 		return response{}, notFound()
 	}
-	found := []object{}
+	found := []schema.Priority{}
 	for _, priority := range slices.Backward(slices.Sorted(maps.Keys(levels))) {
-		found = append(found, object{{"priority", int(priority)}, {"messages_ready", levels[priority].ready}, {"oldest_message_age", ageOrNil(now, levels[priority].sinceMillis)}})
+		l := levels[priority]
+		found = append(found, schema.Priority{Priority: int(priority), MessagesReady: l.ready, OldestMessageAge: ageOrNil(now, l.sinceMillis)})
 	}
-	return ok(object{{"priorities", found}, {"complete", next.AtEnd()}})
+	return ok(objectOf(schema.Priorities{Priorities: found, Complete: next.AtEnd()}))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 var (
@@ -32,12 +33,12 @@ func (h *queueHandlers) listKeys(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	items := make([]object, len(keys))
+	items := make([]schema.Key, len(keys))
 	for i := range keys {
-		items[i] = keyObject(&keys[i])
+		items[i] = keyOf(&keys[i])
 	}
 	totals := r.keyTotals(queue)
-	return ok(object{{"key_from", orNull(totals.From)}, {"total", totals.Count}, {"reindexing", totals.Reindexing}, {"items", items}})
+	return ok(objectOf(schema.Keys{KeyFrom: totals.From, Total: totals.Count, Reindexing: totals.Reindexing, Items: items}))
 }
 
 func (h *queueHandlers) findKeys(r *request, queue fsm.ObjectName) ([]fsm.KeyView, error) {
@@ -66,15 +67,15 @@ func (r *request) checkKeyFilter(queue fsm.ObjectName) error {
 	return nil
 }
 
-func keyObject(k *fsm.KeyView) object {
-	var concurrency any
-	if k.Concurrency >= 0 {
-		concurrency = k.Concurrency
+func keyOf(k *fsm.KeyView) schema.Key {
+	out := schema.Key{
+		KeyText: keyTextOf(k.Text, k.Truncated), Ready: k.Ready, Unacked: k.Unacked, Retrying: k.Retrying,
+		Weight: int(k.Weight), Rate: k.Rate, WaitingFor: string(k.WaitingFor), NextDeliveryAt: timeOrNil(k.NextDeliveryMillis),
 	}
-	return append(keyFields(k.Text, k.Truncated), object{
-		{"ready", k.Ready}, {"unacked", k.Unacked}, {"retrying", k.Retrying}, {"weight", k.Weight}, {"concurrency", concurrency}, {"rate", orNull(k.Rate)},
-		{"waiting_for", orNull(string(k.WaitingFor))}, {"next_delivery_at", exactTimeJSON(k.NextDeliveryMillis)},
-	}...)
+	if k.Concurrency >= 0 {
+		out.Concurrency = new(int(k.Concurrency))
+	}
+	return out
 }
 
 // messageKeyFields returns the fields for a message's key, or nil if its queue has no keys.
@@ -83,26 +84,22 @@ func messageKeyFields(m *fsm.MessageView) object {
 	if !ok {
 		return nil
 	}
-	o := keyFields(key[:min(len(key), fsm.KeyTextBytesMax)], len(key) > fsm.KeyTextBytesMax)
+	o := objectOf(keyTextOf(key[:min(len(key), fsm.KeyTextBytesMax)], len(key) > fsm.KeyTextBytesMax))
 	if m.IsOrdered() {
 		o = append(o, field{"edit_keeps_place", m.CanKeepPlace()})
 	}
 	return o
 }
 
-// keyFields copies the text of a key into the field "key", in base64 if it is not UTF-8.
-func keyFields(text []byte, truncated bool) object {
+// keyTextOf copies the text of a key, in base64 if it is not UTF-8.
+func keyTextOf(text []byte, truncated bool) schema.KeyText {
 	whole := text
 	// A cut may have split the last character.
 	for truncated && len(text)-len(whole) < utf8.UTFMax-1 && !utf8.Valid(whole) {
 		whole = whole[:len(whole)-1]
 	}
-	o := object{{"key", string(whole)}}
 	if !utf8.Valid(whole) {
-		o = object{{"key", base64.StdEncoding.EncodeToString(text)}, {"key_encoding", "base64"}}
+		return schema.KeyText{Key: base64.StdEncoding.EncodeToString(text), KeyEncoding: "base64", KeyTruncated: truncated}
 	}
-	if truncated {
-		o = append(o, field{"key_truncated", true})
-	}
-	return o
+	return schema.KeyText{Key: string(whole), KeyTruncated: truncated}
 }

@@ -60,8 +60,8 @@ func TestKeyFields(t *testing.T) {
 		{"caf\xe9", false, `{"key":"Y2Fm6Q==","key_encoding":"base64"}`},
 		{"caf\xc3", true, `{"key":"caf","key_truncated":true}`},
 	} {
-		if got := string(keyFields([]byte(c.text), c.truncated).appendJSON(nil)); got != c.want {
-			t.Errorf("keyFields(%q) = %s, want %s", c.text, got, c.want)
+		if got := string(objectOf(keyTextOf([]byte(c.text), c.truncated)).appendJSON(nil)); got != c.want {
+			t.Errorf("keyTextOf(%q) = %s, want %s", c.text, got, c.want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves the overrides of a queue, which replace its arguments and its policy key by key.
@@ -85,7 +86,7 @@ func (r *request) effectiveSettings(q *fsm.QueueDetail) object {
 	r.view(func(s *fsm.State) { settings = s.QueueSettings(queueNameOf(q)) })
 	o := object{}
 	for _, s := range settings {
-		o = append(o, field{s.Key, object{{"value", s.Value}, {"source", string(s.Source)}}})
+		o = append(o, field{s.Key, objectOf(schema.QueueSetting{Value: s.Value, Source: string(s.Source)})})
 	}
 	return o
 }

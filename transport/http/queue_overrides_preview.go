@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/stream"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // previewOverrides answers the dry run of a change of overrides. It says which messages the change
@@ -31,7 +32,7 @@ func (r *request) previewOverrides(q *fsm.QueueDetail) (response, error) {
 	if fault != "" {
 		return response{}, badRequest(fmt.Sprintf("cannot change queue '%s': %s", q.Name, fault))
 	}
-	return ok(object{{"dry_run", true}, {"warning", lossWarning(q, &current, &next, hasDeadExchange)}})
+	return ok(objectOf(schema.OverridesPreview{DryRun: true, Warning: lossWarning(q, &current, &next, hasDeadExchange)}))
 }
 
 // lossWarning describes the messages that could be lost if a queue's effective arguments change

@@ -31,16 +31,12 @@ func (h *queueHandlers) sqsObject(r *request, q *fsm.QueueDetail) object {
 	if len(q.Attributes) == 0 && len(all) == 0 {
 		return nil
 	}
-	settings := []object{}
-	for _, s := range r.sqsSettings(q) {
-		settings = append(settings, objectOf(s))
-	}
 	members := h.nodes.members(r)
-	visible := []object{}
+	visible := []schema.SQSReceiver{}
 	for i := range all {
 		// The rule is the same as for connections.
 		if r.isMonitor() || r.isStoredUser(all[i].User) {
-			visible = append(visible, r.receiverObject(&all[i], &members))
+			visible = append(visible, r.receiverOf(&all[i], &members))
 		}
 	}
 	unreported := []string{}
@@ -49,12 +45,9 @@ func (h *queueHandlers) sqsObject(r *request, q *fsm.QueueDetail) object {
 			unreported = append(unreported, n.Name)
 		}
 	}
-	return object{
-		{"settings", settings},
-		{"receivers", visible},
-		{"hidden_receivers", len(all) - len(visible)},
-		{"unreported_nodes", unreported},
-	}
+	return objectOf(schema.SQS{
+		Settings: r.sqsSettings(q), Receivers: visible, HiddenReceivers: len(all) - len(visible), UnreportedNodes: unreported,
+	})
 }
 
 // needsSQS reports whether a column depends on the result of sqsObject.
@@ -65,7 +58,7 @@ func needsSQS(column string) bool {
 
 func servesSQS(n broker.NodeDetails) bool { return n.SQS != broker.SQSAddrs{} }
 
-func (r *request) receiverObject(a *broker.ReceiverActivity, members *memberList) object {
+func (r *request) receiverOf(a *broker.ReceiverActivity, members *memberList) schema.SQSReceiver {
 	out := schema.SQSReceiver{
 		User: a.User, Host: a.Host, Agent: a.Agent, VisibilitySeconds: int(a.VisibilityMillis / 1000),
 		SinceMillis: a.SinceMillis, LastReceiveMillis: a.LastReceiveMillis, LastMessageMillis: a.LastMessageMillis,
@@ -77,5 +70,5 @@ func (r *request) receiverObject(a *broker.ReceiverActivity, members *memberList
 	for _, node := range a.Nodes {
 		out.Nodes = append(out.Nodes, members.name(node))
 	}
-	return objectOf(out)
+	return out
 }

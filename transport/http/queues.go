@@ -390,7 +390,7 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 	addKeyRules(o, &q)
 	var consumers []fsm.ConsumerView
 	r.view(func(s *fsm.State) { consumers = s.Consumers(q.VHost, q.Name) })
-	o = append(o, field{"consumer_details", h.connections.consumerObjects(r, consumers)}, field{"incoming", []object{}}, field{"deliveries", []object{}})
+	o = append(o, field{"consumer_details", objectsOf(h.connections.consumersOf(r, consumers))}, field{"incoming", []object{}}, field{"deliveries", []object{}})
 	sqs := h.sqsObject(r, &q)
 	if sqs != nil {
 		o = append(o, field{"sqs", sqs})
@@ -400,7 +400,7 @@ func (h *queueHandlers) getQueue(r *request) (response, error) {
 	}
 	o = append(o, field{"effective_settings", r.effectiveSettings(&q)})
 	if q.Exclusive {
-		o = append(o, field{"owner_pid_details", h.connections.connectionByKey(r, q.OwnerSession).summary()})
+		o = append(o, field{"owner_pid_details", objectOf(h.connections.connectionByKey(r, q.OwnerSession).summary())})
 	}
 	return r.respondObject(o)
 }

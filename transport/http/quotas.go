@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves /api/vhost-usage, /api/default-quotas, and the quotas in /api/vhost-limits.
@@ -144,7 +145,7 @@ func listDefaultQuotas(r *request) (response, error) { return r.respondList(r.de
 func (r *request) defaultQuotaObjects() (items []object) {
 	defaults, _ := r.quotasOf("")
 	for _, quota := range quotasObject(defaults) {
-		items = append(items, object{{"name", quota.name}, {"value", quota.value}})
+		items = append(items, objectOf(schema.DefaultQuota{Name: quota.name, Value: quota.value}))
 	}
 	return items
 }
@@ -167,6 +168,7 @@ func (h *vhostHandlers) getUsage(r *request) (response, error) {
 	return r.respondObject(usageObject(&usage))
 }
 
+// usageObject returns a schema.VHostUsage, whose maps would lose the order of their keys.
 func usageObject(u *broker.VHostUsage) object {
 	quotas := object{}
 	for _, use := range u.Quotas() {

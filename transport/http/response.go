@@ -130,7 +130,7 @@ func (r *request) fail(w nethttp.ResponseWriter, apiErr *apiError) {
 const realm = "RabbitMQ Management"
 
 func writeError(w nethttp.ResponseWriter, apiErr *apiError) {
-	body := append(appendJSON(nil, append(object{{"error", apiErr.code}, {"reason", apiErr.reason}}, apiErr.extra...)), '\n')
+	body := append(appendJSON(nil, apiErr.object()), '\n')
 	h := w.Header()
 	maps.Copy(h, jsonHeader())
 	h.Set("Content-Length", strconv.Itoa(len(body)))

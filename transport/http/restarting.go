@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/triagemq/triagemq/transport/http/schema"
 	"github.com/triagemq/triagemq/transport/httpport"
 )
 
@@ -25,9 +26,9 @@ func NewRestartingPort(sockets *httpport.Sockets, log hclog.Logger) *httpport.Po
 		})
 	}
 	refusal := unavailable(restartingReason)
-	answer("GET /healthz", nethttp.StatusOK, object{{"status", "ok"}})
-	answer("GET /readyz", refusal.status, object{{"reason", restartingReason}, {"status", "not ready"}, {"starting", true}})
-	answer("/", refusal.status, object{{"error", refusal.code}, {"reason", refusal.reason}})
+	answer("GET /healthz", nethttp.StatusOK, objectOf(schema.HealthCheck{Status: "ok"}))
+	answer("GET /readyz", refusal.status, objectOf(schema.Readiness{Reason: restartingReason, Status: "not ready", Starting: true}))
+	answer("/", refusal.status, refusal.object())
 	port := httpport.New(mux, httpport.LimitsFor(0), log)
 	port.UseSockets(sockets)
 	return port

@@ -14,6 +14,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves /api/schedules. The state machine decides who may change a schedule and who may
@@ -51,7 +52,7 @@ func listSchedules(r *request) (response, error) {
 			}
 		})
 		for i := range shown {
-			items = append(items, r.scheduleObject(&shown[i]))
+			items = append(items, objectOf(r.scheduleOf(&shown[i])))
 		}
 	}
 	return r.respondList(items)
@@ -70,14 +71,15 @@ func (h *jobHandlers) getSchedule(r *request) (response, error) {
 	if !found {
 		return response{}, notFound()
 	}
-	o := append(r.scheduleObject(&sc), h.recentRunFields(r, &sc.ScheduleView)...)
+	out := r.scheduleOf(&sc)
+	h.addRecentRuns(r, &out, &sc.ScheduleView)
 	if sc.mayRead {
-		o = append(o, scheduleMessageFields(&sc.ScheduleDefinition)...)
+		out.ScheduleMessage = new(scheduleMessageOf(&sc.ScheduleDefinition))
 	}
-	return r.respondObject(o)
+	return r.respondObject(objectOf(out))
 }
 
-func (r *request) scheduleObject(sc *shownSchedule) object {
+func (r *request) scheduleOf(sc *shownSchedule) schema.Schedule {
 	runs, zone := []time.Time(nil), time.UTC
 	var warnings []cron.Warning
 	plan, err := cron.Parse(sc.Cron, sc.Zone)
@@ -88,32 +90,32 @@ func (r *request) scheduleObject(sc *shownSchedule) object {
 		}
 	}
 	overdue := findings.IsOverdue(&sc.ScheduleView, plan, time.Now())
-	return append(scheduleSettingFields(&sc.ScheduleView), object{
-		{"payload_bytes", len(sc.Body)}, {"content_hidden", !sc.mayRead}, {"can_change", sc.mayChange && r.hasVHostAccess(sc.VHost)},
-		{"next_runs", timesJSON(runs)}, {"overdue", overdue}, {"last_run", runJSON(&sc.Last, zone)},
-		{"runs", sc.Runs}, {"failed", sc.Failed}, {"missed", sc.Missed}, {"warnings", cronWarningsJSON(warnings)},
-	}...)
+	return schema.Schedule{
+		ScheduleSettings: scheduleSettingsOf(&sc.ScheduleView), PayloadBytes: len(sc.Body),
+		ContentHidden: !sc.mayRead, CanChange: sc.mayChange && r.hasVHostAccess(sc.VHost),
+		NextRuns: timesJSON(runs), Overdue: overdue, LastRun: runOf(&sc.Last, zone),
+		Runs: sc.Runs, Failed: sc.Failed, Missed: sc.Missed, Warnings: cronWarningsOf(warnings),
+	}
 }
 
-// scheduleSettingFields returns the fields that define a schedule, except for its message.
-func scheduleSettingFields(sc *fsm.ScheduleView) object {
-	var lateLimit any
+func scheduleSettingsOf(sc *fsm.ScheduleView) schema.ScheduleSettings {
+	s := schema.ScheduleSettings{
+		Name: sc.Name, VHost: sc.VHost, User: sc.Owner, Cron: sc.Cron, Zone: sc.Zone,
+		Exchange: sc.Exchange, RoutingKey: sc.RoutingKey, Paused: sc.Paused,
+	}
 	if sc.LateLimitMillis > 0 {
-		lateLimit = durationText(time.Duration(sc.LateLimitMillis) * time.Millisecond)
+		s.LateLimit = durationText(time.Duration(sc.LateLimitMillis) * time.Millisecond)
 	}
-	return object{
-		{"name", sc.Name}, {"vhost", sc.VHost}, {"user", sc.Owner}, {"cron", sc.Cron}, {"zone", sc.Zone},
-		{"exchange", sc.Exchange}, {"routing_key", sc.RoutingKey}, {"late_limit", lateLimit}, {"paused", sc.Paused},
-	}
+	return s
 }
 
-func scheduleMessageFields(d *command.ScheduleDefinition) object {
+func scheduleMessageOf(d *command.ScheduleDefinition) schema.ScheduleMessage {
 	payload, encoding := string(d.Body), "string"
 	if !utf8.Valid(d.Body) {
 		payload, encoding = base64.StdEncoding.EncodeToString(d.Body), "base64"
 	}
 	properties, _ := propertiesJSON(d.Properties, 0).(object)
-	return object{{"payload", payload}, {"payload_encoding", encoding}, {"properties", append(object{}, properties...)}}
+	return schema.ScheduleMessage{Payload: payload, PayloadEncoding: encoding, Properties: properties}
 }
 
 // durationText formats a duration without the zero units at its end, as in "1h" for "1h0m0s".
@@ -147,18 +149,19 @@ func scheduleZone(sc *fsm.ScheduleView) *time.Location {
 	return plan.Zone()
 }
 
-func runJSON(run *fsm.ScheduleRun, zone *time.Location) any {
+// runOf describes a run, or returns nil if there has been none.
+func runOf(run *fsm.ScheduleRun, zone *time.Location) *schema.ScheduleRun {
 	if run.Outcome == fsm.RunNone {
 		return nil
 	}
-	return runFields(run, zone)
+	return new(pastRunOf(run, zone))
 }
 
-func runFields(run *fsm.ScheduleRun, zone *time.Location) object {
+func pastRunOf(run *fsm.ScheduleRun, zone *time.Location) schema.ScheduleRun {
 	text := func(millis int64) string { return time.UnixMilli(millis).In(zone).Format(time.RFC3339Nano) }
-	return object{
-		{"due", text(run.DueMillis)}, {"at", text(run.AtMillis)}, {"job_id", run.JobID},
-		{"outcome", run.Outcome.String()}, {"reason", run.Reason}, {"manual", run.Manual},
+	return schema.ScheduleRun{
+		Due: text(run.DueMillis), At: text(run.AtMillis), JobID: run.JobID,
+		Outcome: run.Outcome.String(), Reason: run.Reason, Manual: run.Manual,
 	}
 }
 
@@ -205,7 +208,11 @@ func runSchedule(r *request) (response, error) {
 	if !found {
 		return response{}, notFound()
 	}
-	return ok(runJSON(&sc.Last, scheduleZone(&sc.ScheduleView)))
+	run := runOf(&sc.Last, scheduleZone(&sc.ScheduleView))
+	if run == nil { // The schedule has just been deleted and created again.
+		return ok(nil)
+	}
+	return ok(objectOf(*run))
 }
 
 func (r *request) operateSchedule(vhost, name string, build func(ref command.Ref) command.Command) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/jobs"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // runJobsTimeout limits the search for the jobs of a schedule's runs. It is short because the web
@@ -15,23 +16,22 @@ const runJobsTimeout = time.Second
 // runJobsParam asks for that search.
 var runJobsParam = boolParam("jobs")
 
-// recentRunFields returns the recent runs of a schedule, with the states of their jobs if the
-// request asks for them.
-func (h *jobHandlers) recentRunFields(r *request, sc *fsm.ScheduleView) object {
+// addRecentRuns adds the recent runs of a schedule, with the states of their jobs if the request
+// asks for them.
+func (h *jobHandlers) addRecentRuns(r *request, out *schema.Schedule, sc *fsm.ScheduleView) {
 	runs, zone := sc.RecentRuns(), scheduleZone(sc)
 	byID, complete := h.findRunJobs(r, runs)
-	listed := []object{}
+	out.RecentRuns = []schema.ScheduleRun{}
 	for _, run := range runs {
-		o := runFields(&run, zone)
-		if found := byID[run.JobID]; len(found) > 0 {
-			o = append(o, field{"jobs", runJobsJSON(found)})
+		listed := pastRunOf(&run, zone)
+		for _, j := range byID[run.JobID] {
+			listed.Jobs = append(listed.Jobs, schema.RunJob{Queue: j.Queue, State: string(j.State), Failed: j.Failed, Error: j.Error})
 		}
-		listed = append(listed, o)
+		out.RecentRuns = append(out.RecentRuns, listed)
 	}
-	if !runJobsParam.get(r) {
-		return object{{"recent_runs", listed}}
+	if runJobsParam.get(r) {
+		out.JobsComplete = &complete
 	}
-	return object{{"jobs_complete", complete}, {"recent_runs", listed}}
 }
 
 func (h *jobHandlers) findRunJobs(r *request, runs []fsm.ScheduleRun) (byID map[string][]*jobs.Job, complete bool) {
@@ -47,11 +47,4 @@ func (h *jobHandlers) findRunJobs(r *request, runs []fsm.ScheduleRun) (byID map[
 	ctx, cancel := context.WithTimeout(r.ctx(), runJobsTimeout)
 	defer cancel()
 	return h.broker.JobFinder().Latest(ctx, r.principal(r.vhost()), ids)
-}
-
-func runJobsJSON(found []*jobs.Job) (listed []object) {
-	for _, j := range found {
-		listed = append(listed, object{{"queue", j.Queue}, {"state", string(j.State)}, {"failed", j.Failed}, {"error", j.Error}})
-	}
-	return listed
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file parses and saves schedules, for a PUT request and for section_schedules.go.
@@ -76,7 +77,7 @@ func (r *request) previewSchedule(c *command.PutSchedule, plan *cron.Plan) (resp
 	if old, found := r.findSchedule(); found && old.Cron == c.Cron && old.Zone == c.Zone {
 		view.StartMillis = old.StartMillis
 	}
-	return ok(object{{"next_runs", timesJSON(nextRuns(plan, &view))}, {"warnings", cronWarningsJSON(plan.Warnings())}})
+	return ok(objectOf(schema.SchedulePreview{NextRuns: timesJSON(nextRuns(plan, &view)), Warnings: cronWarningsOf(plan.Warnings())}))
 }
 
 // scheduleRefusal returns the refusal that a command would get now, or nil.

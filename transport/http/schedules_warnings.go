@@ -5,18 +5,19 @@ import (
 	"strconv"
 
 	"github.com/triagemq/triagemq/broker/cron"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file reports the warnings that package cron has about a schedule's expression.
 
-func cronWarningsJSON(warnings []cron.Warning) []object {
-	list := []object{}
+func cronWarningsOf(warnings []cron.Warning) []schema.CronWarning {
+	list := []schema.CronWarning{}
 	for _, w := range warnings {
-		spellings := []object{}
+		spellings := []schema.CronSpelling{}
 		for _, s := range w.Spellings {
-			spellings = append(spellings, object{{"cron", s.Expression}, {"meaning", s.Meaning}})
+			spellings = append(spellings, schema.CronSpelling{Cron: s.Expression, Meaning: s.Meaning})
 		}
-		list = append(list, object{{"code", w.Code}, {"text", w.Text}, {"spellings", spellings}})
+		list = append(list, schema.CronWarning{Code: w.Code, Text: w.Text, Spellings: spellings})
 	}
 	return list
 }
@@ -29,7 +30,7 @@ func respondScheduleSaved(existed bool, warnings []cron.Warning) (response, erro
 	}
 	reply := response{status: nethttp.StatusNoContent, header: nethttp.Header{}}
 	if !existed {
-		body := appendJSON(nil, object{{"warnings", cronWarningsJSON(warnings)}})
+		body := appendJSON(nil, objectOf(schema.ScheduleWarnings{Warnings: cronWarningsOf(warnings)}))
 		reply = response{status: nethttp.StatusCreated, header: jsonHeader(), encoded: append(body, '\n')}
 	}
 	for _, w := range warnings {

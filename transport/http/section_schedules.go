@@ -72,7 +72,7 @@ func (in *importer) importSchedule(name string, item fields) (err error) {
 }
 
 func scheduleSettings(sc *fsm.ScheduleView) object {
-	return append(scheduleSettingFields(sc), scheduleMessageFields(&sc.ScheduleDefinition)...)
+	return append(objectOf(scheduleSettingsOf(sc)), objectOf(scheduleMessageOf(&sc.ScheduleDefinition))...)
 }
 
 func storedSchedule(s *fsm.State, vhost string, item fields) object {

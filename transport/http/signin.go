@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // signInBackend is the part of the broker that signInHandlers uses.
@@ -85,21 +86,19 @@ func (h *signInHandlers) respondWithSession(r *request, identity broker.Identity
 		return response{}, tooManyRights(session)
 	}
 	cookie := r.sessionCookie(key, value, expires)
-	body := object{
-		{"name", u.Name}, {"tags", orEmpty(identity.Tags)}, {"is_internal_user", identity.IsStored()},
-		{"cluster_name", h.parameters.clusterName()}, {"node", h.broker.OwnDetails().Name},
-		{"ends", expires.UnixMilli()}, {"ends_in", expires.Sub(now).Milliseconds()},
-		{"ticket", key.sign(purposeTicket, &u, session, session.limit(now.Add(ticketTTL)))},
+	body := schema.Session{
+		Name: u.Name, Tags: orEmpty(identity.Tags), IsInternalUser: identity.IsStored(),
+		ClusterName: h.parameters.clusterName(), Node: h.broker.OwnDetails().Name,
+		Ends: expires.UnixMilli(), EndsIn: expires.Sub(now).Milliseconds(),
+		Ticket: key.sign(purposeTicket, &u, session, session.limit(now.Add(ticketTTL))),
 	}
 	if session.token != nil {
 		// A browser whose clock is a few minutes ahead would drop the cookie at once.
 		cookie.MaxAge = int(expires.Sub(now) / time.Second)
 		prefix := r.server.issuerNamed(session.token.Issuer).Config().UserPrefix
-		body = append(body, object{
-			{"issuer", session.token.Issuer}, {"short_name", strings.TrimPrefix(u.Name, prefix)},
-		}...)
+		body.Issuer, body.ShortName = session.token.Issuer, new(strings.TrimPrefix(u.Name, prefix))
 	}
-	return response{status: nethttp.StatusOK, cookie: cookie, body: body}, nil
+	return response{status: nethttp.StatusOK, cookie: cookie, body: objectOf(body)}, nil
 }
 
 // cookieValueBytesMax leaves room for the cookie's name. Browsers silently drop a cookie of more

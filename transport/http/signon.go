@@ -16,6 +16,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/oauth"
+	"github.com/triagemq/triagemq/transport/http/schema"
 	"github.com/triagemq/triagemq/transport/httpport"
 )
 
@@ -37,29 +38,21 @@ var uiPath = regexp.MustCompile(`^/([\w~-][\w.~-]*/){0,8}$`)
 
 // getAuth lists the providers at which people can sign in. The first fields are RabbitMQ's.
 func (h *signInHandlers) getAuth(r *request) (response, error) {
-	issuers, enabled := []object{}, false
+	var body schema.AuthSettings
 	for _, issuer := range h.broker.TokenIssuers() {
 		c := issuer.Config()
 		if c.ClientID == "" && c.CLIClientID == "" {
 			continue
 		}
-		enabled = enabled || c.ClientID != ""
-		entry := object{
-			{"issuer", c.Issuer}, {"label", c.DisplayName()}, {"audience", c.Audience},
-			{"client_id", c.ClientID}, {"cli_client_id", cmp.Or(c.CLIClientID, c.ClientID)},
-			{"scopes", issuer.SignOnScopes()},
-		}
-		// Unlike the secret of the web UI's client, this one is public.
-		if c.CLIClientSecret != "" {
-			entry = append(entry, object{{"cli_client_secret", c.CLIClientSecret}}...)
-		}
-		issuers = append(issuers, entry)
+		body.OAuthEnabled = body.OAuthEnabled || c.ClientID != ""
+		body.Issuers = append(body.Issuers, schema.Issuer{
+			Issuer: c.Issuer, Label: c.DisplayName(), Audience: c.Audience, Scopes: issuer.SignOnScopes(),
+			ClientID: c.ClientID, CLIClientID: cmp.Or(c.CLIClientID, c.ClientID),
+			// Unlike the secret of the web UI's client, this one is public.
+			CLIClientSecret: c.CLIClientSecret,
+		})
 	}
-	body := object{{"oauth_enabled", enabled}, {"enable_uaa", false}, {"uaa_client_id", ""}, {"uaa_location", ""}}
-	if len(issuers) > 0 {
-		body = append(body, object{{"issuers", issuers}}...)
-	}
-	return ok(body)
+	return ok(objectOf(body))
 }
 
 // startSignOn returns the provider's page for a new attempt. The node stores nothing about it.
@@ -96,7 +89,7 @@ func (h *signInHandlers) startSignOn(r *request) (response, error) {
 	}
 	cookie := r.sessionCookie(key, browser, expires)
 	cookie.Name = key.browserCookieName(r.http)
-	return response{status: nethttp.StatusOK, cookie: cookie, body: object{{"url", address}}}, nil
+	return response{status: nethttp.StatusOK, cookie: cookie, body: objectOf(schema.SignOnPage{URL: address})}, nil
 }
 
 // originOf returns the origin at which the browser sees this node.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // counterNames are the names of the counters in message_stats, indexed by fsm.Counter.
@@ -75,6 +76,15 @@ func withRate(name string, n any, perSecond float64) object {
 // the rate of change of the unacked count.
 func messageCounts(ready, unacked int, rates *broker.Rates) object {
 	return appendMessageCounts(nil, ready, unacked, rates)
+}
+
+// messageCountsOf is like messageCounts for a response that is not built column by column.
+func messageCountsOf(ready, unacked int, rates *broker.Rates) schema.MessageCounts {
+	return schema.MessageCounts{
+		Messages: ready + unacked, MessagesDetails: schema.Rate{Rate: rates.Ready + rates.Held},
+		MessagesReady: ready, MessagesReadyDetails: schema.Rate{Rate: rates.Ready},
+		MessagesUnacknowledged: unacked, MessagesUnacknowledgedDetails: schema.Rate{Rate: rates.Held},
+	}
 }
 
 func appendMessageCounts(o object, ready, unacked int, rates *broker.Rates) object {

@@ -16,6 +16,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file copies a range of a stream into a queue. A request copies as much as its time allows,
@@ -95,10 +96,10 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 	if err != nil && c.next == offsets.start {
 		return response{}, err
 	}
-	return ok(object{
-		{"copied", c.matched - c.skipped}, {"skipped", c.skipped}, {"missed", c.missed}, {"dry_run", dryRunParam.get(r)},
-		{"next_offset", c.next}, {"end_offset", offsets.end}, {"done", c.next == offsets.end}, {"id", id},
-	})
+	return ok(objectOf(schema.CopyResult{
+		Copied: c.matched - c.skipped, Skipped: c.skipped, Missed: c.missed, DryRun: dryRunParam.get(r),
+		NextOffset: c.next, EndOffset: offsets.end, Done: c.next == offsets.end, ID: id,
+	}))
 }
 
 // copyDestination returns the queue that a copy goes to, if the user may publish to it.

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/history"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 var (
@@ -35,16 +35,10 @@ func (h *historyHandlers) getLagHistory(r *request) (response, error) {
 	}
 
 	times, lags := h.broker.History().Readers(s.name.Serial, names, r.historySpan())
-	items, shortened := []object{}, false
+	out := schema.LagHistory{Timeline: timelineOf(times), Total: len(offsets), Items: []schema.NameLag{}}
+	out.Shortened = slices.ContainsFunc(lags, func(c history.Chart) bool { return c.Shortened })
 	for i, chart := range lags {
-		items = append(items, object{{"name", names[i]}, {"lag", depthColumn(chart, history.Ready)}})
-		shortened = shortened || chart.Shortened
+		out.Items = append(out.Items, schema.NameLag{Name: names[i], Lag: depthColumn(chart, history.Ready)})
 	}
-	return ok(object{
-		{"every", int(times.Every / time.Second)},
-		{"shortened", shortened},
-		{"times", timeColumn(times)},
-		{"total", len(offsets)},
-		{"items", items},
-	})
+	return ok(objectOf(out))
 }

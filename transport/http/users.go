@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // userBackend is the part of the broker that userHandlers uses.
@@ -25,13 +26,9 @@ type userHandlers struct {
 }
 
 func userObject(u *fsm.UserView) object {
-	return object{
-		{"name", u.Name},
-		{"password_hash", u.Hash},
-		{"hashing_algorithm", u.Algorithm},
-		{"tags", orEmpty(u.Tags)},
-		{"limits", limitsObject(limit{"max-connections", u.MaxConnections}, limit{"max-channels", u.MaxChannels})},
-	}
+	return objectOf(schema.User{
+		Name: u.Name, PasswordHash: u.Hash, HashingAlgorithm: u.Algorithm, Tags: orEmpty(u.Tags), Limits: userLimits(u),
+	})
 }
 
 // orEmpty replaces a nil slice with an empty one, so that it encodes as [] and not as null.

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // This file serves /api/vhost-defaults, the retry settings that the queues of a virtual host have
@@ -17,7 +18,7 @@ import (
 // reject a file that had them as a parameter or a policy.
 
 func defaultsObject(vhost string, encoded []byte) object {
-	return object{{"vhost", vhost}, {"value", tableJSON(encoded)}}
+	return objectOf(schema.RetryDefaults{VHost: vhost, Value: tableJSON(encoded)})
 }
 
 // defaultsObjects returns the defaults of those of the given virtual hosts that have any.
@@ -93,11 +94,7 @@ func (r *request) retrySettings(vhost, queue string, hasSQS bool) object {
 	r.view(func(s *fsm.State) { settings = s.RetrySettings(fsm.ObjectName{VHost: vhost, Name: queue}) })
 	o := object{}
 	for _, s := range settings {
-		setting := object{{"value", s.Value}, {"source", string(s.Source)}}
-		if hasSQS {
-			setting = append(setting, field{"amqp_only", true})
-		}
-		o = append(o, field{s.Key, setting})
+		o = append(o, field{s.Key, objectOf(schema.QueueSetting{Value: s.Value, Source: string(s.Source), AMQPOnly: hasSQS})})
 	}
 	return o
 }

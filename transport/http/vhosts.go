@@ -6,6 +6,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // vhostBackend is the part of the broker that vhostHandlers uses.
@@ -38,24 +39,18 @@ func (h *vhostHandlers) vhostObject(r *request, v *fsm.VHostView, nodes *memberL
 		}
 		state = append(state, field{name, status})
 	}
-	kind := defaultQueueType(v)
-	o := object{
-		{"name", v.Name},
-		{"description", v.Description},
-		{"tags", orEmpty(v.Tags)},
-		{"default_queue_type", kind},
-		{"metadata", object{{"description", v.Description}, {"tags", orEmpty(v.Tags)}, {"default_queue_type", kind}}},
-		{"tracing", r.tracingEnabled(v.Name)},
-		{"protected_from_deletion", false},
-		{"cluster_state", state},
+	metadata := schema.VHostMetadata{Description: v.Description, Tags: orEmpty(v.Tags), DefaultQueueType: defaultQueueType(v)}
+	out := schema.VHost{
+		Name: v.Name, VHostMetadata: metadata, Metadata: metadata, Tracing: r.tracingEnabled(v.Name), ClusterState: state,
+		RecvOct: tally.ReceivedBytes.Total, RecvOctDetails: schema.Rate{Rate: tally.ReceivedBytes.PerSecond},
+		SendOct: tally.SentBytes.Total, SendOctDetails: schema.Rate{Rate: tally.SentBytes.PerSecond},
+		MessageCounts: messageCountsOf(counts.Ready, counts.Held, &rates),
+		MessageStats:  talliedStats(vhostCounters, counts.Meter.Counts, rates, tally),
 	}
 	if usage, exists := h.broker.Usage(v.Name); exists {
-		o = append(o, field{"usage", usageObject(&usage)})
+		out.Usage = usageObject(&usage)
 	}
-	o = append(o, withRate("recv_oct", tally.ReceivedBytes.Total, tally.ReceivedBytes.PerSecond)...)
-	o = append(o, withRate("send_oct", tally.SentBytes.Total, tally.SentBytes.PerSecond)...)
-	o = append(o, messageCounts(counts.Ready, counts.Held, &rates)...)
-	return append(o, field{"message_stats", talliedStats(vhostCounters, counts.Meter.Counts, rates, tally)})
+	return objectOf(out)
 }
 
 // defaultQueueType returns the virtual host's default queue type, or "classic" if none is set.

@@ -10,7 +10,7 @@ type Backups struct {
 	Schedules []BackupSchedule `json:"schedules"`
 	// NodesWithout lists the running nodes that have no --backup-to.
 	NodesWithout []string `json:"nodes_without_schedule"`
-	// NodesDown lists the nodes that did not answer, so that their settings and failures are unknown.
+	// NodesDown lists the nodes that did not answer. Their settings and failures are unknown.
 	NodesDown []string `json:"nodes_down"`
 }
 
@@ -22,8 +22,8 @@ type BackupSchedule struct {
 	Encrypted    bool     `json:"encrypted"`     // true if backups are encrypted for --backup-recipient
 	Nodes        []string `json:"nodes"`         // the nodes that have this destination
 	Running      bool     `json:"running"`       // true while a node is taking a backup
-	// NextAt is when the next backup is due. It is in the past while that backup is running or late,
-	// and null until a node is ready to take the first one.
+	// NextAt is when the next backup is due. It is in the past while that backup is running or
+	// late, and null until a node is ready to take the first one.
 	NextAt time.Time `json:"next_at" api:"null"`
 	// LastSuccess is the newest complete backup, or null if none is known.
 	LastSuccess *BackupSuccess `json:"last_success"`

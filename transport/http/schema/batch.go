@@ -12,66 +12,80 @@ const (
 // Batch is the progress of a batch of jobs. The counts stop changing when it ends, except for
 // DeadLetters, Late and Repeated.
 type Batch struct {
-	Name    string `json:"name"`
-	VHost   string `json:"vhost"`
-	State   string `json:"state"`
+	Name  string `json:"name"`  // its name
+	VHost string `json:"vhost"` // its virtual host
+	// `open` until the completion job is published, `sealed` while that job waits, and then
+	// `ended`.
+	State string `json:"state"`
+	// `succeeded`, `incomplete`, `timed-out`, `forced` or `abandoned`, once the batch has ended.
 	Outcome string `json:"outcome,omitempty"`
 
-	Total       int64  `json:"total"`
-	Pending     int64  `json:"pending"`
-	Succeeded   int64  `json:"succeeded"`
-	Failed      int64  `json:"failed"`
-	Canceled    int64  `json:"canceled"`
-	DeadLetters int64  `json:"dead_letters"`         // members now stored as dead letters
-	Late        int64  `json:"late"`                 // members that were published after the end
-	Repeated    int64  `json:"repeated"`             // extra completion jobs, which were dropped
-	LastError   string `json:"last_error,omitempty"` // of a member that left no dead letter
+	Total     int64 `json:"total"`     // the number of its members
+	Pending   int64 `json:"pending"`   // the members that are waiting or running
+	Succeeded int64 `json:"succeeded"` // the members that have succeeded
+	Failed    int64 `json:"failed"`    // the members that have failed
+	Canceled  int64 `json:"canceled"`  // the members that were canceled
+	// The failed members that are currently stored as dead letters.
+	DeadLetters int64 `json:"dead_letters"`
+	// The members that were published after the batch ended, and ran as ordinary jobs. It can mean
+	// that the name was used again.
+	Late int64 `json:"late"`
+	// The extra completion jobs that were dropped. It can mean that the name was used again.
+	Repeated int64 `json:"repeated"`
+	// The error of the latest member that failed without leaving a dead letter.
+	LastError string `json:"last_error,omitempty"`
 
-	CreatedBy       string `json:"created_by"`
-	MemberQueue     string `json:"member_queue,omitempty"` // the first queue that stored a member
-	CompletionQueue string `json:"completion_queue,omitempty"`
-	AwaitReplay     bool   `json:"await_replay"`
+	CreatedBy       string `json:"created_by"`                 // the user whose publish created it
+	MemberQueue     string `json:"member_queue,omitempty"`     // the queue of its first member
+	CompletionQueue string `json:"completion_queue,omitempty"` // the queue of its completion job
+	AwaitReplay     bool   `json:"await_replay"`               // whether dead letters keep the batch from ending
 
-	CreatedAt time.Time `json:"created_at" api:"millis"`
-	ChangedAt time.Time `json:"changed_at" api:"millis"`
-	SealedAt  time.Time `json:"sealed_at,omitempty" api:"millis"`
-	TimeoutAt time.Time `json:"timeout_at,omitempty" api:"millis"`
-	EndedAt   time.Time `json:"ended_at,omitempty" api:"millis"`
+	CreatedAt time.Time `json:"created_at" api:"millis"`           // when it was created
+	ChangedAt time.Time `json:"changed_at" api:"millis"`           // when it last changed
+	SealedAt  time.Time `json:"sealed_at,omitempty" api:"millis"`  // when it was sealed
+	TimeoutAt time.Time `json:"timeout_at,omitempty" api:"millis"` // when it times out
+	EndedAt   time.Time `json:"ended_at,omitempty" api:"millis"`   // when it ended
 }
 
 // BatchList holds the first batches of a virtual host.
 type BatchList struct {
+	// The active batches, newest first, and then the ended ones, starting with the one that ended
+	// last.
 	Items []Batch `json:"items"`
-	More  bool    `json:"more"`
+	More  bool    `json:"more"` // true if the list is incomplete
 }
 
 // FailedMembers holds the first dead letters of a batch.
 type FailedMembers struct {
+	// The dead letters in the queues that you may read.
 	Items []FailedMember `json:"items"`
-	More  bool           `json:"more"`
+	// True if the list is incomplete, or if the search stopped after 5 seconds.
+	More bool `json:"more"`
 }
 
 // FailedMember is a member of a batch that is stored as a dead letter.
 type FailedMember struct {
-	Queue     string `json:"queue"`
-	MessageID string `json:"message_id"`   // its ID in Queue, for use with the message routes
-	ID        string `json:"id,omitempty"` // the job's own ID
-	Type      string `json:"type,omitempty"`
-	FailedIn  string `json:"failed_in"`
-	Reason    string `json:"reason"` // as in x-death
-	Error     string `json:"error,omitempty"`
+	Queue string `json:"queue"` // the queue that holds the dead letter
+	// Its ID in that queue, which the routes for browsing and moving use.
+	MessageID string `json:"message_id"`
+	ID        string `json:"id,omitempty"`    // the job's own ID, if it has one
+	Type      string `json:"type,omitempty"`  // the job's type, if it has one
+	FailedIn  string `json:"failed_in"`       // the queue in which it failed
+	Reason    string `json:"reason"`          // the reason, as in `x-death`
+	Error     string `json:"error,omitempty"` // its worker's last error, if any
 }
 
 // BatchCancellation is the result of canceling the pending members of a batch.
 type BatchCancellation struct {
-	Canceled int   `json:"canceled"`
-	Batch    Batch `json:"batch"`
+	Canceled int   `json:"canceled"` // the number of members that were canceled
+	Batch    Batch `json:"batch"`    // the batch afterwards
 }
 
 // BatchReplay is the result of replaying the dead letters of a batch.
 type BatchReplay struct {
-	Replayed int    `json:"replayed"`
-	Left     int    `json:"left"` // dead letters that are unacked, or that no queue accepts
-	Move     string `json:"move"` // the name under which the replay can be undone
-	Batch    Batch  `json:"batch"`
+	Replayed int `json:"replayed"` // the number of dead letters that were replayed
+	// The dead letters that are unacked, or that no queue accepts.
+	Left  int    `json:"left"`
+	Move  string `json:"move"`  // the name under which the replay can be undone
+	Batch Batch  `json:"batch"` // the batch afterwards
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // These are the names of the quotas of a virtual host.
@@ -26,21 +27,7 @@ const (
 )
 
 // VHostUsage is an element of GET /api/vhost-usage.
-type VHostUsage struct {
-	VHost     string
-	Quotas    map[string]QuotaUse // by the name of the quota
-	Postponed int                 `json:"messages_postponed"`
-
-	TotalBytes     int64 `json:"total_bytes"`
-	JobRecordBytes int64 `json:"job_record_bytes"`
-
-	MetadataBytes map[string]int64 `json:"metadata_bytes"` // by category
-}
+type VHostUsage = schema.VHostUsage
 
 // QuotaUse compares what a virtual host uses with one of its quotas.
-type QuotaUse struct {
-	Used    int64
-	Limit   *int64 // nil if the quota is not set
-	Percent int64
-	State   string
-}
+type QuotaUse = schema.QuotaUse

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // Path escapes the parts and joins them into a path below /api/.
@@ -27,11 +29,7 @@ func ListPath(kind, vhost string) string {
 }
 
 // Listener is an entry in the list of listeners in GET /api/overview.
-type Listener struct {
-	Node, Protocol string
-	Host           string `json:"ip_address"`
-	Port           int
-}
+type Listener = schema.Listener
 
 // ImportTimeout limits an import of definitions, which may have tens of thousands of queues.
 const ImportTimeout = 10 * time.Minute

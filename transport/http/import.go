@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 // importTimeout limits how long the import of queues, exchanges and bindings may take.
@@ -21,18 +22,27 @@ const refusedListedMax = 1000
 // importDefinitions imports into the virtual host in the path, or else into the whole cluster.
 func (h *definitionHandlers) importDefinitions(r *request) (response, error) {
 	in := importer{request: r, handlers: h, vhost: r.vhost(), doc: r.definitions}
-	err := in.run()
-	if errors.Is(err, broker.ErrMemoryShort) {
-		return response{}, unavailable("the import stopped because this node is low on memory; " +
-			"part of it may have been imported, and it can be repeated")
-	}
-	if err != nil {
-		return response{}, err
+	if err := in.run(); err != nil {
+		return response{}, in.explain(err)
 	}
 	if reportParam.get(r) {
 		return ok(in.report.object())
 	}
 	return noContent()
+}
+
+// explain adds to the error of an import what it has left undone.
+func (in *importer) explain(err error) error {
+	if errors.Is(err, broker.ErrMemoryShort) {
+		err = unavailable("the import stopped because this node is low on memory; " +
+			"part of it may have been imported, and it can be repeated")
+	}
+	if !in.limitsLifted {
+		return err
+	}
+	apiErr := *toAPIError(err)
+	apiErr.reason = apiErr.text() + "; " + textLimitsLifted
+	return &apiErr
 }
 
 // importer imports one definitions file by merging it into the cluster's state. Objects that the
@@ -59,6 +69,10 @@ type importer struct {
 	// deferredQuotas has the max-metadata-bytes that virtual hosts get at the end of the import.
 	// See import_quota.go.
 	deferredQuotas map[string]int64
+	// interimPolicies has the real versions of the policies that are saved in an interim version.
+	// See import_policies.go.
+	interimPolicies map[policyID]*command.PutPolicy
+	limitsLifted    bool // The import would leave queues without their limits if it stopped now.
 
 	report   importReport
 	entries  int
@@ -100,6 +114,9 @@ func (in *importer) vhostSuffix(item fields) string {
 // run imports the whole file. Its error lists the refused entries, or says why the import stopped.
 func (in *importer) run() error {
 	if err := in.importAll(); err != nil {
+		if in.limitsLifted && !in.startupTrial { // The client may have gone.
+			in.server.log.Warn("an import stopped early", "error", err, "effect", textLimitsLifted)
+		}
 		return err
 	}
 	return in.refusalsError()
@@ -230,7 +247,7 @@ func (in *importer) refusalsError() error {
 	var list []object
 	var texts []string
 	for _, r := range in.refused {
-		list = append(list, object{{"definition", r.name}, {"reason", r.reason}})
+		list = append(list, objectOf(schema.RefusedDefinition{Definition: r.name, Reason: r.reason}))
 		texts = append(texts, r.name+": "+r.reason)
 	}
 	if unlisted := in.refusals - len(in.refused); unlisted > 0 {

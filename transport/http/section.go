@@ -96,7 +96,7 @@ var definitionSections = []section{
 		key: "parameters", scope: vhostScope, order: sectionOrder{export: 5, report: 12},
 		export: exportParameters, name: scopedNamer("parameter", "name"),
 		save: (*importer).importParameter, stored: storedParameter, needs: parameterNeeds,
-		before: (*importer).addOverridesEarly,
+		before: (*importer).liftLimits,
 		keys:   []string{"vhost", "component", "name", "value"},
 	},
 	{
@@ -158,7 +158,7 @@ var definitionSections = []section{
 	{
 		key: "bindings", scope: vhostScope, order: sectionOrder{export: 14, report: 17},
 		export: exportBindings, name: (*importer).bindingName,
-		declare: (*importer).parseBinding, needs: bindingNeeds,
+		declare: (*importer).parseBinding, needs: bindingNeeds, after: (*importer).saveDeferredPolicies,
 		keys: []string{"vhost", "source", "destination", "destination_type", "routing_key", "arguments", "properties_key"},
 	},
 	{
@@ -166,7 +166,8 @@ var definitionSections = []section{
 		key: overridesSection, scope: vhostScope, order: sectionOrder{export: 18, report: 18},
 		export: exportOverrides, omitEmpty: true, name: scopedNamer("overrides of queue", "name"),
 		save: (*importer).importOverrides, stored: storedOverrides, needs: overridesNeeds,
-		keys: []string{"vhost", "name", "value"},
+		after: (*importer).noteLimitsRestored,
+		keys:  []string{"vhost", "name", "value"},
 	},
 	{
 		key: feedsSection, scope: vhostScope, order: sectionOrder{export: 16, report: 10},

@@ -18,6 +18,9 @@ func exportParameters(e *exporter) []object {
 }
 
 func (in *importer) importParameter(_ string, item fields) error {
+	if in.hasInterimPolicy(item, true) {
+		return nil
+	}
 	vhost, err := in.vhostOf(item)
 	if err != nil {
 		return err

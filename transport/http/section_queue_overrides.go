@@ -39,9 +39,6 @@ func storedOverrides(s *fsm.State, vhost string, item fields) object {
 // overrides, because the old policy would apply in their place. The section is still imported in
 // its turn, which removes those and reports the entries that are refused.
 func (in *importer) addOverridesEarly() error {
-	if in.plan != nil {
-		return nil // A check has no messages, and must see the overrides as they were.
-	}
 	for item, err := range in.doc.entries(overridesSection) {
 		if err != nil {
 			continue
@@ -93,6 +90,7 @@ func (in *importer) earlyOverrides(item fields) (early fields, ok bool) {
 	if next.Stream.On || !differInLengthKeys(q.Overrides, changes) {
 		return item, true
 	}
+	in.limitsLifted = true
 	given, _ := item.object("value")
 	value := map[string]any{}
 	maps.Copy(value, given)

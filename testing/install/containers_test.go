@@ -216,7 +216,7 @@ func TestScaling(t *testing.T) {
 	if _, ok := manifests(t, "kubernetes")["Service triagemq-http"]; !ok || !strings.HasPrefix(trigger[0].Metadata["url"], "http://triagemq-http.default:15672/api/queues/") {
 		t.Errorf("KEDA trigger URL = %s, want a queue URL of the existing service triagemq-http", trigger[0].Metadata["url"])
 	}
-	if !strings.Contains(read(t, "../management-api.md"), "`"+trigger[0].Metadata["valueLocation"]+"`") {
-		t.Errorf("the KEDA trigger reads the field %s, which management-api.md does not document", trigger[0].Metadata["valueLocation"])
+	if !strings.Contains(read(t, "../reference/routes.md"), "`"+trigger[0].Metadata["valueLocation"]+"`") {
+		t.Errorf("the KEDA trigger reads the field %s, which reference/routes.md does not document", trigger[0].Metadata["valueLocation"])
 	}
 }

@@ -55,7 +55,7 @@ func post(s *Server, path, user, contentType, body string) (int, string) {
 	}
 	r.Header.Set("Content-Type", contentType)
 	w := httptest.NewRecorder()
-	s.dispatch(w, r)
+	s.dispatchAndValidate(w, r)
 	return w.Code, w.Body.String()
 }
 

@@ -20,8 +20,10 @@
 // small interface with the broker methods that they need, such as userBackend. handlers.go connects
 // them. Helpers that every handler can use are methods of request.
 //
+// Package schema declares the bodies, and package apidoc generates openapi.json from both.
+//
 // The export, import and check of definitions follow the table of sections in section.go.
 //
 // The only goroutines are those of net/http. Close waits for them.
-// Start reading at routes.go. docs/management-api.md describes the API and its limits.
+// Start reading at routes.go. docs/reference/http-api.md describes the API and its limits.
 package http

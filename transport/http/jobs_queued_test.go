@@ -65,6 +65,7 @@ func TestRunsShowTheirJobs(t *testing.T) {
 
 func TestScheduleWithoutJobsDoesNotWaitForSearches(t *testing.T) {
 	s, _ := startNode(t)
+	s.skipValidation(t)
 	for i := range s.routes {
 		s.routes[i].handle = func(*request) (response, error) {
 			return ok(object{{"searches", len(s.pools[searchPool].slots)}})

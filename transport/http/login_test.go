@@ -44,7 +44,7 @@ func (v *testClient) call(method, path, body string) *httptest.ResponseRecorder 
 		r.AddCookie(c)
 	}
 	w := httptest.NewRecorder()
-	v.server.dispatch(w, r)
+	v.server.dispatchAndValidate(w, r)
 	for _, c := range w.Result().Cookies() {
 		v.cookies[c.Name] = c
 		if c.Expires.Before(time.Now()) {

@@ -77,6 +77,6 @@ func getFrom(s *Server, path, from, user string) *httptest.ResponseRecorder {
 		r.SetBasicAuth(user, "p")
 	}
 	w := httptest.NewRecorder()
-	s.dispatch(w, r)
+	s.dispatchAndValidate(w, r)
 	return w
 }

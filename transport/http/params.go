@@ -29,6 +29,10 @@ type param[T any] struct {
 	decode       func(text string) (T, error)
 	defaultValue T    // used if the parameter is missing
 	rejectEmpty  bool // see nonEmpty
+
+	// These fields repeat what decode accepts, for the OpenAPI document.
+	choices         []string
+	lowest, highest int
 }
 
 func (p *param[T]) names() []string { return []string{p.name} }
@@ -86,13 +90,14 @@ func nonEmpty[T any](p *param[T]) *param[T] {
 }
 
 func intParam(name string, defaultValue, lowest, highest int) *param[int] {
-	return &param[int]{name: name, defaultValue: defaultValue, decode: func(text string) (int, error) {
+	decode := func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < lowest || n > highest {
 			return 0, fmt.Errorf("must be a number from %d to %d", lowest, highest)
 		}
 		return n, nil
-	}}
+	}
+	return &param[int]{name: name, defaultValue: defaultValue, lowest: lowest, highest: highest, decode: decode}
 }
 
 func textParam(name string, bytesMax int) *param[string] {
@@ -106,7 +111,7 @@ func textParam(name string, bytesMax int) *param[string] {
 
 // enumParam takes one of the given values. The first is the default.
 func enumParam(name string, values ...string) *param[string] {
-	return &param[string]{name: name, defaultValue: values[0], decode: func(text string) (string, error) {
+	return &param[string]{name: name, defaultValue: values[0], choices: values, decode: func(text string) (string, error) {
 		if !slices.Contains(values, text) {
 			return "", fmt.Errorf("must be one of %s", strings.Join(values, ", "))
 		}

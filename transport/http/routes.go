@@ -63,11 +63,12 @@ func profileRoutes() []route {
 }
 
 // routes returns the routes below /api/, in the order in which they are matched.
-// docs/management-api.md describes each route.
+// Package apidoc has the description of each route.
 func (h *handlers) routes() []route {
 	return []route{
 		get("overview", requireManagement, h.overview.getOverview),
 		get("whoami", requireManagement, h.overview.whoami),
+		public("GET", "openapi.json", getOpenAPI),
 		public("GET", "auth", h.signIn.getAuth),
 		public("POST", "session", h.signIn.postSession).withBody(loginBody),
 		public("DELETE", "session", h.signIn.deleteSession),

@@ -16,7 +16,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(validatedTests{m}) }
 
 // fakeBroker is a Broker with fixed responses. Its only user is ann, with the password "right".
 type fakeBroker struct {
@@ -60,7 +60,7 @@ func getStatus(s *Server, path, from string, login ...string) (int, string) {
 		r.SetBasicAuth(login[0], login[1])
 	}
 	w := httptest.NewRecorder()
-	s.dispatch(w, r)
+	s.dispatchAndValidate(w, r)
 	return w.Code, w.Body.String()
 }
 

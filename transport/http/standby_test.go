@@ -71,12 +71,13 @@ func (s *Server) callJSON(method, path, body string) *httptest.ResponseRecorder 
 	r.Header.Set("Content-Type", "application/json")
 	r.SetBasicAuth("guest", "guest")
 	w := httptest.NewRecorder()
-	s.dispatch(w, r)
+	s.dispatchAndValidate(w, r)
 	return w
 }
 
 func TestStandbyIsReadOnly(t *testing.T) {
 	s, _ := startStandby(t)
+	s.skipValidation(t)
 	var allowed []string
 	for i := range s.routes {
 		rt := &s.routes[i]

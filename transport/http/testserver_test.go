@@ -108,7 +108,7 @@ func (s *Server) callAs(user, password, method, path, body string) *httptest.Res
 	r.RemoteAddr = "127.0.0.1:40000"
 	r.SetBasicAuth(user, password)
 	w := httptest.NewRecorder()
-	s.dispatch(w, r)
+	s.dispatchAndValidate(w, r)
 	return w
 }
 

@@ -1,0 +1,86 @@
+title: Cluster
+description: >-
+  A change of the membership needs `Content-Type: application/json`. If it is refused, nothing has
+  changed: the error is `no_such_node` with status 404, or `ambiguous_name`, `would_lose_quorum`,
+  `last_voter`, `node_alive`, `not_a_voter` or `refused` with status 409. The error `not_now` with
+  status 503 means that there is no leader, or that another change is in progress, so try again.
+  After `outcome_unknown` with status 504, check the cluster's status. See docs/operations/nodes.md.
+operations:
+  - summary: Get an overview
+    routes:
+      - GET overview getOverview
+    responses: {200: Overview}
+    description: Returns the versions, the totals and the listeners of the cluster.
+
+  - summary: Get the status of the cluster
+    routes:
+      - GET cluster getClusterStatus
+    responses: {200: ClusterStatus}
+    description: Returns what `triagemq cluster status --json` prints.
+
+  - summary: Get the name of the cluster
+    routes:
+      - GET cluster-name getClusterName
+    responses: {200: ClusterName}
+    description: Returns the name that the web UI and the metrics show.
+
+  - summary: Set the name of the cluster
+    routes:
+      - PUT cluster-name putClusterName
+    body: ClusterName
+    responses: {204: ""}
+    description: Sets the name that the web UI and the metrics show.
+
+  - summary: List nodes
+    routes:
+      - GET nodes listNodes
+    responses: {200: "[]Node"}
+    description: Lists the members with their use of memory, disk and files.
+
+  - summary: Get a node
+    routes:
+      - GET nodes/{node} getNode
+    responses: {200: Node}
+    description: Returns one member.
+
+  - summary: Get the memory of a node
+    routes:
+      - GET nodes/{node}/memory getNodeMemory
+      - GET nodes/{node}/memory/relative getNodeMemoryRelative
+    responses: {200: NodeMemory}
+    description: Breaks down a node's memory in bytes, or in percent for `relative`.
+
+  - summary: Transfer leadership
+    routes:
+      - POST cluster/transfer-leader transferLeader
+    body: LeaderTransfer
+    responses: {204: ""}
+    description: Makes another voter the leader.
+
+  - summary: Remove a node
+    routes:
+      - POST cluster/remove removeNode
+    body: NodeRemoval
+    responses: {204: ""}
+    description: Removes a node from the cluster.
+
+  - summary: Make a node leave
+    routes:
+      - POST cluster/leave leaveCluster
+    body: Table
+    responses: {204: ""}
+    description: The node that you ask leaves the cluster and exits. The body is `{}`.
+
+  - summary: Set the number of voters
+    routes:
+      - PUT cluster/voters putVoters
+    body: VotersUpdate
+    responses: {204: ""}
+    description: Sets the highest number of voters.
+
+  - summary: Rename a site
+    routes:
+      - POST cluster/rename-site renameSite
+    body: SiteRenaming
+    responses: {204: ""}
+    description: Gives a site a new name.

@@ -1,0 +1,129 @@
+title: Jobs
+description: >-
+  These routes find jobs and read their records. They cover only the queues that you may read.
+  Without a virtual host in the path, they cover every virtual host in which you have permissions.
+  See docs/jobs/find.md.
+parameters:
+  queue: Selects the jobs of one queue.
+  type: Selects the jobs of one type.
+  "{record}": The `record` of a finished job.
+operations:
+  - summary: Find a job by its ID
+    routes:
+      - GET jobs findJobs
+      - GET jobs/{vhost} findJobsInVHost
+    responses: {200: JobSearch}
+    required: [id]
+    parameters:
+      id: A message ID, a correlation ID, an SQS message ID or a Celery task ID.
+    description: >-
+      Returns at most 100 jobs that have this ID, in the order in which they entered their queues.
+
+  - summary: List running, retrying or scheduled jobs
+    routes:
+      - GET jobs/{vhost}/queued listQueuedJobs
+    responses: {200: JobSearch}
+    parameters:
+      state: The state of the jobs. `unacked` is the same as `running`.
+      limit: The most jobs to return. If there are more, the result has the gap `too_many`.
+    description: >-
+      Returns the jobs of all queues, sorted by start time or due time. This list may omit a job's
+      earlier attempts.
+
+  - summary: List finished jobs
+    routes:
+      - GET jobs/{vhost}/finished listFinishedJobs
+    responses: {200: JobSearch}
+    parameters:
+      failed: Selects only the jobs that have failed.
+      limit: The most jobs to return.
+    description: Returns the newest finished jobs. This list may omit a job's earlier attempts.
+
+  - summary: Cancel a job
+    routes:
+      - POST jobs/{vhost}/cancel cancelJob
+    responses: {200: JobCancellation}
+    required: [id]
+    parameters:
+      id: An ID of the job.
+    description: >-
+      Cancels all waiting jobs, running jobs and dead letters that have the ID. The status is 404 if
+      there is no such job. If the request fails after it has canceled some jobs, the error has the
+      field `canceled`. See docs/jobs/cancel.md.
+
+  - summary: Report the progress of a job
+    routes:
+      - POST jobs/{vhost}/progress reportJobProgress
+    responses: {204: ""}
+    errors:
+      410: The job has been canceled.
+    required: [id, queue]
+    parameters:
+      id: An ID of the job.
+      queue: The job's queue.
+      progress: A text, which a search shows as the job's `progress`.
+    description: >-
+      Renews a running job and stores its progress. The status is 404 if the job is not running.
+      Progress reports are not recorded in the audit log. See docs/jobs/progress.md.
+
+  - summary: Get the message of a finished job
+    routes:
+      - GET jobs/{vhost}/finished/{record} getFinishedJobMessage
+    responses: {200: KeptMessage}
+    description: Returns the job's message, if its job record has kept it.
+
+  - summary: Run a finished job again
+    routes:
+      - POST jobs/{vhost}/finished/{record}/run-again runJobAgain
+    responses: {200: RunAgainResult}
+    description: >-
+      Publishes the kept message to the job's queue again. It needs write permission for
+      `amq.default`.
+
+  - summary: Read the events of jobs
+    routes:
+      - GET jobs/{vhost}/events listJobEvents
+    responses: {200: JobEventPage}
+    parameters:
+      from: The value of `next` in the previous response.
+      limit: The most events to return.
+    description: Returns the events from which job records are put together, oldest first.
+
+  - summary: List the statistics of job types
+    routes:
+      - GET job-types listJobTypes
+      - GET job-types/{vhost} listJobTypesInVHost
+    responses: {200: "[]JobType"}
+    description: >-
+      Returns the attempts, failures and run times of the last hour for each queue and type.
+
+  - summary: List the settings for job records
+    routes:
+      - GET job-records listJobRecordSettings
+    responses: {200: "[]JobRecords"}
+    description: Returns the settings and the usage of every virtual host that you may see.
+
+  - summary: Get the settings for job records
+    routes:
+      - GET job-records/{vhost} getJobRecordSettings
+    responses: {200: JobRecords}
+    description: Returns how long the virtual host keeps finished jobs, and how much it keeps.
+
+  - summary: Set how long finished jobs are kept
+    routes:
+      - PUT job-records/{vhost} putJobRecordSettings
+    body: JobRecordsUpdate
+    responses: {204: "", 200: JobRecordsPreview}
+    parameters:
+      shorten_existing: >-
+        Limits the existing records to the longest period that the virtual host or a policy then
+        sets.
+    description: >-
+      Replaces the settings. Existing job records keep their period. A dry run says what the change
+      would do to them.
+
+  - summary: Delete all job records
+    routes:
+      - DELETE job-records/{vhost} deleteJobRecords
+    responses: {204: ""}
+    description: Deletes the job records of the virtual host, and leaves its settings.

@@ -51,7 +51,7 @@ func checkZoneData(r *round, nodes []broker.NodeStatus, isNeeded bool) {
 		}
 		r.add(f, func(d *Description) {
 			d.Summary, d.Impact = fault.summary, fault.impact
-			d.advise(fault.remedy + ". See docs/operations/time-zones.md")
+			d.advise(fault.remedy + ". See docs/reference/schedules.md#update-the-time-zone-data")
 		})
 	}
 }

@@ -54,7 +54,7 @@ func (d *Description) addLastError(reason string) {
 func (d *Description) adviseReports(reason string) {
 	if reason == "" && d.mayRead {
 		d.advise("to see why the jobs fail, let the workers publish their errors to the exchange " +
-			"triagemq.report (see docs/jobs.md)")
+			"triagemq.report (see docs/jobs/worker.md#report-an-error-or-a-result)")
 	}
 }
 

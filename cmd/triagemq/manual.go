@@ -27,7 +27,7 @@ func docsCommand() cli.Command {
 			"The exit code is 1 if nothing matches.",
 		Example: `triagemq docs run a job in ten minutes
 triagemq docs jobs/retries
-triagemq docs docs/reference/findings.md#no_consumers   # as a finding or an error names it`,
+triagemq docs docs/reference/findings.md#no_consumer   # as a finding or an error names it`,
 		Run: runDocs,
 	}
 }

@@ -26,6 +26,9 @@ const htmlType = "text/html; charset=utf-8"
 type Handler struct {
 	uiFiles string
 	load    func() (*site, error)
+	// searching lets one search run at a time. A search needs no login, so many of them must not
+	// take the CPU time and the memory of the node's real work.
+	searching sync.Mutex
 }
 
 // site is a manual with a cache of everything that it serves, apart from search results.
@@ -111,8 +114,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if address == searchAddress {
-		query := r.URL.Query().Get("q")
-		h.serveView(w, http.StatusOK, s.searchView(address, truncateQuery(query)))
+		query := truncateQuery(r.URL.Query().Get("q"))
+		h.serveSearch(w, http.StatusOK, func() view { return s.searchView(address, query) })
 		return
 	}
 	if s.resources[address] != nil {
@@ -132,15 +135,20 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) serveMissing(w http.ResponseWriter, s *site, address string) {
 	address = truncateQuery(address)
 	words := strings.ReplaceAll(strings.TrimSuffix(path.Base(address), ".md"), "-", " ")
-	v := s.searchView(address, words)
-	v.Title, v.Missing = "Page not found", true
-	h.serveView(w, http.StatusNotFound, v)
+	h.serveSearch(w, http.StatusNotFound, func() view {
+		v := s.searchView(address, words)
+		v.Title, v.Missing = "Page not found", true
+		return v
+	})
 }
 
-func (h *Handler) serveView(w http.ResponseWriter, status int, v view) {
+func (h *Handler) serveSearch(w http.ResponseWriter, status int, search func() view) {
+	h.searching.Lock()
+	body := h.html(search())
+	h.searching.Unlock()
 	w.Header().Set("Content-Type", htmlType)
 	w.WriteHeader(status)
-	_, _ = w.Write(h.html(v)) // An error means that the client has gone.
+	_, _ = w.Write(body) // An error means that the client has gone.
 }
 
 func (c resource) serve(w http.ResponseWriter, r *http.Request) {

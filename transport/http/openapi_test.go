@@ -85,9 +85,14 @@ func TestSchemaMirrorsTheBroker(t *testing.T) {
 	} {
 		described, encoded := jsonFields(reflect.TypeOf(pair[0]), ""), jsonFields(reflect.TypeOf(pair[1]), "")
 		if !slices.Equal(described, encoded) {
-			t.Errorf("%T has the fields\n%q, but the server sends\n%q", pair[0], described, encoded)
+			t.Errorf("%T lacks the fields %q, has the extra fields %q, or has another order",
+				pair[0], without(encoded, described), without(described, encoded))
 		}
 	}
+}
+
+func without(list, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return slices.Contains(others, s) })
 }
 
 // jsonFields lists the paths and kinds of all values in the JSON encoding of a type.

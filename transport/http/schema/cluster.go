@@ -40,6 +40,7 @@ type Warning struct {
 	Text  string `json:"text"`           // what is wrong
 	Means string `json:"means"`          // the effect on messages
 	Do    string `json:"do"`             // what to do about it
+	Docs  string `json:"docs,omitempty"` // the section of the manual about the code
 }
 
 // NodeStatus describes one member of the cluster.

@@ -13,4 +13,7 @@ operations:
       severity: Selects the findings with this severity.
       kind: Selects the findings about this kind of object.
       name: Selects the findings about the object with exactly this name.
+      folded: >-
+        Returns only the first finding of each `fold`, and omits those that are shown as the `cause`
+        of another one.
     description: Returns the findings that you may see, the most urgent first.

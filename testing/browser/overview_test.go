@@ -127,7 +127,7 @@ func TestOverviewShowsAnyFinding(t *testing.T) {
 	// Opening the overview again fetches the findings at once.
 	respondWith := func(response string) {
 		p.navigate("exchanges")
-		p.awaitText("h1", "Exchanges")
+		p.awaitText("h1", "Settings")
 		p.must(p.Run(p.ctx, "respond = () => "+response, nil))
 		p.navigate("")
 	}
@@ -154,6 +154,13 @@ func TestOverviewShowsAnyFinding(t *testing.T) {
 	respondWith(strings.Replace(fmt.Sprintf(page, "warning", 1), "kind: 'queue'", newKind, 1))
 	p.awaitText(".findings a[href='#/queues/%2F/a%20batch']", "emails")
 
+	// Texts contain words from clients, so only a plain reference to the manual may become a link.
+	const references = `docs: 'https://example.org/', summary: 'see docs/README.md#start. Not //example.org/docs/README.md, ' +
+		'docs/' + '../README.md, javascript:docs/README.md or docs/README.md.exe'`
+	respondWith(strings.Replace(fmt.Sprintf(page, "warning", 1), "summary: 'a <i>summary</i>'", references, 1))
+	p.awaitText(".summary", "Not //example.org/")
+	p.check("to link only the reference", "[...document.querySelectorAll('.what a')].map(a => a.getAttribute('href')).join() === 'docs/README.md#start'")
+
 	respondWith("Response.json({reason: 'too busy'}, {status: 503})")
 	p.awaitText(".verdict.bad h1", "The findings could not be loaded.")
 	p.awaitText(".failure", "too busy")
@@ -162,7 +169,7 @@ func TestOverviewShowsAnyFinding(t *testing.T) {
 	p.check("not to show the tick from before the error", "!document.querySelector('.verdict.good')")
 }
 
-// TestAllFindings has more findings than fit on the overview, and on one page of the full list.
+// TestAllFindings has more findings than fit in an expanded row, and on one page of the full list.
 func TestAllFindings(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	queues := make([]fields, 51)
@@ -176,9 +183,13 @@ func TestAllFindings(t *testing.T) {
 	})
 	p := openSignedIn(t, n)
 	p.awaitText(".verdict.warning h1", "52 problems need attention. No target (nightly) and unused settings (51).")
-	p.click(".more a", "View all 52 findings")
+	p.click(".fold > button", "51 queues")
+	p.click(".folded .more a", "View all 51 findings")
 	p.click(".pages button", "Next")
 	p.awaitText(finding("unused_settings", "q50/settings"), "key-rate")
+	p.click(".chip button", "Remove filter")
+	p.click(".choice button", "Any object")
+	p.awaitText(".fold", "51 queues")
 	p.click(".choice button", "Schedules")
 	p.awaitText(finding("schedule_no_target", "nightly"), "the next run of schedule nightly will fail")
 	p.check("to list only the schedule", "document.querySelectorAll('.findings > li').length === 1")

@@ -415,7 +415,8 @@ func TestEdit(t *testing.T) {
 		t.Errorf("the message listing does not contain %s: %s", want, types)
 	}
 	p.awaitText(".notice button", "Undo")
-	p.click("nav a", "Dead letters")
+	p.click("nav a", "Jobs")
+	p.click(".tabs a", "Dead letters")
 	p.awaitText("td", "Edited 1 message.")
 	p.click("td button", "Undo")
 	p.awaitText(".notice", "Restored 1 message.")
@@ -430,7 +431,7 @@ func TestAdministration(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
-	p.click("nav a", "Administration")
+	p.click("nav a", "Settings")
 	p.click(".tabs a", "Audit log")
 	p.awaitText("td", "declare queue emails")
 	p.click(".tabs a", "Users")
@@ -499,7 +500,7 @@ func TestTopology(t *testing.T) {
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "exchanges/%2F/shop", fields{"type": "topic"})
 	p := openSignedIn(t, n)
-	p.click("nav a", "Exchanges")
+	p.click("nav a", "Settings")
 	p.click("td a", "shop")
 	p.awaitText(".empty", "This exchange has no outgoing bindings.")
 	p.click("button", "Bind queue…")
@@ -534,10 +535,10 @@ func TestCluster(t *testing.T) {
 	p := openSignedIn(t, leader)
 	p.click("nav a", "Cluster")
 	p.awaitText("tbody", zonedata.System().Status().Release)
-	p.awaitText("h1", leader.Name+" is the leader. 3 of 3 voting nodes are reachable.")
+	p.awaitText("h2", leader.Name+" is the leader. 3 of 3 voting nodes are reachable.")
 	p.must(p.Run(p.ctx, `[...document.querySelectorAll('tbody tr')].find(r => r.textContent.startsWith("`+next+`")).querySelector('button').click()`, nil))
 	p.click("dialog button", "Transfer leadership")
-	p.awaitText("h1", next+" is the leader")
+	p.awaitText("h2", next+" is the leader")
 }
 
 // TestLimits sets limits for a virtual host and a user, and an operator policy for queues.

@@ -39,7 +39,7 @@ func TestQuotas(t *testing.T) {
 	p.navigate("")
 	p.awaitText(".verdict.warning h1", "nearly used")
 	p.click(finding("quota_warning", "vhosts")+" a", "/")
-	p.awaitText("[aria-label=Administration] .findings", "virtual host / uses 80% of its quota max-messages")
+	p.awaitText("[aria-label=Settings] .findings", "virtual host / uses 80% of its quota max-messages")
 	p.click("td button", "Quotas…")
 	p.await("document.querySelector('dialog input[name=max-bytes]')?.value === '1536 MiB'")
 	p.fill("dialog input[name=max-messages]", "4")

@@ -27,9 +27,27 @@ func TestStandbyAndFence(t *testing.T) {
 	p.awaitText(".lead", "There are standbys in west")
 	p.awaitText("table", "standby")
 
+	p.click(".tabs a", "Sites")
+	p.awaitText("tr:has(.badge.info)", "east")
+	p.awaitText("tr:has(.badge.good)", standby.Name)
+	checkUnreachableStandby(t, active, standby)
+	p.click(".tabs a", "Nodes")
+
 	p.must(active.Fence(p.ctx))
 	p.awaitText(".site-banner.fenced", "This cluster is fenced")
 	p.awaitText(".findings [data-code=fenced]", "an operator fenced the cluster")
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.await(fitsScreen)
+}
+
+// checkUnreachableStandby freezes the standby while it looks at the cluster from the active node.
+func checkUnreachableStandby(t *testing.T, active, standby *harness.Node) {
+	p := openSignedIn(t, active)
+	p.navigate("cluster")
+	standby.Pause()
+	defer standby.Resume()
+	p.click(".status-bar .cluster.warning a", standby.Name+" is unreachable")
+	p.awaitPlace(place{"Cluster", "Sites", "Cluster"})
+	p.awaitText("td .badge.warning", "unreachable")
+	p.awaitText(".findings [data-code^=standby_]", standby.Name)
 }

@@ -44,10 +44,9 @@ func (p *pageDriver) appendEvents(n *harness.Node, count int) {
 func TestStreamLifecycle(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
-	p.navigate("queues")
-	p.click("button", "New queue…")
+	p.navigate("streams")
+	p.click("button", "New stream…")
 	p.fill("dialog [name=name]", "events")
-	p.setValue("dialog [name=type]", "stream")
 	p.fill("dialog [name=age]", "7")
 	p.fill("dialog [name=size]", "512")
 	p.checkAccessibleNames("the dialog for a new stream")
@@ -56,7 +55,10 @@ func TestStreamLifecycle(t *testing.T) {
 
 	p.appendEvents(n, 120)
 	p.navigate("queues")
-	p.awaitText("td .note", "keeps 120 messages")
+	p.awaitText(".empty", "There are no queues yet.")
+	p.click(".streams-pointer a", "Streams")
+	p.awaitText("tr:has([href$=events]) td.number", "120")
+	p.awaitText("tr:has([href$=events])", "7 d, 512 MiB")
 	p.check("to show no waiting jobs and no warning for a stream", `!document.querySelector('.tally, td .badge.bad, td .badge.warning')`)
 	p.navigate("queues/%2F/events") // A link that does not know the type leads to the stream.
 	p.awaitOffsets(70, 119)
@@ -83,7 +85,38 @@ func TestStreamLifecycle(t *testing.T) {
 	p.click("button", "Delete stream…")
 	p.awaitText("dialog", "its stored offsets and 120 messages")
 	p.click("dialog button", "Delete stream")
-	p.awaitText(".empty", "There are no queues yet.")
+	p.awaitText(".empty", "There are no streams yet.")
+}
+
+// TestManyStreams has more streams than fit on a page, behind as many queues.
+func TestManyStreams(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	var queues []fields
+	for i := range 52 {
+		queues = append(queues,
+			fields{"name": fmt.Sprintf("q%02d", i), "vhost": "/", "durable": true},
+			fields{"name": fmt.Sprintf("s%02d", i), "vhost": "/", "durable": true, "arguments": fields{"x-queue-type": "stream"}})
+	}
+	api(t, n, "POST", "definitions", fields{"queues": queues})
+	p := openSignedIn(t, n)
+	const names = "[...document.querySelectorAll('td .name')].map(a => a.textContent.trim()).join()"
+	checkPages := func() {
+		p.navigate("queues?page=2")
+		p.await(names + " === 'q50,q51'")
+		p.navigate("streams")
+		p.awaitText("td .name", "s49")
+		p.click(".pages button", "Next")
+		p.await(names + " === 's50,s51'")
+		p.awaitText(".pages", "51 to 52 of 52 streams")
+		p.fill("[data-filter]", "07")
+		p.await(names + " === 's07'")
+	}
+	checkPages()
+
+	// An older node ignores the filter for streams.
+	p.must(p.Prepare(p.ctx, `fetch = (real => (url, options) => real(url.replace(/&stream=\w+/, ''), options))(fetch)`))
+	p.must(p.Go(p.ctx, "about:blank"))
+	checkPages()
 }
 
 func TestStreamOffsets(t *testing.T) {
@@ -95,7 +128,7 @@ func TestStreamOffsets(t *testing.T) {
 	p.must(p.See(p.ctx, browser.Look{Width: 1280, Height: 900}))
 	api(t, n, "PUT", "streams/%2F/events/offsets/current", fields{"offset": 20, "create": true})
 	lateAtOnce(t, n)
-	p.navigate("queues")
+	p.navigate("streams")
 	p.awaitText("td .badge.warning", "reader stalled")
 	p.navigate("")
 	p.click(finding("stream_stalled", "events")+" a", "events")
@@ -138,7 +171,6 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 		publish(t, n, "events", fmt.Append(nil, "event ", i), fields{"headers": fields{"x-kafka-key": "a"}})
 	}
 	api(t, n, "PUT", "groups/%2F/billing/offsets/events", fields{"offset": "first", "create": true})
-	api(t, n, "PUT", "feeds/%2F/mail", fields{"topic": "events", "queue": "mails"})
 
 	p.navigate("streams/%2F/events/partitions")
 	p.awaitText("#tab", "86400000")
@@ -161,9 +193,18 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 	p.click("dialog button", "Delete group")
 	p.awaitText(".empty", "There are no consumer groups")
 
-	p.navigate("queues")
-	p.awaitText("a.button", "Feeds")
-	p.click("a.button", "Feeds")
+	p.click(".tabs a", "Feeds")
+	p.click("button", "New feed…")
+	p.fill("dialog [name=name]", "mail")
+	p.awaitText("dialog:has(#topic-names [value=events]):has(#queue-names [value=mails])", "")
+	p.fill("dialog [name=topic]", "events")
+	p.fill("dialog [name=queue]", "mials")
+	p.checkAccessibleNames("the dialog for a new feed")
+	p.click("dialog button", "Create feed")
+	p.awaitText("dialog .failure", "mials")
+	p.fill("dialog [name=queue]", "mails")
+	p.click("dialog button", "Create feed")
+	p.click(".crumb a", "Feeds")
 	p.awaitText("td .note", "max-length is 5")
 	p.click("button", "Pause mail")
 	p.awaitText("td .badge", "paused")
@@ -171,6 +212,23 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 	p.awaitText(".settings", "5 became jobs")
 	p.click("button", "Resume mail")
 	p.awaitText(".title .badge", "blocked")
+
+	p.click(".crumb a", "Feeds")
+	p.click("button", "New feed…")
+	p.fill("dialog [name=name]", "mail")
+	p.fill("dialog [name=topic]", "events")
+	p.setValue("dialog [name=kind]", "exchange")
+	p.fill("dialog [name=exchange]", "amq.topic")
+	p.click("dialog [name=route_by_key]", "")
+	p.setValue("dialog [name=from]", "next")
+	p.click("dialog button", "Create feed")
+	p.awaitText("dialog .failure", "That name is already in use.")
+	p.fill("dialog [name=name]", "routed")
+	p.click("dialog button", "Create feed")
+	p.awaitJSON("feeds/%2F/routed", "r.exchange === 'amq.topic' && r.route_by_key && !r.skip_unroutable && r.from === 'next'")
+	p.click("button", "Delete feed…")
+	p.click("dialog button", "Delete feed")
+	p.await("[...document.querySelectorAll('td .name')].map(a => a.textContent).join() === 'mail'")
 }
 
 func TestStreamReaderCannotChangeOffsets(t *testing.T) {

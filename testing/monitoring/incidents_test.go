@@ -126,7 +126,9 @@ func awaitOverview(ctx context.Context, t *testing.T, chromium string, n *harnes
 	check(t, err)
 	check(t, tab.SignIn(ctx, "guest", "guest"))
 	for _, incident := range incidents {
-		check(t, tab.AwaitText(ctx, ".findings [data-code="+incident.code+"]", incident.text))
+		const expandFolds = `document.querySelectorAll('.fold > [aria-expanded=false]').forEach(b => b.click())`
+		const hasText = `[...document.querySelectorAll('.findings [data-code=%s]')].some(f => f.checkVisibility() && f.textContent.includes(%q))`
+		check(t, tab.Await(ctx, expandFolds+", "+fmt.Sprintf(hasText, incident.code, incident.text)))
 	}
 	const problems = `[...document.querySelectorAll('.findings > :not(.info)')]`
 	check(t, tab.Await(ctx, problems+`.every(f => !f.textContent.includes('healthy'))`))

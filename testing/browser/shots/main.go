@@ -44,6 +44,9 @@ var views = []view{
 	{name: "queue-retrying", path: "queues/%2F/webhooks", readySelector: "td.message"},
 	{name: "queue-failing", path: "queues/%2F/crm.sync", readySelector: "td.message"},
 	{name: "queue-scheduled", path: "queues/%2F/newsletter", readySelector: ".elsewhere"},
+	{name: "streams", path: "streams", readySelector: "tbody tr:not(.placeholder)"},
+	{name: "groups", path: "groups", readySelector: "main .empty"},
+	{name: "new-feed", path: "feeds", readySelector: "main .empty", prepare: openDialog("New feed")},
 	{name: "stream", path: "streams/%2F/order.events", readySelector: "td.message"},
 	{name: "stream-consumers", path: "streams/%2F/order.events/consumers", readySelector: "td button"},
 	{name: "stream-reset", path: "streams/%2F/order.events/consumers", readySelector: "td button", prepare: openDialog("Reset")},
@@ -95,6 +98,8 @@ var views = []view{
 		return t.AwaitText(ctx, "dl.values", "connection_name")
 	}},
 	{name: "cluster", path: "cluster", readySelector: "tbody tr:not(.placeholder)"},
+	{name: "sites", path: "cluster/sites", readySelector: ".explanation"},
+	{name: "backups", path: "cluster/backups", readySelector: ".explanation"},
 	{name: "users", path: "admin/users", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "user", path: "admin/users/mailer", readySelector: "tbody tr:not(.placeholder)"},
 	{name: "access-keys", path: "admin/access-keys", readySelector: "td button"},

@@ -5,6 +5,7 @@ import {path} from './api.js';
 import {batchListURL, batchURL} from './batches.js';
 import {usePolling} from './polling.js';
 import {routeURL, segmentsOf} from './router.js';
+import {hasTag} from './session.js';
 
 // isProblem reports whether a finding, or a count of findings, is more than a note.
 export const isProblem = ({severity}) => severity !== 'info';
@@ -12,8 +13,34 @@ export const isProblem = ({severity}) => severity !== 'info';
 export const toneOf = ({severity}) => ({info: 'info', critical: 'bad'})[severity] ?? 'warning';
 
 // useFindings polls one page of findings. The parameters are the API's, plus vhost.
-export const useFindings = ({vhost, ...query}) =>
-  usePolling(vhost ? path`findings/${vhost}` : 'findings', {page: 1, ...query});
+export const useFindings = ({vhost, ...query}) => usePolling(findingsPath(vhost), {page: 1, ...query});
+
+const findingsPath = vhost => (vhost ? path`findings/${vhost}` : 'findings');
+
+// useFindingRows is like useFindings, but a page has only the first of the findings that are folded,
+// and a cause only as a part of its effect. During an upgrade, a load balancer can pass the request
+// to a node that refuses to fold.
+export function useFindingRows({vhost, ...query}, {folds = true} = {}) {
+  const folded = useFindings({vhost, ...query, folded: folds});
+  const isRefused = folded.error?.status === 400;
+  const plain = usePolling(isRefused ? findingsPath(vhost) : null, {page: 1, ...query});
+  return isRefused ? plain : folded;
+}
+
+// nameOf returns the name of a finding's object. The usual virtual host, /, needs an explanation.
+export const nameOf = ({kind, name}) => (kind === 'vhost' ? `virtual host ${name}` : name);
+
+// countOf adds up counts of findings, or of groups of dead letters.
+export const countOf = counts => counts.reduce((sum, c) => sum + c.count, 0);
+
+// clusterTabOf returns the tab of the cluster's page that is about a finding or a warning, or
+// undefined if that is the list of nodes.
+export function clusterTabOf({code}) {
+  if (code.startsWith('backup_') && hasTag('monitoring')) return 'backups';
+  return /^(standby|switch)_/.test(code) ? 'sites' : undefined;
+}
+
+export const clusterURLOf = f => routeURL(['cluster', clusterTabOf(f)].filter(Boolean));
 
 // labelQuery asks for the labels of as many findings as fit on a page.
 export const labelQuery = {page_size: 500, columns: 'code,severity,label,vhost,name,part'};
@@ -22,9 +49,10 @@ export const labelQuery = {page_size: 500, columns: 'code,severity,label,vhost,n
 // object's page, title names it. If it is the page of another object, name and vhost identify that
 // object.
 export function placeOf(f) {
-  const {kind, name, evidence: e} = f;
+  const {kind, name, evidence: e = {}} = f; // A cause has no evidence.
   if (f.code === 'batch_unsealed' || f.code === 'batch_stalled') return placeOfBatch(name, e.batch);
   const page = pageOf(f);
+  if (page[0] === 'cluster') return {url: clusterURLOf(f)};
   if (kind !== 'queue' && kind !== 'stream') return {url: routeURL(page)};
   const tab = title => ({title, url: routeURL([...page, title])});
   const jobs = state => ({title: state + ' messages', url: routeURL(page, {state})});

@@ -46,8 +46,8 @@ export function prefetch(requests, render) {
 
 // usePolling fetches a path periodically and returns {data, error, refresh}. data is undefined
 // until the first response, and keeps its value if a later request fails. A null path disables the
-// hook.
-export function usePolling(path, query, {intervalMs = defaultIntervalMs} = {}) {
+// hook. A slow request lengthens the interval, up to intervalMaxMs.
+export function usePolling(path, query, {intervalMs = defaultIntervalMs, intervalMaxMs = Infinity} = {}) {
   const key = path === null ? null : keyOf(path, query);
   const [state, setState] = useState({});
   const [localRefreshes, setLocalRefreshes] = useState(0);
@@ -85,11 +85,8 @@ export function usePolling(path, query, {intervalMs = defaultIntervalMs} = {}) {
       } finally {
         running = false;
       }
-      if (!paused)
-        timer = setTimeout(
-          poll,
-          Math.max(intervalMs, slowdownFactor * (performance.now() - start)),
-        );
+      const backOffMs = Math.min(slowdownFactor * (performance.now() - start), intervalMaxMs);
+      if (!paused) timer = setTimeout(poll, Math.max(intervalMs, backOffMs));
     };
     if (!paused || !cache.has(key) || fetchedGeneration.current !== generation) poll();
     fetchedGeneration.current = generation;

@@ -12,3 +12,10 @@ export const isParking = q => q.backlog === 'kept' || q.backlog === 'scheduled';
 // deliverableCount returns the ready messages that no order, concurrency limit or rate holds back.
 // A stream's messages are not waiting for a consumer.
 export const deliverableCount = q => (q.stream ? 0 : q.messages_ready - (q.messages_limited ?? 0));
+
+// oldestAge returns how many seconds the oldest ready job has waited, or undefined if there is none.
+// Older nodes do not know the age of a job that a limit holds back.
+export function oldestAge(q) {
+  if (q.messages_ready > 0 && typeof q.oldest_ready_age === 'number') return q.oldest_ready_age;
+  return deliverableCount(q) ? q.oldest_message_age : undefined;
+}

@@ -9,12 +9,15 @@ import {failOver, failoverOrigin} from './failover.js';
 import {Dialogs} from './components/dialog.js';
 import {BrandMark, Icon} from './components/icon.js';
 import {JobSearchBox} from './components/job_search_box.js';
+import {HelpLink} from './components/manual_link.js';
 import {SessionExpired} from './components/session_expired.js';
 import {SiteBanner} from './components/site_banner.js';
 import {SkipLink} from './components/skip_link.js';
 import {Notices, notifyError} from './components/notice.js';
 import {ActiveMove} from './components/move_progress.js';
-import {navigationSegment, resolveRoute, sections} from './routes.js';
+import {useCurrentInView} from './components/tabs.js';
+import {manualURL} from './manual.js';
+import {resolveRoute, sections} from './routes.js';
 import {currentUser, signOut} from './session.js';
 import {useStore} from './store.js';
 import {ClusterStatus} from './views/cluster_status.js';
@@ -35,7 +38,7 @@ export function Shell() {
     </header>
     <${OutageBanner} />
     <${SiteBanner} />
-    <div class="status-bar"><${ClusterStatus} /><${PauseRefreshButton} /></div>
+    <div class="status-bar"><${ClusterStatus} /><${PauseRefreshButton} /><${HelpLink} /></div>
     <${CurrentView} />
     <${ActiveMove} />
     <${Notices} />
@@ -45,28 +48,18 @@ export function Shell() {
 }
 
 function Navigation() {
-  const {
-    segments: [first = ''],
-  } = useStore(currentRoute);
-  const nav = useRef();
-  // On a phone, the entries scroll sideways.
-  useEffect(() => {
-    const link = nav.current.querySelector('[aria-current]');
-    if (link)
-      nav.current.scrollLeft = link.offsetLeft - (nav.current.clientWidth - link.offsetWidth) / 2;
-  }, [first]);
+  const {section: current} = resolveRoute(useStore(currentRoute).segments);
+  const nav = useCurrentInView(current);
   return html`
     <nav aria-label="Main" ref=${nav}>
       ${sections.map(
-        p => html`
-          <a
-            href=${routeURL(p.segment ? [p.segment] : [])}
-            aria-current=${p.segment === navigationSegment(first) ? 'page' : undefined}
-          >
-            <${Icon} name=${p.segment || 'overview'} />${p.name}
+        s => html`
+          <a href=${routeURL([s.routes[0].segment])} aria-current=${s === current ? 'page' : undefined}>
+            <${Icon} name=${s.name.toLowerCase()} />${s.name}
           </a>
         `,
       )}
+      <a class="last" href=${manualURL}><${Icon} name="manual" />Manual</a>
     </nav>
   `;
 }

@@ -47,7 +47,7 @@ const outcomeTexts = {
   succeeded: 'No member failed or was canceled, so the completion job no longer waits for the batch.',
   incomplete: 'Some members failed or were canceled. The completion job has their numbers, and no longer waits for the batch.',
   'timed-out': 'The batch timed out, so the completion job was released without waiting any longer.',
-  forced: 'A user ran the completion job early.',
+  forced: 'The completion job was released before the batch was complete or had timed out.',
   abandoned: 'Its completion job was deleted or canceled, and never ran. Publishing another one does not help.',
 };
 

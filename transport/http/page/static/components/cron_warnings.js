@@ -1,6 +1,7 @@
 // This component shows the node's warnings about a cron expression.
 
 import {html} from '../vendor/preact.js';
+import {LinkedText} from './manual_link.js';
 
 // CronWarnings lists the clear spellings of each meaning. With onChoose, each one has a button.
 // Older nodes send no warnings.
@@ -8,7 +9,7 @@ export const CronWarnings = ({warnings = [], onChoose}) =>
   warnings.map(
     ({text, spellings}) => html`
       <div class="callout warning cron-warning">
-        <p>${text}</p>
+        <p><${LinkedText} text=${text} /></p>
         <ul>
           ${spellings.map(spelling => html`<${Spelling} ...${spelling} onChoose=${onChoose} />`)}
         </ul>

@@ -6,6 +6,7 @@ import {refreshAll} from '../polling.js';
 import {formatList, pluralize} from '../format.js';
 import {openDialog} from './dialog.js';
 import {ImportDialog} from './import_dialog.js';
+import {LinkedText} from './manual_link.js';
 
 export function Definitions() {
   return html`
@@ -109,7 +110,7 @@ function Report({imported, existing, warnings, refused = [], refusals = 0}) {
     </p>
     ${refused
       .slice(0, refusedShownMax)
-      .map(({definition, reason}) => html`<p class="failure">${definition}: ${reason}</p>`)}
-    ${warnings?.map(text => html`<p class="callout warning sentence">${text}</p>`)}
+      .map(({definition, reason}) => html`<p class="failure">${definition}: <${LinkedText} text=${reason} /></p>`)}
+    ${warnings?.map(text => html`<p class="callout warning sentence"><${LinkedText} text=${text} /></p>`)}
   `;
 }

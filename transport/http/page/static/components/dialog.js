@@ -2,6 +2,7 @@
 
 import {html, useEffect, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {store, useStore} from '../store.js';
+import {LinkedText} from './manual_link.js';
 
 // activeDialog is the open dialog, or null.
 export const activeDialog = store(null);
@@ -108,7 +109,7 @@ export function Form({
     <form onSubmit=${submit}>
       <h2 id="dialog-title">${title}</h2>
       ${children}
-      ${failure && html`<p class="failure" role="alert">${failure.message}</p>`}
+      ${failure && html`<p class="failure" role="alert"><${LinkedText} text=${failure.message} /></p>`}
       <div class="buttons" ref=${buttons}>
         <button type="button" class="quiet" autofocus=${focusesCancel} onClick=${close}>${closeLabel}</button>
         <button

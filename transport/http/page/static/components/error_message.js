@@ -2,6 +2,7 @@
 
 import {html} from '../vendor/preact.js';
 import {updateQuery} from '../router.js';
+import {LinkedText} from './manual_link.js';
 
 export function ErrorMessage({error}) {
   // The outage banner already reports a node that does not respond.
@@ -21,5 +22,5 @@ export function ErrorMessage({error}) {
     error.status === 404
       ? 'Not found. It may have been deleted, or it may be in another virtual host.'
       : error.message;
-  return html`<p class="failure" role="alert">${text}</p>`;
+  return html`<p class="failure" role="alert"><${LinkedText} text=${text} /></p>`;
 }

@@ -8,6 +8,7 @@ import {formatCount, toSentence} from '../format.js';
 import {Badge} from './badge.js';
 import {notify, notifyError} from './notice.js';
 import {Table} from './table.js';
+import {LinkedText} from './manual_link.js';
 
 export const feedPath = f => path`feeds/${f.vhost}/${f.name}`;
 
@@ -43,7 +44,7 @@ const columns = [
     cell: f => html`
       <a class="name" href=${routeURL(['feeds', f.vhost, f.name])}><bdi>${f.name}</bdi></a>
       ${f.vhost !== '/' && html` <span class="muted">in ${f.vhost}</span>`} <${FeedState} feed=${f} />
-      ${f.reason && html`<div class="note">${toSentence(f.reason)}</div>`}
+      ${f.reason && html`<div class="note"><${LinkedText} text=${toSentence(f.reason)} /></div>`}
     `,
   },
   {name: 'Topic', kind: 'wide', cell: f => html`<${FeedTopic} feed=${f} />`},

@@ -91,12 +91,12 @@ function JobList({vhost, filter, limit}) {
         id=${job => job.record}
         empty=${isFiltered
           ? 'No finished jobs match the filter. The queue and the type must match exactly.'
-          : 'There are no records of finished jobs in the queues that you can read.'}
+          : 'There are no job records for the queues that you can read.'}
       />
     `}
     <p class="more">
       ${isFull && `These are the newest ${limit} jobs. `}
-      ${data?.records_since && `The records go back to ${formatTime(data.records_since)}. `}
+      ${data?.records_since && `The job records go back to ${formatTime(data.records_since)}. `}
       ${isFull &&
       limit < lastLimit &&
       html`<button onClick=${() => updateQuery({more: true})}>Show up to ${lastLimit}</button>`}

@@ -4,6 +4,7 @@ import {html, useEffect, useState} from '../vendor/preact.js';
 import {request} from '../api.js';
 import {formatBytes, pluralize} from '../format.js';
 import {Form} from './dialog.js';
+import {LinkedText} from './manual_link.js';
 
 // groups has the actions of a check in the order of display.
 const groups = [
@@ -38,7 +39,7 @@ export function ImportDialog({file, run, close}) {
       </p>
       ${failure &&
       html`<p class="failure" role="alert">
-        ${failure.message.replace(/^not_json\b/, 'The file is not valid JSON')}
+        <${LinkedText} text=${failure.message.replace(/^not_json\b/, 'The file is not valid JSON')} />
       </p>`}
       ${plan && html`<${Plan} ...${plan} />`}
       ${override &&
@@ -74,7 +75,7 @@ function Plan({counts, entries, warnings}) {
           </details>
         `;
       })}
-      ${warnings.map(text => html`<p class="callout warning sentence">${text}</p>`)}
+      ${warnings.map(text => html`<p class="callout warning sentence"><${LinkedText} text=${text} /></p>`)}
     </div>
   `;
 }

@@ -1,6 +1,7 @@
 // This component says what a search for jobs has not covered.
 
 import {html} from '../vendor/preact.js';
+import {LinkedText} from './manual_link.js';
 
 const shownMax = 5;
 
@@ -10,7 +11,7 @@ const isExpected = gap => gap.code === 'not_kept' || gap.code === 'unreadable';
 const GapList = ({gaps}) => html`
   <ul>
     ${gaps.map(
-      gap => html`<li>${gap.vhost !== '/' && html`In virtual host <bdi>${gap.vhost}</bdi>: `}${gap.text}</li>`,
+      gap => html`<li>${gap.vhost !== '/' && html`In virtual host <bdi>${gap.vhost}</bdi>: `}<${LinkedText} text=${gap.text} /></li>`,
     )}
   </ul>
 `;

@@ -27,7 +27,7 @@ export async function saveUnlessWarned(warning, save, close) {
   confirm({
     title: 'Delete existing job records?',
     text: warning,
-    submitLabel: 'Save and delete records',
+    submitLabel: 'Save and delete job records',
     danger: true,
     run: save,
   });

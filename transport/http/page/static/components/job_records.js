@@ -27,7 +27,7 @@ export function useOwnJobRecords() {
 export const KeepJobsOffer = ({records}) => html`
   <div class="callout keep-offer">
     <p>
-      Virtual host <bdi>${records.vhost}</bdi> does not keep finished jobs, so a job leaves no record unless a policy covers its queue.
+      Virtual host <bdi>${records.vhost}</bdi> does not keep finished jobs, so a job leaves no job record unless a policy covers its queue.
       ${!hasTag('policymaker') && ' A user with the policymaker tag can change this.'}
     </p>
     ${hasTag('policymaker') &&
@@ -43,14 +43,14 @@ const describeKeeping = r =>
 const Size = ({records: r}) => html`
   <div class="usage">
     ${formatBytes(r.bytes)} of ${formatBytes(r.limit_bytes)}
-    <meter max=${r.limit_bytes} value=${r.bytes} aria-label="Size of the records"></meter>
+    <meter max=${r.limit_bytes} value=${r.bytes} aria-label="Size of the job records"></meter>
     ${r.earlier_keep_millis > 0 &&
     html`
       <span class="note">
-        Earlier records are kept for up to ${formatDuration(r.earlier_keep_millis / 1000)}, the last until ${formatTime(r.earlier_until)}.
+        Earlier job records are kept for up to ${formatDuration(r.earlier_keep_millis / 1000)}, the last until ${formatTime(r.earlier_until)}.
       </span>
     `}
-    ${r.shortened && html`<span class="note">The size limit removes records before their time.</span>`}
+    ${r.shortened && html`<span class="note">The size limit removes job records before their time.</span>`}
     ${r.skipped > 0 &&
     html`
       <span class="note">
@@ -71,7 +71,7 @@ const columns = [
   },
   {name: 'Kept for', kind: 'wide', cell: describeKeeping},
   {name: 'Size on each node', kind: 'wide', cell: r => html`<${Size} records=${r} />`},
-  {name: 'Oldest record', kind: 'wide nowrap', cell: r => (r.since ? formatTime(r.since) : '–')},
+  {name: 'Oldest job record', kind: 'wide nowrap', cell: r => (r.since ? formatTime(r.since) : '–')},
 ];
 
 const actionColumn = {
@@ -80,8 +80,8 @@ const actionColumn = {
   cell: r => html`
     ${r.events > 0 &&
     html`
-      <button class="destructive" aria-label="Delete records… ${r.vhost}" onClick=${() => confirmDelete(r)}>
-        Delete records…
+      <button class="destructive" aria-label="Delete job records… ${r.vhost}" onClick=${() => confirmDelete(r)}>
+        Delete job records…
       </button>
     `} <button aria-label="Settings… ${r.vhost}" onClick=${() => openSettings(r)}>Settings…</button>
   `,
@@ -91,7 +91,7 @@ export function JobRecords() {
   const {data, error} = usePolling('job-records');
   return html`
     <p class="lead">
-      A record says how a job ended, and lists its attempts with their errors. At the size limit, the oldest records are removed. The policy keys <code>keep-jobs-for</code> and <code>keep-job-bodies</code> override these settings for single queues.
+      A job record says how a job ended, and lists its attempts with their errors. At the size limit, the oldest ones are removed. The policy keys <code>keep-jobs-for</code> and <code>keep-job-bodies</code> override these settings for single queues.
     </p>
     <${ErrorMessage} error=${error} />
     <${Table}
@@ -107,8 +107,8 @@ export function JobRecords() {
 const confirmDelete = ({vhost, bytes}) =>
   confirm({
     title: `Delete the job records of ${vhost}?`,
-    text: `All records (${formatBytes(bytes)}) and their kept messages will be deleted permanently. The settings and the jobs in the queues do not change.`,
-    submitLabel: 'Delete records',
+    text: `All job records (${formatBytes(bytes)}) and their kept messages will be deleted permanently. The settings and the jobs in the queues do not change.`,
+    submitLabel: 'Delete job records',
     danger: true,
     run: async () => {
       await request('DELETE', path`job-records/${vhost}`);
@@ -148,7 +148,7 @@ function SettingsDialog({records: r, close}) {
   return html`
     <${Form} title="Job records of ${r.vhost}" submitLabel="Save settings" staysOpen ...${{run, close}}>
       <p id="dialog-text">
-        Records are stored on every node, and count toward the quota of the virtual host. Users see the records of the queues that they may read.
+        Job records are stored on every node, and count toward the quota of the virtual host. Users see those of the queues that they may read.
       </p>
       ${r.keep_millis === 0 &&
       html`<p class="callout">Finished jobs are not kept yet. The values below are a suggestion.</p>`}
@@ -184,7 +184,7 @@ function SettingsDialog({records: r, close}) {
       html`
         <label class="check">
           <input type="checkbox" name="shorten" disabled=${!enabled} />
-          Also shorten the period of the existing records
+          Also shorten the period of the existing job records
         </label>
       `}
       <label class="check">

@@ -8,6 +8,7 @@ import {formatCount, formatList, pluralize} from '../format.js';
 import {Form, openDialog} from './dialog.js';
 import {HeaderChanges, headerQuery} from './header_changes.js';
 import {notifyError} from './notice.js';
+import {LinkedText} from './manual_link.js';
 
 // openMoveDialog opens the dialog for the messages of a queue that match a filter. onStart, if
 // given, is called when the user confirms.
@@ -65,7 +66,7 @@ function MoveDialog({way, title = titles[way], vhost, queue, filter, onStart, cl
       html`<${QueuePicker} vhost=${vhost} exclude=${queue} onSelect=${setTo} />`}
       <p id="dialog-text" aria-live="polite">
         ${error
-          ? html`<span class="failure">${error.message}</span>`
+          ? html`<span class="failure"><${LinkedText} text=${error.message} /></span>`
           : sum
             ? describePreview(forever ? 'delete forever' : way, sum, queue)
             : countable

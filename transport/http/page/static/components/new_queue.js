@@ -15,6 +15,8 @@ import {VHostSelect} from './vhost_select.js';
 
 export const openNewQueueDialog = () => openDialog(NewQueue);
 
+export const openNewStreamDialog = () => openDialog(NewQueue, {startsAsStream: true});
+
 // commonArguments are the numeric arguments that have their own input, as [name, label,
 // placeholder]. An empty input omits the argument.
 const commonArguments = [
@@ -64,11 +66,11 @@ const retentionArguments = form => ({
   ...(form.get('size') && {'x-max-length-bytes': Number(form.get('size')) * 2 ** 20}),
 });
 
-function NewQueue({close}) {
+function NewQueue({startsAsStream = false, close}) {
   const [others, setOthers] = useState([]);
   const [scheduling, setScheduling] = useState({});
   const [chosenVHost, setChosenVHost] = useState();
-  const [isStream, setStream] = useState(false);
+  const [isStream, setStream] = useState(startsAsStream);
   const kind = isStream ? 'stream' : 'queue';
   const defaults = useRetryDefaults(chosenVHost);
   const defaultLimit = defaults?.['delivery-limit'];
@@ -148,7 +150,7 @@ function NewQueue({close}) {
     <${SchedulingFields} draft=${scheduling} onChange=${setScheduling} />
   `;
   return html`
-    <${Form} title="New queue" submitLabel="Create ${kind}" ...${{run, close}}>
+    <${Form} title="New ${kind}" submitLabel="Create ${kind}" ...${{run, close}}>
       <div class="pair" onChange=${noteVHost}>
         <label>
           Name <input
@@ -166,7 +168,7 @@ function NewQueue({close}) {
         Type <select name="type" onChange=${event => setStream(event.target.value === 'stream')}>
           <option value="classic">classic</option>
           <option value="quorum">quorum</option>
-          <option value="stream">stream</option>
+          <option value="stream" defaultSelected=${startsAsStream}>stream</option>
         </select> <span class="muted">${isStream ? 'A stream keeps messages after they are read.' : 'All types are replicated.'}</span>
       </label>
       ${isStream ? html`<${RetentionFields} />` : queueFields}

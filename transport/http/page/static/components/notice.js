@@ -3,6 +3,7 @@
 import {html, useEffect, useRef} from '../vendor/preact.js';
 import {store, useStore} from '../store.js';
 import {activeDialog, isFocusIdle} from './dialog.js';
+import {LinkedText} from './manual_link.js';
 
 const notices = store([]); // newest first
 
@@ -66,7 +67,7 @@ function Notice({notice: {id, text, action, isError}}) {
   }, [isDialogOpen]);
   return html`
     <div class="notice ${isError ? 'bad' : ''}">
-      <span id="notice-${id}">${text}</span>
+      <span id="notice-${id}"><${LinkedText} text=${text} /></span>
       ${action &&
       html`
         <button

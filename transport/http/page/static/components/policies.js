@@ -15,6 +15,7 @@ import {Table} from './table.js';
 import {ErrorMessage} from './error_message.js';
 import {FieldList} from './field_list.js';
 import {VHostSelect} from './vhost_select.js';
+import {LinkedText} from './manual_link.js';
 
 const limitKeys = [
   'consumer-timeout',
@@ -248,7 +249,7 @@ function PolicyPreview({kind, policy, keys}) {
       html`
         <p class="muted">This ${kind.name} applies to ${formatObjects(data.applies_to)}.</p>
         ${describeConflicts(kind, data, keys).map(
-          text => html`<p class="callout warning">${text}</p>`,
+          text => html`<p class="callout warning"><${LinkedText} text=${text} /></p>`,
         )}
         ${memory &&
         html`<p class=${data.key_memory.exceeds_free ? 'callout warning' : 'muted'}>${memory}</p>`}

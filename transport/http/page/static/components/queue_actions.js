@@ -91,7 +91,7 @@ async function confirmDelete(q) {
     run: async () => {
       await request('DELETE', path`queues/${q.vhost}/${q.name}`);
       notify(`Deleted ${kind} ${q.name}.`);
-      navigate(['queues']);
+      navigate([q.stream ? 'streams' : 'queues']);
     },
   });
 }

@@ -8,6 +8,7 @@ import {ErrorMessage} from './error_message.js';
 import {ObjectFindings} from './findings.js';
 import {QueueBadges} from './queue_table.js';
 import {SkipLink} from './skip_link.js';
+import {Tabs} from './tabs.js';
 
 // useRedirect moves to the same object in another section if isNeeded. A link often cannot know
 // whether a name belongs to a queue or to a stream.
@@ -26,12 +27,13 @@ export function QueuePage({section, vhost, name, queue, error, tabs, Actions, ch
     return html`
       <h1><bdi>${name}</bdi></h1>
       <${ErrorMessage} error=${error} />
-      <p><a href="#/queues">View all queues</a></p>
+      <p><a href=${routeURL([section])}>View all ${section}</a></p>
     `;
   const [, tabTitle, Tab] = tabs.find(([segment]) => segment === (segments[3] ?? '')) ?? tabs[0];
+  const links = tabs.map(([segment, title]) => ({name: title, url: routeURL([section, vhost, name, ...(segment ? [segment] : [])])}));
   return html`
     <${SkipLink} to="#tab">Skip to ${tabTitle.toLowerCase()}<//>
-    <p class="crumb"><a href="#/queues">← Queues</a></p>
+    <p class="crumb"><a href=${routeURL([section])}>← ${section === 'streams' ? 'Streams' : 'Queues'}</a></p>
     <div class="head">
       <div class="title">
         <h1><bdi>${name}</bdi>${vhost !== '/' && html` <span class="muted">in ${vhost}</span>`}</h1>
@@ -42,18 +44,7 @@ export function QueuePage({section, vhost, name, queue, error, tabs, Actions, ch
     <${ErrorMessage} error=${error} />
     <${ObjectFindings} kind=${section === 'streams' ? 'stream' : 'queue'} vhost=${vhost} name=${name} />
     ${children}
-    <nav class="tabs" aria-label=${section === 'streams' ? 'Stream sections' : 'Queue sections'}>
-      ${tabs.map(
-        ([segment, title, View]) => html`
-          <a
-            href=${routeURL([section, vhost, name, ...(segment ? [segment] : [])])}
-            aria-current=${View === Tab ? 'page' : undefined}
-          >
-            ${title}
-          </a>
-        `,
-      )}
-    </nav>
+    <${Tabs} label=${section === 'streams' ? 'Stream sections' : 'Queue sections'} links=${links} current=${tabTitle} />
     <section id="tab" tabindex="-1" aria-label=${tabTitle}>
       <${Tab} vhost=${vhost} queue=${name} details=${queue} />
     </section>

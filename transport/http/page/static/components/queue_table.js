@@ -3,8 +3,8 @@
 import {html} from '../vendor/preact.js';
 import {routeURL} from '../router.js';
 import {isProblem} from '../findings.js';
-import {ackRate, deliverableCount, isParking, publishRate} from '../queue_fields.js';
-import {formatBytes, formatCount, formatDuration, formatRate, pluralize} from '../format.js';
+import {ackRate, isParking, oldestAge, publishRate} from '../queue_fields.js';
+import {formatCount, formatDuration, formatRate, pluralize} from '../format.js';
 import {Badge, jobStates} from './badge.js';
 import {FindingBadges} from './findings.js';
 import {countFields, countsOf} from './job_counts.js';
@@ -24,6 +24,7 @@ export const queueColumns = [
   'consumers',
   'paused',
   'oldest_message_age',
+  'oldest_ready_age',
   'drain_time',
   'backlog',
   'backlog_reason',
@@ -44,7 +45,7 @@ export const jobsURL = (q, state) =>
     : routeURL(['queues', q.vhost, q.name], {state});
 
 const QueueName = ({queue}) => html`
-  <a class="name" href=${routeURL([queue.stream ? 'streams' : 'queues', queue.vhost, queue.name])}>
+  <a class="name" href=${routeURL(['queues', queue.vhost, queue.name])}>
     ${queue.name || '(no name)'}
   </a>
   ${queue.vhost !== '/' && html` <span class="muted">in ${queue.vhost}</span>`}
@@ -62,8 +63,9 @@ export function QueueBadges({queue: q}) {
   const isCatchingUp = q.backlog === 'catching_up' && q.oldest_message_age >= 1;
   return [
     q.paused && !hasFinding(q, 'paused') && 'paused', // The findings of a large cluster lag behind.
+    q.backlog === 'refusing' && !hasFinding(q, 'refusing') && 'full',
     q.reindexing && 'reindexing',
-    isCatchingUp && !q.findings.some(isProblem) && 'catching up',
+    isCatchingUp && !q.findings.some(isProblem) && !hasFinding(q, 'refusing') && 'catching up',
     q.messages_limited > 0 && `${formatCount(q.messages_limited)} limited`,
   ].map(label => label && html` <${Badge}>${label}<//>`);
 }
@@ -79,14 +81,10 @@ export const CountSummary = ({counts}) => html`
 
 // noteOf returns what the badges and counts of a row do not say.
 function noteOf(q) {
-  if (q.stream)
-    return (
-      `keeps ${pluralize(q.messages_ready, 'message')} (${formatBytes(q.stream.bytes)})` +
-      (q.stream.max_lag ? `, highest lag ${formatCount(q.stream.max_lag)}` : '')
-    );
   if (isParking(q) && q.messages_ready > q.messages_dead_stored)
     return `holds ${pluralize(q.messages_ready, 'message')}`;
-  return hasFinding(q, 'failing') && q.last_error ? `last error: ${q.last_error}` : '';
+  if (hasFinding(q, 'failing') && q.last_error) return `last error: ${q.last_error}`;
+  return q.messages_limited > 0 && q.drain_time > 0 ? `drains in ${formatDuration(q.drain_time)}` : '';
 }
 
 const dimZero = text => (text === '0' ? html`<span class="zero">0</span>` : text);
@@ -115,11 +113,11 @@ const columns = [
   ...Object.keys(jobStates).map(countColumn),
   {
     name: 'Oldest',
-    sort: 'oldest_message_age',
+    sort: 'oldest_ready_age',
     kind: 'number',
     cell: q =>
-      deliverableCount(q)
-        ? html`<span class=${q.findings.some(isProblem) ? '' : 'muted'}>${formatDuration(q.oldest_message_age)}</span>`
+      oldestAge(q) !== undefined
+        ? html`<span class=${q.findings.some(isProblem) ? '' : 'muted'}>${formatDuration(oldestAge(q))}</span>`
         : html`<span class="zero">–</span>`,
   },
   {

@@ -56,7 +56,7 @@ function MissingJobs({schedule: s}) {
   if (!s.jobs_complete)
     return html`<p class="note">The search for the jobs did not cover everything. Select a job’s ID for a longer search.</p>`;
   return html`
-    <p class="note">The state of a job is unknown if it has finished and has no record, or if you may not read its queue.</p>
+    <p class="note">The state of a job is unknown if it has finished and has no job record, or if you may not read its queue.</p>
     ${own?.keep_millis === 0 && html`<${KeepJobsOffer} records=${own} />`}
   `;
 }

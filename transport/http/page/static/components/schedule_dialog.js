@@ -14,6 +14,7 @@ import {NextRuns} from './next_runs.js';
 import {notify} from './notice.js';
 import {TextInput} from './text_input.js';
 import {VHostSelect} from './vhost_select.js';
+import {LinkedText} from './manual_link.js';
 
 export const openNewScheduleDialog = () => openDialog(ScheduleDialog);
 
@@ -224,7 +225,7 @@ function RunPreview({vhost, name = 'preview', cron, zone, onChoose}) {
       ${!preview
         ? html`<p class="muted">Enter a cron expression to see when it runs.</p>`
         : preview.error
-          ? html`<p class="failure">${preview.error.message}</p>`
+          ? html`<p class="failure"><${LinkedText} text=${preview.error.message} /></p>`
           : html`<${NextRuns} times=${preview.times} />`}
     </div>
   `;

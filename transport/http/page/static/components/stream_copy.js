@@ -10,6 +10,7 @@ import {QueuePicker} from './move_dialog.js';
 import {notify} from './notice.js';
 import {PartitionSelect} from './stream_partitions.js';
 import {TextInput} from './text_input.js';
+import {LinkedText} from './manual_link.js';
 
 export const openCopyDialog = (vhost, stream, partitions) =>
   openDialog(RangeDialog, {vhost, stream, partitions});
@@ -60,7 +61,7 @@ function RangeDialog({vhost, stream, partitions, close}) {
         Filter value <${TextInput} name="filter" placeholder="any" value=${filter} onChange=${setFilter} />
       </label>
       <p id="dialog-text" aria-live="polite">
-        ${error ? html`<span class="failure">${error.message}</span>` : describePlan(plan, to)}
+        ${error ? html`<span class="failure"><${LinkedText} text=${error.message} /></span>` : describePlan(plan, to)}
       </p>
     <//>
   `;
@@ -116,7 +117,7 @@ function ProgressDialog({start, close}) {
     <p id="dialog-text" aria-live="polite">${describeProgress(copy)}</p>
     <progress aria-label="Progress" max=${copy.expected} value=${copy.copied} />
     <p class="muted">Keep this page open. If the copy stops, you can continue it without duplicates.</p>
-    ${failure && html`<p class="failure" role="alert">${failure.message}</p>`}
+    ${failure && html`<p class="failure" role="alert"><${LinkedText} text=${failure.message} /></p>`}
     <div class="buttons">
       <button onClick=${close}>Stop</button>
       ${failure && html`<button class="primary" onClick=${() => setAttempt(attempt + 1)}>Try again</button>`}

@@ -2,18 +2,17 @@
 // any.
 
 import {html, useEffect} from '../vendor/preact.js';
-import {currentRoute} from '../router.js';
 import {outageSince} from '../api.js';
 import {usePolling} from '../polling.js';
 import {clusterStatus} from '../failover.js';
+import {clusterURLOf} from '../findings.js';
+import {LinkedText} from '../components/manual_link.js';
 import {useStore} from '../store.js';
 import {pluralize, toSentence} from '../format.js';
 
 export function ClusterStatus() {
-  const {data} = usePolling('cluster');
-  const {
-    segments: [section],
-  } = useStore(currentRoute);
+  // The request is slow when a node is in trouble, which is when this line must be up to date.
+  const {data} = usePolling('cluster', {}, {intervalMaxMs: 10_000});
   const outage = useStore(outageSince);
   useEffect(() => {
     if (data) clusterStatus.value = data;
@@ -22,21 +21,19 @@ export function ClusterStatus() {
   return html`
     <div role="status">
       ${data && !outage
-        ? html`<${State} of=${data} hideWarnings=${section === 'cluster'} />`
+        ? html`<${State} of=${data} />`
         : html`<p class="cluster"> </p>`}
     </div>
   `;
 }
 
-function State({of: data, hideWarnings}) {
+function State({of: data}) {
   if (data.warnings.length === 0)
     return html`<p class="cluster good"><a href="#/cluster">${healthySummary(data)}</a></p>`;
-  // The cluster view shows the warnings as findings, with advice.
-  if (hideWarnings) return null;
   return html`
     <ul class="cluster ${data.warnings.every(isAboutStandby) ? 'warning' : 'bad'}">
       ${data.warnings.map(
-        w => html`<li key=${w.code + w.node}><a href="#/cluster">${formatWarning(w)}</a></li>`,
+        w => html`<li key=${w.code + w.node}><${LinkedText} text=${formatWarning(w)} url=${clusterURLOf(w)} /></li>`,
       )}
     </ul>
   `;

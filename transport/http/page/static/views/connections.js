@@ -92,9 +92,9 @@ export function Connections() {
     sort_reverse: down,
     columns: fields,
   });
-  useTitle('Connections');
+  useTitle('Clients');
   return html`
-    <h1>${data ? pluralize(data.total_count, 'connection') : 'Connections'}</h1>
+    <h1>Clients${data && html` <span class="muted small">${pluralize(data.total_count, 'connection')}</span>`}</h1>
     <${NameFilter} name=${name} noun="connections by address" />
     <${ErrorMessage} error=${error} />
     <${Table}
@@ -129,7 +129,7 @@ export function Connection({names: [, name]}) {
   const client = clientOf(c ?? {name});
   useTitle(client);
   return html`
-    <p class="crumb"><a href="#/connections">← Connections</a></p>
+    <p class="crumb"><a href="#/connections">← Clients</a></p>
     <div class="head">
       <h1><bdi>${client}</bdi></h1>
       ${c &&

@@ -86,15 +86,14 @@ export function Exchanges() {
     sort: by,
     sort_reverse: down,
   });
-  useTitle('Exchanges');
   const can = usePermissions();
   return html`
-    <div class="head">
-      <h1>Exchanges</h1>
+    <p class="lead">Publishers send each message to an exchange, whose bindings route it to queues and streams.</p>
+    <div class="head list-head">
+      <${NameFilter} name=${name} noun="exchanges by name" />
       ${can('configure') &&
       html`<button class="primary" onClick=${openNewExchangeDialog}>New exchange…</button>`}
     </div>
-    <${NameFilter} name=${name} noun="exchanges by name" />
     <${ErrorMessage} error=${error} />
     <${Table}
       caption="Exchanges"
@@ -134,7 +133,7 @@ export function Exchange({names: [vhost, name]}) {
       },
     });
   return html`
-    <p class="crumb"><a href="#/exchanges">← Exchanges</a></p>
+    <p class="crumb"><a href="#/exchanges">← Routing</a></p>
     <div class="head">
       <h1><bdi>${name}</bdi></h1>
       <div class="actions">

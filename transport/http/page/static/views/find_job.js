@@ -7,8 +7,10 @@ import {storiesOf} from '../jobs.js';
 import {usePermissionsByVHost} from '../permissions.js';
 import {refreshAll, useRequest} from '../polling.js';
 import {JobGaps} from '../components/job_gaps.js';
+import {MatchingLosses, OtherLosses} from '../components/job_losses.js';
 import {KeepJobsOffer, useOwnJobRecords} from '../components/job_records.js';
 import {JobStory} from '../components/job_story.js';
+import {LinkedText} from '../components/manual_link.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {formatRelativeTime, formatTime, pluralize} from '../format.js';
@@ -48,7 +50,7 @@ function Search({id, vhost}) {
       </div>
     </div>
     <p class="lead search-status" role="status">
-      ${isLoading && html`Searching the queues and records of ${scope}… <progress aria-label="Searching" />`}
+      ${isLoading && html`Searching the queues and job records of ${scope}… <progress aria-label="Searching" />`}
       ${!isLoading &&
       data &&
       `Found ${pluralize(stories.length, 'job')} in ${scope}` +
@@ -56,8 +58,9 @@ function Search({id, vhost}) {
           ? '. This page refreshes while a job is running.'
           : ` at ${formatTime(loadedAt)}. This page does not refresh by itself.`)}
     </p>
-    ${error && html`<p class="failure" role="alert">${describeError(error, vhost)}</p>`}
-    ${data && html`<${JobGaps} gaps=${data.gaps} title="The search did not cover everything." />`}
+    ${error && html`<p class="failure" role="alert"><${LinkedText} text=${describeError(error, vhost)} /></p>`}
+    <${MatchingLosses} losses=${data?.losses ?? []} />
+    ${data && html`<${JobGaps} gaps=${relevantGaps(data)} title="The search did not cover everything." />`}
     ${stories.map(
       stays => html`
         <${JobStory}
@@ -71,13 +74,17 @@ function Search({id, vhost}) {
   `;
 }
 
+// relevantGaps leaves out other virtual hosts that keep no job records, once a job has been found.
+const relevantGaps = ({jobs, gaps}) =>
+  gaps.filter(gap => gap.code !== 'not_kept' || jobs.length === 0 || jobs.some(job => job.vhost === gap.vhost));
+
 const describeError = (error, vhost) =>
   error.status === 404 && vhost
     ? `There is no virtual host ${vhost}.`
     : `The search failed: ${error.message}`;
 
 // NoJob lists the reasons why a job that existed may not have been found.
-function NoJob({search: {records_since: since, bulk_actions: purges, gaps}, vhost}) {
+function NoJob({search: {records_since: since, bulk_actions: purges, gaps, losses = []}, vhost}) {
   const {records = []} = useOwnJobRecords();
   const lacksRecords = r =>
     r.keep_millis === 0 && (!since || gaps.some(g => g.vhost === r.vhost && g.code === 'not_kept'));
@@ -88,12 +95,13 @@ function NoJob({search: {records_since: since, bulk_actions: purges, gaps}, vhos
       <p>The ID must be a job’s whole ${idKinds}, with the same case.</p>
       <p>
         ${since
-          ? `The records go back to ${formatTime(since)} (${formatRelativeTime(since)}). A job that finished before then may have left no trace.`
-          : 'There are no records of finished jobs, so the search could find only the jobs that are still in a queue.'}
+          ? `The job records go back to ${formatTime(since)} (${formatRelativeTime(since)}). A job that finished before then may have left no trace.`
+          : 'There are no job records, so the search could find only the jobs that are still in a queue.'}
       </p>
       ${offers.slice(0, offersMax).map(r => html`<${KeepJobsOffer} key=${r.vhost} records=${r} />`)}
       ${offers.length > offersMax &&
       html`<p><a href=${routeURL(['jobs', 'records'])}>View the settings of all virtual hosts</a></p>`}
+      <${OtherLosses} losses=${losses} />
       ${purges.length > 0 && html`<${Purges} purges=${purges} />`}
     </section>
   `;
@@ -105,7 +113,7 @@ function Purges({purges}) {
   const newest = purges.toSorted((a, b) => new Date(b.time) - new Date(a.time)).slice(0, purgesMax);
   return html`
     <h2>Recent purges and queue deletions</h2>
-    <p>The jobs that these removed have no records of their own, so yours may have been among them.</p>
+    <p>The jobs that these removed have no job records, so yours may have been among them.</p>
     <ul class="purges">
       ${newest.map(
         p => html`

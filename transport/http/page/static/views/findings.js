@@ -2,7 +2,7 @@
 
 import {html, useRef} from '../vendor/preact.js';
 import {currentRoute, updateQuery} from '../router.js';
-import {useFindings} from '../findings.js';
+import {useFindingRows} from '../findings.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {FindingList} from '../components/findings.js';
 import {Pagination} from '../components/table.js';
@@ -14,8 +14,10 @@ const severities = {'': 'Any severity', critical: 'Critical', warning: 'Warnings
 
 export function Findings() {
   const {query} = useStore(currentRoute);
-  const {severity, kind, vhost, name, page = 1} = Object.fromEntries(query);
-  const {data, error} = useFindings({severity, kind, vhost, name, page, page_size: 50});
+  const {severity, kind, code, vhost, name, page = 1} = Object.fromEntries(query);
+  const filter = {severity, kind, code, vhost, name};
+  // A user who asks for one code wants to see each of its findings.
+  const {data, error} = useFindingRows({...filter, page, page_size: 50}, {folds: !code});
   const kinds = useKinds(data);
   useTitle('Findings');
   return html`
@@ -24,9 +26,10 @@ export function Findings() {
     <div class="filter filters">
       <${Choice} label="Severity" parameter="severity" texts=${severities} current=${severity} />
       ${!name && html`<${Choice} label="Object" parameter="kind" texts=${kinds} current=${kind} />`}
+      ${code && html`<${CodeChip} code=${code} />`}
     </div>
     <${ErrorMessage} error=${error} />
-    <${FindingList} findings=${data?.items} />
+    <${FindingList} findings=${data?.items} filter=${code ? undefined : filter} />
     ${data?.items.length === 0 && !error && html`<p class="empty">There are no such findings.</p>`}
     <${Pagination} list=${data} noun="findings" />
   `;
@@ -39,6 +42,13 @@ function useKinds(data) {
   kinds.current = data?.kinds ?? kinds.current;
   return {'': 'Any object', ...Object.fromEntries(kinds.current.map(k => [k.kind, k.title]))};
 }
+
+const CodeChip = ({code}) => html`
+  <span class="chip">
+    Code <b>${code}</b>
+    <button class="quiet" aria-label="Remove filter: Code ${code}" onClick=${() => updateQuery({code: undefined, page: undefined})}>✕</button>
+  </span>
+`;
 
 const Choice = ({label, parameter, texts, current = ''}) => html`
   <div class="choice" role="group" aria-label=${label}>

@@ -47,11 +47,8 @@ export function Groups() {
   const {query} = useStore(currentRoute);
   const name = query.get('name') ?? '';
   const {data, error} = usePolling('groups', {page: query.get('page') ?? 1, page_size: 50, name});
-  useTitle('Consumer groups');
   return html`
-    <p class="crumb"><a href="#/queues">← Queues</a></p>
-    <div class="head"><h1>Consumer groups</h1></div>
-    <${NameFilter} name=${name} noun="groups by name" />
+    <div class="head list-head"><${NameFilter} name=${name} noun="groups by name" /></div>
     <${ErrorMessage} error=${error} />
     ${(data || !error) &&
     html`

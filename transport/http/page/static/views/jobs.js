@@ -1,49 +1,41 @@
-// This view has the tabs for the lists of jobs, their batches, their types and the settings of
-// their records.
+// This view has the tabs for the lists of jobs, the dead letters, the batches, the job types and the
+// settings of job records.
 
 import {html} from '../vendor/preact.js';
-import {currentRoute, routeURL} from '../router.js';
+import {currentRoute} from '../router.js';
+import {usePolling} from '../polling.js';
+import {StateBadge} from '../components/badge.js';
 import {BatchList} from '../components/batch_list.js';
 import {FinishedJobs} from '../components/finished_jobs.js';
 import {JobRecords} from '../components/job_records.js';
 import {AllJobTypes} from '../components/job_types.js';
 import {QueuedJobs} from '../components/queued_jobs.js';
+import {TabbedSection} from '../components/tabs.js';
 import {useStore} from '../store.js';
-import {useTitle} from '../title.js';
+import {formatCount} from '../format.js';
+import {DeadLetters} from './dead_letters.js';
 
-const tabs = [
-  {name: 'Running', title: 'Running jobs', view: QueuedJobs, state: 'running', isList: true},
-  {segment: 'retrying', name: 'Retrying', title: 'Retrying jobs', view: QueuedJobs, state: 'retrying', isList: true},
-  {segment: 'scheduled', name: 'Scheduled', title: 'Scheduled jobs', view: QueuedJobs, state: 'scheduled', isList: true},
-  {segment: 'finished', name: 'Finished', title: 'Finished jobs', view: FinishedJobs, isList: true},
-  {segment: 'batches', name: 'Batches', view: BatchList, isList: true},
-  {segment: 'types', name: 'Job types', view: AllJobTypes},
-  {segment: 'records', name: 'Records', view: JobRecords},
+// The lists share their filter, which is the query of their links.
+const tabsWith = query => [
+  {path: 'jobs', name: 'Running', title: 'Running jobs', query, view: QueuedJobs, properties: {state: 'running'}},
+  {path: 'jobs/retrying', name: 'Retrying', title: 'Retrying jobs', query, view: QueuedJobs, properties: {state: 'retrying'}},
+  {path: 'dead', name: 'Dead letters', note: html`<${DeadCount} />`, view: DeadLetters},
+  {path: 'jobs/scheduled', name: 'Scheduled', title: 'Scheduled jobs', query, view: QueuedJobs, properties: {state: 'scheduled'}},
+  {path: 'jobs/finished', name: 'Finished', title: 'Finished jobs', query, view: FinishedJobs},
+  {path: 'jobs/batches', name: 'Batches', query, view: BatchList},
+  {path: 'jobs/types', name: 'Job types', view: AllJobTypes},
+  {path: 'jobs/records', name: 'Job records', view: JobRecords},
 ];
 
-export function Jobs({names: [segment]}) {
-  const {query} = useStore(currentRoute);
-  const tab = tabs.find(t => t.segment === segment) ?? tabs[0];
-  useTitle(tab.title ?? tab.name);
-  // The lists share their filter.
+export function Jobs() {
+  const {segments, query} = useStore(currentRoute);
   const filter = Object.fromEntries(['vhost', 'queue', 'type'].map(name => [name, query.get(name) ?? undefined]));
-  return html`
-    <h1>Jobs</h1>
-    <nav class="tabs" aria-label="Jobs sections">
-      ${tabs.map(
-        t => html`
-          <a
-            href=${routeURL(t.segment ? ['jobs', t.segment] : ['jobs'], t.isList ? filter : {})}
-            aria-current=${t === tab ? 'page' : undefined}
-          >
-            ${t.name}
-          </a>
-        `,
-      )}
-    </nav>
-    <${tab.view} state=${tab.state} />
-  `;
+  // The list of batches also appears when a user removes the name from the URL of a batch.
+  const path = {batches: 'jobs/batches', dead: 'dead'}[segments[0]] ?? segments.join('/');
+  return html`<${TabbedSection} name="Jobs" tabs=${tabsWith(filter)} path=${path} />`;
 }
 
-// Batches shows the list of batches when a user removes the name from the URL of a batch.
-export const Batches = () => html`<${Jobs} names=${['batches']} />`;
+function DeadCount() {
+  const count = usePolling('overview', {columns: 'job_totals'}).data?.job_totals?.dead;
+  return count > 0 && html` <${StateBadge} state="dead">${formatCount(count)}<//>`;
+}

@@ -10,6 +10,7 @@ import {MessageContent, shownBytes} from '../components/message_content.js';
 import {useStore} from '../store.js';
 import {useTitle} from '../title.js';
 import {toSentence} from '../format.js';
+import {LinkedText} from '../components/manual_link.js';
 
 export function KeptMessage({names: [vhost, record]}) {
   const {data: m, error} = useRequest(path`jobs/${vhost}/finished/${record}`);
@@ -22,11 +23,11 @@ export function KeptMessage({names: [vhost, record]}) {
         : html`<a href=${finishedURL({vhost})}>← Finished jobs</a>`}
     </p>
     <h1>Kept message</h1>
-    ${error && html`<p class="failure" role="alert">${toSentence(error.message)}</p>`}
+    ${error && html`<p class="failure" role="alert"><${LinkedText} text=${toSentence(error.message)} /></p>`}
     ${m &&
     html`
       <p class="lead">
-        This job has left <${QueueOf} of=${{vhost, queue: m.queue}} />. Its record has kept the message.
+        This job has left <${QueueOf} of=${{vhost, queue: m.queue}} />. Its job record has kept the message.
       </p>
       <${Content} message=${m} />
     `}

@@ -5,7 +5,7 @@ import {routeURL} from '../router.js';
 import {outageSince} from '../api.js';
 import {usePolling} from '../polling.js';
 import {clusterStatus} from '../failover.js';
-import {isProblem, toneOf} from '../findings.js';
+import {countOf, isProblem, nameOf, toneOf, useFindingRows} from '../findings.js';
 import {HistoryCharts} from '../components/charts.js';
 import {DeadLetterTable} from '../components/dead_letter_table.js';
 import {ErrorMessage} from '../components/error_message.js';
@@ -23,15 +23,16 @@ const findingsShownMax = 25;
 const groupsShownMax = 8;
 const codesNamedMax = 3; // in the headline
 
-export const overviewRequests = [
-  ['findings', {page: 1, page_size: findingsShownMax}],
+const otherRequests = [
   ['queues', {page: 1, page_size: 1, columns: 'name'}],
   ['dead-letters'],
   ['overview', {columns: 'job_totals'}],
 ];
 
+export const overviewRequests = [['findings', {page: 1, page_size: findingsShownMax, folded: true}], ...otherRequests];
+
 export function Overview() {
-  const requests = overviewRequests.map(request => usePolling(...request));
+  const requests = [useFindingRows({page_size: findingsShownMax}), ...otherRequests.map(request => usePolling(...request))];
   const [found, queues, dead, totals] = requests.map(r => r.data);
   const cluster = useStore(clusterStatus);
   const verdict = verdictOf(found, requests[0].error, useStore(outageSince), isInactive(cluster));
@@ -63,8 +64,6 @@ export function Overview() {
 const stateURL = state =>
   state === 'dead' ? routeURL(['dead']) : routeURL(['queues'], {sort: countFields[state]});
 
-const sumOf = counts => counts.reduce((sum, c) => sum + c.count, 0);
-
 // verdictOf sums up a page of findings, whose counts also cover the later pages. It returns
 // undefined while the page is loading.
 function verdictOf(found, error, outage, inactive) {
@@ -84,31 +83,33 @@ function verdictOf(found, error, outage, inactive) {
       detail: 'Only the active site checks queues.',
     };
   if (problems.length === 0) {
-    const notes = sumOf(found.counts);
+    const notes = countOf(found.counts);
     const detail = notes ? `There ${notes === 1 ? 'is' : 'are'} ${pluralize(notes, 'note')}.` : '';
     return {tone: 'good', headline: 'No problems found.', detail};
   }
-  const count = sumOf(problems);
-  const critical = sumOf(problems.filter(c => c.severity === 'critical'));
+  const count = countOf(problems);
+  const critical = countOf(problems.filter(c => c.severity === 'critical'));
   const title = pluralize(count, critical === count ? 'critical problem' : 'problem');
   const some = critical > 0 && critical < count ? `, ${formatCount(critical)} of them critical` : '';
   // If the list leaves out findings, the headline is the only place that mentions their codes.
   const named = found.page_count > 1 ? problems : problems.slice(0, codesNamedMax);
-  const others = named.length < problems.length ? [`${count - sumOf(named)} more`] : [];
+  const others = named.length < problems.length ? [`${count - countOf(named)} more`] : [];
+  const shown = found.items.flatMap(f => (f.cause ? [f, f.cause] : [f]));
   return {
     tone: toneOf(problems[0]),
     title: title + some,
     headline: `${title} ${count === 1 ? 'needs' : 'need'} attention${some}.`,
-    detail: toSentence(formatList([...named.map(c => describeCount(c, found.items)), ...others])),
+    detail: toSentence(formatList([...named.map(c => describeCount(c, shown)), ...others])),
   };
 }
 
 // describeCount returns a text such as "no consumers (3)" or "paused (emails)". It uses the code if
-// the findings with that code have different labels, or are all on later pages.
+// the findings with that code have different labels, are folded, or are all on later pages.
 function describeCount({code, severity, count}, findings) {
   const [first, ...others] = findings.filter(f => f.code === code && f.severity === severity);
-  const label = first && others.every(f => f.label === first.label) ? first.label : code.replaceAll('_', ' ');
-  const which = count === 1 && first ? first.name : formatCount(count);
+  const isOneLabel = first && [first, ...others].every(f => !f.fold && f.label === first.label);
+  const label = isOneLabel ? first.label : code.replaceAll('_', ' ');
+  const which = count === 1 && first ? nameOf(first) : formatCount(count);
   return which ? `${label} (${which})` : label;
 }
 
@@ -116,17 +117,17 @@ function describeCount({code, severity, count}, findings) {
 // dropped. The verdict does not wait for it, because counting a million takes a second.
 function deadSummary(dead, {tone}) {
   if (!dead) return '';
-  const n = sumOf(dead.groups);
+  const n = countOf(dead.groups);
   const atLeast = dead.complete === false ? 'at least ' : '';
   if (n) return `There ${n === 1 ? 'is' : 'are'} ${atLeast}${pluralize(n, 'dead letter')}.`;
   return tone === 'good' && !atLeast ? 'There are no dead letters.' : '';
 }
 
-const Findings = ({items, filtered_count: count}) => html`
+const Findings = ({items, counts, filtered_count: rows}) => html`
   <section aria-labelledby="findings">
     <div class="head"><h2 id="findings">Findings</h2><a href="#/findings">View all</a></div>
-    <${FindingList} findings=${items} />
-    ${count > items.length && html`<${AllFindingsLink} count=${count} />`}
+    <${FindingList} findings=${items} filter=${{}} />
+    ${rows > items.length && html`<${AllFindingsLink} count=${countOf(counts)} />`}
   </section>
 `;
 

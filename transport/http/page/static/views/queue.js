@@ -4,7 +4,7 @@ import {html, useState} from '../vendor/preact.js';
 import {currentRoute, delayedPrefix, routeURL} from '../router.js';
 import {path} from '../api.js';
 import {usePolling} from '../polling.js';
-import {ackRate, deliverableCount, isParking, publishRate} from '../queue_fields.js';
+import {ackRate, deliverableCount, isParking, oldestAge, publishRate} from '../queue_fields.js';
 import {StateBadge} from '../components/badge.js';
 import {HistoryCharts} from '../components/charts.js';
 import {countsOf, JobCounts} from '../components/job_counts.js';
@@ -89,9 +89,9 @@ function describeQueue(q) {
   if (isParking(q)) return toSentence(q.backlog_reason);
   const are = (n, state) => n && `${pluralize(n, 'message is', 'messages are')} ${state}.`;
   const sentences = [
+    q.backlog === 'refusing' && 'The queue is full, and refuses publishes.',
     are(q.messages_ready, 'ready'),
-    deliverableCount(q) &&
-      `The oldest ${q.messages_limited ? 'that no limit holds back ' : ''}has been waiting for ${formatDuration(q.oldest_message_age)}.`,
+    oldestAge(q) !== undefined && `The oldest has been waiting for ${formatDuration(oldestAge(q))}.`,
     !q.messages_ready && are(q.messages_unacknowledged, 'unacked'),
     are(q.messages_retrying, 'retrying'),
     are(q.messages_scheduled, 'scheduled'),
@@ -106,6 +106,7 @@ const LimitedNote = ({queue: q}) =>
   html`
     ${' '}The queue’s <a href=${routeURL(['queues', q.vhost, q.name, 'keys'])}>order and limits</a>
     ${` hold back ${pluralize(q.messages_limited, 'message')}, regardless of the number of workers.`}
+    ${q.drain_time > 0 && ` The backlog drains in about ${formatDuration(q.drain_time)}.`}
   `;
 
 const ReindexingNote = () => html`
@@ -116,8 +117,9 @@ const ReindexingNote = () => html`
 
 // drainTime shows the estimated time until the queue has no ready messages.
 function drainTime(q) {
-  if (isParking(q) || q.drain_time === 0 || !deliverableCount(q)) return '–';
-  return q.drain_time === null ? 'never' : formatDuration(q.drain_time);
+  if (isParking(q) || q.drain_time === 0 || q.backlog === 'refusing') return '–';
+  if (q.drain_time > 0) return formatDuration(q.drain_time);
+  return deliverableCount(q) ? 'never' : '–';
 }
 
 // The API rounds the wait times up to the bounds of a histogram.
@@ -159,16 +161,19 @@ const WaitingElsewhere = ({queue: q}) =>
     </ul>
   `;
 
-// startsWithStatistics is false on a phone, and if the user has come for particular messages or for
-// another tab, so that those are on the first screen.
+// startsWithStatistics is true only if the screen has room for both the charts and some messages,
+// and the user has not come for particular messages or for another tab.
 function startsWithStatistics() {
   const {segments, query} = currentRoute.value;
-  return segments.length === 3 && query.size === 0 && !matchMedia('(max-width: 760px)').matches;
+  return segments.length === 3 && query.size === 0 && matchMedia('(min-width: 761px) and (min-height: 1000px)').matches;
 }
+
+const describeRates = q =>
+  `${pluralize(q.consumers, 'consumer')}, ${formatRate(publishRate(q))}/s published, ${formatRate(ackRate(q))}/s acked`;
 
 const Statistics = ({vhost, name, queue, open, onToggle}) => html`
   <details class="statistics" open=${open} onToggle=${event => onToggle(event.target.open)}>
-    <summary>Rates and history</summary>
+    <summary>Rates and history${!open && queue && html` <span class="muted small wide">${describeRates(queue)}</span>`}</summary>
     ${open && html`<${HistoryCharts} vhost=${vhost} queue=${name} />`}
     ${open && queue && html`<${QueueStats} queue=${queue} />`}
   </details>

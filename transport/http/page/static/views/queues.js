@@ -1,12 +1,12 @@
 import {html} from '../vendor/preact.js';
-import {currentRoute} from '../router.js';
-import {usePolling} from '../polling.js';
+import {currentRoute, routeURL} from '../router.js';
 import {NameFilter} from '../components/name_filter.js';
 import {openNewQueueDialog} from '../components/new_queue.js';
 import {queueColumns, QueueTable} from '../components/queue_table.js';
 import {Pagination} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
 import {usePermissions} from '../permissions.js';
+import {useHasStreams, useQueueList} from '../queue_lists.js';
 import {useTitle} from '../title.js';
 import {useStore} from '../store.js';
 
@@ -17,7 +17,7 @@ export function Queues() {
   const name = query.get('name') ?? '';
   const by = query.get('sort') ?? 'trouble';
   const down = !query.get('up');
-  const {data, error} = usePolling('queues', {
+  const {data, error} = useQueueList({
     page: query.get('page') ?? 1,
     page_size: pageSize,
     name,
@@ -30,22 +30,33 @@ export function Queues() {
   return html`
     <div class="head">
       <h1>Queues</h1>
-      <div class="actions">
-        ${data?.items.some(q => q.stream) &&
-        html`<a class="button" href="#/groups">Consumer groups</a><a class="button" href="#/feeds">Feeds</a>`}
-        ${can('configure') &&
-        html`<button class="primary" onClick=${openNewQueueDialog}>New queue…</button>`}
-      </div>
+      ${can('configure') && html`<button class="primary" onClick=${openNewQueueDialog}>New queue…</button>`}
     </div>
-    <${NameFilter} name=${name} noun="queues by name" />
+    <div class="head">
+      <${NameFilter} name=${name} noun="queues by name" />
+      <${StreamsPointer} name=${name} />
+    </div>
     <${ErrorMessage} error=${error} />
     <${QueueTable}
       queues=${data?.items}
       sorted=${{by, down}}
-      empty=${name
-        ? `No queue name contains “${name}”.`
-        : 'There are no queues yet. Applications usually declare their queues when they start.'}
+      empty=${describeEmpty(data, name)}
     />
     <${Pagination} list=${data} noun="queues" />
   `;
 }
+
+function describeEmpty(list, name) {
+  if (list?.page_count > 1) return 'This page has only streams.'; // See queue_lists.js.
+  return name
+    ? `No queue name contains “${name}”.`
+    : 'There are no queues yet. Applications usually declare their queues when they start.';
+}
+
+const StreamsPointer = ({name}) =>
+  useHasStreams(name) &&
+  html`
+    <p class="more streams-pointer">
+      ${name ? 'Matching streams' : 'Streams'} and topics are under <a href=${routeURL(['streams'], {name})}>Streams</a>.
+    </p>
+  `;

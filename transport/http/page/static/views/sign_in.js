@@ -1,6 +1,8 @@
 import {html, useEffect, useLayoutEffect, useRef, useState} from '../vendor/preact.js';
 import {outageSince} from '../api.js';
 import {BrandMark} from '../components/icon.js';
+import {LinkedText, ManualLink} from '../components/manual_link.js';
+import {manualURL, signInHelp} from '../manual.js';
 import {usePolling} from '../polling.js';
 import {signIn, signOnFailure, signOutWarning} from '../session.js';
 import {goToProvider} from '../sign_on.js';
@@ -55,11 +57,14 @@ export function SignIn() {
             required
           />
         </label>
-        ${failure && html`<p class="failure" role="alert">${failure}</p>`}
+        ${failure && html`<p class="failure" role="alert"><${LinkedText} text=${failure} /></p>`}
         <button class=${issuers.length ? '' : 'primary'} aria-disabled=${busy}>
           ${busy ? 'Signing in…' : 'Sign in'}
         </button>
         ${outage > 0 && html`<p class="muted">Trying to reconnect…</p>`}
+        <p class="muted small separator">
+          <${ManualLink} page=${signInHelp}>Help with signing in<//> · <a class="manual-link" href=${manualURL}>Manual</a>
+        </p>
       </form>
     </main>
   `;
@@ -87,7 +92,7 @@ function Providers({issuers}) {
     }
   };
   return html`
-    ${failure && html`<p class="failure" role="alert">${failure}</p>`}
+    ${failure && html`<p class="failure" role="alert"><${LinkedText} text=${failure} /></p>`}
     ${issuers.map(
       ({issuer, label}) => html`
         <button type="button" class="primary" aria-disabled=${Boolean(chosen)} onClick=${() => choose(issuer)}>

@@ -69,9 +69,9 @@ type importer struct {
 	// deferredQuotas has the max-metadata-bytes that virtual hosts get at the end of the import.
 	// See import_quota.go.
 	deferredQuotas map[string]int64
-	// interimPolicies has the real versions of the policies that are saved in an interim version.
-	// See import_policies.go.
-	interimPolicies map[policyID]*command.PutPolicy
+	// deferredPolicies has the operator policies that are saved after the bindings. See
+	// import_policies.go.
+	deferredPolicies []deferredPolicy
 	limitsLifted    bool // The import would leave queues without their limits if it stopped now.
 
 	report   importReport

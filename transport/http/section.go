@@ -96,7 +96,7 @@ var definitionSections = []section{
 		key: "parameters", scope: vhostScope, order: sectionOrder{export: 5, report: 12},
 		export: exportParameters, name: scopedNamer("parameter", "name"),
 		save: (*importer).importParameter, stored: storedParameter, needs: parameterNeeds,
-		before: (*importer).liftLimits,
+		before: (*importer).addOverridesEarly,
 		keys:   []string{"vhost", "component", "name", "value"},
 	},
 	{

@@ -18,12 +18,12 @@ func exportParameters(e *exporter) []object {
 }
 
 func (in *importer) importParameter(_ string, item fields) error {
-	if in.hasInterimPolicy(item, true) {
-		return nil
-	}
 	vhost, err := in.vhostOf(item)
 	if err != nil {
 		return err
+	}
+	if in.deferIfShortening(vhost, item) {
+		return nil
 	}
 	// Earlier versions accepted such a file, and a node must still start with it.
 	component, _ := item["component"].(string)

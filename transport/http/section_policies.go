@@ -10,9 +10,6 @@ func exportPolicies(e *exporter) (items []object) {
 }
 
 func (in *importer) importPolicy(_ string, item fields) error {
-	if in.hasInterimPolicy(item, false) {
-		return nil
-	}
 	vhost, err := in.vhostOf(item)
 	if err != nil {
 		return err

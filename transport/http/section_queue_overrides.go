@@ -39,6 +39,9 @@ func storedOverrides(s *fsm.State, vhost string, item fields) object {
 // overrides, because the old policy would apply in their place. The section is still imported in
 // its turn, which removes those and reports the entries that are refused.
 func (in *importer) addOverridesEarly() error {
+	if in.plan != nil {
+		return nil // A check has no messages, and must see the overrides as they were.
+	}
 	for item, err := range in.doc.entries(overridesSection) {
 		if err != nil {
 			continue
@@ -183,3 +186,14 @@ func (in *importer) overrideLoss(r *request, entry plannedOverrides) string {
 	})
 	return lossWarning(&q, &current, &next, hasDeadExchange)
 }
+
+// noteLimitsRestored runs after the last section that restores limits.
+func (in *importer) noteLimitsRestored() error {
+	in.limitsLifted = false
+	return nil
+}
+
+// textLimitsLifted ends the error of an import that stopped between addOverridesEarly and
+// noteLimitsRestored.
+const textLimitsLifted = "the import has lifted the length limits of some queues, " +
+	"and they stay lifted until the import is repeated"

@@ -40,14 +40,13 @@ export function Queues() {
     <${QueueTable}
       queues=${data?.items}
       sorted=${{by, down}}
-      empty=${describeEmpty(data, name)}
+      empty=${describeEmpty(name)}
     />
     <${Pagination} list=${data} noun="queues" />
   `;
 }
 
-function describeEmpty(list, name) {
-  if (list?.page_count > 1) return 'This page has only streams.'; // See queue_lists.js.
+function describeEmpty(name) {
   return name
     ? `No queue name contains “${name}”.`
     : 'There are no queues yet. Applications usually declare their queues when they start.';

@@ -30,7 +30,7 @@ function StreamList() {
   const name = query.get('name') ?? '';
   const by = query.get('sort') ?? 'trouble';
   const down = !query.get('up');
-  const {data, error, isFiltered} = useStreamList({
+  const {data, error} = useStreamList({
     page: query.get('page') ?? 1,
     page_size: 50,
     name,
@@ -49,7 +49,7 @@ function StreamList() {
     html`
       <${StreamTable}
         streams=${data?.items}
-        sorted=${isFiltered ? {by, down} : undefined}
+        sorted=${{by, down}}
         empty=${name
           ? `No stream name contains “${name}”.`
           : 'There are no streams yet. A stream keeps its messages after they are read, and Kafka clients see it as a topic.'}

@@ -11,7 +11,7 @@ import (
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// replaceResponse makes the page receive body for each request to an API path, until it is reloaded.
+// replaceResponse makes the page receive body for each request to an API path, until a reload.
 func (p *pageDriver) replaceResponse(path string, status int, body any) {
 	p.t.Helper()
 	text, err := json.Marshal(body)

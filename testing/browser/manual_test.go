@@ -25,8 +25,8 @@ const findPagesJS = `(async () => {
 	return [guide.url, reference.url];
 })()`
 
-// TestManual reads the manual without signing in. The tab fails the test on an error in the console,
-// such as a violation of the content security policy.
+// TestManual reads the manual without signing in. The tab fails the test on an error in the
+// console, such as a violation of the content security policy.
 func TestManual(t *testing.T) {
 	n := harness.Start(t, 1).Nodes[0]
 	p := openUI(t, n)

@@ -61,28 +61,28 @@ func (n *Node) CheckPublishRate(vhost string, messages int) error {
 		return nil
 	}
 	if delay, ok := b.Peek(); !ok {
-		err := n.refuseAtRate(b, vhost, messages, delay)
-		n.ReportThrottled(err, messages)
-		return err
+		return n.refuseAtRate(b, vhost, messages, delay)
 	}
 	return nil
 }
 
 // admitSend takes the tokens for all messages of a send. refund returns them.
-func (n *Node) admitSend(vhost string, build BuildRequest) (refund func(), err error) {
-	b := n.publishRates.Bucket(vhost)
+func (n *Node) admitSend(who Principal, build BuildRequest) (refund func(), err error) {
+	b := n.publishRates.Bucket(who.VHost)
 	if b == nil {
 		return func() {}, nil
 	}
-	messages := 1
-	switch c := build(command.Ref{}, 0).(type) {
+	messages, send := 1, build(command.Ref{}, 0)
+	switch c := send.(type) {
 	case *command.Send:
 		messages = len(c.Entries)
 	case *command.AppendBatches:
 		messages = c.Records()
 	}
-	if err := n.takeTokens(b, vhost, messages); err != nil {
-		n.ReportThrottled(err, messages)
+	if err := n.takeTokens(b, who.VHost, messages); err != nil {
+		if n.maySend(who, send) {
+			n.ReportThrottled(err, messages)
+		}
 		return nil, err
 	}
 	return func() { b.Refund(messages) }, nil

@@ -280,3 +280,17 @@ func BenchmarkTakeTokenWithoutRate(b *testing.B) {
 		s.TakeToken()
 	}
 }
+
+func TestThrottledSendIsALossOnlyForAUserWhoMayWrite(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memCluster) {
+		n := c.nodes[1].node
+		mustRequest(t, n, createQueue("q"))
+		setRate(t, n, "/", 0)
+		for want, who := range []Principal{{VHost: "/", User: "nobody"}, guest} {
+			_, err := n.Send(t.Context(), who, sendBodies("q", 0, "m"))
+			if _, isThrottled := err.(*ThrottledError); !isThrottled || len(n.Losses()) != want {
+				t.Errorf("%s got %v and left the losses %+v, want a *ThrottledError and %d", who.User, err, n.Losses(), want)
+			}
+		}
+	})
+}

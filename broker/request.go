@@ -61,7 +61,7 @@ func (n *Node) Send(ctx context.Context, who Principal, build BuildRequest) (Rep
 	if err := n.awaitSendAllowed(ctx); err != nil {
 		return Reply{}, err
 	}
-	refund, err := n.admitSend(who.VHost, build)
+	refund, err := n.admitSend(who, build)
 	if err != nil {
 		return Reply{}, err
 	}

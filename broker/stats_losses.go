@@ -63,6 +63,21 @@ func (n *Node) ReportThrottled(err error, messages int) {
 	}
 }
 
+// maySend reports whether a user may write to the destinations of a command. Only the losses of
+// such a user count.
+func (n *Node) maySend(who Principal, send command.Command) (may bool) {
+	n.replica.view(func(s *fsm.State) {
+		switch c := send.(type) {
+		case *command.Send:
+			may = c.Topic && s.MayPublish(who, c.Name) || !c.Topic && s.TopicRights(who, c.Name).Write
+		case *command.AppendBatches:
+			isDenied := func(b command.TopicBatch) bool { return !s.TopicRights(who, b.Topic).Write }
+			may = !slices.ContainsFunc(c.Batches, isDenied)
+		}
+	})
+	return may
+}
+
 func (n *Node) vhostSerial(vhost string) (serial uint64) {
 	n.replica.view(func(s *fsm.State) { serial = s.VHostSerial(vhost) })
 	return serial

@@ -3,6 +3,7 @@ package fsm
 import (
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -50,7 +51,11 @@ type Loss struct {
 	Reason      string // the text of the refusal, or ""
 
 	Exchange, RoutingKey []byte
-	Properties           []byte // nil unless the loss is that of one message
+	Properties           []byte // nil unless this is the first loss of one message
+
+	// IsBacklogged is set if a queue has refused because its backlog has reached its length limit.
+	// The limit of a key, a full ID cache and an oversized message say nothing about the backlog.
+	IsBacklogged bool
 
 	// Published is a counter of the messages that have gone the same way. The difference between
 	// two losses gives the share of those that were lost. It includes lost messages only for
@@ -80,16 +85,30 @@ func (s *State) reportLoss(v *vhost, l Loss) {
 	s.options.Losses.Lost(l)
 }
 
-// reportFull reports a message that queues have refused.
+// reportFull reports a message that queues have refused. Only the first of them gets the message's
+// properties and looks for its key, because nothing charges for reading the headers once per queue.
 func (s *State) reportFull(queues []*queue, c *store.Content) {
-	for _, q := range queues {
-		s.reportRefusalBy(q, c, fullQueueReason(q, c))
+	address := store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties}
+	for i, q := range queues {
+		reason := ""
+		if i == 0 || !q.rejectsByKey() || q.rejectsPublish(len(c.Body)) {
+			reason = fullQueueReason(q, c)
+		}
+		s.reportRefusalBy(q, &address, reason, q.backlogExcludes(1, int64(len(c.Body))))
+		address.Properties = nil
 	}
 }
 
-func (s *State) reportRefusalBy(q *queue, c *store.Content, reason string) {
+// backlogExcludes reports whether the queue's length limit refuses messages that it would take if
+// it were empty.
+func (q *queue) backlogExcludes(messages, bodyBytes int64) bool {
+	return q.args.Overflow != arguments.DropHead && !q.args.Exceeds(messages, bodyBytes) &&
+		q.args.Exceeds(int64(q.ready())+messages, q.bytes()+bodyBytes)
+}
+
+func (s *State) reportRefusalBy(q *queue, c *store.Content, reason string, isBacklogged bool) {
 	l := lossOf(LossQueueFull, c)
-	l.Target, l.Reason = q.name, reason
+	l.Target, l.Reason, l.IsBacklogged = q.name, reason, isBacklogged
 	l.Published, l.HasPublished = q.counters.counts[PublishCount], true
 	s.reportLoss(q.vhost, l)
 }
@@ -99,10 +118,8 @@ func (s *State) reportLimit(v *vhost, c *store.Content, messages int, r *refusal
 	l := lossOf(LossLimit, c)
 	l.Messages, l.Reason = messages, r.Text
 	l.Published, l.HasPublished = v.counters.counts[PublishCount], true
-	for _, quota := range [...]string{command.QuotaMessages, command.QuotaBytes, command.QuotaMetadataBytes} {
-		if r.Code == QuotaExceeded && strings.Contains(r.Text, "; "+quota+" is ") {
-			l.Cause, l.Target = LossQuota, quota
-		}
+	if r.Quota != "" {
+		l.Cause, l.Target = LossQuota, r.Quota
 	}
 	s.reportLoss(v, l)
 }
@@ -149,10 +166,35 @@ func (s *State) reportRefusedSend(v *vhost, c *command.Send, r *refusal) {
 	s.reportMissing(v, LossNoQueue, &store.Content{RoutingKey: []byte(c.Name)}, len(c.Entries), r)
 }
 
+// reportNoPartition reports a Kafka batch whose topic or partition does not exist, if that is why
+// it was refused.
+func (s *State) reportNoPartition(v *vhost, b *command.TopicBatch, r *refusal) {
+	if q := v.topic(b.Topic); q != nil && r.Topic == TopicUnknown {
+		s.reportInvalidBatch(q, b, r)
+		return
+	}
+	s.reportMissing(v, LossNoTopic, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), r)
+}
+
+// lostRecords returns the number of messages that a refused batch counts as.
+func lostRecords(b *command.TopicBatch) int {
+	if b.ValidateOnly {
+		return UnverifiedRecords(int(b.Count), len(b.Data))
+	}
+	return int(b.Count)
+}
+
+// UnverifiedRecords returns the number of lost messages for a Kafka batch whose header could claim
+// any number of records. It allows one for each byte that follows the header.
+func UnverifiedRecords(claimed, sizeBytes int) int {
+	const headerBytes = 61
+	return max(min(claimed, sizeBytes-headerBytes), 1)
+}
+
 // reportInvalidBatch reports a Kafka batch that the settings of its topic do not allow.
 func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, r *refusal) {
 	s.reportLoss(p.vhost, Loss{
-		Cause: LossInvalidBatch, Target: b.Topic, Messages: int(b.Count), Reason: r.Text,
+		Cause: LossInvalidBatch, Target: b.Topic, Messages: b.Records(), Reason: r.Text,
 		Published: p.topic().counters.counts[PublishCount], HasPublished: true,
 	})
 }

@@ -61,7 +61,9 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return plan.refuse(&c.Publish, ResourceError, reason)
 		}
 		if r := v.checkRoomForProducer(plan.sequence.Producer, o); r != nil {
-			s.reportLimit(v, addressOf(&c.Publish), 1, r)
+			if ch.session.CheckPublishAccess(c.Exchange) == nil {
+				s.reportLimit(v, addressOf(&c.Publish), 1, r)
+			}
 			return plan.refuse(&c.Publish, r.Code, r.Text)
 		}
 	}

@@ -36,7 +36,7 @@ func (s *State) appendBatch(ses *session, b *command.TopicBatch) PartitionResult
 	}
 	p, r := ses.partitionForBatch(b)
 	if r != nil {
-		s.reportMissing(ses.vhost, LossNoTopic, &store.Content{RoutingKey: []byte(b.Topic)}, int(b.Count), r)
+		s.reportNoPartition(ses.vhost, b, r)
 		return refusedPartition(r)
 	}
 	placed, duplicate, r := s.placeBatch(ses, p, b)
@@ -89,7 +89,7 @@ func (s *State) placeBatch(
 	}
 	a := arrival{cause: causeAppend, vhost: p.vhost, queues: []*queue{p}, batch: &batch}
 	if !s.admit(&a) {
-		s.reportLimit(p.vhost, &store.Content{RoutingKey: []byte(b.Topic)}, int(b.Count), a.refusal)
+		s.reportLimit(p.vhost, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), a.refusal)
 		return placed, false, a.refusal.As(TopicPolicyViolation)
 	}
 	if b.ValidateOnly {

@@ -35,6 +35,8 @@ type txOverlay struct {
 	reports takenReports        // what the resolved settlements take
 	budget  int                 // what will be left of the log entry's budget for bulk work
 
+	isBacklogged bool // Loss.IsBacklogged, for the refusal that ends the validation
+
 	deadQueue bool // DeadQueue will exist
 	// dependsOnDeadQueue is set if the outcome of a message with a sequence number depends on
 	// whether DeadQueue will exist, and was validated as if it did not.
@@ -151,7 +153,7 @@ func (o *txOverlay) admit(a *arrival) *refusal {
 	var finder keyFinder
 	for _, q := range a.queues {
 		if r := o.enqueue(q, a, &finder); r != nil {
-			o.state.reportRefusalBy(q, &a.content, r.Text)
+			o.state.reportRefusalBy(q, &a.content, r.Text, o.isBacklogged)
 			return r
 		}
 	}
@@ -259,6 +261,7 @@ func (o *txOverlay) replacePredecessor(q *queue, key debounce.Key, usage Usage) 
 func (o *txOverlay) checkLength(q *queue, c *store.Content, takesRoom bool, finder *keyFinder) *refusal {
 	d, bodyBytes := o.delta(q.serial), int64(len(c.Body))
 	if o.rules != txRulesSequencesOnly && q.args.Exceeds(int64(q.ready())+d.messages+1, q.bytes()+d.bytes+bodyBytes) {
+		o.isBacklogged = q.backlogExcludes(max(d.messages, 0)+1, max(d.bytes, 0)+bodyBytes)
 		return refuse(PreconditionFailed, "%s", lengthLimitReason(q))
 	}
 	if takesRoom {

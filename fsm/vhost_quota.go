@@ -73,11 +73,11 @@ func (q *Quotas) set(c *command.PutQuota, level uint32) *refusal {
 func (v *vhost) checkQuota(change Usage) *refusal {
 	switch {
 	case exceedsQuota(v.quotas.Messages, v.usage.Messages, change.Messages):
-		return refuse(QuotaExceeded, "quota exceeded: vhost '%s' stores %d messages and cannot take %d more; %s is %d",
-			v.name, v.usage.Messages, change.Messages, command.QuotaMessages, v.quotas.Messages)
+		return kernel.RefuseAtQuota(command.QuotaMessages, v.quotas.Messages,
+			"vhost '%s' stores %d messages and cannot take %d more", v.name, v.usage.Messages, change.Messages)
 	case exceedsQuota(v.quotas.Bytes, v.usage.Bytes, change.Bytes):
-		return refuse(QuotaExceeded, "quota exceeded: vhost '%s' stores %d bytes and cannot take %d more; %s is %d",
-			v.name, v.usage.Bytes, change.Bytes, command.QuotaBytes, v.quotas.Bytes)
+		return kernel.RefuseAtQuota(command.QuotaBytes, v.quotas.Bytes,
+			"vhost '%s' stores %d bytes and cannot take %d more", v.name, v.usage.Bytes, change.Bytes)
 	}
 	return nil
 }

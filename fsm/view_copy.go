@@ -15,11 +15,15 @@ func (s *State) LastSequence(vhost, producer string) uint64 {
 
 // RoomFor returns how many of the messages, taken in order, fit within the length limits of a
 // queue. Publishing more would be refused, or would push older messages out of the queue.
+//
+// It also stops at a storage quota, so that the caller need not probe for that with publishes that
+// count as lost. A quota leaves at least one message, whose refusal then has the reason.
 func (s *State) RoomFor(queue ObjectName, messages []store.Content) int {
 	q := s.findQueue(queue)
 	if q == nil {
 		return 0
 	}
+	var usage Usage
 	bodyBytes, added := q.bytes(), map[store.KeyID]int64{}
 	for i := range messages {
 		if bodyBytes += int64(len(messages[i].Body)); q.args.Exceeds(int64(q.ready()+i+1), bodyBytes) {
@@ -30,6 +34,10 @@ func (s *State) RoomFor(queue ObjectName, messages []store.Content) int {
 			if added[key]++; !q.hasExactKeyCounts() || q.keyExceeds(key, added[key]) {
 				return i
 			}
+		}
+		usage.Add(messages[i].Usage())
+		if q.vhost.checkQuota(usage) != nil {
+			return max(i, 1)
 		}
 	}
 	return len(messages)

@@ -83,8 +83,8 @@ type QueueDetail struct {
 	WaitingIn  []WaitingPlace
 	DeadStored int // dead letters that are kept in this queue
 
-	// RefusedMillis is when the queue last refused a publish because it was full, or 0. Package
-	// broker sets it.
+	// RefusedMillis is when the queue last refused a publish because of its backlog, or 0 (see
+	// Loss.IsBacklogged). Package broker sets it.
 	RefusedMillis int64
 }
 

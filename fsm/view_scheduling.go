@@ -47,6 +47,9 @@ func (v *SchedulingView) Rates() (queue, key arguments.Rate) {
 	return v.effective.QueueLimits.Rate, key
 }
 
+// ThrottlesNamedKeys reports whether a key that has a rule is paused or has a rate.
+func (v *SchedulingView) ThrottlesNamedKeys() bool { return v.effective.ThrottlesNamedKeys() }
+
 // RuleCount returns the number of rules in the queue's argument and policies together.
 func (v *SchedulingView) RuleCount() int { return v.effective.RuleCount() }
 

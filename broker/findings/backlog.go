@@ -44,13 +44,15 @@ const (
 )
 
 // DrainSeconds estimates the time until the queue has no ready messages, at the current rate. ok is
-// false if the backlog is not shrinking.
+// false if the backlog is not shrinking, or if the time depends on how it is spread over the keys.
 func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok bool) {
 	switch {
 	case q.Ready == 0:
 		return 0, true
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
 	case !hasWorkers(q, rates) || q.Paused || isRefusing(q, time.Now()):
+		return 0, false
+	case waitsForBusiestKey(q):
 		return 0, false
 	case rates.Ready >= 0:
 		return drainSecondsAtLimit(q, rates)
@@ -59,6 +61,13 @@ func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok 
 	limitSeconds := float64(q.Scheduling.MillisForDeliveries(q.Limited)) / 1000
 	atLimit, _ := drainSecondsAtLimit(q, rates)
 	return math.Ceil(max(float64(q.Ready)/-rates.Ready, limitSeconds, atLimit)), true
+}
+
+// waitsForBusiestKey reports whether the rate or the pause of one key among several may decide when
+// the queue is empty. Finding that key would take a pass over all of them.
+func waitsForBusiestKey(q *fsm.QueueDetail) bool {
+	_, keyRate := q.Scheduling.Rates()
+	return q.Limited > 0 && (keyRate.Count > 0 && q.Keys.Count > 1 || q.Scheduling.ThrottlesNamedKeys())
 }
 
 // drainSecondsAtLimit estimates the drain time of a backlog that only a rate holds back. The
@@ -73,7 +82,7 @@ func drainSecondsAtLimit(q *fsm.QueueDetail, rates *broker.Rates) (seconds float
 		allowed = perSecond(queueRate)
 	}
 	if keyRate.Count > 0 {
-		allowed = min(allowed, perSecond(keyRate)*float64(q.Keys.Count))
+		allowed = min(allowed, perSecond(keyRate)) // The queue has one key.
 	}
 	shrinkage := allowed - rates.Counts[fsm.PublishCount]
 	if shrinkage <= 0 || math.IsInf(allowed, 1) {

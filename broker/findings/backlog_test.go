@@ -71,10 +71,10 @@ func TestBacklogBehindARateHasAnAgeAndADrainTime(t *testing.T) {
 		s.declare("keys", "x-key-from", "header:key", "x-key-rate", "1/10s")
 		for _, q := range []string{"queue", "keys"} {
 			s.consume(q, 1, takes(0))
-			s.publish(q, append(many(100, "a"), many(100, "b")...)...)
+			s.publish(q, many(200, "a")...)
 		}
 		s.pause(65 * time.Second)
-		for name, perJobSeconds := range map[string]float64{"queue": 10, "keys": 5} {
+		for name, perJobSeconds := range map[string]float64{"queue": 10, "keys": 10} {
 			q := &s.node.QueueDetails([]fsm.ObjectName{{VHost: "/", Name: name}})[0]
 			age := time.Since(time.UnixMilli(q.OldestReadyMillis))
 			if age < time.Minute || age > 70*time.Second {
@@ -88,6 +88,25 @@ func TestBacklogBehindARateHasAnAgeAndADrainTime(t *testing.T) {
 			overloaded.Counts[fsm.PublishCount] = 1
 			if got, drains := DrainSeconds(q, &overloaded); drains {
 				s.Errorf("%s drains in %g seconds, although jobs arrive faster than the limit", name, got)
+			}
+		}
+	})
+}
+
+func TestBacklogBehindOneOfSeveralKeysHasNoDrainTime(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declare("uneven", "x-key-from", "header:key", "x-key-rate", "1/10s")
+		s.declare("paused", "x-key-from", "header:key", "x-rate", "1/10s", "x-key-rules", fields("a", fields("concurrency", 0)))
+		s.declare("weighted", "x-key-from", "header:key", "x-rate", "1/10s", "x-key-rules", fields("a", fields("weight", 2)))
+		for name, want := range map[string]bool{"uneven": false, "paused": false, "weighted": true} {
+			s.consume(name, 1, takes(0))
+			s.publish(name, append(many(100, "a"), many(5, "b")...)...)
+			s.pause(time.Second)
+			q := &s.node.QueueDetails([]fsm.ObjectName{{VHost: "/", Name: name}})[0]
+			for _, rates := range []*broker.Rates{{}, {Ready: -0.2}} {
+				if got, drains := DrainSeconds(q, rates); drains != want {
+					s.Errorf("%s: the estimate is %g seconds, want one: %v", name, got, want)
+				}
 			}
 		}
 	})

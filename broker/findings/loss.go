@@ -3,7 +3,6 @@ package findings
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/loss"
@@ -16,6 +15,10 @@ import (
 
 // namesPerObject is about the number of names whose comparison costs as much as examining a queue.
 const namesPerObject = 50
+
+// comparedNamesMax is the number of names in a virtual host above which none is suggested. They are
+// copied under the replica's lock.
+const comparedNamesMax = 5000
 
 // lossCheck is a series of losses at one moment. It is immutable once its finding has been added.
 type lossCheck struct {
@@ -45,10 +48,18 @@ func examineLosses(w *workRound) {
 }
 
 // OfLoss returns the finding for a series, even if that has ended. The search for jobs uses it.
+// Unlike other findings, it reads the node when it is described, and belongs to one goroutine.
 func OfLoss(node Node, s loss.Series) *Finding {
 	c := &lossCheck{Series: s, now: node.ClusterTime()}
-	c.findNearest(node)
-	return c.finding()
+	f := c.finding()
+	describe := f.describe
+	f.describe = func(d *Description) {
+		if d.mayRead { // Nobody else is told the name.
+			c.findNearest(node)
+		}
+		describe(d)
+	}
+	return f
 }
 
 func (c *lossCheck) finding() *Finding {
@@ -98,15 +109,16 @@ func (c *lossCheck) findNearest(node Node) (compared int) {
 	switch c.Cause {
 	case fsm.LossNoExchange:
 		missing = c.Exchange
-		node.View(func(s *fsm.State) { known = s.ExchangeNames(c.VHost) })
+		node.View(func(s *fsm.State) {
+			_, c.existsNow = s.Exchange(c.VHost, missing)
+			known = s.ExchangeNamesUpTo(c.VHost, comparedNamesMax)
+		})
 	case fsm.LossNoQueue, fsm.LossNoTopic:
-		var queues []fsm.ObjectName
-		node.View(func(s *fsm.State) { queues = s.QueueNames(c.VHost, nil) })
-		for _, q := range queues {
-			known = append(known, q.Name)
-		}
+		node.View(func(s *fsm.State) {
+			c.existsNow = s.QueueSerial(c.VHost, missing) != 0
+			known = s.QueueNamesUpTo(c.VHost, comparedNamesMax)
+		})
 	}
-	c.existsNow = slices.Contains(known, missing)
 	if !c.existsNow {
 		c.nearest = phrase.Nearest(missing, known)
 	}

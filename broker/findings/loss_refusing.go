@@ -24,7 +24,7 @@ func (c *lossCheck) refusing() *Finding {
 	switch c.Cause {
 	case fsm.LossQueueFull:
 		f.Object, f.Part = c.objectOf(KindQueue)
-		f.blames, explain = f.Name, c.explainFullQueue
+		f.blames, explain = c.Target, c.explainFullQueue
 	case fsm.LossInvalidBatch:
 		f.Object, f.Part = c.objectOf(KindStream)
 		explain = c.explainInvalidBatch

@@ -302,3 +302,24 @@ func TestFoldCountsObjectsOfOneKind(t *testing.T) {
 		t.Errorf("the rows are %q, want %q", got, want)
 	}
 }
+
+func TestFurtherFullQueuesBlameNoQueue(t *testing.T) {
+	c := &lossCheck{Series: loss.Series{Subject: loss.Subject{VHost: "shop", Cause: fsm.LossQueueFull}}}
+	if got := c.finding().blames; got != "" {
+		t.Errorf("the finding blames the queue %q", got)
+	}
+}
+
+// unreadNode fails the test if its state is read.
+type unreadNode struct {
+	Node
+	t *testing.T
+}
+
+func (unreadNode) ClusterTime() time.Time  { return testTime }
+func (n unreadNode) View(func(*fsm.State)) { n.t.Error("the state was read") }
+
+func TestNamesAreNotComparedForAUserWhoMayNotSeeThem(t *testing.T) {
+	s := loss.Series{Subject: loss.Subject{VHost: "/", Cause: fsm.LossNoQueue}, RoutingKey: "emials"}
+	OfLoss(unreadNode{t: t}, s).Describe(false)
+}

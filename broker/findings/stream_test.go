@@ -117,3 +117,22 @@ func TestOvertakenReaderIsToldToRaiseAnExistingLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestStreamWithRoomForYearsHasNoForecast(t *testing.T) {
+	for room, want := range map[int64]bool{1 << 20: true, 1 << 33: false} {
+		q := &queueFacts{QueueDetail: &fsm.QueueDetail{}}
+		q.Name, q.Stream = "s", &fsm.StreamView{}
+		var memory streamMemory
+		var list *List
+		for i := range 4 {
+			q.Stream.Bytes = int64(i) * 100
+			r := &round{now: testTime.Add(time.Duration(i) * 30 * time.Second), previous: list}
+			examineStream(r, q, &memory, room)
+			list = r.finish()
+		}
+		expectOne(t, list, "stream_unbounded")
+		if text := textAbout(list, "s", true); strings.Contains(text, "room for about") != want {
+			t.Errorf("with room for %d bytes, the finding is: %s", room, text)
+		}
+	}
+}

@@ -41,7 +41,8 @@ type ledger struct {
 // counter is a series that is being counted.
 type counter struct {
 	Series
-	published uint64 // of the last loss
+	published        uint64 // of the last loss
+	backloggedMillis int64  // the time of the last loss with fsm.Loss.IsBacklogged
 }
 
 // Lost implements fsm.LossWatcher.
@@ -76,7 +77,10 @@ func (t *Table) add(l *fsm.Loss, isLocal bool) {
 	}
 	c := d.counterOf(l, isLocal)
 	c.add(l)
-	d.recent.add(l.Properties, &c.Series)
+	// A reply has the correlation ID of its request, which did get in.
+	if l.Cause != fsm.LossNoReplyQueue {
+		d.recent.add(l.Properties, &c.Series)
+	}
 }
 
 // counterOf returns the counter for a loss, which is new if the last series has ended.
@@ -116,6 +120,9 @@ func (c *counter) add(l *fsm.Loss) {
 	c.Reason = l.Reason
 	c.Messages += int64(l.Messages)
 	c.LastMillis = max(c.LastMillis, l.AtMillis)
+	if l.IsBacklogged {
+		c.backloggedMillis = c.LastMillis
+	}
 }
 
 func cut(text []byte) []byte { return text[:min(len(text), textBytesMax)] }
@@ -151,7 +158,7 @@ func (t *Table) Series(nowMillis int64) (all []Series) {
 	return all
 }
 
-// LastRefusalMillis returns when a queue last refused a publish because it was full, or 0.
+// LastRefusalMillis returns when a queue last refused a publish because of its backlog, or 0.
 func (t *Table) LastRefusalMillis(vhostSerial uint64, queue string) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,7 +166,7 @@ func (t *Table) LastRefusalMillis(vhostSerial uint64, queue string) int64 {
 	if d == nil || d.byTarget[queue] == nil {
 		return 0
 	}
-	return d.byTarget[queue].LastMillis
+	return d.byTarget[queue].backloggedMillis
 }
 
 // OwnTotals returns the number of messages that this node's clients have lost, by cause.

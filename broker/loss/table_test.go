@@ -154,3 +154,23 @@ func TestLossWithoutMessagesIsIgnored(t *testing.T) {
 		t.Errorf("got the series %+v, want none", all)
 	}
 }
+
+func TestIDOfAReplyIsNotRemembered(t *testing.T) {
+	var table Table
+	table.Lost(lost(fsm.LossNoReplyQueue, "", "task", 0))
+	only(t, table.Series(at(0)))
+	if found := table.Find(1, "id-task", at(0)); len(found) > 0 {
+		t.Errorf("the task counts as lost: %+v", found)
+	}
+}
+
+func TestOnlyABacklogSetsTheLastRefusal(t *testing.T) {
+	var table Table
+	backlogged := lost(fsm.LossQueueFull, "q", "q", 0)
+	backlogged.IsBacklogged = true
+	table.Lost(backlogged)
+	table.Lost(lost(fsm.LossQueueFull, "q", "q", time.Second))
+	if got := table.LastRefusalMillis(1, "q"); got != at(0) {
+		t.Errorf("the last refusal is at %d, want %d", got, at(0))
+	}
+}

@@ -264,3 +264,13 @@ func (c *Scheduling) EqualKeyLimits(other *Scheduling) bool {
 	b := Scheduling{KeyLimits: other.KeyLimits, KeyRules: other.KeyRules}
 	return a.Equal(&b)
 }
+
+// ThrottlesNamedKeys reports whether a key that has a rule is paused or has a rate.
+func (c *Scheduling) ThrottlesNamedKeys() bool {
+	for rule := range c.rules() {
+		if rule.Paused || rule.Limits.Rate.Count > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -22,7 +22,24 @@ func TestRefusedBatchesAreCounted(t *testing.T) {
 	for _, s := range topic.node.Losses() {
 		got = append(got, fmt.Sprint(s.Cause, " ", s.Messages))
 	}
-	if want := []string{"invalid_batch 2", "no_topic 4", "quota 3"}; !slices.Equal(got, want) {
+	if want := []string{"invalid_batch 1", "no_topic 4", "quota 3"}; !slices.Equal(got, want) {
 		t.Errorf("the losses are %q, want %q", got, want)
+	}
+}
+
+func TestUnknownTopicCountsForAWriterAndByItsSize(t *testing.T) {
+	f := start(t)
+	topic, batch := f.recordTopic(1), miscounted(compressedBatch(1, 10))
+	topic.id = [16]byte{1}
+	f.addUser("reader", "^$", "^$", ".*")
+	reader := topic
+	reader.rawClient = f.dialAs("reader")
+	wantCode(t, "the reader's batch", reader.tryBatches(batch)[0].ErrorCode, kerr.UnknownTopicID)
+	if losses := topic.node.Losses(); len(losses) > 0 {
+		t.Errorf("a reader has caused the losses %+v", losses)
+	}
+	wantCode(t, "the writer's batch", topic.tryBatches(batch)[0].ErrorCode, kerr.UnknownTopicID)
+	if losses := topic.node.Losses(); len(losses) != 1 || losses[0].Messages > int64(len(batch)) {
+		t.Errorf("the losses are %+v, want one of at most %d messages", losses, len(batch))
 	}
 }

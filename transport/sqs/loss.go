@@ -6,11 +6,10 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 )
 
-// This file counts the messages that this node refuses before the log, because their queue or topic
-// does not exist. The state machine reports the messages that it refuses itself.
+// This file counts the messages that this node refuses before the log. The state machine reports
+// those that it refuses itself. A user who could not have sent them anyway raises no finding.
 
-// reportNoQueue counts messages if err says that their queue does not exist. A user who could not
-// have sent them anyway raises no finding.
+// reportNoQueue counts messages if err says that their queue does not exist.
 func (c *call) reportNoQueue(name string, messages int, err error) {
 	if !hasCode(err, codeQueueDoesNotExist) {
 		return
@@ -24,9 +23,21 @@ func (c *call) reportNoQueue(name string, messages int, err error) {
 
 // reportNoTopic counts messages if err says that their SNS topic does not exist.
 func (c *call) reportNoTopic(name string, messages int, err error) {
-	if hasCode(err, codeNotFound) {
+	if hasCode(err, codeNotFound) && c.mayPublish(name) {
 		c.node.ReportLoss(fsm.Loss{Cause: fsm.LossNoExchange, VHost: c.who.VHost, Exchange: []byte(name), Messages: messages})
 	}
+}
+
+// reportThrottled counts messages for an SNS topic that the publish rate has refused.
+func (c *call) reportThrottled(name string, messages int, err error) {
+	if c.mayPublish(name) {
+		c.node.ReportThrottled(err, messages)
+	}
+}
+
+func (c *call) mayPublish(topic string) (may bool) {
+	c.node.View(func(s *fsm.State) { may = s.MayPublish(c.who, topic) })
+	return may
 }
 
 func hasCode(err error, code errorCode) bool {

@@ -116,6 +116,7 @@ func (c *call) publishAll(arn string, list []*notification, tooLong error) ([]pu
 	}
 	// Planning evaluates the filter policy of every subscription, which can take long.
 	if err := c.node.CheckPublishRate(c.who.VHost, len(list)); err != nil {
+		c.reportThrottled(name, len(list), err)
 		return nil, err
 	}
 	// The first attempt saves the round trip of a read barrier, so its errors may be out of date.

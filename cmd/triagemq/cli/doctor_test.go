@@ -263,7 +263,7 @@ func TestDoctorShowsFoldsAndCauses(t *testing.T) {
 	const fold = `{"code":"paused","severity":"warning","docs":"docs/reference/findings.md#paused","summary":"%s is paused",` +
 		`"fold":{"key":"k","summary":"3 queues are paused","count":3,"index":%d}}`
 	url := serveFindings(t, "", `[{"code":"refusing","severity":"warning","summary":"q refuses",`+
-		`"cause":{"summary":"q has no consumers","actions":[{"text":"start them"}]}},`+
+		`"cause":{"code":"no_consumer","summary":"q has no consumers","actions":[{"text":"start them"}]}},`+
 		`{"code":"no_consumer","severity":"warning","summary":"q has no consumers","is_cause":true},`+
 		fmt.Sprintf(fold+","+fold+","+fold+"]", "a", 0, "b", 1, "c", 2))
 	_, printed := runWithoutEnv(t, "doctor", "--url", url)
@@ -290,4 +290,30 @@ func TestStatusAsksAnOlderNodeForAllFindings(t *testing.T) {
 		}
 	})
 	expectOutput(t, runSized(t, url, 0, "status").stdout, "warning it is paused")
+}
+
+func TestDoctorAccountsForTheCausesOfHiddenEffects(t *testing.T) {
+	const effect = `{"code":"refusing","severity":"warning","cause":{"code":"no_consumer","name":"q%d","summary":"idle"}}`
+	const cause = `{"code":"no_consumer","severity":"warning","name":"q%[1]d","summary":"q%[1]d is idle","is_cause":true}`
+	var found []string
+	for _, format := range []string{effect, cause} {
+		for i := range 20 {
+			found = append(found, fmt.Sprintf(format, i))
+		}
+	}
+	_, printed := runWithoutEnv(t, "doctor", "--url", serveFindings(t, "", "["+strings.Join(found, ",")+"]"))
+	expectOutput(t, printed, "Problem: q5 is idle", "Problem: q9 is idle",
+		"15 more findings of type refusing", "10 more findings of type no_consumer")
+}
+
+func TestOnlyAFoldOfProblemsRefersToJSON(t *testing.T) {
+	for severity, want := range map[string]bool{"warning": true, "info": false} {
+		var f finding
+		f.Severity, f.Fold = severity, &schema.FindingFold{Count: 9}
+		var out strings.Builder
+		printFold(&out, []finding{f}, "")
+		if got := out.String(); !strings.Contains(got, "and 8 more") || strings.Contains(got, "--json") != want {
+			t.Errorf("a fold with the severity %s is printed as:\n%s", severity, got)
+		}
+	}
 }

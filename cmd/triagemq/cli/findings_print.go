@@ -39,27 +39,25 @@ func (cmd *apiCommand) printFindingsBelow(found []finding) {
 // links to the manual once.
 func (cmd *apiCommand) printFindings(found []finding) {
 	w, connection := cmd.in.Stdout, connectionFlags(cmd.client, cmd.in.Getenv)
-	const notes = "" // All notes count as one group.
 	var groups []string
-	seen, linked := map[string]int{}, map[string]bool{}
+	seen, hidden, linked := map[string]int{}, map[string]int{}, map[string]bool{}
+	shownCauses := causesShown(found)
 	for i, f := range found {
-		if f.isShownElsewhere() {
+		if f.isShownElsewhere() && (!f.IsCause || shownCauses[causeID{f.Code, f.VHost, f.Name}]) {
 			continue
 		}
-		group := notes
-		if isProblem(f.Severity) {
-			group = f.Code
+		group := f.group()
+		if seen[group] == findingsPerCodeMax {
+			if hidden[group] == 0 {
+				groups = append(groups, group)
+			}
+			hidden[group] += f.rowSize()
+			continue
 		}
-		if len(seen) > 0 && seen[group] < findingsPerCodeMax {
+		if len(seen) > 0 {
 			output.Println(w)
 		}
 		seen[group]++
-		if seen[group] == findingsPerCodeMax+1 {
-			groups = append(groups, group)
-		}
-		if seen[group] > findingsPerCodeMax {
-			continue
-		}
 		if f.Fold != nil {
 			printFold(w, found[i:], connection)
 		} else {
@@ -71,13 +69,49 @@ func (cmd *apiCommand) printFindings(found []finding) {
 		}
 	}
 	for _, group := range groups {
-		more := seen[group] - findingsPerCodeMax
+		more := hidden[group]
 		rest := output.Count(more, "more finding") + " of type " + group + ". To see all, run doctor with --json"
-		if group == notes {
+		if group == notesGroup {
 			rest = output.Count(more, "more note")
 		}
 		output.Printf(w, "\n%s\n", wrapText("Not shown: "+rest+".", findingsWidth(w)))
 	}
+}
+
+// notesGroup is the group of all notes. That of a problem is its code.
+const notesGroup = ""
+
+func (f *finding) group() string {
+	if isProblem(f.Severity) {
+		return f.Code
+	}
+	return notesGroup
+}
+
+// rowSize returns the number of findings that the row stands for.
+func (f *finding) rowSize() int {
+	if f.Fold != nil {
+		return f.Fold.Count
+	}
+	return 1
+}
+
+type causeID struct{ code, vhost, name string }
+
+// causesShown returns the causes that are printed with their effects. The others need rows of their
+// own. These cannot displace an effect, because no code is both a cause and an effect.
+func causesShown(found []finding) map[causeID]bool {
+	shown, seen := map[causeID]bool{}, map[string]int{}
+	for _, f := range found {
+		if f.isShownElsewhere() {
+			continue
+		}
+		seen[f.group()]++
+		if c := f.Cause; c != nil && seen[f.group()] <= findingsPerCodeMax {
+			shown[causeID{c.Code, c.VHost, c.Name}] = true
+		}
+	}
+	return shown
 }
 
 // print prints a finding with its cause, whose actions come first.
@@ -118,7 +152,11 @@ func printFold(w io.Writer, found []finding, connection string) {
 		}
 	}
 	if rest := first.Fold.Count - shown; rest > 0 {
-		printLabeled(w, "", fmt.Sprintf("and %d more, which doctor --json lists", rest))
+		more := fmt.Sprintf("and %d more", rest)
+		if isProblem(first.Severity) { // The JSON output has no notes.
+			more += ", which doctor --json lists"
+		}
+		printLabeled(w, "", more)
 	}
 	printLabeled(w, "Impact:", first.Impact)
 	printActions(w, first.Actions, connection)

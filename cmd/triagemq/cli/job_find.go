@@ -52,9 +52,6 @@ func (cmd *jobCommand) printSearch(id string, search *schema.JobSearch) {
 	}
 	if len(jobs) == 0 {
 		printSentence(w, "Found no job with the ID "+output.ShellWord(id)+".")
-	}
-	isLost := len(search.Losses) > 0 && search.Losses[0].Matches
-	if len(jobs) == 0 && !isLost {
 		cmd.printReach(w, search)
 		// Without queues there is no gap, but the job may have been in a deleted queue.
 		if search.RecordsSince.IsZero() && !slices.ContainsFunc(search.Gaps, isNotKept) {
@@ -62,18 +59,18 @@ func (cmd *jobCommand) printSearch(id string, search *schema.JobSearch) {
 		}
 		printBulkActions(w, search.BulkActions)
 	}
-	printLosses(w, search.Losses, isLost)
-	if len(jobs) > 0 || isLost {
+	printLosses(w, search.Losses)
+	if len(jobs) > 0 {
 		search.Gaps = gapsBesideHits(search)
 	}
 	cmd.printGaps(w, search)
 }
 
-// printLosses prints recent publishes that did not get in. If isLost is set, they had the ID.
-func printLosses(w io.Writer, losses []schema.JobLoss, isLost bool) {
+// printLosses prints recent publishes that did not get in. Either all of them had the ID, or none.
+func printLosses(w io.Writer, losses []schema.JobLoss) {
 	switch {
-	case isLost:
-		output.Printf(w, "\nA message with this ID was published, but did not get in:\n")
+	case len(losses) > 0 && losses[0].Matches:
+		output.Printf(w, "\nA publish with this ID was lost, although another attempt may have succeeded:\n")
 	case len(losses) > 0:
 		output.Printf(w, "\nIt may be among these publishes, which did not get in:\n")
 	}

@@ -15,7 +15,11 @@ func TestJobFindMentionsLostPublishes(t *testing.T) {
 	s.call("POST", "exchanges/%2F/amq.default/publish",
 		`{"routing_key":"emials","payload":"","payload_encoding":"string","properties":{"message_id":"typo-1"}}`)
 	s.expect("job find typo-1", exit.Refused,
-		`^Found no job with the ID typo-1\.\n\nA message with this ID was published, but did not get in:\n.*did you mean emails\?\)\.\n$`)
+		`^Found no job with the ID typo-1\.\n[^\n]*records of finished jobs.*\n\nA publish with this ID was lost, `+
+			`although another attempt may have succeeded:\n.*did you mean emails\?\)\.\n`)
+	s.call("POST", "exchanges/%2F/amq.default/publish",
+		`{"routing_key":"amq.gen-gone","payload":"","payload_encoding":"string","properties":{"correlation_id":"task"}}`)
+	s.expect("job find task", exit.Refused, `It may be among these publishes`)
 	s.expect("job find other", exit.Refused, `It may be among these publishes.*queue emials did not exist`)
 }
 

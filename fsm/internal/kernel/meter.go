@@ -121,9 +121,9 @@ func (m *Meter) Check(c Category, growthBytes int) *Refusal {
 	if m.Room(c, growthBytes) == growthBytes {
 		return nil
 	}
-	r := Refuse(QuotaExceeded,
-		"quota exceeded: vhost '%s' has %d bytes of metadata, mainly %s, and cannot take %d more; %s is %d",
-		m.vhost, m.Usage.Total(), m.Usage.Largest()[0], growthBytes, command.QuotaMetadataBytes, *m.quota)
+	r := RefuseAtQuota(command.QuotaMetadataBytes, *m.quota,
+		"vhost '%s' has %d bytes of metadata, mainly %s, and cannot take %d more",
+		m.vhost, m.Usage.Total(), m.Usage.Largest()[0], growthBytes)
 	if c >= Consumers {
 		r.Text += ", and the reserve for " + c.String() + " is used up"
 	}

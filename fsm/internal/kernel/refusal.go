@@ -56,11 +56,19 @@ type Refusal struct {
 	Reject  bool // the command was a basic.reject
 
 	Topic TopicError // set by the requests for topics
+	Quota string     // the name of the quota, if Code is QuotaExceeded
 }
 
 // Refuse returns a refusal that raises a channel exception.
 func Refuse(code Code, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Text: fmt.Sprintf(format, args...)}
+}
+
+// RefuseAtQuota returns the refusal by a quota. The format says what the virtual host cannot take.
+func RefuseAtQuota(quota string, limit int64, format string, args ...any) *Refusal {
+	r := Refuse(QuotaExceeded, "quota exceeded: %s; %s is %d", fmt.Sprintf(format, args...), quota, limit)
+	r.Quota = quota
+	return r
 }
 
 // As sets the Kafka error of a refusal, which may be nil.

@@ -32,7 +32,7 @@ var arrows = []arrow{
 	{From: "transport/wire", Ours: []string{"broker", "fsm"}},
 	{From: "transport/amqp", Ours: []string{"broker", "fsm", "transport/subscription", "transport/text", "transport/wire"}},
 	{From: "transport/metrics", Ours: []string{"broker", "fsm"}},
-	{From: "transport/manual"},
+	{From: "transport/manual", Ours: []string{"broker/phrase"}},
 	{From: "transport/text", External: []string{}},
 	{From: "transport/http", Ours: []string{"broker", "fsm", "transport/httpport", "transport/metrics", "transport/subscription", "transport/text", "transport/wire"}},
 	{From: "transport/httpport"},

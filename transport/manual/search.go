@@ -2,8 +2,11 @@ package manual
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/triagemq/triagemq/broker/phrase"
 )
 
 // These limits bound the work for a search, which needs no login.
@@ -61,9 +64,21 @@ func (x *searchIndex) queryTerms(query string) []string {
 	for _, word := range wordPattern.FindAllString(truncateQuery(query), -1) {
 		typed = append(typed, termsOf(word)...)
 	}
+	typed = typed[:min(len(typed), termsMax)]
+	terms := distinct(typed, x.complete)
+	if len(terms) > 0 {
+		return terms
+	}
+	// Spelling is corrected only now, because a question often has words that the manual lacks.
+	known := slices.Collect(maps.Keys(x.postings))
+	return distinct(typed, func(term string) string { return phrase.Nearest(term, known) })
+}
+
+// distinct returns the results of find for the typed terms, without repeats and empty results.
+func distinct(typed []string, find func(term string) string) []string {
 	var terms []string
-	for _, term := range typed[:min(len(typed), termsMax)] {
-		term = x.complete(term)
+	for _, term := range typed {
+		term = find(term)
 		if term != "" && !slices.Contains(terms, term) {
 			terms = append(terms, term)
 		}

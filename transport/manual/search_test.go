@@ -34,6 +34,8 @@ func TestSearch(t *testing.T) {
 		{"a page appears once", "limit", []string{"jobs/retries#limit"}},
 		{"the beginning of a word matches", "kube", []string{"helm"}},
 		{"two letters are too few for that", "ku", nil},
+		{"a misspelled word is corrected", "expnential", []string{"jobs/retries"}},
+		{"but only if nothing else matches", "expnential kubernetes", []string{"helm"}},
 		{"code is searched", "enable", []string{"jobs/retries#details"}},
 		{"a table is searched", "20", []string{"jobs/retries#limit"}},
 		{"a page without a heading is searched", "precedes", []string{"changelog"}},

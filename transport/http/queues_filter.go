@@ -17,6 +17,8 @@ var (
 	lateParam = intParam("late", 0, 0, math.MaxInt32)
 	// failingParam selects the queues that have retrying jobs or whose backlog is "failing".
 	failingParam = boolParam("failing")
+	// streamParam selects only streams if it is true, and no streams if it is false.
+	streamParam = nonEmpty(boolParam("stream"))
 	// backlogParam selects the queues whose backlog has one of the given values.
 	backlogParam = &backlogsParam{}
 )
@@ -40,17 +42,22 @@ type queueFilter struct {
 	lateSeconds int
 	failing     bool
 	backlogs    []string
+	stream      *bool
 }
 
 func queueFilterOf(r *request) queueFilter {
 	backlogs, _ := r.params[backlogParam].([]string)
-	return queueFilter{lateSeconds: lateParam.get(r), failing: failingParam.get(r), backlogs: backlogs}
+	f := queueFilter{lateSeconds: lateParam.get(r), failing: failingParam.get(r), backlogs: backlogs}
+	if streamParam.isSet(r) {
+		f.stream = new(streamParam.get(r))
+	}
+	return f
 }
 
 // filterQueues returns the queues that match the request's filter. It reuses the memory of names.
 func (h *queueHandlers) filterQueues(r *request, names []fsm.ObjectName) []fsm.ObjectName {
 	f := queueFilterOf(r)
-	if f.lateSeconds == 0 && !f.failing && len(f.backlogs) == 0 {
+	if f.lateSeconds == 0 && !f.failing && len(f.backlogs) == 0 && f.stream == nil {
 		return names
 	}
 	matching, table := names[:0], h.broker.Rates()
@@ -65,6 +72,9 @@ func (h *queueHandlers) filterQueues(r *request, names []fsm.ObjectName) []fsm.O
 }
 
 func (f *queueFilter) matches(q *fsm.QueueDetail, rates *broker.Rates) bool {
+	if f.stream != nil && *f.stream != (q.Stream != nil) {
+		return false
+	}
 	state, _ := findings.Backlog(q, rates)
 	return lateSeconds(q, state) >= float64(f.lateSeconds) &&
 		(!f.failing || q.Jobs.Retrying > 0 || state == findings.BacklogFailing) &&

@@ -39,6 +39,12 @@ func TestQueueJobs(t *testing.T) {
 		{"GET", "queues?backlog=scheduled&backlog=no_consumer&columns=name", "", 200, `{"name":"wait"}]`},
 		{"GET", "queues?backlog=scheduld", "", 400, "must be one of"},
 		{"GET", "queues?failing=maybe", "", 400, "failing"},
+		{"GET", "queues?stream=maybe", "", 400, "stream"},
+		{"GET", "queues?stream=true&columns=name", "", 200, `[]`},
+		{"PUT", "streams/%2F/events", `{}`, 201, ""},
+		{"GET", "queues?stream=true&columns=name", "", 200, `[{"name":"events"}]`},
+		{"GET", "queues?stream=false&page=1&name=events", "", 200, `"filtered_count":0`},
+		{"DELETE", "queues/%2F/events", "", 204, ""},
 		{"GET", "queues?sort=messages_scheduled&sort_reverse=true&columns=name", "", 200, `[{"name":"mail"},`},
 	})
 	s.awaitBody(t, "overview", `"job_totals":{"ready":1,"unacked":0,"retrying":1,"scheduled":2,"dead":1,"limited":0}`)

@@ -127,9 +127,9 @@ func (h *handlers) routes() []route {
 			withOnlyParams(findingParams...).inPool(searchPool),
 
 		list("queues", requireManagement, h.queues.listQueues).
-			withParams(queueParams...).withParams(lateParam, failingParam, backlogParam).inPool(searchPool),
+			withParams(queueParams...).withParams(lateParam, failingParam, backlogParam, streamParam).inPool(searchPool),
 		list("queues/{vhost}", requireVHostVisible, h.queues.listQueues).
-			withParams(queueParams...).withParams(lateParam, failingParam, backlogParam).inPool(searchPool),
+			withParams(queueParams...).withParams(lateParam, failingParam, backlogParam, streamParam).inPool(searchPool),
 		get("queues/{vhost}/{queue}", requireVHostVisible, h.queues.getQueue).
 			withParams(queueParams...),
 		change("PUT", "queues/{vhost}/{queue}", requireVHostAccess, h.queues.putQueue,

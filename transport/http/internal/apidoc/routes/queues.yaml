@@ -26,6 +26,7 @@ operations:
         have been `stuck` that long. A delay queue matches only if its first message is overdue by
         that much.
       failing: Selects the queues that have retrying jobs, or whose `backlog` is `failing`.
+      stream: With `true`, selects only streams. With `false`, leaves them out.
       backlog: >-
         Selects the queues with this `backlog`. Repeat the parameter to accept several values.
     description: Returns the queues and streams that match all filters.

@@ -61,7 +61,7 @@ func TestEveryKindHasOneRow(t *testing.T) {
 }
 
 func TestEveryKindHasEveryPart(t *testing.T) {
-	manual := readFile(t, "../../docs/management-api.md")
+	manual := readFile(t, "../../docs/reference/routes.md")
 	documented := regexp.MustCompile("`kind` is .*").FindString(manual)
 	for _, kind := range Kinds() {
 		for part, isPresent := range map[string]bool{
@@ -72,7 +72,7 @@ func TestEveryKindHasEveryPart(t *testing.T) {
 			"codes":       len(kind.codes) > 0,
 			"an examiner": kind.newExaminer != nil,
 
-			"a mention in docs/management-api.md": strings.Contains(documented, "`"+string(kind.Kind)+"`"),
+			"a mention in docs/reference/routes.md": strings.Contains(documented, "`"+string(kind.Kind)+"`"),
 		} {
 			if !isPresent {
 				t.Errorf("the kind %s lacks %s", kind.Kind, part)

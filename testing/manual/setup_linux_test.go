@@ -1,13 +1,9 @@
 package manual
 
 import (
-	"context"
-	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
-	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/testing/servers"
 )
 
@@ -60,13 +56,9 @@ const checkout = `git clone --quiet "$GIT_CONFIG_VALUE_0" triagemq`
 
 // pageSetups holds the functions that create the prerequisites of individual pages.
 var pageSetups = map[string]func(y *session){
-	"README.md":                func(y *session) { y.command(checkout+" && cd triagemq", nil) },
-	"docs/clients/go.md":       func(y *session) { y.command(checkout, nil) },
-	"docs/clients/rabbitmq.md": startOtherBroker,
-	"docs/reference/http-api.md": func(y *session) {
-		createFailedJobs(y)
-		y.command("triagemq queue add old; triagemq queue delete old", nil)
-	},
+	"README.md":                 func(y *session) { y.command(checkout+" && cd triagemq", nil) },
+	"docs/clients/go.md":        func(y *session) { y.command(checkout, nil) },
+	"docs/clients/rabbitmq.md":  startOtherBroker,
 	"docs/operations/backup.md": startS3,
 	"docs/operations/restore.md": func(y *session) {
 		servers.Need(y.t, "age-keygen")
@@ -86,46 +78,4 @@ func startOtherBroker(y *session) {
 // startS3 starts an S3 server, and points the session at it.
 func startS3(y *session) {
 	y.command("export "+strings.Join(servers.S3Environment(servers.S3(y.t)), " "), nil)
-}
-
-// createFailedJobs creates a queue with waiting jobs, and the same number of dead letters.
-func createFailedJobs(s *session) {
-	s.t.Helper()
-	c, err := client.Open(s.t.Context(), client.Config{Endpoints: []string{"127.0.0.1:5672"}, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer c.Close(context.WithoutCancel(s.t.Context()))
-	// The page shows a backlog that is old enough to be a finding.
-	s.command(`triagemq operator-policy set impatient --pattern '^emails$' --definition '{"late-after": 1}'`, nil)
-	const jobs = 312
-	messages := make([]client.Message, jobs)
-	for i := range messages {
-		messages[i] = client.Message{Key: "emails", Body: fmt.Append(nil, i), Headers: client.Headers{"customer": 17}}
-	}
-	publish := func() {
-		if err := c.PublishAll(s.t.Context(), messages...); err != nil {
-			s.t.Fatal(err)
-		}
-	}
-	if err := c.Declare(s.t.Context(), client.Topology{Queues: []client.Queue{{Name: "emails"}}}); err != nil {
-		s.t.Fatal(err)
-	}
-	publish()
-	ctx, end := context.WithCancel(s.t.Context())
-	done := make(chan struct{}, jobs)
-	go func() {
-		for range jobs {
-			<-done
-		}
-		end()
-	}()
-	err = c.Consume(ctx, "emails", func(_ context.Context, d *client.Delivery) error {
-		done <- struct{}{}
-		return client.Reject(fmt.Errorf("user %s is unknown", d.Body))
-	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	publish()
 }

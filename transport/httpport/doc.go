@@ -9,5 +9,5 @@
 //	failures.go  limits the rate of failed logins
 //
 // The only goroutines are those of net/http. Close waits for the listeners. The locks are leaves.
-// Start reading at port.go. docs/management-api.md lists the limits.
+// Start reading at port.go. docs/reference/http-api.md lists the limits.
 package httpport

@@ -46,7 +46,7 @@ func Open(files fs.FS) (*Manual, error) {
 }
 
 // Markdown returns the source of the page or the section that a reference names, with its
-// subsections. A reference has the form docs/jobs/retries.md#anchor, where the leading docs/, the
+// subsections. A reference has the form docs/tutorial.md#next-steps, where the leading docs/, the
 // extension and the anchor are optional. It returns false if there is no such page, and an error if
 // the page has no such section.
 func (m *Manual) Markdown(reference string) (source string, isPage bool, err error) {

@@ -171,6 +171,39 @@ func TestImportSavesAPolicyOnceIfNoMessagesAreAtRisk(t *testing.T) {
 	expectOperations(1, `p q 0 "max-length":1`) // There are no queues.
 	s.runSteps(t, []step{{"PUT", "queues/%2F/q", "{}", 201, ""}})
 	expectOperations(1, `p q 0 "max-length":1`) // The policy is unchanged.
+	s.runSteps(t, []step{{"PUT", "policies/%2F/p", `{"pattern":"q","apply-to":"queues","definition":{"max-length":1}}`, 204, ""}})
+	expectOperations(2, `p q 0 "max-length":1`)
 	expectOperations(2, `p q 0 "message-ttl":1`)
 	expectOperations(1, `p q 0 "message-ttl":2`) // No policy has a limit.
+}
+
+func TestWhatAnInterruptedImportLeavesOfPolicies(t *testing.T) {
+	const limited, lifted = `"max-length":5`, `"max-length":` + string(liftedLimit)
+	parameter := func(component string) string {
+		return `{"parameters":[{"component":"` + component + `","name":"op","value":{"pattern":"q","definition":{` + limited + `}}}]}`
+	}
+	for name, c := range map[string]struct{ file, path, want string }{
+		"operator policy": {parameter("operator_policy"), "operator-policies/%2F/op", `{` + lifted + `}`},
+		"other parameter": {parameter("shovel"), "operator-policies/%2F", `[]`},
+		"only an age":     {policyFile(`p q 0 "max-age":"1h"`), "policies/%2F/p", liftedAge},
+		"no rejection":    {policyFile(`p q 0 "overflow":"drop-head","expires":9000000,` + limited), "policies/%2F/p", `"drop-head"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, n := startNode(t)
+			s.runSteps(t, []step{{"PUT", "queues/%2F/q", "{}", 201, ""}})
+			New(Default(), &interruptedBroker{Node: n}).runSteps(t, []step{
+				{"POST", "definitions/%2F", `{"queues":[{"name":"new"}],` + c.file[1:], 503, ""},
+				{"GET", c.path, "", 200, c.want},
+			})
+		})
+	}
+}
+
+func TestCheckSeesTheRealPolicies(t *testing.T) {
+	s, _ := startNode(t)
+	file := `{"queues":[{"name":"q"}],` + policyFile(`p q 0 "max-length":5`)[1:]
+	s.runSteps(t, []step{
+		{"PUT", "queues/%2F/q", "{}", 201, ""},
+		{"POST", "definitions-check/%2F", file, 200, `"counts":{"create":1,"change":0,`},
+	})
 }

@@ -17,7 +17,7 @@ type ClusterStatus struct {
 	Digests string `json:"digests"`
 	// The current warnings, most severe first. See docs/reference/findings.md.
 	Warnings []Warning `json:"warnings" api:"null"`
-	// The cluster's feature level. See docs/operations/upgrades.md.
+	// The level of the features that the cluster uses. See docs/operations/upgrades.md.
 	FeatureLevel    uint32 `json:"feature_level"`
 	FeatureLevelMax uint32 `json:"feature_level_max,omitempty"` // the level at which the cluster is held, if any
 	SiteState

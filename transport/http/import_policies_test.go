@@ -38,7 +38,6 @@ func TestImportedPoliciesDropNothingThatOldAndNewOnesKeep(t *testing.T) {
 		"operator's overflow":       {nil, []string{"op q 0 " + rejects, "p q 0 " + short}},
 		"lowered limit":             {[]string{"op q 0 " + roomy}, []string{"op q 0 " + short, "p q 0 " + rejects}},
 		"wider pattern":             {[]string{"op other 0 " + short}, []string{"op q 0 " + short, "p q 0 " + rejects}},
-		"limit with drop-head":      {nil, []string{"op q 0 " + short + `,"overflow":"drop-head"`, "op2 q 1 " + roomy}},
 		"limit with overflow":       {nil, []string{"op q 0 " + roomy + "," + rejects, "p q 0 " + short}},
 		"removed limit in bytes": {
 			[]string{"p q 0 " + rejects, "op q 0 " + tiny},
@@ -66,7 +65,7 @@ func TestImportedPolicyDeadLettersToAnImportedExchange(t *testing.T) {
 	s.runSteps(t, []step{
 		{"POST", "definitions/%2F?report=true", `{"queues":[{"name":"dead"}],"exchanges":[{"name":"x","type":"fanout"}],
 			"policies":[{"name":"p","pattern":"^q","definition":{"dead-letter-exchange":"x"}}],
-			"parameters":[{"component":"operator_policy","name":"op","value":{"pattern":"^q","definition":{"max-length":1}}}],
+			"parameters":[{"component":"operator_policy","name":"op","value":{"pattern":"^q","definition":{"max-length":1,"overflow":"drop-head"}}}],
 			"bindings":[{"source":"x","destination":"dead","destination_type":"queue"}]}`, 200, `"policies":1`},
 		{"GET", "queues/%2F/dead", "", 200, `"messages_ready":2`},
 	})

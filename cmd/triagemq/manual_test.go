@@ -196,6 +196,13 @@ func TestQuestionsFindTheirPage(t *testing.T) {
 		"exactly once":                                          "jobs/idempotency",
 		"forgot admin password":                                 "operations/users",
 		"publishers are blocked":                                "operations/troubleshooting",
+
+		"How do I send my first job and consume it from Python?":                           "tutorial",
+		"Where do jobs go after they fail too many times, and how do I replay them?":       "jobs/dead-letters",
+		"My job takes an hour, how do I keep it from being redelivered to another worker?": "jobs/progress",
+		"How do I make urgent jobs jump the queue?":                                        "jobs/priorities",
+		"How do I set up a three node cluster for production?":                             "operations/install",
+		"How do I upgrade without downtime?":                                               "operations/upgrades",
 	} {
 		var found []string
 		for _, r := range m.Search(question) {

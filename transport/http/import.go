@@ -115,6 +115,9 @@ func (in *importer) vhostSuffix(item fields) string {
 func (in *importer) run() error {
 	if err := in.importAll(); err != nil {
 		if in.limitsLifted && !in.startupTrial { // The client may have gone.
+			in.server.log.Warn("an import stopped early", "error", err, "effect", textLimitsLifted)
+		}
+		if in.limitsLifted && !in.startupTrial { // The client may have gone.
 			in.server.log.Warn("part of the definitions was not imported", "reason", err.Error()+"; "+textLimitsLifted)
 		}
 		return err

@@ -35,7 +35,7 @@ statuses:
   401: The login has failed, or the user lacks a role or a permission.
   403: A browser has sent the request on behalf of another website.
   404: An object does not exist.
-  409: The state of an object, or the cluster's feature level, does not allow the request.
+  409: The state of an object, or an unfinished upgrade, does not allow the request.
   415: The content type is not `application/json`.
   429: A quota is reached, or too many logins have failed. The response may have `Retry-After`.
   503: >-

@@ -2,7 +2,7 @@ package schema
 
 // An export builds its entries field by field, because it may have 50,000 queues.
 
-// Definitions is everything except messages, in RabbitMQ's format. The sections from
+// Definitions is the objects and their settings, in RabbitMQ's format. The sections from
 // `vhost_defaults` on are TriageMQ's own, and an export omits those that are empty. The definitions
 // of one virtual host have no `vhost` fields.
 type Definitions struct {

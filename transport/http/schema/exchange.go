@@ -22,7 +22,7 @@ type Exchange struct {
 	Attributes
 	Policy          string `json:"policy,omitempty"`           // the policy that applies to it, if any
 	MessagesDelayed *int   `json:"messages_delayed,omitempty"` // the messages that wait in a delayed exchange
-	// The part of `messages_delayed` that is due, but that a quota has postponed.
+	// The part of `messages_delayed` that is due, but that an alarm or a quota has postponed.
 	MessagesPostponed *int `json:"messages_postponed,omitempty"`
 	MessageStats      any  `json:"message_stats,omitempty" type:"MessageStats"` // its counters, once it has been used
 	// Always empty. Lists omit this field.

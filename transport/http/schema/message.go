@@ -36,7 +36,7 @@ type Content struct {
 	PayloadEncoding string `json:"payload_encoding"` // `string`, or `base64` if the body is not UTF-8
 }
 
-// Message is a message in a queue.
+// Message is a message in a queue. It has the field `key` only if the queue has keys.
 type Message struct {
 	ID string `json:"id"` // its ID in this queue
 	// `ready`, `delayed` or `unacked`. It is `ready` for a dead letter or a job in a delay queue.

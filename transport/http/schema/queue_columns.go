@@ -107,7 +107,8 @@ type QueueStats struct {
 	// The ready messages that order, a concurrency limit or a rate holds back. They also count in
 	// `messages_ready`.
 	MessagesLimited int `json:"messages_limited"`
-	// The messages in this queue that a quota has postponed. They also count in `messages_delayed`.
+	// The messages in this queue that an alarm or a quota has postponed. They also count in
+	// `messages_delayed`.
 	MessagesPostponed int `json:"messages_postponed"`
 	Keys              int `json:"keys"` // the number of keys that have messages
 	// True while the queue applies new key settings to its messages. It delivers nothing until that

@@ -1,6 +1,7 @@
 title: Definitions and backups
 description: >-
-  Definitions are everything except messages. A backup has the messages too. See
+  Definitions describe users, virtual hosts, queues and the other objects with their settings. They
+  contain no messages, offsets, consumer groups or job records. A backup has the messages too. See
   docs/reference/http-api.md and docs/operations/backup.md.
 operations:
   - summary: Export definitions
@@ -25,11 +26,16 @@ operations:
       the others are still imported, and the response has status 400, the refused entries and the
       report.
 
-      Length limits are changed so that a mix of old and new settings drops no messages. Existing
-      queues get their new overrides before any policy changes. If the file changes the overrides or
-      policies that set a queue's `max-length`, `max-length-bytes` or `overflow`, the import lifts
-      those limits until the policies and bindings are in place. If such an import is interrupted,
-      run it again to restore the limits.
+      Existing queues get their new overrides before the import changes any policy. If a queue's
+      overrides of `max-length`, `max-length-bytes` or `overflow` change, the import lifts the
+      queue's length limits and turns off `drop-head` until the policies and bindings are in place,
+      so that a mix of old and new settings drops none of its messages. If such an import is
+      interrupted, run it again to restore these settings.
+
+      A change of policies alone lifts no limits. Policies take effect one by one, in the order of
+      the file, so a new length limit can drop messages before a later entry exempts their queue. An
+      operator policy that adds or lowers a length limit and does not reject publishes takes effect
+      only after the policies and bindings are in place.
 
       An import sets the `max-metadata-bytes` of an entry in `vhost_quotas` last, so that the export
       of a virtual host that is above this quota can be imported again. During the import, the quota

@@ -2,7 +2,7 @@ title: Messages
 description: >-
   These routes publish, browse, move and edit messages. A message must match all the filters that
   you give. The API calls a replay, a move, a deletion and a hurry *moves*. See docs/jobs/manage.md
-  for the operations and the permissions that they need.
+  for the operations, and docs/reference/jobs.md for the permissions that they need.
 parameters:
   "{id}": The `id` of the message in its queue.
   "{name}": The name of the move.

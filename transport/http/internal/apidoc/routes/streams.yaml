@@ -10,7 +10,7 @@ parameters:
   "{group}": The name of the consumer group.
   partition: >-
     The number of a partition. If a stream has several, browsing, copying and an exact offset need
-    it. Otherwise the request covers all partitions.
+    it. Without it, a request for stored offsets covers all partitions.
   offset: >-
     Where the range or the consumer starts: an offset, `first` (the default of a range), `last`,
     `next`, or `-N` for the last N messages.
@@ -21,7 +21,7 @@ parameters:
   until: The time at which the range ends.
   filter: >-
     Selects only the messages with this `x-stream-filter-value`. Repeat it to accept several values.
-  create: Creates the name or the group if it does not exist.
+  create: Creates the name or the group if it does not exist. Without it, the name must exist.
 operations:
   - summary: Get the partitions and settings of a topic
     routes:

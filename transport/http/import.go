@@ -117,9 +117,6 @@ func (in *importer) run() error {
 		if in.limitsLifted && !in.startupTrial { // The client may have gone.
 			in.server.log.Warn("an import stopped early", "error", err, "effect", textLimitsLifted)
 		}
-		if in.limitsLifted && !in.startupTrial { // The client may have gone.
-			in.server.log.Warn("part of the definitions was not imported", "reason", err.Error()+"; "+textLimitsLifted)
-		}
 		return err
 	}
 	return in.refusalsError()

@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"strings"
+	"bytes"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -51,7 +51,7 @@ type Loss struct {
 	Reason      string // the text of the refusal, or ""
 
 	Exchange, RoutingKey []byte
-	Properties           []byte // nil unless this is the first loss of one message
+	Properties           []byte // of one of the messages; nil if its loss has been reported before
 
 	// IsBacklogged is set if a queue has refused because its backlog has reached its length limit.
 	// The limit of a key, a full ID cache and an oversized message say nothing about the backlog.
@@ -94,7 +94,7 @@ func (s *State) reportFull(queues []*queue, c *store.Content) {
 		if i == 0 || !q.rejectsByKey() || q.rejectsPublish(len(c.Body)) {
 			reason = fullQueueReason(q, c)
 		}
-		s.reportRefusalBy(q, &address, reason, q.backlogExcludes(1, int64(len(c.Body))))
+		s.reportRefusalBy(q, &address, 1, reason, q.backlogExcludes(1, int64(len(c.Body))))
 		address.Properties = nil
 	}
 }
@@ -106,9 +106,9 @@ func (q *queue) backlogExcludes(messages, bodyBytes int64) bool {
 		q.args.Exceeds(int64(q.ready())+messages, q.bytes()+bodyBytes)
 }
 
-func (s *State) reportRefusalBy(q *queue, c *store.Content, reason string, isBacklogged bool) {
+func (s *State) reportRefusalBy(q *queue, c *store.Content, messages int, reason string, isBacklogged bool) {
 	l := lossOf(LossQueueFull, c)
-	l.Target, l.Reason, l.IsBacklogged = q.name, reason, isBacklogged
+	l.Target, l.Messages, l.Reason, l.IsBacklogged = q.name, messages, reason, isBacklogged
 	l.Published, l.HasPublished = q.counters.counts[PublishCount], true
 	s.reportLoss(q.vhost, l)
 }
@@ -127,7 +127,12 @@ func (s *State) reportLimit(v *vhost, c *store.Content, messages int, r *refusal
 // reportUnroutable reports a message for which an exchange has no queue. A nil x is the default
 // exchange.
 func (s *State) reportUnroutable(v *vhost, x *exchange, c *store.Content) {
+	s.reportLoss(v, unroutableLoss(v, x, c, 1))
+}
+
+func unroutableLoss(v *vhost, x *exchange, c *store.Content, messages int) Loss {
 	l := lossOf(LossNoQueue, c)
+	l.Messages = messages
 	l.Published, l.HasPublished = v.counters.counts[PublishOutCount], true
 	switch {
 	case x != nil:
@@ -136,7 +141,7 @@ func (s *State) reportUnroutable(v *vhost, x *exchange, c *store.Content) {
 	case isGeneratedName(c.RoutingKey):
 		l.Cause, l.HasPublished = LossNoReplyQueue, false
 	}
-	s.reportLoss(v, l)
+	return l
 }
 
 // reportUnroutableLater is reportUnroutable for a message that the exchange does not count now: one
@@ -154,6 +159,15 @@ func (s *State) reportMissing(v *vhost, cause LossCause, c *store.Content, messa
 		l := lossOf(cause, c)
 		l.Messages = messages
 		s.reportLoss(v, l)
+	}
+}
+
+// reportRestOfTx reports the other messages of a transaction, if a publish has refused it because
+// its exchange does not exist. planPublish has reported that publish.
+func (o *txOverlay) reportRestOfTx(c *command.Publish, plan *publishPlan, r *refusal) {
+	if plan.exchange == nil && len(c.Exchange) > 0 && o.publishes > 1 {
+		address := &store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey}
+		o.state.reportMissing(o.channel.session.vhost, LossNoExchange, address, o.publishes-1, r)
 	}
 }
 
@@ -199,24 +213,28 @@ func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, r *refusal) 
 	})
 }
 
-// isGeneratedName reports whether a queue's name was chosen by the broker, or is a UUID as the
-// names of Celery's reply queues are.
+// IsFull reports whether a queue's length limit refuses even a message of one byte.
+func (s *State) IsFull(vhost, name string) bool {
+	q := s.findQueue(ObjectName{VHost: vhost, Name: name})
+	return q != nil && q.rejectsPublish(1)
+}
+
+// isGeneratedName reports whether a queue's name was chosen by the broker or a library, as the
+// names of reply queues are. Such a name has a known prefix, a UUID or 32 hexadecimal digits.
 func isGeneratedName(name []byte) bool {
-	const uuid = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
-	if strings.HasPrefix(string(name), "amq.") {
+	const uuid, digits = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx", "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
+	if bytes.HasPrefix(name, []byte("amq.")) || bytes.HasPrefix(name, []byte("spring.gen-")) {
 		return true
 	}
-	if len(name) != len(uuid) {
-		return false
-	}
-	for i, b := range name {
-		allowed := "0123456789abcdefABCDEF"
-		if uuid[i] == '-' {
-			allowed = "-"
+	shape := make([]byte, 0, command.ShortStringBytesMax)
+	for _, b := range name {
+		switch {
+		case '0' <= b && b <= '9', 'a' <= b && b <= 'f', 'A' <= b && b <= 'F':
+			b = 'x'
+		case b != '-':
+			b = ' '
 		}
-		if strings.IndexByte(allowed, b) < 0 {
-			return false
-		}
+		shape = append(shape, b)
 	}
-	return true
+	return bytes.Contains(shape, []byte(uuid)) || bytes.Contains(shape, []byte(digits))
 }

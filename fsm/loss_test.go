@@ -142,7 +142,7 @@ func TestWhatNeverFitsDoesNotBlameTheBacklog(t *testing.T) {
 	d.apply(publishTo("q", 0, "1"), publishTo("q", 0, "12345"))
 	d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(publishTo("q", 0, "123"), half)})
 	d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(half, half)})
-	if got, want := log.String(), "queue_full:q:1 queue_full:q:1 queue_full:q:1:backlog"; got != want {
+	if got, want := log.String(), "queue_full:q:1 queue_full:q:2 queue_full:q:2:backlog"; got != want {
 		t.Errorf("the losses are %q, want %q", got, want)
 	}
 }
@@ -191,10 +191,30 @@ func TestManyNamesAreNotCopied(t *testing.T) {
 func TestGeneratedNames(t *testing.T) {
 	for name, want := range map[string]bool{
 		"amq.gen-abc": true, "3f2504e0-4f89-11d3-9a0c-0305e82c3301": true, "emails": false, "": false,
+		"3f2504e0-4f89-11d3-9a0c-0305e82c3301.reply.celery.pidbox": true, "spring.gen-Ab_c": true,
+		"rpc.reply-3F2504E0-4f89-11d3-9a0c-0305e82c3301": true, "reply_" + strings.Repeat("a0", 16): true,
+		"reply_" + strings.Repeat("a", 31): false, strings.Repeat("x", 32): false, "my.amq.jobs": false,
 		"3f2504e0-4f89-11d3-9a0c-0305e82c330g": false, "3f2504e0a4f89-11d3-9a0c-0305e82c3301": false,
 	} {
 		if got := isGeneratedName([]byte(name)); got != want {
 			t.Errorf("isGeneratedName(%q) = %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestRefusedTransactionLosesAllItsMessages(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.declare("q", nil)
+	d.declare("full", table("x-max-length", int32(0), "x-overflow", "reject-publish"))
+	good, noQueue, noExchange := publishTo("q", 0, "1"), publishTo("missing", 0, "1"), publishTo("q", 0, "1")
+	noQueue.Mandatory, noExchange.Exchange = true, []byte("missing")
+	for want, bad := range map[string]*command.Publish{
+		"queue_full:full:3": publishTo("full", 0, "1"), "no_queue::3": noQueue, "no_exchange::1 no_exchange::2": noExchange,
+	} {
+		log := d.watchLosses()
+		d.apply(&command.TryTx{Ref: driverChannel, Commands: txOf(good, bad, good)})
+		if got := log.String(); got != want {
+			t.Errorf("the losses are %q, want %q", got, want)
 		}
 	}
 }

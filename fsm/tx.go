@@ -58,7 +58,8 @@ func (s *State) validateTxCommands(ch *channel, commands []byte, requireRoute bo
 func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *refusal) {
 	s := o.state
 	// Count first, because growing the slice with append would allocate five times as much.
-	publishes = make([]validatedPublish, 0, countPublishes(commands))
+	o.publishes = countPublishes(commands)
+	publishes = make([]validatedPublish, 0, o.publishes)
 	var c scannedPublish
 	for rest := commands; len(rest) > 0; {
 		kind, ref, payload, after, err := command.DecodeHead(rest)
@@ -86,6 +87,7 @@ func (o *txOverlay) validate(commands []byte) (publishes []validatedPublish, r *
 		s.checkDecoded(c.Decode(ref, payload))
 		var plan publishPlan
 		if r := s.planPublish(o.channel, &c, &plan, o); r != nil {
+			o.reportRestOfTx(&c.Publish, &plan, r)
 			return nil, r
 		}
 		publishes = append(publishes, plan.validatedPublish)

@@ -35,6 +35,7 @@ type txOverlay struct {
 	reports takenReports        // what the resolved settlements take
 	budget  int                 // what will be left of the log entry's budget for bulk work
 
+	publishes    int  // in the whole transaction; a refusal loses them all
 	isBacklogged bool // Loss.IsBacklogged, for the refusal that ends the validation
 
 	deadQueue bool // DeadQueue will exist
@@ -128,7 +129,7 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 	plan.duplicateID = o.state.checksIDsAt(x) && (x.ids.has(plan.id, o.state.env.NowMillis) || o.delta(x.serial).ids[plan.id] > 0)
 	taken := plan.duplicateID || plan.routed > 0 || !c.Mandatory || o.reachesDeadQueue(v, c, plan)
 	if !taken && o.requireRoute {
-		o.state.reportUnroutable(v, plan.exchange, &plan.content)
+		o.state.reportLoss(v, unroutableLoss(v, plan.exchange, &plan.content, o.publishes))
 		return noRoute(plan.exchange, c.RoutingKey, v)
 	}
 	if taken && plan.sequence.Number != 0 {
@@ -146,14 +147,14 @@ func (o *txOverlay) validatePublish(v *vhost, c *command.Publish, plan *publishP
 // a whole if one of its queues is full. The quota is checked at the end, by checkQuota.
 func (o *txOverlay) admit(a *arrival) *refusal {
 	if r := o.checkLimits(a); r != nil {
-		o.state.reportLimit(a.vhost, &a.content, 1, r)
+		o.state.reportLimit(a.vhost, &a.content, o.publishes, r)
 		return r
 	}
 	o.earlier.usage.Add(a.usageOf(len(a.delay.exchanges)))
 	var finder keyFinder
 	for _, q := range a.queues {
 		if r := o.enqueue(q, a, &finder); r != nil {
-			o.state.reportRefusalBy(q, &a.content, r.Text, o.isBacklogged)
+			o.state.reportRefusalBy(q, &a.content, o.publishes, r.Text, o.isBacklogged)
 			return r
 		}
 	}

@@ -52,7 +52,7 @@ func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok 
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
 	case !hasWorkers(q, rates) || q.Paused || isRefusing(q, time.Now()):
 		return 0, false
-	case waitsForBusiestKey(q):
+	case waitsForBusiestKey(q) || rates.Counts[fsm.PublishCount] >= allowedPerSecond(q):
 		return 0, false
 	case rates.Ready >= 0:
 		return drainSecondsAtLimit(q, rates)
@@ -76,19 +76,25 @@ func drainSecondsAtLimit(q *fsm.QueueDetail, rates *broker.Rates) (seconds float
 	if q.Limited < q.Ready || unackedMayBlock(q) && q.Held > 0 {
 		return 0, false
 	}
-	queueRate, keyRate := q.Scheduling.Rates()
-	allowed := math.Inf(1)
-	if queueRate.Count > 0 {
-		allowed = perSecond(queueRate)
-	}
-	if keyRate.Count > 0 {
-		allowed = min(allowed, perSecond(keyRate)) // The queue has one key.
-	}
+	allowed := allowedPerSecond(q)
 	shrinkage := allowed - rates.Counts[fsm.PublishCount]
 	if shrinkage <= 0 || math.IsInf(allowed, 1) {
 		return 0, false
 	}
 	return math.Ceil(float64(q.Ready) / shrinkage), true
+}
+
+// allowedPerSecond returns the deliveries that the rates of a queue allow, which may be infinite.
+func allowedPerSecond(q *fsm.QueueDetail) float64 {
+	queueRate, keyRate := q.Scheduling.Rates()
+	allowed := math.Inf(1)
+	if queueRate.Count > 0 {
+		allowed = perSecond(queueRate)
+	}
+	if keyRate.Count > 0 && q.Keys.Count <= 1 && q.Limited > 0 {
+		allowed = min(allowed, perSecond(keyRate))
+	}
+	return allowed
 }
 
 func perSecond(r arguments.Rate) float64 { return float64(r.Count) * 1000 / float64(r.PeriodMillis) }
@@ -167,7 +173,7 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2 && acked <= delivered/2:
 		return BacklogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
 	case isRefusing(q, time.Now()):
-		return BacklogRefusing, fmt.Sprintf("the queue is at a limit, and refuses publishes: %.1f/s accepted, %.1f/s out", in, out)
+		return BacklogRefusing, fmt.Sprintf("the queue has refused publishes at its limit in the last minute: %.1f/s accepted, %.1f/s out", in, out)
 	case deliverable == 0:
 		return BacklogLimited, "order or a limit holds back every ready message, so more consumers would not help"
 	case q.Jobs.Retrying > 0 && (acked == 0 || rates.Ready == 0):

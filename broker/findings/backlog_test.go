@@ -86,8 +86,10 @@ func TestBacklogBehindARateHasAnAgeAndADrainTime(t *testing.T) {
 			}
 			var overloaded broker.Rates
 			overloaded.Counts[fsm.PublishCount] = 1
-			if got, drains := DrainSeconds(q, &overloaded); drains {
-				s.Errorf("%s drains in %g seconds, although jobs arrive faster than the limit", name, got)
+			for _, overloaded.Ready = range []float64{0, -1} {
+				if got, drains := DrainSeconds(q, &overloaded); drains {
+					s.Errorf("%s drains in %g seconds, although jobs arrive faster than the limit", name, got)
+				}
 			}
 		}
 	})

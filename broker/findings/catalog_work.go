@@ -20,12 +20,16 @@ var lossSection = section{
 		"last loss. `triagemq job find` mentions losses for " + inWords(loss.Retention) + ", and recognizes the " +
 		"IDs of the last " + strconv.Itoa(loss.JobsMax) + " messages of each cause in a virtual host. Every attempt " +
 		"counts, also if the publisher succeeds later. Publishes that lack a permission, are malformed or " +
-		"meet an [alarm](#alarm) do not count.",
+		"meet an [alarm](#alarm) do not count. A refused transaction counts with all its messages, but only " +
+		"once if the limit on producers or on batches refuses one of them. Losses that a node decides " +
+		"before the log, as it does for missing names in SQS and SNS and for publish rates, are forgotten " +
+		"when that node restarts.",
 	entries: []entry{
 		{
-			code: Refusing, harm: harmLoss, severity: Warning, folded: "refuse publishes",
-			meaning: "A queue is at its length limit, or at a limit for one key or for deduplication IDs, " +
-				"and refuses publishes. The finding also reports a Kafka topic that refuses batches, and a " +
+			code: Refusing, harm: harmLoss, severity: Warning, folded: "have refused publishes",
+			meaning: "A queue has refused publishes at its length limit, or at a limit for one key or for " +
+				"deduplication IDs. The finding names the limit, and says that the queue \"is at a limit\" " +
+				"only while it is full. It also reports a Kafka topic that refuses batches, and a " +
 				"quota or another limit of a virtual host. If the quota has a finding of its own, that one " +
 				"gives the count instead.",
 			remedy: "Start more workers, or raise the limit. The publishers have to send the messages " +
@@ -34,9 +38,11 @@ var lossSection = section{
 		{
 			code: Unroutable, harm: harmLoss, severity: Warning, folded: "get messages that reach no queue",
 			meaning: "Publishes reach no queue. It is a warning if the queue, exchange or topic that they " +
-				"name does not exist, and the finding suggests the nearest existing name. It is only a " +
+				"name does not exist, and the finding suggests the nearest existing name. If several names " +
+				"are missing, it gives the last one and the one with the most losses. It is only a " +
 				"note if an exchange exists but has no binding for the message, or if the missing queue " +
-				"has a generated name (`amq.…` or a UUID), as a reply queue does. A message that an " +
+				"has a generated name, as a reply queue does. Such a name starts with `amq.` or " +
+				"`spring.gen-`, or contains a UUID or 32 hexadecimal digits. A message that an " +
 				"alternate exchange takes is not unroutable, and direct replies are never counted. A Kafka " +
 				"client that finds no topic in the metadata sends nothing, and raises no finding.",
 			remedy: "Correct the name or create the object, and publish the messages again.",

@@ -49,6 +49,9 @@ type Finding struct {
 	// ReadRoute takes the place of ReadQueue if it has an exchange. The user must be allowed to
 	// bind a queue to that exchange with that routing key.
 	ReadRoute Route
+	// ReadAlso is a second address that the full description names, or zero. Without an exchange, it
+	// is a queue like ReadQueue.
+	ReadAlso Route
 	// Batch is the batch that the finding gives as an example, or "". A user who may not see that
 	// batch gets the short description if they have the monitoring tag, and otherwise no finding.
 	Batch string
@@ -59,9 +62,10 @@ type Finding struct {
 	// Cause is the finding that explains this one, or nil.
 	Cause *Finding
 
-	rank   int       // see rankOf
-	blames string    // the queue whose backlog may be the cause, or ""
-	usage  fsm.Usage // of a queue, or of the virtual host in a finding about a storage quota
+	rank      int       // see rankOf
+	magnitude int       // the number of digits in the count of lost messages, or 0
+	blames    string    // the queue whose backlog may be the cause, or ""
+	usage     fsm.Usage // of a queue, or of the virtual host in a finding about a storage quota
 
 	variant string // distinguishes findings further, and may come from a message
 	// describe is called only for findings that are displayed, so that 50,000 findings stay small.
@@ -103,8 +107,8 @@ type Fact struct {
 	Value any
 }
 
-// Describe explains the finding. mayRead says whether the user may read ReadQueue and see Batch and
-// ReadRoute.
+// Describe explains the finding. mayRead says whether the user may read ReadQueue and see Batch,
+// ReadRoute and ReadAlso.
 func (f *Finding) Describe(mayRead bool) Description {
 	d := Description{mayRead: mayRead}
 	f.describe(&d)
@@ -167,10 +171,11 @@ type identity struct {
 func (f *Finding) identity() identity { return identity{f.Code, f.Object, f.Part, f.variant} }
 
 // Compare orders findings as they are displayed: by severity, then by harm, and then by virtual
-// host and name. The order does not change while the findings last.
+// host and name. Larger losses come first. The order changes only when a loss gains a digit.
 func Compare(a, b *Finding) int {
 	return cmp.Or(
 		cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.rank, b.rank), cmp.Compare(a.Code, b.Code),
+		cmp.Compare(b.magnitude, a.magnitude),
 		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.VHost, b.VHost), cmp.Compare(a.Name, b.Name),
 		cmp.Compare(a.Part, b.Part), cmp.Compare(a.variant, b.variant),
 	)

@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/loss"
@@ -25,7 +26,9 @@ type lossCheck struct {
 	loss.Series
 	now time.Time
 
-	// These fields are about the name that did not exist at the last loss.
+	isFull bool // the queue that has refused is still at its length limit
+
+	// These fields are about mainName.
 	existsNow bool
 	nearest   string
 }
@@ -38,6 +41,7 @@ func examineLosses(w *workRound) {
 			continue
 		}
 		c := &lossCheck{Series: s, now: w.now}
+		c.readFullness(w.node)
 		f := c.finding()
 		if !c.hasObject(w.node, f.Object) {
 			continue
@@ -67,7 +71,7 @@ func (c *lossCheck) finding() *Finding {
 	if f == nil {
 		f = c.refusing()
 	}
-	f.Since = time.UnixMilli(c.FirstMillis)
+	f.Since, f.magnitude = time.UnixMilli(c.FirstMillis), len(strconv.FormatInt(c.Messages, 10))
 	switch {
 	case f.Kind == KindQueue || f.Kind == KindStream:
 		f.ReadQueue = f.Name
@@ -76,7 +80,26 @@ func (c *lossCheck) finding() *Finding {
 	default:
 		f.ReadQueue = c.RoutingKey
 	}
+	switch {
+	case !c.hasCommonest():
+	case c.Cause == fsm.LossNoExchange:
+		f.ReadAlso = Route{c.Commonest.Name, c.RoutingKey}
+	default:
+		f.ReadAlso = Route{RoutingKey: c.Commonest.Name}
+	}
 	return f
+}
+
+// hasCommonest reports whether several names were missing, and one of them repeatedly.
+func (c *lossCheck) hasCommonest() bool { return c.HasOthers && c.Commonest.Messages > 1 }
+
+// mainName returns the missing name that the finding is mostly about.
+func (c *lossCheck) mainName() string {
+	if c.hasCommonest() {
+		return c.Commonest.Name
+	}
+	last, _ := c.MissingName()
+	return last
 }
 
 // objectOf returns the target of the series. That is its virtual host if it counts many targets.
@@ -104,11 +127,10 @@ func (c *lossCheck) hasObject(node Node, o Object) (exists bool) {
 
 // findNearest looks for the name that the publisher has meant, and returns how many it compared.
 func (c *lossCheck) findNearest(node Node) (compared int) {
-	missing := c.RoutingKey
+	missing := c.mainName()
 	var known []string
 	switch c.Cause {
 	case fsm.LossNoExchange:
-		missing = c.Exchange
 		node.View(func(s *fsm.State) {
 			_, c.existsNow = s.Exchange(c.VHost, missing)
 			known = s.ExchangeNamesUpTo(c.VHost, comparedNamesMax)
@@ -170,6 +192,10 @@ func (c *lossCheck) addEvidence(d *Description) {
 	d.fact("reason", string(c.Cause))
 	d.privateFact("exchange", c.Exchange)
 	d.privateFact("routing_key", c.RoutingKey)
+	if c.hasCommonest() {
+		d.privateFact("commonest", c.Commonest.Name)
+		d.privateFact("commonest_messages", c.Commonest.Messages)
+	}
 	if c.nearest != "" {
 		d.privateFact("nearest", c.nearest)
 	}

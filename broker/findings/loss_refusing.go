@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -16,10 +17,21 @@ func isRefusing(q *fsm.QueueDetail, now time.Time) bool {
 
 const refusedImpact = "these messages are not stored. Their publishers get an error or a nack, and have to send them again"
 
+// readFullness sets isFull. The finding outlasts its cause by minutes, so only the state can justify
+// the present tense.
+func (c *lossCheck) readFullness(node Node) {
+	if c.Cause == fsm.LossQueueFull {
+		node.View(func(s *fsm.State) { c.isFull = s.IsFull(c.VHost, c.Target) })
+	}
+}
+
 // refusing returns the finding for refused publishes. A cause that only a newer node knows counts
 // as a limit.
 func (c *lossCheck) refusing() *Finding {
-	f := &Finding{Code: Refusing, Severity: Warning, Label: "refusing publishes"}
+	f := &Finding{Code: Refusing, Severity: Warning, Label: "refused publishes"}
+	if c.isFull {
+		f.Label = "refusing publishes"
+	}
 	var explain func(d *Description, object Object)
 	switch c.Cause {
 	case fsm.LossQueueFull:
@@ -53,15 +65,38 @@ func (c *lossCheck) addReason(d *Description) {
 func (c *lossCheck) explainFullQueue(d *Description, object Object) {
 	d.Impact = "these messages are not in the queue. A publisher that uses neither confirms nor transactions does not notice"
 	if object.Kind == KindVHost {
-		d.summarize("further queues of %s are full, and refused %s %s", object, c.countText(), c.timeText())
+		d.summarize("further queues of %s were full, and refused %s %s", object, c.countText(), c.timeText())
 		d.suggest("start more consumers, or raise the limits. To see the queues, run", listIn(c.VHost, "queue list"))
 		return
 	}
-	d.summarize("%s is at a limit, and refused %s %s", object, c.countText(), c.timeText())
-	d.suggest("drain the queue faster, or raise the limit. To see its limits, run", object.command("queue show"))
+	remedy := "drain the queue faster, or raise the limit. To see its limits, run"
+	if c.isFull {
+		d.summarize("%s is at a limit, and refused %s %s", object, c.countText(), c.timeText())
+	} else {
+		d.summarize("%s refused %s %s", object, c.countText(), c.timeText())
+		remedy = "if this happens again, " + remedy
+	}
+	if limit := limitNamedIn(c.Reason); limit != "" && d.mayRead {
+		d.Summary += "; the limit was " + limit
+	}
+	d.suggest(remedy, object.command("queue show"))
 	if c.Reason != "" {
 		d.privateFact("last_refusal", shorten(c.Reason, errorRunesMax))
 	}
+}
+
+// limitNamedIn returns the limit that a queue's refusal names, such as "max-length 20", or "". The
+// refusal itself is in the present tense, which may no longer be true.
+func limitNamedIn(refusal string) string {
+	if strings.HasPrefix(refusal, "too many deduplication ids") {
+		return "the number of IDs for deduplication"
+	}
+	colon := strings.LastIndex(refusal, ": ") // The name of the queue comes before it.
+	limit := refusal[colon+1:]
+	if colon < 0 || !strings.Contains(limit, "max-length") {
+		return ""
+	}
+	return strings.NewReplacer(" is ", " ", ", ", " or ").Replace(limit[1:])
 }
 
 func (c *lossCheck) explainInvalidBatch(d *Description, object Object) {

@@ -323,3 +323,77 @@ func TestNamesAreNotComparedForAUserWhoMayNotSeeThem(t *testing.T) {
 	s := loss.Series{Subject: loss.Subject{VHost: "/", Cause: fsm.LossNoQueue}, RoutingKey: "emials"}
 	OfLoss(unreadNode{t: t}, s).Describe(false)
 }
+
+func TestCommonestMissingNameIsNamed(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declare("emails")
+		s.publish("emials", many(100, "a")...)
+		s.publish("other", "a")
+		s.declare("other")
+		s.expectAfter(time.Second, "/", "unroutable")
+		const want = "at least 100 were for queue emials (did you mean emails?), and the last one was for queue other"
+		if text := textAbout(s.monitor.Work(), "/", true); !strings.Contains(text, want) {
+			s.Errorf("the finding lacks %q: %s", want, text)
+		}
+		if text := textAbout(s.monitor.Work(), "/", false); strings.Contains(text, "emials") {
+			s.Errorf("the short description reveals the name: %s", text)
+		}
+	})
+}
+
+func TestEmptyRoutingKeyIsExplained(t *testing.T) {
+	c := &lossCheck{Series: loss.Series{Subject: loss.Subject{VHost: "/", Cause: fsm.LossNoQueue}, Messages: 1}}
+	d := c.finding().Describe(true)
+	if !strings.HasSuffix(d.Summary, "that was empty") || !strings.HasPrefix(d.Actions[0].Text, "set the routing key") {
+		t.Errorf("the description gives no hint: %+v", d)
+	}
+}
+
+func TestOnlyAFullQueueIsRefusing(t *testing.T) {
+	inScene(t, func(s *scene) {
+		expect := func(label, start string) {
+			s.expectAfter(time.Second, "q", "refusing")
+			f := s.monitor.Work().About(Object{KindQueue, "/", "q"})[0]
+			got := f.Describe(true).Summary
+			if f.Label != label || !strings.HasPrefix(got, start) || !strings.Contains(got, "ago; the limit was max-length 5;") {
+				s.Errorf("the finding is %q: %q, want %q: %q with the limit", f.Label, got, label, start)
+			}
+		}
+		s.declare("q", rejectsAtFive...)
+		s.publish("q", many(6, "a")...)
+		expect("refusing publishes", "queue q is at a limit, and refused 1 message")
+		s.admin.do(&command.DeleteQueue{Ref: s.admin.ref(), Name: "q"})
+		s.declare("q")
+		expect("refused publishes", "queue q refused 1 message")
+	})
+}
+
+func TestLimitNamedInARefusal(t *testing.T) {
+	for refusal, want := range map[string]string{
+		"": "", "queue 'a: b' is full: max-length-bytes is 9": "max-length-bytes 9",
+		"queue 'q' is full: max-length is 5, max-length-bytes 9":                  "max-length 5 or max-length-bytes 9",
+		"queue 'q' is full for this message's key: key-max-length is 2":           "key-max-length 2",
+		"too many deduplication ids: queue 'q' has reached its x-cache-size of 3": "the number of IDs for deduplication",
+	} {
+		if got := limitNamedIn(refusal); got != want {
+			t.Errorf("the limit in %q is %q, want %q", refusal, got, want)
+		}
+	}
+}
+
+func TestLossesAreFoldedByCauseAndOrderedByMagnitude(t *testing.T) {
+	var found []*Finding
+	add := func(vhost string, cause fsm.LossCause, messages int64) {
+		c := &lossCheck{Series: loss.Series{Subject: loss.Subject{VHost: vhost, Cause: cause}, Messages: messages}}
+		found = append(found, c.finding())
+	}
+	add("a", fsm.LossNoQueue, 1)
+	add("b", fsm.LossNoQueue, 9)
+	add("c", fsm.LossNoExchange, 10)
+	add("d", fsm.LossNoQueue, 100)
+	slices.SortFunc(found, Compare)
+	want := []string{"3 virtual hosts get messages that reach no queue[d a b]", "unroutable c"}
+	if got := rowsText(Arrange(found, nil)); !slices.Equal(got, want) {
+		t.Errorf("the rows are %q, want %q", got, want)
+	}
+}

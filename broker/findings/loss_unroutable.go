@@ -1,6 +1,10 @@
 package findings
 
-import "github.com/triagemq/triagemq/fsm"
+import (
+	"fmt"
+
+	"github.com/triagemq/triagemq/fsm"
+)
 
 // LossSeverity returns the severity of lost publishes. A name that does not exist is a warning. An
 // exchange that has no binding for a message is a note, because publish/subscribe drops messages by
@@ -22,11 +26,11 @@ func (c *lossCheck) unroutable() *Finding {
 	var explain func(d *Description)
 	switch c.Cause {
 	case fsm.LossNoQueue:
-		explain = func(d *Description) { c.explainMissing(d, "queue", c.RoutingKey, "queue list") }
+		explain = func(d *Description) { c.explainMissing(d, "queue", "queue list") }
 	case fsm.LossNoTopic:
-		explain = func(d *Description) { c.explainMissing(d, "topic", c.RoutingKey, "stream list") }
+		explain = func(d *Description) { c.explainMissing(d, "topic", "stream list") }
 	case fsm.LossNoExchange:
-		explain = func(d *Description) { c.explainMissing(d, "exchange", c.Exchange, "exchange list") }
+		explain = func(d *Description) { c.explainMissing(d, "exchange", "exchange list") }
 	case fsm.LossNoReplyQueue:
 		explain = c.explainReplies
 	case fsm.LossNoBinding:
@@ -51,28 +55,64 @@ func (c *lossCheck) inVHost() string {
 }
 
 // explainMissing describes publishes to a queue, a topic or an exchange that does not exist.
-func (c *lossCheck) explainMissing(d *Description, noun, name, listCommand string) {
+func (c *lossCheck) explainMissing(d *Description, noun, listCommand string) {
 	d.summarize("%s%s reached no queue %s, because ", c.countText(), c.inVHost(), c.timeText())
-	switch {
-	case !d.mayRead || name == "":
-		d.Summary += "the " + noun + " did not exist"
-	case c.HasOthers:
-		d.Summary += "the " + noun + " did not exist; the last one was for " + d.named(noun, name)
-	default:
-		d.Summary += d.named(noun, name) + " did not exist"
-	}
 	remedy := "correct the name in the publisher, or create the " + noun
+	if d.mayRead {
+		d.Summary += c.missingText(noun)
+	} else {
+		d.Summary += "the " + noun + " did not exist"
+	}
 	switch {
-	case d.mayRead && c.nearest != "":
-		d.Summary += " (did you mean " + shorten(c.nearest, nameRunesMax) + "?)"
 	case d.mayRead && c.existsNow:
-		d.Summary += " (it exists now)"
 		remedy = "declare the " + noun + " before you publish to it"
+	case d.mayRead && c.Cause == fsm.LossNoQueue && c.mainName() == "":
+		remedy = "set the routing key to the name of a queue, or name an exchange"
 	}
 	if c.Cause != fsm.LossNoQueue {
 		d.Impact = "these messages are not stored. Their publishers get an error"
 	}
 	d.suggest(remedy+", and publish the messages again. To see the names, run", listIn(c.VHost, listCommand))
+}
+
+// missingText says which names did not exist.
+func (c *lossCheck) missingText(noun string) string {
+	last, _ := c.MissingName()
+	switch {
+	case c.hasCommonest():
+		text := fmt.Sprintf("the %s did not exist; at least %d were for %s%s",
+			noun, c.Commonest.Messages, c.destination(noun, c.Commonest.Name), c.hint())
+		if last != c.Commonest.Name {
+			text += ", and the last one was for " + c.destination(noun, last)
+		}
+		return text
+	case c.HasOthers:
+		return "the " + noun + " did not exist; the last one was for " + c.destination(noun, last) + c.hint()
+	case last == "" && c.Cause == fsm.LossNoQueue:
+		return "the default exchange needs the name of a queue as the routing key, and that was empty"
+	}
+	return c.destination(noun, last) + " did not exist" + c.hint()
+}
+
+func (c *lossCheck) destination(noun, name string) string {
+	switch {
+	case name != "":
+		return noun + " " + shorten(name, nameRunesMax)
+	case c.Cause == fsm.LossNoQueue:
+		return "the default exchange with an empty routing key"
+	}
+	return "the " + noun + " with an empty name"
+}
+
+// hint returns a remark about mainName, or "".
+func (c *lossCheck) hint() string {
+	switch {
+	case c.nearest != "":
+		return " (did you mean " + shorten(c.nearest, nameRunesMax) + "?)"
+	case c.existsNow:
+		return " (it exists now)"
+	}
+	return ""
 }
 
 func (c *lossCheck) explainReplies(d *Description) {

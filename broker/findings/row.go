@@ -1,9 +1,6 @@
 package findings
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 const (
 	// foldObjectsMin is the number of objects from which their findings are folded into one row.
@@ -21,7 +18,7 @@ type Row struct {
 	Index        int   // in its fold
 }
 
-// Fold describes findings with the same code, severity and kind, which are shown together.
+// Fold describes findings with the same likeness, which are shown together.
 type Fold struct {
 	Key     string
 	Summary string   // such as "8 queues have no consumers"
@@ -48,39 +45,52 @@ func Arrange(found []*Finding, maySee func(cause *Finding) bool) []Row {
 	for i := range rows {
 		rows[i].IsCause = causes[rows[i].Finding]
 	}
-	for rest := rows; len(rest) > 0; {
-		first := rest[0]
-		end := slices.IndexFunc(rest, func(r Row) bool {
-			return r.Code != first.Code || r.Severity != first.Severity || r.Kind != first.Kind
-		})
-		if end < 0 {
-			end = len(rest)
+	alike := map[likeness][]*Row{}
+	for i := range rows {
+		if r := &rows[i]; !r.IsCause && r.VisibleCause == nil {
+			key := r.likeness()
+			alike[key] = append(alike[key], r)
 		}
-		foldAlike(rest[:end])
-		rest = rest[end:]
+	}
+	for key, members := range alike {
+		foldAlike(key, members)
 	}
 	return rows
 }
 
-// foldAlike folds rows that have the same code, severity and kind, if they are about many objects.
-func foldAlike(rows []Row) {
-	first := rows[0]
-	predicate := entryOf(first.Code).folded
+// likeness is what the findings of a fold have in common, so that one impact and action fit all.
+type likeness struct {
+	code      Code
+	severity  Severity
+	kind      Kind
+	lossCause string // the Part of a finding about lost publishes
+}
+
+func (f *Finding) likeness() likeness {
+	key := likeness{code: f.Code, severity: f.Severity, kind: f.Kind}
+	if f.Code == Refusing || f.Code == Unroutable {
+		key.lossCause = f.Part
+	}
+	return key
+}
+
+// foldAlike folds rows that have the same likeness, if they are about many objects.
+func foldAlike(key likeness, members []*Row) {
+	predicate := entryOf(key.code).folded
 	if predicate == "" {
 		return
 	}
-	fold := &Fold{Key: fmt.Sprintf("%s/%s/%s", first.Code, first.Severity, first.Kind)}
-	var members []*Row
-	for i := range rows {
-		if r := &rows[i]; !r.IsCause && r.VisibleCause == nil {
-			members = append(members, r)
-			fold.add(r.Object)
-		}
+	fold := &Fold{Key: fmt.Sprintf("%s/%s/%s", key.code, key.severity, key.kind)}
+	if key.lossCause != "" {
+		fold.Key += "/" + key.lossCause
+	}
+	for _, r := range members {
+		fold.add(r.Object)
 	}
 	if fold.objects < foldObjectsMin {
 		return
 	}
-	fold.Summary = fmt.Sprintf("%d %ss %s", fold.objects, first.Kind.Traits().Label, predicate)
+	fold.Summary = fmt.Sprintf("%d %ss %s", fold.objects, key.kind.Traits().Label, predicate)
 	for i, r := range members {
 		r.Fold, r.Index = fold, i
 	}

@@ -43,6 +43,9 @@ type Series struct {
 	Exchange, RoutingKey, Reason string
 	// HasOthers is set if earlier losses had another exchange or routing key.
 	HasOthers bool
+	// Commonest is the missing name with the most losses. It is zero if the cause is not a missing
+	// name, and in the series of an older node.
+	Commonest NameCount `json:",omitzero"`
 }
 
 // A share is given only for a series with this many losses over this time. It would be 100% for any
@@ -99,6 +102,10 @@ func combine(a, b Series, count func(later, earlier *Series)) Series {
 func sum(later, earlier *Series) {
 	later.Messages += earlier.Messages
 	later.Passed = -1
+	if later.Commonest.Name == earlier.Commonest.Name {
+		later.Commonest.Messages += earlier.Commonest.Messages
+	}
+	later.Commonest.keepLarger(earlier.Commonest)
 	hasSameRoute := later.Exchange == earlier.Exchange && later.RoutingKey == earlier.RoutingKey
 	later.HasOthers = later.HasOthers || earlier.HasOthers || !hasSameRoute
 }
@@ -110,4 +117,5 @@ func longer(later, earlier *Series) {
 		later.Messages, later.Passed = earlier.Messages, earlier.Passed
 	}
 	later.HasOthers = later.HasOthers || earlier.HasOthers
+	later.Commonest.keepLarger(earlier.Commonest)
 }

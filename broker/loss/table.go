@@ -43,6 +43,7 @@ type counter struct {
 	Series
 	published        uint64 // of the last loss
 	backloggedMillis int64  // the time of the last loss with fsm.Loss.IsBacklogged
+	names            nameCounts
 }
 
 // Lost implements fsm.LossWatcher.
@@ -116,6 +117,9 @@ func (c *counter) add(l *fsm.Loss) {
 	if c.Exchange != string(exchange) || c.RoutingKey != string(key) {
 		c.HasOthers = c.Messages > 0
 		c.Exchange, c.RoutingKey = string(exchange), string(key)
+	}
+	if name, ok := c.MissingName(); ok {
+		c.Commonest.keepLarger(c.names.add(name, int64(l.Messages)))
 	}
 	c.Reason = l.Reason
 	c.Messages += int64(l.Messages)

@@ -174,3 +174,21 @@ func TestOnlyABacklogSetsTheLastRefusal(t *testing.T) {
 		t.Errorf("the last refusal is at %d, want %d", got, at(0))
 	}
 }
+
+func TestCommonestNameOutlastsRareOnes(t *testing.T) {
+	var table Table
+	for i := range 100 {
+		table.LostLocally(lost(fsm.LossNoQueue, "", strconv.Itoa(i), 0))
+		if i >= 10 && i < 20 {
+			table.LostLocally(lost(fsm.LossNoQueue, "", "emials", 0))
+		}
+	}
+	s := only(t, table.Series(at(0)))
+	rare := s
+	rare.Commonest = NameCount{"rare", 1}
+	for want, all := range map[int64][]Series{10: {rare, s}, 20: {s, s}} {
+		if got := only(t, Merge(all)).Commonest; got != (NameCount{"emials", want}) {
+			t.Errorf("the commonest name is %+v, want emials with %d messages", got, want)
+		}
+	}
+}

@@ -147,18 +147,18 @@ func (r *request) maySeeBatchOf(f *findings.Finding) bool {
 	return found
 }
 
-func (r *request) maySeeRouteOf(f *findings.Finding) (allowed bool) {
-	route := f.ReadRoute
+func (r *request) maySeeRoute(vhost string, route findings.Route) (allowed bool) {
 	if route.Exchange == "" {
-		return true
+		return route.RoutingKey == "" || r.readDenied(fsm.ObjectName{VHost: vhost, Name: route.RoutingKey}) == ""
 	}
-	r.view(func(s *fsm.State) { allowed = s.MaySeeRoute(r.principal(f.VHost), route.Exchange, route.RoutingKey) })
+	r.view(func(s *fsm.State) { allowed = s.MaySeeRoute(r.principal(vhost), route.Exchange, route.RoutingKey) })
 	return allowed
 }
 
 // mayReadAllOf reports whether the user gets the full description of a finding.
 func (r *request) mayReadAllOf(f *findings.Finding) bool {
-	return r.mayReadQueueOf(f) && r.maySeeBatchOf(f) && r.maySeeRouteOf(f)
+	return r.mayReadQueueOf(f) && r.maySeeBatchOf(f) &&
+		r.maySeeRoute(f.VHost, f.ReadRoute) && r.maySeeRoute(f.VHost, f.ReadAlso)
 }
 
 func (r *request) findingObject(row findings.Row) object {

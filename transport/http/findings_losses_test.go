@@ -66,3 +66,16 @@ func TestFindingsAreFoldedAndHaveCauses(t *testing.T) {
 		{"GET", "findings?folded=true&page=1", "", 200, `{"code":"paused","severity":"warning","count":4}`},
 	})
 }
+
+// Everybody may see an empty routing key, which must not reveal the name with the most losses.
+func TestCommonestMissingNameNeedsItsOwnPermission(t *testing.T) {
+	s := startWithLosses(t)
+	s.runSteps(t, []step{
+		{"POST", "exchanges/%2F/amq.default/publish", publishBody("emials", "{}", "job", "string"), 200, ""},
+		{"POST", "exchanges/%2F/amq.default/publish", publishBody("", "{}", "job", "string"), 200, ""},
+		{"GET", "findings?code=unroutable", "", 200, "at least 2 were for queue emials"},
+	})
+	if body := s.callAs("ann", "secret", "GET", "findings", "").Body.String(); strings.Contains(body, "emials") {
+		t.Errorf("the findings reveal the name to ann: %s", body)
+	}
+}

@@ -66,6 +66,9 @@ func (cmd *jobCommand) printSearch(id string, search *schema.JobSearch) {
 	cmd.printGaps(w, search)
 }
 
+// lossesSentMax is the number of losses that a node sends if none of them had the ID.
+const lossesSentMax = 10
+
 // printLosses prints recent publishes that did not get in. Either all of them had the ID, or none.
 func printLosses(w io.Writer, losses []schema.JobLoss) {
 	switch {
@@ -76,6 +79,9 @@ func printLosses(w io.Writer, losses []schema.JobLoss) {
 	}
 	for _, l := range losses {
 		output.PrintIndented(w, "  - ", "    ", l.Text)
+	}
+	if len(losses) == lossesSentMax && !losses[0].Matches {
+		output.Printf(w, "The list stops at %d, so there may be more. The doctor command shows the current ones.\n", lossesSentMax)
 	}
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -47,4 +48,15 @@ func TestJobFindSuggestsAnUndo(t *testing.T) {
 		`{"routing_key":"emails","payload":"","payload_encoding":"string","properties":{"message_id":"one"}}`)
 	s.expect("message delete emails --yes", exit.OK, ``)
 	s.follow("one", "To undo the deletion, with all messages that it removed", `Returned 1 message`)
+}
+
+func TestJobFindSaysThatItsLossesStop(t *testing.T) {
+	s := newJobScene(t)
+	s.expect("job keep --for 1d", exit.OK, ``)
+	for i := range lossesSentMax + 1 {
+		exchange := "exchanges/%2F/x" + strconv.Itoa(i)
+		s.call("PUT", exchange, `{"type":"direct"}`)
+		s.call("POST", exchange+"/publish", `{"routing_key":"k","payload":"","payload_encoding":"string","properties":{}}`)
+	}
+	s.expect("job find other", exit.Refused, `The list stops at 10, so there may be more`)
 }

@@ -149,7 +149,7 @@ var backupSection = section{
 			code: BackupOverdue, harm: harmRisk, severity: Warning,
 			meaning: "A backup has been due for one backup interval, but at least for " +
 				inWords(backupGraceMin) + ". If the interval is longer than " + inWords(backupGraceMax) + ", the " +
-				"finding appears after that time, unless the first attempt is still running.",
+				"finding appears after " + inWords(backupGraceMax) + ", unless the first attempt is still running.",
 			remedy: "Fix `backup_failed` if it is reported too. Otherwise, check that a node with " +
 				"`--backup-to` is ready, and that the storage is fast enough.",
 		},

@@ -32,7 +32,7 @@ var clusterWarningSection = section{
 		},
 		{
 			code: Code(health.WarnNoQuorum), harm: harmCluster,
-			meaning: "The node cannot reach a majority of the voters.",
+			meaning: "The node cannot reach a majority of the voters. This concerns only its own clients.",
 			remedy:  "See [Restore a backup or recover a cluster](../operations/restore.md).",
 		},
 		{
@@ -122,7 +122,7 @@ var clusterWarningSection = section{
 var noticeSection = section{
 	title: "Notices",
 	introduction: "A notice is a condition of the sites that leaves the cluster healthy. `triagemq standby " +
-		"status` reports it, and `triagemq cluster status` does not.",
+		"status`, `triagemq doctor` and the web UI report it, and `triagemq cluster status` does not.",
 	entries: []entry{
 		{
 			code: Code(health.NoticeSwitching), harm: harmCluster,
@@ -130,7 +130,7 @@ var noticeSection = section{
 		},
 		{
 			code: Code(health.NoticeSwitchUndone), harm: harmLeftover,
-			meaning: "A switch timed out or was aborted within " + inWords(health.SwitchUndoneNotice) + ".",
+			meaning: "A switch timed out or was aborted in the past " + inWords(health.SwitchUndoneNotice) + ".",
 		},
 		{
 			code: Code(health.NoticeSiteFlag), harm: harmSettings,

@@ -152,7 +152,7 @@ var queueSection = section{
 		},
 		{
 			code: DeadLetters, harm: harmLeftover, severity: Warning, folded: "have recent dead letters",
-			meaning: "Messages were dead-lettered within " + inWords(deadLetterAgeMax) + ". Each reason and " +
+			meaning: "Messages were dead-lettered in the past " + inWords(deadLetterAgeMax) + ". Each reason and " +
 				"error is one finding.",
 			remedy: "Fix the cause, and [replay them](../jobs/dead-letters.md).",
 		},

@@ -50,7 +50,7 @@ func TestEveryNodeReportsLostPublishes(t *testing.T) {
 	awaitFindings(asked)
 	url := "http://" + asked.HTTP
 	triagemq(t, 4, url+"/docs/reference/findings.md#unroutable", "doctor", "--url", url)
-	triagemq(t, 4, "A message with this ID was published", "job", "find", "typo-1", "--url", url)
+	triagemq(t, 4, "A publish with this ID was lost", "job", "find", "typo-1", "--url", url)
 
 	const refused = `triagemq_publishes_refused_total{reason="queue_full"} `
 	for n, want := range map[*harness.Node]string{used: "7", asked: "0"} {

@@ -43,11 +43,11 @@ type Finding struct {
 type FindingCause struct {
 	Code      string   `json:"code"`       // identifies the rule
 	Severity  string   `json:"severity"`   // "info", "warning" or "critical"
-	Kind      string   `json:"kind"`       // of the object
+	Kind      string   `json:"kind"`       // the kind of the object
 	KindLabel string   `json:"kind_label"` // names the kind in a sentence
 	VHost     string   `json:"vhost"`      // empty for a node and the cluster
-	Name      string   `json:"name"`       // of the object
-	Path      string   `json:"path"`       // of the object's page in the web UI
+	Name      string   `json:"name"`       // the name of the object
+	Path      string   `json:"path"`       // the path of the object's page in the web UI
 	Label     string   `json:"label"`      // a few words for a badge
 	Summary   string   `json:"summary"`    // what is wrong
 	Actions   []Action `json:"actions"`    // the steps that help
@@ -57,10 +57,10 @@ type FindingCause struct {
 // FindingFold describes findings with the same code, severity and kind, which are shown as one row.
 type FindingFold struct {
 	Key     string   `json:"key"`             // the same for all findings of the fold
-	Summary string   `json:"summary"`         // such as "8 queues have no consumers"
+	Summary string   `json:"summary"`         // a sentence, such as "8 queues have no consumers"
 	Count   int      `json:"count"`           // the number of findings in the fold
-	Index   int      `json:"index"`           // of this finding in the fold, from 0
-	Names   []string `json:"names,omitempty"` // of the first ten objects; only if the index is 0
+	Index   int      `json:"index"`           // the position of this finding in the fold, from 0
+	Names   []string `json:"names,omitempty"` // the first ten objects, only if the index is 0
 }
 
 // FindingKind is a kind of object that can have findings.

@@ -18,10 +18,10 @@ type JobSearch struct {
 
 // JobLoss describes recent publishes that were refused or unroutable for the same reason.
 type JobLoss struct {
-	VHost    string    `json:"vhost"`    // in which they were published
-	Code     string    `json:"code"`     // of the finding: "refusing" or "unroutable"
+	VHost    string    `json:"vhost"`    // the virtual host of the publishes
+	Code     string    `json:"code"`     // the code of their finding, "refusing" or "unroutable"
 	Messages int64     `json:"messages"` // the number of publishes
-	LastAt   time.Time `json:"last_at"`  // of the last one, or of the one that had the ID
+	LastAt   time.Time `json:"last_at"`  // the time of the last one, or of the one that had the ID
 	Matches  bool      `json:"matches"`  // one of them had the ID that was searched for
 	Text     string    `json:"text"`     // the other fields and the reason, as a sentence
 	Docs     string    `json:"docs"`     // the section of the manual about the code

@@ -12,7 +12,7 @@ export function MatchingLosses({losses}) {
     matching.length > 0 &&
     html`
       <div class="callout warning lost">
-        <b>A message with this ID was published, but reached no queue.</b>
+        <b>A publish with this ID reached no queue, although another attempt may have succeeded.</b>
         <${LossList} losses=${matching} />
       </div>
     `

@@ -89,7 +89,7 @@ function describeQueue(q) {
   if (isParking(q)) return toSentence(q.backlog_reason);
   const are = (n, state) => n && `${pluralize(n, 'message is', 'messages are')} ${state}.`;
   const sentences = [
-    q.backlog === 'refusing' && 'The queue is full, and refuses publishes.',
+    q.backlog === 'refusing' && 'The queue was full in the last minute, and refused publishes.',
     are(q.messages_ready, 'ready'),
     oldestAge(q) !== undefined && `The oldest has been waiting for ${formatDuration(oldestAge(q))}.`,
     !q.messages_ready && are(q.messages_unacknowledged, 'unacked'),

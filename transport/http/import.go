@@ -72,7 +72,7 @@ type importer struct {
 	// deferredPolicies has the operator policies that are saved after the bindings. See
 	// import_policies.go.
 	deferredPolicies []deferredPolicy
-	limitsLifted    bool // The import would leave queues without their limits if it stopped now.
+	limitsLifted     bool // The import would leave queues without their limits if it stopped now.
 
 	report   importReport
 	entries  int

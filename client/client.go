@@ -227,10 +227,12 @@ func (c *Client) spawn(run func(ctx context.Context)) bool {
 // prepare runs the OnPublish hooks, encodes and validates the message, and stores the result in
 // pub. It also checks that the exchange exists, or sets up the exchange for a delayed message.
 // For a completion job, it waits for the members that are in flight.
-func (c *Client) prepare(ctx context.Context, m Message, pub *publication) error {
+func (c *Client) prepare(ctx context.Context, message Message, pub *publication) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("client: message not sent: %w", context.Cause(ctx))
 	}
+	pub.message = message
+	m := &pub.message
 	if len(c.conf.OnPublish) > 0 {
 		m.Headers = maps.Clone(m.Headers) // hooks must not modify the caller's map
 		if m.Headers == nil {
@@ -238,7 +240,7 @@ func (c *Client) prepare(ctx context.Context, m Message, pub *publication) error
 		}
 	}
 	for _, hook := range c.conf.OnPublish {
-		pub.hooks = append(pub.hooks, hook(ctx, &m))
+		pub.hooks = append(pub.hooks, hook(ctx, m))
 	}
 	pub.batch = m.memberOf() // a hook may have changed it
 	err := m.encodeValue(c.conf.Codec)
@@ -248,7 +250,7 @@ func (c *Client) prepare(ctx context.Context, m Message, pub *publication) error
 	if pub.properties, err = m.properties(); err != nil {
 		return err
 	}
-	if err = c.checkSize(ctx, &m); err != nil {
+	if err = c.checkSize(ctx, m); err != nil {
 		return err
 	}
 	if batch := m.completes(); batch != "" {
@@ -259,8 +261,7 @@ func (c *Client) prepare(ctx context.Context, m Message, pub *publication) error
 	if pub.due = m.due(); pub.due.IsZero() {
 		err = c.checkExchange(ctx, m.Exchange)
 	} else {
-		err = c.routeDelayed(ctx, &m, pub.due)
+		err = c.routeDelayed(ctx, m, pub.due)
 	}
-	pub.message = m
 	return err
 }

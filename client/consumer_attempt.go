@@ -27,8 +27,10 @@ func Snooze(pause time.Duration) error {
 
 // takeAttemptHeaders moves the headers that describe the attempt into fields.
 func (d *Delivery) takeAttemptHeaders() {
-	text, _ := d.Headers[headerAttempt].(string)
-	number, _ := strconv.Atoi(text)
+	number := 1
+	if text, isRetry := d.Headers[headerAttempt].(string); isRetry {
+		number, _ = strconv.Atoi(text)
+	}
 	left, _ := d.Headers[headerRetriesLeft].(string)
 	d.Attempt, d.LastAttempt = max(number, 1), left == "0"
 	delete(d.Headers, headerAttempt)

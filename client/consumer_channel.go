@@ -208,7 +208,7 @@ func (cc *consumeChannel) Confirmed(uint64, bool, bool) {}
 
 // settle acks, rejects or retries a delivery, depending on the handler's result.
 func (cc *consumeChannel) settle(d *Delivery, outcome error) {
-	var v *dispositionError
+	v, _ := errors.AsType[*dispositionError](outcome)
 	revoked := cc.jobs.release(d.job)
 	switch {
 	case revoked != nil:
@@ -229,7 +229,7 @@ func (cc *consumeChannel) settle(d *Delivery, outcome error) {
 		} else if refused != nil {
 			cc.settle(d, refused)
 		}
-	case errors.As(outcome, &v) && v.reject:
+	case v != nil && v.reject:
 		cc.pool.failures.remove(d)
 		cc.pool.log.Warn("client: handler rejected a message", "queue", cc.queue, "id", d.ID, "reason", outcome)
 		cc.sendSettlement(cc.newNack(d.tag, false, 0, outcome))

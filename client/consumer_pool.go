@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"time"
 )
 
 // workerPool runs the handlers of one Consumer.Run, and outlives the run's channels. It has at most
@@ -63,8 +62,7 @@ func (p *workerPool) next() *Delivery {
 		return nil
 	}
 	d := p.waiting[0]
-	p.waiting[0] = nil
-	p.waiting = p.waiting[1:]
+	p.waiting = dropFirst(p.waiting)
 	return d
 }
 
@@ -85,7 +83,7 @@ func (p *workerPool) waitingJobs(cc *consumeChannel, limit int) (jobs []*job) {
 func (p *workerPool) callHandler(d *Delivery, exiting func()) (err error) {
 	ctx, endJob := d.channel.beginJob(d)
 	defer endJob()
-	defer p.warnIfStuck(ctx, d)()
+	defer p.watchHandler(ctx, d).stop()
 	returned := false
 	defer func() {
 		switch panicValue := recover(); {
@@ -103,32 +101,6 @@ func (p *workerPool) callHandler(d *Delivery, exiting func()) (err error) {
 	}
 	returned = true
 	return err
-}
-
-// stuckHandlerDelay is how long a handler may keep running after its context has ended before a
-// warning is logged.
-const stuckHandlerDelay = 5 * time.Second
-
-// warnIfStuck logs a warning if the handler keeps running after its context has ended. Such a
-// handler occupies a worker and delays the consumer's shutdown. The caller must call stop when the
-// handler has returned.
-func (p *workerPool) warnIfStuck(ctx context.Context, d *Delivery) (stop func()) {
-	returned, watcherDone := make(chan struct{}), make(chan struct{})
-	unwatch := context.AfterFunc(ctx, func() {
-		defer close(watcherDone)
-		timer := time.NewTimer(min(stuckHandlerDelay, p.conf.Timeout))
-		defer timer.Stop()
-		select {
-		case <-returned:
-		case <-timer.C:
-			p.log.Warn("client: handler is still running after its context was canceled; check that it passes the context to blocking calls", "queue", d.Queue, "id", d.ID, "cause", context.Cause(ctx))
-		}
-	})
-	return func() {
-		if close(returned); !unwatch() {
-			<-watcherDone
-		}
-	}
 }
 
 var errGoexit = errors.New("the handler called runtime.Goexit")

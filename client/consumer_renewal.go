@@ -56,7 +56,7 @@ type job struct {
 	reportedAt   time.Time               // zero until the first progress report
 	check        <-chan struct{}         // see beginCheck
 	revoked      error                   // ErrJobCanceled, errJobTakenBack or nil
-	cancel       context.CancelCauseFunc // cancels ctx; nil until the handler is called
+	cancel       context.CancelCauseFunc // cancels ctx; nil unless the handler is running
 }
 
 // beginJob returns the context for a handler call. The caller must call end when it has returned.
@@ -65,21 +65,60 @@ func (cc *consumeChannel) beginJob(d *Delivery) (ctx context.Context, end func()
 		d.job = &job{}
 	}
 	conf, j := &cc.pool.conf, d.job
-	ctx, cancel := context.WithCancelCause(cc.ctx)
-	var stopTimeout func()
+	j.began = time.Now()
 	if conf.TimeoutFromProgress {
-		timer := time.AfterFunc(conf.Timeout, func() { cancel(errHandlerTimeout) })
-		j.restartTimeout = func() { timer.Reset(conf.Timeout) }
-		stopTimeout = func() { timer.Stop() }
-	} else {
-		ctx, stopTimeout = context.WithTimeoutCause(ctx, conf.Timeout, errHandlerTimeout)
+		return cc.beginJobWithRestartableTimeout(j)
 	}
-	j.ctx, j.began = ctx, time.Now()
-	cc.jobs.add(j, cancel)
+	parent := cc.jobs.takeParent(cc.ctx)
+	ctx, cancel := context.WithDeadlineCause(parent.ctx, j.began.Add(conf.Timeout), errHandlerTimeout)
+	j.ctx = ctx
+	cc.jobs.add(j, parent.cancel)
 	return ctx, func() {
 		cc.jobs.remove(j) // first, because a job with a canceled context counts as hung
-		stopTimeout()
+		cancel()
+		cc.jobs.keepParent(parent)
+	}
+}
+
+func (cc *consumeChannel) beginJobWithRestartableTimeout(j *job) (ctx context.Context, end func()) {
+	timeout := cc.pool.conf.Timeout
+	ctx, cancel := context.WithCancelCause(cc.ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(errHandlerTimeout) })
+	j.ctx, j.restartTimeout = ctx, func() { timer.Reset(timeout) }
+	cc.jobs.add(j, cancel)
+	return ctx, func() {
+		cc.jobs.remove(j)
+		timer.Stop()
 		cancel(nil)
+	}
+}
+
+// jobParent is the parent of a handler's context, through which the job is revoked. It serves one
+// job after another until that happens, because a new one would take six allocations.
+type jobParent struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+// takeParent returns a parent that no running job has. It ends with the channel's context.
+func (r *runningJobs) takeParent(channel context.Context) (p jobParent) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := len(r.idleParents) - 1
+	if last < 0 {
+		p.ctx, p.cancel = context.WithCancelCause(channel)
+		return p
+	}
+	p, r.idleParents = r.idleParents[last], r.idleParents[:last]
+	return p
+}
+
+// keepParent keeps the parent of a job that has been removed, unless the job was revoked.
+func (r *runningJobs) keepParent(p jobParent) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p.ctx.Err() == nil {
+		r.idleParents = append(r.idleParents, p)
 	}
 }
 
@@ -98,7 +137,8 @@ type runningJobs struct {
 	checks     map[string]chan struct{} // the unanswered checks, by the key of their last report
 	hasHung    bool                     // a handler had outlived its context at the last tick
 
-	startsSinceCheck int // see beginCheck
+	startsSinceCheck int         // see beginCheck
+	idleParents      []jobParent // at most ConsumerConfig.Concurrency
 }
 
 func (r *runningJobs) add(j *job, cancel context.CancelCauseFunc) {
@@ -117,6 +157,8 @@ func (r *runningJobs) remove(j *job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.jobs, j)
+	// A refusal can still arrive for this job, and must not cancel the next one with its parent.
+	j.cancel = nil
 }
 
 func (r *runningJobs) report(j *job, progress string) {

@@ -77,7 +77,7 @@ func newDelivery(codec Codec, x link.Content) *Delivery {
 	d.DeduplicationID, _ = d.Headers[headerDeduplication].(string)
 	d.FilterValue, _ = d.Headers[headerFilterValue].(string)
 	d.takeAttemptHeaders()
-	for _, header := range []string{headerDeduplication, headerProducer, headerEpoch, headerSequence, headerFailures, headerAcquired, headerDelay} {
+	for _, header := range []string{headerDeduplication, headerFailures, headerAcquired, headerDelay} {
 		delete(d.Headers, header)
 	}
 	return d

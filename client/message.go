@@ -259,14 +259,38 @@ func readMessage(exchange, key string, properties, body []byte) (Message, error)
 		return Message{}, fmt.Errorf("client: cannot decode the message properties: %w", err)
 	}
 	m := Message{
-		Exchange: exchange, Key: key, Body: body, Headers: headersOf(p.Headers), Priority: p.Priority,
+		Exchange: exchange, Key: key, Body: body, Headers: receivedHeaders(p.Headers), Priority: p.Priority,
 		ID: p.MessageID, CorrelationID: p.CorrelationID, ReplyTo: p.ReplyTo, Type: p.Type, ContentType: p.ContentType, ContentEncoding: p.ContentEncoding, AppID: p.AppID,
 	}
-	if millis, err := strconv.ParseInt(p.Expiration, 10, 64); err == nil {
-		m.Expiry = time.Duration(millis) * time.Millisecond
+	if p.Has&content.HasExpiration != 0 {
+		m.Expiry = parseMillis(p.Expiration)
 	}
 	if p.Has&content.HasTimestamp != 0 {
 		m.Time = time.Unix(int64(p.Timestamp), 0)
 	}
 	return m, nil
+}
+
+// parseMillis returns 0 for a text that is not a number of milliseconds.
+func parseMillis(text string) time.Duration {
+	millis, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return time.Duration(millis) * time.Millisecond
+}
+
+// receivedHeaders converts the headers of a message, apart from those that number the publishes of
+// its producer. The result is nil only if the message has no headers at all. It modifies t.
+func receivedHeaders(t content.Table) Headers {
+	if len(t) == 0 {
+		return nil
+	}
+	t = slices.DeleteFunc(t, func(f content.Field) bool {
+		return f.Name == headerProducer || f.Name == headerEpoch || f.Name == headerSequence
+	})
+	if len(t) == 0 {
+		return Headers{}
+	}
+	return headersOf(t)
 }

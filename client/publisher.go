@@ -185,16 +185,19 @@ func (p *Publisher) PublishAll(ctx context.Context, messages ...Message) error {
 			}
 		}
 	}
-	for i, m := range messages {
-		publications[i] = newPublication(&m)
-		// This is a callback, because the OnPublish hooks can make the message a completion job.
-		publications[i].checkMembers = func(batch string) error {
-			awaitBefore(i)
-			if lacksMember[batch] {
-				return fmt.Errorf("client: message not sent: publishing a member of batch %q has failed", batch)
-			}
-			return nil
+	sending := 0
+	// This is a callback, because the OnPublish hooks can make a message a completion job.
+	checkMembers := func(batch string) error {
+		awaitBefore(sending)
+		if lacksMember[batch] {
+			return fmt.Errorf("client: message not sent: publishing a member of batch %q has failed", batch)
 		}
+		return nil
+	}
+	for i, m := range messages {
+		sending = i
+		publications[i] = newPublication(&m)
+		publications[i].checkMembers = checkMembers
 		var err error
 		if receipts[i], err = p.send(ctx, m, publications[i]); err != nil {
 			fail(i, err)
@@ -257,7 +260,8 @@ func (p *Publisher) send(ctx context.Context, m Message, pub *publication) (*Rec
 		pub.finish(err)
 		return nil, err
 	}
-	return &Receipt{p, pub}, nil
+	pub.receipt = Receipt{p, pub}
+	return &pub.receipt, nil
 }
 
 // enqueue adds a publication to the unconfirmed set, and waits for room if necessary.
@@ -414,7 +418,9 @@ func (p *Publisher) giveUp(pub *publication, cause error) {
 // p.mu.
 func (p *Publisher) complete(pub *publication, outcome error) {
 	pub.setResult(outcome)
-	p.completed = append(p.completed, pub)
+	if len(pub.hooks) > 0 {
+		p.completed = append(p.completed, pub)
+	}
 }
 
 // unlock admits waiters, releases p.mu, and then runs the hooks of the publications that have

@@ -19,11 +19,14 @@ type publishChannel struct {
 	ch        *link.Channel
 	ended     chan error // capacity 1
 
+	producer       any  // the publisher's name, as the value of a header
 	sendsSequences bool // messages carry producer sequence headers
 	deduplicates   bool // the broker uses those headers to drop resent messages
 
-	blocked    bool   // the broker is blocking publishers; guarded by Publisher.mu
-	properties []byte // scratch buffer for send; guarded by Publisher.mu
+	blocked bool // the broker is blocking publishers; guarded by Publisher.mu
+	// These are scratch buffers for send, and are guarded by Publisher.mu.
+	properties []byte
+	headers    content.Table
 }
 
 // openChannel opens a channel in confirm mode.
@@ -36,6 +39,7 @@ func (p *Publisher) openChannel(ctx context.Context, conn *connection) (*publish
 	ctx, cancel := context.WithTimeout(ctx, p.client.conf.DialTimeout)
 	defer cancel()
 	pc := &publishChannel{publisher: p, conn: conn, ended: make(chan error, 1), deduplicates: conn.Server.Has(capabilitySequences)}
+	pc.producer = p.id
 	pc.sendsSequences = pc.deduplicates || conn.Server.Product != "TriageMQ"
 	var err error
 	if pc.ch, err = conn.Open(ctx, pc); err != nil {
@@ -97,22 +101,26 @@ func (pc *publishChannel) encodeProperties(dst []byte, pub *publication) []byte 
 	p := pub.properties
 	if p.Has&content.HasMessageID == 0 {
 		// The ID must be the same when the message is resent.
-		p.Has, p.MessageID = p.Has|content.HasMessageID, pc.publisher.id+"-"+strconv.FormatUint(pub.sequence, 10)
+		var digits [20]byte
+		p.Has |= content.HasMessageID
+		p.MessageID = pc.publisher.id + "-" + string(strconv.AppendUint(digits[:0], pub.sequence, 10))
 	}
+	pc.headers = append(pc.headers[:0], p.Headers...)
 	add := func(name string, value any) {
 		p.Has |= content.HasHeaders
-		p.Headers = append(p.Headers, content.Field{Name: name, Value: value})
+		pc.headers = append(pc.headers, content.Field{Name: name, Value: value})
 	}
 	if !pub.due.IsZero() {
 		add(headerDelay, delayUntil(pub.due))
 	}
 	if pc.sendsSequences && !pub.isDirectReply() {
-		add(headerProducer, pc.publisher.id)
+		add(headerProducer, pc.producer)
 		if pc.publisher.conf.Epoch > 0 {
 			add(headerEpoch, int64(pc.publisher.conf.Epoch))
 		}
 		add(headerSequence, int64(pub.sequence))
 	}
+	p.Headers = pc.headers
 	return p.Append(dst)
 }
 

@@ -21,6 +21,7 @@ type publication struct {
 	hooks         []func(error)      // callbacks returned by Config.OnPublish; may contain nil
 	done          chan struct{}      // closed when err is set
 	err           error
+	receipt       Receipt // what Send returns, which would otherwise be allocated separately
 
 	// batch is the batch of which the message is a member, or "". It is a copy, because the caller
 	// may change the headers after Send has returned.
@@ -70,13 +71,20 @@ func (s *unconfirmedSet) next() *publication {
 		return nil
 	}
 	p := s.waiting[0]
-	s.waiting[0] = nil
-	if s.waiting = s.waiting[1:]; len(s.waiting) == 0 {
-		s.waiting = nil
-	}
+	s.waiting = dropFirst(s.waiting)
 	p.maybeReceived, p.sendCount = true, p.sendCount+1
 	s.sent = append(s.sent, p)
 	return p
+}
+
+// dropFirst removes the first element of a queue. A queue that becomes empty keeps room for one
+// element, which is all that it needs as long as each is taken before the next one is added.
+func dropFirst[T any](queue []*T) []*T {
+	queue[0] = nil
+	if len(queue) == 1 {
+		return queue[:0]
+	}
+	return queue[1:]
 }
 
 // settle removes the publications that an ack or nack covers, and returns those that were not

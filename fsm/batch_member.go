@@ -99,14 +99,6 @@ func (a *arrival) firstDelaying() uint64 {
 	return 0
 }
 
-// mayBeDelayQueue is like onlyDelays, but uses only replicated fields.
-func (q *queue) mayBeDelayQueue() bool {
-	if declared, given := q.delayQueueSetting().(bool); given {
-		return declared && q.args.DeadLetter
-	}
-	return q.args.DeadLetter && !q.hadConsumer && !q.isSystem()
-}
-
 // delaysJobsFor reports whether a message that expires from the queue into the given ones was only
 // being delayed. Otherwise it has expired because no worker took it. MessageView.IsDead makes
 // nearly the same distinction.

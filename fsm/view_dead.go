@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"strings"
-	"unicode"
-
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/route"
 )
@@ -52,22 +49,6 @@ func (m *MessageView) IsDead() bool {
 	}
 	// A job that has failed and is now where nobody takes it has been parked.
 	return !m.source.hadConsumer && !m.source.hadGet && lastFailedIn(headers) != ""
-}
-
-// isDeadLetterQueueName reports whether a queue is named like a dead-letter queue. A delay queue
-// that feeds a work queue has the same settings as a work queue whose worker never started and
-// whose messages expire into a dead-letter queue. Only the name of the target tells them apart.
-func isDeadLetterQueueName(name string) bool {
-	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(r rune) bool { return !unicode.IsLetter(r) }) {
-		switch word {
-		case "dead", "dl", "dlx", "failed", "failures", "error", "errors", "expired", "parked", "parking", "parkinglot", "poison":
-			return true
-		}
-		if strings.HasSuffix(word, "dlq") || strings.Contains(word, "deadletter") {
-			return true
-		}
-	}
-	return false
 }
 
 // lastDeath returns the queue and the reason of the most recent entry in x-death. headers is the

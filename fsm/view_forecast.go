@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -13,8 +12,7 @@ import (
 // A job can wait for its time in three places: in the back-off of its own queue, in a delayed
 // exchange, or in a delay queue. A delay queue has no workers, and its messages expire into a
 // dead-letter exchange. The last two route a message only when it is due, so the views predict its
-// destination from the current bindings. No forecast influences Apply. Batches do use
-// delayQueueSetting and keepsDeadLetters, so changing those needs a new feature level.
+// destination from the current bindings. No forecast influences Apply.
 
 // Forecast says whether a message is waiting for its time, and where it will go then.
 type Forecast struct {
@@ -34,30 +32,8 @@ func (f Forecast) BoundFor(name string) bool {
 // basic.get counts only if the message was acked, because operators also use it to look at
 // messages. The policy setting delay-queue overrides the guess.
 func (q *queue) onlyDelays() bool {
-	if !q.args.DeadLetter {
-		return false
-	}
-	declared, given := q.delayQueueSetting().(bool)
-	if given {
-		return declared
-	}
 	polled := q.counters.counts[AckCount]+q.counters.counts[GetNoAckCount] > 0
-	return !q.hadConsumer && !polled && !q.isSystem()
-}
-
-// delayQueueSetting returns the policy setting delay-queue, which is true, false or nil. q may be
-// nil.
-func (q *queue) delayQueueSetting() any {
-	if q == nil {
-		return nil
-	}
-	return q.policySetting(arguments.PolicyDelayQueue)
-}
-
-// keepsDeadLetters reports whether the queue appears to be a dead-letter queue. A work queue can
-// have such a name too, for example "expired-carts", but then it has had a consumer.
-func (q *queue) keepsDeadLetters() bool {
-	return q.name == DeadQueue || !q.hadConsumer && isDeadLetterQueueName(q.name)
+	return q.mayBeDelayQueue() && (!polled || q.delayQueueSetting() == true)
 }
 
 // delayQueueProbes is the number of messages that decide whether a queue is a delay queue. One

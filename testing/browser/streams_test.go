@@ -100,23 +100,21 @@ func TestManyStreams(t *testing.T) {
 	api(t, n, "POST", "definitions", fields{"queues": queues})
 	p := openSignedIn(t, n)
 	const names = "[...document.querySelectorAll('td .name')].map(a => a.textContent.trim()).join()"
-	checkPages := func() {
-		p.navigate("queues?page=2")
-		p.await(names + " === 'q50,q51'")
-		p.navigate("streams")
-		p.awaitText("td .name", "s49")
-		p.click(".pages button", "Next")
-		p.await(names + " === 's50,s51'")
-		p.awaitText(".pages", "51 to 52 of 52 streams")
-		p.fill("[data-filter]", "07")
-		p.await(names + " === 's07'")
-	}
-	checkPages()
+	p.navigate("queues?page=2")
+	p.await(names + " === 'q50,q51'")
+	p.navigate("streams")
+	p.awaitText("td .name", "s49")
+	p.click(".pages button", "Next")
+	p.await(names + " === 's50,s51'")
+	p.awaitText(".pages", "51 to 52 of 52 streams")
+	p.fill("[data-filter]", "07")
+	p.await(names + " === 's07'")
 
-	// An older node ignores the filter for streams.
+	// An older node ignores the filter for streams. Its second page has two queues and 48 streams.
 	p.must(p.Prepare(p.ctx, `fetch = (real => (url, options) => real(url.replace(/&stream=\w+/, ''), options))(fetch)`))
 	p.must(p.Go(p.ctx, "about:blank"))
-	checkPages()
+	p.navigate("queues?page=2")
+	p.await(names + " === 'q50,q51'")
 }
 
 func TestStreamOffsets(t *testing.T) {

@@ -11,7 +11,8 @@ var nodeSections = []section{vhostSection, nodeSection, issuerSection, backupSec
 
 var vhostSection = section{
 	title: "Virtual hosts",
-	introduction: "The nodes extrapolate steady growth of [quotas](../operations/quotas.md) and disks. After " +
+	introduction: "The nodes extrapolate steady growth in the usage of [quotas](../operations/quotas.md) and " +
+		"disks. After " +
 		inWords(forecastSpanMin) + " of growth, they warn if the space will run out within " +
 		inWords(forecastReach*forecastSpanMin) + ". After " + inWords(storageHorizon) + ", they warn if it will run " +
 		"out within " + inWords(forecastReach*storageHorizon) + ". The growth of job records counts only if a " +
@@ -19,16 +20,17 @@ var vhostSection = section{
 	entries: []entry{
 		{
 			code: QuotaReached, harm: harmLoss, severity: Warning,
-			meaning: "A quota holds back the publishers of a virtual host, or refuses its new objects. " +
-				"Its consumers and other virtual hosts keep working. This is critical for `max-bytes` and " +
-				"`max-messages`, and ends below " + strconv.Itoa(reachedClearsBelow) + "% of the quota.",
+			meaning: "A quota holds back the publishers of a virtual host, or refuses its new objects. Its " +
+				"consumers and other virtual hosts keep working. The finding is critical for `max-bytes` and " +
+				"`max-messages`. It ends when usage falls " +
+				"below " + strconv.Itoa(reachedClearsBelow) + "% of the quota.",
 			remedy: "Consume or delete messages, lower the retention of streams, or raise the quota. For " +
 				"metadata, delete unused objects of the kind that the finding names.",
 		},
 		{
 			code: QuotaWarning, harm: harmRisk, severity: Warning, folded: "have nearly used a quota",
-			meaning: "A virtual host uses at least " + strconv.Itoa(broker.QuotaWarningPercent) + "% of a quota. The " +
-				"finding ends below " + strconv.Itoa(warningClearsBelow) + "%.",
+			meaning: "A virtual host uses at least " + strconv.Itoa(broker.QuotaWarningPercent) + "% of a quota. " +
+				"The finding ends when usage falls below " + strconv.Itoa(warningClearsBelow) + "%.",
 			remedy: "See [`quota_reached`](#quota_reached).",
 		},
 		{
@@ -45,10 +47,10 @@ var vhostSection = section{
 		},
 		{
 			code: FixedLimit, harm: harmRisk, severity: Warning,
-			meaning: "A virtual host or the cluster uses at least " + strconv.Itoa(fixedLimitWarningPercent) + "% of " +
-				"a [fixed limit](limits.md), such as that for partitions, groups or producers. Reaching a " +
-				"limit for producers is critical. For the cluster, the finding names the virtual host that " +
-				"uses the most, and needs the `monitoring` or `administrator` tag.",
+			meaning: "A virtual host or the cluster uses at least " + strconv.Itoa(fixedLimitWarningPercent) + "% " +
+				"of a [fixed limit](limits.md), such as that for partitions, groups or producers. Reaching a " +
+				"limit for producers is critical. For the cluster, the finding names the virtual host that uses " +
+				"the most, and only users with the `monitoring` or `administrator` tag see it.",
 			remedy: "Delete unused objects, or let clients reuse their producers. Set " +
 				"`max-metadata-bytes` to keep a tenant from taking more.",
 		},
@@ -69,9 +71,9 @@ var vhostSection = section{
 		},
 		{
 			code: JobRecordsShortened, harm: harmSettings, severity: Info, folded: "delete job records early",
-			meaning: "The size limit or the quota deletes job records long before their time is up.",
-			remedy: "Raise the limit with `triagemq job keep --max-size`, raise the quota, or keep fewer " +
-				"jobs or no bodies.",
+			meaning: "The size limit or the quota deletes job records long before they are due to expire.",
+			remedy: "Raise the limit with `triagemq job keep --max-size`, raise the quota, keep fewer jobs, or " +
+				"stop keeping their bodies.",
 		},
 	},
 }
@@ -89,8 +91,9 @@ var nodeSection = section{
 		},
 		{
 			code: Certificate, harm: harmRisk, severity: Warning,
-			meaning: "A certificate cannot be read, or expires within " + inWords(certificateWarning) + ". A " +
-				"node's own certificate is critical from " + inWords(certificateCritical) + " before its end.",
+			meaning: "A certificate cannot be read, or expires within " + inWords(certificateWarning) + ". For a " +
+				"node's own certificate, the finding becomes " +
+				"critical " + inWords(certificateCritical) + " before it expires.",
 			remedy: "Replace the file. The node reloads it.",
 		},
 		{
@@ -107,8 +110,8 @@ var nodeSection = section{
 		},
 		{
 			code: VotersInOneZone, harm: harmRisk, severity: Warning,
-			meaning: "The nodes name several zones, but the cluster would lose its quorum if one zone " +
-				"failed. With only two zones, this is a note.",
+			meaning: "The nodes are in several zones, but the cluster would lose its quorum if one zone failed. " +
+				"With only two zones, this is a note.",
 			remedy: "Spread the nodes evenly over " + strconv.Itoa(zonesNeeded) + " zones.",
 		},
 	},
@@ -147,7 +150,7 @@ var backupSection = section{
 		},
 		{
 			code: BackupOverdue, harm: harmRisk, severity: Warning,
-			meaning: "A backup has been due for one backup interval, but at least for " +
+			meaning: "A backup is overdue by one backup interval, and by at least " +
 				inWords(backupGraceMin) + ". If the interval is longer than " + inWords(backupGraceMax) + ", the " +
 				"finding appears after " + inWords(backupGraceMax) + ", unless the first attempt is still running.",
 			remedy: "Fix `backup_failed` if it is reported too. Otherwise, check that a node with " +
@@ -177,14 +180,15 @@ var zoneDataSection = section{
 	entries: []entry{
 		{
 			code: ZoneDataDiffers, harm: harmSettings, severity: Warning,
-			meaning: "The nodes use different releases, so the time of a run can depend on which node is " +
-				"the leader.",
+			meaning: "The nodes use different releases of the time zone data, so the time of a run can depend on " +
+				"which node is the leader.",
 			remedy: "Update the nodes that have the older release.",
 		},
 		{
 			code: ZoneDataOld, harm: harmSettings, severity: Warning, folded: "have old time zone data",
-			meaning: "A node's release is from before last year, so `2026f` is old from 1 January 2028. " +
-				"Or `ZONEINFO` has an older release than the host or the built-in copy.",
+			meaning: "A node's time zone data was released before last year. For example, `2026f` counts as old " +
+				"from 1 January 2028. The finding also appears if `ZONEINFO` has an older release than the host " +
+				"or the built-in copy.",
 			remedy: "Update the data, or unset `ZONEINFO` and restart the node.",
 		},
 		{

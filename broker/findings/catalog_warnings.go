@@ -11,8 +11,8 @@ var warningSections = []section{clusterWarningSection, noticeSection, clientWarn
 
 var clusterWarningSection = section{
 	title: "Cluster warnings",
-	introduction: "`triagemq cluster status` and `/api/cluster` report these too, for as long as their cause " +
-		"lasts. A *voter* is a node that counts toward the quorum, which is normally every node.",
+	introduction: "`triagemq cluster status` and `/api/cluster` also report these warnings, for as long as their " +
+		"cause lasts. A *voter* is a node that counts toward the quorum. Normally, every node is a voter.",
 	entries: []entry{
 		{
 			code: Code(health.WarnDiverged), harm: harmCluster,
@@ -32,8 +32,9 @@ var clusterWarningSection = section{
 		},
 		{
 			code: Code(health.WarnNoQuorum), harm: harmCluster,
-			meaning: "The node cannot reach a majority of the voters. This concerns only its own clients.",
-			remedy:  "See [Restore a backup or recover a cluster](../operations/restore.md).",
+			meaning: "The node cannot reach a majority of the voters. The following applies only to this node's " +
+				"clients.",
+			remedy: "See [Restore a backup or recover a cluster](../operations/restore.md).",
 		},
 		{
 			code: Code(health.WarnNoLeader), harm: harmCluster,
@@ -58,8 +59,8 @@ var clusterWarningSection = section{
 		},
 		{
 			code: Code(health.WarnDamagedStream), harm: harmCluster,
-			meaning: "A node has a corrupt segment of a stream, and no reachable node has a copy. The " +
-				"error that its consumers get names the offset at which they can continue.",
+			meaning: "A node has a corrupt segment of a stream, and no reachable node has a copy. A consumer " +
+				"that cannot read the segment is told the offset at which it can continue.",
 			remedy: "The warning ends within 30 seconds after another node has started, or when " +
 				"retention removes the segment or you delete the stream.",
 		},
@@ -91,8 +92,8 @@ var clusterWarningSection = section{
 		},
 		{
 			code: Code(health.WarnStandbyNoContact), harm: harmCluster,
-			meaning: "A standby does not hear from a leader. It reports this instead of `no_quorum`, " +
-				"because it cannot tell why.",
+			meaning: "A standby does not hear from a leader. It reports this instead of `no_quorum`, because it " +
+				"cannot determine the cause.",
 		},
 		{
 			code: Code(health.WarnStandbyUnreachable), harm: harmRisk,
@@ -130,12 +131,13 @@ var noticeSection = section{
 		},
 		{
 			code: Code(health.NoticeSwitchUndone), harm: harmLeftover,
-			meaning: "A switch timed out or was aborted in the past " + inWords(health.SwitchUndoneNotice) + ".",
+			meaning: "A switch timed out or was aborted less than " + inWords(health.SwitchUndoneNotice) + " ago.",
 		},
 		{
 			code: Code(health.NoticeSiteFlag), harm: harmSettings,
-			meaning: "A standby's `--site` differs from its recorded site, or you are naming the site " +
-				"`default` and fewer than a majority of its voters have the new flag so far.",
+			meaning: "A standby's `--site` differs from its recorded site. The notice also appears while you " +
+				"give a name to the site that is still called `default`, until a majority of its voters have the " +
+				"new flag.",
 		},
 		{
 			code: Code(health.NoticeStandbyLevel), harm: harmRisk,

@@ -18,33 +18,34 @@ var lossSection = section{
 	introduction: "These findings give the number of messages, their share of the publishes where that is " +
 		"known, and the last routing key. They cover every protocol, and end " + inWords(loss.Gap) + " after the " +
 		"last loss. `triagemq job find` mentions losses for " + inWords(loss.Retention) + ", and recognizes the " +
-		"IDs of the last " + strconv.Itoa(loss.JobsMax) + " messages of each cause in a virtual host. Every attempt " +
-		"counts, also if the publisher succeeds later. Publishes that lack a permission, are malformed or " +
-		"meet an [alarm](#alarm) do not count. A refused transaction counts with all its messages, but only " +
-		"once if the limit on producers or on batches refuses one of them. Losses that a node decides " +
-		"before the log, as it does for missing names in SQS and SNS and for publish rates, are forgotten " +
-		"when that node restarts.",
+		"IDs of the last " + strconv.Itoa(loss.JobsMax) + " messages of each cause in a virtual host. Every " +
+		"attempt counts, even if the publisher succeeds later. A publish does not count if it lacks a " +
+		"permission, is malformed or is blocked by an [alarm](#alarm). All messages of a refused transaction " +
+		"count. However, if the limit on producers or on batches refuses one of them, the transaction counts as " +
+		"one loss. A node refuses some publishes before they reach the replicated log, such as those that exceed " +
+		"a publish rate or name a missing SQS queue or SNS topic. These losses are forgotten when that node " +
+		"restarts.",
 	entries: []entry{
 		{
 			code: Refusing, harm: harmLoss, severity: Warning, folded: "have refused publishes",
 			meaning: "A queue has refused publishes at its length limit, or at a limit for one key or for " +
-				"deduplication IDs. The finding names the limit, and says that the queue \"is at a limit\" " +
-				"only while it is full. It also reports a Kafka topic that refuses batches, and a " +
-				"quota or another limit of a virtual host. If the quota has a finding of its own, that one " +
-				"gives the count instead.",
+				"deduplication IDs. The finding names the limit, and says that the queue \"is at a limit\" only " +
+				"while it is full. It also reports a Kafka topic that refuses batches, and a quota or another " +
+				"limit of a virtual host. If the quota has a finding of its own, that finding gives the count " +
+				"instead.",
 			remedy: "Start more workers, or raise the limit. The publishers have to send the messages " +
 				"again.",
 		},
 		{
 			code: Unroutable, harm: harmLoss, severity: Warning, folded: "get messages that reach no queue",
-			meaning: "Publishes reach no queue. It is a warning if the queue, exchange or topic that they " +
-				"name does not exist, and the finding suggests the nearest existing name. If several names " +
-				"are missing, it gives the last one and the one with the most losses. It is only a " +
-				"note if an exchange exists but has no binding for the message, or if the missing queue " +
-				"has a generated name, as a reply queue does. Such a name starts with `amq.` or " +
-				"`spring.gen-`, or contains a UUID or 32 hexadecimal digits. A message that an " +
-				"alternate exchange takes is not unroutable, and direct replies are never counted. A Kafka " +
-				"client that finds no topic in the metadata sends nothing, and raises no finding.",
+			meaning: "Publishes reach no queue. It is a warning if the queue, exchange or topic that they name " +
+				"does not exist, and the finding suggests the nearest existing name. If several names are " +
+				"missing, the finding gives the most recent one and the one with the most losses. The finding is " +
+				"only a note if an exchange exists but has no binding for the message, or if the missing queue " +
+				"has a generated name, as a reply queue does. Such a name starts with `amq.` or `spring.gen-`, " +
+				"or contains a UUID or 32 hexadecimal digits. A message that an alternate exchange takes is not " +
+				"unroutable, and direct replies are never counted. A Kafka client that finds no topic in the " +
+				"metadata sends nothing, and raises no finding.",
 			remedy: "Correct the name or create the object, and publish the messages again.",
 		},
 	},
@@ -56,9 +57,10 @@ var queueSection = section{
 		{
 			code: Dropping, harm: harmLoss, severity: Warning, folded: "are dropping messages",
 			meaning: "The queue has been dropping messages for " + inWords(lateAfterDefault) + " or more, " +
-				"because they are rejected, expire or overflow and no dead-letter queue takes them. Expiry " +
-				"and overflow are a note if the queue is transient, is auto-delete or has a raised " +
-				"`late-after`. The finding ends " + inWords(fsm.DropSeriesGapMillis*time.Millisecond) + " after " +
+				"because they are rejected, expire or overflow and no dead-letter queue takes them. Drops caused " +
+				"by expiry or overflow raise only a note if the queue is transient, is auto-delete or has a " +
+				"raised `late-after`. The finding " +
+				"ends " + inWords(fsm.DropSeriesGapMillis*time.Millisecond) + " after " +
 				"the last drop.",
 			remedy: "Give the queue a dead-letter exchange, start more workers, or raise the TTL or the " +
 				"length limit.",
@@ -100,21 +102,21 @@ var queueSection = section{
 		},
 		{
 			code: ReindexPaused, harm: harmStall, severity: Warning, folded: "have paused their reindexing",
-			meaning: "An alarm has paused the reindexing of a queue, which delivers nothing until that " +
+			meaning: "An alarm has paused the reindexing of a queue, which delivers nothing until the reindexing " +
 				"has finished.",
 			remedy: "Clear the alarm. If the keys need more memory than the nodes have, remove the " +
 				"override or the policy that gives the queue its keys.",
 		},
 		{
 			code: Postponed, harm: harmStall, severity: Warning, folded: "have postponed messages",
-			meaning: "An alarm or a quota keeps messages of a queue or a delayed exchange from their " +
-				"destination. They are not lost.",
+			meaning: "An alarm or a quota prevents messages in a queue or a delayed exchange from moving to " +
+				"their destination. They are not lost.",
 			remedy: "Clear the alarm, or free space in the virtual host. The messages then move on.",
 		},
 		{
 			code: NoConsumer, harm: harmStall, severity: Warning, folded: "have no consumers",
-			meaning: "Messages are late, and nothing consumes, polls or receives from the queue. Unless " +
-				"it has `late-after`, a queue that is growing is reported after " + inWords(growingLateAfter) + ".",
+			meaning: "Messages are late, and nothing consumes, polls or receives from the queue. If the queue is " +
+				"growing and does not set `late-after`, it is reported after " + inWords(growingLateAfter) + ".",
 			remedy: "Start the workers, or check their queue name and virtual host.",
 		},
 		{
@@ -129,14 +131,14 @@ var queueSection = section{
 		},
 		{
 			code: Slow, harm: harmDelay, severity: Warning, folded: "are falling behind",
-			meaning: "The backlog is late, and messages keep arriving. It is not shrinking, or the queue " +
-				"is full.",
+			meaning: "Messages are late and more keep arriving. Either the backlog is not shrinking, or the " +
+				"queue is full.",
 			remedy: "Start more workers.",
 		},
 		{
 			code: LimitTooLow, harm: harmDelay, severity: Warning, folded: "get messages faster than their limits allow",
-			meaning: "Messages arrive faster than a rate, a concurrency limit or the order of a key " +
-				"allows. More workers would not help.",
+			meaning: "Messages arrive faster than a rate limit, a concurrency limit or per-key ordering allows " +
+				"them to be delivered. More workers would not help.",
 			remedy: "Raise the [limit](../jobs/rate-limits.md) that the finding names, or publish less.",
 		},
 		{
@@ -147,13 +149,13 @@ var queueSection = section{
 		},
 		{
 			code: LongJob, harm: harmDelay, severity: Info, folded: "have a long job",
-			meaning: "A job has run for twice `late-after`, and no other message is waiting.",
+			meaning: "A job has run for twice as long as `late-after`, and no other message is waiting.",
 			remedy:  "Do nothing if such jobs are normal.",
 		},
 		{
 			code: DeadLetters, harm: harmLeftover, severity: Warning, folded: "have recent dead letters",
-			meaning: "Messages were dead-lettered in the past " + inWords(deadLetterAgeMax) + ". Each reason and " +
-				"error is one finding.",
+			meaning: "Messages were dead-lettered less than " + inWords(deadLetterAgeMax) + " ago. Each " +
+				"combination of reason and error has its own finding.",
 			remedy: "Fix the cause, and [replay them](../jobs/dead-letters.md).",
 		},
 		{
@@ -181,14 +183,15 @@ var queueSection = section{
 
 var streamSection = section{
 	title: "Streams and consumer groups",
-	introduction: "A *reader* is a [named consumer](../events/streams.md), whether or not it is running, or " +
-		"a Kafka consumer group in the partitions in which it has offsets. A reader has each finding once " +
-		"for a stream, however many partitions it reads. One that is catching up is not reported.",
+	introduction: "A *reader* is a [named consumer](../events/streams.md), whether or not it is running, or a " +
+		"Kafka consumer group. A group counts as a reader only of the partitions in which it has offsets. Each " +
+		"finding is reported once per reader and stream, however many partitions the reader reads. A reader that " +
+		"is catching up is not reported.",
 	entries: []entry{
 		{
 			code: StreamMissed, harm: harmLoss, severity: Critical,
-			meaning: "Retention has overtaken a reader, and the removed messages cannot be read again. " +
-				"The finding lasts for " + inWords(missedLinger) + " after the last missed message.",
+			meaning: "Retention has removed messages that a reader had not read yet, and they can no longer be " +
+				"read. The finding lasts for " + inWords(missedLinger) + " after the last missed message.",
 			remedy: "Raise the retention, and let the reader catch up.",
 		},
 		{
@@ -200,7 +203,7 @@ var streamSection = section{
 		},
 		{
 			code: StreamStalled, harm: harmStall, severity: Warning, folded: "have stalled readers",
-			meaning: "A reader has had messages to read for twice `late-after`, and its offset has not " +
+			meaning: "A reader has had unread messages for twice as long as `late-after`, and its offset has not " +
 				"moved.",
 			remedy: "Start or restart its consumer. If the name is no longer used, delete it.",
 		},
@@ -227,12 +230,12 @@ var streamSection = section{
 		},
 		{
 			code: GroupUncommitted, harm: harmStall, severity: Info, folded: "have partitions without an offset",
-			meaning: "A consumer group has had no offset in a partition with records for twice " +
-				"`late-after`. That is normal for a consumer that starts at the end. It becomes a warning " +
-				"if a record arrives there after the group's last rebalance and the node's last start, and " +
-				"the group commits nothing there for twice `late-after`.",
-			remedy: "Look for a member that is stuck on its first record. If the members never commit on " +
-				"purpose, set a long `late-after` for the topic.",
+			meaning: "A partition has records, but a consumer group has had no offset in it for twice as long as " +
+				"`late-after`. That is normal for a consumer that starts at the end. It becomes a warning if a " +
+				"record arrives there after the group's last rebalance and the node's last start, and the group " +
+				"commits nothing there for twice as long as `late-after`.",
+			remedy: "Look for a member that is stuck on its first record. If the members are designed not to " +
+				"commit, set a long `late-after` for the topic.",
 		},
 		{
 			code: GroupRebalancing, harm: harmDelay, severity: Warning, folded: "keep rebalancing",
@@ -246,30 +249,30 @@ var streamSection = section{
 var feedSection = section{
 	title: "Feeds",
 	introduction: "A [feed](../events/feeds.md) has at most one of `feed_failing`, `feed_blocked` and " +
-		"`feed_behind`. It has none of them while it is paused, or while an alarm or a quota that has its " +
-		"own finding holds it.",
+		"`feed_behind`. It has none of them while it is paused, or while it is held back by an alarm or a quota " +
+		"that has its own finding.",
 	entries: []entry{
 		{
 			code: FeedMissed, harm: harmLoss, severity: Warning, folded: "have missed records",
-			meaning: "In the last " + inWords(missedLinger) + ", records that the feed had not read were " +
-				"removed, by retention or with their topic.",
+			meaning: "In the last " + inWords(missedLinger) + ", records that the feed had not read were removed " +
+				"by retention or deleted with their topic.",
 			remedy: "Let the feed catch up, or keep records for longer.",
 		},
 		{
 			code: FeedFailing, harm: harmFailure, severity: Warning, folded: "have stopped",
-			meaning: "The feed has stopped for a cause that needs an operator.",
-			remedy: "Fix the cause, or skip the record. After a loop through dead letters, also resume " +
-				"the feed.",
+			meaning: "The feed has stopped because of a problem that an operator must fix.",
+			remedy: "Fix the cause, or skip the record. If the cause was a loop through dead letters, also " +
+				"resume the feed.",
 		},
 		{
 			code: FeedBlocked, harm: harmStall, severity: Warning, folded: "are blocked",
-			meaning: "A record has waited for room for " + inWords(feedPatience) + ".",
+			meaning: "A record has been waiting for space at its destination for " + inWords(feedPatience) + ".",
 			remedy:  "Start consumers, or raise the limit.",
 		},
 		{
 			code: FeedBehind, harm: harmDelay, severity: Warning, folded: "are far behind",
 			meaning: "The feed has lagged for " + inWords(feedPatience) + ", and needs more than " +
-				inWords(feedFarBehind) + " for its lag.",
+				inWords(feedFarBehind) + " to catch up.",
 			remedy: "Add consumers, or raise the publish rate.",
 		},
 	},
@@ -315,15 +318,15 @@ var scheduleSection = section{
 var batchSection = section{
 	title: "Batches",
 	introduction: "These findings are about batches that have not changed for " + inWords(batchQuietAfter) + ". " +
-		"Each appears once per virtual host, counts the batches, and names the one that has been unchanged " +
-		"the longest. You get the finding only if you may see that batch. With the `monitoring` tag you " +
-		"always get it, but possibly without the name.\n\nA pending member is *held up* if its queue has a " +
-		"finding that keeps jobs from finishing, such as `no_consumer`, `paused`, `long_job` or `failing`. " +
-		"If workers still acknowledge or renew other jobs there, it is held up only after " +
+		"Each appears once per virtual host, counts the batches, and names the one that has been unchanged the " +
+		"longest. You get the finding only if you may see that batch. With the `monitoring` tag you always get " +
+		"it, but possibly without the name.\n\nA pending member of a batch is *held up* if its queue has a " +
+		"finding that keeps jobs from finishing, such as `no_consumer`, `paused`, `long_job` or `failing`. If " +
+		"workers still acknowledge or renew other jobs in that queue, the member is held up only after " +
 		strconv.Itoa(repeatedFailuresMin) + " failures, or after " + inWords(hungAfterMax) + " unacked without a " +
 		"renewal. Scheduled and snoozed members, and those behind a draining backlog, are not held up. The " +
-		"search covers at most 10,000 messages of a queue, 100,000 in all and a sample of the unacked " +
-		"ones, so it can miss a batch.",
+		"search for such members can miss a batch, because it examines at most 10,000 messages per queue and " +
+		"100,000 in total, and only a sample of the unacked messages.",
 	entries: []entry{
 		{
 			code: BatchStalled, harm: harmStall, severity: Warning,

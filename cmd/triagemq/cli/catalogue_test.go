@@ -50,19 +50,20 @@ type catalogueSection struct {
 
 var catalogue = []catalogueSection{
 	{"Retries and dead letters", "See [Retry failed jobs](../jobs/retries.md). The defaults below apply until " +
-		"´triagemq retries enable´ gives the virtual host its own: a back-off of the type ´failed´ from 10 seconds to " +
-		"5 minutes, a delivery limit of 20, and ´keep-rejected´.", []catalogueEntry{
+		"´triagemq retries enable´ gives the virtual host its own defaults: a back-off of the type ´failed´ from " +
+		"10 seconds to 5 minutes, a delivery limit of 20, and ´keep-rejected´.", []catalogueEntry{
 		{"delivery-limit", number(-1, unlimited), "", "The number of retries. A limit of 3 allows 4 attempts, and the " +
 			"job becomes a dead letter when the last one fails. -1 means no limit."},
-		{"delayed-retry-type", choice("disabled", "failed", "all", "returned"), "", "Which requeued messages wait for the " +
-			"back-off. ´failed´ delays a message after each failed attempt. ´all´ and ´returned´ also delay messages that " +
-			"are requeued for other reasons, such as a closed channel, and one that has never failed waits for the minimum " +
-			"delay. ´disabled´ turns the back-off off. The flag ´--min-delay´ sets the type too. In JSON, a back-off needs " +
-			"the type as well as a delay, unless the defaults of the virtual host set the type."},
+		{"delayed-retry-type", choice("disabled", "failed", "all", "returned"), "", "Which requeued messages " +
+			"wait for the back-off. ´failed´ delays a message after each failed attempt. ´all´ and ´returned´ " +
+			"also delay messages that are requeued for other reasons, such as a closed channel. A message that " +
+			"has never failed then waits for the minimum delay. ´disabled´ turns the back-off off. The flag " +
+			"´--min-delay´ sets the type too. In JSON, a back-off needs the type as well as a delay, unless the " +
+			"defaults of the virtual host set the type."},
 		{"delayed-retry-min", millis(0, tenYears), "", "The delay after the first failure. Without a multiplier, the " +
 			"delay grows by this amount with each further failure. ´--min-delay 0´ turns the back-off off."},
-		{"delayed-retry-max", millis(0, tenYears), "", "The longest delay. 0 means no maximum. The maximum of the " +
-			"virtual host is ignored if it is shorter than the queue's own minimum."},
+		{"delayed-retry-max", millis(0, tenYears), "", "The longest delay. 0 means no maximum. The virtual " +
+			"host's default maximum is ignored if it is shorter than the queue's own minimum delay."},
 		{"delayed-retry-multiplier", number(0, 100), "", "The factor by which the delay grows with each further " +
 			"failure. 1 keeps the delay constant, and 0 selects the linear back-off."},
 		{"delayed-retry-jitter", number(0, 100), "", "Each delay is shortened by up to this percentage, so that jobs " +
@@ -80,9 +81,11 @@ var catalogue = []catalogueSection{
 			"means no timeout. A consumer can have this argument too. See [Long jobs](../jobs/progress.md)."},
 	}},
 	{"Length limits and expiry", "See [Change a queue's settings](../jobs/queue-settings.md).", []catalogueEntry{
-		{"max-length", number(0, unlimited), "", "The most ready messages in the queue. Unacked messages do not count."},
-		{"max-length-bytes", byteCount(unlimited), "", "In a queue, the limit on the total size of the ready messages' " +
-			"bodies. In a stream, the size above which the oldest messages are removed. An override of a stream cannot be 0."},
+		{"max-length", number(0, unlimited), "", "The maximum number of ready messages in the queue. Unacked " +
+			"messages do not count."},
+		{"max-length-bytes", byteCount(unlimited), "", "In a queue, the limit on the total size of the ready " +
+			"messages' bodies. In a stream, the size above which the oldest messages are removed. For a stream, " +
+			"an override cannot set this to 0."},
 		{"overflow", choice("drop-head", "reject-publish", "reject-publish-dlx"), "", "What a full queue does. ´drop-head´ " +
 			"drops or dead-letters the message at its head. ´reject-publish´ refuses the new message, and " +
 			"´reject-publish-dlx´ also dead-letters it."},
@@ -91,30 +94,34 @@ var catalogue = []catalogueSection{
 		{"expires", millis(1, tenYears), "", "The time after which an unused queue is deleted with its messages. A queue " +
 			"is in use while it has consumers. ´basic.get´ and declarations restart the timer."},
 	}},
-	{"Keys, order and rate limits", "See the guides to [fair share](../jobs/fair-share.md), [order](../jobs/order.md) and " +
-		"[rate limits](../jobs/rate-limits.md). A declaration is refused if it has a burst but no rate, or if it has a " +
-		"´key-´ setting and nothing sets ´key-from´. A policy may leave ´key-from´ to the queue's arguments. An argument " +
-		"whose name is a near miss, such as ´x-key-form´, is refused, but one such as ´x-rate-limit´ is ignored. The " +
-		"capability ´triagemq.keys_and_limits´ means that the broker applies or refuses these arguments, and never " +
-		"ignores them.", []catalogueEntry{
-		{"key-from", valueRange{text: "´header:NAME´ or ´routing-key´", sample: "routing-key"}, "", "Where each message's " +
-			"key, such as its tenant, comes from. The keys share the consumers fairly. The name of the header is " +
-			"case-sensitive. An integer header counts as its decimal text. If the header is missing, or is neither text " +
-			"nor an integer, the key is empty."},
+	{"Keys, order and rate limits", "See the guides to [fair share](../jobs/fair-share.md), " +
+		"[order](../jobs/order.md) and [rate limits](../jobs/rate-limits.md). A declaration is refused if it has " +
+		"a burst but no rate, or if it has a ´key-´ setting and nothing sets ´key-from´. A policy may leave " +
+		"´key-from´ to the queue's arguments. An argument whose name looks like a misspelling of one of these, " +
+		"such as ´x-key-form´, is refused. Other unknown arguments, such as ´x-rate-limit´, are ignored. The " +
+		"capability ´triagemq.keys_and_limits´ means that the broker applies or refuses these arguments, and " +
+		"never ignores them.", []catalogueEntry{
+		{"key-from", valueRange{text: "´header:NAME´ or ´routing-key´", sample: "routing-key"}, "", "The source " +
+			"of each message's key, such as a header that names its tenant. The keys share the consumers fairly. " +
+			"The name of the header is case-sensitive. An integer header counts as its decimal text. If the " +
+			"header is missing, or is neither text nor an integer, the key is empty."},
 		{"key-ordered", choice(true, false), "", "Delivers each key's messages one at a time, in order of arrival."},
-		{"key-concurrency", number(1, billion), "", "The most unacked messages of each key."},
-		{"key-rate", rateValue, "", "The most deliveries of each key in a period."},
+		{"key-concurrency", number(1, billion), "", "The maximum number of unacked messages per key."},
+		{"key-rate", rateValue, "", "The maximum number of deliveries per key in a period."},
 		{"key-burst", number(1, billion), "1", "The number of deliveries that ´key-rate´ allows at once after an idle period."},
-		{"key-max-length", number(1, unlimited), "", "The most ready messages of each key. ´overflow´ says what happens " +
-			"at the limit."},
+		{"key-max-length", number(1, unlimited), "", "The maximum number of ready messages per key. ´overflow´ " +
+			"says what happens at the limit."},
 		{"key-rules", valueRange{
 			text:   `A table such as ´{"acme": {"weight": 5, "concurrency": 2, "rate": "10/1s", "burst": 3}}´`,
 			sample: sampleKeyRules,
-		}, "", "Rules for up to 1,000 keys. Each field is optional, and replaces that per-key setting. A weight is from 1 " +
-			"to 1,000. A concurrency of 0 pauses the key. The flag takes ´KEY:NAME=VALUE,…´ and can be repeated. The rules " +
-			"of one command replace all earlier ones. All overrides of a queue may take 64 KiB, so put many rules into a policy."},
-		{"concurrency", number(1, billion), "", "The most unacked messages of the queue, across all consumers and nodes."},
-		{"rate", rateValue, "", "The most deliveries of the queue in a period, across all consumers and nodes."},
+		}, "", "Rules for up to 1,000 keys. Each field is optional, and replaces the corresponding per-key " +
+			"setting. A weight is from 1 to 1,000. A concurrency of 0 pauses the key. The flag takes " +
+			"´KEY:NAME=VALUE,…´ and can be repeated. The rules of one command replace all earlier ones. A " +
+			"queue's overrides are limited to 64 KiB in total, so use a policy if you have many rules."},
+		{"concurrency", number(1, billion), "", "The maximum number of unacked messages in the queue, across all " +
+			"consumers and nodes."},
+		{"rate", rateValue, "", "The maximum number of deliveries from the queue in a period, across all " +
+			"consumers and nodes."},
 		{"burst", number(1, billion), "1", "The number of deliveries that ´rate´ allows at once after an idle period."},
 	}},
 	{"Deduplication, debouncing and due times", "See [Deduplicate and debounce jobs](../jobs/unique.md) and " +
@@ -124,10 +131,11 @@ var catalogue = []catalogueSection{
 			"has an ID that the queue remembers. The duplicate is still confirmed."},
 		{"cache-ttl", millis(1, tenYears), "As long as the message is in the queue",
 			"How long a deduplicating queue remembers an ID."},
-		{"cache-size", number(1, arguments.CacheSizeMax), "100,000", "The most IDs that a deduplicating queue remembers. " +
-			"Each uses 84 bytes of memory. If the cache is full, a message with a new ID is refused."},
-		{"debounce", millis(0, tenYears), "", "The quiet period for which a job with the header ´x-debounce-id´ waits for " +
-			"a later job to replace it. With 0, the queue ignores the header."},
+		{"cache-size", number(1, arguments.CacheSizeMax), "100,000", "The maximum number of IDs that a " +
+			"deduplicating queue remembers. Each uses 84 bytes of memory. If the cache is full, a message with a " +
+			"new ID is refused."},
+		{"debounce", millis(0, tenYears), "", "How long a job with the header ´x-debounce-id´ waits for a later " +
+			"job to replace it. With 0, the queue ignores the header."},
 		{"debounce-max", millis(0, tenYears), "", "The longest total wait, counted from the first job of a series of jobs " +
 			"that replace one another. With 0, a steady flow of jobs can postpone the work forever."},
 		{"due-from", valueRange{text: "´header:NAME´, such as ´header:eta´", sample: "header:eta"}, "", "The header with " +
@@ -163,9 +171,10 @@ var catalogue = []catalogueSection{
 			text:   "A positive number followed by ´Y´ (365 days), ´M´ (30 days), ´D´, ´h´, ´m´ or ´s´, such as ´7D´. The flag also takes ´7d´",
 			sample: "7D",
 		}, "", "How long the stream keeps a message."},
-		{"stream-max-segment-size-bytes", byteCount(3_000_000_000), "64 MiB", "The size at which the stream starts a new " +
-			"segment file. Segments are smaller if the stream has a low retention limit, and larger once the stream is " +
-			"more than 256 times this size. Only the argument has an upper limit."},
+		{"stream-max-segment-size-bytes", byteCount(3_000_000_000), "64 MiB", "The size at which the stream " +
+			"starts a new segment file. Segments are smaller if the stream has a low retention limit, and larger " +
+			"once the stream is more than 256 times this size. The upper limit below applies only to the queue " +
+			"argument."},
 	}},
 }
 

@@ -134,7 +134,7 @@ type ImportReport struct {
 	Warnings []string `json:"warnings"`
 }
 
-// ExistingCounts counts the entries that an import has left unchanged.
+// ExistingCounts is a count of the entries that an import has left unchanged.
 type ExistingCounts struct {
 	Queues    int `json:"queues"`    // the number of queues
 	Exchanges int `json:"exchanges"` // the number of exchanges

@@ -32,41 +32,41 @@ type Finding struct {
 	// Fold is set if the list has several findings like this one, which are shown as one row.
 	Fold *FindingFold `json:"fold,omitempty"`
 
-	// Evidence has the measurements and names on which the finding rests. Its keys depend on the
-	// code, and each value is a string or a number.
+	// Evidence is the set of measurements and names on which the finding is based. Its keys depend
+	// on the code, and each value is a string or a number.
 	Evidence map[string]any `json:"evidence"`
-	// Actions lists the steps that help, the best one first.
+	// Actions are the suggested steps, with the best one first.
 	Actions []Action `json:"actions"`
 }
 
 // FindingCause is a finding that explains another one. Its fields are those of a Finding.
 type FindingCause struct {
-	Code      string   `json:"code"`       // identifies the rule
+	Code      string   `json:"code"`       // the code of the finding
 	Severity  string   `json:"severity"`   // "info", "warning" or "critical"
 	Kind      string   `json:"kind"`       // the kind of the object
-	KindLabel string   `json:"kind_label"` // names the kind in a sentence
-	VHost     string   `json:"vhost"`      // empty for a node and the cluster
+	KindLabel string   `json:"kind_label"` // the display name of the kind
+	VHost     string   `json:"vhost"`      // the virtual host; empty for a node and the cluster
 	Name      string   `json:"name"`       // the name of the object
 	Path      string   `json:"path"`       // the path of the object's page in the web UI
 	Label     string   `json:"label"`      // a few words for a badge
 	Summary   string   `json:"summary"`    // what is wrong
-	Actions   []Action `json:"actions"`    // the steps that help
+	Actions   []Action `json:"actions"`    // the suggested steps
 	Docs      string   `json:"docs"`       // the section of the manual about the code
 }
 
-// FindingFold describes findings with the same code, severity and kind, which are shown as one row.
+// FindingFold is a group of findings with the same code, severity and kind, shown as one row.
 type FindingFold struct {
 	Key     string   `json:"key"`             // the same for all findings of the fold
 	Summary string   `json:"summary"`         // a sentence, such as "8 queues have no consumers"
 	Count   int      `json:"count"`           // the number of findings in the fold
 	Index   int      `json:"index"`           // the position of this finding in the fold, from 0
-	Names   []string `json:"names,omitempty"` // the first ten objects, only if the index is 0
+	Names   []string `json:"names,omitempty"` // the first ten objects; present only at index 0
 }
 
 // FindingKind is a kind of object that can have findings.
 type FindingKind struct {
 	Kind  string `json:"kind"`  // as in a finding
-	Title string `json:"title"` // names all objects of the kind in a heading
+	Title string `json:"title"` // the heading for a list of objects of this kind
 }
 
 // Action is a step that the operator can take. If it has a command, Text introduces it.
@@ -75,7 +75,7 @@ type Action struct {
 	Command string `json:"command,omitempty"` // a command line that can be pasted into a shell
 }
 
-// FindingCount counts the findings of one code and severity.
+// FindingCount is the number of findings with one code and severity.
 type FindingCount struct {
 	Code     string `json:"code"`     // as in a finding
 	Severity string `json:"severity"` // "info", "warning" or "critical"

@@ -11,18 +11,18 @@ type JobSearch struct {
 	Gaps        []JobGap        `json:"gaps"`
 	// RecordsSince is the time of the oldest record.
 	RecordsSince time.Time `json:"records_since" api:"null"`
-	// Losses lists recent publishes that reached no queue. If a job was found, it has only those
-	// that had the ID.
+	// Losses are the recent publishes that reached no queue. If a job was found, the list has only
+	// the publishes that had the ID.
 	Losses []JobLoss `json:"losses,omitempty"`
 }
 
-// JobLoss describes recent publishes that were refused or unroutable for the same reason.
+// JobLoss is a summary of recent publishes that were refused or unroutable for the same reason.
 type JobLoss struct {
 	VHost    string    `json:"vhost"`    // the virtual host of the publishes
 	Code     string    `json:"code"`     // the code of their finding, "refusing" or "unroutable"
 	Messages int64     `json:"messages"` // the number of publishes
 	LastAt   time.Time `json:"last_at"`  // the time of the last one, or of the one that had the ID
-	Matches  bool      `json:"matches"`  // one of them had the ID that was searched for
+	Matches  bool      `json:"matches"`  // whether one of them had the requested ID
 	Text     string    `json:"text"`     // the other fields and the reason, as a sentence
 	Docs     string    `json:"docs"`     // the section of the manual about the code
 }
@@ -56,7 +56,7 @@ type Job struct {
 	BoundFor []string `json:"bound_for,omitempty"`
 	// DiedIn is the queue to which a replay sends a dead letter.
 	DiedIn string `json:"died_in,omitempty"`
-	// Deletion names the operation that has deleted the job, while that can be undone.
+	// Deletion is the name of the operation that deleted the job, as long as it can be undone.
 	Deletion string `json:"deletion,omitempty"`
 
 	// Batch, AwaitedBatch and Debounced are set only while the job is in its queue.
@@ -94,7 +94,7 @@ type JobAttempt struct {
 	Result    string    `json:"result,omitempty"`
 }
 
-// JobStep is one line of a job's timeline. Detail is a worker's text.
+// JobStep is one line of a job's timeline. Detail holds text that a worker reported.
 type JobStep struct {
 	Time   time.Time `json:"time,omitempty" api:"millis"`
 	Event  string    `json:"event"`
@@ -132,7 +132,7 @@ type JobGap struct {
 	Text  string `json:"text"`
 }
 
-// JobEventPage is a page of the events from which records are put together, oldest first.
+// JobEventPage is a page of the events from which job records are built, oldest first.
 type JobEventPage struct {
 	Events []JobEvent `json:"events"`
 	Next   string     `json:"next"` // the value of "from" for the next page, now or later
@@ -164,7 +164,7 @@ type JobEvent struct {
 	Jobs          int       `json:"jobs,omitempty"`
 }
 
-// JobRecords has the settings and the state of a virtual host's job records.
+// JobRecords is the configuration and the state of a virtual host's job records.
 type JobRecords struct {
 	VHost      string `json:"vhost"`
 	KeepMillis int64  `json:"keep_millis"` // 0 unless the virtual host itself keeps records
@@ -199,7 +199,7 @@ type JobRecordLoss struct {
 	ShortenedToMillis   int64 `json:"shortened_to_millis"`
 }
 
-// JobType has the statistics of one type of job in one queue, for about the last hour.
+// JobType is the set of statistics for one type of job in one queue, for about the last hour.
 type JobType struct {
 	VHost       string  `json:"vhost"`
 	Queue       string  `json:"queue"` // empty in the row for the types beyond the limits

@@ -11,7 +11,7 @@ type Page[T any] struct {
 	Items         []T `json:"items"`          // the items on this page
 	Page          int `json:"page"`           // the number of this page, starting at 1
 	PageCount     int `json:"page_count"`     // the number of pages
-	PageSize      int `json:"page_size"`      // the most items that a page has
+	PageSize      int `json:"page_size"`      // the maximum number of items on a page
 	TotalCount    int `json:"total_count"`    // the number of items without the filters
 }
 

@@ -101,7 +101,7 @@ type OverridesPreview struct {
 	Warning string `json:"warning"`
 }
 
-// Priorities counts the ready messages of a queue by priority.
+// Priorities is a count of the ready messages of a queue by priority.
 type Priorities struct {
 	Priorities []Priority `json:"priorities"` // one entry for each priority, highest first
 	// False if five seconds were not enough to count them all.
@@ -115,7 +115,7 @@ type Priority struct {
 	OldestMessageAge any `json:"oldest_message_age" type:"*float64"` // the seconds that the oldest one has waited
 }
 
-// Keys lists the busiest keys of a queue.
+// Keys is a list of the busiest keys of a queue.
 type Keys struct {
 	// The source of the keys, or null if the queue has none.
 	KeyFrom string `json:"key_from" api:"null"`

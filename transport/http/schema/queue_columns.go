@@ -96,16 +96,16 @@ type QueueStats struct {
 	// The seconds that the oldest ready message has waited, or 0 if no message is ready. Limited
 	// messages do not count. Use it to scale workers.
 	OldestMessageAge float64 `json:"oldest_message_age"`
-	// The median of the seconds that recent messages waited for delivery, rounded up.
+	// The median time that recent messages waited for delivery, in seconds, rounded up.
 	WaitedP50 int64 `json:"waited_p50" api:"null"`
-	// The 99th percentile of those seconds, rounded up.
+	// The 99th percentile of that waiting time, in seconds, rounded up.
 	WaitedP99 int64 `json:"waited_p99" api:"null"`
 	// The delivery limit in effect, including the retry defaults. If there is none, quorum queues
 	// report `"unlimited"` and classic queues omit the field.
 	DeliveryLimit any       `json:"delivery_limit,omitempty" type:"int64|string"`
 	IdleSince     time.Time `json:"idle_since,omitempty" api:"millis"` // when it was last used, if it is idle
-	// The ready messages that order, a concurrency limit or a rate holds back. They also count in
-	// `messages_ready`.
+	// The ready messages that are held back by ordering, a concurrency limit or a rate limit. They
+	// also count in `messages_ready`.
 	MessagesLimited int `json:"messages_limited"`
 	// The messages in this queue that an alarm or a quota has postponed. They also count in
 	// `messages_delayed`.
@@ -123,8 +123,8 @@ type QueueStats struct {
 	MessagesDead int `json:"messages_dead"`
 	// The dead letters that are kept in this queue. They also count in `messages_ready`.
 	MessagesDeadStored int `json:"messages_dead_stored"`
-	// The other places that hold its retrying and scheduled jobs. To see the jobs, browse that
-	// queue with the filter `bound_for`.
+	// The other places that hold its retrying and scheduled jobs. To see the jobs, browse the queue
+	// that holds them with the filter `bound_for`.
 	WaitingIn []WaitingPlace `json:"waiting_in"`
 	// The seconds that the oldest ready message has waited, including limited messages, or 0 if no
 	// message is ready.
@@ -141,15 +141,16 @@ type QueueStats struct {
 	// Why messages are waiting, or an empty string. `paused`: the queue is paused. `no_consumer`:
 	// messages are ready, but the queue has no consumers and no client polls it. `stuck`: the
 	// consumers cannot take more messages, and have acknowledged none in the last few seconds. If
-	// no message is ready, or order or a concurrency limit holds back all of them, the queue is
-	// stuck once the consumers have held messages for 30 seconds without acknowledging any. A job
-	// that takes that long looks the same, unless its worker keeps renewing it. Celery tasks with
-	// an ETA are ignored. `failing`: most deliveries fail or are redeliveries. `retrying`: jobs are
-	// waiting for a retry. `kept`: the queue has no consumers, and is `triagemq.dead`,
-	// `triagemq.deleted` or another queue that holds mostly dead letters. `scheduled`: the queue is
-	// a delay queue. `limited`: the queue has workers, and order or a limit holds back every ready
-	// message, so more workers would not help. `slow`: the backlog is growing. `catching_up`: the
-	// backlog is shrinking. `refusing`: the queue is full, and has just refused publishes.
+	// no message is ready, or if all ready messages are held back by ordering or a concurrency
+	// limit, the queue is stuck once the consumers have held messages for 30 seconds without
+	// acknowledging any. A job that takes that long looks the same, unless its worker keeps
+	// renewing it. Celery tasks with an ETA are ignored. `failing`: most deliveries fail or are
+	// redeliveries. `retrying`: jobs are waiting for a retry. `kept`: the queue has no consumers,
+	// and is `triagemq.dead`, `triagemq.deleted` or another queue that holds mostly dead letters.
+	// `scheduled`: the queue is a delay queue. `limited`: the queue has workers, but every ready
+	// message is held back by ordering or a limit, so more workers would not help. `slow`: the
+	// backlog is growing. `catching_up`: the backlog is shrinking. `refusing`: the queue is full,
+	// and has just refused publishes.
 	Backlog       string       `json:"backlog"`
 	BacklogReason string       `json:"backlog_reason"` // the same reason as a sentence
 	MessageStats  MessageStats `json:"message_stats"`  // its counters

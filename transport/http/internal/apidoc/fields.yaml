@@ -6,8 +6,8 @@ fields:
     severity: >-
       `critical`, `warning` or `info`.
     kind: >-
-      The kind of its object. `kind` is `cluster`, `node`, `vhost`, `queue`, `stream`, `exchange`,
-      `schedule`, `feed` or `group`.
+      The kind of object that the finding is about: `cluster`, `node`, `vhost`, `queue`, `stream`,
+      `exchange`, `schedule`, `feed` or `group`.
     vhost: The object's virtual host. It is empty for a node and for the cluster.
     name: The object's name.
     part: >-
@@ -104,7 +104,7 @@ fields:
     time: When it happened.
     outcome: What happened to the jobs.
     jobs: The number of jobs.
-    text: The same as a sentence.
+    text: The same information as a sentence.
   JobGap:
     vhost: The virtual host that it concerns.
     code: >-
@@ -115,7 +115,7 @@ fields:
     text: The reason as a sentence.
   JobEventPage:
     events: The events, oldest first.
-    next: The value of `from` for the next page, now or later.
+    next: The value of `from` for the next page. It can also be used later.
     more: Whether there are more events now.
     missed: True if the records at the position `from` have been deleted since.
   JobEvent:
@@ -142,7 +142,7 @@ fields:
     jobs: The number of jobs of a bulk event.
   JobRecords:
     vhost: The virtual host.
-    keep_millis: How long it keeps finished jobs, or 0 if only policies keep any.
+    keep_millis: How long it keeps finished jobs, or 0 if it keeps them only where a policy says so.
     bodies: Whether their messages are kept too.
     max_bytes: The size limit that was set. 0 means the default.
     limit_bytes: The effective size limit, which a quota can lower.
@@ -150,11 +150,10 @@ fields:
     events: The number of their events.
     since: The time of the oldest event.
     shortened: Whether a limit removes records early.
-    skipped: The events that were not recorded.
+    skipped: The number of events that were not recorded.
     last_skipped_at: When that last happened.
     earlier_keep_millis: >-
-      If some records were written under a period that is longer than every current setting, that
-      period.
+      The retention period of earlier records, if it is longer than every current setting.
     earlier_until: When the last of those records expires.
   JobRecordLoss:
     deletes: True if any record would be deleted before it expires.
@@ -162,8 +161,8 @@ fields:
       A description of the loss for display to a user, or an empty string if nothing would be
       deleted.
     events: >-
-      The events that would be removed from disk at once. Records are removed in whole segments,
-      which may include expired events.
+      The number of events that would be removed from disk at once. Records are removed in whole
+      segments, which may include expired events.
     bytes: The size of those events.
     excess_bytes: >-
       The amount by which the remaining records would exceed a lower size limit. They are removed as
@@ -176,7 +175,7 @@ fields:
       once.
   JobType:
     vhost: The virtual host.
-    queue: The queue. It is empty in the row for the types beyond the limits.
+    queue: The queue. It is empty in the row that combines the types that exceed the limits.
     type: The type of the jobs.
     attempts: The number of attempts.
     failures: The number of failures.

@@ -25,7 +25,7 @@ operations:
     responses: {200: JobSearch}
     parameters:
       state: The state of the jobs. `unacked` is the same as `running`.
-      limit: The most jobs to return. If there are more, the result has the gap `too_many`.
+      limit: The maximum number of jobs to return. If there are more, `gaps` includes `too_many`.
     description: >-
       Returns the jobs of all queues, sorted by start time or due time. This list may omit a job's
       earlier attempts.
@@ -36,7 +36,7 @@ operations:
     responses: {200: JobSearch}
     parameters:
       failed: Selects only the jobs that have failed.
-      limit: The most jobs to return.
+      limit: The maximum number of jobs to return.
     description: Returns the newest finished jobs. This list may omit a job's earlier attempts.
 
   - summary: Cancel a job
@@ -61,7 +61,7 @@ operations:
     parameters:
       id: An ID of the job.
       queue: The job's queue.
-      progress: A text, which a search shows as the job's `progress`.
+      progress: Text that a search shows as the job's `progress`.
     description: >-
       Renews a running job and stores its progress. The status is 404 if the job is not running.
       Progress reports are not recorded in the audit log. See docs/jobs/progress.md.
@@ -86,8 +86,8 @@ operations:
     responses: {200: JobEventPage}
     parameters:
       from: The value of `next` in the previous response.
-      limit: The most events to return.
-    description: Returns the events from which job records are put together, oldest first.
+      limit: The maximum number of events to return.
+    description: Returns the events from which job records are built, oldest first.
 
   - summary: List the statistics of job types
     routes:

@@ -91,7 +91,7 @@ operations:
       - GET queues/{vhost}/{queue}/keys listQueueKeys
     responses: {200: Keys}
     parameters:
-      sort: The keys with the most such messages come first.
+      sort: The keys with the most messages in this state come first.
       limit: The number of keys to return.
       key: >-
         Returns only this key, if it has messages. An empty value selects the empty key, which all

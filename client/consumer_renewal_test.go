@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/triagemq/triagemq/client/internal/link"
 	"github.com/triagemq/triagemq/testing/faketime"
 )
 
@@ -81,3 +82,49 @@ func TestProgressRestartsTimeoutOnlyIfAsked(t *testing.T) {
 }
 
 func TestProgressWithoutConsumer(*testing.T) { new(Delivery).Progress("a handler under test") }
+
+// TestRevocationCancelsOnlyItsJob checks the reuse of a job's parent context.
+func TestRevocationCancelsOnlyItsJob(t *testing.T) {
+	cc := newTestChannel(ConsumerConfig{Timeout: time.Hour})
+	defer cc.cancel(nil)
+	begin := func(tag uint64) (context.Context, func()) {
+		d := &Delivery{channel: cc, job: &job{tag: tag}}
+		ctx, end := cc.beginJob(d)
+		cc.jobs.recordReports([]*job{d.job}, time.Now())
+		return ctx, end
+	}
+	revoke := func(key string) {
+		cc.jobs.refuse(link.Return{Content: link.Content{Key: key}, Text: textJobCanceled})
+	}
+
+	first, endFirst := begin(1)
+	endFirst()
+	if !errors.Is(first.Err(), context.Canceled) {
+		t.Errorf("the context of a finished job has the error %v", first.Err())
+	}
+	second, endSecond := begin(2)
+	third, endThird := begin(3)
+	revoke("1")
+	if second.Err() != nil {
+		t.Errorf("a late refusal of the first job ended the second: %v", context.Cause(second))
+	}
+	revoke("2")
+	if !errors.Is(context.Cause(second), ErrJobCanceled) {
+		t.Errorf("the revoked job has the cause %v", context.Cause(second))
+	}
+	if third.Err() != nil {
+		t.Errorf("revoking the second job ended the third: %v", context.Cause(third))
+	}
+	endThird()
+	endSecond()
+
+	fourth, endFourth := begin(4)
+	defer endFourth()
+	if fourth.Err() != nil {
+		t.Errorf("a new job got the context of a revoked one: %v", context.Cause(fourth))
+	}
+	cc.cancel(ErrTakenAway)
+	if !errors.Is(context.Cause(fourth), ErrTakenAway) {
+		t.Errorf("after its channel ended, a job has the cause %v", context.Cause(fourth))
+	}
+}

@@ -273,7 +273,7 @@ var feedSection = section{
 			code: FeedBehind, harm: harmDelay, severity: Warning, folded: "are far behind",
 			meaning: "The feed has lagged for " + inWords(feedPatience) + ", and needs more than " +
 				inWords(feedFarBehind) + " to catch up.",
-			remedy: "Add consumers, or raise the publish rate.",
+			remedy: "Add consumers, or raise the quota `max-publish-rate`.",
 		},
 	},
 }

@@ -189,7 +189,7 @@ func (c *feedCheck) checkBehind() {
 		d.summarize("%s is far behind: its lag is %d, and it makes %.1f jobs per second",
 			object, f.Lag, flow.departures())
 		d.Impact = "new records become jobs late, and retention may remove them first"
-		d.suggest("add consumers for its jobs, or raise the publish rate. To see its partitions, run",
+		d.suggest("add consumers for its jobs, or raise max-publish-rate. To see its partitions, run",
 			object.command("feed show"))
 		d.fact("lag", f.Lag)
 	})

@@ -41,7 +41,7 @@ func (g *generator) markdown() []byte {
 
 func (p *page) printf(format string, args ...any) { fmt.Fprintf(p, format, args...) }
 
-var manualPath = regexp.MustCompile(`docs/([\w/-]+\.md)`)
+var manualPath = regexp.MustCompile(`docs/([\w/-]+\.md(?:#[\w-]+)?)`)
 
 // linked turns the paths of the manual in a text into links.
 func linked(text string) string { return manualPath.ReplaceAllString(text, "[$0](../$1)") }
@@ -107,7 +107,7 @@ func (p *page) facts(e *entry) (facts []string) {
 	for _, status := range sortedKeys(e.Responses) {
 		responses = append(responses, p.responseText(status, e.Responses[status]))
 	}
-	facts = append(facts, "Response: "+strings.Join(responses, "; ")+".")
+	facts = append(facts, "Response: "+strings.Join(responses, ", or ")+".")
 	if e.Page != "" {
 		facts = append(facts, "With `page`: "+p.typeText(p.types.parse(e.Page))+".")
 	}

@@ -49,8 +49,8 @@ type Finding struct {
 	// ReadRoute takes the place of ReadQueue if it has an exchange. The user must be allowed to
 	// bind a queue to that exchange with that routing key.
 	ReadRoute Route
-	// ReadAlso is a second address that the full description names, or zero. Without an exchange, it
-	// is a queue like ReadQueue.
+	// ReadAlso is a second address that the full description names, or zero. Without an exchange,
+	// it is a queue like ReadQueue.
 	ReadAlso Route
 	// Batch is the batch that the finding gives as an example, or "". A user who may not see that
 	// batch gets the short description if they have the monitoring tag, and otherwise no finding.

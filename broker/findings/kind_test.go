@@ -62,7 +62,7 @@ func TestEveryKindHasOneRow(t *testing.T) {
 
 func TestEveryKindHasEveryPart(t *testing.T) {
 	manual := readFile(t, "../../docs/reference/routes.md")
-	documented := regexp.MustCompile("`kind` is .*").FindString(manual)
+	documented := regexp.MustCompile("The kind of object that the finding is about: .*").FindString(manual)
 	for _, kind := range Kinds() {
 		for part, isPresent := range map[string]bool{
 			"a label":     kind.Label != "",

@@ -17,8 +17,8 @@ func isRefusing(q *fsm.QueueDetail, now time.Time) bool {
 
 const refusedImpact = "these messages are not stored. Their publishers get an error or a nack, and have to send them again"
 
-// readFullness sets isFull. The finding outlasts its cause by minutes, so only the state can justify
-// the present tense.
+// readFullness sets isFull. The finding outlasts its cause by minutes, so only the state can
+// justify the present tense.
 func (c *lossCheck) readFullness(node Node) {
 	if c.Cause == fsm.LossQueueFull {
 		node.View(func(s *fsm.State) { c.isFull = s.IsFull(c.VHost, c.Target) })

@@ -113,3 +113,58 @@ func TestBacklogBehindOneOfSeveralKeysHasNoDrainTime(t *testing.T) {
 		}
 	})
 }
+
+func TestNoDrainTimeAtALimitUnlessOnlyARateHoldsJobsBack(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.declare("rate", "x-rate", "1/10s")
+		s.consume("rate", 1, takes(0))
+		s.publish("rate", many(20, "a")...)
+		s.pause(time.Second)
+		limited := s.node.QueueDetails([]fsm.ObjectName{{VHost: "/", Name: "rate"}})[0]
+		if _, drains := drainSecondsAtLimit(&limited, &broker.Rates{}); !drains {
+			s.Errorf("a backlog behind a rate has no drain time")
+		}
+
+		partly := limited
+		partly.Limited = partly.Ready - 1
+		if seconds, drains := drainSecondsAtLimit(&partly, &broker.Rates{}); drains {
+			s.Errorf("a backlog that also waits for workers drains in %g seconds", seconds)
+		}
+		var balanced broker.Rates
+		balanced.Counts[fsm.PublishCount] = allowedPerSecond(&limited)
+		if seconds, drains := drainSecondsAtLimit(&limited, &balanced); drains {
+			s.Errorf("a backlog that is refilled at its rate drains in %g seconds", seconds)
+		}
+		var withoutRate fsm.QueueDetail
+		withoutRate.Ready, withoutRate.Limited = 20, 20
+		if seconds, drains := drainSecondsAtLimit(&withoutRate, &broker.Rates{}); drains {
+			s.Errorf("a limited backlog without a rate drains in %g seconds", seconds)
+		}
+	})
+}
+
+func TestEmptiedQueueIsNotRefusing(t *testing.T) {
+	now := time.Now()
+	q := &fsm.QueueDetail{RefusedMillis: now.UnixMilli()}
+	for ready, want := range []bool{false, true} {
+		q.Ready = ready
+		if got := isRefusing(q, now); got != want {
+			t.Errorf("with %d ready jobs, isRefusing is %v", ready, got)
+		}
+	}
+}
+
+func TestOnlyAProblemOfAQueueExplainsItsBacklog(t *testing.T) {
+	f := Finding{Code: NoConsumer, Severity: Warning, Object: Object{Kind: KindQueue}}
+	if !f.explainsBacklog() {
+		t.Error("a missing consumer is no cause")
+	}
+	note, stream := f, f
+	note.Severity, stream.Kind = Info, KindStream
+	if note.explainsBacklog() {
+		t.Error("a note is a cause")
+	}
+	if stream.explainsBacklog() {
+		t.Error("a finding about a stream is a cause")
+	}
+}

@@ -192,3 +192,21 @@ func TestCommonestNameOutlastsRareOnes(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesWithoutAnIDPushOutNoRememberedJob(t *testing.T) {
+	var table Table
+	table.Lost(lost(fsm.LossNoQueue, "", "a", 0))
+	anonymous := lost(fsm.LossNoQueue, "", "b", 0)
+	typed := content.Properties{Has: content.HasType, Type: "mail"}
+	anonymous.Properties = typed.Append(nil)
+	for range JobsMax {
+		table.Lost(anonymous)
+	}
+	only(t, table.Find(1, "id-a", at(0)))
+}
+
+func TestEndedSeriesStaysWhileThereIsRoom(t *testing.T) {
+	var table Table
+	table.Lost(lost(fsm.LossQueueFull, "q", "q", 0))
+	only(t, table.Series(at(Retention-time.Second)))
+}

@@ -94,7 +94,7 @@ func (cc *consumeChannel) beginJobWithRestartableTimeout(j *job) (ctx context.Co
 }
 
 // jobParent is the parent of a handler's context, through which the job is revoked. It serves one
-// job after another until that happens, because a new one would take six allocations.
+// job after another until that happens, which saves allocations for each job.
 type jobParent struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc

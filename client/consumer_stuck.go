@@ -7,7 +7,7 @@ import (
 )
 
 // watchDelay is how long a handler runs before warnIfStuck is called for it. Most handlers return
-// sooner, and watching a context costs more than the rest of a delivery.
+// sooner, and a timer takes fewer allocations than watching their context.
 const watchDelay = 100 * time.Millisecond
 
 // handlerWatch calls warnIfStuck for a handler that is still running after watchDelay.

@@ -51,8 +51,8 @@ type Message struct {
 	// queue "delayed.undelivered". When the destination exists again, any running Go client that
 	// has published a delayed message forwards it.
 	//
-	// Delay and At are refused for the members and the completion job of a batch. Use RunIn or
-	// RunAt for those.
+	// Delay and At are refused if Batch or AfterBatch is set. Use RunIn or RunAt for the jobs of a
+	// batch.
 	Delay time.Duration
 
 	// At postpones the routing of the message until the given time. A time in the past has no

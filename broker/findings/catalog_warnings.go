@@ -60,7 +60,7 @@ var clusterWarningSection = section{
 		{
 			code: Code(health.WarnDamagedStream), harm: harmCluster,
 			meaning: "A node has a corrupt segment of a stream, and no reachable node has a copy. A consumer " +
-				"that cannot read the segment is told the offset at which it can continue.",
+				"that cannot read the segment receives the offset at which it can continue.",
 			remedy: "The warning ends within 30 seconds after another node has started, or when " +
 				"retention removes the segment or you delete the stream.",
 		},

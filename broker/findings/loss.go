@@ -58,7 +58,7 @@ func OfLoss(node Node, s loss.Series) *Finding {
 	f := c.finding()
 	describe := f.describe
 	f.describe = func(d *Description) {
-		if d.mayRead { // Nobody else is told the name.
+		if d.mayRead { // Other users may not see the name.
 			c.findNearest(node)
 		}
 		describe(d)

@@ -86,21 +86,21 @@ func TestFloodIsBoundedAndPushesOutNothingElse(t *testing.T) {
 	other.VHostSerial = 2
 	table.Lost(other)
 	table.Lost(lost(fsm.LossNoQueue, "", "typo", 0))
-	const flood = 10 * JobsMax
-	for i := range flood {
+	const losses = 10 * JobsMax
+	for i := range losses {
 		table.Lost(lost(fsm.LossNoBinding, strconv.Itoa(i), strconv.Itoa(i), 0))
 	}
 	all, counted := table.Series(at(0)), int64(0)
 	for _, s := range all {
 		counted += s.Messages
 	}
-	if len(all) != TargetsMax+3 || counted != flood+2 {
-		t.Errorf("%d series count %d messages, want %d and %d", len(all), counted, TargetsMax+3, flood+2)
+	if len(all) != TargetsMax+3 || counted != losses+2 {
+		t.Errorf("%d series count %d messages, want %d and %d", len(all), counted, TargetsMax+3, losses+2)
 	}
 	only(t, table.Find(2, "id-theirs", at(0)))
 	only(t, table.Find(1, "id-typo", at(0)))
-	only(t, table.Find(1, "id-"+strconv.Itoa(flood-JobsMax), at(0)))
-	for _, id := range []string{"id-theirs", "id-" + strconv.Itoa(flood-JobsMax-1), ""} {
+	only(t, table.Find(1, "id-"+strconv.Itoa(losses-JobsMax), at(0)))
+	for _, id := range []string{"id-theirs", "id-" + strconv.Itoa(losses-JobsMax-1), ""} {
 		if found := table.Find(1, id, at(0)); len(found) > 0 {
 			t.Errorf("the ID %q finds %+v, want nothing", id, found)
 		}
@@ -108,7 +108,7 @@ func TestFloodIsBoundedAndPushesOutNothingElse(t *testing.T) {
 
 	table.Lost(lost(fsm.LossNoBinding, "later", "later", Gap))
 	if s := only(t, table.Find(1, "id-later", at(Gap))); s.Target != "later" {
-		t.Errorf("after the flood has ended, a new series has the target %q, want its own", s.Target)
+		t.Errorf("after the many losses have ended, a new series has the target %q, want its own", s.Target)
 	}
 }
 

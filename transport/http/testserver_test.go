@@ -43,7 +43,7 @@ func startNode(t testing.TB, configure ...func(*broker.Config)) (*Server, *broke
 }
 
 // startAtLevel is like startNode for a cluster that stays at an older feature level. Its clock
-// stands still.
+// does not advance.
 func startAtLevel(t *testing.T, level uint32) *Server {
 	t.Helper()
 	password, err := hashCheaply("guest")

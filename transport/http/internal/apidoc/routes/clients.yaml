@@ -32,7 +32,7 @@ operations:
     responses: {204: ""}
     description: >-
       Closes one connection, or all of a user. Only an administrator can close those of other users.
-      The client is told the text in the header `X-Reason`.
+      The client receives the text of the request's header `X-Reason`.
 
   - summary: List channels
     routes:

@@ -28,7 +28,7 @@ type Handler struct {
 	load    func() (*site, error)
 	// searching lets one search run at a time. A search needs no login, so many of them must not
 	// take the CPU time and the memory of the node's real work.
-	searching sync.Mutex
+	searching chan struct{}
 }
 
 // site is a manual with a cache of everything that it serves, apart from search results.
@@ -46,7 +46,7 @@ type resource struct {
 // NewHandler returns a handler for the manual in files. uiFiles is the path of the web UI's
 // stylesheet and icon below the port's root, with a final slash.
 func NewHandler(files fs.FS, uiFiles string) *Handler {
-	h := &Handler{uiFiles: uiFiles}
+	h := &Handler{uiFiles: uiFiles, searching: make(chan struct{}, 1)}
 	h.load = sync.OnceValues(func() (*site, error) { return h.openSite(files) })
 	return h
 }
@@ -115,7 +115,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if address == searchAddress {
 		query := truncateQuery(r.URL.Query().Get("q"))
-		h.serveSearch(w, http.StatusOK, func() view { return s.searchView(address, query) })
+		h.serveSearch(w, r, http.StatusOK, func() view { return s.searchView(address, query) })
 		return
 	}
 	if s.resources[address] != nil {
@@ -127,25 +127,32 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		redirect(w, pathToRoot(address)+addressOf(name))
 		return
 	}
-	h.serveMissing(w, s, address)
+	h.serveMissing(w, r, s, address)
 }
 
 // serveMissing searches for the words of an address, because a page of an older version may have
 // moved.
-func (h *Handler) serveMissing(w http.ResponseWriter, s *site, address string) {
+func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, s *site, address string) {
 	address = truncateQuery(address)
 	words := strings.ReplaceAll(strings.TrimSuffix(path.Base(address), ".md"), "-", " ")
-	h.serveSearch(w, http.StatusNotFound, func() view {
+	h.serveSearch(w, r, http.StatusNotFound, func() view {
 		v := s.searchView(address, words)
 		v.Title, v.Missing = "Page not found", true
 		return v
 	})
 }
 
-func (h *Handler) serveSearch(w http.ResponseWriter, status int, search func() view) {
-	h.searching.Lock()
-	body := h.html(search())
-	h.searching.Unlock()
+func (h *Handler) serveSearch(w http.ResponseWriter, r *http.Request, status int, search func() view) {
+	select {
+	case h.searching <- struct{}{}:
+	case <-r.Context().Done():
+		http.Error(w, "the request ended while it waited for other searches", http.StatusServiceUnavailable)
+		return
+	}
+	body := func() []byte {
+		defer func() { <-h.searching }()
+		return h.html(search())
+	}()
 	w.Header().Set("Content-Type", htmlType)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // An error means that the client has gone.

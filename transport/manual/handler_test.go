@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -103,6 +104,18 @@ func TestConditionalRequests(t *testing.T) {
 	upgraded := NewHandler(sample(), "page/v2/")
 	if code := get(upgraded, "/docs/", "If-None-Match", etag).Code; code != http.StatusOK {
 		t.Errorf("a changed page has the status %d", code)
+	}
+}
+
+func TestSearchStopsWaitingWhenItsRequestEnds(t *testing.T) {
+	h := NewHandler(sample(), "page/v1/")
+	h.searching <- struct{}{}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/docs/search?q=zebra", nil))
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "other searches") {
+		t.Errorf("got %d: %s", w.Code, w.Body)
 	}
 }
 

@@ -21,7 +21,7 @@ type lossFinder interface {
 	LossesOfJob(vhost, id string) []loss.Series
 }
 
-// jobLossesMax limits the losses that a search mentions although none is known to have the ID.
+// jobLossesMax limits the recent losses that a search lists without a match on the ID.
 const jobLossesMax = 10
 
 // lossesOfJob returns the losses that had the ID, and whose destination the user may read.

@@ -57,7 +57,7 @@ func pathToRoot(address string) string {
 
 // linkTarget returns the name and the anchor to which a link on a page leads. It returns false for
 // a link to another site or within the page.
-func linkTarget(pageName, destination string) (name, anchor string, isFile bool) {
+func linkTarget(pageName, destination string) (name, anchor string, isLocal bool) {
 	if strings.Contains(destination, ":") || strings.HasPrefix(destination, "#") {
 		return "", "", false
 	}

@@ -46,8 +46,8 @@ func (m *Manual) render(p *page) template.HTML {
 // rewriteLink returns the URL for the destination of a link on a page. It returns false for a file
 // of the repository that the manual does not include, such as the broker's source code.
 func (m *Manual) rewriteLink(p *page, destination []byte) (url []byte, served bool) {
-	name, anchor, isFile := linkTarget(p.name, string(destination))
-	if !isFile {
+	name, anchor, isLocal := linkTarget(p.name, string(destination))
+	if !isLocal {
 		return destination, true
 	}
 	if !m.isFile(name) {

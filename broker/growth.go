@@ -215,6 +215,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindDeleteParameter:       addsNothing,
 	command.KindDeleteSchedule:        addsNothing,
 	command.KindForgetJobs:            addsNothing,
+	command.KindLockVHost:             addsNothing,
 	command.KindShortenJobs:           addsNothing,
 	command.KindRevokeAccessKey:       addsNothing,
 

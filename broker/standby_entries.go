@@ -31,7 +31,7 @@ var idleKinds = []command.Kind{
 
 	command.KindAudit, command.KindNoteAct, command.KindSignOut, command.KindInitUsers, command.KindPutUser,
 	command.KindPutPermission, command.KindPutVHost, command.KindPutPolicy, command.KindDeletePolicy,
-	command.KindPutParameter, command.KindDeleteParameter,
+	command.KindPutParameter, command.KindDeleteParameter, command.KindLockVHost,
 }
 
 // MayAddMessages implements replicated.MessageFinder. It is true for an entry that does not decode.

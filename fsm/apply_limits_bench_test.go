@@ -484,6 +484,11 @@ var longestEntries = []struct {
 		l.consumers(20_000)
 		l.apply(&command.EndSession{Ref: command.Ref{Incarnation: 1}, Node: driverOrigin.Node, Boot: driverOrigin.Boot, Conn: 1})
 	}},
+	{command.KindLockVHost, "20,000 consumers", func(l *entryTimer) {
+		l.queues(1, nil)
+		l.consumers(20_000)
+		l.apply(&command.LockVHost{Name: "/"})
+	}},
 	{command.KindPutVHost, "a full entry", func(l *entryTimer) {
 		l.users(1)
 		l.fill(func(i int) command.Command { return &command.PutVHost{Name: fmt.Sprint("v", i), Creator: "u0"} })

@@ -108,6 +108,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindDeleteVHost:           adminHandler((*State).deleteVHost),
 	command.KindPutVHostLimits:        adminHandler((*State).putVHostLimits),
 	command.KindPutVHostDefaults:      adminHandler((*State).putVHostDefaults),
+	command.KindLockVHost:             adminHandler((*State).setVHostLock),
 	command.KindPutQuota:              adminHandler((*State).putQuota),
 	command.KindKeepJobs:              adminHandler((*State).keepJobs),
 	command.KindForgetJobs:            adminHandler((*State).forgetJobs),

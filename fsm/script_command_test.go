@@ -541,6 +541,8 @@ func commandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 			ApplyTo: l.text("apply-to", "all"), Priority: l.integer("priority"), Definition: l.table("definition")}
 	case "vhost-defaults":
 		return &command.PutVHostDefaults{Ref: ref, VHost: name, Definition: l.table("definition")}
+	case "lock-vhost":
+		return &command.LockVHost{Ref: ref, Name: name, Unlock: l.has("unlock")}
 	case "renew":
 		return &command.Renew{Ref: ref, Tag: name, Progress: l.text("progress", "")}
 	case "delete-policy":

@@ -166,7 +166,8 @@ func (v *vhost) Encode(dst []byte) []byte {
 	dst = record.PutTexts(dst, v.tags)
 	dst = record.PutInt(record.PutInt(dst, v.connectionsMax), v.queuesMax)
 	dst = record.PutField(dst, fieldVHostQuotas, v.quotas.encode())
-	return record.PutField(dst, fieldVHostJobRecords, v.jobs.encode())
+	dst = record.PutField(dst, fieldVHostJobRecords, v.jobs.encode())
+	return record.PutUintField(dst, fieldVHostLocked, uint64(v.lockedMillis))
 }
 
 func (p *policy) Encode(dst []byte) []byte {

@@ -19,6 +19,7 @@ const (
 const (
 	fieldVHostQuotas      record.Tag = 1
 	fieldVHostJobRecords  record.Tag = 2
+	fieldVHostLocked      record.Tag = 3
 	fieldExchangeDeadline record.Tag = 1
 
 	fieldQueueDeletedBefore     record.Tag = 1

@@ -187,6 +187,7 @@ func (r *restorer) vhost() {
 	v.connectionsMax, v.queuesMax = r.Limit(), r.Limit()
 	r.Field(fieldVHostQuotas, func() { v.quotas = r.quotas() })
 	r.Field(fieldVHostJobRecords, func() { v.jobs = r.jobRecords() })
+	v.lockedMillis = int64(r.UintField(fieldVHostLocked))
 	r.s.vhosts[v.name] = v
 	r.s.env.MarkDirty(v)
 }

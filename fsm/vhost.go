@@ -20,6 +20,7 @@ type vhost struct {
 	tags                          []string
 	connectionsMax, queuesMax     int64 // or command.NoLimit
 	quotas                        Quotas
+	lockedMillis                  int64 // when it was locked, or 0; see vhost_lock.go
 	exchanges                     map[string]*exchange
 	queues                        map[string]*queue
 	producers                     map[string]*producer

@@ -15,6 +15,7 @@ type VHostView struct {
 	Bindings                  int   // excluding those of the default exchange
 	Connections, Channels     int
 	Consumers                 int
+	LockedMillis              int64 // when it was locked, or 0 if it is not
 }
 
 // VHosts returns all virtual hosts, sorted by name.
@@ -40,6 +41,6 @@ func (v *vhost) view() VHostView {
 		Name: v.name, Description: v.description, DefaultQueueType: v.defaultQueueType, Tags: slices.Clone(v.tags),
 		MaxConnections: v.connectionsMax, MaxQueues: v.queuesMax,
 		Exchanges: len(v.exchanges) + 1, Queues: len(v.queues), Bindings: v.bindings,
-		Connections: v.sessions, Channels: v.channels, Consumers: v.consumers,
+		Connections: v.sessions, Channels: v.channels, Consumers: v.consumers, LockedMillis: v.lockedMillis,
 	}
 }

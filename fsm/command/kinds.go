@@ -112,6 +112,7 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindRenewJobs:             {"job.renew", feature.Level6, newCommand[RenewJobs]},
 
 	KindOverrideQueue: {"queue.override", feature.Level6, newCommand[OverrideQueue]},
+	KindLockVHost:     {"vhost.lock", feature.Level6, newCommand[LockVHost]},
 
 	KindCreateTopic:    {"topic.create", feature.Level5, newCommand[CreateTopic]},
 	KindAddPartitions:  {"topic.add-partitions", feature.Level5, newCommand[AddPartitions]},

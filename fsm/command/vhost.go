@@ -6,6 +6,7 @@ const (
 	KindDeleteVHost      Kind = 22
 	KindPutVHostLimits   Kind = 34
 	KindPutVHostDefaults Kind = 51
+	KindLockVHost        Kind = 136
 )
 
 // NoLimit means that a limit is not set. Any negative number has the same meaning.
@@ -116,5 +117,31 @@ func (c *PutVHostDefaults) Decode(ref Ref, payload []byte) error {
 func (c *PutVHostDefaults) fields(f codec) codec {
 	f.short(&c.VHost)
 	f.table(&c.Definition)
+	return f
+}
+
+// LockVHost locks or unlocks a virtual host. A locked virtual host confirms and delivers nothing,
+// so that a backup can move it to another cluster. The command needs feature level 6. It fails with
+// NotFound if the virtual host does not exist.
+type LockVHost struct {
+	Ref    Ref
+	Unlock bool
+	Name   string
+}
+
+// Append implements Command.
+func (c *LockVHost) Append(dst []byte) []byte {
+	return c.fields(newEncoder(dst, KindLockVHost, c.Ref)).finishEncode()
+}
+
+// Decode implements Command.
+func (c *LockVHost) Decode(ref Ref, payload []byte) error {
+	c.Ref = ref
+	return c.fields(newDecoder(payload)).finishDecode(KindLockVHost)
+}
+
+func (c *LockVHost) fields(f codec) codec {
+	f.flags(&c.Unlock)
+	f.short(&c.Name)
 	return f
 }

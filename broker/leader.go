@@ -178,7 +178,7 @@ func (l *leaderState) propose(item []byte, description string) bool {
 // beacon returns the leader's part of this node's heartbeat payload.
 func (l *leaderState) beacon(wallMillis int64) *leaderBeacon {
 	n := l.node
-	b := &leaderBeacon{LeaderReport: n.alarms.LeaderReport(l.term), Ahead: map[string]int64{}}
+	b := &leaderBeacon{LeaderReport: n.alarms.LeaderReport(l.term), Ahead: map[string]int64{}, Log: n.stats.log.ownPeriod()}
 	for node, millis := range n.wallClocks.Now(n.voters()) {
 		b.Ahead[node] = millis - wallMillis
 	}

@@ -3,9 +3,11 @@ package broker
 import (
 	"encoding/hex"
 	"encoding/json"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/alarm"
 	"github.com/triagemq/triagemq/broker/internal/clock"
+	"github.com/triagemq/triagemq/broker/logload"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -22,6 +24,7 @@ type beacon struct {
 	MarkHash   string        `json:"hash,omitempty"` // hex
 	Clock      clock.Reading `json:"clock,omitzero"`
 	Epoch      *epochReport  `json:"run,omitempty"`
+	Waiting    bool          `json:"waiting,omitempty"` // commands wait for room in the log
 	Leader     *leaderBeacon `json:"leader,omitempty"`
 }
 
@@ -31,6 +34,8 @@ type leaderBeacon struct {
 	alarm.LeaderReport
 	// Ahead is the offset of each node's wall clock from the sender's, in milliseconds.
 	Ahead map[string]int64 `json:"ahead,omitempty"`
+	// Log is the load on the log during the leader's last sampling interval.
+	Log logload.Totals `json:"log,omitzero"`
 }
 
 // Beacon returns the payload for this node's next heartbeat: its wall clock, alarms, digest and
@@ -38,6 +43,7 @@ type leaderBeacon struct {
 func (n *Node) Beacon() []byte {
 	wall := n.cfg.Clock.Now().UnixMilli()
 	b := beacon{WallMillis: wall, NodeReport: n.alarms.NodeReport(), Epoch: n.epoch.report()}
+	b.Waiting = n.stats.log.isWaiting()
 	n.replica.view(func(s *fsm.State) {
 		index, hash := s.Marked()
 		if b.MarkIndex = index; index > 0 {
@@ -88,12 +94,14 @@ func (n *Node) Heard(node string, encoded []byte) {
 	}
 	n.clockEstimate.Observe(b.Clock, n.medianWallMillis())
 	if b.Leader == nil {
+		n.stats.log.meter.SetWaiting(time.Now(), node, b.Waiting)
 		return
 	}
 	if leadership, _ := n.log.Leadership(); leadership.Node != node || leadership.Term != b.Leader.Term {
 		return // the sender is no longer the leader, or is not yet known to be
 	}
 	n.alarms.ObserveLeader(b.Leader.LeaderReport)
+	n.stats.log.observeLeader(b.Leader.Log)
 	for other, ahead := range b.Leader.Ahead {
 		if other != n.self && other != node {
 			n.wallClocks.Observe(other, b.WallMillis+ahead)

@@ -189,7 +189,7 @@ func (s *sharedSession) submit(ctx context.Context, c command.Command) error {
 		return err
 	}
 	if len(encoded) >= sendAheadBytes {
-		s.node.log.SendAhead(ctx, s.done, encoded)
+		s.node.sendAhead(ctx, s.done, encoded)
 	}
 	select {
 	case s.turn <- struct{}{}:

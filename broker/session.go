@@ -219,7 +219,7 @@ func (s *Session) Submit(ctx context.Context, commands []byte) error {
 	for {
 		part, large := nextPart(commands)
 		if large {
-			s.node.log.SendAhead(ctx, s.done, part)
+			s.node.sendAhead(ctx, s.done, part)
 		}
 		if err := s.node.pipeline.Submit(ctx, &s.lane, part, s.done); err != nil {
 			return err

@@ -42,6 +42,7 @@ type historyTick struct {
 // logProgress says how far a node has followed the log.
 type logProgress struct {
 	followsLeader             bool // the node is receiving the cluster's log entries
+	isLeader                  bool
 	commitIndex, appliedIndex uint64
 }
 
@@ -50,6 +51,7 @@ func (n *Node) logProgress() logProgress {
 	leadership, _ := n.log.Leadership()
 	return logProgress{
 		followsLeader: n.phase() == phaseLive && !cutOff && leadership.Node != "",
+		isLeader:      leadership.Self,
 		commitIndex:   n.log.CommitIndex(),
 		appliedIndex:  n.applied.get(),
 	}

@@ -52,6 +52,7 @@ type rateSampler struct {
 	replica *replica
 	history *historySampler
 	tallies *localTallies
+	log     *logSampler
 
 	table atomic.Pointer[RateTable]
 
@@ -89,10 +90,18 @@ func (r *rateSampler) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticks.C:
-			r.table.Store(r.compute())
-			r.history.sample(r.at)
+			r.sample()
 		}
 	}
+}
+
+func (r *rateSampler) sample() {
+	before := r.at
+	rates := r.compute()
+	r.table.Store(rates)
+	load := r.log.sample(r.at.Sub(before), r.history.progress().isLeader, rates)
+	r.history.sample(r.at)
+	r.history.store.RecordLog(load)
 }
 
 // compute computes the rates of everything that has changed since the last call.

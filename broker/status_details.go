@@ -68,6 +68,8 @@ type NodeDetails struct {
 	// it started.
 	PublishesLost map[fsm.LossCause]uint64 `json:",omitempty"`
 
+	Log LogLoad `json:",omitzero"` // zero if the version of the node or the leader does not report it
+
 	ZoneData zonedata.Status // zero if the node's version does not report it
 	Issuers  []oauth.Status  // of the tokens that the node accepts
 	Backups  *BackupStatus   // nil if the node has no schedule for backups
@@ -123,6 +125,7 @@ func (r *statusReporter) details() NodeDetails {
 	}
 	d.PublishesThrottled = r.counters.throttled.Load()
 	d.PublishesLost = r.losses.OwnTotals()
+	d.Log = r.logLoad.load()
 	d.Fenced = r.link.log.Trouble().Fence != nil
 	d.LeaderContactMillis = r.leaderContactMillis()
 	if leadership.Self {

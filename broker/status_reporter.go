@@ -25,6 +25,7 @@ type statusReporter struct {
 	counters *counters
 	replies  *reply.Router
 	losses   *loss.Table
+	logLoad  *logSampler
 
 	processUse processUseCache
 	sqs        atomic.Pointer[SQSAddrs]       // see Node.ServeSQS

@@ -245,6 +245,8 @@ func (m *testMachine) Heard(node string, beacon []byte) {
 
 func (m *testMachine) CanWait(item []byte) bool { return bytes.HasSuffix(item, []byte("can wait")) }
 
+func (m *testMachine) Committed(replicated.EntryReport) {}
+
 func (m *testMachine) Lost(node string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/bulk"
 )
 
@@ -195,10 +196,12 @@ func (p *proposer) awaitProposal() bool {
 // proposeEntry encodes queued proposals as one log entry, passes it to Raft, and waits until this
 // node has applied it.
 func (p *proposer) proposeEntry() error {
-	p.proposals = p.dequeueEntry(p.proposals, p.batching.entryLimit())
+	report := replicated.EntryReport{Began: time.Now(), LimitBytes: p.batching.entryLimit()}
+	p.proposals = p.dequeueEntry(p.proposals, report.LimitBytes)
 	if len(p.proposals) == 0 {
 		return nil
 	}
+	left, _ := p.queueSize()
 	bytes := 0
 	p.data = p.data[:0]
 	for _, prop := range p.proposals {
@@ -225,6 +228,8 @@ func (p *proposer) proposeEntry() error {
 	count, queuedBytes := p.queueSize()
 	p.batching.recordEntry(now, entryStats{proposals: len(p.proposals), bytes: bytes, took: now.Sub(began), queued: count, queuedBytes: queuedBytes})
 	p.notifyCommit(future.Index())
+	report.Entry, report.Ended, report.LeftWaiting = entry, now, left > 0
+	p.g.machine.Committed(report)
 	return nil
 }
 

@@ -37,6 +37,15 @@ func (s *State) OriginSessions(node string) (connections int) {
 	return connections
 }
 
+// SessionVHost returns the virtual host of a session, or "" if the session does not exist.
+func (s *State) SessionVHost(key SessionKey) string {
+	o := s.origins[key.Origin.Node]
+	if o == nil || o.boot != key.Origin.Boot || o.sessions[key.Conn] == nil {
+		return ""
+	}
+	return o.sessions[key.Conn].vhost.name
+}
+
 // Channels returns the channels of a session, sorted by number.
 func (s *State) Channels(key SessionKey) []ChannelView {
 	o := s.origins[key.Origin.Node]

@@ -8,6 +8,8 @@
 // when a slot differs from the one before. An empty queue therefore needs no memory, and an
 // unchanging backlog needs a few hundred bytes.
 //
+// The load on the replicated log has a fixed array of slots instead (log.go).
+//
 // A value that was not measured is unknown and never zero. The timeline (timeline.go) knows which
 // slots have samples, and each track knows from which slot on it is complete (series.go). table.go
 // enforces the memory limit.

@@ -33,6 +33,7 @@ type Store struct {
 	mu                      sync.Mutex // guards the following fields
 	timeline                timeline
 	queues, vhosts, cluster *table
+	log                     [tierCount][slotsPerTier]logSlot // slot n is at index n % slotsPerTier
 	expiredTick             uint32
 	seed                    maphash.Seed // for readerKey
 }

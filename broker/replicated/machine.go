@@ -3,6 +3,7 @@ package replicated
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/triagemq/triagemq/broker/datafile"
 	"github.com/triagemq/triagemq/broker/stall"
@@ -88,6 +89,9 @@ type Duties interface {
 	// Seal encodes a log entry that contains the items and the leader's time, and appends it to
 	// dst. It is called only between Lead and Follow, and from one goroutine.
 	Seal(dst []byte, items [][]byte) []byte
+	// Committed reports that an entry from Seal has been committed, and that this node has applied
+	// it. It is called on the goroutine that calls Seal, and serves only for statistics.
+	Committed(EntryReport)
 	// Lost reports that another node's stream has broken, which may mean that its process has
 	// exited (see Peers.Gone). It must not block.
 	Lost(node string)
@@ -99,6 +103,15 @@ type Duties interface {
 	SetLayout(ctx context.Context, layout Layout) error
 	// Drained reports whether consumers have no unacknowledged messages.
 	Drained() bool
+}
+
+// EntryReport describes how the leader formed and committed an entry.
+type EntryReport struct {
+	Entry       []byte    // must not be modified
+	Began       time.Time // when the leader began to form the entry
+	Ended       time.Time // when it had applied the entry
+	LimitBytes  int       // the size of a full entry at that time; positive
+	LeftWaiting bool      // the leader had further items, for which the entry had no room
 }
 
 // Neighbour is the part of a Machine that communicates with other nodes outside the log. Its

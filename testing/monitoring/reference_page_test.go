@@ -30,6 +30,8 @@ var parts = []struct {
 			"or a standby without a leader, also reports the findings about the cluster and its nodes."},
 		{"Nodes, leader and quorum", `node_|voters|feature_level`,
 			"[Upgrade a cluster](../operations/upgrades.md#feature-levels) explains the level of the replicated state."},
+		{"Load on the Raft log", `log_`,
+			"[Size a cluster](../operations/sizing.md#how-many-messages-a-cluster-can-process) explains the busy time."},
 		{"Jobs, backlog and waiting time",
 			`jobs|keys|oldest_|queues_|queue_(jobs|keys|oldest|waited|paused|failures|messages_(delayed|limited))`,
 			"[Concepts](../concepts.md#job-states) explains the states of a job."},

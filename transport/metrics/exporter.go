@@ -10,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/findings"
 	"github.com/triagemq/triagemq/broker/jobs"
+	"github.com/triagemq/triagemq/broker/logload"
 	"github.com/triagemq/triagemq/fsm"
 )
 
@@ -23,6 +24,7 @@ type Node interface {
 	JobTotals() fsm.JobCounts
 	Groups(vhost string) []fsm.GroupView
 	JobFinder() *jobs.Finder
+	LogCounts() logload.Counts
 	StreamReads() (delivered, acked uint64)
 }
 

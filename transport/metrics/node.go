@@ -23,6 +23,7 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 	e.collectBuild(s, own)
 	collectResources(s, own)
 	collectReplication(s, own)
+	collectLog(s, e.node.LogCounts())
 	collectSites(s, own)
 	collectCertificates(s, own.Certificates)
 	e.collectFindingCounts(s, own)

@@ -82,6 +82,16 @@ var nodeSection = section{
 	title: "Nodes and sites",
 	entries: []entry{
 		{
+			code: LogBusy, harm: harmDelay, severity: Warning,
+			meaning: "The cluster is near the limit of its throughput. Its log was " +
+				"[busy](../operations/sizing.md#how-many-messages-a-cluster-can-process) for at least " +
+				strconv.Itoa(logBusyPercent) + "% of the last " + inWords(broker.LogLoadSpan) + ". The finding names " +
+				"the virtual host that causes the most load, and ends below " + strconv.Itoa(logBusyClearsBelow) + "%. " +
+				"Only users with the `monitoring` or `administrator` tag see it.",
+			remedy: "Limit the publish rate of that virtual host, move it to a cluster of its own, or " +
+				"[use faster hardware](../operations/sizing.md#when-the-log-is-at-its-limit).",
+		},
+		{
 			code: DiskFilling, harm: harmRisk, severity: Warning,
 			meaning: "A node is [forecast](#virtual-hosts) to raise a disk alarm. The finding gives the " +
 				"time left, and says so if stored messages do not explain the growth. Only users with the " +

@@ -92,6 +92,7 @@ const (
 	LargestVHost        Code = "largest_vhost"
 	JobEventsSkipped    Code = "job_events_skipped"
 	JobRecordsShortened Code = "job_records_shortened"
+	LogBusy             Code = "log_busy"
 	DiskFilling         Code = "disk_filling"
 	Certificate         Code = "certificate"
 	Versions            Code = "versions"

@@ -474,11 +474,14 @@ var otherIncidents = []incident{
 func TestIncidents(t *testing.T) {
 	for name, incidents := range map[string][]incident{
 		"queues": append(healthyQueues, queueIncidents...), "streams and schedules": otherIncidents,
-		"feeds":       feedIncidents,
-		"topics":      topicIncidents,
-		"losses":      lossIncidents,
-		"batches":     batchIncidents,
-		"job records": append(jobRecordIncidents, incident{name: fsm.JobStream, set: func(*scene, string) {}}),
+		"feeds":              feedIncidents,
+		"topics":             topicIncidents,
+		"losses":             lossIncidents,
+		"batches":            batchIncidents,
+		"slow log":           {slowLog},
+		"full log":           {fullLog},
+		"log with a backlog": {backloggedLog},
+		"job records":        append(jobRecordIncidents, incident{name: fsm.JobStream, set: func(*scene, string) {}}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inScene(t, func(s *scene) {
@@ -501,7 +504,7 @@ func watchIncidents(s *scene, incidents []incident) {
 	var list *List
 	for elapsed := interval; elapsed < end; elapsed += interval {
 		s.pause(interval)
-		list = s.monitor.Work()
+		list = &List{all: merge(s.monitor.nodesList.Load().List, s.monitor.Work())}
 		for _, c := range incidents {
 			got := codesAbout(list, c.name)
 			if got != c.codes && (c.codes == "" || elapsed >= settled) && !failed[c.name] {

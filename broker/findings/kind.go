@@ -110,7 +110,7 @@ var kinds = []KindTraits{
 		path: "cluster",
 		codes: []Code{
 			QuotasExceedNode, Versions, ZoneDataDiffers, SwitchStuck, VotersInOneZone, IssuersDiffer, BackupFailed,
-			BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer, FixedLimit,
+			BackupOverdue, BackupCleanupFailed, BackupSettingsDiffer, FixedLimit, LogBusy,
 		},
 		newExaminer: examinedElsewhere, // by nodeExaminer and vhostExaminer
 	},

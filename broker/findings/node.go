@@ -59,6 +59,7 @@ func (e *nodeExaminer) examine(r *round, facts *nodeFacts, work *workSummary) (s
 		checkBackups(r, facts.details)
 	}
 	checkIssuers(r, facts.details)
+	checkLog(r, logLoadOf(facts.details))
 	checkCapacity(r, slices.DeleteFunc(slices.Clone(facts.details), broker.NodeDetails.IsStandby), work.usage)
 	summary.diskRoom = e.checkDisks(r, facts.details, work.usage)
 	summary.memoryAlarm = findMemoryAlarm(facts.details)

@@ -29,6 +29,8 @@ func TestClusterTabs(t *testing.T) {
 	p.must(p.See(p.ctx, browser.Look{Width: 1440, Height: 900}))
 	p.navigate("cluster")
 	p.awaitText("td div", "Kafka "+n.Kafka)
+	p.awaitText(".plot[role=img]", "Busy: first")
+	p.await(plotHasColorOf("log_commit_ms"))
 	p.click(".tabs a", "Sites")
 	p.awaitText(".explanation", "This cluster has no standby site")
 	p.click(".tabs a", "Backups")

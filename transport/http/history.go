@@ -28,7 +28,10 @@ func (r *request) historySpan() time.Duration { return time.Duration(rangeParam.
 // getTotalHistory returns the history of the cluster, or of the part of it that the user may see.
 func (h *historyHandlers) getTotalHistory(r *request) (response, error) {
 	if r.isMonitor() {
-		return ok(chartObject(h.broker.History().Cluster(r.historySpan())))
+		chart, loads := h.broker.History().ClusterWithLog(r.historySpan())
+		out := historyOf(chart)
+		addLogColumns(&out, loads)
+		return ok(objectOf(out))
 	}
 	return h.vhostsHistory(r, r.visibleVHosts())
 }

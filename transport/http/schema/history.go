@@ -34,6 +34,17 @@ type History struct {
 	// The peak number of messages that wait in the queue itself. It is present only for a delay
 	// queue, or a queue of dead letters or deleted messages.
 	Stored any `json:"stored,omitempty" type:"[]*int64"`
+	// The share of the time for which the Raft log was busy, from 0 to 1. The fields about the log
+	// are present only in the history of the cluster, for users with the `monitoring` or
+	// `administrator` tag. They are null while the leader runs a version that does not measure
+	// them.
+	LogBusy any `json:"log_busy,omitempty" type:"[]*float64"`
+	// The average time to commit a log entry, in milliseconds.
+	LogCommitMillis any `json:"log_commit_ms,omitempty" type:"[]*float64"`
+	// The average time that the leader took to apply a log entry, in milliseconds.
+	LogApplyMillis any `json:"log_apply_ms,omitempty" type:"[]*float64"`
+	// The average size of a log entry.
+	LogEntryBytes any `json:"log_entry_bytes,omitempty" type:"[]*float64"`
 }
 
 // LagHistory is the lag of a stream's consumer names over time.

@@ -65,12 +65,13 @@ export function HistoryCharts({vhost, queue}) {
   const range = useStore(selectedRange);
   const url = queue ? path`history/${vhost}/${queue}` : vhost ? path`history/${vhost}` : 'history';
   const {data, error} = usePolling(url, {range});
-  return html`<${HistorySection} title="History" charts=${chartsOf(data)} data=${data} error=${error} />`;
+  const values = 'the average rates and the peak counts and age';
+  return html`<${HistorySection} title="History" charts=${chartsOf(data)} ...${{data, error, values}} />`;
 }
 
 // HistorySection shows charts of the arrays in data, below the buttons that set selectedRange and
-// below its children.
-export function HistorySection({title, charts, data, error, children}) {
+// below its children. values says what a point shows if it covers several samples.
+export function HistorySection({title, charts, data, error, values = 'the peak value', children}) {
   const range = useStore(selectedRange);
   const [hovered, setHovered] = useState(null);
   return html`
@@ -108,7 +109,7 @@ export function HistorySection({title, charts, data, error, children}) {
       </div>
       ${charts.length > 0 &&
       html`
-        <p class="history-note muted">${data && describeHistory(charts, data)}</p>
+        <p class="history-note muted">${data && describeHistory(charts, data, values)}</p>
         <${HistoryTable} charts=${charts} history=${data} />
       `}
     </section>
@@ -121,7 +122,7 @@ function knownIndexes(charts, history) {
   return history.times.flatMap((_, i) => (columns.some(values => values[i] !== null) ? [i] : []));
 }
 
-function describeHistory(charts, history) {
+function describeHistory(charts, history, values) {
   const known = knownIndexes(charts, history);
   const sentences = [];
   if (history.shortened)
@@ -130,9 +131,6 @@ function describeHistory(charts, history) {
     return 'There are no samples yet. A node takes one every 5 seconds while it is in sync with its cluster.';
   else if (known.length < history.times.length)
     sentences.push('Gaps are times when this node was not running or not in sync with its cluster.');
-  const values = charts.some(chart => chart.axis === rateAxis)
-    ? 'the average rates and the peak counts and age'
-    : 'the peak value';
   if (history.every > 5)
     sentences.push(`Each point covers ${formatDuration(history.every)}, with ${values}.`);
   return sentences.join(' ');

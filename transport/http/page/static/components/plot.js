@@ -1,7 +1,7 @@
 // Plot draws lines over time with uPlot. No other module uses that library.
 
 import {html, useEffect, useRef, useState} from '../vendor/preact.js';
-import {formatDuration} from '../format.js';
+import {formatBytes, formatDuration} from '../format.js';
 
 // library is the promise of uPlot. It is loaded when the first plot appears, because it initializes
 // Intl, which would delay the first paint.
@@ -39,6 +39,9 @@ const day = 24 * hour;
 // its upper end.
 export const rateAxis = {steps: decimalSteps(-1, 10), label: n => `${compact(n)}/s`, top: 1};
 export const countAxis = {steps: decimalSteps(0, 10), label: compact, top: 4};
+export const shareAxis = {steps: [0.25, 0.5, 1], label: share => `${100 * share}%`, top: 1};
+export const millisAxis = {steps: decimalSteps(-1, 6), label: ms => `${Number(ms.toPrecision(3))} ms`, top: 1};
+export const bytesAxis = {steps: Array.from({length: 20}, (_, i) => 256 << i), label: n => formatBytes(n), top: 1024};
 export const durationAxis = {
   steps: [
     ...[1, 2, 5, 10, 15, 30],

@@ -1,5 +1,5 @@
-// This view shows the nodes with their roles and replication lag, and the findings about the
-// cluster and its nodes.
+// This view shows the nodes with their roles and replication lag, the findings about the cluster
+// and its nodes, and the load on the log.
 
 import {html} from '../vendor/preact.js';
 import {request} from '../api.js';
@@ -7,6 +7,7 @@ import {usePolling} from '../polling.js';
 import {Badge} from '../components/badge.js';
 import {confirm} from '../components/dialog.js';
 import {ObjectFindings} from '../components/findings.js';
+import {LogCharts} from '../components/log_charts.js';
 import {notify} from '../components/notice.js';
 import {Table} from '../components/table.js';
 import {ErrorMessage} from '../components/error_message.js';
@@ -34,6 +35,7 @@ export function Nodes() {
       rows=${data?.nodes.map(n => ({...n, ...nodes?.find(m => m.name === n.id)}))}
       id=${n => n.server}
     />
+    ${hasTag('monitoring') && html`<${LogCharts} />`}
   `;
 }
 

@@ -34,6 +34,7 @@ Workloads:
   throughput  publish and consume as fast as possible
   rate        measure latency at a fixed message rate
   cost        count system calls, context switches and allocations per log entry and per message
+  ceiling     compare the sizing rule with the highest rate, also on a slow disk and a slow link
   mixed       run a queue, keys, a stream and SQS in turn, for the profiles of --profiles
   soak        like rate, and check whether memory use levels off
   lone        measure the latency of single messages on an idle cluster
@@ -89,6 +90,9 @@ type options struct {
 	nodes  int           // the size of a cluster
 	jobIDs *bench.JobIDs // nil if messages have no IDs
 
+	fsyncDelay time.Duration // added to each fsync of the nodes
+	linkDelay  time.Duration // added to each direction between the nodes
+
 	flags []string // the original flag arguments, for the child process
 }
 
@@ -124,7 +128,8 @@ func run(ctx context.Context, args []string) error {
 		"rate, mixed, soak, browse, jobs, install, failover, standby: total messages per second")
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
 	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished",
-		"jobs, standby: comma-separated `names` of the parts to run (jobs: throughput,backlog,finished,members; standby: latency,lag,switch)")
+		"jobs, standby, ceiling: comma-separated `names` of the parts to run "+
+			"(jobs: throughput,backlog,finished,members; standby: latency,lag,switch; ceiling: fast,disk,link)")
 	fs.IntVar(&o.rounds, "rounds", 6,
 		"jobs, standby: `number` of comparisons (jobs: throughput with and without records or a batch; standby: latencies)")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
@@ -151,6 +156,10 @@ func run(ctx context.Context, args []string) error {
 	if name == "standby" {
 		o.parts, o.rate, o.rounds = "latency,lag,switch", 5000, 4
 	}
+	if name == "ceiling" {
+		o.parts, o.duration = strings.Join(ceilingSetups, ","), 4*time.Second
+		o.client, o.window = "lean", saturatingWindow
+	}
 	if err := fs.Parse(args[1:]); err != nil {
 		return err
 	}
@@ -159,7 +168,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	o.flags = args[1 : len(args)-fs.NArg()]
 	f, ok := workloads[name]
-	if !ok && name != "jobs" && name != "standby" {
+	if !ok && name != "jobs" && name != "standby" && name != "ceiling" {
 		return fmt.Errorf("unknown workload %q; run triagemq-bench help to list them", name)
 	}
 	if _, ok := clients[o.client]; !ok {
@@ -183,6 +192,9 @@ func run(ctx context.Context, args []string) error {
 	}
 	if name == "standby" {
 		return standby(ctx, o)
+	}
+	if name == "ceiling" {
+		return ceiling(ctx, o)
 	}
 	return withCluster(ctx, o, f)
 }
@@ -210,11 +222,11 @@ func withCluster(ctx context.Context, o options, f func(context.Context, *harnes
 	ready, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	cfg := harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: o.nodes, SQS: o.sqs, Args: args}
-	c, err := bench.Open(ready, cfg)
+	c, closeCluster, err := o.openDelayed(ready, cfg)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	defer closeCluster()
 	if err := harness.Declare(c.Nodes[0], queue, nil); err != nil {
 		return err
 	}

@@ -1,13 +1,18 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/triagemq/triagemq/testing/bench"
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
@@ -52,4 +57,41 @@ func TestCostTable(t *testing.T) {
 	if want := "| Writes | 15 / 0.30 | 15 / 0.30 | 15 / 0.30 |\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("costTable() = %q, want the last row %q", got, want)
 	}
+}
+
+// TestCeiling checks that a real leader counts busy time, and that nodes form a cluster over the
+// slow link. It does not check the speed.
+func TestCeiling(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has the address " + harness.SlowLinkHost)
+	}
+	o := options{
+		binary: harness.Binary(t), dir: t.TempDir(), logLevel: "warn", nodes: 3, linkDelay: addedLinkDelay,
+		client: "lean", publishers: 1, consumers: 1, window: 16, bodyBytes: 1024,
+	}
+	err := withCluster(t.Context(), o, func(ctx context.Context, c *harness.Cluster, o options) error {
+		run, stop := bench.Start(ctx, new(bench.Meter), o.newCrowd(c.Nodes, queue))
+		defer stop()
+		run, cancel := context.WithTimeout(run, time.Minute)
+		defer cancel()
+		return harness.Poll(run, func() error { return expectDelayedCommits(run, c) })
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func expectDelayedCommits(ctx context.Context, c *harness.Cluster) error {
+	leader, err := c.AwaitLeader(ctx)
+	if err != nil {
+		return err
+	}
+	m, err := readLogMetrics(ctx, leader)
+	if err != nil {
+		return err
+	}
+	if m.entries < 50 || m.busySeconds == 0 || m.commitSeconds/m.entries < 2*addedLinkDelay.Seconds() {
+		return fmt.Errorf("the leader reports %+v, want busy time and 50 commits of a round trip each", m)
+	}
+	return nil
 }

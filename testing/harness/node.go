@@ -337,6 +337,12 @@ func (n *Node) TakeSnapshot(ctx context.Context) error {
 	return err
 }
 
+// Metrics returns the text of the node's /metrics.
+func (n *Node) Metrics(ctx context.Context) (string, error) {
+	body, err := n.get(ctx, "/metrics")
+	return string(body), err
+}
+
 func (n *Node) get(ctx context.Context, path string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/testing/bench"
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // These are the names of the disks.
@@ -36,15 +37,6 @@ func (d disk) name() string {
 }
 
 // command returns the command line that runs argv on this disk.
-//
-// With -DDD, the process that was started becomes the server, and strace detaches into a session of
-// its own. Signals therefore go straight to the server, and strace's CPU time is not counted as the
-// server's. The strace process exits when the last process that it traces has exited.
-//
-// Even with --seccomp-bpf, strace stops a new thread at every system call until that thread makes
-// one of the traced calls. That would slow down all network I/O of threads that never call fsync.
-// The list therefore includes a call that each thread makes when it starts: set_robust_list in the
-// C library, and sigaltstack in Go.
 func (d disk) command(argv ...string) []string {
 	if d.Delay == 0 {
 		return argv
@@ -52,9 +44,7 @@ func (d disk) command(argv ...string) []string {
 	if d.library != "" {
 		return append([]string{"env", "LD_PRELOAD=" + d.library}, argv...)
 	}
-	return append([]string{"strace", "-DDD", "-f", "--seccomp-bpf", "-o", os.DevNull,
-		"-e", "trace=fsync,fdatasync,set_robust_list,sigaltstack",
-		"-e", fmt.Sprint("inject=fsync,fdatasync:delay_exit=", d.Delay.Microseconds())}, argv...)
+	return append(harness.SlowDisk(d.Delay), argv...)
 }
 
 // checkDelayed returns an error if confirms were so fast that they cannot have waited for an fsync

@@ -45,12 +45,13 @@ const (
 
 // DrainSeconds estimates the time until the queue has no ready messages, at the current rate. ok is
 // false if the backlog is not shrinking, or if the time depends on how it is spread over the keys.
-func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates) (seconds float64, ok bool) {
+// now is the cluster's time.
+func DrainSeconds(q *fsm.QueueDetail, rates *broker.Rates, now time.Time) (seconds float64, ok bool) {
 	switch {
 	case q.Ready == 0:
 		return 0, true
 	// The rates are a few seconds old, so they may not show a pause or a lost consumer yet.
-	case !hasWorkers(q, rates) || q.Paused || isRefusing(q, time.Now()):
+	case !hasWorkers(q, rates) || q.Paused || isRefusing(q, now):
 		return 0, false
 	case waitsForBusiestKey(q) || rates.Counts[fsm.PublishCount] >= allowedPerSecond(q):
 		return 0, false
@@ -121,21 +122,22 @@ func hasWorkers(q *fsm.QueueDetail, rates *broker.Rates) bool {
 	return q.Consumers > 0 || q.Held > 0 || polled > 0
 }
 
-// Backlog returns the queue's backlog state and a human-readable explanation.
-func Backlog(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
+// Backlog returns the queue's backlog state and a human-readable explanation. now is the cluster's
+// time, because the times in q come from the log, and this node's clock may be wrong.
+func Backlog(q *fsm.QueueDetail, rates *broker.Rates, now time.Time) (state, text string) {
 	switch {
 	case q.Paused:
 		return BacklogPaused, "the queue is paused"
 	case q.DelayQueue:
 		return BacklogScheduled, delayQueueText(q)
 	case q.Ready == 0 || q.Consumers > 0:
-		return diagnoseWorkers(q, rates)
+		return diagnoseWorkers(q, rates, now)
 	case storesDeadLetters(q):
 		return BacklogKept, "dead letters stay here until you replay or delete them"
 	case q.Name == fsm.DeletedQueue:
 		return BacklogKept, "deleted messages stay here for ten minutes"
 	case hasWorkers(q, rates):
-		return diagnoseWorkers(q, rates)
+		return diagnoseWorkers(q, rates, now)
 	}
 	return BacklogNoConsumer, "the queue has no consumers"
 }
@@ -143,7 +145,7 @@ func Backlog(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
 // diagnoseWorkers diagnoses a queue that has workers or no ready messages. q.Held counts the
 // unacked messages, q.Takes is set if a consumer could receive another message, and rates.Ready is
 // the change in ready messages per second.
-func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text string) {
+func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates, now time.Time) (state, text string) {
 	in := rates.Counts[fsm.PublishCount]
 	out := max(in-rates.Ready, 0) // acknowledged, rejected or expired
 	acked := rates.Counts[fsm.AckCount] + rates.Counts[fsm.DeliverNoAckCount] + rates.Counts[fsm.GetNoAckCount]
@@ -151,11 +153,11 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 	failed := rates.Counts[fsm.FailCount]
 	stalled := 0.0
 	if q.StalledMillis != 0 {
-		stalled = max(time.Since(time.UnixMilli(q.StalledMillis)).Seconds(), 0)
+		stalled = max(now.Sub(time.UnixMilli(q.StalledMillis)).Seconds(), 0)
 	}
 	// The rates are a few seconds old, so they do not show work that has only just begun.
 	justBegun := q.StalledMillis != 0 && stalled < stuckBlockingSeconds
-	renewing := q.Held > 0 && time.Now().UnixMilli() < q.RenewingUntilMillis
+	renewing := q.Held > 0 && now.UnixMilli() < q.RenewingUntilMillis
 	deliverable := q.Ready - q.Limited
 	switch {
 	case stalled >= stuckSeconds && failed == 0 && q.Ready == 0 && !renewing:
@@ -172,7 +174,7 @@ func diagnoseWorkers(q *fsm.QueueDetail, rates *broker.Rates) (state, text strin
 		return BacklogNone, ""
 	case delivered > 0 && rates.Counts[fsm.RedeliverCount] > delivered/2 && acked <= delivered/2:
 		return BacklogFailing, "most deliveries are redeliveries of messages that were returned to the queue" + lastErrorSuffix(q)
-	case isRefusing(q, time.Now()):
+	case isRefusing(q, now):
 		return BacklogRefusing, fmt.Sprintf("the queue has refused publishes at its limit in the last minute: %.1f/s accepted, %.1f/s out", in, out)
 	case deliverable == 0:
 		return BacklogLimited, "order or a limit holds back every ready message, so more consumers would not help"

@@ -45,7 +45,7 @@ func TestBacklogStates(t *testing.T) {
 		q := &fsm.QueueDetail{}
 		q.Name, q.Ready = "q", 5
 		c.set(q)
-		state, text := Backlog(q, &broker.Rates{})
+		state, text := Backlog(q, &broker.Rates{}, time.Now())
 		if state != c.state {
 			t.Errorf("%s: the state is %q, want %q", c.name, state, c.state)
 		}
@@ -59,7 +59,7 @@ func TestOnlyAQueueWithWorkersHasADrainTime(t *testing.T) {
 	for consumers, want := range []float64{0, 5} {
 		q := &fsm.QueueDetail{}
 		q.Ready, q.Consumers = 10, consumers
-		if got, _ := DrainSeconds(q, &broker.Rates{Ready: -2}); got != want {
+		if got, _ := DrainSeconds(q, &broker.Rates{Ready: -2}, time.Now()); got != want {
 			t.Errorf("with %d consumers, the estimate is %g seconds, want %g", consumers, got, want)
 		}
 	}
@@ -81,13 +81,13 @@ func TestBacklogBehindARateHasAnAgeAndADrainTime(t *testing.T) {
 				s.Errorf("%s: the oldest job is %v old, want 65 seconds", name, age)
 			}
 			want := float64(q.Ready) * perJobSeconds
-			if got, _ := DrainSeconds(q, &broker.Rates{}); got != want {
+			if got, _ := DrainSeconds(q, &broker.Rates{}, time.Now()); got != want {
 				s.Errorf("%s drains in %g seconds, want %g", name, got, want)
 			}
 			var overloaded broker.Rates
 			overloaded.Counts[fsm.PublishCount] = 1
 			for _, overloaded.Ready = range []float64{0, -1} {
-				if got, drains := DrainSeconds(q, &overloaded); drains {
+				if got, drains := DrainSeconds(q, &overloaded, time.Now()); drains {
 					s.Errorf("%s drains in %g seconds, although jobs arrive faster than the limit", name, got)
 				}
 			}
@@ -106,7 +106,7 @@ func TestBacklogBehindOneOfSeveralKeysHasNoDrainTime(t *testing.T) {
 			s.pause(time.Second)
 			q := &s.node.QueueDetails([]fsm.ObjectName{{VHost: "/", Name: name}})[0]
 			for _, rates := range []*broker.Rates{{}, {Ready: -0.2}} {
-				if got, drains := DrainSeconds(q, rates); drains != want {
+				if got, drains := DrainSeconds(q, rates, time.Now()); drains != want {
 					s.Errorf("%s: the estimate is %g seconds, want one: %v", name, got, want)
 				}
 			}

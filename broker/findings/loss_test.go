@@ -175,14 +175,15 @@ func TestLossEndsSomeMinutesLaterOrWithItsQueue(t *testing.T) {
 }
 
 func TestFullQueueIsNotCatchingUp(t *testing.T) {
+	now := time.Now().Add(-24 * time.Hour) // This node's clock is a day ahead of the log.
 	for age, want := range map[time.Duration]string{time.Second: BacklogRefusing, time.Hour: BacklogCatchingUp} {
-		q := &fsm.QueueDetail{Takes: true, RefusedMillis: time.Now().Add(-age).UnixMilli()}
+		q := &fsm.QueueDetail{Takes: true, RefusedMillis: now.Add(-age).UnixMilli()}
 		q.Ready, q.Consumers = 20, 1
 		rates := &broker.Rates{Ready: -1}
-		if got, _ := Backlog(q, rates); got != want {
+		if got, _ := Backlog(q, rates, now); got != want {
 			t.Errorf("%v after a refusal, the backlog is %q, want %q", age, got, want)
 		}
-		if _, drains := DrainSeconds(q, rates); drains != (want == BacklogCatchingUp) {
+		if _, drains := DrainSeconds(q, rates, now); drains != (want == BacklogCatchingUp) {
 			t.Errorf("%v after a refusal, whether the queue drains is %v", age, drains)
 		}
 	}

@@ -36,17 +36,17 @@ func TestBacklog(t *testing.T) {
 		"an imminent delivery":          {queue(1, 0, 1, true), broker.Rates{}, nil, findings.BacklogNone},
 		"a consumer that has just left": {queue(4, 0, 0, false), broker.Rates{Ready: -2, Counts: counts{fsm.AckCount: 2}}, nil, findings.BacklogNoConsumer},
 	} {
-		if drain, why := backlogFields(&c.queue, &c.rates)[0].value, backlogFields(&c.queue, &c.rates)[1].value; drain != c.drain || why != c.why {
+		if drain, why := backlogFields(&c.queue, &c.rates, time.Now())[0].value, backlogFields(&c.queue, &c.rates, time.Now())[1].value; drain != c.drain || why != c.why {
 			t.Errorf("%s: drain time = %v and diagnosis = %q, want %v and %q", name, drain, why, c.drain, c.why)
 		}
 	}
 	rejecting := queue(100, 1, 1, false)
-	if _, text := findings.Backlog(&rejecting, &broker.Rates{Ready: -3, Counts: counts{fsm.PublishCount: 20, fsm.DeliverCount: 23, fsm.AckCount: 19}}); text != "consumers are catching up: 20.0/s in, 23.0/s out" {
+	if _, text := findings.Backlog(&rejecting, &broker.Rates{Ready: -3, Counts: counts{fsm.PublishCount: 20, fsm.DeliverCount: 23, fsm.AckCount: 19}}, time.Now()); text != "consumers are catching up: 20.0/s in, 23.0/s out" {
 		t.Errorf("findings.Backlog() = %q, want consumers catching up at 20.0/s in and 23.0/s out", text)
 	}
 	failing := queue(0, 0, 1, true)
 	failing.Jobs.Retrying, failing.Failure = 2, "no route to host"
-	if _, text := findings.Backlog(&failing, &broker.Rates{}); text != "2 messages failed and are waiting to be retried; last error: no route to host" {
+	if _, text := findings.Backlog(&failing, &broker.Rates{}, time.Now()); text != "2 messages failed and are waiting to be retried; last error: no route to host" {
 		t.Errorf("findings.Backlog() = %q, want 2 messages waiting for a retry, with the last error", text)
 	}
 }
@@ -168,9 +168,9 @@ func TestBacklogOfIncidents(t *testing.T) {
 		},
 	} {
 		c.queue.Failure = "smtp down"
-		state, text := findings.Backlog(&c.queue, &c.rates)
-		late := (&queueFilter{lateSeconds: 5}).matches(&c.queue, &c.rates)
-		failing := (&queueFilter{failing: true}).matches(&c.queue, &c.rates)
+		state, text := findings.Backlog(&c.queue, &c.rates, time.Now())
+		late := (&queueFilter{lateSeconds: 5}).matches(&c.queue, &c.rates, time.Now())
+		failing := (&queueFilter{failing: true}).matches(&c.queue, &c.rates, time.Now())
 		if state != c.want || late != c.late || failing != c.failing || strings.Contains(text, "smtp down") != c.failing {
 			t.Errorf("%s: backlog = %q (%s), late = %t, failing = %t; want %q, %t, %t", name, state, text, late, failing, c.want, c.late, c.failing)
 		}

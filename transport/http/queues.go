@@ -141,6 +141,7 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 	}
 	// All ages refer to one instant, so that they can be compared.
 	now := time.Now()
+	clusterNow := r.clusterTime()
 	for chunk := range slices.Chunk(names, queueChunkSize) {
 		for _, q := range h.broker.QueueDetails(chunk) {
 			o := queueBasics(&q, &nodes)
@@ -156,7 +157,7 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 					// A failure reason can reveal message contents.
 					q.Failure = ""
 				}
-				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates)...)
+				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates, clusterNow)...)
 				if wantsMessageStats {
 					o = append(o, field{"message_stats", talliedStats(queueCounters, q.Meter.Counts, queueRates, tallies[q.Serial])})
 				}
@@ -329,13 +330,13 @@ func appendJobFields(o object, q *fsm.QueueDetail, now time.Time) object {
 }
 
 // backlogFields returns the fields that say when a queue will be empty and why it has a backlog.
-func backlogFields(q *fsm.QueueDetail, rates *broker.Rates) object {
+func backlogFields(q *fsm.QueueDetail, rates *broker.Rates, now time.Time) object {
 	var drainTime any
-	seconds, drains := findings.DrainSeconds(q, rates)
+	seconds, drains := findings.DrainSeconds(q, rates, now)
 	if drains {
 		drainTime = seconds
 	}
-	state, text := findings.Backlog(q, rates)
+	state, text := findings.Backlog(q, rates, now)
 	return object{{"drain_time", drainTime}, {"backlog", state}, {"backlog_reason", text}}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/url"
 	"slices"
+	"time"
 	"strings"
 
 	"github.com/triagemq/triagemq/broker"
@@ -61,9 +62,10 @@ func (h *queueHandlers) filterQueues(r *request, names []fsm.ObjectName) []fsm.O
 		return names
 	}
 	matching, table := names[:0], h.broker.Rates()
+	now := r.clusterTime()
 	for chunk := range slices.Chunk(names, queueChunkSize) {
 		for _, q := range h.broker.QueueDetails(chunk) {
-			if rates := table.Of(q.Serial); f.matches(&q, &rates) {
+			if rates := table.Of(q.Serial); f.matches(&q, &rates, now) {
 				matching = append(matching, queueNameOf(&q))
 			}
 		}
@@ -71,11 +73,11 @@ func (h *queueHandlers) filterQueues(r *request, names []fsm.ObjectName) []fsm.O
 	return matching
 }
 
-func (f *queueFilter) matches(q *fsm.QueueDetail, rates *broker.Rates) bool {
+func (f *queueFilter) matches(q *fsm.QueueDetail, rates *broker.Rates, now time.Time) bool {
 	if f.stream != nil && *f.stream != (q.Stream != nil) {
 		return false
 	}
-	state, _ := findings.Backlog(q, rates)
+	state, _ := findings.Backlog(q, rates, now)
 	return lateSeconds(q, state) >= float64(f.lateSeconds) &&
 		(!f.failing || q.Jobs.Retrying > 0 || state == findings.BacklogFailing) &&
 		(len(f.backlogs) == 0 || slices.Contains(f.backlogs, state))

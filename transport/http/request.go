@@ -4,6 +4,7 @@ import (
 	"context"
 	nethttp "net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -48,6 +49,9 @@ type requestBody struct {
 func (r *request) ctx() context.Context { return r.http.Context() }
 
 func (r *request) vhost() string { return r.pathArgs["vhost"] }
+
+// clusterTime returns the time of the log, which does not depend on this node's clock.
+func (r *request) clusterTime() time.Time { return time.UnixMilli(r.server.broker.ClusterMillis()) }
 
 // view calls f with this node's replicated state, under the state's lock.
 func (r *request) view(f func(s *fsm.State)) { r.server.broker.View(f) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/triagemq/triagemq/transport/wire"
 )
@@ -49,8 +50,8 @@ type Channel struct {
 	events Events
 
 	// These fields hold the message being received. They belong to the reader goroutine.
-	delivery       *Delivery
-	returned       *Return
+	delivery       Delivery
+	returned       *Return // nil if the message is a delivery
 	content        *Content
 	remainingBytes uint64
 
@@ -214,8 +215,10 @@ func (ch *Channel) handleMethod(id wire.MethodID, arguments []byte) error {
 		if err := m.Decode(arguments); err != nil {
 			return err
 		}
-		ch.delivery = &Delivery{Consumer: m.ConsumerTag, Tag: m.DeliveryTag, Redelivered: m.Redelivered, Content: Content{Exchange: string(m.Exchange), Key: string(m.RoutingKey)}}
-		ch.content = &ch.delivery.Content
+		d := &ch.delivery
+		d.Consumer, d.Tag, d.Redelivered = m.ConsumerTag, m.DeliveryTag, m.Redelivered
+		d.Exchange, d.Key = reuseString(d.Exchange, m.Exchange), reuseString(d.Key, m.RoutingKey)
+		ch.content = &d.Content
 	case wire.IDBasicReturn:
 		var m wire.BasicReturn
 		if err := m.Decode(arguments); err != nil {
@@ -247,6 +250,14 @@ func (ch *Channel) handleMethod(id wire.MethodID, arguments []byte) error {
 	return nil
 }
 
+// reuseString returns b as a string. It does not allocate if b equals previous.
+func reuseString(previous string, b []byte) string {
+	if previous == string(b) {
+		return previous
+	}
+	return string(b)
+}
+
 func (ch *Channel) isClosing() bool {
 	ch.conn.mu.Lock()
 	defer ch.conn.mu.Unlock()
@@ -266,7 +277,7 @@ func (ch *Channel) handleHeader(payload []byte) error {
 		return fmt.Errorf("%w: content header without a preceding method", wire.ErrFrame)
 	}
 	ch.content.Properties = append([]byte(nil), h.Properties...)
-	ch.content.Body = make([]byte, 0, min(h.BodySize, bodyPreallocBytesMax))
+	ch.content.Body = []byte{}
 	ch.remainingBytes = h.BodySize
 	ch.dispatchIfComplete()
 	return nil
@@ -275,6 +286,10 @@ func (ch *Channel) handleHeader(payload []byte) error {
 func (ch *Channel) handleBody(payload []byte) error {
 	if ch.content == nil || ch.content.Properties == nil || uint64(len(payload)) > ch.remainingBytes {
 		return fmt.Errorf("%w: body frame without a content header, or longer than the declared size", wire.ErrFrame)
+	}
+	// For a body in a single frame, append allocates without clearing the memory first.
+	if len(ch.content.Body) == 0 && uint64(len(payload)) < ch.remainingBytes {
+		ch.content.Body = slices.Grow(ch.content.Body, int(min(ch.remainingBytes, bodyPreallocBytesMax)))
 	}
 	ch.content.Body = append(ch.content.Body, payload...)
 	ch.remainingBytes -= uint64(len(payload))
@@ -287,11 +302,11 @@ func (ch *Channel) dispatchIfComplete() {
 	if ch.remainingBytes > 0 {
 		return
 	}
-	delivery, returned := ch.delivery, ch.returned
-	ch.delivery, ch.returned, ch.content = nil, nil, nil
-	if delivery != nil {
-		ch.events.Delivered(*delivery)
-		return
+	if ch.returned != nil {
+		ch.events.Returned(*ch.returned)
+	} else {
+		ch.events.Delivered(ch.delivery)
 	}
-	ch.events.Returned(*returned)
+	ch.delivery.Properties, ch.delivery.Body = nil, nil
+	ch.returned, ch.content = nil, nil
 }

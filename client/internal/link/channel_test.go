@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"reflect"
 	"testing"
 
 	"github.com/triagemq/triagemq/transport/wire"
@@ -156,5 +157,34 @@ func TestChannelNumbers(t *testing.T) {
 	openChannel(t, c)
 	if _, err := c.Open(t.Context(), newEvents()); !errors.Is(err, errNoChannel) {
 		t.Errorf("Open() of a third channel with channel_max 2 = %v, want errNoChannel", err)
+	}
+}
+
+// TestDeliveriesShareNothing checks that the state which a channel reuses for each message does not
+// leak from one delivery into another.
+func TestDeliveriesShareNothing(t *testing.T) {
+	want := []Delivery{
+		{Tag: 1, Redelivered: true, Content: Content{Exchange: "x", Key: "a", Properties: []byte{0x80, 0, 1, 'a'}, Body: []byte("one")}},
+		{Tag: 2, Content: Content{Exchange: "x", Key: "b", Properties: []byte{0x80, 0, 1, 'b'}, Body: []byte("two")}},
+		{Tag: 3, Content: Content{Key: "b", Properties: []byte{0, 0}, Body: []byte{}}},
+	}
+	c := dial(t, serve(t, func(s *server) {
+		s.handshake(defaultTune)
+		ch := s.openChannel()
+		for _, d := range want {
+			s.write(wire.AppendContent(wire.AppendMethod(nil, ch, &wire.BasicReturn{}), ch, 4096, nil, nil))
+			m := &wire.BasicDeliver{DeliveryTag: d.Tag, Redelivered: d.Redelivered, Exchange: []byte(d.Exchange), RoutingKey: []byte(d.Key)}
+			s.write(wire.AppendContent(wire.AppendMethod(nil, ch, m), ch, 4096, d.Properties, d.Body))
+		}
+		s.expectClose()
+	}))
+	_, e := openChannel(t, c)
+	var got []Delivery
+	for range want {
+		_ = receive(t, e.received).(Return)
+		got = append(got, receive(t, e.received).(Delivery))
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("deliveries = %+v, want %+v", got, want)
 	}
 }

@@ -35,6 +35,7 @@ type consumeChannel struct {
 	hasCommitRefused bool       // the broker refuses a commit that has an unroutable message
 	hasReports       bool       // the broker takes the results of jobs
 	hasRetries       bool       // the broker numbers attempts and can snooze a job
+	hasBatches       bool       // the broker supports batches and debounce
 	renews           bool       // the broker supports renewals, and they are not turned off
 	reportsProgress  bool       // the same for progress reports
 	ended            chan error // capacity 2, for Cancelled and Ended
@@ -43,6 +44,8 @@ type consumeChannel struct {
 
 	ctx    context.Context // parent of the handlers' contexts; ends with the channel
 	cancel context.CancelCauseFunc
+	// finished has the values of ctx, and is canceled from the start; see handlerContext.end.
+	finished context.Context
 
 	retryTimers sync.WaitGroup // counts the retries whose nack has not been sent
 	mu          sync.Mutex     // guards the fields below
@@ -65,6 +68,9 @@ func newConsumeChannel(run context.Context, c *Client, pool *workerPool) *consum
 	// Keep the context's values but not its cancellation, because handlers may continue during
 	// drain.
 	cc.ctx, cc.cancel = context.WithCancelCause(context.WithoutCancel(run))
+	finished, cancel := context.WithCancel(cc.ctx)
+	cancel()
+	cc.finished = finished
 	return cc
 }
 
@@ -157,7 +163,7 @@ func (cc *consumeChannel) Delivered(x link.Delivery) {
 	d := newDelivery(cc.client.conf.Codec, x.Content)
 	d.Queue, d.Redelivered, d.tag, d.channel = cc.queue, x.Redelivered, x.Tag, cc
 	d.job = &job{tag: x.Tag, receivedAt: time.Now()}
-	if cc.conn.Server.Has(capabilityBatches) {
+	if cc.hasBatches {
 		d.takeBatchHeaders()
 	}
 	if cc.pool.conf.BrokerIDs {

@@ -19,6 +19,7 @@ type workerPool struct {
 	handle   Handler
 	workers  sync.WaitGroup
 	failures failureCounts
+	watch    handlerWatch
 	limit    *messageLimit // nil unless conf.Limit is set
 
 	mu      sync.Mutex  // guards the fields below
@@ -83,7 +84,7 @@ func (p *workerPool) waitingJobs(cc *consumeChannel, limit int) (jobs []*job) {
 func (p *workerPool) callHandler(d *Delivery, exiting func()) (err error) {
 	ctx, endJob := d.channel.beginJob(d)
 	defer endJob()
-	defer p.watchHandler(ctx, d).stop()
+	defer p.unwatchHandler(p.watchHandler(ctx, d))
 	returned := false
 	defer func() {
 		switch panicValue := recover(); {

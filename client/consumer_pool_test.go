@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,4 +34,40 @@ func TestOnlyAStuckHandlerIsLogged(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestHandlersShareOneWatch checks that the stuck handlers are found among others that start and
+// return around them, before and after the shared timer expires.
+func TestHandlersShareOneWatch(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		cc := newTestChannel(ConsumerConfig{Timeout: time.Second})
+		defer cc.cancel(nil)
+		cc.pool.log = slog.New(slog.NewTextHandler(&log, nil))
+		calls := map[string]struct{ start, duration time.Duration }{
+			"first": {0, 10}, "stuck-early": {1, time.Hour}, "second": {2, 20}, "third": {3, 10},
+			"slow": {4, 2 * watchDelay}, "stuck-late": {time.Minute, time.Hour},
+		}
+		cc.pool.handle = func(_ context.Context, d *Delivery) error {
+			time.Sleep(calls[d.ID].duration)
+			return nil
+		}
+		var handlers sync.WaitGroup
+		for id, call := range calls {
+			handlers.Go(func() {
+				time.Sleep(call.start)
+				_ = cc.pool.callHandler(&Delivery{Message: Message{ID: id}, channel: cc}, nil)
+			})
+		}
+		handlers.Wait()
+		for id, call := range calls {
+			want := 0
+			if call.duration == time.Hour {
+				want = 1
+			}
+			if got := strings.Count(log.String(), "id="+id); got != want {
+				t.Errorf("the handler %s was reported %d times, want %d", id, got, want)
+			}
+		}
+	})
 }

@@ -70,12 +70,12 @@ func (cc *consumeChannel) beginJob(d *Delivery) (ctx context.Context, end func()
 		return cc.beginJobWithRestartableTimeout(j)
 	}
 	parent := cc.jobs.takeParent(cc.ctx)
-	ctx, cancel := context.WithDeadlineCause(parent.ctx, j.began.Add(conf.Timeout), errHandlerTimeout)
-	j.ctx = ctx
+	handlerCtx := &handlerContext{parent: parent.ctx, deadline: j.began.Add(conf.Timeout)}
+	j.ctx = handlerCtx
 	cc.jobs.add(j, parent.cancel)
-	return ctx, func() {
+	return handlerCtx, func() {
 		cc.jobs.remove(j) // first, because a job with a canceled context counts as hung
-		cancel()
+		handlerCtx.end(cc.finished)
 		cc.jobs.keepParent(parent)
 	}
 }

@@ -6,41 +6,70 @@ import (
 	"time"
 )
 
-// watchDelay is how long a handler runs before warnIfStuck is called for it. Most handlers return
-// sooner, and a timer takes fewer allocations than watching their context.
+// watchDelay is the longest time for which a handler runs before warnIfStuck is called for it. Most
+// handlers return sooner, and so their context need not be watched.
 const watchDelay = 100 * time.Millisecond
 
-// handlerWatch calls warnIfStuck for a handler that is still running after watchDelay.
+// handlerWatch calls warnIfStuck for the running handlers of a pool. They share one timer, which
+// the first handler after each expiry starts. The zero value is ready to use.
 type handlerWatch struct {
-	timer *time.Timer
-
-	mu          sync.Mutex // guards the fields below
-	hasReturned bool
-	stopWarning func() // nil until the timer has fired
+	mu        sync.Mutex // guards the fields below, and watchedCall.stopWarning
+	isArmed   bool
+	unwatched []*watchedCall // the running handlers that have started since the last expiry
 }
 
-// watchHandler watches a handler that is about to be called. The caller must call stop when the
-// handler has returned.
-func (p *workerPool) watchHandler(ctx context.Context, d *Delivery) *handlerWatch {
-	w := &handlerWatch{}
-	w.timer = time.AfterFunc(min(watchDelay, p.conf.Timeout), func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if !w.hasReturned {
-			w.stopWarning = p.warnIfStuck(ctx, d)
-		}
-	})
-	return w
+// watchedCall is a running handler.
+type watchedCall struct {
+	ctx         context.Context
+	delivery    *Delivery
+	index       int    // the position in handlerWatch.unwatched
+	stopWarning func() // nil until the call has left handlerWatch.unwatched
 }
 
-func (w *handlerWatch) stop() {
-	w.timer.Stop()
+// watchHandler watches a handler that is about to be called. The caller must call unwatchHandler
+// when the handler has returned.
+func (p *workerPool) watchHandler(ctx context.Context, d *Delivery) *watchedCall {
+	w := &p.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.hasReturned = true
-	if w.stopWarning != nil {
-		w.stopWarning()
+	call := &watchedCall{ctx: ctx, delivery: d, index: len(w.unwatched)}
+	w.unwatched = append(w.unwatched, call)
+	if !w.isArmed {
+		w.isArmed = true
+		time.AfterFunc(min(watchDelay, p.conf.Timeout), p.watchRunningHandlers)
 	}
+	return call
+}
+
+func (p *workerPool) watchRunningHandlers() {
+	w := &p.watch
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, call := range w.unwatched {
+		call.stopWarning = p.warnIfStuck(call.ctx, call.delivery)
+	}
+	w.isArmed, w.unwatched = false, nil
+}
+
+func (p *workerPool) unwatchHandler(call *watchedCall) {
+	if stopWarning := p.watch.remove(call); stopWarning != nil {
+		stopWarning()
+	}
+}
+
+// remove forgets a call. It returns nil if warnIfStuck has not been called for it.
+func (w *handlerWatch) remove(call *watchedCall) (stopWarning func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if call.stopWarning != nil {
+		return call.stopWarning
+	}
+	last := len(w.unwatched) - 1
+	moved := w.unwatched[last]
+	w.unwatched[call.index], moved.index = moved, call.index
+	w.unwatched[last] = nil
+	w.unwatched = w.unwatched[:last]
+	return nil
 }
 
 // stuckHandlerDelay is how long a handler may keep running after its context has ended before a

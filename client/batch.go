@@ -116,7 +116,6 @@ func (m *Message) checkBatchFields() error {
 			return fmt.Errorf("client: the batch name %.40q must be at most %d bytes of UTF-8 without control characters", name, nameBytesMax)
 		}
 	}
-	isDelayed := m.Delay > 0 || !m.At.IsZero()
 	switch {
 	case m.AfterBatch == "" && (m.BatchTimeout != 0 || m.BatchAwaitReplay):
 		return errors.New("client: Message.BatchTimeout and Message.BatchAwaitReplay require Message.AfterBatch")
@@ -124,9 +123,29 @@ func (m *Message) checkBatchFields() error {
 		return fmt.Errorf("client: Message.BatchTimeout is %v, but must be between 0 and 30 days", m.BatchTimeout)
 	case m.AfterBatch != "" && m.AfterBatch == m.Batch:
 		return errors.New("client: a completion job cannot be a member of the batch for which it waits")
-	case isDelayed && (m.Batch != "" || m.AfterBatch != ""):
-		// A member would count twice if republishUndelivered had to forward it.
-		return errors.New("client: the jobs of a batch cannot have Message.Delay or Message.At; use RunIn or RunAt")
+	case m.isDelayed() && (m.Batch != "" || m.AfterBatch != ""):
+		return errDelayedBatchJob
+	}
+	return nil
+}
+
+// errDelayedBatchJob prevents a member from counting twice if republishUndelivered forwards it.
+var errDelayedBatchJob = errors.New("client: the jobs of a batch cannot have Message.Delay or Message.At; use RunIn or RunAt")
+
+func (m *Message) isDelayed() bool { return m.Delay > 0 || !m.At.IsZero() }
+
+// checkBatchHeaders refuses a delayed message that names a batch in its headers, unless the broker
+// has no batches and treats them as ordinary headers.
+func (c *Client) checkBatchHeaders(ctx context.Context, m *Message) error {
+	if !m.isDelayed() || m.memberOf() == "" && m.completes() == "" {
+		return nil
+	}
+	conn, err := c.consumeConn.awaitUnlessRefused(ctx)
+	if err != nil {
+		return fmt.Errorf("client: message not sent: %w", err)
+	}
+	if conn.Server.Has(capabilityBatches) {
+		return errDelayedBatchJob
 	}
 	return nil
 }
@@ -184,7 +203,7 @@ func (c *Client) awaitMembers(ctx context.Context, batch string) error {
 // than its result. It returns false if ctx ends first.
 func (p *publication) awaitEnd(ctx context.Context) bool {
 	select {
-	case <-p.done:
+	case <-p.done.channel():
 	case <-ctx.Done():
 		return false
 	}

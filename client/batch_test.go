@@ -225,7 +225,7 @@ func testNestedBatches(f batchFixture) {
 	f.expectResult(client.BatchResult{Outcome: client.BatchSucceeded, Succeeded: 1})
 }
 
-// "triagemq publish --delay" can send such a member, because it sets the header itself.
+// A program can send such a member by setting the header x-delay itself.
 func testUndeliveredMemberStaysInItsBatch(f batchFixture) {
 	publish(f, f.c, client.Message{Key: f.done, Delay: time.Hour}) // This starts the redelivery.
 	// The delay exchange has no binding for this queue, so the job goes to delayed.undelivered.
@@ -270,6 +270,9 @@ func testInvalidBatchFields(f batchFixture) {
 		{client.Message{AfterBatch: "a", Batch: "a"}, "cannot be a member"},
 		{client.Message{Batch: "a", Delay: time.Hour}, "use RunIn or RunAt"},
 		{client.Message{AfterBatch: "a", At: time.Now()}, "use RunIn or RunAt"},
+		{client.Message{Headers: client.Headers{"x-batch": "a"}, Delay: time.Hour}, "use RunIn or RunAt"},
+		{client.Message{Headers: client.Headers{"x-batch": 17}, At: time.Now()}, "use RunIn or RunAt"},
+		{client.Message{Headers: client.Headers{"x-after-batch": "a"}, Delay: time.Hour}, "use RunIn or RunAt"},
 	} {
 		tt.m.Key = f.work
 		if _, err := f.c.Send(f.Context(), tt.m); err == nil || !strings.Contains(err.Error(), tt.want) {
@@ -288,6 +291,8 @@ func testBatchesNeedTheCapability(f batchFixture) {
 			f.Errorf("Publish(%+v) = %v, want a refusal that names the version", m, err)
 		}
 	}
+	// For such a broker, x-batch is an ordinary header.
+	publish(f, c, client.Message{Key: f.work, Headers: client.Headers{"x-batch": "a"}, Delay: time.Hour})
 }
 
 func testOtherDeliveriesKeepBatchHeaders(f batchFixture) {

@@ -23,7 +23,8 @@ import (
 //
 // The locks are Client.mu, Publisher.mu, workerPool.mu, consumeChannel.mu and reconnectingConn.mu.
 // Each is held only briefly. The only locks taken under them are those of link.Conn,
-// existenceCache, forbiddenSet and failureCounts. workerPool.mu is also taken under runningJobs.mu.
+// existenceCache, forbiddenSet, failureCounts and latch. workerPool.mu is also taken under
+// runningJobs.mu.
 
 // Client publishes to and consumes from a cluster. It manages its own connections and reconnects
 // automatically. A Client is safe for concurrent use, and most programs need only one.
@@ -227,20 +228,12 @@ func (c *Client) spawn(run func(ctx context.Context)) bool {
 // prepare runs the OnPublish hooks, encodes and validates the message, and stores the result in
 // pub. It also checks that the exchange exists, or sets up the exchange for a delayed message.
 // For a completion job, it waits for the members that are in flight.
-func (c *Client) prepare(ctx context.Context, message Message, pub *publication) error {
+func (c *Client) prepare(ctx context.Context, m Message, pub *publication) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("client: message not sent: %w", context.Cause(ctx))
 	}
-	pub.message = message
-	m := &pub.message
 	if len(c.conf.OnPublish) > 0 {
-		m.Headers = maps.Clone(m.Headers) // hooks must not modify the caller's map
-		if m.Headers == nil {
-			m.Headers = Headers{}
-		}
-	}
-	for _, hook := range c.conf.OnPublish {
-		pub.hooks = append(pub.hooks, hook(ctx, m))
+		m, pub.hooks = c.callPublishHooks(ctx, m)
 	}
 	pub.batch = m.memberOf() // a hook may have changed it
 	err := m.encodeValue(c.conf.Codec)
@@ -250,7 +243,10 @@ func (c *Client) prepare(ctx context.Context, message Message, pub *publication)
 	if pub.properties, err = m.properties(); err != nil {
 		return err
 	}
-	if err = c.checkSize(ctx, m); err != nil {
+	if err = c.checkBatchHeaders(ctx, &m); err != nil {
+		return err
+	}
+	if err = c.checkSize(ctx, &m); err != nil {
 		return err
 	}
 	if batch := m.completes(); batch != "" {
@@ -261,7 +257,21 @@ func (c *Client) prepare(ctx context.Context, message Message, pub *publication)
 	if pub.due = m.due(); pub.due.IsZero() {
 		err = c.checkExchange(ctx, m.Exchange)
 	} else {
-		err = c.routeDelayed(ctx, m, pub.due)
+		err = c.routeDelayed(ctx, &m, pub.due)
 	}
+	pub.message = m.outgoing()
 	return err
+}
+
+// callPublishHooks returns the message as the OnPublish hooks have left it, and their callbacks. It
+// works on a copy, so that a message moves to the heap only if there are hooks.
+func (c *Client) callPublishHooks(ctx context.Context, m Message) (_ Message, callbacks []func(error)) {
+	m.Headers = maps.Clone(m.Headers) // hooks must not modify the caller's map
+	if m.Headers == nil {
+		m.Headers = Headers{}
+	}
+	for _, hook := range c.conf.OnPublish {
+		callbacks = append(callbacks, hook(ctx, &m))
+	}
+	return m, callbacks
 }

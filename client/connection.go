@@ -82,12 +82,12 @@ func (noEvents) Cancelled(string) {}
 func (noEvents) Ended(error) {}
 
 // checkSupport refuses a message that the broker of this connection would deliver too early.
-func (conn *connection) checkSupport(m *Message) error {
+func (conn *connection) checkSupport(m *outgoing) error {
 	var reason string
 	switch {
-	case m.runsLater() && !conn.Server.Has(capabilityRunLater):
+	case m.runsLater && !conn.Server.Has(capabilityRunLater):
 		reason = "Message.RunIn and Message.RunAt need TriageMQ 0.6.0 or newer; Message.Delay works with other brokers"
-	case m.needsBatches() && !conn.Server.Has(capabilityBatches):
+	case m.needsBatches && !conn.Server.Has(capabilityBatches):
 		reason = "Message.Batch, Message.AfterBatch and Message.DebounceID need TriageMQ 0.6.0 or newer"
 	default:
 		return nil

@@ -51,8 +51,9 @@ type Message struct {
 	// queue "delayed.undelivered". When the destination exists again, any running Go client that
 	// has published a delayed message forwards it.
 	//
-	// Delay and At are refused if Batch or AfterBatch is set. Use RunIn or RunAt for the jobs of a
-	// batch.
+	// Delay and At are refused if Batch or AfterBatch is set. If the broker supports batches, they
+	// are also refused with the header x-batch or x-after-batch. Use RunIn or RunAt for the jobs of
+	// a batch.
 	Delay time.Duration
 
 	// At postpones the routing of the message until the given time. A time in the past has no
@@ -241,6 +242,9 @@ func checkNames(names ...string) error {
 // due returns the time at which the message should be routed, or the zero time if it is not
 // delayed.
 func (m *Message) due() time.Time {
+	if !m.isDelayed() {
+		return time.Time{}
+	}
 	now := time.Now()
 	due := m.At
 	if later := now.Add(m.Delay); m.Delay > 0 && later.After(due) {

@@ -366,14 +366,17 @@ type Receipt struct {
 }
 
 // Done returns a channel that is closed when the result is known.
-func (r *Receipt) Done() <-chan struct{} { return r.pub.done }
+func (r *Receipt) Done() <-chan struct{} { return r.pub.done.channel() }
 
 // Wait blocks until the result is known, and returns it as [Publisher.Publish] does. If ctx is done
 // first, Wait returns the context's error. The message is then still in flight, and you can call
 // Wait again.
 func (r *Receipt) Wait(ctx context.Context) error {
+	if r.pub.done.hasBeenSet() {
+		return r.pub.err
+	}
 	select {
-	case <-r.pub.done:
+	case <-r.Done():
 		return r.pub.err
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -382,11 +385,14 @@ func (r *Receipt) Wait(ctx context.Context) error {
 
 // waitOrWithdraw is like Wait, but withdraws the message if ctx ends first.
 func (r *Receipt) waitOrWithdraw(ctx context.Context) error {
+	if r.pub.done.hasBeenSet() {
+		return r.pub.err
+	}
 	select {
-	case <-r.pub.done:
+	case <-r.Done():
 	case <-ctx.Done():
 		r.publisher.withdraw(r.pub, context.Cause(ctx))
-		<-r.pub.done
+		<-r.Done()
 	}
 	return r.pub.err
 }

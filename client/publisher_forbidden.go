@@ -8,7 +8,8 @@ import (
 // permissionKey holds the parts of a message that determine whether a user may publish it.
 type permissionKey struct{ exchange, key string }
 
-func (m *Message) permissionKey() permissionKey { return permissionKey{m.Exchange, m.Key} }
+func (m *Message) permissionKey() permissionKey  { return permissionKey{m.Exchange, m.Key} }
+func (m *outgoing) permissionKey() permissionKey { return permissionKey{m.Exchange, m.Key} }
 
 // forbiddenSet holds the destinations for which the broker last refused this client's publish with
 // ACCESS_REFUSED.
@@ -56,7 +57,7 @@ func (p *Publisher) sendIsolated(ctx context.Context, m Message, pub *publicatio
 		return nil, err
 	}
 	select {
-	case <-r.pub.done:
+	case <-r.Done():
 		if r.pub.err == nil {
 			p.client.forbidden.remove(m.permissionKey())
 		}

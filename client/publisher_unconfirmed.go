@@ -10,7 +10,7 @@ import (
 
 // publication is a message that is being published, from Send until its result is known.
 type publication struct {
-	message       Message
+	message       outgoing
 	properties    content.Properties // without the sequence and delay headers
 	due           time.Time          // when a delayed message is due; zero otherwise
 	sequence      uint64             // producer sequence number; never 0 once it is queued
@@ -19,7 +19,7 @@ type publication struct {
 	withdrawn     bool               // the caller has given up, but the confirm is still to come
 	returned      *link.Return       // the basic.return that preceded the confirm, if any
 	hooks         []func(error)      // callbacks returned by Config.OnPublish; may contain nil
-	done          chan struct{}      // closed when err is set
+	done          latch              // set after err
 	err           error
 	receipt       Receipt // what Send returns, which would otherwise be allocated separately
 
@@ -27,14 +27,14 @@ type publication struct {
 	// may change the headers after Send has returned.
 	batch string
 	// forgotten is closed when a withdrawn message is confirmed or its channel ends. It is nil
-	// unless withdrawn is set, and does not change after done is closed.
+	// unless withdrawn is set, and does not change after done is set.
 	forgotten chan struct{}
 	// checkMembers, unless it is nil, can keep a completion job from being sent; see PublishAll.
 	checkMembers func(batch string) error
 }
 
 func newPublication(m *Message) *publication {
-	return &publication{sequence: m.Sequence, batch: m.memberOf(), done: make(chan struct{})}
+	return &publication{sequence: m.Sequence, batch: m.memberOf()}
 }
 
 func (p *publication) size() int { return len(p.message.Body) }
@@ -184,7 +184,7 @@ func (p *publication) finish(outcome error) {
 // setResult stores the result and unblocks the Receipt.
 func (p *publication) setResult(outcome error) {
 	p.err = outcome
-	close(p.done)
+	p.done.set()
 }
 
 // runHooks passes the result to the OnPublish callbacks, in reverse order.

@@ -67,7 +67,7 @@ func TestUnconfirmedSet(t *testing.T) {
 		f, s := unconfirmedSet{firstTag: 1}, unconfirmedModel{}
 		t.Repeat(map[string]func(*rapid.T){
 			"take": func(t *rapid.T) {
-				p := &publication{message: Message{Body: make([]byte, rapid.IntRange(0, 9).Draw(t, "size"))}}
+				p := &publication{message: outgoing{Body: make([]byte, rapid.IntRange(0, 9).Draw(t, "size"))}}
 				f.add(p)
 				s.list = append(s.list, &modelMessage{p: p})
 			},

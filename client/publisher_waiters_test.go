@@ -11,7 +11,7 @@ import (
 func TestWaitersAreFIFO(t *testing.T) {
 	p := &Publisher{autoSequence: true, conf: PublisherConfig{InFlight: 2, InFlightBytes: 10}, unconfirmed: unconfirmedSet{firstTag: 1}}
 	enter := func(bytes int) (*publication, *waiter) {
-		x := &publication{message: Message{Body: make([]byte, bytes)}, done: make(chan struct{})}
+		x := &publication{message: outgoing{Body: make([]byte, bytes)}}
 		w, err := p.addOrWait(x)
 		if err != nil {
 			t.Fatal(err)

@@ -30,7 +30,7 @@ type txProducer struct {
 
 // encodedMessage is a message that is ready to be sent in a transaction or as a request.
 type encodedMessage struct {
-	message    Message
+	message    outgoing
 	id         string
 	properties []byte
 }
@@ -136,7 +136,7 @@ func (c *Client) encodeMessage(ctx context.Context, m Message, extraHeaders cont
 		return encodedMessage{}, errSequence
 	}
 	m.ID = cmp.Or(m.ID, rand.Text())
-	pub := publication{done: make(chan struct{})}
+	var pub publication
 	err := c.prepare(ctx, m, &pub)
 	pub.finish(err) // the OnPublish hooks get this result, not that of the commit
 	if err != nil {

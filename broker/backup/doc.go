@@ -12,8 +12,8 @@
 // returns io.EOF only after it has verified the whole file. The SHA-256 detects accidents and not
 // forgeries, because anyone who can write the file can also write its trailer.
 //
-// The package also defines the URLs and names of backups in object storage, and the interface to
-// that storage. It imports no library for storage or encryption.
+// The package also defines the URLs and names of backups in object storage, the interface to that
+// storage, and when a scheduled backup is overdue. It imports no library for storage or encryption.
 //
 // A node writes backups, and the CLI verifies and restores them. The package depends on neither,
 // and buffers at most one section. Start reading at Writer.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/backup"
 )
 
 // nodeSections describe the findings about resources and nodes.
@@ -161,8 +162,8 @@ var backupSection = section{
 		{
 			code: BackupOverdue, harm: harmRisk, severity: Warning,
 			meaning: "A backup is overdue by one backup interval, and by at least " +
-				inWords(backupGraceMin) + ". If the interval is longer than " + inWords(backupGraceMax) + ", the " +
-				"finding appears after " + inWords(backupGraceMax) + ", unless the first attempt is still running.",
+				inWords(backup.GraceMin) + ". If the interval is longer than " + inWords(backup.GraceMax) + ", the " +
+				"finding appears after " + inWords(backup.GraceMax) + ", unless the first attempt is still running.",
 			remedy: "Fix `backup_failed` if it is reported too. Otherwise, check that a node with " +
 				"`--backup-to` is ready, and that the storage is fast enough.",
 		},

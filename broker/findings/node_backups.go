@@ -5,68 +5,23 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/broker/phrase"
-)
-
-// A backup is overdue if it is late by one interval of the schedule, within these bounds. The upper
-// bound does not apply while a node is working on it and no attempt has failed.
-const (
-	backupGraceMin = time.Minute
-	backupGraceMax = time.Hour
 )
 
 const backupImpact = "messages are safe, but a restore would lose everything since the last backup"
 
-// backupSchedule combines what the nodes with one destination know about their backups.
-type backupSchedule struct {
-	broker.BackupStatus
-	failedNode string // of the latest failure
-}
+// backupSchedule adds the checks to a schedule.
+type backupSchedule struct{ broker.BackupSchedule }
 
 func checkBackups(r *round, nodes []broker.NodeDetails) {
 	checkBackupSettings(r, nodes)
-	schedules := map[string]*backupSchedule{}
-	for _, n := range nodes {
-		if n.Backups == nil {
-			continue
-		}
-		if schedules[n.Backups.To] == nil {
-			schedules[n.Backups.To] = &backupSchedule{}
-		}
-		schedules[n.Backups.To].add(n.Name, n.Backups)
-	}
-	for _, s := range schedules {
+	for _, schedule := range broker.BackupSchedules(nodes) {
+		s := &backupSchedule{schedule}
 		s.checkFailed(r)
 		s.checkOverdue(r)
 		s.checkCleanup(r)
 	}
-}
-
-func (s *backupSchedule) add(node string, status *broker.BackupStatus) {
-	if s.To == "" || status.Every < s.Every {
-		s.To, s.Every = status.To, status.Every
-	}
-	s.Since = earlier(s.Since, status.Since)
-	s.Running = s.Running || status.Running
-	// Only the node that took a backup, and those that learned of it from that node, know how long
-	// it took and how its cleanup ended.
-	isBetterKnown := status.Last.Started.Equal(s.Last.Started) && status.Last.Duration > 0
-	if isBetterKnown || status.Last.Started.After(s.Last.Started) {
-		s.Last = status.Last
-	}
-	s.Failure.Count += status.Failure.Count
-	s.Failure.First = earlier(s.Failure.First, status.Failure.First)
-	if status.Failure.Latest.After(s.Failure.Latest) {
-		s.Failure.Latest, s.Failure.Error, s.failedNode = status.Failure.Latest, status.Failure.Error, node
-	}
-}
-
-// earlier returns the earlier of two times, and ignores one that is zero.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // report adds a finding, which only monitors see because it names the bucket.
@@ -87,27 +42,23 @@ func (s *backupSchedule) checkFailed(r *round) {
 		return
 	}
 	s.report(r, BackupFailed, "backup failed", s.Failure.First, func(d *Description) {
-		d.summarize("the scheduled backup failed on node %s: %s", s.failedNode, s.Failure.Error)
+		d.summarize("the scheduled backup failed on node %s: %s", s.FailedNode, s.Failure.Error)
 		d.Impact = backupImpact
 		d.advise("fix the cause that the error names; the cluster keeps trying. See docs/operations/backup.md")
 		d.fact("attempts", s.Failure.Count)
-		d.fact("node", s.failedNode)
+		d.fact("node", s.FailedNode)
 	})
 }
 
 func (s *backupSchedule) checkOverdue(r *round) {
-	due, last := s.Since, "no complete backup is known"
+	due, last := s.Due(), "no complete backup is known"
 	if !s.Last.Started.IsZero() {
-		due = s.DueAfter(s.Last.Started)
 		last = "the last one is from " + s.Last.Started.UTC().Format(time.DateTime) + " UTC"
 	}
-	grace := max(s.Every, backupGraceMin)
-	if !s.Running || s.Failure.Count > 0 {
-		grace = min(grace, backupGraceMax)
-	}
+	grace := backup.Grace(s.Every, s.Running, s.Failure.Count > 0)
 	late := r.now.Sub(due)
 	// A finding lasts until a backup succeeds, even while a restarted node tries again.
-	continues := late > backupGraceMax && r.had(nodeObject(""), "", BackupOverdue)
+	continues := late > backup.GraceMax && r.had(nodeObject(""), "", BackupOverdue)
 	if due.IsZero() || late <= grace && !continues {
 		return
 	}

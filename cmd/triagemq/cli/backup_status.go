@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/backup"
 	"github.com/triagemq/triagemq/broker/phrase"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -19,8 +20,8 @@ func backupStatusCommand() Command {
 		Name: "status", Args: "[flags]", Summary: "show the last and the next scheduled backup", Run: showBackupStatus,
 		Help: "Shows the schedule and the destination of the cluster's scheduled backups, the last success, the " +
 			"last failure since then, and the next run. You need the monitoring or the administrator tag.\n\n" +
-			"The exit code is 4 if the last attempt failed, if a backup is overdue by a whole interval, or if no " +
-			"backups are scheduled, so a cron job can use the command as a check.",
+			"The exit code is 4 if the last attempt failed, if a backup is overdue as in the finding " +
+			"backup_overdue, or if no backups are scheduled, so a cron job can use the command as a check.",
 		Example: "triagemq backup status",
 		Details: "Backups that you take with \"triagemq backup --to FILE\" are not shown. With --json, the command " +
 			"prints the response of GET /api/backups, and has the same exit code.",
@@ -74,9 +75,8 @@ func (s *backupStatus) isHealthy() bool {
 // problemOf returns the sentence that says what is wrong with a schedule, or "".
 func (s *backupStatus) problemOf(b *schema.BackupSchedule) string {
 	interval := time.Duration(b.EverySeconds) * time.Second
-	// A backup that hangs reports no failure. The margin allows for short intervals and for clocks
-	// that differ.
-	isOverdue := !b.NextAt.IsZero() && s.now.Sub(b.NextAt) > max(interval, time.Minute)
+	grace := backup.Grace(interval, b.Running, b.LastFailure != nil)
+	isOverdue := !b.NextAt.IsZero() && s.now.Sub(b.NextAt) > grace
 	switch {
 	case b.LastFailure != nil:
 		return "The last backup failed."

@@ -77,6 +77,8 @@ func TestBackupStatusExitCode(t *testing.T) {
 	}{
 		{schema.BackupSchedule{}, exit.OK, "Next backup as soon as a node is ready"},
 		{schema.BackupSchedule{NextAt: now.Add(-day / 2), Running: true}, exit.OK, "Next backup running now"},
+		{schema.BackupSchedule{NextAt: now.Add(-10 * time.Minute)}, exit.OK, "Next backup due since"},
+		{schema.BackupSchedule{NextAt: now.Add(-day / 2)}, exit.Unhealthy, "The next backup is overdue."},
 		{schema.BackupSchedule{NextAt: now.Add(-2 * day), Running: true}, exit.Unhealthy, "The next backup is overdue."},
 		{
 			schema.BackupSchedule{LastSuccess: &schema.BackupSuccess{CleanupError: "denied"}},

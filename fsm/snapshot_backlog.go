@@ -41,6 +41,17 @@ func (sn *Snapshot) Save(w io.Writer, files store.FileWriter) (int64, error) {
 	return n + m, err
 }
 
+// Rewrite is like Save, but copies every message to new data files, and writes no remnant of a
+// message that has been removed. It cannot be followed by Offload.
+func (sn *Snapshot) Rewrite(w io.Writer, files store.BlockWriter) (int64, error) {
+	n, err := sn.writeObjects(w)
+	if err != nil {
+		return n, err
+	}
+	m, err := sn.store.Rewrite(w, files)
+	return n + m, err
+}
+
 // Offload makes the state read contents from the files that a snapshot was saved to, and from no
 // other files. The caller then calls Thaw, which frees the in-memory copies.
 func (s *State) Offload(sn *Snapshot, files store.Files) { s.store.Offload(sn.store, files) }

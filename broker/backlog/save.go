@@ -54,11 +54,29 @@ func (f *Files) Save(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer, pac
 	if err != nil {
 		return stateBytes, err
 	}
+	return stateBytes, to.CopyRecords(folder, recordPages(sn))
+}
+
+// Rewrite writes a snapshot whose data files are all new, and contain no remnants of messages that
+// the state has removed. The state cannot switch to these files.
+func Rewrite(sn *fsm.Snapshot, state io.Writer, to *datafile.Writer) error {
+	err := Reading(func() error {
+		_, err := sn.Rewrite(state, to)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return to.CopyRecords(datafile.Folder{}, recordPages(sn))
+}
+
+// recordPages lists the pages of records of a saved snapshot, by file number.
+func recordPages(sn *fsm.Snapshot) map[uint32][]datafile.Span {
 	pages := map[uint32][]datafile.Span{}
 	for _, b := range sn.RecordBlocks() {
 		pages[b.File] = append(pages[b.File], spanOf(b))
 	}
-	return stateBytes, to.CopyRecords(folder, pages)
+	return pages
 }
 
 // fileWriter implements store.FileWriter for a snapshot that has linked some existing files.

@@ -49,6 +49,12 @@ func (s *Store) ForgetDeparted() {
 	s.departed = departed{older: s.departed.newer}
 }
 
+// ForgetAllDeparted frees all contents that are kept.
+func (s *Store) ForgetAllDeparted() {
+	s.departed.each(s.releaseDeparted)
+	s.departed = departed{}
+}
+
 func (s *Store) releaseDeparted(d *departedEntry) {
 	if d.message != 0 {
 		s.unref(d.message, s.messages.mut(uint32(d.message)))

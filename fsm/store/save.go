@@ -68,7 +68,12 @@ type FileWriter interface {
 	// Has reports whether a file of an earlier snapshot is also part of this one. Live blocks in
 	// other files are written again.
 	Has(file uint32) bool
-	// Append writes a block and returns its location.
+	BlockWriter
+}
+
+// BlockWriter writes new data files.
+type BlockWriter interface {
+	// Append writes a block and returns its location. It does not retain the block.
 	Append(block []byte) (file, offset uint32, err error)
 }
 
@@ -101,6 +106,22 @@ func (f *Frozen) Save(w io.Writer, files FileWriter) (int64, error) {
 		panic("store: Save of a view that was thawed")
 	}
 	s := saver{files: files, out: newSectionWriter(w)}
+	s.writeHead(f)
+	s.writeChunks(f.chunks)
+	s.writeRecords(f, f.appendMessages)
+	f.saved = s.out.err == nil
+	return s.out.written, s.out.err
+}
+
+// saver is the state of one call of Save or Rewrite. The first error is kept in out.
+type saver struct {
+	files   FileWriter
+	out     *sectionWriter
+	scratch []byte
+}
+
+// writeHead writes the part of the stream that precedes the chunks.
+func (s *saver) writeHead(f *Frozen) {
 	switch {
 	case f.keys.present():
 		s.out.write(f.keys.appendIndexes(append([]byte(streamMagic), streamVersionSavedKeyed)))
@@ -110,20 +131,14 @@ func (f *Frozen) Save(w io.Writer, files FileWriter) (int64, error) {
 	default:
 		s.out.write(append([]byte(streamMagic), streamVersionSaved))
 	}
-	s.writeChunks(f.chunks)
-	s.writePages(f.messages.used, f.messages.saved, f.appendMessages)
+}
+
+// writeRecords writes the part of the stream that follows the chunks.
+func (s *saver) writeRecords(f *Frozen, appendMessages func(b []byte, slots []uint32) []byte) {
+	s.writePages(f.messages.used, f.messages.saved, appendMessages)
 	s.writePages(f.entries.used, f.entries.saved, f.appendEntries)
 	s.out.write(appendDigest(nil, f.digest))
 	s.out.flush()
-	f.saved = s.out.err == nil
-	return s.out.written, s.out.err
-}
-
-// saver is the state of one call of Save. The first error is kept in out.
-type saver struct {
-	files   FileWriter
-	out     *sectionWriter
-	scratch []byte
 }
 
 func (s *saver) writeChunks(chunks []frozenChunk) {
@@ -176,11 +191,23 @@ func (s *saver) writeBlockRef(b Block) {
 }
 
 func (f *Frozen) appendMessages(b []byte, slots []uint32) []byte {
+	return f.appendMessagesAt(b, slots, f.locationOf)
+}
+
+// location says where the bytes of a message are.
+type location struct{ chunk, offset uint32 }
+
+func (f *Frozen) locationOf(slot uint32) location {
+	r := f.messages.at(slot)
+	return location{r.chunk, r.offset}
+}
+
+func (f *Frozen) appendMessagesAt(b []byte, slots []uint32, locate func(slot uint32) location) []byte {
 	var chunk, offset delta
 	for _, slot := range slots {
-		r := f.messages.at(slot)
-		b = chunk.append(b, uint64(r.chunk))
-		b = offset.append(b, uint64(r.offset))
+		r, at := f.messages.at(slot), locate(slot)
+		b = chunk.append(b, uint64(at.chunk))
+		b = offset.append(b, uint64(at.offset))
 		if r.base != 0 {
 			b = r.appendTo(b, baseMark+uint64(r.base))
 		} else {

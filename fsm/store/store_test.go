@@ -414,9 +414,12 @@ func (m *modelTest) restoreNoisy() {
 		return
 	}
 	old, view := m.noisy, m.noisy.s.Freeze()
-	if m.choose(2) == 0 {
+	switch m.choose(5) {
+	case 0, 1:
 		m.noisy = m.restore(m.encode(view), nil, m.model)
-	} else {
+	case 2:
+		m.noisy = m.rewriteAndLoad(old, view, m.model)
+	default:
 		m.noisy = m.saveAndLoad(old, view, m.model)
 	}
 	old.s.Thaw(view)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/audit"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
@@ -16,8 +17,20 @@ var auditKind = objectKind{
 	restore:   func(r *restorer) { r.s.audit.Restore(&r.Reader) },
 	check:     func(k *checker) { k.s.audit.Check(&k.Checker) },
 	dropVHost: notInAVHost,
+	keepOnly:  keepSelectedAuditEntries,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
+}
+
+// keepSelectedAuditEntries keeps the entries about the virtual host that no outsider has caused. A
+// user who is not stored had a token, and counts as an outsider if the request was refused.
+func keepSelectedAuditEntries(s *State, ex *extraction) {
+	s.audit.KeepOnly(func(a *command.NoteAct) bool {
+		if a.VHost != ex.vhost.name || ex.otherUsers[a.User] {
+			return false
+		}
+		return a.Refused == 0 || s.users.Named(a.User) != nil
+	})
 }
 
 func auditOf(s *State) *audit.Log { return &s.audit }

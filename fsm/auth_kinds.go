@@ -1,6 +1,10 @@
 package fsm
 
 import (
+	"maps"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
@@ -13,6 +17,7 @@ var userKind = objectKind{
 	restore:   func(r *restorer) { r.s.users.RestoreUser(&r.Reader) },
 	check:     (*checker).checkUsers,
 	dropVHost: notInAVHost,
+	keepOnly:  keepSelectedUsers,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -23,6 +28,7 @@ var permissionKind = objectKind{
 	restore:   func(r *restorer) { r.s.users.RestorePermission(&r.Reader) },
 	check:     checkedWithAnother,
 	dropVHost: func(s *State, v *vhost) { s.users.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -33,6 +39,7 @@ var topicPermissionKind = objectKind{
 	restore:   func(r *restorer) { r.s.users.RestoreTopicPermission(&r.Reader) },
 	check:     checkedWithAnother,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -43,6 +50,7 @@ var signOutKind = objectKind{
 	restore:   func(r *restorer) { r.s.users.RestoreSignOut(&r.Reader) },
 	check:     func(k *checker) { k.s.users.CheckSignOuts(&k.Checker) },
 	dropVHost: notInAVHost,
+	keepOnly:  dropSignOuts,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -53,6 +61,7 @@ var accessKeyKind = objectKind{
 	restore:   func(r *restorer) { r.s.users.RestoreAccessKey(&r.Reader) },
 	check:     checkedWithAnother,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -72,3 +81,28 @@ func (k *checker) checkUsers() {
 	}
 	k.s.users.Check(&k.Checker, open, channels)
 }
+
+// usersOutside returns the names of the users who have no reason to follow a virtual host to a
+// cluster of its own. Administrators follow, because nobody could manage that cluster otherwise.
+func (s *State) usersOutside(v *vhost) map[string]bool {
+	outside := map[string]bool{}
+	for _, u := range s.users.Users() {
+		_, hasPermission := s.users.Permission(v.name, u.Name)
+		if !hasPermission && !s.users.StoredUser(v.name, u.Name).HasTag("administrator") {
+			outside[u.Name] = true
+		}
+	}
+	return outside
+}
+
+// keepSelectedUsers leaves the directory initialized even if no user remains. Otherwise everything
+// would be allowed, and the first leader would create the default user.
+func keepSelectedUsers(s *State, ex *extraction) {
+	for _, name := range slices.Sorted(maps.Keys(ex.otherUsers)) {
+		s.users.DeleteUser(&command.DeleteUser{Name: name})
+	}
+}
+
+// dropSignOuts removes all ended browser sessions. No session of the old cluster is valid anyway,
+// because the key that signs them is a global parameter.
+func dropSignOuts(s *State, _ *extraction) { s.users.ForgetSignOuts() }

@@ -27,6 +27,7 @@ var batchKind = objectKind{
 	restore:   func(r *restorer) { r.s.batches.Restore(&r.Reader) },
 	check:     func(k *checker) { k.s.batches.Check(&k.Checker, batchCensus(k.s)) },
 	dropVHost: func(s *State, v *vhost) { s.batches.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   func(s *State) { s.batches.Reconcile(batchCensus(s)) },
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.batches.Cost(add) },
 	limits: func(s *State) []fixedLimit {

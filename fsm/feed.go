@@ -17,6 +17,7 @@ var feedKind = objectKind{
 	restore:   func(r *restorer) { r.s.feeds.Restore(&r.Reader) },
 	check:     func(k *checker) { k.s.feeds.Check(&k.Checker) },
 	dropVHost: func(s *State, v *vhost) { s.feeds.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.feeds.Cost(add) },
 	limits: func(s *State) []fixedLimit {

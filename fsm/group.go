@@ -23,6 +23,7 @@ var groupKind = objectKind{
 	restore:   func(r *restorer) { r.s.groups.RestoreGroup(&r.Reader) },
 	check:     func(k *checker) { k.s.groups.Check(&k.Checker) },
 	dropVHost: func(s *State, v *vhost) { s.groups.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   func(s *State) { s.groups.Refound() },
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.groups.GroupCost(add) },
 	limits: func(s *State) []fixedLimit {
@@ -46,6 +47,7 @@ var groupOffsetKind = objectKind{
 	restore:   func(r *restorer) { r.s.groups.RestoreOffset(&r.Reader) },
 	check:     checkedWithAnother,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.groups.OffsetCost(add) },
 }

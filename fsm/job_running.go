@@ -25,6 +25,7 @@ var runningJobKind = objectKind{
 	restore:   func(r *restorer) { r.s.running.Restore(&r.Reader) },
 	check:     (*checker).checkRunningJobs,
 	dropVHost: func(s *State, v *vhost) { s.running.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   func(s *State) { s.running.Clear() },
 	cost:      limitedOtherwise,
 }

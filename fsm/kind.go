@@ -22,6 +22,9 @@ type objectKind struct {
 	check func(*checker)
 	// dropVHost removes the objects of a virtual host that is being deleted.
 	dropVHost func(*State, *vhost)
+	// keepOnly removes what a cluster with only one virtual host must not inherit, after the other
+	// virtual hosts have been deleted. See State.RefoundOnly.
+	keepOnly func(*State, *extraction)
 	// refound adapts the objects to a new cluster. See State.Refound.
 	refound func(*State)
 	// cost reports the estimated memory of each object, for max-metadata-bytes.
@@ -159,6 +162,13 @@ func droppedWithAnother(*State, *vhost) {}
 
 // notInAVHost is the dropVHost of a kind whose objects outlive virtual hosts.
 func notInAVHost(*State, *vhost) {}
+
+// allInAVHost is the keepOnly of a kind whose objects each belong to a virtual host, so that
+// deleting the other virtual hosts leaves the right ones.
+func allInAVHost(*State, *extraction) {}
+
+// ofNoTenant is the keepOnly of a kind whose objects reveal nothing about virtual hosts or users.
+func ofNoTenant(*State, *extraction) {}
 
 // keptAsTheyAre is the refound of a kind that does not depend on the old cluster.
 func keptAsTheyAre(*State) {}

@@ -16,7 +16,7 @@ func pathKind(
 ) objectKind {
 	return objectKind{
 		record: kind, level: 1, objects: objects, restore: restore, cost: cost,
-		check: checkedWithAnother, dropVHost: droppedWithAnother, refound: keptAsTheyAre,
+		check: checkedWithAnother, dropVHost: droppedWithAnother, keepOnly: allInAVHost, refound: keptAsTheyAre,
 	}
 }
 
@@ -50,6 +50,7 @@ var originKind = objectKind{
 	restore:   (*restorer).origin,
 	check:     checkedWithAnother,
 	dropVHost: notInAVHost,
+	keepOnly:  ofNoTenant,
 	refound:   keptAsTheyAre, // Refound removes them first, with their sessions
 	cost:      limitedOtherwise,
 }
@@ -60,6 +61,7 @@ var vhostKind = objectKind{
 	restore:   (*restorer).vhost,
 	check:     (*checker).checkUsage,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -70,6 +72,7 @@ var policyObjectKind = objectKind{
 	restore:   (*restorer).policy,
 	check:     (*checker).checkPolicies,
 	dropVHost: (*State).dropPolicies,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      costOfPolicies,
 }
@@ -80,6 +83,7 @@ var producerKind = objectKind{
 	restore:   (*restorer).producer,
 	check:     (*checker).checkProducers,
 	dropVHost: (*State).dropProducers,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      costOfProducers,
 }
@@ -90,6 +94,7 @@ var idWindowKind = objectKind{
 	restore:   (*restorer).idWindow,
 	check:     (*checker).checkIDs,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      costOfIDWindows,
 }
@@ -100,6 +105,7 @@ var moveKind = objectKind{
 	restore:   (*restorer).move,
 	check:     (*checker).checkMoves,
 	dropVHost: (*State).dropMoves,
+	keepOnly:  allInAVHost,
 	refound:   (*State).refoundMoves,
 	cost:      limitedOtherwise,
 }
@@ -110,6 +116,7 @@ var defaultsKind = objectKind{
 	restore:   (*restorer).vhostDefaults,
 	check:     checkedWithAnother,
 	dropVHost: func(s *State, v *vhost) { s.setDefaults(v, nil) },
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }
@@ -120,6 +127,7 @@ var reportKind = objectKind{
 	restore:   (*restorer).report,
 	check:     (*checker).checkReports,
 	dropVHost: droppedWithAnother,
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      limitedOtherwise,
 }

@@ -15,7 +15,7 @@ func TestEveryKindHasEveryPart(t *testing.T) {
 		for part, missing := range map[string]bool{
 			"level": kind.level == 0, "objects": kind.objects == nil, "restore": kind.restore == nil,
 			"check": kind.check == nil, "dropVHost": kind.dropVHost == nil, "refound": kind.refound == nil,
-			"cost": kind.cost == nil,
+			"cost": kind.cost == nil, "keepOnly": kind.keepOnly == nil,
 		} {
 			if missing {
 				t.Errorf("the kind with the record %d lacks %s", kind.record, part)

@@ -23,6 +23,7 @@ var debouncedJobKind = objectKind{
 	objects:   func(s *State, _ *allObjects) []kernel.Object { return s.debounced.Objects() },
 	restore:   func(r *restorer) { r.s.debounced.Restore(&r.Reader) },
 	dropVHost: func(s *State, v *vhost) { s.debounced.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	cost:      limitedOtherwise,
 	check: func(k *checker) {
 		if lost := lostDebouncedJobs(k.s); len(lost) > 0 {

@@ -21,6 +21,7 @@ var scheduleKind = objectKind{
 	restore:   func(r *restorer) { r.s.schedules.Restore(&r.Reader) },
 	check:     func(k *checker) { k.s.schedules.Check(&k.Checker) },
 	dropVHost: func(s *State, v *vhost) { s.schedules.DropVHost(v.name) },
+	keepOnly:  allInAVHost,
 	refound:   keptAsTheyAre,
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.schedules.Cost(add) },
 	limits: func(s *State) []fixedLimit {

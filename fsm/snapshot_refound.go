@@ -28,12 +28,23 @@ import (
 // Refound finishes all bulk work, regardless of its size. index must be greater than Applied, so
 // that dead letters that are created now get new IDs. It should come from RenewIdentifiers.
 func (s *State) Refound(index uint64) {
+	s.beginRefounding(index)
+	s.leaveOldCluster()
+	s.endRefounding()
+}
+
+// beginRefounding starts the work of an entry at index, without a limit on bulk work.
+func (s *State) beginRefounding(index uint64) {
 	if index <= s.applied {
 		panic(fmt.Sprintf("fsm: refounding at %d, applied is %d", index, s.applied))
 	}
 	s.index, s.ordinal, s.env.Budget = index, 0, math.MaxInt
 	s.resources = command.Resources{} // The new cluster has other machines.
 	s.layout = command.Layout{}
+}
+
+// leaveOldCluster ends everything that depends on the old cluster's nodes and their clients.
+func (s *State) leaveOldCluster() {
 	s.exact = !s.diverged
 	s.diverged = true // Corrupt messages may still be present; see contentForKey.
 	for _, node := range slices.Sorted(maps.Keys(s.origins)) {
@@ -69,14 +80,17 @@ func (s *State) Refound(index uint64) {
 	for _, q := range s.jobStreams() {
 		s.yieldJobRecords(q.vhost) // A salvage may have added messages.
 	}
+}
+
+func (s *State) endRefounding() {
 	s.publishStreams()
 	// Requeued messages may be due. The first entry of the new cluster processes them, together
 	// with those that come due until then.
 	s.env.Budget = 0
-	s.applied, s.checkpoint, s.diverged, s.exact = index, checkpoint{}, false, false
+	s.applied, s.checkpoint, s.diverged, s.exact = s.index, checkpoint{}, false, false
 	if s.options.Check || invariants {
 		if err := s.Check(); err != nil {
-			panic(fmt.Sprintf("fsm: after refounding at %d: %v", index, err))
+			panic(fmt.Sprintf("fsm: after refounding at %d: %v", s.index, err))
 		}
 	}
 }

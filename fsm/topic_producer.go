@@ -16,6 +16,7 @@ var batchProducerKind = objectKind{
 	restore:   func(r *restorer) { r.s.batchProducers.Restore(&r.Reader) },
 	check:     (*checker).checkBatchProducers,
 	dropVHost: droppedWithAnother, // with their partitions
+	keepOnly:  allInAVHost,
 	refound:   func(s *State) { s.batchProducers.Refound() },
 	cost:      func(s *State, _ *allObjects, add kernel.Tally) { s.batchProducers.Cost(add) },
 	limits: func(s *State) []fixedLimit {

@@ -87,6 +87,14 @@ func (s *State) keepMark(p *queue) {
 	s.deletedTopics = append(list, kept)
 }
 
+// forgetDeletedTopics replaces the marks of deleted topics with the mark of the whole cluster.
+func (s *State) forgetDeletedTopics() {
+	for _, t := range s.deletedTopics {
+		s.forgottenProducer = max(s.forgottenProducer, t.forgottenProducer)
+	}
+	s.deletedTopics = nil
+}
+
 // encodeDeletedTopics returns the value of a snapshot field.
 func encodeDeletedTopics(topics []deletedTopic) (dst []byte) {
 	for _, t := range topics {

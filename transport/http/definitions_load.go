@@ -43,7 +43,7 @@ const Loader = "triagemq.definitions"
 
 // loadedMarkerPrefix starts the names of the global parameters that mark files as loaded. The API
 // and exported definitions hide these parameters.
-const loadedMarkerPrefix = "triagemq.definitions."
+const loadedMarkerPrefix = fsm.LoadedMarkerPrefix
 
 // loadLockQueue is an exclusive queue that serves as the cluster-wide lock for loading. It is
 // deleted when the session of its owner ends.

@@ -162,7 +162,19 @@ func (l *Log) drop(i int) {
 	l.entries = l.entries[1:]
 }
 
-// count adds an entry to the usage of its stage, or subtrentries it if sign is -1.
+// KeepOnly drops the entries for which keep returns false.
+func (l *Log) KeepOnly(keep func(*command.NoteAct) bool) {
+	l.entries = slices.DeleteFunc(l.entries, func(a *entry) bool {
+		if keep(&a.NoteAct) {
+			return false
+		}
+		l.count(a, -1)
+		l.env.MarkRemoved(a)
+		return true
+	})
+}
+
+// count adds an entry to the usage of its stage, or subtracts it if sign is -1.
 func (l *Log) count(a *entry, sign int) {
 	share := &l.usage[a.stage]
 	if share.byUser == nil {

@@ -65,6 +65,9 @@ func (d *Directory) addSignOut(o *signOut) {
 	d.env.MarkDirty(o)
 }
 
+// ForgetSignOuts removes the records of all ended sessions.
+func (d *Directory) ForgetSignOuts() { d.dropSignOuts(func(*signOut) bool { return true }) }
+
 func (d *Directory) dropSignOuts(drop func(*signOut) bool) {
 	d.signOuts = slices.DeleteFunc(d.signOuts, func(o *signOut) bool {
 		if !drop(o) {

@@ -50,6 +50,16 @@ const Scratch = ".triagemq-unpacking"
 // ErrNotEmpty is wrapped by Restore's error if the data directory already contains files.
 var ErrNotEmpty = errors.New("the directory is not empty")
 
+// WrongRequestError is an error from Restore's load function that means that the backup is intact,
+// but lacks what was asked for. Restore then removes everything that it has created.
+type WrongRequestError struct{ Err error }
+
+// Error implements error.
+func (e *WrongRequestError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *WrongRequestError) Unwrap() error { return e.Err }
+
 // ErrNothingToRecover is wrapped by Recover's error if the data directory has no state to recover,
 // or does not need a recovery.
 var ErrNothingToRecover = errors.New("nothing to recover")
@@ -88,6 +98,10 @@ type Config struct {
 	LogStore storage.Kind
 	Logger   hclog.Logger
 
+	// Part describes the part of the backup that a Restore keeps, or is empty for all of it. An
+	// interrupted Restore that has built its data can be finished only for the same part.
+	Part string
+
 	// EvenAlone lets Recover accept the only voter of a cluster, for when that node cannot start
 	// for another reason.
 	EvenAlone bool
@@ -115,9 +129,13 @@ type plan struct {
 	Cluster string `json:"cluster"`
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
+	Part    string `json:"part,omitempty"`  // see Config.Part
 	Aside   string `json:"aside,omitempty"` // subdirectory for the old data
 	Built   bool   `json:"built"`           // the new data is durable, so the swap must finish
 }
+
+// wholeBackup describes an empty Config.Part.
+const wholeBackup = "the whole backup"
 
 // position is the index and term at which the old cluster's state ends.
 type position struct{ index, term uint64 }
@@ -129,6 +147,7 @@ func Restore(cfg Config, m Replica, load func() (index, term uint64, err error))
 	if !datadir.ValidName(cfg.NodeID) {
 		return Result{}, fmt.Errorf("invalid --node-id %q: use 1 to 40 characters from a-z A-Z 0-9 . _ -", cfg.NodeID)
 	}
+	created := missingPaths(cfg.DataDir)
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 		return Result{}, err
 	}
@@ -138,8 +157,43 @@ func Restore(cfg Config, m Replica, load func() (index, term uint64, err error))
 	}
 	return refound(&cfg, "restore", m, func() (position, error) {
 		index, term, err := load()
+		if errors.As(err, new(*WrongRequestError)) {
+			err = errors.Join(err, withdraw(cfg.DataDir, created))
+		}
 		return position{index, term}, err
 	})
+}
+
+// missingPaths lists the files and directories that a Restore is about to create before it loads
+// the state, innermost first. The plan of an earlier attempt is not among them.
+func missingPaths(dir string) (paths []string) {
+	for _, name := range []string{datadir.RefoundingPlan, "LOCK"} {
+		if path := filepath.Join(dir, name); !datadir.Exists(path) {
+			paths = append(paths, path)
+		}
+	}
+	for dir = filepath.Clean(dir); !datadir.Exists(dir) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		paths = append(paths, dir)
+	}
+	return paths
+}
+
+// withdraw removes what a Restore has created. The plan must outlast the unpacked backup, or else
+// a node could start next to it.
+func withdraw(dir string, created []string) error {
+	if err := removeScratch(dir); err != nil {
+		return err
+	}
+	for _, path := range created {
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func removeScratch(dir string) error {
+	return errors.Join(os.RemoveAll(filepath.Join(dir, Scratch)), datadir.SyncFolder(dir))
 }
 
 // checkEmpty returns ErrNotEmpty unless dir is empty or holds an interrupted restore.
@@ -180,6 +234,11 @@ func refound(cfg *Config, kind string, m Replica, load func() (position, error))
 		if err := op.prepare(kind, load); err != nil {
 			return Result{}, err
 		}
+	}
+	// Scratch may hold parts of the backup that the new cluster must not have, so it has to be gone
+	// before a node can start.
+	if err := removeScratch(op.DataDir); err != nil {
+		return Result{}, err
 	}
 	if err := op.swapParts(); err != nil {
 		return Result{}, err
@@ -229,6 +288,10 @@ func (op *operation) resume(kind string) error {
 	if plan.Built && op.NodeID != "" && plan.Name != op.NodeID {
 		return fmt.Errorf("%w: the interrupted operation was for node %q, not for %q", datadir.ErrRefounding, plan.Name, op.NodeID)
 	}
+	if plan.Built && plan.Part != op.Part {
+		return fmt.Errorf("%w: the interrupted restore was of %s, not of %s; repeat it, or empty the directory",
+			datadir.ErrRefounding, cmp.Or(plan.Part, wholeBackup), cmp.Or(op.Part, wholeBackup))
+	}
 	if plan.Built {
 		op.plan = plan
 		return nil
@@ -254,6 +317,7 @@ func (op *operation) prepare(kind string, load func() (position, error)) error {
 	}
 	op.plan = plan{
 		Kind: kind, Name: op.NodeID, Server: datadir.NewIdentity(op.NodeID).Server, Cluster: datadir.NewClusterID(), Index: last.index + 1, Term: max(last.term, 1),
+		Part: op.Part,
 	}
 	if kind == "recover" {
 		op.plan.Aside = "before-recovery-" + time.Now().UTC().Format("20060102T150405Z")

@@ -28,6 +28,8 @@ type replica struct {
 	segments *segmentFiles
 	fence    tokenFloor
 
+	onlyVHost string // the only virtual host that Refound keeps, or "" for all
+
 	readOnly bool // The state is only inspected, so the segments of a backup are not stored.
 }
 
@@ -133,7 +135,12 @@ func (r *replica) Refound(index uint64) error {
 	}
 	var seed command.Seed
 	_, _ = rand.Read(seed[:]) // rand.Read never fails.
-	r.state.Refound(r.state.RenewIdentifiers(index, seed))
+	index = r.state.RenewIdentifiers(index, seed)
+	if r.onlyVHost == "" {
+		r.state.Refound(index)
+	} else {
+		r.state.RefoundOnly(index, r.onlyVHost)
+	}
 	return r.segments.closeAll()
 }
 
@@ -148,9 +155,13 @@ func (r *replica) Save(state io.Writer, files *datafile.Writer) (err error) {
 	if err := r.segments.save(snapshot.Streams(), files); err != nil {
 		return err
 	}
-	if len(r.files.Folder().Files) == 0 {
+	switch {
+	case len(r.files.Folder().Files) == 0:
 		_, err = snapshot.WriteTo(state)
-	} else {
+	case r.onlyVHost != "":
+		// The backup's data files mix the messages of all virtual hosts.
+		err = backlog.Rewrite(snapshot, state, files)
+	default:
 		_, err = r.files.Save(snapshot, state, files, 0)
 	}
 	return err

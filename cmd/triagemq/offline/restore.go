@@ -41,11 +41,17 @@ func Restore() cli.Command {
 			"has passed since the backup expire when the new cluster starts.\n\n" +
 			"Fencing tokens (the x-fencing-token header of deliveries) continue above those of the original cluster. They are derived from this machine's " +
 			"clock, so check that the clock is correct.\n\n" +
+			"With --only-vhost, the new cluster gets one virtual host, the users who have permissions in it, and " +
+			"the administrators. It gets no data of other virtual hosts. The virtual host starts locked. To move it " +
+			"without loss, run \"triagemq vhost lock\" before you take the backup. " +
+			"See docs/operations/restore.md#restore-one-virtual-host.\n\n" +
 			"The command refuses a data directory that is not empty. If the command fails or is interrupted, " +
 			"run it again. A node refuses to start with the data directory until a restore has succeeded.",
 		Example: `triagemq restore --from orders.tmq --data-dir /var/lib/triagemq/node --node-id a
 # the newest backup below a prefix, encrypted
-triagemq restore --from s3://backups/shop/ --identity backup.key --data-dir /var/lib/triagemq/node --node-id a`,
+triagemq restore --from s3://backups/shop/ --identity backup.key --data-dir /var/lib/triagemq/node --node-id a
+# one virtual host, in a cluster of its own
+triagemq restore --from orders.tmq --only-vhost shop --data-dir /var/lib/triagemq/node --node-id a`,
 		Run: restore,
 	}
 }
@@ -68,6 +74,7 @@ func restore(in *cli.Invocation) error {
 	name := fs.String("node-id", "", "`name` of the node")
 	address := peerFlags(fs, node.Default().PeerAddr, "`host:port` of the node's peer listener, as for triagemq server")
 	logStore := fs.String("log-store", node.Default().LogStore, "storage `engine` of the replicated log: wal or boltdb")
+	only := onlyVHostFlag(fs)
 	fence := tokenFloorFlag(fs, in.Stderr)
 	asJSON := fs.Bool("json", false, "print the result as JSON")
 	if _, err := in.Parse(fs, 0, 0); err != nil {
@@ -84,27 +91,41 @@ func restore(in *cli.Invocation) error {
 		return err
 	}
 	m := newReplica(*dir)
-	m.fence = *fence
+	m.fence, m.onlyVHost = *fence, only.name
 	done, err := refound.Restore(refound.Config{
 		DataDir: *dir, NodeID: *name, PeerAddr: peer, LogStore: storage.Kind(*logStore), Logger: logger(in),
+		Part: only.part(),
 	}, m, func() (uint64, uint64, error) {
-		return loadBackup(in, *from, *identity, m, filepath.Join(*dir, refound.Scratch))
+		header, err := loadBackup(in, *from, *identity, m, filepath.Join(*dir, refound.Scratch))
+		if err == nil && only.name != "" {
+			err = only.examine(m.state, header)
+		}
+		return max(header.Index, m.state.Applied()), header.Term, err
 	})
 	if err != nil {
 		return withRefusalCode(err)
 	}
+	result := newClusterResult{*dir, *name, done.Server, done.Cluster, done.Index, done.Aside}
+	if only.name != "" {
+		return only.report(in, result, m.state, *asJSON)
+	}
 	if *asJSON {
-		return output.PrintJSON(in.Stdout, newClusterResult{*dir, *name, done.Server, done.Cluster, done.Index, done.Aside})
+		return output.PrintJSON(in.Stdout, result)
 	}
 	c := m.state.Counts()
 	output.Printf(in.Stdout, "Restored the backup. %s is node %s of the new cluster %s.\n", *dir, *name, done.Cluster)
 	if c.VHosts > 0 && m.state.Applied() == done.Index {
 		printContents(in.Stdout, m.state)
 	}
-	output.Printf(in.Stdout, "Next, start this node with the following command and your other flags:\n"+
-		"  triagemq server --node-id %s --data-dir %s\n"+
-		"Then start the other nodes with empty data directories and with --join pointing to it.\n", *name, output.ShellWord(*dir))
+	printHowToStart(in.Stdout, result)
 	return nil
+}
+
+func printHowToStart(w io.Writer, result newClusterResult) {
+	output.Printf(w, "Next, start this node with the following command and your other flags:\n"+
+		"  triagemq server --node-id %s --data-dir %s\n"+
+		"Then start the other nodes with empty data directories and with --join pointing to it.\n",
+		result.Node, output.ShellWord(result.DataDir))
 }
 
 func printContents(w io.Writer, s *fsm.State) {
@@ -133,14 +154,14 @@ func sizeOf(streams []stream.View) (sizeBytes int64) {
 	return sizeBytes
 }
 
-// loadBackup reads a whole backup into m, and returns its log index and term.
-func loadBackup(in *cli.Invocation, path, identity string, m *replica, scratch string) (index, term uint64, err error) {
+// loadBackup reads a whole backup into m, and returns its header.
+func loadBackup(in *cli.Invocation, path, identity string, m *replica, scratch string) (header backup.Header, err error) {
 	from, err := cli.OpenBackupSource(in, path, identity)
 	if errors.As(err, new(*fs.PathError)) {
-		return 0, 0, exit.UsageErrorf("--from: cannot read the file: %w", err)
+		return header, exit.UsageErrorf("--from: cannot read the file: %w", err)
 	}
 	if err != nil {
-		return 0, 0, err
+		return header, err
 	}
 	defer from.Close()
 	if from.Name != path {
@@ -148,12 +169,12 @@ func loadBackup(in *cli.Invocation, path, identity string, m *replica, scratch s
 	}
 	r, err := backup.NewReader(from)
 	if err != nil {
-		return 0, 0, fmt.Errorf("%s: %w", from.Name, err)
+		return header, fmt.Errorf("%s: %w", from.Name, err)
 	}
 	if err := m.unpack(r, scratch); err != nil {
-		return 0, 0, fmt.Errorf("%s: %w", from.Name, err)
+		return header, fmt.Errorf("%s: %w", from.Name, err)
 	}
-	return max(r.Header.Index, m.state.Applied()), r.Header.Term, nil
+	return r.Header, nil
 }
 
 // peerFlags adds the server's flags for the peer address to fs. After parsing, the returned

@@ -72,13 +72,22 @@ func (l *leaderState) stepMoves(movers map[moveKey]*mover) (wait time.Duration) 
 			mv = l.node.newMover(m, mv)
 			movers[key] = mv
 		}
-		if time.Until(mv.due) <= 0 && !mv.isHeld() {
+		if time.Until(mv.due) <= 0 && !mv.waitsForUnlock() && !mv.isHeld() {
 			l.stepMove(m, mv)
 		}
 		wait = min(wait, time.Until(mv.due))
 	}
 	maps.DeleteFunc(movers, func(key moveKey, _ *mover) bool { return !isRunning[key] })
 	return wait
+}
+
+// waitsForUnlock reports whether the move's virtual host is locked. If so, it postpones the move.
+func (mv *mover) waitsForUnlock() (locked bool) {
+	mv.View(func(s *fsm.State) { locked = s.IsLocked(mv.VHost) })
+	if locked {
+		mv.due = time.Now().Add(moveRetry)
+	}
+	return locked
 }
 
 // newMover prepares a move's next step, starting at the position that the state records. It keeps

@@ -281,6 +281,8 @@ func (s *sharedSession) finish(failure *fsm.Effect) {
 	case failure == nil:
 	case s.isOpen:
 		err = errSessionFailed
+	case failure.Code == fsm.VHostLocked:
+		err = &Refusal{Code: failure.Code, Text: failure.Text}
 	default:
 		err = &Refusal{Code: fsm.AccessRefused, Text: failure.Text}
 	}

@@ -62,6 +62,8 @@ type VHostUsage struct {
 
 	Metadata   QuotaUse
 	Categories fsm.MetadataUsage // the parts of Metadata.Used
+
+	LockedMillis int64 // when the virtual host was locked, or 0 if it is not
 }
 
 // JobRecordUse describes the space that the job records of a virtual host take. The fields are
@@ -136,6 +138,8 @@ func usageOf(q *fsm.QuotaView, records JobRecordUse, publishedPerSecond float64)
 		Postponed:   q.Postponed,
 		Refused:     q.Refused,
 		JobRecords:  records,
+
+		LockedMillis: q.LockedMillis,
 	}
 	// Publishes are refused before the last byte is used, as soon as a message no longer fits.
 	averageBytes := max(u.Bytes.Used/max(u.Messages.Used, 1), 1)

@@ -31,6 +31,8 @@ func (s *State) admitFeed(a *arrival) FeedHold {
 // checkFeedsMayPublish returns what holds all feeds of a virtual host.
 func (s *State) checkFeedsMayPublish(v *vhost) FeedHold {
 	switch {
+	case v.isLocked():
+		return feed.Holdf(FeedLocked, "vhost '%s' is locked", v.name)
 	case s.resources.MemoryAlarm:
 		return FeedHold{Cause: FeedAlarm, Reason: "a memory alarm blocks publishers"}
 	case s.resources.DiskAlarm:

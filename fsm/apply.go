@@ -184,10 +184,15 @@ func (s *State) applyAdminCommand(kind command.Kind, ref command.Ref, payload []
 	if r := s.checkCommandLevel(kind); r != nil {
 		return r
 	}
-	if apply := commands[kind].applyAdmin; apply != nil {
-		return apply(s, s.decode(kind, ref, payload))
+	apply := commands[kind].applyAdmin
+	if apply == nil {
+		return refuse(NotImplemented, "%v is not an administrative command", kind)
 	}
-	return refuse(NotImplemented, "%v is not an administrative command", kind)
+	c := s.decode(kind, ref, payload)
+	if r := s.checkNotLocked(c); r != nil {
+		return r
+	}
+	return apply(s, c)
 }
 
 // replyToAdmin emits the reply to an administrative command. The reply carries any error, because

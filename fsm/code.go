@@ -26,6 +26,7 @@ const (
 	NoRoute            = kernel.NoRoute
 	Conflict           = kernel.Conflict
 	QuotaExceeded      = kernel.QuotaExceeded
+	VHostLocked        = kernel.VHostLocked
 )
 
 type refusal = kernel.Refusal

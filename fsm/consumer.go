@@ -206,7 +206,12 @@ func (s *State) removeConsumer(c *consumer) {
 	}
 }
 
+// deleteIfUnused deletes an auto-delete queue that has lost its last consumer. A durable one
+// outlasts a lock, because its consumers have not left by choice.
 func (s *State) deleteIfUnused(q *queue) {
+	if q.durable && q.vhost.isLocked() {
+		return
+	}
 	if q.autoDelete && q.hadConsumer && len(q.consumers) == 0 && !q.Removed() {
 		s.dropQueue(q, dropQueueAutoDeleted)
 	}

@@ -837,6 +837,10 @@ func (g *entryGenerator) vhostCommand(o command.Origin) command.Command {
 		return &command.PutVHostLimits{Ref: ref, VHost: name, MaxConnections: int64(g.n("connections", -2, 2)), MaxQueues: int64(g.n("queues", -2, 5))}
 	case 3:
 		return &command.EndSession{Ref: ref, Node: o.Node, Boot: o.Boot, Conn: uint32(g.n("conn", 1, 3)), Reason: "enough"}
+	case 4:
+		if g.state.env.Level >= feature.Level6 {
+			return &command.LockVHost{Ref: ref, Name: name, Unlock: g.state.IsLocked(name)}
+		}
 	}
 	return &command.PutVHost{
 		Ref: ref, Name: name, Description: oneOf(g, []string{"", "d"}), Creator: "u", Tags: []string{"t"},

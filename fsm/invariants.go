@@ -85,6 +85,9 @@ func (k *checker) checkObjects() {
 		if !ses.origin.open || ses.origin.sessions[ses.conn] != ses || s.vhosts[ses.vhost.name] != ses.vhost {
 			k.Failf("session %d is not linked to an open origin and a virtual host", ses.serial)
 		}
+		if ses.vhost.isLocked() {
+			k.Failf("session %d is open in a locked virtual host", ses.serial)
+		}
 	}
 	for _, ch := range k.all.channels {
 		if ch.ended || ch.failed && (ch.unacked.Len() > 0 || len(ch.consumers) > 0 || ch.DeadlineMillis != 0) {
@@ -483,7 +486,8 @@ func (k *checker) checkDeadlines() {
 		if q.attributes.RetentionMillis > 0 && q.ready() > 0 && q.DeadlineMillis == 0 {
 			k.Failf("queue %d has a retention period and ready messages, but no deadline", q.serial)
 		}
-		if q.args.Expires >= 0 && len(q.consumers) == 0 && (q.DeadlineMillis == 0 || q.DeadlineMillis > max(q.expiresMillis(), 1)) {
+		isUnused := len(q.consumers) == 0 && !q.vhost.isLocked()
+		if q.args.Expires >= 0 && isUnused && (q.DeadlineMillis == 0 || q.DeadlineMillis > max(q.expiresMillis(), 1)) {
 			k.Failf("queue %d expires at %d and has the deadline %d", q.serial, q.expiresMillis(), q.DeadlineMillis)
 		}
 	}

@@ -48,7 +48,9 @@ func (s *State) endLease(gen *generation, e store.Entry) {
 		return
 	}
 	rc, _ := s.store.Receipt(e)
-	if report != nil && report.snoozed { // A report by ID, or a late one, has not marked the lease.
+	// A report by ID, or a late one, has not marked the lease as snoozed. During a lock, the worker
+	// could neither delete the message nor extend its lease, so that is no failure either.
+	if report != nil && report.snoozed || report == nil && q.vhost.isLocked() {
 		rc.Snoozed = true
 		gen.messages.SetReceipt(e, rc)
 	}

@@ -161,6 +161,9 @@ const RunOrigin = "run"
 // out exclusive queues, which are deleted with their sessions.
 func (s *State) Transient() (queues, exchanges []ObjectName) {
 	for _, v := range kernel.BySerial(s.vhosts) {
+		if v.isLocked() {
+			continue // Nothing can be deleted there.
+		}
 		for _, q := range kernel.BySerial(v.queues) {
 			if !q.durable && q.owner == nil {
 				queues = append(queues, ObjectName{VHost: v.name, Name: q.name, Serial: q.serial})

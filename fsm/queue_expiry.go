@@ -150,6 +150,7 @@ func (q *queue) onDeadline(s *State) {
 	s.env.Budget-- // many queues may expire at once
 	switch {
 	case q.args.Expires < 0 || len(q.consumers) > 0:
+	case q.vhost.isLocked(): // Unlocking starts a new period.
 	case q.expiresMillis() > s.env.NowMillis:
 		s.env.Arm(q, q.expiresMillis())
 	case s.diverged: // The cluster may have replaced the queue with one that does not expire.

@@ -84,7 +84,7 @@ func describeCode(e *Effect) string {
 var codeNames = [...]string{
 	OK: "OK", NotFound: "NotFound", AccessRefused: "AccessRefused", ResourceLocked: "ResourceLocked", PreconditionFailed: "PreconditionFailed",
 	NotAllowed: "NotAllowed", NotImplemented: "NotImplemented", ResourceError: "ResourceError", FrameTooLarge: "FrameTooLarge", Forced: "Forced", NotYet: "NotYet", NoRoute: "NoRoute",
-	Conflict: "Conflict", "QuotaExceeded",
+	Conflict: "Conflict", "QuotaExceeded", "VHostLocked",
 }
 
 func describeReply(e *Effect) string {

@@ -99,7 +99,13 @@ func (s *State) checkOpenSession(c *command.OpenTokenSession, kind command.Kind)
 		return nil, refuse(NotAllowed, "Connection refused for user '%s': user connection limit (%d) is reached", u.Name, u.ConnectionsMax)
 	}
 	p := s.resolve(Principal{VHost: c.VHost, User: c.User, Scopes: c.Scopes})
-	return p, s.checkMayEnter(p)
+	if r := s.checkMayEnter(p); r != nil {
+		return nil, r
+	}
+	if v.isLocked() {
+		return nil, refuseLocked(v.name)
+	}
+	return p, nil
 }
 
 func (s *State) checkMayEnter(p *principal) *refusal {

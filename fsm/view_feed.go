@@ -33,6 +33,7 @@ const (
 	FeedInvalid            = feed.Invalid
 	FeedUnreadable         = feed.Unreadable
 	FeedEarlierRecords     = feed.EarlierRecords
+	FeedLocked             = feed.Locked
 )
 
 // FeedReasonReturned is the reason of a hold that lasts until the feed is resumed.

@@ -24,6 +24,8 @@ type QuotaView struct {
 	Refused uint64
 	// Postponed counts the dead letters and due messages that wait for room or for an alarm to end.
 	Postponed int
+	// LockedMillis is when the virtual host was locked, or 0 if it is not.
+	LockedMillis int64
 }
 
 // Quota returns the quotas and the usage of a virtual host, in time proportional to its number of
@@ -61,7 +63,7 @@ func (s *State) QuotaLimits(vhost string) (Quotas, bool) {
 func (v *vhost) viewUsage() QuotaView {
 	return QuotaView{
 		VHost: v.name, Limits: v.quotas, Used: v.usage, Metadata: v.meter.Usage,
-		JobRecordBytes: v.jobRecordBytes(), Refused: v.quotaRefusals,
+		JobRecordBytes: v.jobRecordBytes(), Refused: v.quotaRefusals, LockedMillis: v.lockedMillis,
 	}
 }
 

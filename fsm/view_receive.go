@@ -35,6 +35,9 @@ func (s *State) ReceiveView(who Principal, queue, attemptID string) ReceiveView 
 	if r != nil {
 		return ReceiveView{Code: r.Code, Text: r.Text}
 	}
+	if p.vhost.isLocked() {
+		return ReceiveView{Code: VHostLocked, Text: LockedText(who.VHost)}
+	}
 	view := ReceiveView{Queue: q.serial, Messages: s.receivable(q), Ready: q.ready(), ReadyBytes: q.bytes()}
 	if q.args.Expires >= 0 {
 		view.UseByMillis = kernel.AddMillis(q.usedMillis, q.args.Expires/2)

@@ -92,7 +92,7 @@ func replyCodeOf(code fsm.Code) replyCode {
 		return notImplemented
 	case fsm.ResourceError:
 		return resourceError
-	case fsm.Forced:
+	case fsm.Forced, fsm.VHostLocked:
 		return connectionForced
 	case fsm.NoRoute:
 		return noRoute

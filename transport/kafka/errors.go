@@ -45,6 +45,7 @@ var refusalCodes = map[fsm.Code]codePair{
 	fsm.NoRoute:            {kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition},
 	fsm.Conflict:           {kerr.InvalidRequest, kerr.InvalidRequest},
 	fsm.QuotaExceeded:      {kerr.PolicyViolation, kerr.PolicyViolation},
+	fsm.VHostLocked:        unavailable,
 }
 
 // topicError returns the Kafka code and the message for an error in a request about a topic. It

@@ -11,7 +11,7 @@ import (
 )
 
 func TestEveryCodeHasAKafkaError(t *testing.T) {
-	for code := fsm.OK + 1; code <= fsm.QuotaExceeded; code++ {
+	for code := fsm.OK + 1; code <= fsm.VHostLocked; code++ {
 		if _, ok := refusalCodes[code]; !ok {
 			t.Errorf("code %d has no Kafka error", code)
 		}

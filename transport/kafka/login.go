@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
@@ -144,6 +145,10 @@ func (c *connection) openSession(cr credentials) error {
 	spec := broker.SessionFor(who, name)
 	spec.Details, spec.Traffic = c.details(), &c.traffic
 	session, err := c.server.node.OpenRequestSession(ctx, spec)
+	if refusal, ok := errors.AsType[*broker.Refusal](err); ok && refusal.Code == fsm.VHostLocked {
+		// Clients give up after a refused login, but retry after a closed connection.
+		return violation("%s", refusal.Text)
+	}
 	if err != nil {
 		return err
 	}

@@ -239,7 +239,7 @@ func refusalCode(code fsm.Code) errorCode {
 		return codeOverLimit
 	case fsm.QuotaExceeded:
 		return codeThrottling
-	case fsm.Forced:
+	case fsm.Forced, fsm.VHostLocked:
 		return codeServiceUnavailable
 	}
 	return codeInvalidParameterValue

@@ -141,7 +141,7 @@ func (t *Table) OnDeadline(g *Group) {
 
 // expire removes the expired offsets of an empty group, and then the group itself.
 func (t *Table) expire(g *Group) {
-	if g.emptyMillis == 0 {
+	if g.emptyMillis == 0 || g.vhost.IsLocked() {
 		g.emptyMillis = t.env.NowMillis
 	}
 	nextMillis := int64(math.MaxInt64)
@@ -159,6 +159,15 @@ func (t *Table) expire(g *Group) {
 		t.arm(g)
 	default:
 		t.drop(g)
+	}
+}
+
+// RestartRetention starts a new retention period for the offsets of a virtual host's groups.
+func (t *Table) RestartRetention(vhost string) {
+	for _, g := range t.groups.In(vhost) {
+		t.env.Work += kernel.WorkObject
+		g.emptyMillis = t.env.NowMillis
+		t.env.MarkDirty(g)
 	}
 }
 

@@ -33,6 +33,8 @@ type VHost interface {
 	Topic(name string) Topic
 	// QueueName returns the name as a string, without an allocation, if a queue or a topic has it.
 	QueueName(name []byte) (string, bool)
+	// IsLocked reports whether the virtual host is locked.
+	IsLocked() bool
 }
 
 // Topic is a Kafka topic.

@@ -34,6 +34,9 @@ const (
 // derived for views, and is never in the log or in a snapshot.
 const EarlierRecords Cause = math.MaxUint8
 
+// Locked is the cause of a feed whose virtual host is locked. It is derived like EarlierRecords.
+const Locked Cause = math.MaxUint8 - 1
+
 var causeNames = [causeCount]string{
 	"none", "queue_full", "quota_exceeded", "alarm", "memory_low", "topic_missing", "destination_missing",
 	"user_deleted", "permission_lost", "loop", "unroutable", "too_large", "invalid_record", "unreadable",
@@ -41,14 +44,17 @@ var causeNames = [causeCount]string{
 
 // String returns the name of the cause in the management API.
 func (c Cause) String() string {
-	if c == EarlierRecords {
+	switch c {
+	case EarlierRecords:
 		return "earlier_records"
+	case Locked:
+		return "vhost_locked"
 	}
 	return causeNames[c]
 }
 
 // NeedsOperator reports whether the feed stays where it is until someone changes something.
-func (c Cause) NeedsOperator() bool { return c >= TopicMissing && c != EarlierRecords }
+func (c Cause) NeedsOperator() bool { return c >= TopicMissing && c < causeCount }
 
 // Hold says why a feed or one of its partitions cannot continue. It is the zero value if nothing
 // holds it.

@@ -23,6 +23,7 @@ const (
 	NoRoute                 // unroutable mandatory message; only TryTx reports this code
 	Conflict                // the object is not as a request expects it; only requests report this code
 	QuotaExceeded           // the virtual host would store more than its quota allows
+	VHostLocked             // the virtual host is locked; clients should try again later
 )
 
 // TopicError is the error code of Kafka's protocol for a refusal that concerns a topic. Clients

@@ -13,6 +13,8 @@ import (
 // Host is what schedules need from the rest of the state.
 type Host interface {
 	kernel.Topology
+	// IsLocked reports whether a virtual host is locked.
+	IsLocked(vhost string) bool
 	// CCKeys returns the routing keys in the CC and BCC headers of encoded properties.
 	CCKeys(properties []byte) []string
 	// NextRunID returns a message ID that no other run of any cluster has.

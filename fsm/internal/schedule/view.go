@@ -51,10 +51,11 @@ func (t *Table) In(vhost string) (views []View) {
 }
 
 // Due returns the schedules for which the leader has to propose a FireSchedule at the given time.
-// They have a run that is due, or no time for their next run.
+// They have a run that is due, or no time for their next run. The runs in a locked virtual host
+// wait, as they do during an outage.
 func (t *Table) Due(nowMillis int64) (views []View) {
 	for _, sc := range t.schedules {
-		if !sc.progress.paused && sc.progress.nextMillis <= nowMillis {
+		if !sc.progress.paused && sc.progress.nextMillis <= nowMillis && !t.host.IsLocked(sc.VHost) {
 			views = append(views, sc.view())
 		}
 	}

@@ -65,6 +65,13 @@ var vhostSection = section{
 				"host.",
 		},
 		{
+			code: VHostLocked, harm: harmStall, severity: Warning, folded: "are locked",
+			meaning: "An administrator has locked the virtual host, or has restored it with `--only-vhost`. Its " +
+				"clients are refused. While it is locked, there are no findings about its waiting work, such as " +
+				"`no_consumer`.",
+			remedy: "[Finish or undo the move](../operations/several-clusters.md).",
+		},
+		{
 			code: JobEventsSkipped, harm: harmRisk, severity: Warning, folded: "do not record all jobs",
 			meaning: "Jobs have not been [recorded](../jobs/find.md) in the last " + inWords(skippedLinger) + ", " +
 				"because a disk or the quota `max-bytes` is full. The jobs themselves are not affected.",

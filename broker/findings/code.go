@@ -89,6 +89,7 @@ const (
 	QuotaReached        Code = "quota_reached"
 	QuotasExceedNode    Code = "quotas_exceed_node"
 	FixedLimit          Code = "fixed_limit"
+	VHostLocked         Code = "vhost_locked"
 	LargestVHost        Code = "largest_vhost"
 	JobEventsSkipped    Code = "job_events_skipped"
 	JobRecordsShortened Code = "job_records_shortened"

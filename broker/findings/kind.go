@@ -95,7 +95,7 @@ var kinds = []KindTraits{
 		path: "admin/vhosts",
 		codes: []Code{
 			QuotaFilling, QuotaWarning, QuotaReached, FixedLimit, LargestVHost, JobEventsSkipped, JobRecordsShortened,
-			BatchUnsealed, BatchStalled, Refusing, Unroutable,
+			BatchUnsealed, BatchStalled, Refusing, Unroutable, VHostLocked,
 		},
 		newExaminer: func() examiner { return &vhostExaminer{} },
 	},

@@ -10,6 +10,8 @@ type round struct {
 	now      time.Time
 	previous *List
 	findings []*Finding
+
+	lockedVHosts map[string]bool // see examineLocks
 }
 
 // List holds the findings of one round in the order of Compare. It is immutable, and a nil List is
@@ -76,7 +78,9 @@ func (r *round) add(f *Finding, describe func(d *Description)) {
 	case f.Since.IsZero() || f.Since.After(r.now):
 		f.Since = r.now
 	}
-	r.findings = append(r.findings, f)
+	if !r.isExplainedByLock(f) {
+		r.findings = append(r.findings, f)
+	}
 }
 
 // age returns the time since a moment in Unix milliseconds, or 0 if that is 0.

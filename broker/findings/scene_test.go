@@ -108,6 +108,7 @@ func (c *client) Effect(e *fsm.Effect) {
 		c.deliveries <- delivery{e.Tag, string(e.Body)}
 	case e.Start.Epoch != 0:
 		c.epoch.Store(e.Start.Epoch)
+	case e.Command == command.KindLockVHost: // The test has asked for this end of the session.
 	case e.Code != fsm.OK && e.Kind != fsm.Published:
 		c.check(errors.New(e.Text))
 	}

@@ -67,6 +67,7 @@ func newWorkExaminer(checkFilter func(attributes map[string]string) error) workE
 func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSummary {
 	w := &workRound{round: r, node: node, nodes: nodes, checkFilter: e.checkFilter}
 	w.summary.usage = node.QuotaUsage()
+	examineLocks(r, w.summary.usage)
 	w.queues, w.exchanges, w.summary.objects = listTargets(node)
 	w.losses = slices.DeleteFunc(node.Losses(), func(s loss.Series) bool { return s.HasEnded(r.now.UnixMilli()) })
 	w.countedByQuota = map[loss.Subject]bool{}

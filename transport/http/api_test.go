@@ -276,7 +276,7 @@ func compareGolden(t *testing.T, file string, body []byte) {
 // TestCodesHaveStatuses checks that every refusal code of the state machine maps to an error status
 // other than 500.
 func TestCodesHaveStatuses(t *testing.T) {
-	for code := fsm.NotFound; code <= fsm.QuotaExceeded; code++ {
+	for code := fsm.NotFound; code <= fsm.VHostLocked; code++ {
 		apiErr := refusalError(&broker.Refusal{Code: code, Text: "why"})
 		if apiErr.status < 400 || apiErr.status == 500 || apiErr.reason == "" {
 			t.Errorf("API error for code %d = %+v, want a reason and an error status other than 500", code, apiErr)

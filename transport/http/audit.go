@@ -51,7 +51,8 @@ func (r *request) handleAudited() (response, error) {
 	if err != nil {
 		apiErr := toAPIError(err)
 		status, entry.Refused = apiErr.status, uint16(apiErr.status)
-		if apiErr.status < nethttp.StatusInternalServerError && !apiErr.partial {
+		hadNoEffect := apiErr.status < nethttp.StatusInternalServerError || isLockedRefusal(err)
+		if hadNoEffect && !apiErr.partial {
 			entry.Stage = command.AuditRefused
 		}
 	}

@@ -66,6 +66,9 @@ var (
 	ErrDefinitions = errors.New("these definitions cannot be loaded")
 	// ErrLoading means that another node is loading definitions.
 	ErrLoading = errors.New("another node is loading definitions")
+
+	// errPartlyLocked means that a file was loaded, except for its entries in locked virtual hosts.
+	errPartlyLocked = errors.New("some entries are in a locked virtual host")
 )
 
 // Load imports, in order, the files that the cluster has not loaded yet. If the cluster has no
@@ -77,7 +80,12 @@ var (
 func (s *Server) Load(ctx context.Context, files []Definitions, createDefaultUser func(ctx context.Context) error) error {
 	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, doc *definitionsDoc) error {
 		in := importer{request: r, handlers: s.handlers.definitions, doc: doc, grantAccess: s.handlers.loader.grantLoaderAccess}
-		return in.run()
+		in.skipsLocked = true
+		err := in.run()
+		if err == nil && in.lockedEntries > 0 {
+			return errPartlyLocked
+		}
+		return err
 	}, createDefaultUser)
 }
 
@@ -100,6 +108,11 @@ func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Defi
 	// If the Loader user exists, a node was interrupted while it was loading.
 	_, interrupted := h.broker.User(Loader)
 	if len(h.pendingFiles(files)) == 0 && !interrupted {
+		return nil
+	}
+	if len(h.broker.VHosts()) > 0 && len(h.unlockedVHosts()) == 0 {
+		// No session could keep the other nodes from loading at the same time.
+		s.log.Warn("the definitions were not loaded, because all virtual hosts are locked; they will be loaded at the next start")
 		return nil
 	}
 	r := &request{server: s, http: (&nethttp.Request{}).WithContext(ctx), identity: broker.Identity{User: Loader, Tags: []string{tagAdministrator}}}
@@ -148,13 +161,13 @@ func (h *definitionsLoader) pendingFiles(files []Definitions) (pending []Definit
 // withLoadLock runs f while it holds the cluster-wide lock for loading. It returns ErrLoading if
 // another node has the lock. The lock is lost if this node's session ends.
 func (h *definitionsLoader) withLoadLock(ctx context.Context, r *request, f func(holdsLock func() bool) error) error {
-	vhosts := h.broker.VHosts()
+	vhosts := h.unlockedVHosts()
 	if len(vhosts) == 0 {
 		// Without a virtual host, no session can be opened to hold the lock.
 		return f(func() bool { return true })
 	}
 	vhost := vhosts[0].Name
-	if _, exists := h.broker.VHost("/"); exists {
+	if root, exists := h.broker.VHost("/"); exists && root.LockedMillis == 0 {
 		// All nodes must choose the same virtual host, even if the definitions add one that sorts
 		// first.
 		vhost = "/"
@@ -184,6 +197,10 @@ func (h *definitionsLoader) withLoadLock(ctx context.Context, r *request, f func
 	})
 }
 
+func (h *definitionsLoader) unlockedVHosts() []fsm.VHostView {
+	return slices.DeleteFunc(h.broker.VHosts(), func(v fsm.VHostView) bool { return v.LockedMillis != 0 })
+}
+
 // grantLoaderAccess gives the loader all permissions in a virtual host.
 func (h *definitionsLoader) grantLoaderAccess(ctx context.Context, vhost string) error {
 	return h.broker.PutPermission(ctx, fsm.PermissionView{VHost: vhost, User: Loader, Configure: ".*", Write: ".*", Read: ".*"})
@@ -193,6 +210,12 @@ func (r *request) loadFile(d *Definitions, run func(r *request, doc *definitions
 	doc, err := decodeDefinitions(d.Text)
 	if err == nil {
 		err = run(r, doc)
+	}
+	if errors.Is(err, errPartlyLocked) {
+		// The node must start, or nobody could unlock the virtual host.
+		r.server.log.Warn("definitions for a locked virtual host were skipped; the file will be loaded again at the next start",
+			"file", d.Name)
+		return nil
 	}
 	if apiErr := (*apiError)(nil); errors.As(err, &apiErr) && apiErr.status < nethttp.StatusInternalServerError {
 		return fmt.Errorf("%w: %s: %s", ErrDefinitions, d.Name, apiErr.text())

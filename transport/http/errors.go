@@ -113,6 +113,9 @@ func toAPIError(err error) *apiError {
 
 // refusalError converts a refusal from the state machine to the response that RabbitMQ would send.
 func refusalError(r *broker.Refusal) *apiError {
+	if r.Code == fsm.VHostLocked {
+		return lockedError(r.Text)
+	}
 	switch statusOf(r.Code) {
 	case nethttp.StatusNotFound:
 		return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: r.Text}

@@ -21,6 +21,9 @@ const refusedListedMax = 1000
 
 // importDefinitions imports into the virtual host in the path, or else into the whole cluster.
 func (h *definitionHandlers) importDefinitions(r *request) (response, error) {
+	if err := r.checkNotLocked(r.vhost()); err != nil {
+		return response{}, err
+	}
 	in := importer{request: r, handlers: h, vhost: r.vhost(), doc: r.definitions}
 	if err := in.run(); err != nil {
 		return response{}, in.explain(err)
@@ -59,6 +62,10 @@ type importer struct {
 	// startupTrial ignores references to missing objects, which the real cluster may have. See
 	// Server.Try.
 	startupTrial bool
+	// skipsLocked counts the entries that a locked virtual host refuses in lockedEntries, and not
+	// as refusals.
+	skipsLocked   bool
+	lockedEntries int
 	// plan is nil unless this is a check, whose request goes to a copy of the cluster.
 	plan *importPlan
 
@@ -225,7 +232,11 @@ func (in *importer) recordRefusal(name string, err error) error {
 		return nil
 	}
 	apiErr := toAPIError(err)
-	if apiErr.status >= nethttp.StatusInternalServerError {
+	switch locked := isLockedRefusal(err); {
+	case locked && in.skipsLocked:
+		in.lockedEntries++
+		return nil
+	case !locked && apiErr.status >= nethttp.StatusInternalServerError:
 		return err
 	}
 	if in.startupTrial && (apiErr.status == nethttp.StatusNotFound || apiErr.reason == vhostOrUserNotFound) {

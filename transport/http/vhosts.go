@@ -42,7 +42,8 @@ func (h *vhostHandlers) vhostObject(r *request, v *fsm.VHostView, nodes *memberL
 	metadata := schema.VHostMetadata{Description: v.Description, Tags: orEmpty(v.Tags), DefaultQueueType: defaultQueueType(v)}
 	out := schema.VHost{
 		Name: v.Name, VHostMetadata: metadata, Metadata: metadata, Tracing: r.tracingEnabled(v.Name), ClusterState: state,
-		RecvOct: tally.ReceivedBytes.Total, RecvOctDetails: schema.Rate{Rate: tally.ReceivedBytes.PerSecond},
+		LockState: lockStateOf(v),
+		RecvOct:   tally.ReceivedBytes.Total, RecvOctDetails: schema.Rate{Rate: tally.ReceivedBytes.PerSecond},
 		SendOct: tally.SentBytes.Total, SendOctDetails: schema.Rate{Rate: tally.SentBytes.PerSecond},
 		MessageCounts: messageCountsOf(counts.Ready, counts.Held, &rates),
 		MessageStats:  talliedStats(vhostCounters, counts.Meter.Counts, rates, tally),

@@ -101,6 +101,7 @@ func collectVHost(s *scrape, u *broker.VHostUsage) {
 			s.gauge(name, help, float64(value), "vhost", vhost)
 		}
 	}
+	s.gauge("triagemq_vhost_locked", "1 if the virtual host is locked, otherwise 0.", boolValue(u.LockedMillis != 0), "vhost", vhost)
 	gauge("triagemq_vhost_stored_bytes", "Size of the messages that count toward max-bytes.", u.Bytes.Used)
 	gauge("triagemq_vhost_job_records_bytes", "Size of the job records on each node's disk. They use the part of "+
 		"max-bytes that messages leave free.", u.JobRecords.Bytes)

@@ -374,7 +374,7 @@ func (m *moveCommand) retry(ctx context.Context, c *api.Client, request func() e
 func isTransient(err error) bool {
 	var respErr *api.ResponseError
 	if errors.As(err, &respErr) {
-		return respErr.Status >= http.StatusInternalServerError
+		return respErr.Status >= http.StatusInternalServerError && !respErr.IsLocked()
 	}
 	return exit.CodeOf(err) == exit.Failed && !errors.As(err, new(api.TLSError))
 }

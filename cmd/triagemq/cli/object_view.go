@@ -104,8 +104,11 @@ var listedBelowVHost = []string{"connections", "channels", "permissions", "topic
 // rareFields lists the fields whose columns appear only if some object has a value.
 var rareFields = []string{
 	"renewed_at", "progress", "stream_consumer_name", "value.max-bytes", "value.max-messages", "value.max-publish-rate",
-	"value.max-metadata-bytes",
+	"value.max-metadata-bytes", "locked_at",
 }
+
+// ageFields lists the fields whose times are shown as ages.
+var ageFields = []string{"renewed_at", "locked_at"}
 
 func objectTable(objects []apiObject, columns ...column) *output.Table {
 	columns = slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
@@ -120,7 +123,7 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 		var cells []any
 		for _, c := range columns {
 			cell := o.cell(c.field)
-			if millis, err := strconv.ParseInt(cell, 10, 64); err == nil && c.field == "renewed_at" {
+			if millis, err := strconv.ParseInt(cell, 10, 64); err == nil && slices.Contains(ageFields, c.field) {
 				cell = output.Duration(max(time.Since(time.UnixMilli(millis)), 0)) + " ago"
 			}
 			cells = append(cells, cell)
@@ -131,8 +134,8 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 }
 
 // optionalFields lists the fields that the API leaves out for an exchange that is not an SNS topic,
-// and for a connection that is running normally.
-var optionalFields = []string{"arn", "attributes", "tags", "state_reason"}
+// for a connection that is running normally, and on older nodes.
+var optionalFields = []string{"arn", "attributes", "tags", "state_reason", "locked"}
 
 // showCommand returns the show subcommand for the objects that a placeholder stands for.
 func showCommand(noun, placeholder string, fields ...column) Command {

@@ -12,15 +12,18 @@ import (
 
 func vhostCommand() Command {
 	return Command{
-		Name: "vhost", Args: "COMMAND", Summary: "list, create, configure and delete virtual hosts",
+		Name: "vhost", Args: "COMMAND", Summary: "list, create, configure, lock and delete virtual hosts",
 		Commands: []Command{
-			listCommand("vhosts", "list virtual hosts", false, column{"NAME", "name"}, column{"MESSAGES", "messages"}, column{"DESCRIPTION", "description"}),
+			listCommand("vhosts", "list virtual hosts", false, column{"NAME", "name"}, column{"MESSAGES", "messages"},
+				column{"LOCKED", "locked_at"}, column{"DESCRIPTION", "description"}),
 			showCommand("virtual host", "VHOST", column{"Virtual host", "name"}, column{"Description", "description"}, column{"Tags", "tags"},
-				column{"Default queue type", "default_queue_type"}, column{"Tracing", "tracing"}, column{"Messages", "messages"}),
+				column{"Default queue type", "default_queue_type"}, column{"Tracing", "tracing"}, column{"Locked", "locked"}, column{"Messages", "messages"}),
 			{Name: "add", Args: "NAME [flags]", Summary: "create a virtual host and give yourself full permissions in it", Run: saveVHost},
 			{Name: "set", Args: "VHOST [flags]", Summary: "change the settings of a virtual host", Run: saveVHost,
 				Help:    "Changes the settings that the flags name, and keeps the others.",
 				Example: "triagemq vhost set / --default-queue-type quorum\ntriagemq vhost set shop --tracing        # to stop: --tracing=false"},
+			lockVHostCommand(),
+			unlockVHostCommand(),
 			deleteCommand("delete", "virtual host", "VHOST", " with all its queues and messages"),
 			limitCommand("virtual host", "VHOST", "max-queues", api.QuotaNames...),
 			quotaCommand(),

@@ -4,7 +4,7 @@ package schema
 type Error struct {
 	// A short code, such as `bad_request`, `not_authorised`, `not_found`, `conflict`,
 	// `quota_exceeded` or `unavailable`. A standby answers `standby`, and a fenced node answers
-	// `fenced`.
+	// `fenced`. A locked virtual host answers `vhost_locked`, with the status 503.
 	Code string `json:"error"`
 	// What went wrong. It is a list only where RabbitMQ sends one, as in `["not_boolean",
 	// "maybe"]`.

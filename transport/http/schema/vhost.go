@@ -17,6 +17,7 @@ type VHost struct {
 	ProtectedFromDeletion bool          `json:"protected_from_deletion"`                // always false
 	ClusterState          any           `json:"cluster_state" type:"map[string]string"` // `running` or `stopped` for each node
 	Usage                 any           `json:"usage,omitempty" type:"VHostUsage"`      // how much of its quotas it uses
+	LockState
 	// The bytes received from its clients. It is a sum over the running nodes.
 	RecvOct        int64 `json:"recv_oct"`
 	RecvOctDetails Rate  `json:"recv_oct_details"`
@@ -25,6 +26,23 @@ type VHost struct {
 	SendOctDetails Rate  `json:"send_oct_details"`
 	MessageCounts
 	MessageStats any `json:"message_stats" type:"MessageStats"` // its counters
+}
+
+// LockState says whether a virtual host is locked.
+type LockState struct {
+	Locked       bool  `json:"locked"`              // whether it refuses clients and changes
+	LockedMillis int64 `json:"locked_at,omitempty"` // when it was locked, in Unix milliseconds
+}
+
+// VHostLock is the lock of a virtual host, and what locking it would do now.
+type VHostLock struct {
+	VHost string `json:"vhost"` // the virtual host
+	LockState
+	Connections int `json:"connections"` // the connections that locking would close
+	// The queues that hold messages and would be deleted with those connections. They are
+	// exclusive, or auto-delete and not durable.
+	LostQueues   int `json:"lost_queues"`
+	LostMessages int `json:"lost_messages"` // the messages in those queues
 }
 
 // VHostUpdate is a request to create or update a virtual host.

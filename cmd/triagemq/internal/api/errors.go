@@ -51,6 +51,9 @@ func (e *ResponseError) Error() string {
 	return fmt.Sprintf("%s: %d %s", e.URL, e.Status, http.StatusText(e.Status))
 }
 
+// IsLocked reports whether the request was refused because its virtual host is locked.
+func (e *ResponseError) IsLocked() bool { return e.Name == "vhost_locked" }
+
 // sufficientTags maps the reason of a refusal to the user tags that would have been accepted.
 var sufficientTags = map[string]string{
 	"Not management user":    "management, policymaker, monitoring or administrator",
@@ -79,8 +82,8 @@ func (e *ResponseError) explainUnauthorized() string {
 		`TRIAGEMQ_PASSWORD. If the cluster has single sign-on, run "triagemq login"`, e.URL, reason)
 }
 
-// responseError converts a response whose status is not 2xx into an error. A 4xx status has the
-// exit code exit.Refused, and any other status has exit.Failed.
+// responseError converts a response whose status is not 2xx into an error. A 4xx status and a
+// locked virtual host have the exit code exit.Refused, and any other status has exit.Failed.
 func (c *Client) responseError(r *http.Response) error {
 	body := struct{ Error, Reason string }{}
 	b, err := io.ReadAll(io.LimitReader(r.Body, errorBytesMax))
@@ -103,6 +106,9 @@ func (c *Client) responseError(r *http.Response) error {
 	}
 	failure := &ResponseError{URL: c.baseURL, Status: r.StatusCode, Name: body.Error, Reason: text.PlainReason(body.Reason), Body: b, fromSource: c.isSource}
 	failure.advice = c.loginAdvice()
+	if failure.IsLocked() { // A lock lasts until an administrator acts, so waiting does not help.
+		return &exit.Error{Code: exit.Refused, Err: failure}
+	}
 	if seconds, err := strconv.ParseUint(r.Header.Get("Retry-After"), 10, 31); err == nil {
 		failure.RetryAfter = time.Duration(seconds) * time.Second
 	}

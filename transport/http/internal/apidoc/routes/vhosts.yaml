@@ -33,6 +33,27 @@ operations:
     responses: {204: ""}
     description: Deletes a virtual host with everything in it.
 
+  - summary: Get the lock of a virtual host
+    routes:
+      - GET vhosts/{vhost}/lock getVHostLock
+    responses: {200: VHostLock}
+    description: Says whether the virtual host is locked, and what locking it would close and delete.
+
+  - summary: Lock a virtual host
+    routes:
+      - PUT vhosts/{vhost}/lock lockVHost
+    responses: {204: ""}
+    description: >-
+      Closes the connections of the virtual host, and refuses its clients and all changes other than
+      those to permissions and access keys. You can still read and delete it. See
+      docs/operations/several-clusters.md.
+
+  - summary: Unlock a virtual host
+    routes:
+      - DELETE vhosts/{vhost}/lock unlockVHost
+    responses: {204: ""}
+    description: Lets clients use the virtual host again. It does nothing if there is no lock.
+
   - summary: List limits and quotas
     routes:
       - GET vhost-limits listVHostLimits

@@ -1,10 +1,11 @@
-// These components list, create and delete virtual hosts.
+// These components list, create, lock and delete virtual hosts.
 
 import {html} from '../vendor/preact.js';
 import {ensureAbsent, path, request} from '../api.js';
 import {usePolling} from '../polling.js';
 import {hasTag} from '../session.js';
 import {formatCount, formatRate} from '../format.js';
+import {Badge} from './badge.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {describeLimits, openLimitsDialog, vhostLimits} from './limits.js';
 import {ObjectFindings} from './findings.js';
@@ -39,6 +40,11 @@ export function VHosts() {
     >
       Limits…
     </button> <button
+      aria-label="${v.locked ? 'Unlock' : 'Lock'}… ${v.name}"
+      onClick=${() => (v.locked ? unlock(v.name, refresh) : openDialog(LockVHost, {name: v.name, refresh}))}
+    >
+      ${v.locked ? 'Unlock…' : 'Lock…'}
+    </button> <button
       class="destructive"
       aria-label="Delete… ${v.name}"
       onClick=${() => remove(v)}
@@ -51,6 +57,7 @@ export function VHosts() {
       name: 'Virtual host',
       cell: v => html`
         <b><bdi>${v.name}</bdi></b>
+        ${v.locked && html` <${Badge} tone="warning">locked<//>`}
         ${v.description && html` <span class="muted">${v.description}</span>`}
       `,
     },
@@ -108,6 +115,39 @@ export function VHosts() {
     <${Quotas} />
   `;
 }
+
+function LockVHost({name, refresh, close}) {
+  const {data: lock, error} = usePolling(path`vhosts/${name}/lock`);
+  const run = async () => {
+    await request('PUT', path`vhosts/${name}/lock`);
+    notify(`Locked virtual host ${name}.`);
+    refresh();
+  };
+  return html`
+    <${Form} title="Lock virtual host ${name}?" submitLabel="Lock virtual host" danger ...${{run, close}}>
+      <p>
+        This closes its connections, and refuses its clients until you unlock it. Unacked messages are requeued. A backup can then move the virtual host to another cluster.
+      </p>
+      <p>
+        Exclusive queues and non-durable auto-delete queues are deleted with their connections.
+        ${lock && ` Messages in such queues now: ${formatCount(lock.lost_messages)}.`}
+      </p>
+      <${ErrorMessage} error=${error} />
+    <//>
+  `;
+}
+
+const unlock = (name, refresh) =>
+  confirm({
+    title: `Unlock virtual host ${name}?`,
+    submitLabel: 'Unlock virtual host',
+    text: 'Its clients can then connect again. If another cluster serves a copy of this virtual host, both will deliver the same messages.',
+    run: async () => {
+      await request('DELETE', path`vhosts/${name}/lock`);
+      notify(`Unlocked virtual host ${name}.`);
+      refresh();
+    },
+  });
 
 function NewVHost({refresh, close}) {
   const run = async form => {

@@ -18,6 +18,8 @@ func ImportFrom() Command {
 			"a record in this cluster lists the messages that were copied and not yet acknowledged. " +
 			"A message is published straight to its queue. The header x-imported holds its original exchange, routing key, user_id and CC header.\n\n" +
 			"Streams are copied in order, and the source keeps them. A later run adds only new messages. The copies get new offsets and append times.\n\n" +
+			"Delayed jobs and topics with several partitions cannot be copied, and the command lists them before it starts. " +
+			"To move a virtual host between TriageMQ clusters with all of its contents, see docs/operations/several-clusters.md.\n\n" +
 			"The command and its dry run list all messages that stay on the source, such as delayed or unacknowledged ones, and then exit with 4. " +
 			"Stop the source's consumers and publishers before the last run, and keep the source until a run exits with 0.",
 		Example: "triagemq import-from amqp://admin:secret@rabbit.example.org --dry-run\ntriagemq import-from amqp://admin:secret@rabbit.example.org\n" +

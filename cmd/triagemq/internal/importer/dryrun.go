@@ -47,6 +47,9 @@ func (imp *importer) dryRun(ctx context.Context) error {
 	}
 	t.Print(imp.stdout)
 	left := imp.printLeftovers("These messages would stay on the source:", s.leftovers)
+	if left != nil && imp.src.isTriageMQ {
+		output.Println(imp.stdout, moveHint)
+	}
 	_, err = output.Printf(imp.stdout, "\nDry run: the import would move %s. Nothing was changed.\n", output.Messages(total))
 	return errors.Join(err, left)
 }

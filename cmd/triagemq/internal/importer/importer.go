@@ -122,6 +122,9 @@ func (imp *importer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := imp.warnOfLimitations(ctx, queues); err != nil {
+		return err
+	}
 	var errs []error
 	if !imp.messagesOnly {
 		if err := imp.importDefinitions(ctx); err != nil {

@@ -23,6 +23,9 @@ const statisticsLag = 11 * time.Second
 // messageBytesMax is the largest message body that a node with enough memory accepts.
 const messageBytesMax = 16 << 20
 
+// delayedReason says why the delayed messages of a queue stay on the source.
+const delayedReason = "they are waiting for a retry or for their due time"
+
 // leftover is a group of messages that stay on the source broker.
 type leftover struct {
 	kind   string // "queue" or "exchange"
@@ -66,6 +69,12 @@ func (imp *importer) takeInventory(ctx context.Context) (s inventory, err error)
 		if why := q.skipReason(); q.Exclusive {
 			if n := q.Ready + q.notReady(); n > 0 || imp.src.noStats {
 				s.addLeftover(q, n, why)
+			}
+			continue
+		}
+		if q.isPartitioned() {
+			if q.records() > 0 {
+				s.addLeftover(q, q.records(), q.skipReason())
 			}
 			continue
 		}
@@ -118,7 +127,7 @@ func (imp *importer) inventoryQueue(ctx context.Context, s *inventory, q *source
 		s.addLeftover(q, 0, "it has consumers, and the source does not report what they hold: stop the consumers")
 	}
 	if q.Delayed > 0 {
-		s.addLeftover(q, q.Delayed, "they are waiting for a retry")
+		s.addLeftover(q, q.Delayed, delayedReason)
 	}
 	if q.DeadLetters > 0 {
 		s.addLeftover(q, q.DeadLetters, "they are dead letters that no dead-letter queue has accepted yet")
@@ -185,6 +194,12 @@ func (imp *importer) printLeftovers(heading string, left []leftover) error {
 	if len(left) == 0 {
 		return nil
 	}
+	output.Printf(imp.stdout, "\n%s\n", heading)
+	leftoverTable(left).Print(imp.stdout)
+	return &exit.Error{Code: exit.Unhealthy, Err: errors.New("not all messages can be moved now: keep the source broker running")}
+}
+
+func leftoverTable(left []leftover) *output.Table {
 	t := output.NewTable("KIND", "NAME", "VHOST", "MESSAGES", "REASON")
 	for _, l := range left {
 		count := "unknown"
@@ -193,7 +208,5 @@ func (imp *importer) printLeftovers(heading string, left []leftover) error {
 		}
 		t.Row(l.kind, output.OneLine(l.key.Name, 255), output.OneLine(l.key.VHost, 255), count, output.OneLine(l.reason, 500))
 	}
-	output.Printf(imp.stdout, "\n%s\n", heading)
-	t.Print(imp.stdout)
-	return &exit.Error{Code: exit.Unhealthy, Err: errors.New("not all messages can be moved now: keep the source broker running")}
+	return t
 }

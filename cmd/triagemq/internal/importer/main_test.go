@@ -23,7 +23,7 @@ type result struct {
 // runAt runs a command line against a broker.
 func runAt(t *testing.T, b *clienttest.Broker, stdout io.Writer, args ...string) (code int, stderr string) {
 	t.Helper()
-	root := cli.Command{Name: "triagemq", Commands: append(cli.Objects(), cli.ImportFrom(), cli.Queue())}
+	root := cli.Command{Name: "triagemq", Commands: append(cli.Objects(), cli.ImportFrom(), cli.Queue(), cli.Stream())}
 	env := map[string]string{"TRIAGEMQ_URL": b.HTTP}
 	var errs strings.Builder
 	code = cli.Main(root, cli.Invocation{

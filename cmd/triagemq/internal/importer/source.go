@@ -170,7 +170,20 @@ type queueStatistics struct {
 
 	ExclusiveConsumer string `json:"exclusive_consumer_tag"`
 	Paused            bool   // only TriageMQ pauses queues
+
+	// Stream is reported only by TriageMQ. The offsets are sums over the partitions.
+	Stream struct {
+		First      int `json:"first_offset"`
+		Next       int `json:"next_offset"`
+		Partitions int
+	}
 }
+
+// isPartitioned reports whether the queue is a topic with several partitions.
+func (s *queueStatistics) isPartitioned() bool { return s.Stream.Partitions > 1 }
+
+// records returns the number of messages in a stream of TriageMQ.
+func (s *queueStatistics) records() int { return s.Stream.Next - s.Stream.First }
 
 // notReady returns the number of messages in the queue that cannot be delivered now.
 func (s *queueStatistics) notReady() int { return s.Unacked + s.Delayed + s.DeadLetters }
@@ -186,6 +199,8 @@ func (q *sourceQueue) skipReason() string {
 		return "it is an internal queue of the source: move its messages to another queue there (triagemq message move)"
 	case IsJournal(q.Name):
 		return "it is the record of an import into the source: delete it when that import is finished"
+	case q.isPartitioned():
+		return "it is a topic with several partitions, which an import cannot copy"
 	}
 	return ""
 }
@@ -211,7 +226,7 @@ func (s *Source) queues(ctx context.Context, vhost string) (queues []sourceQueue
 	const settings = "?disable_stats=true&columns=vhost,name,type,exclusive,auto_delete,arguments,overrides," +
 		"effective_policy_definition"
 	const counts = "?columns=vhost,name,messages_ready,messages_unacknowledged,messages_delayed,messages_dlx,message_bytes_ready," +
-		"consumers,exclusive_consumer_tag,paused"
+		"consumers,exclusive_consumer_tag,paused,stream"
 	var counted []sourceQueue
 	if err := s.Get(ctx, api.ListPath("queues", vhost)+settings, &queues); err != nil {
 		return nil, err

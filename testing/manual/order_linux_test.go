@@ -41,6 +41,7 @@ var guides = []string{
 	"docs/clients/celery.md",
 	"docs/clients/sqs.md",
 	"docs/operations/quotas.md",
+	"docs/operations/several-clusters.md",
 }
 
 // TestPagesInOrder follows the guides on one cluster, and checks that they are independent.

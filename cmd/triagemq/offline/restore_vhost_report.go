@@ -69,7 +69,7 @@ func (o *onlyVHost) printSummary(w io.Writer, sum *vhostSummary, s *fsm.State) {
 	if sum.DelayedMessages > 0 {
 		output.Printf(w, "It also holds %s.\n", output.Count(sum.DelayedMessages, "delayed message"))
 	}
-	output.Println(w, "\nKept, with everything else in the virtual host:")
+	output.Printf(w, "\nKept, with everything else in the virtual host:\n")
 	kept := output.NewFields()
 	kept.Row("Schedules", len(s.Schedules(o.name)))
 	kept.Row("Feeds", len(s.Feeds(o.name)))
@@ -79,7 +79,7 @@ func (o *onlyVHost) printSummary(w io.Writer, sum *vhostSummary, s *fsm.State) {
 	kept.Row("Audit entries", sum.Kept.AuditEntries)
 	kept.Print(w)
 
-	output.Println(w, "\nLeft out:")
+	output.Printf(w, "\nLeft out:\n")
 	leftOut := output.NewFields()
 	leftOut.Row("Virtual hosts", listNames(sum.LeftOut.VHosts))
 	leftOut.Row("Users", listNames(sum.LeftOut.Users))

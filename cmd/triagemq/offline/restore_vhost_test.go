@@ -78,7 +78,7 @@ func TestRestoreOneVHostOfAnOldBackup(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
 	wantTexts(t, out, "1 message in 1 queue and 1 virtual host", "Administrators root Other users seller",
-		"Virtual hosts /, other Users stranger Global parameters cluster_name", "closed connections replies",
+		"Audit entries 0 Left out: Virtual hosts /, other Users stranger Global parameters cluster_name", "closed connections replies",
 		"raised from 4 to 6", "triagemq vhost unlock shop")
 	wantTexts(t, errs, "shop was not locked in this backup", "after 2001-09-09T01:46:40Z are missing")
 	if v, _ := loadState(t, dir).VHost("shop"); v.LockedMillis == 0 {

@@ -31,7 +31,13 @@ export function ObjectFindings({kind, vhost, name}) {
 export function ClusterFindings({tab}) {
   const lists = ['cluster', 'node'].map(kind => useFindings({kind, page_size: 100}));
   const findings = lists.flatMap(list => list.data?.items ?? []).filter(f => clusterTabOf(f) === tab);
-  return html`<${FindingList} findings=${findings} />`;
+  const error = lists.find(list => list.error)?.error;
+  // A node of an older version has no findings, and an expired session has its own dialog.
+  const isReported = error?.status !== 404 && error?.status !== 401;
+  return html`
+    ${isReported && html`<${ErrorMessage} error=${error} />`}
+    <${FindingList} findings=${findings} />
+  `;
 }
 
 export const AllFindingsLink = ({count, filter}) => html`

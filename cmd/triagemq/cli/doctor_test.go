@@ -317,3 +317,11 @@ func TestOnlyAFoldOfProblemsRefersToJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorPrintsASharedActionOnce(t *testing.T) {
+	url := serveFindings(t, "", `[{"code":"refusing","severity":"warning","summary":"q refuses",`+
+		`"actions":[{"text":"start them"},{"text":"raise the limit"}],`+
+		`"cause":{"code":"no_consumer","summary":"q has no consumers","actions":[{"text":"start them"}]}}]`)
+	_, printed := runWithoutEnv(t, "doctor", "--url", url)
+	expectOutput(t, printed, "Cause: q has no consumers Action: start them Action: raise the limit")
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,11 +123,14 @@ func (f *finding) print(w io.Writer, connection string) {
 		printLabeled(w, "Since:", localTime(&f.Since)+" ("+age+" ago)")
 	}
 	printLabeled(w, "Impact:", f.Impact)
+	actions := f.Actions
 	if f.Cause != nil {
 		printLabeled(w, "Cause:", f.Cause.Summary)
 		printActions(w, f.Cause.Actions, connection)
+		isPrinted := func(a schema.Action) bool { return slices.Contains(f.Cause.Actions, a) }
+		actions = slices.DeleteFunc(slices.Clone(actions), isPrinted)
 	}
-	printActions(w, f.Actions, connection)
+	printActions(w, actions, connection)
 }
 
 func (f *finding) printHeading(w io.Writer, summary string) {

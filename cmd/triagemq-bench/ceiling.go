@@ -39,8 +39,8 @@ func ceiling(ctx context.Context, o options) error {
 		}
 	}
 	fmt.Println("| Setup | Load | Messages/s | Busy | Entry size | Commit | Apply | Confirm p50 | " +
-		"Predicted limit | Measured limit | Upper bound |")
-	fmt.Println("|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|")
+		"Predicted limit | Measured limit |")
+	fmt.Println("|---|---|---:|---:|---:|---:|---:|---:|---:|---:|")
 	for _, setup := range setups {
 		o.fsyncDelay, o.linkDelay = 0, 0
 		name := "Local disk"
@@ -134,8 +134,8 @@ func (p *logPeriod) rate() float64 { return p.PerSecond(p.Confirmed) }
 func (p *logPeriod) printRow(setup, load string, highest float64) {
 	busy := min(p.log.busySeconds/p.Length.Seconds(), 1)
 	predicted := p.rate() / math.Sqrt(busy)
-	fmt.Printf("| %s | %s | %.0f | %.0f%% | %.0f KiB | %.1f ms | %.2f ms | %.1f ms | %.0f | %.0f | %.0f |\n",
+	fmt.Printf("| %s | %s | %.0f | %.0f%% | %.0f KiB | %.1f ms | %.2f ms | %.1f ms | %.0f | %.0f |\n",
 		setup, load, p.rate(), 100*busy, p.log.bytes/p.log.entries/1024,
 		1000*p.log.commitSeconds/p.log.entries, 1000*p.log.applySeconds/p.log.entries,
-		p.Confirm.P50.Seconds()*1000, predicted, highest, p.rate()/busy)
+		p.Confirm.P50.Seconds()*1000, predicted, highest)
 }

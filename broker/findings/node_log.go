@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	logBusyPercent     = 85
-	logBusyClearsBelow = 70
+	// The busy share rises steeply near the limit, and publishers with small windows keep it below
+	// 100% even there.
+	logBusyPercent     = 70
+	logBusyClearsBelow = 55
 	// logKnownMin is the part of broker.LogLoadSpan that must have been measured. It allows for the
 	// gap that an election leaves.
 	logKnownMin = broker.LogLoadSpan * 2 / 3

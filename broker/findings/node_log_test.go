@@ -57,10 +57,10 @@ func TestBusyLogDoesNotFlicker(t *testing.T) {
 		want []string
 	}{
 		{load: busyFor(1, 15)},
-		{load: busyFor(0.8, 30)},
-		{busyFor(0.9, 30), []string{"busy for 90% of the last 30 seconds more load", "faster CPUs"}},
-		{busyFor(0.75, 30), []string{"log_busy warning"}},
 		{load: busyFor(0.65, 30)},
+		{busyFor(0.9, 30), []string{"busy for 90% of the last 30 seconds more load", "faster CPUs"}},
+		{busyFor(0.6, 30), []string{"log_busy warning"}},
+		{load: busyFor(0.5, 30)},
 	} {
 		r := &round{now: testTime, previous: list}
 		checkLog(r, c.load)

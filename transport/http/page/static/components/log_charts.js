@@ -28,7 +28,7 @@ export function LogCharts() {
   if (data && !data.log_busy) return null;
   return html`
     <${HistorySection} title="Load on the log" charts=${charts} data=${data} error=${error} values="the averages">
-      <p class="muted">
+      <p class="history-lead muted">
         Every publish and ack passes through one replicated log. When it is busy nearly all the time, more load only
         adds latency.${' '}
         <${ManualLink} page="docs/operations/sizing.md#how-many-messages-a-cluster-can-process" label="Learn more about the log's limit">Learn more<//>

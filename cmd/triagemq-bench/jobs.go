@@ -14,16 +14,17 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
-// jobs measures what job records, searches and batches cost. Every message has a message ID and a
-// type, and each part starts its own clusters.
+// jobs measures what job types, records, searches and batches cost. Every message has a message ID
+// and, unless a part says otherwise, a type. Each part starts its own clusters.
 func jobs(ctx context.Context, o options) error {
 	parts := map[string]func(context.Context, options) error{
 		"throughput": recordsThroughput, "backlog": searchBacklog, "finished": searchFinished,
-		"members": membersThroughput,
+		"members": membersThroughput, "types": typesThroughput,
 	}
 	names := strings.Split(o.parts, ",")
 	if slices.ContainsFunc(names, func(name string) bool { return parts[name] == nil }) {
-		return fmt.Errorf("--parts %q: want throughput, backlog, finished or members, separated by commas", o.parts)
+		return fmt.Errorf("--parts %q: want throughput, backlog, finished, members or types, separated by commas",
+			o.parts)
 	}
 	if o.consumers < 1 {
 		return fmt.Errorf("--consumers %d: the jobs workload needs a consumer", o.consumers)

@@ -17,6 +17,7 @@ type jobsVariant struct {
 	// names may not support records.
 	hasRecords, keeps bool
 	inBatch           bool // the jobs of each round are the members of one batch
+	untyped           bool // the jobs have no type
 
 	perSecond, micros []float64 // of each round
 }
@@ -28,6 +29,16 @@ func recordsThroughput(ctx context.Context, o options) error {
 		off := &jobsVariant{name: "records-off", cluster: c, hasRecords: true}
 		on := &jobsVariant{name: "records-on", cluster: c, hasRecords: true, keeps: true}
 		return compareWithBaseline(ctx, o, off, on)
+	})
+}
+
+// typesThroughput compares the throughput of jobs without a type with that of jobs that have one,
+// at full load and without records.
+func typesThroughput(ctx context.Context, o options) error {
+	return withCluster(ctx, o, func(ctx context.Context, c *harness.Cluster, o options) error {
+		untyped := &jobsVariant{name: "untyped", cluster: c, untyped: true}
+		typed := &jobsVariant{name: "typed", cluster: c}
+		return compareVariants(ctx, o, untyped, typed)
 	})
 }
 
@@ -83,6 +94,7 @@ func (v *jobsVariant) measure(ctx context.Context, o options, round int) error {
 		o.profiles = filepath.Join(o.profiles, name)
 	}
 	crowd := o.newCrowd(v.cluster.Nodes, name)
+	crowd.Load.Untyped = v.untyped
 	if v.inBatch {
 		crowd.Load.Batch = name
 	}

@@ -35,15 +35,16 @@ Workloads:
   rate        measure latency at a fixed message rate
   cost        count system calls, context switches and allocations per log entry and per message
   ceiling     compare the sizing rule with the highest rate, also on a slow disk and a slow link
-  mixed       run a queue, keys, a stream and SQS in turn, for the profiles of --profiles
+  mixed       run queues, jobs, keys, a stream, SQS and Kafka in turn, for --profiles
   soak        like rate, and check whether memory use levels off
   lone        measure the latency of single messages on an idle cluster
   beside      measure confirm latency while another client publishes to 100 queues
   crowd       check whether consumers keep up with many publishers
   keys        compare the throughput of a backlogged queue with and without keys
   sqs         compare SQS with AMQP in CPU time and latency, and measure waiting long polls
+  kafka       measure the CPU time of producing to a topic, with and without compression
   browse      measure confirm latency while a backlog is being searched
-  jobs        measure what job records and batches cost, and how long a search for a job takes
+  jobs        measure what job types, records and batches cost, and how long a search for a job takes
   backlog     fill a queue, restart all nodes and drain the queue
   install     restore a follower that lost its data, under load
   failover    stop the leader repeatedly and measure how long clients wait
@@ -75,6 +76,7 @@ type options struct {
 	keys       int
 	polls      int
 	sqs        bool // the nodes serve SQS
+	kafka      bool // the nodes serve Kafka
 	memoryMiB  int64
 	browsers   int
 	kills      int
@@ -110,7 +112,7 @@ func run(ctx context.Context, args []string) error {
 	workloads := map[string]func(context.Context, *harness.Cluster, options) error{
 		"throughput": throughput, "rate": fixedRate, "cost": cost, "mixed": mixed, "soak": soak, "lone": lone,
 		"beside": beside, "crowd": crowd, "keys": keys, "sqs": sqs, "browse": browse, "backlog": backlog,
-		"install": install, "failover": failover,
+		"install": install, "failover": failover, "kafka": kafka,
 	}
 	o := options{nodes: 3}
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
@@ -129,9 +131,9 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
 	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished",
 		"jobs, standby, ceiling: comma-separated `names` of the parts to run "+
-			"(jobs: throughput,backlog,finished,members; standby: latency,lag,switch; ceiling: fast,disk,link)")
+			"(jobs: throughput,backlog,finished,members,types; standby: latency,lag,switch; ceiling: fast,disk,link)")
 	fs.IntVar(&o.rounds, "rounds", 6,
-		"jobs, standby: `number` of comparisons (jobs: throughput with and without records or a batch; standby: latencies)")
+		"jobs, standby: `number` of comparisons (jobs: throughput with and without records, a batch or a type; standby: latencies)")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
 	fs.StringVar(&o.baseline, "baseline", "", "jobs: `path` of another triagemq binary to compare the throughput with")
 	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed: `number` of keys")
@@ -143,7 +145,7 @@ func run(ctx context.Context, args []string) error {
 	fs.BoolVar(&o.verbose, "verbose", false, "failover: print one line per round")
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "additional server `flags` for every node, as one argument")
 	fs.StringVar(&o.profiles, "profiles", "",
-		"throughput, rate, mixed, sqs, jobs: write a CPU profile of each node to this `directory`")
+		"throughput, rate, mixed, sqs, kafka, jobs: write a CPU profile of each node to this `directory`")
 	fs.Usage = func() {
 		fmt.Fprint(fs.Output(), help)
 		fs.PrintDefaults()
@@ -187,6 +189,7 @@ func run(ctx context.Context, args []string) error {
 		o.nodeFlags += " --pprof"
 	}
 	o.sqs = name == "sqs" || name == "mixed"
+	o.kafka = name == "kafka" || name == "mixed"
 	if name == "jobs" {
 		return jobs(ctx, o)
 	}
@@ -221,7 +224,7 @@ func withCluster(ctx context.Context, o options, f func(context.Context, *harnes
 	args := append([]string{"--log-level", o.logLevel}, strings.Fields(o.nodeFlags)...)
 	ready, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	cfg := harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: o.nodes, SQS: o.sqs, Args: args}
+	cfg := harness.Config{Hosts: hosts, Binary: binary, Dir: dir, Nodes: o.nodes, SQS: o.sqs, Kafka: o.kafka, Args: args}
 	c, closeCluster, err := o.openDelayed(ready, cfg)
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ func mixed(ctx context.Context, c *harness.Cluster, o options) error {
 	}
 	for name, arguments := range map[string]amqp.Table{
 		"steady": nil,
+		"jobs":   nil,
 		"keys":   {"x-key-from": "header:" + bench.KeyHeader},
 		"stream": {"x-queue-type": "stream"},
 	} {
@@ -31,13 +32,15 @@ func mixed(ctx context.Context, c *harness.Cluster, o options) error {
 	steady.Rate = o.rate
 	keyed.Client, keyed.Load.Keys = bench.Lean{}, o.keys
 	plain, stream := o.newCrowd(c.Nodes, queue), o.newCrowd(c.Nodes, "stream")
-	for _, crowd := range []bench.Crowd{steady, plain, keyed, stream, o.sqsCrowd(c.Nodes, "sqs")} {
+	typed := o.newCrowd(c.Nodes, "jobs")
+	typed.Load.Jobs = new(bench.JobIDs)
+	for _, crowd := range []bench.Crowd{steady, plain, typed, keyed, stream, o.sqsCrowd(c.Nodes, "sqs")} {
 		_, err := cpuPerMessage(ctx, c, o, crowd)
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return kafka(ctx, c, o)
 }
 
 // declareWhenSupported declares a queue. It retries, because a new cluster refuses keys and streams

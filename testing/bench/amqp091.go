@@ -23,7 +23,7 @@ func (AMQP091) Publish(ctx context.Context, url, queue string, l Load, m *Meter)
 		send := func(_ context.Context, body []byte) (<-chan amqp.Confirmation, error) {
 			message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: body}
 			if l.Jobs != nil {
-				message.MessageId, message.Type, message.Headers = l.Jobs.Next(), JobType, headers
+				message.MessageId, message.Type, message.Headers = l.Jobs.Next(), l.jobType(), headers
 			}
 			return confirms, ch.Publish("", queue, false, false, message)
 		}

@@ -11,6 +11,14 @@ import (
 // JobType is the type of the messages that [Load.Jobs] describes.
 const JobType = "send_welcome_email"
 
+// jobType returns the type of a job, or "" if it has none.
+func (l Load) jobType() string {
+	if l.Untyped {
+		return ""
+	}
+	return JobType
+}
+
 // headers returns the headers of a job, or nil if it has none.
 func (l Load) headers() map[string]any {
 	if l.Batch == "" {

@@ -176,6 +176,9 @@ func (p *leanPublisher) publishLoop(ctx context.Context) error {
 	if p.load.Jobs != nil {
 		const has = content.HasDeliveryMode | content.HasMessageID | content.HasType
 		job := content.Properties{Has: has, DeliveryMode: 2, MessageID: JobID(0), Type: JobType}
+		if p.load.Untyped {
+			job.Has &^= content.HasType
+		}
 		if p.load.Batch != "" {
 			job.Has |= content.HasHeaders
 			job.Headers = content.Table{{Name: content.HeaderBatch, Value: p.load.Batch}}

@@ -30,7 +30,7 @@ func (s SDK) Publish(ctx context.Context, url, queue string, l Load, m *Meter) e
 	send := func(ctx context.Context, body []byte) (*client.Receipt, error) {
 		message := client.Message{Key: queue, Body: bytes.Clone(body)}
 		if l.Jobs != nil {
-			message.ID, message.Type, message.Headers = l.Jobs.Next(), JobType, headers
+			message.ID, message.Type, message.Headers = l.Jobs.Next(), l.jobType(), headers
 		}
 		return p.Send(ctx, message)
 	}

@@ -33,6 +33,9 @@ type Load struct {
 	// combined with Keys, and [SQS] does not support it.
 	Jobs *JobIDs
 
+	// Untyped leaves out the type of Jobs.
+	Untyped bool
+
 	// Batch makes each message a member of the batch with this name, unless it is empty. It needs
 	// Jobs.
 	Batch string

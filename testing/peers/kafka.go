@@ -121,7 +121,7 @@ func (p *kafkaPlan) measureProducing(ctx context.Context, c streamCluster) error
 		if err != nil {
 			return 0, err
 		}
-		if client == (franzGo{}) {
+		if client == (bench.Kafka{}) {
 			urls = c.(triageMQNodes).KafkaAddrs()
 		}
 		syscall.Sync() // Earlier writes must not reach the disk during the measurement.
@@ -134,7 +134,7 @@ func (p *kafkaPlan) measureProducing(ctx context.Context, c streamCluster) error
 		return f[confirmed.key], c.remove(ctx, name)
 	}
 	for range p.rounds {
-		kafka, err := rate("franz-go to a topic", franzGo{})
+		kafka, err := rate("franz-go to a topic", bench.Kafka{})
 		if err != nil {
 			return err
 		}
@@ -152,11 +152,11 @@ func (p *kafkaPlan) measureTopicReplay(ctx context.Context, c streamCluster) err
 	if err != nil {
 		return err
 	}
-	err = bench.Fill(ctx, &bench.Meter{}, fullLoad(franzGo{}, addresses, replayedStream), p.replayed)
+	err = bench.Fill(ctx, &bench.Meter{}, fullLoad(bench.Kafka{}, addresses, replayedStream), p.replayed)
 	if err != nil {
 		return err
 	}
-	return p.replay(ctx, "franz-go from TriageMQ", franzGo{}, addresses[0])
+	return p.replay(ctx, "franz-go from TriageMQ", bench.Kafka{}, addresses[0])
 }
 
 func (p *kafkaPlan) measureNATSReplay(ctx context.Context, c streamCluster) error {
@@ -251,7 +251,7 @@ func (p *kafkaPlan) measureMemory(ctx context.Context, c streamCluster) error {
 	if err != nil {
 		return err
 	}
-	crowd := fullLoad(franzGo{}, addresses, largeStream)
+	crowd := fullLoad(bench.Kafka{}, addresses, largeStream)
 	crowd.Load.BodyBytes = smallRecordBytes
 	stored := 0
 	for _, records := range []int{0, p.large / 8, p.large / 4, p.large / 2, p.large} {

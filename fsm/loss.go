@@ -85,18 +85,23 @@ func (s *State) reportLoss(v *vhost, l Loss) {
 	s.options.Losses.Lost(l)
 }
 
-// reportFull reports a message that queues have refused. Only the first of them gets the message's
-// properties and looks for its key, because nothing charges for reading the headers once per queue.
-func (s *State) reportFull(queues []*queue, c *store.Content) {
+// reportFull reports a message that queues have refused, and returns the reason of the first. Only
+// that queue gets the message's properties and looks for its key, because nothing charges for
+// reading the headers once per queue.
+func (s *State) reportFull(queues []*queue, c *store.Content) (firstReason string) {
 	address := store.Content{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: c.Properties}
 	for i, q := range queues {
 		reason := ""
 		if i == 0 || !q.rejectsByKey() || q.rejectsPublish(len(c.Body)) {
 			reason = fullQueueReason(q, c)
 		}
+		if i == 0 {
+			firstReason = reason
+		}
 		s.reportRefusalBy(q, &address, 1, reason, q.backlogExcludes(1, int64(len(c.Body))))
 		address.Properties = nil
 	}
+	return firstReason
 }
 
 // backlogExcludes reports whether the queue's length limit refuses messages that it would take if

@@ -119,9 +119,9 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if len(plan.full) == 0 {
 		return nil
 	}
-	s.reportFull(plan.full, &plan.content)
+	reason := s.reportFull(plan.full, &plan.content)
 	if c.Confirm != 0 {
-		plan.nackCode, plan.nackReason = ResourceError, fullQueueReason(plan.full[0], &plan.content)
+		plan.nackCode, plan.nackReason = ResourceError, reason
 		// A nack means that the message is in none of its queues.
 		plan.queues, plan.delay.exchanges, plan.duplicateQueues = nil, nil, 0
 	}

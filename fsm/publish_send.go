@@ -277,10 +277,9 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	if len(p.full) == 0 {
 		return nil
 	}
-	r = refuse(ResourceError, "%s", fullQueueReason(p.full[0], &p.content))
-	s.reportFull(p.full, &p.content)
+	reason := s.reportFull(p.full, &p.content)
 	s.deadLetterRefused(p.full, &p.content, true)
-	return r
+	return refuse(ResourceError, "%s", reason)
 }
 
 // checkSentJob validates the headers for batches and debouncing of one copy of an entry.

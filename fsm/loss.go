@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // A publish that is refused or unroutable leaves nothing in the state. Apply only reports it to the
@@ -189,7 +190,7 @@ func (s *State) reportRefusedSend(v *vhost, c *command.Send, r *refusal) {
 // it was refused.
 func (s *State) reportNoPartition(v *vhost, b *command.TopicBatch, r *refusal) {
 	if q := v.topic(b.Topic); q != nil && r.Topic == TopicUnknown {
-		s.reportInvalidBatch(q, b, r)
+		s.reportInvalidBatch(q, b, lostRecords(b), r)
 		return
 	}
 	s.reportMissing(v, LossNoTopic, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), r)
@@ -206,14 +207,14 @@ func lostRecords(b *command.TopicBatch) int {
 // UnverifiedRecords returns the number of lost messages for a Kafka batch whose header could claim
 // any number of records. It allows one for each byte that follows the header.
 func UnverifiedRecords(claimed, sizeBytes int) int {
-	const headerBytes = 61
-	return max(min(claimed, sizeBytes-headerBytes), 1)
+	return max(min(claimed, sizeBytes-stream.BatchHeadBytes), 1)
 }
 
-// reportInvalidBatch reports a Kafka batch that the settings of its topic do not allow.
-func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, r *refusal) {
+// reportInvalidBatch reports a Kafka batch that does not fit the settings or the partitions of its
+// topic.
+func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, messages int, r *refusal) {
 	s.reportLoss(p.vhost, Loss{
-		Cause: LossInvalidBatch, Target: b.Topic, Messages: b.Records(), Reason: r.Text,
+		Cause: LossInvalidBatch, Target: b.Topic, Messages: messages, Reason: r.Text,
 		Published: p.topic().counters.counts[PublishCount], HasPublished: true,
 	})
 }

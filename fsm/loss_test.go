@@ -157,7 +157,7 @@ func TestLossesOfKafkaBatches(t *testing.T) {
 	misplaced := unverified
 	misplaced.Partition = 7
 	d.apply(appendOf(batchOf(0, 1000), unverified, batchOf(7, 3), misplaced))
-	const want = "quota:max-messages:1000 quota:max-messages:39 invalid_batch:t:3 invalid_batch:t:1"
+	const want = "quota:max-messages:1000 quota:max-messages:39 invalid_batch:t:3 invalid_batch:t:39"
 	if got := log.String(); got != want {
 		t.Fatalf("the losses are %q, want %q", got, want)
 	}

@@ -77,7 +77,7 @@ func (s *State) placeBatch(
 		return original, true, nil
 	}
 	if r := s.checkBatchSettings(p, b); r != nil {
-		s.reportInvalidBatch(p, b, r)
+		s.reportInvalidBatch(p, b, b.Records(), r)
 		return placed, false, r
 	}
 	if r := s.batchProducers.CheckSequence(p, producer, b); r != nil {

@@ -30,7 +30,8 @@ type enqueueOptions struct {
 	priority  uint8
 	ttlMillis int64 // the message's own TTL, or noTTL
 	flags     messageFlags
-	imported  bool // it may have content.HeaderImported
+	imported  bool   // it may have content.HeaderImported
+	jobType   []byte // the type property if it is known, which saves a scan of the properties
 
 	// A message that a client has just published waits for its queue's delay, or for its own.
 	published, ownDelay bool
@@ -113,7 +114,10 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	if gen.ids != nil {
 		gen.countID(a.content.Properties, 1)
 	}
-	q.jobTypes.possible = q.jobTypes.possible || content.MayHaveType(a.content.Properties)
+	if q.jobTypes.possible || content.MayHaveType(a.content.Properties) {
+		q.jobTypes.possible = true
+		s.labelJob(q.vhost, m, a)
+	}
 	place := store.Placement{Priority: q.args.ClampPriority(a.priority), ExpiresMillis: s.expiryMillis(q, &a.enqueueOptions)}
 	delayMillis := a.waitMillis(&s.env, q)
 	var l link

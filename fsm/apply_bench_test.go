@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -131,6 +132,46 @@ func BenchmarkPublishDeliverAck(b *testing.B) {
 				b.Fatalf("delivered %d of %d messages and confirmed %d, want all delivered and confirmed", s.sink.delivered, messages, s.sink.confirmed)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(messages), "ns/message")
+		})
+	}
+}
+
+// BenchmarkJobTypes publishes, delivers and acks jobs with and without a type. Many are unacked,
+// as at full load, so a job has left the CPU's cache when its ack arrives.
+func BenchmarkJobTypes(b *testing.B) {
+	const perEntry, unacked = 200, 50_000
+	for name, has := range map[string]uint16{"untyped": 0, "typed": content.HasType} {
+		b.Run(name, func(b *testing.B) {
+			s := newBenchState()
+			job := content.Properties{
+				Has:          content.HasDeliveryMode | content.HasMessageID | has,
+				DeliveryMode: 2, MessageID: strings.Repeat("0", 36), Type: "send_welcome_email",
+			}
+			ref := s.publish.Ref
+			s.publish.Properties = job.Append(nil)
+			s.batch((&command.Consume{Ref: ref, Queue: "q", Tag: "c"}).Append(nil))
+			grant := command.Grant{Ref: ref, Tag: "c", Messages: perEntry, Bytes: 2 * perEntry * benchBodyBytes}
+			var commands []byte
+			acked := 0
+			applyEntry := func() {
+				commands = s.publishes(grant.Append(commands[:0]), perEntry)
+				for acked < s.sink.delivered-unacked {
+					acked++
+					commands = (&command.Ack{Ref: ref, Tag: uint64(acked)}).Append(commands)
+				}
+				s.batch(commands)
+			}
+			for range 2 * unacked / perEntry {
+				applyEntry()
+			}
+			if acked == 0 {
+				b.Fatalf("only %d jobs were delivered", s.sink.delivered)
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				applyEntry()
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*perEntry), "ns/job")
 		})
 	}
 }

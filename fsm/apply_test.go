@@ -89,6 +89,9 @@ func TestHotPathDoesNotAllocate(t *testing.T) {
 			if i%2 == 0 {
 				p.Exchange, p.RoutingKey = []byte("amq.topic"), []byte("a.routing.key.longer.than.thirty.two.bytes")
 			}
+			if i%3 == 0 {
+				p.Properties = typedAs("a.job.type.longer.than.thirty.two.bytes")
+			}
 			b = p.Append(b)
 			b = (&command.Ack{Ref: driverChannel, Tag: (seq-d.seq-1)*messages + i + 1}).Append(b)
 		}

@@ -118,6 +118,8 @@ var localFields = map[string]localField{
 	"fsm.queue.counters":            arbitrary,
 	"fsm.queue.waitTimes":           arbitrary,
 	"fsm.State.jobTypeRows":         arbitrary,
+	"fsm.State.jobTypeLabels":       arbitrary,
+	"store.messageRecord.label":     arbitrary,
 	"fsm.vhost.jobTypes":            disposable,
 	"fsm.queue.jobTypes":            disposable,
 	"fsm.queue.drops":               arbitrary,

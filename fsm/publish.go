@@ -226,6 +226,7 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 		recordQueueDuplicates(s, plan)
 	}
 	plan.priority, plan.ttlMillis, plan.flags, plan.imported = c.Priority, ttlOf(found), plan.cc.flags, found.History
+	plan.jobType = found.Type
 	plan.receipt.Sequence = s.messageID(s.ordinal+1, 0)
 	s.enqueue(&plan.arrival)
 	if len(plan.full) > 0 {

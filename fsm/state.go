@@ -110,6 +110,7 @@ type State struct {
 	removals        [removalReasonCount]uint64 // number of messages, by reason
 	failures        failureCache
 	jobTypeRows     int    // in all queues; see JobTypesMax
+	jobTypeLabels   int    // in all virtual hosts
 	objectsBuffer   []byte // reused by Freeze
 
 	// These fields describe the entry that is being applied.

@@ -78,8 +78,8 @@ func (row *jobTypeRow) current(nowMillis int64) *JobTypeCounts {
 type queueJobTypes struct {
 	rows    map[string]*jobTypeRow
 	untyped uint32 // see countAttempt
-	// possible is false as long as no message of the queue can have a type. Its acks then do not
-	// read their messages, which have usually left the processor's cache.
+	// possible is false as long as no message of the queue can have a type. Its messages then need
+	// no label, and its acks do not look for one.
 	possible bool
 }
 
@@ -88,6 +88,7 @@ type vhostJobTypes struct {
 	queues []*queue    // those that have rows
 	rows   int         // in those queues
 	other  *jobTypeRow // for the queues that came too late for a row, or nil
+	labels jobTypeLabels
 }
 
 // untypedProbeInterval says how often the type of a message in a data file is read, in a queue in
@@ -106,14 +107,13 @@ func (s *State) countAttempt(q *queue, e store.Entry, info *store.Info, a *attem
 			return
 		}
 	}
-	var id job.Identity
-	id.Scan(s.store.Unchecked(info.Message).Properties)
-	if len(id.Type) == 0 {
+	name := s.jobTypeOf(q.vhost, info.Message)
+	if len(name) == 0 {
 		return
 	}
 	runMillis, bounds := max(s.runMillis(e, info), 0), RunTimeBoundsMillis()
 	bucket, _ := slices.BinarySearch(bounds[:], runMillis)
-	c := s.jobTypeRow(q, id.Type).current(s.env.NowMillis)
+	c := s.jobTypeRow(q, name).current(s.env.NowMillis)
 	c.Attempts++
 	c.Buckets[bucket]++
 	c.RunMillis += uint64(runMillis)

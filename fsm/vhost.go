@@ -135,6 +135,7 @@ func (s *State) deleteVHost(c *command.DeleteVHost) *refusal {
 	s.dropJobStream(v)
 	s.releaseOrphans(v)
 	s.dropKinds(v, false)
+	s.dropJobLabels(v)
 	delete(s.vhosts, v.name)
 	s.reportRate(v.name, command.NoLimit)
 	s.env.MarkRemoved(v)

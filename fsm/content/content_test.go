@@ -416,6 +416,7 @@ func checkSummary(t interface{ Fatalf(string, ...any) }, encoded []byte, p Prope
 		return (b != nil) == (p.Has&bit != 0) && string(b) == want
 	}
 	if s.Priority != p.Priority || !present(s.Expiration, HasExpiration, p.Expiration) ||
+		!present(s.Type, HasType, p.Type) ||
 		!present(s.UserID, HasUserID, p.UserID) || !present(s.ReplyTo, HasReplyTo, p.ReplyTo) || (s.Headers != nil) != (p.Has&HasHeaders != 0) {
 		t.Fatalf("Scan = %+v, want the values of %+v", s, p)
 	}

@@ -9,6 +9,7 @@ type Summary struct {
 	Expiration []byte // nil when absent
 	UserID     []byte // nil when absent
 	ReplyTo    []byte // nil when absent
+	Type       []byte // nil when absent
 	Headers    []byte // the encoded table with its length, nil when absent
 	// The remaining fields report whether certain headers are present, whatever their values.
 	// Copies is for CC and BCC.
@@ -155,6 +156,8 @@ func (s *Summary) scan(bit uint16, r *reader) (err error) {
 		s.UserID, err = r.short()
 	case HasReplyTo:
 		s.ReplyTo, err = r.short()
+	case HasType:
+		s.Type, err = r.short()
 	default:
 		_, err = r.short()
 	}

@@ -32,7 +32,7 @@ type messageRecord struct {
 	exchangeBytes uint8
 	keyBytes      uint8
 	put           bool // the reference from Put has not been released
-	_             uint8
+	label         Label
 }
 
 const messageRecordBytes = 32

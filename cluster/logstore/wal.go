@@ -45,8 +45,9 @@ func openWAL(dir string, segmentBytes int, disk types.VFS, log hclog.Logger) (*W
 			return nil, err
 		}
 		// Open would reject a codec that has the ID of the built-in format.
-		wal.WithCodec(new(piecewiseCodec))(w)
-		return &WAL{w, filer}, nil
+		codec := new(piecewiseCodec)
+		wal.WithCodec(codec)(w)
+		return &WAL{w, filer, codec}, nil
 	})
 }
 
@@ -56,11 +57,13 @@ func openWAL(dir string, segmentBytes int, disk types.VFS, log hclog.Logger) (*W
 type WAL struct {
 	*wal.WAL
 	filer *segmentFiler
+	codec *piecewiseCodec
 }
 
 // StoreLogs implements raft.LogStore. It must not be called concurrently.
 func (w *WAL) StoreLogs(logs []*raft.Log) error {
 	err := w.WAL.StoreLogs(logs)
+	w.codec.reclaim()
 	if cause := w.filer.createErr.Load(); errors.Is(err, types.ErrSealed) && cause != nil {
 		return fmt.Errorf("cannot create the next log segment: %w", *cause)
 	}

@@ -18,8 +18,23 @@ import (
 // a large entry, each of these copies can stall the process for long enough to cause an election
 // (see package piecewise). This file avoids the stalls, and does not change the bytes on disk.
 
-// piecewiseCodec is raft-wal's codec, except that it copies the data of a large entry in pieces.
-type piecewiseCodec struct{ wal.BinaryCodec }
+// piecewiseCodec is raft-wal's codec, except that it copies the data of a large entry in pieces,
+// and reuses the buffer of the first entry of each batch. Most batches have only that entry.
+//
+// Only WAL.StoreLogs reaches Encode and reclaim, so the fields need no lock. It proceeds in order:
+//  1. Encode lends the buffer to raft-wal. Further entries of the batch get new memory.
+//  2. raft-wal copies the entries into its segment's own buffer, and writes that. It keeps no
+//     reference to the entries, even if the write fails.
+//  3. reclaim makes the buffer available for the next batch.
+type piecewiseCodec struct {
+	wal.BinaryCodec
+	reused []byte // has the length 0
+	isLent bool
+}
+
+// reusedBytesMax is the size of the largest entry whose buffer is reused. It is more than an entry
+// has unless it holds one large command.
+const reusedBytesMax = 2 << 20
 
 // encodingBytesMax bounds what the codec adds to an entry's data and extensions: five varints and a
 // time.
@@ -29,14 +44,26 @@ const encodingBytesMax = 5*binary.MaxVarintLen64 + 16
 // memory at once when it grows. Encode therefore replaces the buffer's contents.
 func (c *piecewiseCodec) Encode(l *raft.Log, w io.Writer) error {
 	buffer, ok := w.(*bytes.Buffer)
-	if !ok || len(l.Data) <= piecewise.PieceBytes {
+	if !ok || buffer.Len() > 0 {
 		return c.BinaryCodec.Encode(l, w)
 	}
-	encoded := piecewiseWriter(piecewise.Grow(buffer.Bytes(), len(l.Data)+len(l.Extensions)+encodingBytesMax))
+	encoded := piecewiseWriter(c.bufferFor(len(l.Data) + len(l.Extensions) + encodingBytesMax))
 	err := c.BinaryCodec.Encode(l, &encoded)
 	*buffer = *bytes.NewBuffer(encoded)
 	return err
 }
+
+// bufferFor returns an empty buffer with room for sizeBytes, which is valid until reclaim.
+func (c *piecewiseCodec) bufferFor(sizeBytes int) []byte {
+	if c.isLent || sizeBytes > reusedBytesMax {
+		return piecewise.Grow(nil, sizeBytes)
+	}
+	c.reused, c.isLent = piecewise.Grow(c.reused, sizeBytes), true
+	return c.reused
+}
+
+// reclaim tells the codec that the entries that it has encoded are no longer in use.
+func (c *piecewiseCodec) reclaim() { c.isLent = false }
 
 // piecewiseWriter is an io.Writer that appends to a slice.
 type piecewiseWriter []byte

@@ -49,6 +49,43 @@ func TestLargeEntriesAreCopiedInPieces(t *testing.T) {
 	})
 }
 
+// TestEntriesSurviveTheReuseOfTheBuffer reads entries after later ones have overwritten the buffer.
+func TestEntriesSurviveTheReuseOfTheBuffer(t *testing.T) {
+	w, err := OpenWAL(t.TempDir(), 64<<20, hclog.NewNullLogger())
+	noError(t, err)
+	defer w.Close()
+	var stored []*raft.Log
+	for _, sizes := range [][]int{{1 << 20, 100, 300_000}, {100, 100}, {2 * reusedBytesMax, 500}, {1 << 20}} {
+		first := len(stored)
+		for _, sizeBytes := range sizes {
+			index := len(stored) + 1
+			stored = append(stored, &raft.Log{Index: uint64(index), Term: 1, Data: bytes.Repeat([]byte{byte(index)}, sizeBytes)})
+		}
+		noError(t, w.StoreLogs(stored[first:]))
+	}
+	for _, want := range stored {
+		var got raft.Log
+		noError(t, w.GetLog(want.Index, &got))
+		if !sameEntry(&got, want) {
+			t.Errorf("entry %d differs from the one that was stored", want.Index)
+		}
+	}
+	if w.codec.isLent {
+		t.Error("the buffer is not available for the next batch")
+	}
+	if kept := cap(w.codec.reused); kept < 1<<20 || kept > reusedBytesMax {
+		t.Errorf("the codec keeps %d bytes, want enough for 1 MiB and at most %d", kept, reusedBytesMax)
+	}
+}
+
+func TestEncodingAppendsToABufferWithContents(t *testing.T) {
+	buffer := bytes.NewBufferString("earlier")
+	noError(t, new(piecewiseCodec).Encode(&raft.Log{Index: 1, Term: 1}, buffer))
+	if !strings.HasPrefix(buffer.String(), "earlier") {
+		t.Errorf("the buffer has %q, want its earlier contents first", buffer)
+	}
+}
+
 func TestLargeEntryIsEncodedToAnyWriter(t *testing.T) {
 	entry := &raft.Log{Index: 1, Term: 1, Data: make([]byte, piecewise.PieceBytes+1)}
 	var want bytes.Buffer

@@ -4,13 +4,18 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
 // objectOf converts a struct of package schema, which documents the tags, to an object. Unlike the
 // output of encoding/json, the result supports the sort and columns parameters, and its strings are
 // escaped like those of every other response.
-func objectOf(v any) object { return appendFields(nil, reflect.ValueOf(v)) }
+func objectOf(v any) object {
+	layouts := layoutCaches.Get().(structLayouts)
+	defer layoutCaches.Put(layouts)
+	return layouts.appendFields(nil, reflect.ValueOf(v))
+}
 
 // objectsOf is like objectOf for a list.
 func objectsOf[T any](items []T) []object {
@@ -21,22 +26,47 @@ func objectsOf[T any](items []T) []object {
 	return objects
 }
 
-func appendFields(o object, v reflect.Value) object {
-	o = slices.Grow(o, v.NumField())
-	for f, value := range v.Fields() {
+// structLayouts caches the parsed tags of struct types, so that a list does not parse them again
+// for each row. Only one goroutine at a time may use it.
+type structLayouts map[reflect.Type][]fieldLayout
+
+var layoutCaches = sync.Pool{New: func() any { return structLayouts{} }}
+
+// fieldLayout says how a field of a struct is converted.
+type fieldLayout struct {
+	name                string
+	apiTag              string
+	embedded, omitEmpty bool
+}
+
+func (layouts structLayouts) of(t reflect.Type) []fieldLayout {
+	if fields, found := layouts[t]; found {
+		return fields
+	}
+	var fields []fieldLayout
+	for f := range t.Fields() {
 		name, omitEmpty := strings.CutSuffix(f.Tag.Get("json"), ",omitempty")
-		switch {
-		case f.Anonymous && value.Kind() == reflect.Pointer && value.IsNil():
-		case f.Anonymous:
-			o = appendFields(o, reflect.Indirect(value))
-		case !omitEmpty || !value.IsZero():
-			o = append(o, field{name, fieldValue(value, f.Tag.Get("api"))})
+		fields = append(fields, fieldLayout{name, f.Tag.Get("api"), f.Anonymous, omitEmpty})
+	}
+	layouts[t] = fields
+	return fields
+}
+
+func (layouts structLayouts) appendFields(o object, v reflect.Value) object {
+	o = slices.Grow(o, v.NumField())
+	for i, f := range layouts.of(v.Type()) {
+		switch value := v.Field(i); {
+		case f.embedded && value.Kind() == reflect.Pointer && value.IsNil():
+		case f.embedded:
+			o = layouts.appendFields(o, reflect.Indirect(value))
+		case !f.omitEmpty || !value.IsZero():
+			o = append(o, field{f.name, layouts.fieldValue(value, f.apiTag)})
 		}
 	}
 	return o
 }
 
-func fieldValue(v reflect.Value, tag string) any {
+func (layouts structLayouts) fieldValue(v reflect.Value, tag string) any {
 	if v.IsZero() && (tag == "null" || v.Kind() == reflect.Pointer) {
 		return nil
 	}
@@ -47,11 +77,11 @@ func fieldValue(v reflect.Value, tag string) any {
 	case isTime:
 		return t.Format(time.RFC3339)
 	case v.Kind() == reflect.Struct:
-		return objectOf(v.Interface())
+		return layouts.appendFields(nil, v)
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct && !v.IsNil():
 		objects := make([]object, v.Len())
 		for i := range objects {
-			objects[i] = objectOf(v.Index(i).Interface())
+			objects[i] = layouts.appendFields(nil, v.Index(i))
 		}
 		return objects
 	}

@@ -3,6 +3,8 @@ package http
 import (
 	"testing"
 	"time"
+
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func TestObjectOf(t *testing.T) {
@@ -28,5 +30,12 @@ func TestObjectOf(t *testing.T) {
 		if got := string(o.appendJSON(nil)); got != want {
 			t.Errorf("got %s\nwant %s", got, want)
 		}
+	}
+}
+
+func BenchmarkObjectOf(b *testing.B) {
+	b.ReportAllocs()
+	for b.Loop() {
+		objectOf(schema.Connection{})
 	}
 }

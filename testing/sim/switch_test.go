@@ -47,31 +47,35 @@ func TestSwitchAndBack(t *testing.T) {
 }
 
 // TestShortCallsReachTheOtherSite uses a timeout that allows one round trip between the sites, but
-// not the handshake of a new connection.
+// not the handshake of a new connection. The caller is a follower, because the leader's own calls
+// to the standbys would compete for the connection.
 func TestShortCallsReachTheOtherSite(t *testing.T) {
 	t.Parallel()
 	o := twoSites(1)
 	o.scenario = func(w *World) {
 		w.awaitSettled()
-		_, from := w.machines[0].components()
-		_, to := w.machines[o.Nodes].components()
-		const callers = 3 // This is more than the connections that may be idle already.
-		var failures atomic.Int64
-		for range 2 {
-			failures.Store(0)
-			for range callers {
-				w.clients.Go(func() {
-					ctx, cancel := context.WithTimeout(context.Background(), 3*siteDistance)
-					defer cancel()
-					if _, err := from.Call(ctx, to.Self(), []byte("level")); err != nil {
-						failures.Add(1)
-					}
-				})
-			}
-			w.advance(time.Second)
+		follower := w.machines[0]
+		if follower == w.leader() {
+			follower = w.machines[1]
 		}
-		if failures.Load() > 1 {
-			w.fail("calls", "%d of %d calls fail in the second round", failures.Load(), callers)
+		_, from := follower.components()
+		_, to := w.machines[o.Nodes].components()
+		isAnswered := func() bool {
+			var answered atomic.Bool
+			w.clients.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), 3*siteDistance)
+				defer cancel()
+				_, err := from.Call(ctx, to.Self(), []byte("level"))
+				answered.Store(err == nil)
+			})
+			w.advance(time.Second)
+			return answered.Load()
+		}
+		if isAnswered() {
+			w.fail("calls", "the first call did not need a new connection")
+		}
+		if !isAnswered() {
+			w.fail("calls", "the second call failed too")
 		}
 	}
 	if r := Run(t, o); r.Violation != nil {

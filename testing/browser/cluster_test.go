@@ -64,4 +64,8 @@ func TestClusterTabs(t *testing.T) {
 
 	showBackups(404, fields{"reason": "Not Found"})
 	p.awaitText(".empty", "This node runs an older version")
+
+	p.replaceResponse("findings", 500, fields{"reason": "the findings are unavailable"})
+	showBackups(200, schema.Backups{Schedules: []schema.BackupSchedule{}})
+	p.awaitText(".failure", "findings are unavailable")
 }

@@ -301,8 +301,12 @@ bench-streams: build ## compare streams with those of RabbitMQ and NATS, and mea
 	cd testing/peers && $(GO) run . streams $(if $(UPDATE),-update ../../docs/benchmarks.md) $(PEERS)
 
 .PHONY: bench-kafka
-bench-kafka: build ## measure producing to a topic, its replay, its effect on a job queue, and its memory (2 minutes; needs network access)
+bench-kafka: build ## measure producing to a topic, its replay and its memory (2 minutes; needs network access)
 	cd testing/peers && $(GO) run . kafka $(PEERS)
+
+.PHONY: bench-sharing
+bench-sharing: build ## measure a quiet job queue beside a full load, and the rates of busy publishers on different nodes (a minute)
+	cd testing/peers && $(GO) run . sharing $(PEERS)
 
 .PHONY: bench-standby
 bench-standby: build ## measure what a standby site costs the active one, its lag and a planned switch (4 minutes; needs root, iproute2 and iptables)

@@ -5,22 +5,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/triagemq/triagemq/testing/bench"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
-const (
-	busyTopic = "busy"
-	// jobsPerSecond is the rate of the job queue whose latency is measured beside busyTopic.
-	jobsPerSecond = 1000
-	// smallRecordBytes is the size of the records with which memory is measured.
-	smallRecordBytes = 100
-)
+// smallRecordBytes is the size of the records with which memory is measured.
+const smallRecordBytes = 100
 
 // kafkaPlan says what the command "peers kafka" measures, and collects the figures.
 type kafkaPlan struct {
@@ -29,12 +21,11 @@ type kafkaPlan struct {
 	warmUp, duration time.Duration
 	replayed, large  int // numbers of records
 
-	titles []string // of the rows, in the order of their first values
-	values map[string][]float64
+	figureRows
 }
 
 func parseKafkaPlan(args []string) (*kafkaPlan, error) {
-	p := &kafkaPlan{build: triageMQ{label: "TriageMQ", kafka: true}, values: map[string][]float64{}}
+	p := &kafkaPlan{build: triageMQ{label: "TriageMQ", kafka: true}}
 	fs := flag.NewFlagSet("peers kafka", flag.ContinueOnError)
 	fs.StringVar(&p.build.binary, "binary", "../../bin/triagemq", "`path` of the triagemq binary")
 	fs.IntVar(&p.rounds, "rounds", 3, "`number` of times that each rate and latency is measured")
@@ -73,7 +64,6 @@ func runKafka(ctx context.Context, args []string) error {
 		{"producing", p.build, p.measureProducing},
 		{"replaying a topic", p.build, p.measureTopicReplay},
 		{"replaying from NATS", nats, p.measureNATSReplay},
-		{"measuring the job queue", p.build, p.measureJobs},
 		{"measuring memory", p.build, p.measureMemory},
 	} {
 		err := withCluster(ctx, part.broker, disk{ID: fastDisk}, func(c cluster, _ string) error {
@@ -86,19 +76,11 @@ func runKafka(ctx context.Context, args []string) error {
 	return nil
 }
 
-func (p *kafkaPlan) add(title string, value float64) {
-	if p.values[title] == nil {
-		p.titles = append(p.titles, title)
-	}
-	p.values[title] = append(p.values[title], value)
-	progress("%s: %s", title, number(value))
-}
-
 func (p *kafkaPlan) report(c conditions) {
 	fmt.Printf("\n%s Messages are 1 KiB unless noted. Ranges cover %d rounds.\n\n", c, p.rounds)
 	fmt.Print("| Metric | Result |\n|---|---:|\n")
 	for _, title := range p.titles {
-		fmt.Printf("| %s | %s |\n", title, medianAndRange(p.values[title]))
+		fmt.Printf("| %s | %s |\n", title, p.summary(title))
 	}
 }
 
@@ -184,65 +166,6 @@ func (p *kafkaPlan) replay(ctx context.Context, title string, client bench.Repla
 		p.add("Replayed per second, "+title, float64(p.replayed)/time.Since(began).Seconds())
 	}
 	return nil
-}
-
-// measureJobs measures a steady job queue in a virtual host of its own, first alone and then beside
-// a topic at full load.
-func (p *kafkaPlan) measureJobs(ctx context.Context, c streamCluster) error {
-	const name = "jobs" // of the virtual host and of its queue
-	urls, err := declareInNewVHost(ctx, c.(triageMQNodes), name)
-	if err != nil {
-		return err
-	}
-	steady := func(title string) error {
-		w := workload{publishers: 1, window: 256, consumers: 1, prefetch: 256, rate: jobsPerSecond}
-		f, err := w.run(ctx, c, w.crowd(c.client(), urls, name), p.warmUp, p.duration)
-		if err != nil {
-			return err
-		}
-		p.add(title+", confirm latency, p50 (ms)", f[confirm50.key])
-		p.add(title+", confirm latency, p99 (ms)", f[confirm99.key])
-		p.add(title+", delivery latency, p50 (ms)", f[delivery50.key])
-		p.add(title+", delivery latency, p99 (ms)", f[delivery99.key])
-		return nil
-	}
-	for range p.rounds {
-		addresses, err := declareTopic(ctx, c, busyTopic)
-		if err != nil {
-			return err
-		}
-		syscall.Sync()
-		if err := steady("Job queue alone"); err != nil {
-			return err
-		}
-		stop, err := startLoad(ctx, "0", producersCommand, strings.Join(addresses, ","))
-		if err != nil {
-			return err
-		}
-		err = steady("Job queue beside a topic at full load")
-		perSecond, loadErr := stop()
-		if err := errors.Join(err, loadErr, c.remove(ctx, busyTopic)); err != nil {
-			return err
-		}
-		p.add("Records per second of that topic", perSecond)
-	}
-	return nil
-}
-
-// declareInNewVHost creates a virtual host and a queue of one name, and returns the URLs of the
-// nodes for that virtual host.
-func declareInNewVHost(ctx context.Context, c triageMQNodes, name string) (urls []string, err error) {
-	first := c.Nodes[0]
-	everything := map[string]string{"configure": ".*", "write": ".*", "read": ".*"}
-	err = errors.Join(
-		first.Send(ctx, http.MethodPut, "/api/vhosts/"+name, struct{}{}),
-		first.Send(ctx, http.MethodPut, "/api/permissions/"+name+"/guest", everything),
-		first.Send(ctx, http.MethodPut, "/api/queues/"+name+"/"+name, map[string]bool{"durable": true}),
-	)
-	for _, n := range c.Nodes {
-		urls = append(urls, (&harness.Node{AMQP: n.AMQP, Login: n.Login, VirtualHost: name}).URL())
-	}
-	return urls, err
 }
 
 // measureMemory fills a topic in steps, and measures the largest node after each.

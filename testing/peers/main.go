@@ -5,8 +5,8 @@
 // order, and runs the workloads one after another. The brokers and the clients share one machine,
 // so ratios within a round are more reliable than absolute figures.
 //
-// The subcommand "streams" compares replayable streams instead (see streams.go), and "kafka"
-// measures topics (see kafka.go).
+// The subcommand "streams" compares replayable streams instead (see streams.go), "kafka" measures
+// topics (see kafka.go), and "sharing" measures how publishers affect each other (see sharing.go).
 //
 // RabbitMQ is installed from conda-forge, or from Debian if micromamba is missing. NATS is built
 // from its Go module. The programs redis-server, strace and cc must be on the PATH.
@@ -41,8 +41,10 @@ func run(ctx context.Context, args []string) error {
 		return runStreams(ctx, args[1:])
 	case len(args) > 0 && args[0] == "kafka":
 		return runKafka(ctx, args[1:])
-	case len(args) == 2 && args[0] == producersCommand:
-		return runProducers(ctx, args[1])
+	case len(args) > 0 && args[0] == "sharing":
+		return runSharing(ctx, args[1:])
+	case len(args) == 2 && (args[0] == topicLoadCommand || args[0] == queueLoadCommand):
+		return runLoad(ctx, args[0], args[1])
 	case len(args) == 2 && args[0] == readersCommand:
 		return runReaders(ctx, args[1])
 	}

@@ -20,17 +20,7 @@ func parseOptions(args []string) (o options, err error) {
 	fs := flag.NewFlagSet("peers", flag.ContinueOnError)
 	binary := fs.String("binary", "../../bin/triagemq", "`path` of the triagemq binary")
 	var builds []triageMQ
-	fs.Func("variant", "measure this TriageMQ build, given as `name=path`, instead of -binary; repeat the flag to compare builds with the first one", func(value string) error {
-		name, path, _ := strings.Cut(value, "=")
-		if name == "" || path == "" {
-			return errors.New("expected name=path")
-		}
-		if slices.ContainsFunc(builds, func(b triageMQ) bool { return b.label == name }) {
-			return errors.New("another variant has the same name")
-		}
-		builds = append(builds, triageMQ{label: name, binary: path})
-		return nil
-	})
+	addVariantFlag(fs, &builds)
 	brokers := fs.String("brokers", "", "comma-separated `list` of "+strings.Join(brokerKinds, ", ")+" (default all, or triagemq with -variant)")
 	loads := fs.String("workloads", "", "comma-separated `list` of "+strings.Join(workloadIDs(), ", ")+" (default all)")
 	disks := fs.String("disks", "", "comma-separated `list` of fast, slow (default both, or fast with -backlog)")
@@ -101,4 +91,19 @@ func choose[T any](flagName, list string, items []T, id func(T) string) ([]T, er
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !slices.Contains(names, id(item)) }), nil
+}
+
+// addVariantFlag defines the flag -variant, which appends to builds.
+func addVariantFlag(fs *flag.FlagSet, builds *[]triageMQ) {
+	fs.Func("variant", "measure this TriageMQ build, given as `name=path`, instead of -binary; repeat the flag to compare builds with the first one", func(value string) error {
+		name, path, _ := strings.Cut(value, "=")
+		if name == "" || path == "" {
+			return errors.New("expected name=path")
+		}
+		if slices.ContainsFunc(*builds, func(b triageMQ) bool { return b.label == name }) {
+			return errors.New("another variant has the same name")
+		}
+		*builds = append(*builds, triageMQ{label: name, binary: path})
+		return nil
+	})
 }

@@ -5,8 +5,8 @@ import (
 	"math"
 	"net/url"
 	"slices"
-	"time"
 	"strings"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/findings"

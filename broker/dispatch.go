@@ -44,7 +44,6 @@ func (d *dispatcher) Emit(e *fsm.Effect) {
 		n.closeBootLocked(phaseClosed, n.originClosedText())
 	case fsm.BatchApplied:
 		n.watchdog.sawQuorum()
-		n.stats.log.probe.BatchApplied(e.Seq)
 		n.pipeline.BatchApplied(e.Seq)
 	case fsm.BatchBegun:
 		n.watchdog.sawQuorum()

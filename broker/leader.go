@@ -192,3 +192,12 @@ func (n *Node) CanWait(item []byte) (can bool) {
 	n.replica.view(func(s *fsm.State) { can = s.AcksCanWait(item, pipeline.HeldBatchesMax) })
 	return can
 }
+
+// LargestCommand returns the size of the largest command in an item, or 0 if it is not a batch.
+func (n *Node) LargestCommand(item []byte) (sizeBytes int) {
+	batch, _ := command.DecodeBatch(item)
+	for encoded, rest, ok := command.Next(batch.Commands); ok; encoded, rest, ok = command.Next(rest) {
+		sizeBytes = max(sizeBytes, len(encoded))
+	}
+	return sizeBytes
+}

@@ -541,6 +541,8 @@ func (m *memNode) OpenStream(context.Context) (replicated.Stream, error) {
 
 const memStreamItems = 3
 
+func (s *memStream) Share() int { return 0 }
+
 func (s *memStream) Send(item []byte) error {
 	c := s.c
 	c.mu.Lock()

@@ -160,7 +160,7 @@ func New(cfg Config) (*Node, error) {
 	n.streamLimits = cursor.NewLimits(cfg.StreamReplayBytesPerSecond)
 	n.walker = newWalker(n.replica)
 	n.jobs = jobs.NewFinder(n)
-	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress, n.pipeline)
+	n.stats = newStatistics(n.replica, n.walker, openSessions{&n.applyMu, n.sessionTallies}, n.logProgress, n.pipeline.IsHoldingBack)
 	n.reporter = &statusReporter{
 		cfg: &n.cfg, started: n.started, link: &n.attachment, ready: n.Ready,
 		replica: n.replica, applied: &n.applied, alarms: n.alarms, monitor: n.monitor,
@@ -241,7 +241,7 @@ func (n *Node) Apply(index, term uint64, entry []byte) error {
 	n.updateHasUsers()
 	n.applyMu.Unlock()
 	n.applied.advance(index)
-	n.stats.log.entryApplied(len(entry), began)
+	n.stats.log.meter.Applied(len(entry), time.Since(began))
 	n.reportShortage()
 	n.monitor.SetStateBytes(n.replica.memoryBytes())
 	n.monitor.AddWrites(int64(len(entry)) + streamBytes)

@@ -53,7 +53,7 @@ func (n *Node) runStream(ctx context.Context) (sentAny bool) {
 		return false
 	}
 	defer stream.Close()
-	sentAny, err = n.pipeline.Feed(ctx, &probedStream{stream, n.stats.log.probe})
+	sentAny, err = n.pipeline.Feed(ctx, stream)
 	if err != nil {
 		n.logger.Debug("the stream to the leader closed", "error", err)
 	}

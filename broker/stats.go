@@ -22,14 +22,14 @@ type statistics struct {
 
 // newStatistics connects the components. Each of them depends only on those before it.
 func newStatistics(
-	r *replica, walker *walker, sessions openSessions, progress func() logProgress, pipeline logload.Pipeline,
+	r *replica, walker *walker, sessions openSessions, progress func() logProgress, isHoldingBack func() bool,
 ) *statistics {
 	s := &statistics{}
 	s.tallies = &localTallies{replica: r, sessions: sessions}
 	s.pagedOut = &pagedOutCache{replica: r}
 	s.dead = &deadCounter{replica: r, walker: walker, wake: make(chan struct{}, 1)}
 	s.jobs = &jobCache{replica: r, dead: s.dead}
-	s.log = &logSampler{meter: logload.NewMeter(), probe: logload.NewProbe(pipeline), vhosts: vhostLoadSampler{replica: r}}
+	s.log = &logSampler{meter: logload.NewMeter(), isHoldingBack: isHoldingBack, vhosts: vhostLoadSampler{replica: r}}
 	s.history = &historySampler{replica: r, jobs: s.jobs, progress: progress}
 	s.rates = &rateSampler{replica: r, history: s.history, tallies: s.tallies, log: s.log}
 	return s

@@ -9,7 +9,6 @@ import (
 
 	"github.com/triagemq/triagemq/broker/logload"
 	"github.com/triagemq/triagemq/broker/replicated"
-	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // LogLoadSpan is the time that a LogLoad covers.
@@ -26,10 +25,10 @@ type LogLoad struct {
 // logSampler measures the load on the log. The leader passes its measurements on in its beacons, so
 // that every node has their history, and a new leader continues it.
 type logSampler struct {
-	meter        *logload.Meter
-	probe        *logload.Probe
-	sendingAhead atomic.Int32 // calls of Log.SendAhead in progress
-	vhosts       vhostLoadSampler
+	meter         *logload.Meter
+	isHoldingBack func() bool  // Pipeline.IsHoldingBack
+	sendingAhead  atomic.Int32 // calls of Log.SendAhead in progress
+	vhosts        vhostLoadSampler
 
 	mu      sync.Mutex       // guards the following fields
 	own     logload.Totals   // this node's last period; zero unless it leads
@@ -49,35 +48,15 @@ func (n *Node) Committed(e replicated.EntryReport) {
 // LogCounts returns what this node has measured of the log since it started.
 func (n *Node) LogCounts() logload.Counts { return n.stats.log.meter.Counts() }
 
-// entryApplied is called after each entry that this node has applied.
-func (l *logSampler) entryApplied(sizeBytes int, began time.Time) {
-	now := time.Now()
-	l.meter.Applied(sizeBytes, now.Sub(began))
-	l.probe.EntryApplied(now)
-}
-
 // isWaiting reports whether this node's commands wait for the log. A large command does so while it
 // is sent ahead, because that transfer takes the place of its replication.
-func (l *logSampler) isWaiting() bool { return l.sendingAhead.Load() > 0 || l.probe.IsWaiting() }
+func (l *logSampler) isWaiting() bool { return l.sendingAhead.Load() > 0 || l.isHoldingBack() }
 
 // sendAhead calls Log.SendAhead, and counts the call while it lasts.
 func (n *Node) sendAhead(ctx context.Context, over <-chan struct{}, encoded []byte) {
 	n.stats.log.sendingAhead.Add(1)
 	defer n.stats.log.sendingAhead.Add(-1)
 	n.log.SendAhead(ctx, over, encoded)
-}
-
-// probedStream tells a probe which batches have been sent.
-type probedStream struct {
-	replicated.Stream
-	probe *logload.Probe
-}
-
-func (s *probedStream) Send(item []byte) error {
-	if _, seq, isBatch := command.BatchOrigin(item); isBatch {
-		s.probe.BatchSent(seq)
-	}
-	return s.Stream.Send(item)
 }
 
 // ownPeriod returns the totals for the beacons of a leader.

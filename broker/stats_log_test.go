@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/logload"
@@ -41,19 +42,15 @@ func TestEveryNodeKnowsTheLoadOnTheLog(t *testing.T) {
 	})
 }
 
-func TestProbeFindsCommandsThatThePipelineHoldsBack(t *testing.T) {
-	for publishes, want := range map[int]bool{1: false, 10_000: true} {
+func TestCommandsThatThePipelineHoldsBackAreWaiting(t *testing.T) {
+	for publishes, want := range map[int]bool{1: false, 200: true} {
 		inCluster(t, 3, func(t *testing.T, c *memCluster) {
 			follower := c.nodes[1]
 			s, _ := openSession(t, follower.node)
 			publish := (&command.Publish{Ref: ref(s), Properties: []byte{0, 0}, Body: make([]byte, 1000)}).Append(nil)
-			time.Sleep(time.Second) // until a probe is due
-			must(t, s.Submit(t.Context(), bytes.Repeat(publish, publishes)))
-			must(t, s.AwaitApplied(t.Context()))
-
-			// The result of the probe holds only while the pipeline has commands.
 			follower.setPartitioned(true)
-			must(t, s.Submit(t.Context(), publish))
+			must(t, s.Submit(t.Context(), bytes.Repeat(publish, publishes)))
+			synctest.Wait()
 			if got := follower.node.stats.log.isWaiting(); got != want {
 				t.Errorf("after %d publishes at once, whether commands wait is %v", publishes, got)
 			}

@@ -34,7 +34,8 @@ const (
 	// frameProposal holds one proposal.
 	frameProposal byte = 3
 	// frameEnqueued holds the uint64 total of proposal bytes that the leader has enqueued from this
-	// stream.
+	// stream, and the uint32 share (propose_share.go), which is 0 before the leader has changed it.
+	// Older versions omit the share, and ignore it.
 	frameEnqueued byte = 4
 	// frameHeartbeat holds the state machine's heartbeat payload (Machine.Beacon), which has at
 	// most maxHeartbeatBytes.

@@ -93,6 +93,7 @@ func (in *inboundStream) enqueue(p proposal) error {
 		in.close("invalid proposal: " + err.Error())
 		return ErrStreamOver
 	}
+	p.origin = in.origin
 	return in.leader.enqueue(in.done, in, p)
 }
 
@@ -207,7 +208,7 @@ func (in *inboundStream) readLoop(frames *frameReader) error {
 		}
 		switch kind {
 		case frameProposal:
-			if err := in.enqueue(proposal{payload, buffer}); err != nil {
+			if err := in.enqueue(proposal{data: payload, buffer: buffer}); err != nil {
 				return err
 			}
 			if total := in.enqueued.Add(uint64(len(payload))); total-reported >= streamWindowBytes/4 {
@@ -251,7 +252,8 @@ func (in *inboundStream) writeLoop(c net.Conn) {
 		if in.arrived != nil {
 			out = binary.BigEndian.AppendUint64(appendFrameHeader(out, frameArrived, 8), in.arrived.Load())
 		}
-		out = binary.BigEndian.AppendUint64(appendFrameHeader(out, frameEnqueued, 8), in.enqueued.Load())
+		out = binary.BigEndian.AppendUint64(appendFrameHeader(out, frameEnqueued, 8+4), in.enqueued.Load())
+		out = binary.BigEndian.AppendUint32(out, in.leader.share.Load())
 		if err := writeWithTimeout(c, writeTimeout, out); err != nil {
 			in.close(err.Error())
 			return

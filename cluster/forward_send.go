@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +35,8 @@ type Stream struct {
 	local *inboundStream // set if this node is the leader
 	conn  net.Conn       // set if another node is the leader
 	pacer *connPacer     // paces conn; nil if the leader does not send frameArrived
+
+	share atomic.Uint32 // the last one that a remote leader announced, or 0
 
 	room chan struct{} // wakes Send; capacity 1
 	wake chan struct{} // wakes writeLoop; capacity 1
@@ -320,6 +325,9 @@ func (s *Stream) handleFrame(kind byte, payload []byte) error {
 		if err != nil {
 			return err
 		}
+		if len(payload) >= 8+4 {
+			s.share.Store(binary.BigEndian.Uint32(payload[8:]))
+		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if total < s.enqueued || total > s.sent {
@@ -335,6 +343,16 @@ func (s *Stream) handleFrame(kind byte, payload []byte) error {
 		return fmt.Errorf("closed by the leader: %s", payload)
 	}
 	return errMalformedFrame
+}
+
+// Share implements replicated.Stream. An older leader announces no share, so it stays at
+// shareInitial.
+func (s *Stream) Share() int {
+	share := &s.share
+	if s.local != nil {
+		share = &s.local.leader.share
+	}
+	return int(min(cmp.Or(share.Load(), shareInitial), shareMax))
 }
 
 // Done returns a channel that is closed when the stream closes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,7 +33,8 @@ type leaderState struct {
 
 	tasks sync.WaitGroup // the autopilot and the watchers of the disk and the standbys
 
-	wake chan struct{} // wakes the proposer; capacity 1
+	wake  chan struct{} // wakes the proposer; capacity 1
+	share atomic.Uint32 // the last one announced, or 0 (propose_share.go)
 
 	mu          sync.Mutex // guards the fields below
 	ready       bool       // Machine.Lead has returned, and ended is not set

@@ -243,6 +243,8 @@ func (m *testMachine) Heard(node string, beacon []byte) {
 	}
 }
 
+func (m *testMachine) LargestCommand(item []byte) int { return len(item) }
+
 func (m *testMachine) CanWait(item []byte) bool { return bytes.HasSuffix(item, []byte("can wait")) }
 
 func (m *testMachine) Committed(replicated.EntryReport) {}

@@ -2,108 +2,11 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/replicated"
-	"github.com/triagemq/triagemq/cluster/bulk"
 )
-
-// proposal is data that is waiting to be put into a log entry. It is either a batch of commands
-// from a node, which is called its origin, or comes from one of the leader's own tasks. Package
-// replicated calls it an item.
-type proposal struct {
-	data   []byte
-	buffer *[]byte // pooled buffer that backs data, or nil if the caller owns data
-}
-
-// canShareEntry reports whether p may share a log entry with other proposals. A command that is
-// large enough for SendAhead needs its own entry, because bulk.Cache can find and release it only
-// there.
-func (p proposal) canShareEntry() bool { return len(p.data) < bulk.MinAheadBytes }
-
-func (p proposal) free(g *Group) {
-	if p.buffer != nil {
-		g.buffers.Put(p.buffer)
-	}
-}
-
-// queueBytesMax limits the size of the leader's queue. A single proposal may exceed it.
-const queueBytesMax = 8 << 20
-
-// enqueue adds a proposal to the leader's queue, and blocks while the queue is full. No proposal is
-// dropped until the leaderState ends. in is the stream that the proposal came from, or nil for the
-// leader's own proposals.
-func (ls *leaderState) enqueue(done <-chan struct{}, in *inboundStream, p proposal) error {
-	size := int64(len(p.data))
-	for {
-		ls.mu.Lock()
-		switch {
-		case in != nil && in.closed:
-			ls.mu.Unlock()
-			return ErrStreamOver
-		case !ls.ready:
-			ls.mu.Unlock()
-			return ErrNotLeader
-		case len(ls.queue) == 0 || ls.queueBytes+size <= queueBytesMax:
-			ls.queue, ls.queueBytes = append(ls.queue, p), ls.queueBytes+size
-			ls.mu.Unlock()
-			ls.wakeProposer()
-			return nil
-		}
-		shrunk := ls.queueShrunk
-		ls.mu.Unlock()
-		select {
-		case <-shrunk:
-		case <-ls.done:
-		case <-done:
-			return ErrStreamOver
-		}
-	}
-}
-
-func (ls *leaderState) wakeProposer() {
-	select {
-	case ls.wake <- struct{}{}:
-	default:
-	}
-}
-
-// dequeueEntry removes the proposals for the next log entry from the queue, and returns them in
-// dst.
-func (ls *leaderState) dequeueEntry(dst []proposal, limitBytes int) []proposal {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	n, bytes := 0, 0
-	for n < len(ls.queue) && (n == 0 || bytes+len(ls.queue[n].data) <= limitBytes && ls.queue[0].canShareEntry() && ls.queue[n].canShareEntry()) {
-		bytes += len(ls.queue[n].data)
-		n++
-	}
-	dst = append(dst[:0], ls.queue[:n]...)
-	rest := copy(ls.queue, ls.queue[n:])
-	clear(ls.queue[rest:])
-	ls.queue, ls.queueBytes = ls.queue[:rest], ls.queueBytes-int64(bytes)
-	if n > 0 {
-		close(ls.queueShrunk)
-		ls.queueShrunk = make(chan struct{})
-	}
-	return dst
-}
-
-// peek returns the data of the proposal at position i in the queue.
-func (ls *leaderState) peek(i int) (data []byte, ok bool) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if i >= len(ls.queue) {
-		return nil, false
-	}
-	return ls.queue[i].data, true
-}
-
-func (ls *leaderState) queueSize() (count int, bytes int64) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	return len(ls.queue), ls.queueBytes
-}
 
 // runProposer turns queued proposals into log entries until the leaderState ends. Only one entry is
 // in flight at a time.
@@ -111,7 +14,7 @@ func (ls *leaderState) queueSize() (count int, bytes int64) {
 // Any error ends the leaderState, because it is then unknown whether the entry is in the log. The
 // origins find that out from the entries that they apply.
 func (ls *leaderState) runProposer() error {
-	p := proposer{leaderState: ls, timer: time.NewTimer(time.Hour)}
+	p := proposer{leaderState: ls, timer: time.NewTimer(time.Hour), shares: newShareControl()}
 	p.timer.Stop()
 	for {
 		select {
@@ -120,8 +23,7 @@ func (ls *leaderState) runProposer() error {
 		case <-ls.wake:
 		}
 		for count, _ := ls.queueSize(); count > 0; count, _ = ls.queueSize() {
-			p.linger()
-			p.awaitExpectedBytes()
+			p.chooseProposals()
 			if err := p.proposeEntry(); err != nil {
 				return err
 			}
@@ -136,6 +38,24 @@ type proposer struct {
 	proposals []proposal
 	data      [][]byte
 	batching  entryBatching
+	shares    shareControl
+
+	lastHadLarge bool // the last entry had a large proposal
+}
+
+// chooseProposals moves the proposals for the next entry from the queue to p.proposals.
+func (p *proposer) chooseProposals() {
+	p.linger()
+	if p.lastHadLarge {
+		p.lastHadLarge = false
+		p.proposals = p.dequeueSmall(p.proposals, p.batching.entryLimit())
+		if len(p.proposals) > 0 {
+			return
+		}
+	}
+	p.awaitExpectedBytes()
+	p.proposals = p.dequeueEntry(p.proposals, p.batching.entryLimit())
+	p.lastHadLarge = slices.ContainsFunc(p.proposals, proposal.isLarge)
 }
 
 // lingerMax is how long the leader delays proposals that no client is waiting for.
@@ -193,21 +113,21 @@ func (p *proposer) awaitProposal() bool {
 	return false
 }
 
-// proposeEntry encodes queued proposals as one log entry, passes it to Raft, and waits until this
+// proposeEntry encodes p.proposals as one log entry, passes it to Raft, and waits until this
 // node has applied it.
 func (p *proposer) proposeEntry() error {
 	report := replicated.EntryReport{Began: time.Now(), LimitBytes: p.batching.entryLimit()}
-	p.proposals = p.dequeueEntry(p.proposals, report.LimitBytes)
 	if len(p.proposals) == 0 {
 		return nil
 	}
-	left, _ := p.queueSize()
-	bytes := 0
+	_, leftBytes := p.queueSize()
+	bytes, firstQueuedAt := 0, p.proposals[0].queuedAt
 	p.data = p.data[:0]
 	for _, prop := range p.proposals {
 		p.data = append(p.data, prop.data)
 		bytes += len(prop.data)
 	}
+	hasLargeCommand := slices.ContainsFunc(p.data, p.hasLargeCommand)
 	p.g.proposing.BeginSized(bytes)
 	entry := p.g.machine.Seal(make([]byte, 0, bytes+64+16*len(p.proposals)), p.data)
 	p.g.proposing.End()
@@ -226,11 +146,22 @@ func (p *proposer) proposeEntry() error {
 	}
 	now := time.Now()
 	count, queuedBytes := p.queueSize()
-	p.batching.recordEntry(now, entryStats{proposals: len(p.proposals), bytes: bytes, took: now.Sub(began), queued: count, queuedBytes: queuedBytes})
+	stats := entryStats{
+		proposals: len(p.proposals), bytes: bytes, waited: began.Sub(firstQueuedAt), took: now.Sub(began),
+		queued: count, queuedBytes: queuedBytes, hasLargeCommand: hasLargeCommand,
+	}
+	p.batching.recordEntry(now, stats)
 	p.notifyCommit(future.Index())
-	report.Entry, report.Ended, report.LeftWaiting = entry, now, left > 0
+	p.shares.recordEntry(now, stats)
+	p.announceShare(p.shares.bytes)
+	report.Entry, report.Ended = entry, now
+	report.LeftWaiting = leftBytes > 0 && bytes+int(leftBytes) > report.LimitBytes
 	p.g.machine.Committed(report)
 	return nil
+}
+
+func (p *proposer) hasLargeCommand(data []byte) bool {
+	return len(data) >= largeCommandBytes && p.g.machine.LargestCommand(data) >= largeCommandBytes
 }
 
 // Propose queues a proposal from one of the leader's own tasks, such as a clock tick. Client

@@ -28,6 +28,12 @@ const (
 	fastCommitTime = 20 * time.Millisecond
 )
 
+// largeProposalBytes separates the batches of busy clients from those of light ones. After an entry
+// with a large proposal, the small ones that have waited for it get an entry of their own. They
+// would otherwise share the next large entry, and wait twice as long or more. The two kinds of
+// entries alternate, so neither kind of client starves.
+const largeProposalBytes = 32 << 10
+
 // entryBatching decides how long the proposer waits for more proposals, and how large an entry may
 // be. The zero value is ready to use.
 type entryBatching struct {
@@ -39,8 +45,10 @@ type entryBatching struct {
 // entryStats describes an entry that has been applied, and the queue at that moment.
 type entryStats struct {
 	proposals, bytes int
+	waited           time.Duration // how long its first proposal was queued
 	took             time.Duration
 	queued           int
+	hasLargeCommand  bool // see largeCommandBytes
 	queuedBytes      int64
 }
 

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"sync"
 	"time"
 
@@ -128,6 +129,7 @@ func (s *stream) Send(item []byte) error {
 		return errors.New("the log has stopped")
 	}
 }
+func (s *stream) Share() int            { return math.MaxInt32 } // There is no queue to keep short.
 func (s *stream) Done() <-chan struct{} { return s.done }
 func (s *stream) Close()                { s.once.Do(func() { close(s.done) }) }
 

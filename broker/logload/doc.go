@@ -1,8 +1,7 @@
 // Package logload measures how close the replicated log is to its limit. docs/design/ceiling.md
 // explains the definition of busy time.
 //
-// A Meter counts the entries of one node, and decides how much of each entry's time is busy time
-// (meter.go). A Probe finds out whether commands wait on a node for room in the log (probe.go).
+// A Meter counts the entries of one node, and decides how much of each entry's time is busy time.
 //
 // The package starts no goroutines and reads no clock. One mutex guards a Meter. Start reading at
 // Meter.Committed.

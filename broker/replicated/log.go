@@ -63,6 +63,10 @@ type Stream interface {
 	// The stream may refer to the item until it is in the log, but no longer. The caller reuses the
 	// memory of an item that it has sent once and has seen applied.
 	Send(item []byte) error
+	// Share returns how much each of the node's clients should have sent at most and not yet seen
+	// applied, in bytes. The leader gives the same value to all nodes, and adapts it so that items
+	// wait only briefly. It does not enforce it. Share does not block.
+	Share() int
 	// Done returns a channel that is closed when the stream has ended.
 	Done() <-chan struct{}
 	// Close ends the stream and unblocks Send. Any goroutine may call it.

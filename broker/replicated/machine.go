@@ -86,6 +86,9 @@ type Duties interface {
 	// applied. The log may then hold the item briefly, so that it shares an entry with the next
 	// one. It is called on the goroutine that calls Seal.
 	CanWait(item []byte) bool
+	// LargestCommand returns the size of the largest part of an item that its client could not have
+	// sent in smaller pieces. It is called on the goroutine that calls Seal.
+	LargestCommand(item []byte) int
 	// Seal encodes a log entry that contains the items and the leader's time, and appends it to
 	// dst. It is called only between Lead and Follow, and from one goroutine.
 	Seal(dst []byte, items [][]byte) []byte

@@ -123,6 +123,7 @@ type memoryStream struct {
 }
 
 func (s *memoryStream) Send(item []byte) error { return s.log.send(item) }
+func (s *memoryStream) Share() int             { return 0 }
 func (s *memoryStream) Done() <-chan struct{}  { return s.done }
 func (s *memoryStream) Close()                 { s.once.Do(func() { close(s.done) }) }
 

@@ -141,4 +141,5 @@ type mixedClusterStream struct{ log *mixedClusterLog }
 
 func (s mixedClusterStream) Send(item []byte) error { return s.log.Propose(context.Background(), item) }
 func (s mixedClusterStream) Done() <-chan struct{}  { return s.log.stopped }
+func (mixedClusterStream) Share() int               { return 0 }
 func (mixedClusterStream) Close()                   {}

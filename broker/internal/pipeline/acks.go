@@ -42,8 +42,9 @@ func onlyAcks(commands []byte) bool {
 // cutAcks makes a batch of everything in the ack lane.
 func (p *Pipeline) cutAcks() {
 	size := p.ackLane.pendingBytes()
-	p.parts, p.partLanes = append(p.parts, p.ackLane.buf), append(p.partLanes, &p.ackLane)
+	p.parts = append(p.parts, p.ackLane.buf)
 	p.ackLane.head = size
 	p.countTowardBarrier(&p.ackLane, size)
 	p.newBatch(size).ackBytes = size
+	p.releaseLane(&p.ackLane)
 }

@@ -16,7 +16,7 @@ func encodeAck(conn uint32, tag uint64) []byte {
 
 // sendAll sends every batch that the pipeline allows now, and returns their commands.
 func sendAll(t testing.TB, p *Pipeline) (commands []byte) {
-	for item, b, _ := p.nextItem(nopStream{}); item != nil; item, b, _ = p.nextItem(nopStream{}) {
+	for item, b, _ := p.nextItem(p.stream); item != nil; item, b, _ = p.nextItem(p.stream) {
 		commands = append(commands, commandsOf(t, item)...)
 		p.sendDone(b)
 	}
@@ -104,8 +104,7 @@ func TestAcksDoNotStarveALargeCommand(t *testing.T) {
 // nor a barrier reports a command as applied too early.
 func TestConnectionsKeepTheirOrder(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		p := openPipeline(defaultConfig())
-		p.attach(nopStream{})
+		p, stream := withShare(0)
 		type waiter struct {
 			done  <-chan struct{}
 			bytes [3]int // bytes of each connection that must be applied by then
@@ -143,6 +142,11 @@ func TestConnectionsKeepTheirOrder(t *testing.T) {
 				conn := conns.Draw(r, "conn")
 				submit(conn, bytes.Repeat(encodePublish("", conn, 10), rapid.SampledFrom([]int{1, 200}).Draw(r, "count")))
 			},
+			"large": func(r *rapid.T) {
+				conn := conns.Draw(r, "conn")
+				submit(conn, encodePublish("", conn, rapid.SampledFrom([]int{50 << 10, 300 << 10}).Draw(r, "size")))
+			},
+			"share": func(r *rapid.T) { stream.share = rapid.SampledFrom([]int{0, 200 << 10, 1 << 30}).Draw(r, "share") },
 			"send":  func(*rapid.T) { sendAll(t, p) },
 			"apply": apply,
 			"drained": func(r *rapid.T) {
@@ -176,8 +180,9 @@ func TestConnectionsKeepTheirOrder(t *testing.T) {
 		if slices.ContainsFunc(waiters, func(w waiter) bool { return !isClosed(w.done) }) {
 			r.Error("a waiter is still blocked although the pipeline is idle")
 		}
-		if p.windowBytes != 0 || p.windowPublishes != 0 || p.ackBytes != 0 {
-			r.Errorf("the empty window counts %d bytes, %d publishes and %d bytes of acks, want all 0", p.windowBytes, p.windowPublishes, p.ackBytes)
+		if p.windowBytes != 0 || p.ackBytes != 0 {
+			r.Errorf("the empty window counts %d bytes and %d bytes of acks, want 0", p.windowBytes, p.ackBytes)
 		}
+		checkNoShareIsUsed(r, p)
 	})
 }

@@ -64,7 +64,7 @@ func (p *Pipeline) advanceBarriers() {
 		}
 		if b.current, b.next = b.next, nil; b.current != nil {
 			p.ackLane.barrierBytes, b.remainingBytes = p.ackLane.pendingBytes(), p.ackLane.pendingBytes()
-			for l := p.front; l != nil; l = l.next {
+			for _, l := range p.busy {
 				l.barrierBytes = l.pendingBytes()
 				b.remainingBytes += l.barrierBytes
 			}

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/internal/notify"
@@ -39,8 +40,9 @@ type batch struct {
 	sending     bool      // the sender is in Stream.Send with it
 	applied     bool      // this node has applied it
 
-	// These are the batch's shares of the pipeline's windowBytes, windowPublishes and ackBytes.
-	ringBytes, publishes, ackBytes int
+	// These are the batch's parts of the pipeline's windowBytes and ackBytes.
+	ringBytes, ackBytes int
+	weights             []laneWeight // of the commands that came from the ring
 }
 
 // recycle keeps an applied batch for reuse if no stream can still refer to its memory. That is the
@@ -48,7 +50,7 @@ type batch struct {
 // returned.
 func (p *Pipeline) recycle(b *batch) {
 	if b.applied && b.sends == 1 && !b.sending && len(p.freeBatches) < freeBatchesMax && cap(b.item) <= freeBatchBytesMax {
-		*b = batch{item: b.item[:0]}
+		*b = batch{item: b.item[:0], weights: b.weights[:0]}
 		p.freeBatches = append(p.freeBatches, b)
 	}
 }
@@ -58,16 +60,16 @@ func (p *Pipeline) recycle(b *batch) {
 func (p *Pipeline) shouldCut() bool {
 	ready := p.ackLane.pendingBytes()
 	if p.windowHasRoom() {
-		ready = p.pendingBytes
+		ready += p.ring.pendingBytes
 	}
 	return p.originOpen && ready > 0 && (len(p.window) < eagerBatches || ready >= fullBatchBytes)
 }
 
 // windowHasRoom reports whether the window has room for a batch from the ring, which is the list of
-// lanes with pending commands. An empty window always has room.
+// lanes whose commands may go into a batch. An empty window always has room.
 func (p *Pipeline) windowHasRoom() bool {
-	next := min(p.pendingBytes-p.ackLane.pendingBytes(), command.BatchBytesTarget)
-	return p.windowBytes == 0 || p.windowBytes+next <= p.windowLimit && p.windowPublishes < p.publishLimit.max()
+	next := min(p.ring.pendingBytes, command.BatchBytesTarget)
+	return p.windowBytes == 0 || p.windowBytes+next <= p.windowLimit
 }
 
 // cut adds up to two batches to the window: first the acks, and then one from the ring if there is
@@ -81,51 +83,50 @@ func (p *Pipeline) cut() {
 	}
 }
 
-// cutRing forms a batch from the lanes in the ring, using deficit round robin. It forms no batch if
-// the next command is too large to share the window with the batches already in it.
-//
-// A lane's turn ends when it has used its quantum of bytes or its share of the publish limit. If
-// only bytes counted, a turn would carry a hundred small messages or one large message. The lanes
-// with small messages would then take nearly all of a low publish limit.
+// cutRing forms a batch from the lanes in the ring. It forms no batch if the next command is too
+// large to share the window with the batches already in it. The lanes take turns by deficit round
+// robin, so they move equal amounts when the window cannot hold all of their shares.
 func (p *Pipeline) cutRing() {
-	limit, publishRoom := min(command.BatchBytesTarget, p.windowLimit-p.windowBytes), p.publishLimit.max()-p.windowPublishes
-	size, publishes := 0, 0
-	for p.front != nil && size < limit && publishes < publishRoom {
-		l := p.front
+	limit := min(command.BatchBytesTarget, p.windowLimit-p.windowBytes)
+	size := 0
+	for p.ring.front != nil && size < limit {
+		l := p.ring.front
 		if !l.gotQuantum {
 			l.deficit, l.gotQuantum = l.deficit+quantumBytes, true
-			l.turnPublishes = max(1, p.publishLimit.max()/p.ringLen)
 		}
-		alone := p.front == p.back
-		part, count := l.take(limit-size, publishRoom-publishes, alone, size == 0 && p.windowBytes == 0)
+		alone := l == p.ring.back
+		share := max(p.share(), l.turn.weight)
+		part, partWeight := l.take(limit-size, share, alone, size == 0 && p.windowBytes == 0)
 		if len(part) > 0 {
-			size, publishes = size+len(part), publishes+count
-			p.parts, p.partLanes = append(p.parts, part), append(p.partLanes, l)
+			size += len(part)
+			p.parts = append(p.parts, part)
+			p.partWeights = append(p.partWeights, laneWeight{l, partWeight, l.turn})
+			l.turn = poolTurn{}
 			l.lastSeq = p.nextSeq
 			p.countTowardBarrier(l, len(part))
 		}
-		if l.pendingBytes() == 0 {
-			p.dequeue()
+		if l.pendingBytes() == 0 || l.windowWeight+weight(l.nextCommand()) > share {
+			l.leaveList()
+			p.schedule(l)
 			continue
 		}
-		encoded, _, ok := command.Next(l.buf[l.head:])
-		if !ok {
-			panic("broker: a connection submitted a malformed command sequence")
-		}
-		if alone || l.turnPublishes > 0 && len(encoded) <= l.deficit {
+		if alone || len(l.nextCommand()) <= l.deficit {
 			break // the lane stays at the front, but the batch or the window is full
 		}
-		if l.turnPublishes <= 0 {
-			// A lane that is limited by publishes must not accumulate a deficit.
-			l.deficit = min(l.deficit, len(encoded))
-		}
+		// The lane keeps the deficit that was too small for its next command.
 		l.gotQuantum = false
-		p.rotate()
+		p.ring.remove(l)
+		p.ring.pushBack(l)
 	}
-	if size > 0 {
-		b := p.newBatch(size)
-		b.ringBytes, b.publishes = size, publishes
-		p.windowBytes, p.windowPublishes = p.windowBytes+size, p.windowPublishes+publishes
+	if size == 0 {
+		return
+	}
+	b := p.newBatch(size)
+	b.ringBytes = size
+	p.windowBytes += size
+	b.weights, p.partWeights = p.partWeights, b.weights
+	for _, part := range b.weights {
+		p.releaseLane(part.lane) // The batch has its own copy of the commands.
 	}
 }
 
@@ -146,20 +147,9 @@ func (p *Pipeline) newBatch(size int) *batch {
 	p.nextSeq++
 	p.window = append(p.window, b)
 	p.pendingBytes -= size
-	p.releasePartLanes()
 	p.wakeSpaceWaiters()
 	p.advanceBarriers()
 	return b
-}
-
-// releasePartLanes calls releaseLane for each lane that contributed to the last batch. The batch
-// has its own copy of their commands by now.
-func (p *Pipeline) releasePartLanes() {
-	for i, l := range p.partLanes {
-		p.releaseLane(l)
-		p.partLanes[i] = nil
-	}
-	p.partLanes = p.partLanes[:0]
 }
 
 // releaseLane recycles the buffer of an empty lane, and wakes the lane's blocked Submit once the
@@ -179,12 +169,12 @@ func (p *Pipeline) releaseLane(l *Lane) {
 
 // dropLane discards a lane's pending commands.
 func (p *Pipeline) dropLane(l *Lane) {
-	if l.inRing {
-		p.unlink(l)
-	}
+	l.leaveList()
+	l.turn.end()
 	p.pendingBytes -= l.pendingBytes()
 	p.countTowardBarrier(l, l.pendingBytes())
 	l.head = len(l.buf)
+	p.schedule(l)
 	p.releaseLane(l)
 	p.wakeSpaceWaiters()
 	p.advanceBarriers()
@@ -193,7 +183,7 @@ func (p *Pipeline) dropLane(l *Lane) {
 func (p *Pipeline) dropAll() {
 	p.ackBytes -= p.ackLane.pendingBytes()
 	p.dropLane(&p.ackLane)
-	for p.front != nil {
-		p.dropLane(p.front)
+	for _, l := range slices.Clone(p.busy) {
+		p.dropLane(l)
 	}
 }

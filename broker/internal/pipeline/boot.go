@@ -14,7 +14,7 @@ func (p *Pipeline) BeginBoot(o command.Origin) {
 	defer p.mu.Unlock()
 	p.origin, p.originOpen, p.ended = o, false, false
 	p.nextSeq, p.appliedSeq, p.partialSeq, p.openEverSent, p.downWanted = 1, 0, 0, false, false
-	p.windowLimit, p.publishLimit = min(command.BatchBytesTarget, p.windowBytesMax), publishLimit{}
+	p.windowLimit = min(command.BatchBytesTarget, p.windowBytesMax)
 	notify.Signal(p.bootChanged)
 }
 
@@ -32,8 +32,11 @@ func (p *Pipeline) EndBoot() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dropAll()
+	for _, b := range p.window {
+		p.returnShares(b)
+	}
 	clear(p.window)
-	p.window, p.windowBytes, p.windowPublishes, p.ackBytes = p.window[:0], 0, 0, 0
+	p.window, p.windowBytes, p.ackBytes = p.window[:0], 0, 0
 	clear(p.drainWaiters)
 	p.drainWaiters = p.drainWaiters[:0]
 	p.originOpen, p.ended, p.downWanted = false, true, false

@@ -5,17 +5,17 @@
 //
 //  1. [Pipeline.Submit] appends it to its connection's [Lane], and blocks while the lane is full.
 //     That is the back-pressure on clients (lane.go).
-//  2. The lanes with pending commands form a ring, which is served by deficit round robin so that
-//     connections share the window fairly (ring.go). Acks bypass the ring (acks.go).
+//  2. The lanes that have not used up their share of the window form a ring, in which they take
+//     turns (share.go). Acks bypass the ring (acks.go).
 //  3. When the stream can take more, pending commands are cut into a batch, which gets the next
 //     number and enters the window (batch.go).
 //  4. [Pipeline.Feed] sends the batch to the leader. Each new stream resends the window
 //     (sender.go).
 //  5. [Pipeline.BatchApplied] removes the batch from the window (window.go).
 //
-// Two adaptive limits keep the window small, so that commands wait here, where acks can overtake
-// them, and not at the leader. One limits its bytes (windowlimit.go), and the other its publishes
-// (publishlimit.go).
+// The shares keep the window small, so that the commands of busy connections wait here, where
+// others can overtake them, and not at the leader. A limit on the whole window covers large
+// messages and expensive commands (windowlimit.go).
 //
 // Batch numbers are valid for one boot, which is one incarnation of the node as a source of
 // commands. [Pipeline.BeginBoot] starts a boot, and [Pipeline.EndBoot] discards everything in it.

@@ -19,14 +19,17 @@ type Lane struct {
 
 	barrierBytes int // pending bytes for which the current barrier is waiting
 
-	// These fields link the lane into the ring, which is the list of lanes with pending commands,
-	// and hold its deficit round robin state.
-	next       *Lane
-	inRing     bool
+	// These fields track the lane's share of the window (share.go).
+	windowWeight int       // weight of the lane's commands in the window
+	turn         poolTurn  // for the next command, if the lane came from a pool
+	busy         bool      // the lane is in Pipeline.busy
+	busyIndex    int       // its position there
+	list         *laneList // the ring, that of a pool, or nil
+	next         *Lane     // in that list
+
+	// These fields hold the lane's deficit round robin state while it is in the ring.
 	deficit    int  // bytes that the lane may still move in this round
 	gotQuantum bool // deficit already includes this round's quantum
-
-	turnPublishes int // publishes that the lane may still move in this round
 }
 
 // quantumBytes is the amount that a lane may move into batches in each round, in addition to what
@@ -43,33 +46,51 @@ func (l *Lane) add(commands []byte) {
 		l.head = 0
 	}
 	l.buf = piecewise.Append(l.buf, commands)
+	if l.list != nil {
+		l.list.pendingBytes += len(commands)
+	}
 }
 
-// take removes whole commands from the lane: at most room bytes and publishRoom publishes, and no
-// more than the lane's turn allows unless it is alone in the ring. If first is set, a single
-// command may exceed room. The result aliases the lane's buffer.
-func (l *Lane) take(room, publishRoom int, alone, first bool) (part []byte, publishes int) {
-	if !alone {
-		publishRoom = min(publishRoom, l.turnPublishes)
+// nextCommand returns the first pending command.
+func (l *Lane) nextCommand() []byte {
+	encoded, _, ok := command.Next(l.buf[l.head:])
+	if !ok {
+		panic("broker: a connection submitted a malformed command sequence")
 	}
+	return encoded
+}
+
+// take removes whole commands from a lane in the ring: at most room bytes, at most the rest of its
+// share, and no more than its turn allows unless it is alone in the ring. If first is set, a single
+// command may exceed room. The result aliases the lane's buffer.
+func (l *Lane) take(room, share int, alone, first bool) (part []byte, partWeight int) {
 	size := 0
-	for publishes < publishRoom {
+	for {
 		encoded, _, ok := command.Next(l.buf[l.head+size:])
+		if !ok || l.windowWeight+partWeight+weight(encoded) > share {
+			break
+		}
 		end := size + len(encoded)
-		if !ok || end > l.deficit && !alone || end > room && (!first || size > 0) {
+		if end > l.deficit && !alone || end > room && (!first || size > 0) {
 			break
 		}
 		size = end
-		switch command.KindOf(encoded) {
-		case command.KindPublish, command.KindSend, command.KindAppendBatches:
-			publishes++
-		}
+		partWeight += weight(encoded)
 	}
 	part = l.buf[l.head : l.head+size]
 	l.head += size
+	l.list.pendingBytes -= size
+	l.windowWeight += partWeight
 	l.deficit = max(0, l.deficit-size) // the only lane in the ring may exceed it without penalty
-	l.turnPublishes -= publishes
-	return part, publishes
+	return part, partWeight
+}
+
+// leaveList removes the lane from its list, if it is in one, and ends its turn.
+func (l *Lane) leaveList() {
+	if l.list != nil {
+		l.list.remove(l)
+	}
+	l.deficit, l.gotQuantum = 0, false
 }
 
 // LaneBytesMin is the amount that a lane may always have pending, however many other lanes are in

@@ -40,31 +40,33 @@ type Pipeline struct {
 	stopping   bool // Submit accepts no more commands
 	ended      bool // there is no current boot
 
-	front, back     *Lane // the ring of lanes that have pending commands
-	ringLen         int   // number of lanes in the ring
-	ackLane         Lane  // shared by all connections, and never in the ring (acks.go)
-	pendingBytes    int   // total of all lanes
-	window          []*batch
-	windowBytes     int  // size of the commands in the window that came from the ring
-	windowPublishes int  // number of publishes in the window
-	ackBytes        int  // unapplied bytes that are in or came from the ack lane
-	windowLimit     int  // current limit for windowBytes (windowlimit.go)
-	entryHadBatch   bool // the entry being applied contains a batch of this node
-	lastBatchSlow   bool // the last batch took over applyTimeTarget from cut to apply
-	publishLimit    publishLimit
-	nextSeq         uint64 // number of the next batch to be cut
-	appliedSeq      uint64 // number of the last batch that this node has applied
-	partialSeq      uint64 // number of the batch that is partly applied, or 0
-	partialBytes    int    // how much of that batch the current entry has applied
-	progressAt      int64  // uptime when a batch was last applied, in whole or in part
-	drainWaiters    []*Lane
-	barriers        barriers
-	spaceWaiters    []*Lane       // lanes whose large command does not fit within pendingBytesMax
-	idle            chan struct{} // closed when the pipeline is idle; nil if no one is waiting
-	parts           [][]byte      // scratch: the commands of the batch being cut
-	partLanes       []*Lane
-	freeBatches     []*batch
-	freeBuffers     [][]byte
+	// These fields divide the window among the lanes (share.go).
+	leaderShare int      // from the latest stream
+	busy        []*Lane  // lanes that have commands pending or in the window, apart from ackLane
+	ring        laneList // lanes whose next command may go into a batch
+	pools       [2]pool
+
+	ackLane       Lane // shared by all connections, and never in the ring (acks.go)
+	pendingBytes  int  // total of all lanes
+	window        []*batch
+	windowBytes   int    // size of the commands in the window that came from the ring
+	ackBytes      int    // unapplied bytes that are in or came from the ack lane
+	windowLimit   int    // current limit for windowBytes (windowlimit.go)
+	entryHadBatch bool   // the entry being applied contains a batch of this node
+	lastBatchSlow bool   // the last batch took over applyTimeTarget from cut to apply
+	nextSeq       uint64 // number of the next batch to be cut
+	appliedSeq    uint64 // number of the last batch that this node has applied
+	partialSeq    uint64 // number of the batch that is partly applied, or 0
+	partialBytes  int    // how much of that batch the current entry has applied
+	progressAt    int64  // uptime when a batch was last applied, in whole or in part
+	drainWaiters  []*Lane
+	barriers      barriers
+	spaceWaiters  []*Lane       // lanes whose large command does not fit within pendingBytesMax
+	idle          chan struct{} // closed when the pipeline is idle; nil if no one is waiting
+	parts         [][]byte      // scratch: the commands of the batch being cut
+	partWeights   []laneWeight  // scratch: their lanes and weights
+	freeBatches   []*batch
+	freeBuffers   [][]byte
 
 	// These fields describe the current stream to the leader.
 	stream       replicated.Stream
@@ -153,7 +155,7 @@ func (p *Pipeline) wakeSpaceWaiters() {
 
 // laneLimit returns the number of bytes that one lane may currently have pending.
 func (p *Pipeline) laneLimit() int {
-	return max(LaneBytesMin, min(p.laneBytesMax, p.pendingBytesMax/max(1, p.ringLen)))
+	return max(LaneBytesMin, min(p.laneBytesMax, p.pendingBytesMax/max(1, len(p.busy))))
 }
 
 // Push adds commands to a lane regardless of the limits, and never blocks. It is meant for the few
@@ -183,13 +185,11 @@ func (p *Pipeline) PushLast(l *Lane, commands []byte) {
 // appendToLane adds commands to l, or to the ack lane if they qualify, and wakes the sender if a
 // batch should be cut.
 func (p *Pipeline) appendToLane(l *Lane, commands []byte) {
-	switch {
-	case p.canUseAckLane(l, commands):
+	if p.canUseAckLane(l, commands) {
 		l.lastSeq, p.ackBytes = p.nextSeq, p.ackBytes+len(commands)
 		l = &p.ackLane
-	case !l.inRing:
-		p.enqueue(l)
 	}
+	wasEmpty := l.pendingBytes() == 0
 	if l.buf == nil {
 		if k := len(p.freeBuffers); k > 0 {
 			l.buf, p.freeBuffers = p.freeBuffers[k-1], p.freeBuffers[:k-1]
@@ -197,6 +197,9 @@ func (p *Pipeline) appendToLane(l *Lane, commands []byte) {
 	}
 	l.add(commands)
 	p.pendingBytes += len(commands)
+	if wasEmpty && l != &p.ackLane {
+		p.schedule(l)
+	}
 	if p.shouldCut() {
 		p.unparkSender()
 	}
@@ -207,8 +210,11 @@ func (p *Pipeline) CloseLane(l *Lane) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l.closed = true
-	if l.inRing {
+	if l.pendingBytes() > 0 {
 		p.dropLane(l)
+	}
+	if p.shouldCut() { // The lane may have made room for one from a pool.
+		p.unparkSender()
 	}
 	p.notifyIfIdle()
 }

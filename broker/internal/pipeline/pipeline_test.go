@@ -37,11 +37,13 @@ func openPipeline(cfg Config) *Pipeline {
 	return p
 }
 
-// nopStream is a stream to the leader that discards everything and never closes.
+// nopStream is a stream to the leader that discards everything and never closes. Its share
+// is larger than any window.
 type nopStream struct{}
 
 func (nopStream) Send([]byte) error     { return nil }
 func (nopStream) Done() <-chan struct{} { return nil }
+func (nopStream) Share() int            { return 1 << 30 }
 func (nopStream) Close()                {}
 
 func must(t testing.TB, err error) {
@@ -225,8 +227,8 @@ func TestBatchBounds(t *testing.T) {
 	if !bytes.Equal(got, want) {
 		t.Error("the batches do not contain the submitted commands in their original order")
 	}
-	if p.pendingBytes != 0 || p.windowBytes != 0 || p.front != nil || p.ringLen != 0 {
-		t.Errorf("after draining, %d bytes are pending, %d bytes are in the window and %d lanes are active; want all 0", p.pendingBytes, p.windowBytes, p.ringLen)
+	if p.pendingBytes != 0 || p.windowBytes != 0 || p.ring.front != nil || len(p.busy) != 0 {
+		t.Errorf("after draining, %d bytes are pending, %d bytes are in the window and %d lanes are active; want all 0", p.pendingBytes, p.windowBytes, len(p.busy))
 	}
 }
 

@@ -66,9 +66,11 @@ func (p *Pipeline) detach(s replicated.Stream) {
 // the batches, and finally OriginDown if CloseOrigin was called. If there is nothing to send, the
 // sender is parked until senderWake is signaled.
 func (p *Pipeline) nextItem(s replicated.Stream) (item []byte, b *batch, bootEnded bool) {
+	share := s.Share()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.senderParked = false
+	p.leaderShare = share
 	switch {
 	case p.stream != s:
 		return nil, nil, true

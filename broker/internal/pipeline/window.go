@@ -49,11 +49,11 @@ func (p *Pipeline) BatchApplied(seq uint64) {
 	defer p.mu.Unlock()
 	k := 0
 	for k < len(p.window) && p.window[k].seq <= seq {
-		b, now := p.window[k], time.Now()
-		took := now.Sub(b.cutTime)
-		p.publishLimit.update(now, took, b.publishes, p.windowPublishes)
-		p.windowBytes, p.windowPublishes, p.ackBytes = p.windowBytes-b.ringBytes, p.windowPublishes-b.publishes, p.ackBytes-b.ackBytes
-		b.applied, p.lastBatchSlow = true, took > applyTimeTarget
+		b := p.window[k]
+		p.windowBytes -= b.ringBytes
+		p.ackBytes -= b.ackBytes
+		p.returnShares(b)
+		b.applied, p.lastBatchSlow = true, time.Since(b.cutTime) > applyTimeTarget
 		p.recycle(b)
 		k++
 	}

@@ -13,8 +13,8 @@ const (
 )
 
 // windowLimitQueued caps the window while batches take longer than applyTimeTarget to be applied.
-// Large messages fill the window long before they reach the publish limit. Anything beyond one full
-// entry would then only wait at the leader, with acks queued behind it.
+// Anything beyond one full entry would then only wait at the leader, with acks queued behind it.
+// This bounds the delay when many connections become busy at once, until their shares have shrunk.
 const windowLimitQueued = 1 << 20
 
 // EntryApplied adapts the window limit to the time that an entry took to apply. It ignores entries

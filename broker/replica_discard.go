@@ -112,6 +112,9 @@ func (n *Node) retryWhileLive(ctx context.Context, step func(context.Context) er
 // a session requires a user with permissions, so it creates a user without a password for the
 // duration. Every attempt uses the same name, and so removes what an interrupted one has left.
 func (n *Node) deleteDiscarded(ctx context.Context) error {
+	if n.onlyLockedDiscardedRemain() {
+		return errors.New("the remaining streams are in locked virtual hosts")
+	}
 	user := "triagemq.discard-" + n.self
 	if err := n.PutUser(ctx, UserSpec{Name: user}); err != nil {
 		return err
@@ -128,6 +131,21 @@ func (n *Node) deleteDiscarded(ctx context.Context) error {
 		return errors.New("some of the streams still exist")
 	}
 	return nil
+}
+
+// onlyLockedDiscardedRemain reports whether discarded streams exist, and all are in locked virtual
+// hosts. Nothing can be deleted there, so an attempt would only add entries to the log.
+func (n *Node) onlyLockedDiscardedRemain() bool {
+	remaining := n.remainingDiscarded()
+	locked := 0
+	n.View(func(s *fsm.State) {
+		for vhost := range remaining {
+			if s.IsLocked(vhost) {
+				locked++
+			}
+		}
+	})
+	return locked > 0 && locked == len(remaining)
 }
 
 // remainingDiscarded returns the names of the discarded streams that exist, by virtual host.

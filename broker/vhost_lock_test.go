@@ -2,12 +2,15 @@ package broker
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/browse"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 )
 
 func setLocked(t *testing.T, n *Node, locked bool) {
@@ -61,5 +64,33 @@ func TestLongMoveWaitsForTheUnlock(t *testing.T) {
 		setLocked(t, n, false)
 		time.Sleep(10 * time.Second)
 		checkMove(t, n, messages, messages, messages)
+	})
+}
+
+func TestDeletionOfADiscardedStreamWaitsForTheUnlock(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *memCluster) {
+		n := c.nodes[0].node
+		t.Cleanup(n.Close)
+		s, _ := openSession(t, n)
+		arguments := content.Table{{Name: "x-queue-type", Value: "stream"}}.Append(nil)
+		declare := command.DeclareQueue{Ref: ref(s), Name: "events", Durable: true, Arguments: arguments}
+		must(t, s.Submit(t.Context(), declare.Append(nil)))
+		time.Sleep(time.Second)
+		setLocked(t, n, true)
+		n.cfg.Discarded = slices.Collect(maps.Keys(n.StreamSizes()))
+		time.Sleep(time.Second)
+
+		before := n.applied.get()
+		if err := n.deleteDiscarded(t.Context()); err == nil {
+			t.Error("deleteDiscarded() succeeded during the lock")
+		}
+		if entries := n.applied.get() - before; entries > 0 {
+			t.Errorf("the attempt added %d entries to the log, want none", entries)
+		}
+		setLocked(t, n, false)
+		must(t, n.deleteDiscarded(t.Context()))
+		if left := n.StreamSizes(); len(left) > 0 {
+			t.Errorf("the cluster still has the streams %v", left)
+		}
 	})
 }

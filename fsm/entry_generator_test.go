@@ -839,7 +839,7 @@ func (g *entryGenerator) vhostCommand(o command.Origin) command.Command {
 		return &command.EndSession{Ref: ref, Node: o.Node, Boot: o.Boot, Conn: uint32(g.n("conn", 1, 3)), Reason: "enough"}
 	case 4:
 		if g.state.env.Level >= feature.Level6 {
-			return &command.LockVHost{Ref: ref, Name: name, Unlock: g.state.IsLocked(name)}
+			return &command.LockVHost{Ref: ref, Name: name, Unlock: g.state.IsLocked(name), AcceptLoss: g.n("accept loss", 0, 1) == 1}
 		}
 	}
 	return &command.PutVHost{

@@ -216,7 +216,7 @@ func (s *State) removeBinding(b *binding) {
 	b.source.vhost.bindings--
 	b.source.vhost.meter.Add(kernel.Bindings, -b.memoryBytes())
 	s.env.MarkRemoved(b)
-	if x := b.source; x.autoDelete && len(x.outbound) == 0 && !x.Removed() {
+	if x := b.source; x.autoDelete && len(x.outbound) == 0 && !x.Removed() && !x.isKeptByLock() {
 		s.dropExchange(x)
 	}
 }

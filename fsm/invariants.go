@@ -492,7 +492,8 @@ func (k *checker) checkDeadlines() {
 		}
 	}
 	for p := k.s.producers.first; p != nil; p = p.next {
-		if p.DeadlineMillis == 0 || p.DeadlineMillis > kernel.AddMillis(p.usedMillis, producerIdleMillis) {
+		sinceMillis := p.vhost.idleSince(p.usedMillis, k.s.env.NowMillis)
+		if p.DeadlineMillis == 0 || p.DeadlineMillis > kernel.AddMillis(sinceMillis, producerIdleMillis) {
 			k.Failf("producer %d was used at %d and has the deadline %d", p.serial, p.usedMillis, p.DeadlineMillis)
 		}
 	}

@@ -49,8 +49,9 @@ func (s *State) endLease(gen *generation, e store.Entry) {
 	}
 	rc, _ := s.store.Receipt(e)
 	// A report by ID, or a late one, has not marked the lease as snoozed. During a lock, the worker
-	// could neither delete the message nor extend its lease, so that is no failure either.
-	if report != nil && report.snoozed || report == nil && q.vhost.isLocked() {
+	// could neither delete the message nor extend its lease, so a lease that a lock has interrupted
+	// is no failure either.
+	if report != nil && report.snoozed || report == nil && q.vhost.wasLockedSince(rc.ReceivedMillis) {
 		rc.Snoozed = true
 		gen.messages.SetReceipt(e, rc)
 	}

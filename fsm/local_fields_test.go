@@ -284,6 +284,11 @@ func TestEveryFieldIsClassified(t *testing.T) {
 		d.expectTopic(topicCreation("t", 1), 0)
 		noteFilled(d.state)
 	}
+	// It is also too short to lock a virtual host and unlock it again.
+	unlocked := newLockDriver(t)
+	unlocked.lock()
+	unlocked.unlock()
+	noteFilled(unlocked.state)
 
 	var empty []string
 	for seed := range uint64(1000) {

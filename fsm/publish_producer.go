@@ -180,7 +180,8 @@ func (s *State) dropProducer(p *producer) {
 // onDeadline implements timed.
 func (p *producer) onDeadline(s *State) {
 	s.env.Budget-- // many producers may expire at once
-	if idle := kernel.AddMillis(p.usedMillis, s.producerIdleLimit(p.vhost)); idle > s.env.NowMillis {
+	sinceMillis := p.vhost.idleSince(p.usedMillis, s.env.NowMillis)
+	if idle := kernel.AddMillis(sinceMillis, s.producerIdleLimit(p.vhost)); idle > s.env.NowMillis {
 		s.env.Arm(p, idle)
 		return
 	}

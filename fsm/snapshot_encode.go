@@ -167,7 +167,8 @@ func (v *vhost) Encode(dst []byte) []byte {
 	dst = record.PutInt(record.PutInt(dst, v.connectionsMax), v.queuesMax)
 	dst = record.PutField(dst, fieldVHostQuotas, v.quotas.encode())
 	dst = record.PutField(dst, fieldVHostJobRecords, v.jobs.encode())
-	return record.PutUintField(dst, fieldVHostLocked, uint64(v.lockedMillis))
+	dst = record.PutUintField(dst, fieldVHostLocked, uint64(v.lockedMillis))
+	return record.PutUintField(dst, fieldVHostUnlocked, uint64(v.unlockedMillis))
 }
 
 func (p *policy) Encode(dst []byte) []byte {

@@ -20,6 +20,7 @@ const (
 	fieldVHostQuotas      record.Tag = 1
 	fieldVHostJobRecords  record.Tag = 2
 	fieldVHostLocked      record.Tag = 3
+	fieldVHostUnlocked    record.Tag = 4
 	fieldExchangeDeadline record.Tag = 1
 
 	fieldQueueDeletedBefore     record.Tag = 1

@@ -188,6 +188,7 @@ func (r *restorer) vhost() {
 	r.Field(fieldVHostQuotas, func() { v.quotas = r.quotas() })
 	r.Field(fieldVHostJobRecords, func() { v.jobs = r.jobRecords() })
 	v.lockedMillis = int64(r.UintField(fieldVHostLocked))
+	v.unlockedMillis = int64(r.UintField(fieldVHostUnlocked))
 	r.s.vhosts[v.name] = v
 	r.s.env.MarkDirty(v)
 }

@@ -21,6 +21,7 @@ type vhost struct {
 	connectionsMax, queuesMax     int64 // or command.NoLimit
 	quotas                        Quotas
 	lockedMillis                  int64 // when it was locked, or 0; see vhost_lock.go
+	unlockedMillis                int64 // when its last lock ended, or 0
 	exchanges                     map[string]*exchange
 	queues                        map[string]*queue
 	producers                     map[string]*producer

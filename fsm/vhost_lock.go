@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 )
@@ -15,6 +18,25 @@ import (
 
 // isLocked reports whether the virtual host is locked.
 func (v *vhost) isLocked() bool { return v.lockedMillis != 0 }
+
+// wasLockedSince reports whether the virtual host is locked, or has been after the given time.
+func (v *vhost) wasLockedSince(millis int64) bool {
+	return v.isLocked() || v.unlockedMillis > millis
+}
+
+// idleSince returns the time from which a producer or a batch that was last used at usedMillis
+// counts as idle. Clients cannot use it during a lock, so its idle time starts again at the unlock.
+func (v *vhost) idleSince(usedMillis, nowMillis int64) int64 {
+	if v.isLocked() {
+		return nowMillis
+	}
+	return max(usedMillis, v.unlockedMillis)
+}
+
+// IdleSince implements batch.Host and kafkaproducer.Host.
+func (h *host) IdleSince(vhost string, usedMillis int64) int64 {
+	return h.vhosts[vhost].idleSince(usedMillis, h.env.NowMillis)
+}
 
 // IsLocked implements consumergroup.VHost.
 func (v *vhost) IsLocked() bool { return v.isLocked() }
@@ -44,9 +66,34 @@ func (s *State) setVHostLock(c *command.LockVHost) *refusal {
 	case c.Unlock:
 		s.unlockVHost(v)
 	default:
+		if r := s.checkLockLoss(v, c); r != nil {
+			return r
+		}
 		s.lockVHost(v)
 	}
 	return nil
+}
+
+// checkLockLoss refuses a lock that would delete messages, unless the command accepts that.
+func (s *State) checkLockLoss(v *vhost, c *command.LockVHost) *refusal {
+	if c.AcceptLoss {
+		return nil
+	}
+	if s.diverged {
+		// The cluster may have refused the lock, and then have confirmed further messages.
+		return refuse(PreconditionFailed, "a recovery cannot check whether locking vhost '%s' would delete messages", v.name)
+	}
+	s.env.Work += kernel.WorkObject * len(v.queues)
+	effects := s.LockEffects(v.name)
+	if effects.LostMessages == 0 {
+		return nil
+	}
+	names := "'" + strings.Join(effects.LostQueueNames, "', '") + "'"
+	if effects.LostQueues > len(effects.LostQueueNames) {
+		names += " and others"
+	}
+	return refuse(PreconditionFailed, "vhost '%s' was not locked, because that would delete the messages in queues that end with their connections: %s",
+		v.name, names)
 }
 
 // lockVHost locks a virtual host, and closes its sessions without counting a failed delivery.
@@ -66,7 +113,7 @@ func (s *State) unlockVHost(v *vhost) {
 	if !v.isLocked() {
 		return
 	}
-	v.lockedMillis = 0
+	v.lockedMillis, v.unlockedMillis = 0, s.env.NowMillis
 	s.env.MarkDirty(v)
 	//fsm:unordered the queues do not affect one another
 	for _, q := range v.queues {
@@ -136,12 +183,16 @@ func changedVHost(c command.Command) string {
 	return ""
 }
 
+// lostQueueNamesMax limits LockEffects.LostQueueNames.
+const lostQueueNamesMax = 10
+
 // LockEffects says what locking a virtual host would do now.
 type LockEffects struct {
 	Connections int // the connections that it would close
 	// LostQueues counts the queues that hold messages and would end with those connections.
 	// LostMessages counts their messages.
 	LostQueues, LostMessages int
+	LostQueueNames           []string // the first of those queues, sorted by name
 }
 
 // LockEffects returns what locking a virtual host would do now. It visits all its queues.
@@ -151,20 +202,34 @@ func (s *State) LockEffects(vhost string) (effects LockEffects) {
 		return effects
 	}
 	effects.Connections = v.sessions
-	//fsm:unordered it only adds up
+	//fsm:unordered it adds up, and keeps the names sorted
 	for _, q := range v.queues {
 		if !q.endsWithLock() {
 			continue
 		}
 		if messages := q.ready() + q.delayed() + q.unacked(); messages > 0 {
-			effects.LostQueues++
-			effects.LostMessages += messages
+			effects.addLoss(q.name, messages)
 		}
 	}
 	return effects
 }
 
+func (e *LockEffects) addLoss(queue string, messages int) {
+	e.LostQueues++
+	e.LostMessages += messages
+	at, _ := slices.BinarySearch(e.LostQueueNames, queue)
+	names := slices.Insert(e.LostQueueNames, at, queue)
+	e.LostQueueNames = names[:min(len(names), lostQueueNamesMax)]
+}
+
 // endsWithLock reports whether locking its virtual host deletes the queue.
 func (q *queue) endsWithLock() bool {
 	return q.owner != nil || q.autoDelete && !q.durable && len(q.consumers) > 0
+}
+
+// isKeptByLock reports whether an auto-delete exchange stays although it has lost its last binding.
+// During a lock, no client has removed that binding by choice.
+func (x *exchange) isKeptByLock() bool {
+	holdsMessages := x.delayed != nil && x.delayed.queued() > 0
+	return x.vhost.isLocked() && (x.durable || holdsMessages)
 }

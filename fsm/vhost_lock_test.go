@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/group"
 	"github.com/triagemq/triagemq/fsm/internal/consumergroup"
+	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
 )
 
 const rootIsLocked = "vhost '/' is locked"
@@ -156,10 +158,11 @@ func TestLockKeepsDurableAutoDeleteQueues(t *testing.T) {
 	}
 	d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "empty", Exclusive: true})
 	d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "unused", AutoDelete: true}, publishTo("unused", 0, "job"))
-	if got, want := d.state.LockEffects("/"), (LockEffects{Connections: 1, LostQueues: 2, LostMessages: 2}); got != want {
+	want := LockEffects{Connections: 1, LostQueues: 2, LostMessages: 2, LostQueueNames: []string{"exclusive", "transient"}}
+	if got := d.state.LockEffects("/"); !reflect.DeepEqual(got, want) {
 		t.Errorf("LockEffects() = %+v, want %+v", got, want)
 	}
-	d.lock()
+	d.wantReply(&command.LockVHost{Name: "/", AcceptLoss: true}, OK)
 	d.wantQueueExists("transient", false)
 	d.wantQueueExists("exclusive", false)
 	if transient, _ := d.state.Transient(); len(transient) > 0 {
@@ -171,6 +174,134 @@ func TestLockKeepsDurableAutoDeleteQueues(t *testing.T) {
 	}
 	d.apply(consumeAll("durable"), &command.CloseChannel{Ref: driverChannel})
 	d.wantQueueExists("durable", false)
+}
+
+func TestLockThatWouldDeleteMessagesIsRefused(t *testing.T) {
+	d := newLockDriver(t)
+	for i := range lostQueueNamesMax + 1 {
+		name := fmt.Sprintf("q%02d", i)
+		d.apply(&command.DeclareQueue{Ref: driverChannel, Name: name, Exclusive: true}, publishTo(name, 0, "job"))
+	}
+	d.expectCode(&command.LockVHost{Name: "/"}, PreconditionFailed, "'q08', 'q09' and others")
+	d.apply(purging("q00"))
+	d.expectCode(&command.LockVHost{Name: "/"}, PreconditionFailed, "connections: 'q01', 'q02'")
+	if d.state.IsLocked("/") {
+		t.Fatal("the refused command has locked the virtual host")
+	}
+	for i := range lostQueueNamesMax + 1 {
+		d.apply(purging(fmt.Sprintf("q%02d", i)))
+	}
+	d.lock()
+	d.wantQueueExists("q00", false)
+}
+
+// If a recovery applied a lock that the cluster had refused, it would drop all later publishes.
+func TestRecoverySkipsALockThatMayHaveBeenRefused(t *testing.T) {
+	s := newLockDriver(t).state
+	s.Diverge()
+	if r := s.setVHostLock(&command.LockVHost{Name: "/"}); r == nil || s.IsLocked("/") {
+		t.Errorf("setVHostLock() = %v, want a refusal and no lock", r)
+	}
+	if r := s.setVHostLock(&command.LockVHost{Name: "/", AcceptLoss: true}); r != nil || !s.IsLocked("/") {
+		t.Errorf("setVHostLock() with AcceptLoss = %v, want a lock", r)
+	}
+}
+
+func TestLockKeepsAutoDeleteExchanges(t *testing.T) {
+	d := newLockDriver(t)
+	delayed := table("x-delayed-type", "fanout").Append(nil)
+	exchanges := []command.DeclareExchange{
+		{Name: "durable", Type: "fanout", Durable: true},
+		{Name: "waiting", Type: "x-delayed-message", Arguments: delayed},
+		{Name: "empty", Type: "x-delayed-message", Arguments: delayed},
+		{Name: "transient", Type: "fanout"},
+	}
+	d.apply(&command.DeclareQueue{Ref: driverChannel, Name: "exclusive", Exclusive: true})
+	for _, x := range exchanges {
+		x.Ref, x.AutoDelete = driverChannel, true
+		d.apply(&x, &command.Bind{Ref: driverChannel, Source: x.Name, Destination: "exclusive"})
+	}
+	d.apply(throughExchange("waiting", jobWithHeaders("q", "job", headerDelay, int32(1000))))
+	d.lock()
+	exists := func(name string) bool { return d.state.vhosts["/"].exchanges[name] != nil }
+	for name, want := range map[string]bool{"durable": true, "waiting": true, "empty": false, "transient": false} {
+		if got := exists(name); got != want {
+			t.Errorf("exchange %s exists: %v, want %v", name, got, want)
+		}
+	}
+	d.unlock()
+	d.declare("q", nil)
+	for _, name := range []string{"durable", "waiting"} {
+		d.apply(&command.Bind{Ref: driverChannel, Source: name, Destination: "q"})
+	}
+	d.advance(1000)
+	d.wantBodies("q", "job")
+	d.apply(&command.DeleteQueue{Ref: driverChannel, Name: "q"})
+	if exists("durable") {
+		t.Error("after the unlock, the exchange has outlasted its last binding")
+	}
+}
+
+// checkIdleTimeRestarts checks that something outlasts a long lock, and expires idleMillis after
+// the unlock.
+func (d *driver) checkIdleTimeRestarts(idleMillis int64, exists func() bool) {
+	d.t.Helper()
+	d.lock()
+	d.advance(2 * dayMillis)
+	d.advance(idleMillis / 2)
+	d.unlock()
+	d.advance(idleMillis - 1)
+	if !exists() {
+		d.t.Fatal("the time under the lock has counted as idle")
+	}
+	d.check()
+	d.advance(idleMillis)
+	if exists() {
+		d.t.Error("it does not expire after the unlock")
+	}
+}
+
+func TestProducersDoNotExpireDuringALock(t *testing.T) {
+	d := newLevel6Driver(t)
+	d.state.limits.producers = 1
+	d.declare("q", nil)
+	d.apply(sequencedPublish("q", "p", 0, 1, 0))
+	d.checkIdleTimeRestarts(producerIdleCrowdedMillis, func() bool { return len(d.state.vhosts["/"].producers) == 1 })
+}
+
+func TestKafkaProducersDoNotExpireDuringALock(t *testing.T) {
+	d := newLevel6Driver(t)
+	d.state.limits.producers = 1
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(7, 0, 0, 1), 0, 0)
+	d.expectBatch(sequenced(8, 0, 0, 1), 0, 1)
+	d.checkIdleTimeRestarts(kafkaproducer.EvictMillis, func() bool { return len(d.state.batchProducers.All()) == 2 })
+}
+
+func TestUnsealedBatchDoesNotExpireDuringALock(t *testing.T) {
+	d := newBatchDriver(t)
+	d.apply(batchMember("q", "a"))
+	workStep("q")(d)
+	d.checkIdleTimeRestarts(BatchKeepMillis, func() bool { return d.view("b") != nil })
+}
+
+func TestLeaseThatOutlastsALockIsNoFailure(t *testing.T) {
+	d := &leaseDriver{newLockDriver(t), map[string]Lease{}}
+	d.create("q", nil)
+	d.send("q", "job")
+	d.receive(1, "job")
+	d.lock()
+	d.advance(29_999)
+	d.unlock()
+	d.advance(1)
+	if got := d.messages("q")[0].Deliveries; got != 0 {
+		t.Errorf("the interrupted lease counts as %d deliveries, want 0", got)
+	}
+	d.receive(1, "job")
+	d.advance(30_000)
+	if got := d.messages("q")[0].Deliveries; got != 1 {
+		t.Errorf("the next lease counts as %d deliveries, want 1", got)
+	}
 }
 
 func TestQueuesDoNotExpireDuringALock(t *testing.T) {

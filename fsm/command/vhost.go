@@ -122,11 +122,13 @@ func (c *PutVHostDefaults) fields(f codec) codec {
 
 // LockVHost locks or unlocks a virtual host. A locked virtual host confirms and delivers nothing,
 // so that a backup can move it to another cluster. The command needs feature level 6. It fails with
-// NotFound if the virtual host does not exist.
+// NotFound if the virtual host does not exist, and with PreconditionFailed if the lock would delete
+// messages and AcceptLoss is not set.
 type LockVHost struct {
-	Ref    Ref
-	Unlock bool
-	Name   string
+	Ref        Ref
+	Unlock     bool
+	AcceptLoss bool // lock even if queues that hold messages end with their connections
+	Name       string
 }
 
 // Append implements Command.
@@ -141,7 +143,7 @@ func (c *LockVHost) Decode(ref Ref, payload []byte) error {
 }
 
 func (c *LockVHost) fields(f codec) codec {
-	f.flags(&c.Unlock)
+	f.flags(&c.Unlock, &c.AcceptLoss)
 	f.short(&c.Name)
 	return f
 }

@@ -3,6 +3,8 @@ package browser_test
 import (
 	"testing"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
@@ -16,4 +18,29 @@ func TestLockAndUnlockVHost(t *testing.T) {
 	p.click("button", "Unlock…")
 	p.click("dialog button", "Unlock virtual host")
 	p.awaitText("td button", "Lock…")
+}
+
+func TestLockAsksBeforeItDeletesMessages(t *testing.T) {
+	n := harness.Start(t, 1).Nodes[0]
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	conn, err := amqp.Dial(n.URL())
+	must(err)
+	defer conn.Close()
+	ch, err := conn.Channel()
+	must(err)
+	_, err = ch.QueueDeclare("replies", false, false, true, false, nil)
+	must(err)
+	must(ch.Publish("", "replies", false, false, amqp.Publishing{}))
+
+	p := openSignedIn(t, n)
+	p.navigate("admin/vhosts")
+	p.click("button", "Lock…")
+	p.click("dialog label", "Delete the messages in replies")
+	p.click("dialog button", "Lock virtual host")
+	p.awaitText("td .badge", "locked")
 }

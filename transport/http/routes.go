@@ -283,7 +283,7 @@ func (h *handlers) routes() []route {
 			"delete virtual host {vhost}"),
 		get("vhosts/{vhost}/lock", requireAdmin, h.vhosts.getLock),
 		change("PUT", "vhosts/{vhost}/lock", requireAdmin, h.vhosts.putLock,
-			"lock virtual host {vhost}").withOnlyParams(),
+			"lock virtual host {vhost}").withOnlyParams(acceptLossParam),
 		change("DELETE", "vhosts/{vhost}/lock", requireAdmin, h.vhosts.deleteLock,
 			"unlock virtual host {vhost}").withOnlyParams(),
 		change("POST", "vhosts/{vhost}/start/{node}", requireAdmin, h.vhosts.startVHost,

@@ -18,6 +18,8 @@ import (
 // lockedRetryAfter is how long a client of a locked virtual host should wait before it tries again.
 const lockedRetryAfter = 5 * time.Second
 
+var acceptLossParam = boolParam("accept_loss")
+
 func (h *vhostHandlers) getLock(r *request) (response, error) {
 	var v fsm.VHostView
 	var effects fsm.LockEffects
@@ -31,7 +33,7 @@ func (h *vhostHandlers) getLock(r *request) (response, error) {
 	}
 	return r.respondObject(objectOf(schema.VHostLock{
 		VHost: v.Name, LockState: lockStateOf(&v), Connections: effects.Connections,
-		LostQueues: effects.LostQueues, LostMessages: effects.LostMessages,
+		LostQueues: effects.LostQueues, LostMessages: effects.LostMessages, LostQueueNames: effects.LostQueueNames,
 	}))
 }
 
@@ -40,7 +42,7 @@ func lockStateOf(v *fsm.VHostView) schema.LockState {
 }
 
 func (h *vhostHandlers) putLock(r *request) (response, error) {
-	return r.submitLock(command.LockVHost{Name: r.vhost()})
+	return r.submitLock(command.LockVHost{Name: r.vhost(), AcceptLoss: acceptLossParam.get(r)})
 }
 
 func (h *vhostHandlers) deleteLock(r *request) (response, error) {

@@ -19,6 +19,7 @@ func TestLockedVHost(t *testing.T) {
 	s.runSteps(t, []step{
 		{"GET", rootLock, "", 200, `{"vhost":"/","locked":false,"connections":0,"lost_queues":0,"lost_messages":0}`},
 		{"PUT", rootLock + "?dry_run=true", "", 400, "no dry run"},
+		{"PUT", rootLock + "?accept_loss=yes", "", 400, "must be true or false"},
 		{"PUT", "vhosts/nowhere/lock", "", 404, "vhost 'nowhere' not found"},
 		{"GET", "vhosts/nowhere/lock", "", 404, "vhost 'nowhere' not found"},
 		{"PUT", rootLock, "", 204, ""},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -21,7 +22,8 @@ func lockVHostCommand() Command {
 			"so a later backup contains everything that was confirmed there. Clients get errors that tell them to " +
 			"try again. Their unacknowledged messages are requeued, and do not count as failed.\n\n" +
 			"Exclusive queues, and auto-delete queues that are not durable, are deleted with their connections. " +
-			"The command warns you first if they hold messages.\n\n" +
+			"If they hold messages, the command names them and asks. With --yes or without a terminal, " +
+			"it then refuses to lock unless you add --accept-loss.\n\n" +
 			"You can still look at a locked virtual host, change its permissions, and delete it.",
 		Example: "triagemq vhost lock shop", Details: lockDetails,
 	}
@@ -41,22 +43,48 @@ func lockVHost(in *Invocation) error {
 	cmd := in.newAPICommand()
 	yes := false
 	addYesFlag(cmd.fs, &yes)
+	acceptLoss := cmd.fs.Bool("accept-loss", false, "lock even if that deletes the messages in exclusive or non-durable auto-delete queues")
 	lock, err := cmd.openLock()
 	if err != nil {
 		return err
 	}
-	if lock.LostMessages > 0 {
-		output.Printf(in.Stderr, "Warning: Locking deletes %s in %s, because exclusive queues and non-durable "+
-			"auto-delete queues end with their connections.\n",
-			output.Messages(lock.LostMessages), output.Count(lock.LostQueues, "queue"))
+	asks := !yes && !lock.Locked && output.IsTerminal(in.Stdin)
+	// The answer to the question accepts a loss only if the user has been warned of it.
+	if lock.LostMessages > 0 && (asks || *acceptLoss) {
+		warnOfLoss(in, &lock)
+		*acceptLoss = true
 	}
 	question := fmt.Sprintf("This will close %s to virtual host %s, and refuse its clients until you unlock it. Continue?",
 		output.Count(lock.Connections, "connection"), lock.VHost)
-	if err := in.confirm(yes || lock.Locked, question); err != nil {
+	if err := in.confirm(!asks, question); err != nil {
 		return err
 	}
 	// The request is sent in any case, because this node may not have applied an unlock yet.
-	return cmd.do(http.MethodPut, lockPath(lock.VHost), nil, resultTexts{done: "Locked virtual host " + lock.VHost + "."})
+	return cmd.putLock(lock.VHost, *acceptLoss)
+}
+
+func warnOfLoss(in *Invocation, lock *schema.VHostLock) {
+	names := strings.Join(lock.LostQueueNames, ", ")
+	if lock.LostQueues > len(lock.LostQueueNames) {
+		names += " and others"
+	}
+	output.Printf(in.Stderr, "Warning: Locking deletes %s in %s (%s), because exclusive queues and non-durable "+
+		"auto-delete queues end with their connections.\n",
+		output.Messages(lock.LostMessages), output.Count(lock.LostQueues, "queue"), names)
+}
+
+// putLock locks a virtual host. The cluster checks for a loss, because messages can arrive at any
+// time.
+func (cmd *apiCommand) putLock(vhost string, acceptLoss bool) error {
+	path := lockPath(vhost)
+	if acceptLoss {
+		path += "?accept_loss=true"
+	}
+	err := cmd.do(http.MethodPut, path, nil, resultTexts{done: "Locked virtual host " + vhost + "."})
+	if refusal, ok := errors.AsType[*api.ResponseError](err); ok && refusal.Status == http.StatusBadRequest {
+		return fmt.Errorf("%w. Try again when they are empty, or add --accept-loss", err)
+	}
+	return err
 }
 
 func unlockVHost(in *Invocation) error {

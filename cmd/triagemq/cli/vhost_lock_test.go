@@ -6,6 +6,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/triagemq/triagemq/client/clienttest"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 )
 
@@ -27,8 +28,10 @@ func TestLockCommands(t *testing.T) {
 	)
 }
 
-func TestLockWarnsOfTemporaryQueues(t *testing.T) {
-	b, _ := brokerWith(t)
+// fillExclusiveQueue publishes one message to the exclusive queue "replies". The result reports why
+// the queue's connection has closed.
+func fillExclusiveQueue(t *testing.T, b *clienttest.Broker) <-chan *amqp.Error {
+	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -37,7 +40,7 @@ func TestLockWarnsOfTemporaryQueues(t *testing.T) {
 	}
 	conn, err := amqp.Dial(b.URL)
 	must(err)
-	defer conn.Close()
+	t.Cleanup(func() { conn.Close() })
 	closed := conn.NotifyClose(make(chan *amqp.Error, 1))
 	ch, err := conn.Channel()
 	must(err)
@@ -46,10 +49,21 @@ func TestLockWarnsOfTemporaryQueues(t *testing.T) {
 	must(ch.Publish("", "replies", false, false, amqp.Publishing{}))
 	_, err = ch.QueueDeclarePassive("replies", false, false, true, false, nil) // waits for the publish
 	must(err)
+	return closed
+}
 
+func TestLockDeletesMessagesOnlyIfThatIsAccepted(t *testing.T) {
+	b, _ := brokerWith(t)
+	closed := fillExclusiveQueue(t, b)
 	var out strings.Builder
-	code, stderr := runAt(t, b, nil, &out, "vhost", "lock", "/")
-	if code != exit.OK || !strings.Contains(stderr, "Locking deletes 1 message in 1 queue") {
+	for _, yes := range []string{"--yes=false", "--yes"} {
+		code, stderr := runAt(t, b, nil, &out, "vhost", "lock", "/", yes)
+		if code != exit.Refused || !strings.Contains(stderr, "'replies'. Try again when they are empty, or add --accept-loss") {
+			t.Errorf("with %s, exit code %d with %q, want a refusal that names the queue and the flag", yes, code, stderr)
+		}
+	}
+	code, stderr := runAt(t, b, nil, &out, "vhost", "lock", "/", "--accept-loss")
+	if code != exit.OK || !strings.Contains(stderr, "Locking deletes 1 message in 1 queue (replies)") {
 		t.Errorf("exit code %d with %q, want 0 and a warning about one message", code, stderr)
 	}
 	_, refused := amqp.Dial(b.URL)

@@ -16,10 +16,18 @@ const KeepMillis = 24 * 3600_000
 // errorBytesMax limits Info.LastError.
 const errorBytesMax = 128
 
+// Host is what batches need from the rest of the state.
+type Host interface {
+	kernel.VHosts
+	// IdleSince returns the time from which something that was last used at usedMillis counts as
+	// idle. It is later than usedMillis if the virtual host has been locked since.
+	IdleSince(vhost string, usedMillis int64) int64
+}
+
 // Table holds the batches of all virtual hosts.
 type Table struct {
 	env  *kernel.Env
-	host kernel.VHosts
+	host Host
 
 	vhosts   map[string]*vhostBatches // only those that have a batch
 	bySerial map[uint64]*Batch
@@ -37,7 +45,7 @@ type vhostBatches struct {
 }
 
 // NewTable returns an empty table.
-func NewTable(env *kernel.Env, host kernel.VHosts) Table {
+func NewTable(env *kernel.Env, host Host) Table {
 	return Table{
 		env: env, host: host,
 		vhosts: map[string]*vhostBatches{}, bySerial: map[uint64]*Batch{}, byJob: map[store.ID]*Batch{},
@@ -220,9 +228,14 @@ func (t *Table) Defer(b *Batch) { t.env.Arm(b, t.env.NowMillis) }
 
 func (b *Batch) isIdle() bool { return !b.Sealed && b.Pending == 0 }
 
+// idleEndMillis returns when an idle batch is forgotten.
+func (t *Table) idleEndMillis(b *Batch) int64 {
+	return kernel.AddMillis(t.host.IdleSince(b.VHost, b.ChangedMillis), KeepMillis)
+}
+
 func (t *Table) armIfIdle(b *Batch) {
 	if b.isIdle() {
-		t.env.Arm(b, kernel.AddMillis(b.ChangedMillis, KeepMillis))
+		t.env.Arm(b, t.idleEndMillis(b))
 	}
 }
 
@@ -230,7 +243,7 @@ func (t *Table) armIfIdle(b *Batch) {
 // whether the batch is complete.
 func (t *Table) OnDeadline(b *Batch) (complete bool) {
 	t.env.Budget-- // many batches may be due at once
-	if b.HasEnded() || b.isIdle() && kernel.AddMillis(b.ChangedMillis, KeepMillis) <= t.env.NowMillis {
+	if b.HasEnded() || b.isIdle() && t.idleEndMillis(b) <= t.env.NowMillis {
 		t.remove(b)
 		return false
 	}

@@ -69,7 +69,11 @@ func (t *Table) makeRoom(p Partition) {
 
 // hasIdle reports whether the least recently used producer has been idle for the given time.
 func (t *Table) hasIdle(l *List, millis int64) bool {
-	return l.first != nil && kernel.AddMillis(l.first.last().TimeMillis, millis) <= t.env.NowMillis
+	return l.first != nil && kernel.AddMillis(t.idleSince(l.first), millis) <= t.env.NowMillis
+}
+
+func (t *Table) idleSince(b *Producer) int64 {
+	return t.host.IdleSince(b.Partition.VHostName(), b.last().TimeMillis)
 }
 
 // idleMillisMax returns how long a partition's virtual host keeps an idle producer while it has
@@ -98,7 +102,7 @@ func (t *Table) Expire(p Partition) {
 	}
 	if len(p.Producers().byID) > 0 {
 		idleMillis := t.idleMillisMax(p, l.count)
-		dueMillis := kernel.AddMillis(l.first.last().TimeMillis, idleMillis)
+		dueMillis := kernel.AddMillis(t.idleSince(l.first), idleMillis)
 		t.env.Arm(p, max(dueMillis, kernel.AddMillis(t.env.NowMillis, min(sweepMillis, idleMillis))))
 	}
 }

@@ -19,6 +19,9 @@ type Host interface {
 	RemembersAllOf(p Partition, id int64) bool
 	// ProducerForgotten is called after a partition has dropped a producer.
 	ProducerForgotten(p Partition, id int64)
+	// IdleSince returns the time from which something that was last used at usedMillis counts as
+	// idle. It is later than usedMillis if the virtual host has been locked since.
+	IdleSince(vhost string, usedMillis int64) int64
 }
 
 // Partition is a partition of a topic. The host must call Table.Expire at its deadline.

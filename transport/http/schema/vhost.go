@@ -43,6 +43,8 @@ type VHostLock struct {
 	// exclusive, or auto-delete and not durable.
 	LostQueues   int `json:"lost_queues"`
 	LostMessages int `json:"lost_messages"` // the messages in those queues
+	// The names of up to 10 of those queues. It is absent if there are none.
+	LostQueueNames []string `json:"lost_queue_names,omitempty"`
 }
 
 // VHostUpdate is a request to create or update a virtual host.

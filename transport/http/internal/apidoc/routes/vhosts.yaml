@@ -43,6 +43,8 @@ operations:
     routes:
       - PUT vhosts/{vhost}/lock lockVHost
     responses: {204: ""}
+    parameters:
+      accept_loss: Locks even if that deletes messages. Without it, such a request is refused with the status 400.
     description: >-
       Closes the connections of the virtual host, and refuses its clients and all changes other than
       those to permissions and access keys. You can still read and delete it. See

@@ -118,8 +118,8 @@ export function VHosts() {
 
 function LockVHost({name, refresh, close}) {
   const {data: lock, error} = usePolling(path`vhosts/${name}/lock`);
-  const run = async () => {
-    await request('PUT', path`vhosts/${name}/lock`);
+  const run = async form => {
+    await request('PUT', path`vhosts/${name}/lock?accept_loss=${form.has('accept_loss')}`);
     notify(`Locked virtual host ${name}.`);
     refresh();
   };
@@ -132,8 +132,20 @@ function LockVHost({name, refresh, close}) {
         Exclusive queues and non-durable auto-delete queues are deleted with their connections.
         ${lock && ` Messages in such queues now: ${formatCount(lock.lost_messages)}.`}
       </p>
+      ${lock?.lost_messages > 0 && html`<${AcceptLoss} lock=${lock} />`}
       <${ErrorMessage} error=${error} />
     <//>
+  `;
+}
+
+function AcceptLoss({lock}) {
+  const names = lock.lost_queue_names;
+  const others = lock.lost_queues > names.length ? ' and others' : '';
+  return html`
+    <label class="check">
+      <input type="checkbox" name="accept_loss" required />
+      Delete the messages in ${names.join(', ')}${others}
+    </label>
   `;
 }
 

@@ -134,8 +134,9 @@ func objectTable(objects []apiObject, columns ...column) *output.Table {
 }
 
 // optionalFields lists the fields that the API leaves out for an exchange that is not an SNS topic,
-// for a connection that is running normally, and on older nodes.
-var optionalFields = []string{"arn", "attributes", "tags", "state_reason", "locked"}
+// for a connection that is running normally, for a virtual host that is not locked, and on older
+// nodes.
+var optionalFields = []string{"arn", "attributes", "tags", "state_reason", "locked", "locked_at"}
 
 // showCommand returns the show subcommand for the objects that a placeholder stands for.
 func showCommand(noun, placeholder string, fields ...column) Command {
@@ -165,12 +166,23 @@ func showCommand(noun, placeholder string, fields ...column) Command {
 		t := output.NewFields()
 		for _, f := range fields {
 			if _, present := o[f.field]; present || !slices.Contains(optionalFields, f.field) {
-				t.Row(f.heading, o.cell(f.field))
+				t.Row(f.heading, o.exactCell(f.field))
 			}
 		}
 		t.Print(in.Stdout)
 		return nil
 	}}
+}
+
+// exactCell is like cell, but shows one of ageFields as a time in UTC, which can be compared with
+// other output.
+func (o apiObject) exactCell(field string) string {
+	cell := o.cell(field)
+	millis, err := strconv.ParseInt(cell, 10, 64)
+	if err != nil || !slices.Contains(ageFields, field) {
+		return cell
+	}
+	return time.UnixMilli(millis).UTC().Format(time.RFC3339)
 }
 
 // objectPath returns the API path of an object. The vhost is empty if the object does not belong to

@@ -20,8 +20,9 @@ type onlyVHost struct {
 	name   string     // empty if the whole backup is restored
 	before *inventory // of the backup; nil if an interrupted restore had already read it
 
-	wasLocked bool
-	takenAt   time.Time // the backup is complete up to this time
+	lockedMillis int64     // when it was locked in the old cluster, or 0 if it was not
+	takenAt      time.Time // the backup is complete up to this time
+	mayBeStale   bool
 }
 
 func onlyVHostFlag(fs *flag.FlagSet) *onlyVHost {
@@ -52,7 +53,7 @@ func (o *onlyVHost) examine(s *fsm.State, header backup.Header) error {
 	if !ok {
 		return &refound.WrongRequestError{Err: noSuchVHost(o.name, o.before.VHosts)}
 	}
-	o.wasLocked, o.takenAt = v.LockedMillis != 0, header.Created
+	o.lockedMillis, o.takenAt, o.mayBeStale = v.LockedMillis, header.Created, header.MayBeStale
 	if header.MayBeStale {
 		o.takenAt = header.StateTime
 	}

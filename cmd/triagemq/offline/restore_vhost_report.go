@@ -21,7 +21,9 @@ type vhostResult struct {
 // vhostSummary says what restore --only-vhost has kept and left out.
 type vhostSummary struct {
 	LockedInBackup  bool       `json:"locked_in_backup"`
+	LockedMillis    int64      `json:"locked_at,omitempty"` // as in the output of vhost show --json
 	BackupTime      time.Time  `json:"backup_time"`
+	MayBeStale      bool       `json:"may_be_stale"`
 	Messages        int        `json:"messages"` // in queues and delayed exchanges
 	DelayedMessages int        `json:"delayed_messages"`
 	Administrators  []string   `json:"administrators"`
@@ -48,6 +50,9 @@ func (o *onlyVHost) report(in *cli.Invocation, cluster newClusterResult, s *fsm.
 		o.printSummary(in.Stdout, result.Summary, s)
 	}
 	printHowToStart(in.Stdout, cluster)
+	if result.Summary != nil {
+		o.printTimes(in.Stdout, result.Summary)
+	}
 	output.Printf(in.Stdout, "The virtual host is locked. When clients are to use the new cluster, run this command against it:\n"+
 		"  triagemq vhost unlock %s\n", output.ShellWord(o.name))
 	return nil
@@ -58,7 +63,8 @@ func (o *onlyVHost) summarize(s *fsm.State) *vhostSummary {
 	leftOut := o.before.without(kept)
 	administrators := slices.DeleteFunc(s.Users(), func(u fsm.UserView) bool { return !slices.Contains(u.Tags, "administrator") })
 	return &vhostSummary{
-		LockedInBackup: o.wasLocked, BackupTime: o.takenAt.UTC(),
+		LockedInBackup: o.lockedMillis != 0, LockedMillis: o.lockedMillis,
+		BackupTime: o.takenAt.UTC(), MayBeStale: o.mayBeStale,
 		Messages: s.Stats().Entries, DelayedMessages: s.Stats().Delayed,
 		Administrators: namesOf(administrators, func(u fsm.UserView) string { return u.Name }),
 		Kept:           kept, LeftOut: leftOut, DeletedQueues: leftOut.queues,
@@ -93,11 +99,24 @@ func (o *onlyVHost) printSummary(w io.Writer, sum *vhostSummary, s *fsm.State) {
 	}
 }
 
+// printTimes lets the operator check that the backup belongs to the current lock. The backup of an
+// earlier move that was undone has a lock too, but lacks everything since then.
+func (o *onlyVHost) printTimes(w io.Writer, sum *vhostSummary) {
+	output.Printf(w, "The backup has the state of %s.\n", sum.BackupTime.Format(time.RFC3339))
+	if !sum.LockedInBackup {
+		return
+	}
+	output.Printf(w, "In the backup, the virtual host has been locked since %s. The old cluster must show the same time, "+
+		"or this backup is from an earlier lock and may lack messages. To check, run this command against the old cluster:\n"+
+		"  triagemq vhost show %s\n", time.UnixMilli(sum.LockedMillis).UTC().Format(time.RFC3339), output.ShellWord(o.name))
+}
+
 // warn prints what the operator must know before unlocking the virtual host. sum may be nil.
 func (o *onlyVHost) warn(w io.Writer, sum *vhostSummary) {
 	if sum == nil {
 		output.Printf(w, "WARNING: this command only finished an interrupted restore, and did not read the backup. "+
-			"If virtual host %s was not locked in it, messages that were confirmed after the backup are missing.\n", o.name)
+			"Messages may be missing, unless \"triagemq vhost show %s\" prints the same time of the lock "+
+			"for the old and the new cluster.\n", output.ShellWord(o.name))
 		return
 	}
 	if !sum.LockedInBackup {
@@ -105,6 +124,11 @@ func (o *onlyVHost) warn(w io.Writer, sum *vhostSummary) {
 			"after %s are missing, and those that were consumed since then will be delivered again. To move it without "+
 			"loss, run \"triagemq vhost lock %s --yes\" against the old cluster, and restore a new backup.\n",
 			o.name, sum.BackupTime.Format(time.RFC3339), output.ShellWord(o.name))
+	}
+	if sum.MayBeStale {
+		output.Printf(w, "WARNING: this backup may be out of date, because its node could not catch up with a leader. "+
+			"It lacks all changes after %s, which may include an unlock. If the old cluster has a leader, restore a new backup.\n",
+			sum.BackupTime.Format(time.RFC3339))
 	}
 	if len(sum.Administrators) == 0 {
 		output.Println(w, "WARNING: the backup has no user with the administrator tag, and none was created. "+

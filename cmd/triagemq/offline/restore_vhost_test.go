@@ -106,6 +106,22 @@ func TestRestoreOneVHostWarnsOfStaleBackupWithoutAdministrator(t *testing.T) {
 	wantTexts(t, errs, "after 2001-09-09T01:46:40Z are missing", "no user with the administrator tag")
 }
 
+// A lock in the backup does not prove that it is the old cluster's current lock.
+func TestRestoreOneVHostShowsWhichLockItHas(t *testing.T) {
+	header := backup.Header{FeatureLevel: feature.Level6, Created: time.Unix(2e9, 0)}
+	lock := &command.LockVHost{Name: "shop"}
+	_, out, _ := restoreOnly(t, tenantBackup(t, header, lock), "shop", t.TempDir())
+	wantTexts(t, out, "state of 2033-05-18T03:33:20Z", "locked since 1970-01-01T00:00:01Z", "triagemq vhost show shop")
+
+	header.MayBeStale, header.StateTime = true, time.Unix(1e9, 0)
+	code, out, errs := restoreOnly(t, tenantBackup(t, header, lock), "shop", t.TempDir(), "--json")
+	if code != 0 {
+		t.Errorf("exit code %d, want 0", code)
+	}
+	wantTexts(t, out, `"locked_at": 1000`, `"may_be_stale": true`)
+	wantTexts(t, errs, "may be out of date", "all changes after 2001-09-09T01:46:40Z")
+}
+
 func TestMisspelledVHostLeavesNothingBehind(t *testing.T) {
 	file := tenantBackup(t, backup.Header{FeatureLevel: feature.Level6})
 	for _, c := range []struct{ vhost, below, want string }{

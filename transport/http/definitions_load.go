@@ -36,9 +36,9 @@ type definitionsLoader struct {
 	broker loaderBackend
 }
 
-// Loader is the name of the user that loads definitions. That user has no password and exists only
-// while a load is in progress. A new cluster that has definitions to load starts with this user
-// instead of the default one.
+// Loader is the name of the user that loads definitions. It exists only while a load is in
+// progress, and has no password. The exception is a new cluster that has definitions to load, which
+// starts with this user and a random password instead of the default user.
 const Loader = "triagemq.definitions"
 
 // loadedMarkerPrefix starts the names of the global parameters that mark files as loaded. The API
@@ -55,6 +55,9 @@ type Definitions struct {
 	Text []byte
 }
 
+// importFunc imports one decoded file.
+type importFunc func(r *request, d *Definitions, doc *definitionsDoc) error
+
 // markerName returns the name of the global parameter that marks this content as loaded.
 func (d *Definitions) markerName() string {
 	sum := sha256.Sum256(d.Text)
@@ -66,26 +69,25 @@ var (
 	ErrDefinitions = errors.New("these definitions cannot be loaded")
 	// ErrLoading means that another node is loading definitions.
 	ErrLoading = errors.New("another node is loading definitions")
-
-	// errPartlyLocked means that a file was loaded, except for its entries in locked virtual hosts.
-	errPartlyLocked = errors.New("some entries are in a locked virtual host")
+	// ErrAllLocked means that some files must wait until a virtual host is unlocked.
+	ErrAllLocked = errors.New("all virtual hosts are locked")
 )
 
-// Load imports, in order, the files that the cluster has not loaded yet. If the cluster has no
-// users afterwards, Load calls createDefaultUser so that someone can log in.
+// Load imports, in order, the files that the cluster has not loaded yet. If the cluster has never
+// had users and the files add none, Load calls createDefaultUser so that someone can log in.
+//
+// Entries in locked virtual hosts are skipped with a warning, and their file counts as loaded. If
+// all virtual hosts are locked, Load can return ErrAllLocked.
 //
 // If entries are refused, Load returns an ErrDefinitions that lists them. The other entries of that
 // file are imported, but the file does not count as loaded. After any other error, the caller can
 // try again.
 func (s *Server) Load(ctx context.Context, files []Definitions, createDefaultUser func(ctx context.Context) error) error {
-	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, doc *definitionsDoc) error {
+	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, d *Definitions, doc *definitionsDoc) error {
 		in := importer{request: r, handlers: s.handlers.definitions, doc: doc, grantAccess: s.handlers.loader.grantLoaderAccess}
 		in.skipsLocked = true
-		err := in.run()
-		if err == nil && in.lockedEntries > 0 {
-			return errPartlyLocked
-		}
-		return err
+		defer in.warnOfLocked(d.Name)
+		return in.run()
 	}, createDefaultUser)
 }
 
@@ -96,28 +98,28 @@ func (s *Server) Try(ctx context.Context, files []Definitions) error {
 	// Earlier releases accepted empty files. A cluster that has loaded one must still start, so
 	// only Load rejects them.
 	files = slices.DeleteFunc(slices.Clone(files), func(d Definitions) bool { return isBlank(d.Text) })
-	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, doc *definitionsDoc) error {
+	return s.handlers.loader.loadAll(ctx, s, files, func(r *request, _ *Definitions, doc *definitionsDoc) error {
 		in := importer{request: r, handlers: s.handlers.definitions, doc: doc, grantAccess: s.handlers.loader.grantLoaderAccess, startupTrial: true}
 		return in.run()
 	}, func(context.Context) error { return nil })
 }
 
-func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Definitions, run func(r *request, doc *definitionsDoc) error, createDefaultUser func(ctx context.Context) error) error {
-	ctx = broker.WithoutMemoryCheck(ctx) // The node serves no client until it has loaded the files.
+func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Definitions, run importFunc, createDefaultUser func(ctx context.Context) error) error {
+	ctx = broker.WithoutMemoryCheck(ctx) // Clients usually wait for the files.
 	h.broker.CatchUp(ctx)
-	// If the Loader user exists, a node was interrupted while it was loading.
-	_, interrupted := h.broker.User(Loader)
-	if len(h.pendingFiles(files)) == 0 && !interrupted {
-		return nil
-	}
-	if len(h.broker.VHosts()) > 0 && len(h.unlockedVHosts()) == 0 {
-		// No session could keep the other nodes from loading at the same time.
-		s.log.Warn("the definitions were not loaded, because all virtual hosts are locked; they will be loaded at the next start")
+	// If the Loader user exists, the cluster is new, or a load was interrupted.
+	_, unfinished := h.broker.User(Loader)
+	if len(h.pendingFiles(files)) == 0 && !unfinished {
 		return nil
 	}
 	r := &request{server: s, http: (&nethttp.Request{}).WithContext(ctx), identity: broker.Identity{User: Loader, Tags: []string{tagAdministrator}}}
-	if err := h.broker.PutUser(ctx, broker.UserSpec{Name: Loader, Tags: r.identity.Tags}); err != nil {
-		return err
+	if len(h.broker.VHosts()) > 0 && len(h.unlockedVHosts()) == 0 {
+		return h.loadUserFiles(r, files, run)
+	}
+	if !unfinished {
+		if err := h.broker.PutUser(ctx, broker.UserSpec{Name: Loader, Tags: r.identity.Tags}); err != nil {
+			return err
+		}
 	}
 	return h.withLoadLock(ctx, r, func(holdsLock func() bool) error {
 		err := h.loadFiles(ctx, r, files, run, createDefaultUser)
@@ -128,6 +130,9 @@ func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Defi
 		case err != nil && !errors.Is(err, ErrDefinitions):
 			// Keep the Loader user, which marks the load as unfinished for the next attempt.
 			return err
+		case err != nil && h.neverHadUsers():
+			// Keep it too, so that the corrected files can still lead to the default user.
+			return err
 		}
 		// Deleting the loader ends its session and so releases the lock, in one step. If the lock
 		// were released first, another node could take it and then lose its user halfway.
@@ -135,18 +140,26 @@ func (h *definitionsLoader) loadAll(ctx context.Context, s *Server, files []Defi
 	})
 }
 
-// loadFiles loads the pending files, and then calls createDefaultUser if the loader is the only
-// user.
-func (h *definitionsLoader) loadFiles(ctx context.Context, r *request, files []Definitions, run func(r *request, doc *definitionsDoc) error, createDefaultUser func(ctx context.Context) error) error {
+// loadFiles loads the pending files, and then calls createDefaultUser if the cluster has never had
+// users.
+func (h *definitionsLoader) loadFiles(ctx context.Context, r *request, files []Definitions, run importFunc, createDefaultUser func(ctx context.Context) error) error {
 	for _, d := range h.pendingFiles(files) {
 		if err := r.loadFile(&d, run); err != nil {
 			return err
 		}
 	}
-	if slices.ContainsFunc(h.broker.Users(), func(u fsm.UserView) bool { return u.Name != Loader }) {
+	if !h.neverHadUsers() {
 		return nil
 	}
 	return createDefaultUser(ctx)
+}
+
+// neverHadUsers reports whether the only user is the Loader that a new cluster starts with. Its
+// password tells it from the Loader of a later load. A cluster can be without users on purpose, if
+// it relies on single sign-on, and must not get a well-known administrator then.
+func (h *definitionsLoader) neverHadUsers() bool {
+	users := h.broker.Users()
+	return len(users) == 1 && users[0].Name == Loader && users[0].Hash != ""
 }
 
 func (h *definitionsLoader) pendingFiles(files []Definitions) (pending []Definitions) {
@@ -206,16 +219,10 @@ func (h *definitionsLoader) grantLoaderAccess(ctx context.Context, vhost string)
 	return h.broker.PutPermission(ctx, fsm.PermissionView{VHost: vhost, User: Loader, Configure: ".*", Write: ".*", Read: ".*"})
 }
 
-func (r *request) loadFile(d *Definitions, run func(r *request, doc *definitionsDoc) error) error {
+func (r *request) loadFile(d *Definitions, run importFunc) error {
 	doc, err := decodeDefinitions(d.Text)
 	if err == nil {
-		err = run(r, doc)
-	}
-	if errors.Is(err, errPartlyLocked) {
-		// The node must start, or nobody could unlock the virtual host.
-		r.server.log.Warn("definitions for a locked virtual host were skipped; the file will be loaded again at the next start",
-			"file", d.Name)
-		return nil
+		err = run(r, d, doc)
 	}
 	if apiErr := (*apiError)(nil); errors.As(err, &apiErr) && apiErr.status < nethttp.StatusInternalServerError {
 		return fmt.Errorf("%w: %s: %s", ErrDefinitions, d.Name, apiErr.text())

@@ -117,13 +117,44 @@ func (b *hookedBroker) OpenSession(ctx context.Context, spec broker.SessionSpec,
 	return b.Broker.OpenSession(ctx, spec, h)
 }
 
-// startEmptyNode returns a node without users, as a new cluster with --load-definitions has.
+// startEmptyNode returns a node whose only user is Loader, as in a new cluster with
+// --load-definitions.
 func startEmptyNode(t *testing.T) *broker.Node {
+	_, n := startNode(t, func(cfg *broker.Config) { cfg.DefaultUser = Loader })
+	return n
+}
+
+// TestClusterThatHadUsersGetsNoDefaultUser covers a cluster that relies on single sign-on. Its
+// first load is interrupted, and leaves Loader as the only user.
+func TestClusterThatHadUsersGetsNoDefaultUser(t *testing.T) {
 	_, n := startNode(t)
 	if err := n.DeleteUser(t.Context(), "guest"); err != nil {
 		t.Fatal(err)
 	}
-	return n
+	files := []Definitions{{Name: "1.json", Text: []byte(`{}`)}}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	first := New(Default(), &hookedBroker{Broker: n, beforeOpenSession: func(string) { interrupt() }})
+	_ = first.Load(ctx, files, failCreateDefaultUser) // It may notice the interruption at any step.
+	if err := New(Default(), n).Load(t.Context(), files, failCreateDefaultUser); err != nil {
+		t.Fatal(err)
+	}
+	if users := n.Users(); len(users) != 0 {
+		t.Errorf("Users() = %+v, want none", users)
+	}
+}
+
+func TestDefaultUserFollowsACorrectedFile(t *testing.T) {
+	s := New(Default(), startEmptyNode(t))
+	bad := Definitions{Name: "1.json", Text: []byte(`{"queues":[{"name":"q","vhost":"missing"}]}`)}
+	if err := s.Load(t.Context(), []Definitions{bad}, failCreateDefaultUser); !errors.Is(err, ErrDefinitions) {
+		t.Fatalf("Load() = %v, want ErrDefinitions", err)
+	}
+	good, made := Definitions{Name: "1.json", Text: []byte(`{}`)}, false
+	err := s.Load(t.Context(), []Definitions{good}, func(context.Context) error { made = true; return nil })
+	if err != nil || !made {
+		t.Errorf("the second Load returned %v with default user created = %v, want nil and true", err, made)
+	}
 }
 
 // TestLoadersDoNotMakeADefaultUser starts a second load just before the first one deletes its

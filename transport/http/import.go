@@ -63,9 +63,10 @@ type importer struct {
 	// Server.Try.
 	startupTrial bool
 	// skipsLocked counts the entries that a locked virtual host refuses in lockedEntries, and not
-	// as refusals.
+	// as refusals. lockedNames has the first lockedListedMax of them.
 	skipsLocked   bool
 	lockedEntries int
+	lockedNames   []string
 	// plan is nil unless this is a check, whose request goes to a copy of the cluster.
 	plan *importPlan
 
@@ -231,14 +232,14 @@ func (in *importer) recordRefusal(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	apiErr := toAPIError(err)
-	switch locked := isLockedRefusal(err); {
-	case locked && in.skipsLocked:
-		in.lockedEntries++
-		return nil
-	case !locked && apiErr.status >= nethttp.StatusInternalServerError:
+	if stopsImport(err) {
 		return err
 	}
+	if in.skipsLocked && isLockedRefusal(err) {
+		in.noteLocked(name)
+		return nil
+	}
+	apiErr := toAPIError(err)
 	if in.startupTrial && (apiErr.status == nethttp.StatusNotFound || apiErr.reason == vhostOrUserNotFound) {
 		return nil
 	}
@@ -248,6 +249,12 @@ func (in *importer) recordRefusal(name string, err error) error {
 		in.refused = append(in.refused, refusedEntry{shorten(name, 1<<10), shorten(apiErr.text(), 1<<10)})
 	}
 	return nil
+}
+
+// stopsImport reports whether an entry has failed with a server error. The refusal of a locked
+// virtual host has the status of one, but leaves the other virtual hosts working.
+func stopsImport(err error) bool {
+	return toAPIError(err).status >= nethttp.StatusInternalServerError && !isLockedRefusal(err)
 }
 
 // refusalsError returns an error that lists the refused entries, or nil if there are none.

@@ -3,7 +3,6 @@ package http
 import (
 	"encoding/json"
 	"maps"
-	nethttp "net/http"
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm"
@@ -51,7 +50,7 @@ func (in *importer) addOverridesEarly() error {
 			continue
 		}
 		err = in.saveOverridesEntry(early, false)
-		if err != nil && toAPIError(err).status >= nethttp.StatusInternalServerError {
+		if err != nil && stopsImport(err) {
 			return err
 		}
 	}

@@ -1,10 +1,12 @@
 package http
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/logged"
 )
 
 const (
@@ -84,11 +86,51 @@ func TestDefinitionsOfALockedVHost(t *testing.T) {
 	})
 }
 
+func TestImportGoesOnAfterOverridesOfALockedVHost(t *testing.T) {
+	s, _ := startNode(t)
+	const file = `{"queue_overrides":[{"vhost":"open","name":"q","value":{"max-length":7}},
+		{"vhost":"/","name":"q","value":{"max-length":7}}]}`
+	s.runSteps(t, []step{
+		{"PUT", "vhosts/open", "", 201, ""},
+		{"PUT", "queues/open/q", "{}", 201, ""},
+		{"PUT", "queues/%2F/q", "{}", 201, ""},
+		{"PUT", rootLock, "", 204, ""},
+		{"POST", "definitions", file, 400, "1 of 2 definitions were refused"},
+		{"GET", "queues/open/q", "", 200, `"overrides":{"max-length":7}`},
+	})
+}
+
 // A node must start whatever its definitions say about a locked virtual host, or nobody could
 // unlock that.
-func TestLoadSkipsLockedVHosts(t *testing.T) {
+func TestLoadSkipsEverySectionOfALockedVHost(t *testing.T) {
+	source := startFeedNode(t)
+	source.runSteps(t, []step{
+		{"PUT", "queues/%2F/jobs", `{"durable":true}`, 201, ""},
+		{"POST", "queues/%2F/jobs/overrides", `{"value":{"max-length":9}}`, 204, ""},
+		{"PUT", "exchanges/%2F/x", `{"type":"direct","durable":true}`, 201, ""},
+		{"POST", "bindings/%2F/e/x/q/jobs", `{"routing_key":"k"}`, 201, ""},
+		{"PUT", "policies/%2F/p", `{"pattern":"^jobs$","definition":{"max-length":5}}`, 201, ""},
+		{"PUT", "operator-policies/%2F/p", `{"pattern":"^jobs$","definition":{"max-length":5}}`, 201, ""},
+		{"PUT", "vhost-limits/%2F/max-metadata-bytes", `{"value":10000000}`, 204, ""},
+		{"PUT", "schedules/%2F/s", `{"cron":"@hourly","routing_key":"jobs"}`, 201, ""},
+		{"PUT", feedPath, `{"topic":"t","queue":"jobs"}`, 201, ""},
+	})
+	file := Definitions{Name: "1.json", Text: source.call("GET", "definitions", "").Body.Bytes()}
+	empty, _ := startNode(t)
+	for name, s := range map[string]*Server{"existing": source, "missing": empty} {
+		s.runSteps(t, []step{{"PUT", "vhosts/open", "", 201, ""}, {"PUT", rootLock, "", 204, ""}})
+		if err := s.Load(t.Context(), []Definitions{file}, failCreateDefaultUser); err != nil {
+			t.Errorf("Load() with %s objects = %v, want nil", name, err)
+		}
+	}
+}
+
+func TestFileWithSkippedEntriesIsLoadedOnce(t *testing.T) {
+	var log logged.Lines
 	s, _ := startNode(t)
-	file := Definitions{Name: "1.json", Text: []byte(`{"queues":[{"name":"a","vhost":"/"},{"name":"b","vhost":"v"}]}`)}
+	s.log = log.Logger("http")
+	file := Definitions{Name: "1.json", Text: []byte(`{"vhosts":[{"name":"moved"}],
+		"queues":[{"name":"a","vhost":"moved"},{"name":"b","vhost":"/"}]}`)}
 	loadAndExpect := func(queues string) {
 		t.Helper()
 		if err := s.Load(t.Context(), []Definitions{file}, failCreateDefaultUser); err != nil {
@@ -99,10 +141,36 @@ func TestLoadSkipsLockedVHosts(t *testing.T) {
 			{"GET", "users?columns=name", "", 200, `[{"name":"guest"}]`},
 		})
 	}
-	s.runSteps(t, []step{{"PUT", "vhosts/v", "", 201, ""}, {"PUT", rootLock, "", 204, ""}, {"PUT", "vhosts/v/lock", "", 204, ""}})
-	loadAndExpect(`[]`)
-	s.runSteps(t, []step{{"DELETE", "vhosts/v/lock", "", 204, ""}})
+	s.runSteps(t, []step{{"PUT", "vhosts/moved", "", 201, ""}, {"PUT", "vhosts/moved/lock", "", 204, ""}})
 	loadAndExpect(`[{"name":"b"}]`)
-	s.runSteps(t, []step{{"DELETE", rootLock, "", 204, ""}})
-	loadAndExpect(`[{"name":"a"},{"name":"b"}]`)
+	s.runSteps(t, []step{{"DELETE", "vhosts/moved", "", 204, ""}, {"DELETE", "queues/%2F/b", "", 204, ""}})
+	loadAndExpect(`[]`)
+	s.runSteps(t, []step{{"GET", "vhosts/moved", "", 404, ""}})
+	if got := log.Count("1.json", "skipped=2", "queue 'a' in vhost 'moved'", "triagemq definitions import"); got != 1 {
+		t.Errorf("the warning about the skipped entries was logged %d times, want once", got)
+	}
+}
+
+func TestLoadWhileAllVHostsAreLocked(t *testing.T) {
+	s, _ := startNode(t)
+	files := []Definitions{
+		{Name: "1.json", Text: []byte(`{"users":[{"name":"rescue","password":"secret","tags":["administrator"]}]}`)},
+		{Name: "2.json", Text: []byte(`{"users":[],"queues":[{"name":"a","vhost":"v"}]}`)},
+	}
+	s.runSteps(t, []step{{"PUT", "vhosts/v", "", 201, ""}, {"PUT", rootLock, "", 204, ""}, {"PUT", "vhosts/v/lock", "", 204, ""}})
+	if err := s.Load(t.Context(), files, failCreateDefaultUser); !errors.Is(err, ErrAllLocked) {
+		t.Fatalf("Load() = %v, want ErrAllLocked", err)
+	}
+	s.runSteps(t, []step{
+		{"GET", "users?columns=name", "", 200, `[{"name":"guest"},{"name":"rescue"}]`},
+		{"DELETE", "users/rescue", "", 204, ""},
+		{"DELETE", "vhosts/v/lock", "", 204, ""},
+	})
+	if err := s.Load(t.Context(), files, failCreateDefaultUser); err != nil {
+		t.Fatal(err)
+	}
+	s.runSteps(t, []step{
+		{"GET", "queues?columns=name", "", 200, `[{"name":"a"}]`},
+		{"GET", "users?columns=name", "", 200, `[{"name":"guest"}]`},
+	})
 }

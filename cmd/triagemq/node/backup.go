@@ -89,7 +89,7 @@ func (b backupNode) Details(ctx context.Context) []broker.NodeDetails {
 // IsReady waits for the definitions, without which the first backup would be useless.
 func (b backupNode) IsReady() bool {
 	accepting, _ := b.n.broker.Accepting()
-	return accepting && b.n.definitions.areLoaded()
+	return accepting && b.n.definitions.admitsClients()
 }
 
 func (b backupNode) OpenBackup(ctx context.Context) (autobackup.Source, int64, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,7 +22,7 @@ import (
 // cluster has imported them, so that a client finds its queues and users from the start.
 type definitions struct {
 	files  []http.Definitions
-	loaded chan struct{} // closed once the cluster has imported the files
+	loaded chan struct{} // closed once clients need not wait for the files any longer
 }
 
 const (
@@ -81,24 +82,33 @@ func (d *definitions) validate() error {
 //
 // A standby accepts no writes, so it imports them when its site becomes active. It then serves
 // clients even if the cluster refuses the files, because the other site no longer does.
+//
+// If all virtual hosts are locked, the node admits clients at once, because one of them must unlock
+// a virtual host. It imports the files after that.
 func (n *Node) loadDefinitions(ctx context.Context) error {
 	ticker := time.NewTicker(loadRetryInterval)
 	defer ticker.Stop()
-	lastError, wasStandby := "", false
+	lastError, wasStandby, awaitsUnlock := "", false, false
 	for {
 		wasStandby = wasStandby || n.isStandby()
-		if accepting, _ := n.broker.Accepting(); accepting {
+		awaitsUnlock = awaitsUnlock && !n.hasUnlockedVHost()
+		if accepting, _ := n.broker.Accepting(); accepting && !awaitsUnlock {
 			err := n.http.Load(ctx, n.definitions.files, n.createDefaultUser)
 			switch {
 			case err == nil:
 				n.log.Info("the definitions are loaded", "files", len(n.definitions.files))
-				close(n.definitions.loaded)
+				n.definitions.admitClients()
 				return nil
-			case errors.Is(err, http.ErrDefinitions) && (wasStandby || n.wasJustPromoted()):
+			case errors.Is(err, http.ErrAllLocked):
+				n.log.Warn("the definitions were not loaded, because all virtual hosts are locked; " +
+					"they will be loaded when one is unlocked")
+				n.definitions.admitClients()
+				awaitsUnlock = true
+			case errors.Is(err, http.ErrDefinitions) && (wasStandby || n.wasJustPromoted() || n.definitions.admitsClients()):
 				n.log.Error("serving clients without the definitions that the cluster has refused; "+
 					"correct them before this node restarts",
 					"path", n.cfg.LoadDefinitions, "error", err)
-				close(n.definitions.loaded)
+				n.definitions.admitClients()
 				return nil
 			case errors.Is(err, http.ErrDefinitions):
 				return configError(fmt.Errorf("--load-definitions %s: %w", n.cfg.LoadDefinitions, err))
@@ -113,6 +123,10 @@ func (n *Node) loadDefinitions(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+func (n *Node) hasUnlockedVHost() bool {
+	return slices.ContainsFunc(n.broker.VHosts(), func(v fsm.VHostView) bool { return v.LockedMillis == 0 })
 }
 
 func (n *Node) isStandby() bool {
@@ -142,7 +156,14 @@ func (n *Node) createDefaultUser(ctx context.Context) error {
 // errNotLoaded is the readiness error of a node that is still loading its definitions.
 var errNotLoaded = errors.New("the definitions from --load-definitions have not been loaded yet")
 
-func (d *definitions) areLoaded() bool {
+// admitClients may be called repeatedly, but only by loadDefinitions.
+func (d *definitions) admitClients() {
+	if !d.admitsClients() {
+		close(d.loaded)
+	}
+}
+
+func (d *definitions) admitsClients() bool {
 	select {
 	case <-d.loaded:
 		return true
@@ -160,7 +181,7 @@ type gatedAMQPBroker struct {
 
 func (b gatedAMQPBroker) Accepting() (bool, <-chan struct{}) {
 	accepting, changed := b.Broker.Accepting()
-	if accepting && !b.definitions.areLoaded() {
+	if accepting && !b.definitions.admitsClients() {
 		return false, b.definitions.loaded
 	}
 	return accepting, changed
@@ -178,7 +199,7 @@ func (b gatedHTTPBroker) Ready() error {
 	if b.draining.Load() {
 		return errDraining
 	}
-	if err := b.Node.Ready(); err != nil || b.definitions.areLoaded() {
+	if err := b.Node.Ready(); err != nil || b.definitions.admitsClients() {
 		return err
 	}
 	return errNotLoaded

@@ -6,6 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/logged"
+	"github.com/triagemq/triagemq/transport/http"
 )
 
 // TestFaultyDefinitions checks that a node with invalid definitions fails before it touches its
@@ -49,5 +53,45 @@ func TestDefinitionFiles(t *testing.T) {
 	d, err := c.readDefinitions()
 	if err != nil || len(d.files) != 2 || d.files[0].Name != "a.json" || d.files[1].Name != "b.json" {
 		t.Errorf("readDefinitions() = %+v, %v, want the files a.json and b.json", d, err)
+	}
+}
+
+// TestDefinitionsWaitForAnUnlock loads files into a cluster whose only virtual host is locked, as
+// after restore --only-vhost. The node serves clients by then, so a refusal must not stop it.
+func TestDefinitionsWaitForAnUnlock(t *testing.T) {
+	t.Parallel()
+	running := openInSite(t, "east", func(*Config) {})
+	awaitNode(t, running, "the node was ready", backupNode{running}.IsReady)
+	setLock := func(unlock bool) {
+		t.Helper()
+		_, err := running.broker.Operate(t.Context(), func(ref command.Ref) command.Command {
+			return &command.LockVHost{Ref: ref, Name: "/", Unlock: unlock}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	setLock(false)
+
+	var log logged.Lines
+	n := &Node{cfg: running.cfg, broker: running.broker, http: running.http, log: log.Logger("node")}
+	n.definitions = &definitions{loaded: make(chan struct{}), files: []http.Definitions{
+		{Name: "1.json", Text: []byte(`{"vhosts":[{"name":"new"}]}`)},
+		{Name: "2.json", Text: []byte(`{"queues":[{"name":"q","vhost":"missing"}]}`)},
+	}}
+	result := make(chan error, 1)
+	go func() { result <- n.loadDefinitions(t.Context()) }()
+	awaitNode(t, running, "clients were admitted", n.definitions.admitsClients)
+	setLock(true)
+	if err := <-result; err != nil {
+		t.Errorf("loadDefinitions() = %v, want nil", err)
+	}
+	if _, exists := n.broker.VHost("new"); !exists {
+		t.Error("the first file was not loaded after the unlock")
+	}
+	for _, want := range []string{"all virtual hosts are locked", "that the cluster has refused"} {
+		if got := log.Count(want); got != 1 {
+			t.Errorf("%q was logged %d times, want once", want, got)
+		}
 	}
 }

@@ -32,6 +32,9 @@ func onlyVHostFlag(fs *flag.FlagSet) *onlyVHost {
 		if value == "" {
 			return errors.New("expected the name of a virtual host")
 		}
+		if only.name != "" {
+			return errors.New("a new cluster gets only one virtual host, so give this flag once")
+		}
 		only.name = value
 		return nil
 	})

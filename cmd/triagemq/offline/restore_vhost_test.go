@@ -213,3 +213,11 @@ func TestLongListOfNamesIsShortened(t *testing.T) {
 		t.Errorf("listNames() = %q, want the first 20 names and a count", got)
 	}
 }
+
+func TestOnlyVHostCannotBeRepeated(t *testing.T) {
+	file := tenantBackup(t, backup.Header{FeatureLevel: feature.Level6})
+	code, _, errs := restoreOnly(t, file, "shop", t.TempDir(), "--only-vhost", "other")
+	if want := "give this flag once"; code != 2 || !strings.Contains(errs, want) {
+		t.Errorf("exit code %d, stderr %q; want 2 and %q", code, errs, want)
+	}
+}

@@ -9,6 +9,9 @@ TOOL := $(GO) tool -modfile=$(CURDIR)/tools/go.mod
 # The profile is not named default.pgo, because testing a command would then recompile every package.
 PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
+# QUICK_BUILD omits the profile and the debug information, and lets the compiler collect garbage less
+# often. With an empty cache, that saves about a fifth of the CPU time, of which the profile is a third.
+QUICK_BUILD := CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=1GiB $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags=-w
 # `make lint` runs go vet. The tests would run it again for every combination of build flags.
 TEST := $(GO) test -vet=off
 FUZZ_SECONDS ?= 60
@@ -62,8 +65,9 @@ build: ## build the static binaries into bin/
 
 .PHONY: run
 run: ## run a three-node cluster on loopback until Ctrl-C
-	$(BUILD) -o bin/ ./cmd/triagemq
-	bin/triagemq dev --nodes 3 --sqs-port 9324 --kafka-port 9092 --safe-jobs
+	@echo 'Building bin/triagemq. The first build downloads the dependencies, and takes a few minutes on two cores.'
+	@$(QUICK_BUILD) -o bin/ ./cmd/triagemq
+	@bin/triagemq dev --nodes 3 --sqs-port 9324 --kafka-port 9092 --safe-jobs
 
 .PHONY: demo
 demo: build ## run a sign-up workload on a temporary cluster and kill the leader halfway through

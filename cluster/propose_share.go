@@ -3,13 +3,14 @@ package cluster
 import "time"
 
 // The leader's queue must stay short, because a proposal cannot pass earlier ones from its node.
-// The leader therefore tells all nodes how much each of their clients may have on its way through
-// the log. That amount is the share (replicated.Stream). The rest waits on the nodes, where other
-// clients can pass it. Busy clients get equal rates, because the share is the same on every node.
+// The leader therefore tells all nodes how many bytes each client may have in flight. That amount
+// is the share (replicated.Stream). Commands beyond the share wait on the nodes, where those of
+// other clients can pass them. Busy clients get equal rates, because the share is the same on
+// every node.
 //
 // A proposal that finds no queue takes at most two commits, one for the entry in flight and one for
-// its own. The share shrinks while proposals take more than queueingMax longer than that, and grows
-// otherwise. A slow disk or a long link thus does not cap the rate.
+// its own. The share shrinks while proposals take longer than two commits plus queueingMax, and
+// grows otherwise. A slow disk or a long link thus does not cap the rate.
 const (
 	// queueingMax trades the latency of light clients against the rate of busy ones, because it
 	// decides how large entries become.
@@ -26,16 +27,18 @@ const (
 	shareInitial = 256 << 10 // also the share of a cluster that has been quiet for a while
 	shareMax     = 16 << 20
 
-	// shareToEntryMax limits growth to a multiple of the entry that was committed promptly. Small
-	// entries are prompt even on a thin link, so they say nothing about large shares. The multiple
-	// is large because nodes count a small message as many times its size.
+	// shareToEntryMax limits the share's growth to a multiple of the size of the entry that was
+	// committed promptly. Small entries commit promptly even on a link with little bandwidth, so
+	// they say nothing about large shares. The multiple is large because the weight that nodes
+	// give a small message is many times its size.
 	shareToEntryMax = 32
 	// shareDecay is the factor by which each entry lowers a share that is above that multiple.
 	shareDecay = 63.0 / 64
 
 	// A smaller share does not make a large command smaller. If the time for commands of
 	// largeCommandBytes or more lowered the share without limit, their clients would leave almost
-	// nothing for those with small commands. That time therefore counts only above shareInitial.
+	// nothing for clients with small commands. That time therefore counts only while the share is
+	// above shareInitial.
 	largeCommandBytes = shareInitial / 2
 )
 
@@ -81,8 +84,8 @@ func (c *shareControl) recordCommit(now time.Time, took time.Duration) {
 	}
 }
 
-// announceShare sends a share to all nodes, unless it is within a sixteenth of the last one. Each
-// announcement costs a network write for each follower.
+// announceShare sends a share to all nodes, unless it differs from the last one by less than a
+// sixteenth. Each announcement costs a network write for each follower.
 func (ls *leaderState) announceShare(bytes float64) {
 	announced := float64(ls.share.Load())
 	if bytes > announced*15/16 && bytes < announced*17/16 {

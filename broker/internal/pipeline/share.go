@@ -17,12 +17,13 @@ import "github.com/triagemq/triagemq/fsm/command"
 //   - It is in a pool if its next command is larger than a whole share. That happens with large
 //     messages, or with very many busy connections. These lanes take turns.
 const (
-	// publishWeight is what a publish counts in addition to its size. Routing, confirming and
+	// publishWeight is added to the size of a publish to get its weight. Routing, confirming and
 	// delivering a message take about as long as replicating this many bytes.
 	publishWeight = 1 << 10
 
-	// sharesMin is the amount that a node's connections may always divide among themselves. The
-	// leader's share can become tiny if commits are slow for reasons other than load.
+	// sharesMin is the weight that a node's connections may always divide among themselves. The
+	// share that the leader announces can become tiny if commits are slow for reasons other than
+	// load.
 	sharesMin = 64 << 10
 )
 

@@ -11,7 +11,7 @@ PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
 # QUICK_BUILD omits the profile and the debug information, and lets the compiler collect garbage less
 # often. With an empty cache, that saves about a fifth of the CPU time, of which the profile is a third.
-QUICK_BUILD := CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=1GiB $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags=-w
+QUICK_BUILD ?= CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=1GiB $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags=-w
 # `make lint` runs go vet. The tests would run it again for every combination of build flags.
 TEST := $(GO) test -vet=off
 FUZZ_SECONDS ?= 60

@@ -52,6 +52,8 @@ func runInSandbox() (code int, err error) {
 	}
 	child := exec.Command("/proc/self/exe", os.Args[1:]...)
 	child.Stdout, child.Stderr, child.Env = os.Stdout, os.Stderr, append(os.Environ(), sandboxVariable+"="+sandbox)
+	// The README's "make run" reuses that build. Its own flags would compile everything again.
+	child.Env = append(child.Env, "QUICK_BUILD=$(BUILD)")
 	// The PID namespace kills any leftover processes when the child exits.
 	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {

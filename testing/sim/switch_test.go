@@ -46,24 +46,20 @@ func TestSwitchAndBack(t *testing.T) {
 	}
 }
 
-// TestShortCallsReachTheOtherSite uses a timeout that allows one round trip between the sites, but
-// not the handshake of a new connection. The caller is a follower, because the leader's own calls
-// to the standbys would compete for the connection.
-func TestShortCallsReachTheOtherSite(t *testing.T) {
+// TestShortCallFinishesItsHandshake uses a timeout that allows one round trip, but not the
+// handshake of a new connection, as calls to a distant site can have. The call is between two
+// standbys, because nodes in different sites poll each other and would compete for the connection.
+func TestShortCallFinishesItsHandshake(t *testing.T) {
 	t.Parallel()
 	o := twoSites(1)
 	o.scenario = func(w *World) {
 		w.awaitSettled()
-		follower := w.machines[0]
-		if follower == w.leader() {
-			follower = w.machines[1]
-		}
-		_, from := follower.components()
-		_, to := w.machines[o.Nodes].components()
+		_, from := w.machines[o.Nodes+1].components()
+		_, to := w.machines[o.Nodes+2].components()
 		isAnswered := func() bool {
 			var answered atomic.Bool
 			w.clients.Go(func() {
-				ctx, cancel := context.WithTimeout(context.Background(), 3*siteDistance)
+				ctx, cancel := context.WithTimeout(context.Background(), 3*w.network.latency)
 				defer cancel()
 				_, err := from.Call(ctx, to.Self(), []byte("level"))
 				answered.Store(err == nil)

@@ -186,6 +186,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"user list": with(nil), "user delete u": with(nil), "user set u --new-password-file " + file: with(map[string]string{"new-password-file": none, "tags": "admin", "no-password": "maybe"}),
 		"access-key list": with(nil), "access-key create u": with(map[string]string{"description": anyText}), "access-key revoke k": with(nil),
 		"permission list": with(nil), "permission clear u": with(nil), "permission set u": with(map[string]string{"configure": anyText, "write": anyText, "read": anyText}),
+		"vhost lock v": with(map[string]string{"accept-loss": "maybe"}), "vhost unlock v": with(nil),
 		"vhost list": with(nil), "vhost delete v": with(nil), "vhost add v": vhost,
 		"definitions export":         with(nil),
 		"definitions import " + file: with(map[string]string{"dry-run": "maybe", "partial": "maybe"}),
@@ -232,7 +233,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"discard-stream --data-dir " + dir:   {"data-dir": none, "vhost": anyText, "skip-entry": "-1", "yes-i-may-lose-data": "maybe"},
 		"restore --from " + file + " --node-id n1 --data-dir " + dir + "/r": {
 			"from": none, "identity": none, "data-dir": file, "node-id": "a/b", "peer-addr": "h:99999", "advertise-host": "h:1", "log-store": "paper", "json": "maybe", "fencing-tokens-above": "-1",
-			"peer-advertise-host": "h:1",
+			"peer-advertise-host": "h:1", "only-vhost": "",
 		},
 	}
 	listed := regexp.MustCompile(`(?m)^  --(\S+)`)

@@ -66,6 +66,6 @@ func TestClusterTabs(t *testing.T) {
 	p.awaitText(".empty", "This node runs an older version")
 
 	p.replaceResponse("findings", 500, fields{"reason": "the findings are unavailable"})
-	showBackups(200, schema.Backups{Schedules: []schema.BackupSchedule{}})
+	showBackups(200, schema.Backups{Schedules: []schema.BackupSchedule{}, NodesWithout: []string{}, NodesDown: []string{}})
 	p.awaitText(".failure", "findings are unavailable")
 }

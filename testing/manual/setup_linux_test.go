@@ -63,6 +63,7 @@ var pageSetups = map[string]func(y *session){
 	"docs/operations/restore.md": func(y *session) {
 		servers.Need(y.t, "age-keygen")
 		startS3(y)
+		y.command("triagemq vhost add shop", nil)
 		y.command(takeBackups, nil)
 	},
 	// On a busy machine the page's script may find a problem and call mail.

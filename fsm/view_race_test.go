@@ -16,7 +16,7 @@ import (
 
 // exclusiveMethods need exclusive access to the State. Every other method counts as a view,
 // including any that is added later.
-var exclusiveMethods = []string{"Apply", "Check", "Compact", "Digest", "Discard", "Diverge", "DropDamaged", "Freeze", "Offload", "Refound", "RefoundLayout", "RenewIdentifiers", "ReplaceSegment", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
+var exclusiveMethods = []string{"Apply", "Check", "Compact", "Digest", "Discard", "Diverge", "DropDamaged", "Freeze", "Offload", "Refound", "RefoundLayout", "RefoundOnly", "RenewIdentifiers", "ReplaceSegment", "SetLocal", "SkipFencingTokens", "TakeMoved", "Thaw"}
 
 // TestConcurrentViewsWriteNothing uses the race detector to check that views do not write, not even
 // to a cache, because they share a read lock.

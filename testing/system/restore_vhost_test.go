@@ -38,7 +38,7 @@ func TestRestoreOneVHost(t *testing.T) {
 	old := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true, Kafka: true}).Nodes[0]
 	moving, staying := addTenant(t, old, movingTenant), addTenant(t, old, stayingTenant)
 	publishJobsInTurns(t, moving, staying)
-	for _, tn := range []*tenant{moving, staying} {
+	for _, tn := range []*markedTenant{moving, staying} {
 		tn.useOtherProtocols()
 	}
 	secrets := []string{stayingTenant, staying.key.ID, staying.key.Secret, staying.passwordHash()}
@@ -75,8 +75,8 @@ func TestRestoreOneVHost(t *testing.T) {
 	staying.wantEverything()
 }
 
-// tenant is a virtual host with a user of the same name, whose password is that name too.
-type tenant struct {
+// markedTenant is a virtual host with a user of the same name, whose password is that name too.
+type markedTenant struct {
 	t    *testing.T
 	node *harness.Node
 	name string
@@ -86,8 +86,8 @@ type tenant struct {
 	}
 }
 
-func addTenant(t *testing.T, n *harness.Node, name string) *tenant {
-	tn := &tenant{t: t, node: n, name: name}
+func addTenant(t *testing.T, n *harness.Node, name string) *markedTenant {
+	tn := &markedTenant{t: t, node: n, name: name}
 	tn.call(http.MethodPut, "/api/vhosts/NAME", `{}`)
 	tn.call(http.MethodPut, "/api/users/NAME", `{"password": "NAME", "tags": "management"}`)
 	tn.call(http.MethodPut, "/api/permissions/NAME/NAME", `{"configure": ".*", "write": ".*", "read": ".*"}`)
@@ -98,7 +98,7 @@ func addTenant(t *testing.T, n *harness.Node, name string) *tenant {
 }
 
 // call sends a request as guest, with the tenant's name in place of NAME.
-func (tn *tenant) call(method, path, body string) string {
+func (tn *markedTenant) call(method, path, body string) string {
 	tn.t.Helper()
 	named := strings.NewReplacer("NAME", tn.name)
 	status, text := request(tn.t, tn.node, method, named.Replace(path), named.Replace(body))
@@ -108,7 +108,7 @@ func (tn *tenant) call(method, path, body string) string {
 	return text
 }
 
-func (tn *tenant) passwordHash() string {
+func (tn *markedTenant) passwordHash() string {
 	var user struct {
 		Hash string `json:"password_hash"`
 	}
@@ -116,9 +116,9 @@ func (tn *tenant) passwordHash() string {
 	return user.Hash
 }
 
-func (tn *tenant) url() string { return fmt.Sprintf("amqp://%s:%[1]s@%s/%[1]s", tn.name, tn.node.AMQP) }
+func (tn *markedTenant) url() string { return fmt.Sprintf("amqp://%s:%[1]s@%s/%[1]s", tn.name, tn.node.AMQP) }
 
-func (tn *tenant) channel() *amqp.Channel {
+func (tn *markedTenant) channel() *amqp.Channel {
 	conn := must(amqp.Dial(tn.url()))(tn.t)
 	tn.t.Cleanup(func() { conn.Close() })
 	ch := must(conn.Channel())(tn.t)
@@ -126,31 +126,31 @@ func (tn *tenant) channel() *amqp.Channel {
 	return ch
 }
 
-func (tn *tenant) sqs(action string, request map[string]any, result any) {
+func (tn *markedTenant) sqs(action string, request map[string]any, result any) {
 	client := harness.NewSQSClient(tn.node.SQS)
 	defer client.Close()
 	client.Signer.KeyID, client.Signer.Secret = tn.key.ID, tn.key.Secret
 	check(tn.t, client.Call(within(tn.t, time.Minute), action, request, result))
 }
 
-func (tn *tenant) sqsQueueURL() string {
+func (tn *markedTenant) sqsQueueURL() string {
 	var queue struct{ QueueURL string }
 	tn.sqs("GetQueueUrl", map[string]any{"QueueName": tn.name + "-sqs"}, &queue)
 	return queue.QueueURL
 }
 
-func (tn *tenant) kafka(options ...kgo.Opt) *kgo.Client {
+func (tn *markedTenant) kafka(options ...kgo.Opt) *kgo.Client {
 	login := plain.Auth{User: tn.key.ID, Pass: tn.key.Secret}.AsMechanism()
 	return must(kgo.NewClient(append(options, kgo.SeedBrokers(tn.node.Kafka), kgo.SASL(login))...))(tn.t)
 }
 
-func (tn *tenant) jobBody(i int) []byte {
+func (tn *markedTenant) jobBody(i int) []byte {
 	return fmt.Appendf(bytes.Repeat([]byte(tn.name), tenantJobBytes/len(tn.name)), "%d", i)
 }
 
 // publishJobsInTurns mixes the messages of the tenants in the blocks of the data files. Each tenant
 // then finishes its first job, and leaves the second one unacked.
-func publishJobsInTurns(t *testing.T, tenants ...*tenant) {
+func publishJobsInTurns(t *testing.T, tenants ...*markedTenant) {
 	var channels []*amqp.Channel
 	for _, tn := range tenants {
 		ch := tn.channel()
@@ -180,7 +180,7 @@ func getOne(t *testing.T, ch *amqp.Channel, queue string) amqp.Delivery {
 
 // useOtherProtocols leaves a message in a non-durable queue, a delayed job, a schedule, an SQS
 // message, and a record in each partition of a topic.
-func (tn *tenant) useOtherProtocols() {
+func (tn *markedTenant) useOtherProtocols() {
 	t, ch := tn.t, tn.channel()
 	must(ch.QueueDeclare(tn.name+"-transient", false, false, false, false, nil))(t)
 	tn.call(http.MethodPost, "/api/exchanges/NAME/amq.default/publish",
@@ -206,7 +206,7 @@ func (tn *tenant) useOtherProtocols() {
 }
 
 // wantEverything consumes all that the tenant has left on its node.
-func (tn *tenant) wantEverything() {
+func (tn *markedTenant) wantEverything() {
 	t, ch := tn.t, tn.channel()
 	first := 1
 	if tn.name == stayingTenant {

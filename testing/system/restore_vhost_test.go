@@ -116,7 +116,9 @@ func (tn *markedTenant) passwordHash() string {
 	return user.Hash
 }
 
-func (tn *markedTenant) url() string { return fmt.Sprintf("amqp://%s:%[1]s@%s/%[1]s", tn.name, tn.node.AMQP) }
+func (tn *markedTenant) url() string {
+	return fmt.Sprintf("amqp://%s:%[1]s@%s/%[1]s", tn.name, tn.node.AMQP)
+}
 
 func (tn *markedTenant) channel() *amqp.Channel {
 	conn := must(amqp.Dial(tn.url()))(tn.t)

@@ -81,7 +81,8 @@ func (cmd *apiCommand) putLock(vhost string, acceptLoss bool) error {
 		path += "?accept_loss=true"
 	}
 	err := cmd.do(http.MethodPut, path, nil, resultTexts{done: "Locked virtual host " + vhost + "."})
-	if refusal, ok := errors.AsType[*api.ResponseError](err); ok && refusal.Status == http.StatusBadRequest {
+	refusal, isRefusal := errors.AsType[*api.ResponseError](err)
+	if isRefusal && refusal.Status == http.StatusBadRequest && !acceptLoss {
 		return fmt.Errorf("%w. Try again when they are empty, or add --accept-loss", err)
 	}
 	return err

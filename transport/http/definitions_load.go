@@ -154,9 +154,9 @@ func (h *definitionsLoader) loadFiles(ctx context.Context, r *request, files []D
 	return createDefaultUser(ctx)
 }
 
-// neverHadUsers reports whether the only user is the Loader that a new cluster starts with. Its
-// password tells it from the Loader of a later load. A cluster can be without users on purpose, if
-// it relies on single sign-on, and must not get a well-known administrator then.
+// neverHadUsers reports whether the only user is the Loader that a new cluster starts with. Only
+// that first Loader has a password. A cluster that relies on single sign-on can have no users on
+// purpose, and must not get a well-known administrator.
 func (h *definitionsLoader) neverHadUsers() bool {
 	users := h.broker.Users()
 	return len(users) == 1 && users[0].Name == Loader && users[0].Hash != ""

@@ -2,8 +2,8 @@ package http
 
 import "strings"
 
-// A node must start whatever its definitions say about a locked virtual host, or nobody could
-// unlock that. docs/design/vhost-lock.md has the reasons for the rules in this file.
+// A node must start even if its definitions refer to a locked virtual host. Otherwise nobody could
+// unlock it. docs/design/vhost-lock.md has the reasons for the rules in this file.
 
 // lockedListedMax limits the skipped entries that a warning names.
 const lockedListedMax = 20

@@ -62,8 +62,8 @@ type importer struct {
 	// startupTrial ignores references to missing objects, which the real cluster may have. See
 	// Server.Try.
 	startupTrial bool
-	// skipsLocked counts the entries that a locked virtual host refuses in lockedEntries, and not
-	// as refusals. lockedNames has the first lockedListedMax of them.
+	// If skipsLocked is set, entries that a locked virtual host refuses are skipped. lockedEntries
+	// counts them, and lockedNames has the first lockedListedMax.
 	skipsLocked   bool
 	lockedEntries int
 	lockedNames   []string

@@ -44,7 +44,7 @@ type Pipeline struct {
 	leaderShare int      // from the latest stream
 	busy        []*Lane  // lanes that have commands pending or in the window, apart from ackLane
 	ring        laneList // lanes whose next command may go into a batch
-	pools       [2]pool
+	pools       [2]pool  // lanes whose next command exceeds a share; see poolFor
 
 	ackLane       Lane // shared by all connections, and never in the ring (acks.go)
 	pendingBytes  int  // total of all lanes

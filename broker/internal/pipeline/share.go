@@ -7,8 +7,9 @@ import "github.com/triagemq/triagemq/fsm/command"
 // command queue), where acks and the commands of other connections pass them.
 //
 // Each connection may have one share of commands in the window of unapplied batches. A connection
-// that uses less than its share never waits for another one here. The leader announces the same
-// share to all nodes, and adapts it so that batches do not queue there (replicated.Stream).
+// that uses less than its share waits only if the whole window is full or a large command needs it.
+// The leader announces the same share to all nodes, and adapts it so that its own queue stays short
+// (replicated.Stream).
 //
 // A lane with pending commands is in one of three places:
 //
@@ -17,8 +18,8 @@ import "github.com/triagemq/triagemq/fsm/command"
 //   - It is in a pool if its next command is larger than a whole share. That happens with large
 //     messages, or with very many busy connections. These lanes take turns.
 const (
-	// publishWeight is added to the size of a publish to get its weight. Routing, confirming and
-	// delivering a message take about as long as replicating this many bytes.
+	// publishWeight is added to the size of a publish to get its weight. It stands for the work of
+	// routing, confirming and delivering a message, which does not depend on the size.
 	publishWeight = 1 << 10
 
 	// sharesMin is the weight that a node's connections may always divide among themselves. The

@@ -28,6 +28,8 @@ const (
 	fieldQueueIDPrefix          record.Tag = 3
 	fieldQueueForgottenProducer record.Tag = 4
 	fieldQueueOlderEnds         record.Tag = 5
+	fieldQueueSegmentCounts     record.Tag = 6
+	fieldQueueTransactions      record.Tag = 7
 
 	fieldQueueJobPeriods record.Tag = 8 // of a stream of job records
 

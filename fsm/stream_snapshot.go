@@ -35,7 +35,60 @@ func (st *streamState) encode(dst []byte) []byte {
 	}
 	dst = record.PutUintField(encodeTopicFields(dst, v), fieldQueueIDPrefix, st.idPrefix)
 	dst = record.PutUintField(dst, fieldQueueForgottenProducer, st.forgottenProducer)
-	return encodeOlderEnds(dst, st.olderEnds)
+	dst = encodeOlderEnds(dst, st.olderEnds)
+	return encodeTransactionFields(encodeSegmentCounts(dst, v), v)
+}
+
+// encodeSegmentCounts appends what markers and compaction add to the descriptions of segments.
+func encodeSegmentCounts(dst []byte, v *stream.View) []byte {
+	if v.Vacant == 0 { // Each abort marker is a vacant offset.
+		return dst
+	}
+	var value []byte
+	for s := range v.Segments() {
+		value = record.PutUint(value, uint64(s.Vacant))
+		value = record.PutUint(record.PutUint(value, uint64(s.AbortedCount)), s.AbortedFrom)
+	}
+	return record.PutField(dst, fieldQueueSegmentCounts, value)
+}
+
+func (r *restorer) segmentCounts(v *stream.View) {
+	read := func(s *stream.Segment) {
+		s.Vacant = r.Uint32()
+		s.AbortedCount, s.AbortedFrom = uint16(r.Uint(stream.AbortedRangesMax)), r.Uint(math.MaxInt64)
+	}
+	r.Field(fieldQueueSegmentCounts, func() {
+		for i := range v.Sealed {
+			read(&v.Sealed[i])
+		}
+		if v.Tail.Bytes > 0 {
+			read(&v.Tail)
+		}
+	})
+}
+
+// encodeTransactionFields appends a stream's oldest open transaction, and the aborted ranges of its
+// newest segment.
+func encodeTransactionFields(dst []byte, v *stream.View) []byte {
+	if !v.HasOpen && len(v.Aborted) == 0 {
+		return dst
+	}
+	value := record.PutUint([]byte{record.Bits(v.HasOpen)}, v.OpenFrom)
+	value = record.PutUint(value, uint64(len(v.Aborted)))
+	for _, a := range v.Aborted {
+		value = record.PutUint(record.PutUint(record.PutInt(value, a.ProducerID), a.First), a.Marker)
+	}
+	return record.PutField(dst, fieldQueueTransactions, value)
+}
+
+func (r *restorer) transactionFields(v *stream.View) {
+	r.Field(fieldQueueTransactions, func() {
+		v.HasOpen, v.OpenFrom = r.Uint(1) == 1, r.Uint(math.MaxInt64)
+		for n := r.Uint(stream.AbortedRangesMax); n > 0 && r.Err == nil; n-- {
+			a := stream.AbortedRange{ProducerID: r.Int(), First: r.Uint(math.MaxInt64), Marker: r.Uint(math.MaxInt64)}
+			v.Aborted = append(v.Aborted, a)
+		}
+	})
 }
 
 // stream reads what streamState.encode wrote.
@@ -52,6 +105,8 @@ func (r *restorer) stream(q *queue) {
 	q.stream.idPrefix = r.UintField(fieldQueueIDPrefix)
 	q.stream.forgottenProducer = r.UintField(fieldQueueForgottenProducer)
 	q.stream.olderEnds = r.olderEnds(q)
+	r.segmentCounts(&view)
+	r.transactionFields(&view)
 	log, err := stream.RestoreLog(view)
 	if err != nil {
 		r.Fail(err)
@@ -69,7 +124,7 @@ func (r *restorer) streamView(serial uint64) stream.View {
 		s := stream.Segment{SegmentID: stream.SegmentID{Stream: serial, First: v.Next}}
 		s.Next, s.FirstMillis, s.LastMillis = s.First+r.Uint(math.MaxUint32), r.Int(), r.Int()
 		s.RecordsEnd, s.Bytes, s.CRC = r.Uint32(), r.Uint32(), r.Uint32()
-		if v.Next = s.Next; n > 1 {
+		if v.Next = s.Next; n > 1 || s.Sealed() {
 			v.Sealed = append(v.Sealed, s)
 		} else {
 			v.Tail = s
@@ -137,7 +192,7 @@ func (k *checker) checkStream(q *queue) {
 	if err := q.stream.log.Check(); err != nil {
 		k.Failf("stream %d: %v", q.serial, err)
 	}
-	if q.stream.log.View().Tail.LastMillis > k.s.env.NowMillis {
+	if q.stream.log.View().LastMillis() > k.s.env.NowMillis {
 		k.Failf("stream %d has a message from the future", q.serial)
 	}
 	if q.ready()+q.unacked()+q.delayed() > 0 || q.waiting.first != nil || q.scheduler != nil {

@@ -26,6 +26,7 @@ func (s *Store) patch(ctx context.Context, segment stream.Segment, sources []*so
 		p.write(0, []byte(stream.SegmentHead))
 	}
 	p.patchIndex()
+	p.patchAborted()
 	position, offset := headBytes, segment.First
 	for position < segment.RecordsEnd && p.err == nil && ctx.Err() == nil {
 		if length, next := p.patchRecord(position, offset); length > 0 {
@@ -79,13 +80,31 @@ func (p *patcher) patchIndex() {
 		return
 	}
 	for _, from := range p.sources {
-		encoded := from.bytes(p.segment.RecordsEnd, p.segment.Bytes-p.segment.RecordsEnd)
+		encoded := from.bytes(p.segment.RecordsEnd, p.segment.IndexEnd()-p.segment.RecordsEnd)
 		if index, err := stream.ParseIndex(encoded); err == nil && index[0].Offset == p.segment.First {
 			if p.index = index; from != p.present {
 				p.write(p.segment.RecordsEnd, encoded)
 			}
 			return
 		}
+	}
+}
+
+// patchAborted repairs the table of aborted ranges that follows the index.
+func (p *patcher) patchAborted() {
+	if !p.segment.Sealed() || p.segment.AbortedCount == 0 {
+		return
+	}
+	position := p.segment.IndexEnd()
+	for _, from := range p.sources {
+		encoded := from.bytes(position, p.segment.Bytes-position)
+		if _, err := stream.ParseAborted(encoded); err != nil {
+			continue
+		}
+		if from != p.present {
+			p.write(position, encoded)
+		}
+		return
 	}
 }
 

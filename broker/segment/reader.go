@@ -108,7 +108,7 @@ func (r *Reader) indexOf(ctx context.Context, v *stream.View, segment stream.Seg
 	if !segment.Sealed() {
 		return v.Index
 	}
-	encoded := make([]byte, segment.Bytes-segment.RecordsEnd)
+	encoded := make([]byte, segment.IndexEnd()-segment.RecordsEnd)
 	for repaired := false; ; repaired = true {
 		n, _ := r.store.readAt(ctx, segment.SegmentID, encoded, segment.RecordsEnd)
 		if index, err := stream.ParseIndex(encoded[:n]); err == nil && n == len(encoded) {

@@ -206,7 +206,7 @@ func TestRecoveredStreamHasAGap(t *testing.T) {
 	check(t, err)
 	clear(b[100_000:103_000])
 	var rewritten bytes.Buffer
-	salvaged, err := stream.Salvage(*segment, []io.ReaderAt{bytes.NewReader(b)}, &rewritten)
+	salvaged, err := stream.Salvage(*segment, nil, []io.ReaderAt{bytes.NewReader(b)}, &rewritten)
 	check(t, err)
 	check(t, os.WriteFile(path, rewritten.Bytes(), 0o600))
 	n.Close()

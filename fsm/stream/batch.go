@@ -6,15 +6,18 @@ import (
 	"math"
 )
 
-// These are the positions in the header of a Kafka record batch that a Log writes to.
+// These are the positions in the header of a Kafka record batch that this package uses.
 const (
 	batchBaseOffsetAt   = 0
 	batchLeaderEpochAt  = 12
 	batchCRCAt          = 17
 	batchAttributesAt   = 21 // the batch's own checksum covers everything from here on
 	batchMaxTimestampAt = 35
+	batchProducerIDAt   = 43
 
-	batchAppendTimeBit = 1 << 3 // in the low byte of the attributes
+	// These bits are in the low byte of the attributes.
+	batchAppendTimeBit    = 1 << 3
+	batchTransactionalBit = 1 << 4
 )
 
 const (
@@ -88,7 +91,7 @@ func (l *Log) noteBatchTimestamp(timestampMillis, timeMillis int64) {
 	if !t.HasBatches {
 		t.HasBatches, t.MaxMillis = true, timestampMillis
 		if v.Len() > 0 {
-			t.MaxMillis = v.Tail.LastMillis
+			t.MaxMillis = v.LastMillis()
 		}
 	}
 	t.MaxMillis = max(t.MaxMillis, timestampMillis)

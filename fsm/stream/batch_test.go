@@ -108,7 +108,7 @@ func TestSalvageLosesAllOffsetsOfACorruptBatch(t *testing.T) {
 	for _, at := range []int{0, recordHeadBytes + 3, batchDataAt + 70} { // the length, the count, a record
 		file := bytes.Clone(files[segment.SegmentID])
 		file[second+at] ^= 1
-		done, err := Salvage(segment, []io.ReaderAt{bytes.NewReader(file)}, io.Discard)
+		done, err := Salvage(segment, nil, []io.ReaderAt{bytes.NewReader(file)}, io.Discard)
 		if want := []Gap{{10, 19}}; err != nil || !slices.Equal(done.Lost, want) {
 			t.Errorf("with byte %d corrupt, Salvage() loses %v (error %v), want %v", at, done.Lost, err, want)
 		}

@@ -58,7 +58,7 @@ func (x Index) Find(p Position) IndexEntry {
 	return x[max(after-1, 0)]
 }
 
-// Append appends the encoding that ends a sealed segment.
+// Append appends the encoding that follows the records of a sealed segment.
 func (x Index) Append(dst []byte) []byte {
 	start := len(dst)
 	for _, e := range x {
@@ -69,15 +69,25 @@ func (x Index) Append(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
-// ParseIndex verifies and decodes the bytes of a sealed segment from Segment.RecordsEnd on.
+// ParseIndex verifies and decodes the bytes of a sealed segment from Segment.RecordsEnd to
+// Segment.IndexEnd.
 func ParseIndex(b []byte) (Index, error) {
-	end := len(b) - crcBytes
-	if end < indexEntryBytes || end%indexEntryBytes != 0 || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
+	b, ok := verifyTable(b, indexEntryBytes)
+	if !ok {
 		return nil, fmt.Errorf("%w: the index does not match its checksum", ErrCorrupt)
 	}
-	x := make(Index, 0, end/indexEntryBytes)
-	for b = b[:end]; len(b) > 0; b = b[indexEntryBytes:] {
+	x := make(Index, 0, len(b)/indexEntryBytes)
+	for ; len(b) > 0; b = b[indexEntryBytes:] {
 		x = append(x, IndexEntry{binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:])), binary.BigEndian.Uint32(b[16:])})
 	}
 	return x, nil
+}
+
+// verifyTable returns the entries of a table that has at least one, and ends with their checksum.
+func verifyTable(b []byte, entryBytes int) (entries []byte, ok bool) {
+	end := len(b) - crcBytes
+	if end < entryBytes || end%entryBytes != 0 {
+		return nil, false
+	}
+	return b[:end], crc32.Checksum(b[:end], castagnoli) == binary.BigEndian.Uint32(b[end:])
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"errors"
 	"hash/crc32"
 )
@@ -35,11 +36,12 @@ type Log struct{ view View }
 // NewLog returns the log of a new stream.
 func NewLog(serial uint64) Log { return Log{View{Serial: serial}} }
 
-// RestoreLog returns the log that a view describes. It computes the view's Bytes itself.
+// RestoreLog returns the log that a view describes. It computes the view's totals itself.
 func RestoreLog(v View) (Log, error) {
-	v.Bytes = 0
+	v.Bytes, v.Vacant = 0, 0
 	for s := range v.Segments() {
 		v.Bytes += int64(s.Bytes)
+		v.Vacant += uint64(s.Vacant)
 	}
 	l := Log{v}
 	return l, l.Check()
@@ -68,9 +70,7 @@ func (l *Log) Append(w *Writer, m *Message, timeMillis int64, r Retention) {
 func (l *Log) beginRecord(w *Writer, timeMillis int64, r Retention) {
 	v := &l.view
 	if v.Tail.Bytes > 0 && r.isFull(v, timeMillis) {
-		w.buffer = v.Index.Append(w.buffer[:0])
-		l.write(w, w.buffer)
-		v.Sealed, v.Tail, v.Index = append(v.Sealed, v.Tail), Segment{}, nil
+		l.Seal(w)
 	}
 	w.buffer = w.buffer[:0]
 	if v.Tail.Bytes == 0 {
@@ -78,6 +78,18 @@ func (l *Log) beginRecord(w *Writer, timeMillis int64, r Retention) {
 		w.buffer = append(w.buffer, SegmentHead...)
 	}
 	v.Index = v.Index.with(IndexEntry{v.Next, timeMillis, v.Tail.Bytes + uint32(len(w.buffer))})
+}
+
+// Seal completes the newest segment, if one is being written. The next record starts another.
+func (l *Log) Seal(w *Writer) {
+	v := &l.view
+	if v.Tail.Bytes == 0 {
+		return
+	}
+	w.buffer = appendAborted(v.Index.Append(w.buffer[:0]), v.Aborted)
+	l.write(w, w.buffer)
+	v.Sealed = append(v.Sealed, v.Tail)
+	v.Tail, v.Index, v.Aborted = Segment{}, nil, nil
 }
 
 // endRecord writes w.buffer, which ends with the head of a record, and then the rest of the record.
@@ -134,9 +146,10 @@ func (l *Log) DeleteBefore(offset uint64) (dropped int) {
 func (l *Log) dropOldest() {
 	v := &l.view
 	v.Bytes -= int64(v.At(0).Bytes)
+	v.Vacant -= uint64(v.At(0).Vacant)
 	switch len(v.Sealed) {
 	case 0:
-		v.Tail, v.Index = Segment{}, nil
+		v.Tail, v.Index, v.Aborted = Segment{}, nil, nil
 	case 1:
 		v.Sealed = nil
 	default:
@@ -144,7 +157,7 @@ func (l *Log) dropOldest() {
 	}
 }
 
-// Check verifies that the segments are consecutive, and that the index fits the newest one.
+// Check verifies that the segments are consecutive, and that the view fits the newest one.
 func (l *Log) Check() error {
 	v := &l.view
 	next, lastMillis, sizeBytes := v.FirstStored(), int64(0), int64(0)
@@ -157,13 +170,17 @@ func (l *Log) Check() error {
 			return errors.New("the times of a stream's segments decrease")
 		case s.RecordsEnd <= uint32(len(SegmentHead)) || s.Bytes < s.RecordsEnd || s.Sealed() != (i < len(v.Sealed)):
 			return errors.New("a segment has an invalid length")
+		case uint64(s.Vacant) > s.Next-s.First || s.AbortedCount > AbortedRangesMax:
+			return errors.New("a segment has too many vacant offsets or aborted ranges")
+		case s.Sealed() && s.Bytes-s.RecordsEnd <= s.abortedBytes():
+			return errors.New("a segment is too short for its aborted ranges")
 		}
 		next, lastMillis, sizeBytes = s.Next, s.LastMillis, sizeBytes+int64(s.Bytes)
 	}
 	if next != v.Next || sizeBytes != v.Bytes || v.DeletedBefore > v.Next {
 		return errors.New("the segments do not add up to their stream")
 	}
-	return v.checkIndex()
+	return cmp.Or(v.checkIndex(), v.checkTransactions())
 }
 
 func (v *View) checkIndex() error {

@@ -15,8 +15,13 @@ const (
 	FormatAMQP Format = 1
 	// FormatLost stands for consecutive messages that a recovery could not read (see Salvage).
 	FormatLost Format = 2
-	// FormatBatch is a Kafka record batch, which spans one offset for each of its records.
+	// FormatBatch is a Kafka record batch, which spans one offset for each of its records. After
+	// compaction, some of its offsets may have no record.
 	FormatBatch Format = 3
+	// FormatCompacted stands for consecutive offsets whose records compaction has removed.
+	FormatCompacted Format = 4
+	// FormatMarker is the outcome of a transaction.
+	FormatMarker Format = 5
 )
 
 const (
@@ -47,6 +52,10 @@ type Record struct {
 	// Lost is 0 for a message. Otherwise, the record has no message and stands for this many lost
 	// offsets, starting at Offset. Readers skip it.
 	Lost uint32
+	// Compacted is like Lost, for offsets that compaction has removed.
+	Compacted uint32
+	// Marker is nil unless the record ends a transaction. It then has no message.
+	Marker *Marker
 	// Count is 0 unless the record is a batch. It then spans this many offsets, starting at Offset,
 	// and Body is the whole Kafka record batch.
 	Count uint32
@@ -59,7 +68,7 @@ type Record struct {
 func (r *Record) IsBatch() bool { return r.Count > 0 }
 
 // Next returns the offset of the record that follows.
-func (r *Record) Next() uint64 { return r.Offset + uint64(max(r.Lost, r.Count, 1)) }
+func (r *Record) Next() uint64 { return r.Offset + uint64(max(r.Lost, r.Compacted, r.Count, 1)) }
 
 // appendHead appends the encoding of a record, except for the body that must follow it.
 func (r *Record) appendHead(dst []byte) []byte {
@@ -77,6 +86,10 @@ func (r *Record) appendFields(dst []byte) []byte {
 	switch {
 	case r.Lost > 0:
 		return binary.BigEndian.AppendUint32(append(dst, byte(FormatLost)), r.Lost)
+	case r.Compacted > 0:
+		return binary.BigEndian.AppendUint32(append(dst, byte(FormatCompacted)), r.Compacted)
+	case r.IsMarker():
+		return r.Marker.append(append(dst, byte(FormatMarker)))
 	case r.IsBatch():
 		dst = binary.BigEndian.AppendUint32(append(dst, byte(FormatBatch)), r.Count)
 		return binary.BigEndian.AppendUint64(dst, uint64(r.MaxTimestampMillis))
@@ -110,7 +123,7 @@ func ParseRecord(b []byte) (r Record, err error) {
 	switch {
 	case !ok:
 		return Record{}, fmt.Errorf("%w: a record has the unknown format %d", ErrCorrupt, b[recordHeadBytes-1])
-	case r.Lost > 0:
+	case r.Lost > 0 || r.Compacted > 0 || r.IsMarker():
 		return r, nil
 	case r.IsBatch():
 		r.MaxTimestampMillis = int64(binary.BigEndian.Uint64(b[lostRecordBytes:]))
@@ -131,14 +144,25 @@ func ParseRecord(b []byte) (r Record, err error) {
 func parseHead(b []byte) (r Record, ok bool) {
 	r.Offset = binary.BigEndian.Uint64(b[summedFrom:])
 	r.TimeMillis = int64(binary.BigEndian.Uint64(b[summedFrom+8:]))
-	format := Format(b[recordHeadBytes-1])
-	if format == FormatLost && len(b) >= lostRecordBytes && RecordBytes(b) == lostRecordBytes {
-		r.Lost = binary.BigEndian.Uint32(b[recordHeadBytes:])
+	format, length := Format(b[recordHeadBytes-1]), RecordBytes(b)
+	if format == FormatAMQP || len(b) < lostRecordBytes {
+		return r, format == FormatAMQP
 	}
-	if format == FormatBatch && len(b) >= lostRecordBytes && RecordBytes(b) >= batchDataAt+BatchHeadBytes {
-		r.Count = binary.BigEndian.Uint32(b[recordHeadBytes:])
+	offsets := binary.BigEndian.Uint32(b[recordHeadBytes:])
+	switch {
+	case format == FormatBatch && length >= batchDataAt+BatchHeadBytes:
+		r.Count = offsets
+	case format == FormatLost && length == lostRecordBytes:
+		r.Lost = offsets
+	case format == FormatCompacted && length == lostRecordBytes:
+		r.Compacted = offsets
+	case format == FormatMarker && length == markerRecordBytes && len(b) >= markerRecordBytes:
+		r.Marker = parseMarker(b[recordHeadBytes:])
+		return r, true
+	default:
+		return r, false
 	}
-	return r, format == FormatAMQP || r.Lost > 0 || r.IsBatch()
+	return r, offsets > 0
 }
 
 // cutField splits off a field that is preceded by its length, unless an earlier field has failed.

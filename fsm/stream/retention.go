@@ -36,6 +36,9 @@ func (r Retention) isFull(v *View, nowMillis int64) bool {
 	if v.Next-v.Tail.First > BatchOffsetsMax { // The offsets of a segment are counted in 32 bits.
 		return true
 	}
+	if len(v.Aborted) >= AbortedRangesMax {
+		return true
+	}
 	sizeBytes := cmp.Or(r.SegmentBytes, SegmentBytesDefault)
 	if r.Bytes > 0 {
 		sizeBytes = min(sizeBytes, r.Bytes/segmentsPerLimit)

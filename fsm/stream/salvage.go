@@ -16,14 +16,24 @@ type Salvaged struct {
 	Segment Segment // has the same offsets and times as before
 	Index   Index
 	Lost    []Gap
+	// UnknownAborts is the number of aborted transactions of which both the marker and the range
+	// are lost. Their remaining batches now count as committed.
+	UnknownAborts int
 }
 
 // Salvage rewrites a corrupt segment from whatever is intact in any of its copies, which may be
 // truncated. Every intact message keeps its offset, and a record of FormatLost replaces each run of
 // the others. Its memory does not depend on the size of the segment or of its messages.
-func Salvage(s Segment, copies []io.ReaderAt, to io.Writer) (Salvaged, error) {
+//
+// An abort is stored as a marker and as a range, and Salvage rebuilds either from the other. If the
+// segment is not sealed, tailAborted must be View.Aborted.
+func Salvage(s Segment, tailAborted []AbortedRange, copies []io.ReaderAt, to io.Writer) (Salvaged, error) {
 	w := &salvage{old: s, to: to, next: s.First, millis: s.FirstMillis}
 	w.Segment = Segment{SegmentID: s.SegmentID, Next: s.Next, FirstMillis: s.FirstMillis, LastMillis: s.LastMillis}
+	w.Segment.Vacant, w.known = s.Vacant, tailAborted
+	if s.Sealed() {
+		w.known = readAborted(s, copies)
+	}
 	for _, c := range copies {
 		w.copies = append(w.copies, &window{from: c, end: s.RecordsEnd, err: &w.err})
 	}
@@ -40,9 +50,23 @@ func Salvage(s Segment, copies []io.ReaderAt, to io.Writer) (Salvaged, error) {
 	}
 	w.loseUpTo(s.Next)
 	if w.Segment.RecordsEnd = w.Segment.Bytes; s.Sealed() {
-		w.write(w.Index.Append(nil))
+		w.write(appendAborted(w.Index.Append(nil), w.aborted))
 	}
+	w.UnknownAborts = int(s.AbortedCount) - len(w.aborted)
 	return w.Salvaged, w.err
+}
+
+// readAborted returns the aborted ranges of a sealed segment, or nil if no copy has them.
+func readAborted(s Segment, copies []io.ReaderAt) []AbortedRange {
+	encoded := make([]byte, s.abortedBytes())
+	for _, c := range copies {
+		n, _ := c.ReadAt(encoded, int64(s.IndexEnd())) // The checksum decides.
+		ranges, err := ParseAborted(encoded[:n])
+		if err == nil {
+			return ranges
+		}
+	}
+	return nil
 }
 
 // salvage is the state of one call of Salvage.
@@ -54,6 +78,9 @@ type salvage struct {
 	next   uint64 // the offset of the next record to write
 	millis int64  // the time of the last record written
 	err    error  // the first error of a read or write
+
+	known   []AbortedRange // from the table or the state; some may already have been written
+	aborted []AbortedRange // of the markers that have been written
 }
 
 // located is the head of a record, and its place in a copy.
@@ -102,7 +129,7 @@ func (w *salvage) intactAt(at uint32) (located, bool) {
 
 // headAt decodes the head at a position, and reports whether such a record could come next.
 func (w *salvage) headAt(c *window, at uint32) (r located, ok bool) {
-	b := c.peek(at, lostRecordBytes) // No record is shorter.
+	b := c.peek(at, markerRecordBytes) // No head is longer.
 	if len(b) < lostRecordBytes || RecordBytes(b) < lostRecordBytes || RecordBytes(b) > w.old.RecordsEnd-at {
 		return r, false
 	}
@@ -111,8 +138,25 @@ func (w *salvage) headAt(c *window, at uint32) (r located, ok bool) {
 	return r, ok && r.Offset >= w.next && r.Offset < w.old.Next && r.Next() <= w.old.Next && r.TimeMillis >= w.millis && r.TimeMillis <= w.old.LastMillis
 }
 
-// loseUpTo writes a record for the offsets that are missing before offset, if there are any.
+// loseUpTo writes records for the offsets that are missing before offset. It rebuilds the abort
+// markers among them. Without its marker, a Kafka client would drop the later records of the same
+// producer.
 func (w *salvage) loseUpTo(offset uint64) {
+	for ; len(w.known) > 0 && w.known[0].Marker < offset; w.known = w.known[1:] {
+		a := w.known[0]
+		if a.Marker < w.next {
+			continue
+		}
+		w.writeLost(a.Marker)
+		r := Record{Offset: a.Marker, TimeMillis: w.millis, Marker: &Marker{ProducerID: a.ProducerID, First: a.First, Aborted: true}}
+		w.begin(&r)
+		w.write(r.appendHead(nil))
+	}
+	w.writeLost(offset)
+}
+
+// writeLost writes one record for the offsets that are missing before offset, if there are any.
+func (w *salvage) writeLost(offset uint64) {
 	if offset > w.next {
 		w.Lost = append(w.Lost, Gap{w.next, offset - 1})
 		r := Record{Offset: w.next, TimeMillis: w.millis, Lost: uint32(offset - w.next)}
@@ -125,6 +169,10 @@ func (w *salvage) loseUpTo(offset uint64) {
 func (w *salvage) begin(r *Record) {
 	w.Index = w.Index.with(IndexEntry{r.Offset, r.TimeMillis, w.Segment.Bytes})
 	w.next, w.millis = r.Next(), r.TimeMillis
+	if r.IsMarker() && r.Marker.Aborted {
+		w.aborted = append(w.aborted, r.AbortedRange())
+		w.Segment.noteAborted(r.Marker.First)
+	}
 }
 
 func (w *salvage) write(b []byte) {

@@ -64,7 +64,7 @@ func (f *salvageFixture) salvage(t *testing.T, copies ...[]byte) (lost []Gap, fi
 		readers = append(readers, bytes.NewReader(c))
 	}
 	var out bytes.Buffer
-	done, err := Salvage(f.log.View().At(0), readers, &out)
+	done, err := Salvage(f.log.View().At(0), nil, readers, &out)
 	f.log.Replace(&done)
 	s := f.log.View().At(0)
 	if err := errors.Join(err, f.log.Check()); err != nil || int(s.Bytes) != out.Len() || s.CRC != crc32.Checksum(out.Bytes(), castagnoli) {

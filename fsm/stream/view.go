@@ -15,7 +15,7 @@ type SegmentID struct {
 // Name returns the name of the segment's file.
 func (id SegmentID) Name() string { return fmt.Sprintf("stream-%d-%020d", id.Stream, id.First) }
 
-// Segment describes a segment file. It has at least one message. The file may be longer than Bytes,
+// Segment describes a segment file. It spans at least one offset. The file may be longer than Bytes,
 // and whatever follows is not part of the segment.
 type Segment struct {
 	SegmentID
@@ -24,9 +24,20 @@ type Segment struct {
 	RecordsEnd              uint32 // the position after its last record
 	Bytes                   uint32 // more than RecordsEnd once the segment is sealed
 	CRC                     uint32 // CRC-32C of all Bytes
+
+	// Vacant is the number of its offsets that hold no message, because they are markers or have
+	// been compacted.
+	Vacant uint32
+	// AbortedCount is the number of its abort markers, and AbortedFrom is the lowest first offset
+	// of their ranges. A batch before AbortedFrom therefore belongs to none of them.
+	AbortedCount uint16
+	AbortedFrom  uint64
 }
 
-// Sealed reports whether the segment is complete and ends with its index.
+// Messages returns the number of messages in the segment, including aborted and lost ones.
+func (s Segment) Messages() uint64 { return s.Next - s.First - uint64(s.Vacant) }
+
+// Sealed reports whether the segment is complete and has its index.
 func (s Segment) Sealed() bool { return s.Bytes > s.RecordsEnd }
 
 // Position selects the first message that has at least this offset and at least this time.
@@ -55,6 +66,13 @@ type View struct {
 	// segment may still hold some of them.
 	DeletedBefore uint64
 	Timestamps    Timestamps
+
+	Vacant  uint64         // the total of Segment.Vacant
+	Aborted []AbortedRange // those whose markers are in Tail, in the order of the markers
+	// OpenFrom is the first offset of the oldest open transaction, if HasOpen is set. Readers use
+	// ReadableEnd instead.
+	OpenFrom uint64
+	HasOpen  bool
 }
 
 // Len returns the number of segments.
@@ -81,8 +99,15 @@ func (v *View) Segments() iter.Seq[Segment] {
 	}
 }
 
-// First returns the offset of the oldest message, or Next if the stream is empty. It is also the
-// number of messages that have been removed.
+// LastMillis returns the time of the newest record, or 0 if there is none.
+func (v *View) LastMillis() int64 {
+	if v.Len() == 0 {
+		return 0
+	}
+	return v.At(v.Len() - 1).LastMillis
+}
+
+// First returns the lowest offset that can be read, or Next if the stream is empty.
 func (v *View) First() uint64 { return max(v.FirstStored(), v.DeletedBefore) }
 
 // FirstStored returns the offset at which the oldest segment starts, or Next if there is none.
@@ -93,8 +118,17 @@ func (v *View) FirstStored() uint64 {
 	return v.At(0).First
 }
 
-// Messages returns the number of messages that the stream holds.
-func (v *View) Messages() uint64 { return v.Next - v.First() }
+// Messages returns the number of messages that the stream holds. That includes the messages of open
+// and aborted transactions. It may also include some deleted messages of the oldest segment, if
+// that has vacant offsets, because only its file says where they are.
+func (v *View) Messages() uint64 {
+	if v.Vacant == 0 {
+		return v.Next - v.First()
+	}
+	oldest := v.At(0)
+	inLater := v.Next - oldest.Next - (v.Vacant - uint64(oldest.Vacant))
+	return inLater + min(oldest.Messages(), oldest.Next-v.First())
+}
 
 // Nearest returns the position within the stream that is nearest to an offset.
 func (v *View) Nearest(offset uint64) Position {

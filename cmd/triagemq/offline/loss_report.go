@@ -48,6 +48,22 @@ type streamLoss struct {
 	Offsets  []offsetRange `json:"offsets"`
 	// Partition is nil unless the stream has several.
 	Partition *int `json:"partition,omitempty"`
+	// UnknownAborts is nil unless the outcomes of aborted transactions are among the losses.
+	UnknownAborts *unknownAborts `json:"unknown_aborts,omitempty"`
+}
+
+// unknownAborts describes aborted Kafka transactions whose records can no longer be told from
+// committed ones.
+type unknownAborts struct {
+	Transactions int    `json:"transactions"`
+	FromOffset   uint64 `json:"from_offset"` // none of their records is earlier
+}
+
+func (u *unknownAborts) add(segment stream.Segment, transactions int) {
+	if transactions > 0 && (u.Transactions == 0 || segment.AbortedFrom < u.FromOffset) {
+		u.FromOffset = segment.AbortedFrom
+	}
+	u.Transactions += transactions
 }
 
 func (s *streamLoss) label() string {
@@ -65,13 +81,16 @@ type offsetRange struct {
 }
 
 // addGaps records all offsets that a stream or a partition has lost, which must be in order.
-func (l *lossReport) addGaps(state *fsm.State, name fsm.ObjectName, gaps []stream.Gap) {
+func (l *lossReport) addGaps(state *fsm.State, name fsm.ObjectName, gaps []stream.Gap, aborts unknownAborts) {
 	if len(gaps) == 0 {
 		return
 	}
 	s := streamLoss{VHost: name.VHost, Stream: name.Name}
 	if index, ok := state.PartitionIndex(name.Serial); ok {
 		s.Partition = &index
+	}
+	if aborts.Transactions > 0 {
+		s.UnknownAborts = &aborts
 	}
 	for _, g := range gaps {
 		s.Messages += g.Last - g.First + 1
@@ -127,6 +146,10 @@ func (l *lossReport) print(w io.Writer) {
 			output.Printf(w, "LOST: offsets %d to %d of %s are corrupt or missing\n", r.First, r.Last, s.label())
 		}
 		output.Printf(w, "Messages lost from %s: %d. All others keep their offsets.\n", s.label(), s.Messages)
+		if u := s.UnknownAborts; u != nil {
+			output.Printf(w, "LOST: the outcome of aborted transactions in %s (%d, from offset %d on). Their remaining records now count as committed.\n",
+				s.label(), u.Transactions, u.FromOffset)
+		}
 	}
 	if l.RecordPages > 0 {
 		output.Printf(w, "Unreadable pages of queue records: %d. They described up to %d further messages, which are LOST unless they are listed as requeued.\n",

@@ -34,46 +34,49 @@ func (s *salvager) salvageStreams() error {
 	names, dirs := s.state.StreamNames(), datadir.SegmentDirs(s.dataDir)
 	for i, v := range s.state.Streams() {
 		var gaps []stream.Gap
+		var doubts unknownAborts
 		for segment := range v.Segments() {
-			lost, err := s.salvageSegment(segment, dirs)
+			done, err := s.salvageSegment(segment, v.Aborted, dirs)
 			if err != nil {
 				return err
 			}
-			gaps = append(gaps, lost...)
+			gaps = append(gaps, done.Lost...)
+			doubts.add(segment, done.UnknownAborts)
 		}
-		s.losses.addGaps(s.state, names[i], gaps)
+		s.losses.addGaps(s.state, names[i], gaps, doubts)
 	}
 	return nil
 }
 
 // salvageSegment makes sure that a segment has an intact file. dirs may hold other copies.
-func (s *salvager) salvageSegment(segment stream.Segment, dirs []string) ([]stream.Gap, error) {
+func (s *salvager) salvageSegment(
+	segment stream.Segment, tailAborted []stream.AbortedRange, dirs []string,
+) (done stream.Salvaged, err error) {
 	files, id := s.segments, segment.SegmentID
-	err := fileOf(segment).VerifyAt(files.path(id))
+	err = fileOf(segment).VerifyAt(files.path(id))
 	if err == nil && !segment.Sealed() && !files.isOwn(id) {
 		// The new node appends to this segment, which must not change the old files.
-		return nil, files.copyStart(id, segment.Bytes)
+		return done, files.copyStart(id, segment.Bytes)
 	}
 	if !errors.Is(err, datafile.ErrDamaged) {
-		return nil, err
+		return done, err
 	}
 	var copies []io.ReaderAt
 	for _, path := range datafile.Copies(id.Name(), append([]string{files.scratch.Path}, dirs...)) {
 		f, err := os.Open(path)
 		if err != nil {
-			return nil, err
+			return done, err
 		}
 		defer f.Close()
 		copies = append(copies, f)
 	}
-	var done stream.Salvaged
 	err = files.replace(id, func(to *os.File) (err error) {
 		out := bufio.NewWriterSize(to, segmentBufferBytes)
-		done, err = stream.Salvage(segment, copies, out)
+		done, err = stream.Salvage(segment, tailAborted, copies, out)
 		return cmp.Or(err, out.Flush())
 	})
 	if err == nil {
 		s.state.ReplaceSegment(&done)
 	}
-	return done.Lost, err
+	return done, err
 }

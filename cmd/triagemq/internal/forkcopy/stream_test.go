@@ -150,7 +150,7 @@ func TestDamageToASegmentStopsOnlyACopyThatNeedsIt(t *testing.T) {
 	expect("a corrupt record", forkedAt(0), "m0", stream.ErrCorrupt)
 
 	var repaired bytes.Buffer
-	salvaged, err := stream.Salvage(first, []io.ReaderAt{bytes.NewReader(damaged)}, &repaired)
+	salvaged, err := stream.Salvage(first, nil, []io.ReaderAt{bytes.NewReader(damaged)}, &repaired)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"encoding/binary"
 	"path/filepath"
 	"time"
 
@@ -94,8 +93,8 @@ func (n *Node) segmentsNeedSnapshot() bool {
 const requestSegment = "segment "
 
 func (n *Node) answerSegment(ctx context.Context, request []byte) ([]byte, error) {
-	var p segment.Part
-	if _, err := binary.Decode(request, binary.BigEndian, &p); err != nil {
+	p, err := segment.ParsePart(request)
+	if err != nil {
 		return nil, err
 	}
 	return n.replica.streams.ReadPart(ctx, p)
@@ -112,7 +111,7 @@ func (p segmentPeers) Nodes() []string {
 }
 
 func (p segmentPeers) ReadPart(ctx context.Context, node string, part segment.Part) ([]byte, error) {
-	request, _ := binary.Append([]byte(requestSegment), binary.BigEndian, part) // the size is fixed
+	request := part.Append([]byte(requestSegment))
 	ctx, cancel := context.WithTimeout(ctx, contentTimeout)
 	defer cancel()
 	return p.link.log.Call(ctx, node, request)

@@ -16,6 +16,7 @@
 //	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background
+//	staging.go   reading the file that compaction is writing
 //	discard.go   streams that an operator has discarded because the disk is full
 //
 // # Goroutines and locks

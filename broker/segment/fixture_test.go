@@ -234,7 +234,7 @@ func (n *node) expectFiles() {
 	check(n.t, n.flush())
 	var got, want []string
 	for _, v := range n.views() {
-		for segment := range v.Segments() {
+		for segment := range v.Files() {
 			want = append(want, segment.Name())
 			check(n.t, n.verify(segment))
 		}

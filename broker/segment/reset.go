@@ -35,7 +35,7 @@ func (s *Store) Reset(views []stream.View, folder datafile.Folder) error {
 	s.filesMu.Lock()
 	defer s.filesMu.Unlock()
 	for i := range views {
-		for segment := range views[i].Segments() {
+		for segment := range views[i].Files() {
 			if err := s.dir.adopt(segment.SegmentID, folder.SegmentPath(segment.Name())); err != nil {
 				return fmt.Errorf("cannot take a stream segment from the snapshot: %w", err)
 			}
@@ -59,7 +59,7 @@ func neededNames(views []stream.View, folder datafile.Folder) (map[string]bool, 
 	}
 	needed := make(map[string]bool, len(listed))
 	for i := range views {
-		for segment := range views[i].Segments() {
+		for segment := range views[i].Files() {
 			described := describe(segment)
 			if !listed[described] {
 				return nil, fmt.Errorf("%w: the snapshot does not contain the stream segment %s", datafile.ErrDamaged, described.Name)
@@ -100,7 +100,7 @@ func (s *Store) replaceStreams(views []stream.View, folder datafile.Folder, held
 	old := s.streams
 	s.streams, s.bytes = make(map[uint64]*streamState, len(views)), 0
 	for _, st := range old {
-		for segment := range st.view.Segments() {
+		for segment := range st.view.Files() {
 			dropped = append(dropped, segment.SegmentID)
 		}
 	}
@@ -109,7 +109,7 @@ func (s *Store) replaceStreams(views []stream.View, folder datafile.Folder, held
 		if delete(old, v.Serial); st == nil {
 			st = new(streamState)
 		}
-		st.view, st.linked, st.synced = v, v.Next, v.Tail
+		st.view, st.linked, st.synced = v, horizonOf(&v), durableIn(&v)
 		st.first.Store(v.FirstStored())
 		st.wake()
 		s.streams[v.Serial], s.bytes = st, s.bytes+v.Bytes

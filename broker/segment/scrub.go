@@ -130,7 +130,7 @@ func (c *Scrubber) checkNext(ctx context.Context, buffer []byte, budget int64) (
 func (s *Store) checkLink(id stream.SegmentID) {
 	s.mu.Lock()
 	st, folder := s.streams[id.Stream], s.links.folder
-	saved := st != nil && st.synced.Bytes > 0 && id.First <= st.synced.First && s.keepsLocked(id)
+	saved := st != nil && st.synced.has(id) && s.keepsLocked(id)
 	s.mu.Unlock()
 	if !saved {
 		return

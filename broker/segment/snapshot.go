@@ -28,6 +28,52 @@ type links struct {
 	faults, savedFaults int
 }
 
+// horizon selects the files that a stream had at one time, among those that it has later.
+type horizon struct {
+	next       uint64 // the stream's next offset
+	generation uint64 // the highest generation of its files
+}
+
+func horizonOf(v *stream.View) horizon {
+	c := v.Progress()
+	return horizon{next: v.Next, generation: max(c.Swapped, c.Staging.Generation)}
+}
+
+func (h horizon) covers(id stream.SegmentID) bool {
+	if id.Generation != 0 {
+		return id.Generation <= h.generation
+	}
+	return id.First < h.next
+}
+
+// durable says how much of a stream a snapshot has made durable. It never includes a staging
+// segment, which may have grown since.
+type durable struct {
+	last       stream.Segment // the newest segment
+	generation uint64         // the highest generation of the segments
+}
+
+func durableIn(v *stream.View) durable {
+	if v.Len() == 0 {
+		return durable{}
+	}
+	return durable{last: v.At(v.Len() - 1), generation: v.SwappedGeneration()}
+}
+
+// has reports whether the snapshot has a file, at any length.
+func (d durable) has(id stream.SegmentID) bool {
+	if id.Generation != 0 {
+		return id.Generation <= d.generation
+	}
+	return d.last.Bytes > 0 && id.First <= d.last.First
+}
+
+// hasAll reports whether the snapshot has all bytes of a file.
+func (d durable) hasAll(s stream.Segment) bool {
+	hasGrown := s.SegmentID == d.last.SegmentID && s.Bytes > d.last.Bytes
+	return d.has(s.SegmentID) && !hasGrown
+}
+
 // Usage describes what snapshots cost and what another would gain.
 type Usage struct {
 	// HeldBytes is the disk space of dropped segments that only snapshots still use.
@@ -71,8 +117,8 @@ func (s *Store) Folder() datafile.Folder {
 type Frozen struct {
 	store  *Store
 	views  []stream.View
-	synced []stream.Segment // of each stream, as in streamState
-	at     links            // as they were when the snapshot was frozen
+	synced []durable // of each stream, as in streamState
+	at     links     // as they were when the snapshot was frozen
 	copied bool
 }
 
@@ -81,10 +127,10 @@ func (s *Store) Freeze(views []stream.View) *Frozen {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.links.frozen++
-	f := &Frozen{store: s, views: views, synced: make([]stream.Segment, len(views)), at: s.links}
+	f := &Frozen{store: s, views: views, synced: make([]durable, len(views)), at: s.links}
 	for i := range views {
 		st := s.streamLocked(views[i].Serial)
-		st.linked, f.synced[i] = views[i].Next, st.synced
+		st.linked, f.synced[i] = horizonOf(&views[i]), st.synced
 	}
 	return f
 }
@@ -99,7 +145,7 @@ func (f *Frozen) Save(to *datafile.Writer) error {
 		return err
 	}
 	for i := range f.views {
-		for segment := range f.views[i].Segments() {
+		for segment := range f.views[i].Files() {
 			if err := f.link(to, segment); err != nil {
 				return fmt.Errorf("cannot add a stream segment to the snapshot: %w", err)
 			}
@@ -118,8 +164,8 @@ func (f *Frozen) sync(to *datafile.Writer) error {
 	var syncs errgroup.Group
 	syncs.SetLimit(syncsMax)
 	for i, synced := range f.synced {
-		for segment := range f.views[i].Segments() {
-			if segment.First > synced.First || segment.First == synced.First && segment.Bytes > synced.Bytes {
+		for segment := range f.views[i].Files() {
+			if !synced.hasAll(segment) {
 				syncs.Go(func() error {
 					defer to.Step()
 					return s.complete(segment)
@@ -189,7 +235,7 @@ func (f *Frozen) Release(saved *datafile.Folder) {
 		l.freedBytes, l.savedBytes = l.savedBytes, f.at.droppedBytes
 		for i := range f.views {
 			if st := s.streams[f.views[i].Serial]; st != nil && f.views[i].Len() > 0 {
-				st.synced = f.views[i].At(f.views[i].Len() - 1)
+				st.synced = durableIn(&f.views[i])
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 
@@ -20,6 +21,32 @@ type Peers interface {
 type Part struct {
 	stream.SegmentID
 	Position uint32
+}
+
+// Append appends the encoding in which a node asks another for the part. The generation comes last,
+// and is left out if it is 0, which is what nodes before feature level 6 send and expect.
+func (p Part) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, p.Stream)
+	dst = binary.BigEndian.AppendUint64(dst, p.First)
+	dst = binary.BigEndian.AppendUint32(dst, p.Position)
+	if p.Generation == 0 {
+		return dst
+	}
+	return binary.BigEndian.AppendUint64(dst, p.Generation)
+}
+
+// ParsePart decodes the result of Part.Append.
+func ParsePart(b []byte) (p Part, err error) {
+	const fixedBytes = 8 + 8 + 4
+	if len(b) < fixedBytes {
+		return p, errors.New("the request for a part of a segment is truncated")
+	}
+	p.Stream, p.First = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
+	p.Position = binary.BigEndian.Uint32(b[16:])
+	if len(b) >= fixedBytes+8 {
+		p.Generation = binary.BigEndian.Uint64(b[fixedBytes:])
+	}
+	return p, nil
 }
 
 const partBytes = 512 << 10

@@ -74,11 +74,11 @@ type streamState struct {
 	// each record, without the lock.
 	first   atomic.Uint64
 	view    stream.View
-	started []uint64        // first offsets of the segments that the current entry has started
-	written <-chan struct{} // closed when the files have all of view; nil if they always had
-	changed chan struct{}   // closed when a later view has been written; nil if no reader waits
-	linked  uint64          // segments that start below this offset may be in a snapshot
-	synced  stream.Segment  // the files are durable up to the end of this segment
+	started []stream.SegmentID // the files that the current entry has started
+	written <-chan struct{}    // closed when the files have all of view; nil if they always had
+	changed chan struct{}      // closed when a later view has been written; nil if no reader waits
+	linked  horizon            // the files that may be in a snapshot
+	synced  durable            // what the last snapshot has
 }
 
 func (st *streamState) gone() bool { return st.first.Load() == math.MaxUint64 }
@@ -124,7 +124,7 @@ func (s *Store) Write(id stream.SegmentID, position uint32, data []byte) {
 	}
 	if position == 0 {
 		st := s.streamLocked(id.Stream)
-		st.started = append(st.started, id.First)
+		st.started = append(st.started, id)
 	}
 	for len(data) > 0 && s.failure == nil {
 		b := s.pendingLocked()
@@ -163,25 +163,30 @@ func (s *Store) Remove(serial uint64) {
 	delete(s.streams, serial)
 }
 
-// advanceLocked gives a stream its next view, and drops the segments that start below first.
+// advanceLocked gives a stream its next view, whose oldest offset is first, and drops the files
+// that it no longer has.
 func (s *Store) advanceLocked(st *streamState, v stream.View, first uint64) {
 	if s.failure != nil {
 		return
 	}
 	b := s.pendingLocked()
-	for old := range st.view.Segments() {
-		if old.First >= first {
+	compacted := v.Compaction != st.view.Compaction
+	for old := range st.view.Files() {
+		if old.First >= first && !compacted { // Only compaction drops a file that is not the oldest.
 			break
+		}
+		if v.HasFile(old.SegmentID) {
+			continue
 		}
 		b.dropped = append(b.dropped, old.SegmentID)
 		delete(s.damage, old.SegmentID)
-		if old.First < st.linked {
+		if st.linked.covers(old.SegmentID) {
 			s.links.droppedBytes += int64(old.Bytes)
 		}
 	}
 	for _, started := range st.started {
-		if started < first {
-			b.dropped = append(b.dropped, stream.SegmentID{Stream: v.Serial, First: started})
+		if !v.HasFile(started) {
+			b.dropped = append(b.dropped, started)
 		}
 	}
 	s.bytes += v.Bytes - st.view.Bytes
@@ -243,7 +248,10 @@ func (s *Store) writtenSegment(ctx context.Context, id stream.SegmentID) (stream
 // keepsLocked reports whether a segment that once existed has not been dropped.
 func (s *Store) keepsLocked(id stream.SegmentID) bool {
 	st := s.streams[id.Stream]
-	return st != nil && id.First >= st.first.Load()
+	if st == nil || st.gone() {
+		return false
+	}
+	return st.view.HasFile(id) || slices.Contains(st.started, id)
 }
 
 func (s *Store) keeps(id stream.SegmentID) bool {
@@ -270,5 +278,5 @@ func (s *Store) segments() (ids []stream.SegmentID) {
 }
 
 func compareIDs(a, b stream.SegmentID) int {
-	return cmp.Or(cmp.Compare(a.Stream, b.Stream), cmp.Compare(a.First, b.First))
+	return cmp.Or(cmp.Compare(a.Stream, b.Stream), cmp.Compare(a.First, b.First), cmp.Compare(a.Generation, b.Generation))
 }

@@ -17,8 +17,8 @@ type Sink interface {
 	// ended. Position 0 starts a new segment. data is valid only during the call.
 	Write(id SegmentID, position uint32, data []byte)
 	// Publish is called at the end of an entry for each stream that the entry has created or
-	// changed. The view covers all earlier writes. Segments before v.FirstStored are no longer
-	// needed, including any that were written and dropped since the last call.
+	// changed. The view covers all earlier writes. Files that v.Files does not list are no
+	// longer needed, including any that were written and dropped since the last call.
 	Publish(v View)
 	// Remove is called at the end of an entry for each stream that the entry has deleted.
 	Remove(serial uint64)
@@ -74,7 +74,7 @@ func (l *Log) beginRecord(w *Writer, timeMillis int64, r Retention) {
 	}
 	w.buffer = w.buffer[:0]
 	if v.Tail.Bytes == 0 {
-		v.Tail = Segment{SegmentID: SegmentID{v.Serial, v.Next}, FirstMillis: timeMillis}
+		v.Tail = Segment{SegmentID: SegmentID{Stream: v.Serial, First: v.Next}, FirstMillis: timeMillis}
 		w.buffer = append(w.buffer, SegmentHead...)
 	}
 	v.Index = v.Index.with(IndexEntry{v.Next, timeMillis, v.Tail.Bytes + uint32(len(w.buffer))})
@@ -155,6 +155,7 @@ func (l *Log) dropOldest() {
 	default:
 		v.Sealed = v.Sealed[1:]
 	}
+	l.dropOvertakenStaging()
 }
 
 // Check verifies that the segments are consecutive, and that the view fits the newest one.
@@ -180,7 +181,7 @@ func (l *Log) Check() error {
 	if next != v.Next || sizeBytes != v.Bytes || v.DeletedBefore > v.Next {
 		return errors.New("the segments do not add up to their stream")
 	}
-	return cmp.Or(v.checkIndex(), v.checkTransactions())
+	return cmp.Or(v.checkIndex(), v.checkTransactions(), v.checkCompaction())
 }
 
 func (v *View) checkIndex() error {

@@ -30,7 +30,7 @@ const (
 
 // isFull reports whether the next message starts a new segment.
 func (r Retention) isFull(v *View, nowMillis int64) bool {
-	if r.AgeMillis > 0 && nowMillis-v.Tail.FirstMillis >= max(r.AgeMillis/segmentsPerLimit, segmentMillisMin) {
+	if r.IsFullAfter(nowMillis - v.Tail.FirstMillis) {
 		return true
 	}
 	if v.Next-v.Tail.First > BatchOffsetsMax { // The offsets of a segment are counted in 32 bits.
@@ -39,11 +39,22 @@ func (r Retention) isFull(v *View, nowMillis int64) bool {
 	if len(v.Aborted) >= AbortedRangesMax {
 		return true
 	}
+	return int64(v.Tail.Bytes) >= r.FullBytes(v)
+}
+
+// IsFullAfter reports whether a segment must not cover a period, because retention could then not
+// remove its oldest messages in time.
+func (r Retention) IsFullAfter(millis int64) bool {
+	return r.AgeMillis > 0 && millis >= max(r.AgeMillis/segmentsPerLimit, segmentMillisMin)
+}
+
+// FullBytes returns the size at which a segment of a stream is full.
+func (r Retention) FullBytes(v *View) int64 {
 	sizeBytes := cmp.Or(r.SegmentBytes, SegmentBytesDefault)
 	if r.Bytes > 0 {
 		sizeBytes = min(sizeBytes, r.Bytes/segmentsPerLimit)
 	}
-	return int64(v.Tail.Bytes) >= min(max(sizeBytes, segmentBytesMin, v.Bytes/growthDivisor), segmentBytesMax)
+	return min(max(sizeBytes, segmentBytesMin, v.Bytes/growthDivisor), segmentBytesMax)
 }
 
 // dropsOldest reports whether the oldest segment must go. The size limit removes it only if the

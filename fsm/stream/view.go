@@ -10,10 +10,18 @@ import (
 type SegmentID struct {
 	Stream uint64 // the stream's serial
 	First  uint64 // the offset of the segment's first message
+	// Generation is 0 for a segment that was appended to. One that compaction has written has a
+	// serial of its own.
+	Generation uint64
 }
 
 // Name returns the name of the segment's file.
-func (id SegmentID) Name() string { return fmt.Sprintf("stream-%d-%020d", id.Stream, id.First) }
+func (id SegmentID) Name() string {
+	if id.Generation == 0 {
+		return fmt.Sprintf("stream-%d-%020d", id.Stream, id.First)
+	}
+	return fmt.Sprintf("stream-%d-%020d-%d", id.Stream, id.First, id.Generation)
+}
 
 // Segment describes a segment file. It spans at least one offset. The file may be longer than Bytes,
 // and whatever follows is not part of the segment.
@@ -73,6 +81,8 @@ type View struct {
 	// ReadableEnd instead.
 	OpenFrom uint64
 	HasOpen  bool
+
+	Compaction *Compaction // nil until compaction begins; see Progress
 }
 
 // Len returns the number of segments.

@@ -22,11 +22,12 @@ import (
 // It never writes to the segments of the snapshot that the replica was loaded from. Before the
 // first write to one of them, it makes a copy in a scratch directory.
 type segmentFiles struct {
-	loaded  datafile.Folder
-	scratch datafile.Folder // created with its first file
-	own     map[uint64][]stream.SegmentID
-	open    map[stream.SegmentID]*openSegment
-	err     error // the first failure, after which nothing is written
+	loaded   datafile.Folder
+	scratch  datafile.Folder // created with its first file
+	own      map[uint64][]stream.SegmentID
+	versions map[uint64]uint64 // the last stream.Compaction.Version of each stream
+	open     map[stream.SegmentID]*openSegment
+	err      error // the first failure, after which nothing is written
 }
 
 // openSegment is a file in the scratch directory that is being appended to.
@@ -42,7 +43,10 @@ const (
 
 func newSegmentFiles(dataDir string) *segmentFiles {
 	scratch := filepath.Join(dataDir, refound.Scratch, datadir.Streams)
-	return &segmentFiles{scratch: datafile.Folder{Path: scratch}, own: map[uint64][]stream.SegmentID{}, open: map[stream.SegmentID]*openSegment{}}
+	return &segmentFiles{
+		scratch: datafile.Folder{Path: scratch}, own: map[uint64][]stream.SegmentID{},
+		versions: map[uint64]uint64{}, open: map[stream.SegmentID]*openSegment{},
+	}
 }
 
 // isOwn reports whether a segment is in the scratch directory. own lists those, by stream.
@@ -122,17 +126,29 @@ func (f *segmentFiles) replace(id stream.SegmentID, write func(to *os.File) erro
 }
 
 // Publish implements stream.Sink.
-func (f *segmentFiles) Publish(v stream.View) { f.dropBefore(v.Serial, v.FirstStored()) }
+func (f *segmentFiles) Publish(v stream.View) {
+	// This runs after most entries, so it looks beyond the oldest file only after compaction.
+	own, version := f.own[v.Serial], v.Progress().Version
+	if version != f.versions[v.Serial] || len(own) > 0 && !v.HasFile(own[0]) {
+		f.versions[v.Serial] = version
+		f.dropAllBut(&v)
+	}
+}
 
 // Remove implements stream.Sink.
-func (f *segmentFiles) Remove(serial uint64) { f.dropBefore(serial, ^uint64(0)) }
+func (f *segmentFiles) Remove(serial uint64) { f.dropAllBut(&stream.View{Serial: serial}) }
 
-// dropBefore deletes a stream's oldest files. While the log is replayed, own is in their order.
-func (f *segmentFiles) dropBefore(serial, offset uint64) {
-	for own := f.own[serial]; len(own) > 0 && own[0].First < offset; own = own[1:] {
-		f.err = cmp.Or(f.err, f.close(own[0]), os.Remove(f.path(own[0])))
-		f.own[serial] = own[1:]
+// dropAllBut deletes the files of a stream that a view no longer has.
+func (f *segmentFiles) dropAllBut(v *stream.View) {
+	var kept []stream.SegmentID
+	for _, id := range f.own[v.Serial] {
+		if v.HasFile(id) {
+			kept = append(kept, id)
+		} else {
+			f.err = cmp.Or(f.err, f.close(id), os.Remove(f.path(id)))
+		}
 	}
+	f.own[v.Serial] = kept
 }
 
 func (f *segmentFiles) close(id stream.SegmentID) error {
@@ -155,7 +171,7 @@ func (f *segmentFiles) closeAll() error {
 // save links the segments of all streams into a snapshot. closeAll must have succeeded.
 func (f *segmentFiles) save(views []stream.View, to *datafile.Writer) error {
 	for _, v := range views {
-		for s := range v.Segments() {
+		for s := range v.Files() {
 			if f.isOwn(s.SegmentID) {
 				file, err := os.OpenFile(f.path(s.SegmentID), os.O_WRONLY, 0)
 				if err != nil {
@@ -185,7 +201,7 @@ func checkListed(views []stream.View, folder datafile.Folder) error {
 		listed[s] = true
 	}
 	for _, v := range views {
-		for s := range v.Segments() {
+		for s := range v.Files() {
 			if !listed[fileOf(s)] {
 				return fmt.Errorf("%w: the segment %s is missing or does not belong to the state", datafile.ErrDamaged, s.Name())
 			}

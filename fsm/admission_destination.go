@@ -19,14 +19,14 @@ type destination interface {
 
 type (
 	queueDestination  queue
-	streamDestination queue
+	streamDestination partition
 	delayDestination  exchange
 )
 
 // destination returns the type of destination that a routing target is.
 func (q *queue) destination() destination {
 	if q.stream != nil {
-		return (*streamDestination)(q)
+		return (*streamDestination)(q.stream)
 	}
 	return (*queueDestination)(q)
 }
@@ -92,10 +92,10 @@ func (*streamDestination) hasRoomFor(store.Content) bool { return true }
 // acceptsTrace exempts a stream that has max-length-bytes from traceBytesMax. Such a stream shrinks
 // only when messages arrive, so once above traceBytesMax it would never get a trace again.
 func (d *streamDestination) acceptsTrace(c store.Content, level uint32) bool {
-	if level < feature.Level5 || d.args.Stream.Bytes > 0 {
+	if level < feature.Level5 || d.queue.args.Stream.Bytes > 0 {
 		return true
 	}
-	return (*queue)(d).topicUsage().Bytes+c.Usage().Bytes <= traceBytesMax
+	return (*partition)(d).topicUsage().Bytes+c.Usage().Bytes <= traceBytesMax
 }
 
 // acceptsUnder ignores a memory alarm, because a stream keeps its messages on disk. Consuming does

@@ -87,11 +87,11 @@ func (s *State) enqueue(a *arrival) {
 	var finder keyFinder
 	for _, q := range a.queues {
 		if a.batch != nil {
-			s.writeBatch(q, a.batch)
+			s.writeBatch(q.stream, a.batch)
 			continue
 		}
 		if q.stream != nil {
-			s.appendToStream(q, &a.content, a.flags)
+			s.appendToStream(q.stream, &a.content, a.flags)
 			a.first.note(q.name, store.ID{})
 			continue
 		}

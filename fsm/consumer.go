@@ -82,7 +82,7 @@ func (s *State) validateConsume(ch *channel, c *command.Consume) (plan consumePl
 		r = s.checkSharedPrefetch(len(ch.consumers)+1, ch.prefetchShared)
 	}
 	if r == nil && plan.queue.stream != nil {
-		plan.stream, r = s.checkStreamConsume(ch, c, plan.queue)
+		plan.stream, r = s.checkStreamConsume(ch, c, plan.queue.stream)
 	}
 	if r == nil {
 		r = ch.session.vhost.meter.Check(kernel.Consumers, consumerMemory(plan.queue, c.Tag))

@@ -49,7 +49,7 @@ func (h *host) BeginFeedStep(owner *auth.Rights, d *command.FeedDefinition) feed
 
 // TopicGrowths implements feed.Host.
 func (h *host) TopicGrowths(vhost, topic string) [][]uint64 {
-	return h.vhosts[vhost].queues[topic].growths()
+	return h.vhosts[vhost].queues[topic].stream.growths()
 }
 
 // TopicChangedAt implements feed.Host.

@@ -123,7 +123,7 @@ func TestSnapshotWithImpossibleEndsOfPartitionsIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newFeedDriverAt(t, feature.Level6)
 			d.growTo(2)
-			d.state.vhosts["/"].topic("t").partition(c.partition).stream.olderEnds = c.ends
+			d.state.vhosts["/"].topic("t").partition(c.partition).olderEnds = c.ends
 			d.expectInvalidReference()
 		})
 	}

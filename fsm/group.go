@@ -78,9 +78,9 @@ func (h *host) GroupVHost(name string) consumergroup.VHost {
 
 // TopicNames implements consumergroup.Host.
 func (h *host) TopicNames(vhost string) (names []string, work int) {
-	for _, q := range h.streams.all {
-		if q.vhost.name == vhost && q.vhost.topic(q.name) == q {
-			names = append(names, q.name)
+	for _, p := range h.streams.all {
+		if p.queue.vhost.name == vhost && p.queue.vhost.topic(p.queue.name) == p {
+			names = append(names, p.queue.name)
 		}
 	}
 	return names, kernel.WorkDestination * len(h.streams.all)
@@ -88,23 +88,23 @@ func (h *host) TopicNames(vhost string) (names []string, work int) {
 
 // StoreOffset implements consumergroup.Host.
 func (h *host) StoreOffset(p consumergroup.Partition, name string, offset uint64) {
-	s, q := h.state(), p.(*queue)
-	position := q.stream.log.View().Nearest(offset)
-	stored := s.ensureOffset(q, name, position)
+	s, t := h.state(), p.(*partition)
+	position := t.log.View().Nearest(offset)
+	stored := s.ensureOffset(t, name, position)
 	if stored.committed == nil {
 		// An AMQP consumer that has been canceled must not move the offset any more.
 		stored.epoch = s.env.NextSerial()
 		stored.activeEpoch = stored.epoch
 	}
 	stored.position, stored.movedMillis = position, s.env.NowMillis
-	s.env.MarkDirty(q)
+	s.env.MarkDirty(t.queue)
 }
 
 // DropOffset implements consumergroup.Host.
 func (h *host) DropOffset(p consumergroup.Partition, name string) {
-	q := p.(*queue)
-	q.deleteOffset(name)
-	h.env.MarkDirty(q)
+	t := p.(*partition)
+	t.deleteOffset(name)
+	h.env.MarkDirty(t.queue)
 }
 
 // Topic implements consumergroup.VHost.
@@ -124,22 +124,25 @@ func (v *vhost) QueueName(name []byte) (string, bool) {
 }
 
 // Partition implements consumergroup.Topic.
-func (q *queue) Partition(index int) consumergroup.Partition {
-	if p := q.partition(index); p != nil {
-		return p
+func (p *partition) Partition(index int) consumergroup.Partition {
+	if part := p.partition(index); part != nil {
+		return part
 	}
 	return nil
 }
 
 // TopicName implements consumergroup.Topic and consumergroup.Partition.
-func (q *queue) TopicName() string { return q.name }
+func (p *partition) TopicName() string { return p.queue.name }
+
+// LateAfterMillis implements consumergroup.Topic.
+func (p *partition) LateAfterMillis() int64 { return p.queue.lateAfterMillis() }
 
 // Log implements consumergroup.Partition.
-func (q *queue) Log() *stream.View { return q.stream.log.View() }
+func (p *partition) Log() *stream.View { return p.log.View() }
 
 // StoredOffset implements consumergroup.Partition.
-func (q *queue) StoredOffset(name string) (view consumergroup.StoredOffset, ok bool) {
-	o, _ := q.stream.findOffset(name)
+func (p *partition) StoredOffset(name string) (view consumergroup.StoredOffset, ok bool) {
+	o, _ := p.findOffset(name)
 	if o == nil {
 		return view, false
 	}
@@ -150,28 +153,28 @@ func (q *queue) StoredOffset(name string) (view consumergroup.StoredOffset, ok b
 }
 
 // AcceptsName implements consumergroup.Partition.
-func (q *queue) AcceptsName(name string) bool { return q.checkName(name) == nil }
+func (p *partition) AcceptsName(name string) bool { return p.checkName(name) == nil }
 
 // LinkOffset implements consumergroup.Partition.
-func (q *queue) LinkOffset(name string, o *consumergroup.Offset) {
-	stored, _ := q.stream.findOffset(name)
+func (p *partition) LinkOffset(name string, o *consumergroup.Offset) {
+	stored, _ := p.findOffset(name)
 	stored.committed = o
 }
 
 // releaseGroupOffsets removes the offsets on a deleted partition from their groups.
-func (s *State) releaseGroupOffsets(q *queue) {
-	for _, stored := range q.stream.offsets {
+func (s *State) releaseGroupOffsets(p *partition) {
+	for _, stored := range p.offsets {
 		s.groups.Release(stored.committed)
 	}
 }
 
 // checkNoActiveGroup refuses to use or change a name of a stream while a group has an offset under
 // that name on any of its partitions, and has members that may read the stream.
-func (s *State) checkNoActiveGroup(q *queue, name string) *refusal {
-	if !s.groups.IsActiveOn(q.vhost.name, name, q.name) {
+func (s *State) checkNoActiveGroup(p *partition, name string) *refusal {
+	if !s.groups.IsActiveOn(p.queue.vhost.name, name, p.queue.name) {
 		return nil
 	}
 	return refuse(PreconditionFailed,
 		"consumer name '%s' in %s is in use by a Kafka consumer group; stop its members first",
-		name, queueLabel(q.name, q.vhost))
+		name, p.label())
 }

@@ -23,11 +23,11 @@ func (h *host) HasQueue(vhost, name string) bool { return h.vhosts[vhost].queues
 
 // Stream implements kernel.Topology.
 func (h *host) Stream(vhost, name string) kernel.Stream {
-	q := h.vhosts[vhost].queues[name]
-	if q == nil || q.stream == nil {
+	t := h.vhosts[vhost].streamNamed(name)
+	if t == nil {
 		return nil
 	}
-	return (*hostedStream)(q)
+	return (*hostedStream)(t)
 }
 
 // Exchange implements kernel.Topology.
@@ -42,13 +42,13 @@ func (h *host) Exchange(vhost, name string) kernel.Exchange {
 }
 
 // hostedStream is the first partition of a stream, as a kernel.Stream.
-type hostedStream queue
+type hostedStream partition
 
 // PartitionCount implements kernel.Stream.
-func (q *hostedStream) PartitionCount() int { return (*queue)(q).PartitionCount() }
+func (t *hostedStream) PartitionCount() int { return (*partition)(t).PartitionCount() }
 
 // Partition implements kernel.Stream.
-func (q *hostedStream) Partition(index int) (serial uint64, log *stream.View) {
-	p := (*queue)(q).partition(index)
-	return p.serial, p.stream.log.View()
+func (t *hostedStream) Partition(index int) (serial uint64, log *stream.View) {
+	p := (*partition)(t).partition(index)
+	return p.queue.serial, p.log.View()
 }

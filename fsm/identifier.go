@@ -189,17 +189,17 @@ func (s *State) JobRecordSeries(vhost string) uint64 {
 	if v == nil || v.jobs.stream == nil {
 		return 0
 	}
-	return s.seed.recordBase + v.jobs.stream.serial
+	return s.seed.recordBase + v.jobs.stream.queue.serial
 }
 
 // unseededTopicPrefix is the first half of the ID of a topic that was created without a seed.
 const unseededTopicPrefix = "TriageMQ"
 
 // TopicID returns the Kafka ID of a stream that is partition 0.
-func (q *queue) TopicID() [16]byte {
-	id := TopicID(q.serial)
-	if q.stream.idPrefix != 0 {
-		binary.BigEndian.PutUint64(id[:], q.stream.idPrefix)
+func (p *partition) TopicID() [16]byte {
+	id := TopicID(p.queue.serial)
+	if p.idPrefix != 0 {
+		binary.BigEndian.PutUint64(id[:], p.idPrefix)
 	}
 	return id
 }

@@ -41,7 +41,7 @@ type jobRecords struct {
 	ageMillis     int64
 	skipped       uint64     // events for which there was no room
 	skippedMillis int64      // the time of the last of them
-	stream        *queue     // nil until the first event
+	stream        *partition // nil until the first event
 	periods       jobPeriods // of the records in the stream
 }
 
@@ -121,9 +121,9 @@ func (s *State) configureJobRecords(v *vhost) {
 		v.jobs.ageMillis = ageMillis
 		s.env.MarkDirty(v)
 	}
-	if q := v.jobs.stream; q != nil {
-		q.args = v.jobStreamArguments()
-		s.trimStream(q)
+	if p := v.jobs.stream; p != nil {
+		p.queue.args = v.jobStreamArguments()
+		s.trimStream(p)
 		s.yieldJobRecords(v)
 	}
 }
@@ -156,7 +156,7 @@ func (v *vhost) jobRecordBytes() int64 {
 	if v.jobs.stream == nil {
 		return 0
 	}
-	return v.jobs.stream.stream.log.View().Bytes
+	return v.jobs.stream.log.View().Bytes
 }
 
 // yieldJobRecords drops the oldest records until they fit into the quota beside the messages.
@@ -164,9 +164,9 @@ func (s *State) yieldJobRecords(v *vhost) {
 	if v.quotas.Bytes < 0 || v.jobRecordBytes() <= v.freeQuotaBytes() {
 		return
 	}
-	q := v.jobs.stream
-	s.env.Work += kernel.WorkCopy * q.stream.log.TrimTo(v.freeQuotaBytes())
-	s.streamChanged(q)
+	p := v.jobs.stream
+	s.env.Work += kernel.WorkCopy * p.log.TrimTo(v.freeQuotaBytes())
+	s.streamChanged(p)
 }
 
 // appendJobEvent appends an event to the records of a virtual host, if there is room for it. The
@@ -183,8 +183,8 @@ func (s *State) appendJobEvent(v *vhost, e *job.Event, forMillis int64) {
 		return
 	}
 	if v.jobs.stream == nil {
-		v.jobs.stream = &queue{serial: s.env.NextSerial(), vhost: v, name: JobStream, args: v.jobStreamArguments()}
-		s.addStream(v.jobs.stream)
+		q := &queue{serial: s.env.NextSerial(), vhost: v, name: JobStream, args: v.jobStreamArguments()}
+		v.jobs.stream = s.addStream(q)
 	}
 	s.writeToStream(v.jobs.stream, &m)
 	s.noteJobPeriod(v.jobs.stream, forMillis)
@@ -202,23 +202,23 @@ func (s *State) hasRoomForJobEvent(v *vhost, sizeBytes int64) bool {
 }
 
 func (s *State) dropJobStream(v *vhost) {
-	q := v.jobs.stream
-	if q == nil {
+	p := v.jobs.stream
+	if p == nil {
 		return
 	}
 	v.jobs.stream, v.jobs.periods = nil, nil
-	s.env.Disarm(q)
-	s.env.MarkRemoved(q)
-	s.unlistStream(q)
+	s.env.Disarm(p.queue)
+	s.env.MarkRemoved(p.queue)
+	s.unlistStream(p)
 }
 
 func (q *queue) isJobStream() bool { return q.name == JobStream }
 
 // jobStreams returns the streams of job records, sorted by serial.
-func (s *State) jobStreams() (streams []*queue) {
-	for _, q := range s.streams.all {
-		if q.isJobStream() {
-			streams = append(streams, q)
+func (s *State) jobStreams() (streams []*partition) {
+	for _, p := range s.streams.all {
+		if p.queue.isJobStream() {
+			streams = append(streams, p)
 		}
 	}
 	return streams
@@ -251,28 +251,29 @@ func (r *restorer) jobStream(q *queue) {
 		r.Fail(record.ErrReference)
 		return
 	}
-	v.jobs.stream, q.args = q, v.jobStreamArguments()
+	q.args = v.jobStreamArguments()
 	if q.DeadlineMillis != 0 {
 		r.s.env.PushTimer(q)
 	}
 	r.stream(q)
+	v.jobs.stream = q.stream
 	r.Field(fieldQueueJobPeriods, func() { r.jobPeriods(q) })
 	r.s.env.MarkDirty(q)
 }
 
 // checkJobRecords verifies the streams of job records.
 func (k *checker) checkJobRecords() {
-	for _, q := range k.s.jobStreams() {
-		v := q.vhost
-		k.checkStream(q)
-		if v.jobs.stream != q || v.Removed() || v.queues[q.name] != nil {
-			k.Failf("stream %d is not linked to its virtual host as the stream of job records", q.serial)
+	for _, p := range k.s.jobStreams() {
+		v := p.queue.vhost
+		k.checkStream(p.queue)
+		if v.jobs.stream != p || v.Removed() || v.queues[p.queue.name] != nil {
+			k.Failf("stream %d is not linked to its virtual host as the stream of job records", p.queue.serial)
 		}
-		if want := v.jobStreamArguments(); !q.args.Equal(&want) {
-			k.Failf("stream %d has the retention %+v instead of %+v", q.serial, q.args.Stream, want.Stream)
+		if want := v.jobStreamArguments(); !p.queue.args.Equal(&want) {
+			k.Failf("stream %d has the retention %+v instead of %+v", p.queue.serial, p.queue.args.Stream, want.Stream)
 		}
-		if !k.s.jobPeriodsValid(q) {
-			k.Failf("stream %d has the invalid periods %v", q.serial, q.vhost.jobs.periods)
+		if !k.s.jobPeriodsValid(p) {
+			k.Failf("stream %d has the invalid periods %v", p.queue.serial, p.queue.vhost.jobs.periods)
 		}
 		if v.jobRecordBytes() > v.freeQuotaBytes() {
 			k.Failf("virtual host %d has job records that do not fit into its quota", v.serial)

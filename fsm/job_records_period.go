@@ -77,23 +77,23 @@ func (v *vhost) jobRecordAge() int64 {
 }
 
 // noteJobPeriod protects a record that has just been written.
-func (s *State) noteJobPeriod(q *queue, forMillis int64) {
+func (s *State) noteJobPeriod(p *partition, forMillis int64) {
 	if s.env.Level >= feature.Level6 {
-		s.setJobPeriods(q, q.vhost.jobs.periods.with(jobPeriod{forMillis, kernel.AddMillis(s.env.NowMillis, forMillis)}))
+		s.setJobPeriods(p, p.queue.vhost.jobs.periods.with(jobPeriod{forMillis, kernel.AddMillis(s.env.NowMillis, forMillis)}))
 	}
 }
 
-func (s *State) setJobPeriods(q *queue, periods jobPeriods) {
-	q.vhost.jobs.periods = periods
-	s.env.MarkDirty(q)
+func (s *State) setJobPeriods(p *partition, periods jobPeriods) {
+	p.queue.vhost.jobs.periods = periods
+	s.env.MarkDirty(p.queue)
 	if len(periods) > 0 {
-		s.env.Arm(q, periods.longest().untilMillis)
+		s.env.Arm(p.queue, periods.longest().untilMillis)
 	}
 }
 
 // onePeriodForAll returns the periods of a stream whose records are all kept for forMillis.
-func (q *queue) onePeriodForAll(forMillis int64) jobPeriods {
-	view := q.stream.log.View()
+func (p *partition) onePeriodForAll(forMillis int64) jobPeriods {
+	view := p.log.View()
 	if view.Len() == 0 {
 		return nil
 	}
@@ -103,27 +103,27 @@ func (q *queue) onePeriodForAll(forMillis int64) jobPeriods {
 // adoptJobRecords protects the records that exist when the cluster reaches feature level 6. Their
 // own periods are only in the files, but none of them is kept beyond its stream's age limit.
 func (s *State) adoptJobRecords() {
-	for _, q := range s.jobStreams() {
-		s.setJobPeriods(q, q.onePeriodForAll(q.vhost.jobs.ageMillis))
+	for _, p := range s.jobStreams() {
+		s.setJobPeriods(p, p.onePeriodForAll(p.queue.vhost.jobs.ageMillis))
 	}
 }
 
 // endJobPeriods lowers the age limit of a stream when its longest period has ended.
-func (s *State) endJobPeriods(q *queue) {
-	before := q.vhost.jobs.periods
-	if !q.isJobStream() || len(before) == 0 {
+func (s *State) endJobPeriods(p *partition) {
+	before := p.queue.vhost.jobs.periods
+	if !p.queue.isJobStream() || len(before) == 0 {
 		return
 	}
 	running := before.runningAt(s.env.NowMillis)
-	s.setJobPeriods(q, running)
+	s.setJobPeriods(p, running)
 	if len(running) == len(before) {
 		return
 	}
 	if len(running) == 0 { // Every record has expired.
-		s.afterTrim(q, q.stream.log.TrimTo(0))
+		s.afterTrim(p, p.log.TrimTo(0))
 	}
-	s.env.Work += kernel.WorkCopy * q.vhost.policyCount()
-	s.configureJobRecords(q.vhost)
+	s.env.Work += kernel.WorkCopy * p.queue.vhost.policyCount()
+	s.configureJobRecords(p.queue.vhost)
 }
 
 func (s *State) shortenJobs(c *command.ShortenJobs) *refusal {
@@ -173,18 +173,18 @@ func (r *restorer) jobPeriods(q *queue) {
 		periods = append(periods, jobPeriod{r.Int(), r.Int()})
 	}
 	q.vhost.jobs.periods = periods
-	if !r.s.jobPeriodsValid(q) {
+	if !r.s.jobPeriodsValid(q.stream) {
 		r.Fail(record.ErrValue)
 	}
 }
 
 // jobPeriodsValid reports whether the periods of a stream are sorted and within its age limit, and
 // whether its deadline will end them.
-func (s *State) jobPeriodsValid(q *queue) bool {
-	previous := jobPeriod{forMillis: q.vhost.jobs.ageMillis + 1}
-	for _, p := range q.vhost.jobs.periods {
+func (s *State) jobPeriodsValid(t *partition) bool {
+	previous := jobPeriod{forMillis: t.queue.vhost.jobs.ageMillis + 1}
+	for _, p := range t.queue.vhost.jobs.periods {
 		isSorted := p.forMillis > 0 && p.forMillis < previous.forMillis && p.untilMillis > previous.untilMillis
-		hasDeadline := q.DeadlineMillis != 0 && q.DeadlineMillis <= p.untilMillis
+		hasDeadline := t.queue.DeadlineMillis != 0 && t.queue.DeadlineMillis <= p.untilMillis
 		if !isSorted || !hasDeadline || s.env.Level < feature.Level6 {
 			return false
 		}

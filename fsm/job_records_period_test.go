@@ -219,7 +219,7 @@ func TestPreviewOfTheDefaultSizeLimit(t *testing.T) {
 	d := newJobDriverAt(t, feature.Level6, nil)
 	d.keep(command.JobKeeping{ForMillis: dayMillis, Bytes: 10 << 30})
 	d.run("q", "a")
-	view := d.state.vhosts["/"].jobs.stream.stream.log.View()
+	view := d.state.vhosts["/"].jobs.stream.log.View()
 	saved := *view
 	defer func() { *view = saved }()
 	view.Tail.Bytes, view.Bytes = 3<<30, 3<<30

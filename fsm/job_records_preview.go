@@ -96,7 +96,7 @@ func (s *State) jobRecordLoss(v *vhost, trial *jobTrial, nowMillis int64) (loss 
 	if s.env.Level >= feature.Level6 {
 		heldMillis = v.jobs.periods.runningAt(nowMillis).longest().forMillis
 	}
-	log := v.jobs.stream.stream.log
+	log := v.jobs.stream.log
 	log.Trim(nowMillis, stream.Retention{AgeMillis: heldMillis}) // These have expired in any case.
 	before := *log.View()
 	if heldMillis == 0 || before.Len() == 0 {

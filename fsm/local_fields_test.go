@@ -100,7 +100,7 @@ var localFields = map[string]localField{
 
 	// These are statistics, which views read and Apply only writes.
 	"fsm.State.changedCounters":     disposable,
-	"fsm.streamState.changedAt":     arbitrary,
+	"fsm.partition.changedAt":       arbitrary,
 	"fsm.State.occupied":            disposable,
 	"fsm.State.deadLettered":        perturbedBy(func(_ *rand.Rand, s *State) { clear(s.deadLettered) }),
 	"fsm.State.removals":            arbitrary,
@@ -256,7 +256,7 @@ var transientFields = []string{
 	"fsm.State.checkpointPending", "fsm.State.dispatchList", "fsm.State.current", "fsm.State.indexedChannels", "fsm.State.effect", "auth.Directory.denyAll",
 	"fsm.traversal.properties", "fsm.traversal.previewed", "fsm.traversal.keepsDelayed", "fsm.traversal.keepsExtraSteps",
 	"kernel.Digest.dirty", "kernel.DigestState.dirty", "kernel.DigestState.removed",
-	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.streamState.changed",
+	"fsm.queue.inDispatchList", "fsm.State.watch", "fsm.queue.watched", "fsm.streamSet.changed", "fsm.partition.changed",
 	"batch.Table.changed", "batch.Batch.listed",
 	"fsm.channel.ended", "fsm.channel.unackedIndex",
 	"fsm.settlement.isolationMillis", "fsm.settlement.timedOut", "command.NoteAct.Ref",

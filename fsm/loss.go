@@ -189,8 +189,8 @@ func (s *State) reportRefusedSend(v *vhost, c *command.Send, r *refusal) {
 // reportNoPartition reports a Kafka batch whose topic or partition does not exist, if that is why
 // it was refused.
 func (s *State) reportNoPartition(v *vhost, b *command.TopicBatch, r *refusal) {
-	if q := v.topic(b.Topic); q != nil && r.Topic == TopicUnknown {
-		s.reportInvalidBatch(q, b, lostRecords(b), r)
+	if t := v.topic(b.Topic); t != nil && r.Topic == TopicUnknown {
+		s.reportInvalidBatch(t, b, lostRecords(b), r)
 		return
 	}
 	s.reportMissing(v, LossNoTopic, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), r)
@@ -212,10 +212,10 @@ func UnverifiedRecords(claimed, sizeBytes int) int {
 
 // reportInvalidBatch reports a Kafka batch that does not fit the settings or the partitions of its
 // topic.
-func (s *State) reportInvalidBatch(p *queue, b *command.TopicBatch, messages int, r *refusal) {
-	s.reportLoss(p.vhost, Loss{
+func (s *State) reportInvalidBatch(p *partition, b *command.TopicBatch, messages int, r *refusal) {
+	s.reportLoss(p.queue.vhost, Loss{
 		Cause: LossInvalidBatch, Target: b.Topic, Messages: messages, Reason: r.Text,
-		Published: p.topic().counters.counts[PublishCount], HasPublished: true,
+		Published: p.topic().queue.counters.counts[PublishCount], HasPublished: true,
 	})
 }
 

@@ -368,8 +368,8 @@ func (x *exchange) reconfigure() {
 func (s *State) reconfigure(q *queue, args arguments.Queue) (timeoutChanged bool) {
 	old := q.args
 	if q.args = args; q.stream != nil {
-		s.trimStream(q)
-		s.reconfigurePartitions(q)
+		s.trimStream(q.stream)
+		s.reconfigurePartitions(q.stream)
 		return false
 	}
 	s.configureScheduler(q, &old.Scheduling)

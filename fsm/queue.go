@@ -30,7 +30,7 @@ type queue struct {
 	policyState
 	paused    bool         // deliveries are suspended
 	scheduler *scheduler   // nil unless the queue has keys or delivery limits
-	stream    *streamState // nil unless the queue is a stream
+	stream    *partition   // nil unless the queue is a stream
 	reports   reportCounts // derived
 
 	reportAllowance int64 // bytes that late reports may add to the job records; negative if borrowed
@@ -112,7 +112,7 @@ func (q *queue) delayed() int {
 // consumers have received and not acked.
 func (q *queue) stored() int {
 	if q.stream != nil {
-		return int(q.topicUsage().Messages)
+		return int(q.stream.topicUsage().Messages)
 	}
 	return q.ready() + q.delayed() + q.leased()
 }
@@ -406,7 +406,7 @@ func (s *State) dropQueue(q *queue, reason removalReason) {
 	s.closeWindow(q.ids)
 	s.dropScheduler(q)
 	if q.stream != nil {
-		s.dropStream(q, reason)
+		s.dropStream(q.stream, reason)
 	}
 	if ses := q.owner; ses != nil {
 		ses.exclusive = kernel.WithoutSerial(ses.exclusive, q)

@@ -130,9 +130,9 @@ func (q *queue) expiresMillis() int64 { return kernel.AddMillis(q.usedMillis, q.
 // onDeadline implements timed.
 func (q *queue) onDeadline(s *State) {
 	if q.stream != nil {
-		s.endJobPeriods(q)
-		s.trimStream(q)
-		s.batchProducers.Expire(q)
+		s.endJobPeriods(q.stream)
+		s.trimStream(q.stream)
+		s.batchProducers.Expire(q.stream)
 	}
 	if q.scheduler != nil {
 		s.wake(q)

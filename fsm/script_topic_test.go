@@ -62,8 +62,8 @@ func describeTopicReply(reply *TopicReply) string {
 // is SEQUENCE+RECORDS@OFFSET.
 func showProducers(text *strings.Builder, s *State) {
 	for _, b := range s.batchProducers.All() {
-		partition, _ := s.PartitionIndex(b.Partition.SerialNumber())
-		fmt.Fprintf(text, "producer %d in %s-%d epoch=%d", b.ID, b.Partition.(*queue).name, partition, b.Epoch)
+		index, _ := s.PartitionIndex(b.Partition.SerialNumber())
+		fmt.Fprintf(text, "producer %d in %s-%d epoch=%d", b.ID, b.Partition.(*partition).queue.name, index, b.Epoch)
 		for _, placed := range b.Batches {
 			fmt.Fprintf(text, " %d+%d@%d", placed.Sequence, placed.Count, placed.Offset)
 		}

@@ -119,7 +119,7 @@ func (q *queue) encodeOutline(dst []byte) []byte {
 	dst = record.PutText(record.PutUint(dst, q.owner.serialOrZero()), q.arguments)
 	dst = q.attributes.Encode(record.PutText(dst, q.overrides))
 	if q.stream != nil {
-		dst = record.PutUint(dst, uint64(q.PartitionCount()))
+		dst = record.PutUint(dst, uint64(q.stream.PartitionCount()))
 	}
 	return dst
 }
@@ -158,7 +158,7 @@ func (o *Outline) restore() (*State, error) {
 	for _, x := range s.collectObjects().exchanges {
 		x.ids = s.openWindow(x.vhost, x.serial, x.deduplication())
 	}
-	partitions := make(map[*queue]int)
+	partitions := make(map[*partition]int)
 	r.Records(func() { r.queueOutline(partitions) })
 	for _, q := range slices.Clone(s.streams.all) { // New serials keep this list sorted only now.
 		s.growTopic(q, partitions[q])
@@ -169,7 +169,7 @@ func (o *Outline) restore() (*State, error) {
 
 // queueOutline reads what queue.encodeOutline wrote, and adds the queue as if it were new. It
 // notes how many partitions a stream must get.
-func (r *restorer) queueOutline(partitions map[*queue]int) {
+func (r *restorer) queueOutline(partitions map[*partition]int) {
 	q := &queue{serial: r.Serial(), vhost: r.vhostNamed(), name: r.Text()}
 	flag := r.Flags()
 	q.durable, q.autoDelete = flag(0), flag(1)
@@ -185,6 +185,6 @@ func (r *restorer) queueOutline(partitions map[*queue]int) {
 	q.args = args
 	r.s.insertQueue(q)
 	if q.stream != nil {
-		partitions[q] = int(r.Uint(PartitionsMax))
+		partitions[q.stream] = int(r.Uint(PartitionsMax))
 	}
 }

@@ -77,8 +77,8 @@ func (s *State) leaveOldCluster() {
 		kind.refound(s)
 	}
 	s.store.MarkRedelivered()
-	for _, q := range s.jobStreams() {
-		s.yieldJobRecords(q.vhost) // A salvage may have added messages.
+	for _, p := range s.jobStreams() {
+		s.yieldJobRecords(p.queue.vhost) // A salvage may have added messages.
 	}
 }
 

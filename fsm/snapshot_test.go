@@ -86,10 +86,10 @@ func TestRestoreOfContradictoryObjects(t *testing.T) {
 			v.jobs = jobRecords{stream: v.jobs.stream}
 		}, record.ErrReference},
 		"job records with a list of messages": {func(s *State, v *vhost) {
-			s.addGeneration(v.jobs.stream, s.env.NextSerial())
+			s.addGeneration(v.jobs.stream.queue, s.env.NextSerial())
 		}, record.ErrReference},
 		"period above the age limit": {func(_ *State, v *vhost) { v.jobs.periods[0].forMillis++ }, record.ErrValue},
-		"period without a deadline":  {func(_ *State, v *vhost) { v.jobs.stream.DeadlineMillis = 0 }, record.ErrValue},
+		"period without a deadline":  {func(_ *State, v *vhost) { v.jobs.stream.queue.DeadlineMillis = 0 }, record.ErrValue},
 		"period at level 5":          {func(s *State, _ *vhost) { s.env.Level = feature.Level5 }, record.ErrValue},
 		"report without a queue":     {func(_ *State, v *vhost) { v.reports.byID.reports[0].queue = v.serial }, record.ErrReference},
 		"two reports for one job":    {func(_ *State, v *vhost) { v.reports.byID.reports[0].jobID = "y" }, record.ErrReference},

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
@@ -11,16 +12,21 @@ import (
 )
 
 // A stream keeps its messages after they have been read. It shares its name, bindings, permissions
-// and policies with queues, so it is a queue object whose stream field is set. As a destination it
-// has its own type, streamDestination. Its messages never enter the store. They go to segment files
-// through Options.Streams, and the state holds only a description of those files (see package
-// stream).
+// and policies with queues, so a queue object holds those. Everything else is in its partitions.
+// Code that finds a name asks once whether it is a stream, and then works with a partition. A
+// stream's messages never enter the store. They go to segment files through Options.Streams, and
+// the state holds only a description of those files (see package stream).
 //
 // Consumers read the files on their own node, outside the log. The state machine only registers
 // them, says where they start, and stores the offsets of named consumers (stream_consumer.go).
 
-// streamState is what a stream has in addition to a queue's fields.
-type streamState struct {
+// partition is one log of a stream, with its readers' offsets. Partition 0 also stands for the
+// whole stream, and owns the others (see topic.go).
+type partition struct {
+	// queue has the partition's serial, name and settings. It is the object that snapshots, the
+	// digest and timers know.
+	queue *queue
+
 	log     stream.Log
 	offsets []*storedOffset // sorted by name
 	counted Usage           // what the virtual host's usage includes for this stream (derived)
@@ -30,10 +36,10 @@ type streamState struct {
 	changedAt uint64
 
 	// These fields belong to Kafka topics (see topic.go).
-	idPrefix  uint64   // see queue.TopicID
-	owner     *queue   // partition 0, or nil if this is partition 0
-	further   []*queue // the partitions from 1 on; set only in partition 0
-	olderEnds []uint64 // see topic_growth.go
+	idPrefix  uint64       // see TopicID
+	owner     *partition   // partition 0, or nil if this is partition 0
+	further   []*partition // the partitions from 1 on; set only in partition 0
+	olderEnds []uint64     // see topic_growth.go
 	producers kafkaproducer.Set
 	// forgottenProducer is like that of the State, but applies only to this partition.
 	forgottenProducer uint64
@@ -41,8 +47,8 @@ type streamState struct {
 
 // streamSet lists the streams of all virtual hosts.
 type streamSet struct {
-	all     []*queue      // sorted by serial (derived)
-	changed []*queue      // created, changed or deleted by the current entry (node-local)
+	all     []*partition  // sorted by serial (derived)
+	changed []*partition  // created, changed or deleted by the current entry (node-local)
 	writer  stream.Writer // node-local
 
 	writtenBytes uint64 // see State.StreamBytesWritten
@@ -55,72 +61,92 @@ const StreamCopyBytesMax = 256 << 20
 // workPerStreamKiB is the work to checksum a KiB and to copy it towards a segment file.
 const workPerStreamKiB = 50
 
-func (s *State) addStream(q *queue) {
-	q.stream = &streamState{log: stream.NewLog(q.serial), idPrefix: s.seed.topicPrefix}
-	q.stream.forgottenProducer = s.inheritedMark(q)
-	s.streams.all = append(s.streams.all, q)
+// addStream gives a new queue object its partition.
+func (s *State) addStream(q *queue) *partition {
+	p := &partition{queue: q, log: stream.NewLog(q.serial), idPrefix: s.seed.topicPrefix}
+	p.forgottenProducer = s.inheritedMark(p)
+	q.stream = p
+	s.streams.all = append(s.streams.all, p)
 	q.vhost.meter.Add(kernel.Partitions, partitionBytes)
-	s.streamChanged(q)
+	s.streamChanged(p)
+	return p
 }
 
-func (s *State) dropStream(q *queue, reason removalReason) {
-	s.removals[reason] += q.stream.log.View().Messages()
-	if !q.isFurtherPartition() {
-		s.feeds.DropTopic(q.vhost.name, q.name, (*hostedStream)(q))
+// SerialNumber implements kernel.HasSerial.
+func (p *partition) SerialNumber() uint64 { return p.queue.serial }
+
+// label names the partition's stream in a refusal.
+func (p *partition) label() string { return queueLabel(p.queue.name, p.queue.vhost) }
+
+// settings returns the settings of the partition's stream.
+func (p *partition) settings() *arguments.Stream { return &p.queue.args.Stream }
+
+// streamNamed returns partition 0 of a stream, or nil if the name is not that of a stream.
+func (v *vhost) streamNamed(name string) *partition {
+	if q := v.queues[name]; q != nil {
+		return q.stream
 	}
-	s.dropFurtherPartitions(q, reason)
-	s.releaseGroupOffsets(q)
-	s.batchProducers.DropPartition(q)
-	s.keepMark(q)
-	s.unlistStream(q)
+	return nil
+}
+
+func (s *State) dropStream(p *partition, reason removalReason) {
+	s.removals[reason] += p.log.View().Messages()
+	if !p.isFurtherPartition() {
+		s.feeds.DropTopic(p.queue.vhost.name, p.queue.name, (*hostedStream)(p))
+	}
+	s.dropFurtherPartitions(p, reason)
+	s.releaseGroupOffsets(p)
+	s.batchProducers.DropPartition(p)
+	s.keepMark(p)
+	s.unlistStream(p)
 }
 
 // unlistStream finishes the deletion of a stream that is marked as removed.
-func (s *State) unlistStream(q *queue) {
-	s.streams.all = kernel.WithoutSerial(s.streams.all, q)
-	q.vhost.meter.Add(kernel.Partitions, -partitionBytes)
-	q.vhost.meter.Add(kernel.Offsets, -q.stream.namesMemory())
-	s.streamChanged(q)
+func (s *State) unlistStream(p *partition) {
+	s.streams.all = kernel.WithoutSerial(s.streams.all, p)
+	p.queue.vhost.meter.Add(kernel.Partitions, -partitionBytes)
+	p.queue.vhost.meter.Add(kernel.Offsets, -p.namesMemory())
+	s.streamChanged(p)
 }
 
 // streamChanged records that a stream's segments have changed, for publishStreams.
-func (s *State) streamChanged(q *queue) {
-	s.env.MarkDirty(q)
-	s.recountStream(q)
-	if !q.stream.changed {
-		q.stream.changed = true
-		s.streams.changed = append(s.streams.changed, q)
+func (s *State) streamChanged(p *partition) {
+	s.env.MarkDirty(p.queue)
+	s.recountStream(p)
+	if !p.changed {
+		p.changed = true
+		s.streams.changed = append(s.streams.changed, p)
 	}
 }
 
 // usage returns the number of the stream's messages and the size of its files.
-func (st *streamState) usage() Usage {
-	view := st.log.View()
+func (p *partition) usage() Usage {
+	view := p.log.View()
 	return Usage{Messages: int64(view.Messages()), Bytes: view.Bytes}
 }
 
 // recountStream updates the usage of a stream's virtual host.
-func (s *State) recountStream(q *queue) {
-	q.vhost.usage.Sub(q.stream.counted)
-	q.stream.counted = Usage{}
-	if !q.Removed() && !q.isJobStream() {
-		q.stream.counted = q.stream.usage()
+func (s *State) recountStream(p *partition) {
+	p.queue.vhost.usage.Sub(p.counted)
+	p.counted = Usage{}
+	if !p.queue.Removed() && !p.queue.isJobStream() {
+		p.counted = p.usage()
 	}
-	q.vhost.usage.Add(q.stream.counted)
+	p.queue.vhost.usage.Add(p.counted)
 }
 
 // publishStreams tells Options.Streams what the current entry has changed. Readers therefore see
 // all messages of a transaction or none.
 func (s *State) publishStreams() {
-	for _, q := range s.streams.changed {
-		q.stream.changed = false
-		q.topic().stream.changedAt = s.index
+	for _, p := range s.streams.changed {
+		p.changed = false
+		p.topic().changedAt = s.index
 		switch sink := s.options.Streams; {
 		case sink == nil:
-		case q.Removed():
-			sink.Remove(q.serial)
+		case p.queue.Removed():
+			sink.Remove(p.queue.serial)
 		default:
-			sink.Publish(*q.stream.log.View())
+			sink.Publish(*p.log.View())
 		}
 	}
 	clear(s.streams.changed)
@@ -128,47 +154,47 @@ func (s *State) publishStreams() {
 }
 
 // appendToStream appends a message and cannot fail. Priorities, TTLs and delays do not apply.
-func (s *State) appendToStream(q *queue, c *store.Content, flags messageFlags) {
+func (s *State) appendToStream(p *partition, c *store.Content, flags messageFlags) {
 	m := stream.Message{Exchange: c.Exchange, RoutingKey: c.RoutingKey, Properties: flags.visibleProperties(c.Properties), Body: c.Body}
-	s.count(&q.counters, q.serial, PublishCount, 1)
-	s.writeToStream(s.partitionFor(q, &m), &m)
+	s.count(&p.queue.counters, p.queue.serial, PublishCount, 1)
+	s.writeToStream(s.partitionFor(p, &m), &m)
 }
 
 // writeToStream appends a message to a stream's segments, and applies its retention.
-func (s *State) writeToStream(q *queue, m *stream.Message) {
+func (s *State) writeToStream(p *partition, m *stream.Message) {
 	s.env.Work += workPerStreamKiB * (len(m.Properties) + len(m.Body)) >> 10
-	before := q.stream.log.View().Bytes
-	q.stream.log.Append(&s.streams.writer, m, s.env.NowMillis, q.args.Stream.Retention)
-	s.afterWrite(q, before)
+	before := p.log.View().Bytes
+	p.log.Append(&s.streams.writer, m, s.env.NowMillis, p.settings().Retention)
+	s.afterWrite(p, before)
 }
 
 // afterWrite accounts for an append to a stream that had beforeBytes, and applies its retention.
-func (s *State) afterWrite(q *queue, beforeBytes int64) {
+func (s *State) afterWrite(p *partition, beforeBytes int64) {
 	if s.env.Level >= feature.Level5 {
-		s.streams.writtenBytes += uint64(q.stream.log.View().Bytes - beforeBytes)
+		s.streams.writtenBytes += uint64(p.log.View().Bytes - beforeBytes)
 	}
-	s.streamChanged(q)
-	s.trimStream(q)
+	s.streamChanged(p)
+	s.trimStream(p)
 }
 
 // trimStream applies a stream's retention, and sets the deadline for its oldest segment.
-func (s *State) trimStream(q *queue) {
-	log, retention := &q.stream.log, q.args.Stream.Retention
+func (s *State) trimStream(p *partition) {
+	log, retention := &p.log, p.settings().Retention
 	if dropped := log.Trim(s.env.NowMillis, retention); dropped > 0 {
-		s.afterTrim(q, dropped)
+		s.afterTrim(p, dropped)
 	}
 	if dueMillis, ok := retention.Due(log.View()); ok {
-		s.env.Arm(q, dueMillis)
+		s.env.Arm(p.queue, dueMillis)
 	}
 }
 
 // afterTrim accounts for the removal of a stream's oldest messages, and of some segments.
-func (s *State) afterTrim(q *queue, segments int) {
-	s.env.Work += kernel.WorkCopy * (segments + len(q.stream.offsets))
-	for _, o := range q.stream.offsets {
-		o.skipTo(q.stream.log.View().First())
+func (s *State) afterTrim(p *partition, segments int) {
+	s.env.Work += kernel.WorkCopy * (segments + len(p.offsets))
+	for _, o := range p.offsets {
+		o.skipTo(p.log.View().First())
 	}
-	s.streamChanged(q)
+	s.streamChanged(p)
 }
 
 // countStreams returns the number of streams among a message's destinations.
@@ -222,8 +248,8 @@ func (ses *session) accessQueueFor(method, name string) (*queue, *refusal) {
 // Streams describes the segments of all streams, in order of serial.
 func (s *State) Streams() []stream.View {
 	views := slices.Grow([]stream.View(nil), len(s.streams.all))
-	for _, q := range s.streams.all {
-		views = append(views, *q.stream.log.View())
+	for _, p := range s.streams.all {
+		views = append(views, *p.log.View())
 	}
 	return views
 }

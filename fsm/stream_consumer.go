@@ -38,45 +38,45 @@ func (o *storedOffset) skipTo(first uint64) {
 }
 
 // findOffset returns the stored offset of a name, or nil and the place where it would be.
-func (st *streamState) findOffset(name string) (o *storedOffset, at int) {
-	at, found := slices.BinarySearchFunc(st.offsets, name, func(o *storedOffset, name string) int { return strings.Compare(o.name, name) })
+func (p *partition) findOffset(name string) (o *storedOffset, at int) {
+	at, found := slices.BinarySearchFunc(p.offsets, name, func(o *storedOffset, name string) int { return strings.Compare(o.name, name) })
 	if found {
-		o = st.offsets[at]
+		o = p.offsets[at]
 	}
 	return o, at
 }
 
 // checkName checks that a stream has a consumer name or can get it.
-func (q *queue) checkName(name string) *refusal {
-	switch o, _ := q.stream.findOffset(name); {
+func (p *partition) checkName(name string) *refusal {
+	switch o, _ := p.findOffset(name); {
 	case name == "":
 		return refuse(PreconditionFailed, "the consumer name must not be empty")
-	case o == nil && len(q.stream.offsets) >= StreamNamesMax:
-		return refuse(PreconditionFailed, "%s already has %d consumer names; delete those that are no longer used", queueLabel(q.name, q.vhost), StreamNamesMax)
+	case o == nil && len(p.offsets) >= StreamNamesMax:
+		return refuse(PreconditionFailed, "%s already has %d consumer names; delete those that are no longer used", p.label(), StreamNamesMax)
 	case o == nil:
-		return q.vhost.meter.Check(kernel.Offsets, consumergroup.NameBytes(name))
+		return p.queue.vhost.meter.Check(kernel.Offsets, consumergroup.NameBytes(name))
 	}
 	return nil
 }
 
 // ensureOffset returns the stored offset of a name. A new name starts at the given position.
-func (s *State) ensureOffset(q *queue, name string, start stream.Position) *storedOffset {
-	o, at := q.stream.findOffset(name)
+func (s *State) ensureOffset(p *partition, name string, start stream.Position) *storedOffset {
+	o, at := p.findOffset(name)
 	if o == nil {
 		epoch := s.env.NextSerial()
 		o = &storedOffset{name: name, epoch: epoch, activeEpoch: epoch, position: start, movedMillis: s.env.NowMillis}
-		q.stream.offsets = slices.Insert(q.stream.offsets, at, o)
-		q.vhost.meter.Add(kernel.Offsets, consumergroup.NameBytes(name))
-		s.env.MarkDirty(q)
+		p.offsets = slices.Insert(p.offsets, at, o)
+		p.queue.vhost.meter.Add(kernel.Offsets, consumergroup.NameBytes(name))
+		s.env.MarkDirty(p.queue)
 	}
 	return o
 }
 
 // deleteOffset removes the stored offset of a name, which must exist.
-func (q *queue) deleteOffset(name string) {
-	_, at := q.stream.findOffset(name)
-	q.stream.offsets = slices.Delete(q.stream.offsets, at, at+1)
-	q.vhost.meter.Add(kernel.Offsets, -consumergroup.NameBytes(name))
+func (p *partition) deleteOffset(name string) {
+	_, at := p.findOffset(name)
+	p.offsets = slices.Delete(p.offsets, at, at+1)
+	p.queue.vhost.meter.Add(kernel.Offsets, -consumergroup.NameBytes(name))
 }
 
 // streamConsumePlan is the part of a validated basic.consume that is specific to streams.
@@ -88,15 +88,15 @@ type streamConsumePlan struct {
 
 // checkStreamConsume validates a consumer of a stream. Errors that RabbitMQ also reports use its
 // texts.
-func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (plan streamConsumePlan, r *refusal) {
-	partition, r := s.choosePartition(c, q)
+func (s *State) checkStreamConsume(ch *channel, c *command.Consume, t *partition) (plan streamConsumePlan, r *refusal) {
+	choice, r := s.choosePartition(c, t)
 	if r != nil {
 		return plan, r
 	}
-	q = q.partition(partition.index)
-	label := queueLabel(q.name, q.vhost)
-	args, fault := arguments.ParseStreamConsumer(kernel.TableOf(c.Arguments), label, q.stream.log.View(), s.env.NowMillis, s.env.Level)
-	plan = streamConsumePlan{name: args.Name, start: args.Start, partition: partition}
+	t = t.partition(choice.index)
+	label := t.label()
+	args, fault := arguments.ParseStreamConsumer(kernel.TableOf(c.Arguments), label, t.log.View(), s.env.NowMillis, s.env.Level)
+	plan = streamConsumePlan{name: args.Name, start: args.Start, partition: choice}
 	switch {
 	case fault != "":
 		r = refuseFault(fault)
@@ -105,7 +105,7 @@ func (s *State) checkStreamConsume(ch *channel, c *command.Consume, q *queue) (p
 	case c.NoAck:
 		r = refuseSession(NotImplemented, "automatic acknowledgement not supported by stream %s", label)
 	case args.Named:
-		r = cmp.Or(q.checkName(args.Name), s.checkNoActiveGroup(q, args.Name))
+		r = cmp.Or(t.checkName(args.Name), s.checkNoActiveGroup(t, args.Name))
 	}
 	return plan, r
 }
@@ -139,7 +139,7 @@ func (s *State) activate(c *consumer) {
 	o := c.offset
 	o.epoch = s.env.NextSerial()
 	o.activeEpoch = o.epoch
-	s.env.MarkDirty(c.source())
+	s.env.MarkDirty(c.source().queue)
 	s.resume(o)
 }
 
@@ -160,7 +160,7 @@ type StreamStart struct {
 }
 
 func (s *State) emitStart(c *consumer, start StreamStart) {
-	start.Stream, start.End = c.source().serial, c.source().stream.log.View().Next
+	start.Stream, start.End = c.source().queue.serial, c.source().log.View().Next
 	if c.partition.index > 0 {
 		start.Topic = c.queue.serial
 	}
@@ -174,43 +174,46 @@ func (s *State) emitStart(c *consumer, start StreamStart) {
 // epoch only through a consumer. A consumer that has been canceled may still commit until another
 // one becomes active, since its acks show that the messages were processed.
 func (s *State) commitOffset(ch *channel, c *command.CommitOffset, _ struct{}) {
-	q, o := ch.session.vhost.offsetOf(c)
+	p, o := ch.session.vhost.offsetOf(c)
 	_, epoch := splitEpoch(c)
-	if o == nil || o.epoch != epoch || c.Offset < o.position.Offset || c.Offset > q.stream.log.View().Next {
+	if o == nil || o.epoch != epoch || c.Offset < o.position.Offset || c.Offset > p.log.View().Next {
 		return
 	}
 	o.position, o.movedMillis = stream.Position{Offset: c.Offset}, s.env.NowMillis
-	s.env.MarkDirty(q)
+	s.env.MarkDirty(p.queue)
 }
 
 // checkTxCommitOffset refuses a transaction that acks messages that were delivered before another
 // consumer took over. Otherwise, both consumers would publish their results for those messages.
 func (ch *channel) checkTxCommitOffset(c *command.CommitOffset) *refusal {
 	_, epoch := splitEpoch(c)
-	if q, o := ch.session.vhost.offsetOf(c); o != nil && epoch < o.activeEpoch {
-		return refuse(PreconditionFailed, "transaction refused: another consumer has taken over the name '%s' in %s and will receive the acknowledged messages again", c.Name, queueLabel(q.name, q.vhost))
+	if p, o := ch.session.vhost.offsetOf(c); o != nil && epoch < o.activeEpoch {
+		return refuse(PreconditionFailed, "transaction refused: another consumer has taken over the name '%s' in %s and will receive the acknowledged messages again", c.Name, p.label())
 	}
 	return nil
 }
 
 // offsetOf returns the partition and the stored offset of a commit. The offset is nil if either of
 // them has been deleted.
-func (v *vhost) offsetOf(c *command.CommitOffset) (q *queue, o *storedOffset) {
-	partition, _ := splitEpoch(c)
-	q = v.queues[c.Queue]
-	if q == nil || q.stream == nil || partition >= q.PartitionCount() {
+func (v *vhost) offsetOf(c *command.CommitOffset) (t *partition, o *storedOffset) {
+	index, _ := splitEpoch(c)
+	t = v.streamNamed(c.Queue)
+	if t == nil || index >= t.PartitionCount() {
 		return nil, nil
 	}
-	q = q.partition(partition)
-	o, _ = q.stream.findOffset(c.Name)
-	return q, o
+	t = t.partition(index)
+	o, _ = t.findOffset(c.Name)
+	return t, o
 }
 
 // accessStream looks up a stream and checks that the session may read it.
-func (p *principal) accessStream(name string) (*queue, *refusal) {
+func (p *principal) accessStream(name string) (*partition, *refusal) {
 	q, r := p.accessQueueOrStream(read, name)
-	if r == nil && q.stream == nil {
+	switch {
+	case r != nil:
+		return nil, r
+	case q.stream == nil:
 		return nil, refuse(PreconditionFailed, "%s is not a stream", queueLabel(q.name, q.vhost))
 	}
-	return q, r
+	return q.stream, nil
 }

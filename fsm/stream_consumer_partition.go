@@ -31,20 +31,20 @@ func splitEpoch(c *command.CommitOffset) (partition int, epoch uint64) {
 }
 
 // source returns the partition that a consumer of a stream reads.
-func (c *consumer) source() *queue { return c.queue.partition(c.partition.index) }
+func (c *consumer) source() *partition { return c.queue.stream.partition(c.partition.index) }
 
 // choosePartition validates the partition in a consumer's arguments.
-func (s *State) choosePartition(c *command.Consume, q *queue) (choice partitionChoice, r *refusal) {
+func (s *State) choosePartition(c *command.Consume, t *partition) (choice partitionChoice, r *refusal) {
 	if s.env.Level < feature.Level5 {
 		return choice, nil
 	}
-	label := queueLabel(q.name, q.vhost)
+	label := t.label()
 	index, fault := arguments.ParseStreamPartition(kernel.TableOf(c.Arguments), label)
-	switch count := q.PartitionCount(); {
+	switch count := t.PartitionCount(); {
 	case fault != "":
 		return choice, refuseFault(fault)
 	case index >= int64(count):
-		return choice, noSuchPartition(q, index)
+		return choice, noSuchPartition(t, index)
 	case index >= 0:
 		return partitionChoice{given: true, index: int(index)}, nil
 	case count > 1:
@@ -55,15 +55,15 @@ func (s *State) choosePartition(c *command.Consume, q *queue) (choice partitionC
 	return choice, nil
 }
 
-func noSuchPartition(q *queue, index int64) *refusal {
+func noSuchPartition(t *partition, index int64) *refusal {
 	return refuse(NotFound, "no partition %d in %s, whose last partition is %d",
-		index, queueLabel(q.name, q.vhost), q.PartitionCount()-1)
+		index, t.label(), t.PartitionCount()-1)
 }
 
 // cancelUnpartitioned cancels the consumers of a topic that have not chosen a partition.
-func (s *State) cancelUnpartitioned(q *queue) {
+func (s *State) cancelUnpartitioned(p *partition) {
 	// The newest comes first, so that no consumer takes over a name in between.
-	for _, c := range slices.Backward(slices.Clone(q.consumers)) {
+	for _, c := range slices.Backward(slices.Clone(p.queue.consumers)) {
 		s.env.Work += kernel.WorkObject
 		if !c.partition.given {
 			s.serverCancel(c)
@@ -78,9 +78,9 @@ func (p partitionChoice) encode(dst []byte) []byte {
 	return record.PutUintField(dst, fieldConsumerPartition, uint64(p.index)+1)
 }
 
-func (r *restorer) partitionChoice(q *queue) partitionChoice {
+func (r *restorer) partitionChoice(t *partition) partitionChoice {
 	n := r.UintField(fieldConsumerPartition)
-	if n > uint64(q.PartitionCount()) {
+	if n > uint64(t.PartitionCount()) {
 		r.Fail(record.ErrReference)
 	}
 	if n == 0 || r.Err != nil {

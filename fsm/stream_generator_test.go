@@ -33,7 +33,7 @@ func (g *entryGenerator) streamCommand(o command.Origin, ref command.Ref) comman
 		if g.chance("named", 75) {
 			arguments = arguments.With(stream.ArgConsumerName, consumerName)
 		}
-		if q.PartitionCount() > 1 && g.chance("partition", 90) {
+		if q.stream.PartitionCount() > 1 && g.chance("partition", 90) {
 			arguments = arguments.With(stream.ArgPartition, int64(g.n("partition", 0, 2)))
 		}
 		return &command.Consume{Ref: ref, Queue: name, Tag: fmt.Sprint("s", g.n("tag", 1, 1000)), Arguments: arguments.Append(nil), GrantMessages: 9, GrantBytes: 99}

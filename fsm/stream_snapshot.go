@@ -12,12 +12,12 @@ import (
 // contains only these descriptions, so the caller must store the segment files with it.
 func (sn *Snapshot) Streams() []stream.View { return sn.streams }
 
-// encode appends what a stream adds to the encoding of its queue. A nil state adds nothing.
-func (st *streamState) encode(dst []byte) []byte {
-	if st == nil {
+// encode appends what a stream adds to the encoding of its queue. A nil partition adds nothing.
+func (p *partition) encode(dst []byte) []byte {
+	if p == nil {
 		return dst
 	}
-	v := st.log.View()
+	v := p.log.View()
 	dst = record.PutUint(record.PutUint(dst, v.FirstStored()), uint64(v.Len()))
 	for s := range v.Segments() {
 		dst = record.PutInt(record.PutInt(record.PutUint(dst, s.Next-s.First), s.FirstMillis), s.LastMillis)
@@ -27,15 +27,15 @@ func (st *streamState) encode(dst []byte) []byte {
 	for _, e := range v.Index {
 		dst = record.PutUint(record.PutInt(record.PutUint(dst, e.Offset), e.TimeMillis), uint64(e.Position))
 	}
-	dst = record.PutUint(dst, uint64(len(st.offsets)))
-	for _, o := range st.offsets {
+	dst = record.PutUint(dst, uint64(len(p.offsets)))
+	for _, o := range p.offsets {
 		dst = record.PutUint(record.PutUint(record.PutText(dst, o.name), o.epoch), o.activeEpoch)
 		dst = record.PutInt(record.PutUint(dst, o.position.Offset), o.position.TimeMillis)
 		dst = record.PutUint(record.PutInt(dst, o.movedMillis), o.missed)
 	}
-	dst = record.PutUintField(encodeTopicFields(dst, v), fieldQueueIDPrefix, st.idPrefix)
-	dst = record.PutUintField(dst, fieldQueueForgottenProducer, st.forgottenProducer)
-	dst = encodeOlderEnds(dst, st.olderEnds)
+	dst = record.PutUintField(encodeTopicFields(dst, v), fieldQueueIDPrefix, p.idPrefix)
+	dst = record.PutUintField(dst, fieldQueueForgottenProducer, p.forgottenProducer)
+	dst = encodeOlderEnds(dst, p.olderEnds)
 	return encodeTransactionFields(encodeSegmentCounts(dst, v), v)
 }
 
@@ -91,11 +91,11 @@ func (r *restorer) transactionFields(v *stream.View) {
 	})
 }
 
-// stream reads what streamState.encode wrote.
+// stream reads what partition.encode wrote.
 func (r *restorer) stream(q *queue) {
 	view := r.streamView(q.serial)
-	q.stream = &streamState{}
-	r.s.streams.all = append(r.s.streams.all, q)
+	q.stream = &partition{queue: q}
+	r.s.streams.all = append(r.s.streams.all, q.stream)
 	for n := r.Count(); n > 0 && r.Err == nil; n-- {
 		o := &storedOffset{name: r.Text(), epoch: r.Serial(), activeEpoch: r.Serial(), position: stream.Position{Offset: r.Uint(math.MaxInt64), TimeMillis: r.Int()}}
 		o.movedMillis, o.missed = r.Int(), r.Uint(math.MaxUint64)
@@ -112,7 +112,7 @@ func (r *restorer) stream(q *queue) {
 		r.Fail(err)
 	}
 	q.stream.log = log
-	r.s.recountStream(q)
+	r.s.recountStream(q.stream)
 	if !q.stream.offsetsValid() {
 		r.Fail(record.ErrValue)
 	}
@@ -158,9 +158,9 @@ func (r *restorer) consumerName(c *consumer) {
 		return
 	}
 	name := r.Text()
-	c.partition = r.partitionChoice(c.queue)
+	c.partition = r.partitionChoice(c.queue.stream)
 	if name != "" {
-		if c.offset, _ = c.source().stream.findOffset(name); c.offset == nil {
+		if c.offset, _ = c.source().findOffset(name); c.offset == nil {
 			r.Fail(record.ErrReference)
 			return
 		}
@@ -170,9 +170,9 @@ func (r *restorer) consumerName(c *consumer) {
 
 // offsetsValid reports whether the stored offsets are sorted by name, have consistent epochs and
 // lie within the stream.
-func (st *streamState) offsetsValid() bool {
-	v, previous := st.log.View(), ""
-	for _, o := range st.offsets {
+func (p *partition) offsetsValid() bool {
+	v, previous := p.log.View(), ""
+	for _, o := range p.offsets {
 		if o.name <= previous || o.activeEpoch > o.epoch || o.position.Offset < v.First() || o.position.Offset > v.Next {
 			return false
 		}
@@ -183,7 +183,7 @@ func (st *streamState) offsetsValid() bool {
 
 // checkStream verifies the invariants of a queue that may be a stream.
 func (k *checker) checkStream(q *queue) {
-	if q.args.Stream.On != (q.stream != nil) || slices.Contains(k.s.streams.all, q) != (q.stream != nil) {
+	if q.args.Stream.On != (q.stream != nil) || slices.Contains(k.s.streams.all, q.stream) != (q.stream != nil) {
 		k.Failf("queue %d is only partly a stream", q.serial)
 	}
 	if q.stream == nil {
@@ -205,7 +205,7 @@ func (k *checker) checkStream(q *queue) {
 		k.Failf("stream %d has an invalid stored offset", q.serial)
 	}
 	for _, o := range q.stream.offsets {
-		named := slices.DeleteFunc(slices.Clone(q.topic().consumers), func(c *consumer) bool { return c.offset != o })
+		named := slices.DeleteFunc(slices.Clone(q.stream.topic().queue.consumers), func(c *consumer) bool { return c.offset != o })
 		if !slices.Equal(named, o.consumers) {
 			k.Failf("the name %q of stream %d lists the wrong consumers", o.name, q.serial)
 		}

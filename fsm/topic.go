@@ -11,10 +11,10 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-// Every stream with a valid topic name is a Kafka topic. The stream's queue object is partition 0,
-// and owns the further partitions. Each of those is a queue object with the same name and its own
-// serial, log and stored offsets. It has no generations, and is not among the virtual host's queues
-// or routing targets. Its args are a copy of its topic's.
+// Every stream with a valid topic name is a Kafka topic. Partition 0 owns the further partitions.
+// Each of those has a queue object with the same name and its own serial. That object has no
+// generations, and is not among the virtual host's queues or routing targets. Its args are a copy
+// of its topic's.
 
 const (
 	// PartitionsMax is the number of partitions that one topic can have.
@@ -33,86 +33,85 @@ func IsTopicName(name string) bool {
 }
 
 // topic returns partition 0 of the topic with a name, or nil if there is no such topic.
-func (v *vhost) topic(name string) *queue {
-	if q := v.queues[name]; q != nil && q.stream != nil && IsTopicName(name) {
-		return q
+func (v *vhost) topic(name string) *partition {
+	if t := v.streamNamed(name); t != nil && IsTopicName(name) {
+		return t
 	}
 	return nil
 }
 
 // PartitionCount returns the number of partitions of a stream that is partition 0.
-func (q *queue) PartitionCount() int { return 1 + len(q.stream.further) }
+func (p *partition) PartitionCount() int { return 1 + len(p.further) }
 
 // partition returns a partition of a stream that is partition 0, or nil if there is no such one.
-func (q *queue) partition(index int) *queue {
+func (p *partition) partition(index int) *partition {
 	switch {
 	case index == 0:
-		return q
-	case index < 0 || index >= q.PartitionCount():
+		return p
+	case index < 0 || index >= p.PartitionCount():
 		return nil
 	}
-	return q.stream.further[index-1]
+	return p.further[index-1]
 }
 
 // partitions iterates over the partitions of a stream that is partition 0, with their indexes.
-func (q *queue) partitions(yield func(int, *queue) bool) {
-	for i := 0; i < q.PartitionCount() && yield(i, q.partition(i)); i++ {
+func (p *partition) partitions(yield func(int, *partition) bool) {
+	for i := 0; i < p.PartitionCount() && yield(i, p.partition(i)); i++ {
 	}
 }
 
-// topic returns partition 0 of the stream that q is a partition of.
-func (q *queue) topic() *queue { return cmp.Or(q.stream.owner, q) }
+// topic returns partition 0 of the stream that p is a partition of.
+func (p *partition) topic() *partition { return cmp.Or(p.owner, p) }
 
-// isFurtherPartition reports whether the stream q is a partition other than 0.
-func (q *queue) isFurtherPartition() bool { return q.stream.owner != nil }
+// isFurtherPartition reports whether p is a partition other than 0.
+func (p *partition) isFurtherPartition() bool { return p.owner != nil }
 
 // partitionFor returns the partition that takes a message that was routed to a stream.
-func (s *State) partitionFor(q *queue, m *stream.Message) *queue {
-	if q.PartitionCount() == 1 {
-		return q
+func (s *State) partitionFor(t *partition, m *stream.Message) *partition {
+	if t.PartitionCount() == 1 {
+		return t
 	}
 	s.env.Work += workKey + len(m.Properties)/propertyBytesPerWork
-	return q.partition(stream.PartitionFor(m, q.name, q.PartitionCount()))
+	return t.partition(stream.PartitionFor(m, t.queue.name, t.PartitionCount()))
 }
 
 // topicUsage adds up the usage of the partitions of a stream that is partition 0.
-func (q *queue) topicUsage() (total Usage) {
-	for _, p := range q.partitions {
-		total.Add(p.stream.usage())
+func (p *partition) topicUsage() (total Usage) {
+	for _, part := range p.partitions {
+		total.Add(part.usage())
 	}
 	return total
 }
 
 // growTopic adds partitions until the topic has total.
-func (s *State) growTopic(q *queue, total int) {
-	for q.PartitionCount() < total {
+func (s *State) growTopic(t *partition, total int) {
+	for t.PartitionCount() < total {
 		s.env.Work += workPartition
-		p := &queue{serial: s.env.NextSerial(), vhost: q.vhost, name: q.name, args: q.args}
-		s.addStream(p)
-		q.adopt(p)
+		added := &queue{serial: s.env.NextSerial(), vhost: t.queue.vhost, name: t.queue.name, args: t.queue.args}
+		t.adopt(s.addStream(added))
 	}
 }
 
-func (q *queue) adopt(p *queue) {
-	p.stream.owner = q
-	q.stream.further = append(q.stream.further, p)
+func (p *partition) adopt(other *partition) {
+	other.owner = p
+	p.further = append(p.further, other)
 }
 
 // reconfigurePartitions gives the further partitions the settings of their topic.
-func (s *State) reconfigurePartitions(q *queue) {
-	for _, p := range q.stream.further {
+func (s *State) reconfigurePartitions(t *partition) {
+	for _, p := range t.further {
 		s.env.Work += kernel.WorkObject
-		p.args = q.args
+		p.queue.args = t.queue.args
 		s.trimStream(p)
 	}
 }
 
 // dropFurtherPartitions deletes the partitions that a deleted stream owns.
-func (s *State) dropFurtherPartitions(q *queue, reason removalReason) {
-	for _, p := range slices.Backward(q.stream.further) {
+func (s *State) dropFurtherPartitions(t *partition, reason removalReason) {
+	for _, p := range slices.Backward(t.further) {
 		s.env.Work += workPartition
-		s.env.Disarm(p)
-		s.env.MarkRemoved(p)
+		s.env.Disarm(p.queue)
+		s.env.MarkRemoved(p.queue)
 		s.dropStream(p, reason)
 	}
 }
@@ -120,16 +119,16 @@ func (s *State) dropFurtherPartitions(q *queue, reason removalReason) {
 // unlistedStreams returns the streams that are not among the queues of their virtual hosts, sorted
 // by serial. They are the further partitions and the streams of job records.
 func (s *State) unlistedStreams() (streams []*queue) {
-	for _, q := range s.streams.all {
-		if q.isJobStream() || q.isFurtherPartition() {
-			streams = append(streams, q)
+	for _, p := range s.streams.all {
+		if p.queue.isJobStream() || p.isFurtherPartition() {
+			streams = append(streams, p.queue)
 		}
 	}
 	return streams
 }
 
 // streamBySerial returns any stream or partition, or nil.
-func (s *State) streamBySerial(serial uint64) *queue {
+func (s *State) streamBySerial(serial uint64) *partition {
 	i, found := slices.BinarySearchFunc(s.streams.all, serial, kernel.CompareSerial)
 	if !found {
 		return nil
@@ -139,17 +138,17 @@ func (s *State) streamBySerial(serial uint64) *queue {
 
 // furtherPartition finishes reading a queue that is a partition of an earlier one.
 func (r *restorer) furtherPartition(p *queue) {
-	q := p.vhost.topic(p.name)
-	if q == nil || q.PartitionCount() >= PartitionsMax || q.partition(q.PartitionCount()-1).serial >= p.serial {
+	t := p.vhost.topic(p.name)
+	if t == nil || t.PartitionCount() >= PartitionsMax || t.partition(t.PartitionCount()-1).queue.serial >= p.serial {
 		r.Fail(record.ErrReference)
 		return
 	}
-	p.args = q.args
+	p.args = t.queue.args
 	if p.DeadlineMillis != 0 {
 		r.s.env.PushTimer(p)
 	}
 	r.stream(p)
-	q.adopt(p)
+	t.adopt(p.stream)
 	r.s.env.MarkDirty(p)
 }
 
@@ -174,21 +173,21 @@ func (r *restorer) topicFields(v *stream.View) {
 // checkPartitions verifies the links between topics and their further partitions.
 func (k *checker) checkPartitions() {
 	for _, p := range k.s.streams.all {
-		for _, further := range p.stream.further {
-			if further.stream.owner != p || further.Removed() {
-				k.Failf("stream %d lists the wrong partition %d", p.serial, further.serial)
+		for _, further := range p.further {
+			if further.owner != p || further.queue.Removed() {
+				k.Failf("stream %d lists the wrong partition %d", p.queue.serial, further.queue.serial)
 			}
 		}
-		q := p.stream.owner
-		if q == nil {
+		t := p.owner
+		if t == nil {
 			continue
 		}
-		k.checkStream(p)
-		if p.vhost.topic(p.name) != q || !slices.Contains(q.stream.further, p) {
-			k.Failf("partition %d is not linked to its topic", p.serial)
+		k.checkStream(p.queue)
+		if p.queue.vhost.topic(p.queue.name) != t || !slices.Contains(t.further, p) {
+			k.Failf("partition %d is not linked to its topic", p.queue.serial)
 		}
-		if !p.args.Equal(&q.args) {
-			k.Failf("partition %d has other settings than its topic", p.serial)
+		if !p.queue.args.Equal(&t.queue.args) {
+			k.Failf("partition %d has other settings than its topic", p.queue.serial)
 		}
 	}
 }

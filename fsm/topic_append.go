@@ -46,32 +46,32 @@ func (s *State) appendBatch(ses *session, b *command.TopicBatch) PartitionResult
 		result = refusedPartition(r)
 	case b.ValidateOnly && !duplicate:
 		result.BaseOffset = -1
-	case p.args.Stream.Topic.AppendTime:
+	case p.settings().Topic.AppendTime:
 		result.AppendMillis = placed.TimeMillis
 	}
-	result.StartOffset = int64(p.stream.log.View().First())
+	result.StartOffset = int64(p.log.View().First())
 	return result
 }
 
-func (p *principal) partitionForBatch(b *command.TopicBatch) (*queue, *refusal) {
-	q, r := p.accessTopic(write, b.Topic)
-	r = checkTopicSerial(q, r, b.Serial)
+func (p *principal) partitionForBatch(b *command.TopicBatch) (*partition, *refusal) {
+	t, r := p.accessTopic(write, b.Topic)
+	r = checkTopicSerial(t, r, b.Serial)
 	if r != nil {
 		return nil, r
 	}
-	return q.findPartition(b.Partition)
+	return t.findPartition(b.Partition)
 }
 
 // placeBatch appends a batch unless it is refused, a duplicate or only validated. It returns where
 // the batch is.
 func (s *State) placeBatch(
-	ses *session, p *queue, b *command.TopicBatch,
+	ses *session, p *partition, b *command.TopicBatch,
 ) (placed kafkaproducer.Batch, duplicate bool, r *refusal) {
 	if r := checkBatchFacts(b); r != nil {
 		return placed, false, r
 	}
 	// Duplicates come first, because a batch that is stored must never be reported as refused.
-	producer := p.stream.producers.Get(b.ProducerID)
+	producer := p.producers.Get(b.ProducerID)
 	if original, found := producer.FindDuplicate(b); found {
 		s.removals[dropDuplicate] += uint64(b.Count)
 		return original, true, nil
@@ -85,17 +85,17 @@ func (s *State) placeBatch(
 	}
 	batch := stream.Batch{
 		Data: b.Data, Count: b.Count, MaxTimestampMillis: b.MaxTimestampMillis,
-		UseAppendTime: p.args.Stream.Topic.AppendTime,
+		UseAppendTime: p.settings().Topic.AppendTime,
 	}
-	a := arrival{cause: causeAppend, vhost: p.vhost, queues: []*queue{p}, batch: &batch}
+	a := arrival{cause: causeAppend, vhost: p.queue.vhost, queues: []*queue{p.queue}, batch: &batch}
 	if !s.admit(&a) {
-		s.reportLimit(p.vhost, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), a.refusal)
+		s.reportLimit(p.queue.vhost, &store.Content{RoutingKey: []byte(b.Topic)}, lostRecords(b), a.refusal)
 		return placed, false, a.refusal.As(TopicPolicyViolation)
 	}
 	if b.ValidateOnly {
 		return placed, false, nil
 	}
-	offset := p.stream.log.View().Next
+	offset := p.log.View().Next
 	placed = kafkaproducer.Batch{Sequence: b.Sequence, Count: b.Count, Offset: offset, TimeMillis: s.env.NowMillis}
 	s.enqueue(&a)
 	s.countAppend(ses, int(b.Count))
@@ -132,15 +132,15 @@ func checkBatchFacts(b *command.TopicBatch) *refusal {
 }
 
 // checkBatchSettings checks a batch against the settings of its topic.
-func (s *State) checkBatchSettings(p *queue, b *command.TopicBatch) *refusal {
-	t := &p.args.Stream.Topic
+func (s *State) checkBatchSettings(p *partition, b *command.TopicBatch) *refusal {
+	t := &p.settings().Topic
 	switch {
 	case int64(len(b.Data)) > t.BatchBytesMax():
 		return refuse(PreconditionFailed, "the batch has %d bytes, but max.message.bytes of topic '%s' is %d",
-			len(b.Data), p.name, t.BatchBytesMax()).As(TopicBatchTooLarge)
+			len(b.Data), p.queue.name, t.BatchBytesMax()).As(TopicBatchTooLarge)
 	case t.Compact && b.Keyless:
 		return refuse(PreconditionFailed, "topic '%s' has the cleanup.policy compact, so every record needs a key",
-			p.name).As(TopicInvalidRecord)
+			p.queue.name).As(TopicInvalidRecord)
 	case !t.AppendTime && b.MaxTimestampMillis > kernel.AddMillis(s.env.NowMillis, t.AheadMillisMax()):
 		return refuse(PreconditionFailed, "the timestamp %d is more than %d ms in the future",
 			b.MaxTimestampMillis, t.AheadMillisMax()).As(TopicInvalidTimestamp)
@@ -149,11 +149,11 @@ func (s *State) checkBatchSettings(p *queue, b *command.TopicBatch) *refusal {
 }
 
 // writeBatch appends a batch to a partition's segments, and applies its retention.
-func (s *State) writeBatch(p *queue, b *stream.Batch) {
+func (s *State) writeBatch(p *partition, b *stream.Batch) {
 	s.env.Work += workPerStreamKiB * len(b.Data) >> 10
-	q, before := p.topic(), p.stream.log.View().Bytes
-	s.count(&q.counters, q.serial, PublishCount, int(b.Count))
-	p.stream.log.AppendBatch(&s.streams.writer, b, s.env.NowMillis, p.args.Stream.Retention)
+	t, before := p.topic(), p.log.View().Bytes
+	s.count(&t.queue.counters, t.queue.serial, PublishCount, int(b.Count))
+	p.log.AppendBatch(&s.streams.writer, b, s.env.NowMillis, p.settings().Retention)
 	s.afterWrite(p, before)
 }
 

@@ -10,28 +10,28 @@ import (
 
 // Adding partitions moves keys from one partition to another. From feature level 6 on, a topic
 // remembers where its partitions ended at that moment, so that feeds can keep each key in order.
-// The first of the added partitions holds those offsets, in streamState.olderEnds.
+// The first of the added partitions holds those offsets, in partition.olderEnds.
 
 // extendTopic adds partitions to a topic that may already have records.
-func (s *State) extendTopic(q *queue, total int) {
-	older := q.PartitionCount()
-	s.growTopic(q, total)
-	if s.env.Level < feature.Level6 || q.topicUsage().Messages == 0 {
+func (s *State) extendTopic(t *partition, total int) {
+	older := t.PartitionCount()
+	s.growTopic(t, total)
+	if s.env.Level < feature.Level6 || t.topicUsage().Messages == 0 {
 		return
 	}
 	s.env.Work += kernel.WorkCopy * older
 	ends := make([]uint64, older)
 	for i := range ends {
-		ends[i] = q.partition(i).stream.log.View().Next
+		ends[i] = t.partition(i).log.View().Next
 	}
-	q.partition(older).stream.olderEnds = ends
+	t.partition(older).olderEnds = ends
 }
 
 // growths returns the olderEnds of a topic's partitions, from the oldest to the newest.
-func (q *queue) growths() (all [][]uint64) {
-	for _, p := range q.stream.further {
-		if p.stream.olderEnds != nil {
-			all = append(all, p.stream.olderEnds)
+func (p *partition) growths() (all [][]uint64) {
+	for _, part := range p.further {
+		if part.olderEnds != nil {
+			all = append(all, part.olderEnds)
 		}
 	}
 	return all
@@ -48,13 +48,13 @@ func encodeOlderEnds(dst []byte, ends []uint64) []byte {
 func (r *restorer) olderEnds(p *queue) (ends []uint64) {
 	r.Field(fieldQueueOlderEnds, func() {
 		r.Each(func() { ends = append(ends, r.Uint(math.MaxInt64)) })
-		q := p.vhost.topic(p.name)
-		if q == nil || q == p || len(ends) != q.PartitionCount() {
+		t := p.vhost.topic(p.name)
+		if t == nil || t.queue == p || len(ends) != t.PartitionCount() {
 			r.Fail(record.ErrReference)
 			return
 		}
 		for i, end := range ends {
-			if end > q.partition(i).stream.log.View().Next {
+			if end > t.partition(i).log.View().Next {
 				r.Fail(record.ErrReference)
 			}
 		}

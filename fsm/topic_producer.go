@@ -49,25 +49,28 @@ func (h *host) ProducerLists() (lists []*kafkaproducer.List) {
 
 // RemembersAllOf implements kafkaproducer.Host.
 func (h *host) RemembersAllOf(p kafkaproducer.Partition, id int64) bool {
-	return h.state().remembersAllOf(p.(*queue), id)
+	return h.state().remembersAllOf(p.(*partition), id)
 }
 
 // ProducerForgotten implements kafkaproducer.Host.
 func (h *host) ProducerForgotten(p kafkaproducer.Partition, id int64) {
-	h.state().markForgotten(p.(*queue), id)
+	h.state().markForgotten(p.(*partition), id)
 }
 
+// Timer implements kafkaproducer.Partition.
+func (p *partition) Timer() kernel.Timed { return p.queue }
+
 // Producers implements kafkaproducer.Partition.
-func (q *queue) Producers() *kafkaproducer.Set { return &q.stream.producers }
+func (p *partition) Producers() *kafkaproducer.Set { return &p.producers }
 
 // VHostProducers implements kafkaproducer.Partition.
-func (q *queue) VHostProducers() *kafkaproducer.List { return &q.vhost.batchProducers }
+func (p *partition) VHostProducers() *kafkaproducer.List { return &p.queue.vhost.batchProducers }
 
 // VHostName implements kafkaproducer.Partition.
-func (q *queue) VHostName() string { return q.vhost.name }
+func (p *partition) VHostName() string { return p.queue.vhost.name }
 
 // Meter implements kafkaproducer.Partition.
-func (q *queue) Meter() *kernel.Meter { return &q.vhost.meter }
+func (p *partition) Meter() *kernel.Meter { return &p.queue.vhost.meter }
 
 func (k *checker) checkBatchProducers() {
 	var partitions []kafkaproducer.Partition

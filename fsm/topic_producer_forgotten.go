@@ -33,21 +33,21 @@ const anyTopicName = 0
 
 // topicNameHash identifies the name of a topic in its virtual host. The hash stays the same if the
 // virtual host is created again.
-func topicNameHash(p *queue) uint64 {
-	sum := sha256.Sum256(record.PutText(record.PutText(nil, p.vhost.name), p.name))
+func topicNameHash(p *partition) uint64 {
+	sum := sha256.Sum256(record.PutText(record.PutText(nil, p.queue.vhost.name), p.queue.name))
 	return binary.BigEndian.Uint64(sum[:])
 }
 
 // remembersAllOf reports whether this cluster has issued a producer ID, and the partition cannot
 // have forgotten it. Such a producer must start at 0. Otherwise, its second batch could overtake a
 // first one that was refused during an alarm. Any other producer may start anywhere, as in Kafka.
-func (s *State) remembersAllOf(p *queue, id int64) bool {
+func (s *State) remembersAllOf(p *partition, id int64) bool {
 	delivery := s.deliveryOfProducer(id)
-	return delivery > max(s.forgottenProducer, p.stream.forgottenProducer) && delivery <= s.lastDelivery
+	return delivery > max(s.forgottenProducer, p.forgottenProducer) && delivery <= s.lastDelivery
 }
 
 // markForgotten raises the mark for a producer that its partition drops.
-func (s *State) markForgotten(p *queue, id int64) {
+func (s *State) markForgotten(p *partition, id int64) {
 	delivery := s.deliveryOfProducer(id)
 	if delivery > s.lastDelivery && s.seed != (seedParts{}) {
 		return // With a seed, this cluster will never issue an ID that came from another one.
@@ -57,13 +57,12 @@ func (s *State) markForgotten(p *queue, id int64) {
 		s.forgottenProducer = max(s.forgottenProducer, delivery)
 		return
 	}
-	st := p.stream
-	st.forgottenProducer = max(st.forgottenProducer, delivery)
-	s.env.MarkDirty(p)
+	p.forgottenProducer = max(p.forgottenProducer, delivery)
+	s.env.MarkDirty(p.queue)
 }
 
 // inheritedMark returns the mark with which a new partition starts.
-func (s *State) inheritedMark(p *queue) (mark uint64) {
+func (s *State) inheritedMark(p *partition) (mark uint64) {
 	nameHash := topicNameHash(p)
 	for _, t := range s.deletedTopics {
 		if t.nameHash == nameHash || t.nameHash == anyTopicName {
@@ -74,8 +73,8 @@ func (s *State) inheritedMark(p *queue) (mark uint64) {
 }
 
 // keepMark stores the mark of a deleted partition, after its producers have been dropped.
-func (s *State) keepMark(p *queue) {
-	kept := deletedTopic{nameHash: topicNameHash(p), forgottenProducer: p.stream.forgottenProducer}
+func (s *State) keepMark(p *partition) {
+	kept := deletedTopic{nameHash: topicNameHash(p), forgottenProducer: p.forgottenProducer}
 	if kept.forgottenProducer <= s.inheritedMark(p) {
 		return
 	}

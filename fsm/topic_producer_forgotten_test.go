@@ -102,7 +102,7 @@ func TestTheMarkOfADeletedTopicBelongsToItsVirtualHost(t *testing.T) {
 	d := newReplicatedDriver(t, feature.Level6)
 	d.writeAndDelete("t")
 	for name, want := range map[string]bool{"/": true, "other": false} {
-		mark := d.state.inheritedMark(&queue{vhost: &vhost{name: name}, name: "t"})
+		mark := d.state.inheritedMark(&partition{queue: &queue{vhost: &vhost{name: name}, name: "t"}})
 		if got := mark != 0; got != want {
 			t.Errorf("a topic in the virtual host %s inherits the mark %d", name, mark)
 		}

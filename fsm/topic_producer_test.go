@@ -143,9 +143,11 @@ func TestAProducerMayLeaveNoGapInASuccessorAtLevel5(t *testing.T) {
 
 func TestRestoreRefusesInvalidBatchProducers(t *testing.T) {
 	for name, damage := range map[string]func(b *kafkaproducer.Producer){
-		"unknown partition": func(b *kafkaproducer.Producer) { b.Partition = &queue{serial: b.Partition.(*queue).vhost.serial} },
-		"no batches":        func(b *kafkaproducer.Producer) { b.Batches = nil },
-		"listed twice":      func(b *kafkaproducer.Producer) { b.ID = 8 },
+		"unknown partition": func(b *kafkaproducer.Producer) {
+			b.Partition = &partition{queue: &queue{serial: b.Partition.(*partition).queue.vhost.serial}}
+		},
+		"no batches":   func(b *kafkaproducer.Producer) { b.Batches = nil },
+		"listed twice": func(b *kafkaproducer.Producer) { b.ID = 8 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newLevel5Driver(t)

@@ -29,10 +29,10 @@ func (s *State) createTopic(ses *session, c *command.CreateTopic) (Effect, *refu
 	}
 	s.stamp(&q.attributes)
 	s.addQueue(q)
-	s.growTopic(q, int(c.Partitions))
+	s.growTopic(q.stream, int(c.Partitions))
 	ses.origin.churn.QueuesCreated++
 	ses.origin.churn.QueuesDeclared++
-	return Effect{Topic: &TopicReply{View: q.viewTopic()}}, nil
+	return Effect{Topic: &TopicReply{View: q.stream.viewTopic()}}, nil
 }
 
 // planTopic validates a CreateTopic, and returns the queue that it would add.
@@ -133,55 +133,55 @@ func changeTopicConfig(current attribute.Set, encoded []byte, label string) (att
 
 // addPartitions applies an AddPartitions.
 func (s *State) addPartitions(ses *session, c *command.AddPartitions) (Effect, *refusal) {
-	q, r := ses.accessTopic(configure, c.Name)
+	t, r := ses.accessTopic(configure, c.Name)
 	if r == nil {
-		r = s.checkPartitionCount(ses.vhost, q.PartitionCount(), c.Total)
+		r = s.checkPartitionCount(ses.vhost, t.PartitionCount(), c.Total)
 	}
 	if r == nil {
-		growth := partitionBytes * (int(c.Total) - q.PartitionCount())
+		growth := partitionBytes * (int(c.Total) - t.PartitionCount())
 		r = ses.vhost.meter.Check(kernel.Partitions, growth).As(TopicPolicyViolation)
 	}
 	if r == nil && !c.ValidateOnly {
-		s.cancelUnpartitioned(q)
-		s.extendTopic(q, int(c.Total))
+		s.cancelUnpartitioned(t)
+		s.extendTopic(t, int(c.Total))
 	}
 	return Effect{}, r
 }
 
 // configureTopic applies a ConfigureTopic.
 func (s *State) configureTopic(ses *session, c *command.ConfigureTopic) (Effect, *refusal) {
-	q, r := ses.accessTopic(configure, c.Name)
+	t, r := ses.accessTopic(configure, c.Name)
 	if r != nil {
 		return Effect{}, r
 	}
-	current := q.attributes
+	current := t.queue.attributes
 	s.chargeTables(c.Config, current.Values)
 	if c.Replace {
 		isSetting := func(f content.Field) bool { return f.Name != arguments.TopicDefaultRetention }
 		current.Values = slices.DeleteFunc(kernel.TableOf(current.Values), isSetting).Append(nil)
 	}
-	next, r := changeTopicConfig(current, c.Config, queueLabel(q.name, q.vhost))
-	growth := next.MemoryBytes() - q.attributes.MemoryBytes()
+	next, r := changeTopicConfig(current, c.Config, t.label())
+	growth := next.MemoryBytes() - t.queue.attributes.MemoryBytes()
 	if r == nil {
-		r = q.vhost.meter.Check(kernel.Queues, growth).As(TopicPolicyViolation)
+		r = t.queue.vhost.meter.Check(kernel.Queues, growth).As(TopicPolicyViolation)
 	}
-	if r != nil || c.ValidateOnly || slices.Equal(next.Values, q.attributes.Values) {
+	if r != nil || c.ValidateOnly || slices.Equal(next.Values, t.queue.attributes.Values) {
 		return Effect{}, r
 	}
 	s.stamp(&next)
-	q.vhost.meter.Add(kernel.Queues, growth)
-	q.attributes = next
-	s.env.MarkDirty(q)
-	s.reconfigure(q, q.effectiveArguments(s.env.Level))
+	t.queue.vhost.meter.Add(kernel.Queues, growth)
+	t.queue.attributes = next
+	s.env.MarkDirty(t.queue)
+	s.reconfigure(t.queue, t.queue.effectiveArguments(s.env.Level))
 	return Effect{}, nil
 }
 
 // deleteTopic applies a DeleteTopic.
 func (s *State) deleteTopic(ses *session, c *command.DeleteTopic) (Effect, *refusal) {
-	q, r := ses.accessTopic(configure, c.Name)
-	r = checkTopicSerial(q, r, c.Serial)
+	t, r := ses.accessTopic(configure, c.Name)
+	r = checkTopicSerial(t, r, c.Serial)
 	if r == nil {
-		s.dropQueue(q, dropQueueDeleted)
+		s.dropQueue(t.queue, dropQueueDeleted)
 		ses.origin.churn.QueuesDeleted++
 	}
 	return Effect{}, r
@@ -198,47 +198,49 @@ func (s *State) deleteRecords(ses *session, c *command.DeleteRecords) (Effect, *
 			continue
 		}
 		s.deleteBefore(p, offset)
-		results[i] = PartitionResult{BaseOffset: -1, AppendMillis: -1, StartOffset: int64(p.stream.log.View().First())}
+		results[i] = PartitionResult{BaseOffset: -1, AppendMillis: -1, StartOffset: int64(p.log.View().First())}
 	}
 	return Effect{Topic: &TopicReply{Results: results}}, nil
 }
 
-func (p *principal) checkDeleteRecords(c *command.RecordsBefore) (partition *queue, offset uint64, r *refusal) {
-	q, r := p.accessTopic(configure, c.Topic)
+func (p *principal) checkDeleteRecords(c *command.RecordsBefore) (found *partition, offset uint64, r *refusal) {
+	t, r := p.accessTopic(configure, c.Topic)
 	if r != nil {
 		return nil, 0, r
 	}
-	partition, r = q.findPartition(c.Partition)
+	found, r = t.findPartition(c.Partition)
 	if r != nil {
 		return nil, 0, r
 	}
-	end := partition.stream.log.View().Next
-	switch settings := &q.args.Stream.Topic; {
+	end := found.log.View().Next
+	switch settings := &t.settings().Topic; {
 	case settings.Compact && settings.KeepsAll:
-		r = refuse(PreconditionFailed, "the cleanup.policy of topic '%s' does not allow deleting records", q.name)
+		r = refuse(PreconditionFailed, "the cleanup.policy of topic '%s' does not allow deleting records", t.queue.name)
 		return nil, 0, r.As(TopicPolicyViolation)
 	case c.Offset == command.EndOffset:
-		return partition, end, nil
+		return found, end, nil
 	case c.Offset < 0 || uint64(c.Offset) > end:
 		r = refuse(PreconditionFailed, "the offset must be from 0 to %d", end)
 		return nil, 0, r.As(TopicOffsetOutOfRange)
 	}
-	return partition, uint64(c.Offset), nil
+	return found, uint64(c.Offset), nil
 }
 
 // deleteBefore removes the records of a partition that precede an offset.
-func (s *State) deleteBefore(p *queue, offset uint64) {
-	log := &p.stream.log
+func (s *State) deleteBefore(p *partition, offset uint64) {
+	log := &p.log
 	if offset <= log.View().First() {
 		return
 	}
-	s.removals[dropDeleted] += offset - log.View().First()
-	s.afterTrim(p, log.DeleteBefore(offset))
+	before := log.View().Messages()
+	segments := log.DeleteBefore(offset)
+	s.removals[dropDeleted] += before - log.View().Messages()
+	s.afterTrim(p, segments)
 }
 
 // accessTopic checks a permission for a topic, and then looks it up. A user without the permission
 // therefore cannot learn whether it exists.
-func (p *principal) accessTopic(a access, name string) (*queue, *refusal) {
+func (p *principal) accessTopic(a access, name string) (*partition, *refusal) {
 	var r *refusal
 	if a == write {
 		r = p.checkSendAccess(name)
@@ -256,8 +258,8 @@ func (p *principal) accessTopic(a access, name string) (*queue, *refusal) {
 }
 
 // checkTopicSerial completes accessTopic for a request that may name the topic by its ID.
-func checkTopicSerial(q *queue, r *refusal, serial uint64) *refusal {
-	isOther := r == nil && q.serial != serial
+func checkTopicSerial(p *partition, r *refusal, serial uint64) *refusal {
+	isOther := r == nil && p.queue.serial != serial
 	isMissing := r != nil && r.Topic == TopicUnknown
 	if serial != 0 && (isOther || isMissing) {
 		return refuse(NotFound, "the topic with this ID has been deleted").As(TopicUnknownID)
@@ -265,9 +267,9 @@ func checkTopicSerial(q *queue, r *refusal, serial uint64) *refusal {
 	return r
 }
 
-func (q *queue) findPartition(index uint32) (*queue, *refusal) {
-	if index >= uint32(q.PartitionCount()) {
-		return nil, refuse(NotFound, "topic '%s' has no partition %d", q.name, int32(index)).As(TopicUnknown)
+func (p *partition) findPartition(index uint32) (*partition, *refusal) {
+	if index >= uint32(p.PartitionCount()) {
+		return nil, refuse(NotFound, "topic '%s' has no partition %d", p.queue.name, int32(index)).As(TopicUnknown)
 	}
-	return q.partition(int(index)), nil
+	return p.partition(int(index)), nil
 }

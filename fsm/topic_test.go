@@ -422,14 +422,16 @@ func TestOutlineHasPartitionsAndSettings(t *testing.T) {
 
 func TestRestoreRefusesInvalidPartitions(t *testing.T) {
 	for name, damage := range map[string]func(s *State, topic *queue){
-		"unknown topic": func(_ *State, topic *queue) { topic.partition(1).name = "other" },
-		"listed twice":  func(_ *State, topic *queue) { topic.partition(2).serial = topic.partition(1).serial },
-		"too many":      func(s *State, topic *queue) { s.growTopic(topic, PartitionsMax+1) },
+		"unknown topic": func(_ *State, topic *queue) { topic.stream.partition(1).queue.name = "other" },
+		"listed twice": func(_ *State, topic *queue) {
+			topic.stream.partition(2).queue.serial = topic.stream.partition(1).queue.serial
+		},
+		"too many": func(s *State, topic *queue) { s.growTopic(topic.stream, PartitionsMax+1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newLevel5Driver(t)
 			d.expectTopic(topicCreation("t", 3), 0)
-			damage(d.state, d.state.vhosts["/"].topic("t"))
+			damage(d.state, d.state.vhosts["/"].topic("t").queue)
 			d.expectInvalidReference()
 		})
 	}

@@ -79,8 +79,8 @@ func producerMemory(idBytes int) int { return producerBytes + idBytes }
 func (v *vhost) partitionCount() int { return int(v.meter.Usage[kernel.Partitions] / partitionBytes) }
 
 // namesMemory estimates the memory of a partition's stored offsets.
-func (st *streamState) namesMemory() (bytes int) {
-	for _, o := range st.offsets {
+func (p *partition) namesMemory() (bytes int) {
+	for _, o := range p.offsets {
 		bytes += consumergroup.NameBytes(o.name)
 	}
 	return bytes
@@ -91,8 +91,8 @@ func costOfQueues(s *State, all *allObjects, add kernel.Tally) {
 		add(&q.vhost.meter, kernel.Queues, q.memoryBytes())
 	}
 	for _, p := range s.streams.all {
-		add(&p.vhost.meter, kernel.Partitions, partitionBytes)
-		add(&p.vhost.meter, kernel.Offsets, p.stream.namesMemory())
+		add(&p.queue.vhost.meter, kernel.Partitions, partitionBytes)
+		add(&p.queue.vhost.meter, kernel.Offsets, p.namesMemory())
 	}
 }
 

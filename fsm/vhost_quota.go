@@ -189,9 +189,9 @@ func (k *checker) checkUsage() {
 			k.Failf("generation %d counts for a deleted virtual host", gen.serial)
 		}
 	}
-	for _, q := range k.s.streams.all {
-		if !q.isJobStream() {
-			add(q.vhost, q.stream.usage())
+	for _, p := range k.s.streams.all {
+		if !p.queue.isJobStream() {
+			add(p.queue.vhost, p.usage())
 		}
 	}
 	for _, v := range kernel.BySerial(k.s.vhosts) {

@@ -112,8 +112,8 @@ func TestLagCountsEveryPartitionThatAGroupReads(t *testing.T) {
 			if uncommitted != g.UncommittedLag {
 				t.Errorf("the uncommitted partitions have %d records, want %d", uncommitted, g.UncommittedLag)
 			}
-			if q := d.state.vhosts["/"].topic("t"); q != nil && q.viewStream().LagMax != c.streamLag {
-				t.Errorf("the highest lag of the stream = %d, want %d", q.viewStream().LagMax, c.streamLag)
+			if q := d.state.vhosts["/"].topic("t"); q != nil && q.queue.viewStream().LagMax != c.streamLag {
+				t.Errorf("the highest lag of the stream = %d, want %d", q.queue.viewStream().LagMax, c.streamLag)
 			}
 		})
 	}

@@ -30,14 +30,14 @@ func (s *State) VisitLags(serial uint64, visit func(name string, lag uint64)) {
 	if q == nil || q.stream == nil {
 		return
 	}
-	q.visitLags(visit)
+	q.stream.visitLags(visit)
 }
 
 // StreamsWithNames returns the serials of the streams that have consumer names.
 func (s *State) StreamsWithNames() (serials []uint64) {
-	for _, q := range s.streams.all {
-		if len(q.stream.offsets) > 0 {
-			serials = append(serials, q.topic().serial)
+	for _, p := range s.streams.all {
+		if len(p.offsets) > 0 {
+			serials = append(serials, p.topic().queue.serial)
 		}
 	}
 	slices.Sort(serials)

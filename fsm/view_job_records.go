@@ -48,7 +48,7 @@ func (s *State) JobRecords(vhost string) (JobRecordsView, bool) {
 	if j.stream == nil {
 		return view, true
 	}
-	view.Stream = *j.stream.stream.log.View()
+	view.Stream = *j.stream.log.View()
 	if p := j.periods.longest(); view.Stream.Len() > 0 && p.forMillis > v.longestJobSetting() {
 		view.EarlierMillis, view.EarlierUntilMillis = p.forMillis, p.untilMillis
 	}
@@ -60,8 +60,8 @@ func (s *State) JobRecords(vhost string) (JobRecordsView, bool) {
 
 // JobStreams describes the streams of job records of all virtual hosts, in order of serial.
 func (s *State) JobStreams() (views []stream.View) {
-	for _, q := range s.jobStreams() {
-		views = append(views, *q.stream.log.View())
+	for _, p := range s.jobStreams() {
+		views = append(views, *p.log.View())
 	}
 	return views
 }

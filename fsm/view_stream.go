@@ -62,10 +62,10 @@ func (q *queue) viewStream() *StreamView {
 	v := &StreamView{View: *q.stream.log.View(), Retention: q.args.Stream.Retention}
 	v.Topic, v.Config = q.args.Stream.Topic, q.attributes.Values
 	for _, p := range q.stream.further {
-		v.Further = append(v.Further, *p.stream.log.View())
-		v.Bytes += p.stream.log.View().Bytes
+		v.Further = append(v.Further, *p.log.View())
+		v.Bytes += p.log.View().Bytes
 	}
-	q.visitLags(func(_ string, lag uint64) {
+	q.stream.visitLags(func(_ string, lag uint64) {
 		v.Names++
 		v.LagMax = max(v.LagMax, lag)
 	})
@@ -75,18 +75,18 @@ func (q *queue) viewStream() *StreamView {
 // visitLags calls visit with each consumer name of a stream in order, and with its lag in all
 // partitions. That of a group includes its uncommitted partitions. It allocates only if the stream
 // has several partitions.
-func (q *queue) visitLags(visit func(name string, lag uint64)) {
-	if q.PartitionCount() == 1 {
-		for _, o := range q.stream.offsets {
-			visit(o.name, q.stream.log.View().Next-o.position.Offset)
+func (p *partition) visitLags(visit func(name string, lag uint64)) {
+	if p.PartitionCount() == 1 {
+		for _, o := range p.offsets {
+			visit(o.name, p.log.View().Next-o.position.Offset)
 		}
 		return
 	}
 	lags := make(map[string]uint64)
 	groups := make(map[string]*consumergroup.Group)
-	for _, p := range q.partitions {
-		for _, o := range p.stream.offsets {
-			lags[o.name] += p.stream.log.View().Next - o.position.Offset
+	for _, part := range p.partitions {
+		for _, o := range part.offsets {
+			lags[o.name] += part.log.View().Next - o.position.Offset
 			if o.committed != nil {
 				groups[o.name] = o.committed.Group
 			}
@@ -95,7 +95,7 @@ func (q *queue) visitLags(visit func(name string, lag uint64)) {
 	for _, name := range slices.Sorted(maps.Keys(lags)) {
 		total := lags[name]
 		if g := groups[name]; g != nil {
-			for _, lag := range g.UncommittedLagsIn(q) {
+			for _, lag := range g.UncommittedLagsIn(p) {
 				total += lag
 			}
 		}
@@ -106,32 +106,36 @@ func (q *queue) visitLags(visit func(name string, lag uint64)) {
 // StoredOffsets returns the stored offsets of a stream, sorted by name. name.Serial selects the
 // partition, and 0 means partition 0.
 func (s *State) StoredOffsets(name ObjectName) (views []StoredOffsetView) {
-	q := s.findPartition(name)
-	if q == nil || q.stream == nil {
+	p := s.findPartition(name)
+	if p == nil {
 		return nil
 	}
-	for _, o := range q.stream.offsets {
+	for _, o := range p.offsets {
 		views = append(views, StoredOffsetView{
-			Name: o.name, Offset: o.position.Offset, Lag: q.stream.log.View().Next - o.position.Offset,
+			Name: o.name, Offset: o.position.Offset, Lag: p.log.View().Next - o.position.Offset,
 			Missed: o.missed, Epoch: o.epoch, MovedMillis: o.movedMillis, Consumers: len(o.consumers),
 		})
 	}
 	return views
 }
 
-// findPartition is like findQueue, but returns the very partition that has name.Serial.
-func (s *State) findPartition(name ObjectName) *queue {
+// findPartition returns the partition that has name.Serial, or else partition 0 of the stream with
+// the name, or nil.
+func (s *State) findPartition(name ObjectName) *partition {
 	p := s.streamBySerial(name.Serial)
-	if p != nil && p.isFurtherPartition() && p.name == name.Name && p.vhost.name == name.VHost {
+	if p != nil && p.isFurtherPartition() && p.queue.name == name.Name && p.queue.vhost.name == name.VHost {
 		return p
 	}
-	return s.findQueue(name)
+	if q := s.findQueue(name); q != nil {
+		return q.stream
+	}
+	return nil
 }
 
 // StreamNames returns the names of all streams and partitions, in order of serial.
 func (s *State) StreamNames() (names []ObjectName) {
-	for _, q := range s.streams.all {
-		names = append(names, ObjectName{VHost: q.vhost.name, Name: q.name, Serial: q.serial})
+	for _, p := range s.streams.all {
+		names = append(names, ObjectName{VHost: p.queue.vhost.name, Name: p.queue.name, Serial: p.queue.serial})
 	}
 	return names
 }

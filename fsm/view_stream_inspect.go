@@ -14,12 +14,12 @@ func (s *State) InspectPartition(who Principal, name string, index uint32) (view
 	if p == nil {
 		return view, NotFound, "no vhost '" + who.VHost + "'"
 	}
-	q, r := p.accessStream(name)
-	if r == nil && index >= uint32(q.PartitionCount()) {
-		r = noSuchPartition(q, int64(index))
+	t, r := p.accessStream(name)
+	if r == nil && index >= uint32(t.PartitionCount()) {
+		r = noSuchPartition(t, int64(index))
 	}
 	if r != nil {
 		return view, r.Code, r.Text
 	}
-	return *q.partition(int(index)).stream.log.View(), OK, ""
+	return *t.partition(int(index)).log.View(), OK, ""
 }

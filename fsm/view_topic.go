@@ -57,9 +57,9 @@ func (s *State) TopicNames(who Principal) (names []string) {
 	if p == nil {
 		return nil
 	}
-	for _, q := range s.streams.all {
-		if q.vhost == p.vhost && p.vhost.topic(q.name) == q && p.topicRights(q.name).Any() {
-			names = append(names, q.name)
+	for _, t := range s.streams.all {
+		if t.queue.vhost == p.vhost && p.vhost.topic(t.queue.name) == t && p.topicRights(t.queue.name).Any() {
+			names = append(names, t.queue.name)
 		}
 	}
 	slices.Sort(names)
@@ -69,11 +69,11 @@ func (s *State) TopicNames(who Principal) (names []string) {
 // TopicName returns the name of the topic that has an ID in a virtual host, or "". It checks no
 // permission.
 func (s *State) TopicName(vhost string, id [16]byte) string {
-	q := s.streamBySerial(TopicSerial(id))
-	if q == nil || q.vhost.name != vhost || q.vhost.topic(q.name) != q || q.TopicID() != id {
+	t := s.streamBySerial(TopicSerial(id))
+	if t == nil || t.queue.vhost.name != vhost || t.queue.vhost.topic(t.queue.name) != t || t.TopicID() != id {
 		return ""
 	}
-	return q.name
+	return t.queue.name
 }
 
 // TopicIDOf returns the ID of the topic that has a name in a virtual host, or the zero ID. It
@@ -92,18 +92,18 @@ func (s *State) PartitionIndex(serial uint64) (index int, ok bool) {
 	if p == nil {
 		return 0, false
 	}
-	q := p.topic()
-	return 1 + slices.Index(q.stream.further, p), q.PartitionCount() > 1
+	t := p.topic()
+	return 1 + slices.Index(t.further, p), t.PartitionCount() > 1
 }
 
 // Topic describes a topic for a principal who has any right for it. The error is
 // TopicAccessRefused, TopicInvalidName or TopicUnknown.
 func (s *State) Topic(who Principal, name string) (TopicView, TopicError) {
-	q, err := s.findTopic(who, name, s.TopicRights(who, name).Any())
+	t, err := s.findTopic(who, name, s.TopicRights(who, name).Any())
 	if err != 0 {
 		return TopicView{}, err
 	}
-	return q.viewTopic(), 0
+	return t.viewTopic(), 0
 }
 
 // Partition describes one partition for a principal who may read it. The error is
@@ -113,17 +113,17 @@ func (s *State) Partition(who Principal, name string, index int32) (PartitionVie
 	if p == nil {
 		return PartitionView{}, TopicAccessRefused
 	}
-	q, r := p.accessTopic(read, name)
+	t, r := p.accessTopic(read, name)
 	if r == nil {
-		q, r = q.findPartition(uint32(index))
+		t, r = t.findPartition(uint32(index))
 	}
 	if r != nil {
 		return PartitionView{}, r.Topic
 	}
-	return *q.stream.log.View(), 0
+	return *t.log.View(), 0
 }
 
-func (s *State) findTopic(who Principal, name string, allowed bool) (*queue, TopicError) {
+func (s *State) findTopic(who Principal, name string, allowed bool) (*partition, TopicError) {
 	switch {
 	case !allowed:
 		return nil, TopicAccessRefused
@@ -136,12 +136,12 @@ func (s *State) findTopic(who Principal, name string, allowed bool) (*queue, Top
 	return nil, TopicUnknown
 }
 
-func (q *queue) viewTopic() TopicView {
-	v := q.describeTopic()
-	v.Serial, v.ID = q.serial, q.TopicID()
-	v.Partitions = make([]PartitionView, q.PartitionCount())
-	for i, p := range q.partitions {
-		v.Partitions[i] = *p.stream.log.View()
+func (p *partition) viewTopic() TopicView {
+	v := p.queue.describeTopic()
+	v.Serial, v.ID = p.queue.serial, p.TopicID()
+	v.Partitions = make([]PartitionView, p.PartitionCount())
+	for i, part := range p.partitions {
+		v.Partitions[i] = *part.log.View()
 	}
 	return v
 }

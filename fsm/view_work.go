@@ -121,7 +121,7 @@ func (s *State) Work(name ObjectName) (w WorkView) {
 	if q == nil {
 		return w
 	}
-	w.LateAfterMillis = q.LateAfterMillis()
+	w.LateAfterMillis = q.lateAfterMillis()
 	if q.stream != nil {
 		return w
 	}
@@ -285,7 +285,7 @@ func (p *workProbe) findUnfairConsumers() {
 	}
 }
 
-func (q *queue) LateAfterMillis() int64 {
+func (q *queue) lateAfterMillis() int64 {
 	millis, _ := content.Integer(q.policySetting(arguments.PolicyLateAfter))
 	return millis
 }

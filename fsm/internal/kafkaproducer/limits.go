@@ -64,7 +64,7 @@ func (t *Table) makeRoom(p Partition) {
 		t.drop(l.first)
 	}
 	p.Meter().Add(kernel.Producers, producerBytes)
-	t.env.Arm(p, kernel.AddMillis(t.env.NowMillis, t.idleMillisMax(p, l.count+1)))
+	t.env.Arm(p.Timer(), kernel.AddMillis(t.env.NowMillis, t.idleMillisMax(p, l.count+1)))
 }
 
 // hasIdle reports whether the least recently used producer has been idle for the given time.
@@ -94,7 +94,7 @@ func (t *Table) Expire(p Partition) {
 	l := p.VHostProducers()
 	for t.hasIdle(l, t.idleMillisMax(p, l.count)) {
 		if t.env.Budget <= 0 {
-			t.env.Arm(p, t.env.NowMillis)
+			t.env.Arm(p.Timer(), t.env.NowMillis)
 			return
 		}
 		t.env.Budget--
@@ -103,6 +103,6 @@ func (t *Table) Expire(p Partition) {
 	if len(p.Producers().byID) > 0 {
 		idleMillis := t.idleMillisMax(p, l.count)
 		dueMillis := kernel.AddMillis(t.idleSince(l.first), idleMillis)
-		t.env.Arm(p, max(dueMillis, kernel.AddMillis(t.env.NowMillis, min(sweepMillis, idleMillis))))
+		t.env.Arm(p.Timer(), max(dueMillis, kernel.AddMillis(t.env.NowMillis, min(sweepMillis, idleMillis))))
 	}
 }

@@ -55,9 +55,9 @@ func (t *Table) Check(k *kernel.Checker, partitions []Partition) {
 	all := t.All()
 	for _, b := range all {
 		switch {
-		case b.Partition.DigestInfo().Removed() || b.Partition.Producers().Get(b.ID) != b:
+		case b.Partition.Timer().DigestInfo().Removed() || b.Partition.Producers().Get(b.ID) != b:
 			k.Failf("producer %d is not linked to partition %d", b.ID, b.Partition.SerialNumber())
-		case b.Partition.TimerState().DeadlineMillis == 0:
+		case b.Partition.Timer().TimerState().DeadlineMillis == 0:
 			k.Failf("partition %d has producers, but no deadline", b.Partition.SerialNumber())
 		case b.next != nil && b.next.last().TimeMillis < b.last().TimeMillis:
 			k.Failf("producer %d of partition %d is out of order", b.ID, b.Partition.SerialNumber())

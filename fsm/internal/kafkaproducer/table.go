@@ -26,7 +26,9 @@ type Host interface {
 
 // Partition is a partition of a topic. The host must call Table.Expire at its deadline.
 type Partition interface {
-	kernel.Timed
+	kernel.HasSerial
+	// Timer returns the object that has the partition's deadline.
+	Timer() kernel.Timed
 	Producers() *Set
 	VHostProducers() *List
 	VHostName() string

@@ -13,7 +13,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
-// StreamReader reads the committed messages of a stream from this node's files.
+// StreamReader reads the stored records of a stream from this node's files, for a cursor.Cursor.
 type StreamReader = segment.Reader
 
 var (
@@ -24,8 +24,9 @@ var (
 	ErrStreamDamaged = segment.ErrDamaged
 )
 
-// ReadStream opens a reader, or returns ErrStreamGone. It checks no permission. It may be called as
-// soon as a StreamStarted effect has been seen, but not from a Handler or from within View.
+// ReadStream opens a reader, or returns ErrStreamGone. Pass it to cursor.At instead of calling it.
+// It checks no permission. The cursor may be used as soon as a StreamStarted effect has been seen,
+// but not from a Handler or from within View.
 func (n *Node) ReadStream(serial uint64, from stream.Position) (r *StreamReader, err error) {
 	// The lock waits for the end of the entry that is being applied, which may create the stream.
 	n.replica.view(func(*fsm.State) { r, err = n.replica.streams.Read(serial, from) })
@@ -39,6 +40,11 @@ func (n *Node) StreamLimits() *cursor.Limits { return n.streamLimits }
 // or has been deleted. It returns nil if that has already happened.
 func (n *Node) StreamGrown(serial, next uint64) <-chan struct{} {
 	return n.replica.streams.Grown(serial, next)
+}
+
+// StreamReadable is like StreamGrown, but waits for the readable end to move beyond an offset.
+func (n *Node) StreamReadable(serial, end uint64) <-chan struct{} {
+	return n.replica.streams.Readable(serial, end)
 }
 
 func (n *Node) streamsConfig() segment.Config {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/testing/faketime"
 )
@@ -28,6 +29,10 @@ func (r *shortStream) TryNext(context.Context) (stream.Record, bool, error) {
 	return stream.Record{Offset: r.next - 1}, true, nil
 }
 
+func (*shortStream) Extent() (segment.Extent, error) {
+	return segment.Extent{ReadableEnd: 10, Next: 10}, nil
+}
+
 func (r *shortStream) ExpandedBytes() int64 { return int64(r.next+1) / 2 * r.batchBytes }
 
 func (r *shortStream) Release() { r.hasBuffer.Store(false) }
@@ -43,11 +48,11 @@ func newShortCursor(limits *Limits) (*Cursor, *shortStream) {
 func TestCursorReadsAtAnyOffset(t *testing.T) {
 	c, _ := newShortCursor(NewLimits(0))
 	for _, offset := range []uint64{0, 1, 5, 2, 9} {
-		if r, _, _ := c.Read(t.Context(), stream.Position{Offset: offset}, nil); r.Offset != offset {
+		if r, _ := c.Read(t.Context(), stream.Position{Offset: offset}); r.Offset != offset {
 			t.Errorf("a read at offset %d returns offset %d", offset, r.Offset)
 		}
 	}
-	if _, ok, _ := c.Read(t.Context(), stream.Position{Offset: 10}, nil); ok {
+	if e, _ := c.Read(t.Context(), stream.Position{Offset: 10}); e != nil {
 		t.Error("there is a record after the end")
 	}
 }
@@ -61,7 +66,7 @@ func TestATurnPaysForEachBatchAfterItsFirst(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range wantMiB {
-			c.Read(t.Context(), stream.Position{Offset: offset}, nil)
+			c.Read(t.Context(), stream.Position{Offset: offset})
 			if got := c.WorkBytes() >> 20; got != want {
 				t.Errorf("turn %d has cost %d MiB after offset %d, want %d", turn, got, offset, want)
 			}
@@ -78,7 +83,7 @@ func TestOnlyAFewCursorsKeepTheirBuffersAndOnlyBriefly(t *testing.T) {
 		startWaiting := func(cursors int) {
 			for range cursors {
 				c, r := newShortCursor(limits)
-				c.Read(t.Context(), stream.Position{}, nil)
+				c.Read(t.Context(), stream.Position{})
 				readers = append(readers, r)
 				go c.Await(t.Context(), signal)
 			}

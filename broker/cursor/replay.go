@@ -62,3 +62,27 @@ func (l *Limits) Charge(r *Replay, next uint64) (resumeAt time.Time) {
 	}
 	return resumeAt
 }
+
+// replayState is the Replay of a Cursor.
+type replayState struct {
+	Replay
+	next uint64 // lower offsets have been counted, so a redelivery is free
+}
+
+func (r *replayState) count(e *Entry) {
+	if e.End > r.next {
+		r.Count(e.Offset, len(e.Properties)+len(e.Body))
+		r.next = e.End
+	}
+}
+
+// LimitReplay makes the offsets from the cursor's position up to end count toward the replay limit.
+func (c *Cursor) LimitReplay(end uint64) {
+	c.replay = replayState{Replay: Replay{End: end}, next: c.from.Offset}
+}
+
+// ChargeReplay charges what the cursor has replayed since the last call. It returns the time at
+// which the cursor may read again, which is zero once its replay is complete.
+func (c *Cursor) ChargeReplay() (resumeAt time.Time) {
+	return c.limits.Charge(&c.replay.Replay, max(c.replay.next, c.from.Offset))
+}

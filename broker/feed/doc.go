@@ -13,7 +13,7 @@
 // remembers only what saves it from reading a record again or from proposing a futile step.
 //
 // Start reading at runner.go. A Runner has a tenant for each virtual host, a tenant has a follower
-// for each feed, and a follower has a cursor for each partition with records to read. job.go has
+// for each feed, and a follower has a stepper for each partition with records to read. job.go has
 // the mapping from a record to a job. A hold is the reason why a feed cannot continue at a record,
 // and a probe is a read-only check of whether a job would be held.
 package feed

@@ -20,15 +20,15 @@ type follower struct {
 	view     fsm.FeedView
 	loaded   fsm.FeedStamp // the stamp when view was loaded
 	loadedAt time.Time
-	cursors  []*cursor // sorted by partition
-	next     int       // the partition that is served next
+	steppers []*stepper // sorted by partition
+	next     int        // the partition that is served next
 
 	hasSent      bool // it has made steps since view was loaded
 	isUnfinished bool // it may have more to do, even if nothing changes
 
 	wait      wait
-	isBlocked bool    // a hold concerns all partitions, so none of them is visited
-	blocker   *cursor // the cursor that found that hold, or nil if no record was needed
+	isBlocked bool     // a hold concerns all partitions, so none of them is visited
+	blocker   *stepper // the stepper that found that hold, or nil if no record was needed
 }
 
 // dueAt returns when the feed must be served, or zero if it need not be until something changes.
@@ -50,7 +50,7 @@ func (f *follower) loadAt(now time.Time) time.Time {
 	return now
 }
 
-// load gives each partition that has records to read a current cursor, and drops the others.
+// load gives each partition that has records to read a current stepper, and drops the others.
 func (f *follower) load(u *turn) {
 	f.tenant.node.View(func(s *fsm.State) { f.view, _ = s.Feed(f.stamp.VHost, f.stamp.Name) })
 	if f.view.Version != f.stamp.Version {
@@ -59,27 +59,27 @@ func (f *follower) load(u *turn) {
 	f.loaded, f.loadedAt, f.hasSent = f.stamp, time.Now(), false
 	u.checks += 1 + len(f.view.Partitions)/partitionsPerCheck
 
-	old := make(map[uint64]*cursor, len(f.cursors))
-	for _, c := range f.cursors {
+	old := make(map[uint64]*stepper, len(f.steppers))
+	for _, c := range f.steppers {
 		old[c.partition.Stream] = c
 	}
-	f.cursors = nil
+	f.steppers = nil
 	for _, p := range f.view.Partitions {
 		if p.Stored.Offset >= p.Limit {
 			continue
 		}
 		c := old[p.Stream]
 		if c == nil {
-			c = &cursor{feed: f, window: windowInitial}
+			c = &stepper{feed: f, window: windowInitial}
 		}
 		delete(old, p.Stream)
 		c.update(p)
-		f.cursors = append(f.cursors, c)
+		f.steppers = append(f.steppers, c)
 	}
 	for _, c := range old {
 		c.forget()
 	}
-	f.view.Partitions = nil // The cursors have copies of the partitions with work.
+	f.view.Partitions = nil // The steppers have copies of the partitions with work.
 }
 
 // serve adds the feed's next steps to a turn.
@@ -92,18 +92,18 @@ func (f *follower) serve(ctx context.Context, u *turn) {
 		f.wait.beginCheck(now, f.tenant.signals)
 	}
 	f.isUnfinished = false
-	if len(f.cursors) == 0 {
+	if len(f.steppers) == 0 {
 		f.wait, f.isBlocked, f.blocker = wait{}, false, nil
 		return
 	}
-	first, _ := slices.BinarySearchFunc(f.cursors, f.next, func(c *cursor, next int) int {
+	first, _ := slices.BinarySearchFunc(f.steppers, f.next, func(c *stepper, next int) int {
 		return c.partition.Partition - next
 	})
 	if f.checkBlocked(u, first) {
 		return
 	}
-	for i := range f.cursors {
-		c := f.cursors[(first+i)%len(f.cursors)]
+	for i := range f.steppers {
+		c := f.steppers[(first+i)%len(f.steppers)]
 		f.next = c.partition.Partition
 		if u.isOver() {
 			f.isUnfinished = true
@@ -131,7 +131,7 @@ func (f *follower) send(u *turn, step *command.StepFeed) {
 }
 
 // checkBlocked reports whether a hold concerns all partitions. It reads no record. It records the
-// hold in only one partition. Starting at f.cursors[first], that is the first partition without a
+// hold in only one partition. Starting at f.steppers[first], that is the first partition without a
 // hold that needs an operator.
 func (f *follower) checkBlocked(u *turn, first int) bool {
 	hold := f.probeWhole(u, 0)
@@ -152,8 +152,8 @@ func (f *follower) checkBlocked(u *turn, first int) bool {
 	if hold.Cause.NeedsOperator() {
 		return true // Views compute this hold, and a step that records it would be refused.
 	}
-	for i := range f.cursors {
-		c := f.cursors[(first+i)%len(f.cursors)]
+	for i := range f.steppers {
+		c := f.steppers[(first+i)%len(f.steppers)]
 		if !c.partition.Hold.Cause.NeedsOperator() {
 			f.send(u, c.holdStep(hold))
 			break

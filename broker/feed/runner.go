@@ -202,7 +202,7 @@ func (r *Runner) propose(ctx context.Context, turns []*turn) {
 	if err != nil {
 		r.logger.Debug("feed steps failed", "error", err)
 		// A refusal concerns only the last tenant. If the jobs of another one were not enqueued
-		// either, its cursors notice that and back off.
+		// either, its steppers notice that and back off.
 		last.rest(retryDelay)
 	}
 }

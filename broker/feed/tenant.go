@@ -16,7 +16,7 @@ const (
 	// futileDelay is how long a tenant pauses after a whole turn's work has produced no step.
 	futileDelay = 50 * time.Millisecond
 
-	// These limit the size of the jobs that cursors keep between turns. The same limits apply
+	// These limit the size of the jobs that steppers keep between turns. The same limits apply
 	// separately to the probes that they keep.
 	keptBytesPerVHost = 8 << 20
 	keptBytesTotal    = 16 << 20
@@ -37,7 +37,7 @@ type tenant struct {
 	futileChecks int // made since the last step or rest
 
 	keptBytesMax         int
-	jobBytes, probeBytes int // kept by the cursors
+	jobBytes, probeBytes int // kept by the steppers
 	loops                loopGuard
 }
 
@@ -73,7 +73,7 @@ func (t *tenant) replaceFeeds(stamps []fsm.FeedStamp) {
 		delete(old, stamp.Version)
 	}
 	for _, f := range old {
-		for _, c := range f.cursors {
+		for _, c := range f.steppers {
 			c.forget()
 		}
 	}

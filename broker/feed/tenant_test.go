@@ -303,20 +303,20 @@ func TestBacklogAtAQuotaHoldsOnlyThePartitionsThatJoinIt(t *testing.T) {
 	})
 }
 
-func TestCursorsKeepOnlyWhatFitsTheLimitOfTheirTenant(t *testing.T) {
+func TestSteppersKeepOnlyWhatFitsTheLimitOfTheirTenant(t *testing.T) {
 	f := &follower{tenant: &tenant{keptBytesMax: 1500}}
-	keep := func() *cursor {
+	keep := func() *stepper {
 		properties := make([]byte, 1000)
-		c := &cursor{feed: f, jobs: []command.FeedJob{{Properties: properties}}, probe: &fsm.FeedProbe{Properties: properties}}
+		c := &stepper{feed: f, jobs: []command.FeedJob{{Properties: properties}}, probe: &fsm.FeedProbe{Properties: properties}}
 		c.limitMemory()
 		return c
 	}
 	first := keep()
 	if second := keep(); second.jobs != nil || second.probe != nil {
-		t.Error("the second cursor exceeds the limit")
+		t.Error("the second stepper exceeds the limit")
 	}
 	first.forget()
 	if third := keep(); third.jobs == nil || third.probe == nil {
-		t.Error("the memory of the first cursor has not been freed")
+		t.Error("the memory of the first stepper has not been freed")
 	}
 }

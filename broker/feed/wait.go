@@ -10,7 +10,7 @@ const (
 )
 
 // signals are what a tenant has seen of the log. A hold can end only when one of them changes, or
-// at a time that its cursor asks for.
+// at a time that its stepper asks for.
 type signals struct {
 	applied uint64 // the index of the last entry
 	freed   uint64 // rises whenever the virtual host stores less than before

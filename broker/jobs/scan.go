@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm/job"
 	"github.com/triagemq/triagemq/fsm/store"
@@ -16,25 +17,25 @@ func (f *Finder) scan(ctx context.Context, serial uint64, s span, visit func(*st
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	reader, err := f.node.ReadStream(serial, stream.Position{Offset: s.first})
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	var record stream.Record
+	reader := cursor.At(f.node.ReadStream, serial, stream.Position{Offset: s.first}, cursor.Options{})
+	defer reader.Release()
+	reader.StopAt(s.next)
 	var event job.Event
-	for more := true; more; {
-		record, more, err = reader.TryNext(ctx)
-		if !more || record.Offset >= s.next {
+	for {
+		e, err := reader.Next(ctx)
+		if e == nil {
 			return err
 		}
-		err = event.Decode(record.Body)
-		if err != nil {
+		if e.Gap != cursor.NoGap {
+			continue
+		}
+		if err := event.Decode(e.Body); err != nil {
 			return fmt.Errorf("%w: %w", segment.ErrDamaged, err)
 		}
-		more = visit(&record, &event) && record.Next() < s.next
+		if !visit(&e.Record, &event) {
+			return nil
+		}
 	}
-	return nil
 }
 
 // Event is a copy of a job.Event, without its message. Times are Unix milliseconds.

@@ -92,6 +92,22 @@ func (rs *Records) Next(r *Record) error {
 	return nil
 }
 
+// SkipTo moves to the first record that has at least an offset delta, or to the end.
+func (rs *Records) SkipTo(offsetDelta int32) error {
+	var r Record
+	for offsetDelta > 0 && rs.More() {
+		position := rs.position
+		if err := rs.Next(&r); err != nil {
+			return err
+		}
+		if r.OffsetDelta >= offsetDelta {
+			rs.position = position
+			break
+		}
+	}
+	return nil
+}
+
 // parser reads the fields of a record. After a failure, it returns zero values.
 type parser struct {
 	rest   []byte

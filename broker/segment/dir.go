@@ -24,6 +24,8 @@ type directory struct {
 	// claimed means that the files which an earlier process left behind have been dealt with.
 	claimed bool
 	closed  bool
+	// offlinePath is nil unless the files are elsewhere and must not change. See Offline.
+	offlinePath func(stream.SegmentID) string
 }
 
 func (d *directory) init(path string) {
@@ -33,6 +35,9 @@ func (d *directory) init(path string) {
 }
 
 func (d *directory) pathOf(id stream.SegmentID) string {
+	if d.offlinePath != nil {
+		return d.offlinePath(id)
+	}
 	return filepath.Join(*d.path.Load(), id.Name())
 }
 

@@ -1,4 +1,4 @@
-// Package segment stores the segment files of a node's streams, and reads them for consumers.
+// Package segment stores the segment files of a node's streams, and reads them for package cursor.
 // Package fsm/stream decides what the files contain. This package does the I/O.
 //
 // A [Store] keeps the files in one working directory. Each snapshot hard-links the files that it
@@ -13,6 +13,7 @@
 //	reset.go     restoring from a snapshot
 //	reader.go    seeking and reading; buffer.go bounds the memory of all readers
 //	             reader_batch.go expands Kafka batches; reader_position.go serves Kafka's Fetch
+//	             reader_aborted.go finds aborted batches; reader_offline.go reads a stopped node
 //	body.go      reading a large body piece by piece
 //	repair.go    fixing a file in place (patch.go) with the copies of other nodes (source.go)
 //	scrub.go     verifying the files in the background

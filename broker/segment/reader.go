@@ -20,12 +20,13 @@ const (
 	recordBytesMax = command.BytesMax + 1<<20
 )
 
-// Reader reads one stream in order. It is not safe for concurrent use.
+// Reader reads what one stream stores, in order. That includes the batches of open and aborted
+// transactions, so only package cursor may use it. It is not safe for concurrent use.
 type Reader struct {
 	store  *Store
 	stream *streamState
 	from   stream.Position // selects the next record to return
-	end    uint64          // the end of the stream when TryNext last reached it
+	end    uint64          // the readable end when TryNext last reached the end, or Extent was called
 
 	segment  stream.Segment // as far as it is known to be written; zero before a seek
 	position uint32         // of the next record in the file, which may precede from
@@ -49,8 +50,8 @@ func (s *Store) Read(serial uint64, from stream.Position) (*Reader, error) {
 	return &Reader{store: s, stream: st, from: from}, nil
 }
 
-// TryNextRaw is like TryNext, but returns a Kafka batch whole, also if the reader starts inside it.
-// A reader must use only one of the two methods.
+// TryNextRaw is like TryNext, but returns every Kafka batch whole, also if the reader starts inside
+// it. A reader must use only one of the two methods.
 func (r *Reader) TryNextRaw(ctx context.Context) (record stream.Record, ok bool, err error) {
 	for repaired := false; ; {
 		if r.position >= r.segment.RecordsEnd || r.segment.First < r.stream.first.Load() {
@@ -64,8 +65,8 @@ func (r *Reader) TryNextRaw(ctx context.Context) (record stream.Record, ok bool,
 			if err = r.recover(ctx, err, repaired); err != nil {
 				return stream.Record{}, false, err
 			}
-			repaired = true
-		} else if repaired = false; record.Lost == 0 && r.from.Reached(&record) {
+			repaired = r.segment != stream.Segment{}
+		} else if repaired = false; r.from.Reached(&record) {
 			r.from.Offset = r.offset
 			return record, true, nil
 		}
@@ -83,7 +84,7 @@ func (r *Reader) locate(ctx context.Context) (ok bool, err error) {
 	segment, ok := v.Find(r.from)
 	switch {
 	case !ok:
-		r.end = v.Next
+		r.end = v.ReadableEnd()
 		return false, nil
 	case segment.SegmentID == r.segment.SegmentID: // it has grown
 		r.segment = segment
@@ -114,7 +115,7 @@ func (r *Reader) indexOf(ctx context.Context, v *stream.View, segment stream.Seg
 		if index, err := stream.ParseIndex(encoded[:n]); err == nil && n == len(encoded) {
 			return index
 		}
-		if repaired || r.store.repair(ctx, segment.SegmentID) != nil {
+		if repaired || r.store.isOffline() || r.store.repair(ctx, segment.SegmentID) != nil {
 			return nil
 		}
 	}
@@ -182,8 +183,11 @@ func (r *Reader) recover(ctx context.Context, cause error, repaired bool) error 
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case r.segment.First < r.stream.first.Load(): // the file was deleted on purpose
+	case r.isDropped(): // the file was deleted on purpose
+		r.segment = stream.Segment{}
 		return nil
+	case r.store.isOffline():
+		return offlineError(r.segment, cause)
 	case outOfDescriptors(cause):
 		return cause
 	case repaired:
@@ -192,12 +196,25 @@ func (r *Reader) recover(ctx context.Context, cause error, repaired bool) error 
 	return r.store.repair(ctx, r.segment.SegmentID)
 }
 
-// Wait blocks until there may be another record, the stream is deleted, or ctx ends. It returns
-// only the error of ctx, and leaves all others to TryNext.
+// isDropped reports whether retention or compaction has removed the reader's segment.
+func (r *Reader) isDropped() bool {
+	v := r.view()
+	return r.stream.gone() || !v.HasFile(r.segment.SegmentID)
+}
+
+// view returns the current view of the stream, whose files may not have all of it yet.
+func (r *Reader) view() stream.View {
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	return r.stream.view
+}
+
+// Wait blocks until the readable end may have moved, the stream is deleted, or ctx ends. It returns
+// only the error of ctx, and leaves all others to TryNext and Extent.
 func (r *Reader) Wait(ctx context.Context) error {
 	r.Release()
 	r.store.mu.Lock()
-	changed := r.store.grownLocked(r.stream, r.end)
+	changed := r.store.changedLocked(r.stream, r.stream.view.ReadableEnd() > r.end)
 	r.store.mu.Unlock()
 	if changed == nil {
 		return ctx.Err()

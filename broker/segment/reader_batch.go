@@ -2,6 +2,7 @@ package segment
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -23,23 +24,27 @@ type expansion struct {
 	openedAt   time.Time
 	base       uint64 // the batch's first offset
 	timeMillis int64
-	next       uint64 // the offset of the next record in records
-	resumeAt   int    // the position of that record while the batch is closed, or 0
-	current    bool   // the last message came from a batch
-	properties []byte // of that message
+	next       uint64           // the first offset that has not been returned
+	resumeAt   int              // the position of the next record while the batch is closed, or 0
+	resumeIn   stream.SegmentID // the segment to whose version of the batch resumeAt applies
+	current    bool             // the last message came from a batch
+	properties []byte           // of that message
 }
 
-// TryNext returns the next message, which it has verified. It converts each record of a Kafka batch
-// to an AMQP message. ok is false at the end of the stream, which includes everything that the node
-// had applied before the call. The record's slices are valid until the next call of any method. A
-// reader that retention has overtaken continues at the first message.
+// TryNext returns the next record, which it has verified. It converts each record of a Kafka batch
+// to an AMQP message, and reports the offsets that a batch lacks as compacted. It returns a batch
+// of a transaction whole, so that the caller can decide whether to call Expand.
+//
+// ok is false at the end of the stream, which includes everything that the node had applied before
+// the call. The record's slices are valid until the next call of any method. A reader that
+// retention has overtaken continues at the first message.
 //
 // TryNext may block for the disk, for memory if the record is large, and for a repair. Its error is
 // that of ctx, ErrGone, or one that wraps ErrDamaged. It may be called again after an error.
 func (r *Reader) TryNext(ctx context.Context) (record stream.Record, ok bool, err error) {
 	x := &r.expansion
 	if x.current {
-		if x.records.More() && time.Since(x.openedAt) < batchHoldTime {
+		if x.next < r.offset && time.Since(x.openedAt) < batchHoldTime {
 			return r.nextInBatch()
 		}
 		r.closeBatch()
@@ -48,12 +53,20 @@ func (r *Reader) TryNext(ctx context.Context) (record stream.Record, ok bool, er
 	if !record.IsBatch() {
 		return record, ok, err
 	}
-	if err := r.openBatch(ctx, &record); err != nil {
+	if _, inTransaction := record.Transaction(); inTransaction {
+		return record, true, nil
+	}
+	return r.Expand(ctx, &record)
+}
+
+// Expand opens the batch that TryNext has just returned, and returns its first record like TryNext.
+func (r *Reader) Expand(ctx context.Context, batch *stream.Record) (record stream.Record, ok bool, err error) {
+	if err := r.openBatch(ctx, batch); err != nil {
 		r.Unread()
 		if ctx.Err() != nil {
 			return stream.Record{}, false, ctx.Err()
 		}
-		return stream.Record{}, false, batchError(record.Offset, err)
+		return stream.Record{}, false, batchError(batch.Offset, err)
 	}
 	return r.nextInBatch()
 }
@@ -69,35 +82,54 @@ func (r *Reader) openBatch(ctx context.Context, batch *stream.Record) error {
 		return err
 	}
 	r.expandedBytes += int64(records.SizeBytes())
-	x, next := &r.expansion, batch.Offset
-	if x.resumeAt > 0 && x.base == batch.Offset && x.next <= r.last.wanted {
+	x, wanted := &r.expansion, max(r.last.wanted, batch.Offset)
+	if x.resumeAt > 0 && x.resumeIn == r.segment.SegmentID && x.base == batch.Offset && x.next <= wanted {
 		records.Seek(x.resumeAt)
-		next = x.next
 	}
-	for skipped := new(kafkabatch.Record); next < r.last.wanted; next++ {
-		if err := records.Next(skipped); err != nil {
-			records.Release()
-			return err
-		}
+	if err := records.SkipTo(int32(wanted - batch.Offset)); err != nil {
+		records.Release()
+		return err
 	}
 	*x = expansion{
-		records: records, openedAt: time.Now(), base: batch.Offset, timeMillis: batch.TimeMillis, next: next,
-		current: true, properties: x.properties,
+		records: records, openedAt: time.Now(), base: batch.Offset, timeMillis: batch.TimeMillis, next: wanted,
+		resumeIn: r.segment.SegmentID, current: true, properties: x.properties,
 	}
 	return nil
 }
 
 func (r *Reader) nextInBatch() (stream.Record, bool, error) {
 	x := &r.expansion
+	r.last.wanted = x.next
+	if !x.records.More() {
+		return x.skipTo(r.offset), true, nil
+	}
 	var record kafkabatch.Record
-	if err := x.records.Next(&record); err != nil {
+	position := x.records.Position()
+	err := x.records.Next(&record)
+	offset := x.base + uint64(record.OffsetDelta)
+	if err == nil && (offset < x.next || offset >= r.offset) {
+		x.records.Seek(position)
+		err = errors.New("a record has an invalid offset")
+	}
+	if err != nil {
 		r.Release()
 		return stream.Record{}, false, batchError(x.base, err)
+	}
+	if offset > x.next {
+		x.records.Seek(position)
+		return x.skipTo(offset), true, nil
 	}
 	x.properties = record.AppendProperties(x.properties[:0])
 	message := stream.Message{Properties: x.properties, Body: record.Value}
 	x.next++
-	return stream.Record{Offset: x.next - 1, TimeMillis: x.timeMillis, Message: message}, true, nil
+	return stream.Record{Offset: offset, TimeMillis: x.timeMillis, Message: message}, true, nil
+}
+
+// skipTo moves past offsets whose records compaction has removed from the batch.
+func (x *expansion) skipTo(offset uint64) stream.Record {
+	gap := stream.Record{Offset: x.next, TimeMillis: x.timeMillis, Compacted: uint32(offset - x.next)}
+	x.next = offset
+	return gap
 }
 
 func batchError(offset uint64, cause error) error {
@@ -113,7 +145,8 @@ func (r *Reader) closeBatch() {
 		x.properties = nil
 	}
 	if x.next < r.offset {
-		r.last.wanted = x.next
-		r.Unread()
+		r.buffer.release()
+		r.buffer, r.unread = nil, nil
+		r.rewind(x.next)
 	}
 }

@@ -217,8 +217,12 @@ func TestRecoveredStreamHasAGap(t *testing.T) {
 	lost := salvaged.Lost[0]
 	r := n.reader(1, stream.Position{})
 	expect(t, r, 1, 0, lost.First)
-	expect(t, r, 1, lost.Last+1, clusterMessages)
-	expect(t, n.reader(1, stream.Position{Offset: lost.First + 1}), 1, lost.Last+1, clusterMessages)
+	for _, r := range []*Reader{r, n.reader(1, stream.Position{Offset: lost.First + 1})} {
+		if gap, _, err := r.TryNext(t.Context()); gap.Offset != lost.First || uint64(gap.Lost) != lost.Last+1-lost.First {
+			t.Fatalf("got %d lost offsets from %d on (error %v), want %v", gap.Lost, gap.Offset, err, lost)
+		}
+		expect(t, r, 1, lost.Last+1, clusterMessages)
+	}
 }
 
 func TestDroppedSegmentIsNoLongerDamaged(t *testing.T) {

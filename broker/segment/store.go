@@ -44,6 +44,7 @@ type Store struct {
 	cfg     Config
 	buffers *buffers
 	batches *kafkabatch.Decoder
+	aborted abortedCache
 	writer  sync.WaitGroup
 	spare   sync.Pool     // of *writes that have been written
 	hurry   chan struct{} // makes the writer take the pending batch now; capacity 1

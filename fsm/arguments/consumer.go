@@ -92,7 +92,9 @@ func (p *parser) refuseUnknownStreamArguments(known ...string) {
 	}
 }
 
-// streamStart returns the position that a consumer's x-stream-offset selects.
+// streamStart returns the position that a consumer's x-stream-offset selects. "next" and "last"
+// count from the readable end, so the consumer gets the records of an open transaction if it
+// commits.
 func (p *parser) streamStart(v *stream.View, nowMillis int64) stream.Position {
 	value, given := p.table.Get(stream.ArgOffset)
 	if n, ok := content.Integer(value); ok {
@@ -108,9 +110,9 @@ func (p *parser) streamStart(v *stream.View, nowMillis int64) stream.Position {
 	case text == "first":
 		return v.Nearest(0)
 	case text == "last":
-		return v.Nearest(max(v.Next, 1) - 1)
+		return v.Nearest(max(v.ReadableEnd(), 1) - 1)
 	case given && text != "next":
 		p.fail(stream.ArgOffset, "{invalid_stream_offset_arg,{"+content.TypeName(value)+","+erlangTerm(value)+"}}")
 	}
-	return v.Nearest(v.Next)
+	return v.Nearest(v.ReadableEnd())
 }

@@ -136,10 +136,14 @@ type StepFeed struct {
 	Jobs        []FeedJob
 
 	// Cause, which is an fsm.FeedCause, and Reason say why the leader does not send the record at
-	// To. They are zero if nothing keeps it from doing so.
+	// To. They are zero if nothing keeps it from doing so, or Cause is FeedVacant.
 	Cause  uint8
 	Reason string
 }
+
+// FeedVacant is a StepFeed.Cause that holds nothing. It says that the step's offsets without a job
+// are markers, aborted or compacted, so the feed has not missed them. It needs feature level 6.
+const FeedVacant uint8 = 128
 
 // Append implements Command.
 func (c *StepFeed) Append(dst []byte) []byte {

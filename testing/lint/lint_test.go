@@ -26,6 +26,7 @@ var rules = []struct {
 	{"bubbles", Bubbles},
 	{"goroutines", Goroutines},
 	{"dials", Dials},
+	{"cursors", Cursors},
 	{"comments", Comments},
 	{"widths", Widths},
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"sync"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -23,7 +24,7 @@ type streamBatch struct {
 
 	from      stream.Position // the feed's position after the batch
 	again     []uint64        // the feed's requeued offsets after the batch
-	lost      []uint64        // requeued offsets that retention has removed
+	lost      []uint64        // requeued offsets that retention or compaction has removed
 	redeliver bool
 	atEnd     bool // the stream has no further message
 }
@@ -60,14 +61,13 @@ func (f *streamFeed) fill(ctx context.Context, b *streamBatch) error {
 		return f.fillAgain(ctx, b)
 	}
 	for filter := f.cursor.consumer.filter; f.hasRoom(b); {
-		r, ok, err := f.reader.Read(ctx, b.from, &f.replay)
-		if !ok {
+		e, err := f.reader.Read(ctx, b.from)
+		if e == nil {
 			b.atEnd = err == nil
 			return err
 		}
-		b.from = stream.Position{Offset: r.Offset}
-		if !filter.Matches(r.Properties) || f.encode(b, &r) {
-			b.from.Offset++
+		if e.Gap != cursor.NoGap || !filter.Matches(e.Properties) || f.encode(b, &e.Record) {
+			b.from = f.reader.Position()
 		}
 	}
 	return nil
@@ -76,14 +76,13 @@ func (f *streamFeed) fill(ctx context.Context, b *streamBatch) error {
 // fillAgain reads and encodes requeued messages.
 func (f *streamFeed) fillAgain(ctx context.Context, b *streamBatch) error {
 	for len(b.again) > 0 && f.hasRoom(b) {
-		r, ok, err := f.reader.Read(ctx, stream.Position{Offset: b.again[0]}, nil)
-		if err != nil {
+		e, err := f.reader.Read(ctx, stream.Position{Offset: b.again[0]})
+		switch {
+		case err != nil:
 			return err
-		}
-		for len(b.again) > 0 && (!ok || b.again[0] < r.Offset) {
+		case e == nil || e.Gap != cursor.NoGap:
 			b.lost, b.again = append(b.lost, b.again[0]), b.again[1:]
-		}
-		if len(b.again) > 0 && b.again[0] == r.Offset && f.encode(b, &r) {
+		case f.encode(b, &e.Record):
 			b.again = b.again[1:]
 		}
 	}
@@ -139,7 +138,9 @@ func (f *streamFeed) send(b *streamBatch) (delivered int) {
 		cur.progress.Processed(offset)
 	}
 	f.from, f.again = b.from, b.again
-	cur.progress.Advance(b.from.Offset)
+	if b.from.TimeMillis == 0 { // A commit would drop the time at which the name starts.
+		cur.progress.Advance(b.from.Offset)
+	}
 	cur.consumer.countUnacked(len(b.deliveries))
 	cur.commitLater()
 	if len(b.deliveries) > 0 {

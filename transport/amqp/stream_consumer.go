@@ -52,10 +52,11 @@ type connectionStreams struct {
 // streamConsumer is the part of a consumer that is specific to streams. Its last two fields are
 // guarded by connection.mu, and the others are constant.
 type streamConsumer struct {
-	channel *channel
-	tag     string
-	name    string // empty if no offset is stored
-	filter  stream.Filter
+	channel   *channel
+	tag       string
+	name      string // empty if no offset is stored
+	filter    stream.Filter
+	wantsLast bool // it has no name, and starts at "last"
 
 	unacked int
 	cursor  *streamCursor // nil while the consumer waits for its name, and after it has ended
@@ -86,6 +87,9 @@ func (ch *channel) addStreamConsumer(consumer *consumer, arguments content.Table
 	value, _ := arguments.Get(stream.ArgConsumerName)
 	name, _ := value.(string)
 	consumer.stream = &streamConsumer{channel: ch, tag: consumer.tag, name: name, filter: filter}
+	start, _ := arguments.Get(stream.ArgOffset)
+	text, _ := start.(string)
+	consumer.stream.wantsLast = name == "" && text == "last"
 	if ch.tags.Load() == nil {
 		ch.tags.Store(&tagTable{base: ch.lastDeliveryTag})
 	}

@@ -1,6 +1,9 @@
 package amqp
 
 import (
+	"context"
+
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -22,7 +25,23 @@ func (ch *channel) inspectStream(method wire.MethodID, name string, partition ui
 	if exc != nil || err != nil {
 		return exc, err
 	}
-	return nil, ch.replyLocally(&wire.StreamInspectOk{Serial: view.Serial, First: view.First(), Next: view.Next})
+	end := ch.conn.messagesEnd(ch.conn.ctx, &view)
+	return nil, ch.replyLocally(&wire.StreamInspectOk{Serial: view.Serial, First: view.First(), Next: end})
+}
+
+// messagesEnd returns the offset after the last message that a consumer can read. Clients wait for
+// the offset before it, so it must not include a marker or an aborted batch. If the files cannot be
+// read, it returns the readable end, and leaves the error to the consumer.
+func (c *connection) messagesEnd(ctx context.Context, view *stream.View) uint64 {
+	reader := cursor.At(c.server.broker.ReadStream, view.Serial, stream.Position{}, cursor.Options{})
+	last, found, err := reader.FindLast(ctx, view.ReadableEnd(), 1)
+	switch {
+	case err != nil:
+		return view.ReadableEnd()
+	case !found:
+		return view.First()
+	}
+	return last + 1
 }
 
 // viewStream describes a partition from this node's state, after it has applied the connection's

@@ -3,6 +3,7 @@ package amqp
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 	"slices"
 	"time"
@@ -23,25 +24,20 @@ type streamFeed struct {
 	from   stream.Position // of the next new message
 	again  []uint64        // requeued offsets, in ascending order; they precede new messages
 
-	reader   *cursor.Cursor
-	replay   cursor.Replay
-	resumeAt time.Time // when the replay limit allows the next batch
+	reader    *cursor.Cursor
+	replayEnd uint64    // the stream's next offset when the consumer started
+	resumeAt  time.Time // when the replay limit allows the next batch
 }
 
 func newStreamFeed(c *connection, cur *streamCursor, start fsm.StreamStart) *streamFeed {
-	open := func(from stream.Position) (cursor.Reader, error) {
-		return c.server.broker.ReadStream(start.Stream, from)
-	}
-	return &streamFeed{
-		conn: c, cursor: cur, from: start.Position,
-		reader: cursor.New(c.server.streamLimits, open), replay: cursor.Replay{End: start.End},
-	}
+	options := cursor.Options{Limits: c.server.streamLimits}
+	reader := cursor.At(c.server.broker.ReadStream, start.Stream, start.Position, options)
+	return &streamFeed{conn: c, cursor: cur, from: start.Position, reader: reader, replayEnd: start.End}
 }
 
 func (f *streamFeed) run(ctx context.Context) {
 	defer f.reader.Release()
-	f.resumeAt = f.chargeReplay()
-	var err error
+	err := f.begin(ctx)
 	for err == nil {
 		err = f.step(ctx)
 	}
@@ -56,6 +52,25 @@ func (f *streamFeed) run(ctx context.Context) {
 	}
 }
 
+// begin places the reader. For "last", the state machine names the last readable offset, because it
+// cannot know whether that has a message. The feed then goes back to one that has.
+func (f *streamFeed) begin(ctx context.Context) error {
+	if f.cursor.consumer.wantsLast {
+		last, found, err := f.reader.FindLast(ctx, f.from.Offset+1, 1)
+		if err != nil {
+			return err
+		}
+		if found {
+			f.from.Offset = min(f.from.Offset, last)
+		}
+		f.reader.StopAt(math.MaxUint64)
+	}
+	f.reader.Seek(f.from)
+	f.reader.LimitReplay(f.replayEnd)
+	f.resumeAt = f.reader.ChargeReplay()
+	return nil
+}
+
 // step delivers one batch. At the end of the stream, it then waits for more.
 func (f *streamFeed) step(ctx context.Context) error {
 	if err := f.awaitCredit(ctx); err != nil {
@@ -66,7 +81,7 @@ func (f *streamFeed) step(ctx context.Context) error {
 	}
 	atEnd, err := f.deliver(ctx)
 	notify(f.conn.streams.turn)
-	f.resumeAt = f.chargeReplay()
+	f.resumeAt = f.reader.ChargeReplay()
 	switch {
 	case err != nil:
 		return err
@@ -136,7 +151,7 @@ func (f *streamFeed) awaitOutput(ctx context.Context) error {
 	}
 }
 
-// awaitMessage waits until the stream may have grown or the client has requeued a message.
+// awaitMessage waits until the readable end may have moved or the client has requeued a message.
 func (f *streamFeed) awaitMessage(ctx context.Context) error {
 	cur, wait := f.cursor, ctx
 	if cur.consumer.name != "" {
@@ -171,9 +186,4 @@ func (f *streamFeed) takeRequeued() (credit int) {
 		slices.Sort(f.again)
 	}
 	return credit
-}
-
-// chargeReplay returns the time at which the replay limit lets the feed read again.
-func (f *streamFeed) chargeReplay() time.Time {
-	return f.conn.server.streamLimits.Charge(&f.replay, f.from.Offset)
 }

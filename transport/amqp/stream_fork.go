@@ -3,6 +3,7 @@ package amqp
 import (
 	"slices"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -22,29 +23,12 @@ func (ch *channel) inspectFork(m *wire.StreamInspectFork) (*exception, error) {
 	if i < 0 {
 		return exceptionf(notFound, m.ID(), "this cluster has not superseded the cluster '%s'", m.Cluster), nil
 	}
-	offset, err := c.firstOffsetSince(&view, forks[i].ClockMillis+1)
+	options := cursor.Options{Stored: true, Uncommitted: true}
+	reader := cursor.At(c.server.broker.ReadStream, view.Serial, stream.Position{}, options)
+	offset, err := reader.FindSince(c.ctx, &view, forks[i].ClockMillis+1)
 	if err != nil {
 		const format = "cannot read stream '%s' in vhost '%s': %v"
 		return exceptionf(internalError, m.ID(), format, m.Queue, c.vhost, err), nil
 	}
 	return nil, ch.replyLocally(&wire.StreamInspectOk{Serial: view.Serial, First: view.First(), Next: offset})
-}
-
-// firstOffsetSince returns the offset of the first message that was appended at or after a time, or
-// the end of the stream if there is none.
-func (c *connection) firstOffsetSince(view *stream.View, timeMillis int64) (uint64, error) {
-	from := view.Since(timeMillis)
-	if from.TimeMillis == 0 {
-		return from.Offset, nil
-	}
-	reader, err := c.server.broker.ReadStream(view.Serial, from)
-	if err != nil {
-		return 0, err
-	}
-	defer reader.Release()
-	record, ok, err := reader.TryNext(c.ctx)
-	if !ok {
-		return view.Next, err
-	}
-	return record.Offset, nil
 }

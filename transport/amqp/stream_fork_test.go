@@ -3,10 +3,12 @@ package amqp
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/broker/replicated"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/transport/wire"
@@ -29,7 +31,13 @@ func (unreadableRecords) ReadStream(uint64, stream.Position) (StreamReader, erro
 	return unreadableReader{}, nil
 }
 
-func (unreadableReader) TryNext(context.Context) (stream.Record, bool, error) {
+func (unreadableReader) Extent() (segment.Extent, error) {
+	return segment.Extent{ReadableEnd: math.MaxUint64, Next: math.MaxUint64}, nil
+}
+
+func (unreadableReader) ExpandedBytes() int64 { return 0 }
+
+func (unreadableReader) TryNextRaw(context.Context) (stream.Record, bool, error) {
 	return stream.Record{}, false, errors.New("input/output error")
 }
 

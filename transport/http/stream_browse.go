@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/piecewise"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -22,10 +23,7 @@ func (h *streamHandlers) listMessages(r *request) (response, error) {
 	}
 	var page object
 	err = r.withResponseMemory(func(mem *responseMemory) error {
-		scan, err := h.scanRange(r, &s, offsets)
-		if err != nil {
-			return err
-		}
+		scan := h.scanRange(r, &s, offsets)
 		defer scan.close()
 		messages, err := readPage(scan, mem, pageLimitParam.get(r), truncateParam.get(r))
 		page = object{{"messages", messages}, {"next_offset", scan.next}, {"first_offset", s.First()}, {"end_offset", s.Next}, {"more", !scan.done()}}
@@ -86,15 +84,12 @@ func (h *streamHandlers) copyRecord(r *request, f func(record *stream.Record)) e
 		return invalidParam("offset", r.pathArgs["offset"], err)
 	}
 	return r.withResponseMemory(func(mem *responseMemory) error {
-		scan, err := h.scanRange(r, &s, streamRange{offset, offset + 1})
-		if err != nil {
-			return err
-		}
+		scan := h.scanRange(r, &s, streamRange{offset, offset + 1})
 		defer scan.close()
 		record, found, err := scan.read()
 		switch {
 		case err == nil && !found:
-			return offsetNotFound(&s, offset)
+			return offsetNotFound(&s, offset, scan.lastGap)
 		case found && mem.tryReserve(browsedRecordBytes(&record, len(record.Body))):
 			f(&record)
 		}
@@ -102,9 +97,18 @@ func (h *streamHandlers) copyRecord(r *request, f func(record *stream.Record)) e
 	})
 }
 
-func offsetNotFound(s *namedStream, offset uint64) *apiError {
+func offsetNotFound(s *namedStream, offset uint64, gap cursor.Gap) *apiError {
 	kept := "the stream is empty"
-	if s.Messages() > 0 {
+	switch {
+	case gap == cursor.Marker:
+		kept = "that offset marks the end of a transaction"
+	case gap == cursor.Aborted:
+		kept = "its transaction was aborted"
+	case gap == cursor.Compacted:
+		kept = "compaction has removed it"
+	case s.ReadableEnd() <= offset && offset < s.Next:
+		kept = fmt.Sprintf("an open transaction hides the offsets from %d on", s.ReadableEnd())
+	case s.Next > s.First():
 		kept = fmt.Sprintf("the stream has the offsets %d to %d", s.First(), s.Next-1)
 	}
 	return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: fmt.Sprintf("no message at offset %d in stream '%s'; %s", offset, s.name.Name, kept)}

@@ -83,9 +83,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 	id := cmp.Or(copyIDParam.get(r), rand.Text()[:10])
 	c.next, c.producer = offsets.start, c.producerID(&s, id)
 	r.view(func(state *fsm.State) { c.resumeAt = state.LastSequence(r.vhost(), c.producer) })
-	if c.scan, err = h.scanRange(r, &s, offsets); err != nil {
-		return response{}, err
-	}
+	c.scan = h.scanRange(r, &s, offsets)
 	defer c.scan.close()
 	if dryRunParam.get(r) {
 		err = c.count()
@@ -126,9 +124,10 @@ func (c *streamCopy) producerID(s *namedStream, id string) string {
 	return fmt.Sprintf("stream-copy-%x", sum[:16])
 }
 
-// count is the dry run. Without a filter or a limit, it does not have to read any message.
+// count is the dry run. Without a filter, a limit or vacant offsets, it does not have to read any
+// message.
 func (c *streamCopy) count() error {
-	if len(streamFilterParam.get(c.request)) == 0 && !moveLimitParam.isSet(c.request) {
+	if len(streamFilterParam.get(c.request)) == 0 && !moveLimitParam.isSet(c.request) && c.scan.stream.Vacant == 0 {
 		end := c.scan.end
 		first := min(max(c.next, c.scan.stream.First()), end)
 		c.copyProgress = copyProgress{next: end, matched: int(end - first), skipped: int(min(max(c.resumeAt, first), end) - first), missed: first - c.next}

@@ -70,9 +70,9 @@ func (h *streamHandlers) resetTargets(r *request, s *streamSelection) (targets [
 	}
 	for i := range s.partitions {
 		p := &s.partitions[i]
-		if offset := offsetParam.get(r).in(&p.View); offset > p.Next {
+		if o := offsetParam.get(r); o.absolute && o.n > p.Next {
 			return nil, badRequest(fmt.Sprintf("offset %d is beyond the end of stream '%s', whose next offset is %d",
-				offset, s.name.Name, p.Next))
+				o.n, s.name.Name, p.Next))
 		}
 		offsets, err := h.rangeOf(r, p)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -52,15 +52,26 @@ func parseOffsetSpec(text string) (offsetSpec, error) {
 	return offsetSpec{n: n, absolute: !fromEnd, fromEnd: fromEnd}, nil
 }
 
-// in returns the offset in a stream. An absolute one may be outside the stream.
-func (o offsetSpec) in(v *stream.View) uint64 {
-	switch {
+// startOf returns the offset that the request's offsetParam selects. An absolute one may be outside
+// the stream.
+func (h *streamHandlers) startOf(r *request, s *namedStream) (uint64, error) {
+	switch o := offsetParam.get(r); {
 	case o.absolute:
-		return o.n
-	case o.fromEnd:
-		return v.Next - min(o.n, v.Messages())
+		return o.n, nil
+	case !o.fromEnd:
+		return s.First(), nil
+	case o.n == 0:
+		return s.ReadableEnd(), nil
+	default:
+		ctx, cancel := context.WithTimeout(r.ctx(), h.scanTime+browseTimeout)
+		defer cancel()
+		reader := cursor.At(h.broker.ReadStream, s.name.Serial, stream.Position{}, cursor.Options{})
+		offset, _, err := reader.FindLast(ctx, s.ReadableEnd(), o.n)
+		if err != nil {
+			return 0, streamReadError(s, err)
+		}
+		return min(offset, s.ReadableEnd()), nil
 	}
-	return v.First()
 }
 
 func timeParam(name string) *param[time.Time] {
@@ -90,8 +101,8 @@ func (p *filterValuesParam) get(r *request) []string {
 // streamRange holds the offsets from start up to, but not including, end.
 type streamRange struct{ start, end uint64 }
 
-// rangeOf converts the request's rangeParams to offsets. The range ends at or before the end of the
-// stream, but may start with messages that retention has removed.
+// rangeOf converts the request's rangeParams to offsets. The range ends at or before the readable
+// end, but may start with messages that retention has removed.
 func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error) {
 	if sinceParam.isSet(r) && untilParam.isSet(r) && untilParam.get(r).Before(sinceParam.get(r)) {
 		return streamRange{}, badRequest("until must not be earlier than since")
@@ -99,7 +110,11 @@ func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error
 	if from, end := offsetParam.get(r), endOffsetParam.get(r); from.absolute && end < from.n {
 		return streamRange{}, badRequest(fmt.Sprintf("the range ends at offset %d, before its start at offset %d", end, from.n))
 	}
-	start, end := offsetParam.get(r).in(&s.View), min(endOffsetParam.get(r), s.Next)
+	start, err := h.startOf(r, s)
+	if err != nil {
+		return streamRange{}, err
+	}
+	end := min(endOffsetParam.get(r), s.ReadableEnd())
 	if sinceParam.isSet(r) {
 		offset, err := h.offsetAt(r, s, sinceParam.get(r))
 		if err != nil {
@@ -123,20 +138,15 @@ func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error
 // offsetAt returns the offset of the first message that was appended at or after a time, or the end
 // of the stream.
 func (h *streamHandlers) offsetAt(r *request, s *namedStream, at time.Time) (uint64, error) {
-	from := s.Since(at.UnixMilli())
-	if from.TimeMillis == 0 {
-		return from.Offset, nil
-	}
-	scan, err := h.openScan(r, s, from, s.Next)
+	ctx, cancel := context.WithTimeout(r.ctx(), h.scanTime+browseTimeout)
+	defer cancel()
+	options := cursor.Options{Stored: true, Uncommitted: true}
+	reader := cursor.At(h.broker.ReadStream, s.name.Serial, stream.Position{}, options)
+	offset, err := reader.FindSince(ctx, &s.View, at.UnixMilli())
 	if err != nil {
-		return 0, err
+		return 0, streamReadError(s, err)
 	}
-	defer scan.close()
-	record, found, err := scan.read()
-	if !found {
-		return s.Next, err
-	}
-	return record.Offset, nil
+	return offset, nil
 }
 
 // streamScanTime limits how long one request reads a stream. The next request continues from there.
@@ -148,7 +158,7 @@ const streamScanBytes = 256 << 20
 // streamScan reads the messages of a range that match a filter.
 type streamScan struct {
 	stream   *namedStream
-	reader   *broker.StreamReader
+	reader   *cursor.Cursor
 	filter   stream.Filter
 	ctx      context.Context // ends well after deadline, and only stops a read that hangs
 	cancel   context.CancelFunc
@@ -156,33 +166,26 @@ type streamScan struct {
 	bytesMax int64 // see streamScanBytes
 	begun    bool  // a record has been read
 
-	next, end uint64 // the offsets that are left
-	missed    uint64 // number of offsets before next whose messages the stream no longer has
+	next, end uint64     // the offsets that are left
+	missed    uint64     // number of offsets before next whose messages were removed or lost
+	lastGap   cursor.Gap // of the offset before next
 }
 
 // scanRange starts a scan with the request's filter. The caller must close it.
-func (h *streamHandlers) scanRange(r *request, s *namedStream, offsets streamRange) (*streamScan, error) {
-	scan, err := h.openScan(r, s, stream.Position{Offset: offsets.start}, offsets.end)
-	if err == nil {
-		scan.filter = stream.NewFilter(streamFilterParam.get(r), false)
+func (h *streamHandlers) scanRange(r *request, s *namedStream, offsets streamRange) *streamScan {
+	scan := &streamScan{
+		stream: s, filter: stream.NewFilter(streamFilterParam.get(r), false),
+		reader:   cursor.At(h.broker.ReadStream, s.name.Serial, stream.Position{Offset: offsets.start}, cursor.Options{}),
+		deadline: time.Now().Add(h.scanTime), bytesMax: h.scanBytes, next: offsets.start, end: offsets.end,
 	}
-	return scan, err
-}
-
-func (h *streamHandlers) openScan(r *request, s *namedStream, from stream.Position, end uint64) (*streamScan, error) {
-	reader, err := h.broker.ReadStream(s.name.Serial, from)
-	if err != nil {
-		return nil, streamReadError(s, err)
-	}
-	scan := &streamScan{stream: s, reader: reader, deadline: time.Now().Add(h.scanTime), next: from.Offset, end: end}
-	scan.bytesMax = h.scanBytes
+	scan.reader.StopAt(offsets.end)
 	scan.ctx, scan.cancel = context.WithTimeout(r.ctx(), h.scanTime+browseTimeout)
-	return scan, nil
+	return scan
 }
 
 func (s *streamScan) close() {
 	s.cancel()
-	s.reader.Close()
+	s.reader.Release()
 }
 
 func (s *streamScan) done() bool { return s.next >= s.end }
@@ -191,16 +194,22 @@ func (s *streamScan) done() bool { return s.next >= s.end }
 // end of the range, or once the scan has used up its time or its bytes.
 func (s *streamScan) read() (record stream.Record, found bool, err error) {
 	for !s.done() {
-		if record, found, err = s.reader.TryNext(s.ctx); err != nil {
+		e, err := s.reader.Next(s.ctx)
+		if err != nil {
 			return record, false, streamReadError(s.stream, err)
 		}
-		if s.begun = true; !found || record.Offset >= s.end {
-			s.missed, s.next = s.missed+s.end-s.next, s.end
+		if e == nil { // The range is beyond the readable end.
+			s.next = s.end
 			break
 		}
-		s.missed, s.next = s.missed+record.Offset-s.next, record.Offset+1
-		if s.filter.Matches(record.Properties) {
-			return record, true, nil
+		s.next, s.lastGap = e.End, e.Gap
+		if e.Gap.IsLoss() {
+			s.missed += e.End - e.Offset
+			continue
+		}
+		s.begun = true
+		if e.Gap == cursor.NoGap && s.filter.Matches(e.Properties) {
+			return e.Record, true, nil
 		}
 		if s.late() {
 			break
@@ -212,5 +221,5 @@ func (s *streamScan) read() (record stream.Record, found bool, err error) {
 // late reports whether the scan has used up its time or its bytes. It returns false until a record
 // has been read, so that every request makes progress.
 func (s *streamScan) late() bool {
-	return s.begun && (time.Now().After(s.deadline) || s.reader.ExpandedBytes() > s.bytesMax)
+	return s.begun && (time.Now().After(s.deadline) || int64(s.reader.ExpandedBytes()) > s.bytesMax)
 }

@@ -50,7 +50,7 @@ type connection struct {
 	software, softwareVersion string
 	greeted                   bool // the client has sent a request
 	unread                    unreadRequests
-	cursors                   fetchCursors
+	cursors                   fetchPlaces
 	blockedBatches            blockedBatches
 	login
 

@@ -11,11 +11,12 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // A Fetch decides from the state alone whether it has enough to answer, and holds no buffer while
 // it waits. Only then does it read the records (fetch_read.go) into a buffer (fetch_buffer.go). The
-// connection remembers where each partition's last read ended (fetch_cursor.go).
+// connection remembers where each partition's last read ended (fetch_place.go).
 
 const (
 	fetchVersionIDs = 13
@@ -39,8 +40,8 @@ type fetchPart struct {
 	topic  *kmsg.FetchRequestTopic
 	in     *kmsg.FetchRequestTopicPartition
 	out    *kmsg.FetchResponseTopicPartition
-	cursor *fetchCursor // nil after an error
-	end    uint64       // the partition's next offset
+	cursor *fetchPlace // nil after an error
+	end    uint64      // where the request's isolation level ends the partition
 }
 
 func (p *fetchPart) hasRecords() bool { return p.cursor != nil && uint64(p.in.FetchOffset) < p.end }
@@ -134,18 +135,22 @@ func (f *fetching) find(s *fsm.State, p *fetchPart) (view fsm.PartitionView, cod
 	return view, 0
 }
 
-// describe records the state of a partition. Without transactions, all records are stable.
+// isCommitted reports whether the request has the isolation level read_committed.
+func (f *fetching) isCommitted() bool { return f.request.IsolationLevel != 0 }
+
+// describe records the state of a partition.
 func (f *fetching) describe(p *fetchPart, view *fsm.PartitionView) {
-	p.end = view.Next
+	p.end = endFor(view, f.isCommitted())
 	p.out.ErrorCode = 0
-	p.out.HighWatermark, p.out.LastStableOffset = int64(view.Next), int64(view.Next)
+	p.out.HighWatermark, p.out.LastStableOffset = int64(view.Next), int64(view.ReadableEnd())
 	p.out.LogStartOffset = int64(view.First())
-	if f.request.IsolationLevel != 0 {
+	if f.isCommitted() {
 		p.out.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
 	}
 	if p.cursor == nil || p.cursor.serial != view.Serial {
-		p.cursor = f.conn.cursors.get(f.call, view, uint64(p.in.FetchOffset))
+		p.cursor = f.conn.cursors.get(f.call, view, uint64(p.in.FetchOffset), f.isCommitted())
 	}
+	p.cursor.StopAt(p.end)
 }
 
 func (p *fetchPart) fail(code int16) {
@@ -164,11 +169,22 @@ func (f *fetching) availableBytes(p *fetchPart, view *fsm.PartitionView) int64 {
 	if f.request.MinBytes == 1 {
 		return 1
 	}
-	sizeBytes, err := p.cursor.bytesAhead(f.call, view)
+	sizeBytes, err := f.bytesAhead(p, view)
 	if err != nil {
 		p.fail(f.readFailure(view.Serial, err))
 	}
 	return min(sizeBytes, int64(max(p.in.PartitionMaxBytes, 1)))
+}
+
+// bytesAhead returns the stored size of the records that the consumer has yet to read.
+func (f *fetching) bytesAhead(p *fetchPart, view *fsm.PartitionView) (int64, error) {
+	sizeBytes, err := p.cursor.BytesAhead(f.ctx, view)
+	if err != nil || p.end == view.Next {
+		return sizeBytes, err
+	}
+	unstable := f.storedCursor(view.Serial, stream.Position{Offset: p.end}, false)
+	unstableBytes, err := unstable.BytesAhead(f.ctx, view)
+	return max(sizeBytes-unstableBytes, 0), err
 }
 
 // await waits until a partition has changed, or the replay limit lets one continue. It returns
@@ -184,7 +200,7 @@ func (f *fetching) await(deadline time.Time) bool {
 			}
 			continue
 		}
-		grown := f.node.StreamGrown(p.cursor.serial, p.end)
+		grown := f.grown(p)
 		if grown == nil {
 			return f.conn.input.Err() == nil
 		}
@@ -194,6 +210,14 @@ func (f *fetching) await(deadline time.Time) bool {
 	defer done()
 	awaitAny(ctx, watched)
 	return !errors.Is(ctx.Err(), context.Canceled)
+}
+
+// grown returns a channel that is closed when a partition may have more for the request, or nil.
+func (f *fetching) grown(p *fetchPart) <-chan struct{} {
+	if f.isCommitted() {
+		return f.node.StreamReadable(p.cursor.serial, p.end)
+	}
+	return f.node.StreamGrown(p.cursor.serial, p.end)
 }
 
 // selectCasesMax is the number of cases above which reflect.Select panics.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -71,25 +72,27 @@ func (f *fetching) read() error {
 }
 
 func (r *fetchReader) readInTurn(p *fetchPart) error {
-	limits, cur := r.node.StreamLimits(), p.cursor
-	turn, err := limits.AwaitTurn(r.ctx)
-	if err != nil {
+	cur := p.cursor
+	if err := cur.AwaitTurn(r.ctx); err != nil {
 		return err
 	}
 	r.wrapper = wrappers.Get().(*wrapper)
-	err = r.readPartition(p)
+	added := addedRecords{end: cur.offset()}
+	err := r.readPartition(p, &added)
 	r.flush()
 	r.entry = kafkabatch.Entry{}
 	wrappers.Put(r.wrapper)
-	cur.release()
-	turn.End()
+	cur.Seek(stream.Position{Offset: added.end})
+	cur.Release()
+	cur.EndTurn()
 
-	cur.resumeAt = limits.Charge(&cur.replay, cur.next)
-	switch records := cur.next - uint64(p.in.FetchOffset); {
-	case records > 0: // The next request reports an error that follows these records.
+	cur.resumeAt = cur.ChargeReplay()
+	switch {
+	case added.end > uint64(p.in.FetchOffset): // The next request reports an error that follows.
 		p.out.RecordBatches = r.attach(r.buffer.cut()...)
+		p.out.AbortedTransactions = append(p.out.AbortedTransactions, added.aborted...)
 		cur.servedAt = r.started
-		r.countReads(r.topicSerial(p), int(records))
+		r.countReads(r.topicSerial(p), added.messages)
 	case err != nil:
 		p.fail(r.readFailure(cur.serial, err))
 	default:
@@ -113,59 +116,56 @@ func (r *fetchReader) topicSerial(p *fetchPart) uint64 {
 }
 
 // readPartition adds records until the partition ends or a limit is reached.
-func (r *fetchReader) readPartition(p *fetchPart) error {
+func (r *fetchReader) readPartition(p *fetchPart, added *addedRecords) error {
 	cur := p.cursor
 	limit := min(r.buffer.sizeBytes+int(p.in.PartitionMaxBytes), r.bytesMax())
-	for cur.next < p.end {
-		record, ok, err := cur.read(r.call)
-		if err != nil {
+	for {
+		e, err := cur.Next(r.ctx)
+		switch {
+		case err != nil:
 			return err
-		}
-		if !ok || record.Offset > cur.next {
-			if r.isOvertaken(p) {
-				cur.forget()
-				return nil
-			}
-			if !ok || record.Offset >= p.end {
-				cur.forget()
-				r.skipLost(p)
-				return nil
-			}
-		}
-		if !r.add(&record, limit) {
-			cur.reader.Unread()
+		case e == nil:
+			r.addGap(added, cur.offset())
+			return nil
+		case e.Gap == cursor.Removed, added.conflictsWith(e):
+			// If retention has overtaken the consumer, it must learn that from its next request.
+			cur.Unread()
+			return nil
+		case e.Gap == cursor.Lost, e.Gap == cursor.Compacted:
+			continue
+		case !r.add(&e.Record, limit):
+			cur.Unread()
 			return nil
 		}
-		cur.replay.Count(record.Offset, len(record.Properties)+len(record.Body))
-		cur.next = record.Next()
+		added.note(e, cur.isCommitted)
 	}
-	return nil
 }
 
-// isOvertaken reports whether the cursor's next record has been removed since the survey. A reader
-// skips such records, but the consumer must learn of them from its next request.
-func (r *fetchReader) isOvertaken(p *fetchPart) bool {
-	var view fsm.PartitionView
-	var code int16
-	r.view(func(s *fsm.State) { view, code = r.find(s, p) })
-	// The cursor is never before the requested offset. If the cursor's record has been removed, the
-	// requested one is gone too, so find reports that the offset is out of range.
-	return code != 0 || view.Serial != p.cursor.serial
-}
-
-// skipLost moves the consumer past lost records at the end of a partition. Elsewhere, the next
-// record does that.
-func (r *fetchReader) skipLost(p *fetchPart) {
+// addGap moves the consumer past lost or compacted offsets at the end of a partition. Elsewhere,
+// the next record does that.
+func (r *fetchReader) addGap(added *addedRecords, end uint64) {
+	if added.end >= end {
+		return
+	}
 	r.flush()
 	if r.hasRoom(kafkabatch.HeaderBytes, math.MaxInt) {
-		offsets := min(p.end-p.cursor.next, math.MaxInt32)
-		r.buffer.write(kafkabatch.AppendGap(nil, int64(p.cursor.next), int32(offsets)))
-		p.cursor.next += offsets
+		offsets := min(end-added.end, math.MaxInt32)
+		r.buffer.write(kafkabatch.AppendGap(nil, int64(added.end), int32(offsets)))
+		added.end += offsets
 	}
 }
 
 // add adds a stored record if it fits.
 func (r *fetchReader) add(record *stream.Record, limit int) bool {
+	if record.IsMarker() {
+		r.flush()
+		if !r.hasRoom(kafkabatch.ControlBytes, limit) {
+			return false
+		}
+		r.wrapped = kafkabatch.AppendControl(r.wrapped, record)
+		r.flush()
+		return true
+	}
 	if record.IsBatch() {
 		r.flush()
 		if !r.hasRoom(len(record.Body), limit) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -18,7 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/kafkabatch"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
 	"github.com/triagemq/triagemq/testing/faketime"
@@ -193,14 +196,14 @@ func TestReaderNoticesThatItsTopicWasCreatedAgain(t *testing.T) {
 	}}
 	reader.addParts()
 	part := &reader.parts[0]
-	part.cursor = &fetchCursor{serial: old.serial}
-	if reader.isOvertaken(part) {
-		t.Error("the reader of an unchanged topic is overtaken")
+	part.cursor = reader.conn.cursors.get(reader.call, &fsm.PartitionView{Serial: old.serial}, 0, false)
+	if err := reader.readPartition(part, new(addedRecords)); err != nil {
+		t.Errorf("the reader of an unchanged topic fails: %v", err)
 	}
 	old.deleteRecordTopic()
 	f.recordTopic(1)
-	if !reader.isOvertaken(part) {
-		t.Error("the reader continues in the new topic")
+	if err := reader.readPartition(part, new(addedRecords)); !errors.Is(err, broker.ErrStreamGone) {
+		t.Errorf("the reader continues in the new topic, with the error %v", err)
 	}
 }
 

@@ -51,7 +51,7 @@ func listOffsets(c *call, request *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsRe
 			}
 			found := noOffset
 			if code == 0 {
-				found, code = c.findOffset(ctx, view, in.Timestamp)
+				found, code = c.findOffset(ctx, view, in.Timestamp, request.IsolationLevel != 0)
 			}
 			result.Partition, result.ErrorCode = in.Partition, code
 			if code == 0 && found != noOffset {
@@ -69,15 +69,19 @@ type timedOffset struct{ offset, timestamp int64 }
 
 var noOffset = timedOffset{-1, -1}
 
-func (c *call) findOffset(ctx context.Context, view *fsm.PartitionView, timestamp int64) (timedOffset, int16) {
-	search := timeSearch{ctx: ctx, call: c, view: view}
+// findOffset answers for one partition. As in Kafka, a search by time can find an aborted record,
+// which the consumer then skips.
+func (c *call) findOffset(
+	ctx context.Context, view *fsm.PartitionView, timestamp int64, isCommitted bool,
+) (timedOffset, int16) {
+	search := timeSearch{ctx: ctx, call: c, view: view, end: endFor(view, isCommitted)}
 	var found timedOffset
 	var err error
 	switch {
 	case timestamp >= 0:
 		found, err = search.firstAt(timestamp)
 	case timestamp == latestOffset:
-		return timedOffset{int64(view.Next), -1}, 0
+		return timedOffset{int64(search.end), -1}, 0
 	case timestamp == earliestOffset, timestamp == earliestLocalOffset && c.version >= 8:
 		return timedOffset{int64(view.First()), -1}, 0
 	case timestamp == greatestTimestamp && c.version >= 7:

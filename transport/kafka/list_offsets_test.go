@@ -82,7 +82,7 @@ func TestSearchByTimeIgnoresRecordsThatArriveMeanwhile(t *testing.T) {
 	wantCode(t, "the partition", code, nil)
 	topic.produce(0, batchAt(1, 7))
 	for timestamp, want := range map[int64]timedOffset{5: noOffset, greatestTimestamp: {1, 1}} {
-		got, code := c.findOffset(f.ctx, view, timestamp)
+		got, code := c.findOffset(f.ctx, view, timestamp, false)
 		wantCode(t, "the search", code, nil)
 		if got != want {
 			t.Errorf("the timestamp %d gives %+v, want %+v", timestamp, got, want)

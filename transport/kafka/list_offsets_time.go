@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 
+	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -15,6 +16,7 @@ type timeSearch struct {
 	ctx  context.Context
 	call *call
 	view *fsm.PartitionView
+	end  uint64 // later records are not searched
 }
 
 // searchTurnBytes is how much a search reads before it lets the node's consumers read.
@@ -49,9 +51,9 @@ func (s *timeSearch) start(timestamp int64) (stream.Position, error) {
 		return s.view.Since(timestamp), nil
 	}
 	if timestamp > summary.MaxMillis {
-		return stream.Position{Offset: s.view.Next}, nil
+		return stream.Position{Offset: s.end}, nil
 	}
-	low, high := s.view.First(), s.view.Next
+	low, high := s.view.First(), s.end
 	for low < high {
 		middle := low + (high-low)/2
 		bounded := false
@@ -79,7 +81,7 @@ func (s *timeSearch) greatest() (timedOffset, error) {
 	if s.view.Messages() == 0 {
 		return noOffset, nil
 	}
-	known := s.view.At(s.view.Len() - 1).LastMillis
+	known := s.view.LastMillis()
 	if s.view.Timestamps.HasBatches {
 		known = s.view.Timestamps.MaxMillis
 	}
@@ -87,8 +89,8 @@ func (s *timeSearch) greatest() (timedOffset, error) {
 	if found != noOffset || err != nil {
 		return found, err
 	}
-	// That record has been deleted, so only a scan can find its successor. The header of a batch is
-	// enough for that, unless some of its records have been deleted too.
+	// That record is gone or not stable yet, so only a scan can find the next best. The header of a
+	// batch is enough for that, unless some of its records have been deleted too.
 	greatest := int64(0)
 	err = s.scan(stream.Position{Offset: s.view.First()}, func(r *stream.Record) (bool, error) {
 		if r.Offset >= s.view.First() {
@@ -113,36 +115,33 @@ func maxTimestamp(r *stream.Record) int64 {
 	return r.TimeMillis
 }
 
-// scan calls f for the stored records from a position on, until it returns false or an error.
-func (s *timeSearch) scan(from stream.Position, f func(*stream.Record) (more bool, err error)) error {
-	if from.Offset >= s.view.Next {
-		return nil
-	}
-	reader, err := s.call.node.ReadStream(s.view.Serial, from)
-	if err != nil {
-		return err
-	}
+// scan calls f for the stored messages and batches from a position on, until it returns false or an
+// error.
+func (s *timeSearch) scan(from stream.Position, f func(*stream.Record) (more bool, err error)) (err error) {
+	reader := s.call.storedCursor(s.view.Serial, from, false)
+	reader.StopAt(s.end)
 	oneTurn := func() (more bool, err error) {
-		turn, err := s.call.node.StreamLimits().AwaitTurn(s.ctx)
-		if err != nil {
+		if err := reader.AwaitTurn(s.ctx); err != nil {
 			return false, err
 		}
-		defer turn.End()
+		defer reader.EndTurn()
 		defer reader.Release()
-		for readBytes := 0; readBytes < searchTurnBytes; {
-			r, ok, err := reader.TryNextRaw(s.ctx)
-			if !ok || r.Offset >= s.view.Next {
+		for reader.WorkBytes() < searchTurnBytes {
+			e, err := reader.Next(s.ctx)
+			if e == nil {
 				return false, err
 			}
-			readBytes += kafkabatch.HeaderBytes + len(r.Properties) + len(r.Body)
-			more, err := f(&r)
+			if e.Gap != cursor.NoGap {
+				continue
+			}
+			more, err := f(&e.Record)
 			if !more || err != nil {
 				return false, err
 			}
 		}
 		return true, nil
 	}
-	for more := true; more; {
+	for more := from.Offset < s.end; more; {
 		more, err = oneTurn()
 	}
 	return err
@@ -161,10 +160,11 @@ func (s *timeSearch) visit(r *stream.Record, f func(timedOffset) (more bool)) er
 	}
 	defer records.Release()
 	var record kafkabatch.Record
-	for offset := r.Offset; records.More(); offset++ {
+	for records.More() {
 		if err := records.Next(&record); err != nil {
 			return err
 		}
+		offset := r.Offset + uint64(record.OffsetDelta)
 		if offset >= s.view.First() && !f(timedOffset{int64(offset), record.TimestampMillis}) {
 			break
 		}

@@ -33,7 +33,7 @@ type Server struct {
 	brokers directory
 	metrics *metrics
 	batches *kafkabatch.Decoder
-	cursors atomic.Int64 // the number of fetchCursors that connections keep
+	cursors atomic.Int64 // the number of fetchPlaces that connections keep
 
 	listeners  []listener
 	accepting  context.Context // ends when Close begins

@@ -107,7 +107,7 @@ func (t *Table) start(f *feed) {
 	topic, count := t.topicOf(f)
 	for i := range count {
 		serial, view := topic.Partition(i)
-		next := stream.Position{Offset: view.Next}
+		next := stream.Position{Offset: view.ReadableEnd()}
 		if f.definition.FromMillis != command.FeedFromNext {
 			next = t.startAt(f.definition.FromMillis, view)
 		}
@@ -204,8 +204,10 @@ func (t *Table) skipRecord(f *feed, index int, offset uint64) *kernel.Refusal {
 			f.label(), next, index)
 	case offset == view.Next:
 		return kernel.Refuse(kernel.PreconditionFailed, "partition %d has no record at offset %d yet", index, offset)
+	case offset >= view.ReadableEnd():
+		return kernel.Refuse(kernel.PreconditionFailed, "offset %d of partition %d waits for an open transaction", offset, index)
 	}
-	t.pass(f, &p, offset, view.First())
+	t.pass(f, &p, offset, gaps{first: view.First()})
 	f.counts.Skipped++
 	p.next.Offset, p.hold = offset+1, Hold{}
 	f.setPosition(index, p)

@@ -11,10 +11,19 @@ import (
 // a feed is still searching for its start time, the feed therefore counts as missed all those that
 // may have been written at or after that time.
 
-// pass moves a position to an offset, over records that the leader did not find. The argument first
-// is the offset of the oldest record that the partition still has.
-func (t *Table) pass(f *feed, p *position, offset, first uint64) {
-	f.counts.Missed += t.missedBefore(p.next, offset, first)
+// gaps describes the offsets for which the leader has found no record.
+type gaps struct {
+	first     uint64 // the partition's first offset
+	areVacant bool   // from first on, they are markers, aborted or compacted
+}
+
+// pass moves a position to an offset, over offsets for which the leader has found no record.
+func (t *Table) pass(f *feed, p *position, offset uint64, g gaps) {
+	missedEnd := offset
+	if g.areVacant {
+		missedEnd = min(offset, g.first)
+	}
+	f.counts.Missed += t.missedBefore(p.next, missedEnd, g.first)
 	p.next.Offset = offset
 }
 

@@ -46,14 +46,14 @@ func (f *feed) hasReached(topic kernel.Stream, ends []uint64) bool {
 }
 
 // limit returns the offset up to which a feed may advance from a position in a partition. It may
-// always pass records that have been removed.
+// always pass records that have been removed, and never those of an open transaction.
 func (b barrier) limit(index int, log *stream.View, p position) uint64 {
 	next := log.Nearest(p.next.Offset).Offset
 	switch {
 	case b == nil:
-		return log.Next
+		return max(log.ReadableEnd(), next)
 	case index >= len(b):
 		return next
 	}
-	return max(b[index], next)
+	return max(min(b[index], log.ReadableEnd()), next)
 }

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -25,10 +26,14 @@ func (t *Table) Step(c *command.StepFeed) *kernel.Refusal {
 	topic, _ := t.topicOf(f)
 	_, log := topic.Partition(int(c.Partition))
 	publisher := t.host.BeginFeedStep(owner, &f.definition)
-	passed := t.enqueueJobs(f, publisher, c.Jobs, &p, log.First())
+	g := gaps{first: log.First(), areVacant: t.isVacant(c)}
+	passed := t.enqueueJobs(f, publisher, c.Jobs, &p, g)
 	if passed == len(c.Jobs) {
-		t.pass(f, &p, c.To, log.First())
-		p.hold = Hold{Cause(c.Cause), c.Reason}
+		t.pass(f, &p, c.To, g)
+		p.hold = Hold{}
+		if !g.areVacant {
+			p.hold = Hold{Cause(c.Cause), c.Reason}
+		}
 	}
 	f.setPosition(int(c.Partition), p)
 	t.env.MarkDirty(f)
@@ -36,10 +41,14 @@ func (t *Table) Step(c *command.StepFeed) *kernel.Refusal {
 	return nil
 }
 
+func (t *Table) isVacant(c *command.StepFeed) bool {
+	return c.Cause == command.FeedVacant && t.env.Level >= feature.Level6
+}
+
 // positionFor returns the position from which a step starts, and reports whether the step is valid
 // there. f may be nil.
 func (t *Table) positionFor(f *feed, c *command.StepFeed) (p position, current bool) {
-	if f == nil || f.paused || f.version != c.Version || Cause(c.Cause) >= causeCount {
+	if f == nil || f.paused || f.version != c.Version || Cause(c.Cause) >= causeCount && !t.isVacant(c) {
 		return p, false
 	}
 	topic, count := t.topicOf(f)
@@ -64,12 +73,12 @@ func (t *Table) positionFor(f *feed, c *command.StepFeed) (p position, current b
 }
 
 // enqueueJobs enqueues jobs until one is held or the work is used up, and returns how many it has
-// passed. The argument first is the offset of the partition's oldest record.
-func (t *Table) enqueueJobs(f *feed, publisher Publisher, jobs []command.FeedJob, p *position, first uint64) int {
+// passed.
+func (t *Table) enqueueJobs(f *feed, publisher Publisher, jobs []command.FeedJob, p *position, g gaps) int {
 	workEnd := t.env.Work + *t.workMax
 	for i := range jobs {
 		job := &jobs[i]
-		t.pass(f, p, job.Offset, first)
+		t.pass(f, p, job.Offset, g)
 		p.next = stream.Position{Offset: job.Offset}
 		stored, hold := publisher.Enqueue(job)
 		p.hold = hold

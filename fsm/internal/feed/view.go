@@ -26,7 +26,8 @@ type View struct {
 	// cause is never EarlierRecords, because while one partition waits for earlier records, another
 	// one is either reading them or held at one of them.
 	Hold Hold
-	// Lag is the number of records that the feed has yet to read.
+	// Lag is the number of offsets that the feed has yet to pass, including those of open
+	// transactions.
 	Lag uint64
 	FeedCounts
 	Partitions []PartitionView // empty if the topic does not exist
@@ -38,7 +39,7 @@ type PartitionView struct {
 	Stream    uint64          // the serial of the partition
 	Stored    stream.Position // Retention may have removed the record at this position.
 	Offset    uint64          // the next record to read
-	Limit     uint64          // a step may go up to here, which is End unless other records come first
+	Limit     uint64          // a step may go up to here; an open transaction or a barrier keeps it below End
 	End       uint64          // the offset that the next new record will get
 	Hold      Hold            // what holds the record at Offset
 }
@@ -100,7 +101,7 @@ func (f *feed) viewPartition(topic kernel.Stream, index int, b barrier) Partitio
 		Partition: index, Stream: p.stream, Stored: p.next,
 		Offset: log.Nearest(p.next.Offset).Offset, Limit: b.limit(index, log, p), End: log.Next, Hold: p.hold,
 	}
-	if v.Offset == v.Limit && v.Limit < v.End {
+	if v.Offset == v.Limit && v.Limit < log.ReadableEnd() {
 		v.Hold = orderHold
 	}
 	return v
@@ -172,7 +173,7 @@ func (t *Table) isBehind(f *feed) bool {
 	topic, count := t.topicOf(f)
 	for i := range count {
 		serial, log := topic.Partition(i)
-		if f.positionIn(i, serial).next.Offset < log.Next {
+		if f.positionIn(i, serial).next.Offset < log.ReadableEnd() {
 			return true
 		}
 	}

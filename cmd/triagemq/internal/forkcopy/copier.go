@@ -10,7 +10,6 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -37,7 +36,6 @@ type copier struct {
 	dryRun      bool
 	api         *api.Client
 	destination *importer.Destination
-	batches     *kafkabatch.Decoder
 	progress    *output.Progress
 	vhost       *vhost // of the current source
 	report      report
@@ -65,7 +63,7 @@ func (v *vhost) earlierRecords(src *source) []journalRecord {
 func Run(ctx context.Context, cfg Config) error {
 	c := &copier{
 		old: cfg.Old, fork: cfg.Fork, cluster: cfg.Cluster, dryRun: cfg.Target.DryRun, api: cfg.Target.Target,
-		destination: cfg.Destination, batches: kafkabatch.NewDecoder(batchBudgetBytes),
+		destination: cfg.Destination,
 	}
 	err := c.copyAll(ctx, cfg.Target.Stderr)
 	if ctx.Err() != nil {
@@ -95,7 +93,7 @@ func (c *copier) copyAll(ctx context.Context, stderr io.Writer) error {
 }
 
 // messagesOf returns the messages that may have entered a source after the fork, and their number,
-// which can be too high for a stream.
+// which is an estimate for a stream.
 func (c *copier) messagesOf(ctx context.Context, src *source) (iter.Seq2[*message, error], int) {
 	if src.partition != nil {
 		from := src.partition.Nearest(c.old.forkOffset(src)).Offset

@@ -29,14 +29,26 @@ type Old struct {
 type logEnd struct {
 	index   uint64
 	offsets map[uint64]uint64 // the next offset of each partition, by serial
+	open    map[uint64]uint64 // the readable end of each partition that has an open transaction
 }
 
 func newLogEnd(s *fsm.State, index uint64) *logEnd {
-	end := &logEnd{index: index, offsets: map[uint64]uint64{}}
+	end := &logEnd{index: index, offsets: map[uint64]uint64{}, open: map[uint64]uint64{}}
 	for _, view := range s.Streams() {
 		end.offsets[view.Serial] = view.Next
+		if view.HasOpen {
+			end.open[view.Serial] = view.ReadableEnd()
+		}
 	}
 	return end
+}
+
+// readableEnd returns the offset below which the outcome of each record of a partition was known.
+func (end *logEnd) readableEnd(serial uint64) uint64 {
+	if offset, isOpen := end.open[serial]; isOpen {
+		return offset
+	}
+	return end.offsets[serial]
 }
 
 // Start describes the point from which a replay is followed.

@@ -49,7 +49,7 @@ func (old *Old) isCovered(src *source, m *message, r *journalRecord) bool {
 	case end == nil:
 		return false
 	case src.partition != nil:
-		return !m.position.after(position{end.offsets[src.serial]})
+		return !m.position.after(position{end.readableEnd(src.serial)})
 	}
 	return max(m.position[0], m.provenance.Placed) <= min(r.Index, end.index)
 }

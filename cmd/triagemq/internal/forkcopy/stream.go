@@ -1,20 +1,15 @@
 package forkcopy
 
 import (
-	"bufio"
+	"bytes"
 	"context"
-	"fmt"
-	"io"
 	"iter"
-	"os"
 
-	"github.com/triagemq/triagemq/broker/kafkabatch"
+	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/broker/segment"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
-
-// batchBudgetBytes limits the memory for decompressing Kafka record batches.
-const batchBudgetBytes = 64 << 20
 
 // forkOffset returns an offset of a partition below which the new cluster has all records.
 func (old *Old) forkOffset(src *source) uint64 {
@@ -29,54 +24,84 @@ func (old *Old) forkOffset(src *source) uint64 {
 	return src.partition.Next
 }
 
-// appended returns the messages of a partition from an offset on, except those whose time shows
-// that they were appended before the fork.
+// isShared reports whether a record was appended before the fork. from is the fork's offset.
+func (old *Old) isShared(r *stream.Record, from uint64) bool {
+	return r.Offset < from || old.atFork == nil && r.TimeMillis < old.sharedMillis
+}
+
+// appended returns the committed messages of a partition from an offset on, except those whose time
+// shows that they were appended before the fork. It adds the earlier messages of transactions that
+// were committed after the fork, because the new cluster has aborted those.
 func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) iter.Seq2[*message, error] {
 	return func(yield func(*message, error) bool) {
-		for segment := range view.Segments() {
-			if segment.Next <= from {
+		files := segment.NewOffline(*view, c.old.SegmentPath)
+		late, err := c.old.lateCommits(ctx, files, view, from)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		start := stream.Position{Offset: from}
+		for _, first := range late {
+			start.Offset = min(start.Offset, first)
+		}
+		reader := cursor.At(files.Read, view.Serial, start, cursor.Options{})
+		defer reader.Release()
+		for {
+			e, err := reader.Next(ctx)
+			if err != nil {
+				yield(nil, err)
+			}
+			if e == nil {
+				return
+			}
+			if e.Gap != cursor.NoGap || c.old.isShared(&e.Record, from) && !late.has(reader, e.Offset) {
 				continue
 			}
-			for record, err := range readSegment(c.old.SegmentPath(segment.SegmentID), segment) {
-				if err != nil {
-					yield(nil, fmt.Errorf("cannot read the segment %s: %w", segment.Name(), err))
-					return
-				}
-				if c.old.atFork == nil && record.TimeMillis < c.old.sharedMillis {
-					continue
-				}
-				if record.Lost == 0 && record.Next() > from && !c.expand(ctx, &record, from, yield) {
-					return
-				}
+			if !yield(c.streamMessage(e.Offset, e.TimeMillis, cloneMessage(&e.Message))) {
+				return
 			}
 		}
 	}
 }
 
-// expand yields the messages of a record from an offset on. It returns false if the caller must
-// stop.
-func (c *copier) expand(ctx context.Context, r *stream.Record, from uint64, yield func(*message, error) bool) bool {
-	if !r.IsBatch() {
-		return yield(c.streamMessage(r.Offset, r.TimeMillis, r.Message))
+// cloneMessage lets a message outlive the cursor's buffer, while it waits for its transaction.
+func cloneMessage(m *stream.Message) stream.Message {
+	return stream.Message{
+		Exchange: m.Exchange, RoutingKey: m.RoutingKey, Properties: bytes.Clone(m.Properties), Body: bytes.Clone(m.Body),
 	}
-	records, err := c.batches.Open(ctx, r.Body)
-	if err != nil {
-		yield(nil, err)
-		return false
+}
+
+// firstOffsets has the first offset of one transaction for each of some producers.
+type firstOffsets map[int64]uint64
+
+// has reports whether the reader's last message is from one of the transactions, or a later one.
+func (f firstOffsets) has(reader *cursor.Cursor, offset uint64) bool {
+	producerID, inTransaction := reader.Transaction()
+	first, ok := f[producerID]
+	return inTransaction && ok && offset >= first
+}
+
+// lateCommits returns the first transaction that each producer has committed after the fork.
+func (old *Old) lateCommits(ctx context.Context, files segment.Offline, view *stream.View, from uint64) (firstOffsets, error) {
+	if view.Vacant == 0 {
+		return nil, nil
 	}
-	defer records.Release()
-	for offset := r.Offset; records.More(); offset++ {
-		var record kafkabatch.Record
-		if err := records.Next(&record); err != nil {
-			yield(nil, err)
-			return false
+	options := cursor.Options{Stored: true, Uncommitted: true}
+	reader := cursor.At(files.Read, view.Serial, stream.Position{Offset: from}, options)
+	defer reader.Release()
+	late := firstOffsets{}
+	for {
+		e, err := reader.Next(ctx)
+		if e == nil {
+			return late, err
 		}
-		m := stream.Message{Properties: record.AppendProperties(nil), Body: record.Value}
-		if offset >= from && !yield(c.streamMessage(offset, r.TimeMillis, m)) {
-			return false
+		if e.Gap != cursor.Marker || e.Marker.Aborted || old.isShared(&e.Record, from) {
+			continue
+		}
+		if _, ok := late[e.Marker.ProducerID]; !ok {
+			late[e.Marker.ProducerID] = e.Marker.First
 		}
 	}
-	return true
 }
 
 func (c *copier) streamMessage(offset uint64, timeMillis int64, m stream.Message) (*message, error) {
@@ -85,40 +110,4 @@ func (c *copier) streamMessage(offset uint64, timeMillis int64, m stream.Message
 		position: position{offset + 1}, exchange: string(m.Exchange), routingKey: string(m.RoutingKey),
 		properties: properties, body: m.Body, mayBeShared: c.old.atFork == nil && timeMillis <= c.fork.ClockMillis,
 	}, err
-}
-
-// readSegment returns the verified records of a segment file. It stops after an error.
-func readSegment(path string, segment stream.Segment) iter.Seq2[stream.Record, error] {
-	return func(yield func(stream.Record, error) bool) {
-		f, err := os.Open(path)
-		if err != nil {
-			yield(stream.Record{}, err)
-			return
-		}
-		defer f.Close()
-		start := int64(len(stream.SegmentHead))
-		left := int64(segment.RecordsEnd) - start
-		in := bufio.NewReaderSize(io.NewSectionReader(f, start, left), 256<<10)
-		for left > 0 {
-			record, sizeBytes, err := readRecord(in, left)
-			if !yield(record, err) || err != nil {
-				return
-			}
-			left -= sizeBytes
-		}
-	}
-}
-
-func readRecord(in *bufio.Reader, bytesMax int64) (record stream.Record, sizeBytes int64, err error) {
-	prefix, err := in.Peek(stream.RecordPrefixBytes)
-	if err != nil {
-		return record, 0, err
-	}
-	sizeBytes = min(int64(stream.RecordBytes(prefix)), bytesMax) // ParseRecord rejects a wrong length.
-	encoded := make([]byte, sizeBytes)
-	if _, err := io.ReadFull(in, encoded); err != nil {
-		return record, 0, err
-	}
-	record, err = stream.ParseRecord(encoded)
-	return record, sizeBytes, err
 }

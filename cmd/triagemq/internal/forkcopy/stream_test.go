@@ -74,7 +74,7 @@ func (p *testPartition) store(id stream.SegmentID, data []byte) {
 // possible duplicate.
 func (p *testPartition) read(old Old, limit int) (string, error) {
 	old.SegmentPath = p.path
-	c := &copier{old: &old, batches: kafkabatch.NewDecoder(batchBudgetBytes)}
+	c := &copier{old: &old}
 	c.fork.ClockMillis = old.sharedMillis
 	src := &source{serial: 7, partition: p.log.View()}
 	messages, _ := c.messagesOf(p.t.Context(), src)

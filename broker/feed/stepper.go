@@ -23,8 +23,8 @@ const (
 	windowInitial = 250
 )
 
-// cursor builds the steps of a feed for one partition.
-type cursor struct {
+// stepper builds the steps of a feed for one partition.
+type stepper struct {
 	feed      *follower
 	partition fsm.FeedPartitionView
 
@@ -37,6 +37,7 @@ type cursor struct {
 
 	jobs         []command.FeedJob // built for the next records, and not enqueued yet
 	readTo       uint64            // the offset after the last record that has been read
+	isVacant     bool              // the offsets without a job that were read last are no loss
 	awaitsTokens bool              // only the publish rate has kept the last step from taking more jobs
 
 	// These fields describe the next record while it is held.
@@ -45,14 +46,18 @@ type cursor struct {
 	invalid   fsm.FeedHold   // why it cannot become a job
 	heldSince time.Time
 
-	jobBytes, probeBytes int // what the tenant's totals include for this cursor
+	jobBytes, probeBytes int // what the tenant's totals include for this stepper
 }
 
 // update takes the partition's current state, and learns from it how the last step went.
-func (c *cursor) update(p fsm.FeedPartitionView) {
+func (c *stepper) update(p fsm.FeedPartitionView) {
 	passed := int(min(p.Offset-c.partition.Offset, roundJobsMax))
 	if passed > 0 {
+		kept := len(c.jobs)
 		c.jobs = slices.DeleteFunc(c.jobs, func(job command.FeedJob) bool { return job.Offset < p.Offset })
+		if c.isVacant && kept > 0 { // Not every offset had a job.
+			passed = max(kept-len(c.jobs), 1)
+		}
 		c.probe, c.invalid, c.heldSince = nil, fsm.FeedHold{}, time.Time{}
 		c.backoff, c.due = 0, time.Time{}
 		c.limitMemory()
@@ -70,15 +75,15 @@ func (c *cursor) update(p fsm.FeedPartitionView) {
 	c.partition, c.sent = p, 0
 }
 
-func (c *cursor) backOff() {
+func (c *stepper) backOff() {
 	c.backoff = min(max(2*c.backoff, backoffMin), backoffMax)
 	c.due = time.Now().Add(c.backoff)
 	c.feed.wait.wakeBy(c.due)
 }
 
-// limitMemory updates the tenant's memory totals, and drops the cursor's jobs or its probe if they
+// limitMemory updates the tenant's memory totals, and drops the stepper's jobs or its probe if they
 // exceed the tenant's limit.
-func (c *cursor) limitMemory() {
+func (c *stepper) limitMemory() {
 	t := c.feed.tenant
 	t.jobBytes -= c.jobBytes
 	c.jobBytes = bytesOf(c.jobs) + jobOverheadBytes*len(c.jobs)
@@ -100,14 +105,14 @@ func (c *cursor) limitMemory() {
 	t.probeBytes += c.probeBytes
 }
 
-// forget frees what the cursor keeps.
-func (c *cursor) forget() {
+// forget frees what the stepper keeps.
+func (c *stepper) forget() {
 	c.jobs, c.probe = nil, nil
 	c.limitMemory()
 }
 
 // nextStep returns the partition's next step, or nil if a step would change nothing.
-func (c *cursor) nextStep(ctx context.Context, u *turn) *command.StepFeed {
+func (c *stepper) nextStep(ctx context.Context, u *turn) *command.StepFeed {
 	c.awaitsTokens = false
 	switch {
 	case time.Now().Before(c.due):
@@ -143,7 +148,7 @@ func (c *cursor) nextStep(ctx context.Context, u *turn) *command.StepFeed {
 }
 
 // buildStep returns a step with at most jobsMax jobs, or nil.
-func (c *cursor) buildStep(ctx context.Context, u *turn, jobsMax int) *command.StepFeed {
+func (c *stepper) buildStep(ctx context.Context, u *turn, jobsMax int) *command.StepFeed {
 	var err error
 	if len(c.jobs) == 0 {
 		err = c.read(ctx, u, size{jobsMax, roundBytesMax - u.size.bytes})
@@ -154,22 +159,26 @@ func (c *cursor) buildStep(ctx context.Context, u *turn, jobsMax int) *command.S
 	case err != nil:
 		return c.readFailed(ctx, err)
 	case c.readTo > c.partition.Stored.Offset:
-		return c.stepTo(c.readTo) // Skip records that are gone or precede the feed's start.
+		return c.stepTo(c.readTo) // Skip offsets that have no record for the feed.
 	}
 	return c.holdStep(c.invalid)
 }
 
 // stepTo returns a step without jobs that moves the feed to an offset.
-func (c *cursor) stepTo(offset uint64) *command.StepFeed {
+func (c *stepper) stepTo(offset uint64) *command.StepFeed {
 	f, p := &c.feed.view, &c.partition
-	return &command.StepFeed{
+	step := &command.StepFeed{
 		VHost: f.VHost, Name: f.Name, Version: f.Version, Partition: uint16(p.Partition), Stream: p.Stream,
 		From: p.Stored.Offset, To: offset,
 	}
+	if c.isVacant {
+		step.Cause = command.FeedVacant
+	}
+	return step
 }
 
-// jobStep returns a step with the next of the cursor's jobs, unless the first one is held.
-func (c *cursor) jobStep(u *turn, jobsMax int) *command.StepFeed {
+// jobStep returns a step with the next of the stepper's jobs, unless the first one is held.
+func (c *stepper) jobStep(u *turn, jobsMax int) *command.StepFeed {
 	first := &c.jobs[0]
 	c.probe = &fsm.FeedProbe{RoutingKey: first.RoutingKey, Properties: first.Properties, BodyBytes: len(first.Body)}
 	hold := c.checkProbe(u)
@@ -191,7 +200,7 @@ func (c *cursor) jobStep(u *turn, jobsMax int) *command.StepFeed {
 	return step
 }
 
-func (c *cursor) readFailed(ctx context.Context, err error) *command.StepFeed {
+func (c *stepper) readFailed(ctx context.Context, err error) *command.StepFeed {
 	c.backOff()
 	if ctx.Err() != nil || errors.Is(err, segment.ErrGone) {
 		return nil
@@ -205,7 +214,7 @@ func (c *cursor) readFailed(ctx context.Context, err error) *command.StepFeed {
 }
 
 // checkProbe returns the reason why the job of the next record cannot be enqueued, if there is one.
-func (c *cursor) checkProbe(u *turn) (hold fsm.FeedHold) {
+func (c *stepper) checkProbe(u *turn) (hold fsm.FeedHold) {
 	u.checks++
 	node, f := u.tenant.node, &c.feed.view
 	var backlogged bool
@@ -219,7 +228,7 @@ func (c *cursor) checkProbe(u *turn) (hold fsm.FeedHold) {
 }
 
 // held notes that the probe has failed, and returns the step that records it, or nil.
-func (c *cursor) held(u *turn, hold fsm.FeedHold) *command.StepFeed {
+func (c *stepper) held(u *turn, hold fsm.FeedHold) *command.StepFeed {
 	f := c.feed
 	f.wait.noteHold()
 	if f.concernsAll(u, hold, c.probe) {
@@ -232,7 +241,7 @@ func (c *cursor) held(u *turn, hold fsm.FeedHold) *command.StepFeed {
 
 // holdStep returns the step that records a hold, or nil if the state has it or need not have it
 // yet.
-func (c *cursor) holdStep(hold fsm.FeedHold) *command.StepFeed {
+func (c *stepper) holdStep(hold fsm.FeedHold) *command.StepFeed {
 	if hold == c.partition.Hold && c.partition.Offset == c.partition.Stored.Offset {
 		return nil
 	}

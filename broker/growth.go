@@ -141,6 +141,10 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindAppendBatches:  addsMessages,
 	command.KindInitProducer:   addsNothing,
 
+	command.KindChangeCompaction: addsNothing,
+	command.KindStepCompaction:   addsNothing,
+	command.KindSwapCompaction:   addsNothing,
+
 	command.KindPublish:         addsMessages,
 	command.KindSend:            addsMessages,
 	command.KindTx:              addsMessages,

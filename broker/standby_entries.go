@@ -28,6 +28,7 @@ var idleKinds = []command.Kind{
 
 	command.KindInitProducer, command.KindJoinGroup, command.KindSyncGroup, command.KindLeaveGroup,
 	command.KindExpireGroupMembers, command.KindCommitGroupOffsets,
+	command.KindChangeCompaction, command.KindStepCompaction, command.KindSwapCompaction,
 
 	command.KindAudit, command.KindNoteAct, command.KindSignOut, command.KindInitUsers, command.KindPutUser,
 	command.KindPutPermission, command.KindPutVHost, command.KindPutPolicy, command.KindDeletePolicy,

@@ -136,6 +136,10 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindChangeFeed: adminHandlerOf(feedsOf, (*feed.Table).Change),
 	command.KindStepFeed:   adminHandlerOf(feedsOf, (*feed.Table).Step),
 
+	command.KindChangeCompaction: adminHandler((*State).changeCompaction),
+	command.KindStepCompaction:   adminHandler((*State).stepCompaction),
+	command.KindSwapCompaction:   adminHandler((*State).swapCompaction),
+
 	command.KindPutSchedule:    adminHandlerOf(schedulesOf, (*schedule.Table).Put),
 	command.KindDeleteSchedule: adminHandlerOf(schedulesOf, (*schedule.Table).Delete),
 	command.KindPauseSchedule:  adminHandlerOf(schedulesOf, (*schedule.Table).Pause),

@@ -277,6 +277,7 @@ func TestEveryFieldIsClassified(t *testing.T) {
 			}
 		})
 	}
+	noteFilled(stateInSecondPass(t))
 	// A random history is too short to delete a topic that has had a producer, and create it again.
 	for _, level := range []uint32{feature.Level5, feature.Level6} {
 		d := newReplicatedDriver(t, level)

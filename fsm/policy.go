@@ -370,6 +370,7 @@ func (s *State) reconfigure(q *queue, args arguments.Queue) (timeoutChanged bool
 	if q.args = args; q.stream != nil {
 		s.trimStream(q.stream)
 		s.reconfigurePartitions(q.stream)
+		s.cancelOutdatedPasses(q.stream, &old.Stream.Topic)
 		return false
 	}
 	s.configureScheduler(q, &old.Scheduling)

@@ -35,6 +35,9 @@ const (
 
 	fieldQueueReportAllowance record.Tag = 9
 
+	// A compacted stream has neither of the two fields above, and writes this one right after field 7.
+	fieldQueueCompaction record.Tag = 12
+
 	fieldQueueOverrides record.Tag = 18
 
 	fieldConsumerPartition record.Tag = 1

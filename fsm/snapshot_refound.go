@@ -76,6 +76,7 @@ func (s *State) leaveOldCluster() {
 	for _, kind := range objectKinds {
 		kind.refound(s)
 	}
+	s.cancelAllPasses()
 	s.store.MarkRedelivered()
 	for _, p := range s.jobStreams() {
 		s.yieldJobRecords(p.queue.vhost) // A salvage may have added messages.

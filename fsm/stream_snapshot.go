@@ -36,7 +36,8 @@ func (p *partition) encode(dst []byte) []byte {
 	dst = record.PutUintField(encodeTopicFields(dst, v), fieldQueueIDPrefix, p.idPrefix)
 	dst = record.PutUintField(dst, fieldQueueForgottenProducer, p.forgottenProducer)
 	dst = encodeOlderEnds(dst, p.olderEnds)
-	return encodeTransactionFields(encodeSegmentCounts(dst, v), v)
+	dst = encodeTransactionFields(encodeSegmentCounts(dst, v), v)
+	return encodeCompaction(dst, v)
 }
 
 // encodeSegmentCounts appends what markers and compaction add to the descriptions of segments.
@@ -107,6 +108,7 @@ func (r *restorer) stream(q *queue) {
 	q.stream.olderEnds = r.olderEnds(q)
 	r.segmentCounts(&view)
 	r.transactionFields(&view)
+	r.compaction(&view)
 	log, err := stream.RestoreLog(view)
 	if err != nil {
 		r.Fail(err)

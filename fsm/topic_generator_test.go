@@ -14,6 +14,11 @@ func (g *entryGenerator) topicCommand(conn uint32) command.Command {
 			ValidateOnly: g.chance("validate", 10),
 		}
 	}
+	if g.state.env.Level >= feature.Level6 && g.chance("compaction", 60) {
+		if c := g.compactionCommand(); c != nil {
+			return c
+		}
+	}
 	partition := uint32(g.n("partition", 0, 2))
 	switch g.n("topic command", 1, 12) {
 	case 1:
@@ -41,6 +46,6 @@ func (g *entryGenerator) topicConfig() []byte {
 	return table(oneOf(g, [][]any{
 		nil, {"retention.ms", "3000"}, {"retention.ms", nil}, {"retention.bytes", "12000"}, {"segment.bytes", "14"},
 		{"max.message.bytes", "100", "message.timestamp.after.max.ms", "2"},
-		{"cleanup.policy", "compact"}, {"message.timestamp.type", "LogAppendTime"},
+		{"cleanup.policy", "compact"}, {"cleanup.policy", "compact,delete"}, {"message.timestamp.type", "LogAppendTime"},
 	})...).Append(nil)
 }

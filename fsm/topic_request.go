@@ -46,7 +46,7 @@ func (s *State) planTopic(ses *session, c *command.CreateTopic) (*queue, *refusa
 	}
 	retention := strconv.Itoa(arguments.TopicRetentionMillisDefault)
 	base := content.Table{{Name: arguments.TopicDefaultRetention, Value: retention}}
-	a, r := changeTopicConfig(attribute.Set{Values: base.Append(nil)}, c.Config, queueLabel(c.Name, ses.vhost))
+	a, r := s.changeTopicConfig(attribute.Set{Values: base.Append(nil)}, c.Config, queueLabel(c.Name, ses.vhost))
 	if r != nil {
 		return nil, r
 	}
@@ -122,9 +122,13 @@ func (s *State) sharedPartitions() (n int) {
 }
 
 // changeTopicConfig returns a topic's attributes after a change of its settings.
-func changeTopicConfig(current attribute.Set, encoded []byte, label string) (attribute.Set, *refusal) {
+func (s *State) changeTopicConfig(current attribute.Set, encoded []byte, label string) (attribute.Set, *refusal) {
 	changes := kernel.TableOf(encoded)
-	if fault := arguments.CheckTopicConfig(changes); fault != "" {
+	fault := arguments.CheckTopicConfig(changes)
+	if fault == "" && s.env.Level >= feature.Level6 {
+		fault = arguments.CheckDirtyRatio(changes)
+	}
+	if fault != "" {
 		return current, refuseFault(fault).As(TopicInvalidConfig)
 	}
 	next, r := current.Changed(changes, nil, false, label)
@@ -160,7 +164,7 @@ func (s *State) configureTopic(ses *session, c *command.ConfigureTopic) (Effect,
 		isSetting := func(f content.Field) bool { return f.Name != arguments.TopicDefaultRetention }
 		current.Values = slices.DeleteFunc(kernel.TableOf(current.Values), isSetting).Append(nil)
 	}
-	next, r := changeTopicConfig(current, c.Config, t.label())
+	next, r := s.changeTopicConfig(current, c.Config, t.label())
 	growth := next.MemoryBytes() - t.queue.attributes.MemoryBytes()
 	if r == nil {
 		r = t.queue.vhost.meter.Check(kernel.Queues, growth).As(TopicPolicyViolation)

@@ -176,6 +176,9 @@ func (v *TopicView) Config() (entries []TopicConfigEntry) {
 		if n, ok := v.effectiveLimit(&e); ok {
 			e.Value = strconv.FormatInt(n, 10)
 		}
+		if e.Name == arguments.TopicDirtyRatio && arguments.CheckDirtyRatio(own) != "" {
+			e.Value = setting.Default
+		}
 		entries = append(entries, e)
 	}
 	return entries

@@ -33,9 +33,10 @@ const (
 // Topic holds the settings of a stream that apply to the batches of Kafka producers. The zero value
 // has the defaults.
 type Topic struct {
-	Compact    bool // every record needs a key
+	Compact    bool // every record needs a key, and replaces the earlier ones with that key
 	KeepsAll   bool // the cleanup policy lacks "delete"
 	AppendTime bool // records get the time of their append as their timestamp
+	Compaction Compaction
 
 	hasBatchBytes, hasAheadMillis bool
 	batchBytes, aheadMillis       int64
@@ -75,6 +76,9 @@ func (s *Stream) applyTopicConfig(config content.Table) {
 	if text, ok := topicText(config, TopicCleanupPolicy); ok {
 		t.Compact = slices.Contains(SplitTopicList(text), "compact")
 		t.KeepsAll = !slices.Contains(SplitTopicList(text), "delete")
+	}
+	if t.Compact {
+		t.Compaction = compactionOf(config)
 	}
 	if t.KeepsAll {
 		s.AgeMillis, s.Bytes = 0, 0

@@ -41,8 +41,8 @@ const (
 )
 
 // topicSettings lists the settings of Kafka's topics by name. Those that have no constant and are
-// not fixed only tune Kafka's own storage, replication or compaction. They are stored and reported,
-// and have no effect.
+// not fixed only tune Kafka's own storage or replication. They are stored and reported, and have no
+// effect.
 var topicSettings = [...]TopicSetting{
 	{Name: TopicCleanupPolicy, Type: TopicList, Default: "delete", choices: []string{"compact", "delete"}},
 	{Name: "compression.gzip.level", Type: TopicInt, Default: "-1", low: -1},
@@ -52,7 +52,7 @@ var topicSettings = [...]TopicSetting{
 		choices: []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"},
 	},
 	{Name: "compression.zstd.level", Type: TopicInt, Default: "3", low: -1 << 17},
-	{Name: "delete.retention.ms", Type: TopicLong, Default: "86400000"},
+	{Name: TopicDeleteRetention, Type: TopicLong, Default: "86400000"},
 	{Name: "file.delete.delay.ms", Type: TopicLong, Default: "60000"},
 	{Name: "flush.messages", Type: TopicLong, Default: longMax, low: 1},
 	{Name: "flush.ms", Type: TopicLong, Default: longMax},
@@ -61,7 +61,7 @@ var topicSettings = [...]TopicSetting{
 	{Name: "leader.replication.throttled.replicas", Type: TopicList},
 	{Name: "local.retention.bytes", Type: TopicLong, Default: "-2", low: -2},
 	{Name: "local.retention.ms", Type: TopicLong, Default: "-2", low: -2},
-	{Name: "max.compaction.lag.ms", Type: TopicLong, Default: longMax, low: 1},
+	{Name: TopicLagMax, Type: TopicLong, Default: longMax, low: 1},
 	{Name: TopicBatchBytes, Type: TopicInt, Default: "1048588"},
 	{Name: "message.downconversion.enable", Type: TopicBoolean, Default: "true"},
 	{Name: "message.format.version", Type: TopicString, Default: "3.0-IV1"},
@@ -72,8 +72,8 @@ var topicSettings = [...]TopicSetting{
 		Name: TopicTimestampType, Type: TopicString, Default: "CreateTime",
 		choices: []string{"CreateTime", "LogAppendTime"},
 	},
-	{Name: "min.cleanable.dirty.ratio", Type: TopicDouble, Default: "0.5"},
-	{Name: "min.compaction.lag.ms", Type: TopicLong, Default: "0"},
+	{Name: TopicDirtyRatio, Type: TopicDouble, Default: "0.5"},
+	{Name: TopicLagMin, Type: TopicLong, Default: "0"},
 	{Name: "min.insync.replicas", Type: TopicInt, Default: "1", low: 1},
 	{Name: "preallocate", Type: TopicBoolean, Default: "false"},
 	{Name: "remote.log.copy.disable", Type: TopicBoolean, Default: "false"},
@@ -84,7 +84,7 @@ var topicSettings = [...]TopicSetting{
 	{Name: TopicSegmentBytes, Type: TopicInt, Default: "67108864", low: 14},
 	{Name: "segment.index.bytes", Type: TopicInt, Default: "10485760", low: 4},
 	{Name: "segment.jitter.ms", Type: TopicLong, Default: "0"},
-	{Name: "segment.ms", Type: TopicLong, Default: "604800000", low: 1},
+	{Name: TopicSegmentMs, Type: TopicLong, Default: "604800000", low: 1},
 	{Name: "unclean.leader.election.enable", Type: TopicBoolean, Default: "false"},
 }
 

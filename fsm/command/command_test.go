@@ -146,7 +146,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
 	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
-		Report, ReportRequest, ReportOptions, FoundJobs,
+		Report, ReportRequest, ReportOptions, FoundJobs, CompactionTarget,
 		TopicBatch, RecordsBefore, FeedDefinition, FeedJob, NamedBytes, GroupMember, GroupOffset, GroupPartition, PartitionOffset:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))

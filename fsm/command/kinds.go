@@ -114,6 +114,10 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindOverrideQueue: {"queue.override", feature.Level6, newCommand[OverrideQueue]},
 	KindLockVHost:     {"vhost.lock", feature.Level6, newCommand[LockVHost]},
 
+	KindChangeCompaction: {"compaction.change", feature.Level6, newCommand[ChangeCompaction]},
+	KindStepCompaction:   {"compaction.step", feature.Level6, newCommand[StepCompaction]},
+	KindSwapCompaction:   {"compaction.swap", feature.Level6, newCommand[SwapCompaction]},
+
 	KindCreateTopic:    {"topic.create", feature.Level5, newCommand[CreateTopic]},
 	KindAddPartitions:  {"topic.add-partitions", feature.Level5, newCommand[AddPartitions]},
 	KindConfigureTopic: {"topic.configure", feature.Level5, newCommand[ConfigureTopic]},

@@ -19,7 +19,8 @@ var ErrBusy = errors.New("too many requests are in progress")
 // operatorCalls tracks the Operate calls that are waiting for a reply. Their commands belong to no
 // connection, so Ref.Conn is 0 and Ref.Incarnation identifies the call.
 type operatorCalls struct {
-	lane pipeline.Lane // queues the commands; guarded by the pipeline
+	// The lanes queue the commands, and are guarded by the pipeline.
+	lane, compactionLane pipeline.Lane
 
 	mu     sync.Mutex
 	lastID uint32
@@ -40,12 +41,19 @@ func newOperatorCalls() *operatorCalls { return &operatorCalls{calls: map[uint32
 // ErrMemoryShort mean that nothing was submitted. After ErrOutcomeUnknown or a context error, the
 // command may still take effect.
 func (n *Node) Operate(ctx context.Context, build func(ref command.Ref) command.Command) (fsm.Effect, error) {
+	return n.operateIn(ctx, &n.operatorCalls.lane, build)
+}
+
+// operateIn is Operate in a given lane.
+func (n *Node) operateIn(
+	ctx context.Context, lane *pipeline.Lane, build func(ref command.Ref) command.Command,
+) (fsm.Effect, error) {
 	if n.MemoryShort() {
 		if err := n.CheckMemory(ctx, Requester{}, build(command.Ref{})); err != nil {
 			return fsm.Effect{}, err
 		}
 	}
-	id, reply, err := n.beginCall(build)
+	id, reply, err := n.beginCall(lane, build)
 	if err != nil {
 		return fsm.Effect{}, err
 	}
@@ -58,7 +66,9 @@ func (n *Node) Operate(ctx context.Context, build func(ref command.Ref) command.
 	}
 }
 
-func (n *Node) beginCall(build func(ref command.Ref) command.Command) (uint32, <-chan operatorReply, error) {
+func (n *Node) beginCall(
+	lane *pipeline.Lane, build func(ref command.Ref) command.Command,
+) (uint32, <-chan operatorReply, error) {
 	// The lock keeps the boot, which is this node's current incarnation, from ending between the
 	// check and the push.
 	n.applyMu.Lock()
@@ -75,7 +85,7 @@ func (n *Node) beginCall(build func(ref command.Ref) command.Command) (uint32, <
 		n.operatorCalls.remove(id)
 		return 0, nil, err
 	}
-	n.pipeline.Push(&n.operatorCalls.lane, encoded)
+	n.pipeline.Push(lane, encoded)
 	return id, reply, nil
 }
 

@@ -67,6 +67,9 @@ type Config struct {
 	// StreamReplayBytesPerSecond limits the total rate at which the consumers of all protocols read
 	// the backlog that they have when they start. 0 means no limit.
 	StreamReplayBytesPerSecond int64
+	// CompactionBytesPerSecond limits the rate at which this node, while it is the leader, sends the
+	// records of compacted topics through the log. 0 means no limit.
+	CompactionBytesPerSecond int64
 
 	// Chunks allocates the memory for message bodies.
 	Chunks store.Chunks
@@ -120,7 +123,8 @@ func Default() Config {
 		DefaultUser: "guest", DefaultPass: "guest", firstUser: true, HashIterations: auth.DefaultIterations,
 		MemoryWatermark: memory.Watermark{Share: 0.6}, DiskFreeLowBytes: 512 << 20,
 		WindowBytes: 4 << 20, PendingBytesPerConn: 1 << 20, PendingBytesTotal: 256 << 20, StreamReadBytes: 256 << 20,
-		Chunks: store.HeapChunks{}, Clock: SystemClock{}, Logger: hclog.NewNullLogger(),
+		CompactionBytesPerSecond: CompactionBytesPerSecondDefault,
+		Chunks:                   store.HeapChunks{}, Clock: SystemClock{}, Logger: hclog.NewNullLogger(),
 		Fatal: func(err error) { panic(err) },
 	}
 }
@@ -144,6 +148,7 @@ func (c *Config) Validate() error {
 	check(c.PendingBytesPerConn >= pipeline.LaneBytesMin, "broker: pending bytes per connection is %d, but must be at least %d", c.PendingBytesPerConn, pipeline.LaneBytesMin)
 	check(c.PendingBytesTotal >= c.PendingBytesPerConn, "broker: total pending bytes %d is below the limit for one connection", c.PendingBytesTotal)
 	check(c.StreamReadBytes > 0, "broker: the memory for reading streams, %d, is not positive", c.StreamReadBytes)
+	check(c.CompactionBytesPerSecond >= 0, "broker: the compaction rate %d is negative", c.CompactionBytesPerSecond)
 	check(c.StreamReplayBytesPerSecond >= 0, "broker: the replay rate %d is negative", c.StreamReplayBytesPerSecond)
 	check(c.Chunks != nil && c.Clock != nil && c.Logger != nil && c.Fatal != nil, "broker: Chunks, Clock, Logger and Fatal are required")
 	check(len(c.Discarded) == 0 || c.DiscardedGone != nil, "broker: Discarded requires DiscardedGone")

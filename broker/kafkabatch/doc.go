@@ -6,6 +6,7 @@
 //	verify.go     the checks that a batch must pass before it is stored
 //	decoder.go    decompression within a memory budget; codec.go has the four codecs
 //	builder.go    writing an uncompressed batch
+//	merger.go     writing a batch with some records of others; compress.go has its codecs
 //	to_amqp.go    a record as an AMQP message; from_amqp.go is the reverse
 //
 // The package has no goroutines. A [Decoder] is safe for concurrent use. All parsers handle

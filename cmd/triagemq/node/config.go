@@ -12,6 +12,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/cmd/triagemq/flags"
 	"github.com/triagemq/triagemq/fsm/command"
@@ -72,6 +73,7 @@ type Config struct {
 	MemoryWatermark memory.Watermark // --memory-watermark
 
 	StreamReplayRate int64 // --stream-replay-rate, in bytes per second; 0 means no limit
+	CompactionRate   int64 // --compaction-rate, in bytes per second; 0 means no limit
 
 	Backups BackupConfig
 	Kafka   KafkaConfig
@@ -101,7 +103,7 @@ func Default() Config {
 		HeartbeatTimeout: 500 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond, LeaseTimeout: 250 * time.Millisecond,
 		LogWriteBound: 5 * time.Second, OffloadAfter: 5 * time.Second, MemoryWatermark: memory.Watermark{Share: 0.6},
 		SQSDrain: 5 * time.Second, Backups: BackupConfig{Every: backupEveryDefault}, OAuth: DefaultOAuth(),
-		Kafka: defaultKafka(),
+		Kafka: defaultKafka(), CompactionRate: broker.CompactionBytesPerSecondDefault,
 	}
 }
 
@@ -206,6 +208,7 @@ func (c *Config) register(fs *flag.FlagSet) {
 	fs.DurationVar(&c.LeaseTimeout, "lease-timeout", c.LeaseTimeout, "time without contact from a quorum after which the leader steps down; at least 25ms and at most --heartbeat-timeout")
 	fs.DurationVar(&c.LogWriteBound, "log-write-bound", c.LogWriteBound, "exit if a write or fsync of the Raft log takes longer than this, or other work on the disk makes no progress for three times as long, 500ms to 5m")
 	fs.Var((*sizeFlag)(&c.StreamReplayRate), "stream-replay-rate", "maximum `size` per second that all stream replays on this node may read together; at least 1MiB, or 0 for no limit")
+	fs.Var((*sizeFlag)(&c.CompactionRate), "compaction-rate", "maximum `size` per second that this node, as the leader, rewrites when it compacts Kafka topics; it reads up to 16 times as much. At least 1MiB, or 0 for no limit")
 	fs.DurationVar(&c.OffloadAfter, "offload-after", c.OffloadAfter, "interval at which queued messages are paged out to free memory; 0 turns paging off. Confirmed messages are on disk in either case")
 	fs.Var(&c.MemoryWatermark, "memory-watermark", "memory `limit` above which the memory alarm blocks publishers. Give a size such as 512MiB, or a fraction (0.05 to 0.95) of the container's or machine's memory")
 	c.Backups.register(fs)

@@ -18,7 +18,7 @@ func FlagGroups() []flags.Group {
 			"dead-server-after"),
 		flags.NewGroup("Sites and standbys", "site zone standby-log-size"),
 		flags.NewGroup("Security between nodes", "cluster-secret-file peer-tls-cert peer-tls-key peer-tls-ca peer-tls-name"),
-		flags.NewGroup("Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate"),
+		flags.NewGroup("Memory and disk", "memory-watermark offload-after disk-free-low log-store stream-replay-rate compaction-rate"),
 		flags.NewGroup("Backups", "backup-to backup-every backup-keep backup-recipient"),
 		flags.NewGroup("Failure detection and recovery", "heartbeat-timeout election-timeout lease-timeout log-write-bound on-damage "+
 			"skip-entry"),

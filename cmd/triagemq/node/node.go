@@ -346,6 +346,7 @@ func (n *Node) brokerConfig() broker.Config {
 	c.MemoryWatermark, c.DiskFreeLowBytes = n.cfg.MemoryWatermark, n.cfg.DiskFreeLow
 	c.PendingBytesTotal, c.StreamReadBytes = n.budget.pendingBytes, n.budget.streamReadBytes
 	c.StreamReplayBytesPerSecond = n.cfg.StreamReplayRate
+	c.CompactionBytesPerSecond = n.cfg.CompactionRate
 	c.PendingBytesPerConn = min(c.PendingBytesPerConn, c.PendingBytesTotal/4)
 	c.Heap = memory.OpenHeap()
 	c.Chunks = arena.NewSpill(c.DataDir, func(err error) {

@@ -1,0 +1,91 @@
+package compaction
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/stream"
+)
+
+// rewrite replaces the first of some segments, and those after it that fit, with one segment. It
+// returns the offset after that segment.
+func (p *pass) rewrite(ctx context.Context, segments []stream.Segment) (next uint64, err error) {
+	first := segments[0].First
+	if err := p.change(ctx, command.ChangeCompaction{Action: command.CompactionBeginStaging, Offset: first}); err != nil {
+		return 0, err
+	}
+	done, err := p.stage(ctx, segments)
+	if err != nil {
+		return 0, err
+	}
+	if err := p.compare(ctx, first, done); err != nil {
+		return 0, err
+	}
+	err = p.propose(ctx, func(ref command.Ref) command.Command {
+		return &command.SwapCompaction{
+			Ref: ref, CompactionTarget: p.target,
+			Next: done.Next, RecordsEnd: done.RecordsEnd, Bytes: done.Bytes, CRC: done.CRC, Messages: done.Messages,
+		}
+	})
+	if err != nil {
+		return 0, err
+	}
+	p.target.Version++
+	return done.Next, p.refresh()
+}
+
+// stage sends the remaining messages of one or more segments to the staging segment.
+func (p *pass) stage(ctx context.Context, segments []stream.Segment) (done stream.Rewritten, err error) {
+	out := newOutput(segments[0], p.view.Settings.Topic.BatchBytesMax())
+	count := 0
+	for joins := true; joins; {
+		if err := p.copyRemaining(ctx, segments[count], out); err != nil {
+			return done, err
+		}
+		count++
+		if count == len(segments) || p.isTurnOver() {
+			break
+		}
+		joins, err = p.shouldJoin(ctx, segments[0], out.sizeBytes(), segments[count])
+		if err != nil {
+			return done, err
+		}
+	}
+	if err := out.flush(); err != nil {
+		return done, err
+	}
+	done = out.file.Finish(segments[count-1].Next)
+	return done, p.send(ctx, out)
+}
+
+func (p *pass) copyRemaining(ctx context.Context, s stream.Segment, out *output) error {
+	return p.read(ctx, s.First, s.Next, out, func(e *cursor.Entry) error {
+		return p.expand(ctx, e, func(m *message) error {
+			if p.isObsolete(m) {
+				return nil
+			}
+			return out.add(m)
+		})
+	})
+}
+
+// send proposes the bytes that are pending in out, one step at a time.
+func (p *pass) send(ctx context.Context, out *output) error {
+	for data := range slices.Chunk(out.file.Take(), p.limits.stepBytes) {
+		began := time.Now()
+		err := p.propose(ctx, func(ref command.Ref) command.Command {
+			return &command.StepCompaction{Ref: ref, CompactionTarget: p.target, Position: out.sentBytes, Data: data}
+		})
+		if err != nil {
+			return err
+		}
+		out.sentBytes += uint32(len(data))
+		if err := p.pace.waitAfterStep(ctx, len(data), time.Since(began), p.node.IsBusy()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

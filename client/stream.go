@@ -85,7 +85,8 @@ type StreamState struct {
 	// First is the offset of the oldest message. It equals Next if the stream is empty.
 	First uint64
 
-	// Next is the offset that the next message will get.
+	// Next is the offset after the newest message that a reader can get. The next message will get
+	// this offset, or a higher one if the stream has Kafka transactions or is compacted.
 	Next uint64
 }
 

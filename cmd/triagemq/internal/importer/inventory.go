@@ -91,6 +91,16 @@ func (imp *importer) takeInventory(ctx context.Context) (s inventory, err error)
 	return s, ctx.Err()
 }
 
+// inventoryHidden reports the messages of a stream that no consumer can read yet.
+func (imp *importer) inventoryHidden(ctx context.Context, s *inventory, q *sourceQueue) {
+	n, err := imp.streamSource(q).hidden(ctx)
+	if err != nil {
+		s.addLeftover(q, 0, "the import cannot read the end of the stream: "+err.Error())
+	} else if n > 0 {
+		s.addLeftover(q, n, "a Kafka transaction is open on the source: import again when it has ended")
+	}
+}
+
 func (imp *importer) inventoryQueue(ctx context.Context, s *inventory, q *sourceQueue) {
 	state, err := imp.sourceConn.inspect(q.Name)
 	if replyCode(err) == amqp.NotFound && exit.CodeOf(imp.src.Get(ctx, api.Path("queues", q.VHost, q.Name), nil)) == exit.Refused {
@@ -106,6 +116,7 @@ func (imp *importer) inventoryQueue(ctx context.Context, s *inventory, q *source
 		if q.Ready, err = imp.countUncopied(ctx, q, state.Messages); err != nil {
 			s.addLeftover(q, 0, "the import cannot read the stream: "+err.Error())
 		}
+		imp.inventoryHidden(ctx, s, q)
 		s.queues = append(s.queues, *q)
 		return
 	}

@@ -175,6 +175,7 @@ type queueStatistics struct {
 	Stream struct {
 		First      int `json:"first_offset"`
 		Next       int `json:"next_offset"`
+		Vacant     int `json:"vacant_offsets"`
 		Partitions int
 	}
 }
@@ -183,7 +184,7 @@ type queueStatistics struct {
 func (s *queueStatistics) isPartitioned() bool { return s.Stream.Partitions > 1 }
 
 // records returns the number of messages in a stream of TriageMQ.
-func (s *queueStatistics) records() int { return s.Stream.Next - s.Stream.First }
+func (s *queueStatistics) records() int { return s.Stream.Next - s.Stream.First - s.Stream.Vacant }
 
 // notReady returns the number of messages in the queue that cannot be delivered now.
 func (s *queueStatistics) notReady() int { return s.Unacked + s.Delayed + s.DeadLetters }

@@ -60,11 +60,11 @@ type streamTransfer struct {
 // copyStream makes one attempt to copy the messages of a stream that earlier runs have not copied.
 func (imp *importer) copyStream(ctx context.Context, q *sourceQueue) error {
 	t := &streamTransfer{
-		imp: imp, q: q, source: streamSource{imp.sourceConn, q, imp.src.isTriageMQ}, txMessages: batchMessages,
+		imp: imp, q: q, source: imp.streamSource(q), txMessages: batchMessages,
 		journal: &journal{imp: imp, vhost: q.VHost, queue: q.Name, name: journalName(q.Name)},
 	}
 	defer t.journal.close()
-	last, found, err := t.source.lastChunk()
+	last, found, err := t.source.lastChunk(ctx)
 	if replyCode(err) == amqp.NotFound {
 		return nil // it was deleted. If it is only unavailable, the final inventory reports it.
 	}
@@ -124,7 +124,9 @@ func (t *streamTransfer) copyThrough(ctx context.Context, last int64) error {
 			reached = time.Now()
 		}
 		expired := func() bool { return !reached.IsZero() && time.Since(reached) > tailTimeout }
-		count, bytes, err := t.copyBatch(ctx, wanted, expired)
+		count, bytes, err := t.copyBatch(ctx, wanted, func(offset int64) bool {
+			return t.source.exact && offset >= last || expired() // Not every offset has a message.
+		})
 		switch {
 		case err != nil:
 			return err
@@ -139,8 +141,9 @@ func (t *streamTransfer) copyThrough(ctx context.Context, last int64) error {
 	return nil
 }
 
-// copyBatch receives up to n messages, and publishes them in parts of about batchBytes.
-func (t *streamTransfer) copyBatch(ctx context.Context, n int, expired func() bool) (count, bytes int, err error) {
+// copyBatch receives up to n messages or until isLast, and publishes them in parts of about
+// batchBytes.
+func (t *streamTransfer) copyBatch(ctx context.Context, n int, isLast func(offset int64) bool) (count, bytes int, err error) {
 	var part []streamMessage
 	partBytes := 0
 	for m, err := range t.source.read(t.record.next(), n) {
@@ -154,7 +157,7 @@ func (t *streamTransfer) copyBatch(ctx context.Context, n int, expired func() bo
 			part, partBytes = nil, 0
 		}
 		part, partBytes, count, bytes = append(part, m), partBytes+m.sizeBytes, count+1, bytes+m.sizeBytes
-		if count == n || expired() {
+		if count == n || isLast(m.offset) {
 			break
 		}
 	}
@@ -228,8 +231,8 @@ func (imp *importer) countUncopied(ctx context.Context, q *sourceQueue, reported
 		}
 		record = stored.Stream
 	}
-	source := streamSource{imp.sourceConn, q, imp.src.isTriageMQ}
-	last, found, err := source.lastChunk()
+	source := imp.streamSource(q)
+	last, found, err := source.lastChunk(ctx)
 	if err != nil || !found || source.exact && last < record.next() {
 		return 0, err
 	}

@@ -1,10 +1,13 @@
 package importer
 
 import (
+	"context"
 	"errors"
 	"iter"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
 // headerOffset is the header of a delivery from a stream, and the argument that says where a
@@ -26,11 +29,43 @@ type streamSource struct {
 	conn  *connection
 	queue *sourceQueue
 	exact bool // the source is TriageMQ, whose counts are current and whose "last" is one message
+	api   *api.Client
+}
+
+func (imp *importer) streamSource(q *sourceQueue) streamSource {
+	return streamSource{conn: imp.sourceConn, queue: q, exact: imp.src.isTriageMQ, api: imp.src.Client}
+}
+
+// streamTail describes the end of a stream of TriageMQ, whose count of messages includes those of
+// open and aborted Kafka transactions.
+type streamTail struct {
+	Messages []struct{} // has the last committed message, if there is one
+	Next     int        `json:"next_offset"`
+	End      int        `json:"end_offset"`
+	More     bool
+}
+
+func (s streamSource) tail(ctx context.Context) (t streamTail, err error) {
+	path := api.Path("streams", s.queue.VHost, s.queue.Name, "messages")
+	err = s.api.Get(ctx, path+"?offset=last&limit=2&truncate=1", &t)
+	return t, err
+}
+
+// hidden returns the number of offsets that an open transaction keeps from being read.
+func (s streamSource) hidden(ctx context.Context) (int, error) {
+	if !s.exact {
+		return 0, nil
+	}
+	t, err := s.tail(ctx)
+	if err != nil || t.More {
+		return 0, err
+	}
+	return t.End - t.Next, nil
 }
 
 // lastChunk returns the offset at which the last chunk begins. found is false if the stream is
 // empty.
-func (s streamSource) lastChunk() (offset int64, found bool, err error) {
+func (s streamSource) lastChunk(ctx context.Context) (offset int64, found bool, err error) {
 	state, err := s.conn.inspect(s.queue.Name)
 	if err != nil || s.exact && state.Messages == 0 {
 		return 0, false, err
@@ -41,11 +76,28 @@ func (s streamSource) lastChunk() (offset int64, found bool, err error) {
 	}
 	// RabbitMQ also counts records of its own, so only a delivery proves that there are messages.
 	if err == nil && state.Messages > 0 {
-		if m, err = s.first("first"); m != nil || err == nil && s.exact {
-			err = errStreamSilent
-		}
+		err = s.checkEmpty(ctx)
 	}
 	return 0, false, err
+}
+
+// checkEmpty returns an error unless the stream has no message that a consumer could get.
+func (s streamSource) checkEmpty(ctx context.Context) error {
+	m, err := s.first("first")
+	if err != nil {
+		return err
+	}
+	if m != nil {
+		return errStreamSilent
+	}
+	if !s.exact {
+		return nil
+	}
+	t, err := s.tail(ctx)
+	if err != nil || len(t.Messages) > 0 || t.More {
+		return errStreamSilent
+	}
+	return nil
 }
 
 // first returns the first message from a position on, or nil if the source delivers none.

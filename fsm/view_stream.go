@@ -34,7 +34,16 @@ func (v *StreamView) Messages() uint64 {
 	return n
 }
 
-// Appended returns the number of messages that have ever been appended to any partition.
+// Removed returns the sum of the partitions' first offsets.
+func (v *StreamView) Removed() uint64 {
+	n := v.First()
+	for i := range v.Further {
+		n += v.Further[i].First()
+	}
+	return n
+}
+
+// Appended returns the sum of the partitions' next offsets.
 func (v *StreamView) Appended() uint64 {
 	n := v.Next
 	for i := range v.Further {

@@ -62,6 +62,7 @@ type copyProgress struct {
 	matched int // copied or skipped
 	skipped int // below resumeAt
 	missed  uint64
+	vacant  uint64
 }
 
 func (h *streamHandlers) copyMessages(r *request) (response, error) {
@@ -96,7 +97,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 	}
 	return ok(objectOf(schema.CopyResult{
 		Copied: c.matched - c.skipped, Skipped: c.skipped, Missed: c.missed, DryRun: dryRunParam.get(r),
-		NextOffset: c.next, EndOffset: offsets.end, Done: c.next == offsets.end, ID: id,
+		NextOffset: c.next, EndOffset: offsets.end, Done: c.next == offsets.end, ID: id, Vacant: c.vacant,
 	}))
 }
 
@@ -150,7 +151,7 @@ func (c *streamCopy) hasMore() bool {
 
 // advanced returns the progress after the scan's latest read.
 func (c *streamCopy) advanced(p copyProgress, offset uint64, found bool) copyProgress {
-	p.next, p.missed = c.scan.next, c.scan.missed
+	p.next, p.missed, p.vacant = c.scan.next, c.scan.missed, c.scan.vacant
 	if found {
 		if p.matched++; offset < c.resumeAt {
 			p.skipped++

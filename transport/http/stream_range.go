@@ -168,6 +168,7 @@ type streamScan struct {
 
 	next, end uint64     // the offsets that are left
 	missed    uint64     // number of offsets before next whose messages were removed or lost
+	vacant    uint64     // number of offsets before next that are markers, aborted or compacted
 	lastGap   cursor.Gap // of the offset before next
 }
 
@@ -208,6 +209,9 @@ func (s *streamScan) read() (record stream.Record, found bool, err error) {
 			continue
 		}
 		s.begun = true
+		if e.Gap.IsVacant() {
+			s.vacant += e.End - e.Offset
+		}
 		if e.Gap == cursor.NoGap && s.filter.Matches(e.Properties) {
 			return e.Record, true, nil
 		}

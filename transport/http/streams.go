@@ -120,9 +120,10 @@ func (r *request) refuseEarlyStream() error {
 // streamObject returns the field "stream" of a queue's object. It adds up the partitions.
 func streamObject(v *fsm.StreamView) object {
 	s := schema.Stream{
-		First: v.Appended() - v.Messages(), Next: v.Appended(), Bytes: v.Bytes, Names: v.Names, LagMax: v.LagMax,
+		First: v.Removed(), Next: v.Appended(), Bytes: v.Bytes, Names: v.Names, LagMax: v.LagMax,
 		AgeMaxSeconds: v.Retention.AgeMillis / 1000, BytesMax: v.Retention.Bytes, Partitions: 1 + len(v.Further),
 	}
+	s.Vacant = s.Next - s.First - v.Messages()
 	var oldest, newest int64
 	for _, p := range broker.Partitions(v) {
 		if n := p.Len(); n > 0 {

@@ -41,6 +41,7 @@ func getTopic(r *request) (response, error) {
 	topic := schema.Topic{Name: name, VHost: r.vhost()}
 	for i, p := range view.Partitions {
 		partition := schema.Partition{Partition: i, First: p.First(), Next: p.Next, Bytes: p.Bytes}
+		partition.Vacant = p.Next - p.First() - p.Messages()
 		topic.Partitions = append(topic.Partitions, partition)
 	}
 	for _, e := range view.Config() {

@@ -19,7 +19,7 @@ var streamMetrics = []queueMetric{
 	streamGauge("triagemq_stream_bytes", "Size of all partitions of the stream on each node's disk.",
 		func(v *fsm.StreamView) uint64 { return uint64(v.Bytes) }),
 	streamGauge("triagemq_stream_first_offset", "Offset of the stream's oldest message, added up over its partitions.",
-		func(v *fsm.StreamView) uint64 { return v.Appended() - v.Messages() }),
+		(*fsm.StreamView).Removed),
 	streamGauge("triagemq_stream_next_offset", "Offset that the stream's next message will get, added up over its partitions.",
 		(*fsm.StreamView).Appended),
 	streamGauge("triagemq_stream_partitions", "Partitions of the stream.",

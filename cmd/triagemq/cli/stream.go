@@ -48,7 +48,7 @@ func Stream() Command {
 // streamInfo adds the CLI's descriptions to the field "stream" of a queue.
 type streamInfo schema.Stream
 
-func (s *streamInfo) messages() int { return int(s.Next - s.First) }
+func (s *streamInfo) messages() int { return int(s.Next - s.First - s.Vacant) }
 
 // offsets describes the range of the stream.
 func (s *streamInfo) offsets() string {

@@ -42,6 +42,8 @@ type copyBatch struct {
 	Next uint64 `json:"next_offset"`
 	End  uint64 `json:"end_offset"`
 	Done bool   `json:"done"`
+
+	Vacant uint64 `json:"vacant_offsets"`
 }
 
 // streamCopy is one run of "stream copy". Its exported fields are the --json output.
@@ -168,7 +170,7 @@ func (c *streamCopy) findRange(ctx context.Context) error {
 	probe["to"], probe["dry_run"], probe["limit"] = c.To, true, 1
 	var first copyBatch
 	err := c.cmd.Post(ctx, c.cmd.path("copy"), probe, &first)
-	c.Start, c.End = min(first.Next-uint64(first.Copied+first.Missed), first.End), first.End
+	c.Start, c.End = min(first.Next-uint64(first.Copied+first.Missed)-first.Vacant, first.End), first.End
 	return err
 }
 

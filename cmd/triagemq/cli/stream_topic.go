@@ -121,7 +121,7 @@ func ownSettings(topic *schema.Topic) string {
 func printPartitions(w io.Writer, partitions []schema.Partition) {
 	t := output.NewTable("PARTITION", "MESSAGES", "OFFSETS", "SIZE")
 	for _, p := range partitions {
-		s := streamInfo{First: p.First, Next: p.Next}
+		s := streamInfo{First: p.First, Next: p.Next, Vacant: p.Vacant}
 		t.Row(p.Partition, s.messages(), s.offsets(), phrase.Size(p.Bytes))
 	}
 	output.Println(w)

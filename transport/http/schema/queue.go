@@ -23,7 +23,10 @@ type DeadGroup struct {
 type Stream struct {
 	First uint64 `json:"first_offset"` // the offset of the oldest message
 	// The offset that the next message will get. It equals `first_offset` if the stream is empty.
-	Next          uint64     `json:"next_offset"`
+	Next uint64 `json:"next_offset"`
+	// The offsets between those two that have no message, because they mark the end of a Kafka
+	// transaction or have been compacted.
+	Vacant        uint64     `json:"vacant_offsets"`
 	Bytes         int64      `json:"bytes"`                      // the size of the stream's files on each node
 	Segments      int        `json:"segments"`                   // the number of those files
 	Oldest        *time.Time `json:"oldest_at" api:"millis"`     // when the oldest message was appended, or null

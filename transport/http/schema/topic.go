@@ -16,6 +16,8 @@ type Partition struct {
 	First     uint64 `json:"first_offset"` // the offset of its oldest record
 	Next      uint64 `json:"next_offset"`  // the offset that its next record will get
 	Bytes     int64  `json:"bytes"`        // the size of its files
+	// The offsets from `first_offset` on that are markers of transactions, or have been compacted.
+	Vacant uint64 `json:"vacant_offsets"`
 }
 
 // Setting is one Kafka setting of a topic, with the value that is in effect.
@@ -106,4 +108,6 @@ type CopyResult struct {
 	EndOffset  uint64 `json:"end_offset"`  // the value of `end_offset` for the next request
 	Done       bool   `json:"done"`        // true at the end of the range
 	ID         string `json:"id"`          // the value of `id` for the next request
+	// The offsets that this request has passed because they are markers, aborted or compacted.
+	Vacant uint64 `json:"vacant_offsets"`
 }

@@ -16,7 +16,11 @@ const columns = (vhost, stream) => [
       <a href=${routeURL(['streams', vhost, stream], {partition: String(p.partition)})}>Partition ${p.partition}</a>
     `,
   },
-  {name: 'Messages', kind: 'number', cell: p => formatCount(p.next_offset - p.first_offset)},
+  {
+    name: 'Messages',
+    kind: 'number',
+    cell: p => formatCount(p.next_offset - p.first_offset - (p.vacant_offsets ?? 0)),
+  },
   {name: 'First offset', kind: 'number wide', cell: p => formatCount(p.first_offset)},
   {name: 'Next offset', kind: 'number wide', cell: p => formatCount(p.next_offset)},
   {name: 'Size', kind: 'number', cell: p => formatBytes(p.bytes)},

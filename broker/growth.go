@@ -145,6 +145,12 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindStepCompaction:   addsNothing,
 	command.KindSwapCompaction:   addsNothing,
 
+	command.KindInitTransactions: growsIf(addsTransactionalID),
+	command.KindJoinTransaction:  neededToRecover, // Open transactions have a fixed limit.
+	command.KindStageOffsets:     neededToRecover,
+	command.KindEndTransaction:   addsNothing,
+	command.KindAbortTransaction: addsNothing,
+
 	command.KindPublish:         addsMessages,
 	command.KindSend:            addsMessages,
 	command.KindTx:              addsMessages,

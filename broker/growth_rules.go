@@ -143,6 +143,10 @@ func joinsNewGroup(s *fsm.State, who Requester, c *command.JoinGroup) bool {
 	return !s.HasGroup(who.VHost, c.Group)
 }
 
+func addsTransactionalID(s *fsm.State, who Requester, c *command.InitTransactions) bool {
+	return !s.HasTransactionalID(who.VHost, c.TransactionalID)
+}
+
 func growsVHost(s *fsm.State, _ Requester, c *command.PutVHost) bool {
 	old, exists := s.VHost(c.Name)
 	before := textBytes(old.Description) + textBytes(old.Tags...)

@@ -16,6 +16,7 @@ import (
 //   - A publish, a send or a transaction is refused by a quota, and by a length limit with
 //     reject-publish. During an alarm, the node blocks it before it reaches the log.
 //   - A Kafka batch is treated like a publish. Each of its records counts as a message.
+//   - The marker of a Kafka transaction is always admitted, because readers wait for it.
 //   - A trace is skipped during an alarm, from 80% of a quota on, and where it does not fit.
 //   - An edited copy is refused unless it fits the quota, the length limits and the disk.
 //   - A moved message stays where it is unless it fits the length limits and the disk. A quota
@@ -47,6 +48,7 @@ const (
 	causeEarlyRelease                         // an operator ends its wait in an exchange or a delay queue
 	causeAppend                               // it is a batch of a Kafka producer
 	causeRelease                              // it is a completion job whose batch has ended
+	causeMarker                               // it ends a Kafka transaction in one partition
 	causeCount
 )
 
@@ -78,6 +80,7 @@ type arrival struct {
 	overtakes bool             // admitting it would overtake postponed messages of its source
 	place     *keptPlace       // the position that an undo or an edit reuses, or nil
 	batch     *stream.Batch    // set for causeAppend, whose only destination is a partition
+	marker    *stream.Marker   // the same for causeMarker
 	links     arrivalLinks
 
 	// admit sets the following fields.
@@ -132,7 +135,7 @@ func (s *State) admit(a *arrival) bool {
 		a.decide(s.admitEdit(a))
 	case causeMove:
 		a.verdict = s.admitMove(a)
-	case causeDeletion, causeRelease:
+	case causeDeletion, causeRelease, causeMarker:
 		a.verdict = verdictAdmitted
 	case causeRejection, causeTimer, causeEarlyRelease:
 		a.verdict = s.admitForwarded(a)

@@ -90,6 +90,10 @@ func (s *State) enqueue(a *arrival) {
 			s.writeBatch(q.stream, a.batch)
 			continue
 		}
+		if a.marker != nil {
+			s.writeMarker(q.stream, a.marker)
+			continue
+		}
 		if q.stream != nil {
 			s.appendToStream(q.stream, &a.content, a.flags)
 			a.first.note(q.name, store.ID{})

@@ -35,8 +35,9 @@ var admissionTable = map[string]admissionRow{
 		queue: "+RRR QQQ +++++", stream: "++++ QQQ +++++", delayed: "++++ QQQ +++++",
 		twoQueues: "+~~~ QQQ +++++", queueAndStream: "+~~~ QQQ +++++", twoStreams: "++++ QQQ ++++R",
 	},
-	"SQS send":    {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
-	"Kafka batch": {queue: "RRRR RRR RRRRR", stream: "++++ QQQ +++++"},
+	"SQS send":     {queue: "+RRR QQQ +++++", stream: "RRRR RRR RRRRR"},
+	"Kafka batch":  {queue: "RRRR RRR RRRRR", stream: "++++ QQQ +++++"},
+	"Kafka marker": {queue: "RRRR RRR RRRRR", stream: "++++ +++ +++++"},
 	"feed": { // Two copies for queues are larger than the whole of max-bytes.
 		queue: "+RRR QQQ RRRR+", stream: "++++ QQQ RRRRR", delayed: "++++ QQQ RRRR+",
 		twoQueues: "+RRR QRQ RRRR+", queueAndStream: "+RRR QRQ RRRRR", twoStreams: "++++ QQQ RRRRR",
@@ -266,7 +267,7 @@ func TestEveryWayInHasARow(t *testing.T) {
 func TestOnlyEnqueueStoresMessages(t *testing.T) {
 	// requeueOrphan puts back what an offline recovery has found.
 	want := []string{"enqueue", "pushToExchanges", "pushToQueue", "requeueOrphan"}
-	if got := callersOf(t, "Push", "appendToStream", "writeBatch"); !slices.Equal(got, want) {
+	if got := callersOf(t, "Push", "appendToStream", "writeBatch", "writeMarker"); !slices.Equal(got, want) {
 		t.Errorf("these functions store messages: %v, want %v", got, want)
 	}
 }

@@ -20,6 +20,7 @@ type admissionWay struct {
 	prepare   func(c *admissionCell) // runs before the destinations exist; may be nil
 	hold      func(c *admissionCell) // runs while the destinations are still empty; may be nil
 	send      func(c *admissionCell)
+	count     func(q *queue) int // what has arrived in a destination; nil counts its messages
 }
 
 var admissionWays = []admissionWay{
@@ -62,6 +63,22 @@ var admissionWays = []admissionWay{
 		b.Topic = "d0"
 		c.apply(appendOf(b))
 	}},
+	{
+		name: "Kafka marker", functions: []string{"AppendMarker"}, causes: []arrivalCause{causeMarker},
+		hold: func(c *admissionCell) {
+			c.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+			b := c.newTransactor("id").batch(0)
+			b.Topic = "d0"
+			c.apply(appendOf(b))
+		},
+		send: func(c *admissionCell) { c.apply(c.currentTransactor("id").ending(true)) },
+		count: func(q *queue) int {
+			if q.stream == nil {
+				return 0
+			}
+			return int(q.stream.log.View().Vacant)
+		},
+	},
 	{name: "trace", functions: []string{"tracePublish", "traceDelivery"}, causes: []arrivalCause{causeTrace}, send: func(c *admissionCell) {
 		c.apply(&command.Bind{Ref: driverChannel, Source: TraceExchange, Destination: "x", ToExchange: true, Key: "#"},
 			&command.PutParameter{VHost: "/", Component: TraceComponent, Name: TraceParameter, Value: []byte("true")},
@@ -260,6 +277,8 @@ func (c *admissionCell) counts() (counts []int) {
 		if c.places[i] == placeDelayed {
 			x, _ := c.state.Exchange("/", name)
 			counts = append(counts, x.Delayed)
+		} else if c.way.count != nil {
+			counts = append(counts, c.way.count(c.state.vhosts["/"].queues[name]))
 		} else if c.way.hold != nil {
 			counts = append(counts, c.queue(name).Ready)
 		} else {
@@ -317,7 +336,7 @@ func (c *admissionCell) errorCode() Code {
 		return c.effects[i].Code
 	}
 	for _, e := range c.effects {
-		if e.Topic != nil {
+		if e.Topic != nil && len(e.Topic.Results) > 0 {
 			return e.Topic.Results[0].Code
 		}
 	}

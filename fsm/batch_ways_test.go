@@ -119,6 +119,11 @@ func batchWays() []batchWay {
 		})), "pending=2", ""},
 		{"two queues and a stream", nil, nil, batchSteps(stream, fanoutStep("log", "q", "other"), toFanout), "pending=2", ""},
 		{"stream", nil, nil, batchSteps(stream, applyStep(batchMember("log", "a"))), "", succeeded},
+		{"Kafka marker", causes{causeMarker}, nil, batchSteps(declareStep("t", streamTable()), func(d *batchDriver) {
+			p := d.newTransactor("id")
+			p.write(0, 0)
+			p.end(true)
+		}), "", succeeded},
 		{"Kafka batch", causes{causeAppend}, nil, batchSteps(declareStep("t", streamTable()), applyStep(appendOf(batchOf(0, 1)))), "", succeeded},
 		{"schedule", nil, nil, batchSteps(func(d *batchDriver) { d.runSchedule(member) }, hasStep("q", "a")), "", succeeded},
 		{"feed", causes{causeFeed}, nil, batchSteps(func(d *batchDriver) { d.runFeed(member); d.requireCounts("q", 1, 0) }), "", succeeded},

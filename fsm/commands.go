@@ -92,6 +92,12 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindAppendBatches:  requestHandler((*State).appendBatches),
 	command.KindInitProducer:   requestHandler((*State).initProducer),
 
+	command.KindInitTransactions: requestHandler((*State).initTransactions),
+	command.KindJoinTransaction:  requestHandler((*State).joinTransaction),
+	command.KindStageOffsets:     requestHandler((*State).stageOffsets),
+	command.KindEndTransaction:   requestHandler((*State).endTransaction),
+	command.KindAbortTransaction: adminHandler((*State).abortTransaction),
+
 	command.KindSubscribe:      requestHandler((*State).subscribe),
 	command.KindStartMoveTask:  requestHandler((*State).startMoveTask),
 	command.KindCancelMoveTask: requestHandler((*State).cancelMoveTask),

@@ -476,6 +476,9 @@ func (g *entryGenerator) command(o command.Origin) command.Command {
 	if g.drawsBatches() && g.chance("batch command", 35) {
 		return g.batchCommand(ref)
 	}
+	if g.usesStreams && g.state.env.Level >= feature.Level6 && g.chance("Kafka transaction", 30) {
+		return g.transactionCommand(ref.Conn)
+	}
 	if g.state.env.Level >= feature.Level5 && g.chance("group command", 8) {
 		return g.groupCommand(ref)
 	}

@@ -155,6 +155,9 @@ func (p *partition) StoredOffset(name string) (view consumergroup.StoredOffset, 
 // AcceptsName implements consumergroup.Partition.
 func (p *partition) AcceptsName(name string) bool { return p.checkName(name) == nil }
 
+// ReserveNames implements consumergroup.Partition.
+func (p *partition) ReserveNames(change int) { p.reservedNames += change }
+
 // LinkOffset implements consumergroup.Partition.
 func (p *partition) LinkOffset(name string, o *consumergroup.Offset) {
 	stored, _ := p.findOffset(name)
@@ -169,8 +172,14 @@ func (s *State) releaseGroupOffsets(p *partition) {
 }
 
 // checkNoActiveGroup refuses to use or change a name of a stream while a group has an offset under
-// that name on any of its partitions, and has members that may read the stream.
+// that name on any of its partitions, and has members that may read the stream. It does the same
+// while an open transaction has such an offset.
 func (s *State) checkNoActiveGroup(p *partition, name string) *refusal {
+	if s.groups.HasStagedOn(p.queue.vhost.name, name, p.queue.name) {
+		return refuse(PreconditionFailed,
+			"consumer name '%s' in %s has an offset in an open Kafka transaction; try again when it has ended",
+			name, p.label())
+	}
 	if !s.groups.IsActiveOn(p.queue.vhost.name, name, p.queue.name) {
 		return nil
 	}

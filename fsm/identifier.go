@@ -50,6 +50,9 @@ const (
 	ordinalBaseEnd = 1 << (32 - flagBits - 2)
 	// producerBaseEnd leaves room for every delivery ID in a positive int64.
 	producerBaseEnd = 1 << 62
+	// The IDs of transactional producers are the last quarter of the positive int64s.
+	transactionalProducers   = 1 << 61
+	transactionalProducerMin = 3 * transactionalProducers
 	// recordBaseEnd keeps the IDs of job records about as short as serials.
 	recordBaseEnd = 1 << 42
 
@@ -133,9 +136,26 @@ func (s *State) FencingToken() uint64 { return s.lastDelivery }
 // nextProducerID returns the ID for a new idempotent Kafka producer.
 func (s *State) nextProducerID() int64 { return int64(s.seed.producerBase + s.nextDelivery()) }
 
+// nextTransactionalProducerID returns the ID for a new transactional Kafka producer. These IDs have
+// a range of their own, so one comparison keeps plain batches from using any of them.
+func (s *State) nextTransactionalProducerID() int64 {
+	return transactionalProducerMin + s.nextProducerID()%transactionalProducers
+}
+
 // deliveryOfProducer returns the delivery ID from which a producer ID was formed. The result is
 // above lastDelivery if this cluster cannot have issued the ID with its present seed.
-func (s *State) deliveryOfProducer(id int64) uint64 { return uint64(id) - s.seed.producerBase }
+func (s *State) deliveryOfProducer(id int64) uint64 {
+	delivery := uint64(id) - s.seed.producerBase
+	if s.isTransactionalProducer(id) {
+		return delivery % transactionalProducers
+	}
+	return delivery
+}
+
+// isTransactionalProducer reports whether a producer ID is in the range of transactional producers.
+func (s *State) isTransactionalProducer(id int64) bool {
+	return id >= transactionalProducerMin && s.env.Level >= feature.Level6
+}
 
 // nextID returns the ID for a newly enqueued message.
 func (s *State) nextID(flags messageFlags) store.ID {

@@ -63,6 +63,11 @@ var identifierKinds = []identifierKind{
 		issue: func(d *leaseDriver) any { return d.initProducer() },
 	},
 	{
+		name: "transactional producer ID", functions: []string{"nextTransactionalProducerID", "isTransactionalProducer"},
+		sinceLevel6: true,
+		issue:       func(d *leaseDriver) any { return d.newTransactor(d.unusedName()).ProducerID },
+	},
+	{
 		name: "fencing token", functions: []string{"nextDelivery", "FencingToken"}, ordered: true, clockOnly: true,
 		issue: func(d *leaseDriver) any { return fmt.Sprintf("%020d", d.leaseNew().Handle.Delivery) },
 	},

@@ -85,6 +85,7 @@ var (
 		runningJobKind,
 		batchKind,
 		debouncedJobKind,
+		transactionalIDKind,
 	}
 )
 

@@ -95,6 +95,10 @@ var localFields = map[string]localField{
 	"kafkaproducer.Table.env":          {},
 	"kafkaproducer.Table.host":         {},
 	"kafkaproducer.Table.crowdedCount": {},
+	"transaction.Table.env":            {},
+	"transaction.Table.host":           {},
+	"transaction.Table.users":          {},
+	"transaction.Table.groups":         {},
 	"audit.Log.env":                    {},
 	"audit.Log.budgetBytes":            {},
 
@@ -103,6 +107,7 @@ var localFields = map[string]localField{
 	"fsm.partition.changedAt":       arbitrary,
 	"fsm.State.occupied":            disposable,
 	"fsm.State.deadLettered":        perturbedBy(func(_ *rand.Rand, s *State) { clear(s.deadLettered) }),
+	"transaction.Table.counts":      arbitrary,
 	"fsm.State.removals":            arbitrary,
 	"fsm.generation.deletedAs":      disposable,
 	"fsm.generation.historyIndex":   arbitrary,

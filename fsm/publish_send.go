@@ -6,6 +6,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -94,10 +95,15 @@ func (s *State) validateQueueSend(ses *session, c *command.Send, plan *sendPlan)
 // allows an AMQP client to publish to every queue, so it does here too. Write access to the queue
 // allows sending to that queue alone.
 func (who *principal) checkSendAccess(name string) *refusal {
-	if p := &who.Permission.Write; p.MatchesAll || p.MatchesCached([]byte(name)) || who.CheckPublishAccess(nil) == nil {
+	if maySend(&who.Rights, name) {
 		return nil
 	}
 	return who.AccessRefused(write, queueLabel(name, who.vhost))
+}
+
+func maySend(who *auth.Rights, name string) bool {
+	p := &who.Permission.Write
+	return p.MatchesAll || p.MatchesCached([]byte(name)) || who.CheckPublishAccess(nil) == nil
 }
 
 func (s *State) validateTopicSend(ses *session, c *command.Send, plan *sendPlan) *refusal {

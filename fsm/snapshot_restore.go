@@ -66,6 +66,7 @@ func (s *State) restoreObjects(b []byte) error {
 		r.inferSearches()
 	}
 	if r.Err == nil {
+		s.transactions.FinishRestore()
 		r.recountMetadata()
 	}
 	return r.Err

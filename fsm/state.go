@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/internal/parameter"
 	"github.com/triagemq/triagemq/fsm/internal/running"
 	"github.com/triagemq/triagemq/fsm/internal/schedule"
+	"github.com/triagemq/triagemq/fsm/internal/transaction"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 	"github.com/triagemq/triagemq/fsm/stream"
@@ -88,6 +89,7 @@ type State struct {
 	batchProducers kafkaproducer.Table
 	streams        streamSet
 	groups         consumergroup.Table
+	transactions   transaction.Table
 	running        running.Table
 	batches        batch.Table
 	debounced      debounce.Table
@@ -196,6 +198,7 @@ func newEmpty(o Options) *State {
 	s.schedules = schedule.NewTable(&s.env, (*host)(s), &s.users)
 	s.groups = consumergroup.NewTable(&s.env, (*host)(s), &s.users)
 	s.batchProducers = kafkaproducer.NewTable(&s.env, (*host)(s), &s.limits.producers)
+	s.transactions = transaction.NewTable(&s.env, (*host)(s), &s.users, &s.groups)
 	s.feeds = feed.NewTable(&s.env, (*host)(s), &s.users, &s.limits.work)
 	s.running = running.NewTable(&s.env, (*host)(s))
 	s.batches = batch.NewTable(&s.env, (*host)(s))

@@ -41,6 +41,8 @@ type partition struct {
 	further   []*partition // the partitions from 1 on; set only in partition 0
 	olderEnds []uint64     // see topic_growth.go
 	producers kafkaproducer.Set
+	// reservedNames counts the groups whose offsets an open transaction may store here (derived).
+	reservedNames int
 	// forgottenProducer is like that of the State, but applies only to this partition.
 	forgottenProducer uint64
 }
@@ -93,6 +95,7 @@ func (s *State) dropStream(p *partition, reason removalReason) {
 	s.removals[reason] += p.log.View().Messages()
 	if !p.isFurtherPartition() {
 		s.feeds.DropTopic(p.queue.vhost.name, p.queue.name, (*hostedStream)(p))
+		s.transactions.DropTopic(p.queue.vhost.name, p.queue.name)
 	}
 	s.dropFurtherPartitions(p, reason)
 	s.releaseGroupOffsets(p)

@@ -70,11 +70,18 @@ func (s *State) placeBatch(
 	if r := checkBatchFacts(b); r != nil {
 		return placed, false, r
 	}
+	id, outside := s.checkBatchTransaction(ses, b)
+	if outside != nil && id == nil {
+		return placed, false, outside
+	}
 	// Duplicates come first, because a batch that is stored must never be reported as refused.
 	producer := p.producers.Get(b.ProducerID)
 	if original, found := producer.FindDuplicate(b); found {
 		s.removals[dropDuplicate] += uint64(b.Count)
 		return original, true, nil
+	}
+	if outside != nil {
+		return placed, false, outside
 	}
 	if r := s.checkBatchSettings(p, b); r != nil {
 		s.reportInvalidBatch(p, b, b.Records(), r)
@@ -100,6 +107,9 @@ func (s *State) placeBatch(
 	s.enqueue(&a)
 	s.countAppend(ses, int(b.Count))
 	s.batchProducers.Record(p, producer, b, placed)
+	if id != nil {
+		s.transactions.RecordBatch(id, p, b.Partition, offset)
+	}
 	return placed, false, nil
 }
 

@@ -22,17 +22,27 @@ const (
 	TopicStaleProducerEpoch = kernel.TopicStaleProducerEpoch
 	TopicInvalidRecord      = kernel.TopicInvalidRecord
 	TopicUnknownID          = kernel.TopicUnknownID
+
+	TransactionInvalidRequest  = kernel.TransactionInvalidRequest
+	TransactionInvalidState    = kernel.TransactionInvalidState
+	TransactionUnknownProducer = kernel.TransactionUnknownProducer
+	TransactionInvalidTimeout  = kernel.TransactionInvalidTimeout
+	TransactionAccessRefused   = kernel.TransactionAccessRefused
+	TransactionNotAttempted    = kernel.TransactionNotAttempted
+	TransactionFenced          = kernel.TransactionFenced
 )
 
 // TopicReply is the part of a reply that only the requests for topics have. Unlike the rest of an
 // Effect, it belongs to the Sink.
 type TopicReply struct {
 	// Results has an element for each partition of an AppendBatches or a DeleteRecords, in order.
+	// So it has for a JoinTransaction, whose reply has a TopicReply only if a partition has an error.
 	Results []PartitionResult
 	// View describes the topic of a CreateTopic. It has no serials if it was only validated.
 	View TopicView
-	// ProducerID is the result of an InitProducer.
-	ProducerID int64
+	// These are the results of an InitProducer, an InitTransactions or an EndTransaction.
+	ProducerID    int64
+	ProducerEpoch uint16
 }
 
 // PartitionResult is the outcome of a request for one partition.

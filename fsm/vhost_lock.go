@@ -33,7 +33,7 @@ func (v *vhost) idleSince(usedMillis, nowMillis int64) int64 {
 	return max(usedMillis, v.unlockedMillis)
 }
 
-// IdleSince implements batch.Host and kafkaproducer.Host.
+// IdleSince implements batch.Host, kafkaproducer.Host and transaction.Host.
 func (h *host) IdleSince(vhost string, usedMillis int64) int64 {
 	return h.vhosts[vhost].idleSince(usedMillis, h.env.NowMillis)
 }
@@ -166,6 +166,8 @@ func changedVHost(c command.Command) string {
 	case *command.ChangeFeed:
 		return c.VHost
 	case *command.StepFeed:
+		return c.VHost
+	case *command.AbortTransaction:
 		return c.VHost
 	case *command.PutSchedule:
 		return c.VHost

@@ -251,6 +251,11 @@ var (
 			}
 			return commands
 		}},
+		{record.KindTransactionalID, kernel.Transactions, "transactional IDs", func(n *tenantDriver, _ int, name string) []command.Command {
+			c := initOf(name)
+			c.Ref = n.session
+			return listOf(c)
+		}},
 		{record.KindIDWindow, kernel.DeduplicationIDs, "IDs", func(n *tenantDriver, _ int, name string) []command.Command {
 			return listOf(n.publish("once", content.HeaderDeduplication, name))
 		}},
@@ -396,7 +401,7 @@ func TestClientsWorkWhenOtherMetadataFillsTheQuota(t *testing.T) {
 				n.mustAccept(n.bind("amq.topic", fmt.Sprint(i, strings.Repeat(".a", 60)), nil))
 			}
 			n.leaveRoom(0)
-			reserve := n.usedBytes() / 6
+			reserve := n.usedBytes() / 7
 			f.fill(n)
 			if used := n.metadata()[f.category]; used > reserve || used < reserve*9/10 {
 				t.Errorf("%v were refused at %d bytes, want just below the reserve of %d", f.category, used, reserve)
@@ -551,7 +556,7 @@ func TestEstimatesOfMetadataNeverChange(t *testing.T) {
 	}
 	n.mustAccept(&command.Consume{Ref: n.channel, Queue: "q", Tag: "c"}, &command.SetQos{Ref: n.channel, Count: 1},
 		&command.Consume{Ref: n.channel, Queue: "t", Tag: "s", Arguments: table("x-stream-partition", int32(0)).Append(nil)})
-	if got, want := fmt.Sprint(n.metadata()), "[124076 147456 30993 67765 145529 265 4071 32768 7173 2182 4707 2318 384 3072]"; got != want {
+	if got, want := fmt.Sprint(n.metadata()), "[124076 147456 30993 67765 145529 265 4071 32768 7173 2182 4707 2318 384 3072 771]"; got != want {
 		t.Errorf("the estimates are %s, want %s", got, want)
 	}
 }

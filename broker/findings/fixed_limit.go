@@ -42,6 +42,11 @@ var fixedLimits = map[string]fixedLimit{
 		subject: "publishers that number their messages", refused: "the messages of new publishers that use sequence numbers",
 		category: "producers", stopsPublishers: true,
 	},
+	"transactional_ids": {subject: "transactional IDs", refused: "new transactional IDs", category: "transactions"},
+	"transaction_partitions": {
+		subject: "the partitions and groups of open Kafka transactions", category: "transactions",
+		refused: "further partitions and groups in transactions", stopsPublishers: true,
+	},
 	"batches": {subject: "batches", refused: "publishes that start a new batch", category: "batches"},
 	"debounced_jobs": {
 		subject: "debounced jobs that can be replaced", refused: "replacements of further jobs", category: "debounced_jobs",

@@ -146,7 +146,7 @@ func drawField(t *rapid.T, kind Kind, name string, v reflect.Value) {
 	case [16]byte:
 		v.Set(reflect.ValueOf([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, name))))
 	case NoteAct, StartMove, OpenSession, PutSchedule, ScheduleDefinition, Handle, Extension, SendEntry, SendCopy, Reported, JobKeeping,
-		Report, ReportRequest, ReportOptions, FoundJobs, CompactionTarget,
+		Report, ReportRequest, ReportOptions, FoundJobs, CompactionTarget, TransactionRequest, ProducerEpoch,
 		TopicBatch, RecordsBefore, FeedDefinition, FeedJob, NamedBytes, GroupMember, GroupOffset, GroupPartition, PartitionOffset:
 		for i := range v.NumField() {
 			drawField(t, kind, v.Type().Field(i).Name, v.Field(i))
@@ -325,6 +325,11 @@ func exampleCommand(kind Kind) Command {
 			f.Set(reflect.ValueOf([]GroupPartition{{"topic", 1}}))
 		case []GroupOffset:
 			f.Set(reflect.ValueOf([]GroupOffset{{GroupPartition{"topic", 1}, 2, 3, "metadata"}}))
+		case ProducerEpoch:
+			f.Set(reflect.ValueOf(ProducerEpoch{1, 2}))
+		case TransactionRequest:
+			ref := Ref{Conn: 0x01020304, Channel: 0x0506, Incarnation: 0x0708090a}
+			f.Set(reflect.ValueOf(TransactionRequest{ref, 1, "id", ProducerEpoch{2, 3}, 4}))
 		case AuditStage:
 			f.SetUint(uint64(AuditRefused))
 		case []SendEntry:

@@ -83,6 +83,7 @@ func FuzzCheckItem(f *testing.F) {
 }
 
 func FuzzCommand(f *testing.F) {
+	f.Add(exampleBatches().Append(nil))
 	for _, kind := range commandKinds() {
 		f.Add(exampleCommand(kind).Append(nil))
 	}

@@ -62,16 +62,20 @@ func (c *CommitGroupOffsets) fields(f codec) codec {
 	f.short(&c.Group)
 	c.GroupMember.fields(&f)
 	f.int64(&c.Generation)
-	listLength(&f, &c.Offsets, GroupOffsetsMax)
-	for i := range c.Offsets {
-		o := &c.Offsets[i]
-		o.GroupPartition.fields(&f)
+	f.groupOffsets(&c.Offsets)
+	return f
+}
+
+func (f *codec) groupOffsets(offsets *[]GroupOffset) {
+	listLength(f, offsets, GroupOffsetsMax)
+	for i := range *offsets {
+		o := &(*offsets)[i]
+		o.GroupPartition.fields(f)
 		f.int64(&o.Offset)
 		f.int64(&o.LeaderEpoch)
 		f.long(&o.Metadata)
 		f.limit(len(o.Metadata), GroupOffsetMetadataBytesMax)
 	}
-	return f
 }
 
 // DeleteGroupOffsets deletes offsets of a group, except on topics to which a member subscribes.

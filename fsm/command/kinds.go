@@ -126,6 +126,12 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindAppendBatches:  {"topic.append", feature.Level5, newCommand[AppendBatches]},
 	KindInitProducer:   {"topic.init-producer", feature.Level5, newCommand[InitProducer]},
 
+	KindInitTransactions: {"transaction.init", feature.Level6, newCommand[InitTransactions]},
+	KindJoinTransaction:  {"transaction.join", feature.Level6, newCommand[JoinTransaction]},
+	KindStageOffsets:     {"transaction.stage-offsets", feature.Level6, newCommand[StageOffsets]},
+	KindEndTransaction:   {"transaction.end", feature.Level6, newCommand[EndTransaction]},
+	KindAbortTransaction: {"transaction.abort", feature.Level6, newCommand[AbortTransaction]},
+
 	KindPutFeed:    {"feed.put", feature.Level5, newCommand[PutFeed]},
 	KindChangeFeed: {"feed.change", feature.Level5, newCommand[ChangeFeed]},
 	KindStepFeed:   {"feed.step", feature.Level5, newCommand[StepFeed]},

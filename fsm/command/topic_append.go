@@ -42,6 +42,12 @@ type TopicBatch struct {
 	ProducerEpoch uint16
 	Sequence      uint32 // of the first record
 
+	// TransactionalID is set for a batch that has Kafka's transactional attribute. With
+	// JoinsTransaction, the partition joins the transaction without a JoinTransaction, as in KIP-890.
+	// Neither must be set below feature level 6.
+	TransactionalID  string
+	JoinsTransaction bool
+
 	Data []byte // the whole batch; aliases the payload after Decode
 }
 
@@ -71,6 +77,9 @@ func (c *AppendBatches) SizeBytes() int {
 	sizeBytes := requestBytes
 	for i := range c.Batches {
 		sizeBytes += batchBytes + len(c.Batches[i].Topic) + len(c.Batches[i].Data)
+		if id := c.Batches[i].TransactionalID; id != "" {
+			sizeBytes += 1 + len(id)
+		}
 	}
 	return sizeBytes
 }
@@ -84,6 +93,9 @@ func (c *AppendBatches) Check() error {
 	for i := range c.Batches {
 		if len(c.Batches[i].Topic) > ShortStringBytesMax {
 			return fmt.Errorf("the name of a topic can have at most %d bytes", ShortStringBytesMax)
+		}
+		if len(c.Batches[i].TransactionalID) > ShortStringBytesMax {
+			return fmt.Errorf("a transactional ID can have at most %d bytes", ShortStringBytesMax)
 		}
 	}
 	if sizeBytes := c.SizeBytes(); sizeBytes > BytesMax {
@@ -114,7 +126,9 @@ func (c *AppendBatches) fields(f codec) codec {
 		f.short(&b.Topic)
 		f.uint64(&b.Serial)
 		f.uint32(&b.Partition)
-		f.flags(&b.Keyless, &b.ValidateOnly)
+		isTransactional := b.TransactionalID != ""
+		f.flags(&b.Keyless, &b.ValidateOnly, &isTransactional, &b.JoinsTransaction)
+		f.transactionalID(&b.TransactionalID, isTransactional)
 		f.uint32(&b.Count)
 		f.int64(&b.MaxTimestampMillis)
 		f.int64(&b.ProducerID)
@@ -123,6 +137,20 @@ func (c *AppendBatches) fields(f codec) codec {
 		f.longBytes(&b.Data)
 	}
 	return f
+}
+
+// transactionalID handles an ID that only transactional batches have, so that the others keep the
+// encoding of feature level 5.
+func (f *codec) transactionalID(id *string, isPresent bool) {
+	switch {
+	case isPresent:
+		f.short(id)
+		if *id == "" && f.err == nil {
+			f.err = errValue
+		}
+	case !f.encoding:
+		*id = ""
+	}
 }
 
 // InitProducer gets the ID for an idempotent producer. As in Kafka, a producer without a

@@ -9,6 +9,7 @@ const (
 	UnknownServerError      Code = -1 // Kafka's answer if the assignments are too large to store
 	UnknownTopicOrPartition Code = 3
 	OffsetMetadataTooLarge  Code = 12
+	Busy                    Code = 14 // COORDINATOR_LOAD_IN_PROGRESS, after which every client repeats its request
 	IllegalGeneration       Code = 22
 	InconsistentProtocol    Code = 23
 	InvalidGroupID          Code = 24
@@ -24,4 +25,5 @@ const (
 	MaxSizeReached          Code = 81
 	FencedInstance          Code = 82
 	SubscribedToTopic       Code = 86
+	UnstableOffset          Code = 88
 )

@@ -155,6 +155,12 @@ func (g *Group) CheckCommit(generation int64, who command.GroupMember) Code {
 	return code
 }
 
+// CheckMember decides whether a client is a member of the current generation.
+func (g *Group) CheckMember(generation int64, who command.GroupMember) Code {
+	_, code := g.identifyIn(generation, who)
+	return code
+}
+
 // Waits reports whether a member waits for the answer to a JoinGroup or a SyncGroup. Such a member
 // sends no heartbeats, and counts as alive.
 func (g *Group) Waits(m *Member) bool {

@@ -12,7 +12,7 @@ func (t *Table) Check(k *kernel.Checker) {
 	sizes, total := make(map[string]int), 0
 	for _, g := range t.groups {
 		t.checkGroup(k, g)
-		sizeBytes := g.memberBytes
+		sizeBytes := g.memberBytes + g.staged.sizeBytes
 		for i, o := range g.Offsets {
 			g.checkOffset(k, i)
 			sizeBytes += o.sizeBytes()

@@ -51,6 +51,7 @@ type Group struct {
 	// Each offset is a separate object, so that a commit does not make the digest hash the members.
 	Offsets     []*Offset // sorted by topic and partition
 	memberBytes int       // group.Group.SizeBytes (derived)
+	staged      stagedCounts
 }
 
 // SerialNumber implements kernel.HasSerial.
@@ -143,6 +144,10 @@ func (t *Table) OnDeadline(g *Group) {
 func (t *Table) expire(g *Group) {
 	if g.emptyMillis == 0 || g.vhost.IsLocked() {
 		g.emptyMillis = t.env.NowMillis
+	}
+	if !g.staged.isEmpty() {
+		t.arm(g)
+		return
 	}
 	nextMillis := int64(math.MaxInt64)
 	t.deleteOffsetsWhere(g, func(o *Offset) bool {
@@ -241,7 +246,7 @@ func (t *Table) Delete(p *auth.Rights, c *command.DeleteGroup) *Reply {
 	switch {
 	case code != group.OK:
 		return reply(code)
-	case g.State != group.Empty:
+	case g.State != group.Empty || !g.staged.isEmpty():
 		return reply(group.NotEmpty)
 	case g.hasForbiddenOffset(p):
 		t.env.Work += g.offsetsWork(p)

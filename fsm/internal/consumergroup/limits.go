@@ -94,10 +94,11 @@ func (t *Table) GroupCost(add kernel.Tally) {
 	}
 }
 
-// OffsetCost reports the memory of each offset, without its stored offset.
+// OffsetCost reports the memory of each offset, without its stored offset, and of each staged one.
 func (t *Table) OffsetCost(add kernel.Tally) {
 	for _, g := range t.groups {
 		meter := t.host.Meter(g.VHost)
+		add(meter, kernel.Offsets, g.staged.sizeBytes)
 		for _, o := range g.Offsets {
 			add(meter, kernel.Offsets, o.ownBytes())
 		}

@@ -70,6 +70,10 @@ func (t *Table) Commit(p *auth.Rights, c *command.CommitGroupOffsets) *Reply {
 	if code != group.OK {
 		return reply(code)
 	}
+	// This is how Kafka's tools reset offsets. A transaction's commit would silently undo the reset.
+	if c.Generation < 0 && t.hasStagedAny(p, c) {
+		return reply(group.Busy)
+	}
 	codes := make([]group.Code, len(c.Offsets))
 	for i := range c.Offsets {
 		t.env.Work += WorkOffset + p.CheckWork() + len(c.Offsets[i].Metadata)/bytesPerWork
@@ -84,25 +88,40 @@ func (t *Table) commitOffset(p *auth.Rights, name string, c *command.GroupOffset
 	if code != group.OK {
 		return code
 	}
-	stored, _ := q.StoredOffset(name)
-	o := stored.Committed
 	growth := offsetSize(name, c.Metadata)
-	if o != nil {
-		growth -= o.sizeBytes()
+	if stored, _ := q.StoredOffset(name); stored.Committed != nil {
+		growth -= stored.Committed.sizeBytes()
 	}
-	switch {
+	g, code := t.prepareOffset(p.VHost, name, q, growth)
+	if code == group.OK {
+		t.storeOffset(g, q, c)
+	}
+	return code
+}
+
+// prepareOffset checks that a group can have an offset on a partition that takes growthBytes more
+// memory. It creates the group if necessary.
+func (t *Table) prepareOffset(vhost, name string, q Partition, growthBytes int) (*Group, group.Code) {
+	switch stored, _ := q.StoredOffset(name); {
 	case stored.HasConsumers:
-		return group.InconsistentProtocol
-	case !q.AcceptsName(name) || growth > max(t.roomBytes(p.VHost, kernel.Offsets), 0):
-		return group.InvalidCommitSize
+		return nil, group.InconsistentProtocol
+	case !q.AcceptsName(name) || growthBytes > max(t.roomBytes(vhost, kernel.Offsets), 0):
+		return nil, group.InvalidCommitSize
 	}
-	g := t.groups.Named(p.VHost, name)
+	g := t.groups.Named(vhost, name)
 	if g == nil {
-		g = t.Create(p.VHost, name)
+		g = t.Create(vhost, name)
 	}
 	if g == nil {
-		return group.InvalidCommitSize
+		return nil, group.InvalidCommitSize
 	}
+	return g, group.OK
+}
+
+// storeOffset stores an offset that has passed prepareOffset.
+func (t *Table) storeOffset(g *Group, q Partition, c *command.GroupOffset) {
+	stored, _ := q.StoredOffset(g.Name)
+	o := stored.Committed
 	t.host.StoreOffset(q, g.Name, uint64(max(c.Offset, 0)))
 	if o == nil {
 		t.env.Work += len(g.Offsets) / bytesPerWork
@@ -111,7 +130,6 @@ func (t *Table) commitOffset(p *auth.Rights, name string, c *command.GroupOffset
 		t.addOffset(o)
 	}
 	t.setOffset(o, c.Offset, c.LeaderEpoch, c.Metadata)
-	return group.OK
 }
 
 func (t *Table) addOffset(o *Offset) {
@@ -147,7 +165,7 @@ func (t *Table) DeleteOffsets(p *auth.Rights, c *command.DeleteGroupOffsets) *Re
 	for i, partition := range c.Partitions {
 		t.env.Work += kernel.WorkObject + p.CheckWork()
 		_, codes[i] = t.readablePartition(p, partition)
-		if codes[i] == group.OK && (!ok || subscribed[partition.Topic]) {
+		if codes[i] == group.OK && (!ok || subscribed[partition.Topic] || g.staged.has(partition)) {
 			codes[i] = group.SubscribedToTopic
 		}
 		doomed[partition] = codes[i] == group.OK

@@ -55,6 +55,8 @@ type Partition interface {
 	StoredOffset(name string) (o StoredOffset, ok bool)
 	// AcceptsName reports whether the partition has a consumer name or can get it.
 	AcceptsName(name string) bool
+	// ReserveNames changes the number of consumer names for which AcceptsName must leave room.
+	ReserveNames(change int)
 	// LinkOffset gives a stored offset to a group, or takes it away if o is nil.
 	LinkOffset(name string, o *Offset)
 }

@@ -207,6 +207,7 @@ type FetchedOffset struct {
 	command.GroupOffset
 	TopicID [16]byte
 	Code    group.Code
+	Staged  bool // an open transaction has a newer offset
 }
 
 // FetchOffsets returns a group's offsets on some partitions, or all that the principal may read if
@@ -230,6 +231,10 @@ func (t *Table) FetchOffsets(
 	}
 	for _, partition := range partitions {
 		offsets = append(offsets, t.fetchOffset(p, name, partition))
+	}
+	for i := range offsets {
+		o := &offsets[i]
+		o.Staged = g != nil && o.Code == group.OK && g.staged.has(o.GroupPartition)
 	}
 	return offsets, group.OK
 }

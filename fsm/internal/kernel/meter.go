@@ -28,6 +28,7 @@ const (
 	Producers
 	DeduplicationIDs
 	Batches
+	Transactions
 
 	CategoryCount
 )
@@ -36,7 +37,7 @@ const (
 func (c Category) String() string {
 	return [CategoryCount]string{
 		"queues", "partitions", "exchanges", "bindings", "policies", "parameters", "schedules", "feeds",
-		"consumers", "groups", "offsets", "producers", "deduplication_ids", "batches",
+		"consumers", "groups", "offsets", "producers", "deduplication_ids", "batches", "transactions",
 	}[c]
 }
 

@@ -49,6 +49,17 @@ const (
 	TopicUnknownID          TopicError = 100
 )
 
+// These are the errors that only the requests for transactions have.
+const (
+	TransactionInvalidRequest  TopicError = 42
+	TransactionInvalidState    TopicError = 48
+	TransactionUnknownProducer TopicError = 49
+	TransactionInvalidTimeout  TopicError = 50
+	TransactionAccessRefused   TopicError = 53
+	TransactionNotAttempted    TopicError = 55 // another partition of the request has an error
+	TransactionFenced          TopicError = 90
+)
+
 // Refusal is the error of a command that was refused. A nil *Refusal means success.
 type Refusal struct {
 	Code    Code

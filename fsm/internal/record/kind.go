@@ -39,6 +39,7 @@ const (
 	KindRunningJob
 	KindBatch
 	KindDebouncedJob
+	KindTransactionalID
 
 	KindEnd // follows the last kind
 )

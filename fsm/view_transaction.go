@@ -1,0 +1,63 @@
+package fsm
+
+import (
+	"iter"
+
+	"github.com/triagemq/triagemq/fsm/internal/transaction"
+)
+
+// These types describe Kafka's transactions. Package transaction documents them.
+type (
+	TransactionState         = transaction.State
+	TransactionView          = transaction.View
+	TransactionDetail        = transaction.Detail
+	TransactionPartitionView = transaction.PartitionView
+	TransactionOffsetView    = transaction.OffsetView
+	TransactionCounts        = transaction.Counts
+)
+
+// These are the states of a transactional ID.
+const (
+	TransactionEmpty     = transaction.Empty
+	TransactionOpen      = transaction.Open
+	TransactionCommitted = transaction.Committed
+	TransactionAborted   = transaction.Aborted
+)
+
+// TransactionTimeoutMillisMax is the longest timeout that a transactional producer can have.
+const TransactionTimeoutMillisMax = transaction.TimeoutMillisMax
+
+// Transactions iterates over the transactional IDs of a virtual host, or of all if vhost is empty.
+// They are sorted by virtual host and name, and each takes constant time.
+func (s *State) Transactions(vhost string) iter.Seq[TransactionView] {
+	return s.transactions.All(vhost)
+}
+
+// TransactionsFor is like Transactions for the IDs that a principal may see. Those are its own, or
+// all in the virtual host if it has the tag administrator or monitoring.
+func (s *State) TransactionsFor(who Principal) iter.Seq[TransactionView] {
+	return s.transactions.AllFor(who)
+}
+
+// HasTransactionalID reports whether a transactional ID exists.
+func (s *State) HasTransactionalID(vhost, id string) bool { return s.transactions.Has(vhost, id) }
+
+// Transaction returns a transactional ID with its open transaction, without a check of permissions.
+func (s *State) Transaction(vhost, id string) (TransactionDetail, bool) {
+	return s.transactions.Get(vhost, id)
+}
+
+// TransactionFor is like Transaction for a principal. The code is OK, NotFound or AccessRefused.
+func (s *State) TransactionFor(who Principal, id string) (TransactionDetail, Code) {
+	return s.transactions.GetFor(who, id)
+}
+
+// OldestTransaction returns the open transaction for which the readers of the partition with a
+// serial are waiting. ok is false if there is none.
+func (s *State) OldestTransaction(serial uint64) (_ TransactionView, _ TransactionPartitionView, ok bool) {
+	return s.transactions.OldestIn(serial)
+}
+
+// TransactionCounts counts the transactions that this replica has ended since it was started or
+// restored.
+func (s *State) TransactionCounts() TransactionCounts { return s.transactions.Counts() }

@@ -56,7 +56,3 @@ func describeDelegationToken(
 	response.ErrorCode = kerr.DelegationTokenAuthDisabled.Code
 	return response, nil
 }
-
-func listTransactions(*call, *kmsg.ListTransactionsRequest) (*kmsg.ListTransactionsResponse, error) {
-	return kmsg.NewPtrListTransactionsResponse(), nil
-}

@@ -20,8 +20,6 @@ func TestToolsLearnThatAFeatureIsOffOrUnused(t *testing.T) {
 
 	moves := ask[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest())
 	wantCode(t, "ListPartitionReassignments", moves.ErrorCode, nil)
-	transactions := ask[*kmsg.ListTransactionsResponse](c, 2, kmsg.NewPtrListTransactionsRequest())
-	wantCode(t, "ListTransactions", transactions.ErrorCode, nil)
 	quotas := ask[*kmsg.DescribeClientQuotasResponse](c, 1, kmsg.NewPtrDescribeClientQuotasRequest())
 	wantCode(t, "DescribeClientQuotas", quotas.ErrorCode, nil)
 	if quotas.Entries == nil {

@@ -43,6 +43,14 @@ func apiTable() []api {
 		serve(0, 5, listGroups),
 		serve(0, 2, deleteGroups),
 
+		// Transactions
+		serve(0, 3, addPartitionsToTxn),
+		serve(0, 4, addOffsetsToTxn),
+		serve(0, 5, txnOffsetCommit),
+		serve(0, 5, endTxn),
+		serve(0, 2, listTransactions),
+		serve(0, 0, describeTransactions),
+
 		// Features that TriageMQ does not have
 		serve(0, 3, describeACLs),
 		serve(0, 3, createACLs),
@@ -50,7 +58,6 @@ func apiTable() []api {
 		serve(0, 0, listPartitionReassignments),
 		serve(0, 1, describeClientQuotas),
 		serve(0, 3, describeDelegationToken),
-		serve(0, 2, listTransactions),
 	}
 }
 

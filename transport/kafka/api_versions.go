@@ -21,6 +21,7 @@ func apiVersions(c *call, request *kmsg.ApiVersionsRequest) (*kmsg.ApiVersionsRe
 	slices.SortFunc(response.ApiKeys, func(a, b kmsg.ApiVersionsResponseApiKey) int {
 		return cmp.Compare(a.ApiKey, b.ApiKey)
 	})
+	c.listFeatures(response)
 	return response, nil
 }
 

@@ -24,7 +24,6 @@ func TestAPIVersionsThatIsTooNewGetsTheOldestLayout(t *testing.T) {
 
 func TestOnlyImplementedVersionsAreAdvertised(t *testing.T) {
 	later := map[kmsg.Key]bool{
-		kmsg.AddPartitionsToTxn: true, kmsg.AddOffsetsToTxn: true, kmsg.EndTxn: true, kmsg.TxnOffsetCommit: true,
 		kmsg.ConsumerGroupHeartbeat: true, kmsg.ShareGroupHeartbeat: true, kmsg.ShareFetch: true,
 	}
 	for _, a := range apiTable() {

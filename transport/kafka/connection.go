@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 )
 
 const (
@@ -48,7 +49,8 @@ type connection struct {
 	in                        *bufio.Reader
 	clientID                  string
 	software, softwareVersion string
-	greeted                   bool // the client has sent a request
+	greeted                   bool   // the client has sent a request
+	connectedAt               uint64 // see command.TransactionRequest
 	unread                    unreadRequests
 	cursors                   fetchPlaces
 	blockedBatches            blockedBatches
@@ -139,6 +141,7 @@ func (c *connection) readRequests() error {
 	if err := c.awaitNode(); err != nil {
 		return err
 	}
+	c.server.node.View(func(s *fsm.State) { c.connectedAt = s.Applied() })
 	for c.input.Err() == nil {
 		if err := c.awaitRequest(); err != nil {
 			return err

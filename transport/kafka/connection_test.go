@@ -265,7 +265,7 @@ func TestBadRequestsCloseTheConnection(t *testing.T) {
 		{"many empty partitions", encodeRequest(8, manyPartitions, 1), tooComplex},
 		{"a version too new", encodeRequest(99, kmsg.NewPtrMetadataRequest(), 1), "version 99 of Metadata is not supported"},
 		{"a version too old", encodeRequest(3, kmsg.NewPtrFetchRequest(), 1), "version 3 of Fetch is not supported"},
-		{"a transaction", encodeRequest(0, kmsg.NewPtrEndTxnRequest(), 1), "EndTxn request, which is not supported"},
+		{"a share group", encodeRequest(0, kmsg.NewPtrShareFetchRequest(), 1), "ShareFetch request, which is not supported"},
 	} {
 		t.Log(test.name)
 		c := f.dial()

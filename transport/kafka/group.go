@@ -17,7 +17,8 @@ const (
 	coordinatorForTransaction = 1
 )
 
-// findCoordinator names the node to which a client should send the requests for a group.
+// findCoordinator names the node to which a client should send the requests for a group or for a
+// transactional ID.
 func findCoordinator(c *call, request *kmsg.FindCoordinatorRequest) (*kmsg.FindCoordinatorResponse, error) {
 	const firstWithKeys = 4
 	response, brokers := kmsg.NewPtrFindCoordinatorResponse(), c.brokers()
@@ -46,7 +47,7 @@ func findCoordinator(c *call, request *kmsg.FindCoordinatorRequest) (*kmsg.FindC
 func (c *call) checkCoordinatorType(keyType int8) error {
 	switch {
 	case keyType == coordinatorForTransaction:
-		return c.refuseTransactionCoordinator()
+		return c.checkTransactionCoordinator()
 	case keyType != coordinatorForGroup:
 		return fail(kerr.InvalidRequest, "TriageMQ supports only consumer groups with the classic protocol")
 	}

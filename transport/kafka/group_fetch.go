@@ -24,17 +24,19 @@ func offsetFetch(c *call, request *kmsg.OffsetFetchRequest) (*kmsg.OffsetFetchRe
 	barrier := c.groupBarrier()
 	if c.version < fetchWithGroups {
 		asked := groupOfOldFetch(request)
-		fillOldFetch(response, c.fetchGroupOffsets(asked, barrier), asked, c.version)
+		fillOldFetch(response, c.fetchGroupOffsets(asked, request.RequireStable, barrier), asked, c.version)
 		return response, nil
 	}
 	for _, asked := range request.Groups {
-		response.Groups = append(response.Groups, c.fetchGroupOffsets(asked, barrier))
+		response.Groups = append(response.Groups, c.fetchGroupOffsets(asked, request.RequireStable, barrier))
 	}
 	return response, nil
 }
 
 // fetchGroupOffsets answers for one group. code is the result of the barrier.
-func (c *call) fetchGroupOffsets(asked kmsg.OffsetFetchRequestGroup, code group.Code) kmsg.OffsetFetchResponseGroup {
+func (c *call) fetchGroupOffsets(
+	asked kmsg.OffsetFetchRequestGroup, requireStable bool, code group.Code,
+) kmsg.OffsetFetchResponseGroup {
 	answer := kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: int16(code)}
 	if code != group.OK {
 		return answer
@@ -57,7 +59,11 @@ func (c *call) fetchGroupOffsets(asked kmsg.OffsetFetchRequestGroup, code group.
 	offsets, code := c.node.FetchGroupOffsets(c.who, asked.Group, distinct(partitions))
 	sizeBytes := 0
 	for i := range offsets {
-		sizeBytes += fetchedOffsetBytes + len(offsets[i].Metadata)
+		o := &offsets[i]
+		if requireStable && o.Staged { // The consumer asks again until the transaction has ended.
+			o.Code, o.Offset, o.LeaderEpoch, o.Metadata = group.UnstableOffset, -1, -1, ""
+		}
+		sizeBytes += fetchedOffsetBytes + len(o.Metadata)
 	}
 	if !c.reserveResponse(sizeBytes) {
 		code = groupUnavailable

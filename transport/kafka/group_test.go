@@ -312,8 +312,8 @@ func TestGroupNeedsReadPermissionOnItsTopics(t *testing.T) {
 	}
 }
 
-func TestTransactionsHaveNoCoordinator(t *testing.T) {
-	f := start(t)
+func TestTransactionsHaveNoCoordinatorDuringAnUpgrade(t *testing.T) {
+	f := start(t, atLevel(feature.Level5))
 	request := &kmsg.FindCoordinatorRequest{CoordinatorKey: "tx", CoordinatorType: coordinatorForTransaction}
 	for _, test := range []struct {
 		software string
@@ -329,7 +329,7 @@ func TestTransactionsHaveNoCoordinator(t *testing.T) {
 		response := ask[*kmsg.FindCoordinatorResponse](c, test.version, request)
 		wantCode(t, test.software, response.ErrorCode, test.want)
 		for _, text := range []string{*response.ErrorMessage, f.log.take()} {
-			if !strings.Contains(text, "does not support Kafka transactions") {
+			if !strings.Contains(text, "finish the upgrade") {
 				t.Errorf("%q: %q does not give the reason", test.software, text)
 			}
 		}
@@ -337,7 +337,7 @@ func TestTransactionsHaveNoCoordinator(t *testing.T) {
 }
 
 func TestKafkaJSIsRefusedATransactionByInitProducerID(t *testing.T) {
-	c := start(t).dial()
+	c := start(t, atLevel(feature.Level5)).dial()
 	find := &kmsg.FindCoordinatorRequest{CoordinatorKey: "tx", CoordinatorType: coordinatorForTransaction}
 	wantCode(t, "FindCoordinator", ask[*kmsg.FindCoordinatorResponse](c, 2, find).ErrorCode, nil)
 	request := kmsg.NewPtrInitProducerIDRequest()

@@ -7,7 +7,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 )
 
-// initProducerID gives an idempotent producer a new ID.
+// initProducerID gives an idempotent producer a new ID, and a transactional one its next epoch.
 func initProducerID(c *call, request *kmsg.InitProducerIDRequest) (*kmsg.InitProducerIDResponse, error) {
 	response := kmsg.NewPtrInitProducerIDResponse()
 	response.ProducerID, response.ProducerEpoch = -1, -1
@@ -16,9 +16,7 @@ func initProducerID(c *call, request *kmsg.InitProducerIDRequest) (*kmsg.InitPro
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return response, nil
 	case id != nil:
-		c.logRefusedTransaction()
-		response.ErrorCode, _ = topicError(errNoTransactions)
-		return response, nil
+		return response, c.initTransactions(request, response)
 	}
 	reply, err := c.do(func(ref command.Ref, request uint64) command.Command {
 		return &command.InitProducer{Ref: ref, Request: request}
@@ -29,4 +27,19 @@ func initProducerID(c *call, request *kmsg.InitProducerIDRequest) (*kmsg.InitPro
 	}
 	response.ProducerID, response.ProducerEpoch = reply.Topic.ProducerID, 0
 	return response, nil
+}
+
+func (c *call) initTransactions(request *kmsg.InitProducerIDRequest, response *kmsg.InitProducerIDResponse) error {
+	reply, code, err := c.doForTransaction(*request.TransactionalID, func(ref command.Ref, number uint64) command.Command {
+		return &command.InitTransactions{
+			Ref: ref, Request: number, TransactionalID: *request.TransactionalID,
+			ProducerEpoch: command.ProducerEpoch{ProducerID: request.ProducerID, Epoch: uint16(request.ProducerEpoch)},
+			TimeoutMillis: int64(request.TransactionTimeoutMillis),
+		}
+	})
+	response.ErrorCode = code
+	if reply.Topic != nil {
+		response.ProducerID, response.ProducerEpoch = reply.Topic.ProducerID, int16(reply.Topic.ProducerEpoch)
+	}
+	return err
 }

@@ -31,6 +31,7 @@ type producing struct {
 	request  *kmsg.ProduceRequest
 	response *kmsg.ProduceResponse
 	lookup   lookup
+	invalid  error // the result of checkRequest
 
 	// The next command has these batches, and their results go to these places in the response.
 	batches   []command.TopicBatch
@@ -57,6 +58,7 @@ func produce(c *call, request *kmsg.ProduceRequest) (finish, error) {
 	c.oneWay = request.Acks == 0
 	p := &producing{call: c, request: request, response: kmsg.NewPtrProduceResponse(), lookup: lookup{call: c}}
 	defer p.endPacing()
+	p.invalid = p.checkRequest()
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(request.Topics))
 	for i := range request.Topics {
 		if err := p.addTopic(&request.Topics[i], &p.response.Topics[i]); err != nil {
@@ -121,16 +123,16 @@ func (p *producing) checkRequest() error {
 		return kerr.UnsupportedVersion
 	case acks < -1 || acks > 1:
 		return kerr.InvalidRequiredAcks
-	case p.request.TransactionID != nil && *p.request.TransactionID != "":
-		return errNoTransactions
+	case emptyIfNull(p.request.TransactionID) != "":
+		return p.checkTransactionalID(*p.request.TransactionID)
 	}
 	return nil
 }
 
 // addBatch runs the checks that need no decompression, and then passes a batch on.
 func (p *producing) addBatch(b command.TopicBatch, data []byte, result *kmsg.ProduceResponseTopicPartition) error {
-	if err := p.checkRequest(); err != nil {
-		return err
+	if p.invalid != nil {
+		return p.invalid
 	}
 	if p.blocked != nil {
 		p.conn.blockedBatches.add(&b, data)
@@ -147,6 +149,9 @@ func (p *producing) addBatch(b command.TopicBatch, data []byte, result *kmsg.Pro
 	if batch.ProducerID() >= 0 {
 		b.ProducerID = batch.ProducerID()
 		b.ProducerEpoch, b.Sequence = uint16(batch.ProducerEpoch()), uint32(batch.BaseSequence())
+	}
+	if batch.Transactional() {
+		b.TransactionalID, b.JoinsTransaction = *p.request.TransactionID, p.version >= produceVersionJoins
 	}
 	if p.looksOverQuota(&b) {
 		p.overQuota = append(p.overQuota, unverifiedBatch{b, result})
@@ -165,8 +170,8 @@ func (p *producing) parse(data []byte) (kafkabatch.Batch, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case batch.Transactional():
-		return nil, errNoTransactions
+	case batch.Transactional() && emptyIfNull(p.request.TransactionID) == "":
+		return nil, fail(kerr.TransactionalIDAuthorizationFailed, "a transactional batch needs a request with a transactional ID")
 	case batch.Codec() == kafkabatch.Zstd && p.version < produceVersionZstd:
 		return nil, kerr.UnsupportedCompressionType
 	}

@@ -181,8 +181,8 @@ func TestProduceErrors(t *testing.T) {
 		{"topic ID", 13, func(r *kmsg.ProduceRequest) { r.Topics[0].TopicID[15]++ }, kerr.UnknownTopicID},
 		{"partition", 8, func(r *kmsg.ProduceRequest) { r.Topics[0].Partitions[0].Partition = -1 },
 			kerr.UnknownTopicOrPartition},
-		{"transactional ID", 8, func(r *kmsg.ProduceRequest) { r.TransactionID = new("id") },
-			kerr.TransactionalIDAuthorizationFailed},
+		{"transactional ID", 8, func(r *kmsg.ProduceRequest) { r.TransactionID = new(strings.Repeat("t", 256)) },
+			kerr.InvalidRequest},
 		{"transactional batch", 8, withAttributes(0x10), kerr.TransactionalIDAuthorizationFailed},
 		{"control batch", 8, withAttributes(0x20), kerr.InvalidRecord},
 		{"early zstd", 6, withAttributes(4), kerr.UnsupportedCompressionType},
@@ -272,7 +272,7 @@ func TestIdempotentProducer(t *testing.T) {
 
 	request.TransactionalID = new("id")
 	id = ask[*kmsg.InitProducerIDResponse](topic.rawClient, 5, request)
-	wantCode(t, "a transactional ID", id.ErrorCode, kerr.TransactionalIDAuthorizationFailed)
+	wantCode(t, "a transactional ID without a timeout", id.ErrorCode, kerr.InvalidTransactionTimeout)
 }
 
 func TestNewEpochFencesTheOldOne(t *testing.T) {

@@ -133,10 +133,10 @@ func TestRequestAfterAPauseHasItsOwnDeadline(t *testing.T) {
 	})
 }
 
-func TestTransactionalRequestWithALongIDIsRefused(t *testing.T) {
+func TestTransactionalRequestWithALongIDIsAnswered(t *testing.T) {
 	c := start(t).recordTopic(1)
-	request := c.produceRequest(0, batchAt(1, 1))
+	request := c.produceRequest(0, transactionalBatch(1, 0, 0))
 	request.TransactionID = new(strings.Repeat("t", acksPeekBytes))
 	c.send(13, request)
-	wantCode(t, "Produce", c.produceCode(request), kerr.TransactionalIDAuthorizationFailed)
+	wantCode(t, "Produce", c.produceCode(request), kerr.InvalidProducerIDMapping)
 }

@@ -219,9 +219,10 @@ var streamSection = section{
 			remedy: "Set `max-age` or `max-length-bytes`.",
 		},
 		{
-			code: TopicCompacted, harm: harmSettings, severity: Info, folded: "are not compacted",
-			meaning: "A topic has `cleanup.policy=compact`, and therefore keeps every record.",
-			remedy:  "Leave room for its growth, or add `delete` to the setting.",
+			code: TopicCompacted, harm: harmSettings, severity: Info, folded: "are not compacted yet",
+			meaning: "A topic has `compact` in its `cleanup.policy`. It will lose the older records of each key " +
+				"when the cluster's upgrade is complete.",
+			remedy: "If a client needs those records, remove `compact` from the setting before then.",
 		},
 		{
 			code: GroupStuck, harm: harmStall, severity: Warning, folded: "are stuck in a rebalance",

@@ -1,16 +1,18 @@
 package findings
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/group"
 )
 
 var topicIncidents = []incident{
-	{name: "compacted", codes: "topic_compacted?", set: func(s *scene, name string) {
+	{name: "compacted", set: func(s *scene, name string) {
 		s.addTopic(name, "cleanup.policy", "compact")
 	}},
 	{name: "compacted-with-retention", set: func(s *scene, name string) {
@@ -44,6 +46,49 @@ func (s *scene) commit(topic string, partition uint32) {
 		}
 	})
 	s.check(err)
+}
+
+func TestUpgradeNamesTheTopicsThatWillBeCompacted(t *testing.T) {
+	origin, session := command.Origin{Node: "n1", Boot: 1}, command.Ref{Conn: 1}
+	commands := (&command.InitUsers{Name: "guest"}).Append(nil)
+	commands = (&command.OpenSession{Ref: session, VHost: "/", User: "guest"}).Append(commands)
+	want := map[string]string{"compact": "topic_compacted?", "compact,delete": "topic_compacted?", "delete": ""}
+	nameOf := func(policy string) string { return strings.ReplaceAll(policy, ",", "-") }
+	for policy := range want {
+		c := command.CreateTopic{Ref: session, Name: nameOf(policy), Partitions: 1, Config: table("cleanup.policy", policy)}
+		commands = c.Append(commands)
+	}
+	state := fsm.New(fsm.Options{})
+	state.Apply(1, command.AppendEntry(nil, 1, [][]byte{
+		command.AppendFeatureLevel(nil, feature.Level5), command.AppendOriginOpen(nil, origin),
+		command.AppendBatch(nil, origin, 1, commands),
+	}))
+	r := &round{now: testTime}
+	for _, q := range readQueues(stateNode{state: state}, state.StreamNames()) {
+		examineStream(r, q, &streamMemory{}, 1<<40)
+	}
+	list := r.finish()
+	for policy, codes := range want {
+		if got := codesAbout(list, nameOf(policy)); got != codes {
+			t.Errorf("a topic with the policy %s has the codes %q, want %q", policy, got, codes)
+		}
+	}
+}
+
+// stateNode is as much of a Node as readQueues needs.
+type stateNode struct {
+	Node
+	state *fsm.State
+}
+
+func (n stateNode) View(f func(*fsm.State)) { f(n.state) }
+
+func (n stateNode) QueueDetails(names []fsm.ObjectName) (details []fsm.QueueDetail) {
+	for _, name := range names {
+		detail, _ := n.state.QueueDetail(name)
+		details = append(details, detail)
+	}
+	return details
 }
 
 func TestRebalances(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
@@ -53,6 +54,8 @@ type queueFacts struct {
 	work       fsm.WorkView
 	readers    []broker.ConsumerName
 	partitions []stream.View
+	// awaitsCompaction is set for a topic that asks for compaction below the feature level that has it.
+	awaitsCompaction bool
 	// ownUnused lists the unused settings that come from the arguments or the policy, and not only
 	// from the operator policy.
 	ownUnused []string
@@ -70,6 +73,7 @@ func readQueues(node Node, names []fsm.ObjectName) []*queueFacts {
 		if q.Stream != nil {
 			q.partitions = broker.Partitions(q.Stream)
 			q.readers = broker.ConsumerNames(s, q.VHost, q.Name, q.partitions)
+			q.awaitsCompaction = q.Stream.Topic.Compact && s.FeatureLevel() < feature.Level6
 		}
 		q.ownUnused = ownUnusedSettings(s, q.QueueDetail)
 	})

@@ -57,7 +57,7 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 	object := Object{KindStream, q.VHost, q.Name}
 	memory.size.record(r.now, reading{level: q.Stream.Bytes, arrived: int64(q.Stream.Appended())}, storageHorizon)
 	keepsAll := q.Stream.Topic.KeepsAll
-	if keepsAll && q.Stream.Topic.Compact {
+	if q.awaitsCompaction {
 		addCompacted(r, object, q.Stream.Bytes)
 	}
 	checkRetention(r, object, q.Stream, &memory.size, room, keepsAll)
@@ -74,13 +74,15 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 // adviceKeepsAll is the advice for a topic whose cleanup policy overrides any retention.
 const adviceKeepsAll = "if no client needs its old records, add delete to its cleanup.policy with triagemq stream set"
 
+// addCompacted names a topic from which the upgrade will begin to remove records.
 func addCompacted(r *round, object Object, bytes int64) {
-	f := &Finding{Code: TopicCompacted, Severity: Info, Object: object, Label: "not compacted"}
+	f := &Finding{Code: TopicCompacted, Severity: Info, Object: object, Label: "not compacted yet"}
 	r.add(f, func(d *Description) {
-		d.summarize("%s has cleanup.policy=compact, but keeps every record, and holds %s", object, phrase.Size(bytes))
-		d.Impact = "records with the same key are never removed, so it only grows, and takes ever longer to read"
-		d.advise("leave room for its growth")
-		d.advise(adviceKeepsAll)
+		d.summarize("%s asks for compaction, which begins when the upgrade is complete, and holds %s",
+			object, phrase.Size(bytes))
+		d.Impact = "from feature level 6 on, it keeps only the newest record of each key"
+		d.advise("if a client needs its older records, first remove compact from its cleanup.policy " +
+			"with triagemq stream set, and check its retention")
 		d.fact("bytes", bytes)
 	})
 }

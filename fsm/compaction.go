@@ -48,9 +48,6 @@ func (s *State) partitionToCompact(target command.CompactionTarget) (*partition,
 	switch {
 	case p == nil:
 		return nil, refuse(NotFound, "the partition has been deleted")
-	case s.diverged:
-		// The records may differ from those that the leader has read.
-		return nil, refuse(PreconditionFailed, "a recovery that has lost messages does not compact")
 	case !p.settings().Topic.Compact:
 		return nil, refuse(PreconditionFailed, "%s is not compacted", p.label())
 	case p.log.View().Progress().Version != target.Version:
@@ -160,7 +157,9 @@ func (s *State) swapCompaction(c *command.SwapCompaction) *refusal {
 	}
 	v := p.log.View()
 	s.env.Work += kernel.WorkCopy * v.Len()
-	done := stream.Rewritten{Next: c.Next, RecordsEnd: c.RecordsEnd, Bytes: c.Bytes, CRC: c.CRC, Messages: c.Messages}
+	done := stream.Rewritten{
+		Next: c.Next, RecordsEnd: c.RecordsEnd, Bytes: c.Bytes, CRC: c.CRC, Messages: c.Messages, SourcesCRC: c.SourcesCRC,
+	}
 	if err := v.CheckSwap(done); err != nil {
 		return refuse(PreconditionFailed, "cannot swap segments of %s: %v", p.label(), err)
 	}
@@ -261,5 +260,8 @@ func (s *State) cancelPass(p *partition) {
 func (s *State) cancelAllPasses() {
 	for _, p := range s.streams.all {
 		s.cancelPass(p)
+		if !s.exact && p.log.View().Compaction != nil {
+			p.log.ForgetCleaned() // It may have records that the old cluster's passes never saw.
+		}
 	}
 }

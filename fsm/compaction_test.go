@@ -76,6 +76,7 @@ func swapOf(v *CompactionView, next uint64, messages uint32) *command.SwapCompac
 	return &command.SwapCompaction{
 		CompactionTarget: command.CompactionTarget{Stream: v.Log.Serial, Version: v.Version},
 		Next:             next, RecordsEnd: v.Staging.Bytes - 24, Bytes: v.Staging.Bytes, CRC: v.Staging.CRC, Messages: messages,
+		SourcesCRC: stream.SourcesCRC(v.Log.SealedBetween(v.Staging.First, next)),
 	}
 }
 
@@ -172,6 +173,7 @@ func TestSwapMustMatchItsStaging(t *testing.T) {
 		{"other content", func(c *command.SwapCompaction) { c.Bytes += 20 }},
 		{"these offsets", func(c *command.SwapCompaction) { c.Next = 25 }},
 		{"these offsets", func(c *command.SwapCompaction) { c.Next = 10 }},
+		{"sources have other content", func(c *command.SwapCompaction) { c.SourcesCRC++ }},
 		{"more messages", func(c *command.SwapCompaction) { c.Messages = 11 }},
 		{"invalid length", func(c *command.SwapCompaction) { c.RecordsEnd++ }},
 		{"invalid length", func(c *command.SwapCompaction) { c.RecordsEnd += 20 }},
@@ -363,18 +365,17 @@ func TestChangesDuringAPass(t *testing.T) {
 }
 
 func TestRefoundCancelsPasses(t *testing.T) {
-	d := compactionDriver{newDriver(t)}
-	d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
-	d.fill(3)
-	d.stage(0)
-	swap := d.swap(20)
-	d.state.diverged = true
-	if r := d.state.swapCompaction(swap); r == nil {
-		t.Error("a diverged recovery has applied a swap")
-	}
-	d.state.Refound(d.state.Applied() + 1)
-	if v := d.view(); v.HasStaging() || v.Pass.InProgress() {
-		t.Errorf("the new cluster has %+v", v.Compaction)
+	for hasDiverged, wantCleaned := range map[bool]uint64{false: 30, true: 0} {
+		d := compactionDriver{newDriver(t)}
+		d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+		d.fill(3)
+		d.completePass(true)
+		d.stage(0)
+		d.state.diverged = hasDiverged
+		d.state.Refound(d.state.Applied() + 1)
+		if v := d.view(); v.HasStaging() || v.Pass.InProgress() || v.Cleaned != wantCleaned {
+			t.Errorf("diverged %t: the new cluster has %+v", hasDiverged, v.Compaction)
+		}
 	}
 }
 
@@ -464,12 +465,13 @@ func (l *entryTimer) compactManySegments() {
 	l.driver.apply(d.step())
 	swap, step := *d.swap(10), *d.step()
 	step.Position = uint32(len(stream.SegmentHead))
-	commands := []command.Command{&swap}
+	commands, sealed := []command.Command{&swap}, d.view().Log.Sealed
 	for i := uint64(1); i < 2000; i++ {
 		begin := &command.ChangeCompaction{CompactionTarget: swap.CompactionTarget, Action: command.CompactionBeginStaging, Offset: 10 * i}
 		begin.Version += 2*i - 1
 		step, swap := step, swap
 		step.Version, swap.Version, swap.Next = begin.Version+1, begin.Version+1, 10*(i+1)
+		swap.SourcesCRC = stream.SourcesCRC(sealed[i : i+1])
 		commands = append(commands, begin, &step, &swap)
 	}
 	l.apply(commands...)

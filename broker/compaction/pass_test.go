@@ -196,7 +196,7 @@ func stagePassWith(l *leader, write func(p *pass, out *output, m *message) error
 	out := newOutput(p.view.Log.Sealed[0], 1000)
 	l.check(p.readMessages(ctx, 0, 3, func(m *message) error { return write(p, out, m) }))
 	l.check(out.flush())
-	done := out.file.Finish(3)
+	done := out.file.Finish(p.view.Log.Sealed)
 	l.check(p.send(ctx, out))
 	return p, done
 }
@@ -336,7 +336,7 @@ func TestChangesAtEveryStep(t *testing.T) {
 func TestNewLeaderDropsStagingThatItCannotUse(t *testing.T) {
 	onLeader(t, nil, func(t *testing.T, l *leader) {
 		stagePassWith(l, func(*pass, *output, *message) error { return nil })
-		l.mustApply(&command.LockVHost{Name: "/"})
+		_ = l.apply(&command.LockVHost{Name: "/"}) // It ends the session with an error.
 		l.compact()
 		if v := l.view(); v.HasStaging() || v.Hold != fsm.CompactionHeldByLock {
 			t.Errorf("got the hold %q and %+v", v.Hold, v.Compaction)

@@ -26,7 +26,7 @@ func (p *pass) rewrite(ctx context.Context, segments []stream.Segment) (next uin
 	}
 	err = p.propose(ctx, func(ref command.Ref) command.Command {
 		return &command.SwapCompaction{
-			Ref: ref, CompactionTarget: p.target,
+			Ref: ref, CompactionTarget: p.target, SourcesCRC: done.SourcesCRC,
 			Next: done.Next, RecordsEnd: done.RecordsEnd, Bytes: done.Bytes, CRC: done.CRC, Messages: done.Messages,
 		}
 	})
@@ -57,7 +57,7 @@ func (p *pass) stage(ctx context.Context, segments []stream.Segment) (done strea
 	if err := out.flush(); err != nil {
 		return done, err
 	}
-	done = out.file.Finish(segments[count-1].Next)
+	done = out.file.Finish(segments[:count])
 	return done, p.send(ctx, out)
 }
 

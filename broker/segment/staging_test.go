@@ -27,7 +27,7 @@ func (n *node) stage(generation uint64, from, to int) stream.Rewritten {
 		record := stream.Record{Offset: offset, TimeMillis: int64(10 * offset), Message: *message(1, offset, 200)}
 		check(n.t, w.Add(&record, 1))
 	}
-	done := w.Finish(next)
+	done := w.Finish(log.View().Sealed[from:to])
 	log.BeginStaging(&n.sink, first.First, generation)
 	log.Stage(&n.sink, w.Take())
 	n.Publish(*log.View())

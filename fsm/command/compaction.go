@@ -98,8 +98,8 @@ func (c *StepCompaction) fields(f codec) codec {
 type SwapCompaction struct {
 	Ref Ref
 	CompactionTarget
-	Next                             uint64
-	RecordsEnd, Bytes, CRC, Messages uint32
+	Next                                         uint64
+	RecordsEnd, Bytes, CRC, Messages, SourcesCRC uint32
 }
 
 // Append implements Command.
@@ -120,5 +120,6 @@ func (c *SwapCompaction) fields(f codec) codec {
 	f.uint32(&c.Bytes)
 	f.uint32(&c.CRC)
 	f.uint32(&c.Messages)
+	f.uint32(&c.SourcesCRC)
 	return f
 }

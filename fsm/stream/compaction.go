@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"iter"
@@ -151,6 +152,12 @@ func (l *Log) CancelPass() {
 	c.Pass, c.Failure = Pass{}, ""
 }
 
+// ForgetCleaned makes the next pass treat all records as uncleaned. No pass must be in progress.
+func (l *Log) ForgetCleaned() {
+	c := l.nextVersion()
+	c.Cleaned, c.Tombstones = 0, nil
+}
+
 // DiscardStaging drops the staging segment, if there is one, and records the reason of a failure.
 func (l *Log) DiscardStaging(failure string) { l.nextVersion().Failure = failure }
 
@@ -180,6 +187,17 @@ type Rewritten struct {
 	Bytes      uint32
 	CRC        uint32
 	Messages   uint32
+	SourcesCRC uint32 // see SourcesCRC
+}
+
+// SourcesCRC sums up the content of the segments that a staging segment replaces.
+func SourcesCRC(sources []Segment) (sum uint32) {
+	var encoded [crcBytes]byte
+	for _, s := range sources {
+		binary.BigEndian.PutUint32(encoded[:], s.CRC)
+		sum = crc32.Update(sum, castagnoli, encoded[:])
+	}
+	return sum
 }
 
 // CheckSwap returns an error unless the staging segment has the given content, and can replace the
@@ -197,6 +215,8 @@ func (v *View) CheckSwap(r Rewritten) error {
 		return errors.New("the staging segment has other content")
 	case sources == nil || r.Next-staging.First > math.MaxUint32:
 		return errors.New("the staging segment cannot replace these offsets")
+	case SourcesCRC(sources) != r.SourcesCRC: // Only in a recovery that has diverged from its cluster.
+		return errors.New("the sources have other content")
 	case uint64(r.Messages) > messages:
 		return errors.New("the staging segment has more messages than its sources")
 	case r.RecordsEnd <= uint32(len(SegmentHead)) || indexBytes <= 0 || indexBytes%indexEntryBytes != 0:

@@ -46,13 +46,17 @@ func (w *Rewriter) Add(r *Record, messages uint32) error {
 	return nil
 }
 
-// Finish appends the index. next is the offset after the last segment that the file replaces.
-func (w *Rewriter) Finish(next uint64) Rewritten {
+// Finish appends the index. sources are all segments that the file replaces.
+func (w *Rewriter) Finish(sources []Segment) Rewritten {
+	next := sources[len(sources)-1].Next
 	w.skipTo(next)
 	recordsEnd, start := uint32(w.sizeBytes), len(w.pending)
 	w.pending = w.index.Append(w.pending)
 	w.account(start)
-	return Rewritten{Next: next, RecordsEnd: recordsEnd, Bytes: uint32(w.sizeBytes), CRC: w.crc, Messages: w.messages}
+	return Rewritten{
+		Next: next, RecordsEnd: recordsEnd, Bytes: uint32(w.sizeBytes), CRC: w.crc, Messages: w.messages,
+		SourcesCRC: SourcesCRC(sources),
+	}
 }
 
 // Bytes returns the size of the file so far.

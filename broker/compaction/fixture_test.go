@@ -39,6 +39,7 @@ type leader struct {
 	intercept func(c command.Command) error
 	proposed  []command.Command
 	isBusy    bool
+	reply     *fsm.TopicReply // the last one
 }
 
 var (
@@ -58,6 +59,7 @@ func onLeader(t *testing.T, settings []string, test func(*testing.T, *leader)) {
 		})
 		t.Cleanup(l.streams.Close)
 		l.state = fsm.New(fsm.Options{Streams: l.streams, Sink: l, Check: true})
+		l.state.SetLocal(origin)
 		l.state.Apply(l.index, command.AppendEntry(nil, 1, [][]byte{
 			command.AppendFeatureLevel(nil, feature.Level6), command.AppendOriginOpen(nil, origin),
 		}))
@@ -108,6 +110,7 @@ func (l *leader) Emit(e *fsm.Effect) {
 	if e.Topic == nil {
 		return
 	}
+	l.reply = e.Topic
 	for _, result := range e.Topic.Results {
 		if result.Error != 0 {
 			l.refusal = errors.New(result.Text)

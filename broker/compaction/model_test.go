@@ -20,9 +20,10 @@ const modelRetentionMillis = 20_000
 // model is a naive twin of a compacted topic. It keeps every committed record.
 type model struct {
 	*leader
-	random  *rand.Rand
-	history []seen
-	next    uint64 // the offset after history
+	random    *rand.Rand
+	producers [2]*producer
+	history   []seen
+	next      uint64 // the offset after history
 	// aloneSince has, for each tombstone, the last time at which an older value of its key existed,
 	// or else the time when it was written.
 	aloneSince map[uint64]int64
@@ -41,6 +42,7 @@ func TestRandomHistories(t *testing.T) {
 					keys: 1 + m.random.IntN(40), mappedBytes: 1000 << m.random.IntN(8),
 					turnBytes: 100 << m.random.IntN(8), stepBytes: 200 << m.random.IntN(5),
 				}
+				m.producers = [2]*producer{l.newProducer("p"), l.newProducer("q")}
 				l.intercept = m.applyUnreliably
 				for range 150 {
 					m.act()
@@ -53,6 +55,10 @@ func TestRandomHistories(t *testing.T) {
 
 func (m *model) act() {
 	switch n := m.random.IntN(100); {
+	case n < 15:
+		m.producers[m.random.IntN(2)].write(m.drawEntries()...)
+	case n < 25:
+		m.producers[m.random.IntN(2)].end(m.random.IntN(2) == 0)
 	case n < 45:
 		m.produce(kafkabatch.Codec(m.random.IntN(5)), m.drawEntries()...)
 	case n < 55:
@@ -161,6 +167,9 @@ func newestOf(records []seen) map[string]seen {
 func (m *model) finish() {
 	m.intercept = m.applyAndVerify
 	m.elect()
+	m.producers[0].end(true)
+	m.producers[1].end(false)
+	m.record()
 	m.compact()
 	time.Sleep(modelRetentionMillis * time.Millisecond)
 	m.compact()

@@ -415,7 +415,7 @@ func stateInSecondPass(t *testing.T) *State {
 	discard := d.change(command.CompactionDiscard, 0)
 	discard.Failure = "the disk is broken"
 	d.wantReply(discard, OK)
-	d.stage(10)
+	d.wantReply(d.change(command.CompactionBeginStaging, 10), OK)
 	return d.state
 }
 

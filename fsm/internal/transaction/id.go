@@ -70,7 +70,13 @@ func (t *Table) add(id *ID) {
 
 // drop removes an ID that has no open transaction.
 func (t *Table) drop(id *ID) {
+	t.env.Work += len(t.ids) / idsShiftedPerWork
 	t.ids.Delete(id)
+	t.forget(id)
+}
+
+// forget accounts for an ID that the caller removes from the list.
+func (t *Table) forget(id *ID) {
 	t.host.Meter(id.VHost).Add(kernel.Transactions, -idMemory(id.Name))
 	t.env.Disarm(id)
 	t.env.MarkRemoved(id)
@@ -181,7 +187,6 @@ func (t *Table) OnDeadline(id *ID) {
 	if dueMillis := t.dueMillis(id); dueMillis > t.env.NowMillis {
 		t.env.Arm(id, dueMillis)
 	} else {
-		t.env.Work += len(t.ids) / idsShiftedPerWork
 		t.drop(id)
 	}
 	t.env.Budget -= 1 + (t.env.Work-workBefore)/kernel.WorkPerContentUnit
@@ -210,10 +215,11 @@ func (t *Table) DropTopic(vhost, topic string) {
 
 // DropVHost deletes the IDs of a virtual host. It writes no markers, because the topics go too.
 func (t *Table) DropVHost(vhost string) {
-	for _, id := range slices.Backward(slices.Clone(t.ids.In(vhost))) {
+	for _, id := range t.ids.In(vhost) {
 		t.release(id)
-		t.drop(id)
+		t.forget(id)
 	}
+	t.ids.DeleteIn(vhost)
 }
 
 // Refound aborts all open transactions, because some of their batches may be missing. It retires

@@ -167,8 +167,12 @@ func (r *request) groupError(code group.Code) error {
 		return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: "no " + label}
 	case group.GroupAccessRefused, group.TopicAccessRefused:
 		return notAuthorized("access to " + label + " needs read permission for its topics")
-	case group.NotEmpty, group.UnknownMember:
+	case group.UnknownMember:
 		return conflict(label + " has members; stop them first")
+	case group.NotEmpty:
+		return conflict(label + " has members, or offsets in an open transaction; stop its clients first")
+	case group.Busy:
+		return conflict(label + " has offsets in an open transaction; try again when it has ended")
 	case group.InconsistentProtocol:
 		return conflict("an AMQP consumer uses the name of " + label + "; the offsets of its partitions were not changed")
 	case group.UnknownTopicOrPartition:

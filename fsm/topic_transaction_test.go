@@ -549,3 +549,23 @@ func TestTransactionViews(t *testing.T) {
 		t.Error("an unknown ID exists")
 	}
 }
+
+func TestPartitionProducers(t *testing.T) {
+	d := newLevel6Driver(t)
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.expectBatch(sequenced(1, 3, 0, 5), 0, 0)
+	p := d.newTransactor("id")
+	p.write(1, 5)
+	expect := func(want ...PartitionProducerView) {
+		t.Helper()
+		if got, _ := d.state.PartitionProducers(Principal{VHost: "/"}, "t", 1); !slices.Equal(got, want) {
+			t.Errorf("the producers are %+v, want %+v", got, want)
+		}
+	}
+	open := PartitionProducerView{ID: p.ProducerID, LastMillis: d.nowMillis, OpenFrom: 5}
+	expect(PartitionProducerView{ID: 1, Epoch: 3, LastSequence: 4, LastMillis: d.nowMillis, OpenFrom: -1}, open)
+	for id := range int64(partitionProducersMax - 1) {
+		d.apply(appendOf(sequenced(2+id, 0, 0, 1)))
+	}
+	expect(open)
+}

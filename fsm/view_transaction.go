@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"iter"
+	"maps"
+	"slices"
 
 	"github.com/triagemq/triagemq/fsm/internal/transaction"
 )
@@ -61,3 +63,43 @@ func (s *State) OldestTransaction(serial uint64) (_ TransactionView, _ Transacti
 // TransactionCounts counts the transactions that this replica has ended since it was started or
 // restored.
 func (s *State) TransactionCounts() TransactionCounts { return s.transactions.Counts() }
+
+// PartitionProducerView describes an idempotent or transactional producer in one partition.
+type PartitionProducerView struct {
+	ID           int64
+	Epoch        uint16
+	LastSequence uint32 // of its last record
+	LastMillis   int64  // when that record was appended
+	OpenFrom     int64  // the first offset of its open transaction, or -1
+}
+
+// partitionProducersMax bounds the time that PartitionProducers takes.
+const partitionProducersMax = transaction.PerVHostMax
+
+// PartitionProducers returns the producers of a partition, sorted by ID, for a principal who may
+// read it. Of more than 10,000, it returns only those with an open transaction. The error is that of
+// Partition.
+func (s *State) PartitionProducers(who Principal, topic string, index int32) (views []PartitionProducerView, _ TopicError) {
+	log, err := s.Partition(who, topic, index)
+	if err != 0 {
+		return nil, err
+	}
+	producers, open := &s.streamBySerial(log.Serial).producers, s.transactions.FirstOffsetsIn(log.Serial)
+	ids := slices.Sorted(maps.Keys(open))
+	if producers.Len() <= partitionProducersMax {
+		ids = producers.IDs()
+	}
+	for _, id := range ids {
+		p := producers.Get(id)
+		if p == nil {
+			continue // Its transaction is overdue.
+		}
+		v := PartitionProducerView{ID: id, Epoch: p.Epoch, OpenFrom: -1}
+		v.LastSequence, v.LastMillis = p.LastRecord()
+		if first, isOpen := open[id]; isOpen {
+			v.OpenFrom = int64(first)
+		}
+		views = append(views, v)
+	}
+	return views, 0
+}

@@ -50,6 +50,7 @@ func apiTable() []api {
 		serve(0, 5, endTxn),
 		serve(0, 2, listTransactions),
 		serve(0, 0, describeTransactions),
+		serve(0, 0, describeProducers),
 
 		// Features that TriageMQ does not have
 		serve(0, 3, describeACLs),

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
 )
@@ -346,4 +349,48 @@ func TestListAndDescribeTransactions(t *testing.T) {
 		t.Errorf("another user lists %+v", listed.TransactionStates)
 	}
 	wantCode(t, "another user's EndTxn", open.on(ann).end(3, true), kerr.TransactionalIDAuthorizationFailed)
+}
+
+func TestDescribeProducersShowsOpenTransactions(t *testing.T) {
+	f := start(t)
+	f.addUser("writer", "", ".*", "")
+	p := f.recordTopic(1).transactor("id")
+	p.produce(0, batchAt(1, 1))
+	p.begin()
+	request := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{1, 0}}}}
+	got := ask[*kmsg.DescribeProducersResponse](p.rawClient, 0, request).Topics[0].Partitions
+	wantCode(t, "an unknown partition", got[0].ErrorCode, kerr.UnknownTopicOrPartition)
+	if active := got[1].ActiveProducers; len(active) != 1 || active[0].ProducerID != p.producer || active[0].CurrentTxnStartOffset != 1 {
+		t.Errorf("the producers are %+v", active)
+	}
+	got = ask[*kmsg.DescribeProducersResponse](f.dialAs("writer"), 0, request).Topics[0].Partitions
+	wantCode(t, "without the read permission", got[1].ErrorCode, kerr.TopicAuthorizationFailed)
+}
+
+func TestTransactionEndsWhileMemoryIsShort(t *testing.T) {
+	t.Parallel()
+	var usedBytes atomic.Int64
+	f := start(t, brieflyBlocked, func(s *setup) {
+		s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+	})
+	p := f.recordTopic(1).transactor("id")
+	wantCode(t, "AddPartitionsToTxn", p.add(0, "t", 0), nil)
+	f.eventually("a batch is stored", func() bool { return p.write(8) == 0 })
+	usedBytes.Store(1 << 40)
+	f.eventually("memory is short", f.node.MemoryShort)
+	f.eventually("batches are refused", func() bool { return p.write(8) == kerr.NotEnoughReplicas.Code })
+	wantCode(t, "AddOffsetsToTxn", p.addGroup(0, "g"), nil)
+	wantCode(t, "TxnOffsetCommit", p.stage(0, p.stageRequest(1)), nil)
+	wantCode(t, "EndTxn", p.end(0, true), nil)
+	p.transactor("id")
+	wantCode(t, "a new ID", ask[*kmsg.InitProducerIDResponse](p.rawClient, 4, initRequest("new")).ErrorCode, kerr.CoordinatorNotAvailable)
+}
+
+// A code that implies an abort would make the application repeat a transaction that may be
+// committed.
+func TestEndTxnWithoutAnOutcomeIsRetriable(t *testing.T) {
+	for _, err := range []error{broker.ErrOutcomeUnknown, broker.ErrSessionOver, broker.ErrNotAccepting, errAbandoned} {
+		code, _ := groupError(err)
+		wantCode(t, err.Error(), code, kerr.CoordinatorNotAvailable)
+	}
 }

@@ -37,6 +37,12 @@ type Batch struct {
 
 func (b *Producer) last() *Batch { return &b.Batches[len(b.Batches)-1] }
 
+// LastRecord returns the sequence number of the producer's last record, and the time of its append.
+func (b *Producer) LastRecord() (sequence uint32, timeMillis int64) {
+	last := b.last()
+	return (last.Sequence + last.Count - 1) & SequenceMax, last.TimeMillis
+}
+
 // FindDuplicate returns the remembered batch that c repeats. The producer may be nil.
 func (b *Producer) FindDuplicate(c *command.TopicBatch) (original Batch, found bool) {
 	if b == nil || b.Epoch != c.ProducerEpoch {

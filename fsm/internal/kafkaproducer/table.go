@@ -6,7 +6,12 @@
 // changes the digest by the same amount of work however many producers there are.
 package kafkaproducer
 
-import "github.com/triagemq/triagemq/fsm/internal/kernel"
+import (
+	"maps"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+)
 
 // Host is what producers need from the rest of the state.
 type Host interface {
@@ -55,6 +60,12 @@ type Set struct {
 
 // Get returns a producer, or nil.
 func (s *Set) Get(id int64) *Producer { return s.byID[id] }
+
+// Len returns the number of producers.
+func (s *Set) Len() int { return len(s.byID) }
+
+// IDs returns the IDs of the producers in ascending order.
+func (s *Set) IDs() []int64 { return slices.Sorted(maps.Keys(s.byID)) }
 
 // List lists the producers of a virtual host's partitions, least recently used first.
 type List struct {

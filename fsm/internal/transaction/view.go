@@ -161,3 +161,15 @@ func (t *Table) OldestIn(serial uint64) (_ View, _ PartitionView, ok bool) {
 	}
 	return l.oldest.id.view(), l.oldest.view(), true
 }
+
+// FirstOffsetsIn returns the first offset of each open transaction in the partition with a serial,
+// by producer ID.
+func (t *Table) FirstOffsetsIn(serial uint64) map[int64]uint64 {
+	offsets := make(map[int64]uint64)
+	if l := t.writers[serial]; l != nil {
+		for m := l.oldest; m != nil; m = m.next {
+			offsets[m.id.producer.ProducerID] = m.first
+		}
+	}
+	return offsets
+}

@@ -36,6 +36,7 @@ var guides = []string{
 	"docs/jobs/queue-settings.md",
 	"docs/events/streams.md",
 	"docs/events/kafka.md",
+	"docs/events/kafka-transactions.md",
 	"docs/events/compaction.md",
 	"docs/events/feeds.md",
 	"docs/clients/go.md",

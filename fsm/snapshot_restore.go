@@ -66,7 +66,7 @@ func (s *State) restoreObjects(b []byte) error {
 		r.inferSearches()
 	}
 	if r.Err == nil {
-		s.transactions.FinishRestore()
+		s.transactions.FinishRestore(&r.Reader, s.transactionPartitions())
 		r.recountMetadata()
 	}
 	return r.Err

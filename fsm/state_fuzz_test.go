@@ -91,6 +91,8 @@ func admissible(entry []byte) bool {
 
 // FuzzRestore checks that a corrupt snapshot causes an error and never a panic.
 func FuzzRestore(f *testing.F) {
+	withTransactions, _ := transactionSnapshot(f)
+	f.Add(withTransactions, []byte{})
 	for seed := range uint64(3) {
 		r := newTestReplica(command.Origin{Node: "n1", Boot: 1})
 		g := newEntryGenerator(f, rand.NewPCG(seed, 0))

@@ -36,7 +36,8 @@ const (
 // Effect, it belongs to the Sink.
 type TopicReply struct {
 	// Results has an element for each partition of an AppendBatches or a DeleteRecords, in order.
-	// So it has for a JoinTransaction, whose reply has a TopicReply only if a partition has an error.
+	// The same holds for a JoinTransaction, whose reply has a TopicReply only if a partition has an
+	// error.
 	Results []PartitionResult
 	// View describes the topic of a CreateTopic. It has no serials if it was only validated.
 	View TopicView

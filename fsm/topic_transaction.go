@@ -17,7 +17,7 @@ var transactionalIDKind = objectKind{
 	record: record.KindTransactionalID, level: feature.Level6, dropsFirst: true,
 	objects:   func(s *State, _ *allObjects) []kernel.Object { return s.transactions.Objects() },
 	restore:   func(r *restorer) { r.s.transactions.Restore(&r.Reader) },
-	check:     (*checker).checkTransactions,
+	check:     func(k *checker) { k.s.transactions.Check(&k.Checker, k.s.transactionPartitions()) },
 	dropVHost: func(s *State, v *vhost) { s.transactions.DropVHost(v.name) },
 	keepOnly:  allInAVHost,
 	refound:   func(s *State) { s.transactions.Refound() },
@@ -75,8 +75,8 @@ func (s *State) abortTransaction(c *command.AbortTransaction) *refusal {
 	return s.transactions.Abort(c)
 }
 
-// checkBatchTransaction returns the transactional ID of a batch, or nil for a plain batch. A refusal
-// that comes with an ID does not apply to a duplicate.
+// checkBatchTransaction returns the transactional ID of a batch, or nil for a plain batch. A
+// refusal that comes with an ID does not apply to a duplicate.
 func (s *State) checkBatchTransaction(ses *session, b *command.TopicBatch) (*transaction.ID, *refusal) {
 	switch {
 	case b.TransactionalID != "":
@@ -124,10 +124,9 @@ func (h *host) HasDiverged() bool { return h.diverged }
 // deletes the partition, so readers learn of the change.
 func (p *partition) SetOpenFrom(offset uint64, isOpen bool) { p.log.SetOpenFrom(offset, isOpen) }
 
-func (k *checker) checkTransactions() {
-	var partitions []transaction.Partition
-	for _, p := range k.s.streams.all {
+func (s *State) transactionPartitions() (partitions []transaction.Partition) {
+	for _, p := range s.streams.all {
 		partitions = append(partitions, p)
 	}
-	k.s.transactions.Check(&k.Checker, partitions)
+	return partitions
 }

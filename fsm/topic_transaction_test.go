@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -568,4 +569,45 @@ func TestPartitionProducers(t *testing.T) {
 		d.apply(appendOf(sequenced(2+id, 0, 0, 1)))
 	}
 	expect(open)
+}
+
+// transactionSnapshot returns the objects of a snapshot with two open transactions, and the record
+// of one of them.
+func transactionSnapshot(t testing.TB) (objects, idRecord []byte) {
+	d := newDriver(t)
+	d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))
+	d.expectTopic(topicCreation("t", 2), 0)
+	d.newTransactor("a").write(0, 0)
+	p := d.newOldTransactor("b")
+	p.write(0, 1)
+	p.write(1, 0)
+	p.stage(0, 1)
+	p.stage(1, 1)
+	p.expectTopic(p.joiningGroup("h"), 0)
+	objects, err := readObjects(bytes.NewReader(snapshotBytes(t, d.state)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return objects, d.state.transactions.Objects()[1].Encode(nil)
+}
+
+func TestDamagedTransactionIsRefusedOrConsistent(t *testing.T) {
+	intact, idRecord := transactionSnapshot(t)
+	start := bytes.Index(intact, idRecord)
+	for i := start; i < start+len(idRecord); i++ {
+		for _, value := range []byte{0, 1, 2, intact[i] - 1, intact[i] + 1} {
+			damaged := New(Options{}).Freeze()
+			damaged.objects = slices.Clone(intact)
+			damaged.objects[i] = value
+			s, err := Restore(Options{}, bytes.NewReader(writeSnapshot(t, damaged)))
+			if err == nil {
+				err = s.Check()
+			} else if value != intact[i] {
+				continue
+			}
+			if err != nil {
+				t.Errorf("with %d at byte %d of the record: %v", value, i-start, err)
+			}
+		}
+	}
 }

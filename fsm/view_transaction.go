@@ -77,8 +77,8 @@ type PartitionProducerView struct {
 const partitionProducersMax = transaction.PerVHostMax
 
 // PartitionProducers returns the producers of a partition, sorted by ID, for a principal who may
-// read it. Of more than 10,000, it returns only those with an open transaction. The error is that of
-// Partition.
+// read it. Of more than 10,000, it returns only those with an open transaction. The error is that
+// of Partition.
 func (s *State) PartitionProducers(who Principal, topic string, index int32) (views []PartitionProducerView, _ TopicError) {
 	log, err := s.Partition(who, topic, index)
 	if err != 0 {

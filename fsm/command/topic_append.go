@@ -43,8 +43,8 @@ type TopicBatch struct {
 	Sequence      uint32 // of the first record
 
 	// TransactionalID is set for a batch that has Kafka's transactional attribute. With
-	// JoinsTransaction, the partition joins the transaction without a JoinTransaction, as in KIP-890.
-	// Neither must be set below feature level 6.
+	// JoinsTransaction, the partition joins the transaction without a JoinTransaction, as in
+	// KIP-890. Neither must be set below feature level 6.
 	TransactionalID  string
 	JoinsTransaction bool
 

@@ -51,8 +51,9 @@ func wantCommitted(t *testing.T, n *harness.Node, want ...string) {
 	}
 }
 
-// A paused leader holds an EndTxn of the old protocol. The producer repeats it on another node after
-// the election, and begins its next transaction. Only then does the first node submit its copy.
+// A paused leader holds an EndTxn of the old protocol. The producer repeats it on another node
+// after the election, and begins its next transaction. Only then does the first node submit its
+// copy.
 func TestDelayedEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 	t.Parallel()
 	c, ctx := harness.StartConfig(t, harness.Config{Nodes: 3, Kafka: true}), within(t, 2*time.Minute)

@@ -20,8 +20,8 @@ var transactionStates = [...]string{
 var unusedTransactionStates = []string{"PrepareCommit", "PrepareAbort", "PrepareEpochFence", "Dead"}
 
 const (
-	// listedTransactionBytes estimates the memory for one ID or partition of a response, without its
-	// name.
+	// listedTransactionBytes estimates the memory for one ID or partition of a response, without
+	// its name.
 	listedTransactionBytes = 128
 	// transactionPatternBytesMax limits the regular expression of a ListTransactions.
 	transactionPatternBytesMax = 1 << 10

@@ -8,8 +8,8 @@ import (
 )
 
 // checkTransactionsAvailable refuses a transactional producer while the feature level is too low.
-// The error has the one code that all clients treat as final. Many show only the name of a code, and
-// this one at least mentions the transactional ID.
+// The error has the one code that all clients treat as final. Many show only the name of a code,
+// and this one at least mentions the transactional ID.
 func (c *call) checkTransactionsAvailable() error {
 	if c.node.FeatureLevel() >= feature.Level6 {
 		return nil

@@ -70,7 +70,8 @@ func (t *Table) Commit(p *auth.Rights, c *command.CommitGroupOffsets) *Reply {
 	if code != group.OK {
 		return reply(code)
 	}
-	// This is how Kafka's tools reset offsets. A transaction's commit would silently undo the reset.
+	// This is how Kafka's tools reset offsets. A transaction's commit would silently undo the
+	// reset.
 	if c.Generation < 0 && t.hasStagedAny(p, c) {
 		return reply(group.Busy)
 	}

@@ -69,9 +69,9 @@ func (id *ID) refuseFenced() *kernel.Refusal {
 	return refuse(kernel.PreconditionFailed, kernel.TransactionFenced, "transactional ID '%s' has a newer epoch than its request", id.Name)
 }
 
-// adoptProducerID lets an offline recovery follow the cluster. Producer IDs come from the counter of
-// deliveries, which stands still in a diverged state, so that state issues other IDs than the log
-// uses. Its epochs are the same.
+// adoptProducerID lets an offline recovery follow the cluster. Producer IDs come from the counter
+// of deliveries, which does not advance in a diverged state, so that state issues other IDs than
+// the log uses. Its epochs are the same.
 func (t *Table) adoptProducerID(id *ID, producer command.ProducerEpoch) {
 	isSameEpoch := id.producer.ProducerID >= 0 && producer.ProducerID >= 0 && producer.Epoch == id.producer.Epoch
 	if isSameEpoch && id.state != Open && t.host.HasDiverged() {

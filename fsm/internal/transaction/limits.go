@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// TimeoutMillisMax is Kafka's default for transaction.max.timeout.ms. It must not be longer than
-	// the time after which a partition may forget an idle producer. A transaction has then timed out
-	// before any of its partitions forgets its sequence numbers.
+	// TimeoutMillisMax is Kafka's default for transaction.max.timeout.ms. It must not be longer
+	// than the time after which a partition may forget an idle producer. A transaction has then
+	// timed out before any of its partitions forgets its sequence numbers.
 	TimeoutMillisMax = min(15*60*1000, kafkaproducer.EvictMillis)
 	// ExpiryMillis is how long an ID stays without a transaction, as in Kafka.
 	ExpiryMillis = 7 * 24 * 3600 * 1000

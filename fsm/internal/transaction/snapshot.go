@@ -124,8 +124,8 @@ func (t *Table) restoreOffset(r *record.Reader, id *ID) {
 	id.offsets = append(id.offsets, staged)
 }
 
-// FinishRestore orders the open transactions of each partition, and sets its last stable offset.
-func (t *Table) FinishRestore() {
+// FinishRestore orders the open transactions of each partition, and verifies its last stable offset.
+func (t *Table) FinishRestore(r *record.Reader, partitions []Partition) {
 	var writers []*member
 	for _, id := range t.ids {
 		for _, m := range id.partitions {
@@ -137,5 +137,12 @@ func (t *Table) FinishRestore() {
 	slices.SortStableFunc(writers, func(a, b *member) int { return cmp.Compare(a.first, b.first) })
 	for _, m := range writers {
 		t.addWriter(m)
+	}
+	var k kernel.Checker
+	for _, p := range partitions {
+		t.checkWriters(&k, p)
+	}
+	if k.Violations != nil {
+		r.Fail(record.ErrReference)
 	}
 }

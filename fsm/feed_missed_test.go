@@ -113,3 +113,28 @@ func TestRecordsBeforeTheStartOfAFeedAreNotMissed(t *testing.T) {
 	d.expectJobs("3")
 	d.expectMissed(0)
 }
+
+// The topic has three records, and the first has been deleted.
+func TestFeedMissesNoVacantOffset(t *testing.T) {
+	for _, c := range []struct {
+		level  uint32
+		cause  uint8
+		code   Code
+		missed uint64
+	}{
+		{feature.Level6, 0, OK, 3},
+		{feature.Level6, command.FeedVacant, OK, 1},
+		{feature.Level5, command.FeedVacant, PreconditionFailed, 1},
+	} {
+		d := newFeedDriverAt(t, c.level)
+		d.expect(annsFeed(), OK)
+		d.deleteRecords(1)
+		step := d.step()
+		step.Jobs, step.To, step.Cause = nil, 3, c.cause
+		d.expect(step, c.code)
+		d.expectMissed(c.missed)
+		if hold := d.feed().Hold; hold.Cause != FeedRunning {
+			t.Errorf("%+v: the feed has the hold %+v", c, hold)
+		}
+	}
+}

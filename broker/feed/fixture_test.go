@@ -25,6 +25,7 @@ import (
 // topic "t" with two partitions, and the queue "q", which is bound to amq.fanout.
 type leader struct {
 	t       *testing.T
+	dir     string
 	streams *segment.Store
 	applied chan struct{}
 
@@ -48,8 +49,8 @@ var (
 // onLeader runs a test under simulated time.
 func onLeader(t *testing.T, queueArguments content.Table, test func(*testing.T, *leader)) {
 	faketime.Test(t, func(t *testing.T) {
-		l := &leader{t: t, applied: make(chan struct{}, 1), index: 1, tokens: math.MaxInt32}
-		l.streams = segment.New(segment.Config{Dir: t.TempDir(), ReadBytes: 64 << 20, Logger: hclog.NewNullLogger()})
+		l := &leader{t: t, dir: t.TempDir(), applied: make(chan struct{}, 1), index: 1, tokens: math.MaxInt32}
+		l.streams = segment.New(segment.Config{Dir: l.dir, ReadBytes: 64 << 20, Logger: hclog.NewNullLogger()})
 		t.Cleanup(l.streams.Close)
 		l.state = fsm.New(fsm.Options{Streams: l.streams})
 		l.state.Apply(l.index, command.AppendEntry(nil, 1, [][]byte{

@@ -156,7 +156,7 @@ func (c *stepper) buildStep(ctx context.Context, u *turn, jobsMax int) *command.
 	switch {
 	case len(c.jobs) > 0:
 		return c.jobStep(u, jobsMax)
-	case err != nil:
+	case err != nil && c.readTo == c.partition.Offset: // A hold must name the unreadable record.
 		return c.readFailed(ctx, err)
 	case c.readTo > c.partition.Stored.Offset:
 		return c.stepTo(c.readTo) // Skip offsets that have no record for the feed.

@@ -64,7 +64,9 @@ func (t *Table) DropTopic(vhost, name string, topic kernel.Stream) {
 		t.env.Work += workPartition * topic.PartitionCount()
 		for i := range topic.PartitionCount() {
 			serial, log := topic.Partition(i)
-			f.counts.Missed += t.missedBefore(f.positionIn(i, serial).next, log.Next, log.Next)
+			from := f.positionIn(i, serial).next
+			missedMax := t.missedBefore(from, log.First(), log.First()) + log.Messages() // Offsets may be vacant.
+			f.counts.Missed += min(t.missedBefore(from, log.Next, log.Next), missedMax)
 		}
 		f.positions = nil
 		t.env.MarkDirty(f)

@@ -104,7 +104,7 @@ func (s *Store) readAborted(ctx context.Context, segment stream.Segment) ([]stre
 }
 
 const (
-	// abortedCachedMax limits the ranges in an abortedCache to 6 MiB, or 64 full tables.
+	// abortedCachedMax limits the ranges in an abortedCache to 6 MiB.
 	abortedCachedMax = 1 << 18
 	// abortedTableOverhead is the memory of a table without ranges, counted in ranges.
 	abortedTableOverhead = 8

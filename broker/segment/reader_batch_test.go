@@ -145,3 +145,16 @@ func TestSlowReaderLetsAnotherDecompressItsBatch(t *testing.T) {
 		check(t, <-served)
 	})
 }
+
+func TestAbortedCacheIsBounded(t *testing.T) {
+	var c abortedCache
+	table := make([]stream.AbortedRange, stream.AbortedRangesMax)
+	for i := range uint64(200) {
+		segment := stream.Segment{Next: i}
+		c.put(segment, table)
+		c.put(segment, table)
+		if _, ok := c.get(segment); !ok || len(c.tables) != min(int(i)+1, 63) {
+			t.Fatalf("after %d tables, the cache has %d (the last one: %t)", i+1, len(c.tables), ok)
+		}
+	}
+}

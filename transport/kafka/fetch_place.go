@@ -12,7 +12,7 @@ import (
 const (
 	// cursorBytes is the memory of a fetchPlace with its reader. The cursors of all connections
 	// together may use Config.BudgetBytes.
-	cursorBytes = 1536
+	cursorBytes = 1280
 	// cursorIdleTime is how long a connection keeps a cursor that its client does not use.
 	cursorIdleTime = time.Minute
 )

@@ -54,20 +54,14 @@ func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) i
 			if e == nil {
 				return
 			}
-			if e.Gap != cursor.NoGap || c.old.isShared(&e.Record, from) && !late.has(reader, e.Offset) {
+			isShared := c.old.isShared(&e.Record, from)
+			if e.Gap != cursor.NoGap || isShared && !late.has(reader, e.Offset) {
 				continue
 			}
-			if !yield(c.streamMessage(e.Offset, e.TimeMillis, cloneMessage(&e.Message))) {
+			if !yield(c.streamMessage(&e.Record)) {
 				return
 			}
 		}
-	}
-}
-
-// cloneMessage lets a message outlive the cursor's buffer, while it waits for its transaction.
-func cloneMessage(m *stream.Message) stream.Message {
-	return stream.Message{
-		Exchange: m.Exchange, RoutingKey: m.RoutingKey, Properties: bytes.Clone(m.Properties), Body: bytes.Clone(m.Body),
 	}
 }
 
@@ -104,10 +98,12 @@ func (old *Old) lateCommits(ctx context.Context, files segment.Offline, view *st
 	}
 }
 
-func (c *copier) streamMessage(offset uint64, timeMillis int64, m stream.Message) (*message, error) {
-	properties, err := content.DecodeProperties(m.Properties)
+// streamMessage copies a message out of the cursor's buffer.
+func (c *copier) streamMessage(r *stream.Record) (*message, error) {
+	properties, err := content.DecodeProperties(bytes.Clone(r.Properties))
 	return &message{
-		position: position{offset + 1}, exchange: string(m.Exchange), routingKey: string(m.RoutingKey),
-		properties: properties, body: m.Body, mayBeShared: c.old.atFork == nil && timeMillis <= c.fork.ClockMillis,
+		position: position{r.Offset + 1}, exchange: string(r.Exchange), routingKey: string(r.RoutingKey),
+		properties: properties, body: bytes.Clone(r.Body),
+		mayBeShared: c.old.atFork == nil && r.TimeMillis <= c.fork.ClockMillis,
 	}, err
 }

@@ -158,3 +158,43 @@ func TestDamageToASegmentStopsOnlyACopyThatNeedsIt(t *testing.T) {
 	p.store(first.SegmentID, repaired.Bytes())
 	expect("a record that a recovery has given up", forkedAt(0), "m0 m2 m3 m4 m5", nil)
 }
+
+// The new cluster has aborted the transactions that were open at the fork.
+func TestOnlyCommittedRecordsAreCopied(t *testing.T) {
+	p := newTestPartition(t)
+	w := &stream.Writer{Sink: p}
+	write := func(producerID byte, millis int64) {
+		var builder kafkabatch.Builder
+		batch := builder.Add(nil, 0, &kafkabatch.Entry{Value: fmt.Append(nil, "m", p.log.View().Next)})
+		builder.Finish(batch)
+		batch[22] |= 1 << 4 // The batch is transactional.
+		copy(batch[43:], []byte{7: producerID})
+		p.log.AppendBatch(w, &stream.Batch{Data: batch, Count: 1}, millis, stream.Retention{})
+	}
+	end := func(producerID int64, first uint64, aborted bool, millis int64) {
+		p.log.AppendMarker(w, stream.Marker{ProducerID: producerID, First: first, Aborted: aborted}, millis, stream.Retention{})
+	}
+	write(2, 60) // 6 is open at the fork, and commits later.
+	write(1, 60)
+	end(1, 7, false, 60)
+	write(1, 60) // 9 is like 6.
+	write(3, 60)
+	end(3, 10, true, 70) // The fork is before this marker, at offset 11.
+	end(1, 9, false, 70)
+	end(2, 6, false, 70)
+	write(1, 70)
+	end(1, 14, false, 70)
+	write(2, 70)
+	end(2, 16, true, 70)
+	p.log.Seal(w)
+	write(3, 70)
+	p.log.SetOpenFrom(18, true)
+	for id, data := range p.files {
+		p.store(id, data)
+	}
+	for want, old := range map[string]Old{"m6 m9 m14": forkedAt(11), "m6? m9? m14": {sharedMillis: 65}} {
+		if got, err := p.read(old, 9); got != want || err != nil {
+			t.Errorf("the copies are %q (error: %v), want %q", got, err, want)
+		}
+	}
+}

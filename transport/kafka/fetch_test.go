@@ -351,7 +351,8 @@ func TestFetchWaits(t *testing.T) {
 	request = topic.fetchRequest(1, 2)
 	consumer.send(11, request)
 	f.deleteRecordTopic()
-	wantCode(t, "after the deletion", receive(request)[0].ErrorCode, kerr.UnknownTopicOrPartition)
+	// The deletion can fall between the lookups of the two partitions, so only the last must fail.
+	wantCode(t, "after the deletion", receive(request)[1].ErrorCode, kerr.UnknownTopicOrPartition)
 }
 
 func TestFetchCanWaitForMoreStreamsThanASelectHasCases(t *testing.T) {

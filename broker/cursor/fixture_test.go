@@ -185,7 +185,7 @@ func (p *partition) compact(segments int, batchOffsets uint64, keep func() bool)
 			p.must(w.Add(&r, uint32(len(kept))))
 		}
 	}
-	rewritten := w.Finish(next)
+	rewritten := w.Finish(p.view().Sealed[:segments])
 	p.generation++
 	p.log.BeginPass(p.view().Next, 0, 0)
 	p.log.BeginStaging(&p.writer, first.First, p.generation)

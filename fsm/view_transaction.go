@@ -16,6 +16,7 @@ type (
 	TransactionPartitionView = transaction.PartitionView
 	TransactionOffsetView    = transaction.OffsetView
 	TransactionCounts        = transaction.Counts
+	TransactionRights        = transaction.Rights
 )
 
 // These are the states of a transactional ID.
@@ -52,6 +53,11 @@ func (s *State) Transaction(vhost, id string) (TransactionDetail, bool) {
 // TransactionFor is like Transaction for a principal. The code is OK, NotFound or AccessRefused.
 func (s *State) TransactionFor(who Principal, id string) (TransactionDetail, Code) {
 	return s.transactions.GetFor(who, id)
+}
+
+// TransactionRights returns what a principal may do with a transactional ID in its virtual host.
+func (s *State) TransactionRights(who Principal, id string) TransactionRights {
+	return s.transactions.RightsOf(who, id)
 }
 
 // OldestTransaction returns the open transaction for which the readers of the partition with a

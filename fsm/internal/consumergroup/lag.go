@@ -105,6 +105,7 @@ func (t *Table) OnTopic(vhost, name, topic string) (OnTopicView, bool) {
 // which the group has no offset.
 type UncommittedPartition struct {
 	command.GroupPartition
+	Serial          uint64 // of the partition
 	Lag             uint64
 	NewestMillis    int64 // when its last record was appended
 	LateAfterMillis int64 // as in fsm.WorkView
@@ -122,7 +123,7 @@ func (t *Table) UncommittedPartitions(vhost, name string) iter.Seq[UncommittedPa
 			for number, lag := range g.UncommittedLagsIn(topic) {
 				log := topic.Partition(number).Log()
 				p.GroupPartition = command.GroupPartition{Topic: topic.TopicName(), Partition: uint32(number)}
-				p.Lag, p.NewestMillis = lag, log.At(log.Len()-1).LastMillis
+				p.Serial, p.Lag, p.NewestMillis = log.Serial, lag, log.At(log.Len()-1).LastMillis
 				if !yield(p) {
 					return
 				}

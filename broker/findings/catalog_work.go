@@ -202,6 +202,14 @@ var streamSection = section{
 			remedy: "Raise the retention, and let the reader catch up.",
 		},
 		{
+			code: TransactionOpen, harm: harmStall, severity: Warning, folded: "are holding up readers",
+			meaning: "A [Kafka transaction](../events/kafka-transactions.md) has been open for twice as long as the " +
+				"`late-after` of a topic in which it is the oldest one. Readers of committed messages stop at its " +
+				"first record. The findings about such a reader or feed then name the transaction as their cause.",
+			remedy: "Restart its producer, or abort it with `triagemq transaction abort`. If long transactions are " +
+				"intended, raise `late-after`.",
+		},
+		{
 			code: StreamStalled, harm: harmStall, severity: Warning, folded: "have stalled readers",
 			meaning: "A reader has had unread messages for twice as long as `late-after`, and its offset has not " +
 				"moved.",
@@ -217,6 +225,13 @@ var streamSection = section{
 			meaning: "A stream without retention has been growing steadily. This becomes a warning when " +
 				"the stream is [forecast](#virtual-hosts) to fill a quota or a disk.",
 			remedy: "Set `max-age` or `max-length-bytes`.",
+		},
+		{
+			code: CompactionHeld, harm: harmRisk, severity: Warning, folded: "are waiting to be compacted",
+			meaning: "A partition has enough to [compact](../events/compaction.md#when-compaction-waits), but a feed, an " +
+				"open transaction or a disk alarm has held it for " + inWords(compactionPatience) + ", or its " +
+				"compaction has been failing for " + inWords(compactionErrorPatience) + ".",
+			remedy: "Let the feed catch up, end the transaction, or free disk space. For an error, see the leader's log.",
 		},
 		{
 			code: TopicCompacted, harm: harmSettings, severity: Info, folded: "are not compacted yet",

@@ -9,8 +9,9 @@ import (
 )
 
 // A queue whose jobs do not leave fills up, and then refuses publishes, drops messages, blocks
-// feeds and uses up quotas. This file links each of those effects to the finding about the queue. A
-// cause never has a cause itself, so there are no chains.
+// feeds and uses up quotas. This file links each of those effects to the finding about the queue. It
+// also links whatever waits for a transaction to that. A cause never has a cause itself, so there
+// are no chains.
 
 // backlogCauses are the codes that explain why a queue does not drain.
 var backlogCauses = []Code{
@@ -30,6 +31,10 @@ func (l *List) linkCauses() {
 	var causes map[string][]*Finding // by virtual host
 	for _, f := range l.all {
 		switch {
+		case f.waitsFor != "":
+			if about := l.About(Object{KindTransaction, f.VHost, f.waitsFor}); len(about) > 0 {
+				f.Cause = about[0]
+			}
 		case f.blames != "":
 			f.Cause = firstCause(l.About(Object{KindQueue, f.VHost, f.blames}))
 		case f.Kind == KindVHost && f.usage != (fsm.Usage{}):

@@ -49,7 +49,11 @@ const (
 	StreamMissed    Code = "stream_missed"
 	StreamUnbounded Code = "stream_unbounded"
 	TopicCompacted  Code = "topic_compacted"
+	CompactionHeld  Code = "compaction_held"
 )
+
+// TransactionOpen is the code of the finding about Kafka transactions.
+const TransactionOpen Code = "transaction_open"
 
 // These are the codes of findings about schedules.
 const (

@@ -64,6 +64,7 @@ type feedCheck struct {
 	memory *feedMemory
 
 	hasAlarm bool
+	waitsFor *openTransaction // the one that holds the feed in some partition, or nil
 }
 
 // feedExaminer examines the feeds of all virtual hosts.
@@ -88,10 +89,25 @@ func (e *feedExaminer) examineFeeds(r *round, node Node, vhost string, hasAlarm 
 		if at >= 0 {
 			c.held = f.Partitions[at]
 		}
+		c.waitsFor = c.findTransaction(node)
 		c.memory = e.feeds.of(c.object)
 		c.examine()
 	}
 	return len(views)
+}
+
+// findTransaction returns an open transaction that has held the feed for some time, or nil.
+func (c *feedCheck) findTransaction(node Node) (t *openTransaction) {
+	for _, p := range c.feed.Partitions {
+		if p.Offset < p.Limit || p.Offset == p.End {
+			continue
+		}
+		node.View(func(s *fsm.State) { t = oldestTransaction(s, p.Stream) })
+		if c.holds(t, p.Offset, lateAfterDefault) {
+			return t
+		}
+	}
+	return nil
 }
 
 func (c *feedCheck) examine() {
@@ -184,6 +200,13 @@ func (c *feedCheck) checkBehind() {
 		return
 	}
 	finding := &Finding{Code: FeedBehind, Severity: Warning, Object: object, Label: "behind"}
+	if c.waitsFor != nil {
+		c.addWaiting(finding, c.waitsFor, func(d *Description) {
+			d.summarize("%s", object)
+			d.fact("lag", f.Lag)
+		})
+		return
+	}
 	finding.blames = queueNamedIn(f.Hold.Reason)
 	c.add(finding, func(d *Description) {
 		d.summarize("%s is far behind: its lag is %d, and it makes %.1f jobs per second",

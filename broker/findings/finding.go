@@ -65,6 +65,7 @@ type Finding struct {
 	rank      int       // see rankOf
 	magnitude int       // the number of digits in the count of lost messages, or 0
 	blames    string    // the queue whose backlog may be the cause, or ""
+	waitsFor  string    // the transactional ID whose open transaction is the cause, or ""
 	usage     fsm.Usage // of a queue, or of the virtual host in a finding about a storage quota
 
 	variant string // distinguishes findings further, and may come from a message

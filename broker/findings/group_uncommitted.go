@@ -70,7 +70,7 @@ func examineUncommitted(r *round, s *fsm.State, g *fsm.GroupView, m *uncommitted
 	}
 	switch {
 	case m.watched.Lag > 0 && !r.now.Before(m.watched.due()):
-		addUncommittedWarning(r, g, m.watched)
+		addUncommittedWarning(r, g, m.watched, oldestTransaction(s, m.watched.Serial))
 	case largest.Lag > 0 && r.now.Sub(m.laggingSince) >= uncommittedPatience(largest):
 		addUncommittedNote(r, g, largest, m.laggingSince)
 	}
@@ -84,7 +84,15 @@ func (m *uncommittedMemory) watch(p watchedPartition) {
 	}
 }
 
-func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition) {
+// addUncommittedWarning blames t, the partition's oldest open transaction, if that has hidden the
+// new records since they were first seen.
+func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition, t *openTransaction) {
+	if t != nil && t.StartMillis <= p.since.UnixMilli() {
+		object := Object{KindGroup, g.VHost, g.Name}
+		f := &Finding{Code: GroupUncommitted, Object: object, Since: p.since, ReadQueue: p.Topic}
+		r.addWaiting(f, t, func(d *Description) { d.summarize("%s", object) })
+		return
+	}
 	age, isRunning, topic := r.now.Sub(p.since), g.MemberCount > 0, Object{KindStream, g.VHost, p.Topic}
 	addUncommitted(r, g, p.UncommittedPartition, Warning, p.since, func(d *Description) {
 		d.Summary += ", although new ones arrived at least " + phrase.Duration(age) + " ago"

@@ -476,6 +476,8 @@ func TestIncidents(t *testing.T) {
 		"queues": append(healthyQueues, queueIncidents...), "streams and schedules": otherIncidents,
 		"feeds":              feedIncidents,
 		"topics":             topicIncidents,
+		"transactions":       transactionIncidents,
+		"compaction":         compactionIncidents,
 		"losses":             lossIncidents,
 		"batches":            batchIncidents,
 		"slow log":           {slowLog},
@@ -488,8 +490,11 @@ func TestIncidents(t *testing.T) {
 				for _, c := range incidents {
 					c.set(s, c.name)
 				}
-				if name == "batches" {
+				switch name {
+				case "batches":
 					s.pause(batchQuietAfter)
+				case "compaction":
+					s.pause(compactionPatience)
 				}
 				watchIncidents(s, incidents)
 			})

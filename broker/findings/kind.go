@@ -16,6 +16,8 @@ const (
 	KindSchedule Kind = "schedule"
 	KindFeed     Kind = "feed"
 	KindGroup    Kind = "group"
+
+	KindTransaction Kind = "transaction"
 )
 
 // Audience says which users without the monitoring tag see the findings of a kind.
@@ -28,6 +30,8 @@ const (
 	VHostUsers Audience = iota + 1
 	// GroupUsers may use the consumer group with the object's name, and may read the ReadQueue.
 	GroupUsers
+	// TransactionUsers own the transactional ID with the object's name.
+	TransactionUsers
 )
 
 // KindTraits holds everything that differs between kinds of objects, except for their rules.
@@ -59,8 +63,10 @@ var kinds = []KindTraits{
 	},
 	{
 		Kind: KindStream, Label: "stream", Title: "Streams", Audience: VHostUsers, PartNeedsRead: true,
-		path:        "streams/{vhost}/{name}",
-		codes:       []Code{StreamStalled, StreamBehind, StreamAtRisk, StreamMissed, StreamUnbounded, TopicCompacted, Refusing},
+		path: "streams/{vhost}/{name}",
+		codes: []Code{
+			StreamStalled, StreamBehind, StreamAtRisk, StreamMissed, StreamUnbounded, TopicCompacted, CompactionHeld, Refusing,
+		},
 		newExaminer: examinedElsewhere, // by queueExaminer
 	},
 	{
@@ -74,6 +80,12 @@ var kinds = []KindTraits{
 		path:        "feeds/{vhost}/{name}",
 		codes:       []Code{FeedFailing, FeedBlocked, FeedBehind, FeedMissed},
 		newExaminer: func() examiner { return &feedExaminer{} },
+	},
+	{
+		Kind: KindTransaction, Label: "transaction", Title: "Transactions", Audience: TransactionUsers,
+		path:        "transactions/{vhost}/{name}",
+		codes:       []Code{TransactionOpen},
+		newExaminer: examinedElsewhere, // by queueExaminer
 	},
 	{
 		Kind: KindSchedule, Label: "schedule", Title: "Schedules", Audience: VHostUsers,

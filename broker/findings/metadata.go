@@ -36,7 +36,7 @@ var remedies = map[string]remedy{
 	"batches":        {"seal the batches that are left open, or use fewer and larger ones", "batch list"},
 	"debounced_jobs": {"use a shorter debounce period, or fewer different debounce IDs", ""},
 	"transactions": {"let Kafka producers keep their transactional IDs when they restart, and commit more often. " +
-		"The broker forgets an ID seven days after its last transaction", ""},
+		"The broker forgets an ID seven days after its last transaction", "transaction list"},
 }
 
 // adviseFewer says how to reduce a category of metadata in a virtual host.

@@ -17,17 +17,20 @@ type queueExaminer struct {
 
 func (e *queueExaminer) examine(w *workRound) {
 	rooms := storageRooms(w.summary.usage, w.nodes.diskRoom)
+	transactions := lateTransactions{}
 	for names := range slices.Chunk(w.queues, listChunk) {
 		for _, q := range readQueues(w.node, names) {
-			w.summary.objects += len(q.readers) * len(q.partitions)
+			w.summary.objects += len(q.readers)*len(q.partitions) + len(q.compactions)/probesPerObject
 			w.summary.objects += (len(q.work.Unacked) + len(q.work.Returned)) / probesPerObject
 			if q.Stream != nil {
 				examineStream(w.round, q, e.streams.of(q.Serial), rooms[q.VHost])
+				transactions.examine(w.round, q)
 			} else {
 				examineQueue(w.round, q, e.queues.of(q.Serial), w.nodes.hasAlarm)
 			}
 		}
 	}
+	transactions.report(w.round)
 	for _, g := range w.node.DeadGroups() {
 		examineDeadLetters(w.round, g)
 	}
@@ -56,6 +59,9 @@ type queueFacts struct {
 	partitions []stream.View
 	// awaitsCompaction is set for a topic that asks for compaction below the feature level that has it.
 	awaitsCompaction bool
+	// transactions has the oldest open transaction of each partition, or nil for it.
+	transactions []*openTransaction
+	compactions  []fsm.CompactionView // nil unless it is a compacted topic
 	// ownUnused lists the unused settings that come from the arguments or the policy, and not only
 	// from the operator policy.
 	ownUnused []string
@@ -74,8 +80,19 @@ func readQueues(node Node, names []fsm.ObjectName) []*queueFacts {
 			q.partitions = broker.Partitions(q.Stream)
 			q.readers = broker.ConsumerNames(s, q.VHost, q.Name, q.partitions)
 			q.awaitsCompaction = q.Stream.Topic.Compact && s.FeatureLevel() < feature.Level6
+			q.readTopic(s)
 		}
 		q.ownUnused = ownUnusedSettings(s, q.QueueDetail)
 	})
 	return queues
+}
+
+// readTopic reads the transactions and the compaction of a stream's partitions.
+func (q *queueFacts) readTopic(s *fsm.State) {
+	for i := range q.partitions {
+		q.transactions = append(q.transactions, oldestTransaction(s, q.partitions[i].Serial))
+	}
+	compactions := s.TopicCompaction(q.VHost, q.Name, 0)
+	// Partitions may have been added since the stream was read.
+	q.compactions = compactions[:min(len(compactions), len(q.partitions))]
 }

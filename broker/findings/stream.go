@@ -31,8 +31,9 @@ const (
 
 // streamMemory is what the rules remember of a stream.
 type streamMemory struct {
-	size    trend
-	readers memories[string, readerMemory]
+	size        trend
+	readers     memories[string, readerMemory]
+	compactions memories[int, compactionMemory] // by partition
 }
 
 type readerMemory struct {
@@ -61,10 +62,11 @@ func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
 		addCompacted(r, object, q.Stream.Bytes)
 	}
 	checkRetention(r, object, q.Stream, &memory.size, room, keepsAll)
+	examineCompaction(r, q, memory)
 	for _, reader := range q.readers {
 		c := readerCheck{
 			round: r, ConsumerName: reader, object: object, stream: q.Stream, logs: q.partitions,
-			lateAfter: q.lateAfter(), memory: memory.readers.of(reader.Name),
+			transactions: q.transactions, lateAfter: q.lateAfter(), memory: memory.readers.of(reader.Name),
 		}
 		c.examine()
 	}
@@ -122,11 +124,12 @@ func checkRetention(r *round, object Object, s *fsm.StreamView, size *trend, roo
 type readerCheck struct {
 	*round
 	broker.ConsumerName
-	object    Object
-	stream    *fsm.StreamView
-	logs      []stream.View // by partition
-	lateAfter time.Duration
-	memory    *readerMemory
+	object       Object
+	stream       *fsm.StreamView
+	logs         []stream.View      // by partition
+	transactions []*openTransaction // likewise
+	lateAfter    time.Duration
+	memory       *readerMemory
 }
 
 // storedLag returns the lag in the partitions in which the reader has an offset. The rules here
@@ -143,7 +146,12 @@ func (c *readerCheck) examine() {
 	wasBehind := c.had(c.object, c.Name, StreamBehind)
 	flow, overloaded := c.memory.lag.backlogChange(behind, wasBehind)
 	fallsBehind := overloaded && behind >= c.lateAfter && (flow.departures() > 0 || wasBehind)
+	isWaiting := c.waitsForTransaction(worst)
 	switch {
+	case stalled && isWaiting:
+		c.reportWaiting(StreamStalled, worst)
+	case fallsBehind && isWaiting:
+		c.reportWaiting(StreamBehind, worst)
 	case stalled:
 		c.addStalled(worst, waitingMillis)
 	case fallsBehind:
@@ -153,6 +161,23 @@ func (c *readerCheck) examine() {
 		// The progress in other partitions does not help one that is stalled.
 		c.checkRisk(worst, flow, stalled && len(c.Partitions) > 1)
 	}
+}
+
+// waitsForTransaction reports whether an open transaction keeps the reader from advancing in a
+// partition. A group that has passed the transaction's first record reads uncommitted records.
+func (c *readerCheck) waitsForTransaction(p broker.PartitionOffset) bool {
+	readsUncommitted := c.IsGroup && p.Offset > c.logs[p.Partition].ReadableEnd()
+	return !readsUncommitted && c.holds(c.transactions[p.Partition], p.Offset, c.lateAfter)
+}
+
+func (c *readerCheck) reportWaiting(code Code, p broker.PartitionOffset) {
+	object, name, lag, noun := c.object, c.Name, c.Lag, c.noun()
+	f := &Finding{Code: code, Object: object, Part: name, ReadQueue: object.Name}
+	c.addWaiting(f, c.transactions[p.Partition], func(d *Description) {
+		d.summarize("%s of %s", d.named(noun, name), object)
+		d.privateFact("consumer_name", name)
+		d.fact("lag", lag)
+	})
 }
 
 // worstPartition returns the partition in which the reader has been stalled for longest, and since
@@ -229,14 +254,18 @@ func (c *readerCheck) nextSegment(p broker.PartitionOffset) (next stream.Segment
 	return next, bytes
 }
 
+func (c *readerCheck) noun() string {
+	if c.IsGroup {
+		return "consumer group"
+	}
+	return "consumer name"
+}
+
 // report adds a finding about the reader. describe gets a phrase that names it.
 func (c *readerCheck) report(f *Finding, describe func(d *Description, reader string)) {
 	f.Object, f.Part, f.ReadQueue = c.object, c.Name, c.object.Name
 	object, view, isGroup := c.object, c.StoredOffsetView, c.IsGroup
-	noun := "consumer name"
-	if isGroup {
-		noun = "consumer group"
-	}
+	noun := c.noun()
 	c.add(f, func(d *Description) {
 		describe(d, d.named(noun, view.Name)+" of "+object.String())
 		if isGroup && d.mayRead {

@@ -45,6 +45,8 @@ var parts = []struct {
 		{"Streams and consumer lag", `stream`, "The label 'queue' has the name of the stream."},
 		{"Feeds", `feeds`, ""},
 		{"Kafka consumer groups", `kafka_group`, ""},
+		{"Kafka transactions", `kafka_transaction`, ""},
+		{"Compaction", `compaction`, ""},
 		{"Kafka connections and requests", `kafka_`,
 			"The [Kafka reference](kafka.md#limits-of-the-port) has the limits of the port."},
 		{"SQS and SNS requests", `sqs_`, "The [SQS reference](sqs.md#limits-of-the-port) has the limits of the port."},

@@ -47,6 +47,8 @@ func (e *Exporter) collectNode(s *scrape, own *broker.NodeDetails, endpoint stri
 		e.collectSchedules(s)
 		e.collectFeeds(s)
 		e.collectGroupTotals(s)
+		e.collectTransactions(s)
+		e.collectCompaction(s)
 		e.collectJobs(s)
 	}
 }

@@ -60,6 +60,10 @@ func notAuthorized(reason string) *apiError {
 	return &apiError{status: nethttp.StatusUnauthorized, code: "not_authorised", reason: reason}
 }
 
+func conflict(reason string) *apiError {
+	return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: reason}
+}
+
 func unavailable(reason string) *apiError {
 	return &apiError{status: nethttp.StatusServiceUnavailable, code: "unavailable", reason: reason}
 }
@@ -124,7 +128,7 @@ func refusalError(r *broker.Refusal) *apiError {
 	case nethttp.StatusServiceUnavailable:
 		return unavailable(r.Text)
 	case nethttp.StatusConflict:
-		return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: r.Text}
+		return conflict(r.Text)
 	case nethttp.StatusTooManyRequests:
 		return quotaExceeded(r.Text, 0)
 	}

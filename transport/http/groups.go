@@ -159,9 +159,6 @@ func firstGroupCode(reply *fsm.GroupReply) group.Code {
 
 func (r *request) groupError(code group.Code) error {
 	label := fmt.Sprintf("group '%s' in vhost '%s'", excerpt(r.pathArgs["group"]), r.vhost())
-	conflict := func(reason string) error {
-		return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: reason}
-	}
 	switch code {
 	case group.NotFound, group.InvalidGroupID:
 		return &apiError{status: nethttp.StatusNotFound, code: "not_found", reason: "no " + label}

@@ -320,6 +320,16 @@ func (h *handlers) routes() []route {
 			"set the offsets of consumer group {group} in stream {stream}").
 			withOnlyParams(partitionParam, offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
 
+		list("transactions", requireManagement, listTransactions).
+			withParams(transactionStateParam).rejectUnknownParams().inPool(searchPool),
+		list("transactions/{vhost}", requireVHostVisible, listTransactions).
+			withParams(transactionStateParam).rejectUnknownParams().inPool(searchPool),
+		get("transactions/{vhost}/{transaction}", requireVHostVisible, getTransaction).rejectUnknownParams().inPool(reportPool),
+		change("POST", "transactions/{vhost}/{transaction}/abort", requireVHostAccess, abortTransaction,
+			"abort the transaction of {transaction}").withOnlyParams(startedAtParam).withBody(paramsBody),
+		change("DELETE", "transactions/{vhost}/{transaction}", requireVHostAccess, deleteTransactionalID,
+			"delete transactional ID {transaction}").withOnlyParams(),
+
 		list("feeds", requireManagement, listFeeds).rejectUnknownParams().inPool(searchPool),
 		list("feeds/{vhost}", requireVHostVisible, listFeeds).rejectUnknownParams().inPool(searchPool),
 		get("feeds/{vhost}/{feed}", requireVHostVisible, getFeed).rejectUnknownParams(),

@@ -29,20 +29,18 @@ type topicChange struct {
 
 func getTopic(r *request) (response, error) {
 	name := r.pathArgs["stream"]
+	who, topic := r.principal(r.vhost()), schema.Topic{Name: name, VHost: r.vhost()}
 	var view fsm.TopicView
 	var refused fsm.TopicError
-	r.view(func(s *fsm.State) { view, refused = s.Topic(r.principal(r.vhost()), name) })
+	r.view(func(s *fsm.State) {
+		view, refused = s.Topic(who, name)
+		topic.Partitions = partitionsOf(s, who, &view)
+	})
 	if refused != 0 {
 		if _, err := r.readableStream(); err != nil {
 			return response{}, err
 		}
 		return response{}, badRequest(fmt.Sprintf("stream '%s' is not a topic, because Kafka does not allow its name", name))
-	}
-	topic := schema.Topic{Name: name, VHost: r.vhost()}
-	for i, p := range view.Partitions {
-		partition := schema.Partition{Partition: i, First: p.First(), Next: p.Next, Bytes: p.Bytes}
-		partition.Vacant = p.Next - p.First() - p.Messages()
-		topic.Partitions = append(topic.Partitions, partition)
 	}
 	for _, e := range view.Config() {
 		topic.Settings = append(topic.Settings, schema.Setting{Name: e.Name, Value: e.Value, Own: e.HasOwn})

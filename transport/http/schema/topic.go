@@ -18,6 +18,13 @@ type Partition struct {
 	Bytes     int64  `json:"bytes"`        // the size of its files
 	// The offsets from `first_offset` on that are markers of transactions, or have been compacted.
 	Vacant uint64 `json:"vacant_offsets"`
+	// The offset at which readers of committed records stop. It is `next_offset` unless a
+	// transaction is open.
+	ReadableEnd uint64 `json:"last_stable_offset"`
+	// The transaction that has its first record at that offset, or null.
+	Transaction *OpenTransaction `json:"open_transaction"`
+	// The progress of its compaction, or null unless the topic is compacted.
+	Compaction *Compaction `json:"compaction"`
 }
 
 // Setting is one Kafka setting of a topic, with the value that is in effect.

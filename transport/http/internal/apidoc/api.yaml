@@ -5,8 +5,9 @@ description: >-
   response to a request with `columns` has only those fields, even if others are required. Later
   versions may add fields. The page docs/reference/http-api.md of the manual, which every node serves
   at /docs/, describes the conventions and limits.
-groups: [jobs, findings, queues, messages, batches, schedules, streams, feeds, routing, clients,
-  policies, vhosts, users, sessions, definitions, cluster, standby, health, compatibility]
+groups: [jobs, findings, queues, messages, batches, schedules, streams, feeds, transactions,
+  routing, clients, policies, vhosts, users, sessions, definitions, cluster, standby, health,
+  compatibility]
 
 # The keys are the names of the role checks in package http.
 roles:

@@ -1,0 +1,186 @@
+package http
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/transport/http/schema"
+)
+
+// This file serves /api/transactions, which has Kafka's transactional IDs. The state machine decides
+// who may see and abort them (see fsm/internal/transaction).
+
+var (
+	transactionStateParam = enumParam("state", fsm.TransactionOpen.String(), fsm.TransactionCommitted.String(),
+		fsm.TransactionAborted.String(), fsm.TransactionEmpty.String())
+	startedAtParam = timeParam("started_at")
+)
+
+// rightsChunk is the number of IDs whose rights are read per acquisition of the replica's lock.
+const rightsChunk = 256
+
+func listTransactions(r *request) (response, error) {
+	vhosts := []string{r.vhost()}
+	if r.vhost() == "" {
+		vhosts = r.visibleVHosts()
+	}
+	var items []object
+	for _, vhost := range vhosts {
+		for _, t := range r.selectedTransactions(vhost) {
+			items = append(items, objectOf(t))
+		}
+	}
+	return r.respondList(items)
+}
+
+// selectedTransactions returns the IDs of a virtual host that the user may see and has asked for.
+func (r *request) selectedTransactions(vhost string) (selected []schema.Transaction) {
+	who, mayEnter := r.principal(vhost), r.hasVHostAccess(vhost)
+	isAll, state := !transactionStateParam.isSet(r), transactionStateParam.get(r)
+	var views []fsm.TransactionView
+	r.view(func(s *fsm.State) {
+		for view := range s.TransactionsFor(who) {
+			if isAll || view.State.String() == state {
+				views = append(views, view)
+			}
+		}
+	})
+	for chunk := range slices.Chunk(views, rightsChunk) {
+		r.view(func(s *fsm.State) {
+			for i := range chunk {
+				mayAbort := mayEnter && s.TransactionRights(who, chunk[i].Name).Abort
+				selected = append(selected, transactionSummary(&chunk[i], mayAbort))
+			}
+		})
+	}
+	return selected
+}
+
+func transactionSummary(v *fsm.TransactionView, mayAbort bool) schema.Transaction {
+	t := schema.Transaction{
+		Name: v.Name, VHost: v.VHost, User: v.User, State: v.State.String(),
+		Epoch: int(v.Epoch), TimeoutMillis: v.TimeoutMillis,
+		Started: timeOrNil(v.StartMillis), Ended: timeOrNil(v.EndMillis),
+		PartitionCount: v.PartitionCount, OffsetCount: v.OffsetCount, CanAbort: mayAbort,
+	}
+	if v.ProducerID != command.NoProducer {
+		t.ProducerID = strconv.FormatInt(v.ProducerID, 10)
+	}
+	return t
+}
+
+func getTransaction(r *request) (response, error) {
+	t, rights, err := r.findTransaction()
+	if err != nil {
+		return response{}, err
+	}
+	shown := transactionSummary(&t.IDView, rights.Abort && r.hasVHostAccess(t.VHost))
+	shown.Partitions, shown.Offsets = []schema.TransactionPartition{}, []schema.TransactionOffset{}
+	for _, p := range t.Partitions {
+		shown.Partitions = append(shown.Partitions, schema.TransactionPartition{
+			Topic: p.Topic, Partition: int(p.Partition), First: p.FirstOffset, Hidden: p.HiddenOffsets,
+		})
+	}
+	for _, o := range t.Offsets {
+		shown.Offsets = append(shown.Offsets, schema.TransactionOffset{
+			Group: o.Group, Topic: o.Topic, Partition: int(o.Partition), Offset: o.Offset,
+		})
+	}
+	return r.respondObject(objectOf(shown))
+}
+
+// findTransaction returns the ID in the path, if the user may see it.
+func (r *request) findTransaction() (t fsm.TransactionDetail, rights fsm.TransactionRights, err error) {
+	who, name := r.principal(r.vhost()), r.pathArgs["transaction"]
+	var code fsm.Code
+	r.view(func(s *fsm.State) {
+		t, code = s.TransactionFor(who, name)
+		rights = s.TransactionRights(who, name)
+	})
+	switch code {
+	case fsm.NotFound:
+		err = &broker.Refusal{Code: code, Text: "no " + r.transactionLabel()}
+	case fsm.AccessRefused:
+		err = notAuthorized(r.transactionLabel() + " belongs to another user")
+	}
+	return t, rights, err
+}
+
+func (r *request) transactionLabel() string {
+	return fmt.Sprintf("transactional ID '%s' in vhost '%s'", excerpt(r.pathArgs["transaction"]), r.vhost())
+}
+
+// abortableTransaction is like findTransaction for a request that changes the ID.
+func (r *request) abortableTransaction() (t fsm.TransactionDetail, err error) {
+	if err := r.refuseEarlyCommand(new(command.AbortTransaction)); err != nil {
+		return t, err
+	}
+	t, rights, err := r.findTransaction()
+	if err == nil && !rights.Abort {
+		err = notAuthorized("only its user or an administrator may change " + r.transactionLabel())
+	}
+	return t, err
+}
+
+func abortTransaction(r *request) (response, error) {
+	t, err := r.abortableTransaction()
+	if err != nil {
+		return response{}, err
+	}
+	switch {
+	case t.State != fsm.TransactionOpen:
+		return response{}, conflict(fmt.Sprintf("%s has no open transaction; its state is %s", r.transactionLabel(), t.State))
+	case startedAtParam.isSet(r) && startedAtParam.get(r).UnixMilli() != t.StartMillis:
+		return response{}, conflict(fmt.Sprintf("the open transaction of %s is another one, which began at %s; it was not aborted",
+			r.transactionLabel(), exactTimeJSON(t.StartMillis)))
+	}
+	// The start also keeps a command that is delayed from aborting a later transaction.
+	return r.changeTransaction(&command.AbortTransaction{VHost: t.VHost, TransactionalID: t.Name, StartMillis: t.StartMillis})
+}
+
+func deleteTransactionalID(r *request) (response, error) {
+	t, err := r.abortableTransaction()
+	if err != nil {
+		return response{}, err
+	}
+	return r.changeTransaction(&command.AbortTransaction{VHost: t.VHost, TransactionalID: t.Name, Forget: true})
+}
+
+func (r *request) changeTransaction(c *command.AbortTransaction) (response, error) {
+	err := r.operate(nil, func(ref command.Ref) command.Command {
+		c.Ref = ref
+		return c
+	})
+	refusal, isRefused := errors.AsType[*broker.Refusal](err)
+	switch {
+	case isRefused && refusal.Code == fsm.PreconditionFailed: // The transaction has just ended.
+		return response{}, conflict(refusal.Text)
+	case err != nil:
+		return response{}, err
+	}
+	return noContent()
+}
+
+func (r *request) maySeeTransaction(vhost, name string) (allowed bool) {
+	who := r.principal(vhost)
+	r.view(func(s *fsm.State) { allowed = s.TransactionRights(who, name).See })
+	return allowed && r.hasVHostAccess(vhost)
+}
+
+// openTransactionIn returns the transaction for which the readers of a partition wait, or nil.
+func openTransactionIn(s *fsm.State, who broker.Principal, serial uint64) *schema.OpenTransaction {
+	t, _, isOpen := s.OldestTransaction(serial)
+	if !isOpen {
+		return nil
+	}
+	shown := &schema.OpenTransaction{Started: timeOrZero(t.StartMillis), Timeout: timeOrZero(t.StartMillis + t.TimeoutMillis)}
+	if s.TransactionRights(who, t.Name).See {
+		shown.Name, shown.User = t.Name, t.User
+	}
+	return shown
+}

@@ -149,6 +149,9 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 			"route-by-key": "maybe", "skip-unroutable": "maybe", "paused": "maybe",
 		}),
 		"stream list": with(nil), "stream show s": with(nil), "stream delete s": with(nil),
+		"transaction list": with(map[string]string{"open": "maybe"}), "transaction show t": with(nil),
+		"transaction abort t": with(map[string]string{"started-at": "noon"}), "transaction delete t": with(nil),
+
 		"group list": with(nil), "group show g": with(nil), "group delete g": with(nil),
 		"group reset g --to 0":        with(map[string]string{"to": "start", "topic": "", "partition": "-1", "create": "maybe"}),
 		"stream set s --partitions 2": with(map[string]string{"partitions": "0", "config": "x", "unset": ""}),

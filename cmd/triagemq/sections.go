@@ -18,7 +18,7 @@ type helpSection struct {
 // command is rare unless it displaces a common one.
 var helpSections = []helpSection{
 	{heading: "Jobs", common: "job queue dead message schedule batch publish consume"},
-	{heading: "Streams and events", common: "stream group feed"},
+	{heading: "Streams and events", common: "stream group feed transaction"},
 	{
 		heading: "Cluster", common: "status doctor top cluster standby backup restore",
 		rare: "ping node connection channel consumer audit recover discard-stream inspect",

@@ -27,10 +27,12 @@ var resourceByPlaceholder = map[string]string{
 	"FEED":   "feeds",
 	"GROUP":  "groups",
 	"STREAM": "queues",
+
+	"TRANSACTIONAL-ID": "transactions",
 }
 
 // vhostResources lists the resources that belong to a virtual host.
-var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies", "schedules", "feeds", "groups"}
+var vhostResources = []string{"queues", "exchanges", "policies", "operator-policies", "schedules", "feeds", "groups", "transactions"}
 
 // filePlaceholders lists the placeholders that are completed with file names.
 var filePlaceholders = []string{"FILE", "FILE|-", "DIR", "DIRECTORY", "FOLDER"}

@@ -30,8 +30,9 @@ func Stream() Command {
 				Help: "Shows a stream and its consumer names. OFFSET is the next message that a name will read, and LAG counts the messages from there to the end. " +
 					"MISSED counts the messages that retention removed before they were processed.",
 				Example: "triagemq stream show signups",
-				Details: "The command also shows the stream's findings. With --json, it prints the API's object " +
-					"for the stream, with the stored offsets in the field offsets."},
+				Details: "The command also shows the stream's findings, the progress of its compaction, and the open " +
+					"transactions for which its readers wait. With --json, it prints the API's object for the stream, " +
+					"with the stored offsets in the field offsets, and the partitions in the field topic."},
 			{Name: "add", Args: "NAME [flags]", Summary: "create a stream", Run: addStream,
 				Help: "Creates a stream, which keeps its messages after they have been read. Bind it and publish to it like a queue. " +
 					"Without --max-age and --max-bytes, it grows until the disk is full.\n\n" +
@@ -222,6 +223,8 @@ func (cmd *apiCommand) printStream(q *queueDetail) error {
 	if len(topic.Partitions) > 1 {
 		printPartitions(w, topic.Partitions)
 	}
+	printCompaction(w, topic.Partitions)
+	printOpenTransactions(w, topic.Partitions)
 	var offsets []schema.StoredOffset
 	// A user may see a stream without the read permission that its consumer names need.
 	switch err := cmd.Get(cmd.in.Context, api.Path("streams", q.VHost, q.Name, "offsets"), &offsets); {

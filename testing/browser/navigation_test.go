@@ -74,6 +74,8 @@ func TestEveryURLHasItsPlace(t *testing.T) {
 		{"groups/%2F/billing", place{"Streams", "", "billing"}, "events/kafka"},
 		{"feeds", place{"Streams", "Feeds", "Streams"}, "events/feeds"},
 		{"feeds/%2F/mail", place{"Streams", "", "mail"}, "events/feeds"},
+		{"transactions", place{"Streams", "Transactions", "Streams"}, "events/kafka-transactions"},
+		{"transactions/%2F/gone", place{"Streams", "", "gone"}, "events/kafka-transactions"},
 		{"connections", place{"Clients", "", "Clients"}, "jobs/worker"},
 		{"connections/-/gone", place{"Clients", "", "gone"}, "jobs/worker"},
 		{"cluster", place{"Cluster", "Nodes", "Cluster"}, "operations/nodes"},

@@ -57,7 +57,8 @@ export function placeOf(f) {
   const tab = title => ({title, url: routeURL([...page, title])});
   const jobs = state => ({title: state + ' messages', url: routeURL(page, {state})});
   if (f.code === 'dead_letters') return {title: 'dead letters', url: routeURL(['dead'], {died_in: name})};
-  if (f.code === 'topic_compacted') return tab('partitions');
+  if (f.code === 'topic_compacted' || f.code === 'compaction_held' || e.cause === 'transaction')
+    return tab('partitions');
   if (f.code === 'postponed') return jobs('postponed');
   if (e.retrying > 0) return jobs('retrying');
   if ('key' in e || 'keys' in e) return tab('keys');

@@ -31,6 +31,7 @@ const helpPages = new Map([
   ['streams/bindings', 'docs/jobs/pub-sub.md'],
   ['groups', 'docs/events/kafka.md#use-a-consumer-group-and-see-its-lag'],
   ['feeds', 'docs/events/feeds.md'],
+  ['transactions', 'docs/events/kafka-transactions.md#find-and-abort-a-transaction'],
   ['connections', 'docs/jobs/worker.md'],
   ['cluster', 'docs/operations/nodes.md'],
   ['cluster/sites', 'docs/operations/standby.md'],

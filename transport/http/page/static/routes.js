@@ -18,6 +18,7 @@ import {Schedule, Schedules} from './views/schedules.js';
 import {Settings, UserView} from './views/settings.js';
 import {Stream, StreamMessage} from './views/stream.js';
 import {Streams} from './views/streams.js';
+import {Transaction} from './views/transactions.js';
 
 // sections are the entries of the main navigation, each of which leads to its first route. A route
 // has the first segment of its URLs, and the views for its list, for one object (detail) and for a
@@ -47,6 +48,7 @@ export const sections = [
       {segment: 'streams', list: Streams, detail: Stream, child: StreamMessage},
       {segment: 'groups', title: 'Consumer groups', list: Streams, detail: Group},
       {segment: 'feeds', title: 'Feeds', list: Streams, detail: Feed},
+      {segment: 'transactions', title: 'Transactions', list: Streams, detail: Transaction},
     ],
   },
   {name: 'Clients', routes: [{segment: 'connections', list: Connections, detail: Connection}]},

@@ -7,6 +7,7 @@ import {usePolling} from '../polling.js';
 import {formatBytes, formatCount} from '../format.js';
 import {ErrorMessage} from './error_message.js';
 import {FieldList} from './field_list.js';
+import {Compaction, OpenTransactions} from './partition_progress.js';
 import {Table} from './table.js';
 
 const columns = (vhost, stream) => [
@@ -40,6 +41,8 @@ export function StreamPartitions({vhost, queue}) {
         rows=${data.partitions}
         id=${p => p.partition}
       />
+      <${Compaction} partitions=${data.partitions} />
+      <${OpenTransactions} vhost=${vhost} partitions=${data.partitions} />
       <h2>Kafka settings</h2>
       <${FieldList} of=${settings(true)} empty="All settings have their defaults." />
       <details><summary>Other settings</summary><${FieldList} of=${settings(false)} /></details>

@@ -1,4 +1,5 @@
-// This view has the tabs for streams, and for the consumer groups and feeds that read them.
+// This view has the tabs for streams, and for the consumer groups, feeds and transactions that use
+// them.
 
 import {html} from '../vendor/preact.js';
 import {currentRoute} from '../router.js';
@@ -13,11 +14,13 @@ import {useStreamList} from '../queue_lists.js';
 import {useStore} from '../store.js';
 import {Feeds} from './feeds.js';
 import {Groups} from './groups.js';
+import {Transactions} from './transactions.js';
 
 const tabs = [
   {path: 'streams', name: 'Streams and topics', view: StreamList},
   {path: 'groups', name: 'Consumer groups', view: Groups},
   {path: 'feeds', name: 'Feeds', view: Feeds},
+  {path: 'transactions', name: 'Transactions', view: Transactions},
 ];
 
 export function Streams() {

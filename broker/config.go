@@ -67,8 +67,8 @@ type Config struct {
 	// StreamReplayBytesPerSecond limits the total rate at which the consumers of all protocols read
 	// the backlog that they have when they start. 0 means no limit.
 	StreamReplayBytesPerSecond int64
-	// CompactionBytesPerSecond limits the rate at which this node, while it is the leader, sends the
-	// records of compacted topics through the log. 0 means no limit.
+	// CompactionBytesPerSecond limits the rate at which this node, while it is the leader, sends
+	// the records of compacted topics through the log. 0 means no limit.
 	CompactionBytesPerSecond int64
 
 	// Chunks allocates the memory for message bodies.

@@ -36,9 +36,9 @@ func (n compactionNode) ReadStaging(
 // IsBusy implements compaction.Node.
 func (n compactionNode) IsBusy() bool { return n.pipeline.IsHoldingBack() }
 
-// Propose implements compaction.Node. Compaction has a lane of its own, in which it takes turns with
-// the clients' connections. In the lane of the operator's calls, a step that waits for its turn
-// would hold up schedules and feeds.
+// Propose implements compaction.Node. Compaction has a lane of its own, in which it takes turns
+// with the clients' connections. In the lane of the operator's calls, a step that waits for its
+// turn would hold up schedules and feeds.
 func (n compactionNode) Propose(ctx context.Context, build func(command.Ref) command.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()

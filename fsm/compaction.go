@@ -112,7 +112,8 @@ func (s *State) continuePass(p *partition, c *command.ChangeCompaction) *refusal
 	case c.Action == command.CompactionAdvance:
 		p.log.AdvancePass(c.Offset)
 	case c.Action == command.CompactionBeginStaging:
-		// Serials differ between the successors of a cluster, so no two files ever get the same name.
+		// Serials differ between the successors of a cluster, so no two files ever get the same
+		// name.
 		p.log.BeginStaging(&s.streams.writer, c.Offset, s.env.NextSerial())
 	default:
 		return refuse(PreconditionFailed, "the action %d of a compaction is unknown", c.Action)

@@ -405,8 +405,8 @@ func TestCompactionFieldNeedsLevel6(t *testing.T) {
 	}
 }
 
-// stateInSecondPass returns a state in which every field of a compaction is set. A random history is
-// too short for that.
+// stateInSecondPass returns a state in which every field of a compaction is set. A random history
+// is too short for that.
 func stateInSecondPass(t *testing.T) *State {
 	d := newCompactionDriver(t, "delete.retention.ms", "0", "min.compaction.lag.ms", "1")
 	d.completePass(true)

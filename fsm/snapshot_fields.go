@@ -35,7 +35,8 @@ const (
 
 	fieldQueueReportAllowance record.Tag = 9
 
-	// A compacted stream has neither of the two fields above, and writes this one right after field 7.
+	// A compacted stream has neither of the two fields above, and writes this one right after field
+	// 7.
 	fieldQueueCompaction record.Tag = 12
 
 	fieldQueueOverrides record.Tag = 18

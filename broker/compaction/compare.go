@@ -12,9 +12,9 @@ import (
 )
 
 // A swap deletes the sources on every node, so a mistake in a rewrite would destroy all copies. The
-// leader therefore reads its staging file back and decodes it, reads the sources again, and compares
-// the two. It reads one after the other and compares digests, so that it never holds the memory for
-// one record while it waits for that of another.
+// leader therefore reads its staging file back and decodes it, reads the sources again, and
+// compares the two. It reads one after the other and compares digests, so that it never holds the
+// memory for one record while it waits for that of another.
 
 // errMismatch is wrapped by the error about a staging segment that must not be swapped in.
 var errMismatch = errors.New("the compacted segment does not match its sources")

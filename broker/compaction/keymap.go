@@ -15,8 +15,8 @@ const (
 	growthFactor = 4
 )
 
-// keyMap maps keys to their newest offsets. It stores only a 128-bit hash of each key. The seeds are
-// random, so a producer cannot choose two keys that collide.
+// keyMap maps keys to their newest offsets. It stores only a 128-bit hash of each key. The seeds
+// are random, so a producer cannot choose two keys that collide.
 type keyMap struct {
 	seeds   [2]maphash.Seed
 	base    uint64 // the lowest offset
@@ -39,8 +39,8 @@ func newKeyMap(keysMax int) *keyMap {
 	return m
 }
 
-// put records an offset, which must be higher than all earlier ones. It returns false if the map has
-// no room for the key or the offset. It always has room for the first.
+// put records an offset, which must be higher than all earlier ones. It returns false if the map
+// has no room for the key or the offset. It always has room for the first.
 func (m *keyMap) put(key []byte, offset uint64) bool {
 	if m.count == 0 {
 		m.base = offset

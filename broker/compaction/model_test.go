@@ -30,8 +30,8 @@ type model struct {
 	stale      []command.Command // proposals whose leader has not learned of their outcome
 }
 
-// TestRandomHistories compares a topic with the model after each turn and each swap. Leaders fail at
-// random steps, and their commands arrive late or twice.
+// TestRandomHistories compares a topic with the model after each turn and each swap. Leaders fail
+// at random steps, and their commands arrive late or twice.
 func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// mergedBytesMax limits the uncompressed size of a batch whose records come from several batches.
+	// mergedBytesMax limits the uncompressed size of a batch whose records come from several
+	// batches.
 	mergedBytesMax = 64 << 10
 	// compressedBytesMax limits it if they all come from one compressed batch. They then stay
 	// together, because smaller batches would not compress as well as they did.

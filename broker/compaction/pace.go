@@ -11,8 +11,8 @@ const (
 	readDivisor = 16
 	// waitBytes is the cost after which reading pauses.
 	waitBytes = 64 << 10
-	// busyRestFactor is how many times as long as a step took the log is left to clients, if some of
-	// them are waiting for it.
+	// busyRestFactor is how many times as long as a step took the log is left to clients, if some
+	// of them are waiting for it.
 	busyRestFactor = 4
 )
 

@@ -49,7 +49,8 @@ func (p *pass) takeTurn(ctx context.Context) (needsMore bool, err error) {
 			return false, err
 		}
 	}
-	// A turn is at least as long as it took to build the key map, which the next may have to repeat.
+	// A turn is at least as long as it took to build the key map, which the next may have to
+	// repeat.
 	p.turnEnd = p.pace.spent + max(p.limits.turnBytes, p.pace.spent-began)
 	return p.visitSegments(ctx)
 }
@@ -70,8 +71,8 @@ func (p *pass) prepare(ctx context.Context) error {
 // errEnough ends a read early.
 var errEnough = errors.New("enough has been read")
 
-// mapKeys reads the uncleaned records before end into the key map. It returns the offset at which it
-// has stopped, which is lower if the map is full or about bytesMax have been read.
+// mapKeys reads the uncleaned records before end into the key map. It returns the offset at which
+// it has stopped, which is lower if the map is full or about bytesMax have been read.
 func (p *pass) mapKeys(ctx context.Context, end uint64, bytesMax int64) (uint64, error) {
 	from := min(max(p.view.Cleaned, p.view.Log.First()), end)
 	p.keys = newKeyMap(p.limits.keys)
@@ -101,7 +102,8 @@ func (p *pass) visitSegments(ctx context.Context) (needsMore bool, err error) {
 			return false, p.complete(ctx)
 		}
 		if p.isTurnOver() {
-			return true, p.change(ctx, command.ChangeCompaction{Action: command.CompactionAdvance, Offset: remaining[0].First})
+			advance := command.ChangeCompaction{Action: command.CompactionAdvance, Offset: remaining[0].First}
+			return true, p.change(ctx, advance)
 		}
 		isWorthwhile, err := p.isWorthRewriting(ctx, remaining)
 		if err != nil {
@@ -119,7 +121,8 @@ func (p *pass) visitSegments(ctx context.Context) (needsMore bool, err error) {
 
 func (p *pass) isTurnOver() bool { return p.pace.spent >= p.turnEnd }
 
-// segmentsFrom returns the segments from a boundary on that have offsets before the end of the pass.
+// segmentsFrom returns the segments from a boundary on that have offsets before the end of the
+// pass.
 func (p *pass) segmentsFrom(at uint64) []stream.Segment {
 	log := &p.view.Log
 	from, to := log.SealedBefore(at), log.SealedBefore(p.view.Pass.End)

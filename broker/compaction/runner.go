@@ -49,7 +49,8 @@ type limits struct {
 	stepBytes   int   // of one StepCompaction
 }
 
-// A step is much smaller than a batch of the pipeline, so that it never needs the window for itself.
+// A step is much smaller than a batch of the pipeline, so that it never needs the window for
+// itself.
 var defaultLimits = limits{keys: keysMax, mappedBytes: 1 << 30, turnBytes: 32 << 20, stepBytes: 64 << 10}
 
 // Runner compacts the partitions of all topics for one term of a leader. The virtual hosts take
@@ -65,8 +66,8 @@ type Runner struct {
 	queued    map[uint64]bool
 	retries   map[uint64]retry
 	scannedAt time.Time
-	// unfinished is the pass of the last turn, if that needs another. Its key map is used again if no
-	// other partition comes in between.
+	// unfinished is the pass of the last turn, if that needs another. Its key map is used again if
+	// no other partition comes in between.
 	unfinished *pass
 }
 

@@ -57,7 +57,8 @@ type queueFacts struct {
 	work       fsm.WorkView
 	readers    []broker.ConsumerName
 	partitions []stream.View
-	// awaitsCompaction is set for a topic that asks for compaction below the feature level that has it.
+	// awaitsCompaction is set for a topic that asks for compaction below the feature level that has
+	// it.
 	awaitsCompaction bool
 	// transactions has the oldest open transaction of each partition, or nil for it.
 	transactions []*openTransaction

@@ -53,7 +53,8 @@ func compactionOf(config content.Table) Compaction {
 }
 
 // CheckDirtyRatio returns the fault of a min.cleanable.dirty.ratio that is not from 0 to 1, or "".
-// Before feature level 6 any number was accepted, so a topic may have one. The default then applies.
+// Before feature level 6 any number was accepted, so a topic may have one. The default then
+// applies.
 func CheckDirtyRatio(config content.Table) (fault string) {
 	text, given := topicText(config, TopicDirtyRatio)
 	if _, ok := parseRatio(text); ok || !given {

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/triagemq/triagemq/broker/compaction"
+	"github.com/triagemq/triagemq/broker/internal/alarm"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -31,6 +33,15 @@ func (n compactionNode) ReadStaging(
 	ctx context.Context, serial uint64, want stream.Rewritten, visit func(*stream.Record) error,
 ) error {
 	return n.replica.streams.ReadStaging(ctx, serial, want, visit)
+}
+
+// DiskRoomBytes implements compaction.Node. It assumes that all nodes have the same threshold.
+func (n compactionNode) DiskRoomBytes() int64 {
+	var ceilingBytes, writtenBytes uint64
+	n.View(func(s *fsm.State) {
+		ceilingBytes, writtenBytes = s.Resources().StreamCeilingBytes, s.StreamBytesWritten()
+	})
+	return alarm.RoomBeforeAlarm(ceilingBytes, writtenBytes, n.cfg.DiskFreeLowBytes)
 }
 
 // IsBusy implements compaction.Node.

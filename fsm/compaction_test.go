@@ -262,6 +262,31 @@ func TestDirtyRatioAndSegmentAge(t *testing.T) {
 	d.expectTopic(topicChange("min.cleanable.dirty.ratio", "1.5"), TopicInvalidConfig)
 }
 
+func TestNearlyFullQuotaStartsAPass(t *testing.T) {
+	for _, c := range []struct {
+		quota       string
+		roomy, near int64
+	}{{command.QuotaMessages, 340, 330}, {command.QuotaBytes, 6000, 5000}} {
+		d := compactionDriver{newReplicatedDriver(t, feature.Level6)}
+		d.fill(30, "max.message.bytes", "100")
+		d.completePass(false)
+		d.expectBatch(batchOf(0, 1), 0, 300)
+		d.advance(quotaPauseMillis)
+		d.wantReply(&command.PutQuota{VHost: "/", Name: c.quota, Value: c.roomy}, OK)
+		d.wantPlan(false, 0, "")
+		d.wantReply(&command.PutQuota{VHost: "/", Name: c.quota, Value: c.near}, OK)
+		d.wantPlan(true, 0, "")
+		d.wantReply(d.change(command.CompactionSeal, 300), OK)
+		d.wantPlan(false, 301, "")
+
+		d.wantReply(d.change(command.CompactionBeginPass, 300), OK)
+		d.wantReply(d.change(command.CompactionComplete, 0), OK)
+		d.wantPlan(false, 0, "") // So little is uncleaned that it waits for the pause.
+		d.expectTopic(topicChange("min.cleanable.dirty.ratio", "0.01"), 0)
+		d.wantPlan(false, 301, "")
+	}
+}
+
 func TestHeldCompactionStopsSealing(t *testing.T) {
 	d := compactionDriver{newDriver(t)}
 	d.applyItems(command.AppendFeatureLevel(nil, feature.Level6))

@@ -27,6 +27,11 @@ const (
 	// uncleanedSegmentsMax stops that sealing while compaction is held. The number of segments
 	// would otherwise grow with time.
 	uncleanedSegmentsMax = 64
+
+	// A full quota refuses the records that would make a pass due. While a quota is nearly full, a
+	// pass therefore begins at a low ratio, or for any uncleaned record after a pause.
+	quotaDirtyRatio  = arguments.RatioOne / 20
+	quotaPauseMillis = 60_000
 )
 
 // CompactionView describes the compaction of one partition. It never changes, so any goroutine may
@@ -51,6 +56,8 @@ type CompactionView struct {
 	SealDue      bool   // the newest segment should be sealed
 	PassDue      bool   // a pass should begin or continue
 	CleanableEnd uint64 // the highest offset at which a pass may end; set if PassDue is
+
+	isNearQuota bool
 }
 
 // PassPercent returns the share of its offsets that the current pass has visited, or 0 if there is
@@ -118,6 +125,7 @@ func (s *State) viewCompaction(p *partition, nowMillis int64) CompactionView {
 	v := CompactionView{
 		VHost: p.queue.vhost.name, Topic: p.queue.name, Partition: p.number(),
 		Log: *log, Settings: *p.settings(), Compaction: log.Progress(),
+		isNearQuota: p.queue.vhost.isNearQuota(p.settings().Topic.BatchBytesMax()),
 	}
 	for segment := range log.Segments() {
 		if segment.Next > v.Cleaned {
@@ -134,6 +142,12 @@ func (s *State) viewCompaction(p *partition, nowMillis int64) CompactionView {
 	}
 	v.applyHold(s.holdOfAllCompaction(p))
 	return v
+}
+
+// isNearQuota reports whether less than a tenth of a storage quota is left, or less than a batch.
+func (v *vhost) isNearQuota(batchBytes int64) bool {
+	return exceedsQuota(v.quotas.Bytes, v.usage.Bytes, max(v.quotas.Bytes/10, batchBytes)) ||
+		exceedsQuota(v.quotas.Messages, v.usage.Messages, v.quotas.Messages/10+1)
 }
 
 // holdOfAllCompaction returns a hold that does not depend on the partition's records.
@@ -198,7 +212,19 @@ func (v *CompactionView) isDirty(end uint64, nowMillis int64) bool {
 			return true
 		}
 	}
-	return dirtyBytes > 0 && dirtyBytes*arguments.RatioOne >= totalBytes*settings.DirtyRatio
+	return dirtyBytes > 0 && dirtyBytes*arguments.RatioOne >= totalBytes*v.dirtyRatio(nowMillis)
+}
+
+// dirtyRatio returns the share of uncleaned bytes that starts a pass now.
+func (v *CompactionView) dirtyRatio(nowMillis int64) int64 {
+	ratio := v.Settings.Topic.Compaction.DirtyRatio
+	switch {
+	case !v.isNearQuota:
+		return ratio
+	case nowMillis-v.CleanedMillis >= quotaPauseMillis:
+		return 0
+	}
+	return min(ratio, quotaDirtyRatio)
 }
 
 // wantsSeal reports whether the newest segment is old enough to be sealed, and a pass would then be
@@ -206,6 +232,9 @@ func (v *CompactionView) isDirty(end uint64, nowMillis int64) bool {
 func (v *CompactionView) wantsSeal(nowMillis int64) bool {
 	settings, tail := &v.Settings.Topic.Compaction, &v.Log.Tail
 	ageMillis := max(min(settings.SegmentMillis, settings.LagMaxMillis), sealMillisMin)
+	if v.isNearQuota {
+		ageMillis = sealMillisMin
+	}
 	uncleaned := len(v.Log.Sealed) - v.Log.SealedBefore(v.Cleaned)
 	if tail.Bytes == 0 || nowMillis-tail.FirstMillis < ageMillis || uncleaned >= uncleanedSegmentsMax {
 		return false

@@ -36,10 +36,12 @@ type leader struct {
 	runner  *Runner
 
 	// intercept, if set, replaces the application of a proposed command.
-	intercept func(c command.Command) error
-	proposed  []command.Command
-	isBusy    bool
-	reply     *fsm.TopicReply // the last one
+	intercept     func(c command.Command) error
+	beforeRead    func() // if set, is called whenever a reader is opened
+	proposed      []command.Command
+	isBusy        bool
+	diskRoomBytes int64
+	reply         *fsm.TopicReply // the last one
 }
 
 var (
@@ -52,7 +54,7 @@ var (
 // and any uncleaned record starts a pass, unless the settings say otherwise.
 func onLeader(t *testing.T, settings []string, test func(*testing.T, *leader)) {
 	faketime.Test(t, func(t *testing.T) {
-		l := &leader{t: t, dir: t.TempDir(), index: 1}
+		l := &leader{t: t, dir: t.TempDir(), index: 1, diskRoomBytes: 1 << 40}
 		l.streams = segment.New(segment.Config{
 			Dir: l.dir, ReadBytes: 64 << 20, Logger: hclog.NewNullLogger(), Peers: noPeers{},
 			NameOf: func(uint64) (string, string) { return "/", "t" },
@@ -148,9 +150,13 @@ func (l *leader) check(err error) {
 func (l *leader) View(f func(*fsm.State)) { f(l.state) }
 func (l *leader) NowMillis() int64        { return time.Now().UnixMilli() }
 func (l *leader) IsBusy() bool            { return l.isBusy }
+func (l *leader) DiskRoomBytes() int64    { return l.diskRoomBytes }
 func (l *leader) MemoryShort() bool       { return false }
 
 func (l *leader) ReadStream(serial uint64, from stream.Position) (*segment.Reader, error) {
+	if l.beforeRead != nil {
+		l.beforeRead()
+	}
 	return l.streams.Read(serial, from)
 }
 

@@ -64,7 +64,8 @@ func (p *pass) read(ctx context.Context, from, to uint64, out *output, visit fun
 		switch {
 		case err != nil:
 			return readError(err)
-		case e == nil || e.Gap == cursor.Removed && e.End > p.view.Log.First():
+		// Deleted records do not matter to the key map, but two readings of a source must agree.
+		case e == nil || e.Gap == cursor.Removed && e.End > p.view.Log.First() && !p.isMapping:
 			return fmt.Errorf("%w: records have been deleted", errInterrupted)
 		}
 		p.pace.chargeRead(int64(messageCostBytes + len(e.Body)))

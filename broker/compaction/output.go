@@ -57,6 +57,16 @@ func (o *output) add(m *message) error {
 	return nil
 }
 
+// addWhole adds a batch without compressing it again.
+func (o *output) addWhole(stored *stream.Record) error {
+	if err := o.flush(); err != nil {
+		return err
+	}
+	record, batch := *stored, kafkabatch.Batch(stored.Body)
+	record.Body = batch.WithoutProducer()
+	return o.file.Add(&record, uint32(batch.Count()))
+}
+
 // sizeBytes estimates the size of the file, including the batch that is being merged.
 func (o *output) sizeBytes() int64 {
 	return o.file.Bytes() + int64(o.merger.SizeWith(new(kafkabatch.Record)))
@@ -67,6 +77,9 @@ func (o *output) fits(m *message) bool {
 	source, bytesMax := kafkabatch.Batch(m.stored.Body), o.batchBytesMax
 	if m.stored.Offset == o.firstSource && source.Codec() != kafkabatch.Uncompressed {
 		bytesMax = compressedBytesMax
+	}
+	if !o.merger.KeepsCodec(source.Codec()) {
+		return false // Another codec could make the records much larger.
 	}
 	samePeriod := m.stored.TimeMillis/mergePeriodMillis == o.merged.TimeMillis/mergePeriodMillis
 	return samePeriod && o.merger.SizeWith(&m.record) <= bytesMax && o.merger.Accepts(source, int64(m.offset), &m.record)

@@ -20,6 +20,7 @@ type pass struct {
 
 	keys          *keyMap // for the offsets from view.Cleaned to the end of the pass; nil until built
 	hasTombstones bool    // among those offsets
+	isMapping     bool    // keys is being built
 	turnEnd       int64   // the value of pace.spent at which the turn is over
 
 	surveyed   stream.SegmentID // the last segment that needsCleaning has read
@@ -52,7 +53,26 @@ func (p *pass) takeTurn(ctx context.Context) (needsMore bool, err error) {
 	// A turn is at least as long as it took to build the key map, which the next may have to
 	// repeat.
 	p.turnEnd = p.pace.spent + max(p.limits.turnBytes, p.pace.spent-began)
-	return p.visitSegments(ctx)
+	for {
+		needsMore, err = p.visitSegments(ctx)
+		if !errors.Is(err, errInterrupted) || !p.followRetention() {
+			return needsMore, err
+		}
+	}
+}
+
+// followRetention updates the view, and returns true, if the pass has only lost its oldest
+// segments. The key map is still valid then. A busy topic at its retention would otherwise never be
+// compacted.
+func (p *pass) followRetention() bool {
+	v, ok := p.describe(p.target.Stream)
+	pass := v.Pass
+	pass.At = p.view.Pass.At
+	if !ok || pass != p.view.Pass || v.Cleaned != p.view.Cleaned || v.Log.First() == p.view.Log.First() {
+		return false
+	}
+	p.target, p.view = targetOf(&v), v
+	return true
 }
 
 // prepare builds the key map, and begins the replicated pass unless it is in progress.
@@ -75,7 +95,8 @@ var errEnough = errors.New("enough has been read")
 // it has stopped, which is lower if the map is full or about bytesMax have been read.
 func (p *pass) mapKeys(ctx context.Context, end uint64, bytesMax int64) (uint64, error) {
 	from := min(max(p.view.Cleaned, p.view.Log.First()), end)
-	p.keys = newKeyMap(p.limits.keys)
+	p.keys, p.isMapping = newKeyMap(p.limits.keys), true
+	defer func() { p.isMapping = false }()
 	var readBytes int64
 	err := p.readMessages(ctx, from, end, func(m *message) error {
 		if readBytes >= bytesMax || m.replaces && !p.keys.put(m.key, m.offset) {

@@ -77,6 +77,84 @@ func TestBatchesKeepTheirCompression(t *testing.T) {
 	}
 }
 
+func TestCodecsAreNotMixedAndWholeBatchesAreCopied(t *testing.T) {
+	onLeader(t, nil, func(t *testing.T, l *leader) {
+		l.update(kafkabatch.Snappy, 0, 10)
+		l.update(kafkabatch.Zstd, 10, 20)
+		p := l.newProducer("p")
+		p.write(put("whole", strings.Repeat("v", mergedBytesMax/2)))
+		p.end(true)
+		l.update(kafkabatch.Gzip, 20, 30)
+		l.produce(kafkabatch.Gzip, put("a", strings.Repeat("v", mergedBytesMax)), put("a", "1"))
+		_, before := l.consume(0)
+		l.compact()
+		all, after := l.consume(0)
+		if len(all) != 32 || len(after) != 4 || after[0].Codec() != kafkabatch.Snappy || after[1].Codec() != kafkabatch.Zstd {
+			t.Fatalf("%d records remain in %d batches; the failure is %q", len(all), len(after), l.view().Failure)
+		}
+		const head = kafkabatch.HeaderBytes
+		if whole := after[2]; !bytes.Equal(whole[head:], before[2][head:]) || whole.Transactional() || whole.ProducerID() != -1 {
+			t.Errorf("the whole batch has become %x", whole)
+		}
+	})
+}
+
+func TestRewriteStopsBeforeTheDiskAlarm(t *testing.T) {
+	onLeader(t, nil, func(t *testing.T, l *leader) {
+		l.update(plain, 0, 2000)
+		l.update(plain, 0, 10)
+		l.diskRoomBytes = 200 << 10
+		l.compact()
+		if v := l.view(); v.Hold != fsm.CompactionHeldByFailure || !strings.Contains(v.Failure, "disk space") || v.HasStaging() {
+			t.Fatalf("got the hold %q and %+v", v.Hold, v.Compaction)
+		}
+		attempts := len(l.proposed)
+		l.mustApply(&command.ConfigureTopic{Ref: session, Name: "t", Config: configOf("cleanup.policy", "delete")})
+		l.takeTurn()
+		l.mustApply(&command.ConfigureTopic{Ref: session, Name: "t", Config: configOf("cleanup.policy", "compact")})
+		if l.takeTurn(); len(l.proposed) != attempts {
+			t.Error("a partition that was not due for a moment has lost its delay")
+		}
+		l.diskRoomBytes = 400 << 10
+		l.compact()
+		if log := l.view().Log; log.Messages() != 2000 {
+			t.Errorf("%d messages remain", log.Messages())
+		}
+	})
+}
+
+// Retention drops the oldest segment while the keys are mapped, and while each of the first
+// segments is being rewritten.
+func TestPassFollowsRetention(t *testing.T) {
+	onLeader(t, []string{"cleanup.policy", "compact,delete", "segment.bytes", "4096"}, func(t *testing.T, l *leader) {
+		for range 10 {
+			l.update(plain, 0, 40)
+		}
+		drops := 0
+		drop := func() {
+			drops++
+			before := command.RecordsBefore{Topic: "t", Offset: int64(l.view().Log.Sealed[0].Next)}
+			l.mustApply(&command.DeleteRecords{Ref: session, Partitions: []command.RecordsBefore{before}})
+		}
+		l.beforeRead = func() {
+			if drops == 0 {
+				drop()
+			}
+		}
+		l.intercept = func(c command.Command) error {
+			if _, isStep := c.(*command.StepCompaction); isStep && drops < 4 {
+				drop()
+			}
+			return l.apply(c)
+		}
+		time.Sleep(time.Second)
+		l.takeTurn()
+		if v := l.view(); drops != 4 || v.Cleaned != 400 || v.Log.Messages() != 40 {
+			t.Errorf("after %d drops and one turn, %d messages remain: %+v", drops, v.Log.Messages(), v.Compaction)
+		}
+	})
+}
+
 func TestLargeRecordsAreSentInSmallSteps(t *testing.T) {
 	onLeader(t, []string{"max.message.bytes", "17000000"}, func(t *testing.T, l *leader) {
 		large := strings.Repeat("x", kafkabatch.RecordsBytesMax-20)

@@ -2,10 +2,12 @@ package compaction
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/triagemq/triagemq/broker/cursor"
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/stream"
 )
@@ -63,6 +65,9 @@ func (p *pass) stage(ctx context.Context, segments []stream.Segment) (done strea
 
 func (p *pass) copyRemaining(ctx context.Context, s stream.Segment, out *output) error {
 	return p.read(ctx, s.First, s.Next, out, func(e *cursor.Entry) error {
+		if p.staysWhole(ctx, e) {
+			return out.addWhole(&e.Record)
+		}
 		return p.expand(ctx, e, func(m *message) error {
 			if p.isObsolete(m) {
 				return nil
@@ -72,9 +77,37 @@ func (p *pass) copyRemaining(ctx context.Context, s stream.Segment, out *output)
 	})
 }
 
+// staysWhole reports whether an entry is a compressed batch that loses no record, and is too large
+// to gain from merging. Its producer may have compressed it better than the leader would.
+func (p *pass) staysWhole(ctx context.Context, e *cursor.Entry) bool {
+	if e.Gap != cursor.NoGap || !e.IsBatch() || e.Offset < p.view.Log.First() {
+		return false
+	}
+	if kafkabatch.Batch(e.Body).Codec() == kafkabatch.Uncompressed {
+		return false
+	}
+	var sizeBytes int64
+	err := p.expand(ctx, e, func(m *message) error {
+		sizeBytes += m.sizeBytes
+		if p.isObsolete(m) {
+			return errEnough
+		}
+		return nil
+	})
+	return err == nil && sizeBytes >= mergedBytesMax/2 // The caller meets any other error again.
+}
+
+// errNoDiskRoom ends a rewrite before it raises the disk alarm, which would block all publishers.
+// The size of a rewritten segment is not known earlier, and is often far below that of its sources.
+var errNoDiskRoom = errors.New("a node does not have enough free disk space for the rewritten segment")
+
 // send proposes the bytes that are pending in out, one step at a time.
 func (p *pass) send(ctx context.Context, out *output) error {
 	for data := range slices.Chunk(out.file.Take(), p.limits.stepBytes) {
+		// The log has a second copy of the staged bytes, which the room may not reflect yet.
+		if p.node.DiskRoomBytes() < int64(out.sentBytes)+2*int64(len(data)) {
+			return errNoDiskRoom
+		}
 		began := time.Now()
 		err := p.propose(ctx, func(ref command.Ref) command.Command {
 			return &command.StepCompaction{Ref: ref, CompactionTarget: p.target, Position: out.sentBytes, Data: data}

@@ -28,6 +28,8 @@ type Node interface {
 	Propose(ctx context.Context, build func(command.Ref) command.Command) error
 	// IsBusy reports whether the commands of clients are waiting for the log.
 	IsBusy() bool
+	// DiskRoomBytes returns how much the fullest node can store before its disk alarm is near.
+	DiskRoomBytes() int64
 	// MemoryShort reports whether the node cannot spare the memory for a key map.
 	MemoryShort() bool
 }
@@ -131,7 +133,10 @@ func (r *Runner) scan() {
 		}
 		t.waiting, r.queued[name.Serial] = append(t.waiting, name.Serial), true
 	}
-	maps.DeleteFunc(r.retries, func(serial uint64, _ retry) bool { return !isDue[serial] })
+	// A partition that is held for a moment, as by an alarm, must not lose its delay.
+	maps.DeleteFunc(r.retries, func(serial uint64, last retry) bool {
+		return !isDue[serial] && r.scannedAt.Sub(last.at) > retryDelayMax
+	})
 }
 
 // serveNext gives a turn to the first partition of the first virtual host.

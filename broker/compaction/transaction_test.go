@@ -27,7 +27,7 @@ func (l *leader) newProducer(id string) *producer {
 
 func (p *producer) write(entries ...kafkabatch.Entry) {
 	const attributesAt, transactionalBit, producerAt = 22, 1 << 4, 43
-	b := topicBatch("t", encodeBatch(plain, entries))
+	b := topicBatch("t", encodeBatch(kafkabatch.Gzip, entries))
 	b.Data[attributesAt] |= transactionalBit
 	binary.BigEndian.PutUint64(b.Data[producerAt:], uint64(p.request.ProducerID))
 	b.ProducerID, b.ProducerEpoch, b.Sequence = p.request.ProducerID, p.request.Epoch, p.sequence

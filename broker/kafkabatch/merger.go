@@ -41,6 +41,12 @@ func (m *Merger) Accepts(source Batch, offset int64, r *Record) bool {
 	return !m.appendTime || r.TimestampMillis == m.head.baseTimestamp
 }
 
+// KeepsCodec reports whether records from a batch with a codec would be compressed at least as they
+// were, if they were added now.
+func (m *Merger) KeepsCodec(codec Codec) bool {
+	return codec == Uncompressed || m.codec == Uncompressed || codec == m.codec
+}
+
 // Add adds a record that Accepts allows. Offsets must ascend.
 func (m *Merger) Add(source Batch, offset int64, r *Record) {
 	h := &m.head
@@ -92,6 +98,17 @@ func (m *Merger) Finish() (b Batch, offsets int32, err error) {
 		m.records = nil
 	}
 	return b, offsets, nil
+}
+
+// WithoutProducer returns a copy of the batch that has no producer, and belongs to no transaction.
+func (b Batch) WithoutProducer() Batch {
+	c := Batch(piecewise.Append(nil, b))
+	binary.BigEndian.PutUint16(c[attributesAt:], b.attributes()&^flagTransactional)
+	for i := producerIDAt; i < countAt; i++ {
+		c[i] = 0xff
+	}
+	c.updateChecksum()
+	return c
 }
 
 // HasAppendTime reports whether the broker has set the timestamps of the records.

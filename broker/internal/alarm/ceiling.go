@@ -1,5 +1,7 @@
 package alarm
 
+import "math"
+
 // The disk alarm takes a moment to reach the log, and one log entry can append hundreds of MiB to
 // streams. Each node therefore also reports a stream ceiling, which is the value of the replicated
 // count of stream bytes at which only a reserve of its disk would be left. The ceiling is valid
@@ -43,6 +45,15 @@ func (m *Monitor) streamCeiling(streams Streams, s *Sample, liveBytes int64) uin
 		roomBytes /= 2
 	}
 	return max(streams.WrittenBytes+uint64(roomBytes), 1)
+}
+
+// RoomBeforeAlarm returns how much streams can grow before a disk alarm, which comes before the
+// ceiling. The result is math.MaxInt64 if there is no ceiling, and can be negative.
+func RoomBeforeAlarm(ceilingBytes, writtenBytes uint64, diskFreeLowBytes int64) int64 {
+	if ceilingBytes == 0 {
+		return math.MaxInt64
+	}
+	return int64(ceilingBytes) - int64(writtenBytes) - diskFreeLowBytes/100*(100-reservePercent)
 }
 
 // nextCeiling returns the ceiling that the log should have. It differs from logged only if that

@@ -132,3 +132,12 @@ func TestNextResources(t *testing.T) {
 		check(Resources{0, 70 * mib}, true, Resources{})
 	})
 }
+
+func TestRoomBeforeAlarm(t *testing.T) {
+	if got := RoomBeforeAlarm(5000, 1000, 400); got != 3900 {
+		t.Errorf("the room is %d bytes, want 3900", got)
+	}
+	if got := RoomBeforeAlarm(0, 1000, 400); got < 1<<62 {
+		t.Errorf("without a ceiling, the room is %d bytes", got)
+	}
+}

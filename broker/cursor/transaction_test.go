@@ -142,3 +142,31 @@ func TestRecordsBeforeTheStartTimeAreEarly(t *testing.T) {
 	p.appendMessage()
 	p.wantRest(later, "Em")
 }
+
+func TestCursorNamesTheTransactionOfAMessage(t *testing.T) {
+	p := newPartition(t)
+	p.appendMessage()
+	p.appendBatch(7, 2)
+	p.appendMessage()
+	p.end(7, false)
+	c := p.cursorAt(0, Options{})
+	for _, offset := range []uint64{1, 2, 3, 0} {
+		_, err := c.Read(t.Context(), stream.Position{Offset: offset})
+		p.must(err)
+		producerID, ok := c.Transaction()
+		if ok != (p.slots[offset].producerID != 0) || ok && producerID != 7 {
+			t.Errorf("at offset %d, Transaction() = %d, %t", offset, producerID, ok)
+		}
+	}
+}
+
+func TestEachGapIsALossOrVacantOrEarly(t *testing.T) {
+	for gap, want := range map[Gap][2]bool{
+		NoGap: {}, Early: {}, Removed: {true, false}, Lost: {true, false},
+		Compacted: {false, true}, Marker: {false, true}, Aborted: {false, true},
+	} {
+		if got := [2]bool{gap.IsLoss(), gap.IsVacant()}; got != want {
+			t.Errorf("gap %d is a loss and is vacant: %v, want %v", gap, got, want)
+		}
+	}
+}

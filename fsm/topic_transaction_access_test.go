@@ -185,3 +185,29 @@ func TestPartitionsOfATransactionCountTowardTheMetadataQuota(t *testing.T) {
 	d.expectRefusal(p.joining(1), TopicPolicyViolation, command.QuotaMetadataBytes)
 	p.end(true)
 }
+
+func TestIdleIDsMakeRoomInTheMetadataQuota(t *testing.T) {
+	d := newLevel6Driver(t)
+	d.expectTopic(topicCreation("t", 2), 0)
+	ann, former, bob := d.openAs("ann", ".*", 2), d.openAs("former", ".*", 3), d.openAs("bob", ".*", 4)
+	p := d.transactorOn(ann, "oldest")
+	d.transactorOn(bob, "of bob")
+	d.nowMillis++
+	for i := range 100 { // These exceed the reserve.
+		d.transactorOn(former, fmt.Sprint(i))
+	}
+	d.apply(&command.DeleteUser{Name: "former"})
+	d.nowMillis += transaction.EvictMillis
+	count := func() int { return len(slices.Collect(d.state.Transactions("/"))) }
+	d.setQuota(command.QuotaMetadataBytes, 200<<10)
+	d.transactorOn(d.openAs("eve", ".*", 5), "new")
+	if count() != 101 {
+		t.Errorf("there are %d IDs, want a new one instead of two orphaned ones", count())
+	}
+	d.setQuota(command.QuotaMetadataBytes, 1)
+	p.write(0, 0)
+	if !d.state.HasTransactionalID("/", "of bob") || count() > 85 {
+		t.Errorf("there are %d IDs, want as many as fit the reserve, and that of bob", count())
+	}
+	d.check()
+}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -28,9 +29,10 @@ type transactor struct {
 	sequences   [PartitionsMax]uint32
 }
 
+// initOf returns the request of a producer that has just started, and so has a new connection.
 func initOf(id string) *command.InitTransactions {
 	return &command.InitTransactions{
-		Ref: driverSession, TransactionalID: id, TimeoutMillis: transactionTimeoutMillis,
+		Ref: driverSession, TransactionalID: id, ConnectedAt: math.MaxUint64, TimeoutMillis: transactionTimeoutMillis,
 		ProducerEpoch: command.ProducerEpoch{ProducerID: command.NoProducer},
 	}
 }

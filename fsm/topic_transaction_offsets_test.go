@@ -84,13 +84,22 @@ func TestOthersWaitForStagedOffsets(t *testing.T) {
 	p.expectGroup(p.staging(0, 2), group.InconsistentProtocol)
 }
 
-func TestMemberMayCommitBesideAStagedOffset(t *testing.T) {
+func TestOffsetThatWasSentLastWins(t *testing.T) {
 	p := newTransactionDriver(t).newTransactor("id")
 	p.activateGroup()
 	p.stage(0, 1)
 	commit := groupCommitOf(0, 5)
 	commit.MemberID, commit.Generation = "a", 1
 	p.expectGroup(commit, group.OK)
+	p.end(true)
+	p.expectFetched(0, 5)
+
+	later := p.newTransactor("later")
+	p.stage(0, 6)
+	later.stage(0, 7)
+	later.end(true)
+	p.end(true)
+	p.expectFetched(0, 7)
 }
 
 func TestGroupWithStagedOffsetsDoesNotExpire(t *testing.T) {
@@ -143,6 +152,11 @@ func TestStagedOffsetReservesItsMemory(t *testing.T) {
 	d.expectGroup(large(0), group.OK) // It replaces an offset of the same size.
 	p.end(true)
 	d.expectFetched(fitting-1, 1)
+
+	// One transaction at a time can still move an offset that exists.
+	d.expectGroup(large(0), group.OK)
+	p = d.newTransactor("other")
+	d.expectGroup(large(0), group.InvalidCommitSize)
 	d.check()
 }
 

@@ -130,6 +130,9 @@ func TestTransactionRefusals(t *testing.T) {
 				if _, isBatch := request.(*command.AppendBatches); isBatch && want == TransactionFenced {
 					want = TopicStaleProducerEpoch
 				}
+				if end, isEnd := request.(*command.EndTransaction); isEnd && end.Commit {
+					want = TransactionFenced // The other error would imply that the commit has failed.
+				}
 				d.expectRefusal(request, want, c.text)
 			}
 			d.expectStable("0/1 0/0")
@@ -337,6 +340,46 @@ func TestDelayedRequestsDoNotReachTheNextTransaction(t *testing.T) {
 	p.expectTransactionState("id", TransactionCommitted)
 }
 
+func TestDelayedInitDoesNotFenceItsOwnProducer(t *testing.T) {
+	d := newTransactionDriver(t)
+	stuck := initOf("id")
+	stuck.ConnectedAt = d.index
+	d.apply(&command.OpenSession{Ref: sessionRef(2), VHost: "/"})
+	p := d.transactorOn(sessionRef(2), "id")
+	p.write(0, 0)
+	p.end(true)
+	p.write(0, 2)
+	d.expectCode(stuck, Conflict, "may be outdated")
+	d.expectStable("2/3 0/0")
+	stuck.ConnectedAt = d.index // A new instance gets through once it has reconnected.
+	d.expectTopic(stuck, 0)
+}
+
+func TestAbandonedOffsetsDoNotReachTheNextTransaction(t *testing.T) {
+	p := newTransactionDriver(t).newOldTransactor("id")
+	offsets := p.zombie()
+	offsets.reconnect(2)
+	p.expectTopic(p.joiningGroup("g"), 0)
+	p.expectGroup(offsets.staging(0, 1), group.OK)
+	p.end(false)
+	// Those offsets had arrived, so the abort has not cost the producer its connection.
+	p.expectTopic(p.joiningGroup("g"), 0)
+	p.expectGroup(offsets.staging(0, 1), group.OK)
+
+	p.expectTopic(p.joiningGroup("g"), 0)
+	stuck := offsets.staging(0, 2)
+	p.end(false)
+	p.expectTopic(p.joiningGroup("g"), 0)
+	for i := range 7 {
+		p.expectTopic(p.joiningGroup(fmt.Sprint(i)), 0)
+	}
+	p.expectCode(stuck, Conflict, "may be outdated")
+	p.expectTopic(p.joiningGroup("ninth"), 0)
+	p.expectCode(stuck, Conflict, "may be outdated")
+	offsets.reconnect(3)
+	p.expectGroup(offsets.staging(0, 1), group.OK)
+}
+
 func TestDelayedEndOfKIP890DoesNotEndTheNextTransaction(t *testing.T) {
 	p := newTransactionDriver(t).newTransactor("id")
 	p.write(0, 0)
@@ -396,7 +439,7 @@ func TestOperatorAbortsATransaction(t *testing.T) {
 	forget := &command.AbortTransaction{VHost: "/", TransactionalID: "id", Forget: true}
 	p.expectCode(forget, OK, "")
 	p.expectStable("4/4[0 2] 0/0")
-	p.expectRefusal(p.ending(true), TransactionUnknownProducer, "never initialized")
+	p.expectRefusal(p.ending(true), TransactionFenced, "never initialized")
 	p.newTransactor("id")
 	p.expectCode(forget, OK, "")
 }
@@ -476,7 +519,7 @@ func TestRefoundAbortsTransactionsAndRetiresProducers(t *testing.T) {
 	d.expectStable("2/2[0] 0/0")
 	d.expectFetched(0, -1)
 	// The old cluster may have committed that transaction, and the producer may be in another one.
-	d.expectRefusal(p.ending(true), TransactionUnknownProducer, "does not have")
+	d.expectRefusal(p.ending(true), TransactionFenced, "does not have")
 	p.Epoch += 5
 	d.expectRefusal(p.appending(0), TransactionUnknownProducer, "does not have")
 	retired := p.ProducerID

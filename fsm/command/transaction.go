@@ -53,7 +53,8 @@ type InitTransactions struct {
 	Request         uint64
 	TransactionalID string
 	ProducerEpoch
-	TimeoutMillis int64 // of the producer's transactions
+	ConnectedAt   uint64 // see TransactionRequest
+	TimeoutMillis int64  // of the producer's transactions
 }
 
 // RequestNumber implements Request.
@@ -74,6 +75,7 @@ func (c *InitTransactions) fields(f codec) codec {
 	f.uint64(&c.Request)
 	f.short(&c.TransactionalID)
 	c.ProducerEpoch.fields(&f)
+	f.uint64(&c.ConnectedAt)
 	f.int64(&c.TimeoutMillis)
 	return f
 }

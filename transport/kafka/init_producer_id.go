@@ -34,7 +34,7 @@ func (c *call) initTransactions(request *kmsg.InitProducerIDRequest, response *k
 		return &command.InitTransactions{
 			Ref: ref, Request: number, TransactionalID: *request.TransactionalID,
 			ProducerEpoch: command.ProducerEpoch{ProducerID: request.ProducerID, Epoch: uint16(request.ProducerEpoch)},
-			TimeoutMillis: int64(request.TransactionTimeoutMillis),
+			ConnectedAt:   c.conn.connectedAt, TimeoutMillis: int64(request.TransactionTimeoutMillis),
 		}
 	})
 	response.ErrorCode = code

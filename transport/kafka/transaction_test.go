@@ -157,6 +157,7 @@ func TestFranzGoIsFenced(t *testing.T) {
 		topic, zombie := f.recordTopic(1), f.client(options...)
 		f.must(zombie.BeginTransaction())
 		f.must(zombie.ProduceSync(f.ctx, &kgo.Record{Topic: "t"}).FirstErr())
+		topic.rawClient = f.dial() // A producer that starts has a new connection.
 		topic.transactor("id")
 		if err := zombie.EndTransaction(f.ctx, kgo.TryCommit); err != kerr.ProducerFenced {
 			t.Errorf("the commit has the error %v, want %v", err, kerr.ProducerFenced)
@@ -217,6 +218,7 @@ func TestStableFetchWaitsForStagedOffsets(t *testing.T) {
 func TestDelayedRequestsCloseTheirConnection(t *testing.T) {
 	for name, late := range map[string]func(*rawTransactor) kmsg.Request{
 		"EndTxn":             func(p *rawTransactor) kmsg.Request { return p.endRequest(true) },
+		"InitProducerID":     func(p *rawTransactor) kmsg.Request { return initRequest("id") },
 		"AddPartitionsToTxn": func(p *rawTransactor) kmsg.Request { return p.addRequest("t", 1) },
 		"TxnOffsetCommit":    func(p *rawTransactor) kmsg.Request { return p.stageRequest(1) },
 	} {
@@ -229,6 +231,9 @@ func TestDelayedRequestsCloseTheirConnection(t *testing.T) {
 
 		p := first.on(f.dial())
 		wantCode(t, "the retry", p.end(1, true), nil)
+		if name == "InitProducerID" {
+			p = p.transactor("id")
+		}
 		p.begin()
 		wantCode(t, "AddOffsetsToTxn", p.addGroup(0, "g"), nil)
 		wantCode(t, "TxnOffsetCommit", p.stage(1, p.stageRequest(2)), nil)

@@ -23,6 +23,9 @@ type Offset struct {
 	command.GroupOffset // exactly as committed
 	Group               *Group
 	partition           Partition
+	// serial is compared with StagedOffset.Serial. It is 0 for a plain commit while no offset was
+	// staged.
+	serial uint64
 }
 
 func (o *Offset) stored() StoredOffset {
@@ -94,10 +97,15 @@ func (t *Table) commitOffset(p *auth.Rights, name string, c *command.GroupOffset
 		growth -= stored.Committed.sizeBytes()
 	}
 	g, code := t.prepareOffset(p.VHost, name, q, growth)
-	if code == group.OK {
-		t.storeOffset(g, q, c)
+	if code != group.OK {
+		return code
 	}
-	return code
+	var serial uint64
+	if g.staged.has(c.GroupPartition) {
+		serial = t.env.NextSerial()
+	}
+	t.storeOffset(g, q, c, serial)
+	return group.OK
 }
 
 // prepareOffset checks that a group can have an offset on a partition that takes growthBytes more
@@ -120,7 +128,7 @@ func (t *Table) prepareOffset(vhost, name string, q Partition, growthBytes int) 
 }
 
 // storeOffset stores an offset that has passed prepareOffset.
-func (t *Table) storeOffset(g *Group, q Partition, c *command.GroupOffset) {
+func (t *Table) storeOffset(g *Group, q Partition, c *command.GroupOffset, serial uint64) {
 	stored, _ := q.StoredOffset(g.Name)
 	o := stored.Committed
 	t.host.StoreOffset(q, g.Name, uint64(max(c.Offset, 0)))
@@ -130,6 +138,7 @@ func (t *Table) storeOffset(g *Group, q Partition, c *command.GroupOffset) {
 		o = &Offset{GroupOffset: *c, Group: g, partition: q}
 		t.addOffset(o)
 	}
+	o.serial = serial
 	t.setOffset(o, c.Offset, c.LeaderEpoch, c.Metadata)
 }
 

@@ -16,6 +16,9 @@ const (
 	fieldFirstTopic record.Tag = 2
 )
 
+// fieldOffsetSerial is the optional field of an offset from feature level 6 on.
+const fieldOffsetSerial record.Tag = 1
+
 // GroupObjects returns the groups, sorted by virtual host and name.
 func (t *Table) GroupObjects() []kernel.Object { return kernel.AsObjects(t.groups) }
 
@@ -94,7 +97,8 @@ func encodeMember(dst []byte, m *group.Member) []byte {
 func (o *Offset) Encode(dst []byte) []byte {
 	dst = record.PutText(record.PutText(append(dst, record.KindGroupOffset), o.Group.VHost), o.Group.Name)
 	dst = record.PutUint(record.PutText(dst, o.Topic), uint64(o.Partition))
-	return record.PutText(record.PutInt(record.PutInt(dst, o.Offset), o.LeaderEpoch), o.Metadata)
+	dst = record.PutText(record.PutInt(record.PutInt(dst, o.Offset), o.LeaderEpoch), o.Metadata)
+	return record.PutUintField(dst, fieldOffsetSerial, o.serial)
 }
 
 // RestoreGroup reads a group from a snapshot.
@@ -142,6 +146,7 @@ func (t *Table) RestoreOffset(r *record.Reader) {
 	o := &Offset{Group: t.groups.Named(r.Text(), r.Text())}
 	o.Topic, o.Partition = r.Text(), r.Uint32()
 	o.Offset, o.LeaderEpoch, o.Metadata = r.Int(), r.Int(), r.Text()
+	o.serial = r.UintField(fieldOffsetSerial)
 	if r.Err == nil && o.Group != nil {
 		o.partition = findPartition(o.Group.vhost, o.GroupPartition)
 	}

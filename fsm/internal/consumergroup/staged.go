@@ -17,6 +17,7 @@ import (
 type StagedOffset struct {
 	command.GroupOffset
 	Group     *Group
+	Serial    uint64 // orders it among the other offsets for its group and partition
 	partition Partition
 }
 
@@ -61,8 +62,13 @@ func (t *Table) Stage(p *auth.Rights, name string, c *command.GroupOffset, repla
 		return nil, code
 	}
 	growth := offsetSize(name, c.Metadata)
-	if replaced != nil {
+	switch stored, _ := q.StoredOffset(name); {
+	case replaced != nil:
 		growth -= replaced.sizeBytes()
+	case stored.Committed != nil && !stored.Committed.Group.staged.has(c.GroupPartition):
+		// Running applications must be able to commit at the limit. Only one transaction gets this
+		// allowance, so the offsets take at most twice their limit.
+		growth -= stored.Committed.sizeBytes()
 	}
 	g, code := t.prepareOffset(p.VHost, name, q, growth)
 	if code != group.OK {
@@ -71,11 +77,11 @@ func (t *Table) Stage(p *auth.Rights, name string, c *command.GroupOffset, repla
 	if replaced != nil {
 		t.Unstage(replaced)
 	}
-	return t.reserve(g, q, c), group.OK
+	return t.reserve(g, q, c, t.env.NextSerial()), group.OK
 }
 
 // RestoreStaged is Stage for an offset from a snapshot. It returns nil for an invalid reference.
-func (t *Table) RestoreStaged(vhost, name string, c *command.GroupOffset) *StagedOffset {
+func (t *Table) RestoreStaged(vhost, name string, c *command.GroupOffset, serial uint64) *StagedOffset {
 	g := t.groups.Named(vhost, name)
 	if g == nil {
 		return nil
@@ -87,11 +93,11 @@ func (t *Table) RestoreStaged(vhost, name string, c *command.GroupOffset) *Stage
 	if stored, _ := q.StoredOffset(name); stored.HasConsumers {
 		return nil
 	}
-	return t.reserve(g, q, c)
+	return t.reserve(g, q, c, serial)
 }
 
-func (t *Table) reserve(g *Group, q Partition, c *command.GroupOffset) *StagedOffset {
-	o := &StagedOffset{GroupOffset: *c, Group: g, partition: q}
+func (t *Table) reserve(g *Group, q Partition, c *command.GroupOffset, serial uint64) *StagedOffset {
+	o := &StagedOffset{GroupOffset: *c, Group: g, Serial: serial, partition: q}
 	o.Topic = q.TopicName() // The offsets of a topic share one string.
 	t.countStaged(o, 1)
 	return o
@@ -103,11 +109,14 @@ func (t *Table) Unstage(o *StagedOffset) {
 	t.countStaged(o, -1)
 }
 
-// CommitStaged stores a staged offset in the room that it has reserved.
+// CommitStaged stores a staged offset in the room that it has reserved. As in Kafka, it does not
+// replace an offset that was sent after it.
 func (t *Table) CommitStaged(o *StagedOffset) {
 	t.env.Work += WorkOffset
 	t.countStaged(o, -1)
-	t.storeOffset(o.Group, o.partition, &o.GroupOffset)
+	if stored, _ := o.partition.StoredOffset(o.Group.Name); stored.Committed == nil || stored.Committed.serial < o.Serial {
+		t.storeOffset(o.Group, o.partition, &o.GroupOffset, o.Serial)
+	}
 }
 
 // countStaged adds a staged offset to the totals if sign is 1, and subtracts it if sign is -1.

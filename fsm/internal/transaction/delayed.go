@@ -1,6 +1,11 @@
 package transaction
 
-import "github.com/triagemq/triagemq/fsm/internal/kernel"
+import (
+	"hash/crc32"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+)
 
 // In the old protocol, all transactions of a producer have the same epoch. This could happen:
 //
@@ -13,7 +18,7 @@ import "github.com/triagemq/triagemq/fsm/internal/kernel"
 // node closes a refused connection, so a client that was still using it tries again on a new one.
 //
 // Clients send offsets to the coordinator of their group, and the other requests to that of their
-// transaction, so the two kinds are tracked separately.
+// transaction, so each group is tracked separately.
 
 // lastRequest identifies the latest request of one kind. The zero value accepts any connection.
 type lastRequest struct {
@@ -29,4 +34,48 @@ func (l *lastRequest) advance(from Caller, connectedAt uint64) *kernel.Refusal {
 	}
 	*l = lastRequest{session: from.Session, index: from.Entry}
 	return nil
+}
+
+// stagesMax is the number of groups for which an ID remembers the latest StageOffsets.
+const stagesMax = 8
+
+// lastStage is the latest StageOffsets for one group.
+type lastStage struct {
+	lastRequest
+	groupHash uint32 // A collision costs only a reconnect.
+	isAwaited bool   // the producer has announced another one with a JoinTransaction
+}
+
+// stageOf returns the entry of a group, and makes it the most recently used one.
+func (id *ID) stageOf(groupName string) *lastStage {
+	entry := lastStage{groupHash: crc32.ChecksumIEEE([]byte(groupName))}
+	at := slices.IndexFunc(id.stages, func(s lastStage) bool { return s.groupHash == entry.groupHash })
+	switch {
+	case at >= 0:
+		entry = id.stages[at]
+		id.stages = slices.Delete(id.stages, at, at+1)
+	case len(id.stages) == stagesMax:
+		id.stages = slices.Delete(id.stages, 0, 1)
+	}
+	id.stages = append(id.stages, entry)
+	return &id.stages[len(id.stages)-1]
+}
+
+func (s *lastStage) advance(from Caller, connectedAt uint64) *kernel.Refusal {
+	r := s.lastRequest.advance(from, connectedAt)
+	if r == nil {
+		s.isAwaited = false
+	}
+	return r
+}
+
+// abandonAwaitedStages is called when the producer ends a transaction. Offsets that it has
+// announced and that have not arrived may be stuck on any connection, even on the
+// one that it used last.
+func (id *ID) abandonAwaitedStages(from Caller) {
+	for i := range id.stages {
+		if s := &id.stages[i]; s.isAwaited {
+			s.lastRequest, s.isAwaited = lastRequest{index: from.Entry}, false
+		}
+	}
 }

@@ -48,10 +48,10 @@ type ID struct {
 	state         State
 	changedMillis int64 // when the state last changed; for an open transaction, its start
 
-	// These fields protect an epoch from delayed requests (see delayed.go).
+	// These fields expose delayed requests (see delayed.go). A new epoch clears the last two.
+	lastInit    lastRequest // the InitTransactions of a producer that has just started
 	lastControl lastRequest // JoinTransaction or EndTransaction
-	lastStage   lastRequest // StageOffsets
-	lastGroup   string      // the group of lastStage
+	stages      []lastStage // least recently used first
 
 	// These lists are empty unless a transaction is open.
 	partitions []*member                     // sorted by topic and partition
@@ -101,7 +101,7 @@ func (t *Table) raiseEpoch(id *ID, previous command.ProducerEpoch) {
 
 func (t *Table) setProducer(id *ID, producer, previous command.ProducerEpoch) {
 	id.producer, id.previous = producer, previous
-	id.lastControl, id.lastStage, id.lastGroup = lastRequest{}, lastRequest{}, ""
+	id.lastControl, id.stages = lastRequest{}, nil
 	t.env.MarkDirty(id)
 }
 

@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 )
@@ -13,8 +14,8 @@ const (
 	TimeoutMillisMax = min(15*60*1000, kafkaproducer.EvictMillis)
 	// ExpiryMillis is how long an ID stays without a transaction, as in Kafka.
 	ExpiryMillis = 7 * 24 * 3600 * 1000
-	// EvictMillis is the idle time after which an ID makes way for a new one of the same user, if
-	// there is no room. Flink, for example, uses a new ID for each checkpoint.
+	// EvictMillis is the idle time after which an ID makes way for its user's others, if there
+	// is no room. Flink, for example, uses a new ID for each checkpoint.
 	EvictMillis = 3600 * 1000
 )
 
@@ -34,7 +35,7 @@ const (
 )
 
 // These constants estimate memory, not counting the names of IDs and groups. That of an ID includes
-// the names of its owner and its last group.
+// the name of its owner.
 const (
 	idBytes     = 768
 	memberBytes = 128
@@ -91,35 +92,56 @@ func (t *Table) countMember(vhost, groupName string, sign int) {
 
 // makeRoomForID refuses a new ID if there is no room, and no idle one can make way for it.
 func (t *Table) makeRoomForID(from Caller, name string) *kernel.Refusal {
-	r := t.host.Meter(from.VHost).Check(kernel.Transactions, idMemory(name)).As(kernel.TopicPolicyViolation)
-	if count := t.CountIn(from.VHost); t.CountLimit().Room(t.env.Level, len(t.ids), count) <= 0 {
-		r = refuse(kernel.ResourceError, kernel.TopicPolicyViolation,
-			"vhost '%s' has %d transactional IDs, and has no room for another", from.VHost, count)
+	meter, owner := t.host.Meter(from.VHost), from.Actor()
+	isAtLimit := func() bool { return t.CountLimit().Room(t.env.Level, len(t.ids), t.CountIn(from.VHost)) <= 0 }
+	// Evicting two for one gives the room beyond the reserve back to queues and topics.
+	for range 2 {
+		if isAtLimit() || meter.ExceedsReserve(kernel.Transactions) {
+			t.evictIdle(from.VHost, owner, nil)
+		}
 	}
-	if r == nil {
-		return nil
+	if isAtLimit() {
+		return refuse(kernel.ResourceError, kernel.TopicPolicyViolation,
+			"vhost '%s' has %d transactional IDs, and has no room for another", from.VHost, t.CountIn(from.VHost))
 	}
-	idle := t.longestIdle(from)
-	if idle == nil {
-		return r
-	}
-	t.drop(idle)
-	return nil
+	return t.makeRoomInQuota(from.VHost, owner, nil, idMemory(name))
 }
 
-// longestIdle returns the caller's least recently used ID if it may be evicted, or nil.
-func (t *Table) longestIdle(from Caller) (idle *ID) {
-	owner, ids := from.Actor(), t.ids.In(from.VHost)
-	t.env.Work += kernel.WorkDestination * len(ids)
+// makeRoomInQuota evicts idle IDs other than keep until the metadata quota allows growthBytes.
+func (t *Table) makeRoomInQuota(vhost string, owner auth.Actor, keep *ID, growthBytes int) *kernel.Refusal {
+	const evictionsMax = 32 // Each visits all IDs of the virtual host.
+	meter := t.host.Meter(vhost)
+	for range evictionsMax {
+		if meter.Room(kernel.Transactions, growthBytes) == growthBytes || !t.evictIdle(vhost, owner, keep) {
+			break
+		}
+	}
+	return meter.Check(kernel.Transactions, growthBytes).As(kernel.TopicPolicyViolation)
+}
+
+// evictIdle drops the least recently used ID other than keep that belongs to owner or is orphaned,
+// if it has been idle for EvictMillis. It reports whether there was one.
+func (t *Table) evictIdle(vhost string, owner auth.Actor, keep *ID) bool {
+	ids, mayEvict := t.ids.In(vhost), map[auth.Actor]bool{owner: true}
+	t.env.Work += kernel.WorkCopy * len(ids)
+	var idle *ID
 	for _, id := range ids {
-		if id.state != Open && id.owner == owner && (idle == nil || id.changedMillis < idle.changedMillis) {
+		if id == keep || id.state == Open || idle != nil && id.changedMillis >= idle.changedMillis {
+			continue
+		}
+		if _, isKnown := mayEvict[id.owner]; !isKnown {
+			t.env.Work += kernel.WorkObject
+			mayEvict[id.owner] = t.isOrphaned(id)
+		}
+		if mayEvict[id.owner] {
 			idle = id
 		}
 	}
-	if idle == nil || kernel.AddMillis(t.host.IdleSince(from.VHost, idle.changedMillis), EvictMillis) > t.env.NowMillis {
-		return nil
+	if idle == nil || kernel.AddMillis(t.host.IdleSince(vhost, idle.changedMillis), EvictMillis) > t.env.NowMillis {
+		return false
 	}
-	return idle
+	t.drop(idle)
+	return true
 }
 
 // checkRoomToJoin checks that a transaction can get a number of further partitions, and a group
@@ -141,5 +163,5 @@ func (t *Table) checkRoomToJoin(id *ID, partitions int, groupName string) *kerne
 		return refuse(kernel.ResourceError, kernel.TopicPolicyViolation,
 			"the open transactions of vhost '%s' have %d partitions and groups, and have no room for more", id.VHost, used)
 	}
-	return t.host.Meter(id.VHost).Check(kernel.Transactions, growthBytes).As(kernel.TopicPolicyViolation)
+	return t.makeRoomInQuota(id.VHost, id.owner, id, growthBytes)
 }

@@ -24,6 +24,12 @@ func (t *Table) Init(from Caller, c *command.InitTransactions) (command.Producer
 	if r != nil {
 		return noProducer(), r
 	}
+	if held == noProducer() { // No epoch exposes such a request if it has been delayed.
+		if r := id.lastInit.advance(from, c.ConnectedAt); r != nil {
+			return noProducer(), r
+		}
+		t.env.MarkDirty(id)
+	}
 	t.adoptProducerID(id, held)
 	switch {
 	case held == noProducer(), held == id.producer, id.producer == noProducer():
@@ -105,6 +111,7 @@ func (t *Table) Join(from Caller, c *command.JoinTransaction) ([]kernel.TopicErr
 	}
 	if c.Group != "" {
 		t.joinGroup(id, c.Group)
+		id.stageOf(c.Group).isAwaited = true
 	}
 	return nil, nil
 }
@@ -134,7 +141,8 @@ func (t *Table) findPartitions(from Caller, names []command.GroupPartition) ([]P
 func (t *Table) Stage(from Caller, c *command.StageOffsets) (*consumergroup.Reply, *kernel.Refusal) {
 	id, r := t.findCurrent(from.Rights, c.TransactionalID, c.ProducerEpoch)
 	if r == nil {
-		r = t.advanceStage(from, id, c)
+		t.env.MarkDirty(id)
+		r = id.stageOf(c.Group).advance(from, c.ConnectedAt)
 	}
 	if r != nil {
 		return nil, r
@@ -158,16 +166,6 @@ func (t *Table) Stage(from Caller, c *command.StageOffsets) (*consumergroup.Repl
 		reply.Codes[i] = t.stageOffset(from, id, c.Group, &c.Offsets[i])
 	}
 	return reply, nil
-}
-
-// advanceStage applies the rule in delayed.go. Another group may have another coordinator, so its
-// connection says nothing about this one.
-func (t *Table) advanceStage(from Caller, id *ID, c *command.StageOffsets) *kernel.Refusal {
-	if id.lastGroup != c.Group {
-		id.lastStage, id.lastGroup = lastRequest{}, c.Group
-	}
-	t.env.MarkDirty(id)
-	return id.lastStage.advance(from, c.ConnectedAt)
 }
 
 func (id *ID) searchOffset(groupName string, name command.GroupPartition) (at int, found bool) {
@@ -199,6 +197,16 @@ func (t *Table) stageOffset(from Caller, id *ID, groupName string, c *command.Gr
 
 // End applies an EndTransaction, and returns the pair for the producer's next transaction.
 func (t *Table) End(from Caller, c *command.EndTransaction) (command.ProducerEpoch, *kernel.Refusal) {
+	next, r := t.endFor(from, c)
+	// The transaction may have been committed before its producer ID was forgotten or retired. Some
+	// clients take the other error for an abort, and would write the records again.
+	if c.Commit && r != nil && r.Topic == kernel.TransactionUnknownProducer {
+		r.Topic = kernel.TransactionFenced
+	}
+	return next, r
+}
+
+func (t *Table) endFor(from Caller, c *command.EndTransaction) (command.ProducerEpoch, *kernel.Refusal) {
 	t.env.Work += workCommand
 	id, r := t.find(from.Rights, c.TransactionalID)
 	if r != nil {
@@ -219,6 +227,7 @@ func (t *Table) End(from Caller, c *command.EndTransaction) (command.ProducerEpo
 	} else {
 		t.setState(id, outcome)
 	}
+	id.abandonAwaitedStages(from)
 	if c.RaisesEpoch {
 		t.raiseEpoch(id, id.producer)
 	}

@@ -21,7 +21,11 @@ func (id *ID) Encode(dst []byte) []byte {
 	dst = encodeProducer(encodeProducer(dst, id.producer), id.previous)
 	dst = record.PutUint(record.PutUint(dst, uint64(id.timeoutMillis)), uint64(id.state))
 	dst = record.PutInt(record.PutInt(dst, id.changedMillis), id.DeadlineMillis)
-	dst = record.PutText(id.lastStage.encode(id.lastControl.encode(dst)), id.lastGroup)
+	dst = id.lastControl.encode(id.lastInit.encode(dst))
+	dst = record.PutUint(dst, uint64(len(id.stages)))
+	for _, s := range id.stages {
+		dst = append(record.PutUint(s.encode(dst), uint64(s.groupHash)), record.Bits(s.isAwaited))
+	}
 	dst = record.PutUint(dst, uint64(len(id.partitions)))
 	for _, m := range id.partitions {
 		dst = encodePartition(dst, m.GroupPartition)
@@ -32,6 +36,7 @@ func (id *ID) Encode(dst []byte) []byte {
 	for _, o := range id.offsets {
 		dst = encodePartition(record.PutText(dst, o.Group.Name), o.GroupPartition)
 		dst = record.PutText(record.PutInt(record.PutInt(dst, o.Offset), o.LeaderEpoch), o.Metadata)
+		dst = record.PutUint(dst, o.Serial)
 	}
 	return dst
 }
@@ -69,7 +74,10 @@ func (t *Table) Restore(r *record.Reader) {
 	id.producer, id.previous = readProducer(r), readProducer(r)
 	id.timeoutMillis, id.state = int64(r.Uint(TimeoutMillisMax)), State(r.Uint(uint64(Aborted)))
 	id.changedMillis, id.DeadlineMillis = r.Int(), r.Int()
-	id.lastControl, id.lastStage, id.lastGroup = readLastRequest(r), readLastRequest(r), r.Text()
+	id.lastInit, id.lastControl = readLastRequest(r), readLastRequest(r)
+	for range r.Uint(stagesMax) {
+		id.stages = append(id.stages, lastStage{lastRequest: readLastRequest(r), groupHash: r.Uint32(), isAwaited: r.Flags()(0)})
+	}
 	r.Each(func() { t.restorePartition(r, id) })
 	r.Each(func() { t.restoreGroup(r, id) })
 	r.Each(func() { t.restoreOffset(r, id) })
@@ -112,11 +120,12 @@ func (t *Table) restoreGroup(r *record.Reader, id *ID) {
 func (t *Table) restoreOffset(r *record.Reader, id *ID) {
 	groupName := r.Text()
 	c := command.GroupOffset{GroupPartition: readPartition(r), Offset: r.Int(), LeaderEpoch: r.Int(), Metadata: r.Text()}
+	serial := r.Serial()
 	if at, _ := id.searchOffset(groupName, c.GroupPartition); r.Err != nil || at != len(id.offsets) {
 		r.Fail(record.ErrReference)
 		return
 	}
-	staged := t.groups.RestoreStaged(id.VHost, groupName, &c)
+	staged := t.groups.RestoreStaged(id.VHost, groupName, &c, serial)
 	if staged == nil {
 		r.Fail(record.ErrReference)
 		return
@@ -124,7 +133,8 @@ func (t *Table) restoreOffset(r *record.Reader, id *ID) {
 	id.offsets = append(id.offsets, staged)
 }
 
-// FinishRestore orders the open transactions of each partition, and verifies its last stable offset.
+// FinishRestore orders the open transactions of each partition, and verifies its last stable
+// offset.
 func (t *Table) FinishRestore(r *record.Reader, partitions []Partition) {
 	var writers []*member
 	for _, id := range t.ids {

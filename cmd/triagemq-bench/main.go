@@ -43,6 +43,9 @@ Workloads:
   keys        compare the throughput of a backlogged queue with and without keys
   sqs         compare SQS with AMQP in CPU time and latency, and measure waiting long polls
   kafka       measure the CPU time of producing to a topic, with and without compression
+  transactions
+              compare the rate of Kafka transactions of 100 ms with that of idempotent producers
+  compaction  compact a topic, and measure its size, the memory and a queue's confirm latency
   browse      measure confirm latency while a backlog is being searched
   jobs        measure what job types, records and batches cost, and how long a search for a job takes
   backlog     fill a queue, restart all nodes and drain the queue
@@ -112,7 +115,8 @@ func run(ctx context.Context, args []string) error {
 	workloads := map[string]func(context.Context, *harness.Cluster, options) error{
 		"throughput": throughput, "rate": fixedRate, "cost": cost, "mixed": mixed, "soak": soak, "lone": lone,
 		"beside": beside, "crowd": crowd, "keys": keys, "sqs": sqs, "browse": browse, "backlog": backlog,
-		"install": install, "failover": failover, "kafka": kafka,
+		"install": install, "failover": failover, "kafka": kafka, "transactions": transactions,
+		"compaction": compaction,
 	}
 	o := options{nodes: 3}
 	fs := flag.NewFlagSet("triagemq-bench", flag.ContinueOnError)
@@ -127,16 +131,18 @@ func run(ctx context.Context, args []string) error {
 	fs.IntVar(&o.window, "window", 256, "unconfirmed publishes per publisher, and prefetch per consumer (crowd: always 256)")
 	fs.IntVar(&o.bodyBytes, "body", 1024, "message body size in `bytes`")
 	fs.IntVar(&o.rate, "rate", 3000,
-		"rate, mixed, soak, browse, jobs, install, failover, standby: total messages per second")
-	fs.IntVar(&o.messages, "messages", 1_000_000, "backlog, browse, jobs, install, keys: `number` of messages")
+		"rate, mixed, soak, browse, jobs, install, failover, standby, compaction: total messages per second")
+	fs.IntVar(&o.messages, "messages", 1_000_000,
+		"backlog, browse, jobs, install, keys, compaction: `number` of messages")
 	fs.StringVar(&o.parts, "parts", "throughput,backlog,finished",
 		"jobs, standby, ceiling: comma-separated `names` of the parts to run "+
 			"(jobs: throughput,backlog,finished,members,types; standby: latency,lag,switch; ceiling: fast,disk,link)")
 	fs.IntVar(&o.rounds, "rounds", 6,
-		"jobs, standby: `number` of comparisons (jobs: throughput with and without records, a batch or a type; standby: latencies)")
+		"jobs, standby, transactions: `number` of comparisons "+
+			"(jobs: throughput with and without records, a batch or a type; standby: latencies)")
 	fs.IntVar(&o.finished, "finished", 10_000_000, "jobs: `number` of finished jobs to search")
 	fs.StringVar(&o.baseline, "baseline", "", "jobs: `path` of another triagemq binary to compare the throughput with")
-	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed: `number` of keys")
+	fs.IntVar(&o.keys, "keys", 100_000, "keys, mixed, compaction: `number` of keys")
 	fs.IntVar(&o.polls, "polls", 5000, "sqs: `number` of waiting long polls")
 	fs.Int64Var(&o.memoryMiB, "memory", 0, "cgroup memory limit of each node in `MiB` (needs root); 0 means no limit")
 	fs.IntVar(&o.browsers, "browsers", 1, "browse, jobs: `number` of concurrent searches")
@@ -145,7 +151,7 @@ func run(ctx context.Context, args []string) error {
 	fs.BoolVar(&o.verbose, "verbose", false, "failover: print one line per round")
 	fs.StringVar(&o.nodeFlags, "node-flags", "", "additional server `flags` for every node, as one argument")
 	fs.StringVar(&o.profiles, "profiles", "",
-		"throughput, rate, mixed, sqs, kafka, jobs: write a CPU profile of each node to this `directory`")
+		"throughput, rate, mixed, sqs, kafka, transactions, jobs: write a CPU profile of each node to this `directory`")
 	fs.Usage = func() {
 		fmt.Fprint(fs.Output(), help)
 		fs.PrintDefaults()
@@ -161,6 +167,12 @@ func run(ctx context.Context, args []string) error {
 	if name == "ceiling" {
 		o.parts, o.duration = strings.Join(ceilingSetups, ","), 4*time.Second
 		o.client, o.window = "lean", saturatingWindow
+	}
+	if name == "transactions" {
+		o.window, o.duration = 1024, 5*time.Second
+	}
+	if name == "compaction" {
+		o.messages, o.bodyBytes, o.rate, o.duration = 10_000_000, 100, 1000, 10*time.Second
 	}
 	if err := fs.Parse(args[1:]); err != nil {
 		return err
@@ -189,7 +201,7 @@ func run(ctx context.Context, args []string) error {
 		o.nodeFlags += " --pprof"
 	}
 	o.sqs = name == "sqs" || name == "mixed"
-	o.kafka = name == "kafka" || name == "mixed"
+	o.kafka = name == "kafka" || name == "mixed" || name == "transactions" || name == "compaction"
 	if name == "jobs" {
 		return jobs(ctx, o)
 	}

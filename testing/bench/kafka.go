@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // Kafka is a [Client] and a [Replayer] for topics. It takes a node's Kafka address in place of a
@@ -14,12 +16,16 @@ import (
 type Kafka struct {
 	// Codec compresses the batches. The zero value leaves them uncompressed.
 	Codec kgo.CompressionCodec
+	// Transaction is the time after which a producer commits its transaction and begins the next.
+	// If it is 0, producers use no transactions.
+	Transaction time.Duration
+	// OldProtocol limits producers to the requests of Kafka 3.7, which lack KIP-890.
+	OldProtocol bool
 }
 
 // Publish implements [Client].
 func (k Kafka) Publish(ctx context.Context, address, topic string, l Load, m *Meter) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic),
-		kgo.MaxBufferedRecords(l.Window), kgo.ProducerBatchCompression(k.Codec))
+	client, err := k.newProducer(address, topic, l)
 	if err != nil {
 		return err
 	}
@@ -28,8 +34,17 @@ func (k Kafka) Publish(ctx context.Context, address, topic string, l Load, m *Me
 	defer fail(nil)
 	text := eventText(eventTextBytes + l.BodyBytes)
 	start := 0
+	var commitAt time.Duration // 0 before the first transaction
 	for range l.Messages(producing) {
 		began := Now()
+		if k.Transaction > 0 && began >= commitAt {
+			if err := nextTransaction(producing, client); err != nil {
+				fail(err)
+				break
+			}
+			began = Now()
+			commitAt = began + k.Transaction
+		}
 		client.Produce(producing, &kgo.Record{Value: text[start:][:l.BodyBytes]}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				fail(err)
@@ -41,6 +56,31 @@ func (k Kafka) Publish(ctx context.Context, address, topic string, l Load, m *Me
 	}
 	<-producing.Done()
 	return UnlessDone(ctx, context.Cause(producing))
+}
+
+func (k Kafka) newProducer(address, topic string, l Load) (*kgo.Client, error) {
+	options := []kgo.Opt{
+		kgo.SeedBrokers(address), kgo.DefaultProduceTopic(topic),
+		kgo.MaxBufferedRecords(l.Window), kgo.ProducerBatchCompression(k.Codec),
+	}
+	if k.Transaction > 0 {
+		options = append(options, kgo.TransactionalID(fmt.Sprintf("%s-%x", topic, rand.Uint64())))
+	}
+	if k.OldProtocol {
+		options = append(options, kgo.MaxVersions(kversion.V3_7_0()))
+	}
+	return kgo.NewClient(options...)
+}
+
+// nextTransaction commits the open transaction, if there is one, and begins another.
+func nextTransaction(ctx context.Context, client *kgo.Client) error {
+	if err := client.Flush(ctx); err != nil {
+		return err
+	}
+	if err := client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		return err
+	}
+	return client.BeginTransaction()
 }
 
 // eventTextBytes is the distance after which the values of records repeat. It exceeds the size of a

@@ -208,13 +208,12 @@ func (r *run) dropSQS() {
 	}
 }
 
-// dropKafka leaves out the Kafka workload unless every node has a known Kafka port.
+// dropKafka leaves out the Kafka workloads unless every node has a known Kafka port.
 func (r *run) dropKafka() {
 	lacksPort := func(n workload.Node) bool { return n.Kafka == "" }
-	isKafka := func(k history.Kind) bool { return k == history.KindKafka }
-	if slices.ContainsFunc(r.Workloads, isKafka) && slices.ContainsFunc(r.nodes, lacksPort) {
-		r.Say("this run did not start the nodes with a Kafka port, so the kafka workload is skipped")
-		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), isKafka)
+	if slices.ContainsFunc(r.Workloads, workload.NeedsKafka) && slices.ContainsFunc(r.nodes, lacksPort) {
+		r.Say("this run did not start the nodes with a Kafka port, so the Kafka workloads are skipped")
+		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), workload.NeedsKafka)
 	}
 }
 
@@ -246,12 +245,14 @@ func (r *run) dropLevel5(ctx context.Context) {
 	}
 }
 
-// dropLevel6 leaves out the workloads that cancel jobs or use batches, if the cluster's feature
-// level is too low for them.
+// dropLevel6 leaves out the workloads that cancel jobs, or use batches, Kafka's transactions or
+// compaction, if the cluster's feature level is too low for them.
 func (r *run) dropLevel6(ctx context.Context) {
-	needsLevel := func(k history.Kind) bool { return k == history.KindCancel || k == history.KindBatch }
+	needsLevel := func(k history.Kind) bool {
+		return k == history.KindCancel || k == history.KindBatch || k == history.KindTransform || k == history.KindTable
+	}
 	if slices.ContainsFunc(r.Workloads, needsLevel) && r.staysBelowLevel(ctx, feature.Level6) {
-		r.Say("this cluster is below feature level 6, so the cancel and batch workloads are skipped")
+		r.Say("this cluster is below feature level 6, so the cancel, batch, kafka-transform and kafka-table workloads are skipped")
 		r.Workloads = slices.DeleteFunc(slices.Clone(r.Workloads), needsLevel)
 	}
 }

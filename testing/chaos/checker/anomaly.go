@@ -4,14 +4,16 @@ package checker
 // when the broker assigns it to a consumer, which receives it some time later.
 const (
 	// Lost means that a message was certainly enqueued, but was neither acknowledged in the last
-	// queue that it reached nor remains there.
+	// queue that it reached nor remains there. It also means that a committed transaction or the
+	// latest value of a key is missing from a topic.
 	Lost = "lost"
 	// Phantom means that a message was delivered but never published.
 	Phantom = "phantom"
 	// Aborted means that a message was delivered although its publish was refused or the
-	// transaction that moved it failed.
+	// transaction that moved or wrote it did not commit.
 	Aborted = "aborted"
-	// Resurrected means that a message was dispatched after it had permanently left its queue.
+	// Resurrected means that a message was dispatched after it had permanently left its queue, or
+	// that a deleted key of a compacted topic has a value again.
 	Resurrected = "resurrected"
 	// Duplicate means that more than one copy of a message was enqueued in one queue.
 	Duplicate = "duplicate"
@@ -34,7 +36,8 @@ const (
 	// Misreported means that the outcome or the counts of a completion job do not match what
 	// happened to the members of its batch.
 	Misreported = "misreported"
-	// Torn means that a message reached only some of the queues that it was published to.
+	// Torn means that a message reached only some of the queues that it was published to, or that
+	// only some records of a transaction are visible.
 	Torn = "torn"
 	// Reordered means that a message was dispatched after one that was behind it in the queue.
 	Reordered = "reordered"

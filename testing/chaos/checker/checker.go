@@ -141,6 +141,12 @@ func forWorkload(w *history.Workload, h *history.Header) []Checker {
 	if w.Kind == history.KindRecords {
 		return []Checker{newRecordsChecker(w, nodes)}
 	}
+	if w.Kind == history.KindTransform {
+		return []Checker{newTransformChecker(w, nodes)}
+	}
+	if w.Kind == history.KindTable {
+		return []Checker{newCompactionChecker(w, nodes)}
+	}
 	all := []Checker{newTotalChecker(w)}
 	switch w.Kind {
 	case history.KindQueue:

@@ -223,6 +223,12 @@ func (s *script) parseArgument(e *history.Event, word string) (err error) {
 		v.Offset, err = uint64(number), notNumber
 	case "tx":
 		v.Transaction, err = uint64(number), notNumber
+	case "source":
+		v.Source, err = uint64(number), notNumber
+	case "tombstone":
+		v.Tombstone = true
+	case "stable":
+		v.Consumer = history.LagOfStableOffset
 	case "batch":
 		v.Batch, err = uint64(number), notNumber
 	case "completes":

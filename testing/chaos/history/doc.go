@@ -88,6 +88,20 @@
 //   - read, end, lag: These are the same as in the stream workload.
 //   - commit: Offset. The broker has confirmed this commit.
 //
+// The kafka-transform and kafka-table workloads record a publish and an assign in the same way. In
+// a table, a publish, a write and a read also have Key and Tombstone. All their readers use
+// read_committed. The ID of a transaction is the ID of its first record.
+//   - write (ok, info): ID, Queue, Transaction, Source. This is a publish within a transaction. An
+//     ok has the Offset.
+//   - transact (ok, fail, info): ID. The producer asks to commit. A fail means that the transaction
+//     was aborted instead. A transaction without this operation must never become visible.
+//   - rollback (ok, info): ID. The producer aborts the transaction.
+//   - end (observation): Queue, Offset. The process has read everything before Offset, which is at
+//     least the highest last stable offset that it has been told.
+//   - lag (observation): Queue, Consumer, Count. After the drain, Consumer is Count offsets behind
+//     the end of the partition (see LagOfGroup). The reads that begin after the event for
+//     LagOfStableOffset are the final ones.
+//
 // # Events without a workload
 //
 //   - phase (a single ok, fail or info): Phase, which is warm-up, chaos, drain or end. A fail means
@@ -154,6 +168,12 @@
 //     acknowledged or rejected in Queues[0], and carries their counts.
 //   - kafka: The message is appended once to one of Streams, in its producer's order. A consumer
 //     group reads it there, and a feed enqueues it once in Queues[0].
+//   - kafka-transform: The message is appended to an input topic. Exactly one committed transaction
+//     writes records for it to Streams. Readers see only committed records, and a feed enqueues
+//     each of them once in Queues[0].
+//   - kafka-table: The message is appended to one of Streams, which are compacted. A reader that
+//     reaches the end has the latest committed record of each key, unless that is a tombstone. A
+//     feed enqueues each committed record once in Queues[0].
 //   - disaster: The message is routed to both Queues, unless the promotion loses it. Only the
 //     promoted site consumes Queues[0]. Deliveries have a Token, and nodes report one schedule.
 //   - triage: The message reaches Queues[0], and is then exactly where the completed operations put

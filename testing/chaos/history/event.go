@@ -34,8 +34,10 @@ type Workload struct {
 	// PeriodsMillis holds the period of each schedule by name, for KindSchedule.
 	PeriodsMillis map[string]int64 `json:"periods_ms,omitempty"`
 	// Streams lists the streams that receive each message in addition to Queues, for KindStream.
-	// For KindKafka, it lists the partitions of the topic.
+	// For the kinds that use Kafka, it lists the partitions of the topic that the feed reads.
 	Streams []Stream `json:"streams,omitempty"`
+	// TombstoneMillis is the topic's delete.retention.ms, for KindTable.
+	TombstoneMillis int64 `json:"tombstone_ms,omitempty"`
 	// LateHandles is set if a receipt handle still works after its message has been received again,
 	// for KindSQS and KindSNS.
 	LateHandles bool `json:"late_handles,omitempty"`
@@ -74,7 +76,9 @@ const (
 	KindCancel Kind = "cancel"
 	KindBatch  Kind = "batch"
 
-	KindKafka Kind = "kafka"
+	KindKafka     Kind = "kafka"
+	KindTransform Kind = "kafka-transform"
+	KindTable     Kind = "kafka-table"
 
 	KindDisaster Kind = "disaster"
 )
@@ -138,6 +142,9 @@ type Value struct {
 	Consumer string `json:"consumer,omitempty"` // the name under which a stream stores an offset
 	// Transaction is the ID of the first message of the transaction that publishes this one.
 	Transaction uint64 `json:"transaction,omitempty"`
+	// Source is the ID of the input record from which KindTransform derives this one.
+	Source    uint64 `json:"source,omitempty"`
+	Tombstone bool   `json:"tombstone,omitempty"` // the record has no value, and so deletes its Key
 
 	// Text is the report that precedes a settlement. Failed is set if it marks an ack as a failure.
 	Text     string    `json:"text,omitempty"`

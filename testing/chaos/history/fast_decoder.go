@@ -83,6 +83,10 @@ func (d *fastDecoder) value(v *Value) {
 			v.Consumer = d.name()
 		case "transaction":
 			v.Transaction = d.number(math.MaxUint64)
+		case "source":
+			v.Source = d.number(math.MaxUint64)
+		case "tombstone":
+			v.Tombstone = d.boolean()
 		case "batch":
 			v.Batch = d.number(math.MaxUint64)
 		case "text":

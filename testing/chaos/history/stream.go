@@ -18,3 +18,10 @@ const (
 	StartOffset = "offset" // at Value.Offset, which is not beyond the end of the stream
 	StartAge    = "age"    // a few seconds before the end
 )
+
+// These are the values of Value.Consumer in the lag events of KindTransform and KindTable.
+const (
+	LagOfGroup        = "group" // the committed offset of the group that reads the input topic
+	LagOfFeed         = "feed"
+	LagOfStableOffset = "last stable offset"
+)

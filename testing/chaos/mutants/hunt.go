@@ -70,9 +70,13 @@ func Hunt(ctx context.Context, m Mutant, dir string, run Run) (Catch, error) {
 // caughtIn checks that one of the expected checkers found an anomaly.
 func (m Mutant) caughtIn(ran Ran) (Catch, error) {
 	failed := slices.DeleteFunc(slices.Clone(ran.Judgement.Results), func(r checker.Result) bool { return r.Verdict != checker.Invalid })
-	expected := func(r checker.Result) bool { return slices.Contains(m.Trial.Checkers, r.Checker) }
+	expected := func(r checker.Result) bool {
+		hasKind := m.Trial.Anomaly == "" || r.Messages[m.Trial.Anomaly] > 0
+		return hasKind && slices.Contains(m.Trial.Checkers, r.Checker)
+	}
 	if !slices.ContainsFunc(failed, expected) {
-		return Catch{}, fmt.Errorf("%w: %s: no anomaly was found by %s; %s", ErrEscaped, m.Name, strings.Join(m.Trial.Checkers, ", "), summary(ran.Judgement))
+		wanted := strings.TrimSpace("anomaly " + m.Trial.Anomaly)
+		return Catch{}, fmt.Errorf("%w: %s: no %s was found by %s; %s", ErrEscaped, m.Name, wanted, strings.Join(m.Trial.Checkers, ", "), summary(ran.Judgement))
 	}
 	slices.SortStableFunc(failed, func(a, b checker.Result) int { return rank(expected(a)) - rank(expected(b)) })
 	after, err := firstAnomalyTime(ran.History, failed)

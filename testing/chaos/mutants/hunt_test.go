@@ -97,3 +97,15 @@ func TestPatternOfATest(t *testing.T) {
 		t.Errorf("pattern() = %s, want %s", got, want)
 	}
 }
+
+// TestCaughtByAnomaly checks that a trial that names an anomaly accepts no other.
+func TestCaughtByAnomaly(t *testing.T) {
+	result := checker.Result{Checker: "total", Verdict: checker.Invalid, Messages: map[string]int{checker.Lost: 1}}
+	ran := Ran{Judgement: checker.Judgement{Results: []checker.Result{result}}}
+	for anomaly, want := range map[string]error{checker.Lost: nil, checker.Torn: ErrEscaped} {
+		m := Mutant{Trial: Trial{Checkers: []string{"total"}, Anomaly: anomaly}}
+		if _, err := m.caughtIn(ran); !errors.Is(err, want) {
+			t.Errorf("caughtIn() for the anomaly %s returned %v, want %v", anomaly, err, want)
+		}
+	}
+}

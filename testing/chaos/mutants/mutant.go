@@ -35,6 +35,7 @@ type Trial struct {
 	Seed      uint64        // for the fault schedule and the clients
 	Length    time.Duration // long enough to catch the mutant almost every time
 	Checkers  []string      // one of these must find an anomaly
+	Anomaly   string        // the kind that it must find; empty for any
 	Needs     Needs
 	Short     bool // part of make check
 

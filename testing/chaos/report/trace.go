@@ -196,6 +196,10 @@ var eventLabels = map[string]map[history.Type]string{
 	"delete":  {history.Invoke: "delete sent", history.OK: "delete confirmed", history.Fail: "delete refused"},
 	"move":    {history.Invoke: "transaction started", history.OK: "transaction committed", history.Fail: "transaction failed"},
 
+	"write":    {history.Invoke: "sent in a transaction", history.OK: "appended"},
+	"transact": {history.Invoke: "commit sent", history.OK: "transaction committed", history.Fail: "transaction aborted"},
+	"rollback": {history.Invoke: "abort sent", history.OK: "transaction aborted"},
+
 	"cancel":   {history.Invoke: "cancellation sent", history.OK: "cancellation confirmed", history.Fail: "cancellation refused"},
 	"progress": {history.Invoke: "progress report sent", history.OK: "progress report accepted", history.Fail: "progress report refused"},
 }
@@ -226,7 +230,7 @@ func eventNote(e *history.Event) string {
 		}
 	}
 	v := &e.Value
-	isPublish := e.F == "publish" && e.Type == history.Invoke
+	isPublish := (e.F == "publish" || e.F == "write") && e.Type == history.Invoke
 	note(isPublish && v.Producer != 0, "by producer %d", v.Producer)
 	note(isPublish && v.Priority != 0, "priority %d", v.Priority)
 	note(isPublish && v.DelayMillis != 0, "delay %d ms", v.DelayMillis)
@@ -236,6 +240,8 @@ func eventNote(e *history.Event) string {
 	note(e.F == "read" || e.F == "done" || e.F == "again", "at offset %d of %s", v.Offset, v.Queue)
 	note(v.Consumer != "", "consumer name %s", v.Consumer)
 	note(isPublish && v.Transaction != 0, "in the transaction of message %d", v.Transaction)
+	note(isPublish && v.Source != 0, "for message %d", v.Source)
+	note(v.Tombstone, "as a tombstone")
 	note(isPublish && v.Completes, "as a completion job")
 	note(isPublish && v.Batch != 0, "as a member of the batch of message %d", v.Batch)
 	note(v.BatchEnd != nil, "with the %v", v.BatchEnd)

@@ -46,6 +46,9 @@ var guarantees = map[history.Kind]string{
 
 	history.KindKafka: "each acknowledged record is stored once and in order, and reaches a group and a feed",
 
+	history.KindTransform: "each input is transformed once, and readers see exactly the committed transactions",
+	history.KindTable:     "compaction keeps the latest value of each key, and a deleted key stays deleted",
+
 	history.KindCancel: "no delivery of a job starts after its cancellation was confirmed",
 	history.KindBatch:  "each completion job runs once, after the members of its batch, and with the right counts",
 

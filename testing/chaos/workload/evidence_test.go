@@ -38,6 +38,7 @@ func (f *fixture) canDrain(t *testing.T, kind history.Kind) bool {
 		history.KindSingle: "the active consumer never changed",
 		history.KindStream: "no named consumer resumed",
 		history.KindKafka:  "no member of the group resumed",
+		history.KindTable:  "no read shows that compaction",
 	}[kind]
 	if !hasOne {
 		return true

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"net"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 	"github.com/triagemq/triagemq/testing/harness"
@@ -23,6 +20,8 @@ const (
 	pollRecordsMax    = 500
 	// memberTimeout is the shortest session timeout that the broker accepts.
 	memberTimeout = 6 * time.Second
+	// memberHeartbeat is short, because a member learns of a rebalance from a heartbeat.
+	memberHeartbeat = 200 * time.Millisecond
 	// groupTimeout is how long the group may take to reach the end of the topic after the drain.
 	groupTimeout = time.Minute
 )
@@ -39,7 +38,7 @@ func (w *kafkaWorkload) runMember(ctx context.Context) error {
 	client, err := w.newClient(
 		kgo.ConsumerGroup(w.Name), kgo.ConsumeTopics(w.Name), kgo.Balancers(kgo.RoundRobinBalancer()),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(assigned),
-		kgo.SessionTimeout(memberTimeout), kgo.RebalanceTimeout(memberTimeout), kgo.HeartbeatInterval(2*retryEvery),
+		kgo.SessionTimeout(memberTimeout), kgo.RebalanceTimeout(memberTimeout), kgo.HeartbeatInterval(memberHeartbeat),
 	)
 	if err != nil {
 		return err
@@ -91,18 +90,14 @@ func (w *kafkaWorkload) recordRead(p *history.Process, r *kgo.Record) {
 	p.Saw("read", history.Value{ID: identifyRecord(r.Value), Queue: partition, Offset: uint64(r.Offset)})
 }
 
-// readAll reads the whole topic from one node, and returns the end of each partition. Any node
-// serves any request, so the client connects to that node whichever one the metadata names.
+// readAll reads the whole topic from one node, and returns the end of each partition.
 func (w *kafkaWorkload) readAll(ctx context.Context, n Node) (ends [kafkaPartitions]int64, err error) {
-	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return dialKafka(ctx, network, n.Kafka)
-	}
-	client, err := w.newClient(kgo.Dialer(dial), kgo.ConsumeTopics(w.Name))
+	client, err := w.newClient(onlyNode(n), kgo.ConsumeTopics(w.Name))
 	if err != nil {
 		return ends, err
 	}
 	defer client.Close()
-	ends, err = w.listEnds(ctx, client)
+	ends, err = listOffsets(ctx, client, w.Name, highWatermark)
 	if err != nil {
 		return ends, err
 	}
@@ -124,29 +119,6 @@ func (w *kafkaWorkload) readAll(ctx context.Context, n Node) (ends [kafkaPartiti
 		p.Saw("end", history.Value{Queue: w.partitionName(partition)})
 	}
 	return ends, nil
-}
-
-func (w *kafkaWorkload) listEnds(ctx context.Context, client *kgo.Client) (ends [kafkaPartitions]int64, err error) {
-	const latest = -1
-	topic := kmsg.ListOffsetsRequestTopic{Topic: w.Name}
-	for partition := range int32(kafkaPartitions) {
-		asked := kmsg.NewListOffsetsRequestTopicPartition()
-		asked.Partition, asked.Timestamp = partition, latest
-		topic.Partitions = append(topic.Partitions, asked)
-	}
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.Topics = append(request.Topics, topic)
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return ends, err
-	}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			ends[p.Partition] = p.Offset
-			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
-		}
-	}
-	return ends, err
 }
 
 // awaitGroup waits until the group has read up to ends, and records how far it is behind.

@@ -2,9 +2,9 @@ package workload
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,14 +20,22 @@ const (
 	producerConnLifetime = 2 * time.Second
 )
 
+// recordComposer returns the record for v.ID and v.Producer, and describes it in v.
+type recordComposer func(v *history.Value, random *rand.Rand) *kgo.Record
+
+// runProducers runs the idempotent producers until ctx ends.
+func (w *topicWorkload) runProducers(ctx context.Context, compose recordComposer) {
+	var all sync.WaitGroup
+	for i := range len(Active(w.Nodes)) + 1 {
+		all.Go(func() { w.produce(ctx, i+1, compose) })
+	}
+	all.Wait()
+}
+
 // produce runs an idempotent producer until ctx ends. franz-go retries a record until it is
 // acknowledged or the client is closed.
-func (w *kafkaWorkload) produce(ctx context.Context, producer int) {
-	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}
-	client, err := w.newClient(
-		kgo.Dialer(dialLossy), kgo.DefaultProduceTopic(w.Name), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(codecs[producer%len(codecs)]),
-	)
+func (w *topicWorkload) produce(ctx context.Context, producer int, compose recordComposer) {
+	client, err := w.newClient(producerOptions(producer)...)
 	if err != nil {
 		return // The checkers report a history without confirms.
 	}
@@ -40,7 +48,9 @@ func (w *kafkaWorkload) produce(ctx context.Context, producer int) {
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		for range min(pace.due(<-ticker.C), len(idle)) {
-			w.send(client, producer, random.Int32N(kafkaPartitions), idle)
+			v := history.Value{ID: w.ids.Add(1), Producer: producer}
+			record := compose(&v, random)
+			w.send(client, record, v, idle)
 		}
 	}
 	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), responseGrace)
@@ -52,13 +62,20 @@ func (w *kafkaWorkload) produce(ctx context.Context, producer int) {
 	}
 }
 
-// send produces the next record. It borrows a process from idle until the outcome is recorded.
-func (w *kafkaWorkload) send(client *kgo.Client, producer int, partition int32, idle chan *history.Process) {
-	v := history.Value{ID: w.ids.Add(1), Producer: producer, Queue: w.partitionName(partition)}
-	w.undelivered.add(v.ID)
+// producerOptions returns the options of a producer that loses responses. Its number selects the
+// compression.
+func producerOptions(producer int) []kgo.Opt {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}
+	return []kgo.Opt{
+		kgo.Dialer(dialLossy), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(codecs[producer%len(codecs)]),
+	}
+}
+
+// send produces a record. It borrows a process from idle until the outcome is recorded.
+func (w *topicWorkload) send(client *kgo.Client, record *kgo.Record, v history.Value, idle chan *history.Process) {
 	p := <-idle
 	p.Invoke("publish", v)
-	record := &kgo.Record{Partition: partition, Key: fmt.Append(nil, producer), Value: recordValue(v.ID)}
 	client.Produce(context.Background(), record, func(r *kgo.Record, err error) {
 		if err == nil {
 			v.Offset = uint64(r.Offset)

@@ -46,6 +46,8 @@ func Kinds() []Choice {
 		{history.KindSNS, "like sqs, through an SNS topic with two queues", newSNS},
 		{history.KindStream, "publish to a queue and two streams, and read the streams on every node with and without stored offsets", newStream},
 		{history.KindKafka, "produce to a Kafka topic, and read it with a consumer group and a feed", newKafka},
+		{history.KindTransform, "consume, transform and produce in Kafka transactions that commit, abort or time out", newTransform},
+		{history.KindTable, "update and delete the keys of a compacted Kafka topic, and read it on every node", newTable},
 		{history.KindRecords, "keep records of jobs that succeed, fail or expire, and read them on every node", newRecords},
 		{history.KindCancel, "cancel jobs that wait or run, while workers retry, reject and report progress", newCancel},
 		{history.KindBatch, "run nested batches whose members succeed, retry, fail or add members, and resend their completion jobs", newBatch},

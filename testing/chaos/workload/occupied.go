@@ -23,7 +23,7 @@ func LookForOthers(ctx context.Context, nodes []Node, kinds []history.Kind) erro
 	}
 	defer closeClient(c, closeTimeout)
 	for _, kind := range kinds {
-		if NeedsSQS(kind) || kind == history.KindKafka {
+		if NeedsSQS(kind) || NeedsKafka(kind) {
 			continue // These workloads do not run on a shared cluster.
 		}
 		e.Name = string(kind)

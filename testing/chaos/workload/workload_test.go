@@ -77,6 +77,8 @@ func expectations(kind history.Kind) []string {
 		return append(all, "publish fail", "open ok", "read ok", "done ok", "end ok", "lag ok")
 	case history.KindKafka:
 		return []string{"publish ok", "deliver ok", "ack ok", "left ok", "read ok", "commit ok", "end ok", "lag ok"}
+	case history.KindTransform, history.KindTable:
+		return []string{"publish ok", "write ok", "transact ok", "rollback ok", "deliver ok", "left ok", "read ok", "end ok"}
 	case history.KindRecords:
 		return append(all, "nack ok", "record ok", "search ok", "exported ok")
 	case history.KindCancel:

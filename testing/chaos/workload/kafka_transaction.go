@@ -1,0 +1,193 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/triagemq/triagemq/testing/chaos/history"
+)
+
+const (
+	transactionTimeout = time.Second
+	// abortEvery is the number of transactions among which a producer aborts one on purpose.
+	abortEvery = 5
+	// mishapEvery is the average time between two mishaps of a producer.
+	mishapEvery = 5 * time.Second
+)
+
+// mishap is what goes wrong in an application during a transaction.
+type mishap int
+
+const (
+	noMishap          mishap = iota
+	stallMidway              // for about the timeout, between two writes
+	stallBeforeCommit        // for about the timeout
+	crash                    // the client is closed, and the transaction stays open
+)
+
+// transactor is a transactional producer. After any error, it needs a new client, as an application
+// would after a restart. It runs in one goroutine.
+type transactor struct {
+	*topicWorkload
+	number  int
+	random  *rand.Rand
+	calm    <-chan struct{} // closed when the deliberate aborts and the mishaps must end
+	process *history.Process
+	writers []*history.Process // one for each record of a transaction
+
+	clients, transactions int // the numbers so far
+	nextMishap            time.Time
+
+	client *kgo.Client
+	// end ends the transaction of client. Without an error, it reports what has happened to it.
+	end func(context.Context, kgo.TransactionEndTry) (committed bool, err error)
+}
+
+// transactionalWrite is a record of a transaction, and its description for the history.
+type transactionalWrite struct {
+	record *kgo.Record
+	value  history.Value
+}
+
+func (w *topicWorkload) newTransactor(number int, calm <-chan struct{}) *transactor {
+	const firstStream = 1000 // The idempotent producers have the lower random sources.
+	t := &transactor{
+		topicWorkload: w, number: number, random: w.random(firstStream + number), calm: calm,
+		process: w.Recorder.Process(w.Name, ""),
+	}
+	t.planMishap()
+	return t
+}
+
+// nextOptions returns the options of the next client. The clients alternate between the protocol of
+// KIP-890 and the older one. They choose between two transactional IDs, so a transaction that the
+// previous client left open is either fenced or left to its timeout.
+func (t *transactor) nextOptions() []kgo.Opt {
+	t.clients++
+	id := fmt.Sprintf("%s.%d.%d", t.Name, t.number, t.random.IntN(2))
+	options := append(producerOptions(t.number),
+		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(0))
+	if (t.number+t.clients)%2 == 0 {
+		options = append(options, kgo.MaxVersions(kversion.V3_7_0()))
+	}
+	return options
+}
+
+func (t *transactor) planMishap() {
+	t.nextMishap = time.Now().Add(time.Duration((0.2 + 1.6*t.random.Float64()) * float64(mishapEvery)))
+}
+
+// plan decides how the next transaction goes.
+func (t *transactor) plan() (kgo.TransactionEndTry, mishap) {
+	select {
+	case <-t.calm:
+		return kgo.TryCommit, noMishap
+	default:
+	}
+	t.transactions++
+	if t.transactions%abortEvery == 2 {
+		return kgo.TryAbort, noMishap
+	}
+	if time.Now().Before(t.nextMishap) {
+		return kgo.TryCommit, noMishap
+	}
+	t.planMishap()
+	return kgo.TryCommit, stallMidway + mishap(t.random.IntN(int(crash)))
+}
+
+var errCrashed = errors.New("the application crashed")
+
+// transact runs one transaction with at least two records. It finishes even if ctx ends.
+func (t *transactor) transact(ctx context.Context, writes []transactionalWrite) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	// BeginTransaction would ask for the ID too, but without a timeout.
+	if _, _, err := t.client.ProducerID(ctx); err != nil {
+		return err
+	}
+	if err := t.client.BeginTransaction(); err != nil {
+		return err
+	}
+	id := writes[0].value.ID
+	for i := range writes {
+		writes[i].value.Transaction = id
+	}
+	try, trouble := t.plan()
+	half := len(writes) / 2
+	if err := t.write(ctx, writes[:half]); err != nil {
+		return err
+	}
+	if trouble == stallMidway {
+		t.stall(ctx)
+	}
+	if err := t.write(ctx, writes[half:]); err != nil {
+		return err
+	}
+	switch trouble {
+	case stallBeforeCommit:
+		t.stall(ctx)
+	case crash:
+		return errCrashed
+	}
+	return t.finish(ctx, id, try)
+}
+
+// stall waits for 0.8 to 1.4 times the timeout, so that some requests race with it.
+func (t *transactor) stall(ctx context.Context) {
+	rest(ctx, time.Duration((0.8+0.6*t.random.Float64())*float64(transactionTimeout)))
+}
+
+// write produces records, and returns an error unless all are acknowledged.
+func (t *transactor) write(ctx context.Context, writes []transactionalWrite) (failure error) {
+	results := make([]chan error, len(writes))
+	for i, w := range writes {
+		if i == len(t.writers) {
+			t.writers = append(t.writers, t.Recorder.Process(t.Name, ""))
+		}
+		t.writers[i].Invoke("write", w.value)
+		results[i] = make(chan error, 1)
+		t.client.Produce(ctx, w.record, func(_ *kgo.Record, err error) { results[i] <- err })
+	}
+	for i, w := range writes {
+		var err error
+		select {
+		case err = <-results[i]:
+		case <-ctx.Done(): // franz-go retries a record that it has sent, regardless of ctx.
+			err = ctx.Err()
+		}
+		if err != nil {
+			t.writers[i].End(history.Info, err)
+			failure = err
+			continue
+		}
+		w.value.Offset = uint64(w.record.Offset)
+		t.writers[i].EndWith(history.OK, w.value, nil)
+	}
+	return failure
+}
+
+// finish commits or aborts a transaction. No error proves an abort, because it may answer the retry
+// of a commit that has taken effect.
+func (t *transactor) finish(ctx context.Context, id uint64, try kgo.TransactionEndTry) error {
+	operation := "transact"
+	if try == kgo.TryAbort {
+		operation = "rollback"
+	}
+	t.process.Invoke(operation, history.Value{ID: id})
+	committed, err := t.end(ctx, try)
+	switch {
+	case err != nil:
+		t.process.End(history.Info, err)
+	case committed == bool(try):
+		t.process.End(history.OK, nil)
+	default:
+		t.process.End(history.Fail, nil)
+	}
+	return err
+}

@@ -63,7 +63,7 @@ func All() []Mutant {
 	return slices.Concat(
 		outcomeMutants(), moveMutants(), schedulingMutants(), sqsMutants(), streamMutants(), recordMutants(),
 		kafkaMutants(), replicaMutants(), nodeMutants(), consensusMutants(), diskMutants(), siteMutants(),
-		voterMutants(), stallMutants(), cancelMutants(), batchMutants(),
+		voterMutants(), stallMutants(), cancelMutants(), batchMutants(), transactionMutants(), compactionMutants(),
 	)
 }
 

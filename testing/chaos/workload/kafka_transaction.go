@@ -26,8 +26,8 @@ type mishap int
 
 const (
 	noMishap          mishap = iota
-	stallMidway              // for about the timeout, between two writes
-	stallBeforeCommit        // for about the timeout
+	stallMidway              // for longer than the timeout, between two writes
+	stallBeforeCommit        // for about the timeout, so that the commit races with it
 	crash                    // the client is closed, and the transaction stays open
 )
 
@@ -41,8 +41,8 @@ type transactor struct {
 	process *history.Process
 	writers []*history.Process // one for each record of a transaction
 
-	clients, transactions int // the numbers so far
-	nextMishap            time.Time
+	clients, transactions, mishaps int // the numbers so far
+	nextMishap                     time.Time
 
 	client *kgo.Client
 	// end ends the transaction of client. Without an error, it reports what has happened to it.
@@ -80,7 +80,13 @@ func (t *transactor) nextOptions() []kgo.Opt {
 }
 
 func (t *transactor) planMishap() {
-	t.nextMishap = time.Now().Add(time.Duration((0.2 + 1.6*t.random.Float64()) * float64(mishapEvery)))
+	t.nextMishap = time.Now().Add(t.vary(mishapEvery, 0.8))
+}
+
+// vary returns a random duration that differs from d by at most a fraction of it.
+func (t *transactor) vary(d time.Duration, fraction float64) time.Duration {
+	factor := 1 - fraction + 2*fraction*t.random.Float64()
+	return time.Duration(factor * float64(d))
 }
 
 // plan decides how the next transaction goes.
@@ -98,7 +104,10 @@ func (t *transactor) plan() (kgo.TransactionEndTry, mishap) {
 		return kgo.TryCommit, noMishap
 	}
 	t.planMishap()
-	return kgo.TryCommit, stallMidway + mishap(t.random.IntN(int(crash)))
+	all := []mishap{stallMidway, stallBeforeCommit, crash}
+	next := all[(t.number+t.mishaps)%len(all)]
+	t.mishaps++
+	return kgo.TryCommit, next
 }
 
 var errCrashed = errors.New("the application crashed")
@@ -124,23 +133,18 @@ func (t *transactor) transact(ctx context.Context, writes []transactionalWrite) 
 		return err
 	}
 	if trouble == stallMidway {
-		t.stall(ctx)
+		rest(ctx, transactionTimeout*5/4)
 	}
 	if err := t.write(ctx, writes[half:]); err != nil {
 		return err
 	}
 	switch trouble {
 	case stallBeforeCommit:
-		t.stall(ctx)
+		rest(ctx, t.vary(transactionTimeout, 0.2))
 	case crash:
 		return errCrashed
 	}
 	return t.finish(ctx, id, try)
-}
-
-// stall waits for 0.8 to 1.4 times the timeout, so that some requests race with it.
-func (t *transactor) stall(ctx context.Context) {
-	rest(ctx, time.Duration((0.8+0.6*t.random.Float64())*float64(transactionTimeout)))
 }
 
 // write produces records, and returns an error unless all are acknowledged.

@@ -29,7 +29,7 @@ type compactionChecker struct {
 // keyWrites is what was written to one key.
 type keyWrites struct {
 	committed []keyWrite // by offset
-	// doubtful holds the tombstones that nobody has seen, and that may or may not have taken effect.
+	// doubtful holds the tombstones that nobody has seen, and that may have taken effect.
 	doubtful []*loggedRecord
 }
 

@@ -39,7 +39,7 @@ type loggedRecord struct {
 type loggedPartition struct {
 	name     string
 	sequence table[uint64] // record ID by offset; 0 if unknown
-	// isStable is set once all transactions have ended, and isFed once the feed has reached the end.
+	// isStable is set once all transactions have ended, and isFed once the feed is at the end.
 	isStable, isFed bool
 }
 

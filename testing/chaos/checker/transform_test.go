@@ -48,8 +48,8 @@ const goodTransformHistory = `
 // topicCase describes a history by pairs of old and new texts, and what its checker must conclude.
 type topicCase struct {
 	edits []string
-	// want is the only kind of anomaly, or else part of the summary of an inconclusive result. It is
-	// empty if the history is valid.
+	// want is the only kind of anomaly, or else part of the summary of an inconclusive result. It
+	// is empty if the history is valid.
 	want string
 }
 

@@ -25,7 +25,7 @@ func streamMutants() []Mutant {
 		},
 		{
 			Name: "offset-stored-ahead", About: "a stored offset passes the first message that is not acknowledged",
-			Bug:   []Edit{{"fsm/stream_consumer.go", commit, "c.Offset = min(c.Offset+1, q.stream.log.View().Next)\n\t" + commit}},
+			Bug:   []Edit{{"fsm/stream_consumer.go", commit, "c.Offset = min(c.Offset+1, p.log.View().Next)\n\t" + commit}},
 			Trial: quiet,
 		},
 		{

@@ -2,12 +2,15 @@ package workload
 
 import (
 	"context"
+	"encoding/binary"
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
@@ -93,6 +96,9 @@ func (w *topicWorkload) send(client *kgo.Client, record *kgo.Record, v history.V
 type lossyConn struct {
 	net.Conn
 	deadline time.Time
+	// joinsGroup is set if the connection carries JoinGroup requests, for which franz-go opens one
+	// of its own. It loses nothing, because each loss would start another rebalance.
+	joinsGroup atomic.Bool
 }
 
 func dialLossy(ctx context.Context, network, address string) (net.Conn, error) {
@@ -100,12 +106,20 @@ func dialLossy(ctx context.Context, network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &lossyConn{conn, time.Now().Add(producerConnLifetime/2 + rand.N(producerConnLifetime))}, nil
+	return &lossyConn{Conn: conn, deadline: time.Now().Add(producerConnLifetime/2 + rand.N(producerConnLifetime))}, nil
+}
+
+func (c *lossyConn) Write(request []byte) (int, error) {
+	const keyAt = 4 // A request begins with its size and its key.
+	if len(request) >= keyAt+2 && kmsg.Key(binary.BigEndian.Uint16(request[keyAt:])) == kmsg.JoinGroup {
+		c.joinsGroup.Store(true)
+	}
+	return c.Conn.Write(request)
 }
 
 func (c *lossyConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if err != nil || time.Now().Before(c.deadline) {
+	if err != nil || c.joinsGroup.Load() || time.Now().Before(c.deadline) {
 		return n, err
 	}
 	_ = c.Close() // The result is the same if it is already closed.

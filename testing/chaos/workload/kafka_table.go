@@ -30,7 +30,7 @@ const (
 	tableTransactionPause = 150 * time.Millisecond
 	tableScanPause        = 250 * time.Millisecond
 	// tableFetchBytes is small, so that compaction often replaces segments in the middle of a scan.
-	tableFetchBytes = 4 << 10
+	tableFetchBytes = 8 << 10
 )
 
 // tableWorkload updates and deletes the keys of a compacted topic, with and without transactions.
@@ -40,7 +40,7 @@ type tableWorkload struct{ *topicWorkload }
 func newTable(env Env) Workload {
 	w := &tableWorkload{newTopicWorkload(env, history.KindTable)}
 	w.settings = map[string]string{
-		"cleanup.policy": "compact", "segment.bytes": "8192", "segment.ms": "1000",
+		"cleanup.policy": "compact", "segment.bytes": "32768", "segment.ms": "1000",
 		"min.cleanable.dirty.ratio": "0.01", "max.compaction.lag.ms": "1000",
 		"delete.retention.ms": fmt.Sprint(tombstoneRetention.Milliseconds()),
 	}

@@ -17,8 +17,9 @@ const (
 	transactionTimeout = time.Second
 	// abortEvery is the number of transactions among which a producer aborts one on purpose.
 	abortEvery = 5
-	// mishapEvery is the average time between two mishaps of a producer.
-	mishapEvery = 5 * time.Second
+	// mishapAfter is the average time from a client's first transaction to its mishap. The time
+	// that it takes to join a group does not count, or else a slow group would never commit.
+	mishapAfter = 4 * time.Second
 )
 
 // mishap is what goes wrong in an application during a transaction.
@@ -41,8 +42,8 @@ type transactor struct {
 	process *history.Process
 	writers []*history.Process // one for each record of a transaction
 
-	clients, transactions, mishaps int // the numbers so far
-	nextMishap                     time.Time
+	clients, transactions, mishaps int       // the numbers so far
+	nextMishap                     time.Time // zero until it is planned
 
 	client *kgo.Client
 	// end ends the transaction of client. Without an error, it reports what has happened to it.
@@ -57,12 +58,10 @@ type transactionalWrite struct {
 
 func (w *topicWorkload) newTransactor(number int, calm <-chan struct{}) *transactor {
 	const firstStream = 1000 // The idempotent producers have the lower random sources.
-	t := &transactor{
+	return &transactor{
 		topicWorkload: w, number: number, random: w.random(firstStream + number), calm: calm,
 		process: w.Recorder.Process(w.Name, ""),
 	}
-	t.planMishap()
-	return t
 }
 
 // nextOptions returns the options of the next client. The clients alternate between the protocol of
@@ -70,6 +69,7 @@ func (w *topicWorkload) newTransactor(number int, calm <-chan struct{}) *transac
 // previous client left open is either fenced or left to its timeout.
 func (t *transactor) nextOptions() []kgo.Opt {
 	t.clients++
+	t.nextMishap = time.Time{}
 	id := fmt.Sprintf("%s.%d.%d", t.Name, t.number, t.random.IntN(2))
 	options := append(producerOptions(t.number),
 		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(0))
@@ -77,10 +77,6 @@ func (t *transactor) nextOptions() []kgo.Opt {
 		options = append(options, kgo.MaxVersions(kversion.V3_7_0()))
 	}
 	return options
-}
-
-func (t *transactor) planMishap() {
-	t.nextMishap = time.Now().Add(t.vary(mishapEvery, 0.8))
 }
 
 // vary returns a random duration that differs from d by at most a fraction of it.
@@ -96,6 +92,9 @@ func (t *transactor) plan() (kgo.TransactionEndTry, mishap) {
 		return kgo.TryCommit, noMishap
 	default:
 	}
+	if t.nextMishap.IsZero() {
+		t.nextMishap = time.Now().Add(t.vary(mishapAfter, 0.75))
+	}
 	t.transactions++
 	if t.transactions%abortEvery == 2 {
 		return kgo.TryAbort, noMishap
@@ -103,7 +102,7 @@ func (t *transactor) plan() (kgo.TransactionEndTry, mishap) {
 	if time.Now().Before(t.nextMishap) {
 		return kgo.TryCommit, noMishap
 	}
-	t.planMishap()
+	t.nextMishap = time.Time{}
 	all := []mishap{stallMidway, stallBeforeCommit, crash}
 	next := all[(t.number+t.mishaps)%len(all)]
 	t.mishaps++

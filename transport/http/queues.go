@@ -140,8 +140,7 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 		found = h.monitor.Work()
 	}
 	// All ages refer to one instant, so that they can be compared.
-	now := time.Now()
-	clusterNow := r.clusterTime()
+	now := r.clusterTime()
 	for chunk := range slices.Chunk(names, queueChunkSize) {
 		for _, q := range h.broker.QueueDetails(chunk) {
 			o := queueBasics(&q, &nodes)
@@ -157,7 +156,7 @@ func (h *queueHandlers) eachQueue(r *request, names []fsm.ObjectName, paths []st
 					// A failure reason can reveal message contents.
 					q.Failure = ""
 				}
-				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates, clusterNow)...)
+				o = append(appendJobFields(o, &q, now), backlogFields(&q, &queueRates, now)...)
 				if wantsMessageStats {
 					o = append(o, field{"message_stats", talliedStats(queueCounters, q.Meter.Counts, queueRates, tallies[q.Serial])})
 				}

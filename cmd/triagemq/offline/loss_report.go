@@ -2,14 +2,12 @@ package offline
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/store"
-	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // lossReport lists the messages that a recovery lost or requeued because of corrupt data files
@@ -38,69 +36,6 @@ type queueCount struct {
 	VHost    string `json:"vhost"`
 	Queue    string `json:"queue"`
 	Messages int    `json:"messages"`
-}
-
-// streamLoss lists the offsets that one stream has lost.
-type streamLoss struct {
-	VHost    string        `json:"vhost"`
-	Stream   string        `json:"stream"`
-	Messages uint64        `json:"messages"`
-	Offsets  []offsetRange `json:"offsets"`
-	// Partition is nil unless the stream has several.
-	Partition *int `json:"partition,omitempty"`
-	// UnknownAborts is nil unless the outcomes of aborted transactions are among the losses.
-	UnknownAborts *unknownAborts `json:"unknown_aborts,omitempty"`
-}
-
-// unknownAborts describes aborted Kafka transactions whose records can no longer be told from
-// committed ones.
-type unknownAborts struct {
-	Transactions int    `json:"transactions"`
-	FromOffset   uint64 `json:"from_offset"` // none of their records is earlier
-}
-
-func (u *unknownAborts) add(segment stream.Segment, transactions int) {
-	if transactions > 0 && (u.Transactions == 0 || segment.AbortedFrom < u.FromOffset) {
-		u.FromOffset = segment.AbortedFrom
-	}
-	u.Transactions += transactions
-}
-
-func (s *streamLoss) label() string {
-	label := fmt.Sprintf("stream \"%s\" in \"%s\"", s.Stream, s.VHost)
-	if s.Partition != nil {
-		return fmt.Sprintf("partition %d of %s", *s.Partition, label)
-	}
-	return label
-}
-
-// offsetRange includes both of its ends.
-type offsetRange struct {
-	First uint64 `json:"first"`
-	Last  uint64 `json:"last"`
-}
-
-// addGaps records all offsets that a stream or a partition has lost, which must be in order.
-func (l *lossReport) addGaps(state *fsm.State, name fsm.ObjectName, gaps []stream.Gap, aborts unknownAborts) {
-	if len(gaps) == 0 {
-		return
-	}
-	s := streamLoss{VHost: name.VHost, Stream: name.Name}
-	if index, ok := state.PartitionIndex(name.Serial); ok {
-		s.Partition = &index
-	}
-	if aborts.Transactions > 0 {
-		s.UnknownAborts = &aborts
-	}
-	for _, g := range gaps {
-		s.Messages += g.Last - g.First + 1
-		if n := len(s.Offsets); n > 0 && s.Offsets[n-1].Last+1 == g.First {
-			s.Offsets[n-1].Last = g.Last
-		} else {
-			s.Offsets = append(s.Offsets, offsetRange(g))
-		}
-	}
-	l.Streams = append(l.Streams, s)
 }
 
 func newLossReport(s fsm.Salvaged) lossReport {
@@ -142,14 +77,7 @@ func (l *lossReport) print(w io.Writer) {
 		output.Printf(w, "Messages lost from queue \"%s\" in \"%s\": %d.\n", c.Queue, c.VHost, c.Messages)
 	}
 	for _, s := range l.Streams {
-		for _, r := range s.Offsets {
-			output.Printf(w, "LOST: offsets %d to %d of %s are corrupt or missing\n", r.First, r.Last, s.label())
-		}
-		output.Printf(w, "Messages lost from %s: %d. All others keep their offsets.\n", s.label(), s.Messages)
-		if u := s.UnknownAborts; u != nil {
-			output.Printf(w, "LOST: the outcome of aborted transactions in %s (%d, from offset %d on). Their remaining records now count as committed.\n",
-				s.label(), u.Transactions, u.FromOffset)
-		}
+		s.print(w)
 	}
 	if l.RecordPages > 0 {
 		output.Printf(w, "Unreadable pages of queue records: %d. They described up to %d further messages, which are LOST unless they are listed as requeued.\n",

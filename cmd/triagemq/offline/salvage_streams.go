@@ -33,17 +33,20 @@ func (p placeholderSink) Write(id stream.SegmentID, position uint32, data []byte
 func (s *salvager) salvageStreams() error {
 	names, dirs := s.state.StreamNames(), datadir.SegmentDirs(s.dataDir)
 	for i, v := range s.state.Streams() {
-		var gaps []stream.Gap
-		var doubts unknownAborts
+		loss := streamLoss{VHost: names[i].VHost, Stream: names[i].Name}
+		if index, ok := s.state.PartitionIndex(v.Serial); ok {
+			loss.Partition = &index
+		}
 		for segment := range v.Segments() {
 			done, err := s.salvageSegment(segment, v.Aborted, dirs)
 			if err != nil {
 				return err
 			}
-			gaps = append(gaps, done.Lost...)
-			doubts.add(segment, done.UnknownAborts)
+			loss.add(segment, &done)
 		}
-		s.losses.addGaps(s.state, names[i], gaps, doubts)
+		if len(loss.Offsets) > 0 {
+			s.losses.Streams = append(s.losses.Streams, loss)
+		}
 	}
 	return nil
 }

@@ -175,7 +175,7 @@ func TestRecoverReportsLostOffsets(t *testing.T) {
 
 	code, out, errs := run(t, nil, "recover", "--data-dir", dir, "--"+confirmation, "--json")
 	var result recoverResult
-	want := []streamLoss{{"/", "s", 6, []offsetRange{{5, 5}, {7, 11}}, nil}}
+	want := []streamLoss{{VHost: "/", Stream: "s", Messages: 6, Offsets: []offsetRange{{5, 5}, {7, 11}}}}
 	if err := json.Unmarshal([]byte(out), &result); code != 0 || err != nil || !reflect.DeepEqual(result.Streams, want) || !strings.Contains(errs, `offsets 7 to 11 of stream "s"`) {
 		t.Fatalf("recover: exit code %d, stdout %s, stderr %s; want the losses %v", code, out, errs, want)
 	}
@@ -234,7 +234,7 @@ func TestRecoveryReplaysTheLogIntoCopies(t *testing.T) {
 		want, wantLosses := span(0, 30), []streamLoss(nil)
 		if missing {
 			f.check(os.Remove(copied.SegmentPath(old.Segments[3].Name)))
-			want, wantLosses = append(span(0, 12), span(14, 30)...), []streamLoss{{"/", "s", 2, []offsetRange{{12, 13}}, nil}}
+			want, wantLosses = append(span(0, 12), span(14, 30)...), []streamLoss{{VHost: "/", Stream: "s", Messages: 2, Offsets: []offsetRange{{12, 13}}}}
 		}
 		before := f.segmentsBelow(copied.Path)
 		if got, losses := f.replay(copied); !slices.Equal(got, want) || !reflect.DeepEqual(losses, wantLosses) || !maps.Equal(f.segmentsBelow(copied.Path), before) {
@@ -251,7 +251,7 @@ func TestCorruptDeadLetterIsLostFromItsStream(t *testing.T) {
 		f.apply(&command.Get{Ref: testChannel, Queue: "a"}, &command.Nack{Ref: testChannel, Tag: tag + 1})
 	}
 	f.corrupt(f.path(1), "a", 1)
-	want := []streamLoss{{"/", "s", 1, []offsetRange{{1, 1}}, nil}}
+	want := []streamLoss{{VHost: "/", Stream: "s", Messages: 1, Offsets: []offsetRange{{1, 1}}}}
 	if got, losses := f.replay(f.r.files.Folder()); !slices.Equal(got, []int{0, 2}) || !reflect.DeepEqual(losses, want) {
 		t.Errorf("got the offsets %v and the losses %v, want [0 2] and %v", got, losses, want)
 	}

@@ -40,6 +40,7 @@ type leader struct {
 	beforeRead    func() // if set, is called whenever a reader is opened
 	proposed      []command.Command
 	isBusy        bool
+	isMemoryShort bool
 	diskRoomBytes int64
 	reply         *fsm.TopicReply // the last one
 }
@@ -151,7 +152,7 @@ func (l *leader) View(f func(*fsm.State)) { f(l.state) }
 func (l *leader) NowMillis() int64        { return time.Now().UnixMilli() }
 func (l *leader) IsBusy() bool            { return l.isBusy }
 func (l *leader) DiskRoomBytes() int64    { return l.diskRoomBytes }
-func (l *leader) MemoryShort() bool       { return false }
+func (l *leader) MemoryShort() bool       { return l.isMemoryShort }
 
 func (l *leader) ReadStream(serial uint64, from stream.Position) (*segment.Reader, error) {
 	if l.beforeRead != nil {

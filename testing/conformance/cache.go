@@ -35,6 +35,11 @@ func OpenCache() (*Cache, error) {
 
 // Prepare installs a suite's dependencies.
 func (c *Cache) Prepare(ctx context.Context, s Suite) error {
+	if s.Available != nil {
+		if err := s.Available(); err != nil {
+			return err
+		}
+	}
 	if err := c.debian(ctx, s.Debian); err != nil {
 		return err
 	}

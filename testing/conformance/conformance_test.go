@@ -141,6 +141,11 @@ func TestConformance(t *testing.T) {
 	var rows []Row
 	for _, s := range chosen {
 		t.Run(s.Name, func(t *testing.T) {
+			if s.Available != nil && os.Getenv("SUITE") == "" {
+				if err := s.Available(); err != nil {
+					t.Skip(err)
+				}
+			}
 			for _, name := range []string{rabbitMQPackage, s.Name} {
 				if failed[name] != "" {
 					t.Fatalf("could not install the dependencies of %s: %s", name, failed[name])

@@ -23,13 +23,21 @@ import (
 //   - "produce TOPIC CODEC" reads lines of words KEY:VALUE. It sends the records of a line with the
 //     header origin=conformance, prints "acked VALUE" for each acknowledged one, and then "done".
 //   - "consume TOPIC GROUP" prints "record PARTITION OFFSET KEY HEADER VALUE" for each record, and
-//     commits in the client's usual way. On SIGTERM it closes the consumer.
+//     commits in the client's usual way. On SIGTERM it closes the consumer. A client with
+//     transactions accepts "read_committed" as a further argument.
 //   - "admin TOPIC GROUP" inspects, changes and deletes the topic and the empty group.
-//   - "transact TOPIC" starts a transaction, and prints "refused ERROR".
+//   - "transact TOPIC OUTCOME OFFSET" sends its input like produce, but in one transaction. At the
+//     end of the input, it adds OFFSET for partition 0 and the group payments to the transaction.
+//     OUTCOME is "commit" or "abort".
 type kafkaClient struct {
 	codecs       []string
 	admin        bool // it has the commands create and admin
 	transactions bool // it has the command transact
+	// transactionalOffsets is false if the command transact ignores OFFSET.
+	transactionalOffsets bool
+	// needsCoordinator means that a transaction hangs if its coordinator dies, because of a bug in
+	// the client.
+	needsCoordinator bool
 }
 
 // kafkaCodecs lists the codecs in the order of their numbers in a batch.
@@ -40,7 +48,7 @@ func (k kafkaClient) suite(s Suite, command func(*Cache) []string) Suite {
 	s.Alone, s.Kills, s.Timeout = true, true, 15*time.Minute
 	s.NodeArgs = []string{"--kafka-partitions", fmt.Sprint(kafkaPartitions)}
 	s.Run = func(ctx context.Context, w *World) ([]Outcome, error) {
-		return runKafkaScenario(ctx, w, k, command(w.Cache))
+		return runKafkaScenario(ctx, w, command(w.Cache), k.steps)
 	}
 	return s
 }

@@ -18,8 +18,37 @@ type kafkaObserver struct {
 	nodes  []string
 }
 
+// kafkaOffsets has an offset for each partition of a topic.
+type kafkaOffsets [kafkaPartitions]int64
+
+// create creates topics.
+func (o kafkaObserver) create(ctx context.Context, topics ...string) error {
+	request := kmsg.NewPtrCreateTopicsRequest()
+	for _, name := range topics {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: kafkaPartitions, ReplicationFactor: -1}
+		request.Topics = append(request.Topics, topic)
+	}
+	response, err := request.RequestWith(ctx, o.client)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.Topics {
+		err = errors.Join(err, kerr.ErrorForCode(t.ErrorCode))
+	}
+	return err
+}
+
 // ends returns the next offset of each partition.
-func (o kafkaObserver) ends(ctx context.Context, topic string) (ends [kafkaPartitions]int64, err error) {
+func (o kafkaObserver) ends(ctx context.Context, topic string) (kafkaOffsets, error) {
+	return o.listEnds(ctx, topic, 0)
+}
+
+// stableEnds returns the last stable offset of each partition.
+func (o kafkaObserver) stableEnds(ctx context.Context, topic string) (kafkaOffsets, error) {
+	return o.listEnds(ctx, topic, 1)
+}
+
+func (o kafkaObserver) listEnds(ctx context.Context, topic string, isolation int8) (ends kafkaOffsets, err error) {
 	wanted := kmsg.ListOffsetsRequestTopic{Topic: topic}
 	for p := range int32(kafkaPartitions) {
 		partition := kmsg.NewListOffsetsRequestTopicPartition()
@@ -27,6 +56,7 @@ func (o kafkaObserver) ends(ctx context.Context, topic string) (ends [kafkaParti
 		wanted.Partitions = append(wanted.Partitions, partition)
 	}
 	request := kmsg.NewPtrListOffsetsRequest()
+	request.IsolationLevel = isolation
 	request.Topics = append(request.Topics, wanted)
 	response, err := request.RequestWith(ctx, o.client)
 	if err != nil {
@@ -47,28 +77,52 @@ func (o kafkaObserver) records(ctx context.Context, topic string) ([]*kgo.Record
 	if err != nil {
 		return nil, err
 	}
-	total := 0
-	for _, end := range ends {
-		total += int(end)
+	return o.readUntil(ctx, topic, ends, kgo.ReadUncommitted())
+}
+
+// committedRecords returns the records that a consumer with read_committed receives now. If an
+// aborted record precedes a last stable offset, it waits until that offset has moved on.
+func (o kafkaObserver) committedRecords(ctx context.Context, topic string) ([]*kgo.Record, error) {
+	ends, err := o.stableEnds(ctx, topic)
+	if err != nil {
+		return nil, err
 	}
-	reader, err := kgo.NewClient(kgo.SeedBrokers(o.nodes...), kgo.ConsumeTopics(topic))
+	return o.readUntil(ctx, topic, ends, kgo.ReadCommitted())
+}
+
+// readUntil reads a topic at least up to ends, and returns its records without the markers.
+func (o kafkaObserver) readUntil(
+	ctx context.Context, topic string, ends kafkaOffsets, isolation kgo.IsolationLevel,
+) ([]*kgo.Record, error) {
+	reader, err := o.reader(topic, kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords())
 	if err != nil {
 		return nil, err
 	}
 	defer reader.Close()
 	var all []*kgo.Record
-	for len(all) < total {
+	var reached kafkaOffsets
+	for reached != ends {
 		fetches := reader.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s was read up to %v of %v: %w", topic, reached, ends, err)
 		}
-		all = append(all, fetches.Records()...)
+		for _, r := range fetches.Records() {
+			reached[r.Partition] = min(r.Offset+1, ends[r.Partition])
+			if !r.Attrs.IsControl() {
+				all = append(all, r)
+			}
+		}
 	}
 	return all, nil
 }
 
+// reader returns a new client that reads a topic from its beginning.
+func (o kafkaObserver) reader(topic string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options, kgo.SeedBrokers(o.nodes...), kgo.ConsumeTopics(topic))...)
+}
+
 // committed returns a group's offsets on its only topic. A partition without one has 0.
-func (o kafkaObserver) committed(ctx context.Context, group string) (offsets [kafkaPartitions]int64, err error) {
+func (o kafkaObserver) committed(ctx context.Context, group string) (offsets kafkaOffsets, err error) {
 	request := kmsg.NewPtrOffsetFetchRequest()
 	request.Group = group
 	response, err := request.RequestWith(ctx, o.client)

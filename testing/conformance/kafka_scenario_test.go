@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,9 +20,6 @@ const (
 	kafkaKeys        = 20 // enough for every client's partitioner to use all partitions
 	kafkaStepTimeout = 2 * time.Minute
 )
-
-// clearRefusal matches an error that tells a user that transactions are the problem.
-var clearRefusal = regexp.MustCompile(`(?i)transaction|not support|unsupported`)
 
 // kafkaScenario uses one client as an application would. Each step builds on the earlier ones.
 type kafkaScenario struct {
@@ -41,7 +37,8 @@ type kafkaStep struct {
 	run  func(context.Context) error
 }
 
-func runKafkaScenario(ctx context.Context, w *World, k kafkaClient, command []string) ([]Outcome, error) {
+// runKafkaScenario runs the steps, whose drivers are started with command.
+func runKafkaScenario(ctx context.Context, w *World, command []string, steps func(*kafkaScenario) []kafkaStep) ([]Outcome, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(w.kafkaAddrs()...), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		return nil, err
@@ -57,7 +54,7 @@ func runKafkaScenario(ctx context.Context, w *World, k kafkaClient, command []st
 		return d, err
 	}
 	var outcomes []Outcome
-	for _, step := range s.steps(k) {
+	for _, step := range steps(s) {
 		outcomes = append(outcomes, s.try(ctx, step))
 	}
 	cancel()
@@ -67,7 +64,7 @@ func runKafkaScenario(ctx context.Context, w *World, k kafkaClient, command []st
 	return outcomes, nil
 }
 
-func (s *kafkaScenario) steps(k kafkaClient) (steps []kafkaStep) {
+func (k kafkaClient) steps(s *kafkaScenario) (steps []kafkaStep) {
 	add := func(applies bool, name string, run func(context.Context) error) {
 		if applies {
 			steps = append(steps, kafkaStep{name, run})
@@ -94,7 +91,9 @@ func (s *kafkaScenario) steps(k kafkaClient) (steps []kafkaStep) {
 	add(k.admin, "uses its admin calls", func(ctx context.Context) error {
 		return s.run(ctx, "admin", kafkaTopic, kafkaGroup)
 	})
-	add(k.transactions, "gets a clear error for a transaction", s.transact)
+	if k.transactions {
+		steps = append(steps, transactionSteps(s, k)...)
+	}
 	return steps
 }
 
@@ -143,13 +142,12 @@ func await(ctx context.Context, drivers []*kafkaDriver, check func() error) erro
 	}
 }
 
-// send gives a producer one record for each key, and waits until it has finished with them. The
-// values sort in the order of sending, and are long enough to be worth compressing.
+// send gives a producer one record for each key, and waits until it has finished with them.
 func (s *kafkaScenario) send(ctx context.Context, producer *kafkaDriver) error {
 	var words []string
 	for key := range kafkaKeys {
 		s.sent++
-		words = append(words, fmt.Sprintf("key%d:%08d%s", key, s.sent, strings.Repeat("x", 200)))
+		words = append(words, fmt.Sprintf("key%d:%s", key, kafkaValue(s.sent)))
 	}
 	before := len(producer.lines("done"))
 	if _, err := fmt.Fprintln(producer.input, strings.Join(words, " ")); err != nil {
@@ -162,6 +160,10 @@ func (s *kafkaScenario) send(ctx context.Context, producer *kafkaDriver) error {
 		return nil
 	})
 }
+
+// kafkaValue returns the value of the nth record. The values sort in the order of sending, and are
+// long enough to be worth compressing.
+func kafkaValue(n int) string { return fmt.Sprintf("%08d%s", n, strings.Repeat("x", 200)) }
 
 // produce sends records, and checks how they are stored.
 func (s *kafkaScenario) produce(ctx context.Context, topic, codec string) error {
@@ -350,22 +352,6 @@ func (s *kafkaScenario) resume(ctx context.Context) error {
 	received := len(member.lines("record"))
 	if received != len(records) {
 		return fmt.Errorf("the member received %d records, want %d", received, len(records))
-	}
-	return nil
-}
-
-func (s *kafkaScenario) transact(ctx context.Context) error {
-	producer, err := s.start("transact", "implicit")
-	if err != nil {
-		return err
-	}
-	if err := producer.wait(ctx); err != nil {
-		return err
-	}
-	refusal := strings.Join(producer.lines("refused"), " ")
-	s.world.Logf("a transactional producer gets: %s", refusal)
-	if !clearRefusal.MatchString(refusal) {
-		return fmt.Errorf("the error %q does not say that transactions are unsupported", refusal)
 	}
 	return nil
 }

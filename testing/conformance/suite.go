@@ -28,6 +28,9 @@ type Suite struct {
 	// RabbitMQ, kills cluster nodes, or checks guarantees that only TriageMQ gives.
 	Alone bool
 
+	// Available returns an error if something is missing that the user must provide. The suite is
+	// then skipped, unless SUITE names it. It may be nil.
+	Available func() error
 	// Install downloads other dependencies into the cache. It may be nil.
 	Install func(context.Context, *Cache) error
 	Version func(context.Context, *Cache) (string, error) // the client's version

@@ -3,6 +3,7 @@
 package conformance
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,13 +27,22 @@ const (
 // kafkaSuites returns the suites of Kafka clients. RabbitMQ cannot run them.
 func kafkaSuites() []Suite {
 	const scenario = "Our Kafka scenario with "
-	everything := kafkaClient{codecs: kafkaCodecs, admin: true, transactions: true}
+	everything := kafkaClient{codecs: kafkaCodecs, admin: true, transactions: true, transactionalOffsets: true}
 	noTransactions := kafkaClient{codecs: kafkaCodecs, admin: true}
 	// The other codecs of kafkajs are separate packages.
-	onlyGzip := kafkaClient{codecs: []string{"none", "gzip"}, admin: true, transactions: true}
+	onlyGzip := everything
+	onlyGzip.codecs = []string{"none", "gzip"}
 	noAdmin := kafkaClient{codecs: kafkaCodecs, transactions: true}
+	// kafka-python's _maybe_send_transactional_request drops its request if await_ready raises an
+	// error, and the caller then waits forever.
+	kafkaPython := everything
+	kafkaPython.needsCoordinator = true
 	return []Suite{
 		suiteFranzGo(),
+		suiteFranzGoOldTransactions(),
+		suiteLibrdkafka(),
+		suiteLibrdkafkaJava(),
+		suiteStreams(),
 		everything.goSuite("kafka-sarama", scenario+"Sarama", "github.com/IBM/sarama", saramaRelease, "sarama.go"),
 		noTransactions.goSuite("kafka-go", scenario+"segmentio's kafka-go",
 			"github.com/segmentio/kafka-go", kafkaGoRelease, "kafkago.go"),
@@ -45,7 +55,7 @@ func kafkaSuites() []Suite {
 			Name: "kafka-js", About: scenario + "KafkaJS",
 			Install: npmInstall("kafkajs"), Version: npmVersion("kafkajs", "kafkajs"),
 		}, func(c *Cache) []string { return []string{"node", filepath.Join(c.Dir, "kafkajs", "driver.js")} }),
-		everything.condaSuite("kafka-python", scenario+"kafka-python",
+		kafkaPython.condaSuite("kafka-python", scenario+"kafka-python",
 			kafkaPythonRelease, "python/driver_kafka_python.py"),
 		noTransactions.debianSuite("kafka-python-2.0", "The same with a release that guesses the broker's version",
 			"/usr/bin/python3", "python/driver_kafka_python.py",
@@ -56,16 +66,40 @@ func kafkaSuites() []Suite {
 // suiteFranzGo runs the tests of franz-go's client. Those that need a feature that the nodes do not
 // offer are listed as deviations.
 func suiteFranzGo() Suite {
-	// TestTxnEtl needs transactions, and does not check whether the broker offers them.
-	const needsTransactions = "^TestTxnEtl$"
+	return franzGoSuite("kafka-franz-go", "The client's own tests", ".", nil)
+}
+
+// suiteFranzGoOldTransactions runs franz-go's test of transactions in the protocol before KIP-890.
+// The test has no setting for that, so its clients are limited to the requests of Kafka 3.7.
+func suiteFranzGoOldTransactions() Suite {
+	patch := func(dir string) error {
+		const option = "\t\tAlwaysRetryEOF(),\n"
+		file := filepath.Join(dir, "pkg", "kgo", "helpers_test.go")
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if bytes.Count(text, []byte(option)) != 1 {
+			return fmt.Errorf("%s does not have the line %q exactly once", file, option)
+		}
+		limited := bytes.Replace(text, []byte(option), []byte(option+"MaxVersions(kversion.V3_7_0()),\n"), 1)
+		return os.WriteFile(file, limited, 0o644)
+	}
+	return franzGoSuite("kafka-franz-go-old", "Its test of transactions, in the protocol before KIP-890",
+		"^TestTxnEtl$", patch)
+}
+
+// franzGoSuite returns a suite that runs those of franz-go's tests that match a pattern.
+func franzGoSuite(name, about, pattern string, patch func(string) error) Suite {
 	s := goTests{
-		suite: "kafka-franz-go", module: "github.com/twmb/franz-go", version: franzGoRelease, dir: "pkg/kgo", levels: 1,
-		args: []string{"-test.skip=" + needsTransactions, "-test.parallel=8"},
+		suite: name, module: "github.com/twmb/franz-go", version: franzGoRelease, dir: "pkg/kgo", levels: 1,
+		args: []string{"-test.run=" + pattern, "-test.parallel=8"},
 		env: []string{
 			"KGO_TEST_RECORDS=2000", "KGO_LOG_LEVEL=none",
 			"KGO_TEST_SCRAM=guest:guest", fmt.Sprintf("KGO_TEST_SCRAM_SEEDS=127.0.0.1:%d", StandardKafkaPort),
 		},
-	}.Suite("The client's own tests, except for the one of transactions", 10*time.Minute)
+		patch: patch,
+	}.Suite(about, 10*time.Minute)
 	s.Alone, s.Reconnects = true, true
 	return s
 }

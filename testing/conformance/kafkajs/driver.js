@@ -20,6 +20,11 @@ async function produce(topic, codec) {
   const producer = kafka.producer();
   await producer.connect();
   const compression = codec === 'gzip' ? CompressionTypes.GZIP : CompressionTypes.None;
+  await sendInput(producer, topic, compression);
+  await producer.disconnect();
+}
+
+async function sendInput(producer, topic, compression) {
   for await (const line of readline.createInterface({input: process.stdin})) {
     const pairs = line.split(' ').map((word) => word.split(':'));
     const messages = pairs.map(([key, value]) => ({key, value, headers: {origin: 'conformance'}}));
@@ -31,9 +36,9 @@ async function produce(topic, codec) {
     }
     console.log('done');
   }
-  await producer.disconnect();
 }
 
+// The default of KafkaJS is read_committed.
 async function consume(topic, groupId) {
   const stopping = once(process, 'SIGTERM');
   const consumer = kafka.consumer({groupId});
@@ -70,14 +75,14 @@ async function admin(topic, groupId) {
   await client.deleteTopics({topics: [topic]});
 }
 
-async function transact() {
+async function transact(topic, outcome, offset) {
   const producer = kafka.producer({transactionalId: 'payments', idempotent: true, maxInFlightRequests: 1});
-  try {
-    await producer.connect();
-    await producer.transaction();
-  } catch (error) {
-    console.log('refused ' + error);
-  }
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await sendInput(transaction, topic, CompressionTypes.None);
+  await transaction.sendOffsets({consumerGroupId: 'payments', topics: [{topic, partitions: [{partition: 0, offset}]}]});
+  await (outcome === 'commit' ? transaction.commit() : transaction.abort());
+  await producer.disconnect();
 }
 
 const [command, ...args] = process.argv.slice(2);

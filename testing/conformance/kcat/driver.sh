@@ -14,9 +14,24 @@ produce)
 	;;
 consume)
 	# Without -E, kcat exits once it has lost the connections to all brokers that it uses.
+	# Its default is read_committed.
 	exec kcat -b "$KAFKA_NODES" -G "$3" -X auto.offset.reset=earliest -E -u -f 'record %p %o %k %h %s\n' "$topic"
 	;;
 transact)
-	echo "refused $(echo value | kcat -b "$KAFKA_NODES" -P -t "$topic" -X transactional.id=payments 2>&1 | tail -n 1)"
+	command=(kcat -b "$KAFKA_NODES" -P -t "$topic" -K : -H origin=conformance -E -X transactional.id=payments)
+	exec 3> >(exec "${command[@]}")
+	producer=$!
+	while read -ra records; do
+		printf '%s\n' "${records[@]}" >&3
+		echo 'done'
+	done
+	if [[ $3 == abort ]]; then
+		# kcat has no reliable way to abort, but a new producer aborts what the old one left open.
+		kill -KILL "$producer"
+		exec "${command[@]}" </dev/null
+	fi
+	# kcat commits at the end of its input.
+	exec 3>&-
+	wait "$producer"
 	;;
 esac

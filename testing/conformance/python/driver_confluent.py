@@ -22,20 +22,24 @@ def create(topic):
 
 
 def produce(topic, codec):
+    send_input(Producer({**CONFIG, "compression.type": codec}), topic)
+
+
+def send_input(producer, topic):
     def report(error, message):
         if error:
             say("failed", error)
         else:
             say("acked", message.value())
 
-    producer = Producer({**CONFIG, "compression.type": codec})
     for records in lines():
         for key, value in records:
             producer.produce(topic, value, key, headers=HEADERS, on_delivery=report)
         producer.flush()
 
 
-def consume(topic, group):
+def consume(topic, group, _isolation=None):
+    """The default of librdkafka is read_committed."""
     consumer = Consumer({**CONFIG, "group.id": group, "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     while not stopping.is_set():
@@ -69,11 +73,18 @@ def admin(topic, group):
     only(client.delete_topics([topic]))
 
 
-def transact(_topic):
-    try:
-        Producer({**CONFIG, "transactional.id": "payments"}).init_transactions()
-    except KafkaException as error:
-        say("refused", error)
+def transact(topic, outcome, offset):
+    producer = Producer({**CONFIG, "transactional.id": "payments"})
+    producer.init_transactions()
+    producer.begin_transaction()
+    send_input(producer, topic)
+    consumer = Consumer({**CONFIG, "group.id": "payments"})
+    producer.send_offsets_to_transaction([TopicPartition(topic, 0, int(offset))], consumer.consumer_group_metadata())
+    if outcome == "commit":
+        producer.commit_transaction()
+    else:
+        producer.abort_transaction()
+    consumer.close()
 
 
 run(create, produce, consume, admin, transact)

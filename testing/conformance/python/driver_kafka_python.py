@@ -2,7 +2,7 @@
 
 import logging
 
-from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
+from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.admin import ConfigResource, NewPartitions, NewTopic
 from kafka.errors import KafkaError, NoError
 
@@ -18,6 +18,11 @@ def create(topic):
 
 def produce(topic, codec):
     producer = KafkaProducer(bootstrap_servers=SERVERS, compression_type=None if codec == "none" else codec)
+    send_input(producer, topic)
+    producer.close()
+
+
+def send_input(producer, topic):
     for records in lines():
         sent = [(value, producer.send(topic, value, key, HEADERS)) for key, value in records]
         for value, future in sent:
@@ -26,11 +31,11 @@ def produce(topic, codec):
                 say("acked", value)
             except KafkaError as error:
                 say("failed", repr(error))
-    producer.close()
 
 
-def consume(topic, group):
-    consumer = KafkaConsumer(topic, bootstrap_servers=SERVERS, group_id=group, auto_offset_reset="earliest")
+def consume(topic, group, isolation=None):
+    options = {"isolation_level": isolation} if isolation else {}  # version 2.0 rejects the option
+    consumer = KafkaConsumer(topic, bootstrap_servers=SERVERS, group_id=group, auto_offset_reset="earliest", **options)
     while not stopping.is_set():
         for records in consumer.poll(1000).values():
             for r in records:
@@ -57,11 +62,18 @@ def admin(topic, group):
     client.delete_topics([topic])
 
 
-def transact(_topic):
-    try:
-        KafkaProducer(bootstrap_servers=SERVERS, transactional_id="payments").init_transactions()
-    except KafkaError as error:
-        say("refused", error)
+def transact(topic, outcome, offset):
+    producer = KafkaProducer(bootstrap_servers=SERVERS, transactional_id="payments")
+    producer.init_transactions()
+    producer.begin_transaction()
+    send_input(producer, topic)
+    offsets = {TopicPartition(topic, 0): OffsetAndMetadata(int(offset), "", -1)}
+    producer.send_offsets_to_transaction(offsets, "payments")
+    if outcome == "commit":
+        producer.commit_transaction()
+    else:
+        producer.abort_transaction()
+    producer.close()
 
 
 logging.basicConfig(level=logging.WARNING)

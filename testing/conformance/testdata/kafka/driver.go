@@ -9,11 +9,15 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 )
 
 var nodes = strings.Split(os.Getenv("KAFKA_NODES"), ",")
+
+// readCommitted is the optional last argument of the command consume.
+var readCommitted = os.Args[len(os.Args)-1] == "read_committed"
 
 type record struct{ key, value string }
 
@@ -32,7 +36,9 @@ func main() {
 	case "admin":
 		admin(ctx, topic, os.Args[3])
 	case "transact":
-		fmt.Println("refused", transact())
+		offset, err := strconv.ParseInt(os.Args[4], 10, 64)
+		check(err)
+		transact(topic, os.Args[3] == "commit", offset)
 	}
 }
 

@@ -110,4 +110,4 @@ func admin(ctx context.Context, topic, group string) {
 	check(deletedTopics.Errors[topic])
 }
 
-func transact() error { return errors.New("kafka-go has no such producer") }
+func transact(string, bool, int64) { check(errors.New("kafka-go has no such producer")) }

@@ -25,6 +25,11 @@ func produce(_ context.Context, topic, codec string) {
 	check(config.Producer.Compression.UnmarshalText([]byte(codec)))
 	producer, err := sarama.NewAsyncProducer(nodes, config)
 	check(err)
+	sendInput(producer, topic)
+	check(producer.Close())
+}
+
+func sendInput(producer sarama.AsyncProducer, topic string) {
 	headers := []sarama.RecordHeader{{Key: []byte("origin"), Value: []byte("conformance")}}
 	eachLine(func(records []record) {
 		go func() {
@@ -42,7 +47,6 @@ func produce(_ context.Context, topic, codec string) {
 			}
 		}
 	})
-	check(producer.Close())
 }
 
 type printer struct{}
@@ -62,6 +66,9 @@ func (printer) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 func consume(ctx context.Context, topic, group string) {
 	config := sarama.NewConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if readCommitted {
+		config.Consumer.IsolationLevel = sarama.ReadCommitted
+	}
 	consumer, err := sarama.NewConsumerGroup(nodes, group, config)
 	check(err)
 	for ctx.Err() == nil {
@@ -108,15 +115,23 @@ func admin(_ context.Context, topic, group string) {
 	check(a.DeleteTopic(topic))
 }
 
-func transact() error {
+func transact(topic string, commit bool, offset int64) {
 	config := sarama.NewConfig()
+	config.Producer.Return.Successes = true
 	config.Producer.Idempotent = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Producer.Transaction.ID = "payments"
 	config.Net.MaxOpenRequests = 1
 	producer, err := sarama.NewAsyncProducer(nodes, config)
-	if err != nil {
-		return err
+	check(err)
+	check(producer.BeginTxn())
+	sendInput(producer, topic)
+	offsets := map[string][]*sarama.PartitionOffsetMetadata{topic: {{Partition: 0, Offset: offset}}}
+	check(producer.AddOffsetsToTxn(offsets, "payments"))
+	if commit {
+		check(producer.CommitTxn())
+	} else {
+		check(producer.AbortTxn())
 	}
-	return producer.BeginTxn()
+	check(producer.Close())
 }

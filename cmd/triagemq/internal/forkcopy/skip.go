@@ -48,8 +48,12 @@ func (old *Old) isCovered(src *source, m *message, r *journalRecord) bool {
 	switch {
 	case end == nil:
 		return false
+	case src.partition != nil && m.mayBeTransactional:
+		// That run has skipped a transaction that was still open at the end of its log.
+		hadAllEntries := r.Term == old.lastTerm
+		return r.Index >= end.index && (hadAllEntries || !m.position.after(position{end.readableEnd(src.serial)}))
 	case src.partition != nil:
-		return !m.position.after(position{end.readableEnd(src.serial)})
+		return !m.position.after(position{end.offsets[src.serial]})
 	}
 	return max(m.position[0], m.provenance.Placed) <= min(r.Index, end.index)
 }

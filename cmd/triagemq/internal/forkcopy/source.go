@@ -100,7 +100,8 @@ type message struct {
 	properties           content.Properties
 	body                 []byte // valid until the next message is read
 
-	mayBeShared bool // in a stream: it may have been appended before the fork
+	mayBeShared        bool // in a stream: it may have been appended before the fork
+	mayBeTransactional bool // in a stream: it may have been written in a Kafka transaction
 
 	// The other fields are set only in a queue or a delayed exchange.
 	provenance fsm.Provenance

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/triagemq/triagemq/broker/cursor"
 	"github.com/triagemq/triagemq/broker/segment"
@@ -34,16 +35,13 @@ func (old *Old) isShared(r *stream.Record, from uint64) bool {
 // were committed after the fork, because the new cluster has aborted those.
 func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) iter.Seq2[*message, error] {
 	return func(yield func(*message, error) bool) {
-		files := segment.NewOffline(*view, c.old.SegmentPath)
-		late, err := c.old.lateCommits(ctx, files, view, from)
+		late, open, err := c.old.findTransactions(ctx, view, from)
 		if err != nil {
 			yield(nil, err)
 			return
 		}
-		start := stream.Position{Offset: from}
-		for _, first := range late {
-			start.Offset = min(start.Offset, first)
-		}
+		files := segment.NewOffline(withAborted(*view, open), c.old.SegmentPath)
+		start := stream.Position{Offset: c.old.startOffset(view, from, late)}
 		reader := cursor.At(files.Read, view.Serial, start, cursor.Options{})
 		defer reader.Release()
 		for {
@@ -54,19 +52,53 @@ func (c *copier) appended(ctx context.Context, view *stream.View, from uint64) i
 			if e == nil {
 				return
 			}
-			isShared := c.old.isShared(&e.Record, from)
-			if e.Gap != cursor.NoGap || isShared && !late.has(reader, e.Offset) {
+			// Compaction hides to which transaction a record belonged.
+			stored, _ := view.Find(stream.Position{Offset: e.Offset})
+			isRewritten, isShared := stored.Generation != 0, c.old.isShared(&e.Record, from)
+			isInDoubt := isShared && isRewritten && e.Offset < from
+			if e.Gap != cursor.NoGap || isShared && !isInDoubt && !late.has(reader, e.Offset) {
 				continue
 			}
-			if !yield(c.streamMessage(&e.Record)) {
+			m, err := c.streamMessage(&e.Record)
+			_, inTransaction := reader.Transaction()
+			m.mayBeShared, m.mayBeTransactional = m.mayBeShared || isInDoubt, inTransaction || isRewritten
+			if !yield(m, err) {
 				return
 			}
 		}
 	}
 }
 
+// startOffset returns the first offset of the transactions that were open at the fork, or from.
+func (old *Old) startOffset(view *stream.View, from uint64, late firstOffsets) uint64 {
+	for _, first := range late {
+		from = min(from, first)
+	}
+	if old.atFork != nil {
+		from = min(from, old.atFork.readableEnd(view.Serial))
+	}
+	return from
+}
+
+// withAborted returns a view in which the open transactions are aborted. The old cluster can never
+// end them, and they must not hide the confirmed messages behind them.
+func withAborted(view stream.View, open firstOffsets) stream.View {
+	view.HasOpen, view.OpenFrom, view.Aborted = false, 0, slices.Clone(view.Aborted)
+	for producerID, first := range open {
+		view.Aborted = append(view.Aborted, stream.AbortedRange{ProducerID: producerID, First: first, Marker: view.Next})
+	}
+	return view
+}
+
 // firstOffsets has the first offset of one transaction for each of some producers.
 type firstOffsets map[int64]uint64
+
+// add adds a transaction, unless its producer already has one.
+func (f firstOffsets) add(producerID int64, first uint64) {
+	if _, ok := f[producerID]; !ok {
+		f[producerID] = first
+	}
+}
 
 // has reports whether the reader's last message is from one of the transactions, or a later one.
 func (f firstOffsets) has(reader *cursor.Cursor, offset uint64) bool {
@@ -75,25 +107,31 @@ func (f firstOffsets) has(reader *cursor.Cursor, offset uint64) bool {
 	return inTransaction && ok && offset >= first
 }
 
-// lateCommits returns the first transaction that each producer has committed after the fork.
-func (old *Old) lateCommits(ctx context.Context, files segment.Offline, view *stream.View, from uint64) (firstOffsets, error) {
-	if view.Vacant == 0 {
-		return nil, nil
+// findTransactions returns the first transaction that each producer has committed after the fork,
+// and the transactions that are still open.
+func (old *Old) findTransactions(ctx context.Context, view *stream.View, from uint64) (late, open firstOffsets, err error) {
+	if view.Vacant == 0 && !view.HasOpen {
+		return nil, nil, nil
 	}
-	options := cursor.Options{Stored: true, Uncommitted: true}
-	reader := cursor.At(files.Read, view.Serial, stream.Position{Offset: from}, options)
+	files := segment.NewOffline(*view, old.SegmentPath)
+	start := stream.Position{Offset: min(from, view.ReadableEnd())}
+	reader := cursor.At(files.Read, view.Serial, start, cursor.Options{Stored: true, Uncommitted: true})
 	defer reader.Release()
-	late := firstOffsets{}
+	late, open = firstOffsets{}, firstOffsets{}
 	for {
 		e, err := reader.Next(ctx)
 		if e == nil {
-			return late, err
+			return late, open, err
 		}
-		if e.Gap != cursor.Marker || e.Marker.Aborted || old.isShared(&e.Record, from) {
+		if producerID, ok := e.Transaction(); ok && e.End > view.ReadableEnd() {
+			open.add(producerID, e.Offset)
+		}
+		if e.Gap != cursor.Marker {
 			continue
 		}
-		if _, ok := late[e.Marker.ProducerID]; !ok {
-			late[e.Marker.ProducerID] = e.Marker.First
+		delete(open, e.Marker.ProducerID)
+		if !e.Marker.Aborted && !old.isShared(&e.Record, from) {
+			late.add(e.Marker.ProducerID, e.Marker.First)
 		}
 	}
 }

@@ -189,12 +189,54 @@ func TestOnlyCommittedRecordsAreCopied(t *testing.T) {
 	p.log.Seal(w)
 	write(3, 70)
 	p.log.SetOpenFrom(18, true)
+	write(1, 70) // 19 is behind the open transaction.
+	end(1, 19, false, 70)
+	write(1, 70)
 	for id, data := range p.files {
 		p.store(id, data)
 	}
-	for want, old := range map[string]Old{"m6 m9 m14": forkedAt(11), "m6? m9? m14": {sharedMillis: 65}} {
+	for want, old := range map[string]Old{"m6 m9 m14 m19": forkedAt(11), "m6? m9? m14 m19": {sharedMillis: 65}} {
 		if got, err := p.read(old, 9); got != want || err != nil {
 			t.Errorf("the copies are %q (error: %v), want %q", got, err, want)
+		}
+	}
+}
+
+func TestCompactedRecordsOfATransactionAtTheForkAreCopied(t *testing.T) {
+	p := newTestPartition(t)
+	source := p.log.View().At(0)
+	rewritten := *p.log.View()
+	rewritten.Sealed = []stream.Segment{source}
+	rewritten.Sealed[0].Generation = 1 // The path of a file depends only on its first offset.
+	rewritten.Compaction = &stream.Compaction{Swapped: 1}
+	var err error
+	if p.log, err = stream.RestoreLog(rewritten); err != nil {
+		t.Fatal(err)
+	}
+	old := forkedAt(4)
+	old.atFork.open = map[uint64]uint64{7: 1}
+	if got, err := p.read(old, 9); got != "m1? m4 m5" || err != nil {
+		t.Errorf("the copies are %q (error: %v), want m1? m4 m5", got, err)
+	}
+}
+
+func TestARunWithAShorterLogMayHaveSkippedATransaction(t *testing.T) {
+	end := &logEnd{index: 10, offsets: map[uint64]uint64{7: 9}, open: map[uint64]uint64{7: 2}}
+	for _, c := range []struct {
+		name                       string
+		index, lastTerm            uint64
+		isTransactional, isCovered bool
+	}{
+		{"the same log", 10, 1, true, true},
+		{"a shorter log", 9, 1, true, false},
+		{"a log that ended with an earlier term", 10, 2, true, false},
+		{"a plain message", 9, 2, false, true},
+	} {
+		old := Old{terms: map[uint64]*logEnd{1: end}, lastTerm: c.lastTerm}
+		m := &message{position: position{5}, mayBeTransactional: c.isTransactional}
+		record := &journalRecord{Position: position{8}, Term: 1, Index: c.index}
+		if got := old.isCovered(&source{serial: 7, partition: new(stream.View)}, m, record); got != c.isCovered {
+			t.Errorf("%s: isCovered() = %t, want %t", c.name, got, c.isCovered)
 		}
 	}
 }

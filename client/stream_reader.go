@@ -185,6 +185,7 @@ func (r *streamReader) backOff(ctx context.Context, failure *streamFailure, requ
 type streamChannel struct {
 	*consumeChannel
 	deliveries chan link.Delivery // has room for the prefetch limit
+	start      any                // replaces the value of streamReader.from for this channel, unless it is nil
 	handled    bool               // a message has been processed
 }
 
@@ -246,7 +247,10 @@ func (r *streamReader) locate(ctx context.Context, sc *streamChannel) error {
 	}
 	r.serial, r.cluster = found.Serial, sc.conn.Server.ClusterID
 	switch offset, isOffset := r.from.value.(int64); {
-	case r.from == FromNext(), isOffset && uint64(offset) > found.Next:
+	case isOffset && uint64(offset) > found.Next:
+		// The offset may exist behind an open transaction, so the broker decides where to start.
+		sc.start, r.from = r.from.value, FromOffset(found.Next)
+	case r.from == FromNext():
 		r.from = FromOffset(found.Next)
 	case r.from == FromLast():
 		r.from = FromOffset(max(found.Next, 1) - 1)
@@ -282,7 +286,7 @@ func (r *streamReader) crossFork(ctx context.Context, sc *streamChannel) error {
 }
 
 func (r *streamReader) consume(ctx context.Context, sc *streamChannel) error {
-	h := Headers{headerStreamOffset: cmp.Or(r.from.value, "next")}
+	h := Headers{headerStreamOffset: cmp.Or(sc.start, r.from.value, "next")}
 	h.setIf("x-stream-consumer-name", r.conf.Name, r.conf.Name != "")
 	h.setIf("x-stream-filter", r.conf.Filter, len(r.conf.Filter) > 0)
 	if r.conf.Partition != nil {

@@ -77,7 +77,7 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 	if !offsetParam.isSet(r) && !sinceParam.isSet(r) {
 		return response{}, badRequest(`give "offset" or "since"; the offset "first" is the oldest message`)
 	}
-	offsets, err := h.rangeOf(r, &s)
+	offsets, err := h.copyRange(r, &s)
 	if err != nil {
 		return response{}, err
 	}
@@ -99,6 +99,21 @@ func (h *streamHandlers) copyMessages(r *request) (response, error) {
 		Copied: c.matched - c.skipped, Skipped: c.skipped, Missed: c.missed, DryRun: dryRunParam.get(r),
 		NextOffset: c.next, EndOffset: offsets.end, Done: c.next == offsets.end, ID: id, Vacant: c.vacant,
 	}))
+}
+
+// copyRange is like rangeOf, but refuses bounds that an open transaction hides. The copy would
+// otherwise report success without those messages.
+func (h *streamHandlers) copyRange(r *request, s *namedStream) (streamRange, error) {
+	offsets, err := h.requestedRange(r, s)
+	if err != nil {
+		return offsets, err
+	}
+	hasEnd := endOffsetParam.isSet(r) || untilParam.isSet(r)
+	if end := s.ReadableEnd(); offsets.start < offsets.end && (offsets.start > end || hasEnd && offsets.end > end) {
+		const format = "an open Kafka transaction hides the offsets from %d on; repeat the copy when it has ended"
+		return offsets, &apiError{status: nethttp.StatusConflict, code: "conflict", reason: fmt.Sprintf(format, end)}
+	}
+	return offsets.readablePart(s), nil
 }
 
 // copyDestination returns the queue that a copy goes to, if the user may publish to it.

@@ -74,7 +74,7 @@ func (h *streamHandlers) resetTargets(r *request, s *streamSelection) (targets [
 			return nil, badRequest(fmt.Sprintf("offset %d is beyond the end of stream '%s', whose next offset is %d",
 				o.n, s.name.Name, p.Next))
 		}
-		offsets, err := h.rangeOf(r, p)
+		offsets, err := h.requestedRange(r, p)
 		if err != nil {
 			return nil, err
 		}

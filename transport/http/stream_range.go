@@ -104,6 +104,16 @@ type streamRange struct{ start, end uint64 }
 // rangeOf converts the request's rangeParams to offsets. The range ends at or before the readable
 // end, but may start with messages that retention has removed.
 func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error) {
+	offsets, err := h.requestedRange(r, s)
+	return offsets.readablePart(s), err
+}
+
+func (o streamRange) readablePart(s *namedStream) streamRange {
+	return streamRange{min(o.start, s.ReadableEnd()), min(o.end, s.ReadableEnd())}
+}
+
+// requestedRange is like rangeOf, but includes the offsets that an open transaction hides.
+func (h *streamHandlers) requestedRange(r *request, s *namedStream) (streamRange, error) {
 	if sinceParam.isSet(r) && untilParam.isSet(r) && untilParam.get(r).Before(sinceParam.get(r)) {
 		return streamRange{}, badRequest("until must not be earlier than since")
 	}
@@ -114,7 +124,7 @@ func (h *streamHandlers) rangeOf(r *request, s *namedStream) (streamRange, error
 	if err != nil {
 		return streamRange{}, err
 	}
-	end := min(endOffsetParam.get(r), s.ReadableEnd())
+	end := min(endOffsetParam.get(r), s.Next)
 	if sinceParam.isSet(r) {
 		offset, err := h.offsetAt(r, s, sinceParam.get(r))
 		if err != nil {

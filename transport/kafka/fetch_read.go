@@ -148,12 +148,22 @@ func (r *fetchReader) addGap(added *addedRecords, end uint64) {
 		return
 	}
 	r.flush()
-	if r.hasRoom(kafkabatch.HeaderBytes, math.MaxInt) {
-		offsets := min(end-added.end, math.MaxInt32)
-		r.buffer.write(kafkabatch.AppendGap(nil, int64(added.end), int32(offsets)))
+	offsets := min(end-added.end, math.MaxInt32)
+	gap := kafkabatch.AppendGap(nil, int64(added.end), int32(offsets))
+	if r.conn.software == "" && r.version == kafkaJSFetchVersion {
+		marker := stream.Record{Offset: added.end + offsets - 1, Marker: &stream.Marker{ProducerID: -1}}
+		gap = kafkabatch.AppendControl(nil, &marker)
+	}
+	if r.hasRoom(len(gap), math.MaxInt) {
+		r.buffer.write(gap)
 		added.end += offsets
 	}
 }
+
+// kafkaJSFetchVersion is the version of Fetch that KafkaJS uses, which does not name its software.
+// It does not move past a batch without records, so it gets a commit marker instead. Other clients
+// do not, because some of them pass markers to the application.
+const kafkaJSFetchVersion = 11
 
 // add adds a stored record if it fits.
 func (r *fetchReader) add(record *stream.Record, limit int) bool {

@@ -201,6 +201,10 @@ func TestReadersPassCompactedOffsets(t *testing.T) {
 				t.Errorf("from offset %d, the client gets %s, want %s", from, got, want)
 			}
 		}
+		p := ask[*kmsg.FetchResponse](f.dial(), kafkaJSFetchVersion, topic.committedRequest(4)).Topics[0].Partitions[0]
+		if got := committedOffsets(t, p, 4); got != "[] 6" || len(p.RecordBatches) != kafkabatch.ControlBytes {
+			t.Errorf("KafkaJS gets %s in %d bytes, want one marker", got, len(p.RecordBatches))
+		}
 		topic.wantOffset(10, timedOffset{2, 20})
 		topic.wantOffset(31, noOffset)
 		topic.wantOffset(greatestTimestamp, timedOffset{3, 30})

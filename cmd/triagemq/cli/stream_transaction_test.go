@@ -112,6 +112,9 @@ func TestReadersSeeOnlyCommittedRecords(t *testing.T) {
 	s.begin("aborted") // 5
 	s.end(kgo.TryAbort)
 	s.begin("c") // 7
+	s.run("stream copy t --to copies --from 2 --until 8", exit.Refused, "open Kafka transaction")
+	s.run("stream offset reset t beyond --to 8 --create", exit.OK, "offset 8")
+	s.run("stream offset delete t beyond", exit.OK)
 
 	s.expectWords("consume t --from first --count 2", "a b")
 	s.expectWords("consume t --from last --count 1", "b")

@@ -113,10 +113,10 @@ func (imp *importer) inventoryQueue(ctx context.Context, s *inventory, q *source
 	if q.isStream() && q.skipReason() == "" {
 		// What its consumers hold does not matter, because they remove nothing.
 		q.queueStatistics = queueStatistics{}
+		imp.inventoryHidden(ctx, s, q) // A transaction that ends after this call is in the count.
 		if q.Ready, err = imp.countUncopied(ctx, q, state.Messages); err != nil {
 			s.addLeftover(q, 0, "the import cannot read the stream: "+err.Error())
 		}
-		imp.inventoryHidden(ctx, s, q)
 		s.queues = append(s.queues, *q)
 		return
 	}

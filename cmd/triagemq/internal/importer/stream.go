@@ -102,6 +102,8 @@ func (t *streamTransfer) resume(ctx context.Context, last int64) error {
 		return err
 	case m == nil && last > t.record.Last:
 		return errStreamSilent
+	case m == nil && t.source.hasHad(ctx, t.record.Last):
+		return nil
 	case m == nil || m.offset == t.record.Last && digestOf(m.Delivery) != t.record.Digest:
 		return permanentError{fmt.Errorf("an earlier import copied another stream of this name: to append this one from its start, delete the queue %s", t.journal.name)}
 	case m.offset > t.record.next():

@@ -46,9 +46,22 @@ type streamTail struct {
 }
 
 func (s streamSource) tail(ctx context.Context) (t streamTail, err error) {
-	path := api.Path("streams", s.queue.VHost, s.queue.Name, "messages")
-	err = s.api.Get(ctx, path+"?offset=last&limit=2&truncate=1", &t)
+	err = s.api.Get(ctx, s.messagesPath()+"?offset=last&limit=2&truncate=1", &t)
 	return t, err
+}
+
+func (s streamSource) messagesPath() string {
+	return api.Path("streams", s.queue.VHost, s.queue.Name, "messages")
+}
+
+// hasHad reports whether the source is known to have assigned an offset. Compaction may have
+// removed its message.
+func (s streamSource) hasHad(ctx context.Context, offset int64) bool {
+	if !s.exact {
+		return false
+	}
+	t, err := s.tail(ctx)
+	return err == nil && int64(t.End) > offset
 }
 
 // hidden returns the number of offsets that an open transaction keeps from being read.
@@ -56,11 +69,9 @@ func (s streamSource) hidden(ctx context.Context) (int, error) {
 	if !s.exact {
 		return 0, nil
 	}
-	t, err := s.tail(ctx)
-	if err != nil || t.More {
-		return 0, err
-	}
-	return t.End - t.Next, nil
+	var t streamTail // An empty page at "next" starts at the readable end.
+	err := s.api.Get(ctx, s.messagesPath()+"?offset=next", &t)
+	return t.End - t.Next, err
 }
 
 // lastChunk returns the offset at which the last chunk begins. found is false if the stream is

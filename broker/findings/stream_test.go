@@ -70,6 +70,7 @@ func TestReaderThatHasMissedMessages(t *testing.T) {
 			for partition, p := range positions {
 				tail := stream.Segment{SegmentID: stream.SegmentID{First: 100}, Next: p.next, Bytes: 1}
 				q.partitions = append(q.partitions, stream.View{Next: p.next, Tail: tail})
+				q.transactions = append(q.transactions, nil)
 				view := fsm.StoredOffsetView{Offset: p.offset, Lag: p.next - p.offset, Missed: p.missed}
 				view.MovedMillis = r.now.UnixMilli()
 				if view.Lag == 0 {
@@ -104,6 +105,7 @@ func TestOvertakenReaderIsToldToRaiseAnExistingLimit(t *testing.T) {
 		q.Name, q.Stream = "s", &fsm.StreamView{Retention: c.retention, Config: config.Append(nil)}
 		tail := stream.Segment{SegmentID: stream.SegmentID{First: 100}, Next: 200, Bytes: 1}
 		q.partitions = []stream.View{{Next: 200, Tail: tail}}
+		q.transactions = make([]*openTransaction, 1)
 		view := fsm.StoredOffsetView{Offset: 100, Lag: 100, Missed: 7}
 		view.MovedMillis = testTime.UnixMilli()
 		reader := &q.readers[0]

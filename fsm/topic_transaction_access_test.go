@@ -109,13 +109,18 @@ func TestStagedOffsetsFollowTheRightsOfTheirGroup(t *testing.T) {
 
 func TestWhoSeesATransactionalID(t *testing.T) {
 	d := newTransactionDriver(t)
-	d.transactorOn(d.openAs("ann", ".*", 2), "id")
+	ann := d.openAs("ann", ".*", 2)
+	d.transactorOn(ann, "id")
+	d.transactorOn(ann, "other")
 	d.apply(&command.PutUser{Name: "bob"}, &command.PutUser{Name: "watcher", Tags: []string{"monitoring"}})
 	for user, want := range map[string]Code{"ann": OK, "admin": OK, "watcher": OK, "bob": AccessRefused} {
 		who := Principal{VHost: "/", User: user}
 		_, code := d.state.TransactionFor(who, "id")
-		if listed := slices.Collect(d.state.TransactionsFor(who)); code != want || (len(listed) == 1) != (want == OK) {
+		if listed := slices.Collect(d.state.TransactionsFor(who)); code != want || (len(listed) == 2) != (want == OK) {
 			t.Errorf("%s gets the code %d and lists %d IDs", user, code, len(listed))
+		}
+		for range d.state.TransactionsFor(who) {
+			break // The iterator must stop.
 		}
 		if _, code := d.state.TransactionFor(who, "missing"); code != NotFound {
 			t.Errorf("%s gets the code %d for an unknown ID", user, code)
@@ -190,6 +195,7 @@ func TestIdleIDsMakeRoomInTheMetadataQuota(t *testing.T) {
 	d := newLevel6Driver(t)
 	d.expectTopic(topicCreation("t", 2), 0)
 	ann, former, bob := d.openAs("ann", ".*", 2), d.openAs("former", ".*", 3), d.openAs("bob", ".*", 4)
+	d.transactorOn(ann, "overdue").write(1, 0) // No Tick aborts it, and it must not be evicted open.
 	p := d.transactorOn(ann, "oldest")
 	d.transactorOn(bob, "of bob")
 	d.nowMillis++
@@ -201,12 +207,12 @@ func TestIdleIDsMakeRoomInTheMetadataQuota(t *testing.T) {
 	count := func() int { return len(slices.Collect(d.state.Transactions("/"))) }
 	d.setQuota(command.QuotaMetadataBytes, 200<<10)
 	d.transactorOn(d.openAs("eve", ".*", 5), "new")
-	if count() != 101 {
+	if count() != 102 {
 		t.Errorf("there are %d IDs, want a new one instead of two orphaned ones", count())
 	}
 	d.setQuota(command.QuotaMetadataBytes, 1)
 	p.write(0, 0)
-	if !d.state.HasTransactionalID("/", "of bob") || count() > 85 {
+	if !d.state.HasTransactionalID("/", "of bob") || count() != 84 {
 		t.Errorf("there are %d IDs, want as many as fit the reserve, and that of bob", count())
 	}
 	d.check()

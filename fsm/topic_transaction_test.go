@@ -100,6 +100,14 @@ func TestOnlyAnAbortOfKIP890NeedsNoOpenTransaction(t *testing.T) {
 	p.expectRefusal(p.ending(true), TransactionInvalidState, "no open transaction")
 }
 
+func TestEndWithoutAProducerIsNoRetry(t *testing.T) {
+	p := newTransactionDriver(t).newOldTransactor("id")
+	p.write(0, 0)
+	p.end(false)
+	p.ProducerEpoch = initOf("id").ProducerEpoch
+	p.expectRefusal(p.ending(false), TransactionUnknownProducer, "does not have")
+}
+
 func TestTransactionRefusals(t *testing.T) {
 	changed := func(p *transactor, change func(*transactor)) *transactor {
 		other := p.zombie()

@@ -9,9 +9,9 @@ import (
 )
 
 // A queue whose jobs do not leave fills up, and then refuses publishes, drops messages, blocks
-// feeds and uses up quotas. This file links each of those effects to the finding about the queue. It
-// also links whatever waits for a transaction to that. A cause never has a cause itself, so there
-// are no chains.
+// feeds and uses up quotas. This file links each of those effects to the finding about the queue.
+// It also links whatever waits for a transaction to that. A cause never has a cause itself, so
+// there are no chains.
 
 // backlogCauses are the codes that explain why a queue does not drain.
 var backlogCauses = []Code{

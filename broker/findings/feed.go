@@ -29,6 +29,7 @@ type feedMemory struct {
 	hold         fsm.FeedHold
 	missed       uint64
 	missedAt     time.Time
+	waited       bool // for a transaction, in the last round
 }
 
 func (m *feedMemory) remember(now time.Time, f *fsm.FeedView, held fsm.FeedPartitionView) {
@@ -116,6 +117,10 @@ func (c *feedCheck) examine() {
 	// So it is over only when a second round does not see it.
 	earlier := m.hold
 	m.remember(c.now, c.feed, c.held)
+	if m.waited && c.waitsFor == nil { // The lag that the transaction has left is not the feed's fault.
+		m.laggingSince = time.Time{}
+	}
+	m.waited = c.waitsFor != nil
 	isLosingRecords := !m.missedAt.IsZero() && c.now.Sub(m.missedAt) < missedLinger
 	if isLosingRecords && c.feed.Hold.Cause == fsm.FeedRunning && earlier.Cause.NeedsOperator() {
 		c.feed.Hold = earlier

@@ -24,6 +24,7 @@ type uncommittedMemory struct {
 	settledMillis int64
 	laggingSince  time.Time // zero while no uncommitted partition has records
 	watched       watchedPartition
+	waited        bool // the last round found that a transaction hid the watched records
 }
 
 // watchedPartition is an uncommitted partition with new records. The zero value means none.
@@ -50,7 +51,7 @@ func examineUncommitted(r *round, s *fsm.State, g *fsm.GroupView, m *uncommitted
 	before := m.watched
 	m.watched = watchedPartition{}
 	if g.UncommittedLag == 0 {
-		m.laggingSince = time.Time{}
+		m.laggingSince, m.waited = time.Time{}, false
 		return 0
 	}
 	m.laggingSince = cmp.Or(m.laggingSince, r.now)
@@ -68,9 +69,12 @@ func examineUncommitted(r *round, s *fsm.State, g *fsm.GroupView, m *uncommitted
 			m.watch(watchedPartition{p, r.now})
 		}
 	}
-	switch {
-	case m.watched.Lag > 0 && !r.now.Before(m.watched.due()):
-		addUncommittedWarning(r, g, m.watched, oldestTransaction(s, m.watched.Serial))
+	hider := m.findTransaction(r, s)
+	switch isDue := m.watched.Lag > 0 && !r.now.Before(m.watched.due()); {
+	case isDue && hider != nil:
+		addUncommittedWaiting(r, g, m.watched, hider)
+	case isDue:
+		addUncommittedWarning(r, g, m.watched)
 	case largest.Lag > 0 && r.now.Sub(m.laggingSince) >= uncommittedPatience(largest):
 		addUncommittedNote(r, g, largest, m.laggingSince)
 	}
@@ -84,15 +88,27 @@ func (m *uncommittedMemory) watch(p watchedPartition) {
 	}
 }
 
-// addUncommittedWarning blames t, the partition's oldest open transaction, if that has hidden the
-// new records since they were first seen.
-func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition, t *openTransaction) {
-	if t != nil && t.StartMillis <= p.since.UnixMilli() {
-		object := Object{KindGroup, g.VHost, g.Name}
-		f := &Finding{Code: GroupUncommitted, Object: object, Since: p.since, ReadQueue: p.Topic}
-		r.addWaiting(f, t, func(d *Description) { d.summarize("%s", object) })
-		return
+// findTransaction returns the open transaction that has hidden the watched records since they were
+// first seen, or nil. Once it has ended, the group gets the usual time to commit.
+func (m *uncommittedMemory) findTransaction(r *round, s *fsm.State) *openTransaction {
+	t := oldestTransaction(s, m.watched.Serial)
+	if t != nil && t.StartMillis <= m.watched.since.UnixMilli() {
+		m.waited = true
+		return t
 	}
+	if m.waited {
+		m.waited, m.watched.since = false, r.now
+	}
+	return nil
+}
+
+func addUncommittedWaiting(r *round, g *fsm.GroupView, p watchedPartition, t *openTransaction) {
+	object := Object{KindGroup, g.VHost, g.Name}
+	f := &Finding{Code: GroupUncommitted, Object: object, Since: p.since, ReadQueue: p.Topic}
+	r.addWaiting(f, t, func(d *Description) { d.summarize("%s", object) })
+}
+
+func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition) {
 	age, isRunning, topic := r.now.Sub(p.since), g.MemberCount > 0, Object{KindStream, g.VHost, p.Topic}
 	addUncommitted(r, g, p.UncommittedPartition, Warning, p.since, func(d *Description) {
 		d.Summary += ", although new ones arrived at least " + phrase.Duration(age) + " ago"

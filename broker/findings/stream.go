@@ -52,6 +52,7 @@ type progressMemory struct {
 	// laggingMillis is the first round that saw a lag since the offset last moved, or 0.
 	laggingMillis int64
 	longestStep   time.Duration
+	heldMillis    int64 // the last round in which it waited for a transaction, or 0
 }
 
 func examineStream(r *round, q *queueFacts, memory *streamMemory, room int64) {
@@ -198,6 +199,11 @@ func (c *readerCheck) worstPartition() (worst broker.PartitionOffset, sinceMilli
 		segment, _ := c.nextSegment(p)
 		// The next message has waited for at least as long as the last one of its segment.
 		waitingMillis := max(p.MovedMillis, min(m.laggingMillis, segment.LastMillis))
+		if c.waitsForTransaction(p) {
+			m.heldMillis = c.now.UnixMilli()
+		} else { // It could not read the message before the transaction ended.
+			waitingMillis = max(waitingMillis, m.heldMillis)
+		}
 		isStalled := c.age(waitingMillis) >= hungAfter(2*c.lateAfter, m.longestStep)
 		switch {
 		case isStalled && (!stalled || waitingMillis < sinceMillis):

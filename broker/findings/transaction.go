@@ -44,7 +44,7 @@ func (r *round) holds(t *openTransaction, offset uint64, atLeast time.Duration) 
 // summary with the reader. The transactional ID is left to the cause, which not every user may see.
 func (r *round) addWaiting(f *Finding, t *openTransaction, describe func(d *Description)) {
 	age, topic := r.age(t.StartMillis), Object{KindStream, t.VHost, t.in.Topic}
-	f.Severity, f.Label, f.waitsFor = Warning, "waits for a transaction", t.Name
+	f.Severity, f.Label, f.waitsFor = Warning, "open transaction", t.Name
 	r.add(f, func(d *Description) {
 		describe(d)
 		d.Summary += fmt.Sprintf(" is waiting for a Kafka transaction in partition %d, which has been open for %s",

@@ -151,7 +151,10 @@ func TestOpenTransactionIsTheCauseUntilItEnds(t *testing.T) {
 		}
 		p.commit()
 		s.expectAfter(2*workInterval, "t", "")
-		c.expect(0, "group_uncommitted", "has committed no offset")
+		s.expectAfter(0, "orders", "")
+		c.expect(0, "group_uncommitted?")
+		c.expect(time.Minute, "group_uncommitted", "has committed no offset")
+		s.expectAfter(0, "orders", "stream_stalled")
 	})
 }
 

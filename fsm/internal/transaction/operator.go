@@ -5,8 +5,8 @@ import "github.com/triagemq/triagemq/fsm/internal/auth"
 // Rights says what a principal may do with a transactional ID outside Kafka's protocol.
 type Rights struct {
 	See bool
-	// Abort lets it abort the ID's transaction, and delete the ID. The owner needs no permission for
-	// the topics, because it could cause the same abort by waiting for the timeout.
+	// Abort lets it abort the ID's transaction, and delete the ID. The owner needs no permission
+	// for the topics, because it could cause the same abort by waiting for the timeout.
 	Abort bool
 }
 

@@ -28,6 +28,7 @@ func TestTransactions(t *testing.T) {
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.navigate("streams/%2F/prices/partitions")
 	p.awaitText("td .note", "A transaction is open.")
+	p.awaitText(".lead", "Compaction removes the older messages of each key.")
 	p.check("to fit the partitions on a phone screen", fitsScreen)
 	p.click("td a", "pricing/1")
 	p.awaitText(".lead", "This ID belongs to user guest. Its transaction began")

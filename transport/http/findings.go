@@ -106,7 +106,7 @@ func (r *request) maySeeFinding(f *findings.Finding) bool {
 	case f.Kind.Traits().Audience == findings.GroupUsers:
 		return r.mayUseGroup(f.VHost, f.Name) && r.mayReadQueueOf(f)
 	case f.Kind.Traits().Audience == findings.TransactionUsers:
-		return r.maySeeTransaction(f.VHost, f.Name)
+		return r.transactionRights(f.VHost, f.Name).See
 	}
 	return !f.MonitorsOnly && (f.VHost == "" || r.hasVHostAccess(f.VHost)) && r.maySeeBatchOf(f)
 }

@@ -320,10 +320,10 @@ func (h *handlers) routes() []route {
 			"set the offsets of consumer group {group} in stream {stream}").
 			withOnlyParams(partitionParam, offsetParam, sinceParam, createParam).withBody(paramsBody).inPool(streamPool),
 
-		list("transactions", requireManagement, listTransactions).
-			withParams(transactionStateParam).rejectUnknownParams().inPool(searchPool),
-		list("transactions/{vhost}", requireVHostVisible, listTransactions).
-			withParams(transactionStateParam).rejectUnknownParams().inPool(searchPool),
+		get("transactions", requireManagement, listTransactions).
+			withOnlyParams(transactionListParams...).inPool(searchPool),
+		get("transactions/{vhost}", requireVHostVisible, listTransactions).
+			withOnlyParams(transactionListParams...).inPool(searchPool),
 		get("transactions/{vhost}/{transaction}", requireVHostVisible, getTransaction).rejectUnknownParams().inPool(reportPool),
 		change("POST", "transactions/{vhost}/{transaction}/abort", requireVHostAccess, abortTransaction,
 			"abort the transaction of {transaction}").withOnlyParams(startedAtParam).withBody(paramsBody),

@@ -122,6 +122,7 @@ func streamObject(v *fsm.StreamView) object {
 	s := schema.Stream{
 		First: v.Removed(), Next: v.Appended(), Bytes: v.Bytes, Names: v.Names, LagMax: v.LagMax,
 		AgeMaxSeconds: v.Retention.AgeMillis / 1000, BytesMax: v.Retention.Bytes, Partitions: 1 + len(v.Further),
+		Compacted: v.Topic.Compact,
 	}
 	s.Vacant = s.Next - s.First - v.Messages()
 	var oldest, newest int64

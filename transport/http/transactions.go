@@ -3,7 +3,6 @@ package http
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/triagemq/triagemq/broker"
@@ -12,54 +11,10 @@ import (
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// This file serves /api/transactions, which has Kafka's transactional IDs. The state machine decides
-// who may see and abort them (see fsm/internal/transaction).
+// This file serves /api/transactions, which has Kafka's transactional IDs. The state machine
+// decides who may see and abort them (see fsm/internal/transaction).
 
-var (
-	transactionStateParam = enumParam("state", fsm.TransactionOpen.String(), fsm.TransactionCommitted.String(),
-		fsm.TransactionAborted.String(), fsm.TransactionEmpty.String())
-	startedAtParam = timeParam("started_at")
-)
-
-// rightsChunk is the number of IDs whose rights are read per acquisition of the replica's lock.
-const rightsChunk = 256
-
-func listTransactions(r *request) (response, error) {
-	vhosts := []string{r.vhost()}
-	if r.vhost() == "" {
-		vhosts = r.visibleVHosts()
-	}
-	var items []object
-	for _, vhost := range vhosts {
-		for _, t := range r.selectedTransactions(vhost) {
-			items = append(items, objectOf(t))
-		}
-	}
-	return r.respondList(items)
-}
-
-// selectedTransactions returns the IDs of a virtual host that the user may see and has asked for.
-func (r *request) selectedTransactions(vhost string) (selected []schema.Transaction) {
-	who, mayEnter := r.principal(vhost), r.hasVHostAccess(vhost)
-	isAll, state := !transactionStateParam.isSet(r), transactionStateParam.get(r)
-	var views []fsm.TransactionView
-	r.view(func(s *fsm.State) {
-		for view := range s.TransactionsFor(who) {
-			if isAll || view.State.String() == state {
-				views = append(views, view)
-			}
-		}
-	})
-	for chunk := range slices.Chunk(views, rightsChunk) {
-		r.view(func(s *fsm.State) {
-			for i := range chunk {
-				mayAbort := mayEnter && s.TransactionRights(who, chunk[i].Name).Abort
-				selected = append(selected, transactionSummary(&chunk[i], mayAbort))
-			}
-		})
-	}
-	return selected
-}
+var startedAtParam = timeParam("started_at")
 
 func transactionSummary(v *fsm.TransactionView, mayAbort bool) schema.Transaction {
 	t := schema.Transaction{
@@ -75,11 +30,11 @@ func transactionSummary(v *fsm.TransactionView, mayAbort bool) schema.Transactio
 }
 
 func getTransaction(r *request) (response, error) {
-	t, rights, err := r.findTransaction()
+	t, err := r.findTransaction()
 	if err != nil {
 		return response{}, err
 	}
-	shown := transactionSummary(&t.IDView, rights.Abort && r.hasVHostAccess(t.VHost))
+	shown := transactionSummary(&t.IDView, r.transactionRights(t.VHost, t.Name).Abort)
 	shown.Partitions, shown.Offsets = []schema.TransactionPartition{}, []schema.TransactionOffset{}
 	for _, p := range t.Partitions {
 		shown.Partitions = append(shown.Partitions, schema.TransactionPartition{
@@ -95,20 +50,17 @@ func getTransaction(r *request) (response, error) {
 }
 
 // findTransaction returns the ID in the path, if the user may see it.
-func (r *request) findTransaction() (t fsm.TransactionDetail, rights fsm.TransactionRights, err error) {
+func (r *request) findTransaction() (t fsm.TransactionDetail, err error) {
 	who, name := r.principal(r.vhost()), r.pathArgs["transaction"]
 	var code fsm.Code
-	r.view(func(s *fsm.State) {
-		t, code = s.TransactionFor(who, name)
-		rights = s.TransactionRights(who, name)
-	})
+	r.view(func(s *fsm.State) { t, code = s.TransactionFor(who, name) })
 	switch code {
 	case fsm.NotFound:
 		err = &broker.Refusal{Code: code, Text: "no " + r.transactionLabel()}
 	case fsm.AccessRefused:
 		err = notAuthorized(r.transactionLabel() + " belongs to another user")
 	}
-	return t, rights, err
+	return t, err
 }
 
 func (r *request) transactionLabel() string {
@@ -120,8 +72,8 @@ func (r *request) abortableTransaction() (t fsm.TransactionDetail, err error) {
 	if err := r.refuseEarlyCommand(new(command.AbortTransaction)); err != nil {
 		return t, err
 	}
-	t, rights, err := r.findTransaction()
-	if err == nil && !rights.Abort {
+	t, err = r.findTransaction()
+	if err == nil && !r.transactionRights(t.VHost, t.Name).Abort {
 		err = notAuthorized("only its user or an administrator may change " + r.transactionLabel())
 	}
 	return t, err
@@ -166,10 +118,15 @@ func (r *request) changeTransaction(c *command.AbortTransaction) (response, erro
 	return noContent()
 }
 
-func (r *request) maySeeTransaction(vhost, name string) (allowed bool) {
+// transactionRights returns the user's rights on an ID. They have none without permissions in its
+// virtual host.
+func (r *request) transactionRights(vhost, name string) (rights fsm.TransactionRights) {
+	if !r.hasVHostAccess(vhost) {
+		return rights
+	}
 	who := r.principal(vhost)
-	r.view(func(s *fsm.State) { allowed = s.TransactionRights(who, name).See })
-	return allowed && r.hasVHostAccess(vhost)
+	r.view(func(s *fsm.State) { rights = s.TransactionRights(who, name) })
+	return rights
 }
 
 // openTransactionIn returns the transaction for which the readers of a partition wait, or nil.

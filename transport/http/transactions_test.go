@@ -31,6 +31,15 @@ func startTransaction(t *testing.T) (*Server, *broker.Node) {
 	return s, n
 }
 
+func initTransactions(id string) broker.BuildRequest {
+	return func(ref command.Ref, request uint64) command.Command {
+		return &command.InitTransactions{
+			Ref: ref, Request: request, TransactionalID: id, TimeoutMillis: fsm.TransactionTimeoutMillisMax,
+			ProducerEpoch: command.ProducerEpoch{ProducerID: command.NoProducer},
+		}
+	}
+}
+
 func beginTransaction(t *testing.T, n *broker.Node) {
 	t.Helper()
 	ask := func(build broker.BuildRequest) broker.Reply {
@@ -41,12 +50,7 @@ func beginTransaction(t *testing.T, n *broker.Node) {
 		return reply
 	}
 	const id = "pay/1"
-	started := ask(func(ref command.Ref, request uint64) command.Command {
-		return &command.InitTransactions{
-			Ref: ref, Request: request, TransactionalID: id, TimeoutMillis: fsm.TransactionTimeoutMillisMax,
-			ProducerEpoch: command.ProducerEpoch{ProducerID: command.NoProducer},
-		}
-	}).Topic
+	started := ask(initTransactions(id)).Topic
 	ask(func(ref command.Ref, request uint64) command.Command {
 		return &command.AppendBatches{Ref: ref, Request: request, Batches: []command.TopicBatch{{
 			Topic: "events", Partition: 2, Count: 1, Data: make([]byte, 100), TransactionalID: id, JoinsTransaction: true,
@@ -118,6 +122,23 @@ func TestTransactions(t *testing.T) {
 	})
 }
 
+func TestOpenTransactionsAreListedFirst(t *testing.T) {
+	s, n := startTransaction(t)
+	for _, id := range []string{"z", "a"} {
+		_, err := n.Request(t.Context(), broker.Principal{VHost: "/", User: "bob"}, initTransactions(id))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.runSteps(t, []step{
+		{"GET", "transactions?columns=name", "", 200, `[{"name":"pay/1"},{"name":"a"},{"name":"z"}]`},
+		{"GET", "transactions?columns=name&page=2&page_size=2", "", 200, `"items":[{"name":"z"}]`},
+		{"GET", "transactions?columns=name&page=1&name=Z", "", 200, `"items":[{"name":"z"}]`},
+		{"GET", "transactions?page=2", "", 400, "page_out_of_range"},
+		{"GET", "transactions?page=0", "", 400, "invalid_pagination"},
+	})
+}
+
 func TestRightsOnTransactions(t *testing.T) {
 	s, n := startTransaction(t)
 	s.runSteps(t, []step{{"PUT", "policies/%2F/p", `{"pattern":"events","definition":{"late-after":1000}}`, 201, ""}})
@@ -147,6 +168,8 @@ func TestRightsOnTransactions(t *testing.T) {
 		{"GET", "transactions", "", 200, `"can_abort":false`},
 		{"GET", payTransaction, "", 200, `"can_abort":false`},
 	})
+	s.runSteps(t, []step{{"DELETE", "permissions/%2F/eve", "", 204, ""}})
+	s.runStepsOf(t, "eve", []step{{"GET", payTransaction, "", 200, `"user":"ann"`}})
 	s.runStepsOf(t, "ann", []step{{"DELETE", payTransaction, "", 204, ""}})
 	s.expectMetrics(t, "/metrics", "triagemq_kafka_transactional_ids 0", "triagemq_kafka_transactions_aborted_total 2")
 }
@@ -164,8 +187,10 @@ func TestProgressOfCompaction(t *testing.T) {
 	s.expectAbsent(t, eventsTopic, `"compaction":{`)
 	s.runSteps(t, []step{
 		{"PUT", feedPath, `{"topic":"events","queue":"mails","paused":true}`, 201, ""},
-		{"PUT", eventsTopic, `{"config":{"cleanup.policy":"compact","segment.ms":"1000"}}`, 204, ""},
+		{"PUT", eventsTopic, `{"config":{"cleanup.policy":"compact"}}`, 204, ""},
 		{"GET", eventsTopic, "", 200, `"compaction":{"state":"idle","cause":null,"reason":null,"cleaned_offset":0,"cleaned_at":null`},
+		{"GET", eventsQueue, "", 200, `"compacted":true`},
+		{"PUT", eventsTopic, `{"config":{"segment.ms":"1000"}}`, 204, ""},
 	})
 	s.awaitBody(t, eventsTopic, `"state":"held","cause":"feed","reason":"feed f has not read the records yet"`)
 	s.awaitMetric(t, `triagemq_compaction_held_partitions{cause="feed"} 2`)

@@ -73,7 +73,14 @@ func (s *streamInfo) retention() string {
 	if s.BytesMax != 0 && s.partitions() > 1 {
 		limits[len(limits)-1] += " per partition"
 	}
-	return cmp.Or(strings.Join(limits, " or "), "unlimited")
+	text := strings.Join(limits, " or ")
+	switch {
+	case !s.Compacted:
+		return cmp.Or(text, "unlimited")
+	case text == "":
+		return "compacted"
+	}
+	return text + ", compacted"
 }
 
 // summary describes the stream in a list of queues.

@@ -83,9 +83,9 @@ func listTransactions(in *Invocation) error {
 	if _, err := cmd.open(0); err != nil {
 		return err
 	}
-	path := api.ListPath("transactions", *vhost) + "?sort=started_at"
+	path := api.ListPath("transactions", *vhost)
 	if *onlyOpen {
-		path += "&state=" + schema.TransactionOpen
+		path += "?state=" + schema.TransactionOpen
 	}
 	var ids []schema.Transaction
 	if err := cmd.Get(in.Context, path, &ids); err != nil {
@@ -227,7 +227,7 @@ func deleteTransactionalID(in *Invocation) error {
 	return cmd.report(id, "Deleted transactional ID %s.", id.Name)
 }
 
-// printOpenTransactions lists the partitions whose readers wait for a transaction, if there are any.
+// printOpenTransactions lists the partitions whose readers wait for a transaction, if any do.
 func printOpenTransactions(w io.Writer, partitions []schema.Partition) {
 	t := output.NewTable("PARTITION", "OPEN TRANSACTION", "USER", "OPEN FOR", "HIDES OFFSETS")
 	hasRows := false

@@ -21,6 +21,9 @@ func TestTransactionCommandsWithoutTransactions(t *testing.T) {
 		step{"transaction abort t --yes", exit.Refused, `transactional ID "t" does not exist`},
 		step{"transaction delete t --yes", exit.Refused, `transactional ID "t" does not exist`},
 		step{"stream add c --config cleanup.policy=compact", exit.OK, ""},
+		step{"stream list", exit.OK, "compacted"},
+		step{"stream set c --config cleanup.policy=compact,delete --config retention.ms=60000", exit.OK, ""},
+		step{"stream show c", exit.OK, ", compacted"},
 		step{"stream show c", exit.OK, "LAST PASS COMPACTION 0 0 0 B 0 B never idle"},
 	)
 }
@@ -52,11 +55,11 @@ func TestTransactionCommands(t *testing.T) {
 		"offsets":[{"group":"g","topic":"in","partition":4,"offset":9}]}`
 	const idle = `{"name":"idle","vhost":"/","user":"ann","state":"committed","ended_at":"2026-01-02T03:04:05.060Z"}`
 	responses := map[string]string{
-		"GET /api/transactions?sort=started_at":            "[" + open + "," + idle + "]",
-		"GET /api/transactions?sort=started_at&state=open": "[" + open + "]",
-		"GET /api/transactions/%2F/t":                      open,
-		"GET /api/transactions/%2F/idle":                   idle,
-		"DELETE /api/transactions/%2F/idle":                "",
+		"GET /api/transactions":             "[" + open + "," + idle + "]",
+		"GET /api/transactions?state=open":  "[" + open + "]",
+		"GET /api/transactions/%2F/t":       open,
+		"GET /api/transactions/%2F/idle":    idle,
+		"DELETE /api/transactions/%2F/idle": "",
 
 		"POST /api/transactions/%2F/t/abort?started_at=2026-01-02T03%3A04%3A05.06Z": "",
 	}

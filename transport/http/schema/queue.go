@@ -37,6 +37,8 @@ type Stream struct {
 	LagMax        uint64     `json:"max_lag"`                    // the highest lag among them
 	// The number of partitions. The offsets, sizes and lags are sums over them.
 	Partitions int `json:"partitions"`
+	// True if it is a topic from which compaction removes the older records of each key.
+	Compacted bool `json:"compacted"`
 }
 
 // StoredOffset is the position of a consumer name in a stream.

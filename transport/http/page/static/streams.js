@@ -9,9 +9,11 @@ export function describeRetention(s) {
     s.max_age_seconds && `for ${formatDuration(s.max_age_seconds)}`,
     s.max_bytes && `up to ${formatBytes(s.max_bytes)}${s.partitions > 1 ? ' per partition' : ''}`,
   ].filter(Boolean);
-  return limits.length
-    ? `It keeps messages ${limits.join(' and ')}.`
-    : 'It has no retention limit, so it grows until the disk is full.';
+  const sentences = [
+    limits.length > 0 && `It keeps messages ${limits.join(' and ')}.`,
+    s.compacted && 'Compaction removes the older messages of each key.',
+  ].filter(Boolean);
+  return sentences.join(' ') || 'It has no retention limit, so it grows until the disk is full.';
 }
 
 // toAPITime converts the value of a datetime-local input. An empty value gives undefined.

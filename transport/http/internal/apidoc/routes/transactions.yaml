@@ -14,8 +14,8 @@ operations:
     parameters:
       state: Selects the IDs in this state. Without it, the list has all of them.
     description: >-
-      Lists the transactional IDs that you can see. With `sort=started_at`, the oldest open
-      transaction comes first.
+      Lists the transactional IDs that you can see. Those with an open transaction come first, from
+      the oldest one on, and then the others by virtual host and name.
 
   - summary: Get a transactional ID
     routes:

@@ -30,7 +30,7 @@ export function OpenTransactions({vhost, partitions}) {
     rows.length > 0 &&
     html`
       <h2>Open transactions</h2>
-      <p class="muted">Readers of committed messages stop at the oldest open transaction of a partition.</p>
+      <p class="lead">Readers of committed messages stop at the oldest open transaction of a partition.</p>
       <${Table} caption="Open transactions" columns=${transactionColumns(vhost)} rows=${rows} id=${p => p.partition} />
     `
   );

@@ -14,10 +14,11 @@ const streamURL = (q, ...tab) => routeURL(['streams', q.vhost, q.name, ...tab]);
 
 const nothing = () => html`<span class="zero">–</span>`;
 
-function retentionOf({max_age_seconds: seconds, max_bytes: bytes, partitions}) {
+function retentionOf({max_age_seconds: seconds, max_bytes: bytes, partitions, compacted}) {
   const limits = [
     seconds && formatDuration(seconds),
     bytes && formatBytes(bytes) + (partitions > 1 ? ' per partition' : ''),
+    compacted && 'compacted',
   ];
   return limits.filter(Boolean).join(', ') || html`<span class="muted">unlimited</span>`;
 }

@@ -56,7 +56,7 @@ export function Transactions() {
   const name = query.get('name') ?? '';
   const state = query.get('state');
   const page = query.get('page') ?? 1;
-  const {data, error} = usePolling('transactions', {page, page_size: 50, name, state, sort: 'started_at'});
+  const {data, error} = usePolling('transactions', {page, page_size: 50, name, state});
   return html`
     <div class="head list-head">
       <${NameFilter} name=${name} noun="transactional IDs" />

@@ -172,6 +172,14 @@ func TestGroupThatReadsUncommittedRecordsDoesNotWait(t *testing.T) {
 	})
 }
 
+func TestYoungTransactionDoesNotExcuseAStalledReader(t *testing.T) {
+	r := &round{now: time.Now()}
+	young := &openTransaction{TransactionView: fsm.TransactionView{StartMillis: r.now.UnixMilli()}}
+	if r.holds(young, 0, time.Second) {
+		t.Error("a transaction that has just begun explains a stall")
+	}
+}
+
 func TestTopicsText(t *testing.T) {
 	for topics, want := range map[string]string{
 		"a": "topic a", "a b c d e": "topics a, b, c, d, e", "a b c d e f g": "topics a, b, c, d, e and 2 more",

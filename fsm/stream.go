@@ -195,7 +195,7 @@ func (s *State) trimStream(p *partition) {
 func (s *State) afterTrim(p *partition, segments int) {
 	s.env.Work += kernel.WorkCopy * (segments + len(p.offsets))
 	for _, o := range p.offsets {
-		o.skipTo(p.log.View().First())
+		o.skipTo(p.log.View())
 	}
 	s.streamChanged(p)
 }

@@ -30,9 +30,9 @@ type storedOffset struct {
 }
 
 // skipTo moves the position past the messages that retention has removed.
-func (o *storedOffset) skipTo(first uint64) {
-	if o.position.Offset < first {
-		o.missed += first - o.position.Offset
+func (o *storedOffset) skipTo(v *stream.View) {
+	if first := v.First(); o.position.Offset < first {
+		o.missed += v.Lag(o.position.Offset) - v.Lag(first)
 		o.position.Offset = first
 	}
 }

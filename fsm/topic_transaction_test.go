@@ -39,6 +39,23 @@ func TestKafkaTransactionEndsInAllPartitionsAtOnce(t *testing.T) {
 	})
 }
 
+func TestFinalMarkerIsNeitherLagNorMissed(t *testing.T) {
+	p := newTransactionDriver(t).newTransactor("id")
+	p.write(0, 0)
+	p.stage(0, 1)
+	p.end(true)
+	check := func(when string) {
+		t.Helper()
+		offsets := p.state.StoredOffsets(ObjectName{VHost: "/", Name: "t"})
+		if len(offsets) != 1 || offsets[0].Lag != 0 || offsets[0].Missed != 0 {
+			t.Errorf("%s, the stored offsets are %+v, want one without lag or missed messages", when, offsets)
+		}
+	}
+	check("after the commit")
+	p.expectTopic(&command.DeleteRecords{Ref: driverSession, Partitions: []command.RecordsBefore{{Topic: "t", Offset: command.EndOffset}}}, 0)
+	check("after the deletion of the records")
+}
+
 func TestPartitionWithoutRecordsGetsNoMarker(t *testing.T) {
 	p := newTransactionDriver(t).newOldTransactor("id")
 	p.expectTopic(p.joining(0, 1, 1), 0)

@@ -56,7 +56,7 @@ func (v *StreamView) Appended() uint64 {
 type StoredOffsetView struct {
 	Name        string
 	Offset      uint64 // the next message to read
-	Lag         uint64 // number of messages from Offset to the end of the stream
+	Lag         uint64 // see stream.View.Lag
 	Missed      uint64 // number of messages that retention removed before they were acked
 	MovedMillis int64  // when the offset was last committed or reset
 	Epoch       uint64 // changes when a consumer becomes active, and when the offset is reset
@@ -87,7 +87,7 @@ func (q *queue) viewStream() *StreamView {
 func (p *partition) visitLags(visit func(name string, lag uint64)) {
 	if p.PartitionCount() == 1 {
 		for _, o := range p.offsets {
-			visit(o.name, p.log.View().Next-o.position.Offset)
+			visit(o.name, p.log.View().Lag(o.position.Offset))
 		}
 		return
 	}
@@ -95,7 +95,7 @@ func (p *partition) visitLags(visit func(name string, lag uint64)) {
 	groups := make(map[string]*consumergroup.Group)
 	for _, part := range p.partitions {
 		for _, o := range part.offsets {
-			lags[o.name] += part.log.View().Next - o.position.Offset
+			lags[o.name] += part.log.View().Lag(o.position.Offset)
 			if o.committed != nil {
 				groups[o.name] = o.committed.Group
 			}
@@ -121,7 +121,7 @@ func (s *State) StoredOffsets(name ObjectName) (views []StoredOffsetView) {
 	}
 	for _, o := range p.offsets {
 		views = append(views, StoredOffsetView{
-			Name: o.name, Offset: o.position.Offset, Lag: p.log.View().Next - o.position.Offset,
+			Name: o.name, Offset: o.position.Offset, Lag: p.log.View().Lag(o.position.Offset),
 			Missed: o.missed, Epoch: o.epoch, MovedMillis: o.movedMillis, Consumers: len(o.consumers),
 		})
 	}

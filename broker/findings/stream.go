@@ -181,18 +181,11 @@ func (c *readerCheck) reportWaiting(code Code, p broker.PartitionOffset) {
 	})
 }
 
-// mayLackOnlyAMarker reports whether a reader's lag is probably the marker of the last transaction.
-// Many Kafka consumers commit the offset after their last record, and so never pass that marker.
-func (c *readerCheck) mayLackOnlyAMarker(p broker.PartitionOffset) bool {
-	log := &c.logs[p.Partition]
-	return p.Lag == 1 && !log.HasOpen && log.Len() > 0 && log.At(log.Len()-1).Vacant > 0
-}
-
 // worstPartition returns the partition in which the reader has been stalled for longest, and since
 // when. If there is none, it returns the one with the highest lag.
 func (c *readerCheck) worstPartition() (worst broker.PartitionOffset, sinceMillis int64, stalled bool) {
 	for _, p := range c.Partitions {
-		if p.Lag == 0 || c.mayLackOnlyAMarker(p) {
+		if p.Lag == 0 {
 			continue
 		}
 		m := &c.memory.partitions[p.Partition]

@@ -138,17 +138,3 @@ func TestStreamWithRoomForYearsHasNoForecast(t *testing.T) {
 		}
 	}
 }
-
-func TestFinalMarkerIsNoReasonForAStall(t *testing.T) {
-	for _, c := range []struct {
-		lag    uint64
-		vacant uint32
-		want   bool
-	}{{1, 1, true}, {2, 1, false}, {1, 0, false}} {
-		check := readerCheck{logs: []stream.View{{Tail: stream.Segment{Bytes: 1, Vacant: c.vacant}}}}
-		p := broker.PartitionOffset{StoredOffsetView: fsm.StoredOffsetView{Lag: c.lag}}
-		if got := check.mayLackOnlyAMarker(p); got != c.want {
-			t.Errorf("%+v: mayLackOnlyAMarker() = %t", c, got)
-		}
-	}
-}

@@ -103,6 +103,11 @@ func (l *Log) endRecord(w *Writer, r *Record, rest []byte) {
 	}
 	v := &l.view
 	v.Next = r.Next()
+	if r.IsMarker() {
+		v.FinalMarkers++
+	} else {
+		v.FinalMarkers = 0
+	}
 	v.Tail.Next, v.Tail.LastMillis, v.Tail.RecordsEnd = v.Next, r.TimeMillis, v.Tail.Bytes
 }
 

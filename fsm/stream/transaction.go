@@ -49,6 +49,14 @@ func (v *View) ReadableEnd() uint64 {
 	return max(v.OpenFrom, v.First())
 }
 
+// MessagesEnd returns the offset after the last message that was appended.
+func (v *View) MessagesEnd() uint64 { return v.Next - v.FinalMarkers }
+
+// Lag returns the number of offsets from a reader's position up to the last message. It leaves out
+// the markers after that message, because many Kafka consumers commit the offset after their last
+// record, and so never pass them.
+func (v *View) Lag(offset uint64) uint64 { return max(v.MessagesEnd(), offset) - offset }
+
 // SetOpenFrom records the first offset of the oldest open transaction, or that none is open.
 func (l *Log) SetOpenFrom(offset uint64, isOpen bool) {
 	if !isOpen {
@@ -163,6 +171,9 @@ func ParseAborted(b []byte) ([]AbortedRange, error) {
 func (v *View) checkTransactions() error {
 	if v.HasOpen && v.OpenFrom >= v.Next {
 		return errors.New("a transaction starts after the end of its stream")
+	}
+	if v.FinalMarkers > v.Next {
+		return errors.New("a stream ends with more markers than it has offsets")
 	}
 	var summary Segment
 	next := v.Tail.First

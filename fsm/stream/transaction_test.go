@@ -111,6 +111,19 @@ func TestMarkersAreNotMessages(t *testing.T) {
 	}
 }
 
+func TestLagLeavesOutFinalMarkers(t *testing.T) {
+	l, _ := threeTransactions()
+	for offset, want := range map[uint64]uint64{0: 8, 7: 1, 8: 0, 9: 0} {
+		if got := l.view.Lag(offset); got != want {
+			t.Errorf("the lag at offset %d is %d, want %d", offset, got, want)
+		}
+	}
+	l.Append(&l.writer, &Message{}, 1, Retention{})
+	if got := l.view.Lag(9); got != 1 {
+		t.Errorf("the lag before a further message is %d, want 1", got)
+	}
+}
+
 func TestReadableEnd(t *testing.T) {
 	l, _ := threeTransactions()
 	check := func(when string, want uint64) {
@@ -133,6 +146,7 @@ func TestCheckRefusesInvalidTransactions(t *testing.T) {
 		"starts after the end":       func(v *View) { v.HasOpen, v.OpenFrom = true, v.Next },
 		"does not end in the newest": func(v *View) { v.Aborted[1].Marker = v.Next },
 		"does not match its aborted": func(v *View) { v.Tail.AbortedFrom = 1 },
+		"more markers than":          func(v *View) { v.FinalMarkers = 10 },
 		"too many vacant offsets":    func(v *View) { v.Tail.Vacant = 10 },
 	} {
 		l, _ := threeTransactions()

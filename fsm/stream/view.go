@@ -77,6 +77,8 @@ type View struct {
 
 	Vacant  uint64         // the total of Segment.Vacant
 	Aborted []AbortedRange // those whose markers are in Tail, in the order of the markers
+	// FinalMarkers is the number of markers that have been appended since the last message.
+	FinalMarkers uint64
 	// OpenFrom is the first offset of the oldest open transaction, if HasOpen is set. Readers use
 	// ReadableEnd instead.
 	OpenFrom uint64

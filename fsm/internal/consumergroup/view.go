@@ -193,8 +193,8 @@ func (g *Group) namesOnly(m *group.Member, read *auth.Pattern) bool {
 }
 
 func (o StoredOffset) view(q Partition, partition command.GroupPartition) OffsetView {
-	end := q.Log().Next
-	v := OffsetView{End: end, Lag: end - o.Offset, Missed: o.Missed, MovedMillis: o.MovedMillis}
+	log := q.Log()
+	v := OffsetView{End: log.Next, Lag: log.Lag(o.Offset), Missed: o.Missed, MovedMillis: o.MovedMillis}
 	v.GroupOffset = command.GroupOffset{GroupPartition: partition, Offset: int64(o.Offset), LeaderEpoch: -1}
 	if o.Committed != nil {
 		v.GroupOffset = o.Committed.GroupOffset

@@ -23,8 +23,8 @@ func (id SegmentID) Name() string {
 	return fmt.Sprintf("stream-%d-%020d-%d", id.Stream, id.First, id.Generation)
 }
 
-// Segment describes a segment file. It spans at least one offset. The file may be longer than Bytes,
-// and whatever follows is not part of the segment.
+// Segment describes a segment file. It spans at least one offset. The file may be longer than
+// Bytes, and whatever follows is not part of the segment.
 type Segment struct {
 	SegmentID
 	Next                    uint64 // the offset after its last message

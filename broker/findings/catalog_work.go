@@ -203,8 +203,8 @@ var streamSection = section{
 		},
 		{
 			code: TransactionOpen, harm: harmStall, severity: Warning, folded: "are holding up readers",
-			meaning: "A [Kafka transaction](../events/kafka-transactions.md) has been open for twice as long as the " +
-				"`late-after` of a topic in which it is the oldest one. Readers of committed messages stop at its " +
+			meaning: "A [Kafka transaction](../events/kafka-transactions.md) is the oldest open one in a partition, and " +
+				"has been open for twice the topic's `late-after`. Readers of committed messages stop at its " +
 				"first record. The findings about such a reader or feed then name the transaction as their cause.",
 			remedy: "Restart its producer, or abort it with `triagemq transaction abort`. If long transactions are " +
 				"intended, raise `late-after`.",
@@ -228,7 +228,7 @@ var streamSection = section{
 		},
 		{
 			code: CompactionHeld, harm: harmRisk, severity: Warning, folded: "are waiting to be compacted",
-			meaning: "A partition has enough to [compact](../events/compaction.md#when-compaction-waits), but a feed, an " +
+			meaning: "A partition is due for [compaction](../events/compaction.md#when-compaction-waits), but a feed, an " +
 				"open transaction or a disk alarm has held it for " + inWords(compactionPatience) + ", or its " +
 				"compaction has been failing for " + inWords(compactionErrorPatience) + ".",
 			remedy: "Let the feed catch up, end the transaction, or free disk space. For an error, see the leader's log.",

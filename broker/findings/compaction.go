@@ -100,7 +100,7 @@ func (h heldCompaction) report(r *round, q *queueFacts) {
 	r.add(f, func(d *Description) {
 		d.summarize("the compaction of %s has been held for %s in %s: %s", object, phrase.Duration(age),
 			phrase.Count(h.count, "partition"), shorten(CompactionReason(v), errorRunesMax))
-		d.Impact = "replaced and deleted records stay on disk, and " + phrase.Size(h.uncleanedBytes) + " are waiting to be cleaned"
+		d.Impact = "replaced and deleted records stay on disk, and " + phrase.Size(h.uncleanedBytes) + " are waiting to be compacted"
 		adviseCompaction(d, object, v)
 		d.fact("cause", string(v.Hold))
 		d.fact("partition", v.Partition)
@@ -116,7 +116,7 @@ func adviseCompaction(d *Description, topic Object, v *fsm.CompactionView) {
 	case fsm.CompactionHeldByTransaction:
 		d.suggest("let the producer end its transaction, or abort it. To see the transaction, run", topic.command("stream show"))
 	case fsm.CompactionHeldByAlarm:
-		d.advise("free disk space in another way, because compaction needs room for the segments that it rewrites")
+		d.advise("free disk space, because compaction needs room for the segments that it rewrites")
 	default:
 		d.advise("look for the error in the leader's log, and check that node's disk. The leader keeps trying")
 	}

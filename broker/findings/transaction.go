@@ -104,11 +104,11 @@ func (t *lateTransaction) report(r *round, object Object) {
 	r.add(f, func(d *Description) {
 		d.summarize("%s of user %s has been open for %s, and hides %s in %s",
 			object, t.User, phrase.Duration(age), messages(int(t.hidden)), topicsText(t.topics))
-		d.Impact = "AMQP consumers, feeds and read_committed Kafka consumers get no later messages of its partitions " +
+		d.Impact = "AMQP consumers, feeds and read_committed Kafka consumers get no later messages from its partitions " +
 			"until it ends. It times out in " + phrase.Duration(left)
-		d.suggest("check its producer. If that has stopped, restart it, or discard the transaction's records with",
+		d.suggest("check its producer. If the producer has stopped, restart it, or discard the transaction's records with",
 			object.command("transaction abort").with("started-at", startText))
-		d.suggest("if its transactions take this long on purpose, raise the late-after of its topics",
+		d.suggest("if its transactions are meant to take this long, raise the late-after setting of its topics",
 			Object{KindStream, t.VHost, t.topics[0]}.set("late-after", "DURATION"))
 		d.fact("user", t.User)
 		d.fact("hidden_offsets", t.hidden)

@@ -23,7 +23,7 @@ func Transaction() Command {
 			{Name: "list", Args: "[flags]", Summary: "list transactional IDs, the oldest open transaction first",
 				Run: listTransactions,
 				Help: "Lists your own transactional IDs. Administrators and users with the tag monitoring see all of them. " +
-					"The state is open, or else says how the last transaction ended.",
+					"The state is open, committed or aborted, or empty if the ID has had no transaction yet.",
 				Example: "triagemq transaction list --open"},
 			{Name: "show", Args: "TRANSACTIONAL-ID [flags]", Summary: "show a transaction's partitions and offsets",
 				Run: showTransaction,
@@ -33,7 +33,7 @@ func Transaction() Command {
 			{Name: "abort", Args: "TRANSACTIONAL-ID [flags]", Summary: "abort an open transaction", Run: abortTransaction,
 				Help: "Aborts the open transaction of an ID, as its timeout would. Readers of committed records skip its " +
 					"records and continue, its offsets are not stored, and its producer gets an error. " +
-					"You must be the ID's user or an administrator.",
+					"You must own the ID or be an administrator.",
 				Example: "triagemq transaction abort billing-1 --yes",
 				Details: "The command aborts only the transaction that is open when it starts, and fails if that one ends first."},
 			{Name: "delete", Args: "TRANSACTIONAL-ID [flags]", Summary: "delete a transactional ID", Run: deleteTransactionalID,

@@ -3,9 +3,11 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"math"
 	"slices"
 	"testing"
 
+	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/record"
@@ -284,6 +286,26 @@ func TestNearlyFullQuotaStartsAPass(t *testing.T) {
 		d.wantPlan(false, 0, "") // So little is uncleaned that it waits for the pause.
 		d.expectTopic(topicChange("min.cleanable.dirty.ratio", "0.01"), 0)
 		d.wantPlan(false, 301, "")
+	}
+}
+
+func TestNearlyFullQuotaLimitsItsPasses(t *testing.T) {
+	v := CompactionView{isNearQuota: true}
+	v.Settings.Topic.Compaction = arguments.Compaction{
+		DirtyRatio: arguments.RatioOne / 2, SegmentMillis: math.MaxInt64, LagMaxMillis: math.MaxInt64,
+	}
+	v.Log.Bytes = 2 * quotaPauseMillis * quotaPauseBytesPerMilli
+	if v.dirtyRatio(2*quotaPauseMillis-1) == 0 || v.dirtyRatio(2*quotaPauseMillis) != 0 {
+		t.Error("the pause of a large partition does not depend on its size")
+	}
+	v.Log.Sealed = []stream.Segment{{Next: 1, Bytes: 100}}
+	v.Log.Tail, v.Log.Next = stream.Segment{SegmentID: stream.SegmentID{First: 1}, Next: 2, Bytes: 100}, 2
+	if v.wantsSeal(sealMillisMin) {
+		t.Error("a segment is sealed early although the previous one is still waiting")
+	}
+	v.Cleaned = 1
+	if !v.wantsSeal(sealMillisMin) {
+		t.Error("the only uncleaned segment is not sealed early")
 	}
 }
 

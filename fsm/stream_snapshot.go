@@ -68,14 +68,15 @@ func (r *restorer) segmentCounts(v *stream.View) {
 	})
 }
 
-// encodeTransactionFields appends a stream's oldest open transaction, its final markers, and the
+// encodeTransactionFields appends a stream's oldest open transaction, its uncommitted end, and the
 // aborted ranges of its newest segment.
 func encodeTransactionFields(dst []byte, v *stream.View) []byte {
-	if !v.HasOpen && v.FinalMarkers == 0 && len(v.Aborted) == 0 {
+	if !v.HasOpen && v.FinalUncommitted == 0 && len(v.Aborted) == 0 {
 		return dst
 	}
 	value := record.PutUint([]byte{record.Bits(v.HasOpen)}, v.OpenFrom)
-	value = record.PutUint(record.PutUint(value, v.FinalMarkers), uint64(len(v.Aborted)))
+	value = record.PutUint(record.PutUint(value, v.FinalMarkers), v.FinalUncommitted)
+	value = record.PutUint(value, uint64(len(v.Aborted)))
 	for _, a := range v.Aborted {
 		value = record.PutUint(record.PutUint(record.PutInt(value, a.ProducerID), a.First), a.Marker)
 	}
@@ -85,7 +86,7 @@ func encodeTransactionFields(dst []byte, v *stream.View) []byte {
 func (r *restorer) transactionFields(v *stream.View) {
 	r.Field(fieldQueueTransactions, func() {
 		v.HasOpen, v.OpenFrom = r.Uint(1) == 1, r.Uint(math.MaxInt64)
-		v.FinalMarkers = r.Uint(math.MaxInt64)
+		v.FinalMarkers, v.FinalUncommitted = r.Uint(math.MaxInt64), r.Uint(math.MaxInt64)
 		for n := r.Uint(stream.AbortedRangesMax); n > 0 && r.Err == nil; n-- {
 			a := stream.AbortedRange{ProducerID: r.Int(), First: r.Uint(math.MaxInt64), Marker: r.Uint(math.MaxInt64)}
 			v.Aborted = append(v.Aborted, a)

@@ -191,6 +191,26 @@ func TestPartitionsOfATransactionCountTowardTheMetadataQuota(t *testing.T) {
 	p.end(true)
 }
 
+func TestManyIdleIDsMakeRoomForOneLargeJoin(t *testing.T) {
+	d := newLevel6Driver(t)
+	d.expectTopic(topicCreation("t", PartitionsMax), 0)
+	for i := range 200 {
+		d.newTransactor(fmt.Sprint(i))
+	}
+	d.nowMillis += transaction.EvictMillis
+	p := d.newOldTransactor("large")
+	d.setQuota(command.QuotaMetadataBytes, 300<<10)
+	var numbers []uint32
+	for number := range uint32(PartitionsMax) {
+		numbers = append(numbers, number)
+	}
+	d.expectTopic(p.joining(numbers...), 0)
+	if left := len(slices.Collect(d.state.Transactions("/"))); left > 160 {
+		t.Errorf("%d IDs are left, so the quota was not full", left)
+	}
+	d.check()
+}
+
 func TestIdleIDsMakeRoomInTheMetadataQuota(t *testing.T) {
 	d := newLevel6Driver(t)
 	d.expectTopic(topicCreation("t", 2), 0)

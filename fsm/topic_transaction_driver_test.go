@@ -104,6 +104,8 @@ func (p *transactor) joiningGroup(name string) *command.JoinTransaction {
 func (p *transactor) batch(partition uint32) command.TopicBatch {
 	b := sequenced(p.ProducerID, p.Epoch, p.sequences[partition], 1)
 	b.Partition, b.TransactionalID, b.JoinsTransaction = partition, p.TransactionalID, !p.oldProtocol
+	const attributesAt, transactionalBit = 22, 1 << 4
+	b.Data[attributesAt] |= transactionalBit
 	return b
 }
 

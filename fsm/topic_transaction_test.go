@@ -52,6 +52,9 @@ func TestFinalMarkerIsNeitherLagNorMissed(t *testing.T) {
 		}
 	}
 	check("after the commit")
+	p.write(0, 2)
+	p.end(false)
+	check("after an abort")
 	p.expectTopic(&command.DeleteRecords{Ref: driverSession, Partitions: []command.RecordsBefore{{Topic: "t", Offset: command.EndOffset}}}, 0)
 	check("after the deletion of the records")
 }

@@ -32,6 +32,9 @@ const (
 	// pass therefore begins at a low ratio, or for any uncleaned record after a pause.
 	quotaDirtyRatio  = arguments.RatioOne / 20
 	quotaPauseMillis = 60_000
+	// quotaPauseBytesPerMilli lengthens that pause for a large partition, because a pass may rewrite
+	// all of it to free one record.
+	quotaPauseBytesPerMilli = 256
 )
 
 // CompactionView describes the compaction of one partition. It never changes, so any goroutine may
@@ -221,7 +224,7 @@ func (v *CompactionView) dirtyRatio(nowMillis int64) int64 {
 	switch {
 	case !v.isNearQuota:
 		return ratio
-	case nowMillis-v.CleanedMillis >= quotaPauseMillis:
+	case nowMillis-v.CleanedMillis >= max(quotaPauseMillis, v.Log.Bytes/quotaPauseBytesPerMilli):
 		return 0
 	}
 	return min(ratio, quotaDirtyRatio)
@@ -232,10 +235,10 @@ func (v *CompactionView) dirtyRatio(nowMillis int64) int64 {
 func (v *CompactionView) wantsSeal(nowMillis int64) bool {
 	settings, tail := &v.Settings.Topic.Compaction, &v.Log.Tail
 	ageMillis := max(min(settings.SegmentMillis, settings.LagMaxMillis), sealMillisMin)
-	if v.isNearQuota {
+	uncleaned := len(v.Log.Sealed) - v.Log.SealedBefore(v.Cleaned)
+	if v.isNearQuota && uncleaned == 0 { // Otherwise a held partition would get a file every second.
 		ageMillis = sealMillisMin
 	}
-	uncleaned := len(v.Log.Sealed) - v.Log.SealedBefore(v.Cleaned)
 	if tail.Bytes == 0 || nowMillis-tail.FirstMillis < ageMillis || uncleaned >= uncleanedSegmentsMax {
 		return false
 	}

@@ -22,6 +22,7 @@ type pass struct {
 	hasTombstones bool    // among those offsets
 	isMapping     bool    // keys is being built
 	turnEnd       int64   // the value of pace.spent at which the turn is over
+	overtaken     int     // how often retention has interrupted the pass since its last swap
 
 	surveyed   stream.SegmentID // the last segment that needsCleaning has read
 	wasUnclean bool
@@ -58,8 +59,18 @@ func (p *pass) takeTurn(ctx context.Context) (needsMore bool, err error) {
 		if !errors.Is(err, errInterrupted) || !p.followRetention() {
 			return needsMore, err
 		}
+		p.overtaken++
+		if p.overtaken >= overtakenMax {
+			return false, errOvertaken
+		}
 	}
 }
+
+// overtakenMax ends a pass whose every rewrite is thrown away, so that the delay after a failure
+// keeps it from loading the log without pause.
+const overtakenMax = 5
+
+var errOvertaken = errors.New("retention removes the oldest segments faster than compaction can rewrite them")
 
 // followRetention updates the view, and returns true, if the pass has only lost its oldest
 // segments. The key map is still valid then. A busy topic at its retention would otherwise never be

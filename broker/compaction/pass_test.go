@@ -155,6 +155,26 @@ func TestPassFollowsRetention(t *testing.T) {
 	})
 }
 
+func TestPassGivesUpIfRetentionIsFaster(t *testing.T) {
+	onLeader(t, []string{"cleanup.policy", "compact,delete", "segment.bytes", "4096"}, func(t *testing.T, l *leader) {
+		for range 10 {
+			l.update(plain, 0, 40)
+		}
+		l.intercept = func(c command.Command) error {
+			if _, isStep := c.(*command.StepCompaction); isStep {
+				before := command.RecordsBefore{Topic: "t", Offset: int64(l.view().Log.Sealed[0].Next)}
+				l.mustApply(&command.DeleteRecords{Ref: session, Partitions: []command.RecordsBefore{before}})
+			}
+			return l.apply(c)
+		}
+		time.Sleep(time.Second)
+		l.takeTurn()
+		if v := l.view(); v.Hold != fsm.CompactionHeldByFailure || v.Failure != errOvertaken.Error() {
+			t.Errorf("got the hold %q and %+v, want the failure %q", v.Hold, v.Compaction, errOvertaken)
+		}
+	})
+}
+
 func TestLargeRecordsAreSentInSmallSteps(t *testing.T) {
 	onLeader(t, []string{"max.message.bytes", "17000000"}, func(t *testing.T, l *leader) {
 		large := strings.Repeat("x", kafkabatch.RecordsBytesMax-20)

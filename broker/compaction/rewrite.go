@@ -36,6 +36,7 @@ func (p *pass) rewrite(ctx context.Context, segments []stream.Segment) (next uin
 		return 0, err
 	}
 	p.target.Version++
+	p.overtaken = 0
 	return done.Next, p.refresh()
 }
 

@@ -75,8 +75,14 @@ func (l *Log) AppendBatch(w *Writer, b *Batch, timeMillis int64, r Retention) {
 	start := len(w.buffer)
 	w.buffer = append(record.appendFields(w.buffer), head[:]...)
 	finishHead(w.buffer[start:], rest)
+	uncommitted := l.view.FinalUncommitted
 	l.endRecord(w, &record, rest)
+	if isTransactional(head[:]) {
+		l.view.FinalUncommitted = uncommitted + uint64(b.Count)
+	}
 }
+
+func isTransactional(batch []byte) bool { return batch[batchAttributesAt+1]&batchTransactionalBit != 0 }
 
 // stampBatch marks a batch as having the time of its append, and updates its checksum.
 func stampBatch(head, rest []byte, timeMillis int64) {

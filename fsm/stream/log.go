@@ -102,12 +102,7 @@ func (l *Log) endRecord(w *Writer, r *Record, rest []byte) {
 		l.write(w, rest)
 	}
 	v := &l.view
-	v.Next = r.Next()
-	if r.IsMarker() {
-		v.FinalMarkers++
-	} else {
-		v.FinalMarkers = 0
-	}
+	v.Next, v.FinalMarkers, v.FinalUncommitted = r.Next(), 0, 0
 	v.Tail.Next, v.Tail.LastMillis, v.Tail.RecordsEnd = v.Next, r.TimeMillis, v.Tail.Bytes
 }
 

@@ -49,12 +49,18 @@ func (v *View) ReadableEnd() uint64 {
 	return max(v.OpenFrom, v.First())
 }
 
-// MessagesEnd returns the offset after the last message that was appended.
-func (v *View) MessagesEnd() uint64 { return v.Next - v.FinalMarkers }
+// MessagesEnd returns an offset from which no message is committed or may still be. It is the offset
+// after the last such message, unless transactions were interleaved.
+func (v *View) MessagesEnd() uint64 {
+	if v.HasOpen {
+		return v.Next - v.FinalMarkers
+	}
+	return v.Next - v.FinalUncommitted
+}
 
 // Lag returns the number of offsets from a reader's position up to the last message. It leaves out
-// the markers after that message, because many Kafka consumers commit the offset after their last
-// record, and so never pass them.
+// the markers and aborted records after that message, because many Kafka consumers commit the
+// offset after their last record, and so never pass them.
 func (v *View) Lag(offset uint64) uint64 { return max(v.MessagesEnd(), offset) - offset }
 
 // SetOpenFrom records the first offset of the oldest open transaction, or that none is open.
@@ -72,10 +78,13 @@ func (l *Log) AppendMarker(w *Writer, m Marker, timeMillis int64, r Retention) {
 	record := Record{Offset: v.Next, TimeMillis: timeMillis, Marker: &m}
 	l.beginRecord(w, timeMillis, r)
 	w.buffer = record.appendHead(w.buffer)
+	markers, uncommitted := v.FinalMarkers+1, v.FinalUncommitted+1
 	l.endRecord(w, &record, nil)
+	v.FinalMarkers, v.FinalUncommitted = markers, markers
 	v.Tail.Vacant++
 	v.Vacant++
 	if m.Aborted {
+		v.FinalUncommitted = uncommitted
 		v.Aborted = append(v.Aborted, record.AbortedRange())
 		v.Tail.noteAborted(m.First)
 	}
@@ -99,7 +108,7 @@ func (r *Record) AbortedRange() AbortedRange {
 // Transaction returns the producer of a batch that was written in a transaction. ok is false for
 // any other record.
 func (r *Record) Transaction() (producerID int64, ok bool) {
-	if !r.IsBatch() || r.Body[batchAttributesAt+1]&batchTransactionalBit == 0 {
+	if !r.IsBatch() || !isTransactional(r.Body) {
 		return 0, false
 	}
 	return int64(binary.BigEndian.Uint64(r.Body[batchProducerIDAt:])), true
@@ -172,8 +181,8 @@ func (v *View) checkTransactions() error {
 	if v.HasOpen && v.OpenFrom >= v.Next {
 		return errors.New("a transaction starts after the end of its stream")
 	}
-	if v.FinalMarkers > v.Next {
-		return errors.New("a stream ends with more markers than it has offsets")
+	if v.FinalMarkers > v.FinalUncommitted || v.FinalUncommitted > v.Next {
+		return errors.New("a stream ends with more markers than it has uncommitted offsets")
 	}
 	var summary Segment
 	next := v.Tail.First

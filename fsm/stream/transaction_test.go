@@ -111,13 +111,18 @@ func TestMarkersAreNotMessages(t *testing.T) {
 	}
 }
 
-func TestLagLeavesOutFinalMarkers(t *testing.T) {
+func TestLagLeavesOutFinalMarkersAndAborts(t *testing.T) {
 	l, _ := threeTransactions()
-	for offset, want := range map[uint64]uint64{0: 8, 7: 1, 8: 0, 9: 0} {
+	for offset, want := range map[uint64]uint64{0: 5, 4: 1, 5: 0, 9: 0} {
 		if got := l.view.Lag(offset); got != want {
 			t.Errorf("the lag at offset %d is %d, want %d", offset, got, want)
 		}
 	}
+	l.SetOpenFrom(6, true)
+	if got := l.view.Lag(5); got != 3 {
+		t.Errorf("the lag before an open transaction is %d, want 3", got)
+	}
+	l.SetOpenFrom(0, false)
 	l.Append(&l.writer, &Message{}, 1, Retention{})
 	if got := l.view.Lag(9); got != 1 {
 		t.Errorf("the lag before a further message is %d, want 1", got)

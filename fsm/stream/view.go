@@ -79,6 +79,9 @@ type View struct {
 	Aborted []AbortedRange // those whose markers are in Tail, in the order of the markers
 	// FinalMarkers is the number of markers that have been appended since the last message.
 	FinalMarkers uint64
+	// FinalUncommitted is the number of offsets at the end that are known to hold no committed
+	// message. It includes the final markers.
+	FinalUncommitted uint64
 	// OpenFrom is the first offset of the oldest open transaction, if HasOpen is set. Readers use
 	// ReadableEnd instead.
 	OpenFrom uint64

@@ -1,6 +1,9 @@
 package transaction
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/internal/auth"
 	"github.com/triagemq/triagemq/fsm/internal/kafkaproducer"
@@ -95,11 +98,7 @@ func (t *Table) makeRoomForID(from Caller, name string) *kernel.Refusal {
 	meter, owner := t.host.Meter(from.VHost), from.Actor()
 	isAtLimit := func() bool { return t.CountLimit().Room(t.env.Level, len(t.ids), t.CountIn(from.VHost)) <= 0 }
 	// Evicting two for one gives the room beyond the reserve back to queues and topics.
-	for range 2 {
-		if isAtLimit() || meter.ExceedsReserve(kernel.Transactions) {
-			t.evictIdle(from.VHost, owner, nil)
-		}
-	}
+	t.evictWhile(func() bool { return isAtLimit() || meter.ExceedsReserve(kernel.Transactions) }, 2, from.VHost, owner, nil)
 	if isAtLimit() {
 		return refuse(kernel.ResourceError, kernel.TopicPolicyViolation,
 			"vhost '%s' has %d transactional IDs, and has no room for another", from.VHost, t.CountIn(from.VHost))
@@ -109,24 +108,35 @@ func (t *Table) makeRoomForID(from Caller, name string) *kernel.Refusal {
 
 // makeRoomInQuota evicts idle IDs other than keep until the metadata quota allows growthBytes.
 func (t *Table) makeRoomInQuota(vhost string, owner auth.Actor, keep *ID, growthBytes int) *kernel.Refusal {
-	const evictionsMax = 32 // Each visits all IDs of the virtual host.
+	const evictionsMax = 512 // This frees more than the largest request needs.
 	meter := t.host.Meter(vhost)
-	for range evictionsMax {
-		if meter.Room(kernel.Transactions, growthBytes) == growthBytes || !t.evictIdle(vhost, owner, keep) {
-			break
-		}
-	}
+	lacksRoom := func() bool { return meter.Room(kernel.Transactions, growthBytes) < growthBytes }
+	t.evictWhile(lacksRoom, evictionsMax, vhost, owner, keep)
 	return meter.Check(kernel.Transactions, growthBytes).As(kernel.TopicPolicyViolation)
 }
 
-// evictIdle drops the least recently used ID other than keep that belongs to owner or is orphaned,
-// if it has been idle for EvictMillis. It reports whether there was one.
-func (t *Table) evictIdle(vhost string, owner auth.Actor, keep *ID) bool {
+// evictWhile drops up to countMax evictable IDs, the least recently used first, while needsRoom
+// returns true.
+func (t *Table) evictWhile(needsRoom func() bool, countMax int, vhost string, owner auth.Actor, keep *ID) {
+	if !needsRoom() {
+		return
+	}
+	for _, id := range t.evictable(vhost, owner, keep, countMax) {
+		t.env.Work += len(t.ids) / idsShiftedPerWork
+		t.drop(id)
+		if !needsRoom() {
+			return
+		}
+	}
+}
+
+// evictable returns up to countMax of the IDs other than keep that belong to owner or are orphaned,
+// and have been idle for EvictMillis. The least recently used come first.
+func (t *Table) evictable(vhost string, owner auth.Actor, keep *ID, countMax int) (idle []*ID) {
 	ids, mayEvict := t.ids.In(vhost), map[auth.Actor]bool{owner: true}
 	t.env.Work += kernel.WorkCopy * len(ids)
-	var idle *ID
 	for _, id := range ids {
-		if id == keep || id.state == Open || idle != nil && id.changedMillis >= idle.changedMillis {
+		if id == keep || id.state == Open || kernel.AddMillis(t.host.IdleSince(vhost, id.changedMillis), EvictMillis) > t.env.NowMillis {
 			continue
 		}
 		if _, isKnown := mayEvict[id.owner]; !isKnown {
@@ -134,14 +144,14 @@ func (t *Table) evictIdle(vhost string, owner auth.Actor, keep *ID) bool {
 			mayEvict[id.owner] = t.isOrphaned(id)
 		}
 		if mayEvict[id.owner] {
-			idle = id
+			idle = append(idle, id)
 		}
 	}
-	if idle == nil || kernel.AddMillis(t.host.IdleSince(vhost, idle.changedMillis), EvictMillis) > t.env.NowMillis {
-		return false
-	}
-	t.drop(idle)
-	return true
+	t.env.Work += kernel.WorkCopy * len(idle)
+	slices.SortFunc(idle, func(a, b *ID) int {
+		return cmp.Or(cmp.Compare(a.changedMillis, b.changedMillis), cmp.Compare(a.Name, b.Name))
+	})
+	return idle[:min(len(idle), countMax)]
 }
 
 // checkRoomToJoin checks that a transaction can get a number of further partitions, and a group

@@ -155,6 +155,19 @@ func TestPassFollowsRetention(t *testing.T) {
 	})
 }
 
+func TestTurnOverTinySegmentsEnds(t *testing.T) {
+	onLeader(t, []string{"segment.bytes", "4096"}, func(t *testing.T, l *leader) {
+		for i := range 2 * turnRewritesMax {
+			l.produce(plain, put("k", "old"), put(fmt.Sprint(i), strings.Repeat("v", 8<<10)))
+		}
+		time.Sleep(time.Second)
+		l.takeTurn()
+		if v := l.view(); !v.Pass.InProgress() || v.Pass.At == 0 {
+			t.Errorf("after one turn, the pass is %+v, want it to be halfway", v.Pass)
+		}
+	})
+}
+
 func TestPassGivesUpIfRetentionIsFaster(t *testing.T) {
 	onLeader(t, []string{"cleanup.policy", "compact,delete", "segment.bytes", "4096"}, func(t *testing.T, l *leader) {
 		for range 10 {

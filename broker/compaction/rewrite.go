@@ -12,6 +12,10 @@ import (
 	"github.com/triagemq/triagemq/fsm/stream"
 )
 
+// turnRewritesMax limits a turn over tiny segments. Each rewrite waits for three commits, however
+// few bytes it has.
+const turnRewritesMax = 32
+
 // rewrite replaces the first of some segments, and those after it that fit, with one segment. It
 // returns the offset after that segment.
 func (p *pass) rewrite(ctx context.Context, segments []stream.Segment) (next uint64, err error) {
@@ -37,6 +41,7 @@ func (p *pass) rewrite(ctx context.Context, segments []stream.Segment) (next uin
 	}
 	p.target.Version++
 	p.overtaken = 0
+	p.turnEnd -= p.limits.turnBytes / turnRewritesMax
 	return done.Next, p.refresh()
 }
 

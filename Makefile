@@ -308,6 +308,14 @@ bench-streams: build ## compare streams with those of RabbitMQ and NATS, and mea
 bench-kafka: build ## measure producing to a topic, its replay and its memory (2 minutes; needs network access)
 	cd testing/peers && $(GO) run . kafka $(PEERS)
 
+.PHONY: bench-transactions
+bench-transactions: build ## compare Kafka transactions of 100 ms with idempotent producers (3 minutes)
+	bin/triagemq-bench transactions
+
+.PHONY: bench-compaction
+bench-compaction: build ## compact ten million updates of 100,000 keys on nodes limited to 512 MiB, beside a job queue (a few minutes; needs root and 8 GB of disk space)
+	bin/triagemq-bench compaction --memory 512
+
 .PHONY: bench-sharing
 bench-sharing: build ## measure a quiet job queue beside a full load, and the rates of busy publishers on different nodes (a minute)
 	cd testing/peers && $(GO) run . sharing $(PEERS)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -146,19 +145,49 @@ func TestReadableEnd(t *testing.T) {
 	check("after its end", 9)
 }
 
+func TestAbortedRangeCoversOnlyItsBatches(t *testing.T) {
+	a := AbortedRange{ProducerID: 11, First: 3, Marker: 6}
+	for offset, want := range map[uint64]bool{2: false, 3: true, 5: true, 6: false} {
+		if a.Covers(11, offset) != want || a.Covers(12, offset) {
+			t.Errorf("the range %+v is wrong about offset %d", a, offset)
+		}
+	}
+	for _, r := range []Record{{}, {Count: 1, Message: Message{Body: make([]byte, BatchHeadBytes)}}} {
+		if _, ok := r.Transaction(); ok {
+			t.Errorf("the record %+v belongs to a transaction", r)
+		}
+	}
+}
+
+func TestSegmentKnowsItsLowestAbortedOffset(t *testing.T) {
+	var s Segment
+	for _, step := range []struct{ first, want uint64 }{{5, 5}, {7, 5}, {3, 3}} {
+		s.noteAborted(step.first)
+		if s.AbortedFrom != step.want {
+			t.Errorf("after a range from %d, the lowest offset is %d, want %d", step.first, s.AbortedFrom, step.want)
+		}
+	}
+}
+
 func TestCheckRefusesInvalidTransactions(t *testing.T) {
-	for want, change := range map[string]func(*View){
-		"starts after the end":       func(v *View) { v.HasOpen, v.OpenFrom = true, v.Next },
-		"does not end in the newest": func(v *View) { v.Aborted[1].Marker = v.Next },
-		"does not match its aborted": func(v *View) { v.Tail.AbortedFrom = 1 },
-		"more markers than":          func(v *View) { v.FinalMarkers = 10 },
-		"too many vacant offsets":    func(v *View) { v.Tail.Vacant = 10 },
+	for name, c := range map[string]struct {
+		change func(*View)
+		want   string
+	}{
+		"open before the end":  {func(v *View) { v.HasOpen, v.OpenFrom = true, v.Next-1 }, ""},
+		"open at the end":      {func(v *View) { v.HasOpen, v.OpenFrom = true, v.Next }, "starts after the end"},
+		"a future marker":      {func(v *View) { v.Aborted[1].Marker = v.Next }, "does not end in the newest"},
+		"an empty range":       {func(v *View) { v.Aborted[1].First = 8 }, "does not end in the newest"},
+		"a repeated range":     {func(v *View) { v.Aborted[1] = v.Aborted[0] }, "does not end in the newest"},
+		"another lowest":       {func(v *View) { v.Tail.AbortedFrom = 1 }, "does not match its aborted"},
+		"another count":        {func(v *View) { v.Tail.AbortedCount++ }, "does not match its aborted"},
+		"too many markers":     {func(v *View) { v.FinalMarkers = 5 }, "more markers than"},
+		"too many uncommitted": {func(v *View) { v.FinalUncommitted = 10 }, "more markers than"},
+		"too many vacant":      {func(v *View) { v.Tail.Vacant = 10 }, "too many vacant offsets"},
 	} {
 		l, _ := threeTransactions()
-		change(&l.view)
-		if err := l.Check(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Check() = %v, want an error with %q", err, want)
-		}
+		c.change(&l.view)
+		wantError(t, name, l.Check(), c.want)
 	}
 }
 

@@ -25,8 +25,9 @@ var vhostSection = section{
 				"consumers and other virtual hosts keep working. The finding is critical for `max-bytes` and " +
 				"`max-messages`. It ends when usage falls " +
 				"below " + strconv.Itoa(reachedClearsBelow) + "% of the quota.",
-			remedy: "Consume or delete messages, lower the retention of streams, or raise the quota. For " +
-				"metadata, delete unused objects of the kind that the finding names.",
+			remedy: "Consume or delete messages, lower the retention of streams, or raise the quota. " +
+				"For [compacted topics](../events/compaction.md#when-a-quota-is-full), raise the quota first, and " +
+				"then write tombstones. For metadata, delete unused objects of the kind that the finding names.",
 		},
 		{
 			code: QuotaWarning, harm: harmRisk, severity: Warning, folded: "have nearly used a quota",

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/triagemq/triagemq/fsm"
-	"github.com/triagemq/triagemq/fsm/command"
 )
 
 // A queue whose jobs do not leave fills up, and then refuses publishes, drops messages, blocks
@@ -66,12 +65,7 @@ func (l *List) causesByVHost() map[string][]*Finding {
 
 // quotaCause returns the finding about the queue that holds the most of a quota, if that is much.
 func quotaCause(quota *Finding, candidates []*Finding) (cause *Finding) {
-	used := func(f *Finding) int64 {
-		if quota.Part == command.QuotaBytes {
-			return f.usage.Bytes
-		}
-		return f.usage.Messages
-	}
+	used := func(f *Finding) int64 { return usedOf(quota.Part, f.usage) }
 	most := used(quota) / quotaCauseShare
 	for _, f := range candidates {
 		if used(f) > most {

@@ -111,7 +111,7 @@ func addUncommittedWaiting(r *round, g *fsm.GroupView, p watchedPartition, t *op
 func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition) {
 	age, isRunning, topic := r.now.Sub(p.since), g.MemberCount > 0, Object{KindStream, g.VHost, p.Topic}
 	addUncommitted(r, g, p.UncommittedPartition, Warning, p.since, func(d *Description) {
-		d.Summary += ", although new ones arrived at least " + phrase.Duration(age) + " ago"
+		d.Summary += ", although new messages arrived at least " + phrase.Duration(age) + " ago"
 		if !isRunning {
 			d.Impact = "no member is running, and one that starts at the end of the partition will skip them"
 			d.advise("start a consumer with auto.offset.reset=earliest, or delete the group if it is no longer used")
@@ -130,7 +130,7 @@ func addUncommittedWarning(r *round, g *fsm.GroupView, p watchedPartition) {
 
 func addUncommittedNote(r *round, g *fsm.GroupView, p fsm.UncommittedPartition, since time.Time) {
 	addUncommitted(r, g, p, Info, since, func(d *Description) {
-		d.Impact = "they count toward its lag. This is normal if its consumers start at the end of a partition. " +
+		d.Impact = "the partition's messages count toward its lag. This is normal if its consumers start at the end of a partition. " +
 			"Otherwise, a member may be stuck on its first record"
 		d.advise("if the group should read those messages, look for errors in the members' logs")
 		d.advise("if it should not, wait for its first commit, or stop it and use triagemq group reset")
@@ -146,8 +146,8 @@ func addUncommitted(
 		Code: GroupUncommitted, Severity: severity, Object: object, Label: "no offset", Since: since, ReadQueue: p.Topic,
 	}
 	r.add(f, func(d *Description) {
-		d.summarize("%s has committed no offset in partition %d of %s (%s)",
-			object, p.Partition, d.named("topic", p.Topic), messages(int(p.Lag)))
+		d.summarize("%s has committed no offset in partition %d of %s (lag %d)",
+			object, p.Partition, d.named("topic", p.Topic), p.Lag)
 		explain(d)
 		d.suggest("to see its members and its lag in each partition, run", object.command("group show"))
 		d.privateFact("topic", p.Topic)

@@ -91,7 +91,7 @@ func TestPartitionsWithoutAnOffset(t *testing.T) {
 			c.write("orders", 1, 5000)
 			c.start()
 			c.expect(0, "")
-			c.expect(patience, note, "partition 1 of topic orders (5000 messages)", "This is normal")
+			c.expect(patience, note, "partition 1 of topic orders (lag 5000)", "This is normal")
 			for offset := range int64(40) { // It keeps up with another partition.
 				c.write("orders", 2, 1)
 				c.pause(2 * workInterval)

@@ -25,6 +25,7 @@ func (e *queueExaminer) examine(w *workRound) {
 			if q.Stream != nil {
 				examineStream(w.round, q, e.streams.of(q.Serial), rooms[q.VHost])
 				transactions.examine(w.round, q)
+				w.countCompacted(q)
 			} else {
 				examineQueue(w.round, q, e.queues.of(q.Serial), w.nodes.hasAlarm)
 			}

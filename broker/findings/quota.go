@@ -52,6 +52,7 @@ func (e *vhostExaminer) examineQuotas(w *workRound, usage *broker.VHostUsage) {
 	for _, use := range usage.Quotas() {
 		if use.Limit >= 0 {
 			f := examineQuota(w.round, usage, use, e.quotas.of(quotaID{usage.VHost, use.Name}))
+			blameCompacted(f, w.compacted[usage.VHost])
 			countRefusals(w, f)
 		}
 	}
@@ -69,6 +70,49 @@ func countRefusals(w *workRound, f *Finding) {
 			refusals.addToQuotaFinding(d)
 		}
 	}
+}
+
+// countCompacted adds a stream to the usage of compacted topics, unless retention applies to it.
+func (w *workRound) countCompacted(q *queueFacts) {
+	if len(q.compactions) == 0 || q.awaitsCompaction || !q.Stream.Topic.KeepsAll {
+		return
+	}
+	usage := w.compacted[q.VHost]
+	usage.Messages += int64(q.Stream.Messages())
+	usage.Bytes += q.Stream.Bytes
+	w.compacted[q.VHost] = usage
+}
+
+// blameCompacted gives advice about compacted topics first, if they hold much of a storage quota.
+// f may be nil.
+func blameCompacted(f *Finding, compacted fsm.Usage) {
+	if f == nil || f.usage == (fsm.Usage{}) {
+		return
+	}
+	held := usedOf(f.Part, compacted)
+	if held <= usedOf(f.Part, f.usage)/quotaCauseShare {
+		return
+	}
+	describe := f.describe
+	f.describe = func(d *Description) {
+		describe(d)
+		d.Summary += "; compacted topics hold " + FormatQuota(f.Part, held)
+		d.Actions = nil
+		d.suggest("compacted topics keep a record for each key, and a full quota refuses updates and tombstones too. "+
+			"An administrator can raise the quota", setQuota(f.VHost, f.Part))
+		d.advise("while there is room, write tombstones for the keys that are no longer needed. " +
+			"A tombstone counts as a message until delete.retention.ms has passed")
+		d.suggest("for other queues and streams, "+adviceFreeStorage, listIn(f.VHost, "queue list"))
+		d.fact("compacted", held)
+	}
+}
+
+// usedOf returns the part of a usage that counts toward a storage quota.
+func usedOf(quota string, usage fsm.Usage) int64 {
+	if quota == command.QuotaBytes {
+		return usage.Bytes
+	}
+	return usage.Messages
 }
 
 // examineQuota reports a quota that is reached, is nearly used, or will soon be used up. It returns
@@ -134,10 +178,15 @@ func explainQuota(d *Description, vhost Object, quota string, metadata *fsm.Meta
 		d.adviseLessMetadata(vhost.Name, metadata)
 	default:
 		d.Impact = "its publishes are refused, while its consumers and other virtual hosts keep working"
-		d.suggest("consume or delete messages, or lower the retention of streams. To see what uses the space, run",
-			listIn(vhost.Name, "queue list"))
+		d.suggest(adviceFreeStorage, listIn(vhost.Name, "queue list"))
 	}
-	d.suggest(raise, &Command{Name: "vhost quota set", Args: []string{vhost.Name, quota, "VALUE"}})
+	d.suggest(raise, setQuota(vhost.Name, quota))
+}
+
+const adviceFreeStorage = "consume or delete messages, or lower the retention of streams. To see what uses the space, run"
+
+func setQuota(vhost, quota string) *Command {
+	return &Command{Name: "vhost quota set", Args: []string{vhost, quota, "VALUE"}}
 }
 
 // listIn returns a command that lists the objects of one virtual host. Without the flag, it would

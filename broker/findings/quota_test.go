@@ -1,7 +1,9 @@
 package findings
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -76,5 +78,33 @@ func TestMetadataQuotaDoesNotExplainAHeldFeed(t *testing.T) {
 		if f.holdsBackPublishers() != want {
 			t.Errorf("whether %s holds back publishers: got %t, want %t", quota, !want, want)
 		}
+	}
+}
+
+func TestQuotaFindingGivesAdviceThatWorksForCompactedTopics(t *testing.T) {
+	for _, c := range []struct {
+		name, policy   string
+		inTopic        uint32 // of 8 messages
+		wantsTombstone bool
+	}{
+		{"much is compacted", "compact", 3, true},
+		{"little is compacted", "compact", 2, false},
+		{"retention applies", "compact,delete", 3, false},
+	} {
+		inScene(t, func(s *scene) {
+			s.addTopic("prices", "cleanup.policy", c.policy)
+			s.addTopic("other")
+			producer := &groupMember{scene: s}
+			producer.write("prices", 1, c.inTopic)
+			producer.write("other", 0, 8-c.inTopic)
+			s.setQuota("/", command.QuotaMessages, 8)
+			s.expectAfter(time.Minute, "/", "quota_reached")
+			text := textAbout(s.monitor.Work(), "/", true)
+			for _, advice := range []string{"compacted topics hold 3", "write tombstones"} {
+				if strings.Contains(text, advice) != c.wantsTombstone {
+					s.Errorf("%s: whether the finding has %q should be %t:\n%s", c.name, advice, c.wantsTombstone, text)
+				}
+			}
+		})
 	}
 }

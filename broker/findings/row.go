@@ -58,7 +58,8 @@ func Arrange(found []*Finding, maySee func(cause *Finding) bool) []Row {
 	return rows
 }
 
-// likeness is what the findings of a fold have in common, so that one impact and action fit all.
+// likeness is what the findings of a fold have in common. Their impacts and actions may differ,
+// because comparing those would need the description of every finding.
 type likeness struct {
 	code      Code
 	severity  Severity

@@ -260,6 +260,11 @@ func (c *readerCheck) nextSegment(p broker.PartitionOffset) (next stream.Segment
 	return next, bytes
 }
 
+// hasVacant reports whether a stream has offsets without a message, which a lag counts too.
+func hasVacant(partitions []stream.View) bool {
+	return slices.ContainsFunc(partitions, func(v stream.View) bool { return v.Vacant > 0 })
+}
+
 func (c *readerCheck) noun() string {
 	if c.IsGroup {
 		return "consumer group"
@@ -291,7 +296,7 @@ func (c *readerCheck) report(f *Finding, describe func(d *Description, reader st
 }
 
 func (c *readerCheck) addStalled(p broker.PartitionOffset, sinceMillis int64) {
-	lag, age, isGroup := int(c.Lag), c.age(sinceMillis), c.IsGroup
+	lag, age, isGroup := offsets(c.Lag, hasVacant(c.logs)), c.age(sinceMillis), c.IsGroup
 	place := fmt.Sprint("offset ", p.Offset)
 	if len(c.logs) > 1 {
 		place += fmt.Sprint(" of partition ", p.Partition)
@@ -300,7 +305,7 @@ func (c *readerCheck) addStalled(p broker.PartitionOffset, sinceMillis int64) {
 	raiseLateAfter := c.object.set("late-after", "DURATION")
 	f := &Finding{Code: StreamStalled, Severity: Warning, Label: "reader stalled", Since: time.UnixMilli(sinceMillis)}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s has been stalled at %s for %s (%s behind)", reader, place, phrase.Duration(age), messages(lag))
+		d.summarize("%s has been stalled at %s for %s (%s behind)", reader, place, phrase.Duration(age), lag)
 		switch {
 		case !isRunning:
 			d.Impact = "no consumer is running under that name, so its messages are not processed"
@@ -318,7 +323,7 @@ func (c *readerCheck) addStalled(p broker.PartitionOffset, sinceMillis int64) {
 }
 
 func (c *readerCheck) addBehind(flow change) {
-	lag := int(c.Lag)
+	lag := offsets(c.Lag, hasVacant(c.logs))
 	advice := "make the consumer faster, or raise its prefetch limit. Only one consumer of a name is active, " +
 		"so more consumers would not help"
 	if c.IsGroup || len(c.logs) > 1 {
@@ -327,7 +332,7 @@ func (c *readerCheck) addBehind(flow change) {
 	}
 	f := &Finding{Code: StreamBehind, Severity: Warning, Label: "reader falling behind"}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s is falling behind (%s behind): %s", reader, messages(lag), flowText(flow))
+		d.summarize("%s is falling behind (%s behind): %s", reader, lag, flowText(flow))
 		d.Impact = "its messages are processed later and later"
 		d.advise(advice)
 		addFlowEvidence(d, flow)
@@ -355,7 +360,7 @@ func (c *readerCheck) raiseRetention(size bool) *Command {
 // checkMissed reports a reader that retention has overtaken, and whether it did.
 func (c *readerCheck) checkMissed() bool {
 	recently := c.memory.missedMillis != 0 && c.age(c.memory.missedMillis) < missedLinger
-	missed := int(c.Missed)
+	missed, areOffsets := int(c.Missed), hasVacant(c.logs)
 	isOvertaken := slices.ContainsFunc(c.Partitions, func(p broker.PartitionOffset) bool {
 		return p.Missed > 0 && p.Lag > 0 && p.Offset == c.logs[p.Partition].First()
 	})
@@ -365,7 +370,7 @@ func (c *readerCheck) checkMissed() bool {
 	raise := c.raiseRetention(c.stream.Retention.AgeMillis == 0)
 	f := &Finding{Code: StreamMissed, Severity: Critical, Label: "reader missed messages"}
 	c.report(f, func(d *Description, reader string) {
-		d.summarize("%s has missed %s", reader, messages(missed))
+		d.summarize("%s has missed %s", reader, offsets(uint64(missed), areOffsets))
 		d.Impact = "retention removes messages before they are processed, because the consumer is too slow or not " +
 			"running. The removed messages cannot be read again"
 		d.suggest("start the consumer or make it faster, or raise max-age or max-length-bytes", raise)

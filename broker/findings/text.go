@@ -60,6 +60,14 @@ func (d *Description) adviseReports(reason string) {
 
 func messages(n int) string { return phrase.Count(n, "message") }
 
+// offsets formats a number of offsets of a stream. It calls them messages if none can be vacant.
+func offsets(n uint64, hasVacant bool) string {
+	if hasVacant {
+		return phrase.Count(int(n), "offset")
+	}
+	return messages(int(n))
+}
+
 // rate formats events per second.
 func rate(perSecond float64) string { return rateBeside(perSecond, perSecond) }
 

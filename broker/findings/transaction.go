@@ -67,12 +67,13 @@ type lateTransactions map[Object]*lateTransaction
 
 type lateTransaction struct {
 	fsm.TransactionView
-	topics []string
-	hidden uint64 // offsets in all partitions that it holds
+	topics    []string
+	hidden    uint64 // offsets in all partitions that it holds
+	hasVacant bool   // some of those offsets may have no message
 }
 
 func (l lateTransactions) examine(r *round, q *queueFacts) {
-	for _, t := range q.transactions {
+	for i, t := range q.transactions {
 		if t == nil || r.age(t.StartMillis) < 2*q.lateAfter() {
 			continue
 		}
@@ -82,6 +83,7 @@ func (l lateTransactions) examine(r *round, q *queueFacts) {
 			l[t.object()] = late
 		}
 		late.hidden += t.in.HiddenOffsets
+		late.hasVacant = late.hasVacant || q.partitions[i].Vacant > 0
 		if len(late.topics) == 0 || late.topics[len(late.topics)-1] != q.Name {
 			late.topics = append(late.topics, q.Name)
 		}
@@ -103,7 +105,7 @@ func (t *lateTransaction) report(r *round, object Object) {
 	f.variant = startText // The ID's next transaction is another finding.
 	r.add(f, func(d *Description) {
 		d.summarize("%s of user %s has been open for %s, and hides %s in %s",
-			object, t.User, phrase.Duration(age), messages(int(t.hidden)), topicsText(t.topics))
+			object, t.User, phrase.Duration(age), offsets(t.hidden, t.hasVacant), topicsText(t.topics))
 		d.Impact = "AMQP consumers, feeds and read_committed Kafka consumers get no later messages from its partitions " +
 			"until it ends. It times out in " + phrase.Duration(left)
 		d.suggest("check its producer. If the producer has stopped, restart it, or discard the transaction's records with",

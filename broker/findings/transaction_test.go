@@ -57,12 +57,25 @@ var transactionIncidents = []incident{
 		},
 	},
 	{
-		name: "stalled-before-it", codes: "stream_stalled transaction_open", text: []string{"stalled at offset 0"},
+		name: "stalled-before-it", codes: "stream_stalled transaction_open", text: []string{"stalled at offset 0", "(2 messages behind)"},
 		set: func(s *scene, name string) {
 			s.addTopic(name)
 			s.commit(name, 0)
 			(&groupMember{scene: s}).write(name, 0, 1)
 			s.transactor(name).write(name, 0)
+		},
+	},
+	{
+		name: "behind-markers", codes: "stream_stalled transaction_open", text: []string{"(5 offsets behind)", "hides 1 offset "},
+		set: func(s *scene, name string) {
+			s.addTopic(name)
+			s.commit(name, 0)
+			p := s.transactor(name)
+			for range 2 {
+				p.write(name, 0)
+				p.commit()
+			}
+			p.write(name, 0)
 		},
 	},
 	{

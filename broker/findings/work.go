@@ -45,6 +45,9 @@ type workRound struct {
 	losses         []loss.Series         // those that have not ended
 	countedByQuota map[loss.Subject]bool // see takeRefusals
 
+	// compacted is the usage of the topics that only compaction shrinks, by virtual host.
+	compacted map[string]fsm.Usage
+
 	memberSteps int // taken so far in the search for members of batches
 
 	summary workSummary // Each examiner adds its cost.
@@ -71,6 +74,7 @@ func (e *workExaminer) examine(r *round, node Node, nodes nodesSummary) workSumm
 	w.queues, w.exchanges, w.summary.objects = listTargets(node)
 	w.losses = slices.DeleteFunc(node.Losses(), func(s loss.Series) bool { return s.HasEnded(r.now.UnixMilli()) })
 	w.countedByQuota = map[loss.Subject]bool{}
+	w.compacted = map[string]fsm.Usage{}
 	for _, ofKind := range e.examiners {
 		ofKind.examine(w)
 	}

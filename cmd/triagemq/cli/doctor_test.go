@@ -278,6 +278,27 @@ func TestDoctorShowsFoldsAndCauses(t *testing.T) {
 	}
 }
 
+func TestAFoldPrintsAdviceOnlyBelowTheFindingsThatHaveIt(t *testing.T) {
+	printed := func(advice ...string) string {
+		found := make([]finding, len(advice))
+		for i := range found {
+			f := &found[i]
+			impact, action, _ := strings.Cut(advice[i], "/")
+			f.Summary, f.Impact = fmt.Sprint("s", i), impact
+			f.Actions = []schema.Action{{Text: action, Command: "show " + f.Summary}}
+			f.Fold = &schema.FindingFold{Count: len(found)}
+		}
+		var out strings.Builder
+		printFold(&out, found, "")
+		return out.String()
+	}
+	expectOutput(t, printed("idle/start", "busy/wait", "idle/start", "idle/start"),
+		"- s0 - s2 and 1 more, which doctor --json lists Impact: idle Action: start: show s0",
+		"- s1 Impact: busy Action: wait: show s1")
+	expectOutput(t, printed("idle/start", "idle/delete"), "show s0 - s1 Impact: idle Action: delete: show s1")
+	expectOutput(t, printed("a/x", "b/x", "c/x", "d/x", "e/x", "f/x", "f/x"), "- s4 Impact: e Action: x: show s4 Others: 2 more")
+}
+
 func TestStatusAsksAnOlderNodeForAllFindings(t *testing.T) {
 	url := serveHTTP(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {

@@ -145,25 +145,75 @@ func (f *finding) printHeading(w io.Writer, summary string) {
 }
 
 // printFold prints the fold that begins with the first of the findings. It gives the summaries of a
-// few, and the actions for the first.
+// few. Each impact follows the findings that have it, with the actions for the first of them.
 func printFold(w io.Writer, found []finding, connection string) {
-	first, shown := &found[0], 0
+	first := &found[0]
 	first.printHeading(w, first.Fold.Summary)
-	for _, f := range found {
-		if f.Fold != nil && f.Fold.Key == first.Fold.Key && shown < findingsPerCodeMax {
-			printLabeled(w, fmt.Sprintf("%*s", labelWidth, "- "), f.Summary)
-			shown++
-		}
+	groups := groupByAdvice(found, first.Fold.Key)
+	if len(groups) == 1 {
+		printAlike(w, groups[0], findingsPerCodeMax, first.Fold.Count, connection)
+		return
 	}
-	if rest := first.Fold.Count - shown; rest > 0 {
-		more := fmt.Sprintf("and %d more", rest)
-		if isProblem(first.Severity) { // The JSON output has no notes.
-			more += ", which doctor --json lists"
-		}
-		printLabeled(w, "", more)
+	groups = groups[:min(len(groups), findingsPerCodeMax)]
+	rest := first.Fold.Count
+	for _, alike := range groups {
+		printAlike(w, alike, findingsPerCodeMax/len(groups), len(alike), connection)
+		rest -= len(alike)
 	}
+	first.printRest(w, "Others:", rest)
+}
+
+// groupByAdvice groups the findings of a fold by their impact and the texts of their actions.
+func groupByAdvice(found []finding, foldKey string) (groups [][]*finding) {
+	indexes := map[string]int{}
+	for i := range found {
+		f := &found[i]
+		if f.Fold == nil || f.Fold.Key != foldKey {
+			continue
+		}
+		advice := f.advice()
+		if _, ok := indexes[advice]; !ok {
+			indexes[advice] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[indexes[advice]] = append(groups[indexes[advice]], f)
+	}
+	return groups
+}
+
+// advice leaves out the commands, because they name the finding's object.
+func (f *finding) advice() string {
+	texts := []string{f.Impact}
+	for _, a := range f.Actions {
+		texts = append(texts, a.Text)
+	}
+	return strings.Join(texts, "\n")
+}
+
+// printAlike prints up to shownMax of count findings that have the same advice, and that advice.
+func printAlike(w io.Writer, alike []*finding, shownMax, count int, connection string) {
+	first, shown := alike[0], alike[:min(len(alike), shownMax)]
+	for _, f := range shown {
+		printLabeled(w, fmt.Sprintf("%*s", labelWidth, "- "), f.Summary)
+	}
+	first.printRest(w, "", count-len(shown))
 	printLabeled(w, "Impact:", first.Impact)
 	printActions(w, first.Actions, connection)
+}
+
+// printRest prints the number of findings in the fold of f that are left out, if there are any.
+func (f *finding) printRest(w io.Writer, label string, rest int) {
+	if rest <= 0 {
+		return
+	}
+	more := fmt.Sprintf("%d more", rest)
+	if label == "" { // It continues a list.
+		more = "and " + more
+	}
+	if isProblem(f.Severity) { // The JSON output has no notes.
+		more += ", which doctor --json lists"
+	}
+	printLabeled(w, label, more)
 }
 
 // printActions prints each command on a line of its own, however long it is.

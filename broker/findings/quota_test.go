@@ -108,3 +108,12 @@ func TestQuotaFindingGivesAdviceThatWorksForCompactedTopics(t *testing.T) {
 		})
 	}
 }
+
+func TestCompactedTopicsExplainOnlyStorageQuotas(t *testing.T) {
+	use := broker.QuotaUse{Name: command.QuotaPublishRate, Used: 10, Limit: 10, State: broker.QuotaReached}
+	f := examineQuota(&round{now: testTime}, &broker.VHostUsage{VHost: "/"}, use, new(trend))
+	blameCompacted(f, fsm.Usage{Messages: 10, Bytes: 1000})
+	if summary := f.Describe(true).Summary; strings.Contains(summary, "compacted") {
+		t.Errorf("the finding about the rate blames compacted topics: %s", summary)
+	}
+}

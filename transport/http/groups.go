@@ -167,9 +167,9 @@ func (r *request) groupError(code group.Code) error {
 	case group.UnknownMember:
 		return conflict(label + " has members; stop them first")
 	case group.NotEmpty:
-		return conflict(label + " has members, or offsets in an open transaction; stop its clients first")
+		return conflict(label + " has members, or offsets in an open transaction; stop its clients first" + r.groupTransactionHint())
 	case group.Busy:
-		return conflict(label + " has offsets in an open transaction; try again when it has ended")
+		return conflict(label + " has offsets in an open transaction; try again when it has ended" + r.groupTransactionHint())
 	case group.InconsistentProtocol:
 		return conflict("an AMQP consumer uses the name of " + label + "; the offsets of its partitions were not changed")
 	case group.UnknownTopicOrPartition:

@@ -64,6 +64,7 @@ func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
 	}
 	in.warnOfJobRecordLoss(r) // The temporary node has no records.
 	in.warnOfOverrideLoss(r)
+	in.warnOfTopicLoss(r)
 	return ok(in.plan.object(in.report.warnings))
 }
 

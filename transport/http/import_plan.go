@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
@@ -29,7 +30,13 @@ type importPlan struct {
 	counts  [planActions]int
 	entries [planActions][]schema.PlanEntry
 
-	overrides []plannedOverrides
+	overrides, topics []plannedEntry
+}
+
+// plannedEntry is an entry that a check has accepted, and that changes the settings of a queue.
+type plannedEntry struct {
+	name  string // of the entry
+	queue fsm.ObjectName
 }
 
 // add records an entry. detail says what would change, or why the entry would be refused.

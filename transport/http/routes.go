@@ -170,7 +170,7 @@ func (h *handlers) routes() []route {
 		get("streams/{vhost}/{stream}", requireVHostAccess, getTopic).withOnlyParams(columnsParam),
 		change("PUT", "streams/{vhost}/{stream}", requireVHostAccess, putTopic,
 			"set the partitions or settings of stream {stream}").
-			withOnlyParams(dryRunParam).withBody(objectBody).withAuditDetails(topicChangeQuery),
+			withOnlyParams(dryRunParam, reportParam).withBody(objectBody).withAuditDetails(topicChangeQuery),
 		get("streams/{vhost}/{stream}/messages", requireVHostAccess, h.streams.listMessages).
 			withOnlyParams(rangeParams...).withParams(pageLimitParam, truncateParam).inPool(streamPool),
 		get("streams/{vhost}/{stream}/messages/{offset}", requireVHostAccess, h.streams.getMessage).

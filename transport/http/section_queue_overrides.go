@@ -125,7 +125,7 @@ func (in *importer) importOverrides(name string, item fields) error {
 	// The entry has been accepted, so its fields are valid.
 	vhost, _ := in.vhostOf(item)
 	queue := fsm.ObjectName{VHost: vhost, Name: item.textOrEmpty("name")}
-	in.plan.overrides = append(in.plan.overrides, plannedOverrides{name, queue})
+	in.plan.overrides = append(in.plan.overrides, plannedEntry{name, queue})
 	return nil
 }
 
@@ -151,12 +151,6 @@ func (in *importer) saveOverridesEntry(item fields, replace bool) error {
 
 func overridesNeeds(c *checkNeeds, _ string, item fields) { c.scope.AddQueue(item.textOrEmpty("name")) }
 
-// plannedOverrides is an entry of the section that a check has accepted.
-type plannedOverrides struct {
-	name  string // of the entry
-	queue fsm.ObjectName
-}
-
 // warnOfOverrideLoss adds a warning for each checked override that could remove messages from the
 // real queue, which it reads through r. The check must be complete, so that the policies and
 // exchanges of the file count too.
@@ -168,7 +162,7 @@ func (in *importer) warnOfOverrideLoss(r *request) {
 	}
 }
 
-func (in *importer) overrideLoss(r *request, entry plannedOverrides) string {
+func (in *importer) overrideLoss(r *request, entry plannedEntry) string {
 	var q fsm.QueueDetail
 	var current, next arguments.Queue
 	var exists, hasDeadExchange bool

@@ -80,7 +80,11 @@ func (in *importer) importTopic(name string, item fields) error {
 		in.report.warn("the %s keeps its %d partitions, because their number cannot be lowered", name, existing)
 		c.partitions = 0
 	}
-	return in.saveTopic(c, existing, false)
+	err = in.saveTopic(c, existing, false)
+	if err == nil && in.plan != nil {
+		in.plan.topics = append(in.plan.topics, plannedEntry{name, fsm.ObjectName{VHost: vhost, Name: c.name}})
+	}
+	return err
 }
 
 func topicNeeds(c *checkNeeds, _ string, item fields) {

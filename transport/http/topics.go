@@ -56,9 +56,15 @@ func putTopic(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	if reportParam.get(r) && !dryRunParam.get(r) {
+		return response{}, badRequest("report needs dry_run")
+	}
 	existing := r.partitionCount(c.vhost, c.name)
 	if err := r.saveTopic(c, existing, dryRunParam.get(r)); err != nil {
 		return response{}, err
+	}
+	if reportParam.get(r) {
+		return r.previewTopic(c)
 	}
 	return respondPut(existing > 0 || dryRunParam.get(r))
 }

@@ -141,3 +141,24 @@ func openTransactionIn(s *fsm.State, who broker.Principal, serial uint64) *schem
 	}
 	return shown
 }
+
+// groupTransactionHint continues a refusal with the ID of an open transaction that has offsets of
+// the group in the path. It returns "" if the user may see no such transaction.
+func (r *request) groupTransactionHint() (hint string) {
+	who := r.principal(r.vhost())
+	r.view(func(s *fsm.State) {
+		for v := range s.TransactionsFor(who) {
+			if v.OffsetCount == 0 {
+				continue
+			}
+			t, _ := s.TransactionFor(who, v.Name)
+			for _, o := range t.Offsets {
+				if o.Group == r.pathArgs["group"] {
+					hint = fmt.Sprintf(", or abort the transaction of '%s'", excerpt(v.Name))
+					return
+				}
+			}
+		}
+	})
+	return hint
+}

@@ -229,3 +229,9 @@ func TestStatesOfCompaction(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusalToDeleteAGroupNamesItsTransaction(t *testing.T) {
+	s, _ := startTransaction(t)
+	s.runSteps(t, []step{{"DELETE", "groups/%2F/billing", "", 409, "or abort the transaction of 'pay/1'"}})
+	s.runStepsOf(t, "bob", []step{{"DELETE", "groups/%2F/billing", "", 409, `stop its clients first"`}})
+}

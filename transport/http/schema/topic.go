@@ -103,6 +103,13 @@ type TopicUpdate struct {
 	Config Table `json:"config,omitempty"`
 }
 
+// TopicPreview is the report of a dry run of a change of a topic.
+type TopicPreview struct {
+	DryRun bool `json:"dry_run"` // always true
+	// Which messages compaction or a lower retention would remove. It is empty if there are none.
+	Warning string `json:"warning"`
+}
+
 // CopyResult is the progress of a copy from a stream.
 type CopyResult struct {
 	// The messages that this request has copied, or would copy in a dry run.

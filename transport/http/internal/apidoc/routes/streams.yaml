@@ -33,7 +33,9 @@ operations:
     routes:
       - PUT streams/{vhost}/{stream} putTopic
     body: TopicUpdate
-    responses: {201: "", 204: ""}
+    responses: {201: "", 204: "", 200: TopicPreview}
+    parameters:
+      report: Makes a dry run answer 200, with a warning if the change would remove messages.
     description: >-
       Raises the number of partitions and changes the given settings. If the stream does not exist,
       the request creates a topic that keeps seven days by default. It needs configure permission. A

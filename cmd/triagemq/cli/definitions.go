@@ -40,7 +40,7 @@ func definitionsCommand() Command {
 				Example: "triagemq definitions import definitions.json --dry-run\n" +
 					"triagemq definitions import definitions.json",
 				Details: "If the check fails, the command lists the entries that would be refused. It warns if the " +
-					"overrides in the file would remove messages from a queue, if the file has unknown keys " +
+					"overrides or topic settings in the file would remove messages, if the file has unknown keys " +
 					"such as a misspelled section, and if the runs of a schedule would reach no queue. " +
 					"Warnings do not stop an import.",
 			},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
@@ -44,7 +45,9 @@ find . -name '*.pdf' -print0 | triagemq publish scans --null`,
 			"exits with 2 after it has published the earlier messages.\n\n" +
 			"A blank line becomes an empty message, with a warning. Input whose lines end with only " +
 			"CR is refused. For a binary body in JSON, set payload_encoding to base64. The output of " +
-			"\"triagemq message list --json\" is refused if the list has truncated a body.",
+			"\"triagemq message list --json\" is refused if the list has truncated a body.\n\n" +
+			"The values of --header are text, except that x-kafka-tombstone is sent as a boolean. " +
+			"A blank line with x-kafka-key and with x-kafka-tombstone set to true deletes a key from a compacted topic.",
 	}
 }
 
@@ -92,9 +95,18 @@ func addPublishFlags(fs *flag.FlagSet, p *pipe.Publisher) {
 		if m.Headers == nil {
 			m.Headers = client.Headers{}
 		}
-		m.Headers[name] = text
+		m.Headers[name] = headerFlagValue(name, text)
 		return nil
 	})
+}
+
+// headerFlagValue returns the value of a header from the command line. It is text, except where the
+// broker recognizes only a boolean.
+func headerFlagValue(name, text string) any {
+	if value, err := strconv.ParseBool(text); err == nil && name == kafkabatch.HeaderTombstone {
+		return value
+	}
+	return text
 }
 
 func publish(in *Invocation) error {
@@ -111,6 +123,9 @@ func publish(in *Invocation) error {
 	}
 	if err := errors.Join(p.Validate(), setDestination(in, p, words)); err != nil {
 		return err
+	}
+	if _, isText := p.Message.Headers[kafkabatch.HeaderTombstone].(string); isText {
+		in.warn("the header " + kafkabatch.HeaderTombstone + " has no effect, because its value is neither true nor false.")
 	}
 	c, err := dialer.Dial(in.Context, min(p.Timeout, amqpconn.ConnectTimeout))
 	if err != nil {

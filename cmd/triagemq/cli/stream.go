@@ -37,7 +37,9 @@ func Stream() Command {
 				Help: "Creates a stream, which keeps its messages after they have been read. Bind it and publish to it like a queue. " +
 					"Without --max-age and --max-bytes, it grows until the disk is full.\n\n" +
 					"A client that also declares the stream must use the same arguments. A policy with max-age or max-length-bytes avoids that, and can be changed later.",
-				Example: "triagemq stream add signups --max-age 90D --max-bytes 20GiB\ntriagemq binding add user.signed_up signups"},
+				Example: "triagemq stream add signups --max-age 90D --max-bytes 20GiB\ntriagemq binding add user.signed_up signups",
+				Details: "If the stream exists, --partitions and --config change it as \"triagemq stream set\" does, " +
+					"and the command lists what has changed. " + topicChangeDetails},
 			setStreamCommand(), browseCommand(), copyCommand(), offsetCommand(),
 			{Name: "delete", Args: "STREAM [flags]", Summary: "delete a stream, its messages and its stored offsets", Run: deleteStream,
 				Help:    "Deletes a stream with its messages and stored offsets, and cancels its consumers. This cannot be undone.",
@@ -281,10 +283,16 @@ func addStream(in *Invocation) error {
 		})
 	}
 	topic := addTopicFlags(cmd.fs)
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
 	if _, err := cmd.open(1); err != nil {
 		return err
 	}
 	if err := cmd.putTopic(topic, "?dry_run=true"); err != nil {
+		return err
+	}
+	before, err := cmd.topicBefore(topic)
+	if err != nil {
 		return err
 	}
 	if cmd.asJSON {
@@ -294,7 +302,7 @@ func addStream(in *Invocation) error {
 	if err := cmd.do(http.MethodPut, api.Path("queues", cmd.vhost, cmd.name), body, declareTexts("stream", cmd.name, cmd.vhost)); err != nil {
 		return err
 	}
-	if err := cmd.putTopic(topic, ""); err != nil || !cmd.asJSON {
+	if err := cmd.configureAdded(topic, before, arguments, yes); err != nil || !cmd.asJSON {
 		return err
 	}
 	q, err := cmd.get()

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"time"
 
+	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
 func browseCommand() Command {
@@ -17,7 +20,8 @@ func browseCommand() Command {
 		Help: "Lists the messages of a stream in order. Browsing changes no stored offset. Long bodies are truncated. " +
 			"To see a whole message, run \"triagemq message show STREAM OFFSET\". To follow a stream, use \"triagemq consume\".\n\n" + positionHelp,
 		Example: "triagemq stream browse signups --from -10\ntriagemq stream browse signups --from 2h --until 1h --filter eu --limit 100 --json",
-		Details: rangeDetails,
+		Details: rangeDetails + "\n\nThe column KEY appears if a message has a Kafka key. The list ends before the first " +
+			"record of an open transaction, and the command then says so.",
 	}
 }
 
@@ -57,12 +61,14 @@ func browseStream(in *Invocation) error {
 	}
 	messages := []json.RawMessage{}
 	var hints []string
+	ends := map[int]uint64{} // where the listing of each partition stops
 	for _, partition := range partitions {
 		page, err := cmd.readPartition(partition, selected, *limit)
 		if err != nil {
 			return err
 		}
 		messages = append(messages, page.Messages...)
+		ends[partition.index] = page.Next
 		if page.More {
 			hints = append(hints, fmt.Sprintf("There may be more messages. To see them, use %s--from %d.",
 				partition.flag(), page.Next))
@@ -75,7 +81,7 @@ func browseStream(in *Invocation) error {
 		hints = []string{"No messages found."}
 	}
 	err = printStreamMessages(in.Stdout, messages, q.Stream.partitions() > 1)
-	for _, hint := range hints {
+	for _, hint := range append(hints, cmd.transactionHints(ends)...) {
 		output.Println(in.Stderr, hint)
 	}
 	return err
@@ -102,26 +108,69 @@ func (cmd *streamCommand) readPartition(p partitionChoice, selected *streamRange
 	return all, nil
 }
 
-func printStreamMessages(w io.Writer, messages []json.RawMessage, partitioned bool) error {
-	head := []string{"PARTITION", "OFFSET", "APPENDED", "EXCHANGE", "ROUTING KEY", "BYTES", "BODY"}
-	first := 1
-	if partitioned {
-		first = 0
+// transactionHints has a sentence for each partition whose listing has stopped at an open
+// transaction. ends has the offset after each listing.
+func (cmd *streamCommand) transactionHints(ends map[int]uint64) (hints []string) {
+	var topic schema.Topic
+	if cmd.Get(cmd.in.Context, cmd.path(), &topic) != nil {
+		return nil // An older node has no transactions, and neither has a stream that is no topic.
 	}
-	t := output.NewTable(head[first:]...).Truncate("BODY").Optional("BYTES", "EXCHANGE", "ROUTING KEY")
-	for _, raw := range messages {
-		var m streamMessage
-		if err := json.Unmarshal(raw, &m); err != nil {
+	for _, p := range topic.Partitions {
+		if end, isListed := ends[p.Partition]; !isListed || p.Transaction == nil || end < p.ReadableEnd {
+			continue
+		}
+		where := partitionChoice{index: p.Partition, given: len(topic.Partitions) > 1}
+		hints = append(hints, fmt.Sprintf("An open transaction hides the messages from offset %d%s on. "+
+			"To see which one, run: triagemq stream show %s%s",
+			p.ReadableEnd, where.suffix(), output.ShellWord(cmd.name), vhostSuffix(cmd.vhost)))
+	}
+	return hints
+}
+
+func printStreamMessages(w io.Writer, raw []json.RawMessage, partitioned bool) error {
+	messages := make([]streamMessage, len(raw))
+	hasKeys := false
+	for i := range raw {
+		if err := json.Unmarshal(raw[i], &messages[i]); err != nil {
 			return err
 		}
-		row := []any{
-			m.Partition, m.Offset, localTime(m.Appended), output.OneLine(m.Exchange, 40),
-			output.OneLine(m.RoutingKey, 40), m.Bytes, output.OneLine(m.body(), 60),
+		hasKeys = hasKeys || messages[i].header(kafkabatch.HeaderKey) != nil
+	}
+	head := []string{"PARTITION", "OFFSET", "APPENDED", "EXCHANGE", "ROUTING KEY", "KEY", "BYTES", "BODY"}
+	hidden := map[string]bool{"PARTITION": !partitioned, "KEY": !hasKeys}
+	shown := slices.DeleteFunc(slices.Clone(head), func(name string) bool { return hidden[name] })
+	t := output.NewTable(shown...).Truncate("BODY").Optional("BYTES", "EXCHANGE", "ROUTING KEY")
+	for _, m := range messages {
+		var row []any
+		for i, cell := range m.cells() {
+			if !hidden[head[i]] {
+				row = append(row, cell)
+			}
 		}
-		t.Row(row[first:]...)
+		t.Row(row...)
 	}
 	t.Print(w)
 	return nil
+}
+
+// cells returns the message's value for each column that printStreamMessages can show.
+func (m *streamMessage) cells() []any {
+	key, _ := m.header(kafkabatch.HeaderKey).(string)
+	size, body := any(m.Bytes), output.OneLine(m.body(), 60)
+	if m.Bytes == 0 && m.header(kafkabatch.HeaderTombstone) == true {
+		size, body = "-", "(tombstone)"
+	}
+	return []any{
+		m.Partition, m.Offset, localTime(m.Appended), output.OneLine(m.Exchange, 40),
+		output.OneLine(m.RoutingKey, 40), output.OneLine(key, 40), size, body,
+	}
+}
+
+// header returns the value of a header, or nil.
+func (m *streamMessage) header(name string) any {
+	var properties struct{ Headers map[string]any }
+	_ = json.Unmarshal(m.Properties, &properties) // Empty properties can be an array.
+	return properties.Headers[name]
 }
 
 func (m *streamMessage) print(w io.Writer) error {

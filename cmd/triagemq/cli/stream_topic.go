@@ -27,6 +27,7 @@ func setStreamCommand() Command {
 			"so its new messages can be read before its old ones.",
 		Example: "triagemq stream set signups --partitions 6\n" +
 			"triagemq stream set signups --config retention.ms=86400000",
+		Details: topicChangeDetails,
 	}
 }
 
@@ -89,19 +90,22 @@ func setStream(in *Invocation) error {
 	if err != nil {
 		return err
 	}
-	question := fmt.Sprintf("This will give stream %s %d partitions, which cannot be undone. Continue?",
-		cmd.name, f.Partitions)
-	if err := in.confirm(yes || int(f.Partitions) <= q.Stream.partitions(), question); err != nil {
+	if err := cmd.confirmTopicChange(f, q.Stream.partitions(), yes); err != nil {
 		return err
 	}
 	if err := cmd.putTopic(f, ""); err != nil {
 		return err
 	}
-	var topic json.RawMessage
-	if err := cmd.Get(in.Context, cmd.path(), &topic); err != nil {
+	var raw json.RawMessage
+	var topic schema.Topic
+	if err = cmd.Get(in.Context, cmd.path(), &raw); err == nil {
+		err = json.Unmarshal(raw, &topic)
+	}
+	if err != nil {
 		return fmt.Errorf("the stream was changed, but cannot be read: %w", err)
 	}
-	return cmd.report(topic, "Changed stream %s.", cmd.name)
+	defer in.warnOfUnusedTopicSettings(&topic, f, nil)
+	return cmd.report(raw, "Changed stream %s.", cmd.name)
 }
 
 // partitions returns the number of partitions, which older nodes do not report.

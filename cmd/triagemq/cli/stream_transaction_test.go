@@ -163,3 +163,22 @@ func TestImportCopiesOnlyCommittedRecords(t *testing.T) {
 	target.run(line, exit.OK, "Moved 1 message")
 	target.expectWords("consume t --from first --count 3", "a b c")
 }
+
+func TestCommandsExplainAnOpenTransaction(t *testing.T) {
+	s := newTransactionFixture(t)
+	s.begin("a", "b") // 2 and 3
+	s.end(kgo.TryCommit)
+	s.begin("c") // 5
+	s.run("stream browse t", exit.OK, "An open transaction hides the messages from offset 5 on.")
+	for _, flags := range []string{"--limit 1", "--until 3", "--json"} {
+		if r := s.run("stream browse t "+flags, exit.OK); strings.Contains(r.stderr, "transaction") {
+			t.Errorf("stream browse %s printed %q", flags, r.stderr)
+		}
+	}
+	s.run("vhost lock /", exit.OK)
+	for _, verb := range []string{"abort", "delete"} {
+		s.run("transaction "+verb+" id", exit.Refused, "triagemq vhost unlock /")
+	}
+	s.run("vhost unlock /", exit.OK)
+	s.run("transaction abort id", exit.OK)
+}

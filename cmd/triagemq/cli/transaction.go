@@ -204,7 +204,7 @@ func abortTransaction(in *Invocation) error {
 	// The producer may have begun another transaction while the question was shown.
 	query := url.Values{"started_at": {id.Started.Format(time.RFC3339Nano)}}
 	if err := cmd.Call(in.Context, http.MethodPost, cmd.path("abort")+"?"+query.Encode(), nil, nil); err != nil {
-		return err
+		return cmd.explainLock(err)
 	}
 	return cmd.report(id, "Aborted the transaction of %s.", id.Name)
 }
@@ -222,9 +222,19 @@ func deleteTransactionalID(in *Invocation) error {
 		return err
 	}
 	if err := cmd.Call(in.Context, http.MethodDelete, cmd.path(), nil, nil); err != nil {
-		return err
+		return cmd.explainLock(err)
 	}
 	return cmd.report(id, "Deleted transactional ID %s.", id.Name)
+}
+
+// explainLock replaces the refusal of a locked virtual host, which tells clients to wait. It
+// returns other errors unchanged.
+func (cmd transactionCommand) explainLock(err error) error {
+	if respErr, ok := errors.AsType[*api.ResponseError](err); !ok || !respErr.IsLocked() {
+		return err
+	}
+	return api.Refusal("vhost_locked", "virtual host %q is locked, so its transactions cannot be changed. "+
+		"An administrator can unlock it with: triagemq vhost unlock %s", cmd.vhost, output.ShellWord(cmd.vhost))
 }
 
 // printOpenTransactions lists the partitions whose readers wait for a transaction, if any do.
@@ -233,8 +243,7 @@ func printOpenTransactions(w io.Writer, partitions []schema.Partition) {
 	hasRows := false
 	for _, p := range partitions {
 		if open := p.Transaction; open != nil {
-			hidden := streamInfo{First: p.ReadableEnd, Next: p.Next}
-			t.Row(p.Partition, cmp.Or(open.Name, "(of another user)"), cmp.Or(open.User, "-"), timeSince(&open.Started), hidden.offsets())
+			t.Row(p.Partition, cmp.Or(open.Name, "(of another user)"), cmp.Or(open.User, "-"), timeSince(&open.Started), hiddenOffsets(&p))
 			hasRows = true
 		}
 	}
@@ -242,4 +251,13 @@ func printOpenTransactions(w io.Writer, partitions []schema.Partition) {
 		output.Println(w)
 		t.Print(w)
 	}
+}
+
+// hiddenOffsets describes the offsets of a partition that an open transaction hides. There are none
+// if retention has removed them all.
+func hiddenOffsets(p *schema.Partition) string {
+	if p.ReadableEnd >= p.Next {
+		return "none"
+	}
+	return fmt.Sprintf("%d to %d", p.ReadableEnd, p.Next-1)
 }

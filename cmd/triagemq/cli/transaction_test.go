@@ -108,3 +108,9 @@ func TestStreamShowsCompactionAndOpenTransactions(t *testing.T) {
 		}
 	}
 }
+
+func TestTransactionWhoseRecordsHaveExpiredHidesNone(t *testing.T) {
+	if got := hiddenOffsets(&schema.Partition{First: 1, ReadableEnd: 1, Next: 1}); got != "none" {
+		t.Errorf("the hidden offsets are %q, want none", got)
+	}
+}

@@ -636,6 +636,11 @@ func TestErrorsOfferNextStep(t *testing.T) {
 	p.awaitText("td a", "emails")
 	p.navigate("queues/%2F/..")
 	p.awaitText(".failure", "Use the command line")
+	p.navigate("queues")
+	p.awaitText("td a", "emails")
+	p.navigate("transactions/%2F/..")
+	p.awaitText("h1", "..")
+	p.awaitText(".failure", "Use the command line")
 }
 
 // TestDelayedExchange checks that delayed messages, which are in no queue, can be browsed and

@@ -32,8 +32,8 @@ const (
 	// pass therefore begins at a low ratio, or for any uncleaned record after a pause.
 	quotaDirtyRatio  = arguments.RatioOne / 20
 	quotaPauseMillis = 60_000
-	// quotaPauseBytesPerMilli lengthens that pause for a large partition, because a pass may rewrite
-	// all of it to free one record.
+	// quotaPauseBytesPerMilli lengthens that pause for a large partition, because a pass may
+	// rewrite all of it to free one record.
 	quotaPauseBytesPerMilli = 256
 )
 

@@ -49,8 +49,8 @@ func (v *View) ReadableEnd() uint64 {
 	return max(v.OpenFrom, v.First())
 }
 
-// MessagesEnd returns an offset from which no message is committed or may still be. It is the offset
-// after the last such message, unless transactions were interleaved.
+// MessagesEnd returns an offset from which no message is committed or may still be. It is the
+// offset after the last such message, unless transactions were interleaved.
 func (v *View) MessagesEnd() uint64 {
 	if v.HasOpen {
 		return v.Next - v.FinalMarkers

@@ -134,6 +134,9 @@ func serveNewCluster(t fataler, s *State) {
 	commands = (&command.PutUser{Name: "operator", Tags: []string{"administrator"}}).Append(commands)
 	commands = (&command.PutPermission{VHost: "/", User: "operator", Configure: ".*", Write: ".*", Read: ".*"}).Append(commands)
 	commands = (&command.PutVHostLimits{VHost: "/", MaxConnections: command.NoLimit, MaxQueues: command.NoLimit}).Append(commands)
+	if s.IsLocked("/") { // A lock survives, and would refuse the session.
+		commands = (&command.LockVHost{Name: "/", Unlock: true}).Append(commands)
+	}
 	commands = (&command.OpenSession{Ref: command.Ref{Conn: 1}, VHost: "/", User: "operator"}).Append(commands)
 	commands = (&command.OpenChannel{Ref: ref}).Append(commands)
 	// Remove expired messages first, because they cannot be delivered.

@@ -60,16 +60,22 @@ func TestDelayedEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 	produceValue(t, kafkaClientOf(t, c.Nodes), "first")
 	leader := must(c.AwaitLeader(ctx))(t)
 	connect := func(n *harness.Node) *kgo.Broker {
-		return kafkaClientOf(t, []*harness.Node{n}, kgo.MaxVersions(kversion.V2_8_0())).SeedBrokers()[0]
+		return kafkaClientOf(t, []*harness.Node{n}, kgo.MaxVersions(kversion.V2_8_0()), kgo.ConnIdleTimeout(5*time.Minute)).SeedBrokers()[0]
 	}
 	stuck, live := connect(leader), connect(c.Others(leader)[0])
 
 	init := kmsg.NewPtrInitProducerIDRequest()
 	init.TransactionalID, init.TransactionTimeoutMillis = new("id"), 900_000
-	id := must(init.RequestWith(ctx, stuck))(t)
-	check(t, kerr.ErrorForCode(id.ErrorCode))
+	var id *kmsg.InitProducerIDResponse
+	check(t, harness.Poll(ctx, func() (err error) { // The feature level may still be rising.
+		id, err = init.RequestWith(ctx, stuck)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(id.ErrorCode)
+	}))
 	begin := func(via *kgo.Broker) error {
-		request := kmsg.AddOffsetsToTxnRequest{TransactionalID: "id", ProducerID: id.ProducerID, Group: "g"}
+		request := kmsg.AddOffsetsToTxnRequest{TransactionalID: "id", ProducerID: id.ProducerID, ProducerEpoch: id.ProducerEpoch, Group: "g"}
 		response, err := request.RequestWith(ctx, via)
 		if err != nil {
 			return err
@@ -77,19 +83,19 @@ func TestDelayedEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 		return kerr.ErrorForCode(response.ErrorCode)
 	}
 	end := func(via *kgo.Broker, commit bool) error {
-		request := kmsg.EndTxnRequest{TransactionalID: "id", ProducerID: id.ProducerID, Commit: commit}
+		request := kmsg.EndTxnRequest{TransactionalID: "id", ProducerID: id.ProducerID, ProducerEpoch: id.ProducerEpoch, Commit: commit}
 		response, err := request.RequestWith(ctx, via)
 		if err != nil {
 			return err
 		}
 		return kerr.ErrorForCode(response.ErrorCode)
 	}
-	check(t, begin(stuck))
+	check(t, harness.Poll(ctx, func() error { return begin(stuck) }))
 
 	leader.Pause()
+	must(c.AwaitLeader(ctx, leader))(t) // This also shows that the pause has begun.
 	late := make(chan error)
 	go func() { late <- end(stuck, true) }()
-	must(c.AwaitLeader(ctx, leader))(t)
 	check(t, harness.Poll(ctx, func() error { return end(live, true) }))
 	check(t, harness.Poll(ctx, func() error { return begin(live) }))
 	leader.Resume()

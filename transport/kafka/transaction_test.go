@@ -115,7 +115,10 @@ func (f *fixture) transactionalID(id string) (d fsm.TransactionDetail) {
 
 // inBothProtocols runs a test with the options of a franz-go client for each protocol.
 func inBothProtocols(t *testing.T, test func(t *testing.T, isOld bool, options ...kgo.Opt)) {
-	common := []kgo.Opt{kgo.TransactionalID("id"), kgo.TransactionTimeout(15 * time.Minute), kgo.ProducerLinger(0)}
+	common := []kgo.Opt{
+		kgo.TransactionalID("id"), kgo.TransactionTimeout(15 * time.Minute), kgo.ProducerLinger(0),
+		kgo.RequestTimeoutOverhead(time.Minute), // A repeated InitProducerId would raise the epoch.
+	}
 	t.Run("old", func(t *testing.T) { test(t, true, append(common, kgo.MaxVersions(kversion.V2_8_0()))...) })
 	t.Run("KIP-890", func(t *testing.T) { test(t, false, common...) })
 }

@@ -136,7 +136,7 @@ func TestReadersSeeOnlyCommittedRecords(t *testing.T) {
 	var reader sync.WaitGroup
 	reader.Go(func() { runAtUntil(ctx, s.broker, nil, io.Discard, "consume", "t", "--name", "n") })
 	t.Cleanup(reader.Wait)
-	s.await("stream show t", `"lag":0`, `"missed":0`)
+	s.await("stream show t", `"offset":11`, `"lag":0`, `"missed":0`)
 	stop()
 	s.await("feed show f", `"jobs":3`, `"lag":0`, `"missed":0`)
 	s.expectWords("consume jobs --count 3", "a b c")

@@ -191,7 +191,7 @@ func TestCompactionNeverOvertakesAFeed(t *testing.T) {
 	d := newCompactionDriver(t)
 	d.stage(0)
 	d.declare("q", nil)
-	scheduleDriver{d.driver}.addUser("ann", ".*", ".*")
+	scheduleDriver(d).addUser("ann", ".*", ".*")
 	d.wantReply(annsFeed(func(c *command.PutFeed) { c.Name, c.FromMillis = "a", command.FeedFromNext }), OK)
 	d.wantPlan(false, 30, "")
 	d.wantReply(annsFeed(), OK)

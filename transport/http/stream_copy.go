@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	nethttp "net/http"
 	"slices"
 	"time"
 
@@ -111,7 +110,7 @@ func (h *streamHandlers) copyRange(r *request, s *namedStream) (streamRange, err
 	hasEnd := endOffsetParam.isSet(r) || untilParam.isSet(r)
 	if end := s.ReadableEnd(); offsets.start < offsets.end && (offsets.start > end || hasEnd && offsets.end > end) {
 		const format = "an open Kafka transaction hides the offsets from %d on; repeat the copy when it has ended"
-		return offsets, &apiError{status: nethttp.StatusConflict, code: "conflict", reason: fmt.Sprintf(format, end)}
+		return offsets, conflict(fmt.Sprintf(format, end))
 	}
 	return offsets.readablePart(s), nil
 }
@@ -287,5 +286,5 @@ func (c *streamCopy) awaitRoom(ctx context.Context, ses *session, messages []sto
 
 // conflict returns the error for a copy that the queue does not accept at the moment.
 func (c *streamCopy) conflict(reason string) error {
-	return &apiError{status: nethttp.StatusConflict, code: "conflict", reason: reason + "; repeat the request later to continue the copy"}
+	return conflict(reason + "; repeat the request later to continue the copy")
 }

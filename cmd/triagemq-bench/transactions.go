@@ -54,8 +54,8 @@ func transactions(ctx context.Context, c *harness.Cluster, o options) error {
 	return nil
 }
 
-// awaitLevel6 waits until all nodes offer transactions and compaction. A new cluster raises its
-// feature level shortly after it has started.
+// awaitLevel6 waits until all nodes offer batches, transactions and compaction. A new cluster
+// raises its feature level shortly after it has started.
 func awaitLevel6(ctx context.Context, c *harness.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -9,7 +9,9 @@ package system
 import (
 	"bytes"
 	"context"
+	"log"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +21,16 @@ import (
 	"github.com/triagemq/triagemq/testing/harness"
 )
 
+// buildDir holds the binaries of other versions, which the tests of a process share.
+var buildDir string
+
 func TestMain(m *testing.M) {
+	var err error
+	buildDir, err = os.MkdirTemp("", "triagemq-versions-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(buildDir)
 	m.Run()
 	harness.RemoveBinary()
 }

@@ -6,64 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/testing/harness"
 )
-
-// earlierVersions lists the versions with which the current one must be able to share a cluster and
-// a data directory. Remove a version only when it is no longer supported.
-var earlierVersions = []earlierVersion{
-	// This is the last version that did not gossip its feature level.
-	{commit: "85765cad40f29c6534382403c326f29a2ad65011", level: 1, tooOld: "supports up to 1"},
-	{commit: "b05b7efe7b483fa08f2578574069cc710bd29115", level: 2, tooOld: "knows levels up to 2"},
-	{commit: "18d4f6fbd5cc5436d2c7cbc59955c3a5ec39c8ea", level: 3, tooOld: "knows levels up to 3"},
-	{commit: "1326220c980f1582bf05591ff0365757d6dd4f78", level: 4, tooOld: "supports levels only up to 4"},
-	{commit: "b76bb9eaa3b5d81d1674c96f2241fa1318e8d501", level: 5, tooOld: "supports levels only up to 5"},
-}
-
-// earlierVersion is a past version of the broker, which the tests build from its commit.
-type earlierVersion struct {
-	commit string
-	level  uint32 // highest feature level that it supports
-	tooOld string // part of its error message for a higher level
-	binary string
-}
-
-// currentLevel is the highest feature level of the current version.
-const currentLevel = feature.LevelMax
-
-// withEarlier runs a test with each earlier version that supports the feature level. It skips a
-// version whose commit is missing, as in a shallow clone.
-func withEarlier(t *testing.T, level uint32, test func(t *testing.T, old earlierVersion)) {
-	for _, old := range earlierVersions {
-		if old.level < level {
-			continue
-		}
-		t.Run(old.commit[:7], func(t *testing.T) {
-			if err := exec.Command("git", "cat-file", "-e", old.commit+"^{commit}").Run(); err != nil {
-				t.Skipf("the commit is not in this repository, which may be a shallow clone: %v", err)
-			}
-			old.binary = must(harness.BuildCommit(t.TempDir(), old.commit))(t)
-			test(t, old)
-		})
-	}
-}
-
-// nextBinary builds the current version with one more feature level.
-var nextBinary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "triagemq-next-")
-	if err != nil {
-		return "", err
-	}
-	return harness.Build(dir, "-tags", "nextlevel")
-})
 
 // upgrade is a test cluster whose nodes change versions under load.
 type upgrade struct {
@@ -75,20 +24,29 @@ type upgrade struct {
 }
 
 // newIdleUpgrade starts three nodes without a load.
-func newIdleUpgrade(t *testing.T, binary string) *upgrade {
+func newIdleUpgrade(t *testing.T, old earlierVersion) *upgrade {
 	t.Helper()
-	c := harness.StartBinary(t, binary, 3)
+	return startEarlier(t, old, 3)
+}
+
+// startEarlier starts a cluster of an earlier version, and waits until it has that version's level.
+func startEarlier(t *testing.T, old earlierVersion, nodes int) *upgrade {
+	t.Helper()
+	c := harness.StartConfig(t, old.config(nodes))
 	u := &upgrade{t: t, c: c, versions: map[string]string{}, restarts: map[string]int{}}
 	for _, n := range c.Nodes {
-		u.versions[n.Name] = binary
+		u.versions[n.Name] = old.binary
+	}
+	if old.level > 1 { // Every cluster starts at level 1.
+		u.awaitLevel(old.level)
 	}
 	return u
 }
 
 // newUpgrade starts three nodes and a load.
-func newUpgrade(t *testing.T, binary string) *upgrade {
+func newUpgrade(t *testing.T, old earlierVersion) *upgrade {
 	t.Helper()
-	u := newIdleUpgrade(t, binary)
+	u := newIdleUpgrade(t, old)
 	u.load = must(harness.StartLoad(t.Context(), harness.LoadConfig{
 		Queue: "work", FanOut: []string{"work-1", "work-2"}, Priorities: 4, NackEvery: 23, Publishers: u.c.Nodes, Consumers: u.c.Nodes, Pause: time.Millisecond,
 	}))(t)
@@ -206,22 +164,35 @@ func (u *upgrade) checkLevelStays(level uint32) {
 }
 
 // TestHAUpgradeRolling upgrades three nodes one by one under load. Each node starts with a snapshot
-// and later log entries from the earlier version.
+// and later log entries from the earlier version. Both have level6Data, and the mixed cluster
+// stores more of it.
 func TestHAUpgradeRolling(t *testing.T) { withEarlier(t, 1, upgradeRolling) }
 
 func upgradeRolling(t *testing.T, old earlierVersion) {
-	u := newUpgrade(t, old.binary)
+	u := newUpgrade(t, old)
+	data := newLevel6Data(t, old)
+	data.store(u.c.Nodes[0], "snapshot")
 	publishBacklog(t, u.c)
 	fillLog(t, u.c)
+	if data.isSupported {
+		for _, n := range u.c.Nodes {
+			replaceSnapshots(t, n)
+		}
+	}
+	data.store(u.c.Nodes[0], "log")
 	prepareCounts(t, u.c.Nodes[0])
-	for _, n := range u.c.Nodes {
+	for i, n := range u.c.Nodes {
 		u.restart(n, harness.Binary(t))
+		if i == 0 {
+			data.store(n, "mixed")
+		}
 		u.checkProgress()
 	}
 	u.awaitLevel(currentLevel)
 	if level, supported := u.level(u.c.Nodes[1]); supported["n1"] != level || supported["n3"] != level {
 		t.Errorf("feature level = %d, supported levels = %v; want n1 and n3 to support exactly that level", level, supported)
 	}
+	data.finish(u.c.Nodes[0])
 	u.checkProgress()
 	u.finish()
 	verifyCounts(t, u.c.Nodes[2])
@@ -235,7 +206,7 @@ func TestHAUpgradeMixed(t *testing.T) { withEarlier(t, 1, upgradeMixed) }
 
 func upgradeMixed(t *testing.T, old earlierVersion) {
 	now := harness.Binary(t)
-	u := newUpgrade(t, old.binary)
+	u := newUpgrade(t, old)
 	publishBacklog(t, u.c)
 	u.restart(u.c.Nodes[0], now)
 	for _, binary := range []string{now, old.binary, now, old.binary} {
@@ -272,7 +243,7 @@ func TestHAUpgradeNextLevel(t *testing.T) { withEarlier(t, 1, upgradeNextLevel) 
 
 func upgradeNextLevel(t *testing.T, old earlierVersion) {
 	next := must(nextBinary())(t)
-	u := newUpgrade(t, old.binary)
+	u := newUpgrade(t, old)
 	nodes := u.c.Nodes
 	u.holdLevel(old.level)
 	u.restart(nodes[0], next)

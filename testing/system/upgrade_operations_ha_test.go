@@ -26,7 +26,7 @@ import (
 // addition, each stage of the upgrade begins tasks that a later stage finishes (see splitTask).
 func TestHAUpgradeOperations(t *testing.T) {
 	withEarlier(t, feature.Level3, func(t *testing.T, old earlierVersion) {
-		u := newIdleUpgrade(t, old.binary)
+		u := newIdleUpgrade(t, old)
 		workloads := []history.Kind{
 			history.KindTriage, workload.KindBulk, history.KindDead, history.KindExpire, history.KindDelay,
 		}

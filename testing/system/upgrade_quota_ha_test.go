@@ -22,12 +22,8 @@ import (
 // and then count the messages that the earlier version has stored. Job records and reports wait for
 // the same feature level.
 func TestHAUpgradeQuotas(t *testing.T) {
-	withEarlier(t, feature.Level4, func(t *testing.T, old earlierVersion) {
-		if old.level > feature.Level4 {
-			t.Skip("this version already has quotas")
-		}
-		u := newIdleUpgrade(t, old.binary)
-		u.awaitLevel(old.level)
+	withEarlierBetween(t, feature.Level4, feature.Level4, func(t *testing.T, old earlierVersion) {
+		u := newIdleUpgrade(t, old)
 		workloads := []history.Kind{
 			history.KindQueue, history.KindOrdered, history.KindStream,
 			history.KindDelay, history.KindDead, history.KindExpire,

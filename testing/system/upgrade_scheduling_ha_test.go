@@ -20,11 +20,8 @@ import (
 // such as x-key-from without knowing them. They must have no effect on any node until the level
 // rises, and must then apply to the messages that the queue already has.
 func TestHAUpgradeScheduling(t *testing.T) {
-	withEarlier(t, feature.Level3, func(t *testing.T, old earlierVersion) {
-		if old.level >= feature.Level4 {
-			t.Skip("this version already has keys, limits and schedules")
-		}
-		u, now := newIdleUpgrade(t, old.binary), harness.Binary(t)
+	withEarlierBetween(t, feature.Level3, feature.Level3, func(t *testing.T, old earlierVersion) {
+		u, now := newIdleUpgrade(t, old), harness.Binary(t)
 		n1, n2, n3 := u.c.Nodes[0], u.c.Nodes[1], u.c.Nodes[2]
 		u.holdLevel(old.level)
 		u.declareEarly(n2, "before")

@@ -19,7 +19,7 @@ import (
 // a session from before the upgrade on every node.
 func TestHAUpgradeSessionsAndAudit(t *testing.T) {
 	withEarlier(t, feature.Level3, func(t *testing.T, old earlierVersion) {
-		u := newIdleUpgrade(t, old.binary)
+		u := newIdleUpgrade(t, old)
 		nodes := u.c.Nodes
 		newNode, oldNode := nodes[0], nodes[1]
 		beforeUpgrade := startSession(t, newNode)

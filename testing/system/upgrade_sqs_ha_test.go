@@ -16,16 +16,15 @@ import (
 
 // TestHAUpgradeSQS checks that the SQS port names the feature level that it needs, and works as
 // soon as the cluster has reached it.
-func TestHAUpgradeSQS(t *testing.T) { withEarlier(t, feature.Level3, upgradeSQS) }
+func TestHAUpgradeSQS(t *testing.T) {
+	withEarlierBetween(t, feature.Level3, feature.Level3, upgradeSQS)
+}
 
 func upgradeSQS(t *testing.T, old earlierVersion) {
-	if old.level >= feature.Level4 {
-		t.Skip("this version already has SQS")
-	}
 	// The earlier version does not know the flag, so a script adds it for the current one.
 	withSQS := filepath.Join(t.TempDir(), "triagemq")
 	check(t, os.WriteFile(withSQS, fmt.Appendf(nil, "#!/bin/sh\nexec '%s' \"$@\" --sqs-addr 127.0.0.1:0\n", harness.Binary(t)), 0o700))
-	u := newIdleUpgrade(t, old.binary)
+	u := newIdleUpgrade(t, old)
 	u.holdLevel(old.level)
 	for _, n := range u.c.Nodes {
 		u.restart(n, withSQS)

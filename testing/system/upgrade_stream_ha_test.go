@@ -14,13 +14,10 @@ import (
 
 // TestHAUpgradeStreams checks that streams are refused while a node runs an earlier version, and
 // that the upgraded data directories keep them through a snapshot and a restart.
-func TestHAUpgradeStreams(t *testing.T) { withEarlier(t, 2, upgradeStreams) }
+func TestHAUpgradeStreams(t *testing.T) { withEarlierBetween(t, 2, feature.Level3, upgradeStreams) }
 
 func upgradeStreams(t *testing.T, old earlierVersion) {
-	if old.level >= feature.Level4 {
-		t.Skip("this version already has streams")
-	}
-	u := newIdleUpgrade(t, old.binary)
+	u := newIdleUpgrade(t, old)
 	for _, n := range u.c.Nodes[1:] {
 		u.restart(n, harness.Binary(t))
 		err := harness.Declare(n, "events", amqp.Table{"x-queue-type": "stream"})

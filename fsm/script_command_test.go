@@ -17,7 +17,7 @@ import (
 //
 // These lines add items to the block's entry or change it:
 //
-//	open NODE BOOT, origin-down NODE BOOT, tick [+DURATION], mark, level N
+//	open NODE BOOT, origin-down NODE BOOT, tick [+DURATION], mark, level N, seed N
 //	verify [voters=N] NODE=good|bad ...  report the real or a wrong digest for the last mark
 //	resources [memory] [disk] [ceiling=N]  set the alarms and the stream ceiling
 //	batch NODE[/BOOT] [seq=N]            start a batch for the commands that follow
@@ -31,7 +31,7 @@ import (
 // A command of an origin has an address AT of the form [NODE[/BOOT]:]CONN[.CHANNEL[#INCARNATION]].
 // The defaults are the first node, its newest boot and the channel's newest incarnation. commandOf
 // lists the commands. Those for users, tokens, feeds, groups, job records, leases, moves,
-// schedules, sends, streams and topics have their own files.
+// schedules, sends, streams, topics, Kafka transactions and compaction have their own files.
 //
 //	session AT vhost=/ ..., channel AT, publish AT key=q body=x ...
 //	tx, commit [try]   enclose the commands of a transaction
@@ -43,6 +43,7 @@ import (
 //	show counts|time|deadline|level|policies|applied|parameters
 //	show messages QUEUE, show keys QUEUE, show stream NAME, show streams|moves|schedules|drops
 //	show quotas|feeds|groups|producers, show jobs [from=OFFSET]
+//	show transaction ID, show compaction TOPIC
 //	probe COMMAND, check, snapshot-restore
 //	limits [moves=N] [dead=N]   set the budget of an entry and the length of triagemq.dead
 //	limits producers=N          set how many Kafka producers a virtual host remembers
@@ -312,6 +313,8 @@ func (e *entryBuilder) add(l *scriptLine) {
 	case "level":
 		level, _ := strconv.ParseUint(l.words[0], 10, 32)
 		e.item(command.AppendFeatureLevel(nil, uint32(level)))
+	case "seed":
+		e.item(command.AppendSeed(nil, testSeed(int(parseUint32(l.words[0])))))
 	case "verify":
 		e.item(c.verify(l))
 	case "batch":
@@ -507,6 +510,7 @@ func (c *scriptCluster) commandOf(l *scriptLine, ref command.Ref) command.Comman
 	builders := []func(*scriptLine, command.Ref, string) command.Command{
 		commandOf,
 		tokenCommandOf,
+		c.compactionCommandOf,
 		c.feedCommandOf,
 		c.groupCommandOf,
 		c.jobCommandOf,
@@ -516,6 +520,7 @@ func (c *scriptCluster) commandOf(l *scriptLine, ref command.Ref) command.Comman
 		c.sendCommandOf,
 		c.streamCommandOf,
 		c.topicCommandOf,
+		c.transactionCommandOf,
 	}
 	for _, build := range builders {
 		if built := build(l, ref, name); built != nil {
@@ -543,6 +548,8 @@ func commandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 		return &command.PutVHostDefaults{Ref: ref, VHost: name, Definition: l.table("definition")}
 	case "lock-vhost":
 		return &command.LockVHost{Ref: ref, Name: name, Unlock: l.has("unlock")}
+	case "override":
+		return &command.OverrideQueue{Ref: ref, Name: name, Changes: l.table("changes"), Replace: l.has("replace")}
 	case "renew":
 		return &command.Renew{Ref: ref, Tag: name, Progress: l.text("progress", "")}
 	case "delete-policy":

@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
-
-	"github.com/triagemq/triagemq/fsm/feature"
 )
 
 // scriptDigests pins the behavior of the released feature levels. It hashes the state's digest
@@ -28,7 +26,7 @@ func (d *scriptDigests) record(s *State) {
 			work += o.work
 		}
 	}
-	d.unreleased = s.env.Level > feature.Level5
+	d.unreleased = s.env.Level > lastReleasedLevel
 	d.last = fmt.Sprintf("work=%d spent=%d", work, s.limits.bulkBudget-s.env.Budget)
 	d.chain = sha256.Sum256(fmt.Appendf(d.chain[:], "%x %s", s.Digest(), d.last))
 }

@@ -11,8 +11,12 @@ import (
 // This file defines the script commands for job records, and prints the records.
 //
 //	keep-jobs AT VHOST [for=MILLIS] [bytes=N] [bodies]
-//	forget-jobs AT VHOST
+//	forget-jobs AT VHOST, shorten-jobs AT VHOST
 //	report AT TEXT tag=N|queue=QUEUE id=ID [failed]
+//	extended-report AT TEXT tag=N [running] [snoozed] [retry-after=MILLIS]
+//	report-lease AT TEXT queue=QUEUE leases=a [running] [snoozed] [retry-after=MILLIS]
+//	cancel-jobs AT queue=QUEUE messages=a,b
+//	renew-jobs AT PROGRESS queue=QUEUE messages=a,b
 
 func (c *scriptCluster) jobCommandOf(l *scriptLine, ref command.Ref, name string) command.Command {
 	switch l.verb {
@@ -24,8 +28,32 @@ func (c *scriptCluster) jobCommandOf(l *scriptLine, ref command.Ref, name string
 	case "report":
 		reported := command.Reported{Text: name, Failed: l.has("failed"), JobID: l.text("id", ""), Queue: l.text("queue", "")}
 		return &command.Report{Ref: ref, Tag: l.number("tag", 0), Reported: reported}
+	case "extended-report":
+		report := command.Report{Ref: ref, Tag: l.number("tag", 0), Reported: command.Reported{Text: name}}
+		return &command.ExtendedReport{Report: report, ReportOptions: l.reportOptions()}
+	case "report-lease":
+		reported := command.Reported{Text: name, Queue: l.text("queue", "")}
+		request := command.ReportRequest{Ref: ref, Handle: c.handles(l)[0], Reported: reported}
+		return &command.ExtendedReportRequest{ReportRequest: request, ReportOptions: l.reportOptions()}
+	case "shorten-jobs":
+		return &command.ShortenJobs{Ref: ref, VHost: name}
+	case "cancel-jobs":
+		return &command.CancelJobs{FoundJobs: c.foundJobs(l, ref)}
+	case "renew-jobs":
+		return &command.RenewJobs{FoundJobs: c.foundJobs(l, ref), Progress: name}
 	}
 	return nil
+}
+
+func (l *scriptLine) reportOptions() command.ReportOptions {
+	return command.ReportOptions{
+		Running: l.has("running"), Snoozed: l.has("snoozed"),
+		HasRetryAfter: l.text("retry-after", "") != "", RetryAfterMillis: l.integer("retry-after"),
+	}
+}
+
+func (c *scriptCluster) foundJobs(l *scriptLine, ref command.Ref) command.FoundJobs {
+	return command.FoundJobs{Ref: ref, Queue: l.text("queue", ""), Places: c.places(l)}
 }
 
 // showJobs prints the limits of the job records, and the events from the offset from= on.

@@ -295,6 +295,10 @@ func (c *scriptCluster) show(s *State, l *scriptLine) string {
 			limits := struct{ bytes, messages, rate int64 }{quota.Limits.Bytes, quota.Limits.Messages, quota.Limits.PublishRate}
 			fmt.Fprintf(&text, "%s limits=%v used=%v postponed=%d\n", quota.VHost, limits, quota.Used, quota.Postponed)
 		}
+	case "transaction":
+		showTransaction(&text, s, l.words[1])
+	case "compaction":
+		showCompaction(&text, s, l.words[1])
 	case "feeds":
 		showFeeds(&text, s)
 	case "groups":

@@ -28,13 +28,18 @@ type scriptRun struct {
 	name  string // empty for the first run
 }
 
-// newestRun starts at the newest level. Its behavior may still change, so it prints no digests.
+// lastReleasedLevel is the highest feature level whose behavior the scripts pin with digests.
+const lastReleasedLevel = feature.Level6
+
+// newestRun starts at the newest level. Its behavior may still change, so it prints no digests. It
+// is left out while the newest level is a released one, which has its own run.
 var newestRun = scriptRun{level: feature.LevelMax, name: "at the newest level"}
 
 var scriptRuns = [...]scriptRun{
 	{level: 1},
 	{level: feature.Level4, name: "at level 4"},
 	{level: feature.Level5, name: "at level 5"},
+	{level: feature.Level6, name: "at level 6"},
 	newestRun,
 }
 
@@ -69,6 +74,12 @@ func runScript(t *testing.T, file string) {
 	}
 	blocks := parseScript(string(text))
 	for i, run := range scriptRuns {
+		if run == newestRun && run.level == scriptRuns[i-1].level {
+			for j := range blocks {
+				blocks[j].inheritUnlessListed(i) // -update may have changed the previous output
+			}
+			continue
+		}
 		c := newScriptCluster(t, scriptOrigins(blocks), run)
 		for j := range blocks {
 			b := &blocks[j]
@@ -106,6 +117,14 @@ type scriptBlock struct {
 	comment  []string
 	commands []string
 	outputs  [len(scriptRuns)]string // for each run, lines with their newlines
+	listed   [len(scriptRuns)]bool   // the script has the run's separator in this block
+}
+
+// inheritUnlessListed derives a run's output from that of the previous run, unless it has its own.
+func (b *scriptBlock) inheritUnlessListed(run int) {
+	if !b.listed[run] {
+		b.outputs[run] = scriptRuns[run].inherit(b.outputs[run-1])
+	}
 }
 
 // parseScript splits a script into blocks, which blank lines separate.
@@ -125,13 +144,12 @@ func parseScript(text string) (blocks []scriptBlock) {
 
 // parseBlock parses the lines of a block, the first of which has the given number.
 func parseBlock(lines []string, number int) (b scriptBlock) {
-	var listed [len(scriptRuns)]bool
 	current := -1 // the run whose output is being read
 	for _, line := range lines {
 		run := slices.IndexFunc(scriptRuns[:], func(r scriptRun) bool { return r.separator() == line })
 		switch {
 		case run >= 0:
-			current, listed[run] = run, true
+			current, b.listed[run] = run, true
 		case current >= 0:
 			b.outputs[current] += line + "\n"
 		case strings.HasPrefix(line, "#") && len(b.commands) == 0:
@@ -142,9 +160,7 @@ func parseBlock(lines []string, number int) (b scriptBlock) {
 	}
 	b.line = number + len(b.comment)
 	for i := 1; i < len(scriptRuns); i++ {
-		if !listed[i] {
-			b.outputs[i] = scriptRuns[i].inherit(b.outputs[i-1])
-		}
+		b.inheritUnlessListed(i)
 	}
 	return b
 }

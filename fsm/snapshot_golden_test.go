@@ -146,6 +146,12 @@ var goldenSnapshots = map[string][][]string{
 	"testdata/golden/level5":            goldenLevelFiveScript,
 	"testdata/golden/level5-jobs":       goldenJobScript,
 	"testdata/golden/level5-topics":     goldenTopicScript,
+
+	"testdata/golden/level6":              goldenLevelSixScript,
+	"testdata/golden/level6-batches":      goldenBatchScript,
+	"testdata/golden/level6-compaction":   goldenCompactionScript,
+	"testdata/golden/level6-jobs":         goldenRunningJobScript,
+	"testdata/golden/level6-transactions": goldenTransactionScript,
 }
 
 // TestGoldenSnapshot checks that each script produces its golden file, and that the file of every
@@ -153,12 +159,7 @@ var goldenSnapshots = map[string][][]string{
 // may affect the first check, but the format must never change.
 func TestGoldenSnapshot(t *testing.T) {
 	for dir, script := range goldenSnapshots {
-		c := newScriptCluster(t, []command.Origin{{Node: "n1", Boot: 1}, {Node: "n2", Boot: 4}}, scriptRuns[0])
-		c.at = "golden snapshot"
-		for _, commands := range script {
-			c.run(commands)
-		}
-		compareGoldenSnapshot(t, dir, hex.Dump(c.lastSnapshot))
+		compareGoldenSnapshot(t, dir, hex.Dump(runGoldenScript(t, script).lastSnapshot))
 	}
 	files, err := filepath.Glob("testdata/golden/*/snapshot.hex")
 	if err != nil {
@@ -169,12 +170,24 @@ func TestGoldenSnapshot(t *testing.T) {
 	}
 }
 
+func runGoldenScript(t *testing.T, script [][]string) *scriptCluster {
+	c := newScriptCluster(t, []command.Origin{{Node: "n1", Boot: 1}, {Node: "n2", Boot: 4}}, scriptRuns[0])
+	c.at = "golden snapshot"
+	for _, commands := range script {
+		c.run(commands)
+	}
+	return c
+}
+
 // compareGoldenSnapshot compares the hex dump now with the golden file in dir. With -update, it
 // writes the file first.
 func compareGoldenSnapshot(t *testing.T, dir, now string) {
-	file := filepath.Join(dir, "snapshot.hex")
+	compareGoldenFile(t, filepath.Join(dir, "snapshot.hex"), now)
+}
+
+func compareGoldenFile(t *testing.T, file, now string) {
 	if *update {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.WriteFile(file, []byte(now), 0o644); err != nil {
@@ -182,7 +195,7 @@ func compareGoldenSnapshot(t *testing.T, dir, now string) {
 		}
 	}
 	if want, err := os.ReadFile(file); err != nil || string(want) != now {
-		t.Errorf("the snapshot does not match %s (read error %v); it is now\n%s", file, err, now)
+		t.Errorf("the encoding does not match %s (read error %v); it is now\n%s", file, err, now)
 	}
 }
 

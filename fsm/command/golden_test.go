@@ -130,10 +130,10 @@ func goldenFiles() map[string]string {
 		files[fmt.Sprintf("command-%02d-%v.txt", kind, kind)] = text.String()
 	}
 	encoded, decoded := exampleItems()
-	for i, b := range encoded {
+	for _, it := range append(decoded, laterItems()...) {
 		var text strings.Builder
-		renderGolden(&text, "every field", describeItem(decoded[i]), b)
-		name := fmt.Sprintf("item-%d-%v.txt", decoded[i].Kind, decoded[i].Kind)
+		renderGolden(&text, "every field", describeItem(it), appendItem(nil, it))
+		name := fmt.Sprintf("item-%d-%v.txt", it.Kind, it.Kind)
 		files[strings.ReplaceAll(name, " ", "-")] = text.String()
 	}
 	var text strings.Builder
@@ -142,6 +142,16 @@ func goldenFiles() map[string]string {
 	renderGolden(&text, "no items", describeEntry(-1, 0), AppendEntry(nil, -1, nil))
 	files["entry.txt"] = text.String()
 	return files
+}
+
+// laterItems returns an example of each item that was added after feature level 1.
+func laterItems() []Item {
+	return []Item{
+		{Kind: ItemClockLag, Lag: ClockLag{Term: 2, Millis: 30}},
+		{Kind: ItemResources, Resources: Resources{DiskAlarm: true, StreamCeilingBytes: 5000}},
+		{Kind: ItemLayout, Layout: &Layout{Version: 3, Standbys: []string{"n4"}, Draining: true, Record: []byte("r")}},
+		{Kind: ItemSeed, Seed: &Seed{1, 2, 3, 31: 32}},
+	}
 }
 
 // renderGolden appends one section of a golden file: a title, a description and a hex dump.
@@ -181,6 +191,14 @@ func describeItem(it Item) string {
 		}
 	case ItemFeatureLevel:
 		text += fmt.Sprintf("# level: %d\n", it.Level)
+	case ItemClockLag:
+		text += describeFields(&it.Lag)
+	case ItemResources:
+		text += describeFields(&it.Resources)
+	case ItemLayout:
+		text += describeFields(it.Layout)
+	case ItemSeed:
+		text += fmt.Sprintf("# seed: %x\n", *it.Seed)
 	}
 	return text
 }

@@ -10,7 +10,7 @@ import (
 const module = "github.com/triagemq/triagemq"
 
 // next is the version of the next release. The script .ci/release updates it.
-const next = "0.6.0"
+const next = "0.7.0"
 
 // Version is the product's version, as shown in the AMQP server properties, in gossip and by
 // "triagemq version". A build of a tag has the tag's version. Any other build has the next version

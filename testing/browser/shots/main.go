@@ -21,6 +21,7 @@ import (
 	"github.com/triagemq/triagemq/testing/browser"
 	"github.com/triagemq/triagemq/testing/browser/scene"
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/testing/servers"
 )
 
 // view describes one screenshot. The command opens path, waits for readySelector, and calls prepare
@@ -152,7 +153,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.binary, "binary", "bin/triagemq", "the triagemq `binary`")
-	flag.StringVar(&o.chromium, "chromium", "chromium", "the Chromium `binary`")
+	flag.StringVar(&o.chromium, "chromium", servers.ChromiumName(), "the Chromium `binary`")
 	flag.StringVar(&o.dir, "dir", "shots", "`directory` for the screenshots")
 	flag.StringVar(&o.readme, "readme", "", "capture only the Overview, into this `file`")
 	flag.DurationVar(&o.wait, "wait", 40*time.Second, "`duration` for which the workload runs before the first screenshot")

@@ -16,6 +16,7 @@ const fitsScreen = "[...document.querySelectorAll('html, .scroll, .routes')].eve
 // case gives the view's path, a selector that matches once the view has loaded, and the button that
 // opens its dialog.
 func TestEveryControlHasAName(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/reports.monthly.europe", fields{})
 	api(t, n, "POST", "bindings/%2F/e/amq.topic/q/reports.monthly.europe", fields{"routing_key": "order.paid.#"})

@@ -17,6 +17,7 @@ const stalledBatchJS = `{
 
 // TestBatches replays the failed member of one batch and undoes that, and cancels another batch.
 func TestBatches(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/done", fields{})
 	api(t, n, "PUT", "queues/%2F/failed", fields{})

@@ -23,7 +23,7 @@ import (
 type Browser struct {
 	process *exec.Cmd
 	profile string // temporary profile directory
-	out     io.WriteCloser
+	out     *os.File
 	done    chan struct{} // closed when readLoop returns
 
 	mu      sync.Mutex // guards the fields below
@@ -117,11 +117,11 @@ func (b *Browser) call(ctx context.Context, session, method string, params, resu
 	b.lastID++
 	request := message{ID: b.lastID, Session: session, Method: method, Params: params}
 	b.pending[request.ID] = reply
+	b.mu.Unlock()
 	text, err := json.Marshal(request)
 	if err == nil {
-		_, err = b.out.Write(append(text, 0))
+		_, err = b.out.Write(append(text, 0)) // An os.File does not interleave concurrent writes.
 	}
-	b.mu.Unlock()
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 // TestChartsShowTheNodesHistory follows a backlog from the node's samples to the page. The tab
 // fails the test if the chart library violates the content security policy.
 func TestChartsShowTheNodesHistory(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for range 3 {
@@ -43,6 +44,7 @@ const fixedHistory = `{
 }`
 
 func TestChartInteractions(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)

@@ -30,6 +30,7 @@ func (p *pageDriver) checkFile(content string) {
 // TestDefinitions imports a broken file, a file with a misspelt key, the cluster's own export, and
 // the valid part of a faulty file.
 func TestDefinitions(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
 	p.click("a", "Import definitions")

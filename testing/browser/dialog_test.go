@@ -9,6 +9,7 @@ import (
 // TestDialogWaitsForVirtualHosts holds back the list of virtual hosts. Until it arrives, the form
 // has no virtual host to submit.
 func TestDialogWaitsForVirtualHosts(t *testing.T) {
+	t.Parallel()
 	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
 	p.must(p.Run(p.ctx, `{
 		const fetchFromNode = fetch;
@@ -29,6 +30,7 @@ func TestDialogWaitsForVirtualHosts(t *testing.T) {
 // TestDialogStaysModal opens a dialog before the session has been resumed. The response renders the
 // whole page again, as does every renewal of the session.
 func TestDialogStaysModal(t *testing.T) {
+	t.Parallel()
 	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
 	p.must(p.Prepare(p.ctx, `{
 		const fetchFromNode = fetch;

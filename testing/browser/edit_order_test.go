@@ -9,6 +9,7 @@ import (
 // TestEditKeepsTheOrderOfAKey repairs the failing first job of an ordered key. The dialog must warn
 // of each change that would let the later jobs overtake it.
 func TestEditKeepsTheOrderOfAKey(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/acct", fields{"arguments": fields{
 		"x-key-from": "header:account", "x-key-ordered": true,

@@ -13,6 +13,7 @@ import (
 // TestLostWorkAndFoldedFindings has a full queue without consumers, three more queues without
 // consumers, a misspelt routing key and a backlog behind a rate limit.
 func TestLostWorkAndFoldedFindings(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	lateAtOnce(t, n)
 	api(t, n, "PUT", "queues/%2F/thumbs", fields{"arguments": fields{"x-max-length": 1, "x-overflow": "reject-publish"}})

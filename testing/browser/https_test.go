@@ -18,6 +18,7 @@ import (
 
 // TestFailoverOverHTTPS uses a cluster in which n1 and n3 have an HTTPS listener and n2 has none.
 func TestFailoverOverHTTPS(t *testing.T) {
+	t.Parallel()
 	lease, err := ports.Take(2)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 // TestFailureGroupLeadsToAttempts lets jobs fail twice with different status codes, and follows one
 // group of dead letters to the page of a job. It then searches for other jobs on the same node.
 func TestFailureGroupLeadsToAttempts(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	c := openClient(t, n)
 	err := c.Declare(t.Context(), client.Topology{Queues: []client.Queue{{Name: "hooks", DeliveryLimit: 1, Retry: client.Backoff{Min: time.Millisecond, Max: time.Millisecond}}}})
@@ -55,6 +56,7 @@ func TestFailureGroupLeadsToAttempts(t *testing.T) {
 }
 
 func TestPageOfAScheduledJob(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/wait", fields{"arguments": fields{"x-message-ttl": 3_600_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails"}})

@@ -13,6 +13,7 @@ import (
 // TestKeyboardOnlyWorkflow finds, edits, replays and restores dead letters without any click or
 // scripted focus change.
 func TestKeyboardOnlyWorkflow(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/images", fields{})

@@ -52,6 +52,7 @@ func (p *pageDriver) awaitJSON(path, condition string) {
 // TestKeys has a key at its concurrency limit, a paused key, a long key with markup, and the empty
 // key.
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/imports", fields{"arguments": fields{
 		"x-key-from": "header:customer", "x-key-concurrency": 1, "x-rate": "6000/1m", "x-burst": 50,
@@ -101,6 +102,7 @@ func TestKeys(t *testing.T) {
 // TestKeyAndLimitFields creates a queue and edits a policy. Saving must keep the settings that the
 // user did not touch.
 func TestKeyAndLimitFields(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/calls", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^calls$", "definition": fields{
@@ -142,6 +144,7 @@ func TestKeyAndLimitFields(t *testing.T) {
 }
 
 func TestConsumerProgress(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/videos", fields{})
 	publish(t, n, "videos", nil, nil)
@@ -155,6 +158,7 @@ func TestConsumerProgress(t *testing.T) {
 }
 
 func TestHashExchangeBindingHasAWeight(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/shard", fields{})
 	p := openSignedIn(t, n)

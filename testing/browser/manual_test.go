@@ -28,6 +28,7 @@ const findPagesJS = `(async () => {
 // TestManual reads the manual without signing in. The tab fails the test on an error in the
 // console, such as a violation of the content security policy.
 func TestManual(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	p := openUI(t, n)
 	p.awaitText(".sign-in", "")

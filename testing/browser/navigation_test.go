@@ -28,6 +28,7 @@ func (p *pageDriver) awaitTabs(want string) {
 // TestEveryURLHasItsPlace opens each kind of URL, and presses each key that navigates. Users keep
 // links, so a row may be added to this table but never removed.
 func TestEveryURLHasItsPlace(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{"durable": true})
 	api(t, n, "PUT", "streams/%2F/events", fields{})

@@ -70,6 +70,7 @@ func finding(code, name string) string {
 // TestOverviewDiagnosesIncidents has a dependency that is down, a poison job, a stuck worker and a
 // paused queue at the same time. The overview must name each of them.
 func TestOverviewDiagnosesIncidents(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	lateAtOnce(t, n)
 	failJobs(t, n, "emails", 5, "smtp down")
@@ -119,6 +120,7 @@ func TestOverviewDiagnosesIncidents(t *testing.T) {
 // TestOverviewShowsAnyFinding replaces the node's response with findings that no node reports, and
 // with an error.
 func TestOverviewShowsAnyFinding(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
@@ -171,6 +173,7 @@ func TestOverviewShowsAnyFinding(t *testing.T) {
 
 // TestAllFindings has more findings than fit in an expanded row, and on one page of the full list.
 func TestAllFindings(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	queues := make([]fields, 51)
 	for i := range queues {
@@ -201,6 +204,7 @@ func TestAllFindings(t *testing.T) {
 // TestScheduledJobsAreHealthy checks that jobs in a delay queue and in a delayed exchange raise no
 // warning, and are shown on the queue that they are bound for.
 func TestScheduledJobsAreHealthy(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	lateAtOnce(t, n)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
@@ -228,6 +232,7 @@ func TestScheduledJobsAreHealthy(t *testing.T) {
 
 // TestEmptyClusterShowsHowToConnect checks the address and the snippets, and creates a first queue.
 func TestEmptyClusterShowsHowToConnect(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
 	url := "amqp://guest:PASSWORD@" + n.AMQP + "/%2F"

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,15 +23,31 @@ import (
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if chromium != nil {
-		chromium.Close()
+	if chromium.browser != nil {
+		chromium.browser.Close()
 	}
 	harness.RemoveBinary()
 	os.Exit(code)
 }
 
-// chromium is shared by all tests, which run sequentially. The first test starts it.
-var chromium *browser.Browser
+// chromium is shared by all tests. They can run in parallel, because each has its own nodes, and
+// each tab has its own cookies, storage and focus.
+var chromium struct {
+	once    sync.Once
+	browser *browser.Browser
+	err     error
+}
+
+// sharedBrowser returns the browser, and starts it on first use.
+func sharedBrowser(t testing.TB) *browser.Browser {
+	t.Helper()
+	binary := servers.Chromium(t)
+	chromium.once.Do(func() { chromium.browser, chromium.err = browser.Open(binary) })
+	if chromium.err != nil {
+		t.Fatal(chromium.err)
+	}
+	return chromium.browser
+}
 
 const testTimeout = 5 * time.Minute // A test takes ten seconds on an idle machine.
 
@@ -59,17 +76,10 @@ func openUI(t testing.TB, n *harness.Node) *pageDriver {
 // openOrigin opens the web UI at an origin.
 func openOrigin(t testing.TB, origin string) *pageDriver {
 	t.Helper()
-	if chromium == nil {
-		b, err := browser.Open(servers.Chromium(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		chromium = b
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	p := &pageDriver{t: t, ctx: ctx, address: origin}
-	tab, err := chromium.Open(ctx, p.address)
+	tab, err := sharedBrowser(t).Open(ctx, p.address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,6 +189,7 @@ func publish(t testing.TB, n *harness.Node, queue string, body []byte, propertie
 // TestMessageContentIsEscaped checks that markup, bidirectional controls, binary data and large
 // bodies are displayed safely, and that no script in a message runs.
 func TestMessageContentIsEscaped(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	n := c.Nodes[0]
 	const script = `<script>document.title = 'taken'</script><img src=x onerror="document.title = 'taken'">`
@@ -228,6 +239,7 @@ func TestMessageContentIsEscaped(t *testing.T) {
 // TestFailover checks that when its node dies, the UI continues in the same view on another node,
 // without a new sign-in.
 func TestFailover(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	leader, err := c.AwaitLeader(t.Context())
 	if err != nil {
@@ -260,6 +272,7 @@ func TestFailover(t *testing.T) {
 
 // TestOverviewLeadsToMessages navigates from the overview to a backlog and to a dead letter.
 func TestOverviewLeadsToMessages(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
@@ -306,6 +319,7 @@ func TestOverviewLeadsToMessages(t *testing.T) {
 // TestReplay replays, deletes and moves dead letters, starting from the overview. Each dialog must
 // show the exact count first, and undo must work.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
@@ -350,6 +364,7 @@ func TestReplay(t *testing.T) {
 // TestSignOutClearsState checks that a user sees none of the previous user's data, whether that
 // user signed out or the session ended.
 func TestSignOutClearsState(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
@@ -374,6 +389,7 @@ func TestSignOutClearsState(t *testing.T) {
 // other headers must arrive unchanged, including unusual names and large numbers. The test then
 // undoes the edit.
 func TestEdit(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
@@ -428,6 +444,7 @@ func TestEdit(t *testing.T) {
 // TestAdministration creates a user with permissions, and checks that they can sign in and see only
 // the views that their tag allows.
 func TestAdministration(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
@@ -454,6 +471,7 @@ func TestAdministration(t *testing.T) {
 
 // TestReadOnlyUser checks that the UI hides the actions that the user has no permission for.
 func TestReadOnlyUser(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
@@ -472,6 +490,7 @@ func TestReadOnlyUser(t *testing.T) {
 
 // TestNewQueue creates a queue with arguments.
 func TestNewQueue(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
 	p.click("nav a", "Queues")
@@ -496,6 +515,7 @@ func TestNewQueue(t *testing.T) {
 // TestTopology binds a queue, and checks that a message published from the UI follows the binding
 // that the exchange view shows.
 func TestTopology(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "exchanges/%2F/shop", fields{"type": "topic"})
@@ -526,6 +546,7 @@ func TestTopology(t *testing.T) {
 
 // TestCluster transfers leadership from the cluster view.
 func TestCluster(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	leader, err := c.AwaitLeader(t.Context())
 	if err != nil {
@@ -543,6 +564,7 @@ func TestCluster(t *testing.T) {
 
 // TestLimits sets limits for a virtual host and a user, and an operator policy for queues.
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	p := openSignedIn(t, n)
 	p.navigate("admin/vhosts")
@@ -578,6 +600,7 @@ func TestLimits(t *testing.T) {
 // TestConsumersWithOneTag checks that consumers with the same tag each show their own unacked
 // count. Workers that run the same program often share a tag.
 func TestConsumersWithOneTag(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for range 4 {
@@ -601,6 +624,7 @@ func TestConsumersWithOneTag(t *testing.T) {
 // TestCreateDoesNotOverwrite checks that a "New" dialog rejects a name that is in use, and that
 // changing a password keeps the user's tags.
 func TestCreateDoesNotOverwrite(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "users/ann", fields{"password": "old", "tags": "monitoring,policymaker"})
 	api(t, n, "PUT", "policies/%2F/short", fields{"pattern": ".", "definition": fields{"max-length": 1}})
@@ -628,6 +652,7 @@ func TestCreateDoesNotOverwrite(t *testing.T) {
 // TestErrorsOfferNextStep covers a page number beyond the end of a list, and a name that a browser
 // cannot put into a URL. Both errors must say how to continue.
 func TestErrorsOfferNextStep(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
@@ -646,6 +671,7 @@ func TestErrorsOfferNextStep(t *testing.T) {
 // TestDelayedExchange checks that delayed messages, which are in no queue, can be browsed and
 // deleted in the exchange view, and are counted before the exchange is deleted.
 func TestDelayedExchange(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "exchanges/%2F/later", fields{"type": "x-delayed-message", "arguments": fields{"x-delayed-type": "direct"}})
 	api(t, n, "POST", "exchanges/%2F/later/publish", fields{"routing_key": "emails", "properties": fields{"headers": fields{"x-delay": 3_600_000}}, "payload": "", "payload_encoding": "string"})

@@ -10,6 +10,7 @@ import (
 // TestPurge checks that the dialog has the current count even while the refresh is paused, that
 // only a confirmation purges the queue, and that a purge can be undone unless it is permanent.
 func TestPurge(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	publish(t, n, "emails", []byte("to ada"), nil)
@@ -52,6 +53,7 @@ func TestPurge(t *testing.T) {
 // TestBindAndUnbindQueue uses the Bindings tab of a queue, with a routing key that needs escaping
 // and with arguments.
 func TestBindAndUnbindQueue(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
@@ -82,6 +84,7 @@ func TestBindAndUnbindQueue(t *testing.T) {
 
 // TestOnlyBackdropClosesDialog checks that a click on the edge of a dialog keeps the user's input.
 func TestOnlyBackdropClosesDialog(t *testing.T) {
+	t.Parallel()
 	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
 	p.click("button", "New queue…")
 	p.awaitText("dialog", "New queue")

@@ -8,6 +8,7 @@ import (
 
 // TestChangeASetting sets and removes overrides on the Settings tab of a queue.
 func TestChangeASetting(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 10, "x-message-ttl": 60000}})
 	api(t, n, "PUT", "operator-policies/%2F/cap", fields{"pattern": "", "definition": fields{"max-length": 500}})

@@ -8,6 +8,7 @@ import (
 
 // TestQuotas sets quotas and a default, and checks the warning in the list and on the overview.
 func TestQuotas(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	for range 4 {
@@ -51,6 +52,7 @@ func TestQuotas(t *testing.T) {
 
 // TestPostponedMessages follows a dead letter whose two copies a quota has no room for.
 func TestPostponedMessages(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/jobs", fields{"arguments": fields{"x-dead-letter-exchange": "amq.fanout"}})
 	for _, queue := range []string{"audit", "failed"} {

@@ -9,6 +9,7 @@ import (
 // TestRetryDefaults sets and removes a virtual host's defaults, and checks what the UI then says
 // about a queue.
 func TestRetryDefaults(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-delayed-retry-min": 1500}})
 	p := openSignedIn(t, n)
@@ -43,6 +44,7 @@ func TestRetryDefaults(t *testing.T) {
 
 // TestPolicyPreview checks that the UI names the policy that a new one displaces.
 func TestPolicyPreview(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^jobs", "definition": fields{"max-length": 3}})
@@ -62,6 +64,7 @@ func TestPolicyPreview(t *testing.T) {
 }
 
 func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^jobs", "definition": fields{"max-length": 3}})

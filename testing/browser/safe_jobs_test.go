@@ -8,6 +8,7 @@ import (
 
 // TestSafeJobsOffer accepts the offer for two virtual hosts, and hides it for a third.
 func TestSafeJobsOffer(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	for _, vhost := range []string{"a", "b"} {
 		api(t, n, "PUT", "vhosts/"+vhost, fields{})

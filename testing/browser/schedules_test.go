@@ -11,6 +11,7 @@ import (
 const leapDay = "30 2 29 2 *"
 
 func TestScheduleLifecycle(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/reports", fields{})
 	p := openSignedIn(t, n)
@@ -51,6 +52,7 @@ func TestScheduleLifecycle(t *testing.T) {
 // TestFailingSchedule checks that a failed run is prominent, that an edit keeps what the user did
 // not touch, and that a monitoring user sees neither the message nor the buttons.
 func TestFailingSchedule(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/reports", fields{})
 	api(t, n, "PUT", "users/billing", fields{"password": "only for tests", "tags": ""})
@@ -91,6 +93,7 @@ func TestFailingSchedule(t *testing.T) {
 }
 
 func TestAmbiguousSchedule(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "schedules/%2F/first", fields{"cron": "0 0 1-7 * */7", "routing_key": "reports", "paused": true})
 	p := openSignedIn(t, n)

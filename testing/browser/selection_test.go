@@ -20,6 +20,7 @@ func (p *pageDriver) awaitMessages(payloads string) {
 }
 
 func TestSelection(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for _, body := range []string{"to ada", "to bob", "to eve", "to joe"} {
@@ -54,6 +55,7 @@ func TestSelection(t *testing.T) {
 // TestJobsThatWaitElsewhere delivers and deletes jobs from the list of the queue that they are
 // bound for, while they are in a delay queue or a delayed exchange.
 func TestJobsThatWaitElsewhere(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/other", fields{})

@@ -9,6 +9,7 @@ import (
 // TestSignInErrors checks that the form distinguishes a wrong password from too many failed
 // attempts.
 func TestSignInErrors(t *testing.T) {
+	t.Parallel()
 	p := openUI(t, harness.Start(t, 1).Nodes[0])
 	p.fill("input[name=user]", "ann")
 	p.fill("input[name=password]", "wrong")
@@ -24,6 +25,7 @@ func TestSignInErrors(t *testing.T) {
 // TestSignOutWithoutLeader checks that the user is signed out of the browser, and sees a warning
 // that the cluster could not end the session.
 func TestSignOutWithoutLeader(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 2)
 	p := openSignedIn(t, c.Nodes[0])
 	p.awaitText(".account", "guest")

@@ -71,6 +71,7 @@ func writeSecret(t *testing.T, path, content string) string {
 
 // TestSignOn shares one provider and one cluster between its parts, to save time.
 func TestSignOn(t *testing.T) {
+	t.Parallel()
 	provider := servers.OIDC(t, time.Hour)
 	c := startWithProvider(t, provider, 2, fmt.Sprintf("client-id = %q", servers.OIDCClient))
 	t.Run("across nodes", func(t *testing.T) { testSignOnAcrossNodes(t, c) })

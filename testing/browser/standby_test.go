@@ -8,6 +8,7 @@ import (
 )
 
 func TestStandbyAndFence(t *testing.T) {
+	t.Parallel()
 	c := harness.StartConfig(t, harness.Config{Nodes: 1, Standbys: 1})
 	active, standby := c.Site(harness.East)[0], c.Site(harness.West)[0]
 	api(t, active, "PUT", "queues/%2F/emails", fields{})

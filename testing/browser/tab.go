@@ -49,6 +49,10 @@ func (b *Browser) Open(ctx context.Context, address string) (*Tab, error) {
 			return nil, err
 		}
 	}
+	// Otherwise a tab could lose the focus to one that is opened later.
+	if err := t.call(ctx, "Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil); err != nil {
+		return nil, err
+	}
 	return t, t.Go(ctx, address)
 }
 

@@ -13,6 +13,7 @@ import (
 // TestTransactions follows an open transaction from the topic whose compaction it holds, and aborts
 // it.
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	n := harness.StartConfig(t, harness.Config{Nodes: 1, Kafka: true}).Nodes[0]
 	api(t, n, "PUT", "streams/%2F/prices", fields{"config": fields{"cleanup.policy": "compact", "segment.ms": "1000"}})
 	producer, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka), kgo.SASL(plain.Auth{User: "guest", Pass: "guest"}.AsMechanism()),

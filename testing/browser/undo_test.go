@@ -9,6 +9,7 @@ import (
 // TestUndoOwnDeletion checks that a user who may read only one queue can undo their own deletion,
 // and is not offered an Undo button for the deletion of another user.
 func TestUndoOwnDeletion(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
@@ -35,6 +36,7 @@ func TestUndoOwnDeletion(t *testing.T) {
 // TestRepairHeadersAndUndo replays dead letters with a changed header. The undo must tell apart the
 // message that was processed, the one that failed again, and the one that was still waiting.
 func TestRepairHeadersAndUndo(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})

@@ -9,6 +9,7 @@ import (
 )
 
 func TestLockAndUnlockVHost(t *testing.T) {
+	t.Parallel()
 	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
 	p.navigate("admin/vhosts")
 	p.click("button", "Lock…")
@@ -21,6 +22,7 @@ func TestLockAndUnlockVHost(t *testing.T) {
 }
 
 func TestLockAsksBeforeItDeletesMessages(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	must := func(err error) {
 		t.Helper()

@@ -8,6 +8,7 @@ import (
 
 // TestWording checks the headline of an outage, the note of a paused queue, and an import error.
 func TestWording(t *testing.T) {
+	t.Parallel()
 	n := harness.Start(t, 1).Nodes[0]
 	failJobs(t, n, "emails", 5, "smtp down")
 	api(t, n, "PUT", "queues/%2F/invoices", fields{})

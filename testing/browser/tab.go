@@ -4,13 +4,10 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
-
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // Tab is a browser tab.
@@ -51,6 +48,9 @@ func (b *Browser) Open(ctx context.Context, address string) (*Tab, error) {
 	}
 	// Otherwise a tab could lose the focus to one that is opened later.
 	if err := t.call(ctx, "Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil); err != nil {
+		return nil, err
+	}
+	if err := t.Prepare(ctx, refreshTimersJS); err != nil {
 		return nil, err
 	}
 	return t, t.Go(ctx, address)
@@ -146,20 +146,6 @@ func (t *Tab) Run(ctx context.Context, expression string, result any) error {
 // own scripts.
 func (t *Tab) Prepare(ctx context.Context, script string) error {
 	return t.call(ctx, "Page.addScriptToEvaluateOnNewDocument", object{"source": script}, nil)
-}
-
-// Await polls until a JavaScript expression is true. It keeps polling across navigations.
-func (t *Tab) Await(ctx context.Context, expression string) error {
-	return harness.Poll(ctx, func() error {
-		ok := false
-		if err := t.Run(ctx, "!!("+expression+")", &ok); err != nil {
-			return err
-		}
-		if !ok {
-			return errors.New("not so: " + expression)
-		}
-		return nil
-	})
 }
 
 // findElementJS is a JavaScript function that returns the first visible element that matches a

@@ -44,9 +44,8 @@ func TestLostWorkAndFoldedFindings(t *testing.T) {
 	p.awaitText(".folded "+finding("no_consumer", "idle-c"), "queue idle-c has no consumers")
 	p.check("to list each folded queue once, and the cause only under its effect",
 		"[...document.querySelectorAll('li[data-code=no_consumer]:not(.fold) .name')].map(a => a.textContent).sort().join() === 'idle-a,idle-b,idle-c'")
-	p.await(`fetch('api/findings?folded=true').then(r => r.json()).then(rows => {
-		window.inOrder = rows.map(f => f.code).join() === [...document.querySelectorAll('section > .findings > li')].map(e => e.dataset.code).join();
-	}) && window.inOrder`)
+	p.await(`fetch('api/findings?folded=true').then(r => r.json()).then(rows =>
+		rows.map(f => f.code).join() === [...document.querySelectorAll('section > .findings > li')].map(e => e.dataset.code).join())`)
 	p.must(p.See(p.ctx, browser.Look{Width: 360, Height: 800}))
 	p.checkAccessibleNames("the folded findings")
 	p.await(fitsScreen)

@@ -76,7 +76,7 @@ func checkJobSearch(t *testing.T, n *harness.Node, p *pageDriver) {
 	p.awaitText(".story h2 .badge", "ready")
 	result := strings.Repeat("r", 1024)
 	work(result, true)
-	p.must(p.Run(p.ctx, "location.reload()", nil))
+	p.awaitReloadBy(func() { p.must(p.Run(p.ctx, "location.reload()", nil)) })
 	p.awaitText(".worker-text", result)
 	p.awaitText(".story h2 .badge", "succeeded")
 	p.check("to join the job's queues into one story", "document.querySelectorAll('.story').length === 1")

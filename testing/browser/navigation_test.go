@@ -131,7 +131,7 @@ func checkTabsOfRoles(p *pageDriver, n *harness.Node) {
 		{"monitoring", "Nodes, Sites, Backups", "Routing, Virtual hosts, Access keys, Audit log"},
 	} {
 		api(p.t, n, "PUT", "users/"+role.tag, fields{"password": "secret", "tags": role.tag})
-		p.click("header button", "Sign out")
+		p.signOut()
 		p.must(p.SignIn(p.ctx, role.tag, "secret"))
 		p.navigate("cluster/backups")
 		p.awaitTabs(role.cluster)

@@ -135,6 +135,21 @@ func (p *pageDriver) navigate(path string) {
 	}
 }
 
+// awaitReloadBy runs an action that reloads the page, and waits until the old page is gone.
+func (p *pageDriver) awaitReloadBy(action func()) {
+	p.t.Helper()
+	p.must(p.Run(p.ctx, "window.isOldPage = true", nil))
+	action()
+	p.await("!window.isOldPage")
+}
+
+// signOut signs out and waits for the reload. If a refresh is refused first, the old page briefly
+// shows a sign-in form too, and the reload would discard anything that was typed into it.
+func (p *pageDriver) signOut() {
+	p.t.Helper()
+	p.awaitReloadBy(func() { p.click("header button", "Sign out") })
+}
+
 // check reports an error if the JavaScript expression is false now. Unlike await, it does not wait.
 // what completes the phrase "expected the web UI".
 func (p *pageDriver) check(what, expression string) {
@@ -371,16 +386,21 @@ func TestSignOutClearsState(t *testing.T) {
 	publish(t, n, "emails", []byte("to eve"), nil)
 	api(t, n, "POST", "queues/%2F/emails/messages/delete?background=true", fields{})
 	p := openSignedIn(t, n)
-	for _, end := range []string{"[...document.querySelectorAll('.pause-refresh, .account button')].forEach(b => b.click())", "fetch('api/session', {method: 'DELETE'})"} {
+	signOutWhilePaused := func() {
+		p.click("button", "Pause refresh")
+		p.signOut()
+	}
+	endSession := func() { p.must(p.Run(p.ctx, "fetch('api/session', {method: 'DELETE'})", nil)) }
+	for _, end := range []func(){signOutWhilePaused, endSession} {
 		p.navigate("dead")
 		p.awaitText("h2", "Recent operations")
-		p.must(p.Run(p.ctx, end, nil))
+		end()
 		p.await("document.querySelector('input[name=user]') && !document.body.innerText.includes('Recent operations')")
 		p.must(p.SignIn(p.ctx, "ann", "secret"))
 		p.navigate("dead")
 		p.awaitText(".empty", "No dead letters were found")
 		p.await("!document.body.innerText.includes('Recent operations')")
-		p.click("button", "Sign out")
+		p.signOut()
 		p.must(p.SignIn(p.ctx, "guest", "guest"))
 	}
 }
@@ -462,7 +482,7 @@ func TestAdministration(t *testing.T) {
 	p.await("document.querySelector('dialog select').value === '/'")
 	p.click("dialog button", "Set permissions")
 	p.awaitText("td code", ".*")
-	p.click("header button", "Sign out")
+	p.signOut()
 	p.must(p.SignIn(p.ctx, "ann", "secret"))
 	p.navigate("admin")
 	p.awaitText(".tabs a", "Virtual hosts")
@@ -481,7 +501,7 @@ func TestReadOnlyUser(t *testing.T) {
 	p.navigate("queues/%2F/emails")
 	p.awaitText(".actions button", "Pause queue")
 	p.awaitText(".bulk button", "Move…")
-	p.click("button", "Sign out")
+	p.signOut()
 	p.must(p.SignIn(p.ctx, "ann", "secret"))
 	p.navigate("queues/%2F/emails")
 	p.awaitText(".bulk button", "Delete…")

@@ -15,11 +15,15 @@ func TestSignInErrors(t *testing.T) {
 	p.fill("input[name=password]", "wrong")
 	p.click("button", "Sign in")
 	p.awaitText(".failure", "Incorrect username or password.")
-	// The loop keeps the limit exhausted, however slowly the browser submits the form.
-	p.must(p.Run(p.ctx, `void (async () => {
-		for (;;) await fetch('api/session', {method: 'POST', headers: {'X-Requested-With': 'test'}, body: '{"user": "ann", "password": "wrong"}'});
-	})()`, nil))
-	p.await("document.querySelector('.failure')?.textContent.startsWith('Too many failed logins') || document.querySelector('form').requestSubmit()")
+	// The form's next request is repeated until it exhausts the node's limit.
+	p.must(p.Run(p.ctx, `void (fetch = (real => async (url, options) => {
+		for (;;) {
+			const response = await real(url, options);
+			if (url !== 'api/session' || response.status !== 401) return response;
+		}
+	})(fetch))`, nil))
+	p.click("button", "Sign in")
+	p.await("document.querySelector('.failure')?.textContent.startsWith('Too many failed logins')")
 }
 
 // TestSignOutWithoutLeader checks that the user is signed out of the browser, and sees a warning

@@ -2,7 +2,7 @@ package browser
 
 import "context"
 
-// SignIn submits the sign-in form and waits until the UI has loaded.
+// SignIn submits the sign-in form and waits until the UI knows its user.
 func (t *Tab) SignIn(ctx context.Context, user, password string) error {
 	if err := t.Fill(ctx, "input[name=user]", user); err != nil {
 		return err
@@ -13,5 +13,5 @@ func (t *Tab) SignIn(ctx context.Context, user, password string) error {
 	if err := t.Click(ctx, "button", "Sign in"); err != nil {
 		return err
 	}
-	return t.Await(ctx, "document.querySelector('header.top')")
+	return t.Await(ctx, "document.querySelector('header.top .account')")
 }

@@ -172,12 +172,12 @@ func testSignOnAcrossNodes(t *testing.T, c *harness.Cluster) {
 	const renew = "fetch('api/session', {method: 'POST', body: '{\"refresh\": true}'}).then(r => r.json())"
 	p.must(p.Run(p.ctx, "fetch('api/session', {method: 'POST', body: '{}'}).then(r => r.json())"+
 		".then(s => { window.firstEnd = s.ends; })", nil))
-	p.await("window.isExtended || void " + renew + ".then(s => { window.isExtended ||= s.ends > firstEnd; })")
+	p.await(renew + ".then(s => s.ends > firstEnd)")
 
 	p.expectStatus("GET", "whoami", http.StatusOK)
 	cookies := front.cookies.Load().(string)
 	expectCookieStatus(t, c, cookies, http.StatusOK)
-	p.click("button", "Sign out")
+	p.signOut()
 	p.awaitText("button", "Continue with Example ID")
 	expectCookieStatus(t, c, cookies, http.StatusUnauthorized)
 
@@ -213,8 +213,6 @@ func testSignOnExpiry(t *testing.T, c *harness.Cluster) {
 		const later = "void (now => { Date.now = () => now() + 2 * 3600_000; })(Date.now)"
 		p.must(p.Run(p.ctx, later, nil))
 		front.expired.Store(true)
-		// This makes the page poll at once.
-		p.must(p.Run(p.ctx, "document.dispatchEvent(new Event('visibilitychange'))", nil))
 	}
 	p.navigate("admin/access-keys")
 	p.signOn("admin")
@@ -229,9 +227,8 @@ func testSignOnExpiry(t *testing.T, c *harness.Cluster) {
 	p.click("dialog button", "Cancel")
 	p.await("!document.querySelector('dialog')")
 
-	p.must(p.Run(p.ctx, "window.isOldPage = true", nil))
-	expire()
-	p.await("!window.isOldPage && document.querySelector('.account')")
+	p.awaitReloadBy(expire)
+	p.await("document.querySelector('.account')")
 	p.check("to return to the same view without a click", "location.hash === '#/admin/access-keys'")
 }
 

@@ -162,11 +162,17 @@ func (t *Tab) AwaitText(ctx context.Context, selector, text string) error {
 }
 
 // Click waits for an enabled element that matches the selector and contains the text, and clicks
-// it.
+// it. Like a user, it cannot click an element behind a dialog, and waits until the dialog closes.
 func (t *Tab) Click(ctx context.Context, selector, text string) error {
 	// One script finds and clicks the element, because the page may remove or disable it between
 	// two scripts. A scripted click does not move the focus by itself.
-	const click = "(e => e?.matches(':not(:disabled, [aria-disabled=true])') && (e.focus(), e.click(), true))(%s)"
+	const click = `(e => {
+		if (!e || e.matches(':disabled, [aria-disabled=true]')) return false;
+		if (document.querySelector('dialog') && !e.closest('dialog')) return false;
+		e.focus();
+		e.click();
+		return true;
+	})(%s)`
 	return t.Await(ctx, fmt.Sprintf(click, findElement(selector, text)))
 }
 

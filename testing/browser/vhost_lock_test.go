@@ -40,6 +40,7 @@ func TestLockAsksBeforeItDeletesMessages(t *testing.T) {
 	must(ch.Publish("", "replies", false, false, amqp.Publishing{}))
 
 	p := openSignedIn(t, n)
+	p.awaitJSON("queues/%2F/replies", "r.messages === 1")
 	p.navigate("admin/vhosts")
 	p.click("button", "Lock…")
 	p.click("dialog label", "Delete the messages in replies")

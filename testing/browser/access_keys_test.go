@@ -10,7 +10,7 @@ import (
 // TestAccessKeys creates and revokes a key, and checks that its secret is shown only once.
 func TestAccessKeys(t *testing.T) {
 	t.Parallel()
-	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
+	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true, Args: quickStart()}).Nodes[0]
 	api(t, n, "PUT", "users/mailer", fields{"password": "", "tags": ""})
 	p := openSignedIn(t, n)
 	p.navigate("admin/access-keys")

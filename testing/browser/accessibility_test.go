@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // fitsScreen is a JavaScript expression that is true if nothing has to be scrolled sideways.
@@ -17,7 +16,7 @@ const fitsScreen = "[...document.querySelectorAll('html, .scroll, .routes')].eve
 // opens its dialog.
 func TestEveryControlHasAName(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/reports.monthly.europe", fields{})
 	api(t, n, "POST", "bindings/%2F/e/amq.topic/q/reports.monthly.europe", fields{"routing_key": "order.paid.#"})
 	publish(t, n, "reports.monthly.europe", []byte("\n"), nil)

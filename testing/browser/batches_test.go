@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // stalledBatchJS makes the list of findings show one that a node reports only after 15 minutes.
@@ -18,7 +17,7 @@ const stalledBatchJS = `{
 // TestBatches replays the failed member of one batch and undoes that, and cancels another batch.
 func TestBatches(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/done", fields{})
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/rows", fields{"arguments": fields{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})

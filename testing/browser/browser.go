@@ -61,6 +61,8 @@ func Open(binary string) (*Browser, error) {
 	}
 	b.out = out
 	b.process = exec.Command(binary, "--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--disable-extensions",
+		// An emulated GPU and the animation of loading tables would only take CPU time.
+		"--disable-software-rasterizer", "--force-prefers-reduced-motion",
 		// Tests sign their own certificates.
 		"--ignore-certificate-errors",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--user-data-dir="+profile, "about:blank")

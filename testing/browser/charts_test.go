@@ -5,14 +5,13 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // TestChartsShowTheNodesHistory follows a backlog from the node's samples to the page. The tab
 // fails the test if the chart library violates the content security policy.
 func TestChartsShowTheNodesHistory(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for range 3 {
 		publish(t, n, "emails", []byte("job"), nil)
@@ -45,7 +44,7 @@ const fixedHistory = `{
 
 func TestChartInteractions(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
 	p.must(p.See(p.ctx, browser.Look{Width: 1280, Height: 900}))

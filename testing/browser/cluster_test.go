@@ -25,7 +25,7 @@ func (p *pageDriver) replaceResponse(path string, status int, body any) {
 // node reports about real backups.
 func TestClusterTabs(t *testing.T) {
 	t.Parallel()
-	n := harness.StartConfig(t, harness.Config{Nodes: 1, Kafka: true}).Nodes[0]
+	n := harness.StartConfig(t, harness.Config{Nodes: 1, Kafka: true, Args: quickStart()}).Nodes[0]
 	p := openSignedIn(t, n)
 	p.must(p.See(p.ctx, browser.Look{Width: 1440, Height: 900}))
 	p.navigate("cluster")

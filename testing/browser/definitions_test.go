@@ -3,8 +3,6 @@ package browser_test
 import (
 	"fmt"
 	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // importFile selects a file with the given content, and confirms its import.
@@ -31,7 +29,7 @@ func (p *pageDriver) checkFile(content string) {
 // the valid part of a faulty file.
 func TestDefinitions(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openSignedIn(t, n)
 	p.click("a", "Import definitions")
 	p.checkFile("{\n\"queues\": [],\n}")

@@ -1,16 +1,12 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestDialogWaitsForVirtualHosts holds back the list of virtual hosts. Until it arrives, the form
 // has no virtual host to submit.
 func TestDialogWaitsForVirtualHosts(t *testing.T) {
 	t.Parallel()
-	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
+	p := openSignedIn(t, startNode(t))
 	p.must(p.Run(p.ctx, `{
 		const fetchFromNode = fetch;
 		const released = new Promise(resolve => (window.release = resolve));
@@ -31,7 +27,7 @@ func TestDialogWaitsForVirtualHosts(t *testing.T) {
 // whole page again, as does every renewal of the session.
 func TestDialogStaysModal(t *testing.T) {
 	t.Parallel()
-	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
+	p := openSignedIn(t, startNode(t))
 	p.must(p.Prepare(p.ctx, `{
 		const fetchFromNode = fetch;
 		const released = new Promise(resolve => (window.release = resolve));

@@ -1,16 +1,12 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestEditKeepsTheOrderOfAKey repairs the failing first job of an ordered key. The dialog must warn
 // of each change that would let the later jobs overtake it.
 func TestEditKeepsTheOrderOfAKey(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/acct", fields{"arguments": fields{
 		"x-key-from": "header:account", "x-key-ordered": true,
 		"x-delayed-retry-type": "all", "x-delayed-retry-min": 3_600_000,

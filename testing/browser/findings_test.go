@@ -7,14 +7,13 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // TestLostWorkAndFoldedFindings has a full queue without consumers, three more queues without
 // consumers, a misspelt routing key and a backlog behind a rate limit.
 func TestLostWorkAndFoldedFindings(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	lateAtOnce(t, n)
 	api(t, n, "PUT", "queues/%2F/thumbs", fields{"arguments": fields{"x-max-length": 1, "x-overflow": "reject-publish"}})
 	for _, name := range []string{"idle-a", "idle-b", "idle-c"} {

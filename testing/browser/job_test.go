@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/client"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // TestFailureGroupLeadsToAttempts lets jobs fail twice with different status codes, and follows one
 // group of dead letters to the page of a job. It then searches for other jobs on the same node.
 func TestFailureGroupLeadsToAttempts(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	c := openClient(t, n)
 	err := c.Declare(t.Context(), client.Topology{Queues: []client.Queue{{Name: "hooks", DeliveryLimit: 1, Retry: client.Backoff{Min: time.Millisecond, Max: time.Millisecond}}}})
 	if err != nil {
@@ -57,7 +56,7 @@ func TestFailureGroupLeadsToAttempts(t *testing.T) {
 
 func TestPageOfAScheduledJob(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/wait", fields{"arguments": fields{"x-message-ttl": 3_600_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails"}})
 	publish(t, n, "wait", []byte("remind ada"), nil)

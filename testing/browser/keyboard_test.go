@@ -14,7 +14,7 @@ import (
 // scripted focus change.
 func TestKeyboardOnlyWorkflow(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/images", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})

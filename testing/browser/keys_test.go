@@ -53,7 +53,7 @@ func (p *pageDriver) awaitJSON(path, condition string) {
 // key.
 func TestKeys(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/imports", fields{"arguments": fields{
 		"x-key-from": "header:customer", "x-key-concurrency": 1, "x-rate": "6000/1m", "x-burst": 50,
 		"x-key-rules": fields{"globex": fields{"concurrency": 0}},
@@ -103,7 +103,7 @@ func TestKeys(t *testing.T) {
 // user did not touch.
 func TestKeyAndLimitFields(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/calls", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^calls$", "definition": fields{
 		"max-length": 9, "key-rules": fields{"": fields{"concurrency": 0}, "two\nlines": fields{"weight": 2}},
@@ -145,7 +145,7 @@ func TestKeyAndLimitFields(t *testing.T) {
 
 func TestConsumerProgress(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/videos", fields{})
 	publish(t, n, "videos", nil, nil)
 	channel, deliveries := holdMessages(t, n, "videos")
@@ -159,7 +159,7 @@ func TestConsumerProgress(t *testing.T) {
 
 func TestHashExchangeBindingHasAWeight(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/shard", fields{})
 	p := openSignedIn(t, n)
 	p.navigate("exchanges")

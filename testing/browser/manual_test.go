@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // findPagesJS is a JavaScript expression for the URLs of two pages that the contents link to: a
@@ -29,7 +28,7 @@ const findPagesJS = `(async () => {
 // console, such as a violation of the content security policy.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openUI(t, n)
 	p.awaitText(".sign-in", "")
 	var pages []string

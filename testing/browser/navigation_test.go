@@ -29,7 +29,7 @@ func (p *pageDriver) awaitTabs(want string) {
 // links, so a row may be added to this table but never removed.
 func TestEveryURLHasItsPlace(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{"durable": true})
 	api(t, n, "PUT", "streams/%2F/events", fields{})
 	api(t, n, "PUT", "groups/%2F/billing/offsets/events", fields{"offset": "first", "create": true})

@@ -71,7 +71,7 @@ func finding(code, name string) string {
 // paused queue at the same time. The overview must name each of them.
 func TestOverviewDiagnosesIncidents(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	lateAtOnce(t, n)
 	failJobs(t, n, "emails", 5, "smtp down")
 	failJobs(t, n, "images", 1, "<b>not a JPEG</b>")
@@ -121,7 +121,7 @@ func TestOverviewDiagnosesIncidents(t *testing.T) {
 // with an error.
 func TestOverviewShowsAnyFinding(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
 	p.must(p.Run(p.ctx, `window.respond = null; fetch = (real => async (url, options) =>
@@ -174,7 +174,7 @@ func TestOverviewShowsAnyFinding(t *testing.T) {
 // TestAllFindings has more findings than fit in an expanded row, and on one page of the full list.
 func TestAllFindings(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	queues := make([]fields, 51)
 	for i := range queues {
 		queues[i] = fields{"name": fmt.Sprintf("q%02d", i), "vhost": "/", "durable": true}
@@ -205,7 +205,7 @@ func TestAllFindings(t *testing.T) {
 // warning, and are shown on the queue that they are bound for.
 func TestScheduledJobsAreHealthy(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	lateAtOnce(t, n)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/emails.delay", fields{"arguments": fields{"x-message-ttl": 3_600_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails"}})
@@ -233,7 +233,7 @@ func TestScheduledJobsAreHealthy(t *testing.T) {
 // TestEmptyClusterShowsHowToConnect checks the address and the snippets, and creates a first queue.
 func TestEmptyClusterShowsHowToConnect(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openSignedIn(t, n)
 	url := "amqp://guest:PASSWORD@" + n.AMQP + "/%2F"
 	p.awaitText(".steps dd", url)

@@ -51,6 +51,18 @@ func sharedBrowser(t testing.TB) *browser.Browser {
 
 const testTimeout = 5 * time.Minute // A test takes ten seconds on an idle machine.
 
+// startNode starts a cluster of one node.
+func startNode(t testing.TB) *harness.Node {
+	t.Helper()
+	return harness.Start(t, 1, quickStart()...).Nodes[0]
+}
+
+// quickStart returns flags that shorten the time for which a new node waits for an existing
+// cluster. They are only for a single node, which cannot lose its quorum on a busy machine.
+func quickStart() []string {
+	return []string{"--heartbeat-timeout", "100ms", "--lease-timeout", "100ms"}
+}
+
 // pageDriver operates the web UI in one tab, and fails the test on any error.
 type pageDriver struct {
 	*browser.Tab
@@ -288,7 +300,7 @@ func TestFailover(t *testing.T) {
 // TestOverviewLeadsToMessages navigates from the overview to a backlog and to a dead letter.
 func TestOverviewLeadsToMessages(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
 	api(t, n, "PUT", "queues/%2F/images", fields{})
@@ -335,7 +347,7 @@ func TestOverviewLeadsToMessages(t *testing.T) {
 // show the exact count first, and undo must work.
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
 	for i := range 4 {
@@ -380,7 +392,7 @@ func TestReplay(t *testing.T) {
 // user signed out or the session ended.
 func TestSignOutClearsState(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
 	publish(t, n, "emails", []byte("to eve"), nil)
@@ -410,7 +422,7 @@ func TestSignOutClearsState(t *testing.T) {
 // undoes the edit.
 func TestEdit(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
 	const order = 1234567890123456789 // A JavaScript number would round it to …6800.
@@ -465,7 +477,7 @@ func TestEdit(t *testing.T) {
 // the views that their tag allows.
 func TestAdministration(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
 	p.click("nav a", "Settings")
@@ -492,7 +504,7 @@ func TestAdministration(t *testing.T) {
 // TestReadOnlyUser checks that the UI hides the actions that the user has no permission for.
 func TestReadOnlyUser(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
 	api(t, n, "PUT", "permissions/%2F/ann", fields{"configure": "^$", "write": "", "read": ".*"})
@@ -511,7 +523,7 @@ func TestReadOnlyUser(t *testing.T) {
 // TestNewQueue creates a queue with arguments.
 func TestNewQueue(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openSignedIn(t, n)
 	p.click("nav a", "Queues")
 	p.click("button", "New queue…")
@@ -536,7 +548,7 @@ func TestNewQueue(t *testing.T) {
 // that the exchange view shows.
 func TestTopology(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "exchanges/%2F/shop", fields{"type": "topic"})
 	p := openSignedIn(t, n)
@@ -585,7 +597,7 @@ func TestCluster(t *testing.T) {
 // TestLimits sets limits for a virtual host and a user, and an operator policy for queues.
 func TestLimits(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openSignedIn(t, n)
 	p.navigate("admin/vhosts")
 	p.click("td button", "Limits…")
@@ -621,7 +633,7 @@ func TestLimits(t *testing.T) {
 // count. Workers that run the same program often share a tag.
 func TestConsumersWithOneTag(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for range 4 {
 		publish(t, n, "emails", nil, fields{})
@@ -645,7 +657,7 @@ func TestConsumersWithOneTag(t *testing.T) {
 // changing a password keeps the user's tags.
 func TestCreateDoesNotOverwrite(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "users/ann", fields{"password": "old", "tags": "monitoring,policymaker"})
 	api(t, n, "PUT", "policies/%2F/short", fields{"pattern": ".", "definition": fields{"max-length": 1}})
 	p := openSignedIn(t, n)
@@ -673,7 +685,7 @@ func TestCreateDoesNotOverwrite(t *testing.T) {
 // cannot put into a URL. Both errors must say how to continue.
 func TestErrorsOfferNextStep(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
 	p.navigate("queues?page=2")
@@ -692,7 +704,7 @@ func TestErrorsOfferNextStep(t *testing.T) {
 // deleted in the exchange view, and are counted before the exchange is deleted.
 func TestDelayedExchange(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "exchanges/%2F/later", fields{"type": "x-delayed-message", "arguments": fields{"x-delayed-type": "direct"}})
 	api(t, n, "POST", "exchanges/%2F/later/publish", fields{"routing_key": "emails", "properties": fields{"headers": fields{"x-delay": 3_600_000}}, "payload": "", "payload_encoding": "string"})
 	p := openSignedIn(t, n)

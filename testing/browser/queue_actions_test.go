@@ -3,15 +3,13 @@ package browser_test
 import (
 	"fmt"
 	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // TestPurge checks that the dialog has the current count even while the refresh is paused, that
 // only a confirmation purges the queue, and that a purge can be undone unless it is permanent.
 func TestPurge(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	publish(t, n, "emails", []byte("to ada"), nil)
 	p := openSignedIn(t, n)
@@ -54,7 +52,7 @@ func TestPurge(t *testing.T) {
 // and with arguments.
 func TestBindAndUnbindQueue(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	p := openSignedIn(t, n)
 	p.navigate("queues/%2F/emails/bindings")
@@ -85,7 +83,7 @@ func TestBindAndUnbindQueue(t *testing.T) {
 // TestOnlyBackdropClosesDialog checks that a click on the edge of a dialog keeps the user's input.
 func TestOnlyBackdropClosesDialog(t *testing.T) {
 	t.Parallel()
-	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
+	p := openSignedIn(t, startNode(t))
 	p.click("button", "New queue…")
 	p.awaitText("dialog", "New queue")
 	// The promise resolves after the UI has rendered the result.

@@ -1,15 +1,11 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestChangeASetting sets and removes overrides on the Settings tab of a queue.
 func TestChangeASetting(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-max-length": 10, "x-message-ttl": 60000}})
 	api(t, n, "PUT", "operator-policies/%2F/cap", fields{"pattern": "", "definition": fields{"max-length": 500}})
 	p := openSignedIn(t, n)

@@ -1,15 +1,11 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestQuotas sets quotas and a default, and checks the warning in the list and on the overview.
 func TestQuotas(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	for range 4 {
 		publish(t, n, "jobs", []byte("job"), fields{})
@@ -53,7 +49,7 @@ func TestQuotas(t *testing.T) {
 // TestPostponedMessages follows a dead letter whose two copies a quota has no room for.
 func TestPostponedMessages(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/jobs", fields{"arguments": fields{"x-dead-letter-exchange": "amq.fanout"}})
 	for _, queue := range []string{"audit", "failed"} {
 		api(t, n, "PUT", "queues/%2F/"+queue, fields{})

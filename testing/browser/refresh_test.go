@@ -37,7 +37,7 @@ func openQueueList(t *testing.T, n *harness.Node, requestTime time.Duration) *pa
 // page's timers early.
 func TestPageRefreshesByItself(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openQueueList(t, n, 0)
 	p.must(p.Run(p.ctx, `void (window.isListed = new Promise(resolve => {
 		const check = () => document.querySelector('a.name[href$=images]') && resolve();
@@ -51,7 +51,7 @@ func TestPageRefreshesByItself(t *testing.T) {
 // request of 14 seconds, the next one is due in 280 seconds.
 func TestAwaitSkipsTheBackOff(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openQueueList(t, n, 14*time.Second)
 	api(t, n, "PUT", "queues/%2F/images", fields{})
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)

@@ -1,16 +1,12 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestRetryDefaults sets and removes a virtual host's defaults, and checks what the UI then says
 // about a queue.
 func TestRetryDefaults(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-delayed-retry-min": 1500}})
 	p := openSignedIn(t, n)
 	p.navigate("admin/vhosts")
@@ -45,7 +41,7 @@ func TestRetryDefaults(t *testing.T) {
 // TestPolicyPreview checks that the UI names the policy that a new one displaces.
 func TestPolicyPreview(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^jobs", "definition": fields{"max-length": 3}})
 	p := openSignedIn(t, n)
@@ -65,7 +61,7 @@ func TestPolicyPreview(t *testing.T) {
 
 func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/jobs", fields{})
 	api(t, n, "PUT", "policies/%2F/limits", fields{"pattern": "^jobs", "definition": fields{"max-length": 3}})
 	publish(t, n, "jobs", []byte("job"), fields{})

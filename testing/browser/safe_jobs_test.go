@@ -1,15 +1,11 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestSafeJobsOffer accepts the offer for two virtual hosts, and hides it for a third.
 func TestSafeJobsOffer(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	for _, vhost := range []string{"a", "b"} {
 		api(t, n, "PUT", "vhosts/"+vhost, fields{})
 		api(t, n, "PUT", "permissions/"+vhost+"/guest", fields{"configure": ".*", "write": ".*", "read": ".*"})

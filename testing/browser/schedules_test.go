@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/browser"
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // leapDay is a cron expression that is all but certain not to be due during a test.
@@ -12,7 +11,7 @@ const leapDay = "30 2 29 2 *"
 
 func TestScheduleLifecycle(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/reports", fields{})
 	p := openSignedIn(t, n)
 	p.typeKeys("s")
@@ -53,7 +52,7 @@ func TestScheduleLifecycle(t *testing.T) {
 // not touch, and that a monitoring user sees neither the message nor the buttons.
 func TestFailingSchedule(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/reports", fields{})
 	api(t, n, "PUT", "users/billing", fields{"password": "only for tests", "tags": ""})
 	api(t, n, "PUT", "permissions/%2F/billing", fields{"configure": "", "write": ".*", "read": ""})
@@ -94,7 +93,7 @@ func TestFailingSchedule(t *testing.T) {
 
 func TestAmbiguousSchedule(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "schedules/%2F/first", fields{"cron": "0 0 1-7 * */7", "routing_key": "reports", "paused": true})
 	p := openSignedIn(t, n)
 	p.navigate("schedules")

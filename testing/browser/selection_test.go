@@ -3,8 +3,6 @@ package browser_test
 import (
 	"fmt"
 	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // selectMessage toggles the checkbox in the row that has the given text.
@@ -21,7 +19,7 @@ func (p *pageDriver) awaitMessages(payloads string) {
 
 func TestSelection(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	for _, body := range []string{"to ada", "to bob", "to eve", "to joe"} {
 		publish(t, n, "emails", []byte(body), nil)
@@ -56,7 +54,7 @@ func TestSelection(t *testing.T) {
 // bound for, while they are in a delay queue or a delayed exchange.
 func TestJobsThatWaitElsewhere(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "queues/%2F/other", fields{})
 	api(t, n, "PUT", "queues/%2F/delay", fields{"arguments": fields{"x-message-ttl": 3_600_000, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "emails"}})

@@ -10,7 +10,7 @@ import (
 // attempts.
 func TestSignInErrors(t *testing.T) {
 	t.Parallel()
-	p := openUI(t, harness.Start(t, 1).Nodes[0])
+	p := openUI(t, startNode(t))
 	p.fill("input[name=user]", "ann")
 	p.fill("input[name=password]", "wrong")
 	p.click("button", "Sign in")

@@ -10,7 +10,7 @@ import (
 // TestSNSTopicAndSQSQueue follows a message from a topic's page to an SQS client.
 func TestSNSTopicAndSQSQueue(t *testing.T) {
 	t.Parallel()
-	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true}).Nodes[0]
+	n := harness.StartConfig(t, harness.Config{Nodes: 1, SQS: true, Args: quickStart()}).Nodes[0]
 	redrive := fields{"VisibilityTimeout": "600", "DeadLetterQueue": "archive", "MaxReceiveCount": "2"}
 	api(t, n, "POST", "definitions", fields{
 		"queues": []fields{

@@ -43,7 +43,7 @@ func (p *pageDriver) appendEvents(n *harness.Node, count int) {
 
 func TestStreamLifecycle(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	p := openSignedIn(t, n)
 	p.navigate("streams")
 	p.click("button", "New stream…")
@@ -92,7 +92,7 @@ func TestStreamLifecycle(t *testing.T) {
 // TestManyStreams has more streams than fit on a page, behind as many queues.
 func TestManyStreams(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	var queues []fields
 	for i := range 52 {
 		queues = append(queues,
@@ -121,7 +121,7 @@ func TestManyStreams(t *testing.T) {
 
 func TestStreamOffsets(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
 	p := openSignedIn(t, n)
 	p.appendEvents(n, 20)
@@ -165,7 +165,7 @@ func TestStreamOffsets(t *testing.T) {
 
 func TestTopicsGroupsAndFeeds(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "streams/%2F/events", fields{"partitions": 3, "config": fields{"retention.ms": 86400000}})
 	api(t, n, "PUT", "queues/%2F/mails", fields{"durable": true, "arguments": fields{"x-max-length": 5}})
 	p := openSignedIn(t, n)
@@ -235,7 +235,7 @@ func TestTopicsGroupsAndFeeds(t *testing.T) {
 
 func TestStreamReaderCannotChangeOffsets(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
 	api(t, n, "PUT", "streams/%2F/events/offsets/search", fields{"offset": 0, "create": true})
 	api(t, n, "PUT", "permissions/%2F/guest", fields{"configure": "", "write": "", "read": ".*"})
@@ -248,7 +248,7 @@ func TestStreamReaderCannotChangeOffsets(t *testing.T) {
 // TestStreamCopy copies more messages than the queue has room for, and continues after a stop.
 func TestStreamCopy(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/events", fields{"type": "stream"})
 	api(t, n, "PUT", "queues/%2F/mails", fields{"arguments": fields{"x-max-length": 20}})
 	p := openSignedIn(t, n)

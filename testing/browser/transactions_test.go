@@ -14,7 +14,7 @@ import (
 // it.
 func TestTransactions(t *testing.T) {
 	t.Parallel()
-	n := harness.StartConfig(t, harness.Config{Nodes: 1, Kafka: true}).Nodes[0]
+	n := harness.StartConfig(t, harness.Config{Nodes: 1, Kafka: true, Args: quickStart()}).Nodes[0]
 	api(t, n, "PUT", "streams/%2F/prices", fields{"config": fields{"cleanup.policy": "compact", "segment.ms": "1000"}})
 	producer, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka), kgo.SASL(plain.Auth{User: "guest", Pass: "guest"}.AsMechanism()),
 		kgo.TransactionalID("pricing/1"), kgo.TransactionTimeout(testTimeout))

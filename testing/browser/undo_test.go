@@ -1,16 +1,12 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestUndoOwnDeletion checks that a user who may read only one queue can undo their own deletion,
 // and is not offered an Undo button for the deletion of another user.
 func TestUndoOwnDeletion(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/emails", fields{})
 	api(t, n, "PUT", "users/ann", fields{"password": "secret", "tags": "management"})
 	api(t, n, "PUT", "permissions/%2F/ann", fields{"configure": "^$", "write": "^$", "read": "^emails$"})
@@ -37,7 +33,7 @@ func TestUndoOwnDeletion(t *testing.T) {
 // message that was processed, the one that failed again, and the one that was still waiting.
 func TestRepairHeadersAndUndo(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	api(t, n, "PUT", "queues/%2F/failed", fields{})
 	api(t, n, "PUT", "queues/%2F/emails", fields{"arguments": fields{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}})
 	work := func(ackMode string) {

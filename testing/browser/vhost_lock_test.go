@@ -4,13 +4,11 @@ import (
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
-
-	"github.com/triagemq/triagemq/testing/harness"
 )
 
 func TestLockAndUnlockVHost(t *testing.T) {
 	t.Parallel()
-	p := openSignedIn(t, harness.Start(t, 1).Nodes[0])
+	p := openSignedIn(t, startNode(t))
 	p.navigate("admin/vhosts")
 	p.click("button", "Lock…")
 	p.awaitText("dialog", "Messages in such queues now: 0.")
@@ -23,7 +21,7 @@ func TestLockAndUnlockVHost(t *testing.T) {
 
 func TestLockAsksBeforeItDeletesMessages(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

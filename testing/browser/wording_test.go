@@ -1,15 +1,11 @@
 package browser_test
 
-import (
-	"testing"
-
-	"github.com/triagemq/triagemq/testing/harness"
-)
+import "testing"
 
 // TestWording checks the headline of an outage, the note of a paused queue, and an import error.
 func TestWording(t *testing.T) {
 	t.Parallel()
-	n := harness.Start(t, 1).Nodes[0]
+	n := startNode(t)
 	failJobs(t, n, "emails", 5, "smtp down")
 	api(t, n, "PUT", "queues/%2F/invoices", fields{})
 	api(t, n, "POST", "queues/%2F/invoices/actions", fields{"action": "pause"})

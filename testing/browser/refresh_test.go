@@ -58,3 +58,19 @@ func TestAwaitSkipsTheBackOff(t *testing.T) {
 	defer cancel()
 	p.must(p.AwaitText(ctx, "a.name", "images"))
 }
+
+// TestReadTimeout checks that the web UI reports a node that hangs, and recovers by itself.
+func TestReadTimeout(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	p := openSignedIn(t, n)
+	n.Pause()
+	defer n.Resume()
+	p.navigate("exchanges")
+	p.awaitText("h1", "Settings")
+	p.must(p.ExpireReads(p.ctx))
+	p.awaitText(".outage", "is not responding")
+	n.Resume()
+	p.awaitText("td a", "amq.topic")
+	p.await("!document.querySelector('.outage')")
+}

@@ -50,7 +50,7 @@ func (b *Browser) Open(ctx context.Context, address string) (*Tab, error) {
 	if err := t.call(ctx, "Emulation.setFocusEmulationEnabled", object{"enabled": true}, nil); err != nil {
 		return nil, err
 	}
-	if err := t.Prepare(ctx, refreshTimersJS); err != nil {
+	if err := t.Prepare(ctx, refreshTimersJS+readTimeoutsJS); err != nil {
 		return nil, err
 	}
 	return t, t.Go(ctx, address)

@@ -1,9 +1,16 @@
 package browser_test
 
 import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/transport/httpport"
 )
 
 // TestSignInErrors checks that the form distinguishes a wrong password from too many failed
@@ -15,15 +22,42 @@ func TestSignInErrors(t *testing.T) {
 	p.fill("input[name=password]", "wrong")
 	p.click("button", "Sign in")
 	p.awaitText(".failure", "Incorrect username or password.")
-	// The form's next request is repeated until it exhausts the node's limit.
-	p.must(p.Run(p.ctx, `void (fetch = (real => async (url, options) => {
-		for (;;) {
-			const response = await real(url, options);
-			if (url !== 'api/session' || response.status !== 401) return response;
-		}
-	})(fetch))`, nil))
+	// The limit recovers within half a second, so the page gets a recording of the node's refusal.
+	p.replaceResponse("session", http.StatusTooManyRequests, exhaustLogins(t, p.address))
 	p.click("button", "Sign in")
 	p.await("document.querySelector('.failure')?.textContent.startsWith('Too many failed logins')")
+}
+
+// exhaustLogins fails logins until the node throttles one, and returns the body of that response.
+// They are concurrent, because the limit recovers faster than a busy machine hashes passwords.
+func exhaustLogins(t *testing.T, origin string) (refusal json.RawMessage) {
+	t.Helper()
+	const logins = 2 * httpport.FailuresBurst
+	awaitSuccess(t, func() error {
+		refusals := make(chan json.RawMessage, logins)
+		var wg sync.WaitGroup
+		for range logins {
+			wg.Go(func() {
+				login := strings.NewReader(`{"user": "ann", "password": "wrong"}`)
+				response, err := http.Post(origin+"/api/session", "application/json", login)
+				if err != nil {
+					return
+				}
+				defer response.Body.Close()
+				body, err := io.ReadAll(response.Body)
+				if err == nil && response.StatusCode == http.StatusTooManyRequests {
+					refusals <- body
+				}
+			})
+		}
+		wg.Wait()
+		if len(refusals) == 0 {
+			return errors.New("the node throttled no login")
+		}
+		refusal = <-refusals
+		return nil
+	})
+	return refusal
 }
 
 // TestSignOutWithoutLeader checks that the user is signed out of the browser, and sees a warning

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -40,7 +41,7 @@ func BuildCommit(dir, commit string) (string, error) {
 
 func buildIn(source, dir string, env []string, flags ...string) (string, error) {
 	bin := filepath.Join(dir, "triagemq")
-	args := append([]string{"build", "-o", bin}, flags...)
+	args := append([]string{"build", "-ldflags=-w", "-o", bin}, flags...)
 	cmd := exec.Command("go", append(args, "github.com/triagemq/triagemq/cmd/triagemq")...)
 	cmd.Dir, cmd.Env = source, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -49,12 +50,16 @@ func buildIn(source, dir string, env []string, flags ...string) (string, error) 
 	return bin, nil
 }
 
+// binaryDir holds the directory that binary has created, or nil if no test has needed the server.
+var binaryDir atomic.Pointer[string]
+
 // binary builds the triagemq command once for all tests of a process. Binary returns the result.
 var binary = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "triagemq-bin-")
 	if err != nil {
 		return "", err
 	}
+	binaryDir.Store(&dir)
 	source, err := rootModuleDir()
 	if err != nil {
 		return "", err
@@ -109,10 +114,8 @@ func Binary(t testing.TB) string {
 
 // RemoveBinary deletes the binary that Binary built. Call it at the end of TestMain.
 func RemoveBinary() {
-	if os.Getenv("TRIAGEMQ_TEST_BINARY") == "" {
-		if b, err := binary(); err == nil {
-			os.RemoveAll(filepath.Dir(b))
-		}
+	if dir := binaryDir.Load(); dir != nil {
+		os.RemoveAll(*dir)
 	}
 }
 

@@ -51,8 +51,8 @@ func newProgram(t *testing.T, clone string) *program {
 	p := &program{dir: t.TempDir(), env: []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + root,
 		"GOPRIVATE=" + root, "GONOSUMDB=*", "GOPROXY=file://" + filepath.Join(here[0], "cache", "download") + "," + here[1],
-		"GOMODCACHE=" + filepath.Join(t.TempDir(), "cache"), "GOFLAGS=-modcacherw", "GOWORK=off",
-		"CGO_ENABLED=0", // as in a release, whose compiled packages are then reused
+		"GOMODCACHE=" + filepath.Join(t.TempDir(), "cache"), "GOFLAGS=-modcacherw " + os.Getenv("GOFLAGS"), "GOWORK=off",
+		"CGO_ENABLED=0", // as in .ci/env, whose compiled packages are then reused
 	}}
 	source := "package main\n\nimport (\n"
 	for _, used := range packages {

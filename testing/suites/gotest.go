@@ -1,0 +1,79 @@
+package suites
+
+import (
+	"go/build"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// GoTest describes one call of go test.
+type GoTest struct {
+	// Module is the directory of the Go module. It is empty for the main module.
+	Module string
+	// Packages and Except are patterns such as "fsm" and "fsm/...", separated by spaces. They are
+	// relative to the root of the repository, and "..." matches every package of the module.
+	Packages, Except string
+
+	Tag   string // a build tag
+	Race  bool
+	Short bool
+	// Run and Skip are regular expressions for the names of top-level tests.
+	Run, Skip string
+	// Subtests is a regular expression that limits the selected tests to some of their subtests.
+	Subtests string
+
+	Timeout time.Duration // for each package
+	Flags   []string      // further flags, which must not select tests
+	Env     []string
+	// Cached lets go test reuse the result of a package whose inputs have not changed.
+	Cached bool
+	// Resume marks a long call with a single package, whose output is printed as it arrives. None
+	// of its top-level tests may skip.
+	Resume Depth
+}
+
+// Depth says which passed tests make nightly omits when it resumes a suite.
+type Depth int
+
+// The depths are the number of elements in the name of such a test.
+const (
+	ByTest    Depth = 1
+	BySubtest Depth = 2
+)
+
+// Selects reports whether the call runs at least a part of the test on the platform of ctx.
+func (g GoTest) Selects(ctx build.Context, t Test) bool {
+	if t.Module != g.Module || !matchesPackage(g.Packages, t.Dir) || matchesPackage(g.Except, t.Dir) {
+		return false
+	}
+	if !regexp.MustCompile(g.Run).MatchString(t.Name) {
+		return false
+	}
+	if g.Skip != "" && regexp.MustCompile(g.Skip).MatchString(t.Name) {
+		return false
+	}
+	ctx.CgoEnabled = g.Race
+	ctx.BuildTags = []string{g.Tag}
+	if g.Race {
+		ctx.BuildTags = append(ctx.BuildTags, "race")
+	}
+	isBuilt, err := ctx.MatchFile(filepath.Split(t.Path))
+	return isBuilt || err != nil // go test reports a file that it cannot read
+}
+
+// Covers reports whether the call runs the whole test on the platform of CI.
+func (g GoTest) Covers(t Test) bool {
+	ctx := build.Default
+	ctx.GOOS, ctx.GOARCH = "linux", "amd64"
+	return !g.Short && g.Subtests == "" && g.Selects(ctx, t)
+}
+
+func matchesPackage(patterns, dir string) bool {
+	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {
+		prefix, isTree := strings.CutSuffix(pattern, "...")
+		return pattern == dir || isTree && strings.HasPrefix(dir+"/", prefix)
+	})
+}

@@ -2,14 +2,18 @@ package lint
 
 import (
 	"go/ast"
+	"slices"
 	"strings"
+
+	"github.com/triagemq/triagemq/testing/suites"
 )
 
 // concurrentPrefix begins the names of the tests that `make race` runs in sequential packages.
 const concurrentPrefix = "TestConcurrent"
 
-// isSequential reports whether a package is listed as SEQUENTIAL in the Makefile.
-func isSequential(dir string) bool { return dir == "fsm" || dir == "fsm/store" || dir == "broker/cron" }
+func isSequential(dir string) bool {
+	return slices.Contains(strings.Fields(suites.SequentialPackages), dir)
+}
 
 // Goroutines reports code in a sequential package that starts a goroutine outside a test whose name
 // begins with concurrentPrefix. The race detector does not run the other tests of these packages,

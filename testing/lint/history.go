@@ -22,6 +22,7 @@ var historyPages = []string{
 	"CHANGELOG.md",
 	"docs/operations/upgrades.md",
 	"docs/contributing.md",
+	"docs/testing.md",
 	"docs/design",
 	"docs/formats.md",
 	"docs/glossary.md",

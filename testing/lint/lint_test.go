@@ -29,6 +29,7 @@ var rules = []struct {
 	{"cursors", Cursors},
 	{"comments", Comments},
 	{"widths", Widths},
+	{"orphans", Orphans},
 }
 
 // textRules are the rules for files of any type. Each has a sample directory of the same name in

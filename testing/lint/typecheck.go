@@ -2,14 +2,19 @@ package lint
 
 import (
 	"errors"
+	"fmt"
 	"go/ast"
 	"go/importer"
 	"go/types"
+	"io"
+	"os"
+	"os/exec"
 	"path"
+	"strings"
 )
 
-// checker type-checks the packages of a tree from their parsed files, and the standard library from
-// its source. It needs neither compiled packages nor the go command.
+// checker type-checks the packages of a tree from their parsed files. It reads the types of the
+// standard library from the build cache.
 type checker struct {
 	tree     *Tree
 	standard types.Importer
@@ -23,7 +28,17 @@ type checked struct {
 }
 
 func newChecker(t *Tree) *checker {
-	return &checker{tree: t, standard: importer.ForCompiler(t.Fset, "source", nil), done: map[string]*checked{}}
+	return &checker{tree: t, standard: importer.ForCompiler(t.Fset, "gc", openExportData), done: map[string]*checked{}}
+}
+
+// openExportData opens the compiled form of a package. The importer's own search needs GOROOT,
+// which a program that was built with -trimpath does not know.
+func openExportData(importPath string) (io.ReadCloser, error) {
+	file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", importPath).Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list %s: %w", importPath, err)
+	}
+	return os.Open(strings.TrimSpace(string(file)))
 }
 
 var errNotFound = errors.New("no such package in the tree")

@@ -1,0 +1,3 @@
+package broker
+
+func TestOnMacOS() {} // want "no suite runs TestOnMacOS"

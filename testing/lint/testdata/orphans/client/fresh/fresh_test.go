@@ -1,0 +1,3 @@
+package fresh
+
+func TestInANewModule() {} // want "no suite runs TestInANewModule"

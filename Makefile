@@ -5,52 +5,16 @@ SHELL := /usr/bin/env bash
 .SHELLFLAGS := -euo pipefail -c
 
 GO ?= go
-TOOL := $(GO) tool -modfile=$(CURDIR)/tools/go.mod
 # The profile is not named default.pgo, because testing a command would then recompile every package.
 PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
-# QUICK_BUILD omits the profile and the debug information, and lets the compiler collect garbage less
-# often. With an empty cache, that saves about a fifth of the CPU time, of which the profile is a third.
-QUICK_BUILD ?= CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=1GiB $(GO) build -trimpath -gcflags=all=-dwarf=false -ldflags=-w
-# `make lint` runs go vet. The tests would run it again for every combination of build flags.
-TEST := $(GO) test -vet=off
+# RUN runs suites or groups of suites, which testing/suites defines. SKIP=NAME,... leaves some out.
+RUN := .ci/suites run$(if $(SKIP), -skip '$(SKIP)')$(if $(JOURNAL), -journal '$(JOURNAL)')
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
 ZONE_DIR ?= /usr/share/zoneinfo
 CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 ENGINE ?= $(shell command -v docker || command -v podman)
-
-# Property tests use a fixed seed, so that a commit passes or fails in the same way every time.
-# RAPID_SEED=0, or a plain `go test`, draws a new seed.
-export RAPID_SEED ?= 1
-
-# Packages whose tests run in one process, where the race detector is useful.
-RACE_DIRS := $(wildcard fsm broker cluster transport client testing/faketime)
-RACE := $(RACE_DIRS:%=./%/...)
-
-# In these packages, only the TestConcurrent* tests start goroutines, so the others cannot have a
-# data race. testing/lint enforces that.
-SEQUENTIAL := ./fsm ./fsm/store ./broker/cron
-
-# Packages with code or tests for the build tag nextlevel, apart from the level itself.
-NEXTLEVEL := ./fsm ./fsm/command ./broker ./transport/http
-
-# Tests of the documentation and the web UI, which need other programs, and of the benchmark and
-# chaos tools. `make test-extra` runs them.
-EXTRA := ./docs/... ./testing/browser/... ./testing/helm ./testing/manual ./testing/monitoring ./testing/servers ./testing/demo \
-	./testing/backups ./testing/chaos/... ./cmd/triagemq-chaos ./cmd/triagemq-bench
-
-# except lists the packages that match the first patterns but not the second.
-except = $$($(GO) list $(1) | grep -vxF "$$($(GO) list $(2))")
-
-# The packages that `make test` leaves to other targets.
-NOT_TEST := $(EXTRA) ./testing/system ./testing/modules
-
-# The packages that `make quick` leaves out as well, because they run whole clusters.
-NOT_QUICK := $(NOT_TEST) ./cluster ./cmd/triagemq ./testing/sim
-
-# Separate Go modules, which keep their dependencies out of programs that do not import them.
-MODULES := $(patsubst %/go.mod,%,$(wildcard client/*/go.mod client/*/*/go.mod testing/*/go.mod))
 
 .PHONY: help
 help: ## list the targets
@@ -66,7 +30,7 @@ build: ## build the static binaries into bin/
 .PHONY: run
 run: ## run a three-node cluster on loopback until Ctrl-C
 	@echo 'Building bin/triagemq. The first build downloads the dependencies, and takes a few minutes on two cores.'
-	@$(QUICK_BUILD) -o bin/ ./cmd/triagemq
+	@source .ci/env; $(GO) build -ldflags=-w -o bin/ ./cmd/triagemq
 	@bin/triagemq dev --nodes 3 --sqs-port 9324 --kafka-port 9092 --safe-jobs
 
 .PHONY: demo
@@ -81,25 +45,25 @@ oidc-server: ## run an OpenID Connect provider with test accounts on loopback un
 .PHONY: s3-server
 s3-server: ## run an S3 server with one bucket on loopback until Ctrl-C, to try backups (needs micromamba)
 	@.ci/servers.d/seaweedfs
-	@cd testing/servers && $(TEST) -count=1 -timeout 0 -run '^TestServeS3$$' -serve-s3
+	@cd testing/servers && $(GO) test -count=1 -timeout 0 -run '^TestServeS3$$' -serve-s3
 
 .PHONY: kube-server
 kube-server: ## run a Kubernetes API server without machines on loopback until Ctrl-C, to try the Helm chart (needs micromamba)
 	@.ci/servers.d/kubernetes
-	@cd testing/servers && $(TEST) -count=1 -timeout 0 -run '^TestServeKubernetes$$' -serve-kubernetes
+	@cd testing/servers && $(GO) test -count=1 -timeout 0 -run '^TestServeKubernetes$$' -serve-kubernetes
 
 .PHONY: dist
 dist: ## build archives, Debian packages, SBOMs and checksums from the last commit into dist/
 	.ci/dist
 
 .PHONY: package
-package: ## build and check the Debian package for this architecture, and run shellcheck
+package: ## build and check the Debian package for this architecture
 	.ci/package
 
 .PHONY: release
-release: ## tag all modules with VERSION=v1.2.3 and build the release files into dist/ (runs test-long first; does not push)
+release: ## tag all modules with VERSION=v1.2.3 and build the release files into dist/ (needs the results of make nightly, and runs CI; does not push)
 	$(GO) run ./broker/zonedata/pack -check $(ZONE_DIR)
-	.ci/release "$(VERSION)" make test-long
+	.ci/release "$(VERSION)" bash -c '.ci/suites status && .ci/run'
 	.ci/dist "$(VERSION)"
 
 .PHONY: zones
@@ -121,81 +85,71 @@ screenshot: build ## update the README's screenshot of the web UI (needs Chromiu
 
 .PHONY: quick
 quick: format ## run the rules in testing/lint and the short tests that need no server process (about a minute)
-	$(TEST) -short -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_QUICK))
+	$(RUN) quick
 
 .PHONY: test
-test: ## run the tests of the broker, the client and the CLI, and the smoke test (about five minutes on two cores)
-	$(TEST) -timeout 9m -p 4 -parallel 4 $(call except,./...,$(NOT_TEST))
-	$(TEST) -timeout 9m -run Smoke ./testing/system
+test: ## run the tests of the broker, the client and the CLI, and the smoke test
+	$(RUN) test
+
+.PHONY: check
+check: ## run everything that CI runs apart from make test, and report all failures
+	$(RUN) lint check
+
+.PHONY: nightly
+nightly: ## run or resume every suite that CI does not run (many hours; needs root); ONLY=NAME,... and SKIP=NAME,... select suites, AGAIN=1 repeats those that passed
+	.ci/suites nightly $(if $(AGAIN),-again) -skip '$(SKIP)' '$(ONLY)'
+
+.PHONY: nightly-status
+nightly-status: ## show the commit at which each nightly suite passed
+	@.ci/suites status
+
+.PHONY: stress
+stress: ## run the tests that changed since BASE (default HEAD), or TESTS=REGEX, COUNT times (default 20) beside busy loops
+	.ci/suites stress $(if $(BASE),-base '$(BASE)') $(if $(COUNT),-count '$(COUNT)') -tests '$(value TESTS)'
 
 .PHONY: test-system
 test-system: ## test clusters of real server processes
-	$(TEST) -timeout 20m -parallel 3 ./testing/system
+	$(RUN) system
 
 .PHONY: test-extra
 test-extra: ## test the documentation, the web UI and the benchmark and chaos tools; tests are skipped if a program that .ci/servers installs is missing
-	$(TEST) -timeout 20m -p 4 -parallel 4 $(EXTRA)
+	$(RUN) tools docs browser
 
 .PHONY: test-modules
-test-modules: ## vet and test the other Go modules; database tests are skipped unless .ci/servers has installed Redis, PostgreSQL and MariaDB
-	$(TEST) -count=1 -timeout 9m ./testing/modules
-	@for m in $(MODULES); do echo "== $$m"; (cd "$$m"; $(GO) vet ./...; $(TEST) -timeout 9m ./...); done
+test-modules: ## test the other Go modules; database tests are skipped unless .ci/servers has installed Redis, PostgreSQL and MariaDB
+	$(RUN) modules
 
 .PHONY: test-long
-test-long: build ## run the full repetitions that CI shortens; make release runs this (about half an hour)
-	$(MAKE) race nextlevel FULL=1
-	.ci/fuzz 20
-	TRIAGEMQ_SIM_SWITCHES=all $(GO) test -count=1 -run TestFaultsDuringSwitch ./testing/sim
-	bin/triagemq-chaos mutants --short
-	bin/triagemq-chaos mutants standby-votes fence-missing
+test-long: ## run the randomized tests in full with a new seed, the fuzzers and four deliberate bugs
+	$(RUN) seeds fuzz mutants-short
 
 .PHONY: test-ha
 test-ha: ## run the long high-availability tests: failover, membership, upgrades, corruption and random faults (about an hour)
-	$(GO) test -count=1 -timeout 150m -tags ha -run HA -v ./testing/system
+	$(RUN) upgrade ha
 
 .PHONY: test-root
-test-root: ## run the network partition and power loss tests (needs root and iproute2)
-	$(GO) test -count=1 -timeout 45m -tags root -run 'Partition|Root|Network' -v ./testing/system
-	$(GO) test -count=1 -timeout 30m -tags root -run Root -p 1 ./testing/harness ./testing/backups ./testing/chaos/...
+test-root: ## run the network partition, power loss and memory limit tests (needs root and iproute2)
+	$(RUN) root
 
 .PHONY: test-install
-test-install: build ## test the package, container, Kubernetes and Helm guides (needs root, amd64, and network access the first time; see .ci/hosts)
-	PLATFORMS=linux/amd64 .ci/dist
-	.ci/hosts $(GO) test -count=1 -timeout 45m -tags root -run TestInstall -v ./testing/manual
+test-install: ## test the package, container, Kubernetes and Helm guides (needs root, amd64, and network access the first time; see .ci/hosts)
+	$(RUN) install
 
 .PHONY: test-pods
-test-pods: build ## test the image and the Helm chart with real pods in an emulated machine (needs root, amd64, and network access the first time; see .ci/guest)
-	.ci/guest
-	$(GO) test -count=1 -timeout 55m -tags root -exec 'unshare --net' -v ./testing/pods $(PODS)
+test-pods: ## test the image and the Helm chart with real pods in an emulated machine (needs root, amd64, and network access the first time; see .ci/guest)
+	$(RUN) -flags '$(PODS)' pods
 
 .PHONY: conformance
 conformance: ## run third-party client test suites against TriageMQ and RabbitMQ; SUITE=NAME,... selects suites, CHAOS=1 adds failovers (needs network access and root)
-	$(GO) test -count=1 -timeout 180m -tags conformance -run TestConformance -v ./testing/conformance
-	$(if $(SUITE),,.ci/servers.d/kubernetes && TRIAGEMQ_TEST_SERVERS=all $(GO) test -count=1 -tags conformance -run TestStandbyWithTLS -v ./testing/helm)
+	$(RUN) clients $(if $(SUITE),,helm-sites)
 
 .PHONY: oracle
 oracle: ## compare the responses to about 1,200 operations with RabbitMQ's; ONLY=REGEX selects cases (needs network access and root)
-	SUITE=oracle $(GO) test -count=1 -timeout 15m -tags conformance -run TestConformance -v ./testing/conformance
+	SUITE=oracle $(RUN) clients
 
 .PHONY: nextlevel
 nextlevel: ## test the state machine, broker and management API with one extra feature level; FULL=1 runs every seed
-	$(TEST) -tags nextlevel $(if $(FULL),,-short) -timeout 9m $(NEXTLEVEL)
-
-# The generators write source files, so nothing else may run beside them. The second list runs in
-# the background (see .ci/check). The documentation tests need `build`, which would otherwise compile
-# beside the browser tests.
-.PHONY: check
-check: ## run everything that CI runs after make test (about 40 minutes)
-	@.ci/stage generated $(MAKE) generated
-	@.ci/check 'test-system build test-extra race test-modules nextlevel fuzz-short chaos-short' \
-		'package precompile lint macos manifests'
-
-# Fills the build cache for the later stages of `make check`, while the earlier ones mostly wait.
-.PHONY: precompile
-precompile:
-	$(GO) list -deps -test -export -f '{{""}}' -race $(RACE) >/dev/null
-	$(GO) list -deps -test -export -f '{{""}}' -tags nextlevel $(NEXTLEVEL) >/dev/null
-	.ci/fuzz 0
+	$(RUN) nextlevel$(if $(FULL),-full)
 
 .PHONY: format
 format:
@@ -203,14 +157,12 @@ format:
 	if [[ -n "$$unformatted" ]]; then printf 'not gofmt-ed:\n%s\n' "$$unformatted"; exit 1; fi
 
 .PHONY: lint
-lint: format ## run gofmt, go vet, staticcheck and the rules in testing/lint
-	$(GO) vet ./...
-	$(GO) vet -tags conformance ./testing/conformance ./testing/helm
-	$(GO) vet -tags ha,root,chaos ./testing/...
-	$(GO) vet -tags nextlevel $(NEXTLEVEL) ./fsm/feature
-	$(TOOL) staticcheck ./...
-	@for m in $(MODULES); do echo "staticcheck $$m"; (cd "$$m"; $(TOOL) staticcheck ./...); done
-	$(TEST) -count=1 ./testing/lint
+lint: ## run the linters for Go, shell scripts, workflows and new JavaScript, and check the generated files
+	$(RUN) lint
+
+.PHONY: vulncheck
+vulncheck: ## check the dependencies for known vulnerabilities (needs network access)
+	.ci/vulncheck
 
 # The binary is not used, and it compiles much faster without optimization.
 .PHONY: macos
@@ -219,28 +171,19 @@ macos: ## check that the server compiles for macOS
 
 .PHONY: manifests
 manifests: ## build the Kubernetes manifests with Kustomize and validate them against the API types
-	cd testing/manifests && $(TEST) -count=1 ./... # the test cache does not track files in other modules
+	$(RUN) -package testing/manifests modules
 
 .PHONY: generated
 generated: ## regenerate the generated Go files and fail if any were out of date
 	.ci/generated
 
-# Property tests try a fifth of their usual cases, because `make test` has tried them all. The tests
-# of package cluster mostly wait for elections, so several run at once. They have deadlines, so no
-# other package runs beside them. By default, the race detector sleeps for a second at every exit.
-# The test cache does not notice RAPID_CHECKS, so a full run must not use it.
 .PHONY: race
-race: export GORACE ?= atexit_sleep_ms=0
-race: export RAPID_CHECKS ?= $(if $(FULL),100,20)
-race: TEST += $(if $(FULL),-count=1)
 race: ## test the in-process packages with the race detector; FULL=1 runs every case of the property tests
-	$(TEST) -race -run '^TestConcurrent' $(SEQUENTIAL)
-	$(TEST) -race -timeout 20m -parallel 1 $(call except,$(RACE),$(SEQUENTIAL) ./cluster)
-	$(TEST) -race -timeout 9m -parallel 4 ./cluster
+	$(RUN) race$(if $(FULL),-full)
 
 .PHONY: smoke
 smoke: ## run the smoke test against three server processes
-	$(GO) test -count=1 -timeout 9m -run Smoke -v ./testing/system
+	$(RUN) -v -flags -count=1 smoke
 
 .PHONY: fuzz
 fuzz: ## fuzz each decoder for FUZZ_SECONDS seconds (default 60)
@@ -254,13 +197,9 @@ fuzz-short: ## fuzz each decoder for two seconds
 chaos: build ## inject random faults under load for five minutes and check the results; pass flags with CHAOS="--network --disks strict"
 	bin/triagemq-chaos run $(CHAOS)
 
-# The first run shows that the checkers accept a correct broker. test-long also repeats the run of
-# each mutant without its bug.
 .PHONY: chaos-short
-chaos-short: build ## run a one-minute chaos test and a promotion, and check that four deliberate bugs are caught
-	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --duration 45s --dir "$$dir"
-	@dir="$$(mktemp -d)"; trap 'rm -rf "$$dir"' EXIT; bin/triagemq-chaos run --standby 3 --disaster kill --duration 1s --dir "$$dir"
-	bin/triagemq-chaos mutants --short --control=false --parallel 2
+chaos-short: ## run a one-minute chaos test and a promotion
+	$(RUN) chaos-short
 
 .PHONY: chaos-memory
 chaos-memory: build ## test replay, move, delete and undo under faults; as root, with a 704 MiB backlog on nodes limited to 512 MiB
@@ -270,8 +209,8 @@ chaos-memory: build ## test replay, move, delete and undo under faults; as root,
 .PHONY: chaos-sites
 chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about ten minutes; needs root and iptables)
 	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s $(if $(SEED),--seed $(SEED))
+	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s $(if $(SEED),--seed $(SEED))
 
 .PHONY: chaos-mutants
 chaos-mutants: build ## check that every deliberate bug is caught (about an hour; some need root)
@@ -284,8 +223,8 @@ soak: build ## run chaos tests with network, disk, clock and memory faults for H
 
 .PHONY: golden
 golden: ## regenerate the golden files of the tests; review the diff before you commit it
-	@packages="$$(git grep --untracked -l 'flag.Bool("update"' -- '*_test.go' | xargs -r -n1 dirname | sort -u | sed 's|^|./|')"; \
-	for p in $$packages; do $(GO) test -count=1 "$$p" -update; done
+	@source .ci/env; packages="$$(git grep --untracked -l 'flag.Bool("update"' -- '*_test.go' | xargs -r -n1 dirname | sort -u | sed 's|^|./|')"; \
+	for p in $$packages; do RAPID_SEED=1 $(GO) test -count=1 "$$p" -update; done
 
 .PHONY: generate
 generate: ## regenerate the generated Go files
@@ -326,7 +265,7 @@ bench-standby: build ## measure what a standby site costs the active one, its la
 
 .PHONY: bench
 bench: build ## run the microbenchmarks and the three-node benchmarks of docs/benchmarks.md
-	$(GO) test -run '^$$' -bench . -benchmem $(RACE)
+	$(GO) test -run '^$$' -bench . -benchmem ./fsm/... ./broker/... ./cluster/... ./transport/... ./client/...
 	bin/triagemq-bench cost --duration 5s
 	bin/triagemq-bench lone
 	bin/triagemq-bench beside

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// runInSandbox builds the programs while the network is still available, and then re-executes the
+// runInSandbox installs the server while the network is still available, and then re-executes the
 // test binary in new namespaces.
 func runInSandbox() (code int, err error) {
 	sandbox, err := os.MkdirTemp("", "manual-")
@@ -44,16 +44,11 @@ func runInSandbox() (code int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(sandbox)
-	bin := filepath.Join(sandbox, "bin") + "/"
-	build := exec.Command("go", "build", "-trimpath", "-pgo=cmd/triagemq/busy.pgo", "-o", bin, "./cmd/...")
-	build.Dir, build.Env = repository, append(os.Environ(), "CGO_ENABLED=0") // as make build does
-	if out, err := build.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("go build: %w\n%s", err, out)
+	if err := installServer(filepath.Join(sandbox, "bin", "triagemq")); err != nil {
+		return 0, err
 	}
 	child := exec.Command("/proc/self/exe", os.Args[1:]...)
 	child.Stdout, child.Stderr, child.Env = os.Stdout, os.Stderr, append(os.Environ(), sandboxVariable+"="+sandbox)
-	// The README's "make run" reuses that build. Its own flags would compile everything again.
-	child.Env = append(child.Env, "QUICK_BUILD=$(BUILD)")
 	// The PID namespace kills any leftover processes when the child exits.
 	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {
@@ -70,6 +65,19 @@ func runInSandbox() (code int, err error) {
 		return exit.ExitCode(), nil
 	}
 	return 0, err
+}
+
+// installServer copies the server that TRIAGEMQ_TEST_BINARY names to path, or else builds it there.
+func installServer(path string) error {
+	install := exec.Command("go", "build", "-trimpath", "-o", path, "./cmd/triagemq")
+	if prebuilt := os.Getenv("TRIAGEMQ_TEST_BINARY"); prebuilt != "" {
+		install = exec.Command("install", "-D", prebuilt, path)
+	}
+	install.Dir, install.Env = repository, append(os.Environ(), "CGO_ENABLED=0") // as make build does
+	if out, err := install.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", install, err, out)
+	}
+	return nil
 }
 
 // setUpSandbox prepares the mounts and the network of the new namespaces. All host names that the

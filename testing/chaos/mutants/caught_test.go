@@ -14,7 +14,7 @@ import (
 
 // TestMutantsAreCaught checks that each mutant, a build of the broker with a deliberate bug, is
 // caught, and that its control, the same build without the bug, passes. It takes hours, so use -run
-// 'Caught/NAME' to select mutants. With -short, it runs those of make check.
+// 'Caught/NAME' to select mutants. With -short, it runs those of make test-long.
 func TestMutantsAreCaught(t *testing.T) {
 	for _, m := range mutants.All() {
 		t.Run(m.Name, func(t *testing.T) {

@@ -37,7 +37,7 @@ type Trial struct {
 	Checkers  []string      // one of these must find an anomaly
 	Anomaly   string        // the kind that it must find; empty for any
 	Needs     Needs
-	Short     bool // part of make check
+	Short     bool // part of make test-long
 
 	Standbys int    // number of nodes in a standby site; may be 0
 	Disaster string // replaces Faults; see nemesis.Disaster

@@ -87,12 +87,12 @@ func TestCatalog(t *testing.T) {
 		if m.Trial.Short {
 			short++
 			if m.Trial.Needs != Loopback {
-				t.Errorf("make check cannot run mutant %s, which needs %s", m.Name, m.Trial.Needs)
+				t.Errorf("make test-long cannot run mutant %s, which needs %s", m.Name, m.Trial.Needs)
 			}
 		}
 	}
 	if short != 4 {
-		t.Errorf("make check runs %d mutants, want 4", short)
+		t.Errorf("make test-long runs %d mutants, want 4", short)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestArchitectureNamesExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree, err := Load(repository)
+	tree, err := loadRepository()
 	if err != nil {
 		t.Fatal(err)
 	}

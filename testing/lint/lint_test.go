@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -44,9 +45,12 @@ var textRules = map[string]func(root string, names []string) ([]Finding, error){
 
 const repository = "../.."
 
+// loadRepository parses the repository once for all tests.
+var loadRepository = sync.OnceValues(func() (*Tree, error) { return Load(repository) })
+
 // TestRepository runs all rules over the repository.
 func TestRepository(t *testing.T) {
-	tree, err := Load(repository)
+	tree, err := loadRepository()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func TestWarningsAreDocumented(t *testing.T) {
 		documented[m[1]+" "+m[2]] = true
 	}
 
-	tree, err := Load(repository)
+	tree, err := loadRepository()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ const (
 
 	// The tests of these packages need a server process or other programs, so make test omits them.
 	docsPackages    = "docs/... testing/manual testing/helm testing/monitoring testing/servers testing/backups"
-	toolPackages    = "testing/demo testing/chaos/... cmd/triagemq-chaos cmd/triagemq-bench"
+	toolPackages    = "testing/demo testing/suites/runner testing/chaos/... cmd/triagemq-chaos cmd/triagemq-bench"
 	browserPackages = "testing/browser/..."
 	processPackages = docsPackages + " " + toolPackages + " " + browserPackages + " testing/system testing/modules"
 
@@ -100,7 +100,7 @@ func checkSuites() []Suite {
 			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute,
 		}}},
 		{Name: "modules", NeedsServer: true, Tests: moduleTests()},
-		{Name: "chaos-short", NeedsServer: true, Commands: []string{
+		{Name: "chaos-short", NeedsServer: true, FreshSeed: true, Commands: []string{
 			shortChaos("--duration 45s"),
 			shortChaos("--standby 3 --disaster kill --duration 1s"),
 		}},
@@ -114,7 +114,7 @@ func checkSuites() []Suite {
 		{Name: "browser", NeedsServer: true, Tests: []GoTest{{
 			Packages: browserPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=1", "-parallel=2"},
 		}}},
-		{Name: "system", NeedsServer: true, Tests: []GoTest{{
+		{Name: "system", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Timeout: 20 * time.Minute, Flags: []string{"-parallel=3"},
 		}}},
 		// Property tests try a fifth of their usual cases, because make test has tried them all.
@@ -132,7 +132,7 @@ func moduleTests() []GoTest {
 
 // shortChaos returns the command of a chaos run whose directory is kept only if it fails.
 func shortChaos(flags string) string {
-	return `dir=$(mktemp -d); bin/test/triagemq-chaos run ` + flags + ` --dir "$dir"; rm -rf "$dir"`
+	return `dir=$(mktemp -d); bin/test/triagemq-chaos run ` + flags + ` --seed "$SEED" --dir "$dir"; rm -rf "$dir"`
 }
 
 func raceTests(env ...string) []GoTest {

@@ -65,7 +65,7 @@ func runCommand(r *runner, flags *flag.FlagSet, args []string) error {
 	var o options
 	flags.StringVar(&o.dir, "package", "", "run only the tests of the package in this `directory`")
 	flags.StringVar(&o.test, "test", "", "run only the test or subtest with this `name`")
-	flags.Uint64Var(&o.seed, "seed", 0, "the `seed` of randomized tests (default: fixed in CI's suites, and new in the others)")
+	flags.Uint64Var(&o.seed, "seed", 0, "the `seed` of randomized tests (default: a fixed or a new one, depending on the suite)")
 	flags.BoolVar(&o.verbose, "v", false, "print the output of all tests")
 	testFlags := flags.String("flags", "", "further `flags` for go test, separated by spaces")
 	journal := flags.String("journal", "", "append the results to this `file` instead of summarizing them")

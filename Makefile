@@ -10,6 +10,9 @@ PROFILE := cmd/triagemq/busy.pgo
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PROFILE)
 # RUN runs suites or groups of suites, which testing/suites defines. SKIP=NAME,... leaves some out.
 RUN := .ci/suites run$(if $(SKIP), -skip '$(SKIP)')$(if $(JOURNAL), -journal '$(JOURNAL)')
+# Chaos runs with the same SEED would otherwise get the same directory.
+seeded = --seed $(1) --dir "$$(mktemp -d chaos-$(1)-XXXX)"
+CHAOS_RUN = bin/triagemq-chaos run$(if $(SEED), $(call seeded,$(SEED)))
 FUZZ_SECONDS ?= 60
 HOURS ?= 1
 ZONE_DIR ?= /usr/share/zoneinfo
@@ -97,7 +100,7 @@ check: ## run everything that CI runs apart from make test, and report all failu
 
 .PHONY: nightly
 nightly: ## run or resume every suite that CI does not run (many hours; needs root); ONLY=NAME,... and SKIP=NAME,... select suites, AGAIN=1 repeats those that passed
-	.ci/suites nightly $(if $(AGAIN),-again) -skip '$(SKIP)' '$(ONLY)'
+	.ci/suites nightly $(if $(AGAIN),-again='$(AGAIN)') -skip '$(SKIP)' '$(ONLY)'
 
 .PHONY: nightly-status
 nightly-status: ## show the commit at which each nightly suite passed
@@ -195,7 +198,7 @@ fuzz-short: ## fuzz each decoder for two seconds
 
 .PHONY: chaos
 chaos: build ## inject random faults under load for five minutes and check the results; pass flags with CHAOS="--network --disks strict"
-	bin/triagemq-chaos run $(CHAOS)
+	$(CHAOS_RUN) $(CHAOS)
 
 .PHONY: chaos-short
 chaos-short: ## run a one-minute chaos test and a promotion
@@ -204,13 +207,13 @@ chaos-short: ## run a one-minute chaos test and a promotion
 .PHONY: chaos-memory
 chaos-memory: build ## test replay, move, delete and undo under faults; as root, with a 704 MiB backlog on nodes limited to 512 MiB
 	@limit=512; if ((EUID != 0)); then limit=0; echo 'Not root: running without a memory limit, and with 32 MiB of large messages.'; fi; \
-	bin/triagemq-chaos run --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
+	$(CHAOS_RUN) --workloads triage,bulk --memory-limit $$limit --duration 3m $(CHAOS)
 
 .PHONY: chaos-sites
 chaos-sites: build ## test two sites with a delayed link: network, disk and clock faults, planned switches and two promotions (about ten minutes; needs root and iptables)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s $(if $(SEED),--seed $(SEED))
-	bin/triagemq-chaos run --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s $(if $(SEED),--seed $(SEED))
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --clocks $(CHAOS)
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster cut --duration 10s
+	$(CHAOS_RUN) --standby 3 --site-delay 40ms --disks strict --disaster kill --duration 10s
 
 .PHONY: chaos-mutants
 chaos-mutants: build ## check that every deliberate bug is caught (about an hour; some need root)
@@ -219,7 +222,7 @@ chaos-mutants: build ## check that every deliberate bug is caught (about an hour
 .PHONY: soak
 soak: build ## run chaos tests with network, disk, clock and memory faults for HOURS hours (default 1), continuing after failures (needs root)
 	@trap exit INT; found=0; for ((left = $(HOURS) * 60; left > 0; left -= 40)); do \
-		bin/triagemq-chaos run --duration "$$((left < 40 ? left : 40))m" --network --disks strict --clocks --memory $(CHAOS) || found=$$?; done; exit $$found
+		bin/triagemq-chaos run $(if $(SEED),$(call seeded,$$(($(SEED) + left)))) --duration "$$((left < 40 ? left : 40))m" --network --disks strict --clocks --memory $(CHAOS) || found=$$?; done; exit $$found
 
 .PHONY: golden
 golden: ## regenerate the golden files of the tests; review the diff before you commit it

@@ -31,7 +31,8 @@ type GoTest struct {
 	// Cached lets go test reuse the result of a package whose inputs have not changed.
 	Cached bool
 	// Resume marks a long call with a single package, whose output is printed as it arrives. None
-	// of its top-level tests may skip.
+	// of its top-level tests may skip. A check in TestMain, such as goleak, would not see the
+	// tests of an earlier run.
 	Resume Depth
 }
 

@@ -45,7 +45,7 @@ func Nightly() []Suite {
 				Flags: []string{"-exec=unshare --net"},
 			}},
 		}),
-		inGroup("soak", Suite{Name: "soak", NeedsRoot: true, Commands: []string{releaseMake + "soak"}}),
+		inGroup("soak", Suite{Name: "soak", NeedsRoot: true, FreshSeed: true, Commands: []string{releaseMake + "soak"}}),
 	)
 }
 
@@ -82,12 +82,11 @@ func seedSuites() []Suite {
 }
 
 func rootSuites() []Suite {
-	var toolTests []GoTest
-	for _, dir := range []string{"testing/harness", "testing/backups", "testing/chaos/disk", "testing/chaos/nemesis"} {
-		toolTests = append(toolTests, GoTest{Packages: dir, Tag: "root", Run: "Root", Timeout: 30 * time.Minute, Resume: ByTest})
-	}
 	return []Suite{
-		{Name: "root-tools", NeedsRoot: true, NeedsServer: true, Tests: toolTests},
+		{Name: "root-tools", NeedsRoot: true, NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
+			Packages: "testing/harness testing/backups testing/chaos/...", Tag: "root", Run: "Root",
+			Timeout: 30 * time.Minute, Flags: []string{"-p=1"}, Env: []string{"TRIAGEMQ_TEST_POWER_SEED=$SEED"},
+		}}},
 		{Name: "root-system", NeedsRoot: true, NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Tag: "root", Run: "Partition|Root|Network|^TestKafkaPortOfASmallNode$",
 			Timeout: 90 * time.Minute, Resume: ByTest,
@@ -97,8 +96,7 @@ func rootSuites() []Suite {
 
 func chaosSuites() []Suite {
 	suite := func(name, target string) Suite {
-		command := releaseMake + target + ` CHAOS="--seed $SEED"`
-		return Suite{Name: name, NeedsRoot: true, FreshSeed: true, Commands: []string{command}}
+		return Suite{Name: name, NeedsRoot: true, FreshSeed: true, Commands: []string{releaseMake + target}}
 	}
 	return []Suite{suite("chaos-default", "chaos"), suite("chaos-memory", "chaos-memory"), suite("chaos-sites", "chaos-sites")}
 }

@@ -19,6 +19,7 @@ type Suite struct {
 	Name  string
 	Group string // a name that selects several suites
 
+	// NeedsRoot makes the suite fail without root, and also if a top-level test skips.
 	NeedsRoot bool
 	// NeedsServer builds the programs in cmd into bin/test, and passes the server to the tests.
 	// Otherwise, each package that starts a cluster would link its own.

@@ -61,6 +61,7 @@ type checkout struct {
 
 func newCheckout(t *testing.T) *checkout {
 	t.Setenv(resultsVariable, t.TempDir())
+	t.Setenv("TRIAGEMQ_TEST_SERVERS", "")
 	c := &checkout{t: t}
 	c.runner = newRunner(t.TempDir(), &c.output)
 	c.write("go.mod", "module "+mainModule+"\n")

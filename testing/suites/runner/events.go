@@ -34,8 +34,11 @@ type outcome struct {
 	Elapsed   time.Duration
 	Reason    string `json:",omitempty"` // why the test was skipped
 
-	hasFailedChild bool
+	children
 }
+
+// children summarizes the outcomes of the tests within a test or a package.
+type children struct{ hasPassedChild, hasFailedChild bool }
 
 func (o outcome) String() string { return strings.TrimSpace(o.Dir + " " + o.Test) }
 
@@ -59,9 +62,9 @@ type eventWriter struct {
 }
 
 type runningTest struct {
-	output         []string
-	isPaused       bool // in t.Parallel
-	hasFailedChild bool
+	output   []string
+	isPaused bool // in t.Parallel
+	children
 }
 
 func newEventWriter(out io.Writer, verbose bool, report func(outcome)) *eventWriter {
@@ -133,20 +136,21 @@ func (w *eventWriter) failUnfinished(pkg string) {
 func (w *eventWriter) finish(e event, test *runningTest) {
 	o := outcome{
 		Dir: path.Join(".", strings.TrimPrefix(e.Package, mainModule)), Test: e.Test, Action: e.Action,
-		Elapsed: time.Duration(e.Elapsed * float64(time.Second)), hasFailedChild: test.hasFailedChild,
+		Elapsed: time.Duration(e.Elapsed * float64(time.Second)), children: test.children,
 	}
 	tests := w.running[e.Package]
 	delete(tests, e.Test)
+	for name, parent := range tests {
+		if name == "" || strings.HasPrefix(e.Test, name+"/") {
+			parent.hasPassedChild = parent.hasPassedChild || e.Action == passed
+			parent.hasFailedChild = parent.hasFailedChild || e.Action == failed
+		}
+	}
 	lines := len(test.output)
 	var shown []string
 	switch {
 	case e.Action == failed:
 		shown = test.output
-		for name, parent := range tests {
-			if name == "" || strings.HasPrefix(e.Test, name+"/") {
-				parent.hasFailedChild = true
-			}
-		}
 	case e.Test == "":
 		shown = test.output[max(lines-1, 0):] // the line that begins with "ok"
 	case e.Action == skipped && lines >= 2:

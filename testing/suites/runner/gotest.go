@@ -71,13 +71,6 @@ func (s *suiteRun) packagesOf(call suites.GoTest) ([]string, error) {
 
 // testArguments returns the arguments of the go command. The tests in done are left out.
 func (s *suiteRun) testArguments(call suites.GoTest, packages, done []string) []string {
-	// The suite vet checks each package once. Here it would run for every set of build flags.
-	args := []string{"test", "-json", "-vet=off", "-timeout=" + call.Timeout.String()}
-	addIf := func(condition bool, arg string) {
-		if condition {
-			args = append(args, arg)
-		}
-	}
 	var skip []string
 	for _, name := range done {
 		skip = append(skip, exactPattern(name))
@@ -85,13 +78,18 @@ func (s *suiteRun) testArguments(call suites.GoTest, packages, done []string) []
 	if call.Skip != "" {
 		skip = append(skip, call.Skip)
 	}
-	run := s.runPattern(call)
-	addIf(call.Tag != "", "-tags="+call.Tag)
-	addIf(call.Race, "-race")
-	addIf(call.Short, "-short")
-	addIf(run != "", "-run="+run)
-	addIf(len(skip) > 0, "-skip="+strings.Join(skip, "|"))
-	addIf(!call.Cached || s.isPartial() || s.seed != 0, "-count=1")
+	// The suite vet checks each package once. Here it would run for every set of build flags.
+	// Even empty selections are passed, so that GOFLAGS cannot shorten a suite.
+	args := []string{
+		"test", "-json", "-vet=off", "-timeout=" + call.Timeout.String(), "-tags=" + call.Tag,
+		"-run=" + s.runPattern(call), "-skip=" + strings.Join(skip, "|"), fmt.Sprint("-short=", call.Short),
+	}
+	if call.Race {
+		args = append(args, "-race")
+	}
+	if !call.Cached || s.isPartial() || s.seed != 0 {
+		args = append(args, "-count=1")
+	}
 	// A flag that a test defines must follow the packages.
 	return slices.Concat(args, packages, s.expand(call.Flags), s.flags)
 }
@@ -123,6 +121,9 @@ func (s *suiteRun) expand(words []string) []string {
 
 // addOutcome adds the outcome of a test, a subtest or a package to the result and the progress.
 func (s *suiteRun) addOutcome(call suites.GoTest, o outcome) {
+	if o.Action == skipped {
+		s.result.Skipped = append(s.result.Skipped, fmt.Sprintf("%s (%s)", o, o.Reason))
+	}
 	// Subtests often depend on earlier ones, so they count alone only if they can be resumed.
 	unitDepth := max(int(call.Resume), 1)
 	if o.depth() > unitDepth {
@@ -132,6 +133,9 @@ func (s *suiteRun) addOutcome(call suites.GoTest, o outcome) {
 	if isUnit {
 		s.result.Tests = append(s.result.Tests, o)
 	}
+	mustRun := call.Resume != 0 || s.suite.NeedsRoot
+	isResumed := len(s.progress.passedTests(call.Packages)) > 0
+	needsSubtest := call.Subtests != "" || call.Resume == suites.BySubtest && !isResumed
 	var err error
 	switch {
 	case o.Action == failed && isUnit:
@@ -140,8 +144,10 @@ func (s *suiteRun) addOutcome(call suites.GoTest, o outcome) {
 		// Any of the passed tests may have caused this, for example by leaking a goroutine.
 		s.fail(o.String(), o.Dir, o.Test)
 		err = s.progress.forgetTests(call.Packages)
-	case o.Action == skipped && o.depth() == 1 && call.Resume != 0:
+	case o.Action == skipped && o.depth() == 1 && mustRun:
 		s.fail(fmt.Sprintf("%s was skipped: %s", o, o.Reason), o.Dir, o.Test)
+	case o.Action == passed && o.depth() == 1 && needsSubtest && !o.hasPassedChild:
+		s.fail(o.String()+" ran none of its subtests", o.Dir, o.Test)
 	case o.Action == passed && isUnit && call.Resume != 0:
 		err = s.progress.addTest(call.Packages, o.Test)
 	}

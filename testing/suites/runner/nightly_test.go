@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/suites"
@@ -28,6 +29,7 @@ func TestReleaseNeedsEverySuiteAtThisCommit(t *testing.T) {
 	c.check(c.nightly(all, false))
 	c.wantOutput("two has already passed")
 	c.check(c.status(all))
+	c.wantOutput("(failed runs: 1)")
 
 	c.next("fail")
 	c.wantError(c.nightly(all, true), "failed suites: one")
@@ -75,6 +77,10 @@ func TestNightlyResumesWithinASuite(t *testing.T) {
 	c.wantError(c.nightly(all, false), "failed suites")
 	c.wantOutput(good) // it had passed only at the earlier commit
 
+	c.next("fail")
+	c.wantError(c.nightly(all, true), "failed suites")
+	c.wantOutput(good)
+
 	c.next("")
 	c.check(c.nightly(all, false))
 	c.wantOutput(bad)
@@ -94,7 +100,7 @@ func TestResultOfAChangedCheckoutIsNotRecorded(t *testing.T) {
 		if tests := c.record("sample").passedTests("a"); len(tests) > 0 {
 			t.Errorf("after %s, the record has the tests %v", command, tests)
 		}
-		if state := c.record("two").State; state == statePassed {
+		if state := c.record("two").State; state != "" {
 			t.Errorf("after %s, the state is %s", command, state)
 		}
 	}
@@ -114,4 +120,19 @@ func TestDamagedRecordDoesNotStopOtherSuites(t *testing.T) {
 	c.wantError(c.nightly(all, false), "one.json is damaged")
 	c.wantError(c.status(all), "one.json is damaged")
 	c.check(c.status(all[1:]))
+}
+
+func TestRunThatCannotStartKeepsTheRecord(t *testing.T) {
+	c := newCheckout(t)
+	all := []suites.Suite{{Name: "one", NeedsRoot: true}, {Name: "two"}}
+	c.isRoot = true
+	c.check(c.nightly(all, false))
+
+	c.isRoot = false
+	log, err := openLog(filepath.Join(os.Getenv(resultsVariable), "two.log"), true)
+	c.check(err)
+	defer log.Close()
+	c.wantError(c.nightly(all, true), "failed suites: one, two")
+	c.wantOutput("one: this suite needs root", "two: another process is running this suite")
+	c.check(c.status(all))
 }

@@ -27,6 +27,8 @@ type record struct {
 	Seed         uint64              `json:"seed,omitempty"`
 	PassedTests  map[string][]string `json:"passed_tests,omitempty"` // by package
 	SkippedTests []string            `json:"skipped_tests,omitempty"`
+	// FailedRuns counts the failures at this commit, so that a later pass cannot hide them.
+	FailedRuns int `json:"failed_runs,omitempty"`
 	// LastPassed is the commit of the latest run that passed.
 	LastPassed string `json:"last_passed,omitempty"`
 
@@ -86,22 +88,30 @@ func (r *record) begin(commit string, needsSeed bool) error {
 	if r.Seed == 0 && needsSeed {
 		r.Seed = freshSeed()
 	}
-	if r.Commit != commit || r.PassedTests == nil {
+	if r.Commit != commit {
+		r.PassedTests, r.FailedRuns = nil, 0
+	}
+	if r.PassedTests == nil {
 		r.PassedTests = map[string][]string{}
 	}
 	r.Commit, r.State = commit, stateUnfinished
+	if err := r.checkCommit(); err != nil {
+		return err
+	}
 	return r.save()
 }
 
 // end records the result of the run.
 func (r *record) end(res result) error {
-	r.State, r.SkippedTests = stateFailed, res.skippedTests()
-	if res.passed() {
-		if err := r.checkCommit(); err != nil {
-			return err
-		}
-		r.State, r.LastPassed, r.PassedTests = statePassed, r.Commit, nil
+	r.State, r.SkippedTests = stateFailed, res.Skipped
+	if !res.passed() {
+		r.FailedRuns++
+		return r.save()
 	}
+	if err := r.checkCommit(); err != nil {
+		return err
+	}
+	r.State, r.LastPassed, r.PassedTests = statePassed, r.Commit, nil
 	return r.save()
 }
 

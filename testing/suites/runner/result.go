@@ -20,6 +20,7 @@ type result struct {
 	Suite            string
 	Elapsed, CPUTime time.Duration
 	Tests            []outcome
+	Skipped          []string // tests and subtests, with their reasons
 	Failures         []failure
 }
 
@@ -44,17 +45,6 @@ func minutes(d time.Duration) string {
 	return fmt.Sprintf("%2d:%02d", seconds/60, seconds%60)
 }
 
-// skippedTests describes each skipped test and its reason.
-func (r result) skippedTests() []string {
-	var lines []string
-	for _, test := range r.Tests {
-		if test.Action == skipped {
-			lines = append(lines, fmt.Sprintf("%s (%s)", test, test.Reason))
-		}
-	}
-	return lines
-}
-
 // summarize prints the report at the end of a run, and returns its verdict. The failures come last,
 // where a reader looks first.
 func summarize(out io.Writer, results []result) error {
@@ -62,7 +52,7 @@ func summarize(out io.Writer, results []result) error {
 	passes := 0
 	for _, r := range results {
 		times = append(times, r.headline())
-		for _, line := range r.skippedTests() {
+		for _, line := range r.Skipped {
 			skips = append(skips, r.Suite+": "+line)
 		}
 		for _, f := range r.Failures {

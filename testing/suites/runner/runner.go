@@ -1,11 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,7 +18,15 @@ import (
 	"github.com/triagemq/triagemq/testing/suites"
 )
 
-const serverVariable = "TRIAGEMQ_TEST_BINARY"
+const (
+	serverVariable = "TRIAGEMQ_TEST_BINARY"
+	// requireServers makes a test fail instead of skipping if a program is missing.
+	requireServers = "TRIAGEMQ_TEST_SERVERS=all"
+
+	exitInterrupted = 130
+)
+
+var errNeedsRoot = errors.New("this suite needs root")
 
 // runner runs suites in one checkout.
 type runner struct {
@@ -78,7 +88,7 @@ func freshSeed() uint64 { return 1 + rand.Uint64N(1<<30) }
 // prepare provides what the suite needs, and reports whether it could.
 func (s *suiteRun) prepare() bool {
 	if s.suite.NeedsRoot && !s.isRoot {
-		s.fail("this suite needs root", s.dir, s.test)
+		s.fail(errNeedsRoot.Error(), s.dir, s.test)
 		return false
 	}
 	if s.seed != 0 {
@@ -131,8 +141,17 @@ func (s *suiteRun) command(out io.Writer, name string, args ...string) *exec.Cmd
 	return cmd
 }
 
+// execute runs a child process. After Ctrl-C, which the child receives too, the program exits as
+// soon as the child has. Until then it reads the child's output, because SIGPIPE would otherwise
+// kill a chaos run that is removing its mounts and namespaces.
 func (s *suiteRun) execute(cmd *exec.Cmd) error {
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
 	err := cmd.Run()
+	signal.Stop(interrupts)
+	if len(interrupts) > 0 {
+		os.Exit(exitInterrupted)
+	}
 	if state := cmd.ProcessState; state != nil {
 		s.result.CPUTime += state.UserTime() + state.SystemTime()
 	}
@@ -142,6 +161,9 @@ func (s *suiteRun) execute(cmd *exec.Cmd) error {
 // fail records a failure, with a command that repeats the package and test in which it happened.
 func (s *suiteRun) fail(what, dir, test string) {
 	words := []string{".ci/suites", "run"}
+	if slices.Contains(s.env, requireServers) {
+		words = slices.Insert(words, 0, requireServers)
+	}
 	if s.seed != 0 {
 		words = append(words, "-seed", fmt.Sprint(s.seed))
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ func TestEveryFailureIsReportedWithItsCommand(t *testing.T) {
 	c := newCheckout(t)
 	c.write("b/b_test.go", "package b\n\nimport \"testing\"\n\nfunc TestB(t *testing.T) { misspelled() }\n")
 	c.next("fail skip")
+	c.env = append(c.env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -skip=Second") // must have no effect
 	s := sampleSuite(suites.GoTest{Packages: "..."})
 	s.Commands = []string{"exit 4", "echo seed=$RAPID_SEED"}
 	journal := filepath.Join(t.TempDir(), "journal")
@@ -53,11 +55,13 @@ func TestSuiteThatProvesNothingFails(t *testing.T) {
 		"no test is selected in a": sampleSuite(suites.GoTest{Packages: "a", Run: "Third"}),
 		"go test: exit status 2":   sampleSuite(suites.GoTest{Packages: "a", Flags: []string{"-p=x"}}),
 
-		`no test matches "(Second)/(ugly)" in a`:              sampleSuite(suites.GoTest{Packages: "a", Run: "Second", Subtests: "ugly"}),
+		"a TestPaused ran none of its subtests":               sampleSuite(suites.GoTest{Packages: "a", Run: "Paused|Second", Subtests: "good"}),
 		"a TestFirst was skipped: a_test.go:23: needs a disk": sampleSuite(suites.GoTest{Packages: "a", Resume: suites.ByTest}),
 	} {
 		c.wantFailures(c.run(s, options{}), want)
 	}
+	c.wantFailures(c.run(sampleSuite(suites.GoTest{Packages: "a"}), options{test: "TestSecond/ugly"}),
+		`no test matches "^TestSecond$/^ugly$" in a`)
 	for _, misspelled := range []options{{test: "TestThird"}, {dir: "b"}} {
 		c.wantFailures(c.run(sampleSuite(suites.GoTest{Packages: "a"}), misspelled), "the suite has no such test")
 	}

@@ -52,6 +52,7 @@ func TestValidateTransport(t *testing.T) {
 type failingStore struct {
 	raft.LogStore
 	failing atomic.Bool
+	failed  atomic.Bool // set when a write fails
 }
 
 var errFull = errors.New("no space left on device")
@@ -59,6 +60,7 @@ var errFull = errors.New("no space left on device")
 func (s *failingStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 func (s *failingStore) StoreLogs(logs []*raft.Log) error {
 	if s.failing.Load() {
+		s.failed.Store(true)
 		return errFull
 	}
 	return s.LogStore.StoreLogs(logs)
@@ -79,7 +81,9 @@ func TestPipelineDeadlock(t *testing.T) {
 			}
 			disk := victim.logs.(*failingStore)
 			stopLoad := startLoad(leader)
+			disk.failed.Store(false)
 			disk.failing.Store(true)
+			within(timeout, disk.failed.Load) // No write arrives if the follower is already stuck.
 			within(20*time.Millisecond, func() bool { return false })
 			disk.failing.Store(false)
 			stopLoad()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/triagemq/triagemq/cluster/logstore"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // fillFixture simulates the leader of term 3 and its log.
@@ -132,62 +133,60 @@ func (c *lossyTransport) AppendEntries(id raft.ServerID, target raft.ServerAddre
 // large requests. It also checks that raft continues after the added entries, and does not send
 // them again.
 func TestCatchUpInFewRequests(t *testing.T) {
-	const missed = 4 * maxFillEntries
-	nodes := newTestCluster(t)
-	started, links := map[raft.ServerID]*atomic.Pointer[raft.Raft]{}, map[raft.ServerID]*lossyTransport{}
-	for _, n := range nodes {
-		r := &atomic.Pointer[raft.Raft]{}
-		started[n.id], links[n.id] = r, &lossyTransport{Inner: n.trans.(*raft.InmemTransport), to: "z"}
-		n.trans = NewTransport(links[n.id], Hooks{
-			Leads: func(term uint64) (uint64, bool) {
-				r := r.Load()
-				if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
-					return 0, false
-				}
-				return r.LastIndex(), true
-			},
-			// Without this hook, heartbeats wait behind large requests and the leader steps down.
-			Follows: func(leader raft.ServerID, term uint64) (uint64, bool) {
-				r := r.Load()
-				if r == nil {
-					return 0, false
-				}
-				_, now := r.LeaderWithID()
-				return r.LastIndex(), now == leader && r.CurrentTerm() == term
-			},
-			Log: n.logs.GetLog,
-		})
-	}
-	// Use long timeouts, so that a busy machine does not cause an election.
-	for _, n := range nodes {
-		n.config.HeartbeatTimeout, n.config.ElectionTimeout, n.config.LeaderLeaseTimeout = time.Second, time.Second, time.Second
-	}
-	straggler := nodes[2]
-	// The straggler must never become the leader.
-	straggler.config.HeartbeatTimeout, straggler.config.ElectionTimeout = time.Hour, time.Hour
-	nodes.start(t)
-	for _, n := range nodes {
-		started[n.id].Store(n.raft)
-	}
-	leader := nodes.awaitLeader(t, nil)
-	link := links[leader.id]
-	await(t, "the straggler to have the initial entries", func() bool { return straggler.raft.LastIndex() == leader.raft.LastIndex() })
-	link.dropping.Store(true)
-	var last raft.ApplyFuture
-	for range missed {
-		last = leader.raft.Apply([]byte("e"), 0)
-	}
-	noError(t, last.Error())
-	link.dropping.Store(false)
-	await(t, "the straggler to catch up", func() bool { return straggler.raft.LastIndex() == leader.raft.LastIndex() })
+	faketime.Test(t, func(t *testing.T) {
+		const missed = 4 * maxFillEntries
+		nodes := newTestCluster(t)
+		started, links := map[raft.ServerID]*atomic.Pointer[raft.Raft]{}, map[raft.ServerID]*lossyTransport{}
+		for _, n := range nodes {
+			r := &atomic.Pointer[raft.Raft]{}
+			started[n.id], links[n.id] = r, &lossyTransport{Inner: n.trans.(*raft.InmemTransport), to: "z"}
+			n.trans = NewTransport(links[n.id], Hooks{
+				Leads: func(term uint64) (uint64, bool) {
+					r := r.Load()
+					if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
+						return 0, false
+					}
+					return r.LastIndex(), true
+				},
+				// Without this hook, heartbeats wait behind large requests and the leader steps down.
+				Follows: func(leader raft.ServerID, term uint64) (uint64, bool) {
+					r := r.Load()
+					if r == nil {
+						return 0, false
+					}
+					_, now := r.LeaderWithID()
+					return r.LastIndex(), now == leader && r.CurrentTerm() == term
+				},
+				Log: n.logs.GetLog,
+			})
+		}
+		straggler := nodes[2]
+		// The straggler must never become the leader.
+		straggler.config.HeartbeatTimeout, straggler.config.ElectionTimeout = time.Hour, time.Hour
+		nodes.start(t)
+		for _, n := range nodes {
+			started[n.id].Store(n.raft)
+		}
+		leader := nodes.awaitLeader(t, nil)
+		link := links[leader.id]
+		await(t, "the straggler to have the initial entries", func() bool { return straggler.raft.LastIndex() == leader.raft.LastIndex() })
+		link.dropping.Store(true)
+		var last raft.ApplyFuture
+		for range missed {
+			last = leader.raft.Apply([]byte("e"), 0)
+		}
+		noError(t, last.Error())
+		link.dropping.Store(false)
+		await(t, "the straggler to catch up", func() bool { return straggler.raft.LastIndex() == leader.raft.LastIndex() })
 
-	link.mu.Lock()
-	defer link.mu.Unlock()
-	sent := 0
-	for _, n := range link.sizes {
-		sent += n
-	}
-	if len(link.sizes) > 40 || sent > missed+100 {
-		t.Errorf("sent %d entries in %d requests, want about %d entries in at most 40 requests", sent, len(link.sizes), missed)
-	}
+		link.mu.Lock()
+		defer link.mu.Unlock()
+		sent := 0
+		for _, n := range link.sizes {
+			sent += n
+		}
+		if len(link.sizes) > 40 || sent > missed+100 {
+			t.Errorf("sent %d entries in %d requests, want about %d entries in at most 40 requests", sent, len(link.sizes), missed)
+		}
+	})
 }

@@ -6,9 +6,9 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/triagemq/triagemq/cluster/membership"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 // TestGrow grows a cluster from one node to three while it accepts proposals, and then shrinks it
@@ -98,36 +98,34 @@ func TestAddressChange(t *testing.T) {
 // TestStaleAutopilotStepIsSkipped removes a server after the autopilot has chosen a step for it.
 // The step must not add the server again.
 func TestStaleAutopilotStepIsSkipped(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil).start()
-	leader, gone := c.leader(), c.follower()
-	id, address := gone.group.Self(), gone.group.PeerAddr()
-	ls := leader.group.readyLeader()
-	if ls == nil {
-		t.Skip("the node lost its leadership")
-	}
-	p := membership.New(ls.autopilotConfig())
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	gone.stop()
-	if err := ls.removeServer(ctx, id, removeOptions{force: true}); err != nil {
-		t.Fatal(err)
-	}
-	for _, step := range []membership.Step{
-		{Do: membership.DoPromote, Server: id, Address: address, Voter: true},
-		{Do: membership.DoMove, Server: id, Address: freeAddr(t), Voter: true},
-		{Do: membership.DoMove, Server: id, Address: freeAddr(t)},
-		{Do: membership.DoPromote, Server: "n9-gone", Address: address, Voter: true},
-	} {
-		if err := p.Take(ctx, step); err != nil {
-			t.Errorf("Take(%+v) = %v, want nil", step, err)
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, nil).start()
+		leader, gone := c.leader(), c.follower()
+		id, address := gone.group.Self(), gone.group.PeerAddr()
+		ls := leader.group.readyLeader()
+		p := membership.New(ls.autopilotConfig())
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+		defer cancel()
+		gone.stop()
+		if err := ls.removeServer(ctx, id, removeOptions{force: true}); err != nil {
+			t.Fatal(err)
 		}
-		for _, s := range ls.servers() {
-			if string(s.ID) == id || string(s.ID) == "n9-gone" {
-				t.Fatalf("Take(%+v) added server %v, want it to stay out of the configuration", step, s)
+		for _, step := range []membership.Step{
+			{Do: membership.DoPromote, Server: id, Address: address, Voter: true},
+			{Do: membership.DoMove, Server: id, Address: freeAddr(t), Voter: true},
+			{Do: membership.DoMove, Server: id, Address: freeAddr(t)},
+			{Do: membership.DoPromote, Server: "n9-gone", Address: address, Voter: true},
+		} {
+			if err := p.Take(ctx, step); err != nil {
+				t.Errorf("Take(%+v) = %v, want nil", step, err)
+			}
+			for _, s := range ls.servers() {
+				if string(s.ID) == id || string(s.ID) == "n9-gone" {
+					t.Fatalf("Take(%+v) added server %v, want it to stay out of the configuration", step, s)
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestOneChangeAtATime checks that a new leaderState waits for a configuration change that the
@@ -155,31 +153,32 @@ func TestOneChangeAtATime(t *testing.T) {
 // TestDeposedLeaderReportsNoRemoval asks a leader that has lost its quorum, but has not stepped
 // down yet, for a server's status.
 func TestDeposedLeaderReportsNoRemoval(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) {
-		fastPromotion(cfg)
-		cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaseTimeout = 4*time.Second, 4*time.Second, 4*time.Second
-	}).start()
-	leader := c.leader()
-	ls := leader.group.readyLeader()
-	var wg sync.WaitGroup
-	for _, x := range c.nodes {
-		if x != leader {
-			wg.Go(x.stop)
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, nil).start()
+		leader := c.leader()
+		ls := leader.group.readyLeader()
+		if s, err := ls.memberStatus("nobody-1", true); s != statusRemoved {
+			t.Fatalf("memberStatus(nobody-1) with a quorum = %q, %v; want removed", s, err)
 		}
-	}
-	wg.Wait()
-	if !ls.isReady() {
-		t.Skip("the leader has already stepped down")
-	}
-	if s, err := ls.memberStatus("nobody-1", true); err == nil || s == statusRemoved {
-		t.Errorf("memberStatus(nobody-1) = %q, %v; want an error and a status other than removed", s, err)
-	}
+		var wg sync.WaitGroup
+		for _, x := range c.nodes {
+			if x != leader {
+				wg.Go(x.stop)
+			}
+		}
+		wg.Wait()
+		if !ls.isReady() {
+			t.Fatal("the leader stepped down before its lease had expired")
+		}
+		if s, err := ls.memberStatus("nobody-1", true); err == nil || s == statusRemoved {
+			t.Errorf("memberStatus(nobody-1) = %q, %v; want an error and a status other than removed", s, err)
+		}
+	})
 }
 
 func TestRequestOnBehalfOfAnotherServerIsRejected(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, fastPromotion).start()
+	c := startWithFixedLeader(t, fastPromotion)
 	x := c.follower()
 	leader := c.leader()
 	_, err := x.group.sendAdmin(context.Background(), leader.group.Self(), adminRequest{Op: opLeave, Server: leader.group.Self()})

@@ -52,7 +52,8 @@ func (s *blockingLog) StoreLogs(logs []*raft.Log) error {
 
 func (s *blockingLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// blockingLogCluster starts three nodes, and returns their log stores by node name.
+// blockingLogCluster starts three nodes, and returns their log stores by node name. It needs
+// simulated time, because a leader responds to a write that stays blocked.
 func blockingLogCluster(t *testing.T) (*testCluster, map[string]*blockingLog) {
 	return blockingLogClusterOf(t, 3, func(*Config) {})
 }
@@ -61,8 +62,9 @@ func blockingLogCluster(t *testing.T) (*testCluster, map[string]*blockingLog) {
 // that adjusts each node's configuration.
 func blockingLogClusterOf(t *testing.T, nodes int, adjust func(*Config)) (*testCluster, map[string]*blockingLog) {
 	logs := map[string]*blockingLog{}
-	c := newCluster(t, nodes, func(cfg *Config) {
+	c := newSimulatedCluster(t, nodes, func(cfg *Config) {
 		s := &blockingLog{InmemStore: raft.NewInmemStore()}
+		s.delay.Store(int64(time.Millisecond)) // A write time of 0 counts as unknown.
 		logs[cfg.NodeID] = s
 		cfg.Stores = &storage.Elsewhere{Log: s, Vote: raft.NewInmemStore()}
 		cfg.LogWriteBound = time.Hour

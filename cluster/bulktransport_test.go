@@ -33,7 +33,7 @@ func sendOneByOne(c *testCluster, before func()) {
 // as version 0.2 does.
 func TestOldFollowersLearnOfACommitPromptly(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, noCommitTimeout).start()
+	c := startWithFixedLeader(t, noCommitTimeout)
 	leader := c.leader()
 	transport := leader.group.instance().bulk
 	for _, x := range c.nodes {

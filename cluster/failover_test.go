@@ -14,19 +14,19 @@ import (
 
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cluster/failover"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
-// countFastFailovers counts the elections that start because the leader's process was found to have
-// exited.
-func countFastFailovers(c *testCluster) *atomic.Int32 {
-	var n atomic.Int32
-	for _, x := range c.nodes {
-		x.cfg.Logger = hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: x.name, Level: logLevel(), Output: os.Stderr})
-		x.cfg.Logger.(hclog.InterceptLogger).RegisterSink(hclog.NewSinkAdapter(&hclog.LoggerOptions{
-			Level: hclog.Info, Output: lineCounter{"starting an election immediately", &n},
+// countFastFailovers returns a function that makes a node count in n the elections that it starts
+// because the leader's process was found to have exited.
+func countFastFailovers(n *atomic.Int32) func(*Config) {
+	return func(cfg *Config) {
+		logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: cfg.NodeID, Level: logLevel(), Output: os.Stderr})
+		logger.RegisterSink(hclog.NewSinkAdapter(&hclog.LoggerOptions{
+			Level: hclog.Info, Output: lineCounter{"starting an election immediately", n},
 		}))
+		cfg.Logger = logger
 	}
-	return &n
 }
 
 // TestFastFailoverAfterLeaderExit repeatedly stops the leader. Each time, another node must start a
@@ -34,9 +34,8 @@ func countFastFailovers(c *testCluster) *atomic.Int32 {
 func TestFastFailoverAfterLeaderExit(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{3, 5} {
-		c := newCluster(t, size, nil)
-		failovers := countFastFailovers(c)
-		c.start()
+		var failovers atomic.Int32
+		c := newCluster(t, size, countFastFailovers(&failovers)).start()
 		var sent []string
 		number := map[*testNode]uint64{}
 		for round := int32(1); round <= 3; round++ {
@@ -63,9 +62,8 @@ func TestFastFailoverAfterLeaderExit(t *testing.T) {
 // some network faults, that is all that the follower sees.
 func TestBrokenConnectionsDeposeNobody(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	failovers := countFastFailovers(c)
-	c.start()
+	var failovers atomic.Int32
+	c := startWithFixedLeader(t, countFastFailovers(&failovers))
 	leader, follower := c.leader(), c.follower()
 	before, _ := leader.group.Leadership()
 	for n := uint64(1); n <= 5; n++ {
@@ -88,9 +86,8 @@ func TestBrokenConnectionsDeposeNobody(t *testing.T) {
 // TestTwoNodesHaveNoFastFailover checks that one of two voters does not count as a majority.
 func TestTwoNodesHaveNoFastFailover(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2, nil)
-	failovers := countFastFailovers(c)
-	c.start()
+	var failovers atomic.Int32
+	c := newCluster(t, 2, countFastFailovers(&failovers)).start()
 	leader, follower := c.leader(), c.follower()
 	was, _ := leader.group.Leadership()
 	leader.stop()
@@ -108,9 +105,8 @@ func TestTwoNodesHaveNoFastFailover(t *testing.T) {
 // has observed the fact itself.
 func TestNoVoterSuspectsAHealthyLeader(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	failovers := countFastFailovers(c)
-	c.start()
+	var failovers atomic.Int32
+	c := startWithFixedLeader(t, countFastFailovers(&failovers))
 	leader, follower := c.leader(), c.follower()
 	l, _ := leader.group.Leadership()
 	for _, q := range []failover.Request{
@@ -140,7 +136,7 @@ func TestNoVoterSuspectsAHealthyLeader(t *testing.T) {
 // majority to confirm that the process has exited.
 func TestGone(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := startWithFixedLeader(t, nil)
 	leader, lost := c.leader(), c.follower()
 	server := lost.group.Self()
 	lost.awaitApplied(lost.send(lost.openStream(), 1, 1)...)
@@ -191,47 +187,49 @@ func TestQuorumGone(t *testing.T) {
 // TestTransferSkipsAHungVoter checks that a hung voter is neither chosen nor waited for at
 // shutdown. In an idle cluster, it looks as up to date to Raft as a healthy one.
 func TestTransferSkipsAHungVoter(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.ElectionTimeout = 3*time.Second, 3*time.Second }).start()
-	leader := c.leader()
-	var hung, other *testNode
-	for _, x := range c.nodes { // hang the first follower, which Raft would choose
-		switch {
-		case x == leader:
-		case hung == nil:
-			hung = x
-		default:
-			other = x
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.ElectionTimeout = 3*time.Second, 3*time.Second }).start()
+		leader := c.leader()
+		var hung, other *testNode
+		for _, x := range c.nodes { // hang the first follower, which Raft would choose
+			switch {
+			case x == leader:
+			case hung == nil:
+				hung = x
+			default:
+				other = x
+			}
 		}
-	}
-	release := hung.blockRaft(t)
-	defer release()
-	begin := time.Now()
-	if err := leader.group.TransferLeadership(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if next := awaitLeadership(t, other.group, func(l replicated.Leadership) bool { return l.Self }); next.Node != other.group.Self() {
-		t.Errorf("leadership was transferred to %s, want the responsive voter", next.Node)
-	}
-	leader.stop()
-	if took := time.Since(begin); took > 8*time.Second { // Raft would wait twice for 10 s
-		t.Errorf("the transfer and the shutdown took %v, want at most 8s", took)
-	}
+		release := hung.blockRaft(t)
+		defer release()
+		begin := time.Now()
+		if err := leader.group.TransferLeadership(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if next := awaitLeadership(t, other.group, func(l replicated.Leadership) bool { return l.Self }); next.Node != other.group.Self() {
+			t.Errorf("leadership was transferred to %s, want the responsive voter", next.Node)
+		}
+		leader.stop()
+		if took := time.Since(begin); took > 8*time.Second { // Raft would wait twice for 10 s
+			t.Errorf("the transfer and the shutdown took %v, want at most 8s", took)
+		}
+	})
 }
 
 // TestStartElectionWhileRaftIsBusy checks that a TimeoutNow that Raft did not accept is not
 // recorded, so that it can be retried.
 func TestStartElectionWhileRaftIsBusy(t *testing.T) {
-	t.Parallel()
-	x := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.ElectionTimeout = 3*time.Second, 3*time.Second }).start().follower()
-	release := x.blockRaft(t)
-	defer release()
-	in := x.group.instance()
-	// Raft is blocked just after it has cleared its leader.
-	c := failover.Suspicion{Leader: "", Term: in.raft.CurrentTerm()}
-	if x.group.startElection(in, c) || x.group.hasActedOn(c) {
-		t.Error("the election was started or recorded although Raft is blocked")
-	}
+	faketime.Test(t, func(t *testing.T) {
+		x := newSimulatedCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.ElectionTimeout = 3*time.Second, 3*time.Second }).start().follower()
+		release := x.blockRaft(t)
+		defer release()
+		in := x.group.instance()
+		// Raft is blocked just after it has cleared its leader.
+		c := failover.Suspicion{Leader: "", Term: in.raft.CurrentTerm()}
+		if x.group.startElection(in, c) || x.group.hasActedOn(c) {
+			t.Error("the election was started or recorded although Raft is blocked")
+		}
+	})
 }
 
 // blockRaft blocks the node's main Raft goroutine until release is called. Its connections stay

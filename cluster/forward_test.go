@@ -9,41 +9,44 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestEndOfLeadershipClosesStreamsAndDropsTheQueue(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil).start()
-	leader, follower := c.leader(), c.follower()
-	release := leader.holdApply()
-	defer release()
-	own, remote := leader.openStream(), follower.openStream()
-	leader.send(own, 1, 1) // stays in flight, because Apply is blocked
-	ls := leader.group.readyLeader()
-	eventually(t, "the first entry to be in flight", func() bool { n, _ := ls.queueSize(); return n == 0 })
-	leader.send(own, 2, 5)
-	follower.send(remote, 1, 5)
-	eventually(t, "the queue to fill", func() bool { n, _ := ls.queueSize(); return n == 9 })
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, nil).start()
+		leader, follower := c.leader(), c.follower()
+		release := leader.holdApply()
+		defer release()
+		own, remote := leader.openStream(), follower.openStream()
+		leader.send(own, 1, 1) // stays in flight, because Apply is blocked
+		ls := leader.group.readyLeader()
+		eventually(t, "the first entry to be in flight", func() bool { n, _ := ls.queueSize(); return n == 0 })
+		leader.send(own, 2, 5)
+		follower.send(remote, 1, 5)
+		eventually(t, "the queue to fill", func() bool { n, _ := ls.queueSize(); return n == 9 })
 
-	transferred := make(chan error, 1)
-	go func() { transferred <- leader.group.TransferLeadership(context.Background()) }()
-	awaitClosed(t, own)
-	awaitClosed(t, remote)
-	if n, _ := ls.queueSize(); n != 0 {
-		t.Errorf("%d proposals remain in the queue after the leadership has ended", n)
-	}
-	if err := ls.enqueue(nil, nil, proposal{data: testProposal("x", 1, "late")}); err != ErrNotLeader {
-		t.Errorf("enqueue() after the leadership has ended = %v, want ErrNotLeader", err)
-	}
-	release()
-	if err := <-transferred; err != nil {
-		t.Errorf("TransferLeadership() = %v, want nil", err)
-	}
-	c.leader()
-	follower.awaitApplied(follower.send(follower.openStream(), 1, 5)...)
-	if got := follower.machine.copyState(); got.Last[leader.name] != 1 {
-		t.Errorf("%d of the old leader's proposals were applied, but only the first was in flight", got.Last[leader.name])
-	}
+		transferred := make(chan error, 1)
+		go func() { transferred <- leader.group.TransferLeadership(context.Background()) }()
+		awaitClosed(t, own)
+		awaitClosed(t, remote)
+		if n, _ := ls.queueSize(); n != 0 {
+			t.Errorf("%d proposals remain in the queue after the leadership has ended", n)
+		}
+		if err := ls.enqueue(nil, nil, proposal{data: testProposal("x", 1, "late")}); err != ErrNotLeader {
+			t.Errorf("enqueue() after the leadership has ended = %v, want ErrNotLeader", err)
+		}
+		release()
+		if err := <-transferred; err != nil {
+			t.Errorf("TransferLeadership() = %v, want nil", err)
+		}
+		c.leader()
+		follower.awaitApplied(follower.send(follower.openStream(), 1, 5)...)
+		if got := follower.machine.copyState(); got.Last[leader.name] != 1 {
+			t.Errorf("%d of the old leader's proposals were applied, but only the first was in flight", got.Last[leader.name])
+		}
+	})
 }
 
 func TestFlowControl(t *testing.T) {
@@ -99,7 +102,7 @@ func TestFlowControl(t *testing.T) {
 
 func TestInvalidProposalClosesOnlyItsStream(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := startWithFixedLeader(t, nil)
 	leader, follower := c.leader(), c.follower()
 	own, remote := leader.openStream(), follower.openStream()
 	if err := remote.Send([]byte("nonsense")); err != nil {
@@ -121,7 +124,7 @@ func TestInvalidProposalClosesOnlyItsStream(t *testing.T) {
 
 func TestNewerStreamReplacesOlder(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := startWithFixedLeader(t, nil)
 	leader, follower := c.leader(), c.follower()
 	for _, x := range []*testNode{leader, follower} {
 		first := x.openStream()

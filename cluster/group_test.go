@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/cluster/storage"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func TestSingleNodeLeadsAndApplies(t *testing.T) {
@@ -53,7 +54,7 @@ func TestThreeNodesApplyTheSame(t *testing.T) {
 
 func TestPropose(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil).start()
+	c := startWithFixedLeader(t, nil)
 	leader, follower := c.leader(), c.follower()
 	ctx := context.Background()
 	if err := leader.group.Propose(ctx, testProposal("duty", 1, "tick")); err != nil {
@@ -68,63 +69,65 @@ func TestPropose(t *testing.T) {
 // TestProposeWhileLeadRuns checks that a proposal from a task that Machine.Lead starts waits until
 // Lead has returned.
 func TestProposeWhileLeadRuns(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil).start()
-	old := c.leader()
-	proposed := make(chan error, 2)
-	for _, x := range c.nodes {
-		x.machine.mu.Lock()
-		x.machine.onLead = func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
-			defer cancel()
-			proposed <- x.group.Propose(ctx, testProposal("duty", 1, "too early"))
-			go func() { proposed <- x.group.Propose(context.Background(), testProposal("duty", 1, "in time")) }()
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, nil).start()
+		old := c.leader()
+		proposed := make(chan error, 2)
+		for _, x := range c.nodes {
+			x.machine.mu.Lock()
+			x.machine.onLead = func() {
+				ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
+				defer cancel()
+				proposed <- x.group.Propose(ctx, testProposal("duty", 1, "too early"))
+				go func() { proposed <- x.group.Propose(context.Background(), testProposal("duty", 1, "in time")) }()
+			}
+			x.machine.mu.Unlock()
 		}
-		x.machine.mu.Unlock()
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	if err := old.group.TransferLeadership(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-proposed; err != context.DeadlineExceeded {
-		t.Errorf("Propose() while Lead is running = %v, want DeadlineExceeded", err)
-	}
-	if err := <-proposed; err != nil {
-		t.Error(err)
-	}
-	old.awaitApplied("in time")
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+		defer cancel()
+		if err := old.group.TransferLeadership(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-proposed; err != context.DeadlineExceeded {
+			t.Errorf("Propose() while Lead is running = %v, want DeadlineExceeded", err)
+		}
+		if err := <-proposed; err != nil {
+			t.Error(err)
+		}
+		old.awaitApplied("in time")
+	})
 }
 
 // TestLeaderTaskCanTransferLeadership transfers leadership from a goroutine that Machine.Follow
 // waits for, which must not deadlock.
 func TestLeaderTaskCanTransferLeadership(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, nil).start()
-	old := c.leader()
-	transferred := make(chan error, 1)
-	duties := make(chan struct{})
-	end := sync.OnceFunc(func() { close(duties) })
-	old.machine.mu.Lock()
-	old.machine.onFollow = func() { <-duties }
-	old.machine.mu.Unlock()
-	go func() {
-		defer end()
-		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-		defer cancel()
-		transferred <- old.group.TransferLeadership(ctx)
-	}()
-	select {
-	case err := <-transferred:
-		if err != nil {
-			t.Fatal(err)
+	faketime.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t, 3, nil).start()
+		old := c.leader()
+		transferred := make(chan error, 1)
+		duties := make(chan struct{})
+		end := sync.OnceFunc(func() { close(duties) })
+		old.machine.mu.Lock()
+		old.machine.onFollow = func() { <-duties }
+		old.machine.mu.Unlock()
+		go func() {
+			defer end()
+			ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+			defer cancel()
+			transferred <- old.group.TransferLeadership(ctx)
+		}()
+		select {
+		case err := <-transferred:
+			if err != nil {
+				t.Fatal(err)
+			}
+		case <-time.After(testTimeout):
+			end() // lets the cleanup close the nodes
+			t.Fatal("the leader's task and Follow are deadlocked")
 		}
-	case <-time.After(testTimeout):
-		end() // lets the cleanup close the nodes
-		t.Fatal("the leader's task and Follow are deadlocked")
-	}
-	if next := c.leader(); next == old {
-		t.Errorf("%s is still the leader", old.name)
-	}
-	old.awaitApplied(old.send(old.openStream(), 1, 1)...)
+		if next := c.leader(); next == old {
+			t.Errorf("%s is still the leader", old.name)
+		}
+		old.awaitApplied(old.send(old.openStream(), 1, 1)...)
+	})
 }

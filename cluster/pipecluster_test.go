@@ -64,6 +64,22 @@ func withPipeCluster(t *testing.T, members string, test func(*testing.T, *pipeCl
 	})
 }
 
+// newSimulatedCluster is like newCluster for a test that runs in faketime.Test. The network and the
+// logs are in memory. No timeout expires while any node can make progress, so a busy machine causes
+// no election and fails no transfer. As with withPipeCluster, the test must not be parallel.
+func newSimulatedCluster(t *testing.T, n int, adjust func(*Config)) *testCluster {
+	// memberlist's last probes outlast its shutdown.
+	t.Cleanup(func() { <-time.After(testTimeout) })
+	network := &pipeNetwork{listeners: map[string]*pipeListener{}}
+	return newCluster(t, n, func(cfg *Config) {
+		cfg.Network = network
+		cfg.Stores = &storage.Elsewhere{Log: raft.NewInmemStore(), Vote: raft.NewInmemStore()}
+		if adjust != nil {
+			adjust(cfg)
+		}
+	})
+}
+
 // pipeAddr returns the address of a port on the host of a node.
 func pipeAddr(name string, port uint16) string {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, name[0], name[1]}), port).String()
@@ -232,15 +248,40 @@ func (n *pipeNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if l == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	client, server := net.Pipe()
+	client, clientRelay := net.Pipe()
+	server, serverRelay := net.Pipe()
 	select {
 	case l.conns <- pipeConn{server, l.addr}:
+		go relayBuffered(clientRelay, serverRelay)
+		go relayBuffered(serverRelay, clientRelay)
 		return pipeConn{client, l.addr}, nil
 	case <-l.open.Done():
 		return nil, syscall.ECONNREFUSED
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// relayBuffered copies data until from is closed, and then closes to. Like a socket, it accepts
+// writes while nobody reads. On a bare pipe, a leader's commit notice and its follower's response
+// would block each other until they time out.
+func relayBuffered(from, to net.Conn) {
+	chunks := make(chan []byte, 64)
+	go func() {
+		defer close(chunks)
+		buffer := make([]byte, 16<<10)
+		for {
+			n, err := from.Read(buffer)
+			if err != nil {
+				return
+			}
+			chunks <- bytes.Clone(buffer[:n])
+		}
+	}()
+	for chunk := range chunks {
+		_, _ = to.Write(chunk) // If to is closed, the relay of the other direction closes from.
+	}
+	to.Close()
 }
 
 type pipeListener struct {

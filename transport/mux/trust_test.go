@@ -341,7 +341,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 	named := nodeCertificates(ours)
 	named.Name = "node"
 	home := openTrusting(t, "home", "c1", trustOf(t, Credentials{Certificates: named}))
-	home.serve(t, ProtocolRaft)
+	greetAll(t, home.serve(t, ProtocolRaft))
 	for _, tt := range []struct {
 		name string
 		with Credentials
@@ -361,10 +361,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 		from.serve(t, ProtocolRaft)
 		c, err := dial(t, from.Port, home.Port, ProtocolRaft, "home")
 		if err == nil { // in TLS 1.3, the dialer sees a refusal on its first read
-			_ = c.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-			if _, read := c.Read(make([]byte, 1)); !isTimeout(read) {
-				err = errors.Join(ErrTLS, read)
-			}
+			err = awaitGreeting(t, c)
 			c.Close()
 		}
 		if (err == nil) != (tt.want == nil) {
@@ -566,7 +563,7 @@ func TestRepeatedRefusalIsLoggedOnce(t *testing.T) {
 // the handshake before either cluster ID is adopted, and only one connection may survive.
 func TestOnlyOneClusterIsAdopted(t *testing.T) {
 	fresh := open(t, "fresh", "", "s")
-	fresh.serve(t, ProtocolRaft)
+	greetAll(t, fresh.serve(t, ProtocolRaft))
 	both := make(chan struct{}) // closed when both handshakes have reached Adopt
 	var arrived int
 	fresh.onAdopt = func(cluster string) error {
@@ -590,15 +587,14 @@ func TestOnlyOneClusterIsAdopted(t *testing.T) {
 		wg.Go(func() {
 			c, err := p.Dial(t.Context(), fresh.Addr().String(), ProtocolRaft, "")
 			if err == nil {
-				_ = c.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
-				_, err = c.Read(make([]byte, 1))
+				err = awaitGreeting(t, c)
 			}
 			ends <- err
 		})
 	}
 	wg.Wait()
-	if a, b := isTimeout(<-ends), isTimeout(<-ends); a == b {
-		t.Errorf("the two connections stayed open = %v and %v, want exactly one open", a, b)
+	if a, b := <-ends, <-ends; (a == nil) == (b == nil) {
+		t.Errorf("the two connections have the errors %v and %v, want exactly one to be accepted", a, b)
 	}
 }
 
@@ -668,4 +664,35 @@ func relayHandshake(ctx context.Context, l net.Listener, to string) error {
 	}
 	_ = tls.Server(in, &tls.Config{Certificates: []tls.Certificate{key.cert}, ClientAuth: tls.RequireAnyClientCert}).HandshakeContext(ctx)
 	return nil
+}
+
+// greetAll writes a byte to each connection that reaches the listener, until the test ends.
+func greetAll(t *testing.T, l *Listener) {
+	var greeter sync.WaitGroup
+	greeter.Go(func() {
+		for {
+			c, err := l.AcceptConn()
+			if err != nil {
+				return
+			}
+			_, _ = c.Write([]byte{1}) // The dialer reports a missing greeting.
+			c.Close()
+		}
+	})
+	t.Cleanup(func() {
+		l.Close()
+		greeter.Wait()
+	})
+}
+
+// awaitGreeting returns nil if greetAll has accepted the connection, and an error if the port has
+// closed it instead.
+func awaitGreeting(t *testing.T, c *Conn) error {
+	t.Helper()
+	_ = c.SetReadDeadline(time.Now().Add(testTimeout))
+	_, err := io.ReadFull(c, make([]byte, 1))
+	if isTimeout(err) {
+		t.Error("the connection was neither accepted nor closed")
+	}
+	return err
 }

@@ -120,10 +120,10 @@ func TestOnlySilenceEndsAConnection(t *testing.T) {
 }
 
 func TestRequestMayBeSilentUntilItsDeadline(t *testing.T) {
-	// The request must be written before the read times out and closes the socket. Otherwise the
-	// transport may report the closed socket instead of the timeout.
+	// A TLS handshake reads and writes in one goroutine. Without TLS, a read that times out closes
+	// the socket, and a late write may report that instead of the timeout.
 	transport := Limits{Dial: never, Handshake: never, Silence: 20 * time.Millisecond}.PerRequest(nil)
-	silent := "http://" + listen(t).Addr().String()
+	silent := "https://" + listen(t).Addr().String()
 	if err := get(t.Context(), transport, silent); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a request without a deadline returned %v, want a timeout", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func brieflyBlocked(s *setup) { s.kafka.BlockedTimeout = 20 * time.Millisecond }
@@ -45,15 +46,17 @@ func (c recordTopic) tryProduce(records int) kmsg.ProduceResponseTopicPartition 
 }
 
 func TestEveryRecordCountsAgainstThePublishRate(t *testing.T) {
-	f := start(t, brieflyBlocked)
-	c := f.recordTopic(1)
-	f.setPublishRate(1)
-	f.eventually("a batch is accepted", func() bool { return c.tryProduce(1000).ErrorCode == 0 })
-	refused := c.tryProduce(1)
-	wantCode(t, "the next batch", refused.ErrorCode, kerr.NotEnoughReplicas)
-	if !strings.Contains(*refused.ErrorMessage, command.QuotaPublishRate) {
-		t.Errorf("the message %q does not name the quota", *refused.ErrorMessage)
-	}
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated, brieflyBlocked)
+		c := f.recordTopic(1)
+		f.setPublishRate(1)
+		f.eventually("a batch is accepted", func() bool { return c.tryProduce(1000).ErrorCode == 0 })
+		refused := c.tryProduce(1)
+		wantCode(t, "the next batch", refused.ErrorCode, kerr.NotEnoughReplicas)
+		if !strings.Contains(*refused.ErrorMessage, command.QuotaPublishRate) {
+			t.Errorf("the message %q does not name the quota", *refused.ErrorMessage)
+		}
+	})
 }
 
 func TestThrottledProducerWaitsWithoutABudget(t *testing.T) {
@@ -69,15 +72,16 @@ func TestThrottledProducerWaitsWithoutABudget(t *testing.T) {
 }
 
 func TestAlarmBlocksProducers(t *testing.T) {
-	t.Parallel()
-	var usedBytes atomic.Int64
-	f := start(t, brieflyBlocked, func(s *setup) {
-		s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+	faketime.Test(t, func(t *testing.T) {
+		var usedBytes atomic.Int64
+		f := start(t, simulated, brieflyBlocked, func(s *setup) {
+			s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+		})
+		c := f.recordTopic(1)
+		usedBytes.Store(7 << 40 / 10)
+		f.eventually("batches are refused", func() bool { return c.tryProduce(1).ErrorCode == kerr.NotEnoughReplicas.Code })
+		c.ping()
+		usedBytes.Store(0)
+		f.eventually("batches are accepted", func() bool { return c.tryProduce(1).ErrorCode == 0 })
 	})
-	c := f.recordTopic(1)
-	usedBytes.Store(7 << 40 / 10)
-	f.eventually("batches are refused", func() bool { return c.tryProduce(1).ErrorCode == kerr.NotEnoughReplicas.Code })
-	c.ping()
-	usedBytes.Store(0)
-	f.eventually("batches are accepted", func() bool { return c.tryProduce(1).ErrorCode == 0 })
 }

@@ -341,9 +341,11 @@ func TestConnectionLimits(t *testing.T) {
 }
 
 func TestIdleConnectionIsClosed(t *testing.T) {
-	c := start(t, func(s *setup) { s.kafka.IdleTimeout = 20 * time.Millisecond }).dial()
-	c.ping()
-	c.wantClosed()
+	faketime.Test(t, func(t *testing.T) {
+		c := start(t, simulated, func(s *setup) { s.kafka.IdleTimeout = 20 * time.Millisecond }).dial()
+		c.ping()
+		c.wantClosed()
+	})
 }
 
 func TestClientThatReadsNoResponseIsDisconnected(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func sequencedBatch(producer int64, epoch int16, sequence int32) []byte {
@@ -16,21 +17,23 @@ func sequencedBatch(producer int64, epoch int16, sequence int32) []byte {
 }
 
 func TestABatchDoesNotOvertakeABlockedOne(t *testing.T) {
-	f := start(t, brieflyBlocked)
-	c := f.recordTopic(2)
-	// Another cluster has issued this producer ID, so the producer may start anywhere.
-	send := func(sequence int32) int16 {
-		request := c.produceRequest(1, sequencedBatch(7, 0, sequence))
-		return ask[*kmsg.ProduceResponse](c.rawClient, 13, request).Topics[0].Partitions[0].ErrorCode
-	}
-	f.setPublishRate(0)
-	wantCode(t, "the blocked batch", send(10), kerr.NotEnoughReplicas)
-	f.setPublishRate(1000)
-	f.eventually("batches are accepted", func() bool { return c.tryProduce(1).ErrorCode == 0 })
-	f.setPublishRate(command.NoLimit)
-	wantCode(t, "the batch behind it", send(11), kerr.NotEnoughReplicas)
-	wantCode(t, "the first retry", send(10), nil)
-	wantCode(t, "the second retry", send(11), nil)
+	faketime.Test(t, func(t *testing.T) {
+		f := start(t, simulated, brieflyBlocked)
+		c := f.recordTopic(2)
+		// Another cluster has issued this producer ID, so the producer may start anywhere.
+		send := func(sequence int32) int16 {
+			request := c.produceRequest(1, sequencedBatch(7, 0, sequence))
+			return ask[*kmsg.ProduceResponse](c.rawClient, 13, request).Topics[0].Partitions[0].ErrorCode
+		}
+		f.setPublishRate(0)
+		wantCode(t, "the blocked batch", send(10), kerr.NotEnoughReplicas)
+		f.setPublishRate(1000)
+		f.eventually("batches are accepted", func() bool { return c.tryProduce(1).ErrorCode == 0 })
+		f.setPublishRate(command.NoLimit)
+		wantCode(t, "the batch behind it", send(11), kerr.NotEnoughReplicas)
+		wantCode(t, "the first retry", send(10), nil)
+		wantCode(t, "the second retry", send(11), nil)
+	})
 }
 
 func TestWhichBatchesWaitForABlockedOne(t *testing.T) {

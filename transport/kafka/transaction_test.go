@@ -17,6 +17,7 @@ import (
 	"github.com/triagemq/triagemq/broker/memory"
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/faketime"
 )
 
 func transactionalBatch(producer int64, epoch int16, sequence int32) []byte {
@@ -376,22 +377,23 @@ func TestDescribeProducersShowsOpenTransactions(t *testing.T) {
 }
 
 func TestTransactionEndsWhileMemoryIsShort(t *testing.T) {
-	t.Parallel()
-	var usedBytes atomic.Int64
-	f := start(t, brieflyBlocked, func(s *setup) {
-		s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+	faketime.Test(t, func(t *testing.T) {
+		var usedBytes atomic.Int64
+		f := start(t, simulated, brieflyBlocked, func(s *setup) {
+			s.broker.ReadMemory = func() memory.Usage { return memory.Usage{OwnBytes: usedBytes.Load(), LimitBytes: 1 << 40} }
+		})
+		p := f.recordTopic(1).transactor("id")
+		wantCode(t, "AddPartitionsToTxn", p.add(0, "t", 0), nil)
+		f.eventually("a batch is stored", func() bool { return p.write(8) == 0 })
+		usedBytes.Store(1 << 40)
+		f.eventually("memory is short", f.node.MemoryShort)
+		f.eventually("batches are refused", func() bool { return p.write(8) == kerr.NotEnoughReplicas.Code })
+		wantCode(t, "AddOffsetsToTxn", p.addGroup(0, "g"), nil)
+		wantCode(t, "TxnOffsetCommit", p.stage(0, p.stageRequest(1)), nil)
+		wantCode(t, "EndTxn", p.end(0, true), nil)
+		p.transactor("id")
+		wantCode(t, "a new ID", ask[*kmsg.InitProducerIDResponse](p.rawClient, 4, initRequest("new")).ErrorCode, kerr.CoordinatorNotAvailable)
 	})
-	p := f.recordTopic(1).transactor("id")
-	wantCode(t, "AddPartitionsToTxn", p.add(0, "t", 0), nil)
-	f.eventually("a batch is stored", func() bool { return p.write(8) == 0 })
-	usedBytes.Store(1 << 40)
-	f.eventually("memory is short", f.node.MemoryShort)
-	f.eventually("batches are refused", func() bool { return p.write(8) == kerr.NotEnoughReplicas.Code })
-	wantCode(t, "AddOffsetsToTxn", p.addGroup(0, "g"), nil)
-	wantCode(t, "TxnOffsetCommit", p.stage(0, p.stageRequest(1)), nil)
-	wantCode(t, "EndTxn", p.end(0, true), nil)
-	p.transactor("id")
-	wantCode(t, "a new ID", ask[*kmsg.InitProducerIDResponse](p.rawClient, 4, initRequest("new")).ErrorCode, kerr.CoordinatorNotAvailable)
 }
 
 // A code that implies an abort would make the application repeat a transaction that may be

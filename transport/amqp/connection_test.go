@@ -352,31 +352,30 @@ func TestHalfOpenHandshakes(t *testing.T) {
 }
 
 func TestHeartbeats(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits two seconds for two missed heartbeats")
-	}
-	s := serve(t, newFakeBroker(), testConfig())
-	p := &peer{t: t, conn: dial(t, s), in: wire.NewReader()}
-	begin := time.Now()
-	p.play("protocol")
-	p.play("0 connection.start-ok Mechanism=PLAIN Response=:guest:guest")
-	p.send((&wire.ConnectionOpen{VirtualHost: "/"}).AppendFrame((&wire.ConnectionTuneOk{ChannelMax: 1, FrameMax: 4096, Heartbeat: 1}).AppendFrame(nil, 0), 0))
-	heartbeats := 0
-	for {
-		f, err := p.next()
-		if err != nil {
-			break
+	faketime.Test(t, func(t *testing.T) {
+		s := serveInMemory(t, newFakeBroker(), testConfig())
+		p := &peer{t: t, conn: dialInMemory(t, s, nil), in: wire.NewReader()}
+		begin := time.Now()
+		p.play("protocol")
+		p.play("0 connection.start-ok Mechanism=PLAIN Response=:guest:guest")
+		p.send((&wire.ConnectionOpen{VirtualHost: "/"}).AppendFrame((&wire.ConnectionTuneOk{ChannelMax: 1, FrameMax: 4096, Heartbeat: 1}).AppendFrame(nil, 0), 0))
+		heartbeats := 0
+		for {
+			f, err := p.next()
+			if err != nil {
+				break
+			}
+			if f.Type == wire.FrameHeartbeat {
+				heartbeats++
+			}
 		}
-		if f.Type == wire.FrameHeartbeat {
-			heartbeats++
+		if silence := time.Since(begin); heartbeats < 3 || silence < 2*time.Second || silence > 4*time.Second {
+			t.Fatalf("the server sent %d heartbeats and dropped the client after %v, want at least 3 and 2s to 4s", heartbeats, silence)
 		}
-	}
-	if silence := time.Since(begin); heartbeats < 3 || silence < 2*time.Second || silence > 4*time.Second {
-		t.Fatalf("the server sent %d heartbeats and dropped the client after %v, want at least 3 and 2s to 4s", heartbeats, silence)
-	}
-	if s.Stats().PeersStalled != 1 {
-		t.Fatalf("Stats() = %+v, want PeersStalled 1", s.Stats())
-	}
+		if s.Stats().PeersStalled != 1 {
+			t.Fatalf("Stats() = %+v, want PeersStalled 1", s.Stats())
+		}
+	})
 }
 
 // TestEverySplitPoint checks that the same input yields the same commands, however it is split into

@@ -114,6 +114,10 @@ func (b *hookedBroker) OpenSession(ctx context.Context, spec broker.SessionSpec,
 	if b.beforeOpenSession != nil {
 		b.beforeOpenSession(spec.VHost)
 	}
+	// The node may open the session before it notices that the hook has canceled the context.
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	return b.Broker.OpenSession(ctx, spec, h)
 }
 
@@ -135,7 +139,12 @@ func TestClusterThatHadUsersGetsNoDefaultUser(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	first := New(Default(), &hookedBroker{Broker: n, beforeOpenSession: func(string) { interrupt() }})
-	_ = first.Load(ctx, files, failCreateDefaultUser) // It may notice the interruption at any step.
+	if err := first.Load(ctx, files, failCreateDefaultUser); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the interrupted Load returned %v, want context.Canceled", err)
+	}
+	if users := n.Users(); len(users) != 1 || users[0].Name != Loader {
+		t.Fatalf("Users() after the interruption = %+v, want only %s", users, Loader)
+	}
 	if err := New(Default(), n).Load(t.Context(), files, failCreateDefaultUser); err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ type proxy struct {
 	mu        sync.Mutex // guards the fields below and those of each proxiedConn
 	changed   *sync.Cond // broadcast on every change
 	stalled   bool
+	held      []byte   // see Holds
 	swallow   string   // see Swallow
 	swallowed int      // connections that Swallow has silenced
 	masks     []string // see Mask
@@ -67,6 +68,13 @@ func (p *proxy) URL() string { return "amqp://guest:guest@" + p.listener.Addr().
 // drops packets.
 func (p *proxy) Stall()  { p.change(func() { p.stalled = true }) }
 func (p *proxy) Resume() { p.change(func() { p.stalled = false }) }
+
+// Holds reports whether a stall has held back data that contains text.
+func (p *proxy) Holds(text string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return bytes.Contains(p.held, []byte(text))
+}
 
 // Cut closes all connections.
 func (p *proxy) Cut() {
@@ -205,6 +213,9 @@ func (p *proxy) forward(x *proxiedConn, from, to net.Conn) {
 		p.returns += bytes.Count(b[:n], []byte("NO_ROUTE"))
 		if p.hides && from == x.broker {
 			n = len(withoutConsumerCancel(b[:n]))
+		}
+		if p.stalled {
+			p.held = append(p.held, b[:n]...)
 		}
 		for p.stalled && !x.cut {
 			p.changed.Wait()

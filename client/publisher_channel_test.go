@@ -2,8 +2,10 @@ package client_test
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/client"
 	"github.com/triagemq/triagemq/client/clienttest"
@@ -34,7 +36,8 @@ func TestPublisherWithdrawnMessage(t *testing.T) {
 	declare(t, c, client.Topology{Queues: []client.Queue{{Name: "work"}}})
 	for what, bad := range map[string]client.Message{"unroutable": {Key: "nowhere"}, "missing exchange": {Exchange: "missing"}} {
 		t.Run(what, func(t *testing.T) {
-			// The context usually ends after the message is sent and before the broker responds.
+			withdrawInFlight(t, b, bad)
+			// Here the context may end at any step.
 			for range 200 {
 				ctx, cancel := context.WithCancel(t.Context())
 				var sent sync.WaitGroup
@@ -51,4 +54,35 @@ func TestPublisherWithdrawnMessage(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withdrawInFlight withdraws a message after it was sent and before the broker has received it. The
+// message behind it must be confirmed.
+func withdrawInFlight(t *testing.T, b *clienttest.Broker, bad client.Message) {
+	proxy := newProxy(t, b)
+	c := open(t, client.Config{Endpoints: []string{proxy.URL()}, Heartbeat: time.Hour})
+	if bad.Exchange != "" {
+		// The client sends only to an exchange that it has seen since its publisher connected.
+		publish(t, c, client.Message{Key: "work"})
+		manage(t, b, http.MethodPut, "exchanges/%2F/"+bad.Exchange, `{"type":"fanout"}`)
+	}
+	expectError(t, c.Publish(t.Context(), bad), client.ErrUnroutable)
+	if bad.Exchange != "" {
+		manage(t, b, http.MethodDelete, "exchanges/%2F/"+bad.Exchange, "")
+	}
+	proxy.Stall()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	bad.ID = "withdrawn"
+	result := make(chan error, 1)
+	go func() { result <- c.Publish(ctx, bad) }()
+	eventually(t, "the message to be sent", func() bool { return proxy.Holds(bad.ID) })
+	receipt, err := c.Send(t.Context(), client.Message{Key: "work"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	expectError(t, receive(t, "Publish to return", result), client.ErrUnknownOutcome)
+	proxy.Resume()
+	expectError(t, receipt.Wait(t.Context()), nil)
 }

@@ -45,6 +45,11 @@ type transactor struct {
 	clients, transactions, mishaps int       // the numbers so far
 	nextMishap                     time.Time // zero until it is planned
 
+	hasCommitted, hasAborted bool
+	// seeksEvidence is set if the earlier clients have failed before a commit and an abort. The
+	// current one then does only what is missing, without any mishap.
+	seeksEvidence bool
+
 	client *kgo.Client
 	// end ends the transaction of client. Without an error, it reports what has happened to it.
 	end func(context.Context, kgo.TransactionEndTry) (committed bool, err error)
@@ -76,7 +81,25 @@ func (t *transactor) nextOptions() []kgo.Opt {
 	if (t.number+t.clients)%2 == 0 {
 		options = append(options, kgo.MaxVersions(kversion.V3_7_0()))
 	}
+	t.seeksEvidence = t.clients > 1 && !t.hasEvidence()
+	if t.seeksEvidence || t.isCalm() {
+		// These transactions must end as planned. On a slow machine, most of them would time out
+		// or lose a response.
+		options = append(options, kgo.Dialer(dialKafka), kgo.TransactionTimeout(requestTimeout))
+	}
 	return options
+}
+
+// hasEvidence reports whether the producer has done what the checker needs for a verdict.
+func (t *transactor) hasEvidence() bool { return t.hasCommitted && t.hasAborted }
+
+func (t *transactor) isCalm() bool {
+	select {
+	case <-t.calm:
+		return true
+	default:
+		return false
+	}
 }
 
 // vary returns a random duration that differs from d by at most a fraction of it.
@@ -87,10 +110,11 @@ func (t *transactor) vary(d time.Duration, fraction float64) time.Duration {
 
 // plan decides how the next transaction goes.
 func (t *transactor) plan() (kgo.TransactionEndTry, mishap) {
-	select {
-	case <-t.calm:
+	if t.isCalm() {
 		return kgo.TryCommit, noMishap
-	default:
+	}
+	if t.seeksEvidence {
+		return kgo.TransactionEndTry(!t.hasCommitted), noMishap
 	}
 	if t.nextMishap.IsZero() {
 		t.nextMishap = time.Now().Add(t.vary(mishapAfter, 0.75))
@@ -143,7 +167,13 @@ func (t *transactor) transact(ctx context.Context, writes []transactionalWrite) 
 	case crash:
 		return errCrashed
 	}
-	return t.finish(ctx, id, try)
+	if err := t.finish(ctx, id, try); err != nil {
+		return err
+	}
+	if t.seeksEvidence && t.hasEvidence() {
+		return errCrashed // The next client has mishaps again.
+	}
+	return nil
 }
 
 // write produces records, and returns an error unless all are acknowledged.
@@ -189,6 +219,8 @@ func (t *transactor) finish(ctx context.Context, id uint64, try kgo.TransactionE
 		t.process.End(history.Info, err)
 	case committed == bool(try):
 		t.process.End(history.OK, nil)
+		t.hasCommitted = t.hasCommitted || committed
+		t.hasAborted = t.hasAborted || !committed
 	default:
 		t.process.End(history.Fail, nil)
 	}

@@ -2,7 +2,7 @@ package workload
 
 import (
 	"bytes"
-	"maps"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -32,22 +32,74 @@ func (f *fixture) canDrain(t *testing.T, kind history.Kind) bool {
 			return false
 		}
 	}
-	// A checker's summary has this text while it lacks its evidence.
-	complaint, hasOne := map[history.Kind]string{
-		history.KindCancel: "a verdict needs",
-		history.KindSingle: "the active consumer never changed",
-		history.KindStream: "no named consumer resumed",
-		history.KindKafka:  "no member of the group resumed",
-		history.KindTable:  "no read shows that compaction",
-	}[kind]
-	if !hasOne {
-		return true
+	if w, ok := f.workload.(*recordsWorkload); ok {
+		return hasAllOutcomes(t, w)
+	}
+	return len(f.openComplaints(t, kind)) == 0
+}
+
+// complaints returns the texts with which the checkers of a kind report missing evidence that the
+// drain is not certain to add.
+func complaints(kind history.Kind) []string {
+	switch kind {
+	case history.KindCancel:
+		return []string{"a verdict needs"}
+	case history.KindSingle:
+		return []string{"the active consumer never changed"}
+	case history.KindStream:
+		return []string{"no named consumer resumed"}
+	case history.KindKafka:
+		return []string{"no member of the group resumed"}
+	case history.KindTable:
+		return []string{"no read shows that compaction", "no read took less than"}
+	case history.KindSQS, history.KindFIFO, history.KindSNS:
+		return []string{"no message was received again"}
+	case history.KindOrderedTriage:
+		return []string{"no move or deletion began"}
+	}
+	return nil
+}
+
+// openComplaints returns the complaints that the checkers have about the history so far.
+func (f *fixture) openComplaints(t *testing.T, kind history.Kind) []string {
+	t.Helper()
+	texts := complaints(kind)
+	if len(texts) == 0 {
+		return nil
 	}
 	j, err := checker.Judge(f.read(t))
 	if err != nil {
 		t.Error(err)
 	}
-	return !slices.ContainsFunc(j.Results, func(r checker.Result) bool { return strings.Contains(r.Summary, complaint) })
+	return slices.DeleteFunc(texts, func(text string) bool {
+		return !slices.ContainsFunc(j.Results, func(r checker.Result) bool { return strings.Contains(r.Summary, text) })
+	})
+}
+
+// hasAllOutcomes reports whether the broker has recorded an acknowledged, a requeued and an expired
+// job. The history does not show that, because only the drain copies the records to it.
+func hasAllOutcomes(t *testing.T, w *recordsWorkload) bool {
+	t.Helper()
+	api, err := newManagementClient(w.Nodes[0])
+	if err != nil {
+		t.Error(err)
+	}
+	seen := map[string]bool{}
+	for page := (jobEventPage{More: true}); page.More; {
+		page, err = api.jobEvents(t.Context(), page.Next)
+		if err != nil {
+			t.Log(err)
+			return false
+		}
+		for _, text := range page.Events {
+			var e history.JobEvent
+			if err := json.Unmarshal(text, &e); err != nil {
+				t.Error(err)
+			}
+			seen[e.Outcome] = true
+		}
+	}
+	return seen["acked"] && seen["requeued"] && seen["dropped"]
 }
 
 // eventsSoFar is like countEvents for a workload that is still running.
@@ -58,23 +110,6 @@ func (f *fixture) eventsSoFar(t *testing.T) map[string]int {
 		seen[e.F+" "+string(e.Type)]++
 	}
 	return seen
-}
-
-// hasFullWindow reports whether one of the publishers has as many open publishes as it can have.
-func (f *fixture) hasFullWindow(t *testing.T) bool {
-	t.Helper()
-	producerOf, open := map[int]int{}, map[int]int{} // by process, and by producer
-	for e := range f.read(t).Events() {
-		switch {
-		case e.F != "publish":
-		case e.Type == history.Invoke:
-			producerOf[e.Process] = e.Value.Producer
-			open[e.Value.Producer]++
-		default:
-			open[producerOf[e.Process]]--
-		}
-	}
-	return slices.Contains(slices.Collect(maps.Values(open)), window)
 }
 
 // historyFile holds a history that can be read while it is being recorded.

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"bytes"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ type proxy struct {
 	copiers  sync.WaitGroup
 	passed   atomic.Int64 // bytes in both directions
 	gate     sync.RWMutex // write-locked during a stall
+	hold     atomic.Pointer[hold]
 
 	mu   sync.Mutex // guards open
 	open map[net.Conn]struct{}
@@ -54,6 +56,22 @@ func (p *proxy) stall() (resume func()) {
 	return p.gate.Unlock
 }
 
+// hold keeps back the data that contains a text, and everything behind it on its connection.
+type hold struct {
+	text      []byte
+	isReached atomic.Bool // some data is being kept back
+	released  chan struct{}
+}
+
+// holdAt starts a hold. The caller must release it.
+func (p *proxy) holdAt(text string) *hold {
+	h := &hold{text: []byte(text), released: make(chan struct{})}
+	p.hold.Store(h)
+	return h
+}
+
+func (h *hold) release() { close(h.released) }
+
 func (p *proxy) accept() {
 	for {
 		client, err := p.listener.Accept()
@@ -76,6 +94,10 @@ func (p *proxy) accept() {
 func (p *proxy) forward(from, to net.Conn) {
 	for b := make([]byte, 32<<10); ; {
 		n, err := from.Read(b)
+		if h := p.hold.Load(); h != nil && bytes.Contains(b[:n], h.text) {
+			h.isReached.Store(true)
+			<-h.released
+		}
 		p.gate.RLock()
 		_, _ = to.Write(b[:n])
 		p.gate.RUnlock()

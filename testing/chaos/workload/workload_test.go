@@ -15,8 +15,8 @@ import (
 	"github.com/triagemq/triagemq/testing/chaos/history"
 )
 
-// TestWorkloads runs each kind of workload while its connections are cut. The history must be well
-// formed, and the checkers must find no anomaly.
+// TestWorkloads runs each kind of workload once while its connections are cut. The history must be
+// well formed, and each of the workload's checkers must find it valid.
 func TestWorkloads(t *testing.T) {
 	for _, choice := range Kinds() {
 		t.Run(string(choice.Kind), func(t *testing.T) {
@@ -25,22 +25,14 @@ func TestWorkloads(t *testing.T) {
 			if choice.Kind != history.KindTriage && choice.Kind != history.KindOrderedTriage {
 				t.Parallel()
 			}
-			began := time.Now()
-			gaps := runWithCuts(t, choice.Kind)
-			// Some evidence, such as an expired job's record, appears only during the drain.
-			for len(gaps) > 0 && !t.Failed() && time.Since(began) < testTimeout {
-				gaps = runWithCuts(t, choice.Kind)
-			}
-			for _, gap := range gaps {
-				t.Error(gap)
-			}
+			runWithCuts(t, choice.Kind)
 		})
 	}
 }
 
-// runWithCuts runs a workload, and fails the test if its history is malformed or has an anomaly. It
-// returns the reasons why the run proves too little, if there are any.
-func runWithCuts(t *testing.T, kind history.Kind) (gaps []string) {
+// runWithCuts runs a workload, and fails the test if its history is malformed, has an anomaly or
+// proves too little.
+func runWithCuts(t *testing.T, kind history.Kind) {
 	t.Helper()
 	s := newFixture(t, func(env Env) Workload {
 		w, err := New(kind, env)
@@ -49,15 +41,18 @@ func runWithCuts(t *testing.T, kind history.Kind) (gaps []string) {
 		}
 		return w
 	})
+	if got, want := s.openComplaints(t, kind), complaints(kind); !slices.Equal(got, want) {
+		t.Fatalf("the complaints about an empty history are %q, want %q", got, want)
+	}
 	s.run(t, func(ctx context.Context) { s.cutUntil(ctx, func() bool { return s.canDrain(t, kind) }) })
 	seen := s.countEvents(t)
 	t.Log(seen)
 	for _, expected := range expectations(kind) {
 		if seen[expected] == 0 {
-			gaps = append(gaps, fmt.Sprintf("the history has no %q event", expected))
+			t.Errorf("the history has no %q event", expected)
 		}
 	}
-	return append(gaps, s.judge(t)...)
+	s.judge(t)
 }
 
 // expectations returns the events that the history of a kind of workload must contain. Each is the
@@ -119,23 +114,6 @@ func TestRefused(t *testing.T) {
 // TestPaused simulates nodes that accept data but never respond. The clients must stop soon and
 // record their open operations as indeterminate.
 func TestPaused(t *testing.T) {
-	// A stall can fill a window with publishes whose confirms have already passed the proxy. Such a
-	// run has no unanswered publish, so it is repeated.
-	began := time.Now()
-	err := runPaused(t)
-	for err != nil && !t.Failed() && time.Since(began) < testTimeout {
-		t.Log(err)
-		err = runPaused(t)
-	}
-	if err != nil {
-		t.Error(err)
-	}
-}
-
-// runPaused pauses the nodes and stops the clients. It returns an error if the run may have had no
-// unanswered publish, and fails the test for any other wrong result.
-func runPaused(t *testing.T) error {
-	t.Helper()
 	s := newFixture(t, newQueue)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
@@ -149,30 +127,24 @@ func runPaused(t *testing.T) error {
 	for _, d := range s.proxies {
 		eventually(t, "traffic through each proxy", func() bool { return d.passed.Load() > 100<<10 })
 	}
+	// Each node pauses with a publish that it has not passed on, and that therefore has no confirm.
+	const basicPublish = "\x00\x3c\x00\x28\x00\x00\x00\x04work" // to the queue "work"
 	for _, d := range s.proxies {
+		h := d.holdAt(basicPublish)
+		defer h.release()
+		eventually(t, "a publish to reach each proxy", h.isReached.Load)
 		defer d.stall()()
 	}
-	// A publisher whose window is full sends no more.
-	before := s.eventsSoFar(t)["publish invoke"]
-	isUnanswered := false
-	eventually(t, "a publish that gets no response", func() bool {
-		isUnanswered = s.eventsSoFar(t)["publish invoke"] > before
-		return isUnanswered || s.hasFullWindow(t)
-	})
 	end()
 	began := time.Now()
 	clients.Wait()
 	if took, limit := time.Since(began), responseGrace+closeTimeout+5*time.Second; took > limit {
 		t.Errorf("the clients took %v to stop, want at most %v", took, limit)
 	}
-	if seen := s.countEvents(t); seen["publish info"] == 0 {
-		err := fmt.Errorf("event counts = %v, want at least one indeterminate publish", seen)
-		if isUnanswered {
-			t.Fatal(err)
-		}
-		return err
+	// One of the held publishes may belong to the Go client, which can resend it elsewhere.
+	if seen, want := s.countEvents(t), len(s.proxies)-1; seen["publish info"] < want {
+		t.Errorf("event counts = %v, want at least %d indeterminate publishes", seen, want)
 	}
-	return nil
 }
 
 func TestNew(t *testing.T) {
@@ -345,9 +317,9 @@ func (f *fixture) countEvents(t *testing.T) map[string]int {
 	return seen
 }
 
-// judge runs the checkers on the history, and fails the test if they find an anomaly. It returns
-// the summaries of the workload's checkers that reach no verdict.
-func (f *fixture) judge(t *testing.T) (gaps []string) {
+// judge runs the checkers on the history. It fails the test if they find an anomaly, or if one of
+// the workload's checkers reaches no verdict.
+func (f *fixture) judge(t *testing.T) {
 	t.Helper()
 	j, err := checker.Judge(f.read(t))
 	if err != nil {
@@ -363,10 +335,9 @@ func (f *fixture) judge(t *testing.T) (gaps []string) {
 			t.Fail()
 		case r.Verdict == checker.Unknown && r.Workload != "":
 			// The checkers of the whole run need more than one node, so they may be unknown.
-			gaps = append(gaps, r.Checker+" reaches no verdict: "+r.Summary)
+			t.Errorf("%s reaches no verdict: %s", r.Checker, r.Summary)
 		}
 	}
-	return gaps
 }
 
 // eventually waits until ok returns true, and fails the test after testTimeout.

@@ -9,11 +9,13 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/triagemq/triagemq/client/clienttest"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/triagemq/node"
 	"github.com/triagemq/triagemq/testing/certs"
+	"github.com/triagemq/triagemq/testing/faketime"
 	"github.com/triagemq/triagemq/testing/ports"
 )
 
@@ -44,6 +46,13 @@ func TestHTTPS(t *testing.T) {
 	n := startTLSNode(t)
 	secure := "--ca-file " + n.ca + " --url https://" + n.https
 	plain, _ := brokerWith(t)
+	expect := func(t *testing.T, s step) {
+		var out strings.Builder
+		code, stderr := runAt(t, plain, strings.NewReader("text\n"), &out, strings.Fields(s.line)...)
+		if got := out.String() + stderr; code != s.code || !strings.Contains(got, s.want) || s.code == exit.Failed && strings.Contains(got, "at most") {
+			t.Errorf("%s: exit code %d, output %q; want %d and %q", s.line, code, got, s.code, s.want)
+		}
+	}
 	for _, s := range []step{
 		// This command waits until the node is ready.
 		{"message move none --to none " + secure, exit.Refused, ""},
@@ -60,16 +69,18 @@ func TestHTTPS(t *testing.T) {
 		{"queue list --url https://" + n.https, exit.Failed, "unknown certificate authority. Pass the CA certificate with --ca-file"},
 		{"message delete q --url https://" + n.https + ",https://" + n.https, exit.Failed, "unknown certificate authority"},
 		{"queue list " + strings.Replace(secure, "https://127.0.0.1", "https://localhost", 1), exit.Failed, "not valid for the host name localhost"},
-		{"publish q --timeout 1s --amqp amqps://" + n.amqps, exit.Failed, "Pass the CA certificate with --ca-file"},
 		{"queue list --url http://" + n.https, exit.Refused, "is an HTTPS port"},
 		{"queue list --url https://" + n.http, exit.Failed, "is a plain HTTP port"},
 	} {
-		var out strings.Builder
-		code, stderr := runAt(t, plain, strings.NewReader("text\n"), &out, strings.Fields(s.line)...)
-		if got := out.String() + stderr; code != s.code || !strings.Contains(got, s.want) || s.code == exit.Failed && strings.Contains(got, "at most") {
-			t.Errorf("%s: exit code %d, output %q; want %d and %q", s.line, code, got, s.code, s.want)
-		}
+		expect(t, s)
 	}
+	// The command retries until its timeout. The fake clock stands still while the command waits
+	// for a socket, so the timeout cannot cut off the first handshake.
+	now := time.Now().Round(0)
+	faketime.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now)) // The fake clock starts before the certificate is valid.
+		expect(t, step{"publish q --timeout 1s --amqp amqps://" + n.amqps, exit.Failed, "Pass the CA certificate with --ca-file"})
+	})
 }
 
 // TestHTTPSNeverFallsBackToClearText simulates a node that serves HTTPS itself and has no AMQPS

@@ -100,7 +100,7 @@ func TestNewLeaderRemovesNobody(t *testing.T) {
 		target := c.follower().group.Self()
 		for _, x := range c.nodes {
 			if id := x.group.Self(); id != target {
-				ls.lastContact[id] = time.Now().Add(testTimeout) // stays recent even on a slow machine
+				ls.lastContact[id] = time.Now().Add(testTimeout) // stays recent
 			}
 		}
 		if err := ls.checkRemoval(target, removeOptions{}); !errors.Is(err, replicated.ErrNotNow) {

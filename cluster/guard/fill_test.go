@@ -148,7 +148,8 @@ func TestCatchUpInFewRequests(t *testing.T) {
 					}
 					return r.LastIndex(), true
 				},
-				// Without this hook, heartbeats wait behind large requests and the leader steps down.
+				// Without this hook, heartbeats wait behind large requests and the leader steps
+				// down.
 				Follows: func(leader raft.ServerID, term uint64) (uint64, bool) {
 					r := r.Load()
 					if r == nil {

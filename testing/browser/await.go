@@ -18,7 +18,8 @@ const (
 
 // refreshTimersJS runs before each page's own scripts. It tracks the timers of the web UI's
 // polling.js by the names of their callbacks, and defines a function that fires them early. A timer
-// of more than five minutes is left alone, so that a page that refreshes too rarely fails a test.
+// of more than five minutes that no slow request explains is left alone, so that a page that
+// refreshes too rarely fails a test.
 const refreshTimersJS = `{
 	const pending = new Map();
 	const {setTimeout: set, clearTimeout: clear} = window;
@@ -28,7 +29,9 @@ const refreshTimersJS = `{
 		callback?.();
 	};
 	window.setTimeout = (callback, delayMs, ...args) => {
-		const isRefresh = ['poll', 'repeat'].includes(callback.name) && delayMs <= 300_000;
+		// No request can have taken longer than the page has existed.
+		const backOffMaxMs = 20 * performance.now();
+		const isRefresh = ['poll', 'repeat'].includes(callback.name) && delayMs <= Math.max(300_000, backOffMaxMs);
 		if (!isRefresh) return set(callback, delayMs, ...args);
 		const id = set(() => fire(id), delayMs);
 		pending.set(id, callback);

@@ -2,7 +2,13 @@ package fsm
 
 import (
 	"encoding/hex"
+	"fmt"
+	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/fsm/job"
+	"github.com/triagemq/triagemq/fsm/stream"
 )
 
 // goldenLevelSixScript has a seed, a quota for metadata, a locked and an unlocked virtual host,
@@ -76,4 +82,55 @@ func TestGoldenSuccessor(t *testing.T) {
 	s := runGoldenScript(t, goldenTransactionScript).first()
 	s.Refound(s.RenewIdentifiers(s.applied+1, testSeed(2)))
 	compareGoldenSnapshot(t, "testdata/golden/level6-successor", hex.Dump(snapshotBytes(t, s)))
+}
+
+// TestGoldenSegments pins the bytes of stream segments, and the values that they decode to.
+func TestGoldenSegments(t *testing.T) {
+	for _, name := range []string{"level6-batches", "level6-jobs", "level6-transactions", "level6-compaction"} {
+		dir := "testdata/golden/" + name
+		c := runGoldenScript(t, goldenSnapshots[dir])
+		var text strings.Builder
+		if records, ok := c.first().JobRecords("/"); ok {
+			c.dumpSegments(&text, &records.Stream)
+		}
+		if topic := c.first().vhosts["/"].topic("t"); topic != nil {
+			c.dumpSegments(&text, topic.log.View())
+		}
+		compareGoldenFile(t, filepath.Join(dir, "segments.txt"), text.String())
+	}
+}
+
+// dumpSegments describes the records of a stream, and then prints each of its files.
+func (c *scriptCluster) dumpSegments(text *strings.Builder, log *stream.View) {
+	for _, r := range c.recordsOf(log) {
+		fmt.Fprintf(text, "# %d %s %s\n", r.Offset, scriptTime(r.TimeMillis), c.describeGoldenRecord(&r))
+	}
+	for s := range log.Files() {
+		file := c.segments[s.SegmentID]
+		fmt.Fprintf(text, "\n# %s\n", s.Name())
+		if s.Sealed() && s.IndexEnd() < s.Bytes {
+			aborted, err := stream.ParseAborted(file[s.IndexEnd():])
+			if err != nil {
+				c.Fatalf("%s: %v", s.Name(), err)
+			}
+			fmt.Fprintf(text, "# aborted ranges %v\n", aborted)
+		}
+		text.WriteString(hex.Dump(file))
+	}
+}
+
+func (c *scriptCluster) describeGoldenRecord(r *stream.Record) string {
+	switch {
+	case r.IsMarker():
+		return fmt.Sprintf("marker %v", *r.Marker)
+	case r.IsBatch():
+		return fmt.Sprint("batch offsets=", r.Count)
+	case r.Compacted > 0:
+		return fmt.Sprint("compacted offsets=", r.Compacted)
+	}
+	var event job.Event
+	if err := event.Decode(r.Body); err != nil {
+		c.Fatalf("%v", err)
+	}
+	return describeJobEvent(&event)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/testing/faketime"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 var (
@@ -604,9 +605,11 @@ func TestOriginProtocol(t *testing.T) {
 	if testing.Short() {
 		runs /= 5
 	}
-	for seed := range runs {
-		if violation := randomWalk(t, uint64(seed)+1, ""); violation != "" {
-			t.Fatalf("-walk.seed %d: %s", seed+1, violation)
+	first := seeds.First(t, 1)
+	for i := range uint64(runs) {
+		seed := first + i
+		if violation := randomWalk(t, seed, ""); violation != "" {
+			t.Fatalf("-walk.seed %d: %s", seed, violation)
 		}
 	}
 	t.Logf("%d walks: %+v", runs, walkCoverage)
@@ -645,9 +648,11 @@ func (w *randomWalker) addToCoverage() {
 func TestMutants(t *testing.T) {
 	for _, mutant := range []string{"NoResend", "OpenOnce", "DropOpen", "StreamOnce", "RestoreKeep"} {
 		t.Run(mutant, func(t *testing.T) {
-			for seed := range uint64(5000) { // the rarest bug shows in one of 150 walks
-				if violation := randomWalk(t, seed+1, mutant); violation != "" {
-					t.Logf("seed %d: %s", seed+1, violation)
+			first := seeds.First(t, 1)
+			for i := range uint64(5000) { // the rarest bug shows in one of 150 walks
+				seed := first + i
+				if violation := randomWalk(t, seed, mutant); violation != "" {
+					t.Logf("seed %d: %s", seed, violation)
 					return
 				}
 			}

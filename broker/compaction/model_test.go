@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/broker/kafkabatch"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 const modelRetentionMillis = 20_000
@@ -33,7 +34,7 @@ type model struct {
 // TestRandomHistories compares a topic with the model after each turn and each swap. Leaders fail
 // at random steps, and their commands arrive late or twice.
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seeds.Range(t, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			settings := []string{"segment.bytes", "4096", "delete.retention.ms", fmt.Sprint(modelRetentionMillis)}
 			onLeader(t, settings, func(_ *testing.T, l *leader) {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	kubernetes "github.com/robfig/cron/v3"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 var (
@@ -21,8 +23,7 @@ var (
 )
 
 func generatedExpressions(t *testing.T) []string {
-	t.Logf("to reproduce: go test ./broker/cron -run %s -seed %d -expressions %d", t.Name(), *dialectSeed, *dialectSize)
-	g := grammar{rand.New(rand.NewPCG(*dialectSeed, 0))}
+	g := grammar{rand.New(rand.NewPCG(seeds.First(t, *dialectSeed, "seed"), 0))}
 	distinct := map[string]bool{}
 	for len(distinct) < *dialectSize {
 		distinct[g.expression()] = true

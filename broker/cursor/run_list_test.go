@@ -6,12 +6,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestRunListAgainstMap compares a RunList with a map, for several seeds.
 func TestRunListAgainstMap(t *testing.T) {
 	sources := []string{"", "other"}
-	for seed := range uint64(20) {
+	for seed := range seeds.Range(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var list RunList[string]
 		var held []Run[string]

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // transfer is one of the requests that share a simulated link.
@@ -172,7 +174,7 @@ func TestBusyDistantLinkKeepsItsWindow(t *testing.T) {
 // TestHeavyJitterDoesNotStallADistantLink uses simulated time, and more jitter than the Pacer can
 // tell from a queue.
 func TestHeavyJitterDoesNotStallADistantLink(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	jitter := func() time.Duration { return time.Duration(random.Int64N(int64(400 * time.Millisecond))) }
 	l := link{rate: 1_000_000_000 / 8, roundTrip: 80 * time.Millisecond, schedulingDelay: jitter}
 	if took, _ := simulateTransfers(l, &transfer{left: 10 << 20, distant: true}); took > 20*time.Second {
@@ -182,7 +184,7 @@ func TestHeavyJitterDoesNotStallADistantLink(t *testing.T) {
 
 // TestJitterDoesNotSlowADistantLink uses simulated time.
 func TestJitterDoesNotSlowADistantLink(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	jitter := func() time.Duration { return time.Duration(random.Int64N(int64(80 * time.Millisecond))) }
 	wide := link{rate: 100e6, roundTrip: 80 * time.Millisecond, schedulingDelay: jitter}
 	took, _ := simulateTransfers(wide, &transfer{left: 100e6, behind: true, distant: true})

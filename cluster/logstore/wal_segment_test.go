@@ -19,14 +19,18 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestSegmentsMatchTheLibrary applies the same appends, deletions and reopens to a WAL and to an
 // unwrapped raft-wal, and compares their files. The two swap directories at each reopen.
 func TestSegmentsMatchTheLibrary(t *testing.T) {
-	for seed, size := range []int{256, 1 << 10, 4 << 10, 64 << 10, 1 << 20, 8 << 20} {
+	first := seeds.First(t, 0)
+	for i, size := range []int{256, 1 << 10, 4 << 10, 64 << 10, 1 << 20, 8 << 20} {
+		seed := first + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			source := rand.NewChaCha8([32]byte{byte(seed)})
+			source := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16), byte(seed >> 24)})
 			random, dirs := rand.New(source), [2]string{t.TempDir(), t.TempDir()}
 			for range 8 {
 				theirs, err := wal.Open(dirs[0], wal.WithSegmentSize(size), wal.WithLogger(hclog.NewNullLogger()))

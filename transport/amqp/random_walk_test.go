@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/seeds"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
@@ -134,13 +135,13 @@ var allowedReplyCodes = map[uint16]bool{403: true, 404: true, 405: true, 406: tr
 // TestRandomMethodOrders checks that the server answers any sequence of frames or closes with a
 // proper exception, and keeps running.
 func TestRandomMethodOrders(t *testing.T) {
-	walks := 300
+	walks := uint64(300)
 	if testing.Short() {
 		walks = 30
 	}
 	s := serve(t, ForNode(newNode(t)), testConfig())
-	for seed := range walks {
-		walk(t, s, uint64(seed))
+	for seed := range seeds.Range(t, walks) {
+		walk(t, s, seed)
 	}
 	waitFor(t, "all connections to close", func() bool { return len(s.liveConnections()) == 0 })
 	connect(t, s)

@@ -10,17 +10,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/triagemq/triagemq/testing/seeds"
 	"github.com/triagemq/triagemq/transport/wire"
 )
 
-var tagSeeds = flag.Int("tag-seeds", 24, "the number of seeds for TestMixedTagsAgainstModel")
+var tagSeeds = flag.Uint64("tag-seeds", 24, "the number of seeds for TestMixedTagsAgainstModel")
 
 // TestMixedTagsAgainstModel settles at random on one channel that has deliveries from a queue, from
 // basic.get and from a stream. The name of each subtest is its seed.
 func TestMixedTagsAgainstModel(t *testing.T) {
 	f := newStreamFixture(t, testConfig())
-	for seed := range *tagSeeds {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+	for seed := range seeds.Range(t, *tagSeeds) {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			m := newTagModel(&streamFixture{t, f.node, f.server}, seed)
 			for range tagModelSteps {
 				m.step()
@@ -57,9 +58,9 @@ type tagModel struct {
 	mustRecover   bool
 }
 
-func newTagModel(f *streamFixture, seed int) *tagModel {
+func newTagModel(f *streamFixture, seed uint64) *tagModel {
 	m := &tagModel{
-		streamClient: f.connect(), fixture: f, random: rand.New(rand.NewPCG(uint64(seed), 0)),
+		streamClient: f.connect(), fixture: f, random: rand.New(rand.NewPCG(seed, 0)),
 		queue: fmt.Sprint("queue", seed), stream: fmt.Sprint("stream", seed), transactional: seed%2 == 1,
 		unacked: map[uint64]streamMessage{}, removed: map[string]bool{}, next: map[string]uint64{}, held: map[uint64]bool{},
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func (c recordTopic) listOffset(version int16, timestamp int64) (timedOffset, int16) {
@@ -39,7 +40,7 @@ func TestListOffsetsAgainstAScan(t *testing.T) {
 	published, _ := topic.listOffset(10, greatestTimestamp)
 	topic.wantOffset(0, timedOffset{0, published.timestamp})
 
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	for i := range int64(30) {
 		around := func() int64 { return published.timestamp + 1000*(i-20) + random.Int64N(20_000) }
 		topic.produce(0, batchAt(1, around(), around(), around()))

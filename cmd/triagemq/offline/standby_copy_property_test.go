@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/harness"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 var (
@@ -26,8 +27,9 @@ func TestCopyLosesNoJob(t *testing.T) {
 func testCopyLosesNoJob(t *testing.T, load loader, exact bool) {
 	t.Parallel()
 	var histories []*history
+	first := seeds.First(t, *firstHistory, "first-history")
 	for i := range *historyCount {
-		seed := *firstHistory + i
+		seed := first + i
 		histories = append(histories, &history{t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0))})
 	}
 	east := newTestSite(t).start()

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func open(t *testing.T, kind Kind, sizeBytes int64) *Disk {
@@ -44,7 +46,7 @@ func TestRootPowerLoss(t *testing.T) {
 		for _, program := range []string{"files", "bolt", "wal"} {
 			t.Run(string(kind)+" "+program, func(t *testing.T) {
 				d := open(t, kind, 1<<30)
-				random := rand.New(rand.NewPCG(uint64(envInt(t, "SEED", 1)), 1))
+				random := rand.New(rand.NewPCG(uint64(envInt(t, "SEED", int(seeds.First(t, 1)))), 1))
 				known := uint64(0)
 				for range 30 {
 					p := start(t, program, d.Path())

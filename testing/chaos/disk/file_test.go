@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // referenceFile is a simple model of file that keeps two full copies of the content.
@@ -74,7 +76,7 @@ func TestFileRevertsToLastFsync(t *testing.T) {
 // TestTornWrite checks that after a random power loss, each sector and the length are either old or
 // new, and that both cases occur.
 func TestTornWrite(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 1))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 1))
 	kept, lost := 0, 0
 	for range 20 {
 		f := openFile(t)

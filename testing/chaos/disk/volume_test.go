@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // shell runs simple file commands against a volume, resolving paths as the kernel would.
@@ -135,7 +137,7 @@ func TestDirectoriesRevertToLastFsync(t *testing.T) {
 // content after a random power loss.
 func TestRenameIsAtomic(t *testing.T) {
 	seen := map[string]int{}
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	for range 50 {
 		s := shell{t, openVolume(t, SizeDefault)}
 		for _, command := range []string{"write a", "fsync .", "write new", "mv new a"} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // batchModel is a simple model of batches. It has no counters. It lists every job that was ever
@@ -136,7 +137,7 @@ var modeledWorkQueues = []string{"q", "r", "done"}
 
 func TestBatchesMatchASimpleModel(t *testing.T) {
 	outcomes := map[BatchOutcome]int{}
-	for seed := range uint64(30) {
+	for seed := range seeds.Range(t, 30) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := &batchModelRun{random: rand.New(rand.NewPCG(seed, 0))}
 			r.batchDriver = newSingleBatchDriver(t, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dlq")

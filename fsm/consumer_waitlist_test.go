@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestWaitListIsSorted compares a waitList with a slice that is stably sorted by priority after
 // each insertion. It also checks that the list has one tail per priority.
 func TestWaitListIsSorted(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	consumers := make([]*consumer, 300)
 	for i := range consumers {
 		consumers[i] = &consumer{serial: uint64(i), priority: int64(random.IntN(1 + i))}

@@ -10,14 +10,16 @@ import (
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
-// TestKeysKeepTheirPromisesWithFailingWorkers covers what the reference scheduler leaves out:
-// workers that crash or time out, poison candidates, back-off, expiry, and wake-ups at arbitrary
-// times. It does not predict deliveries. It checks each one against the order, the concurrency and
-// the rate of its key, and finally that healthy workers can finish all jobs.
-func TestKeysKeepTheirPromisesWithFailingWorkers(t *testing.T) {
-	for seed := range fewerIfShort(*schedulerSeeds) {
+// TestKeysKeepTheirPromisesWithFailingWorkersOverSeeds covers what the reference scheduler leaves
+// out: workers that crash or time out, poison candidates, back-off, expiry, and wake-ups at
+// arbitrary times. It does not predict deliveries. It checks each one against the order, the
+// concurrency and the rate of its key, and finally that healthy workers can finish all jobs.
+func TestKeysKeepTheirPromisesWithFailingWorkersOverSeeds(t *testing.T) {
+	count := seeds.Count(t, 4, fewerIfShort(*schedulerSeeds), "scheduler-seeds")
+	for seed := range seeds.Range(t, count) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newPromiseRun(t, seed)
 			for range 120 {

@@ -12,15 +12,18 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 var schedulerSeeds = flag.Uint64("scheduler-seeds", 30, "number of random runs in each property test of keys and limits")
 
-// TestSchedulerAgainstReference applies random operations to a queue and to a referenceScheduler,
-// and requires the same deliveries in the same order. Three more replicas must agree with the
-// first, of which two are restored from a snapshot after every entry, one from each format.
-func TestSchedulerAgainstReference(t *testing.T) {
-	for seed := range fewerIfShort(*schedulerSeeds) {
+// TestSchedulerAgainstReferenceOverSeeds applies random operations to a queue and to a
+// referenceScheduler, and requires the same deliveries in the same order. Three more replicas must
+// agree with the first, of which two are restored from a snapshot after every entry, one from each
+// format.
+func TestSchedulerAgainstReferenceOverSeeds(t *testing.T) {
+	count := seeds.Count(t, 4, fewerIfShort(*schedulerSeeds), "scheduler-seeds")
+	for seed := range seeds.Range(t, count) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newSchedulerRun(t, seed, feature.Level4+uint32(seed/2%2))
 			r.declare("q", deadLettersTo("dead"))

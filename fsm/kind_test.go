@@ -7,6 +7,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/internal/record"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func TestEveryKindHasEveryPart(t *testing.T) {
@@ -44,7 +45,8 @@ func TestNoKindOutlivesItsVirtualHost(t *testing.T) {
 	for _, kind := range objectKinds {
 		unseen[kind.record] = true
 	}
-	for seed := uint64(0); len(unseen) > 0 && seed < 1000; seed++ {
+	first := seeds.First(t, 0)
+	for seed := first; len(unseen) > 0 && seed < first+1000; seed++ {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 3))
 		s := New(Options{})
 		s.limits = g.limits()

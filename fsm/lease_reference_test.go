@@ -6,12 +6,15 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
-// TestReceiveAgainstReference is like TestSchedulerAgainstReference for a standard or a FIFO queue
-// whose workers take leases. A consumer that keeps crashing leaves poison candidates to them.
-func TestReceiveAgainstReference(t *testing.T) {
-	for seed := range fewerIfShort(*schedulerSeeds / 2) {
+// TestReceiveAgainstReferenceOverSeeds is like TestSchedulerAgainstReferenceOverSeeds for a
+// standard or a FIFO queue whose workers take leases. A consumer that keeps crashing leaves poison
+// candidates to them.
+func TestReceiveAgainstReferenceOverSeeds(t *testing.T) {
+	count := seeds.Count(t, 2, fewerIfShort(*schedulerSeeds/2), "scheduler-seeds")
+	for seed := range seeds.Range(t, count) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newSchedulerRun(t, seed, feature.Level5)
 			r.model.fifo = seed%3 != 0

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // leaseDriver receives messages and remembers the last lease of each, by body.
@@ -470,13 +471,15 @@ type recordingWatcher map[uint64]bool
 func (recordingWatcher) Watching() bool            { return true }
 func (w recordingWatcher) Receivable(queue uint64) { w[queue] = true }
 
-// TestWatcherMissesNothing checks that in random histories every queue that becomes receivable or
-// is deleted is reported, and that watching does not change the state.
-func TestWatcherMissesNothing(t *testing.T) {
-	for seed := range uint64(180) {
+// TestWatcherMissesNothingOverSeeds checks that in random histories every queue that becomes
+// receivable or is deleted is reported, and that watching does not change the state.
+func TestWatcherMissesNothingOverSeeds(t *testing.T) {
+	first, count := seeds.First(t, 0), seeds.Count(t, 18, 180)
+	for i := range count {
+		seed := first + i
 		g, watcher := newEntryGenerator(t, rand.NewPCG(seed, 5)), recordingWatcher{}
 		level := feature.Level4 + int(seed%2)
-		if seed >= 150 {
+		if i >= count*5/6 {
 			level, g.usesBatches = feature.Level6, true
 		}
 		g.levelMin, g.levelMax, g.usesLeases = level, level, true

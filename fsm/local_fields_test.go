@@ -11,6 +11,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // Every field that is reachable from State belongs to one of three classes:
@@ -270,16 +271,15 @@ var transientFields = []string{
 	"fsm.State.exact",    // It is set only while Refound runs.
 }
 
-// TestEveryFieldIsClassified keeps the comparison of replicas from passing only because a field is
-// always empty. Random histories have to fill every field that is in neither list.
-func TestEveryFieldIsClassified(t *testing.T) {
+// TestEveryFieldIsClassifiedOverSeeds keeps the comparison of replicas from passing only because a
+// field is always empty. Random histories have to fill every field that is in neither list.
+func TestEveryFieldIsClassifiedOverSeeds(t *testing.T) {
 	filled := map[string]bool{}
 	noteFilled := func(s *State) {
 		s.Digest()
-		walkState(s, func(f *structField, _, field reflect.Value) {
-			if !filled[f.name] {
-				filled[f.name] = !isEmpty(field)
-			}
+		isUnfilled := func(f *structField) bool { return !filled[f.name] }
+		walkState(s, isUnfilled, func(f *structField, _, field reflect.Value) {
+			filled[f.name] = !isEmpty(field)
 		})
 	}
 	noteFilled(stateInSecondPass(t))
@@ -297,7 +297,7 @@ func TestEveryFieldIsClassified(t *testing.T) {
 	noteFilled(unlocked.state)
 
 	var empty []string
-	for seed := range uint64(1000) {
+	for _, seed := range fieldSeeds(t) {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 3))
 		s := New(Options{})
 		s.limits = g.limits()
@@ -308,13 +308,18 @@ func TestEveryFieldIsClassified(t *testing.T) {
 				noteFilled(s)
 			}
 		}
-		// Some fields are set only in a successor. TestRefound compares those after a restore.
+		// Some fields are set only in a successor. TestRefoundOverSeeds compares those after a
+		// restore.
 		s.Refound(s.RenewIdentifiers(s.applied+1, testSeed(1)))
 		noteFilled(s)
+		before := empty
 		empty = slices.DeleteFunc(slices.Sorted(maps.Keys(filled)), func(name string) bool {
 			_, local := localFields[name]
 			return filled[name] || local || slices.Contains(transientFields, name) || isOfNextLevel(name)
 		})
+		if !slices.Equal(empty, before) {
+			t.Logf("after seed %d, %d fields are still empty", seed, len(empty))
+		}
 		if len(empty) == 0 {
 			break
 		}
@@ -329,6 +334,20 @@ func TestEveryFieldIsClassified(t *testing.T) {
 	}
 }
 
+// fieldSeeds returns the seeds among which some history must fill each field. They are fixed,
+// because they test the generator, and another thousand may lack a rare field.
+func fieldSeeds(t *testing.T) (list []uint64) {
+	if !seeds.All(t) {
+		// These fill the rarest fields, so the search ends much sooner. If a change to the
+		// generator makes it slow again, list the last seeds that the test logs with -v.
+		list = []uint64{112, 114, 115, 121, 128, 137, 181, 208, 217, 220, 274, 806}
+	}
+	for seed := range uint64(1000) {
+		list = append(list, seed)
+	}
+	return list
+}
+
 // isOfNextLevel reports whether a field is filled only by next_on_test.go.
 func isOfNextLevel(name string) bool {
 	return name == "fsm.State.next" || strings.HasPrefix(name, "fsm.nextState.")
@@ -336,8 +355,9 @@ func isOfNextLevel(name string) bool {
 
 // perturb changes the local fields of a state.
 func perturb(s *State, random *rand.Rand) {
-	walkState(s, func(f *structField, owner, field reflect.Value) {
-		if f.isLocal(s, owner) && f.local.perturb != nil && random.IntN(4) > 0 {
+	isPerturbable := func(f *structField) bool { return f.local != nil && f.local.perturb != nil }
+	walkState(s, isPerturbable, func(f *structField, owner, field reflect.Value) {
+		if f.isLocal(s, owner) && random.IntN(4) > 0 {
 			f.local.perturb(random, addressOfValue(owner), exposed(field))
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // newOrderedDriver returns a driver at feature level 5 whose queue "q" is ordered and dead-letters
@@ -407,7 +408,7 @@ func TestIDsStayUnique(t *testing.T) {
 		d.do(&command.Bind{Ref: driverChannel, Source: "amq.fanout", Destination: queue})
 	}
 	d.publish("a1 a2 a3 b1 b2")
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	queues := []string{"q", "other", "plain", DeletedQueue}
 	ref, edits := driverChannel, 0
 	for range 3000 {

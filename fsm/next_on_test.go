@@ -29,10 +29,10 @@ func noteEntry(seq uint64, name, text string) []byte {
 	return command.AppendEntry(nil, 0, [][]byte{command.AppendBatch(nil, noteOrigin, seq, (&command.PutNote{Ref: command.Ref{Incarnation: uint32(seq)}, Name: name, Text: text}).Append(nil))})
 }
 
-// TestReplicasAgreeAcrossLevels is like TestReplicasAgree, but raises the level at a random entry
-// and sends commands of the next level before and after it. One replica only applies the entries,
-// and the other is restored from its own snapshot after each. Their snapshots, digests and effects
-// must be equal.
+// TestReplicasAgreeAcrossLevels is like TestReplicasAgreeOverSeeds, but raises the level at a
+// random entry and sends commands of the next level before and after it. One replica only applies
+// the entries, and the other is restored from its own snapshot after each. Their snapshots, digests
+// and effects must be equal.
 func TestReplicasAgreeAcrossLevels(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := newEntryGenerator(t, rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))

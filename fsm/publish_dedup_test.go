@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestDeduplicationAgainstModel publishes random IDs to one queue with x-cache-ttl and one without,
@@ -16,7 +17,7 @@ import (
 func TestDeduplicationAgainstModel(t *testing.T) {
 	const spanMillis, size = 1000, 5
 	seen := map[string]int{}
-	for seed := range uint64(60) {
+	for seed := range seeds.Range(t, 60) {
 		random := rand.New(rand.NewPCG(seed, 7))
 		d := newSequenceDriver(t)
 		d.declare("present", content.Table{{Name: argDeduplication, Value: true}, {Name: argCacheSize, Value: int32(size)}})

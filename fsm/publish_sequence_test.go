@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // sequencedPublish returns a publish with a producer sequence, which consists of the headers for
@@ -63,7 +64,7 @@ func (m *sequenceModel) publish(producer string, epoch, number int64, room bool)
 // full.
 func TestSequencesAgainstModel(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range uint64(40) {
+	for seed := range seeds.Range(t, 40) {
 		random := rand.New(rand.NewPCG(seed, 5))
 		d := newSequenceDriver(t)
 		d.declare("open", nil)
@@ -108,7 +109,7 @@ func TestSequencesAgainstModel(t *testing.T) {
 // TestSequencesInTransactions checks that either all sequences of a transaction are recorded or
 // none. Duplicates are skipped, whether they repeat the same transaction or an earlier one.
 func TestSequencesInTransactions(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range seeds.Range(t, 200) {
 		random := rand.New(rand.NewPCG(seed, 6))
 		d := newSequenceDriver(t)
 		d.state.limits.producers = 3

@@ -115,7 +115,7 @@ type limitRun struct {
 	known  map[string]modelMessage // by body
 }
 
-func TestLengthLimitAgainstModel(t *testing.T) {
+func TestLengthLimitAgainstModelOverSeeds(t *testing.T) {
 	forModelSeeds(t, 300, func(d *driver, seed uint64) {
 		r := &limitRun{driver: d, random: rand.New(rand.NewPCG(seed, 2)), known: map[string]modelMessage{}}
 		r.model = limitModel{unacked: map[uint64]modelMessage{}, own: r.drawLimit(), policy: modelLimit{-1, -1, ""}}

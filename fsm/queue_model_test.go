@@ -13,6 +13,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // queueModel is a simple model of a queue, in which every operation completes at once. It
@@ -220,12 +221,14 @@ var replicatedModelSeeds = flag.Uint64("models", 18, "seeds for which a model te
 
 // forModelSeeds runs a model test for some seeds at level 1 and at the newest level. Restoring
 // replicas after every entry takes much longer, so that is done for the first seeds only.
-func forModelSeeds(t *testing.T, seeds uint64, test func(d *driver, seed uint64)) {
-	replicated := fewerIfShort(*replicatedModelSeeds)
+func forModelSeeds(t *testing.T, all uint64, test func(d *driver, seed uint64)) {
+	replicated := seeds.Count(t, 2, fewerIfShort(*replicatedModelSeeds), "models")
+	first, count := seeds.First(t, 0), seeds.Count(t, 18, fewerIfShort(all), "models")
 	forLevels(t, 1, func(t *testing.T, level uint32) {
-		for seed := range max(fewerIfShort(seeds), replicated) {
+		for i := range max(count, replicated) {
+			seed := first + i
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-				if level == feature.LevelMax && seed < replicated {
+				if level == feature.LevelMax && i < replicated {
 					test(newReplicatedDriver(t, level), seed)
 					return
 				}
@@ -237,7 +240,7 @@ func forModelSeeds(t *testing.T, seeds uint64, test func(d *driver, seed uint64)
 	})
 }
 
-func TestQueueAgainstModel(t *testing.T) { forModelSeeds(t, 400, runAgainstModel) }
+func TestQueueAgainstModelOverSeeds(t *testing.T) { forModelSeeds(t, 400, runAgainstModel) }
 
 func runAgainstModel(d *driver, seed uint64) {
 	r := newModelRun(d, seed)

@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // shadowedCluster is a cluster whose log a recovery replays too.
@@ -324,15 +325,15 @@ func TestRecoveryDeletesAVirtualHostWithItsMessages(t *testing.T) {
 
 var recoverySeeds = flag.Uint64("recovery-seeds", 50, "the number of random histories that a recovery replays")
 
-// TestRecoveryLosesNoMessageOfRandomHistories lets a recovery diverge at a random entry. It must
-// have every later message that the cluster still has.
-func TestRecoveryLosesNoMessageOfRandomHistories(t *testing.T) {
+// TestRecoveryLosesNoMessageOfRandomHistoriesOverSeeds lets a recovery diverge at a random entry.
+// It must have every later message that the cluster still has.
+func TestRecoveryLosesNoMessageOfRandomHistoriesOverSeeds(t *testing.T) {
 	forLevels(t, feature.Level5, testRecoveryLosesNoMessage)
 }
 
 func testRecoveryLosesNoMessage(t *testing.T, level uint32) {
 	const entries = 120
-	for seed := range *recoverySeeds {
+	for seed := range seeds.Range(t, seeds.Count(t, 5, *recoverySeeds, "recovery-seeds")) {
 		c := newShadowedCluster(t)
 		c.applyItems(command.AppendFeatureLevel(nil, level))
 		c.recovery.applyItems(command.AppendFeatureLevel(nil, level))

@@ -218,12 +218,12 @@ func firstDifference(a, b []byte) int {
 	return min(len(a), len(b))
 }
 
-// disturb disturbs each replica according to its style.
+// disturb disturbs each replica according to its style. It must follow a call of compare.
 func (set *replicaSet) disturb() {
 	for _, r := range set.replicas {
 		switch r.style {
 		case styleRestored:
-			set.restore(r)
+			set.replace(r, nil, set.lastSnapshot) // compare has shown that r writes the same bytes
 		case styleLoaded:
 			set.load(r)
 		case stylePerturbed:

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // A script is a file of blocks. Each block has some commands, the line "----" and the expected
@@ -54,25 +56,62 @@ func (r scriptRun) inherit(previous string) string {
 	return previous
 }
 
+// TestScript checks the output and the digests of every run. Disturbed replicas take most of the
+// time, so it has them only at the newest level.
 func TestScript(t *testing.T) {
 	t.Parallel()
+	for _, file := range scriptFiles(t) {
+		t.Run(scriptName(file), func(t *testing.T) { runScript(t, file) })
+	}
+}
+
+// TestScriptReplicasOverSeeds compares replicas of every style in the runs at the older levels.
+// Unless all seeds are selected, it runs only the first scripts.
+func TestScriptReplicasOverSeeds(t *testing.T) {
+	t.Parallel()
+	if *update {
+		t.Skip("TestScript is rewriting the scripts")
+	}
+	files, seed := scriptFiles(t), seeds.First(t, 1)
+	for _, file := range files[:seeds.Count(t, 2, uint64(len(files)))] {
+		t.Run(scriptName(file), func(t *testing.T) {
+			blocks := readScript(t, file)
+			for _, run := range scriptRuns {
+				if run.level == newestRun.level {
+					continue
+				}
+				c := newScriptCluster(t, scriptOrigins(blocks), run)
+				c.random = rand.New(rand.NewPCG(seed, 1))
+				for i := range blocks {
+					runBlock(t, c, file, &blocks[i])
+				}
+			}
+		})
+	}
+}
+
+func scriptFiles(t *testing.T) []string {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts: %v", err)
 	}
-	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) { runScript(t, file) })
+	return files
+}
+
+func scriptName(file string) string { return strings.TrimSuffix(filepath.Base(file), ".txt") }
+
+func readScript(t *testing.T, file string) []scriptBlock {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return parseScript(string(text))
 }
 
 // runScript runs a script once for each of scriptRuns. With -update, it rewrites the expected
 // output.
 func runScript(t *testing.T, file string) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks := parseScript(string(text))
+	blocks := readScript(t, file)
 	for i, run := range scriptRuns {
 		if run == newestRun && run.level == scriptRuns[i-1].level {
 			for j := range blocks {
@@ -81,6 +120,9 @@ func runScript(t *testing.T, file string) {
 			continue
 		}
 		c := newScriptCluster(t, scriptOrigins(blocks), run)
+		if run.level != newestRun.level {
+			c.replicas = slices.DeleteFunc(c.replicas, func(r *replica) bool { return r.style != stylePlain })
+		}
 		for j := range blocks {
 			b := &blocks[j]
 			got, want := runBlock(t, c, file, b), b.outputs[i]

@@ -10,14 +10,15 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
-// TestRefound checks Refound, which turns the state of a lost cluster into the initial state of a
-// new one. After a random history, the result must have no trace of the old nodes, keep the
-// messages of the remaining queues, mark them all as redelivered, and serve the nodes of the new
-// cluster.
-func TestRefound(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+// TestRefoundOverSeeds checks Refound, which turns the state of a lost cluster into the initial
+// state of a new one. After a random history, the result must have no trace of the old nodes, keep
+// the messages of the remaining queues, mark them all as redelivered, and serve the nodes of the
+// new cluster.
+func TestRefoundOverSeeds(t *testing.T) {
+	rapid.Check(t, seeds.Limit(t, 10, func(t *rapid.T) {
 		g := newEntryGenerator(t, rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		r := newTestReplica(g.origins[0])
 		last := uint64(g.n("entries", 2, 60))
@@ -38,7 +39,7 @@ func TestRefound(t *testing.T) {
 		}
 		serveNewCluster(t, refounded)
 		checkSuccessorSurvivesRestore(t, r.state)
-	})
+	}))
 }
 
 func TestRefoundAppliesTheSettingsOfAQueueToItsOrphans(t *testing.T) {

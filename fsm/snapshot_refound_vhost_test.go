@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/record"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestRefoundOnly keeps each virtual host of random histories. It goes on until it has both removed
@@ -27,7 +28,8 @@ func TestRefoundOnly(t *testing.T) {
 	} {
 		delete(neverKept, kind)
 	}
-	for seed := uint64(0); seed < 2000 && len(neverRemoved)+len(neverKept) > 0; seed++ {
+	first := seeds.First(t, 0)
+	for seed := first; seed < first+2000 && len(neverRemoved)+len(neverKept) > 0; seed++ {
 		s := randomStateWithEmptyVHost(t, seed)
 		whole := snapshotBytes(t, s)
 		for _, v := range s.VHosts() {

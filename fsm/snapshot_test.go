@@ -12,6 +12,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/record"
 	"github.com/triagemq/triagemq/fsm/job"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // snapshotExample returns the encoded objects and the whole snapshot of a state built from random
@@ -47,9 +48,9 @@ func TestRestoreReportsCorruption(t *testing.T) {
 
 // A snapshot with valid checksums but invalid objects can only come from a buggy program. Restore
 // must return an error instead of panicking, and any state that it accepts must keep working.
-func TestRestoreOfInvalidObjects(t *testing.T) {
-	random := rand.New(rand.NewPCG(7, 7))
-	for seed := range uint64(6) {
+func TestRestoreOfInvalidObjectsOverSeeds(t *testing.T) {
+	random := rand.New(rand.NewPCG(seeds.First(t, 7), 7))
+	for seed := range seeds.Range(t, seeds.Count(t, 2, 6)) {
 		objects, whole := snapshotExample(t, seed, 20)
 		// Only the objects are altered. The store's half of the snapshot stays intact.
 		s, err := Restore(Options{}, bytes.NewReader(whole))

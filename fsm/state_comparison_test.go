@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
+	"testing"
 	"unsafe"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
@@ -19,6 +21,7 @@ type stateComparison struct {
 	aSlabs, bSlabs storeSlabs
 	paired         map[typedPointer]unsafe.Pointer // pointers into a, and their counterparts in b
 	visit          fieldVisitor
+	wanted         func(f *structField) bool // selects the fields for visit
 }
 
 // typedPointer tells a struct apart from its first field, which has the same address.
@@ -30,21 +33,22 @@ type typedPointer struct {
 // fieldVisitor is called with a field's description, the struct that has it, and its value.
 type fieldVisitor func(f *structField, owner, field reflect.Value)
 
-func newStateComparison(a, b *State, visit fieldVisitor) *stateComparison {
+func newStateComparison(a, b *State) *stateComparison {
 	return &stateComparison{
 		a: a, b: b, aSlabs: slabsOf(a.store), bSlabs: slabsOf(b.store),
-		paired: map[typedPointer]unsafe.Pointer{}, visit: visit,
+		paired: make(map[typedPointer]unsafe.Pointer, 100),
 	}
 }
 
 // compareStates describes the first difference between two states, or returns nil.
 func compareStates(a, b *State) error {
-	return newStateComparison(a, b, nil).values(reflect.ValueOf(a), reflect.ValueOf(b))
+	return newStateComparison(a, b).values(reflect.ValueOf(a), reflect.ValueOf(b))
 }
 
-// walkState calls visit for every field that a comparison reaches, including the local ones.
-func walkState(s *State, visit fieldVisitor) {
-	c := newStateComparison(s, s, visit)
+// walkState calls visit for every wanted field that a comparison reaches, including local ones.
+func walkState(s *State, wanted func(f *structField) bool, visit fieldVisitor) {
+	c := newStateComparison(s, s)
+	c.wanted, c.visit = wanted, visit
 	if err := c.values(reflect.ValueOf(s), reflect.ValueOf(s)); err != nil {
 		panic(err)
 	}
@@ -105,8 +109,15 @@ func (c *stateComparison) references(a, b reflect.Value) error {
 
 func (c *stateComparison) structs(a, b reflect.Value) error {
 	fields := fieldsOf(a.Type())
+	aStart, bStart := unsafe.Pointer(a.UnsafeAddr()), unsafe.Pointer(b.UnsafeAddr())
 	for i := range fields {
 		f := &fields[i]
+		if c.visit != nil && c.wanted(f) {
+			c.visit(f, a, a.Field(f.index))
+		}
+		if f.plainlyAgrees(aStart, bStart) {
+			continue
+		}
 		if err := c.field(f, a, a.Field(f.index), b.Field(f.index)); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
@@ -119,9 +130,6 @@ func (c *stateComparison) structs(a, b reflect.Value) error {
 }
 
 func (c *stateComparison) field(f *structField, owner, a, b reflect.Value) error {
-	if c.visit != nil {
-		c.visit(f, owner, a)
-	}
 	switch {
 	case f.isLocal(c.a, owner):
 		return nil
@@ -242,6 +250,41 @@ type structField struct {
 	name      string      // package.type.field
 	local     *localField // nil if it is not in localFields
 	transient bool
+
+	offset, size uintptr
+	flat         bool // see isFlat
+	nilable      bool
+}
+
+// plainlyAgrees reports whether the memory of two structs shows that the field needs no further
+// comparison. That is true of most fields, and is much faster to check than with reflection.
+func (f *structField) plainlyAgrees(aStart, bStart unsafe.Pointer) bool {
+	switch {
+	case f.local != nil:
+		return f.local.when == nil
+	case f.nilable:
+		// The first word of such a value is nil only if the value is.
+		return *(*unsafe.Pointer)(unsafe.Add(aStart, f.offset)) == nil && *(*unsafe.Pointer)(unsafe.Add(bStart, f.offset)) == nil
+	case f.flat && !f.transient:
+		return f.memoryIn(aStart) == f.memoryIn(bStart)
+	}
+	return false
+}
+
+func (f *structField) memoryIn(start unsafe.Pointer) string {
+	return unsafe.String((*byte)(unsafe.Add(start, f.offset)), f.size)
+}
+
+// isFlat reports whether values of a type have no fields, and are equal if their memory is.
+func isFlat(t reflect.Type) bool {
+	if t == reflect.TypeFor[store.Entry]() || t == reflect.TypeFor[store.Message]() {
+		return false // The same slot can hold different records.
+	}
+	if t.Kind() == reflect.Array {
+		return isFlat(t.Elem())
+	}
+	zero := reflect.Zero(t)
+	return zero.CanInt() || zero.CanUint() || t.Kind() == reflect.Bool || t.Kind() == reflect.String
 }
 
 // isLocal reports whether the field may differ between replicas in the current state.
@@ -261,6 +304,9 @@ func fieldsOf(t reflect.Type) (fields []structField) {
 		if t.Field(i).Name != "_" {
 			name := t.String() + "." + t.Field(i).Name
 			f := structField{index: i, name: name, transient: slices.Contains(transientFields, name)}
+			typ := t.Field(i).Type
+			f.offset, f.size, f.flat = t.Field(i).Offset, typ.Size(), isFlat(typ)
+			f.nilable = slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Map, reflect.Slice}, typ.Kind())
 			if local, listed := localFields[name]; listed {
 				f.local = &local
 			}
@@ -300,4 +346,27 @@ func isEmpty(v reflect.Value) bool {
 		return v.Len() == 0
 	}
 	return v.IsZero()
+}
+
+// TestComparisonNoticesEachKindOfField guards the shortcuts of plainlyAgrees.
+func TestComparisonNoticesEachKindOfField(t *testing.T) {
+	for field, change := range map[string]func(s *State, q *queue){
+		"fsm.State.lastDelivery": func(s *State, _ *queue) { s.lastDelivery += 1 << 60 },
+		"fsm.queue.name":         func(_ *State, q *queue) { q.name = "r" },
+		"fsm.queue.overrides":    func(_ *State, q *queue) { q.overrides = []byte{1} },
+		"fsm.queue.active":       func(_ *State, q *queue) { q.active = &consumer{} },
+		"fsm.queue.watched":      func(_ *State, q *queue) { q.watched = true },
+	} {
+		a, b := newDriver(t), newDriver(t)
+		for _, d := range []*driver{a, b} {
+			d.declare("q", nil)
+			d.state.Digest()
+		}
+		change(b.state, b.state.vhosts["/"].queues["q"])
+		for _, err := range []error{compareStates(a.state, b.state), compareStates(b.state, a.state)} {
+			if err == nil || !strings.Contains(err.Error(), field) {
+				t.Errorf("after a change to %s, the comparison reports %v", field, err)
+			}
+		}
+	}
 }

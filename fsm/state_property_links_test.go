@@ -12,6 +12,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/batch"
 	"github.com/triagemq/triagemq/fsm/store"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // linkSeeds can be raised for a longer run:
@@ -27,15 +28,15 @@ func newLinkGenerator(t fataler, seed uint64) *entryGenerator {
 
 func TestReplicasAgreeOnHistoriesWithLinks(t *testing.T) {
 	t.Parallel()
-	for seed := range *linkSeeds / 8 {
+	for seed := range seeds.Range(t, *linkSeeds/8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareOnHistory(newLinkGenerator(t, seed), 40) })
 	}
 }
 
 // The invariants must hold after every entry, and after a salvage that has lost any one page.
-func TestSalvageOfHistoriesWithLinks(t *testing.T) {
+func TestSalvageOfHistoriesWithLinksOverSeeds(t *testing.T) {
 	t.Parallel()
-	for seed := range *linkSeeds {
+	for seed := range seeds.Range(t, seeds.Count(t, 3, *linkSeeds, "link-seeds")) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := newLinkGenerator(t, seed)
 			g.state = New(Options{Check: true})

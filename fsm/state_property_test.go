@@ -10,17 +10,18 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 	"pgregory.net/rapid"
 )
 
-// TestReplicasAgree applies random histories to replicas of every style. For a longer run:
+// TestReplicasAgreeOverSeeds applies random histories to replicas of every style. For a longer run:
 //
-//	go test ./fsm -run 'ReplicasAgree$' -rapid.checks 5000
-func TestReplicasAgree(t *testing.T) {
+//	go test ./fsm -run ReplicasAgreeOverSeeds -rapid.checks 5000
+func TestReplicasAgreeOverSeeds(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	rapid.Check(t, seeds.Limit(t, 10, func(t *rapid.T) {
 		compareOnHistory(newEntryGenerator(t, rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), 40)
-	})
+	}))
 }
 
 // compareOnHistory applies a number of random entries to replicas of every style, and compares the
@@ -40,12 +41,12 @@ func compareOnHistory(g *entryGenerator, entries int) {
 	}
 }
 
-// TestNoPoisonCandidateIsOverlooked checks the invariants in many histories in which clients
-// disconnect with unacked messages. That is much faster than comparing replicas, and a missing call
-// of requestSearch shows in only a few histories.
-func TestNoPoisonCandidateIsOverlooked(t *testing.T) {
+// TestNoPoisonCandidateIsOverlookedOverSeeds checks the invariants in many histories in which
+// clients disconnect with unacked messages. That is much faster than comparing replicas, and a
+// missing call of requestSearch shows in only a few histories.
+func TestNoPoisonCandidateIsOverlookedOverSeeds(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(200) {
+	for seed := range seeds.Range(t, seeds.Count(t, 20, 200)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := newEntryGenerator(t, rand.NewPCG(seed, 4))
 			g.emphasis, g.levelMin, g.levelMax = lostClients, feature.LevelMax, feature.LevelMax
@@ -87,8 +88,8 @@ func (h *historyReporter) explainPanic() {
 
 // Probe answers a command from the local state, without a log entry. If it does, applying that
 // command must give the same reply and change nothing.
-func TestProbesAgreeWithApply(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+func TestProbesAgreeWithApplyOverSeeds(t *testing.T) {
+	rapid.Check(t, seeds.Limit(t, 10, func(t *rapid.T) {
 		g := newEntryGenerator(t, rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		r := newTestReplica(g.origins[0])
 		for index := uint64(1); index <= 40; index++ {
@@ -99,7 +100,7 @@ func TestProbesAgreeWithApply(t *testing.T) {
 				compareProbes(t, g, r, index+1)
 			}
 		}
-	})
+	}))
 }
 
 // compareProbes probes a few random commands, and compares each answer with the result of applying

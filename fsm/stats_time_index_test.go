@@ -4,12 +4,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestTimeIndex checks that, over two years of busy and idle periods, the index stays small and has
 // its documented precision.
 func TestTimeIndex(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	var times timeIndex
 	type entry struct {
 		index  uint64

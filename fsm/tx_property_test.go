@@ -11,6 +11,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // These tests compare a transaction with its commands applied one by one. Each single command is
@@ -23,6 +24,10 @@ import (
 //	go test ./fsm -run TransactionsAre -transactions 100000
 var transactionSeeds = flag.Uint64("transactions", 20, "histories in which transactions are compared with their commands")
 
+func transactionSeedCount(t *testing.T) uint64 {
+	return seeds.Count(t, 3, fewerIfShort(*transactionSeeds), "transactions")
+}
+
 // forLevels runs a test at a feature level and at the newest one.
 func forLevels(t *testing.T, first uint32, test func(t *testing.T, level uint32)) {
 	t.Parallel()
@@ -31,19 +36,19 @@ func forLevels(t *testing.T, first uint32, test func(t *testing.T, level uint32)
 	}
 }
 
-func TestTransactionsAreTheirCommands(t *testing.T) {
+func TestTransactionsAreTheirCommandsOverSeeds(t *testing.T) {
 	forLevels(t, feature.Level3, testTransactionsAreTheirCommands)
 }
 
 func testTransactionsAreTheirCommands(t *testing.T, level uint32) {
 	accepted, refused := 0, 0
-	seeds := fewerIfShort(*transactionSeeds)
-	for seed := range seeds {
+	count := transactionSeedCount(t)
+	for seed := range seeds.Range(t, count) {
 		a, r := compareTransactions(t, seed, level)
 		accepted, refused = accepted+a, refused+r
 	}
-	if accepted < int(seeds) || refused < int(seeds) {
-		t.Errorf("%d transactions were accepted and %d refused, want at least %d of each", accepted, refused, seeds)
+	if accepted < int(count) || refused < int(count) {
+		t.Errorf("%d transactions were accepted and %d refused, want at least %d of each", accepted, refused, count)
 	}
 }
 
@@ -240,14 +245,14 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 	return r
 }
 
-// TestTransactionsWithDependentCommands uses small states, and transactions whose commands depend
-// on the requeues, dead letters and sequences of earlier commands.
-func TestTransactionsWithDependentCommands(t *testing.T) {
+// TestTransactionsWithDependentCommandsOverSeeds uses small states, and transactions whose commands
+// depend on the requeues, dead letters and sequences of earlier commands.
+func TestTransactionsWithDependentCommandsOverSeeds(t *testing.T) {
 	forLevels(t, feature.Level3, testTransactionsWithDependentCommands)
 }
 
 func testTransactionsWithDependentCommands(t *testing.T, level uint32) {
-	for seed := range 40 * fewerIfShort(*transactionSeeds) {
+	for seed := range seeds.Range(t, 40*transactionSeedCount(t)) {
 		g := newEntryGenerator(t, rand.NewPCG(seed, 9))
 		r := newTestReplica(g.origins[0])
 		r.limit(oneOf(g, []int{1, 2, 3, 10_000}))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // newSearchDriver returns a driver with a job "a" in many kinds of places.
@@ -179,7 +180,7 @@ func TestJobSearchEndsAlthoughPublishersAreFaster(t *testing.T) {
 // The job has the highest priority, and waits behind a backlog in the order of arrival. Between the
 // steps, it is delivered, requeued, or sent through a delay queue.
 func TestJobSearchFindsAJobThatKeepsMoving(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range seeds.Range(t, 30) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		d := newDriverAt(t, feature.Level6)
 		d.declare("q", deadLettersTo("wait", argMaxPriority, int32(1)))

@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestDestSet grows and shrinks a large set at random, and compares it with a map.
 func TestDestSet(t *testing.T) {
 	const most = 8 * maxRunLength
-	draw := rand.New(rand.NewPCG(1, 2))
+	draw := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	var s destSet
 	model := map[Dest]int{}
 	for _, growing := range []bool{true, false, true, false} {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func destName(d Dest) string { return fmt.Sprint("queue:q", d) }
@@ -110,7 +112,7 @@ func TestHashDependsOnlyOnNames(t *testing.T) {
 // TestConsistentHashAgainstModel compares the integer arithmetic and its shortcuts with the formula
 // in floating point.
 func TestConsistentHashAgainstModel(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	for range 100 {
 		weights := make([]int64, 1+random.IntN(40))
 		for i := range weights {
@@ -130,7 +132,7 @@ func TestConsistentHashAgainstModel(t *testing.T) {
 }
 
 func TestNegativeLog2(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(seeds.First(t, 3), 4))
 	all := []uint64{0, 1, 2, 1<<63 - 1, 1 << 63, math.MaxUint64 - 1<<32, math.MaxUint64}
 	for range 5000 {
 		u := random.Uint64() >> random.IntN(64)

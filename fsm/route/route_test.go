@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // naive is a model of all matchers that tests every binding in a list.
@@ -284,7 +285,7 @@ func TestTopicScan(t *testing.T) {
 // nodes.
 func TestTopicFallsBackToScan(t *testing.T) {
 	const patterns = 300
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	m := &topic{}
 	for i := range patterns {
 		pattern := make([]string, 127)

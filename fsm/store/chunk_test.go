@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // strictChunks tracks its allocations and overwrites freed chunks, which exposes leaks, double
@@ -49,7 +51,7 @@ func TestCompact(t *testing.T) {
 	chunks := newStrictChunks(t)
 	s := New(chunks)
 	q := s.Queue(1)
-	random := rand.New(rand.NewPCG(7, 8))
+	random := rand.New(rand.NewPCG(seeds.First(t, 7), 8))
 	bodies := make(map[Entry][]byte)
 	for i := range uint64(30_000) {
 		body := bytes.Repeat([]byte{byte(i)}, random.IntN(2000))

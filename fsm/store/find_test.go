@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // TestFindDoesNotDependOnHints checks that Find returns the same entries with and without hints.
@@ -39,7 +41,7 @@ func TestFindQueuedSkipsUnackedEntries(t *testing.T) {
 // TestMarksSurviveRemovals adds and removes entries anywhere in long FIFOs, with a preference for
 // the marked ones. Check verifies the distance between marks, which bounds the cost of a search.
 func TestMarksSurviveRemovals(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	s := New(HeapChunks{})
 	q, m := s.Queue(1), s.Put(numbered(0))
 	var entries []Entry

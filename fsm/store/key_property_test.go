@@ -6,21 +6,24 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
-// TestKeyIndexMatchesModel compares the index with a naive scheduler after every operation.
-func TestKeyIndexMatchesModel(t *testing.T) { runKeyTests(t, false) }
+// TestKeyIndexMatchesModelOverSeeds compares the index with a naive scheduler after every
+// operation.
+func TestKeyIndexMatchesModelOverSeeds(t *testing.T) { runKeyTests(t, false) }
 
-// TestKeyIndexSurvivesRestoreWithWorkLeft leaves keys unwoken and refiles unfinished, which the
-// model cannot express, and compares a store that is restored with one that is not.
-func TestKeyIndexSurvivesRestoreWithWorkLeft(t *testing.T) { runKeyTests(t, true) }
+// TestKeyIndexSurvivesRestoreWithWorkLeftOverSeeds leaves keys unwoken and refiles unfinished,
+// which the model cannot express, and compares a store that is restored with one that is not.
+func TestKeyIndexSurvivesRestoreWithWorkLeftOverSeeds(t *testing.T) { runKeyTests(t, true) }
 
 func runKeyTests(t *testing.T, lagging bool) {
-	seeds := uint64(12)
+	all := uint64(12)
 	if testing.Short() {
-		seeds = 4
+		all = 4
 	}
-	for seed := range seeds {
+	for seed := range seeds.Range(t, seeds.Count(t, 4, all)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			k := newKeyTest(t, seed, lagging)
 			for range 400 {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // push stores a small message and adds it to q.
@@ -20,7 +22,7 @@ func push(s *Store, q *Queue, index uint64, priority uint8) Entry {
 func TestPriorities(t *testing.T) {
 	s := New(HeapChunks{})
 	q := s.Queue(1)
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(seeds.First(t, 3), 4))
 	const perLevel = 5
 	for i := range 256 * perLevel {
 		push(s, q, uint64(i+1), uint8(random.IntN(256)))
@@ -84,7 +86,7 @@ func TestManyRequeued(t *testing.T) {
 		e, _ := q.Take(Hold{Channel: 1, Tag: uint64(i + 1), Delivery: uint64(i + 1)})
 		entries = append(entries, e)
 	}
-	random := rand.New(rand.NewPCG(5, 6))
+	random := rand.New(rand.NewPCG(seeds.First(t, 5), 6))
 	random.Shuffle(n, func(i, j int) { entries[i], entries[j] = entries[j], entries[i] })
 	for _, e := range entries {
 		q.Return(e, ReturnNode)

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // forward replaces an entry of queue 1 by one with the same body and a new routing key, as a move
@@ -25,8 +27,8 @@ func forward(s *Store, e Entry, index uint64, share bool) Entry {
 	return next
 }
 
-func TestSharingIsNotObservable(t *testing.T) {
-	for seed := range uint64(8) {
+func TestSharingIsNotObservableOverSeeds(t *testing.T) {
+	for seed := range seeds.Range(t, seeds.Count(t, 2, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareSharing(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

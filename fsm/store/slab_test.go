@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func TestRecordSizes(t *testing.T) {
@@ -25,7 +27,7 @@ func TestRecordSizes(t *testing.T) {
 
 // TestSlab repeatedly allocates and frees many pages of slots, sometimes while the slab is frozen.
 func TestSlab(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seeds.First(t, 1), 2))
 	s := newSlab[uint64]("numbers", 8)
 	want := make(map[uint32]uint64)
 	var slots []uint32

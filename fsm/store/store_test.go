@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // modelTest applies the same operations to a model and to two stores, and compares them. The noisy
@@ -625,8 +627,8 @@ func (m *modelTest) actions() map[string]func() {
 	}
 }
 
-func TestStoreMatchesModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+func TestStoreMatchesModelOverSeeds(t *testing.T) {
+	rapid.Check(t, seeds.Limit(t, 10, func(t *rapid.T) {
 		m := newModelTest(t, func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "n") })
 		actions := map[string]func(*rapid.T){"": func(*rapid.T) { m.check() }}
 		for name, f := range m.actions() {
@@ -634,13 +636,13 @@ func TestStoreMatchesModel(t *testing.T) {
 		}
 		t.Repeat(actions)
 		m.end()
-	})
+	}))
 }
 
-// TestStoreMatchesModelAtScale fills and drains the stores with enough messages to span many slab
-// pages and chunks, using fixed seeds.
-func TestStoreMatchesModelAtScale(t *testing.T) {
-	for seed := range uint64(4) {
+// TestStoreMatchesModelAtScaleOverSeeds fills and drains the stores with enough messages to span
+// many slab pages and chunks.
+func TestStoreMatchesModelAtScaleOverSeeds(t *testing.T) {
+	for seed := range seeds.Range(t, seeds.Count(t, 1, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			m := newModelTest(t, random.IntN)

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // batchOf returns a batch whose bytes are all 0xff, so that every overwritten one shows.
@@ -54,7 +56,7 @@ func TestAppendTimeReplacesTheTimestampOfABatch(t *testing.T) {
 
 // TestEveryOffsetFindsItsRecord also checks the bound on timestamps, among batches and messages.
 func TestEveryOffsetFindsItsRecord(t *testing.T) {
-	random, retention := rand.New(rand.NewPCG(1, 0)), Retention{SegmentBytes: 200_000}
+	random, retention := rand.New(rand.NewPCG(seeds.First(t, 1), 0)), Retention{SegmentBytes: 200_000}
 	files, log := memorySink{}, NewLog(1)
 	w := &Writer{Sink: files}
 	var firstOffsets []uint64 // by offset

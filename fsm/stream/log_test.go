@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 // memorySink keeps segments in memory.
@@ -53,7 +54,7 @@ func (m memorySink) seek(t *testing.T, v *View, p Position) (r Record, ok bool) 
 // TestLogMatchesAList compares seeks in random logs, and in an earlier view of each, with a search
 // of a plain list.
 func TestLogMatchesAList(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seeds.Range(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		retention := Retention{AgeMillis: random.Int64N(2) * 8000, Bytes: random.Int64N(2) << 20, SegmentBytes: random.Int64N(2) * 200_000}
 		files, log := memorySink{}, NewLog(7)

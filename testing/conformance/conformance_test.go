@@ -228,6 +228,9 @@ func withNodes(t *testing.T, s Suite, cache *Cache, chaos bool) []Outcome {
 		stop = w.Chaos(ctx, s)
 	}
 	outcomes, err := s.Run(ctx, w)
+	if ctx.Err() != nil {
+		t.Errorf("suite %s did not finish within %v", s.Name, s.Timeout)
+	}
 	times, failedChaos := stop()
 	if chaos {
 		t.Logf("the leader failed %d times during suite %s", times, s.Name)

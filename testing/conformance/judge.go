@@ -18,7 +18,8 @@ type Verdict struct {
 }
 
 // Judge compares TriageMQ's outcomes (ours) with RabbitMQ's (theirs). A test that also fails on
-// RabbitMQ is not a failure. If theirs is nil, every test must pass.
+// RabbitMQ is not a failure, but a program that ends early always is. If theirs is nil, every test
+// must pass.
 func Judge(ours, theirs []Outcome, deviations Deviations) Verdict {
 	var v Verdict
 	here, there := byName(ours), byName(theirs)
@@ -43,7 +44,8 @@ func Judge(ours, theirs []Outcome, deviations Deviations) Verdict {
 		if their == Passed {
 			v.Theirs++
 		}
-		below, deviation := our != Passed && their != Failed, deviations[name]
+		excused := their == Failed && name != endOfProgram
+		below, deviation := our != Passed && !excused, deviations[name]
 		switch {
 		case below && deviation == "":
 			v.Failures = append(v.Failures, Outcome{name, Failed, failureText(here, name)})

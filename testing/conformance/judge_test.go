@@ -34,6 +34,23 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// TestJudgeOfAProgramThatDied checks that a broken suite does not pass merely because it is just as
+// broken with RabbitMQ.
+func TestJudgeOfAProgramThatDied(t *testing.T) {
+	const goTest = `{"Action":"pass","Test":"a"}` + "\n"
+	for format, c := range map[string]struct{ died, finished []Outcome }{
+		"TAP": {ParseTAP("ok a\n"), ParseTAP("ok a\n1..1\n")},
+		"Go":  {ParseGoTest(goTest, 1), ParseGoTest(goTest+`{"Action":"output","Output":"PASS\n"}`, 1)},
+	} {
+		if failures := Judge(c.died, c.died, nil).Failures; len(failures) != 1 || failures[0].Name != endOfProgram {
+			t.Errorf("%s: the failures are %v if both runs died, want only %s", format, failures, endOfProgram)
+		}
+		if failures := Judge(c.finished, c.died, nil).Failures; len(failures) != 0 {
+			t.Errorf("%s: the failures are %v if only RabbitMQ's run died, want none", format, failures)
+		}
+	}
+}
+
 func TestRememberedOutcomes(t *testing.T) {
 	c := &Cache{Dir: t.TempDir()}
 	if none, err := c.Remembered("a"); none != nil || err != nil {
@@ -83,6 +100,7 @@ not JSON
 {"Action":"skip","Test":"TestC"}
 {"Action":"run","Test":"TestD"}
 {"Action":"output","Test":"TestD","Output":"panic\n"}
+{"Action":"output","Output":"FAIL\n"}
 {"Action":"fail"}`
 	rest := []Outcome{{"TestB", Passed, ""}, {"TestC", Skipped, ""}, {"TestD", Failed, "panic"}}
 	for levels, name := range map[int]string{1: "TestA", 2: "TestA/sub"} {

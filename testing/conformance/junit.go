@@ -14,7 +14,8 @@ func (w *World) PyTest(ctx context.Context, dir, python string, args ...string) 
 	cmd := w.Command(ctx, dir, python, append([]string{"-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--junitxml=" + report}, args...)...)
 	out, failed := cmd.CombinedOutput()
 	text, err := os.ReadFile(report)
-	if err != nil {
+	// Status 1 means that some tests failed. A higher one means that pytest did not run them all.
+	if err != nil || cmd.ProcessState.ExitCode() > 1 {
 		return nil, fmt.Errorf("pytest: %v; it ends:\n%s", failed, tail(string(out), 30))
 	}
 	return ParseJUnit(text)

@@ -12,6 +12,9 @@ var (
 	tapPlan = regexp.MustCompile(`^1\.\.(\d+)`)
 )
 
+// endOfProgram names the failed outcome that stands for the tests that a program never reached.
+const endOfProgram = "(end of the program)"
+
 // ParseTAP parses output in the Test Anything Protocol. Lines between two tests belong to the
 // earlier one. If the plan is missing or does not match the number of tests, the program has died,
 // which is reported as an additional failed test.
@@ -46,7 +49,7 @@ func ParseTAP(output string) []Outcome {
 		if len(all) > 0 {
 			text += ", the last one " + strconv.Quote(all[len(all)-1].Name)
 		}
-		all = append(all, Outcome{"(end of the program)", Failed, text + "; at the end:\n" + last})
+		all = append(all, Outcome{endOfProgram, Failed, text + "; at the end:\n" + last})
 	}
 	return all
 }
@@ -65,14 +68,21 @@ func tapOutcome(line string, m []string) Outcome {
 // ParseGoTest parses the output of "go tool test2json". If levels is 1, each top-level test or
 // example is an outcome. If it is 2, a test with subtests is replaced by them. An outcome includes
 // the output of deeper subtests. A test without a result counts as failed, because the program died
-// during it.
+// during it. A missing final PASS or FAIL is reported as an additional failed test.
 func ParseGoTest(output string, levels int) []Outcome {
 	type event struct{ Action, Test, Output string }
 	var order []string
+	var printed strings.Builder
+	finished := false
 	text, status, parent := map[string]string{}, map[string]Status{}, map[string]bool{}
 	for line := range strings.Lines(output) {
 		var e event
-		if json.Unmarshal([]byte(line), &e) != nil || e.Test == "" {
+		if json.Unmarshal([]byte(line), &e) != nil {
+			continue
+		}
+		printed.WriteString(e.Output)
+		if e.Test == "" {
+			finished = finished || e.Output == "PASS\n" || e.Output == "FAIL\n"
 			continue
 		}
 		path := strings.Split(e.Test, "/")
@@ -96,6 +106,9 @@ func ParseGoTest(output string, levels int) []Outcome {
 		if !parent[name] {
 			all = append(all, Outcome{name, status[name], tail(text[name], 60)})
 		}
+	}
+	if !finished {
+		all = append(all, Outcome{endOfProgram, Failed, "the tests did not finish; at the end:\n" + tail(printed.String(), 60)})
 	}
 	return all
 }

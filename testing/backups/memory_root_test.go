@@ -20,13 +20,16 @@ func TestRootBackupLargerThanMemory(t *testing.T) {
 	recipient, identity := s.newKey()
 	ofNode, ofCommands := harness.NewCgroup(t, "backup", limitBytes), harness.NewCgroup(t, "backup-cli", limitBytes)
 	hosts := []harness.Host{s.onHost(ofNode.Host())}
-	s.proxy.inject(deny)
-	args := []string{"--backup-to", s.url, "--backup-every", noSecondBackup, "--backup-recipient", recipient}
-	n := s.start(harness.Config{Nodes: 1, Hosts: hosts, Args: args}).Nodes[0]
+	n := s.start(harness.Config{Nodes: 1, Hosts: hosts}).Nodes[0]
 	s.fill(n, count, sizeBytes)
 
+	// The schedule starts only now. If its backups failed until the queue was full, the delay before
+	// the next attempt would grow with the time that filling takes.
+	s.check(n.Terminate(t.Context()))
+	n.AddArgs("--backup-to", s.url, "--backup-every", noSecondBackup, "--backup-recipient", recipient)
+	s.check(n.Start())
 	stop := watchMemory(t, "the node during the scheduled backup", n.PID())
-	s.proxy.inject(nil)
+	s.eventually(func() error { return n.Ready(t.Context()) })
 	s.awaitPage(n, "/metrics", "triagemq_backup_last_size_bytes", true)
 	stop()
 	run := func(want string, args ...string) {

@@ -261,8 +261,13 @@ func (r *restorer) jobStream(q *queue) {
 	r.s.env.MarkDirty(q)
 }
 
-// checkJobRecords verifies the streams of job records.
+// checkJobRecords verifies the age limits and the streams of job records.
 func (k *checker) checkJobRecords() {
+	for _, v := range kernel.BySerial(k.s.vhosts) {
+		if v.longestJobSetting() > v.jobs.ageMillis {
+			k.Failf("virtual host %d keeps jobs for longer than the age limit of their records", v.serial)
+		}
+	}
 	for _, p := range k.s.jobStreams() {
 		v := p.queue.vhost
 		k.checkStream(p.queue)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/triagemq/triagemq/fsm/command"
@@ -275,5 +276,16 @@ func TestClockLagIsInSnapshots(t *testing.T) {
 	restored.Refound(2)
 	if got, want := restored.ClockLag(), (command.ClockLag{Millis: 2900}); got != want {
 		t.Errorf("ClockLag() after Refound = %+v, want %+v", got, want)
+	}
+}
+
+// The next job would get a period that the stream of records cannot hold.
+func TestCheckFindsAPeriodAboveTheAgeLimit(t *testing.T) {
+	d := newLevel5Driver(t)
+	d.apply(keepFor(dayMillis))
+	d.state.vhosts["/"].jobs.ageMillis--
+	err := d.state.Check()
+	if err == nil || !strings.Contains(err.Error(), "longer than the age limit") {
+		t.Errorf("Check() = %v, want an error about the age limit", err)
 	}
 }

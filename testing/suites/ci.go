@@ -22,6 +22,9 @@ const (
 	browserPackages = "testing/browser/..."
 	processPackages = docsPackages + " " + toolPackages + " " + browserPackages + " testing/system testing/modules"
 
+	// allSeeds makes the tests named *OverSeeds run more than their first few seeds.
+	allSeeds = "TRIAGEMQ_TEST_SEEDS=all"
+
 	// lastRelease names the subtests that upgrade from the last release (see earlierVersions in
 	// testing/system).
 	lastRelease = "b5c5abb"
@@ -47,7 +50,7 @@ func inGroup(group string, list ...Suite) []Suite {
 }
 
 func lintSuites() []Suite {
-	const staticcheck = `go tool -modfile="$root/tools/go.mod" staticcheck ./...`
+	const staticcheck = `GOGC=300 GOMEMLIMIT=4GiB go tool -modfile="$root/tools/go.mod" staticcheck ./...`
 	vet := []string{
 		"go vet ./...",
 		"go vet -tags conformance ./testing/conformance ./testing/helm",
@@ -97,13 +100,16 @@ func checkSuites() []Suite {
 			Run: "^TestHAUpgrade(Rolling|StoredData)$", Subtests: "^" + lastRelease + "$",
 		}}},
 		{Name: "nextlevel", Tests: []GoTest{{
-			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute,
+			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute, Env: []string{allSeeds},
 		}}},
 		{Name: "modules", NeedsServer: true, Tests: moduleTests()},
 		{Name: "chaos-short", NeedsServer: true, FreshSeed: true, Commands: []string{
 			shortChaos("--duration 45s"),
 			shortChaos("--standby 3 --disaster kill --duration 1s"),
 		}},
+		{Name: "further-seeds", Tests: []GoTest{{
+			Packages: "...", Run: "OverSeeds$", Timeout: 20 * time.Minute, Env: []string{allSeeds},
+		}}},
 		{Name: "tools", NeedsServer: true, Tests: []GoTest{{
 			Packages: toolPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=2", "-parallel=4"},
 		}}},
@@ -117,7 +123,7 @@ func checkSuites() []Suite {
 		{Name: "system", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Timeout: 20 * time.Minute, Flags: []string{"-parallel=3"},
 		}}},
-		// Property tests try a fifth of their usual cases, because make test has tried them all.
+		// Property tests try a fifth of their usual cases, because other suites try them all.
 		{Name: "race", Tests: raceTests("RAPID_CHECKS=20")},
 	}
 }

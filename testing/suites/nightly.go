@@ -5,13 +5,9 @@ import (
 	"time"
 )
 
-const (
-	allSeeds = "TRIAGEMQ_TEST_SEEDS=all"
-
-	// releaseMake runs make without the compiler flags of the tests, so that it builds the
-	// profile-guided programs that users get.
-	releaseMake = "env -u GOFLAGS make --no-print-directory "
-)
+// releaseMake runs make without the compiler flags of the tests, so that it builds the
+// profile-guided programs that users get.
+const releaseMake = "env -u GOFLAGS make --no-print-directory "
 
 // Nightly returns the suites that take too long for CI, or that need root or network access. A
 // release requires all of them.
@@ -72,7 +68,7 @@ func seedSuites() []Suite {
 		}}},
 		{Name: "unit-full", FreshSeed: true, Tests: []GoTest{unit, {Packages: "testing/chaos/checker", Timeout: 9 * time.Minute}}},
 		{Name: "invariants", FreshSeed: true, Tests: []GoTest{{
-			Packages: "fsm broker", Tag: "invariants", Short: true, Timeout: 30 * time.Minute,
+			Packages: "fsm testing/sim", Tag: "invariants", Run: "Seeds$", Timeout: 30 * time.Minute,
 		}}},
 		{Name: "nextlevel-full", FreshSeed: true, Tests: []GoTest{{
 			Packages: nextLevelPackages, Tag: "nextlevel", Timeout: 20 * time.Minute, Env: []string{allSeeds},

@@ -107,7 +107,7 @@ nightly-status: ## show the commit at which each nightly suite passed
 	@.ci/suites status
 
 .PHONY: stress
-stress: ## run the tests that changed since BASE (default HEAD), or TESTS=REGEX, COUNT times (default 20) beside busy loops
+stress: ## repeat the changed tests under CPU load; BASE=COMMIT or TESTS=REGEX selects the tests, COUNT=20 sets the number of runs
 	.ci/suites stress $(if $(BASE),-base '$(BASE)') $(if $(COUNT),-count '$(COUNT)') -tests '$(value TESTS)'
 
 .PHONY: test-system

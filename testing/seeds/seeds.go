@@ -31,8 +31,8 @@ const (
 	nameSuffix    = "OverSeeds"
 )
 
-// First returns the seed at which a test starts. That is TRIAGEMQ_TEST_SEED if it is set and the
-// command line has none of the named flags, and otherwise fixed. First logs how to repeat the test.
+// First returns the seed at which a test starts, and logs how to repeat the test.
+// TRIAGEMQ_TEST_SEED replaces the fixed seed, unless the command line has one of the named flags.
 func First(t testing.TB, fixed uint64, flags ...string) uint64 {
 	t.Helper()
 	t.Logf("to repeat this test, run this in its directory, with the same build tags: %s", repeatCommand(t))
@@ -74,19 +74,19 @@ func All(t testing.TB) bool {
 	return text == "all"
 }
 
-// Count returns the number of seeds that a slow test runs. That is all if All reports true or the
-// command line has one of the named flags, and otherwise at most few.
-func Count(t testing.TB, few, all uint64, flags ...string) uint64 {
+// Count returns the number of seeds that a slow test runs. It returns fullCount if All reports true
+// or the command line has one of the named flags. Otherwise it returns at most quickCount.
+func Count(t testing.TB, quickCount, fullCount uint64, flags ...string) uint64 {
 	t.Helper()
 	if All(t) || anyGiven(flags...) {
-		return all
+		return fullCount
 	}
-	return min(few, all)
+	return min(quickCount, fullCount)
 }
 
-// Limit is like Count for a property of rapid, which has only one number of cases for all tests.
-// The result does nothing once the first few cases have passed. After a failure it runs every case,
-// so that rapid can reproduce and shrink it. -rapid.checks and RAPID_CHECKS remove the limit.
+// Limit wraps a rapid property so that only its first few cases run, because rapid has no count for
+// a single test. After a failure every case runs, so that rapid can reproduce and shrink it.
+// TRIAGEMQ_TEST_SEEDS, -rapid.checks and RAPID_CHECKS remove the limit.
 func Limit[T any](t testing.TB, few uint64, property func(T)) func(T) {
 	t.Helper()
 	if All(t) || anyGiven("rapid.checks") || os.Getenv("RAPID_CHECKS") != "" {

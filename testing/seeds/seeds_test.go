@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// recorder is a test that records its output. Fatalf does not end it.
+// recorder is a fake testing.TB that records its output. Fatalf does not end it.
 type recorder struct {
 	testing.TB
 	name, log, failure string

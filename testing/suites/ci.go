@@ -36,8 +36,7 @@ var otherModules = []string{
 	"testing/aws", "testing/manifests", "testing/peers",
 }
 
-// CI returns the suites of make lint, make test and make check, which are their groups. Within a
-// group, the cheapest suites come first.
+// CI returns the suites in the groups lint, test and check, each with its cheapest suites first.
 func CI() []Suite {
 	return slices.Concat(inGroup("lint", lintSuites()...), inGroup("test", testSuites()...), inGroup("check", checkSuites()...))
 }

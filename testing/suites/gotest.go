@@ -30,16 +30,16 @@ type GoTest struct {
 	Env     []string
 	// Cached lets go test reuse the result of a package whose inputs have not changed.
 	Cached bool
-	// Resume marks a long call with a single package, whose output is printed as it arrives. None
-	// of its top-level tests may skip. A check in TestMain, such as goleak, would not see the
-	// tests of an earlier run.
+	// Resume lets make nightly omit the tests that have passed. It requires a single package,
+	// prints the output as it arrives, and makes a skipped top-level test a failure. Checks in
+	// TestMain, such as goleak, do not cover the omitted tests.
 	Resume Depth
 }
 
 // Depth says which passed tests make nightly omits when it resumes a suite.
 type Depth int
 
-// The depths are the number of elements in the name of such a test.
+// ByTest omits passed top-level tests, and BySubtest omits their passed subtests.
 const (
 	ByTest    Depth = 1
 	BySubtest Depth = 2

@@ -1,7 +1,8 @@
 // Package suites lists every check of this repository, and says whether CI or make nightly runs it.
 //
-// The lists are data, because three programs must agree on them: the runner behind the Makefile's
-// test targets, the lint rule that finds tests that no suite runs, and the check before a release.
+// The runner behind the Makefile's test targets reads these lists. So does the lint rule that finds
+// tests outside all suites.
+//
 // Start with ci.go and nightly.go. This package starts no process and no goroutine.
 package suites
 
@@ -35,10 +36,10 @@ type Suite struct {
 // All returns the suites of make quick, CI and make nightly.
 func All() []Suite { return slices.Concat([]Suite{quick()}, CI(), Nightly()) }
 
-// Select returns the suites that only names and skip does not, in their original order. Both hold
-// names of suites or groups, and an empty only names all suites.
-func Select(all []Suite, only, skip []string) ([]Suite, error) {
-	for _, name := range slices.Concat(only, skip) {
+// Select returns the suites that are listed in include but not in exclude, in their original order.
+// Both hold names of suites or groups. An empty include selects every suite.
+func Select(all []Suite, include, exclude []string) ([]Suite, error) {
+	for _, name := range slices.Concat(include, exclude) {
 		isKnown := slices.ContainsFunc(all, func(s Suite) bool { return s.isAmong(name) })
 		if !isKnown {
 			return nil, fmt.Errorf("unknown suite or group %q; the names are %s", name, names(all))
@@ -46,13 +47,13 @@ func Select(all []Suite, only, skip []string) ([]Suite, error) {
 	}
 	var chosen []Suite
 	for _, s := range all {
-		isWanted := len(only) == 0 || s.isAmong(only...)
-		if isWanted && !s.isAmong(skip...) {
+		isWanted := len(include) == 0 || s.isAmong(include...)
+		if isWanted && !s.isAmong(exclude...) {
 			chosen = append(chosen, s)
 		}
 	}
 	if len(chosen) == 0 {
-		return nil, fmt.Errorf("no suite is left after skipping %s", strings.Join(skip, ", "))
+		return nil, fmt.Errorf("no suite is left after skipping %s", strings.Join(exclude, ", "))
 	}
 	return chosen, nil
 }

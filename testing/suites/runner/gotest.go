@@ -78,7 +78,7 @@ func (s *suiteRun) testArguments(call suites.GoTest, packages, done []string) []
 	if call.Skip != "" {
 		skip = append(skip, call.Skip)
 	}
-	// The suite vet checks each package once. Here it would run for every set of build flags.
+	// make lint runs vet once. Here it would run again for each set of build flags.
 	// Even empty selections are passed, so that GOFLAGS cannot shorten a suite.
 	args := []string{
 		"test", "-json", "-vet=off", "-timeout=" + call.Timeout.String(), "-tags=" + call.Tag,
@@ -124,7 +124,7 @@ func (s *suiteRun) addOutcome(call suites.GoTest, o outcome) {
 	if o.Action == skipped {
 		s.result.Skipped = append(s.result.Skipped, fmt.Sprintf("%s (%s)", o, o.Reason))
 	}
-	// Subtests often depend on earlier ones, so they count alone only if they can be resumed.
+	// Subtests often depend on earlier ones, so only BySubtest reports them individually.
 	unitDepth := max(int(call.Resume), 1)
 	if o.depth() > unitDepth {
 		return

@@ -1,8 +1,8 @@
 // Runner runs the suites of package suites, and reports every failure with the command that repeats
 // it. It never retries a test. Start it through .ci/suites, which sets the compiler flags.
 //
-// It runs one child process at a time. Both share a process group, so Ctrl-C ends both. Nothing has
-// to be cleaned up, because make nightly saves its progress as tests pass.
+// It runs one child process at a time. Ctrl-C reaches both, and the runner exits once the child has
+// cleaned up. A nightly run saves its progress as tests pass, so it can also be killed.
 package main
 
 import (

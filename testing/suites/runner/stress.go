@@ -37,7 +37,7 @@ func (r *runner) testsToStress(base, pattern string) ([]suites.Test, error) {
 	return tests, nil
 }
 
-// stress runs each test count times beside busy loops, as the first suite that has it would run it.
+// stress runs each test count times beside busy loops, with the settings of its first suite.
 func (r *runner) stress(all []suites.Suite, tests []suites.Test, count int) error {
 	if count < 1 {
 		return errors.New("the count must be at least 1")

@@ -498,7 +498,10 @@ func (r *modelRun) settle() {
 		// consumer. That is valid, but the model does not predict it.
 		multiple = false
 	}
-	if multiple && r.random.IntN(3) == 0 {
+	// An entry delivers the messages that are due before it applies its command. Tag 0 would
+	// settle those too, before the model has seen them.
+	mayDeliverFirst := r.isDue() && len(r.model.consumers) > 0
+	if multiple && r.random.IntN(3) == 0 && !mayDeliverFirst {
 		tag = 0
 	}
 	bodies := r.model.settled(tag, multiple)

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -136,7 +137,7 @@ func (x *txCheck) run() (accepted bool) {
 	whole := bytes.Join(x.commands, nil)
 	tried := x.apply((&command.TryTx{Ref: x.ref, Commands: whole}).Append(nil))
 	if tried.accepted(command.KindTryTx) != (mandatory != nil) {
-		x.t.Fatalf("the commands applied one by one have accepted = %v, but TryTx disagrees, with the effects\n%s", mandatory != nil, strings.Join(tried.effects, "\n"))
+		x.t.Fatalf("the commands %sapplied one by one have accepted = %v, but TryTx disagrees, with the effects\n%s", x.text, mandatory != nil, strings.Join(tried.effects, "\n"))
 	}
 	if mandatory == nil {
 		x.same("a refused TryTx", tried, x.apply((&command.Grant{Ref: x.ref, Tag: "nobody's"}).Append(nil)))
@@ -146,7 +147,7 @@ func (x *txCheck) run() (accepted bool) {
 	each := x.oneByOne(false)
 	tx := x.apply((&command.Tx{Ref: x.ref, Commands: whole}).Append(nil))
 	if tx.accepted(command.KindTx) != (each != nil) {
-		x.t.Fatalf("the commands applied one by one have accepted = %v, but Tx disagrees, with the effects\n%s", each != nil, strings.Join(tx.effects, "\n"))
+		x.t.Fatalf("the commands %sapplied one by one have accepted = %v, but Tx disagrees, with the effects\n%s", x.text, each != nil, strings.Join(tx.effects, "\n"))
 	}
 	if each == nil {
 		x.same("a refused transaction", tx, x.apply((&command.Ack{Ref: x.ref, Tag: 1 << 40}).Append(nil)))
@@ -192,8 +193,8 @@ func (r *testReplica) accepted(kind command.Kind) bool {
 }
 
 // oneByOne applies the commands individually, but postpones deliveries and drops until the end. It
-// returns nil if a command is refused. With requireRoute, a returned message also counts as
-// refused.
+// returns nil if a command is refused. With requireRoute, a returned message and a late ack also
+// count as refused.
 func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 	r := x.clone()
 	s := r.state
@@ -203,6 +204,8 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 	o := s.origins[r.local.Node]
 	o.lastBatch++
 	s.env.MarkDirty(o)
+	first := o.channel(x.ref)
+	hadDeadQueue := first != nil && first.session.vhost.queues[DeadQueue] != nil
 	for _, c := range x.commands {
 		kind, ref, payload, _, err := command.DecodeHead(c)
 		if err != nil {
@@ -212,6 +215,9 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 		if ch == nil {
 			return nil
 		}
+		if requireRoute && x.isLateAck(s, ch, kind, payload) {
+			return nil
+		}
 		r.effects = nil
 		var refused *refusal
 		if kind == command.KindPublish {
@@ -219,6 +225,12 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 			s.checkDecoded(p.Decode(ref, payload))
 			p.Confirm = 1 // so that a full queue causes a nack
 			d, r := s.validatePublish(ch, &p)
+			// A completion job needs a queue that existed before the transaction. An earlier nack
+			// may have created the dead-letter queue since then.
+			targetsNewQueue := !hadDeadQueue && len(p.Exchange) == 0 && string(p.RoutingKey) == DeadQueue
+			if r == nil && targetsNewQueue && d.links.link&linkCompletes != 0 {
+				return nil
+			}
 			if refused = r; r == nil {
 				s.publish(ch, &p, d)
 			}
@@ -243,6 +255,19 @@ func (x *txCheck) oneByOne(requireRoute bool) *testReplica {
 		s.timeIndex.record(index, s.env.NowMillis)
 	}
 	return r
+}
+
+// isLateAck reports whether a command acknowledges a delivery that was taken from its worker, in a
+// transaction that also publishes. From feature level 6 on, TryTx refuses that.
+func (x *txCheck) isLateAck(s *State, ch *channel, kind command.Kind, payload []byte) bool {
+	publishes := slices.ContainsFunc(x.commands, func(c []byte) bool { return command.KindOf(c) == command.KindPublish })
+	settles := kind != command.KindPublish && kind != command.KindCommitOffset
+	if !publishes || !settles || s.env.Level < feature.Level6 {
+		return false
+	}
+	request := s.decodeSettleRequest(kind, x.ref, payload)
+	_, isStale, _ := ch.unacked.Get(request.tag)
+	return isStale && request.kind == acked
 }
 
 // TestTransactionsWithDependentCommandsOverSeeds uses small states, and transactions whose commands

@@ -117,7 +117,7 @@ func checkSuites() []Suite {
 		}}},
 		// Browsers mostly need CPU time, so no other package runs beside them.
 		{Name: "browser", NeedsServer: true, Tests: []GoTest{{
-			Packages: browserPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=1", "-parallel=2"},
+			Packages: browserPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=1", "-parallel=3"},
 		}}},
 		{Name: "system", NeedsServer: true, FreshSeed: true, Tests: []GoTest{{
 			Packages: "testing/system", Timeout: 20 * time.Minute, Flags: []string{"-parallel=3"},

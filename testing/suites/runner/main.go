@@ -39,7 +39,7 @@ func dispatch(args []string) error {
 		"status": statusCommand, "stress": stressCommand, "report": reportCommand,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
-		return errors.New(usage)
+		return fmt.Errorf("missing or unknown command\n\n%s", usage)
 	}
 	root, err := os.Getwd()
 	if err != nil {

@@ -23,8 +23,8 @@ func TestRootBackupLargerThanMemory(t *testing.T) {
 	n := s.start(harness.Config{Nodes: 1, Hosts: hosts}).Nodes[0]
 	s.fill(n, count, sizeBytes)
 
-	// The schedule starts only now. If its backups failed until the queue was full, the delay before
-	// the next attempt would grow with the time that filling takes.
+	// The schedule starts only now. If its backups failed until the queue was full, the delay
+	// before the next attempt would grow with the time that filling takes.
 	s.check(n.Terminate(t.Context()))
 	n.AddArgs("--backup-to", s.url, "--backup-every", noSecondBackup, "--backup-recipient", recipient)
 	s.check(n.Start())

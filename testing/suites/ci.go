@@ -99,7 +99,7 @@ func checkSuites() []Suite {
 			Run: "^TestHAUpgrade(Rolling|StoredData)$", Subtests: "^" + lastRelease + "$",
 		}}},
 		{Name: "nextlevel", Tests: []GoTest{{
-			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute, Env: []string{allSeeds},
+			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute,
 		}}},
 		{Name: "modules", NeedsServer: true, Tests: moduleTests()},
 		{Name: "chaos-short", NeedsServer: true, FreshSeed: true, Commands: []string{

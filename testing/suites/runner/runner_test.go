@@ -12,6 +12,7 @@ import (
 func TestEveryFailureIsReportedWithItsCommand(t *testing.T) {
 	c := newCheckout(t)
 	c.write("b/b_test.go", "package b\n\nimport \"testing\"\n\nfunc TestB(t *testing.T) { misspelled() }\n")
+	c.write("_draft/draft_test.go", "The go command ignores this directory.")
 	c.next("fail skip")
 	c.env = append(c.env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -skip=Second") // must have no effect
 	s := sampleSuite(suites.GoTest{Packages: "..."})
@@ -36,6 +37,13 @@ func TestEveryFailureIsReportedWithItsCommand(t *testing.T) {
 	if len(repeated.Tests) != 1 {
 		t.Errorf("the repetition ran %v, want only TestSecond", repeated.Tests)
 	}
+}
+
+func TestNamedSubtestReplacesThoseOfTheSuite(t *testing.T) {
+	c := newCheckout(t)
+	s := sampleSuite(suites.GoTest{Packages: "a", Subtests: "bad"})
+	c.wantFailures(c.run(s, options{test: "TestSecond/good", verbose: true}))
+	c.wantOutput("--- PASS: TestSecond/good")
 }
 
 func TestCrashIsBlamedOnTheRunningTest(t *testing.T) {

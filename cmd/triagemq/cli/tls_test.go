@@ -74,7 +74,7 @@ func TestHTTPS(t *testing.T) {
 	} {
 		expect(t, s)
 	}
-	// The command retries until its timeout. The fake clock stands still while the command waits
+	// The command retries until its timeout. The fake clock is paused while the command waits
 	// for a socket, so the timeout cannot cut off the first handshake.
 	now := time.Now().Round(0)
 	faketime.Test(t, func(t *testing.T) {

@@ -65,7 +65,7 @@ func runMutants(in *cli.Invocation) error {
 		return err
 	}
 	check := mutantCheck{
-		seed: *seed, control: *control,
+		seed: *seed, control: *control, controls: &mutants.Controls{},
 		results: log.New(in.Stdout, "", 0), progress: log.New(in.Stderr, "", 0),
 	}
 	escaped, err := check.runAll(in.Context, chosen, *parallel)
@@ -102,6 +102,7 @@ func chooseMutants(names []string, short bool) (chosen []mutants.Mutant, err err
 type mutantCheck struct {
 	seed              uint64
 	control           bool
+	controls          *mutants.Controls
 	results, progress *log.Logger // safe for concurrent use
 }
 
@@ -167,8 +168,8 @@ func (c mutantCheck) runIn(ctx context.Context, dir string, m mutants.Mutant) er
 	if !c.control || m.Trial.Test != (mutants.Test{}) {
 		return nil
 	}
-	c.progress.Printf("%s: building the control without the bug", m.Name)
-	return mutants.Clear(ctx, m, dir, try)
+	c.progress.Printf("%s: checking the control without the bug", m.Name)
+	return c.controls.Clear(ctx, m, dir, try)
 }
 
 // trialRunner returns a function that runs each trial of a mutant in a new subdirectory of dir.

@@ -15,8 +15,8 @@ import (
 const module = "github.com/triagemq/triagemq"
 
 // Build compiles the mutant below dir, which it creates if necessary. It does not modify the
-// source, but passes the changed files to the compiler as an overlay. With a warm build cache, it
-// takes a few seconds.
+// source, but passes the changed files to the compiler as an overlay. Most mutants share their
+// compiled packages (see schema), so only the first build takes more than a few seconds.
 func (m Mutant) Build(ctx context.Context, dir string) (binary string, err error) {
 	root, err := repositoryRoot()
 	if err != nil {
@@ -25,13 +25,26 @@ func (m Mutant) Build(ctx context.Context, dir string) (binary string, err error
 	if dir, err = filepath.Abs(filepath.Join(dir, m.Name)); err != nil {
 		return "", err
 	}
-	overlay, err := m.overlay(root, dir)
+	return m.build(ctx, root, dir, newSchema(root, All()))
+}
+
+func (m Mutant) build(ctx context.Context, root, dir string, shared schema) (binary string, err error) {
+	texts, err := m.sources(root)
+	if err != nil {
+		return "", err
+	}
+	linkerFlags := "-w"
+	if shared.contains(m) {
+		texts = shared.texts
+		linkerFlags += " " + strings.Join(activate(m), " ")
+	}
+	overlay, err := writeOverlay(root, dir, texts)
 	if err != nil {
 		return "", err
 	}
 	binary = filepath.Join(dir, "triagemq")
-	// With the default flags, the unchanged packages are in the build cache from running the tests.
-	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", binary, "./cmd/triagemq")
+	// With the default compiler flags, the unchanged packages are in the build cache of the tests.
+	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-ldflags", linkerFlags, "-o", binary, "./cmd/triagemq")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("mutants: %s does not compile: %w\n%s", m.Name, err, out)
@@ -39,13 +52,9 @@ func (m Mutant) Build(ctx context.Context, dir string) (binary string, err error
 	return binary, nil
 }
 
-// overlay writes the changed files and the overlay file that lists them (see "go help build"). It
-// returns the path of the overlay file.
-func (m Mutant) overlay(root, dir string) (file string, err error) {
-	texts, err := m.sources(root)
-	if err != nil {
-		return "", err
-	}
+// writeOverlay writes the changed files and the overlay file that lists them (see "go help build").
+// It returns the path of the overlay file.
+func writeOverlay(root, dir string, texts map[string]string) (file string, err error) {
 	replace := map[string]string{}
 	for name, text := range texts {
 		changed := filepath.Join(dir, filepath.FromSlash(name))

@@ -16,6 +16,7 @@ import (
 // caught, and that its control, the same build without the bug, passes. It takes hours, so use -run
 // 'Caught/NAME' to select mutants. With -short, it runs those of make test-long.
 func TestMutantsAreCaught(t *testing.T) {
+	var controls mutants.Controls
 	for _, m := range mutants.All() {
 		t.Run(m.Name, func(t *testing.T) {
 			switch {
@@ -30,7 +31,7 @@ func TestMutantsAreCaught(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Log(caught)
-			if err := mutants.Clear(t.Context(), m, dir, runIn(dir)); err != nil {
+			if err := controls.Clear(t.Context(), m, dir, runIn(dir)); err != nil {
 				t.Error(err)
 			}
 		})

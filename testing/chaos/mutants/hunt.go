@@ -167,12 +167,16 @@ func (m Mutant) runTest(ctx context.Context, dir string) (Catch, error) {
 	if dir, err = filepath.Abs(filepath.Join(dir, m.Name)); err != nil {
 		return Catch{}, err
 	}
-	overlay, err := m.overlay(root, dir)
+	texts, err := m.sources(root)
+	if err != nil {
+		return Catch{}, err
+	}
+	overlay, err := writeOverlay(root, dir, texts)
 	if err != nil {
 		return Catch{}, err
 	}
 	began := time.Now()
-	test := exec.CommandContext(ctx, "go", "test", "-overlay", overlay, "-count=1", "-run", m.Trial.Test.pattern(), m.Trial.Test.Package)
+	test := exec.CommandContext(ctx, "go", "test", "-vet=off", "-overlay", overlay, "-count=1", "-run", m.Trial.Test.pattern(), m.Trial.Test.Package)
 	test.Dir = root
 	out, err := test.CombinedOutput()
 	if err == nil {

@@ -82,10 +82,12 @@ func (m Mutant) Control() Mutant {
 	return m
 }
 
+func (m Mutant) edits() []Edit { return slices.Concat(m.Stage, m.Bug) }
+
 // sources returns the edited text of each file that the mutant changes, by path relative to root.
 func (m Mutant) sources(root string) (map[string]string, error) {
 	texts := map[string]string{}
-	for _, e := range slices.Concat(m.Stage, m.Bug) {
+	for _, e := range m.edits() {
 		text, read := texts[e.File]
 		if !read {
 			content, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(e.File)))

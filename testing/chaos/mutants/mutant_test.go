@@ -28,22 +28,30 @@ func TestMutantsFit(t *testing.T) {
 		t.Fatal(err)
 	}
 	compiled := listPackages(t, root)
+	compile := func(t *testing.T, texts map[string]string) {
+		dirs := map[string]bool{}
+		for file := range texts {
+			dirs[path.Dir(file)] = true
+		}
+		for dir := range dirs {
+			if err := compiled.check(root, dir, texts); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	shared := newSchema(root, All())
+	compile(t, shared.texts)
 	for _, m := range All() {
 		for _, variant := range []Mutant{m, m.Control()} {
+			if shared.contains(variant) {
+				continue
+			}
 			t.Run(variant.Name, func(t *testing.T) {
 				texts, err := variant.sources(root)
 				if err != nil {
 					t.Fatal(err)
 				}
-				dirs := map[string]bool{}
-				for file := range texts {
-					dirs[path.Dir(file)] = true
-				}
-				for dir := range dirs {
-					if err := compiled.check(root, dir, texts); err != nil {
-						t.Error(err)
-					}
-				}
+				compile(t, texts)
 			})
 		}
 	}
@@ -143,7 +151,11 @@ func (all packages) check(root, dir string, texts map[string]string) error {
 	}
 	set := token.NewFileSet()
 	var files []*ast.File
-	for _, file := range all[name].GoFiles {
+	names := slices.Clone(all[name].GoFiles)
+	if texts[dir+"/"+switchFile] != "" {
+		names = append(names, switchFile)
+	}
+	for _, file := range names {
 		var text any // If text is nil, the parser reads the file.
 		if changed, ok := texts[dir+"/"+file]; ok {
 			text = changed

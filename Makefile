@@ -152,7 +152,7 @@ oracle: ## compare the responses to about 1,200 operations with RabbitMQ's; ONLY
 
 .PHONY: nextlevel
 nextlevel: ## test the state machine, broker and management API with one extra feature level; FULL=1 runs every seed
-	$(RUN) nextlevel$(if $(FULL),-full)
+	$(RUN) $(if $(FULL),nextlevel-full,nextlevel nextlevel-fsm)
 
 .PHONY: format
 format:

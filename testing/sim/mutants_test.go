@@ -11,8 +11,8 @@ import (
 // recompiles this package, and takes a minute or more.
 const mutantsVariable = "TRIAGEMQ_SIM_MUTANTS"
 
-// TestCommitUnclamped shows that TestSeeds catches a bug of unmodified hashicorp/raft, in which a
-// follower commits its own entries beyond those that the leader has verified.
+// TestCommitUnclamped shows that the simulation catches a bug of unmodified hashicorp/raft, in
+// which a follower commits its own entries beyond those that the leader has verified.
 func TestCommitUnclamped(t *testing.T) {
 	if os.Getenv(mutantsVariable) == "" {
 		t.Skipf("%s is not set", mutantsVariable)
@@ -24,7 +24,7 @@ func TestCommitUnclamped(t *testing.T) {
 	t.Setenv(seedVariable, "1")
 	t.Setenv(hoursVariable, "6")
 	t.Setenv(faultsVariable, "stale leader")
-	unclamped.Trial = mutants.Trial{Test: mutants.Test{Package: "./testing/sim", Name: "TestSeeds"}}
+	unclamped.Trial = mutants.Trial{Test: mutants.Test{Package: "./testing/sim", Name: "TestClustersOverSeeds"}}
 	caught, err := mutants.Hunt(t.Context(), unclamped, t.TempDir(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -123,7 +123,7 @@ func startWatchdog(seed uint64, progress *atomic.Int64) (stop func()) {
 }
 
 func (w *World) header() history.Header {
-	h := history.Header{Seed: w.options.Seed, Command: fmt.Sprintf("%s=%d go test -count=1 -run TestSeeds ./testing/sim", seedVariable, w.options.Seed), Version: "sim"}
+	h := history.Header{Seed: w.options.Seed, Command: fmt.Sprintf("%s=%d go test -count=1 -run TestClustersOverSeeds ./testing/sim", seedVariable, w.options.Seed), Version: "sim"}
 	for _, m := range w.machines {
 		h.Nodes = append(h.Nodes, m.name)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/testing/chaos/checker"
 	"github.com/triagemq/triagemq/testing/chaos/history"
+	"github.com/triagemq/triagemq/testing/seeds"
 )
 
 func TestMain(m *testing.M) {
@@ -22,15 +23,15 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// hoursVariable is the environment variable for the number of simulated hours of TestSeeds. Each
-// hour uses its own seed.
+// hoursVariable is the environment variable for the number of hours that TestClustersOverSeeds
+// simulates. Each hour uses its own seed.
 const hoursVariable = "TRIAGEMQ_SIM_HOURS"
 
-// faultsVariable is the environment variable that limits TestSeeds to a comma-separated list of
+// faultsVariable is the environment variable that limits that test to a comma-separated list of
 // faults.
 const faultsVariable = "TRIAGEMQ_SIM_FAULTS"
 
-// plan returns the options of each run of TestSeeds.
+// plan returns the options of each run of TestClustersOverSeeds.
 func plan(t *testing.T) (all []Options) {
 	first, hours := envUint(t, seedVariable), envUint(t, hoursVariable)
 	o := Default()
@@ -39,7 +40,8 @@ func plan(t *testing.T) (all []Options) {
 	}
 	if first == 0 && hours == 0 {
 		o.Chaos = 3 * time.Minute
-		for o.Seed = 1; o.Seed <= 4; o.Seed++ {
+		for k := range seeds.Count(t, 1, 4) {
+			o.Seed = 1 + k
 			all = append(all, o)
 		}
 		return all
@@ -70,9 +72,9 @@ func envUint(t *testing.T, variable string) uint64 {
 	return n
 }
 
-// TestSeeds runs a simulation for each seed and checks its history. It is the main test of this
-// package.
-func TestSeeds(t *testing.T) {
+// TestClustersOverSeeds runs a simulation for each seed and checks its history. It is the main test
+// of this package.
+func TestClustersOverSeeds(t *testing.T) {
 	for _, o := range plan(t) {
 		t.Run(fmt.Sprint("seed", o.Seed), func(t *testing.T) {
 			t.Parallel()

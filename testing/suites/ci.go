@@ -72,8 +72,10 @@ func lintSuites() []Suite {
 }
 
 func testSuites() []Suite {
+	unit := unitTests()
+	unit.Except += " testing/lint" // The suite rules runs it.
 	return []Suite{
-		{Name: "unit", Tests: []GoTest{unitTests()}},
+		{Name: "unit", Tests: []GoTest{unit}},
 		{Name: "smoke", Tests: []GoTest{{Packages: "testing/system", Run: "Smoke", Timeout: 9 * time.Minute, Cached: true}}},
 	}
 }
@@ -99,16 +101,19 @@ func checkSuites() []Suite {
 			Run: "^TestHAUpgrade(Rolling|StoredData)$", Subtests: "^" + lastRelease + "$",
 		}}},
 		{Name: "nextlevel", Tests: []GoTest{{
-			Packages: nextLevelPackages, Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute,
+			Packages: nextLevelPackages, Except: "fsm", Tag: "nextlevel", Short: true, Timeout: 9 * time.Minute,
 		}}},
 		{Name: "modules", NeedsServer: true, Tests: moduleTests()},
 		{Name: "chaos-short", NeedsServer: true, FreshSeed: true, Commands: []string{
 			shortChaos("--duration 45s"),
 			shortChaos("--standby 3 --disaster kill --duration 1s"),
 		}},
+		// The next two suites never wait for a real clock. So .ci/run can give them only the CPU time
+		// that the others leave unused, and their timeout must cover the whole run.
 		{Name: "further-seeds", Tests: []GoTest{{
-			Packages: "...", Run: "OverSeeds$", Timeout: 20 * time.Minute, Env: []string{allSeeds},
+			Packages: "...", Run: "OverSeeds$", Timeout: time.Hour, Env: []string{allSeeds},
 		}}},
+		{Name: "nextlevel-fsm", Tests: []GoTest{{Packages: "fsm", Tag: "nextlevel", Short: true, Timeout: time.Hour}}},
 		{Name: "tools", NeedsServer: true, Tests: []GoTest{{
 			Packages: toolPackages, Timeout: 20 * time.Minute, Flags: []string{"-p=2", "-parallel=4"},
 		}}},

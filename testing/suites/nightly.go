@@ -63,7 +63,7 @@ func seedSuites() []Suite {
 	unit.Cached, unit.Timeout, unit.Env = false, 20*time.Minute, []string{allSeeds}
 	return []Suite{
 		{Name: "simulation", FreshSeed: true, Tests: []GoTest{{
-			Packages: "testing/sim", Run: "^Test(Seeds|FaultsDuringSwitch)$", Timeout: time.Hour,
+			Packages: "testing/sim", Run: "^Test(ClustersOverSeeds|FaultsDuringSwitch)$", Timeout: time.Hour,
 			Env: []string{"TRIAGEMQ_SIM_SWITCHES=all", "TRIAGEMQ_SIM_HOURS=4", "TRIAGEMQ_SIM_SEED=$SEED"},
 		}}},
 		{Name: "unit-full", FreshSeed: true, Tests: []GoTest{unit, {Packages: "testing/chaos/checker", Timeout: 9 * time.Minute}}},

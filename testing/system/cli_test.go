@@ -13,6 +13,7 @@ import (
 // TestClusterCommands runs the triagemq cluster commands against a real cluster. It checks the
 // status, transfers leadership, removes a dead node and makes another node leave.
 func TestClusterCommands(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	var urls []string
 	for _, n := range c.Nodes {
@@ -55,6 +56,7 @@ func TestClusterCommands(t *testing.T) {
 // must fail promptly, even after a restart without a quorum, when the node has not loaded its users
 // yet.
 func TestChangesWithoutMajority(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	check(t, c.AwaitReady(within(t, 30*time.Second)))
 	alone := c.Nodes[0]

@@ -13,6 +13,7 @@ import (
 // TestOrderlyCloses closes connections to all nodes right after publishes and acks. No client may
 // see an error.
 func TestOrderlyCloses(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	must(c.AwaitLeader(t.Context()))(t)
 	var all sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 // with an error that names the directory and the first process, which must be unaffected. The test
 // also checks the errors for unusable directories.
 func TestDataDirIsLocked(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	n := c.Nodes[0]
 	second := func(dir string, want int) string {

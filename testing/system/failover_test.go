@@ -164,6 +164,7 @@ func TestPausedNodes(t *testing.T) {
 // TestTermination stops the leader with SIGTERM under load. Clients of the other nodes must stay
 // connected.
 func TestTermination(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	load := must(harness.StartLoad(t.Context(), harness.LoadConfig{Queue: "work", Publishers: c.Nodes, Consumers: c.Nodes, Pause: time.Millisecond}))(t)
 	awaitProgress(t, load, 500)

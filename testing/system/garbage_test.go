@@ -63,6 +63,7 @@ func TestWrongProtocolHeader(t *testing.T) {
 // TestMessageOverTheLimit publishes 17 MiB. The channel must close with 406, and the connection
 // must stay open.
 func TestMessageOverTheLimit(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 1)
 	conn := dial(t, c.Nodes[0])
 	ch := must(conn.Channel())(t)

@@ -15,6 +15,7 @@ import (
 // TestEveryNodeReportsLostPublishes fills a queue and misspells a name through one node, and asks
 // the others. A restarted node replays these losses, and must not count them twice.
 func TestEveryNodeReportsLostPublishes(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	leader := must(c.AwaitLeader(within(t, 30*time.Second)))(t)
 	used, asked := c.Others(leader)[0], c.Others(leader)[1]

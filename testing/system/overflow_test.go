@@ -16,6 +16,7 @@ import (
 // killed. One bound queue has a length limit and the other has none. A confirmed message must be in
 // both queues, and a rejected one in neither. A policy then shortens the unlimited queue.
 func TestOverflowAcrossLeaders(t *testing.T) {
+	t.Parallel()
 	const limit, publishes, shortened = 300, 1000, 10
 	c := harness.Start(t, 3)
 	leader := must(c.AwaitLeader(within(t, 30*time.Second)))(t)

@@ -11,6 +11,7 @@ import (
 // TestRollingRestart restarts the nodes one after another under load, as an upgrade does. Clients
 // of the other nodes must stay connected.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	load := must(harness.StartLoad(t.Context(), harness.LoadConfig{Queue: "work", Publishers: c.Nodes, Consumers: c.Nodes, Pause: time.Millisecond}))(t)
 	awaitProgress(t, load, 200)

@@ -73,6 +73,7 @@ func checkFrontEnds(t *testing.T, active, standby *harness.Node) {
 // TestSwitchConfirmsAllThatItApplied publishes during a switch with the Go client, which follows
 // it, and with a client that does not.
 func TestSwitchConfirmsAllThatItApplied(t *testing.T) {
+	t.Parallel()
 	c := harness.StartConfig(t, harness.Config{Nodes: 1, Standbys: 1, SQS: true, Kafka: true})
 	east, west, ctx := c.Nodes[0], c.Nodes[1], within(t, 2*time.Minute)
 	checkFrontEnds(t, east, west)
@@ -130,6 +131,7 @@ func TestSwitchConfirmsAllThatItApplied(t *testing.T) {
 // TestClientFollowsAPromotion lets the new cluster reuse offsets that a reader has passed, before
 // that reader reconnects.
 func TestClientFollowsAPromotion(t *testing.T) {
+	t.Parallel()
 	ctx, stop := context.WithCancel(within(t, 2*time.Minute))
 	var sdk *client.Client
 	var reader sync.WaitGroup
@@ -182,6 +184,7 @@ func TestClientFollowsAPromotion(t *testing.T) {
 }
 
 func TestStandbyCopy(t *testing.T) {
+	t.Parallel()
 	var ch *amqp.Channel
 	declare := func(name string, arguments amqp.Table) {
 		must(ch.QueueDeclare(name, true, false, false, false, arguments))(t)

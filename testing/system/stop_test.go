@@ -12,6 +12,7 @@ import (
 // TestWholeClusterStops checks that the last node to stop does not wait for a quorum or report an
 // unclean shutdown.
 func TestWholeClusterStops(t *testing.T) {
+	t.Parallel()
 	c := harness.Start(t, 3)
 	for _, n := range c.Nodes {
 		check(t, n.Terminate(within(t, 25*time.Second)))

@@ -16,6 +16,7 @@ import (
 // published. A reader without a name must see each message once, even one that had received nothing
 // before the kill. A transactional reader must copy each message once.
 func TestClientReadsAStreamThroughAKill(t *testing.T) {
+	t.Parallel()
 	const half = 200
 	cluster := harness.Start(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

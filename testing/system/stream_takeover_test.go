@@ -14,6 +14,7 @@ import (
 // node of the active one is lost, the next must continue after the last acknowledged message,
 // without reconnecting.
 func TestStandbyTakesOverAStreamFromALostNode(t *testing.T) {
+	t.Parallel()
 	cluster := harness.Start(t, 3)
 	ctx := within(t, 2*time.Minute)
 	leader := must(cluster.AwaitLeader(ctx))(t)

@@ -416,15 +416,20 @@ func (e permanentError) Unwrap() error { return e.error }
 func Poll(ctx context.Context, f func() error) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
+	var reason error
 	for {
 		err := f()
 		if err == nil || errors.As(err, &permanentError{}) {
 			return err
 		}
+		// A call that ctx has interrupted does not explain why the earlier ones failed.
+		if reason == nil || !errors.Is(err, ctx.Err()) {
+			reason = err
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%w (%w)", err, ctx.Err())
+			return fmt.Errorf("%w (%w)", reason, ctx.Err())
 		}
 	}
 }

@@ -82,6 +82,8 @@ func (w *World) KillLeader(ctx context.Context) error {
 // remain, it pauses the leader with SIGSTOP until another node leads. Those clients wait during the
 // pause, but stay connected.
 func (w *World) LoseLeader(ctx context.Context) error {
+	w.leaderLoss.Lock()
+	defer w.leaderLoss.Unlock()
 	leader, err := w.Cluster.AwaitLeader(ctx)
 	if err != nil {
 		return err

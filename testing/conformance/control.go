@@ -87,6 +87,9 @@ func (c *control) kill(ctx context.Context, r *http.Request) (string, error) {
 		c.world.RabbitMQ.Kill()
 		return "killed", nil
 	}
+	if c.world.chaotic {
+		return "", errors.New("skip this test with CHAOS, because three nodes cannot survive two faults at once")
+	}
 	n, err := c.node(r)
 	if err != nil {
 		return "", err

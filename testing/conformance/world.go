@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -43,6 +44,8 @@ type World struct {
 	kills   *int      // counts the leaders that the suite kills; nil unless Chaos has asked it to
 	chaotic bool      // Chaos is running LoseLeader
 	control *control
+
+	leaderLoss sync.Mutex // keeps a suite and Chaos from failing two leaders at once
 }
 
 // OpenWorld starts three nodes and waits until they are ready. Close stops them.

@@ -230,7 +230,12 @@ check "a deleted queue's consumer is notified" do
   end
 end
 
-check "leader failure: clients of the other nodes are unaffected" do
+# With CHAOS the harness injects faults itself, and three nodes cannot survive two at once.
+def check_with_kill(name, &block)
+  check(name, &block) unless ENV["CHAOS"]
+end
+
+check_with_kill "leader failure: clients of the other nodes are unaffected" do
   leader = Net::HTTP.get(URI(ENV.fetch("CONTROL_URL") + "/leader")).strip
   host, port = NODES[leader[1..].to_i % NODES.size].split(":") # the node after the leader
   c = connect(host: host, port: port.to_i)
@@ -247,7 +252,7 @@ check "leader failure: clients of the other nodes are unaffected" do
   control("/start?node=#{leader}")
 end
 
-check "node failure: the client recovers its connection and topology on another node" do
+check_with_kill "node failure: the client recovers its connection and topology on another node" do
   node = 1
   hosts = NODES.rotate(node)
   c = Bunny.new(addresses: hosts, log_level: :fatal, recover_from_connection_close: true, network_recovery_interval: 0.2, hosts_shuffle_strategy: ->(x) { x }).start
@@ -271,8 +276,7 @@ check "node failure: the client recovers its connection and topology on another 
   c.close
 end
 
-chosen = TESTS.select { |name, _| !ENV["CHAOS"] || !name.include?("dies") }
-chosen.each do |name, block|
+TESTS.each do |name, block|
   begin
     block.call
     puts "ok #{name}"
@@ -281,4 +285,4 @@ chosen.each do |name, block|
   end
   $stdout.flush
 end
-puts "1..#{chosen.size}"
+puts "1..#{TESTS.size}"

@@ -41,10 +41,10 @@ func streamMutants() []Mutant {
 		{
 			Name: "takeover-unannounced", About: "a waiting consumer is not told to take over from one whose node is lost",
 			Bug: []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
-			// A rolling restart loses the active consumer's node, wherever that is. Random kills
-			// can miss it, or can hit all nodes at once, which ends the stall.
+			// Random kills can hit all nodes at once, which ends the stall. One rolling restart can
+			// miss the active consumer, which moves between nodes, so the run has time for several.
 			Trial: Trial{
-				Workloads: []string{"stream"}, Faults: []string{"restart-all"}, Length: 20 * time.Second,
+				Workloads: []string{"stream"}, Faults: []string{"restart-all"}, Length: 90 * time.Second,
 				Checkers: []string{"stream"},
 			},
 		},

@@ -81,6 +81,7 @@ class Connection:
     def __init__(self, address, user="guest", password="guest", vhost="/", properties=None, handshake=True):
         host, port = address.rsplit(":", 1)
         self.sock = socket.create_connection((host, int(port)), timeout=REPLY_SECONDS)
+        self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # frames are sent one by one
         self.buffer, self.ended, self.channels, self.frame_max = b"", None, {}, 131072
         self.properties = {"capabilities": {"authentication_failure_close": True, "consumer_cancel_notify": True, "basic.nack": True, "publisher_confirms": True}}
         self.properties.update(properties or {})

@@ -20,7 +20,7 @@ type referenceScheduler struct {
 
 	prefetch int // of the only consumer, or 0 if there is none
 	lastTag  uint64
-	retries  int // number of retry delays so far
+	retries  int // number of poison candidates so far
 
 	delivered []string // bodies, since the last comparison
 	dead      []*referenceMessage
@@ -54,7 +54,7 @@ type referenceMessage struct {
 	tag        uint64 // 0 unless the message is unacked
 	byConsumer bool
 	dueMillis  int64 // 0 unless the message waits for a retry
-	retry      int   // orders equal values of dueMillis, and poison candidates
+	retry      int   // orders the poison candidates
 	leased     bool
 	candidate  bool // the message is a poison candidate, whose quarantine outlasts the test
 	failures   int
@@ -346,18 +346,18 @@ func (r *referenceScheduler) forgetKeys() {
 func (r *referenceScheduler) requeue(m *referenceMessage, pauseMillis int64) {
 	m.tag, m.byConsumer = 0, false
 	if pauseMillis > 0 {
-		r.retries++
-		m.dueMillis, m.retry = r.nowMillis+pauseMillis, r.retries
+		m.dueMillis = r.nowMillis + pauseMillis
 	}
 }
 
-// advance moves the clock, and ends the retry delays that are over, one at a time.
+// advance moves the clock, and ends the retry delays that are over, one at a time. Delays with the
+// same end keep the order in which their messages arrived.
 func (r *referenceScheduler) advance(millis int64) {
 	r.nowMillis += millis
 	r.forgetKeys()
 	due := r.filter(func(m *referenceMessage) bool { return m.dueMillis != 0 && m.dueMillis <= r.nowMillis })
 	slices.SortFunc(due, func(a, b *referenceMessage) int {
-		return cmp.Or(cmp.Compare(a.dueMillis, b.dueMillis), cmp.Compare(a.retry, b.retry))
+		return cmp.Or(cmp.Compare(a.dueMillis, b.dueMillis), cmp.Compare(a.number, b.number))
 	})
 	for _, m := range due {
 		m.dueMillis = 0

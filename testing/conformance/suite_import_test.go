@@ -6,13 +6,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/triagemq/triagemq/testing/harness"
 )
 
 // suiteImport imports messages from RabbitMQ with "triagemq import-from", and kills the command
@@ -57,11 +62,12 @@ func importAll(ctx context.Context, w *World, r *RabbitMQ) (outcomes []Outcome, 
 	if err := importWithKills(ctx, w, r); err != nil {
 		return nil, err
 	}
-	c, err := amqp.Dial("amqp://guest:guest@" + w.Cluster.Nodes[0].AMQP)
+	c, err := amqp.Dial("amqp://guest:guest@" + w.Front.Addr())
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
 	for queue := range importQueues {
 		o := Outcome{Name: queue}
 		if o.Text, err = drainAndCheck(c, queue); err != nil {
@@ -72,7 +78,7 @@ func importAll(ctx context.Context, w *World, r *RabbitMQ) (outcomes []Outcome, 
 		}
 		outcomes = append(outcomes, o)
 	}
-	for name, address := range map[string]string{"stream": w.Cluster.Nodes[0].AMQP, "stream stays on the source": r.AMQP} {
+	for name, address := range map[string]string{"stream": w.Front.Addr(), "stream stays on the source": r.AMQP} {
 		o := Outcome{Name: name}
 		if err := checkStream(ctx, address); err != nil {
 			o.Status, o.Text = Failed, err.Error()
@@ -87,6 +93,9 @@ func importWithKills(ctx context.Context, w *World, r *RabbitMQ) error {
 	for kills := 0; ; kills++ {
 		if killed, err := importOnce(ctx, w, r, kills < 10); err != nil || !killed {
 			w.Logf("import-from was killed %d times", kills)
+			if err == nil && kills == 0 {
+				return errors.New("import-from finished before it could be killed")
+			}
 			return err
 		}
 	}
@@ -178,15 +187,26 @@ func fillRabbitMQ(ctx context.Context, ch *amqp.Channel) error {
 	return nil
 }
 
-// importOnce runs the import. If kill is set, it kills the command after a random delay. It returns
-// false if the command ran to completion.
+// importOnce runs the import. If kill is set, it kills the command after a random number of
+// messages. It returns false if the command ran to completion.
 func importOnce(ctx context.Context, w *World, r *RabbitMQ, kill bool) (killed bool, err error) {
-	bounded, cancel := ctx, context.CancelFunc(func() {})
-	if kill {
-		bounded, cancel = context.WithTimeout(ctx, 100*time.Millisecond+rand.N(500*time.Millisecond))
+	target, err := amqp.Dial("amqp://guest:guest@" + w.Front.Addr())
+	if err != nil {
+		return false, err
 	}
+	defer target.Close()
+	var killer sync.WaitGroup
+	defer killer.Wait()
+	bounded, cancel := context.WithCancel(ctx)
 	defer cancel()
-	cmd := exec.CommandContext(bounded, os.Getenv("TRIAGEMQ_TEST_BINARY"), "import-from", "amqp://guest:guest@"+r.AMQP, "--management", "http://"+r.HTTP, "--url", "http://"+w.Cluster.Nodes[0].HTTP)
+	if kill {
+		goal := importedCount(target) + 1 + rand.N(importMessages/5)
+		killer.Go(func() {
+			awaitImported(bounded, target, goal)
+			cancel()
+		})
+	}
+	cmd := exec.CommandContext(bounded, os.Getenv("TRIAGEMQ_TEST_BINARY"), "import-from", "amqp://guest:guest@"+r.AMQP, "--management", "http://"+r.HTTP, "--url", "http://"+w.http.Addr())
 	out, err := cmd.CombinedOutput()
 	if kill && bounded.Err() != nil && ctx.Err() == nil {
 		return true, nil
@@ -198,6 +218,31 @@ func importOnce(ctx context.Context, w *World, r *RabbitMQ, kill bool) (killed b
 	return false, nil
 }
 
+// awaitImported waits until the target has that many messages, or ctx ends. On a slow machine, a
+// kill after a fixed time would come before the import has moved anything.
+func awaitImported(ctx context.Context, target *amqp.Connection, count int) {
+	_ = harness.Poll(ctx, func() error {
+		if importedCount(target) < count {
+			return errors.New("too few messages")
+		}
+		return nil
+	})
+}
+
+// importedCount counts the messages in the queues and the stream, which may not exist yet.
+func importedCount(target *amqp.Connection) (count int) {
+	for _, name := range append(slices.Collect(maps.Keys(importQueues)), "events") {
+		ch, err := target.Channel()
+		if err != nil {
+			break
+		}
+		queue, _ := ch.QueueDeclarePassive(name, true, false, false, false, nil)
+		count += queue.Messages
+		ch.Close()
+	}
+	return count
+}
+
 // drainAndCheck empties a queue, and returns a description of any missing or duplicated messages,
 // or "".
 func drainAndCheck(c *amqp.Connection, queue string) (string, error) {
@@ -206,14 +251,19 @@ func drainAndCheck(c *amqp.Connection, queue string) (string, error) {
 		return "", err
 	}
 	defer ch.Close()
+	found, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+	if err != nil {
+		return "", err
+	}
+	deliveries, err := ch.Consume(queue, "", true, false, false, false, nil)
+	if err != nil {
+		return "", err
+	}
 	had := map[string]int{}
-	for {
-		d, more, err := ch.Get(queue, true)
-		if err != nil {
-			return "", err
-		}
-		if !more {
-			break
+	for range found.Messages {
+		d, isOpen := <-deliveries
+		if !isOpen {
+			return "", fmt.Errorf("the channel closed before %s was empty", queue)
 		}
 		had[string(d.Body)]++
 	}

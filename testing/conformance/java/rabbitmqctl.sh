@@ -16,8 +16,17 @@ while [[ $# -gt 0 ]]; do
     *) args+=("$1"); shift ;;
   esac
 done
-encoded() { /usr/bin/python3 -c 'import sys, urllib.parse; print(urllib.parse.quote(sys.argv[1], safe=""))' "$1"; }
-json() { /usr/bin/python3 -c 'import json, sys; print(json.dumps(sys.argv[1]))' "$1"; }
+# The tests of permissions call this script hundreds of times, so these functions start no program.
+encoded() {
+  local LC_ALL=C i
+  for ((i = 0; i < ${#1}; i++)); do
+    printf '%%%02X' "'${1:i:1}"
+  done
+}
+json() {
+  local text=${1//\\/\\\\}
+  printf '"%s"' "${text//\"/\\\"}"
+}
 api() { curl -sS --fail-with-body -u guest:guest -H 'content-type: application/json' -X "$@"; }
 v=$(encoded "$vhost")
 case $command in

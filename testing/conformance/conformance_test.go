@@ -141,6 +141,9 @@ func TestConformance(t *testing.T) {
 	var rows []Row
 	for _, s := range chosen {
 		t.Run(s.Name, func(t *testing.T) {
+			if s.SkipChaos != "" && os.Getenv("CHAOS") != "" {
+				t.Skip(s.SkipChaos)
+			}
 			if s.Available != nil && os.Getenv("SUITE") == "" {
 				if err := s.Available(); err != nil {
 					t.Skip(err)

@@ -24,6 +24,8 @@ type Suite struct {
 	Short bool
 	// Kills means that the suite chooses when to kill nodes, so Chaos only asks it to do so.
 	Kills bool
+	// SkipChaos is the reason why the suite cannot run while leaders fail. It is usually empty.
+	SkipChaos string
 	// Alone means that the suite is not also run against RabbitMQ. Such a suite starts its own
 	// RabbitMQ, kills cluster nodes, or checks guarantees that only TriageMQ gives.
 	Alone bool

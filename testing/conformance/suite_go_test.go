@@ -57,13 +57,14 @@ func suiteStreadway() Suite {
 
 // suiteWatermill runs Watermill's tests of its publishers and subscribers. With -test.short, a test
 // takes a second instead of a minute.
+//
+// The library reconnects, but its tests fail if a call returns an error meanwhile. So the suite
+// does not set Reconnects.
 func suiteWatermill() Suite {
-	s := goTests{
+	return goTests{
 		suite: "watermill-amqp", module: "github.com/ThreeDotsLabs/watermill-amqp/v3", version: "v3.0.2", dir: "pkg/amqp", levels: 2,
 		args: []string{"-test.short", "-test.parallel=20"},
 	}.Suite("The library's own tests, as run by its `make test_short`", 9*time.Minute)
-	s.Reconnects = true
-	return s
 }
 
 // suiteGoCloud runs the conformance tests of the Go Cloud Development Kit's RabbitMQ driver.

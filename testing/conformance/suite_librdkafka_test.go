@@ -34,10 +34,11 @@ func suiteLibrdkafkaJava() Suite {
 func librdkafkaRunner(name, about string, env []string, numbers ...string) Suite {
 	build := func(c *Cache) string { return filepath.Join(c.Dir, "librdkafka-tests") }
 	return Suite{
-		Name: name, About: about, Alone: true, Reconnects: true, Timeout: 10 * time.Minute,
-		Debian:   []string{"g++", "librdkafka-dev", "rapidjson-dev", "python3-kafka"},
-		NodeArgs: []string{"--kafka-partitions", "4"}, // as the tests expect of a broker
-		Version:  DebianVersion("librdkafka-dev"),
+		Name: name, About: about, Alone: true, Timeout: 10 * time.Minute,
+		SkipChaos: "librdkafka's own tests treat every lost connection as a failure",
+		Debian:    []string{"g++", "librdkafka-dev", "rapidjson-dev", "python3-kafka"},
+		NodeArgs:  []string{"--kafka-partitions", "4"}, // as the tests expect of a broker
+		Version:   DebianVersion("librdkafka-dev"),
 		Install: func(ctx context.Context, c *Cache) error {
 			source, err := c.Source(ctx, "librdkafka")
 			if err != nil {

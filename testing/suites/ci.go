@@ -108,8 +108,8 @@ func checkSuites() []Suite {
 			shortChaos("--duration 45s"),
 			shortChaos("--standby 3 --disaster kill --duration 1s"),
 		}},
-		// The next two suites never wait for a real clock. So .ci/run can give them only the CPU time
-		// that the others leave unused, and their timeout must cover the whole run.
+		// The next two suites use simulated time, so .ci/run gives them only the CPU time that the
+		// others leave unused. Their timeout must therefore cover the whole run.
 		{Name: "further-seeds", Tests: []GoTest{{
 			Packages: "...", Run: "OverSeeds$", Timeout: time.Hour, Env: []string{allSeeds},
 		}}},

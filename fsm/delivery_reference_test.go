@@ -350,8 +350,8 @@ func (r *referenceScheduler) requeue(m *referenceMessage, pauseMillis int64) {
 	}
 }
 
-// advance moves the clock, and ends the retry delays that are over, one at a time. Delays with the
-// same end keep the order in which their messages arrived.
+// advance moves the clock, and ends the retry delays that are over, one at a time. Messages that
+// are due at the same time return in order of arrival.
 func (r *referenceScheduler) advance(millis int64) {
 	r.nowMillis += millis
 	r.forgetKeys()

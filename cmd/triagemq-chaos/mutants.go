@@ -168,7 +168,7 @@ func (c mutantCheck) runIn(ctx context.Context, dir string, m mutants.Mutant) er
 	if !c.control || m.Trial.Test != (mutants.Test{}) {
 		return nil
 	}
-	c.progress.Printf("%s: checking the control without the bug", m.Name)
+	c.progress.Printf("%s: checking the control (the build without the bug)", m.Name)
 	return c.controls.Clear(ctx, m, dir, try)
 }
 

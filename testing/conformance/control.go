@@ -88,7 +88,7 @@ func (c *control) kill(ctx context.Context, r *http.Request) (string, error) {
 		return "killed", nil
 	}
 	if c.world.chaotic {
-		return "", errors.New("skip this test with CHAOS, because three nodes cannot survive two faults at once")
+		return "", errors.New("cannot kill a node while CHAOS injects faults; skip this test when CHAOS is set")
 	}
 	n, err := c.node(r)
 	if err != nil {

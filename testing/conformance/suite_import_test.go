@@ -218,7 +218,7 @@ func importOnce(ctx context.Context, w *World, r *RabbitMQ, kill bool) (killed b
 	return false, nil
 }
 
-// awaitImported waits until the target has that many messages, or ctx ends. On a slow machine, a
+// awaitImported waits until the target has count messages, or ctx ends. On a slow machine, a
 // kill after a fixed time would come before the import has moved anything.
 func awaitImported(ctx context.Context, target *amqp.Connection, count int) {
 	_ = harness.Poll(ctx, func() error {

@@ -160,7 +160,8 @@ func (w *World) Close() {
 //     user guest, and keep them from looking for credentials elsewhere.
 //   - KAFKA_NODES is a comma-separated list of the nodes' Kafka addresses.
 //   - CONTROL_URL accepts POST /lose-leader, /kill?node=n1 and /start?node=n1, which respond when
-//     the action is complete. GET /leader returns the leader's name.
+//     the action is complete. GET /leader returns the leader's name. A kill is refused while Chaos
+//     runs LoseLeader.
 func (w *World) Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir

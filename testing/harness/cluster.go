@@ -422,7 +422,7 @@ func Poll(ctx context.Context, f func() error) error {
 		if err == nil || errors.As(err, &permanentError{}) {
 			return err
 		}
-		// A call that ctx has interrupted does not explain why the earlier ones failed.
+		// If ctx interrupted this call, keep the previous error, which shows the cause.
 		if reason == nil || !errors.Is(err, ctx.Err()) {
 			reason = err
 		}

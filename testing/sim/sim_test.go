@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 // simulates. Each hour uses its own seed.
 const hoursVariable = "TRIAGEMQ_SIM_HOURS"
 
-// faultsVariable is the environment variable that limits that test to a comma-separated list of
-// faults.
+// faultsVariable is the environment variable that limits TestClustersOverSeeds to a comma-separated
+// list of faults.
 const faultsVariable = "TRIAGEMQ_SIM_FAULTS"
 
 // plan returns the options of each run of TestClustersOverSeeds.

@@ -73,7 +73,7 @@ func lintSuites() []Suite {
 
 func testSuites() []Suite {
 	unit := unitTests()
-	unit.Except += " testing/lint" // The suite rules runs it.
+	unit.Except += " testing/lint" // make lint runs these tests.
 	return []Suite{
 		{Name: "unit", Tests: []GoTest{unit}},
 		{Name: "smoke", Tests: []GoTest{{Packages: "testing/system", Run: "Smoke", Timeout: 9 * time.Minute, Cached: true}}},

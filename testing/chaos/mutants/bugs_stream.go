@@ -41,8 +41,8 @@ func streamMutants() []Mutant {
 		{
 			Name: "takeover-unannounced", About: "a waiting consumer is not told to take over from one whose node is lost",
 			Bug: []Edit{{"fsm/origin.go", "\ts.endSessions(sessions, nodeLost)\n", "\ts.localOrigin = nil\n\ts.endSessions(sessions, nodeLost)\n"}},
-			// Random kills can hit all nodes at once, which ends the stall. One rolling restart can
-			// miss the active consumer, which moves between nodes, so the run has time for several.
+			// Random kills can hit all nodes at once, which ends the stall. The active consumer
+			// moves between nodes, so one rolling restart can miss it. The run has several.
 			Trial: Trial{
 				Workloads: []string{"stream"}, Faults: []string{"restart-all"}, Length: 90 * time.Second,
 				Checkers: []string{"stream"},

@@ -43,7 +43,7 @@ func (m Mutant) build(ctx context.Context, root, dir string, shared schema) (bin
 		return "", err
 	}
 	binary = filepath.Join(dir, "triagemq")
-	// With the default compiler flags, the unchanged packages are in the build cache of the tests.
+	// With the default compiler flags, running the tests has already cached the unchanged packages.
 	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-ldflags", linkerFlags, "-o", binary, "./cmd/triagemq")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {

@@ -12,9 +12,14 @@ type Controls struct {
 	runs sync.Map // from a controlKey to a func() error that runs the control once
 }
 
-// Clear is like the function Clear, but returns the result of an identical run if there was one.
+// Clear runs the control of a mutant, or returns the result of an identical earlier run.
 func (c *Controls) Clear(ctx context.Context, m Mutant, dir string, run Run) error {
-	return c.once(m, func() error { return Clear(ctx, m, dir, run) })
+	return c.once(m, func() error {
+		if err := Clear(ctx, m, dir, run); err != nil {
+			return fmt.Errorf("the control in %s: %w", dir, err)
+		}
+		return nil
+	})
 }
 
 func (c *Controls) once(m Mutant, control func() error) error {
@@ -22,8 +27,8 @@ func (c *Controls) once(m Mutant, control func() error) error {
 	return first.(func() error)()
 }
 
-// controlKey describes everything that affects the control run of a mutant. A control must pass all
-// checkers, whichever of them is to catch the mutant.
+// controlKey describes everything that affects the control run of a mutant. It omits the expected
+// checkers, because a control must pass all of them.
 func controlKey(m Mutant) string {
 	trial := m.Trial
 	trial.Checkers, trial.Anomaly, trial.Short = nil, "", false

@@ -8,6 +8,9 @@
 // no longer match the product. Each trial also runs on a control, a build without the bug, which
 // must pass. Otherwise, a checker that always fails would catch every mutant.
 //
+// Most mutants are compiled together and switched on one at a time (see schema). Mutants with the
+// same trial share one control run (see Controls).
+//
 // Some bugs matter only if something else happens at the same moment. Mutant.Stage makes that
 // happen often, for example with frequent snapshots or a slow node, and applies to the control too.
 // If even hours of chaos would not find a bug, the mutant names a test of the product that fails

@@ -19,9 +19,9 @@ const (
 	switchVariable = "activeMutant"
 )
 
-// schema is a mutant schema: one version of the source that contains many mutants, of which the
-// linker activates one. Compiling fsm and its dependents for each mutant would take longer than the
-// trials do. A function that a mutant changes becomes:
+// schema is a version of the source that contains many mutants. A linker flag selects the active
+// one. Compiling fsm and its dependents for each mutant would take longer than the trials do. A
+// function that a mutant changes becomes:
 //
 //	func f() error {
 //		if activeMutant == "NAME" {

@@ -67,9 +67,10 @@ func seedSuites() []Suite {
 			Env: []string{"TRIAGEMQ_SIM_SWITCHES=all", "TRIAGEMQ_SIM_HOURS=4", "TRIAGEMQ_SIM_SEED=$SEED"},
 		}}},
 		{Name: "unit-full", FreshSeed: true, Tests: []GoTest{unit, {Packages: "testing/chaos/checker", Timeout: 9 * time.Minute}}},
-		{Name: "invariants", FreshSeed: true, Tests: []GoTest{{
-			Packages: "fsm testing/sim", Tag: "invariants", Run: "Seeds$", Timeout: 30 * time.Minute,
-		}}},
+		{Name: "invariants", FreshSeed: true, Tests: []GoTest{
+			{Packages: "fsm", Tag: "invariants", Run: "Seeds$", Timeout: 30 * time.Minute},
+			{Packages: "testing/sim", Tag: "invariants", Run: "Seeds$", Timeout: 30 * time.Minute, Env: []string{allSeeds}},
+		}},
 		{Name: "nextlevel-full", FreshSeed: true, Tests: []GoTest{{
 			Packages: nextLevelPackages, Tag: "nextlevel", Timeout: 20 * time.Minute, Env: []string{allSeeds},
 		}}},

@@ -19,6 +19,14 @@ ZONE_DIR ?= /usr/share/zoneinfo
 CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 ENGINE ?= $(shell command -v docker || command -v podman)
 
+# make accepts any variable, so a misspelled ONLY would start many hours of tests.
+ifneq ($(filter nightly stress,$(MAKECMDGOALS)),)
+given := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)))
+known := $(if $(filter nightly,$(MAKECMDGOALS)),ONLY SKIP AGAIN) $(if $(filter stress,$(MAKECMDGOALS)),BASE TESTS COUNT)
+unknown := $(filter-out $(known) GO% TRIAGEMQ_%,$(given))
+$(if $(unknown),$(error unknown variable $(unknown); the variables of make $(MAKECMDGOALS) are $(strip $(known))))
+endif
+
 .PHONY: help
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

@@ -188,8 +188,8 @@ func (r *request) exchangeCode(issuer *oauth.Issuer, attempt oauth.Attempt, code
 	key := gateKey{source: httpport.SourceOf(r.http.RemoteAddr), user: sha256.Sum256([]byte("\x00sign-on"))}
 	wait, cancel := context.WithTimeout(r.ctx(), loginWaitTimeout)
 	defer cancel()
-	gate, leave := r.server.throttle.enter(wait, key)
-	if gate == nil {
+	gate, leave, err := r.server.throttle.enter(wait, key)
+	if err != nil {
 		return nil, errSignOnThrottled
 	}
 	defer leave()

@@ -7,6 +7,7 @@ import (
 	nethttp "net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -21,6 +22,9 @@ var errThrottled = &apiError{
 	status: nethttp.StatusTooManyRequests, code: "too_many_requests", retryAfter: time.Second,
 	reason: "too many failed logins from this address; check the user name and password, and try again in a few seconds",
 }
+
+// errLoginsBusy means that a login has waited too long for others, none of which failed.
+var errLoginsBusy = busy("this node is checking too many passwords; try again shortly")
 
 // loginThrottle limits how fast passwords can be guessed, and the CPU time that guesses take.
 //
@@ -45,11 +49,13 @@ type gateKey struct {
 	user   [sha256.Size]byte // zero for the gate of the address
 }
 
-// loginGate admits one login at a time. The login that holds lock owns all fields except waiting.
+// loginGate admits one login at a time.
 type loginGate struct {
-	lock    chan struct{}
-	waiting int // logins that hold or wait for lock
+	lock      chan struct{}
+	waiting   int         // logins that hold or wait for lock
+	hasFailed atomic.Bool // a login at this gate has had a wrong password
 
+	// The login that holds lock owns these fields.
 	failures  httpport.FailureBucket
 	repeats   httpport.FailureBucket // limits repetitions of lastWrong
 	lastWrong [sha256.Size]byte      // identifies the last password that failed
@@ -63,9 +69,9 @@ func newLoginThrottle() *loginThrottle {
 func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr string) (broker.Identity, error) {
 	wait, cancel := context.WithTimeout(ctx, loginWaitTimeout)
 	defer cancel()
-	g, leave := s.throttle.enter(wait, gateKey{httpport.SourceOf(remoteAddr), sha256.Sum256([]byte(user))})
-	if g == nil {
-		return broker.Identity{}, errThrottled
+	g, leave, err := s.throttle.enter(wait, gateKey{httpport.SourceOf(remoteAddr), sha256.Sum256([]byte(user))})
+	if err != nil {
+		return broker.Identity{}, err
 	}
 	defer leave()
 
@@ -93,7 +99,9 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 	g.failures.Spend()
 	identity, err := s.hashPassword(ctx, wait, user, password, remoteAddr)
 	if errors.Is(err, broker.ErrAccess) {
-		if g.lastWrong = attempt; delayed {
+		g.hasFailed.Store(true)
+		g.lastWrong = attempt
+		if delayed {
 			return identity, errThrottled
 		}
 	}
@@ -103,20 +111,21 @@ func (s *Server) checkPassword(ctx context.Context, user, password, remoteAddr s
 // hashPassword checks a password that is not cached. The parameter wait limits the time spent at
 // the throttle, and ctx limits the check itself.
 func (s *Server) hashPassword(ctx, wait context.Context, user, password, remoteAddr string) (broker.Identity, error) {
-	g, leave := s.throttle.enter(wait, gateKey{source: httpport.SourceOf(remoteAddr)})
-	if g == nil {
-		return broker.Identity{}, errThrottled
+	g, leave, err := s.throttle.enter(wait, gateKey{source: httpport.SourceOf(remoteAddr)})
+	if err != nil {
+		return broker.Identity{}, err
 	}
 	defer leave()
 	if _, admitted := g.await(wait); !admitted {
 		return broker.Identity{}, errThrottled
 	}
 	if !acquire(wait, s.throttle.hashing) {
-		return broker.Identity{}, busy("this node is checking too many passwords; try again shortly")
+		return broker.Identity{}, errLoginsBusy
 	}
 	defer func() { <-s.throttle.hashing }()
 	identity, err := s.broker.Login(ctx, user, password, remoteAddr)
 	if errors.Is(err, broker.ErrAccess) {
+		g.hasFailed.Store(true)
 		g.failures.Spend()
 		s.log.Info("login failed", "user", shorten(broker.NameForLog(user), 255), "from", remoteAddr)
 	}
@@ -137,8 +146,8 @@ func (g *loginGate) await(ctx context.Context) (delayed, admitted bool) {
 	}
 }
 
-// enter locks the gate for key. It returns nil if ctx ends first.
-func (t *loginThrottle) enter(ctx context.Context, key gateKey) (g *loginGate, leave func()) {
+// enter locks the gate for key. If ctx ends first, the error says why the gate was occupied.
+func (t *loginThrottle) enter(ctx context.Context, key gateKey) (g *loginGate, leave func(), err error) {
 	t.mu.Lock()
 	t.sweep()
 	if g = t.gates[key]; g == nil {
@@ -154,12 +163,15 @@ func (t *loginThrottle) enter(ctx context.Context, key gateKey) (g *loginGate, l
 	}
 	if !acquire(ctx, g.lock) {
 		depart()
-		return nil, nil
+		if g.hasFailed.Load() {
+			return nil, nil, errThrottled
+		}
+		return nil, nil, errLoginsBusy
 	}
 	return g, func() {
 		<-g.lock
 		depart()
-	}
+	}, nil
 }
 
 // sweep deletes unused gates whose buckets are full, at most once per second.

@@ -3,7 +3,9 @@ package http
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
@@ -15,8 +17,11 @@ import (
 // passwordBroker accepts the password "right" for every user, and counts slow hashes.
 type passwordBroker struct {
 	fakeBroker
-	hash       string
-	hashes     int
+	hash     string
+	hashes   int
+	hashTime time.Duration
+
+	mu         sync.Mutex // guards remembered
 	remembered map[string]bool
 }
 
@@ -25,13 +30,18 @@ func (b *passwordBroker) User(name string) (fsm.UserView, bool) {
 }
 
 func (b *passwordBroker) LoginRemembered(user, password, _ string) (broker.Identity, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	return broker.Identity{User: user}, b.remembered[user] && password == "right"+b.hash
 }
 
 func (b *passwordBroker) Login(_ context.Context, user, password, _ string) (broker.Identity, error) {
+	<-time.After(b.hashTime)
 	if b.hashes++; password != "right"+b.hash {
 		return broker.Identity{}, broker.ErrAccess
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.remembered[user] = true
 	return broker.Identity{User: user}, nil
 }
@@ -95,4 +105,41 @@ func TestFailedLoginsAreLimited(t *testing.T) {
 			t.Errorf("login after the password was changed to the rejected one returned %d, want 200", status)
 		}
 	})
+}
+
+// TestLoginBehindASlowHash checks that a login that times out at a gate is blamed on failed logins
+// only if there were any.
+func TestLoginBehindASlowHash(t *testing.T) {
+	const here = "192.0.2.1:9"
+	for name, c := range map[string]struct {
+		guessedUser, waitingUser string
+		want                     int
+	}{
+		"same user":                           {waitingUser: "ann", want: 503},
+		"another user":                        {waitingUser: "bob", want: 503},
+		"same user after a guess":             {guessedUser: "ann", waitingUser: "ann", want: 429},
+		"another user after a guess":          {guessedUser: "eve", waitingUser: "bob", want: 429},
+		"same user after a guess for another": {guessedUser: "eve", waitingUser: "ann", want: 503},
+	} {
+		t.Run(name, func(t *testing.T) {
+			faketime.Test(t, func(t *testing.T) {
+				b := &passwordBroker{remembered: map[string]bool{}}
+				s := New(Default(), b)
+				if c.guessedUser != "" {
+					getStatus(s, "/api/cluster", here, c.guessedUser, "guess")
+				}
+				b.hashTime = 2 * loginWaitTimeout
+				done := make(chan struct{})
+				go func() {
+					defer close(done)
+					getStatus(s, "/api/cluster", here, "ann", "right")
+				}()
+				synctest.Wait()
+				if status, _ := getStatus(s, "/api/cluster", here, c.waitingUser, "right"); status != c.want {
+					t.Errorf("the waiting login returned %d, want %d", status, c.want)
+				}
+				<-done
+			})
+		})
+	}
 }

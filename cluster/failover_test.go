@@ -237,12 +237,18 @@ func TestStartElectionWhileRaftIsBusy(t *testing.T) {
 func (x *testNode) blockRaft(t *testing.T) (release func()) {
 	in := x.group.instance()
 	seen := make(chan raft.Observation)
-	observer := raft.NewObserver(seen, true, nil) // Raft blocks until each observation is received
+	// Raft blocks until each observation is received. Its cleared leader would not show that
+	// reliably, because a heartbeat sets the leader again from another goroutine.
+	var isBlocked atomic.Bool
+	observer := raft.NewObserver(seen, true, func(*raft.Observation) bool {
+		isBlocked.Store(true)
+		return true
+	})
 	in.raft.RegisterObserver(observer)
 	ctx, cancel := context.WithCancel(t.Context())
 	var injected sync.WaitGroup
 	injected.Go(func() { _ = in.transport.InjectTimeoutNow(ctx) })
-	eventually(t, "Raft to block", func() bool { _, id := in.raft.LeaderWithID(); return id == "" })
+	eventually(t, "Raft to block", isBlocked.Load)
 	return sync.OnceFunc(func() {
 		cancel()
 		injected.Wait()

@@ -8,7 +8,7 @@ import (
 )
 
 // mutantsVariable is the environment variable that enables TestCommitUnclamped. That test
-// recompiles this package, and takes a minute or more.
+// recompiles this package, and takes several minutes.
 const mutantsVariable = "TRIAGEMQ_SIM_MUTANTS"
 
 // TestCommitUnclamped shows that the simulation catches a bug of unmodified hashicorp/raft, in

@@ -176,7 +176,10 @@ func (m Mutant) runTest(ctx context.Context, dir string) (Catch, error) {
 		return Catch{}, err
 	}
 	began := time.Now()
-	test := exec.CommandContext(ctx, "go", "test", "-vet=off", "-overlay", overlay, "-count=1", "-run", m.Trial.Test.pattern(), m.Trial.Test.Package)
+	// The default of ten minutes would end a simulation long before the timeout of its suite.
+	const timeout = "-timeout=30m"
+	test := exec.CommandContext(ctx, "go", "test", "-vet=off", "-overlay", overlay, "-count=1", timeout,
+		"-run", m.Trial.Test.pattern(), m.Trial.Test.Package)
 	test.Dir = root
 	out, err := test.CombinedOutput()
 	if err == nil {

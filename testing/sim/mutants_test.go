@@ -2,6 +2,7 @@ package sim
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/chaos/mutants"
@@ -21,8 +22,14 @@ func TestCommitUnclamped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The bug needs a request whose commit index is newer than its entries. Raft builds one after a
+	// long back-off, so the mutant also removes the guard against that, and retries more often.
+	unclamped.Bug = slices.Concat(unclamped.Bug, []mutants.Edit{
+		{File: "cluster/guard/transport_send.go", Old: "\t\tt.awaitHeartbeat(id, req.Term)\n"},
+		{File: "testing/sim/process.go", Old: "c.CommitTimeout = 300 *", New: "c.CommitTimeout = 10 *"},
+	})
 	t.Setenv(seedVariable, "1")
-	t.Setenv(hoursVariable, "6")
+	t.Setenv(hoursVariable, "2")
 	t.Setenv(faultsVariable, "stale leader")
 	unclamped.Trial = mutants.Trial{Test: mutants.Test{Package: "./testing/sim", Name: "TestClustersOverSeeds"}}
 	caught, err := mutants.Hunt(t.Context(), unclamped, t.TempDir(), nil)

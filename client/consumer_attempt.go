@@ -8,11 +8,7 @@ import (
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
-const (
-	headerAttempt     = "x-job-attempt"
-	headerRetriesLeft = "x-job-retries-left"
-	headerSnoozed     = "x-job-snoozed"
-)
+const headerSnoozed = "x-job-snoozed"
 
 // Snooze returns an error that asks the broker to redeliver the message after pause, without
 // counting a failure. Return it from a handler whose job cannot run yet, for example because of a
@@ -25,16 +21,26 @@ func Snooze(pause time.Duration) error {
 	return &dispositionError{cause: errors.New("snoozed by the handler"), snooze: true, pause: max(pause, 0)}
 }
 
-// takeAttemptHeaders moves the headers that describe the attempt into fields.
+// takeAttemptHeaders moves the headers that describe the attempt into fields. It leaves an
+// x-job-attempt that the publisher has set.
 func (d *Delivery) takeAttemptHeaders() {
-	number := 1
-	if text, isRetry := d.Headers[headerAttempt].(string); isRetry {
-		number, _ = strconv.Atoi(text)
+	left, _ := d.Headers[content.HeaderRetriesLeft].(string)
+	d.LastAttempt = left == "0"
+	delete(d.Headers, content.HeaderRetriesLeft)
+
+	number, isNumber := content.AttemptNumber(d.Headers[content.HeaderAttempt])
+	switch {
+	case isNumber:
+		d.Attempt = max(int(number), 1)
+	case d.Headers[content.HeaderAttempt] != nil:
+		d.Attempt = d.Failures + 1
+	default:
+		d.Attempt = 1
 	}
-	left, _ := d.Headers[headerRetriesLeft].(string)
-	d.Attempt, d.LastAttempt = max(number, 1), left == "0"
-	delete(d.Headers, headerAttempt)
-	delete(d.Headers, headerRetriesLeft)
+	isFromBroker := isNumber && (d.Failures > 0 || d.LastAttempt)
+	if isFromBroker {
+		delete(d.Headers, content.HeaderAttempt)
+	}
 }
 
 // snooze requeues a message. It sends a report first, so that the nack does not count as a failure.

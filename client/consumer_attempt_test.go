@@ -57,3 +57,30 @@ func TestSnoozeAndAttempts(t *testing.T) {
 		t.Errorf("arguments = %s, want the multiplier and the jitter", got)
 	}
 }
+
+func TestOwnAttemptHeaderReachesTheHandler(t *testing.T) {
+	c := connect(t, clienttest.Start(t))
+	for queue, test := range map[string]struct {
+		value any
+		want  []string // Attempt and the header of each delivery
+	}{
+		"integer": {int64(7), []string{"1 7", "2 7"}},
+		"digits":  {"7", []string{"7 7", "8 <nil>"}},
+	} {
+		declare(t, c, client.Topology{Queues: []client.Queue{{Name: queue, Retry: client.Backoff{Min: time.Millisecond}}}})
+		publish(t, c, client.Message{Key: queue, Headers: client.Headers{"x-job-attempt": test.value}})
+		attempts := make(chan string, 2)
+		consume(t, c, client.ConsumerConfig{Queue: queue}, func(_ context.Context, d *client.Delivery) error {
+			attempts <- fmt.Sprintf("%d %v", d.Attempt, d.Headers["x-job-attempt"])
+			if !d.Redelivered {
+				return errors.New("down")
+			}
+			return nil
+		})
+		for i, want := range test.want {
+			if got := receive(t, "a delivery", attempts); got != want {
+				t.Errorf("delivery %d from %s has %q, want %q", i+1, queue, got, want)
+			}
+		}
+	}
+}

@@ -36,6 +36,9 @@ type Delivery struct {
 
 	// Attempt is the number of this attempt, from 1. Only failures increase it, so it stays the
 	// same after [Snooze]. With a broker that does not number attempts, it is Failures plus 1.
+	//
+	// If the publisher has set the header x-job-attempt to a string of digits, the count starts at
+	// that number. If it has set any other value, the broker cannot number the attempts.
 	Attempt int
 
 	// LastAttempt reports whether the message becomes a dead letter if the handler fails. It is

@@ -26,11 +26,7 @@ const changedPropertiesBytesMax = 128<<10 - 20
 
 // IsProtectedHeader reports whether a move may not change a header, because the broker maintains it
 // or has already acted on it.
-func IsProtectedHeader(name string) bool {
-	return isDeathHeader(name) || slices.Contains([]string{
-		headerMoved, content.HeaderImported, headerCC, headerBCC, content.HeaderProducerID, content.HeaderProducerEpoch, content.HeaderProducerSeq,
-	}, name)
-}
+func IsProtectedHeader(name string) bool { return content.PathChange.Excludes(name) }
 
 func (s *State) validateStartHeaderMove(ch *channel, c *command.StartHeaderMove) (*longMove, *refusal) {
 	if c.Way != command.WayTo && c.Way != command.WayHome {

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"strings"
-
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -295,14 +293,10 @@ func integerField(t content.Table, name string) int64 {
 }
 
 // isDeathHeader reports whether a header is one that the broker adds to a dead letter.
-func isDeathHeader(name string) bool {
-	return name == headerDeath || name == headerFailureReason || strings.HasPrefix(name, headerFirstDeath) || strings.HasPrefix(name, headerLastDeath)
-}
+func isDeathHeader(name string) bool { return content.ClassDeath.Has(name) }
 
 // IsHistoryHeader reports whether the broker has added a header to say where a message has been.
-func IsHistoryHeader(name string) bool {
-	return isDeathHeader(name) || name == headerMoved || name == content.HeaderImported
-}
+func IsHistoryHeader(name string) bool { return (content.ClassDeath | content.ClassHistory).Has(name) }
 
 // removeDeathHeaders removes the headers that the broker adds to a dead letter, and returns them.
 func removeDeathHeaders(headers *content.Table) (taken content.Table) {

@@ -54,7 +54,7 @@ func (s *State) withOriginalHistory(edited, original []byte) []byte {
 	var headers content.Table
 	for _, f := range p.Headers {
 		kept := true
-		if isDeathHeader(f.Name) || f.Name == headerMoved || f.Name == content.HeaderImported {
+		if IsHistoryHeader(f.Name) {
 			f.Value, kept = old.Headers.Get(f.Name)
 		}
 		if kept {

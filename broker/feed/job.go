@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/triagemq/triagemq/broker/kafkabatch"
@@ -30,16 +29,6 @@ const (
 	HeaderOrigin = "x-feed-origin"
 )
 
-// removedHeaders are the headers that a job does not take from its record, in addition to those of
-// fsm.IsHistoryHeader. The broker either acts on them or writes them itself, and a producer must
-// not use the permissions of the feed's owner for that.
-var removedHeaders = []string{
-	"CC", "BCC", content.HeaderProducerID, content.HeaderProducerEpoch, content.HeaderProducerSeq,
-	content.HeaderSQSSender, content.HeaderSQSCopy,
-	"x-delivery-count", "x-acquired-count", "x-fencing-token", "x-broker-id", "x-job-attempt", "x-job-retries-left",
-	HeaderFeed, HeaderTopic, HeaderPartition, HeaderOffset, HeaderPasses, HeaderOrigin,
-}
-
 const deliveryModePersistent = 2
 
 // makeJob returns the job for a record, which shares no memory with it. The text of its error has
@@ -54,9 +43,7 @@ func makeJob(f *fsm.FeedView, partition *fsm.FeedPartitionView, record *stream.R
 	if err != nil {
 		return job, err
 	}
-	p.Headers = slices.DeleteFunc(p.Headers, func(h content.Field) bool {
-		return fsm.IsHistoryHeader(h.Name) || slices.Contains(removedHeaders, h.Name)
-	})
+	p.Headers = content.PathFeed.Filter(p.Headers)
 	key := bytes.Clone(stream.PartitionKey(record.RoutingKey, record.Properties))
 	_, hasHeader := p.Headers.Get(HeaderKey)
 	if !hasHeader && len(key) > 0 {

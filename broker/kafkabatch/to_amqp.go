@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/triagemq/triagemq/fsm/content"
@@ -128,7 +127,7 @@ func (m *amqpMessage) addKafkaHeader(h Header) {
 	if m.setProperty(name, value) {
 		return
 	}
-	if len(name) > shortStringBytesMax || !utf8.ValidString(name) || isReserved(name) {
+	if len(name) > shortStringBytesMax || !utf8.ValidString(name) || content.PathKafka.Excludes(name) {
 		m.escaped = append(m.escaped, amqpValue(h.Name), value)
 		return
 	}
@@ -178,17 +177,4 @@ func amqpValue(b []byte) any {
 		return string(b)
 	}
 	return b
-}
-
-// isReserved reports whether the broker writes a header or routes by it. A Kafka producer must not
-// set such a header, because a feed turns its record into a job.
-func isReserved(name string) bool {
-	switch name {
-	case "CC", "BCC", stream.ArgOffset, content.HeaderMoved, content.HeaderImported,
-		"x-death", "x-failure-reason", "x-delivery-count", "x-acquired-count", "x-fencing-token",
-		"x-broker-id", "x-feed", "x-job-attempt", "x-job-retries-left":
-		return true
-	}
-	prefixes := []string{"x-kafka-", "x-sqs-", "x-producer-", "x-first-death-", "x-last-death-"}
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }

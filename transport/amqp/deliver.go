@@ -1,9 +1,6 @@
 package amqp
 
 import (
-	"bytes"
-	"strconv"
-
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
@@ -37,18 +34,11 @@ func (ch *channel) sendDelivery(e *fsm.Effect) {
 	}
 	properties := e.Properties
 	counted := e.Acquired > 0 && (e.Quorum || c.client.hasExtensions)
-	numbered := e.Attempt.Number > 1 || e.Attempt.IsLast() || hasCopiedAttempt(e)
+	numbered := needsAttemptHeaders(e.Attempt) || mayHaveCopiedAttempt(e)
 	if counted || numbered || fenced || identified {
 		properties = withDeliveryHeaders(properties, e, counted, numbered, fenced, identified)
 	}
 	b.b = wire.AppendContent(b.b, ch.id(), c.tuned.FrameMax, properties, e.Body)
-}
-
-// hasCopiedAttempt reports whether the publisher has copied the attempt headers of another
-// delivery. They must be replaced, or a worker could take its first attempt for the last.
-func hasCopiedAttempt(e *fsm.Effect) bool {
-	const name = "\x0dx-job-attempt" // with its length, as in a field table
-	return e.Attempt.Number > 0 && bytes.Contains(e.Properties, []byte(name))
 }
 
 // withDeliveryHeaders returns the message's properties with per-delivery headers added: the fencing
@@ -57,8 +47,7 @@ func hasCopiedAttempt(e *fsm.Effect) bool {
 //
 // The counts are 64-bit integers, as RabbitMQ sends them from quorum queues. RabbitMQ's other
 // queues send no counts, and some clients fail on headers that they do not expect. For those
-// queues, only clients that announce a TriageMQ capability get the counts. The attempt headers are
-// strings, because clients that fail on other header types still accept strings.
+// queues, only clients that announce a TriageMQ capability get the counts.
 func withDeliveryHeaders(properties []byte, e *fsm.Effect, counted, numbered, fenced, identified bool) []byte {
 	p, err := content.DecodeProperties(properties)
 	if err != nil {
@@ -78,11 +67,7 @@ func withDeliveryHeaders(properties []byte, e *fsm.Effect, counted, numbered, fe
 		p.Headers = p.Headers.With("x-acquired-count", int64(e.Acquired))
 	}
 	if numbered {
-		p.Headers = p.Headers.With("x-job-attempt", strconv.FormatUint(uint64(e.Attempt.Number), 10))
-		p.Headers = p.Headers.Without("x-job-retries-left") // The publisher may have copied it.
-	}
-	if numbered && e.Attempt.Limited {
-		p.Headers = p.Headers.With("x-job-retries-left", strconv.FormatUint(uint64(e.Attempt.RetriesLeft), 10))
+		p.Headers = withAttemptHeaders(p.Headers, e.Attempt)
 	}
 	return p.Append(nil)
 }

@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"fmt"
 	"testing"
 
 	amqp091 "github.com/rabbitmq/amqp091-go"
@@ -67,6 +68,15 @@ func TestAttemptHeaders(t *testing.T) {
 		"no retries": {amqp091.Table{"x-delivery-limit": 0}, nil, []string{"1/0"}},
 		"back-off":   {amqp091.Table{"x-delayed-retry-type": "failed", "x-delayed-retry-min": 1}, nil, []string{"", "2"}},
 		"copied":     {nil, amqp091.Table{"x-job-attempt": "3", "x-job-retries-left": "0"}, []string{"1", "2"}},
+		// The next copy must not look like the broker's, or a program's own count never grows.
+		"copied with a limit": {
+			amqp091.Table{"x-delivery-limit": 1}, amqp091.Table{"x-job-attempt": "3", "x-job-retries-left": "0"}, []string{"1", "2/0"},
+		},
+		"only the retries copied": {nil, amqp091.Table{"x-job-retries-left": "0"}, []string{"", "2"}},
+		"own integer":             {amqp091.Table{"x-delivery-limit": 1}, amqp091.Table{"x-job-attempt": 7}, []string{"int32 7", "int32 7/0"}},
+		"own integer in a copy":   {nil, amqp091.Table{"x-job-attempt": 7, "x-job-retries-left": "0"}, []string{"int32 7", "int32 7"}},
+		"own text":                {nil, amqp091.Table{"x-job-attempt": "2 of 5"}, []string{"2 of 5", "2 of 5"}},
+		"own digits":              {nil, amqp091.Table{"x-job-attempt": "7"}, []string{"7", "8", "9"}},
 	} {
 		if _, err := ch.QueueDeclare(queue, true, false, false, false, c.arguments); err != nil {
 			t.Fatal(err)
@@ -80,7 +90,10 @@ func TestAttemptHeaders(t *testing.T) {
 		}
 		for i, want := range c.want {
 			d := receive(t, deliveries, "delivery")
-			got, _ := d.Headers["x-job-attempt"].(string)
+			got, isText := d.Headers["x-job-attempt"].(string)
+			if value := d.Headers["x-job-attempt"]; value != nil && !isText {
+				got = fmt.Sprintf("%T %v", value, value)
+			}
 			if left, ok := d.Headers["x-job-retries-left"].(string); ok {
 				got += "/" + left
 			}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	nethttp "net/http"
-	"slices"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/broker/jobs"
@@ -103,9 +102,7 @@ func (r *request) publishAgain(end *jobs.Event, c *store.Content) (*command.Publ
 	if err != nil {
 		return nil, badRequest("the job cannot be run again, because its message has too many headers")
 	}
-	p.Headers = slices.DeleteFunc(p.Headers, func(f content.Field) bool {
-		return fsm.IsHistoryHeader(f.Name) || slices.Contains(headersNotCopied, f.Name)
-	})
+	p.Headers = content.PathRunAgain.Filter(p.Headers)
 	if r.isForeignUserID(&p) {
 		p.Has &^= content.HasUserID
 	}

@@ -17,14 +17,6 @@ const (
 	headerStreamRoutingKey = "x-stream-routing-key"
 )
 
-// headersNotCopied lists the headers that are left out of a copy. They would send it to other
-// queues, make it wait, make its queue discard it as a duplicate of the original, count it in a
-// batch again, or let it replace a newer job.
-var headersNotCopied = append(content.BatchHeaders(),
-	"CC", "BCC", content.HeaderRunIn, content.HeaderRunAt, content.HeaderDeduplication, content.HeaderProducerEpoch,
-	content.HeaderDebounceID,
-)
-
 // copyOf returns the message to publish for a record. It shares the record's body.
 func (c *streamCopy) copyOf(record *stream.Record) (store.Content, error) {
 	p, err := content.DecodeProperties(record.Properties)
@@ -45,9 +37,9 @@ func (c *streamCopy) copyOf(record *stream.Record) (store.Content, error) {
 		{Name: content.HeaderProducerID, Value: c.producer},
 		{Name: content.HeaderProducerSeq, Value: int64(record.Offset + 1)},
 	}
-	p.Headers = append(slices.DeleteFunc(p.Headers, func(f content.Field) bool {
+	p.Headers = append(slices.DeleteFunc(content.PathStreamCopy.Filter(p.Headers), func(f content.Field) bool {
 		_, replaced := added.Get(f.Name)
-		return replaced || slices.Contains(headersNotCopied, f.Name)
+		return replaced
 	}), added...)
 	properties := p.Append(nil)
 	if len(p.Headers) > content.EntriesMax || len(properties) > propertiesBytesMax {

@@ -3,7 +3,6 @@ package sqs
 import (
 	"cmp"
 	"maps"
-	"slices"
 
 	"github.com/triagemq/triagemq/broker"
 	"github.com/triagemq/triagemq/fsm"
@@ -14,15 +13,9 @@ import (
 // Some attributes make a message wait, add it to a batch, or debounce it. They become headers like
 // any others, and the state machine validates them.
 
-func isDueAttribute(name string) bool {
-	return name == content.HeaderRunIn || name == content.HeaderRunAt
-}
-
-func isBatchAttribute(name string) bool { return slices.Contains(content.BatchHeaders(), name) }
-
-func hasAttribute(attributes map[string]message.Attribute, matches func(name string) bool) bool {
+func hasAttribute(attributes map[string]message.Attribute, class content.HeaderClass) bool {
 	for name := range attributes {
-		if matches(name) {
+		if class.Has(name) {
 			return true
 		}
 	}
@@ -33,7 +26,7 @@ func hasAttribute(attributes map[string]message.Attribute, matches func(name str
 func jobAttributes(attributes map[string]message.Attribute) map[string]message.Attribute {
 	selected := maps.Clone(attributes)
 	maps.DeleteFunc(selected, func(name string, _ message.Attribute) bool {
-		return !isDueAttribute(name) && !isBatchAttribute(name) && name != content.HeaderDebounceID
+		return !(content.ClassDueTime | content.ClassBatch | content.ClassDebounce).Has(name)
 	})
 	return selected
 }
@@ -42,10 +35,10 @@ func jobAttributes(attributes map[string]message.Attribute) map[string]message.A
 // to support it.
 func (c *call) checkJobAttributes(attributes map[string]message.Attribute) error {
 	var dueReason, batchReason string
-	if hasAttribute(attributes, isDueAttribute) {
+	if hasAttribute(attributes, content.ClassDueTime) {
 		dueReason = fsm.DueTimeEarly(c.node.FeatureLevel())
 	}
-	if hasAttribute(attributes, isBatchAttribute) {
+	if hasAttribute(attributes, content.ClassBatch) {
 		batchReason = fsm.BatchEarly(c.node.FeatureLevel())
 	}
 	if reason := cmp.Or(dueReason, batchReason); reason != "" {

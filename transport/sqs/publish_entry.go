@@ -15,6 +15,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/transport/sqs/filter"
 	"github.com/triagemq/triagemq/transport/sqs/message"
 )
@@ -69,7 +70,7 @@ func (c *call) planEntry(t *topicState, subscribers []subscriber, n *notificatio
 		text, sequenceOffset := e.encode()
 		addCopy(enveloped, sequenceOffset, text, jobAttributes(n.Attributes))
 	}
-	if len(entry.Copies) == 0 && hasAttribute(n.Attributes, isBatchAttribute) {
+	if len(entry.Copies) == 0 && hasAttribute(n.Attributes, content.ClassBatch) {
 		// The state machine counts an unroutable member as failed, and refuses an unroutable
 		// completion job. It needs a copy to see their headers.
 		addCopy(nil, 0, "", jobAttributes(n.Attributes))

@@ -73,7 +73,7 @@ func (d *decoder) addHeaders(headers content.Table) {
 				d.add(name, list[2], list[1])
 			}
 		default:
-			if !isReserved(f.Name) {
+			if !content.PathSQS.Excludes(f.Name) {
 				dataType, _ := types.Get(f.Name)
 				d.add(f.Name, f.Value, dataType)
 			}

@@ -31,17 +31,6 @@ const (
 	OmittedHeaders = "amqp.omitted"
 )
 
-// isReserved reports whether the broker reads or writes a header, so that it must not be confused
-// with an attribute of the same name.
-func isReserved(name string) bool {
-	switch name {
-	case "CC", "BCC", headerSent, headerTrace, fsm.HeaderGroup, content.HeaderDeduplication, content.HeaderMoved, content.HeaderImported,
-		"x-death", "x-failure-reason", "x-delay", "x-delivery-count", "x-acquired-count", "x-fencing-token":
-		return true
-	}
-	return slices.ContainsFunc([]string{"x-sqs-", "x-producer-", "x-first-death-", "x-last-death-"}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-}
-
 // property is an AMQP property that appears as a String attribute.
 type property struct {
 	attribute string
@@ -78,7 +67,7 @@ func (m *Message) Content() (properties, body []byte) {
 		a := m.Attributes[name]
 		switch value, impliesType := a.headerValue(); {
 		case name == BodyEncoding && decoded, setProperty(&p, name, &a):
-		case isReserved(name) || len(name) > command.ShortStringBytesMax:
+		case content.PathSQS.Excludes(name) || len(name) > command.ShortStringBytesMax:
 			escaped = append(escaped, name, a.DataType, value)
 		default:
 			p.Headers = append(p.Headers, content.Field{Name: name, Value: value})

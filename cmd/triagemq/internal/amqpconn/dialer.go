@@ -111,10 +111,3 @@ func Close(c *client.Client, timeout time.Duration) error {
 	defer cancel()
 	return c.Close(ctx)
 }
-
-// PerPublishHeaders lists the headers that belong to one publish or one delivery of a message, and
-// must be removed from a copy. With the producer headers, the broker would treat the copy as a
-// duplicate, and confirm it without enqueuing it. Other brokers leave these headers on messages
-// from our client.
-var PerPublishHeaders = []string{"x-producer-id", "x-producer-epoch", "x-producer-seq", "x-delivery-count", "x-acquired-count",
-	"x-job-attempt", "x-job-retries-left"}

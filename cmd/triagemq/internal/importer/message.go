@@ -7,11 +7,11 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
 	"github.com/triagemq/triagemq/fsm/content"
 )
 
@@ -30,25 +30,12 @@ type copyOptions struct {
 func copyOf(queue string, d *amqp.Delivery, opts copyOptions) amqp.Publishing {
 	p := publishingOf(d)
 	lost := amqp.Table{}
-	moveHeader := func(name, field string) {
-		if value, has := p.Headers[name]; has {
-			lost[field] = value
+	for name, value := range p.Headers {
+		if content.PathImport.Excludes(name) || opts.deduplicates && content.ClassDeduplication.Has(name) {
+			lost[importedFieldOf(name)] = value
 			delete(p.Headers, name)
 		}
 	}
-	// The default exchange would route a copy to each queue that these headers name.
-	moveHeader("CC", "cc")
-	moveHeader("BCC", "bcc")
-	if opts.deduplicates {
-		moveHeader("x-deduplication-header", "deduplication_header")
-	}
-	// A batch's other members may have finished already, and imported jobs must not replace one
-	// another.
-	moveHeader(content.HeaderBatch, "batch")
-	moveHeader(content.HeaderAfterBatch, "after_batch")
-	moveHeader(content.HeaderBatchTimeout, "batch_timeout")
-	moveHeader(content.HeaderBatchAwaitReplay, "batch_await_replay")
-	moveHeader(content.HeaderDebounceID, "debounce_id")
 	if p.UserId != opts.user && !opts.impersonates {
 		p.UserId = ""
 	}
@@ -64,6 +51,13 @@ func copyOf(queue string, d *amqp.Delivery, opts copyOptions) amqp.Publishing {
 	return p
 }
 
+// importedFieldOf returns the field of x-imported that keeps the value of a header. For example,
+// the field for x-after-batch is after_batch.
+func importedFieldOf(header string) string {
+	name := strings.TrimPrefix(strings.ToLower(header), "x-")
+	return strings.ReplaceAll(name, "-", "_")
+}
+
 func isDeadLetter(d *amqp.Delivery) bool {
 	return d.Headers["x-death"] != nil || d.Headers["x-first-death-queue"] != nil
 }
@@ -71,9 +65,10 @@ func isDeadLetter(d *amqp.Delivery) bool {
 // publishingOf returns a message without the headers that belong to one publish or delivery.
 func publishingOf(d *amqp.Delivery) amqp.Publishing {
 	headers := maps.Clone(d.Headers)
-	for _, name := range amqpconn.PerPublishHeaders {
-		delete(headers, name)
-	}
+	content.RemoveCopiedAttempt(headers)
+	maps.DeleteFunc(headers, func(name string, _ any) bool {
+		return (content.ClassSequence | content.ClassDelivery).Has(name)
+	})
 	return amqp.Publishing{
 		Headers: headers, ContentType: d.ContentType, ContentEncoding: d.ContentEncoding, DeliveryMode: d.DeliveryMode,
 		Priority: d.Priority, CorrelationId: d.CorrelationId, ReplyTo: d.ReplyTo, Expiration: d.Expiration,
@@ -94,6 +89,7 @@ type sourceMessage struct {
 
 func newSourceMessage(d *amqp.Delivery) sourceMessage {
 	p, h := publishingOf(d), sha256.New()
+	delete(p.Headers, content.HeaderAttempt) // It can differ between deliveries.
 	size := writeField(h, []any{
 		d.Exchange, d.RoutingKey, p.Headers, p.ContentType, p.ContentEncoding, p.DeliveryMode, p.Priority,
 		p.CorrelationId, p.ReplyTo, p.Expiration, p.MessageId, p.Timestamp, p.Type, p.UserId, p.AppId,

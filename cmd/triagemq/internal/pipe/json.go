@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/client"
-	"github.com/triagemq/triagemq/cmd/triagemq/internal/amqpconn"
 	"github.com/triagemq/triagemq/cmd/triagemq/internal/suggest"
 	"github.com/triagemq/triagemq/fsm/content"
 )
@@ -39,14 +38,17 @@ type jsonMessage struct {
 	// Headers exists only to detect a common mistake. Headers belong inside Properties.
 	Headers json.RawMessage `json:"headers,omitempty"`
 
-	// "message list" prints these fields for a member of a batch, and for a waiting completion job.
-	// Input may also have fields of its own with these names, so only strings count.
+	// "message list" prints the first field for every message, the second for a member of a batch,
+	// and the third for a waiting completion job. Input may also have fields of its own with these
+	// names, so only strings count.
+	JobState     any `json:"job_state,omitempty"`
 	Batch        any `json:"batch,omitempty"`
 	AwaitedBatch any `json:"awaited_batch,omitempty"`
 }
 
-// UnmarshalJSON decodes a message. For one that "message list" has printed, it removes x-batch, so
-// that the copy does not join the batch of the original, and it refuses a waiting completion job.
+// UnmarshalJSON decodes a message. For one that "message list" has printed, it removes the headers
+// with which the copy would join the batch of the original or replace a newer job. It refuses a
+// waiting completion job.
 func (l *jsonMessage) UnmarshalJSON(b []byte) error {
 	type plain jsonMessage
 	if err := json.Unmarshal(b, (*plain)(l)); err != nil {
@@ -56,8 +58,11 @@ func (l *jsonMessage) UnmarshalJSON(b []byte) error {
 		return fmt.Errorf("this is the completion job of batch %q, and a copy could run too early or be dropped; "+
 			"to publish it anyway, remove the field \"awaited_batch\"", awaited)
 	}
-	if batch, _ := l.Batch.(string); batch != "" && l.Properties != nil {
-		delete(l.Properties.Headers, content.HeaderBatch)
+	state, _ := l.JobState.(string)
+	batch, _ := l.Batch.(string)
+	isListed := state != "" || batch != ""
+	if isListed && l.Properties != nil {
+		filterHeaders(l.Properties.Headers, content.PathListedJSON)
 	}
 	return nil
 }
@@ -199,11 +204,14 @@ func (p *jsonProperties) applyTo(m *client.Message) error {
 	for name, value := range p.Headers {
 		headers[name] = headerValue(value)
 	}
-	for _, name := range amqpconn.PerPublishHeaders {
-		delete(headers, name)
-	}
+	filterHeaders(headers, content.PathJSON)
 	m.Headers = headers
 	return nil
+}
+
+func filterHeaders(headers client.Headers, path content.Path) {
+	content.RemoveCopiedAttempt(headers)
+	maps.DeleteFunc(headers, func(name string, _ any) bool { return path.Excludes(name) })
 }
 
 // headerValue converts a decoded JSON value to a header value. Whole numbers become integers.

@@ -26,3 +26,20 @@ func TestAListedCompletionJobIsRefused(t *testing.T) {
 		t.Errorf("error = %v, want one that names the batch", err)
 	}
 }
+
+func TestOnlyAListedJobLosesItsDebounceID(t *testing.T) {
+	const properties = `"properties":{"headers":{"x-debounce-id":"page"}}`
+	for line, want := range map[string]any{
+		`{` + properties + `}`:                    "page",
+		`{"job_state":"dead",` + properties + `}`: nil,
+		`{"job_state":3,` + properties + `}`:      "page",
+	} {
+		var m jsonMessage
+		if err := json.Unmarshal([]byte(line), &m); err != nil || m.Properties.Headers["x-debounce-id"] != want {
+			t.Errorf("%s gives %+v, %v; want x-debounce-id to be %v", line, m.Properties, err, want)
+		}
+	}
+	if err := json.Unmarshal([]byte(`{"job_state":"ready"}`), new(jsonMessage)); err != nil {
+		t.Errorf("a listed job without properties gives %v", err)
+	}
+}

@@ -68,8 +68,7 @@ func replayBatch(in *Invocation) error {
 		if result.Replayed > 0 {
 			printSentence(in.Stderr, cmd.replaySummary(&result))
 		}
-		failure, ok := errors.AsType[*exit.Error](err)
-		if result.Replayed > 0 || ok && failure.Code == exit.Unknown {
+		if result.Replayed > 0 || api.IsOutcomeUnknown(err) {
 			output.Println(in.Stderr, undo)
 		}
 		return err
@@ -121,7 +120,7 @@ func (cmd *batchCommand) change(verb, query string, result any) error {
 		_ = json.Unmarshal(failure.Body, result) // The body need not be JSON.
 	}
 	switch {
-	case isOutcomeUnknown(err):
+	case api.IsOutcomeUnknown(err):
 		err = fmt.Errorf("%w. The command may have reached some members. To continue, run: %s", err, cmd.suggestOwn(verb))
 		return &exit.Error{Code: exit.Unknown, Err: err}
 	case err != nil:

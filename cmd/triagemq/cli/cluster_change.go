@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -133,7 +132,7 @@ func (ch *clusterChange) submit(c, watcher *api.Client, body any, observed func(
 	ctx, cancel := context.WithTimeout(ch.in.Context, ch.timeout)
 	err := c.Post(ctx, "/api/cluster/"+ch.report.Command, body, nil)
 	cancel()
-	if err != nil && !outcomeUnknown(err) {
+	if err != nil && !api.IsOutcomeUnknown(err) {
 		return err
 	}
 	if watcher == nil && err != nil {
@@ -151,16 +150,6 @@ func (ch *clusterChange) submit(c, watcher *api.Client, body any, observed func(
 		return errors.Join(waitErr, err)
 	}
 	return nil
-}
-
-// outcomeUnknown reports whether a change may have taken effect despite err. That is the case if
-// the node reported an unknown outcome, or if the request was sent and got no response.
-func outcomeUnknown(err error) bool {
-	var respErr *api.ResponseError
-	if errors.As(err, &respErr) {
-		return respErr.Status == http.StatusGatewayTimeout
-	}
-	return exit.CodeOf(err) == exit.Failed && !api.IsDialError(err) && !errors.As(err, new(api.TLSError))
 }
 
 // awaitCluster polls the status of the cluster until observed returns true. After the timeout it

@@ -8,6 +8,7 @@ import (
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
 func renameSite(in *Invocation) error {
@@ -27,7 +28,7 @@ func renameSite(in *Invocation) error {
 	defer cancel()
 	err = cmd.Call(ctx, http.MethodPost, "/api/cluster/rename-site", body, nil)
 	switch {
-	case isInterrupted(err) && cmd.BaseURL() != "":
+	case api.IsOutcomeUnknown(err):
 		err = fmt.Errorf("the outcome is unknown. Run triagemq cluster members to see the sites: %w", err)
 		return &exit.Error{Code: exit.Unknown, Err: err}
 	case isGenericNotFound(err): // The path names no object, so the node lacks the endpoint.

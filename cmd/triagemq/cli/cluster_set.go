@@ -8,6 +8,7 @@ import (
 	"github.com/triagemq/triagemq/broker/replicated"
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
+	"github.com/triagemq/triagemq/cmd/triagemq/internal/api"
 )
 
 func setCluster(in *Invocation) error {
@@ -27,7 +28,7 @@ func setCluster(in *Invocation) error {
 	defer cancel()
 	err := cmd.Call(ctx, http.MethodPut, "/api/cluster/voters", fmt.Appendf(nil, `{"voters":%d}`, *voters), nil)
 	switch {
-	case isInterrupted(err) && cmd.BaseURL() != "":
+	case api.IsOutcomeUnknown(err):
 		err = fmt.Errorf("the outcome is unknown. Run the command again: %w", err)
 		return &exit.Error{Code: exit.Unknown, Err: err}
 	case err != nil:

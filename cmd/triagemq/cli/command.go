@@ -108,6 +108,9 @@ func Main(root Command, in Invocation) int {
 	}
 	if message := output.ErrorText(err); message != "" {
 		fmt.Fprintf(in.Stderr, "%s: %s\n", root.Name, in.redact(message))
+		if explanation := api.ExplainOutcome(err); explanation != "" {
+			fmt.Fprintln(in.Stderr, explanation)
+		}
 		if page := manualReference.FindString(message); page != "" {
 			fmt.Fprintf(in.Stderr, "To read that part of the manual, run: %s docs %s\n", root.Name, output.ShellWord(page))
 		}

@@ -132,7 +132,7 @@ func (a *jobAction) apply(cmd *jobSelection, j *schema.Job) (jobActionResult, er
 		}
 		err := cmd.Post(cmd.in.Context, path+"?"+query.Encode(), struct{}{}, &move)
 		switch {
-		case isOutcomeUnknown(err):
+		case api.IsOutcomeUnknown(err):
 			return result, cmd.outcomeUnknown(err)
 		case err != nil:
 			return result, err

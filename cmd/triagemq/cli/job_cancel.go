@@ -37,7 +37,7 @@ func cancelJob(in *Invocation) error {
 	defer cancel()
 	err = cmd.Post(ctx, api.Path("jobs", *cmd.vhost, "cancel"), request, &raw)
 	switch {
-	case isOutcomeUnknown(err):
+	case api.IsOutcomeUnknown(err):
 		return cmd.outcomeUnknown(err)
 	case isNotFound(err) && !isGenericNotFound(err):
 		search, _ := cmd.search() // The search only improves the explanation.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
-	"strings"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
 	"github.com/triagemq/triagemq/cmd/internal/output"
@@ -63,7 +62,7 @@ func runJobAgain(in *Invocation) error {
 	}
 	err = cmd.Post(in.Context, path+"/run-again", struct{}{}, &result)
 	switch {
-	case isOutcomeUnknown(err):
+	case api.IsOutcomeUnknown(err):
 		return &exit.Error{Code: exit.Unknown, Err: fmt.Errorf(
 			"the job may have been published, so check with \"triagemq job find\" before you try again: %w", err)}
 	case err != nil:
@@ -73,16 +72,6 @@ func runJobAgain(in *Invocation) error {
 	}
 	_, err = output.Printf(in.Stdout, "Published the job to queue %s again.\n", result.Queue)
 	return err
-}
-
-// isOutcomeUnknown reports whether a request that failed may still have had its effect.
-func isOutcomeUnknown(err error) bool {
-	var respErr *api.ResponseError
-	if errors.As(err, &respErr) {
-		return strings.HasPrefix(respErr.Reason, "the outcome is unknown")
-	}
-	wasNotSent := api.IsDialError(err) || errors.As(err, new(api.TLSError)) || errors.As(err, new(*exit.Error))
-	return err != nil && !wasNotSent
 }
 
 func exportJobs(in *Invocation) error {

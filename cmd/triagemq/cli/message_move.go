@@ -376,7 +376,7 @@ func isTransient(err error) bool {
 	if errors.As(err, &respErr) {
 		return respErr.Status >= http.StatusInternalServerError && !respErr.IsLocked()
 	}
-	return exit.CodeOf(err) == exit.Failed && !errors.As(err, new(api.TLSError))
+	return api.IsOutcomeUnknown(err) || exit.CodeOf(err) == exit.Failed && !errors.As(err, new(api.TLSError))
 }
 
 func destinations(to map[string]int) string {

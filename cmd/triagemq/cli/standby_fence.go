@@ -162,7 +162,7 @@ func (cmd *oldSiteCommand) send(
 	ctx, cancel := context.WithTimeout(cmd.in.Context, siteChangeTimeout)
 	defer cancel()
 	err = cmd.at(target).Call(ctx, method, api.Path("standby", resource), []byte(body), &reach)
-	if isInterrupted(err) {
+	if api.IsOutcomeUnknown(err) {
 		err = unknownOutcome(err)
 	}
 	return reach, err

@@ -176,7 +176,7 @@ func (cmd *apiCommand) promote(
 	defer cancel()
 	postErr := cmd.at(standby).Post(ctx, "/api/standby/promotion", map[string]bool{"force": force}, plan)
 	// The restart may cut the connection, either to this command or between the nodes.
-	if postErr != nil && !isInterrupted(postErr) && !isNotNow(postErr) {
+	if postErr != nil && !api.IsOutcomeUnknown(postErr) && !isNotNow(postErr) {
 		return postErr
 	}
 	if postErr != nil {

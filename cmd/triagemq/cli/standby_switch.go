@@ -136,16 +136,13 @@ func (s *siteSwitch) begin() (err error) {
 		ctx, cancel := context.WithTimeout(s.in.Context, siteChangeTimeout)
 		err = s.at(&s.view).Post(ctx, "/api/standby/switch", body, nil)
 		cancel()
-		if err == nil || !isInterrupted(err) {
+		if !api.IsOutcomeUnknown(err) {
 			return err
 		}
 		s.refresh(s.in.Context)
 	}
 	return unknownOutcome(err)
 }
-
-// isInterrupted reports whether a change of the sites may have taken effect despite err.
-func isInterrupted(err error) bool { return err != nil && outcomeUnknown(err) }
 
 func unknownOutcome(err error) error {
 	return &exit.Error{Code: exit.Unknown, Err: fmt.Errorf(
@@ -164,7 +161,7 @@ func (s *siteSwitch) abort() error {
 	ctx, cancel := context.WithTimeout(s.in.Context, siteChangeTimeout)
 	defer cancel()
 	err := s.at(&s.view).Call(ctx, http.MethodDelete, "/api/standby/switch", nil, nil)
-	if err != nil && !isInterrupted(err) {
+	if err != nil && !api.IsOutcomeUnknown(err) {
 		return err
 	}
 	if !s.await(votesTimeout, func() bool { return s.view.Switch == nil }) {

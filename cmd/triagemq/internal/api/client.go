@@ -56,8 +56,7 @@ func (c *Client) Get(ctx context.Context, path string, into any) error {
 	return c.Call(ctx, http.MethodGet, path, nil, into)
 }
 
-// Post sends body as JSON and decodes the response into the given value, which may be nil. After an
-// error that is not an exit.Error, the request may or may not have taken effect.
+// Post sends body as JSON and decodes the response into the given value, which may be nil.
 func (c *Client) Post(ctx context.Context, path string, body, into any) error {
 	b, err := json.Marshal(body)
 	if err != nil {
@@ -86,13 +85,14 @@ func (c *Client) Call(ctx context.Context, method, path string, body []byte, int
 	defer r.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(r.Body, responseBytesMax))
 	if err != nil {
-		return fmt.Errorf("%s: %w", c.baseURL, err)
+		return withOutcome(fmt.Errorf("%s: %w", c.baseURL, err), method, path, body)
 	}
 	if into == nil || len(b) == 0 {
 		return nil
 	}
 	if err := json.Unmarshal(b, into); err != nil {
-		return fmt.Errorf("%s%s: the response is not the expected JSON: %w", c.baseURL, path, err)
+		err = fmt.Errorf("%s%s: the response is not the expected JSON: %w", c.baseURL, path, err)
+		return withOutcome(err, method, path, body)
 	}
 	return nil
 }
@@ -101,20 +101,21 @@ func (c *Client) Call(ctx context.Context, method, path string, body []byte, int
 // caller must close the response body, whose length is not limited.
 //
 // Any other status results in an exit.Error that wraps a ResponseError. If no login is configured
-// and the node requires a login, Do repeats the request as guest.
+// and the node requires a login, Do repeats the request as guest. If a change fails and may have
+// taken effect, the error satisfies IsOutcomeUnknown.
 func (c *Client) Do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	if err := c.selectNode(ctx); err != nil {
 		return nil, err
 	}
 	r, err := c.sendWithLogin(ctx, method, path, body)
 	if err != nil {
-		return nil, err
+		return nil, withOutcome(err, method, path, body)
 	}
 	if r.StatusCode/100 == 2 {
 		return r, nil
 	}
 	defer r.Body.Close()
-	return nil, c.responseError(r)
+	return nil, withOutcome(c.responseError(r), method, path, body)
 }
 
 func (c *Client) sendWithLogin(ctx context.Context, method, path string, body []byte) (*http.Response, error) {

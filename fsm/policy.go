@@ -214,10 +214,14 @@ func newPolicy(v *vhost, c *command.PutPolicy, level uint32) (*policy, *refusal)
 	return p, validatePolicy(p, c, level)
 }
 
-func (s *State) addPolicy(p *policy) {
-	ranked := &p.vhost.policies[p.kind]
+func (v *vhost) insertPolicy(p *policy) {
+	ranked := &v.policies[p.kind]
 	at, _ := slices.BinarySearchFunc(*ranked, p, (*policy).compareRank)
 	*ranked = slices.Insert(*ranked, at, p)
+}
+
+func (s *State) addPolicy(p *policy) {
+	p.vhost.insertPolicy(p)
 	p.vhost.meter.Add(kernel.Policies, p.memoryBytes())
 	s.env.MarkDirty(p)
 }

@@ -137,7 +137,7 @@ func TestEveryFlagWithAWrongValue(t *testing.T) {
 		"queue pause q":           with(map[string]string{"vhost": anyText}),
 		"queue resume q":          with(map[string]string{"vhost": anyText}),
 		"queue add q":             scheduling(map[string]string{"type": anyText, "arguments": "7"}), "queue delete q": with(map[string]string{"if-empty": "maybe", "if-unused": "maybe"}),
-		"queue set q":  scheduling(map[string]string{"unset": ""}),
+		"queue set q":  scheduling(map[string]string{"unset": "", "dry-run": "maybe"}),
 		"queue show q": with(nil), "queue purge q": with(map[string]string{"forever": "maybe", "dry-run": "maybe"}),
 		"queue keys q":                 with(map[string]string{"sort": "name", "limit": "1001", "key": anyText}),
 		"schedule add s --cron @daily": schedule, "schedule set s": schedule, "schedule list": with(nil), "schedule show s": with(nil),

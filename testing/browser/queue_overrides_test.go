@@ -42,6 +42,6 @@ func TestChangeASetting(t *testing.T) {
 	p.fill("dialog input[name=value]", "0")
 	p.click("dialog button", "Save setting")
 	p.awaitText("dialog", "This will drop 1 of the 1 ready message of queue emails.")
-	p.click("dialog button", "Remove messages")
+	p.click("dialog button", "Save anyway")
 	p.awaitText("#effective-settings", "0 (override)")
 }

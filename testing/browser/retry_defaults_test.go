@@ -72,3 +72,25 @@ func TestPolicyPreviewEstimatesKeyMemory(t *testing.T) {
 	p.fill("dialog [name=key-from]", "header:invoice")
 	p.awaitText(".policy-preview", "Keys for 1 message in 1 queue need up to 170")
 }
+
+func TestFormsWarnOfALoss(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	api(t, n, "PUT", "queues/%2F/jobs", fields{"arguments": fields{"x-message-ttl": 3_600_000}})
+	api(t, n, "PUT", "policies/%2F/roomy", fields{"pattern": "^jobs", "priority": 1, "definition": fields{"max-length": 3}})
+	api(t, n, "PUT", "policies/%2F/tight", fields{"pattern": "^jobs", "definition": fields{"max-length": 0}})
+	publish(t, n, "jobs", []byte("job"), fields{})
+	const drops = "This will drop 1 of the 1 ready message of queue jobs."
+	p := openSignedIn(t, n)
+	p.navigate("admin/policies")
+	p.click("button", "Delete… roomy")
+	p.awaitText("dialog", drops)
+	p.click("dialog button", "Cancel")
+
+	p.click("button", "Edit… roomy")
+	p.fill(".rows [aria-label=Value]", "0")
+	p.click("dialog button", "Save")
+	p.awaitText("dialog", drops)
+	p.click("dialog button", "Save anyway")
+	p.awaitText("body", "Saved policy roomy.")
+}

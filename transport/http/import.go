@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/triagemq/triagemq/broker"
+	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
@@ -77,9 +78,12 @@ type importer struct {
 	// deferredQuotas has the max-metadata-bytes that virtual hosts get at the end of the import.
 	// See import_quota.go.
 	deferredQuotas map[string]int64
-	// deferredPolicies has the operator policies that are saved after the bindings. See
-	// import_policies.go.
-	deferredPolicies []deferredPolicy
+	// deferredPolicies has the policies that are saved after the bindings. initialSettings has the
+	// existing queues, which determine whether a policy is deferred. Both are keyed by virtual
+	// host. See import_policies.go.
+	deferredPolicies map[string][]deferredPolicy
+	initialSettings  map[string]*fsm.SettingsTrial
+	liftedTopics     []liftedTopic
 	limitsLifted     bool // The import would leave queues without their limits if it stopped now.
 
 	report   importReport
@@ -133,6 +137,7 @@ func (in *importer) run() error {
 // importAll imports all entries that are not refused. Its error says why the import stopped.
 func (in *importer) importAll() error {
 	in.report, in.createdVHosts = newImportReport(), map[string]bool{}
+	in.deferredPolicies, in.initialSettings = map[string][]deferredPolicy{}, map[string]*fsm.SettingsTrial{}
 	defer in.logWarnings()
 	if in.vhost != "" {
 		in.dropGlobalSections()
@@ -142,12 +147,10 @@ func (in *importer) importAll() error {
 	}
 	in.report.checkTopLevelKeys(in.doc)
 	in.warnOfJobRecordLoss(in.request)
+	if in.plan == nil { // A check uses an empty copy, so checkDefinitions adds these warnings.
+		in.warnOfMessageLoss(in.request)
+	}
 	for _, s := range definitionSections {
-		if s.before != nil {
-			if err := s.before(in); err != nil {
-				return err
-			}
-		}
 		importEntries := in.importSettings
 		if s.declare != nil {
 			importEntries = in.importDeclarations

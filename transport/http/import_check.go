@@ -57,15 +57,15 @@ func (h *definitionHandlers) checkDefinitions(r *request) (response, error) {
 	trial := &request{server: server, http: r.http.WithContext(ctx), identity: r.identity}
 	in := importer{
 		request: trial, handlers: server.handlers.definitions, vhost: r.vhost(), doc: r.definitions,
-		plan: &importPlan{},
+		plan: &importPlan{refusedOverrides: map[fsm.ObjectName]bool{}},
 	}
 	if err := in.importAll(); err != nil {
 		return response{}, checkFailure(err)
 	}
 	in.warnOfJobRecordLoss(r) // The temporary node has no records.
-	in.warnOfOverrideLoss(r)
+	in.warnOfMessageLoss(r)
 	in.warnOfTopicLoss(r)
-	return ok(in.plan.object(in.report.warnings))
+	return ok(in.plan.object(&in.report))
 }
 
 // checkFailure replaces the errors of a change, which would say that its outcome is unknown.

@@ -20,7 +20,7 @@ func TestCheckWarnsOfWhatOverridesWouldDrop(t *testing.T) {
 		{"removed override", `{}`, "", dropsTwo},
 		{"refused entry", `{"max-length":1,"unknown":1}`, "", ""},
 		{"no dropping", `{"max-length":1,"overflow":"reject-publish"}`, "", ""},
-		{"policy that dead-letters", `{}`, deadLetters, "This will dead-letter 2 of the 3 ready messages of queue q."},
+		{"policy that dead-letters", `{}`, deadLetters, "This will dead-letter 2 of the 3 ready messages of queue q. " + deadLetterCaution},
 		{"policy that prevents dropping", `{"max-length":1}`, rejects, ""},
 		{"imported exchange", `{"max-length":9,"dead-letter-exchange":"x"}`, `,"exchanges":[{"name":"x","type":"fanout"}]`, ""},
 		{"missing exchange", `{"max-length":9,"dead-letter-exchange":"x"}`, "",

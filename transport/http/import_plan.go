@@ -30,10 +30,13 @@ type importPlan struct {
 	counts  [planActions]int
 	entries [planActions][]schema.PlanEntry
 
-	overrides, topics []plannedEntry
+	topics []plannedEntry
+	// refusedOverrides has the queues whose overrides were refused, for example for a missing
+	// permission.
+	refusedOverrides map[fsm.ObjectName]bool
 }
 
-// plannedEntry is an entry that a check has accepted, and that changes the settings of a queue.
+// plannedEntry is an entry that a check has accepted, and that changes the settings of a topic.
 type plannedEntry struct {
 	name  string // of the entry
 	queue fsm.ObjectName
@@ -67,12 +70,14 @@ func (p *importPlan) addSaved(name string, before, after object) {
 	}
 }
 
-func (p *importPlan) object(warnings []string) object {
+func (p *importPlan) object(report *importReport) object {
 	counts := schema.PlanCounts{
 		Create: p.counts[actionCreate], Change: p.counts[actionChange],
 		Unchanged: p.counts[actionKeep], Refuse: p.counts[actionRefuse],
 	}
-	plan := schema.ImportPlan{Counts: counts, Entries: []schema.PlanEntry{}, Warnings: orEmpty(warnings)}
+	plan := schema.ImportPlan{
+		Counts: counts, Entries: []schema.PlanEntry{}, Warnings: orEmpty(report.warnings), RisksLoss: report.risksLoss,
+	}
 	for _, entries := range p.entries {
 		plan.Entries = append(plan.Entries, entries...)
 	}

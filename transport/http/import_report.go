@@ -39,6 +39,7 @@ type importReport struct {
 	warnings  []string
 	seenKeys  map[[2]string]bool // the sections and unknown keys that have a warning
 	truncated bool               // There were more than warningsMax warnings.
+	risksLoss bool               // A warning concerns a loss of messages.
 }
 
 func newImportReport() importReport {
@@ -52,6 +53,11 @@ func (r *importReport) warn(format string, args ...any) {
 	case !r.truncated:
 		r.warnings, r.truncated = append(r.warnings, "further warnings are not listed"), true
 	}
+}
+
+func (r *importReport) warnOfLoss(format string, args ...any) {
+	r.risksLoss = true
+	r.warn(format, args...)
 }
 
 // checkTopLevelKeys warns about the keys of a file that are not sections, or are repeated.

@@ -18,10 +18,14 @@ func (r *request) previewJobRecords(commands ...command.Command) (response, erro
 	if err != nil {
 		return response{}, err
 	}
-	return ok(objectOf(schema.JobRecordsPreview{DryRun: true, JobRecords: schema.JobRecordLoss{
+	return ok(objectOf(schema.JobRecordsPreview{DryRun: true, JobRecords: jobRecordLossOf(loss)}))
+}
+
+func jobRecordLossOf(loss fsm.JobRecordLoss) schema.JobRecordLoss {
+	return schema.JobRecordLoss{
 		Deletes: loss != fsm.JobRecordLoss{}, Events: loss.Events, Bytes: loss.Bytes, ExcessBytes: loss.ExcessBytes,
 		ShortenedFromMillis: loss.FromMillis, ShortenedToMillis: loss.ToMillis, Warning: describeJobRecordLoss(loss),
-	}}))
+	}
 }
 
 // jobRecordLoss returns what the commands would delete, and the first of their refusals.

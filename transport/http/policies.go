@@ -74,7 +74,7 @@ func (h *policyHandlers) putPolicyOf(r *request, operator bool) (response, error
 		if err != nil {
 			return response{}, err
 		}
-		return r.previewJobRecords(p)
+		return r.previewSettings(p)
 	}
 	_, existed := h.broker.Policy(r.vhost(), r.pathArgs["policy"], operator)
 	if err := r.savePolicy(r.vhost(), r.pathArgs["policy"], operator, r.fields); err != nil {
@@ -138,7 +138,7 @@ func (h *policyHandlers) deletePolicyOf(r *request, operator bool) (response, er
 	}
 	c := &command.DeletePolicy{VHost: r.vhost(), Name: r.pathArgs["policy"], Operator: operator}
 	if dryRunParam.get(r) {
-		return r.previewJobRecords(c)
+		return r.previewSettings(c)
 	}
 	err := r.operate(nil, func(ref command.Ref) command.Command {
 		c.Ref = ref

@@ -307,9 +307,9 @@ func (h *handlers) routes() []route {
 		list("vhost-defaults", requireManagement, h.vhosts.listDefaults),
 		get("vhost-defaults/{vhost}", requireVHostVisible, h.vhosts.getDefaults),
 		change("PUT", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.putDefaults,
-			"set the retry defaults of virtual host {vhost}").withOnlyParams().withBody(objectBody),
+			"set the retry defaults of virtual host {vhost}").withOnlyParams(dryRunParam).withBody(objectBody),
 		change("DELETE", "vhost-defaults/{vhost}", requirePolicymaker, h.vhosts.deleteDefaults,
-			"clear the retry defaults of virtual host {vhost}").withOnlyParams(),
+			"clear the retry defaults of virtual host {vhost}").withOnlyParams(dryRunParam),
 
 		list("groups", requireManagement, h.groups.listGroups).rejectUnknownParams().inPool(searchPool),
 		list("groups/{vhost}", requireVHostAccess, h.groups.listGroups).rejectUnknownParams().inPool(searchPool),

@@ -37,8 +37,6 @@ type section struct {
 	// declare is set instead of save and stored if an import never changes an existing object. It
 	// returns the builder of the command that declares an entry, or nil to skip the entry.
 	declare func(in *importer, vhost string, item fields) (func(ref command.Ref) command.Command, error)
-	// before is optional. It runs before the section's entries, even if the file has none.
-	before func(in *importer) error
 	// after is optional. It runs after the section's entries, even if the file has none.
 	after func(in *importer) error
 
@@ -96,8 +94,7 @@ var definitionSections = []section{
 		key: "parameters", scope: vhostScope, order: sectionOrder{export: 5, report: 12},
 		export: exportParameters, name: scopedNamer("parameter", "name"),
 		save: (*importer).importParameter, stored: storedParameter, needs: parameterNeeds,
-		before: (*importer).addOverridesEarly,
-		keys:   []string{"vhost", "component", "name", "value"},
+		keys: []string{"vhost", "component", "name", "value"},
 	},
 	{
 		key: "global_parameters", scope: clusterScope, order: sectionOrder{export: 6, report: 13},
@@ -166,7 +163,7 @@ var definitionSections = []section{
 		key: overridesSection, scope: vhostScope, order: sectionOrder{export: 18, report: 18},
 		export: exportOverrides, omitEmpty: true, name: scopedNamer("overrides of queue", "name"),
 		save: (*importer).importOverrides, stored: storedOverrides, needs: overridesNeeds,
-		after: (*importer).noteLimitsRestored,
+		after: (*importer).restoreLiftedLimits,
 		keys:  []string{"vhost", "name", "value"},
 	},
 	{

@@ -17,13 +17,13 @@ func exportParameters(e *exporter) []object {
 	return items
 }
 
-func (in *importer) importParameter(_ string, item fields) error {
+func (in *importer) importParameter(entry string, item fields) error {
 	vhost, err := in.vhostOf(item)
 	if err != nil {
 		return err
 	}
-	if in.deferIfShortening(vhost, item) {
-		return nil
+	if item["component"] == componentOperatorPolicy {
+		return in.importOperatorPolicy(entry, vhost, item)
 	}
 	// Earlier versions accepted such a file, and a node must still start with it.
 	component, _ := item["component"].(string)
@@ -31,6 +31,22 @@ func (in *importer) importParameter(_ string, item fields) error {
 		in.report.warn("ignored a limit in vhost '%s': %s", vhost, toAPIError(err).text())
 	}
 	return in.handlers.parameters.saveComponentParameter(in.request, vhost, item)
+}
+
+func (in *importer) importOperatorPolicy(entry, vhost string, item fields) error {
+	name, err := item.shortString("name")
+	if err != nil {
+		return err
+	}
+	value, err := item.object("value")
+	if err != nil {
+		return err
+	}
+	c, err := in.parsePolicy(vhost, name, true, value)
+	if err != nil {
+		return err
+	}
+	return in.savePolicyEntry(deferredPolicy{section: "parameters", name: entry, command: c})
 }
 
 func storedParameter(s *fsm.State, vhost string, item fields) object {

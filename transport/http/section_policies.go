@@ -9,7 +9,7 @@ func exportPolicies(e *exporter) (items []object) {
 	return items
 }
 
-func (in *importer) importPolicy(_ string, item fields) error {
+func (in *importer) importPolicy(entry string, item fields) error {
 	vhost, err := in.vhostOf(item)
 	if err != nil {
 		return err
@@ -18,7 +18,11 @@ func (in *importer) importPolicy(_ string, item fields) error {
 	if err != nil {
 		return err
 	}
-	return in.savePolicy(vhost, name, false, item)
+	c, err := in.parsePolicy(vhost, name, false, item)
+	if err != nil {
+		return err
+	}
+	return in.savePolicyEntry(deferredPolicy{section: "policies", name: entry, command: c})
 }
 
 func storedPolicy(s *fsm.State, vhost string, item fields) object {

@@ -33,8 +33,8 @@ func storedOverrides(s *fsm.State, vhost string, item fields) object {
 	return settingsOf(overridesEntry)(s.Queue(vhost, item.textOrEmpty("name")))
 }
 
-// addOverridesEarly gives the queues that exist already their overrides before any policy changes,
-// so that a policy does not drop messages that an override exempts. It leaves the queue's other
+// addOverridesEarly gives queues their new overrides before the deferred policies are saved, so
+// that a policy does not drop messages that an override exempts. It leaves a queue's other
 // overrides, because the old policy would apply in their place. The section is still imported in
 // its turn, which removes those and reports the entries that are refused.
 func (in *importer) addOverridesEarly() error {
@@ -89,7 +89,7 @@ func (in *importer) earlyOverrides(item fields) (early fields, ok bool) {
 	if fault != "" {
 		return nil, false
 	}
-	if next.Stream.On || !differInLengthKeys(q.Overrides, changes) {
+	if next.Stream.On || !differIn(q.Overrides, changes, lengthKeys...) {
 		return item, true
 	}
 	in.limitsLifted = true
@@ -105,11 +105,11 @@ func (in *importer) earlyOverrides(item fields) (early fields, ok bool) {
 	return early, true
 }
 
-// differInLengthKeys reports whether two encoded tables differ in one of lengthKeys.
-func differInLengthKeys(a, b []byte) bool {
+// differIn reports whether two encoded tables differ in one of the keys.
+func differIn(a, b []byte, keys ...string) bool {
 	first, _, _ := content.DecodeTable(a)
 	second, _, _ := content.DecodeTable(b)
-	return slices.ContainsFunc(lengthKeys, func(key string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool {
 		x, _ := first.Get(key)
 		y, _ := second.Get(key)
 		return !content.Equal(x, y)
@@ -117,16 +117,13 @@ func differInLengthKeys(a, b []byte) bool {
 }
 
 // importOverrides replaces all overrides of the queue that an entry names.
-func (in *importer) importOverrides(name string, item fields) error {
+func (in *importer) importOverrides(_ string, item fields) error {
 	err := in.saveOverridesEntry(item, true)
-	if err != nil || in.plan == nil {
-		return err
+	if err != nil && in.plan != nil {
+		vhost, _ := in.vhostOf(item)
+		in.plan.refusedOverrides[fsm.ObjectName{VHost: vhost, Name: item.textOrEmpty("name")}] = true
 	}
-	// The entry has been accepted, so its fields are valid.
-	vhost, _ := in.vhostOf(item)
-	queue := fsm.ObjectName{VHost: vhost, Name: item.textOrEmpty("name")}
-	in.plan.overrides = append(in.plan.overrides, plannedEntry{name, queue})
-	return nil
+	return err
 }
 
 func (in *importer) saveOverridesEntry(item fields, replace bool) error {
@@ -151,42 +148,19 @@ func (in *importer) saveOverridesEntry(item fields, replace bool) error {
 
 func overridesNeeds(c *checkNeeds, _ string, item fields) { c.scope.AddQueue(item.textOrEmpty("name")) }
 
-// warnOfOverrideLoss adds a warning for each checked override that could remove messages from the
-// real queue, which it reads through r. The check must be complete, so that the policies and
-// exchanges of the file count too.
-func (in *importer) warnOfOverrideLoss(r *request) {
-	for _, entry := range in.plan.overrides {
-		if warning := in.overrideLoss(r, entry); warning != "" {
-			in.report.warn("%s: %s", entry.name, warning)
+// restoreLiftedLimits runs after the overrides, which have restored the limits of queues. It
+// restores those of topics.
+func (in *importer) restoreLiftedLimits() error {
+	for _, t := range in.liftedTopics {
+		err := in.saveTopic(t.change, in.partitionCount(t.change.vhost, t.change.name), false)
+		if err := in.recordRefusal(t.entry, err); err != nil {
+			return err
 		}
 	}
-}
-
-func (in *importer) overrideLoss(r *request, entry plannedEntry) string {
-	var q fsm.QueueDetail
-	var current, next arguments.Queue
-	var exists, hasDeadExchange bool
-	r.view(func(s *fsm.State) {
-		q, exists = s.QueueDetail(entry.queue)
-		current, _ = s.PreviewOverrides(entry.queue, nil)
-	})
-	if !exists {
-		return ""
-	}
-	in.view(func(s *fsm.State) {
-		next, _ = s.PreviewOverrides(entry.queue, nil)
-		_, hasDeadExchange = s.Exchange(q.VHost, next.DeadExchange)
-	})
-	return lossWarning(&q, &current, &next, hasDeadExchange)
-}
-
-// noteLimitsRestored runs after the last section that restores limits.
-func (in *importer) noteLimitsRestored() error {
 	in.limitsLifted = false
 	return nil
 }
 
-// textLimitsLifted ends the error of an import that stopped between addOverridesEarly and
-// noteLimitsRestored.
-const textLimitsLifted = "the import has lifted the length limits of some queues, " +
+// textLimitsLifted ends the error of an import that stopped before restoreLiftedLimits.
+const textLimitsLifted = "the import has lifted the limits of some queues or topics, " +
 	"and they stay lifted until the import is repeated"

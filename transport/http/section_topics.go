@@ -80,10 +80,43 @@ func (in *importer) importTopic(name string, item fields) error {
 		in.report.warn("the %s keeps its %d partitions, because their number cannot be lowered", name, existing)
 		c.partitions = 0
 	}
+	if in.changesRetentionWithOthers(c) {
+		return in.saveTopicWithoutRetention(name, c, existing)
+	}
 	err = in.saveTopic(c, existing, false)
 	if err == nil && in.plan != nil {
 		in.plan.topics = append(in.plan.topics, plannedEntry{name, fsm.ObjectName{VHost: vhost, Name: c.name}})
 	}
+	return err
+}
+
+// liftedTopic is an entry whose retention waits for restoreLiftedLimits.
+type liftedTopic struct {
+	entry  string
+	change topicChange
+}
+
+// changesRetentionWithOthers reports whether an entry changes the retention of an existing topic
+// while policies or overrides are still to be saved. A topic's own settings win over those, so a
+// setting that the entry removes would expose an old policy, which may keep less than both.
+func (in *importer) changesRetentionWithOthers(c topicChange) bool {
+	hasOthers := len(in.deferredPolicies[c.vhost]) > 0 || in.doc.has(overridesSection)
+	var q fsm.QueueView
+	in.view(func(s *fsm.State) { q, _ = s.Queue(c.vhost, c.name) })
+	if in.plan != nil || !c.replace || !hasOthers || q.Stream == nil {
+		return false
+	}
+	return differIn(q.Stream.Config, c.config.Append(nil), "retention.ms", "retention.bytes", "cleanup.policy")
+}
+
+func (in *importer) saveTopicWithoutRetention(entry string, c topicChange, existing uint32) error {
+	lifted := c
+	lifted.config = slices.Clone(c.config).With("retention.ms", "-1").With("retention.bytes", "-1")
+	err := in.saveTopic(lifted, existing, false)
+	if err == nil {
+		in.liftedTopics = append(in.liftedTopics, liftedTopic{entry, c})
+	}
+	in.limitsLifted = in.limitsLifted || err == nil || stopsImport(err)
 	return err
 }
 

@@ -14,7 +14,11 @@ func (in *importer) importDefaults(_ string, item fields) error {
 	if err != nil {
 		return err
 	}
-	return in.saveDefaults(vhost, item)
+	c, err := parseDefaults(vhost, item)
+	if err != nil {
+		return err
+	}
+	return in.submitDefaults(c)
 }
 
 func storedDefaults(s *fsm.State, vhost string, _ fields) object {

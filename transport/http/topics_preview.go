@@ -67,7 +67,7 @@ func topicLossWarning(name string, v *fsm.StreamView, next stream.Retention, com
 	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), " ")
 }
 
-// warnOfTopicLoss is like warnOfOverrideLoss for the checked entries of the section "topics".
+// warnOfTopicLoss is like warnOfMessageLoss for the checked entries of the section "topics".
 func (in *importer) warnOfTopicLoss(r *request) {
 	for _, entry := range in.plan.topics {
 		var current, next fsm.QueueDetail
@@ -78,7 +78,7 @@ func (in *importer) warnOfTopicLoss(r *request) {
 		}
 		warning := topicLossWarning(current.Name, current.Stream, next.Stream.Retention, next.Stream.Topic.Compact)
 		if warning != "" {
-			in.report.warn("%s: %s", entry.name, warning)
+			in.report.warnOfLoss("%s: %s", entry.name, warning)
 		}
 	}
 }

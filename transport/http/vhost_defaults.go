@@ -45,45 +45,52 @@ func (h *vhostHandlers) getDefaults(r *request) (response, error) {
 }
 
 func (h *vhostHandlers) putDefaults(r *request) (response, error) {
-	if err := r.saveDefaults(r.vhost(), r.fields); err != nil {
+	c, err := parseDefaults(r.vhost(), r.fields)
+	if err != nil {
 		return response{}, err
 	}
-	return noContent()
+	return r.changeDefaults(c)
 }
 
 func (h *vhostHandlers) deleteDefaults(r *request) (response, error) {
-	if err := r.submitDefaults(r.vhost(), nil); err != nil {
+	return r.changeDefaults(&command.PutVHostDefaults{VHost: r.vhost()})
+}
+
+func (r *request) changeDefaults(c *command.PutVHostDefaults) (response, error) {
+	if dryRunParam.get(r) {
+		return r.previewSettings(c)
+	}
+	if err := r.submitDefaults(c); err != nil {
 		return response{}, err
 	}
 	return noContent()
 }
 
-// saveDefaults replaces the defaults of a virtual host with the "value" field of body.
-func (r *request) saveDefaults(vhost string, body fields) error {
+// parseDefaults returns the command that replaces the defaults of a virtual host with the "value"
+// field of body.
+func parseDefaults(vhost string, body fields) (*command.PutVHostDefaults, error) {
 	const expected = `the settings belong in the field "value", as in {"value": {"keep-rejected": true}}`
 	for _, key := range slices.Sorted(maps.Keys(body)) {
 		if key != "value" && key != "vhost" {
-			return badRequest(fmt.Sprintf("unknown field %q: %s", excerpt(key), expected))
+			return nil, badRequest(fmt.Sprintf("unknown field %q: %s", excerpt(key), expected))
 		}
 	}
 	if _, isObject := body["value"].(map[string]any); !isObject {
-		return badRequest(expected)
+		return nil, badRequest(expected)
 	}
 	definition, err := body.table("value")
-	if err != nil {
-		return err
-	}
-	return r.submitDefaults(vhost, definition)
+	return &command.PutVHostDefaults{VHost: vhost, Definition: definition}, err
 }
 
-func (r *request) submitDefaults(vhost string, definition []byte) error {
+func (r *request) submitDefaults(c *command.PutVHostDefaults) error {
 	var level uint32
 	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
 	if needed := command.KindPutVHostDefaults.Level(); level < needed {
 		return &broker.Refusal{Code: fsm.NotYet, Text: feature.NotYet("changing the retry defaults of a virtual host", needed, level)}
 	}
-	return r.operate([]string{vhost}, func(ref command.Ref) command.Command {
-		return &command.PutVHostDefaults{Ref: ref, VHost: vhost, Definition: definition}
+	return r.operate([]string{c.VHost}, func(ref command.Ref) command.Command {
+		c.Ref = ref
+		return c
 	})
 }
 

@@ -39,10 +39,10 @@ func definitionsCommand() Command {
 					"unless you add --partial. A dry run has the same exit code as the import would have.",
 				Example: "triagemq definitions import definitions.json --dry-run\n" +
 					"triagemq definitions import definitions.json",
-				Details: "If the check fails, the command lists the entries that would be refused. It warns if the " +
-					"overrides or topic settings in the file would remove messages, if the file has unknown keys " +
-					"such as a misspelled section, and if the runs of a schedule would reach no queue. " +
-					"Warnings do not stop an import.",
+				Details: "If the check fails, the command lists the entries that would be refused. If the file's " +
+					"settings would remove messages, it prints a warning, and on a terminal it asks first. It also " +
+					"warns if the file has unknown keys such as a misspelled section, and if the runs of a schedule " +
+					"would reach no queue. Those warnings do not stop an import.",
 			},
 		},
 	}
@@ -51,7 +51,9 @@ func definitionsCommand() Command {
 func importDefinitions(in *Invocation) error {
 	cmd := in.newAPICommand()
 	dryRun := cmd.fs.Bool("dry-run", false, "only show what would be created, changed, left unchanged or refused")
-	partial := cmd.fs.Bool("partial", false, "skip the check, and import the valid entries even if others are refused")
+	partial := cmd.fs.Bool("partial", false, "import the valid entries even if others are refused, or if the check fails")
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(1)
 	if err != nil {
 		return err
@@ -71,16 +73,23 @@ func importDefinitions(in *Invocation) error {
 	if *dryRun {
 		return cmd.previewDefinitions(b, source)
 	}
-	if !*partial {
-		if err := cmd.requireValidDefinitions(b); err != nil {
-			return err
-		}
+	asks := !yes && words[0] != "-" && output.IsTerminal(in.Stdin)
+	var printed []string
+	switch {
+	case !*partial:
+		printed, err = cmd.confirmDefinitions(b, !asks)
+	case asks:
+		printed, err = cmd.confirmPartialImport(b)
 	}
-	return cmd.sendDefinitions(b, source)
+	if err != nil {
+		return err
+	}
+	return cmd.sendDefinitions(b, source, printed)
 }
 
-// sendDefinitions imports the entries of a file that the node accepts, and reports the others.
-func (cmd *apiCommand) sendDefinitions(b []byte, source string) error {
+// sendDefinitions imports the entries of a file that the node accepts, and reports the others. It
+// does not repeat the warnings in printed.
+func (cmd *apiCommand) sendDefinitions(b []byte, source string, printed []string) error {
 	in := cmd.in
 	ctx, cancel := context.WithTimeout(in.Context, api.ImportTimeout)
 	defer cancel()
@@ -92,7 +101,9 @@ func (cmd *apiCommand) sendDefinitions(b []byte, source string) error {
 		return err
 	}
 	for _, warning := range report.Warnings {
-		in.warn(warning)
+		if !slices.Contains(printed, warning) {
+			in.warn(warning)
+		}
 	}
 	if err != nil && report.Imported == nil {
 		return err

@@ -13,9 +13,10 @@ import (
 
 // importPlan is a node's answer to a check of a definitions file.
 type importPlan struct {
-	Counts   struct{ Create, Change, Unchanged, Refuse int }
-	Entries  []struct{ Action, Definition, Detail string } // may list only some of those counted
-	Warnings []string
+	Counts    struct{ Create, Change, Unchanged, Refuse int }
+	Entries   []struct{ Action, Definition, Detail string } // may list only some of those counted
+	Warnings  []string
+	RisksLoss bool `json:"risks_loss"`
 }
 
 // checkDefinitions asks what an import would do. A node before version 0.5.0 answers with 404.
@@ -61,24 +62,39 @@ func (cmd *apiCommand) previewDefinitions(b []byte, source string) error {
 	return nil
 }
 
-// requireValidDefinitions returns an error if an import would refuse any entry.
-func (cmd *apiCommand) requireValidDefinitions(b []byte) error {
+// confirmDefinitions returns an error if an import would refuse any entry. If it would put messages
+// at risk, the command prints the warnings, asks whether to continue, and returns them.
+func (cmd *apiCommand) confirmDefinitions(b []byte, yes bool) (printed []string, _ error) {
 	plan, err := cmd.checkDefinitions(b)
 	var respErr *api.ResponseError
 	switch {
 	case isNotFound(err):
 		// Deployments must keep working during a rolling upgrade.
 		cmd.in.warn("The node is too old to check the file first, so valid entries are imported even if others fail.")
-		return nil
+		return nil, nil
 	case errors.As(err, &respErr) && respErr.Status >= http.StatusInternalServerError:
-		return fmt.Errorf("%w. Nothing was imported. To import without the check, add --partial", err)
+		return nil, fmt.Errorf("%w. Nothing was imported. To import without the check, add --partial", err)
 	case err != nil:
-		return err
-	case plan.Counts.Refuse == 0:
-		return nil // The import repeats the warnings.
+		return nil, err
+	case plan.Counts.Refuse == 0 && !plan.RisksLoss:
+		return nil, nil // The import repeats the warnings.
 	}
 	plan.printWarnings(cmd.in)
-	return &exit.Error{Code: exit.Refused, Err: plan.refusals()}
+	if plan.Counts.Refuse > 0 {
+		return nil, &exit.Error{Code: exit.Refused, Err: plan.refusals()}
+	}
+	return plan.Warnings, cmd.in.confirm(yes, "Continue?")
+}
+
+// confirmPartialImport asks whether to continue if the valid entries would put messages at risk,
+// and returns the warnings that it has printed. A check that fails does not stop the import.
+func (cmd *apiCommand) confirmPartialImport(b []byte) (printed []string, _ error) {
+	plan, err := cmd.checkDefinitions(b)
+	if err != nil || !plan.RisksLoss {
+		return nil, nil
+	}
+	plan.printWarnings(cmd.in)
+	return plan.Warnings, cmd.in.confirm(false, "Continue?")
 }
 
 func (p *importPlan) total() int {

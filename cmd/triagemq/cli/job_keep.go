@@ -172,10 +172,11 @@ func (f *keepFlags) request(current schema.JobRecords) recordChange {
 }
 
 func (cmd *jobCommand) previewKeeping(k *jobKeeping, flags *keepFlags) error {
-	loss, err := cmd.previewRecordLoss(flags.request(k.records))
+	preview, err := cmd.previewLoss(flags.request(k.records))
 	if err != nil {
 		return err
 	}
+	loss := preview.JobRecords
 	if cmd.asJSON {
 		return output.PrintJSON(cmd.in.Stdout, loss)
 	}
@@ -187,7 +188,7 @@ func (cmd *jobCommand) previewKeeping(k *jobKeeping, flags *keepFlags) error {
 // changeKeeping saves the settings, and returns the new state.
 func (cmd *jobCommand) changeKeeping(k *jobKeeping, flags *keepFlags) (*jobKeeping, error) {
 	change := flags.request(k.records)
-	err := cmd.confirmRecordLoss(change, flags.yes)
+	err := cmd.confirmLoss(change, flags.yes)
 	if err != nil {
 		return nil, err
 	}

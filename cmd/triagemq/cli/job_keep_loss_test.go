@@ -35,16 +35,21 @@ func TestChangesThatCanDeleteJobRecordsAskTheNode(t *testing.T) {
 		reply, output string
 		changes       int32
 	}{
-		"loss":        {records, 200, `{"job_records":{"deletes":true,"warning":"All gone."}}`, "Warning: All gone.", 1},
-		"no loss":     {records, 200, `{"job_records":{}}`, "", 1},
-		"older node":  {records, 400, `{"reason":"dry_run: this request has no dry run"}`, "Warning: The node runs an older version", 1},
-		"failure":     {records, 500, `{"reason":"broken"}`, "broken", 0},
-		"no records":  {`{"vhost":"/"}`, 500, `{"reason":"asked"}`, "", 1},
-		"no such API": {"", 500, `{"reason":"asked"}`, "", 1},
+		"loss":                       {records, 200, `{"job_records":{"deletes":true,"warning":"All gone."}}`, "Warning: All gone.", 1},
+		"no loss":                    {records, 200, `{"job_records":{}}`, "", 1},
+		"older node":                 {records, 400, `{"reason":"dry_run: this request has no dry run"}`, "Warning: The node runs an older version", 1},
+		"failure":                    {records, 500, `{"reason":"broken"}`, "broken", 0},
+		"only messages":              {`{"vhost":"/"}`, 200, `{"job_records":{}}`, "", 1},
+		"older node without records": {`{"vhost":"/"}`, 400, `{"reason":"dry_run: this request has no dry run"}`, "", 1},
+		"no records":                 {`{"vhost":"/"}`, 500, `{"reason":"asked"}`, "", 1},
+		"no such API":                {"", 500, `{"reason":"asked"}`, "", 1},
 	} {
 		commands := []string{"policy set p --pattern x --keep-jobs-for 1s", "policy delete p", "quota / max-bytes 1MiB"}
 		if c.records != "" {
 			commands = append(commands, "job keep --max-size 0")
+		}
+		if name == "no records" {
+			commands = commands[2:] // A policy can also remove messages, so its commands always ask.
 		}
 		for _, command := range commands {
 			var changes atomic.Int32

@@ -140,8 +140,8 @@ func deleteCommand(name, noun, placeholder, effects string) Command {
 			return err
 		}
 		if path == "policies" || path == "operator-policies" {
-			change := recordChange{vhost: vhost, method: http.MethodDelete, path: objectPath(path, vhost, words[0])}
-			if _, err := cmd.warnOfRecordLoss(change); err != nil {
+			change := recordChange{vhost: vhost, method: http.MethodDelete, path: objectPath(path, vhost, words[0]), deletesMessages: true}
+			if _, err := cmd.warnOfLoss(change); err != nil {
 				return err
 			}
 		}

@@ -40,8 +40,8 @@ triagemq policy set history --pattern '^payments$' --keep-jobs-for 30d --keep-jo
 			"key-from. If the policy changes key-from or key-ordered on queues that hold messages, " +
 			"the report shows the most memory that indexing those messages could need. It warns if a " +
 			"node has less than that left below its watermark.\n\n" +
-			"If setting or deleting a policy would delete job records, the command prints a warning, " +
-			"and on a terminal it asks first. docs/reference/queue-settings.md lists all settings.",
+			"If setting or deleting a policy would remove messages or job records, the command prints a " +
+			"warning, and on a terminal it asks first. docs/reference/queue-settings.md lists all settings.",
 	}
 }
 
@@ -67,7 +67,7 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 	settings := addPolicySettingFlags(cmd.fs, resource == "operator-policies")
 	records := jobRecordFlags{}
 	records.add(cmd.fs)
-	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to and displace, and the memory that its keys need; the definition is not validated")
+	dryRun := cmd.fs.Bool("dry-run", false, "only report what the policy would apply to, displace and remove, and the memory that its keys need")
 	var yes bool
 	addYesFlag(cmd.fs, &yes)
 	words, err := cmd.open(1)
@@ -98,8 +98,11 @@ func setPolicy(in *Invocation, resource, noun, applyTo string) error {
 			return err
 		}
 	}
-	change := recordChange{vhost: vhost, method: http.MethodPut, path: api.Path(resource, vhost, words[0]), body: body}
-	if err := cmd.confirmRecordLoss(change, yes || *dryRun); err != nil {
+	change := recordChange{
+		vhost: vhost, method: http.MethodPut, path: api.Path(resource, vhost, words[0]), body: body,
+		deletesMessages: true, isDryRun: *dryRun,
+	}
+	if err := cmd.confirmLoss(change, yes || *dryRun); err != nil {
 		return err
 	}
 	return cmd.putPolicy(resource, noun, vhost, words[0], body, *dryRun)

@@ -28,8 +28,8 @@ func queueSetCommand() Command {
 		Example: "triagemq queue set invoices --min-delay 1m --delivery-limit 50\n" +
 			"triagemq queue set reports --late-after 1d\n" +
 			"triagemq queue set invoices --unset delivery-limit",
-		Details: "The command also asks if --expires would remove messages, or if the dead-letter exchange " +
-			"does not exist. To set a dead-letter exchange or routing key, you also need read " +
+		Details: "The command also asks if the change could lose messages later, for example because the dead-letter " +
+			"exchange does not exist. To set a dead-letter exchange or routing key, you also need read " +
 			"permission on the queue and write permission on that exchange. The command warns if an " +
 			"operator policy limits a value, or if a setting has no effect, for example because " +
 			"nothing sets key-from.\n\n" +
@@ -53,6 +53,7 @@ func setQueue(in *Invocation) error {
 	var yes bool
 	addVHostFlag(cmd.fs, &vhost)
 	addYesFlag(cmd.fs, &yes)
+	dryRun := cmd.fs.Bool("dry-run", false, "only check the change, and report which messages it would remove")
 	scheduling, retries := addSchedulingFlags(cmd.fs), addRetryFlags(cmd.fs, false)
 	settings := addPolicySettingFlags(cmd.fs, false)
 	const unsetUsage = "remove the override of this `setting`, such as max-length or min-delay; can be repeated"
@@ -77,6 +78,9 @@ func setQueue(in *Invocation) error {
 	if len(changes) == 0 {
 		return exit.UsageErrorf("no setting is given; add a flag such as --max-length, --min-delay or --unset")
 	}
+	if *dryRun {
+		return cmd.dryRunOverrides(vhost, words[0], changes)
+	}
 	if err := cmd.confirmOverrides(vhost, words[0], changes, yes); err != nil {
 		return err
 	}
@@ -95,19 +99,44 @@ func setQueue(in *Invocation) error {
 // confirmOverrides warns and asks if a change would remove messages. It leaves it to the change
 // itself to report that it is invalid or not allowed.
 func (cmd *apiCommand) confirmOverrides(vhost, name string, changes map[string]any, yes bool) error {
-	var preview struct{ Warning string }
-	path := api.Path("queues", vhost, name, "overrides") + "?dry_run=true"
-	err := cmd.Post(cmd.in.Context, path, map[string]any{"value": changes}, &preview)
-	if err != nil || preview.Warning == "" {
+	warned, err := cmd.warnOfOverrides(vhost, name, changes)
+	if !warned {
 		return unlessRejected(err)
 	}
-	cmd.in.warn(output.OneLine(preview.Warning, 1000))
 	return cmd.in.confirm(yes, "Continue?")
+}
+
+func (cmd *apiCommand) dryRunOverrides(vhost, name string, changes map[string]any) error {
+	warned, err := cmd.warnOfOverrides(vhost, name, changes)
+	if err != nil {
+		return cmd.explainMissingOverrides(err, vhost, name)
+	}
+	result := "Dry run: queue " + name + " was not changed."
+	if !warned {
+		result += " The change would remove no messages."
+	}
+	_, err = output.Println(cmd.in.Stdout, result)
+	return err
+}
+
+func (cmd *apiCommand) warnOfOverrides(vhost, name string, changes map[string]any) (warned bool, err error) {
+	var preview struct{ Warning string }
+	path := api.Path("queues", vhost, name, "overrides") + "?dry_run=true"
+	err = cmd.Post(cmd.in.Context, path, map[string]any{"value": changes}, &preview)
+	if err != nil || preview.Warning == "" {
+		return false, err
+	}
+	cmd.in.warn(output.OneLine(preview.Warning, 1000))
+	return true, nil
 }
 
 func (cmd *apiCommand) postOverrides(vhost, name string, changes map[string]any) error {
 	path, body := api.Path("queues", vhost, name, "overrides"), map[string]any{"value": changes}
 	err := cmd.do(http.MethodPost, path, body, resultTexts{done: asSentence("Changed queue " + name + ".")})
+	return cmd.explainMissingOverrides(err, vhost, name)
+}
+
+func (cmd *apiCommand) explainMissingOverrides(err error, vhost, name string) error {
 	if !isGenericNotFound(err) {
 		return err
 	}

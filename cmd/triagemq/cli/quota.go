@@ -167,7 +167,7 @@ func (cmd *apiCommand) putQuota(vhost, name, text string, yes bool) error {
 		vhost: vhost, method: http.MethodPut, path: api.Path("vhost-limits", vhost, name), body: map[string]int64{"value": n},
 	}
 	if name == command.QuotaBytes {
-		if err := cmd.confirmRecordLoss(change, yes); err != nil {
+		if err := cmd.confirmLoss(change, yes); err != nil {
 			return err
 		}
 	}

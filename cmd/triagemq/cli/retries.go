@@ -37,7 +37,8 @@ func retriesCommand() Command {
 					"failure, 20 seconds after its second, and so on. After 20 retries, or if a consumer rejects it without requeue, it " +
 					"goes to the queue's dead-letter exchange or else to triagemq.dead.\n\n" +
 					"The defaults apply at once to all queues and all clients. \"triagemq queue set\" changes them for " +
-					"one queue. To change one default, run \"triagemq retries enable\" again. The others stay as they are.",
+					"one queue. To change one default, run \"triagemq retries enable\" again. The others stay as they are. " +
+					"If a queue's TTL would expire its jobs before their first retry, the command warns, and on a terminal it asks first.",
 				Example: "triagemq retries enable\ntriagemq retries enable --min-delay 1m --max-delay 1h --delivery-limit 50",
 			},
 			{
@@ -113,6 +114,8 @@ func enableRetries(in *Invocation) error {
 	addVHostFlag(cmd.fs, &vhost)
 	changes := retryDefaults{}
 	changes.addFlags(cmd.fs)
+	var yes bool
+	addYesFlag(cmd.fs, &yes)
 	if _, err := cmd.open(0); err != nil {
 		return err
 	}
@@ -131,7 +134,14 @@ func enableRetries(in *Invocation) error {
 	case changes[keyRetryMin] != nil && d[keyRetryType] == "disabled":
 		d[keyRetryType] = "failed"
 	}
-	err = cmd.do(http.MethodPut, api.Path("vhost-defaults", vhost), map[string]any{"value": d}, resultTexts{done: "Set the retry defaults of virtual host " + vhost + "."})
+	change := recordChange{
+		vhost: vhost, method: http.MethodPut, path: api.Path("vhost-defaults", vhost), body: map[string]any{"value": d},
+		deletesMessages: true, sparesRecords: true,
+	}
+	if err := cmd.confirmLoss(change, yes); err != nil {
+		return err
+	}
+	err = cmd.do(change.method, change.path, change.body, resultTexts{done: "Set the retry defaults of virtual host " + vhost + "."})
 	if err == nil {
 		d.print(in)
 	}

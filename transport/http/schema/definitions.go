@@ -151,9 +151,10 @@ type ImportPlan struct {
 	Counts  PlanCounts  `json:"counts"`  // the number of entries for each action
 	Entries []PlanEntry `json:"entries"` // the first 1,000 entries for each action
 	// The warnings of the import, and one for each existing queue or exchange that the file
-	// describes differently. An existing queue also gets a warning if its entry in
-	// `queue_overrides` puts messages at risk, as in the dry run of a change of overrides.
-	Warnings []string `json:"warnings"`
+	// describes differently. An existing queue also gets a warning if the file's settings would
+	// remove its messages or put them at risk.
+	Warnings  []string `json:"warnings"`
+	RisksLoss bool     `json:"risks_loss"` // whether a warning concerns a loss of messages
 }
 
 // PlanCounts counts the entries of a definitions file by what an import would do with them.

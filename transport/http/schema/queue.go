@@ -101,8 +101,17 @@ type OverridesUpdate struct {
 // OverridesPreview is the result of a dry run of a change of overrides.
 type OverridesPreview struct {
 	DryRun bool `json:"dry_run"` // always true
-	// Which messages the new length limits or retention would remove at once. It is empty if there
-	// are none.
+	// Which messages the change would remove or put at risk. It is empty if there are none.
+	Warning string `json:"warning"`
+}
+
+// SettingsPreview is the result of a dry run of a change of a policy or of the retry defaults.
+type SettingsPreview struct {
+	DryRun bool `json:"dry_run"` // always true
+	// What the change would do to the existing job records.
+	JobRecords JobRecordLoss `json:"job_records"`
+	// Which messages the change would remove or put at risk. It names up to five queues, and is
+	// empty if there are none.
 	Warning string `json:"warning"`
 }
 

@@ -26,16 +26,14 @@ operations:
       the others are still imported, and the response has status 400, the refused entries and the
       report.
 
-      Existing queues get their new overrides before the import changes any policy. If a queue's
-      overrides of `max-length`, `max-length-bytes` or `overflow` change, the import lifts the
-      queue's length limits and turns off `drop-head` until the policies and bindings are in place,
-      so that a mix of old and new settings drops none of its messages. If such an import is
-      interrupted, run it again to restore these settings.
+      The import saves settings in an order that drops no waiting message that both the old and the
+      new definitions keep. A policy that matches an existing queue takes effect after the bindings
+      are in place. If every order of the policies would drop such messages, they are refused.
 
-      A change of policies alone lifts no limits. Policies take effect one by one, in the order of
-      the file, so a new length limit can drop messages before a later entry exempts their queue. An
-      operator policy that adds or lowers a length limit and does not reject publishes takes effect
-      only after the policies and bindings are in place.
+      If a queue's overrides of `max-length`, `max-length-bytes` or `overflow` change, the import
+      lifts the queue's length limits and turns off `drop-head` until the policies are in place. It
+      lifts the retention of a topic in the same way. If such an import is interrupted, run it again
+      to restore these settings.
 
       An import sets the `max-metadata-bytes` of an entry in `vhost_quotas` last, so that the export
       of a virtual host that is above this quota can be imported again. During the import, the quota

@@ -41,19 +41,19 @@ operations:
       - PUT policies/{vhost}/{policy} putPolicy
       - PUT operator-policies/{vhost}/{policy} putOperatorPolicy
     body: PolicyUpdate
-    responses: {201: "", 204: "", 200: JobRecordsPreview}
+    responses: {201: "", 204: "", 200: SettingsPreview}
     description: >-
-      Creates or replaces a policy or an operator policy. A dry run says what that would do to the
-      existing job records.
+      Creates or replaces a policy or an operator policy. A dry run says which messages and job
+      records the change would remove.
 
   - summary: Delete a policy
     routes:
       - DELETE policies/{vhost}/{policy} deletePolicy
       - DELETE operator-policies/{vhost}/{policy} deleteOperatorPolicy
-    responses: {204: "", 200: JobRecordsPreview}
+    responses: {204: "", 200: SettingsPreview}
     description: >-
-      Removes a policy or an operator policy. A dry run says what that would do to the existing job
-      records.
+      Removes a policy or an operator policy. A dry run says which messages and job records the
+      change would remove.
 
   - summary: List parameters
     routes:

@@ -133,11 +133,13 @@ operations:
     routes:
       - PUT vhost-defaults/{vhost} putRetryDefaults
     body: RetryDefaultsUpdate
-    responses: {204: ""}
-    description: Replaces all retry defaults of a virtual host.
+    responses: {204: "", 200: SettingsPreview}
+    description: >-
+      Replaces all retry defaults of a virtual host. A dry run says which jobs the change would put
+      at risk.
 
   - summary: Remove the retry defaults
     routes:
       - DELETE vhost-defaults/{vhost} deleteRetryDefaults
-    responses: {204: ""}
+    responses: {204: "", 200: SettingsPreview}
     description: Removes all retry defaults of a virtual host.

@@ -31,7 +31,7 @@ export function ImportDialog({file, run, close}) {
     : failure && failure.status !== 400 && 'Import without the check';
   const ready = override ? overridden : Boolean(plan);
   return html`
-    <${Form} title="Import ${file.name}?" submitLabel="Import definitions" ...${{run, close, ready}}>
+    <${Form} title="Import ${file.name}?" submitLabel="Import definitions" danger=${plan?.risks_loss} ...${{run, close, ready}}>
       <p id="dialog-text">
         ${plan || failure
           ? `The file has ${formatBytes(file.size)}. Nothing has been imported yet, and an import cannot be undone.`

@@ -7,7 +7,7 @@ import {formatBytes, formatList, pluralize} from '../format.js';
 import {hasTag} from '../session.js';
 import {confirm, Form, openDialog} from './dialog.js';
 import {rowsOf, tableOf} from './field_table.js';
-import {recordLossWarning, saveUnlessWarned} from './job_record_loss.js';
+import {previewLoss, saveUnlessLossy} from './job_record_loss.js';
 import {notify} from './notice.js';
 import {mergeScheduling, SchedulingFields, splitScheduling} from './scheduling_fields.js';
 import {FieldEditor} from './field_editor.js';
@@ -76,8 +76,9 @@ function PolicyList({kind}) {
   const canChange = hasTag(kind.tag);
   const remove = async p => {
     const url = kind.apiPath + path`/${p.vhost}/${p.name}`;
-    const warning = await recordLossWarning('DELETE', url).catch(
-      error => `Could not check whether this deletes job records: ${error.message}`,
+    const warning = await previewLoss('DELETE', url).then(
+      ({messages, records}) => `${messages} ${records}`.trim(),
+      error => `Could not check whether this deletes messages or job records: ${error.message}`,
     );
     confirm({
       title: `Delete ${kind.name} ${p.name}?`,
@@ -286,7 +287,7 @@ function PolicyDialog({kind, policy: p, refresh, close}) {
       notify([`Saved ${kind.name} ${name}.`, ...conflicts, ...memory].join(' '));
       refresh();
     };
-    await saveUnlessWarned(await recordLossWarning('PUT', url, {body}), save, close);
+    await saveUnlessLossy(await previewLoss('PUT', url, {body}), save, close);
   };
   return html`
     <${Form}

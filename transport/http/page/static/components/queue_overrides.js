@@ -4,7 +4,8 @@ import {html, useState} from '../vendor/preact.js';
 import {path, request} from '../api.js';
 import {refreshAll} from '../polling.js';
 import {hasTag} from '../session.js';
-import {Form, confirm, openDialog} from './dialog.js';
+import {Form, openDialog} from './dialog.js';
+import {saveUnlessLossy} from './job_record_loss.js';
 import {notify} from './notice.js';
 import {formatDelay} from './retry_defaults.js';
 
@@ -29,7 +30,7 @@ const queueSettings = {
   expires: ['Delete when unused for', 'duration', 'The queue is deleted with its messages.'],
   'consumer-timeout': ['Consumer timeout', 'duration', '0 means no limit.'],
   'delivery-limit': ['Delivery limit (retries)', 'number', '-1 means no limit.'],
-  'delayed-retry-type': ['Back-off applies to', ['failed', 'all', 'disabled']],
+  'delayed-retry-type': ['Back-off applies to', ['failed', 'returned', 'all', 'disabled']],
   'delayed-retry-min': ['First retry delay', 'duration', '0 turns the back-off off.'],
   'delayed-retry-max': ['Longest retry delay', 'duration', '0 means no maximum.'],
   'delayed-retry-multiplier': ['Retry multiplier', 'number', '0 means a linear back-off.'],
@@ -170,13 +171,7 @@ function OverrideDialog({queue: q, close}) {
       refreshAll();
     };
     const {warning} = await post({dry_run: true});
-    if (warning) {
-      const title = `Remove messages from ${q.name}?`;
-      confirm({title, text: warning, submitLabel: 'Remove messages', danger: true, run: save});
-      return;
-    }
-    await save();
-    close();
+    await saveUnlessLossy({messages: warning}, save, close);
   };
   return html`
     <${Form}

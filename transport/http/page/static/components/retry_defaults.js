@@ -5,6 +5,7 @@ import {get, path, request} from '../api.js';
 import {pluralize} from '../format.js';
 import {refreshAll} from '../polling.js';
 import {Form, openDialog} from './dialog.js';
+import {previewLoss, saveUnlessLossy} from './job_record_loss.js';
 import {notify, notifyError} from './notice.js';
 
 // recommended holds the same values that "triagemq retries enable" sets.
@@ -85,10 +86,18 @@ function RetryDefaultsDialog({vhost, current, close}) {
   const seconds = key => (hasBackOff(initial) && initial[key] ? initial[key] / 1000 : '');
   const run = async form => {
     const url = path`vhost-defaults/${vhost}`;
-    if (enabled) await request('PUT', url, {body: {value: readForm(form, current)}});
-    else await request('DELETE', url);
-    notify(`${enabled ? 'Saved' : 'Removed'} the retry defaults of virtual host ${vhost}.`);
-    refreshAll();
+    const [method, change] = enabled ? ['PUT', {body: {value: readForm(form, current)}}] : ['DELETE', {}];
+    const save = async () => {
+      await request(method, url, change);
+      notify(`${enabled ? 'Saved' : 'Removed'} the retry defaults of virtual host ${vhost}.`);
+      refreshAll();
+    };
+    // An older node has no dry run. If the change is invalid, saving reports that.
+    const {messages} = await previewLoss(method, url, change).catch(error => {
+      if (error.status === 400) return {};
+      throw error;
+    });
+    await saveUnlessLossy({messages}, save, close);
   };
   const delay = (name, label, key, placeholder) => html`
     <label>
@@ -118,6 +127,7 @@ function RetryDefaultsDialog({vhost, current, close}) {
     <${Form}
       title="Retry defaults for ${vhost}"
       submitLabel=${enabled ? 'Save defaults' : 'Remove defaults'}
+      staysOpen
       ...${{run, close}}
     >
       <p id="dialog-text">

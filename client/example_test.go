@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -455,25 +456,37 @@ func ExamplePublisherConfig_outbox() {
 		fmt.Println(err)
 		return
 	}
-	unpublished := []struct { // SELECT id, body FROM outbox WHERE NOT published ORDER BY id
-		id   uint64
-		body []byte
-	}{{1, []byte("ada owes 42.00")}, {2, []byte("bob owes 7.00")}}
+	type outboxRow struct {
+		producer string // empty until the relay has numbered the row
+		sequence uint64
+		body     []byte
+	}
+	rows := []*outboxRow{{body: []byte("ada owes 42.00")}, {body: []byte("bob owes 7.00")}}
 
-	for range 2 { // The second pass simulates a restart before the rows were marked as published.
-		outbox, err := c.Publisher(client.PublisherConfig{Producer: "billing-outbox"})
+	publish := func(row *outboxRow) error {
+		// A real relay keeps one Publisher for each name.
+		outbox, err := c.Publisher(client.PublisherConfig{Producer: row.producer})
 		if err != nil {
-			fmt.Println(err)
-			return
+			return err
 		}
-		for _, row := range unpublished {
-			err = outbox.Publish(ctx, client.Message{Key: "statements", Sequence: row.id, Body: row.body})
-			if err != nil {
+		defer outbox.Close(ctx)
+		err = outbox.Publish(ctx, client.Message{Key: "statements", Sequence: row.sequence, Body: row.body})
+		return err
+	}
+	for range 2 { // The second run simulates a restart before the rows were deleted.
+		name, last := "outbox-"+rand.Text(), uint64(0)
+		if rows[0].producer == "" { // No row has a number.
+			for _, row := range rows { // UPDATE outbox SET producer = ?, sequence = ? WHERE id = ?
+				last++
+				row.producer, row.sequence = name, last
+			}
+		}
+		for _, row := range rows { // SELECT … WHERE sequence IS NOT NULL ORDER BY sequence
+			if err := publish(row); err != nil {
 				fmt.Println(err)
 				return
 			}
 		}
-		outbox.Close(ctx)
 	}
 	state, err := c.QueueState(ctx, "statements")
 	fmt.Println(state.Ready, err)

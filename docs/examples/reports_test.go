@@ -114,9 +114,9 @@ func checkCeleryReports(ctx context.Context, t *testing.T, n *harness.Node, env 
 	write(t, filepath.Join(dir, "tasks.py"), celeryTasks)
 	startWorker(t, dir, env, "celery --app tasks worker --pool prefork --concurrency 2 --without-mingle")
 	startWorker(t, dir, env, "python3 tasks.py")
-	for _, task := range []string{"shop.welcome", "shop.newsletter"} {
+	for task, failed := range map[string]string{"shop.welcome": "dead_lettered", "shop.newsletter": "failed"} {
 		awaitJob(ctx, t, n, task+"-ada@example.org", reportedJob{State: "succeeded", Result: "sent to ada@example.org"})
-		awaitJob(ctx, t, n, task+"-nobody", reportedJob{State: "failed", Error: failure})
+		awaitJob(ctx, t, n, task+"-nobody", reportedJob{State: failed, Error: failure})
 	}
 	retried := reportedJob{State: "failed", Error: "OSError('down')"}
 	awaitJob(ctx, t, n, "flaky", retried, reportedJob{State: "succeeded", Result: "up"})

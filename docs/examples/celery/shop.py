@@ -15,6 +15,7 @@ app.conf.update(
     task_queues=[Queue("shop", queue_arguments={"x-queue-type": "quorum"})],
     broker_transport_options={"confirm_publish": True},  # delay() waits for the broker's confirm.
     task_acks_late=True,  # Acknowledge a task after it has run.
+    task_acks_on_failure_or_timeout=False,  # Reject a task that raises an exception.
     task_reject_on_worker_lost=True,  # Requeue a task whose process dies.
     worker_prefetch_multiplier=1,  # Urgent tasks cannot overtake prefetched ones, so prefetch few.
     broker_connection_max_retries=None,
@@ -41,12 +42,23 @@ def send(address):
 
 
 def progress(task, text):
-    try:
-        with app.producer_or_acquire() as producer:
+    if task.request.is_eager or task.request.called_directly:  # A unit test has no broker.
+        return
+
+    def publish(producer):
+        try:
             producer.publish(text, exchange="triagemq.report", content_type="text/plain",
                              routing_key=task.request.delivery_info["routing_key"],
                              headers={"x-job-id": task.request.id, "x-job-running": True})
-    except MessageNacked:  # The task has been canceled, or has timed out.
+        except MessageNacked:  # The task has been canceled, or has timed out.
+            return False
+        return True
+
+    # ensure() reconnects after a node restarts. With retry=True, Celery would also repeat a
+    # refused report forever.
+    with app.producer_or_acquire() as producer:
+        is_accepted = producer.connection.ensure(producer, publish)(producer)
+    if not is_accepted:
         raise Reject(requeue=True)
 
 
@@ -59,6 +71,7 @@ def catalog(self, pages):
 
 def report(task, text, failed):
     with app.producer_or_acquire() as producer:
+        producer.connection.ensure_connection(max_retries=2)
         if "triagemq.report" in producer.connection.connection.server_properties["capabilities"]:
             producer.publish(text, exchange="triagemq.report", type=task.name,
                              routing_key=task.request.delivery_info["routing_key"],

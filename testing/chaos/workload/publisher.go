@@ -16,6 +16,16 @@ import (
 // history.Process, which records one operation at a time.
 const window = 100
 
+// windowBytes limits the padding of a publisher's unconfirmed messages. A saturated cluster gives
+// each connection the same number of bytes. With a full window of large messages, a publish would
+// wait for over a minute behind the publisher's earlier ones, and count as a hang.
+const windowBytes = 2 << 20
+
+// window returns the maximum number of unconfirmed publishes per publisher of this workload.
+func (w *messageWorkload) window() int {
+	return int(min(max(windowBytes/max(w.padBytes, 1), 1), window))
+}
+
 // publisher publishes through one node, and reconnects when needed. It runs in one goroutine.
 type publisher struct {
 	dialer
@@ -37,7 +47,7 @@ type pendingPublish struct {
 
 func newPublisher(w *messageWorkload, n Node, number int) *publisher {
 	p := &publisher{dialer: dialer{n, w.Name + " publisher", w.connLifetime}, messageWorkload: w, number: number, rand: w.random(number), pacer: w.newPacer()}
-	for range window {
+	for range w.window() {
 		p.idle = append(p.idle, w.Recorder.Process(w.Name, n.Name))
 	}
 	return p

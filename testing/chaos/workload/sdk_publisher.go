@@ -35,7 +35,7 @@ type pendingSend struct {
 
 func newSDKPublisher(w *messageWorkload, number int) *sdkPublisher {
 	r := &sdkPublisher{messageWorkload: w, number: number, rand: w.random(number), pacer: w.newPacer(), idle: make(chan *history.Process, window), sent: make(chan pendingSend, window)}
-	for range window {
+	for range w.window() {
 		r.idle <- w.Recorder.Process(w.Name, "")
 	}
 	return r

@@ -145,7 +145,7 @@ func checkVHostIsUnchanged(t *testing.T, whole []byte, vhost string) (kinds map[
 	others := encodedObjects(s)
 	kinds = map[uint8]bool{}
 	for encoded := range want {
-		if others[encoded] || lacksUserOf(only, encoded) {
+		if others[encoded] || isQueueOutside(vhost, encoded) || lacksUserOf(only, encoded) {
 			continue
 		}
 		kinds[encoded[0]] = true
@@ -154,6 +154,17 @@ func checkVHostIsUnchanged(t *testing.T, whole []byte, vhost string) (kinds map[
 		}
 	}
 	return kinds
+}
+
+// isQueueOutside reports whether an encoded object is a queue or a stream of another virtual host.
+// Its record can differ after deleteAtOnce, because every refounding cancels compaction passes.
+func isQueueOutside(vhost, encoded string) bool {
+	if encoded[0] != record.KindQueue {
+		return false
+	}
+	r := record.Reader{Rest: []byte(encoded[1:])}
+	r.Uint(exactIntegerEnd)
+	return r.Text() != vhost
 }
 
 // lacksUserOf reports whether a state lacks the user of an encoded topic permission or access key.

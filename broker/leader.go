@@ -90,7 +90,7 @@ func (n *Node) Follow() {
 		leader.stop()
 		<-leader.done
 		if n.isAttached() {
-			n.clockEstimate.Observe(leader.clockReading(), n.medianWallMillis())
+			n.clockEstimate.Observe(leader.clockReading())
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (n *Node) Heard(node string, encoded []byte) {
 	if !n.isAttached() {
 		return
 	}
-	n.clockEstimate.Observe(b.Clock, n.medianWallMillis())
+	n.clockEstimate.Observe(b.Clock)
 	if b.Leader == nil {
 		n.stats.log.meter.SetWaiting(time.Now(), node, b.Waiting)
 		return

@@ -102,22 +102,40 @@ func TestEstimate(t *testing.T) {
 		}
 		expect("no reading", 0, Reading{})
 		time.Sleep(time.Minute)
-		e.Observe(Reading{1, clock() - 50}, clock())
+		e.Observe(Reading{1, clock() - 50})
 		time.Sleep(10 * time.Second)
 		expect("10 s later", clock(), Reading{1, clock() - 50})
-		e.Observe(Reading{1, clock() - 700}, clock())
+		e.Observe(Reading{1, clock() - 700})
 		expect("slower reading", clock(), Reading{1, clock() - 50})
-		e.Observe(Reading{1, clock() - 5}, clock())
+		e.Observe(Reading{1, clock() - 5})
 		expect("faster reading", clock(), Reading{1, clock() - 5})
-		e.Observe(Reading{2, clock() - 90}, clock())
+		e.Observe(Reading{2, clock() - 90})
 		expect("newer term", clock(), Reading{2, clock() - 90})
-		e.Observe(Reading{1, clock()}, clock())
+		e.Observe(Reading{1, clock()})
 		expect("older term", clock(), Reading{2, clock() - 90})
 		time.Sleep(10 * time.Second)
 		expect("the wall clocks were set back", 0, Reading{2, clock() - 190})
 		expect("the wall clocks were set back a little", clock()-150, Reading{2, clock() - 150})
 		time.Sleep(readingAgeMax)
 		expect("the last reading has expired", clock(), Reading{})
+	})
+}
+
+// The leader slows its clock down because of a wrong wall clock that this node can outvote.
+func TestEstimateFollowsAClockThatSlowsDown(t *testing.T) {
+	faketime.Test(t, func(t *testing.T) {
+		var e Estimate
+		start := time.Now()
+		leader := NewVirtual(0)
+		leader.Steer(-3_600_000)
+		for range 600 {
+			e.Observe(Reading{1, leader.NowMillis()})
+			time.Sleep(103 * time.Millisecond)
+		}
+		got, want := e.Now(time.Since(start).Milliseconds()).Millis, leader.NowMillis()
+		if got > want+5 {
+			t.Errorf("the estimate is %d ms ahead of the leader's clock", got-want)
+		}
 	})
 }
 

@@ -24,12 +24,17 @@ type Estimate struct {
 }
 
 // Observe records a reading that came from the leader, directly or through another node. It ignores
-// a reading that is from an older term or behind the current estimate. wallMillis is as for Now.
-func (e *Estimate) Observe(r Reading, wallMillis int64) {
+// a reading that is from an older term, or so far behind the last one that it must have been
+// delayed.
+//
+// It does not compare the reading with the estimate. The leader may steer toward another time than
+// this node expects, because it knows other wall clocks. The estimate would then run ahead, and no
+// later reading could correct it.
+func (e *Estimate) Observe(r Reading) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
-	if r.Term > e.last.Term || r.Term == e.last.Term && r.Millis > e.millisAt(now, wallMillis) {
+	if r.Term > e.last.Term || r.Term == e.last.Term && r.Millis >= e.slowestMillisAt(now) {
 		e.last, e.at = r, now
 	}
 }
@@ -49,7 +54,13 @@ func (e *Estimate) Now(wallMillis int64) Reading {
 // millisAt extrapolates the last reading. It assumes that a virtual clock that is ahead of the wall
 // clocks runs at its slowest speed until they have caught up.
 func (e *Estimate) millisAt(now time.Time, wallMillis int64) int64 {
-	elapsed := now.Sub(e.at).Milliseconds()
-	slowest := e.last.Millis + elapsed - elapsed*slewPPMMax/1_000_000
-	return min(e.last.Millis+elapsed, max(slowest, wallMillis))
+	steadyMillis := e.last.Millis + now.Sub(e.at).Milliseconds()
+	return min(steadyMillis, max(e.slowestMillisAt(now), wallMillis))
+}
+
+// slowestMillisAt extrapolates the last reading at the lowest speed of a virtual clock. It rounds
+// down, so that the readings of such a clock are not taken for delayed ones.
+func (e *Estimate) slowestMillisAt(now time.Time) int64 {
+	elapsedMicros := now.Sub(e.at).Microseconds()
+	return e.last.Millis + (elapsedMicros-elapsedMicros*slewPPMMax/1_000_000)/1000
 }

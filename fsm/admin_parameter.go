@@ -41,7 +41,10 @@ func dropGlobalParameters(s *State, _ *extraction) {
 func parametersOf(s *State) *parameter.Table { return &s.parameters }
 
 // ParameterChanged implements parameter.Host.
-func (h *host) ParameterChanged(vhost string) { h.state().updateTracing(vhost) }
+func (h *host) ParameterChanged(vhost string) {
+	h.state().updateTracing(vhost)
+	h.state().updateJobHeaders(vhost)
+}
 
 // Parameters returns the parameters of a virtual host and a component. An empty argument matches
 // all. Global parameters are not included.

@@ -177,7 +177,7 @@ func planBatches(s *State, v *vhost, plan *publishPlan, found *content.Summary, 
 		plan.links.link = linkCompletes
 	}
 	if fault != "" {
-		return refuse(PreconditionFailed, "%s", fault), nil
+		return refuseJobHeader(s.env.Level, fault), nil
 	}
 	count := 0
 	for _, name := range [...][]byte{h.member, h.after} {

@@ -161,7 +161,7 @@ func (s *State) emitDelivery(ch *channel, q *queue, info *store.Info) {
 	e.Kind, e.Ref, e.Delivery, e.Quorum = Delivered, ch.ref(), s.lastDelivery, q.args.Quorum
 	e.EntryID = info.ID
 	e.Redelivered, e.Deliveries, e.Acquired = info.Redelivered, info.Deliveries, info.Acquired
-	if s.env.Level >= feature.Level6 {
+	if s.env.Level >= feature.Level6 && !q.vhost.hasPlainHeaders(s.env.Level) {
 		e.Attempt = q.deliveryAttempt(info)
 	}
 	e.Exchange, e.RoutingKey, e.Properties, e.Body = m.Exchange, m.RoutingKey, flagsOf(info.ID).visibleProperties(m.Properties), m.Body

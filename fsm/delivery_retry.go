@@ -28,7 +28,7 @@ func (q *queue) lacksBackOffShape() bool {
 }
 
 // Attempt holds the attempt number of a delivery and the number of retries left. It is the zero
-// value below feature level 6.
+// value below feature level 6, and if the job headers are turned off.
 type Attempt struct {
 	Number      uint32 // 1 plus the failures so far
 	RetriesLeft uint32 // the attempts that may follow this one, if Limited is set

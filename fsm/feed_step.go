@@ -45,6 +45,7 @@ func (step *feedStep) Enqueue(job *command.FeedJob) (stored bool, hold FeedHold)
 	plan.exchange = step.exchange
 	s.routePublish(step.owner.vhost, &publish, plan)
 	found, _ := content.Scan(job.Properties) // Decode has validated them.
+	step.owner.vhost.maskJobHeaders(s.env.Level, &found)
 	hold = step.planJob(plan, &publish, &found)
 	if hold.Cause != FeedRunning {
 		return false, hold

@@ -143,7 +143,7 @@ func (s *State) emitLease(ses *session, q *queue, info *store.Info, rc *store.Re
 		Origin: rc.Origin, Receives: rc.Earlier + info.Acquired + 1, FirstReceiveMillis: rc.FirstMillis, SentMillis: rc.SentMillis,
 		SinceLevel5: s.isSinceLevel5(rc.Origin),
 	}
-	if s.env.Level >= feature.Level6 {
+	if s.env.Level >= feature.Level6 && !q.vhost.hasPlainHeaders(s.env.Level) {
 		e.Attempt = q.leaseAttempt(info, rc)
 	}
 	if flags&fromDeadLetter != 0 {

@@ -52,6 +52,7 @@ func (s *State) validatePublish(ch *channel, c *scannedPublish) (*publishPlan, *
 // with the changes of the earlier commands. Otherwise o is nil.
 func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o *txOverlay) (r *refusal) {
 	v, found := ch.session.vhost, &c.found
+	v.maskJobHeaders(s.env.Level, found)
 	if found.Sequence && s.env.Level >= feature.LevelExactlyOnce {
 		var reason string
 		if plan.sequence, reason = SequenceOf(found.Headers); reason != "" {
@@ -82,7 +83,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 		return r
 	}
 	if fault := plan.readDueTime(&s.env, found); fault != "" {
-		return refuse(PreconditionFailed, "%s", fault)
+		return refuseJobHeader(s.env.Level, fault)
 	}
 	s.routePublish(v, &c.Publish, plan)
 	if plan.delay.invalid != "" {
@@ -99,7 +100,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 		}
 	}
 	if found.Debounce && !s.diverged {
-		if r := checkDebounceID(plan.queues, found.Headers); r != nil {
+		if r := checkDebounceID(s.env.Level, plan.queues, found.Headers); r != nil {
 			return r
 		}
 	}

@@ -125,7 +125,7 @@ type arrivalDue struct {
 // wait, because it has already left the queue in which it was to run.
 func (a *arrival) keepDueTime(env *kernel.Env, found *content.Summary) {
 	a.dueTimes.applies = env.Level >= feature.Level6 && a.flags&fromDeadLetter == 0
-	if a.dueTimes.applies && found.Due {
+	if a.dueTimes.applies && found.Due && !a.vhost.hasPlainHeaders(env.Level) {
 		a.dueTimes.ownMillis = dueMillisIn(found.Headers, content.HeaderRunAt)
 	}
 }

@@ -256,6 +256,7 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.SendCopy, queues []*queue, into *plannedCopy) (r *refusal) {
 	s.env.Work += len(c.Properties) / propertyBytesPerWork
 	into.found, _ = content.Scan(c.Properties) // validated by the decoder
+	plan.channel.session.vhost.maskJobHeaders(s.env.Level, &into.found)
 	into.Publish = command.Publish{RoutingKey: plan.name, Priority: into.found.Priority, Properties: c.Properties, Body: c.Body}
 	if plan.exchange != nil {
 		into.Exchange, into.RoutingKey = plan.name, nil
@@ -265,7 +266,7 @@ func (s *State) planCopy(plan *sendPlan, entry *command.SendEntry, c *command.Se
 	p.earlier, p.receipt.MessageID = &plan.earlier, entry.MessageID
 	p.ownDelay, p.ownDelayMillis = entry.DelayMillis != command.QueueDelay, entry.DelayMillis
 	if fault := p.readDueTime(&s.env, &into.found); fault != "" {
-		return refuse(PreconditionFailed, "%s", fault)
+		return refuseJobHeader(s.env.Level, fault)
 	}
 	if r := checkSentJob(s, plan.channel.session.vhost, entry, into); r != nil {
 		return r
@@ -304,7 +305,7 @@ func checkSentJob(s *State, v *vhost, entry *command.SendEntry, c *plannedCopy) 
 		return refuse(PreconditionFailed, "a message with %s must be routed to exactly one queue", content.HeaderAfterBatch)
 	}
 	if c.found.Debounce && !s.diverged {
-		return checkDebounceID(c.plan.queues, c.found.Headers)
+		return checkDebounceID(s.env.Level, c.plan.queues, c.found.Headers)
 	}
 	return nil
 }

@@ -52,12 +52,12 @@ func lostDebouncedJobs(s *State) []store.ID {
 const workDebounce = 80
 
 // checkDebounceID refuses an invalid x-debounce-id, if one of the message's queues would use it.
-func checkDebounceID(queues []*queue, headers []byte) *refusal {
+func checkDebounceID(level uint32, queues []*queue, headers []byte) *refusal {
 	if !slices.ContainsFunc(queues, func(q *queue) bool { return q.args.Debounce.On() }) {
 		return nil
 	}
 	if _, fault := nameHeader(headers, content.HeaderDebounceID); fault != "" {
-		return refuse(PreconditionFailed, "%s", fault)
+		return refuseJobHeader(level, fault)
 	}
 	return nil
 }
@@ -65,9 +65,12 @@ func checkDebounceID(queues []*queue, headers []byte) *refusal {
 // debounceKey returns the series of an arrival in a queue. ok is true only if the arrival is
 // debounced. A job is debounced only if it is new, or comes out of the delayed exchange to which it
 // was sent.
-func debounceKey(q *queue, a *arrival) (key debounce.Key, ok bool) {
+func debounceKey(s *State, q *queue, a *arrival) (key debounce.Key, ok bool) {
 	isDue := (a.cause == causeTimer || a.cause == causeEarlyRelease) && a.flags&fromDeadLetter == 0
 	if !q.args.Debounce.On() || !a.published && !isDue || a.links.link&linkCompletes != 0 {
+		return key, false
+	}
+	if q.vhost.hasPlainHeaders(s.env.Level) {
 		return key, false
 	}
 	if !a.series.isRead {
@@ -112,7 +115,7 @@ func findPredecessor(s *State, key debounce.Key) (p predecessor) {
 func replacedUsage(s *State, a *arrival) (usage Usage) {
 	var finder keyFinder
 	for _, q := range a.queues {
-		key, ok := debounceKey(q, a)
+		key, ok := debounceKey(s, q, a)
 		if !ok || q.rejectsPublish(len(a.content.Body)) || s.rejectsKeyOnRoute(q, &a.content, &finder) {
 			continue
 		}

@@ -45,7 +45,7 @@ func linkArrival(s *State, q *queue, a *arrival, place *store.Placement, waitMil
 	if b := a.links.completes; b != nil {
 		return l | linkCompletes, holdCompletionJob(s, b, q, a, place)
 	}
-	if key, ok := debounceKey(q, a); ok {
+	if key, ok := debounceKey(s, q, a); ok {
 		flag, millis := debounceArrival(s, q, a, key)
 		return l | flag, max(waitMillis, millis)
 	}
@@ -53,8 +53,8 @@ func linkArrival(s *State, q *queue, a *arrival, place *store.Placement, waitMil
 }
 
 // waitsForOthers reports whether linkArrival makes a new message wait in a queue.
-func (a *arrival) waitsForOthers(q *queue) bool {
-	_, debounced := debounceKey(q, a)
+func (a *arrival) waitsForOthers(s *State, q *queue) bool {
+	_, debounced := debounceKey(s, q, a)
 	return debounced || a.links.link&linkCompletes != 0
 }
 

@@ -181,7 +181,7 @@ func (s *State) requeueOrphan(v *vhost, m store.Message, done *Salvaged) {
 	// A completion job has lost the link that holds it back, and must not run before its batch
 	// ends.
 	awaited, _ := nameHeader(found.Headers, content.HeaderAfterBatch)
-	isCompletionJob := len(awaited) > 0 && s.env.Level >= feature.Level6
+	isCompletionJob := len(awaited) > 0 && s.env.Level >= feature.Level6 && !v.hasPlainHeaders(s.env.Level)
 	if moved || isCompletionJob || len(generations) == 0 {
 		generations = []*generation{s.systemQueue(v, DeadQueue).newest()}
 	}

@@ -160,6 +160,7 @@ func (s *State) executeTxCommands(ch *channel, commands []byte, publishes []vali
 			continue
 		}
 		s.checkDecoded(c.Decode(ref, payload))
+		ch.session.vhost.maskJobHeaders(s.env.Level, &c.found)
 		plan := publishPlan{validatedPublish: publishes[0]}
 		publishes = publishes[1:]
 		s.rerouteTxPublish(ch, &c.Publish, &plan)

@@ -224,7 +224,7 @@ func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 		}
 	}
 	o.earlier.usage.Add(c.Usage())
-	if key, ok := debounceKey(q, a); ok {
+	if key, ok := debounceKey(o.state, q, a); ok {
 		o.replacePredecessor(q, key, c.Usage())
 	}
 	if q.args.Overflow == arguments.DropHead || !q.args.Limited() && !q.rejectsByKey() || o.state.diverged {
@@ -234,7 +234,7 @@ func (o *txOverlay) enqueue(q *queue, a *arrival, finder *keyFinder) *refusal {
 		o.resolvePending()
 	}
 	// A delayed message is refused by a full queue, but takes no room until it is ready.
-	takesRoom := a.waitMillis(&o.state.env, q) == 0 && !a.waitsForOthers(q) || o.state.env.Level < feature.Level5
+	takesRoom := a.waitMillis(&o.state.env, q) == 0 && !a.waitsForOthers(o.state, q) || o.state.env.Level < feature.Level5
 	return o.checkLength(q, c, takesRoom, finder)
 }
 

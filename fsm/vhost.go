@@ -34,6 +34,8 @@ type vhost struct {
 
 	trace *exchange // the trace exchange, or nil while tracing is off (derived)
 
+	jobHeadersOff bool // see vhost_plain_headers.go (derived)
+
 	// These counts are derived.
 	sessions, channels, consumers, bindings int
 	usage                                   Usage

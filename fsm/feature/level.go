@@ -19,6 +19,7 @@
 //	              sessions with the scopes and the expiry of a token
 //	6      0.6.0  identifiers that no other cluster issues; job records that keep their period;
 //	              sites that can be renamed
+//	7      0.7.0  the gates in gate.go
 //
 // The table of kinds in fsm/command gives the level of each command. Other behavior is gated where
 // the state machine checks its level. docs/contributing.md explains how to add a level.
@@ -44,11 +45,14 @@ const (
 	// Level6 is the feature level of version 0.6.0.
 	Level6 = 6
 
+	// Level7 is the feature level of version 0.7.0. Code checks one of its gates instead.
+	Level7 = 7
+
 	// LevelMax is the highest feature level that this program can apply. Builds with the tag
 	// nextlevel support one more level, with a command and an object of its own, so that upgrades
 	// can be tested before a release needs them. See next_on.go in this package, in fsm/command and
 	// in fsm.
-	LevelMax = Level6 + levelsAhead
+	LevelMax = Level7 + levelsAhead
 )
 
 // versionOf returns the first release that supports a level, or "" if the level is above LevelMax.
@@ -66,6 +70,8 @@ func versionOf(level uint32) string {
 		return "0.5.0"
 	case level == Level6:
 		return "0.6.0"
+	case level == Level7:
+		return "0.7.0"
 	case level <= LevelMax:
 		return "nextlevel"
 	}

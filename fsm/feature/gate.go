@@ -1,0 +1,34 @@
+package feature
+
+// Each gate is the first feature level that has a behavior.
+const (
+	// PlainHeaders lets a virtual host treat the job headers as ordinary headers.
+	PlainHeaders = Level7
+
+	// LimitsFromDueTime starts a queue's TTL and retention period when a job is first due, and
+	// keeps a queue with scheduled jobs from expiring.
+	LimitsFromDueTime = Level7
+
+	// MovesKeepDueTimes keeps a moved job waiting, and updates the headers of a job whose wait an
+	// operator ends.
+	MovesKeepDueTimes = Level7
+
+	// LenientTimes accepts further spellings of a time with a zone.
+	LenientTimes = Level7
+
+	// RetryCopies treats a published copy of a running job as that job's retry.
+	RetryCopies = Level7
+
+	// ExactBatchCounts counts a dead member by the rule of the list of dead letters. It counts a
+	// member that duplicates a job outside its batch, and no longer counts one that its own batch
+	// replaces or the extra copy in a temporary queue.
+	ExactBatchCounts = Level7
+
+	// LastingCancellation lets a batch remember that it was canceled. It frees the deduplication ID
+	// of a canceled job, and keeps that job from stopping a new one with the same ID.
+	LastingCancellation = Level7
+
+	// UnstartedJobsKeepAttempts counts no failure if a job times out in the buffer of a busy
+	// worker, and no delivery if a job is snoozed.
+	UnstartedJobsKeepAttempts = Level7
+)

@@ -1,0 +1,57 @@
+package fsm
+
+import (
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+)
+
+// The job headers are those for due times, batches, debouncing and attempts. A program may have
+// used their names for something else before the broker gave them a meaning. Its virtual host can
+// turn them off, and the broker then neither reads nor writes them.
+
+// JobHeadersComponent and JobHeadersParameter name the runtime parameter that turns off the job
+// headers of a virtual host when its value is false.
+const (
+	JobHeadersComponent = "job-headers"
+	JobHeadersParameter = "on"
+)
+
+// JobHeadersAdvice ends every refusal that a job header causes. It is short, because AMQP cuts a
+// reason at 255 bytes.
+const JobHeadersAdvice = " (the virtual host's setting job-headers=false turns such headers off)"
+
+// updateJobHeaders recomputes vhost.jobHeadersOff.
+func (s *State) updateJobHeaders(vhost string) {
+	if v := s.vhosts[vhost]; v != nil {
+		p, _ := s.parameters.Get(vhost, JobHeadersComponent, JobHeadersParameter)
+		v.jobHeadersOff = string(p.Value) == "false"
+	}
+}
+
+// HasPlainHeaders reports whether a virtual host treats the job headers as ordinary headers now.
+func (s *State) HasPlainHeaders(vhost string) bool {
+	v := s.vhosts[vhost]
+	return v != nil && v.hasPlainHeaders(s.env.Level)
+}
+
+// hasPlainHeaders is false at level 6, whose nodes may not know the setting. Earlier levels act on
+// no job header, so there the setting only keeps the front ends from refusing them.
+func (v *vhost) hasPlainHeaders(level uint32) bool {
+	return v.jobHeadersOff && (level >= feature.PlainHeaders || level < feature.Level6)
+}
+
+// maskJobHeaders hides the job headers of a message from apply, if they are turned off.
+func (v *vhost) maskJobHeaders(level uint32, found *content.Summary) {
+	if v.hasPlainHeaders(level) {
+		found.Due, found.Batch, found.Completion, found.Debounce = false, false, false, false
+	}
+}
+
+// refuseJobHeader refuses a message because of one of its job headers. A schedule stores the text,
+// so it depends on the level.
+func refuseJobHeader(level uint32, fault string) *refusal {
+	if level >= feature.PlainHeaders {
+		fault += JobHeadersAdvice
+	}
+	return refuse(PreconditionFailed, "%s", fault)
+}

@@ -184,6 +184,7 @@ var growthRules = [math.MaxUint8 + 1]growthRule{
 	command.KindExtendedReport:        neededToRecover,
 	command.KindExtendedReportRequest: neededToRecover,
 	command.KindCancelJobs:            neededToRecover,
+	command.KindCancelBatch:           neededToRecover,
 	command.KindRenewJobs:             neededToRecover,
 
 	command.KindPutUserLimits: neededToRecover,

@@ -55,18 +55,6 @@ func (n *Node) CancelJobs(ctx context.Context, who Principal, queue, id string) 
 	return c.Cancellation, err
 }
 
-// CancelBatch cancels the pending members of the batch with the given serial. It skips those that
-// CancelJobs would not let the user cancel. It returns the number of canceled members, even if it
-// also returns an error. Repeating the call continues with the members that are left.
-func (n *Node) CancelBatch(ctx context.Context, who Principal, serial uint64) (canceled int, err error) {
-	c := canceler{node: n, search: fsm.JobSearch{Who: who, Batch: serial}}
-	err = n.ReadBarrier(ctx)
-	if err == nil {
-		err = c.run(ctx)
-	}
-	return c.Count, err
-}
-
 // canceler is the state of one call of CancelJobs or CancelBatch.
 type canceler struct {
 	Cancellation
@@ -76,6 +64,8 @@ type canceler struct {
 	// It is nil for a batch, which can have a million of them.
 	marked map[store.ID]bool
 	missed bool // a job left its queue between the search and the command
+	// awaited has the batches whose completion jobs were canceled.
+	awaited []fsm.ObjectName
 }
 
 // searchesMax limits how often a cancellation follows jobs that have left their queues. Without it,
@@ -137,6 +127,9 @@ func (c *canceler) record(found fsm.FoundJob, outcome command.CancelOutcome) {
 		c.marked[place] = true
 	}
 	c.Count++
+	if found.Awaits.Serial != 0 {
+		c.awaited = append(c.awaited, found.Awaits)
+	}
 	if len(c.Jobs) < CanceledJobsMax {
 		c.Jobs = append(c.Jobs, CanceledJob{Queue: found.Queue, Place: place, Running: outcome == command.CancelMarked})
 	}

@@ -24,7 +24,7 @@ var idleKinds = []command.Kind{
 	command.KindGet, command.KindConsume, command.KindCancel, command.KindSetQos, command.KindGrant,
 	command.KindAck, command.KindNack, command.KindNackBecause, command.KindSettleUpTo, command.KindRecover,
 	command.KindRenew, command.KindSettle, command.KindExtend, command.KindCommitOffset,
-	command.KindCancelJobs, command.KindRenewJobs,
+	command.KindCancelJobs, command.KindRenewJobs, command.KindCancelBatch,
 
 	command.KindInitProducer, command.KindJoinGroup, command.KindSyncGroup, command.KindLeaveGroup,
 	command.KindExpireGroupMembers, command.KindCommitGroupOffsets,

@@ -122,7 +122,7 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 		q.jobTypes.possible = true
 		s.labelJob(q.vhost, m, a)
 	}
-	place := store.Placement{Priority: q.args.ClampPriority(a.priority), ExpiresMillis: s.expiryMillis(q, &a.enqueueOptions)}
+	place := store.Placement{Priority: q.args.ClampPriority(a.priority), ExpiresMillis: s.expiryMillis(q.args.MessageTTL, &a.enqueueOptions)}
 	delayMillis := a.waitMillis(&s.env, q)
 	var l link
 	if a.links.link != 0 || q.args.Debounce.On() {
@@ -130,6 +130,9 @@ func (s *State) pushToQueue(q *queue, m store.Message, a *arrival, finder *keyFi
 	}
 	if delayMillis > 0 {
 		place.Delay = s.nextDelay(delayMillis)
+	}
+	if delayMillis > 0 && place.ExpiresMillis != 0 && q.defersTTL(s.env.Level) {
+		place.ExpiresMillis = s.expiryMillis(noTTL, &a.enqueueOptions) // see startLimits
 	}
 	if q.keys() != nil {
 		s.env.Work += workKey

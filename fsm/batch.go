@@ -136,6 +136,9 @@ func release(s *State, b *batch.Batch, gen *generation, e store.Entry, outcome b
 	a.links = takeLinks(s, e, linkOf(s, e).state())
 	s.admit(&a)
 	s.enqueue(&a)
+	if s.env.Level >= feature.LimitsFromDueTime {
+		s.markUsed(gen.queue)
+	}
 	s.remove(gen, e, departure{reason: removedForwarded})
 	s.dropIfEmpty(gen)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/batch"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -22,6 +23,28 @@ func countMember(s *State, links *arrivalLinks, destination uint64, name string)
 		b.MemberQueue = name
 	}
 	return l
+}
+
+// isTemporary reports whether the queue ends with its client, as a queue for debugging does.
+func (q *queue) isTemporary() bool { return q.owner != nil || q.autoDelete && !q.durable }
+
+// hasLastingDestination reports whether an arrival is stored anywhere other than in temporary
+// queues and streams.
+func (a *arrival) hasLastingDestination() bool {
+	isLasting := func(q *queue) bool { return q.stream == nil && !q.isTemporary() }
+	return len(a.delay.exchanges) > 0 || slices.ContainsFunc(a.queues, isLasting)
+}
+
+// isExtraCopy reports whether the copy of a member in a queue is only for an observer. It is not a
+// member, or the batch would wait for it, and count it as canceled when its queue goes away.
+func isExtraCopy(s *State, a *arrival, q *queue) bool {
+	if s.env.Level < feature.ExactBatchCounts || a.links.only != 0 || !q.isTemporary() {
+		return false
+	}
+	if !a.links.knowsLasting {
+		a.links.knowsLasting, a.links.hasLasting = true, a.hasLastingDestination()
+	}
+	return a.links.hasLasting
 }
 
 // isQueued reports whether an arrival has a destination that is not a stream.
@@ -50,12 +73,16 @@ func linkDeadLetter(s *State, a *arrival, from *queue, e store.Entry, cause deat
 	if l.state() == batch.NoMember || l&linkCompletes != 0 || !a.isQueued() {
 		return
 	}
-	state, only := l.state(), a.firstDelaying()
-	switch {
-	case state == batch.Pending && cause.reason == reasonExpired && from.delaysJobsFor(a.queues):
-		only = 0
-	case state == batch.Pending && only != 0:
-	default:
+	state := l.state()
+	if state == batch.Pending && cause.reason == reasonExpired && from.delaysJobsFor(a.queues) {
+		a.links = takeLinks(s, e, state)
+		return
+	}
+	var only uint64
+	if state == batch.Pending {
+		only = a.firstDelaying(s)
+	}
+	if only == 0 {
 		only = a.deadLetterKeeper()
 		if state == batch.Pending {
 			state = batch.Dead
@@ -87,9 +114,37 @@ func (a *arrival) deadLetterKeeper() uint64 {
 
 // firstDelaying returns the serial of the first destination that only makes a dead letter wait, or
 // 0. A dead letter has no TTL of its own.
-func (a *arrival) firstDelaying() uint64 {
+func (a *arrival) firstDelaying(s *State) uint64 {
+	if s.env.Level >= feature.ExactBatchCounts {
+		return a.firstLeadingTo(s, lastFailedIn(headersOf(a.content.Properties)), false)
+	}
 	for _, q := range a.queues {
 		if q.args.MessageTTL != noTTL && q.mayBeDelayQueue() {
+			return q.serial
+		}
+	}
+	if len(a.delay.exchanges) > 0 {
+		return a.delay.exchanges[0].serial
+	}
+	return 0
+}
+
+// workForecast is the cost of following a message through one delay queue.
+const workForecast = 20
+
+// firstLeadingTo returns the serial of the first delay queue from which the message will reach the
+// named queue, or any queue if the name is empty. This is the rule of Forecast, which decides
+// whether a dead letter is listed as dead. Failing that, it returns the first delayed exchange, or
+// 0.
+func (a *arrival) firstLeadingTo(s *State, name string, hasOwnTTL bool) uint64 {
+	for _, q := range a.queues {
+		if q.stream != nil || !q.mayBeDelayQueue() || q.args.MessageTTL == noTTL && !hasOwnTTL {
+			continue
+		}
+		j := journey{state: s, forecaster: &forecaster{isReplicated: true}, properties: a.content.Properties, failedIn: name}
+		forecast := Forecast{queues: j.destinations(q, a.content.RoutingKey, true)}
+		s.env.Work += workForecast * (1 + len(j.passed))
+		if forecast.BoundFor(name) || name == "" && len(forecast.queues) > 0 {
 			return q.serial
 		}
 	}
@@ -154,6 +209,9 @@ func (m *movedMessage) nextBatchState(from *queue, state batch.State) batch.Stat
 
 // batchResult returns what a departure means for a pending member, and the reason for a failure.
 func (d *departure) batchResult() (_ batch.Result, reason string) {
+	if d.superseded {
+		return batch.Supersession, ""
+	}
 	switch d.reason {
 	case removedAcked, removedAutoAcked:
 		if d.attempt.failed {

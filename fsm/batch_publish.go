@@ -265,10 +265,17 @@ func addMember(s *State, ses *session, plan *publishPlan, name []byte) {
 	if plan.routed == 0 {
 		failed, reason = 1, dropUnroutable // A missing binding must not look like success.
 	}
+	if duplicates := countForeignDuplicates(s, plan, name); duplicates > 0 {
+		failed, reason = failed+duplicates, dropDuplicate
+	}
 	if failed == 0 && !plan.isQueued() {
 		return
 	}
 	b := ensureBatch(s, ses, name)
+	if b.IsCanceled() && plan.isQueued() && !s.diverged {
+		cancelLaterMember(s, ses, plan, b)
+		return
+	}
 	if b.HasEnded() {
 		s.batches.CountLate(b)
 		return

@@ -36,6 +36,7 @@ type channel struct {
 	// prefetchUsed counts the unacked deliveries to consumers, including canceled ones. It does not
 	// count basic.get. It is derived.
 	prefetchUsed int
+	keptSlots    []keptSlot // sorted by tag; see delivery_unstarted.go
 	consumers    []*consumer
 	byTag        map[string]*consumer
 	// lastServed is the serial of the consumer that got the last delivery under a shared prefetch
@@ -153,7 +154,7 @@ func (s *State) requeueAll(ch *channel) {
 	s.settleUpTo(ch, math.MaxUint64, settlement{kind: requeuedWithoutFailure})
 	s.env.Disarm(ch)
 	ch.unacked = store.Unacked{} // only stale tags, which have no message, are left
-	ch.prefetchUsed = 0
+	ch.prefetchUsed, ch.keptSlots = 0, nil
 	ch.evicting = nil
 }
 

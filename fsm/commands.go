@@ -65,6 +65,7 @@ var commands = [math.MaxUint8 + 1]handler{
 	command.KindExtendedReport:        channelHandler(alwaysValid[*command.ExtendedReport], extendedReport),
 	command.KindExtendedReportRequest: requestHandler(extendedReportRequest),
 	command.KindCancelJobs:            requestHandler(cancelJobs),
+	command.KindCancelBatch:           requestHandler(cancelBatch),
 	command.KindRenewJobs:             requestHandler(renewJobs),
 
 	command.KindCommitOffset: channelHandler(alwaysValid[*command.CommitOffset], (*State).commitOffset),

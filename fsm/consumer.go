@@ -26,6 +26,7 @@ type consumer struct {
 	timeoutMillis  int64           // consumer timeout; 0 means none
 	ownTimeout     bool            // the timeout comes from the consumer's arguments, not the queue's
 	unacked        int             // derived
+	keptSlots      int             // its share of channel.keptSlots (derived)
 	standby        bool            // not served, because the queue has a single active consumer (derived)
 	offset         *storedOffset   // set for a stream's consumer that has a name
 	partition      partitionChoice // of a stream's consumer
@@ -48,10 +49,10 @@ func (c *consumer) canReceive() bool {
 	}
 	// As in RabbitMQ, a channel at its shared prefetch limit gets no deliveries at all. That
 	// includes no-ack consumers, although their deliveries do not count toward the limit.
-	if ch := c.channel; ch.prefetchShared != 0 && ch.prefetchUsed >= int(ch.prefetchShared) {
+	if ch := c.channel; ch.prefetchShared != 0 && ch.sharedSlotsUsed() >= int(ch.prefetchShared) {
 		return false
 	}
-	return c.noAck || c.prefetch == 0 || c.unacked < int(c.prefetch)
+	return c.noAck || c.prefetch == 0 || c.unacked+c.keptSlots < int(c.prefetch)
 }
 
 // scheduleConsumer adds a consumer to its queue's waitList if it can receive a message, and

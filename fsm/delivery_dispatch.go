@@ -73,7 +73,7 @@ func (s *State) dispatch(q *queue) {
 		if drained {
 			return // This saves a selection for each message when consumers keep up.
 		}
-		next := s.selectNext(q, nil)
+		next := s.selectUncanceled(q, func() selection { return s.selectNext(q, nil) })
 		if next.entry == 0 {
 			return
 		}
@@ -146,6 +146,7 @@ func (s *State) assignTag(gen *generation, e store.Entry, ch *channel, consumer 
 		hold := store.Hold{Channel: ch.serial, Consumer: consumer, Tag: ch.lastTag, Delivery: delivery, SinceMillis: s.env.NowMillis}
 		gen.messages.TakeEntry(e, hold)
 		ch.unacked.Add(ch.lastTag, e)
+		watchIfNeeded(s, gen.queue, e)
 	}
 	return ch.lastTag
 }
@@ -179,7 +180,7 @@ func (s *State) get(ch *channel, c *command.Get, q *queue) {
 		s.wake(q)
 		s.scheduleDispatch(q)
 	}
-	next := s.selectNext(q, nil)
+	next := s.selectUncanceled(q, func() selection { return s.selectNext(q, nil) })
 	gen, e := next.generation, next.entry
 	if e == 0 {
 		s.countQueue(ch.session, q, GetEmptyCount)

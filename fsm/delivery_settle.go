@@ -153,7 +153,7 @@ func (s *State) settleTags(ch *channel, req *settleRequest) {
 		return
 	}
 	if stale {
-		s.env.MarkDirty(ch)
+		s.settleStale(ch, req.tag)
 	}
 	var cont *continuation
 	if req.multiple {
@@ -178,7 +178,7 @@ func (s *State) settleUpTo(ch *channel, upTo uint64, end settlement) (cont *cont
 		case !ok:
 			return cont
 		case stale:
-			s.env.MarkDirty(ch)
+			s.settleStale(ch, tag)
 		case s.env.Budget > 0:
 			s.env.Budget--
 			s.settle(ch, e, end)
@@ -249,7 +249,13 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 	}
 	switch f {
 	case dispositionRequeue:
-		s.requeue(gen, e, &info, s.causeOf(end.kind), end.pauseMillis)
+		cause, pauseMillis := s.causeOf(end.kind), end.pauseMillis
+		if s.isSnooze(&end, report) {
+			// Like a snoozed lease, it is not a delivery that makes the job a poison candidate.
+			pauseMillis = max(pauseMillis, gen.queue.retryDelayMillis(&info, cause))
+			cause = store.ReturnNodeCounted
+		}
+		s.requeue(gen, e, &info, cause, pauseMillis)
 	case dispositionQuarantine:
 		s.quarantine(gen, e, &end)
 	case dispositionDefer:
@@ -268,22 +274,32 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 	s.dropIfEmpty(gen)
 }
 
+func (s *State) isSnooze(end *settlement, r *report) bool {
+	return r != nil && r.snoozed && end.kind == requeuedWithoutFailure && s.env.Level >= feature.UnstartedJobsKeepAttempts
+}
+
 // releasePrefetch frees one prefetch slot of a consumer and its channel, and schedules the
 // consumers that may now receive a message.
 func (s *State) releasePrefetch(ch *channel, serial uint64) {
 	if serial == 0 || ch.ended || ch.failed {
 		return
 	}
-	full := ch.prefetchShared != 0 && ch.prefetchUsed >= int(ch.prefetchShared)
+	full := ch.prefetchShared != 0 && ch.sharedSlotsUsed() >= int(ch.prefetchShared)
 	c := ch.countUnacked(serial, -1)
-	if full {
+	s.offerSlot(ch, c, full)
+	if c != nil {
+		s.switchActiveIfIdle(c)
+	}
+}
+
+// offerSlot schedules the consumers that can use a slot that c, which may be nil, has freed.
+// wasFull is set if the channel was at its shared limit.
+func (s *State) offerSlot(ch *channel, c *consumer, wasFull bool) {
+	if wasFull {
 		s.env.Work += workSchedule * len(ch.consumers)
 		s.scheduleConsumers(ch)
 	} else if c != nil {
 		s.scheduleConsumer(c)
-	}
-	if c != nil {
-		s.switchActiveIfIdle(c)
 	}
 }
 
@@ -304,7 +320,11 @@ func (s *State) promote(gen *generation, e store.Entry) {
 	if s.store.HasLinks() && endLinkedWait(s, gen, e) {
 		return
 	}
-	isNew := s.env.Level >= feature.Level5 && s.store.Info(e).Acquired == 0
+	info := s.store.Info(e)
+	isNew := s.env.Level >= feature.Level5 && info.Acquired == 0
+	if isNew && s.env.Level >= feature.LimitsFromDueTime {
+		s.startLimits(gen, e, &info)
+	}
 	s.unblock(gen.queue)
 	gen.messages.Promote(e)
 	s.becameReady(gen.queue, e, isNew)

@@ -112,6 +112,8 @@ type unackedIndex struct {
 	bySerial   map[uint64]*unackedGroup
 	// sparedDueMillis is the earliest due time of the deliveries that timeOutJobs has left.
 	sparedDueMillis int64
+	// firstUnstartedTag is 0 until isUnstarted has computed it.
+	firstUnstartedTag uint64
 }
 
 // unackedGroup holds the deliveries of one consumer, or the basic.get deliveries from one

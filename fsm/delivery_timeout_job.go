@@ -17,8 +17,8 @@ func (g *unackedGroup) timesOutByJob(nowMillis int64) bool {
 }
 
 // timeOutJobs requeues the overdue deliveries of a group. Their tags become stale, so a late ack
-// has no effect, and a late progress report is refused. Of those without any report, only the first
-// has failed, because the others may have been waiting behind it.
+// has no effect, and a late progress report is refused. Of those without any report, at most the
+// first has failed, because the others may have been waiting behind it.
 func timeOutJobs(s *State, ch *channel, group *unackedGroup) {
 	x := ch.unackedIndex
 	group.timedOut = true
@@ -31,7 +31,11 @@ func timeOutJobs(s *State, ch *channel, group *unackedGroup) {
 			continue
 		}
 		failed, isSilent := d.tag, s.running.Get(hold.Delivery).RenewedMillis == 0
-		if isSilent && hasSilentFailure {
+		switch {
+		case isSilent && isUnstarted(s, ch, d.tag):
+			failed = 0
+			ch.keepSlot(d.tag, hold.Consumer)
+		case isSilent && hasSilentFailure:
 			failed = 0
 		}
 		hasSilentFailure = hasSilentFailure || isSilent

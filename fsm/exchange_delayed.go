@@ -120,6 +120,8 @@ func (s *State) planDelayedRelease(x *exchange, info *store.Info, cause arrivalC
 	due.delay.invalid, due.delay.tooCostly = delay.invalid, delay.tooCostly
 	if cause == causeTimer {
 		due.keepDueTime(&s.env, &found)
+	} else if s.env.Level >= feature.MovesKeepDueTimes {
+		due.content.Properties, _ = s.asDueNow(x.vhost, queues, m.Properties)
 	}
 	return due
 }

@@ -434,9 +434,13 @@ func (k *checker) checkProducers() {
 func (k *checker) checkIDs() {
 	for _, w := range k.all.idWindows() {
 		var total store.Digest
-		for i := range w.order {
+		freed := map[dedupID]bool{}
+		for i, r := range slices.Backward(w.order) {
 			total.Add(w.sum(i))
-			if i > 0 && w.order[i].untilMillis < w.order[i-1].untilMillis || w.expiries[w.order[i].id] < w.order[i].untilMillis {
+			if r.owner == idFreed {
+				freed[r.id] = true
+			}
+			if i > 0 && r.untilMillis < w.order[i-1].untilMillis || !freed[r.id] && w.expiries[r.id] < r.untilMillis {
 				k.Failf("id %d of window %d is out of order or missing from the map", i, w.serial)
 			}
 		}
@@ -447,7 +451,7 @@ func (k *checker) checkIDs() {
 	for _, q := range k.all.queues {
 		gen := q.newest()
 		counted := generation{messages: gen.messages}
-		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) {
+		if counted.rebuildIDs(k.s, q); !maps.Equal(counted.ids, gen.ids) || !maps.Equal(counted.memberIDs, gen.memberIDs) {
 			k.Failf("queue %d counts %d deduplication ids, its messages have %d", q.serial, len(gen.ids), len(counted.ids))
 		}
 	}

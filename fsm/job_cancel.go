@@ -53,20 +53,28 @@ func cancelJob(s *State, ses *session, e store.Entry, isBound bool) command.Canc
 		return command.CancelMissed
 	case info.Held:
 		s.running.Cancel(ses.vhost.name, info.Hold.Delivery, ses.User)
+		freeRunningID(s, s.generations[info.Queue], &info)
+		watchJob(s, ses.vhost, e) // so that the cancellation also covers a retry
 		return command.CancelMarked
 	}
-	gen := s.generations[info.Queue]
-	s.env.Budget--
-	removeCanceled(s, gen, e, departure{canceledBy: ses.User})
-	s.dropIfEmpty(gen)
+	cancelAwaitedBatch(s, &ses.principal, e)
+	cancelQueued(s, s.generations[info.Queue], e, ses.User)
 	return command.CancelRemoved
+}
+
+// cancelQueued cancels a job that no worker has.
+func cancelQueued(s *State, gen *generation, e store.Entry, user string) {
+	info := s.store.Info(e)
+	s.env.Budget--
+	removeCanceled(s, gen, e, departure{canceledBy: user, wasRead: freeWindowIDs(s, gen, &info)})
+	s.dropIfEmpty(gen)
 }
 
 // endIfCanceled is called when the delivery of an unacked message ends. If the job has been
 // canceled, it removes the message and returns true. The caller must then call dropIfEmpty. end
 // needs only its worker, its report, and its outcome if that is an ack.
 func endIfCanceled(s *State, gen *generation, e store.Entry, info *store.Info, end attempt) bool {
-	ended := s.running.End(info.Hold.Delivery)
+	ended := endRunning(s, gen, info)
 	if !ended.EndsAsCanceled(end.outcome == job.Acked) {
 		return false
 	}
@@ -82,4 +90,14 @@ func removeCanceled(s *State, gen *generation, e store.Entry, d departure) {
 	if gen.queue != nil {
 		s.scheduleDispatch(gen.queue) // The job may have held up its key or a poison candidate.
 	}
+}
+
+// dropCanceledPublish takes the queues from a publish whose job or batch has been canceled. The
+// message is confirmed, because a refusal would make its publisher try again. Streams keep it.
+func dropCanceledPublish(s *State, plan *publishPlan) {
+	recordDuplicate(s, plan.queues, duplicate{content: &plan.content, reason: job.ReasonCanceled})
+	copies := plan.copies()
+	plan.queues = slices.DeleteFunc(slices.Clone(plan.queues), func(q *queue) bool { return q.stream == nil })
+	plan.delay.exchanges, plan.links, plan.isCanceled = nil, arrivalLinks{}, true
+	s.removals[dropCanceled] += uint64(copies - plan.copies())
 }

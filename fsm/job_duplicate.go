@@ -86,8 +86,11 @@ func (d *duplicate) event() job.Event {
 		event.MessageID = d.originalID.AppendTo(nil)
 	}
 	header := content.HeaderDeduplication
-	if d.reason == job.ReasonCompletionJob {
+	switch d.reason {
+	case job.ReasonCompletionJob:
 		header = content.HeaderAfterBatch
+	case job.ReasonCanceled:
+		header = content.HeaderBatch
 	}
 	text, _ := nameHeader(headersOf(d.content.Properties), header)
 	event.Text = job.CutName(text)

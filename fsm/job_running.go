@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
@@ -48,20 +50,42 @@ func renewJobs(s *State, ses *session, c *command.RenewJobs) (Effect, *refusal) 
 	if r != nil {
 		return Effect{}, r
 	}
-	renewed := false
-	for _, e := range findJobs(s, q, &c.FoundJobs) {
-		if e == 0 || !s.store.Info(e).Held {
+	found := slices.DeleteFunc(findJobs(s, q, &c.FoundJobs), func(e store.Entry) bool {
+		return e == 0 || !s.store.Info(e).Held
+	})
+	if len(found) == 0 {
+		return Effect{}, noRunningJob(q)
+	}
+	isWanted := func(e store.Entry) bool { return !s.running.Get(s.store.Info(e).Hold.Delivery).Canceled }
+	// If a job was submitted again with the ID of a canceled one, a refusal would stop it too.
+	skipsCanceled := s.env.Level >= feature.LastingCancellation && slices.ContainsFunc(found, isWanted)
+	for _, e := range found {
+		if skipsCanceled && !isWanted(e) {
 			continue
 		}
-		renewed = true
 		if refused := renewJob(s, q, e, c.Progress); refused != nil {
 			r = refused
 		}
 	}
-	if !renewed {
-		r = noRunningJob(q)
-	}
 	return Effect{}, r
+}
+
+// endRunning removes the record of a delivery that has ended, and returns it. A freed deduplication
+// ID is counted again, because State.remove is about to subtract it.
+func endRunning(s *State, gen *generation, info *store.Info) RunningJob {
+	ended := s.running.End(info.Hold.Delivery)
+	if ended.FreedID {
+		countRunningID(s, gen, info, 1)
+	}
+	return ended
+}
+
+// restoreRunning restores what is derived from the record of a delivery and from its message.
+func restoreRunning(s *State, e store.Entry, info *store.Info) {
+	s.running.RestoreMessage(info.Hold.Delivery, e)
+	if gen := s.generations[info.Queue]; gen != nil && s.running.Get(info.Hold.Delivery).FreedID {
+		countRunningID(s, gen, info, -1)
+	}
 }
 
 func noRunningJob(q *queue) *refusal {

@@ -61,7 +61,7 @@ func (s *State) leaseNext(ses *session, q *queue, c *command.Receive, leased []s
 	var last store.Entry
 	sizeBytes, redriven := 0, false
 	for limit := min(int(c.Messages), LeasesMax-q.leased()); len(leased) < limit; {
-		next := s.selectLease(q, last)
+		next := s.selectUncanceled(q, func() selection { return s.selectLease(q, last) })
 		if next.entry == 0 {
 			break
 		}

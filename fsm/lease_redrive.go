@@ -63,7 +63,11 @@ func (s *State) redrive(gen *generation, e store.Entry, info *store.Info, rc *st
 	counted := countedReceives(info, s.env.Level)
 	carried := store.Receipt{FirstMillis: rc.FirstMillis, SentMillis: rc.SentMillis, Origin: rc.Origin, Earlier: rc.Earlier + counted}
 	messages := target.newest().messages
-	messages.SetReceipt(messages.Back(target.args.ClampPriority(letter.priority)), carried)
+	arrived := messages.Back(target.args.ClampPriority(letter.priority))
+	messages.SetReceipt(arrived, carried)
+	if !target.attributes.FIFO { // see arrivalIndex
+		messages.SetFirstDue(arrived, s.store.FirstDueMillis(e))
+	}
 	s.deadLettered[cause.reason]++
 	// The history describes a message at the end of its last delivery.
 	last := *info

@@ -6,7 +6,6 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/command"
-	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -149,6 +148,7 @@ func (s *State) moveOne(p *principal, scope *UndoScope, c *command.MoveMessages,
 	if !m.prepare(s, c, q) {
 		return false
 	}
+	m.isRescheduled = opts.editor != nil && changesDueTime(s, q, m.to, before.Properties, m.content.Properties)
 	edited, copied := s.findCopy(p, m.editedCopy, c.Name)
 	if m.editedCopy != (copyLocation{}) && copied == 0 {
 		return false // the edited copy is unacked or gone, so the original must not return
@@ -197,6 +197,9 @@ func (s *State) endDelay(gen *generation, e store.Entry, info *store.Info) bool 
 	case gen.exchange == nil:
 		if checkRoom && !(gen.queue.hasRoom(info.SizeBytes) && s.keyHasRoomForDelayed(gen.queue, e)) {
 			return false
+		}
+		if s.env.Level >= feature.MovesKeepDueTimes {
+			s.markDueNow(gen, e, info)
 		}
 		s.promote(gen, e)
 	case checkRoom:
@@ -266,10 +269,8 @@ func (s *State) admitMoved(m *movedMessage, cause arrivalCause) bool {
 	} else {
 		a.queues, a.place = []*queue{m.to}, m.place
 	}
-	// Unlike a move or a replay, an edit or an undo does not mean that the job should run now.
-	if (cause == causeEdit || m.isUndo) && !m.to.isSystem() {
-		found, _ := content.Scan(m.content.Properties) // They were validated.
-		a.keepDueTime(&s.env, &found)
+	if !m.to.isSystem() {
+		m.keepDueTime(&s.env, cause)
 	}
 	return s.admit(a)
 }

@@ -81,7 +81,7 @@ func moveForEdit(c *command.ReplayEdited) *command.MoveMessages {
 // editedCopy prepares the copy for its destination. It changes no state.
 func (s *State) editedCopy(p *principal, c *command.ReplayEdited, from *queue, original *movedMessage) (movedMessage, *refusal) {
 	old := &original.content
-	m := movedMessage{flags: original.flags, expiresMillis: original.expiresMillis, content: store.Content{
+	m := movedMessage{flags: original.flags, expiresMillis: original.expiresMillis, dueMillis: original.dueMillis, content: store.Content{
 		Exchange: slices.Clone(old.Exchange), RoutingKey: slices.Clone(old.RoutingKey),
 		Properties: s.withOriginalHistory(c.Properties, old.Properties), Body: c.Body,
 	}}
@@ -100,6 +100,7 @@ func (s *State) editedCopy(p *principal, c *command.ReplayEdited, from *queue, o
 	if m.to == nil {
 		return m, refuse(NotFound, "the queue where the message failed no longer exists; name a destination queue")
 	}
+	m.isRescheduled = changesDueTime(s, from, m.to, old.Properties, m.content.Properties)
 	if c.To == from.name && s.ordersByRoutingKey(from) {
 		// A move may readdress a message to its queue, which here would change its key.
 		m.reroute(string(old.Exchange), string(old.RoutingKey))

@@ -40,7 +40,9 @@ type movedMessage struct {
 	// and to the new queue afterward.
 	expiresMillis int64
 	isUndo        bool
-	dueMillis     int64        // due time in the delayed exchange that it leaves or returns to
+	isReplay      bool
+	isRescheduled bool         // the operator has changed a header that says when it is due
+	dueMillis     int64        // due time in the place that it leaves or returns to, or 0
 	editedCopy    copyLocation // the edited copy that replaced it, or the zero value
 
 	// batchState is its state in its batch before the move. For an undo, prepare sets it to the
@@ -55,7 +57,7 @@ type movedMessage struct {
 func (s *State) newMovedMessage(p *principal, e store.Entry, info *store.Info) movedMessage {
 	m := movedMessage{content: s.content(*info), source: info.Message, actor: p.Actor()}
 	m.id, m.flags = info.ID, flagsOf(info.ID)
-	m.batchState = linkOf(s, e).state()
+	m.batchState, m.dueMillis = linkOf(s, e).state(), s.scheduledUntil(e, info)
 	if s.env.Level >= feature.Level4 {
 		m.expiresMillis = info.ExpiresMillis
 	}
@@ -94,6 +96,8 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 		{Name: "exchange", Value: string(m.content.Exchange)}, {Name: "routing-key", Value: string(m.content.RoutingKey)},
 	}
 	to, needsPlace := c.To, m.needsPlace(s, from, p)
+	m.isReplay = c.Way == command.WayHome
+	m.recallDueTime(s, from, p)
 	switch {
 	case m.task || c.Way == command.WayHome:
 		var known bool
@@ -128,7 +132,7 @@ func (m *movedMessage) redirect(s *State, c *command.MoveMessages, from *queue, 
 		note = append(note, content.Field{Name: "deaths", Value: countDeaths(deaths)})
 	}
 	if m.dueMillis != 0 {
-		note = append(note, content.Field{Name: "due", Value: m.dueMillis})
+		note = append(note, content.Field{Name: noteDue, Value: m.dueMillis})
 	}
 	if m.editedCopy != (copyLocation{}) {
 		note = append(note, content.Field{Name: "copy", Value: m.editedCopy.note()})
@@ -213,7 +217,7 @@ func (m *movedMessage) undo(s *State, from *queue, name string, p *content.Prope
 	if id := m.earlierPlace(s, note); id != (store.ID{}) {
 		m.place = &keptPlace{id: id}
 	}
-	m.dueMillis = integerField(note, "due")
+	m.dueMillis = integerField(note, noteDue)
 	m.batchState = batchStateIn(note)
 	m.reroute(textField(note, "exchange"), textField(note, "routing-key"))
 	if s.env.Level >= feature.Level4 && textField(note, "to") == from.name {

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
 	"github.com/triagemq/triagemq/fsm/feature"
@@ -14,6 +16,7 @@ type validatedPublish struct {
 	sequence          Sequence // the producer's sequence number; Number is 0 if there is none
 	due               dueTime
 	id                dedupID
+	isCompletionJob   bool
 	deduplicated      bool // the exchange or a queue deduplicates, so id is valid
 	duplicateSequence bool // the sequence was applied before, so the message is only confirmed
 }
@@ -23,6 +26,9 @@ type publishPlan struct {
 	validatedPublish
 	arrival
 	routed int // number of queues and delayed exchanges that routing found
+	// isCanceled is set if the message is confirmed and dropped, because its job or its batch has
+	// been canceled.
+	isCanceled bool
 
 	// If nackReason is not empty, the message is nacked and not enqueued.
 	nackReason string
@@ -85,6 +91,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 	if fault := plan.readDueTime(&s.env, found); fault != "" {
 		return refuseJobHeader(s.env.Level, fault)
 	}
+	plan.isCompletionJob = found.Completion && s.env.Level >= feature.ExactBatchCounts
 	s.routePublish(v, &c.Publish, plan)
 	if plan.delay.invalid != "" {
 		return refuse(PreconditionFailed, "%s", plan.delay.invalid)
@@ -104,7 +111,7 @@ func (s *State) planPublish(ch *channel, c *scannedPublish, plan *publishPlan, o
 			return r
 		}
 	}
-	if found.Deduplication {
+	if found.Deduplication && !isDeclaredRetry(s.env.Level, found.Headers) {
 		if plan.id, plan.deduplicated, r = dedupIDFor(plan.exchange, plan.queues, found); r != nil && !s.diverged {
 			return r
 		}
@@ -147,6 +154,10 @@ func (plan *publishPlan) describe(cause arrivalCause, v *vhost, c *command.Publi
 // routePublish sets the destinations of a plan.
 func (s *State) routePublish(v *vhost, c *command.Publish, plan *publishPlan) {
 	plan.queues, plan.delay = s.routeFrom(v, plan.exchange, c.RoutingKey, plan.cc.keys, c.Properties)
+	if plan.isCompletionJob && plan.hasLastingDestination() {
+		// It must have a single queue, and someone's temporary queue must not prevent that.
+		plan.queues = slices.DeleteFunc(slices.Clone(plan.queues), (*queue).isTemporary)
+	}
 	plan.routed = len(plan.queues) + len(plan.delay.exchanges)
 }
 
@@ -175,6 +186,9 @@ func (s *State) publish(ch *channel, c *scannedPublish, plan *publishPlan) {
 	if plan.duplicateID {
 		s.removals[dropDuplicate]++
 		recordExchangeDuplicate(s, &c.Publish, plan)
+		if c.found.Batch && !plan.duplicateSequence && plan.isQueued() {
+			countExchangeDuplicate(s, ch.session, plan.exchange, plan.id, c.found.Headers)
+		}
 	}
 	switch {
 	case plan.duplicateSequence:
@@ -219,7 +233,9 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	if plan.routed == 0 && s.doubtsDrops() {
 		s.setPublishAside(ch.session.vhost, *m, plan.cc.flags, dropUnroutable)
 	}
-	if found.Batch {
+	mayBeRetry := found.Debounce || s.running.HasWatched(plan.vhost.name)
+	isSettled := mayBeRetry && applyRetryRule(s, plan, found)
+	if found.Batch && !isSettled {
 		joinBatches(s, ch.session, plan, found)
 	}
 	if plan.duplicateQueues > 0 {
@@ -235,10 +251,10 @@ func (s *State) enqueuePublish(ch *channel, c *command.Publish, found *content.S
 	}
 	s.confirmPublish(ch, c, plan)
 	taken = plan.copies()+plan.duplicateQueues > 0 || plan.routed == 0 && !c.Mandatory
-	if taken && plan.deduplicated {
+	if taken && plan.deduplicated && !plan.isCanceled {
 		s.recordID(plan, c.Properties)
 	}
-	return taken
+	return taken || plan.isCanceled
 }
 
 // confirmPublish emits the confirm for a publish, if the publisher asked for one. A nack carries

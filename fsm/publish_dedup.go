@@ -55,8 +55,12 @@ func hashID(text []byte) (id dedupID) {
 
 // dedupIDFromProperties is like dedupIDOf for encoded properties, which need not have the header.
 func dedupIDFromProperties(properties []byte) (id dedupID, ok bool) {
-	found, err := content.Scan(properties)
-	if err != nil || !found.Deduplication {
+	found, _ := content.Scan(properties) // It is empty after an error.
+	return dedupIDIn(&found)
+}
+
+func dedupIDIn(found *content.Summary) (id dedupID, ok bool) {
+	if !found.Deduplication {
 		return id, false
 	}
 	return dedupIDOf(found.Headers)
@@ -66,6 +70,7 @@ func dedupIDFromProperties(properties []byte) (id dedupID, ok bool) {
 type expiringID struct {
 	id          dedupID
 	untilMillis int64
+	owner       idOwner
 }
 
 // idWindow is the cache of IDs of an exchange or queue that has x-cache-ttl. It keeps a running sum
@@ -94,7 +99,10 @@ func (w *idWindow) encodeID(dst []byte, i int) []byte {
 	return dst
 }
 
-func (w *idWindow) sum(i int) store.Digest { return store.Sum(w.encodeID(make([]byte, 0, 64), i)) }
+func (w *idWindow) sum(i int) store.Digest {
+	encoded := w.encodeID(make([]byte, 0, 80), i)
+	return store.Sum(record.PutUintField(encoded, fieldWindowOwners, uint64(w.order[i].owner)))
+}
 
 func newIDWindow(v *vhost, serial, owner uint64, d arguments.Deduplication) *idWindow {
 	return &idWindow{vhost: v, serial: serial, owner: owner, Deduplication: d, expiries: make(map[dedupID]int64)}
@@ -132,18 +140,22 @@ func (w *idWindow) has(id dedupID, nowMillis int64) bool { return w.expiries[id]
 
 // addID adds an ID to a window. The caller must have checked that the ID is new and that the window
 // has room. A diverged state skips those checks, so addID then ignores an ID that fails them.
-func (s *State) addID(w *idWindow, id dedupID, receipt Receipt) {
+func (s *State) addID(w *idWindow, id dedupID, owner idOwner, receipt Receipt) {
 	if s.diverged && (w.has(id, s.env.NowMillis) || w.full(s)) {
 		return
 	}
 	s.expireIDs(w)
-	w.add(expiringID{id: id, untilMillis: max(kernel.AddMillis(s.env.NowMillis, w.SpanMillis), 1)}, receipt)
+	w.add(expiringID{id: id, untilMillis: w.nextExpiry(&s.env), owner: owner}, receipt)
 	s.env.Arm(w, w.order[0].untilMillis)
 	s.env.MarkDirty(w)
 }
 
 func (w *idWindow) add(r expiringID, receipt Receipt) {
-	w.expiries[r.id] = r.untilMillis
+	if r.owner == idFreed {
+		delete(w.expiries, r.id)
+	} else {
+		w.expiries[r.id] = r.untilMillis
+	}
 	w.peak.update(len(w.expiries))
 	w.order = append(w.order, r)
 	w.vhost.meter.Add(kernel.DeduplicationIDs, dedupIDBytes)
@@ -159,7 +171,7 @@ func (s *State) expireIDs(w *idWindow) {
 		first := w.order[0]
 		w.total.Sub(w.sum(0))
 		w.vhost.meter.Add(kernel.DeduplicationIDs, -dedupIDBytes)
-		if w.expiries[first.id] == first.untilMillis { // otherwise the ID has been added again
+		if w.expiries[first.id] == first.untilMillis { // otherwise it was freed or added again
 			delete(w.expiries, first.id)
 		}
 		if w.order = w.order[1:]; w.KeepsReceipts {
@@ -232,7 +244,7 @@ func (w *idWindow) encodeWithIDs(dst []byte) []byte {
 	for i := range w.order {
 		dst = w.encodeID(dst, i)
 	}
-	return dst
+	return record.PutField(dst, fieldWindowOwners, w.encodeOwners())
 }
 
 func (r *restorer) idWindow() {
@@ -253,6 +265,7 @@ func (r *restorer) idWindow() {
 		}
 		w.add(one, receipt)
 	}
+	r.Field(fieldWindowOwners, func() { r.idOwners(w) })
 	if w.DeadlineMillis != 0 {
 		r.s.env.PushTimer(w)
 	}
@@ -293,7 +306,7 @@ func (all *allObjects) idWindows() (windows []*idWindow) {
 // initIDs allocates the ID counts of a new generation, if its queue needs them.
 func (gen *generation) initIDs(q *queue) {
 	if d := &q.args.Deduplication; d.On && d.SpanMillis == 0 {
-		gen.ids = make(map[dedupID]int)
+		gen.ids, gen.memberIDs = make(map[dedupID]int), make(map[dedupID]int)
 	}
 }
 
@@ -302,7 +315,7 @@ func (gen *generation) rebuildIDs(s *State, q *queue) {
 		return
 	}
 	count := func(_ store.Entry, i store.Info) bool {
-		if i.Delay.Postponed == 0 {
+		if i.Delay.Postponed == 0 && !s.running.Get(i.Hold.Delivery).FreedID {
 			gen.countID(s.content(i).Properties, 1)
 		}
 		return true
@@ -321,9 +334,13 @@ func (s *State) uncountID(gen *generation, e store.Entry) {
 
 // countID adjusts the count of a message's ID when the message enters or leaves the generation.
 func (gen *generation) countID(properties []byte, change int) {
-	id, ok := dedupIDFromProperties(properties)
+	found, _ := content.Scan(properties)
+	id, ok := dedupIDIn(&found)
 	if !ok {
 		return
+	}
+	if found.Batch {
+		gen.countMemberID(id, found.Headers, change)
 	}
 	if gen.ids[id] += change; gen.ids[id] != 0 {
 		gen.idPeak.update(len(gen.ids))
@@ -331,7 +348,7 @@ func (gen *generation) countID(properties []byte, change int) {
 	}
 	delete(gen.ids, id)
 	if gen.idPeak.shouldCompact(len(gen.ids)) {
-		gen.ids = compactMap(gen.ids)
+		gen.ids, gen.memberIDs = compactMap(gen.ids), compactMap(gen.memberIDs)
 	}
 }
 
@@ -464,12 +481,16 @@ func (s *State) checksIDsAt(x *exchange) bool { return x != nil && !s.diverged }
 // recordID adds the ID of an enqueued message to the windows of its exchange and its queues. Queues
 // without a window count the ID when they enqueue the message.
 func (s *State) recordID(plan *publishPlan, properties []byte) {
+	owner := idOwner(plan.links.link.batch())
+	if s.env.Level < feature.ExactBatchCounts {
+		owner = 0
+	}
 	if x := plan.dedup.exchange; x != nil {
-		s.addID(x.ids, plan.id, plan.receipt)
+		s.addID(x.ids, plan.id, owner, plan.receipt)
 	}
 	for _, q := range plan.queues {
 		if q.ids != nil {
-			s.addID(q.ids, q.scopedID(plan.id, properties), plan.receipt)
+			s.addID(q.ids, q.scopedID(plan.id, properties), owner, plan.receipt)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"math"
-	"slices"
 
 	"github.com/triagemq/triagemq/fsm/arguments"
 	"github.com/triagemq/triagemq/fsm/internal/record"
@@ -32,11 +31,7 @@ func (s *State) receiptOf(w *idWindow, id dedupID, own Receipt) Receipt {
 	if w == nil || !w.KeepsReceipts || s.diverged { // A diverged state finds no duplicate IDs.
 		return own
 	}
-	first, _ := slices.BinarySearchFunc(w.order, w.expiries[id], func(r expiringID, untilMillis int64) int { return cmp.Compare(r.untilMillis, untilMillis) })
-	// The search is linear among the IDs that were added in the same millisecond.
-	n := slices.IndexFunc(w.order[first:], func(r expiringID) bool { return r.id == id })
-	s.env.Work += n
-	original := w.receipts[first+n]
+	original := w.receipts[w.indexOf(&s.env, id)]
 	original.MessageID = cmp.Or(original.MessageID, own.MessageID)
 	return original
 }

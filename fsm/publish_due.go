@@ -32,8 +32,8 @@ func DueTimeEarly(level uint32) string {
 
 // DueTimeFault returns the reason why a publish with these encoded headers would be refused for
 // its x-run-in or x-run-at, or "".
-func DueTimeFault(headers []byte, nowMillis int64) string {
-	_, fault := parseDueTime(headers, nowMillis)
+func DueTimeFault(headers []byte, nowMillis int64, level uint32) string {
+	_, fault := parseDueTime(headers, nowMillis, level)
 	return fault
 }
 
@@ -48,16 +48,16 @@ func (p *validatedPublish) readDueTime(env *kernel.Env, found *content.Summary) 
 func (p *validatedPublish) readDueHeaders(env *kernel.Env, found *content.Summary) (fault string) {
 	if env.Level >= feature.Level6 {
 		env.Work += len(found.Headers) / propertyBytesPerWork
-		p.due, fault = parseDueTime(found.Headers, env.NowMillis)
+		p.due, fault = parseDueTime(found.Headers, env.NowMillis, env.Level)
 	}
 	return fault
 }
 
-func parseDueTime(headers []byte, nowMillis int64) (due dueTime, fault string) {
+func parseDueTime(headers []byte, nowMillis int64, level uint32) (due dueTime, fault string) {
 	const tooLate = "a message can wait for at most ten years"
 	invalid := func(name, reason string) (dueTime, string) { return dueTime{}, invalidHeader(name, reason) }
 	if v, given := dueHeader(headers, content.HeaderRunAt); given {
-		due.millis, fault = content.InstantMillis(v)
+		due.millis, fault = instantMillis(v, level)
 		switch {
 		case fault != "":
 			return invalid(content.HeaderRunAt, fault)
@@ -89,10 +89,18 @@ func dueHeader(headers []byte, name string) (v any, given bool) {
 
 // dueMillisIn returns the time in a header, or 0 if the header is missing or invalid. It is used
 // where an invalid value cannot be reported to the publisher.
-func dueMillisIn(headers []byte, name string) int64 {
+func dueMillisIn(headers []byte, name string, level uint32) int64 {
 	v, _ := dueHeader(headers, name)
-	millis, _ := content.InstantMillis(v)
+	millis, _ := instantMillis(v, level)
 	return millis
+}
+
+func instantMillis(v any, level uint32) (millis int64, fault string) {
+	millis, fault = content.InstantMillis(v)
+	if fault != "" && level >= feature.LenientTimes {
+		return content.InstantMillis(content.InRFC3339(v))
+	}
+	return millis, fault
 }
 
 // makeAbsolute returns a message's properties with x-run-at in place of x-run-in.
@@ -126,7 +134,7 @@ type arrivalDue struct {
 func (a *arrival) keepDueTime(env *kernel.Env, found *content.Summary) {
 	a.dueTimes.applies = env.Level >= feature.Level6 && a.flags&fromDeadLetter == 0
 	if a.dueTimes.applies && found.Due && !a.vhost.hasPlainHeaders(env.Level) {
-		a.dueTimes.ownMillis = dueMillisIn(found.Headers, content.HeaderRunAt)
+		a.dueTimes.ownMillis = dueMillisIn(found.Headers, content.HeaderRunAt, env.Level)
 	}
 }
 
@@ -137,7 +145,7 @@ func (a *arrival) waitMillis(env *kernel.Env, q *queue) int64 {
 	if header := q.args.DueHeader; header != "" && due.applies {
 		if header != due.header {
 			env.Work += len(a.content.Properties) / propertyBytesPerWork
-			due.header, due.headerMillis = header, dueMillisIn(headersOf(a.content.Properties), header)
+			due.header, due.headerMillis = header, dueMillisIn(headersOf(a.content.Properties), header, env.Level)
 		}
 		dueMillis = max(dueMillis, due.headerMillis)
 	}

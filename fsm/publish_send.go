@@ -211,6 +211,9 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		s.removals[dropDuplicate]++
 		original := s.receiptOf(x.ids, id, receipt)
 		recordTopicDuplicate(s, entry, queues, original)
+		if found := firstQueuedCopy(s, x.vhost, entry, queues); found.Batch {
+			countExchangeDuplicate(s, plan.channel.session, x, id, found.Headers)
+		}
 		return original, nil
 	case x.ids.full(s):
 		r := refuse(ResourceError, "%s", tooManyIDs(exchangeLabel(x.name, x.vhost), &x.ids.Deduplication))
@@ -246,9 +249,19 @@ func (s *State) sendToTopic(plan *sendPlan, entry *command.SendEntry, queues [][
 		s.reportUnroutable(x.vhost, x, &store.Content{})
 	}
 	if deduplicated {
-		s.addID(x.ids, id, receipt)
+		found := firstQueuedCopy(s, x.vhost, entry, queues)
+		s.addID(x.ids, id, ownerOfID(s, x.vhost, &found), receipt)
 	}
 	return receipt, nil
+}
+
+// firstQueuedCopy summarizes the first copy of an entry that has a queue, if there is one.
+func firstQueuedCopy(s *State, v *vhost, entry *command.SendEntry, queues [][]*queue) (found content.Summary) {
+	if i := slices.IndexFunc(queues, func(list []*queue) bool { return len(list) > 0 }); i >= 0 {
+		found, _ = content.Scan(entry.Copies[i].Properties) // validated by the decoder
+		v.maskJobHeaders(s.env.Level, &found)
+	}
+	return found
 }
 
 // planCopy turns a copy into a validated publish to the given queues. A queue that is full refuses

@@ -127,14 +127,17 @@ func replacedUsage(s *State, a *arrival) (usage Usage) {
 }
 
 // debounceArrival replaces the predecessor of the copy that the caller is about to push to a queue.
-// It returns the flag for the link of that copy, and how long it waits.
-func debounceArrival(s *State, q *queue, a *arrival, key debounce.Key) (flag link, waitMillis int64) {
+// member is the copy's link to its batch, or 0. It returns the flag to add to that link, and how
+// long the copy waits.
+func debounceArrival(s *State, q *queue, a *arrival, key debounce.Key, member link) (flag link, waitMillis int64) {
 	s.env.Work += workDebounce + len(a.content.Properties)/propertyBytesPerWork
 	next := debounce.Job{Generation: q.newest().serial, FirstMillis: s.env.NowMillis}
 	switch p := findPredecessor(s, key); {
 	case p.replaceable:
 		next.FirstMillis = p.FirstMillis
-		s.remove(p.generation, p.entry, departure{reason: dropReplaced, successor: jobIDOf(a.content.Properties)})
+		replaced := departure{reason: dropReplaced, successor: jobIDOf(a.content.Properties)}
+		replaced.superseded = s.env.Level >= feature.ExactBatchCounts && member == linkOf(s, p.entry)&^linkDebounced
+		s.remove(p.generation, p.entry, replaced)
 		s.dropIfEmpty(p.generation)
 	case p.entry != 0:
 		endDebounce(s, p.generation, p.entry)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -31,9 +32,9 @@ func ttlOf(p *content.Summary) int64 {
 
 // expiryMillis returns when a message that is enqueued now expires, or 0 for never. That is the
 // earliest time given by the queue's TTL, the message's TTL and any deadline from a previous queue.
-func (s *State) expiryMillis(q *queue, opts *enqueueOptions) int64 {
+func (s *State) expiryMillis(queueTTL int64, opts *enqueueOptions) int64 {
 	ttlMillis := opts.ttlMillis
-	if queueTTL := q.args.MessageTTL; queueTTL != noTTL && (ttlMillis == noTTL || queueTTL < ttlMillis) {
+	if queueTTL != noTTL && (ttlMillis == noTTL || queueTTL < ttlMillis) {
 		ttlMillis = queueTTL
 	}
 	if ttlMillis == noTTL {
@@ -74,6 +75,7 @@ func (s *State) processDue(e store.Entry, dueKind store.Due) {
 		s.endLease(gen, e)
 	case dueKind == store.Matured:
 		s.promote(gen, e)
+	case s.dropEarlyDeadline(gen, e, &info):
 	default:
 		s.chargeDeadLetter(gen.queue)
 		s.deadLetter(gen, e, &info, deathCause{reason: reasonExpired})
@@ -137,8 +139,10 @@ func (q *queue) onDeadline(s *State) {
 	if q.scheduler != nil {
 		s.wake(q)
 	}
-	if q.scheduler != nil || q.attributes.RetentionMillis != 0 {
-		s.scheduleDispatch(q) // also sets the deadline for the next wake-up or expiry
+	// The dispatch also sets the deadline for the next wake-up or expiry, and continues the work of
+	// selectUncanceled.
+	if q.scheduler != nil || q.attributes.RetentionMillis != 0 || s.env.Level >= feature.LastingCancellation && q.stream == nil {
+		s.scheduleDispatch(q)
 	}
 	// This must not wait for the dispatch. If enough queues are due at once, their deadlines alone
 	// spend the budget of every Tick, and no message would ever expire.
@@ -153,6 +157,8 @@ func (q *queue) onDeadline(s *State) {
 	case q.vhost.isLocked(): // Unlocking starts a new period.
 	case q.expiresMillis() > s.env.NowMillis:
 		s.env.Arm(q, q.expiresMillis())
+	case s.env.Level >= feature.LimitsFromDueTime && q.hasScheduledJobs():
+		s.keepForScheduledJobs(q)
 	case s.diverged: // The cluster may have replaced the queue with one that does not expire.
 		s.markUsed(q)
 	default:

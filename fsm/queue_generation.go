@@ -28,8 +28,10 @@ type generation struct {
 	deferred []deferredRequeue
 	// ids counts the messages per deduplication ID. It is nil unless the queue deduplicates without
 	// x-cache-ttl. It is derived.
-	ids    map[dedupID]int
-	idPeak idPeak
+	ids map[dedupID]int
+	// memberIDs counts those with x-batch again, per ID and batch. It is nil if ids is.
+	memberIDs map[dedupID]int
+	idPeak    idPeak
 
 	deletedAs removalReason // why the queue or exchange was deleted, for the counters (node-local)
 	// historyIndex is the last log entry that added a message that may be a dead letter

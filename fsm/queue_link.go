@@ -35,18 +35,23 @@ type arrivalLinks struct {
 	link      link
 	only      uint64       // the serial of the only destination whose copy is a member, or 0 for all
 	completes *batch.Batch // set if link has linkCompletes
+
+	knowsLasting, hasLasting bool // the cached result of arrival.hasLastingDestination
 }
 
 // linkArrival prepares the link of the copy that the caller is about to push to a queue, and counts
 // it. It returns the link and the time for which the copy waits. waitMillis is that time before
 // batches and debouncing are considered.
 func linkArrival(s *State, q *queue, a *arrival, place *store.Placement, waitMillis int64) (link, int64) {
-	l := countMember(s, &a.links, q.serial, q.name)
+	var l link
+	if !isExtraCopy(s, a, q) {
+		l = countMember(s, &a.links, q.serial, q.name)
+	}
 	if b := a.links.completes; b != nil {
 		return l | linkCompletes, holdCompletionJob(s, b, q, a, place)
 	}
 	if key, ok := debounceKey(s, q, a); ok {
-		flag, millis := debounceArrival(s, q, a, key)
+		flag, millis := debounceArrival(s, q, a, key, l)
 		return l | flag, max(waitMillis, millis)
 	}
 	return l, waitMillis

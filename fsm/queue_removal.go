@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -80,6 +81,8 @@ type departure struct {
 	by          *principal // the operator who moves, edits or deletes it
 	canceledBy  string     // the user who has canceled the job
 	successor   []byte     // an ID of the job that replaces it, if that has one
+	superseded  bool       // the job that replaces it is a member of the same batch
+	wasRead     bool       // replicas have read its content for this departure
 	edited      bool       // an edited copy replaces it
 	damaged     bool       // its content is corrupt, and must not be read
 }
@@ -89,7 +92,8 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 	reason, recorded := d.reason, s.recordsJobsOf(gen) && s.recordDeparture(gen, e, &d)
 	s.dropReportOf(gen.queue, e)
 	if !s.running.IsEmpty() { // A purge removes leased messages without ending their attempts.
-		s.running.End(s.store.Info(e).Hold.Delivery)
+		info := s.store.Info(e)
+		endRunning(s, gen, &info)
 	}
 	if s.store.HasLinks() {
 		unlink(s, e, &d)
@@ -100,7 +104,7 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 	if gen.ids != nil {
 		s.uncountID(gen, e)
 	}
-	if gen.ids != nil || reason.readsContent() || recorded || d.readsForReports(gen) {
+	if gen.ids != nil || reason.readsContent() || recorded || d.wasRead || d.readsForReports(gen) || d.mayBeWatched(s, gen) {
 		// A replica whose copy is corrupt may still ask this one for the content.
 		gen.messages.RemoveKeepingContent(e)
 	} else {
@@ -112,6 +116,15 @@ func (s *State) remove(gen *generation, e store.Entry, d departure) {
 // it with a report.
 func (d *departure) readsForReports(gen *generation) bool {
 	return d.attempt != nil && (d.attempt.report != nil || gen.queue != nil && gen.queue.reports.byID > 0)
+}
+
+// mayBeWatched reports whether replicas may have read a message when it was delivered or canceled
+// (see job_retry.go).
+func (d *departure) mayBeWatched(s *State, gen *generation) bool {
+	if d.attempt == nil || s.env.Level < feature.RetryCopies {
+		return false
+	}
+	return d.reason == dropCanceled || s.store.HasLinks() || gen.queue != nil && gen.queue.args.Debounce.On()
 }
 
 // drainReason returns the removal reason for the messages of a purged or deleted generation.

@@ -260,7 +260,8 @@ func (ch *channel) Encode(dst []byte) []byte {
 	dst = record.PutUint(dst, ch.lastServed)
 	dst = record.PutInt(dst, ch.DeadlineMillis)
 	dst = record.PutUints(dst, ch.evicting)
-	return record.PutUints(dst, ch.unacked.Voids())
+	dst = record.PutUints(dst, ch.unacked.Voids())
+	return record.PutField(dst, fieldChannelKeptSlots, ch.encodeKeptSlots())
 }
 
 func (c *consumer) Encode(dst []byte) []byte {

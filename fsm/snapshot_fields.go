@@ -41,6 +41,9 @@ const (
 
 	fieldQueueOverrides record.Tag = 18
 
+	fieldChannelKeptSlots record.Tag = 1
+	fieldWindowOwners     record.Tag = 1
+
 	fieldConsumerPartition record.Tag = 1
 	fieldConsumerReported  record.Tag = 2
 

@@ -361,6 +361,7 @@ func (r *restorer) channel() {
 	ch.DeadlineMillis = r.Int()
 	ch.evicting = r.Uints()
 	r.staleTags[ch] = r.tags(ch.lastTag)
+	r.Field(fieldChannelKeptSlots, func() { r.keptSlots(ch) })
 	if r.Err != nil || ch.session == nil {
 		r.Fail(record.ErrReference)
 		return
@@ -473,6 +474,7 @@ func (r *restorer) restoreUnacked() {
 	s := r.s
 	s.store.EachHeld(func(e store.Entry, info store.Info) {
 		h := &info.Hold
+		restoreRunning(s, e, &info)
 		if rc, _ := s.store.Receipt(e); rc.UntilMillis != 0 {
 			if gen := s.generations[info.Queue]; gen == nil || gen.queue == nil && !gen.draining || h.Delivery > s.lastDelivery {
 				r.Fail(record.ErrReference)
@@ -497,6 +499,7 @@ func (r *restorer) restoreUnacked() {
 	//fsm:unordered channels do not affect one another
 	for _, ch := range r.channels {
 		r.addStaleTags(ch, math.MaxUint64)
+		ch.countKeptSlots()
 	}
 	if len(r.deferred) > 0 && !s.diverged {
 		r.Fail(record.ErrReference)

@@ -191,7 +191,7 @@ func (s *State) requeueOrphan(v *vhost, m store.Message, done *Salvaged) {
 			millis, _ := delayOf(p.Headers, s.env.Level)
 			where.Delay = s.nextDelay(millis)
 		} else if where.Priority = q.args.ClampPriority(found.Priority); !q.isSystem() {
-			where.ExpiresMillis = s.expiryMillis(q, &enqueueOptions{ttlMillis: ttlOf(&found)})
+			where.ExpiresMillis = s.expiryMillis(q.args.MessageTTL, &enqueueOptions{ttlMillis: ttlOf(&found)})
 		}
 		if to.ids != nil {
 			to.countID(c.Properties, 1)

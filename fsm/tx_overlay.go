@@ -391,7 +391,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	case dispositionRemove:
 		o.acked.Add(s.store.UsageOf(info.Message))
 	}
-	if q != nil && q.newest() == gen && gen.ids != nil {
+	if q != nil && q.newest() == gen && gen.ids != nil && !s.running.Get(info.Hold.Delivery).FreedID {
 		o.countID(q, s.content(info).Properties, -1)
 	}
 }

@@ -42,22 +42,48 @@ func (s *State) WalkBatches(w *BatchWalk, f func(b *BatchView) bool) (done bool)
 
 // DeadMemberQueues returns the queues that hold a dead letter of any batch, and from which the user
 // may take messages. They are sorted by name.
-func (s *State) DeadMemberQueues(who Principal) (queues []ObjectName) {
+func (s *State) DeadMemberQueues(who Principal) []ObjectName {
 	p := s.resolve(who)
 	if p == nil {
 		return nil
 	}
+	return sortedByName(p.queuesWithMembers(batch.Dead))
+}
+
+// PendingMemberPlaces returns the queues and the delayed exchanges that hold a pending member of
+// any batch, and that the user may read. They are sorted by name.
+func (s *State) PendingMemberPlaces(who Principal) []ObjectName {
+	p := s.resolve(who)
+	if p == nil {
+		return nil
+	}
+	places := p.queuesWithMembers(batch.Pending)
 	//fsm:unordered the result is sorted
+	for _, x := range p.vhost.exchanges {
+		name := DelayedPrefix + x.name
+		if x.delayed != nil && x.delayed.holdsMembers(batch.Pending) && p.checkBrowseAccess(name) == nil {
+			places = append(places, ObjectName{VHost: who.VHost, Name: name, Serial: x.serial})
+		}
+	}
+	return sortedByName(places)
+}
+
+func (p *principal) queuesWithMembers(state batch.State) (queues []ObjectName) {
+	//fsm:unordered the callers sort the result
 	for _, q := range p.vhost.queues {
-		if !q.holdsMembers(batch.Dead) {
+		if !q.holdsMembers(state) {
 			continue
 		}
 		if _, r := p.accessMoveSource(q.name); r == nil {
-			queues = append(queues, ObjectName{VHost: who.VHost, Name: q.name, Serial: q.serial})
+			queues = append(queues, ObjectName{VHost: p.vhost.name, Name: q.name, Serial: q.serial})
 		}
 	}
-	slices.SortFunc(queues, func(a, b ObjectName) int { return cmp.Compare(a.Name, b.Name) })
 	return queues
+}
+
+func sortedByName(names []ObjectName) []ObjectName {
+	slices.SortFunc(names, func(a, b ObjectName) int { return cmp.Compare(a.Name, b.Name) })
+	return names
 }
 
 func (q *queue) holdsMembers(state batch.State) bool {
@@ -72,11 +98,11 @@ func (gen *generation) holdsMembers(state batch.State) bool {
 // memberWalkStep is the number of messages that one call of WalkPendingMembers visits.
 const memberWalkStep = 2000
 
-// WalkPendingMembers takes one step over the messages of a queue, and calls f for each pending
-// member, with the serial of its batch. It reads no message. The walk is over when the result has
-// the section store.SectionNone.
+// WalkPendingMembers takes one step over the messages of a queue or a delayed exchange, and calls f
+// for each pending member, with the serial of its batch. It reads no message. The walk is over when
+// the result has the section store.SectionNone.
 func (s *State) WalkPendingMembers(name ObjectName, from store.Position, f func(serial uint64, info store.Info)) store.Position {
-	q := s.findQueue(name)
+	q := s.findSource(name)
 	if q == nil || q.stream != nil || !q.newest().holdsMembers(batch.Pending) {
 		return store.Position{Section: store.SectionNone}
 	}

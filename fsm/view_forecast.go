@@ -12,7 +12,8 @@ import (
 // A job can wait for its time in three places: in the back-off of its own queue, in a delayed
 // exchange, or in a delay queue. A delay queue has no workers, and its messages expire into a
 // dead-letter exchange. The last two route a message only when it is due, so the views predict its
-// destination from the current bindings. No forecast influences Apply.
+// destination from the current bindings. Apply uses a journey for batches (see
+// arrival.firstLeadingTo), so a change to it needs a feature level.
 
 // Forecast says whether a message is waiting for its time, and where it will go then.
 type Forecast struct {
@@ -47,6 +48,8 @@ type forecaster struct {
 	routes  map[forecastKey][]*queue
 	preview *traversal // nil until a message is routed
 	steps   int        // work done so far, in the units of route.Matcher
+	// isReplicated makes it ignore the node's own counters, so that all replicas agree.
+	isReplicated bool
 }
 
 type forecastKey struct {
@@ -175,7 +178,8 @@ func (j *journey) follow(v *vhost, x *exchange, keys []string, mayBeUnprocessed 
 			continue
 		}
 		var onward []*queue
-		if q.args.MessageTTL != noTTL && q.onlyDelays() && q.name != j.failedIn {
+		onlyDelays := q.onlyDelays() || j.isReplicated && q.mayBeDelayQueue()
+		if q.args.MessageTTL != noTTL && onlyDelays && q.name != j.failedIn {
 			onward = j.expire(q, keys)
 		}
 		if len(onward) == 0 {

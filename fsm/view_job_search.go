@@ -26,6 +26,9 @@ type JobSearch struct {
 	// Batch is the serial of a batch. If it is set, the search ignores ID, and finds the pending
 	// members that have not been canceled yet.
 	Batch uint64
+	// MoreBatches has the serials of further batches whose members the search finds with those of
+	// Batch.
+	MoreBatches map[uint64]bool
 	// Queue limits the search to the jobs that are in a queue, or are waiting elsewhere to enter
 	// it. If it is empty, the search covers all queues that the user may read.
 	Queue       string
@@ -49,6 +52,7 @@ type FoundJob struct {
 	Queue    string
 	BoundFor string // see command.CancelJobs
 	Place    command.Place
+	Awaits   ObjectName // the batch for which it waits as its completion job, or the zero value
 }
 
 const (
@@ -200,6 +204,9 @@ func (p *searchStep) examine(q *queue, e store.Entry, info *store.Info, isInScop
 		return
 	}
 	found := FoundJob{Queue: q.name, Place: command.Place{Index: info.ID.Index, Ordinal: info.ID.Ordinal, Near: uint32(e)}}
+	if b := p.state.batches.WithJob(info.ID); b != nil {
+		found.Awaits = ObjectName{VHost: b.VHost, Name: b.Name, Serial: b.Serial}
+	}
 	if !isInScope {
 		found.BoundFor = p.boundFor(q, *info)
 	}
@@ -214,7 +221,7 @@ func (p *searchStep) examine(q *queue, e store.Entry, info *store.Info, isInScop
 func (p *searchStep) match(e store.Entry, info *store.Info) (sizeBytes int, matches bool) {
 	if p.Batch != 0 {
 		l := linkOf(p.state, e)
-		if l.batch() != p.Batch || l.state() != batch.Pending {
+		if l.batch() != p.Batch && !p.MoreBatches[l.batch()] || l.state() != batch.Pending {
 			return 0, false
 		}
 		isCanceled := info.Held && p.state.running.Get(info.Hold.Delivery).Canceled

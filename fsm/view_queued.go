@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/route"
 	"github.com/triagemq/triagemq/fsm/store"
 )
@@ -49,13 +50,16 @@ func (s *State) JobSections(serial uint64) (sections JobSections) {
 }
 
 // ExpiryMillis returns the time after which the message can no longer be delivered, or 0. For a
-// delayed message, that includes the retention period of its queue. Such a message outlives that
-// period, and is removed only when its wait ends.
+// delayed message, that includes the retention period of its queue, if that has started. Such a
+// message outlives that period, and is removed only when its wait ends.
 func (m *MessageView) ExpiryMillis() int64 {
 	q := m.source
 	if !m.Delayed || q == nil || q.attributes.RetentionMillis == 0 {
 		return m.ExpiresMillis
 	}
-	retainedMillis := m.state.retainedUntil(q, m.state.arrivalIndex(q, m.Entry, &m.Info))
+	if isScheduled(&m.Info) && m.state.env.Level >= feature.LimitsFromDueTime {
+		return m.ExpiresMillis
+	}
+	retainedMillis := m.state.retainedUntil(q, m.Entry, &m.Info)
 	return min(retainedMillis, cmp.Or(m.ExpiresMillis, retainedMillis))
 }

@@ -199,6 +199,9 @@ func (e *Event) Describe() string {
 		}
 		return "The job was replaced by the later job " + e.Text + ", which has the same x-debounce-id."
 	case job.Duplicate:
+		if e.Reason == job.ReasonCanceled {
+			return "This publish was dropped, because its job or its batch had been canceled."
+		}
 		if e.Reason == job.ReasonCompletionJob {
 			return "This publish was dropped, because batch " + e.Text + " has already had a completion job."
 		}

@@ -110,6 +110,7 @@ var kinds = [math.MaxUint8 + 1]kindInfo{
 	KindExtendedReportRequest: {"job.extended-report-request", feature.Level6, newCommand[ExtendedReportRequest]},
 	KindCancelJobs:            {"job.cancel", feature.Level6, newCommand[CancelJobs]},
 	KindRenewJobs:             {"job.renew", feature.Level6, newCommand[RenewJobs]},
+	KindCancelBatch:           {"batch.cancel", feature.LastingCancellation, newCommand[CancelBatch]},
 
 	KindOverrideQueue: {"queue.override", feature.Level6, newCommand[OverrideQueue]},
 	KindLockVHost:     {"vhost.lock", feature.Level6, newCommand[LockVHost]},

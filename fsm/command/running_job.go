@@ -6,6 +6,9 @@ const (
 	KindRenewJobs  Kind = 133
 )
 
+// KindCancelBatch requires feature.LastingCancellation.
+const KindCancelBatch Kind = 147
+
 // CancelExchange is the name of the pseudo-exchange to which AMQP clients publish cancellations,
 // and of the pseudo-queue to which SQS clients send them.
 const CancelExchange = "triagemq.cancel"
@@ -89,5 +92,33 @@ func (c *RenewJobs) fields(f codec) codec {
 	c.FoundJobs.fields(&f)
 	f.long(&c.Progress)
 	f.limit(len(c.Progress), ReportBytesMax)
+	return f
+}
+
+// CancelBatch marks a batch as canceled, so that it cancels the members that are published later.
+// CancelJobs removes those that are stored.
+type CancelBatch struct {
+	Ref     Ref
+	Request uint64
+	Serial  uint64
+}
+
+// RequestNumber implements Request.
+func (c *CancelBatch) RequestNumber() uint64 { return c.Request }
+
+// Append implements Command.
+func (c *CancelBatch) Append(dst []byte) []byte {
+	return c.fields(newEncoder(dst, KindCancelBatch, c.Ref)).finishEncode()
+}
+
+// Decode implements Command.
+func (c *CancelBatch) Decode(ref Ref, payload []byte) error {
+	c.Ref = ref
+	return c.fields(newDecoder(payload)).finishDecode(KindCancelBatch)
+}
+
+func (c *CancelBatch) fields(f codec) codec {
+	f.uint64(&c.Request)
+	f.uint64(&c.Serial)
 	return f
 }

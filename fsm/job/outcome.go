@@ -31,7 +31,7 @@ const (
 	Replaced // by a later job with the same x-debounce-id; Text is one of that job's IDs
 
 	// Duplicate means that a publish never entered the queue, so the event has no log index or
-	// ordinal. Reason is ReasonDeduplication or ReasonCompletionJob.
+	// ordinal. Reason is one of the following.
 	Duplicate
 )
 
@@ -39,6 +39,7 @@ const (
 const (
 	ReasonDeduplication = "deduplication"  // Text is the deduplication ID
 	ReasonCompletionJob = "completion_job" // Text is the batch, which was already sealed
+	ReasonCanceled      = "canceled"       // Text is the batch, or empty for the retry of a job
 )
 
 // These outcomes apply to all jobs of a queue.

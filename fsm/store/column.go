@@ -3,17 +3,17 @@ package store
 import "slices"
 
 // column maps the slot of each entry to a value, or to 0 if the entry has none. The value is the
-// slot of the entry's key, the slot of its receipt, or its link. A page exists only while one of
-// its entries has a value, so the other entries cost nothing. Pages are copied on write while a
-// Frozen view shares them.
-type column[T uint32 | Link] struct {
+// slot of the entry's key, the slot of its receipt, its link or its first due time. A page exists
+// only while one of its entries has a value, so the other entries cost nothing. Pages are copied on
+// write while a Frozen view shares them.
+type column[T uint32 | int64 | Link] struct {
 	pages     columnPages[T]
 	meta      []columnMeta
 	spare     *[pageRecords]T // all zeros; saves an allocation when a queue refills
 	allocated int             // pages in use
 }
 
-type columnPages[T uint32 | Link] []*[pageRecords]T
+type columnPages[T uint32 | int64 | Link] []*[pageRecords]T
 
 type columnMeta struct {
 	filled uint16
@@ -25,6 +25,20 @@ func (pages columnPages[T]) at(e Entry) T {
 		return pages[p][e&(pageRecords-1)]
 	}
 	return 0
+}
+
+// each calls f for every entry that has a value, in the order of their slots.
+func (pages columnPages[T]) each(f func(e Entry, value T)) {
+	for p, page := range pages {
+		if page == nil {
+			continue
+		}
+		for i, value := range page {
+			if value != 0 {
+				f(Entry(p<<pageShift|i), value)
+			}
+		}
+	}
 }
 
 // set gives a value to an entry that has none.

@@ -47,8 +47,9 @@ const (
 	kindKey      = 5
 	kindEntryKey = 6
 
-	kindReceipt = 7
-	kindLink    = 8
+	kindReceipt  = 7
+	kindLink     = 8
+	kindFirstDue = 9
 )
 
 // mixWords hashes eight words by multiplying them in pairs to 128 bits. The XOR with constants
@@ -101,6 +102,11 @@ func receiptDigest(queue uint64, r *entryRecord, rc *Receipt) Digest {
 // linkDigest hashes a link together with the identity of its entry.
 func linkDigest(queue uint64, r *entryRecord, l Link) Digest {
 	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindLink, uint64(l), 0, 0, 0, 0)
+}
+
+// firstDueDigest hashes a first due time together with the identity of its entry.
+func firstDueDigest(queue uint64, r *entryRecord, millis int64) Digest {
+	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindFirstDue, uint64(millis), 0, 0, 0, 0)
 }
 
 // headerDigest hashes a KeyIndex without its keys.

@@ -18,6 +18,7 @@ const (
 	fieldEnd       = 0
 	fieldPostponed = 1 // Delay.Postponed (byte)
 	fieldLink      = 2 // the Link (varint)
+	fieldFirstDue  = 3 // the first due time (varint)
 )
 
 // appendFields appends the tagged fields of an entry, or nothing if it has none.
@@ -29,10 +30,8 @@ func (f *Frozen) appendFields(b []byte, e Entry, r *entryRecord) []byte {
 			b = appendField(b, fieldPostponed, postponed)
 		}
 	}
-	if l := f.links.at(e); l != 0 {
-		var buffer [binary.MaxVarintLen64]byte
-		b = appendField(b, fieldLink, binary.AppendUvarint(buffer[:0], uint64(l))...)
-	}
+	b = appendNumberField(b, fieldLink, uint64(f.links.at(e)))
+	b = appendNumberField(b, fieldFirstDue, uint64(f.firstDue.at(e)))
 	if len(b) == start+1 {
 		return b[:start]
 	}
@@ -43,6 +42,15 @@ func appendField(b []byte, tag uint64, value ...byte) []byte {
 	b = binary.AppendUvarint(b, tag)
 	b = binary.AppendUvarint(b, uint64(len(value)))
 	return append(b, value...)
+}
+
+// appendNumberField appends a field with one number, or nothing if the number is 0.
+func appendNumberField(b []byte, tag, n uint64) []byte {
+	if n == 0 {
+		return b
+	}
+	var buffer [binary.MaxVarintLen64]byte
+	return appendField(b, tag, binary.AppendUvarint(buffer[:0], n)...)
 }
 
 // readFields reads the fields that follow a fieldsMark.
@@ -69,12 +77,20 @@ func (x *decodedEntry) readField(in *sectionReader, tag, length uint64) {
 			in.fail(corruptf("an entry is postponed without a cause"))
 		}
 	case tag == fieldLink:
-		var buffer [binary.MaxVarintLen64]byte
-		x.link = Link(in.uvarint())
-		if x.link == 0 || length != uint64(binary.PutUvarint(buffer[:], uint64(x.link))) {
-			in.fail(corruptf("an entry has an invalid link"))
-		}
+		x.link = Link(readNumberField(in, length, "link"))
+	case tag == fieldFirstDue:
+		x.firstDueMillis = int64(readNumberField(in, length, "first due time"))
 	default:
 		in.fail(corruptf("an entry has the unknown field %d of %d bytes", tag, length))
 	}
+}
+
+// readNumberField reads the value of a field that appendNumberField wrote.
+func readNumberField(in *sectionReader, length uint64, name string) uint64 {
+	var buffer [binary.MaxVarintLen64]byte
+	n := in.uvarint()
+	if n == 0 || length != uint64(binary.PutUvarint(buffer[:], n)) {
+		in.fail(corruptf("an entry has an invalid %s", name))
+	}
+	return n
 }

@@ -10,6 +10,7 @@ type Frozen struct {
 	keys     frozenKeys
 	receipts frozenReceipts
 	links    columnPages[Link]
+	firstDue columnPages[int64]
 	chunks   []frozenChunk // by chunk number
 	queues   []uint64      // queue serials, indexed by Queue.slot
 
@@ -36,6 +37,7 @@ func (s *Store) Freeze() *Frozen {
 		keys:         s.keys.freeze(),
 		receipts:     s.receipts.freeze(),
 		links:        s.links.freeze(),
+		firstDue:     s.firstDue.freeze(),
 		chunks:       s.contents.freeze(),
 		queues:       append([]uint64(nil), s.queueSerials...),
 		entriesLive:  s.entries.live,
@@ -62,6 +64,7 @@ func (s *Store) Thaw(f *Frozen) {
 	s.keys.thaw()
 	s.receipts.thaw()
 	s.links.thaw()
+	s.firstDue.thaw()
 	s.contents.thaw()
 	if s.discarded {
 		s.contents.freeAll()

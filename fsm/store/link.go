@@ -30,18 +30,7 @@ func (q *Queue) Linked(class uint8) int { return int(q.linked[class]) }
 
 // EachLinked calls f for every entry that has a link, in an order that differs between replicas.
 // f must not change the Store.
-func (s *Store) EachLinked(f func(e Entry, l Link)) {
-	for p, page := range s.links.pages {
-		if page == nil {
-			continue
-		}
-		for i, l := range page {
-			if l != 0 {
-				f(Entry(p<<pageShift|i), l)
-			}
-		}
-	}
-}
+func (s *Store) EachLinked(f func(e Entry, l Link)) { s.links.pages.each(f) }
 
 func (q *Queue) addLink(e Entry, r *entryRecord, l Link) {
 	if l == 0 {

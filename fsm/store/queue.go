@@ -303,6 +303,9 @@ func (q *Queue) Remove(e Entry) {
 	if s.HasLinks() {
 		q.dropLink(e, r)
 	}
+	if s.firstDue.allocated > 0 {
+		q.dropFirstDue(e, r)
+	}
 	message := s.messages.mut(uint32(r.message))
 	s.digest.Sub(entryDigest(q.serial, r, message))
 	q.subUsage(message)

@@ -133,6 +133,8 @@ type decodedEntry struct {
 	key     keyName
 	receipt *Receipt
 	link    Link
+
+	firstDueMillis int64
 }
 
 func (x *decodedEntry) read(in *sectionReader, index uint64) {
@@ -200,6 +202,7 @@ func (x *decodedEntry) install(q *Queue, e Entry, m Message) *entryRecord {
 		q.putReceipt(e, r, x.receipt)
 	}
 	q.addLink(e, r, x.link)
+	q.addFirstDue(e, r, x.firstDueMillis)
 	return r
 }
 

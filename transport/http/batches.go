@@ -13,14 +13,15 @@ import (
 	"github.com/triagemq/triagemq/transport/http/schema"
 )
 
-// This file serves the routes that read batches. Those that change one are in batches_change.go.
+// This file serves the routes that read batches. Those that change one are in batches_change.go,
+// and the search for pending members is in batches_pending.go.
 
 // batchBackend is the part of the broker that batchHandlers uses.
 type batchBackend interface {
 	browse.Source
 	Inactive() *broker.InactiveError
 	ReadBarrier(ctx context.Context) error
-	CancelBatch(ctx context.Context, who broker.Principal, serial uint64) (canceled int, err error)
+	CancelBatch(ctx context.Context, who broker.Principal, serial uint64) (broker.BatchCancellation, error)
 }
 
 type batchHandlers struct{ broker batchBackend }
@@ -158,6 +159,7 @@ func batchJSON(b *fsm.BatchView) schema.Batch {
 		CreatedBy: b.Creator.Name, MemberQueue: b.MemberQueue, CompletionQueue: b.JobQueue, AwaitReplay: b.AwaitReplay,
 		CreatedAt: timeOrZero(b.CreatedMillis), ChangedAt: timeOrZero(b.ChangedMillis), SealedAt: timeOrZero(b.SealedMillis),
 		TimeoutAt: timeOrZero(b.TimeoutMillis), EndedAt: timeOrZero(b.EndedMillis),
+		CanceledAt: timeOrZero(b.CanceledMillis), CanceledBy: b.CanceledBy,
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // batchChangeTimeout leaves time to respond within httpport.WriteTimeout.
 const batchChangeTimeout = 90 * time.Second
 
-// cancelBatch cancels the pending members of a batch.
+// cancelBatch cancels a batch with its pending members and its inner batches.
 func (h *batchHandlers) cancelBatch(r *request) (response, error) {
 	b, err := h.findBatch(r)
 	if err != nil {
@@ -28,9 +28,11 @@ func (h *batchHandlers) cancelBatch(r *request) (response, error) {
 	defer cancel()
 	canceled, err := h.broker.CancelBatch(ctx, r.principal(b.VHost), b.Serial)
 	if err != nil {
-		return response{}, unfinishedBatchChange(ctx, err, canceled, object{{"canceled", canceled}})
+		return response{}, unfinishedBatchChange(ctx, err, canceled.Count, object{{"canceled", canceled.Count}})
 	}
-	return ok(objectOf(schema.BatchCancellation{Canceled: canceled, Batch: r.batchNow(&b)}))
+	return ok(objectOf(schema.BatchCancellation{
+		Canceled: canceled.Count, InnerCount: canceled.InnerCount, Inner: canceled.Inner, Batch: r.batchNow(&b),
+	}))
 }
 
 // replayBatch replays the dead letters of a batch, as one move over all queues that hold them.

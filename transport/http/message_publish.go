@@ -138,7 +138,9 @@ func (r *request) checkDueTime(properties []byte) error {
 	if !found.Due {
 		return nil
 	}
-	if fault := fsm.DueTimeFault(found.Headers, time.Now().UnixMilli()); fault != "" {
+	var level uint32
+	r.view(func(s *fsm.State) { level = s.FeatureLevel() })
+	if fault := fsm.DueTimeFault(found.Headers, time.Now().UnixMilli(), level); fault != "" {
 		return badRequest(fault)
 	}
 	return r.refuseEarly(func(s *fsm.State) string { return fsm.DueTimeEarly(s.FeatureLevel()) })

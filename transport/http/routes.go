@@ -233,6 +233,8 @@ func (h *handlers) routes() []route {
 		get("batches/{vhost}", requireVHostAccess, h.batches.listBatches).
 			withOnlyParams(batchStateParam, batchLimitParam).inPool(searchPool),
 		get("batches/{vhost}/{batch}", requireVHostAccess, h.batches.getBatch).withOnlyParams(),
+		get("batches/{vhost}/{batch}/pending", requireVHostAccess, h.batches.listPending).
+			withOnlyParams(batchLimitParam).inPool(searchPool),
 		get("batches/{vhost}/{batch}/failed", requireVHostAccess, h.batches.listFailed).
 			withOnlyParams(batchLimitParam).inPool(searchPool),
 		change("POST", "batches/{vhost}/{batch}/cancel", requireVHostAccess, h.batches.cancelBatch,

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/triagemq/triagemq/cmd/internal/exit"
@@ -44,11 +45,29 @@ func cancelBatch(in *Invocation) error {
 		return err
 	}
 	printSentence(in.Stdout, summary)
+	if result.InnerCount > 0 {
+		printSentence(in.Stdout, innerBatchSummary(&result))
+	}
+	if result.Batch.CanceledBy != "" {
+		printSentence(in.Stdout, "Members that are published later will be canceled too, so use a new name to start the work again.")
+	}
 	printSentence(in.Stdout, batchStatus(&result.Batch))
 	if result.Batch.State != schema.BatchEnded && result.Batch.Pending > 0 {
 		printSentence(in.Stdout, "A member stays pending while it is still running, or if you may not read its queue.")
 	}
 	return nil
+}
+
+// innerBatchesShown limits the names in the output of a cancellation.
+const innerBatchesShown = 5
+
+func innerBatchSummary(result *schema.BatchCancellation) string {
+	shown := result.Inner[:min(len(result.Inner), innerBatchesShown)]
+	names := strings.Join(shown, ", ")
+	if more := result.InnerCount - len(shown); more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	return "Also canceled the pending members of its inner batches: " + names + "."
 }
 
 func replayBatch(in *Invocation) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"strconv"
 
 	"github.com/triagemq/triagemq/cmd/internal/output"
 	"github.com/triagemq/triagemq/transport/http/schema"
@@ -16,12 +17,16 @@ func showBatch(in *Invocation) error {
 		return err
 	}
 	var raw struct {
-		Batch  json.RawMessage `json:"batch"`
-		Failed json.RawMessage `json:"failed"`
+		Batch   json.RawMessage `json:"batch"`
+		Failed  json.RawMessage `json:"failed"`
+		Pending json.RawMessage `json:"pending,omitempty"`
 	}
 	err := cmd.get(cmd.path(), &raw.Batch)
 	if err == nil {
 		err = cmd.get(fmt.Sprintf("%s/failed?limit=%d", cmd.path(), *cmd.limit), &raw.Failed)
+	}
+	if err == nil {
+		raw.Pending, err = cmd.getPending()
 	}
 	switch {
 	case err != nil:
@@ -31,7 +36,11 @@ func showBatch(in *Invocation) error {
 	}
 	var b schema.Batch
 	var failed schema.FailedMembers
+	var pending schema.PendingMembers
 	err = cmp.Or(json.Unmarshal(raw.Batch, &b), json.Unmarshal(raw.Failed, &failed))
+	if raw.Pending != nil {
+		err = cmp.Or(err, json.Unmarshal(raw.Pending, &pending))
+	}
 	if err != nil {
 		return fmt.Errorf("the response is not the expected JSON: %w", err)
 	}
@@ -40,8 +49,33 @@ func showBatch(in *Invocation) error {
 	for _, sentence := range append([]string{batchStatus(&b)}, batchReuse(&b)...) {
 		printSentence(in.Stdout, sentence)
 	}
+	cmd.printPendingMembers(&pending)
 	cmd.printFailedMembers(&b, &failed)
 	return nil
+}
+
+// getPending returns nil if the node is too old to say where the pending members are.
+func (cmd *batchCommand) getPending() (raw json.RawMessage, err error) {
+	err = cmd.Get(cmd.in.Context, cmd.path()+"/pending", &raw)
+	if isNotFound(err) {
+		return nil, nil
+	}
+	return raw, err
+}
+
+func (cmd *batchCommand) printPendingMembers(pending *schema.PendingMembers) {
+	w := cmd.in.Stdout
+	if len(pending.Items) > 0 {
+		t := output.NewTable("PENDING IN", "READY", "RUNNING", "DELAYED")
+		for _, place := range pending.Items {
+			t.Row(place.Queue, strconv.Itoa(place.Ready), strconv.Itoa(place.Running), strconv.Itoa(place.Delayed))
+		}
+		output.Println(w)
+		t.Print(w)
+	}
+	if pending.More {
+		printSentence(w, "The search for pending members stopped early, so there may be more.")
+	}
 }
 
 func batchFields(b *schema.Batch) *output.Table {
@@ -61,6 +95,9 @@ func batchFields(b *schema.Batch) *output.Table {
 	addRow(t, "Completion queue", b.CompletionQueue)
 	t.Row("Created", localTime(&b.CreatedAt)+" by "+b.CreatedBy)
 	t.Row("Changed", localTime(&b.ChangedAt))
+	if b.CanceledBy != "" {
+		t.Row("Canceled", localTime(&b.CanceledAt)+" by "+b.CanceledBy)
+	}
 	switch b.State {
 	case schema.BatchSealed:
 		t.Row("Times out", localTime(&b.TimeoutAt))
@@ -86,6 +123,8 @@ func batchStatus(b *schema.Batch) string {
 	replay := "a replay of " + output.Count(int(b.DeadLetters), "dead letter")
 	awaitsReplay := b.AwaitReplay && b.DeadLetters > 0
 	switch {
+	case b.Outcome == "incomplete" && b.CanceledBy != "":
+		return "The batch was canceled. The completion job no longer waits for it."
 	case b.State == schema.BatchEnded:
 		return cmp.Or(batchEndings[b.Outcome], "The batch has ended.")
 	case b.State == schema.BatchOpen:
@@ -112,9 +151,12 @@ func isCompletionJobDeleted(b *schema.Batch) bool {
 
 // batchReuse explains the publishes that the batch has not counted.
 func batchReuse(b *schema.Batch) (sentences []string) {
-	if b.Late > 0 {
-		sentences = append(sentences, fmt.Sprintf("The counts leave out %s that arrived after the end and ran outside the batch.",
-			output.Count(int(b.Late), "member")))
+	switch late := output.Count(int(b.Late), "member"); {
+	case b.Late == 0:
+	case b.CanceledBy != "":
+		sentences = append(sentences, "The counts leave out "+late+" that arrived after the end. A canceled batch drops such members.")
+	default:
+		sentences = append(sentences, "The counts leave out "+late+" that arrived after the end and ran outside the batch.")
 	}
 	if b.Repeated > 0 {
 		sentences = append(sentences, fmt.Sprintf("The broker dropped %s, because a batch has only one.",

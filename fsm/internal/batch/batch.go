@@ -24,6 +24,10 @@ type Batch struct {
 	Info
 	Job Place // where the completion job waits; zero unless the batch is sealed and has not ended
 
+	// QueuedUpToIndex is set if no search follows the cancellation. The pending members that were
+	// enqueued up to that log entry are then canceled when they would be delivered.
+	QueuedUpToIndex uint64
+
 	element *list.Element // in the open or the ended list of its virtual host
 	listed  bool          // it is in Table.changed
 }
@@ -50,6 +54,9 @@ type Info struct {
 
 	Sealed bool
 	Seal
+
+	CanceledMillis int64 // 0 unless the batch has been canceled
+	CanceledBy     string
 
 	Outcome     Outcome
 	EndedMillis int64
@@ -117,6 +124,7 @@ const (
 	Success Result = iota + 1
 	Failure
 	Cancellation
+	Supersession // another member does its work, so it is no longer counted
 )
 
 // SerialNumber implements kernel.HasSerial.
@@ -124,6 +132,9 @@ func (b *Batch) SerialNumber() uint64 { return b.Serial }
 
 // HasEnded reports whether the batch has an outcome.
 func (b *Info) HasEnded() bool { return b.Outcome != NotEnded }
+
+// IsCanceled reports whether the batch cancels the members that are published from now on.
+func (b *Info) IsCanceled() bool { return b.CanceledMillis != 0 }
 
 // IsComplete reports whether the batch is sealed and has nothing left to wait for.
 func (b *Info) IsComplete() bool {
@@ -136,7 +147,7 @@ func (b *Info) OutcomeNow(early Outcome) Outcome {
 	switch {
 	case !b.IsComplete():
 		return early
-	case b.Failed+b.Canceled > 0:
+	case b.Failed+b.Canceled > 0 || b.IsCanceled():
 		return Incomplete
 	}
 	return Succeeded

@@ -52,8 +52,14 @@ func (b *Batch) Encode(dst []byte) []byte {
 	for _, n := range b.numbers() {
 		dst = record.PutInt(dst, *n)
 	}
+	if b.IsCanceled() {
+		value := record.PutText(record.PutInt(nil, b.CanceledMillis), b.CanceledBy)
+		dst = record.PutField(dst, fieldCancellation, record.PutUint(value, b.QueuedUpToIndex))
+	}
 	return dst
 }
+
+const fieldCancellation record.Tag = 1
 
 // Restore reads a batch from a snapshot.
 func (t *Table) Restore(r *record.Reader) {
@@ -70,6 +76,9 @@ func (t *Table) Restore(r *record.Reader) {
 	for _, n := range b.numbers() {
 		*n = r.Int()
 	}
+	r.Field(fieldCancellation, func() {
+		b.CanceledMillis, b.CanceledBy, b.QueuedUpToIndex = r.Int(), r.Text(), r.Uint(math.MaxUint64)
+	})
 	isKnown := t.bySerial[b.Serial] != nil || t.Named(b.VHost, []byte(b.Name)) != nil || t.byJob[b.Job.ID] != nil
 	if r.Err != nil || isKnown || b.hasJob() != (b.Job.ID != store.ID{}) {
 		r.Fail(record.ErrReference)

@@ -142,6 +142,7 @@ func (t *Table) Finish(serial uint64, state State, result Result, reason string)
 		b.Succeeded++
 	case result == Cancellation:
 		b.Canceled++
+	case result == Supersession:
 	default:
 		t.Fail(b, 1, reason)
 	}
@@ -151,6 +152,22 @@ func (t *Table) Finish(serial uint64, state State, result Result, reason string)
 func (t *Table) Fail(b *Batch, count int, reason string) {
 	b.Failed += int64(count)
 	b.LastError = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), errorBytesMax)], ""))
+	b.ChangedMillis = t.env.NowMillis
+	t.noteChange(b)
+}
+
+// Cancel marks a batch as canceled. The first user who does so is the one on record.
+func (t *Table) Cancel(b *Batch, user string) {
+	if !b.IsCanceled() {
+		b.CanceledMillis, b.CanceledBy = max(t.env.NowMillis, 1), user
+		t.env.MarkDirty(b)
+	}
+}
+
+// CountCanceled records members that were published after the cancellation, and were not stored.
+// The batch must not have ended.
+func (t *Table) CountCanceled(b *Batch, count int) {
+	b.Canceled += int64(count)
 	b.ChangedMillis = t.env.NowMillis
 	t.noteChange(b)
 }

@@ -1,5 +1,6 @@
 // Package running keeps what is known about single jobs while a worker has them: their progress,
-// their last renewal, and whether they have been canceled.
+// their last renewal, whether they have been canceled, and the ID by which a published copy of one
+// is recognized (watch.go).
 //
 // A job is here only if one of these applies, so other deliveries cost nothing. It leaves when its
 // delivery ends. The table has no limit of its own, because a refused renewal would make a healthy
@@ -14,6 +15,7 @@ import (
 
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/internal/record"
+	"github.com/triagemq/triagemq/fsm/store"
 )
 
 // TextBytesMax limits the progress texts of a virtual host together. A text that does not fit is
@@ -28,11 +30,17 @@ type Table struct {
 
 	byDelivery map[uint64]*entry
 	textBytes  map[string]int // by virtual host; has no zero values (derived)
+
+	watched       map[watchKey][]*entry // each list is sorted by delivery (derived)
+	watchedCounts map[string]int        // by virtual host; has no zero values (derived)
 }
 
 // NewTable returns an empty table.
 func NewTable(env *kernel.Env, host kernel.VHosts) Table {
-	return Table{env: env, host: host, byDelivery: map[uint64]*entry{}, textBytes: map[string]int{}}
+	return Table{
+		env: env, host: host, byDelivery: map[uint64]*entry{}, textBytes: map[string]int{},
+		watched: map[watchKey][]*entry{}, watchedCounts: map[string]int{},
+	}
 }
 
 // Job is what is known about one delivery. The zero value stands for a delivery without a record.
@@ -45,6 +53,7 @@ type Job struct {
 	Canceled   bool
 	CanceledBy string
 	Told       bool // the worker has been told of the cancellation
+	FreedID    bool // the job no longer has its deduplication ID
 }
 
 // EndsAsCanceled reports whether the end of the delivery completes a cancellation. A worker that
@@ -56,6 +65,9 @@ type entry struct {
 	Job
 	delivery uint64
 	vhost    string
+
+	id      IDHash      // zero unless the job is watched
+	message store.Entry // of a watched job (derived)
 }
 
 // IsEmpty reports whether no delivery has a record.
@@ -91,6 +103,12 @@ func (t *Table) Cancel(vhost string, delivery uint64, user string) {
 	}
 }
 
+// MarkFreedID records that a canceled job has given up its deduplication ID.
+func (t *Table) MarkFreedID(vhost string, delivery uint64) { t.change(vhost, delivery).FreedID = true }
+
+// MarkTold makes a canceled job end as canceled, even if its worker acknowledges it.
+func (t *Table) MarkTold(vhost string, delivery uint64) { t.change(vhost, delivery).Told = true }
+
 // change returns the entry of a delivery for an update, and creates it if necessary.
 func (t *Table) change(vhost string, delivery uint64) *entry {
 	e := t.byDelivery[delivery]
@@ -118,6 +136,7 @@ func (t *Table) End(delivery uint64) Job {
 	}
 	ended := e.Job
 	t.setText(e, "")
+	t.unwatch(e)
 	delete(t.byDelivery, delivery)
 	t.env.MarkRemoved(e)
 	return ended
@@ -158,8 +177,21 @@ func (e *entry) Encode(dst []byte) []byte {
 	dst = record.PutInt(dst, e.RenewedMillis)
 	dst = record.PutInt(dst, e.LeaseMillis)
 	dst = record.PutInt(dst, e.ProgressMillis)
-	return record.PutText(dst, e.Progress)
+	dst = record.PutText(dst, e.Progress)
+	if e.id != (IDHash{}) {
+		dst = record.PutField(dst, fieldID, e.id[:])
+	}
+	if e.FreedID {
+		dst = record.PutUintField(dst, fieldFreedID, 1)
+	}
+	return dst
 }
+
+// These are the optional fields of a job's record.
+const (
+	fieldID record.Tag = iota + 1
+	fieldFreedID
+)
 
 // Restore reads a job from a snapshot.
 func (t *Table) Restore(r *record.Reader) {
@@ -169,6 +201,9 @@ func (t *Table) Restore(r *record.Reader) {
 	read := Job{Canceled: flag(0), Told: flag(1), CanceledBy: r.Text()}
 	read.RenewedMillis, read.LeaseMillis, read.ProgressMillis = r.Int(), r.Int(), r.Int()
 	text := r.Text()
+	var id IDHash
+	r.Field(fieldID, func() { r.Fixed(id[:]) })
+	read.FreedID = r.UintField(fieldFreedID) != 0
 	if r.Err != nil || !t.host.HasVHost(vhost) || t.byDelivery[delivery] != nil {
 		r.Fail(record.ErrReference)
 		return
@@ -176,6 +211,9 @@ func (t *Table) Restore(r *record.Reader) {
 	e := t.change(vhost, delivery)
 	e.Job = read
 	t.setText(e, text)
+	if id != (IDHash{}) {
+		t.watch(e, id)
+	}
 }
 
 // Check verifies that each job belongs to a delivery that has not ended.

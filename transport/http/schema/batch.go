@@ -27,8 +27,8 @@ type Batch struct {
 	Canceled  int64 `json:"canceled"`  // the members that were canceled
 	// The failed members that are currently stored as dead letters.
 	DeadLetters int64 `json:"dead_letters"`
-	// The members that were published after the batch ended, and ran as ordinary jobs. It can mean
-	// that the name was used again.
+	// The members that were published after the batch ended. They ran as ordinary jobs, unless the
+	// batch was canceled. It can mean that the name was used again.
 	Late int64 `json:"late"`
 	// The extra completion jobs that were dropped. It can mean that the name was used again.
 	Repeated int64 `json:"repeated"`
@@ -45,6 +45,9 @@ type Batch struct {
 	SealedAt  time.Time `json:"sealed_at,omitempty" api:"millis"`  // when it was sealed
 	TimeoutAt time.Time `json:"timeout_at,omitempty" api:"millis"` // when it times out
 	EndedAt   time.Time `json:"ended_at,omitempty" api:"millis"`   // when it ended
+
+	CanceledAt time.Time `json:"canceled_at,omitempty" api:"millis"` // when it was canceled
+	CanceledBy string    `json:"canceled_by,omitempty"`              // the user who canceled it
 }
 
 // BatchList holds the first batches of a virtual host.
@@ -53,6 +56,23 @@ type BatchList struct {
 	// last.
 	Items []Batch `json:"items"`
 	More  bool    `json:"more"` // true if the list is incomplete
+}
+
+// PendingMembers says where the pending members of a batch are.
+type PendingMembers struct {
+	// The queues and delayed exchanges that you may read, sorted by name.
+	Items []PendingPlace `json:"items"`
+	// True if the list is incomplete, or if the search stopped after 5 seconds.
+	More bool `json:"more"`
+}
+
+// PendingPlace counts the pending members of a batch in one queue.
+type PendingPlace struct {
+	// The queue, or `amq.delayed:` followed by the name of a delayed exchange.
+	Queue   string `json:"queue"`
+	Ready   int    `json:"ready"`   // the members that wait for a worker, or in a delay queue
+	Running int    `json:"running"` // the members that a worker has
+	Delayed int    `json:"delayed"` // the members that wait for their time, a retry or an inner batch
 }
 
 // FailedMembers holds the first dead letters of a batch.
@@ -77,8 +97,12 @@ type FailedMember struct {
 
 // BatchCancellation is the result of canceling the pending members of a batch.
 type BatchCancellation struct {
-	Canceled int   `json:"canceled"` // the number of members that were canceled
-	Batch    Batch `json:"batch"`    // the batch afterwards
+	Canceled int `json:"canceled"` // the number of members that were canceled
+	// The number of inner batches whose pending members were canceled too.
+	InnerCount int `json:"inner_count"`
+	// The names of the first 100 of those batches.
+	Inner []string `json:"inner,omitempty"`
+	Batch Batch    `json:"batch"` // the batch afterwards
 }
 
 // BatchReplay is the result of replaying the dead letters of a batch.

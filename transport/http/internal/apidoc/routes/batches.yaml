@@ -26,6 +26,14 @@ operations:
       knows a batch once its first publish has been confirmed. A node that cannot tell whether a
       batch exists responds with 503.
 
+  - summary: Find the pending members of a batch
+    routes:
+      - GET batches/{vhost}/{batch}/pending listPendingBatchMembers
+    responses: {200: PendingMembers}
+    description: >-
+      Counts the batch's pending members in each queue that you may read. The cost grows with the
+      backlog, so do not poll it.
+
   - summary: List the failed members of a batch
     routes:
       - GET batches/{vhost}/{batch}/failed listFailedBatchMembers
@@ -38,14 +46,13 @@ operations:
     responses: {200: BatchCancellation}
     description: >-
       Cancels the pending members in the queues that you may read, whether they are waiting or
-      running. It leaves the dead letters and the completion job in place, and does not prevent new
-      members. A running member stays pending until its attempt ends. It counts as succeeded if its
-      worker acknowledges it before learning of the cancellation.
+      running, and those of inner batches. If you may read the queue of the batch's first member,
+      later members are canceled too. The dead letters and the completion job stay in place. A
+      running member stays pending until its attempt ends. It counts as succeeded if its worker
+      acknowledges it before learning of the cancellation.
 
-      When no member is pending, the completion job runs, unless it awaits a replay. The outcome is
-      `incomplete` if any member was canceled or has failed. If a member is the completion job of a
-      nested batch, canceling it ends the nested batch as `abandoned`, and that batch's members keep
-      running.
+      When no member is pending, the completion job runs with the outcome `incomplete`, unless it
+      awaits a replay. An inner batch ends as `abandoned`.
 
   - summary: Replay the dead letters of a batch
     routes:

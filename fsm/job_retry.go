@@ -1,0 +1,196 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/batch"
+	"github.com/triagemq/triagemq/fsm/internal/running"
+	"github.com/triagemq/triagemq/fsm/job"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// Many frameworks retry a job by publishing it again, and then acknowledge or reject the original.
+// From feature.RetryCopies on, a copy of a running job is that job's retry. It takes over the job's
+// membership in a batch, and never replaces a newer debounced job.
+//
+// A copy has the same Celery task ID, or the same message ID and body. The message ID alone is not
+// enough, because a follow-up job often copies all properties of its parent, and the batch would
+// then miss a failure of the parent.
+
+// workRetry is the cost of watching a running job, or of looking for the original of a publish.
+const workRetry = 20
+
+// copyIDOf returns the hash of the ID that a copy of a job shares with it. ok is false if the job
+// has no such ID.
+func copyIDOf(properties []byte) (id running.IDHash, isTask, ok bool) {
+	var identity job.Identity
+	identity.Scan(properties)
+	text, isTask := identity.TaskID, len(identity.TaskID) > 0
+	if !isTask {
+		text = identity.MessageID
+	}
+	if len(text) == 0 {
+		return id, false, false
+	}
+	return running.IDHash(hashID(text)), isTask, true
+}
+
+// isDeclaredRetry reports whether a message says that it is a retry, as those of Celery do. Such a
+// message is not a duplicate of its first attempt, even after that attempt has ended.
+func isDeclaredRetry(level uint32, headers []byte) bool {
+	if level < feature.RetryCopies {
+		return false
+	}
+	value, _ := content.Find(headers, "retries")
+	retries, _ := value.Integer()
+	return retries > 0 && findText(headers, "task") != "" && findText(headers, "id") != ""
+}
+
+// watchIfNeeded is called for each delivery to a channel. It reads the message only if a copy of it
+// would need to be recognized.
+func watchIfNeeded(s *State, q *queue, e store.Entry) {
+	if q.args.Debounce.On() || s.store.HasLinks() && linkOf(s, e).state() == batch.Pending {
+		watchJob(s, q.vhost, e)
+	}
+}
+
+// watchJob makes a running job known to findOriginal.
+func watchJob(s *State, v *vhost, e store.Entry) {
+	if s.env.Level < feature.RetryCopies || s.diverged {
+		return
+	}
+	info := s.store.Info(e)
+	c := s.content(info)
+	s.env.Work += workRetry + len(c.Properties)/propertyBytesPerWork
+	if id, _, ok := copyIDOf(c.Properties); ok {
+		s.running.Watch(v.name, info.Hold.Delivery, e, id)
+	}
+}
+
+// original is a running job of which a publish is a copy.
+type original struct {
+	entry    store.Entry
+	delivery uint64
+	queue    *queue
+	// next is the serial of the destination at which the job continues, and state is what a member
+	// counts as there.
+	next  uint64
+	state batch.State
+}
+
+// applyRetryRule treats a publish that is about to be enqueued as a retry, if it is one. It reports
+// whether that has settled the message's membership in a batch.
+func applyRetryRule(s *State, plan *publishPlan, found *content.Summary) (isSettled bool) {
+	if found.Completion || !plan.isQueued() {
+		return false
+	}
+	isDeclared := isDeclaredRetry(s.env.Level, found.Headers)
+	from, isCopy := findOriginal(s, plan, found)
+	if found.Debounce && (isCopy || isDeclared) && mayReplaceNewerJob(s, &plan.arrival) {
+		plan.content.Properties = withoutDebounceID(plan.content.Properties)
+		plan.series = arrivalSeries{}
+	}
+	return isCopy && continueJob(s, plan, &from, isDeclared)
+}
+
+// continueJob passes a running job's membership or its cancellation to its retry, and reports
+// whether the job had either.
+func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) bool {
+	vhost, l := plan.vhost.name, linkOf(s, from.entry)
+	s.running.Unwatch(vhost, from.delivery) // A job has one retry at a time.
+	isMember, isCanceled := l.state() == batch.Pending, s.running.Get(from.delivery).Canceled
+	switch b := s.batches.WithSerial(l.batch()); {
+	case isMember && b != nil && b.IsCanceled():
+		s.running.Cancel(vhost, from.delivery, b.CanceledBy)
+	case isCanceled && isDeclared: // Any other copy may be a user's attempt to start the job again.
+	case isMember && !isCanceled:
+		plan.links = takeLinks(s, from.entry, from.state)
+		plan.links.only = from.next
+		return true
+	default:
+		return false
+	}
+	s.running.MarkTold(vhost, from.delivery)
+	dropCanceledPublish(s, plan)
+	return true
+}
+
+// findOriginal returns the running job that a publish continues.
+func findOriginal(s *State, plan *publishPlan, found *content.Summary) (from original, ok bool) {
+	if s.diverged || !s.running.HasWatched(plan.vhost.name) {
+		return from, false
+	}
+	s.env.Work += workRetry + len(plan.content.Properties)/propertyBytesPerWork
+	id, isTask, ok := copyIDOf(plan.content.Properties)
+	if !ok {
+		return from, false
+	}
+	for _, e := range s.running.Watched(plan.vhost.name, id) {
+		info := s.store.Info(e)
+		from = original{entry: e, delivery: info.Hold.Delivery, queue: s.generations[info.Queue].queue}
+		if from.queue == nil || namesOtherBatch(s, e, found) || !isTask && !hasBody(s, &info, plan.content.Body) {
+			continue
+		}
+		from.next, from.state = plan.continuationOf(s, from.queue, ttlOf(found) != noTTL)
+		if from.next != 0 {
+			return from, true
+		}
+	}
+	return from, false
+}
+
+// namesOtherBatch reports whether a publish names a batch to which the running job does not belong.
+// A copy need not name any, because some frameworks drop the headers that they do not know.
+func namesOtherBatch(s *State, e store.Entry, found *content.Summary) bool {
+	if !found.Batch {
+		return false
+	}
+	name, _ := batchNameIn(found.Headers, content.HeaderBatch)
+	b := s.batches.WithSerial(linkOf(s, e).batch())
+	return len(name) > 0 && b != nil && b.Name != string(name)
+}
+
+func hasBody(s *State, info *store.Info, body []byte) bool {
+	if info.SizeBytes != len(body) {
+		return false
+	}
+	c := s.content(*info)
+	s.chargeContent(&c)
+	return bytes.Equal(c.Body, body)
+}
+
+// continuationOf returns the destination at which a copy continues a job of the queue from. The
+// copy either returns to that queue, or its worker has given up and has put it into an error queue.
+// The result is 0 if it goes only to other queues, where it is a job of its own.
+func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL bool) (serial uint64, state batch.State) {
+	if slices.Contains(a.queues, from) {
+		return from.serial, batch.Pending
+	}
+	if serial := a.firstLeadingTo(s, from.name, hasOwnTTL); serial != 0 {
+		return serial, batch.Pending
+	}
+	for _, q := range a.queues {
+		if q.stream == nil && isDeadLetterQueueName(q.name) {
+			return q.serial, batch.Dead
+		}
+	}
+	return 0, batch.NoMember
+}
+
+// mayReplaceNewerJob reports whether an arrival would replace a debounced job, now or when it
+// leaves a delayed exchange.
+func mayReplaceNewerJob(s *State, a *arrival) bool {
+	return len(a.delay.exchanges) > 0 || slices.ContainsFunc(a.queues, func(q *queue) bool {
+		key, ok := debounceKey(s, q, a)
+		return ok && findPredecessor(s, key).replaceable
+	})
+}
+
+func withoutDebounceID(properties []byte) []byte {
+	p, _ := content.DecodeProperties(properties) // They were validated.
+	p.Headers = p.Headers.Without(content.HeaderDebounceID)
+	return p.Append(nil)
+}

@@ -1,0 +1,181 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/fsm/internal/record"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// This file connects deduplication to batches and to cancellation.
+//
+// A duplicate of a member of the same batch is a resend, and is not counted. A member that
+// duplicates any other job counts as failed, because its batch cannot know whether that job
+// succeeds. A cache therefore remembers the batch of each ID.
+//
+// A canceled job gives up its ID, so that it can be submitted again. Snapshots share the list of an
+// idWindow, which must therefore only grow at its end. A further element frees the ID.
+
+// idOwner is the serial of the batch whose member has an ID, or 0, or idFreed.
+type idOwner uint64
+
+// idFreed marks an element of idWindow.order that removes its ID.
+const idFreed idOwner = math.MaxInt64
+
+// nextExpiry returns the expiry time of the next element. An ID that is added after it was freed
+// gets a later time than before, so that the time identifies the element.
+func (w *idWindow) nextExpiry(env *kernel.Env) int64 {
+	untilMillis := max(kernel.AddMillis(env.NowMillis, w.SpanMillis), 1)
+	if len(w.order) == 0 || env.Level < feature.LastingCancellation {
+		return untilMillis
+	}
+	last := w.order[len(w.order)-1]
+	if last.owner == idFreed {
+		return max(untilMillis, kernel.AddMillis(last.untilMillis, 1))
+	}
+	return max(untilMillis, last.untilMillis)
+}
+
+// indexOf returns the position in order of an ID that the window has.
+func (w *idWindow) indexOf(env *kernel.Env, id dedupID) int {
+	byTime := func(r expiringID, untilMillis int64) int { return cmp.Compare(r.untilMillis, untilMillis) }
+	first, _ := slices.BinarySearchFunc(w.order, w.expiries[id], byTime)
+	// The search is linear among the IDs that were added in the same millisecond.
+	n := slices.IndexFunc(w.order[first:], func(r expiringID) bool { return r.id == id })
+	env.Work += n
+	return first + n
+}
+
+func (w *idWindow) encodeOwners() (value []byte) {
+	if !slices.ContainsFunc(w.order, func(r expiringID) bool { return r.owner != 0 }) {
+		return nil
+	}
+	for _, r := range w.order {
+		value = record.PutUint(value, uint64(r.owner))
+	}
+	return value
+}
+
+// idOwners reads the owners of a window whose IDs have been read.
+func (r *restorer) idOwners(w *idWindow) {
+	for i := range w.order {
+		one := &w.order[i]
+		w.total.Sub(w.sum(i))
+		one.owner = idOwner(r.Uint(uint64(idFreed)))
+		w.total.Add(w.sum(i))
+		if one.owner == idFreed {
+			delete(w.expiries, one.id)
+		} else {
+			w.expiries[one.id] = one.untilMillis
+		}
+	}
+}
+
+// ownerOfID returns the owner for the ID of a message that has just been enqueued.
+func ownerOfID(s *State, v *vhost, found *content.Summary) idOwner {
+	if s.env.Level < feature.ExactBatchCounts || !found.Batch {
+		return 0
+	}
+	name, _ := batchNameIn(found.Headers, content.HeaderBatch)
+	if b := s.batches.Named(v.name, name); b != nil {
+		return idOwner(b.Serial)
+	}
+	return 0
+}
+
+// isOwnedBy reports whether an ID that the window has belongs to a member of the named batch.
+func (w *idWindow) isOwnedBy(s *State, id dedupID, name []byte) bool {
+	b := s.batches.Named(w.vhost.name, name)
+	return b != nil && w.order[w.indexOf(&s.env, id)].owner == idOwner(b.Serial)
+}
+
+// countMemberID is like countID, for the combination of an ID and the name of a batch.
+func (gen *generation) countMemberID(id dedupID, headers []byte, change int) {
+	name, _ := batchNameIn(headers, content.HeaderBatch)
+	key := id.inGroup(name)
+	gen.memberIDs[key] += change
+	if gen.memberIDs[key] == 0 {
+		delete(gen.memberIDs, key)
+	}
+}
+
+// countForeignDuplicates returns the number of queues that drop a member of the named batch because
+// of a job outside that batch.
+func countForeignDuplicates(s *State, plan *publishPlan, name []byte) (count int) {
+	if s.env.Level < feature.ExactBatchCounts {
+		return 0
+	}
+	for _, q := range plan.duplicateIn {
+		id := q.scopedID(plan.id, plan.content.Properties)
+		isResend := q.newest().memberIDs[id.inGroup(name)] > 0 || q.ids != nil && q.ids.isOwnedBy(s, id, name)
+		if !isResend && q.stream == nil {
+			count++
+		}
+	}
+	return count
+}
+
+// countExchangeDuplicate counts a member that an exchange drops because of a job outside its batch.
+func countExchangeDuplicate(s *State, ses *session, x *exchange, id dedupID, headers []byte) {
+	name, _ := batchNameIn(headers, content.HeaderBatch)
+	if s.env.Level < feature.ExactBatchCounts || len(name) == 0 || x.ids.isOwnedBy(s, id, name) {
+		return
+	}
+	if s.batches.NeedsRoom(x.vhost.name, name) && s.batches.CheckRoom(x.vhost.name, 1) != nil {
+		return // A topic finds a duplicate before it checks the room for batches.
+	}
+	if b := ensureBatch(s, ses, name); !b.HasEnded() {
+		s.batches.Fail(b, 1, dropDuplicate.dropLabel())
+	}
+}
+
+// freeWindowIDs removes the ID of a job that is being canceled from the windows of its queue and
+// its exchange. It reports whether it has read the message.
+func freeWindowIDs(s *State, gen *generation, info *store.Info) (hasRead bool) {
+	v, q := gen.vhost, gen.queue
+	if s.env.Level < feature.LastingCancellation || v == nil || v.meter.Usage[kernel.DeduplicationIDs] == 0 {
+		return false
+	}
+	c := s.content(*info)
+	s.chargeContent(&c)
+	id, ok := dedupIDFromProperties(c.Properties)
+	if !ok {
+		return true
+	}
+	if q != nil {
+		s.freeID(q.ids, q.scopedID(id, c.Properties))
+	}
+	if x := v.exchanges[string(c.Exchange)]; x != nil {
+		s.freeID(x.ids, id)
+	}
+	return true
+}
+
+// freeID removes an ID from a window, which may be nil.
+func (s *State) freeID(w *idWindow, id dedupID) {
+	if w != nil && w.has(id, s.env.NowMillis) {
+		s.addID(w, id, idFreed, Receipt{})
+	}
+}
+
+// freeRunningID frees the ID of a running job that has just been canceled.
+func freeRunningID(s *State, gen *generation, info *store.Info) {
+	if s.env.Level < feature.LastingCancellation || s.running.Get(info.Hold.Delivery).FreedID {
+		return
+	}
+	s.running.MarkFreedID(gen.vhost.name, info.Hold.Delivery)
+	freeWindowIDs(s, gen, info)
+	countRunningID(s, gen, info, -1)
+}
+
+// countRunningID changes the count of a running job's ID in a queue without a window.
+func countRunningID(s *State, gen *generation, info *store.Info, change int) {
+	if gen.ids != nil {
+		gen.countID(s.content(*info).Properties, change)
+	}
+}

@@ -1,0 +1,130 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
+	"github.com/triagemq/triagemq/fsm/internal/kernel"
+	"github.com/triagemq/triagemq/fsm/store"
+)
+
+// A scheduled job waits in its queue and has never been delivered. No worker can take it yet, so
+// from feature.LimitsFromDueTime on, the queue's TTL and retention period start only when that wait
+// ends. The job's own expiration is a deadline that the publisher has set, and runs from the start.
+
+// isScheduled reports whether a message is in its first wait.
+func isScheduled(info *store.Info) bool {
+	return info.Delayed && info.Acquired == 0 && info.Delay.Postponed == 0
+}
+
+func (q *queue) hasScheduledJobs() bool {
+	for _, gen := range q.generations {
+		if !gen.draining && gen.messages.Scheduled() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// defersTTL reports whether the queue's TTL starts when a job is due. The exception is a delay
+// queue that a due-from policy happens to match. Its TTL is a part of the wait that the header
+// describes, as in Celery's chain of delay queues, and must not be added to it.
+func (q *queue) defersTTL(level uint32) bool {
+	if level < feature.LimitsFromDueTime {
+		return false
+	}
+	if q.args.DueHeader == "" || !q.mayBeDelayQueue() || q.hadGet {
+		return true
+	}
+	return isDeadLetterQueueName(q.args.DeadExchange) || isDeadLetterQueueName(q.args.DeadKey)
+}
+
+// startLimits starts the queue's time limits for a scheduled job that is about to become ready.
+func (s *State) startLimits(gen *generation, e store.Entry, info *store.Info) {
+	q := gen.queue
+	gen.messages.SetFirstDue(e, s.env.NowMillis)
+	s.markUsed(q)
+	if q.args.MessageTTL == noTTL || !q.defersTTL(s.env.Level) {
+		return
+	}
+	// With a TTL of 0, a waiting consumer must still get the job.
+	deadline := kernel.AddMillis(s.env.NowMillis, max(q.args.MessageTTL, 1))
+	gen.messages.Replace(e, info.Message, info.Priority, min(deadline, cmp.Or(info.ExpiresMillis, deadline)))
+}
+
+// dropEarlyDeadline saves a scheduled job whose queue's TTL was started at a lower feature level,
+// and has now run out. It reports whether the message is such a job.
+func (s *State) dropEarlyDeadline(gen *generation, e store.Entry, info *store.Info) bool {
+	if !isScheduled(info) || !gen.queue.defersTTL(s.env.Level) || s.diverged {
+		return false
+	}
+	c := s.content(*info)
+	s.chargeContent(&c)
+	if found, _ := content.Scan(c.Properties); ttlOf(&found) != noTTL {
+		return false
+	}
+	gen.messages.Replace(e, info.Message, info.Priority, 0)
+	return true
+}
+
+// scheduledRecheckMillis is how long a scheduled job counts as a use of its queue in advance. A
+// short x-expires would otherwise cause a stream of log entries while the job waits.
+const scheduledRecheckMillis = 60_000
+
+// keepForScheduledJobs postpones the expiry of a queue that has scheduled jobs.
+func (s *State) keepForScheduledJobs(q *queue) {
+	q.usedMillis = kernel.AddMillis(s.env.NowMillis, scheduledRecheckMillis)
+	s.env.Arm(q, q.expiresMillis())
+}
+
+// headerETA holds the due time of a Celery task. A worker holds the task until then.
+const headerETA = "eta"
+
+// asDueNow returns the properties of a job whose wait an operator has ended, and whether they have
+// changed. Headers that name a later time get the present time. Otherwise a worker would wait for
+// that time itself, and so would a retry that copies the headers.
+func (s *State) asDueNow(v *vhost, queues []*queue, properties []byte) (_ []byte, changed bool) {
+	p, err := content.DecodeProperties(properties)
+	if err != nil {
+		return properties, false
+	}
+	s.env.Work += len(properties) / propertyBytesPerWork
+	var names []string
+	if !v.hasPlainHeaders(s.env.Level) {
+		names = append(names, content.HeaderRunAt)
+	}
+	if isCeleryTask(p.Headers) {
+		names = append(names, headerETA)
+	}
+	for _, q := range queues {
+		if q.args.DueHeader != "" {
+			names = append(names, q.args.DueHeader)
+		}
+	}
+	for _, name := range names {
+		value, _ := p.Headers.Get(name)
+		if millis, _ := instantMillis(value, s.env.Level); millis > s.env.NowMillis {
+			p.Headers, changed = p.Headers.With(name, content.InstantLike(value, s.env.NowMillis)), true
+		}
+	}
+	if !changed {
+		return properties, false
+	}
+	return p.Append(nil), true
+}
+
+// markDueNow applies asDueNow to a delayed message of a queue.
+func (s *State) markDueNow(gen *generation, e store.Entry, info *store.Info) {
+	c := s.content(*info)
+	s.chargeContent(&c)
+	properties, changed := s.asDueNow(gen.vhost, []*queue{gen.queue}, c.Properties)
+	if !changed {
+		return
+	}
+	c.Properties = properties
+	m := s.store.Share(info.Message, c)
+	gen.messages.Replace(e, m, info.Priority, info.ExpiresMillis)
+	s.store.Release(m)
+	s.yieldJobRecords(gen.vhost)
+}

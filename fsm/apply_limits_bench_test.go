@@ -711,6 +711,7 @@ var longestEntries = []struct {
 	{command.KindExtendedReport, "a full entry of snoozes by ID", (*entryTimer).snoozeByManyIDs},
 	{command.KindExtendedReportRequest, "a full entry of snoozes by ID", (*entryTimer).requestManySnoozes},
 	{command.KindCancelJobs, "100 cancellations among 100,000 unacked jobs", (*entryTimer).cancelManyJobs},
+	{command.KindCancelBatch, "a full entry", (*entryTimer).cancelBatchRepeatedly},
 	{command.KindRenewJobs, "100 progress reports among 100,000 unacked jobs", (*entryTimer).renewManyJobs},
 	{command.KindKeepJobs, "a full entry, beside 50,000 queues", (*entryTimer).keepAndForgetJobs},
 	{command.KindShortenJobs, "a full entry, beside 50,000 queues", (*entryTimer).keepAndForgetJobs},

@@ -23,6 +23,11 @@ func newBatchDriver(t *testing.T, arguments ...any) *batchDriver {
 	return withBatchQueues(newReplicatedDriver(t, feature.Level6), arguments...)
 }
 
+// newNewestBatchDriver is like newBatchDriver, at the newest feature level.
+func newNewestBatchDriver(t *testing.T, arguments ...any) *batchDriver {
+	return withBatchQueues(newReplicatedDriver(t, feature.LevelMax), arguments...)
+}
+
 // newSingleBatchDriver returns a driver with one replica, which a test may change directly.
 func newSingleBatchDriver(t *testing.T, arguments ...any) *batchDriver {
 	d := newLevel6Driver(t)

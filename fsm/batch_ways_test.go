@@ -104,6 +104,14 @@ func batchWays() []batchWay {
 	mandatory.Mandatory = true
 	unique := batchMember("q", "a", content.HeaderDeduplication, "same")
 	debounced := batchMember("q", "a", content.HeaderDebounceID, "same")
+	var (
+		outsider       = applyStep(jobWithHeaders("q", "a", content.HeaderDeduplication, "same"))
+		windowed       = []any{argDeduplication, true, argCacheTTL, int32(60_000)}
+		viaUnique      = throughExchange("unique", batchMember("", "a", content.HeaderDeduplication, "same"))
+		uniqueExchange = applyStep(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+		mine           = &command.DeclareQueue{Ref: driverChannel, Name: "mine", Exclusive: true}
+		get            = getFrom("q")
+	)
 	return []batchWay{
 		// These are the ways in.
 		{"publish", causes{causePublish}, nil, batchSteps(publish), "pending=1", ""},
@@ -135,6 +143,14 @@ func batchWays() []batchWay {
 			applyStep(batchMember("q", "a", content.HeaderAfterBatch, "inner")), hasStep("q", "a inner succeeded 0/0/0/0"),
 		), "pending=1", ""},
 		{"duplicate", nil, []any{argDeduplication, true}, batchSteps(applyStep(unique, unique)), "pending=1", ""},
+		{"duplicate of a job outside the batch", nil, []any{argDeduplication, true}, batchSteps(outsider, applyStep(unique)), "failed=1", incomplete},
+		{"duplicate in a window", nil, windowed, batchSteps(applyStep(unique), workStep("q"), applyStep(unique)), "succeeded=1", succeeded},
+		{"duplicate in a window of a job outside the batch", nil, windowed, batchSteps(outsider, workStep("q"), applyStep(unique)), "failed=1", incomplete},
+		{"duplicate in an exchange", nil, nil, batchSteps(uniqueExchange, applyStep(viaUnique, viaUnique)), "pending=1", ""},
+		{"duplicate in an exchange of a job outside the batch", nil, nil, batchSteps(uniqueExchange,
+			applyStep(throughExchange("unique", jobWithHeaders("", "a", content.HeaderDeduplication, "same")), viaUnique)), "failed=1", incomplete},
+		{"extra copy in a temporary queue", nil, nil, batchSteps(applyStep(mine), fanoutStep("q", "mine"), toFanout, hasStep("mine", "a"), workStep("q")), "succeeded=1", succeeded},
+		{"temporary queue alone", nil, nil, batchSteps(applyStep(mine, batchMember("mine", "a"))), "pending=1", ""},
 		{"nack by a full queue", nil, full, batchSteps(applyStep(askingForConfirm(batchMember("q", "a")))), "", succeeded},
 		{"drop by a full queue", nil, full, batchSteps(publish), "failed=1", incomplete},
 		{"drop by one of two queues", nil, full, batchSteps(fanoutStep("q", "other"), toFanout), "pending=1 failed=1", ""},
@@ -153,7 +169,18 @@ func batchWays() []batchWay {
 		{"consumer timeout", nil, []any{"x-consumer-timeout", int32(500)}, batchSteps(publish, applyStep(getFrom("q")), second), "pending=1", ""},
 		{"lost worker", nil, nil, batchSteps(publish, applyStep(getFrom("q"), &command.CloseSession{Ref: driverSession},
 			&command.OpenSession{Ref: driverSession, VHost: "/"}, &command.OpenChannel{Ref: driverChannel})), "pending=1", ""},
-		{"retry by a framework", nil, nil, batchSteps(publish, applyStep(getFrom("q"), member, ackAll())), "pending=1 succeeded=1", ""},
+		{"retry by a framework", nil, nil, batchSteps(publish, applyStep(getFrom("q"), member, ackAll())), "pending=1", ""},
+		{"retry that succeeds", nil, nil, batchSteps(publish, applyStep(get, failureOf("a", "broken"), member, ackAll()), workStep("q")), "succeeded=1", succeeded},
+		{"retry before a rejection", nil, dlq, batchSteps(publish, applyStep(get, member, nackAll(false)), workStep("q")), "succeeded=1", succeeded},
+		{"retry without the header", nil, nil, batchSteps(applyStep(celeryTask("a", 0, content.HeaderBatch, "b"), get, celeryTask("a", 1), ackAll())), "pending=1", ""},
+		{"retry in a transaction", nil, nil, batchSteps(publish, applyStep(get, committing(member, ackAll()))), "pending=1", ""},
+		{"retry in a delay queue", nil, nil, batchSteps(delayQ, publish, applyStep(get, batchMember("wait", "a"), ackAll()), second, workStep("q")), "succeeded=1", succeeded},
+		{"retry in a delayed exchange", nil, nil, batchSteps(delayStep("q"), publish, applyStep(get), toLater, applyStep(ackAll())), "pending=1", ""},
+		{"second copy of a running job", nil, nil, batchSteps(publish, applyStep(get, member, member, ackAll())), "pending=2", ""},
+		{"copy in an error queue", nil, nil, batchSteps(publish, applyStep(get, batchMember("dlq", "a"), ackAll()), workStep("dlq")), "failed=1", incomplete},
+		{"copy in another queue", nil, nil, batchSteps(publish, applyStep(get, failureOf("a", "broken"), batchMember("other", "a"), ackAll())), "pending=1 failed=1", ""},
+		{"copy for another batch", nil, nil, batchSteps(publish, applyStep(get, jobWithHeaders("q", "a", content.HeaderBatch, "c"), nackAll(false))), "failed=1", incomplete},
+		{"follow-up with the ID of its parent", nil, nil, batchSteps(publish, applyStep(get, withBody(batchMember("q", "a"), "b"), nackAll(false))), "pending=1 failed=1", ""},
 
 		// These drop the member.
 		{"rejection", nil, nil, batchSteps(publish, reject), "failed=1", incomplete},
@@ -202,6 +229,8 @@ func batchWays() []batchWay {
 			publish, reject), "failed=1 dead=1", incomplete},
 		{"dead letter in a queue that only has a TTL", nil, deadTo("kept"), batchSteps(declareStep("kept", table(ttl...)), publish, reject), "failed=1 dead=1", incomplete},
 		{"dead letter in a queue that has no TTL", nil, deadTo("kept"), batchSteps(declareStep("kept", deadLettersTo("q")), publish, reject), "failed=1 dead=1", incomplete},
+		{"dead letter in a queue that expires into itself", nil, deadTo("kept"),
+			batchSteps(declareStep("kept", deadLettersTo("kept", ttl...)), publish, reject), "failed=1 dead=1", incomplete},
 		{"declared delay queue", nil, expiring, batchSteps(policyStep("q", arguments.PolicyDelayQueue, true), publish, second), "pending=1", ""},
 		{"declared delay queue that leads nowhere", nil, deadTo("kept"),
 			batchSteps(declareStep("kept", table(ttl...)), policyStep("kept", arguments.PolicyDelayQueue, true), publish, reject), "failed=1 dead=1", incomplete},
@@ -246,7 +275,9 @@ func batchWays() []batchWay {
 		{"cancellation", nil, nil, batchSteps(publish, func(d *batchDriver) { d.cancelJob("a", cancelRemoved) }), "canceled=1", incomplete},
 		{"cancellation of a running job", nil, nil,
 			batchSteps(publish, applyStep(getFrom("q")), func(d *batchDriver) { d.cancelJob("a", cancelMarked) }, applyStep(nackAll(true))), "canceled=1", incomplete},
-		{"debounce", nil, nil, batchSteps(policyStep("q", arguments.PolicyDebounce, int32(1000)), applyStep(debounced, debounced)), "pending=1 canceled=1", ""},
+		{"debounce", nil, nil, batchSteps(policyStep("q", arguments.PolicyDebounce, int32(1000)), applyStep(debounced, debounced)), "pending=1", ""},
+		{"debounce by a job outside the batch", nil, nil, batchSteps(policyStep("q", arguments.PolicyDebounce, int32(1000)),
+			applyStep(debounced, jobWithHeaders("q", "a", content.HeaderDebounceID, "same"))), "canceled=1", incomplete},
 		{"purge", nil, nil, batchSteps(publish, applyStep(purging("q"))), "canceled=1", incomplete},
 		{"large purge", nil, nil, batchSteps(applyStep(member, member, member, member, member), func(d *batchDriver) {
 			d.setBudget(2)
@@ -267,13 +298,46 @@ func batchWays() []batchWay {
 	}
 }
 
+// level6Results has the counts and the outcome of the ways that level 6 counts differently.
+var level6Results = map[string][2]string{
+	"duplicate of a job outside the batch":                {"", "succeeded"},
+	"duplicate in a window of a job outside the batch":    {"", "succeeded"},
+	"duplicate in an exchange of a job outside the batch": {"", "succeeded"},
+	"extra copy in a temporary queue":                     {"pending=1 succeeded=1", ""},
+	"retry by a framework":                                {"pending=1 succeeded=1", ""},
+	"retry that succeeds":                                 {"succeeded=1 failed=1", "incomplete"},
+	"retry before a rejection":                            {"succeeded=1 failed=1 dead=1", "incomplete"},
+	"retry without the header":                            {"succeeded=1", "succeeded"},
+	"retry in a transaction":                              {"pending=1 succeeded=1", ""},
+	"retry in a delay queue":                              {"succeeded=2", "succeeded"},
+	"retry in a delayed exchange":                         {"pending=1 succeeded=1", ""},
+	"second copy of a running job":                        {"pending=2 succeeded=1", ""},
+	"copy in an error queue":                              {"succeeded=2", "succeeded"},
+	"dead letter in a queue that expires into itself":     {"pending=1", ""},
+	"debounce": {"pending=1 canceled=1", ""},
+}
+
 func TestEveryWayOfABatchMember(t *testing.T) {
+	checkBatchWays(t, batchWays(), newNewestBatchDriver)
+}
+
+func TestEveryWayOfABatchMemberAtLevel6(t *testing.T) {
+	ways := batchWays()
+	for i := range ways {
+		if result, differs := level6Results[ways[i].name]; differs {
+			ways[i].counts, ways[i].outcome = result[0], result[1]
+		}
+	}
+	checkBatchWays(t, ways, newBatchDriver)
+}
+
+func checkBatchWays(t *testing.T, ways []batchWay, newDriver func(*testing.T, ...any) *batchDriver) {
 	var hasCause [causeCount]bool
 	var hasReason [removalReasonCount]bool
-	ways, ran := batchWays(), 0
+	ran := 0
 	for _, way := range ways {
 		t.Run(way.name, func(t *testing.T) {
-			d := newBatchDriver(t, way.arguments...)
+			d := newDriver(t, way.arguments...)
 			d.apply(durableQueue("other", nil), durableQueue("dlq", nil), durableQueue("last", nil), batchMember("last", "z"), batchSeal())
 			for _, step := range way.steps {
 				step(d)

@@ -31,11 +31,21 @@ func (g *entryGenerator) batchCommand(ref command.Ref) command.Command {
 		return &command.MoveMessages{
 			Ref: ref, Queue: from, Way: command.Way(g.n("way", 1, 6)), To: g.queueName(), Name: oneOf(g, []string{"m", "n"}), Places: g.places(from),
 		}
-	case roll <= 55:
+	case roll <= 53:
+		return g.cancelBatch(ref.Conn)
+	case roll <= 58:
 		entry := command.SendEntry{DelayMillis: command.QueueDelay, Copies: []command.SendCopy{{Properties: g.linkedProperties()}}}
 		return &command.Send{Ref: sessionRef(ref.Conn), Name: queue, Entries: []command.SendEntry{entry, entry}[:g.n("entries", 1, 2)]}
 	}
 	return &command.Publish{Ref: ref, RoutingKey: []byte(queue), Confirm: 1, Properties: g.linkedProperties(), Body: g.body()}
+}
+
+func (g *entryGenerator) cancelBatch(conn uint32) command.Command {
+	c := &command.CancelBatch{Ref: sessionRef(conn)}
+	if b := g.state.batches.Named("/", fmt.Append(nil, int(g.state.applied/12)+g.n("batch", 0, 1))); b != nil {
+		c.Serial = b.Serial
+	}
+	return c
 }
 
 func (g *entryGenerator) debounceSetting(conn uint32, queue string) command.Command {
@@ -48,6 +58,9 @@ func (g *entryGenerator) debounceSetting(conn uint32, queue string) command.Comm
 
 func (g *entryGenerator) linkedProperties() []byte {
 	p := content.Properties{Has: content.HasHeaders, Headers: g.linkHeaders()}
+	if g.chance("unique", 30) {
+		p.Headers = p.Headers.With(content.HeaderDeduplication, oneOf(g, []string{"i", "j"}))
+	}
 	g.addKey(&p)
 	return p.Append(nil)
 }
@@ -70,6 +83,9 @@ func (g *entryGenerator) linkHeaders() (t content.Table) {
 	}
 	if g.chance("debounced", 50) {
 		t = t.With(content.HeaderDebounceID, oneOf(g, []any{"d", "d", "d", int32(1)}))
+	}
+	if g.chance("task", 50) { // Tasks that share an ID are copies of one another.
+		t = t.With("task", "send").With("id", oneOf(g, []string{"t", "t", "u"})).With("retries", int32(g.n("retries", 0, 1)))
 	}
 	if g.chance("due time", 8) {
 		t = t.With(content.HeaderRunIn, oneOf(g, []int32{300, 4000}))

@@ -242,6 +242,14 @@ func (k *checker) checkIsolation() {
 	}
 }
 
+// hasDeliverable is false if the queue's deadline is about to cancel its next message (see
+// State.selectUncanceled).
+func (k *checker) hasDeliverable(q *queue) bool {
+	e := k.s.selectNext(q, nil).entry
+	isDue := q.DeadlineMillis != 0 && q.DeadlineMillis <= max(k.s.env.NowMillis, 1)
+	return e != 0 && !(isDue && canceledInnerBatchOf(k.s, e) != nil)
+}
+
 // checkWaitList verifies the links of a queue's waitList. It also verifies that every consumer that
 // can receive a message is in the list, and that the queue then has nothing to deliver.
 func (k *checker) checkWaitList(q *queue) {
@@ -261,7 +269,7 @@ func (k *checker) checkWaitList(q *queue) {
 		if c.waiting {
 			waiting--
 		}
-		if c.canReceive() && (!c.waiting || k.s.selectNext(q, nil).entry != 0) {
+		if c.canReceive() && (!c.waiting || k.hasDeliverable(q)) {
 			k.Failf("consumer %d of queue %d could receive one of %d messages", c.serial, q.serial, q.ready())
 		}
 	}

@@ -66,6 +66,14 @@ func (l *entryTimer) cancelManyJobs() {
 	l.batch(bytes.Repeat(c.Append(nil), 100))
 }
 
+func (l *entryTimer) cancelBatchRepeatedly() {
+	l.applyItems(command.AppendFeatureLevel(nil, feature.LastingCancellation))
+	l.queues(1, nil)
+	l.apply(batchMember("q0", "a"))
+	c := &command.CancelBatch{Ref: driverSession, Serial: l.state.batches.Named("/", []byte("b")).Serial}
+	l.fill(func(int) command.Command { return c })
+}
+
 func (l *entryTimer) renewManyJobs() {
 	c := &command.RenewJobs{FoundJobs: l.missingAmongUnacked()}
 	l.batch(bytes.Repeat(c.Append(nil), 100))

@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"cmp"
+	"math"
+
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/internal/kernel"
 	"github.com/triagemq/triagemq/fsm/job"
@@ -200,9 +203,10 @@ func (s *State) findReport(q *queue, e store.Entry, info *store.Info, taken *tak
 	c := s.content(*info)
 	var identity job.Identity
 	s.identify(&identity, e, c.Properties)
+	last := cmp.Or(s.running.Get(info.Hold.Delivery).LastReport, math.MaxUint64)
 	for _, id := range identity.IDs() {
 		r := table[reportKey{queue: q.serial, jobID: string(id)}]
-		if r != nil && r.number > info.Hold.Delivery && !taken.reports[r] {
+		if r != nil && r.number > info.Hold.Delivery && r.number <= last && !taken.reports[r] {
 			return r, s.contentCost(&c)
 		}
 	}

@@ -88,7 +88,7 @@ func applyRetryRule(s *State, plan *publishPlan, found *content.Summary) (isSett
 		return false
 	}
 	isDeclared := isDeclaredRetry(s.env.Level, found.Headers)
-	from, isCopy := findOriginal(s, plan, found)
+	from, isCopy := findOriginal(s, plan, found, isDeclared)
 	if found.Debounce && (isCopy || isDeclared) && mayReplaceNewerJob(s, &plan.arrival) {
 		plan.content.Properties = withoutDebounceID(plan.content.Properties)
 		plan.series = arrivalSeries{}
@@ -101,6 +101,10 @@ func applyRetryRule(s *State, plan *publishPlan, found *content.Summary) (isSett
 func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) bool {
 	vhost, l := plan.vhost.name, linkOf(s, from.entry)
 	s.running.Unwatch(vhost, from.delivery) // A job has one retry at a time.
+	if isDeclared {
+		// The retry can end before this delivery does, which must not take the retry's report.
+		s.running.SetLastReport(vhost, from.delivery, s.lastDelivery)
+	}
 	isMember, isCanceled := l.state() == batch.Pending, s.running.Get(from.delivery).Canceled
 	switch b := s.batches.WithSerial(l.batch()); {
 	case isMember && b != nil && b.IsCanceled():
@@ -119,7 +123,7 @@ func continueJob(s *State, plan *publishPlan, from *original, isDeclared bool) b
 }
 
 // findOriginal returns the running job that a publish continues.
-func findOriginal(s *State, plan *publishPlan, found *content.Summary) (from original, ok bool) {
+func findOriginal(s *State, plan *publishPlan, found *content.Summary, isDeclared bool) (from original, ok bool) {
 	if s.diverged || !s.running.HasWatched(plan.vhost.name) {
 		return from, false
 	}
@@ -134,7 +138,7 @@ func findOriginal(s *State, plan *publishPlan, found *content.Summary) (from ori
 		if from.queue == nil || namesOtherBatch(s, e, found) || !isTask && !hasBody(s, &info, plan.content.Body) {
 			continue
 		}
-		from.next, from.state = plan.continuationOf(s, from.queue, ttlOf(found) != noTTL)
+		from.next, from.state = plan.continuationOf(s, from.queue, ttlOf(found) != noTTL, isDeclared)
 		if from.next != 0 {
 			return from, true
 		}
@@ -164,8 +168,9 @@ func hasBody(s *State, info *store.Info, body []byte) bool {
 
 // continuationOf returns the destination at which a copy continues a job of the queue from. The
 // copy either returns to that queue, or its worker has given up and has put it into an error queue.
-// The result is 0 if it goes only to other queues, where it is a job of its own.
-func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL bool) (serial uint64, state batch.State) {
+// The result is 0 if it goes only to other queues, where it is a job of its own. A declared
+// retry continues in any queue.
+func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL, isDeclared bool) (serial uint64, state batch.State) {
 	if slices.Contains(a.queues, from) {
 		return from.serial, batch.Pending
 	}
@@ -173,7 +178,11 @@ func (a *arrival) continuationOf(s *State, from *queue, hasOwnTTL bool) (serial 
 		return serial, batch.Pending
 	}
 	for _, q := range a.queues {
-		if q.stream == nil && isDeadLetterQueueName(q.name) {
+		switch {
+		case q.stream != nil:
+		case isDeclared:
+			return q.serial, batch.Pending
+		case isDeadLetterQueueName(q.name):
 			return q.serial, batch.Dead
 		}
 	}

@@ -26,16 +26,17 @@ func Batch() Command {
 				Example: "triagemq batch list --state active",
 				Details: "The command lists at most 1,000 batches, and only those that you may see."},
 			{Name: "show", Args: "BATCH [flags]", Summary: "show a batch's progress and its failed members", Run: showBatch,
-				Help: "Shows the progress of a batch, what it is waiting for, and the errors of its dead letters in " +
-					"the queues that you may read.",
+				Help: "Shows the progress of a batch, what it is waiting for, where its pending members are, " +
+					"and the errors of its dead letters in the queues that you may read.",
 				Example: "triagemq batch show import-17",
 				Details: "The command also reports members that arrived after the batch ended, and extra " +
 					"completion jobs. Either can mean that the name was reused. With --json, it prints an " +
-					"object that has the API's batch in the field batch, and the failed members in the field " +
-					"failed."},
+					"object that has the API's batch in the field batch, the failed members in the field " +
+					"failed, and the queues of the pending members in the field pending."},
 			{Name: "cancel", Args: "BATCH [flags]", Summary: "cancel the pending members of a batch", Run: cancelBatch,
 				Help: "Cancels the waiting and running members of a batch in the queues that you may read, as " +
-					"\"triagemq job cancel\" does. The dead letters stay, and the completion job still runs. This " +
+					"\"triagemq job cancel\" does. It also cancels inner batches, and members that are published " +
+					"later. The dead letters stay, and the completion job still runs. This " +
 					"cannot be undone, so on a terminal the command asks first." + repeatHelp,
 				Example: "triagemq batch cancel import-17 --yes",
 				Details: batchChangeDetails},

@@ -54,6 +54,10 @@ type Job struct {
 	CanceledBy string
 	Told       bool // the worker has been told of the cancellation
 	FreedID    bool // the job no longer has its deduplication ID
+
+	// LastReport is set once the job has a retry with the same ID. Reports by ID with a higher
+	// number are about that retry.
+	LastReport uint64
 }
 
 // EndsAsCanceled reports whether the end of the delivery completes a cancellation. A worker that
@@ -105,6 +109,11 @@ func (t *Table) Cancel(vhost string, delivery uint64, user string) {
 
 // MarkFreedID records that a canceled job has given up its deduplication ID.
 func (t *Table) MarkFreedID(vhost string, delivery uint64) { t.change(vhost, delivery).FreedID = true }
+
+// SetLastReport sets Job.LastReport.
+func (t *Table) SetLastReport(vhost string, delivery, number uint64) {
+	t.change(vhost, delivery).LastReport = number
+}
 
 // MarkTold makes a canceled job end as canceled, even if its worker acknowledges it.
 func (t *Table) MarkTold(vhost string, delivery uint64) { t.change(vhost, delivery).Told = true }
@@ -184,13 +193,14 @@ func (e *entry) Encode(dst []byte) []byte {
 	if e.FreedID {
 		dst = record.PutUintField(dst, fieldFreedID, 1)
 	}
-	return dst
+	return record.PutUintField(dst, fieldLastReport, e.LastReport)
 }
 
 // These are the optional fields of a job's record.
 const (
 	fieldID record.Tag = iota + 1
 	fieldFreedID
+	fieldLastReport
 )
 
 // Restore reads a job from a snapshot.
@@ -204,6 +214,7 @@ func (t *Table) Restore(r *record.Reader) {
 	var id IDHash
 	r.Field(fieldID, func() { r.Fixed(id[:]) })
 	read.FreedID = r.UintField(fieldFreedID) != 0
+	read.LastReport = r.UintField(fieldLastReport)
 	if r.Err != nil || !t.host.HasVHost(vhost) || t.byDelivery[delivery] != nil {
 		r.Fail(record.ErrReference)
 		return

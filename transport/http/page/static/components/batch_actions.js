@@ -69,7 +69,7 @@ function confirmReplay(b) {
 
 function describeCancellation(b) {
   if (hasEnded(b)) return 'The batch has ended, so its counts do not change.';
-  if (b.state === 'open') return 'The batch stays open, so its publisher can still add members.';
+  if (b.state === 'open') return 'The batch stays open until its completion job is published.';
   if (awaitsReplay(b)) return 'The completion job keeps waiting for a replay of the dead letters.';
   return 'The completion job still runs, and receives the number of canceled members.';
 }
@@ -85,7 +85,7 @@ const confirmCancel = b =>
     title: 'Cancel this batch?',
     submitLabel: 'Cancel batch',
     closeLabel: 'Keep batch',
-    text: `This cancels the waiting and running members in the queues that you may read. A worker may still finish the member that it has. ${describeCancellation(b)} You cannot undo this.`,
+    text: `This cancels the waiting and running members in the queues that you may read, as well as inner batches and members that are published later. A worker may still finish the member that it has. ${describeCancellation(b)} You cannot undo this.`,
     danger: true,
     run: () => change(b, 'cancel', result => notify(describeCanceled(result))),
   });

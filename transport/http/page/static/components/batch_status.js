@@ -51,10 +51,12 @@ const outcomeTexts = {
   abandoned: 'Its completion job was deleted or canceled, and never ran. Publishing another one does not help.',
 };
 
+const canceledText = 'It was canceled, and the completion job no longer waits for it.';
+
 const describeEnd = b =>
   [
     `The batch ended ${formatRelativeTime(b.ended_at)}.`,
-    outcomeTexts[b.outcome],
+    b.canceled_by && b.outcome === 'incomplete' ? canceledText : outcomeTexts[b.outcome],
     b.pending > 0 && 'The counts are from that moment, so the pending members may have finished since.',
   ]
     .filter(Boolean)
@@ -65,7 +67,7 @@ export const BatchWarnings = ({batch: b}) => html`
   ${b.late > 0 &&
   html`
     <p class="callout warning">
-      <b>${pluralize(b.late, 'member')} arrived after the end.</b> Late members run as ordinary jobs, and are not in the counts above. Give each batch a new name, and publish its completion job last.
+      <b>${pluralize(b.late, 'member')} arrived after the end.</b> Late members ${b.canceled_by ? 'of a canceled batch are dropped' : 'run as ordinary jobs'}, and are not in the counts above. Give each batch a new name, and publish its completion job last.
     </p>
   `}
   ${b.repeated > 0 &&

@@ -78,6 +78,8 @@ function Details({batch: b}) {
     ['Created by', b.created_by && html`<bdi>${b.created_by}</bdi>`],
     ['Created', time(b.created_at)],
     ['Sealed', time(b.sealed_at)],
+    ['Canceled', time(b.canceled_at)],
+    ['Canceled by', b.canceled_by && html`<bdi>${b.canceled_by}</bdi>`],
     hasEnded(b) ? ['Ended', time(b.ended_at)] : ['Last change', time(b.changed_at)],
   ];
   return html`

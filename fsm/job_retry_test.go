@@ -1,0 +1,97 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+// celeryTask returns a task for "q" in Celery's protocol. Its body differs for each retry.
+func celeryTask(id string, retries int32, headers ...any) *command.Publish {
+	p := publishWithHeaders("q", table(append(headers, "task", "send", "id", id, "retries", retries)...))
+	p.Body = append([]byte(id), '0'+byte(retries))
+	return p
+}
+
+func withBody(p *command.Publish, body string) *command.Publish {
+	p.Body = []byte(body)
+	return p
+}
+
+func TestRetryNeverReplacesANewerDebouncedJob(t *testing.T) {
+	draft := jobWithHeaders("q", "draft", content.HeaderDebounceID, "page")
+	final := jobWithHeaders("q", "final", content.HeaderDebounceID, "page")
+	delayed := throughExchange("later", jobWithHeaders("q", "draft", content.HeaderDebounceID, "page", headerDelay, int32(10)))
+	for name, c := range map[string]struct {
+		afterDelivery []command.Command
+		want          string
+	}{
+		"copy":             {[]command.Command{final, draft, ackAll()}, "final waits, draft"},
+		"delayed copy":     {[]command.Command{delayed, ackAll(), final}, "final waits, draft"},
+		"no newer job":     {[]command.Command{draft, ackAll(), final}, "final waits"},
+		"after the end":    {[]command.Command{ackAll(), final, draft}, "draft waits"},
+		"Celery, acked":    {[]command.Command{ackAll(), final, celeryTask("t", 1, content.HeaderDebounceID, "page")}, "final waits, t1"},
+		"Celery, new task": {[]command.Command{ackAll(), final, celeryTask("t", 0, content.HeaderDebounceID, "page")}, "t0 waits"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newNewestBatchDriver(t)
+			d.debounce(1000, 0)
+			d.delayTo("q")
+			d.apply(draft)
+			d.advance(1000)
+			d.apply(getFrom("q"))
+			d.apply(c.afterDelivery...)
+			d.advance(10)
+			d.wantQueue("q", c.want)
+		})
+	}
+}
+
+func TestCeleryRetryIsNotADuplicate(t *testing.T) {
+	d := newNewestBatchDriver(t, argDeduplication, true)
+	first := celeryTask("t", 0, content.HeaderDeduplication, "same")
+	d.apply(first, getFrom("q"), first, celeryTask("t", 1, content.HeaderDeduplication, "same"), ackAll(), first)
+	d.wantQueue("q", "t1")
+}
+
+func TestCancellationCoversARetry(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(celeryTask("t", 0), getFrom("q"))
+	d.cancelJob("t", cancelMarked)
+	d.apply(askingForConfirm(celeryTask("t", 1)))
+	if e := d.effects[0]; e.Kind != Published || e.Code != OK {
+		t.Errorf("the retry got %+v, want a confirm", e)
+	}
+	d.apply(ackAll())
+	d.wantQueue("q", "")
+	if got := d.state.Dropped()["canceled"]; got != 2 {
+		t.Errorf("%d messages were canceled, want the task and its retry", got)
+	}
+}
+
+func TestCanceledJobCanBeSubmittedAgain(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(jobFor("q", "a"), getFrom("q"))
+	d.cancelJob("a", cancelMarked)
+	d.apply(jobFor("q", "a"), getFrom("q"))
+	report := &command.RenewJobs{FoundJobs: placesOf(d.search(JobSearch{Who: inRoot(""), Queue: "q", ID: "a"})...)}
+	d.expectCode(report, OK, "")
+	d.apply(&command.Ack{Ref: driverChannel, Tag: 2})
+	d.expectCode(report, Conflict, TextJobCanceled)
+}
+
+func TestCeleryRetryContinuesInAnotherQueue(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.declare("log", streamTable())
+	d.bindToFanout("log", "done")
+	d.apply(celeryTask("t", 0, content.HeaderBatch, "b"), getFrom("q"), throughExchange("amq.fanout", celeryTask("t", 1)), ackAll())
+	d.wantBatch("b", "pending=1")
+}
+
+func TestOriginalDoesNotTakeTheReportOfItsRetry(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(celeryTask("t", 0, content.HeaderBatch, "b"), getFrom("q"), celeryTask("t", 1), getFrom("q"))
+	d.apply(failureOf("t", "revoked"), ackAll())
+	d.wantBatch("b", "failed=1")
+}

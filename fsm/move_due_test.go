@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+func TestOperatorsKeepAJobWaiting(t *testing.T) {
+	move := moveStep("q", command.WayTo, "done")
+	trash := moveStep("q", command.WayTrash, "")
+	for action, c := range map[string]struct {
+		steps []batchStep
+		queue string
+	}{
+		"move":             {batchSteps(move), "done"},
+		"undo of a move":   {batchSteps(move, moveStep("done", command.WayBack, "")), "q"},
+		"undo of deletion": {batchSteps(trash, moveStep(DeletedQueue, command.WayBack, "")), "q"},
+		"move of deleted":  {batchSteps(trash, moveStep(DeletedQueue, command.WayTo, "done")), "done"},
+		"edit":             {batchSteps(editStep("q", "done")), "done"},
+	} {
+		for way, schedule := range scheduledWays {
+			t.Run(action+", "+way, func(t *testing.T) {
+				d := newNewestBatchDriver(t)
+				schedule(d)
+				d.advance(1000)
+				for _, step := range c.steps {
+					step(d)
+				}
+				d.expectWaits(c.queue, 4000)
+			})
+		}
+	}
+}
+
+func TestMoveOutOfADelayedExchangeKeepsTheDueTime(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.delayTo("q")
+	d.apply(throughExchange("later", jobWithHeaders("", "a", headerDelay, int32(5000))))
+	d.moveFirst(DelayedPrefix+"later", command.WayTo, "done")
+	d.expectWaits("done", 5000)
+}
+
+func TestMoveEndsABackOff(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(jobFor("q", "a"), getFrom("q"), &command.NackBecause{Ref: driverChannel, Tag: 1, Requeue: true, PauseMillis: 5000})
+	d.moveFirst("q", command.WayTo, "done")
+	d.wantQueue("done", "a")
+}
+
+func TestEditOfTheDueTimeReschedulesAJob(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	scheduledWays["x-run-in"](d)
+	edit := editTo(&d.messages("q")[0], "q", "m", "a")
+	edit.Properties = jobWithHeaders("q", "a", content.HeaderRunAt, d.nowMillis+2000).Properties
+	d.expectCode(edit, OK, "")
+	d.expectWaits("q", 2000)
+}

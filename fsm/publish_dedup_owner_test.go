@@ -1,0 +1,66 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/triagemq/triagemq/fsm/command"
+	"github.com/triagemq/triagemq/fsm/content"
+)
+
+func deduplicatingExchange(name string) *command.DeclareExchange {
+	arguments := table(argDeduplication, true, argCacheTTL, int32(60_000)).Append(nil)
+	return &command.DeclareExchange{Ref: driverChannel, Name: name, Type: "fanout", Arguments: arguments}
+}
+
+func TestCancellationFreesTheDeduplicationID(t *testing.T) {
+	for name, c := range map[string]struct {
+		exchange  string
+		arguments []any
+	}{
+		"queue":    {"", []any{argDeduplication, true}},
+		"window":   {"", []any{argDeduplication, true, argCacheTTL, int32(60_000)}},
+		"exchange": {"unique", nil},
+	} {
+		start := func(t *testing.T) (*batchDriver, func(id string)) {
+			d := newNewestBatchDriver(t, c.arguments...)
+			d.apply(deduplicatingExchange("unique"), &command.Bind{Ref: driverChannel, Source: "unique", Destination: "q"})
+			return d, func(id string) {
+				d.apply(throughExchange(c.exchange, jobWithHeaders("q", id, content.HeaderDeduplication, "same")))
+			}
+		}
+		t.Run(name+", waiting", func(t *testing.T) {
+			d, submit := start(t)
+			submit("a")
+			d.cancelJob("a", cancelRemoved)
+			submit("b")
+			submit("c")
+			d.wantQueue("q", "b")
+			d.advance(60_001)
+			d.work("q")
+			submit("d")
+			d.wantQueue("q", "d")
+		})
+		t.Run(name+", running", func(t *testing.T) {
+			d, submit := start(t)
+			submit("a")
+			d.apply(getFrom("q"))
+			d.cancelJob("a", cancelMarked)
+			submit("b")
+			d.cancelJob("a", cancelMarked) // Neither this nor its end frees the ID of b.
+			d.apply(nackAll(true))
+			submit("c")
+			d.wantQueue("q", "b")
+		})
+	}
+}
+
+func TestDuplicateMemberOfAFIFOTopic(t *testing.T) {
+	d := newNewestBatchDriver(t)
+	d.apply(deduplicatingExchange("topic"), &command.Bind{Ref: driverChannel, Source: "topic", Destination: "q"})
+	for _, name := range []string{"b", "b", "c"} {
+		copies := []command.SendCopy{{Queues: []string{"q"}, Properties: jobWithHeaders("", "a", content.HeaderBatch, name).Properties}}
+		d.apply(&command.Send{Ref: driverSession, Topic: true, Name: "topic", Entries: []command.SendEntry{{DeduplicationID: "same", Copies: copies}}})
+	}
+	d.wantBatch("b", "pending=1")
+	d.wantBatch("c", "failed=1")
+}

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/triagemq/triagemq/testing/harness"
-	"github.com/triagemq/triagemq/testing/servers"
 )
 
 // celeryHangingTask adds a task to the example that runs until a file exists.
@@ -27,7 +26,7 @@ def hang():
 // connection for its reports. It also lets a task exceed the consumer timeout.
 func TestCeleryWorkerKeepsWorking(t *testing.T) {
 	t.Parallel()
-	servers.Need(t, "celery")
+	interpreter := celeryPython(t)
 	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout)
 	defer cancel()
 	c := harness.Start(t, 1)
@@ -41,15 +40,15 @@ func TestCeleryWorkerKeepsWorking(t *testing.T) {
 	check(callAPI(ctx, n, http.MethodPut, "job-records/%2F", `{"keep_millis":86400000}`, nil))
 	dir := copyExample(t, "celery", strings.NewReplacer())
 	write(t, filepath.Join(dir, "tasks.py"), celeryHangingTask)
-	env := append(os.Environ(), "PATH=/usr/bin:"+os.Getenv("PATH"), "AMQP_URL="+n.URL())
+	env := append(os.Environ(), "AMQP_URL="+n.URL())
 	python := func(program, want string) {
-		checkOutput(ctx, t, dir, env, fmt.Sprintf(`python3 -c 'from tasks import *; %s'`, program), want)
+		checkOutput(ctx, t, dir, env, fmt.Sprintf(`%s -c 'from tasks import *; %s'`, interpreter, program), want)
 	}
 	runCatalog := func(id string) {
 		python(`catalog.apply_async([1], task_id="`+id+`")`, "")
 		awaitJob(ctx, t, n, id, reportedJob{State: "succeeded", Result: "None"})
 	}
-	startWorker(t, dir, env, "celery --app tasks worker --pool prefork --concurrency 1 --without-mingle")
+	startWorker(t, dir, env, interpreter+" -m celery --app tasks worker --pool prefork --concurrency 1 --without-mingle")
 	runCatalog("first")
 
 	n.Kill()

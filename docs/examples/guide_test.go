@@ -16,7 +16,7 @@ func TestGuideShowsTestedCode(t *testing.T) {
 	checkSnippets(t, "jobs/cancel.md", 1, "reports")
 	checkSnippets(t, "jobs/batches.md", 2, "batches")
 	checkSnippets(t, "jobs/run-later.md", 3, "run-later")
-	checkSnippets(t, "clients/celery.md", 2, "celery")
+	checkSnippets(t, "clients/celery.md", 3, "celery")
 }
 
 // checkSnippets checks that a guide has the given number of Python and JavaScript snippets, and

@@ -9,6 +9,10 @@ import (
 // profile-guided programs that users get.
 const releaseMake = "env -u GOFLAGS make --no-print-directory "
 
+// installCelery installs a current Celery, because CI tests only Debian's.
+const installCelery = "test -x bin/celery/bin/celery || " +
+	"micromamba create --quiet -y -p $PWD/bin/celery -c conda-forge python=3.12 celery=5.6.3"
+
 // Nightly returns the suites that take too long for CI, or that need root or network access. A
 // release requires all of them.
 func Nightly() []Suite {
@@ -107,6 +111,10 @@ func conformanceSuites() []Suite {
 	return []Suite{
 		{Name: "helm-sites", NeedsServer: true, Setup: ".ci/servers.d/kubernetes", Tests: []GoTest{{
 			Packages: "testing/helm", Tag: "conformance", Run: "^TestStandbyWithTLS$", Timeout: 10 * time.Minute, Resume: ByTest,
+		}}},
+		{Name: "celery-current", NeedsServer: true, Setup: installCelery, Tests: []GoTest{{
+			Packages: "docs/examples", Run: "^TestCelery", Timeout: 10 * time.Minute,
+			Env: []string{"TRIAGEMQ_TEST_CELERY_PYTHON=$PWD/bin/celery/bin/python"},
 		}}},
 		{Name: "clients", NeedsServer: true, Tests: []GoTest{clients}},
 		{Name: "clients-failover", NeedsServer: true, Tests: []GoTest{failover}},

@@ -1,5 +1,6 @@
 """A Celery application that sends welcome emails and loses no task when a worker dies."""
 import os
+import re
 import sys
 import time
 
@@ -48,7 +49,7 @@ def progress(task, text):
     def publish(producer):
         try:
             producer.publish(text, exchange="triagemq.report", content_type="text/plain",
-                             routing_key=task.request.delivery_info["routing_key"],
+                             routing_key=queue_of(task.request),
                              headers={"x-job-id": task.request.id, "x-job-running": True})
         except MessageNacked:  # The task has been canceled, or has timed out.
             return False
@@ -69,23 +70,37 @@ def catalog(self, pages):
         time.sleep(1)  # Export one page.
 
 
-def report(task, text, failed):
+def queue_of(request):  # Celery's native delayed delivery puts 28 digits before the routing key.
+    return re.sub(r"^([01]\.){28}", "", request.delivery_info["routing_key"])
+
+
+def report(task, request, text, failed):
     with app.producer_or_acquire() as producer:
         producer.connection.ensure_connection(max_retries=2)
         if "triagemq.report" in producer.connection.connection.server_properties["capabilities"]:
-            producer.publish(text, exchange="triagemq.report", type=task.name,
-                             routing_key=task.request.delivery_info["routing_key"],
-                             headers={"x-job-id": task.request.id, "x-job-failed": failed},
+            producer.publish(text, exchange="triagemq.report", routing_key=queue_of(request),
+                             type=task.name, headers={"x-job-id": request.id, "x-job-failed": failed},
                              content_type="text/plain", retry=True, retry_policy={"max_retries": 2})
 
 
 @signals.task_postrun.connect
 def report_outcome(task, retval, state, **_):
     if state != "RETRY" and not task.request.is_eager:
-        report(task, str(retval) if state == "SUCCESS" else repr(retval), state == "FAILURE")
+        report(task, task.request, str(retval) if state == "SUCCESS" else repr(retval), state == "FAILURE")
+
+
+@signals.task_revoked.connect
+def report_revoked(sender, request, expired, **_):  # Celery acknowledges a task that it discards.
+    report(sender, request, "expired" if expired else "revoked", True)
 
 
 @signals.before_task_publish.connect
 def report_retry(headers, **_):  # A retry has the same task ID, so report before it is sent.
     if current_task and headers["id"] == current_task.request.id and headers["retries"]:
-        report(current_task, repr(sys.exc_info()[1] or "retry"), True)
+        report(current_task, current_task.request, repr(sys.exc_info()[1] or "retry"), True)
+
+
+@signals.before_task_publish.connect
+def pass_batch(headers, **_):
+    if current_task and "x-batch" not in headers and "x-after-batch" not in headers:
+        headers.update((k, v) for k, v in vars(current_task.request).items() if k.startswith("x-batch"))

@@ -133,14 +133,14 @@ func TestDeadLetterOfACanceledInnerBatchCanBeReplayed(t *testing.T) {
 
 func TestOnlyAReaderOfItsMembersCancelsABatch(t *testing.T) {
 	d := newNewestBatchDriver(t)
+	d.apply(innerMember("1"), batchMember("done", "first"), jobWithHeaders("q", "x", content.HeaderBatch, "sealed"),
+		jobWithHeaders("done", "end", content.HeaderAfterBatch, "sealed"))
+	d.apply(&command.InitUsers{Name: "admin"}, &command.PutVHost{Name: "other", Creator: "admin"})
 	d.addUser("eve", "^done$")
-	d.apply(&command.PutVHost{Name: "other"})
 	eve, elsewhere := command.Ref{Conn: 2}, command.Ref{Conn: 3}
 	evesChannel := command.Ref{Conn: 2, Channel: 1, Incarnation: 1}
 	d.apply(&command.OpenSession{Ref: eve, VHost: "/", User: "eve"}, &command.OpenChannel{Ref: evesChannel},
-		&command.OpenSession{Ref: elsewhere, VHost: "other"})
-	d.apply(innerMember("1"), batchMember("done", "first"), jobWithHeaders("q", "x", content.HeaderBatch, "sealed"),
-		jobWithHeaders("done", "end", content.HeaderAfterBatch, "sealed"))
+		&command.OpenSession{Ref: elsewhere, VHost: "other", User: "admin"})
 	d.expectCode(&command.CancelBatch{Ref: eve, Serial: d.view("inner").Serial}, NotFound, "may not see")
 	d.expectCode(&command.CancelBatch{Ref: elsewhere, Serial: d.view("inner").Serial}, NotFound, "may not see")
 	d.expectCode(&command.CancelBatch{Ref: eve, Serial: 1}, NotFound, "no longer exists")

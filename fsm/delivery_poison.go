@@ -58,10 +58,19 @@ func (s *State) settleLostClient(ses *session, channels []*channel) {
 }
 
 // isPoisonCandidate reports whether a message that was just lost with its client has now been
-// requeued more often than the delivery limit, for any reason. A message that was fetched with
-// basic.get is never a candidate, because an isolated redelivery needs a consumer.
-func (q *queue) isPoisonCandidate(info *store.Info) bool {
-	return q != nil && q.args.DeliveryLimit >= 0 && int64(info.Deliveries)+1 > q.args.DeliveryLimit && info.Hold.Consumer != 0
+// requeued more often than the delivery limit, for any reason but a snooze. A message that was
+// fetched with basic.get is never a candidate, because an isolated redelivery needs a consumer.
+func (q *queue) isPoisonCandidate(info *store.Info, snoozes int64) bool {
+	requeues := int64(info.Deliveries) + 1 - snoozes
+	return q != nil && q.args.DeliveryLimit >= 0 && requeues > q.args.DeliveryLimit && info.Hold.Consumer != 0
+}
+
+// countSnooze records that a worker has ended a delivery on purpose, which shows that the job has
+// not crashed it.
+func (s *State) countSnooze(gen *generation, e store.Entry) {
+	if s.env.Level >= feature.UnstartedJobsKeepAttempts {
+		gen.messages.SetNote(e, store.Snoozes, s.store.Note(e, store.Snoozes)+1)
+	}
 }
 
 // extraFailuresAllowed is how far a message may exceed its delivery limit through failures in which
@@ -122,7 +131,7 @@ func (s *State) isolationMillis(channels []*channel) int64 {
 	since, budget := int64(0), s.limits.bulkBudget
 	for _, ch := range channels {
 		ch.unacked.Each(func(_ uint64, e store.Entry) bool {
-			if info := s.store.Info(e); s.generations[info.Queue].queue.isPoisonCandidate(&info) {
+			if info := s.store.Info(e); s.generations[info.Queue].queue.isPoisonCandidate(&info, s.store.Note(e, store.Snoozes)) {
 				since = max(since, info.Hold.SinceMillis)
 			}
 			budget--

@@ -204,7 +204,7 @@ const (
 
 // dispositionOf decides what happens to a message of this generation (one list of a queue's
 // messages) when its delivery ends. d is set for dispositionDeadLetter.
-func (gen *generation) dispositionOf(info *store.Info, end *settlement) (f disposition, d deathCause) {
+func (gen *generation) dispositionOf(info *store.Info, end *settlement, snoozes int64) (f disposition, d deathCause) {
 	switch q := gen.queue; {
 	case q == nil || end.kind == acked:
 		return dispositionRemove, d
@@ -214,7 +214,7 @@ func (gen *generation) dispositionOf(info *store.Info, end *settlement) (f dispo
 		return dispositionDeadLetter, deathCause{reasonDeliveryLimit, end.reason}
 	case gen.draining:
 		return dispositionDefer, d
-	case end.kind >= clientLostFirst && q.isPoisonCandidate(info):
+	case end.kind >= clientLostFirst && q.isPoisonCandidate(info, snoozes):
 		return dispositionQuarantine, d
 	}
 	return dispositionRequeue, d
@@ -240,7 +240,10 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 		return
 	}
 	s.endAttempt(gen, e, &info, &ended)
-	f, d := gen.dispositionOf(&info, &end)
+	if report != nil && report.snoozed && end.kind == requeuedWithoutFailure {
+		s.countSnooze(gen, e)
+	}
+	f, d := gen.dispositionOf(&info, &end, s.store.Note(e, store.Snoozes))
 	s.countFailure(gen.queue, end.kind)
 	if f == dispositionDeadLetter {
 		gen.queue.setLastFailure(&end)
@@ -249,13 +252,7 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 	}
 	switch f {
 	case dispositionRequeue:
-		cause, pauseMillis := s.causeOf(end.kind), end.pauseMillis
-		if s.isSnooze(&end, report) {
-			// Like a snoozed lease, it is not a delivery that makes the job a poison candidate.
-			pauseMillis = max(pauseMillis, gen.queue.retryDelayMillis(&info, cause))
-			cause = store.ReturnNodeCounted
-		}
-		s.requeue(gen, e, &info, cause, pauseMillis)
+		s.requeue(gen, e, &info, s.causeOf(end.kind), end.pauseMillis)
 	case dispositionQuarantine:
 		s.quarantine(gen, e, &end)
 	case dispositionDefer:
@@ -272,10 +269,6 @@ func (s *State) settle(ch *channel, e store.Entry, end settlement) {
 		s.remove(gen, e, departure{reason: reason, attempt: &ended})
 	}
 	s.dropIfEmpty(gen)
-}
-
-func (s *State) isSnooze(end *settlement, r *report) bool {
-	return r != nil && r.snoozed && end.kind == requeuedWithoutFailure && s.env.Level >= feature.UnstartedJobsKeepAttempts
 }
 
 // releasePrefetch frees one prefetch slot of a consumer and its channel, and schedules the

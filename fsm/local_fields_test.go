@@ -234,7 +234,7 @@ var localFields = map[string]localField{
 	"store.Store.queueSerials": layoutDependent,
 	"store.Store.vacantQueues": layoutDependent,
 	"store.Store.receipts":     layoutDependent,
-	"store.Store.firstDue":     layoutDependent,
+	"store.Store.notes":        layoutDependent,
 	"store.Store.links":        layoutDependent,
 	"store.Queue.receipts":     layoutDependent,
 	"store.Store.keys":         layoutDependent,

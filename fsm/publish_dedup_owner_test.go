@@ -9,7 +9,7 @@ import (
 
 func deduplicatingExchange(name string) *command.DeclareExchange {
 	arguments := table(argDeduplication, true, argCacheTTL, int32(60_000)).Append(nil)
-	return &command.DeclareExchange{Ref: driverChannel, Name: name, Type: "fanout", Arguments: arguments}
+	return &command.DeclareExchange{Ref: driverChannel, Name: name, Type: "fanout", Durable: true, Arguments: arguments}
 }
 
 func TestCancellationFreesTheDeduplicationID(t *testing.T) {

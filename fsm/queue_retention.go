@@ -73,7 +73,7 @@ func (q *queue) oldestReady(find oldestFinder) (*generation, store.Entry, bool) 
 // period.
 func (s *State) retainedUntil(q *queue, e store.Entry, info *store.Info) int64 {
 	periodMillis := q.attributes.RetentionMillis
-	if dueMillis := s.store.FirstDueMillis(e); dueMillis != 0 {
+	if dueMillis := s.store.Note(e, store.FirstDue); dueMillis != 0 {
 		return kernel.AddMillis(dueMillis, periodMillis)
 	}
 	index := s.arrivalIndex(q, e, info)

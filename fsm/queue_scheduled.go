@@ -43,7 +43,7 @@ func (q *queue) defersTTL(level uint32) bool {
 // startLimits starts the queue's time limits for a scheduled job that is about to become ready.
 func (s *State) startLimits(gen *generation, e store.Entry, info *store.Info) {
 	q := gen.queue
-	gen.messages.SetFirstDue(e, s.env.NowMillis)
+	gen.messages.SetNote(e, store.FirstDue, s.env.NowMillis)
 	s.markUsed(q)
 	if q.args.MessageTTL == noTTL || !q.defersTTL(s.env.Level) {
 		return

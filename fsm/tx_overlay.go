@@ -371,7 +371,7 @@ func (o *txOverlay) resolveDelivery(e store.Entry, end *settlement) {
 	q := gen.queue
 	end = o.takeReport(q, e, &info, end)
 	o.budget -= s.jobEventCost(gen, &info)
-	f, cause := gen.dispositionOf(&info, end)
+	f, cause := gen.dispositionOf(&info, end, s.store.Note(e, store.Snoozes))
 	if running := s.running.Get(info.Hold.Delivery); running.EndsAsCanceled(end.kind == acked) {
 		f = dispositionRemove
 	}

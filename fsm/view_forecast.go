@@ -174,7 +174,7 @@ func (j *journey) expire(q *queue, keys []string) []*queue {
 // message that expires into a dead-letter queue is not bound for it, but has been left unprocessed.
 func (j *journey) follow(v *vhost, x *exchange, keys []string, mayBeUnprocessed bool) (queues []*queue) {
 	for _, q := range j.route(v, x, keys) {
-		if j.passed[q] || mayBeUnprocessed && q.keepsDeadLetters() {
+		if j.passed[q] || mayBeUnprocessed && q.keepsDeadLetters() && q.name != j.failedIn {
 			continue
 		}
 		var onward []*queue

@@ -29,6 +29,6 @@ const (
 	LastingCancellation = Level7
 
 	// UnstartedJobsKeepAttempts counts no failure if a job times out in the buffer of a busy
-	// worker, and no delivery if a job is snoozed.
+	// worker. Snoozes no longer make a job a suspected poison message.
 	UnstartedJobsKeepAttempts = Level7
 )

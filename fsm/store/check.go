@@ -29,7 +29,7 @@ func (s *Store) Check() error {
 	c.checkKeys()
 	c.checkReceipts()
 	c.checkLinks()
-	c.checkFirstDue()
+	c.checkNotes()
 	c.checkTimers()
 	c.checkRefCounts()
 	c.checkChunks()

@@ -3,8 +3,8 @@ package store
 import "slices"
 
 // column maps the slot of each entry to a value, or to 0 if the entry has none. The value is the
-// slot of the entry's key, the slot of its receipt, its link or its first due time. A page exists
-// only while one of its entries has a value, so the other entries cost nothing. Pages are copied on
+// slot of the entry's key, the slot of its receipt, its link or a note. A page exists only
+// while one of its entries has a value, so the other entries cost nothing. Pages are copied on
 // write while a Frozen view shares them.
 type column[T uint32 | int64 | Link] struct {
 	pages     columnPages[T]

@@ -47,9 +47,9 @@ const (
 	kindKey      = 5
 	kindEntryKey = 6
 
-	kindReceipt  = 7
-	kindLink     = 8
-	kindFirstDue = 9
+	kindReceipt = 7
+	kindLink    = 8
+	kindNote    = 9
 )
 
 // mixWords hashes eight words by multiplying them in pairs to 128 bits. The XOR with constants
@@ -104,9 +104,9 @@ func linkDigest(queue uint64, r *entryRecord, l Link) Digest {
 	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindLink, uint64(l), 0, 0, 0, 0)
 }
 
-// firstDueDigest hashes a first due time together with the identity of its entry.
-func firstDueDigest(queue uint64, r *entryRecord, millis int64) Digest {
-	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindFirstDue, uint64(millis), 0, 0, 0, 0)
+// noteDigest hashes a note together with the identity of its entry.
+func noteDigest(queue uint64, r *entryRecord, note Note, value int64) Digest {
+	return mixWords(queue, r.index, uint64(r.ordinal)<<32|kindNote, uint64(value), uint64(note), 0, 0, 0)
 }
 
 // headerDigest hashes a KeyIndex without its keys.

@@ -20,7 +20,7 @@
 //
 // A postponed entry is a delayed entry without a deadline (postpone.go). Each queue adds up the
 // size of its entries, for quotas (usage.go). An entry can have a Link, a number by which the
-// caller ties it to other objects (link.go).
+// caller ties it to other objects (link.go), and further numbers that few entries need (note.go).
 //
 // The package has no goroutines, locks or I/O of its own. One goroutine owns a Store, and only a
 // Frozen view may be read concurrently.

@@ -18,7 +18,7 @@ const (
 	fieldEnd       = 0
 	fieldPostponed = 1 // Delay.Postponed (byte)
 	fieldLink      = 2 // the Link (varint)
-	fieldFirstDue  = 3 // the first due time (varint)
+	fieldFirstNote = 3 // this and the next tag: each Note (varint)
 )
 
 // appendFields appends the tagged fields of an entry, or nothing if it has none.
@@ -31,7 +31,9 @@ func (f *Frozen) appendFields(b []byte, e Entry, r *entryRecord) []byte {
 		}
 	}
 	b = appendNumberField(b, fieldLink, uint64(f.links.at(e)))
-	b = appendNumberField(b, fieldFirstDue, uint64(f.firstDue.at(e)))
+	for note := range noteCount {
+		b = appendNumberField(b, fieldFirstNote+uint64(note), uint64(f.notes[note].at(e)))
+	}
 	if len(b) == start+1 {
 		return b[:start]
 	}
@@ -78,8 +80,8 @@ func (x *decodedEntry) readField(in *sectionReader, tag, length uint64) {
 		}
 	case tag == fieldLink:
 		x.link = Link(readNumberField(in, length, "link"))
-	case tag == fieldFirstDue:
-		x.firstDueMillis = int64(readNumberField(in, length, "first due time"))
+	case tag >= fieldFirstNote && tag < fieldFirstNote+uint64(noteCount):
+		x.notes[tag-fieldFirstNote] = int64(readNumberField(in, length, "note"))
 	default:
 		in.fail(corruptf("an entry has the unknown field %d of %d bytes", tag, length))
 	}

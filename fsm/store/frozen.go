@@ -10,7 +10,7 @@ type Frozen struct {
 	keys     frozenKeys
 	receipts frozenReceipts
 	links    columnPages[Link]
-	firstDue columnPages[int64]
+	notes    [noteCount]columnPages[int64]
 	chunks   []frozenChunk // by chunk number
 	queues   []uint64      // queue serials, indexed by Queue.slot
 
@@ -37,13 +37,15 @@ func (s *Store) Freeze() *Frozen {
 		keys:         s.keys.freeze(),
 		receipts:     s.receipts.freeze(),
 		links:        s.links.freeze(),
-		firstDue:     s.firstDue.freeze(),
 		chunks:       s.contents.freeze(),
 		queues:       append([]uint64(nil), s.queueSerials...),
 		entriesLive:  s.entries.live,
 		messageSlots: len(s.messages.pages) * pageRecords,
 		digest:       s.Digest(),
 		sharing:      s.sharing > 0,
+	}
+	for note := range noteCount {
+		f.notes[note] = s.notes[note].freeze()
 	}
 	s.frozen = f
 	return f
@@ -64,7 +66,9 @@ func (s *Store) Thaw(f *Frozen) {
 	s.keys.thaw()
 	s.receipts.thaw()
 	s.links.thaw()
-	s.firstDue.thaw()
+	for note := range noteCount {
+		s.notes[note].thaw()
+	}
 	s.contents.thaw()
 	if s.discarded {
 		s.contents.freeAll()

@@ -303,8 +303,10 @@ func (q *Queue) Remove(e Entry) {
 	if s.HasLinks() {
 		q.dropLink(e, r)
 	}
-	if s.firstDue.allocated > 0 {
-		q.dropFirstDue(e, r)
+	for note := range noteCount {
+		if s.notes[note].allocated > 0 {
+			q.dropNote(e, r, note)
+		}
 	}
 	message := s.messages.mut(uint32(r.message))
 	s.digest.Sub(entryDigest(q.serial, r, message))

@@ -133,8 +133,7 @@ type decodedEntry struct {
 	key     keyName
 	receipt *Receipt
 	link    Link
-
-	firstDueMillis int64
+	notes   [noteCount]int64
 }
 
 func (x *decodedEntry) read(in *sectionReader, index uint64) {
@@ -202,7 +201,9 @@ func (x *decodedEntry) install(q *Queue, e Entry, m Message) *entryRecord {
 		q.putReceipt(e, r, x.receipt)
 	}
 	q.addLink(e, r, x.link)
-	q.addFirstDue(e, r, x.firstDueMillis)
+	for note := range noteCount {
+		q.addNote(e, r, note, x.notes[note])
+	}
 	return r
 }
 

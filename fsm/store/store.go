@@ -16,7 +16,7 @@ type Store struct {
 	keys     keyStore
 	receipts receiptStore
 	links    column[Link]
-	firstDue column[int64]
+	notes    [noteCount]column[int64]
 	sharing  int       // messages that share the body of another (not observable)
 	departed departed  // not observable
 	pages    *pagePool // not observable
@@ -117,7 +117,7 @@ func (s *Store) Stats() Stats {
 		MappedBytes:  s.contents.mappedBytes,
 		SlabBytes: s.messages.memoryBytes() + s.entries.memoryBytes() + s.holds.memoryBytes() + s.delays.memoryBytes() +
 			s.requeued.memoryBytes() + s.marks.memoryBytes() + s.keys.memoryBytes() + s.receipts.memoryBytes() +
-			s.links.memoryBytes(8) + s.firstDue.memoryBytes(8),
+			s.links.memoryBytes(8) + s.notes[FirstDue].memoryBytes(8) + s.notes[Snoozes].memoryBytes(8),
 		TimerBytes: s.timers.memoryBytes(),
 	}
 }

@@ -167,7 +167,7 @@ func TestCancelABatch(t *testing.T) {
 	})
 	s.createUser(t, "worker", "management", "", "^rows$")
 	s.runStepsAs(t, "worker",
-		step{"POST", cancel, "", 200, `{"canceled":4,"batch":{"name":"b","vhost":"/","state":"sealed","total":7,"pending":3,`},
+		step{"POST", cancel, "", 200, `{"canceled":4,"inner_count":0,"batch":{"name":"b","vhost":"/","state":"sealed","total":7,"pending":3,`},
 		step{"POST", cancel, "", 200, `{"canceled":0,`})
 	s.runSteps(t, []step{{"POST", cancel, "", 200, `{"canceled":2,`}})
 	release()
@@ -177,7 +177,7 @@ func TestCancelABatch(t *testing.T) {
 		{"GET", "audit", "", 200, "cancel batch b"},
 	})
 	s.expectPayloads(t, "rows", "other", "plain")
-	s.expectPayloads(t, "images", "nested")
+	s.expectPayloads(t, "images")
 	s.expectPayloads(t, "done", "after b")
 }
 
@@ -218,8 +218,8 @@ type interruptedNode struct {
 	canceled int
 }
 
-func (n interruptedNode) CancelBatch(context.Context, broker.Principal, uint64) (int, error) {
-	return n.canceled, broker.ErrOutcomeUnknown
+func (n interruptedNode) CancelBatch(context.Context, broker.Principal, uint64) (broker.BatchCancellation, error) {
+	return broker.BatchCancellation{Count: n.canceled}, broker.ErrOutcomeUnknown
 }
 
 func TestInterruptedCancellationReportsItsProgress(t *testing.T) {

@@ -67,17 +67,33 @@ func TestFollowAndRepairABatch(t *testing.T) {
 	s.expect(undo, exit.OK, `Returned 2 messages`)
 	s.call("PUT", "policies/%2F/dead", deadLettering+`,"max-length":1}}`)
 	s.expect("batch replay a/b", exit.Unhealthy, `^Replayed 1 dead letter of batch a/b\.\nSkipped 1 dead letter\.`)
-	s.expect("batch cancel a/b --yes", exit.OK, `^Canceled 1 member of batch a/b\.\nThe completion job is waiting for a replay of 1 dead letter[^\n]+\n$`)
+	s.expect("batch cancel a/b --yes", exit.OK, `^Canceled 1 member of batch a/b\.\nMembers that are published later will be canceled too[^\n]+\n`+
+		`The completion job is waiting for a replay of 1 dead letter[^\n]+\n$`)
 	s.expect("batch replay a/b --json", exit.OK, `^\{\n  "replayed": 1,.*\}\n$`)
 	s.expect("batch cancel a/b --json", exit.OK, `^\{\n  "canceled": 1,.*"outcome": "incomplete".*\}\n$`)
 
 	s.publishWithHeaders("done", "three", `"x-batch":"a/b"`)
 	s.publishWithHeaders("done", "mail", seal)
-	s.expect("batch show a/b", exit.OK, `Outcome +incomplete\n.*leave out 1 member .*dropped 1 further completion job.*reused the name`)
+	s.expect("batch show a/b", exit.OK, `Outcome +incomplete\n.*Canceled +\S[^\n]+ by guest\n.*The batch was canceled.*`+
+		`leave out 1 member .*drops such members.*dropped 1 further completion job.*reused the name`)
 	s.publishWithHeaders("done", "four", `"x-batch":"next"`)
 	s.expect("batch list", exit.OK, `^NAME +STATE[^\n]+\nnext +open +1 +1 +0 +0 +0 [^\n]+\na/b +incomplete +2 +0 +0 +0 +2 [^\n]+\n$`)
 	s.expect("batch list --limit 1", exit.OK, `There are more batches`)
 	s.expect("batch list --state sealed --json", exit.OK, `^\{\n  "items": \[\],\n  "more": false\n\}\n$`)
+}
+
+func TestShowAndCancelNestedBatches(t *testing.T) {
+	s := newJobScene(t)
+	s.call("PUT", "queues/%2F/done", `{"durable":true}`)
+	for _, name := range []string{"1", "2", "3", "4", "5", "6"} {
+		s.publishWithHeaders("emails", "row", `"x-batch":"file-`+name+`"`)
+		s.publishWithHeaders("done", "file", `"x-batch":"all","x-after-batch":"file-`+name+`"`)
+	}
+	s.publishWithHeaders("emails", "own", `"x-batch":"all"`)
+	s.expect("batch show all", exit.OK, `PENDING IN +READY +RUNNING +DELAYED\ndone +0 +0 +6\nemails +1 +0 +0\n$`)
+	s.expect("batch cancel all --yes", exit.OK, `^Canceled 7 members of batch all\.\n`+
+		`Also canceled the pending members of its inner batches: file-1, file-2, file-3, file-4, file-5 and 1 more\.\n`)
+	s.expect("message list emails --json", exit.OK, `^$`)
 }
 
 func TestBatchStatus(t *testing.T) {

@@ -1,0 +1,73 @@
+package store
+
+// A Note is a number that few entries need, and that costs the others no memory. 0 means not set.
+type Note uint8
+
+// These are the notes. Snapshots and digests depend on their order.
+const (
+	// FirstDue is the time at which an entry that arrived delayed first became ready. Its ID only
+	// says when it arrived.
+	FirstDue Note = iota
+	// Snoozes is the number of an entry's Deliveries that its worker has ended with a snooze.
+	Snoozes
+
+	noteCount
+)
+
+// Note returns a note of an entry, or 0.
+func (s *Store) Note(e Entry, note Note) int64 { return s.notes[note].pages.at(e) }
+
+// SetNote gives an entry in any state a note, or removes that note if value is 0.
+func (q *Queue) SetNote(e Entry, note Note, value int64) {
+	r := q.mutEntry(e) // so that the next snapshot writes the entry's page again
+	q.dropNote(e, r, note)
+	q.addNote(e, r, note, value)
+}
+
+func (q *Queue) addNote(e Entry, r *entryRecord, note Note, value int64) {
+	if value != 0 {
+		q.store.notes[note].set(e, value)
+		q.store.digest.Add(noteDigest(q.serial, r, note, value))
+	}
+}
+
+func (q *Queue) dropNote(e Entry, r *entryRecord, note Note) {
+	if value := q.store.Note(e, note); value != 0 {
+		q.store.notes[note].clear(e)
+		q.store.digest.Sub(noteDigest(q.serial, r, note, value))
+	}
+}
+
+// OldestNeverDelayed is like OldestEntry, but skips the entries that have the note FirstDue. It
+// gives up on a priority after skipping limit of them.
+func (q *Queue) OldestNeverDelayed(limit int) (oldest Entry, ok bool) {
+	s := q.store
+	for i := range q.levels.used {
+		skipped := 0
+		q.levels.used[i].each(s, func(e Entry) bool {
+			if s.Note(e, FirstDue) == 0 {
+				oldest = s.older(oldest, e)
+				return false
+			}
+			skipped++
+			return skipped < limit
+		})
+	}
+	return oldest, oldest != 0
+}
+
+// checkNotes adds the hashes of the notes to the digest. It must run after all entries have been
+// visited.
+func (c *checker) checkNotes() {
+	s := c.s
+	for note := range noteCount {
+		s.notes[note].pages.each(func(e Entry, value int64) {
+			if c.visited[e] == 0 {
+				c.fault("entry %d has a note, but is in no queue", e)
+				return
+			}
+			r := s.entries.at(uint32(e))
+			c.digest.Add(noteDigest(s.queueSerials[r.queue], r, note, value))
+		})
+	}
+}

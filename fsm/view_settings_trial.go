@@ -44,6 +44,23 @@ type Backlog struct {
 	Queue                     string
 	Ready, Delayed, Consumers int
 	Bytes                     int64 // of the ready messages
+	RetentionMillis           int64 // its SQS retention period, or 0
+	OnlyDelays                bool  // it appears to be a delay queue, in which no job fails
+}
+
+// Backlog returns the backlog of a queue, or the zero value if the queue does not exist.
+func (s *State) Backlog(name ObjectName) Backlog {
+	if q := s.findQueue(name); q != nil {
+		return backlogOf(q)
+	}
+	return Backlog{}
+}
+
+func backlogOf(q *queue) Backlog {
+	return Backlog{
+		Queue: q.name, Ready: q.ready(), Delayed: q.delayed(), Consumers: len(q.consumers), Bytes: q.bytes(),
+		RetentionMillis: q.attributes.RetentionMillis, OnlyDelays: q.args.MessageTTL != noTTL && q.onlyDelays(),
+	}
 }
 
 // SettingsTrial returns a trial with the current settings. It omits the system queues, to which no
@@ -61,8 +78,7 @@ func (s *State) SettingsTrial(name string) *SettingsTrial {
 		if q.isSystem() {
 			continue
 		}
-		backlog := Backlog{Queue: q.name, Ready: q.ready(), Delayed: q.delayed(), Consumers: len(q.consumers), Bytes: q.bytes()}
-		t.queues = append(t.queues, trialQueue{backlog, q.policyTarget(), q.arguments, q.attributes})
+		t.queues = append(t.queues, trialQueue{backlogOf(q), q.policyTarget(), q.arguments, q.attributes})
 		t.varied = append(t.varied, trialSettings{q.policyState, q.overrides})
 	}
 	return t

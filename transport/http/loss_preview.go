@@ -39,10 +39,10 @@ func (r *request) previewOverrides(q *fsm.QueueDetail) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	backlog := fsm.Backlog{Queue: q.Name, Ready: q.Ready, Delayed: q.Delayed, Consumers: q.Consumers, Bytes: q.Bytes}
-	change := queueChange{Backlog: backlog, vhost: q.VHost}
+	change := queueChange{vhost: q.VHost}
 	var fault string
 	r.view(func(s *fsm.State) {
+		change.Backlog = s.Backlog(queueNameOf(q))
 		change.current, _ = s.PreviewOverrides(queueNameOf(q), nil)
 		change.next, fault = s.PreviewOverrides(queueNameOf(q), changes)
 	})
@@ -130,7 +130,7 @@ func (r *request) lossWarning(c *queueChange, hasExchange func(name string) bool
 	warnings := []string{r.immediateLoss(c, !lacksExchange)}
 	if !c.next.Stream.On {
 		warnings = append(warnings, scheduledWarning(c), deadLetterRemovalWarning(c),
-			expiryWarning(&c.Backlog, c.current.Expires, c.next.Expires), backOffWarning(c), debounceWarning(c))
+			expiryWarning(&c.Backlog, c.current.Expires, c.next.Expires), backOffWarning(c), debounceWarning(c, r.levelNow()))
 	}
 	if lacksExchange && exchange != c.current.DeadExchange {
 		warnings = append(warnings, "The exchange "+exchange+" does not exist, so dead letters can be lost until it is declared.")
@@ -199,38 +199,6 @@ func deadLetterRemovalWarning(c *queueChange) string {
 	}
 	return fmt.Sprintf("Queue %s will have no dead-letter exchange, so its %s will be dropped on expiry.",
 		c.Queue, phrase.Count(waiting, "message"))
-}
-
-// debounceWarning says that debounced jobs would begin to expire while they wait, or returns "".
-func debounceWarning(c *queueChange) string {
-	outlastsTTL := func(a *arguments.Queue) bool {
-		return a.Debounce.On() && a.MessageTTL >= 0 && quietMillis(a) >= a.MessageTTL
-	}
-	if !outlastsTTL(&c.next) || outlastsTTL(&c.current) {
-		return ""
-	}
-	return fmt.Sprintf("A debounced job in queue %s will expire before it runs, because it waits for %s and the TTL is %s.",
-		c.Queue, exactPeriod(quietMillis(&c.next)), exactPeriod(c.next.MessageTTL))
-}
-
-func quietMillis(a *arguments.Queue) int64 {
-	return min(a.Debounce.QuietMillis, limitIf(a.Debounce.MaxMillis > 0, a.Debounce.MaxMillis))
-}
-
-// backOffWarning says that failed jobs would begin to expire before a retry, or returns "".
-func backOffWarning(c *queueChange) string {
-	outlastsTTL := func(a *arguments.Queue) bool {
-		return a.DelayedRetry != arguments.RetryAtOnce && a.MessageTTL >= 0 && firstDelayMillis(a) >= max(a.MessageTTL, 1)
-	}
-	if !outlastsTTL(&c.next) || outlastsTTL(&c.current) {
-		return ""
-	}
-	return fmt.Sprintf("A job that fails in queue %s will expire before it is retried, because the back-off starts at %s and the TTL is %s.",
-		c.Queue, exactPeriod(firstDelayMillis(&c.next)), exactPeriod(c.next.MessageTTL))
-}
-
-func firstDelayMillis(a *arguments.Queue) int64 {
-	return min(a.DelayedRetryMin, limitIf(a.DelayedRetryMax > 0, a.DelayedRetryMax))
 }
 
 // expiryWarning says that a queue with messages would be deleted sooner than before, or returns "".

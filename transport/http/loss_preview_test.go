@@ -3,7 +3,10 @@ package http
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 func policyBody(pattern string, priority int, settings string) string {
@@ -113,14 +116,22 @@ func TestDryRunsWarnOfLaterLosses(t *testing.T) {
 		{"POST", dryRun, `{"value":{"max-length":2}}`, 200, nothing},
 		{"POST", dryRun, `{"value":{"max-length":1,"overflow":"reject-publish"}}`, 200, nothing},
 		{"POST", dryRun, `{"value":{"max-length":1}}`, 200, "Queue q has 2 messages waiting for a due time or a retry."},
-		{"POST", dryRun, `{"value":{"debounce":7199999}}`, 200, nothing},
-		{"POST", dryRun, `{"value":{"debounce":7200000,"debounce-max":1000}}`, 200, nothing},
-		{"POST", dryRun, `{"value":{"debounce":7200000}}`, 200, "because it waits for 2 hours and the TTL is 2 hours."},
 
 		// A risk that exists already is not reported again.
-		{"POST", overridesPath, `{"value":{"max-length":1,"debounce":7200000}}`, 204, ""},
+		{"POST", overridesPath, `{"value":{"max-length":1}}`, 204, ""},
 		{"POST", dryRun, `{"value":{"concurrency":1}}`, 200, nothing},
 		{"POST", overridesPath, `{"value":{"message-ttl":null}}`, 204, ""},
 		{"POST", dryRun, `{"value":{"dead-letter-exchange":null}}`, 200, nothing},
 	})
+}
+
+func TestImportDoesNotLogALossAsASkippedEntry(t *testing.T) {
+	s, _ := startNode(t)
+	var log strings.Builder
+	s.log = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn})
+	s.fillQueue(t, "q", "a", "b")
+	s.runSteps(t, []step{{"POST", "definitions/%2F?report=true", policyFile(`p q 0 "max-length":1`), 200, "This will drop 1"}})
+	if got := log.String(); !strings.Contains(got, "This will drop 1") || strings.Contains(got, "not imported") {
+		t.Errorf("the log is %q, want the loss without a claim that something was skipped", got)
+	}
 }

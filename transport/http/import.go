@@ -171,7 +171,7 @@ func (in *importer) logWarnings() {
 		return // The real import follows and logs the same warnings.
 	}
 	for _, warning := range in.report.warnings {
-		in.server.log.Warn("part of the definitions was not imported", "reason", warning)
+		in.server.log.Warn("an import of definitions has a warning", "reason", warning)
 	}
 }
 

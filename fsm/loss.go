@@ -41,6 +41,22 @@ const (
 	LossNoReplyQueue LossCause = "no_reply_queue"
 )
 
+// QueueLimitKind is a kind of limit with which a queue refuses messages. Nodes exchange it.
+type QueueLimitKind string
+
+// These are the kinds of limits.
+const (
+	QueueLimitLength    QueueLimitKind = "length"     // max-length or max-length-bytes
+	QueueLimitKeyLength QueueLimitKind = "key_length" // key-max-length
+	QueueLimitIDs       QueueLimitKind = "ids"        // the number of deduplication IDs
+)
+
+// QueueLimit is the limit with which a queue has refused a message. The zero value means unknown.
+type QueueLimit struct {
+	Kind            QueueLimitKind
+	Messages, Bytes int64 // the values of a length limit; -1 means none
+}
+
 // Loss describes publishes that did not get in. Its slices are valid only during the call.
 type Loss struct {
 	Cause       LossCause
@@ -50,6 +66,8 @@ type Loss struct {
 	Messages    int
 	AtMillis    int64
 	Reason      string // the text of the refusal, or ""
+	// Limit is set for LossQueueFull, unless Reason is empty.
+	Limit QueueLimit
 
 	Exchange, RoutingKey []byte
 	Properties           []byte // of one of the messages; nil if its loss has been reported before
@@ -115,8 +133,23 @@ func (q *queue) backlogExcludes(messages, bodyBytes int64) bool {
 func (s *State) reportRefusalBy(q *queue, c *store.Content, messages int, reason string, isBacklogged bool) {
 	l := lossOf(LossQueueFull, c)
 	l.Target, l.Messages, l.Reason, l.IsBacklogged = q.name, messages, reason, isBacklogged
+	l.Limit = q.limitBehind(reason)
 	l.Published, l.HasPublished = q.counters.counts[PublishCount], true
 	s.reportLoss(q.vhost, l)
+}
+
+// limitBehind returns the limit for which the queue has just given a reason. It compares the reason
+// with the texts that the queue's limits produce, so it does not depend on their wording.
+func (q *queue) limitBehind(reason string) QueueLimit {
+	switch reason {
+	case "":
+		return QueueLimit{}
+	case lengthLimitReason(q):
+		return QueueLimit{Kind: QueueLimitLength, Messages: q.args.MaxLength, Bytes: q.args.MaxLengthBytes}
+	case keyLengthReason(q):
+		return QueueLimit{Kind: QueueLimitKeyLength, Messages: int64(q.args.Scheduling.KeyMaxLength), Bytes: -1}
+	}
+	return QueueLimit{Kind: QueueLimitIDs}
 }
 
 // reportLimit reports messages that a quota or another limit of their virtual host has refused.

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -76,7 +77,7 @@ func (c *lossCheck) explainFullQueue(d *Description, object Object) {
 		d.summarize("%s refused %s %s", object, c.countText(), c.timeText())
 		remedy = "if this happens again, " + remedy
 	}
-	if limit := limitNamedIn(c.Reason); limit != "" && d.mayRead {
+	if limit := describeQueueLimit(c.Limit); limit != "" && d.mayRead {
 		d.Summary += "; the limit was " + limit
 	}
 	d.suggest(remedy, object.command("queue show"))
@@ -85,18 +86,25 @@ func (c *lossCheck) explainFullQueue(d *Description, object Object) {
 	}
 }
 
-// limitNamedIn returns the limit that a queue's refusal names, such as "max-length 20", or "". The
+// describeQueueLimit returns a text such as "max-length 20", or "" if the limit is not known. The
 // refusal itself is in the present tense, which may no longer be true.
-func limitNamedIn(refusal string) string {
-	if strings.HasPrefix(refusal, "too many deduplication ids") {
+func describeQueueLimit(limit fsm.QueueLimit) string {
+	switch limit.Kind {
+	case fsm.QueueLimitIDs:
 		return "the number of IDs for deduplication"
+	case fsm.QueueLimitKeyLength:
+		return fmt.Sprint("key-max-length ", limit.Messages)
+	case fsm.QueueLimitLength:
+		var settings []string
+		if limit.Messages >= 0 {
+			settings = append(settings, fmt.Sprint("max-length ", limit.Messages))
+		}
+		if limit.Bytes >= 0 {
+			settings = append(settings, fmt.Sprint("max-length-bytes ", limit.Bytes))
+		}
+		return strings.Join(settings, " or ")
 	}
-	colon := strings.LastIndex(refusal, ": ") // The name of the queue comes before it.
-	limit := refusal[colon+1:]
-	if colon < 0 || !strings.Contains(limit, "max-length") {
-		return ""
-	}
-	return strings.NewReplacer(" is ", " ", ", ", " or ").Replace(limit[1:])
+	return ""
 }
 
 func (c *lossCheck) explainInvalidBatch(d *Description, object Object) {

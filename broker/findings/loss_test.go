@@ -369,15 +369,30 @@ func TestOnlyAFullQueueIsRefusing(t *testing.T) {
 	})
 }
 
-func TestLimitNamedInARefusal(t *testing.T) {
-	for refusal, want := range map[string]string{
-		"": "", "queue 'a: b' is full: max-length-bytes is 9": "max-length-bytes 9",
-		"queue 'q' is full: max-length is 5, max-length-bytes 9":                  "max-length 5 or max-length-bytes 9",
-		"queue 'q' is full for this message's key: key-max-length is 2":           "key-max-length 2",
-		"too many deduplication ids: queue 'q' has reached its x-cache-size of 3": "the number of IDs for deduplication",
+func TestRefusingNamesTheLimit(t *testing.T) {
+	for want, settings := range map[string][]any{
+		"max-length-bytes 0":                 {"x-max-length-bytes", 0},
+		"max-length 0 or max-length-bytes 9": {"x-max-length", 0, "x-max-length-bytes", 9},
+		"key-max-length 2":                   {"x-max-length", 9, "x-key-from", "routing-key", "x-key-max-length", 2},
 	} {
-		if got := limitNamedIn(refusal); got != want {
-			t.Errorf("the limit in %q is %q, want %q", refusal, got, want)
+		inScene(t, func(s *scene) {
+			s.declare("q", append(settings, "x-overflow", "reject-publish")...)
+			s.publish("q", many(3, "a")...)
+			s.expectAfter(time.Second, "q", "refusing")
+			got := s.monitor.Work().About(Object{KindQueue, "/", "q"})[0].Describe(true).Summary
+			if !strings.Contains(got, "; the limit was "+want+";") {
+				s.Errorf("the summary is %q, want the limit %q", got, want)
+			}
+		})
+	}
+}
+
+func TestLimitsWithoutAValue(t *testing.T) {
+	for kind, want := range map[fsm.QueueLimitKind]string{
+		"": "", "of a newer node": "", fsm.QueueLimitIDs: "the number of IDs for deduplication",
+	} {
+		if got := describeQueueLimit(fsm.QueueLimit{Kind: kind}); got != want {
+			t.Errorf("the limit of the kind %q is described as %q, want %q", kind, got, want)
 		}
 	}
 }

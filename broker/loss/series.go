@@ -41,6 +41,8 @@ type Series struct {
 
 	// These fields describe the last loss.
 	Exchange, RoutingKey, Reason string
+	// Limit is the limit of a full queue. It is zero in the series of an older node.
+	Limit fsm.QueueLimit `json:",omitzero"`
 	// HasOthers is set if earlier losses had another exchange or routing key.
 	HasOthers bool
 	// Commonest is the missing name with the most losses. It is zero if the cause is not a missing

@@ -121,7 +121,7 @@ func (c *counter) add(l *fsm.Loss) {
 	if name, ok := c.MissingName(); ok {
 		c.Commonest.keepLarger(c.names.add(name, int64(l.Messages)))
 	}
-	c.Reason = l.Reason
+	c.Reason, c.Limit = l.Reason, l.Limit
 	c.Messages += int64(l.Messages)
 	c.LastMillis = max(c.LastMillis, l.AtMillis)
 	if l.IsBacklogged {

@@ -62,7 +62,7 @@ func (a *assembly) addEvent(e *Event) {
 		j = &Job{State: Unknown}
 		a.jobs, a.current[stay{e.Queue, e.Place}] = append(a.jobs, j), j
 	}
-	j.Subject, j.BodyBytes, j.AttemptCount = e.Subject, e.Count, max(j.AttemptCount, e.Attempt)
+	j.Subject, j.BodyBytes, j.Deliveries = e.Subject, e.Count, max(j.Deliveries, e.Attempt)
 	switch {
 	case e.Kind == job.KindReport:
 		j.addLateReport(e)
@@ -84,10 +84,10 @@ func (a *assembly) addEvent(e *Event) {
 
 func (j *Job) addAttempt(e *Event) {
 	// An SQS client can delete a message after its lease has ended, which ends that attempt again.
-	j.Attempts = slices.DeleteFunc(j.Attempts, func(a Attempt) bool { return a.Number == e.Attempt })
+	j.Attempts = slices.DeleteFunc(j.Attempts, func(a Attempt) bool { return a.delivery == e.Attempt })
 	j.Attempts = append(j.Attempts, Attempt{
-		Number: e.Attempt, StartedMillis: e.AtMillis - e.RunMillis, EndedMillis: e.AtMillis, Outcome: e.Outcome,
-		Failed: e.Flags.Has(job.Failed), User: e.User, Worker: e.Worker, Text: e.Text,
+		delivery: e.Attempt, StartedMillis: e.AtMillis - e.RunMillis, EndedMillis: e.AtMillis, Outcome: e.Outcome,
+		Failed: e.Flags.Has(job.Failed), endedAsFailure: e.Flags.Has(job.Failed), User: e.User, Worker: e.Worker, Text: e.Text,
 	})
 }
 
@@ -132,14 +132,29 @@ func (a *assembly) addLive(live *Job) {
 		return // It has finished since the walk.
 	}
 	attempts := recorded.Attempts
+	for i := range attempts {
+		isKnownToReplica := attempts[i].delivery <= live.Deliveries-len(live.Attempts)
+		if !attempts[i].counts() && !isKnownToReplica {
+			live.uncounted++
+		}
+	}
 	for _, running := range live.Attempts {
-		if running.Number > recorded.AttemptCount { // Otherwise it has ended since the walk.
+		if recorded.isBefore(&running) { // Otherwise it has ended since the walk.
 			attempts = append(attempts, running)
 		}
 	}
-	live.AttemptCount = max(live.AttemptCount, recorded.AttemptCount)
+	live.Deliveries = max(live.Deliveries, recorded.Deliveries)
 	*recorded = *live
 	recorded.Attempts, recorded.remembered = attempts, nil
+}
+
+// isBefore reports whether all recorded deliveries came before the given one. A queue stops
+// counting snoozes at 255, after which deliveries can have the same number.
+func (j *Job) isBefore(next *Attempt) bool {
+	if next.delivery != j.Deliveries || len(j.Attempts) == 0 {
+		return next.delivery > j.Deliveries
+	}
+	return next.StartedMillis > j.Attempts[len(j.Attempts)-1].StartedMillis
 }
 
 // linkQueues gives a job that has come from another queue the exact time of its arrival.
@@ -198,6 +213,7 @@ func (j *Job) finish() {
 	if j.hasRecordedPast {
 		j.remembered = nil
 	}
+	j.numberAttempts()
 	j.Attempts = slices.Concat(j.remembered, j.Attempts)
 	j.Attempts = j.Attempts[max(len(j.Attempts)-attemptsMax, 0):]
 	for i := range j.Attempts {
@@ -212,6 +228,31 @@ func (j *Job) finish() {
 		j.Reason = j.End.Reason
 		j.State, j.Failed = j.finalState()
 	}
+}
+
+// numberAttempts derives the numbers that workers saw in x-job-attempt from the numbers of the
+// deliveries. Once a job has left its queue, a snooze whose event is missing counts as an attempt.
+func (j *Job) numberAttempts() {
+	recorded := 0
+	for i := range j.Attempts {
+		if !j.Attempts[i].counts() {
+			recorded++
+		}
+	}
+	// The events that are missing are the oldest ones.
+	uncounted := max(j.uncounted-recorded, 0)
+	for i := range j.Attempts {
+		a := &j.Attempts[i]
+		if i > 0 && a.delivery == j.Attempts[i-1].delivery { // See isBefore.
+			a.delivery++
+			j.Deliveries++
+		}
+		a.Number = max(a.delivery-uncounted, 1)
+		if !a.counts() {
+			uncounted++
+		}
+	}
+	j.AttemptCount = max(j.Deliveries-uncounted, 0)
 }
 
 func (j *Job) finalState() (state State, failed bool) {

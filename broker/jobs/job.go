@@ -49,7 +49,8 @@ type Job struct {
 	BodyBytes int
 
 	Attempts     []Attempt // the latest that are known, oldest first
-	AttemptCount int       // in this queue
+	Deliveries   int       // in this queue
+	AttemptCount int       // the deliveries that count as attempts; see Attempt.counts
 	Error        string    // the last one; empty once the job has succeeded
 	Result       string
 
@@ -75,6 +76,7 @@ type Job struct {
 	// remembered has the failures that the replica has in memory. They stand in for events.
 	remembered      []Attempt
 	hasRecordedPast bool // the result has the queue from which it came
+	uncounted       int  // deliveries that were no attempts, according to the replica
 }
 
 // attemptsMax limits Job.Attempts.
@@ -82,11 +84,15 @@ const attemptsMax = 50
 
 // Attempt is one delivery of a job.
 type Attempt struct {
+	// Number is the delivery's x-job-attempt. A delivery that does not count as an attempt, such as
+	// a snooze, has the same number as the next one.
 	Number                     int
+	delivery                   int // counts every delivery in its queue, as the events do
 	StartedMillis, EndedMillis int64
 	Running                    bool
 	Outcome                    job.Outcome // 0 if it is running or not known
 	Failed                     bool
+	endedAsFailure             bool // Failed, before any late report
 	User, Worker               string
 	Text                       string // the error or the result
 	// ReportedMillis is set if Text comes from a report that arrived after the attempt had ended.
@@ -100,6 +106,18 @@ type Attempt struct {
 // IsResult reports whether the attempt's text is a result rather than an error.
 func (a *Attempt) IsResult() bool {
 	return !a.Failed && (a.Outcome == job.Acked || a.Outcome == job.AutoAcked)
+}
+
+// counts reports whether the delivery uses up an attempt. A snooze does not, and neither does a
+// delivery that ended through no fault of the job.
+func (a *Attempt) counts() bool {
+	switch a.Outcome {
+	case job.Returned:
+		return false
+	case job.WorkerLost, job.TimedOut:
+		return a.endedAsFailure
+	}
+	return true
 }
 
 // Action is something that an operator can do with a job.

@@ -80,7 +80,7 @@ func (s *search) needsWalk(source *fsm.JobSource) bool {
 func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 	j := &Job{
 		Subject: subjectOf(m.Queue, m.ID, id), State: State(browse.JobStateOf(m)),
-		BodyBytes: len(m.Body), AttemptCount: int(m.Acquired), CanRunNow: m.CanHurry(),
+		BodyBytes: len(m.Body), Deliveries: int(m.Acquired), uncounted: int(m.Acquired) - int(m.Failures), CanRunNow: m.CanHurry(),
 	}
 	key, _ := m.Key()
 	j.EnqueuedMillis, j.Key = m.SinceMillis, string(job.CutName(key))
@@ -104,12 +104,10 @@ func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 	}
 	j.Debounced = m.IsDebounced()
 	j.Error = browse.FailureOf(m)
-	for _, f := range m.Attempts().Failures {
-		j.remembered = append(j.remembered, Attempt{Number: f.Attempt, EndedMillis: f.AtMillis, Failed: true, Text: f.Reason})
-	}
+	j.remembered = rememberedFailures(m)
 	if m.Held {
-		j.AttemptCount++
-		current := Attempt{Number: j.AttemptCount, StartedMillis: m.Hold.SinceMillis, Running: true}
+		j.Deliveries++
+		current := Attempt{delivery: j.Deliveries, StartedMillis: m.Hold.SinceMillis, Running: true}
 		current.User, current.Worker = m.Worker()
 		current.Text, current.Failed = m.PendingReport()
 		running := m.Running()
@@ -118,4 +116,21 @@ func liveJob(m *fsm.MessageView, id *job.Identity) *Job {
 		j.Attempts = []Attempt{current}
 	}
 	return j
+}
+
+// rememberedFailures returns the failed attempts that the replica has in memory. The replica
+// numbers them by delivery, which is too high after a snooze, so this function corrects that.
+func rememberedFailures(m *fsm.MessageView) (attempts []Attempt) {
+	history := m.Attempts()
+	for i, f := range history.Failures {
+		number, later := f.Attempt, len(history.Failures)-1-i
+		switch {
+		case later < int(m.Failures): // It failed in this queue.
+			number = min(number, int(m.Failures)-later)
+		case history.Complete:
+			number = min(number, i+1)
+		}
+		attempts = append(attempts, Attempt{Number: number, EndedMillis: f.AtMillis, Failed: true, Text: f.Reason})
+	}
+	return attempts
 }

@@ -53,7 +53,7 @@ func jobJSON(vhost string, j *jobs.Job) schema.Job {
 		VHost: vhost, Queue: j.Queue, ID: placeText(j.Place), State: string(j.State), Finished: j.End != nil, Failed: j.Failed,
 		MessageID: j.MessageID, CorrelationID: j.CorrelationID, TaskID: j.TaskID, SQSID: j.SQSID, Type: j.Type, Key: j.Key,
 		PublishedAt: timeOrZero(j.EnqueuedMillis), DueAt: timeOrZero(j.DueMillis),
-		Reason: j.Reason, Error: j.Error, Result: j.Result, AttemptCount: j.AttemptCount,
+		Reason: j.Reason, Error: j.Error, Result: j.Result, AttemptCount: j.AttemptCount, DeliveryCount: j.Deliveries,
 		Attempts: []schema.JobAttempt{}, PayloadBytes: j.BodyBytes, Payload: payloadState(j), Actions: []string{},
 		BoundFor: j.BoundFor, DiedIn: j.DiedIn, CanceledBy: j.CanceledBy, Batch: j.Batch, Debounced: j.Debounced,
 		Deletion: j.Deletion,

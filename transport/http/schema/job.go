@@ -71,9 +71,10 @@ type Job struct {
 	ProgressAt time.Time `json:"progress_at,omitempty" api:"millis"`
 	CanceledBy string    `json:"canceled_by,omitempty"`
 
-	AttemptCount int          `json:"attempt_count"`
-	Attempts     []JobAttempt `json:"attempts"`
-	Timeline     []JobStep    `json:"timeline"`
+	AttemptCount  int          `json:"attempt_count"`
+	DeliveryCount int          `json:"delivery_count"`
+	Attempts      []JobAttempt `json:"attempts"`
+	Timeline      []JobStep    `json:"timeline"`
 
 	PayloadBytes int      `json:"payload_bytes"`
 	Payload      string   `json:"payload_state"` // "queued", "kept", "too_large" or "not_kept"

@@ -65,8 +65,11 @@ fields:
     progress: The text of a running job's last progress report.
     progress_at: The time of that report.
     canceled_by: Who canceled a job that is still running.
-    attempt_count: The number of deliveries from this queue.
-    attempts: The last 50 of them.
+    attempt_count: >-
+      The number of attempts in this queue. Like `x-job-attempt`, it leaves out snoozes and other
+      deliveries that returned the job without a failure.
+    delivery_count: The number of deliveries from this queue, including those.
+    attempts: The last 50 deliveries.
     timeline: The same history in sentences.
     payload_bytes: The size of its body.
     payload_state: >-
@@ -77,7 +80,9 @@ fields:
       `run_now` or `replay`, start a move of the kind `hurry` or `replay` with the job's `id`. The
       route for `cancel` also accepts that `id`.
   JobAttempt:
-    number: The number of the attempt.
+    number: >-
+      The number of the attempt, as in `x-job-attempt`. The delivery after a snooze has the same
+      number.
     started_at: When it started.
     ended_at: When it ended.
     outcome: How it ended.
@@ -132,7 +137,7 @@ fields:
     key: The job's key.
     outcome: How the attempt or the job ended.
     failed: Whether that is a failure.
-    attempt: The number of the attempt.
+    attempt: The number of the delivery. Unlike `x-job-attempt`, it also counts snoozes.
     run_millis: How long the attempt took.
     user: The worker's user.
     worker: The worker's name.

@@ -6,7 +6,7 @@ import {html} from '../vendor/preact.js';
 export const jobStates = {
   ready: 'Waiting for a consumer',
   unacked: 'Delivered and not yet acknowledged',
-  retrying: 'Failed and waiting for the next attempt',
+  retrying: 'Failed or snoozed, and waiting for the next attempt',
   scheduled: 'Not yet attempted and waiting until it is due',
   dead: 'Failed permanently and waiting for a person',
 };

@@ -43,7 +43,7 @@ export function JobStory({stays, can, startsOpen}) {
 
 // homeOf returns the stay in the queue that the job is meant for, as far as that is known.
 const homeOf = stays =>
-  stays.findLast(stay => stay.attempt_count > 0) ??
+  stays.findLast(stay => stay.delivery_count > 0) ??
   stays.findLast(stay => !stay.queue.startsWith('triagemq.')) ??
   stays[0];
 
@@ -68,7 +68,7 @@ function Facts({stays}) {
   const job = stays.at(-1);
   const code = text => text && html`<code><bdi>${text}</bdi></code>`;
   // A dead letter from before the records began knows its attempts only from the node's memory.
-  const attempts = Math.max(countAttempts(stays), job.attempts.at(-1)?.number ?? 0);
+  const attempts = Math.max(countAttempts(stays), job.attempts.findLast(a => !a.outcome)?.number ?? 0);
   const successorURL = job.replaced_by && routeURL(['find'], {id: job.replaced_by, vhost: job.vhost});
   const batchLink = name => name && html`<a href=${batchURL({vhost: job.vhost, name})}>${code(name)}</a>`;
   const facts = [
@@ -97,7 +97,7 @@ function Facts({stays}) {
 }
 
 function MissingAttempts({stays}) {
-  const missing = stays.reduce((sum, s) => sum + Math.max(s.attempt_count - s.attempts.length, 0), 0);
+  const missing = stays.reduce((sum, s) => sum + Math.max(s.delivery_count - s.attempts.length, 0), 0);
   return missing > 0 && html`<p class="note">The timeline lacks ${pluralize(missing, 'earlier attempt')}.</p>`;
 }
 

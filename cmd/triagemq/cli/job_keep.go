@@ -106,17 +106,20 @@ func keepJobs(in *Invocation) error {
 		return exit.UsageErrorf("--dry-run needs a change, such as --for, --off or --max-size")
 	}
 	k, err := cmd.fetchKeeping()
-	if err == nil && flags.dryRun {
-		return cmd.previewKeeping(k, &flags)
-	}
-	if err == nil && flags.changesAnything() {
-		k, err = cmd.changeKeeping(k, &flags)
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case flags.dryRun:
+		return cmd.previewKeeping(k, &flags)
+	case flags.changesAnything():
+		return cmd.changeKeeping(k, &flags)
 	}
+	return cmd.showKeeping(k)
+}
+
+func (cmd *jobCommand) showKeeping(k *jobKeeping) error {
 	if cmd.asJSON {
-		return k.printJSON(in)
+		return k.printJSON(cmd.in)
 	}
 	cmd.printKeeping(k)
 	return nil
@@ -185,24 +188,32 @@ func (cmd *jobCommand) previewKeeping(k *jobKeeping, flags *keepFlags) error {
 	})
 }
 
-// changeKeeping saves the settings, and returns the new state.
-func (cmd *jobCommand) changeKeeping(k *jobKeeping, flags *keepFlags) (*jobKeeping, error) {
+// changeKeeping saves the settings, and prints the new state.
+func (cmd *jobCommand) changeKeeping(k *jobKeeping, flags *keepFlags) error {
 	change := flags.request(k.records)
 	err := cmd.confirmLoss(change, flags.yes)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	err = cmd.sendRecordChange(change, nil)
 	if flags.shortenExisting && rejectsParameter(err) {
-		return nil, fmt.Errorf("the node runs an older version, which does not support --shorten-existing: %w", err)
+		return fmt.Errorf("the node runs an older version, which does not support --shorten-existing: %w", err)
 	}
 	if err != nil {
-		return nil, cmd.explainMissing(err)
+		return cmd.explainMissing(err)
 	}
 	if !cmd.asJSON {
 		output.Printf(cmd.in.Stdout, "Set the job records of virtual host %s.\n", *cmd.vhost)
 	}
-	return cmd.fetchKeeping()
+	changed, err := cmd.fetchKeeping()
+	if err == nil {
+		return cmd.showKeeping(changed)
+	}
+	cmd.in.warnOfUnreadSettings(err)
+	if cmd.asJSON {
+		return output.PrintJSON(cmd.in.Stdout, change.body)
+	}
+	return nil
 }
 
 func (k *jobKeeping) printJSON(in *Invocation) (err error) {

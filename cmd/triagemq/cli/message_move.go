@@ -63,6 +63,7 @@ type movePlan struct {
 	To    map[string]int `json:"to"`
 	UpTo  uint64         `json:"up_to"`
 	Next  *string        `json:"next"`
+	Early int            `json:"early,omitempty"` // scheduled jobs that would become ready before they are due
 
 	Outcome *schema.UndoOutcome `json:"outcome,omitempty"`
 }
@@ -186,6 +187,7 @@ func (m *moveCommand) run(findParts func(ctx context.Context, c *api.Client) ([]
 	if !m.dryRun {
 		m.skipped = plan.Left
 	}
+	m.warnOfEarlyJobs(&plan)
 	if m.dryRun || plan.Moved == 0 {
 		return m.reportPlan(plan)
 	}
@@ -201,6 +203,18 @@ func (m *moveCommand) run(findParts func(ctx context.Context, c *api.Client) ([]
 		m.skipped = int(totalOf(moves).Left)
 	}
 	return errors.Join(m.report(moves, parts, &plan), err)
+}
+
+// warnOfEarlyJobs warns that a move would end the wait of scheduled jobs.
+func (m *moveCommand) warnOfEarlyJobs(plan *movePlan) {
+	if plan.Early == 0 {
+		return
+	}
+	count := output.Count(min(plan.Early, plan.Moved), "scheduled job")
+	if m.limit > 0 { // The dry run has also counted the jobs beyond the limit.
+		count = "up to " + count
+	}
+	m.in.warn("This move makes " + count + " ready at once, ahead of the due time.")
 }
 
 // runParts runs the moves one after the other, until one fails. It returns those that it started.
@@ -247,6 +261,7 @@ func (m *moveCommand) plan(ctx context.Context, c *api.Client, parts []movePart)
 		}
 		parts[i].expected, parts[i].outcome = plan.Moved, plan.Outcome
 		total.UpTo, total.Moved, total.Left = plan.UpTo, total.Moved+plan.Moved, total.Left+plan.Left
+		total.Early += plan.Early
 		total.Outcome = addOutcome(total.Outcome, plan.Outcome, i == 0)
 		for queue, n := range plan.To {
 			if plan.Moved > 0 {
@@ -276,6 +291,7 @@ func (m *moveCommand) planPart(ctx context.Context, c *api.Client, path string, 
 		}
 		upTo = resp.UpTo
 		total.UpTo, total.Moved, total.Left = upTo, total.Moved+resp.Moved, total.Left+resp.Left
+		total.Early += resp.Early
 		total.Outcome = resp.Outcome // It includes the earlier pages.
 		for queue, n := range resp.To {
 			total.To[queue] += n
@@ -330,7 +346,8 @@ func (m *moveCommand) watchProgress(ctx context.Context, c *api.Client, move mov
 		bar.Show(int(move.Moved), expected)
 		sleep.For(ctx, pollInterval)
 		if err := m.retry(ctx, c, func() error { return c.Get(ctx, m.movePath(move.Name), &move) }); err != nil && ctx.Err() == nil {
-			return move, fmt.Errorf("%w. The operation continues in the cluster. To see its progress, run: triagemq message moves", err)
+			return move, &exit.Error{Code: exit.Unknown, Err: fmt.Errorf("the operation has started and continues in the cluster, "+
+				"but its progress cannot be read: %w. To see it, run: triagemq message moves%s", err, vhostSuffix(m.filter.vhost))}
 		}
 	}
 	if move.State == "running" {

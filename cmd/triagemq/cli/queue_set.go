@@ -88,12 +88,18 @@ func setQueue(in *Invocation) error {
 		return err
 	}
 	q, _, err := cmd.getQueue(vhost, words[0])
-	if err != nil { // The change itself has succeeded.
-		in.warn("cannot show the settings in effect: " + output.OneLine(err.Error(), 500))
+	if err != nil {
+		in.warnOfUnreadSettings(err)
 		return nil
 	}
 	q.printChanges(in, changes)
 	return nil
+}
+
+// warnOfUnreadSettings reports that settings could not be read after a successful change. The
+// command must still succeed, or a script would conclude that nothing has changed.
+func (in *Invocation) warnOfUnreadSettings(err error) {
+	in.warn("cannot show the settings in effect: " + output.OneLine(err.Error(), 500))
 }
 
 // confirmOverrides warns and asks if a change would remove messages. It leaves it to the change

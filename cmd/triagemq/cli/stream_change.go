@@ -66,8 +66,8 @@ func (cmd *streamCommand) configureAdded(f *topicFlags, before *schema.Topic, de
 		return err
 	}
 	var after schema.Topic
-	if err := cmd.Get(cmd.in.Context, cmd.path(), &after); err != nil { // The change itself has succeeded.
-		cmd.in.warn("cannot show the settings in effect: " + output.OneLine(err.Error(), 500))
+	if err := cmd.Get(cmd.in.Context, cmd.path(), &after); err != nil {
+		cmd.in.warnOfUnreadSettings(err)
 		return nil
 	}
 	if before != nil {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -102,7 +101,8 @@ func setStream(in *Invocation) error {
 		err = json.Unmarshal(raw, &topic)
 	}
 	if err != nil {
-		return fmt.Errorf("the stream was changed, but cannot be read: %w", err)
+		in.warnOfUnreadSettings(err)
+		return cmd.report(map[string]string{"vhost": cmd.vhost, "name": cmd.name}, "Changed stream %s.", cmd.name)
 	}
 	defer in.warnOfUnusedTopicSettings(&topic, f, nil)
 	return cmd.report(raw, "Changed stream %s.", cmd.name)

@@ -9,6 +9,7 @@ import (
 	"github.com/triagemq/triagemq/fsm"
 	"github.com/triagemq/triagemq/fsm/command"
 	"github.com/triagemq/triagemq/fsm/content"
+	"github.com/triagemq/triagemq/fsm/feature"
 	"github.com/triagemq/triagemq/fsm/store"
 )
 
@@ -36,6 +37,8 @@ type Picker struct {
 	// Rooms holds the free capacity of each destination queue during a dry run. The Picker
 	// subtracts each message that it selects, and skips messages that do not fit.
 	Rooms *fsm.Rooms
+	// Level is the cluster's feature level. Only a dry run needs it.
+	Level uint32
 }
 
 // Position is a position among the messages of a virtual host, and is valid on all replicas. The
@@ -54,6 +57,7 @@ type Picked struct {
 	Places []byte         // message locations, encoded for command.MoveMessages
 	Count  int            // number of messages in Places
 	Left   int            // messages that match the filter but cannot be moved
+	Early  int            // in a dry run, the scheduled jobs in Places that would lose their wait
 	To     map[string]int // count by destination; "" if they are deleted or stay in their queue
 	Next   Position       // where the next step starts
 
@@ -124,6 +128,9 @@ func (p *Picker) scan(ctx context.Context, queue fsm.ObjectName, scope *fsm.Undo
 		if from.ByArrival && p.SendsToQueues() {
 			order.Unverified.extendTo(m.ID)
 		}
+		if p.Rooms != nil && p.endsWaitEarly(m) {
+			found.Early++
+		}
 		found.To[to]++
 		found.Places = command.AppendPlace(found.Places, command.Place{Index: m.ID.Index, Ordinal: m.ID.Ordinal, Near: uint32(m.Entry)})
 		found.Count++
@@ -157,6 +164,13 @@ func (p *Picker) pickForMove(m *fsm.MessageView, nowMillis int64, found *Picked)
 	}
 	found.Left++
 	return "", false
+}
+
+// endsWaitEarly reports whether a move to another queue makes a scheduled job ready before it is
+// due. A job in a delay queue has no due time that it could take along.
+func (p *Picker) endsWaitEarly(m *fsm.MessageView) bool {
+	keepsDueTime := m.Delayed && p.Level >= feature.MovesKeepDueTimes
+	return p.Way == command.WayTo && !keepsDueTime && JobStateOf(m) == JobScheduled && m.AwaitedBatch() == nil
 }
 
 // hasExpiredInItsWait reports whether ending a message's delay would remove the message.

@@ -52,6 +52,7 @@ type moveRequest struct {
 	byDestination map[string]int // number of messages for each destination queue
 
 	fromDeleted int // messages that countMove found in fsm.DeletedQueue
+	early       int // scheduled jobs that countMove found would lose their wait
 }
 
 const textNameTooLong = "the name of a move can be at most 255 bytes long"
@@ -190,11 +191,12 @@ func (r *request) runMove(m *moveRequest) (response, error) {
 // countMove counts the messages that would be moved. Messages whose destination is missing or full
 // count as skipped.
 func (r *request) countMove(ctx context.Context, m *moveRequest) {
-	r.view(func(s *fsm.State) { m.Rooms = s.Rooms(r.vhost(), m.headers) })
+	r.view(func(s *fsm.State) { m.Rooms, m.Level = s.Rooms(r.vhost(), m.headers), s.FeatureLevel() })
 	_ = m.eachBatch(ctx, moveLimitMax, func(p *browse.Picked) (int, error) {
 		if p.Queue == fsm.DeletedQueue {
 			m.fromDeleted += p.Count
 		}
+		m.early += p.Early
 		return p.Count, nil
 	})
 	delete(m.byDestination, "")
@@ -257,7 +259,7 @@ func (m *moveRequest) result() schema.MoveResult {
 		result.Next = encodeCursor(m.from)
 	}
 	if m.dryRun {
-		result.To = m.byDestination
+		result.To, result.Early = m.byDestination, m.early
 	}
 	return result
 }

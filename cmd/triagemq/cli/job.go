@@ -40,7 +40,8 @@ func Job() Command {
 					"command shows the jobs and asks first." + idHelp,
 				Example: "triagemq job cancel export-17 --yes"},
 			{Name: "run-now", Args: "ID [flags]", Summary: "end the wait of a scheduled or retrying job", Run: runNowAction.run,
-				Help:    "Makes a scheduled or retrying job ready for a worker now." + idHelp + severalHelp,
+				Help: "Makes a scheduled or retrying job ready for a worker now. A header that names a later due time, " +
+					"such as x-run-at or Celery's eta, is set to the present." + idHelp + severalHelp,
 				Example: "triagemq job run-now reminder-17",
 				Details: jobActionDetails},
 			{Name: "replay", Args: "ID [flags]", Summary: "send a dead letter back to its queue", Run: replayAction.run,

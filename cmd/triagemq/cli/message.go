@@ -40,7 +40,8 @@ func Message() Command {
 				Details: "This is the only message command that accepts a stream. The others refuse one with exit " +
 					"code 3."},
 			{Name: "move", Args: "QUEUE --to QUEUE [flags]", Summary: "move messages to another queue", Run: moveTo,
-				Help:    "Moves messages to the tail of another queue. Unacked messages are skipped." + filtered + undoHelp,
+				Help: "Moves messages to the tail of another queue. Unacked messages are skipped. A scheduled job keeps its " +
+					"due time. A job that waits for a retry or in a delay queue is ready at once." + filtered + undoHelp,
 				Example: "triagemq message move emails --to emails.slow --body newsletter"},
 			{Name: "delete", Args: "QUEUE [flags]", Summary: "delete messages; you can undo this for ten minutes", Run: deleteMessages,
 				Help: "Deletes messages. Unacked messages are skipped. If you named such a message with --id or " +

@@ -23,6 +23,18 @@ func TestMoveWithHeaderChanges(t *testing.T) {
 	)
 }
 
+func TestMoveWarnsOfJobsThatRunEarly(t *testing.T) {
+	const warning = "scheduled job ready at once, ahead of the due time."
+	runSteps(t,
+		step{"queue add wait --message-ttl 1h --dead-letter-exchange= --dead-letter-routing-key a", exit.OK, ""},
+		step{"publish wait", exit.OK, ""},
+		step{"publish wait", exit.OK, ""},
+		step{"message move wait --to b --dry-run", exit.OK, "Warning: This move makes 2 scheduled jobs ready at once"},
+		step{"message move wait --to b --limit 1", exit.OK, "makes up to 1 " + warning},
+		step{"message move wait --to b", exit.OK, "makes 1 " + warning},
+	)
+}
+
 func TestUndoOfSeveralOperations(t *testing.T) {
 	b, _ := brokerWith(t, "a", "b")
 	run := func(wantCode int, line string) string {

@@ -60,7 +60,7 @@ func addPublishFlags(fs *flag.FlagSet, p *pipe.Publisher) {
 	fs.StringVar(&m.ID, "message-id", "", "message `ID` of every message; by default, each gets a random one")
 	fs.StringVar(&m.CorrelationID, "correlation-id", "", "correlation `ID` of every message")
 	fs.StringVar(&m.Type, "type", "", "`name` of the job type, for the statistics of \"triagemq job types\"")
-	fs.DurationVar(&m.Expiry, "expiry", 0, "message TTL; messages that wait longer are dropped or dead-lettered; 0 means none")
+	fs.DurationVar(&m.Expiry, "expiry", 0, "message TTL, which includes the wait of --run-in or --run-at; messages that wait longer are dropped or dead-lettered; 0 means none")
 	fs.DurationVar(&m.Delay, "delay", 0, "hold the messages in a delayed exchange for this long; see also --run-in")
 	fs.Func("run-in", "keep the messages waiting in their queue for this `duration`, such as 10m or 7d", func(value string) error {
 		wait, ok := parseAge(value)

@@ -69,6 +69,9 @@ type MoveResult struct {
 	Next string `json:"next" api:"null"`
 	// In a dry run, the number of messages for each destination.
 	To map[string]int `json:"to,omitempty"`
+	// In a dry run of a move to a queue, the number of scheduled jobs that would become ready
+	// before they are due, such as those in a delay queue.
+	Early int `json:"early,omitempty"`
 	// For an undo, what has become of the messages. Unlike `moved` and `left`, it includes the
 	// earlier requests that led to the `after` cursor.
 	Outcome *UndoOutcome `json:"outcome,omitempty"`

@@ -28,14 +28,15 @@ export const activeMove = store(null);
 
 const movePath = ({vhost, queue, way}) => path`queues/${vhost}/${queue}/messages/${way}`;
 
-// previewMove counts exactly what a move would do, and returns {moved, left, to}. Each dry run
-// scans for at most five seconds, and the next one continues from its cursor.
+// previewMove counts exactly what a move would do, and returns {moved, left, early, to}. Each dry
+// run scans for at most five seconds, and the next one continues from its cursor.
 export async function previewMove(move) {
-  const sum = {moved: 0, left: 0, to: {}};
+  const sum = {moved: 0, left: 0, early: 0, to: {}};
   for (let query = {...move.query, dry_run: true}; ;) {
     const response = await request('POST', movePath(move), {query});
     sum.moved += response.moved;
     sum.left += response.left;
+    sum.early += response.early ?? 0;
     for (const [queue, n] of Object.entries(response.to ?? {}))
       sum.to[queue] = (sum.to[queue] ?? 0) + n;
     if (response.next === null) return sum;

@@ -115,7 +115,7 @@ const titles = {
 const submitLabelFor = (way, messages) =>
   way === 'hurry' ? `Deliver ${messages} now` : `${moveKinds[way].name} ${messages}`;
 
-function describePreview(way, {moved, left, to}, queue) {
+function describePreview(way, {moved, left, early, to}, queue) {
   const skipped = left ? ` ${pluralize(left, 'message')} will be skipped. ${skipCause({way})}` : '';
   if (!moved) return 'This action would not affect any messages.' + skipped;
   const targets = Object.entries(to);
@@ -127,7 +127,8 @@ function describePreview(way, {moved, left, to}, queue) {
     'delete forever': `${messages} will be permanently deleted from ${queue}. You cannot undo this.`,
     hurry: `${messages} will skip the remaining delay and become ready for delivery.`,
   }[way];
-  return description + skipped;
+  const warning = early ? ` This makes ${pluralize(early, 'scheduled job')} ready at once, ahead of the due time.` : '';
+  return description + warning + skipped;
 }
 
 // QueuePicker is an input that suggests the names of queues, but not those of streams.

@@ -90,9 +90,10 @@ var catalogue = []catalogueSection{
 			"drops or dead-letters the message at its head. ´reject-publish´ refuses the new message, and " +
 			"´reject-publish-dlx´ also dead-letters it."},
 		{"message-ttl", millis(0, tenYears), "", "The time after which a waiting message expires, and is dropped or " +
-			"dead-lettered. A change affects only messages that arrive afterwards."},
+			"dead-lettered. For a scheduled or debounced job, it starts when the job is due. It keeps running " +
+			"during a back-off. A change affects only messages that arrive afterwards."},
 		{"expires", millis(1, tenYears), "", "The time after which an unused queue is deleted with its messages. A queue " +
-			"is in use while it has consumers. ´basic.get´ and declarations restart the timer."},
+			"is in use while it has consumers or scheduled jobs. ´basic.get´ and declarations restart the timer."},
 	}},
 	{"Keys, order and rate limits", "See the guides to [fair share](../jobs/fair-share.md), " +
 		"[order](../jobs/order.md) and [rate limits](../jobs/rate-limits.md). A declaration is refused if it has " +
